@@ -48,14 +48,14 @@ func (p *partition) mayAnnounce(id int32) bool {
 }
 
 // renewAbsent writes every marked state in this term.
-func (m *Machine) renewAbsent(then func()) {
+func (m *Machine) renewAbsent() {
 	marked := filter(m.allPartitions(), func(p *partition) bool { return len(p.lead.Absent) > 0 })
-	m.raiseEpochs(marked, func([]*partition) { then() })
+	m.raiseEpochs(marked)
 }
 
-// endAbsence removes the marks of brokers that have registered. then receives the partitions that
+// endAbsence removes the marks of brokers that have registered. It returns the partitions that
 // were written, whose replicas must be told.
-func (m *Machine) endAbsence(ids []int32, then func(changed []*partition)) {
+func (m *Machine) endAbsence(ids []int32) (changed []*partition) {
 	parts := map[*partition]struct{}{}
 	for _, id := range ids {
 		for p := range m.onBroker[id] {
@@ -64,5 +64,5 @@ func (m *Machine) endAbsence(ids []int32, then func(changed []*partition)) {
 			}
 		}
 	}
-	m.raiseEpochs(inOrder(parts), then)
+	return m.raiseEpochs(inOrder(parts))
 }

@@ -47,6 +47,13 @@ func (m *Machine) addLeaderAndISR(brokers []int32, p *partition, isNew bool) {
 	m.broadcastMetadata(p)
 }
 
+// addLeaderAndISRForOnline is addLeaderAndISR for the online replicas of existing partitions.
+func (m *Machine) addLeaderAndISRForOnline(parts ...*partition) {
+	for _, p := range parts {
+		m.addLeaderAndISR(m.onlineReplicas(p), p, false)
+	}
+}
+
 // broadcastMetadata adds partitions to the UpdateMetadata of every broker.
 func (m *Machine) broadcastMetadata(parts ...*partition) {
 	if len(parts) == 0 {

@@ -144,6 +144,10 @@ func (m *Machine) onlineReplicas(p *partition) []int32 {
 	return filter(p.replicas, func(id int32) bool { return m.online(id, p) })
 }
 
+func (m *Machine) reachableReplicas(p *partition) []int32 {
+	return filter(p.replicas, func(id int32) bool { return m.reachable(id, p) })
+}
+
 func (m *Machine) brokerIDs() []int32 { return slices.Sorted(maps.Keys(m.brokers)) }
 
 // setAssignment changes a partition's replicas and the index by broker.
@@ -256,6 +260,11 @@ func (m *Machine) allPartitions() []*partition {
 		list = append(list, m.topics[name].ordered()...)
 	}
 	return list
+}
+
+// partitionsWithState returns the partitions whose state znode exists, by topic and number.
+func (m *Machine) partitionsWithState() []*partition {
+	return filter(m.allPartitions(), func(p *partition) bool { return p.led })
 }
 
 // replicasOn returns the replicas on brokers, by broker, topic and partition.

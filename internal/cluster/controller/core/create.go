@@ -15,7 +15,7 @@ const maxOpsAtOnce = 250
 
 // createTopics handles CreateTopics. One transaction writes the configuration, the
 // topic znode and, for all but huge topics, the partition states.
-func (m *Machine) createTopics(call uint64, topics []NewTopic) {
+func (m *Machine) createTopics(topics []NewTopic) []Rejection {
 	rejections := make([]Rejection, len(topics))
 	news := make([]*newTopic, 0, len(topics))
 	taken := map[string]bool{}
@@ -30,18 +30,17 @@ func (m *Machine) createTopics(call uint64, topics []NewTopic) {
 			news = append(news, m.newTopic(i, t))
 		}
 	}
-	m.makeTopics(news, rejections, 0, func() {
-		var rest []*partition
-		for _, n := range news {
-			if n.made && !n.whole {
-				rest = append(rest, n.topic.ordered()...)
-			}
+	m.makeTopics(news, rejections)
+	// The states of a huge topic did not fit into its transaction.
+	var rest []*partition
+	for _, n := range news {
+		if n.made && !n.whole {
+			rest = append(rest, n.topic.ordered()...)
 		}
-		m.startPartitions(rest, func() {
-			m.flush()
-			m.reply(call, rejections)
-		})
-	})
+	}
+	m.startPartitions(rest)
+	m.flush()
+	return rejections
 }
 
 // newTopic is a topic being created.
@@ -53,7 +52,6 @@ type newTopic struct {
 	states    map[int32]znode.PartitionState
 	whole     bool // the partition states are in the same transaction
 	hasConfig bool // a leftover configuration exists and is overwritten
-	topicOp   int  // index of the op that creates the topic node
 	topic     *topic
 	made      bool
 }
@@ -76,13 +74,21 @@ func (m *Machine) newTopic(index int, t NewTopic) *newTopic {
 	return n
 }
 
+// The positions of the first operations in a new topic's unit.
+const (
+	configOp = iota
+	topicOp
+)
+
 func (n *newTopic) unit() Unit {
 	config := Op{Kind: OpCreate, Path: znode.TopicConfig(n.name).Path(), Data: n.config}
 	if n.hasConfig {
 		config.Kind, config.Version = OpSet, -1
 	}
-	u := Unit{config, {Kind: OpCreate, Path: znode.TopicPath(n.name), Data: n.node.Encode()}}
-	n.topicOp = 1
+	u := Unit{
+		configOp: config,
+		topicOp:  {Kind: OpCreate, Path: znode.TopicPath(n.name), Data: n.node.Encode()},
+	}
 	if !n.whole {
 		return u
 	}
@@ -95,55 +101,51 @@ func (n *newTopic) unit() Unit {
 	return u
 }
 
-func (m *Machine) makeTopics(news []*newTopic, rejections []Rejection, round int, then func()) {
-	units := make([]Unit, len(news))
-	for i, n := range news {
-		units[i] = n.unit()
-	}
-	m.write(units, func(results []UnitResult) {
+// makeTopics writes new topics and adds them to the cluster, or fills in their rejections.
+func (m *Machine) makeTopics(news []*newTopic, rejections []Rejection) {
+	for len(news) > 0 {
+		units := make([]Unit, len(news))
+		for i, n := range news {
+			units[i] = n.unit()
+		}
 		var again, exist []*newTopic
+		results := m.write(units)
 		for i, r := range results {
 			n := news[i]
 			switch {
 			case r.Err == jute.OK:
 				m.topicCreated(n)
-			case r.Err == jute.ErrNodeExists && r.Op == 0 && !n.hasConfig && round < maxRounds:
-				n.hasConfig = true
+			case r.Err == jute.ErrNodeExists && r.Op == configOp && !n.hasConfig:
+				n.hasConfig = true // so each topic is retried at most once
 				again = append(again, n)
-			case r.Err == jute.ErrNodeExists && r.Op == n.topicOp:
+			case r.Err == jute.ErrNodeExists && r.Op == topicOp:
 				exist = append(exist, n)
 			default:
 				rejections[n.index] = Rejection{wire.UnknownServerError, fmt.Sprintf("Topic '%s' could not be created: %v", n.name, r.Err)}
 			}
 		}
-		m.checkExistingTopics(exist, rejections, func() {
-			if len(again) > 0 {
-				m.makeTopics(again, rejections, round+1, then)
-				return
-			}
-			then()
-		})
-	})
+		m.checkExistingTopics(exist, rejections)
+		news = again
+	}
 }
 
 // checkExistingTopics reads topic znodes that already existed. One with the id that we
 // chose is our own write, whose response was lost.
-func (m *Machine) checkExistingTopics(exist []*newTopic, rejections []Rejection, then func()) {
+func (m *Machine) checkExistingTopics(exist []*newTopic, rejections []Rejection) {
 	reads := make([]Read, len(exist))
 	for i, n := range exist {
 		reads[i] = Read{Kind: ReadData, Path: znode.TopicPath(n.name)}
 	}
-	m.read(reads, func(results []ReadResult) {
-		for i, n := range exist {
-			node, err := znode.DecodeTopic(results[i].Data)
-			if results[i].Err == jute.OK && err == nil && !node.ID.IsZero() && node.ID == n.node.ID {
-				m.topicCreated(n)
-				continue
-			}
-			rejections[n.index] = Rejection{wire.TopicAlreadyExists, fmt.Sprintf("Topic '%s' already exists.", n.name)}
+	results := m.read(reads)
+	for i, n := range exist {
+		node, err := znode.DecodeTopic(results[i].Data)
+		readable := results[i].Err == jute.OK && err == nil
+		if readable && !node.ID.IsZero() && node.ID == n.node.ID {
+			m.topicCreated(n)
+			continue
 		}
-		then()
-	})
+		rejections[n.index] = Rejection{wire.TopicAlreadyExists, fmt.Sprintf("Topic '%s' already exists.", n.name)}
+	}
 }
 
 // topicCreated adds a written topic to the cluster and batches its requests to
@@ -210,20 +212,19 @@ func (m *Machine) createPartitions(call uint64, r CreatePartitions) {
 				Op{Kind: OpCreate, Path: znode.StatePath(t.name, id), Data: states[id].Encode()})
 		}
 	}
-	m.write([]Unit{unit}, func(results []UnitResult) {
-		result := results[0]
-		switch {
-		case result.Err == jute.OK:
-			t.version = result.Version
-			m.grown(call, t, r, states, whole)
-		case result.Err == jute.ErrBadVersion:
-			// The znode was modified externally: process that change first.
-			r.retried = true
-			m.queue = append([]Event{Changed{znode.TopicPath(t.name)}, Call{call, r}}, m.queue...)
-		default:
-			m.reply(call, Rejection{wire.UnknownServerError, fmt.Sprintf("Partitions of '%s' could not be created: %v", t.name, result.Err)})
-		}
-	})
+	result := m.writeOne(unit...)
+	switch {
+	case result.Err == jute.OK:
+		t.version = result.Version
+		m.grown(t, r, states, whole)
+		m.reply(call, Rejection{})
+	case result.Err == jute.ErrBadVersion:
+		// The znode was modified externally: process that change first.
+		r.retried = true
+		m.queue = append([]Event{Changed{znode.TopicPath(t.name)}, Call{call, r}}, m.queue...)
+	default:
+		m.reply(call, Rejection{wire.UnknownServerError, fmt.Sprintf("Partitions of '%s' could not be created: %v", t.name, result.Err)})
+	}
 }
 
 // alreadyGrown reports whether the requested partitions exist, from our own write
@@ -255,7 +256,8 @@ func (m *Machine) mayGrow(t *topic, r CreatePartitions) Rejection {
 	return Rejection{}
 }
 
-func (m *Machine) grown(call uint64, t *topic, r CreatePartitions, states map[int32]znode.PartitionState, whole bool) {
+// grown adds written partitions to the cluster. whole is whether their states are written too.
+func (m *Machine) grown(t *topic, r CreatePartitions, states map[int32]znode.PartitionState, whole bool) {
 	var fresh []*partition
 	for i, replicas := range r.Added {
 		p := m.addPartition(t, int32(r.From+i), znode.Assignment{Replicas: replicas})
@@ -266,10 +268,8 @@ func (m *Machine) grown(call uint64, t *topic, r CreatePartitions, states map[in
 			fresh = append(fresh, p)
 		}
 	}
-	m.startPartitions(fresh, func() {
-		m.flush()
-		m.reply(call, Rejection{})
-	})
+	m.startPartitions(fresh)
+	m.flush()
 }
 
 // deleteTopics queues topics for deletion for the DeleteTopics API. One that is
@@ -288,16 +288,17 @@ func (m *Machine) deleteTopics(call uint64, topics []string) {
 		names = append(names, name)
 		units = append(units, Unit{{Kind: OpCreate, Path: znode.DeleteTopicPath(name)}})
 	}
-	m.write(units, func(results []UnitResult) {
-		queued := names[:0]
-		for i, r := range results {
-			if r.Err != jute.OK && r.Err != jute.ErrNodeExists {
-				rejections[index[i]] = Rejection{wire.UnknownServerError, r.Err.Error()}
-				continue
-			}
-			queued = append(queued, names[i])
+	results := m.write(units)
+	queued := names[:0]
+	for i, r := range results {
+		if createFailed(r) {
+			rejections[index[i]] = Rejection{wire.UnknownServerError, r.Err.Error()}
+			continue
 		}
-		m.reply(call, rejections)
-		m.queueDeletions(queued, func() { m.resumeDeletions(func() {}) })
-	})
+		queued = append(queued, names[i])
+	}
+	// The requests are in ZooKeeper, so the next controller would carry them out too.
+	m.reply(call, rejections)
+	m.queueDeletions(queued)
+	m.resumeDeletions()
 }

@@ -13,16 +13,17 @@ import (
 
 // deletionsChanged handles a change of the list of topics to delete.
 func (m *Machine) deletionsChanged() {
-	m.read([]Read{{Kind: ReadChildren, Path: znode.DeleteTopics, Watch: true}}, func(r []ReadResult) {
-		names := filter(slices.Sorted(slices.Values(r[0].Children)), func(name string) bool { return m.queued[name] == nil })
-		m.queueDeletions(names, func() { m.resumeDeletions(func() {}) })
-	})
+	m.refreshTopics() // or the request for a new topic would be dropped
+	requests := m.readOne(Read{Kind: ReadChildren, Path: znode.DeleteTopics, Watch: true})
+	fresh := filter(requests.Children, func(name string) bool { return m.queued[name] == nil })
+	m.queueDeletions(fresh)
+	m.resumeDeletions()
 }
 
 // queueDeletions marks topics for deletion, and drops the requests that name no topic
 // or that delete.topic.enable forbids. A topic whose znode is unreadable has no
 // replicas to stop, so its znodes are deleted at once.
-func (m *Machine) queueDeletions(names []string, then func()) {
+func (m *Machine) queueDeletions(names []string) {
 	var units []Unit
 	var unreadable []string
 	for _, name := range slices.Sorted(slices.Values(names)) {
@@ -32,7 +33,7 @@ func (m *Machine) queueDeletions(names []string, then func()) {
 			unreadable = append(unreadable, name)
 		case t == nil || !m.cfg.DeleteTopicEnable:
 			m.info("dropping a deletion request: the topic does not exist, or delete.topic.enable is false", "topic", name)
-			units = append(units, Unit{{Kind: OpDelete, Path: znode.DeleteTopicPath(name), Version: -1}})
+			units = append(units, Unit{deleteOp(znode.DeleteTopicPath(name))})
 		case !t.deletion:
 			t.deletion = true
 			m.queued[name] = t
@@ -41,21 +42,15 @@ func (m *Machine) queueDeletions(names []string, then func()) {
 			}
 		}
 	}
-	m.write(units, func([]UnitResult) { m.deleteEach(unreadable, then) })
-}
-
-func (m *Machine) deleteEach(names []string, then func()) {
-	if len(names) == 0 {
-		then()
-		return
+	m.write(units)
+	for _, name := range unreadable {
+		m.deleteTree(name)
 	}
-	delete(m.unreadable, names[0])
-	m.deleteTree(names[0], func(bool) { m.deleteEach(names[1:], then) })
 }
 
 // resumeDeletions continues every queued deletion that is not blocked
 // (TopicDeletionManager.resumeDeletions).
-func (m *Machine) resumeDeletions(then func()) {
+func (m *Machine) resumeDeletions() {
 	var complete, eligible []*topic
 	for _, name := range sortedKeys(m.queued) {
 		t := m.queued[name]
@@ -70,12 +65,10 @@ func (m *Machine) resumeDeletions(then func()) {
 		eligible = append(eligible, t)
 	}
 	if len(complete)+len(eligible) == 0 {
-		then()
 		return
 	}
-	m.completeDeletions(complete, func() {
-		m.startDeletions(eligible, then)
-	})
+	m.completeDeletions(complete)
+	m.startDeletions(eligible)
 }
 
 // doomed reports whether deletion is the only remaining operation on a topic.
@@ -109,9 +102,8 @@ func (t *topic) replicasIn(s replicaState) []replica {
 // startDeletions announces the deletions to the brokers, and requests the deletion of
 // the replicas. A replica on a dead broker blocks the deletion, unless maySkip allows
 // otherwise.
-func (m *Machine) startDeletions(topics []*topic, then func()) {
+func (m *Machine) startDeletions(topics []*topic) {
 	if len(topics) == 0 {
-		then()
 		return
 	}
 	var alive []replica
@@ -143,14 +135,13 @@ func (m *Machine) startDeletions(topics []*topic, then func()) {
 			skipped = true
 		}
 	}
-	m.replicasOffline(alive, func() {
-		m.replicasDeletionStarted(alive)
-		if skipped || slices.ContainsFunc(topics, func(t *topic) bool { return t.allReplicas(replicaDeleted) }) {
-			m.resumeDeletions(then)
-			return
-		}
-		then()
-	})
+	m.replicasOffline(alive)
+	m.replicasDeletionStarted(alive)
+	// No response will continue a deletion that had no live replica to ask.
+	complete := func(t *topic) bool { return t.allReplicas(replicaDeleted) }
+	if skipped || slices.ContainsFunc(topics, complete) {
+		m.resumeDeletions()
+	}
 }
 
 // handleDeadReplicas skips the replicas that cannot be deleted now, or blocks the
@@ -225,18 +216,18 @@ func (m *Machine) others() []int32 {
 func (m *Machine) identified(e Identified) {
 	if b := m.brokers[e.Broker]; b != nil && b.epoch == e.Epoch {
 		b.ours = true
-		m.forgetDead(func() {})
+		m.forgetDead()
 	}
 }
 
 // forgetDead resumes the deletions that no longer need to wait for dead brokers.
-func (m *Machine) forgetDead(then func()) {
+func (m *Machine) forgetDead() {
 	for _, t := range m.queued {
 		if t.ineligible != "" && m.maySkip(t, t.replicasIn(replicaDeletionIneligible)) {
 			t.ineligible = ""
 		}
 	}
-	m.resumeDeletions(then)
+	m.resumeDeletions()
 }
 
 // whyNotSkip explains why a deletion cannot complete without dead brokers.
@@ -259,10 +250,9 @@ func brokersOf(replicas []replica) []int32 {
 }
 
 // replicaDeletionFailed postpones the deletions whose replicas could not be deleted.
-func (m *Machine) replicaDeletionFailed(replicas []replica, why string, then func()) {
+func (m *Machine) replicaDeletionFailed(replicas []replica, why string) {
 	replicas = filter(replicas, func(r replica) bool { return r.topic.deletion })
 	if len(replicas) == 0 {
-		then()
 		return
 	}
 	for _, r := range replicas {
@@ -277,7 +267,7 @@ func (m *Machine) replicaDeletionFailed(replicas []replica, why string, then fun
 		r.topic.ineligible = why
 		m.warn("topic deletion is blocked", "partition", r.String(), "broker", r.broker, "reason", why)
 	}
-	m.resumeDeletions(then)
+	m.resumeDeletions()
 }
 
 // handleStopReplicaResponse applies the deletion results of a StopReplica response.
@@ -303,7 +293,8 @@ func (m *Machine) handleStopReplicaResponse(b *broker, req *kmsg.StopReplicaRequ
 		}
 		p.replicaStates[b.id] = replicaDeleted
 	}
-	m.replicaDeletionFailed(failed, why, func() { m.resumeDeletions(func() {}) })
+	m.replicaDeletionFailed(failed, why)
+	m.resumeDeletions()
 }
 
 // deletedIn lists the partitions that a request asks to delete.
@@ -326,85 +317,83 @@ func deletedIn(req *kmsg.StopReplicaRequest) []wire.TopicPartition {
 
 // completeDeletions removes the znodes of topics whose replicas are all deleted: the
 // topic, its config and the deletion request.
-func (m *Machine) completeDeletions(topics []*topic, then func()) {
+func (m *Machine) completeDeletions(topics []*topic) {
 	units := missedDeletions(topics)
-	ends := make([]int, len(topics)) // index after a topic's last unit
+	topicUnits := make([]int, len(topics)) // index of the unit that deletes the topic znode
 	for i, t := range topics {
 		for _, p := range t.ordered() {
 			if p.led {
 				units = append(units, Unit{
-					{Kind: OpDelete, Path: znode.StatePath(t.name, p.id), Version: -1},
-					{Kind: OpDelete, Path: znode.PartitionPath(t.name, p.id), Version: -1}})
+					deleteOp(znode.StatePath(t.name, p.id)),
+					deleteOp(znode.PartitionPath(t.name, p.id))})
 			}
 		}
-		var last Unit
+		var topicUnit Unit
 		if t.hasParts {
-			last = append(last, Op{Kind: OpDelete, Path: znode.PartitionsPath(t.name), Version: -1})
+			topicUnit = append(topicUnit, deleteOp(znode.PartitionsPath(t.name)))
 		}
-		last = append(last, Op{Kind: OpDelete, Path: znode.TopicPath(t.name), Version: -1})
-		units = append(units, last,
-			Unit{{Kind: OpDelete, Path: znode.TopicConfig(t.name).Path(), Version: -1}},
-			Unit{{Kind: OpDelete, Path: znode.DeleteTopicPath(t.name), Version: -1}})
-		ends[i] = len(units)
+		topicUnit = append(topicUnit, deleteOp(znode.TopicPath(t.name)))
+		topicUnits[i] = len(units)
+		units = append(units,
+			topicUnit,
+			Unit{deleteOp(znode.TopicConfig(t.name).Path())},
+			Unit{deleteOp(znode.DeleteTopicPath(t.name))})
 	}
-	m.write(units, func(results []UnitResult) {
-		var again []string
-		for i, t := range topics {
-			m.forgetTopic(t)
-			if node := results[ends[i]-3]; node.Err == jute.OK {
-				m.changedTopicList()
-				m.info("topic deleted", "topic", t.name)
-			} else {
-				again = append(again, t.name)
-			}
+	results := m.write(units)
+
+	var failed []string
+	for i, t := range topics {
+		m.forgetTopic(t)
+		if results[topicUnits[i]].Err == jute.OK {
+			m.changedTopicList()
+			m.info("topic deleted", "topic", t.name)
+		} else {
+			failed = append(failed, t.name)
 		}
-		m.deleteEach(again, func() { m.trimReassignNode(then) })
-	})
+	}
+	// These may have znodes that the controller does not know of.
+	for _, name := range failed {
+		m.deleteTree(name)
+	}
+	m.trimReassignNode()
 }
 
 // deleteTree removes a topic's znodes recursively.
-func (m *Machine) deleteTree(name string, then func(ok bool)) {
-	m.collect([]string{znode.TopicPath(name)}, nil, func(paths []string) {
-		units := make([]Unit, 0, len(paths)+2)
-		for _, path := range slices.Backward(paths) {
-			units = append(units, Unit{{Kind: OpDelete, Path: path, Version: -1}})
-		}
-		units = append(units,
-			Unit{{Kind: OpDelete, Path: znode.TopicConfig(name).Path(), Version: -1}},
-			Unit{{Kind: OpDelete, Path: znode.DeleteTopicPath(name), Version: -1}})
-		m.write(units, func(results []UnitResult) {
-			ok := !slices.ContainsFunc(results, func(r UnitResult) bool { return !done(r) })
-			if ok {
-				m.info("topic deleted", "topic", name)
-			} else {
-				m.warn("deleting some znodes of a topic failed", "topic", name)
-			}
-			then(ok)
-		})
-	})
-}
-
-// collect lists paths and everything below, parents first.
-func (m *Machine) collect(level, found []string, then func([]string)) {
-	if len(level) == 0 {
-		then(found)
+func (m *Machine) deleteTree(name string) {
+	delete(m.unreadable, name)
+	paths := m.listTree(znode.TopicPath(name))
+	units := make([]Unit, 0, len(paths)+2)
+	for _, path := range slices.Backward(paths) { // only a znode without children can be deleted
+		units = append(units, Unit{deleteOp(path)})
+	}
+	units = append(units,
+		Unit{deleteOp(znode.TopicConfig(name).Path())},
+		Unit{deleteOp(znode.DeleteTopicPath(name))})
+	results := m.write(units)
+	if slices.ContainsFunc(results, deleteFailed) {
+		m.warn("deleting some znodes of a topic failed", "topic", name)
 		return
 	}
-	reads := make([]Read, len(level))
-	for i, path := range level {
-		reads[i] = Read{Kind: ReadChildren, Path: path}
-	}
-	m.read(reads, func(results []ReadResult) {
-		var below []string
+	m.info("topic deleted", "topic", name)
+}
+
+// listTree lists a znode and everything below it, parents first, in one round trip per level.
+func (m *Machine) listTree(root string) (paths []string) {
+	level := []Read{{Kind: ReadChildren, Path: root}}
+	for len(level) > 0 {
+		var below []Read
+		results := m.read(level)
 		for i, r := range results {
 			if r.Err != jute.OK {
 				continue
 			}
-			found = append(found, level[i])
+			path := level[i].Path
+			paths = append(paths, path)
 			for _, child := range r.Children {
-				below = append(below, level[i]+"/"+child)
+				below = append(below, Read{Kind: ReadChildren, Path: path + "/" + child})
 			}
 		}
-		m.collect(below, found, then)
-	})
+		level = below
+	}
+	return paths
 }

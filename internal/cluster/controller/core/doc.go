@@ -4,13 +4,16 @@
 // effects: ZooKeeper reads and fenced writes, requests to brokers, and replies to
 // callers.
 //
-// It has no I/O, clock, lock or goroutine. The same events in the same order produce
+// It has no I/O, clock, lock or concurrency. The same events in the same order produce
 // the same effects, byte for byte. It logs and skips each invalid znode that another
 // client wrote, and continues with the rest.
 //
-// Each event is handled to completion before the next begins. A handler that must wait
-// for ZooKeeper registers a continuation under a tag. Events that arrive meanwhile are
-// queued in order; only read and write results bypass the queue.
+// Each event is handled to completion before the next begins. Handlers are sequential
+// code, which Machine.handle dispatches. They run in a coroutine: Machine.read and
+// Machine.write emit an effect and suspend the handler, Step returns, and the Step that
+// brings the results resumes it. Other events are queued meanwhile, so only the time and
+// the failure detector's verdict (HealthChanged) can change while a handler waits.
+// docs/internals/controller.md follows a failover through the code.
 //
 // Invariants:
 //  1. The leader and ISR in memory are those of the last write or read of the
@@ -38,6 +41,9 @@
 //     replicas are back that were in sync and have only rebooted (see majority.go).
 //  13. A replica that is marked absent has never been told of a leader. So it holds no
 //     records, and no election awaits it (see absent.go).
+//  14. No handler outlives its term: the end of the term unwinds it where it waits. So a
+//     handler must not recover, or defer a change of the machine. An idle or stopped
+//     machine has no coroutine (see coroutine.go).
 //
 // # Electing the most complete log
 //

@@ -11,33 +11,28 @@ import (
 // preferredElection handles /admin/preferred_replica_election. Deleting the znode
 // after its elections fires the watch, which is then set again.
 func (m *Machine) preferredElection() {
-	reads := []Read{
-		{Kind: ReadExists, Path: znode.PreferredElection, Watch: true},
-		{Kind: ReadData, Path: znode.PreferredElection},
+	m.refreshTopics() // the request may name a new topic
+	node := m.readAdminRequest(znode.PreferredElection)
+	if node.Err != jute.OK {
+		return
 	}
-	m.read(reads, func(r []ReadResult) {
-		if r[1].Err != jute.OK {
-			return
-		}
-		list, err := znode.DecodePreferredElection(r[1].Data)
-		if err != nil {
-			m.warn("deleting a malformed znode", "path", znode.PreferredElection, "err", err)
-		}
-		m.electRequested(list, electPreferred, func(outcomes []PartitionResult) {
-			failed := filter(outcomes, func(a PartitionResult) bool {
-				return a.Code != wire.None && a.Code != wire.ElectionNotNeeded
-			})
-			if len(failed) > 0 {
-				m.warn("preferred leader elections failed", "path", znode.PreferredElection, "failed", len(failed), "requested", len(list),
-					"example", failed[0].TopicPartition.String(), "reason", failed[0].Message)
-			}
-			m.write([]Unit{{{Kind: OpDelete, Path: znode.PreferredElection, Version: -1}}}, func([]UnitResult) {})
-		})
+	list, err := znode.DecodePreferredElection(node.Data)
+	if err != nil {
+		m.warn("deleting a malformed znode", "path", znode.PreferredElection, "err", err)
+	}
+	outcomes := m.electRequested(list, electPreferred)
+	failed := filter(outcomes, func(a PartitionResult) bool {
+		return a.Code != wire.None && a.Code != wire.ElectionNotNeeded
 	})
+	if len(failed) > 0 {
+		m.warn("preferred leader elections failed", "path", znode.PreferredElection, "failed", len(failed), "requested", len(list),
+			"example", failed[0].TopicPartition.String(), "reason", failed[0].Message)
+	}
+	m.writeOne(deleteOp(znode.PreferredElection))
 }
 
 // electLeaders handles ElectLeaders.
-func (m *Machine) electLeaders(call uint64, r ElectLeaders) {
+func (m *Machine) electLeaders(r ElectLeaders) []PartitionResult {
 	parts, s := r.Partitions, electPreferred
 	if r.Unclean {
 		s = electUnclean
@@ -47,12 +42,12 @@ func (m *Machine) electLeaders(call uint64, r ElectLeaders) {
 			parts = append(parts, p.tp())
 		}
 	}
-	m.electRequested(parts, s, func(outcomes []PartitionResult) { m.reply(call, outcomes) })
+	return m.electRequested(parts, s)
 }
 
 // electRequested runs the elections that are possible and needed, and returns one
 // result per distinct partition, in order.
-func (m *Machine) electRequested(wanted []wire.TopicPartition, s strategy, then func([]PartitionResult)) {
+func (m *Machine) electRequested(wanted []wire.TopicPartition, s strategy) []PartitionResult {
 	var outcomes []PartitionResult
 	index := map[*partition]int{}
 	seen := map[wire.TopicPartition]bool{}
@@ -69,18 +64,17 @@ func (m *Machine) electRequested(wanted []wire.TopicPartition, s strategy, then 
 		index[p] = len(outcomes)
 		outcomes = append(outcomes, PartitionResult{TopicPartition: tp})
 	}
-	m.partitionsOnline(inOrder(index), s, func(elected []*partition) {
-		code := wire.PreferredLeaderNotAvailable
-		if s == electUnclean {
-			code = wire.EligibleLeadersNotAvailable
+	elected := m.partitionsOnline(inOrder(index), s)
+	code := wire.PreferredLeaderNotAvailable
+	if s == electUnclean {
+		code = wire.EligibleLeadersNotAvailable
+	}
+	for p, i := range index {
+		if !slices.Contains(elected, p) {
+			outcomes[i].Rejection = Rejection{code, "No leader could be elected: " + p.electionFailure}
 		}
-		for p, i := range index {
-			if !slices.Contains(elected, p) {
-				outcomes[i].Rejection = Rejection{code, "No leader could be elected: " + p.electionFailure}
-			}
-		}
-		then(outcomes)
-	})
+	}
+	return outcomes
 }
 
 func (m *Machine) validateElection(p *partition, s strategy) Rejection {
@@ -133,5 +127,5 @@ func (m *Machine) rebalance() {
 	if len(parts) > 0 {
 		m.info("rebalancing leaders to preferred replicas", "partitions", len(parts))
 	}
-	m.partitionsOnline(parts, electPreferred, func([]*partition) {})
+	m.partitionsOnline(parts, electPreferred)
 }

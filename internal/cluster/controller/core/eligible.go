@@ -90,9 +90,8 @@ func (m *Machine) firstEligible(p *partition, candidates []int32) int32 {
 
 // readMinISRs reads the overrides of min.insync.replicas that are not known yet. One that is
 // unreadable or invalid counts as absent.
-func (m *Machine) readMinISRs(parts []*partition, then func()) {
+func (m *Machine) readMinISRs(parts []*partition) {
 	if !m.eligibility.Reaches(m.epoch) {
-		then()
 		return
 	}
 	unknown := filter(parts, func(p *partition) bool { return !p.topic.minISRKnown && len(p.replicas) > 1 })
@@ -101,22 +100,20 @@ func (m *Machine) readMinISRs(parts []*partition, then func()) {
 	for i, t := range topics {
 		reads[i] = Read{Kind: ReadData, Path: znode.TopicConfig(t.name).Path()}
 	}
-	m.read(reads, func(results []ReadResult) {
-		for i, r := range results {
-			overrides, _ := znode.DecodeConfig(r.Data)
-			value, err := strconv.ParseInt(strings.TrimSpace(overrides["min.insync.replicas"]), 10, 32)
-			if err != nil {
-				value = 0
-			}
-			topics[i].minISR, topics[i].minISRKnown = int32(value), true
+	results := m.read(reads)
+	for i, r := range results {
+		overrides, _ := znode.DecodeConfig(r.Data)
+		value, err := strconv.ParseInt(strings.TrimSpace(overrides["min.insync.replicas"]), 10, 32)
+		if err != nil {
+			value = 0
 		}
-		then()
-	})
+		topics[i].minISR, topics[i].minISRKnown = int32(value), true
+	}
 }
 
-// reviewEligible ends the eligibility that a changed setting or registration has voided. then
-// receives the partitions that were written.
-func (m *Machine) reviewEligible(parts []*partition, then func(changed []*partition)) {
+// reviewEligible ends the eligibility that a changed setting or registration has voided. It
+// returns the partitions that were written.
+func (m *Machine) reviewEligible(parts []*partition) (changed []*partition) {
 	stored := func(p *partition) []int32 { return m.eligibility.Eligible(p.lead, m.epoch) }
 	review := func(p *partition) (znode.PartitionState, string) {
 		s := p.lead
@@ -128,22 +125,18 @@ func (m *Machine) reviewEligible(parts []*partition, then func(changed []*partit
 		s.LeaderEpoch++
 		return s, "eligibility has ended"
 	}
-	m.beginEligibility(func() {
-		m.updateStates(filter(parts, func(p *partition) bool { return len(stored(p)) > 0 && !m.doomed(p.topic) }), review, then)
-	})
+	m.beginEligibility()
+	parts = filter(parts, func(p *partition) bool { return len(stored(p)) > 0 && !m.doomed(p.topic) })
+	return m.updateStates(parts, review)
 }
 
 // announceEligible is reviewEligible once the brokers are connected.
-func (m *Machine) announceEligible(parts []*partition, then func()) {
-	m.reviewEligible(parts, func(changed []*partition) {
-		for _, p := range changed {
-			m.addLeaderAndISR(m.onlineReplicas(p), p, false)
-		}
-		if len(changed) > 0 {
-			m.flush()
-		}
-		then()
-	})
+func (m *Machine) announceEligible(parts []*partition) {
+	changed := m.reviewEligible(parts)
+	m.addLeaderAndISRForOnline(changed...)
+	if len(changed) > 0 {
+		m.flush()
+	}
 }
 
 // eligibleOn returns the partitions of brokers whose states list eligible replicas.
@@ -161,22 +154,26 @@ func (m *Machine) eligibleOn(ids ...int32) []*partition {
 
 // beginEligibility starts a new znode.Eligibility if the election did not extend one, and a
 // cluster of several brokers has a use for it.
-func (m *Machine) beginEligibility(then func()) {
+func (m *Machine) beginEligibility() {
+	if m.eligibility.Reaches(m.epoch) || m.lowISR() {
+		return
+	}
 	used := slices.ContainsFunc(m.brokerIDs(), func(id int32) bool { return m.brokers[id].info.MinISR > 0 })
-	if m.eligibility.Reaches(m.epoch) || m.lowISR() || len(m.brokers) < 2 || !used {
-		then()
+	if len(m.brokers) < 2 || !used {
 		return
 	}
 	run := znode.Eligibility{FirstEpoch: m.epoch, LastEpoch: m.epoch}
-	set := Op{Kind: OpSet, Path: znode.EligibilityPath, Data: run.Encode(), Version: -1}
-	m.write([]Unit{{{Kind: OpCreate, Path: znode.EligibilityPath}}, {set}}, func(results []UnitResult) {
-		if results[1].Err == jute.OK {
-			m.eligibility = run
-		} else {
-			m.warn("znode write failed", "path", znode.EligibilityPath, "err", results[1].Err)
-		}
-		then()
+	// The znode may exist already, so its creation is a unit of its own, which may fail.
+	const create, set = 0, 1
+	results := m.write([]Unit{
+		create: {{Kind: OpCreate, Path: znode.EligibilityPath}},
+		set:    {{Kind: OpSet, Path: znode.EligibilityPath, Data: run.Encode(), Version: -1}},
 	})
+	if err := results[set].Err; err != jute.OK {
+		m.warn("znode write failed", "path", znode.EligibilityPath, "err", err)
+		return
+	}
+	m.eligibility = run
 }
 
 // leaderMinISR returns the value that a leader sent with an ISR change, or 0.

@@ -11,51 +11,108 @@ import (
 // failover begins a term: it loads and watches the cluster, and initializes the state
 // of every replica and partition (KafkaController.onControllerFailover).
 func (m *Machine) failover(epoch int32) {
+	m.beginTerm(epoch)
+
+	// Load the cluster. The reads set the watches, so any later change becomes an event.
+	roots := m.readRoots()
+	m.eligibility = znode.DecodeEligibility(roots.eligibility.Data)
+	m.list.version = roots.topics.Stat.Cversion
+	m.queueAdminRequests(roots)
+	featureUpdate := m.featureUnits(roots.features)
+	m.brokers = m.readBrokers(roots.brokers.Children)
+	m.loadTopics(roots.topics.Children)
+
+	// Correct ZooKeeper before any broker hears of this term. A broker that has restarted as
+	// Kafka or an older release must not be told to lead while replicas are still eligible.
+	results := m.write(slices.Concat(featureUpdate, roots.notificationDeletes()))
+	m.checkFeature(results)
+	m.reviewEligible(m.eligibleOn(m.brokerIDs()...))
+	m.renewAbsent()
+
+	// Send the brokers everything: the previous controller may have written more than it sent.
+	online, offline, unassigned := m.initReplicaStates()
+	m.connectBrokers(len(online) > 0)
+	m.queueDeletions(roots.deletions.Children) // first, so that the metadata shows them as deleted
+	// A broker that has just started takes its first partitions for all that exist, so these
+	// include the ones without a live replica.
+	m.broadcastMetadata(m.partitionsWithState()...)
+	m.replicasOnline(online)
+
+	// Replace the brokers that failed while no controller ran, such as the previous controller.
+	m.removeFromISRs(offline, unassigned)
+	m.initPartitionStates()
+	m.fenceUnverified(m.brokerIDs())
+	m.electLeaderless(m.leaderlessPartitions())
+
+	// Continue the previous controller's work. A reassignment needs a leader, so this comes last.
+	m.resumeReassignments(inOrder(m.reassigning))
+	m.resumeDeletions()
+
+	m.info("controller failover completed", "epoch", m.epoch, "brokers", m.brokerIDs(), "topics", len(m.topics), "offline_partitions", len(m.leaderless))
+	if m.cfg.AutoRebalance {
+		m.emit(Alarm{m.now.Add(firstRebalance)})
+	}
+}
+
+// beginTerm empties the machine, except for the events that arrived after Elected.
+func (m *Machine) beginTerm(epoch int32) {
 	queue := m.queue
 	m.reset()
 	m.queue = queue
-	m.active, m.epoch = true, epoch
-	reads := []Read{
-		{Kind: ReadData, Path: znode.FeaturePath},
-		{Kind: ReadChildren, Path: znode.BrokerIDs, Watch: true},
-		{Kind: ReadChildren, Path: znode.Topics, Watch: true},
-		{Kind: ReadChildren, Path: znode.DeleteTopics, Watch: true},
-		{Kind: ReadChildren, Path: znode.LogDirEvents, Watch: true},
-		{Kind: ReadChildren, Path: znode.ISRChanges, Watch: true},
-		{Kind: ReadExists, Path: znode.PreferredElection, Watch: true},
-		{Kind: ReadExists, Path: znode.ReassignPartitions, Watch: true},
-		{Kind: ReadData, Path: znode.EligibilityPath},
-	}
-	m.read(reads, func(r []ReadResult) {
-		m.eligibility = znode.DecodeEligibility(r[8].Data)
-		// Admin requests made while no controller ran are handled as new.
-		if r[6].Err == jute.OK {
-			m.queue = append(m.queue, Changed{znode.PreferredElection})
-		}
-		if r[7].Err == jute.OK {
-			m.queue = append(m.queue, Changed{znode.ReassignPartitions})
-		}
-		m.list.version = r[2].Stat.Cversion
-		units := m.featureUnits(r[0])
-		for _, name := range r[4].Children {
-			units = append(units, Unit{{Kind: OpDelete, Path: znode.LogDirEvents + "/" + name, Version: -1}})
-		}
-		for _, name := range r[5].Children {
-			units = append(units, Unit{{Kind: OpDelete, Path: znode.ISRChanges + "/" + name, Version: -1}})
-		}
-		m.readBrokers(r[1].Children, func(found map[int32]*broker) {
-			m.brokers = found
-			m.loadTopics(r[2].Children, func([]*topic) {
-				m.write(units, func(results []UnitResult) {
-					m.checkFeature(results)
-					// Before a leader that has restarted as Kafka or an older release is told to lead.
-					m.reviewEligible(m.eligibleOn(m.brokerIDs()...), func([]*partition) {
-						m.renewAbsent(func() { m.begin(r[3].Children) })
-					})
-				})
-			})
-		})
+	m.active = true
+	m.epoch = epoch
+}
+
+// rootZnodes are the znodes with fixed paths, from which a new controller finds all others.
+type rootZnodes struct {
+	features          ReadResult
+	brokers           ReadResult
+	topics            ReadResult
+	deletions         ReadResult
+	logDirEvents      ReadResult
+	isrChanges        ReadResult
+	preferredElection ReadResult
+	reassignments     ReadResult
+	eligibility       ReadResult
+}
+
+func (m *Machine) readRoots() *rootZnodes {
+	var r rootZnodes
+	m.readInto([]namedRead{
+		{&r.features, Read{Kind: ReadData, Path: znode.FeaturePath}},
+		{&r.brokers, Read{Kind: ReadChildren, Path: znode.BrokerIDs, Watch: true}},
+		{&r.topics, Read{Kind: ReadChildren, Path: znode.Topics, Watch: true}},
+		{&r.deletions, Read{Kind: ReadChildren, Path: znode.DeleteTopics, Watch: true}},
+		{&r.logDirEvents, Read{Kind: ReadChildren, Path: znode.LogDirEvents, Watch: true}},
+		{&r.isrChanges, Read{Kind: ReadChildren, Path: znode.ISRChanges, Watch: true}},
+		{&r.preferredElection, Read{Kind: ReadExists, Path: znode.PreferredElection, Watch: true}},
+		{&r.reassignments, Read{Kind: ReadExists, Path: znode.ReassignPartitions, Watch: true}},
+		{&r.eligibility, Read{Kind: ReadData, Path: znode.EligibilityPath}},
 	})
+	return &r
+}
+
+// queueAdminRequests treats the requests that were made while no controller ran as new, because
+// no watch will fire for them.
+func (m *Machine) queueAdminRequests(roots *rootZnodes) {
+	if roots.preferredElection.Err == jute.OK {
+		m.queue = append(m.queue, Changed{znode.PreferredElection})
+	}
+	if roots.reassignments.Err == jute.OK {
+		m.queue = append(m.queue, Changed{znode.ReassignPartitions})
+	}
+}
+
+// notificationDeletes returns the writes that discard the pending notifications unread. A failover
+// reads every ISR anyway, and the responses to its LeaderAndIsr show every failed log directory.
+func (r *rootZnodes) notificationDeletes() (units []Unit) {
+	for _, name := range r.logDirEvents.Children {
+		units = append(units, Unit{deleteOp(znode.LogDirEvents + "/" + name)})
+	}
+	for _, name := range r.isrChanges.Children {
+		units = append(units, Unit{deleteOp(znode.ISRChanges + "/" + name)})
+	}
+	return units
 }
 
 // featureUnits returns the write, if any, that makes /feature match the inter-broker
@@ -83,19 +140,19 @@ func (m *Machine) featureUnits(r ReadResult) []Unit {
 	return []Unit{{{Kind: OpSet, Path: znode.FeaturePath, Data: want.Encode(), Version: r.Stat.Version}}}
 }
 
+// checkFeature logs a failure of the first write, which is that of /feature if there is one.
 func (m *Machine) checkFeature(results []UnitResult) {
-	if len(results) > 0 && results[0].Err != jute.OK && results[0].Err != jute.ErrNoNode {
-		m.warn("znode write failed", "path", znode.FeaturePath, "err", results[0].Err)
+	if len(results) == 0 {
+		return
+	}
+	if err := results[0].Err; err != jute.OK && err != jute.ErrNoNode {
+		m.warn("znode write failed", "path", znode.FeaturePath, "err", err)
 	}
 }
 
-// begin initializes replica and partition states and resumes pending work. deletions
-// are the children of /admin/delete_topics.
-func (m *Machine) begin(deletions []string) {
-	for _, id := range m.brokerIDs() {
-		m.connect(m.brokers[id])
-	}
-	var online, offline, unassigned []replica
+// initReplicaStates sets the state of every assigned replica by whether its broker is live
+// (ReplicaStateMachine.initializeReplicaState). unassigned are in an ISR but not in its assignment.
+func (m *Machine) initReplicaStates() (online, offline, unassigned []replica) {
 	for _, p := range m.allPartitions() {
 		// The previous controller failed while it cancelled a reassignment. Nothing else
 		// would remove these from the ISR, where they can outlast all real members.
@@ -112,48 +169,46 @@ func (m *Machine) begin(deletions []string) {
 			}
 		}
 	}
+	return online, offline, unassigned
+}
+
+// connectBrokers connects to the live brokers, and tells them of each other.
+func (m *Machine) connectBrokers(haveReplicas bool) {
+	for _, id := range m.brokerIDs() {
+		m.connect(m.brokers[id])
+	}
 	// Followers find their leaders' addresses in the metadata, so the broker list goes
 	// first. A single broker needs none, and serves clients as soon as it has metadata, so
 	// it receives the list together with its topics.
 	m.addMetadata(m.brokerIDs())
-	if len(m.brokers) > 1 || len(online) == 0 {
+	if len(m.brokers) > 1 || !haveReplicas {
 		m.flush()
 	}
-	m.queueDeletions(deletions, func() {
-		// A broker that has just started takes its first partitions for all that exist, so these
-		// include the ones without a live replica.
-		m.broadcastMetadata(filter(m.allPartitions(), func(p *partition) bool { return p.led })...)
-		m.replicasOnline(online)
-		for _, r := range unassigned {
-			r.replicaStates[r.broker] = replicaOnline
-		}
-		m.replicasOffline(slices.Concat(unassigned, offline), func() {
-			for _, r := range unassigned {
-				delete(r.replicaStates, r.broker)
-			}
-			for _, p := range m.allPartitions() {
-				switch {
-				case !p.led:
-					m.setPartitionState(p, partitionNew)
-				case m.online(p.lead.Leader, p):
-					m.setPartitionState(p, partitionOnline)
-				default:
-					m.setPartitionState(p, partitionOffline)
-				}
-			}
-			m.admit(m.brokerIDs(), func() {
-				m.resumeReassignments(func(*partition) bool { return true }, func() {
-					m.resumeDeletions(m.ready)
-				})
-			})
-		})
-	})
 }
 
-// ready ends the failover.
-func (m *Machine) ready() {
-	m.info("controller failover completed", "epoch", m.epoch, "brokers", m.brokerIDs(), "topics", len(m.topics), "offline_partitions", len(m.leaderless))
-	if m.cfg.AutoRebalance {
-		m.emit(Alarm{m.now.Add(firstRebalance)})
+// removeFromISRs takes the replicas that initReplicaStates has found unusable offline.
+func (m *Machine) removeFromISRs(offline, unassigned []replica) {
+	// Only a replica that has a state can go offline, so the unassigned get one meanwhile.
+	for _, r := range unassigned {
+		r.replicaStates[r.broker] = replicaOnline
+	}
+	m.replicasOffline(slices.Concat(unassigned, offline))
+	for _, r := range unassigned {
+		delete(r.replicaStates, r.broker)
+	}
+}
+
+// initPartitionStates finds the partitions that need a leader
+// (PartitionStateMachine.initializePartitionState).
+func (m *Machine) initPartitionStates() {
+	for _, p := range m.allPartitions() {
+		switch {
+		case !p.led:
+			m.setPartitionState(p, partitionNew)
+		case m.online(p.lead.Leader, p):
+			m.setPartitionState(p, partitionOnline)
+		default:
+			m.setPartitionState(p, partitionOffline)
+		}
 	}
 }

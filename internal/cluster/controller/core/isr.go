@@ -14,81 +14,77 @@ import (
 // (inter-broker protocol below 2.7-IV2): it rereads those states, updates all brokers,
 // and deletes the notifications.
 func (m *Machine) isrNotified() {
-	m.readNotifications(znode.ISRChanges, func(r []ReadResult, drop []Unit) {
-		parts := map[*partition]struct{}{}
-		for _, note := range r {
-			if note.Err != jute.OK {
-				continue
-			}
-			list, err := znode.DecodeISRChange(note.Data)
-			if err != nil {
-				m.warn("deleting a malformed notification", "path", znode.ISRChanges, "err", err)
-			}
-			for _, tp := range list {
-				if p := m.partition(tp); p != nil {
-					parts[p] = struct{}{}
-				}
+	notes, drop := m.readNotifications(znode.ISRChanges)
+	if len(notes) == 0 {
+		return // deleting the previous ones has fired the watch
+	}
+	epochsBefore := map[*partition]int32{}
+	for _, note := range notes {
+		if note.Err != jute.OK {
+			continue
+		}
+		list, err := znode.DecodeISRChange(note.Data)
+		if err != nil {
+			m.warn("deleting a malformed notification", "path", znode.ISRChanges, "err", err)
+		}
+		for _, tp := range list {
+			if p := m.partition(tp); p != nil {
+				epochsBefore[p] = p.lead.LeaderEpoch
 			}
 		}
-		list := inOrder(parts)
-		epochs := make([]int32, len(list))
-		for i, p := range list {
-			epochs[i] = p.lead.LeaderEpoch
+	}
+	parts := inOrder(epochsBefore)
+	m.readStates(parts)
+	for _, p := range parts {
+		// A broker raises the leader epoch to pass that of a tiered topic's catalog.
+		raised := p.lead.LeaderEpoch > epochsBefore[p]
+		if raised && !m.lowISR() && !p.topic.deletion {
+			m.addLeaderAndISRForOnline(p)
 		}
-		m.readStates(list, func([]bool) {
-			for i, p := range list {
-				if p.lead.LeaderEpoch > epochs[i] && !m.lowISR() && !p.topic.deletion { // raised to pass a tiered catalog's
-					m.addLeaderAndISR(m.onlineReplicas(p), p, false)
-				}
-			}
-			m.broadcastMetadata(list...)
-			m.flush()
-			m.write(drop, func([]UnitResult) {})
-		})
-	})
+	}
+	m.broadcastMetadata(parts...)
+	m.flush()
+	m.write(drop)
 }
 
 // readNotifications reads and watches the children of a notification znode. drop holds
 // the writes that delete them.
-func (m *Machine) readNotifications(parent string, then func(notes []ReadResult, drop []Unit)) {
-	m.read([]Read{{Kind: ReadChildren, Path: parent, Watch: true}}, func(r []ReadResult) {
-		var reads []Read
-		var drop []Unit
-		for _, name := range slices.Sorted(slices.Values(r[0].Children)) {
-			path := parent + "/" + name
-			reads = append(reads, Read{Kind: ReadData, Path: path})
-			drop = append(drop, Unit{{Kind: OpDelete, Path: path, Version: -1}})
-		}
-		if len(reads) == 0 {
-			return
-		}
-		m.read(reads, func(notes []ReadResult) { then(notes, drop) })
-	})
+func (m *Machine) readNotifications(parent string) (notes []ReadResult, drop []Unit) {
+	list := m.readOne(Read{Kind: ReadChildren, Path: parent, Watch: true})
+	var reads []Read
+	for _, name := range slices.Sorted(slices.Values(list.Children)) {
+		path := parent + "/" + name
+		reads = append(reads, Read{Kind: ReadData, Path: path})
+		drop = append(drop, Unit{deleteOp(path)})
+	}
+	return m.read(reads), drop
 }
 
 // logDirsFailed handles log directory failure notifications. Each such broker gets a
 // LeaderAndIsr for all its replicas, and its response shows which are offline
 // (KIP-112).
 func (m *Machine) logDirsFailed() {
-	m.readNotifications(znode.LogDirEvents, func(r []ReadResult, drop []Unit) {
-		ids := map[int32]bool{}
-		for _, note := range r {
-			if note.Err != jute.OK {
-				continue
-			}
-			id, err := znode.DecodeLogDirEvent(note.Data)
-			if err != nil {
-				m.warn("deleting a malformed notification", "path", znode.LogDirEvents, "err", err)
-				continue
-			}
-			if m.brokers[id] != nil {
-				ids[id] = true
-			}
+	notes, drop := m.readNotifications(znode.LogDirEvents)
+	if len(notes) == 0 {
+		return // deleting the previous ones has fired the watch
+	}
+	ids := map[int32]bool{}
+	for _, note := range notes {
+		if note.Err != jute.OK {
+			continue
 		}
-		m.write(drop, func([]UnitResult) {
-			m.replicasOnline(filter(m.replicasOn(sortedKeys(ids)), func(r replica) bool { return !r.topic.deletion }))
-		})
-	})
+		id, err := znode.DecodeLogDirEvent(note.Data)
+		if err != nil {
+			m.warn("deleting a malformed notification", "path", znode.LogDirEvents, "err", err)
+			continue
+		}
+		if m.brokers[id] != nil {
+			ids[id] = true
+		}
+	}
+	m.write(drop)
+	replicas := m.replicasOn(sortedKeys(ids))
+	m.replicasOnline(filter(replicas, func(r replica) bool { return !r.topic.deletion }))
 }
 
 // alteration is one partition of an AlterPartition request.
@@ -129,20 +125,19 @@ func (m *Machine) alterPartition(call uint64, req *kmsg.AlterPartitionRequest) {
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	m.writeAlterations(alterations, func(changed []*partition) {
-		for _, a := range alterations {
-			m.fillAlteration(&resp.Topics[a.topic].Partitions[a.position], a)
-		}
-		if len(changed) > 0 {
-			m.broadcastMetadata(changed...)
-			m.flush()
-		}
-		if req.Version == 0 {
-			promoteRetriableError(resp, alterations)
-		}
-		m.reply(call, resp)
-		m.announceAssignments(staleAssignments(alterations))
-	})
+	changed := m.writeAlterations(alterations)
+	for _, a := range alterations {
+		m.fillAlteration(&resp.Topics[a.topic].Partitions[a.position], a)
+	}
+	if len(changed) > 0 {
+		m.broadcastMetadata(changed...)
+		m.flush()
+	}
+	if req.Version == 0 {
+		promoteRetriableError(resp, alterations)
+	}
+	m.reply(call, resp)
+	m.announceAssignments(staleAssignments(alterations))
 }
 
 // staleAssignments returns the partitions whose leader proposed a broker that is no replica.
@@ -234,7 +229,7 @@ func (m *Machine) validateAlteration(p *partition, a *alteration, version int16,
 // writeAlterations writes the accepted changes, each conditional on the version that
 // the leader knows. It never retries: a leader with a stale version must get the
 // error.
-func (m *Machine) writeAlterations(list []*alteration, then func(changed []*partition)) {
+func (m *Machine) writeAlterations(list []*alteration) (changed []*partition) {
 	var units []Unit
 	var needed []*alteration
 	for _, a := range list {
@@ -244,37 +239,35 @@ func (m *Machine) writeAlterations(list []*alteration, then func(changed []*part
 			units = append(units, Unit{{Kind: OpSet, Path: znode.StatePath(a.part.topic.name, a.part.id), Data: a.want.Encode(), Version: a.version}})
 		}
 	}
-	m.write(units, func(results []UnitResult) {
-		var changed, stale []*partition
-		for i, r := range results {
-			a := needed[i]
-			switch {
-			case r.Err == jute.OK:
-				cause := "a follower caught up"
-				if !subset(a.part.lead.ISR, a.want.ISR) {
-					cause = "a follower lagged for replica.lag.time.max.ms"
-				}
-				m.logChange(a.part, a.want, cause)
-				m.setState(a.part, a.want, r.Version)
-				a.code = wire.None
-				changed = append(changed, a.part)
-			case r.Err == jute.ErrBadVersion:
-				a.code = wire.InvalidUpdateVersion
-				stale = append(stale, a.part)
-			default:
-				a.code = wire.UnknownServerError
+	results := m.write(units)
+	var stale []*partition
+	for i, r := range results {
+		a := needed[i]
+		switch {
+		case r.Err == jute.OK:
+			cause := "a follower caught up"
+			if !subset(a.part.lead.ISR, a.want.ISR) {
+				cause = "a follower lagged for replica.lag.time.max.ms"
 			}
+			m.logChange(a.part, a.want, cause)
+			m.setState(a.part, a.want, r.Version)
+			a.code = wire.None
+			changed = append(changed, a.part)
+		case r.Err == jute.ErrBadVersion:
+			a.code = wire.InvalidUpdateVersion
+			stale = append(stale, a.part)
+		default:
+			a.code = wire.UnknownServerError
 		}
-		m.readStates(stale, func([]bool) {
-			for _, a := range needed {
-				if a.code == wire.InvalidUpdateVersion && sameState(a.part.lead, a.want) {
-					a.code = wire.None // our own write, whose response was lost
-					changed = append(changed, a.part)
-				}
-			}
-			then(changed)
-		})
-	})
+	}
+	m.readStates(stale)
+	for _, a := range needed {
+		if a.code == wire.InvalidUpdateVersion && sameState(a.part.lead, a.want) {
+			a.code = wire.None // our own write, whose response was lost
+			changed = append(changed, a.part)
+		}
+	}
+	return changed
 }
 
 func (m *Machine) fillAlteration(out *kmsg.AlterPartitionResponseTopicPartition, a *alteration) {

@@ -11,38 +11,38 @@ import (
 
 // loadTopics reads and watches topic znodes, reads their partition states, and adds
 // the valid topics to the cluster, assigning missing topic ids.
-func (m *Machine) loadTopics(names []string, then func(loaded []*topic)) {
+func (m *Machine) loadTopics(names []string) (loaded []*topic) {
 	names = filter(slices.Sorted(slices.Values(names)), m.legalTopic)
-	reads := make([]Read, 0, 2*len(names))
-	for _, name := range names {
+	nodes := make([]struct{ topic, partitions ReadResult }, len(names))
+	reads := make([]namedRead, 0, 2*len(names))
+	for i, name := range names {
 		reads = append(reads,
-			Read{Kind: ReadData, Path: znode.TopicPath(name), Watch: true},
-			Read{Kind: ReadChildren, Path: znode.PartitionsPath(name)})
+			namedRead{&nodes[i].topic, Read{Kind: ReadData, Path: znode.TopicPath(name), Watch: true}},
+			namedRead{&nodes[i].partitions, Read{Kind: ReadChildren, Path: znode.PartitionsPath(name)}})
 	}
-	m.read(reads, func(r []ReadResult) {
-		var loaded, grown []*topic
-		var states []*partition
-		for i, name := range names {
-			t, reverted := m.loadTopic(name, r[2*i], r[2*i+1])
-			if t == nil {
-				continue
-			}
-			loaded = append(loaded, t)
-			if reverted {
-				grown = append(grown, t)
-			}
-			for _, p := range t.ordered() {
-				if p.hasNode {
-					states = append(states, p)
-				}
+	m.readInto(reads)
+
+	var toRewrite []*topic
+	var withNode []*partition
+	for i, name := range names {
+		t, reverted := m.loadTopic(name, nodes[i].topic, nodes[i].partitions)
+		if t == nil {
+			continue
+		}
+		loaded = append(loaded, t)
+		if reverted {
+			toRewrite = append(toRewrite, t)
+		}
+		for _, p := range t.ordered() {
+			if p.hasNode {
+				withNode = append(withNode, p)
 			}
 		}
-		m.readStates(states, func([]bool) {
-			m.assignTopicIDs(loaded, 0, func() {
-				m.writeTopics(grown, func(map[*topic]bool) { then(loaded) })
-			})
-		})
-	})
+	}
+	m.readStates(withNode)
+	m.assignTopicIDs(loaded)
+	m.writeTopics(toRewrite)
+	return loaded
 }
 
 // loadTopic adds one topic from its znode, or returns nil if that is unreadable. If
@@ -60,7 +60,8 @@ func (m *Machine) loadTopic(name string, node, partitions ReadResult) (t *topic,
 	reverted = m.dropUnseenGrowth(name, n, node.Stat, partitions)
 	skipped := m.splitPartitions(name, n.Partitions)
 	t = m.addTopic(name, n, node.Stat)
-	t.skipped, t.watched = skipped, true
+	t.skipped = skipped
+	t.watched = true
 	t.hasParts = partitions.Err == jute.OK
 	for _, child := range partitions.Children {
 		if id, err := znode.ParsePartition(child); err == nil && t.partitions[id] != nil {
@@ -74,8 +75,11 @@ func (m *Machine) loadTopic(name string, node, partitions ReadResult) (t *topic,
 // topic while no controller ran. They follow those that have znodes. So do the
 // partitions of an interrupted creation, but there the assignment is the older write.
 func (m *Machine) dropUnseenGrowth(name string, n znode.Topic, stat jute.Stat, partitions ReadResult) bool {
-	reason, count := wire.FixedPartitionsReason(name), len(partitions.Children)
-	if reason == "" || count == 0 || len(n.Partitions) <= count || stat.Mzxid <= partitions.Stat.Pzxid {
+	reason := wire.FixedPartitionsReason(name)
+	count := len(partitions.Children)
+	someLackZnodes := count > 0 && len(n.Partitions) > count
+	assignmentIsNewer := stat.Mzxid > partitions.Stat.Pzxid
+	if reason == "" || !someLackZnodes || !assignmentIsNewer {
 		return false
 	}
 	for _, child := range partitions.Children {
@@ -117,8 +121,7 @@ func (m *Machine) legalTopic(name string) bool {
 func (m *Machine) splitPartitions(name string, partitions map[int32]znode.Assignment) (skipped map[int32]znode.Assignment) {
 	skipped = map[int32]znode.Assignment{}
 	for id, a := range partitions {
-		if !validReplicas(a.Replicas) || !subset(a.Adding, a.Replicas) || !subset(a.Removing, a.Replicas) ||
-			len(without(a.Replicas, a.Removing)) == 0 {
+		if !validReplicas(a.Replicas) || !validReassignment(a) {
 			skipped[id] = a
 			delete(partitions, id)
 		}
@@ -127,6 +130,15 @@ func (m *Machine) splitPartitions(name string, partitions map[int32]znode.Assign
 		m.warn("ignoring partitions whose replica list is empty, repeats a broker or contradicts the reassignment", "topic", name, "partitions", sortedKeys(skipped))
 	}
 	return skipped
+}
+
+// validReassignment reports whether an assignment adds and removes only its own replicas, and
+// keeps at least one.
+func validReassignment(a znode.Assignment) bool {
+	if !subset(a.Adding, a.Replicas) || !subset(a.Removing, a.Replicas) {
+		return false
+	}
+	return len(without(a.Replicas, a.Removing)) > 0
 }
 
 // validReplicas reports whether a list is non-empty and holds distinct, valid broker
@@ -150,45 +162,46 @@ const maxReplicas = 32767
 
 // assignTopicIDs writes ids into the znodes of topics that have none, if the
 // inter-broker protocol has ids (KIP-516).
-func (m *Machine) assignTopicIDs(topics []*topic, round int, then func()) {
-	var bare []*topic
-	var units []Unit
-	if m.hasTopicIDs() && round < maxRounds {
-		bare = filter(topics, func(t *topic) bool { return t.id.IsZero() && m.topics[t.name] == t })
+func (m *Machine) assignTopicIDs(topics []*topic) {
+	if !m.hasTopicIDs() {
+		return
 	}
-	for _, t := range bare {
-		n := t.node()
-		n.ID = m.cfg.NewTopicID()
-		t.id = n.ID
-		units = append(units, Unit{{Kind: OpSet, Path: znode.TopicPath(t.name), Data: n.Encode(), Version: t.version}})
-	}
-	m.write(units, func(results []UnitResult) {
-		var again []*topic
-		for i, t := range bare {
-			if results[i].Err == jute.OK {
-				t.version = results[i].Version
-				m.byID[t.id] = t
-				continue
-			}
-			t.id = [16]byte{}
-			if results[i].Err == jute.ErrBadVersion {
-				again = append(again, t)
-			} else if results[i].Err != jute.ErrNoNode {
-				m.warn("assigning a topic id failed", "topic", t.name, "err", results[i].Err)
+	lacksID := func(t *topic) bool { return t.id.IsZero() && m.topics[t.name] == t }
+	for round := 0; round < maxRounds && len(topics) > 0; round++ {
+		conflicts := m.writeTopicIDs(filter(topics, lacksID))
+		// The conflict may be with our own write, whose response was lost. Its id then stays.
+		nodes := m.rereadTopics(conflicts)
+		for i, t := range conflicts {
+			if id := nodes[i].ID; !id.IsZero() {
+				t.id = id
+				m.byID[id] = t
 			}
 		}
-		takeID := func(t *topic, n znode.Topic) {
-			if t.id.IsZero() && !n.ID.IsZero() {
-				t.id = n.ID
-				m.byID[t.id] = t
-			}
+		topics = conflicts
+	}
+}
+
+// writeTopicIDs gives each topic a new id, and returns those whose znodes had another version.
+func (m *Machine) writeTopicIDs(topics []*topic) (conflicts []*topic) {
+	units := make([]Unit, len(topics))
+	for i, t := range topics {
+		t.id = m.cfg.NewTopicID()
+		units[i] = Unit{t.setOp()}
+	}
+	results := m.write(units)
+	for i, r := range results {
+		t := topics[i]
+		if r.Err == jute.OK {
+			t.version = r.Version
+			m.byID[t.id] = t
+			continue
 		}
-		m.rereadTopics(again, takeID, func() {
-			if len(again) > 0 {
-				m.assignTopicIDs(again, round+1, then)
-				return
-			}
-			then()
-		})
-	})
+		t.id = wire.UUID{}
+		if r.Err == jute.ErrBadVersion {
+			conflicts = append(conflicts, t)
+		} else if r.Err != jute.ErrNoNode {
+			m.warn("assigning a topic id failed", "topic", t.name, "err", r.Err)
+		}
+	}
+	return conflicts
 }

@@ -6,7 +6,6 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
 
@@ -29,7 +28,8 @@ type Config struct {
 // (KafkaController.onControllerFailover).
 const firstRebalance = 5 * time.Second
 
-// Machine is the state machine of the active controller. Create it with New.
+// Machine is the state machine of the active controller. Create it with New, and call Stop
+// before dropping it. It is not safe for concurrent use.
 type Machine struct {
 	cfg    Config
 	active bool
@@ -66,12 +66,12 @@ type Machine struct {
 
 	uncleanElections int64 // in all terms
 
-	now     time.Time
-	out     []Effect
-	batch   batch
-	queue   []Event
-	waiting map[Tag]func(Event)
-	lastTag Tag
+	now     time.Time           // of the latest Step
+	out     []Effect            // what that Step returns
+	batch   batch               // requests to brokers, until flush
+	queue   []Event             // not handled yet
+	handler coroutine           // zero while the machine is idle
+	lastTag Tag                 // of the latest Reads or Writes; unique across terms
 	calls   map[uint64]struct{} // accepted and awaiting a reply
 }
 
@@ -83,7 +83,8 @@ func New(cfg Config) *Machine {
 }
 
 func (m *Machine) reset() {
-	m.active, m.epoch = false, 0
+	m.active = false
+	m.epoch = 0
 	m.brokers = map[int32]*broker{}
 	m.topics = map[string]*topic{}
 	m.byID = map[wire.UUID]*topic{}
@@ -95,11 +96,14 @@ func (m *Machine) reset() {
 	m.isrMoved = map[*partition]struct{}{}
 	m.marked = map[*partition]struct{}{}
 	m.unexamined = map[*partition]struct{}{}
-	m.hasReassignNode, m.bouncing, m.noIDs = false, false, ""
+	m.hasReassignNode = false
+	m.bouncing = false
+	m.noIDs = ""
 	m.majorityTimerSet = false
-	m.batch, m.list = batch{}, topicList{}
-	m.queue, m.eligibility = nil, znode.Eligibility{}
-	m.waiting = map[Tag]func(Event){}
+	m.batch = batch{}
+	m.list = topicList{}
+	m.queue = nil
+	m.eligibility = znode.Eligibility{}
 	m.calls = map[uint64]struct{}{}
 }
 
@@ -107,17 +111,19 @@ func (m *Machine) reset() {
 func (m *Machine) Active() bool { return m.active }
 
 // Idle reports whether every event has been handled to completion.
-func (m *Machine) Idle() bool { return len(m.waiting) == 0 && len(m.queue) == 0 }
+func (m *Machine) Idle() bool { return !m.handling() }
 
 // Step handles one event at a time now and appends the effects to out.
 func (m *Machine) Step(now time.Time, ev Event, out []Effect) []Effect {
-	m.now, m.out = now, out
+	m.now = now
+	m.out = out
 	switch e := ev.(type) {
 	case ReadsDone:
-		m.resume(e.Tag, e)
+		m.resume(e.Tag, ev)
 	case WritesDone:
-		m.resume(e.Tag, e)
+		m.resume(e.Tag, ev)
 	case HealthChanged:
+		// Not queued, so that an election in progress already avoids the suspects.
 		m.healthChanged(e.View)
 	case Call:
 		m.calls[e.ID] = struct{}{}
@@ -125,46 +131,56 @@ func (m *Machine) Step(now time.Time, ev Event, out []Effect) []Effect {
 	default:
 		m.queue = append(m.queue, ev)
 	}
-	for len(m.waiting) == 0 && (len(m.marked)+len(m.isrMoved)+len(m.queue) > 0 || m.demotionDue()) {
-		if len(m.marked) > 0 {
-			m.announceMarked()
-			continue
-		}
-		if m.demotionDue() {
-			m.demoteSuspects()
-			continue
-		}
-		if len(m.isrMoved) > 0 {
-			moved := inOrder(m.isrMoved)
-			clear(m.isrMoved)
-			m.checkReassigned(moved, func() {})
-			continue
-		}
-		next := m.queue[0]
-		m.queue[0] = nil // or the array would keep it, with its request and response
-		m.queue = m.queue[1:]
-		m.handle(next)
+	if !m.handling() && m.nextHandler() != nil {
+		m.start((*Machine).handleAll)
 	}
-	out, m.out = m.out, nil
-	return out
+	return m.takeEffects()
 }
 
 // Stop ends the term without writing to ZooKeeper, after session expiry or at
-// shutdown.
+// shutdown. It unwinds a handler that waits.
 func (m *Machine) Stop(now time.Time, reason string, out []Effect) []Effect {
-	m.now, m.out = now, out
-	m.resign(reason)
-	out, m.out = m.out, nil
+	m.now = now
+	m.out = out
+	m.unwind()
+	m.endTerm(reason)
+	return m.takeEffects()
+}
+
+func (m *Machine) takeEffects() []Effect {
+	out := m.out
+	m.out = nil
 	return out
 }
 
-func (m *Machine) resume(tag Tag, ev Event) {
-	then := m.waiting[tag]
-	if then == nil {
-		return // of a term that has ended
+// handleAll is the body of the coroutine.
+func (m *Machine) handleAll() {
+	for handler := m.nextHandler(); handler != nil; handler = m.nextHandler() {
+		handler(m)
 	}
-	delete(m.waiting, tag)
-	then(ev)
+}
+
+// nextHandler returns what is to run next, or nil. Work that earlier events have left goes
+// first, so that a long queue cannot delay it.
+func (m *Machine) nextHandler() func(*Machine) {
+	switch {
+	case len(m.marked) > 0:
+		return (*Machine).announceMarked
+	case m.demotionDue():
+		return (*Machine).demoteSuspects
+	case len(m.isrMoved) > 0:
+		return (*Machine).checkChangedISRs
+	case len(m.queue) > 0:
+		return (*Machine).handleQueued
+	}
+	return nil
+}
+
+func (m *Machine) handleQueued() {
+	next := m.queue[0]
+	m.queue[0] = nil // or the array would keep it, with its request and response
+	m.queue = m.queue[1:]
+	m.handle(next)
 }
 
 func (m *Machine) handle(ev Event) {
@@ -191,7 +207,7 @@ func (m *Machine) handle(ev Event) {
 		m.identified(e)
 	case pollTopics:
 		m.list.timerSet = false
-		m.withCurrentTopics(func() {})
+		m.refreshTopics()
 	case pollMajorities:
 		m.electAmongMajorities()
 	case Tick:
@@ -199,11 +215,7 @@ func (m *Machine) handle(ev Event) {
 	case Call:
 		m.call(e)
 	case TopicConfigChanged:
-		if t := m.topics[e.Topic]; t != nil {
-			mine := func(p *partition) bool { return p.topic == t }
-			t.minISRKnown = false
-			m.announceEligible(t.ordered(), func() { m.electLeaderless(filter(m.leaderlessPartitions(), mine), func() {}) })
-		}
+		m.topicConfigChanged(e.Topic)
 	}
 }
 
@@ -211,30 +223,32 @@ func (m *Machine) setUnclean(enable bool) {
 	was := m.cfg.UncleanElection
 	m.cfg.UncleanElection = enable
 	if m.active && enable && !was {
-		m.electLeaderless(m.leaderlessPartitions(), func() {})
+		m.electLeaderless(m.leaderlessPartitions())
 	}
 }
 
+// call handles a Call. A handler that takes the id replies by itself, because it has work left
+// after the reply, or may queue the call again.
 func (m *Machine) call(c Call) {
 	switch r := c.Request.(type) {
 	case CreateTopics:
-		m.createTopics(c.ID, r.Topics)
+		m.reply(c.ID, m.createTopics(r.Topics))
 	case CreatePartitions:
 		m.createPartitions(c.ID, r)
 	case DeleteTopics:
 		m.deleteTopics(c.ID, r.Topics)
 	case ElectLeaders:
-		m.electLeaders(c.ID, r)
+		m.reply(c.ID, m.electLeaders(r))
 	case Reassign:
 		m.reassignCall(c.ID, r.Partitions)
 	case ListReassignments:
 		m.reply(c.ID, m.listReassignments(r.Partitions))
 	case ControlledShutdown:
-		m.controlledShutdown(c.ID, r)
+		m.reply(c.ID, m.controlledShutdown(r))
 	case AlterPartition:
 		m.alterPartition(c.ID, r.Request)
 	case AllocateProducerIDs:
-		m.allocateProducerIDs(c.ID, r)
+		m.reply(c.ID, m.allocateProducerIDs(r))
 	case QueuedForDeletion:
 		m.reply(c.ID, sortedKeys(m.queued))
 	case Why:
@@ -254,38 +268,8 @@ func (m *Machine) reply(call uint64, result any) {
 func (m *Machine) warn(text string, attrs ...any) { m.emit(Log{slog.LevelWarn, text, attrs}) }
 func (m *Machine) info(text string, attrs ...any) { m.emit(Log{slog.LevelInfo, text, attrs}) }
 
-// read calls then when the reads complete, or at once if there are none.
-func (m *Machine) read(ops []Read, then func([]ReadResult)) {
-	if len(ops) == 0 {
-		then(nil)
-		return
-	}
-	m.lastTag++
-	m.waiting[m.lastTag] = func(ev Event) { then(ev.(ReadsDone).Results) }
-	m.emit(Reads{m.lastTag, ops})
-}
-
-// write calls then when the writes complete, or at once if there are none. If the
-// epoch check fails, the term ends and then is not called.
-func (m *Machine) write(units []Unit, then func([]UnitResult)) {
-	if len(units) == 0 {
-		then(nil)
-		return
-	}
-	m.lastTag++
-	m.waiting[m.lastTag] = func(ev Event) {
-		done := ev.(WritesDone)
-		if done.Moved {
-			m.resign("the controller has moved: /controller_epoch changed")
-			return
-		}
-		then(done.Results)
-	}
-	m.emit(Writes{m.lastTag, units})
-}
-
-// resign discards all state. Callers must not touch the machine afterwards.
-func (m *Machine) resign(reason string) {
+// endTerm fails the pending calls and discards the term's state. Handlers call resign instead.
+func (m *Machine) endTerm(reason string) {
 	if !m.active && len(m.calls) == 0 {
 		return
 	}
@@ -298,6 +282,3 @@ func (m *Machine) resign(reason string) {
 		m.emit(Resign{reason})
 	}
 }
-
-// done reports whether a deleted znode is gone.
-func done(r UnitResult) bool { return r.Err == jute.OK || r.Err == jute.ErrNoNode }

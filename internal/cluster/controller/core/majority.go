@@ -79,7 +79,7 @@ func (m *Machine) electAmongMajorities() {
 	if len(waiting) > 0 {
 		m.setMajorityTimer()
 	}
-	m.electLeaderless(filter(waiting, m.majorityIsDue), func() {})
+	m.electLeaderless(filter(waiting, m.majorityIsDue))
 }
 
 // ElectionWait is a partition whose replicas wait for an election, because none that is live

@@ -12,7 +12,7 @@ import (
 
 // recordRemovals precedes the write of the assignments, so that a controller's failure loses no
 // record. A record has no effect while the assignment still has its broker.
-func (m *Machine) recordRemovals(replicas []replica, then func()) {
+func (m *Machine) recordRemovals(replicas []replica) {
 	replicas = filter(replicas, m.needsRemovalRecord)
 	var units []Unit
 	// The parents may exist already, so each is a unit of its own.
@@ -25,13 +25,11 @@ func (m *Machine) recordRemovals(replicas []replica, then func()) {
 	for _, r := range replicas {
 		units = append(units, Unit{{Kind: OpCreate, Path: r.removalPath(), Data: []byte(r.topic.name)}})
 	}
-	m.write(units, func(results []UnitResult) {
-		failed := slices.IndexFunc(results, func(r UnitResult) bool { return r.Err != jute.OK && r.Err != jute.ErrNodeExists })
-		if failed >= 0 {
-			m.warn("znode write failed", "path", units[failed][0].Path, "err", results[failed].Err)
-		}
-		then()
-	})
+	results := m.write(units)
+	failed := slices.IndexFunc(results, createFailed)
+	if failed >= 0 {
+		m.warn("znode write failed", "path", units[failed][0].Path, "err", results[failed].Err)
+	}
 }
 
 // needsRemovalRecord includes registered brokers, because a dead one stays registered until its
@@ -46,32 +44,32 @@ func (m *Machine) needsRemovalRecord(r replica) bool {
 
 // cancelRemovals deletes the records of replicas that are assigned again. It reads first, because
 // there are seldom any, and a failed write makes its whole transaction repeat.
-func (m *Machine) cancelRemovals(replicas []replica, then func()) {
+func (m *Machine) cancelRemovals(replicas []replica) {
 	replicas = filter(replicas, func(r replica) bool { return !r.topic.id.IsZero() })
 	reads := make([]Read, len(replicas))
 	for i, r := range replicas {
 		reads[i] = Read{Kind: ReadExists, Path: r.removalPath()}
 	}
-	m.read(reads, func(results []ReadResult) {
-		var units []Unit
-		for i, r := range results {
-			if r.Err == jute.OK {
-				units = append(units, Unit{{Kind: OpDelete, Path: reads[i].Path, Version: -1}})
-			}
+	results := m.read(reads)
+	var units []Unit
+	for i, r := range results {
+		if r.Err == jute.OK {
+			units = append(units, Unit{deleteOp(reads[i].Path)})
 		}
-		// After a failure the broker removes the record, when it finds itself assigned.
-		m.write(units, func([]UnitResult) { then() })
-	})
+	}
+	// After a failure the broker removes the record, when it finds itself assigned.
+	m.write(units)
 }
 
 // updateRemovals records and cancels removals for assignments that are about to be written.
-func (m *Machine) updateRemovals(moves []*move, then func()) {
+func (m *Machine) updateRemovals(moves []*move) {
 	var removed, added []replica
 	for _, v := range moves {
 		removed = append(removed, replicasOf(v.p, without(v.p.replicas, v.to.replicas))...)
 		added = append(added, replicasOf(v.p, without(v.to.replicas, v.p.replicas))...)
 	}
-	m.recordRemovals(removed, func() { m.cancelRemovals(added, then) })
+	m.recordRemovals(removed)
+	m.cancelRemovals(added)
 }
 
 func (r replica) removalPath() string { return znode.RemovedReplicaPath(r.broker, r.topic.id, r.id) }

@@ -45,14 +45,14 @@ func (m *Machine) leaderlessPartitions() []*partition {
 
 // electLeaderless tries to give leaders to partitions without one
 // (triggerOnlinePartitionStateChange).
-func (m *Machine) electLeaderless(parts []*partition, then func()) {
-	m.partitionsOnline(parts, electOffline, func([]*partition) { then() })
+func (m *Machine) electLeaderless(parts []*partition) {
+	m.partitionsOnline(parts, electOffline)
 }
 
-// partitionsOnline elects leaders: New partitions get their initial state, the others
-// a leader chosen by s. then receives those with a new leader. For the rest,
+// partitionsOnline elects and announces leaders: New partitions get their initial state, the
+// others a leader chosen by s. It returns those with a new leader. For the rest,
 // electionFailure holds the reason.
-func (m *Machine) partitionsOnline(parts []*partition, s strategy, then func(elected []*partition)) {
+func (m *Machine) partitionsOnline(parts []*partition, s strategy) []*partition {
 	var fresh, led []*partition
 	for _, p := range parts {
 		switch {
@@ -63,18 +63,17 @@ func (m *Machine) partitionsOnline(parts []*partition, s strategy, then func(ele
 			led = append(led, p)
 		}
 	}
-	m.initialize(fresh, func(initialized, found []*partition) {
-		led = append(led, found...)
-		m.elect(led, s, func(elected []*partition) {
-			m.flush()
-			then(append(initialized, elected...))
-		})
-	})
+	initialized, found := m.initialize(fresh)
+	led = append(led, found...)
+	elected := m.elect(led, s)
+	m.flush()
+	return append(initialized, elected...)
 }
 
 // initialize writes the first state of New partitions: the first live replica
-// leads, all live ones are in sync. One without a live replica stays New.
-func (m *Machine) initialize(parts []*partition, then func(initialized, found []*partition)) {
+// leads, all live ones are in sync. One without a live replica stays New. found are
+// those that turn out to have a state, and so need an election.
+func (m *Machine) initialize(parts []*partition) (created, found []*partition) {
 	wanted := map[*partition]znode.PartitionState{}
 	for _, p := range parts {
 		live := m.suspectsLast(m.onlineReplicas(p), p)
@@ -86,97 +85,96 @@ func (m *Machine) initialize(parts []*partition, then func(initialized, found []
 		}
 		wanted[p] = m.firstState(p.replicas, live)
 	}
-	m.createStates(inOrder(wanted), wanted, func(created, found []*partition) {
-		for _, p := range created {
-			m.setPartitionState(p, partitionOnline)
-			p.offlineReason = ""
-			m.addLeaderAndISR(p.lead.ISR, p, true)
-		}
-		for _, p := range found {
-			m.setPartitionState(p, partitionOffline)
-		}
-		then(created, found)
-	})
-}
-
-// elect chooses and writes leaders of partitions that have a state. Leaders that write
-// ISRs themselves report them seconds later, so memory may lack a candidate that
-// exists: in that mode the states are reread first.
-func (m *Machine) elect(parts []*partition, s strategy, then func(elected []*partition)) {
-	elect := func() { m.readLineages(parts, func() { m.electKnown(parts, s, then) }) }
-	if m.lowISR() && len(parts) > 0 {
-		m.readStates(parts, func([]bool) { elect() })
-		return
+	created, found = m.createStates(inOrder(wanted), wanted)
+	for _, p := range created {
+		m.setPartitionState(p, partitionOnline)
+		p.offlineReason = ""
+		m.addLeaderAndISR(p.lead.ISR, p, true)
 	}
-	elect()
+	for _, p := range found {
+		m.setPartitionState(p, partitionOffline)
+	}
+	return created, found
 }
 
-func (m *Machine) electKnown(parts []*partition, s strategy, then func(elected []*partition)) {
-	m.uncleanAllowed(parts, s, func(unclean map[string]bool) {
-		choose := func(p *partition) (znode.PartitionState, string) {
-			state, why := m.choose(p, s, s == electUnclean || unclean[p.topic.name])
-			if state.Leader != znode.NoLeader {
-				p.offlineReason, p.electionFailure = "", ""
-				return state, why
-			}
-			if s == electOffline && why != p.offlineReason {
-				m.warn("partition is offline", "partition", p.String(), "reason", why)
-			}
-			if p.electionFailure = why; s == electOffline || s == electUnclean {
-				p.offlineReason = why
-			}
+// elect chooses and writes leaders of partitions that have a state.
+func (m *Machine) elect(parts []*partition, s strategy) (elected []*partition) {
+	m.refreshStates(parts) // or memory may lack a candidate that exists
+	m.readLineages(parts)
+	uncleanTopics := m.uncleanAllowed(parts, s)
+	newLeader := func(p *partition) (znode.PartitionState, string) {
+		unclean := s == electUnclean || uncleanTopics[p.topic.name]
+		state, why := m.choose(p, s, unclean)
+		if state.Leader == znode.NoLeader {
+			m.electionFailed(p, s, why)
 			return state, ""
 		}
-		m.updateStates(parts, choose, func(elected []*partition) {
-			for _, p := range elected {
-				m.setPartitionState(p, partitionOnline)
-				if s == electShutdown {
-					m.addLeaderAndISR(filter(p.replicas, func(id int32) bool { return m.reachable(id, p) }), p, false)
-				} else {
-					m.addLeaderAndISR(m.onlineReplicas(p), p, false)
-				}
-			}
-			then(elected)
-		})
-	})
+		p.offlineReason = ""
+		p.electionFailure = ""
+		return state, why
+	}
+	elected = m.updateStates(parts, newLeader)
+	for _, p := range elected {
+		m.setPartitionState(p, partitionOnline)
+		if s == electShutdown {
+			// The broker that is shutting down must hear that it no longer leads.
+			m.addLeaderAndISR(m.reachableReplicas(p), p, false)
+		} else {
+			m.addLeaderAndISRForOnline(p)
+		}
+	}
+	return elected
+}
+
+// electionFailed records why an election found no leader.
+func (m *Machine) electionFailed(p *partition, s strategy, why string) {
+	// Many events repeat the election, so only a new reason is logged.
+	if s == electOffline && why != p.offlineReason {
+		m.warn("partition is offline", "partition", p.String(), "reason", why)
+	}
+	p.electionFailure = why
+	// The other strategies only move a leadership, so they do not explain its absence.
+	if s == electOffline || s == electUnclean {
+		p.offlineReason = why
+	}
 }
 
 // uncleanAllowed reads unclean.leader.election.enable of the topics that have no live
 // ISR. Unreadable overrides count as false, since they may forbid it.
-func (m *Machine) uncleanAllowed(parts []*partition, s strategy, then func(map[string]bool)) {
+func (m *Machine) uncleanAllowed(parts []*partition, s strategy) map[string]bool {
+	if s != electOffline {
+		return nil
+	}
 	var topics []string
 	var reads []Read
 	seen := map[*topic]bool{}
-	if s == electOffline {
-		for _, p := range parts {
-			if !seen[p.topic] && len(m.liveISR(p)) == 0 && len(m.onlineReplicas(p)) > 0 {
-				seen[p.topic] = true
-				topics = append(topics, p.topic.name)
-				reads = append(reads, Read{Kind: ReadData, Path: znode.TopicConfig(p.topic.name).Path()})
-			}
+	for _, p := range parts {
+		if !seen[p.topic] && len(m.liveISR(p)) == 0 && len(m.onlineReplicas(p)) > 0 {
+			seen[p.topic] = true
+			topics = append(topics, p.topic.name)
+			reads = append(reads, Read{Kind: ReadData, Path: znode.TopicConfig(p.topic.name).Path()})
 		}
 	}
-	m.read(reads, func(results []ReadResult) {
-		allowed := map[string]bool{}
-		for i, r := range results {
-			var overrides map[string]string
-			var err error
-			if r.Err != jute.OK && r.Err != jute.ErrNoNode {
-				err = r.Err
-			} else if len(r.Data) > 0 {
-				overrides, err = znode.DecodeConfig(r.Data)
-			}
-			if err != nil {
-				m.warn("topic configuration is unreadable; unclean leader election is suspended", "topic", topics[i], "err", err)
-				continue
-			}
-			allowed[topics[i]] = m.cfg.UncleanElection
-			if v, ok := overrides["unclean.leader.election.enable"]; ok {
-				allowed[topics[i]] = strings.EqualFold(strings.TrimSpace(v), "true")
-			}
+	allowed := map[string]bool{}
+	results := m.read(reads)
+	for i, r := range results {
+		var overrides map[string]string
+		var err error
+		if r.Err != jute.OK && r.Err != jute.ErrNoNode {
+			err = r.Err
+		} else if len(r.Data) > 0 {
+			overrides, err = znode.DecodeConfig(r.Data)
 		}
-		then(allowed)
-	})
+		if err != nil {
+			m.warn("topic configuration is unreadable; unclean leader election is suspended", "topic", topics[i], "err", err)
+			continue
+		}
+		allowed[topics[i]] = m.cfg.UncleanElection
+		if v, ok := overrides["unclean.leader.election.enable"]; ok {
+			allowed[topics[i]] = strings.EqualFold(strings.TrimSpace(v), "true")
+		}
+	}
+	return allowed
 }
 
 // liveISR returns the replicas that can lead without losing records.

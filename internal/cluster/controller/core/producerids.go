@@ -7,42 +7,35 @@ import (
 )
 
 // allocateProducerIDs hands out the next block (KIP-730).
-func (m *Machine) allocateProducerIDs(call uint64, r AllocateProducerIDs) {
+func (m *Machine) allocateProducerIDs(r AllocateProducerIDs) ProducerIDs {
 	b := m.brokers[r.Broker]
 	switch {
 	case b == nil:
-		m.reply(call, ProducerIDs{Rejection: Rejection{wire.BrokerIDNotRegistered, "The broker is not registered."}})
-		return
+		return ProducerIDs{Rejection: Rejection{wire.BrokerIDNotRegistered, "The broker is not registered."}}
 	case b.epoch != r.Epoch:
-		m.reply(call, ProducerIDs{Rejection: Rejection{wire.StaleBrokerEpoch, wire.StaleBrokerEpoch.Error()}})
-		return
+		return ProducerIDs{Rejection: Rejection{wire.StaleBrokerEpoch, wire.StaleBrokerEpoch.Error()}}
 	}
-	m.allocateRound(call, r, 0)
-}
-
-func (m *Machine) allocateRound(call uint64, r AllocateProducerIDs, round int) {
-	m.read([]Read{{Kind: ReadData, Path: znode.ProducerIDBlock}}, func(results []ReadResult) {
-		next, op, why := nextBlock(r.Broker, results[0])
+	for round := 0; ; round++ {
+		last := m.readOne(Read{Kind: ReadData, Path: znode.ProducerIDBlock})
+		next, claim, why := nextBlock(r.Broker, last)
 		if why != "" {
 			if m.noIDs != why { // log once: brokers keep retrying
 				m.warn("producer id allocation failed", "path", znode.ProducerIDBlock, "reason", why)
 			}
 			m.noIDs = why
-			m.reply(call, ProducerIDs{Rejection: Rejection{wire.UnknownServerError, why}})
-			return
+			return ProducerIDs{Rejection: Rejection{wire.UnknownServerError, why}}
 		}
-		m.write([]Unit{{op}}, func(w []UnitResult) {
-			switch {
-			case w[0].Err == jute.OK:
-				m.noIDs = ""
-				m.reply(call, ProducerIDs{Start: next.Start, Count: int32(next.End - next.Start + 1)})
-			case (w[0].Err == jute.ErrBadVersion || w[0].Err == jute.ErrNodeExists) && round < maxRounds:
-				m.allocateRound(call, r, round+1)
-			default:
-				m.reply(call, ProducerIDs{Rejection: Rejection{wire.UnknownServerError, w[0].Err.Error()}})
-			}
-		})
-	})
+		result := m.writeOne(claim)
+		if result.Err == jute.OK {
+			m.noIDs = ""
+			return ProducerIDs{Start: next.Start, Count: int32(next.End - next.Start + 1)}
+		}
+		// Brokers with an older inter-broker protocol claim their blocks themselves.
+		conflict := result.Err == jute.ErrBadVersion || result.Err == jute.ErrNodeExists
+		if !conflict || round == maxRounds {
+			return ProducerIDs{Rejection: Rejection{wire.UnknownServerError, result.Err.Error()}}
+		}
+	}
 }
 
 // nextBlock returns the block after the one in the znode, and the write that claims

@@ -55,29 +55,37 @@ func currentMoves(parts []*partition) []*move {
 
 // reassign starts, supersedes or resumes the reassignments of distinct partitions as
 // one batch (KafkaController.onPartitionReassignment does one at a time).
-func (m *Machine) reassign(moves []*move, then func()) {
-	written := func() {
-		var taken []*partition
-		for _, v := range moves {
-			if v.ok {
-				m.reassigning[v.p] = struct{}{}
-				taken = append(taken, v.p)
-			}
+func (m *Machine) reassign(moves []*move) {
+	m.updateRemovals(moves)
+	m.writeAssignments(moves)
+	var written []*partition
+	for _, v := range moves {
+		if v.ok {
+			m.reassigning[v.p] = struct{}{}
+			written = append(written, v.p)
 		}
-		m.refreshISRs(taken, func() {
-			through := func(p *partition) bool { return p.mayFinish() || !p.moving() }
-			ready := filter(taken, through)
-			waiting := filter(taken, func(p *partition) bool { return !through(p) && !p.targetInSync() })
-			m.requestVerification(filter(taken, func(p *partition) bool { return !through(p) && p.targetInSync() }))
-			m.finishReassignments(ready, func() { m.addReplicas(waiting, then) })
-		})
 	}
-	m.updateRemovals(moves, func() { m.writeAssignments(moves, written) })
+	m.watchISRs(written)
+
+	var ready, toVerify, catchingUp []*partition
+	for _, p := range written {
+		switch {
+		case p.mayFinish() || !p.moving(): // a mere change of order has nothing to wait for
+			ready = append(ready, p)
+		case p.targetInSync():
+			toVerify = append(toVerify, p)
+		default:
+			catchingUp = append(catchingUp, p)
+		}
+	}
+	m.requestVerification(toVerify)
+	m.finishReassignments(ready)
+	m.addReplicas(catchingUp)
 }
 
 // writeAssignments writes the new assignments, once per topic znode, and removes the
 // replicas that a superseded reassignment had added.
-func (m *Machine) writeAssignments(moves []*move, then func()) {
+func (m *Machine) writeAssignments(moves []*move) {
 	before := map[*partition]assignment{}
 	var changed []*move
 	for _, v := range moves {
@@ -89,23 +97,22 @@ func (m *Machine) writeAssignments(moves []*move, then func()) {
 			m.setAssignment(v.p, v.to.replicas, v.to.adding, v.to.removing)
 		}
 	}
-	m.writeTopics(topicsOf(changed, func(v *move) *topic { return v.p.topic }), func(ok map[*topic]bool) {
-		var gone []replica
-		var parts []*partition
-		for _, v := range changed {
-			had := before[v.p]
-			if v.ok = ok[v.p.topic]; !v.ok {
-				m.setAssignment(v.p, had.replicas, had.adding, had.removing)
-				continue
-			}
-			parts = append(parts, v.p)
-			gone = append(gone, replicasOf(v.p, without(had.replicas, v.to.replicas))...)
+	written := m.writeTopics(topicsOf(changed, func(v *move) *topic { return v.p.topic }))
+	var gone []replica
+	var parts []*partition
+	for _, v := range changed {
+		had := before[v.p]
+		v.ok = written[v.p.topic]
+		if !v.ok {
+			m.setAssignment(v.p, had.replicas, had.adding, had.removing)
+			continue
 		}
-		m.removeReplicas(gone, func() {
-			// A replica that was being added may have become the leader.
-			m.electLeaderless(filter(parts, func(p *partition) bool { return p.state == partitionOffline }), then)
-		})
-	})
+		parts = append(parts, v.p)
+		gone = append(gone, replicasOf(v.p, without(had.replicas, v.to.replicas))...)
+	}
+	m.removeReplicas(gone)
+	// A replica that was being added may have become the leader.
+	m.electLeaderless(filter(parts, func(p *partition) bool { return p.state == partitionOffline }))
 }
 
 // topicsOf returns the topics of a list, each once, in order of appearance.
@@ -128,58 +135,41 @@ func replicasOf(p *partition, ids []int32) []replica {
 	return list
 }
 
-// refreshISRs reads the states where leaders write them, and watches them.
-func (m *Machine) refreshISRs(parts []*partition, then func()) {
+// watchISRs reads the states where leaders write them, and watches them.
+func (m *Machine) watchISRs(parts []*partition) {
 	if !m.lowISR() {
-		then()
 		return
 	}
 	reads := make([]Read, len(parts))
 	for i, p := range parts {
 		reads[i] = Read{Kind: ReadData, Path: znode.StatePath(p.topic.name, p.id), Watch: true}
 	}
-	m.read(reads, func([]ReadResult) {
-		m.readStates(parts, func([]bool) { then() })
-	})
+	m.read(reads) // only to set the watches
+	m.readStates(parts)
 }
 
 // addReplicas increments the leader epochs and announces the new replicas to all
 // replicas (phase A).
-func (m *Machine) addReplicas(parts []*partition, then func()) {
-	m.raiseEpochs(parts, func(raised []*partition) {
-		for _, p := range raised {
-			m.addLeaderAndISR(p.origin(), p, false)
-			m.addLeaderAndISR(p.adding, p, true)
-		}
-		for _, p := range parts {
-			for _, id := range p.adding {
-				if s := p.replicaStates[id]; s == replicaAbsent {
-					p.replicaStates[id] = replicaNew
-				}
-			}
-			m.info("reassignment in progress", "partition", p.String(), "target", p.target(), "status", m.whyMoving(p))
-		}
-		m.flush()
-		then()
-	})
-}
-
-func (m *Machine) raiseEpochs(parts []*partition, then func(raised []*partition)) {
-	raise := func(p *partition) (znode.PartitionState, string) {
-		s := p.lead
-		if !p.led {
-			return s, ""
-		}
-		s.LeaderEpoch++
-		return s, "new leader epoch"
+func (m *Machine) addReplicas(parts []*partition) {
+	raised := m.raiseEpochs(parts)
+	for _, p := range raised {
+		m.addLeaderAndISR(p.origin(), p, false)
+		m.addLeaderAndISR(p.adding, p, true)
 	}
-	m.updateStates(parts, raise, then)
+	for _, p := range parts {
+		for _, id := range p.adding {
+			if p.replicaStates[id] == replicaAbsent {
+				p.replicaStates[id] = replicaNew
+			}
+		}
+		m.info("reassignment in progress", "partition", p.String(), "target", p.target(), "status", m.whyMoving(p))
+	}
+	m.flush()
 }
 
 // finishReassignments makes the targets the assignments (phase B).
-func (m *Machine) finishReassignments(parts []*partition, then func()) {
+func (m *Machine) finishReassignments(parts []*partition) {
 	if len(parts) == 0 {
-		then()
 		return
 	}
 	var gone []replica
@@ -192,64 +182,70 @@ func (m *Machine) finishReassignments(parts []*partition, then func()) {
 		}
 		m.setAssignment(p, p.target(), nil, nil)
 	}
-	remove := func() {
-		m.removeReplicas(gone, func() {
-			m.writeTopics(topicsOf(parts, func(p *partition) *topic { return p.topic }), func(map[*topic]bool) {
-				for _, p := range parts {
-					delete(m.reassigning, p)
-				}
-				m.trimReassignNode(func() {
-					m.broadcastMetadata(parts...)
-					m.flush()
-					m.resumeDeletions(then)
-				})
-			})
-		})
+	m.recordRemovals(gone)
+	m.ensureLeadersInTarget(parts)
+	m.removeReplicas(gone)
+	// Until this write, a new controller would find the reassignment and repeat the steps above.
+	m.writeTopics(topicsOf(parts, func(p *partition) *topic { return p.topic }))
+	for _, p := range parts {
+		delete(m.reassigning, p)
 	}
-	m.recordRemovals(gone, func() { m.ensureLeadersInTarget(parts, remove) })
+	m.trimReassignNode()
+	m.broadcastMetadata(parts...)
+	m.flush()
+	m.resumeDeletions()
 }
 
 // ensureLeadersInTarget elects leaders among the target replicas, or announces the
 // leader that stays.
-func (m *Machine) ensureLeadersInTarget(parts []*partition, then func()) {
-	stays := func(p *partition) bool {
-		return slices.Contains(p.replicas, p.lead.Leader) && m.online(p.lead.Leader, p)
-	}
-	staying := filter(parts, stays)
-	moving := filter(parts, func(p *partition) bool { return !stays(p) })
-	m.raiseEpochs(staying, func(raised []*partition) {
-		for _, p := range raised {
-			m.addLeaderAndISR(p.replicas, p, false)
+func (m *Machine) ensureLeadersInTarget(parts []*partition) {
+	var staying, moving []*partition
+	for _, p := range parts {
+		if slices.Contains(p.replicas, p.lead.Leader) && m.online(p.lead.Leader, p) {
+			staying = append(staying, p)
+		} else {
+			moving = append(moving, p)
 		}
-		m.flush()
-		m.partitionsOnline(moving, electReassigned, func(elected []*partition) {
-			led := map[*partition]bool{}
-			for _, p := range elected {
-				led[p] = true
-			}
-			for _, p := range moving {
-				if !led[p] && p.state == partitionOnline {
-					m.setPartitionState(p, partitionOffline)
-				}
-			}
-			then()
-		})
-	})
+	}
+	raised := m.raiseEpochs(staying)
+	for _, p := range raised {
+		m.addLeaderAndISR(p.replicas, p, false)
+	}
+	m.flush()
+
+	elected := m.partitionsOnline(moving, electReassigned)
+	hasLeader := map[*partition]bool{}
+	for _, p := range elected {
+		hasLeader[p] = true
+	}
+	for _, p := range moving {
+		if !hasLeader[p] && p.state == partitionOnline {
+			m.setPartitionState(p, partitionOffline)
+		}
+	}
 }
 
-// resumeReassignments resumes the reassignments that pick accepts.
-func (m *Machine) resumeReassignments(pick func(*partition) bool, then func()) {
-	m.reassign(currentMoves(filter(inOrder(m.reassigning), func(p *partition) bool {
-		return pick(p) && p.moving() && m.topics[p.topic.name] == p.topic
-	})), then)
+// resumeReassignments continues the reassignments of partitions, where they are still in progress.
+func (m *Machine) resumeReassignments(parts []*partition) {
+	inProgress := filter(parts, func(p *partition) bool { return p.moving() && m.topics[p.topic.name] == p.topic })
+	m.reassign(currentMoves(inProgress))
+}
+
+// checkChangedISRs continues the reassignments whose ISRs have changed.
+func (m *Machine) checkChangedISRs() {
+	parts := inOrder(m.isrMoved)
+	clear(m.isrMoved)
+	m.checkReassigned(parts)
 }
 
 // checkReassigned finishes the reassignments whose new replicas are in sync, or has them verified.
-func (m *Machine) checkReassigned(parts []*partition, then func()) {
-	m.reassign(currentMoves(filter(parts, func(p *partition) bool {
+func (m *Machine) checkReassigned(parts []*partition) {
+	due := filter(parts, func(p *partition) bool {
 		_, moving := m.reassigning[p]
-		return moving && (p.mayFinish() || len(p.adding) > 0 && p.targetInSync() && !p.removal.asked)
-	})), then)
+		needsVerification := len(p.adding) > 0 && p.targetInSync() && !p.removal.asked
+		return moving && (p.mayFinish() || needsVerification)
+	})
+	m.reassign(currentMoves(due))
 }
 
 // stateChanged handles the watch on the state of a partition that is being
@@ -262,7 +258,7 @@ func (m *Machine) stateChanged(tp wire.TopicPartition) {
 	if _, moving := m.reassigning[p]; !moving {
 		return
 	}
-	m.refreshISRs([]*partition{p}, func() {})
+	m.watchISRs([]*partition{p})
 }
 
 // validateReassignment returns the reason to reject a reassignment, if any.
@@ -327,73 +323,78 @@ func short(list []int32) string {
 	return fmt.Sprint(list)
 }
 
-// reassignAll applies the requests, batching those for distinct partitions. then
-// receives the results in order.
-func (m *Machine) reassignAll(requests []Reassignment, then func([]PartitionResult)) {
-	m.reassignRest(requests, make([]PartitionResult, 0, len(requests)), then)
+// reassignAll applies the requests, and returns their results in order. A second request for
+// a partition begins a new batch, because it is validated against the outcome of the first.
+func (m *Machine) reassignAll(requests []Reassignment) []PartitionResult {
+	outcomes := make([]PartitionResult, 0, len(requests))
+	for len(requests) > 0 {
+		distinct := distinctPrefix(requests)
+		outcomes = append(outcomes, m.reassignDistinct(distinct)...)
+		requests = requests[len(distinct):]
+	}
+	return outcomes
 }
 
-func (m *Machine) reassignRest(requests []Reassignment, outcomes []PartitionResult, then func([]PartitionResult)) {
-	if len(requests) == 0 {
-		then(outcomes)
-		return
-	}
+// distinctPrefix returns the requests before the first that repeats a partition.
+func distinctPrefix(requests []Reassignment) []Reassignment {
 	seen := map[wire.TopicPartition]bool{}
-	moves := map[int]*move{} // by index in outcomes
-	var list []*move
-	for len(requests) > 0 && !seen[requests[0].TopicPartition] {
-		w := requests[0]
-		requests, seen[w.TopicPartition] = requests[1:], true
-		rejection := m.validateReassignment(w)
-		if rejection.Code == wire.None {
-			p := m.partition(w.TopicPartition)
-			v := &move{p: p, to: p.reassignTo(w.target(p))}
-			moves[len(outcomes)], list = v, append(list, v)
+	for i, w := range requests {
+		if seen[w.TopicPartition] {
+			return requests[:i]
 		}
-		outcomes = append(outcomes, PartitionResult{w.TopicPartition, rejection})
+		seen[w.TopicPartition] = true
 	}
-	m.reassign(list, func() {
-		for i, v := range moves {
-			if !v.ok {
-				outcomes[i].Rejection = Rejection{wire.UnknownServerError, "The topic's znode could not be written."}
-			}
+	return requests
+}
+
+func (m *Machine) reassignDistinct(requests []Reassignment) []PartitionResult {
+	outcomes := make([]PartitionResult, len(requests))
+	var moves []*move
+	var positions []int // of each move in outcomes
+	for i, w := range requests {
+		outcomes[i] = PartitionResult{w.TopicPartition, m.validateReassignment(w)}
+		if outcomes[i].Code == wire.None {
+			p := m.partition(w.TopicPartition)
+			moves = append(moves, &move{p: p, to: p.reassignTo(w.target(p))})
+			positions = append(positions, i)
 		}
-		m.reassignRest(requests, outcomes, then)
-	})
+	}
+	m.reassign(moves)
+	for i, v := range moves {
+		if !v.ok {
+			outcomes[positions[i]].Rejection = Rejection{wire.UnknownServerError, "The topic's znode could not be written."}
+		}
+	}
+	return outcomes
 }
 
 func (m *Machine) reassignCall(call uint64, requests []Reassignment) {
-	m.reassignAll(requests, func(outcomes []PartitionResult) {
-		m.reply(call, outcomes)
-		m.trimReassignNode(func() {})
-	})
+	outcomes := m.reassignAll(requests)
+	m.reply(call, outcomes)
+	m.trimReassignNode() // the call may have superseded some of its entries
 }
 
 // reassignNode handles /admin/reassign_partitions.
 func (m *Machine) reassignNode() {
-	reads := []Read{
-		{Kind: ReadExists, Path: znode.ReassignPartitions, Watch: true},
-		{Kind: ReadData, Path: znode.ReassignPartitions},
+	m.refreshTopics() // the request may name a new topic
+	node := m.readAdminRequest(znode.ReassignPartitions)
+	m.hasReassignNode = node.Err == jute.OK
+	if !m.hasReassignNode {
+		return
 	}
-	m.read(reads, func(r []ReadResult) {
-		if m.hasReassignNode = r[1].Err == jute.OK; !m.hasReassignNode {
-			return
-		}
-		list, err := znode.DecodeReassignments(r[1].Data)
-		if err != nil {
-			m.warn("deleting a malformed znode", "path", znode.ReassignPartitions, "err", err)
-			m.write([]Unit{{{Kind: OpDelete, Path: znode.ReassignPartitions, Version: -1}}}, func([]UnitResult) {})
-			return
-		}
-		m.reassignAll(m.newReassignments(list), func(outcomes []PartitionResult) {
-			outcomes = filter(outcomes, func(a PartitionResult) bool { return a.Code != wire.None })
-			if len(outcomes) > 0 {
-				m.warn("reassignments rejected", "path", znode.ReassignPartitions, "rejected", len(outcomes), "requested", len(list),
-					"example", outcomes[0].TopicPartition.String(), "reason", outcomes[0].Message)
-			}
-			m.trimReassignNode(func() {})
-		})
-	})
+	list, err := znode.DecodeReassignments(node.Data)
+	if err != nil {
+		m.warn("deleting a malformed znode", "path", znode.ReassignPartitions, "err", err)
+		m.writeOne(deleteOp(znode.ReassignPartitions))
+		return
+	}
+	outcomes := m.reassignAll(m.newReassignments(list))
+	rejected := filter(outcomes, func(a PartitionResult) bool { return a.Code != wire.None })
+	if len(rejected) > 0 {
+		m.warn("reassignments rejected", "path", znode.ReassignPartitions, "rejected", len(rejected), "requested", len(list),
+			"example", rejected[0].TopicPartition.String(), "reason", rejected[0].Message)
+	}
+	m.trimReassignNode()
 }
 
 // newReassignments keeps the last entry for each partition, except those already in
@@ -427,37 +428,28 @@ func (m *Machine) reassigningTo(p *partition, target []int32) bool {
 
 // trimReassignNode removes the entries that are not in progress from
 // /admin/reassign_partitions, and deletes the znode when none is left.
-func (m *Machine) trimReassignNode(then func()) {
+func (m *Machine) trimReassignNode() {
 	if !m.hasReassignNode {
-		then()
 		return
 	}
-	m.read([]Read{{Kind: ReadData, Path: znode.ReassignPartitions}}, func(r []ReadResult) {
-		if m.hasReassignNode = r[0].Err == jute.OK; !m.hasReassignNode {
-			then()
-			return
-		}
-		list, err := znode.DecodeReassignments(r[0].Data)
-		keep := filter(list, func(w znode.Reassignment) bool {
-			p := m.partition(w.TopicPartition)
-			return p != nil && m.reassigningTo(p, w.Replicas)
-		})
-		op := Op{Kind: OpSet, Path: znode.ReassignPartitions, Data: znode.EncodeReassignments(keep), Version: r[0].Stat.Version}
-		switch {
-		case err == nil && len(keep) == len(list) && len(list) > 0:
-			then()
-			return
-		case len(keep) == 0:
-			op = Op{Kind: OpDelete, Path: znode.ReassignPartitions, Version: r[0].Stat.Version}
-		}
-		// If the znode was modified meanwhile, its watch triggers another attempt.
-		m.write([]Unit{{op}}, func(results []UnitResult) {
-			if op.Kind == OpDelete && results[0].Err == jute.OK {
-				m.hasReassignNode = false
-			}
-			then()
-		})
+	node := m.readOne(Read{Kind: ReadData, Path: znode.ReassignPartitions})
+	if node.Err != jute.OK {
+		m.hasReassignNode = false
+		return
+	}
+	list, err := znode.DecodeReassignments(node.Data)
+	keep := filter(list, func(w znode.Reassignment) bool {
+		p := m.partition(w.TopicPartition)
+		return p != nil && m.reassigningTo(p, w.Replicas)
 	})
+	// If the znode was modified meanwhile, the write fails and its watch triggers another attempt.
+	switch {
+	case len(keep) == 0:
+		deleted := m.writeOne(Op{Kind: OpDelete, Path: znode.ReassignPartitions, Version: node.Stat.Version})
+		m.hasReassignNode = deleted.Err != jute.OK
+	case err != nil || len(keep) < len(list):
+		m.writeOne(Op{Kind: OpSet, Path: znode.ReassignPartitions, Data: znode.EncodeReassignments(keep), Version: node.Stat.Version})
+	}
 }
 
 func (m *Machine) listReassignments(wanted []wire.TopicPartition) []Ongoing {

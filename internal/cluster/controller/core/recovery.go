@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // This file elects a leader when no member of the ISR is known to be complete.
@@ -158,28 +158,36 @@ func (m *Machine) takeReport(p *partition, b *broker, resp *kmsg.LeaderAndISRRes
 	p.reports[b.id] = r
 }
 
-// fenceExpansions raises the leader epochs of the partitions that brokers with
+// fenceUnverified raises the leader epochs of the partitions that brokers with
 // unverified logs follow from outside the ISR. A leader may have seen such a
 // replica catch up before it lost records, and AlterPartition requests carry no
-// broker epochs in ZooKeeper mode (KIP-903).
-func (m *Machine) fenceExpansions(ids []int32, then func()) {
-	parts := map[*partition]struct{}{}
-	for _, r := range m.replicasOn(filter(ids, func(id int32) bool { return m.brokers[id].info.Unverified })) {
-		if r.state == partitionOnline && !m.doomed(r.topic) && !slices.Contains(r.lead.ISR, r.broker) {
-			parts[r.partition] = struct{}{}
+// broker epochs in ZooKeeper mode (KIP-903). The caller flushes the requests.
+func (m *Machine) fenceUnverified(ids []int32) {
+	unverified := filter(ids, func(id int32) bool { return m.brokers[id].info.Unverified })
+	replicas := filter(m.replicasOn(unverified), func(r replica) bool { return r.state == partitionOnline && !m.doomed(r.topic) })
+
+	// An unverified broker that waited in vain to be removed from an ISR has removed itself.
+	stale := map[*partition]struct{}{}
+	for _, r := range replicas {
+		if slices.Contains(r.lead.ISR, r.broker) {
+			stale[r.partition] = struct{}{}
 		}
 	}
-	m.raiseEpochs(inOrder(parts), func(raised []*partition) {
-		for _, p := range raised {
-			m.addLeaderAndISR(m.onlineReplicas(p), p, false)
+	m.readStates(inOrder(stale))
+
+	outside := map[*partition]struct{}{}
+	for _, r := range replicas {
+		if !slices.Contains(r.lead.ISR, r.broker) {
+			outside[r.partition] = struct{}{}
 		}
-		then()
-	})
+	}
+	raised := m.raiseEpochs(inOrder(outside))
+	m.addLeaderAndISRForOnline(raised...)
 }
 
 // leadershipDeclined restores the mark of a replica that has lost its log, after
 // another controller erased it.
-func (m *Machine) leadershipDeclined(id int32, parts []*partition, then func()) {
+func (m *Machine) leadershipDeclined(id int32, parts []*partition) {
 	mark := func(p *partition) (znode.PartitionState, string) {
 		s := p.lead
 		if s.Leader != id {
@@ -190,12 +198,10 @@ func (m *Machine) leadershipDeclined(id int32, parts []*partition, then func()) 
 		s.Lossless = nil
 		return s, "the leader has lost its log"
 	}
-	m.updateStates(parts, mark, func(marked []*partition) {
-		for _, p := range marked {
-			m.marked[p] = struct{}{}
-		}
-		then()
-	})
+	marked := m.updateStates(parts, mark)
+	for _, p := range marked {
+		m.marked[p] = struct{}{}
+	}
 }
 
 // announceMarked sends the states that were marked to their replicas, which also
@@ -203,31 +209,15 @@ func (m *Machine) leadershipDeclined(id int32, parts []*partition, then func()) 
 func (m *Machine) announceMarked() {
 	parts := filter(inOrder(m.marked), func(p *partition) bool { return len(p.lead.Unverified) > 0 && !m.doomed(p.topic) })
 	clear(m.marked)
-	for _, p := range parts {
-		m.addLeaderAndISR(m.onlineReplicas(p), p, false)
-	}
+	m.addLeaderAndISRForOnline(parts...)
 	m.flush()
 	m.electRecovering(parts)
-}
-
-// admit elects leaders now that brokers are known to be live.
-func (m *Machine) admit(ids []int32, then func()) {
-	// An unverified broker that waited in vain to be removed from an ISR has removed itself.
-	stale := map[*partition]struct{}{}
-	for _, r := range m.replicasOn(filter(ids, func(id int32) bool { return m.brokers[id].info.Unverified })) {
-		if r.state == partitionOnline && !m.doomed(r.topic) && slices.Contains(r.lead.ISR, r.broker) {
-			stale[r.partition] = struct{}{}
-		}
-	}
-	m.readStates(inOrder(stale), func([]bool) {
-		m.fenceExpansions(ids, func() { m.electLeaderless(m.leaderlessPartitions(), then) })
-	})
 }
 
 func (m *Machine) electRecovering(parts []*partition) {
 	parts = filter(parts, func(p *partition) bool { return p.recovering() && !m.doomed(p.topic) })
 	m.partitionsOffline(parts)
-	m.electLeaderless(parts, func() {})
+	m.electLeaderless(parts)
 }
 
 // chooseRecovered chooses the leader of a partition whose last in-sync replica
@@ -291,7 +281,7 @@ func (p *partition) credibleEnd(id int32, reported []int32) wire.LogEnd {
 
 // readLineages reads the lineages that can affect an election. A partition with reports has no
 // leader, so its lineage cannot change.
-func (m *Machine) readLineages(parts []*partition, then func()) {
+func (m *Machine) readLineages(parts []*partition) {
 	parts = filter(parts, func(p *partition) bool {
 		if len(p.reports) == 0 || len(m.liveISR(p)) > 0 {
 			return false
@@ -306,21 +296,20 @@ func (m *Machine) readLineages(parts []*partition, then func()) {
 	for i, p := range parts {
 		reads[i] = Read{Kind: ReadData, Path: znode.PartitionPath(p.topic.name, p.id)}
 	}
-	m.read(reads, func(results []ReadResult) {
-		for i, r := range results {
-			p := parts[i]
-			l, err := znode.DecodeLineage(r.Data, p.topic.id)
-			if r.Err != jute.OK {
-				err = r.Err
-			} else if l.LeaderEpoch > p.lead.LeaderEpoch {
-				l, err = wire.Lineage{}, fmt.Errorf("leader epoch %d has not begun", l.LeaderEpoch)
-			}
-			if p.lineage = l; err != nil {
-				m.warn("ignoring an unusable lineage", "path", reads[i].Path, "err", err)
-			}
+	results := m.read(reads)
+	for i, r := range results {
+		p := parts[i]
+		l, err := znode.DecodeLineage(r.Data, p.topic.id)
+		if r.Err != jute.OK {
+			err = r.Err
+		} else if l.LeaderEpoch > p.lead.LeaderEpoch {
+			l, err = wire.Lineage{}, fmt.Errorf("leader epoch %d has not begun", l.LeaderEpoch)
 		}
-		then()
-	})
+		p.lineage = l
+		if err != nil {
+			m.warn("ignoring an unusable lineage", "path", reads[i].Path, "err", err)
+		}
+	}
 }
 
 // whyRecovering explains the wait and how to end it.

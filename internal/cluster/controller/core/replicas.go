@@ -37,7 +37,7 @@ func (m *Machine) markOnline(replicas []replica) {
 // replicasOffline stops replicas and removes them from their ISRs. The last member of
 // an ISR stays in it, and a removed leader leaves the partition leaderless. Replicas
 // of topics being deleted are only stopped: their states are about to be deleted.
-func (m *Machine) replicasOffline(replicas []replica, then func()) {
+func (m *Machine) replicasOffline(replicas []replica) {
 	replicas = m.valid(replicas, replicaOffline)
 	gone := map[*partition][]int32{}
 	told := map[*partition]bool{}
@@ -65,17 +65,16 @@ func (m *Machine) replicasOffline(replicas []replica, then func()) {
 		return p.lead, ""
 	}
 	parts := inOrder(gone)
-	m.updateCurrentStates(parts, shrink, func(shrunk []*partition) {
-		for _, p := range shrunk {
-			if p.lead.Leader == znode.NoLeader && p.state == partitionOnline {
-				m.setPartitionState(p, partitionOffline)
-			}
-			m.addLeaderAndISR(without(p.replicas, gone[p]), p, false)
+	m.refreshStates(parts) // or a replica that has just joined an ISR would stay in it
+	shrunk := m.updateStates(parts, shrink)
+	for _, p := range shrunk {
+		if p.lead.Leader == znode.NoLeader && p.state == partitionOnline {
+			m.setPartitionState(p, partitionOffline)
 		}
-		m.broadcastMetadata(parts...) // publishes the offline replicas even if nothing else changed
-		m.flush()
-		then()
-	})
+		m.addLeaderAndISR(without(p.replicas, gone[p]), p, false)
+	}
+	m.broadcastMetadata(parts...) // publishes the offline replicas even if nothing else changed
+	m.flush()
 }
 
 // whyOffline returns the cause for which a replica stops serving.
@@ -133,19 +132,17 @@ func (m *Machine) replicasBecome(replicas []replica, to replicaState) {
 
 // removeReplicas asks brokers to delete the replicas that reassignments removed, and
 // drops them without waiting for the responses.
-func (m *Machine) removeReplicas(replicas []replica, then func()) {
+func (m *Machine) removeReplicas(replicas []replica) {
 	if len(replicas) == 0 {
-		then()
 		return
 	}
-	m.replicasOffline(replicas, func() {
-		// One that is still in the ISR is its last member, and may have the only copy.
-		m.replicasDeletionStarted(filter(replicas, func(r replica) bool { return m.doomed(r.topic) || !slices.Contains(r.lead.ISR, r.broker) }))
-		for _, r := range replicas {
-			delete(r.replicaStates, r.broker)
-		}
-		then()
-	})
+	m.replicasOffline(replicas)
+	// One that is still in the ISR is its last member, and may have the only copy.
+	deletable := filter(replicas, func(r replica) bool { return m.doomed(r.topic) || !slices.Contains(r.lead.ISR, r.broker) })
+	m.replicasDeletionStarted(deletable)
+	for _, r := range replicas {
+		delete(r.replicaStates, r.broker)
+	}
 }
 
 // logsFailed takes the replicas of a failed log directory offline. Their broker may replace
@@ -159,7 +156,8 @@ func (m *Machine) logsFailed(gone []replica) {
 			outside = append(outside, r.partition)
 		}
 	}
-	m.replicasFailed(gone, func() { m.announceAssignments(outside) })
+	m.replicasFailed(gone)
+	m.announceAssignments(outside)
 }
 
 // announceAssignments sends partitions to their replicas in a new leader epoch. A broker
@@ -168,10 +166,7 @@ func (m *Machine) announceAssignments(parts []*partition) {
 	if len(parts) == 0 {
 		return
 	}
-	m.raiseEpochs(parts, func(raised []*partition) {
-		for _, p := range raised {
-			m.addLeaderAndISR(m.onlineReplicas(p), p, false)
-		}
-		m.flush()
-	})
+	raised := m.raiseEpochs(parts)
+	m.addLeaderAndISRForOnline(raised...)
+	m.flush()
 }

@@ -31,78 +31,98 @@ func (m *Machine) handleLeaderAndISRResponse(b *broker, req *kmsg.LeaderAndISRRe
 		m.warn("broker rejected LeaderAndIsr", "broker", b.id, "err", code)
 		return
 	}
-	requested := m.requestedReports(req)
-	var gone []replica
-	var declined, rebuilt []*partition
-	yielded := map[*partition]string{}
-	shrinking := map[*partition]*kmsg.LeaderAndISRResponseTopicPartition{}
-	see := func(p *partition, r *kmsg.LeaderAndISRResponseTopicPartition) {
-		if p != nil && len(p.removing) > 0 {
-			shrinking[p] = r
-		}
-		if requested[p] {
-			m.takeReport(p, b, r)
-		}
-		end, _ := logEndIn(r)
-		switch code := wire.Code(r.ErrorCode); {
-		case p == nil:
-		case code == wire.None:
-			if b.offline[p] {
-				rebuilt = append(rebuilt, p)
-			}
-			delete(b.offline, p)
-		case code == wire.KafkaStorageError && end.Lost:
-			declined = append(declined, p)
-		case code == wire.KafkaStorageError && wire.HasTag(&r.UnknownTags, wire.YieldTag):
-			yielded[p] = yieldReason(r)
-		case code == wire.KafkaStorageError && !b.offline[p]:
-			b.offline[p] = true
-			gone = append(gone, replica{p, b.id})
-		case code == wire.StaleControllerEpoch: // it has this leader epoch already
-		case code != wire.KafkaStorageError:
-			m.warn("broker rejected LeaderAndIsr", "broker", b.id, "partition", p.String(), "err", code)
-		}
-	}
-	for i, p := range resp.Partitions {
-		see(m.partition(wire.TopicPartition{Topic: p.Topic, Partition: p.Partition}), &resp.Partitions[i])
-	}
-	for _, t := range resp.Topics {
-		if top := m.byID[t.TopicID]; top != nil {
-			for i, p := range t.Partitions {
-				see(top.partitions[p.Partition], &t.Partitions[i])
-			}
-		}
-	}
-	if len(rebuilt) > 0 {
-		m.broadcastMetadata(rebuilt...)
+	results := m.replicaResults(b, req, resp)
+	if len(results.rebuilt) > 0 {
+		m.broadcastMetadata(results.rebuilt...)
 		m.flush()
 	}
-	elect := func() {
-		if len(gone) == 0 {
-			m.electRebuilt(rebuilt, func() { m.electRecovering(inOrder(requested)) })
-			return
-		}
-		m.warn("replicas are offline after a log directory failure", "broker", b.id, "replicas", len(gone), "example", gone[0].String())
-		m.logsFailed(gone) // tries to elect for every leaderless partition
+	verified := m.verifiedRemovals(b.id, req, results.shrinking)
+	if len(verified) > 0 {
+		m.checkReassigned(verified)
 	}
-	rest := func() { m.leadershipYielded(b.id, yielded, func() { m.leadershipDeclined(b.id, declined, elect) }) }
-	if verified := m.verifiedRemovals(b.id, req, shrinking); len(verified) > 0 {
-		m.checkReassigned(verified, rest)
+	m.leadershipYielded(b.id, results.yielded)
+	m.leadershipDeclined(b.id, results.declined)
+	if failed := results.failed; len(failed) > 0 {
+		m.warn("replicas are offline after a log directory failure", "broker", b.id, "replicas", len(failed), "example", failed[0].String())
+		m.logsFailed(failed) // tries to elect for every leaderless partition
 		return
 	}
-	rest()
+	m.electRebuilt(results.rebuilt)
+	m.electRecovering(inOrder(results.requested))
+}
+
+// replicaResults is what a LeaderAndIsr response says of its broker's replicas.
+type replicaResults struct {
+	requested map[*partition]bool   // were asked to report their logs
+	failed    []replica             // are in a log directory that has newly failed
+	rebuilt   []*partition          // are online again after such a failure
+	declined  []*partition          // cannot lead, because their logs are lost
+	yielded   map[*partition]string // ask to be replaced as leaders, with the reason
+
+	// shrinking has the responses for partitions from which a reassignment removes replicas.
+	shrinking map[*partition]*kmsg.LeaderAndISRResponseTopicPartition
+}
+
+// replicaResults classifies a response, and records its reports and offline replicas.
+func (m *Machine) replicaResults(b *broker, req *kmsg.LeaderAndISRRequest, resp *kmsg.LeaderAndISRResponse) replicaResults {
+	results := replicaResults{
+		requested: m.requestedReports(req),
+		yielded:   map[*partition]string{},
+		shrinking: map[*partition]*kmsg.LeaderAndISRResponseTopicPartition{},
+	}
+	// Up to v4 a response names its topics. Later ones have their ids.
+	for i, r := range resp.Partitions {
+		p := m.partition(wire.TopicPartition{Topic: r.Topic, Partition: r.Partition})
+		m.addReplicaResult(&results, b, p, &resp.Partitions[i])
+	}
+	for _, t := range resp.Topics {
+		if known := m.byID[t.TopicID]; known != nil {
+			for i, r := range t.Partitions {
+				m.addReplicaResult(&results, b, known.partitions[r.Partition], &t.Partitions[i])
+			}
+		}
+	}
+	return results
+}
+
+func (m *Machine) addReplicaResult(results *replicaResults, b *broker, p *partition, r *kmsg.LeaderAndISRResponseTopicPartition) {
+	if p == nil {
+		return // deleted since the request
+	}
+	if len(p.removing) > 0 {
+		results.shrinking[p] = r
+	}
+	if results.requested[p] {
+		m.takeReport(p, b, r)
+	}
+	end, _ := logEndIn(r)
+	switch code := wire.Code(r.ErrorCode); {
+	case code == wire.None:
+		if b.offline[p] {
+			results.rebuilt = append(results.rebuilt, p)
+		}
+		delete(b.offline, p)
+	case code == wire.KafkaStorageError && end.Lost:
+		results.declined = append(results.declined, p)
+	case code == wire.KafkaStorageError && wire.HasTag(&r.UnknownTags, wire.YieldTag):
+		results.yielded[p] = yieldReason(r)
+	case code == wire.KafkaStorageError && !b.offline[p]:
+		b.offline[p] = true
+		results.failed = append(results.failed, replica{p, b.id})
+	case code == wire.StaleControllerEpoch: // it has this leader epoch already
+	case code != wire.KafkaStorageError:
+		m.warn("broker rejected LeaderAndIsr", "broker", b.id, "partition", p.String(), "err", code)
+	}
 }
 
 // electRebuilt holds the ordinary election for leaderless partitions of which a replica is online
 // again, as when a full disk had no space for the log of a new partition.
-func (m *Machine) electRebuilt(rebuilt []*partition, then func()) {
+func (m *Machine) electRebuilt(rebuilt []*partition) {
 	waiting := filter(rebuilt, func(p *partition) bool {
 		_, leaderless := m.leaderless[p]
 		return leaderless && !m.doomed(p.topic)
 	})
-	if len(waiting) == 0 {
-		then()
-		return
+	if len(waiting) > 0 {
+		m.electLeaderless(waiting)
 	}
-	m.electLeaderless(waiting, then)
 }

@@ -8,23 +8,22 @@ import (
 
 // controlledShutdown moves leadership away from a broker that is about to stop
 // and takes its replicas out of the ISRs (KafkaController.doControlledShutdown).
-func (m *Machine) controlledShutdown(call uint64, r ControlledShutdown) {
+func (m *Machine) controlledShutdown(r ControlledShutdown) ShutdownResult {
 	b := m.brokers[r.Broker]
 	switch {
 	case b == nil:
-		m.reply(call, ShutdownResult{Rejection: Rejection{wire.BrokerNotAvailable, fmt.Sprintf("Broker id %d does not exist.", r.Broker)}})
-		return
+		message := fmt.Sprintf("Broker id %d does not exist.", r.Broker)
+		return ShutdownResult{Rejection: Rejection{wire.BrokerNotAvailable, message}}
 	case r.Epoch != -1 && r.Epoch < b.epoch:
-		m.reply(call, ShutdownResult{Rejection: Rejection{wire.StaleBrokerEpoch,
-			fmt.Sprintf("Stale broker epoch %d: the broker is registered with %d.", r.Epoch, b.epoch)}})
-		return
+		message := fmt.Sprintf("Stale broker epoch %d: the broker is registered with %d.", r.Epoch, b.epoch)
+		return ShutdownResult{Rejection: Rejection{wire.StaleBrokerEpoch, message}}
 	}
 	b.shuttingDown = true
 	var led []*partition
 	var followed []replica
 	for _, p := range inOrder(m.onBroker[b.id]) {
 		switch {
-		case len(p.replicas) < 2 || !p.led || p.topic.deletion:
+		case len(p.replicas) < 2 || !p.led || p.topic.deletion: // nothing can be handed over
 		case p.lead.Leader == b.id:
 			led = append(led, p)
 		default:
@@ -32,15 +31,13 @@ func (m *Machine) controlledShutdown(call uint64, r ControlledShutdown) {
 		}
 	}
 	m.info("controlled shutdown requested", "broker", b.id, "leaders", len(led), "followers", len(followed))
-	m.partitionsOnline(led, electShutdown, func([]*partition) {
-		m.replicasOffline(followed, func() {
-			result := ShutdownResult{Remaining: []wire.TopicPartition{}}
-			for _, p := range led {
-				if p.lead.Leader == b.id {
-					result.Remaining = append(result.Remaining, p.tp())
-				}
-			}
-			m.reply(call, result)
-		})
-	})
+	m.partitionsOnline(led, electShutdown)
+	m.replicasOffline(followed)
+	result := ShutdownResult{Remaining: []wire.TopicPartition{}}
+	for _, p := range led {
+		if p.lead.Leader == b.id {
+			result.Remaining = append(result.Remaining, p.tp())
+		}
+	}
+	return result
 }

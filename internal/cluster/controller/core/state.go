@@ -13,96 +13,122 @@ import (
 const maxRounds = 10
 
 // change returns a partition's next state and the cause, for the log. Without a
-// cause the state stays as it is.
+// cause the state stays as it is. It must not wait for ZooKeeper.
 type change func(p *partition) (next znode.PartitionState, cause string)
 
 // updateStates writes the changes to the state znodes, each conditional on the data
 // version in memory. If a leader wrote a znode in between (inter-broker protocol below
-// 2.7-IV2), it is reread and the change is recomputed. then receives the updated
+// 2.7-IV2), it is reread and the change is recomputed. It returns the updated
 // partitions, in order.
-func (m *Machine) updateStates(parts []*partition, c change, then func(updated []*partition)) {
-	m.readMinISRs(parts, func() { m.updateRound(parts, c, nil, 0, then) })
-}
-
-// updateCurrentStates is updateStates for a change that a stale ISR in memory
-// could make seem unnecessary: leaders that write ISRs report them seconds later.
-func (m *Machine) updateCurrentStates(parts []*partition, c change, then func(updated []*partition)) {
-	if !m.lowISR() {
-		m.updateStates(parts, c, then)
-		return
+func (m *Machine) updateStates(parts []*partition, c change) (updated []*partition) {
+	m.readMinISRs(parts) // they decide which replicas stay eligible
+	for round := 0; len(parts) > 0; round++ {
+		writes := m.planStates(parts, c)
+		written, conflicts := m.writeStates(writes, round < maxRounds)
+		updated = append(updated, written...)
+		alreadyWritten, again := m.rereadStates(conflicts)
+		updated = append(updated, alreadyWritten...)
+		parts = again
 	}
-	m.readStates(parts, func([]bool) { m.updateStates(parts, c, then) })
+	slices.SortFunc(updated, comparePartitions)
+	return updated
 }
 
-func (m *Machine) updateRound(parts []*partition, c change, updated []*partition, round int, then func([]*partition)) {
-	var changed []*partition
-	wanted := make([]znode.PartitionState, 0, len(parts))
-	var units []Unit
-	var causes []string
+// stateWrite is a state that is to replace the one in memory.
+type stateWrite struct {
+	p     *partition
+	next  znode.PartitionState
+	cause string
+}
+
+// planStates applies a change to each partition, and completes the states that result.
+func (m *Machine) planStates(parts []*partition, c change) []stateWrite {
+	writes := make([]stateWrite, 0, len(parts))
 	for _, p := range parts {
-		s, cause := c(p)
+		next, cause := c(p)
 		if cause == "" {
 			continue
 		}
-		if s = m.withEligible(p, s, m.minISR(p, s.Leader)); s.Leader != znode.NoLeader {
-			s.Unverified = nil
-			s.Lossless = nil
-			s.TransactionsEnd = nil
+		next = m.withEligible(p, next, m.minISR(p, next.Leader))
+		if next.Leader != znode.NoLeader { // these only serve the election of one
+			next.Unverified = nil
+			next.Lossless = nil
+			next.TransactionsEnd = nil
 		}
-		s = m.withFormerISR(p, s)
-		s = m.withAbsent(p, s)
-		causes = append(causes, cause)
-		s.ControllerEpoch = m.epoch
-		changed, wanted = append(changed, p), append(wanted, s)
-		units = append(units, Unit{{Kind: OpSet, Path: znode.StatePath(p.topic.name, p.id), Data: s.Encode(), Version: p.version}})
+		next = m.withFormerISR(p, next)
+		next = m.withAbsent(p, next)
+		next.ControllerEpoch = m.epoch
+		writes = append(writes, stateWrite{p, next, cause})
 	}
-	m.write(units, func(results []UnitResult) {
-		var stale []*partition
-		var staleWanted []znode.PartitionState
-		for i, r := range results {
-			p := changed[i]
-			switch {
-			case r.Err == jute.OK:
-				if causes[i] == causeUnclean {
-					m.uncleanElections++
-				}
-				m.logChange(p, wanted[i], causes[i])
-				m.setState(p, wanted[i], r.Version)
-				updated = append(updated, p)
-			case r.Err == jute.ErrBadVersion && round < maxRounds:
-				stale, staleWanted = append(stale, p), append(staleWanted, wanted[i])
-			default:
-				m.warn("partition state write failed", "partition", p.String(), "err", r.Err)
+	return writes
+}
+
+// writeStates writes states, and records those that succeed (invariant 1). Unless mayRetry is
+// set, a version conflict is a failure like any other.
+func (m *Machine) writeStates(writes []stateWrite, mayRetry bool) (written []*partition, conflicts []stateWrite) {
+	units := make([]Unit, len(writes))
+	for i, w := range writes {
+		units[i] = Unit{{Kind: OpSet, Path: znode.StatePath(w.p.topic.name, w.p.id), Data: w.next.Encode(), Version: w.p.version}}
+	}
+	results := m.write(units)
+	for i, r := range results {
+		w := writes[i]
+		switch {
+		case r.Err == jute.OK:
+			if w.cause == causeUnclean {
+				m.uncleanElections++
 			}
+			m.logChange(w.p, w.next, w.cause)
+			m.setState(w.p, w.next, r.Version)
+			written = append(written, w.p)
+		case r.Err == jute.ErrBadVersion && mayRetry:
+			conflicts = append(conflicts, w)
+		default:
+			m.warn("partition state write failed", "partition", w.p.String(), "err", r.Err)
 		}
-		m.rereadStates(stale, staleWanted, func(again, done []*partition) {
-			updated = append(updated, done...)
-			if len(again) > 0 {
-				m.updateRound(again, c, updated, round+1, then)
-				return
-			}
-			slices.SortFunc(updated, comparePartitions)
-			then(updated)
-		})
-	})
+	}
+	return written, conflicts
 }
 
 // rereadStates reads states after a version conflict. A state equal to the wanted one
 // is our own write, whose response was lost.
-func (m *Machine) rereadStates(parts []*partition, wanted []znode.PartitionState, then func(again, done []*partition)) {
-	m.readStates(parts, func(ok []bool) {
-		var again, done []*partition
-		for i, p := range parts {
-			switch {
-			case !ok[i]:
-			case sameState(p.lead, wanted[i]):
-				done = append(done, p)
-			default:
-				again = append(again, p)
-			}
+func (m *Machine) rereadStates(conflicts []stateWrite) (written, again []*partition) {
+	parts := make([]*partition, len(conflicts))
+	for i, w := range conflicts {
+		parts[i] = w.p
+	}
+	usable := m.readStates(parts)
+	for i, w := range conflicts {
+		switch {
+		case !usable[i]:
+		case sameState(w.p.lead, w.next):
+			written = append(written, w.p)
+		default:
+			again = append(again, w.p)
 		}
-		then(again, done)
-	})
+	}
+	return written, again
+}
+
+// raiseEpochs writes the states of partitions again, in a new leader epoch.
+func (m *Machine) raiseEpochs(parts []*partition) (raised []*partition) {
+	raise := func(p *partition) (znode.PartitionState, string) {
+		s := p.lead
+		if !p.led {
+			return s, ""
+		}
+		s.LeaderEpoch++
+		return s, "new leader epoch"
+	}
+	return m.updateStates(parts, raise)
+}
+
+// refreshStates rereads states if leaders write ISRs themselves, because those report their
+// changes seconds later.
+func (m *Machine) refreshStates(parts []*partition) {
+	if m.lowISR() {
+		m.readStates(parts)
+	}
 }
 
 // logChange logs how a state differs from the one in memory.
@@ -147,108 +173,109 @@ func sameState(a, b znode.PartitionState) bool {
 		sameSet(a.Eligible, b.Eligible) && sameSet(a.Absent, b.Absent)
 }
 
-// readStates reads state znodes into memory. ok reports for each partition whether its
-// state is usable. A state written by a later controller ends this term.
-func (m *Machine) readStates(parts []*partition, then func(ok []bool)) {
+// readStates reads state znodes into memory, and reports for each partition whether its
+// state is usable.
+func (m *Machine) readStates(parts []*partition) (usable []bool) {
 	reads := make([]Read, len(parts))
 	for i, p := range parts {
 		reads[i] = Read{Kind: ReadData, Path: znode.StatePath(p.topic.name, p.id)}
 	}
-	m.read(reads, func(results []ReadResult) {
-		ok := make([]bool, len(parts))
-		for i, r := range results {
-			p := parts[i]
-			switch {
-			case r.Err == jute.ErrNoNode:
-			case r.Err != jute.OK:
-				m.warn("partition state read failed", "partition", p.String(), "err", r.Err)
-			default:
-				s, err := znode.DecodePartitionState(r.Data)
-				if err != nil {
-					m.warn("ignoring a malformed partition state", "path", znode.StatePath(p.topic.name, p.id), "err", err)
-					continue
-				}
-				if s.ControllerEpoch > m.epoch {
-					m.resign("the controller has moved: " + p.String() + " was written in a later term")
-					return
-				}
-				if len(s.ISR) == 0 {
-					m.warn("ignoring a partition state with an empty ISR", "path", znode.StatePath(p.topic.name, p.id))
-					continue
-				}
-				cause := "found in ZooKeeper"
-				if p.led && r.Stat.Version != p.version && len(s.Unverified) > 0 {
-					m.marked[p], cause = struct{}{}, "a replica restarted and may have lost records"
-				}
-				m.logChange(p, s, cause)
-				m.setState(p, s, r.Stat.Version)
-				ok[i] = true
-			}
-		}
-		then(ok)
-	})
+	usable = make([]bool, len(parts))
+	results := m.read(reads)
+	for i, node := range results {
+		usable[i] = m.loadState(parts[i], node)
+	}
+	return usable
+}
+
+// loadState records a state that was read, if it is usable. One written by a later controller
+// ends this term (invariant 4).
+func (m *Machine) loadState(p *partition, node ReadResult) (usable bool) {
+	if node.Err == jute.ErrNoNode {
+		return false
+	}
+	if node.Err != jute.OK {
+		m.warn("partition state read failed", "partition", p.String(), "err", node.Err)
+		return false
+	}
+	s, err := znode.DecodePartitionState(node.Data)
+	if err != nil {
+		m.warn("ignoring a malformed partition state", "path", znode.StatePath(p.topic.name, p.id), "err", err)
+		return false
+	}
+	if s.ControllerEpoch > m.epoch {
+		m.resign("the controller has moved: " + p.String() + " was written in a later term")
+	}
+	if len(s.ISR) == 0 {
+		m.warn("ignoring a partition state with an empty ISR", "path", znode.StatePath(p.topic.name, p.id))
+		return false
+	}
+	cause := "found in ZooKeeper"
+	changedExternally := p.led && node.Stat.Version != p.version
+	if changedExternally && len(s.Unverified) > 0 {
+		m.marked[p] = struct{}{}
+		cause = "a replica restarted and may have lost records"
+	}
+	m.logChange(p, s, cause)
+	m.setState(p, s, node.Stat.Version)
+	return true
 }
 
 // createStates creates the initial state znodes of partitions, and any missing
-// parents. An existing state is kept. then receives the partitions that now have the
+// parents. An existing state is kept. It returns the partitions that now have the
 // wanted state, and those found with another.
-func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.PartitionState, then func(created, found []*partition)) {
+func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.PartitionState) (created, found []*partition) {
 	var units []Unit
 	var of []*partition // nil: the unit of a partitions node
 	for _, p := range parts {
 		if !p.topic.hasParts {
 			p.topic.hasParts = true
-			units, of = append(units, Unit{{Kind: OpCreate, Path: znode.PartitionsPath(p.topic.name)}}), append(of, nil)
+			units = append(units, Unit{{Kind: OpCreate, Path: znode.PartitionsPath(p.topic.name)}})
+			of = append(of, nil)
 		}
-		units, of = append(units, stateUnit(p, wanted[p])), append(of, p)
+		units = append(units, stateUnit(p, wanted[p]))
+		of = append(of, p)
 	}
-	m.write(units, func(results []UnitResult) {
-		var created, exists, bare []*partition
-		for i, r := range results {
-			p := of[i]
-			switch {
-			case p == nil && (r.Err == jute.OK || r.Err == jute.ErrNodeExists):
-			case p == nil:
+	var stateExists, parentExists []*partition
+	results := m.write(units)
+	for i, r := range results {
+		p := of[i]
+		switch {
+		case p == nil:
+			if createFailed(r) {
 				m.warn("znode write failed", "path", units[i][0].Path, "err", r.Err)
-			case r.Err == jute.OK:
-				m.setState(p, wanted[p], 0)
-				created = append(created, p)
-			case r.Err == jute.ErrNodeExists && !p.hasNode && r.Op == 0:
-				p.hasNode = true
-				bare = append(bare, p)
-			case r.Err == jute.ErrNodeExists:
-				exists = append(exists, p)
-			default:
-				m.warn("partition state write failed", "partition", p.String(), "err", r.Err)
 			}
+		case r.Err == jute.OK:
+			m.setState(p, wanted[p], 0)
+			created = append(created, p)
+		case r.Err == jute.ErrNodeExists && !p.hasNode && r.Op == 0:
+			p.hasNode = true
+			parentExists = append(parentExists, p)
+		case r.Err == jute.ErrNodeExists:
+			stateExists = append(stateExists, p)
+		default:
+			m.warn("partition state write failed", "partition", p.String(), "err", r.Err)
 		}
-		m.createBare(bare, wanted, func(more, found []*partition) {
-			m.readStates(exists, func(ok []bool) {
-				created = append(created, more...)
-				for i, p := range exists {
-					switch {
-					case !ok[i]:
-						p.offlineReason = "its state znode cannot be used"
-					case sameState(p.lead, wanted[p]):
-						created = append(created, p)
-					default:
-						found = append(found, p)
-					}
-				}
-				slices.SortFunc(created, comparePartitions)
-				then(created, found)
-			})
-		})
-	})
-}
-
-// createBare creates states under partition znodes that already existed.
-func (m *Machine) createBare(parts []*partition, wanted map[*partition]znode.PartitionState, then func(created, found []*partition)) {
-	if len(parts) == 0 {
-		then(nil, nil)
-		return
 	}
-	m.createStates(parts, wanted, then)
+	if len(parentExists) > 0 {
+		// hasNode is set now, so this creates only the states, and recurses no further.
+		moreCreated, moreFound := m.createStates(parentExists, wanted)
+		created = append(created, moreCreated...)
+		found = moreFound
+	}
+	usable := m.readStates(stateExists)
+	for i, p := range stateExists {
+		switch {
+		case !usable[i]:
+			p.offlineReason = "its state znode cannot be used"
+		case sameState(p.lead, wanted[p]): // our own write, whose response was lost
+			created = append(created, p)
+		default:
+			found = append(found, p)
+		}
+	}
+	slices.SortFunc(created, comparePartitions)
+	return created, found
 }
 
 func stateUnit(p *partition, s znode.PartitionState) Unit {

@@ -142,19 +142,17 @@ func (m *Machine) demoteSuspects() {
 		}
 	}
 	parts := filter(inOrder(m.unexamined), func(p *partition) bool {
-		return p.state == partitionOnline && m.topics[p.topic.name] == p.topic && !m.doomed(p.topic) &&
-			slices.ContainsFunc(p.replicas, func(id int32) bool { return m.suspected(id, p) != "" })
+		serving := p.state == partitionOnline && m.topics[p.topic.name] == p.topic && !m.doomed(p.topic)
+		return serving && slices.ContainsFunc(p.replicas, func(id int32) bool { return m.suspected(id, p) != "" })
 	})
-	m.updateCurrentStates(parts, m.withoutSuspects, func(changed []*partition) {
-		clear(m.unexamined)
-		for _, p := range changed {
-			m.addLeaderAndISR(m.onlineReplicas(p), p, false)
-		}
-		m.flush()
-		if len(changed) > 0 {
-			m.warn("demoted suspect brokers", "brokers", m.health.suspects, "partitions", len(changed))
-		}
-	})
+	m.refreshStates(parts) // or a suspect that has just joined an ISR would stay in it
+	changed := m.updateStates(parts, m.withoutSuspects)
+	clear(m.unexamined) // only now, because the writes have added their partitions again
+	m.addLeaderAndISRForOnline(changed...)
+	m.flush()
+	if len(changed) > 0 {
+		m.warn("demoted suspect brokers", "brokers", m.health.suspects, "partitions", len(changed))
+	}
 }
 
 // withoutSuspects returns the state in which a partition no longer waits for suspects.

@@ -35,58 +35,53 @@ func (m *Machine) changedTopicList() {
 }
 
 // checkTopics brings the list of topics up to date.
-func (m *Machine) checkTopics(then func()) {
+func (m *Machine) checkTopics() {
 	if len(m.topics) < manyTopics || m.now.Sub(m.list.changedAt) > topicPollPeriod {
-		m.listTopics(then)
+		m.listTopics()
 		return
 	}
-	m.read([]Read{{Kind: ReadExists, Path: znode.Topics}}, func(r []ReadResult) {
-		if r[0].Err != jute.OK || r[0].Stat.Cversion != m.list.version {
-			m.listTopics(then)
-			return
-		}
-		if !m.list.timerSet {
-			m.emit(Timer{topicPollInterval, pollTopics{}})
-		}
-		m.list.polling, m.list.timerSet = true, true
-		m.watchTopics(then)
-	})
+	list := m.readOne(Read{Kind: ReadExists, Path: znode.Topics})
+	if list.Err != jute.OK || list.Stat.Cversion != m.list.version {
+		m.listTopics()
+		return
+	}
+	if !m.list.timerSet {
+		m.emit(Timer{topicPollInterval, pollTopics{}})
+	}
+	m.list.polling, m.list.timerSet = true, true
+	m.watchTopics()
 }
 
-// withCurrentTopics continues once no topic that the watch would have announced
-// by now is unknown.
-func (m *Machine) withCurrentTopics(then func()) {
+// refreshTopics loads the topics that the watch would have announced by now, if it is not set.
+func (m *Machine) refreshTopics() {
 	if m.list.polling {
-		m.checkTopics(then)
-		return
+		m.checkTopics()
 	}
-	then()
 }
 
 // listTopics reads all topic names and sets the watch.
-func (m *Machine) listTopics(then func()) {
-	m.read([]Read{{Kind: ReadChildren, Path: znode.Topics, Watch: true}}, func(r []ReadResult) {
-		m.list.version, m.list.polling = r[0].Stat.Cversion, false
-		var fresh []string
-		known := 0
-		for _, name := range r[0].Children {
-			if m.topics[name] != nil {
-				known++
-			} else if !m.unreadable[name] {
-				fresh = append(fresh, name)
-			}
+func (m *Machine) listTopics() {
+	list := m.readOne(Read{Kind: ReadChildren, Path: znode.Topics, Watch: true})
+	m.list.version, m.list.polling = list.Stat.Cversion, false
+	var fresh []string
+	known := 0
+	for _, name := range list.Children {
+		if m.topics[name] != nil {
+			known++
+		} else if !m.unreadable[name] {
+			fresh = append(fresh, name)
 		}
-		if known < len(m.topics) || len(m.unreadable) > 0 {
-			m.forgetUnlisted(r[0].Children)
-		}
-		m.loadTopics(fresh, func(loaded []*topic) {
-			var parts []*partition
-			for _, t := range loaded {
-				parts = append(parts, t.ordered()...)
-			}
-			m.startPartitions(parts, func() { m.watchTopics(then) })
-		})
-	})
+	}
+	if known < len(m.topics) || len(m.unreadable) > 0 {
+		m.forgetUnlisted(list.Children)
+	}
+	loaded := m.loadTopics(fresh)
+	var parts []*partition
+	for _, t := range loaded {
+		parts = append(parts, t.ordered()...)
+	}
+	m.startPartitions(parts)
+	m.watchTopics()
 }
 
 func (m *Machine) forgetUnlisted(names []string) {
@@ -110,24 +105,22 @@ func (m *Machine) forgetUnlisted(names []string) {
 
 // watchTopics sets the watch on the znodes that the controller created, and
 // picks up anything written there since.
-func (m *Machine) watchTopics(then func()) {
+func (m *Machine) watchTopics() {
 	topics := filter(m.list.unwatched, func(t *topic) bool { return !t.watched && m.topics[t.name] == t })
 	m.list.unwatched = nil
 	reads := make([]Read, len(topics))
 	for i, t := range topics {
 		reads[i] = Read{Kind: ReadData, Path: znode.TopicPath(t.name), Watch: true}
 	}
-	m.read(reads, func(r []ReadResult) {
-		for i, t := range topics {
-			if r[i].Err != jute.OK {
-				m.list.unwatched = append(m.list.unwatched, t)
-				continue
-			}
-			t.watched = true
-			if !t.is(r[i].Stat) || t.version != r[i].Stat.Version {
-				m.queue = append(m.queue, Changed{znode.TopicPath(t.name)})
-			}
+	nodes := m.read(reads)
+	for i, t := range topics {
+		if nodes[i].Err != jute.OK {
+			m.list.unwatched = append(m.list.unwatched, t)
+			continue
 		}
-		then()
-	})
+		t.watched = true
+		if !t.is(nodes[i].Stat) || t.version != nodes[i].Stat.Version {
+			m.queue = append(m.queue, Changed{znode.TopicPath(t.name)})
+		}
+	}
 }

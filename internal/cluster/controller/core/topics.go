@@ -16,17 +16,17 @@ func (m *Machine) changed(path string) {
 	case znode.BrokerIDs:
 		m.brokersChanged()
 	case znode.Topics:
-		m.checkTopics(func() {})
+		m.checkTopics()
 	case znode.DeleteTopics:
-		m.withCurrentTopics(m.deletionsChanged)
+		m.deletionsChanged()
 	case znode.ISRChanges:
 		m.isrNotified()
 	case znode.LogDirEvents:
 		m.logDirsFailed()
 	case znode.PreferredElection:
-		m.withCurrentTopics(m.preferredElection)
+		m.preferredElection()
 	case znode.ReassignPartitions:
-		m.withCurrentTopics(m.reassignNode)
+		m.reassignNode()
 	default:
 		if name, ok := strings.CutPrefix(path, znode.BrokerIDs+"/"); ok {
 			if id, err := znode.ParseBrokerID(name); err == nil {
@@ -55,7 +55,7 @@ func statePath(rest string) (tp wire.TopicPartition, ok bool) {
 // startPartitions brings new partitions online
 // (KafkaController.onNewPartitionCreation). Those whose state znode an earlier
 // controller created go through an offline election.
-func (m *Machine) startPartitions(parts []*partition, then func()) {
+func (m *Machine) startPartitions(parts []*partition) {
 	var replicas []replica
 	for _, p := range parts {
 		if p.led {
@@ -68,10 +68,8 @@ func (m *Machine) startPartitions(parts []*partition, then func()) {
 			replicas = append(replicas, replica{p, id})
 		}
 	}
-	m.partitionsOnline(parts, electOffline, func([]*partition) {
-		m.replicasOnline(replicas)
-		then()
-	})
+	m.partitionsOnline(parts, electOffline)
+	m.replicasOnline(replicas)
 }
 
 // topicChanged handles a change of a topic node's data: new partitions. Other
@@ -80,29 +78,43 @@ func (m *Machine) topicChanged(name string) {
 	if strings.Contains(name, "/") {
 		return
 	}
-	m.read([]Read{{Kind: ReadData, Path: znode.TopicPath(name), Watch: true}}, func(r []ReadResult) {
-		if r[0].Err != jute.OK {
-			return // the child watch will report the deletion
-		}
-		n, err := znode.DecodeTopic(r[0].Data)
-		if err != nil {
-			m.rejectTopic(name, err.Error())
-			return
-		}
-		delete(m.unreadable, name)
-		t := m.topics[name]
-		switch {
-		case t == nil:
-			m.listTopics(func() {})
-		case !t.is(r[0].Stat):
-			m.warn("topic znode was recreated externally; brokers keep its old logs", "topic", name)
-			m.forgetTopic(t)
-			m.listTopics(func() {})
-		default:
-			t.version, t.watched = r[0].Stat.Version, true
-			m.compareTopic(t, n)
-		}
-	})
+	node := m.readOne(Read{Kind: ReadData, Path: znode.TopicPath(name), Watch: true})
+	if node.Err != jute.OK {
+		return // the child watch will report the deletion
+	}
+	n, err := znode.DecodeTopic(node.Data)
+	if err != nil {
+		m.rejectTopic(name, err.Error())
+		return
+	}
+	delete(m.unreadable, name)
+	t := m.topics[name]
+	switch {
+	case t == nil:
+		m.listTopics()
+	case !t.is(node.Stat):
+		m.warn("topic znode was recreated externally; brokers keep its old logs", "topic", name)
+		m.forgetTopic(t)
+		m.listTopics()
+	default:
+		t.version = node.Stat.Version
+		t.watched = true
+		m.compareTopic(t, n)
+	}
+}
+
+// topicConfigChanged applies the two overrides that concern the controller.
+func (m *Machine) topicConfigChanged(name string) {
+	t := m.topics[name]
+	if t == nil {
+		return
+	}
+	// Another min.insync.replicas ends the eligibility of replicas.
+	t.minISRKnown = false
+	m.announceEligible(t.ordered())
+	// unclean.leader.election.enable may allow an election that has failed so far.
+	leaderless := filter(m.leaderlessPartitions(), func(p *partition) bool { return p.topic == t })
+	m.electLeaderless(leaderless)
 }
 
 // compareTopic applies external changes to a topic znode.
@@ -119,12 +131,12 @@ func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 			return
 		}
 		m.warn("reverting new partitions in ZooKeeper", "topic", t.name, "partitions", sortedKeys(n.Partitions), "reason", "the topic is being deleted")
-		m.writeTopic(t, func(bool) {})
+		m.writeTopic(t)
 		return
 	}
 	if reason := wire.FixedPartitionsReason(t.name); reason != "" && len(n.Partitions) > 0 && len(t.partitions) > 0 {
 		m.warn("reverting new partitions in ZooKeeper", "topic", t.name, "partitions", sortedKeys(n.Partitions), "reason", reason)
-		m.writeTopic(t, func(bool) {})
+		m.writeTopic(t)
 		return
 	}
 	maps.Copy(t.skipped, m.splitPartitions(t.name, n.Partitions))
@@ -133,87 +145,88 @@ func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 		a := n.Partitions[id]
 		fresh = append(fresh, m.addPartition(t, id, znode.Assignment{Replicas: a.Replicas}))
 	}
-	restore := func(then func()) { then() }
 	switch {
 	case m.hasTopicIDs() && n.ID.IsZero() && !t.id.IsZero():
 		// Tools from before 2.8 write the znode without the id. Brokers have it in
 		// partition.metadata, so the same id must be restored.
-		restore = func(then func()) { m.writeTopic(t, func(bool) { then() }) }
+		m.writeTopic(t)
 	case n.ID != t.id && !n.ID.IsZero() && !t.id.IsZero():
 		m.warn("ignoring a changed topic id in ZooKeeper", "topic", t.name, "topic_id", t.id.String(), "znode_topic_id", n.ID.String())
 	}
-	restore(func() {
-		if len(fresh) == 0 {
-			return
-		}
-		m.info("partitions added", "topic", t.name, "partitions", sortedKeys(n.Partitions))
-		m.startPartitions(fresh, func() {})
-	})
+	if len(fresh) == 0 {
+		return
+	}
+	m.info("partitions added", "topic", t.name, "partitions", sortedKeys(n.Partitions))
+	m.startPartitions(fresh)
 }
 
 // writeTopic writes a topic znode from memory. After a version conflict it rereads the
 // znode and overwrites it; the watch event handles the external change.
-func (m *Machine) writeTopic(t *topic, then func(ok bool)) {
-	m.writeTopics([]*topic{t}, func(ok map[*topic]bool) { then(ok[t]) })
-}
+func (m *Machine) writeTopic(t *topic) { m.writeTopics([]*topic{t}) }
 
-// writeTopics is writeTopic for several topics; ok holds those that were written.
-func (m *Machine) writeTopics(topics []*topic, then func(ok map[*topic]bool)) {
-	m.writeTopicsRound(topics, 0, map[*topic]bool{}, then)
-}
-
-func (m *Machine) writeTopicsRound(topics []*topic, round int, ok map[*topic]bool, then func(map[*topic]bool)) {
-	units := make([]Unit, len(topics))
-	for i, t := range topics {
-		units[i] = Unit{{Kind: OpSet, Path: znode.TopicPath(t.name), Data: t.node().Encode(), Version: t.version}}
-	}
-	m.write(units, func(results []UnitResult) {
-		var stale []*topic
+// writeTopics is writeTopic for several topics.
+func (m *Machine) writeTopics(topics []*topic) (written map[*topic]bool) {
+	written = map[*topic]bool{}
+	for round := 0; len(topics) > 0; round++ {
+		units := make([]Unit, len(topics))
+		for i, t := range topics {
+			units[i] = Unit{t.setOp()}
+		}
+		var conflicts []*topic
+		results := m.write(units)
 		for i, r := range results {
 			t := topics[i]
 			switch {
 			case r.Err == jute.OK:
-				t.version, ok[t] = r.Version, true
+				t.version = r.Version
+				written[t] = true
 			case r.Err == jute.ErrBadVersion && round < maxRounds:
-				stale = append(stale, t)
+				conflicts = append(conflicts, t)
 			default:
 				m.warn("topic znode write failed", "topic", t.name, "err", r.Err)
 			}
 		}
-		if len(stale) == 0 {
-			then(ok)
-			return
+		nodes := m.rereadTopics(conflicts)
+		for i, t := range conflicts {
+			t.keepAddedPartitions(nodes[i])
 		}
-		// Externally added partitions stay in the znode until their watch event.
-		keep := func(t *topic, n znode.Topic) {
-			for id := range n.Partitions {
-				if !t.deletion && t.partitions[id] == nil {
-					t.pending[id] = n.Partitions[id]
-				}
-			}
-		}
-		m.rereadTopics(stale, keep, func() { m.writeTopicsRound(stale, round+1, ok, then) })
-	})
+		topics = conflicts
+	}
+	return written
 }
 
-// rereadTopics refreshes the data versions of topic znodes after a version conflict,
-// and passes their content to each.
-func (m *Machine) rereadTopics(topics []*topic, each func(*topic, znode.Topic), then func()) {
+// setOp writes the topic znode from memory, unless it has changed since the last read or write.
+func (t *topic) setOp() Op {
+	return Op{Kind: OpSet, Path: znode.TopicPath(t.name), Data: t.node().Encode(), Version: t.version}
+}
+
+// keepAddedPartitions makes externally added partitions stay in the znode until their watch event.
+func (t *topic) keepAddedPartitions(n znode.Topic) {
+	for id, a := range n.Partitions {
+		if !t.deletion && t.partitions[id] == nil {
+			t.pending[id] = a
+		}
+	}
+}
+
+// rereadTopics refreshes the data versions of topic znodes after a version conflict, and returns
+// their contents in order. That of a missing, recreated or malformed znode is empty.
+func (m *Machine) rereadTopics(topics []*topic) []znode.Topic {
 	reads := make([]Read, len(topics))
 	for i, t := range topics {
 		reads[i] = Read{Kind: ReadData, Path: znode.TopicPath(t.name)}
 	}
-	m.read(reads, func(results []ReadResult) {
-		for i, r := range results {
-			t := topics[i]
-			if r.Err != jute.OK || !t.is(r.Stat) {
-				continue
-			}
-			t.version = r.Stat.Version
-			if n, err := znode.DecodeTopic(r.Data); err == nil {
-				each(t, n)
-			}
+	nodes := make([]znode.Topic, len(topics))
+	results := m.read(reads)
+	for i, r := range results {
+		t := topics[i]
+		if r.Err != jute.OK || !t.is(r.Stat) {
+			continue
 		}
-		then()
-	})
+		t.version = r.Stat.Version
+		if n, err := znode.DecodeTopic(r.Data); err == nil {
+			nodes[i] = n
+		}
+	}
+	return nodes
 }

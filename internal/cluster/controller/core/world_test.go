@@ -414,6 +414,7 @@ func (w *world) elect() {
 
 // failover begins a new term with a new machine, as on another broker.
 func (w *world) failover() {
+	w.m.Stop(w.now, "crashed", nil)
 	w.m = New(w.cfg)
 	w.io, w.incoming = nil, nil
 	clear(w.watches)

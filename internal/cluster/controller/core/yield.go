@@ -26,7 +26,7 @@ func yieldReason(resp *kmsg.LeaderAndISRResponseTopicPartition) string {
 
 // leadershipYielded replaces a leader with a full disk or a damaged log, if another in-sync replica
 // is live and not suspect. The replica leaves the ISR but stays online, so its topic can be deleted.
-func (m *Machine) leadershipYielded(id int32, reasons map[*partition]string, then func()) {
+func (m *Machine) leadershipYielded(id int32, reasons map[*partition]string) {
 	handOver := func(p *partition) (znode.PartitionState, string) {
 		s, live := p.lead, m.liveISR(p)
 		next := slices.IndexFunc(p.replicas, func(other int32) bool {
@@ -39,11 +39,7 @@ func (m *Machine) leadershipYielded(id int32, reasons map[*partition]string, the
 		s.Leader = p.replicas[next]
 		return s, reasons[p]
 	}
-	m.updateStates(inOrder(reasons), handOver, func(moved []*partition) {
-		for _, p := range moved {
-			m.addLeaderAndISR(m.onlineReplicas(p), p, false)
-		}
-		m.flush()
-		then()
-	})
+	moved := m.updateStates(inOrder(reasons), handOver)
+	m.addLeaderAndISRForOnline(moved...)
+	m.flush()
 }
