@@ -83,7 +83,8 @@ const (
 func (n *newTopic) unit() Unit {
 	config := Op{Kind: OpCreate, Path: znode.TopicConfig(n.name).Path(), Data: n.config}
 	if n.hasConfig {
-		config.Kind, config.Version = OpSet, -1
+		config.Kind = OpSet
+		config.Version = -1
 	}
 	u := Unit{
 		configOp: config,

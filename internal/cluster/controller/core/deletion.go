@@ -200,11 +200,11 @@ func missedDeletions(topics []*topic) (units []Unit) {
 // must be unregistered: one that is shutting down, or whose log directory has failed,
 // still has the topic's state.
 func (m *Machine) maySkip(t *topic, dead []replica) bool {
-	if t.id.IsZero() || m.bouncing || len(m.brokers) == 0 ||
-		slices.ContainsFunc(dead, func(r replica) bool { return m.brokers[r.broker] != nil }) {
+	if t.id.IsZero() || m.bouncing || len(m.brokers) == 0 {
 		return false
 	}
-	return len(m.others()) == 0
+	registered := func(r replica) bool { return m.brokers[r.broker] != nil }
+	return !slices.ContainsFunc(dead, registered) && len(m.others()) == 0
 }
 
 // others returns the registered brokers that are not known to be Barnabas.
@@ -288,7 +288,8 @@ func (m *Machine) handleStopReplicaResponse(b *broker, req *kmsg.StopReplicaRequ
 			code = failures[tp]
 		}
 		if code != wire.None {
-			failed, why = append(failed, replica{p, b.id}), "a broker could not delete a replica: "+code.Error()
+			failed = append(failed, replica{p, b.id})
+			why = "a broker could not delete a replica: " + code.Error()
 			continue
 		}
 		p.replicaStates[b.id] = replicaDeleted

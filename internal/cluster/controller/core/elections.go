@@ -33,7 +33,8 @@ func (m *Machine) preferredElection() {
 
 // electLeaders handles ElectLeaders.
 func (m *Machine) electLeaders(r ElectLeaders) []PartitionResult {
-	parts, s := r.Partitions, electPreferred
+	parts := r.Partitions
+	s := electPreferred
 	if r.Unclean {
 		s = electUnclean
 	}
@@ -121,7 +122,9 @@ func (m *Machine) rebalance() {
 			continue
 		}
 		parts = append(parts, filter(misplaced[id], func(p *partition) bool {
-			return m.online(id, p) && slices.Contains(p.lead.ISR, id) && m.suspected(id, p) == "" && m.hold(id) == 0
+			inSync := m.online(id, p) && slices.Contains(p.lead.ISR, id)
+			healthy := m.suspected(id, p) == "" && m.hold(id) == 0
+			return inSync && healthy
 		})...)
 	}
 	if len(parts) > 0 {

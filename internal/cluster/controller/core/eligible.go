@@ -62,7 +62,8 @@ func (m *Machine) withEligible(p *partition, next znode.PartitionState, minISR i
 	if !m.eligibility.Reaches(m.epoch) || len(next.ISR) >= int(minISR) {
 		return next
 	}
-	complete, eligible := p.completeISR(), m.eligible(p)
+	complete := p.completeISR()
+	eligible := m.eligible(p)
 	mayLackRecords := !slices.Contains(complete, next.Leader) && !slices.Contains(eligible, next.Leader)
 	if next.Leader != znode.NoLeader && mayLackRecords {
 		return next // its log replaces theirs
@@ -73,7 +74,8 @@ func (m *Machine) withEligible(p *partition, next znode.PartitionState, minISR i
 	if next.Leader != znode.NoLeader { // see logsFailed
 		complete = filter(complete, func(id int32) bool { return m.brokers[id] == nil || !m.brokers[id].offline[p] })
 	}
-	if next.Eligible = m.qualified(p, without(without(complete, next.ISR), next.Unverified)); len(next.Eligible) > 0 {
+	next.Eligible = m.qualified(p, without(without(complete, next.ISR), next.Unverified))
+	if len(next.Eligible) > 0 {
 		next.MinISR = minISR
 	}
 	return next
@@ -107,7 +109,8 @@ func (m *Machine) readMinISRs(parts []*partition) {
 		if err != nil {
 			value = 0
 		}
-		topics[i].minISR, topics[i].minISRKnown = int32(value), true
+		topics[i].minISR = int32(value)
+		topics[i].minISRKnown = true
 	}
 }
 

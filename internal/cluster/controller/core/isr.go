@@ -109,10 +109,13 @@ func (m *Machine) alterPartition(call uint64, req *kmsg.AlterPartitionRequest) {
 	var alterations []*alteration
 	for i, t := range req.Topics {
 		out := kmsg.NewAlterPartitionResponseTopic()
-		out.Topic, out.TopidID = t.Topic, t.TopicID
-		top, missing := m.topics[t.Topic], wire.UnknownTopicOrPartition
+		out.Topic = t.Topic
+		out.TopidID = t.TopicID
+		top := m.topics[t.Topic]
+		missing := wire.UnknownTopicOrPartition
 		if req.Version >= 2 {
-			top, missing = m.byID[t.TopicID], wire.UnknownTopicID
+			top = m.byID[t.TopicID]
+			missing = wire.UnknownTopicID
 		}
 		for j := range t.Partitions {
 			out.Partitions = append(out.Partitions, kmsg.NewAlterPartitionResponseTopicPartition())
@@ -162,7 +165,8 @@ func staleAssignments(alterations []*alteration) (stale []*partition) {
 func promoteRetriableError(resp *kmsg.AlterPartitionResponse, alterations []*alteration) {
 	for _, a := range alterations {
 		if a.code == wire.OperationNotAttempted || a.code == wire.NotController {
-			resp.ErrorCode, resp.Topics = int16(a.code), nil
+			resp.ErrorCode = int16(a.code)
+			resp.Topics = nil
 			return
 		}
 	}
@@ -178,7 +182,8 @@ func (m *Machine) checkAlteration(a *alteration, t *topic, version int16, r *kms
 		a.code = wire.UnknownTopicOrPartition
 		return
 	}
-	a.part, a.version = p, r.PartitionEpoch
+	a.part = p
+	a.version = r.PartitionEpoch
 	a.want = p.lead
 	a.want.Unverified = nil
 	a.want.Lossless = nil
@@ -214,9 +219,11 @@ func (m *Machine) validateAlteration(p *partition, a *alteration, version int16,
 		return wire.InvalidRequest
 	}
 	for i, id := range a.want.ISR {
-		b := m.brokers[id]
-		stale := b != nil && version >= 3 && r.NewEpochISR[i].BrokerEpoch != -1 && r.NewEpochISR[i].BrokerEpoch != b.epoch
-		if b == nil || b.shuttingDown || stale || m.excluded(id, p, p.lead.Leader) && !slices.Contains(p.lead.ISR, id) {
+		brokerEpoch := int64(-1)
+		if version >= 3 {
+			brokerEpoch = r.NewEpochISR[i].BrokerEpoch
+		}
+		if !m.mayBeInISR(p, id, brokerEpoch) {
 			if version >= 2 {
 				return wire.IneligibleReplica
 			}
@@ -224,6 +231,19 @@ func (m *Machine) validateAlteration(p *partition, a *alteration, version int16,
 		}
 	}
 	return alterNeeded
+}
+
+// mayBeInISR reports whether a leader may propose a replica. brokerEpoch is -1 if it is unknown.
+func (m *Machine) mayBeInISR(p *partition, id int32, brokerEpoch int64) bool {
+	b := m.brokers[id]
+	if b == nil || b.shuttingDown {
+		return false
+	}
+	if brokerEpoch != -1 && brokerEpoch != b.epoch {
+		return false // it has restarted since it caught up, and may have lost records (KIP-903)
+	}
+	// A suspect may not join. One that is a member is left to demoteSuspects.
+	return slices.Contains(p.lead.ISR, id) || !m.excluded(id, p, p.lead.Leader)
 }
 
 // writeAlterations writes the accepted changes, each conditional on the version that
@@ -274,8 +294,11 @@ func (m *Machine) fillAlteration(out *kmsg.AlterPartitionResponseTopicPartition,
 	out.ErrorCode = int16(a.code)
 	if a.code == wire.None {
 		lead := a.part.lead
-		out.LeaderID, out.LeaderEpoch, out.ISR = lead.Leader, lead.LeaderEpoch, lead.ISR
-		out.LeaderRecoveryState, out.PartitionEpoch = lead.RecoveryState, a.part.version
+		out.LeaderID = lead.Leader
+		out.LeaderEpoch = lead.LeaderEpoch
+		out.ISR = lead.ISR
+		out.LeaderRecoveryState = lead.RecoveryState
+		out.PartitionEpoch = a.part.version
 		wire.SetInt32s(&out.UnknownTags, wire.EligibleTag, m.eligibility.Eligible(lead, m.epoch)...)
 	}
 }

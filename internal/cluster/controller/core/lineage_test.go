@@ -21,7 +21,7 @@ func TestElectionSkipsSupersededEpochs(t *testing.T) {
 	covers := func(epoch int32) evidence {
 		return evidence{2: {wire.CoveredTag: wire.EncodeCovered([]wire.Cover{{Broker: 3, LeaderEpoch: epoch}})}}
 	}
-	pledges := evidence{
+	fences := evidence{
 		1: {wire.PledgeTag: wire.EncodePledges([]wire.Pledge{{Broker: 3, LeaderEpoch: 2}})},
 		2: {wire.PledgeTag: wire.EncodePledges([]wire.Pledge{{Broker: 3, LeaderEpoch: 2, Covered: true}})},
 	}
@@ -56,11 +56,11 @@ func TestElectionSkipsSupersededEpochs(t *testing.T) {
 		"an undoubted epoch stands":                {"", logs{1: lost, 2: log(1, 10, 2, 11), 3: committed}, commits(20, false), 2},
 
 		"a superseded leader bounds no absent replica": {saved, logs{1: log(1, 5), 2: log(1, 10)}, covers(2), -1},
-		"nor does its pledge":                          {saved, logs{1: log(1, 5), 2: log(1, 10)}, pledges, -1},
+		"nor does its fence":                           {saved, logs{1: log(1, 5), 2: log(1, 10)}, fences, -1},
 		"nor does a superseded log":                    {saved, logs{1: lost, 2: brief}, covers(1), -1},
 		"unless the committed log is reported":         {saved, logs{1: committed, 2: brief}, covers(2), 1},
 		"the bound of a leader in the lineage holds":   {saved, logs{1: lost, 2: log(1, 10)}, covers(1), 2},
-		"a pledge holds without a lineage":             {"", logs{1: log(1, 5), 2: log(1, 10)}, pledges, 2},
+		"a fence holds without a lineage":              {"", logs{1: log(1, 5), 2: log(1, 10)}, fences, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := cluster(t, []string{"1,2,3,4"})

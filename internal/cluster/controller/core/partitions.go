@@ -190,22 +190,26 @@ func (m *Machine) choose(p *partition, s strategy, unclean bool) (next znode.Par
 	next = p.lead
 	next.Leader = znode.NoLeader
 	next.LeaderEpoch++
-	candidates, cause := p.replicas, ""
+	candidates := p.replicas
+	cause := ""
 	switch s {
 	case electOffline, electUnclean:
 		return m.chooseOffline(p, next, s, unclean)
 	case electPreferred:
 		candidates = candidates[:1]
-		cause, why = "preferred leader election", "the preferred replica is not live and in sync"
+		cause = "preferred leader election"
+		why = "the preferred replica is not live and in sync"
 		if evidence := m.suspected(candidates[0], p); evidence != "" {
 			return next, "the preferred replica is suspect: " + evidence
 		}
 	case electReassigned:
-		cause, why = "reassignment", "none of the new replicas is live and in sync"
+		cause = "reassignment"
+		why = "none of the new replicas is live and in sync"
 	case electShutdown:
 		// online leaves out the brokers that are shutting down
 		next.ISR = filter(p.lead.ISR, func(id int32) bool { b := m.brokers[id]; return b == nil || !b.shuttingDown })
-		cause, why = "controlled shutdown", "no other replica is live and in sync"
+		cause = "controlled shutdown"
+		why = "no other replica is live and in sync"
 	}
 	for _, id := range m.suspectsLast(candidates, p) {
 		if m.online(id, p) && slices.Contains(p.completeISR(), id) {
@@ -222,19 +226,22 @@ func (m *Machine) chooseOffline(p *partition, next znode.PartitionState, s strat
 		return next, "no replica is on a live broker"
 	}
 	if i := slices.IndexFunc(live, func(id int32) bool { return slices.Contains(p.completeISR(), id) }); i >= 0 {
-		next.Leader, next.ISR = live[i], m.liveISR(p)
+		next.Leader = live[i]
+		next.ISR = m.liveISR(p)
 		if p.lead.Leader == znode.NoLeader || m.online(p.lead.Leader, p) {
 			return next, "an in-sync replica is available"
 		}
 		return next, m.whyOffline(p.lead.Leader, p)
 	}
-	if next.Leader = m.firstEligible(p, live); next.Leader != znode.NoLeader {
+	next.Leader = m.firstEligible(p, live)
+	if next.Leader != znode.NoLeader {
 		next.ISR = []int32{next.Leader}
 		return next, "an eligible leader replica is available"
 	}
 	why := "no replica that is in sync is on a live broker (unclean.leader.election.enable is false)"
 	if len(p.completeISR()) == 0 {
-		if next.Leader, why = m.chooseRecovered(p); next.Leader != znode.NoLeader {
+		next.Leader, why = m.chooseRecovered(p)
+		if next.Leader != znode.NoLeader {
 			next.ISR = []int32{next.Leader}
 			return next, why
 		}

@@ -54,7 +54,8 @@ func nextBlock(broker int32, node ReadResult) (next znode.ProducerIDs, op Op, wh
 			return next, op, err.Error()
 		}
 		var ok bool
-		if next, ok = last.Next(broker); !ok {
+		next, ok = last.Next(broker)
+		if !ok {
 			return next, op, "producer ids are exhausted"
 		}
 	}

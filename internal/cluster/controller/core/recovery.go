@@ -30,7 +30,7 @@ const (
 type report struct {
 	wire.LogEnd
 	covered     []wire.Cover
-	pledges     []wire.Pledge
+	fences      []wire.Pledge // the replicas to which this one has stopped sending records
 	committed   wire.Committed
 	status      reportStatus
 	brokerEpoch int64
@@ -72,7 +72,7 @@ func (m *Machine) unreported(p *partition) []int32 {
 		covers := func(by int32) bool {
 			return slices.ContainsFunc(p.reports[by].covered, func(c wire.Cover) bool { return c.Broker == id && m.boundHolds(p, by, c.LeaderEpoch) })
 		}
-		return m.brokers[id] != nil || !slices.ContainsFunc(reported, covers) && !m.coveredByPledges(p, id)
+		return m.brokers[id] != nil || !slices.ContainsFunc(reported, covers) && !m.coveredByFences(p, id)
 	})
 }
 
@@ -87,21 +87,25 @@ func (m *Machine) boundHolds(p *partition, by, epoch int32) bool {
 	return slices.ContainsFunc(m.withStatus(p, reportReceived), func(id int32) bool { return !p.lineage.Lacks(p.reports[id].LogEnd, epoch+1) })
 }
 
-// coveredByPledges reports whether a reported log reaches as far as a leader's did when a
-// replica was last sent any record: all other replicas pledge that they have sent it none since.
-func (m *Machine) coveredByPledges(p *partition, id int32) bool {
-	since, covered := int32(-1), int32(-1)
-	for _, other := range without(without(p.replicas, []int32{id}), m.absent(p)) {
-		pledges := m.reportOf(p, other).pledges
-		i := slices.IndexFunc(pledges, func(x wire.Pledge) bool { return x.Broker == id })
+// coveredByFences reports whether a reported log reaches as far as a leader's did when a
+// replica was last sent any record: all other replicas have fenced its fetches since.
+func (m *Machine) coveredByFences(p *partition, id int32) bool {
+	fencedSince := int32(-1) // the leader epoch from which no replica has sent it records
+	covered := int32(-1)     // the latest such epoch whose leader still has its log of that time
+	others := without(p.replicas, []int32{id})
+	for _, other := range without(others, m.absent(p)) {
+		fences := m.reportOf(p, other).fences
+		i := slices.IndexFunc(fences, func(f wire.Pledge) bool { return f.Broker == id })
 		if i < 0 {
-			return false
+			return false // it may have fetched from this one
 		}
-		if since = max(since, pledges[i].LeaderEpoch); pledges[i].Covered && m.boundHolds(p, other, pledges[i].LeaderEpoch) {
-			covered = max(covered, pledges[i].LeaderEpoch)
+		fence := fences[i]
+		fencedSince = max(fencedSince, fence.LeaderEpoch)
+		if fence.Covered && m.boundHolds(p, other, fence.LeaderEpoch) {
+			covered = max(covered, fence.LeaderEpoch)
 		}
 	}
-	return covered >= 0 && covered == since
+	return covered >= 0 && covered == fencedSince
 }
 
 // requestedReports returns the partitions for which a request asked for a report
@@ -136,15 +140,17 @@ func (m *Machine) takeReport(p *partition, b *broker, resp *kmsg.LeaderAndISRRes
 	r := report{status: reportFailed, brokerEpoch: b.epoch, leaderEpoch: p.lead.LeaderEpoch}
 	if end, ok := logEndIn(resp); ok {
 		if end.Epoch > p.lead.LeaderEpoch { // no such epoch has begun, so it is corrupt
-			end.Epoch, end.Epochs = -1, nil
+			end.Epoch = -1
+			end.Epochs = nil
 		}
-		r.LogEnd, r.status = end, reportReceived
+		r.LogEnd = end
+		r.status = reportReceived
 		resp.UnknownTags.Each(func(tag uint32, value []byte) {
 			switch tag {
 			case wire.CoveredTag:
 				r.covered = wire.DecodeCovered(value)
 			case wire.PledgeTag:
-				r.pledges = wire.DecodePledges(value)
+				r.fences = wire.DecodePledges(value)
 			case wire.CommittedTag:
 				r.committed = wire.DecodeCommitted(value)
 			}
@@ -289,7 +295,7 @@ func (m *Machine) readLineages(parts []*partition) {
 		reported := m.withStatus(p, reportReceived)
 		return slices.ContainsFunc(reported, func(id int32) bool {
 			r := p.reports[id]
-			return r.Epoch != p.reports[reported[0]].Epoch || len(r.covered)+len(r.pledges) > 0
+			return r.Epoch != p.reports[reported[0]].Epoch || len(r.covered)+len(r.fences) > 0
 		})
 	})
 	reads := make([]Read, len(parts))
@@ -303,7 +309,8 @@ func (m *Machine) readLineages(parts []*partition) {
 		if r.Err != jute.OK {
 			err = r.Err
 		} else if l.LeaderEpoch > p.lead.LeaderEpoch {
-			l, err = wire.Lineage{}, fmt.Errorf("leader epoch %d has not begun", l.LeaderEpoch)
+			err = fmt.Errorf("leader epoch %d has not begun", l.LeaderEpoch)
+			l = wire.Lineage{}
 		}
 		p.lineage = l
 		if err != nil {

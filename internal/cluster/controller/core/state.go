@@ -151,9 +151,13 @@ func (m *Machine) logChange(p *partition, s znode.PartitionState, cause string) 
 
 // setState records a state that was written or read.
 func (m *Machine) setState(p *partition, s znode.PartitionState, version int32) {
-	p.led, p.hasNode, p.lead, p.version = true, true, s, version
+	p.led = true
+	p.hasNode = true
+	p.lead = s
+	p.version = version
 	if s.Leader != znode.NoLeader {
-		p.reports, p.lineage = nil, wire.Lineage{}
+		p.reports = nil
+		p.lineage = wire.Lineage{}
 		p.waitingSince = time.Time{}
 	} else {
 		m.awaitMajority(p)

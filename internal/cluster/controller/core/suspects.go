@@ -50,7 +50,8 @@ func (m *Machine) healthChanged(view health.View) {
 		h.history = map[int32]flaps{}
 	}
 	for id := range view {
-		f, suspect := h.history[id], slices.Contains(h.suspects, id) && !view[id].Stopping
+		f := h.history[id]
+		suspect := slices.Contains(h.suspects, id) && !view[id].Stopping
 		switch {
 		case suspect == f.suspect:
 			continue
@@ -116,8 +117,11 @@ func (m *Machine) suspectsLast(ids []int32, p *partition) []int32 {
 // leader. The replica must also be able to hear of that from this controller.
 func (m *Machine) dependable(id int32, p *partition) bool {
 	v := m.health.verdict
-	return m.online(id, p) && m.judged(id) && m.suspected(id, p) == "" && !v.View[id].DiskSlow && !v.Full(id, p) &&
-		v.Connected(id, m.cfg.BrokerID)
+	if !m.online(id, p) || !m.judged(id) || m.suspected(id, p) != "" {
+		return false
+	}
+	healthyDisk := !v.View[id].DiskSlow && !v.Full(id, p)
+	return healthyDisk && v.Connected(id, m.cfg.BrokerID)
 }
 
 // excluded reports whether a follower cannot keep up with a leader, and so must be out
@@ -169,9 +173,11 @@ func (m *Machine) withoutSuspects(p *partition) (next znode.PartitionState, caus
 			return next, ""
 		}
 		// It leaves the ISR too, since it may never hear that it has to follow.
-		out, next.Leader = append(out, next.Leader), successor
+		out = append(out, next.Leader)
+		next.Leader = successor
 		if !slices.Contains(next.ISR, successor) {
-			out, next.ISR = slices.Concat(out, next.ISR), []int32{successor}
+			out = slices.Concat(out, next.ISR)
+			next.ISR = []int32{successor}
 		}
 	}
 	if !m.dependable(next.Leader, p) {
@@ -199,7 +205,8 @@ func (m *Machine) whySuspects(t *topic) (reasons []string) {
 		for _, p := range t.ordered() {
 			displaced = displaced || len(p.replicas) > 0 && p.replicas[0] == id && p.lead.Leader != id
 			if e := m.suspected(id, p); e != "" && slices.Contains(p.replicas, id) {
-				evidence, affected = e, append(affected, p.id)
+				evidence = e
+				affected = append(affected, p.id)
 				if p.lead.Leader == id {
 					led = append(led, p.id)
 				}

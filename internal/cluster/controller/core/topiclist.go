@@ -48,7 +48,8 @@ func (m *Machine) checkTopics() {
 	if !m.list.timerSet {
 		m.emit(Timer{topicPollInterval, pollTopics{}})
 	}
-	m.list.polling, m.list.timerSet = true, true
+	m.list.polling = true
+	m.list.timerSet = true
 	m.watchTopics()
 }
 
@@ -62,7 +63,8 @@ func (m *Machine) refreshTopics() {
 // listTopics reads all topic names and sets the watch.
 func (m *Machine) listTopics() {
 	list := m.readOne(Read{Kind: ReadChildren, Path: znode.Topics, Watch: true})
-	m.list.version, m.list.polling = list.Stat.Cversion, false
+	m.list.version = list.Stat.Cversion
+	m.list.polling = false
 	var fresh []string
 	known := 0
 	for _, name := range list.Children {

@@ -28,7 +28,8 @@ func yieldReason(resp *kmsg.LeaderAndISRResponseTopicPartition) string {
 // is live and not suspect. The replica leaves the ISR but stays online, so its topic can be deleted.
 func (m *Machine) leadershipYielded(id int32, reasons map[*partition]string) {
 	handOver := func(p *partition) (znode.PartitionState, string) {
-		s, live := p.lead, m.liveISR(p)
+		s := p.lead
+		live := m.liveISR(p)
 		next := slices.IndexFunc(p.replicas, func(other int32) bool {
 			return other != id && slices.Contains(live, other) && m.suspected(other, p) == ""
 		})
