@@ -10,7 +10,7 @@ import (
 // grown is a cluster of three brokers with 10,000 partitions.
 func grown(b *testing.B) *world {
 	cfg := testConfig()
-	w := newWorld(cfg)
+	w := newWorld(b, cfg)
 	for id := int32(1); id <= 3; id++ {
 		w.up(id)
 	}

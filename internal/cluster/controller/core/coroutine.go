@@ -10,21 +10,22 @@ import (
 // runs only while the caller of Step or Stop is blocked in that call, so the machine needs no
 // lock. See docs/decisions/controller-coroutine.md.
 type coroutine struct {
-	next   func() (struct{}, bool) // continues the handler; false once it has ended
-	stop   func()                  // makes yield return false, and waits for the end
-	yield  func(struct{}) bool     // returns control to the caller of next
-	result Event                   // passed from resume to await
+	next    func() (struct{}, bool) // continues the coroutine; false once it has ended
+	stop    func()                  // makes yield return false, and waits for the end
+	yield   func(struct{}) bool     // returns control to the caller of next
+	waiting bool                    // a handler is suspended in await
+	result  Event                   // passed from resume to await
 }
 
 // termEnded is the value of the panic that unwinds a handler.
 type termEnded struct{}
 
-// start runs handler in a new coroutine, until it ends or waits for ZooKeeper.
-func (m *Machine) start(handler func(*Machine)) {
+// start runs body in a new coroutine, until it ends or suspends.
+func (m *Machine) start(body func(*Machine)) {
 	m.handler.next, m.handler.stop = iter.Pull(func(yield func(struct{}) bool) {
 		defer recoverTermEnded()
 		m.handler.yield = yield
-		handler(m)
+		body(m)
 	})
 	m.advance()
 }
@@ -38,42 +39,49 @@ func recoverTermEnded() {
 	}
 }
 
-// advance runs the handler until it ends or waits for ZooKeeper.
+// advance runs the coroutine until it ends or suspends. It starts one if there is none.
 func (m *Machine) advance() {
-	_, waiting := m.handler.next()
-	if !waiting {
+	if m.handler.next == nil {
+		m.start((*Machine).handleAll)
+		return
+	}
+	_, suspended := m.handler.next()
+	if !suspended {
 		m.handler = coroutine{}
 	}
 }
 
-// handling reports whether a handler has begun and not ended.
-func (m *Machine) handling() bool { return m.handler.next != nil }
+// suspend lets Step return, and waits for the next advance. If the term ends first, it does not return.
+func (m *Machine) suspend() {
+	resumed := m.handler.yield(struct{}{})
+	if !resumed {
+		panic(termEnded{})
+	}
+}
 
 // resume passes the handler the ReadsDone or WritesDone that it waits for.
 func (m *Machine) resume(tag Tag, result Event) {
-	if !m.handling() || tag != m.lastTag {
+	if !m.handler.waiting || tag != m.lastTag {
 		return // of a term that has ended
 	}
 	m.handler.result = result
 	m.advance()
 }
 
-// unwind ends the handler that waits for ZooKeeper, if any, without running the rest of it.
+// unwind ends the coroutine, if any, without running the rest of a handler that waits.
 func (m *Machine) unwind() {
-	if m.handling() {
+	if m.handler.stop != nil {
 		m.handler.stop()
 		m.handler = coroutine{}
 	}
 }
 
-// await emits a Reads or Writes, lets Step return, and returns the result that a later Step
-// receives. If the term ends first, it does not return.
+// await emits a Reads or Writes, and returns the result that a later Step receives.
 func (m *Machine) await(request Effect) Event {
 	m.emit(request)
-	resumed := m.handler.yield(struct{}{})
-	if !resumed {
-		panic(termEnded{})
-	}
+	m.handler.waiting = true
+	m.suspend()
+	m.handler.waiting = false
 	result := m.handler.result
 	m.handler.result = nil // it may hold the state of every partition
 	return result

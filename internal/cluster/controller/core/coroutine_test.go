@@ -71,8 +71,8 @@ func TestAHandlerDoesNothingAfterResigning(t *testing.T) {
 				if !resigned || strings.Count(rest, "\n") != 1 {
 					t.Errorf("resigning is not the last effect:\n%s", &w.trace)
 				}
-				if w.m.Active() || !w.m.Idle() {
-					t.Errorf("active %t, idle %t", w.m.Active(), w.m.Idle())
+				if w.m.Active() || w.m.handler.next != nil {
+					t.Error("the term or its coroutine has not ended")
 				}
 			})
 		})

@@ -42,7 +42,7 @@
 //  13. A replica that is marked absent has never been told of a leader. So it holds no
 //     records, and no election awaits it (see absent.go).
 //  14. No handler outlives its term: the end of the term unwinds it where it waits. So a
-//     handler must not recover, or defer a change of the machine. An idle or stopped
+//     handler must not recover, or defer a change of the machine. Between terms, the
 //     machine has no coroutine (see coroutine.go).
 //
 // # Electing the most complete log

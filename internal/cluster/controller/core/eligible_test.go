@@ -101,7 +101,7 @@ func TestEligibleLeaderReplicas(t *testing.T) {
 		"it is eligible if the leader fails too": {"down 3; crash", -1, []int32{1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(testConfig())
+			w := newWorld(t, testConfig())
 			script := "start 1 2; start 2 2; start 3 2; start 4 2; start 5 2; elect; create t 1,2,3; " + c.script
 			for line := range strings.SplitSeq(strings.TrimSuffix(script, "; "), "; ") {
 				if line == "crash" {

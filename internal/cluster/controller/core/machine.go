@@ -70,7 +70,7 @@ type Machine struct {
 	out     []Effect            // what that Step returns
 	batch   batch               // requests to brokers, until flush
 	queue   []Event             // not handled yet
-	handler coroutine           // zero while the machine is idle
+	handler coroutine           // zero between terms
 	lastTag Tag                 // of the latest Reads or Writes; unique across terms
 	calls   map[uint64]struct{} // accepted and awaiting a reply
 }
@@ -111,7 +111,7 @@ func (m *Machine) reset() {
 func (m *Machine) Active() bool { return m.active }
 
 // Idle reports whether every event has been handled to completion.
-func (m *Machine) Idle() bool { return !m.handling() }
+func (m *Machine) Idle() bool { return !m.handler.waiting }
 
 // Step handles one event at a time now and appends the effects to out.
 func (m *Machine) Step(now time.Time, ev Event, out []Effect) []Effect {
@@ -131,8 +131,8 @@ func (m *Machine) Step(now time.Time, ev Event, out []Effect) []Effect {
 	default:
 		m.queue = append(m.queue, ev)
 	}
-	if !m.handling() && m.nextHandler() != nil {
-		m.start((*Machine).handleAll)
+	if !m.handler.waiting && m.nextHandler() != nil {
+		m.advance()
 	}
 	return m.takeEffects()
 }
@@ -153,10 +153,18 @@ func (m *Machine) takeEffects() []Effect {
 	return out
 }
 
-// handleAll is the body of the coroutine.
+// handleAll is the body of the coroutine. It lasts for the term, so that an event does not cost a
+// new goroutine and stack.
 func (m *Machine) handleAll() {
-	for handler := m.nextHandler(); handler != nil; handler = m.nextHandler() {
-		handler(m)
+	for {
+		switch handler := m.nextHandler(); {
+		case handler != nil:
+			handler(m)
+		case m.active:
+			m.suspend()
+		default:
+			return
+		}
 	}
 }
 

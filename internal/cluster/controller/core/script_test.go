@@ -141,7 +141,7 @@ func cluster(t *testing.T, args []string) *world {
 			t.Fatalf("cluster: %s", a)
 		}
 	}
-	w := newWorld(cfg)
+	w := newWorld(t, cfg)
 	w.ours = ours
 	for _, id := range numbers(args[0]) {
 		w.up(id)

@@ -40,6 +40,7 @@ func TestLeaderDoesNotYieldToASuspect(t *testing.T) {
 	command(t, &w, "create t 2,4")
 	w.report("1>4 3>4")
 	p := w.m.topics["t"].partitions[0]
+	w.m.unwind() // the idle coroutine makes way for one that runs only this
 	w.m.start(func(m *Machine) { m.leadershipYielded(2, map[*partition]string{p: "its disk is full"}) })
 	if !w.m.Idle() {
 		t.Error("the controller is writing a new state")

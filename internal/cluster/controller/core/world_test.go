@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"barnabas/internal/config"
@@ -58,7 +59,7 @@ type node struct {
 	hidden   bool // may not be read
 }
 
-func newWorld(cfg Config) *world {
+func newWorld(t testing.TB, cfg Config) *world {
 	w := &world{now: time.Unix(1_000_000_000, 0), tree: map[string]*node{}, watches: map[string]bool{},
 		sent: map[int32][]Send{}, brokers: map[int32]*fakeBroker{}, replies: map[uint64]any{}, onReply: map[uint64]func(any){}, twice: func() bool { return false }}
 	cfg.NewTopicID = func() wire.UUID {
@@ -67,6 +68,7 @@ func newWorld(cfg Config) *world {
 	}
 	w.cfg = cfg
 	w.m = New(cfg)
+	t.Cleanup(func() { w.m.Stop(w.now, "the test has ended", nil) })
 	for _, path := range append(znode.BootPaths(), "/admin/delete_topics") {
 		w.create(path, "")
 	}
