@@ -15,6 +15,10 @@ import (
 // request above its jute.maxbuffer.
 const maxLosses = 8
 
+// windowTransactions bounds the bytes that are encoded and in flight together, as a multiple of the
+// largest transaction. The client would buffer any amount, and then the response to each operation.
+const windowTransactions = 4
+
 // writer applies units in order, batched into transactions that each begin with the
 // epoch check.
 type writer struct {
@@ -23,8 +27,11 @@ type writer struct {
 	maxOps, maxBytes int
 }
 
-// batch holds the indexes of the units in one transaction.
-type batch struct{ units []int }
+// batch is one transaction.
+type batch struct {
+	units []int // indexes
+	bytes int   // estimated
+}
 
 // write applies units. A failed transaction is retried without the unit that failed;
 // if it fails again, its units are sent one by one, so that each sees the state that
@@ -80,28 +87,34 @@ func (w *writer) write(ctx context.Context, units []core.Unit) (results []core.U
 // unit is never divided.
 func (w *writer) split(units []core.Unit, which []int, maxOps int) []*batch {
 	var list []*batch
-	ops, bytes := 0, 0
+	var b *batch // the last of list
+	ops := 0
 	for _, i := range which {
 		size := 0
 		for _, op := range units[i] {
 			size += len(op.Path) + len(op.Data) + 64
 		}
-		if len(list) == 0 || ops+len(units[i]) > maxOps || bytes+size > w.maxBytes {
-			list = append(list, &batch{})
-			ops, bytes = 0, 0
+		if b == nil || ops+len(units[i]) > maxOps || b.bytes+size > w.maxBytes {
+			b = &batch{}
+			list = append(list, b)
+			ops = 0
 		}
-		b := list[len(list)-1]
 		b.units = append(b.units, i)
-		ops, bytes = ops+len(units[i]), bytes+size
+		b.bytes += size
+		ops += len(units[i])
 	}
 	return list
 }
 
-// send pipelines the transactions and collects their results. left holds the units to
-// resend, in order.
-func (w *writer) send(ctx context.Context, units []core.Unit, todo []*batch, results []core.UnitResult) (left []int, lost, moved bool, err error) {
-	ops := make([]zookeeper.Op, len(todo))
-	for i, b := range todo {
+// sendWindow pipelines as many of the transactions as fit into the window, and at least one.
+func (w *writer) sendWindow(units []core.Unit, todo []*batch) []*zookeeper.Call {
+	var ops []zookeeper.Op
+	bytes := 0
+	for _, b := range todo {
+		bytes += b.bytes
+		if len(ops) > 0 && bytes > windowTransactions*w.maxBytes {
+			break
+		}
 		multi := make([]zookeeper.Op, 0, 1+len(b.units)) // most units have one operation
 		multi = append(multi, zookeeper.CheckOp(znode.ControllerEpochPath, w.epochVersion))
 		for _, u := range b.units {
@@ -109,15 +122,30 @@ func (w *writer) send(ctx context.Context, units []core.Unit, todo []*batch, res
 				multi = append(multi, writeOp(op))
 			}
 		}
-		ops[i] = zookeeper.MultiOp(multi...)
+		ops = append(ops, zookeeper.MultiOp(multi...))
 	}
-	if err := ctx.Err(); err != nil {
-		return nil, false, false, err
-	}
-	calls := w.zk.GoAll(ops)
-	failed := false // an earlier transaction must be retried, which may explain later failures
+	return w.zk.GoAll(ops)
+}
+
+// send sends the transactions and collects their results. left holds the units to resend, in
+// order. A window follows only once the previous one has all its responses: otherwise it could
+// travel on a new connection, and overtake transactions that were lost.
+func (w *writer) send(ctx context.Context, units []core.Unit, todo []*batch, results []core.UnitResult) (left []int, lost, moved bool, err error) {
+	var calls []*zookeeper.Call // in flight
+	failed := false             // an earlier transaction must be retried, which may explain later failures
 	for i, b := range todo {
-		r, err := calls[i].Wait(ctx)
+		if len(calls) == 0 {
+			if lost {
+				left = append(left, b.units...)
+				continue
+			}
+			if err := ctx.Err(); err != nil {
+				return nil, false, false, err
+			}
+			calls = w.sendWindow(units, todo[i:])
+		}
+		r, err := calls[0].Wait(ctx)
+		calls = calls[1:]
 		var multi *zookeeper.MultiError
 		switch {
 		case err == nil:

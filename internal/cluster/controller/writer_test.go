@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"barnabas/internal/cluster/controller/core"
@@ -141,6 +143,49 @@ func TestNothingIsWrittenOnceTheEpochHasMoved(t *testing.T) {
 	}
 	if names, _, err := c.Children(t.Context(), "/"); err != nil || len(names) != 2 { // controller_epoch, zookeeper
 		t.Errorf("%v, %v", names, err)
+	}
+}
+
+func TestALargeWriteIsEncodedOneWindowAtATime(t *testing.T) {
+	const count, size = 100_000, 150
+	encoded := 0
+	o := embedded(t, plain)
+	o.ACL = func(string) []jute.ACL { // the client asks as it encodes a create
+		encoded += size
+		return nil
+	}
+	op := core.Op{Kind: core.OpCreate, Path: "/n", Data: make([]byte, size)}
+	w := writer{zk: clientOf(t, o), maxOps: 400, maxBytes: 512 << 10}
+	// Without /controller_epoch, the first response ends the write.
+	_, moved, err := w.write(t.Context(), slices.Repeat([]core.Unit{{op}}, count))
+	if err != nil || !moved {
+		t.Fatalf("moved %t, %v", moved, err)
+	}
+	t.Logf("%d of %d bytes were encoded before the first response", encoded, count*size)
+	if encoded < 1<<20 || encoded > 2<<20 {
+		t.Error("want between 1 and 2 MiB")
+	}
+}
+
+func TestWindowsStayInOrderWhenConnectionsBreak(t *testing.T) {
+	c := clientOver(t, func(nc net.Conn) net.Conn { return &brief{nc, 600} })
+	var units []core.Unit
+	for depth := 1; depth <= 24; depth++ { // each needs the one before it
+		units = append(units, core.Unit{create(strings.Repeat("/n", depth))})
+	}
+	w := writer{zk: c, maxOps: 1, maxBytes: 100}
+	results, moved, err := w.write(t.Context(), units)
+	if err != nil || moved {
+		t.Fatal(moved, err)
+	}
+	for i, r := range results {
+		if r.Err != jute.OK && r.Err != jute.ErrNodeExists {
+			t.Errorf("unit %d: %v", i, r.Err)
+		}
+	}
+	last, err := readAll(t.Context(), c, []core.Read{{Kind: core.ReadData, Path: units[len(units)-1][0].Path}})
+	if err != nil || last[0].Err != jute.OK {
+		t.Errorf("the last znode: %+v, %v", last, err)
 	}
 }
 
