@@ -12,6 +12,10 @@ import (
 // maxRounds bounds the retries of a write that keeps conflicting with other writers.
 const maxRounds = 10
 
+// maxStatesAtOnce bounds the states that are planned, encoded and logged together, because a
+// failover may change every partition. They take about a megabyte in requests.
+const maxStatesAtOnce = 5000
+
 // change returns a partition's next state and the cause, for the log. Without a
 // cause the state stays as it is. It must not wait for ZooKeeper.
 type change func(p *partition) (next znode.PartitionState, cause string)
@@ -22,13 +26,15 @@ type change func(p *partition) (next znode.PartitionState, cause string)
 // partitions, in order.
 func (m *Machine) updateStates(parts []*partition, c change) (updated []*partition) {
 	m.readMinISRs(parts) // they decide which replicas stay eligible
-	for round := 0; len(parts) > 0; round++ {
-		writes := m.planStates(parts, c)
-		written, conflicts := m.writeStates(writes, round < maxRounds)
-		updated = append(updated, written...)
-		alreadyWritten, again := m.rereadStates(conflicts)
-		updated = append(updated, alreadyWritten...)
-		parts = again
+	for pending := range slices.Chunk(parts, maxStatesAtOnce) {
+		for round := 0; len(pending) > 0; round++ {
+			writes := m.planStates(pending, c)
+			written, conflicts := m.writeStates(writes, round < maxRounds)
+			updated = append(updated, written...)
+			alreadyWritten, again := m.rereadStates(conflicts)
+			updated = append(updated, alreadyWritten...)
+			pending = again
+		}
 	}
 	slices.SortFunc(updated, comparePartitions)
 	return updated
