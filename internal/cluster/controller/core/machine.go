@@ -285,6 +285,12 @@ func (m *Machine) endTerm(reason string) {
 	for _, id := range sortedKeys(m.calls) {
 		m.reply(id, nil)
 	}
+	// The next term rereads ZooKeeper, but nothing would repeat a change of this setting.
+	for _, ev := range m.queue {
+		if e, ok := ev.(UncleanElection); ok {
+			m.cfg.UncleanElection = e.Enable
+		}
+	}
 	m.reset()
 	if was {
 		m.emit(Resign{reason})
