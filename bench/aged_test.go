@@ -58,12 +58,12 @@ func systemNamed(name string) system {
 // measure prints the figures of one system, and returns its p99.9.
 func (r *agedRun) measure(d *deployment) time.Duration {
 	const recordSize = 100 << 10
-	d.spread("aged", r.partitions)
-	produce(d.t, d.members[1].addr, "aged", r.partitions*r.historyMB<<20/recordSize, recordSize,
+	spread(d.Cluster, "aged", r.partitions)
+	produce(d.T(), d.Node(1).Addr, "aged", r.partitions*r.historyMB<<20/recordSize, recordSize,
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MaxBufferedRecords(1000))
 	r.warmUp(d)
-	for _, dir := range d.dirs {
-		evict(d.t, dir)
+	for _, dir := range d.Dirs() {
+		evict(d.T(), dir)
 	}
 	stopFloor := timerLateness()
 	took, idle := r.load(d, r.minutes)
@@ -113,7 +113,7 @@ func (r *agedRun) warmUp(d *deployment) {
 		}
 		r.rate /= 2
 		if r.rate < 10 {
-			d.t.Fatal("the machine is not idle enough at any rate; stop its other work")
+			d.T().Fatal("the machine is not idle enough at any rate; stop its other work")
 		}
 	}
 }
@@ -121,10 +121,10 @@ func (r *agedRun) warmUp(d *deployment) {
 // load sends a record to each partition in turn. It returns their latencies in that order, and the
 // part of the machine that was idle meanwhile.
 func (r *agedRun) load(d *deployment, minutes int) (took []time.Duration, idle float64) {
-	idleBefore, totalBefore := machineTicks(d.t)
-	took = latencies(d.t, d.members[1].addr, "aged", 1024, time.Second/time.Duration(r.rate), time.Duration(minutes)*r.minute,
+	idleBefore, totalBefore := machineTicks(d.T())
+	took = latencies(d.T(), d.Node(1).Addr, "aged", 1024, time.Second/time.Duration(r.rate), time.Duration(minutes)*r.minute,
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
-	idleAfter, totalAfter := machineTicks(d.t)
+	idleAfter, totalAfter := machineTicks(d.T())
 	return took, (idleAfter - idleBefore) / (totalAfter - totalBefore)
 }
 

@@ -31,8 +31,8 @@ func TestSystemCallsPerRecord(t *testing.T) {
 	const topic = "calls"
 	period := time.Duration(setting("BARNABAS_BENCH_SECONDS", 10)) * time.Second
 	d := deploy(t, systemNamed("barnabas-quorum"), false)
-	d.spread(topic, 1)
-	leader := d.dial(1, time.Minute)
+	spread(d.Cluster, topic, 1)
+	leader := dial(d.Cluster, 1, time.Minute)
 	if leader == nil {
 		t.Fatal("cannot connect to the leader")
 	}
@@ -98,8 +98,8 @@ func (d *deployment) startPerf(id int32) (stop func() callCounts) {
 	for _, name := range itemizedCalls {
 		events += "," + tracepoint(name)
 	}
-	pid := strconv.Itoa(d.members[id].process().PID())
-	perf := exec.CommandContext(d.t.Context(), "perf", "stat", "-x", ";", "-e", events, "-p", pid, "--", "cat")
+	pid := strconv.Itoa(d.Node(int(id)).PID())
+	perf := exec.CommandContext(d.T().Context(), "perf", "stat", "-x", ";", "-e", events, "-p", pid, "--", "cat")
 	var report bytes.Buffer
 	perf.Stderr = &report
 	input, err := perf.StdinPipe()
@@ -110,7 +110,7 @@ func (d *deployment) startPerf(id int32) (stop func() callCounts) {
 	_, _ = io.WriteString(input, "\n") // if perf has failed, the echo is missing
 	if _, err := io.ReadFull(echo, make([]byte, 1)); err != nil {
 		exit := perf.Wait()
-		d.t.Fatalf("perf: %v\n%s", exit, &report)
+		d.T().Fatalf("perf: %v\n%s", exit, &report)
 	}
 	began := time.Now()
 	return func() callCounts {
@@ -124,7 +124,7 @@ func (d *deployment) startPerf(id int32) (stop func() callCounts) {
 			}
 		}
 		if len(counts.calls) != 1+len(itemizedCalls) {
-			d.t.Fatalf("perf has not counted every event:\n%s", &report)
+			d.T().Fatalf("perf has not counted every event:\n%s", &report)
 		}
 		return counts
 	}

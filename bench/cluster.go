@@ -13,92 +13,32 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// member is a broker of a cluster under measurement.
-type member struct {
-	id      int32
-	addr    string
-	process func() *real.Process
-	launch  func() // again
-}
-
-type cluster struct {
-	t       testing.TB
-	name    string
-	members map[int32]member
-	admin   *kadm.Client
-	client  *kgo.Client
-}
-
-// barnabasCluster starts three Barnabas brokers on a ZooKeeper.
-func barnabasCluster(t testing.TB, name, zk string, properties ...string) *cluster {
-	return startCluster(t, name, zk, 3, properties)
-}
-
-// kafkaCluster starts three brokers of Kafka 3.9.1.
-func kafkaCluster(t testing.TB, zk string, properties ...string) *cluster {
-	return startCluster(t, "kafka 3.9.1", zk, 0, properties)
-}
-
-// mixedCluster starts two Barnabas brokers, 1 and 2, and broker 3 of Kafka 3.9.1.
-func mixedCluster(t testing.TB, zk string, properties ...string) *cluster {
-	return startCluster(t, "mixed", zk, 2, properties)
-}
-
-// startCluster starts three brokers, the first ones of which are Barnabas.
-func startCluster(t testing.TB, name, zk string, ours int32, properties []string) *cluster {
-	c := &cluster{t: t, name: name, members: map[int32]member{}}
-	properties = append([]string{"inter.broker.protocol.version=3.9"}, properties...)
-	for id := int32(1); id <= 3; id++ {
-		if id <= ours {
-			b := real.Barnabas(t, int(id), append([]string{"zookeeper.connect=" + zk}, properties...)...)
-			c.members[id] = member{id, b.Addr, func() *real.Process { return b.Process }, func() { b.Launch(t) }}
-		} else {
-			b := real.KafkaFullSize(t, "3.9.1", int(id), zk, properties...)
-			c.members[id] = member{id, b.Addr, func() *real.Process { return b.Process }, func() { b.Launch(t) }}
-		}
+// startCluster starts three brokers. The first ones, as many as ours, are Barnabas, and the others Kafka 3.9.1.
+func startCluster(t testing.TB, server fixture.ZooKeeper, ours int, properties ...string) *fixture.Cluster {
+	common := fixture.With(append([]string{"inter.broker.protocol.version=3.9"}, properties...)...)
+	fullSize := func(_ testing.TB, n *fixture.Node) { n.JVM = real.FullSizeJVM }
+	c := fixture.StartOn(t, server, ours, common)
+	for id := ours + 1; id <= 3; id++ {
+		c.AddKafka(id, "3.9.1", common, fullSize)
 	}
-	c.connect()
 	return c
 }
 
-func (c *cluster) connect() {
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.seeds()...), kgo.MetadataMinAge(10*time.Millisecond))
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.client, c.admin = client, kadm.NewClient(client)
-	c.t.Cleanup(client.Close)
-}
-
-func (c *cluster) seeds() (seeds []string) {
-	for _, m := range c.members {
-		seeds = append(seeds, m.addr)
-	}
-	return seeds
-}
-
-// end kills every broker: the next cluster has the machine to itself.
-func (c *cluster) end() {
-	for _, m := range c.members {
-		m.process().Kill()
-	}
-}
-
 // spread makes a topic whose partitions the brokers lead in turn, RF 3.
-func (c *cluster) spread(topic string, partitions int) {
-	c.t.Helper()
-	c.create(topic, partitions, func(p int32) []int32 { return []int32{p%3 + 1, (p+1)%3 + 1, (p+2)%3 + 1} })
+func spread(c *fixture.Cluster, topic string, partitions int) {
+	c.T().Helper()
+	createPlaced(c, topic, partitions, func(p int32) []int32 { return []int32{p%3 + 1, (p+1)%3 + 1, (p+2)%3 + 1} })
 }
 
-func (c *cluster) create(topic string, partitions int, place func(int32) []int32) {
-	c.t.Helper()
+func createPlaced(c *fixture.Cluster, topic string, partitions int, place func(int32) []int32) {
+	c.T().Helper()
 	r := kmsg.NewPtrCreateTopicsRequest()
 	want := kmsg.NewCreateTopicsRequestTopic()
 	want.Topic, want.NumPartitions, want.ReplicationFactor = topic, -1, -1
@@ -109,21 +49,21 @@ func (c *cluster) create(topic string, partitions int, place func(int32) []int32
 	r.Topics, r.TimeoutMillis = append(r.Topics, want), 600_000
 	ctx, cancel := context.WithTimeout(context.Background(), 11*time.Minute)
 	defer cancel()
-	if _, err := r.RequestWith(ctx, c.client); err != nil {
-		c.t.Fatal(err)
+	if _, err := r.RequestWith(ctx, c.SharedAdmin().Raw); err != nil {
+		c.T().Fatal(err)
 	}
-	c.settle(topic, partitions)
+	settle(c, topic, partitions)
 }
 
 // settle waits until every partition has all its replicas in sync and is led by
 // the first of them.
-func (c *cluster) settle(topic string, partitions int) {
-	c.t.Helper()
-	real.Until(c.t, 15*time.Minute, topic+" in sync and led as preferred", func() bool {
+func settle(c *fixture.Cluster, topic string, partitions int) {
+	c.T().Helper()
+	real.Until(c.T(), 15*time.Minute, topic+" in sync and led as preferred", func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
-		m, err := c.admin.Metadata(ctx, topic)
-		if err != nil || len(m.Topics[topic].Partitions) != partitions || len(m.Brokers) != len(c.members) {
+		m, err := c.SharedAdmin().Metadata(ctx, topic)
+		if err != nil || len(m.Topics[topic].Partitions) != partitions || len(m.Brokers) != len(c.Nodes) {
 			return false
 		}
 		misled := kadm.TopicsSet{}
@@ -136,25 +76,25 @@ func (c *cluster) settle(topic string, partitions int) {
 			}
 		}
 		if len(misled) > 0 {
-			_, _ = c.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, misled) // or the next time
+			_, _ = c.SharedAdmin().ElectLeaders(ctx, kadm.ElectPreferredReplica, misled) // or the next time
 		}
 		return len(misled) == 0
 	})
 }
 
 // brokerMetadata asks a broker each time. kadm would repeat the first list that it got.
-func (c *cluster) brokerMetadata() (*kmsg.MetadataResponse, error) {
+func brokerMetadata(c *fixture.Cluster) (*kmsg.MetadataResponse, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	r := kmsg.NewPtrMetadataRequest()
 	r.Topics = []kmsg.MetadataRequestTopic{}
-	return r.RequestWith(ctx, c.client)
+	return r.RequestWith(ctx, c.SharedAdmin().Raw)
 }
 
-func (c *cluster) controller() int32 {
-	m, err := c.brokerMetadata()
+func controllerOf(c *fixture.Cluster) int32 {
+	m, err := brokerMetadata(c)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T().Fatal(err)
 	}
 	return m.ControllerID
 }
@@ -163,7 +103,7 @@ func (c *cluster) controller() int32 {
 // raw connections, and asks for the leader without a pause when there is none:
 // what it waits is the cluster's doing.
 type sender struct {
-	c         *cluster
+	c         *fixture.Cluster
 	topic     string
 	partition int32
 	stop      chan struct{}
@@ -174,7 +114,7 @@ type sender struct {
 	acks []time.Time
 }
 
-func (c *cluster) send(topic string, partition int32) *sender {
+func startSender(c *fixture.Cluster, topic string, partition int32) *sender {
 	s := &sender{c: c, topic: topic, partition: partition, stop: make(chan struct{})}
 	s.cond = sync.NewCond(&s.mu)
 	s.ended.Go(s.run)
@@ -196,7 +136,7 @@ func (s *sender) run() {
 			if leader < 0 {
 				leader = s.leader()
 			}
-			if conn = s.c.dial(leader, time.Minute); conn == nil {
+			if conn = dial(s.c, leader, time.Minute); conn == nil {
 				leader = -1
 				continue
 			}
@@ -242,8 +182,8 @@ func batchOf(size int) []byte {
 // leader asks every broker that responds, and believes the newest leader epoch.
 func (s *sender) leader() int32 {
 	leader, epoch := int32(-1), int32(-1)
-	for id := range s.c.members {
-		conn := s.c.dial(id, 200*time.Millisecond)
+	for _, n := range s.c.Nodes {
+		conn := dial(s.c, int32(n.ID), 200*time.Millisecond)
 		if conn == nil {
 			continue
 		}
@@ -292,12 +232,11 @@ type rawConn struct {
 	next  int32
 }
 
-func (c *cluster) dial(id int32, limit time.Duration) *rawConn {
-	m, ok := c.members[id]
-	if !ok {
+func dial(c *fixture.Cluster, id int32, limit time.Duration) *rawConn {
+	if id < 1 { // no leader
 		return nil
 	}
-	nc, err := net.DialTimeout("tcp", m.addr, time.Second)
+	nc, err := net.DialTimeout("tcp", c.Node(int(id)).Addr, time.Second)
 	if err != nil {
 		return nil
 	}

@@ -30,8 +30,8 @@ func TestReplicationOverDistance(t *testing.T) {
 			plain := d.timeCopy(1, 2, size)
 			for _, partitions := range []int{1, 12} {
 				topic := fmt.Sprint("far-", partitions)
-				d.create(topic, partitions, func(int32) []int32 { return []int32{1} })
-				produce(t, d.members[1].addr, topic, size/recordSize, recordSize,
+				createPlaced(d.Cluster, topic, partitions, func(int32) []int32 { return []int32{1} })
+				produce(t, d.Node(1).Addr, topic, size/recordSize, recordSize,
 					kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MaxBufferedRecords(1000))
 				took := d.timeNewFollower(topic, partitions)
 				fmt.Printf("%-16s %2d partitions over %v: %6.1f MB/s, plain TCP %6.1f MB/s   ratio %.2f   goal 0.8\n", name, partitions,
@@ -48,17 +48,17 @@ func (d *deployment) timeNewFollower(topic string, partitions int) time.Duration
 		assignments.Assign(topic, partition, []int32{1, 2})
 	}
 	began := time.Now()
-	responses, err := d.admin.AlterPartitionAssignments(d.t.Context(), assignments)
+	responses, err := d.SharedAdmin().AlterPartitionAssignments(d.T().Context(), assignments)
 	d.must(err)
 	d.must(responses.Error())
 	for ; time.Since(began) < scaleTimeout; pause(20 * time.Millisecond) {
-		moving, err := d.admin.ListPartitionReassignments(d.t.Context(), assignedIn(assignments))
+		moving, err := d.SharedAdmin().ListPartitionReassignments(d.T().Context(), assignedIn(assignments))
 		d.must(err)
 		if len(moving.Sorted()) == 0 {
 			return time.Since(began)
 		}
 	}
-	d.t.Fatal("the follower has not caught up")
+	d.T().Fatal("the follower has not caught up")
 	return 0
 }
 
@@ -72,14 +72,14 @@ func assignedIn(assignments kadm.AlterPartitionAssignmentsReq) (set kadm.TopicsS
 }
 
 func (d *deployment) must(err error) {
-	d.t.Helper()
+	d.T().Helper()
 	if err != nil {
-		d.t.Fatal(err)
+		d.T().Fatal(err)
 	}
 }
 
 func (d *deployment) host(id int32) string {
-	host, _, err := net.SplitHostPort(d.members[id].addr)
+	host, _, err := net.SplitHostPort(d.Node(int(id)).Addr)
 	d.must(err)
 	return host
 }
@@ -151,7 +151,7 @@ func (d *deployment) delayPackets(a, b int32, delay time.Duration) {
 			}
 		})
 	}
-	d.t.Cleanup(func() {
+	d.T().Cleanup(func() {
 		for _, end := range ends {
 			end.Close()
 		}

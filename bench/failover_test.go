@@ -22,6 +22,7 @@ import (
 
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -35,17 +36,18 @@ const sessionTimeout = 6 * time.Second
 // controller too.
 func TestFailoverGaps(t *testing.T) {
 	session := fmt.Sprintf("zookeeper.session.timeout.ms=%d", sessionTimeout.Milliseconds())
-	barnabasOn := func(name string, zk func() string) func() *cluster {
-		return func() *cluster { return barnabasCluster(t, name, zk(), session) }
-	}
 	goals := map[string]string{"SIGTERM": "100 ms", "kill -9": "1.5 s"}
-	for _, start := range []func() *cluster{
-		barnabasOn("barnabas, embedded ZooKeeper", func() string { return real.StartKeeper(t).Addr }),
-		barnabasOn("barnabas, Apache ZooKeeper", func() string { return real.ZooKeeper(t) }),
-		func() *cluster { return kafkaCluster(t, real.ZooKeeper(t), session) },
+	for _, setup := range []struct {
+		name   string
+		server fixture.ZooKeeper
+		ours   int
+	}{
+		{"barnabas, embedded ZooKeeper", fixture.Standalone, 3},
+		{"barnabas, Apache ZooKeeper", fixture.Apache, 3},
+		{"kafka 3.9.1", fixture.Apache, 0},
 	} {
-		c := start()
-		c.spread("gaps", 3)
+		c := startCluster(t, setup.server, setup.ours, session)
+		spread(c, "gaps", 3)
 		for _, act := range []struct {
 			name   string
 			signal syscall.Signal
@@ -54,12 +56,12 @@ func TestFailoverGaps(t *testing.T) {
 			for _, who := range []string{"a leader", "the controller that leads"} {
 				var gaps series
 				for range act.rounds {
-					gaps = append(gaps, c.gapOf(act.signal, who != "a leader"))
+					gaps = append(gaps, gapOf(c, act.signal, who != "a leader"))
 				}
-				fmt.Printf("%-44s %-28s %s ms   goal %s\n", act.name+" of "+who, c.name, gaps, goals[act.name])
+				fmt.Printf("%-44s %-28s %s ms   goal %s\n", act.name+" of "+who, setup.name, gaps, goals[act.name])
 			}
 		}
-		c.end()
+		c.Kill(c.Nodes...)
 	}
 }
 
@@ -68,8 +70,8 @@ func TestFailoverGaps(t *testing.T) {
 // controller and who leads next.
 func TestMixedStopGaps(t *testing.T) {
 	zk := real.ZooKeeper(t)
-	c := mixedCluster(t, zk, fmt.Sprintf("zookeeper.session.timeout.ms=%d", sessionTimeout.Milliseconds()))
-	c.spread("gaps", 3)
+	c := startCluster(t, fixture.ZooKeeperAt(zk), 2, fmt.Sprintf("zookeeper.session.timeout.ms=%d", sessionTimeout.Milliseconds()))
+	spread(c, "gaps", 3)
 	// Broker 2 leads after 1, and 3, which is Kafka, after 2.
 	for _, m := range []struct {
 		what             string
@@ -84,28 +86,28 @@ func TestMixedStopGaps(t *testing.T) {
 	} {
 		var gaps series
 		for range rounds {
-			c.makeController(zk, m.controller)
-			gaps = append(gaps, c.gapAt(syscall.SIGTERM, m.stop))
+			makeController(c, zk, m.controller)
+			gaps = append(gaps, gapAt(c, syscall.SIGTERM, m.stop))
 		}
 		fmt.Printf("%-64s %s ms   goal 100 ms\n", "SIGTERM of ours, "+m.what, gaps)
 	}
-	c.end()
+	c.Kill(c.Nodes...)
 }
 
 // makeController has the brokers elect a controller until it is the one.
-func (c *cluster) makeController(connect string, id int32) {
-	c.t.Helper()
+func makeController(c *fixture.Cluster, connect string, id int32) {
+	c.T().Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	zk, err := zookeeper.New(zookeeper.Options{Connect: connect, SessionTimeout: 20 * time.Second})
 	if err != nil {
-		c.t.Fatal(err)
+		c.T().Fatal(err)
 	}
 	if err := zk.Start(ctx); err != nil {
-		c.t.Fatal(err)
+		c.T().Fatal(err)
 	}
 	defer zk.Close()
-	real.Until(c.t, 2*time.Minute, fmt.Sprintf("broker %d is the controller", id), func() bool {
+	real.Until(c.T(), 2*time.Minute, fmt.Sprintf("broker %d is the controller", id), func() bool {
 		data, _, err := zk.Get(ctx, znode.ControllerPath)
 		now, bad := znode.DecodeController(data)
 		if err == nil && bad == nil && now.BrokerID == id {
@@ -114,30 +116,30 @@ func (c *cluster) makeController(connect string, id int32) {
 		_ = zk.Delete(ctx, znode.ControllerPath, zookeeper.AnyVersion) // or somebody is elected just now
 		return false
 	})
-	c.settle("gaps", 3)
+	settle(c, "gaps", 3)
 }
 
 // gapOf ends one broker under load and starts it again.
-func (c *cluster) gapOf(signal syscall.Signal, controller bool) float64 {
-	c.t.Helper()
-	target := c.controller()
+func gapOf(c *fixture.Cluster, signal syscall.Signal, controller bool) float64 {
+	c.T().Helper()
+	target := controllerOf(c)
 	if !controller {
 		target = target%3 + 1
 	}
-	return c.gapAt(signal, target)
+	return gapAt(c, signal, target)
 }
 
-func (c *cluster) gapAt(signal syscall.Signal, target int32) float64 {
-	c.t.Helper()
-	s := c.send("gaps", target-1)
+func gapAt(c *fixture.Cluster, signal syscall.Signal, target int32) float64 {
+	c.T().Helper()
+	s := startSender(c, "gaps", target-1)
 	s.more(200)
-	began, m := time.Now(), c.members[target]
-	m.process().Signal(signal)
-	<-m.process().Done()
+	began, m := time.Now(), c.Node(int(target))
+	m.Signal(signal)
+	<-m.Done()
 	s.more(200)
 	gap := s.gap(began)
-	m.launch()
-	c.settle("gaps", 3)
+	c.Launch(m)
+	settle(c, "gaps", 3)
 	return float64(gap.Microseconds()) / 1000
 }
 
@@ -177,38 +179,39 @@ func (d *deployment) reportFailover(fault string, partitions int) {
 	for left := partitions; left > 0; left -= perTopic {
 		topic := fmt.Sprint("times", len(topics))
 		topics[topic] = min(left, perTopic)
-		d.spread(topic, topics[topic])
-		d.awaitWrites(topic, topics[topic], -1) // the first write creates a log's files
+		spread(d.Cluster, topic, topics[topic])
+		awaitWrites(d.Cluster, topic, topics[topic], -1) // the first write creates a log's files
 	}
 	var times series
 	for victim := int32(1); victim <= 3; victim++ {
 		began := time.Now()
 		heal := d.inject(fault, victim)
 		for topic, n := range topics {
-			d.awaitWrites(topic, n, victim)
+			awaitWrites(d.Cluster, topic, n, victim)
 		}
 		times = append(times, float64(time.Since(began).Milliseconds()))
 		heal()
 		for topic, n := range topics {
-			d.settle(topic, n)
+			settle(d.Cluster, topic, n)
 		}
 	}
 	fmt.Printf("%-20s %-8s %6d partitions  %s ms\n", d.name, fault, partitions, times)
 }
 
 // awaitWrites returns once each partition has acknowledged a record without the victim.
-func (c *cluster) awaitWrites(topic string, partitions int, victim int32) {
+func awaitWrites(c *fixture.Cluster, topic string, partitions int, victim int32) {
 	pending := map[int32]bool{}
 	for p := range int32(partitions) {
 		pending[p] = true
 	}
 	for began, pause := time.Now(), time.Tick(10*time.Millisecond); len(pending) > 0; <-pause {
 		if time.Since(began) > 2*time.Minute {
-			c.t.Fatalf("%d partitions have not recovered", len(pending))
+			c.T().Fatalf("%d partitions have not recovered", len(pending))
 		}
-		for id := range c.members {
+		for _, n := range c.Nodes {
+			id := int32(n.ID)
 			if id != victim {
-				c.offer(id, topic, pending)
+				offer(c, id, topic, pending)
 			}
 		}
 	}
@@ -218,13 +221,13 @@ func (c *cluster) awaitWrites(topic string, partitions int, victim int32) {
 // settings whose leader fails.
 func TestFailoverSeenByProducers(t *testing.T) {
 	eachFault(t, func(t *testing.T, d *deployment, fault string) {
-		d.spread("seen", 3)
-		victim := d.controller()%3 + 1
-		args := []string{strings.Join(d.seeds(), ","), "seen", fmt.Sprint(victim - 1)}
+		spread(d.Cluster, "seen", 3)
+		victim := controllerOf(d.Cluster)%3 + 1
+		args := []string{strings.Join(d.Seeds(), ","), "seen", fmt.Sprint(victim - 1)}
 		producers := map[string]func() []int64{
 			"Java":       printedAcks(real.Start(t, "Java", real.Java(t, "4.4.0", "testdata/AckTimes.java", args...))),
 			"librdkafka": printedAcks(real.Start(t, "librdkafka", real.Python(t, "testdata/ack_times.py", args...))),
-			"franz-go":   d.produceSteadily("seen", victim-1),
+			"franz-go":   produceSteadily(d.Cluster, "seen", victim-1),
 		}
 		awaitAcks := func() {
 			for name, acks := range producers {
@@ -256,16 +259,16 @@ func printedAcks(p *real.Process) func() []int64 {
 
 // produceSteadily sends records in turn until the test ends. The function that it
 // returns lists the times of their acknowledgements.
-func (c *cluster) produceSteadily(topic string, partition int32) func() []int64 {
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+func produceSteadily(c *fixture.Cluster, topic string, partition int32) func() []int64 {
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
-		c.t.Fatal(err)
+		c.T().Fatal(err)
 	}
-	c.t.Cleanup(client.Close)
+	c.T().Cleanup(client.Close)
 	var mu sync.Mutex
 	var times []int64
 	go func() {
-		for ctx, pause := c.t.Context(), time.Tick(20*time.Millisecond); ctx.Err() == nil; <-pause {
+		for ctx, pause := c.T().Context(), time.Tick(20*time.Millisecond); ctx.Err() == nil; <-pause {
 			if client.ProduceSync(ctx, &kgo.Record{Topic: topic, Partition: partition, Value: make([]byte, 100)}).FirstErr() == nil {
 				mu.Lock()
 				times = append(times, time.Now().UnixMilli())
@@ -297,11 +300,11 @@ func TestFalseFailovers(t *testing.T) {
 		for _, condition := range []string{"saturated", "ambient", "paused"} {
 			t.Run(s.name+"/"+condition, func(t *testing.T) {
 				d := deploy(t, s, false)
-				d.spread("steady", 3)
-				before := d.leaderEpochs("steady")
+				spread(d.Cluster, "steady", 3)
+				before := leaderEpochs(d.Cluster, "steady")
 				var producers []func() []int64
 				for p := range int32(3) {
-					producers = append(producers, d.produceSteadily("steady", p))
+					producers = append(producers, produceSteadily(d.Cluster, "steady", p))
 				}
 				length := time.Duration(setting("BARNABAS_BENCH_SECONDS", 600)) * time.Second
 				switch condition {
@@ -319,22 +322,22 @@ func TestFalseFailovers(t *testing.T) {
 				}
 				var suspicions int
 				var longest int64
-				for id, m := range d.members {
-					suspicions += strings.Count(m.process().Output(), "broker is suspect")
-					longest = max(longest, longestGap(producers[id-1](), 0))
+				for _, m := range d.Nodes {
+					suspicions += strings.Count(m.Output(), "broker is suspect")
+					longest = max(longest, longestGap(producers[m.ID-1](), 0))
 				}
 				fmt.Printf("%-20s %-10s %d new leader epochs, %d suspicions, longest wait %d ms\n",
-					d.name, condition, d.leaderEpochs("steady")-before, suspicions, longest)
+					d.name, condition, leaderEpochs(d.Cluster, "steady")-before, suspicions, longest)
 			})
 		}
 	}
 }
 
 // leaderEpochs returns the sum of a topic's leader epochs.
-func (c *cluster) leaderEpochs(topic string) (sum int32) {
-	m, err := c.admin.Metadata(c.t.Context(), topic)
+func leaderEpochs(c *fixture.Cluster, topic string) (sum int32) {
+	m, err := c.SharedAdmin().Metadata(c.T().Context(), topic)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T().Fatal(err)
 	}
 	for _, p := range m.Topics[topic].Partitions {
 		sum += p.LeaderEpoch
@@ -373,15 +376,15 @@ func TestFailureDetectionIdleCPU(t *testing.T) {
 	for _, s := range systems {
 		t.Run(s.name, func(t *testing.T) {
 			d := deploy(t, s, false)
-			d.spread("idle", 3)
+			spread(d.Cluster, "idle", 3)
 			seconds := setting("BARNABAS_BENCH_SECONDS", 60)
 			var percent series
 			for id := int32(1); id <= 3; id++ {
-				percent = append(percent, cpuSeconds(d.members[id].process().PID()))
+				percent = append(percent, cpuSeconds(d.Node(int(id)).PID()))
 			}
 			<-time.After(time.Duration(seconds) * time.Second)
 			for i, before := range percent {
-				percent[i] = 100 * (cpuSeconds(d.members[int32(i+1)].process().PID()) - before) / float64(seconds)
+				percent[i] = 100 * (cpuSeconds(d.Node(i+1).PID()) - before) / float64(seconds)
 			}
 			fmt.Printf("%-20s idle  %s %% of a core\n", d.name, percent)
 		})
@@ -391,14 +394,14 @@ func TestFailureDetectionIdleCPU(t *testing.T) {
 // offer sends a record for each pending partition to one broker, whether it leads
 // them or not, so that no client's metadata refresh is measured. It removes the
 // partitions that were acknowledged.
-func (c *cluster) offer(id int32, topic string, pending map[int32]bool) {
+func offer(c *fixture.Cluster, id int32, topic string, pending map[int32]bool) {
 	r := kmsg.NewPtrProduceRequest()
 	r.Version, r.Acks, r.TimeoutMillis = 10, -1, int32(50+len(pending)/10)
 	r.Topics = []kmsg.ProduceRequestTopic{{Topic: topic}}
 	for p := range pending {
 		r.Topics[0].Partitions = append(r.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Partition: p, Records: batchOf(100)})
 	}
-	conn := c.dial(id, time.Minute)
+	conn := dial(c, id, time.Minute)
 	defer conn.close()
 	if conn == nil || len(pending) == 0 {
 		return

@@ -16,14 +16,14 @@ func TestCutLinks(t *testing.T) {
 	for _, s := range systems {
 		t.Run(s.name, func(t *testing.T) {
 			d := deploy(t, s, true)
-			d.spread("links", 3)
+			spread(d.Cluster, "links", 3)
 			var producers []func() []int64
 			for partition := range int32(3) {
-				producers = append(producers, d.produceSteadily("links", partition))
+				producers = append(producers, produceSteadily(d.Cluster, "links", partition))
 			}
 			for a := int32(1); a <= 3; a++ {
 				d.reportCut(a, a%3+1, producers)
-				d.settle("links", 3)
+				settle(d.Cluster, "links", 3)
 			}
 		})
 	}
@@ -34,9 +34,9 @@ func (d *deployment) reportCut(a, b int32, producers []func() []int64) {
 	length := time.Duration(setting("BARNABAS_BENCH_SECONDS", 60)) * time.Second
 	for _, acks := range producers {
 		want := len(acks()) + 20
-		real.Until(d.t, 5*time.Minute, "acknowledgements", func() bool { return len(acks()) >= want })
+		real.Until(d.T(), 5*time.Minute, "acknowledgements", func() bool { return len(acks()) >= want })
 	}
-	controller, began := d.controller(), time.Now().UnixMilli()
+	controller, began := controllerOf(d.Cluster), time.Now().UnixMilli()
 	d.isolate("on", a, b)
 	defer d.isolate("off", a, b)
 	pause(length)

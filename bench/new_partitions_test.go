@@ -30,7 +30,7 @@ func TestNewPartitions(t *testing.T) {
 		last = d.cpuSeconds()
 		return last - before
 	}
-	d.spread(topic, partitions)
+	spread(d.Cluster, topic, partitions)
 	fmt.Printf("creation of %d partitions: %.2f CPU s\n", partitions, used())
 
 	var total float64
@@ -45,15 +45,15 @@ func TestNewPartitions(t *testing.T) {
 	var idle series
 	for range idleWindows {
 		pause(cpuWindow)
-		idle = append(idle, 100*used()/cpuWindow.Seconds()/float64(len(d.members)))
+		idle = append(idle, 100*used()/cpuWindow.Seconds()/float64(len(d.Nodes)))
 	}
 	fmt.Printf("an idle broker: %s %% of a core   goal 0.5 %%\n", idle)
 }
 
 // cpuSeconds returns what all brokers have used.
 func (d *deployment) cpuSeconds() (sum float64) {
-	for _, m := range d.members {
-		sum += cpuTime(d.t, m.process().PID()).Seconds()
+	for _, m := range d.Nodes {
+		sum += cpuTime(d.T(), m.PID()).Seconds()
 	}
 	return sum
 }
@@ -62,17 +62,17 @@ func (d *deployment) cpuSeconds() (sum float64) {
 // were acknowledged. It calls endWindow after each cpuWindow, and after the last acknowledgement.
 func (d *deployment) sendToEach(topic string, partitions int, length time.Duration, endWindow func()) int64 {
 	const bursts, gap = 30, 100 * time.Millisecond
-	client, err := kgo.NewClient(kgo.SeedBrokers(d.seeds()...), kgo.DefaultProduceTopic(topic),
+	client, err := kgo.NewClient(kgo.SeedBrokers(d.Seeds()...), kgo.DefaultProduceTopic(topic),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerLinger(10*time.Millisecond))
 	if err != nil {
-		d.t.Fatal(err)
+		d.T().Fatal(err)
 	}
 	defer client.Close()
 	var acknowledged atomic.Int64
 	count := func(_ *kgo.Record, err error) {
 		if err != nil {
-			d.t.Error(err)
+			d.T().Error(err)
 			return
 		}
 		acknowledged.Add(1)
@@ -90,7 +90,7 @@ func (d *deployment) sendToEach(topic string, partitions int, length time.Durati
 		}
 	}
 	if err := client.Flush(context.Background()); err != nil {
-		d.t.Fatal(err)
+		d.T().Fatal(err)
 	}
 	endWindow()
 	return acknowledged.Load()

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -29,13 +30,13 @@ func TestLatencyDuringRebalance(t *testing.T) {
 		megabytes = 1000
 	}
 	zk := real.StartKeeper(t).Addr
-	c := barnabasCluster(t, "barnabas", zk)
-	c.spread("bulk", 24)
-	c.spread("live", 12)
-	produce(t, c.members[1].addr, "bulk", megabytes*1000, 1000)
+	c := startCluster(t, fixture.ZooKeeperAt(zk), 3)
+	spread(c, "bulk", 24)
+	spread(c, "live", 12)
+	produce(t, c.Node(1).Addr, "bulk", megabytes*1000, 1000)
 	syscall.Sync() // or the writeback of this data would count against the first phase
 	real.Barnabas(t, 4, "zookeeper.connect="+zk)
-	producer, err := kgo.NewClient(kgo.SeedBrokers(c.seeds()...), kgo.DefaultProduceTopic("live"), kgo.ProducerLinger(0),
+	producer, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...), kgo.DefaultProduceTopic("live"), kgo.ProducerLinger(0),
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +48,7 @@ func TestLatencyDuringRebalance(t *testing.T) {
 	var output string
 	began := time.Now()
 	during := latenciesDuring(t, producer, func() {
-		output = real.Run(t, time.Hour, exec.Command(real.Binary(t), "rebalance", "--execute", "--disk-limit", "100", "--bootstrap-server", c.members[1].addr))
+		output = real.Run(t, time.Hour, exec.Command(real.Binary(t), "rebalance", "--execute", "--disk-limit", "100", "--bootstrap-server", c.Node(1).Addr))
 	})
 	_, plan, _ := strings.Cut(output, "The plan copies ")
 	plan, _, _ = strings.Cut(plan, " in all")

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -46,10 +47,10 @@ func topicNames(prefix string, n int) []string {
 	return names
 }
 
-// request sends one request to a broker. The admin client would add Metadata
+// requestAt sends one request to a broker. The admin client would add Metadata
 // requests of its own to the measurement.
-func (c *cluster) request(id int32, r kmsg.Request) (kmsg.Response, error) {
-	conn := c.dial(id, scaleTimeout)
+func requestAt(c *fixture.Cluster, id int32, r kmsg.Request) (kmsg.Response, error) {
+	conn := dial(c, id, scaleTimeout)
 	if conn == nil {
 		return nil, fmt.Errorf("broker %d is not listening", id)
 	}
@@ -57,38 +58,38 @@ func (c *cluster) request(id int32, r kmsg.Request) (kmsg.Response, error) {
 	return conn.do(r)
 }
 
-func (c *cluster) createTopics(controller int32, names []string, partitions int32) {
-	c.t.Helper()
+func createTopics(c *fixture.Cluster, controller int32, names []string, partitions int32) {
+	c.T().Helper()
 	for chunk := range slices.Chunk(names, topicsPerRequest) {
 		r := &kmsg.CreateTopicsRequest{Version: 4, TimeoutMillis: int32(scaleTimeout.Milliseconds())}
 		for _, name := range chunk {
-			r.Topics = append(r.Topics, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: int16(len(c.members))})
+			r.Topics = append(r.Topics, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: int16(len(c.Nodes))})
 		}
-		response, err := c.request(controller, r)
+		response, err := requestAt(c, controller, r)
 		if err != nil {
-			c.t.Fatal(err)
+			c.T().Fatal(err)
 		}
 		for _, topic := range response.(*kmsg.CreateTopicsResponse).Topics {
 			if topic.ErrorCode != 0 {
-				c.t.Fatalf("create %s: %v", topic.Topic, wire.Code(topic.ErrorCode))
+				c.T().Fatalf("create %s: %v", topic.Topic, wire.Code(topic.ErrorCode))
 			}
 		}
 	}
 }
 
-func (c *cluster) removeTopic(controller int32, name string) {
-	c.t.Helper()
-	response, err := c.request(controller, &kmsg.DeleteTopicsRequest{Version: 3, TopicNames: []string{name}, TimeoutMillis: 60_000})
+func removeTopic(c *fixture.Cluster, controller int32, name string) {
+	c.T().Helper()
+	response, err := requestAt(c, controller, &kmsg.DeleteTopicsRequest{Version: 3, TopicNames: []string{name}, TimeoutMillis: 60_000})
 	if err != nil || response.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode != 0 {
-		c.t.Fatalf("delete %s: %v, %+v", name, err, response)
+		c.T().Fatalf("delete %s: %v, %+v", name, err, response)
 	}
 }
 
 // untilISR waits until these brokers all report a leader and themselves as the
 // ISR of every partition. It polls few topics at a time, so that the cost of a
 // poll does not depend on the size of the cluster.
-func (c *cluster) untilISR(names []string, brokers ...int32) {
-	c.t.Helper()
+func untilISR(c *fixture.Cluster, names []string, brokers ...int32) {
+	c.T().Helper()
 	for _, id := range brokers {
 		for chunk := range slices.Chunk(names, 10) {
 			r := &kmsg.MetadataRequest{Version: 8}
@@ -100,8 +101,8 @@ func (c *cluster) untilISR(names []string, brokers ...int32) {
 					return len(p.ISR) != len(brokers) || !slices.Contains(brokers, p.Leader)
 				})
 			}
-			real.Until(c.t, scaleTimeout, fmt.Sprintf("ISR %v from %s on, at broker %d", brokers, chunk[0], id), func() bool {
-				response, err := c.request(id, r)
+			real.Until(c.T(), scaleTimeout, fmt.Sprintf("ISR %v from %s on, at broker %d", brokers, chunk[0], id), func() bool {
+				response, err := requestAt(c, id, r)
 				if err == nil && !slices.ContainsFunc(response.(*kmsg.MetadataResponse).Topics, pending) {
 					return true
 				}
@@ -114,40 +115,40 @@ func (c *cluster) untilISR(names []string, brokers ...int32) {
 
 // untilReplicating creates a topic and waits for acks=all from each broker, which
 // queues behind whatever the controller and the fetchers still have to do.
-func (c *cluster) untilReplicating(topic string) {
-	c.t.Helper()
-	c.spread(topic, 3)
+func untilReplicating(c *fixture.Cluster, topic string) {
+	c.T().Helper()
+	spread(c, topic, 3)
 	for partition := range int32(3) {
-		s := c.send(topic, partition)
+		s := startSender(c, topic, partition)
 		s.more(2)
 		s.gap(time.Now())
 	}
 }
 
 // reelect deletes /controller and waits for the next controller epoch.
-func (c *cluster) reelect(connect string) {
-	c.t.Helper()
-	ctx := c.t.Context()
+func reelect(c *fixture.Cluster, connect string) {
+	c.T().Helper()
+	ctx := c.T().Context()
 	zk, err := zookeeper.New(zookeeper.Options{Connect: connect, SessionTimeout: 20 * time.Second})
 	if err != nil {
-		c.t.Fatal(err)
+		c.T().Fatal(err)
 	}
 	if err := zk.Start(ctx); err != nil {
-		c.t.Fatal(err)
+		c.T().Fatal(err)
 	}
 	defer zk.Close()
 	epoch := func() string {
 		data, _, err := zk.Get(ctx, znode.ControllerEpochPath)
 		if err != nil {
-			c.t.Fatal(err)
+			c.T().Fatal(err)
 		}
 		return string(data)
 	}
 	before := epoch()
 	if err := zk.Delete(ctx, znode.ControllerPath, zookeeper.AnyVersion); err != nil {
-		c.t.Fatal(err)
+		c.T().Fatal(err)
 	}
-	real.Until(c.t, scaleTimeout, "a new controller epoch", func() bool { return epoch() != before })
+	real.Until(c.T(), scaleTimeout, "a new controller epoch", func() bool { return epoch() != before })
 }
 
 type phaseCost struct {
@@ -176,23 +177,23 @@ func TestScalePartitions(t *testing.T) {
 func partitionCosts(t *testing.T, partitions int) (costs []phaseCost) {
 	zk := real.StartKeeper(t)
 	defer zk.Kill()
-	c := barnabasCluster(t, "barnabas", zk.Addr, "auto.leader.rebalance.enable=false")
-	defer c.end()
-	c.untilReplicating("warm-up")
+	c := startCluster(t, fixture.ZooKeeperAt(zk.Addr), 3, "auto.leader.rebalance.enable=false")
+	defer c.Kill(c.Nodes...)
+	untilReplicating(c, "warm-up")
 	used := func() time.Duration {
 		total := usedBy(t, unix.RUSAGE_CHILDREN) + cpuTime(t, zk.PID()) // the former has brokers that have exited
-		for _, m := range c.members {
-			total += cpuTime(t, m.process().PID())
+		for _, m := range c.Nodes {
+			total += cpuTime(t, m.PID())
 		}
 		return total
 	}
 	phase := func(name string, run func()) {
 		began, before := time.Now(), used()
 		run()
-		c.untilReplicating(fmt.Sprintf("probe-%d", len(costs)))
+		untilReplicating(c, fmt.Sprintf("probe-%d", len(costs)))
 		cpu, memory := used()-before, 0.0
-		for _, m := range c.members {
-			memory = max(memory, residentMB(m.process().PID()))
+		for _, m := range c.Nodes {
+			memory = max(memory, residentMB(m.PID()))
 		}
 		costs = append(costs, phaseCost{name, cpu})
 		fmt.Printf("%6d partitions: %-36s CPU %6.2f s   elapsed %6.2f s   largest broker %4.0f MB\n",
@@ -200,47 +201,47 @@ func partitionCosts(t *testing.T, partitions int) (costs []phaseCost) {
 	}
 	topics := topicNames("scale", partitions/10)
 	restart := func(id int32, signal syscall.Signal) {
-		m := c.members[id]
-		m.process().Signal(signal)
-		if code := m.process().Wait(scaleTimeout); signal == syscall.SIGTERM && code != 0 {
+		m := c.Node(int(id))
+		m.Signal(signal)
+		if code := m.Wait(scaleTimeout); signal == syscall.SIGTERM && code != 0 {
 			t.Fatalf("broker %d exited with status %d", id, code)
 		}
 		if signal == syscall.SIGTERM {
-			c.untilISR(topics, id%3+1, (id+1)%3+1)
+			untilISR(c, topics, id%3+1, (id+1)%3+1)
 		}
-		m.launch()
-		c.untilISR(topics, id, id%3+1, (id+1)%3+1)
+		c.Launch(m)
+		untilISR(c, topics, id, id%3+1, (id+1)%3+1)
 	}
 	phase("create", func() {
-		c.createTopics(c.controller(), topics, 10)
-		c.untilISR(topics, 1, 2, 3)
+		createTopics(c, controllerOf(c), topics, 10)
+		untilISR(c, topics, 1, 2, 3)
 	})
 	written := topics[:len(topics)/10]
-	c.appendOne(written, 0)
+	appendOne(c, written, 0)
 	phase("idle for 10 s", func() { pause(10 * time.Second) })
-	phase("controller failover", func() { c.reelect(zk.Addr) })
-	phase("clean restart of a broker", func() { restart(c.controller()%3+1, syscall.SIGTERM) })
-	phase("kill -9 and restart of controller", func() { restart(c.controller(), syscall.SIGKILL) })
-	c.appendOne(written, 1)
+	phase("controller failover", func() { reelect(c, zk.Addr) })
+	phase("clean restart of a broker", func() { restart(controllerOf(c)%3+1, syscall.SIGTERM) })
+	phase("kill -9 and restart of controller", func() { restart(controllerOf(c), syscall.SIGKILL) })
+	appendOne(c, written, 1)
 	phase("idle for 15 s more", func() { pause(15 * time.Second) })
 	return costs
 }
 
 // appendOne writes a record to partition 0 of each topic and checks its offset.
-func (c *cluster) appendOne(topics []string, offset int64) {
-	c.t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RecordDeliveryTimeout(scaleTimeout))
+func appendOne(c *fixture.Cluster, topics []string, offset int64) {
+	c.T().Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RecordDeliveryTimeout(scaleTimeout))
 	if err != nil {
-		c.t.Fatal(err)
+		c.T().Fatal(err)
 	}
 	defer client.Close()
 	var records []*kgo.Record
 	for _, topic := range topics {
 		records = append(records, &kgo.Record{Topic: topic, Value: []byte("value")})
 	}
-	for _, r := range client.ProduceSync(c.t.Context(), records...) {
+	for _, r := range client.ProduceSync(c.T().Context(), records...) {
 		if r.Err != nil || r.Record.Offset != offset {
-			c.t.Fatalf("%s: offset %d, expected %d: %v", r.Record.Topic, r.Record.Offset, offset, r.Err)
+			c.T().Fatalf("%s: offset %d, expected %d: %v", r.Record.Topic, r.Record.Offset, offset, r.Err)
 		}
 	}
 }
@@ -249,11 +250,10 @@ func (c *cluster) appendOne(topics []string, offset int64) {
 // with 2,000 and with 20,000 topics. The pause after each request counts, so
 // deferred work is included; so is background work, which the idle row shows.
 func TestScaleTopics(t *testing.T) {
-	var brokers [2]*cluster
+	var brokers [2]*fixture.Cluster
 	for i, topics := range []int{2_000, 20_000} {
-		b := real.Barnabas(t, 1)
-		brokers[i] = &cluster{t: t, members: map[int32]member{1: {id: 1, addr: b.Addr, process: func() *real.Process { return b.Process }}}}
-		brokers[i].createTopics(1, topicNames("scale", topics), 2)
+		brokers[i] = fixture.Single(t)
+		createTopics(brokers[i], 1, topicNames("scale", topics), 2)
 	}
 	pause(15 * time.Second)
 	for _, pace := range []struct {
@@ -262,17 +262,17 @@ func TestScaleTopics(t *testing.T) {
 	}{{15 * time.Second, 3}, {200 * time.Millisecond, 50}, {0, 300}} {
 		for _, op := range []struct {
 			name string
-			run  func(c *cluster, topic string)
+			run  func(c *fixture.Cluster, topic string)
 		}{
-			{"idle", func(*cluster, string) {}},
-			{"create", func(c *cluster, topic string) { c.createTopics(1, []string{topic}, 2) }},
-			{"delete", func(c *cluster, topic string) { c.removeTopic(1, topic) }},
+			{"idle", func(*fixture.Cluster, string) {}},
+			{"create", func(c *fixture.Cluster, topic string) { createTopics(c, 1, []string{topic}, 2) }},
+			{"delete", func(c *fixture.Cluster, topic string) { removeTopic(c, 1, topic) }},
 		} {
 			if op.name == "idle" && pace.pause == 0 {
 				continue
 			}
 			used := func(i int) float64 {
-				return cpuTime(t, brokers[i].members[1].process().PID()).Seconds() * 1000 / float64(pace.count)
+				return cpuTime(t, brokers[i].Node(1).PID()).Seconds() * 1000 / float64(pace.count)
 			}
 			small, large := used(0), used(1)
 			for _, topic := range topicNames(pace.pause.String(), pace.count) {

@@ -75,9 +75,15 @@ func (n *QuorumNode) File(t testing.TB) string {
 		listeners = append(listeners, "PLAINTEXT://"+n.Addr)
 	}
 	lines := []string{"process.roles=" + n.Roles, fmt.Sprint("node.id=", n.ID), "controller.quorum.voters=" + n.Voters,
-		"controller.listener.names=CONTROLLER", "log.dirs=" + n.Dir, "http.listen=" + n.HTTP}
+		"controller.listener.names=CONTROLLER", "log.dirs=" + n.Dir}
+	if n.HTTP != "" {
+		lines = append(lines, "http.listen="+n.HTTP)
+	}
 	if strings.Contains(n.Roles, "controller") {
-		listeners, lines = append(listeners, "CONTROLLER://"+n.Controller), append(lines, "keeper.listen="+n.Keeper)
+		listeners = append(listeners, "CONTROLLER://"+n.Controller)
+		if n.Keeper != "" {
+			lines = append(lines, "keeper.listen="+n.Keeper)
+		}
 	}
 	lines = append(append(lines, "listeners="+strings.Join(listeners, ",")), n.Properties...)
 	file := n.Dir + ".properties"
