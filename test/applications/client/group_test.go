@@ -21,23 +21,13 @@ import (
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 )
 
-// cluster is what a group's test runs against.
-type cluster struct {
-	broker, zookeeper string
-}
-
-func clusters(t *testing.T, test func(t *testing.T, c cluster)) {
-	t.Run("kafka-2.8.2", func(t *testing.T) {
-		broker, zk := real.SharedKafka(t, "2.8.2")
-		test(t, cluster{broker, zk})
-	})
-	t.Run("barnabas", func(t *testing.T) {
-		b := real.Barnabas(t, 1)
-		test(t, cluster{b.Addr, b.Keeper})
-	})
+func clusters(t *testing.T, test func(t *testing.T, c *fixture.Cluster)) {
+	t.Run("kafka-2.8.2", func(t *testing.T) { test(t, fixture.SharedKafka(t, "2.8.2")) })
+	t.Run("barnabas", func(t *testing.T) { test(t, fixture.Single(t)) })
 }
 
 // received is what the members of a group got, by value.
@@ -94,13 +84,13 @@ func (l *lines) Write(p []byte) (int, error) {
 }
 
 // theirProperties suit a test: quick commits and tries.
-func theirProperties(c cluster, group, id string) []string {
-	return []string{"zookeeper.connect=" + c.zookeeper, "group.id=" + group, "consumer.id=" + id, "auto.offset.reset=smallest", "auto.commit.interval.ms=200",
+func theirProperties(c *fixture.Cluster, group, id string) []string {
+	return []string{"zookeeper.connect=" + c.ZooKeeper, "group.id=" + group, "consumer.id=" + id, "auto.offset.reset=smallest", "auto.commit.interval.ms=200",
 		"zookeeper.session.timeout.ms=6000", "rebalance.backoff.ms=500", "rebalance.max.retries=20"}
 }
 
 // connector starts 0.8.2.2's ZookeeperConsumerConnector.
-func connector(t *testing.T, c cluster, got *received, group, id, kind, topics string, streams int) *real.Process {
+func connector(t *testing.T, c *fixture.Cluster, got *received, group, id, kind, topics string, streams int) *real.Process {
 	args := append([]string{kind, topics, fmt.Sprint(streams)}, theirProperties(c, group, id)...)
 	cmd := java(t, "0.8.2.2", "Connector.java", args...)
 	cmd.Stdout = &lines{each: func(line string) {
@@ -112,18 +102,18 @@ func connector(t *testing.T, c cluster, got *received, group, id, kind, topics s
 }
 
 // consoleConsumer starts 0.8.2.2's ConsoleConsumer.
-func consoleConsumer(t *testing.T, c cluster, got *received, group, id string, what ...string) *real.Process {
+func consoleConsumer(t *testing.T, c *fixture.Cluster, got *received, group, id string, what ...string) *real.Process {
 	file := writeProperties(t, theirProperties(c, group, id))
-	args := append([]string{"--zookeeper", c.zookeeper, "--consumer.config", file}, what...)
+	args := append([]string{"--zookeeper", c.ZooKeeper, "--consumer.config", file}, what...)
 	cmd := real.Java(t, "0.8.2.2", "kafka.tools.ConsoleConsumer", args...)
 	cmd.Stdout = &lines{each: func(line string) { got.add(id, line) }}
 	return real.Start(t, id, cmd)
 }
 
 // ours starts a consumer of ours, whose streams are read until it is closed.
-func ours(t *testing.T, c cluster, got *received, group, id string, options ...client.ConsumerOption) *client.Consumer {
+func ours(t *testing.T, c *fixture.Cluster, got *received, group, id string, options ...client.ConsumerOption) *client.Consumer {
 	t.Helper()
-	all := append([]client.ConsumerOption{client.ZooKeeper(c.zookeeper), client.Group(group), client.ConsumerID(id), client.OffsetReset(client.Smallest),
+	all := append([]client.ConsumerOption{client.ZooKeeper(c.ZooKeeper), client.Group(group), client.ConsumerID(id), client.OffsetReset(client.Smallest),
 		client.AutoCommit(200 * time.Millisecond), client.Rebalances(20, 500*time.Millisecond)}, options...)
 	consumer, err := client.NewConsumer(within(t, time.Minute), all...)
 	if err != nil {
@@ -146,7 +136,7 @@ func readAll(got *received, id string, streams ...*client.Stream) {
 	}
 }
 
-func oursOf(t *testing.T, c cluster, got *received, group, id, topic string, streams int) *client.Consumer {
+func oursOf(t *testing.T, c *fixture.Cluster, got *received, group, id, topic string, streams int) *client.Consumer {
 	t.Helper()
 	consumer := ours(t, c, got, group, id)
 	s, err := consumer.Streams(within(t, time.Minute), map[string]int{topic: streams})
@@ -211,9 +201,9 @@ func untilOwned(t *testing.T, zk *zookeeper.Client, group, topic string, want ma
 }
 
 // numbers sends the numbers from..to-1 as values and keys.
-func numbers(t *testing.T, c cluster, topic string, from, to int) {
+func numbers(t *testing.T, c *fixture.Cluster, topic string, from, to int) {
 	t.Helper()
-	p, err := client.NewProducer(client.Brokers(c.broker))
+	p, err := client.NewProducer(client.Brokers(c.Bootstrap))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -230,9 +220,9 @@ func numbers(t *testing.T, c cluster, topic string, from, to int) {
 }
 
 func TestAGroupMixesOurConsumersWithThoseOfKafka(t *testing.T) {
-	clusters(t, func(t *testing.T, c cluster) {
-		createTopic(t, c.broker, "mixed", 8, nil)
-		zk := zookeeperClient(t, c.zookeeper)
+	clusters(t, func(t *testing.T, c *fixture.Cluster) {
+		createTopic(t, c.Bootstrap, "mixed", 8, nil)
+		zk := zookeeperClient(t, c.ZooKeeper)
 		var got received
 		numbers(t, c, "mixed", 0, 400)
 
@@ -325,10 +315,10 @@ func compareNodes(t *testing.T, zk *zookeeper.Client, group, topic, our, their s
 }
 
 func TestTopicFiltersOfAMixedGroupTakeInNewTopics(t *testing.T) {
-	clusters(t, func(t *testing.T, c cluster) {
-		createTopic(t, c.broker, "white1", 4, nil)
-		createTopic(t, c.broker, "black", 2, nil)
-		zk := zookeeperClient(t, c.zookeeper)
+	clusters(t, func(t *testing.T, c *fixture.Cluster) {
+		createTopic(t, c.Bootstrap, "white1", 4, nil)
+		createTopic(t, c.Bootstrap, "black", 2, nil)
+		zk := zookeeperClient(t, c.ZooKeeper)
 		var got received
 		numbers(t, c, "white1", 0, 100)
 		numbers(t, c, "black", 0, 10)
@@ -346,7 +336,7 @@ func TestTopicFiltersOfAMixedGroupTakeInNewTopics(t *testing.T) {
 		connector(t, c, &got, "w", "b", "white", "white.*,other", 1)
 		untilOwned(t, zk, "w", "white1", map[string]string{"a-0": "0 1", "b-0": "2 3"})
 		compareNodes(t, zk, "w", "white1", "a", "b")
-		createTopic(t, c.broker, "other", 2, nil)
+		createTopic(t, c.Bootstrap, "other", 2, nil)
 		untilOwned(t, zk, "w", "other", map[string]string{"a-0": "0", "b-0": "1"})
 		numbers(t, c, "white1", 100, 200)
 		numbers(t, c, "other", 0, 100)

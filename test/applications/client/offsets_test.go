@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 )
 
@@ -29,9 +30,9 @@ func takeSome(t *testing.T, s *client.Stream, n int) {
 }
 
 func TestOffsetsAreThoseOfWhatWasTaken(t *testing.T) {
-	clusters(t, func(t *testing.T, c cluster) {
-		zk := zookeeperClient(t, c.zookeeper)
-		a := admin(t, c.broker)
+	clusters(t, func(t *testing.T, c *fixture.Cluster) {
+		zk := zookeeperClient(t, c.ZooKeeper)
+		a := admin(t, c.Bootstrap)
 		ctx := within(t, 2*time.Minute)
 		inZooKeeper := func(group, topic string) string {
 			data, _, err := zk.Get(ctx, znode.ConsumerOffsetPath(group, topic, 0))
@@ -57,7 +58,7 @@ func TestOffsetsAreThoseOfWhatWasTaken(t *testing.T) {
 			{"both", client.InBoth, "7", "7"},
 		} {
 			topic, group := "taken-"+s.name, "g-"+s.name
-			createTopic(t, c.broker, topic, 1, nil)
+			createTopic(t, c.Bootstrap, topic, 1, nil)
 			numbers(t, c, topic, 0, 20)
 			var got received
 			start := func() (*client.Consumer, *client.Stream) {
@@ -104,11 +105,10 @@ func (h onWarning) Handle(_ context.Context, r slog.Record) error {
 
 // A commit that fails while the consumer closes is tried again.
 func TestTheLastCommitIsTriedAgain(t *testing.T) {
-	b := real.Barnabas(t, 1)
-	c := cluster{b.Addr, b.Keeper}
-	zk := zookeeperClient(t, c.zookeeper)
+	c := fixture.Single(t)
+	zk := zookeeperClient(t, c.ZooKeeper)
 	ctx := within(t, 2*time.Minute)
-	createTopic(t, c.broker, "last", 1, nil)
+	createTopic(t, c.Bootstrap, "last", 1, nil)
 	numbers(t, c, "last", 0, 20)
 	path := znode.ConsumerOffsetPath("g", "last", 0)
 	if _, _, err := zk.CreateRecursive(ctx, path, znode.EncodeConsumerOffset(0), zookeeper.Persistent); err != nil {
@@ -143,8 +143,9 @@ func TestTheLastCommitIsTriedAgain(t *testing.T) {
 // When ZooKeeper forgets the session, the consumer joins again and goes on.
 func TestAConsumerWhoseSessionEndsJoinsAgain(t *testing.T) {
 	zk := real.StartZooKeeper(t)
-	c := cluster{real.Kafka(t, "2.8.2", 1, zk.Addr, "zookeeper.session.timeout.ms=40000").Addr, zk.Addr}
-	createTopic(t, c.broker, "sessions", 2, nil)
+	c := fixture.NewOn(t, fixture.ZooKeeperAt(zk.Addr), 0)
+	c.AddKafka(1, "2.8.2", fixture.With("zookeeper.session.timeout.ms=40000"))
+	createTopic(t, c.Bootstrap, "sessions", 2, nil)
 	var got received
 	lost := make(chan struct{}, 8)
 	consumer := ours(t, c, &got, "g", "one", client.SessionTimeout(4*time.Second), client.OnRebalance(client.Listener{
@@ -165,16 +166,15 @@ func TestAConsumerWhoseSessionEndsJoinsAgain(t *testing.T) {
 		t.Fatal("without ZooKeeper the partitions were kept")
 	}
 	zk.Restart(t)
-	client := zookeeperClient(t, c.zookeeper)
+	client := zookeeperClient(t, c.ZooKeeper)
 	untilOwned(t, client, "g", "sessions", map[string]string{"one-0": "0 1"})
 	numbers(t, c, "sessions", 50, 100)
 	real.Until(t, 30*time.Second, "the later records", func() bool { return got.count() == 100 })
 }
 
 func TestAConsumerIdInUseIsWaitedFor(t *testing.T) {
-	broker, zk := real.SharedKafka(t, "2.8.2")
-	c := cluster{broker, zk}
-	createTopic(t, c.broker, "ids", 1, nil)
+	c := fixture.SharedKafka(t, "2.8.2")
+	createTopic(t, c.Bootstrap, "ids", 1, nil)
 	var got received
 	first := oursOf(t, c, &got, "g", "same", "ids", 1)
 	second := ours(t, c, &got, "g", "same")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -71,16 +72,16 @@ func TestAProducerGoesOnAfterItsTopicIsRecreated(t *testing.T) {
 
 func TestAConsumerGoesOnAfterItsTopicIsRecreated(t *testing.T) {
 	t.Parallel()
-	b := real.Barnabas(t, 1, "auto.create.topics.enable=false")
-	c, ctx := cluster{b.Addr, b.Keeper}, within(t, 2*time.Minute)
-	createTopic(t, c.broker, "t", 1, nil)
+	c := fixture.Single(t, "auto.create.topics.enable=false")
+	ctx := within(t, 2*time.Minute)
+	createTopic(t, c.Bootstrap, "t", 1, nil)
 	numbers(t, c, "t", 0, 20)
 	streams, err := ours(t, c, new(received), "g", "one").Streams(ctx, map[string]int{"t": 1})
 	if err != nil {
 		t.Fatal(err)
 	}
 	takeSome(t, streams["t"][0], 20)
-	a := admin(t, c.broker)
+	a := admin(t, c.Bootstrap)
 	if _, err := a.DeleteTopic(ctx, "t"); err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -15,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 	"barnabas/test/support/testseed"
 
@@ -55,37 +55,9 @@ func text(t *testing.T) (lines []string, counts map[string]int) {
 	return lines, counts
 }
 
-// cluster is three brokers on one ZooKeeper.
-type cluster struct {
-	brokers   []*real.BarnabasBroker
-	bootstrap string
-}
-
-func startCluster(t *testing.T) *cluster {
-	t.Helper()
-	zk := "127.0.0.1:" + real.FreePort(t)
-	real.Start(t, "zookeeper", exec.Command(real.Binary(t), "zookeeper", "--listen", zk, "--dir", t.TempDir()))
-	c := &cluster{}
-	var addrs []string
-	for id := range 3 {
-		b := real.Barnabas(t, id+1, "zookeeper.connect="+zk, "zookeeper.session.timeout.ms=6000", "min.insync.replicas=2", "default.replication.factor=3",
-			"offsets.topic.replication.factor=3", "offsets.topic.num.partitions=10", "transaction.state.log.replication.factor=3",
-			"transaction.state.log.num.partitions=10", "transaction.state.log.min.isr=2", "group.initial.rebalance.delay.ms=100")
-		c.brokers, addrs = append(c.brokers, b), append(addrs, b.Addr)
-	}
-	c.bootstrap = strings.Join(addrs, ",")
-	return c
-}
-
-func (c *cluster) client(t *testing.T, opts ...kgo.Opt) *kgo.Client {
-	t.Helper()
-	k, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(strings.Split(c.bootstrap, ",")...)}, opts...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(k.Close)
-	return k
-}
+var replicated = fixture.With("zookeeper.session.timeout.ms=6000", "min.insync.replicas=2", "default.replication.factor=3",
+	"offsets.topic.replication.factor=3", "offsets.topic.num.partitions=10", "transaction.state.log.replication.factor=3",
+	"transaction.state.log.num.partitions=10", "transaction.state.log.min.isr=2", "group.initial.rebalance.delay.ms=100")
 
 // counted follows a topic of counts: the last of each word.
 type counted struct {
@@ -127,8 +99,9 @@ func TestStreamsCountWordsExactly(t *testing.T) {
 		kills = 30
 	}
 	classPath, class := real.Compiled(t, real.Streams(t), "testdata/WordCount.java")
-	c := startCluster(t)
-	k := c.client(t, kgo.DefaultProduceTopic("lines"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	c := fixture.StartOn(t, fixture.Standalone, 3, replicated)
+	k := c.Client(kgo.DefaultProduceTopic("lines"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
+		kgo.ProducerBatchCompression(kgo.SnappyCompression()))
 	ctx := t.Context()
 	for _, topic := range []string{"lines", "counts"} {
 		real.Until(t, patience, "topic "+topic, func() bool {
@@ -139,12 +112,12 @@ func TestStreamsCountWordsExactly(t *testing.T) {
 	instances := make([]*real.Process, 2)
 	launch := func(i int) {
 		instances[i] = real.Start(t, fmt.Sprint("streams-", i), real.QuickJava("256m", real.Log4j(t),
-			"-cp", classPath, class, c.bootstrap, "lines", "counts", filepath.Join(t.TempDir(), "state"), "3"))
+			"-cp", classPath, class, c.Bootstrap, "lines", "counts", filepath.Join(t.TempDir(), "state"), "3"))
 	}
 	for i := range instances {
 		launch(i)
 	}
-	counts := &counted{counts: map[string]int{}, client: c.client(t, kgo.ConsumeTopics("counts"), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+	counts := &counted{counts: map[string]int{}, client: c.Client(kgo.ConsumeTopics("counts"), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))}
 	lines, want := text(t)
 	words := 0
@@ -171,7 +144,7 @@ func TestStreamsCountWordsExactly(t *testing.T) {
 		goal := words * (2*round + 1) / (2 * (kills + 1))
 		real.Until(t, patience, "words to be counted", func() bool { counts.more(t); return counts.total() > goal })
 		if round%2 == 0 {
-			b := c.brokers[random.IntN(len(c.brokers))]
+			b := c.Nodes[random.IntN(len(c.Nodes))]
 			t.Logf("%d of %d words are counted: broker %s is killed", counts.total(), words, b.Addr)
 			b.Kill()
 			b.Restart(t)

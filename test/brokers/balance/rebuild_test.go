@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"barnabas/internal/tool/admin"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 
@@ -30,14 +31,14 @@ func bringBack(t *testing.T, dir string) {
 
 // withFailedDisk returns three brokers and a topic t of four partitions, with ten small records
 // in each. One of the two directories of broker 3 has failed; its files are in bad+".gone".
-func withFailedDisk(t *testing.T, replicas []int32, minISR string) (c *cluster, bad string) {
+func withFailedDisk(t *testing.T, replicas []int32, minISR string) (c *fixture.Cluster, bad string) {
 	bad, good := filepath.Join(t.TempDir(), "bad"), filepath.Join(t.TempDir(), "good")
 	common := []string{"balance.auto.grace.ms=1000", "zookeeper.session.timeout.ms=30000", real.PatientPeers}
 	c = newCluster(t, 2, common...)
-	c.start(3, append(common, "log.dirs="+bad+","+good)...)
-	c.topic("t", 4, replicas, 10_000, map[string]*string{"segment.bytes": load.Text("30000"), "min.insync.replicas": &minISR})
+	addBroker(c, 3, append(common, "log.dirs="+bad+","+good)...)
+	fillTopic(c, "t", 4, replicas, 10_000, map[string]*string{"segment.bytes": load.Text("30000"), "min.insync.replicas": &minISR})
 	takeAway(t, bad)
-	k, err := kgo.NewClient(kgo.SeedBrokers(c.seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	k, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		t.Fatal(err)
@@ -46,50 +47,50 @@ func withFailedDisk(t *testing.T, replicas []int32, minISR string) (c *cluster, 
 	for p := range int32(4) { // a new segment finds out
 		k.Produce(t.Context(), &kgo.Record{Topic: "t", Partition: p, Value: make([]byte, 25_000)}, nil)
 	}
-	c.until("two offline replicas", func(s *admin.ClusterStatus) bool {
+	untilStatus(c, "two offline replicas", func(s *admin.ClusterStatus) bool {
 		dirs := broker(s, 3).Dirs
 		return len(s.Unhealthy) == 2 && len(dirs) > 0 && dirs[0].Offline
 	})
 	real.Until(t, patience, "rebalance plans to rebuild them", func() bool {
-		out, _, _ := c.try("rebalance")
+		out := stdoutOf(c, "rebalance")
 		return strings.Count(out, "(failed directory)") == 2
 	})
 	return c, bad
 }
 
-func (c *cluster) setAutomatic(value string) {
-	c.expect(0, "", "configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", "balance.auto.enable="+value)
+func setAutomatic(c *fixture.Cluster, value string) {
+	c.Run("configs --alter --entity-type brokers --entity-default --add-config balance.auto.enable=" + value)
 }
 
-func (c *cluster) untilInSyncWith(id int32, replicas int) {
-	c.t.Helper()
-	c.until("all replicas in sync", func(s *admin.ClusterStatus) bool { return settled(s) && broker(s, id).Replicas == replicas })
+func untilInSyncWith(c *fixture.Cluster, id int32, replicas int) {
+	c.T().Helper()
+	untilStatus(c, "all replicas in sync", func(s *admin.ClusterStatus) bool { return settled(s) && broker(s, id).Replicas == replicas })
 }
 
 func TestTheReplicasOfAFailedDiskAreRebuilt(t *testing.T) {
 	t.Parallel()
 	c, _ := withFailedDisk(t, []int32{3, 1}, "1")
-	c.setAutomatic("true")
-	c.untilInSyncWith(3, 2)
+	setAutomatic(c, "true")
+	untilInSyncWith(c, 3, 2)
 
-	c.setAutomatic("false") // the broker can take the same partitions again
-	c.expect(0, "", "decommission", "--broker", "2", "--execute")
-	c.untilInSyncWith(3, 4)
+	setAutomatic(c, "false") // the broker can take the same partitions again
+	c.Run("decommission --broker 2 --execute")
+	untilInSyncWith(c, 3, 4)
 }
 
 // With min.insync.replicas=3, a replica that leaves the ISR would normally stay eligible to lead.
 func TestWithoutASpareBrokerReplicasAreRebuiltOnTheOtherDisk(t *testing.T) {
 	t.Parallel()
 	c, bad := withFailedDisk(t, []int32{3, 1, 2}, "3")
-	c.setAutomatic("true")
-	c.untilInSyncWith(3, 4)
-	c.untilThrottles("", "t")
-	c.setAutomatic("false")
+	setAutomatic(c, "true")
+	untilInSyncWith(c, 3, 4)
+	untilThrottles(c, "", "t")
+	setAutomatic(c, "false")
 
-	c.brokers[3].Stop() // the disk returns with its old logs
+	c.Node(3).Stop() // the disk returns with its old logs
 	bringBack(t, bad)
-	c.brokers[3].Restart(t)
-	c.untilInSyncWith(3, 4)
+	c.Node(3).Restart(t)
+	untilInSyncWith(c, 3, 4)
 	if kept, _ := filepath.Glob(filepath.Join(bad, "t.*.stray-*")); len(kept) != 2 {
 		t.Errorf("logs that were set aside: %v", kept)
 	}
@@ -101,28 +102,28 @@ func TestAnOldLogThatReturnsWithoutTheRebuiltOneDoesNotLead(t *testing.T) {
 	old, rebuilt := filepath.Join(t.TempDir(), "old"), filepath.Join(t.TempDir(), "rebuilt")
 	common := []string{"zookeeper.session.timeout.ms=30000", real.PatientPeers}
 	c := newCluster(t, 2, common...)
-	c.start(3, append(common, "log.dirs="+old+","+rebuilt)...)
-	c.topic("t", 1, []int32{3, 2}, 10_000, nil)
-	c.expect(0, "", "configs", "--alter", "--broker", "1", "--add-config", "cordoned.log.dirs=*")
-	c.brokers[3].Stop()
+	addBroker(c, 3, append(common, "log.dirs="+old+","+rebuilt)...)
+	fillTopic(c, "t", 1, []int32{3, 2}, 10_000, nil)
+	c.Run("configs --alter --broker 1 --add-config cordoned.log.dirs=*")
+	c.Node(3).Stop()
 	takeAway(t, old)
-	c.brokers[3].Restart(t)
+	c.Node(3).Restart(t)
 	real.Until(t, patience, "rebalance plans to rebuild it in place", func() bool {
-		out, _, _ := c.try("rebalance")
+		out := stdoutOf(c, "rebalance")
 		return strings.Contains(out, "-> "+rebuilt)
 	})
-	c.expect(0, "", "rebalance", "--execute")
-	c.untilInSyncWith(3, 1)
+	c.Run("rebalance --execute")
+	untilInSyncWith(c, 3, 1)
 
-	c.brokers[2].Stop()
-	c.brokers[3].Stop()
+	c.Node(2).Stop()
+	c.Node(3).Stop()
 	bringBack(t, old)
 	takeAway(t, rebuilt)
-	c.brokers[3].Restart(t)
-	c.expect(0, "Leader: none", "topics", "--describe", "--topic", "t")
-	if !strings.Contains(c.brokers[3].Output(), "marked it unverified") {
+	c.Node(3).Restart(t)
+	c.Succeeds("topics --describe --topic t", "Leader: none")
+	if !strings.Contains(c.Node(3).Output(), "marked it unverified") {
 		t.Error("the old log was taken for complete")
 	}
-	c.brokers[2].Restart(t)
-	c.untilInSyncWith(3, 1)
+	c.Node(2).Restart(t)
+	untilInSyncWith(c, 3, 1)
 }

@@ -18,15 +18,15 @@ func TestRacksStayEvenWithMoreReplicasThanRacks(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
 	for i, rack := range []string{"a", "a", "b", "b", "a"} {
-		c.start(int32(i+1), "broker.rack="+rack, "min.insync.replicas=2")
+		addBroker(c, int32(i+1), "broker.rack="+rack, "min.insync.replicas=2")
 	}
-	c.topic("even", 6, []int32{1, 3, 2, 4}, 0, nil)
-	c.expect(0, "The cluster is healthy", "status")
-	c.topic("uneven", 1, []int32{1, 2, 5, 3}, 0, nil)
-	c.expect(2, "uneven-0: replicas [1 2 5 3], 1 of them outside rack a", "status")
-	c.expect(0, "rack spread", "rebalance", "--execute")
-	c.expect(0, "Created", "topics", "--create", "--topic", "new", "--partitions", "10", "--replication-factor", "4")
-	c.until("two replicas in each rack", func(s *admin.ClusterStatus) bool {
+	fillTopic(c, "even", 6, []int32{1, 3, 2, 4}, 0, nil)
+	c.Succeeds("status", "The cluster is healthy")
+	fillTopic(c, "uneven", 1, []int32{1, 2, 5, 3}, 0, nil)
+	c.Exits(2, "status", "uneven-0: replicas [1 2 5 3], 1 of them outside rack a")
+	c.Succeeds("rebalance --execute", "rack spread")
+	c.Succeeds("topics --create --topic new --partitions 10 --replication-factor 4", "Created")
+	untilStatus(c, "two replicas in each rack", func(s *admin.ClusterStatus) bool {
 		return s.State == "healthy" && broker(s, 3).Replicas == 17 && broker(s, 4).Replicas == 17 && s.Partitions == 17
 	})
 }
@@ -49,15 +49,15 @@ func TestMovesDoNotFillADisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	common := []string{"balance.disk.limit.percent=80", "balance.auto.grace.ms=500", "log.index.size.max.bytes=4096"}
-	c.start(1, append(common, "log.dirs="+disk+"/a,"+disk+"/b")...)
-	c.start(2, common...)
-	c.start(3, common...)
-	c.topic("t", 6, []int32{2, 3}, 6_000_000, nil)
-	c.expect(1, "no other broker has disk space", "decommission", "--broker", "2", "--execute")
+	addBroker(c, 1, append(common, "log.dirs="+disk+"/a,"+disk+"/b")...)
+	addBroker(c, 2, common...)
+	addBroker(c, 3, common...)
+	fillTopic(c, "t", 6, []int32{2, 3}, 6_000_000, nil)
+	c.Exits(1, "decommission --broker 2 --execute", "no other broker has disk space")
 
-	c.expect(0, "", "configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", "balance.auto.enable=true")
-	c.brokers[2].Kill()
-	s := c.until("the moves stop", func(s *admin.ClusterStatus) bool {
+	c.Run("configs --alter --entity-type brokers --entity-default --add-config balance.auto.enable=true")
+	c.Node(2).Kill()
+	s := untilStatus(c, "the moves stop", func(s *admin.ClusterStatus) bool {
 		return len(s.Moves) == 0 && strings.Contains(fmt.Sprint(s.Problems), "automatic moves stop at balance.disk.limit.percent=80") &&
 			broker(s, 1).Replicas == 2
 	})
@@ -69,42 +69,42 @@ func TestMovesDoNotFillADisk(t *testing.T) {
 func TestADeletionDoesNotWaitForAMove(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
-	c.topic("t", 2, []int32{2}, 200_000, nil)
-	run := real.Start(t, "decommission", c.command("decommission", "--broker", "2", "--execute", "--throttle", "1"))
-	c.until("moves", moving)
-	c.expect(0, "", "topics", "--delete", "--topic", "t")
+	fillTopic(c, "t", 2, []int32{2}, 200_000, nil)
+	run := real.Start(t, "decommission", c.Command("decommission --broker 2 --execute --throttle 1"))
+	untilStatus(c, "moves", moving)
+	c.Run("topics --delete --topic t")
 	run.Wait(patience)
-	c.untilThrottles("")
+	untilThrottles(c, "")
 	real.Until(t, patience, "the logs are deleted", func() bool {
-		old, _ := filepath.Glob(filepath.Join(c.brokers[2].Dir, "t-[01]"))
-		added, _ := filepath.Glob(filepath.Join(c.brokers[1].Dir, "t-[01]"))
+		old, _ := filepath.Glob(filepath.Join(c.Node(2).Dir, "t-[01]"))
+		added, _ := filepath.Glob(filepath.Join(c.Node(1).Dir, "t-[01]"))
 		return len(old)+len(added) == 0
 	})
-	c.topic("t", 1, []int32{1}, 1000, nil)
+	fillTopic(c, "t", 1, []int32{1}, 1000, nil)
 }
 
 func TestAManualReassignmentWarnsOfTheAutomaticMode(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, "balance.auto.enable=true")
-	c.topic("t", 1, []int32{2}, 0, nil)
+	fillTopic(c, "t", 1, []int32{2}, 0, nil)
 	plan := filepath.Join(t.TempDir(), "plan.json")
 	if err := os.WriteFile(plan, []byte(`{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1]}]}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, errs, status := c.try("reassign-partitions", "--execute", "--reassignment-json-file", plan)
-	if status != 0 || !strings.Contains(errs, "use barnabas decommission") || strings.Contains(out, "decommission") {
-		t.Errorf("status %d: %s\nstandard error: %s", status, out, errs)
+	out, errs, err := real.Try(t, patience, c.Command("reassign-partitions --execute --reassignment-json-file "+plan))
+	if err != nil || !strings.Contains(errs, "use barnabas decommission") || strings.Contains(out, "decommission") {
+		t.Errorf("%v: %s\nstandard error: %s", err, out, errs)
 	}
 }
 
 func TestDecommissionRightAfterACrashWaitsForTheElection(t *testing.T) {
-	for name, victim := range map[string]int32{"the controller": 1, "another broker": 2} {
+	for name, victim := range map[string]int{"the controller": 1, "another broker": 2} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 3)
-			c.topic("t", 2, []int32{1, 2}, 1000, nil)
-			c.brokers[victim].Kill()
-			c.expect(0, "It is safe to leave off.", "decommission", "--broker", fmt.Sprint(victim), "--execute")
+			fillTopic(c, "t", 2, []int32{1, 2}, 1000, nil)
+			c.Node(victim).Kill()
+			c.Succeeds("decommission --broker "+fmt.Sprint(victim)+" --execute", "It is safe to leave off.")
 		})
 	}
 }

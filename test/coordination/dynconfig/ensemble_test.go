@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/raw"
 	"barnabas/test/support/real"
 
@@ -31,47 +33,32 @@ func TestMain(m *testing.M) { real.Main(m) }
 // Broker 0 is the controller and is attached to the ensemble's leader.
 const lagging = 1
 
-type cluster struct {
-	owner    *testing.T // outlives the subtests
-	brokers  []*real.BarnabasBroker
-	follower *real.ZooKeeperServer
-	other    *real.ZooKeeperServer // the second follower
+// servers are those of the ensemble, by role.
+type servers struct {
 	leader   *real.ZooKeeperServer
-	zk       *zookeeper.Client
-	client   *kgo.Client
-	canaries int
+	follower *real.ZooKeeperServer // of the lagging broker
+	other    *real.ZooKeeperServer // the second follower
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+// canaries numbers the topics that show when retention has run.
+var canaries atomic.Int32
 
-func startCluster(t *testing.T) *cluster {
+func startCluster(t *testing.T) (*fixture.Cluster, servers) {
 	real.Binary(t)
 	e := real.StartEnsemble(t)
 	leader := e.Leader(t)
-	c := &cluster{owner: t, follower: e.Servers[(leader+lagging)%3], other: e.Servers[(leader+2)%3], leader: e.Servers[leader]}
-	for id := range 3 {
-		c.brokers = append(c.brokers, real.Barnabas(t, id, "zookeeper.connect="+e.Servers[(leader+id)%3].Addr,
-			"zookeeper.session.timeout.ms=40000", "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0",
-			real.PatientPeers))
-	}
-	var err error
-	c.zk, err = zookeeper.New(zookeeper.Options{Connect: e.Servers[leader].Addr})
-	must(t, err)
-	t.Cleanup(c.zk.Close)
-	must(t, c.zk.Start(t.Context()))
-	c.client, err = kgo.NewClient(kgo.SeedBrokers(c.brokers[0].Addr), kgo.DisableIdempotentWrite(),
-		kgo.MetadataMinAge(50*time.Millisecond), kgo.UnknownTopicRetries(-1))
-	must(t, err)
-	t.Cleanup(c.client.Close)
-	return c
+	s := servers{leader: e.Servers[leader], follower: e.Servers[(leader+1)%3], other: e.Servers[(leader+2)%3]}
+	c := fixture.NewOn(t, fixture.ZooKeeperAt(s.leader.Addr), 0, fixture.With(real.PatientPeers,
+		"zookeeper.session.timeout.ms=40000", "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0"))
+	c.BootstrapFrom(c.Add(0))
+	c.Add(lagging, fixture.AttachedTo(s.follower))
+	c.Add(2, fixture.AttachedTo(s.other))
+	c.User = c.Using(kgo.DisableIdempotentWrite())
+	c.Session() // before a subtest pauses a server
+	return c, s
 }
 
-func (c *cluster) create(t *testing.T, retentionMs string, topics ...string) {
+func create(t *testing.T, c *fixture.Cluster, retentionMs string, topics ...string) {
 	t.Helper()
 	r := kmsg.NewPtrCreateTopicsRequest()
 	for _, topic := range topics {
@@ -81,15 +68,15 @@ func (c *cluster) create(t *testing.T, retentionMs string, topics ...string) {
 			Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: &retentionMs}},
 		})
 	}
-	response, err := r.RequestWith(t.Context(), c.client)
-	must(t, err)
+	response, err := r.RequestWith(t.Context(), c.SharedAdmin().Raw)
+	fixture.Check(t, err)
 	for _, topic := range response.Topics {
-		must(t, kerr.ErrorForCode(topic.ErrorCode))
+		fixture.Check(t, kerr.ErrorForCode(topic.ErrorCode))
 	}
 }
 
-// produce writes a month-old record to each topic.
-func (c *cluster) produce(t *testing.T, topics ...string) {
+// produceOld writes a month-old record to each topic.
+func produceOld(t *testing.T, c *fixture.Cluster, topics ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -97,16 +84,16 @@ func (c *cluster) produce(t *testing.T, topics ...string) {
 	for _, topic := range topics {
 		records = append(records, &kgo.Record{Topic: topic, Value: []byte("old"), Timestamp: time.Now().AddDate(0, -1, 0)})
 	}
-	must(t, c.client.ProduceSync(ctx, records...).FirstErr())
+	fixture.Check(t, c.SharedAdmin().Raw.ProduceSync(ctx, records...).FirstErr())
 }
 
 // emptied returns the topics that have lost a record.
-func (c *cluster) emptied(t *testing.T, topics ...string) (emptied []string) {
+func emptied(t *testing.T, c *fixture.Cluster, topics ...string) (emptied []string) {
 	t.Helper()
 	var starts kadm.ListedOffsets
 	real.Until(t, time.Minute, "log start offsets", func() bool {
 		var err error
-		starts, err = kadm.NewClient(c.client).ListStartOffsets(t.Context(), topics...)
+		starts, err = c.SharedAdmin().ListStartOffsets(t.Context(), topics...)
 		return err == nil && starts.Error() == nil && len(starts) == len(topics)
 	})
 	starts.Each(func(o kadm.ListedOffset) {
@@ -118,41 +105,40 @@ func (c *cluster) emptied(t *testing.T, topics ...string) (emptied []string) {
 }
 
 // wantKept waits until retention has passed over the topics, and checks them.
-func (c *cluster) wantKept(t *testing.T, topics ...string) {
+func wantKept(t *testing.T, c *fixture.Cluster, topics ...string) {
 	t.Helper()
 	for range 2 { // the second pass starts after the first has visited every log
-		c.canaries++
-		canary := fmt.Sprint("canary-", c.canaries)
-		c.create(t, "1", canary)
-		c.produce(t, canary)
-		real.Until(t, time.Minute, "retention runs", func() bool { return len(c.emptied(t, canary)) > 0 })
+		canary := fmt.Sprint("canary-", canaries.Add(1))
+		create(t, c, "1", canary)
+		produceOld(t, c, canary)
+		real.Until(t, time.Minute, "retention runs", func() bool { return len(emptied(t, c, canary)) > 0 })
 	}
-	if lost := c.emptied(t, topics...); len(lost) > 0 {
+	if lost := emptied(t, c, topics...); len(lost) > 0 {
 		t.Errorf("%d of %d topics lost their records: %v", len(lost), len(topics), lost)
 	}
 }
 
 // write stores a config as an external tool would.
-func (c *cluster) write(t *testing.T, e znode.ConfigEntity, members string) {
+func write(t *testing.T, c *fixture.Cluster, e znode.ConfigEntity, members string) {
 	t.Helper()
-	must(t, c.zk.EnsurePaths(t.Context(), e.Path()))
-	_, err := c.zk.Multi(t.Context(), zookeeper.SetOp(e.Path(), []byte(`{"version":1,"config":{`+members+`}}`), zookeeper.AnyVersion),
+	fixture.Check(t, c.Session().EnsurePaths(t.Context(), e.Path()))
+	_, err := c.Session().Multi(t.Context(), zookeeper.SetOp(e.Path(), []byte(`{"version":1,"config":{`+members+`}}`), zookeeper.AnyVersion),
 		zookeeper.CreateOp(znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(e), zookeeper.PersistentSequential))
-	must(t, err)
+	fixture.Check(t, err)
 }
 
-func (c *cluster) stored(t *testing.T, e znode.ConfigEntity) map[string]string {
+func stored(t *testing.T, c *fixture.Cluster, e znode.ConfigEntity) map[string]string {
 	t.Helper()
-	must(t, c.zk.Barrier(t.Context()))
-	data, _, err := c.zk.Get(t.Context(), e.Path())
-	must(t, err)
+	fixture.Check(t, c.Session().Barrier(t.Context()))
+	data, _, err := c.Session().Get(t.Context(), e.Path())
+	fixture.Check(t, err)
 	props, err := znode.DecodeConfig(data)
-	must(t, err)
+	fixture.Check(t, err)
 	return props
 }
 
 // set sets one key of a topic, or of the broker defaults if topic is "".
-func (c *cluster) set(t *testing.T, broker int, topic, key, value string) error {
+func set(t *testing.T, c *fixture.Cluster, broker int, topic, key, value string) error {
 	kind := kmsg.ConfigResourceTypeTopic
 	if topic == "" {
 		kind = kmsg.ConfigResourceTypeBroker
@@ -160,20 +146,20 @@ func (c *cluster) set(t *testing.T, broker int, topic, key, value string) error 
 	r := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kind, ResourceName: topic, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}},
 	}}}
-	return kerr.ErrorForCode(raw.Do[*kmsg.IncrementalAlterConfigsResponse](raw.Dial(t, c.brokers[broker].Addr), r).Resources[0].ErrorCode)
+	return kerr.ErrorForCode(raw.Do[*kmsg.IncrementalAlterConfigsResponse](raw.Dial(t, c.Node(broker).Addr), r).Resources[0].ErrorCode)
 }
 
 // lag pauses the follower for 100 ms and runs f meanwhile. A backlog of writes
 // keeps the follower behind for a moment after it resumes.
-func (c *cluster) lag(t *testing.T, f func()) {
+func lag(t *testing.T, c *fixture.Cluster, s servers, f func()) {
 	resumed := make(chan struct{})
-	c.follower.Signal(syscall.SIGSTOP)
-	backlog := c.zk.GoAll(slices.Repeat([]zookeeper.Op{zookeeper.SetOp("/", nil, zookeeper.AnyVersion)}, 1000))
+	s.follower.Signal(syscall.SIGSTOP)
+	backlog := c.Session().GoAll(slices.Repeat([]zookeeper.Op{zookeeper.SetOp("/", nil, zookeeper.AnyVersion)}, 1000))
 	if _, err := backlog[len(backlog)-1].Wait(t.Context()); err != nil {
 		t.Error(err)
 	}
 	time.AfterFunc(100*time.Millisecond, func() {
-		c.follower.Signal(syscall.SIGCONT)
+		s.follower.Signal(syscall.SIGCONT)
 		close(resumed)
 	})
 	f()
@@ -181,16 +167,16 @@ func (c *cluster) lag(t *testing.T, f func()) {
 }
 
 func TestNothingIsDeletedAgainstTheStoredConfig(t *testing.T) {
-	c := startCluster(t)
-	t.Run("bad keys", c.badKeys)
-	t.Run("changes through a lagging follower", c.laggingChanges)
-	t.Run("topics created past a lagging follower", c.laggingCreation)
-	t.Run("retention raised while ZooKeeper is unreachable", c.unreachable)
-	t.Run("a barrier on the leader needs the quorum", c.barrier)
+	c, s := startCluster(t)
+	t.Run("bad keys", func(t *testing.T) { badKeys(t, c) })
+	t.Run("changes through a lagging follower", func(t *testing.T) { laggingChanges(t, c, s) })
+	t.Run("topics created past a lagging follower", func(t *testing.T) { laggingCreation(t, c, s) })
+	t.Run("retention raised while ZooKeeper is unreachable", func(t *testing.T) { unreachable(t, c, s) })
+	t.Run("a barrier on the leader needs the quorum", func(t *testing.T) { barrier(t, s) })
 }
 
-func (c *cluster) badKeys(t *testing.T) {
-	c.write(t, znode.BrokerDefaultConfig(), `"log.retention.ms":"never"`)
+func badKeys(t *testing.T, c *fixture.Cluster) {
+	write(t, c, znode.BrokerDefaultConfig(), `"log.retention.ms":"never"`)
 	var topics []string
 	for topic, members := range map[string]string{
 		"vendor":    `"retention.ms":"-1","confluent.value.schema.validation":"true"`,
@@ -199,87 +185,87 @@ func (c *cluster) badKeys(t *testing.T) {
 		"malformed": `"retention.ms":-1`,
 		"inherits":  ``,
 	} {
-		c.create(t, "-1", topic)
-		c.write(t, znode.TopicConfig(topic), members)
+		create(t, c, "-1", topic)
+		write(t, c, znode.TopicConfig(topic), members)
 		topics = append(topics, topic)
 	}
-	c.produce(t, topics...)
-	must(t, c.set(t, 2, "", "log.cleaner.min.compaction.lag.ms", "7200000"))
-	must(t, c.set(t, 2, "vendor", "segment.ms", "60000"))
-	if props := c.stored(t, znode.TopicConfig("vendor")); len(props) != 3 {
+	produceOld(t, c, topics...)
+	fixture.Check(t, set(t, c, 2, "", "log.cleaner.min.compaction.lag.ms", "7200000"))
+	fixture.Check(t, set(t, c, 2, "vendor", "segment.ms", "60000"))
+	if props := stored(t, c, znode.TopicConfig("vendor")); len(props) != 3 {
 		t.Errorf("a key was dropped: %v", props)
 	}
-	if err := c.set(t, 2, "malformed", "segment.ms", "60000"); !errors.Is(err, kerr.InvalidConfig) {
+	if err := set(t, c, 2, "malformed", "segment.ms", "60000"); !errors.Is(err, kerr.InvalidConfig) {
 		t.Errorf("changing a malformed config: %v", err)
 	}
-	c.wantKept(t, topics...)
-	c.brokers[lagging].Stop()
-	c.brokers[lagging].Restart(c.owner)
-	c.wantKept(t, topics...)
+	wantKept(t, c, topics...)
+	c.Node(lagging).Stop()
+	c.Node(lagging).Restart(c.T())
+	wantKept(t, c, topics...)
 
-	c.write(t, znode.BrokerDefaultConfig(), "")
-	must(t, c.set(t, 2, "invalid", "retention.ms", "1"))
-	real.Until(t, time.Minute, "retention resumes", func() bool { return len(c.emptied(t, "invalid", "inherits")) == 2 })
+	write(t, c, znode.BrokerDefaultConfig(), "")
+	fixture.Check(t, set(t, c, 2, "invalid", "retention.ms", "1"))
+	real.Until(t, time.Minute, "retention resumes", func() bool { return len(emptied(t, c, "invalid", "inherits")) == 2 })
 }
 
-func (c *cluster) laggingChanges(t *testing.T) {
-	c.create(t, "-1", "changed")
+func laggingChanges(t *testing.T, c *fixture.Cluster, s servers) {
+	create(t, c, "-1", "changed")
 	for i := range 5 {
 		value := fmt.Sprint(1000 + i)
-		c.lag(t, func() {
-			must(t, c.set(t, 0, "changed", "retention.ms", value))
-			must(t, c.set(t, lagging, "changed", "segment.ms", value))
+		lag(t, c, s, func() {
+			fixture.Check(t, set(t, c, 0, "changed", "retention.ms", value))
+			fixture.Check(t, set(t, c, lagging, "changed", "segment.ms", value))
 		})
-		if got := c.stored(t, znode.TopicConfig("changed")); !maps.Equal(got, map[string]string{"retention.ms": value, "segment.ms": value}) {
+		if got := stored(t, c, znode.TopicConfig("changed")); !maps.Equal(got, map[string]string{"retention.ms": value, "segment.ms": value}) {
 			t.Fatalf("a change was undone: %v", got)
 		}
 	}
 }
 
-func (c *cluster) laggingCreation(t *testing.T) {
+func laggingCreation(t *testing.T, c *fixture.Cluster, s servers) {
 	var topics []string
 	for i := range 200 {
 		if topics = append(topics, fmt.Sprint("kept-", i)); i%20 == 19 {
-			c.lag(t, func() { c.create(t, "-1", topics[i-19:]...) })
-			c.produce(t, topics[i-19:]...)
+			lag(t, c, s, func() { create(t, c, "-1", topics[i-19:]...) })
+			produceOld(t, c, topics[i-19:]...)
 		}
 	}
-	c.wantKept(t, topics...)
+	wantKept(t, c, topics...)
 }
 
-func (c *cluster) unreachable(t *testing.T) {
-	c.create(t, "1", "raised")
-	c.emptied(t, "raised") // the broker has opened the log
-	b := c.brokers[lagging]
+func unreachable(t *testing.T, c *fixture.Cluster, s servers) {
+	create(t, c, "1", "raised")
+	emptied(t, c, "raised") // the broker has opened the log
+	b := c.Node(lagging)
 	before := len(b.Output())
-	c.follower.Signal(syscall.SIGSTOP)
-	must(t, c.set(t, 0, "raised", "retention.ms", "-1"))
+	s.follower.Signal(syscall.SIGSTOP)
+	fixture.Check(t, set(t, c, 0, "raised", "retention.ms", "-1"))
 	b.UntilRunning(time.Minute, "suspends retention", func() bool { return strings.Contains(b.Output()[before:], "cannot confirm topic configs") })
-	c.produce(t, "raised")
-	c.follower.Signal(syscall.SIGCONT)
-	c.wantKept(t, "raised")
+	produceOld(t, c, "raised")
+	s.follower.Signal(syscall.SIGCONT)
+	wantKept(t, c, "raised")
 }
 
-func (c *cluster) barrier(t *testing.T) {
+func barrier(t *testing.T, s servers) {
 	for chroot, perms := range map[string]int32{"/readable": jute.PermRead, "/unreadable": jute.PermCreate} {
-		zk, err := zookeeper.New(zookeeper.Options{Connect: c.leader.Addr + chroot})
-		must(t, err)
+		zk, err := zookeeper.New(zookeeper.Options{Connect: s.leader.Addr + chroot})
+		fixture.Check(t, err)
 		defer zk.Close()
-		must(t, zk.Start(t.Context()))
+		fixture.Check(t, zk.Start(t.Context()))
 		acl := jute.WorldACL()
 		acl[0].Perms = perms
 		_, err = zk.SetACL(t.Context(), "/", acl, zookeeper.AnyVersion)
-		must(t, err)
+		fixture.Check(t, err)
 
-		c.follower.Signal(syscall.SIGSTOP)
-		c.other.Signal(syscall.SIGSTOP)
+		s.follower.Signal(syscall.SIGSTOP)
+		s.other.Signal(syscall.SIGSTOP)
 		real.Until(t, 10*time.Second, "a barrier waits for the paused followers", func() bool {
 			ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 			defer cancel()
 			return errors.Is(zk.Barrier(ctx), context.DeadlineExceeded) && zk.Connected()
 		})
-		c.follower.Signal(syscall.SIGCONT)
-		c.other.Signal(syscall.SIGCONT)
-		must(t, zk.Barrier(t.Context()))
+		s.follower.Signal(syscall.SIGCONT)
+		s.other.Signal(syscall.SIGCONT)
+		fixture.Check(t, zk.Barrier(t.Context()))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/zk/znode"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 
@@ -22,26 +23,26 @@ func smallDisk(t *testing.T) string {
 	if _, errOut, err := real.Try(t, time.Minute, exec.Command("mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", disk)); err != nil {
 		t.Skip("cannot mount a tmpfs: ", errOut)
 	}
-	t.Cleanup(func() { must(t, exec.Command("umount", disk).Run()) })
+	t.Cleanup(func() { fixture.Check(t, exec.Command("umount", disk).Run()) })
 	return disk
 }
 
 func TestDeleteRecordsReachesAFullReplica(t *testing.T) {
 	t.Parallel()
-	disk, connect := smallDisk(t), startKeeper(t)
-	c := newCluster(t, connect)
-	c.add(1, connect, "log.dirs="+disk, "zookeeper.session.timeout.ms=30000")
-	c.add(2, connect, "zookeeper.session.timeout.ms=30000")
-	c.add(3, connect, "zookeeper.session.timeout.ms=30000")
-	c.createTopic(1, 2, 3)
-	l := load.Start(t, topic, 1, c.seeds)
+	disk := smallDisk(t)
+	c := newCluster(t, fixture.Standalone)
+	c.Add(1, fixture.InDir(disk), fixture.With("zookeeper.session.timeout.ms=30000"))
+	c.Add(2, fixture.With("zookeeper.session.timeout.ms=30000"))
+	c.Add(3, fixture.With("zookeeper.session.timeout.ms=30000"))
+	createTopic(c, 1, 2, 3)
+	l := load.Start(t, topic, 1, c.Seeds())
 	l.More(100)
-	must(t, os.WriteFile(filepath.Join(disk, "ballast"), make([]byte, 50<<20), 0o644))
-	c.untilState("another replica leads", func(s znode.PartitionState) bool { return s.Leader > 1 })
+	fixture.Check(t, os.WriteFile(filepath.Join(disk, "ballast"), make([]byte, 50<<20), 0o644))
+	untilState(c, "another replica leads", func(s znode.PartitionState) bool { return s.Leader > 1 })
 	l.More(100)
 	l.Finish()
 
-	admin := load.NewAdmin(t, c.seeds)
+	admin := load.NewAdmin(t, c.Seeds())
 	real.Until(t, time.Minute, "every replica has deleted the records", func() bool {
 		deleted, err := admin.DeleteRecords(t.Context(), kadm.Offsets{topic: {0: {Topic: topic, At: 50}}})
 		return err == nil && deleted.Error() == nil && deleted[topic][0].LowWatermark == 50
@@ -50,21 +51,21 @@ func TestDeleteRecordsReachesAFullReplica(t *testing.T) {
 
 func TestFullLeaderHandsOverUnderAKafkaController(t *testing.T) {
 	t.Parallel()
-	disk, connect := smallDisk(t), startKeeper(t)
-	c := newCluster(t, connect)
-	kafka := real.Kafka(t, "3.9.1", 2, connect, "auto.leader.rebalance.enable=false", "zookeeper.session.timeout.ms=30000")
-	c.controller()
-	c.add(1, connect, "log.dirs="+disk, "zookeeper.session.timeout.ms=30000")
-	c.add(3, connect, "zookeeper.session.timeout.ms=30000")
-	c.dirs = []string{disk, kafka.Dir, c.brokers[3].Dir}
-	c.createTopic(1, 2, 3)
-	l := load.Start(t, topic, 1, c.seeds)
+	disk := smallDisk(t)
+	c := newCluster(t, fixture.Standalone)
+	c.AddKafka(2, "3.9.1", fixture.With("auto.leader.rebalance.enable=false", "zookeeper.session.timeout.ms=30000"))
+	controllerOf(c)
+	c.Add(1, fixture.InDir(disk), fixture.With("zookeeper.session.timeout.ms=30000"))
+	c.Add(3, fixture.With("zookeeper.session.timeout.ms=30000"))
+	c.BootstrapFrom(c.Node(1), c.Node(3))
+	createTopic(c, 1, 2, 3)
+	l := load.Start(t, topic, 1, c.Seeds())
 	l.More(100)
 
 	ballast := filepath.Join(disk, "ballast")
-	must(t, os.WriteFile(ballast, make([]byte, 50<<20), 0o644))
-	c.untilState("another replica leads", func(s znode.PartitionState) bool { return s.Leader > 1 && !slices.Contains(s.ISR, 1) })
+	fixture.Check(t, os.WriteFile(ballast, make([]byte, 50<<20), 0o644))
+	untilState(c, "another replica leads", func(s znode.PartitionState) bool { return s.Leader > 1 && !slices.Contains(s.ISR, 1) })
 	l.More(100)
-	must(t, os.Remove(ballast))
-	c.verify(l)
+	fixture.Check(t, os.Remove(ballast))
+	verify(c, l)
 }

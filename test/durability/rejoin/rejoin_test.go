@@ -12,11 +12,12 @@ import (
 
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 )
 
-type damage func(t *testing.T, dir string)
+type damage func(t testing.TB, dir string)
 
 func TestControllerAndLeaderRestartsAtOnceWithFewerRecords(t *testing.T) {
 	t.Parallel()
@@ -24,12 +25,12 @@ func TestControllerAndLeaderRestartsAtOnceWithFewerRecords(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := startCluster(t)
-			l := c.produce()
-			b := c.brokers[1]
+			l := startLoad(c)
+			b := c.Node(1)
 			b.Kill()
 			damage(t, b.Dir)
 			b.Restart(t)
-			c.verify(l)
+			verify(c, l)
 		})
 	}
 }
@@ -43,23 +44,23 @@ func TestLastInSyncReplicaReturnsWithFewerRecords(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := startCluster(t, "inter.broker.protocol.version="+tc.ibp)
-			l := c.produce()
-			c.stopInTurn(3, 2, 1)
-			last := c.brokers[1]
+			l := startLoad(c)
+			stopInTurn(c, 3, 2, 1)
+			last := c.Node(1)
 			tc.damage(t, last.Dir)
 			last.Restart(t)
-			c.untilWhy(1, "Replicas [2 3] have not reported", "--election-type unclean")
+			untilWhy(c, 1, "Replicas [2 3] have not reported", "--election-type unclean")
 
 			// Neither a crash, a clean restart nor a new controller forgets the loss.
 			last.Kill()
 			last.Restart(t)
-			c.brokers[2].Restart(t)
+			c.Node(2).Restart(t)
 			last.Stop()
 			last.Restart(t)
-			c.untilWhy(2, "Replicas [3] have not reported", "replica 2 ends at offset 1000")
+			untilWhy(c, 2, "Replicas [3] have not reported", "replica 2 ends at offset 1000")
 
-			c.brokers[3].Restart(t)
-			c.verify(l)
+			c.Node(3).Restart(t)
+			verify(c, l)
 		})
 	}
 }
@@ -67,44 +68,43 @@ func TestLastInSyncReplicaReturnsWithFewerRecords(t *testing.T) {
 func TestPowerLossOnAllBrokersElectsTheLongestLog(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
-	l := c.produce()
-	load.UntilEqual(t, c.dirs, topic, 1)
-	for _, b := range c.brokers {
+	l := startLoad(c)
+	load.UntilEqual(t, c.Dirs(), topic, 1)
+	for _, b := range c.Nodes {
 		b.Signal(syscall.SIGSTOP)
 	}
 	for id, damage := range map[int]damage{1: losePower, 2: reboot, 3: losePower} {
-		c.brokers[id].Kill()
-		damage(t, c.brokers[id].Dir)
+		c.Node(id).Kill()
+		damage(t, c.Node(id).Dir)
 	}
-	for _, b := range c.brokers {
+	for _, b := range c.Nodes {
 		b.Launch(t)
 	}
-	c.untilState("broker 2 leads", func(s znode.PartitionState) bool { return s.Leader == 2 })
-	c.verify(l)
+	untilState(c, "broker 2 leads", func(s znode.PartitionState) bool { return s.Leader == 2 })
+	verify(c, l)
 }
 
 func TestUncleanElectionEndsTheWaitWithTheLongestLiveLog(t *testing.T) {
 	t.Parallel()
-	for name, override := range map[string]func(*cluster){
-		"requested": func(c *cluster) { c.electUnclean(1) },
-		"configured": func(c *cluster) {
-			real.Run(c.t, time.Minute, exec.Command(real.Binary(c.t), "configs", "--bootstrap-server", c.brokers[1].Addr,
-				"--alter", "--topic", topic, "--add-config", "unclean.leader.election.enable=true"))
+	for name, override := range map[string]func(*fixture.Cluster){
+		"requested": func(c *fixture.Cluster) { electUnclean(c, 1) },
+		"configured": func(c *fixture.Cluster) {
+			c.Via(c.Node(1)).Run("configs --alter --topic " + topic + " --add-config unclean.leader.election.enable=true")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := startCluster(t)
-			l := c.produce()
-			c.stopInTurn(3, 2, 1)
-			emptyDisk(t, c.brokers[1].Dir)
-			c.brokers[1].Restart(t)
-			c.brokers[2].Restart(t)
-			c.untilWhy(1, "Replicas [3] have not reported")
+			l := startLoad(c)
+			stopInTurn(c, 3, 2, 1)
+			emptyDisk(t, c.Node(1).Dir)
+			c.Node(1).Restart(t)
+			c.Node(2).Restart(t)
+			untilWhy(c, 1, "Replicas [3] have not reported")
 			override(c)
-			c.untilState("broker 2 leads", func(s znode.PartitionState) bool { return s.Leader == 2 })
-			c.brokers[3].Restart(t)
-			c.verify(l)
+			untilState(c, "broker 2 leads", func(s znode.PartitionState) bool { return s.Leader == 2 })
+			c.Node(3).Restart(t)
+			verify(c, l)
 		})
 	}
 }
@@ -112,29 +112,28 @@ func TestUncleanElectionEndsTheWaitWithTheLongestLiveLog(t *testing.T) {
 func TestPartitionWithoutAnyCopyLeftStartsEmpty(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
-	load.CreateTopic(t, c.admin, "alone", 1, []int32{1}, nil)
-	c.produce().Finish()
-	c.stop(3, 2, 1)
+	load.CreateTopic(t, c.SharedAdmin(), "alone", 1, []int32{1}, nil)
+	startLoad(c).Finish()
+	stop(c, 3, 2, 1)
 	for id := 1; id <= 3; id++ {
-		emptyDisk(t, c.brokers[id].Dir)
-		c.brokers[id].Restart(t)
-		load.UntilInSync(t, load.NewAdmin(t, c.seeds[:1]), "alone", 1, 1) // an only replica waits for nobody
+		emptyDisk(t, c.Node(id).Dir)
+		c.Node(id).Restart(t)
+		load.UntilInSync(t, load.NewAdmin(t, c.Seeds()[:1]), "alone", 1, 1) // an only replica waits for nobody
 	}
-	c.untilInSync()
-	c.verify(c.produce())
-	c.brokers[1].UntilRunning(time.Minute, "the loss is logged", func() bool {
-		return strings.Contains(c.brokers[1].Output(), `partitions=1 example=alone-0 reason="the log is missing"`)
+	untilInSync(c)
+	verify(c, startLoad(c))
+	c.Node(1).UntilRunning(time.Minute, "the loss is logged", func() bool {
+		return strings.Contains(c.Node(1).Output(), `partitions=1 example=alone-0 reason="the log is missing"`)
 	})
 }
 
 func TestOnlyReplicaReportsAMissingLog(t *testing.T) {
 	t.Parallel()
-	connect := startKeeper(t)
-	c := newCluster(t, connect)
-	c.add(1, connect)
-	c.createTopic(1)
-	c.produce().Finish()
-	b := c.brokers[1]
+	c := newCluster(t, fixture.Standalone)
+	c.Add(1)
+	createTopic(c, 1)
+	startLoad(c).Finish()
+	b := c.Node(1)
 	b.Stop()
 	removePartition(t, b.Dir)
 	b.Restart(t)
@@ -143,22 +142,21 @@ func TestOnlyReplicaReportsAMissingLog(t *testing.T) {
 
 func TestCopyOfALiveBrokersDirectoryIsRejected(t *testing.T) {
 	t.Parallel()
-	connect := startKeeper(t)
-	c := newCluster(t, connect)
-	c.add(1, connect, "zookeeper.session.timeout.ms=30000")
-	registration := string(c.read(znode.BrokerPath(1)))
+	c := newCluster(t, fixture.Standalone)
+	c.Add(1, fixture.With("zookeeper.session.timeout.ms=30000"))
+	registration := string(c.Znode(znode.BrokerPath(1)))
 	dir := t.TempDir()
 	for _, name := range []string{"meta.properties", ".barnabas_session", ".barnabas_boot_id"} {
-		data, err := os.ReadFile(c.brokers[1].Dir + "/" + name)
-		must(t, err)
-		must(t, os.WriteFile(dir+"/"+name, data, 0o600))
+		data, err := os.ReadFile(c.Node(1).Dir + "/" + name)
+		fixture.Check(t, err)
+		fixture.Check(t, os.WriteFile(dir+"/"+name, data, 0o600))
 	}
 	_, stderr, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "start", "--override", "log.dirs="+dir,
-		"--override", "listeners=PLAINTEXT://127.0.0.1:"+real.FreePort(t), "--override", "zookeeper.connect="+connect, "--override", common[0]))
-	if err == nil || !strings.Contains(stderr, "broker.id is taken") || !strings.Contains(stderr, c.brokers[1].Addr) {
+		"--override", "listeners=PLAINTEXT://127.0.0.1:"+real.FreePort(t), "--override", "zookeeper.connect="+c.ZooKeeper, "--override", common[0]))
+	if err == nil || !strings.Contains(stderr, "broker.id is taken") || !strings.Contains(stderr, c.Node(1).Addr) {
 		t.Errorf("the copy exited with %v:\n%s", err, stderr)
 	}
-	if now := string(c.read(znode.BrokerPath(1))); now != registration {
+	if now := string(c.Znode(znode.BrokerPath(1))); now != registration {
 		t.Errorf("the registration changed from %s to %s", registration, now)
 	}
 }
@@ -167,21 +165,21 @@ func TestCopyOfALiveBrokersDirectoryIsRejected(t *testing.T) {
 func TestPowerLossIsRememberedAcrossAnInterruptedStartup(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
-	l := c.produce()
-	c.stop(3, 2, 1)
-	b := c.brokers[1]
-	must(t, os.Remove(b.Dir+"/.kafka_cleanshutdown"))
+	l := startLoad(c)
+	stop(c, 3, 2, 1)
+	b := c.Node(1)
+	fixture.Check(t, os.Remove(b.Dir+"/.kafka_cleanshutdown"))
 	losePower(t, b.Dir)
 
-	_, err := c.zk.Do(t.Context(), zookeeper.CreateOp(znode.BrokerPath(1), nil, zookeeper.Ephemeral))
-	must(t, err)
+	_, err := c.Session().Do(t.Context(), zookeeper.CreateOp(znode.BrokerPath(1), nil, zookeeper.Ephemeral))
+	fixture.Check(t, err)
 	b.Launch(t)
 	b.UntilRunning(time.Minute, "waits for its id", func() bool { return strings.Contains(b.Output(), "waiting for another registration") })
 	b.Stop()
-	must(t, c.zk.Delete(t.Context(), znode.BrokerPath(1), -1))
+	fixture.Check(t, c.Session().Delete(t.Context(), znode.BrokerPath(1), -1))
 
 	for id := 1; id <= 3; id++ {
-		c.brokers[id].Restart(t)
+		c.Node(id).Restart(t)
 	}
-	c.verify(l)
+	verify(c, l)
 }

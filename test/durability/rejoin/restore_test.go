@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/zk/znode"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 
@@ -26,18 +27,18 @@ func keeperIn(t *testing.T, dir string) *real.ZooKeeperServer {
 }
 
 func copyDir(t *testing.T, to, from string) {
-	must(t, os.RemoveAll(to))
-	must(t, os.CopyFS(to, os.DirFS(from)))
+	fixture.Check(t, os.RemoveAll(to))
+	fixture.Check(t, os.CopyFS(to, os.DirFS(from)))
 }
 
 // produceOne writes a month-old record with a new idempotent producer, and returns its offset.
 func produceOne(t *testing.T, seeds []string, topic string, partition int32) int64 {
 	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(20*time.Millisecond),
 		kgo.UnknownTopicRetries(-1), kgo.ProducerLinger(0))
-	must(t, err)
+	fixture.Check(t, err)
 	defer client.Close()
 	record := &kgo.Record{Topic: topic, Partition: partition, Value: []byte("v"), Timestamp: time.Now().AddDate(0, -1, 0)}
-	must(t, client.ProduceSync(t.Context(), record).FirstErr())
+	fixture.Check(t, client.ProduceSync(t.Context(), record).FirstErr())
 	return record.Offset
 }
 
@@ -57,34 +58,33 @@ func TestZooKeeperOlderThanTheLogs(t *testing.T) {
 			t.Parallel()
 			dir, backup := t.TempDir(), t.TempDir()
 			keeper := keeperIn(t, dir)
-			c := newCluster(t, keeper.Addr)
+			c := newCluster(t, fixture.ZooKeeperAt(keeper.Addr))
 			for id := 1; id <= 3; id++ {
-				c.add(id, keeper.Addr, "log.retention.ms=-1")
+				c.Add(id, fixture.With("log.retention.ms=-1"))
 			}
 			whileDown := func(f func()) {
 				for id := 3; id >= 1; id-- {
-					c.brokers[id].Stop()
+					c.Node(id).Stop()
 				}
-				c.zk.Close()
+				c.CloseSession()
 				keeper.Stop()
 				f()
-				c.zk = newCluster(t, keeper.Addr).zk
 				for id := 1; id <= 3; id++ {
-					c.brokers[id].Restart(t)
+					c.Node(id).Restart(t)
 				}
 			}
 			backUp := func() { copyDir(t, backup, dir); keeper.Restart(t) }
 			if how == "restored without the topic" {
 				whileDown(backUp)
 			}
-			c.createTopic(1, 2, 3)
+			createTopic(c, 1, 2, 3)
 			if how == "restored" {
 				whileDown(backUp)
-				c.untilInSync()
+				untilInSync(c)
 			}
 			whileDown(func() { keeper.Restart(t) }) // raises the leader epoch
-			c.untilInSync()
-			produceOne(t, c.seeds, topic, 0)
+			untilInSync(c)
+			produceOne(t, c.Seeds(), topic, 0)
 			whileDown(func() {
 				if how == "rebuilt" {
 					emptyDisk(t, dir)
@@ -94,16 +94,16 @@ func TestZooKeeperOlderThanTheLogs(t *testing.T) {
 				keeper.Restart(t)
 				switch how {
 				case "rebuilt":
-					rebuild(t, keeper.Addr, c.dirs)
+					rebuild(t, keeper.Addr, c.Dirs())
 				case "restored without the topic":
-					rebuild(t, keeper.Addr, c.dirs, "--add-missing-topics")
+					rebuild(t, keeper.Addr, c.Dirs(), "--add-missing-topics")
 				}
 			})
-			c.untilInSync()
-			if offset := produceOne(t, c.seeds, topic, 0); offset != 1 {
+			untilInSync(c)
+			if offset := produceOne(t, c.Seeds(), topic, 0); offset != 1 {
 				t.Errorf("the second record was acknowledged at offset %d", offset)
 			}
-			load.UntilEqual(t, c.dirs, topic, 1)
+			load.UntilEqual(t, c.Dirs(), topic, 1)
 		})
 	}
 }
@@ -112,11 +112,11 @@ func TestZooKeeperOlderThanTheLogs(t *testing.T) {
 func TestLeftoverLogDoesNotReplaceTheISR(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, "inter.broker.protocol.version=2.7")
-	produceOne(t, c.seeds, topic, 0)
-	c.stop(3, 2, 1)
-	must(t, os.WriteFile(filepath.Join(c.dirs[2], topic+"-0", "leader-epoch-checkpoint"), []byte("0\n1\n50 0\n"), 0o644))
-	c.brokers[3].Restart(t)
-	if s, err := znode.DecodePartitionState(c.read(znode.StatePath(topic, 0))); err != nil || slices.Contains(s.ISR, 3) {
+	produceOne(t, c.Seeds(), topic, 0)
+	stop(c, 3, 2, 1)
+	fixture.Check(t, os.WriteFile(filepath.Join(c.Node(3).Dir, topic+"-0", "leader-epoch-checkpoint"), []byte("0\n1\n50 0\n"), 0o644))
+	c.Node(3).Restart(t)
+	if s, err := znode.DecodePartitionState(c.Znode(znode.StatePath(topic, 0))); err != nil || slices.Contains(s.ISR, 3) {
 		t.Errorf("state %+v, %v", s, err)
 	}
 }

@@ -10,11 +10,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/raw"
 	"barnabas/test/support/real"
@@ -27,21 +27,21 @@ import (
 
 func TestAFlippedEpochElectsNoStaleReplica(t *testing.T) {
 	c := startCluster(t, 4)
-	c.createTopic("orders", []int32{2, 3, 4})
-	client := c.client(kgo.DefaultProduceTopic("orders"))
+	c.CreateTopicOn("orders", []int32{2, 3, 4})
+	client := c.Client(kgo.DefaultProduceTopic("orders"))
 	for i := range 1000 {
-		if c.produce(client, kgo.StringRecord("v")); i == 99 {
-			c.brokers[4].Stop()
+		if c.SendRecords(client, kgo.StringRecord("v")); i == 99 {
+			c.Node(4).Stop()
 		}
 	}
-	c.brokers[3].Stop()
-	c.brokers[2].Stop()
-	must(t, os.WriteFile(filepath.Join(c.brokers[4].Dir, "orders-0", "leader-epoch-checkpoint"), []byte("0\n1\n8 0\n"), 0o644))
+	c.Node(3).Stop()
+	c.Node(2).Stop()
+	fixture.Check(t, os.WriteFile(filepath.Join(c.Node(4).Dir, "orders-0", "leader-epoch-checkpoint"), []byte("0\n1\n8 0\n"), 0o644))
 	for _, id := range []int{4, 3, 2} {
-		c.brokers[id].Restart(t)
+		c.Node(id).Restart(t)
 	}
-	load.UntilInSync(t, c.admin, "orders", 1, 3)
-	if n := len(c.readCommitted("orders")); n != 1000 {
+	load.UntilInSync(t, c.SharedAdmin(), "orders", 1, 3)
+	if n := len(readCommitted(c, "orders")); n != 1000 {
 		t.Errorf("read %d records", n)
 	}
 }
@@ -54,11 +54,11 @@ func TestACorruptZooKeeperLogStopsStartup(t *testing.T) {
 	}
 	b.Kill()
 	logs, err := filepath.Glob(filepath.Join(dir, "version-2", "log.*"))
-	must(t, err)
+	fixture.Check(t, err)
 	data, err := os.ReadFile(logs[len(logs)-1])
-	must(t, err)
+	fixture.Check(t, err)
 	data[bytes.Index(data, []byte("topic-10"))] ^= 1
-	must(t, os.WriteFile(logs[len(logs)-1], data, 0o644))
+	fixture.Check(t, os.WriteFile(logs[len(logs)-1], data, 0o644))
 	b.Launch(t)
 	status := b.Wait(time.Minute)
 	if after, _ := os.ReadFile(logs[len(logs)-1]); status == 0 || !bytes.Equal(after, data) {
@@ -86,22 +86,22 @@ func TestAnLZ4BlockThatEndsInAMatchIsRejected(t *testing.T) {
 
 func TestAThrottleThatWasLeftSetStallsNoHandover(t *testing.T) {
 	c := startCluster(t, 4)
-	c.createTopic("orders", []int32{2, 3, 4}, "follower.replication.throttled.replicas=*", "min.insync.replicas=2")
-	barnabas(t, "configs", "--bootstrap-server", c.addr, "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", "follower.replication.throttled.rate=100000")
-	client := c.client(kgo.DefaultProduceTopic("orders"))
+	c.CreateTopicOn("orders", []int32{2, 3, 4}, "follower.replication.throttled.replicas=*", "min.insync.replicas=2")
+	c.Run("configs --alter --entity-type brokers --entity-default --add-config follower.replication.throttled.rate=100000")
+	client := c.Client(kgo.DefaultProduceTopic("orders"))
 	for range 40 {
-		c.produce(client, kgo.SliceRecord(make([]byte, 500_000)))
+		c.SendRecords(client, kgo.SliceRecord(make([]byte, 500_000)))
 	}
-	c.brokers[2].Stop()
-	c.produce(client, kgo.StringRecord("v")) // the debt would outlast the deadline
-	c.untilISR("orders", 3, 2)
+	c.Node(2).Stop()
+	c.SendRecords(client, kgo.StringRecord("v")) // the debt would outlast the deadline
+	c.AwaitISR("orders", 3, 2)
 }
 
 func TestAGroupsRecordObeysTheOffsetsTopicsLimit(t *testing.T) {
 	c := startCluster(t, 1, "group.initial.rebalance.delay.ms=0")
-	c.createTopic("__consumer_offsets", []int32{1}, "cleanup.policy=compact", "max.message.bytes=10000000")
-	raw.Coordinated(t, c.addr, "large")
-	conn, assignment := raw.Dial(t, c.addr), bytes.Repeat([]byte("a"), 1_200_000)
+	c.CreateTopicOn("__consumer_offsets", []int32{1}, "cleanup.policy=compact", "max.message.bytes=10000000")
+	raw.Coordinated(t, c.Bootstrap, "large")
+	conn, assignment := raw.Dial(t, c.Bootstrap), bytes.Repeat([]byte("a"), 1_200_000)
 	joined := raw.Do[*kmsg.JoinGroupResponse](conn, &kmsg.JoinGroupRequest{Version: 2, Group: "large", SessionTimeoutMillis: 60000, RebalanceTimeoutMillis: 60000,
 		ProtocolType: "test", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "test"}}})
 	synced := raw.Do[*kmsg.SyncGroupResponse](conn, &kmsg.SyncGroupRequest{Version: 2, Group: "large", Generation: joined.Generation, MemberID: joined.MemberID,
@@ -112,16 +112,17 @@ func TestAGroupsRecordObeysTheOffsetsTopicsLimit(t *testing.T) {
 }
 
 func TestABrokerWithoutARackPutsNoPartitionInOneRack(t *testing.T) {
-	first := real.Barnabas(t, 1, "broker.rack=a")
+	c := fixture.NewOn(t, fixture.Embedded, 0)
 	racks := map[int32]string{1: "a", 2: "a", 3: "b", 4: ""}
-	for id := 2; id <= 4; id++ {
-		real.Barnabas(t, id, strings.Fields("zookeeper.connect="+first.Keeper+strings.TrimSuffix(" broker.rack="+racks[int32(id)], " broker.rack="))...)
+	for id := 1; id <= 3; id++ {
+		c.Add(id, fixture.With("broker.rack="+racks[int32(id)]))
 	}
-	c := &cluster{t: t, admin: load.NewAdmin(t, []string{first.Addr})}
-	c.untilBrokers(4)
-	barnabas(t, "topics", "--bootstrap-server", first.Addr, "--create", "--topic", "orders", "--partitions", "24", "--replication-factor", "2")
-	load.UntilInSync(t, c.admin, "orders", 24, 2)
-	for _, p := range load.Describe(t, c.admin, "orders") {
+	c.Add(4)
+	c.BootstrapFrom(c.Node(1))
+	untilBrokers(c, 4)
+	c.Run("topics --create --topic orders --partitions 24 --replication-factor 2")
+	load.UntilInSync(t, c.SharedAdmin(), "orders", 24, 2)
+	for _, p := range load.Describe(t, c.SharedAdmin(), "orders") {
 		if racks[p.Replicas[0]] == racks[p.Replicas[1]] {
 			t.Errorf("partition %d is on brokers %v", p.Partition, p.Replicas)
 		}

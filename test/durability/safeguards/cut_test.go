@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"barnabas/test/support/fixture"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -18,30 +20,30 @@ func TestDamageThatRecoveryFindsAfterACrashOfAllIsRepaired(t *testing.T) {
 		t.Run(fmt.Sprint("reboot=", reboot), func(t *testing.T) {
 			t.Parallel()
 			c := startCluster(t, 4)
-			c.createTopic("orders", []int32{2, 3, 4}, "min.insync.replicas=2")
-			client := c.client(kgo.DefaultProduceTopic("orders"))
+			c.CreateTopicOn("orders", []int32{2, 3, 4}, "min.insync.replicas=2")
+			client := c.Client(kgo.DefaultProduceTopic("orders"))
 			for i := range filled {
-				c.produce(client, kgo.StringRecord(fmt.Sprintf("value-%03d", i)))
+				c.SendRecords(client, kgo.StringRecord(fmt.Sprintf("value-%03d", i)))
 			}
-			want := c.logBytes(2, "orders")
-			c.untilLogIs(want, "orders", 3, 4)
+			want := logBytes(c, 2, "orders")
+			untilLogIs(c, want, "orders", 3, 4)
 			for id := 4; id >= 2; id-- {
-				c.brokers[id].Kill()
+				c.Node(id).Kill()
 			}
-			dir := c.brokers[2].Dir
-			must(t, os.RemoveAll(filepath.Join(dir, "recovery-point-offset-checkpoint"))) // however long the writes took
-			c.flipBit(2, "orders", "value-000")
-			c.flipBit(2, "orders", "value-040")
+			dir := c.Node(2).Dir
+			fixture.Check(t, os.RemoveAll(filepath.Join(dir, "recovery-point-offset-checkpoint"))) // however long the writes took
+			flipBit(c, 2, "orders", "value-000")
+			flipBit(c, 2, "orders", "value-040")
 			if reboot {
-				must(t, os.WriteFile(filepath.Join(dir, ".barnabas_boot_id"), []byte("an earlier boot\n"), 0o644))
+				fixture.Check(t, os.WriteFile(filepath.Join(dir, ".barnabas_boot_id"), []byte("an earlier boot\n"), 0o644))
 			}
 			for id := 2; id <= 4; id++ {
-				c.brokers[id].Launch(t)
+				c.Node(id).Launch(t)
 			}
-			if n := len(c.readCommitted("orders")); n != filled {
+			if n := len(readCommitted(c, "orders")); n != filled {
 				t.Fatalf("read %d records, want %d", n, filled)
 			}
-			c.untilLogIs(want, "orders", 2, 3, 4)
+			untilLogIs(c, want, "orders", 2, 3, 4)
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/raw"
 
@@ -20,29 +21,29 @@ import (
 func TestLogTellsWhyAReplicaLeftTheISR(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, "replica.lag.time.max.ms=2000", "zookeeper.session.timeout.ms=40000")
-	leader, follower := c.brokers[1], c.brokers[2]
-	c.createTopic("t", []int32{1, 2})
+	leader, follower := c.Node(1), c.Node(2)
+	c.CreateTopicOn("t", []int32{1, 2})
 	untilLogged(t, leader, "became leader", "partition=t-0")
 	untilLogged(t, follower, "became follower", "partition=t-0", "leader=1")
-	producer := c.client(kgo.DefaultProduceTopic("t"), kgo.DisableIdempotentWrite())
-	c.produce(producer, kgo.StringRecord("v"))
+	producer := c.Client(kgo.DefaultProduceTopic("t"), kgo.DisableIdempotentWrite())
+	c.SendRecords(producer, kgo.StringRecord("v"))
 
 	follower.Signal(syscall.SIGSTOP)
-	c.produce(producer, kgo.StringRecord("v"))
+	c.SendRecords(producer, kgo.StringRecord("v"))
 	untilLogged(t, leader, "follower is lagging", "partition=t-0", "replica=2", "since_last_fetch=")
 	untilLogged(t, leader, "ISR shrink", "partition=t-0", "removed=[2]", "replica.lag.time.max.ms")
 	follower.Signal(syscall.SIGCONT)
 	untilLogged(t, leader, "ISR expansion", "partition=t-0", "added=[2]")
 
-	c.untilISR("t", 1, 2)
+	c.AwaitISR("t", 1, 2)
 	follower.Stop()
 	untilLogged(t, leader, "ISR shrink", "partition=t-0", "removed=[2]", "broker shutdown")
 	follower.Restart(t)
-	c.untilISR("t", 1, 2)
-	c.reassign("t", 1)
+	c.AwaitISR("t", 1, 2)
+	c.Reassign("t", 1)
 	untilLogged(t, leader, "ISR shrink", "partition=t-0", "removed=[2]", "reassigned")
 
-	load.CreateTopic(t, c.admin, "many", 300, []int32{1}, nil)
+	load.CreateTopic(t, c.SharedAdmin(), "many", 300, []int32{1}, nil)
 	untilLogged(t, leader, "became leader", "similar_events=", "many-")
 	if n := strings.Count(leader.Output(), "became leader"); n > 150 {
 		t.Errorf("%d lines for 300 partitions", n)
@@ -52,12 +53,12 @@ func TestLogTellsWhyAReplicaLeftTheISR(t *testing.T) {
 func TestLogTellsWhyASegmentWasDeletedOrKept(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
-	b, producer := c.brokers[1], c.client()
+	b, producer := c.Node(1), c.Client()
 	old := time.Now().Add(-30 * 24 * time.Hour)
 	fill := func(topic, config string, timestamps ...time.Time) {
-		c.createTopic(topic, []int32{1}, "segment.bytes=1024", config)
+		c.CreateTopicOn(topic, []int32{1}, "segment.bytes=1024", config)
 		for _, ts := range timestamps {
-			c.produce(producer, &kgo.Record{Topic: topic, Value: make([]byte, 900), Timestamp: ts})
+			c.SendRecords(producer, &kgo.Record{Topic: topic, Value: make([]byte, 900), Timestamp: ts})
 		}
 	}
 	fill("by-time", "retention.ms=3600000", old, time.Now())
@@ -67,12 +68,12 @@ func TestLogTellsWhyASegmentWasDeletedOrKept(t *testing.T) {
 	untilLogged(t, b, "deleted segments", "partition=by-size-0", "retention.bytes exceeded", "retention_bytes=500")
 
 	untilLogged(t, b, "WARN", "timestamp in the future", "future-0/00000000000000000000.log")
-	c.untilWhy("future", "future-0/00000000000000000000.log")
-	c.untilWhy("future", "delete-records up to offset 1.")
+	untilWhy(c, "future", "future-0/00000000000000000000.log")
+	untilWhy(c, "future", "delete-records up to offset 1.")
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("future", 0, 1, -1)
-	_, err := c.admin.DeleteRecords(deadline(t), offsets)
-	must(t, err)
+	_, err := c.SharedAdmin().DeleteRecords(c.Context(), offsets)
+	fixture.Check(t, err)
 	untilLogged(t, b, "DeleteRecords raised the log start offset", "partition=future-0", "to=1", "principal=User:ANONYMOUS")
 	untilLogged(t, b, "deleted segments", "partition=future-0", "below log start offset", "first_offset=0")
 	untilLogged(t, b, "deleted segments", "partition=future-0", "retention.ms exceeded", "first_offset=1")
@@ -84,13 +85,13 @@ func TestLogTellsWhyASegmentWasDeletedOrKept(t *testing.T) {
 func TestLogTellsWhyAGroupRebalanced(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
-	b := c.brokers[1]
-	c.createTopic("t", []int32{1})
-	c.createTopic("u", []int32{1})
+	b := c.Node(1)
+	c.CreateTopicOn("t", []int32{1})
+	c.CreateTopicOn("u", []int32{1})
 	const id = "a \"b\"\nsecond line"
 	quoted := strconv.Quote(id)
 
-	member := c.client(kgo.ClientID(id), kgo.ConsumerGroup(id), kgo.ConsumeTopics("t"))
+	member := c.Client(kgo.ClientID(id), kgo.ConsumerGroup(id), kgo.ConsumeTopics("t"))
 	untilLogged(t, b, "group rebalance started", "group="+quoted, "client_id="+quoted, "member joined", "client_reason=")
 	untilLogged(t, b, "group rebalance completed", "group="+quoted, "members=1")
 	member.AddConsumeTopics("u")
@@ -100,24 +101,24 @@ func TestLogTellsWhyAGroupRebalanced(t *testing.T) {
 	untilLogged(t, b, "group rebalance started", "member left")
 
 	join := func(group string, sessionMs int32) *kmsg.JoinGroupRequest {
-		raw.Coordinated(t, c.addr, group)
+		raw.Coordinated(t, c.Bootstrap, group)
 		return &kmsg.JoinGroupRequest{Version: 2, Group: group, SessionTimeoutMillis: sessionMs, RebalanceTimeoutMillis: 300_000,
 			ProtocolType: "test", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "p"}}}
 	}
-	raw.Ask[*kmsg.JoinGroupResponse](t, c.addr, join("silent", 100))
+	raw.Ask[*kmsg.JoinGroupResponse](t, c.Bootstrap, join("silent", 100))
 	untilLogged(t, b, "group member expired", "group=silent", "session timeout", "client_id=raw")
 	untilLogged(t, b, "group rebalance started", "group=silent", "session timeout")
 
-	raw.Ask[*kmsg.JoinGroupResponse](t, c.addr, join("waiting", 300_000))
-	second := raw.Dial(t, c.addr)
+	raw.Ask[*kmsg.JoinGroupResponse](t, c.Bootstrap, join("waiting", 300_000))
+	second := raw.Dial(t, c.Bootstrap)
 	second.Write(join("waiting", 300_000))
 	untilLogged(t, b, "group rebalance started", "group=waiting", "generation=2")
 	second.Close()
 	untilLogged(t, b, "client disconnected")
 
-	producer, epoch, err := c.client(kgo.TransactionalID(id), kgo.TransactionTimeout(100*time.Millisecond)).ProducerID(deadline(t))
-	must(t, err)
-	raw.Ask[*kmsg.AddOffsetsToTxnResponse](t, c.addr, &kmsg.AddOffsetsToTxnRequest{TransactionalID: id, ProducerID: producer, ProducerEpoch: epoch, Group: "g"})
+	producer, epoch, err := c.Client(kgo.TransactionalID(id), kgo.TransactionTimeout(100*time.Millisecond)).ProducerID(c.Context())
+	fixture.Check(t, err)
+	raw.Ask[*kmsg.AddOffsetsToTxnResponse](t, c.Bootstrap, &kmsg.AddOffsetsToTxnRequest{TransactionalID: id, ProducerID: producer, ProducerEpoch: epoch, Group: "g"})
 	untilLogged(t, b, "aborting transaction", "transactional_id="+quoted, "transaction timeout", "timeout_ms=100")
 	if strings.Contains(b.Output(), "\nsecond line") {
 		t.Error("a newline in an id started a log line")

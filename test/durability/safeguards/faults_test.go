@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 	"barnabas/test/support/testseed"
@@ -43,27 +44,27 @@ const trimmedStart = 15
 
 // fileFaults corrupts or removes the files of one broker at a time.
 type fileFaults struct {
-	*cluster
+	*fixture.Cluster
 	rng  *rand.Rand
 	keys atomic.Int64 // acknowledged in the compacted topic
 }
 
 func runFileFaults(t *testing.T, faults int) {
 	f := &fileFaults{rng: rand.New(rand.NewPCG(testseed.New(t), 0))}
-	f.cluster = startCluster(t, 4, "log.scrub.interval.ms=300", "log.scrub.bytes.per.second=100000000", "min.insync.replicas=2")
-	f.createTopic("orders", faultyBrokers, "segment.bytes=131072")
-	f.createTopic("payments", faultyBrokers, "segment.bytes=65536")
-	f.createTopic("table", faultyBrokers, "segment.bytes=8192", "cleanup.policy=compact", "delete.retention.ms=100", "min.cleanable.dirty.ratio=0.2")
-	f.createTopic("__consumer_offsets", faultyBrokers, "segment.bytes=65536", "cleanup.policy=compact", "min.compaction.lag.ms=3600000")
-	f.fill("trimmed", faultyBrokers)
-	admin := kadm.NewClient(f.client())
+	f.Cluster = startCluster(t, 4, "log.scrub.interval.ms=300", "log.scrub.bytes.per.second=100000000", "min.insync.replicas=2")
+	f.CreateTopicOn("orders", faultyBrokers, "segment.bytes=131072")
+	f.CreateTopicOn("payments", faultyBrokers, "segment.bytes=65536")
+	f.CreateTopicOn("table", faultyBrokers, "segment.bytes=8192", "cleanup.policy=compact", "delete.retention.ms=100", "min.cleanable.dirty.ratio=0.2")
+	f.CreateTopicOn("__consumer_offsets", faultyBrokers, "segment.bytes=65536", "cleanup.policy=compact", "min.compaction.lag.ms=3600000")
+	fill(f.Cluster, "trimmed", faultyBrokers)
+	admin := f.Admin()
 	var trim kadm.Offsets
 	trim.AddOffset("trimmed", 0, trimmedStart, -1)
-	deleted, err := admin.DeleteRecords(deadline(t), trim)
-	must(t, err)
-	must(t, deleted.Error())
+	deleted, err := admin.DeleteRecords(f.Context(), trim)
+	fixture.Check(t, err)
+	fixture.Check(t, deleted.Error())
 
-	seeds, retry := []string{f.addr}, kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond })
+	seeds, retry := []string{f.Bootstrap}, kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond })
 	orders := load.Start(t, "orders", 1, seeds, retry)
 	group := load.StartGroup(t, "orders", 1, seeds, retry, kgo.HeartbeatInterval(300*time.Millisecond))
 	payments := load.StartTransactions(t, "payments", 1, 1, seeds)
@@ -80,8 +81,8 @@ func runFileFaults(t *testing.T, faults int) {
 
 	// Each replica must serve everything by itself, from what its files hold.
 	for _, id := range faultyBrokers {
-		f.brokers[int(id)].Stop()
-		f.brokers[int(id)].Restart(t)
+		f.Node(int(id)).Stop()
+		f.Node(int(id)).Restart(t)
 		f.untilWhole(int(id), faultyTopics...)
 		f.lead(admin, id)
 		if report := orders.Check(); !report.Clean() {
@@ -89,12 +90,12 @@ func runFileFaults(t *testing.T, faults int) {
 		}
 		payments.Finish()
 		f.checkTable()
-		if records := f.readCommitted("trimmed"); records[0].Offset != trimmedStart {
+		if records := readCommitted(f.Cluster, "trimmed"); records[0].Offset != trimmedStart {
 			t.Errorf("broker %d serves trimmed from offset %d, want %d", id, records[0].Offset, trimmedStart)
 		}
 		var offsets kadm.OffsetResponses
 		real.Until(t, time.Minute, "OffsetFetch succeeds", func() bool { // the client does not retry FindCoordinator on a closed connection
-			offsets, err = admin.FetchOffsets(deadline(t), "group")
+			offsets, err = admin.FetchOffsets(f.Context(), "group")
 			return err == nil
 		})
 		if o, _ := offsets.Lookup("orders", 0); o.At != committed[0] {
@@ -107,24 +108,24 @@ func runFileFaults(t *testing.T, faults int) {
 func (f *fileFaults) lead(admin *kadm.Client, id int32) {
 	order := append([]int32{id}, slices.DeleteFunc(slices.Clone(faultyBrokers), func(other int32) bool { return other == id })...)
 	for _, topic := range faultyTopics {
-		f.reassign(topic, order...)
-		real.Until(f.t, time.Minute, fmt.Sprintf("broker %d leads %s", id, topic), func() bool {
-			_, _ = admin.ElectLeaders(deadline(f.t), kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}})
-			return load.Describe(f.t, f.admin, topic)[0].Leader == id
+		f.Reassign(topic, order...)
+		real.Until(f.T(), time.Minute, fmt.Sprintf("broker %d leads %s", id, topic), func() bool {
+			_, _ = admin.ElectLeaders(f.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}})
+			return load.Describe(f.T(), f.SharedAdmin(), topic)[0].Leader == id
 		})
 	}
 }
 
 // writeTable writes keys that stay, each with another that is deleted in the next batch.
 func (f *fileFaults) writeTable() (stop func()) {
-	client := f.client(kgo.DefaultProduceTopic("table"))
-	ctx, cancel := context.WithCancel(f.t.Context())
+	client := f.Client(kgo.DefaultProduceTopic("table"))
+	ctx, cancel := context.WithCancel(f.T().Context())
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		tick := time.NewTicker(20 * time.Millisecond)
 		defer tick.Stop()
 		for n := 0; ctx.Err() == nil; n++ {
-			err := client.ProduceSync(f.t.Context(), kgo.KeyStringRecord(fmt.Sprint("kept ", n), "v"),
+			err := client.ProduceSync(f.T().Context(), kgo.KeyStringRecord(fmt.Sprint("kept ", n), "v"),
 				kgo.KeyStringRecord(fmt.Sprint("deleted ", n), strings.Repeat("v", 200)), &kgo.Record{Key: fmt.Append(nil, "deleted ", n-1)}).FirstErr()
 			if err != nil {
 				return // checkTable finds what is missing
@@ -138,12 +139,12 @@ func (f *fileFaults) writeTable() (stop func()) {
 
 func (f *fileFaults) checkTable() {
 	table := map[string]bool{}
-	for _, r := range f.readCommitted("table") {
+	for _, r := range readCommitted(f.Cluster, "table") {
 		table[string(r.Key)] = r.Value != nil
 	}
 	for n := range f.keys.Load() {
 		if kept, revived := table[fmt.Sprint("kept ", n)], table[fmt.Sprint("deleted ", n-1)]; !kept || revived {
-			f.t.Fatalf("key %d of the compacted topic: kept is %v, revived is %v", n, kept, revived)
+			f.T().Fatalf("key %d of the compacted topic: kept is %v, revived is %v", n, kept, revived)
 		}
 	}
 }
@@ -151,7 +152,7 @@ func (f *fileFaults) checkTable() {
 // inject applies one fault to a running, stopped or killed broker, and waits for the repair.
 func (f *fileFaults) inject(n int) {
 	id := int(faultyBrokers[f.rng.IntN(len(faultyBrokers))])
-	b, state := f.brokers[id], []string{"running", "stopped", "killed"}[f.rng.IntN(3)]
+	b, state := f.Node(id), []string{"running", "stopped", "killed"}[f.rng.IntN(3)]
 	switch state {
 	case "stopped":
 		b.Stop()
@@ -163,15 +164,15 @@ func (f *fileFaults) inject(n int) {
 		path = f.pickFile(b.Dir)
 		fault = f.corrupt(path)
 	}
-	f.t.Logf("fault %d: broker %d, %s: %s %s", n, id, state, fault, strings.TrimPrefix(path, b.Dir))
+	f.T().Logf("fault %d: broker %d, %s: %s %s", n, id, state, fault, strings.TrimPrefix(path, b.Dir))
 	if state != "running" {
-		b.Restart(f.t)
+		b.Restart(f.T())
 	}
 	if topic, ok := strings.CutSuffix(filepath.Base(filepath.Dir(path)), "-0"); ok {
 		f.untilWhole(id, topic)
 	}
 	for _, topic := range faultyTopics {
-		load.UntilInSync(f.t, f.admin, topic, 1, len(faultyBrokers))
+		load.UntilInSync(f.T(), f.SharedAdmin(), topic, 1, len(faultyBrokers))
 	}
 }
 
@@ -213,14 +214,14 @@ func (f *fileFaults) corrupt(path string) string {
 	}
 	defer file.Close()
 	info, err := file.Stat()
-	must(f.t, err)
+	fixture.Check(f.T(), err)
 	b, pos, bit := []byte{0}, f.rng.Int64N(max(info.Size(), 1)), f.rng.IntN(8)
 	if _, err := file.ReadAt(b, pos); err != nil {
 		return ""
 	}
 	b[0] ^= 1 << bit
 	_, err = file.WriteAt(b, pos)
-	must(f.t, err)
+	fixture.Check(f.T(), err)
 	return fmt.Sprintf("flipped bit %d of byte %d in", bit, pos)
 }
 
@@ -230,16 +231,16 @@ func (f *fileFaults) untilWhole(id int, topics ...string) {
 		switch topic {
 		case "table":
 			keys := f.keys.Load()
-			real.Until(f.t, time.Minute, fmt.Sprintf("broker %d has all keys", id), func() bool { return keptKeys(f.logBytes(id, topic)) >= keys })
+			real.Until(f.T(), time.Minute, fmt.Sprintf("broker %d has all keys", id), func() bool { return keptKeys(logBytes(f.Cluster, id, topic)) >= keys })
 		case "trimmed":
-			want := f.logBytes(2+(id-1)%3, topic)
+			want := logBytes(f.Cluster, 2+(id-1)%3, topic)
 			want = want[bytes.Index(want, fmt.Appendf(nil, "value-%03d", trimmedStart-1))+91:] // after that batch
-			real.Until(f.t, time.Minute, fmt.Sprintf("broker %d has all of trimmed", id), func() bool { return bytes.Contains(f.logBytes(id, topic), want) })
+			real.Until(f.T(), time.Minute, fmt.Sprintf("broker %d has all of trimmed", id), func() bool { return bytes.Contains(logBytes(f.Cluster, id, topic), want) })
 		default:
-			size := len(f.logBytes(2+(id-1)%3, topic))
-			real.Until(f.t, time.Minute, fmt.Sprintf("broker %d has all of %s", id, topic), func() bool {
-				want := f.logBytes(2+(id-1)%3, topic) // again, because its end may have been truncated
-				return bytes.HasPrefix(f.logBytes(id, topic), want[:min(size, len(want))])
+			size := len(logBytes(f.Cluster, 2+(id-1)%3, topic))
+			real.Until(f.T(), time.Minute, fmt.Sprintf("broker %d has all of %s", id, topic), func() bool {
+				want := logBytes(f.Cluster, 2+(id-1)%3, topic) // again, because its end may have been truncated
+				return bytes.HasPrefix(logBytes(f.Cluster, id, topic), want[:min(size, len(want))])
 			})
 		}
 	}

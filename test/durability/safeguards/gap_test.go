@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,18 +21,18 @@ import (
 func TestAReplicaCatchesUpWithALogThatEndsInAGap(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	c.createTopic("table", []int32{2}, "cleanup.policy=compact")
-	client := c.client(kgo.DefaultProduceTopic("table"))
-	c.produce(client, kgo.KeyStringRecord("first", "1"))
-	b := c.brokers[2]
+	c.CreateTopicOn("table", []int32{2}, "cleanup.policy=compact")
+	client := c.Client(kgo.DefaultProduceTopic("table"))
+	c.SendRecords(client, kgo.KeyStringRecord("first", "1"))
+	b := c.Node(2)
 	b.Stop()
-	must(t, os.WriteFile(filepath.Join(b.Dir, "table-0", "00000000000000000005.log"), nil, 0o644))
+	fixture.Check(t, os.WriteFile(filepath.Join(b.Dir, "table-0", "00000000000000000005.log"), nil, 0o644))
 	b.Restart(t)
-	c.untilISR("table", 2, 1)
-	c.reassign("table", 2, 3)
-	c.untilISR("table", 2, 2)
-	c.produce(client, kgo.KeyStringRecord("later", "2"))
-	if records := c.readCommitted("table"); len(records) != 2 || records[1].Offset != 6 {
+	c.AwaitISR("table", 2, 1)
+	c.Reassign("table", 2, 3)
+	c.AwaitISR("table", 2, 2)
+	c.SendRecords(client, kgo.KeyStringRecord("later", "2"))
+	if records := readCommitted(c, "table"); len(records) != 2 || records[1].Offset != 6 {
 		t.Errorf("records: %v", records)
 	}
 }
@@ -40,15 +41,15 @@ func TestAConsumerReachesTheEndAfterTheLossOfTheLastBatch(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, "log.scrub.interval.ms=100")
 	for _, topic := range []string{"orders", "payments"} {
-		c.fill(topic, []int32{1})
-		c.flipBit(1, topic, "value-059")
-		c.untilWhy(topic, "offsets 59-59 are corrupt")
+		fill(c, topic, []int32{1})
+		flipBit(c, 1, topic, "value-059")
+		untilWhy(c, topic, "offsets 59-59 are corrupt")
 	}
-	rejected(t, "see barnabas why TOPIC for orders, payments", "status", "--bootstrap-server", c.addr)
-	barnabas(t, "accept-loss", "--bootstrap-server", c.addr, "--topic", "orders", "--partition", "0", "--offsets", "59-59")
-	c.untilWhy("orders", "damaged replicas: 1 (payments); since startup, repairs: 0, lost offsets: 1")
+	c.Fails("status", "see barnabas why TOPIC for orders, payments")
+	c.Run("accept-loss --topic orders --partition 0 --offsets 59-59")
+	untilWhy(c, "orders", "damaged replicas: 1 (payments); since startup, repairs: 0, lost offsets: 1")
 	for _, isolation := range []string{"read_committed", "read_uncommitted"} {
-		out := real.Run(t, 30*time.Second, exec.Command("kcat", "-b", c.addr, "-C", "-t", "orders", "-e", "-q", "-X", "isolation.level="+isolation))
+		out := real.Run(t, 30*time.Second, exec.Command("kcat", "-b", c.Bootstrap, "-C", "-t", "orders", "-e", "-q", "-X", "isolation.level="+isolation))
 		if n := strings.Count(out, "value-"); n != filled-1 {
 			t.Errorf("%s: read %d records", isolation, n)
 		}

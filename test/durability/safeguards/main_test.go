@@ -3,7 +3,6 @@
 package safeguards
 
 import (
-	"context"
 	"errors"
 	"os/exec"
 	"slices"
@@ -11,29 +10,15 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/test/support/load"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestMain(m *testing.M) { real.Main(m) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func deadline(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	t.Cleanup(cancel)
-	return ctx
-}
 
 var quick = []string{
 	"controlled.shutdown.retry.backoff.ms=100",
@@ -42,83 +27,56 @@ var quick = []string{
 	"transaction.state.log.num.partitions=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
 }
 
-// cluster is brokers 1 to n. Broker 1 is the controller, coordinates all transactions
-// and stays up.
-type cluster struct {
-	t         *testing.T
-	zookeeper string
-	addr      string // of broker 1
-	brokers   map[int]*real.BarnabasBroker
-	admin     *load.Admin
+// quickRetries let clients follow a change of leader at once.
+var quickRetries = []kgo.Opt{
+	kgo.MetadataMinAge(20 * time.Millisecond), kgo.AlwaysRetryEOF(), kgo.RequestRetries(1000), kgo.ProducerLinger(0),
+	kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),
 }
 
-func startCluster(t *testing.T, n int, properties ...string) *cluster {
+// startCluster starts brokers 1 to n. Broker 1 is the controller, coordinates all transactions
+// and stays up.
+func startCluster(t *testing.T, n int, properties ...string) *fixture.Cluster {
 	t.Helper()
-	first := real.Barnabas(t, 1, slices.Concat(quick, properties)...)
-	c := &cluster{t: t, zookeeper: first.Keeper, addr: first.Addr, brokers: map[int]*real.BarnabasBroker{1: first}, admin: load.NewAdmin(t, []string{first.Addr})}
-	_, _, err := c.client(kgo.TransactionalID("first")).ProducerID(deadline(t))
-	must(t, err)
+	return startClusterOn(t, fixture.Embedded, n, properties...)
+}
+
+func startClusterOn(t *testing.T, server fixture.ZooKeeper, n int, properties ...string) *fixture.Cluster {
+	t.Helper()
+	c := fixture.StartOn(t, server, 1, fixture.With(quick...), fixture.With(properties...))
+	c.BootstrapFrom(c.Node(1))
+	c.User = c.Using(quickRetries...)
+	// This creates __transaction_state while no other broker can get it.
+	_, _, err := c.Client(kgo.TransactionalID("first")).ProducerID(c.Context())
+	fixture.Check(t, err)
 	for id := 2; id <= n; id++ {
-		c.brokers[id] = real.Barnabas(t, id, slices.Concat(quick, properties, []string{"zookeeper.connect=" + c.zookeeper})...)
+		c.Add(id)
 	}
 	return c
 }
 
-func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
-	c.t.Helper()
-	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(c.addr), kgo.MetadataMinAge(20*time.Millisecond), kgo.AlwaysRetryEOF(), kgo.UnknownTopicRetries(-1),
-		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }), kgo.RequestRetries(1000),
-		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
-	must(c.t, err)
-	c.t.Cleanup(client.Close)
-	return client
-}
-
-// createTopic creates one partition; configs are name=value.
-func (c *cluster) createTopic(topic string, replicas []int32, configs ...string) {
-	c.t.Helper()
-	values := map[string]*string{}
-	for _, config := range configs {
-		name, value, _ := strings.Cut(config, "=")
-		values[name] = &value
-	}
-	load.CreateTopic(c.t, c.admin, topic, 1, replicas, values)
-	c.untilISR(topic, replicas[0], len(replicas))
-}
-
-func (c *cluster) untilISR(topic string, leader int32, size int) {
-	c.t.Helper()
-	load.UntilEach(c.t, c.admin, 0, topic, 1, "the expected leader and ISR", func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader == leader && len(p.ISR) == size })
-}
-
 // wantCommitted checks a group's offset of partition 0. The client does not retry a FindCoordinator
 // that fails because a broker that has just started has no metadata yet.
-func (c *cluster) wantCommitted(group, topic string, want int64) {
-	c.t.Helper()
-	admin := kadm.NewClient(c.client())
+func wantCommitted(c *fixture.Cluster, group, topic string, want int64) {
+	c.T().Helper()
+	admin := c.Admin()
 	var fetched kadm.OffsetResponses
 	var err error
-	real.Until(c.t, time.Minute, "the coordinator of "+group+" is available", func() bool {
-		fetched, err = admin.FetchOffsets(deadline(c.t), group)
+	real.Until(c.T(), time.Minute, "the coordinator of "+group+" is available", func() bool {
+		fetched, err = admin.FetchOffsets(c.Context(), group)
 		return !errors.Is(err, kerr.CoordinatorNotAvailable)
 	})
 	if o, _ := fetched.Lookup(topic, 0); err != nil || o.At != want {
-		c.t.Errorf("%s: fetched %+v, %v; want offset %d", group, o, err, want)
+		c.T().Errorf("%s: fetched %+v, %v; want offset %d", group, o, err, want)
 	}
 }
 
-func (c *cluster) produce(client *kgo.Client, records ...*kgo.Record) {
-	c.t.Helper()
-	must(c.t, client.ProduceSync(deadline(c.t), records...).FirstErr())
-}
-
 // readCommitted returns all records that a read_committed consumer sees.
-func (c *cluster) readCommitted(topic string) (records []*kgo.Record) {
-	c.t.Helper()
-	client := c.client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+func readCommitted(c *fixture.Cluster, topic string) (records []*kgo.Record) {
+	c.T().Helper()
+	client := c.Client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	last := &kgo.Record{Topic: topic, Key: []byte("last"), Value: []byte("last")}
-	c.produce(client, last)
-	for ctx := deadline(c.t); ; must(c.t, ctx.Err()) {
+	c.SendRecords(client, last)
+	for ctx := c.Context(); ; fixture.Check(c.T(), ctx.Err()) {
 		for _, r := range client.PollFetches(ctx).Records() {
 			if r.Offset == last.Offset {
 				return records
@@ -142,15 +100,15 @@ func rejected(t *testing.T, message string, args ...string) {
 	}
 }
 
-func (c *cluster) untilWhy(topic, want string) {
-	c.t.Helper()
-	real.Until(c.t, time.Minute, "why says "+want, func() bool {
-		return strings.Contains(barnabas(c.t, "why", topic, "--bootstrap-server", c.addr), want)
+func untilWhy(c *fixture.Cluster, topic, want string) {
+	c.T().Helper()
+	real.Until(c.T(), time.Minute, "why says "+want, func() bool {
+		return strings.Contains(c.Run("why "+topic), want)
 	})
 }
 
 // untilLogged waits for one line that contains all parts.
-func untilLogged(t *testing.T, b *real.BarnabasBroker, parts ...string) {
+func untilLogged(t testing.TB, b *fixture.Node, parts ...string) {
 	t.Helper()
 	real.Until(t, time.Minute, "a log line with "+strings.Join(parts, " and "), func() bool {
 		for line := range strings.Lines(b.Output()) {

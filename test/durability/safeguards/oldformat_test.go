@@ -5,8 +5,8 @@ package safeguards
 import (
 	"testing"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
-	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -15,16 +15,16 @@ func TestFollowerRejoinsALeaderThatKeepsNoEpochs(t *testing.T) {
 	t.Parallel()
 	properties := []string{"inter.broker.protocol.version=2.8", "log.message.format.version=0.10.2"}
 	c := startCluster(t, 2, properties...)
-	kafka := real.Kafka(t, "2.8.2", 3, c.zookeeper, properties...)
-	c.createTopic("old", []int32{2, 3})
-	producer := c.client(kgo.DefaultProduceTopic("old"), kgo.DisableIdempotentWrite())
+	kafka := c.AddKafka(3, "2.8.2", fixture.With(properties...))
+	c.CreateTopicOn("old", []int32{2, 3})
+	producer := c.Client(kgo.DefaultProduceTopic("old"), kgo.DisableIdempotentWrite())
 	for range 2 {
-		c.produce(producer, kgo.StringRecord("on both"))
-		c.brokers[2].Stop()
-		c.untilISR("old", 3, 1)
-		c.produce(producer, kgo.StringRecord("on Kafka"))
-		c.brokers[2].Restart(t)
-		c.untilISR("old", 3, 2)
-		load.UntilEqual(t, []string{kafka.Dir, c.brokers[2].Dir}, "old", 1)
+		c.SendRecords(producer, kgo.StringRecord("on both"))
+		c.Node(2).Stop()
+		c.AwaitISR("old", 3, 1)
+		c.SendRecords(producer, kgo.StringRecord("on Kafka"))
+		c.Node(2).Restart(t)
+		c.AwaitISR("old", 3, 2)
+		load.UntilEqual(t, []string{kafka.Dir, c.Node(2).Dir}, "old", 1)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,38 +26,38 @@ func describe(records []*kgo.Record) (lines []string) {
 
 // loseRecords has broker 2 acknowledge records and then truncate them after an
 // unclean election. It returns the committed ones and the set-aside files.
-func loseRecords(c *cluster) (lost []*kgo.Record, files []string) {
-	t := c.t
-	c.createTopic("orders", []int32{2, 3}, "unclean.leader.election.enable=true", "segment.bytes=1024", "retention.ms=-1")
-	plain, txn := c.client(kgo.DefaultProduceTopic("orders")), c.client(kgo.DefaultProduceTopic("orders"), kgo.TransactionalID("x"))
-	c.produce(plain, kgo.StringRecord("on both replicas"))
-	c.brokers[3].Stop()
-	c.untilISR("orders", 2, 1)
+func loseRecords(c *fixture.Cluster) (lost []*kgo.Record, files []string) {
+	t := c.T()
+	c.CreateTopicOn("orders", []int32{2, 3}, "unclean.leader.election.enable=true", "segment.bytes=1024", "retention.ms=-1")
+	plain, txn := c.Client(kgo.DefaultProduceTopic("orders")), c.Client(kgo.DefaultProduceTopic("orders"), kgo.TransactionalID("x"))
+	c.SendRecords(plain, kgo.StringRecord("on both replicas"))
+	c.Node(3).Stop()
+	c.AwaitISR("orders", 2, 1)
 	for i := range 20 {
 		r := &kgo.Record{Key: []byte{0xff, byte(i)}, Timestamp: time.UnixMilli(1_600_000_000_000), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte{0}}}}
 		if i > 0 {
 			r.Value = fmt.Appendf(nil, "order %d\n", i)
 		}
-		c.produce(plain, r)
+		c.SendRecords(plain, r)
 		lost = append(lost, r)
 	}
 	for _, outcome := range []string{"aborted", "committed", "open"} {
 		r := kgo.StringRecord(outcome)
-		must(t, txn.BeginTransaction())
-		c.produce(txn, r)
+		fixture.Check(t, txn.BeginTransaction())
+		c.SendRecords(txn, r)
 		if outcome != "open" {
-			must(t, txn.EndTransaction(deadline(t), outcome == "committed"))
+			fixture.Check(t, txn.EndTransaction(c.Context(), outcome == "committed"))
 		}
 		if outcome == "committed" {
 			lost = append(lost, r)
 		}
 	}
-	c.brokers[2].Stop()
-	c.brokers[3].Restart(t)
-	c.untilISR("orders", 3, 1)
-	c.brokers[2].Restart(t)
-	c.untilISR("orders", 3, 2)
-	files, err := filepath.Glob(filepath.Join(c.brokers[2].Dir, "set-aside.orders-0.*"))
+	c.Node(2).Stop()
+	c.Node(3).Restart(t)
+	c.AwaitISR("orders", 3, 1)
+	c.Node(2).Restart(t)
+	c.AwaitISR("orders", 3, 2)
+	files, err := filepath.Glob(filepath.Join(c.Node(2).Dir, "set-aside.orders-0.*"))
 	if err != nil || len(files) < 2 {
 		t.Fatalf("set-aside files: %v, %v", files, err)
 	}
@@ -68,16 +69,16 @@ func TestTruncatedRecordsCanBeReadAndRestored(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	lost, files := loseRecords(c)
-	untilLogged(t, c.brokers[2], "ERROR", "truncated below the high watermark", "partition=orders-0", "committed_records=25", files[0])
-	untilLogged(t, c.brokers[2], "truncated log", "log diverged from the leader", "leader=3")
+	untilLogged(t, c.Node(2), "ERROR", "truncated below the high watermark", "partition=orders-0", "committed_records=25", files[0])
+	untilLogged(t, c.Node(2), "truncated log", "log diverged from the leader", "leader=3")
 	if out := barnabas(t, "dump-log", "--print-data-log", "--files", strings.Join(files, ",")); strings.Count(out, "payload: order") != 19 {
 		t.Errorf("dump-log printed:\n%s", out)
 	}
-	restore := []string{"restore-records", "--bootstrap-server", c.addr, "--topic", "orders"}
+	restore := []string{"restore-records", "--bootstrap-server", c.Bootstrap, "--topic", "orders"}
 	corrupt := filepath.Join(t.TempDir(), filepath.Base(files[1]))
 	data, err := os.ReadFile(files[1])
-	must(t, err)
-	must(t, os.WriteFile(corrupt, data[:len(data)-1], 0o644))
+	fixture.Check(t, err)
+	fixture.Check(t, os.WriteFile(corrupt, data[:len(data)-1], 0o644))
 	rejected(t, "corrupt or incomplete batch", append(restore, "--files", files[0], corrupt)...)
 	rejected(t, "overlap", append(restore, "--files", files[0], files[0])...)
 	for options, want := range map[string]string{
@@ -89,7 +90,7 @@ func TestTruncatedRecordsCanBeReadAndRestored(t *testing.T) {
 			t.Errorf("restore-records %s printed %q, want %q", options, out, want)
 		}
 	}
-	if got, want := describe(c.readCommitted("orders")[1:]), describe(lost); !slices.Equal(got, want) {
+	if got, want := describe(readCommitted(c, "orders")[1:]), describe(lost); !slices.Equal(got, want) {
 		t.Errorf("restored:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
@@ -98,19 +99,19 @@ func TestOtherBrokersStartBesideSetAsideFiles(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, "inter.broker.protocol.version=2.8")
 	_, files := loseRecords(c)
-	b := c.brokers[2]
+	b := c.Node(2)
 	running := b.Process
 	for _, version := range []string{"previous release", "2.8.2", "3.9.1"} {
 		running.Stop()
-		c.untilISR("orders", 3, 1)
+		c.AwaitISR("orders", 3, 1)
 		if version == "previous release" {
 			_, release := real.Release(t)
 			b.RestartAs(t, release)
 			running = b.Process
 		} else {
-			running = real.Kafka(t, version, 2, c.zookeeper, "log.dirs="+b.Dir).Process
+			running = c.AddKafka(2, version, fixture.InDir(b.Dir)).Process
 		}
-		c.untilISR("orders", 3, 2)
+		c.AwaitISR("orders", 3, 2)
 		for _, file := range files {
 			if _, err := os.Stat(file); err != nil {
 				t.Errorf("%s: %v", version, err)

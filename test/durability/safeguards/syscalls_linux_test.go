@@ -14,6 +14,7 @@ import (
 	"time"
 	"unsafe"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 
@@ -55,19 +56,21 @@ func init() {
 // It expects a clean shutdown, and returns the broker's output.
 func runFiltered(t *testing.T, dir string, action uint32, calls ...uint32) string {
 	self, err := os.Executable()
-	must(t, err)
+	fixture.Check(t, err)
 	rules, script := "", filepath.Join(t.TempDir(), "barnabas")
 	for _, call := range calls {
 		rules += fmt.Sprintf("%d %d ", call, action)
 	}
 	text := fmt.Sprintf("#!/bin/sh\n%s=%q exec %q %q \"$@\"\n", filterVariable, rules, self, real.Binary(t))
-	must(t, os.WriteFile(script+".txt", []byte(text), 0o600))
+	fixture.Check(t, os.WriteFile(script+".txt", []byte(text), 0o600))
 	// Executing a file fails while any child of a parallel test has inherited it open for writing.
 	real.Run(t, time.Minute, exec.Command("install", script+".txt", script))
-	b := real.BarnabasFrom(t, script, 1, "log.dirs="+dir)
-	c := &cluster{t: t, addr: b.Addr, admin: load.NewAdmin(t, []string{b.Addr})}
+	c := fixture.NewOn(t, fixture.Embedded, 1, fixture.InDir(dir))
+	c.User = c.Using(quickRetries...)
+	b := c.Node(1)
+	b.RestartAs(t, script)
 	const partitions = 70
-	load.CreateTopic(t, c.admin, "t", partitions, []int32{1}, nil)
+	load.CreateTopic(t, c.SharedAdmin(), "t", partitions, []int32{1}, nil)
 	value := bytes.Repeat([]byte("0123456"), 100_000)
 	var records []*kgo.Record
 	for i := range int32(partitions) {
@@ -76,9 +79,9 @@ func runFiltered(t *testing.T, dir string, action uint32, calls ...uint32) strin
 	for range 8 { // enough for writeback and fallocate
 		records = append(records, &kgo.Record{Topic: "t", Value: value})
 	}
-	client := c.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ConsumeTopics("t"))
-	c.produce(client, records...)
-	for ctx, n := deadline(t), 0; n < len(records); must(t, ctx.Err()) {
+	client := c.Client(kgo.ConsumeTopics("t"))
+	c.SendRecords(client, records...)
+	for ctx, n := c.Context(), 0; n < len(records); fixture.Check(t, ctx.Err()) {
 		for _, r := range client.PollFetches(ctx).Records() {
 			if n++; !bytes.Equal(r.Value, value) && !bytes.Equal(r.Value, value[:100]) {
 				t.Fatalf("offset %d of partition %d differs", r.Offset, r.Partition)
@@ -89,7 +92,7 @@ func runFiltered(t *testing.T, dir string, action uint32, calls ...uint32) strin
 		t.Errorf("exit code %d", code)
 	}
 	_, err = os.Stat(filepath.Join(dir, ".kafka_cleanshutdown"))
-	must(t, err)
+	fixture.Check(t, err)
 	return b.Output()
 }
 

@@ -6,38 +6,34 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/internal/zk/zookeeper"
+	"barnabas/test/support/fixture"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestABrokerWithATieredLogExitsAndLeavesItUnchanged(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2)
-	c.createTopic("cold", []int32{2})
-	c.produce(c.client(kgo.DefaultProduceTopic("cold")), kgo.StringRecord("a"))
-	b := c.brokers[2]
+	c.CreateTopicOn("cold", []int32{2})
+	c.SendRecords(c.Client(kgo.DefaultProduceTopic("cold")), kgo.StringRecord("a"))
+	b := c.Node(2)
 	b.Kill()
 	files := func() (all string) {
 		paths, err := filepath.Glob(filepath.Join(b.Dir, "cold-0", "*"))
-		must(t, err)
+		fixture.Check(t, err)
 		for _, path := range paths {
 			data, err := os.ReadFile(path)
-			must(t, err)
+			fixture.Check(t, err)
 			all += path + string(data)
 		}
 		return all
 	}
 	before := files()
 
-	zk, err := zookeeper.New(zookeeper.Options{Connect: c.zookeeper, SessionTimeout: 30 * time.Second})
-	must(t, err)
-	must(t, zk.Start(deadline(t)))
-	defer zk.Close()
-	_, err = zk.Set(deadline(t), "/config/topics/cold", []byte(`{"version":1,"config":{"remote.storage.enable":"true"}}`), zookeeper.AnyVersion)
-	must(t, err)
+	_, err := c.Session().Set(c.Context(), "/config/topics/cold", []byte(`{"version":1,"config":{"remote.storage.enable":"true"}}`), zookeeper.AnyVersion)
+	fixture.Check(t, err)
 
 	b.Launch(t)
 	untilLogged(t, b, "tiered storage is not supported", "remote.storage.enable=true: cold")

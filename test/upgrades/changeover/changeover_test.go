@@ -3,73 +3,24 @@
 package changeover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-func TestMain(m *testing.M) { real.Main(m) }
-
-// machine is where a broker runs: the id, the directory and the server.properties
-// stay, the program changes.
-type machine struct {
-	t         *testing.T
-	id        int32
-	addr, dir string
-	file      string // server.properties
-	process   *real.Process
-}
-
-func newMachine(t *testing.T, id int32, zk, ibp string) *machine {
-	t.Helper()
-	home := t.TempDir()
-	m := &machine{t: t, id: id, addr: "127.0.0.1:" + real.FreePort(t), dir: filepath.Join(home, "data"), file: filepath.Join(home, "server.properties")}
-	lines := []string{
-		fmt.Sprintf("broker.id=%d", id), "listeners=PLAINTEXT://" + m.addr, "log.dirs=" + m.dir, "zookeeper.connect=" + zk,
-		"inter.broker.protocol.version=" + ibp, "auto.create.topics.enable=false",
-		"offsets.topic.replication.factor=3", "transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2",
-		fmt.Sprintf("transaction.state.log.num.partitions=%d", txnPartitions), "min.insync.replicas=2", "controlled.shutdown.enable=true",
-	}
-	if err := os.WriteFile(m.file, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return m
-}
-
-// start starts a program on this machine: "barnabas" or a version of Apache
-// Kafka.
-func (m *machine) start(program string) {
-	m.t.Helper()
-	name := fmt.Sprintf("%s-%d", program, m.id)
-	if program == "barnabas" {
-		m.process = real.Start(m.t, name, exec.Command(real.Binary(m.t), "start", m.file))
-		m.process.UntilRunning(2*time.Minute, "a response", func() bool { return real.Ready(m.addr) })
-		return
-	}
-	m.process = real.Start(m.t, name, real.Java(m.t, program, "kafka.Kafka", "-Xmx384m", "--", m.file))
-	m.process.UntilRunning(5*time.Minute, "started", func() bool {
-		return strings.Contains(m.process.Output(), "started (kafka.server.KafkaServer)")
-	})
-}
-
-func (m *machine) stop() {
-	m.t.Helper()
-	if code := m.process.Stop(); code != 0 && code != 143 { // a JVM's, for SIGTERM
-		m.t.Errorf("broker %d ended with code %d", m.id, code)
-	}
-}
+func TestMain(n *testing.M) { real.Main(n) }
 
 const (
 	topic      = "t"
@@ -79,108 +30,102 @@ const (
 	txnPartitions = 6 // of __transaction_state too
 )
 
-// cluster is three machines with a load on them.
-type cluster struct {
-	t        *testing.T
-	zk       string
-	machines []*machine
-	seeds    []string
-	dirs     []string
-	admin    *load.Admin
+// startKafka starts three brokers. Their ids, directories and server.properties stay when the program changes.
+func startKafka(t *testing.T, server fixture.ZooKeeper, version, ibp string) *fixture.Cluster {
+	t.Helper()
+	return fixture.StartOn(t, server, 3, fixture.OfKafka(version, "384m"), fixture.FromFile(), fixture.With(
+		"inter.broker.protocol.version="+ibp, "auto.create.topics.enable=false",
+		"offsets.topic.replication.factor=3", "transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2",
+		fmt.Sprintf("transaction.state.log.num.partitions=%d", txnPartitions), "min.insync.replicas=2", "controlled.shutdown.enable=true"))
+}
+
+// workload runs throughout the changeover.
+type workload struct {
 	produced *load.Load
 	group    *load.Group
 	txns     *load.Transactions
 }
 
-func startCluster(t *testing.T, zk, version, ibp string) *cluster {
+func startWorkload(t *testing.T, c *fixture.Cluster) *workload {
 	t.Helper()
-	c := &cluster{t: t, zk: zk}
-	for id := int32(1); id <= 3; id++ {
-		m := newMachine(t, id, c.zk, ibp)
-		m.start(version)
-		c.machines, c.seeds, c.dirs = append(c.machines, m), append(c.seeds, m.addr), append(c.dirs, m.dir)
+	w := &workload{}
+	load.CreateTopic(t, c.SharedAdmin(), topic, partitions, []int32{1, 2, 3}, nil) // min.insync.replicas is the brokers'
+	load.CreateTopic(t, c.SharedAdmin(), txnTopic, txnPartitions, []int32{1, 2, 3}, nil)
+	load.UntilInSync(t, c.SharedAdmin(), topic, partitions, 3)
+	load.UntilInSync(t, c.SharedAdmin(), txnTopic, txnPartitions, 3)
+	w.produced = load.Start(t, topic, partitions, c.Seeds())
+	w.group = load.StartGroup(t, topic, 2, c.Seeds())
+	w.txns = load.StartTransactions(t, txnTopic, txnPartitions, 2, c.Seeds())
+	w.group.More(2000)
+	w.txns.More(10)
+	return w
+}
+
+// replace stops a broker as an operator does, and starts a release of Kafka in its place, or Barnabas for "".
+func replace(c *fixture.Cluster, w *workload, n *fixture.Node, kafka string) {
+	t := c.T()
+	t.Helper()
+	w.produced.LongestGap()
+	if code := n.Stop(); code != 0 && code != 143 { // a JVM's, for SIGTERM
+		t.Errorf("broker %d ended with code %d", n.ID, code)
 	}
-	c.admin = load.NewAdmin(t, c.seeds)
-	load.CreateTopic(t, c.admin, topic, partitions, []int32{1, 2, 3}, nil) // min.insync.replicas is the brokers'
-	load.CreateTopic(t, c.admin, txnTopic, txnPartitions, []int32{1, 2, 3}, nil)
-	load.UntilInSync(t, c.admin, topic, partitions, 3)
-	load.UntilInSync(t, c.admin, txnTopic, txnPartitions, 3)
-	c.produced = load.Start(t, topic, partitions, c.seeds)
-	c.group = load.StartGroup(t, topic, 2, c.seeds)
-	c.txns = load.StartTransactions(t, txnTopic, txnPartitions, 2, c.seeds)
-	c.group.More(2000)
-	c.txns.More(10)
-	return c
-}
-
-// replace stops a broker as an operator does and starts a program on its
-// machine.
-func (c *cluster) replace(m *machine, program string) {
-	c.t.Helper()
-	c.produced.LongestGap()
-	m.stop()
-	m.start(program)
-	c.untilWhole(c.machines[m.id%3]) // another
-	c.group.More(1000)
-	c.txns.More(5)
-	c.t.Logf("broker %d is %s now: longest gap %v", m.id, program, c.produced.LongestGap().Round(time.Millisecond))
-}
-
-// barnabas runs a command of the runbook to its end.
-func (c *cluster) barnabas(args ...string) string {
-	c.t.Helper()
-	return real.Run(c.t, time.Minute, exec.Command(real.Binary(c.t), args...))
+	n.Kafka = kafka
+	c.Start(n)
+	untilWhole(c, c.Nodes[n.ID%3]) // another
+	w.group.More(1000)
+	w.txns.More(5)
+	t.Logf("broker %d is %s now: longest gap %v", n.ID, cmp.Or(kafka, "barnabas"), w.produced.LongestGap().Round(time.Millisecond))
 }
 
 // untilWhole waits until nothing is under-replicated, as the runbook does, and
 // until clients see the same.
-func (c *cluster) untilWhole(ask *machine) {
-	c.t.Helper()
+func untilWhole(c *fixture.Cluster, ask *fixture.Node) {
+	c.T().Helper()
 	for _, list := range []string{"--under-replicated-partitions", "--unavailable-partitions", "--under-min-isr-partitions"} {
-		real.Until(c.t, 2*time.Minute, "nothing is listed by "+list, func() bool {
-			return c.barnabas("topics", "--bootstrap-server", ask.addr, "--describe", list) == ""
+		real.Until(c.T(), 2*time.Minute, "nothing is listed by "+list, func() bool {
+			return c.Via(ask).Run("topics --describe "+list) == ""
 		})
 	}
 	for name, n := range map[string]int{topic: partitions, "__consumer_offsets": 50, txnTopic: txnPartitions, "__transaction_state": txnPartitions} {
-		load.UntilInSync(c.t, c.admin, name, n, 3)
+		load.UntilInSync(c.T(), c.SharedAdmin(), name, n, 3)
 	}
 }
 
-// controllerLast returns the machines with the controller's at the end.
-func (c *cluster) controllerLast() []*machine {
-	c.t.Helper()
-	said := c.barnabas("zookeeper-shell", c.zk, "get", "/controller")
-	list := slices.Clone(c.machines)
-	for i, m := range list {
-		if strings.Contains(said, fmt.Sprintf(`"brokerid":%d`, m.id)) {
-			c.t.Logf("broker %d is the controller", m.id)
-			return append(slices.Delete(list, i, i+1), m)
+// controllerLast returns the nodes with the controller at the end.
+func controllerLast(c *fixture.Cluster) []*fixture.Node {
+	c.T().Helper()
+	said := real.Run(c.T(), time.Minute, exec.Command(real.Binary(c.T()), "zookeeper-shell", c.ZooKeeper, "get", "/controller"))
+	list := slices.Clone(c.Nodes)
+	for i, n := range list {
+		if strings.Contains(said, fmt.Sprintf(`"brokerid":%d`, n.ID)) {
+			c.T().Logf("broker %d is the controller", n.ID)
+			return append(slices.Delete(list, i, i+1), n)
 		}
 	}
-	c.t.Fatalf("no broker is the controller: %s", said)
+	c.T().Fatalf("no broker is the controller: %s", said)
 	return nil
 }
 
 // finish holds what was sent against what is stored and what the group got.
-func (c *cluster) finish() {
-	c.t.Helper()
-	c.txns.Finish()
-	c.produced.Finish()
-	committed := c.group.Finish(c.produced)
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+func (w *workload) finish(c *fixture.Cluster) {
+	c.T().Helper()
+	w.txns.Finish()
+	w.produced.Finish()
+	committed := w.group.Finish(w.produced)
+	ctx, cancel := context.WithTimeout(c.T().Context(), time.Minute)
 	defer cancel()
 	var stored kadm.OffsetResponses
-	real.Until(c.t, time.Minute, "the group's offsets", func() bool { // its coordinator has just moved
+	real.Until(c.T(), time.Minute, "the group's offsets", func() bool { // its coordinator has just moved
 		var err error
-		stored, err = c.admin.FetchOffsets(ctx, "group")
+		stored, err = c.SharedAdmin().FetchOffsets(ctx, "group")
 		return err == nil
 	})
 	got := map[int32]int64{}
 	stored.Each(func(o kadm.OffsetResponse) { got[o.Partition] = o.At })
 	if !maps.Equal(got, committed) {
-		c.t.Errorf("the group committed %v, stored is %v", committed, got)
+		c.T().Errorf("the group committed %v, stored is %v", committed, got)
 	}
-	load.UntilEqual(c.t, c.dirs, topic, partitions)
+	load.UntilEqual(c.T(), c.Dirs(), topic, partitions)
 }
 
 // A soak run also starts from Kafka 2.8.2, and on the embedded ZooKeeper.
@@ -198,24 +143,25 @@ func TestRunningClusterChangesOverAndBack(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			start := func() string { return real.ZooKeeper(t) }
+			server := fixture.Apache
 			if v.embedded {
-				start = func() string { return real.StartKeeper(t).Addr }
+				server = fixture.Standalone
 			}
-			c := startCluster(t, start(), v.version, v.ibp)
-			for _, m := range c.controllerLast() {
-				c.replace(m, "barnabas")
+			c := startKafka(t, server, v.version, v.ibp)
+			w := startWorkload(t, c)
+			for _, n := range controllerLast(c) {
+				replace(c, w, n, "")
 			}
 			elect := func() {
-				c.barnabas("leader-election", "--bootstrap-server", c.machines[0].addr, "--election-type", "preferred", "--all-topic-partitions")
+				c.Via(c.Node(1)).Run("leader-election --election-type preferred --all-topic-partitions")
 			}
-			for i, m := range c.controllerLast() {
-				c.replace(m, v.version)
+			for i, n := range controllerLast(c) {
+				replace(c, w, n, v.version)
 				if i == 0 && v.version != "2.8.2" { // under load, Kafka 2.8 can hang in the election
 					elect()
 				}
 			}
-			c.finish()
+			w.finish(c)
 			elect()
 		})
 	}

@@ -9,13 +9,14 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -27,7 +28,10 @@ import (
 
 // clients run from before the import until the end of the test.
 type clients struct {
-	*cluster
+	*testing.T
+	scenario
+	cluster                   *fixture.Cluster
+	secured                   []string // the listeners with SCRAM
 	ctx                       context.Context
 	offline                   atomic.Bool // no new connection succeeds
 	root                      *kgo.Client
@@ -51,7 +55,7 @@ func (c *clients) connect(seeds []string, options ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(dial), kgo.WithContext(c.ctx),
 		kgo.MetadataMinAge(250 * time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.UnknownTopicRetries(-1), kgo.RetryTimeout(patience), kgo.RequestTimeoutOverhead(time.Minute)}, options...)...)
-	c.must(err)
+	fixture.Check(c, err)
 	c.Cleanup(client.Close)
 	return client
 }
@@ -82,8 +86,7 @@ func (c *clients) eventually(what string, f func() error) {
 
 func (c *clients) tool(command string) string {
 	c.Helper()
-	args := append(strings.Fields(command), "--bootstrap-server", c.open[0])
-	return real.Run(c, patience, exec.Command(real.Binary(c), args...))
+	return c.cluster.At(c.cluster.Seeds()[0]).Run(command)
 }
 
 func (c *clients) createTopic(name string, partitions int32, configs map[string]*string) {
@@ -96,11 +99,11 @@ func (c *clients) createTopic(name string, partitions int32, configs map[string]
 	})
 }
 
-func startClients(cl *cluster) *clients {
-	ctx, cancel := context.WithTimeout(cl.Context(), 4*patience)
-	cl.Cleanup(cancel)
-	c := &clients{cluster: cl, ctx: ctx}
-	c.root = c.connect(c.open)
+func startClients(t *testing.T, s scenario, cluster *fixture.Cluster, secured []string) *clients {
+	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
+	t.Cleanup(cancel)
+	c := &clients{T: t, scenario: s, cluster: cluster, secured: secured, ctx: ctx}
+	c.root = c.connect(c.cluster.Seeds())
 	c.admin = kadm.NewClient(c.root)
 	c.createMetadata()
 	c.idempotent = c.login(alice)
@@ -113,7 +116,7 @@ func startClients(cl *cluster) *clients {
 	for i := range 4 { // a second apart, so that each rolls a segment
 		at := time.Now().Add(time.Duration(i-60) * time.Second)
 		r := &kgo.Record{Topic: "app-table", Key: []byte("key"), Value: fmt.Append(nil, i), Timestamp: at}
-		c.must(c.idempotent.ProduceSync(ctx, r).FirstErr())
+		fixture.Check(c, c.idempotent.ProduceSync(ctx, r).FirstErr())
 	}
 	c.awaitCompaction()
 	return c
@@ -126,7 +129,7 @@ func (c *clients) createMetadata() {
 	c.createTopic("private", 1, nil)
 	c.createTopic("deleted", 1, map[string]*string{"retention.ms": new("1")})
 	_, err := c.admin.DeleteTopic(c.ctx, "deleted")
-	c.must(err)
+	fixture.Check(c, err)
 	for _, command := range []string{
 		"acls --add --allow-principal User:alice --operation All --resource-pattern-type prefixed " +
 			"--topic app- --group app- --transactional-id app-",
@@ -146,7 +149,7 @@ func (c *clients) createMetadata() {
 			"--add-config share.auto.offset.reset=earliest,share.isolation.level=read_committed")
 	}
 	token, err := kadm.NewClient(c.awaitLogin(alice)).CreateDelegationToken(c.ctx, kadm.CreateDelegationToken{})
-	c.must(err)
+	fixture.Check(c, err)
 	c.token = scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}
 	c.awaitLogin(c.token) // so each broker has all of the above
 }
@@ -181,7 +184,7 @@ func (c *clients) joinGroups() {
 
 func (c *clients) awaitCompaction() {
 	c.eventually("compaction", func() error {
-		reader := c.connect(c.open, kgo.ConsumeTopics("app-table"))
+		reader := c.connect(c.cluster.Seeds(), kgo.ConsumeTopics("app-table"))
 		defer reader.Close()
 		first := reader.PollRecords(c.ctx, 1).Records()
 		if len(first) == 0 || first[0].Offset < 2 || string(first[0].Value) != fmt.Sprint(first[0].Offset) {
@@ -202,7 +205,7 @@ func (c *clients) send(producer *kgo.Client) (wait func()) {
 		r := &kgo.Record{Topic: "app-events", Partition: int32(p), Value: fmt.Append(nil, c.count)}
 		producer.Produce(c.ctx, r, func(_ *kgo.Record, err error) { errs[p] = err; sent.Done() })
 	}
-	return func() { sent.Wait(); c.must(errors.Join(errs...)) }
+	return func() { sent.Wait(); fixture.Check(c, errors.Join(errs...)) }
 }
 
 func (c *clients) write(producer *kgo.Client) { c.send(producer)() }
@@ -211,9 +214,9 @@ func (c *clients) write(producer *kgo.Client) { c.send(producer)() }
 func (c *clients) round() {
 	for _, commit := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
 		before := len(c.written)
-		c.must(c.transactional.BeginTransaction())
+		fixture.Check(c, c.transactional.BeginTransaction())
 		c.write(c.transactional)
-		if c.must(c.transactional.EndTransaction(c.ctx, commit)); !commit {
+		if fixture.Check(c, c.transactional.EndTransaction(c.ctx, commit)); !commit {
 			c.written = c.written[:before]
 		}
 	}
@@ -233,7 +236,7 @@ func (c *clients) round() {
 		}
 		if name == "app-share" {
 			member.MarkAcks(kgo.AckAccept)
-			c.must(member.FlushAcks(c.ctx))
+			fixture.Check(c, member.FlushAcks(c.ctx))
 		} else {
 			c.eventually("a commit of "+name, func() error { return member.CommitRecords(c.ctx, records...) })
 		}
@@ -245,16 +248,16 @@ func (c *clients) round() {
 // describe returns the metadata that must survive, as sorted lines.
 func (c *clients) describe() (lines []string) {
 	add := func(values ...any) { lines = append(lines, fmt.Sprintln(values...)) }
-	fresh := c.connect(c.open[:1])
+	fresh := c.connect(c.cluster.Seeds()[:1])
 	admin := kadm.NewClient(fresh)
 	metadata, err := admin.Metadata(c.ctx)
-	c.must(err)
+	fixture.Check(c, err)
 	add("cluster", metadata.Cluster)
 	metadata.Topics.EachPartition(func(p kadm.PartitionDetail) {
 		add(p.Topic, metadata.Topics[p.Topic].ID, p.Partition, p.Replicas)
 	})
 	configs, err := admin.DescribeTopicConfigs(c.ctx, metadata.Topics.Names()...)
-	c.must(err)
+	fixture.Check(c, err)
 	for _, topic := range configs {
 		for _, e := range topic.Configs {
 			if e.Source == kmsg.ConfigSourceDynamicTopicConfig || e.Key == "max.message.bytes" {
@@ -263,7 +266,7 @@ func (c *clients) describe() (lines []string) {
 		}
 	}
 	quotas, err := admin.DescribeClientQuotas(c.ctx, false, nil)
-	c.must(err)
+	fixture.Check(c, err)
 	for _, q := range quotas {
 		for _, entity := range q.Entity {
 			for _, value := range q.Values {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 
@@ -27,9 +28,9 @@ func TestClientsContinueAcrossAnImport(t *testing.T) {
 	}
 	for name, s := range scenarios {
 		t.Run(name, func(t *testing.T) {
-			cluster := newCluster(t, s)
-			cluster.startKafka()
-			c := startClients(cluster)
+			cluster, secured := newCluster(t, s)
+			s.startKafka(cluster)
+			c := startClients(t, s, cluster, secured)
 			c.round()
 			finishJava := func() {}
 			if load.Soak() {
@@ -38,10 +39,10 @@ func TestClientsContinueAcrossAnImport(t *testing.T) {
 			}
 			c.importForGood()
 			finishJava()
-			c.stop()
-			for _, n := range c.nodes {
-				c.run(n, "import-kraft --undo", false, "nothing was changed")
-				c.run(n, "import-kraft", true, "already imported")
+			stop(c.cluster)
+			for _, n := range c.cluster.Nodes {
+				run(c, n, "import-kraft --undo", false, "nothing was changed")
+				run(c, n, "import-kraft", true, "already imported")
 				if strings.Contains(n.Output(), "not a record of") {
 					t.Errorf("node %d could not read a coordinator's record", n.ID)
 				}
@@ -53,31 +54,31 @@ func TestClientsContinueAcrossAnImport(t *testing.T) {
 // importAndUndo lets Barnabas elect leaders, which changes no log while no client connects.
 func (c *clients) importAndUndo() {
 	c.offline.Store(true)
-	c.stopKafka()
-	c.importAndStart()
-	c.stop()
-	for _, n := range slices.Backward(c.nodes) {
-		c.run(n, "import-kraft --undo --brokers-undone", true, "now Kafka's")
+	c.stopKafka(c.cluster)
+	importAndStart(c.cluster)
+	stop(c.cluster)
+	for _, n := range slices.Backward(c.cluster.Nodes) {
+		run(c, n, "import-kraft --undo --brokers-undone", true, "now Kafka's")
 	}
-	c.startKafka()
+	c.startKafka(c.cluster)
 	c.offline.Store(false)
 	c.round()
 }
 
 func (c *clients) importForGood() {
 	before := c.describe()
-	c.must(c.transactional.BeginTransaction())
+	fixture.Check(c, c.transactional.BeginTransaction())
 	c.write(c.transactional)
-	for _, n := range c.nodes {
-		c.run(n, "import-kraft --dry-run", true, "ACLs: 4, SCRAM users: 1, delegation tokens: 1")
-		c.run(n, "import-kraft", false, "stop the node first")
+	for _, n := range c.cluster.Nodes {
+		run(c, n, "import-kraft --dry-run", true, "ACLs: 4, SCRAM users: 1, delegation tokens: 1")
+		run(c, n, "import-kraft", false, "stop the node first")
 	}
-	c.stopKafka()
+	c.stopKafka(c.cluster)
 	acknowledged := c.send(c.idempotent)
-	c.importAndStart()
+	importAndStart(c.cluster)
 	acknowledged()
 	c.write(c.transactional)
-	c.must(c.transactional.EndTransaction(c.ctx, kgo.TryCommit))
+	fixture.Check(c, c.transactional.EndTransaction(c.ctx, kgo.TryCommit))
 	c.round()
 	if after := c.describe(); !slices.Equal(after, before) {
 		c.Errorf("Kafka had\n%s\nBarnabas has\n%s", before, after)
@@ -99,13 +100,13 @@ func (c *clients) importForGood() {
 // startJava runs Kafka's own clients under steady load, until finish has them check their records.
 func (c *clients) startJava() (finish func()) {
 	c.createTopic("java", 3, nil)
-	cmd := real.Java(c, c.version, "testdata/Load.java", strings.Join(c.open, ","))
+	cmd := real.Java(c, c.version, "testdata/Load.java", strings.Join(c.cluster.Seeds(), ","))
 	input, err := cmd.StdinPipe()
-	c.must(err)
+	fixture.Check(c, err)
 	p := real.Start(c, "Java clients", cmd)
 	p.UntilRunning(patience, "consumed records", func() bool { return strings.Count(p.Output(), "is consuming") == 2 })
 	return func() {
-		c.must(input.Close())
+		fixture.Check(c, input.Close())
 		if p.Wait(patience) != 0 {
 			c.Error("the Java clients failed")
 		}

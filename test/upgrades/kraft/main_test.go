@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 )
 
@@ -23,9 +24,8 @@ var keep = flag.String("keep", "", "copy the directories of each stopped Kafka c
 func TestMain(m *testing.M) { real.Main(m) }
 
 const (
-	clusterID = "barnabasTestClusterIdA"
-	patience  = 10 * time.Minute
-	combined  = "broker,controller"
+	patience = 10 * time.Minute
+	combined = "broker,controller"
 )
 
 type scenario struct {
@@ -35,21 +35,6 @@ type scenario struct {
 }
 
 func (s scenario) hasShareGroups() bool { return s.version >= "4" }
-
-// cluster runs Kafka or Barnabas from the same files.
-type cluster struct {
-	*testing.T
-	scenario
-	nodes         []*real.QuorumNode
-	open, secured []string // the brokers' listeners: for a super user, and with SCRAM
-}
-
-func (c *cluster) must(err error) {
-	c.Helper()
-	if err != nil {
-		c.Fatal(err)
-	}
-}
 
 var properties = []string{
 	"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
@@ -66,18 +51,21 @@ var properties = []string{
 	"group.share.record.lock.duration.ms=60000", "transaction.max.timeout.ms=3600000",
 }
 
-// newCluster formats the nodes.
-func newCluster(t *testing.T, s scenario) *cluster {
-	c := &cluster{T: t, scenario: s}
+// newCluster formats the nodes, which run Kafka or Barnabas from the same files. Its user is a super user.
+// It also returns the brokers' listeners with SCRAM.
+func newCluster(t *testing.T, s scenario) (c *fixture.Cluster, secured []string) {
+	c = fixture.New(t, len(s.roles), fixture.OfKafka(s.version, "384m"), fixture.With(properties...))
+	var brokers []*fixture.Node
 	var voters, addresses, initial []string
 	for i, roles := range s.roles {
-		n := real.NewQuorumNode(t, i+1, "127.0.0.1", slices.Clone(properties)...)
-		n.Roles, c.nodes = roles, append(c.nodes, n)
+		n := c.Nodes[i]
+		n.Roles = roles
 		var listeners []string
 		if roles != "controller" {
-			secured := "127.0.0.1:" + real.FreePort(t)
-			c.open, c.secured = append(c.open, n.Addr), append(c.secured, secured)
-			listeners = []string{"PLAINTEXT://" + n.Addr, "USERS://" + secured}
+			login := "127.0.0.1:" + real.FreePort(t)
+			brokers = append(brokers, n)
+			secured = append(secured, login)
+			listeners = []string{"PLAINTEXT://" + n.Addr, "USERS://" + login}
 		}
 		if roles != "broker" {
 			voter := fmt.Sprintf("%d@%s", n.ID, n.Controller)
@@ -96,72 +84,70 @@ func newCluster(t *testing.T, s scenario) *cluster {
 			n.Properties = append(n.Properties, "metadata.log.dir="+n.Dir+"-metadata", "log.dirs="+n.Dir+","+n.Dir+"-more")
 		}
 	}
-	for _, n := range c.nodes {
-		args := []string{"format", "--cluster-id", clusterID}
+	for _, n := range c.Nodes {
+		var args []string
 		if !s.dynamic {
 			n.Voters = strings.Join(voters, ",")
 		} else {
+			n.Voters = ""
 			n.Properties = append(n.Properties, "controller.quorum.bootstrap.servers="+strings.Join(addresses, ","))
 		}
 		if s.dynamic && n.Roles != "broker" {
 			args = append(args, "--initial-controllers", strings.Join(initial, ","))
 		}
-		real.Run(t, patience, real.Java(t, s.version, "kafka.tools.StorageTool", append(args, "--config", n.File(t))...))
+		n.Format(t, args...)
 	}
-	return c
+	c.BootstrapFrom(brokers...)
+	return c, secured
 }
 
-func (c *cluster) startKafka() {
-	for _, n := range c.nodes {
-		java := real.Java(c, c.version, "kafka.Kafka", "-Xmx384m", "--", n.File(c))
-		n.Process = real.Start(c, fmt.Sprint("kafka ", n.ID), java)
+func (s scenario) startKafka(c *fixture.Cluster) {
+	for _, n := range c.Nodes {
+		n.Kafka = s.version
 	}
-	for _, n := range c.nodes {
-		n.UntilRunning(patience, "a response", func() bool { return n.Roles == "controller" || real.Ready(n.Addr) })
-	}
-	c.Log("Kafka runs")
+	c.Start(c.Nodes...)
+	c.T().Log("Kafka runs")
 }
 
 // stop stops the last node first.
-func (c *cluster) stop() {
-	for _, n := range slices.Backward(c.nodes) {
+func stop(c *fixture.Cluster) {
+	for _, n := range slices.Backward(c.Nodes) {
 		n.Signal(syscall.SIGTERM)
 		n.Wait(patience)
 	}
 }
 
-func (c *cluster) stopKafka() {
-	if c.kill {
-		for _, n := range c.nodes {
-			n.Kill()
-		}
+func (s scenario) stopKafka(c *fixture.Cluster) {
+	if s.kill {
+		c.Kill(c.Nodes...)
 	} else {
-		c.stop()
+		stop(c)
 	}
 	if *keep == "" {
 		return
 	}
-	for _, n := range c.nodes {
-		to := filepath.Join(*keep, filepath.Base(c.Name()), fmt.Sprint(n.ID))
-		c.must(os.RemoveAll(to))
-		c.must(os.CopyFS(to, os.DirFS(filepath.Dir(n.Dir))))
+	for _, n := range c.Nodes {
+		to := filepath.Join(*keep, filepath.Base(c.T().Name()), fmt.Sprint(n.ID))
+		fixture.Check(c.T(), os.RemoveAll(to))
+		fixture.Check(c.T(), os.CopyFS(to, os.DirFS(filepath.Dir(n.Dir))))
 	}
 }
 
 // run runs a command of barnabas on a node, and checks its outcome and its output.
-func (c *cluster) run(n *real.QuorumNode, command string, succeeds bool, text string) {
-	c.Helper()
-	out, errs, err := real.Try(c, patience, exec.Command(real.Binary(c), append(strings.Fields(command), n.File(c))...))
+func run(t testing.TB, n *fixture.Node, command string, succeeds bool, text string) {
+	t.Helper()
+	out, errs, err := real.Try(t, patience, exec.Command(real.Binary(t), append(strings.Fields(command), n.File(t))...))
 	if (err == nil) != succeeds || !strings.Contains(out+errs, text) {
-		c.Fatalf("%s on node %d: %v, expected %q in\n%s%s", command, n.ID, err, text, out, errs)
+		t.Fatalf("%s on node %d: %v, expected %q in\n%s%s", command, n.ID, err, text, out, errs)
 	}
 }
 
-func (c *cluster) importAndStart() {
-	for _, n := range c.nodes {
-		c.run(n, "start", false, "barnabas import-kraft")
-		c.run(n, "import-kraft", true, "now imported")
+func importAndStart(c *fixture.Cluster) {
+	for _, n := range c.Nodes {
+		run(c.T(), n, "start", false, "barnabas import-kraft")
+		run(c.T(), n, "import-kraft", true, "now imported")
+		n.Kafka = ""
 	}
-	real.StartNodes(c, c.nodes...)
-	c.Log("Barnabas runs")
+	c.Start(c.Nodes...)
+	c.T().Log("Barnabas runs")
 }
