@@ -166,6 +166,5 @@ func batch(version int16, producerID int64, value []byte) []byte {
 }
 
 func produce(version int16, topic string, size int) *kmsg.ProduceRequest {
-	return &kmsg.ProduceRequest{Version: version, Acks: -1, TimeoutMillis: 30000, Topics: []kmsg.ProduceRequestTopic{
-		{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch(version, -1, make([]byte, size))}}}}}
+	return raw.ProduceRequest(version, -1, topic, 0, batch(version, -1, make([]byte, size)))
 }

@@ -64,13 +64,9 @@ func produceTo(t *testing.T, c *raw.Conn, version int16, id, topic string, parti
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := kmsg.NewPtrProduceRequest()
-	r.Version, r.Acks, r.TimeoutMillis, r.TransactionID = version, -1, 10000, &id
-	p := kmsg.NewProduceRequestTopicPartition()
-	p.Partition, p.Records = partition, set
-	top := kmsg.NewProduceRequestTopic()
-	top.Topic, top.Partitions = topic, append(top.Partitions, p)
-	r.Topics = append(r.Topics, top)
+	r := raw.ProduceRequest(version, -1, topic, partition, set)
+	r.TimeoutMillis = 10_000
+	r.TransactionID = &id
 	return raw.Do[*kmsg.ProduceResponse](c, r).Topics[0].Partitions[0]
 }
 

@@ -96,11 +96,11 @@ func runWorkload(t *testing.T, addrs []string) {
 	c := raw.Dial(t, addrs[0])
 	for _, r := range []kmsg.Request{
 		&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "workload", ClientSoftwareVersion: "1.0"},
-		produceRequest(9, "plain", batch(1, 6000)), // too large
-		produceRequest(9, "keyed", batch(1, 10)),   // without a key
-		produceRequest(9, "unknown", batch(1, 10)),
-		produceRequest(9, "replicated", batch(1, 10)), // not the leader
-		produceRequest(2, "old", legacy),
+		raw.ProduceRequest(9, -1, "plain", 0, batch(1, 6000)), // too large
+		raw.ProduceRequest(9, -1, "keyed", 0, batch(1, 10)),   // without a key
+		raw.ProduceRequest(9, -1, "unknown", 0, batch(1, 10)),
+		raw.ProduceRequest(9, -1, "replicated", 0, batch(1, 10)), // not the leader
+		raw.ProduceRequest(2, -1, "old", 0, legacy),
 		fetch(12, "plain", 0), fetch(11, "plain", 35), fetch(12, "plain", 1000), fetch(12, "unknown", 0), fetch(3, "old", 0),
 		&kmsg.OffsetFetchRequest{Version: 5, Group: "readers"},
 		&kmsg.OffsetFetchRequest{Version: 8, Groups: []kmsg.OffsetFetchRequestGroup{{Group: "readers"}}},

@@ -35,7 +35,7 @@ func TestAnUncleanElectionAndItsTruncationAreCounted(t *testing.T) {
 func TestDenialsAreCounted(t *testing.T) {
 	b := startBroker(t, 1, "authorizer.class.name=kafka.security.authorizer.AclAuthorizer")
 	awaitValues(t, b.http, page{"barnabas_authorization_denials_total": 0})
-	raw.Ask[kmsg.Response](t, b.Addr, produceRequest(9, "orders", batch(1, 1)))
+	raw.Ask[kmsg.Response](t, b.Addr, raw.ProduceRequest(9, -1, "orders", 0, batch(1, 1)))
 	awaitValues(t, b.http, page{"barnabas_authorization_denials_total": 1,
 		`kafka_network_requestmetrics_errors_total{error="TOPIC_AUTHORIZATION_FAILED",request="Produce"}`: 1})
 }

@@ -200,14 +200,9 @@ func batch(n, size int) []byte {
 	return set
 }
 
-func produceRequest(version int16, topic string, set []byte) *kmsg.ProduceRequest {
-	return &kmsg.ProduceRequest{Version: version, Acks: -1, TimeoutMillis: 30000,
-		Topics: []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: set}}}}}
-}
-
 func produce(t testing.TB, addr, topic string, records int) {
 	t.Helper()
-	if code := raw.Ask[*kmsg.ProduceResponse](t, addr, produceRequest(9, topic, batch(records, 100))).Topics[0].Partitions[0].ErrorCode; code != 0 {
+	if code := raw.Ask[*kmsg.ProduceResponse](t, addr, raw.ProduceRequest(9, -1, topic, 0, batch(records, 100))).Topics[0].Partitions[0].ErrorCode; code != 0 {
 		t.Fatalf("produce to %s: error %d", topic, code)
 	}
 }

@@ -121,7 +121,7 @@ func TestDashboardAndAlertsWithPrometheus(t *testing.T) {
 	commit(t, first.Addr, "billing", "orders", 10)
 	commit(t, first.Addr, awkwardID, "shared", 0)
 	commit(t, first.Addr, "binary\x00\xff", "shared", 0)
-	raw.Ask[kmsg.Response](t, first.Addr, produceRequest(9, "unknown", batch(1, 1)))
+	raw.Ask[kmsg.Response](t, first.Addr, raw.ProduceRequest(9, -1, "unknown", 0, batch(1, 1)))
 	p := startPrometheus(t, []string{first.http, second.http, third.http})
 	p.awaitQuiet(t)
 	p.await(t, fmt.Sprintf("barnabas_consumer_group_lag{group=%q}", awkwardID))

@@ -75,7 +75,7 @@ func TestClientsCannotAddSeriesWithoutBound(t *testing.T) {
 			requests := []kmsg.Request{&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: name, ClientSoftwareVersion: "1"},
 				&kmsg.ApiVersionsRequest{Version: int16(1000*n + i)}, &kmsg.ListOffsetsRequest{}}
 			for range 10 {
-				requests = append(requests, produceRequest(9, name, batch(1, 1)))
+				requests = append(requests, raw.ProduceRequest(9, -1, name, 0, batch(1, 1)))
 			}
 			for j, r := range requests {
 				sendAs(c, fmt.Sprint(name, "-", j), r)
@@ -108,7 +108,7 @@ func TestIDsStayTextAndADisconnectIsLoggedAsSuch(t *testing.T) {
 	commit(t, b.Addr, awkwardID, "orders", 4)
 	producer := raw.Dial(t, b.Addr)
 	eventually(t, func() string {
-		sendAs(producer, awkwardID, produceRequest(9, "unknown", batch(1, 1)))
+		sendAs(producer, awkwardID, raw.ProduceRequest(9, -1, "unknown", 0, batch(1, 1)))
 		// Kafka quotes such a client id in the MBean's name.
 		series := fmt.Sprintf("kafka_server_quota_byte_rate{clientId=%q", fmt.Sprintf("%q", awkwardID))
 		return unless(len(scrape(t, b.http).containing(series)) == 1, "no series %s", series)

@@ -112,13 +112,8 @@ func produce(t *testing.T, c *raw.Conn, version int16, topic string, set []byte)
 }
 
 func produceRequest(version, acks int16, topic string, partition int32, set []byte) *kmsg.ProduceRequest {
-	r := kmsg.NewPtrProduceRequest()
-	r.Version, r.Acks, r.TimeoutMillis = version, acks, 10000
-	p := kmsg.NewProduceRequestTopicPartition()
-	p.Partition, p.Records = partition, set
-	top := kmsg.NewProduceRequestTopic()
-	top.Topic, top.Partitions = topic, append(top.Partitions, p)
-	r.Topics = append(r.Topics, top)
+	r := raw.ProduceRequest(version, acks, topic, partition, set)
+	r.TimeoutMillis = 10_000
 	return r
 }
 

@@ -129,3 +129,10 @@ func Ask[R kmsg.Response](t testing.TB, addr string, r kmsg.Request) R {
 	defer c.Close()
 	return Do[R](c, r)
 }
+
+// ProduceRequest returns a request with a record set for one partition.
+func ProduceRequest(version, acks int16, topic string, partition int32, set []byte) *kmsg.ProduceRequest {
+	return &kmsg.ProduceRequest{Version: version, Acks: acks, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{
+		{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: set}}},
+	}}
+}
