@@ -15,7 +15,7 @@
 #   make soak        long random runs, every combination, cross-compilation, and the recordings checked against Kafka
 #                    it takes many hours; CONTRIBUTING.md lists its parts
 #   make fuzz        each fuzz target for a minute; FUZZ=10s changes that
-.PHONY: build run run-cluster install uninstall dist image-testcontainers check lint cross test test-interop test-containers test-quick bench soak fuzz
+.PHONY: build run run-cluster install uninstall dist image-testcontainers check lint cross test test-interop test-containers test-quick
 SHELL := /bin/bash -o pipefail
 # With equal flags, all targets and all checkouts share the build cache.
 export CGO_ENABLED := 0
@@ -91,8 +91,6 @@ cross:
 
 # "make check" runs vet.
 TEST := go test -json -count=1 -vet=off -timeout 40m
-# The race detector needs cgo; the programs that tests build do not.
-RACE := CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=0 GORACE=atexit_sleep_ms=0'
 TALLY := go run ./test/support/run count
 
 test-quick:
@@ -120,90 +118,4 @@ test-containers: build
 	test/packaging/containers/cluster run '$(or $(IMAGE),bin/dist/barnabas-$(VERSION)-linux-$(ARCH).image.tar)' \
 		bin/containers.test -test.v -test.timeout 2h -test.run '$(value RUN)' -test.count $(COUNT)
 
-bench: build
-	./bench/setup
-	CGO_ENABLED=0 go -C bench/headline build -o ../../bin/headline .
-	./bin/headline $(ARGS)
-
-bench-tier: build
-	./test/setup
-	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags interop -run '^$$' -bench . -benchtime 3x -timeout 1h ./test/features/tier
-
-# Each longer set runs the tests of these files in bench/.
-bench-scale: FILES = scale partitions
-bench-failover: FILES = failover links rebalance
-bench-groups: FILES = groups
-bench-zookeeper: FILES = keeper quorum
-bench-storage: FILES = storage latency repair
-bench-clients: FILES = tools
-bench-aged: FILES = aged
-bench-distance: FILES = distance
-bench-scale bench-failover bench-groups bench-zookeeper bench-storage bench-clients bench-aged bench-distance: build
-	./test/setup
-	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags bench -count=1 -timeout 2h -v ./bench \
-		-run "^($$(grep -ho '^func Test[A-Za-z0-9]*' $(FILES:%=bench/%_test.go) | cut -c6- | paste -sd'|'))$$"
-
-.PHONY: bench-mirror
-bench-mirror: build
-	BARNABAS_BENCH=1 ./test/setup
-	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags bench -count=1 -timeout 1h -v ./bench -run TestMirrorBeside
-
-# Each part of "make soak" is a target of its own, so that a failure repeats only that part.
-SOAK_FAULTS := $(addprefix soak-faults-,files rollback links stops default all)
-SOAK_PROCESSES := $(addprefix soak-test-,$(filter-out simulation,$(patsubst test/%/,%,$(dir $(wildcard test/*/.)))))
-SOAK_PARTS := soak-seeds soak-simulation soak-mutations soak-bank soak-backup soak-slow-disks \
-	$(SOAK_FAULTS) soak-unit $(SOAK_PROCESSES)
-.PHONY: $(SOAK_PARTS)
-soak: cross fuzz $(SOAK_PARTS)
-
-soak-seeds:
-	BARNABAS_SEED=random $(TEST) -count=10 -timeout 3h \
-		$$(grep -rl --include='*_test.go' testseed internal client | xargs dirname | sort -u | sed 's|^|./|') | $(TALLY)
-
-soak-simulation:
-	BARNABAS_SIMULATION_SEEDS=300 $(TEST) -run '^TestSimulation$$' ./test/simulation | $(TALLY)
-	BARNABAS_SIMULATION_MIRROR_SEEDS=500 BARNABAS_SIMULATION_TIME=1h BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -tags soak -timeout 3h \
-		-skip '^Test(Simulation|Bank|Backup|RemovedSafeguardsAreFound|SlowDisks)$$' ./test/simulation | $(TALLY)
-	$(RACE) -cpu=1 -run 'TestExtraFaults|TestSeedsThatFailed|TestCoincidencesDeleteNothing' ./test/simulation | $(TALLY)
-soak-mutations:
-	$(TEST) -tags soak -timeout 5h -run '^TestRemovedSafeguardsAreFound$$' ./test/simulation | $(TALLY)
-
-# simulate runs a test of the simulation for some time, from the seed FIRST on, with the faults FAULTS or else all.
-FIRST := random
-FAULTS :=
-TAGS :=
-simulate = BARNABAS_SIMULATION_FAULTS='$(FAULTS)' BARNABAS_SIMULATION_TIME=$(2) BARNABAS_SIMULATION_FIRST_SEED=$(FIRST) \
-	$(TEST) -tags '$(TAGS)' -run '^$(1)$$' -timeout 2h ./test/simulation | $(TALLY)
-soak-bank:
-	$(call simulate,TestBank,30m)
-soak-backup:
-	$(call simulate,TestBackup,30m)
-soak-slow-disks soak-faults-default: TAGS = soak
-soak-slow-disks:
-	$(call simulate,TestSlowDisks,1h)
-soak-faults-default:
-	$(call simulate,TestSimulation,1h)
-soak-faults-files: FAULTS = flip-*,*-segment,lose-epochs,files-*,kill,power-loss
-soak-faults-files:
-	$(call simulate,TestSimulation,20m)
-soak-faults-rollback: FAULTS = rollback,manifest-loss,kill,power-loss
-soak-faults-links: FAULTS = cut-link,swap-addresses,kill,restart
-soak-faults-stops: FAULTS = clean-stops,kill,power-loss,empty-disk,stale-disk,partition
-soak-faults-rollback soak-faults-links soak-faults-stops:
-	$(call simulate,TestSimulation,5m)
-soak-faults-all: FIRST = 3$$(date +%j)000000
-soak-faults-all:
-	$(call simulate,TestSimulation,30m)
-
-SOAK_RACED := BARNABAS_SOAK=1 $(RACE) -tags interop,soak -p 1 -timeout 10h
-soak-unit:
-	./test/setup
-	$(SOAK_RACED) ./internal/... ./cmd/... | $(TALLY)
-$(SOAK_PROCESSES): soak-test-%:
-	./test/setup
-	$(SOAK_RACED) ./test/$*/... | $(TALLY)
-
-FUZZ ?= 1m
-fuzz:
-	for p in $$(grep -rl --include='*_test.go' '^func Fuzz' internal | xargs dirname | sort -u); do fs=$$(go test -list '^Fuzz' ./$$p | grep ^Fuzz) || exit 1; for f in $$fs; do \
-		go test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZ) -fuzzminimizetime 10x ./$$p || exit 1; done; done
+include bench/bench.mk test/soak.mk

@@ -35,6 +35,7 @@ func commandsOf(page string) []string {
 // names and that do not exist. It relies on the command reference, which other tests compare with the program.
 func unknownNames(top string, files map[string]string, page string) []string {
 	var unknown []string
+	makefiles := files["Makefile"] + files["bench/bench.mk"] + files["test/soak.mk"]
 	need := func(text, before, name, after string) {
 		if !regexp.MustCompile("(?m)" + before + regexp.QuoteMeta(name) + after).MatchString(text) {
 			unknown = append(unknown, name)
@@ -55,9 +56,9 @@ func unknownNames(top string, files map[string]string, page string) []string {
 		if call := makeCall.FindStringSubmatch(command); call != nil {
 			for word := range strings.FieldsSeq(call[1]) {
 				if variable, _, ok := strings.Cut(word, "="); ok {
-					need(files["Makefile"], `\$\(`, variable, `\)`)
+					need(makefiles, `\$\(`, variable, `\)`)
 				} else {
-					need(files["Makefile"], `^(?:[\w-]+ )*`, word, `(?: [\w-]+)*:`)
+					need(makefiles, `^(?:[\w-]+ )*`, word, `(?: [\w-]+)*:`)
 				}
 			}
 		}

@@ -27,7 +27,7 @@ func textFiles(t *testing.T) map[string]string {
 	t.Helper()
 	tree, files := os.DirFS(root(t)), map[string]string{}
 	skipped := []string{".git", "node_modules", "testdata", "bin", "dist"}
-	extensions := []string{".md", ".go", ".yml", ".yaml", ".properties", ".js", ".service"}
+	extensions := []string{".md", ".go", ".yml", ".yaml", ".properties", ".js", ".service", ".mk"}
 	err := fs.WalkDir(tree, ".", func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:

@@ -1,0 +1,30 @@
+# The benchmark targets. The Makefile includes this file, so paths begin at the repository's root.
+.PHONY: bench
+
+bench: build
+	./bench/setup
+	CGO_ENABLED=0 go -C bench/headline build -o ../../bin/headline .
+	./bin/headline $(ARGS)
+
+bench-tier: build
+	./test/setup
+	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags interop -run '^$$' -bench . -benchtime 3x -timeout 1h ./test/features/tier
+
+# Each longer set runs the tests of these files in bench/.
+bench-scale: FILES = scale partitions
+bench-failover: FILES = failover links rebalance
+bench-groups: FILES = groups
+bench-zookeeper: FILES = keeper quorum
+bench-storage: FILES = storage latency repair
+bench-clients: FILES = tools
+bench-aged: FILES = aged
+bench-distance: FILES = distance
+bench-scale bench-failover bench-groups bench-zookeeper bench-storage bench-clients bench-aged bench-distance: build
+	./test/setup
+	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags bench -count=1 -timeout 2h -v ./bench \
+		-run "^($$(grep -ho '^func Test[A-Za-z0-9]*' $(FILES:%=bench/%_test.go) | cut -c6- | paste -sd'|'))$$"
+
+.PHONY: bench-mirror
+bench-mirror: build
+	BARNABAS_BENCH=1 ./test/setup
+	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags bench -count=1 -timeout 1h -v ./bench -run TestMirrorBeside
