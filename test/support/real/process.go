@@ -241,6 +241,13 @@ func (p *Process) Wait(limit time.Duration) int {
 	return p.cmd.ProcessState.ExitCode()
 }
 
+// CommandPause separates the repetitions of a command. Starting a process takes tens of milliseconds
+// of CPU time, so without it a wait would keep a core busy.
+const CommandPause = 250 * time.Millisecond
+
+// ranCommand has the names of the tests that have called Try since Until last looked.
+var ranCommand sync.Map
+
 // Until waits until ok returns true, or fails the test after limit, or a minute:
 // what takes less on an idle machine may take that long on a busy one.
 func Until(t testing.TB, limit time.Duration, what string, ok func() bool) {
@@ -253,11 +260,17 @@ func Until(t testing.TB, limit time.Duration, what string, ok func() bool) {
 	// Many conditions send requests, so a long wait polls less often.
 	slower := time.AfterFunc(time.Second, func() { tick.Reset(50 * time.Millisecond) })
 	defer slower.Stop()
+	began := time.Now()
+	ranCommand.Delete(t.Name())
 	for !ok() {
+		turn := tick.C
+		if _, ran := ranCommand.LoadAndDelete(t.Name()); ran {
+			turn = time.After(min(time.Since(began), CommandPause))
+		}
 		select {
 		case <-ctx.Done():
 			t.Fatalf("waited %v for: %s", limit, what)
-		case <-tick.C:
+		case <-turn:
 		}
 	}
 }
@@ -290,6 +303,7 @@ func Run(t testing.TB, limit time.Duration, cmd *exec.Cmd) string {
 // Try is Run for a command that may fail. A command that exceeds the limit is killed.
 func Try(t testing.TB, limit time.Duration, cmd *exec.Cmd) (stdout, stderr string, err error) {
 	t.Helper()
+	ranCommand.Store(t.Name(), true)
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
 	cmd.SysProcAttr = dieWithParent()
