@@ -93,12 +93,16 @@ func (b *Broker) voterForbidsDeletion(ctx context.Context) (bool, error) {
 func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, topics []kmsg.DeleteTopicsResponseTopic, timeout time.Duration) {
 	var names []string
 	codes := map[string]wire.Code{}
+	unknownID := wire.UnknownTopicID
+	if b.Partitions.AwaitsTopics() {
+		unknownID = wire.NotController // clients retry this, but take an unknown topic for a deleted one
+	}
 	for i := range topics {
 		t := &topics[i]
 		if t.Topic == nil {
 			known := b.Metadata.TopicByID(t.TopicID)
 			if known == nil {
-				t.ErrorCode = int16(wire.UnknownTopicID)
+				t.ErrorCode = int16(unknownID)
 				continue
 			}
 			if !b.allows(q, acl.Describe, acl.Topic, known.Name) {

@@ -118,7 +118,11 @@ func serveMetadata(b *Broker, q *Request) {
 		return
 	}
 	loaded := b.Partitions.TopicsLoaded() // before the lookups, which the topics may overtake
-	results, missing := b.metadataResults(q, &in)
+	unknownID := wire.UnknownTopicID
+	if !loaded || q.connectivity == health.Excluded {
+		unknownID = wire.LeaderNotAvailable
+	}
+	results, missing := b.metadataResults(q, &in, unknownID)
 	create := in.allowCreate && b.Config.Load().Bool("auto.create.topics.enable")
 	var wanted []string
 	for _, name := range missing {
@@ -154,8 +158,9 @@ func serveMetadata(b *Broker, q *Request) {
 }
 
 // metadataResults returns the entries of the requested topics, and the names that are
-// unknown. As in Kafka, a request that holds any id is a request by id.
-func (b *Broker) metadataResults(q *Request, in *metadataRequest) (results []metadataResult, missing []string) {
+// unknown. As in Kafka, a request that holds any id is a request by id. unknownID is
+// the code for an id that this broker does not have.
+func (b *Broker) metadataResults(q *Request, in *metadataRequest, unknownID wire.Code) (results []metadataResult, missing []string) {
 	if in.all {
 		for _, t := range b.Metadata.Topics() {
 			if b.allowsQuietly(q, acl.Describe, acl.Topic, t.Name) {
@@ -177,7 +182,7 @@ func (b *Broker) metadataResults(q *Request, in *metadataRequest) (results []met
 		case byID:
 			seenIDs[want.id] = true
 			if t = b.Metadata.TopicByID(want.id); t == nil {
-				results = append(results, metadataResult{code: wire.UnknownTopicID, id: want.id})
+				results = append(results, metadataResult{code: unknownID, id: want.id})
 				continue
 			}
 			if !b.allows(q, acl.Describe, acl.Topic, t.Name) {

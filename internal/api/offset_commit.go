@@ -167,6 +167,8 @@ func (b *Broker) commitToZooKeeper(q *Request, in *kmsg.OffsetCommitRequest, den
 				code := topicCode
 				switch {
 				case code != wire.None:
+				case b.Partitions.AwaitsTopics():
+					code = wire.CoordinatorLoadInProgress
 				case b.Metadata.Partition(t.Topic, p.Partition) == nil:
 					code = wire.UnknownTopicOrPartition
 				case p.Metadata != nil && len(*p.Metadata) > maxMetadata:

@@ -30,6 +30,10 @@ func handleOffsetDelete(b *Broker, q *Request) {
 		q.Reply(&kmsg.OffsetDeleteResponse{ErrorCode: int16(wire.GroupAuthorizationFailed)})
 		return
 	}
+	if b.Partitions.AwaitsTopics() {
+		q.Reply(&kmsg.OffsetDeleteResponse{ErrorCode: int16(wire.CoordinatorLoadInProgress)})
+		return
+	}
 	rejected := map[wire.TopicPartition]wire.Code{}
 	for _, t := range in.Topics {
 		allowed := b.allows(q, acl.Read, acl.Topic, t.Topic)

@@ -56,6 +56,9 @@ func handleOffsetFetch(b *Broker, q *Request) {
 			asked[0].Topics = append(asked[0].Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: in.Topics[i].Topic, Partitions: in.Topics[i].Partitions})
 		}
 	}
+	// Read before the lookups, which the topics may overtake. A topic whose id is not known yet
+	// would be called unknown, or left out of a listing.
+	lacksIDs := q.Version >= 10 && b.Partitions.AwaitsTopics()
 	if q.Version >= 10 {
 		b.nameOffsetTopics(asked)
 	}
@@ -77,6 +80,10 @@ func handleOffsetFetch(b *Broker, q *Request) {
 			})
 		if !b.allows(q, acl.Describe, acl.Group, g.Group) {
 			c.Fail(wire.GroupAuthorizationFailed)
+			continue
+		}
+		if lacksIDs {
+			c.Fail(wire.CoordinatorLoadInProgress)
 			continue
 		}
 		b.Coordinators.AtGroup(g.Group, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) {
@@ -198,6 +205,9 @@ func (b *Broker) fetchFromZooKeeper(q *Request, in *kmsg.OffsetFetchRequest) {
 }
 
 func (b *Broker) committedOffset(ctx context.Context, group, topic string, partition int32) (int64, error) {
+	if b.Partitions.AwaitsTopics() { // the consumer would take an unknown topic for no offset, and reset
+		return -1, reject(wire.CoordinatorLoadInProgress, "")
+	}
 	if b.Metadata.Partition(topic, partition) == nil {
 		return -1, reject(wire.UnknownTopicOrPartition, "")
 	}

@@ -59,6 +59,8 @@ func (b *Broker) checkShareGroup(q *Request, op acl.Operation, id string) wire.C
 		return wire.GroupAuthorizationFailed
 	case id == "":
 		return wire.InvalidGroupID
+	case b.Partitions.AwaitsTopics(): // its topics would seem to be unknown, or to have no offsets
+		return wire.CoordinatorLoadInProgress
 	case op != acl.Describe:
 		return b.shareProtocol(true)
 	}
