@@ -79,3 +79,12 @@ func TestPipelinedFetchOfAnEndedEpochCountsForNothing(t *testing.T) {
 	equal(t, "fenced", told(t, c.fetch(12, followerFetch(2, wire.FetchAhead, session, 2, 0, 1))), "0 0:74[]")
 	equal(t, "high watermark", highWatermark(0), 0)
 }
+
+func TestAFollowerMayContinueASessionThatAConsumerOpened(t *testing.T) {
+	h, _ := pipelinedLeader(t)
+	c := h.dial()
+	session := c.fetch(12, followerFetch(-1, wire.FetchUntagged, 0, 0, 0, 0)).SessionID
+	equal(t, "the follower's fetch", c.fetch(12, followerFetch(2, wire.FetchUntagged, session, 1, 0, 1)).ErrorCode, 0)
+	c.produce(9, "t", 0, 1, set(record.None, "b")) // asks when the session of a caught-up follower was last used
+	equal(t, "log end", h.broker.Replicas.Partition(wire.TopicPartition{Topic: "t"}).Log().EndOffset(), 2)
+}

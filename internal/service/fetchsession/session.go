@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
 )
 
 // Contents are what a session holds.
@@ -55,8 +56,13 @@ func (s *Session) UsesIDs() bool { return s.usesIDs }
 // OfFollower returns Options.Follower.
 func (s *Session) OfFollower() bool { return s.privileged }
 
-// Activity returns nil for a consumer's session.
-func (s *Session) Activity() *Activity { return s.activity }
+// Activity returns nil for a consumer's session, even if a follower continues it.
+func (s *Session) Activity() replica.FollowerSession {
+	if s.activity == nil {
+		return nil // an interface that holds a nil pointer is not nil
+	}
+	return s.activity
+}
 
 // RecordActivity notes that a follower's request has arrived.
 func (s *Session) RecordActivity() { s.activity.record(s.cache.now()) }
