@@ -150,6 +150,7 @@ func RequestTimeout(d time.Duration) ProducerOption {
 
 // DeliveryTimeout bounds the time from Send until a record succeeds or fails,
 // including retries (delivery.timeout.ms). The default allows for all retries.
+// With kgo.StreamingCompression in Native, it counts from the record's timestamp.
 func DeliveryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.delivery = d })
 }

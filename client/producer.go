@@ -74,10 +74,13 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 	}
 	options = append(options, c.native...)
 	options = append(options, c.secure.options...)
+	clock := &deliveryClock{}
+	options = append(options, kgo.WithHooks(clock))
 	kafka, err := c.secure.newClient(options)
 	if err != nil {
 		return nil, err
 	}
+	clock.off = kafka.OptValue(kgo.StreamingCompression).(bool)
 	p := &Producer{config: c, kafka: kafka, limiter: &queueLimiter{maxRecords: c.queueRecords, maxBytes: c.queueBytes}, topics: newTopicGate(kafka, limits)}
 	p.finished = p.finish
 	if c.batchTime > 0 {
@@ -168,6 +171,7 @@ type inFlightRecord struct {
 	record *Record
 	kafka  kgo.Record
 	hash   int32 // of the key, for ScalaHash
+	dated  bool  // the caller has set the timestamp
 	size   int
 	done   func(Result)
 	// reuse is true if nothing references it after its promise has run. While kgo does not
@@ -216,6 +220,7 @@ func (p *Producer) serialize(r *Record) (b serialized, err error) {
 func (s *inFlightRecord) fill(ctx context.Context, r *Record, b *serialized, done func(Result)) {
 	s.Context, s.record, s.done, s.hash, s.size = ctx, r, done, b.hash, b.size
 	s.kafka.Context, s.kafka.Topic, s.kafka.Timestamp, s.kafka.Key, s.kafka.Value = s, r.Topic, r.Timestamp, b.key, b.value
+	s.dated = !r.Timestamp.IsZero()
 	if len(r.Headers) > 0 {
 		headers := make([]kgo.RecordHeader, len(r.Headers))
 		for i, h := range r.Headers {

@@ -1,13 +1,10 @@
 package console
 
 import (
-	"context"
 	"maps"
 	"math"
 	"strconv"
-	"time"
 
-	"barnabas/client"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -68,11 +65,7 @@ func runProduce(c *cli.Call) error {
 	}
 	// Only the delivery timeout ends the retries, even of a request that may have been written.
 	// A topic that no broker creates is not worth that wait.
-	options := []kgo.Opt{kgo.AllowIdempotentProduceCancellation(), kgo.UnknownTopicRetries(20)}
-	if a.Has("keep-timestamps") {
-		options = append(options, kgo.RecordDeliveryTimeout(0)) // see sendDated
-	}
-	sent, err := sendInput(c, props, options...)
+	sent, err := sendInput(c, props, kgo.AllowIdempotentProduceCancellation(), kgo.UnknownTopicRetries(20))
 	switch {
 	case err != nil:
 		return err
@@ -84,22 +77,6 @@ func runProduce(c *cli.Call) error {
 	return nil
 }
 
-const deliveryTimeout = time.Minute
-
-// sendDated is SendAsync for a record that keeps its timestamp. kgo counts the delivery timeout from
-// that timestamp, and would fail an old record at once, so a deadline takes its place.
-func sendDated(ctx context.Context, p *client.Producer, r *client.Record, done func(client.Result)) error {
-	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
-	err := p.SendAsync(ctx, r, func(result client.Result) {
-		cancel()
-		done(result)
-	})
-	if err != nil {
-		cancel()
-	}
-	return err
-}
-
 // idempotentProperties returns the client's properties with the settings that produce promises.
 func idempotentProperties(c *cli.Call) (map[string]string, error) {
 	given, err := cli.ReadProperties(c.Args.Text("command-config"))
@@ -109,7 +86,7 @@ func idempotentProperties(c *cli.Call) (map[string]string, error) {
 	props := map[string]string{
 		"batch.size":          "16384", // within any usual max.message.bytes
 		"linger.ms":           "5",
-		"delivery.timeout.ms": strconv.FormatInt(deliveryTimeout.Milliseconds(), 10),
+		"delivery.timeout.ms": "60000",
 		"retries":             strconv.Itoa(math.MaxInt32),
 	}
 	maps.Copy(props, given)

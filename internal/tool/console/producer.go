@@ -204,14 +204,13 @@ func produceLines(c *cli.Call, p *client.Producer, reader *lineReader) (sent int
 			bad = err
 			break
 		}
-		switch {
-		case c.Args.Has("sync"):
-			_, bad = p.SendSync(ctx, r)
-		case c.Args.Has("keep-timestamps"):
-			bad = sendDated(ctx, p, r, done)
-		default:
-			bad = p.SendAsync(ctx, r, done)
+		if c.Args.Has("sync") {
+			if _, err := p.SendSync(ctx, r); err != nil {
+				bad = err
+			}
+			continue
 		}
+		bad = p.SendAsync(ctx, r, done)
 	}
 	if err := p.Close(ctx); err != nil && bad == nil {
 		bad = err
