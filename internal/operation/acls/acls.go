@@ -61,7 +61,7 @@ func Create(ctx context.Context, client *kgo.Client, bindings []acl.Binding) err
 }
 
 // Delete removes the ACLs that match any filter, and returns them with the first error.
-func Delete(ctx context.Context, client *kgo.Client, filters []acl.Filter) (deleted []acl.Binding, err error) {
+func Delete(ctx context.Context, client kmsg.Requestor, filters []acl.Filter) (deleted []acl.Binding, err error) {
 	var request kmsg.DeleteACLsRequest
 	for _, f := range filters {
 		request.Filters = append(request.Filters, kmsg.DeleteACLsRequestFilter{

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
 
@@ -30,17 +31,22 @@ func PlanDeletion(ctx context.Context, client *kgo.Client, caller Caller, name s
 		return nil, reject("You are logged in as %s, so deleting that user could lock you out. Log in as another administrator.", name)
 	}
 	user, err := Find(ctx, client, name)
+	if _, missing := errors.AsType[*RejectedError](err); missing {
+		return nil, reject("%v If connections have outlived its password, create the user and then delete it.", err)
+	}
 	if err != nil {
 		return nil, err
 	}
 	d := &Deletion{Name: name, Mechanisms: user.Mechanisms()}
 	if !sharesPrincipal(name) {
-		d.ACLs, err = acls.Find(ctx, client, aclsOf(name, acl.Allow))
+		d.ACLs, err = operation.Hedge(ctx, func(ctx context.Context) ([]acl.Binding, error) {
+			return acls.Find(ctx, client, aclsOf(name, acl.Allow))
+		})
 		if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
 			return nil, err
 		}
 	}
-	d.revocation, err = surveyBrokers(ctx, client, name)
+	d.revocation, err = PlanRevocationIfSupported(ctx, client, name)
 	return d, err
 }
 
@@ -59,8 +65,13 @@ func (d *Deletion) OnlyPassword(mechanism string) error {
 
 // Apply deletes the user, and ends its access on the brokers that can. It sets ACLs to those that it has removed.
 func (d *Deletion) Apply(ctx context.Context, client *kgo.Client) (revoked Revoked, err error) {
+	controller, err := awaitController(ctx, client)
+	if err != nil {
+		return revoked, err
+	}
 	if len(d.ACLs) > 0 {
-		d.ACLs, err = acls.Delete(ctx, client, []acl.Filter{aclsOf(d.Name, acl.Allow)})
+		// Any broker would do, but this one is known not to hang.
+		d.ACLs, err = acls.Delete(ctx, controller, []acl.Filter{aclsOf(d.Name, acl.Allow)})
 		if err != nil {
 			return revoked, err
 		}

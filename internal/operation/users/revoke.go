@@ -14,7 +14,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -63,17 +62,21 @@ func (r Revoked) Warnings(user string) (warnings []string) {
 
 // PlanRevocation rejects a user that brokers log in with, and a cluster in which no broker can revoke.
 func PlanRevocation(ctx context.Context, client *kgo.Client, name string) (*Revocation, error) {
-	r, err := surveyBrokers(ctx, client, name)
-	if err == nil && len(r.able) == 0 {
+	r, err := PlanRevocationIfSupported(ctx, client, name)
+	if err != nil {
+		return nil, err
+	}
+	if len(r.able) == 0 {
 		return nil, reject("Nothing was changed: the brokers are Kafka or a release before 0.6.0, which cannot revoke access. " +
 			"Change the password without revoking, and restart them one at a time.")
 	}
+	_, err = awaitController(ctx, client) // for the change of the password, which follows
 	return r, err
 }
 
-func surveyBrokers(ctx context.Context, client *kgo.Client, name string) (*Revocation, error) {
-	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
-	cluster, err := request.RequestWith(ctx, client)
+// PlanRevocationIfSupported is for the removal of a password, which goes ahead where no broker can revoke.
+func PlanRevocationIfSupported(ctx context.Context, client *kgo.Client, name string) (*Revocation, error) {
+	cluster, err := operation.DescribeBrokers(ctx, client)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +136,7 @@ func (r *Revocation) Apply(ctx context.Context, client *kgo.Client) (Revoked, er
 // store needs any one broker. The others learn of it from ZooKeeper.
 func (r *Revocation) store(ctx context.Context, client *kgo.Client) (err error) {
 	for _, id := range r.able {
-		err = r.call(ctx, client.Broker(int(id)), revocation.RevokeCommand, &struct{}{})
+		err = r.call(ctx, client, id, revocation.RevokeCommand, &struct{}{})
 		if err == nil {
 			break
 		}
@@ -160,7 +163,7 @@ func (r *Revocation) askAll(ctx context.Context, client *kgo.Client, grace time.
 	for _, id := range r.brokers {
 		go func() {
 			reply := statusReply{broker: id}
-			reply.err = r.call(ctx, client.Broker(int(id)), revocation.StatusCommand, &reply.Status)
+			reply.err = r.call(ctx, client, id, revocation.StatusCommand, &reply.Status)
 			replies <- reply
 		}()
 	}
@@ -180,11 +183,17 @@ func (r *Revocation) askAll(ctx context.Context, client *kgo.Client, grace time.
 }
 
 // call retries a failed login, since the broker may not yet know the caller's own new password.
-func (r *Revocation) call(ctx context.Context, broker *kgo.Broker, name string, response any) error {
+func (r *Revocation) call(ctx context.Context, client *kgo.Client, broker int32, name string, response any) error {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	for {
-		err := command.Call(ctx, broker.RetriableRequest, name, revocation.Request{User: r.user}, response)
+		var err error
+		if len(client.DiscoveredBrokers()) == 0 { // franz-go would ask one seed, which may hang
+			_, err = operation.DescribeBrokers(ctx, client)
+		}
+		if err == nil {
+			err = command.Call(ctx, client.Broker(int(broker)).RetriableRequest, name, revocation.Request{User: r.user}, response)
+		}
 		if !errors.Is(err, kerr.SaslAuthenticationFailed) {
 			return err
 		}

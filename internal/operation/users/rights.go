@@ -24,7 +24,8 @@ type Rights struct {
 	TransactionalIDs []string
 }
 
-func (r Rights) bindings(user string) (all []acl.Binding) {
+// Bindings returns the ACLs that give a user the rights.
+func (r Rights) Bindings(user string) (all []acl.Binding) {
 	add := func(role string, resource acl.ResourceType, names []string) {
 		for _, name := range names {
 			pattern := acl.Pattern{Resource: resource, Type: acl.Literal, Name: name}
@@ -69,7 +70,7 @@ func Grant(ctx context.Context, client *kgo.Client, user User, rights Rights) (G
 	if err != nil {
 		return Granted{}, err
 	}
-	wanted := rights.bindings(user.Name)
+	wanted := rights.Bindings(user.Name)
 	others := slices.DeleteFunc(earlier, func(b acl.Binding) bool { return slices.Contains(wanted, b) })
 	if len(wanted) > 0 {
 		err = acls.Create(ctx, client, wanted)

@@ -58,7 +58,9 @@ func (c Caller) Prefer(candidates []string) string {
 
 // List returns those of the named users that exist, or all users, in order of name.
 func List(ctx context.Context, client *kgo.Client, names ...string) ([]User, error) {
-	described, err := kadm.NewClient(client).DescribeUserSCRAMs(ctx, names...)
+	described, err := operation.Hedge(ctx, func(ctx context.Context) (kadm.DescribedUserSCRAMs, error) {
+		return kadm.NewClient(client).DescribeUserSCRAMs(ctx, names...)
+	})
 	if err != nil {
 		return nil, err
 	}

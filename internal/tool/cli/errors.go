@@ -180,7 +180,7 @@ func (c *Call) Hint(err error) {
 	case errors.Is(err, kerr.NonEmptyGroup):
 		next = "Stop the group's consumers first; \"barnabas consumer-groups --describe --members\" shows them."
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed):
-		next = "The principal is not authorized. --command-config sets the credentials; an administrator grants access with \"barnabas acls --add\"."
+		next = "The principal is not authorized. --command-config sets the credentials; an administrator grants access with \"barnabas users grant\" or \"barnabas acls --add\"."
 	case errors.Is(err, fs.ErrPermission):
 		next = "Check the file's permissions. For a broker's files, run the command as the broker's user."
 	case errors.Is(err, fs.ErrNotExist):

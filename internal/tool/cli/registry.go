@@ -17,6 +17,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/java/keystore"
+	"barnabas/internal/operation"
 	"barnabas/internal/protocol/wire"
 	secure "barnabas/internal/security"
 
@@ -42,9 +43,7 @@ func FindRegistryVia(ctx context.Context, cl *kgo.Client, props map[string]strin
 	if props[registryPrefix+"url"] != "" {
 		return props, nil
 	}
-	request := kmsg.NewPtrMetadataRequest()
-	request.Topics = []kmsg.MetadataRequestTopic{}
-	cluster, err := request.RequestWith(ctx, cl)
+	cluster, err := operation.DescribeBrokers(ctx, cl)
 	if err != nil || cluster.ClusterID == nil {
 		return props, err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 
 	"barnabas/internal/operation/users"
 	"barnabas/internal/tool/cli"
@@ -21,7 +22,7 @@ func Command() *cli.Command {
 		Purpose: "This tool creates, lists and deletes SCRAM users together with their ACLs, and changes their passwords.",
 		Long: "create NAME generates a password, grants access, and prints the settings for Java, librdkafka and the schema registry. " +
 			"The options that grant access may be repeated, and a name that ends in * is a prefix. Access to a topic includes its schemas.\n\n" +
-			"grant NAME adds access with the same options, and describe NAME shows it.\n\n" +
+			"grant NAME adds access with the same options, and describe NAME shows it. barnabas acls --remove takes it away.\n\n" +
 			"set-password NAME replaces the password, and keeps open connections unless you add --revoke. " +
 			"delete NAME removes the password and the ACLs that allow the user anything, and always revokes. See docs/operate/users.md.",
 		Example: []string{
@@ -52,24 +53,24 @@ func Command() *cli.Command {
 // usersCall is one run of the command.
 type usersCall struct {
 	*cli.Call
-	name    string // of the user; empty for list
-	props   map[string]string
-	kafka   *kgo.Client
-	caller  users.Caller
-	revokes bool
+	name   string // of the user; empty for list
+	props  map[string]string
+	kafka  *kgo.Client
+	caller users.Caller
+	// registry is lookUpRegistry, which runs only once.
+	registry func() (map[string]string, error)
 }
 
 func (u *usersCall) connect(props map[string]string) (*kgo.Client, error) {
-	servers := u.Args.Text("bootstrap-server")
-	kafka, err := u.Connect(servers, props)
-	if err == nil && u.revokes {
-		keepFastestSeed(u.Context, kafka, u.Servers(servers, props))
-	}
-	return kafka, err
+	return u.Connect(u.Args.Text("bootstrap-server"), props)
 }
 
 func runUsers(c *cli.Call) error {
 	a := c.Args
+	if len(a.Rest) > 0 && a.Rest[0] == "revoke" {
+		return cli.Usage(`To end a user's connections, use "set-password NAME --revoke" or "delete NAME". ` +
+			`To take a right away, use "barnabas acls --remove".`)
+	}
 	if len(a.Rest) == 0 || !slices.Contains(userActions, a.Rest[0]) {
 		return cli.Usage("Name an action: %s.", strings.Join(userActions, ", "))
 	}
@@ -87,12 +88,13 @@ func runUsers(c *cli.Call) error {
 		a.OnlyWith(action, []string{"create", "grant"}, rightOptions...),
 		a.OnlyWith(action, []string{"create", "set-password"}, "password-file", "out"),
 		a.OnlyWith(action, []string{"set-password"}, "revoke"),
-		a.OnlyWith(action, []string{"set-password", "delete"}, "dry-run"),
+		a.OnlyWith(action, []string{"create", "grant", "set-password", "delete"}, "dry-run"),
 	)
 	if err != nil {
 		return err
 	}
-	u := &usersCall{Call: c, name: strings.Join(names, ""), revokes: action == "delete" || a.Has("revoke")}
+	u := &usersCall{Call: c, name: strings.Join(names, "")}
+	u.registry = sync.OnceValues(u.lookUpRegistry)
 	if u.props, err = cli.ReadProperties(a.Text("command-config")); err != nil {
 		return err
 	}

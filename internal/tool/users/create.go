@@ -16,6 +16,10 @@ func (u *usersCall) create() error {
 	if err != nil {
 		return err
 	}
+	if u.DryRun() {
+		u.Would("create user %s", u.name)
+		return u.previewRights(rights)
+	}
 	settings, err := u.prepareSettings(creation.User.Mechanisms()[0])
 	if err != nil {
 		return err

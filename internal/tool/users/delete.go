@@ -37,6 +37,7 @@ func (u *usersCall) previewDeletion(deletion *users.Deletion) error {
 		return u.PrintJSON(map[string]any{"dryRun": true, "wouldDelete": row})
 	}
 	u.Would("delete user %s and %s", u.name, cli.Counted(len(deletion.ACLs), "ACL"))
+	u.Would("close its connections and delete its delegation tokens")
 	u.printAccess("ACLs", row.Access)
 	return nil
 }

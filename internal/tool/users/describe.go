@@ -66,6 +66,9 @@ func (u *usersCall) describe() error {
 	if len(shared) > 0 {
 		u.printAccess("ACLs of all users", shared)
 	}
+	if len(row.Access) == 0 {
+		u.Notef("A user who is among the brokers' super.users may do everything, and needs no ACLs.")
+	}
 	return nil
 }
 

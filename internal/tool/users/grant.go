@@ -27,6 +27,9 @@ func (u *usersCall) grant() error {
 	if err != nil {
 		return err
 	}
+	if u.DryRun() {
+		return u.previewRights(rights)
+	}
 	granted, err := users.Grant(u.Context, u.kafka, user, rights)
 	if err != nil {
 		return err
@@ -38,6 +41,13 @@ func (u *usersCall) grant() error {
 	}
 	u.printAccess("The ACLs of "+u.name+" are now", row.Access)
 	return nil
+}
+
+func (u *usersCall) previewRights(rights users.Rights) error {
+	for _, access := range users.Summarize(rights.Bindings(u.name)) {
+		u.Would("grant %s access to %s", u.name, access)
+	}
+	return u.EndDryRun(nil)
 }
 
 func (u *usersCall) requestedRights() (users.Rights, error) {

@@ -18,6 +18,9 @@ func (u *usersCall) setPassword() error {
 	consequence := "Clients of " + u.name + " cannot connect again until they have the new password."
 	if u.Args.Has("revoke") {
 		consequence += " Their connections are closed, and their delegation tokens deleted."
+		// The search for the registry waits for a hung broker, as the plan does, so they overlap.
+		// It ends at the latest with its own timeout.
+		go u.registry()
 		revocation, err = users.PlanRevocation(u.Context, u.kafka, u.name)
 		if err != nil {
 			return err

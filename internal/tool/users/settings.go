@@ -122,13 +122,17 @@ func (u *usersCall) choosePassword() (string, error) {
 	return password, nil
 }
 
-// findRegistry returns the command's properties with the URL of the cluster's own registry, if it has one.
-func (u *usersCall) findRegistry() map[string]string {
+func (u *usersCall) lookUpRegistry() (map[string]string, error) {
 	props := maps.Clone(u.props)
 	delete(props, schema.URLProperty) // it may be another product's, with other users
-	found, err := cli.FindRegistry(u.Context, u.kafka, props)
+	return cli.FindRegistry(u.Context, u.kafka, props)
+}
+
+// findRegistry returns the command's properties with the URL of the cluster's own registry, if it has one.
+func (u *usersCall) findRegistry() map[string]string {
+	props, err := u.registry()
 	if err == nil {
-		return found
+		return props
 	}
 	// The cluster has a registry at an address that only the properties know. A URL with a password is not passed on.
 	if named := u.props[schema.URLProperty]; named != "" && !strings.Contains(named, "@") {
