@@ -96,6 +96,7 @@ func (c *call) rendering() catalog.Rendering {
 func (c *call) schema() catalog.Submission {
 	s := c.submission
 	s.Normalize = c.flag("normalize")
+	s.AllowInvalid = c.flag("allowInvalid")
 	return s
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"barnabas/internal/schema"
+	"barnabas/internal/security/acl"
 )
 
 // Submission is the body of a request that registers, looks up or checks a schema.
@@ -26,6 +27,8 @@ type Submission struct {
 	TagsToRemove []json.RawMessage `json:"schemaTagsToRemove"`
 
 	Normalize bool `json:"-"`
+	// AllowInvalid skips the rules for new schemas, if the sender may change the subject's config.
+	AllowInvalid bool `json:"-"`
 }
 
 // candidate is a parsed submission.
@@ -122,6 +125,9 @@ func (q *Request) validate(subject string, s Submission, c *candidate) error {
 		}
 	}
 	if c.format == schema.Avro && string(q.configInScope(subject)[validateField]) == "false" {
+		return nil
+	}
+	if s.AllowInvalid && q.authorize(acl.AlterConfigs, subject) == nil {
 		return nil
 	}
 	sent := &definition{format: c.format, text: s.Text, references: c.references}

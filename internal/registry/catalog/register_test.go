@@ -168,6 +168,14 @@ func TestWhatThePreviousVersionHadIsTolerated(t *testing.T) {
 	s.expect(`"c-d" is not a name`, registering("t", record(`,{"name":"c-d","type":"int","default":0}`)))
 }
 
+func TestOnlyWhoMayConfigureASubjectSkipsItsValidation(t *testing.T) {
+	admin := sender{t: t, catalog: New()}
+	producer := sender{t: t, catalog: admin.catalog, access: topicAccess{acl.Write, "orders"}}
+	invalid := Submission{Text: `{"type":"fixed","name":"a-b","size":1}`, AllowInvalid: true}
+	producer.expect("!42201", registering("orders-value", invalid))
+	admin.expect(`"id":1`, registering("orders-value", invalid))
+}
+
 func TestTheLenientPolicyIsNamedWhereItHelps(t *testing.T) {
 	s := sender{t: t, catalog: New()}
 	model := func(properties string) Submission {
