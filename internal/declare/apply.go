@@ -74,10 +74,14 @@ func (c Cluster) attempt(ctx context.Context, s *spec.Spec, o Options, done func
 	if len(faults) > 0 {
 		return plan, faults
 	}
-	if err := c.validate(ctx, plan.Steps, current); err != nil || o.DryRun || len(plan.Steps) == 0 {
+	if err := c.validate(ctx, plan.Steps, current); err != nil {
 		return plan, err
 	}
-	if err := c.run(ctx, plan.Steps, current, done); err != nil {
+	revoke, err := c.planRevocations(ctx, plan.Steps)
+	if err != nil || o.DryRun || len(plan.Steps) == 0 {
+		return plan, err
+	}
+	if err := c.run(ctx, plan.Steps, current, revoke, done); err != nil {
 		return plan, err
 	}
 	return plan, c.awaitVisible(ctx, s, o.Policy, plan)

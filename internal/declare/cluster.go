@@ -21,6 +21,8 @@ type Cluster struct {
 	RestorePaused func(context.Context) (bool, error)
 	// SetFactors moves replicas until the topics have these replication factors.
 	SetFactors func(context.Context, map[string]int) error
+	// PlanRevocation rejects a user that brokers log in with. revoke ends the user's connections and tokens.
+	PlanRevocation func(ctx context.Context, user string) (revoke func(context.Context) error, err error)
 }
 
 // ErrNoRegistry means that the cluster has no schema registry.

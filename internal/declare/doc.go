@@ -11,7 +11,8 @@
 //  2. A step that can delete records or remap keys runs only if [Policy] allows it.
 //  3. Nothing changes before every step has passed the checks that can be made in advance.
 //  4. The plan follows from the files and the cluster alone, and nothing else is stored. A run that
-//     was interrupted is therefore completed by the next.
+//     was interrupted is therefore completed by the next, except for what only follows another step:
+//     a revocation, and the replica counts of a new topic.
 //  5. ACLs are removed only after all missing ones were added.
 //  6. No step removes the credential of the [Caller], or its last ACL that allows Alter on the cluster.
 //  7. After every step, a record that both the old and the new state keep is kept, and access that both

@@ -101,7 +101,9 @@ func (c Cluster) exportTopics(ctx context.Context, s *spec.Spec) error {
 		case t.hasFactor(t.most):
 			topic.Factor = t.most
 		default:
-			s.Notef("topic %s has no replicationFactor, because its partitions differ", name)
+			topic.Factor = t.most
+			topic.ReplicaCounts = t.counts
+			s.Notef("topic %s has replicaCounts in place of a replicationFactor, because its partitions differ", name)
 		}
 		s.Topics = append(s.Topics, topic)
 	}
@@ -118,6 +120,10 @@ func (c Cluster) exportGroups(ctx context.Context, s *spec.Spec) error {
 	}
 	request.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeGroupConfig)}
 	response, err := request.RequestWith(ctx, c.Kafka)
+	if operation.LacksAPI(err) { // another broker has got this request, as during a migration
+		s.Notef("the configs of groups are left out, because some brokers cannot list them")
+		return nil
+	}
 	if err == nil {
 		err = responseError(response.ErrorCode, nil)
 	}

@@ -111,8 +111,8 @@ func renumberReferences(s *spec.Spec, histories map[string]history) {
 	}
 }
 
-// markUnchecked finds the versions that a subject's level would reject today. They were registered
-// under another level, or after a version that has since been deleted.
+// markUnchecked finds the versions that a registry would reject today. They were registered under
+// older rules or another level, or after a version that has since been deleted.
 func markUnchecked(s *spec.Spec, versions []*spec.Schema, level string) {
 	direction, transitive := strings.CutSuffix(level, "_TRANSITIVE")
 	var earlier []*schema.Parsed
@@ -122,11 +122,15 @@ func markUnchecked(s *spec.Spec, versions []*spec.Schema, level string) {
 			return
 		}
 		parsed, err := schema.Parse(source)
+		invalid := err != nil
+		if invalid {
+			parsed, err = schema.ParseStored(source)
+		}
 		if err != nil {
 			s.Notef("a new registry may reject a version of subject %s, which barnabas schemas copy would keep: %v", version.Subject, err)
 			return
 		}
-		version.Unchecked = slices.ContainsFunc(earlier, func(old *schema.Parsed) bool { return breaks(direction, parsed, old) })
+		version.Unchecked = invalid || slices.ContainsFunc(earlier, func(old *schema.Parsed) bool { return breaks(direction, parsed, old) })
 		if !transitive {
 			earlier = nil
 		}

@@ -22,6 +22,7 @@ const (
 	configsBeforeDefaults
 	clusterDefaults
 	newTopics
+	newReplicaCounts
 	moreReplicas
 	topicConfigs
 	morePartitions
@@ -42,6 +43,7 @@ const (
 var usualPhases = map[Action]phase{
 	SetDefaults:    clusterDefaults,
 	CreateTopic:    newTopics,
+	TrimReplicas:   newReplicaCounts,
 	AddReplicas:    moreReplicas,
 	ConfigureTopic: topicConfigs,
 	AddPartitions:  morePartitions,

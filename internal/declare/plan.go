@@ -34,6 +34,7 @@ type Action string
 const (
 	SetDefaults    Action = "configure cluster"
 	CreateTopic    Action = "create topic"
+	TrimReplicas   Action = "set replica counts of topic"
 	AddReplicas    Action = "add replicas to topic"
 	ConfigureTopic Action = "configure topic"
 	AddPartitions  Action = "add partitions to topic"
@@ -68,6 +69,7 @@ type Step struct {
 	level     spec.Level
 	mechanism string
 	password  string
+	revokes   bool // the step removes the last password of a user who is to have none
 }
 
 // String describes the step, without a password.

@@ -145,11 +145,12 @@ func (p *planner) planUser(user spec.User) {
 	} else {
 		p.planPassword(user, current)
 	}
-	for _, mechanism := range slices.Sorted(maps.Keys(current)) {
+	for i, mechanism := range slices.Sorted(maps.Keys(current)) {
 		switch {
 		case slices.Contains(user.Mechanisms, mechanism):
 		case p.policy.Prune:
 			p.addLoginStep(RemoveLogin, user, mechanism)
+			p.Steps[len(p.Steps)-1].revokes = len(user.Mechanisms) == 0 && i == len(current)-1
 		default:
 			p.notef("user %s also has a credential for %s, which --prune removes", user.Name, mechanism)
 		}

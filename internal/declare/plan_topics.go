@@ -21,6 +21,10 @@ func (p *planner) planTopic(topic spec.Topic) {
 		p.Steps = append(p.Steps, Step{
 			Action: CreateTopic, Name: topic.Name, Detail: describeTopic(topic), at: topic.At, topic: topic, set: topic.Config,
 		})
+		if topic.ReplicaCounts != nil && !p.policy.CreateOnly {
+			detail := fmt.Sprint(topic.ReplicaCounts)
+			p.Steps = append(p.Steps, Step{Action: TrimReplicas, Name: topic.Name, Detail: detail, at: topic.At, topic: topic})
+		}
 		return
 	}
 	if p.policy.CreateOnly {
@@ -70,6 +74,12 @@ func (p *planner) planPartitions(topic spec.Topic, current *topicState) {
 }
 
 func (p *planner) planFactor(topic spec.Topic, current *topicState) {
+	if topic.ReplicaCounts != nil {
+		if !slices.Equal(topic.ReplicaCounts, current.counts) {
+			p.notef("topic %s keeps its replicas, because replicaCounts applies only to a new topic", topic.Name)
+		}
+		return
+	}
 	if topic.Factor == 0 || current.hasFactor(topic.Factor) {
 		return
 	}

@@ -1,6 +1,7 @@
 package declare
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,7 +67,7 @@ func (c Cluster) readMoves(ctx context.Context, topics []spec.Topic, names []str
 	var differs, mayBeMoving bool
 	for _, topic := range topics {
 		existing := current.topics[topic.Name]
-		if existing != nil && topic.Factor > 0 {
+		if existing != nil && topic.Factor > 0 && topic.ReplicaCounts == nil {
 			differs = differs || !existing.hasFactor(topic.Factor)
 			mayBeMoving = mayBeMoving || existing.underReplicated
 		}
@@ -128,6 +129,7 @@ func topicsOf(metadata *kmsg.MetadataResponse, targets map[partition]int) map[st
 	for _, t := range metadata.Topics {
 		var counts []int
 		underReplicated := false
+		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 		for _, p := range t.Partitions {
 			underReplicated = underReplicated || len(p.ISR) < len(p.Replicas)
 			count, moving := targets[partition{*t.Topic, p.Partition}]
@@ -138,7 +140,8 @@ func topicsOf(metadata *kmsg.MetadataResponse, targets map[partition]int) map[st
 		}
 		if len(counts) > 0 {
 			topics[*t.Topic] = &topicState{
-				partitions: len(counts), fewest: slices.Min(counts), most: slices.Max(counts), underReplicated: underReplicated,
+				partitions: len(counts), fewest: slices.Min(counts), most: slices.Max(counts), counts: counts,
+				underReplicated: underReplicated,
 			}
 		}
 	}

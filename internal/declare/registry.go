@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -164,7 +165,7 @@ func (c Cluster) checkSchemas(ctx context.Context, steps []Step, current *state)
 			continue
 		}
 		subject := step.schema.Subject
-		sameRules := !newLevel[subject] && !newLevel[""]
+		sameRules := !newLevel[subject] && !newLevel[""] && !step.schema.Unchecked
 		if err := c.checkSchema(ctx, step.schema, current, newVersion, sameRules); err != nil {
 			faults.Addf(step.at, "subject %s: %w", subject, err)
 		}
@@ -176,7 +177,7 @@ func (c Cluster) checkSchemas(ctx context.Context, steps []Step, current *state)
 func (c Cluster) checkSchema(ctx context.Context, declared *spec.Schema, current *state, newVersion map[string]bool, sameRules bool) error {
 	if source, complete := declared.Source(); complete {
 		parse := schema.Parse
-		if current.subjects[declared.Subject] { // a new version may have the flaws of the last
+		if declared.Unchecked || current.subjects[declared.Subject] { // a new version may have the flaws of the last
 			parse = schema.ParseStored
 		}
 		if _, err := parse(source); err != nil {
@@ -249,6 +250,9 @@ func (r registry) register(ctx context.Context, declared *spec.Schema) error {
 	}
 	if !complete {
 		return errMissingReference
+	}
+	if declared.Unchecked {
+		ctx = sr.WithParams(ctx, sr.RawParams(url.Values{"allowInvalid": {"true"}})) // other registries ignore it
 	}
 	const chosenByRegistry = -1 // the id and the version
 	if _, err := r.client.RegisterSchema(ctx, declared.Subject, request, chosenByRegistry, chosenByRegistry); err != nil {

@@ -35,6 +35,7 @@ type topicState struct {
 	partitions int
 	// fewest and most count the replicas of the partitions, once their reassignments have ended.
 	fewest, most int
+	counts       []int // likewise, by partition
 	// underReplicated is also true while a reassignment adds a replica.
 	underReplicated bool
 	own             map[string]string

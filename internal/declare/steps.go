@@ -85,7 +85,7 @@ func withNewDefaults(steps []Step) []Step {
 
 // run stops after the first batch in which a step fails, so that nothing is removed unless all that
 // replaces it was added.
-func (c Cluster) run(ctx context.Context, steps []Step, current *state, done func(Step)) error {
+func (c Cluster) run(ctx context.Context, steps []Step, current *state, revoke revocations, done func(Step)) error {
 	for batch := range batches(steps) {
 		errs, err := c.runBatch(ctx, batch, current)
 		if err == nil && len(errs) != len(batch) {
@@ -98,6 +98,9 @@ func (c Cluster) run(ctx context.Context, steps []Step, current *state, done fun
 			if errs[i] == nil {
 				done(step)
 			}
+		}
+		if err := revoke.runAfter(ctx, batch, errs); err != nil {
+			return err
 		}
 		if err := faultsOf(batch, errs).Err(); err != nil {
 			return err
@@ -129,6 +132,8 @@ func (c Cluster) runBatch(ctx context.Context, steps []Step, current *state) ([]
 			factors[step.Name] = step.topic.Factor
 		}
 		return make([]error, len(steps)), c.SetFactors(ctx, factors)
+	case TrimReplicas:
+		return c.trimReplicas(ctx, steps), nil
 	case SetLevel, RegisterSchema:
 		return c.changeRegistry(ctx, steps, current)
 	case AddACL:

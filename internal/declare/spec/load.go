@@ -242,7 +242,7 @@ func (l *loader) readDocument(node *yaml.Node) {
 		l.readCluster(document.child("cluster"))
 	}
 	for _, topic := range document.objects("topics", "a topic") {
-		topic.allow("name", "partitions", "replicationFactor", "config")
+		topic.allow("name", "partitions", "replicationFactor", "replicaCounts", "config")
 		l.readTopic(topic, topic.required("name"), "replicationFactor")
 	}
 	for _, group := range document.objects("groups", "a group") {

@@ -84,8 +84,10 @@ type Topic struct {
 	Name       string
 	Partitions int
 	Factor     int
-	Config     Config
-	At         Position
+	// ReplicaCounts has a number for each partition, if they differ. Factor is then the highest.
+	ReplicaCounts []int
+	Config        Config
+	At            Position
 }
 
 // Group has the properties of a consumer, share or streams group.
@@ -190,7 +192,7 @@ type Schema struct {
 	Format     schema.Format
 	Text       string
 	References []Reference
-	// Unchecked is set for a version that need not be compatible with those before it.
+	// Unchecked is set for a version that need not be compatible with those before it, nor have valid names and defaults.
 	Unchecked bool
 	At        Position
 }

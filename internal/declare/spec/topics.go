@@ -4,6 +4,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"barnabas/internal/protocol/wire"
@@ -28,6 +29,9 @@ func (l *loader) readTopic(o *object, name, factorKey string) {
 		Config:     o.config(),
 		At:         o.at,
 	}
+	if o.has("replicaCounts") {
+		readReplicaCounts(o, &topic)
+	}
 	// Kafka's metrics do not tell . from _, so it rejects the second of two such names.
 	collisionKey := "name like " + strings.ReplaceAll(name, ".", "_")
 	similar, collides := l.declared[collisionKey]
@@ -43,6 +47,25 @@ func (l *loader) readTopic(o *object, name, factorKey string) {
 	default:
 		l.declared[collisionKey] = o.at
 		l.spec.Topics = append(l.spec.Topics, topic)
+	}
+}
+
+func readReplicaCounts(o *object, topic *Topic) {
+	const key = "replicaCounts"
+	if topic.Factor > 0 {
+		o.failf(key, "give only one of replicationFactor and %s", key)
+	}
+	for _, text := range o.texts(key) {
+		count, err := strconv.Atoi(text)
+		if err != nil || count < 1 || count > math.MaxInt16 {
+			o.failf(key, "%s must be whole numbers from 1 to %d, not %.40q", key, math.MaxInt16, text)
+			return
+		}
+		topic.ReplicaCounts = append(topic.ReplicaCounts, count)
+		topic.Factor = max(topic.Factor, count)
+	}
+	if len(topic.ReplicaCounts) != topic.Partitions {
+		o.failf(key, "%s needs the key partitions, and one number for each partition", key)
 	}
 }
 

@@ -32,6 +32,7 @@ type topicEntry struct {
 	Name       freeText       `yaml:"name" json:"name"`
 	Partitions int            `yaml:"partitions,omitempty" json:"partitions,omitempty"`
 	Factor     int            `yaml:"replicationFactor,omitempty" json:"replicationFactor,omitempty"`
+	Counts     []int          `yaml:"replicaCounts,omitempty,flow" json:"replicaCounts,omitempty"`
 	Config     map[string]any `yaml:"config,omitempty" json:"config,omitempty"`
 }
 
@@ -104,7 +105,11 @@ func Document(s *Spec) any {
 		d.Cluster = &cluster
 	}
 	for _, t := range s.Topics {
-		d.Topics = append(d.Topics, topicEntry{freeText(t.Name), t.Partitions, t.Factor, configEntries(t.Config)})
+		entry := topicEntry{Name: freeText(t.Name), Partitions: t.Partitions, Counts: t.ReplicaCounts, Config: configEntries(t.Config)}
+		if t.ReplicaCounts == nil {
+			entry.Factor = t.Factor
+		}
+		d.Topics = append(d.Topics, entry)
 	}
 	for _, g := range s.Groups {
 		d.Groups = append(d.Groups, topicEntry{Name: freeText(g.Name), Config: configEntries(g.Config)})

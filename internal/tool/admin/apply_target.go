@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/declare"
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/operation/users"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
@@ -42,11 +44,12 @@ func connectTarget(c *cli.Call) (*applyTarget, error) {
 
 func (t *applyTarget) cluster() declare.Cluster {
 	return declare.Cluster{
-		Kafka:         t.kafka,
-		Registry:      t.findRegistry,
-		TryLogin:      t.tryLogin,
-		RestorePaused: t.restorePaused,
-		SetFactors:    t.setFactors,
+		Kafka:          t.kafka,
+		Registry:       t.findRegistry,
+		TryLogin:       t.tryLogin,
+		RestorePaused:  t.restorePaused,
+		SetFactors:     t.setFactors,
+		PlanRevocation: t.planRevocation,
 	}
 }
 
@@ -113,4 +116,25 @@ func (t *applyTarget) restorePaused(ctx context.Context) (bool, error) {
 func (t *applyTarget) setFactors(ctx context.Context, factors map[string]int) error {
 	progress := &cli.Call{Context: ctx, Args: t.call.Args, Command: t.call.Command, Out: t.call.Err, Err: t.call.Err}
 	return PlanAndMove(progress, t.kafka, mover.Intent{Goal: balance.Goal{Factors: factors}}, true)
+}
+
+// planRevocation does what users delete does, and likewise only warns of brokers that cannot revoke.
+func (t *applyTarget) planRevocation(ctx context.Context, user string) (func(context.Context) error, error) {
+	revocation, err := users.PlanRevocationIfSupported(ctx, t.kafka, user)
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context) error {
+		revoked, err := revocation.Apply(ctx, t.kafka)
+		if err != nil {
+			return fmt.Errorf(`%w; to end them, run "barnabas users create" and "barnabas users delete"`, err)
+		}
+		if n := len(revoked.Confirmed); n > 0 {
+			t.call.Notef("Ended the connections and delegation tokens of %s on %s.", user, cli.Counted(n, "broker"))
+		}
+		for _, warning := range revoked.Warnings(user) {
+			t.call.Warnf("%s", warning)
+		}
+		return nil
+	}, nil
 }

@@ -5,6 +5,7 @@ package security
 import (
 	"context"
 	"encoding/base64"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -84,6 +85,7 @@ func TestRevokedAccessEnds(t *testing.T) {
 
 	revokeRealClients(t, c)
 	revokeAndDelete(t, c)
+	revokeByPruning(t, c)
 
 	// A super user revokes itself, with a token that it has requested for someone else.
 	admin := holdLogin(t, c.User)
@@ -161,6 +163,22 @@ func revokeAndDelete(t *testing.T, c *fixture.Secured) {
 	newToken.expect("a deleted user's token", 0)
 }
 
+func revokeByPruning(t *testing.T, c *fixture.Secured) {
+	prune := func(keys string) string {
+		return "apply --prune " + fixture.PropertiesFile(t, "users: [{name: bob, "+keys+"}]")
+	}
+	c.Run(prune("password: first"))
+	first := holdLogin(t, c.Login("bob", "first"))
+	token := first.holdToken(c, "bob")
+	c.Run(prune("password: second, mechanisms: [SCRAM-SHA-512]"))
+	c.Run(prune("mechanisms: []") + " --dry-run")
+	first.expect("a declared user who keeps a password", 3)
+
+	c.Run(prune("mechanisms: []"))
+	first.expect("a pruned password", 0)
+	token.expect("the token of a pruned password", 0)
+}
+
 func TestAnUnreachableNodeRevokesWhenItReturns(t *testing.T) {
 	t.Parallel()
 	c := fixture.Init(t, 3, fixture.With("delegation.token.secret.key=secret", "zookeeper.session.timeout.ms=6000"))
@@ -168,21 +186,21 @@ func TestAnUnreachableNodeRevokesWhenItReturns(t *testing.T) {
 	old := holdLogin(t, c.Login("app", "old"))
 	token := old.holdToken(c, "app")
 
-	c.Node(3).Freeze()
-	for id := 1; id <= 2; id++ {
-		seed := c.At(c.Node(id).Addr).Client().SeedBrokers()[0]
-		real.Until(t, time.Minute, "node 3 has left the metadata", func() bool {
-			cluster, err := kmsg.NewPtrMetadataRequest().RequestWith(c.Context(), seed)
-			return err == nil && len(cluster.Brokers) == 2 && (cluster.ControllerID == 1 || cluster.ControllerID == 2)
-		})
-	}
-	output, status := c.At(c.Node(3).Addr + "," + c.Node(1).Addr).Try("users delete app")
-	if status != 0 || !strings.Contains(output, "broker 3 is unreachable") {
+	// The controller hangs while it is still in the metadata, and is the first bootstrap server.
+	id := 0
+	real.Until(t, time.Minute, "there is a controller", func() bool {
+		id = int(must(kmsg.NewPtrMetadataRequest().RequestWith(c.Context(), old)).ControllerID)
+		return id > 0
+	})
+	hung := c.Node(id)
+	hung.Freeze()
+	output, status := c.At(hung.Addr + "," + c.Node(id%3+1).Addr).Try("users delete app")
+	if status != 0 || !strings.Contains(output, fmt.Sprintf("broker %d is unreachable", id)) {
 		t.Errorf("exit status %d:\n%s", status, output)
 	}
-	c.Node(3).Thaw()
-	c.Node(3).UntilRunning(time.Minute, "closes both connections", func() bool {
-		return strings.Contains(c.Node(3).Output(), "revoked earlier passwords")
+	hung.Thaw()
+	hung.UntilRunning(time.Minute, "closes both connections", func() bool {
+		return strings.Contains(hung.Output(), "revoked earlier passwords")
 	})
 	old.expect("the password", 0)
 	token.expect("the token", 0)
@@ -199,4 +217,8 @@ func TestAnEarlierReleaseDeletesAUserWithAWarning(t *testing.T) {
 		t.Errorf("exit status %d", status)
 	}
 	fixture.Contains(t, output, "Deleted user app", "Warning: broker 1 is Kafka or a release before 0.6.0")
+
+	c.Run("users create app")
+	pruned := c.Output("apply --prune " + fixture.PropertiesFile(t, "users: [{name: app, mechanisms: []}]"))
+	fixture.Contains(t, pruned, "1 change made.", "Warning: broker 1 is Kafka or a release before 0.6.0")
 }

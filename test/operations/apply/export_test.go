@@ -20,6 +20,8 @@ schemas:
 - {subject: cart, type: PROTOBUF, schema: 'syntax = "proto3"; message Cart {}'}
 - {subject: ":.team:a", schema: '"int"'}
 - {subject: ":.team:a", schema: '"string"', unchecked: true}
+- {subject: legacy, schema: '{"type": "fixed", "name": "pg-prod.Id", "size": 1}', unchecked: true}
+- {subject: draft, type: JSON, schema: '{"type": "object", "required": true}', unchecked: true}
 topics:
 - {name: ratio, config: {min.cleanable.dirty.ratio: .01}}
 `
@@ -36,6 +38,7 @@ func TestAnEmptyClusterGetsTheSameExport(t *testing.T) {
 	source.Run("acls --add --allow-principal User: --topic orders --operation read")
 	source.Run("configs --alter --broker-defaults --add-config log.retention.ms=+86400000,log.cleaner.min.cleanable.ratio=1.0")
 	source.Await("export", "log.retention.ms")
+	source.Fails("apply "+file(t, `schemas: [{subject: new, schema: '{"type": "fixed", "name": "a-b", "size": 1}'}]`), "invalid schema")
 	exported := source.Run("export")
 	fixture.Contains(t, exported, "unchecked: true", "subject: money version: 1")
 	fixture.Lacks(t, exported, "hunter2")
@@ -49,4 +52,17 @@ func TestAnEmptyClusterGetsTheSameExport(t *testing.T) {
 	// A run that is interrupted at an unchecked version leaves this behind.
 	target.Run("schemas --set-compatibility NONE --subject money")
 	fixture.Contains(t, target.Run("apply "+file(t, exported)), "money: inherited", "1 change made")
+}
+
+func TestUnevenReplicasSurviveAnExport(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 2)
+	const uneven = "replicaCounts: [1, 2, 1]"
+	c.Run("apply --wait 60 " + file(t, "topics: [{name: uneven, partitions: 3, "+uneven+"}]"))
+	exported := c.Await("export", uneven)
+	fixture.Lacks(t, exported, "replicationFactor:")
+	fixture.Contains(t, c.Run("apply --prune "+file(t, c.Run("export"))), noChanges)
+	fewer := file(t, "topics: [{name: uneven, partitions: 3, replicaCounts: [1, 1, 1]}]")
+	fixture.Contains(t, c.Output("apply "+fewer), noChanges, "only to a new topic")
+	c.Fails("apply "+file(t, "topics: [{name: short, partitions: 4, "+uneven+"}]"), "one number for each partition")
 }
