@@ -170,3 +170,11 @@ func ParseMark(name string) (int64, bool) {
 }
 
 func MarkName(offset int64) string { return MarkPrefix + OffsetName(offset, "") }
+
+// Files in a partition directory that Kafka ignores.
+const (
+	// CompactionFile records what compaction has removed from the log.
+	CompactionFile = ".barnabas_compaction"
+	// CopyFile marks a future log whose directory already has the partition's name.
+	CopyFile = ".barnabas_copy"
+)

@@ -61,6 +61,9 @@ func New(at *Directory, base, now int64) *Segment {
 
 func (s *Segment) Path() string { return s.File.path() }
 
+// FileName returns the name of the .log file in its directory.
+func (s *Segment) FileName() string { return layout.OffsetName(s.Base, layout.LogSuffix) }
+
 // Corrupt wraps cause in a CorruptionError, unless it is an I/O error.
 func (s *Segment) Corrupt(offset, pos int64, cause error) error {
 	if IsIOError(cause) {
