@@ -18,7 +18,7 @@ func (m *Manager) Abandon(tp wire.TopicPartition) error {
 	switch {
 	case m.closed.Load():
 		return ErrClosed
-	case known && l.dir().online(), slices.ContainsFunc(m.hidden, func(c *Log) bool { return c.tp == tp }):
+	case known && l.dir().Online(), slices.ContainsFunc(m.hidden, func(c *Log) bool { return c.tp == tp }):
 		return fmt.Errorf("%w: %s is in an online log directory", ErrExists, tp)
 	case !known:
 		return nil
@@ -41,7 +41,7 @@ func (m *Manager) inheritSuccessor(l, future *Log) error {
 	if !m.anyOffline() {
 		return nil
 	}
-	if _, err := l.dir().fs.Stat(filepath.Join(l.path(), successorFile)); err != nil {
+	if _, err := l.dir().FS().Stat(filepath.Join(l.path(), successorFile)); err != nil {
 		return nil
 	}
 	return m.markSuccessor(future)

@@ -23,7 +23,7 @@ func TestARebuiltLogThatMovedStillReplacesTheAbandonedOne(t *testing.T) {
 		if err := m.Abandon(tp0); !errors.Is(err, ErrExists) {
 			t.Fatalf("abandoning an online log: %v", err)
 		}
-		old.dir().fail(syscall.EIO)
+		old.dir().Fail(syscall.EIO)
 		<-time.After(time.Second) // virtual time
 		must(t, m.Abandon(tp0))
 		must(t, m.Prefer(tp0, "/b"))

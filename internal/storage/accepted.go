@@ -23,7 +23,7 @@ func (r *rewrite) lostOffsets() (lost int64) {
 			continue
 		}
 		for _, h := range d.Holes {
-			first, end := max(h.First, r.hole.First, l.start.Load()), min(h.End, r.hole.End)
+			first, end := max(h.First, r.hole.First, l.segments.Start()), min(h.End, r.hole.End)
 			if i := slices.IndexFunc(l.acceptedLoss, func(a wire.Loss) bool { return a.First < end && a.End > first }); i >= 0 && first < end {
 				lost += l.absentOffsets(max(first, l.acceptedLoss[i].First), min(end, l.acceptedLoss[i].End))
 			}
@@ -35,7 +35,7 @@ func (r *rewrite) lostOffsets() (lost int64) {
 // absentOffsets counts the offsets in [first, end) that no batch spans.
 func (l *Log) absentOffsets(first, end int64) int64 {
 	n := end - first
-	_ = l.eachBatch(*l.segments.Load(), first, func(_ *segment.Segment, sc *segment.Scanner) error { // readers report errors
+	_ = l.eachBatch(l.segments.All(), first, func(_ *segment.Segment, sc *segment.Scanner) error { // readers report errors
 		if sc.Header.BaseOffset() >= end {
 			return io.EOF
 		}

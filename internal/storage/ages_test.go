@@ -28,7 +28,7 @@ func TestSegmentsRollAtDifferentAges(t *testing.T) {
 	for age := time.Duration(0); len(logs) > 0; age = c.advance(step).Sub(began) {
 		var left []*Log
 		for _, l := range logs {
-			if appendPlain(t, l, 1, c.Now().UnixMilli(), "v"); len(*l.segments.Load()) == 1 {
+			if appendPlain(t, l, 1, c.Now().UnixMilli(), "v"); len(l.segments.All()) == 1 {
 				left = append(left, l)
 				continue
 			}

@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/storage/segment"
+	"barnabas/internal/storage/snapshot"
 )
 
 // Origin identifies the source of an append, which selects the producer state checks.
@@ -97,12 +98,12 @@ func (l *Log) Append(req AppendRequest) (AppendInfo, error) {
 }
 
 func (l *Log) appendLocked(req AppendRequest, sum segment.Summary, m producerstate.Marker) (AppendInfo, error) {
-	info := AppendInfo{MaxTimestamp: sum.MaxTs, LogAppendTime: req.LogAppendTime, LogStartOffset: l.start.Load()}
+	info := AppendInfo{MaxTimestamp: sum.MaxTs, LogAppendTime: req.LogAppendTime, LogStartOffset: l.segments.Start()}
 	if l.state.Load() != loaded {
 		return info, ErrClosed
 	}
-	if l.dir().full.Load() {
-		return info, fmt.Errorf("%w: %s", ErrDiskFull, l.dir().path)
+	if l.dir().space.Full() {
+		return info, fmt.Errorf("%w: %s", ErrDiskFull, l.dir().Path())
 	}
 	if sum.Producer {
 		b := record.Batch(req.Records)
@@ -121,7 +122,7 @@ func (l *Log) appendLocked(req AppendRequest, sum segment.Summary, m producersta
 			return info, err
 		}
 	}
-	base := l.tail.End.Load()
+	base := l.segments.End()
 	if req.EndOffset != nil && *req.EndOffset != base {
 		return info, wire.OffsetOutOfRange
 	}
@@ -178,14 +179,14 @@ func (l *Log) AppendFollower(set []byte) (AppendInfo, error) {
 }
 
 func (l *Log) appendFollowerLocked(set []byte, sum segment.Summary) (AppendInfo, error) {
-	info := AppendInfo{FirstOffset: sum.First, LastOffset: sum.Last, MaxTimestamp: sum.MaxTs, LogAppendTime: -1, LogStartOffset: l.start.Load()}
+	info := AppendInfo{FirstOffset: sum.First, LastOffset: sum.Last, MaxTimestamp: sum.MaxTs, LogAppendTime: -1, LogStartOffset: l.segments.Start()}
 	if l.state.Load() != loaded {
 		return info, ErrClosed
 	}
-	if l.dir().full.Load() {
-		return info, fmt.Errorf("%w: %s", ErrDiskFull, l.dir().path)
+	if l.dir().space.Full() {
+		return info, fmt.Errorf("%w: %s", ErrDiskFull, l.dir().Path())
 	}
-	if end := l.tail.End.Load(); sum.First < end {
+	if end := l.segments.End(); sum.First < end {
 		return info, fmt.Errorf("%w: first offset is %d, log end offset is %d", ErrUnexpectedOffset, sum.First, end)
 	}
 	if l.leavesGap(sum) && !sum.OverGap && !l.copying {
@@ -220,12 +221,12 @@ func (l *Log) appendFollowerLocked(set []byte, sum segment.Summary) (AppendInfo,
 
 // leavesGap reports whether a follower's set skips offsets.
 func (l *Log) leavesGap(sum segment.Summary) bool {
-	return sum.Gaps || (!sum.Old && sum.First > l.tail.End.Load())
+	return sum.Gaps || (!sum.Old && sum.First > l.segments.End())
 }
 
 // writeLocked appends the set to the active segment and publishes it.
 func (l *Log) writeLocked(set []byte, sum segment.Summary) error {
-	seg := l.active()
+	seg := l.segments.Active()
 	ref := seg.File.Cached()
 	if ref == nil {
 		var err error
@@ -256,16 +257,7 @@ func (l *Log) writeLocked(set []byte, sum segment.Summary) error {
 	}
 	seg.Size.Store(pos + int64(len(set)))
 
-	l.tail.Begin()
-	at = pos
-	for s := record.Split(set); s.Next(); {
-		b := s.Batch()
-		l.tail.Put(b.BaseOffset(), b.LastOffset(), at)
-		at += int64(len(b))
-	}
-	l.tail.Size.Store(pos + int64(len(set)))
-	l.tail.End.Store(sum.Last + 1)
-	l.tail.Done()
+	l.segments.Append(set, pos, sum.Last+1)
 	l.grewLocked(seg, pos+int64(len(set)))
 	return nil
 }
@@ -309,10 +301,7 @@ func (l *Log) openActiveLocked(seg *segment.Segment) (*FileRef, error) {
 	if seg.Size.Load() == 0 {
 		flag |= os.O_CREATE
 	}
-	ref, err := seg.File.AcquireFlag(flag)
-	if err == nil && flag&os.O_CREATE != 0 {
-		l.entriesUnsynced.Store(true) // only after the create, or an fsync could miss the file
-	}
+	ref, err := l.files().OpenSegment(seg, flag)
 	l.mu.Lock()
 	l.mu.busy = false
 	l.mu.idle.Broadcast()
@@ -323,7 +312,7 @@ func (l *Log) openActiveLocked(seg *segment.Segment) (*FileRef, error) {
 // or descriptors is transient; a failed or read-only disk goes offline.
 func (l *Log) openFailed(err error) error {
 	if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) {
-		l.dir().fail(err)
+		l.dir().Fail(err)
 	} else {
 		l.dir().logFailure(cannotWrite, l.tp, err)
 	}
@@ -338,7 +327,7 @@ func (l *Log) undoWriteLocked(ref *FileRef, seg *segment.Segment, pos int64, cau
 	err := fmt.Errorf("append to %s: %w", seg.Path(), cause)
 	if terr := ref.File.Truncate(pos); terr != nil {
 		err = errors.Join(err, terr)
-		l.dir().fail(err)
+		l.dir().Fail(err)
 		return err
 	}
 	seg.ReservedTo.Store(0)
@@ -349,7 +338,7 @@ func (l *Log) undoWriteLocked(ref *FileRef, seg *segment.Segment, pos int64, cau
 func (l *Log) applyLocked(b record.Batch, m producerstate.Marker) {
 	done, ok := l.mu.producers.Apply(b, m)
 	if ok && done.Aborted {
-		l.active().Txns.Add(done.Txn)
+		l.segments.Active().Txns.Add(done.Txn)
 	}
 	if ok || b.Transactional() || l.unstable.Load() >= 0 {
 		l.unstable.Store(l.mu.producers.FirstUnstable(l.hw.Load()))
@@ -400,7 +389,7 @@ func (l *Log) syncWithin(ms, since int64) {
 // (Kafka's LogSegment.shouldRoll).
 func (l *Log) rollIfNeededLocked(size int, sum segment.Summary) error {
 	c := l.config.Load()
-	seg := l.active()
+	seg := l.segments.Active()
 	now := l.dir().now().UnixMilli()
 	l.unsynced.Add(int64(size))
 	if !l.shouldRollLocked(seg, c, int64(size), sum, now) {
@@ -410,10 +399,10 @@ func (l *Log) rollIfNeededLocked(size int, sum segment.Summary) error {
 	if sum.Old { // a compressed message has the offset of its last record (UnifiedLog.maybeRoll)
 		first = sum.Last - math.MaxInt32
 	}
-	if first > l.tail.End.Load() && !sum.OverGap && !l.copying {
+	if first > l.segments.End() && !sum.OverGap && !l.copying {
 		return errOverGap
 	}
-	return l.rollLocked(max(first, l.tail.End.Load()), now)
+	return l.rollLocked(max(first, l.segments.End()), now)
 }
 
 func (l *Log) shouldRollLocked(seg *segment.Segment, c *config.Topic, size int64, sum segment.Summary, now int64) bool {
@@ -441,7 +430,7 @@ func (l *Log) shouldRollLocked(seg *segment.Segment, c *config.Topic, size int64
 // restart: if the next write fails, no later one can fall below its segment's base.
 // The file is created with mu released and busy blocking appends.
 func (l *Log) rollLocked(base, now int64) error {
-	if base <= l.active().Base {
+	if base <= l.segments.Active().Base {
 		return fmt.Errorf("%w: offset range overflows a segment", ErrInvalidBatch)
 	}
 	l.mu.busy = true
@@ -457,14 +446,13 @@ func (l *Log) rollLocked(base, now int64) error {
 	if err != nil {
 		return err
 	}
-	old := l.active()
+	old := l.segments.Active()
 	l.timeEntryLocked(old)
 	old.KnownMax.Store(true)
 	old.Active.Store(false)
-	l.mu.snapshots = append(l.mu.snapshots, pendingSnapshot{base, l.mu.producers.Encode()})
+	l.mu.snapshots = append(l.mu.snapshots, snapshot.Take(l.mu.producers, base))
 	l.mu.jitter = jitter(l.config.Load())
-	l.publish(append(*l.segments.Load(), next))
-	l.tail.Reset(base, 0, base)
+	l.segments.Roll(next)
 	l.manifestChanged()
 	return nil
 }
@@ -489,23 +477,22 @@ func jitter(c *config.Topic) int64 {
 // createSegment creates an empty segment and its file.
 func (l *Log) createSegment(base, now int64) (*segment.Segment, error) {
 	seg := l.emptySegment(base, now)
-	ref, err := seg.File.AcquireFlag(os.O_RDWR | os.O_CREATE | os.O_TRUNC)
+	ref, err := l.files().OpenSegment(seg, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		err = fmt.Errorf("new segment: %w", err)
 		if errors.Is(err, fs.ErrNotExist) && l.directoryRemoved() { // as in Kafka; retries would fail until the next scrub
-			l.dir().fail(err)
+			l.dir().Fail(err)
 		}
 		return nil, l.openFailed(err)
 	}
 	ref.Release()
-	l.entriesUnsynced.Store(true)
 	return seg, nil
 }
 
 // emptySegment returns a segment whose file is created with its first record: most
 // partitions of a large cluster are idle.
 func (l *Log) emptySegment(base, now int64) *segment.Segment {
-	seg := segment.New(&l.home.Load().Directory, base, now)
+	seg := l.files().NewSegment(base, now)
 	seg.Offsets.Fresh()
 	seg.Times.Fresh()
 	seg.Txns.Reset()
@@ -513,7 +500,3 @@ func (l *Log) emptySegment(base, now int64) *segment.Segment {
 	seg.Active.Store(true)
 	return seg
 }
-
-// publish replaces the list of segments that readers see. A roll appends to it in place, so no
-// earlier list may reach into its spare capacity.
-func (l *Log) publish(segs []*segment.Segment) { l.segments.Store(&segs) }

@@ -27,7 +27,7 @@ func (l *Log) FollowerWait(set []byte) Wait {
 		return WaitForFile
 	case state != loaded || err != nil: // the append fails at once
 		return NoWait
-	case l.idUnsynced.Load():
+	case l.topicID.Unsynced():
 		return WaitForTopicID
 	}
 	c := l.config.Load()
@@ -42,7 +42,7 @@ func (l *Log) FollowerWait(set []byte) Wait {
 	if l.mu.busy || l.leavesGap(sum) {
 		return WaitForFsync
 	}
-	active := l.active()
+	active := l.segments.Active()
 	if l.shouldRollLocked(active, c, int64(len(set)), sum, l.dir().now().UnixMilli()) {
 		if l.rollNeedsSync() {
 			return WaitForFsync

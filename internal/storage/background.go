@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"barnabas/internal/storage/disk"
 	"barnabas/internal/storage/segment"
 )
 
@@ -12,7 +13,7 @@ import (
 func (m *Manager) Tick(now time.Time) {
 	m.tick(now)
 	m.cleanup(now)
-	m.retainUnconfirmed(now)
+	m.retainWithStaleConfig(now)
 	for _, d := range m.dirs {
 		d.writeBack()
 		d.work(&m.o)
@@ -36,20 +37,20 @@ func due(at *time.Time, now time.Time, every time.Duration) bool {
 func (m *Manager) tick(now time.Time) {
 	b := m.config.Load()
 	for _, d := range m.dirs {
-		if d.online() {
+		if d.Online() {
 			d.probeSpace()
 			d.checkSpace()
 			d.recheck.Refill(now, b.Int64("log.scrub.bytes.per.second"))
-			if tight := d.tight.Load(); !tight {
+			if tight := d.space.Tight(); !tight {
 				d.released = false
 			} else if !d.released {
 				d.released = true
 				if err := d.releaseReserved(); err != nil {
-					d.fail(err)
+					d.Fail(err)
 					continue
 				}
 			}
-			if !d.exhausted.Load() {
+			if !d.space.Exhausted() {
 				d.flushTouched(now.UnixMilli())
 				d.saveSynced()
 			}
@@ -57,7 +58,7 @@ func (m *Manager) tick(now time.Time) {
 	}
 	each := func(refresh func(*logDir) error) {
 		for _, d := range m.dirs {
-			if d.online() && !d.exhausted.Load() { // otherwise retried at the next interval
+			if d.Online() && !d.space.Exhausted() { // otherwise retried at the next interval
 				_ = refresh(d) // after a failure the directory is offline or full
 			}
 		}
@@ -111,21 +112,16 @@ func (d *logDir) logsChanged() {
 // touch schedules the log for the next tick.
 func (l *Log) touch() {
 	d := l.dir()
-	if d.changes.Add(1); l.touchedIn.Swap(d) == d {
-		return
+	d.changes.Add(1)
+	previous := l.touchedIn.Swap(d)
+	if previous != d {
+		d.touched.Add(l)
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.mu.touched = append(d.mu.touched, l)
 }
 
 // flushTouched saves the leader epochs of touched logs, and notes when their records are due for an fsync.
 func (d *logDir) flushTouched(now int64) {
-	d.mu.Lock()
-	touched := d.mu.touched
-	d.mu.touched = make([]*Log, 0, len(touched))
-	d.mu.Unlock()
-	for _, l := range touched {
+	for _, l := range d.touched.TakeAndReserve() {
 		l.touchedIn.CompareAndSwap(d, nil)
 		state := l.state.Load()
 		if l.dir() != d || state == unloaded { // it has moved, or is still loading
@@ -176,22 +172,19 @@ func (d *logDir) flushDue(now int64) {
 			d.enqueueSoon(l)
 		}
 	}
-	if len(quietDue) > 0 && len(quietDue)+len(quiet) > fewLogs { // the sync covers the others too
+	if len(quietDue) > 0 && len(quietDue)+len(quiet) > disk.FewLogs { // the sync covers the others too
 		quietDue, quiet = append(quietDue, quiet...), nil
 	}
 	for _, l := range quiet {
 		l.touch()
 	}
 	if len(quietDue) > 0 {
-		d.mu.Lock()
-		d.mu.quiet = append(d.mu.quiet, quietDue...)
-		d.mu.Unlock()
-		signal(d.quiet)
+		d.quiet.Add(quietDue...)
 	}
 }
 
 func (l *Log) saveEpochsSoon() error {
-	if data, _ := l.epochs.Unsaved(false, l.tail.End.Load()); data == nil {
+	if data, _ := l.epochs.Unsaved(false, l.segments.End()); data == nil {
 		return nil
 	}
 	l.maintenance.Lock()
@@ -206,7 +199,7 @@ func (l *Log) saveEpochsSoon() error {
 // be slow, so nothing that others wait for runs on the same goroutine.
 func (m *Manager) cleanup(now time.Time) {
 	for _, d := range m.dirs {
-		if d.online() {
+		if d.Online() {
 			d.removeDue(now)
 			d.hashQueued()
 		}
@@ -216,11 +209,11 @@ func (m *Manager) cleanup(now time.Time) {
 		return
 	}
 	for _, d := range m.dirs {
-		if d.online() && (d.low.Load() || d.policy.TrustsClock(now)) {
-			d.setAside.Expire(d.fs, d.events, now, m.config.Load().Int64("log.set.aside.retention.ms"))
+		if d.Online() && (d.space.Low() || d.policy.TrustsClock(now)) {
+			d.setAside.Expire(d.FS(), d.events, now, m.config.Load().Int64("log.set.aside.retention.ms"))
 		}
 	}
-	m.retain(now, (*logDir).online)
+	m.retain(now, (*logDir).Online)
 }
 
 // retain applies retention to the logs of the matching directories.
@@ -233,7 +226,7 @@ func (m *Manager) retain(now time.Time, match func(*logDir) bool) {
 			continue
 		}
 		l.AskForSkipped() // a follower does not learn otherwise that another replica has them again
-		start := l.start.Load()
+		start := l.segments.Start()
 		err := l.retain(now.UnixMilli())
 		if errors.Is(err, segment.ErrStale) {
 			m.recheckRemoved(l)
@@ -242,7 +235,7 @@ func (m *Manager) retain(now time.Time, match func(*logDir) bool) {
 		if err != nil {
 			m.o.Logger.Error("retention failed", "partition", l.tp.String(), "err", err)
 		}
-		if l.start.Load() > start && m.o.OnStartMoved != nil {
+		if l.segments.Start() > start && m.o.OnStartMoved != nil {
 			m.o.OnStartMoved(l.tp)
 		}
 	}

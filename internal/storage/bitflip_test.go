@@ -205,7 +205,7 @@ func TestAnIndexThatIsRemovedWhileInUseIsRebuilt(t *testing.T) {
 		r.restart(func() {})
 		want := contents(t, r.l)
 		remove(t, r.fs, filepath.Join(part, layout.OffsetName(0, layout.IndexSuffix)))
-		(*r.l.segments.Load())[0].Offsets.File.Drop()
+		r.l.segments.First().Offsets.File.Drop()
 		if got := contents(t, r.l); got != want {
 			t.Errorf("the log has %s, want %s", got, want)
 		}

@@ -115,7 +115,7 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 		return false
 	}
 	l, err := job.log, errAborted
-	if (k.m.mayUseUnconfirmed(l.dir(), now) || k.m.confirmConfig()) && l.config.Load() == job.config && job.config.Compact {
+	if (k.m.mayUseStaleConfig(l.dir(), now) || k.m.confirmConfig()) && l.config.Load() == job.config && job.config.Compact {
 		err = run.clean(job, now.UnixMilli())
 		l.inspectAfter(err, -1)
 	}
@@ -180,7 +180,7 @@ func (k *cleaner) choose(now time.Time) (job cleaning, ok bool) {
 func (k *cleaner) dirtiest(now time.Time) (best cleaning, found bool) {
 	var maxDirty float64
 	for _, l := range k.m.Logs() {
-		if !l.config.Load().Compact || !l.dir().online() || l.dir().scarce.Load() || l.move.Load() != nil {
+		if !l.config.Load().Compact || !l.dir().Online() || l.dir().space.Scarce() || l.move.Load() != nil {
 			continue
 		}
 		if k.skips(l, now) || k.m.o.Orphaned(l) {
@@ -216,7 +216,7 @@ func (l *Log) mayBeCleaned() bool {
 	if l.state.Load() != unloaded {
 		return true
 	}
-	entries, err := l.dir().fs.ReadDir(l.path())
+	entries, err := l.files().List()
 	if err != nil {
 		return true // loading reports the error
 	}
@@ -252,10 +252,10 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 	}
 	c := l.config.Load()
 	job := cleaning{log: l, config: c, changes: l.changes.Load()}
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	job.segments, job.next = segs[:len(segs)-1], segs[len(segs)-1].Base
 	job.firstDirty = l.cleaned.Load()
-	if start := l.start.Load(); job.firstDirty < start || job.firstDirty > l.tail.End.Load() {
+	if start := l.segments.Start(); job.firstDirty < start || job.firstDirty > l.segments.End() {
 		job.firstDirty = start
 	}
 	job.limit = job.next
@@ -265,7 +265,7 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 	dirty := job.segments[min(max(segment.Floor(job.segments, job.firstDirty), 0), len(job.segments)):]
 	if c.MinCompactionLagMs > 0 {
 		for _, s := range dirty {
-			if largest, err := s.Largest(l.dir().fs); err != nil || largest > now-c.MinCompactionLagMs {
+			if largest, err := s.Largest(l.dir().FS()); err != nil || largest > now-c.MinCompactionLagMs {
 				job.limit, job.stale = min(job.limit, s.Base), err == segment.ErrStale
 				break
 			}

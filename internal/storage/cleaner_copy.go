@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -32,9 +31,9 @@ func (r *cleanerRun) copyGroup(group []*segment.Segment) (*segment.Segment, erro
 	l := r.job.log
 	base := group[0].Base
 	name := func(suffix string) string {
-		return filepath.Join(l.path(), layout.OffsetName(base, suffix)+layout.CleanedSuffix)
+		return layout.OffsetName(base, suffix) + layout.CleanedSuffix
 	}
-	file, err := l.dir().fs.OpenFile(name(layout.LogSuffix), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	file, err := l.files().BeforeSync().OpenFile(name(layout.LogSuffix), os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +48,7 @@ func (r *cleanerRun) copyGroup(group []*segment.Segment) (*segment.Segment, erro
 	if err := r.write(c); err != nil {
 		return nil, err
 	}
-	if err := l.dir().syncFile(file); err != nil {
+	if err := l.dir().SyncFile(file); err != nil {
 		return nil, err
 	}
 	c.index.Finish(base)
@@ -59,14 +58,14 @@ func (r *cleanerRun) copyGroup(group []*segment.Segment) (*segment.Segment, erro
 		if suffix == layout.TxnIndexSuffix && len(data) == 0 {
 			continue
 		}
-		if err := l.dir().writeSynced(name(suffix), data); err != nil {
+		if err := l.files().BeforeSync().WriteSynced(name(suffix), data); err != nil {
 			return nil, err
 		}
 	}
-	if err := l.dir().keepModTime(name(layout.LogSuffix), c.modified); err != nil {
+	if err := l.dir().keepModTime(l.files().Join(name(layout.LogSuffix)), c.modified); err != nil {
 		return nil, err
 	}
-	s := segment.New(&l.home.Load().Directory, base, l.dir().now().UnixMilli())
+	s := l.files().NewSegment(base, l.dir().now().UnixMilli())
 	s.Size.Store(c.size)
 	s.Spans.Set(c.spans)
 	s.MaxTimestamp.Store(c.index.MaxTs)
@@ -75,34 +74,16 @@ func (r *cleanerRun) copyGroup(group []*segment.Segment) (*segment.Segment, erro
 	s.KnownMax.Store(true)
 	s.Txns.Reset()
 	s.Txns.SetSaved(slices.Clone(r.txns.Retained))
-	err = l.dir().fs.SyncDir(l.path())
+	err = l.files().TrySync()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, segment.ErrStale // the partition was deleted
 	}
-	return s, l.dir().synced(err)
-}
-
-func (d *logDir) writeSynced(name string, data []byte) error {
-	return d.writeWith(d.syncFile, name, data)
-}
-
-func (d *logDir) writeWith(fsync func(vfs.File) error, name string, data []byte) error {
-	f, err := d.fs.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	if len(data) > 0 {
-		_, err = f.WriteAt(data, 0)
-	}
-	if err == nil {
-		err = fsync(f)
-	}
-	return errors.Join(err, f.Close())
+	return s, l.dir().FailOn(err)
 }
 
 func (r *cleanerRun) copySegment(c *copying, s *segment.Segment) error {
 	l := r.job.log
-	info, err := l.dir().fs.Stat(s.Path())
+	info, err := l.dir().FS().Stat(s.Path())
 	if err != nil {
 		return segment.Stale(err)
 	}
@@ -156,7 +137,7 @@ func (r *cleanerRun) write(c *copying) error {
 		at += int64(len(b))
 	}
 	if whole := at &^ (writebackStep - 1); whole > c.size { // or the final fsync would be one burst
-		if err := r.job.log.dir().synced(c.file.StartWriteback(whole)); err != nil {
+		if err := r.job.log.dir().FailOn(c.file.StartWriteback(whole)); err != nil {
 			return err
 		}
 	}
@@ -176,7 +157,7 @@ func (r *cleanerRun) install(group []*segment.Segment, made *segment.Segment) er
 	if err := r.aborted(); err != nil {
 		return err
 	}
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	at := segment.Floor(segs, group[0].Base)
 	if at < 0 || at+len(group) >= len(segs) || !slices.Equal(segs[at:at+len(group)], group) {
 		return errAborted // retention deleted them first
@@ -187,7 +168,7 @@ func (r *cleanerRun) install(group []*segment.Segment, made *segment.Segment) er
 // replaceSegments swaps a segment in for n from an index on. The manifest lists both versions
 // meanwhile, which is the job of list. The caller holds maintenance.
 func (l *Log) replaceSegments(at, n int, made *segment.Segment, list func(*manifest.Segment) error) error {
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	end := segs[at+n].Base
 	if err := l.checkpointThrough(end); err != nil {
 		return err
@@ -195,54 +176,19 @@ func (l *Log) replaceSegments(at, n int, made *segment.Segment, list func(*manif
 	if err := list(new(made.Describe(end, nil))); err != nil {
 		return err
 	}
-	if err := l.swapIn(segs[at:at+n], made); err != nil {
-		l.dir().fail(err)
+	deleted, err := l.files().SwapIn(made.Base, segs[at:at+n])
+	if err != nil {
+		l.dir().Fail(err)
 		return err
 	}
-	if j := l.listing.journal; j != nil {
-		j.swapped = j.Manifest.Replacement != nil
-	}
+	l.dir().removeLater(deleted, l.config.Load().FileDeleteDelayMs)
+	l.listing().Swapped()
 	for _, merged := range segs[at+1 : at+n] {
-		l.looseSnapshots = append(l.looseSnapshots, merged.Base)
+		l.snapshots().SegmentMerged(merged.Base)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	segs = *l.segments.Load() // a roll may have added segments
-	l.publish(slices.Concat(segs[:at], []*segment.Segment{made}, segs[at+n:]))
-	l.manifestDue.Store(true)
+	l.segments.Replace(at, n, made)
+	l.listing().SetDue(true)
 	return nil
-}
-
-// swapIn performs the renames described at the cleaner type.
-func (l *Log) swapIn(group []*segment.Segment, made *segment.Segment) error {
-	base := filepath.Join(l.path(), layout.OffsetName(made.Base, ""))
-	// The offset index is first (see finishTxnIndexSwap) and the log last.
-	kinds := []string{layout.IndexSuffix, layout.TxnIndexSuffix, layout.TimeIndexSuffix, layout.LogSuffix}
-	rename := func(from, to string) error {
-		for _, kind := range kinds {
-			err := l.dir().fs.Rename(base+kind+from, base+kind+to)
-			if err != nil && !(kind == layout.TxnIndexSuffix && errors.Is(err, fs.ErrNotExist)) {
-				return err
-			}
-		}
-		return nil
-	}
-	if err := rename(layout.CleanedSuffix, layout.SwapSuffix); err != nil {
-		return err
-	}
-	if err := l.dir().fs.SyncDir(l.path()); err != nil {
-		return err
-	}
-	for _, s := range group {
-		s.Close()
-	}
-	names, err := markAll(l.dir().fs, group)
-	if err != nil {
-		return err
-	}
-	if err := rename(layout.SwapSuffix, ""); err != nil {
-		return err
-	}
-	l.dir().removeLater(names, l.config.Load().FileDeleteDelayMs)
-	return l.dir().fs.SyncDir(l.path())
 }

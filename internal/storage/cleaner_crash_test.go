@@ -14,12 +14,12 @@ import (
 func crashAt(t *testing.T, m *Manager, l *Log, mem *vfs.Mem, c *clock, how vfs.Crash, file string) (*Manager, *Log, *vfs.Mem) {
 	t.Helper()
 	var clone *vfs.Mem
-	l.dir().fs = vfs.NewFaulty(mem, func(op vfs.Op, name string, _ int) error {
+	replaceFS(t, l.dir(), vfs.NewFaulty(mem, func(op vfs.Op, name string, _ int) error {
 		if clone == nil && file != "" && op == vfs.OpRename && strings.HasSuffix(name, file) {
 			clone = mem.CrashClone(how, nil)
 		}
 		return nil
-	})
+	}))
 	cleanAll(t, m)
 	if clone == nil {
 		clone = mem.CrashClone(how, nil)

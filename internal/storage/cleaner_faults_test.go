@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/space"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -80,7 +81,7 @@ func TestTheCleanerLeavesTheLastSpaceOfADisk(t *testing.T) {
 		keyed(t, l, record.BatchOptions{}, c.Now().UnixMilli(), "a", value)
 		roll(t, l)
 	}
-	keep := keepFree(1 << 40)
+	keep := space.Reserve(1 << 40)
 	d.free.Store(keep/2 - 1)
 	m.Tick(c.Now())
 	run := newCleanerRun(m.cleaner)
@@ -322,7 +323,7 @@ func TestAReaderOutlivesManyRoundsOfTheCleaner(t *testing.T) {
 		func() error { s, err := l.Read(1, 1000, 2, true); s.Release(); return err },
 		func() error { _, _, err := l.OffsetForTimestamp(c.Now().UnixMilli()); return err },
 	} {
-		for _, s := range *l.segments.Load() {
+		for _, s := range l.segments.All() {
 			s.File.Drop()
 		}
 		rounds, busy = 0, false

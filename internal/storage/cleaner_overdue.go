@@ -24,13 +24,13 @@ const (
 func (m *Manager) CompactionDelay(l *Log, now time.Time) CompactionDelay {
 	c, b := l.config.Load(), m.config.Load()
 	bounded := c.Compact && c.MaxCompactionLagMs < math.MaxInt64/2
-	if !bounded || l.state.Load() != loaded || !l.dir().online() {
+	if !bounded || l.state.Load() != loaded || !l.dir().Online() {
 		return NotDelayed
 	}
 	// The cleaner looks only this often, so a shorter delay is how it normally works.
 	lag := c.MaxCompactionLagMs + min(b.Int64("log.cleaner.backoff.ms"), math.MaxInt64/2)
-	segments := *l.segments.Load()
-	oldest := max(segment.Floor(segments, max(l.cleaned.Load(), l.start.Load())), 0)
+	segments := l.segments.All()
+	oldest := max(segment.Floor(segments, max(l.cleaned.Load(), l.segments.Start())), 0)
 	switch {
 	case !segments[oldest].Overdue(lag, now.UnixMilli()):
 		return NotDelayed

@@ -1,19 +1,14 @@
 package storage
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
-	"io/fs"
 	"math"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/compact"
-	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/manifest"
 	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/storage/segment"
@@ -118,7 +113,7 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 			if r.aborted() != nil { // err is only a consequence
 				err = errAborted
 			}
-			return errors.Join(err, l.dropCleaned())
+			return errors.Join(err, l.files().DropCleaned())
 		}
 		for _, s := range group {
 			before += s.Size.Load()
@@ -156,7 +151,7 @@ func (r *cleanerRun) done(end int64) error {
 	before := l.cleaned.Load()
 	l.cleaned.Store(end)
 	if l.move.Load() != nil || l.changes.Load() != r.job.changes { // the segments that replace these may be dirty
-		l.cleaned.Store(min(before, l.tail.End.Load()))
+		l.cleaned.Store(min(before, l.segments.End()))
 	}
 	if r.job.expiry || r.deferred {
 		l.expiryDue.Store(r.deferred)
@@ -179,7 +174,7 @@ func (r *cleanerRun) aborted() error {
 	default:
 	}
 	l := r.job.log
-	if l.state.Load() != loaded || l.changes.Load() != r.job.changes || l.move.Load() != nil || !l.dir().online() || l.dir().scarce.Load() {
+	if l.state.Load() != loaded || l.changes.Load() != r.job.changes || l.move.Load() != nil || !l.dir().Online() || l.dir().space.Scarce() {
 		return errAborted
 	}
 	return nil
@@ -322,7 +317,7 @@ func (r *cleanerRun) throttle(n int64) error {
 func (r *cleanerRun) legacyHorizon() int64 {
 	segs := r.job.segments
 	for _, s := range slices.Backward(segs[:segment.Floor(segs, r.job.firstDirty-1)+1]) {
-		if info, err := r.job.log.dir().fs.Stat(s.Path()); err == nil {
+		if info, err := r.job.log.dir().FS().Stat(s.Path()); err == nil {
 			return info.ModTime().UnixMilli() - r.deleteMs
 		}
 	}
@@ -371,28 +366,9 @@ func (r *cleanerRun) endOf(s *segment.Segment) int64 {
 	return r.job.next
 }
 
-// dropCleaned removes the output of an unfinished pass.
-func (l *Log) dropCleaned() error {
-	entries, err := l.dir().fs.ReadDir(l.path())
-	if err != nil {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil // the partition was deleted
-		}
-		return err
-	}
-	for _, e := range entries {
-		if bytes.HasSuffix([]byte(e.Name()), []byte(layout.CleanedSuffix)) {
-			if err := l.dir().fs.Remove(filepath.Join(l.path(), e.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return fmt.Errorf("remove incomplete compaction output: %w", err)
-			}
-		}
-	}
-	return nil
-}
-
 // allAborts returns the entries of all transaction indexes.
 func (l *Log) allAborts() (all []txnindex.Entry, err error) {
-	for _, s := range *l.segments.Load() {
+	for _, s := range l.segments.All() {
 		if err := l.loadTxns(s); err != nil {
 			return nil, err
 		}

@@ -24,7 +24,7 @@ func (m *Manager) CleanerStats() (CleanerStats, bool) {
 	defer k.mu.Unlock()
 	s := CleanerStats{SinceLastRun: m.o.Now().Sub(k.mu.lastRun), MaxDirtyPercent: int(100 * k.mu.maxDirty)}
 	for _, d := range m.dirs {
-		u := Uncleanable{Dir: d.path}
+		u := Uncleanable{Dir: d.Path()}
 		for l := range k.mu.uncleanable {
 			if l.dir() == d {
 				u.Partitions++
@@ -38,7 +38,7 @@ func (m *Manager) CleanerStats() (CleanerStats, bool) {
 
 // dirtyBytes is the size of a loaded log's inactive segments that await compaction.
 func (l *Log) dirtyBytes() (n int64) {
-	segments := *l.segments.Load()
+	segments := l.segments.All()
 	for i := 1; i < len(segments); i++ {
 		if segments[i].Base > l.cleaned.Load() {
 			n += segments[i-1].Size.Load()

@@ -85,7 +85,7 @@ func cleanAll(t testing.TB, m *Manager) {
 func roll(t testing.TB, l *Log) {
 	t.Helper()
 	l.lockIdle()
-	err := l.rollLocked(l.tail.End.Load(), l.dir().now().UnixMilli())
+	err := l.rollLocked(l.segments.End(), l.dir().now().UnixMilli())
 	l.mu.Unlock()
 	must(t, err)
 }
@@ -111,7 +111,7 @@ func TestCompactionKeepsTheLastRecordOfEachKey(t *testing.T) {
 		if got := contents(t, l); got != want {
 			t.Fatal(got)
 		}
-		if n := len(*l.segments.Load()); n != 2 {
+		if n := len(l.segments.All()); n != 2 {
 			t.Fatal("small segments are not put together:", n)
 		}
 		c.advance(25 * time.Hour)
@@ -254,7 +254,7 @@ func TestCompactionSurvivesCrashesAtEachStep(t *testing.T) {
 			must(t, m.Checkpoint())
 			before := contents(t, l)
 			steps := &stepping{FS: mem, stopAt: stopAt, crash: func() *vfs.Mem { return mem.CrashClone(how, rng) }}
-			l.dir().fs = steps
+			replaceFS(t, l.dir(), steps)
 			cleanAll(t, m)
 			after := contents(t, l)
 			clone := steps.clone
@@ -336,7 +336,7 @@ func TestMaxCompactionLagRollsTheActiveSegment(t *testing.T) {
 		for range 3 { // within the lag nothing is rolled
 			keyed(t, l, record.BatchOptions{}, c.Now().UnixMilli(), "a", "again")
 		}
-		if n := len(*l.segments.Load()); policy == "compact" && n > 4 {
+		if n := len(l.segments.All()); policy == "compact" && n > 4 {
 			t.Error(n, "segments")
 		}
 		must(t, m.Close())

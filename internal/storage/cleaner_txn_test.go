@@ -91,7 +91,7 @@ func compactTransactions(t *testing.T, n uint64) bool {
 		pid := rng.IntN(producers)
 		switch rng.IntN(10) {
 		case 0:
-			if l.active().Size.Load() > 0 {
+			if l.segments.Active().Size.Load() > 0 {
 				roll(t, l)
 			}
 		case 1, 2:

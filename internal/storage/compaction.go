@@ -2,7 +2,6 @@ package storage
 
 import (
 	"fmt"
-	"path/filepath"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
@@ -10,13 +9,12 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// compactionFile holds a log's wire.Compaction, once that is not zero. Cleaned is stored
+// compactionFormat is that of layout.CompactionFile.
+//
+// The file holds a log's wire.Compaction, once that is not zero. Cleaned is stored
 // only as inherited from a leader; the log's own is in cleaner-offset-checkpoint. Older
 // releases maintain this file too, so the manifest has only a copy.
-const (
-	compactionFile   = ".barnabas_compaction"
-	compactionFormat = "version: 0\nexpired: %d\ncleaned: %d\n"
-)
+const compactionFormat = "version: 0\nexpired: %d\ncleaned: %d\n"
 
 // Compaction returns what compaction has removed from the log. While a follower
 // catches up, both offsets can be beyond its end.
@@ -37,7 +35,7 @@ func (l *Log) CompactionForPeer(leading bool) wire.Compaction {
 		c := l.Compaction()
 		limited := c
 		if leading {
-			limitCompaction(&limited, l.tail.End.Load())
+			limitCompaction(&limited, l.segments.End())
 		}
 		if limited == c || c == l.Compaction() { // otherwise an append may have moved the end
 			return limited
@@ -48,10 +46,10 @@ func (l *Log) CompactionForPeer(leading bool) wire.Compaction {
 // OwnCompaction precedes a leader's append. It drops what the log has inherited for offsets
 // that it never copied, as before an unclean election.
 func (l *Log) OwnCompaction() error {
-	if c := l.compaction.Load(); c == nil || max(c.Expired, c.Cleaned) <= l.tail.End.Load() {
+	if c := l.compaction.Load(); c == nil || max(c.Expired, c.Cleaned) <= l.segments.End() {
 		return nil
 	}
-	return l.updateCompaction(func(c *wire.Compaction) { limitCompaction(c, l.tail.End.Load()) })
+	return l.updateCompaction(func(c *wire.Compaction) { limitCompaction(c, l.segments.End()) })
 }
 
 func limitCompaction(c *wire.Compaction, end int64) {
@@ -69,11 +67,11 @@ func (l *Log) storedCompaction() wire.Compaction {
 // the given state (invariant 21).
 func (l *Log) InheritCompaction(leader wire.Compaction) error {
 	return l.updateCompaction(func(c *wire.Compaction) {
-		end := l.tail.End.Load()
+		end := l.segments.End()
 		if end < leader.Expired {
 			c.Expired = max(c.Expired, leader.Expired)
 		}
-		if end == l.start.Load() {
+		if end == l.segments.Start() {
 			c.Cleaned = leader.Cleaned
 		} else if end < c.Cleaned {
 			c.Cleaned = min(c.Cleaned, leader.Cleaned)
@@ -102,20 +100,20 @@ func (l *Log) saveCompaction(c wire.Compaction) error {
 
 func (l *Log) writeCompaction(c wire.Compaction) error {
 	d := l.dir()
-	if d.exhausted.Load() {
-		return fmt.Errorf("%w: %s", ErrDiskFull, d.path)
+	if d.space.Exhausted() {
+		return fmt.Errorf("%w: %s", ErrDiskFull, d.Path())
 	}
 	data := vfs.AppendChecksum(fmt.Appendf(nil, compactionFormat, c.Expired, c.Cleaned))
-	if err := vfs.WriteFileAtomic(d.fs, filepath.Join(l.path(), compactionFile), data, 0o644, true); err != nil {
+	if err := l.files().WriteDurably(layout.CompactionFile, data); err != nil {
 		d.failUnlessFull(err)
 		return err
 	}
 	l.compaction.Store(&c)
-	l.manifestDue.Store(true)
+	l.listing().SetDue(true)
 	return nil
 }
 
-// loadCompaction reads compactionFile if it exists. Otherwise it restores it from the manifest,
+// loadCompaction reads layout.CompactionFile if it exists. Otherwise it restores it from the manifest,
 // which may be nil.
 func (ld *loader) loadCompaction(exists bool, m *manifest.Manifest, end int64) error {
 	l := ld.log
@@ -125,8 +123,7 @@ func (ld *loader) loadCompaction(exists bool, m *manifest.Manifest, end int64) e
 		}
 		return nil
 	}
-	path := filepath.Join(l.path(), compactionFile)
-	data, err := vfs.ReadFile(l.dir().fs, path, layout.MaxSmallFile)
+	data, err := l.files().ReadFile(layout.CompactionFile, layout.MaxSmallFile)
 	if err != nil {
 		return err
 	}
@@ -136,7 +133,8 @@ func (ld *loader) loadCompaction(exists bool, m *manifest.Manifest, end int64) e
 		_, err = vfs.VerifyChecksum(data)
 	}
 	if err != nil {
-		l.dir().log.Warn("corrupt compaction state; assuming that any tombstone may have expired", "file", path, "err", err)
+		l.dir().log.Warn("corrupt compaction state; assuming that any tombstone may have expired",
+			"file", l.files().Join(layout.CompactionFile), "err", err)
 		c = wire.Compaction{Expired: end}
 	}
 	l.compaction.Store(&c)

@@ -110,9 +110,9 @@ func TestConsumersOfALogThatChangesAllTheTime(t *testing.T) {
 		return err
 	})
 	during(func() error {
-		to := m.dirs[0].path
+		to := m.dirs[0].Path()
 		if l.Dir() == to {
-			to = m.dirs[1].path
+			to = m.dirs[1].Path()
 		}
 		err := m.Move(tp0, to)
 		if mv := m.moveOf(tp0); mv != nil {

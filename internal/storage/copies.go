@@ -34,7 +34,7 @@ func (m *Manager) resolveCopies(a, b *Log) (stays *Log, err error) {
 		a, b = b, a
 	}
 	if err := b.rename(layout.FutureDirName(b.tp)); err != nil {
-		b.dir().fail(err)
+		b.dir().Fail(err)
 		return a, nil
 	}
 	m.found = append(m.found, b)
@@ -54,7 +54,7 @@ func resolveRecreated(a, b *Log) (stays *Log, err error) {
 		stays, old = a, b
 	default:
 		return nil, fmt.Errorf("%w: %s is in two log directories, %s and %s: move one of the copies away. Their checkpointed high watermarks are %d and %d",
-			ErrExists, a.tp, a.dir().path, b.dir().path, a.hw.Load(), b.hw.Load())
+			ErrExists, a.tp, a.dir().Path(), b.dir().Path(), a.hw.Load(), b.hw.Load())
 	}
 	old.retire("partition is also in another log directory, with a newer log")
 	return stays, nil
@@ -64,18 +64,18 @@ func resolveRecreated(a, b *Log) (stays *Log, err error) {
 // has not been written since.
 func (l *Log) supersedes(other *Log) bool {
 	name := filepath.Join(l.path(), successorFile)
-	text, _ := vfs.ReadFile(l.dir().fs, name, 64) // empty before 0.4.0
+	text, _ := vfs.ReadFile(l.dir().FS(), name, 64) // empty before 0.4.0
 	if created, err := time.Parse(time.RFC3339Nano, string(text)); err == nil {
 		return other.WrittenBefore(created)
 	}
-	marker, err := l.dir().fs.Stat(name)
+	marker, err := l.dir().FS().Stat(name)
 	return err == nil && other.WrittenBefore(marker.ModTime())
 }
 
 // blank reports whether an unloaded log certainly holds no record and never had one, as
 // after a failed creation.
 func (l *Log) blank() bool {
-	entries, err := l.dir().fs.ReadDir(l.path())
+	entries, err := l.files().List()
 	if err != nil || l.hw.Load() > 0 || l.found.recovery > 0 || l.found.start > 0 {
 		return false
 	}
@@ -95,17 +95,17 @@ func (l *Log) retire(reason string) {
 	var err error
 	if l.blank() {
 		d.log.Warn("removing an empty log", "partition", l.tp.String(), "reason", reason, "path", l.path())
-		err = d.fs.RemoveAll(l.path())
+		err = d.FS().RemoveAll(l.path())
 	} else {
-		path := filepath.Join(d.path, layout.StrayDirName(l.tp))
+		path := filepath.Join(d.Path(), layout.StrayDirName(l.tp))
 		d.log.Warn("setting a log aside", "partition", l.tp.String(), "reason", reason, "path", path)
-		err = d.fs.Rename(l.path(), path)
+		err = d.FS().Rename(l.path(), path)
 	}
 	if err == nil {
-		err = d.syncDir(d.path)
+		err = d.SyncDir(d.Path())
 	}
 	if err != nil {
-		d.fail(err)
+		d.Fail(err)
 	}
 }
 
@@ -116,5 +116,5 @@ func (m *Manager) markSuccessor(l *Log) error {
 		return nil
 	}
 	now := time.Now().UTC().Format(time.RFC3339Nano) // the clock of file times
-	return vfs.WriteFile(l.dir().fs, filepath.Join(l.path(), successorFile), []byte(now), 0o644)
+	return l.files().WriteFile(successorFile, []byte(now))
 }

@@ -14,6 +14,7 @@ import (
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/space"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -388,7 +389,7 @@ func TestTruncatedBytesExpireAfterAWeek(t *testing.T) {
 
 // What is cut off is kept where there is room for it; the log is served anyhow.
 func TestATornTailOnAFullDisk(t *testing.T) {
-	for _, free := range []int64{1 << 40, keepFree(1<<30) + 4000} {
+	for _, free := range []int64{1 << 40, space.Reserve(1<<30) + 4000} {
 		s, writes := newScene(t), 0
 		patch(t, s.fs, s.name(4, layout.LogSuffix), appendBytes(random(5000)))
 		full := vfs.NewFaulty(s.fs, func(op vfs.Op, name string, n int) error {

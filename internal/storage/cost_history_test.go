@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage/space"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -168,7 +169,7 @@ var operationsOnHistory = []struct {
 	}},
 	{"a compacted segment", func(h *longHistory) cost {
 		return h.disk.costOf(int(h.segments), func() {
-			if !h.m.cleaner.once(newCleanerRun(h.m.cleaner), h.clock.Now()) || h.l.cleaned.Load() != h.l.active().Base {
+			if !h.m.cleaner.once(newCleanerRun(h.m.cleaner), h.clock.Now()) || h.l.cleaned.Load() != h.l.segments.Active().Base {
 				h.t.Fatalf("the log is compacted up to offset %d", h.l.cleaned.Load())
 			}
 		})
@@ -236,7 +237,7 @@ func (h *hangingStatfs) Free(string) (free, total int64, err error) {
 
 func TestAppendsStopAtTheReserveWhileStatfsHangs(t *testing.T) {
 	const room = 10 << 20
-	disk := &hangingStatfs{FS: vfs.NewMem(), free: minReserve + room, release: make(chan struct{})}
+	disk := &hangingStatfs{FS: vfs.NewMem(), free: space.Reserve(0) + room, release: make(chan struct{})}
 	o := options(t, disk, newClock())
 	o.Manual = false
 	m := open(t, o)
@@ -246,7 +247,7 @@ func TestAppendsStopAtTheReserveWhileStatfsHangs(t *testing.T) {
 	for !l.DiskFull() && l.Size() < 2*room {
 		appendPlain(t, l, 1, 1, value)
 	}
-	if size := l.Size(); size < room || size > room+spaceStep+1<<20 {
+	if size := l.Size(); size < room || size > room+space.EstimateStep+1<<20 {
 		t.Errorf("appends have stopped after %d bytes, with room for %d", size, room)
 	}
 }

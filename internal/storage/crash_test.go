@@ -91,7 +91,7 @@ func (r *crashing) hook(op vfs.Op, name string, _ int) error {
 }
 
 func (r *crashing) crash(at string) {
-	r.after, r.at, r.start = r.mem.CrashClone(r.how, r.rng), at, r.l.start.Load()
+	r.after, r.at, r.start = r.mem.CrashClone(r.how, r.rng), at, r.l.segments.Start()
 	r.flushed = r.l.flushed.Load()
 }
 
@@ -147,7 +147,7 @@ func (r *crashing) step() {
 		must(r.t, err)
 		must(r.t, r.l.retain(0))
 	case 5:
-		roll := r.l.active().Size.Load() > 0
+		roll := r.l.segments.Active().Size.Load() > 0
 		must(r.t, r.l.rollTo(end))
 		if roll {
 			must(r.t, r.l.retain(0))
@@ -160,7 +160,7 @@ func (r *crashing) step() {
 // restart goes on with what a clean shutdown, a kill or a power loss leaves; false when
 // that was nothing.
 func (r *crashing) restart() bool {
-	left, config, start := r.mem, r.l.Config(), r.l.start.Load()
+	left, config, start := r.mem, r.l.Config(), r.l.segments.Start()
 	how := r.rng.IntN(3)
 	if how > 0 {
 		left = r.mem.CrashClone([]vfs.Crash{vfs.KillProcess, vfs.LoseUnsynced}[how-1], nil)
@@ -194,12 +194,12 @@ func (r *crashing) restart() bool {
 func (r *crashing) kept(l *Log, start int64) (all []sent) {
 	deleted := min(max(start, l.StartOffset()), l.EndOffset())
 	stored := map[int64]bool{}
-	must(r.t, l.eachBatch(*l.segments.Load(), l.first().Base, func(_ *segment.Segment, sc *segment.Scanner) error {
+	must(r.t, l.eachBatch(l.segments.All(), l.segments.First().Base, func(_ *segment.Segment, sc *segment.Scanner) error {
 		stored[sc.Header.BaseOffset()] = true
 		return nil
 	}))
-	first := l.first().Base
-	if skipped := l.listing.skipped; len(skipped) > 0 { // lost, not deleted
+	first := l.segments.First().Base
+	if skipped := l.listing().Skipped(); len(skipped) > 0 { // lost, not deleted
 		first = skipped[0].Base
 	}
 	for _, b := range r.history {

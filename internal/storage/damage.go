@@ -85,7 +85,7 @@ func (l *Log) NeedsRepair() bool {
 // DamagedBetween reports whether one of the offsets [first, end) is damaged, after verifying the first
 // MiB of them.
 func (l *Log) DamagedBetween(first, end int64) bool {
-	if first = max(first, l.start.Load()); first >= end {
+	if first = max(first, l.segments.Start()); first >= end {
 		return false
 	}
 	if s, err := l.Read(first, 1<<20, end, true); err == nil { // an error is recorded as damage
@@ -103,8 +103,8 @@ func (l *Log) Damage() (all []Damage) {
 	if !l.everDamaged.Load() || l.readyLoaded() != nil {
 		return nil
 	}
-	start := l.start.Load()
-	for _, s := range *l.segments.Load() {
+	start := l.segments.Start()
+	for _, s := range l.segments.All() {
 		if d := s.Damage.Load(); d != nil {
 			for _, h := range d.Holes {
 				if h.End > start || h.First >= start {
@@ -122,7 +122,7 @@ func (l *Log) Verify(offset int64, n int) {
 	if l.ready() != nil {
 		return
 	}
-	view, segs := l.published(-1, -1)
+	view, segs := l.segments.View(-1, -1)
 	i := segment.Floor(segs, offset)
 	if i < 0 || offset >= view.End || segs[i].Base > view.Base {
 		return
@@ -230,20 +230,20 @@ func (l *Log) inspectHeld(offset int64) error {
 	if err := l.readyLoaded(); err != nil {
 		return err
 	}
-	view, segs := l.published(-1, -1)
+	view, segs := l.segments.View(-1, -1)
 	i := segment.Floor(segs, offset)
 	if i < 0 || segs[i].Base > view.Base {
 		return nil
 	}
 	if segs[i].Base == view.Base {
 		s := segs[i]
-		if d, err := l.findDamage(s, view.End); err != nil || d == nil && !s.LacksIndexFile(l.dir().fs) {
+		if d, err := l.findDamage(s, view.End); err != nil || d == nil && !s.LacksIndexFile(l.dir().FS()) {
 			return err
 		}
 		if err := l.seal(s); err != nil {
 			return err
 		}
-		segs = *l.segments.Load()
+		segs = l.segments.All()
 	}
 	return l.inspectInactive(segs[i], segs[i+1].Base)
 }
@@ -252,10 +252,10 @@ func (l *Log) inspectHeld(offset int64) error {
 func (l *Log) seal(s *segment.Segment) error {
 	l.lockIdle()
 	defer l.mu.Unlock()
-	if s != l.active() {
+	if s != l.segments.Active() {
 		return nil
 	}
-	return l.rollLocked(l.tail.End.Load(), l.dir().now().UnixMilli())
+	return l.rollLocked(l.segments.End(), l.dir().now().UnixMilli())
 }
 
 // inspectInactive records the damage of a segment that ends at the offset end. The
@@ -265,7 +265,7 @@ func (l *Log) inspectInactive(s *segment.Segment, end int64) error {
 	if err != nil {
 		return err
 	}
-	if s.LacksIndexFile(l.dir().fs) {
+	if s.LacksIndexFile(l.dir().FS()) {
 		if err := s.RebuildIndexes(); err != nil && err != segment.ErrStale {
 			return err
 		}
@@ -344,7 +344,7 @@ func (l *Log) stableBefore(s *segment.Segment, d *segment.Damage) int64 {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	if at := l.changes.Load() + 1; d.StableAt != at {
-		segs := *l.segments.Load()
+		segs := l.segments.All()
 		if l.readyLoaded() != nil || !slices.Contains(segs, s) {
 			return 0
 		}

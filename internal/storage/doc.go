@@ -7,7 +7,20 @@
 // checkpoints, and one [Log] per partition. A Log owns a partition directory: its
 // segments and indexes, producer state, leader epochs and offsets.
 //
-// The packages below this one know no Log:
+// The packages below this one know no Log. These each own a part of the state of a log or log
+// directory. docs/internals/storage.md shows how they fit together, and how to add a file.
+//
+//	seglist        the segments, start and end that readers see
+//	partdir        a partition's directory: changes to its entries, and their fsyncs
+//	snapshot       the files of producer snapshots
+//	rollmark       the mark that lets a log roll without an fsync
+//	listing        writing the manifest and its journal
+//	disk           whether a log directory is online, and how it is synced
+//	space          its free space
+//	removal        the files that wait for their deletion
+//	worklist       work for its background goroutines
+//
+// These have the formats and algorithms:
 //
 //	layout         the names of files and directories
 //	manifest       what a partition directory should contain, and the plan if it differs
@@ -40,8 +53,8 @@
 // the table of logs and is never held over I/O.
 //
 // Order: Manager.changing, Log.flusher, Log.maintenance (of a log, then of its copy),
-// Log.syncing, logDir.syncingWhole, logDir.checkpoints, Manager.mu, segment.Index.Check, Log.mu, then the leaves
-// (logDir.mu, freeSpace.mu, and those of packages segment and leaderepoch), which call nothing.
+// the locks of partdir.Dir and disk.Disk, logDir.checkpoints, Manager.mu, segment.Index.Check,
+// Log.mu, then the leaves (those of the other packages below), which call nothing.
 //
 // # Invariants
 //

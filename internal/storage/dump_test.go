@@ -13,9 +13,9 @@ func (l *Log) dump() string {
 	for _, p := range l.mu.producers.Describe() {
 		out += fmt.Sprintf("producer %+v\n", p)
 	}
-	offs, _ := l.snapshotOffsets()
+	offs, _ := l.snapshots().Offsets()
 	out += fmt.Sprintf("snapshots %v recovery %d\n", offs, l.recovery.Load())
-	for _, s := range *l.segments.Load() {
+	for _, s := range l.segments.All() {
 		out += fmt.Sprintf("seg %d size %d max %d@%d known %v lastTime %d active %v\n", s.Base, s.Size.Load(), s.MaxTimestamp.Load(), s.MaxOffset.Load(), s.KnownMax.Load(), s.LastTimeEntry, s.Active.Load())
 		var e [segment.TimeEntry]byte
 		st := s.Times.State.Load()

@@ -10,28 +10,14 @@ func (l *Log) noteEpochLocked(epoch int32) {
 		return
 	}
 	l.mu.appendedEpoch = epoch
-	d := l.dir()
-	d.mu.Lock()
-	if d.mu.begun == nil {
-		d.mu.begun = map[*Log]struct{}{}
-	}
-	d.mu.begun[l] = struct{}{}
-	d.mu.Unlock()
-	select {
-	case d.begun <- struct{}{}:
-	default:
-	}
+	l.dir().begun.Add(l)
 }
 
 // saveBegunEpochs writes the checkpoints of the logs that have begun an epoch. The next tick
 // covers those that it skips.
 func (d *logDir) saveBegunEpochs() {
-	d.mu.Lock()
-	logs := d.mu.begun
-	d.mu.begun = nil
-	d.mu.Unlock()
-	for l := range logs {
-		if l.dir() != d || !d.online() || d.exhausted.Load() {
+	for l := range d.begun.Take() {
+		if l.dir() != d || !d.Online() || d.space.Exhausted() {
 			continue
 		}
 		if err := l.saveEpochsSoon(); err != nil {

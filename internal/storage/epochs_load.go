@@ -3,13 +3,11 @@ package storage
 import (
 	"errors"
 	"io/fs"
-	"path/filepath"
 	"slices"
 
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/manifest"
 	"barnabas/internal/storage/segment"
-	"barnabas/internal/sys/vfs"
 )
 
 // The manifest decides the leader epochs of the offsets that it lists. For later ones, and in an
@@ -21,7 +19,7 @@ const verifiedEpochs = 4
 // readEpochs reads leader-epoch-checkpoint. A corrupt or missing one has no entries.
 func (ld *loader) readEpochs() error {
 	l := ld.log
-	data, err := vfs.ReadFile(l.dir().fs, filepath.Join(l.path(), layout.EpochFile), layout.MaxSmallFile)
+	data, err := l.files().ReadFile(layout.EpochFile, layout.MaxSmallFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
@@ -98,11 +96,11 @@ func (ld *loader) verifyEpochs(segs []*segment.Segment, from, end int64) error {
 // The caller holds maintenance, and the log does not grow.
 func (l *Log) dropSavedEpochs() error {
 	saved := l.epochs.Saved()
-	if len(saved) == 0 || saved[len(saved)-1].Start < l.tail.End.Load() {
+	if len(saved) == 0 || saved[len(saved)-1].Start < l.segments.End() {
 		return nil
 	}
 	if err := l.saveEpochs(true); err != nil {
 		return err
 	}
-	return l.dir().syncDir(l.path())
+	return l.files().Sync()
 }

@@ -73,7 +73,7 @@ func TestALogWithoutEpochsIsNotReadForThem(t *testing.T) {
 		_, err := l.AppendFollower(batch(t, record.BatchOptions{BaseOffset: base, LeaderEpoch: -1}, 2, 1000, "v"))
 		must(t, err)
 	}
-	segments := len(*l.segments.Load())
+	segments := len(l.segments.All())
 	must(t, m.Close())
 	*read = 0
 	m = open(t, o)
@@ -99,7 +99,7 @@ func TestAnEmptiedLogIsNotReadForItsEpochs(t *testing.T) {
 		_, err := l.Append(AppendRequest{Records: plain(t, 2, 1000, "v"), LeaderEpoch: 4, LogAppendTime: -1})
 		must(t, err)
 	}
-	segments := len(*l.segments.Load())
+	segments := len(l.segments.All())
 	again := func(start int64, most int) {
 		l.SetHighWatermark(500)
 		_, err := l.DeleteRecordsTo(start)

@@ -44,13 +44,13 @@ func TestNoFlippedBitRaisesTheCompactionState(t *testing.T) {
 	appendEpochs(t, m, l)
 	must(t, m.Close())
 	load := func(data []byte) wire.Compaction {
-		must(t, vfs.WriteFile(mem, part+"/"+compactionFile, data, 0o644))
+		must(t, vfs.WriteFile(mem, part+"/"+layout.CompactionFile, data, 0o644))
 		m := open(t, options(t, mem, c))
 		defer m.Close()
 		l, _ := m.Log(tp0)
 		return l.Compaction()
 	}
-	data := readFile(t, mem, part+"/"+compactionFile)
+	data := readFile(t, mem, part+"/"+layout.CompactionFile)
 	for bit := range 8 * len(data) {
 		flipped := slices.Clone(data)
 		flipped[bit/8] ^= 1 << (bit % 8)

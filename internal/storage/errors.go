@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/disk"
 	"barnabas/internal/storage/metafile"
 	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/storage/segment"
@@ -16,7 +17,7 @@ var (
 	ErrClosed = segment.ErrClosed
 	// ErrOffline: the log directory failed (an fsync, or a write that could not be undone)
 	// and is unusable until the broker restarts.
-	ErrOffline = errors.New("log directory is offline")
+	ErrOffline = disk.ErrOffline
 	// ErrDiskFull: the disk of the log directory is almost full.
 	ErrDiskFull = errors.New("disk is full")
 	// ErrOffsetOutOfRange: the offset is below the log start or beyond the log end.

@@ -68,8 +68,8 @@ func faultRun(t *testing.T, k int, lasting bool, cause error) (done bool) {
 	}
 	done = n <= k
 	armed = false
-	id := fmt.Sprintf("op %d (%s) lasting %v %v: online %v", k, what, lasting, cause, m.dirs[0].online())
-	if strings.HasPrefix(what, "sync") && m.dirs[0].online() {
+	id := fmt.Sprintf("op %d (%s) lasting %v %v: online %v", k, what, lasting, cause, m.dirs[0].Online())
+	if strings.HasPrefix(what, "sync") && m.dirs[0].Online() {
 		t.Error(id, "not offline after a failed sync")
 	}
 	for _, how := range []vfs.Crash{vfs.KillProcess, vfs.LoseUnsynced} {
@@ -105,7 +105,7 @@ func faultRun(t *testing.T, k int, lasting bool, cause error) (done bool) {
 		}
 		must(t, m2.Close())
 	}
-	if m.dirs[0].online() { // comes back
+	if m.dirs[0].Online() { // comes back
 		if _, err := l.Append(AppendRequest{Records: plain(t, 1, 0, "x"), LogAppendTime: -1, LeaderEpoch: 1}); err != nil {
 			t.Error(id, "online, but does not take records again:", err)
 		}

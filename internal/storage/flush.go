@@ -1,14 +1,12 @@
 package storage
 
 import (
-	"errors"
-	"os"
-	"path/filepath"
 	"time"
 
 	"barnabas/internal/storage/layout"
-	"barnabas/internal/storage/producerstate"
+	"barnabas/internal/storage/listing"
 	"barnabas/internal/storage/segment"
+	"barnabas/internal/storage/snapshot"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -23,21 +21,13 @@ const (
 // without producers, so that loading need not scan for them.
 const snapshotWorth = 1 << 20
 
-// A checkpoint writes a producer snapshot, which shortens replay, only if it is
-// smaller than snapshotCheap bytes or 1/snapshotShare of the bytes appended since the
-// last one. Appends wait while a snapshot is taken.
-const (
-	snapshotCheap = 64 << 10
-	snapshotShare = 16
-)
-
 // Flush makes all records appended so far durable: [Log.FlushedOffset] then is at
 // least the log end offset at the time of the call. Concurrent calls share an fsync.
 func (l *Log) Flush() error {
 	if err := l.ready(); err != nil {
 		return err
 	}
-	return l.flushTo(l.tail.End.Load())
+	return l.flushTo(l.segments.End())
 }
 
 func (l *Log) flushTo(offset int64) error {
@@ -57,12 +47,12 @@ func (l *Log) flushTo(offset int64) error {
 // which records are durable. rest, if not nil, writes more files before the directory
 // fsync. The caller holds maintenance.
 func (l *Log) syncHeld(rest func() error) (int64, error) {
-	if !l.dir().online() {
+	if !l.dir().Online() {
 		return 0, ErrOffline
 	}
 	l.mu.Lock()
-	segs := *l.segments.Load()
-	end := l.tail.End.Load()
+	segs := l.segments.All()
+	end := l.segments.End()
 	l.unflushed.Store(0)
 	var dirty []*segment.Segment
 	for _, s := range segs[max(segment.Floor(segs, l.flushed.Load()-1), 0):] { // the earlier ones are durable
@@ -75,8 +65,8 @@ func (l *Log) syncHeld(rest func() error) (int64, error) {
 		defer l.dir().observeFlush(time.Now())
 	}
 	err := l.syncSegments(dirty)
-	if err == nil && l.idUnsynced.Swap(false) {
-		err = l.syncNamed(layout.PartitionFile)
+	if err == nil {
+		err = l.topicID.SyncContent(l.files())
 	}
 	var noSpace error // the records are durable without the rest
 	if err == nil && rest != nil {
@@ -86,14 +76,11 @@ func (l *Log) syncHeld(rest func() error) (int64, error) {
 			err = nil
 		}
 	}
-	if err == nil && l.entriesUnsynced.Swap(false) {
-		err = l.dir().syncDir(l.path())
-	}
-	if err == nil && l.dirUnsynced.Swap(false) {
-		err = l.dir().syncDir(l.dir().path)
+	if err == nil {
+		err = l.files().Flush()
 	}
 	if err != nil {
-		l.dir().fail(err)
+		l.dir().Fail(err)
 		return 0, err
 	}
 	l.flushed.Store(max(l.flushed.Load(), end))
@@ -102,39 +89,26 @@ func (l *Log) syncHeld(rest func() error) (int64, error) {
 
 func (l *Log) syncSegments(segs []*segment.Segment) error {
 	for _, s := range segs {
-		if err := l.syncSegment(s); err != nil {
+		if err := l.files().SyncSegment(s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// syncSegment fsyncs a segment. The kernel reports a failed write to one caller only, so
-// a roll and a flush take turns, and each fails if the other or a writeback has.
-func (l *Log) syncSegment(s *segment.Segment) error {
-	ref, err := s.File.Acquire()
-	if err != nil {
-		return err
-	}
-	defer ref.Release()
-	l.syncing.Lock()
-	defer l.syncing.Unlock()
-	d := l.dir()
-	if d.online() {
-		err = d.syncFile(ref.File)
-	}
-	if err == nil && !d.online() {
-		return ErrOffline
-	}
-	return err
-}
-
 // lacksSync reports whether closing the log requires an fsync.
 func (l *Log) lacksSync() bool {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	return l.idUnsynced.Load() || l.state.Load() == loaded &&
-		(l.tail.End.Load() > l.recovery.Load() || l.entriesUnsynced.Load() || l.dirUnsynced.Load() || l.snapshotAt >= 0 && l.snapshotUnsynced || l.manifestLags(true))
+	switch {
+	case l.topicID.Unsynced():
+		return true
+	case l.state.Load() != loaded:
+		return false
+	case l.segments.End() > l.recovery.Load():
+		return true
+	}
+	return l.files().Unsynced() || l.snapshots().Unsynced() || l.listing().Lags(l.segments.Active(), true)
 }
 
 // checkpoint fsyncs the records with their indexes and epochs, and advances the
@@ -156,24 +130,17 @@ func (l *Log) checkpoint() error {
 // never was a producer: after a clean shutdown, the absence of snapshots implies that.
 func (l *Log) checkpointHeld(last bool) error {
 	l.mu.Lock()
-	l.timeEntryLocked(l.active()) // the time index must cover the log up to the recovery point
-	segs := *l.segments.Load()
-	end := l.tail.End.Load()
-	durable := logPrefix{l.active().Base, l.active().Spans.All()}
-	snapshots := l.mu.snapshots
-	l.mu.snapshots = nil
-	known := l.mu.producers.Len() > 0 || l.snapshotAt >= 0 || len(snapshots) > 0 || l.active().Size.Load() > snapshotWorth
-	l.sinceSnapshot += l.unsynced.Swap(0)
-	worth := last || int64(l.mu.producers.Len()*producerstate.SnapshotEntrySize) <= max(snapshotCheap, l.sinceSnapshot/snapshotShare)
-	if known && worth && (last || end > l.recovery.Load()) && end != l.snapshotAt {
-		snapshots = append(snapshots, pendingSnapshot{end, l.mu.producers.Encode()})
-	}
+	l.timeEntryLocked(l.segments.Active()) // the time index must cover the log up to the recovery point
+	segs := l.segments.All()
+	end := l.segments.End()
+	durable := listing.Through(l.segments.Active())
+	snapshots := l.takeSnapshotsLocked(last)
 	l.unsyncedAt.Store(0)
 	l.mu.Unlock()
 	for _, s := range segs {
 		if last || !s.Active.Load() {
 			if err := l.dir().unreserve(s); err != nil {
-				l.dir().fail(err)
+				l.dir().Fail(err)
 				return err
 			}
 		}
@@ -185,19 +152,38 @@ func (l *Log) checkpointHeld(last bool) error {
 	if err := l.updateMark(segs[len(segs)-1].Base, end, last); err != nil {
 		return err
 	}
-	l.listing.durable = durable
-	if !l.manifestLags(last) {
+	l.listing().Checkpointed(durable)
+	if !l.listing().Lags(l.segments.Active(), last) {
 		return nil
 	}
-	if last && l.listing.journal != nil {
-		l.listing.journal.foldDue = true
+	if last { // a clean shutdown leaves no journal
+		l.listing().FoldJournal()
 	}
 	return l.updateManifest()
 }
 
+// takeSnapshotsLocked returns the producer snapshots that a checkpoint writes: those of the rolls since
+// the previous one, and perhaps one at the log end. The caller also holds maintenance.
+func (l *Log) takeSnapshotsLocked(last bool) []snapshot.Pending {
+	pending := l.mu.snapshots
+	l.mu.snapshots = nil
+	files := l.snapshots()
+	files.LogGrew(l.unsynced.Swap(0))
+
+	end := l.segments.End()
+	producers := l.mu.producers.Len()
+	hasSnapshots := files.Newest() >= 0 || len(pending) > 0
+	useful := producers > 0 || hasSnapshots || l.segments.Active().Size.Load() > snapshotWorth
+	isDue := last || (end > l.recovery.Load() && files.Worthwhile(producers))
+	if useful && isDue && end != files.Newest() {
+		pending = append(pending, snapshot.Take(l.mu.producers, end))
+	}
+	return pending
+}
+
 // writeMetadata writes and fsyncs the indexes and epochs. It also writes the
 // snapshots, and fsyncs the newest if durable is set.
-func (l *Log) writeMetadata(segs []*segment.Segment, snapshots []pendingSnapshot, durable bool) error {
+func (l *Log) writeMetadata(segs []*segment.Segment, snapshots []snapshot.Pending, durable bool) error {
 	swap := func(f func()) {
 		l.mu.Lock()
 		f()
@@ -207,119 +193,22 @@ func (l *Log) writeMetadata(segs []*segment.Segment, snapshots []pendingSnapshot
 		if s.Size.Load() == 0 && len(segs) == 1 {
 			continue // its file may not exist yet
 		}
-		made, err := s.Offsets.Flush(l.dir().syncFile, swap)
-		if err == nil {
-			_, err = s.Times.Flush(l.dir().syncFile, swap)
-		}
-		if made {
-			l.entriesUnsynced.Store(true)
-		}
-		if err != nil {
+		if err := l.files().SyncIndexes(s, swap); err != nil {
 			return err
 		}
 	}
-	if err := l.flushTxns(segs); err != nil {
+	if err := l.files().SyncTxnIndexes(segs...); err != nil {
 		return err
 	}
-	if err := l.writeSnapshots(segs, snapshots); err != nil {
+	if err := l.snapshots().Save(segs, snapshots); err != nil {
 		return err
 	}
-	if durable && l.snapshotUnsynced && l.snapshotAt >= 0 {
-		if err := l.syncSnapshot(l.snapshotAt); err != nil {
+	if durable {
+		if err := l.snapshots().SyncNewest(); err != nil {
 			return err
 		}
-		l.snapshotUnsynced = false
 	}
 	return l.saveEpochs(true)
-}
-
-// flushTxns makes the transaction indexes and their directory entries durable: a later
-// snapshot must not survive a crash without them.
-func (l *Log) flushTxns(segs []*segment.Segment) error {
-	some := false
-	for _, s := range segs {
-		made, err := s.Txns.Flush(l.dir().syncFile)
-		if err != nil {
-			return err
-		}
-		some = some || made
-	}
-	if some {
-		return l.dir().syncDir(l.path())
-	}
-	return nil
-}
-
-// writeSnapshots writes producer snapshots and, like Kafka, removes those that are
-// neither at a segment's base nor the newest. They have a checksum, and need no fsync
-// while the records below them exist. The transaction indexes are flushed first,
-// because loading does not replay below a snapshot.
-func (l *Log) writeSnapshots(segs []*segment.Segment, snapshots []pendingSnapshot) error {
-	if len(snapshots) == 0 {
-		return nil
-	}
-	if err := l.flushTxns(segs); err != nil {
-		return err
-	}
-	for _, s := range snapshots {
-		if err := l.writeSnapshot(s); err != nil {
-			return err
-		}
-	}
-	newest := snapshots[len(snapshots)-1].offset
-	l.snapshotAt, l.snapshotUnsynced, l.sinceSnapshot = newest, true, 0
-	return l.pruneSnapshots(segs)
-}
-
-// pruneSnapshots removes the looseSnapshots that are neither the newest nor at a segment's base. It
-// follows each roll, and so must not list the directory.
-func (l *Log) pruneSnapshots(segs []*segment.Segment) error {
-	var kept []int64
-	for _, offset := range l.looseSnapshots {
-		if offset >= l.snapshotAt {
-			kept = append(kept, offset)
-			continue
-		}
-		if isBase(segs, offset) {
-			continue
-		}
-		if err := l.removeFiles(offset, layout.SnapshotSuffix); err != nil {
-			return err
-		}
-	}
-	l.looseSnapshots = kept
-	return nil
-}
-
-func isBase(segs []*segment.Segment, offset int64) bool {
-	i := segment.Floor(segs, offset)
-	return i >= 0 && segs[i].Base == offset
-}
-
-func (l *Log) writeSnapshot(s pendingSnapshot) error {
-	l.looseSnapshots = append(l.looseSnapshots, s.offset)
-	err := vfs.WriteFile(l.dir().fs, filepath.Join(l.path(), layout.OffsetName(s.offset, layout.SnapshotSuffix)), s.data, 0o644)
-	if err != nil { // do not leave a partial snapshot
-		err = errors.Join(err, l.removeSnapshots(func(offset int64) bool { return offset == s.offset }))
-	}
-	return err
-}
-
-func (l *Log) syncSnapshot(offset int64) error {
-	l.entriesUnsynced.Store(true)
-	return l.syncNamed(layout.OffsetName(offset, layout.SnapshotSuffix))
-}
-
-// syncNamed fsyncs a file in the partition directory.
-func (l *Log) syncNamed(name string) error {
-	if l.dir().bulk.Load() {
-		return nil
-	}
-	f, err := l.dir().fs.OpenFile(filepath.Join(l.path(), name), os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(l.dir().syncFile(f), f.Close())
 }
 
 // keepProducers makes the snapshot at first, a segment's base offset, durable, so that
@@ -327,7 +216,7 @@ func (l *Log) syncNamed(name string) error {
 // usable. The caller holds maintenance.
 func (l *Log) keepProducers(first int64) error {
 	l.mu.Lock()
-	if l.mu.producers.Len() == 0 && l.snapshotAt < 0 {
+	if l.mu.producers.Len() == 0 && l.snapshots().Newest() < 0 {
 		l.mu.Unlock()
 		return nil
 	}
@@ -339,70 +228,35 @@ func (l *Log) keepProducers(first int64) error {
 			return err
 		}
 	}
-	segs := *l.segments.Load()
-	if err := l.writeSnapshots(segs, snapshots); err != nil {
+	segs := l.segments.All()
+	if err := l.snapshots().Save(segs, snapshots); err != nil {
 		return err
 	}
 	p, from, err := l.producersAt(segs, first)
 	if err == nil && from < first { // a crash prevented its write
-		if err = l.flushTxns(segs); err == nil {
-			err = l.writeSnapshot(pendingSnapshot{first, p.Encode()})
+		if err = l.files().SyncTxnIndexes(segs...); err == nil {
+			err = l.snapshots().Write(snapshot.Take(p, first))
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(l.syncSnapshot(first), l.dir().syncDir(l.path()))
-}
-
-// snapshotOffsets lists the snapshot files, the oldest first.
-func (l *Log) snapshotOffsets() ([]int64, error) {
-	entries, err := l.dir().fs.ReadDir(l.path())
-	if err != nil {
-		return nil, err
-	}
-	var offsets []int64
-	for _, e := range entries {
-		if offset, ok := layout.ParseOffsetName(e.Name(), layout.SnapshotSuffix); ok {
-			offsets = append(offsets, offset)
-		}
-	}
-	return offsets, nil
-}
-
-// removeSnapshots removes the snapshot files that match. The caller fsyncs the
-// directory if one that reappeared after a crash would do harm.
-func (l *Log) removeSnapshots(match func(offset int64) bool) error {
-	offsets, err := l.snapshotOffsets()
-	if err != nil {
-		return err
-	}
-	for _, offset := range offsets {
-		if match(offset) {
-			if err := l.dir().fs.Remove(filepath.Join(l.path(), layout.OffsetName(offset, layout.SnapshotSuffix))); err != nil {
-				return err
-			}
-			if offset == l.snapshotAt {
-				l.snapshotAt = -1
-			}
-		}
-	}
-	return nil
+	return l.snapshots().Sync(first)
 }
 
 // saveEpochs writes leader-epoch-checkpoint if it changed.
 func (l *Log) saveEpochs(durable bool) error {
-	data, entries := l.epochs.Unsaved(durable, l.tail.End.Load())
+	data, entries := l.epochs.Unsaved(durable, l.segments.End())
 	if data == nil {
 		return nil
 	}
-	name := filepath.Join(l.path(), layout.EpochFile)
-	durable = durable && !l.dir().bulk.Load()
-	if err := vfs.ReplaceFile(l.dir().fs, name, data, 0o644, durable); err != nil {
-		return err
+	durable = durable && !l.dir().InBulk()
+	files := l.files().Entries
+	if !durable { // recovery rebuilds the epochs above the recovery point
+		files = l.files().Lazily()
 	}
-	if durable {
-		l.entriesUnsynced.Store(true) // the directory is synced next
+	if err := files.ReplaceFile(layout.EpochFile, data, durable); err != nil {
+		return err
 	}
 	l.epochs.MarkSaved(entries, durable)
 	return nil

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/disk"
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/worklist"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -29,9 +31,9 @@ func (h *hookedVolume) OpenVolume(dir string) (vfs.Volume, error) {
 	}), nil
 }
 
-// quietLogs creates more than fewLogs logs of one record.
+// quietLogs creates more than disk.FewLogs logs of one record.
 func quietLogs(t *testing.T, m *Manager, c *clock) []*Log {
-	for i := range int32(fewLogs + 10) {
+	for i := range int32(disk.FewLogs + 10) {
 		l, err := m.Create(wire.TopicPartition{Topic: "t", Partition: i}, wire.UUID{1}, nil)
 		must(t, err)
 		appendPlain(t, l, 1, c.Now().UnixMilli(), "v")
@@ -132,7 +134,7 @@ func TestRecoveryHoldsTheCommittedRecordsOfAQuietLog(t *testing.T) {
 			if o.FS = mem.CrashClone(vfs.KillProcess, nil); test.reboot {
 				o.FS, o.BootID = mem.CrashClone(vfs.LoseUnsynced, nil), "second"
 			}
-			patch(t, o.FS, l.active().Path(), test.damage)
+			patch(t, o.FS, l.segments.Active().Path(), test.damage)
 			after := open(t, o)
 			defer after.Close()
 			quarantined := func() bool {
@@ -152,9 +154,9 @@ func TestRecoveryHoldsTheCommittedRecordsOfAQuietLog(t *testing.T) {
 
 func TestASlowSyncOfQuietLogsDelaysNoOtherFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		entered, release := make(chan struct{}, 1), make(chan struct{})
+		entered, release := worklist.NewSignal(), make(chan struct{})
 		slow := func() error {
-			signal(entered)
+			entered.Wake()
 			<-release
 			return nil
 		}

@@ -21,7 +21,7 @@ type FutureTimestamp struct {
 // FutureTimestamp returns the first such segment, as of the last retention check.
 func (l *Log) FutureTimestamp() *FutureTimestamp {
 	found := l.future.Load()
-	if found != nil && found.EndOffset <= l.start.Load() {
+	if found != nil && found.EndOffset <= l.segments.Start() {
 		return nil // DeleteRecords has removed it, and retention does not visit an empty log
 	}
 	return found
@@ -30,16 +30,16 @@ func (l *Log) FutureTimestamp() *FutureTimestamp {
 // checkFutureTimestamp looks at the segments that retention and compaction wait for,
 // and warns once per segment. The caller holds maintenance.
 func (l *Log) checkFutureTimestamp(now int64) {
-	c, segs := l.config.Load(), *l.segments.Load()
+	c, segs := l.config.Load(), l.segments.All()
 	inspect := func(i int, setting string) *FutureTimestamp {
 		if segs[i].Size.Load() == 0 {
 			return nil
 		}
-		largest, err := segs[i].Largest(l.dir().fs)
+		largest, err := segs[i].Largest(l.dir().FS())
 		if err != nil || largest <= now+maxClockSkew.Milliseconds() {
 			return nil
 		}
-		found := &FutureTimestamp{Segment: segs[i].Path(), Timestamp: largest, EndOffset: l.tail.End.Load(), Setting: setting}
+		found := &FutureTimestamp{Segment: segs[i].Path(), Timestamp: largest, EndOffset: l.segments.End(), Setting: setting}
 		if i+1 < len(segs) {
 			found.EndOffset = segs[i+1].Base
 		}

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/disk"
 	"barnabas/internal/sys/vfs"
 	"barnabas/test/support/testseed"
 )
@@ -256,3 +257,17 @@ type diskOf struct {
 }
 
 func (d *diskOf) Free(string) (free, total int64, err error) { return d.free, 1 << 30, nil }
+
+// lowSpace is low on a diskOf, and no worse than that.
+const lowSpace = 100 << 20
+
+// measureFree has a directory find so much free on a diskOf.
+func measureFree(d *logDir, free int64) { d.space.Measure(&diskOf{free: free}) }
+
+// replaceFS gives an idle directory another file system, except for the files in the file cache.
+func replaceFS(t testing.TB, d *logDir, fsys vfs.FS) {
+	t.Helper()
+	must(t, d.Disk.Close())
+	*d.Disk = *disk.New(fsys, d.Path(), d.log, d.wakeFlusher) // in place: each log has the pointer
+	must(t, d.Disk.Open())
+}

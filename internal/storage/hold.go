@@ -5,6 +5,7 @@ import (
 	"math"
 	"sync/atomic"
 
+	"barnabas/internal/storage/seglist"
 	"barnabas/internal/storage/segment"
 )
 
@@ -55,7 +56,7 @@ func (h *Hold) Compacted() int64 {
 
 // FirstOffset returns the lowest offset that Read serves. It may be below the log start offset.
 func (h *Hold) FirstOffset() int64 {
-	segments := *h.log.segments.Load()
+	segments := h.log.segments.All()
 	if len(segments) == 0 {
 		return h.log.StartOffset()
 	}
@@ -68,7 +69,7 @@ func (h *Hold) Read(offset int64, maxBytes int, upTo int64) (Slice, error) {
 	if err := h.log.ready(); err != nil {
 		return Slice{}, err
 	}
-	for seen := (*[]*segment.Segment)(nil); ; {
+	for seen := (seglist.Version{}); ; {
 		if first := h.FirstOffset(); offset < first {
 			return Slice{}, fmt.Errorf("%w: %d is below %d", ErrOffsetOutOfRange, offset, first)
 		}

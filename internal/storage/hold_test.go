@@ -34,7 +34,7 @@ func TestHoldKeepsDeletedRecordsFromAllButItsReader(t *testing.T) {
 	for name, end := range map[string]func(*Log, *Hold){
 		"lifted":       func(_ *Log, h *Hold) { h.Lift() },
 		"replaced":     func(l *Log, _ *Hold) { l.Hold() },
-		"low on space": func(l *Log, _ *Hold) { l.dir().low.Store(true) },
+		"low on space": func(l *Log, _ *Hold) { measureFree(l.dir(), lowSpace) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newClock()

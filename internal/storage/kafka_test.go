@@ -95,7 +95,7 @@ func TestDirectoriesOfApacheKafkaAreReadAndContinued(t *testing.T) {
 			for _, l := range m.Logs() {
 				want := expected(t, filepath.Join("testdata", name, l.Partition().Topic+".txt"))
 				checkKafkaLog(t, l, want)
-				if n := len(*l.segments.Load()); n < 3 {
+				if n := len(l.segments.All()); n < 3 {
 					t.Fatal(l.Partition(), "has only", n, "segments")
 				}
 				end := l.EndOffset()

@@ -82,7 +82,7 @@ func (m *Manager) KeptFiles() []KeptFiles {
 	var all []KeptFiles
 	deadline := time.Now().Add(listingBudget)
 	for _, d := range m.dirs {
-		if d.online() {
+		if d.Online() {
 			all = append(all, d.keptFiles(deadline))
 		}
 	}
@@ -90,8 +90,8 @@ func (m *Manager) KeptFiles() []KeptFiles {
 }
 
 func (d *logDir) keptFiles(deadline time.Time) KeptFiles {
-	kept := KeptFiles{Dir: d.path}
-	entries, err := d.fs.ReadDir(d.path)
+	kept := KeptFiles{Dir: d.Path()}
+	entries, err := d.FS().ReadDir(d.Path())
 	if err != nil {
 		return kept // whatever uses the directory reports its failure
 	}
@@ -110,7 +110,7 @@ func (d *logDir) keptFiles(deadline time.Time) KeptFiles {
 		case isHeld(name):
 			kept.Held++
 		default:
-			f, isSetAside := layout.ParseSetAsideName(filepath.Join(d.path, name))
+			f, isSetAside := layout.ParseSetAsideName(filepath.Join(d.Path(), name))
 			if isSetAside && present[setaside.MarkerOf(name)] {
 				kept.Uncommitted = append(kept.Uncommitted, f)
 			} else if isSetAside {
@@ -123,10 +123,10 @@ func (d *logDir) keptFiles(deadline time.Time) KeptFiles {
 		if name == "" {
 			break
 		}
-		d.findHeld(filepath.Join(d.path, name))
+		d.findHeld(filepath.Join(d.Path(), name))
 	}
 	for _, path := range d.held.all() {
-		if _, err := d.fs.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		if _, err := d.FS().Stat(path); errors.Is(err, fs.ErrNotExist) {
 			d.held.remove(path)
 		} else {
 			kept.Held++
@@ -136,7 +136,7 @@ func (d *logDir) keptFiles(deadline time.Time) KeptFiles {
 }
 
 func (d *logDir) findHeld(dir string) {
-	entries, _ := d.fs.ReadDir(dir) // the partition may be gone
+	entries, _ := d.FS().ReadDir(dir) // the partition may be gone
 	for _, e := range entries {
 		if isHeld(e.Name()) {
 			d.held.add(filepath.Join(dir, e.Name()))

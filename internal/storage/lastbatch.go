@@ -7,12 +7,12 @@ import (
 )
 
 // After a crash, the last batch has neither a hash nor a successor to check its offset and leader
-// epoch. If it follows a gap, or the epoch checkpoint does not have its epoch, it is unconfirmed.
+// epoch. If it follows a gap, or the epoch checkpoint does not have its epoch, it is unvalidated.
 // It stays in the log, but wins no election by its offset, and a replica that is out of sync
 // fetches it again.
 
-// unconfirmedBatch is the last batch of a log.
-type unconfirmedBatch struct {
+// unvalidatedBatch is the last batch of a log.
+type unvalidatedBatch struct {
 	segment.HeaderEpoch
 	before int64 // the end of the previous batch
 	// implausible is set if it follows a gap or lowers the epoch. A lagging checkpoint explains neither.
@@ -20,40 +20,40 @@ type unconfirmedBatch struct {
 }
 
 // checkLastBatch runs while the log loads. With again, an earlier
-// load has found the batch unconfirmed.
+// load has found the batch unvalidated.
 func (ld *loader) checkLastBatch(segs []*segment.Segment, end int64, again bool) {
 	l := ld.log
 	last := segment.EpochAt(segs, end-1)
 	if last.Epoch < 0 || last.Last != end-1 {
 		return
 	}
-	b := &unconfirmedBatch{HeaderEpoch: last, before: max(segment.EndBefore(segs, last.Base), l.start.Load())}
+	b := &unvalidatedBatch{HeaderEpoch: last, before: max(segment.EndBefore(segs, last.Base), l.segments.Start())}
 	previous, recorded := int32(-1), ld.stored.ForOffset(last.Last)
-	if b.before > l.start.Load() {
+	if b.before > l.segments.Start() {
 		previous = l.epochs.ForOffset(b.before - 1)
 	}
 	gap := b.before < last.Base && (again || end != l.found.recovery)
 	// The checkpoint is not written for a log that is still in epoch 0.
 	confirmed := recorded == last.Epoch || (max(previous, 0) == last.Epoch && recorded < last.Epoch)
 	if b.implausible = gap || (!confirmed && last.Epoch < previous); again || gap || !confirmed {
-		l.unconfirmed.Store(b)
+		l.unvalidated.Store(b)
 	}
 }
 
-// unconfirmedBatch returns nil once the log has grown or was truncated.
-func (l *Log) unconfirmedBatch() *unconfirmedBatch {
-	if b := l.unconfirmed.Load(); b != nil && b.Last+1 == l.tail.End.Load() {
+// unvalidatedBatch returns nil once the log has grown or was truncated.
+func (l *Log) unvalidatedBatch() *unvalidatedBatch {
+	if b := l.unvalidated.Load(); b != nil && b.Last+1 == l.segments.End() {
 		return b
 	}
 	return nil
 }
 
-// DropUnconfirmed moves an unconfirmed last batch to the quarantine, and reports whether there was one.
+// DropUnconfirmed moves an unvalidated last batch to the quarantine, and reports whether there was one.
 func (l *Log) DropUnconfirmed() (bool, error) {
 	if err := l.ready(); err != nil {
 		return false, err
 	}
-	b := l.unconfirmedBatch()
+	b := l.unvalidatedBatch()
 	if b == nil {
 		return false, nil
 	}
@@ -66,7 +66,7 @@ func (l *Log) DropUnconfirmed() (bool, error) {
 
 // copyToQuarantine copies the bytes of a segment from an offset on; it runs under exclusive.
 func (l *Log) copyToQuarantine(offset int64) error {
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	s := segs[max(segment.Floor(segs, offset), 0)]
 	at, ok, err := s.Locate(offset, s.Size.Load())
 	if err == nil && ok {
@@ -75,10 +75,10 @@ func (l *Log) copyToQuarantine(offset int64) error {
 	return err
 }
 
-// DoubtsLastEpoch reports whether the last batch is unconfirmed, and alone has the latest epoch. It
+// DoubtsLastEpoch reports whether the last batch is unvalidated, and alone has the latest epoch. It
 // does not load the log.
 func (l *Log) DoubtsLastEpoch() bool {
-	if l.unconfirmedBatch() == nil {
+	if l.unvalidatedBatch() == nil {
 		return false
 	}
 	_, lone := l.BeforeLoneEpoch()
@@ -88,7 +88,7 @@ func (l *Log) DoubtsLastEpoch() bool {
 // EndBefore returns the offset after the last batch that is wholly below an offset, as far as one
 // segment shows it. A truncation there leaves no gap that a raised offset may have made.
 func (l *Log) EndBefore(offset int64) int64 {
-	return min(offset, max(segment.EndBefore(*l.segments.Load(), offset), l.start.Load()))
+	return min(offset, max(segment.EndBefore(l.segments.All(), offset), l.segments.Start()))
 }
 
 // BeforeLoneEpoch returns the end of the log without its last batch, if that batch alone has
@@ -97,7 +97,7 @@ func (l *Log) BeforeLoneEpoch() (before wire.LogEnd, ok bool) {
 	if l.ready() != nil || l.EndOffset() <= l.StartOffset() {
 		return before, false
 	}
-	last := segment.EpochAt(*l.segments.Load(), l.EndOffset()-1)
+	last := segment.EpochAt(l.segments.All(), l.EndOffset()-1)
 	if last.Base <= l.StartOffset() {
 		return wire.LogEnd{Epoch: -1, Offset: last.Base}, last.Epoch >= 0
 	}
@@ -111,7 +111,7 @@ func (l *Log) ConfirmedEpoch() int32 {
 	if l.ready() != nil || l.EndOffset() <= l.StartOffset() {
 		return -1
 	}
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	last := segment.EpochAt(segs, l.EndOffset()-1)
 	if previous := segment.EpochAt(segs, last.Base-1); previous.Last < last.Base {
 		return min(previous.Epoch, last.Epoch)

@@ -2,15 +2,12 @@ package storage
 
 import (
 	"errors"
-	"fmt"
-	"path/filepath"
 	"slices"
 
-	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/storage/segment"
+	"barnabas/internal/storage/snapshot"
 	"barnabas/internal/storage/txnindex"
-	"barnabas/internal/sys/vfs"
 )
 
 // loadProducers reads the newest valid snapshot and replays the log after it. After a
@@ -18,38 +15,10 @@ import (
 // logs). Expiry is left to the next periodic check: a producer of old records always
 // looks expired, yet may be about to retry its last batches.
 func (l *Log) loadProducers(snapshots []int64, segs []*segment.Segment, end int64, intact bool) (*producerstate.State, error) {
-	p, from, gone := producerstate.New(), segs[0].Base, false
-	l.snapshotAt, l.sinceSnapshot = -1, 0
-	l.looseSnapshots = nil
-	for _, offset := range snapshots {
-		if !isBase(segs, offset) {
-			l.looseSnapshots = append(l.looseSnapshots, offset)
-		}
-	}
-	for _, offset := range slices.Backward(snapshots) {
-		name := filepath.Join(l.path(), layout.OffsetName(offset, layout.SnapshotSuffix))
-		if offset >= segs[0].Base && offset <= end {
-			got, err := l.readSnapshot(name)
-			if err != nil && !errors.Is(err, producerstate.ErrSnapshot) {
-				return nil, err
-			}
-			if err == nil {
-				p, from, l.snapshotAt, l.snapshotUnsynced = got, offset, offset, !intact // a clean shutdown synced its newest
-				p.Snapshot = offset
-				intact = false
-				break
-			}
-			l.dir().log.Warn("corrupt producer snapshot; using an older one", "file", name, "err", err)
-		}
-		if err := l.dir().fs.Remove(name); err != nil {
-			return nil, err
-		}
-		intact, gone = false, true
-	}
-	if gone { // if one reappeared after a crash, it would describe other records
-		if err := l.dir().fs.SyncDir(l.path()); err != nil {
-			return nil, err
-		}
+	found := snapshot.Found{Offsets: snapshots, Segments: segs, End: end, Clean: intact}
+	p, from, err := l.snapshots().Load(found, l.dir().log)
+	if err != nil {
+		return nil, err
 	}
 	for _, s := range segs[max(segment.Floor(segs, from), 0):] {
 		if err := l.loadTxnsHeld(segs, s); err != nil {
@@ -58,15 +27,16 @@ func (l *Log) loadProducers(snapshots []int64, segs []*segment.Segment, end int6
 		// Entries for truncated records must not survive a crash after the log has grown
 		// again.
 		s.Txns.Truncate(end)
-		if err := l.flushTxns([]*segment.Segment{s}); err != nil {
+		if err := l.files().SyncTxnIndexes(s); err != nil {
 			return nil, err
 		}
 	}
-	if intact || from >= end {
+	neverHadProducers := intact && len(snapshots) == 0
+	if neverHadProducers || from >= end {
 		return p, nil
 	}
 	for _, s := range segs[max(segment.Floor(segs, from), 0):] {
-		l.sinceSnapshot += s.Size.Load()
+		l.snapshots().LogGrew(s.Size.Load())
 	}
 	return p, l.replay(p, segs, from, func(s *segment.Segment, t txnindex.Entry) {
 		if !s.Txns.Has(t.Last) {
@@ -75,22 +45,10 @@ func (l *Log) loadProducers(snapshots []int64, segs []*segment.Segment, end int6
 	})
 }
 
-// readSnapshot reads a producer snapshot. It returns producerstate.ErrSnapshot if it is corrupt.
-func (l *Log) readSnapshot(name string) (*producerstate.State, error) {
-	data, err := vfs.ReadFile(l.dir().fs, name, layout.MaxSnapshot)
-	if errors.Is(err, vfs.ErrTooLong) {
-		return nil, fmt.Errorf("%w: %w", producerstate.ErrSnapshot, err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return producerstate.Decode(data)
-}
-
 // loadTxns reads a segment's transaction index and rebuilds a corrupt one. The caller
 // does not hold maintenance.
 func (l *Log) loadTxns(s *segment.Segment) error {
-	err := s.Txns.Load(l.dir().fs)
+	err := s.Txns.Load(l.dir().FS())
 	if !errors.Is(err, txnindex.ErrMalformed) {
 		return err
 	}
@@ -99,7 +57,7 @@ func (l *Log) loadTxns(s *segment.Segment) error {
 	if l.state.Load() != loaded {
 		return ErrClosed
 	}
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	if !slices.Contains(segs, s) {
 		return segment.ErrStale
 	}
@@ -112,7 +70,7 @@ func (l *Log) loadTxns(s *segment.Segment) error {
 // loadTxnsHeld is loadTxns with maintenance held. A transaction may have begun in an
 // earlier segment, so a rebuild starts from the producer state at the segment's base.
 func (l *Log) loadTxnsHeld(segs []*segment.Segment, s *segment.Segment) error {
-	err := s.Txns.Load(l.dir().fs)
+	err := s.Txns.Load(l.dir().FS())
 	if !errors.Is(err, txnindex.ErrMalformed) {
 		return err
 	}
@@ -136,23 +94,9 @@ func (l *Log) replayTxns(segs []*segment.Segment, i int) (all []txnindex.Entry, 
 // producersAt computes the producer state at a segment's base from the newest valid
 // snapshot up to there; from is that snapshot's offset.
 func (l *Log) producersAt(segs []*segment.Segment, base int64) (p *producerstate.State, from int64, err error) {
-	offsets, err := l.snapshotOffsets()
+	p, from, err = l.snapshots().ReadNewestIn(segs[0].Base, base)
 	if err != nil {
 		return nil, 0, err
-	}
-	p, from = producerstate.New(), segs[0].Base
-	for _, offset := range slices.Backward(offsets) {
-		if offset < segs[0].Base || offset > base {
-			continue
-		}
-		got, err := l.readSnapshot(filepath.Join(l.path(), layout.OffsetName(offset, layout.SnapshotSuffix)))
-		if err == nil {
-			p, from = got, offset
-			break
-		}
-		if !errors.Is(err, producerstate.ErrSnapshot) {
-			return nil, 0, err
-		}
 	}
 	if from < base {
 		err = l.replay(p, segs[:segment.Floor(segs, base)], from, func(*segment.Segment, txnindex.Entry) {})
@@ -171,9 +115,9 @@ func (c *Log) inheritProducers(l *Log) error {
 	if err != nil {
 		return err
 	}
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	gone, _, err := l.producersAt(segs, segs[0].Base)
-	if err = errors.Join(err, c.removeSnapshots(func(int64) bool { return true })); err != nil {
+	if err = errors.Join(err, c.snapshots().Remove(func(int64) bool { return true })); err != nil {
 		return err
 	}
 	c.mu.Lock()
@@ -182,8 +126,7 @@ func (c *Log) inheritProducers(l *Log) error {
 	if gone.Len() == 0 {
 		return nil
 	}
-	c.snapshotAt = segs[0].Base
-	return errors.Join(c.writeSnapshot(pendingSnapshot{c.snapshotAt, gone.Encode()}), c.syncSnapshot(c.snapshotAt))
+	return c.snapshots().WriteFirst(snapshot.Take(gone, segs[0].Base))
 }
 
 // replay applies the batches from an offset on to the producer state, and calls
@@ -215,4 +158,20 @@ func (l *Log) replayBelow(end int64, p *producerstate.State, segs []*segment.Seg
 		}
 		return nil
 	})
+}
+
+// eachBatch calls f for the batches that reach from or beyond.
+func (l *Log) eachBatch(segs []*segment.Segment, from int64, f func(*segment.Segment, *segment.Scanner) error) error {
+	buf := segment.ScanBuffers.Get()
+	defer segment.ScanBuffers.Put(buf)
+	for _, s := range segs[max(segment.Floor(segs, from), 0):] {
+		err := s.EachBatch(from, *buf, f)
+		var damage *CorruptionError
+		if errors.As(err, &damage) || segment.IsIOError(err) { // a bad segment does not affect the others
+			l.dir().log.Error("corrupt or unreadable segment below the recovery point; reads of it will fail", "partition", l.tp.String(), "err", err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -3,6 +3,7 @@ package storage
 import (
 	"barnabas/internal/storage/leaderepoch"
 	"barnabas/internal/storage/manifest"
+	"barnabas/internal/storage/partdir"
 	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/storage/segment"
 )
@@ -29,20 +30,20 @@ func loadFiles(l *Log) (*loadedLog, error) { return (&loader{log: l}).run() }
 
 func (ld *loader) run() (*loadedLog, error) {
 	l := ld.log
-	f, err := ld.readDirectory()
+	contents, err := ld.readDirectory()
 	if err != nil {
 		return nil, err
-	}
-	if l.mark = f.mark; l.mark >= 0 {
-		l.entriesUnsynced.Store(true) // a lower one may just have been removed
 	}
 	if err := ld.readEpochs(); err != nil {
 		return nil, err
 	}
-	if first := ld.stored.FirstOffset(); !l.found.startChecked && first >= 0 {
-		l.found.start = min(l.found.start, first) // every broker moves the first epoch up to it
+	firstEpochAt := ld.stored.FirstOffset()
+	if !l.found.startChecked && firstEpochAt >= 0 {
+		l.found.start = min(l.found.start, firstEpochAt) // every broker moves the first epoch up to it
 	}
-	plan, err := l.assess(f.entries, ld.stored.FirstOffset())
+
+	// The manifest decides which files belong to the log.
+	plan, err := l.assess(contents.Entries, firstEpochAt)
 	if err != nil {
 		return nil, err
 	}
@@ -53,59 +54,103 @@ func (ld *loader) run() (*loadedLog, error) {
 	if plan.Owned {
 		ld.useListedEpochs(plan.Manifest)
 	}
+
+	// The end is where a clean shutdown has left it, or else where recovery finds it.
 	end, intact, err := ld.cleanEnd(segs[len(segs)-1])
 	if err != nil {
 		return nil, err
 	}
-	point := end // the recovery point
+	recoveryPoint := end
 	if !intact {
-		point = max(l.found.recovery, ld.listedBase(segs))
-		if segs, end, err = ld.recover(segs, point); err != nil {
+		recoveryPoint = max(l.found.recovery, ld.listedBase(segs))
+		segs, end, err = ld.recover(segs, recoveryPoint)
+		if err != nil {
 			return nil, err
 		}
-		if len(f.snapshots) > 0 { // recovery may have removed some
-			if f.snapshots, err = l.snapshotOffsets(); err != nil {
-				return nil, err
-			}
+	}
+	if !intact && len(contents.Snapshots) > 0 { // recovery may have removed some
+		contents.Snapshots, err = l.snapshots().Offsets()
+		if err != nil {
+			return nil, err
 		}
 	}
-	if end < plan.ListedEnd() {
+	if end < plan.ListedEnd() { // listed bytes were durable, so no power loss explains that
 		l.dir().log.Warn("log ends before its manifest does", "partition", l.tp.String(), "log_end_offset", end, "expected", plan.ListedEnd())
-		l.tailDropped.Store(true)
-		l.tailCorrupt.Store(true)
-		l.tailDamaged.Store(true)
+		l.lostTail.raise(tailDamaged)
 	}
-	if segs, end, err = ld.applyStart(segs, end); err != nil {
-		return nil, err
-	}
-	if err := ld.loadCompaction(f.compacted, plan.Manifest, end); err != nil {
-		return nil, err
-	}
-	unlisted := max(plan.ListedEnd(), l.start.Load())
-	if plan.Owned && len(plan.Steps) > 0 && plan.Steps[0].Action == manifest.Accept && plan.Steps[0].Reason != "" {
-		unlisted = l.start.Load() // older segments were added
-	}
-	l.epochs.TruncateFromEnd(end)
-	if len(l.listing.skipped) == 0 {
-		l.epochs.TruncateFromStart(l.start.Load())
-	}
-	if err := ld.verifyEpochs(segs, unlisted, end); err != nil {
-		return nil, err
-	}
-	if again := plan.Owned && plan.Manifest.Unconfirmed && end == plan.ListedEnd(); again || end > max(plan.ListedEnd(), l.start.Load()) {
-		ld.checkLastBatch(segs, end, again)
-	}
-	p, err := l.loadProducers(f.snapshots, segs, end, intact)
+	segs, end, err = ld.applyStart(segs, end)
 	if err != nil {
 		return nil, err
 	}
-	return &loadedLog{segments: segs, producers: p, recoveryPoint: point, end: end}, nil
+
+	// The offsets are final now. The remaining files describe the records, and are checked against them.
+	if err := ld.loadCompaction(contents.HasCompaction, plan.Manifest, end); err != nil {
+		return nil, err
+	}
+	if err := ld.settleEpochs(&plan, segs, end); err != nil {
+		return nil, err
+	}
+	producers, err := l.loadProducers(contents.Snapshots, segs, end, intact)
+	if err != nil {
+		return nil, err
+	}
+	return &loadedLog{segments: segs, producers: producers, recoveryPoint: recoveryPoint, end: end}, nil
+}
+
+// readDirectory scans the directory, and passes the files that need no reading to their owners.
+func (ld *loader) readDirectory() (partdir.Contents, error) {
+	l := ld.log
+	contents, err := l.files().Scan(l.tp, l.dir().log)
+	if err != nil {
+		return contents, err
+	}
+	for _, e := range contents.Quarantined {
+		if info, err := e.Info(); err == nil { // otherwise an operator has just removed it
+			l.dir().expireQuarantined(l.files().Join(e.Name()), info.ModTime())
+		}
+	}
+	l.mark().Found(contents.Mark)
+	return contents, nil
+}
+
+// settleEpochs limits the leader epochs to the log, and checks those that the manifest does not vouch for.
+func (ld *loader) settleEpochs(plan *segment.Assessment, segs []*segment.Segment, end int64) error {
+	l := ld.log
+	start := l.segments.Start()
+	l.epochs.TruncateFromEnd(end)
+	if len(l.listing().Skipped()) == 0 { // skipped segments may return, and need theirs
+		l.epochs.TruncateFromStart(start)
+	}
+
+	firstUnlisted := max(plan.ListedEnd(), start)
+	verifyFrom := firstUnlisted
+	if gainedOlderSegments(plan) {
+		verifyFrom = start
+	}
+	if err := ld.verifyEpochs(segs, verifyFrom, end); err != nil {
+		return err
+	}
+
+	stillUnvalidated := plan.Owned && plan.Manifest.Unvalidated && end == plan.ListedEnd()
+	if stillUnvalidated || end > firstUnlisted {
+		ld.checkLastBatch(segs, end, stillUnvalidated)
+	}
+	return nil
+}
+
+// gainedOlderSegments reports whether files were put in front of those that the manifest lists.
+func gainedOlderSegments(plan *segment.Assessment) bool {
+	if !plan.Owned || len(plan.Steps) == 0 {
+		return false
+	}
+	first := plan.Steps[0]
+	return first.Action == manifest.Accept && first.Reason != ""
 }
 
 // listedBase returns the base offset of the last listed segment that is left, or 0. The recovery point
 // had reached it, even if that checkpoint is lost.
 func (ld *loader) listedBase(segs []*segment.Segment) int64 {
-	if i := segment.Floor(segs, ld.log.listing.saved.base); ld.log.listing.owner != "" && i >= 0 {
+	if i := segment.Floor(segs, ld.log.listing().ListedBase()); ld.log.listing().Owned() && i >= 0 {
 		return segs[i].Base
 	}
 	return 0
@@ -117,13 +162,18 @@ func (ld *loader) listedBase(segs []*segment.Segment) int64 {
 func (ld *loader) cleanEnd(active *segment.Segment) (end int64, intact bool, err error) {
 	l := ld.log
 	f := &l.found
-	if !f.clean || !f.known && f.highWatermark <= f.recovery {
+	hasCheckpoint := f.known || f.highWatermark > f.recovery
+	if !f.clean || !hasCheckpoint {
 		return -1, false, nil
 	}
-	if end, err = l.findEnd(active); err != nil {
+	end, err = active.FindEnd()
+	if err != nil {
 		return -1, false, err
 	}
-	intact = f.known && end == f.recovery || end > f.recovery && end == f.highWatermark
+	atRecoveryPoint := f.known && end == f.recovery
+	atHighWatermark := end > f.recovery && end == f.highWatermark
+	intact = atRecoveryPoint || atHighWatermark
+	// No checksum covers the offset of the last batch, so the manifest must agree.
 	if spans := active.Spans.All(); len(spans) > 0 && spans.Size() == active.Size.Load() {
 		intact = intact && end == spans[len(spans)-1].End
 	}
@@ -142,7 +192,7 @@ func (ld *loader) applyStart(segs []*segment.Segment, end int64) ([]*segment.Seg
 		l.dir().log.Warn("log start offset is beyond the log end; deleting all segments", "partition", l.tp.String(), "log_start_offset", start, "log_end_offset", end)
 		for _, s := range segs {
 			s.Close()
-			names, err := s.MarkDeleted(l.dir().fs)
+			names, err := l.files().MarkDeleted(s)
 			if err != nil {
 				return nil, 0, err
 			}
@@ -154,11 +204,10 @@ func (ld *loader) applyStart(segs []*segment.Segment, end int64) ([]*segment.Seg
 		}
 		segs, end = []*segment.Segment{s}, start
 		// If the old segments reappeared, they would be below the recovery point.
-		if err := l.dir().fs.SyncDir(l.path()); err != nil {
+		if err := l.files().TrySync(); err != nil {
 			return nil, 0, err
 		}
 	}
-	l.start.Store(start)
-	l.startRaised.Store(start > segs[0].Base)
+	l.segments.SetStart(start, segs[0].Base)
 	return segs, end, nil
 }

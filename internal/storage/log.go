@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 
@@ -13,175 +12,121 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/leaderepoch"
 	"barnabas/internal/storage/metafile"
+	"barnabas/internal/storage/partdir"
 	"barnabas/internal/storage/producerstate"
+	"barnabas/internal/storage/seglist"
 	"barnabas/internal/storage/segment"
+	"barnabas/internal/storage/snapshot"
 	"barnabas/internal/sys/vfs"
 )
 
 // Log is one partition on this broker. All methods may be called from any
 // goroutine. The first call that needs the files loads them.
 type Log struct {
-	tp   wire.TopicPartition
-	home atomic.Pointer[home] // changes when the log has moved
-
-	visible bool // consumers see only fsynced records
-	copying bool // a future log, see move; rolls where the original did
-
+	tp      wire.TopicPartition
+	home    atomic.Pointer[home] // changes, under maintenance, when the log has moved
 	config  atomic.Pointer[config.Topic]
-	topicID atomic.Pointer[wire.UUID] // nil: not read yet
-	state   atomic.Int32
-	failure atomic.Pointer[error] // why loading failed
+	topicID partdir.TopicID
 
-	// See unsynced.go.
-	replicated    atomic.Bool
-	mark          int64       // the offset in the mark's name, or -1; guarded by maintenance
-	marked        atomic.Bool // the mark is durable, so rolls need no fsync
-	markRequested atomic.Bool // a checkpoint was queued to create it
+	replicated atomic.Bool // the partition has other replicas
+	visible    bool        // consumers see only fsynced records
+	copying    bool        // a future log, see move; rolls where the original did
 
-	// Read without a lock.
-	segments atomic.Pointer[[]*segment.Segment] // by base offset; the last is active
-	tail     segment.Tail
-	start    atomic.Int64 // first readable offset
-	hw       atomic.Int64 // high watermark
-	recovery atomic.Int64 // recovery point
-	flushed  atomic.Int64 // records are durable up to here
-	syncDue  atomic.Int64 // and must be up to here to count as replicated; see transactions_sync.go
-	unstable atomic.Int64 // first unstable offset, or -1
+	// What readers see; read without a lock.
+	segments seglist.List
 	epochs   leaderepoch.Cache
+	hw       atomic.Int64 // high watermark
+	unstable atomic.Int64 // first unstable offset, or -1
 
-	touchedIn atomic.Pointer[logDir] // whose next tick visits it
-
-	// Unsynced state.
-	unsynced        atomic.Int64 // bytes appended since the last checkpoint
-	unsyncedAt      atomic.Int64 // ms of the first append since the last background flush, 0: none
-	unflushed       atomic.Int64 // records appended since the last sync
-	queued          atomic.Bool  // waits for the directory's flusher
-	staggered       atomic.Bool  // waits to be queued; see stagger
-	entriesUnsynced atomic.Bool  // the partition directory needs an fsync
-	dirUnsynced     atomic.Bool  // so does the log directory, for this partition's entry
-	idUnsynced      atomic.Bool  // so does partition.metadata
-	tailDropped     atomic.Bool  // recovery has removed batches, which may have been acknowledged
-	tailCorrupt     atomic.Bool  // and they were more than a write that a crash cut short
-	tailDamaged     atomic.Bool  // and a power loss does not explain them either
-	corrected       atomic.Bool  // loading found another end offset than EndOffset had reported
-	endAtShutdown   atomic.Int64 // if loading found another; -1 after ForgetShortened
-	startRaised     atomic.Bool  // DeleteRecords moved start above the first segment
-
-	move        atomic.Pointer[move] // the move in progress, or nil
-	cleaned     atomic.Int64         // compacted up to here; -1 if never
-	changes     atomic.Uint64        // counts truncations, for the cleaner
-	truncatedTo atomic.Int64         // lowest truncation offset since a move last checked
-
-	hold atomic.Pointer[Hold] // the latest, or nil
-
-	// compaction is the content of compactionFile, or nil; written under maintenance.
-	compaction atomic.Pointer[wire.Compaction]
-	// tombstonesHeldAt is when the cleaner last found that it must retain expired
-	// tombstones, in ms; 0 if it retains none.
-	tombstonesHeldAt atomic.Int64
-	// expiryDue asks for a pass that removes the expired tombstones that the last one has kept.
-	expiryDue atomic.Bool
-	// replacing is held, before maintenance, while a repair swaps in a whole-log copy.
-	replacing sync.RWMutex
-	future    atomic.Pointer[FutureTimestamp] // written under maintenance
-
-	// Recovery progress, in bytes.
-	checked, toCheck atomic.Int64
-
-	// found holds the checkpointed offsets of the previous run.
-	found foundOffsets
-	// listed caches Stats while the log is not loaded.
-	listed atomic.Pointer[LogStats]
-
-	// flusher is held by the background flush of this log, before maintenance.
-	flusher sync.Mutex
-	// syncing is held over the fsync of a segment; see syncSegment.
-	syncing sync.Mutex
-
-	// maintenance serializes loading, syncing, truncating, deleting and closing. It is
-	// held over I/O, and not taken to append to or read a loaded log.
-	maintenance sync.Mutex
-
-	// swept is set once the previous run's .deleted files of an unloaded log are scheduled
-	// for removal. Guarded by maintenance.
-	swept bool
-
-	// snapshotAt is the offset of the newest producer snapshot file, or -1.
-	// snapshotUnsynced is set if it may not be durable. sinceSnapshot estimates the bytes
-	// that loading would replay after it. Guarded by maintenance.
-	snapshotAt       int64
-	snapshotUnsynced bool
-	sinceSnapshot    int64
-	// looseSnapshots are the offsets of the snapshot files that may not be at a segment's base. Guarded
-	// by maintenance.
-	looseSnapshots []int64
-
-	// assigned is the newest epoch given to AssignEpoch before the log was loaded,
-	// -1 for none. Guarded by maintenance.
-	assigned int32
-
+	// What is durable, and when the rest will be; see flush.go.
+	recovery   atomic.Int64           // recovery point
+	flushed    atomic.Int64           // records are durable up to here
+	syncDue    atomic.Int64           // and must be up to here to count as replicated; see transactions_sync.go
+	unsynced   atomic.Int64           // bytes appended since the last checkpoint
+	unsyncedAt atomic.Int64           // ms of the first append since the last background flush, 0: none
+	unflushed  atomic.Int64           // records appended since the last sync
+	touchedIn  atomic.Pointer[logDir] // whose next tick visits it
+	queued     atomic.Bool            // waits for the directory's flusher
+	staggered  atomic.Bool            // waits to be queued; see stagger
 	// syncedFrom is one more than the log end offset at which appends were first seen to
 	// wait for their fsync, or 0; see syncedFile.
 	syncedFrom atomic.Int64
 
-	// everDamaged spares healthy logs the search for damaged segments.
-	everDamaged atomic.Bool
-	// acceptedLoss are the offsets that a repair may skip. Guarded by maintenance.
-	acceptedLoss []wire.Loss
-	unconfirmed  atomic.Pointer[unconfirmedBatch]
+	// Before the log is loaded.
+	found  foundOffsets
+	listed atomic.Pointer[LogStats] // caches Stats
+	// assigned is the newest epoch given to AssignEpoch, or -1. Guarded by maintenance.
+	assigned int32
+	// swept is set once the previous run's .deleted files are scheduled for removal. Guarded by
+	// maintenance.
+	swept bool
 
-	listing     listing
-	manifestDue atomic.Bool  // the next checkpoint saves the manifest
-	deleted     atomic.Int64 // retention or DeleteRecords has removed the records below it
-	// skippedFrom is the first offset of listing.skipped, or MaxOffset. awaitsPrefix is set
-	// until every other replica is known to lack them too.
-	skippedFrom  atomic.Int64
-	awaitsPrefix atomic.Bool
+	// Loading, and what it has found; see load.go.
+	state            atomic.Int32
+	lostTail         lostTail
+	failure          atomic.Pointer[error] // why loading failed
+	checked, toCheck atomic.Int64          // the progress of recovery, in bytes
+	unvalidated      atomic.Pointer[unvalidatedBatch]
+	endAtShutdown    atomic.Int64 // if loading found another; -1 after ForgetShortened
+	corrected        atomic.Bool  // loading found another end offset than EndOffset had reported
+
+	// Retention and compaction.
+	expiryDue atomic.Bool          // asks for a pass that removes the expired tombstones that the last one has kept
+	deleted   atomic.Int64         // retention or DeleteRecords has removed the records below it
+	cleaned   atomic.Int64         // compacted up to here; -1 if never
+	changes   atomic.Uint64        // counts truncations, for the cleaner
+	hold      atomic.Pointer[Hold] // the latest, or nil
+	// future is written under maintenance.
+	future atomic.Pointer[FutureTimestamp]
+	// compaction is the content of layout.CompactionFile, or nil; written under maintenance.
+	compaction atomic.Pointer[wire.Compaction]
+	// tombstonesHeldAt is when the cleaner last found that it must retain expired
+	// tombstones, in ms; 0 if it retains none.
+	tombstonesHeldAt atomic.Int64
+
+	// A move to another log directory.
+	move        atomic.Pointer[move] // the one in progress, or nil
+	truncatedTo atomic.Int64         // lowest truncation offset since it last checked
+
+	// Damage and repairs.
+	acceptedLoss []wire.Loss  // the offsets that a repair may skip; guarded by maintenance
+	skippedFrom  atomic.Int64 // the first offset of the skipped segments, or MaxOffset
+	awaitsPrefix atomic.Bool  // not every other replica is known to lack those too
+	everDamaged  atomic.Bool  // spares healthy logs the search for damaged segments
+
+	// replacing is held, before maintenance, while a repair swaps in a whole-log copy.
+	replacing sync.RWMutex
+	// flusher is held by the background flush of this log, before maintenance.
+	flusher sync.Mutex
+	// maintenance serializes loading, syncing, truncating, deleting and closing. It is
+	// held over I/O, and not taken to append to or read a loaded log.
+	maintenance sync.Mutex
 
 	// mu is the append lock; see the package comment.
 	mu struct {
 		sync.Mutex
-		idle      sync.Cond // signalled when busy ends
-		busy      bool      // appends are blocked while mu is released for I/O
-		producers *producerstate.State
-		snapshots []pendingSnapshot // taken at rolls, not written yet
-		jitter    int64             // of the active segment, ms
-
-		appendedEpoch int32 // see noteEpochLocked
+		idle          sync.Cond // signalled when busy ends
+		busy          bool      // appends are blocked while mu is released for I/O
+		appendedEpoch int32     // see noteEpochLocked
+		producers     *producerstate.State
+		snapshots     []snapshot.Pending // taken at rolls, not written yet
+		jitter        int64              // of the active segment, ms
 	}
-}
-
-// home is the location of a log.
-type home struct {
-	segment.Directory
-	dir *logDir
-}
-
-// home returns the location of a partition directory in d.
-func (d *logDir) home(name string) home {
-	return home{segment.Directory{Volume: &d.volume, Path: filepath.Join(d.path, name)}, d}
-}
-
-func (l *Log) dir() *logDir { return l.home.Load().dir }
-func (l *Log) path() string { return l.home.Load().Path }
-
-type pendingSnapshot struct {
-	offset int64
-	data   []byte
 }
 
 // foundOffsets is a log's checkpointed state before it is loaded.
 type foundOffsets struct {
 	highWatermark int64 // as checkpointed; set by useCheckpoints
+	recovery      int64 // recovery point
+	start         int64 // log start offset; 0 if not checkpointed
 
-	clean    bool  // the directory is unchanged since a clean shutdown
-	known    bool  // recovery is from a checkpoint
-	recovery int64 // recovery point
-	start    int64 // log start offset; 0 if not checkpointed
-
-	// startChecked is set unless start is from a checkpoint without a valid checksum.
-	startChecked bool
+	clean        bool // the directory is unchanged since a clean shutdown
+	known        bool // recovery is from a checkpoint
+	startChecked bool // start is not from a checkpoint without a valid checksum
 }
+
+// hasEnd reports whether recovery is the log end offset, as a clean shutdown has recorded it.
+func (f foundOffsets) hasEnd() bool { return f.clean && f.known }
 
 // The states of a log.
 const (
@@ -191,22 +136,18 @@ const (
 	closed
 )
 
-var noSegments = new([]*segment.Segment)
-
-func newLog(tp wire.TopicPartition, at home, c *config.Topic) *Log {
+func newLog(tp wire.TopicPartition, at *home, c *config.Topic) *Log {
 	l := &Log{tp: tp}
-	l.home.Store(&at)
+	l.home.Store(at)
 	l.config.Store(c)
 	l.mu.idle.L = &l.mu
 	l.mu.producers = producerstate.New()
 	l.epochs.MarkSaved(nil, true)
-	l.snapshotAt, l.assigned, l.mark = -1, -1, -1
+	l.assigned = -1
 	l.unstable.Store(-1)
 	l.truncatedTo.Store(math.MaxInt64)
 	l.cleaned.Store(-1)
 	l.skippedFrom.Store(segment.MaxOffset)
-	l.listing.durable, l.listing.saved = noSegment, noSegment
-	l.segments.Store(noSegments)
 	return l
 }
 
@@ -216,9 +157,8 @@ func (l *Log) useCheckpoints(f foundOffsets, highWatermark int64) {
 	l.found = f
 	l.recovery.Store(f.recovery)
 	l.flushed.Store(f.recovery)
-	l.start.Store(f.start)
-	l.startRaised.Store(f.start > 0)
-	if f.clean && f.known {
+	l.segments.SetStart(f.start, 0) // the segments are not known yet
+	if f.hasEnd() {
 		highWatermark = min(highWatermark, f.recovery)
 	}
 	l.hw.Store(highWatermark)
@@ -228,7 +168,7 @@ func (l *Log) useCheckpoints(f foundOffsets, highWatermark int64) {
 func (l *Log) Partition() wire.TopicPartition { return l.tp }
 
 // Dir returns the log directory that holds the partition.
-func (l *Log) Dir() string { return l.dir().path }
+func (l *Log) Dir() string { return l.dir().Path() }
 
 // Config returns the topic's current configuration.
 func (l *Log) Config() *config.Topic { return l.config.Load() }
@@ -246,7 +186,7 @@ func (l *Log) SetConfig(c *config.Topic) {
 // Err returns nil while the log is usable, and otherwise ErrOffline, ErrClosed or the
 // load error.
 func (l *Log) Err() error {
-	if l.state.Load() == unloaded && l.dir().online() {
+	if l.state.Load() == unloaded && l.dir().Online() {
 		return nil
 	}
 	return l.ready()
@@ -254,7 +194,7 @@ func (l *Log) Err() error {
 
 // ready loads the log if necessary and returns an error if it is unusable.
 func (l *Log) ready() error {
-	if l.state.Load() == unloaded && l.dir().online() {
+	if l.state.Load() == unloaded && l.dir().Online() {
 		return l.load()
 	}
 	return l.readyLoaded()
@@ -267,8 +207,8 @@ func (l *Log) readyLoaded() error {
 	case broken:
 		return *l.failure.Load()
 	}
-	if !l.dir().online() {
-		return fmt.Errorf("%w: %s", ErrOffline, l.dir().path)
+	if !l.dir().Online() {
+		return fmt.Errorf("%w: %s", ErrOffline, l.dir().Path())
 	}
 	return nil
 }
@@ -278,17 +218,17 @@ func (l *Log) StartOffset() int64 {
 	if l.ready() != nil {
 		return l.found.start
 	}
-	return l.start.Load()
+	return l.segments.Start()
 }
 
 // EndOffset returns the log end offset (LEO). After a clean shutdown it does not load
 // the log.
 func (l *Log) EndOffset() int64 {
-	if l.state.Load() == unloaded && l.found.clean && l.found.known {
+	if l.state.Load() == unloaded && l.found.hasEnd() {
 		return l.found.recovery
 	}
 	_ = l.ready() // on failure, return the last known value
-	return l.tail.End.Load()
+	return l.segments.End()
 }
 
 // CommitEnd returns the offset up to which this replica's records may count as
@@ -354,7 +294,7 @@ func (l *Log) LastStableOffset() int64 {
 	_ = l.ready()
 	hw := l.hw.Load()
 	if first := l.unstable.Load(); first >= 0 {
-		return min(hw, max(first, l.start.Load()))
+		return min(hw, max(first, l.segments.Start()))
 	}
 	return hw
 }
@@ -367,7 +307,7 @@ func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTxn, error) {
 		return nil, err
 	}
 	var out []AbortedTxn
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	for i := max(segment.Floor(segs, from), 0); i < len(segs); i++ {
 		if err := l.loadTxns(segs[i]); err != nil {
 			return nil, err
@@ -380,7 +320,7 @@ func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTxn, error) {
 			break
 		}
 	}
-	if from < l.start.Load() { // the start advances before segments are deleted
+	if from < l.segments.Start() { // the start advances before segments are deleted
 		return nil, ErrOffsetOutOfRange
 	}
 	return out, nil
@@ -402,11 +342,7 @@ func (l *Log) FlushedOffset() int64 {
 // Size returns the bytes of all segments.
 func (l *Log) Size() int64 {
 	_ = l.ready()
-	var n int64
-	for _, s := range *l.segments.Load() {
-		n += s.Size.Load()
-	}
-	return n
+	return l.segments.Size()
 }
 
 // SegmentTime is where a segment starts and when its file was last written, in
@@ -420,21 +356,21 @@ func (l *Log) SegmentTimes() ([]SegmentTime, error) {
 		return nil, err
 	}
 	var times []SegmentTime
-	for i, s := range *l.segments.Load() {
+	for i, s := range l.segments.All() {
 		if i > 0 && s.Size.Load() == 0 {
 			continue
 		}
-		info, err := l.dir().fs.Stat(s.Path())
+		info, err := l.dir().FS().Stat(s.Path())
 		if errors.Is(err, fs.ErrNotExist) {
 			if s.Size.Load() == 0 { // not created yet
-				times = append(times, SegmentTime{max(s.Base, l.start.Load()), s.Created})
+				times = append(times, SegmentTime{max(s.Base, l.segments.Start()), s.Created})
 			}
 			continue // deleted meanwhile
 		}
 		if err != nil {
 			return nil, err
 		}
-		times = append(times, SegmentTime{max(s.Base, l.start.Load()), info.ModTime().UnixMilli()})
+		times = append(times, SegmentTime{max(s.Base, l.segments.Start()), info.ModTime().UnixMilli()})
 	}
 	return times, nil
 }
@@ -462,8 +398,8 @@ func (l *Log) AssignEpoch(epoch int32) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.epochs.Assign(epoch, l.tail.End.Load())
-	l.unconfirmed.Store(nil) // a leader keeps it
+	l.epochs.Assign(epoch, l.segments.End())
+	l.unvalidated.Store(nil) // a leader keeps it
 	l.touch()
 	return nil
 }
@@ -472,12 +408,12 @@ func (l *Log) AssignEpoch(epoch int32) error {
 // from a clean shutdown. A broker that becomes leader of thousands of partitions opens
 // none of them.
 func (l *Log) assignUnloaded(epoch int32) bool {
-	if l.state.Load() != unloaded || !l.found.clean || !l.found.known {
+	if l.state.Load() != unloaded || !l.found.hasEnd() {
 		return false
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if l.state.Load() != unloaded || !l.dir().online() {
+	if l.state.Load() != unloaded || !l.dir().Online() {
 		return false
 	}
 	l.assigned = max(l.assigned, epoch)
@@ -490,23 +426,22 @@ func (l *Log) EndOffsetForEpoch(epoch int32) EpochEnd {
 	if l.ready() != nil {
 		return EpochEnd{Epoch: -1, EndOffset: -1}
 	}
-	return l.epochs.EndFor(epoch, l.tail.End.Load())
+	return l.epochs.EndFor(epoch, l.segments.End())
 }
 
 // TopicID returns the id in partition.metadata, zero when there is none.
 func (l *Log) TopicID() wire.UUID {
-	if id := l.topicID.Load(); id != nil {
-		return *id
+	if id, known := l.topicID.Get(); known {
+		return id
 	}
-	id, err := metafile.ReadTopicID(l.dir().fs, l.path())
+	id, err := metafile.ReadTopicID(l.dir().FS(), l.path())
 	var failed *fs.PathError
 	if errors.As(err, &failed) && !errors.Is(err, vfs.ErrTooLong) {
-		l.dir().fail(err) // or a deleted topic's log could be taken for its successor's
+		l.dir().Fail(err) // or a deleted topic's log could be taken for its successor's
 	} else if err != nil {
 		l.dir().log.Warn("ignoring corrupt partition.metadata", "partition", l.tp.String(), "err", err)
 	}
-	l.topicID.CompareAndSwap(nil, &id)
-	return *l.topicID.Load()
+	return l.topicID.Found(id)
 }
 
 // SetTopicID stores the topic's id in partition.metadata when there is none
@@ -528,16 +463,13 @@ func (l *Log) writeTopicID(id wire.UUID) error {
 	if l.state.Load() == closed {
 		return ErrClosed
 	}
-	if !l.dir().online() {
-		return fmt.Errorf("%w: %s", ErrOffline, l.dir().path)
+	if !l.dir().Online() {
+		return fmt.Errorf("%w: %s", ErrOffline, l.dir().Path())
 	}
-	if err := metafile.WriteTopicID(l.dir().fs, l.path(), id); err != nil {
+	if err := l.topicID.Write(l.files(), id); err != nil {
 		return err
 	}
-	l.topicID.Store(&id)
-	l.listing.topicID = id
-	l.idUnsynced.Store(true)
-	l.entriesUnsynced.Store(true)
+	l.listing().SetTopicID(id)
 	return nil
 }
 
@@ -561,9 +493,4 @@ func (l *Log) unblockAppends() {
 	l.mu.busy = false
 	l.mu.idle.Broadcast()
 	l.mu.Unlock()
-}
-
-func (l *Log) active() *segment.Segment {
-	segs := *l.segments.Load()
-	return segs[len(segs)-1]
 }

@@ -36,7 +36,7 @@ func TestRecordsAreReadBackAcrossSegmentsAndRestarts(t *testing.T) {
 		}
 	}
 	check(l)
-	if n := len(*l.segments.Load()); n < 10 {
+	if n := len(l.segments.All()); n < 10 {
 		t.Fatal("only", n, "segments")
 	}
 	l.SetHighWatermark(300)

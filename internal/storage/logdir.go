@@ -2,11 +2,9 @@ package storage
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -16,21 +14,25 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/checkpoint"
+	"barnabas/internal/storage/disk"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/metafile"
+	"barnabas/internal/storage/removal"
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/storage/setaside"
+	"barnabas/internal/storage/space"
 	"barnabas/internal/storage/throttle"
+	"barnabas/internal/storage/worklist"
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/sys/stats"
 	"barnabas/internal/sys/vfs"
 )
 
-// logDir is one log directory: its lock, checkpoints, the queue of logs to be
-// synced, and whether it is online.
+// logDir is one log directory: its lock, its checkpoints, and the background work for its logs.
 type logDir struct {
-	path      string
-	fs        vfs.FS
+	*disk.Disk
+	space *space.Monitor
+
 	volume    segment.Volume
 	log       *slog.Logger
 	events    *logburst.Logger         // for events that can affect many partitions at once
@@ -38,40 +40,20 @@ type logDir struct {
 	clock     func() time.Time
 	policy    RetentionPolicy
 	lock      io.Closer
-	whole     vfs.Volume // open while lock is held, so that it reports every failed write
-	cleanAt   time.Time  // time of the last clean shutdown; zero if it was unclean
-	sameCache bool       // the previous run's unsynced writes survived, see samePageCache
-	links     bool       // a partition directory may be on another file system
+	cleanAt   time.Time // time of the last clean shutdown; zero if it was unclean
+	sameCache bool      // the previous run's unsynced writes survived, see samePageCache
 	logs      func() []*Log
 
 	syncsTransactions bool // log.flush.transactions; constant once the directory is open
 
 	compactionLimit func(*Log) int64 // Options.CompactionLimit
 
-	// syncingWhole is held over a sync of whole. The kernel reports a failed write to one caller only.
-	syncingWhole sync.Mutex
-
 	flushTime stats.Histogram
 
-	failure atomic.Pointer[error]
-	bulk    atomic.Bool // one sync of whole replaces individual fsyncs
-	single  atomic.Bool // a sync of whole has failed, so each file gets its own fsync
-	full    atomic.Bool // see checkSpace
-	low     atomic.Bool // unconfirmed topic configs apply, see mayUseUnconfirmed
-	tight   atomic.Bool // too little space to reserve ahead
-	scarce  atomic.Bool // the cleaner stops too
-
-	denied     atomic.Bool // a write has found no space, see failUnlessFull
-	unwritable atomic.Bool // and so has probeSpace
-	unfinished atomic.Bool // and so has the shutdown, see closeFailed
-
+	notified           atomic.Bool // OnDirFailure was called
+	unfinished         atomic.Bool // the shutdown has found no space, see closeFailed
 	manifestsPostponed atomic.Bool // see postponeManifest
-
-	usedPercent atomic.Int32 // of the file system
-
-	exhausted atomic.Bool // another process has filled the disk; checkpoints would fail
-	released  bool        // reserved space was released since tight was set; owned by the manager's tick
-	space     freeSpace
+	released           bool        // reserved space was released since space became tight; owned by the manager's tick
 
 	// left holds the partitions removed since all checkpoints were last durable, which may
 	// still list them. Guarded by Manager.changing.
@@ -105,29 +87,18 @@ type logDir struct {
 
 	deferredSpans deferredSpans
 
-	becameLow chan<- struct{} // signaled when low is set
-	wake      chan struct{}   // holds at most one token: there is work in mu
-	grew      chan struct{}   // the same for mu.grown
-	soon      chan struct{}   // the same for mu.soon
-	quiet     chan struct{}   // the same for mu.quiet
-	begun     chan struct{}   // the same for mu.begun
-	measure   chan struct{}   // the same for checkSpace
-	newIDs    chan struct{}   // the same for syncNewTopicIDs
-	idScanAt  time.Time       // when that may run again; owned by its goroutine
-
-	// mu guards pending work; a leaf.
-	mu struct {
-		sync.Mutex
-		queue    []*Log
-		grown    []grownSegment    // see writeBack
-		soon     []*Log            // see stagger
-		quiet    []*Log            // see flushQuiet
-		touched  []*Log            // logs with pending writes
-		begun    map[*Log]struct{} // see saveBegunEpochs
-		unhashed []*Log            // see hashQueued
-		removals []removal
-		notified bool // OnDirFailure was called
-	}
+	// Pending work, and the function that does it.
+	flushes  *worklist.Queue[*Log]         // dispatch
+	soon     *worklist.Queue[*Log]         // stagger
+	quiet    *worklist.Queue[*Log]         // flushQuiet
+	touched  *worklist.Queue[*Log]         // flushTouched
+	unhashed *worklist.Queue[*Log]         // hashQueued
+	grown    *worklist.Queue[grownSegment] // writeBack
+	begun    *worklist.Set[*Log]           // saveBegunEpochs
+	removals removal.Queue                 // removeDue
+	measure  worklist.Signal               // checkSpace
+	newIDs   worklist.Signal               // syncNewTopicIDs
+	idScanAt time.Time                     // when that may run again; owned by its goroutine
 
 	// checkpoints guards the files below. It is held while one is written, so
 	// that an older state never overwrites a newer one.
@@ -138,48 +109,45 @@ type logDir struct {
 	cleaned        checkpoint.OffsetFile
 }
 
-// removal is a file or directory scheduled for deletion.
-type removal struct {
-	path string
-	at   time.Time
+// newLogDir returns a directory that is not open yet.
+func (m *Manager) newLogDir(path string, volume segment.Volume, expectRepairs func()) *logDir {
+	o := &m.o
+	d := &logDir{
+		space:             space.NewMonitor(path, o.Logger, m.staleConfig.wake.Wake),
+		volume:            volume,
+		log:               o.Logger,
+		events:            logburst.New(o.Logger, eventsPerSecond),
+		clock:             o.Now,
+		policy:            o.Retention,
+		logs:              m.everyLog,
+		syncsTransactions: o.Config.Bool("log.flush.transactions"),
+		compactionLimit:   o.CompactionLimit,
+		holdsSetAside:     o.HoldsSetAside,
+		leaderIsComplete:  o.LeaderIsComplete,
+		expectRepairs:     expectRepairs,
+		left:              map[wire.TopicPartition]bool{},
+		unsynced:          map[*Log]struct{}{},
+		flushes:           worklist.NewQueue[*Log](),
+		soon:              worklist.NewQueue[*Log](),
+		quiet:             worklist.NewQueue[*Log](),
+		touched:           worklist.NewQueue[*Log](),
+		unhashed:          worklist.NewQueue[*Log](),
+		grown:             worklist.NewQueue[grownSegment](),
+		begun:             worklist.NewSet[*Log](),
+		measure:           worklist.NewSignal(),
+		newIDs:            worklist.NewSignal(),
+	}
+	d.Disk = disk.New(volume.Cache.Fs, path, o.Logger, d.wakeFlusher) // the flusher calls OnDirFailure
+	d.volume.Fail = d.Fail
+	d.logsChanged()
+	return d
 }
 
 func (d *logDir) now() time.Time { return d.clock() }
-func (d *logDir) online() bool   { return d.failure.Load() == nil }
-
-func (d *logDir) err() error {
-	if p := d.failure.Load(); p != nil {
-		return *p
-	}
-	return nil
-}
-
-// fail takes the directory offline until the broker restarts.
-func (d *logDir) fail(cause error) {
-	if errors.Is(cause, ErrClosed) || errors.Is(cause, ErrOffline) {
-		return
-	}
-	if errors.Is(cause, fs.ErrPermission) {
-		cause = fmt.Errorf("%w: the directory and its contents must belong to the user that runs the broker (uid %d)", cause, os.Getuid())
-	}
-	if d.failure.CompareAndSwap(nil, &cause) {
-		d.log.Error("log directory is offline until the broker restarts", "dir", d.path, "err", cause)
-		d.wakeFlusher()
-	}
-}
-
-// wasNotified reports whether OnDirFailure was called.
-func (d *logDir) wasNotified() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.mu.notified
-}
 
 // notifyAgain schedules another call of OnDirFailure.
 func (d *logDir) notifyAgain() {
-	d.mu.Lock()
-	d.mu.notified = false
-	d.mu.Unlock()
+	d.notified.Store(false)
 	d.wakeFlusher()
 }
 
@@ -196,76 +164,18 @@ func (d *logDir) logFailure(message string, tp wire.TopicPartition, cause error)
 		return
 	}
 	if suppressed, ok := d.failures.Allow(message, d.now()); ok {
-		d.log.Error(message, "partition", tp.String(), "dir", d.path, "err", cause, "suppressed", suppressed)
+		d.log.Error(message, "partition", tp.String(), "dir", d.Path(), "err", cause, "suppressed", suppressed)
 	}
 }
 
-// syncFile fsyncs a file, and syncDir a directory.
-func (d *logDir) syncFile(f vfs.File) error {
-	if d.bulk.Load() {
-		return nil
-	}
-	return d.synced(f.Sync())
-}
-
-func (d *logDir) syncDir(name string) error {
-	if d.bulk.Load() {
-		return nil
-	}
-	return d.synced(d.fs.SyncDir(name))
-}
-
-// fewLogs are fsynced one by one, which spares the other files on their file system.
-const fewLogs = 64
-
-// syncWhole syncs the whole file system and reports success. It does nothing if n logs
-// are too few to benefit, some are on another file system, or the call is unsupported.
-func (d *logDir) syncWhole(n int) bool {
-	if n <= fewLogs || d.links {
-		return false
-	}
-	d.syncingWhole.Lock()
-	defer d.syncingWhole.Unlock()
-	if d.single.Load() || !d.online() {
-		return false
-	}
-	err := d.whole.Sync()
-	if errors.Is(err, vfs.ErrEarlierFailure) {
-		// The next sync would succeed, and vouch for files that this failure has hit.
-		d.single.Store(true)
-		d.log.Warn("syncfs failed; fsyncing each log until the broker restarts", "dir", d.path, "err", err)
-		return false
-	}
-	return !errors.Is(err, errors.ErrUnsupported) && d.synced(err) == nil
-}
-
-// synced takes the directory offline when a sync has failed (invariant 3).
-func (d *logDir) synced(err error) error {
-	if err != nil {
-		d.fail(err)
-	}
-	return err
-}
-
-func (d *logDir) wakeFlusher() { signal(d.wake) }
-
-// signal leaves a token for onSignal.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (d *logDir) wakeFlusher() { d.flushes.Ready().Wake() }
 
 // enqueue schedules a background flush of the log.
 func (d *logDir) enqueue(l *Log) {
 	if l.queued.Swap(true) {
 		return
 	}
-	d.mu.Lock()
-	d.mu.queue = append(d.mu.queue, l)
-	d.mu.Unlock()
-	d.wakeFlusher()
+	d.flushes.Add(l)
 }
 
 // maxFlushers is how many logs of a directory are flushed at once: enough for a file
@@ -283,17 +193,13 @@ func (d *logDir) work(o *Options) {
 // event.
 func (d *logDir) dispatch(o *Options, run func(flush func())) {
 	for {
-		d.mu.Lock()
-		queue := d.mu.queue
-		d.mu.queue = nil
-		report := !d.online() && !d.mu.notified
-		d.mu.notified = d.mu.notified || report
-		d.mu.Unlock()
+		queue := d.flushes.Take()
+		report := !d.Online() && d.notified.CompareAndSwap(false, true)
 		if report {
 			d.distrustPageCache()
 		}
 		if report && o.OnDirFailure != nil {
-			o.OnDirFailure(d.path, d.err())
+			o.OnDirFailure(d.Path(), d.Err())
 		}
 		if len(queue) == 0 {
 			return
@@ -313,47 +219,29 @@ func (d *logDir) flush(l *Log, o *Options) {
 	if l.corrected.Swap(false) && o.OnEndCorrected != nil {
 		o.OnEndCorrected(l.tp)
 	}
-	if err := l.checkpoint(); err != nil && d.online() && !errors.Is(err, ErrClosed) && !vfs.NoSpace(err) {
+	if err := l.checkpoint(); err != nil && d.Online() && !errors.Is(err, ErrClosed) && !vfs.NoSpace(err) {
 		d.log.Error("fsync failed", "partition", l.tp.String(), "err", err)
 	}
 }
 
 // removeLater removes files or directories after a delay in ms.
 func (d *logDir) removeLater(paths []string, delay int64) {
-	if len(paths) == 0 {
-		return
-	}
-	at := d.now().Add(time.Duration(min(delay, 1<<40)) * time.Millisecond)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, p := range paths {
-		d.mu.removals = append(d.mu.removals, removal{p, at})
+	if len(paths) > 0 {
+		d.removals.Add(paths, d.now(), delay)
 	}
 }
 
 // removeDue performs the removals that are due.
 func (d *logDir) removeDue(now time.Time) {
-	d.removeMatching(func(r removal) bool { return !r.at.After(now) })
+	d.removeNow(d.removals.TakeDue(now))
 }
 
-// removeMatching performs the scheduled removals that match.
-func (d *logDir) removeMatching(match func(removal) bool) {
-	var due []string
-	d.mu.Lock()
-	kept := d.mu.removals[:0]
-	for _, x := range d.mu.removals {
-		if !match(x) {
-			kept = append(kept, x)
-		} else {
-			due = append(due, x.path)
-		}
-	}
-	d.mu.removals = kept
-	d.mu.Unlock()
-	for _, path := range due {
+// removeNow removes what was taken from d.removals.
+func (d *logDir) removeNow(paths []string) {
+	for _, path := range paths {
 		err := d.rescueHeld(path)
 		if err == nil {
-			err = d.fs.RemoveAll(path)
+			err = d.FS().RemoveAll(path)
 		}
 		if err != nil {
 			d.log.Warn("failed to remove deleted file", "path", path, "err", err)
@@ -364,48 +252,48 @@ func (d *logDir) removeMatching(match func(removal) bool) {
 // open locks the directory and checks meta.properties. Errors that must abort startup
 // wrap vfs.ErrLocked or ErrMeta.
 func (d *logDir) open(o *Options) error {
-	if err := vfs.MkdirAllSynced(d.fs, d.path, 0o755); err != nil {
+	if err := vfs.MkdirAllSynced(d.FS(), d.Path(), 0o755); err != nil {
 		return err
 	}
-	lock, err := layout.LockDir(d.fs, d.path)
+	lock, err := layout.LockDir(d.FS(), d.Path())
 	if err != nil {
 		return err
 	}
-	if d.whole, err = d.fs.OpenVolume(d.path); err != nil {
+	if err := d.Disk.Open(); err != nil {
 		return errors.Join(err, lock.Close())
 	}
 	d.lock = lock
-	meta, corrupt, err := metafile.ReadCorrected(d.fs, d.path, o.BrokerID)
+	meta, corrupt, err := metafile.ReadCorrected(d.FS(), d.Path(), o.BrokerID)
 	if err != nil {
 		return err
 	}
 	if meta != nil {
-		if err := metafile.Check(d.path, meta.Identity(), o.identity(), o.ClusterCreated); err != nil {
+		if err := metafile.Check(d.Path(), meta.Identity(), o.identity(), o.ClusterCreated); err != nil {
 			return err
 		}
 	}
 	if corrupt {
-		d.log.Warn("corrupt meta.properties; rewriting it", "dir", d.path)
+		d.log.Warn("corrupt meta.properties; rewriting it", "dir", d.Path())
 		meta = nil
 	}
-	return metafile.Write(d.fs, d.path, meta, o.identity(), d.now())
+	return metafile.Write(d.FS(), d.Path(), meta, o.identity(), d.now())
 }
 
 // readMarkers reads and removes the clean shutdown marker, and compares the page cache id.
 func (d *logDir) readMarkers(boot string) error {
-	clean := filepath.Join(d.path, layout.CleanFile)
-	info, err := d.fs.Stat(clean)
+	clean := filepath.Join(d.Path(), layout.CleanFile)
+	info, err := d.FS().Stat(clean)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if err == nil {
 		d.cleanAt = vfs.Changed(info)
 		// If it reappeared after a power loss, recovery would be skipped.
-		if err := errors.Join(d.fs.Remove(clean), d.fs.SyncDir(d.path)); err != nil {
+		if err := errors.Join(d.FS().Remove(clean), d.FS().SyncDir(d.Path())); err != nil {
 			return err
 		}
 	}
-	d.sameCache, err = samePageCache(d.fs, d.path, boot)
+	d.sameCache, err = samePageCache(d.FS(), d.Path(), boot)
 	return err
 }
 
@@ -415,7 +303,7 @@ func (d *logDir) unchangedSinceShutdown(path string) bool {
 	if d.cleanAt.IsZero() {
 		return false
 	}
-	info, err := d.fs.Stat(path)
+	info, err := d.FS().Stat(path)
 	return err == nil && !vfs.Changed(info).After(d.cleanAt)
 }
 
@@ -435,9 +323,9 @@ type found struct {
 func (d *logDir) list(deleteDelay int64) (found, error) {
 	var f found
 	read := func(c *checkpoint.OffsetFile, name string) (map[wire.TopicPartition]int64, bool, error) {
-		*c = checkpoint.NewOffsetFile(d.fs, filepath.Join(d.path, name))
+		*c = checkpoint.NewOffsetFile(d.FS(), filepath.Join(d.Path(), name))
 		if name == layout.LogStartFile || name == layout.CleanerFile { // the others are compared with the logs
-			*c = checkpoint.NewChecksummedFile(d.fs, filepath.Join(d.path, name))
+			*c = checkpoint.NewChecksummedFile(d.FS(), filepath.Join(d.Path(), name))
 		}
 		offsets, err := c.Read()
 		if errors.Is(err, checkpoint.ErrMalformed) {
@@ -454,7 +342,7 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 		return f, err
 	}
 	if len(f.starts) > 0 && d.starts.Integrity() == checkpoint.Corrupt {
-		d.log.Warn("corrupt checkpoint file; taking the log start offsets from the manifests", "dir", d.path, "file", layout.LogStartFile)
+		d.log.Warn("corrupt checkpoint file; taking the log start offsets from the manifests", "dir", d.Path(), "file", layout.LogStartFile)
 	}
 	if f.hws, _, err = read(&d.highWatermarks, layout.HighWatermarkFile); err != nil {
 		return f, err
@@ -463,14 +351,14 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 		return f, err
 	}
 	if len(f.cleaned) > 0 && d.cleaned.Integrity() == checkpoint.Corrupt {
-		d.log.Warn("corrupt checkpoint file; compacting all logs from their start", "dir", d.path, "file", layout.CleanerFile)
+		d.log.Warn("corrupt checkpoint file; compacting all logs from their start", "dir", d.Path(), "file", layout.CleanerFile)
 		clear(f.cleaned)
 	}
-	entries, err := d.fs.ReadDir(d.path)
+	entries, err := d.FS().ReadDir(d.Path())
 	if err != nil {
 		return f, err
 	}
-	d.removeLater(d.setAside.Load(d.path, entries), 0)
+	d.removeLater(d.setAside.Load(d.Path(), entries), 0)
 	d.openSynced(entries)
 	here := map[wire.TopicPartition]bool{}
 	for _, e := range entries {
@@ -478,10 +366,10 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 		future, isFuture := layout.ParseFutureDir(name)
 		switch tp, ok := layout.ParsePartitionDir(name); {
 		case strings.HasPrefix(name, canceledPrefix) && !e.IsDir():
-			f.canceled = append(f.canceled, filepath.Join(d.path, name))
+			f.canceled = append(f.canceled, filepath.Join(d.Path(), name))
 		case !d.isDir(e):
 		case layout.IsDeleteDir(name):
-			d.removeLater([]string{filepath.Join(d.path, name)}, deleteDelay)
+			d.removeLater([]string{filepath.Join(d.Path(), name)}, deleteDelay)
 		case ok:
 			f.partitions = append(f.partitions, tp)
 			here[tp] = true
@@ -489,9 +377,9 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 			here[future] = true
 			f.futures = append(f.futures, name)
 		case strings.HasSuffix(name, layout.FutureDirSuffix), strings.HasSuffix(name, layout.StrayDirSuffix):
-			d.log.Warn("ignoring directory of a stray or future replica", "dir", d.path, "path", name)
+			d.log.Warn("ignoring directory of a stray or future replica", "dir", d.Path(), "path", name)
 		case name != "lost+found" && name != config.KeeperSubdirectory && name != layout.KRaftDir:
-			d.log.Warn("ignoring directory: name is not TOPIC-PARTITION", "dir", d.path, "path", name)
+			d.log.Warn("ignoring directory: name is not TOPIC-PARTITION", "dir", d.Path(), "path", name)
 		}
 	}
 	for _, offsets := range []map[wire.TopicPartition]int64{f.recovery, f.starts, f.hws, f.cleaned} {
@@ -509,12 +397,14 @@ func (d *logDir) isDir(e fs.DirEntry) bool {
 	if e.Type()&fs.ModeSymlink == 0 {
 		return e.IsDir()
 	}
-	info, err := d.fs.Stat(filepath.Join(d.path, e.Name()))
+	info, err := d.FS().Stat(filepath.Join(d.Path(), e.Name()))
 	if err != nil {
-		d.log.Warn("ignoring broken symbolic link", "dir", d.path, "name", e.Name(), "err", err)
+		d.log.Warn("ignoring broken symbolic link", "dir", d.Path(), "name", e.Name(), "err", err)
 		return false
 	}
-	d.links = d.links || info.IsDir()
+	if info.IsDir() {
+		d.NoteLink()
+	}
 	return info.IsDir()
 }
 
@@ -523,7 +413,7 @@ func (d *logDir) isDir(e fs.DirEntry) bool {
 func (d *logDir) save(c *checkpoint.OffsetFile, durable bool, value func(*Log) (int64, bool)) error {
 	err := d.writeCheckpoint(c, durable, value)
 	if err != nil {
-		d.fail(err)
+		d.Fail(err)
 	}
 	return err
 }
@@ -541,12 +431,12 @@ func highWatermarkOf(l *Log) (int64, bool) { return l.hw.Load(), true }
 func recoveryPointOf(l *Log) (int64, bool) { return l.RecoveryPoint(), true }
 
 // raisedStartOf returns a log start offset that is above the first segment's base.
-func raisedStartOf(l *Log) (int64, bool) { return l.start.Load(), l.startRaised.Load() }
+func raisedStartOf(l *Log) (int64, bool) { return l.segments.Start(), l.segments.StartRaised() }
 
 func (d *logDir) writeCheckpoint(c *checkpoint.OffsetFile, durable bool, value func(*Log) (int64, bool)) error {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
-	if !d.online() {
+	if !d.Online() {
 		return ErrOffline
 	}
 	logs := d.logs()
@@ -575,7 +465,7 @@ func (d *logDir) saveRecoveryPoints(durable bool) error {
 // name and wait for no checkpoint. The caller holds Manager.changing.
 func (d *logDir) forget(tp wire.TopicPartition) error {
 	if len(d.left) < maxLeft && !(d.left[tp] && d.mayContain(tp)) {
-		return d.err() // after a failed write the content is unknown
+		return d.Err() // after a failed write the content is unknown
 	}
 	return d.saveAll()
 }
@@ -594,7 +484,7 @@ func (d *logDir) mayContain(tp wire.TopicPartition) bool {
 func (d *logDir) saveAll() error {
 	err := errors.Join(d.saveRecoveryPoints(true), d.saveStarts(true), d.saveHighWatermarks(true), d.saveCleaned(true))
 	if err == nil {
-		err = d.syncDir(d.path)
+		err = d.SyncDir(d.Path())
 	}
 	if err == nil {
 		clear(d.left)

@@ -18,11 +18,11 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/checkpoint"
+	"barnabas/internal/storage/disk"
 	"barnabas/internal/storage/layout"
-	"barnabas/internal/storage/metafile"
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/storage/throttle"
-	"barnabas/internal/sys/logburst"
+	"barnabas/internal/storage/worklist"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -62,7 +62,7 @@ type Manager struct {
 	cleaner *cleaner
 	visible *regexp.Regexp // topics whose records are visible only after an fsync, or nil
 
-	unconfirmed unconfirmed
+	staleConfig staleConfig
 
 	repairsExpected chan struct{} // see RepairsExpected
 
@@ -128,7 +128,7 @@ func Open(o Options) (*Manager, error) {
 	}
 	m.movers, m.pace = make(chan struct{}, movers), throttle.NewPace(o.Config.Int64("replica.alter.log.dirs.io.max.bytes.per.second"))
 	m.cleaner = newCleaner(m)
-	m.unconfirmed.wake = make(chan struct{}, 1)
+	m.staleConfig.wake = worklist.NewSignal()
 	m.visible = o.Config.FlushVisibleTopics()
 	m.repairsExpected = make(chan struct{})
 	expectRepairs := sync.OnceFunc(func() { close(m.repairsExpected) })
@@ -138,22 +138,7 @@ func Open(o Options) (*Manager, error) {
 		if err != nil {
 			return nil, err
 		}
-		d := &logDir{
-			path: path, fs: cache.Fs, log: o.Logger, events: logburst.New(o.Logger, eventsPerSecond), clock: o.Now,
-			logs: m.everyLog, left: map[wire.TopicPartition]bool{}, wake: make(chan struct{}, 1), grew: make(chan struct{}, 1),
-			soon: make(chan struct{}, 1), begun: make(chan struct{}, 1), quiet: make(chan struct{}, 1),
-			becameLow: m.unconfirmed.wake, policy: o.Retention, holdsSetAside: o.HoldsSetAside,
-			leaderIsComplete: o.LeaderIsComplete,
-			compactionLimit:  o.CompactionLimit,
-			expectRepairs:    expectRepairs,
-			unsynced:         map[*Log]struct{}{},
-			measure:          make(chan struct{}, 1),
-			newIDs:           make(chan struct{}, 1),
-		}
-		d.volume = segment.Volume{Cache: cache, Fail: d.fail}
-		d.syncsTransactions = o.Config.Bool("log.flush.transactions")
-		d.logsChanged()
-		m.dirs = append(m.dirs, d)
+		m.dirs = append(m.dirs, m.newLogDir(path, segment.Volume{Cache: cache}, expectRepairs))
 	}
 	if err := m.openDirs(); err != nil {
 		m.unlock()
@@ -164,7 +149,7 @@ func Open(o Options) (*Manager, error) {
 	for _, d := range m.dirs {
 		d.saveBootID(o.BootID)
 		d.recordSyncedTransactions()
-		if d.online() {
+		if d.Online() {
 			d.checkSpace()
 		}
 	}
@@ -190,13 +175,13 @@ func (m *Manager) openDirs() error {
 			return err
 		}
 		if err != nil {
-			d.fail(err)
+			d.Fail(err)
 		}
 	}
 	var failures []error
 	for _, d := range m.dirs {
-		if !d.online() {
-			failures = append(failures, d.err())
+		if !d.Online() {
+			failures = append(failures, d.Err())
 		}
 	}
 	if len(failures) == len(m.dirs) {
@@ -221,7 +206,7 @@ func (m *Manager) openDir(d *logDir) error {
 	}
 	d.voidSyncedTransactions()
 	for _, tp := range f.partitions {
-		l := m.foundLog(&f, tp, d.home(tp.String()))
+		l := m.foundLog(&f, tp, newHome(d, tp.String()))
 		if other, ok := m.mu.logs[tp]; ok {
 			if l, err = m.resolveCopies(other, l); err != nil {
 				return err
@@ -233,16 +218,16 @@ func (m *Manager) openDir(d *logDir) error {
 	m.canceled = append(m.canceled, f.canceled...)
 	for _, name := range f.futures {
 		tp, _ := layout.ParseFutureDir(name)
-		m.found = append(m.found, m.foundLog(&f, tp, d.home(name)))
+		m.found = append(m.found, m.foundLog(&f, tp, newHome(d, name)))
 	}
 	return nil
 }
 
 // foundLog returns the unloaded log of a directory, with its checkpointed offsets.
-func (m *Manager) foundLog(f *found, tp wire.TopicPartition, at home) *Log {
+func (m *Manager) foundLog(f *found, tp wire.TopicPartition, at *home) *Log {
 	l := newLog(tp, at, m.topic(tp.Topic))
 	point, ok := f.recovery[tp]
-	found := foundOffsets{clean: at.dir.unchangedSinceShutdown(at.Path), known: ok && f.complete, recovery: point}
+	found := foundOffsets{clean: at.dir.unchangedSinceShutdown(at.files.Path()), known: ok && f.complete, recovery: point}
 	switch at.dir.starts.Integrity() {
 	case checkpoint.Corrupt: // loading takes it from the manifest
 	case checkpoint.Intact:
@@ -299,18 +284,18 @@ func (m *Manager) start() {
 				flush()
 			})
 		}
-		m.wg.Go(func() { m.onSignal(d.wake, func() { d.dispatch(&m.o, inParallel) }) })
-		m.wg.Go(func() { m.onSignal(d.grew, d.writeBack) })
-		m.wg.Go(func() { m.onSignal(d.begun, d.saveBegunEpochs) })
+		m.wg.Go(func() { m.onSignal(d.flushes.Ready(), func() { d.dispatch(&m.o, inParallel) }) })
+		m.wg.Go(func() { m.onSignal(d.grown.Ready(), d.writeBack) })
+		m.wg.Go(func() { m.onSignal(d.begun.Ready(), d.saveBegunEpochs) })
 		m.wg.Go(func() { m.onSignal(d.measure, d.checkSpace) })
 		m.wg.Go(func() { m.onSignal(d.newIDs, d.syncNewTopicIDs) })
-		m.wg.Go(func() { m.onSignal(d.quiet, d.flushQuiet) }) // it waits for other programs' writes too
-		m.wg.Go(func() { m.onSignal(d.soon, func() { d.stagger(m.pause) }) })
+		m.wg.Go(func() { m.onSignal(d.quiet.Ready(), d.flushQuiet) }) // it waits for other programs' writes too
+		m.wg.Go(func() { m.onSignal(d.soon.Ready(), func() { d.stagger(m.pause) }) })
 	}
 }
 
 // onSignal calls work after each signal, until Close.
-func (m *Manager) onSignal(signal <-chan struct{}, work func()) {
+func (m *Manager) onSignal(signal worklist.Signal, work func()) {
 	for {
 		select {
 		case <-m.stop:
@@ -366,7 +351,7 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 	m.mu.RLock()
 	d := m.mu.preferred[tp]
 	m.mu.RUnlock()
-	if d == nil || !d.online() {
+	if d == nil || !d.Online() {
 		d = m.emptiest()
 	}
 	if d == nil {
@@ -380,7 +365,7 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 			_ = other.saveAll() // a failure takes that directory offline
 		}
 	}
-	l, err := newEmptyLog(tp, d.home(tp.String()), id, c)
+	l, err := newEmptyLog(tp, newHome(d, tp.String()), id, c)
 	if errors.Is(err, fs.ErrExist) { // created externally since startup
 		return nil, fmt.Errorf("%w; the directory appeared after startup: move it away, or restart the broker to load it", err)
 	}
@@ -388,7 +373,7 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 		err = m.markSuccessor(l)
 	}
 	if err != nil {
-		d.creationFailed(filepath.Join(d.path, tp.String()), err)
+		d.creationFailed(filepath.Join(d.Path(), tp.String()), err)
 		return nil, err
 	}
 	l.visible = m.flushedFirst(tp)
@@ -404,26 +389,22 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 }
 
 // newEmptyLog creates the directory of a new partition.
-func newEmptyLog(tp wire.TopicPartition, at home, id wire.UUID, c *config.Topic) (*Log, error) {
+func newEmptyLog(tp wire.TopicPartition, at *home, id wire.UUID, c *config.Topic) (*Log, error) {
 	d := at.dir
 	if err := d.forget(tp); err != nil {
 		return nil, err
 	}
 	l := newLog(tp, at, c)
-	if err := d.fs.Mkdir(l.path(), 0o755); err != nil {
+	if err := l.files().Create(); err != nil {
 		return nil, err
 	}
-	if !id.IsZero() {
-		if err := metafile.WriteTopicID(d.fs, l.path(), id); err != nil {
-			return nil, err
-		}
-		l.idUnsynced.Store(true)
+	if id.IsZero() {
+		l.topicID.Found(id)
+	} else if err := l.topicID.Write(l.files(), id); err != nil {
+		return nil, err
 	}
-	l.topicID.Store(&id)
-	l.dirUnsynced.Store(true)
-	l.entriesUnsynced.Store(true)
 	l.mu.jitter = jitter(c)
-	l.publish([]*segment.Segment{l.emptySegment(0, d.now().UnixMilli())})
+	l.segments.Reset([]*segment.Segment{l.emptySegment(0, d.now().UnixMilli())}, 0, 0)
 	l.state.Store(loaded)
 	return l, nil
 }
@@ -437,12 +418,12 @@ func (m *Manager) Delete(tp wire.TopicPartition) error {
 	if !ok {
 		return ErrNotFound
 	}
-	name := filepath.Join(l.dir().path, layout.DeleteDirName(tp))
+	name := filepath.Join(l.dir().Path(), layout.DeleteDirName(tp))
 	if err := m.detach(l, name); err != nil {
 		return err
 	}
 	l.dir().removeLater([]string{name}, l.config.Load().FileDeleteDelayMs)
-	l.dir().events.Info("deleted partition log", "partition", tp.String(), "reason", "topic deleted or replica reassigned", "dir", l.dir().path)
+	l.dir().events.Info("deleted partition log", "partition", tp.String(), "reason", "topic deleted or replica reassigned", "dir", l.dir().Path())
 	return nil
 }
 
@@ -458,7 +439,7 @@ func (m *Manager) SetConfig(b *config.Broker) {
 func (m *Manager) Dirs() []DirInfo {
 	infos := make([]DirInfo, len(m.dirs))
 	for i, d := range m.dirs {
-		infos[i] = DirInfo{d.path, d.err()}
+		infos[i] = DirInfo{d.Path(), d.Err()}
 	}
 	return infos
 }
@@ -512,31 +493,29 @@ func (m *Manager) syncAtOnce(logs []*Log) {
 		}
 	}
 	for d, n := range dirty {
-		device := vfs.Device(d.fs, d.path)
+		device := vfs.Device(d.FS(), d.Path())
 		elsewhere := func(l *Log) bool { return l.dir() == d && l.lacksSync() && !l.isOn(device) }
-		d.bulk.Store(n > fewLogs && !slices.ContainsFunc(logs, elsewhere) && d.syncWhole(n))
+		if n > disk.FewLogs && !slices.ContainsFunc(logs, elsewhere) {
+			d.BeginBulk(n)
+		}
 	}
 }
 
 func (m *Manager) closeDir(d *logDir) error {
-	if d.bulk.Swap(false) && d.online() {
-		if err := d.whole.Sync(); err != nil {
-			d.fail(err)
-		}
-	}
-	if !d.online() && d.wasNotified() { // failed earlier, so not a shutdown error
-		d.log.Warn("skipping clean shutdown marker for offline log directory", "dir", d.path)
+	d.EndBulk()
+	if !d.Online() && d.notified.Load() { // failed earlier, so not a shutdown error
+		d.log.Warn("skipping clean shutdown marker for offline log directory", "dir", d.Path())
 		return nil
 	}
-	if !d.online() {
-		return fmt.Errorf("%s: %w", d.path, d.err())
+	if !d.Online() {
+		return fmt.Errorf("%s: %w", d.Path(), d.Err())
 	}
 	if err := d.saveLastCheckpoints(); err != nil {
 		return err
 	}
 	for _, l := range d.logs() {
 		if l.dir() == d && l.state.Load() == broken {
-			return fmt.Errorf("no clean shutdown marker for %s: %w", d.path, *l.failure.Load())
+			return fmt.Errorf("no clean shutdown marker for %s: %w", d.Path(), *l.failure.Load())
 		}
 	}
 	if !m.good {
@@ -548,7 +527,8 @@ func (m *Manager) closeDir(d *logDir) error {
 func (m *Manager) unlock() {
 	for _, d := range m.dirs {
 		if d.lock != nil {
-			_, _ = d.whole.Close(), d.lock.Close()
+			_ = d.Disk.Close()
+			_ = d.lock.Close()
 			d.lock = nil
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/space"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -50,8 +51,8 @@ func TestPartitionsAreSpreadOverDirectories(t *testing.T) {
 	if fmt.Sprint(count) != "map[/a:3 /b:3 /c:3]" {
 		t.Fatal(count)
 	}
-	m.dirs[0].full.Store(true)
-	m.dirs[2].full.Store(true)
+	measureFree(m.dirs[0], space.Reserve(1<<30)-1)
+	measureFree(m.dirs[2], space.Reserve(1<<30)-1)
 	for i := range int32(3) {
 		if l, err := m.Create(wire.TopicPartition{Topic: "new", Partition: i}, wire.UUID{}, nil); err != nil || l.Dir() != "/b" {
 			t.Error("made where there is no room:", l.Dir(), err)

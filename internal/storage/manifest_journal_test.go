@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/listing"
 	"barnabas/internal/storage/manifest"
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/sys/vfs"
@@ -19,9 +20,9 @@ import (
 
 // journalAlways gives even the smallest manifest a journal.
 func journalAlways(t *testing.T) {
-	was := journalFrom
-	journalFrom = 0
-	t.Cleanup(func() { journalFrom = was })
+	was := listing.JournalFrom
+	listing.JournalFrom = 0
+	t.Cleanup(func() { listing.JournalFrom = was })
 }
 
 func storedManifest(t *testing.T, fsys vfs.FS) segment.StoredManifest {
@@ -104,12 +105,12 @@ func TestALogWhoseJournalIsCorruptOrGoneIsImported(t *testing.T) {
 
 func TestRetentionRemovesAJournalThatHasNoSpaceToGrow(t *testing.T) {
 	r, _ := journaledReplica(t)
-	r.l.dir().fs = vfs.NewFaulty(r.fs, func(op vfs.Op, name string, _ int) error {
+	replaceFS(t, r.l.dir(), vfs.NewFaulty(r.fs, func(op vfs.Op, name string, _ int) error {
 		if op == vfs.OpWrite && strings.Contains(name, "barnabas") {
 			return syscall.ENOSPC
 		}
 		return nil
-	})
+	}))
 	r.l.SetConfig(topicConfig(t, "retention.bytes", fmt.Sprint(r.l.Size()/2)))
 	must(t, r.l.retain(r.c.Now().UnixMilli()))
 	if storedManifest(t, r.fs).Owned || r.l.StartOffset() != 40 {
@@ -121,7 +122,7 @@ func TestAnIdleLogSavesItsManifestOnceThereIsSpaceAgain(t *testing.T) {
 	r := filledReplica(t)
 	must(t, r.l.checkpoint())
 	r.m.Tick(r.c.advance(time.Minute)) // so that no checkpoint is pending
-	r.l.dir().exhausted.Store(true)
+	measureFree(r.l.dir(), 0)
 	r.l.SetConfig(topicConfig(t, "retention.bytes", fmt.Sprint(r.l.Size()/2)))
 	must(t, r.l.retain(r.c.Now().UnixMilli()))
 	start := r.l.StartOffset()
@@ -129,7 +130,7 @@ func TestAnIdleLogSavesItsManifestOnceThereIsSpaceAgain(t *testing.T) {
 		t.Fatalf("the log starts at %d, in a directory with %v", start, list(t, r.fs, part))
 	}
 	r.l.SetConfig(topicConfig(t, "retention.ms", "-1"))
-	r.l.dir().exhausted.Store(false)
+	measureFree(r.l.dir(), 1<<30)
 	r.m.Tick(r.c.advance(time.Minute))
 	r.kill(func() {})
 	must(t, r.l.ready())
@@ -140,12 +141,12 @@ func TestAnIdleLogSavesItsManifestOnceThereIsSpaceAgain(t *testing.T) {
 
 func TestAJournalDoesNotGrowWithoutBound(t *testing.T) {
 	r, _ := journaledReplica(t)
-	for range 2 * journalSlack / 200 {
+	for range 2 * listing.JournalSlack / 200 {
 		appendPlain(t, r.l, 1, 1, "v")
-		r.l.manifestDue.Store(true)
+		r.l.listing().SetDue(true)
 		must(t, r.l.checkpoint())
 	}
-	if length := storedManifest(t, r.fs).Commit.Length; length > journalSlack/2 {
+	if length := storedManifest(t, r.fs).Commit.Length; length > listing.JournalSlack/2 {
 		t.Errorf("the journal has %d bytes", length)
 	}
 }

@@ -196,7 +196,7 @@ func TestAnImportedLogGetsItsHashesInTheBackground(t *testing.T) {
 	r.restart(func() { asKafkaLeftIt(t, r.fs) })
 	must(t, r.l.ready())
 	appendPlain(t, r.l, 1, r.c.Now().UnixMilli(), "new")
-	for ticks := 0; r.l.active().Spans.Unhashed() > 0; ticks++ {
+	for ticks := 0; r.l.segments.Active().Spans.Unhashed() > 0; ticks++ {
 		if r.m.Tick(r.c.advance(time.Second)); ticks > 3 {
 			t.Fatal("the hashes are incomplete")
 		}
@@ -253,7 +253,7 @@ func TestAForeignActiveSegmentIsQuarantined(t *testing.T) {
 		r, other := filledReplica(t), otherSegment(t, 80, batches, "other")
 		r.restart(func() { r.overwrite(80, other) })
 		must(t, r.l.ready())
-		if r.l.EndOffset() != 80 || !r.l.tailDropped.Load() || !bytes.Equal(r.cutFiles(), other) {
+		if r.l.EndOffset() != 80 || !r.l.lostTail.atLeast(tailDropped) || !bytes.Equal(r.cutFiles(), other) {
 			t.Errorf("%d batches: the log ends at %d", batches, r.l.EndOffset())
 		}
 	}
@@ -271,7 +271,7 @@ func TestAForeignSegmentBelowTheLogStartDoesNotBecomeTheLogEnd(t *testing.T) {
 			r.overwrite(80, otherSegment(t, 80, batches, "another"))
 		})
 		must(t, r.l.ready())
-		if r.l.EndOffset() != 80 || !r.l.tailDropped.Load() {
+		if r.l.EndOffset() != 80 || !r.l.lostTail.atLeast(tailDropped) {
 			t.Errorf("%d batches: the log ends at %d, want 80 and a dropped tail", batches, r.l.EndOffset())
 		}
 	}
@@ -332,7 +332,7 @@ func TestASmallLogWritesItsManifestOnlyAtShutdown(t *testing.T) {
 func TestRetentionOnAFullDiskGivesUpOwnership(t *testing.T) {
 	r := filledReplica(t)
 	r.reload()
-	r.l.dir().exhausted.Store(true)
+	measureFree(r.l.dir(), 0)
 	r.l.SetConfig(topicConfig(t, "retention.bytes", fmt.Sprint(r.l.Size()/2)))
 	must(t, r.l.retain(r.c.Now().UnixMilli()))
 	r.kill(func() {
@@ -371,7 +371,7 @@ func TestRecoveryIndexesTheListedBatchesAndTheLaterOnes(t *testing.T) {
 	}
 	r.kill(func() { remove(t, r.fs, filepath.Join(filepath.Dir(part), layout.RecoveryPointFile)) })
 	must(t, r.l.ready())
-	if s := r.l.first(); s.Offsets.Count() != 5 || s.Times.Count() != 5 {
+	if s := r.l.segments.First(); s.Offsets.Count() != 5 || s.Times.Count() != 5 {
 		t.Errorf("%d offset entries and %d time entries, want 5 each", s.Offsets.Count(), s.Times.Count())
 	}
 }

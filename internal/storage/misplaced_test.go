@@ -64,7 +64,7 @@ func TestAFileWhoseTimeCannotBeSetTakesNoDirectoryOffline(t *testing.T) {
 	disk := mem.fs.CrashClone(vfs.KillProcess, nil)
 	r := mem.reopenedOn(disk, foreignOwnerFS{disk})
 	must(t, r.l.ready())
-	r.l.active().Reserved.Store(true)
+	r.l.segments.Active().Reserved.Store(true)
 	roll(t, r.l)
 	must(t, r.l.checkpoint())
 	r.scrub()
@@ -97,7 +97,7 @@ func TestAMoveOfACompactedLogHidesNoMissingSegment(t *testing.T) {
 		cleanAll(t, m)
 		must(t, m.Move(tp0, "/b"))
 		m.Tick(c.Now())
-		segs, disk := *l.segments.Load(), mem.CrashClone(vfs.KillProcess, nil)
+		segs, disk := l.segments.All(), mem.CrashClone(vfs.KillProcess, nil)
 		if must(t, m.Close()); l.Dir() != "/b" || len(segs) < 3 || l.cleaned.Load() != 40 {
 			t.Fatalf("%d segments in %s, cleaned up to %d", len(segs), l.Dir(), l.cleaned.Load())
 		}

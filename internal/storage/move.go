@@ -52,10 +52,10 @@ func (m *Manager) Prefer(tp wire.TopicPartition, dir string) error {
 
 func (m *Manager) dirNamed(path string) (*logDir, error) {
 	for _, d := range m.dirs {
-		if d.path != path {
+		if d.Path() != path {
 			continue
 		}
-		if !d.online() {
+		if !d.Online() {
 			return nil, fmt.Errorf("%w: %s", ErrOffline, path)
 		}
 		return d, nil
@@ -92,16 +92,16 @@ func (m *Manager) Move(tp wire.TopicPartition, dir string) error {
 	if m.cancelStranded(l); l.dir() == d {
 		return nil
 	}
-	at := d.home(layout.FutureDirName(tp))
+	at := newHome(d, layout.FutureDirName(tp))
 	c, err := newEmptyLog(tp, at, l.TopicID(), l.config.Load())
 	if err == nil {
 		err = m.inheritSuccessor(l, c)
 	}
 	if err != nil {
-		d.creationFailed(at.Path, err)
+		d.creationFailed(at.files.Path(), err)
 		return err
 	}
-	m.o.Logger.Info("moving partition to another log directory", "partition", tp.String(), "from", l.dir().path, "to", d.path)
+	m.o.Logger.Info("moving partition to another log directory", "partition", tp.String(), "from", l.dir().Path(), "to", d.Path())
 	m.beginMove(l, c)
 	return nil
 }
@@ -145,7 +145,7 @@ func (m *Manager) Futures() []Future {
 	m.mu.RUnlock()
 	all := make([]Future, len(moves))
 	for i, mv := range moves {
-		all[i] = Future{Partition: mv.log.tp, Dir: mv.copy.dir().path, Size: mv.copy.Size(), Lag: mv.log.EndOffset() - mv.copy.EndOffset()}
+		all[i] = Future{Partition: mv.log.tp, Dir: mv.copy.dir().Path(), Size: mv.copy.Size(), Lag: mv.log.EndOffset() - mv.copy.EndOffset()}
 	}
 	return all
 }
@@ -160,7 +160,7 @@ func (m *Manager) cancelMove(mv *move) {
 	_ = mv.copy.close(false) // cannot fail without a flush
 	mv.copy.discardCopy()
 	m.placed = nil
-	if !mv.copy.dir().online() {
+	if !mv.copy.dir().Online() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.mu.stranded[mv.log.tp] = mv.copy
@@ -173,10 +173,10 @@ func (l *Log) discardCopy() {
 	d.left[l.tp] = true
 	name, err := l.moveAside()
 	if err == nil {
-		err = d.fs.SyncDir(d.path)
+		err = d.FS().SyncDir(d.Path())
 	}
 	if err != nil {
-		d.fail(err)
+		d.Fail(err)
 		return
 	}
 	d.removeLater([]string{name}, 0)
@@ -187,7 +187,7 @@ func (m *Manager) forgetMove(mv *move) {
 	defer m.mu.Unlock()
 	if m.mu.moves[mv.log.tp] == mv {
 		delete(m.mu.moves, mv.log.tp)
-		if mv.stuck.Load() && !mv.copy.dir().online() {
+		if mv.stuck.Load() && !mv.copy.dir().Online() {
 			m.mu.stranded[mv.log.tp] = mv.copy
 		}
 	}
@@ -207,13 +207,13 @@ func (m *Manager) runMove(mv *move) {
 		switch {
 		case errors.Is(err, errAborted):
 			return
-		case errors.Is(err, ErrDamaged), errors.Is(err, ErrDiskFull), errors.Is(err, syscall.ENOSPC) && mv.copy.dir().online():
+		case errors.Is(err, ErrDamaged), errors.Is(err, ErrDiskFull), errors.Is(err, syscall.ENOSPC) && mv.copy.dir().Online():
 			wait = retryMove
 		case err != nil:
 			m.failMove(mv, err)
 			return
 		case done:
-			m.o.Logger.Info("moved partition to another log directory", "partition", tp, "dir", mv.log.dir().path)
+			m.o.Logger.Info("moved partition to another log directory", "partition", tp, "dir", mv.log.dir().Path())
 			return
 		}
 		if !m.pace.Wait(n, wait, m.o.Now, m.stop, mv.stop) {
@@ -249,7 +249,7 @@ func (m *Manager) stepMove(mv *move) (done bool, n int, err error) {
 // verifyNext verifies the batches that are copied next, and reports whether the log is
 // damaged. The copy checks only their CRCs, and could not have them repaired.
 func (mv *move) verifyNext() bool {
-	mv.log.Verify(max(mv.copy.EndOffset(), mv.log.start.Load()), moveChunk)
+	mv.log.Verify(max(mv.copy.EndOffset(), mv.log.segments.Start()), moveChunk)
 	return mv.log.Damaged()
 }
 
@@ -264,8 +264,8 @@ func (m *Manager) failMove(mv *move, err error) {
 	}
 	mv.stuck.Store(true)
 	m.o.Logger.Error("failed to move partition to another log directory; restart or send AlterReplicaLogDirs to retry",
-		"partition", mv.log.tp.String(), "from", mv.log.dir().path, "to", mv.copy.dir().path, "err", err)
-	if !mv.copy.dir().online() {
+		"partition", mv.log.tp.String(), "from", mv.log.dir().Path(), "to", mv.copy.dir().Path(), "err", err)
+	if !mv.copy.dir().Online() {
 		m.forgetMove(mv)
 	}
 }
@@ -289,19 +289,19 @@ func (mv *move) step() (n int, last bool, err error) {
 	c.SetConfig(l.config.Load())
 	// Retention has overtaken the copy, nothing is copied yet, or a power loss undid
 	// retention.
-	if start := l.StartOffset(); c.tail.End.Load() < start || (*c.segments.Load())[0].Base > start {
+	if start := l.StartOffset(); c.segments.End() < start || c.segments.First().Base > start {
 		first, err := l.batchStart(start)
-		if err == nil && first != c.tail.End.Load() {
+		if err == nil && first != c.segments.End() {
 			err = c.TruncateFullyAndStartAt(first)
 		}
 		if err != nil {
 			return 0, false, err
 		}
 	}
-	end := l.tail.End.Load()
+	end := l.segments.End()
 	n, err = mv.copyPiece()
-	c.SetHighWatermark(min(l.hw.Load(), c.tail.End.Load()))
-	return n, n == 0 || c.tail.End.Load() >= end, err
+	c.SetHighWatermark(min(l.hw.Load(), c.segments.End()))
+	return n, n == 0 || c.segments.End() >= end, err
 }
 
 // batchStart returns the first offset of the batch that contains an offset, or that offset
@@ -328,7 +328,7 @@ func (l *Log) batchStart(offset int64) (int64, error) {
 
 // copyPiece copies batches of one segment.
 func (mv *move) copyPiece() (int, error) {
-	from := mv.copy.tail.End.Load()
+	from := mv.copy.segments.End()
 	s, base, err := mv.log.piece(from, moveChunk)
 	if err != nil {
 		return 0, err
@@ -365,7 +365,7 @@ func (mv *move) copyPiece() (int, error) {
 // piece returns batches of one segment from offset on, and the segment's base offset.
 // At the log end the slice is empty and the base is the active segment's.
 func (l *Log) piece(offset int64, most int) (Slice, int64, error) {
-	view, segs := l.published(-1, -1)
+	view, segs := l.segments.View(-1, -1)
 	for i := max(segment.Floor(segs, offset), 0); i < len(segs) && segs[i].Base <= view.Base; i++ {
 		s := segs[i]
 		at, ok, err := s.Locate(offset, s.Readable(view))
@@ -387,8 +387,8 @@ func (l *Log) rollTo(base int64) error {
 	if l.state.Load() != loaded {
 		return ErrClosed
 	}
-	active := l.active()
-	if base <= active.Base || base < l.tail.End.Load() {
+	active := l.segments.Active()
+	if base <= active.Base || base < l.segments.End() {
 		return nil
 	}
 	if active.Size.Load() == 0 { // its file may not exist yet
@@ -413,25 +413,23 @@ func (l *Log) truncateCopy(offset int64) {
 func (l *Log) skipTo(end int64) {
 	l.lockIdle()
 	defer l.mu.Unlock()
-	if active := l.active(); end > l.tail.End.Load() {
-		l.tail.Reset(active.Base, active.Size.Load(), end)
-	}
+	l.segments.SkipTo(end)
 }
 
 // reconcile truncates the copy where it diverges from the log: at any truncation since
 // the last call and, for a copy from an earlier run, by leader epochs like a follower.
 func (mv *move) reconcile() error {
 	l, c := mv.log, mv.copy
-	if err := c.TruncateTo(min(l.truncatedTo.Swap(math.MaxInt64), c.tail.End.Load())); err != nil || mv.reconciled {
+	if err := c.TruncateTo(min(l.truncatedTo.Swap(math.MaxInt64), c.segments.End())); err != nil || mv.reconciled {
 		return err
 	}
 	// Its disk may have been offline while tombstones were removed, or while the topic was
 	// re-created, which only a topic id reveals.
 	if c.Size() > 0 && (l.config.Load().Compact || l.cleaned.Load() >= 0 || l.TopicID().IsZero()) {
-		return c.TruncateFullyAndStartAt((*l.segments.Load())[0].Base)
+		return c.TruncateFullyAndStartAt(l.segments.First().Base)
 	}
 	for {
-		if end := l.tail.End.Load(); c.tail.End.Load() > end {
+		if end := l.segments.End(); c.segments.End() > end {
 			if err := c.TruncateTo(end); err != nil {
 				return err
 			}
@@ -440,20 +438,20 @@ func (mv *move) reconcile() error {
 		if epoch < 0 { // records of old formats have none
 			return c.TruncateTo(l.hw.Load())
 		}
-		has := l.epochs.EndFor(epoch, l.tail.End.Load())
+		has := l.epochs.EndFor(epoch, l.segments.End())
 		if has.Epoch < 0 {
-			return c.TruncateFullyAndStartAt((*l.segments.Load())[0].Base)
+			return c.TruncateFullyAndStartAt(l.segments.First().Base)
 		}
 		if has.Epoch == epoch {
 			return c.TruncateTo(has.EndOffset)
 		}
-		own := c.epochs.EndFor(has.Epoch, c.tail.End.Load())
+		own := c.epochs.EndFor(has.Epoch, c.segments.End())
 		if err := c.TruncateTo(max(min(has.EndOffset, own.EndOffset), 0)); err != nil {
 			return err
 		}
-		c.epochs.TruncateFromEnd(c.tail.End.Load())
+		c.epochs.TruncateFromEnd(c.segments.End())
 		if c.epochs.Latest() == epoch {
-			return c.TruncateFullyAndStartAt((*l.segments.Load())[0].Base)
+			return c.TruncateFullyAndStartAt(l.segments.First().Base)
 		}
 	}
 }

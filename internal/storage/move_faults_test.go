@@ -187,7 +187,7 @@ func TestAFailureIsReportedALogThatCameAMomentAgo(t *testing.T) {
 	o.OnDirFailure = func(dir string, _ error) { found = l.Dir() == dir }
 	m, l = movable(t, vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op, name string, _ int) error {
 		if op == vfs.OpRemove && strings.HasSuffix(name, CopyFile) {
-			m.dirs[1].fail(syscall.EIO)
+			m.dirs[1].Fail(syscall.EIO)
 			m.dirs[1].work(&o)
 		}
 		return nil

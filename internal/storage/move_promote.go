@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 
+	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -27,7 +28,7 @@ func (m *Manager) finishMove(mv *move) (bool, error) {
 	m.placed = nil
 	m.cleaner.forget(l)
 	for _, d := range []*logDir{l.dir(), old.dir} {
-		if d.online() { // a failure takes the directory offline
+		if d.Online() { // a failure takes the directory offline
 			_ = d.saveAll()
 		}
 	}
@@ -59,7 +60,7 @@ func (m *Manager) promote(mv *move) error {
 			return err
 		}
 		if n == 0 {
-			c.skipTo(l.tail.End.Load())
+			c.skipTo(l.segments.End())
 			break
 		}
 	}
@@ -69,42 +70,41 @@ func (m *Manager) promote(mv *move) error {
 		return err
 	}
 	if err := c.takeName(); err != nil {
-		c.dir().fail(err)
+		c.dir().Fail(err)
 		return err
 	}
-	fsys := c.dir().fs
 	aside, err := l.moveAside()
 	if err == nil {
-		err = fsys.SyncDir(l.dir().path)
+		err = l.dir().FS().SyncDir(l.dir().Path())
 	}
 	if err != nil {
-		l.dir().fail(err)
+		l.dir().Fail(err)
 		return err
 	}
 	l.dir().removeLater([]string{aside}, l.config.Load().FileDeleteDelayMs)
-	if err = fsys.Remove(filepath.Join(c.path(), CopyFile)); err == nil {
-		err = fsys.SyncDir(c.path())
+	err = c.files().BeforeSync().Remove(CopyFile)
+	if err == nil {
+		err = c.files().TrySync()
 	}
 	l.adopt(c)
 	if err != nil {
-		l.dir().fail(err)
+		l.dir().Fail(err)
 	}
-	if !l.dir().online() { // the failure may have been handled before the log arrived
+	if !l.dir().Online() { // the failure may have been handled before the log arrived
 		l.dir().notifyAgain()
 	}
 	return nil
 }
 
 // CopyFile marks a future log whose directory already has the partition's name.
-const CopyFile = ".barnabas_copy"
+const CopyFile = layout.CopyFile
 
 // takeName writes the marker into a complete copy, then gives it the partition's name.
 func (c *Log) takeName() error {
-	fsys := c.dir().fs
-	if err := vfs.WriteFile(fsys, filepath.Join(c.path(), CopyFile), nil, 0o644); err != nil {
+	if err := c.files().BeforeSync().WriteFile(CopyFile, nil); err != nil {
 		return err
 	}
-	if err := fsys.SyncDir(c.path()); err != nil {
+	if err := c.files().TrySync(); err != nil {
 		return err
 	}
 	return c.rename(c.tp.String())
@@ -112,27 +112,13 @@ func (c *Log) takeName() error {
 
 // rename durably renames the directory of a log that has no readers.
 func (l *Log) rename(name string) error {
-	now := new(l.dir().home(name))
-	if err := now.dir.fs.Rename(l.path(), now.Path); err != nil {
+	d := l.dir()
+	from := l.path()
+	if err := l.files().MoveTo(name, l.segments.All()); err != nil {
 		return err
 	}
-	now.dir.redirectRemovals(l.path(), now.Path)
-	l.home.Store(now)
-	for _, s := range *l.segments.Load() {
-		s.Home.Store(&now.Directory)
-	}
-	return now.dir.fs.SyncDir(now.dir.path)
-}
-
-// redirectRemovals keeps the scheduled removals within a renamed directory.
-func (d *logDir) redirectRemovals(from, to string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for i, r := range d.mu.removals {
-		if filepath.Dir(r.path) == from {
-			d.mu.removals[i].path = filepath.Join(to, filepath.Base(r.path))
-		}
-	}
+	d.removals.Redirect(from, l.path())
+	return d.FS().SyncDir(d.Path())
 }
 
 // inheritState gives a complete copy the log's state other than batches, and makes it
@@ -145,15 +131,14 @@ func (c *Log) inheritState(l *Log) error {
 		return err
 	}
 	c.mu.Lock()
-	c.start.Store(l.start.Load())
-	c.startRaised.Store(c.start.Load() > (*c.segments.Load())[0].Base)
+	c.segments.SetStart(l.segments.Start(), c.segments.First().Base)
 	c.mu.Unlock()
 	c.epochs.CopyFrom(&l.epochs)
 	c.deleted.Store(l.deleted.Load())
-	if len(l.listing.skipped) > 0 && c.first().Base == l.first().Base {
-		c.listing.skipped = l.listing.skipped
+	if len(l.listing().Skipped()) > 0 && c.segments.First().Base == l.segments.First().Base {
+		c.listing().SetSkipped(l.listing().Skipped())
 	}
-	c.manifestDue.Store(c.tail.End.Load() > 0)
+	c.listing().SetDue(c.segments.End() > 0)
 	c.cleaned.Store(l.cleaned.Load()) // for its manifest
 	if err := c.checkpointHeld(true); err != nil {
 		return err
@@ -161,46 +146,45 @@ func (c *Log) inheritState(l *Log) error {
 	return c.dir().saveStarts(true)
 }
 
-// adopt switches the log to its copy's segments.
+// adopt switches the log to the home and segments of its copy, which inheritState has checkpointed.
 func (l *Log) adopt(c *Log) {
-	c.state.Store(closed)
-	segs := *c.segments.Load()
-	active := segs[len(segs)-1]
+	c.state.Store(closed) // so that it leaves them alone from now on
+	oldDir := l.dir()
+	oldSegments := l.segments.All()
+
 	l.mu.Lock()
-	old := *l.segments.Load()
-	l.tail.Replace(active.Base, active.Size.Load(), c.tail.End.Load(), func() { l.publish(segs) })
-	l.home.Swap(c.home.Load()).dir.logsChanged()
+	l.segments.TakeOver(&c.segments)
+	l.home.Store(c.home.Load())
+	l.takeCheckpointLocked(c)
+	l.changes.Add(1)
+	l.mu.Unlock()
+	l.epochs.SavedAs(&c.epochs)
+
+	oldDir.logsChanged()
 	l.dir().logsChanged()
+	l.noteSkipped()
+	l.dir().unhashed.Add(l) // a resumed copy may lack some hashes
+	for _, s := range oldSegments {
+		s.Close()
+	}
+}
+
+// takeCheckpointLocked makes the last checkpoint of a complete copy the log's own. That leaves
+// nothing to write.
+func (l *Log) takeCheckpointLocked(c *Log) {
 	l.recovery.Store(c.recovery.Load())
 	l.flushed.Store(c.flushed.Load())
 	l.unflushed.Store(0)
 	l.unsynced.Store(0)
 	l.unsyncedAt.Store(0)
-	l.entriesUnsynced.Store(c.entriesUnsynced.Load())
-	l.dirUnsynced.Store(false)
-	l.startRaised.Store(l.start.Load() > segs[0].Base)
-	l.changes.Add(1)
-	l.listing, l.mark = c.listing, c.mark
-	l.manifestDue.Store(c.manifestDue.Load())
-	l.marked.Store(false)
-	l.markRequested.Store(false)
 	l.mu.snapshots = nil
-	l.snapshotAt, l.snapshotUnsynced, l.sinceSnapshot = c.snapshotAt, c.snapshotUnsynced, c.sinceSnapshot
-	l.looseSnapshots = c.looseSnapshots
-	l.mu.Unlock()
-	l.epochs.SavedAs(&c.epochs)
-	l.noteSkipped()
-	l.dir().queueHashing(l) // a resumed copy may lack some
-	for _, s := range old {
-		s.Close()
-	}
 }
 
 // isCopy reports whether the directory contains CopyFile.
 func (l *Log) isCopy() (bool, error) {
-	has, err := vfs.Exists(l.dir().fs, filepath.Join(l.path(), CopyFile))
+	has, err := vfs.Exists(l.dir().FS(), filepath.Join(l.path(), CopyFile))
 	if err != nil {
-		l.dir().fail(err)
+		l.dir().Fail(err)
 	}
 	return has, err
 }
@@ -213,7 +197,7 @@ func (m *Manager) hideCopies() {
 			continue
 		}
 		m.o.Logger.Error("partition is offline: a disk failed during its move, and its log may be in the offline log directory. "+
-			"If that directory is permanently lost, remove it from log.dirs", "partition", tp.String(), "dir", l.dir().path)
+			"If that directory is permanently lost, remove it from log.dirs", "partition", tp.String(), "dir", l.dir().Path())
 		delete(m.mu.logs, tp)
 		m.tableChangedLocked(tp)
 		m.hidden = append(m.hidden, l)

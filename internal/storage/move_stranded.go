@@ -36,7 +36,7 @@ func (m *Manager) cancelStranded(l *Log) {
 		return
 	}
 	d := l.dir()
-	if err := errors.Join(vfs.WriteFile(d.fs, filepath.Join(d.path, c.canceledName()), nil, 0o644), d.syncDir(d.path)); err != nil {
+	if err := errors.Join(vfs.WriteFile(d.FS(), filepath.Join(d.Path(), c.canceledName()), nil, 0o644), d.SyncDir(d.Path())); err != nil {
 		d.log.Warn("failed to record a canceled move; a restart resumes it, or sets the future replica aside", "path", c.path(), "err", err)
 	}
 }
@@ -64,7 +64,7 @@ func (m *Manager) resumeMoves() {
 			m.o.Logger.Warn("removing future replica of a deleted topic", "path", c.path())
 			c.discardCopy()
 		default:
-			m.o.Logger.Info("resuming partition move to another log directory", "partition", c.tp.String(), "from", l.dir().path, "to", c.dir().path)
+			m.o.Logger.Info("resuming partition move to another log directory", "partition", c.tp.String(), "from", l.dir().Path(), "to", c.dir().Path())
 			m.beginMove(l, c)
 		}
 	}
@@ -80,5 +80,5 @@ func (m *Manager) resumeMoves() {
 }
 
 func (m *Manager) anyOffline() bool {
-	return slices.ContainsFunc(m.dirs, func(d *logDir) bool { return !d.online() })
+	return slices.ContainsFunc(m.dirs, func(d *logDir) bool { return !d.Online() })
 }

@@ -423,7 +423,7 @@ func TestAMoveKeepsWhatTheLogKnowsOfProducers(t *testing.T) {
 	_, err := l.DeleteRecordsTo(1)
 	must(t, err)
 	m.Tick(c.advance(time.Hour))
-	if segs := *l.segments.Load(); segs[0].Base != 1 {
+	if segs := l.segments.All(); segs[0].Base != 1 {
 		t.Fatal(segs[0].Base)
 	}
 	_, err = l.Append(AppendRequest{Records: batch(t, record.BatchOptions{Producer: &record.Producer{ID: 8}}, 1, 1000, "v"), LogAppendTime: -1})
@@ -459,8 +459,8 @@ func TestAMovedLogKnowsProducersOfDeletedRecordsAfterPowerLoss(t *testing.T) {
 	must(t, l.retain(c.Now().UnixMilli()))
 	must(t, m.Move(tp0, "/b"))
 	m.runMove(m.moveOf(tp0))
-	if l.Dir() != "/b" || (*l.segments.Load())[0].Base != 1 {
-		t.Fatal(l.Dir(), (*l.segments.Load())[0].Base)
+	if l.Dir() != "/b" || l.segments.First().Base != 1 {
+		t.Fatal(l.Dir(), l.segments.First().Base)
 	}
 	appendPlain(t, l, 1, 1000, "v")
 	roll(t, l)
@@ -493,7 +493,7 @@ func TestACopyWhoseDiskWasAwayRestarts(t *testing.T) {
 		mv := m.moveOf(tp0)
 		_, _, err := mv.step()
 		must(t, errors.Join(err, mv.copy.checkpoint(), m.dirs[1].saveRecoveryPoints(true)))
-		m.dirs[1].fail(syscall.EIO)
+		m.dirs[1].Fail(syscall.EIO)
 		m.Tick(c.Now()) // the move gives up
 		if again {
 			must(t, m.Delete(tp0))
@@ -522,7 +522,7 @@ func TestACopyOfADeletedTopicIsNotResumed(t *testing.T) {
 	must(t, m.Move(tp0, "/b"))
 	_, _, err := m.moveOf(tp0).step()
 	must(t, err)
-	m.dirs[1].fail(syscall.EIO)
+	m.dirs[1].Fail(syscall.EIO)
 	m.Tick(c.Now()) // the move gives up
 	must(t, m.Delete(tp0))
 	l, err = m.Create(tp0, wire.UUID{8}, nil)

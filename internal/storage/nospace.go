@@ -18,33 +18,31 @@ import (
 // directory has only run out of space.
 func (d *logDir) failUnlessFull(err error) (full bool) {
 	if !vfs.NoSpace(err) {
-		d.fail(err)
+		d.Fail(err)
 		return false
 	}
-	d.denied.Store(true)
+	d.space.NoteDenied()
 	return true
 }
 
 // probeSpace tests whether the cause of a denied write lasts. Only the manager's tick calls it.
 func (d *logDir) probeSpace() {
-	if !d.denied.Load() {
+	if !d.space.Denied() {
 		return
 	}
 	// The next checkpoint replaces this file, should a crash leave it behind.
-	name := filepath.Join(d.path, layout.HighWatermarkFile+layout.TmpSuffix)
+	name := filepath.Join(d.Path(), layout.HighWatermarkFile+layout.TmpSuffix)
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
-	written := vfs.WriteFile(d.fs, name, []byte{'\n'}, 0o644)
-	err := errors.Join(written, d.fs.RemoveAll(name))
+	written := vfs.WriteFile(d.FS(), name, []byte{'\n'}, 0o644)
+	err := errors.Join(written, d.FS().RemoveAll(name))
 	switch {
 	case err == nil:
-		d.denied.Store(false)
-		d.unwritable.Store(false)
-	case !vfs.NoSpace(err):
-		d.fail(err)
-	case !d.unwritable.Load():
-		d.unwritable.Store(true)
-		d.log.Error("the file system has no space for a file", "dir", d.path, "err", err)
+		d.space.ProbeSucceeded()
+	case vfs.NoSpace(err):
+		d.space.ProbeFailed(err)
+	default:
+		d.Fail(err)
 	}
 }
 
@@ -56,7 +54,7 @@ func (d *logDir) creationFailed(path string, err error) {
 	if !d.failUnlessFull(err) || !made {
 		return
 	}
-	if err := d.fs.RemoveAll(path); err != nil {
-		d.fail(err)
+	if err := d.FS().RemoveAll(path); err != nil {
+		d.Fail(err)
 	}
 }

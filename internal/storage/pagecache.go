@@ -40,25 +40,25 @@ func onlyMountIDChanged(fsys vfs.FS, dir, boot string) bool {
 // saveBootID allows the next startup with this page cache to skip most checksums. So it
 // is written only once every log has passed recovery (invariant 19).
 func (d *logDir) saveBootID(boot string) {
-	if d.sameCache || !d.online() {
+	if d.sameCache || !d.Online() {
 		return
 	}
 	if boot == "" && !d.syncsTransactions {
 		return
 	}
 	for _, l := range d.logs() {
-		if l.dir() == d && l.state.Load() != loaded && !(l.found.clean && l.found.known) {
+		if l.dir() == d && l.state.Load() != loaded && !l.found.hasEnd() {
 			return
 		}
 	}
-	name := filepath.Join(d.path, layout.BootFile)
-	id := []byte(pageCacheID(d.fs, d.path, boot) + "\n")
+	name := filepath.Join(d.Path(), layout.BootFile)
+	id := []byte(pageCacheID(d.FS(), d.Path(), boot) + "\n")
 	var err error
 	if d.syncsTransactions {
 		// A missing file announces a restore, which aborts transactions. No power loss may look like one.
-		err = vfs.WriteFileAtomic(d.fs, name, id, 0o644, true)
+		err = vfs.WriteFileAtomic(d.FS(), name, id, 0o644, true)
 	} else {
-		err = vfs.WriteFile(d.fs, name, id, 0o644)
+		err = vfs.WriteFile(d.FS(), name, id, 0o644)
 	}
 	if err != nil {
 		d.failUnlessFull(err) // without the file, the next startup verifies more
@@ -68,7 +68,7 @@ func (d *logDir) saveBootID(boot string) {
 // distrustPageCache makes the next startup treat an I/O error like a power loss: the
 // kernel may drop pages that it failed to write.
 func (d *logDir) distrustPageCache() {
-	if errors.Is(d.err(), syscall.EIO) {
-		_ = d.fs.Remove(filepath.Join(d.path, layout.BootFile)) // a file system that rejects this needs a remount
+	if errors.Is(d.Err(), syscall.EIO) {
+		_ = d.FS().Remove(filepath.Join(d.Path(), layout.BootFile)) // a file system that rejects this needs a remount
 	}
 }

@@ -14,8 +14,8 @@ const significantLogs = 1 << 30
 // Capacity reports whether all log directories are cordoned, and whether its logs have
 // filled all the others above the disk limit.
 func (m *Manager) Capacity() (cordoned, full bool) {
-	open := slices.DeleteFunc(slices.Clone(m.dirs), func(d *logDir) bool { return m.Cordoned(d.path) })
-	if len(open) == 0 || slices.ContainsFunc(open, func(d *logDir) bool { return d.online() && !m.aboveLimit(d) }) {
+	open := slices.DeleteFunc(slices.Clone(m.dirs), func(d *logDir) bool { return m.Cordoned(d.Path()) })
+	if len(open) == 0 || slices.ContainsFunc(open, func(d *logDir) bool { return d.Online() && !m.aboveLimit(d) }) {
 		return len(open) == 0, false
 	}
 	var size int64
@@ -29,7 +29,7 @@ func (m *Manager) Capacity() (cordoned, full bool) {
 }
 
 func (m *Manager) aboveLimit(d *logDir) bool {
-	return int(d.usedPercent.Load()) > m.config.Load().Int("balance.disk.limit.percent")
+	return d.space.UsedPercent() > m.config.Load().Int("balance.disk.limit.percent")
 }
 
 // clearlyEmptier is the difference in percentage points that breaks a tie between
@@ -48,9 +48,9 @@ func (m *Manager) emptiest() *logDir {
 	}
 	rank := func(d *logDir) int {
 		switch {
-		case d.full.Load(), d.denied.Load():
+		case d.space.Full(), d.space.Denied():
 			return 3
-		case m.Cordoned(d.path):
+		case m.Cordoned(d.Path()):
 			return 2
 		case m.aboveLimit(d):
 			return 1
@@ -59,8 +59,8 @@ func (m *Manager) emptiest() *logDir {
 	}
 	var best *logDir
 	for _, d := range m.dirs {
-		if d.online() && (best == nil ||
-			cmp.Or(rank(d)-rank(best), m.placed[d]-m.placed[best], int(d.usedPercent.Load()-best.usedPercent.Load())/clearlyEmptier) < 0) {
+		if d.Online() && (best == nil ||
+			cmp.Or(rank(d)-rank(best), m.placed[d]-m.placed[best], (d.space.UsedPercent()-best.space.UsedPercent())/clearlyEmptier) < 0) {
 			best = d
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/space"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -45,7 +46,7 @@ func TestReservedSpaceFillsNoDisk(t *testing.T) {
 		switch {
 		case op == vfs.OpReserve:
 			asked++
-			disk.free = 2*keepFree(1<<30) + 1
+			disk.free = 2*space.Reserve(1<<30) + 1
 		case op == vfs.OpTruncate && strings.HasSuffix(name, layout.LogSuffix):
 			given++
 		}

@@ -28,7 +28,7 @@ const (
 // skipped; a fetch of them reports the error.
 func (l *Log) backfillLocked() {
 	p := l.mu.producers
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	l.mu.busy = true
 	l.mu.Unlock()
 	found, err := l.producersBefore(segs, p.Snapshot)
@@ -45,14 +45,14 @@ func (l *Log) backfillLocked() {
 // retry them.
 func (l *Log) backfillBeforeRemoval() error {
 	l.mu.Lock()
-	segs, upTo := *l.segments.Load(), l.mu.producers.Snapshot
+	segs, upTo := l.segments.All(), l.mu.producers.Snapshot
 	idle := l.mu.producers.Len() == 0
 	l.mu.Unlock()
 	if idle || upTo <= segs[0].Base {
 		return nil
 	}
 	// Record timestamps are set by clients, so use the file's.
-	info, err := l.dir().fs.Stat(segs[segment.Floor(segs, upTo-1)].Path())
+	info, err := l.dir().FS().Stat(segs[segment.Floor(segs, upTo-1)].Path())
 	if err != nil || l.dir().now().Sub(info.ModTime()) > backfillAge {
 		return err
 	}

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/partdir"
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/storage/setaside"
+	"barnabas/internal/storage/space"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -22,7 +24,7 @@ func (l *Log) quarantineName(s *segment.Segment, pos int64, held bool) (string, 
 	}
 	name := fmt.Sprintf("%s.%d%s", s.Path(), pos, suffix)
 	for n := 2; ; n++ {
-		if exists, err := vfs.Exists(l.dir().fs, name); err != nil || !exists {
+		if exists, err := vfs.Exists(l.dir().FS(), name); err != nil || !exists {
 			return name, err
 		}
 		name = fmt.Sprintf("%s.%d-%d%s", s.Path(), pos, n, suffix)
@@ -39,8 +41,7 @@ func (d *logDir) expireQuarantined(path string, at time.Time) {
 }
 
 // quarantineSegment renames a segment's file, which needs no disk space, and removes its indexes.
-// The caller syncs the directory.
-func (ld *loader) quarantineSegment(s *segment.Segment, held bool, cause error) error {
+func (ld *loader) quarantineSegment(files partdir.Entries, s *segment.Segment, held bool, cause error) error {
 	l := ld.log
 	d := l.dir()
 	name, err := l.quarantineName(s, 0, held)
@@ -48,15 +49,15 @@ func (ld *loader) quarantineSegment(s *segment.Segment, held bool, cause error) 
 		return err
 	}
 	d.log.Warn("quarantined a segment file", "partition", l.tp.String(), "segment", s.Base, "bytes", s.Size.Load(), "saved_to", name, "cause", cause)
-	if err := d.fs.SetModTime(s.Path(), d.now()); err != nil { // its expiry counts from now
+	if err := d.FS().SetModTime(s.Path(), d.now()); err != nil { // its expiry counts from now
 		d.log.Warn("failed to set modification time; the file may expire early", "file", name, "err", err)
 	}
-	if err := d.fs.Rename(s.Path(), name); err != nil {
+	if err := files.Rename(s.FileName(), filepath.Base(name)); err != nil {
 		return err
 	}
 	d.expireQuarantined(name, d.now())
 	defer s.Close()
-	return l.removeFiles(s.Base, layout.IndexSuffix, layout.TimeIndexSuffix, layout.TxnIndexSuffix)
+	return files.RemoveAt(s.Base, layout.IndexSuffix, layout.TimeIndexSuffix, layout.TxnIndexSuffix)
 }
 
 // quarantineBytes copies the bytes [from, to) of a segment, and returns the path of the copy. That
@@ -67,7 +68,7 @@ func (l *Log) quarantineBytes(s *segment.Segment, from, to int64, held bool) (st
 	if err != nil {
 		return "", err
 	}
-	if free, total, err := d.fs.Free(d.path); err == nil && free-(to-from) < keepFree(total) {
+	if free, total, err := d.FS().Free(d.Path()); err == nil && free-(to-from) < space.Reserve(total) {
 		d.log.Error("no disk space to quarantine corrupt bytes", "file", name, "bytes", to-from)
 		return "", nil
 	}
@@ -76,7 +77,7 @@ func (l *Log) quarantineBytes(s *segment.Segment, from, to int64, held bool) (st
 		return "", err
 	}
 	defer ref.Release()
-	out, err := d.fs.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	out, err := l.files().BeforeSync().OpenFile(filepath.Base(name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		d.log.Error("failed to quarantine corrupt bytes", "file", name, "bytes", to-from, "err", err)
 		return "", nil
@@ -95,13 +96,13 @@ func (l *Log) quarantineBytes(s *segment.Segment, from, to int64, held bool) (st
 		at += int64(len(b))
 	}
 	if unwritten == nil && some {
-		unwritten = errors.Join(d.syncFile(out), d.syncDir(filepath.Dir(name)))
+		unwritten = errors.Join(d.SyncFile(out), l.files().Sync())
 	}
 	if unwritten = errors.Join(unwritten, out.Close()); unwritten != nil {
 		d.log.Error("failed to quarantine corrupt bytes", "file", name, "bytes", to-from, "err", unwritten)
 	}
 	if unwritten != nil || !some {
-		return "", d.fs.Remove(name)
+		return "", l.files().Lazily().Remove(filepath.Base(name))
 	}
 	d.expireQuarantined(name, d.now())
 	return name, nil
@@ -114,16 +115,16 @@ func (d *logDir) rescueHeld(path string) error {
 	if !layout.IsDeleteDir(name) {
 		return nil
 	}
-	entries, _ := d.fs.ReadDir(path) // the removal reports an error
+	entries, _ := d.FS().ReadDir(path) // the removal reports an error
 	for _, e := range entries {
 		if is, expires := layout.IsQuarantined(e.Name()); !is || expires {
 			continue
 		}
-		to := filepath.Join(d.path, name[:min(len(name), setaside.MaxTopic)]+"."+e.Name())
-		if err := d.fs.Rename(filepath.Join(path, e.Name()), to); err != nil {
+		to := filepath.Join(d.Path(), name[:min(len(name), setaside.MaxTopic)]+"."+e.Name())
+		if err := d.FS().Rename(filepath.Join(path, e.Name()), to); err != nil {
 			return err
 		}
-		if err := d.syncDir(d.path); err != nil {
+		if err := d.SyncDir(d.Path()); err != nil {
 			return err
 		}
 		d.log.Warn("keeping a quarantined file of a removed replica; delete it if it is not needed", "file", to)

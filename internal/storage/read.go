@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"barnabas/internal/storage/seglist"
 	"barnabas/internal/storage/segment"
 )
 
@@ -54,7 +55,7 @@ func (l *Log) readOrInspect(offset int64, maxBytes int, upTo int64, minOne bool,
 
 // readCurrent repeats a read whose segment was replaced meanwhile.
 func (l *Log) readCurrent(offset int64, maxBytes int, upTo int64, minOne bool, kind readKind) (Slice, error) {
-	for seen := (*[]*segment.Segment)(nil); ; {
+	for seen := (seglist.Version{}); ; {
 		s, err := l.read(offset, maxBytes, upTo, minOne, kind)
 		if err != segment.ErrStale {
 			return s, err
@@ -66,17 +67,17 @@ func (l *Log) readCurrent(offset int64, maxBytes int, upTo int64, minOne bool, k
 }
 
 // refreshSegments is for a reader whose segment has disappeared. It waits for
-// maintenance and returns the current segments. If they are unchanged since the last
+// maintenance and returns the version of the segments. If they are unchanged since the last
 // attempt, a file is missing.
-func (l *Log) refreshSegments(seen *[]*segment.Segment, offset int64) (*[]*segment.Segment, error) {
+func (l *Log) refreshSegments(seen seglist.Version, offset int64) (seglist.Version, error) {
 	if err := l.waitForMaintenance(); err != nil {
-		return nil, err
+		return seen, err
 	}
-	segs := l.segments.Load()
-	if segs == seen {
-		return nil, l.missing(offset)
+	current := l.segments.Version()
+	if current == seen {
+		return seen, l.missing(offset)
 	}
-	return segs, nil
+	return current, nil
 }
 
 // waitForMaintenance waits until the operation that removed a segment has published
@@ -94,8 +95,8 @@ func (l *Log) missing(offset int64) error {
 
 // read makes one attempt, on the segments that are published now.
 func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool, kind readKind) (Slice, error) {
-	view, segs := l.published(offset, upTo)
-	out := Slice{Start: l.start.Load()}
+	view, segs := l.segments.View(offset, upTo)
+	out := Slice{Start: l.segments.Start()}
 	if (offset < out.Start && kind != heldRead) || offset > view.End {
 		return out, fmt.Errorf("%w: %d is not in [%d, %d]", ErrOffsetOutOfRange, offset, out.Start, view.End)
 	}

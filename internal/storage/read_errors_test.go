@@ -60,7 +60,7 @@ func TestAnIndexThatALateReaderRebuildsIsWhole(t *testing.T) {
 	l := create(t, m, topicConfig(t, "index.interval.bytes", "1"))
 	appendPlain(t, l, 1, 1000, "early")
 	appendPlain(t, l, 1, 1000, "early")
-	view, segs := l.published(0, 0)
+	view, segs := l.segments.View(0, 0)
 	appendPlain(t, l, 1, 5000, "late")
 	roll(t, l)
 	appendPlain(t, l, 1, 2000, "next")

@@ -6,7 +6,7 @@ import "barnabas/internal/storage/segment"
 // slice's end even if much of the segment follows, and so bounds the aborted transactions of a read by
 // its own size. The slice may be any log's.
 func (l *Log) LimitOf(s Slice) int64 {
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	i := segment.Floor(segs, s.Limit-1)
 	if s.File == nil || i < 0 || s.File.Handle != &segs[i].File {
 		return s.Limit

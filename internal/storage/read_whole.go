@@ -9,7 +9,7 @@ func (l *Log) ReadWhole(offset int64, maxBytes int, upTo int64, minOne bool) (s 
 		return s, offset, err
 	}
 	end := s.Pos + int64(s.Len)
-	view, segs := l.published(offset, upTo)
+	view, segs := l.segments.View(offset, upTo)
 	var seg *segment.Segment
 	if i := segment.Floor(segs, s.File.Handle.At.Base); i >= 0 && &segs[i].File == s.File.Handle {
 		seg = segs[i]

@@ -23,7 +23,7 @@ const sameCacheCheck = 64 << 20
 func (m *Manager) recoverAll() {
 	var todo []*Log
 	for _, l := range m.mu.logs {
-		if !l.found.clean || !l.found.known || !l.found.startChecked {
+		if !l.found.hasEnd() || !l.found.startChecked {
 			todo = append(todo, l)
 		}
 	}
@@ -60,14 +60,14 @@ func syncRecovered(logs []*Log) {
 	loose := map[*logDir][]*Log{}
 	for _, l := range logs {
 		d := l.dir()
-		if l.state.Load() == loaded && l.CommitEnd() < l.EndOffset() && l.isOn(vfs.Device(d.fs, d.path)) {
+		if l.state.Load() == loaded && l.CommitEnd() < l.EndOffset() && l.isOn(vfs.Device(d.FS(), d.Path())) {
 			loose[d] = append(loose[d], l)
 		}
 	}
 	for d, logs := range loose {
-		if d.syncWhole(len(logs)) {
+		if d.SyncWhole(len(logs)) {
 			for _, l := range logs {
-				l.flushed.Store(l.tail.End.Load())
+				l.flushed.Store(l.segments.End())
 			}
 		}
 	}
@@ -112,7 +112,7 @@ func (ld *loader) recover(segs []*segment.Segment, point int64) ([]*segment.Segm
 			if i+1 == len(segs) || segs[i+1].Base > end { // leave no gap: the leader has the missing records
 				return ld.quarantineFrom(segs, i, end, true, cause)
 			}
-			if err := ld.quarantineSegment(s, true, cause); err != nil {
+			if err := ld.quarantineSegment(l.files().Lazily(), s, true, cause); err != nil { // or the next recovery repeats it
 				return nil, 0, err
 			}
 			segs, i = slices.Delete(segs, i, i+1), i-1
@@ -132,7 +132,7 @@ func (ld *loader) recover(segs []*segment.Segment, point int64) ([]*segment.Segm
 				if err := ld.dropStateOfGap(segs[:i], segs[i:], end); err != nil {
 					return nil, 0, err
 				}
-				if l.listing.owner != "" && s.Base > l.deleted.Load() { // a backup may have been copied over the log
+				if l.listing().Owned() && s.Base > l.deleted.Load() { // a backup may have been copied over the log
 					segs[i-1].ExpectOptional(end, s.Base)
 				}
 			}
@@ -181,7 +181,7 @@ func (ld *loader) keptWrites() bool { return ld.log.dir().sameCache || !ld.log.d
 // recoverSegment scans a segment. good is the size of its valid prefix, and cause the
 // fault of the next batch.
 func (ld *loader) recoverSegment(s *segment.Segment, point int64) (end, good int64, cause, err error) {
-	start, ok, err := ld.log.adoptUpTo(s, point-1)
+	start, ok, err := s.AdoptIndexesUpTo(point - 1)
 	if err != nil || s.Size.Load() == 0 {
 		return s.Base, 0, nil, err
 	}
@@ -308,7 +308,7 @@ func (w *walk) passMisplaced(sc *segment.Scanner, scratch []byte) bool {
 // held: they may have been fsynced beyond the recovery point (quietBytes), and a corrupt length looks torn.
 func (ld *loader) truncateCorrupt(s *segment.Segment, good, end int64, cause error) error {
 	l := ld.log
-	l.tailDropped.Store(true)
+	l.lostTail.raise(tailDropped)
 	size, held := s.Size.Load(), end < max(l.found.recovery, l.hw.Load()) || (ld.keptWrites() && cause != segment.ErrTorn)
 	aside, err := l.quarantineBytes(s, good, size, held)
 	if err != nil {
@@ -317,11 +317,11 @@ func (ld *loader) truncateCorrupt(s *segment.Segment, good, end int64, cause err
 	zeros := aside == ""
 	garbled := cause != segment.ErrTorn && !zeros
 	if held || garbled {
-		l.tailCorrupt.Store(true)
+		l.lostTail.raise(tailCorrupt)
 	}
 	// A power loss also tears batches below the high watermark, if those needed no fsync.
 	if garbled || end < l.found.recovery {
-		l.tailDamaged.Store(true)
+		l.lostTail.raise(tailDamaged)
 	}
 	l.dir().log.Warn("truncated log at first corrupt batch", "partition", l.tp.String(), "segment", s.Base,
 		"position", good, "bytes", size-good, "log_end_offset", end, "below_recovery_point", end < l.found.recovery, "saved_to", aside, "cause", cause)
@@ -345,27 +345,26 @@ func (ld *loader) dropEmpty(segs []*segment.Segment, i int, end int64) ([]*segme
 	for _, s := range segs[i:] {
 		l.dir().log.Warn("removing empty segment that follows lost records", "partition", l.tp.String(), "segment", s.Base, "log_end_offset", end)
 		s.Close()
-		if err := l.removeFiles(s.Base, layout.LogSuffix, layout.IndexSuffix, layout.TimeIndexSuffix, layout.TxnIndexSuffix); err != nil {
+		if err := l.files().BeforeSync().RemoveSegment(s.Base); err != nil {
 			return nil, 0, err
 		}
 	}
-	return segs[:i:i], end, l.dir().fs.SyncDir(l.path())
+	return segs[:i:i], end, l.files().TrySync()
 }
 
 // quarantineFrom ends the log before the segment at index i.
 func (ld *loader) quarantineFrom(segs []*segment.Segment, i int, end int64, held bool, cause error) ([]*segment.Segment, int64, error) {
 	l := ld.log
-	l.tailDropped.Store(true)
+	l.lostTail.raise(tailDropped)
 	if held {
-		l.tailCorrupt.Store(true)
-		l.tailDamaged.Store(true)
+		l.lostTail.raise(tailDamaged)
 	}
 	for _, s := range backward(segs[i:]) {
-		if err := ld.quarantineSegment(s, held, cause); err != nil {
+		if err := ld.quarantineSegment(l.files().BeforeSync(), s, held, cause); err != nil {
 			return nil, 0, err
 		}
 	}
-	if err := l.dir().fs.SyncDir(l.path()); err != nil {
+	if err := l.files().TrySync(); err != nil {
 		return nil, 0, err
 	}
 	return segs[:i:i], end, nil
@@ -381,23 +380,23 @@ func (ld *loader) dropStateOfGap(segs, later []*segment.Segment, end int64) erro
 		return err
 	}
 	s.Txns.Truncate(end)
-	if err := l.flushTxns([]*segment.Segment{s}); err != nil {
+	if err := l.files().SyncTxnIndexes(s); err != nil {
 		return err
 	}
 	if l.config.Load().Compact { // the gap may be the cleaner's, which relies on the snapshots
 		return nil
 	}
-	if err := l.removeSnapshots(func(offset int64) bool { return offset > end }); err != nil {
+	if err := l.snapshots().Remove(func(offset int64) bool { return offset > end }); err != nil {
 		return err
 	}
 	// No snapshot may outlive the indexes below it. Replay rebuilds them.
-	if err := l.dir().fs.SyncDir(l.path()); err != nil {
+	if err := l.files().TrySync(); err != nil {
 		return err
 	}
 	for _, s := range later {
-		if err := l.removeFiles(s.Base, layout.TxnIndexSuffix); err != nil {
+		if err := l.files().BeforeSync().RemoveAt(s.Base, layout.TxnIndexSuffix); err != nil {
 			return err
 		}
 	}
-	return l.dir().fs.SyncDir(l.path())
+	return l.files().TrySync()
 }

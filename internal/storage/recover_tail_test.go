@@ -21,7 +21,7 @@ func reopenFlipped(t *testing.T, c *config.Topic, clean bool, at int, mask byte)
 	for range 3 {
 		appendPlain(t, l, 2, 1000, "value")
 	}
-	name := l.active().Path()
+	name := l.segments.Active().Path()
 	crashed := disk.CrashClone(vfs.KillProcess, nil)
 	must(t, m.Close())
 	if !clean {

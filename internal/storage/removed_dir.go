@@ -5,7 +5,6 @@ import (
 	"io/fs"
 
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/storage/metafile"
 )
 
 // directoryRemoved reports whether the directory of a loaded log no longer exists. The
@@ -14,7 +13,7 @@ func (l *Log) directoryRemoved() bool {
 	if l.state.Load() != loaded || l.copying {
 		return false
 	}
-	_, err := l.dir().fs.Stat(l.path())
+	_, err := l.dir().FS().Stat(l.path())
 	return errors.Is(err, fs.ErrNotExist)
 }
 
@@ -24,28 +23,24 @@ func (l *Log) restoreDirectory() bool {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	d := l.dir()
-	if !d.online() || !l.directoryRemoved() {
+	if !d.Online() || !l.directoryRemoved() {
 		return false
 	}
 	d.log.Warn("partition directory was removed; restoring it", "partition", l.tp.String(), "path", l.path())
-	err := d.fs.Mkdir(l.path(), 0o755)
+	err := l.files().Create()
 	if id := l.TopicID(); err == nil && !id.IsZero() {
-		err = metafile.WriteTopicID(d.fs, l.path(), id)
-		l.topicID.Store(&id) // another pointer tells syncNewTopicIDs that its sync came too early
-		l.idUnsynced.Store(true)
+		err = l.topicID.Write(l.files(), id)
 	}
 	if c := l.storedCompaction(); err == nil && c != (wire.Compaction{}) {
 		err = l.writeCompaction(c)
 	}
-	l.entriesUnsynced.Store(true)
-	l.dirUnsynced.Store(true)
-	l.listing.disown()
+	l.listing().Disown()
 	l.epochs.MarkSaved(nil, false)
 	if err == nil {
 		err = errors.Join(l.saveEpochs(true), l.updateManifest())
 	}
 	if err != nil {
-		d.fail(err)
+		d.Fail(err)
 	}
 	return err == nil
 }

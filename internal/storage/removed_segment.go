@@ -16,11 +16,11 @@ func (l *Log) removedSegments() (removed []*segment.Segment) {
 	if l.readyLoaded() != nil {
 		return nil
 	}
-	for _, s := range *l.segments.Load() {
+	for _, s := range l.segments.All() {
 		if s.Size.Load() == 0 || s.Damage.Load() != nil {
 			continue
 		}
-		if _, err := l.dir().fs.Stat(s.Path()); errors.Is(err, fs.ErrNotExist) || s.LacksIndexFile(l.dir().fs) {
+		if _, err := l.dir().FS().Stat(s.Path()); errors.Is(err, fs.ErrNotExist) || s.LacksIndexFile(l.dir().FS()) {
 			removed = append(removed, s)
 		}
 	}

@@ -25,7 +25,7 @@ func (r *testReplica) reload() {
 
 // removeInUse removes files of a segment. Unless they stay open, they are evicted first.
 func (r *testReplica) removeInUse(base int64, open bool, suffixes ...string) {
-	segs := *r.l.segments.Load()
+	segs := r.l.segments.All()
 	s := segs[segment.Floor(segs, base)]
 	for _, h := range []*segment.Handle{&s.File, &s.Offsets.File, &s.Times.File} {
 		ref, err := h.Acquire()
@@ -46,9 +46,9 @@ func TestRetentionGetsPastASegmentThatWasRemovedInUse(t *testing.T) {
 		r := filledReplica(t)
 		r.reload()
 		r.removeInUse(20, false, suffixes...)
-		r.m.retain(r.c.Now(), (*logDir).online)
-		r.m.retain(r.c.advance(100*365*24*time.Hour), (*logDir).online)
-		r.m.retain(r.c.advance(maxRepairWait+time.Second), (*logDir).online)
+		r.m.retain(r.c.Now(), (*logDir).Online)
+		r.m.retain(r.c.advance(100*365*24*time.Hour), (*logDir).Online)
+		r.m.retain(r.c.advance(maxRepairWait+time.Second), (*logDir).Online)
 		if start := r.l.StartOffset(); start != 100 {
 			t.Errorf("without %v, retention stops at %d", suffixes, start)
 		}
@@ -82,10 +82,10 @@ func TestAMoveFindsASegmentThatWasRemovedInUse(t *testing.T) {
 	defer m.Close()
 	fillMovable(t, l)
 	must(t, l.checkpoint())
-	s := (*l.segments.Load())[1]
+	s := l.segments.All()[1]
 	s.File.Drop()
 	remove(t, fsys, s.Path())
-	must(t, m.Move(tp0, m.dirs[1].path))
+	must(t, m.Move(tp0, m.dirs[1].Path()))
 	for range 100 {
 		if _, _, err := m.stepMove(m.moveOf(tp0)); errors.Is(err, ErrDamaged) {
 			return
@@ -172,7 +172,7 @@ func backfilledReplica(t *testing.T, ahead time.Duration) *testReplica {
 			roll(t, r.l)
 		}
 	}
-	for _, s := range *r.l.segments.Load() {
+	for _, s := range r.l.segments.All() {
 		must(t, r.fs.SetModTime(s.Path(), r.c.Now()))
 	}
 	r.l.SetHighWatermark(6)
@@ -181,7 +181,7 @@ func backfilledReplica(t *testing.T, ahead time.Duration) *testReplica {
 
 func (r *testReplica) wantRetained(after time.Duration, start int64) {
 	r.t.Helper()
-	if r.m.retain(r.c.advance(after), (*logDir).online); r.l.StartOffset() != start {
+	if r.m.retain(r.c.advance(after), (*logDir).Online); r.l.StartOffset() != start {
 		r.t.Fatalf("the log starts at %d, want %d", r.l.StartOffset(), start)
 	}
 }
@@ -222,7 +222,7 @@ func TestRetentionAwaitsTheRepairOfRecordsWhoseTimestampsAreLost(t *testing.T) {
 		})
 		t.Run(name+" on a disk that fills", func(t *testing.T) {
 			r := damaged(t, 0, 30*time.Minute)
-			r.l.dir().low.Store(true)
+			measureFree(r.l.dir(), lowSpace)
 			r.wantRetained(29*time.Minute, 0)
 			r.wantRetained(2*time.Minute, 6)
 		})

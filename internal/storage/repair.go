@@ -88,11 +88,11 @@ func (m *Manager) Repair(l *Log, peers []Peer) error {
 			first = cmp.Or(first, err)
 			l.inspectAfter(err, d.First) // the segment may have more damage by now
 		}
-		start := l.start.Load()
+		start := l.segments.Start()
 		if again, err = rp.skipUnavailable(); err != nil {
 			return err
 		}
-		if l.start.Load() != start && m.o.OnStartMoved != nil {
+		if l.segments.Start() != start && m.o.OnStartMoved != nil {
 			m.o.OnStartMoved(l.tp)
 		}
 		left := l.Damage()
@@ -153,7 +153,7 @@ type rewrite struct {
 
 // wasPutBack reports whether a segment's file has bytes that the log does not know.
 func (rp *repairer) wasPutBack(s *segment.Segment) bool {
-	info, err := rp.log.dir().fs.Stat(s.Path())
+	info, err := rp.log.dir().FS().Stat(s.Path())
 	return err == nil && info.Size() > s.Size.Load()
 }
 
@@ -164,12 +164,12 @@ func (l *Log) planRewrite(from, to int64) (*rewrite, error) {
 	if err := l.readyLoaded(); err != nil {
 		return nil, err
 	}
-	if s := l.active(); to >= s.Base && s.Size.Load() > 0 {
+	if s := l.segments.Active(); to >= s.Base && s.Size.Load() > 0 {
 		if err := l.seal(s); err != nil {
 			return nil, err
 		}
 	}
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	i, j := segment.Floor(segs, from), min(segment.Floor(segs, to)+1, len(segs)-1)
 	if i < 0 || i >= j {
 		return nil, errAborted
@@ -182,7 +182,7 @@ func (l *Log) planRewrite(from, to int64) (*rewrite, error) {
 }
 
 func (rp *repairer) repair(d Damage) error {
-	for _, s := range *rp.log.segments.Load() {
+	for _, s := range rp.log.segments.All() {
 		if s.Damage.Load() == nil || s.Path() != d.File {
 			continue
 		}
@@ -227,7 +227,7 @@ func (r *rewrite) widened() *rewrite {
 		}
 	}
 	wide.hole.Limit = min(wide.hole.Limit, r.oldSize())
-	served := func(p Peer) bool { set, _ := p.Fetch(max(r.hole.First, r.log.start.Load())); return len(set) > 0 }
+	served := func(p Peer) bool { set, _ := p.Fetch(max(r.hole.First, r.log.segments.Start())); return len(set) > 0 }
 	if wide.hole == r.hole || r.hole.First == r.hole.End || !slices.ContainsFunc(r.peers, served) {
 		return nil
 	}
@@ -240,7 +240,7 @@ func (r *rewrite) widened() *rewrite {
 
 // fill replaces the hole with the peers' batches.
 func (r *rewrite) fill() error {
-	if r.sparse && max(r.hole.First, r.log.start.Load()) < r.hole.End {
+	if r.sparse && max(r.hole.First, r.log.segments.Start()) < r.hole.End {
 		return r.runCompacted()
 	}
 	first := *r
@@ -257,7 +257,7 @@ func (r *rewrite) run() error {
 		err = r.commit()
 	}
 	if err != nil {
-		return errors.Join(err, r.log.dropCleaned())
+		return errors.Join(err, r.log.files().DropCleaned())
 	}
 	r.report()
 	return nil
@@ -266,12 +266,13 @@ func (r *rewrite) run() error {
 // copy writes the new segment under a temporary name.
 func (r *rewrite) copy() (err error) {
 	// The first fetch precedes the copy, so that a hopeless attempt writes nothing.
-	set, next, err := r.fetch(max(r.hole.First, r.log.start.Load())) // never restore what DeleteRecords removed
+	set, next, err := r.fetch(max(r.hole.First, r.log.segments.Start())) // never restore what DeleteRecords removed
 	if err != nil {
 		return err
 	}
 	d := r.log.dir()
-	if r.file, err = d.fs.OpenFile(r.tempName(layout.LogSuffix), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644); err != nil {
+	r.file, err = r.log.files().BeforeSync().OpenFile(r.tempName(layout.LogSuffix), os.O_RDWR|os.O_CREATE|os.O_TRUNC) // prepare syncs
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.file.Close()) }()
@@ -287,7 +288,7 @@ func (r *rewrite) copy() (err error) {
 		err = r.keep(r.hole.Limit, math.MaxInt64)
 	}
 	if err == nil {
-		err = d.syncFile(r.file) // through another descriptor, a write error could go unreported
+		err = d.SyncFile(r.file) // through another descriptor, a write error could go unreported
 	}
 	return err
 }
@@ -297,7 +298,7 @@ func (r *rewrite) report() {
 	l, d, lost := r.log, r.log.dir(), r.lostOffsets()
 	d.damage.repairedBytes.Add(r.copied)
 	d.damage.lostOffsets.Add(lost)
-	attrs := []any{"partition", l.tp.String(), "file", r.group[0].Path(), "first_offset", max(r.hole.First, l.start.Load()), "end_offset", r.hole.End, "copied_bytes", r.copied}
+	attrs := []any{"partition", l.tp.String(), "file", r.group[0].Path(), "first_offset", max(r.hole.First, l.segments.Start()), "end_offset", r.hole.End, "copied_bytes", r.copied}
 	if lost > 0 {
 		d.log.Error("dropped missing or corrupt records after their loss was accepted", append(attrs, "lost_offsets", lost)...)
 	} else {
@@ -307,14 +308,14 @@ func (r *rewrite) report() {
 }
 
 func (r *rewrite) tempName(suffix string) string {
-	return r.group[0].Name(suffix) + layout.CleanedSuffix
+	return layout.OffsetName(r.group[0].Base, suffix) + layout.CleanedSuffix
 }
 
 // Write appends to the new segment.
 func (r *rewrite) Write(b []byte) (int, error) {
 	d := r.log.dir()
-	if d.full.Load() || r.large && d.tight.Load() {
-		return 0, fmt.Errorf("%w: %s", ErrDiskFull, d.path)
+	if d.space.Full() || r.large && d.space.Tight() {
+		return 0, fmt.Errorf("%w: %s", ErrDiskFull, d.Path())
 	}
 	if r.size+int64(len(b)) > math.MaxInt32 {
 		return 0, errors.New("the copy exceeds the maximum size of a segment")
@@ -438,7 +439,7 @@ func (r *rewrite) usable(p Peer, set []byte, offset int64) (prefix []byte, next 
 		case first >= r.hole.End:
 			r.splice.admit(p, next, r.hole.End, nil)
 			return set[:n], r.hole.End, nil
-		case b.LastOffset() < next || b.LastOffset() >= r.hole.End || first < next && (next != l.start.Load() || first < r.hole.First):
+		case b.LastOffset() < next || b.LastOffset() >= r.hole.End || first < next && (next != l.segments.Start() || first < r.hole.First):
 			return set[:n], next, errors.New("its batches have other offsets")
 		case b.LastOffset()-r.group[0].Base > math.MaxInt32:
 			return set[:n], next, errors.New("the offsets do not fit in one segment")

@@ -48,7 +48,7 @@ func (r *rewrite) separateLaterAborts() error {
 	if len(r.markers) == 0 {
 		return nil
 	}
-	segs := *r.log.segments.Load()
+	segs := r.log.segments.All()
 	for _, s := range segs[segment.Floor(segs, r.end):] {
 		if err := r.log.loadTxnsHeld(segs, s); err != nil {
 			return err

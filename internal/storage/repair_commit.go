@@ -40,7 +40,7 @@ func (r *rewrite) commit() error {
 // state at its start to that at its end.
 func (r *rewrite) prepare(p *producerstate.State) (*segment.Segment, error) {
 	l, d := r.log, r.log.dir()
-	file, err := d.fs.OpenFile(r.tempName(layout.LogSuffix), os.O_RDWR, 0)
+	file, err := l.files().OpenFile(r.tempName(layout.LogSuffix), os.O_RDWR)
 	if err != nil {
 		return nil, err
 	}
@@ -57,12 +57,12 @@ func (r *rewrite) prepare(p *producerstate.State) (*segment.Segment, error) {
 	if err != nil {
 		return nil, err
 	}
-	if info, err := d.fs.Stat(r.group[len(r.group)-1].Path()); err == nil { // retention may depend on it
-		if err := d.keepModTime(r.tempName(layout.LogSuffix), info.ModTime()); err != nil {
+	if info, err := d.FS().Stat(r.group[len(r.group)-1].Path()); err == nil { // retention may depend on it
+		if err := d.keepModTime(l.files().Join(r.tempName(layout.LogSuffix)), info.ModTime()); err != nil {
 			return nil, err
 		}
 	}
-	return made, errors.Join(d.syncFile(r.file), d.fs.SyncDir(l.path()))
+	return made, errors.Join(d.SyncFile(r.file), l.files().TrySync())
 }
 
 // producersBefore returns the producer state at the start of the group.
@@ -101,7 +101,7 @@ func (r *rewrite) current() ([]*segment.Segment, int, error) {
 	if err := l.readyLoaded(); err != nil {
 		return nil, 0, err
 	}
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	at := slices.Index(segs, r.group[0])
 	if l.changes.Load() != r.changes || at < 0 || at+len(r.group) >= len(segs) || !slices.Equal(segs[at:at+len(r.group)], r.group) {
 		return nil, 0, errAborted
@@ -115,7 +115,7 @@ func (r *rewrite) index(p *producerstate.State, listed []txnindex.Entry) (*segme
 	ix := segment.NewIndexer(int(l.config.Load().IndexIntervalBytes))
 	var found []txnindex.Entry
 	r.markers = segment.HoleMarkers{}
-	s := segment.New(&l.home.Load().Directory, base, l.dir().now().UnixMilli())
+	s := l.files().NewSegment(base, l.dir().now().UnixMilli())
 	spans, err := r.newSpans()
 	if err != nil {
 		return nil, err
@@ -155,9 +155,10 @@ func (r *rewrite) index(p *producerstate.State, listed []txnindex.Entry) (*segme
 		}
 		s.Damage.Store(&segment.Damage{Intact: v.Intact, Holes: holes})
 	}
-	err = errors.Join(l.dir().writeSynced(r.tempName(layout.IndexSuffix), ix.Offsets), l.dir().writeSynced(r.tempName(layout.TimeIndexSuffix), ix.Times))
+	files := l.files().BeforeSync() // prepare syncs
+	err = errors.Join(files.WriteSynced(r.tempName(layout.IndexSuffix), ix.Offsets), files.WriteSynced(r.tempName(layout.TimeIndexSuffix), ix.Times))
 	if err == nil && len(aborted) > 0 {
-		err = l.dir().writeSynced(r.tempName(layout.TxnIndexSuffix), txnindex.Append(nil, aborted))
+		err = files.WriteSynced(r.tempName(layout.TxnIndexSuffix), txnindex.Append(nil, aborted))
 	}
 	return s, err
 }
@@ -257,7 +258,7 @@ func (r *rewrite) install(made *segment.Segment, restore func() error) error {
 	}
 	l.changes.Add(1) // a move or scrub in progress has read the old files
 	if made.Spans.Unhashed() > 0 {
-		l.dir().queueHashing(l)
+		l.dir().unhashed.Add(l)
 	}
 	return l.updateManifest()
 }
@@ -273,18 +274,18 @@ func (r *rewrite) restoreTransactions(p *producerstate.State, until int64) error
 		return err
 	}
 	ended := r.endedTransactions()
-	for next := segment.Floor(*l.segments.Load(), r.end); ; next++ {
-		segs := *l.segments.Load()
+	for next := segment.Floor(l.segments.All(), r.end); ; next++ {
+		segs := l.segments.All()
 		if first, ok := p.FirstOpen(); (!ok || first >= r.end) && len(ended) == 0 || next < len(segs) && segs[next].Base >= until {
-			return l.flushTxns(segs)
+			return l.files().SyncTxnIndexes(segs...)
 		}
 		if next == len(segs)-1 && !blocked { // no marker may come between the replay and reopen
 			l.blockAppends()
 			defer l.unblockAppends()
-			blocked, segs = true, *l.segments.Load()
+			blocked, segs = true, l.segments.All()
 		}
 		if next == len(segs) {
-			return errors.Join(l.flushTxns(segs), r.reopen(p, ended, func(first int64) bool { return exact(txnindex.Entry{First: first, Last: segment.MaxOffset}) }))
+			return errors.Join(l.files().SyncTxnIndexes(segs...), r.reopen(p, ended, func(first int64) bool { return exact(txnindex.Entry{First: first, Last: segment.MaxOffset}) }))
 		}
 		s := segs[next]
 		var found []txnindex.Entry
@@ -334,7 +335,7 @@ func (r *rewrite) reopen(p *producerstate.State, ended map[int64]int64, exact fu
 	if !changed {
 		return nil
 	}
-	return errors.Join(l.removeSnapshots(func(offset int64) bool { return offset > r.hole.First }), l.dir().syncDir(l.path()))
+	return errors.Join(l.snapshots().Remove(func(offset int64) bool { return offset > r.hole.First }), l.files().Sync())
 }
 
 // quarantineReplaced keeps the bytes that the rewrite drops.

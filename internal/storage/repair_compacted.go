@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/storage/segment"
+	"barnabas/internal/storage/space"
 )
 
 // runCompacted repairs a hole in a compacted log. Replicas compact independently: if
@@ -59,7 +60,7 @@ func (r *rewrite) runCompacted() error {
 // the very end: until then nobody reads past it, and an interrupted copy is repeated in full.
 func (r *rewrite) copyPrefix(p Peer, s *splice, end int64) error {
 	l := r.log
-	first := l.first().Base
+	first := l.segments.First().Base
 	whole, err := l.planRewrite(first, end-1)
 	if err != nil {
 		return err
@@ -71,7 +72,7 @@ func (r *rewrite) copyPrefix(p Peer, s *splice, end int64) error {
 	whole.parts, whole.hole = whole.split(), segment.Extent{First: first, End: whole.end}
 	s.result.Cleaned = max(s.result.Cleaned, whole.end) // nothing below is kept
 	if err := whole.replace(whole.parts); err != nil {
-		return errors.Join(err, l.dropCleaned())
+		return errors.Join(err, l.files().DropCleaned())
 	}
 	whole.report()
 	return nil
@@ -214,8 +215,8 @@ func (r *rewrite) checkRoom() error {
 	for _, s := range r.group {
 		size += max(s.Size.Load(), s.Spans.Size())
 	}
-	if free, total, err := d.fs.Free(d.path); err == nil && free-size < tightBelow(total) {
-		return fmt.Errorf("copying the compacted log needs %d free bytes in %s, which has %d", size+tightBelow(total), d.path, free)
+	if free, total, err := d.FS().Free(d.Path()); err == nil && free-size < space.TightBelow(total) {
+		return fmt.Errorf("copying the compacted log needs %d free bytes in %s, which has %d", size+space.TightBelow(total), d.Path(), free)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/space"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -111,7 +112,7 @@ func TestAWholeLogCopyWaitsForDiskSpace(t *testing.T) {
 	r, peer := tableReplica(t, 3, false), tableReplica(t, 3, true)
 	r.removeSegments(3)
 	must(t, r.m.Close())
-	disk := &diskOf{FS: r.fs, free: tightBelow(1<<30) + 100}
+	disk := &diskOf{FS: r.fs, free: space.TightBelow(1<<30) + 100}
 	r = r.reopenedOn(r.fs, disk)
 	r.l.SetConfig(peer.l.Config())
 	if err := r.repairFrom(peer); err == nil || !strings.Contains(err.Error(), "free bytes in /d") {

@@ -4,13 +4,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/storage/txnindex"
@@ -135,7 +133,7 @@ func (r *rewrite) dropOutlasting(open map[int64]int64) error {
 	l.mu.Lock()
 	later := []map[int64]int64{l.mu.producers.OpenTransactions()}
 	l.mu.Unlock()
-	if p, err := l.readSnapshot(filepath.Join(l.path(), layout.OffsetName(r.end, layout.SnapshotSuffix))); err == nil {
+	if p, err := l.snapshots().Read(r.end); err == nil {
 		later = append(later, p.OpenTransactions())
 	}
 	for _, s := range segs[at:] {

@@ -57,14 +57,14 @@ func (l *Log) StartMayRise() bool {
 	if !l.Damaged() {
 		return false
 	}
-	segs := *l.segments.Load()
-	return l.start.Load() < segs[max(segment.MissingPrefix(segs), 0)].Base
+	segs := l.segments.All()
+	return l.segments.Start() < segs[max(segment.MissingPrefix(segs), 0)].Base
 }
 
 // skipUnavailable ends the damage that is no loss if no peer has the records, and reports whether
 // there was any.
 func (rp *repairer) skipUnavailable() (skipped bool, err error) {
-	segs, start := *rp.log.segments.Load(), rp.log.start.Load()
+	segs, start := rp.log.segments.All(), rp.log.segments.Start()
 	n := segment.MissingPrefix(segs)
 	if end := segs[n].Base; start < end {
 		if first, all := firstServed(rp.peers, start, end); first > start {
@@ -83,11 +83,13 @@ func (rp *repairer) skipUnavailable() (skipped bool, err error) {
 func (rp *repairer) skipOptional(s *segment.Segment, hole segment.Extent) bool {
 	l := rp.log
 	l.maintenance.Lock()
-	optional, damage := s.State == manifest.Optional, s.Damage.Load()
-	if l.maintenance.Unlock(); !optional || rp.wasPutBack(s) {
+	optional := s.State == manifest.Optional
+	damage := s.Damage.Load()
+	l.maintenance.Unlock()
+	if !optional || rp.wasPutBack(s) {
 		return false
 	}
-	if first, all := firstServed(rp.peers, max(hole.First, l.start.Load()), hole.End); !all || first < hole.End {
+	if first, all := firstServed(rp.peers, max(hole.First, l.segments.Start()), hole.End); !all || first < hole.End {
 		return false
 	}
 	l.maintenance.Lock()
@@ -116,9 +118,9 @@ func (rp *repairer) skipPrefix(segs []*segment.Segment, offset int64, all bool) 
 	l := rp.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	d, start := l.dir(), l.start.Load()
+	d, start := l.dir(), l.segments.Start()
 	waited := d.now().Sub(time.UnixMilli(segs[0].DamagedAt)).Abs() >= absentPeerWait
-	if err := l.readyLoaded(); err != nil || !(all || waited) || l.first() != segs[0] || offset <= start {
+	if err := l.readyLoaded(); err != nil || !(all || waited) || l.segments.First() != segs[0] || offset <= start {
 		return false, err
 	}
 	n := segment.Floor(segs, offset-1) + 1
@@ -130,7 +132,7 @@ func (rp *repairer) skipPrefix(segs []*segment.Segment, offset int64, all bool) 
 		if entry.State = manifest.Skipped; entry.End < segs[i+1].Base {
 			entry.Spans, entry.Aborts = manifest.Spans{}.Expect(offset), manifest.Checksum{}
 		}
-		l.listing.skipped = append(l.listing.skipped, entry)
+		l.listing().SetSkipped(append(l.listing().Skipped(), entry))
 	}
 	var rest []manifest.Segment
 	if end := segs[n].Base; offset < end {
@@ -144,8 +146,8 @@ func (rp *repairer) skipPrefix(segs []*segment.Segment, offset int64, all bool) 
 		"first_offset", start, "log_start_offset", offset)
 	for _, s := range segs[:n] {
 		s.Close()
-		if info, err := d.fs.Stat(s.Path()); errors.Is(err, fs.ErrNotExist) || (err == nil && info.Size() == 0) { // not one that was put back
-			if err := l.removeFiles(s.Base, layout.LogSuffix, layout.IndexSuffix, layout.TimeIndexSuffix); err != nil {
+		if info, err := d.FS().Stat(s.Path()); errors.Is(err, fs.ErrNotExist) || (err == nil && info.Size() == 0) { // not one that was put back
+			if err := l.files().Lazily().RemoveAt(s.Base, layout.LogSuffix, layout.IndexSuffix, layout.TimeIndexSuffix); err != nil {
 				return true, err
 			}
 		}
@@ -156,19 +158,18 @@ func (rp *repairer) skipPrefix(segs []*segment.Segment, offset int64, all bool) 
 // listSkipped lists a range as skipped, in a log without segment files. It precedes the creation of
 // the segment at end, which alone would pass for a deletion. The caller holds maintenance.
 func (l *Log) listSkipped(from, end int64) error {
-	if l.deleted.Store(min(from, end)); from >= end {
+	l.deleted.Store(min(from, end))
+	if from >= end {
 		return nil
 	}
-	if err := l.dir().syncDir(l.path()); err != nil { // the old segments must not reappear
+	if err := l.files().Sync(); err != nil { // the old segments must not reappear
 		return err
 	}
 	spans := manifest.Spans{}.Expect(end)
-	l.listing.skipped = []manifest.Segment{{Base: from, End: end, State: manifest.Skipped, Spans: spans}}
+	l.listing().SetSkipped([]manifest.Segment{{Base: from, End: end, State: manifest.Skipped, Spans: spans}})
 	l.noteSkipped()
 	return l.updateManifest()
 }
-
-func (l *Log) first() *segment.Segment { return (*l.segments.Load())[0] }
 
 // replacePrefix puts placeholders for missing segments in place of the first n segments, and moves the
 // log start offset. The caller holds maintenance, and has updated the skipped segments.
@@ -176,12 +177,12 @@ func (rp *repairer) replacePrefix(n int, missing []manifest.Segment, state manif
 	l := rp.log
 	var placed []*segment.Segment
 	for _, entry := range missing {
-		s := segment.New(&l.home.Load().Directory, entry.Base, l.dir().now().UnixMilli())
+		s := l.files().NewSegment(entry.Base, l.dir().now().UnixMilli())
 		s.Expect(entry)
 		s.State = state
 		s.Damage.Store(&segment.Damage{Holes: []segment.Extent{{First: entry.Base, End: entry.End}}})
-		if err := l.createPlaceholder(s, (*l.segments.Load())[n]); err != nil && !errors.Is(err, fs.ErrExist) {
-			l.dir().fail(err)
+		if err := l.createPlaceholder(s, l.segments.All()[n]); err != nil && !errors.Is(err, fs.ErrExist) {
+			l.dir().Fail(err)
 			return err
 		}
 		placed = append(placed, s)
@@ -189,9 +190,8 @@ func (rp *repairer) replacePrefix(n int, missing []manifest.Segment, state manif
 	l.everDamaged.Store(true)
 	l.noteSkipped()
 	l.lockIdle()
-	l.publish(slices.Concat(placed, (*l.segments.Load())[n:]))
-	l.start.Store(max(start, l.deleted.Load()))
-	l.startRaised.Store(l.start.Load() > l.first().Base)
+	l.segments.Replace(0, n, placed...)
+	l.segments.SetStart(max(start, l.deleted.Load()), l.segments.First().Base)
 	l.mu.Unlock()
 	l.RaiseHighWatermark(start)
 	l.changes.Add(1)
@@ -201,18 +201,20 @@ func (rp *repairer) replacePrefix(n int, missing []manifest.Segment, state manif
 // noteSkipped forgets the skipped segments that have been deleted since. The caller holds maintenance.
 func (l *Log) noteSkipped() {
 	deleted := l.deleted.Load()
-	l.listing.skipped = slices.DeleteFunc(l.listing.skipped, func(s manifest.Segment) bool { return s.End <= deleted })
-	if l.awaitsPrefix.Store(len(l.listing.skipped) > 0); !l.awaitsPrefix.Load() {
+	l.listing().ForgetSkippedBelow(deleted)
+	skipped := l.listing().Skipped()
+	l.awaitsPrefix.Store(len(skipped) > 0)
+	if len(skipped) == 0 {
 		l.skippedFrom.Store(segment.MaxOffset)
 		return
 	}
-	l.skippedFrom.Store(max(l.listing.skipped[0].Base, deleted))
+	l.skippedFrom.Store(max(skipped[0].Base, deleted))
 	l.dir().expectRepairs()
 }
 
 // AskForSkipped has the next repair ask the peers for the skipped segments again, if there are any.
 func (l *Log) AskForSkipped() {
-	if l.skippedFrom.Load() < l.start.Load() {
+	if l.skippedFrom.Load() < l.segments.Start() {
 		l.awaitsPrefix.Store(true)
 	}
 }
@@ -221,7 +223,7 @@ func (l *Log) AskForSkipped() {
 // not responded.
 func (rp *repairer) restoreSkipped() error {
 	l := rp.log
-	from, start := l.skippedFrom.Load(), l.start.Load()
+	from, start := l.skippedFrom.Load(), l.segments.Start()
 	if !l.awaitsPrefix.Load() {
 		return nil
 	}
@@ -231,12 +233,13 @@ func (rp *repairer) restoreSkipped() error {
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	skipped := l.listing.skipped
+	skipped := l.listing().Skipped()
 	i := slices.IndexFunc(skipped, func(s manifest.Segment) bool { return s.End > first })
-	if l.awaitsPrefix.Store(false); i < 0 || l.readyLoaded() != nil {
+	l.awaitsPrefix.Store(false)
+	if i < 0 || l.readyLoaded() != nil {
 		return nil
 	}
-	l.listing.skipped = skipped[:i:i]
+	l.listing().SetSkipped(skipped[:i:i])
 	l.dir().damageDetected()
 	return rp.replacePrefix(0, skipped[i:], manifest.Optional, skipped[i].Base)
 }

@@ -114,7 +114,7 @@ func scripted(t *testing.T, script string) *testReplica {
 				sequences[o.Producer.ID]++
 			}
 		case word == "|":
-			if r.l.active().Size.Load() > 0 {
+			if r.l.segments.Active().Size.Load() > 0 {
 				roll(t, r.l)
 			}
 		default:
@@ -152,7 +152,7 @@ func unsyncedReplica(t *testing.T, batches [][]byte) *testReplica {
 // setEpochs overwrites the leader epochs of the batches from index first on, in all segments.
 func (r *testReplica) setEpochs(first int, epochs ...int32) {
 	i := 0
-	for _, s := range *r.l.segments.Load() {
+	for _, s := range r.l.segments.All() {
 		patch(r.t, r.fs, segmentFile(s.Base), func(b []byte) []byte {
 			for s := record.Split(b); s.Next(); i++ {
 				if i >= first && i-first < len(epochs) {

@@ -34,7 +34,7 @@ func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 		return -1, fmt.Errorf("%w: high watermark is %d, cannot delete records up to %d", ErrOffsetOutOfRange, hw, offset)
 	}
 	err := l.RaiseStartOffset(offset)
-	return l.start.Load(), err
+	return l.segments.Start(), err
 }
 
 // snapshotTopic is pruned to snapshots that replace all records before them. A start
@@ -47,20 +47,16 @@ func (l *Log) RaiseStartOffset(offset int64) error {
 	if err := l.ready(); err != nil {
 		return err
 	}
-	if l.tp.Topic == snapshotTopic && offset > l.start.Load() {
+	if l.tp.Topic == snapshotTopic && offset > l.segments.Start() {
 		if err := l.Flush(); err != nil {
 			return err
 		}
 	}
 	l.lockIdle() // not during the last step of a move
-	raise := offset > l.start.Load() && offset <= l.tail.End.Load()
-	if raise {
-		l.start.Store(offset)
-		l.startRaised.Store(true)
-	}
+	raised := l.segments.RaiseStart(offset)
 	l.mu.Unlock()
-	l.dir().policy.RaiseSharedStart(l, min(offset, l.start.Load()))
-	if !raise {
+	l.dir().policy.RaiseSharedStart(l, min(offset, l.segments.Start()))
+	if !raised {
 		if offset > l.skippedFrom.Load() {
 			return l.saveDeleted(offset)
 		}
@@ -79,7 +75,7 @@ func (l *Log) RaiseStartOffset(offset int64) error {
 func (l *Log) saveDeleted(offset int64) error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if l.state.Load() != loaded || offset > l.start.Load() { // it was truncated meanwhile
+	if l.state.Load() != loaded || offset > l.segments.Start() { // it was truncated meanwhile
 		return nil
 	}
 	l.deleted.Store(max(l.deleted.Load(), offset))
@@ -105,8 +101,8 @@ func (l *Log) retainWithin(limit expiry, now int64) error {
 	if l.state.Load() != loaded {
 		return nil
 	}
-	segs := *l.segments.Load()
-	end := l.tail.End.Load()
+	segs := l.segments.All()
+	end := l.segments.End()
 	defer l.checkFutureTimestamp(now)
 	reasons, err := l.expired(limit, now, segs, end)
 	n := len(reasons)
@@ -123,8 +119,8 @@ func (l *Log) retainWithin(limit expiry, now int64) error {
 			n--
 		}
 	}
-	first := (*l.segments.Load())[n].Base
-	if start := l.start.Load(); first > start && limit.local {
+	first := l.segments.All()[n].Base
+	if start := l.segments.Start(); first > start && limit.local {
 		l.dir().policy.KeepSharedStart(l, start)
 	} else if first > start {
 		defer l.dir().policy.RaiseSharedStart(l, first)
@@ -132,42 +128,34 @@ func (l *Log) retainWithin(limit expiry, now int64) error {
 	if err := l.backfillBeforeRemoval(); err != nil {
 		return err
 	}
-	if err := l.syncBeforeDeletion((*l.segments.Load())[n].Base); err != nil {
+	if err := l.syncBeforeDeletion(l.segments.All()[n].Base); err != nil {
 		return err
 	}
-	if err := l.keepProducers((*l.segments.Load())[n].Base); vfs.NoSpace(err) && l.dir().online() { // the deletion frees space
+	if err := l.keepProducers(l.segments.All()[n].Base); vfs.NoSpace(err) && l.dir().Online() { // the deletion frees space
 		l.dir().log.Warn("no disk space for a producer snapshot; deleting segments without it", "partition", l.tp.String(), "err", err)
 	} else if err != nil {
-		l.dir().fail(err)
+		l.dir().Fail(err)
 		return err
 	}
-	if err := l.listDeletion((*l.segments.Load())[n].Base); err != nil {
+	if err := l.listDeletion(l.segments.All()[n].Base); err != nil {
 		return err
 	}
 	l.lockIdle()
-	segs = *l.segments.Load()
-	gone, kept := segs[:n], segs[n:]
-	l.publish(kept[:len(kept):len(kept)])
-	if first := kept[0].Base; first > l.start.Load() {
-		l.start.Store(first)
-	}
-	l.startRaised.Store(l.start.Load() > kept[0].Base)
+	segs = l.segments.All()
+	l.segments.DropFirst(n)
 	l.mu.Unlock()
-	l.epochs.TruncateFromStart(l.start.Load())
+	l.epochs.TruncateFromStart(l.segments.Start())
 	l.logDeletion(l.config.Load(), segs, reasons[:n])
-	if err := l.discard(gone); err != nil {
-		l.dir().fail(err)
+	if err := l.discard(segs[:n]); err != nil {
+		l.dir().Fail(err)
 		return err
 	}
-	return errors.Join(l.updateManifest(), l.removeSnapshots(func(offset int64) bool { return offset < first }))
+	return errors.Join(l.updateManifest(), l.snapshots().Remove(func(offset int64) bool { return offset < first }))
 }
 
-// listDeletion precedes the deletion of the segments below base, whose directory entry is durable. They stay
-// listed until they are gone: loading would quarantine them otherwise.
+// listDeletion precedes the deletion of the segments below base, whose directory entry is durable.
 func (l *Log) listDeletion(base int64) error {
-	if l.listing.durable.base < base {
-		l.listing.durable = logPrefix{base: base}
-	}
+	l.listing().Deleting(base)
 	l.deleted.Store(max(l.deleted.Load(), base))
 	l.noteSkipped()
 	return l.saveManifest(nil)
@@ -182,7 +170,7 @@ func (l *Log) logDeletion(c *config.Topic, segs []*segment.Segment, reasons []st
 		}
 		l.dir().events.Info("deleted segments", "partition", l.tp.String(), "reason", reason, "segments", i+1-from,
 			"first_offset", segs[from].Base, "last_offset", segs[i+1].Base-1, "bytes", size,
-			"retention_ms", c.RetentionMs, "retention_bytes", c.RetentionBytes, "log_start_offset", l.start.Load())
+			"retention_ms", c.RetentionMs, "retention_bytes", c.RetentionBytes, "log_start_offset", l.segments.Start())
 		from, size = i+1, 0
 	}
 }
@@ -196,10 +184,10 @@ func (l *Log) mayExpire(limit expiry, now int64) (bool, error) {
 	if l.state.Load() != unloaded {
 		return l.state.Load() == loaded, nil
 	}
-	if l.swept && !l.startRaised.Load() && limit.ms < 0 && limit.bytes < 0 {
+	if l.swept && !l.segments.StartRaised() && limit.ms < 0 && limit.bytes < 0 {
 		return false, nil
 	}
-	entries, err := l.dir().fs.ReadDir(l.path())
+	entries, err := l.files().List()
 	if err != nil {
 		return false, err
 	}
@@ -232,7 +220,7 @@ func (l *Log) mayExpire(limit expiry, now int64) (bool, error) {
 	switch {
 	case len(bases) == 0:
 		return false, nil
-	case len(bases) > 1 && bases[1] <= l.start.Load():
+	case len(bases) > 1 && bases[1] <= l.segments.Start():
 		return true, nil
 	case first == 0 && len(bases) == 1:
 		return false, nil
@@ -243,7 +231,7 @@ func (l *Log) mayExpire(limit expiry, now int64) (bool, error) {
 // expired returns a reason for each segment to delete, oldest first. The result for
 // the active segment is valid while the log ends at logEnd.
 func (l *Log) expired(limit expiry, now int64, segs []*segment.Segment, logEnd int64) (reasons []string, err error) {
-	hw, start := l.hw.Load(), l.heldStart(l.start.Load())
+	hw, start := l.hw.Load(), l.heldStart(l.segments.Start())
 	spare := int64(-1) // bytes beyond retention.bytes
 	if limit.bytes >= 0 {
 		spare = -limit.bytes
@@ -289,10 +277,10 @@ func (l *Log) expired(limit expiry, now int64, segs []*segment.Segment, logEnd i
 func (l *Log) rollForRetention(now, end int64) (bool, error) {
 	l.lockIdle()
 	defer l.mu.Unlock()
-	if l.tail.End.Load() != end {
+	if l.segments.End() != end {
 		return false, nil
 	}
-	if a := l.active(); a.Size.Load() == 0 && a.Base == end { // left by an append that rolled and then failed
+	if a := l.segments.Active(); a.Size.Load() == 0 && a.Base == end { // left by an append that rolled and then failed
 		return true, nil
 	}
 	return true, l.rollLocked(end, now)
@@ -308,33 +296,21 @@ func (l *Log) discard(segs []*segment.Segment) error {
 	d := l.dir()
 	for _, s := range segs {
 		deleted := s.Path() + layout.DeletedSuffix
-		err := d.fs.Rename(s.Path(), deleted)
+		err := l.files().Rename(s.FileName(), filepath.Base(deleted))
 		if err == nil {
-			err = d.syncDir(l.path())
+			err = l.files().Sync()
 			d.removeLater([]string{deleted}, l.config.Load().FileDeleteDelayMs)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		indexes, err := s.MarkDeleted(d.fs)
-		l.entriesUnsynced.Store(true)
+		indexes, err := l.files().MarkDeleted(s)
 		d.removeLater(indexes, l.config.Load().FileDeleteDelayMs)
 		if err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func markAll(fsys vfs.FS, segs []*segment.Segment) ([]string, error) {
-	var names []string
-	var errs []error
-	for _, s := range segs {
-		more, err := s.MarkDeleted(fsys)
-		names = append(names, more...)
-		errs = append(errs, err)
-	}
-	return names, errors.Join(errs...)
 }
 
 // close closes the log. With flush set, it first fsyncs it and writes a snapshot at
@@ -344,8 +320,8 @@ func (l *Log) close(flush bool) error {
 	defer l.maintenance.Unlock()
 	if was := l.state.Load(); was != loaded {
 		l.state.Store(closed)
-		if flush && was == unloaded && l.idUnsynced.Swap(false) {
-			return errors.Join(l.syncNamed(layout.PartitionFile), l.dir().syncDir(l.path()))
+		if flush && was == unloaded {
+			return l.topicID.Sync(l.files())
 		}
 		return nil
 	}
@@ -356,7 +332,7 @@ func (l *Log) close(flush bool) error {
 		err = l.checkpointHeld(true)
 	}
 	l.state.Store(closed)
-	for _, s := range *l.segments.Load() {
+	for _, s := range l.segments.All() {
 		s.Close()
 	}
 	return err
@@ -364,6 +340,6 @@ func (l *Log) close(flush bool) error {
 
 // moveAside renames the directory of a closed log for deletion.
 func (l *Log) moveAside() (string, error) {
-	name := filepath.Join(l.dir().path, layout.DeleteDirName(l.tp))
-	return name, l.dir().fs.Rename(l.path(), name)
+	name := filepath.Join(l.dir().Path(), layout.DeleteDirName(l.tp))
+	return name, l.dir().FS().Rename(l.path(), name)
 }

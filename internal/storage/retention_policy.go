@@ -33,7 +33,7 @@ func (l *Log) SharedStart() int64 {
 }
 
 // LowOnSpace reports whether the log's disk is running out.
-func (l *Log) LowOnSpace() bool { return l.dir().low.Load() }
+func (l *Log) LowOnSpace() bool { return l.dir().space.Low() }
 
 // expiry is what one retention check of a log may delete.
 type expiry struct {

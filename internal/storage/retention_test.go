@@ -175,7 +175,7 @@ func TestSegmentsRoll(t *testing.T) {
 			appendPlain(t, l, 1, c.Now().UnixMilli(), "v")
 			c.advance(step)
 		}
-		return len(*l.segments.Load())
+		return len(l.segments.All())
 	}
 	for _, x := range []struct {
 		kv   []string

@@ -21,7 +21,7 @@ const (
 // exceedsRetention reports whether the first of the segments is older than retention.ms. A damaged
 // one must also have been written that long ago. The caller holds maintenance.
 func (l *Log) exceedsRetention(segs []*segment.Segment, retentionMs, now int64) (bool, error) {
-	s, start := segs[0], l.start.Load()
+	s, start := segs[0], l.segments.Start()
 	largest, err := l.verifiedLargest(s)
 	if err == nil && now-largest > retentionMs && len(segs) > 1 && s.Damage.Load() == nil && s.Foreign() { // and so is the timestamp
 		err = l.inspectInactive(s, segs[1].Base)
@@ -34,14 +34,14 @@ func (l *Log) exceedsRetention(segs []*segment.Segment, retentionMs, now int64) 
 		return now-largest > retentionMs, nil // it lacks no record
 	}
 	wait := max(min(retentionMs, maxRepairWait.Milliseconds()), minRepairWait.Milliseconds())
-	if l.dir().low.Load() {
+	if l.dir().space.Low() {
 		wait = minRepairWait.Milliseconds()
 	}
 	if now-max(s.Created, s.DamagedAt) <= wait {
 		return false, nil
 	}
 	for _, s := range segs { // a removed file was written before the next one
-		if info, err := l.dir().fs.Stat(s.Path()); err == nil {
+		if info, err := l.dir().FS().Stat(s.Path()); err == nil {
 			return now-max(largest, info.ModTime().UnixMilli()) > retentionMs, nil
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return false, err
@@ -53,7 +53,7 @@ func (l *Log) exceedsRetention(segs []*segment.Segment, retentionMs, now int64) 
 // verifiedLargest is segment.largest, compared with the batches: the time index has no
 // checksum, and retention deletes by it. The caller holds maintenance.
 func (l *Log) verifiedLargest(s *segment.Segment) (int64, error) {
-	largest, err := s.Largest(l.dir().fs)
+	largest, err := s.Largest(l.dir().FS())
 	if err != nil || !s.TimeUnverified || s.MaxOffset.Load() < 0 {
 		return largest, err
 	}

@@ -55,7 +55,7 @@ type ScrubStats struct {
 func (m *Manager) ScrubStats() []ScrubStats {
 	all := make([]ScrubStats, len(m.dirs))
 	for i, d := range m.dirs {
-		all[i] = ScrubStats{Dir: d.path, Bytes: d.scrub.bytes.Load(), Errors: d.scrub.errors.Load()}
+		all[i] = ScrubStats{Dir: d.Path(), Bytes: d.scrub.bytes.Load(), Errors: d.scrub.errors.Load()}
 		if ms := d.scrub.completed.Load(); ms > 0 {
 			all[i].Completed = time.UnixMilli(ms)
 		}
@@ -67,7 +67,7 @@ func (m *Manager) ScrubStats() []ScrubStats {
 func (m *Manager) Integrity(path string) wire.Integrity {
 	i := wire.Integrity{ScrubAgeMs: -1}
 	for _, d := range m.dirs {
-		if d.path != path {
+		if d.Path() != path {
 			continue
 		}
 		i.Repairs, i.LostOffsets = d.damage.repaired.Load(), d.damage.lostOffsets.Load()
@@ -102,7 +102,7 @@ type scrubber struct {
 func (m *Manager) newScrubber(d *logDir) *scrubber {
 	s := &scrubber{m: m, d: d, pace: throttle.NewPace(m.o.Config.Int64("log.scrub.bytes.per.second")), savedAt: d.now()}
 	var completed int64
-	data, _ := vfs.ReadFile(d.fs, filepath.Join(d.path, scrubFile), 4096)
+	data, _ := vfs.ReadFile(d.FS(), filepath.Join(d.Path(), scrubFile), 4096)
 	if _, err := fmt.Sscanf(string(data), scrubFormat, &completed, &s.next.Topic, &s.next.Partition, &s.nextBase); err == nil {
 		d.scrub.completed.Store(completed)
 	}
@@ -122,7 +122,7 @@ func (m *Manager) startScrubbers() {
 func (s *scrubber) run() {
 	c := s.m.o.Config
 	interval := c.Duration("log.scrub.interval.ms")
-	for wait := max(c.Duration("log.initial.task.delay.ms"), min(interval, scrubPoll)); s.d.online(); wait = min(interval, scrubPoll) {
+	for wait := max(c.Duration("log.initial.task.delay.ms"), min(interval, scrubPoll)); s.d.Online(); wait = min(interval, scrubPoll) {
 		select {
 		case <-s.m.stop:
 			return
@@ -156,12 +156,12 @@ func (s *scrubber) pass() {
 }
 
 func (s *scrubber) save() {
-	if s.savedAt = s.d.now(); !s.d.online() || s.d.exhausted.Load() {
+	if s.savedAt = s.d.now(); !s.d.Online() || s.d.space.Exhausted() {
 		return
 	}
 	data := fmt.Appendf(nil, scrubFormat, s.d.scrub.completed.Load(), s.next.Topic, s.next.Partition, s.nextBase)
-	if err := vfs.WriteFileAtomic(s.d.fs, filepath.Join(s.d.path, scrubFile), data, 0o644, false); err != nil {
-		s.d.log.Warn("failed to save scrub progress", "dir", s.d.path, "err", err)
+	if err := vfs.WriteFileAtomic(s.d.FS(), filepath.Join(s.d.Path(), scrubFile), data, 0o644, false); err != nil {
+		s.d.log.Warn("failed to save scrub progress", "dir", s.d.Path(), "err", err)
 	}
 }
 
@@ -170,7 +170,7 @@ func (s *scrubber) charge(n int) error {
 	if s.cancel == nil && s.d.now().Sub(s.savedAt).Abs() >= scrubPoll {
 		s.save()
 	}
-	if !s.d.online() || !s.pace.Wait(n, 0, s.d.now, s.m.stop, s.cancel) {
+	if !s.d.Online() || !s.pace.Wait(n, 0, s.d.now, s.m.stop, s.cancel) {
 		return errScrubStopped
 	}
 	return nil
@@ -258,9 +258,9 @@ func (ls *logScrub) filesToScrub() (files []segment.ScrubTarget, err error) {
 	}
 	l.lockIdle() // so that the spans end with the log
 	defer l.mu.Unlock()
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	for i, s := range segs {
-		f := segment.ScrubTarget{Base: s.Base, End: l.tail.End.Load(), Size: s.Size.Load(), Spans: s.Spans.All(), Segment: s}
+		f := segment.ScrubTarget{Base: s.Base, End: l.segments.End(), Size: s.Size.Load(), Spans: s.Spans.All(), Segment: s}
 		if f.Inactive = i+1 < len(segs); f.Inactive {
 			f.End = segs[i+1].Base
 		}
@@ -273,7 +273,7 @@ func (ls *logScrub) filesToScrub() (files []segment.ScrubTarget, err error) {
 // or cannot be listed.
 func (ls *logScrub) idleFiles() (files []segment.ScrubTarget, ok bool) {
 	l := ls.log
-	entries, err := l.dir().fs.ReadDir(l.path())
+	entries, err := l.files().List()
 	if err != nil {
 		return nil, false
 	}
@@ -299,7 +299,7 @@ func (ls *logScrub) verify(f segment.ScrubTarget) (intact bool, err error) {
 	if err := ls.charge(scrubFileCost); err != nil {
 		return false, err
 	}
-	file, err := vfs.OpenUncached(ls.d.fs, filepath.Join(ls.log.path(), layout.OffsetName(f.Base, layout.LogSuffix)))
+	file, err := vfs.OpenUncached(ls.d.FS(), filepath.Join(ls.log.path(), layout.OffsetName(f.Base, layout.LogSuffix)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	} else if err != nil {
@@ -320,7 +320,7 @@ func (ls *logScrub) verify(f segment.ScrubTarget) (intact bool, err error) {
 		return false, err
 	}
 	err = cmp.Or(ls.checkAborts(f, &ls.aborts, changes), ls.checkIndexAudit(f, indexes, changes))
-	return f.Segment == nil || !f.Segment.LacksIndexFile(ls.d.fs), err
+	return f.Segment == nil || !f.Segment.LacksIndexFile(ls.d.FS()), err
 }
 
 type pacedReader struct {
@@ -355,7 +355,7 @@ func (m *Manager) recheck(l *Log, f segment.ScrubTarget, changes uint64) error {
 		return errAborted
 	}
 	defer release()
-	if !slices.Contains(*l.segments.Load(), s) {
+	if !slices.Contains(l.segments.All(), s) {
 		return nil
 	}
 	r, err := l.planRewrite(s.Base, s.Base)

@@ -23,9 +23,9 @@ func (ls *logScrub) checkAborts(f segment.ScrubTarget, a *segment.AbortAudit, ch
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	i := segment.Floor(segs, f.Base)
-	if l.readyLoaded() != nil || l.changes.Load() != changes || i < 0 || segs[i].Base != f.Base || l.Damaged() || l.dir().exhausted.Load() {
+	if l.readyLoaded() != nil || l.changes.Load() != changes || i < 0 || segs[i].Base != f.Base || l.Damaged() || l.dir().space.Exhausted() {
 		return nil
 	}
 	s := segs[i]
@@ -46,8 +46,8 @@ func (ls *logScrub) checkAborts(f segment.ScrubTarget, a *segment.AbortAudit, ch
 	}
 	l.dir().log.Warn("transaction index disagrees with the log; rebuilding it", "file", s.Txns.Path())
 	s.Txns.Replace(all)
-	if err := l.flushTxns(segs[i : i+1]); err != nil {
-		l.dir().fail(err)
+	if err := l.files().SyncTxnIndexes(s); err != nil {
+		l.dir().Fail(err)
 		return err
 	}
 	return l.updateManifest()

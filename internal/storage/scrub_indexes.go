@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"math"
-	"path/filepath"
 	"slices"
 
 	"barnabas/internal/storage/layout"
@@ -22,10 +21,10 @@ func (ls *logScrub) auditIndexes(f segment.ScrubTarget) (a *segment.IndexAudit, 
 	if f.Segment != nil {
 		offsets, times = f.Segment.Offsets.State.Load(), f.Segment.Times.State.Load()
 	}
-	if a.Offsets, err = a.Read(l.dir().fs, l.path(), layout.IndexSuffix, segment.OffsetEntry, offsets); err != nil {
+	if a.Offsets, err = a.Read(l.dir().FS(), l.path(), layout.IndexSuffix, segment.OffsetEntry, offsets); err != nil {
 		return nil, err
 	}
-	if a.Times, err = a.Read(l.dir().fs, l.path(), layout.TimeIndexSuffix, segment.TimeEntry, times); err != nil {
+	if a.Times, err = a.Read(l.dir().FS(), l.path(), layout.TimeIndexSuffix, segment.TimeEntry, times); err != nil {
 		return nil, err
 	}
 	if f.Inactive && len(a.Times) > 0 && times.N.Load() == 0 {
@@ -46,10 +45,10 @@ func (ls *logScrub) checkIndexAudit(f segment.ScrubTarget, a *segment.IndexAudit
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	s := segs[max(segment.Floor(segs, f.Base), 0)]
 	if l.readyLoaded() != nil || l.changes.Load() != changes || s.Base != f.Base || f.Segment != nil && s != f.Segment ||
-		s.Damage.Load() != nil || l.dir().exhausted.Load() {
+		s.Damage.Load() != nil || l.dir().space.Exhausted() {
 		return nil
 	}
 	if !a.Wrong && s.Size.Load() != f.Size { // the remaining entries may be for later appends
@@ -71,13 +70,13 @@ func (ls *logScrub) checkIndexAudit(f segment.ScrubTarget, a *segment.IndexAudit
 func (ls *logScrub) scrubSnapshots() error {
 	l := ls.log
 	corrupt := func(offset int64) (bool, int) {
-		state, err := l.readSnapshot(filepath.Join(l.path(), layout.OffsetName(offset, layout.SnapshotSuffix)))
+		state, err := l.snapshots().Read(offset)
 		if err != nil {
 			return errors.Is(err, producerstate.ErrSnapshot), 0
 		}
 		return false, state.Len() * producerstate.SnapshotEntrySize
 	}
-	offsets, err := l.snapshotOffsets()
+	offsets, err := l.snapshots().Offsets()
 	if errors.Is(err, fs.ErrNotExist) { // the log has moved or was deleted
 		return nil
 	}
@@ -100,7 +99,7 @@ func (ls *logScrub) scrubSnapshots() error {
 	if l.readyLoaded() != nil {
 		return nil
 	}
-	return l.removeSnapshots(func(offset int64) bool {
+	return l.snapshots().Purge(func(offset int64) bool {
 		if !slices.Contains(found, offset) {
 			return false
 		}
@@ -108,7 +107,6 @@ func (ls *logScrub) scrubSnapshots() error {
 			return false
 		}
 		l.dir().log.Warn("corrupt producer snapshot; removing it", "partition", l.tp.String(), "offset", offset)
-		l.entriesUnsynced.Store(true)
 		return true
 	})
 }

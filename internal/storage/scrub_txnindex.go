@@ -22,7 +22,7 @@ func (ls *logScrub) scrubTxns(files []segment.ScrubTarget) error {
 	if err := l.ready(); err != nil {
 		return err
 	}
-	for _, seg := range *l.segments.Load() {
+	for _, seg := range l.segments.All() {
 		if err := ls.scrubTxnIndex(seg); err != nil && err != segment.ErrStale {
 			return err
 		}
@@ -31,7 +31,7 @@ func (ls *logScrub) scrubTxns(files []segment.ScrubTarget) error {
 }
 
 func (ls *logScrub) readIfPresent(name string, limit int64) ([]byte, error) {
-	return layout.ReadIfPresent(ls.log.dir().fs, filepath.Join(ls.log.path(), name), limit)
+	return layout.ReadIfPresent(ls.log.dir().FS(), filepath.Join(ls.log.path(), name), limit)
 }
 
 // idleTxnsIntact reports whether the indexes of a log that is not loaded match their checksums.
@@ -57,7 +57,7 @@ func (ls *logScrub) scrubTxnIndex(s *segment.Segment) error {
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if l.readyLoaded() != nil || s.Damage.Load() != nil || !slices.Contains(*l.segments.Load(), s) || l.dir().exhausted.Load() {
+	if l.readyLoaded() != nil || s.Damage.Load() != nil || !slices.Contains(l.segments.All(), s) || l.dir().space.Exhausted() {
 		return segment.ErrStale
 	}
 	if data, err = ls.readIfPresent(name, txnindex.MaxSize); err != nil { // again, now that no flush is in progress
@@ -66,8 +66,8 @@ func (ls *logScrub) scrubTxnIndex(s *segment.Segment) error {
 	if !s.Txns.Agrees(data) && s.Txns.MarkUnsaved() {
 		l.dir().log.Warn("corrupt transaction index; rewriting it", "file", s.Txns.Path())
 	}
-	if err := l.flushTxns([]*segment.Segment{s}); err != nil {
-		l.dir().fail(err)
+	if err := l.files().SyncTxnIndexes(s); err != nil {
+		l.dir().Fail(err)
 		return err
 	}
 	return l.updateManifest()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"barnabas/internal/storage/seglist"
 	"barnabas/internal/storage/segment"
 )
 
@@ -15,14 +16,14 @@ func (l *Log) OffsetForTimestamp(ts int64) (at TimestampOffset, found bool, err 
 			if seg.Readable(view) == 0 {
 				continue
 			}
-			largest, err := seg.Largest(l.dir().fs)
+			largest, err := seg.Largest(l.dir().FS())
 			if err != nil {
 				return TimestampOffset{}, false, err
 			}
 			if largest < ts {
 				continue
 			}
-			at, ok, err := l.searchVerified(view, segs, i, ts, l.start.Load())
+			at, ok, err := l.searchVerified(view, segs, i, ts, l.segments.Start())
 			if ok && err == nil {
 				err = l.checkNotAfterDamage(at.Offset)
 			}
@@ -40,10 +41,10 @@ func (l *Log) OffsetForTimestamp(ts int64) (at TimestampOffset, found bool, err 
 // records.
 func (l *Log) MaxTimestamp() (at TimestampOffset, found bool, err error) {
 	return l.search(func(view segment.TailView, segs []*segment.Segment) (TimestampOffset, bool, error) {
-		largest, start := make([]int64, len(segs)), l.start.Load()
+		largest, start := make([]int64, len(segs)), l.segments.Start()
 		for i, seg := range segs {
 			if largest[i] = -2; seg.Readable(view) > 0 {
-				if _, err := seg.Largest(l.dir().fs); err != nil {
+				if _, err := seg.Largest(l.dir().FS()); err != nil {
 					return TimestampOffset{}, false, err
 				}
 				largest[i] = seg.MaxTimestamp.Load()
@@ -102,8 +103,8 @@ func (l *Log) search(try func(segment.TailView, []*segment.Segment) (TimestampOf
 
 // searchCurrent retries a search if retention deleted a segment during it.
 func (l *Log) searchCurrent(try func(segment.TailView, []*segment.Segment) (TimestampOffset, bool, error)) (TimestampOffset, bool, error) {
-	for seen := (*[]*segment.Segment)(nil); ; {
-		view, segs := l.published(-1, -1)
+	for seen := (seglist.Version{}); ; {
+		view, segs := l.segments.View(-1, -1)
 		for len(segs) > 0 && segs[len(segs)-1].Base > view.Base {
 			segs = segs[:len(segs)-1]
 		}

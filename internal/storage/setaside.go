@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/storage/setaside"
+	"barnabas/internal/storage/space"
 )
 
 // SetAsideStats sums up all log directories. It does no I/O.
@@ -51,14 +52,14 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64, cause 
 	d := l.dir()
 	now := d.now()
 	tp := wire.TopicPartition{Topic: layout.ShortenTopic(l.tp.Topic, setaside.MaxTopic), Partition: l.tp.Partition}
-	held := d.holdsSetAside != nil && d.holdsSetAside(l, max(offset, l.start.Load()))
+	held := d.holdsSetAside != nil && d.holdsSetAside(l, max(offset, l.segments.Start()))
 	var toCopy int64
 	for i, s := range segs {
-		p := setAsidePart{segment: s, rename: !d.links} // a rename cannot cross file systems
+		p := setAsidePart{segment: s, rename: !d.HasLinks()} // a rename cannot cross file systems
 		if i == 0 && pos >= 0 {
 			p.pos, p.rename = pos, false
 		}
-		p.SetAsideFile = layout.SetAsideFile{Partition: tp, Time: now, First: max(s.Base, offset, l.start.Load()), Last: l.tail.End.Load() - 1, Size: s.Size.Load() - p.pos}
+		p.SetAsideFile = layout.SetAsideFile{Partition: tp, Time: now, First: max(s.Base, offset, l.segments.Start()), Last: l.segments.End() - 1, Size: s.Size.Load() - p.pos}
 		p.Held = held
 		if i+1 < len(segs) {
 			p.Last = segs[i+1].Base - 1
@@ -66,7 +67,7 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64, cause 
 		if p.Size == 0 || p.First > p.Last {
 			continue
 		}
-		if err := setaside.Name(d.fs, d.path, &p.SetAsideFile); err != nil {
+		if err := setaside.Name(d.FS(), d.Path(), &p.SetAsideFile); err != nil {
 			return plan, fmt.Errorf("%w: %w", errSetAside, err)
 		}
 		if !p.rename {
@@ -74,13 +75,13 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64, cause 
 		}
 		plan.parts = append(plan.parts, p)
 	}
-	if free, total, err := d.fs.Free(d.path); err == nil && toCopy > 0 && free-toCopy < keepFree(total)/2 {
-		return plan, fmt.Errorf("%w: %s has %d bytes free, needs %d: %w", errSetAside, d.path, free, toCopy+keepFree(total)/2, syscall.ENOSPC)
+	if free, total, err := d.FS().Free(d.Path()); err == nil && toCopy > 0 && free-toCopy < space.Reserve(total)/2 {
+		return plan, fmt.Errorf("%w: %s has %d bytes free, needs %d: %w", errSetAside, d.Path(), free, toCopy+space.Reserve(total)/2, syscall.ENOSPC)
 	}
 	for i, p := range plan.parts {
 		if err := d.persistSetAside(p); err != nil {
 			for _, done := range plan.parts[:i] {
-				_ = d.fs.Remove(done.Path) // a leftover is only a duplicate
+				_ = d.FS().Remove(done.Path) // a leftover is only a duplicate
 			}
 			return plan, fmt.Errorf("%w: %w", errSetAside, err)
 		}
@@ -89,7 +90,7 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64, cause 
 		l.markUncommitted(plan)
 	}
 	if toCopy > 0 {
-		return plan, d.syncDir(d.path)
+		return plan, d.SyncDir(d.Path())
 	}
 	return plan, nil
 }
@@ -106,7 +107,7 @@ func (l *Log) markUncommitted(plan setAsidePlan) {
 		return
 	}
 	for _, p := range plan.parts {
-		if err := setaside.MarkUncommitted(d.fs, p.Path); err != nil {
+		if err := setaside.MarkUncommitted(d.FS(), p.Path); err != nil {
 			d.events.Warn("failed to mark set-aside records as uncommitted; status will report them", "file", p.Path, "err", err)
 		}
 	}
@@ -121,23 +122,23 @@ func (d *logDir) persistSetAside(p setAsidePart) error {
 	}
 	defer in.Release()
 	if p.rename {
-		return d.syncFile(in.File)
+		return d.SyncFile(in.File)
 	}
 	tmp := p.Path + layout.TmpSuffix
-	out, err := d.fs.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	out, err := d.FS().OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return err
 	}
 	buf := segment.ScanBuffers.Get()
 	defer segment.ScanBuffers.Put(buf)
 	if _, err = io.CopyBuffer(io.NewOffsetWriter(out, 0), io.NewSectionReader(in.File, p.pos, p.Size), *buf); err == nil {
-		err = d.syncFile(out)
+		err = d.SyncFile(out)
 	}
 	if err = errors.Join(err, out.Close()); err == nil {
-		err = d.fs.Rename(tmp, p.Path)
+		err = d.FS().Rename(tmp, p.Path)
 	}
 	if err != nil {
-		_ = d.fs.Remove(tmp) // or the next startup does
+		_ = d.FS().Remove(tmp) // or the next startup does
 	}
 	return err
 }
@@ -145,12 +146,12 @@ func (d *logDir) persistSetAside(p setAsidePart) error {
 // moveSetAside takes a whole segment out of the partition's directory.
 func (l *Log) moveSetAside(p setAsidePart) error {
 	d := l.dir()
-	err := d.fs.Rename(p.segment.Path(), p.Path)
+	err := l.files().BeforeSync().MoveOut(p.segment.FileName(), p.Path)
 	if !errors.Is(err, syscall.EXDEV) {
 		return err
 	}
 	p.rename = false // the partition's directory is a mount point
-	if err := errors.Join(d.persistSetAside(p), d.syncDir(d.path)); err != nil {
+	if err := errors.Join(d.persistSetAside(p), d.SyncDir(d.Path())); err != nil {
 		return err
 	}
 	return l.discard([]*segment.Segment{p.segment})
@@ -176,10 +177,10 @@ func (l *Log) commitSetAside(plan setAsidePlan) error {
 		if err := l.moveSetAside(p); err != nil {
 			return err
 		}
-		if err := d.syncDir(d.path); err != nil {
+		if err := d.SyncDir(d.Path()); err != nil {
 			return err
 		}
-		if err := d.syncDir(l.path()); err != nil {
+		if err := l.files().Sync(); err != nil {
 			return err
 		}
 	}

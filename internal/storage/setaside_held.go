@@ -25,7 +25,7 @@ func (m *Manager) ReleaseSetAside(topic string) (released int, err error) {
 			if topic != "" && f.Partition.Topic != topic && f.Partition.Topic != name {
 				continue
 			}
-			if err := d.setAside.Release(d.fs, f); err != nil {
+			if err := d.setAside.Release(d.FS(), f); err != nil {
 				errs = append(errs, err)
 				continue
 			}

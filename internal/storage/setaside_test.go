@@ -156,7 +156,7 @@ func TestPowerLossLeavesNoGapInAReplicatedLog(t *testing.T) {
 		appendPlain(t, l, 1, 1000, "v")
 	}
 	// The kernel may write the newest segment first.
-	newest, err := l.active().File.Acquire()
+	newest, err := l.segments.Active().File.Acquire()
 	must(t, err)
 	must(t, errors.Join(newest.File.Sync(), mem.SyncDir(part)))
 	newest.Release()

@@ -11,7 +11,7 @@ import (
 // so that its other logs are still fsynced.
 func (d *logDir) closeFailed(err error) {
 	if d.failUnlessFull(err) && !d.unfinished.Swap(true) {
-		d.log.Warn("no disk space for a clean shutdown; the next startup recovers the logs", "dir", d.path, "err", err)
+		d.log.Warn("no disk space for a clean shutdown; the next startup recovers the logs", "dir", d.Path(), "err", err)
 	}
 }
 
@@ -26,7 +26,7 @@ func (d *logDir) saveLastCheckpoints() error {
 			d.closeFailed(err)
 		}
 	}
-	return d.err()
+	return d.Err()
 }
 
 // markClean writes the clean shutdown marker, as Kafka 3.9 does in ZooKeeper mode, unless a file
@@ -35,10 +35,10 @@ func (d *logDir) markClean() error {
 	if d.unfinished.Load() {
 		return nil
 	}
-	name := filepath.Join(d.path, layout.CleanFile)
-	err := vfs.WriteFileAtomic(d.fs, name, []byte(`{"version":0,"brokerEpoch":-1}`), 0o644, true)
+	name := filepath.Join(d.Path(), layout.CleanFile)
+	err := vfs.WriteFileAtomic(d.FS(), name, []byte(`{"version":0,"brokerEpoch":-1}`), 0o644, true)
 	if vfs.NoSpace(err) { // Kafka 2.8's marker is empty, and so needs no block
-		err = vfs.WriteFileAtomic(d.fs, name, nil, 0o644, true)
+		err = vfs.WriteFileAtomic(d.FS(), name, nil, 0o644, true)
 	}
 	if vfs.NoSpace(err) {
 		d.closeFailed(err)

@@ -110,7 +110,7 @@ func TestASnapshotOfManyProducersIsTakenWhenEnoughHasCome(t *testing.T) {
 			appendPlain(t, l, 1, 1000, strings.Repeat("v", 100<<10))
 			must(t, l.checkpoint())
 		}
-		snapshots, err := l.snapshotOffsets()
+		snapshots, err := l.snapshots().Offsets()
 		must(t, err)
 		return snapshots
 	}
@@ -148,7 +148,7 @@ func TestRetentionMakesSpaceOnAFullDisk(t *testing.T) {
 	if l.StartOffset() != 1 || l.Err() != nil {
 		t.Error("the log begins at", l.StartOffset(), l.Err())
 	}
-	if half, err := l.snapshotOffsets(); len(half) > 0 || err != nil {
+	if half, err := l.snapshots().Offsets(); len(half) > 0 || err != nil {
 		t.Error("half of a snapshot is left:", half, err)
 	}
 	full = false

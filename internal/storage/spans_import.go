@@ -2,7 +2,6 @@ package storage
 
 import (
 	"io"
-	"slices"
 
 	"barnabas/internal/storage/manifest"
 	"barnabas/internal/storage/segment"
@@ -15,22 +14,14 @@ const (
 	hashPerTickBytes = manifest.SpanSize
 )
 
-func (d *logDir) queueHashing(l *Log) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.mu.unhashed = append(d.mu.unhashed, l)
-}
-
 // hashQueued does one tick's share of the hashing, and bypasses the page cache.
 func (d *logDir) hashQueued() {
 	for left := int64(hashPerTickBytes); left > 0; {
-		d.mu.Lock()
-		queue := d.mu.unhashed
-		d.mu.Unlock()
-		if len(queue) == 0 {
+		l, ok := d.unhashed.First()
+		if !ok {
 			return
 		}
-		n, l := int64(0), queue[0]
+		n := int64(0)
 		if l.readyLoaded() == nil {
 			n = l.hashNext(func(s *segment.Segment) { _ = l.inspect(s.Base) }) // a read or the scrubber tries again
 		}
@@ -40,16 +31,14 @@ func (d *logDir) hashQueued() {
 		if l.readyLoaded() == nil {
 			l.manifestChanged()
 		}
-		d.mu.Lock()
-		d.mu.unhashed = slices.Delete(d.mu.unhashed, 0, 1)
-		d.mu.Unlock()
+		d.unhashed.DropFirst()
 	}
 }
 
 // hashNext hashes the first span's worth of unhashed bytes that can be read, and returns their
 // number. In the background, it passes the segments that cannot be read to failed.
 func (l *Log) hashNext(failed func(*segment.Segment)) int64 {
-	for _, s := range *l.segments.Load() {
+	for _, s := range l.segments.All() {
 		x, changes := &s.Spans, l.changes.Load()
 		i, pos, rest := x.FirstUnhashed()
 		if i < 0 || s.Damage.Load() != nil || x.Size() != s.Size.Load() && !s.Active.Load() {

@@ -16,19 +16,13 @@ func (d *logDir) enqueueSoon(l *Log) {
 	if l.staggered.Swap(true) {
 		return
 	}
-	d.mu.Lock()
-	d.mu.soon = append(d.mu.soon, l)
-	d.mu.Unlock()
-	signal(d.soon)
+	d.soon.Add(l)
 }
 
 // stagger enqueues the logs from enqueueSoon, and calls pause after each. It stops early
 // if pause returns false.
 func (d *logDir) stagger(pause func(until time.Time) bool) {
-	d.mu.Lock()
-	logs := d.mu.soon
-	d.mu.soon = nil
-	d.mu.Unlock()
+	logs := d.soon.Take()
 	next := time.Now()
 	for _, l := range logs {
 		l.staggered.Store(false)

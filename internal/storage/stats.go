@@ -26,14 +26,14 @@ func (l *Log) Stats() (LogStats, bool) {
 	if l.state.Load() == unloaded {
 		return l.idleStats(end)
 	}
-	return LogStats{StartOffset: l.StartOffset(), EndOffset: end, Size: l.Size(), Segments: len(*l.segments.Load())}, true
+	return LogStats{StartOffset: l.StartOffset(), EndOffset: end, Size: l.Size(), Segments: len(l.segments.All())}, true
 }
 
 func (l *Log) idleStats(end int64) (LogStats, bool) {
 	if s := l.listed.Load(); s != nil {
 		return *s, true
 	}
-	entries, err := l.dir().fs.ReadDir(l.path())
+	entries, err := l.files().List()
 	if err != nil {
 		return LogStats{}, false
 	}
@@ -80,11 +80,11 @@ type DirStats struct {
 func (m *Manager) DirStats() []DirStats {
 	all := make([]DirStats, len(m.dirs))
 	for i, d := range m.dirs {
-		all[i] = DirStats{Path: d.path, Offline: !d.online(), Full: d.full.Load(), Flushes: d.flushTime.Snapshot()}
-		if !d.online() {
+		all[i] = DirStats{Path: d.Path(), Offline: !d.Online(), Full: d.space.Full(), Flushes: d.flushTime.Snapshot()}
+		if !d.Online() {
 			continue // a failed disk may block
 		}
-		if free, total, err := d.fs.Free(d.path); err == nil {
+		if free, total, err := d.FS().Free(d.Path()); err == nil {
 			all[i].FreeBytes, all[i].TotalBytes = free, total
 		}
 	}

@@ -27,9 +27,9 @@ func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Ti
 	case has.IsZero() || has == id:
 		return "", nil
 	default:
-		info, err := l.dir().fs.Stat(filepath.Join(l.path(), layout.PartitionFile))
+		info, err := l.dir().FS().Stat(filepath.Join(l.path(), layout.PartitionFile))
 		// A delayed request may have created a younger log of the deleted topic.
-		empty := l.ready() == nil && l.EndOffset() == 0 && !l.tailDropped.Load()
+		empty := l.ready() == nil && l.EndOffset() == 0 && !l.lostTail.atLeast(tailDropped)
 		if err != nil || !info.ModTime().Before(created) && !empty {
 			return "", err
 		}
@@ -45,17 +45,17 @@ func (m *Manager) SetAsideLog(l *Log) (path string, err error) {
 	if current, _ := m.Log(l.tp); current != l {
 		return "", nil
 	}
-	path = filepath.Join(l.dir().path, layout.StrayDirName(l.tp))
+	path = filepath.Join(l.dir().Path(), layout.StrayDirName(l.tp))
 	return path, m.detach(l, path)
 }
 
 // predates reports whether a log without a readable id is older than a topic that was created at t.
 // Without a manifest, only the age of its records can tell.
 func (l *Log) predates(id wire.UUID, t time.Time) bool {
-	if m, _ := segment.ReadManifest(l.dir().fs, l.path()); m != nil && !m.TopicID.IsZero() {
+	if m, _ := segment.ReadManifest(l.dir().FS(), l.path()); m != nil && !m.TopicID.IsZero() {
 		return m.TopicID != id
 	}
-	entries, _ := l.dir().fs.ReadDir(l.path()) // loading the log reports a failure
+	entries, _ := l.files().List() // loading the log reports a failure
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 		if _, ok := layout.ParseOffsetName(e.Name(), layout.LogSuffix); !ok {
 			return false
@@ -67,7 +67,7 @@ func (l *Log) predates(id wire.UUID, t time.Time) bool {
 
 // WrittenBefore reports whether all segments were certainly last modified before t.
 func (l *Log) WrittenBefore(t time.Time) bool {
-	entries, err := l.dir().fs.ReadDir(l.path())
+	entries, err := l.files().List()
 	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 		if _, ok := layout.ParseOffsetName(e.Name(), layout.LogSuffix); !ok {
 			return false
@@ -83,8 +83,8 @@ func (m *Manager) SyncDeletions() (err error) {
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	for _, d := range m.dirs {
-		if len(d.left) > 0 && d.online() {
-			err = errors.Join(err, d.syncDir(d.path))
+		if len(d.left) > 0 && d.Online() {
+			err = errors.Join(err, d.SyncDir(d.Path()))
 		}
 	}
 	return err
@@ -105,8 +105,8 @@ func (m *Manager) detach(l *Log, path string) error {
 	if err := l.close(false); err != nil {
 		return err
 	}
-	if err := l.dir().fs.Rename(l.path(), path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		l.dir().fail(err)
+	if err := l.dir().FS().Rename(l.path(), path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		l.dir().Fail(err)
 		return err
 	}
 	m.cleaner.forget(l)

@@ -160,7 +160,7 @@ func (s Survey) Exposed(m *Manager, tp wire.TopicPartition) bool {
 // Unlike Loss, it reads no file of a log that was shut down cleanly.
 func (s Survey) Shrunk(m *Manager, tp wire.TopicPartition) bool {
 	l, ok := m.Log(tp)
-	return !ok || l.tailDropped.Load() || s.ends[tp] > 0 && l.EndOffset() < s.ends[tp]
+	return !ok || l.lostTail.atLeast(tailDropped) || s.ends[tp] > 0 && l.EndOffset() < s.ends[tp]
 }
 
 // Loss compares a log that this broker should have with the survey. A log that is
@@ -170,7 +170,7 @@ func (s Survey) Loss(m *Manager, tp wire.TopicPartition, topicID wire.UUID) Loss
 	l, ok := m.Log(tp)
 	if !ok {
 		for _, d := range m.dirs {
-			if !d.online() {
+			if !d.Online() {
 				return Loss{}
 			}
 		}
@@ -179,7 +179,7 @@ func (s Survey) Loss(m *Manager, tp wire.TopicPartition, topicID wire.UUID) Loss
 	if id := l.CorrectedTopicID(topicID); !id.IsZero() && !topicID.IsZero() && id != topicID {
 		return Loss{Certain: true, Reason: "the log belongs to an earlier topic of the same name"}
 	}
-	if l.state.Load() == broken || !l.dir().online() {
+	if l.state.Load() == broken || !l.dir().Online() {
 		return Loss{Reason: "the log is unreadable"}
 	}
 	loss := s.signsIn(l)
@@ -192,7 +192,7 @@ func (s Survey) keptTransactions(l *Log, signs Loss) bool {
 	if !s.syncedTransactions[l.Dir()] || !l.dir().syncsTransactions {
 		return false
 	}
-	if b := l.unconfirmedBatch(); b != nil && b.implausible {
+	if b := l.unvalidatedBatch(); b != nil && b.implausible {
 		return false
 	}
 	if signs.Reason == "" || signs.Reboot {
@@ -203,7 +203,7 @@ func (s Survey) keptTransactions(l *Log, signs Loss) bool {
 	syncedLogs, rebooted := s.synced[l.Dir()]
 	_, listed := syncedLogs[l.tp]
 	syncedAll := listed || l.tp.Topic == wire.TransactionsTopic
-	fsyncedIntact := !l.tailDamaged.Load() && l.EndOffset() >= s.fsynced[l.tp]
+	fsyncedIntact := !l.lostTail.atLeast(tailDamaged) && l.EndOffset() >= s.fsynced[l.tp]
 	return rebooted && !syncedAll && fsyncedIntact
 }
 
@@ -216,21 +216,21 @@ func (s Survey) signsIn(l *Log) Loss {
 	synced := listed || onlyTransactions
 	if end := l.EndOffset(); end < s.ends[tp] {
 		// The high watermark's checkpoint usually reaches the disk before the records below it.
-		onlyUnsynced := rebooted && !synced && end >= s.fsynced[tp] && !l.tailCorrupt.Load()
+		onlyUnsynced := rebooted && !synced && end >= s.fsynced[tp] && !l.lostTail.atLeast(tailCorrupt)
 		reason := fmt.Sprintf("the log ends at offset %d but had reached %d", end, s.ends[tp])
 		return Loss{Certain: true, Reason: reason, Reboot: onlyUnsynced}
 	}
 	stillListed := listed && l.flushFirst(l.config.Load())
 	keptAcknowledged := s.distrusted[l.Dir()] == "" || stillListed || onlyTransactions
-	if l.tailDropped.Load() { // the checkpoints lag
-		torn := !l.tailCorrupt.Load()
+	if l.lostTail.atLeast(tailDropped) { // the checkpoints lag
+		torn := !l.lostTail.atLeast(tailCorrupt)
 		return Loss{
 			Reason:         "loading found the end of the log corrupt or missing",
 			Reboot:         torn && (rebooted || keptAcknowledged),
 			Unacknowledged: torn && keptAcknowledged,
 		}
 	}
-	if b := l.unconfirmedBatch(); b != nil && b.implausible {
+	if b := l.unvalidatedBatch(); b != nil && b.implausible {
 		return Loss{Reason: "the last batch has an implausible offset or leader epoch"}
 	}
 	if keptAcknowledged {
@@ -249,7 +249,7 @@ func (l *Log) LogEnd() (wire.LogEnd, error) {
 	if end.Offset > l.StartOffset() {
 		end.Epoch = l.EpochForOffset(end.Offset - 1)
 	}
-	if b := l.unconfirmedBatch(); b != nil {
+	if b := l.unvalidatedBatch(); b != nil {
 		end.Offset -= b.Base - b.before
 	}
 	return end, nil
@@ -262,7 +262,7 @@ func (l *Log) StoredEpoch() int32 {
 	}
 	if l.state.Load() == unloaded {
 		var stored leaderepoch.Cache
-		if data, err := vfs.ReadFile(l.dir().fs, filepath.Join(l.path(), layout.EpochFile), layout.MaxSmallFile); err == nil && stored.Parse(data) == nil {
+		if data, err := l.files().ReadFile(layout.EpochFile, layout.MaxSmallFile); err == nil && stored.Parse(data) == nil {
 			return stored.Latest()
 		}
 	}

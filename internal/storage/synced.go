@@ -23,10 +23,10 @@ const syncedFile = ".barnabas_synced_logs"
 // openSynced keeps the previous run's file valid through this startup. Otherwise a second power
 // loss, before the recovered logs are fsynced, would look like a loss of acknowledged records.
 func (d *logDir) openSynced(entries []fs.DirEntry) {
-	d.synchronous = checkpoint.NewChecksummedFile(d.fs, filepath.Join(d.path, syncedFile))
+	d.synchronous = checkpoint.NewChecksummedFile(d.FS(), filepath.Join(d.Path(), syncedFile))
 	d.hasSynced = slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == syncedFile })
 	if d.hasSynced {
-		d.wasSynced = readSynced(d.fs, d.path)
+		d.wasSynced = readSynced(d.FS(), d.Path())
 		d.highWatermarks.SetChecksummed(len(d.wasSynced) > 0)
 	}
 }

@@ -7,12 +7,13 @@ import (
 
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/segment"
+	"barnabas/internal/storage/snapshot"
 	"barnabas/internal/storage/txnindex"
 )
 
 // SegmentSizes yields the base offset and size of each segment of a loaded log.
 func (l *Log) SegmentSizes(yield func(base, size int64) bool) {
-	for _, s := range *l.segments.Load() {
+	for _, s := range l.segments.All() {
 		if !yield(s.Base, s.Size.Load()) {
 			return
 		}
@@ -23,7 +24,7 @@ func (l *Log) SegmentSizes(yield func(base, size int64) bool) {
 func (l *Log) ExpiredBelow(ms, bytes int64) (int64, error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	end, segs := l.tail.End.Load(), *l.segments.Load()
+	end, segs := l.segments.End(), l.segments.All()
 	reasons, err := l.expired(expiry{ms: ms, bytes: bytes}, l.dir().now().UnixMilli(), segs, end)
 	if errors.Is(err, segment.ErrStale) { // see removed_segment.go
 		for _, s := range l.removedSegments() {
@@ -42,9 +43,9 @@ func (l *Log) RemoveBelowStart() error {
 	d := l.dir()
 	err := l.retainWithin(expiry{ms: -1, bytes: -1, follows: true}, d.now().UnixMilli())
 	dir := l.path()
-	d.removeMatching(func(r removal) bool {
-		return filepath.Dir(r.path) == dir && strings.HasSuffix(r.path, layout.DeletedSuffix)
-	})
+	d.removeNow(d.removals.TakeMatching(func(path string) bool {
+		return filepath.Dir(path) == dir && strings.HasSuffix(path, layout.DeletedSuffix)
+	}))
 	return err
 }
 
@@ -52,7 +53,7 @@ func (l *Log) RemoveBelowStart() error {
 func (l *Log) ProducersAt(offset int64) ([]byte, error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	segs := *l.segments.Load()
+	segs := l.segments.All()
 	i := segment.Floor(segs, offset)
 	if i < 0 {
 		return nil, ErrOffsetOutOfRange
@@ -70,17 +71,17 @@ func (l *Log) ProducersAt(offset int64) ([]byte, error) {
 // skipHeld makes the producer snapshot durable first. After a crash, loading removes it unless the
 // log has restarted there.
 func (l *Log) skipHeld(offset, shared int64, producers []byte) error {
-	if producers == nil || offset <= l.tail.End.Load() {
+	if producers == nil || offset <= l.segments.End() {
 		return l.restartHeld(offset, shared)
 	}
-	if err := l.writeSnapshot(pendingSnapshot{offset, producers}); err != nil {
+	if err := l.snapshots().Write(snapshot.Pending{Offset: offset, Data: producers}); err != nil {
 		return err
 	}
-	if err := errors.Join(l.syncSnapshot(offset), l.dir().syncDir(l.path())); err != nil {
+	if err := l.snapshots().Sync(offset); err != nil {
 		return err
 	}
 	if err := l.restartHeld(offset, shared); err != nil {
 		return err
 	}
-	return l.reloadProducers(*l.segments.Load(), offset)
+	return l.reloadProducers(l.segments.All(), offset)
 }

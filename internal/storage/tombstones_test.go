@@ -23,12 +23,12 @@ type sighting struct {
 func (r *testReplica) watchCleaner(work func()) (seen []sighting) {
 	look := func() { seen = append(seen, sighting{r.l.Compaction(), contents(r.t, r.l)}) }
 	r.m.o.MayExpireTombstones = func(wire.TopicPartition) bool { look(); return true }
-	r.l.dir().fs = vfs.NewFaulty(r.fs, func(op vfs.Op, name string, _ int) error {
+	replaceFS(r.t, r.l.dir(), vfs.NewFaulty(r.fs, func(op vfs.Op, name string, _ int) error {
 		if op == vfs.OpOpen && strings.HasSuffix(name, layout.LogSuffix+layout.CleanedSuffix) {
 			look()
 		}
 		return nil
-	})
+	}))
 	look()
 	work()
 	look()
@@ -131,13 +131,13 @@ func TestNoStateIsReportedWhileAWholeLogCopyIsSwappedIn(t *testing.T) {
 	r.removeSegments(12)
 	var asking sync.WaitGroup
 	states := make(chan wire.Compaction, 1000)
-	r.l.dir().fs = vfs.NewFaulty(r.fs, func(op vfs.Op, name string, _ int) error {
+	replaceFS(t, r.l.dir(), vfs.NewFaulty(r.fs, func(op vfs.Op, name string, _ int) error {
 		if op == vfs.OpRename && strings.HasSuffix(name, layout.SwapSuffix) {
 			asking.Go(func() { states <- r.l.CompactionForPeer(false) })
 			runtime.Gosched()
 		}
 		return nil
-	})
+	}))
 	must(t, r.repairFrom(peer))
 	asking.Wait()
 	if close(states); len(states) == 0 {

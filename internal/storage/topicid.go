@@ -14,7 +14,7 @@ import (
 // partition.metadata that has another one, if the manifest has that id.
 func (l *Log) CorrectedTopicID(want wire.UUID) wire.UUID {
 	if has := l.TopicID(); has != want && !want.IsZero() && (!has.IsZero() || l.TopicIDUnparsable()) {
-		if m, _ := segment.ReadManifest(l.dir().fs, l.path()); m != nil && m.TopicID == want { // loading reports an error
+		if m, _ := segment.ReadManifest(l.dir().FS(), l.path()); m != nil && m.TopicID == want { // loading reports an error
 			l.RewriteTopicID(want)
 		}
 	}
@@ -26,7 +26,7 @@ func (l *Log) CorrectedTopicID(want wire.UUID) wire.UUID {
 func (l *Log) RewriteTopicID(id wire.UUID) {
 	l.dir().log.Warn("corrupt partition.metadata; rewriting it", "partition", l.tp.String(), "found", l.TopicID().String(), "topic_id", id.String())
 	if err := l.writeTopicID(id); err != nil {
-		l.dir().fail(err)
+		l.dir().Fail(err)
 	}
 }
 
@@ -35,7 +35,7 @@ func (l *Log) TopicIDUnparsable() bool {
 	if !l.TopicID().IsZero() {
 		return false
 	}
-	exists, err := vfs.Exists(l.dir().fs, filepath.Join(l.path(), layout.PartitionFile))
+	exists, err := vfs.Exists(l.dir().FS(), filepath.Join(l.path(), layout.PartitionFile))
 	return err == nil && exists
 }
 
@@ -44,28 +44,29 @@ func (ls *logScrub) scrubTopicID() error {
 	l := ls.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	id, d := l.topicID.Load(), l.dir()
-	if id == nil || id.IsZero() || l.readyLoaded() != nil || d.exhausted.Load() {
+	d := l.dir()
+	id, _ := l.topicID.Get() // zero if it was never read
+	if id.IsZero() || l.readyLoaded() != nil || d.space.Exhausted() {
 		return nil
 	}
-	found, _ := metafile.ReadTopicID(d.fs, l.path())
-	if found == *id || l.directoryRemoved() {
+	found, _ := metafile.ReadTopicID(d.FS(), l.path())
+	if found == id || l.directoryRemoved() {
 		return nil
 	}
 	d.log.Warn("corrupt partition.metadata; rewriting it", "partition", l.tp.String(), "found", found.String(), "topic_id", id.String())
-	return vfs.WriteFileAtomic(d.fs, filepath.Join(l.path(), layout.PartitionFile), metafile.EncodeTopicID(*id), 0o644, true)
+	return l.files().WriteDurably(layout.PartitionFile, metafile.EncodeTopicID(id))
 }
 
 // readyToAppend loads the log and, as Kafka does, fsyncs a new topic id before the
 // first record. Records that survived power loss without their id would be
 // adopted by a later topic of the same name.
 func (l *Log) readyToAppend() error {
-	if err := l.ready(); err != nil || !l.idUnsynced.Load() {
+	if err := l.ready(); err != nil || !l.topicID.Unsynced() {
 		return err
 	}
-	signal(l.dir().newIDs)
+	l.dir().newIDs.Wake()
 	if err := l.syncTopicID(); err != nil {
-		l.dir().fail(err)
+		l.dir().Fail(err)
 	}
 	return l.Err()
 }
@@ -73,15 +74,8 @@ func (l *Log) readyToAppend() error {
 func (l *Log) syncTopicID() error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if !l.idUnsynced.Load() || l.state.Load() != loaded || !l.dir().online() {
+	if l.state.Load() != loaded || !l.dir().Online() {
 		return nil
 	}
-	err := l.syncNamed(layout.PartitionFile)
-	if err == nil {
-		err = l.dir().syncDir(l.path())
-	}
-	if err == nil {
-		l.idUnsynced.Store(false)
-	}
-	return err
+	return l.topicID.Sync(l.files())
 }

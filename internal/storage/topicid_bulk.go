@@ -3,7 +3,7 @@ package storage
 import (
 	"time"
 
-	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/partdir"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -17,26 +17,26 @@ const idScanInterval = time.Second
 // syncNewTopicIDs makes the unsynced topic ids of a directory durable, if they are many. Only the
 // directory's goroutine for newIDs calls it.
 func (d *logDir) syncNewTopicIDs() {
-	if !d.online() || !due(&d.idScanAt, d.now(), idScanInterval) {
+	if !d.Online() || !due(&d.idScanAt, d.now(), idScanInterval) {
 		return
 	}
 	// An id is stored after its file was written, so the sync covers those that are seen here.
-	ids := map[*Log]*wire.UUID{}
+	ids := map[*Log]partdir.TopicIDVersion{}
 	for _, l := range d.logs() {
-		if l.dir() == d && l.idUnsynced.Load() {
-			ids[l] = l.topicID.Load()
+		if l.dir() == d && l.topicID.Unsynced() {
+			ids[l] = l.topicID.Version()
 		}
 	}
-	if !d.syncWhole(len(ids)) {
+	if !d.SyncWhole(len(ids)) {
 		return
 	}
-	device := vfs.Device(d.fs, d.path)
-	for l, id := range ids {
+	device := vfs.Device(d.FS(), d.Path())
+	for l, version := range ids {
 		if !l.isOn(device) || !l.maintenance.TryLock() { // a busy log may be in its own fsync
 			continue
 		}
-		if l.dir() == d && l.topicID.Load() == id && d.online() {
-			l.idUnsynced.Store(false)
+		if l.dir() == d && d.Online() {
+			l.topicID.MarkSynced(version)
 		}
 		l.maintenance.Unlock()
 	}

@@ -5,15 +5,16 @@ import (
 	"testing"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/disk"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
 )
 
 func TestOneSyncCoversTheTopicIDsOfManyNewPartitions(t *testing.T) {
-	const partitions = 2 * fewLogs
+	const partitions = 2 * disk.FewLogs
 	mem, id := vfs.NewMem(), wire.NewUUID()
-	disk, fsyncs := countOf(mem, vfs.OpSync, func(name string) bool { return strings.HasSuffix(name, layout.PartitionFile) })
-	m := open(t, options(t, disk, newClock()))
+	fsys, fsyncs := countOf(mem, vfs.OpSync, func(name string) bool { return strings.HasSuffix(name, layout.PartitionFile) })
+	m := open(t, options(t, fsys, newClock()))
 	defer m.Close()
 	for i := range int32(partitions) {
 		_, err := m.Create(wire.TopicPartition{Topic: "t", Partition: i}, id, nil)

@@ -30,7 +30,7 @@ func (l *Log) syncTransactions(below int64) error {
 // recordSyncedTransactions fsyncs the transactional batches that recovery has found, and then records
 // that the directory fsyncs them all. Open calls it.
 func (d *logDir) recordSyncedTransactions() {
-	if !d.syncsTransactions || !d.online() {
+	if !d.syncsTransactions || !d.Online() {
 		return
 	}
 	for _, l := range d.logs() {
@@ -56,7 +56,7 @@ func (d *logDir) voidSyncedTransactions() {
 	err := d.highWatermarks.SetSyncsTransactions(false)
 	if err != nil && d.failUnlessFull(err) {
 		d.syncsTransactions = true // so that the record stays true
-		d.log.Warn("the disk is full; log.flush.transactions stays on until the broker restarts", "dir", d.path)
+		d.log.Warn("the disk is full; log.flush.transactions stays on until the broker restarts", "dir", d.Path())
 	}
 }
 

@@ -150,7 +150,7 @@ func TestOnlyARebootKeepsTransactions(t *testing.T) {
 			l.SetHighWatermark(2)
 			must(t, l.dir().saveHighWatermarks(true))
 			mem = mem.CrashClone(vfs.KillProcess, nil)
-			c.change(t, mem, l.active().Path())
+			c.change(t, mem, l.segments.Active().Path())
 			_, loss := restartWithSurvey(t, mem.CrashClone(vfs.KillProcess, nil), "b")
 			if loss.KeptTransactions != c.kept || !loss.MayBeAcknowledged() {
 				t.Fatalf("%+v", loss)

@@ -47,7 +47,7 @@ func (l *Log) truncateFor(cause truncationCause, offset int64) error {
 	if err == nil && l.cleaned.Load() != cleaned {
 		err = l.dir().saveCleaned(true) // a stale offset would hide a torn tail
 	}
-	if err != nil || l.recovery.Load() < l.tail.End.Load() {
+	if err != nil || l.recovery.Load() < l.segments.End() {
 		return err
 	}
 	// The recovery point is now the log end. Truncated records must not reappear below it,
@@ -60,7 +60,7 @@ func (l *Log) truncateFor(cause truncationCause, offset int64) error {
 func (l *Log) saveRecoveryPoint() error {
 	err := l.checkpoint()
 	if vfs.NoSpace(err) {
-		l.dir().fail(err)
+		l.dir().Fail(err)
 	}
 	if err != nil {
 		return err
@@ -85,8 +85,8 @@ func (l *Log) truncate(offset int64, cause truncationCause) error {
 	if offset < 0 {
 		return fmt.Errorf("%w: truncate to %d", ErrOffsetOutOfRange, offset)
 	}
-	segs := *l.segments.Load()
-	if offset >= l.tail.End.Load() {
+	segs := l.segments.All()
+	if offset >= l.segments.End() {
 		return nil
 	}
 	if err := l.dropMark(); err != nil { // the log may come to end in a gap, or below its mark
@@ -101,7 +101,7 @@ func (l *Log) truncate(offset int64, cause truncationCause) error {
 			return err
 		}
 		if err := l.commitSetAside(plan); err != nil {
-			l.dir().fail(err)
+			l.dir().Fail(err)
 			return err
 		}
 		return l.restartHeld(offset, offset)
@@ -109,7 +109,7 @@ func (l *Log) truncate(offset int64, cause truncationCause) error {
 	err := l.truncateHeld(segs, offset, cause)
 	var damage *CorruptionError
 	if err != nil && !errors.As(err, &damage) && !errors.Is(err, errSetAside) { // those two leave the log unchanged
-		l.dir().fail(err)
+		l.dir().Fail(err)
 	}
 	return err
 }
@@ -121,7 +121,7 @@ func (l *Log) truncateHeld(segs []*segment.Segment, offset int64, cause truncati
 	affected, gone, segs := segs[n-1:], segs[n:], segs[:n:n]
 	active := segs[n-1]
 	size, whole := active.Size.Load(), offset // whole batches end here
-	at, ok, err := active.TruncationPoint(offset, l.start.Load())
+	at, ok, err := active.TruncationPoint(offset, l.segments.Start())
 	if err != nil {
 		return err
 	}
@@ -136,13 +136,12 @@ func (l *Log) truncateHeld(segs []*segment.Segment, offset int64, cause truncati
 		return err
 	}
 	if active.Truncated(active.TruncatedSpans(size, whole)); active.Spans.Unhashed() > 0 {
-		l.dir().queueHashing(l)
+		l.dir().unhashed.Add(l)
 	}
-	l.unconfirmed.Store(nil)
+	l.unvalidated.Store(nil)
 	// Publish first, so that readers cannot reach the bytes being removed.
 	l.mu.Lock()
-	l.publish(segs)
-	l.tail.Reset(active.Base, size, whole)
+	l.segments.Reset(segs, size, whole)
 	l.recovery.Store(min(l.recovery.Load(), whole))
 	l.flushed.Store(min(l.flushed.Load(), whole))
 	l.syncDue.Store(min(l.syncDue.Load(), whole))
@@ -181,10 +180,10 @@ func (l *Log) truncateHeld(segs []*segment.Segment, offset int64, cause truncati
 // lowerStart lowers a log start offset raised by DeleteRecords to the new end. It is
 // checkpointed at once, or loading after a crash would drop the next records.
 func (l *Log) lowerStart(end int64) error {
-	if l.start.Load() <= end {
+	lowered := l.segments.LowerStart(end)
+	if !lowered {
 		return nil
 	}
-	l.start.Store(end)
 	if l.deleted.Load() > end {
 		l.deleted.Store(end)
 		if err := l.saveManifest(nil); err != nil {
@@ -208,14 +207,11 @@ func (l *Log) truncateSegment(s *segment.Segment, size, offset int64) error {
 	if size == 0 { // it may have had no record yet, and so no file
 		flag |= os.O_CREATE
 	}
-	ref, err := s.File.AcquireFlag(flag)
+	ref, err := l.files().OpenSegment(s, flag)
 	if err != nil {
 		return err
 	}
 	defer ref.Release()
-	if size == 0 {
-		l.entriesUnsynced.Store(true)
-	}
 	if err := ref.File.Truncate(size); err != nil {
 		return err
 	}
@@ -247,19 +243,16 @@ func (l *Log) truncateSegment(s *segment.Segment, size, offset int64) error {
 	s.Times.Keep(n)
 	s.Txns.Truncate(offset)
 	// Entries for truncated records must not survive a crash.
-	swap := func(f func()) { f() } // busy blocks appends
-	if _, err := s.Offsets.Flush(l.dir().syncFile, swap); err != nil {
+	swap := func(f func()) { f() }                                  // busy blocks appends
+	if err := l.files().Lazily().SyncIndexes(s, swap); err != nil { // missing ones are rebuilt
 		return err
 	}
-	if _, err := s.Times.Flush(l.dir().syncFile, swap); err != nil {
-		return err
-	}
-	if _, err = l.findEnd(s); err != nil {
+	if _, err = s.FindEnd(); err != nil {
 		return err
 	}
 	// The time index must cover the log up to the recovery point, which may be here.
 	l.timeEntryLocked(s)
-	_, err = s.Times.Flush(l.dir().syncFile, swap)
+	_, err = s.Times.Flush(l.dir().SyncFile, swap)
 	return err
 }
 
@@ -268,16 +261,16 @@ func (l *Log) reloadProducers(segs []*segment.Segment, end int64) error {
 	l.mu.Lock()
 	kept := l.mu.snapshots[:0]
 	for _, s := range l.mu.snapshots {
-		if s.offset <= end {
+		if s.Offset <= end {
 			kept = append(kept, s)
 		}
 	}
 	l.mu.snapshots = kept
 	l.mu.Unlock()
-	if err := l.writeSnapshots(segs, kept); err != nil {
+	if err := l.snapshots().Save(segs, kept); err != nil {
 		return err
 	}
-	offsets, err := l.snapshotOffsets()
+	offsets, err := l.snapshots().Offsets()
 	if err != nil {
 		return err
 	}
@@ -326,7 +319,7 @@ func (l *Log) SkipTo(offset, shared int64, producers []byte) error {
 func (l *Log) restartHeld(offset, shared int64) error {
 	err := l.restartAt(offset, shared)
 	if err != nil { // the log is in an inconsistent state
-		l.dir().fail(err)
+		l.dir().Fail(err)
 	}
 	return err
 }
@@ -336,11 +329,11 @@ func (l *Log) restartAt(offset, shared int64) error {
 		return err
 	}
 	l.noteSkipped()
-	old, oldEnd := *l.segments.Load(), l.tail.End.Load()
+	old, oldEnd := l.segments.All(), l.segments.End()
 	for _, s := range old {
 		s.Close()
 	}
-	names, err := markAll(l.dir().fs, backward(old))
+	names, err := l.files().MarkDeleted(backward(old)...)
 	if err != nil {
 		return err
 	}
@@ -353,27 +346,25 @@ func (l *Log) restartAt(offset, shared int64) error {
 		return err
 	}
 	l.mu.Lock()
-	l.publish([]*segment.Segment{seg})
-	l.tail.Reset(offset, 0, offset)
+	l.segments.Reset([]*segment.Segment{seg}, 0, offset)
 	l.mu.producers = producerstate.New()
 	l.mu.snapshots = nil
 	l.unstable.Store(-1)
-	l.start.Store(offset)
-	l.unconfirmed.Store(nil)
+	l.segments.SetStart(offset, offset)
+	l.unvalidated.Store(nil)
 	l.hw.Store(offset)
 	l.touch()
 	l.recovery.Store(offset)
 	l.flushed.Store(offset)
 	l.syncDue.Store(0)
-	l.startRaised.Store(false)
 	l.cleaned.Store(-1)
 	l.truncatedTo.Store(0)
 	l.changes.Add(1)
 	l.mu.Unlock()
-	l.sinceSnapshot = 0
+	l.snapshots().LogEmptied()
 	l.dir().removeLater(names, l.config.Load().FileDeleteDelayMs)
-	if err := l.removeSnapshots(func(at int64) bool { return at != offset || at <= oldEnd }); err != nil { // see skipHeld
+	if err := l.snapshots().Remove(func(at int64) bool { return at != offset || at <= oldEnd }); err != nil { // see skipHeld
 		return err
 	}
-	return l.dir().fs.SyncDir(l.path())
+	return l.files().TrySync()
 }

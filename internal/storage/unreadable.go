@@ -2,7 +2,7 @@ package storage
 
 // retryUnreadable inspects again the segments whose I/O errors were transient.
 func (rp *repairer) retryUnreadable() {
-	for _, s := range *rp.log.segments.Load() {
+	for _, s := range rp.log.segments.All() {
 		d := s.Damage.Load()
 		if d == nil || len(d.Unreadable) == 0 {
 			continue

@@ -2,22 +2,9 @@ package storage
 
 import (
 	"errors"
-	"io/fs"
-	"path/filepath"
-	"syscall"
 
-	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/segment"
-	"barnabas/internal/sys/vfs"
 )
-
-// addMark keeps the highest mark: a crash can restore the one that it replaced.
-func (f *dirContent) addMark(offset int64) {
-	if f.mark >= 0 {
-		f.leftovers = append(f.leftovers, layout.MarkName(min(f.mark, offset)))
-	}
-	f.mark = max(f.mark, offset)
-}
 
 // SetReplicated records whether the partition has other replicas.
 func (l *Log) SetReplicated(replicated bool) { l.replicated.Store(replicated) }
@@ -27,7 +14,7 @@ func (l *Log) SetReplicated(replicated bool) { l.replicated.Store(replicated) }
 func (ld *loader) followsTornTail(s *segment.Segment) bool {
 	l := ld.log
 	d := l.dir()
-	return l.mark >= 0 && !d.sameCache && d.cleanAt.IsZero() && s.Base > max(l.mark, l.found.recovery, l.cleaned.Load())
+	return l.mark().Exists() && !d.sameCache && d.cleanAt.IsZero() && s.Base > max(l.mark().Offset(), l.found.recovery, l.cleaned.Load())
 }
 
 // endAtTornTail removes the segments from index i on.
@@ -38,77 +25,35 @@ func (ld *loader) endAtTornTail(segs []*segment.Segment, i int, end int64) ([]*s
 	return ld.quarantineFrom(segs, i, end, false, errors.New("a power loss dropped unsynced records before it"))
 }
 
-// raiseMark moves the mark to end, up to which the log and its directory entries are
-// durable, if it is missing or below base. The caller holds maintenance.
-func (l *Log) raiseMark(base, end int64) error {
-	old := l.mark
-	if l.marked.Load() && old >= base || old < 0 && !l.replicated.Load() {
-		return nil
-	}
-	d := l.dir()
-	if end > old {
-		if err := vfs.WriteFile(d.fs, filepath.Join(l.path(), layout.MarkName(end)), nil, 0o644); err != nil {
-			return l.markFailed(err)
-		}
-		l.mark = end
-	}
-	if err := d.syncDir(l.path()); err != nil {
-		return err
-	}
-	l.marked.Store(true)
-	if old < 0 || old == l.mark {
-		return nil
-	}
-	l.entriesUnsynced.Store(true)
-	return l.removeMark(old)
-}
-
-// markFailed tolerates a full disk, on which the previous mark stays valid.
-func (l *Log) markFailed(err error) error {
-	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
-		l.dir().fail(err)
-	}
-	return err
-}
-
-func (l *Log) removeMark(offset int64) error {
-	err := l.dir().fs.Remove(filepath.Join(l.path(), layout.MarkName(offset)))
-	if err == nil || errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	l.dir().fail(err)
-	return err
-}
-
 // allowGapsBelow raises the mark to at least offset, a segment's base, before the
 // segments below it are rewritten. The caller holds maintenance.
 func (l *Log) allowGapsBelow(offset int64) error {
-	if l.mark < 0 || l.mark >= offset {
+	if !l.mark().Exists() || l.mark().Offset() >= offset {
 		return nil
 	}
 	end, err := l.syncHeld(nil)
 	if err != nil {
 		return err
 	}
-	return l.raiseMark(offset, end)
+	return l.mark().Raise(offset, end)
 }
 
 // syncBeforeDeletion precedes the deletion of the segments below base. If a power loss
 // dropped the name of the segment at base, the log would start beyond its records, or
 // again at zero. The caller holds maintenance.
 func (l *Log) syncBeforeDeletion(base int64) error {
-	if l.mark < 0 {
+	if !l.mark().Exists() {
 		if l.flushed.Load() > base {
 			return nil
 		}
-		return l.dir().syncDir(l.path())
+		return l.files().Sync()
 	}
 	if l.flushed.Load() <= base {
 		if _, err := l.syncHeld(nil); err != nil {
 			return err
 		}
 	}
-	if err := l.allowGapsBelow(base); err == nil || !l.dir().online() {
+	if err := l.allowGapsBelow(base); err == nil || !l.dir().Online() {
 		return err
 	}
 	l.blockAppends() // the disk is full, and the deletion frees space
@@ -119,21 +64,15 @@ func (l *Log) syncBeforeDeletion(base int64) error {
 // dropMark syncs the inactive segments and removes the mark. The caller holds
 // maintenance and has blocked appends.
 func (l *Log) dropMark() error {
-	if l.mark < 0 {
+	if !l.mark().Exists() {
 		return nil
 	}
-	if l.flushed.Load() < l.active().Base || l.entriesUnsynced.Load() { // or a crash could restore a lower mark alone
+	if l.flushed.Load() < l.segments.Active().Base || l.files().Unsynced() { // or a crash could restore a lower mark alone
 		if _, err := l.syncHeld(nil); err != nil {
 			return err
 		}
 	}
-	l.marked.Store(false)
-	l.markRequested.Store(false)
-	if err := l.removeMark(l.mark); err != nil {
-		return err
-	}
-	l.mark = -1
-	return l.dir().syncDir(l.path())
+	return l.mark().Drop()
 }
 
 // updateMark completes a checkpoint that began when the active segment was at base.
@@ -142,10 +81,14 @@ func (l *Log) updateMark(base, end int64, last bool) error {
 	if last {
 		return l.dropMark()
 	}
-	if end == base && l.mark < 0 { // the active segment may have no file yet
+	if end == base && !l.mark().Exists() { // the active segment may have no file yet
 		return nil
 	}
-	if err := l.raiseMark(base, end); err != nil && !l.dir().online() {
+	if !l.replicated.Load() && !l.mark().Exists() { // its rolls wait for no fsync anyway
+		return nil
+	}
+	err := l.mark().Raise(base, end)
+	if !l.dir().Online() { // a full disk does not fail the checkpoint
 		return err
 	}
 	return nil
@@ -153,7 +96,11 @@ func (l *Log) updateMark(base, end int64, last bool) error {
 
 // needsMark reports whether the log is halfway to a roll that would wait for an fsync.
 func (l *Log) needsMark(segmentBytes int32) bool {
-	return !l.marked.Load() && l.replicated.Load() && l.tail.Size.Load() > int64(segmentBytes)/2 && !l.markRequested.Swap(true)
+	if l.mark().Durable() || !l.replicated.Load() {
+		return false
+	}
+	halfway := l.segments.ActiveSize() > int64(segmentBytes)/2
+	return halfway && l.mark().Request()
 }
 
 // errOverGap means that a follower's set would leave a gap, which the mark rules out.
@@ -185,14 +132,14 @@ func (l *Log) syncBeforeRoll() error {
 	if !l.rollNeedsSync() {
 		return nil
 	}
-	s := l.active()
-	if err := l.syncSegment(s); err != nil || l.flushed.Load() > s.Base { // then its directory entry is durable
+	s := l.segments.Active()
+	if err := l.files().SyncSegment(s); err != nil || l.flushed.Load() > s.Base { // then its directory entry is durable
 		return err
 	}
-	return l.dir().syncDir(l.path())
+	return l.files().Sync()
 }
 
 func (l *Log) rollNeedsSync() bool {
-	unsynced := l.active().Size.Load() > 0 && l.flushed.Load() < l.tail.End.Load()
-	return unsynced && l.replicated.Load() && !l.marked.Load()
+	unsynced := l.segments.Active().Size.Load() > 0 && l.flushed.Load() < l.segments.End()
+	return unsynced && l.replicated.Load() && !l.mark().Durable()
 }

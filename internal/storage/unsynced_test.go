@@ -31,7 +31,7 @@ func markedLog(t *testing.T, m *Manager, kv ...string) *Log {
 
 // syncNewest imitates a kernel that writes the newest segment first.
 func syncNewest(t *testing.T, mem *vfs.Mem, l *Log) {
-	ref, err := l.active().File.Acquire()
+	ref, err := l.segments.Active().File.Acquire()
 	must(t, err)
 	defer ref.Release()
 	must(t, ref.File.Sync())
@@ -57,7 +57,7 @@ func acceptGaps(t *testing.T, l *Log, flushed int64) {
 	start, size := l.StartOffset(), l.Size()
 	_, err := (&repairer{log: l}).skipUnavailable()
 	if start >= flushed && l.Size() == size {
-		start = max(start, l.first().Base)
+		start = max(start, l.segments.First().Base)
 	}
 	if err != nil || l.Damaged() || l.StartOffset() != start {
 		t.Fatalf("the log starts at %d, want %d, and has the damage %v: %v", l.StartOffset(), start, l.Damage(), err)
@@ -78,7 +78,7 @@ func TestTornTailEndsTheLog(t *testing.T) {
 		if after.EndOffset() != 1 || after.everDamaged.Load() {
 			t.Errorf("%s: the log ends at %d, damaged: %v", policy, after.EndOffset(), after.everDamaged.Load())
 		}
-		if name := layout.OffsetName(l.active().Base, layout.LogSuffix) + ".0" + layout.CutSuffix; !list(t, crashed, part)[name] {
+		if name := layout.OffsetName(l.segments.Active().Base, layout.LogSuffix) + ".0" + layout.CutSuffix; !list(t, crashed, part)[name] {
 			t.Errorf("%s: %s is missing", policy, name)
 		}
 		if killed := reopenAfter(t, mem.CrashClone(vfs.KillProcess, nil), l.Config()); killed.EndOffset() != 14 {
@@ -104,7 +104,7 @@ func TestMissingDurableSegmentIsNoTornTail(t *testing.T) {
 	}
 	must(t, l.checkpoint())
 	crashed := mem.CrashClone(vfs.LoseUnsynced, nil)
-	must(t, crashed.Remove((*l.segments.Load())[1].Path()))
+	must(t, crashed.Remove(l.segments.All()[1].Path()))
 	if after := reopenAfter(t, crashed, l.Config()); after.EndOffset() != 14 || !after.everDamaged.Load() {
 		t.Errorf("the log ends at %d, damaged: %v", after.EndOffset(), after.everDamaged.Load())
 	}
@@ -252,7 +252,7 @@ func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
 		for range 25 {
 			appendPlain(t, last, 1, 1000, value)
 		}
-		if n := len(*last.segments.Load()); n != 4 || last.RecoveryPoint() != 6 {
+		if n := len(last.segments.All()); n != 4 || last.RecoveryPoint() != 6 {
 			t.Errorf("%d segments, recovery point %d", n, last.RecoveryPoint())
 		}
 		close(resume)
@@ -330,7 +330,7 @@ func TestFailedFsyncFailsTheOneBesideIt(t *testing.T) {
 		first, second func(*Log) error
 		begun         func(*Log) bool // of the second
 	}{
-		"flush beside a roll": {roll, (*Log).Flush, func(l *Log) bool { return !l.active().Dirty.Load() }},
+		"flush beside a roll": {roll, (*Log).Flush, func(l *Log) bool { return !l.segments.Active().Dirty.Load() }},
 		"roll beside a flush": {(*Log).Flush, roll, rolling},
 	} {
 		var l *Log

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"barnabas/internal/storage/segment"
+	"barnabas/internal/storage/space"
 )
 
 // Left to the kernel, dirty pages accumulate until an fsync or its 30-second expiry
@@ -18,7 +19,7 @@ const (
 	writebackAlign = 64 << 10
 	// reserveStep is the least disk space reserved ahead of an active segment of at least
 	// this size, which saves the file system about a third of its work per written page.
-	reserveStep = 4 << 20
+	reserveStep = space.AllocationStep
 	// maxReserveStep is the most.
 	maxReserveStep = 16 << 20
 )
@@ -33,14 +34,7 @@ func (l *Log) grewLocked(seg *segment.Segment, size int64) {
 	if idle || seg.Growing.Swap(true) {
 		return
 	}
-	d := l.dir()
-	d.mu.Lock()
-	d.mu.grown = append(d.mu.grown, grownSegment{l, seg})
-	d.mu.Unlock()
-	select {
-	case d.grew <- struct{}{}:
-	default:
-	}
+	l.dir().grown.Add(grownSegment{l, seg})
 }
 
 type grownSegment struct {
@@ -51,21 +45,17 @@ type grownSegment struct {
 // writeBack starts the writeback of the queued segments. That makes nothing durable, so
 // no offset advances; but an error is that of a failed fsync (invariant 3).
 func (d *logDir) writeBack() {
-	d.mu.Lock()
-	grown := d.mu.grown
-	d.mu.grown = nil
-	d.mu.Unlock()
-	for _, g := range grown {
+	for _, g := range d.grown.Take() {
 		g.seg.Growing.Store(false)
 		ref := g.seg.File.Cached()
 		if ref == nil { // deleted, or left to its next fsync
 			continue
 		}
-		if d.online() {
+		if d.Online() {
 			size := g.seg.Size.Load()
 			g.log.reserveAhead(g.seg, ref, size)
 			if whole := size &^ (writebackAlign - 1); whole > 0 {
-				_ = d.synced(ref.File.StartWriteback(whole))
+				_ = d.FailOn(ref.File.StartWriteback(whole))
 			}
 		}
 		ref.Release()
@@ -81,7 +71,7 @@ func (l *Log) reserveAhead(seg *segment.Segment, ref *FileRef, size int64) {
 	to := int64(c.SegmentBytes)
 	if !c.Preallocate {
 		step := min(max(size/4, reserveStep), maxReserveStep)
-		if size < reserveStep || size+step/2 < reserved || d.tight.Load() {
+		if size < reserveStep || size+step/2 < reserved || d.space.Tight() {
 			return
 		}
 		to = min(to, size+step)
@@ -109,7 +99,7 @@ func (d *logDir) unreserve(s *segment.Segment) error {
 		return err
 	}
 	defer ref.Release()
-	info, err := d.fs.Stat(s.Path())
+	info, err := d.FS().Stat(s.Path())
 	if err != nil {
 		return err
 	}

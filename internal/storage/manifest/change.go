@@ -57,7 +57,7 @@ func (m *Manifest) Apply(c Change) bool {
 	m.Deleted = c.Head.Deleted
 	m.Cleaned = c.Head.Cleaned
 	m.Compaction = c.Head.Compaction
-	m.Unconfirmed = c.Head.Unconfirmed
+	m.Unvalidated = c.Head.Unvalidated
 	m.Replacement = c.Head.Replacement
 	return applySplices(&m.Epochs, c.Epochs) && applySplices(&m.Segments, c.Segments)
 }

@@ -44,7 +44,7 @@ func (m *Manifest) Encode() []byte {
 // appendHead appends the lines that each change in a journal repeats.
 func (m *Manifest) appendHead(b []byte) []byte {
 	b = fmt.Appendf(b, "deleted: %d\ncompaction: %d %d %d\n", m.Deleted, m.Cleaned, m.Compaction.Expired, m.Compaction.Cleaned)
-	if m.Unconfirmed {
+	if m.Unvalidated {
 		b = append(b, "unconfirmed:\n"...)
 	}
 	return b
@@ -106,7 +106,7 @@ func (m *Manifest) decodeLine(l *line) bool {
 	case "compaction":
 		m.Cleaned, m.Compaction.Expired, m.Compaction.Cleaned = l.number(-1), l.number(-1), l.number(-1)
 	case "unconfirmed":
-		m.Unconfirmed = true
+		m.Unvalidated = true
 	case "epoch":
 		m.Epochs = append(m.Epochs, l.epoch())
 	case "segment":

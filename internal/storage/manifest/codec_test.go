@@ -13,7 +13,7 @@ import (
 
 func sample() *Manifest {
 	m := listed()
-	m.TopicID, m.Deleted, m.Compaction, m.Unconfirmed = wire.UUID{1, 2, 3}, 12, wire.Compaction{Expired: 15, Cleaned: 20}, true
+	m.TopicID, m.Deleted, m.Compaction, m.Unvalidated = wire.UUID{1, 2, 3}, 12, wire.Compaction{Expired: 15, Cleaned: 20}, true
 	m.Epochs = []Epoch{{0, 12}, {3, 25}}
 	m.Segments[1].State, m.Segments[1].Aborts = Damaged, Checksum{2, 0xfffffffe}
 	m.Segments[2].Spans = Spans{{End: 35, Size: 5}, {End: 40, Size: 5, Hashed: true, First: 7, Hash: 0xffffffff}}

@@ -10,7 +10,7 @@ import (
 
 // randomManifest shares most entries with its other results.
 func randomManifest(rng *rand.Rand) *Manifest {
-	m := &Manifest{Owner: "owner", Deleted: rng.Int64N(3), Cleaned: rng.Int64N(3) - 1, Unconfirmed: rng.IntN(2) == 0}
+	m := &Manifest{Owner: "owner", Deleted: rng.Int64N(3), Cleaned: rng.Int64N(3) - 1, Unvalidated: rng.IntN(2) == 0}
 	for base, last := 10*rng.Int64N(4), 10*rng.Int64N(12); base < last; base = m.End() {
 		end := base + 10 + 10*(rng.Int64N(5)/4)
 		spans := Spans{{End: end, Size: 100 + rng.Int64N(6)/5, Hashed: true, First: 1, Hash: 2}}

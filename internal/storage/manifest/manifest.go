@@ -37,8 +37,9 @@ type Manifest struct {
 	// Cleaned is the cleaner's checkpoint, or -1.
 	Cleaned    int64
 	Compaction wire.Compaction
-	// Unconfirmed is set if nothing confirmed the header of the last batch when it was listed.
-	Unconfirmed bool
+	// Unvalidated is set if nothing vouched for the header of the last batch when it was listed. Its
+	// stored name is "unconfirmed".
+	Unvalidated bool
 	Epochs      []Epoch
 	Segments    []Segment
 	// Replacement is the segment that is about to be swapped in for those in its range, or nil.

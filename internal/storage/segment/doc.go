@@ -3,7 +3,7 @@
 //
 // # Ownership
 //
-// A storage.Log owns each [Segment] and its [Tail], and decides what happens to damage.
+// A storage.Log owns each [Segment] and decides what happens to damage. Package seglist owns the [Tail].
 // This package knows no log and starts no goroutine. Fields that are neither atomic nor
 // behind a lock of their own name the lock of the Log that guards them. All log
 // directories share one [FileCache].

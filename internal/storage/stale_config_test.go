@@ -18,7 +18,7 @@ type smallDisk struct {
 
 func (d *smallDisk) Free(string) (int64, int64, error) { return d.free.Load(), 400 << 20, nil }
 
-func TestUnconfirmedRetentionAppliesBeforeTheDiskFills(t *testing.T) {
+func TestStaleRetentionAppliesBeforeTheDiskFills(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &smallDisk{FS: vfs.NewMem()}
 		disk.free.Store(300 << 20)
@@ -44,7 +44,7 @@ func TestUnconfirmedRetentionAppliesBeforeTheDiskFills(t *testing.T) {
 		fill()
 		<-time.After(time.Hour)
 		if l.StartOffset() != 0 {
-			t.Fatal("deleted with an unconfirmed config while there is disk space")
+			t.Fatal("deleted with a stale config while there is disk space")
 		}
 
 		disk.free.Store(90 << 20)
@@ -60,8 +60,8 @@ func TestUnconfirmedRetentionAppliesBeforeTheDiskFills(t *testing.T) {
 
 		reachable.Store(true)
 		<-time.After(time.Hour)
-		if m.mayUseUnconfirmed(l.dir(), time.Now()) {
-			t.Error("the config still counts as unconfirmed")
+		if m.mayUseStaleConfig(l.dir(), time.Now()) {
+			t.Error("the config still counts as stale")
 		}
 	})
 }

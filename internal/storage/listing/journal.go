@@ -1,10 +1,9 @@
-package storage
+package listing
 
 import (
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"barnabas/internal/storage/manifest"
@@ -16,23 +15,23 @@ import (
 // does any *.deleted file, finds no marker, and imports the log. A clean shutdown leaves no journal.
 //
 // An import asks the other replicas for whatever the manifest's file lists and the directory lacks,
-// and keeps only the damage that this file knows. Hence invariant 30: beside a journal, the file
+// and keeps only the damage that this file knows. Hence invariant 3: beside a journal, the file
 // lists no segment that has been removed or replaced, and a log with damage has no journal.
 
-// journalFrom is the size from which a manifest gets a journal. A smaller one fits a page.
-var journalFrom = 4 << 10
+// JournalFrom is the size from which a manifest gets a journal. A smaller one fits a page.
+// Only tests change it.
+var JournalFrom = 4 << 10
 
-// A journal that exceeds journalGrowth times its manifest, and journalSlack, is folded into it. That
+// A journal that exceeds journalGrowth times its manifest, and JournalSlack, is folded into it. That
 // bounds the cost of loading, and adds a constant share to each change. Rolls alone never get there.
 const (
 	journalGrowth = 8
-	journalSlack  = 64 << 10
+	JournalSlack  = 64 << 10
 	// segmentEntrySize is about the least that a segment adds to a manifest.
 	segmentEntrySize = 64
 )
 
 // journal is the saved state of a large manifest, whether or not it has changes in a journal yet.
-// It is part of a listing.
 type journal struct {
 	segment.StoredManifest
 	// foldedSize is the size of the whole manifest when it was last written or read.
@@ -45,7 +44,7 @@ type journal struct {
 
 // newJournal returns nil for a manifest that is cheap to rewrite, or that must be rewritten.
 func newJournal(stored segment.StoredManifest, size int) *journal {
-	if !stored.Journaled && (size < journalFrom || !allIntact(stored.Manifest.Segments)) {
+	if !stored.Journaled && (size < JournalFrom || !allIntact(stored.Manifest.Segments)) {
 		return nil
 	}
 	return &journal{StoredManifest: stored, foldedSize: size}
@@ -58,59 +57,77 @@ func allIntact(segments []manifest.Segment) bool {
 // started reports whether the journal's file exists. j may be nil.
 func (j *journal) started() bool { return j != nil && j.Journaled }
 
-// takesChange reports whether the next save may be a change in the journal. removes is as in writeManifest.
-func (m *listing) takesChange(removes bool) bool {
-	j := m.journal
-	if j == nil || j.foldDue || (removes && j.FileLists) {
+// journalTakes reports whether the next save may be a change in the journal.
+func (w *Writer) journalTakes(why Reason) bool {
+	j := w.journal
+	if j == nil || j.foldDue {
 		return false
 	}
-	if len(m.outdated) > 0 || len(m.skipped) > 0 || j.Manifest.TopicID != m.topicID {
+	if why == BeforeRemoval && j.FileLists { // invariant 3
+		return false
+	}
+	if len(w.outdated) > 0 || len(w.skipped) > 0 || j.Manifest.TopicID != w.topicID {
 		return false
 	}
 	size := max(j.foldedSize, segmentEntrySize*len(j.Manifest.Segments))
-	return j.Commit.Length <= journalGrowth*int64(size)+journalSlack
+	return j.Commit.Length <= journalGrowth*int64(size)+JournalSlack
+}
+
+// FoldJournal makes the next save write the whole manifest.
+func (w *Writer) FoldJournal() {
+	if w.journal != nil {
+		w.journal.foldDue = true
+	}
 }
 
 // errNotJournaled means that the whole manifest must be written.
 var errNotJournaled = errors.New("the journal cannot take the change")
 
 // journalChange saves how the log differs from its manifest, and gives that the head of next.
-func (l *Log) journalChange(next *manifest.Manifest) error {
-	change := l.listing.journal.Manifest.ChangeTo(next, l.listedSegments)
+func (w *Writer) journalChange(next *manifest.Manifest, segs []*segment.Segment) error {
+	change := w.journal.Manifest.ChangeTo(next, w.entries(segs))
 	for _, splice := range change.Segments {
 		if !allIntact(splice.Insert) {
 			return errNotJournaled
 		}
 	}
-	return l.commitChange(change)
+	return w.commitChange(change)
 }
 
-// listCompacted is saveManifest for the cleaner, which calls it for each segment of a log. Between
-// two swaps of a pass it visits no other segment, and leaves additions to the next checkpoint.
-func (l *Log) listCompacted(replacement *manifest.Segment) error {
-	m, d := &l.listing, l.dir()
-	followsSwap := m.takesChange(true) && m.journal.swapped && m.saved.base >= replacement.End
-	if !followsSwap || d.exhausted.Load() || l.Damaged() {
-		return l.saveManifest(replacement)
+// Swapped records that the replacement of the last save has been swapped in.
+func (w *Writer) Swapped() {
+	if j := w.journal; j != nil {
+		j.swapped = j.Manifest.Replacement != nil
 	}
-	next := l.manifestHead(replacement)
-	next.Unconfirmed = m.journal.Manifest.Unconfirmed
-	err := l.commitChange(m.journal.Manifest.ChangeAfterSwap(next))
-	if err == errNotJournaled || (lacksSpace(err) && d.online()) {
-		return l.saveManifest(replacement)
+}
+
+// SaveNextSwap is a shortcut of Save for the cleaner, which replaces each segment of an undamaged log in
+// turn. Between two swaps it visits no other segment, and leaves additions to the next checkpoint.
+// If it returns false, the caller must use Save.
+func (w *Writer) SaveNextSwap(src Source) (handled bool, err error) {
+	followsSwap := w.journalTakes(BeforeRemoval) && w.journal.swapped && w.saved.base >= src.Replacement.End
+	if !followsSwap {
+		return false, nil
 	}
-	return d.synced(err)
+	next := w.head(src)
+	next.Unvalidated = w.journal.Manifest.Unvalidated
+	err = w.commitChange(w.journal.Manifest.ChangeAfterSwap(next))
+	if err == errNotJournaled || w.mayRetry(err) {
+		return false, nil
+	}
+	return true, w.dir.Disk().FailOn(err)
 }
 
 // commitChange makes a change durable. After an error, the journal takes no more.
-func (l *Log) commitChange(change manifest.Change) error {
-	j, lines := l.listing.journal, change.Encode()
-	j.foldDue = true
+func (w *Writer) commitChange(change manifest.Change) error {
+	j := w.journal
+	lines := change.Encode()
+	j.foldDue = true // until the change is committed
 	var err error
 	if j.Journaled {
-		err = l.appendToJournal(lines)
+		err = w.appendToJournal(lines)
 	} else {
-		err = l.createJournal(j.Manifest.Owner, j.Commit, lines)
+		err = w.createJournal(j.Manifest.Owner, j.Commit, lines)
 	}
 	if errors.Is(err, fs.ErrNotExist) { // someone has removed it
 		return errNotJournaled
@@ -119,7 +136,7 @@ func (l *Log) commitChange(change manifest.Change) error {
 		return err
 	}
 	if !j.Journaled {
-		l.listing.outdated = append(l.listing.outdated, j.OwnershipFile())
+		w.outdated = append(w.outdated, j.OwnershipFile())
 		j.Journaled = true
 	}
 	j.Commit = j.Commit.After(lines)
@@ -129,9 +146,9 @@ func (l *Log) commitChange(change manifest.Change) error {
 }
 
 // appendToJournal writes a change, and commits it once it is durable.
-func (l *Log) appendToJournal(lines []byte) error {
-	j, d := l.listing.journal, l.dir()
-	file, err := d.fs.OpenFile(filepath.Join(l.path(), j.OwnershipFile()), os.O_WRONLY, 0)
+func (w *Writer) appendToJournal(lines []byte) error {
+	j := w.journal
+	file, err := w.dir.OpenFile(j.OwnershipFile(), os.O_WRONLY)
 	if err != nil {
 		return err
 	}
@@ -139,7 +156,7 @@ func (l *Log) appendToJournal(lines []byte) error {
 		if _, err := file.WriteAt(data, at); err != nil {
 			return err
 		}
-		return d.syncFile(file)
+		return w.dir.Disk().SyncFile(file)
 	}
 	err = write(lines, j.Commit.Length)
 	if err == nil {
@@ -150,17 +167,6 @@ func (l *Log) appendToJournal(lines []byte) error {
 
 // createJournal makes a journal with one change durable, with its name. It counts only once its
 // owner's manifest is in place and has no marker.
-func (l *Log) createJournal(owner string, first manifest.Commit, lines []byte) error {
-	return l.createOwnershipFile(manifest.JournalName(owner), append(first.After(lines).Header(), lines...))
-}
-
-// createOwnershipFile makes a marker or journal durable before the one that it succeeds stops
-// counting. A power loss could otherwise leave neither.
-func (l *Log) createOwnershipFile(name string, data []byte) error {
-	d, path := l.dir(), filepath.Join(l.path(), name)
-	if err := d.writeSynced(path, data); err != nil {
-		_ = d.fs.Remove(path) // it does not count, and the next loading finds it outdated
-		return err
-	}
-	return d.syncDir(l.path())
+func (w *Writer) createJournal(owner string, first manifest.Commit, lines []byte) error {
+	return w.createOwnershipFile(manifest.JournalName(owner), append(first.After(lines).Header(), lines...))
 }
