@@ -323,3 +323,5 @@ func TestThePageOnDailyWork(t *testing.T) {
 func TestTheReadme(t *testing.T) { newGuide(t, "README.md").follow() }
 
 func TestTheMigrationPage(t *testing.T) { newGuide(t, "docs/operate/migration.md").follow() }
+
+func TestThePageOnZooKeeper(t *testing.T) { newGuide(t, "docs/zookeeper/README.md").follow() }
