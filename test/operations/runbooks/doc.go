@@ -1,2 +1,3 @@
-// Package runbooks follows the pages of docs/recover on clusters from barnabas init.
+// Package runbooks follows the pages of docs/recover, and the examples of docs/operate,
+// on clusters from barnabas init.
 package runbooks

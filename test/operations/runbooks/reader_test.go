@@ -102,7 +102,12 @@ func (r *reader) follow(page string) {
 	r.t.Helper()
 	text, err := os.ReadFile(filepath.Join("../../../docs/recover", page))
 	fixture.Check(r.t, err)
-	parts := part.FindAllStringSubmatch(string(text), -1)
+	r.followText(page, string(text))
+}
+
+func (r *reader) followText(page, text string) {
+	r.t.Helper()
+	parts := part.FindAllStringSubmatch(text, -1)
 	if len(parts) == 0 {
 		r.t.Fatalf("%s has no commands", page)
 	}

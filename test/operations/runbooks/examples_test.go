@@ -1,0 +1,65 @@
+//go:build interop
+
+package runbooks
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+)
+
+// pagesWithExamples share a cluster. Those that expect it to be at rest come first.
+var pagesWithExamples = []string{
+	"docs/operate/troubleshooting.md",
+	"docs/operate/cleanup.md",
+	"docs/operate/features.md",
+	"docs/operate/restore-zookeeper.md",
+	"docs/operate/ui.md",
+	"docs/operate/users.md",
+	"docs/operate/authorization.md",
+	"docs/operate/quotas.md",
+	"docs/operate/audit.md",
+	"docs/operate/logging.md",
+	"docs/operate/schemas.md",
+	"docs/operate/apply.md",
+	"docs/operate/scaling.md",
+}
+
+// A page's opening is the text before its first section.
+func TestTheExamplesThatOpenThePages(t *testing.T) {
+	shared := newReader(t, 3)
+	shared.env = append(shared.env, "no_proxy=127.0.0.1") // for curl
+	shared.addresses = strings.NewReplacer(
+		"kafka1:8080", shared.Address(1, fixture.UIPort),
+		"localhost:9404", shared.Address(1, fixture.MetricsPort),
+	)
+	shared.shell("barnabas status --wait --profile prod")
+	for _, page := range pagesWithExamples {
+		t.Run(page, func(t *testing.T) {
+			r := *shared
+			r.t = t
+			r.actions = map[string]func(){"collect the logs": r.collectLogs}
+			text, err := os.ReadFile(filepath.Join("../../..", page))
+			fixture.Check(t, err)
+			opening, _, _ := strings.Cut(string(text), "\n## ")
+			r.followText(page, opening)
+		})
+	}
+}
+
+// collectLogs writes nodes.log. It waits for the page's audit line, which may follow the response.
+func (r *reader) collectLogs() {
+	var logs string
+	real.Until(r.t, patience, "the audit line", func() bool {
+		logs = ""
+		for _, n := range r.Nodes {
+			logs += n.Output()
+		}
+		return strings.Contains(logs, "values.max.message.bytes")
+	})
+	fixture.Check(r.t, os.WriteFile(filepath.Join(r.dir, "nodes.log"), []byte(logs), 0o600))
+}
