@@ -5,7 +5,7 @@
 //
 // Packages replace the tier's list. It shows
 // progress, prints each failure as it happens with the command that repeats it, lists the
-// slowest tests and packages, repeats all failures, and closes with one line of counts:
+// slowest tests and packages and their CPU time, repeats all failures, and closes with one line of counts:
 //
 //	N passed, N failed, N skipped
 //
@@ -46,6 +46,7 @@ func main() {
 	case "count":
 	case string(goOnly), string(interop):
 		o.tier = tier(mode)
+		o.wholeTier = flag.NArg() == 1 && o.run == ""
 		o.isolate = mountNamespace()
 		packages, err := selectPackages(o.tier, flag.Args()[1:])
 		if err == nil {

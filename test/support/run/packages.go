@@ -21,6 +21,8 @@ type testPackage struct {
 	// tagged is true if the interop tag adds test files. taggedTests are the tests in them.
 	tagged      bool
 	taggedTests []string
+	// raceOff and raceBoth are the tests with those directives; see readDirectives.
+	raceOff, raceBoth []string
 	// concurrent is false if neither its tests nor anything of ours that they import can
 	// start a goroutine. The race detector could then only slow them.
 	concurrent bool
@@ -35,6 +37,28 @@ type listed struct {
 }
 
 var testFunction = regexp.MustCompile(`\nfunc ((?:Test|Fuzz|Example)\w*)\(`)
+
+var raceDirective = regexp.MustCompile(`(?m)^//race:(\S*)(.*)\n(?:func ((?:Test|Fuzz)\w*)\()?`)
+
+// readDirectives finds the lines with which the tests of a file depart from their package's rule.
+// "//race:off REASON" runs the next test only without the race detector, and "//race:both REASON"
+// runs it with and without.
+func (p *testPackage) readDirectives(source string) error {
+	for _, m := range raceDirective.FindAllStringSubmatch(source, -1) {
+		mode, reason, test := m[1], m[2], m[3]
+		switch {
+		case test == "" || reason == "":
+			return fmt.Errorf("//race:%s needs a reason, and a test function on the next line", mode)
+		case mode == "off":
+			p.raceOff = append(p.raceOff, test)
+		case mode == "both":
+			p.raceBoth = append(p.raceBoth, test)
+		default:
+			return fmt.Errorf("unknown directive //race:%s; use off or both", mode)
+		}
+	}
+	return nil
+}
 
 // goroutineStarts are found in formatted source that starts a goroutine, or that imports
 // a library whose goroutines call our code.
@@ -111,6 +135,9 @@ func (s *sources) inspect(path string, l listed) testPackage {
 		tagged := strings.HasPrefix(text, "//go:build interop")
 		p.tagged = p.tagged || tagged
 		p.concurrent = p.concurrent || startsGoroutine(text)
+		if err := p.readDirectives(text); err != nil {
+			s.err = fmt.Errorf("%s/%s: %w", path, file, err)
+		}
 		for _, m := range testFunction.FindAllStringSubmatch(text, -1) {
 			p.tests = append(p.tests, m[1])
 			if tagged {

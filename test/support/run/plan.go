@@ -38,34 +38,16 @@ var longest = []string{
 	"internal/storage", "test/coordination/keeper", "internal/zk/keeper", "internal/server", "internal/broker",
 }
 
-const (
-	// large tests decompress gigabytes, or measure their own cost, in one goroutine.
-	large = "TestAStreamedWalkAgreesWithTheWalkInMemory|TestALargeSetIsNotHeldInMemory|" +
-		"TestConversionOfHighlyCompressedBatchesStaysWithinMemory|TestEveryOperationHasABoundedCost"
-	// exhaustive tests try a fault at each step or place of a sequential run. "make soak"
-	// runs them with the race detector.
-	exhaustive = "AtEachStep|AtAnyStep|EachOperationFails|PowerLossAnywhere|NoFlippedBit|AFlippedBitIsNever|NoFaultInA|" +
-		"ComplementEachOther|SnapshotOfManyProducers|" +
-		"AsAStrictDecoder|StreamedRecompression|InflateAgrees|AgreesWithSlowParser"
-	// neverRaced run only without the race detector.
-	neverRaced = large + "|" + exhaustive
-	// alsoUnraced count allocations, or run in their full number only without it.
-	alsoUnraced = "Alloc|RandomOperations|CrashAnywhere|CrashLosesNo"
-	// alsoRaced is the test of test/operations/metrics that runs a broker in its process.
-	alsoRaced = "ScrapesRunAlongside"
-
-	// furtherSeeds repeat the simulation with other seeds and faults, which the race detector makes ten times
-	// as slow. "make soak" runs them with it.
-	furtherSeeds = "TestExtraFaults|TestSeedsThatFailed|TestCoincidencesDeleteNothing"
-	// The simulation's fixed seeds begin at 1. Those of interop follow those of goOnly.
-	goOnlySeeds, interopSeeds = 20, 100
-)
+// The simulation's fixed seeds begin at 1. Those of interop follow those of goOnly.
+const goOnlySeeds, interopSeeds = 20, 100
 
 // options are the command's flags.
 type options struct {
 	tier        tier
 	run         string
 	count, jobs int
+	// wholeTier is true if neither packages nor tests were named.
+	wholeTier bool
 	// isolate is the command that gives a test binary its own mounts, or "".
 	isolate string
 }
@@ -104,8 +86,8 @@ func plan(packages []testPackage, o options) ([]lane, error) {
 	}
 	// A simulated cluster is mostly sequential: a second thread costs half as much CPU time again.
 	simulating := slices.Concat(
-		b.all(append(b.raceTest(), "-cpu=1", "-skip", furtherSeeds), 1, simulation),
-		b.some(b.plainTest(), furtherSeeds, simulation),
+		b.allBut(append(b.raceTest(), "-cpu=1"), raceOff, 1, simulation),
+		b.some(b.plainTest(), raceOff, simulation),
 		b.seeds(goOnlySeeds+1, interopSeeds, simulation),
 	)
 	return append(b.interopLanes(others), simulating), nil
@@ -114,15 +96,12 @@ func plan(packages []testPackage, o options) ([]lane, error) {
 // interopLanes run the tests with real programs, then those under the race detector, then the
 // rest. Real programs often wait, and a second lane uses that time to compile with the race detector.
 func (b builder) interopLanes(packages []testPackage) []lane {
-	var real, raced, racedAndTagged, sequential []testPackage
+	var real, raced, sequential []testPackage
 	for _, p := range packages {
 		drivesBinary := strings.HasPrefix(p.path, "test/") && !slices.Contains(inProcess, p.path)
 		switch {
 		case p.concurrent && !drivesBinary:
 			raced = append(raced, p)
-			if p.tagged {
-				racedAndTagged = append(racedAndTagged, p)
-			}
 		case !p.tagged: // the other tier has run all of it
 		case drivesBinary:
 			real = append(real, p)
@@ -131,11 +110,11 @@ func (b builder) interopLanes(packages []testPackage) []lane {
 		}
 	}
 	lanes := []lane{slices.Concat(
-		b.all(b.plainTest(), b.jobs, real),
-		b.all(append(b.raceTest(), "-skip", neverRaced), max(1, b.jobs-1), raced),
-		b.some(b.raceTest(), alsoRaced, real),
-		b.some(b.plainTest(), neverRaced+"|"+alsoUnraced, onlyTaggedTests(racedAndTagged)),
-		b.all(b.plainTest(), 2, sequential),
+		b.allBut(b.plainTest(), b.ranInFirstTier, b.jobs, real),
+		b.allBut(b.raceTest(), raceOff, max(1, b.jobs-1), raced),
+		b.some(b.raceTest(), raceBoth, real),
+		b.some(b.plainTest(), taggedAndUnraced, raced),
+		b.allBut(b.plainTest(), b.ranInFirstTier, 2, sequential),
 	)}
 	if len(real) > 0 && len(raced) > 0 {
 		args := []string{toolchainGC, "CGO_ENABLED=1", "nice", "-n", "19", "go", "list", b.tier.tags(), "-race", "-test", "-deps", "-export"}
@@ -144,12 +123,26 @@ func (b builder) interopLanes(packages []testPackage) []lane {
 	return lanes
 }
 
-func onlyTaggedTests(packages []testPackage) []testPackage {
-	packages = slices.Clone(packages)
-	for i, p := range packages {
-		packages[i].tests = p.taggedTests
+// A selector returns some tests of a package.
+type selector func(testPackage) []string
+
+func raceOff(p testPackage) []string { return p.raceOff }
+
+func raceBoth(p testPackage) []string { return p.raceBoth }
+
+// taggedAndUnraced are the tests that need a run without the race detector, and get none in the first tier.
+func taggedAndUnraced(p testPackage) []string {
+	return slices.DeleteFunc(slices.Concat(p.raceOff, p.raceBoth), func(test string) bool {
+		return !slices.Contains(p.taggedTests, test)
+	})
+}
+
+// ranInFirstTier are the tests that a whole run need not repeat without the race detector.
+func (b builder) ranInFirstTier(p testPackage) []string {
+	if !b.wholeTier {
+		return nil
 	}
-	return packages
+	return slices.DeleteFunc(slices.Clone(p.tests), func(test string) bool { return slices.Contains(p.taggedTests, test) })
 }
 
 // seeds runs a range of the simulation's seeds.
@@ -157,7 +150,7 @@ func (b builder) seeds(first, count int, simulation []testPackage) lane {
 	const firstName, countName = "BARNABAS_SIMULATION_FIRST_SEED", "BARNABAS_SIMULATION_SEEDS"
 	goTest := b.plainTest(firstName+"="+cmp.Or(os.Getenv(firstName), fmt.Sprint(first)),
 		countName+"="+cmp.Or(os.Getenv(countName), fmt.Sprint(count)))
-	return b.some(goTest, "^TestSimulation$", simulation)
+	return b.some(goTest, func(testPackage) []string { return []string{"TestSimulation"} }, simulation)
 }
 
 // toolchainGC saves the compiler and the linker a sixth of their CPU time. The tests do not inherit it.
@@ -166,10 +159,14 @@ const toolchainGC = "GOGC=400"
 // packageTimeout ends a package that hangs. On a busy machine, the raced simulation alone takes over 20 minutes.
 const packageTimeout = "-timeout=1h"
 
+// timed prints the CPU time of a test binary and of the processes that it has waited for, which
+// excludes a shared JVM. The tally reads that line.
+const timed = `bash -c 'TIMEFORMAT="cpu: %1U %1S"; time "$@"' bash `
+
 // plainTest is go test without vet, which "make check" runs.
 func (b builder) plainTest(env ...string) []string {
 	return append(env, toolchainGC, "go", "test", b.tier.tags(), "-json", "-vet=off", packageTimeout,
-		"-exec", b.isolate+" env -u GOGC")
+		"-exec", timed+b.isolate+" env -u GOGC")
 }
 
 // tags returns the go command's flag that selects the tier's files.
@@ -187,7 +184,7 @@ const raceOptions = "atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216"
 // raceTest has cgo, which the race detector needs and the programs that tests build do not.
 func (b builder) raceTest() []string {
 	return []string{toolchainGC, "CGO_ENABLED=1", "go", "test", b.tier.tags(), "-json", "-vet=off", packageTimeout, "-race",
-		"-exec", b.isolate + " env -u GOGC CGO_ENABLED=0 'GORACE=" + raceOptions + "'"}
+		"-exec", timed + b.isolate + " env -u GOGC CGO_ENABLED=0 'GORACE=" + raceOptions + "'"}
 }
 
 // builder makes the commands, and leaves out those that would run no test.
@@ -207,15 +204,37 @@ func (b builder) all(goTest []string, jobs int, packages []testPackage) lane {
 	return b.command(append(goTest, fmt.Sprint("-p=", jobs)), packages)
 }
 
-// some runs the wanted tests whose names match a pattern.
-func (b builder) some(goTest []string, pattern string, packages []testPackage) lane {
-	matches := regexp.MustCompile(pattern).MatchString
+// allBut is all without some tests. The packages share one pattern, so a test still runs if
+// another package needs one of the same name.
+func (b builder) allBut(goTest []string, skipped selector, jobs int, packages []testPackage) lane {
+	var names []string
+	needed := map[string]bool{}
+	for _, p := range packages {
+		own := skipped(p)
+		names = append(names, own...)
+		for _, test := range p.tests {
+			if !slices.Contains(own, test) {
+				needed[test] = true
+			}
+		}
+	}
+	names = slices.DeleteFunc(names, func(test string) bool { return needed[test] })
+	if len(names) > 0 {
+		goTest = append(goTest, "-skip", exactly(names))
+	}
+	return b.all(goTest, jobs, packages)
+}
+
+func exactly(names []string) string { return "^(" + strings.Join(names, "|") + ")$" }
+
+// some runs those of the selected tests that are wanted.
+func (b builder) some(goTest []string, selected selector, packages []testPackage) lane {
 	var names []string
 	var having []testPackage
 	for _, p := range packages {
 		before := len(names)
-		for _, name := range p.tests {
-			if matches(name) && b.wanted.MatchString(name) {
+		for _, name := range selected(p) {
+			if b.wanted.MatchString(name) {
 				names = append(names, name)
 			}
 		}
@@ -223,7 +242,7 @@ func (b builder) some(goTest []string, pattern string, packages []testPackage) l
 			having = append(having, p)
 		}
 	}
-	pattern = "^(" + strings.Join(names, "|") + ")$"
+	pattern := exactly(names)
 	if _, subtests, ok := strings.Cut(b.run, "/"); ok {
 		pattern += "/" + subtests
 	}

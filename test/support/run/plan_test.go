@@ -34,7 +34,7 @@ func runs(lanes []lane, path, test string) (raced, plain int) {
 
 func planBothTiers(t *testing.T, run string, packages func(tier) []testPackage) (lanes []lane) {
 	for _, tier := range []tier{goOnly, interop} {
-		more, err := plan(packages(tier), options{tier: tier, run: run, count: 1, jobs: 4})
+		more, err := plan(packages(tier), options{tier: tier, run: run, count: 1, jobs: 4, wholeTier: run == ""})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,17 +74,23 @@ func TestEveryTestOfTheModuleRunsInATier(t *testing.T) {
 func TestTheRaceDetectorRunsWhereOurGoroutinesDo(t *testing.T) {
 	packages := func(tier tier) []testPackage {
 		untagged := []testPackage{
-			{path: "internal/new", tests: []string{"TestA", "TestFaultAtEachStep"}, concurrent: true},
+			{path: "internal/new", tests: []string{"TestA", "TestFaultAtEachStep", "TestSameName"}, concurrent: true,
+				raceOff: []string{"TestFaultAtEachStep", "TestSameName"}},
+			{path: "internal/other", tests: []string{"TestSameName"}, concurrent: true},
 			{path: "internal/codec", tests: []string{"TestB"}},
-			{path: "test/simulation", tests: []string{"TestSimulation", "TestOneFault", "TestExtraFaults"}, concurrent: true},
+			{path: "test/simulation", tests: []string{"TestSimulation", "TestOneFault", "TestExtraFaults"}, concurrent: true,
+				raceOff: []string{"TestExtraFaults"}},
 		}
 		if tier == goOnly {
-			return untagged
+			return append(untagged, testPackage{path: "test/mixed", tests: []string{"TestUntagged"}})
 		}
 		tagged := []string{"TestC", "TestAllocations", "TestKillAtEachStep"}
 		return append(untagged,
-			testPackage{path: "test/new", tests: tagged, tagged: true, taggedTests: tagged, concurrent: true},
-			testPackage{path: inProcess[0], tests: tagged, tagged: true, taggedTests: tagged, concurrent: true})
+			testPackage{path: "test/mixed", tests: []string{"TestUntagged"}, tagged: true},
+			testPackage{path: "test/new", tests: tagged, tagged: true, taggedTests: tagged, concurrent: true,
+				raceBoth: []string{"TestAllocations"}},
+			testPackage{path: inProcess[0], tests: tagged, tagged: true, taggedTests: tagged, concurrent: true,
+				raceBoth: []string{"TestAllocations"}, raceOff: []string{"TestKillAtEachStep"}})
 	}
 	for _, c := range []struct {
 		run, path, test string
@@ -93,6 +99,10 @@ func TestTheRaceDetectorRunsWhereOurGoroutinesDo(t *testing.T) {
 		{"", "internal/new", "TestA", 1, 1},
 		{"", "internal/new", "TestFaultAtEachStep", 0, 1},
 		{"", "internal/codec", "TestB", 0, 1},
+		{"", "internal/other", "TestSameName", 1, 1},
+		{"", "test/mixed", "TestUntagged", 0, 1},
+		{"Untagged", "test/mixed", "TestUntagged", 0, 2},
+		{"", "test/new", "TestAllocations", 1, 1},
 		{"", "test/new", "TestC", 0, 1},
 		{"", inProcess[0], "TestC", 1, 0},
 		{"", inProcess[0], "TestAllocations", 1, 1},
@@ -117,5 +127,18 @@ func TestTheFirstTierUsesNeitherTheTagNorTheRaceDetector(t *testing.T) {
 	commands := slices.Concat(lanes...)
 	if len(commands) != 1 || slices.Contains(commands[0].args, "-race") || !slices.Contains(commands[0].args, "-tags=") {
 		t.Errorf("the plan is %v", commands)
+	}
+}
+
+func TestADirectiveNeedsAKnownModeAReasonAndATest(t *testing.T) {
+	var p testPackage
+	err := p.readDirectives("// A comment.\n//\n//race:off slow\nfunc TestA(\n//race:both counts\nfunc TestB(\nfunc TestC(")
+	if err != nil || !slices.Equal(p.raceOff, []string{"TestA"}) || !slices.Equal(p.raceBoth, []string{"TestB"}) {
+		t.Errorf("%+v, %v", p, err)
+	}
+	for _, source := range []string{"//race:of slow\nfunc TestA(", "//race:off\nfunc TestA(", "//race:off slow\nfunc helper("} {
+		if p.readDirectives(source) == nil {
+			t.Errorf("%q was accepted", source)
+		}
 	}
 }

@@ -20,6 +20,7 @@ const (
 	maxOutputLines = 2000 // kept of one test: its first and its last
 	reasonLines    = 12   // repeated at the end
 	slowest        = 10   // tests and packages that are listed
+	costliest      = 30   // packages whose CPU time is listed
 )
 
 type event struct {
@@ -45,11 +46,13 @@ type tally struct {
 	seeds           map[string]string    // the variable that a top-level test printed
 	running         map[string]time.Time // when each top-level test started or resumed
 	tests, packages []event              // that have finished
+	cpu             map[string]float64   // seconds by package, over all its runs
 }
 
 func newTally(out io.Writer, strict bool) *tally {
 	return &tally{out: out, tier: goOnly, strict: strict, began: time.Now(), failedPackages: map[string]bool{},
-		output: map[string][]string{}, seeds: map[string]string{}, running: map[string]time.Time{}}
+		output: map[string][]string{}, seeds: map[string]string{}, running: map[string]time.Time{},
+		cpu: map[string]float64{}}
 }
 
 // read takes in the output of one go test.
@@ -106,6 +109,7 @@ func (t *tally) finish() bool {
 	defer t.lock.Unlock()
 	t.printSlowest("tests", t.tests)
 	t.printSlowest("packages", t.packages)
+	t.printCPU()
 	ran := t.passed > 0 && t.unmatched < len(t.packages)
 	if len(t.failures) > 0 {
 		fmt.Fprintf(t.out, "\nFailures:\n%s", strings.Join(t.failures, ""))
@@ -152,12 +156,33 @@ func (t *tally) printSlowest(what string, finished []event) {
 	}
 }
 
+func (t *tally) printCPU() {
+	if len(t.cpu) == 0 {
+		return
+	}
+	var total float64
+	for _, seconds := range t.cpu {
+		total += seconds
+	}
+	packages := slices.SortedFunc(maps.Keys(t.cpu), func(a, b string) int { return cmp.Compare(t.cpu[b], t.cpu[a]) })
+	fmt.Fprintf(t.out, "\nMost CPU time, of %.0fs without compilation and shared JVMs:\n", total)
+	for _, name := range packages[:min(costliest, len(packages))] {
+		fmt.Fprintf(t.out, "%6.1fs %s\n", t.cpu[name], name)
+	}
+}
+
 func (t *tally) add(e event) {
 	name := cmp.Or(e.ImportPath, e.Package+" "+e.Test)
 	output := t.output[name]
 	switch {
 	case strings.HasPrefix(e.Output, "simulation: "): // its number of seeds
 		t.progress("%s", strings.TrimSpace(e.Output))
+		return
+	case e.Test == "" && strings.HasPrefix(e.Output, "cpu: "): // from timed
+		var user, system float64
+		if _, err := fmt.Sscanf(e.Output, "cpu: %f %f", &user, &system); err == nil {
+			t.cpu[e.Package] += user + system
+		}
 		return
 	case e.Test == "" && strings.HasSuffix(e.Output, " [no tests to run]\n"):
 		t.unmatched++

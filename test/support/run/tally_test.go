@@ -118,3 +118,14 @@ func TestTheTenSlowestTopLevelTestsPrecedeTheFailures(t *testing.T) {
 		}
 	}
 }
+
+func TestCPUTimeIsSummedByPackage(t *testing.T) {
+	const events = `{"Action":"output","Package":"a","Output":"cpu: 1.0 0.5\n"}
+{"Action":"output","Package":"b","Output":"cpu: 2.0 0.5\n"}
+{"Action":"output","Package":"a","Output":"cpu: 3.0 0.0\n"}`
+	var out strings.Builder
+	count(strings.NewReader(events), &out, true)
+	if want := "   4.5s a\n   2.5s b\n"; !strings.Contains(out.String(), want) {
+		t.Errorf("%q is missing from:\n%s", want, &out)
+	}
+}
