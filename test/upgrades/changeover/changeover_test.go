@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-func TestMain(n *testing.M) { real.Main(n) }
+func TestMain(m *testing.M) { real.Main(m) }
 
 const (
 	topic      = "t"
