@@ -35,6 +35,7 @@ func (r *testReplica) withEachFault(name string, step int, check func(after *tes
 	}
 }
 
+//race:off tries corruption at many places
 func TestNoFlippedBitMovesTheLogStartOffset(t *testing.T) {
 	r := filledReplica(t)
 	_, err := r.l.DeleteRecordsTo(13)
@@ -72,6 +73,7 @@ func TestALogStartOffsetWithoutAChecksumNeedsTheEpochsToAgree(t *testing.T) {
 	}
 }
 
+//race:off tries corruption at many places
 func TestNoFlippedBitMakesTheCleanerSkipRecords(t *testing.T) {
 	r := filledReplica(t)
 	r.l.cleaned.Store(20)
@@ -83,6 +85,7 @@ func TestNoFlippedBitMakesTheCleanerSkipRecords(t *testing.T) {
 	})
 }
 
+//race:off tries corruption at many places
 func TestNoFlippedBitMovesTheEndOfAnOldEpoch(t *testing.T) {
 	r := newTestReplica(t)
 	const epochs = 9
@@ -104,6 +107,7 @@ func TestNoFlippedBitMovesTheEndOfAnOldEpoch(t *testing.T) {
 	})
 }
 
+//race:off tries corruption at many places
 func TestNoFlippedBitInATimeIndexChangesRetention(t *testing.T) {
 	for _, base := range []int64{0, 2} { // inactive and active
 		r := newTestReplica(t, "retention.ms", "1000")
@@ -123,6 +127,7 @@ func TestNoFlippedBitInATimeIndexChangesRetention(t *testing.T) {
 	}
 }
 
+//race:off tries corruption at many places
 func TestNoFaultInATransactionIndexChangesWhatIsCommitted(t *testing.T) {
 	for _, base := range []int64{0, 5} { // inactive and active
 		r := newTestReplica(t)
@@ -146,6 +151,7 @@ func TestNoFaultInATransactionIndexChangesWhatIsCommitted(t *testing.T) {
 	}
 }
 
+//race:off tries corruption at many places
 func TestNoFlippedBitChangesTheTopicID(t *testing.T) {
 	r, id := filledReplica(t), wire.NewUUID()
 	must(t, r.l.SetTopicID(id))

@@ -240,6 +240,8 @@ func TestCompactionInSeveralPasses(t *testing.T) {
 
 // At each of the cleaner's calls of the file system the power goes, or the
 // process is killed: no key is lost, and no superseded value comes back for good.
+//
+//race:off tries a fault at each step
 func TestCompactionSurvivesCrashesAtEachStep(t *testing.T) {
 	for _, how := range []vfs.Crash{vfs.KillProcess, vfs.LoseUnsynced, vfs.LoseSome} {
 		rng := seed(t)

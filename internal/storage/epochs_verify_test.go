@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
+//race:off tries corruption at many places
 func TestNoFlippedBitInTheEpochCheckpointChangesAnEpoch(t *testing.T) {
 	c := newClock()
 	clean, killed := epochScene(t, c)
@@ -35,6 +36,7 @@ func TestNoFlippedBitInTheEpochCheckpointChangesAnEpoch(t *testing.T) {
 	}
 }
 
+//race:off tries corruption at many places
 func TestNoFlippedBitRaisesTheCompactionState(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))

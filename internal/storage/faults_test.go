@@ -12,6 +12,8 @@ import (
 
 // Every operation fails once; with flush.messages=1 what was acknowledged is there
 // after a power loss, and what is readable before is what is after.
+//
+//race:off tries a fault at each step
 func TestEachOperationFails(t *testing.T) {
 	for _, cause := range []error{syscall.EIO, syscall.ENOSPC} {
 		for _, lasting := range []bool{false, true} {

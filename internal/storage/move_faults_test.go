@@ -22,6 +22,7 @@ type failingMove struct {
 	step      int
 }
 
+//race:off tries a fault at each step
 func TestAMoveLosesNothingWhenADiskFailsAtAnyStep(t *testing.T) {
 	for _, bad := range []string{"/a", "/b"} {
 		for _, away := range []string{"/a", "/b"} {

@@ -8,6 +8,8 @@ import (
 
 // Records that were deleted before a move stay so, also when the process is
 // killed, or the power goes, at any step of the move.
+//
+//race:off tries a fault at each step
 func TestAMoveKeepsTheStartOffsetInACrashAtEachStep(t *testing.T) {
 	for _, how := range []vfs.Crash{vfs.KillProcess, vfs.LoseUnsynced} {
 		for stopAt := 1; ; stopAt++ {

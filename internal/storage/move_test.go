@@ -197,6 +197,8 @@ func TestAMoveContinuesAfterARestartAndATruncation(t *testing.T) {
 
 // At each change of the files during a move the process is killed, or the power
 // goes: the log is there with all its records, once, and the move goes on.
+//
+//race:off tries a fault at each step
 func TestAMoveSurvivesCrashesAtEachStep(t *testing.T) {
 	for _, how := range []vfs.Crash{vfs.KillProcess, vfs.LoseUnsynced, vfs.LoseSome} {
 		rng := seed(t)

@@ -179,6 +179,8 @@ func TestMissingRecordsAreAnErrorUntilTheyAreRepaired(t *testing.T) {
 }
 
 // Any bit of a cold segment may flip, also in the offsets and epochs that no CRC covers.
+//
+//race:off tries corruption at many places
 func TestAFlippedBitIsNeverServedAndIsRepaired(t *testing.T) {
 	peer, rng := filledReplica(t), seed(t)
 	want, size := readAll(t, peer.l, 0, 100, 1000), len(peer.bytes())/5-20
@@ -218,6 +220,7 @@ func TestMissingRecordsFailTheQueriesThatDependOnThem(t *testing.T) {
 	must(t, err)
 }
 
+//race:off tries corruption at many places
 func TestPeersWithOtherDamageComplementEachOther(t *testing.T) {
 	a, b, c := filledReplica(t), filledReplica(t), filledReplica(t)
 	want := a.bytes()
@@ -413,6 +416,7 @@ func TestRepairOfACompactedLogRevivesNothing(t *testing.T) {
 	}
 }
 
+//race:off tries a fault at each step
 func TestARepairSurvivesACrashAtEachStep(t *testing.T) {
 	peer, rng := filledReplica(t), seed(t)
 	r := filledReplica(t)

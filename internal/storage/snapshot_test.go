@@ -97,6 +97,8 @@ func TestACleanShutdownLeavesADurableSnapshot(t *testing.T) {
 }
 
 // However little each checkpoint has: a start does not read the whole segment.
+//
+//race:off writes for many producers in one goroutine
 func TestASnapshotOfManyProducersIsTakenWhenEnoughHasCome(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))

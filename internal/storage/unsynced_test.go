@@ -112,6 +112,8 @@ func TestMissingDurableSegmentIsNoTornTail(t *testing.T) {
 
 // A follower's log has gaps of its own. Wherever the power fails, the log keeps what was
 // flushed and has no other gap.
+//
+//race:off tries a fault at each step
 func TestPowerLossAnywhereLeavesAPrefix(t *testing.T) {
 	runs, rng := 400, seed(t)
 	if raceDetector {

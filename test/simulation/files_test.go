@@ -200,6 +200,8 @@ func (m *machine) storedBatchesLocked(p partition) (all []record.Batch, content 
 }
 
 // Faults beyond the fault model may leave records unreadable, but each replica keeps those that it has.
+//
+//race:off repeats the simulation with further seeds
 func TestCoincidencesDeleteNothing(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

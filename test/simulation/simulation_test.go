@@ -108,6 +108,8 @@ func runSeeds(t *testing.T, s settings) {
 }
 
 // TestExtraFaults runs one seed of each fault that TestSimulation leaves out.
+//
+//race:off repeats the simulation with further seeds
 func TestExtraFaults(t *testing.T) {
 	for i, f := range extraFaults {
 		t.Run(f.name, func(t *testing.T) { runSeed(t, settings{faults: []fault{f}}, i, &totals{}) })
@@ -115,6 +117,8 @@ func TestExtraFaults(t *testing.T) {
 }
 
 // TestSeedsThatFailed repeats seeds that are beyond the reach of a short run.
+//
+//race:off repeats the simulation with further seeds
 func TestSeedsThatFailed(t *testing.T) {
 	for _, c := range []struct {
 		name string

@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
+//race:off tries corruption at many places
 func TestNoFlippedBitDropsALostLog(t *testing.T) {
 	must := func(err error) {
 		t.Helper()

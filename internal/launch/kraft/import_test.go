@@ -45,6 +45,7 @@ func (s *site) isImported() {
 	}
 }
 
+//race:off tries a fault at each step
 func TestACrashAtEachStepLeavesBothWaysOpen(t *testing.T) {
 	s, rng := newSite(t, "3.3"), rand.New(rand.NewPCG(1, 1))
 	original, o := s.files("/"), s.options()

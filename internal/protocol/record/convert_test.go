@@ -11,6 +11,8 @@ import (
 
 // A batch that decompresses to far more than its size is converted within bounds,
 // however many ask for it at a time, or rejected.
+//
+//race:off decompresses large batches
 func TestConversionOfHighlyCompressedBatchesStaysWithinMemory(t *testing.T) {
 	zeros := func(codec Codec, megabytes int) Batch {
 		t.Helper()

@@ -76,6 +76,7 @@ func checkGzip(t *testing.T, src, buf []byte, limit int) {
 	}
 }
 
+//race:off compares decoders in one goroutine
 func TestInflateAgreesWithTheLibraries(t *testing.T) {
 	seed := testseed.New(t)
 	rnd := rand.New(rand.NewPCG(seed, 0))

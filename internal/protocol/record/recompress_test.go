@@ -32,6 +32,7 @@ func largeBatch(t *testing.T, c Codec, records int) Batch {
 	return set
 }
 
+//race:off decompresses large batches
 func TestStreamedRecompressionKeepsTheRecords(t *testing.T) {
 	for source, target := range map[Codec]Codec{Gzip: Zstd, Zstd: LZ4, LZ4: Snappy, Snappy: Gzip, None: Gzip} {
 		for _, target := range []Codec{target, None} {

@@ -28,6 +28,8 @@ func TestAnS2BlockIsNoSnappyBlock(t *testing.T) {
 }
 
 // Blocks are read as another strict decoder reads them.
+//
+//race:off compares decoders in one goroutine
 func TestSnappyBlocksAreReadAsAStrictDecoderDoes(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))

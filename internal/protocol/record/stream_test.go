@@ -12,6 +12,8 @@ import (
 
 // A walk through a decompressor says what the walk through the decompressed
 // bytes says, of good records and of damaged ones.
+//
+//race:off decompresses large batches
 func TestAStreamedWalkAgreesWithTheWalkInMemory(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -58,6 +60,7 @@ func TestAStreamedWalkAgreesWithTheWalkInMemory(t *testing.T) {
 	}
 }
 
+//race:off decompresses large batches
 func TestALargeSetIsNotHeldInMemory(t *testing.T) {
 	for _, c := range []Codec{Gzip, Zstd, LZ4, Snappy} {
 		b := NewBuilder(BatchOptions{LeaderEpoch: NoLeaderEpoch, Codec: c})

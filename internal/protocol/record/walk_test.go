@@ -73,6 +73,8 @@ func TestFastParserAgreesWithSlow(t *testing.T) {
 }
 
 // A walk agrees with careful alone, for valid batches and for ones corrupt in one place.
+//
+//race:off compares decoders in one goroutine
 func TestRunAgreesWithSlowParser(t *testing.T) {
 	seed := testseed.New(t)
 	rnd := rand.New(rand.NewPCG(seed, 1))

@@ -63,6 +63,7 @@ func TestAJournalLeadsToTheLastManifest(t *testing.T) {
 	}
 }
 
+//race:off tries corruption at many places
 func TestNoFaultInAJournalPassesForAnEarlierManifest(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	file, journal := journalOf(t, randomManifest(rng), randomManifest(rng), randomManifest(rng))

@@ -116,6 +116,8 @@ func costlyRequests() map[jute.Op][]jute.Record {
 
 // The CPU bound is process time, not wall time. It is far above a linear cost and
 // far below a quadratic one.
+//
+//race:off measures its own cost
 func TestEveryOperationHasABoundedCost(t *testing.T) {
 	requests := costlyRequests()
 	for op := jute.Op(-20); op < 200; op++ {

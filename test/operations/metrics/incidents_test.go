@@ -41,6 +41,8 @@ func TestDenialsAreCounted(t *testing.T) {
 }
 
 // This broker runs in the test's process, where the race detector sees it.
+//
+//race:both runs a broker in the test's process
 func TestScrapesRunAlongsideTrafficAndARestart(t *testing.T) {
 	endpoint := "127.0.0.1:" + real.FreePort(t)
 	cluster := barnabastest.Start(t, barnabastest.WithTopic("orders", 1), barnabastest.WithProperty("http.listen", endpoint))
