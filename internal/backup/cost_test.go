@@ -38,6 +38,8 @@ func packsPerRound(partitions int) int {
 // Three brokers write all their packs in each round, and the sweeps are real. To save time, only one
 // snapshot an hour is written, and the other requests of a round are added as TestQuietPartitionsShareObjects
 // in test/features/backup counts them.
+//
+//race:off repeats the sweeps that shorter tests run with the detector
 func TestQuietPartitionsCostAFewDollarsAMonth(t *testing.T) {
 	budgets, period := map[int]float64{1000: 5}, day
 	if soak() { // long enough for the chunks of each partition to be merged
@@ -73,6 +75,8 @@ func liveHeap() int64 {
 }
 
 // One topic keeps everything, and one its last 28 records.
+//
+//race:off repeats the sweeps that shorter tests run with the detector
 func TestAYearLeavesMemoryAndObjectsFlat(t *testing.T) {
 	period := day
 	if soak() {

@@ -34,6 +34,7 @@ func (m *model) sweepOnly() sweepResult {
 	return m.archive.sweep(m.t.Context(), m.last, m.retention, true, m.again)
 }
 
+//race:off repeats the sweeps that shorter tests run with the detector
 func TestMergesHideNothingFromAListingThatLags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newModel(t, 1)
@@ -125,6 +126,7 @@ func TestSweepsBackOffUpToTheirPeriod(t *testing.T) {
 	}
 }
 
+//race:off repeats the sweeps that shorter tests run with the detector
 func TestControllersThatChangeWithinEachGracePeriodDeleteTheSources(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const terms, grace = 30, 5 * time.Minute

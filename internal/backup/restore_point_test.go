@@ -28,6 +28,7 @@ func (s testStore) outcome(q RestoreRequest) string {
 
 func atMinute(n int64) Selection { return Selection{Time: minute(n)} }
 
+//race:off spends its time deriving keys
 func TestRestoreChoosesItsCut(t *testing.T) {
 	s := newStore(t)
 	// After an upgrade, the cut of minute 3 is complete at minute 5.
@@ -50,6 +51,7 @@ func TestRestoreChoosesItsCut(t *testing.T) {
 	expectText(t, s.outcome(RestoreRequest{Selection: atMinute(99)}), "snapshot 5 up to 30")
 }
 
+//race:off spends its time deriving keys
 func TestTimeSelectsACutThatTookSeveralRounds(t *testing.T) {
 	s := newStore(t)
 	s.add("b", pointingSnapshot(5, 5, 1), pointingSnapshot(60, 5, 1)) // those of its earlier rounds have expired
@@ -99,6 +101,7 @@ func TestRestoreNamesWhatACutDoesNotPromise(t *testing.T) {
 	expectText(t, s.outcome(RestoreRequest{}), `transactions may be torn: t"`, `committed them: idle in t-0"`)
 }
 
+//race:off spends its time deriving keys
 func TestDrillIsNotOfferedAsABackup(t *testing.T) {
 	empty := cutSnapshot(2)
 	empty.Topics = nil

@@ -86,6 +86,7 @@ func TestRereadingKeepsItsBudgetAndItsPlace(t *testing.T) {
 	})
 }
 
+//race:off spends its time deriving keys
 func TestVerifyLeavesOutABackupThatBeganAfterTheTime(t *testing.T) {
 	s, _, _, _ := tenChunks(t, 0)
 	s.add("later", cutSnapshot(20), cutSnapshot(21))

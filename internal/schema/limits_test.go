@@ -30,6 +30,7 @@ func numbered(n int, format, separator string) string {
 	return strings.Join(parts, separator)
 }
 
+//race:off works through large inputs in one goroutine
 func TestOversizedSchemasAreRejectedBeforeTheyAreBuilt(t *testing.T) {
 	long := strings.Repeat("n", 900)
 	nest := func(n int, open, middle, end string) string {
@@ -58,6 +59,7 @@ func TestOversizedSchemasAreRejectedBeforeTheyAreBuilt(t *testing.T) {
 	}
 }
 
+//race:off works through large inputs in one goroutine
 func TestSchemasOfTenThousandFieldsAreAccepted(t *testing.T) {
 	for format, text := range map[Format]string{
 		Avro:     avroRecord("R", numbered(1e4, `{"name":"f%d","type":["null","string"],"default":null,"doc":"%d"}`, ",")),
@@ -92,6 +94,7 @@ func TestEmptyProtobufMessagesAreCountedBeforeTheyAreDecoded(t *testing.T) {
 	})
 }
 
+//race:off works through large inputs in one goroutine
 func TestEncodingIsBounded(t *testing.T) {
 	both := `[` + avroRecord("A", `{"name":"x","type":["A",`+avroRecord("B", `{"name":"x","type":["A","B"]}`)+`]}`) + `,"B"]`
 	for _, c := range [][4]string{
@@ -108,6 +111,7 @@ func TestEncodingIsBounded(t *testing.T) {
 	}
 }
 
+//race:off works through large inputs in one goroutine
 func TestComparingIsBounded(t *testing.T) {
 	choices := mustParse(t, JSON, `{"allOf":[`+numbered(40, `{"anyOf":[{"maximum":%d},{"maximum":%d}]}`, ",")+`]}`)
 	if found := Incompatibilities(mustParse(t, JSON, `{"minimum":0}`), choices); len(found) != 1 || !strings.Contains(found[0], "steps") {

@@ -103,6 +103,7 @@ func TestInvalidSchemaFilesNameTheCause(t *testing.T) {
 	}
 }
 
+//race:off works through large inputs in one goroutine
 func TestDecodingIsBounded(t *testing.T) {
 	nested := []byte{}
 	for range 2 * maxDepth {

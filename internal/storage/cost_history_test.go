@@ -176,6 +176,7 @@ var operationsOnHistory = []struct {
 	}},
 }
 
+//race:off measures its own cost
 func TestTenTimesTheHistoryMakesNoOperationDearer(t *testing.T) {
 	short, long := newLongHistory(t, 100), newLongHistory(t, 1000)
 	for _, operation := range operationsOnHistory {

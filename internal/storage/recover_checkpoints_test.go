@@ -10,6 +10,8 @@ import (
 
 // With a wrong start for epoch 1, a leader would accept a follower that has other records
 // before it, and then copy them.
+//
+//race:off tries corruption at many places
 func TestFlippedEpochCheckpointKeepsTheEpochsOfAMissingSegment(t *testing.T) {
 	const content = "0\n2\n0 0\n1 50\n"
 	for bit := range 8 * len(content) {

@@ -63,6 +63,7 @@ func TestPowerLossDuringTruncationLeavesAPrefix(t *testing.T) {
 	})
 }
 
+//race:off tries a fault at each step
 func TestPowerLossWhileSkippingAdvertisesNoDeletion(t *testing.T) {
 	for _, shared := range []int64{0, 2, 20} {
 		skip := func(l *Log) error {

@@ -101,6 +101,8 @@ func TestTwoFlippedOffsetsThatLeaveNoGapAreRepaired(t *testing.T) {
 }
 
 // The CRC covers neither the offset nor the leader epoch, so two faults could hide each other.
+//
+//race:off tries corruption at many places
 func TestAnyTwoFlippedBitsInASegmentAreRepaired(t *testing.T) {
 	const offsetAt, epochAt, bodyAt = 7, 15, 65 // the first two are the fields' low bytes
 	peer := filledReplica(t)

@@ -70,6 +70,7 @@ func TestAWholeLogCopyIsNotLimitedToOneSegment(t *testing.T) {
 	r.wantTable()
 }
 
+//race:off tries a fault at each step
 func TestAnInterruptedWholeLogCopyRevivesNothing(t *testing.T) {
 	for _, ownExpired := range []bool{false, true} {
 		r, peer := tableReplica(t, 3, ownExpired), tableReplica(t, 3, !ownExpired)

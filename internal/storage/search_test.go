@@ -48,6 +48,7 @@ func TestSearchesByTimeSurviveACorruptTimeIndexEntry(t *testing.T) {
 	}
 }
 
+//race:off tries corruption at many places
 func TestSearchesByTimeSurviveACorruptLastTimeIndexEntry(t *testing.T) {
 	ascending := []int64{1, 2, 3, 4, 5, 6, 7, 8}
 	peaked := []int64{1, 2, 3, 8, 4, 5, 6, 7}

@@ -39,6 +39,7 @@ func setAsideOffsets(t *testing.T, fsys vfs.FS) map[int64]bool {
 	return offsets
 }
 
+//race:off tries a fault at each step
 func TestCrashDuringTruncationDestroysNoRecord(t *testing.T) {
 	for _, target := range []int64{0, 100, 101, 103, 109} {
 		mem, recording := vfs.NewMem(), false

@@ -178,6 +178,8 @@ func excess(tasks, members []string) int {
 }
 
 // Kafka breaks ties by the hashes of random ids, so only the quality of the assignments can be compared.
+//
+//race:off compares with Kafka's results in one goroutine
 func TestTasksAreSpreadAndKeptAtLeastAsWellAsByKafka(t *testing.T) {
 	var requests []string
 	for seed := range uint64(100) {

@@ -89,6 +89,7 @@ func showMissing(r *StreamsResult) string {
 	return text
 }
 
+//race:off compares with Kafka's results in one goroutine
 func TestInternalTopicsGetKafkasPartitionCounts(t *testing.T) {
 	var requests []string
 	for seed := range uint64(300) {

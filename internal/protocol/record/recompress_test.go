@@ -57,6 +57,7 @@ func TestStreamedRecompressionKeepsTheRecords(t *testing.T) {
 	}
 }
 
+//race:off decompresses large batches
 func TestALargeBatchIsRecompressedAndReadAsAStream(t *testing.T) {
 	const records, limitMiB = 100, 90 // the first attempt, in memory, allocates up to half of that
 	set := largeBatch(t, Zstd, records)
