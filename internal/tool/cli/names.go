@@ -60,6 +60,16 @@ func MatchingTopics(all kadm.TopicDetails, expression string, hideInternal bool)
 	return names, nil
 }
 
+// SelectedTopics returns the topics that --topic and --exclude-internal select.
+func (c *Call) SelectedTopics(all kadm.TopicDetails) ([]string, error) {
+	pattern := c.Args.TopicPattern()
+	// An unset shell variable gives an empty pattern, with which Kafka's script selects nothing.
+	if c.Script && c.Args.Has("topic") && pattern == "" {
+		return nil, nil
+	}
+	return MatchingTopics(all, pattern, c.Args.Has("exclude-internal"))
+}
+
 // Collides reports whether a topic's name may be that of another in metrics.
 func Collides(topic string) bool { return strings.ContainsAny(topic, "._") }
 

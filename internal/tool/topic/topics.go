@@ -305,11 +305,11 @@ func topicsNamed(c *cli.Call, admin *kadm.Client) ([]string, kadm.TopicDetails, 
 	if err != nil {
 		return nil, nil, err
 	}
-	names, err := cli.MatchingTopics(all, c.Args.TopicPattern(), c.Args.Has("exclude-internal"))
+	names, err := c.SelectedTopics(all)
 	if err != nil {
 		return nil, nil, err
 	}
-	if len(names) == 0 && c.Args.Has("topic") && !c.Args.Has("if-exists") {
+	if len(names) == 0 && c.Args.Text("topic") != "" && !c.Args.Has("if-exists") {
 		name := c.Args.Text("topic")
 		if c.Script {
 			return nil, nil, cli.Wrapf(kerr.UnknownTopicOrPartition, "Topic 'Optional[%s]' does not exist as expected", name)
@@ -327,7 +327,7 @@ func listTopics(c *cli.Call, admin *kadm.Client) error {
 	if err != nil {
 		return err
 	}
-	names, err := cli.MatchingTopics(all, c.Args.TopicPattern(), c.Args.Has("exclude-internal"))
+	names, err := c.SelectedTopics(all)
 	if err != nil {
 		return err
 	}

@@ -54,11 +54,11 @@ func topicsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 	if err != nil {
 		return err
 	}
-	names, err := cli.MatchingTopics(all, c.Args.TopicPattern(), c.Args.Has("exclude-internal"))
+	names, err := c.SelectedTopics(all)
 	if err != nil {
 		return err
 	}
-	if len(names) == 0 && c.Args.Has("topic") && !c.Args.Has("if-exists") && !c.Args.Has("list") {
+	if len(names) == 0 && c.Args.Text("topic") != "" && !c.Args.Has("if-exists") && !c.Args.Has("list") {
 		return cli.Wrapf(kerr.UnknownTopicOrPartition, "Topic '%s' does not exist as expected", c.Args.Text("topic"))
 	}
 	switch {

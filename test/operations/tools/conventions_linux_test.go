@@ -47,6 +47,13 @@ func TestConventionsOfDailyCommands(t *testing.T) {
 	p.types("no\r")
 	p.ends(1)
 
+	// As with Kafka 3.9.1, these succeed and select nothing. The steps below need the topics.
+	for _, action := range []string{"--delete", "--alter --partitions 2", "--describe"} {
+		script := c.command(action + " --topic ''" + at)
+		script.Args[0] = "kafka-topics"
+		fixture.Equal(t, strings.Fields(real.Run(t, time.Minute, script)))
+	}
+
 	// The streams are regular expressions, and "" means empty.
 	for _, step := range []struct {
 		line           string
