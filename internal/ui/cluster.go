@@ -25,7 +25,7 @@ const (
 type (
 	topicMetadata     = kmsg.MetadataResponseTopic
 	partitionMetadata = kmsg.MetadataResponseTopicPartition
-	reassignments     = map[partitionID]kmsg.ListPartitionReassignmentsResponseTopicPartition
+	reassignments     = topics.Reassignments
 )
 
 type partitionID struct {
@@ -153,17 +153,7 @@ func (r *request) sizes(topics ...topicMetadata) map[replicaID]int64 {
 func (r *request) reassignments() (reassignments, error) {
 	r, cancel := r.detail()
 	defer cancel()
-	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(r.ctx, r.kafka)
-	if err != nil {
-		return nil, err
-	}
-	found := reassignments{}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			found[partitionID{t.Topic, p.Partition}] = p
-		}
-	}
-	return found, kerr.ErrorForCode(resp.ErrorCode)
+	return topics.ListReassignments(r.ctx, r.kafka)
 }
 
 // sumPartitions adds a number over a topic's partitions. It is unknown if any is.

@@ -6,7 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/tool/cli"
+	"barnabas/internal/operation/configs"
+	"barnabas/internal/operation/topics"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -45,8 +46,7 @@ func getConfigs(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	req := kmsg.DescribeConfigsRequest{IncludeDocumentation: true, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}}
-	resp, err := req.RequestWith(r.ctx, r.kafka)
+	described, err := configs.Describe(r.ctx, r.kafka, configs.Resource{Type: kind, Name: name})
 	if err != nil && kind == kmsg.ConfigResourceTypeBroker {
 		err = r.brokerError(name, err)
 	}
@@ -54,44 +54,20 @@ func getConfigs(r *request) (any, error) {
 		return nil, err
 	}
 	rows := []configRow{}
-	for _, resource := range resp.Resources {
-		err = cmp.Or(err, cli.ResponseError(resource.ErrorCode, resource.ErrorMessage))
-		slices.SortFunc(resource.Configs, func(a, b kmsg.DescribeConfigsResponseResourceConfig) int {
-			return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Name, b.Name)) // overrides first
-		})
-		for _, c := range resource.Configs {
-			rows = append(rows, configRow{c.Name, c.Value, c.Source.String(), c.IsSensitive, c.ReadOnly, deletesRecords(c.Name), c.Documentation})
-		}
+	slices.SortFunc(described, func(a, b kmsg.DescribeConfigsResponseResourceConfig) int {
+		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Name, b.Name)) // overrides first
+	})
+	for _, c := range described {
+		rows = append(rows, configRow{c.Name, c.Value, c.Source.String(), c.IsSensitive, c.ReadOnly, deletesRecords(c.Name), c.Documentation})
 	}
-	return rows, err
+	return rows, nil
 }
 
-// minISR returns min.insync.replicas of the topics that have a replica out of sync,
-// where the principal may read it.
-func (r *request) minISR(topics ...topicMetadata) map[string]int {
-	var req kmsg.DescribeConfigsRequest
-	for _, t := range topics {
-		if slices.ContainsFunc(t.Partitions, func(p partitionMetadata) bool { return len(p.ISR) < len(p.Replicas) }) {
-			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: *t.Topic, ConfigNames: []string{"min.insync.replicas"}})
-		}
-	}
-	if len(req.Resources) == 0 {
-		return nil
-	}
+// minISR is topics.MinISR, within the time for a detail.
+func (r *request) minISR(metadata ...topicMetadata) map[string]int {
 	r, cancel := r.detail()
 	defer cancel()
-	resp, err := req.RequestWith(r.ctx, r.kafka)
-	if err != nil {
-		return nil
-	}
-	found := map[string]int{}
-	for _, resource := range resp.Resources {
-		if c := resource.Configs; len(c) == 1 && c[0].Value != nil {
-			found[resource.ResourceName], _ = strconv.Atoi(*c[0].Value)
-		}
-	}
-	return found
+	return topics.MinISR(r.ctx, r.kafka, metadata)
 }
 
 type configChange struct {
@@ -108,22 +84,13 @@ func alterConfig(r *request, in configChange) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: in.Key, Value: in.Value, Op: kmsg.IncrementalAlterConfigOpSet}
-	if in.Value == nil {
-		change.Op = kmsg.IncrementalAlterConfigOpDelete
+	change := configs.Change{Remove: []string{in.Key}}
+	if in.Value != nil {
+		change = configs.Change{Set: map[string]string{in.Key: *in.Value}}
 	}
-	req := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{
-		{ResourceType: kind, ResourceName: in.Name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change}},
-	}}
-	resp, err := req.RequestWith(r.ctx, r.kafka)
+	err = configs.Alter(r.ctx, r.kafka, configs.Resource{Type: kind, Name: in.Name}, change, false)
 	if err != nil && kind == kmsg.ConfigResourceTypeBroker {
 		err = r.brokerError(in.Name, err)
-	}
-	if err != nil {
-		return "", err
-	}
-	for _, resource := range resp.Resources {
-		err = cmp.Or(err, cli.ResponseError(resource.ErrorCode, resource.ErrorMessage))
 	}
 	return "Updated " + in.Key + ".", err
 }

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/voters"
 	"barnabas/internal/diagnosis"
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/admin"
 	"barnabas/internal/tool/cli"
@@ -35,17 +36,16 @@ type health struct {
 }
 
 func (h *health) add(t topicMetadata, moving reassignments, minISR map[string]int) {
-	for _, p := range t.Partitions {
+	for _, p := range topics.Partitions(t, moving) {
 		h.Partitions++
-		move, ok := moving[partitionID{*t.Topic, p.Partition}]
-		if ok {
+		if p.Reassigning {
 			h.Reassigning++
 		}
 		if p.Leader < 0 {
 			h.Offline++
-		} else if len(p.ISR) < len(p.Replicas)-len(move.AddingReplicas) {
+		} else if p.UnderReplicated() {
 			h.UnderReplicated++
-			if len(p.ISR) < minISR[*t.Topic] {
+			if p.UnderMinISR(minISR[*t.Topic]) {
 				h.UnderMinISR++
 			}
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 
+	"barnabas/internal/operation/topics"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -22,8 +24,8 @@ type topicRow struct {
 func newTopicRow(t topicMetadata, moving reassignments, minISR map[string]int) *topicRow {
 	row := &topicRow{Name: *t.Topic, Internal: holdsState(t), meta: t}
 	row.add(t, moving, minISR)
-	for _, p := range t.Partitions {
-		row.Replicas = max(row.Replicas, len(p.Replicas)-len(moving[partitionID{row.Name, p.Partition}].AddingReplicas))
+	for _, p := range topics.Partitions(t, moving) {
+		row.Replicas = max(row.Replicas, p.ReplicationFactor())
 	}
 	return row
 }
@@ -125,27 +127,27 @@ func getTopic(r *request) (any, error) {
 	}
 	starts, ends, sizes := r.measure(result.topicRow)
 	wg.Wait()
-	for _, p := range t.Partitions {
-		id := partitionID{*t.Topic, p.Partition}
-		row := partitionRow{p.Partition, lookup(starts, id), lookup(ends, id), lookup(sizes, replicaID{id, p.Leader}), []replicaCell{}}
+	for _, p := range topics.Partitions(t, moving) {
+		id := partitionID{*t.Topic, p.ID}
+		row := partitionRow{p.ID, lookup(starts, id), lookup(ends, id), lookup(sizes, replicaID{id, p.Leader}), []replicaCell{}}
 		for _, broker := range p.Replicas {
-			row.Replicas = append(row.Replicas, replicaCell{broker, replicaState(p, broker, moving[id].AddingReplicas),
-				slices.Contains(moving[id].RemovingReplicas, broker), lookup(sizes, replicaID{id, broker})})
+			row.Replicas = append(row.Replicas, replicaCell{broker, replicaState(p, broker),
+				slices.Contains(p.Removing, broker), lookup(sizes, replicaID{id, broker})})
 		}
 		result.Layout = append(result.Layout, row)
 	}
 	return result, nil
 }
 
-func replicaState(p partitionMetadata, broker int32, adding []int32) string {
+func replicaState(p topics.Partition, broker int32) string {
 	switch {
 	case broker == p.Leader:
 		return "Leader"
-	case slices.Contains(p.OfflineReplicas, broker):
+	case slices.Contains(p.Offline, broker):
 		return "Offline"
 	case slices.Contains(p.ISR, broker):
 		return "In sync"
-	case slices.Contains(adding, broker):
+	case slices.Contains(p.Adding, broker):
 		return "Adding"
 	}
 	return "Out of sync"

@@ -131,7 +131,9 @@ func describeClassic(ctx context.Context, k *kgo.Client, names []string) (kadm.D
 	if len(names) == 0 { // kadm would describe all groups
 		return nil, nil
 	}
-	described, err := kadm.NewClient(k).DescribeGroups(ctx, names...)
+	described, err := operation.AskCoordinator(k, func(admin *kadm.Client) (kadm.DescribedGroups, error) {
+		return admin.DescribeGroups(ctx, names...)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,8 @@ var (
 	ErrUnavailable = errors.New("an offset is unavailable")
 	// ErrNoCommit marks a shift of a partition that has no committed offset.
 	ErrNoCommit = errors.New("there is no committed offset")
+
+	errOmitted = errors.New("the coordinator's response omits it")
 )
 
 // describedError has a message for users, which may be that of Kafka's tools.

@@ -17,7 +17,9 @@ import (
 // FetchCommitted returns a group's committed offsets, or an error if any of them is unknown. A
 // group that does not exist has none.
 func FetchCommitted(ctx context.Context, k *kgo.Client, group string) (kadm.OffsetResponses, error) {
-	committed, err := kadm.NewClient(k).FetchOffsets(ctx, group)
+	committed, err := operation.AskCoordinator(k, func(admin *kadm.Client) (kadm.OffsetResponses, error) {
+		return admin.FetchOffsets(ctx, group)
+	})
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil
 	}

@@ -103,11 +103,25 @@ type Bounds struct{ starts, ends kadm.ListedOffsets }
 // FetchBounds looks up the bounds of a set that is not empty.
 func FetchBounds(ctx context.Context, k *kgo.Client, set kadm.TopicsSet) (b Bounds, err error) {
 	admin := kadm.NewClient(k)
-	if b.starts, err = admin.ListStartOffsets(ctx, set.Topics()...); err != nil {
+	b.starts, err = admin.ListStartOffsets(ctx, set.Topics()...)
+	if err != nil && !covers(b.starts, set) {
 		return b, err
 	}
 	b.ends, err = admin.ListEndOffsets(ctx, set.Topics()...)
-	return b, err
+	if err != nil && !covers(b.ends, set) {
+		return b, err
+	}
+	return b, nil
+}
+
+// covers reports whether a list has all of a set. kadm lists whole topics, whose other partitions may be offline.
+func covers(list kadm.ListedOffsets, set kadm.TopicsSet) bool {
+	all := true
+	set.Each(func(topic string, p int32) {
+		_, listed := list.Lookup(topic, p)
+		all = all && listed
+	})
+	return all
 }
 
 // Clamp returns the change to the offset within the log that is nearest to the wanted one.

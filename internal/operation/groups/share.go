@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 
+	"barnabas/internal/operation"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -40,7 +42,9 @@ type ShareRow struct {
 
 // DescribeShare returns a group's report, or an error that wraps kerr.GroupIDNotFound.
 func DescribeShare(ctx context.Context, k *kgo.Client, name string) (ShareReport, error) {
-	described, err := kadm.NewClient(k).DescribeShareGroups(ctx, name)
+	described, err := operation.AskCoordinator(k, func(admin *kadm.Client) (kadm.DescribedShareGroups, error) {
+		return admin.DescribeShareGroups(ctx, name)
+	})
 	g := described[name]
 	if err = cmp.Or(err, g.Err); errors.Is(err, kerr.GroupIDNotFound) {
 		return ShareReport{}, errorf(err, "Share group '%s' does not exist.", name)

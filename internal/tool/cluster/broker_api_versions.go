@@ -20,7 +20,7 @@ func BrokerAPIVersionsCommand() *cli.Command {
 	return &cli.Command{
 		Name: "broker-api-versions", Script: "kafka-broker-api-versions", Short: "List the API versions of each broker",
 		Purpose: "This tool helps to retrieve broker version information.",
-		Long:    "The exit status is 1 if no bootstrap server responds, so it can serve as a health check. \"usable\" is the version that the Java client 3.9.1 would use.",
+		Long:    "The exit status is 1 if a registered broker does not respond. Under the script's name it is 1 only if no bootstrap server does, which suits a health check. \"usable\" is the version that the Java client 3.9.1 would use.",
 		Example: []string{"barnabas broker-api-versions --bootstrap-server localhost:9092"},
 		Options: []cli.Option{cli.Bootstrap, cli.CommandConfig},
 		Run: func(c *cli.Call) error {
@@ -47,7 +47,7 @@ func listAPIVersions(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if len(brokers) == 0 {
 		return cli.Errorf("The cluster reports no live broker.")
 	}
-	responded := false
+	var silent []string
 	var report []map[string]any
 	for _, b := range brokers {
 		one := map[string]any{"id": b.NodeID, "host": b.Host, "port": b.Port, "rack": b.Rack}
@@ -58,20 +58,19 @@ func listAPIVersions(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 			one["error"] = cli.ErrorText(err)
 			c.Printf("ERROR: %s\n", c.Cause(err))
 			c.Warnf("broker %d did not respond: %s", b.NodeID, cli.ErrorText(err))
+			silent = append(silent, cli.Itoa(b.NodeID))
 			continue
 		}
-		responded = true
 		one["apis"] = ranges
 		c.Printf("(\n\t%s\n)\n", strings.Join(apiLines(ranges), ",\n\t"))
 	}
 	if c.JSON {
 		err = c.PrintJSON(map[string]any{"brokers": report})
 	}
-	// As a health check, the command must not fail because another broker is down.
-	if err != nil || responded {
+	if err != nil || len(silent) == 0 {
 		return err
 	}
-	return c.Fail(cli.Errorf("No broker responded at its advertised address."))
+	return c.Fail(cli.Errorf("The versions of %s are unknown.", cli.Named("broker", silent)))
 }
 
 func apiRanges(c *cli.Call, broker *kgo.Broker) (ranges []apiRange, err error) {

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/operation"
+	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/tool/cli"
 
@@ -110,48 +111,6 @@ func orNull(s *string) string {
 	return *s
 }
 
-// isDown reports whether the cluster responds, and does not list a broker.
-func isDown(c *cli.Call, admin *kadm.Client, id int32) bool {
-	live, err := admin.ListBrokers(c.Context)
-	return err == nil && !slices.Contains(live.NodeIDs(), id)
-}
-
-// fetchConfigs returns the whole configuration of a topic, group or broker.
-func fetchConfigs(c *cli.Call, client *kgo.Client, e entity) (all []kadm.Config, err error) {
-	admin := kadm.NewClient(client)
-	var resources kadm.ResourceConfigs
-	switch {
-	case e.kind == "topics":
-		resources, err = admin.DescribeTopicConfigs(c.Context, e.name)
-	case e.kind == "groups" || e.kind == "broker-loggers":
-		resources, err = describeResource(c, client, resourceTypes[e.kind], e.name)
-	case e.kind == "brokers" && e.all:
-		resources, err = admin.DescribeBrokerConfigs(c.Context)
-	case e.kind == "brokers":
-		id, _ := cli.Atoi(e.name) // checkEntity has parsed it
-		resources, err = admin.DescribeBrokerConfigs(c.Context, id)
-		if err != nil && !c.Script && isDown(c, admin, id) {
-			return nil, cli.Terse("broker %d is down or does not exist; only it can report its configuration", id)
-		}
-	default:
-		return nil, cli.Terse("barnabas cannot show %s", e.kind)
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range resources {
-		if errors.Is(r.Err, kerr.UnknownTopicOrPartition) && !c.Script {
-			existing, _ := admin.ListTopicsWithInternal(c.Context) // only for the suggestion
-			return nil, cli.Wrapf(r.Err, "Topic '%s' does not exist.%s", e.name, cli.DidYouMean(e.name, existing.Names()))
-		}
-		if r.Err != nil {
-			return nil, operation.WithMessage(r.Err, r.ErrMessage)
-		}
-		all = append(all, r.Configs...)
-	}
-	return all, nil
-}
-
 var resourceTypes = map[string]kmsg.ConfigResourceType{
 	"topics":         kmsg.ConfigResourceTypeTopic,
 	"groups":         kmsg.ConfigResourceTypeGroupConfig,
@@ -176,12 +135,12 @@ func (e entity) overrides(k kadm.Config) bool {
 
 // configEntries returns the overrides of a topic, group or broker, or its whole configuration.
 func configEntries(c *cli.Call, client *kgo.Client, e entity, all bool) ([]configEntry, error) {
-	configs, err := fetchConfigs(c, client, e)
+	current, err := fetchConfigs(c, client, e)
 	if err != nil {
 		return nil, err
 	}
 	entries := []configEntry{}
-	for _, k := range configs {
+	for _, k := range current {
 		if !all && !e.overrides(k) {
 			continue
 		}
@@ -230,18 +189,7 @@ func alterOverrides(c *cli.Call, client *kgo.Client, e entity, add map[string]st
 	if err := cautionOfChanges(c, client, e, topics.ConfigChange{Current: current, Set: add, Remove: remove}); err != nil {
 		return err
 	}
-	var changes []kadm.AlterConfig
-	for _, k := range slices.Sorted(maps.Keys(add)) {
-		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: k, Value: kadm.StringPtr(add[k])})
-	}
-	for _, k := range remove {
-		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: k})
-	}
-	name := e.name
-	if id, err := cli.Atoi(name); err == nil && e.kind == "brokers" {
-		name = cli.Itoa(id) // 01 is broker 1
-	}
-	return alterResource(c, client, changes, resourceTypes[e.kind], name)
+	return configs.Alter(c.Context, client, e.resource(), configs.Change{Set: add, Remove: remove}, c.DryRun())
 }
 
 // missing is the error for keys to be deleted that are not set.

@@ -1,9 +1,10 @@
 package configs
 
 import (
+	"errors"
 	"slices"
 
-	"barnabas/internal/operation"
+	"barnabas/internal/operation/configs"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -11,8 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-// kadm has no calls for the configs of groups and loggers.
 
 // configurableGroups returns the groups that exist or have configs.
 func configurableGroups(c *cli.Call, client *kgo.Client) ([]string, error) {
@@ -32,59 +31,46 @@ func configurableGroups(c *cli.Call, client *kgo.Client) ([]string, error) {
 	return slices.Compact(ids), nil
 }
 
-func describeResource(c *cli.Call, client *kgo.Client, kind kmsg.ConfigResourceType, id string) (kadm.ResourceConfigs, error) {
-	request := kmsg.NewPtrDescribeConfigsRequest()
-	request.IncludeSynonyms = true
-	request.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: id}}
-	response, err := request.RequestWith(c.Context, client)
-	if err != nil {
-		return nil, err
+// fetchConfigs returns the whole configuration of a topic, group or broker.
+func fetchConfigs(c *cli.Call, client *kgo.Client, e entity) (all []kadm.Config, err error) {
+	if _, ok := resourceTypes[e.kind]; !ok {
+		return nil, cli.Terse("barnabas cannot show %s", e.kind)
 	}
-	var all kadm.ResourceConfigs
-	for _, r := range response.Resources {
-		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return nil, operation.WithMessage(err, orEmpty(r.ErrorMessage))
+	described, err := configs.Describe(c.Context, client, e.resource())
+	if err != nil {
+		return nil, explainAbsence(c, kadm.NewClient(client), e, err)
+	}
+	for _, k := range described {
+		entry := kadm.Config{Key: k.Name, Value: k.Value, Sensitive: k.IsSensitive, Source: k.Source}
+		for _, s := range k.ConfigSynonyms {
+			entry.Synonyms = append(entry.Synonyms, kadm.ConfigSynonym{Key: s.Name, Value: s.Value, Source: s.Source})
 		}
-		resource := kadm.ResourceConfig{Name: r.ResourceName}
-		for _, k := range r.Configs {
-			entry := kadm.Config{Key: k.Name, Value: k.Value, Sensitive: k.IsSensitive, Source: k.Source}
-			for _, s := range k.ConfigSynonyms {
-				entry.Synonyms = append(entry.Synonyms, kadm.ConfigSynonym{Key: s.Name, Value: s.Value, Source: s.Source})
-			}
-			resource.Configs = append(resource.Configs, entry)
-		}
-		all = append(all, resource)
+		all = append(all, entry)
 	}
 	return all, nil
 }
 
-func alterResource(c *cli.Call, client *kgo.Client, changes []kadm.AlterConfig, kind kmsg.ConfigResourceType, id string) error {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: id}
-	for _, change := range changes {
-		op := kmsg.IncrementalAlterConfigOpSet
-		if change.Op == kadm.DeleteConfig {
-			op = kmsg.IncrementalAlterConfigOpDelete
-		}
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: change.Name, Op: op, Value: change.Value})
-	}
-	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	request.ValidateOnly = c.DryRun()
-	request.Resources = append(request.Resources, resource)
-	response, err := request.RequestWith(c.Context, client)
-	if err != nil {
-		return err
-	}
-	for _, r := range response.Resources {
-		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return operation.WithMessage(err, orEmpty(r.ErrorMessage))
+// explainAbsence replaces the error for a topic that does not exist, or for a broker that is down.
+func explainAbsence(c *cli.Call, admin *kadm.Client, e entity, err error) error {
+	switch {
+	case c.Script:
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		existing, _ := admin.ListTopicsWithInternal(c.Context) // only for the suggestion
+		return cli.Wrapf(err, "Topic '%s' does not exist.%s", e.name, cli.DidYouMean(e.name, existing.Names()))
+	case e.kind == "brokers" && !e.all:
+		id, _ := cli.Atoi(e.name) // checkEntity has parsed it
+		live, listErr := admin.ListBrokers(c.Context)
+		if listErr == nil && !slices.Contains(live.NodeIDs(), id) {
+			return cli.Terse("broker %d is down or does not exist; only it can report its configuration", id)
 		}
 	}
-	return nil
+	return err
 }
 
-func orEmpty(s *string) string {
-	if s == nil {
-		return ""
+func (e entity) resource() configs.Resource {
+	name := e.name
+	if id, err := cli.Atoi(name); err == nil && e.kind == "brokers" {
+		name = cli.Itoa(id) // 01 is broker 1
 	}
-	return *s
+	return configs.Resource{Type: resourceTypes[e.kind], Name: name}
 }

@@ -104,7 +104,7 @@ func deleteOffsets(c *cli.Call, admin cluster) error {
 	if err := c.Confirm("This deletes offsets of group " + group + "."); err != nil {
 		return err
 	}
-	done, groupErr := admin.DeleteOffsets(c.Context, group, set)
+	done, groupErr := groups.DeleteOffsets(c.Context, admin.kafka, group, set)
 	switch {
 	case groupErr == nil, c.Script && c.JSON:
 	case c.Script && errors.Is(groupErr, kerr.NonEmptyGroup):

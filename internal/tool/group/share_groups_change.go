@@ -85,14 +85,14 @@ func deleteShareOffsets(c *cli.Call, admin cluster, group string) error {
 	}
 	ctx, cancel := shareTimeout(c)
 	defer cancel()
-	results, err := admin.DeleteShareGroupOffsets(ctx, group, topics...)
+	results, err := groups.DeleteShareOffsets(ctx, admin.kafka, group, topics)
 	if err != nil {
 		return err
 	}
 	statuses, rows := map[string]string{}, [][]string{{"TOPIC", "STATUS"}}
 	for _, topic := range topics {
 		statuses[topic] = "Successful"
-		if failure, _ := results.Lookup(topic); failure != nil {
+		if failure := results[topic]; failure != nil {
 			statuses[topic], err = "Error: "+cli.ErrorText(failure), cli.ErrReported
 			c.Notef("The offsets of topic %s were not deleted: %s", topic, cli.ErrorText(failure))
 		}

@@ -187,7 +187,7 @@ func (t streamsTool) deleteOffsets(name string) error {
 	if err := t.Confirm("This deletes offsets of streams group " + name + "."); err != nil {
 		return err
 	}
-	deleted, err := t.admin.DeleteOffsets(t.Context, name, set)
+	deleted, err := groups.DeleteOffsets(t.Context, t.admin.kafka, name, set)
 	if err != nil {
 		return err
 	}

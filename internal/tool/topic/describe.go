@@ -1,17 +1,20 @@
 package topic
 
 import (
+	"cmp"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // uuid writes an id as Kafka's Uuid does.
@@ -27,7 +30,6 @@ type topicReport struct {
 	Partitions []partitionReport `json:"partitions,omitempty"`
 
 	order   []string // of configs
-	minISR  int
 	showTop bool
 }
 
@@ -57,35 +59,52 @@ func describeTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if err != nil {
 		return err
 	}
-	var reports []topicReport
-	if len(names) > 0 {
-		configs, err := admin.DescribeTopicConfigs(c.Context, names...)
-		if err != nil {
-			return err
-		}
-		moving := reassignments(c, admin, all, names)
-		live := map[int32]bool{}
-		brokers, err := admin.ListBrokers(c.Context)
-		if err != nil {
-			return err
-		}
-		for _, b := range brokers {
-			live[b.NodeID] = true
-		}
-		for _, name := range names {
-			if r, ok := reportTopic(c, all[name], configs, moving, live); ok {
-				reports = append(reports, r)
-			}
+	described, err := topics.Describe(c.Context, k, all, names)
+	if err != nil {
+		return err
+	}
+	brokers, err := admin.ListBrokers(c.Context)
+	if err != nil {
+		return err
+	}
+	live := map[int32]bool{}
+	for _, b := range brokers {
+		live[b.NodeID] = true
+	}
+	reports := []topicReport{}
+	for _, t := range described {
+		if r, ok := reportTopic(c, t, live); ok {
+			reports = append(reports, r)
 		}
 	}
 	addEligible(c.Context, k, reports)
 	if c.JSON {
-		return c.PrintJSON(map[string]any{"topics": append([]topicReport{}, reports...)})
+		err = c.PrintJSON(map[string]any{"topics": reports})
+	} else {
+		for _, r := range reports {
+			r.print(c)
+		}
 	}
-	for _, r := range reports {
-		r.print(c)
+	return cmp.Or(err, c.Fail(configsFailure(c, described)))
+}
+
+// configsFailure warns of the configs that could not be read, and fails if the command needed them.
+func configsFailure(c *cli.Call, described []topics.Description) (failure error) {
+	selectsByConfigs := c.Args.Count("under-min-isr-partitions", "at-min-isr-partitions", "topics-with-overrides") > 0
+	for _, t := range described {
+		if t.ConfigsErr == nil {
+			continue
+		}
+		c.Warnf("the configs of topic %s are not shown: %s", t.Name, cli.ErrorText(t.ConfigsErr))
+		switch {
+		case errors.Is(t.ConfigsErr, kerr.UnknownTopicOrPartition): // it has just been deleted or created
+		case errors.Is(t.ConfigsErr, kerr.TopicAuthorizationFailed) && !selectsByConfigs:
+			// Applications wait for their topics with this command, and seldom have that right.
+		default:
+			failure = cli.Wrapf(t.ConfigsErr, "The result is incomplete without those configs.")
+		}
 	}
-	return nil
+	return failure
 }
 
 func topicOfID(c *cli.Call, admin *kadm.Client) ([]string, kadm.TopicDetails, error) {
@@ -105,68 +124,36 @@ func topicOfID(c *cli.Call, admin *kadm.Client) ([]string, kadm.TopicDetails, er
 	return nil, nil, cli.Wrapf(kerr.UnknownTopicOrPartition, "TopicId '%s' does not exist as expected", want)
 }
 
-// reassignments returns those in progress, or none if the request fails.
-func reassignments(c *cli.Call, admin *kadm.Client, all kadm.TopicDetails, names []string) kadm.ListPartitionReassignmentsResponses {
-	set := kadm.TopicsSet{}
-	for _, n := range names {
-		for p := range all[n].Partitions {
-			set.Add(n, p)
-		}
-	}
-	moving, err := admin.ListPartitionReassignments(c.Context, set)
-	if err != nil {
-		return nil
-	}
-	return moving
-}
-
-func reportTopic(c *cli.Call, t kadm.TopicDetail, configs kadm.ResourceConfigs, moving kadm.ListPartitionReassignmentsResponses, live map[int32]bool) (topicReport, bool) {
+func reportTopic(c *cli.Call, t topics.Description, live map[int32]bool) (topicReport, bool) {
 	a := c.Args
-	r := topicReport{Name: t.Topic, Count: len(t.Partitions), Configs: map[string]string{}, minISR: 1}
+	r := topicReport{Name: t.Name, Count: len(t.Partitions), Configs: map[string]string{}}
 	if t.ID != [16]byte{} {
 		r.ID = uuid(t.ID)
 	}
-	entries := 0
-	for _, rc := range configs {
-		if rc.Name != t.Topic {
-			continue
-		}
-		if rc.Err != nil {
-			c.Warnf("the configs of topic %s are not shown: %s", t.Topic, cli.ErrorText(rc.Err))
-		}
-		entries = len(rc.Configs)
-		for _, e := range rc.Configs {
-			if e.Key == "min.insync.replicas" {
-				r.minISR, _ = strconv.Atoi(e.MaybeValue()) // the broker's own number
-			}
-			if e.Source != 5 && e.Source != 0 {
-				r.Configs[e.Key] = e.MaybeValue()
-				r.order = append(r.order, e.Key)
-			}
+	for _, e := range t.Configs {
+		if e.Source != kmsg.ConfigSourceDefaultConfig && e.Source != kmsg.ConfigSourceUnknown {
+			r.Configs[e.Key] = e.MaybeValue()
+			r.order = append(r.order, e.Key)
 		}
 	}
-	cli.HashOrder(r.order, entries)
+	cli.HashOrder(r.order, len(t.Configs))
 	report := a.Count("under-replicated-partitions", "under-min-isr-partitions", "at-min-isr-partitions", "unavailable-partitions") > 0
 	r.showTop = !report
 	if a.Has("topics-with-overrides") && len(r.Configs) == 0 {
 		return r, false
 	}
-	for i, p := range t.Partitions.Sorted() {
-		one := partitionReport{Partition: p.Partition, Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas}
+	for i, p := range t.Partitions {
+		one := partitionReport{Partition: p.ID, Replicas: p.Replicas, ISR: p.ISR, Offline: p.Offline, Adding: p.Adding, Removing: p.Removing}
 		if p.Leader >= 0 {
 			one.Leader = &p.Leader
 		}
-		if m, ok := moving[t.Topic][p.Partition]; ok {
-			one.Adding, one.Removing = m.AddingReplicas, m.RemovingReplicas
-		}
-		target := len(p.Replicas) - len(one.Removing)
 		if i == 0 {
-			r.Replicas = target
+			r.Replicas = p.ReplicationFactor()
 		}
 		show := !report ||
-			a.Has("under-replicated-partitions") && len(p.ISR) < target ||
-			a.Has("under-min-isr-partitions") && len(p.ISR) < r.minISR ||
-			a.Has("at-min-isr-partitions") && len(p.ISR) == r.minISR ||
+			a.Has("under-replicated-partitions") && p.UnderReplicated() ||
+			a.Has("under-min-isr-partitions") && p.UnderMinISR(t.MinISR()) ||
+			a.Has("at-min-isr-partitions") && len(p.ISR) == t.MinISR() ||
 			a.Has("unavailable-partitions") && (one.Leader == nil || !live[p.Leader])
 		if show && !a.Has("topics-with-overrides") {
 			r.Partitions = append(r.Partitions, one)

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -79,7 +80,7 @@ func runGetOffsets(c *cli.Call) error {
 		if len(set) == 0 {
 			return cli.Terse("Could not match any topic-partitions with the specified filters")
 		}
-		return printOffsets(c, k, set, at)
+		return printOffsets(c, k, all, set, at)
 	})
 }
 
@@ -188,12 +189,21 @@ type listedOffset struct {
 }
 
 // printOffsets prints its lines in the order of "topic-partition" as text, as Kafka's do.
-func printOffsets(c *cli.Call, k *kgo.Client, set kadm.TopicsSet, at int64) error {
-	listed, err := topics.Offsets(c.Context, k, set, at)
+func printOffsets(c *cli.Call, k *kgo.Client, all kadm.TopicDetails, set kadm.TopicsSet, at int64) error {
+	var found []listedOffset
+	var asked kadm.TopicsSet
+	set.Each(func(topic string, p int32) {
+		// One offline partition would fail the whole lookup.
+		if all[topic].Partitions[p].Leader < 0 && !c.Script {
+			found = append(found, listedOffset{name: fmt.Sprintf("%s-%d", topic, p), err: kerr.LeaderNotAvailable})
+		} else {
+			asked.Add(topic, p)
+		}
+	})
+	listed, err := topics.Offsets(c.Context, k, asked, at)
 	if err != nil {
 		return err
 	}
-	var found []listedOffset
 	listed.Each(func(o kadm.ListedOffset) {
 		found = append(found, listedOffset{o.Topic, o.Partition, o.Offset, fmt.Sprintf("%s-%d", o.Topic, o.Partition), o.Err})
 	})

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/config"
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/configs"
@@ -188,11 +189,11 @@ func describeOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, all kad
 		if err != nil {
 			return err
 		}
-		rc := kadm.ResourceConfig{Name: name}
+		t := topics.NewDescription(all[name], nil)
 		for _, key := range slices.Sorted(maps.Keys(props)) {
-			rc.Configs = append(rc.Configs, kadm.Config{Key: key, Value: kadm.StringPtr(props[key]), Source: kmsg.ConfigSourceDynamicTopicConfig})
+			t.Configs = append(t.Configs, kadm.Config{Key: key, Value: kadm.StringPtr(props[key]), Source: kmsg.ConfigSourceDynamicTopicConfig})
 		}
-		if r, ok := reportTopic(c, all[name], kadm.ResourceConfigs{rc}, nil, live); ok {
+		if r, ok := reportTopic(c, t, live); ok {
 			reports = append(reports, r)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -197,7 +198,9 @@ func (r *transactionsRun) list() error {
 
 // described asks for one transactional id; known is false if there is none.
 func (r *transactionsRun) described(id string) (t kadm.DescribedTransaction, known bool, err error) {
-	all, err := r.admin.DescribeTransactions(r.Context, id)
+	all, err := operation.AskCoordinator(r.kafka, func(admin *kadm.Client) (kadm.DescribedTransactions, error) {
+		return admin.DescribeTransactions(r.Context, id)
+	})
 	if err != nil {
 		return t, false, err
 	}
