@@ -28,7 +28,7 @@ Examples:
   barnabas consume orders --last 10 --profile prod
   barnabas consume orders --since yesterday --until today --where 'status = failed' --profile prod
   barnabas why --group billing --profile prod
-  barnabas consumer-groups reset-offsets billing --all-topics --by-duration 90m --execute --profile prod
+  barnabas consumer-groups reset-offsets billing --all-topics --rewind 90m --execute --profile prod
   barnabas topics delete orders --dry-run --profile prod
 `
 

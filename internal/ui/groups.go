@@ -152,7 +152,16 @@ func getGroupLag(r *request) (any, error) {
 	default: // to wait would occupy one of maxRequests
 		return nil, &problem{http.StatusServiceUnavailable, "Too many groups are being sampled.", "The page tries again."}
 	}
-	describe := func() (groups.Report, error) { return r.existingGroup(r.query.Get("kind"), r.query.Get("name")) }
+	describe := func() (groups.Report, error) {
+		if kind := r.query.Get("kind"); kind != shareGroup {
+			return r.existingGroup(kind, r.query.Get("name"))
+		}
+		g, err := r.existingShareGroup(r.query.Get("name"))
+		if err != nil {
+			return groups.Report{}, err
+		}
+		return g.Report(r.ctx, r.kafka)
+	}
 	return groups.Explain(r.ctx, r.kafka, r.fetch, describe, groups.SampleInterval)
 }
 

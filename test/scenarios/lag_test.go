@@ -44,6 +44,11 @@ func TestLagIsExplainedAndOffsetsAreReset(t *testing.T) {
 	const reset = "consumer-groups reset-offsets billing --topic orders "
 	c.Fails(reset+"--to-datetime noon", `"noon"`)
 	fixture.Equal(t, strings.Fields(c.Run(reset+"--to-datetime 2200-01-02T12:00:00Z --export")), "orders,0,3", "orders,1,2")
+	const rewind = "consumer-groups reset-offsets billing --all-topics --export --rewind "
+	fixture.Equal(t, strings.Fields(c.Run(rewind+"90m")), "orders,0,0")
+	fixture.Contains(t, c.Output(rewind+"2200-01-02"), "orders,0,2", "nothing to rewind")
+	fixture.Contains(t, c.Output(reset+"--by-duration -PT1H"), "skips 1 record, from offset 2 in orders-0")
+	fixture.Contains(t, c.Output("why billing"), "use --group billing")
 	c.Run(reset + "--by-duration 90m --execute")
 	c.DeleteRecords("orders", 1, 1)
 	fixture.Contains(t, c.Run(why), "backlog of 5", "no members", "orders-1: retention")

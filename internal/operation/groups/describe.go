@@ -43,6 +43,8 @@ type Report struct {
 	Uncommitted        []Row  `json:"uncommitted,omitempty"`
 	UncommittedBacklog *int64 `json:"uncommittedBacklog,omitempty"`
 	TotalBacklog       *int64 `json:"totalBacklog,omitempty"`
+
+	isShare bool
 }
 
 // Dead is the state of a group that does not exist.
@@ -107,6 +109,22 @@ func DescribeAny(ctx context.Context, k *kgo.Client, name string) (Report, error
 		return Report{}, err
 	}
 	return streams.Report(ctx, k)
+}
+
+// DescribeProgress is DescribeAny for Explain, which takes a share group too.
+func DescribeProgress(ctx context.Context, k *kgo.Client, name string) (Report, error) {
+	report, err := DescribeAny(ctx, k, name)
+	if err != nil || report.Exists() {
+		return report, err
+	}
+	share, err := DescribeShare(ctx, k, name)
+	if errors.Is(err, kerr.GroupIDNotFound) || operation.LacksAPI(err) {
+		return report, nil
+	}
+	if err != nil {
+		return Report{}, err
+	}
+	return share.Report(ctx, k)
 }
 
 // ClassicState returns the state of a classic group. Any other group is Dead.

@@ -17,6 +17,7 @@ const (
 	OpenTransaction Cause = "open-transaction"
 	Unassigned      Cause = "unassigned"
 	Stuck           Cause = "stuck"
+	NoCommit        Cause = "no-commit"
 	Slow            Cause = "slow"
 	CatchingUp      Cause = "catching-up"
 )
@@ -82,6 +83,8 @@ func (m movement) causes(isSettled bool) (causes []Cause) {
 		causes = append(causes, Slow)
 	case isSettled && now.Consumer == "":
 		causes = append(causes, Unassigned)
+	case isSettled && now.Current == nil:
+		causes = append(causes, NoCommit)
 	case isSettled:
 		causes = append(causes, Stuck)
 	}
@@ -115,7 +118,7 @@ func compare(before, after sample) Explanation {
 	for _, m := range movements {
 		for _, cause := range m.causes(isSettled) {
 			k := key{cause: cause, topic: m.after.Topic}
-			if cause == Stuck {
+			if cause == Stuck || cause == NoCommit {
 				k.owner = m.after.Consumer
 			}
 			if alike[k] == nil {
@@ -140,6 +143,7 @@ func groupReasons(before, after Report) []Reason {
 	switch {
 	case len(after.Members) == 0 && !isRebalancing(after.State):
 		return []Reason{{Cause: NoMembers, Text: "The group has no members. Start its consumers, or read their logs."}}
+	case after.isShare: // its members come and go without stopping the others
 	case after.State == "NotReady":
 		return []Reason{{Cause: NotReady, Text: `The group waits for its topics. "barnabas streams-groups describe" lists them.`}}
 	case isRebalancing(after.State):

@@ -51,7 +51,7 @@ func TestTwoSamplesNameTheCauseOfLag(t *testing.T) {
 		"no members":      {before: reading{commit: 10, end: 100}, causes: []Cause{NoMembers}},
 		"idle":            {before: reading{commit: 9, end: 9}, text: "no lag"},
 		"stuck":           {before: behind, causes: []Cause{Stuck}, text: "at offset 10, with a lag of 90 and no progress in 10s. The owner is m"},
-		"never committed": {before: reading{commit: noCommit, end: 9, member: "m"}, causes: []Cause{Stuck}, text: "started at the end"},
+		"never committed": {before: reading{commit: noCommit, end: 9, member: "m"}, causes: []Cause{NoCommit}, text: "started at the end"},
 		"unassigned":      {before: reading{end: 9, member: "m", unassigned: true}, causes: []Cause{Unassigned}},
 		"rebalancing":     {before: reading{end: 9, member: "m", state: "PreparingRebalance"}, causes: []Cause{Rebalancing}},
 		"retention":       {before: reading{commit: 10, start: 40, end: 100}, causes: []Cause{NoMembers, RetentionPassed}, text: "by 30"},

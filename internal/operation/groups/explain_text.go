@@ -3,7 +3,6 @@ package groups
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"time"
 )
@@ -45,7 +44,7 @@ func describeCause(cause Cause, movements []movement, elapsed time.Duration) str
 	}
 	var lag, deleted, held, consumed, produced int64
 	for _, m := range movements {
-		lag += *m.after.End - m.after.next()
+		lag += m.after.lag()
 		deleted += m.after.start - m.after.next()
 		held += *m.after.End - m.after.stable
 		consumed += m.consumed()
@@ -63,6 +62,9 @@ func describeCause(cause Cause, movements []movement, elapsed time.Duration) str
 	case Unassigned:
 		return fmt.Sprintf("not assigned to any member, with a lag of %d. "+
 			"If the group has stopped reading the topic, delete these offsets.", lag)
+	case NoCommit:
+		return fmt.Sprintf("no commit yet, with a backlog of %d. %s It has started at the end and skips those records, "+
+			"or is stuck before its first commit.", lag, describeOwner(movements[0].after.Row))
 	case Slow:
 		return fmt.Sprintf("the group is slower than its producers. %s, with a lag of %d.", rates, lag)
 	case CatchingUp:
@@ -79,12 +81,13 @@ func describeStuck(movements []movement, lag int64, elapsed time.Duration) strin
 	if len(movements) == 1 {
 		text += fmt.Sprintf(" at offset %d", first.next())
 	}
-	text += fmt.Sprintf(", with a lag of %d and no progress in %v. The owner is %s", lag, elapsed.Round(100*time.Millisecond), first.Consumer)
-	if first.Host != "" {
-		text += fmt.Sprintf(" (client %s on %s)", first.Client, strings.TrimPrefix(first.Host, "/"))
+	text += fmt.Sprintf(", with a lag of %d and no progress in %v. ", lag, elapsed.Round(100*time.Millisecond))
+	return text + describeOwner(first.Row) + " It hangs, fails on a record, or commits less often than that."
+}
+
+func describeOwner(row Row) string {
+	if row.Host == "" {
+		return fmt.Sprintf("The owner is %s.", row.Consumer)
 	}
-	if slices.ContainsFunc(movements, func(m movement) bool { return m.after.Current == nil }) {
-		return text + ". Where it has never committed, it may instead have started at the end."
-	}
-	return text + ". It hangs, fails on a record, or commits less often than that."
+	return fmt.Sprintf("The owner is %s (client %s on %s).", row.Consumer, row.Client, strings.TrimPrefix(row.Host, "/"))
 }

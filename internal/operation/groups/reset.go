@@ -34,6 +34,8 @@ const (
 	ToOffset
 	ShiftBy
 	ToTime
+	// RewindToTime is ToTime that skips no record: it keeps an earlier commit, and needs a commit.
+	RewindToTime
 )
 
 // Change is the new offset of one partition.
@@ -144,7 +146,7 @@ func PlanReset(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, committed
 		return nil, err
 	}
 	var atTime kadm.ListedOffsets
-	if to.Kind == ToTime {
+	if to.Kind == ToTime || to.Kind == RewindToTime {
 		if atTime, err = listAtTime(ctx, k, to.Value, set, bounds); err != nil {
 			return nil, err
 		}
@@ -183,6 +185,14 @@ func (to Target) apply(topic string, p int32, b Bounds, committed kadm.OffsetRes
 			return Change{}, errorf(ErrNoCommit, "Cannot shift offset for partition %s-%d since there is no current committed offset", topic, p)
 		}
 		return b.Clamp(topic, p, current.At+min(to.Value, math.MaxInt64-current.At))
+	case RewindToTime:
+		if !hasCommit {
+			return Change{}, errorf(ErrNoCommit, "Partition %s-%d has no committed offset to rewind. --all-topics selects those that do.", topic, p)
+		}
+		if found := atTime[topic][p]; found.Offset >= 0 {
+			return b.Clamp(topic, p, min(current.At, found.Offset))
+		}
+		return b.Clamp(topic, p, current.At)
 	case ToTime:
 		if found := atTime[topic][p]; found.Offset >= 0 && found.Timestamp >= 0 {
 			return b.Clamp(topic, p, found.Offset)

@@ -27,6 +27,12 @@ func TestAResetStaysWithinTheLog(t *testing.T) {
 			t.Errorf("%+v: %+v, %v; want %d", to, got, err, want)
 		}
 	}
+	for atTime, want := range map[int64]int64{20: 20, 70: 50, -1: 50} {
+		got, err := Target{Kind: RewindToTime}.apply("t", 0, bounds, committed, at(atTime))
+		if err != nil || got.Offset != want {
+			t.Errorf("a rewind to %d: %+v, %v; want %d", atTime, got, err, want)
+		}
+	}
 	if _, err := (Target{ShiftBy, 1}).apply("t", 0, bounds, nil, nil); !errors.Is(err, ErrNoCommit) {
 		t.Errorf("a shift without a commit: %v", err)
 	}

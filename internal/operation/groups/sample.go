@@ -44,6 +44,14 @@ func (p position) next() int64 {
 	return *p.Current
 }
 
+// lag prefers the reported number, from which a share group omits what it has finished out of order.
+func (p position) lag() int64 {
+	if p.Lag != nil {
+		return *p.Lag
+	}
+	return *p.End - p.next()
+}
+
 // Explain says why a group lags, from two calls of describe that are an interval apart. A group
 // without a backlog needs only one. fetch reads what follows a commit that has not moved.
 func Explain(

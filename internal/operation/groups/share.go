@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"barnabas/internal/operation"
@@ -85,4 +86,46 @@ func (r *ShareReport) StartOffsets() kadm.OffsetResponses {
 		starts.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.Start}})
 	}
 	return starts
+}
+
+// Report returns the group in the form that Explain takes. A start offset stands for a commit: it
+// stays at the oldest record that is not yet acknowledged.
+func (r *ShareReport) Report(ctx context.Context, k *kgo.Client) (Report, error) {
+	if r.Unavailable != nil {
+		return Report{}, r.Unavailable
+	}
+	report := Report{Group: r.Group, State: r.State, Members: r.Members, isShare: true}
+	if len(r.Offsets) == 0 { // kadm would list all topics
+		return report, nil
+	}
+	ends, err := kadm.NewClient(k).ListEndOffsets(ctx, r.StartOffsets().Partitions().Topics()...)
+	if err != nil && !isPartial(err) {
+		return Report{}, err
+	}
+	for _, o := range r.Offsets {
+		row := Row{Topic: o.Topic, Partition: o.Partition, Consumer: r.ownersOf(o)}
+		if o.Start >= 0 {
+			row.Current = &o.Start
+		}
+		if o.Lag >= 0 {
+			row.Lag = &o.Lag
+		}
+		if end, ok := ends.Lookup(o.Topic, o.Partition); ok && end.Err == nil {
+			row.End = &end.Offset
+		}
+		report.Rows = append(report.Rows, row)
+	}
+	return report, nil
+}
+
+// ownersOf names the members that share a partition. Brokers do not say which of them holds a record.
+func (r *ShareReport) ownersOf(o ShareRow) string {
+	var ids []string
+	for _, m := range r.Members {
+		if slices.Contains(m.Assigned[o.Topic], o.Partition) {
+			ids = append(ids, m.ID)
+		}
+	}
+	slices.Sort(ids)
+	return strings.Join(ids, " or ")
 }

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // completionTimeout bounds a completion's request to the cluster.
@@ -102,8 +103,9 @@ func propertyNames(o Option, before []string) (all []string) {
 	return all
 }
 
-// ClusterNames returns the cluster's topics or groups, or nil after an error.
-func (c *Command) ClusterNames(ctx context.Context, o Option, before []string) []string {
+// LookUp returns the names that find gets from the cluster of a command line. It is brief and
+// reports no error, as suits a completion or a suggestion.
+func (c *Command) LookUp(ctx context.Context, before []string, find func(context.Context, *kgo.Client) []string) []string {
 	args, err := c.Parse(before)
 	if err != nil {
 		return nil
@@ -123,15 +125,19 @@ func (c *Command) ClusterNames(ctx context.Context, o Option, before []string) [
 		return nil
 	}
 	defer k.Close()
-	admin := kadm.NewClient(k)
-	if o.Group {
-		groups, _ := admin.ListGroups(ctx) // a partial list is enough
-		// A shell reads one completion from each line, and prints it as it is.
-		return slices.DeleteFunc(groups.Groups(), func(name string) bool { return escapeControls(name, "") != name })
-	}
-	topics, err := admin.ListTopicsWithInternal(ctx)
-	if err != nil {
-		return nil
-	}
-	return topics.Names()
+	// A shell reads one completion from each line, and prints it as it is.
+	return slices.DeleteFunc(find(ctx, k), func(name string) bool { return escapeControls(name, "") != name })
+}
+
+// ClusterNames returns the cluster's topics or groups, or nil after an error.
+func (c *Command) ClusterNames(ctx context.Context, o Option, before []string) []string {
+	return c.LookUp(ctx, before, func(ctx context.Context, k *kgo.Client) []string {
+		admin := kadm.NewClient(k)
+		if o.Group {
+			groups, _ := admin.ListGroups(ctx) // a partial list is enough
+			return groups.Groups()
+		}
+		topics, _ := admin.ListTopicsWithInternal(ctx)
+		return topics.Names()
+	})
 }

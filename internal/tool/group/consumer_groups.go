@@ -22,7 +22,7 @@ func ConsumerGroupsCommand() *cli.Command {
 		Example: []string{
 			"barnabas consumer-groups --bootstrap-server localhost:9092 --describe --group g --totals",
 			"barnabas consumer-groups --bootstrap-server localhost:9092 --reset-offsets --group g --topic orders --to-earliest --execute",
-			"barnabas consumer-groups reset-offsets billing --all-topics --by-duration 90m --execute --profile prod",
+			"barnabas consumer-groups reset-offsets billing --all-topics --rewind 90m --execute --profile prod",
 		},
 		Options: []cli.Option{
 			flag("all-groups", "Apply to all consumer groups."),
@@ -42,6 +42,7 @@ func ConsumerGroupsCommand() *cli.Command {
 			flag("members", "Describe members of the group."),
 			flag("offsets", "Describe the group and list all topic partitions in the group along with their offset lag. This is the default sub-action of --describe."),
 			flag("reset-offsets", "Reset offsets of consumer group. Supports one consumer group at the time, and instances should be inactive. Has 2 execution options: --dry-run (the default) to plan which offsets to reset, and --execute to update the offsets. Additionally, the --export option is used to export the results to a CSV format. You must choose one of the following reset specifications: --to-datetime, --by-duration, --to-earliest, --to-latest, --shift-by, --from-file, --to-current, --to-offset. To define the scope use --all-topics or --topic. One scope must be specified unless you use '--from-file'."),
+			rewindOption,
 			{Name: "shift-by", Arg: "Long: number-of-offsets", Text: "Reset offsets shifting current offset by 'n', where 'n' can be positive or negative."},
 			{Name: "state", Arg: "String", Optional: true, Text: "When specified with '--describe', includes the state of the group. When specified with '--list', it displays the state of all groups. It can also be used to list groups with specific states."},
 			{Name: "timeout", Arg: "Long: timeout (ms)", Default: "5000", Text: "The timeout that can be set for some use cases."},
@@ -114,6 +115,9 @@ func checkGroups(c *cli.Call) error {
 		}
 		if groups == 0 {
 			return cli.Usage("Option [reset-offsets] takes one of these options: [all-groups], [group]")
+		}
+		if err := a.Exclude("rewind", resetWays...); err != nil {
+			return err
 		}
 		for _, way := range resetWays {
 			if err := a.Exclude(way, resetWays...); err != nil {

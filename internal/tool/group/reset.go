@@ -53,7 +53,7 @@ func planScenario(c *cli.Call, admin cluster, group string, committed kadm.Offse
 	if err != nil {
 		return nil, err
 	}
-	if c.Args.Count(resetWays...) == 0 {
+	if countScenarios(c.Args) == 0 {
 		return nil, cli.Usage("Option '[reset-offsets]' requires one of the following scenarios: [[to-offset], [to-current], [to-datetime], [from-file], [by-duration], [to-earliest], [to-latest], [shift-by]]")
 	}
 	return planPartitions(c, admin, group, set, committed)
@@ -102,7 +102,7 @@ func namedPartitions(c *cli.Call, admin cluster, specs []string) (kadm.TopicsSet
 	set := kadm.TopicsSet{}
 	for _, spec := range specs {
 		scope, ok := groups.ParseScope(spec)
-		if !ok {
+		if !ok || spec == "" && !c.Script {
 			return nil, cli.Usage("Invalid topic arg '%s', expected topic name and partitions", spec)
 		}
 		named, err := scope.Resolve(c.Context, admin.kafka)
@@ -131,20 +131,44 @@ func planPartitions(c *cli.Call, admin cluster, group string, set kadm.TopicsSet
 		return nil, err
 	}
 	var resets []reset
-	var skipped int64
 	for _, change := range changes {
 		resets = append(resets, asReset(c, group, change))
-		if current, ok := committed.Lookup(change.Topic, change.Partition); ok && current.At >= 0 {
-			skipped += max(0, change.Offset-current.At)
-		}
 	}
 	if len(resets) == 0 {
 		c.Warnf("group %q has no offsets to reset.", group)
+		return nil, nil
 	}
-	if skipped > 0 && c.Args.Has("by-duration") {
-		c.Warnf("group %q is further behind than that, so the reset moves it forward and skips %s.", group, cli.Counted(int(skipped), "record"))
+	return resets, checkDirection(c, group, changes, committed)
+}
+
+// checkDirection reports a reset that is meant to go back in time, and does not.
+func checkDirection(c *cli.Call, group string, changes []groups.Change, committed kadm.OffsetResponses) error {
+	var skipped, repeated int64
+	var passed []string
+	for _, change := range changes {
+		current, ok := committed.Lookup(change.Topic, change.Partition)
+		switch {
+		case !ok || current.At < 0:
+		case change.Offset > current.At:
+			skipped += change.Offset - current.At
+			passed = append(passed, fmt.Sprintf("%d in %s-%d", current.At, change.Topic, change.Partition))
+		default:
+			repeated += current.At - change.Offset
+		}
 	}
-	return resets, nil
+	if repeated == 0 && c.Args.Has("rewind") {
+		c.Warnf("group %q has committed no record that recent, so there is nothing to rewind.", group)
+	}
+	if skipped == 0 || !c.Args.Has("by-duration") {
+		return nil
+	}
+	const format = "group %q is further behind than that, so the reset moves it forward and skips %s, from offset %s. --rewind only moves back."
+	warning := fmt.Sprintf(format, group, cli.Counted(int(skipped), "record"), strings.Join(passed, ", "))
+	if c.Args.Has("execute") {
+		return c.Caution("%s", warning)
+	}
+	c.Warnf("%s", warning)
+	return nil
 }
 
 // asReset returns the row of a change, and warns if that is not what was asked for.

@@ -11,6 +11,14 @@ import (
 	"barnabas/internal/tool/cli"
 )
 
+var rewindOption = cli.Option{
+	Name: "rewind", Arg: "time",
+	Text: "Move offsets back to this long ago, such as 90m, or to a time. Unlike --by-duration, it never moves one forward.",
+}.OutsideScript()
+
+// countScenarios returns how many kinds of reset a command line names.
+func countScenarios(a *cli.Args) int { return a.Count(resetWays...) + a.Count(rewindOption.Name) }
+
 // resetTarget reads the scenario of every kind of reset except --from-file.
 func resetTarget(c *cli.Call, now time.Time) (to groups.Target, err error) {
 	switch a := c.Args; {
@@ -26,6 +34,12 @@ func resetTarget(c *cli.Call, now time.Time) (to groups.Target, err error) {
 	case a.Has("shift-by"):
 		to.Kind = groups.ShiftBy
 		to.Value, _, err = a.Integer("shift-by", 64)
+	case a.Has("rewind"):
+		at, err := timespec.Time(a.Text("rewind"), now, time.UTC)
+		if err != nil {
+			return to, cli.Terse("--rewind: %v", err)
+		}
+		to = groups.Target{Kind: groups.RewindToTime, Value: at.UnixMilli()}
 	default:
 		to.Kind = groups.ToTime
 		to.Value, err = resetTime(c, now)

@@ -32,6 +32,7 @@ func ShareGroupsCommand() *cli.Command {
 			flag("delete-offsets", "Delete the offsets that one share group has of the given topics."),
 			flag("describe", "Show the offsets, members or state of share groups."),
 			flag("dry-run", "With --reset-offsets, show the new offsets without setting them. This is the default. Under the name barnabas, it also previews --delete and --delete-offsets."),
+			rewindOption,
 			flag("execute", "With --reset-offsets, set the new offsets."),
 			flag("export", "With --reset-offsets, print the new offsets as CSV."),
 			{Name: "from-file", Arg: "String: path to CSV file", Text: "Reset to the offsets in a CSV file."},
@@ -68,7 +69,7 @@ func checkShareGroups(a *cli.Args) error {
 		return cli.Usage("Option [describe] takes at most one of these options, without a value: [members], [offsets], [state]")
 	case a.Has("delete-offsets") && (len(a.All("group")) != 1 || !a.Has("topic")):
 		return cli.Usage("Option [delete-offsets] takes one [group] and at least one [topic]")
-	case a.Has("reset-offsets") && a.Count(resetWays...) != 1:
+	case a.Has("reset-offsets") && countScenarios(a) != 1:
 		return cli.Usage("Option [reset-offsets] requires one of the following scenarios: --%s", strings.Join(shareResetWays, ", --"))
 	}
 	return cmp.Or(a.Require("bootstrap-server"), a.Exclude("dry-run", "execute"), a.Exclude("group", "list"), a.Exclude("topic", "list", "describe", "delete", "all-topics"))

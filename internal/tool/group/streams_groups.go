@@ -37,6 +37,7 @@ func StreamsGroupsCommand() *cli.Command {
 			flag("delete-offsets", "Delete the offsets that one streams group has of its input topics."),
 			flag("describe", "Show the lag, members or state of streams groups."),
 			flag("dry-run", "With --reset-offsets, show the new offsets without setting them. Under the name barnabas, it also previews --delete and --delete-offsets."),
+			rewindOption,
 			flag("execute", "With --reset-offsets, set the new offsets."),
 			flag("export", "With --reset-offsets, print the new offsets as CSV."),
 			{Name: "from-file", Arg: "String: path to CSV file", Text: "Reset to the offsets in a CSV file."},
@@ -87,7 +88,7 @@ func checkStreamsGroups(c *cli.Call) error {
 		return cli.Usage("Option [delete-offsets] takes one [group] and one of these options: [all-input-topics], [input-topic]")
 	case resets && a.Count("dry-run", "execute") != 1:
 		return cli.Usage("Option [reset-offsets] takes exactly one of [execute] and [dry-run]")
-	case resets && a.Count(resetWays...) != 1:
+	case resets && countScenarios(a) != 1:
 		return cli.Usage("Option [reset-offsets] requires one of the following scenarios: --%s", strings.Join(resetWays, ", --"))
 	case resets && !hasScope && !a.Has("from-file"):
 		return cli.Usage("One of the reset scopes should be defined: --all-input-topics, --input-topic.")

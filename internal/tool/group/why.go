@@ -2,6 +2,9 @@ package group
 
 import (
 	"cmp"
+	"context"
+	"errors"
+	"slices"
 
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/operation/records"
@@ -9,12 +12,14 @@ import (
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // ExtendWhy gives the command "why", which explains topics, the options that explain a group's lag.
 func ExtendWhy(why *cli.Command) *cli.Command {
 	why.Short = "Explain why a topic is stuck, or why a group lags"
-	why.Long += "\nWith --group it explains a consumer or streams group's lag from two samples: no members, a rebalance, " +
+	why.Long += "\nWith --group it explains a consumer, share or streams group's lag from two samples: no members, a rebalance, " +
 		"a stuck partition and its owner, an open transaction, offsets that retention has passed, or consumers that are " +
 		"slower than their producers."
 	why.Example = append(why.Example, "barnabas why --group billing")
@@ -25,12 +30,36 @@ func ExtendWhy(why *cli.Command) *cli.Command {
 	)
 	explainTopic := why.Run
 	why.Run = func(c *cli.Call) error {
-		if c.Args.Count("group", "interval") == 0 {
-			return explainTopic(c)
+		if c.Args.Count("group", "interval") > 0 {
+			return explainLag(c)
 		}
-		return explainLag(c)
+		if err := explainTopic(c); err != nil {
+			return err
+		}
+		suggestGroup(c)
+		return nil
 	}
 	return why
+}
+
+// suggestGroup points to --group after a name that only a group has.
+func suggestGroup(c *cli.Call) {
+	if len(c.Args.Rest) != 1 {
+		return
+	}
+	name := c.Args.Rest[0]
+	found := c.Command.LookUp(c.Context, c.RawArgs, func(ctx context.Context, k *kgo.Client) []string {
+		admin := kadm.NewClient(k)
+		meta, _ := admin.Metadata(ctx, name) // a suggestion is optional
+		if !errors.Is(meta.Topics[name].Err, kerr.UnknownTopicOrPartition) {
+			return nil
+		}
+		listed, _ := admin.ListGroups(ctx)
+		return listed.Groups()
+	})
+	if slices.Contains(found, name) {
+		c.Notef("%s is a group. To explain its lag, use --group %[1]s.", name)
+	}
 }
 
 func explainLag(c *cli.Call) error {
@@ -63,7 +92,7 @@ func explainLag(c *cli.Call) error {
 	}
 	describe := func() (r groups.Report, err error) {
 		err = onCoordinator(c, func() error {
-			r, err = groups.DescribeAny(c.Context, k, name)
+			r, err = groups.DescribeProgress(c.Context, k, name)
 			return err
 		})
 		return r, err
@@ -71,6 +100,10 @@ func explainLag(c *cli.Call) error {
 	e, err := groups.Explain(c.Context, k, records.Reader{Client: k}.Fetch, describe, interval)
 	if err != nil {
 		return withNearestGroup(c, cluster{kadm.NewClient(k), k}, name, err)
+	}
+	isStuck := slices.ContainsFunc(e.Reasons, func(r groups.Reason) bool { return r.Cause == groups.Stuck })
+	if isStuck && interval < groups.SampleInterval {
+		c.Warnf("clients commit every 5s by default, so within %v a healthy group can seem to make no progress.", interval)
 	}
 	if c.JSON {
 		return c.PrintJSON(e)

@@ -142,7 +142,7 @@ const memberTable = (members) =>
  * What "barnabas why --group" says. A response takes ten seconds, so the page does not wait for it.
  * @type {(view: View, id: GroupID) => Tag}
  */
-const lagReasons = (view, id) => {
+export const lagReasons = (view, id) => {
   const { data, error } = view.use("group-lag", id);
   if (error) return muted(`The lag cannot be explained now. ${error.message}`);
   if (!data) return muted("Watching the group for ten seconds to explain its lag.");

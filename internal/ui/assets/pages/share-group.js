@@ -4,7 +4,7 @@ import { count } from "../format.js";
 import { pagedTable, paginate, table } from "../table.js";
 import { button, card, empty, heading, link, loaded, stats } from "../widgets.js";
 import { configs } from "./configs.js";
-import { deleteForm, resetForm } from "./group.js";
+import { deleteForm, lagReasons, resetForm } from "./group.js";
 import { stateBadge } from "./groups.js";
 
 /** @type {Page} */
@@ -32,6 +32,7 @@ export const shareGroupPage = (view) => () => {
         "Dead-letter topic": deadLetters ? link(deadLetters, "topic", { name: deadLetters }) : "–",
         Coordinator: g.coordinator,
       }),
+      lagReasons(view, { kind: "share", name }),
       card(
         "Partitions",
         pagedTable(view, paginate(view, g.offsets), { noun: "partition", hint: "Start a share consumer." }, [
