@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/big"
 	"regexp"
 	"slices"
@@ -18,10 +19,13 @@ type Filter struct {
 	matchCase    bool
 	alternatives [][]condition // all conditions of one must hold
 	note         string
+	tested       bool                 // a record has been compared with the conditions
+	unseen       map[string]condition // by field: those that no record has had so far
 }
 
 // condition compares the fields at a path with a literal.
 type condition struct {
+	field    string
 	path     []string
 	operator string
 	literal  string
@@ -32,7 +36,7 @@ type condition struct {
 // the form `amount > 100 and key.region = "eu"`, a record also matches if its fields
 // meet the conditions. "and" binds more tightly than "or".
 func NewFilter(text string, matchCase bool) *Filter {
-	f := &Filter{matchCase: matchCase}
+	f := &Filter{matchCase: matchCase, unseen: map[string]condition{}}
 	f.text = f.fold([]byte(text))
 	next := regexp.MustCompile(`^\s*([\pL\pN_$@.-]+)\s*(==|!=|>=|<=|=|>|<)\s*("[^"]*"|'[^']*'|[^\s"'<>=][^\s"']*)(?:\s+(?i:and|&&|(or|\|\|))\s|\s*$)`)
 	var all []condition
@@ -42,10 +46,11 @@ func NewFilter(text string, matchCase bool) *Filter {
 			f.alternatives = nil
 			break
 		}
-		c := condition{path: strings.Split(m[1], "."), operator: m[2], literal: m[3]}
+		c := condition{field: m[1], path: strings.Split(m[1], "."), operator: m[2], literal: m[3]}
 		if c.quoted = strings.ContainsAny(c.literal, `"'`); c.quoted {
 			c.literal = c.literal[1 : len(c.literal)-1]
 		}
+		f.unseen[c.field] = c
 		if all, text = append(all, c), text[len(m[0]):]; m[4] != "" || text == "" {
 			f.alternatives, all = append(f.alternatives, all), nil
 		}
@@ -58,6 +63,14 @@ func (f *Filter) HasConditions() bool { return len(f.alternatives) > 0 }
 
 // Note explains a condition that could not be applied to a record so far, or is empty.
 func (f *Filter) Note() string { return f.note }
+
+// UnknownFields returns the fields of the conditions that no record has had so far.
+func (f *Filter) UnknownFields() []string {
+	if !f.tested {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(f.unseen))
+}
 
 func (f *Filter) fold(text []byte) []byte {
 	if f.matchCase {
@@ -89,6 +102,7 @@ func (f *Filter) Contains(data []byte) bool {
 // Matches reports whether a record with this decoded key and value is selected.
 func (f *Filter) Matches(key, value []byte) bool {
 	if f.Contains(value) || f.Contains(key) {
+		clear(f.unseen) // it was meant as text, such as level=error in a log
 		return true
 	}
 	if len(f.alternatives) == 0 {
@@ -97,6 +111,10 @@ func (f *Filter) Matches(key, value []byte) bool {
 	fields := parseValue(value)
 	record := map[string]any{"key": parseValue(key), "value": fields}
 	fails := func(c condition) bool { return !f.holds(c, fields, c.path) && !f.holds(c, record, c.path) }
+	f.tested = true
+	for _, c := range f.unseen {
+		fails(c) // only to look for its field, since the evaluation below may stop before it
+	}
 	return slices.ContainsFunc(f.alternatives, func(all []condition) bool { return !slices.ContainsFunc(all, fails) })
 }
 
@@ -116,6 +134,9 @@ func parseValue(data []byte) (v any) {
 
 // holds reports whether a field at path meets a condition. One element of an array suffices.
 func (f *Filter) holds(c condition, v any, path []string) bool {
+	if len(path) == 0 {
+		delete(f.unseen, c.field)
+	}
 	switch v := v.(type) {
 	case []any:
 		return slices.ContainsFunc(v, func(element any) bool { return f.holds(c, element, path) })

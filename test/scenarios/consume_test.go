@@ -70,6 +70,14 @@ func TestConsumeAndProduce(t *testing.T) {
 
 	fixture.Equal(t, strings.Fields(u.Run("consume copy --until 90m")), "null")
 
+	closed, pipe, err := os.Pipe()
+	fixture.Check(t, err)
+	defer pipe.Close()
+	closed.Close()
+	intoHead := u.Command("consume orders")
+	intoHead.Stdout = pipe
+	fixture.Check(t, intoHead.Run())
+
 	oversized := strings.Repeat("x", 2<<20)
 	for _, x := range []struct {
 		line, input string
@@ -83,6 +91,8 @@ func TestConsumeAndProduce(t *testing.T) {
 		{"produce copy --input json", `{"key":"k"}`, 1, "tombstone"},
 		{"produce copy --input json", `{"value":"v"}` + "\n" + paid, 1, "Line 2"},
 		{"produce copy --input json", u.Run("consume orders --output json"), 1, "consume --raw"},
+		{"produce copy --input json", u.Run("consume orders --output json --property value.format=hex"), 1, "consume --raw"},
+		{"consume orders --where stauts=failed", "", 0, `has the field "stauts"`},
 		{"produce copy", "small\n" + oversized, 1, "1 of 2 records failed"},
 		{"console-producer copy", oversized, 1, "1 of 1 record failed"},
 		{"console-producer copy --property parse.keys=true", "", 0, "did you mean parse.key?"},

@@ -71,6 +71,11 @@ func (q Query) Run(ctx context.Context, client *kgo.Client, sink Sink) error {
 		err = r.sendAll(ctx, spans)
 	}
 	r.warnOfFilter()
+	if q.Filter != nil {
+		for _, field := range q.Filter.UnknownFields() {
+			r.warnOnce("None of the searched records has the field %q.", field)
+		}
+	}
 	err = cmp.Or(err, unavailable(logs))
 	if err != nil || !q.Follow {
 		return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"strings"
+	"syscall"
 	"time"
 
 	"barnabas/internal/operation/records"
@@ -33,7 +34,7 @@ func ConsumeCommand() *cli.Command {
 		},
 		Options: []cli.Option{
 			cli.Bootstrap, cli.CommandConfig,
-			cli.Yes,
+			yesOption,
 			{Name: "follow", Short: "f", Text: "Wait for new records at the end."},
 			{Name: "last", Arg: "count", Text: "Print only this many of the newest matching records, of all partitions together."},
 			{Name: "match-case", Text: "Make --where distinguish upper and lower case."},
@@ -153,6 +154,7 @@ func runConsume(c *cli.Call) error {
 	err = query.Run(c.Context, k, out)
 	err = cmp.Or(out.close(), err)
 	switch {
+	case errors.Is(err, syscall.EPIPE) && c.Context.Err() != nil: // a reader such as head has enough
 	case errors.Is(err, records.ErrNoTopic):
 		listed, _ := kadm.NewClient(k).ListTopics(c.Context) // a suggestion is optional
 		return cli.Wrapf(kerr.UnknownTopicOrPartition, "Topic '%s' does not exist.%s", query.Topic, cli.DidYouMean(query.Topic, listed.Names()))

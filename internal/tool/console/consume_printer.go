@@ -2,6 +2,7 @@ package console
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -44,6 +45,7 @@ func (p *printer) Record(r records.Record) error {
 	p.count++
 	format := jsonFormat{exactHeaders: true}
 	if !p.c.Args.Has("raw") {
+		format.decoded = decodedSides(r)
 		r.Key, format.key = p.decoded(r, "key", r.DecodedKey, r.Key)
 		r.Value, format.value = p.decoded(r, "value", r.DecodedValue, r.Value)
 	}
@@ -54,6 +56,16 @@ func (p *printer) Record(r records.Record) error {
 		p.out.WriteString(r.Timestamp.UTC().Format("2006-01-02T15:04:05.000Z07:00\t"))
 	}
 	return p.text.write(p.out, r.Record)
+}
+
+func decodedSides(r records.Record) (sides []string) {
+	if !bytes.Equal(records.Readable(r.DecodedKey, r.Key), r.Key) {
+		sides = append(sides, "key")
+	}
+	if !bytes.Equal(records.Readable(r.DecodedValue, r.Value), r.Value) {
+		sides = append(sides, "value")
+	}
+	return sides
 }
 
 // decoded returns what to print for a key or a value.

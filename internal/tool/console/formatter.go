@@ -73,6 +73,8 @@ type jsonFormat struct {
 	key, value bool // whether it was decoded to JSON, which is nested and not quoted
 	// exactHeaders writes headers like keys and values. console-consumer has always written them as text.
 	exactHeaders bool
+	// decoded names the key or the value if it is not printed as it is stored.
+	decoded []string
 }
 
 func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
@@ -94,6 +96,9 @@ func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
 	}
 	put(doc, "key", r.Key, f.key)
 	put(doc, "value", r.Value, f.value)
+	if len(f.decoded) > 0 {
+		doc["decoded"] = f.decoded
+	}
 	if len(r.Headers) > 0 {
 		var list []map[string]any
 		for _, h := range r.Headers {

@@ -29,6 +29,8 @@ var (
 	}
 )
 
+var yesOption = cli.Option{Name: cli.Yes.Name, Text: "Do not ask about a name that looks mistyped."}
+
 // checkProperties reports the properties that would silently have no effect.
 func checkProperties(c *cli.Call, props map[string]string, known []string) error {
 	hasPrefix := func(name string, prefixes ...string) bool {

@@ -32,7 +32,7 @@ func ProduceCommand() *cli.Command {
 			{Name: "keep-timestamps", Text: "With --input json, use each line's timestamp. Retention counts from it."},
 			{Name: "property", Arg: "name=value", Text: "A reader property of console-producer, such as parse.key=true." + serdeHelp},
 			{Name: "topic", Arg: "topic", Topic: true, Text: "The topic. It may also be a positional argument."},
-			cli.Yes,
+			yesOption,
 		},
 		Run: runProduce,
 	}

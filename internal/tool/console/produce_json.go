@@ -28,8 +28,9 @@ type jsonRecord struct {
 	Partition *int32
 	Timestamp *int64
 	// These say where the record came from.
-	Topic  string
-	Offset *int64
+	Topic   string
+	Offset  *int64
+	Decoded []string
 }
 
 // jsonReader reads the lines of --input json.
@@ -89,8 +90,7 @@ func parseJSONRecord(line string) (parsed jsonRecord, err error) {
 }
 
 func (j *jsonReader) setContent(r *client.Record, parsed jsonRecord) error {
-	wasDecoded := j.key.lacksSchema(parsed.Key) || j.value.lacksSchema(parsed.Value)
-	if wasDecoded && parsed.Offset != nil {
+	if j.key.lacksSchema(parsed, parsed.Key) || j.value.lacksSchema(parsed, parsed.Value) {
 		return errors.New("the record was decoded, and would be stored without its schema; " +
 			"use consume --raw, or --property value.format=schema and likewise for a key")
 	}
@@ -130,10 +130,12 @@ func (j *jsonReader) setPlace(r *client.Record, parsed jsonRecord) error {
 	return nil
 }
 
-// lacksSchema reports whether a field is nested JSON that would be sent as text.
-func (f jsonField) lacksSchema(text json.RawMessage) bool {
+// lacksSchema reports whether a field was decoded, and would be sent as text.
+func (f jsonField) lacksSchema(line jsonRecord, text json.RawMessage) bool {
 	isNested := text != nil && text[0] != '"' && string(text) != "null"
-	return isNested && f.encode == nil
+	// The lines of console-consumer do not say what it has decoded.
+	wasDecoded := slices.Contains(line.Decoded, f.name) || isNested && line.Offset != nil
+	return wasDecoded && f.encode == nil
 }
 
 // bytes returns nil for a field that is null or absent.
