@@ -73,7 +73,8 @@ func (c *Call) CautionUnknown(noun, name string, known []string, consequence str
 // DidYouMean returns a space and a question that names the nearest known name, or "" if none is near.
 func DidYouMean(name string, known []string) string {
 	near := Nearest(name, known)
-	if near == "" || near == name {
+	isFarFetched := len(name) <= 4 && edits(name, near) > 1
+	if near == "" || near == name || isFarFetched {
 		return ""
 	}
 	return " Did you mean " + near + "?"

@@ -84,6 +84,9 @@ func (c *Command) Parse(args []string) (*Args, error) {
 			a.values[name] = nil
 		}
 		switch {
+		case o.Arg == "" && !c.isScript && slices.Contains([]string{"false", "no", "0"}, strings.ToLower(value)):
+			// Kafka's scripts ignore the value, so that --execute=false executes.
+			return nil, Terse("--%s takes no value. To turn it off, leave it out.", name)
 		case o.Arg == "":
 			continue
 		case given:

@@ -34,6 +34,15 @@ func (c *Call) Warnf(format string, args ...any) {
 	c.Notef("Warning: %s", fmt.Sprintf(format, args...))
 }
 
+// WarnOfRepeats warns of options that were given several times, although only the last value counts.
+func (c *Call) WarnOfRepeats(names ...string) {
+	for _, name := range names {
+		if len(c.Args.All(name)) > 1 {
+			c.Warnf("only the last --%s applies.", name)
+		}
+	}
+}
+
 // Progress is a progress bar. It appears only on a terminal, and not for short
 // operations.
 type Progress struct {

@@ -283,6 +283,7 @@ func runConfigs(c *cli.Call) error {
 	if c.Args.Has("force") {
 		c.Args.Set("yes")
 	}
+	c.WarnOfRepeats("topic", "add-config", "add-config-file", "delete-config")
 	list := entitiesOf(c)
 	if err := checkConfigs(c.Args, list); err != nil {
 		return err

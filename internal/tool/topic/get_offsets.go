@@ -50,6 +50,7 @@ func runGetOffsets(c *cli.Call) error {
 	if !cli.ValidServers(a.Text("bootstrap-server")) {
 		return cli.Terse("Please provide valid host:port like host1:9091,host2:9092\n ")
 	}
+	c.WarnOfRepeats("topic")
 	at, err := offsetTime(a.Text("time"))
 	if err != nil {
 		return err

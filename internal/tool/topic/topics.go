@@ -143,6 +143,10 @@ func checkTopics(a *cli.Args) error {
 }
 
 func runTopics(c *cli.Call) error {
+	if !c.Script && c.Args.Count(topicActions...) != 1 {
+		return cli.Usage("Command must include exactly one action: %s.", strings.Join(topicActions, ", "))
+	}
+	c.WarnOfRepeats("topic")
 	if err := checkTopics(c.Args); err != nil {
 		return err
 	}
@@ -172,15 +176,15 @@ func runTopics(c *cli.Call) error {
 	}))
 }
 
-// topicsDone reports an error as Kafka's script does.
+// topicsDone reports an error, which Kafka's script writes to standard output too.
 func topicsDone(c *cli.Call, err error) error {
 	if err == nil || err == cli.ErrReported || c.JSON {
 		return err
 	}
-	fmt.Fprintln(c.Out, "Error while executing topic command : "+cli.ErrorText(err))
-	if c.Script || !c.Merged {
-		fmt.Fprintln(c.Err, cli.ErrorText(err))
+	if c.Script {
+		fmt.Fprintln(c.Out, "Error while executing topic command : "+cli.ErrorText(err))
 	}
+	fmt.Fprintln(c.Err, cli.ErrorText(err))
 	c.Hint(err)
 	return cli.ErrReported
 }
@@ -346,6 +350,11 @@ func deleteTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if len(names) == 0 {
 		return nothingToDo(c)
 	}
+	for _, name := range names {
+		if cli.IsInternal(name) {
+			c.Warnf("%s is an internal topic, with the state of all groups or transactions.", name)
+		}
+	}
 	if err := c.Confirm(fmt.Sprintf("This deletes %s and all records.", cli.Named("topic", names))); err != nil {
 		return err
 	}
@@ -405,6 +414,9 @@ func growTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	}
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"altered": names, "partitions": count})
+	}
+	for _, name := range names {
+		c.Notef("Topic %s now has %d partitions.", name, count)
 	}
 	return nil
 }

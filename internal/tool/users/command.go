@@ -2,7 +2,6 @@ package users
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 	"sync"
@@ -45,7 +44,7 @@ func Command() *cli.Command {
 			{Name: "password-file", Arg: "file", Text: "Read the password from this file, or from standard input for -, in place of generating one."},
 			{Name: "out", Arg: "directory", Text: "Write the settings to files in this directory in place of printing them."},
 		},
-		Words: func(context.Context, *cli.Command, []string) []string { return userActions },
+		Words: complete,
 		Run:   runUsers,
 	}
 }

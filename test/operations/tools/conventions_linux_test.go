@@ -21,6 +21,7 @@ func TestConventionsOfDailyCommands(t *testing.T) {
 	}
 	cluster.Commit("billing", "orders-v1", 0, 1)
 	cluster.Commit("red\x1b[31m", "orders-v1", 0, 1)
+	cluster.Run("configs alter --user alice --add-config SCRAM-SHA-256=[password=secret]")
 	c.file("beyond.json", `{"partitions":[{"topic":"orders-v1","partition":0,"offset":9}]}`)
 	c.file("absent.json", `{"partitions":[{"topic":"orders-v1","partition":0,"offset":0},{"topic":"gone","partition":0,"offset":0}]}`)
 	c.file("plan.json", `{"partitions":[{"topic":"gone","partition":0,"replicas":[1]}]}`)
@@ -29,6 +30,7 @@ func TestConventionsOfDailyCommands(t *testing.T) {
 	for line, want := range map[string]string{
 		"topics" + at + " delete orders":        "orders-v1\norders.v1\n:",
 		"get-offsets" + at + " t":               "tmp1\n:",
+		"users" + at + " describe a":            "alice\n:",
 		"configs" + at + " t":                   "tmp1\n:",
 		"consumer-groups" + at + " describe ''": "billing\n:",
 		"topics" + at + " de":                   "delete\ndescribe\n:",
@@ -76,6 +78,11 @@ func TestConventionsOfDailyCommands(t *testing.T) {
 		{"delete-records --offset-json-file @D/beyond.json --dry-run", 1, "", "beyond the end"},
 		{"delete-records --offset-json-file @D/absent.json", 0, "low_watermark: 0", "gone-0 does not exist"},
 		{"reassign-partitions execute --reassignment-json-file @D/plan.json", 1, "", "^Topic gone not found"},
+		{"consumer-groups reset-offsets billing --all-topics --to-earliest --execute=false", 1, "", "takes no value"},
+		{"topics delete --topic tmp1 --topic __.* --dry-run", 0, "would delete", "only the last --topic.*\n.*internal topic"},
+		{"topics delete tap2", 1, "", "as expected.\n"},
+		{"topics alter tmp1 --partitions 2", 0, "", "now has 2 partitions"},
+		{"topics delete --topic ''", 1, "", "is empty"},
 		{"topics delete ''", 1, "", "is empty"},
 		{"topics delete --topic orders.v1 --dry-run --output json", 0, `"wouldDelete":\["orders-v1","orders.v1"\]`, ""},
 		{"topics empty orders.v1", 0, "^Emptied topic orders.v1.\n$", ""},
