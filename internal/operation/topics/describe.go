@@ -83,7 +83,7 @@ type Description struct {
 	ID         [16]byte
 	Partitions []Partition
 	Configs    []kadm.Config
-	// ConfigsErr says why Configs is empty. Reading them needs a right of its own.
+	// ConfigsErr says why Configs is empty.
 	ConfigsErr error
 }
 

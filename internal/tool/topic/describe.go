@@ -88,19 +88,15 @@ func describeTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	return cmp.Or(err, c.Fail(configsFailure(c, described)))
 }
 
-// configsFailure warns of the configs that could not be read, and fails if the command needed them.
+// configsFailure names the topics whose configs could not be read, and fails unless they are absent.
 func configsFailure(c *cli.Call, described []topics.Description) (failure error) {
-	selectsByConfigs := c.Args.Count("under-min-isr-partitions", "at-min-isr-partitions", "topics-with-overrides") > 0
 	for _, t := range described {
 		if t.ConfigsErr == nil {
 			continue
 		}
 		c.Warnf("the configs of topic %s are not shown: %s", t.Name, cli.ErrorText(t.ConfigsErr))
-		switch {
-		case errors.Is(t.ConfigsErr, kerr.UnknownTopicOrPartition): // it has just been deleted or created
-		case errors.Is(t.ConfigsErr, kerr.TopicAuthorizationFailed) && !selectsByConfigs:
-			// Applications wait for their topics with this command, and seldom have that right.
-		default:
+		// A topic that has just been deleted or created is unknown to some brokers.
+		if !errors.Is(t.ConfigsErr, kerr.UnknownTopicOrPartition) {
 			failure = cli.Wrapf(t.ConfigsErr, "The result is incomplete without those configs.")
 		}
 	}
