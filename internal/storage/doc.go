@@ -18,7 +18,6 @@
 //	disk           whether a log directory is online, and how it is synced
 //	space          its free space
 //	removal        the files that wait for their deletion
-//	worklist       work for its background goroutines
 //
 // These have the formats and algorithms:
 //
@@ -33,6 +32,7 @@
 //	compact        the cleaner's offset map and filter
 //	setaside       the files of truncated records
 //	throttle       rate limits of background I/O
+//	worklist       generic queues, which pass logs to background goroutines
 //
 // The package does not validate or convert records (package record does), knows
 // nothing of replicas, and does not compute the high watermark.
@@ -55,6 +55,7 @@
 // Order: Manager.changing, Log.flusher, Log.maintenance (of a log, then of its copy),
 // the locks of partdir.Dir and disk.Disk, logDir.checkpoints, Manager.mu, segment.Index.Check,
 // Log.mu, then the leaves (those of the other packages below), which call nothing.
+// Log.replacing, held while a repair swaps in a whole-log copy, also precedes Log.maintenance.
 //
 // # Invariants
 //

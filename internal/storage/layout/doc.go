@@ -25,6 +25,7 @@
 //	<log dir>/topic-P/barnabas-owner-journal.<id>.deleted  in its place: the manifest's changes
 //	<log dir>/topic-P/.barnabas_unsynced.<offset>       rolls above this offset did not wait for an fsync
 //	<log dir>/topic-P/.barnabas_compaction              what compaction has removed
+//	<log dir>/topic-P/.barnabas_successor               created while another log directory was offline
 //	<log dir>/topic-P/.barnabas_copy                    marks a future log being promoted, see promote
 //	<log dir>/topic-P.<32 hex digits>-delete            a deleted partition awaiting removal
 //	<log dir>/topic-P.<32 hex digits>-future            a future log, see move
