@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/vfs"
 
@@ -160,6 +161,29 @@ func TestRecordsThatWaitForADiskAreBounded(t *testing.T) {
 		close(f.release)
 		for partition := int32(1); partition <= partitions; partition++ {
 			f.leader.untilCopied(f.Manager, partition)
+		}
+	})
+}
+
+func TestAFollowerReportsPlainRecordsDuringTheFsyncOfATransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newStalledFollower(t, vfs.OpSync, ".log", "log.flush.transactions", "true")
+		f.leader.lead(f.Manager, 0, 1)
+		f.append()
+		f.stalled.Store(true)
+		f.leader.change(func() {
+			paid := transactionalBatch(t)
+			record.AssignOffsets(paid, 1, 1)
+			f.leader.instead = map[int32]record.Batch{1: paid}
+			f.leader.lose = true // the next request lists both partitions
+		})
+		synctest.Wait()
+		f.leader.append(1, "plain")
+		synctest.Wait() // no time passes
+		f.wantReported(t, 0, 2)
+		f.wantReported(t, 1, 1)
+		if f.hung.Load() != 1 {
+			t.Errorf("%d fsyncs have hung, want that of the transaction", f.hung.Load())
 		}
 	})
 }

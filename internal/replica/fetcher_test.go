@@ -50,6 +50,8 @@ type scripted struct {
 	epochs     int // OffsetForLeaderEpoch requests
 	waiting    int
 	conns      map[net.Conn]bool // open ones
+
+	instead map[int32]record.Batch // what a partition gets in place of any batches
 }
 
 func newScripted(t *testing.T) *scripted {
@@ -258,6 +260,9 @@ func (s *scripted) partitionLocked(index int32, p *kmsg.FetchRequestTopicPartiti
 		if b.NextOffset() > p.FetchOffset && !(s.oneBatch && len(d.RecordBatches) > 0) {
 			d.RecordBatches = append(d.RecordBatches, b...)
 		}
+	}
+	if b, ok := s.instead[index]; ok && len(d.RecordBatches) > 0 {
+		d.RecordBatches = b
 	}
 	return d
 }

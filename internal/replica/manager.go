@@ -76,7 +76,8 @@ type Manager struct {
 
 	failing atomic.Pointer[[]int32] // see SetFailing
 
-	counters Counters
+	counters    Counters
+	leaderSyncs leaderSyncs
 
 	cluster  *Cluster // nil without replication
 	fetchers *fetchers
@@ -274,6 +275,7 @@ func (p *Partition) configure(c *config.Topic) {
 func (m *Manager) Close() {
 	m.cancel()
 	m.work.Wait()
+	m.leaderSyncs.close()
 	m.events.Flush()
 	m.mu.Lock()
 	defer m.mu.Unlock()

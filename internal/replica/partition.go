@@ -80,6 +80,8 @@ type Partition struct {
 	candidacy candidacy // guarded by Manager.mu
 
 	closingGap atomic.Bool // FetchedNothing's goroutine is running
+	// syncRequested is set while leaderSyncs has an fsync waiting or in progress.
+	syncRequested atomic.Bool
 
 	mu struct {
 		sync.Mutex
@@ -171,7 +173,8 @@ func (p *Partition) Serving(epoch int32) (*storage.Log, wire.Code) {
 
 // Append writes a validated record set as the leader, and advances the high watermark
 // as far as the ISR allows. With all (acks=all), it fails with NOT_ENOUGH_REPLICAS if
-// the ISR is too small. Records are in the page cache when it returns. The error is a
+// the ISR is too small. Records are in the page cache when it returns. An fsync that they
+// need has ended too, except with all, where [Partition.Await] waits for it. The error is a
 // wire.Code or a storage error (see storage.Code).
 func (p *Partition) Append(req storage.AppendRequest, all bool) (storage.AppendInfo, error) {
 	return p.appendAndAdvance(req, all, nil)
@@ -191,6 +194,11 @@ func (p *Partition) appendAndAdvance(req storage.AppendRequest, all bool, since 
 	}
 	if req.Origin == storage.Coordinator { // the Produce handler counts clients' records at their size on the wire
 		p.CountAppend(&info, len(req.Records))
+	}
+	if info.SyncDeferred {
+		p.notifyAppended(len(req.Records))
+		p.m.leaderSyncs.request(p)
+		return info, nil
 	}
 	p.advance(info.LastOffset+1, len(req.Records))
 	return info, nil
@@ -230,6 +238,7 @@ func (p *Partition) append(req storage.AppendRequest, all bool, since *View) (st
 		}
 	}
 	req.LeaderEpoch = v.LeaderEpoch
+	req.DeferSync = all
 	hw := p.hw.Load()
 	info, err := p.log.Append(req)
 	if p.unconfirmed.Load() && p.log.EndOffset() > v.EpochStart {
@@ -255,7 +264,7 @@ func (p *Partition) underMinLocked() bool {
 }
 
 // advance advances a leader's high watermark and wakes its waiters, after the log has
-// grown by bytes (possibly 0) to leo.
+// grown by bytes (possibly 0 or Unknown) to leo.
 func (p *Partition) advance(leo int64, bytes int) {
 	v := p.view.Load()
 	if v.Role != Leader {
@@ -384,7 +393,8 @@ func (p *Partition) changed() {
 	if v := p.view.Load(); v.Role == Leader {
 		// If only fsynced records count as replicated, those that an earlier process left in
 		// the page cache must be fsynced now: there may be no further append.
-		if p.log.CommitEnd() < p.log.EndOffset() {
+		// An fsync that was requested advances the high watermark by itself.
+		if !p.syncRequested.Load() && p.log.CommitEnd() < p.log.EndOffset() {
 			if err := p.log.Flush(); err != nil {
 				p.m.o.Logger.Error("fsync failed on becoming leader", "partition", p.TopicPartition.String(), "err", err)
 			}

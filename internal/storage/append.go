@@ -45,6 +45,8 @@ type AppendRequest struct {
 	Verified int64
 	// EndOffset, if set, must be the log end offset. Otherwise the error is wire.OffsetOutOfRange.
 	EndOffset *int64
+	// DeferSync leaves an fsync that [Log.CommitEnd] waits for to the caller; see AppendInfo.SyncDeferred.
+	DeferSync bool
 }
 
 // TransactionV2 as AppendRequest.Verified says that each transaction of the producer has
@@ -61,6 +63,8 @@ type AppendInfo struct {
 	// Duplicate is set if an idempotent producer sent the set before. Nothing was
 	// appended, and the offsets are those of the original.
 	Duplicate bool
+	// SyncDeferred is set if the records count as replicated only after a call of [Log.Flush].
+	SyncDeferred bool
 }
 
 // Append writes a leader's record set at the end of the log, to the page cache. It is
@@ -94,7 +98,14 @@ func (l *Log) Append(req AppendRequest) (AppendInfo, error) {
 	if err != nil {
 		return info, err
 	}
-	return info, l.afterAppend(info, len(req.Records))
+	if err := l.afterAppend(info, len(req.Records)); err != nil {
+		return info, err
+	}
+	if req.DeferSync {
+		info.SyncDeferred = l.CommitEnd() <= info.LastOffset
+		return info, nil
+	}
+	return info, l.syncForCommit(info.LastOffset + 1)
 }
 
 func (l *Log) appendLocked(req AppendRequest, sum segment.Summary, m producerstate.Marker) (AppendInfo, error) {
@@ -175,7 +186,10 @@ func (l *Log) AppendFollower(set []byte) (AppendInfo, error) {
 	if err != nil {
 		return info, err
 	}
-	return info, l.afterAppend(info, len(set))
+	if err := l.afterAppend(info, len(set)); err != nil {
+		return info, err
+	}
+	return info, l.syncForCommit(info.LastOffset + 1)
 }
 
 func (l *Log) appendFollowerLocked(set []byte, sum segment.Summary) (AppendInfo, error) {
@@ -346,13 +360,10 @@ func (l *Log) applyLocked(b record.Batch, m producerstate.Marker) {
 }
 
 // afterAppend schedules a background flush once enough is unsynced, and waits for an
-// fsync if flush.messages or a transaction requires it.
+// fsync if a flush.messages above 1 is reached, which CommitEnd does not wait for.
 func (l *Log) afterAppend(info AppendInfo, bytes int) error {
-	if info.Duplicate { // the original may not be synced yet
-		if l.flushFirst(l.config.Load()) {
-			return l.flushTo(info.LastOffset + 1)
-		}
-		return l.syncTransactions(info.LastOffset + 1)
+	if info.Duplicate {
+		return nil
 	}
 	l.dir().appended(bytes)
 	n := l.unflushed.Add(info.LastOffset - info.FirstOffset + 1)
@@ -363,13 +374,25 @@ func (l *Log) afterAppend(info AppendInfo, bytes int) error {
 		}
 	}
 	l.touch()
-	if n >= c.FlushMessages || l.visible {
+	if l.flushFirst(c) {
+		return nil
+	}
+	if n >= c.FlushMessages {
 		return l.flushTo(info.LastOffset + 1)
 	}
 	if l.unsynced.Load() >= syncBytes || l.needsMark(c.SegmentBytes) {
 		l.dir().enqueueSoon(l)
 	}
-	return l.syncTransactions(info.LastOffset + 1)
+	return nil
+}
+
+// syncForCommit returns once the records below an offset have the fsync that CommitEnd waits for, if
+// any. A duplicate needs it too, since its original may still be waiting.
+func (l *Log) syncForCommit(below int64) error {
+	if l.flushFirst(l.config.Load()) {
+		return l.flushTo(below)
+	}
+	return l.syncTransactions(below)
 }
 
 // syncWithin schedules the fsync that flush.ms requires for records unsynced since the

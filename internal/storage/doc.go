@@ -120,7 +120,7 @@
 //  30. Beside a journal, the manifest's file lists no segment that was removed or replaced,
 //     and no damage is saved to a journal. Release 0.4.0 reads only that file.
 //  31. With log.flush.transactions, CommitEnd passes a transactional batch, a marker or a batch of
-//     __transaction_state only once it is fsynced, and no append returns before that.
+//     __transaction_state only once it is fsynced, and only an append with DeferSync returns before that.
 //  32. A directory has the record of that setting only while invariant 31 holds for all that it
 //     has served or inherited.
 package storage

@@ -1,0 +1,76 @@
+package replica
+
+import (
+	"context"
+	"sync"
+)
+
+// A write with acks=all is acknowledged by the high watermark, which does not pass a record before the
+// fsync that it needs (invariant 20). So the append leaves that fsync to another goroutine. Meanwhile
+// the followers fetch and fsync, the request's other partitions begin theirs, and later appends
+// accumulate for the next one.
+
+// maxLeaderSyncs is how many of these fsyncs run at once in a log directory. Each holds a thread.
+const maxLeaderSyncs = 16
+
+// leaderSyncs owns the goroutines that fsync for leaders, at most one for each partition.
+type leaderSyncs struct {
+	running sync.WaitGroup
+
+	mu struct {
+		sync.Mutex // a leaf
+		closed     bool
+		slots      map[string]chan struct{} // by log directory; a token for each fsync in progress
+	}
+}
+
+// request has the partition's log fsynced, and then its high watermark advanced.
+func (s *leaderSyncs) request(p *Partition) {
+	if p.syncRequested.Swap(true) {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.closed {
+		return // Manager.Close fails the waiting requests
+	}
+	if s.mu.slots == nil {
+		s.mu.slots = map[string]chan struct{}{}
+	}
+	dir := p.log.Dir()
+	if s.mu.slots[dir] == nil {
+		s.mu.slots[dir] = make(chan struct{}, maxLeaderSyncs)
+	}
+	slots := s.mu.slots[dir]
+	s.running.Go(func() { s.sync(p.m.ctx, p, slots) })
+}
+
+func (s *leaderSyncs) sync(ctx context.Context, p *Partition, slots chan struct{}) {
+	select {
+	case slots <- struct{}{}:
+	case <-ctx.Done():
+		return
+	}
+	err := p.log.Flush()
+	<-slots
+
+	// Before the offsets are read, so that each append is either seen below or makes its own request.
+	p.syncRequested.Store(false)
+	if err != nil {
+		return // the log is closed or offline, and the change of role fails the waiting requests
+	}
+	end := p.log.EndOffset()
+	durable := p.log.CommitEnd()
+	if durable < end {
+		s.request(p)
+	}
+	p.advance(durable, Unknown)
+}
+
+// close waits for the fsyncs in progress. The caller has canceled Manager.ctx.
+func (s *leaderSyncs) close() {
+	s.mu.Lock()
+	s.mu.closed = true
+	s.mu.Unlock()
+	s.running.Wait()
+}
