@@ -23,7 +23,7 @@ var removedSafeguard = os.Getenv("BARNABAS_MUTATION")
 `
 
 // lockingPackages hold locks over disk operations, or wait for those that do.
-var lockingPackages = []string{"api", "broker", "cluster", "config", "coordinator", "interbroker", "replica", "server", "storage", "sys/admission"}
+var lockingPackages = []string{"api", "broker", "cluster", "config", "coordinator", "interbroker", "replica", "server", "service", "storage", "sys/admission"}
 
 var importsSync = regexp.MustCompile(`(?m)^(\t|import )"sync"$`)
 
