@@ -39,7 +39,7 @@ func openAzure(s azureSettings, roots *x509.CertPool) (*azure, error) {
 	// A redirect would pass a signed URL on to another host, as the Referer.
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	client, err := s.connect(&container.ClientOptions{ClientOptions: azcore.ClientOptions{
-		Transport: &http.Client{Transport: transport, CheckRedirect: stay},
+		Transport: &http.Client{Transport: checkedTransport{transport, isNoPage}, CheckRedirect: stay},
 		Retry:     policy.RetryOptions{MaxRetries: attempts - 1, RetryDelay: azureRetryDelay},
 		Telemetry: policy.TelemetryOptions{Disabled: true},
 	}})
@@ -59,6 +59,10 @@ func (a *azure) wrap(op, key string, err error) error {
 		err = ErrConflict
 	case errors.As(err, &response):
 		err = fmt.Errorf("%s (HTTP %d)", cmp.Or(response.ErrorCode, http.StatusText(response.StatusCode)), response.StatusCode)
+		switch bloberror.Code(response.ErrorCode) {
+		case bloberror.BlobArchived, bloberror.BlobBeingRehydrated, bloberror.AuthorizationPermissionMismatch:
+			err = fmt.Errorf("%w: %w", ErrDenied, err)
+		}
 	case errors.As(err, &request):
 		err = request.Err
 	}

@@ -13,6 +13,7 @@
 //  3. No key leads outside the prefix that the store was opened with.
 //  4. [ErrNotFound] comes from a store that works. A missing bucket or root directory is another error.
 //  5. Credentials come from the environment or an instance role only if the settings ask for that.
+//  6. The page of a proxy or web server is an error, never an object, a listing or an acknowledgement.
 package bucket
 
 import (
@@ -32,6 +33,9 @@ var (
 	ErrNotFound = errors.New("no such object")
 	// ErrConflict means that the condition of a write did not hold.
 	ErrConflict = errors.New("another writer changed the object")
+	// ErrDenied means that the store will not read or delete an object until an operator acts, as when a
+	// lifecycle rule has archived it. The object may be intact.
+	ErrDenied = errors.New("the store denies access")
 	// ErrNoConditions means that a server ignores or rejects the conditions of writes.
 	ErrNoConditions = errors.New("the store lacks conditional writes (If-Match, If-None-Match)")
 )

@@ -65,6 +65,9 @@ func (d *directory) Get(ctx context.Context, key string, offset, length int64) (
 		return nil, "", err
 	}
 	f, err := os.Open(path)
+	if errors.Is(err, os.ErrPermission) {
+		return nil, "", fmt.Errorf("%w: %w", ErrDenied, err)
+	}
 	if err != nil {
 		return nil, "", d.readError(path, err)
 	}

@@ -12,13 +12,18 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
 // minClassedSize is the smallest object that gets the configured storage class. The classes for
 // infrequent access bill smaller ones at this size, and for a month, although many live for seconds.
 const minClassedSize = 128 << 10
+
+// throttlePause suits Cloudflare R2, which takes one write a second for each key.
+const throttlePause = 1100 * time.Millisecond
 
 // s3 is a whole bucket. It uploads each object in one request, because the parts
 // of an abandoned multipart upload cost money and appear in no listing.
@@ -34,27 +39,55 @@ func openS3(s s3Settings, roots *x509.CertPool) (*s3, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newS3(s, transport)
+}
+
+func newS3(s s3Settings, transport http.RoundTripper) (*s3, error) {
 	lookup := map[string]minio.BucketLookupType{"true": minio.BucketLookupPath, "false": minio.BucketLookupDNS}
 	core, err := minio.NewCore(s.endpoint.Host, &minio.Options{
 		Creds:        s.credentials,
 		Secure:       s.endpoint.Scheme == "https",
-		Transport:    transport,
-		Region:       cmp.Or(s.region, "us-east-1"),
+		Transport:    checkedTransport{transport, isFromS3},
+		Region:       cmp.Or(s.region, s3utils.GetRegionFromURL(*s.endpoint), "us-east-1"),
 		BucketLookup: lookup[s.pathStyle],
 		MaxRetries:   attempts,
 	})
-	return &s3{s3Settings: s, core: core}, err
+	if err != nil {
+		return nil, err
+	}
+	// The library would turn any Amazon host into its dual-stack form, which the private DNS of a VPC endpoint lacks.
+	core.SetS3EnableDualstack(s.dualStack)
+	return &s3{s3Settings: s, core: core}, nil
+}
+
+// paced repeats a write that the server has throttled. The library's own retries all fall within a second.
+func paced(ctx context.Context, write func() error) error {
+	for attempt := 1; ; attempt++ {
+		err := write()
+		response := minio.ToErrorResponse(err)
+		throttled := response.StatusCode == http.StatusTooManyRequests || response.Code == "SlowDown"
+		if !throttled || attempt == attempts {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(throttlePause):
+		}
+	}
 }
 
 func (s *s3) wrap(op, key string, err error) error {
 	if err == nil {
 		return nil
 	}
-	switch minio.ToErrorResponse(err).Code {
+	switch code := minio.ToErrorResponse(err).Code; code {
 	case minio.NoSuchKey:
 		err = ErrNotFound
 	case minio.PreconditionFailed, "ConditionalRequestConflict":
 		err = ErrConflict
+	case minio.AccessDenied, "InvalidObjectState", "KMS.DisabledException":
+		err = fmt.Errorf("%w (%s): %w", ErrDenied, code, err)
 	}
 	return fmt.Errorf("%s s3://%s/%s: %w", op, s.bucket, key, err)
 }
@@ -68,9 +101,13 @@ func (s *s3) Put(ctx context.Context, key string, body io.ReaderAt, size int64, 
 		return "", s.wrap("put", key, err)
 	}
 	digest := base64.StdEncoding.EncodeToString(sum)
-	put := func(unquoted bool) (minio.UploadInfo, error) {
+	put := func(unquoted bool) (info minio.UploadInfo, err error) {
 		options := s.putOptions(size, c, unquoted)
-		return s.core.PutObject(ctx, s.bucket, key, io.NewSectionReader(body, 0, size), size, digest, "", options)
+		err = paced(ctx, func() (err error) {
+			info, err = s.core.PutObject(ctx, s.bucket, key, io.NewSectionReader(body, 0, size), size, digest, "", options)
+			return err
+		})
+		return info, err
 	}
 	unquoted := s.unquoted.Load()
 	info, err := put(unquoted)
@@ -159,7 +196,7 @@ func (s *s3) Delete(ctx context.Context, key string) error {
 	if err := checkKey(key); err != nil {
 		return err
 	}
-	err := s.core.RemoveObject(ctx, s.bucket, key, minio.RemoveObjectOptions{})
+	err := paced(ctx, func() error { return s.core.RemoveObject(ctx, s.bucket, key, minio.RemoveObjectOptions{}) })
 	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
 		return nil
 	}

@@ -28,6 +28,7 @@ type s3Settings struct {
 	bucket       string
 	region       string
 	endpoint     *url.URL
+	dualStack    bool   // only for Amazon's hosts
 	pathStyle    string // "true", "false", or empty to choose by the endpoint
 	storageClass string
 	encryption   encrypt.ServerSide // nil leaves it to the bucket
@@ -60,6 +61,7 @@ func parseS3(prefix string, get func(string) string) (*s3Settings, error) {
 	if err != nil || !isServiceURL(s.endpoint) || strings.Trim(s.endpoint.Path, "/") != "" {
 		return nil, fmt.Errorf("%s must be http://HOST[:PORT] or https://HOST[:PORT]", prefix+keyEndpoint)
 	}
+	s.dualStack = endpoint == "" || strings.Contains(s.endpoint.Host, ".dualstack.")
 	if key := get(prefix + keyKMSKey); key != "" {
 		s.encryption, err = encrypt.NewSSEKMS(key, nil)
 		if err != nil {
