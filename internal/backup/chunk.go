@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -104,11 +105,24 @@ func (k stored) read(ctx context.Context, store bucket.Store) (data []byte, err 
 		data, err = readRange(ctx, store, k.pack.key, k.at, k.size)
 	} else {
 		data, _, err = bucket.Read(ctx, store, k.key())
+		err = asReadError(err)
 	}
 	if err == nil && checksum(data) != k.crc {
 		return data, fmt.Errorf("%s: %w", k.object(), errCorrupt) // the rereader counts these bytes
 	}
 	return data, err
+}
+
+// readError is a failure to read records that the store has. It says nothing about their integrity.
+type readError struct{ error }
+
+func (e readError) Unwrap() error { return e.error }
+
+func asReadError(err error) error {
+	if err == nil || errors.Is(err, bucket.ErrNotFound) {
+		return err
+	}
+	return readError{err}
 }
 
 // loaded is a chunk with its bytes.

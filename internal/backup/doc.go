@@ -39,6 +39,7 @@
 //     leader's pack, a merged pack, a chunk, a chunk with more offsets. So sweeps that overlap lose nothing,
 //     and a reader that misses an object finds its batches by listing again (locate.go). They are
 //     stored a grace period earlier, in case listings lag (replaced.go).
+//  10. An object that cannot be read is not corrupt. It is reported, and neither replaced nor deleted for it.
 //
 // # Goroutines and locks
 //

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/bucket"
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/protocol/record"
@@ -31,7 +32,14 @@ const maxFillerOffsets = 1 << 30
 
 var errMissing = errors.New("is missing")
 
-func isBadObject(err error) bool { return errors.Is(err, errCorrupt) || errors.Is(err, errMissing) }
+func isBadObject(err error) bool {
+	return errors.Is(err, errCorrupt) || errors.Is(err, errMissing) || isDenied(err)
+}
+
+// isDenied reports whether the store denies the reading of records, as opposed to a listing or its mark.
+func isDenied(err error) bool {
+	return errors.As(err, &readError{}) && errors.Is(err, bucket.ErrDenied)
+}
 
 func gapsPath(link string, tp wire.TopicPartition) string {
 	return znode.RestoreGaps + "/" + link + "/" + tp.String()
@@ -86,7 +94,7 @@ func (s *source) maySkip(ctx context.Context) bool {
 }
 
 // skip returns the batches that replace a bad object at an offset.
-func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, offset int64) ([]byte, error) {
+func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, offset int64, cause error) ([]byte, error) {
 	p := s.destination.Replicas.Partition(tp)
 	if p == nil || p.Log() == nil {
 		return nil, wire.NotLeaderOrFollower
@@ -98,6 +106,7 @@ func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, of
 			return batches, err
 		}
 		offset = end
+		cause = err
 	} else if offset < end {
 		return gapBatches(znode.Gap{First: offset, End: end}, offset), nil
 	}
@@ -117,6 +126,13 @@ func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, of
 	gap, err := l.planGap(ctx, offset, open)
 	if err != nil {
 		return nil, err
+	}
+	// Only the first has the whole error, which keeps the znode small when a whole partition is archived.
+	if isDenied(cause) {
+		gap.Denied = cause.Error()
+		if slices.ContainsFunc(l.gaps, func(g znode.Gap) bool { return g.Denied != "" }) {
+			gap.Denied = bucket.ErrDenied.Error()
+		}
 	}
 	gaps := append(slices.Clone(l.gaps), gap)
 	if err := putZnode(ctx, s.destination.ZooKeeper, gapsPath(s.link, tp), znode.EncodeGaps(gaps)); err != nil {
@@ -173,7 +189,11 @@ func (r *restorer) describeGaps(ctx context.Context, link string) (problems []st
 			return nil, fmt.Errorf("%s: %w", at, err)
 		}
 		for _, g := range gaps {
-			text := fmt.Sprintf("%s lacks offsets %d to %d, whose object is missing or corrupt", path.Base(at), g.First, g.End-1)
+			cause := "is missing or corrupt"
+			if g.Denied != "" {
+				cause = "cannot be read (" + g.Denied + ")"
+			}
+			text := fmt.Sprintf("%s lacks offsets %d to %d, whose object %s", path.Base(at), g.First, g.End-1, cause)
 			var open []string
 			for _, t := range g.Aborted[:min(len(g.Aborted), mostTransactions)] {
 				open = append(open, fmt.Sprintf("producer %d from offset %d", t.ProducerID, t.FirstOffset))

@@ -26,6 +26,7 @@ type locator struct {
 	indexed map[string]bool // the keys of the packs in packed; nil before the first listing
 	packed  map[partitionID][]stored
 	corrupt []string // the keys of the packs with a corrupt index
+	denied  error    // of a pack whose index the store does not serve
 }
 
 func newLocator(store bucket.Store) *locator {
@@ -35,7 +36,8 @@ func newLocator(store bucket.Store) *locator {
 // locate returns the extents of a copy. stale means that an earlier result led to a bad object.
 //
 // A listing can miss a chunk that is being moved, in both its places. So offsets from wanted on count as
-// missing only if two listings in a row agree on them.
+// missing only if two listings in a row agree on them. If they may be in a pack that cannot be read, the
+// extents come with an error for which isDenied holds.
 func (l *locator) locate(ctx context.Context, id partitionID, c *logCopy, wanted int64, stale bool) ([]extent, error) {
 	var confirmed []span
 	for ; ; stale = true {
@@ -49,13 +51,22 @@ func (l *locator) locate(ctx context.Context, id partitionID, c *logCopy, wanted
 		}
 		extents := c.extents(chunks)
 		missing := holes(extents, wanted, c.End)
-		if len(missing) == 0 || slices.Equal(missing, confirmed) {
+		if len(missing) == 0 {
 			return extents, nil
+		}
+		if slices.Equal(missing, confirmed) {
+			return extents, l.denial()
 		}
 		if stale {
 			confirmed = missing
 		}
 	}
+}
+
+func (l *locator) denial() error {
+	l.lock.Lock()
+	defer l.lock.Unlock()
+	return l.denied
 }
 
 func (l *locator) inPacks(ctx context.Context, id partitionID, stale bool) ([]stored, error) {
@@ -88,6 +99,7 @@ func (l *locator) refresh(ctx context.Context) error {
 	}
 	l.indexed = kept
 	l.corrupt = nil
+	l.denied = nil
 	packs = slices.DeleteFunc(packs, func(p *pack) bool { return l.indexed[p.key] })
 	for some := range slices.Chunk(packs, indexRequests) {
 		if err := l.addIndexes(ctx, some); err != nil {
@@ -112,6 +124,8 @@ func (l *locator) addIndexes(ctx context.Context, packs []*pack) error {
 		case errors.Is(err, errCorrupt):
 			l.corrupt = append(l.corrupt, p.key)
 		case errors.Is(err, bucket.ErrNotFound): // its chunks have moved since the listing
+		case errors.Is(err, bucket.ErrDenied):
+			l.denied = err
 		case err != nil:
 			failure = err
 		default:

@@ -123,12 +123,12 @@ func (p *pack) readIndex(ctx context.Context, store bucket.Store) (chunks []stor
 func readRange(ctx context.Context, store bucket.Store, key string, offset, length int64) ([]byte, error) {
 	body, _, err := store.Get(ctx, key, offset, length)
 	if err != nil {
-		return nil, err
+		return nil, asReadError(err)
 	}
 	defer body.Close()
 	data, err := io.ReadAll(body)
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", key, err)
+		return nil, asReadError(fmt.Errorf("read %s: %w", key, err))
 	}
 	return data, nil
 }

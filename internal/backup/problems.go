@@ -17,6 +17,25 @@ var (
 		Remedy: "Put the object back from a version or replica of the bucket. Otherwise a restore of those deleted " +
 			"records needs `--skip-bad-objects`. The problem ends when the object expires.",
 	})
+	objectUnreadable = problem.Define(problem.Definition{
+		Code: "backup-unreadable", Severity: problem.Degraded,
+		Meaning: "The store lists records of the [backup](../operate/backup.md#check-a-backup) that it does not serve, " +
+			"so a restore would stop at them. They may be intact, and are not deleted for it.",
+		Remedy: "Bring archived objects back and remove the lifecycle rule, or correct the access policy. " +
+			"`barnabas backup now` checks again.",
+	})
+	sweepFails = problem.Define(problem.Definition{
+		Code: "backup-sweep-failing", Severity: problem.Degraded,
+		Meaning: "The objects of the [backup](../operate/backup.md#check-a-backup) cannot be checked, merged or expired. " +
+			"The store grows, and keeps deleted records beyond `backup.retention.ms`.",
+		Remedy: "Let the brokers list, read and delete objects. `barnabas backup now` checks again.",
+	})
+	groupStale = problem.Define(problem.Definition{
+		Code: "backup-group-stale", Severity: problem.Warning,
+		Meaning: "The [backup](../operate/backup.md#consistent-cuts) has not read a share group or a ZooKeeper consumer group " +
+			"for `backup.max.lag.ms`. After a restore, the group has older offsets or none.",
+		Remedy: "`barnabas backup status` names the cause.",
+	})
 	retentionPaused = problem.Define(problem.Definition{
 		Code: "restore-retention-paused", Severity: problem.Warning,
 		Meaning: "A [restore](../operate/backup.md#restore-a-cluster) has paused the retention and tiering of its topics, " +
@@ -31,10 +50,7 @@ func (s *Service) Problems(ctx context.Context) (problems []problem.Problem, _ e
 		return nil, nil
 	}
 	status, _ := s.Status()
-	for _, bad := range status.Corrupt {
-		problems = append(problems, objectCorrupt.New(problem.Topic(bad.Topic), "in the backup of "+bad.String(),
-			problem.Remedy{Text: "Put the object back from a version or replica of the bucket."}))
-	}
+	problems = status.findings()
 	restored := func(t *metadata.Topic) bool { return s.o.restored(t.Name) }
 	if !slices.ContainsFunc(s.o.Metadata.Topics(), restored) { // which spares most clusters a read of ZooKeeper
 		return problems, nil
@@ -48,4 +64,30 @@ func (s *Service) Problems(ctx context.Context) (problems []problem.Problem, _ e
 		}))
 	}
 	return problems, nil
+}
+
+// findings returns the problems that do not show in the backup's age.
+func (s *Status) findings() (problems []problem.Problem) {
+	for _, bad := range s.Corrupt {
+		problems = append(problems, objectCorrupt.New(problem.Topic(bad.Topic), "in the backup of "+bad.String(),
+			problem.Remedy{Text: "Put the object back from a version or replica of the bucket."}))
+	}
+	checkAgain := problem.Remedy{
+		Text:    "Correct the store's access policy or lifecycle rules, and bring archived objects back. Then check again.",
+		Command: []string{"backup", "now"},
+	}
+	if s.Unreadable != "" {
+		cause := "records of the backup cannot be read: " + s.Unreadable
+		problems = append(problems, objectUnreadable.New(problem.Cluster(), cause, checkAgain))
+	}
+	if s.SweepFailure != "" {
+		cause := "the backup cannot check and expire its objects: " + s.SweepFailure
+		problems = append(problems, sweepFails.New(problem.Cluster(), cause, checkAgain))
+	}
+	for _, name := range s.staleGroups {
+		problems = append(problems, groupStale.New(problem.Resource{Kind: problem.KindGroup, Name: name},
+			"the backup cannot read the offsets of group "+name,
+			problem.Remedy{Text: "Remove the cause that this command names.", Command: []string{"backup", "status"}}))
+	}
+	return problems
 }

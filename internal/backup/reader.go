@@ -27,6 +27,7 @@ type layout struct {
 	start, end int64
 	gaps       []znode.Gap
 	extents    []extent
+	denied     error // why offsets without an extent may exist nevertheless
 	err        error // of a read at failedAt, which is not repeated at once
 	failedAt   time.Time
 }
@@ -82,8 +83,13 @@ func (r *reader) read(ctx context.Context, c *contents, at mirror.Position) mirr
 		}
 		l.err = found.Err
 	}
+	if isDenied(found.Err) { // a revoked login denies every object, and must not turn them all into gaps
+		if err := bucket.Verify(ctx, c.archive.store, c.ClusterID); err != nil {
+			found.Err = err
+		}
+	}
 	if isBadObject(found.Err) && r.maySkip(ctx) {
-		found.Batches, found.Err = r.skip(ctx, l, at.TopicPartition, at.Offset)
+		found.Batches, found.Err = r.skip(ctx, l, at.TopicPartition, at.Offset, found.Err)
 	}
 	if isBadObject(found.Err) && r.link != "" {
 		found.Err = fmt.Errorf("%w; put it back, or repeat the restore command with --skip-bad-objects or --give-up", found.Err)
@@ -102,14 +108,18 @@ func (r *reader) list(ctx context.Context, c *contents, tp wire.TopicPartition, 
 		wanted = min(wanted, saved.first())
 	}
 	l.extents, err = c.archive.chunks.locate(ctx, partitionID{c.ids[tp.Topic], int(tp.Partition)}, saved, wanted, stale)
-	if err != nil {
+	if isDenied(err) && r.maySkip(ctx) {
+		l.denied = err
+	} else if err != nil {
 		return nil, err
 	}
 	// An unmounted directory must not pass for expired or missing records.
 	if err := bucket.Verify(ctx, c.archive.store, c.ClusterID); err != nil {
 		return nil, err
 	}
-	if r.plan.Removed {
+	if l.denied != nil { // removed records that cannot be read have not expired, so they become a gap too
+		l.start = wanted
+	} else if r.plan.Removed {
 		l.start = coveredFrom(l.extents, saved.Start)
 	}
 	l.gaps, err = r.loadGaps(ctx, tp)
@@ -125,6 +135,9 @@ func (l *layout) read(ctx context.Context, offset int64) ([]byte, error) {
 	}
 	i := sort.Search(len(l.extents), func(i int) bool { return l.extents[i].end > offset })
 	if i == len(l.extents) || l.extents[i].first > offset {
+		if l.denied != nil {
+			return nil, l.denied
+		}
 		return nil, fmt.Errorf("the object with offset %d %w from %s/%s", offset, errMissing, l.archive.name, l.prefix)
 	}
 	return l.extents[i].read(ctx, l.archive.store, offset)

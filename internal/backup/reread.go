@@ -43,6 +43,8 @@ type rereader struct {
 	stopped     bool // this sweep's credit is spent
 	// lost has the corrupt chunks whose records have left the logs, by key.
 	lost, lostInPass map[string]BadObject
+	// failed has the first chunks that could not be read. A pass may take weeks to come back to them.
+	failed []extent
 }
 
 // newRereader begins with an hour's budget. What an earlier controller had left is unknown.
@@ -94,11 +96,38 @@ func (r *rereader) check(ctx context.Context, store bucket.Store, t *topic, exte
 			r.lost[bad.Key] = bad
 			r.lostInPass[bad.Key] = bad
 		case err != nil && !errors.Is(err, bucket.ErrNotFound): // the next listing shows a missing one
+			r.noteFailed(e)
 			r.next.Offset++ // or an object that cannot be read would keep the rest from being checked
 			return corrupt, err
 		}
 	}
 	return corrupt, nil
+}
+
+func (r *rereader) noteFailed(e extent) {
+	if len(r.failed) < maxProblems && !slices.Contains(r.failed, e) {
+		r.failed = append(r.failed, e)
+	}
+}
+
+// retryFailed returns an error while a chunk that could not be read still cannot.
+func (r *rereader) retryFailed(ctx context.Context, store bucket.Store) error {
+	for len(r.failed) > 0 {
+		if _, err := r.failed[0].chunk.read(ctx, store); errors.As(err, &readError{}) {
+			return err
+		}
+		r.failed = r.failed[1:]
+	}
+	return nil
+}
+
+// handover returns where another controller should go on, so that it finds what cannot be read.
+func (r *rereader) handover() place {
+	if len(r.failed) == 0 {
+		return r.next
+	}
+	e := r.failed[0]
+	return place{e.chunk.topicID, e.chunk.partition, e.first}
 }
 
 func (r *rereader) lostObjects() []BadObject {

@@ -153,6 +153,7 @@ type term struct {
 	backoff time.Duration // after the latest round, if it completed no cut because of a failure
 	// groupsFailing has, by name, since when a group has been all that cuts could not read.
 	groupsFailing map[string]time.Time
+	sweepsFailing time.Time // since when; zero after a sweep that succeeded
 }
 
 func (s *Service) lead(ctx context.Context) {
@@ -177,12 +178,15 @@ func (s *Service) lead(ctx context.Context) {
 		case t.swept = <-sweeps:
 			sweeping = false
 			schedule.noteEnd(time.Now(), t.swept.err)
-			s.publishCorrupt(t.swept.corrupt)
+			t.publishSweep(time.Now())
 			if len(t.swept.incomplete) > 0 && t.swept.err == nil { // after an error, the next round may start a sweep
 				due = time.Now()
 			}
 			continue
 		case <-s.wake:
+			if t.swept.err != nil { // the operator may have removed the cause
+				schedule.due = time.Now()
+			}
 		case <-time.After(time.Until(due)):
 		}
 		due = t.takeSnapshot(ctx)
@@ -225,6 +229,7 @@ func (t *term) takeSnapshot(ctx context.Context) time.Time {
 		return time.Now().Add(min(t.interval(), retryBackoff))
 	}
 	t.last, t.nextSeq = r.next, r.next.Seq+1
+	t.publishStaleGroups(r.began)
 	t.publishRound(r.began, r.next, r.problems)
 	return r.nextDue()
 }

@@ -1,12 +1,15 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"barnabas/internal/bucket"
 	"barnabas/internal/cut"
 	"barnabas/internal/protocol/wire"
 )
@@ -39,6 +42,10 @@ type Status struct {
 	Purged int64 `json:"purged_records,omitempty"`
 	// Corrupt has objects that cannot be copied again, because their records have left the logs.
 	Corrupt []BadObject `json:"corrupt_objects,omitempty"`
+	// Unreadable is why records in the store cannot be read, so that a restore would stop at them.
+	Unreadable string `json:"unreadable,omitempty"`
+	// SweepFailure is any other lasting reason why objects are not checked, merged and expired.
+	SweepFailure string `json:"sweep_failure,omitempty"`
 	// Paused counts the restored topics whose retention is paused. It does not need Enabled.
 	Paused int `json:"retention_paused_topics,omitempty"`
 
@@ -47,6 +54,8 @@ type Status struct {
 	failed    bool      // that round wrote no snapshot
 
 	purges map[partitionID]int64 // the parts of Purged; replaced, never changed
+
+	staleGroups []string // those that no cut has read for backup.max.lag.ms
 }
 
 // Late reports whether the backup is older than backup.max.lag.ms.
@@ -55,6 +64,12 @@ func (s *Status) Late() bool { return s.AgeMs > s.MaxLagMs }
 // Unproven reports whether the backup has problems, and nothing is known to be restorable.
 func (s *Status) Unproven() bool {
 	return s.CompleteAt.IsZero() && s.Topics == 0 && len(s.Problems) > 0
+}
+
+// Degraded reports whether the backup needs an operator.
+func (s *Status) Degraded() bool {
+	storeFails := s.Unreadable != "" || s.SweepFailure != ""
+	return storeFails || s.Late() || s.Unproven()
 }
 
 func (s *Status) describe(last *snapshot) {
@@ -143,8 +158,37 @@ func (s *Service) forgetStatus() {
 	s.mu.status, s.mu.loaded = Status{}, false
 }
 
-func (s *Service) publishCorrupt(objects []BadObject) {
-	s.publish(func(status *Status) { status.Corrupt = objects[:min(len(objects), maxProblems)] })
+// publishSweep reports the latest sweep. A failure that may be a short outage counts only once it has lasted.
+func (t *term) publishSweep(now time.Time) {
+	result := t.swept
+	t.sweepsFailing = cmp.Or(t.sweepsFailing, now)
+	if result.err == nil {
+		t.sweepsFailing = time.Time{}
+	}
+	lasts := func(err error) bool {
+		return err != nil && (errors.Is(err, bucket.ErrDenied) || now.Sub(t.sweepsFailing) >= t.maxLag)
+	}
+	t.publish(func(status *Status) {
+		status.Corrupt = result.corrupt[:min(len(result.corrupt), maxProblems)]
+		status.Unreadable = ""
+		status.SweepFailure = ""
+		if lasts(result.unreadable) {
+			status.Unreadable = result.unreadable.Error()
+		} else if lasts(result.err) {
+			status.SweepFailure = result.err.Error()
+		}
+	})
+}
+
+func (t *term) publishStaleGroups(now time.Time) {
+	var names []string
+	for name, since := range t.groupsFailing {
+		if now.Sub(since) >= t.maxLag {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	t.publish(func(status *Status) { status.staleGroups = names[:min(len(names), maxProblems)] })
 }
 
 // publishRound reports a round. written is nil if it failed.

@@ -25,6 +25,7 @@ type sweepResult struct {
 	reread     *place      // how far the rereader has come; nil before a term's first sweep
 	corrupt    []BadObject // see Status.Corrupt
 	err        error
+	unreadable error // the first readError
 }
 
 // maxMergeTime keeps a backlog of small chunks from delaying expiry. The next sweep merges the rest.
@@ -86,13 +87,19 @@ func (a *archive) sweep(ctx context.Context, last *snapshot, retention time.Dura
 	if len(s.replaced) > 0 {
 		s.note(a.setReplaced(ctx, slices.Sorted(maps.Keys(s.replaced)), s.lastResult))
 	}
-	s.reread = new(again.next)
+	s.note(again.retryFailed(ctx, s.store))
+	s.reread = new(again.handover())
 	s.corrupt = again.lostObjects()
 	return s.sweepResult
 }
 
 // note keeps the first error.
-func (s *sweep) note(err error) { s.err = cmp.Or(s.err, err) }
+func (s *sweep) note(err error) {
+	s.err = cmp.Or(s.err, err)
+	if errors.As(err, &readError{}) {
+		s.unreadable = cmp.Or(s.unreadable, err)
+	}
+}
 
 // expireSnapshots deletes the snapshots before oldest, except for its point. oldest is old
 // enough by the store's clock and by the controllers', so one wrong clock deletes nothing.

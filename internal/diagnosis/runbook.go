@@ -27,7 +27,10 @@ var runbooks = []struct {
 	{"operate/tls.md#change-a-ca", []problem.Code{"certificate-not-loaded"}},
 	{"operate/cleanup.md", []problem.Code{"clock-ahead", "compaction-failed", "compaction-overdue", "future-timestamp"}},
 	{"operate/stored-configuration.md#suspended-cleanup", []problem.Code{"cleanup-suspended"}},
-	{"operate/backup.md", []problem.Code{"backup-failing", "backup-late", "backup-object-corrupt", "restore-retention-paused"}},
+	{"operate/backup.md", []problem.Code{
+		"backup-failing", "backup-late", "backup-object-corrupt", "backup-unreadable", "backup-sweep-failing",
+		"backup-group-stale", "restore-retention-paused",
+	}},
 	{"operate/mirroring.md", []problem.Code{
 		"mirror-link", "mirror-topic", "mirror-topic-skipped", "mirror-group",
 		"mirror-offsets-behind", "mirror-recovery-point", "mirror-history-grows", "mirror-secrets-unencrypted",

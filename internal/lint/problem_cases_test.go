@@ -15,6 +15,10 @@ var causedElsewhere = map[string]struct{ file, test string }{
 	"clock-ahead": {"internal/broker/retention_test.go", "TestABrokerWhoseClockIsAheadDeletesNothingByTime"},
 	// The table needs status, which fails for such a principal.
 	"check-denied": {"test/operations/problems/derived_test.go", "TestADeniedCheckShowsInTheUIAndClears"},
+	// These need a store that fails for single objects, or minutes of failures.
+	"backup-unreadable":    {"internal/backup/problems_test.go", "TestAnUnreadableObjectIsAProblemUntilItIsRead"},
+	"backup-sweep-failing": {"internal/backup/problems_test.go", "TestDeniedDeletionsAreAProblem"},
+	"backup-group-stale":   {"internal/backup/problems_test.go", "TestAGroupThatStaysUnreadableIsAProblem"},
 }
 
 // codesWithACase reads the source text, so that it also finds the cases that only make soak builds.

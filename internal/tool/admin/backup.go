@@ -36,7 +36,8 @@ func BackupCommand() *cli.Command {
 	return &cli.Command{
 		Name: "backup", Short: "Show the backup's age and contents, or bring it up to date",
 		Purpose: "This tool reports on the backup that brokers with backup.* properties take continuously.",
-		Long: "status exits with 2 if the backup is older than backup.max.lag.ms. list --from and verify need no cluster. " +
+		Long: "status exits with 2 if the backup is older than backup.max.lag.ms, or its objects cannot be read or expired. " +
+			"list --from and verify need no cluster. " +
 			"verify exits with 1 if an object is missing or corrupt.",
 		Example: []string{
 			"barnabas backup status", "barnabas backup now", "barnabas backup list --from backup.properties",
@@ -84,7 +85,7 @@ func runBackup(c *cli.Call) error {
 			c.Printf("%s in %s holds %s, and %d deleted within %v.\n",
 				s.Name, s.Location, cli.Counted(s.Topics, "topic"), s.Deleted, formatAge(roundedMillis(s.RetentionMs)))
 		}
-		if err == nil && (s.Late() || s.Unproven()) && !c.Args.Has("now") {
+		if err == nil && s.Degraded() && !c.Args.Has("now") {
 			return &cli.ExitError{Code: exitDegraded}
 		}
 		return err
@@ -109,7 +110,8 @@ func backUpNow(c *cli.Call, k *kgo.Client) (backup.Status, error) {
 	ctx, shown := c.Context, ""
 	for since, healthy := (time.Time{}), time.Now(); ; {
 		var r backup.NowResponse
-		if err := command.CallController(ctx, k, backup.NowCommand, since, &r); err != nil || r.Done() {
+		err := command.CallController(ctx, k, backup.NowCommand, since, &r)
+		if restorable := r.Done() && r.Status.Unreadable == ""; err != nil || restorable {
 			return r.Status, err
 		}
 		if since = r.Since; len(r.Status.Problems) == 0 {
@@ -143,7 +145,9 @@ func printBackup(c *cli.Call, s *backup.Status) {
 	if s == nil {
 		return
 	}
-	if !s.CompleteAt.IsZero() {
+	if s.Unreadable != "" {
+		c.Printf("Backup: not restorable in full, because records cannot be read: %s\n", s.Unreadable)
+	} else if !s.CompleteAt.IsZero() {
 		c.Printf("Backup: complete up to %s, %v ago (limit %v).\n",
 			snapshotTime(s.CompleteAt), roundedMillis(s.AgeMs), roundedMillis(s.MaxLagMs))
 	} else if s.Enabled {

@@ -43,7 +43,7 @@ func RestoreCommand() *cli.Command {
 			{Name: "ignore-schema-conflicts",
 				Text: "Restore --topic although schema ids of the backup name other schemas here, or its schemas cannot be restored."},
 			{Name: "latest", Text: "Take the newest records of each partition instead of the last consistent cut."},
-			{Name: "skip-bad-objects", Text: "Leave out the records of missing and corrupt objects. The result is not exact."},
+			{Name: "skip-bad-objects", Text: "Leave out the records of missing, corrupt and archived objects. The result is not exact."},
 			{Name: "give-up", Text: "End the restore in progress with the records that have arrived."},
 			{Name: "resume-retention", Text: "Give restored topics their retention and tiering back."},
 		}, snapshotOptions...),
@@ -153,8 +153,8 @@ func followRestore(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) (*backup
 			most, advanced = max(most, done), time.Now()
 		} else if time.Since(advanced) > backupPatience {
 			return nil, cli.Errorf("the restore is stuck:%s\nThe brokers keep trying. "+
-				"Repeat the command to wait again. Add --skip-bad-objects to go on without the records of missing or "+
-				"corrupt objects, or --give-up to keep what has arrived.", problems)
+				"Repeat the command to wait again. Add --skip-bad-objects to go on without the records of missing, "+
+				"corrupt or archived objects, or --give-up to keep what has arrived.", problems)
 		}
 		if time.Since(shown) >= restoreProgressInterval {
 			shown = time.Now()

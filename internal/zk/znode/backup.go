@@ -58,6 +58,8 @@ type Restore struct {
 	SkipBad bool     `json:"skip_bad,omitempty"` // missing and corrupt objects become gaps
 	Gaps    []string `json:"gaps,omitempty"`     // once it has finished, those and what else is missing
 
+	ActiveGroups []string `json:"active_groups,omitempty"` // those that had members when it finished
+
 	Selection  string   `json:"selection"` // the options that chose the above
 	Brokers    int      `json:"brokers"`   // those alive at the start
 	Warnings   []string `json:"warnings,omitempty"`
@@ -83,6 +85,7 @@ type Gap struct {
 	First   int64             `json:"first"`
 	End     int64             `json:"end"`
 	Aborted []OpenTransaction `json:"aborted,omitempty"`
+	Denied  string            `json:"denied,omitempty"` // the store's error, if the object may be intact
 }
 
 // OpenTransaction has all that the abort marker of a transaction needs.
