@@ -18,7 +18,7 @@ func (s *Service) dropUnheld(p *participant) {
 }
 
 // compacted returns an offset from which no record has replaced an earlier one. Without a hold, all
-// that is known of a pass in progress is that it leaves out the active segment.
+// that is known of a pass in progress is that it leaves out the active segment and open transactions.
 func (led ledPartition) compacted() (offset int64) {
 	if led.hold != nil {
 		return led.hold.Compacted()
@@ -26,5 +26,5 @@ func (led ledPartition) compacted() (offset int64) {
 	for base := range led.partition.Log().SegmentSizes {
 		offset = base
 	}
-	return offset
+	return min(offset, led.partition.LastStableOffset())
 }

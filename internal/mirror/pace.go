@@ -63,7 +63,21 @@ func (r *runner) resting(ctx context.Context) bool {
 	if !time.Now().Before(f.idleUntil) || r.s.state().zxid != f.zxid {
 		return false
 	}
-	return sameProgress(f.reports, r.s.reports(ctx, reportRequest{LinkID: r.link.ID}))
+	return sameProgress(f.reports, r.s.reports(ctx, reportRequest{LinkID: r.link.ID})) && r.sameCut(ctx, f)
+}
+
+// sameCut reports whether a consistent link's source is as the last sync saw it. No leader here would
+// notice a new topic, partition or commit, and the response is small unless there is one.
+func (r *runner) sameCut(ctx context.Context, f *findings) bool {
+	known := f.offsets.cuts.latest
+	if known == nil {
+		return !r.link.Consistent
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	source, _ := r.source() // the sync has opened it
+	next, err := askForCut(ctx, source, known)
+	return err == nil && next.Content == known.Content
 }
 
 // sourceConfigs has the topic configs that were read at or after a time. It is immutable.

@@ -80,7 +80,8 @@ type progress struct {
 	epoch       int32 // of the source's leader that is being read
 	sourceStart int64
 	// sourceCleaned is an offset from which no record had replaced one that the copy lacks. Only a gap
-	// shows that the source has compacted, and not how far, so it is the source's end at the last gap.
+	// shows that the source has compacted, and not how far, so it is the source's end at the last gap,
+	// until limitCleaned lowers it.
 	sourceCleaned int64
 	unseenGaps    bool // an earlier leader may have copied some
 }
@@ -190,6 +191,7 @@ func (c *partitionCopy) receive(offset int64, chunk Chunk) error {
 	c.resumeAt = 0
 	c.mu.Lock()
 	c.mu.sourceStart = chunk.Start
+	c.mu.limitCleaned(chunk)
 	c.mu.Unlock()
 	if chunk.Start > end && c.keepsHistory() {
 		return c.crossGap(chunk, set, now)
@@ -210,6 +212,14 @@ func (c *partitionCopy) receive(offset int64, chunk Chunk) error {
 	}
 	c.observe(chunk.End, now, true)
 	return nil
+}
+
+// limitCleaned takes a later response than the one with the last gap. No cleaner passes the last stable
+// offset, so a transaction that is still open has replaced no record, and need not void the cuts while it lasts.
+func (p *progress) limitCleaned(later Chunk) {
+	if later.End >= p.sourceCleaned { // otherwise a new leader may not know that the transaction has ended
+		p.sourceCleaned = min(p.sourceCleaned, later.End-later.Unstable)
+	}
 }
 
 // noteGap reports offsets that the source deleted before they were copied.

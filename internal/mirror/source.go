@@ -68,6 +68,8 @@ type Chunk struct {
 	// if the offset is outside of [Start, End). The receiver modifies it and does not keep it.
 	Batches    []byte
 	Start, End int64
+	// Unstable is how far the last stable offset is below End, or 0 if that is unknown.
+	Unstable int64
 	// Uncommitted is set if the offset is beyond End, and the source's log reaches it nevertheless.
 	Uncommitted bool
 	Err         error

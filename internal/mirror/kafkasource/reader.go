@@ -53,6 +53,7 @@ type cached struct {
 	index           int // in the current call of Read
 	asked, received int // the last such rounds
 	start, end      int64
+	unstable        int64
 	known           bool // start and end are
 }
 
@@ -187,17 +188,21 @@ func (s *session) receive(response *kmsg.FetchResponse,
 				continue
 			}
 			c.received, c.start, c.end, c.known = s.round, p.LogStartOffset, p.HighWatermark, p.ErrorCode == 0
+			c.unstable = 0
+			if p.LastStableOffset >= 0 {
+				c.unstable = max(c.end-p.LastStableOffset, 0)
+			}
 			if wire.Code(p.ErrorCode) == wire.OffsetOutOfRange {
 				outside = append(outside, c.Position)
 				continue
 			}
-			deliver(c.index, mirror.Chunk{Batches: p.RecordBatches, Start: c.start, End: c.end,
+			deliver(c.index, mirror.Chunk{Batches: p.RecordBatches, Start: c.start, End: c.end, Unstable: c.unstable,
 				Uncommitted: c.known && c.Offset > c.end, Err: sourceError(p.ErrorCode)})
 		}
 	}
 	for _, c := range s.partitions {
 		if c.received != s.round && c.known && response.ThrottleMillis == 0 { // it is unchanged
-			deliver(c.index, mirror.Chunk{Start: c.start, End: c.end, Uncommitted: c.Offset > c.end})
+			deliver(c.index, mirror.Chunk{Start: c.start, End: c.end, Unstable: c.unstable, Uncommitted: c.Offset > c.end})
 		}
 	}
 	return outside, nil
