@@ -38,6 +38,7 @@ func (b *Broker) attachMirrors(cuts *cut.Service) (run func()) {
 			mirror.KafkaKind: kafkasource.Opener(b.dial, b.config.Load()),
 		},
 	})
+	b.ReportProblems("the cuts for standbys", b.mirrors.Problems)
 	return func() {
 		defer pool.Close()
 		b.mirrors.Run()

@@ -32,7 +32,7 @@ var runbooks = []struct {
 		"backup-group-stale", "restore-retention-paused",
 	}},
 	{"operate/mirroring.md", []problem.Code{
-		"mirror-link", "mirror-topic", "mirror-topic-skipped", "mirror-group",
+		"mirror-link", "mirror-topic", "mirror-topic-skipped", "mirror-group", "mirror-cuts-failing",
 		"mirror-offsets-behind", "mirror-recovery-point", "mirror-history-grows", "mirror-secrets-unencrypted",
 	}},
 	{"operate/tiered-storage.md#when-something-fails", []problem.Code{"tiered-storage-failing"}},

@@ -19,6 +19,7 @@ var causedElsewhere = map[string]struct{ file, test string }{
 	"backup-unreadable":    {"internal/backup/problems_test.go", "TestAnUnreadableObjectIsAProblemUntilItIsRead"},
 	"backup-sweep-failing": {"internal/backup/problems_test.go", "TestDeniedDeletionsAreAProblem"},
 	"backup-group-stale":   {"internal/backup/problems_test.go", "TestAGroupThatStaysUnreadableIsAProblem"},
+	"mirror-cuts-failing":  {"internal/mirror/background_test.go", "TestOnlyLastingFailuresOfTheControllerAreProblems"},
 }
 
 // codesWithACase reads the source text, so that it also finds the cases that only make soak builds.

@@ -10,16 +10,12 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/command"
-	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
 )
 
 // A consistent link queues its source's cuts where another link queues the offsets that it has read.
 // The newest cut that has been copied becomes the recovery point. Only once that is stored are the
 // cut's group offsets and deletions applied.
-
-// pointLate is the least age at which a recovery point is a problem.
-const pointLate = time.Minute
 
 var errNoCuts = errors.New("the source takes no cuts; set " + cutIntervalKey + " there, for example to 2000")
 
@@ -103,7 +99,8 @@ func (r *runner) readCut(ctx context.Context, f *findings) {
 		state.obstacle = nil
 	}
 	if next.Failing {
-		state.obstacle = errors.New("the source fails to take cuts; its controller's log says why")
+		cause := cmp.Or(next.Cause, "its controller's log says why")
+		state.obstacle = topicObstacle{errors.New("the source fails to take cuts: " + cause), next.CauseTopic}
 	}
 	if next.ID != "" {
 		state.latest = next
@@ -164,7 +161,7 @@ func (r *runner) completeCut(ctx context.Context, q offsetQueue, f *findings) of
 		point, tp, err := progress.complete(s.cut)
 		if err != nil {
 			f.awaitedPartition = tp
-			state.obstacle = fmt.Errorf("a partition is in the way: %w", err)
+			state.obstacle = f.obstacleIn(tp, err)
 			if errors.Is(err, errNotReached) {
 				waiting = slices.Insert(waiting, 0, s)
 			}
@@ -182,31 +179,4 @@ func (r *runner) completeCut(ctx context.Context, q offsetQueue, f *findings) of
 	}
 	q.waiting = waiting
 	return q
-}
-
-// noteLatePoint reports a recovery point that is much older than the source's interval explains.
-func (r *runner) noteLatePoint(f *findings) {
-	state := f.offsets.cuts
-	text := "there is no recovery point yet"
-	age := time.Since(state.since)
-	if point := r.s.point(r.link.ID); point != nil {
-		age = time.Since(point.Time)
-		text = fmt.Sprintf("the recovery point is %v old", age.Round(time.Second))
-	}
-	if age > pointLate+2*state.interval || errors.Is(state.obstacle, errNoCuts) {
-		cause := cmp.Or(state.obstacle, errors.New("the source has no newer cut"))
-		f.noteAbout(problem.Resource{Kind: problem.KindLink, Name: r.link.Name}, text, cause)
-	}
-}
-
-// whilePaused returns the findings of a paused consistent link, which has no sync to report its point.
-func (f *findings) whilePaused(link string, point *PointStatus) *findings {
-	if point != nil && point.AgeSeconds <= (pointLate+2*f.offsets.cuts.interval).Seconds() {
-		return f
-	}
-	next := *f
-	next.failures = omit(f.failures, func(old failure) bool { return old.about.Kind == problem.KindLink })
-	next.noteAbout(problem.Resource{Kind: problem.KindLink, Name: link}, "there is no recent recovery point",
-		errors.New("the link is paused; `mirror resume` continues it"))
-	return &next
 }

@@ -35,9 +35,13 @@ type sourceCut struct {
 	Filling  []string                `json:",omitempty"` // topics that are incomplete copies themselves
 	Age      time.Duration
 	Interval time.Duration // 0 if the source takes no cuts
-	Failing  bool          `json:",omitempty"` // the last attempt; its error may name any topic
+	Failing  bool          `json:",omitempty"` // the last attempt
+	// Cause is the error of that attempt, unless the caller may not describe CauseTopic, which it names.
+	Cause      string `json:",omitempty"`
+	CauseTopic string `json:",omitempty"`
 
-	at time.Time // when the cut was begun, or earlier, by this broker's clock
+	at       time.Time // when the cut was begun, or earlier, by this broker's clock
+	failures *streak   // only at the source
 }
 
 func (s *Service) cutInterval() time.Duration {
@@ -76,10 +80,10 @@ func (s *Service) takeCut() {
 	slices.Sort(filling)
 	taken, err := s.o.Cuts.TakeUnheld(ctx)
 	if err != nil {
-		if !last.Failing && s.ctx.Err() == nil {
+		if last.failures == nil && s.ctx.Err() == nil {
 			s.log.Warn("failed to take a recovery point for mirrors; retrying", "err", err)
 		}
-		last.Failing = true
+		last.failures = s.extend(last.failures, err)
 		s.cut.Store(&last)
 		return
 	}
@@ -103,7 +107,14 @@ func (s *Service) serveCut(_ context.Context, caller command.Caller, known strin
 		return sourceCut{}, wire.NotController
 	}
 	latest := cmp.Or(s.cut.Load(), &sourceCut{})
-	response := sourceCut{ID: latest.ID, Content: latest.Content, Interval: s.cutInterval(), Failing: latest.Failing}
+	response := sourceCut{ID: latest.ID, Content: latest.Content, Interval: s.cutInterval()}
+	if f := latest.failures; f != nil {
+		response.Failing = true
+		if f.topic == "" || caller.MayDescribe(command.Topic, f.topic) {
+			response.Cause = f.cause
+			response.CauseTopic = f.topic
+		}
+	}
 	if latest.ID == "" {
 		return response, nil
 	}

@@ -53,6 +53,17 @@ func (f *findings) withoutSource(err error) *findings {
 type failure struct {
 	about problem.Resource
 	text  string
+	// topic is what keeps a link's recovery point from advancing, and stopped means that it needs an operator.
+	topic   string
+	stopped bool
+}
+
+// resource returns what a caller must be allowed to describe in order to read the text.
+func (f failure) resource() problem.Resource {
+	if f.topic != "" {
+		return problem.Topic(f.topic)
+	}
+	return f.about
 }
 
 func (f *findings) note(what string, err error) { f.noteAbout(problem.Resource{}, what, err) }
@@ -67,15 +78,15 @@ func (f *findings) noteGroup(name, what string, err error) {
 
 func (f *findings) noteAbout(about problem.Resource, what string, err error) {
 	if err != nil {
-		f.failures = append(f.failures, failure{about, fmt.Sprintf("%s: %v", what, err)})
+		f.failures = append(f.failures, failure{about: about, text: fmt.Sprintf("%s: %v", what, err)})
 	}
 }
 
 // problems returns the texts of the first failures that are wanted, or of any if wanted is nil.
-func (f *findings) problems(wanted func(problem.Resource) bool) (texts []string) {
+func (f *findings) problems(wanted func(failure) bool) (texts []string) {
 	const most = 20
 	for _, failure := range f.failures {
-		if len(texts) < most && (wanted == nil || wanted(failure.about)) {
+		if len(texts) < most && (wanted == nil || wanted(failure)) {
 			texts = append(texts, failure.text)
 		}
 	}

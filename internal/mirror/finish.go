@@ -18,7 +18,6 @@ import (
 
 // supervise does the controller's work that needs no source.
 func (s *Service) supervise() {
-	failing := false
 	var pointsRead time.Time
 	var pointsSwept int64 // the zxid of the state at that time
 	for interval := time.Duration(0); sleep(s.ctx, interval, s.pending); {
@@ -40,6 +39,7 @@ func (s *Service) supervise() {
 			pointsSwept = current.zxid
 		}
 		if len(current.topics) == 0 || !s.o.Controller.IsActive() {
+			s.supervision.Store(nil)
 			continue
 		}
 		err := current.malformed
@@ -50,10 +50,11 @@ func (s *Service) supervise() {
 				s.forgetDeleted(ctx))
 			cancel()
 		}
-		if err != nil && !failing && s.ctx.Err() == nil {
+		failures := s.supervision.Load()
+		if err != nil && failures == nil && s.ctx.Err() == nil {
 			s.log.Warn("failed to update mirrored topics; retrying", "err", err)
 		}
-		failing = err != nil
+		s.supervision.Store(s.extend(failures, err))
 	}
 }
 

@@ -107,3 +107,28 @@ func TestAFailoverEmptiesOnlyTopicsThatAreNewerThanTheCut(t *testing.T) {
 		t.Errorf("after a truncation: %v", err)
 	}
 }
+
+func TestALatePointNamesThePartitionAndItsOwnProblem(t *testing.T) {
+	tp := wire.TopicPartition{Topic: "t", Partition: 2}
+	f := findings{reports: reports{tp: {PartitionStatus: PartitionStatus{Problem: "disk full"}}}}
+	if got := f.obstacleIn(tp, errNotReached).Error(); got != "t-2: disk full" {
+		t.Error(got)
+	}
+}
+
+func TestOnlyAnOpenTransactionLimitsHowFarTheSourceHasCompacted(t *testing.T) {
+	for name, c := range map[string]struct {
+		later Chunk
+		want  int64
+	}{
+		"still open":          {Chunk{End: 25, Unstable: 10}, 15},
+		"ended":               {Chunk{End: 25}, 20},
+		"a new leader's view": {Chunk{End: 19, Unstable: 4}, 20},
+	} {
+		p := progress{sourceCleaned: 20}
+		p.limitCleaned(c.later)
+		if p.sourceCleaned != c.want {
+			t.Errorf("%s: got %d, want %d", name, p.sourceCleaned, c.want)
+		}
+	}
+}

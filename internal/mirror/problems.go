@@ -16,7 +16,7 @@ const offsetsLate = time.Minute
 var (
 	linkFails = problem.Define(problem.Definition{
 		Code: "mirror-link", Severity: problem.Degraded,
-		Meaning: "A [link](../operate/mirroring.md) cannot copy records or metadata from its source. " +
+		Meaning: "A [link](../operate/mirroring.md) cannot copy records or metadata from its source, or cannot end. " +
 			"While it cannot read all groups, it does not follow the deletion of records either.",
 		Remedy: "`barnabas mirror status` lists all causes. The link continues by itself once they are gone.",
 	})
@@ -51,10 +51,17 @@ var (
 	})
 	pointBehind = problem.Define(problem.Definition{
 		Code: "mirror-recovery-point", Severity: problem.Degraded,
-		Meaning: "A [consistent link](../operate/mirroring.md#a-consistent-standby) has copied no whole cut for over a minute. " +
+		Meaning: "A [consistent link](../operate/mirroring.md#a-consistent-standby) has copied no whole cut for over a minute, " +
+			"or has a [stopped partition](../operate/mirroring.md#a-stopped-partition). " +
 			"A failover would set aside all that is newer. Group offsets, deletions and compaction wait too.",
 		Remedy: "`barnabas mirror status` names the cause. The source needs `mirror.cut.interval.ms` and a leader for " +
 			"every partition, and the link must keep up with all of its topics.",
+	})
+	cutsFail = problem.Define(problem.Definition{
+		Code: "mirror-cuts-failing", Severity: problem.Warning,
+		Meaning: "This cluster has failed for over a minute to take the cuts that a " +
+			"[consistent standby](../operate/mirroring.md#a-consistent-standby) follows.",
+		Remedy: "Remove the cause. A cut needs a leader for every partition, and Barnabas 0.5.0 or later on every broker.",
 	})
 	historyGrows = problem.Define(problem.Definition{
 		Code: "mirror-history-grows", Severity: problem.Warning,
@@ -106,8 +113,10 @@ func findProblems(status LinkStatus, f *findings) (list []problem.Problem) {
 	for _, failure := range f.failures {
 		switch {
 		case reported[failure.about]:
+		case failure.stopped:
+			list = append(list, pointBehind.New(failure.resource(), cause(failure.text), f.restartRemedy(status.Name, failure.topic)))
 		case failure.about.Kind == problem.KindLink:
-			list = append(list, pointBehind.New(link, cause(failure.text), showStatus))
+			list = append(list, pointBehind.New(failure.resource(), cause(failure.text), showStatus))
 		case failure.about.Kind == problem.KindGroup:
 			list = append(list, groupFails.New(failure.about, cause(failure.text), showStatus))
 		case f.skipped[failure.about.Name] == existsHere && failure.about.Name == wire.SchemasTopic:
@@ -137,7 +146,11 @@ func findProblems(status LinkStatus, f *findings) (list []problem.Problem) {
 		i := slices.IndexFunc(t.Partitions, func(p PartitionStatus) bool { return p.Problem != "" })
 		if i >= 0 && !f.sourceLost && !reported[problem.Topic(t.Name)] {
 			text := fmt.Sprintf("%s-%d: %s", t.Name, t.Partitions[i].Partition, t.Partitions[i].Problem)
-			list = append(list, topicFails.New(problem.Topic(t.Name), cause(text), showStatus))
+			remedy := showStatus
+			if t.Partitions[i].Stopped {
+				remedy = f.restartRemedy(status.Name, t.Name)
+			}
+			list = append(list, topicFails.New(problem.Topic(t.Name), cause(text), remedy))
 		}
 	}
 	if w := status.OffsetsWait; w != nil && w.Seconds >= offsetsLate.Seconds() && !f.sourceLost {

@@ -144,9 +144,10 @@ func (r *runner) required(f *findings, selected []string, pattern string) []stri
 
 // concerns returns whether a failure stops the promotion of some topics, or of those that the link
 // should have created for the pattern.
-func (f *findings) concerns(topics []string, pattern string) func(problem.Resource) bool {
+func (f *findings) concerns(topics []string, pattern string) func(failure) bool {
 	matches, err := matcher(pattern)
-	return func(about problem.Resource) bool {
+	return func(failed failure) bool {
+		about := failed.about
 		if about.Kind == problem.KindLink { // its recovery point is late, which a promotion does not need
 			return false
 		}

@@ -32,7 +32,7 @@ func (l *LinkStatus) hide(caller command.Caller) {
 	hidesProblem := slices.ContainsFunc(l.Findings, func(p problem.Problem) bool {
 		return p.Severity != problem.Warning && resource(p.Resource)
 	})
-	l.Problems = l.from.problems(func(about problem.Resource) bool { return !resource(about) })
+	l.Problems = l.from.problems(func(f failure) bool { return !resource(f.resource()) })
 	if hidesProblem {
 		l.Problems = append(l.Problems, hiddenProblem)
 	}

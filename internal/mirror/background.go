@@ -1,0 +1,66 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"time"
+
+	"barnabas/internal/protocol/problem"
+)
+
+// This file reports the failures of the controller's work that belongs to no sync of a link.
+
+// backgroundPatience is longer than a restart or an election makes that work fail.
+const backgroundPatience = time.Minute
+
+// streak is a run of failures. It is immutable, and nil after a success.
+type streak struct {
+	since time.Time
+	cause string // of the latest
+	topic string // that the cause names, if any; only those who may describe it learn the cause
+}
+
+// extend returns the streak after one more attempt.
+func (s *Service) extend(before *streak, err error) *streak {
+	if err == nil {
+		return nil
+	}
+	next := &streak{since: time.Now(), cause: err.Error(), topic: s.topicIn(err.Error())}
+	if before != nil {
+		next.since = before.since
+	}
+	return next
+}
+
+// topicIn returns the topic that an error names. Errors come from other brokers as text.
+func (s *Service) topicIn(text string) string {
+	partitionOrTopic := regexp.MustCompile(`topics?[ /]([\w.-]+)|([\w.-]+)-\d+\b`)
+	for _, match := range partitionOrTopic.FindAllStringSubmatch(text, -1) {
+		if name := cmp.Or(match[1], match[2]); s.o.Broker.Metadata.Topic(name) != nil {
+			return name
+		}
+	}
+	return ""
+}
+
+func (f *streak) lasts() bool { return f != nil && time.Since(f.since) >= backgroundPatience }
+
+func (f *streak) resource() problem.Resource {
+	if f.topic == "" {
+		return problem.Cluster()
+	}
+	return problem.Topic(f.topic)
+}
+
+// Problems is a problem.Source. Those of each link are in its status.
+func (s *Service) Problems(context.Context) (list []problem.Problem, _ error) {
+	remedy := problem.Remedy{Text: "Remove the cause. The controller keeps trying."}
+	if f := cmp.Or(s.cut.Load(), &sourceCut{}).failures; f.lasts() {
+		list = append(list, cutsFail.New(f.resource(), "no cut can be taken for standbys: "+f.cause, remedy))
+	}
+	if f := s.supervision.Load(); f.lasts() {
+		list = append(list, linkFails.New(f.resource(), "mirrored topics cannot be truncated or made writable: "+f.cause, remedy))
+	}
+	return list, nil
+}

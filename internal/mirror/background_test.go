@@ -1,0 +1,35 @@
+package mirror
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestOnlyLastingFailuresOfTheControllerAreProblems(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &Service{}
+		attempt := func(err error, want string) {
+			t.Helper()
+			failures := s.extend(s.supervision.Load(), err)
+			s.supervision.Store(failures)
+			s.cut.Store(&sourceCut{failures: failures})
+			problems, _ := s.Problems(t.Context())
+			got := ""
+			for _, p := range problems {
+				got += string(p.Code) + " "
+			}
+			if got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+			<-time.After(40 * time.Second)
+		}
+		timeout := errors.New("timeout")
+		attempt(timeout, "")
+		attempt(timeout, "")
+		attempt(timeout, "mirror-cuts-failing mirror-link ")
+		attempt(nil, "")
+		attempt(timeout, "")
+	})
+}
