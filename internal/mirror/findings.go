@@ -36,6 +36,7 @@ type findings struct {
 	// idleUntil is when the next sync is due, unless records arrive or the state leaves zxid.
 	idleUntil time.Time
 	zxid      int64
+	contact   time.Time // when the source listed its topics
 	// sourceLost means that all other fields are those of an earlier sync.
 	sourceLost bool
 }

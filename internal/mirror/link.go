@@ -69,6 +69,8 @@ type Request struct {
 	// at most MaxAge old, and with Latest it keeps all records.
 	MaxAge time.Duration `json:",omitzero" since:"2"`
 	Latest bool          `json:",omitzero" since:"2"`
+	// AtLastContact takes the point's age when the source was last reached, if that is known.
+	AtLastContact bool `json:",omitzero" since:"3"`
 	// KeepOffsets lets Promote proceed although groups are further here than at the source.
 	KeepOffsets bool
 	// Quiet is how long the source must not have changed before Promote proceeds.

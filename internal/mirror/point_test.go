@@ -3,6 +3,7 @@ package mirror
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"barnabas/internal/cut"
 	"barnabas/internal/protocol/wire"
@@ -129,6 +130,24 @@ func TestOnlyAnOpenTransactionLimitsHowFarTheSourceHasCompacted(t *testing.T) {
 		p.limitCleaned(c.later)
 		if p.sourceCleaned != c.want {
 			t.Errorf("%s: got %d, want %d", name, p.sourceCleaned, c.want)
+		}
+	}
+}
+
+func TestTheLastContactIsTheLatestThatAnyBrokerKnows(t *testing.T) {
+	now := time.Now()
+	for name, c := range map[string]struct {
+		controller   time.Time
+		leader, want time.Duration
+	}{
+		"an outage":             {now.Add(-time.Hour), time.Hour, time.Hour},
+		"a leader still copies": {now.Add(-time.Hour), time.Second, time.Second},
+		"a new controller":      {time.Time{}, time.Hour, time.Hour},
+		"a new leader":          {now.Add(-time.Hour), 0, time.Hour},
+		"all have restarted":    {time.Time{}, 0, 0},
+	} {
+		if got := now.Sub(lastContact(c.controller, reports{{Topic: "t"}: {Silence: c.leader}}, now)); got != c.want {
+			t.Errorf("%s: %v ago, want %v", name, got, c.want)
 		}
 	}
 }

@@ -54,6 +54,8 @@ type report struct {
 	HasRemote   bool   `json:",omitempty"` // only from serveBounds: there are tiered records below Start
 	RemoteEnd   int64  `json:",omitempty"` // the records below it are only in tiered storage
 
+	// Silence is the time since the source last responded, or 0 if it never has to this leader.
+	Silence time.Duration `json:",omitempty"`
 	// See progress.
 	SourceEpoch   int32 `json:",omitempty"`
 	SourceStart   int64 `json:",omitempty"`
@@ -135,6 +137,9 @@ func (s *Service) reportOn(p replica.Mirror, t topicNode) report {
 			r.SourceStart = c.mu.sourceStart
 			r.SourceCleaned = c.mu.sourceCleaned
 			r.GapEnd = c.mu.gapEnd
+			if !c.mu.observed.IsZero() {
+				r.Silence = max(time.Since(c.mu.observed), time.Nanosecond)
+			}
 			r.Deletable = c.deletable.Load()
 			c.mu.Unlock()
 		}

@@ -54,12 +54,16 @@ func (s *Service) choosePoint(ctx context.Context, link linkNode, request Reques
 	}
 	err = point.checkFailover(partitions, current.topics, all)
 	age := time.Since(point.Time)
+	behind := age
+	if request.AtLastContact {
+		behind = lastContact(s.findingsOf(link).contact, all, time.Now()).Sub(point.Time)
+	}
 	switch {
 	case errors.Is(err, errNotReached):
 		return nil, err
 	case err != nil:
 		return nil, fmt.Errorf("the failover changed nothing: it cannot go back to the last cut (%w). %s", err, orLatest)
-	case age > request.MaxAge:
+	case behind > request.MaxAge:
 		return nil, fmt.Errorf("the failover changed nothing: the last complete cut is from %s, %v ago, and --max-age is %v. "+
 			"`--max-age %v` goes back to it, and sets later records aside. %s", point.Time.UTC().Format(time.RFC3339),
 			age.Round(time.Second), request.MaxAge, (age + 10*time.Minute).Truncate(5*time.Minute), orLatest)
@@ -68,6 +72,18 @@ func (s *Service) choosePoint(ctx context.Context, link linkNode, request Reques
 		return nil, fmt.Errorf("%w, so %w", err, errNotReached)
 	}
 	return point, nil
+}
+
+// lastContact returns when the controller or any leader last reached the source. If none has since it
+// started, the source may have run until now.
+func lastContact(controller time.Time, leaders reports, now time.Time) time.Time {
+	contact := controller
+	for _, r := range leaders {
+		if r.Silence > 0 {
+			contact = latest(contact, now.Add(-r.Silence))
+		}
+	}
+	return cmp.Or(contact, now)
 }
 
 func (s *Service) partitionsOf(name string, t topicNode) (partitions []wire.TopicPartition) {

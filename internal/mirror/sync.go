@@ -62,6 +62,7 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 	if err != nil {
 		f = before.withoutSource(err)
 	} else {
+		f.contact = time.Now()
 		f.note("reading group offsets", unread)
 		f.note("copying topics", r.syncTopics(bounded, source, f))
 		f.note("copying group offsets", r.syncOffsets(bounded, source, before, f))

@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
 	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
 )
@@ -21,17 +23,24 @@ func (m *mirrorCall) chooseCut(link mirror.LinkStatus, remove bool) (string, err
 	}
 	maxAge, err := durationOption(m.Args, "max-age")
 	m.request.MaxAge = maxAge
+	m.request.AtLastContact = !m.Args.Has("max-age")
 	return "Mirroring will end for good. The topics go back to the last complete cut, and later records are set aside.", err
 }
 
 // sendFailover repeats the request while a partition waits for its leader.
 func (m *mirrorCall) sendFailover() error {
 	for deadline := time.Now().Add(m.timeout); ; cli.Pause(m.Context, mirrorPoll) {
-		if err := m.send(mirror.FailoverCommand); err != nil {
+		err := m.send(mirror.FailoverCommand)
+		if errors.Is(err, command.ErrUnsupported) && m.request.AtLastContact { // a controller of 0.5.0 counts until now
+			m.request.AtLastContact = false
+			continue
+		}
+		if err != nil {
 			return err
 		}
 		switch waiting := m.links[0].Waiting; {
 		case waiting == "":
+			m.request.AtLastContact = false // any controller must accept the requests for the status
 			return nil
 		case time.Now().After(deadline):
 			return fmt.Errorf("failover timed out after %v and changed nothing: %s; --latest does not need the cut",
