@@ -17,7 +17,8 @@ import (
 // The newest cut that has been copied becomes the recovery point. Only once that is stored are the
 // cut's group offsets and deletions applied.
 
-var errNoCuts = errors.New("the source takes no cuts; set " + cutIntervalKey + " there, for example to 2000")
+var errNoCuts = errors.New("the source takes no cuts; run this there: " +
+	"`barnabas configs --alter --entity-type brokers --entity-default --add-config " + cutIntervalKey + "=2000`")
 
 // cutState is what the controller carries from one sync of a consistent link to the next.
 type cutState struct {
@@ -57,12 +58,15 @@ func askForCut(ctx context.Context, source Source, known *sourceCut) (*sourceCut
 	return &next, nil
 }
 
-// checkTakesCuts is for a new consistent link.
+// checkTakesCuts is for a link that is about to be consistent.
 func (s *Service) checkTakesCuts(ctx context.Context, source Source) error {
 	if err := s.checkUpgraded(ctx); err != nil {
 		return fmt.Errorf("--consistent: all brokers must be upgraded first: %w", err)
 	}
 	_, err := askForCut(ctx, source, nil)
+	if errors.Is(err, errNoCuts) && sleep(ctx, syncInterval, nil) { // the previous command may have set the interval
+		_, err = askForCut(ctx, source, nil)
+	}
 	for errors.Is(err, wire.NotController) && sleep(ctx, retryBackoff, nil) {
 		_, err = askForCut(ctx, source, nil)
 	}
@@ -102,7 +106,9 @@ func (r *runner) readCut(ctx context.Context, f *findings) {
 		cause := cmp.Or(next.Cause, "its controller's log says why")
 		state.obstacle = topicObstacle{errors.New("the source fails to take cuts: " + cause), next.CauseTopic}
 	}
-	if next.ID != "" {
+	// Until it became consistent, the link applied offsets and deletions that an older cut may lack.
+	predatesLink := r.link.Converted && r.s.point(r.link.ID) == nil && next.at.Before(state.since)
+	if next.ID != "" && !predatesLink {
 		state.latest = next
 	}
 }

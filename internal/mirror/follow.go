@@ -47,6 +47,13 @@ func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, er
 	link.Consistent = link.Consistent || old.Consistent
 	link.RateLimit = cmp.Or(link.RateLimit, old.RateLimit)
 	link.ReplicationFactor = cmp.Or(link.ReplicationFactor, old.ReplicationFactor)
+	if request.Secrets == nil && link.Source == old.Source { // stored credentials go to no other address
+		secrets, err := old.secrets(s.o.Broker.Config.Load())
+		if err != nil {
+			return nil, errors.New("the link's stored credentials cannot be decrypted; give --source-config")
+		}
+		request.Secrets = secrets
+	}
 	request.Reverse = true
 	return s.create(ctx, request, eitherDirection)
 }
@@ -57,8 +64,7 @@ func (s *Service) rejoin(ctx context.Context, link linkNode, request Request) ([
 	secrets, _ := link.secrets(s.o.Broker.Config.Load()) // verify reports the error
 	if link.differsFrom(request, secrets) {
 		return nil, fmt.Errorf("link %s has not finished, so follow takes only --topics and --truncate; "+
-			"change its settings with `mirror update`, or to add --consistent or --acls, end it with `mirror failover` "+
-			"and repeat this command", link.Name)
+			"change its settings with `mirror update`", link.Name)
 	}
 	mirrored, err := s.state().selectTopics(link, asked.Topics)
 	if err != nil {

@@ -61,6 +61,8 @@ type Request struct {
 	Secrets map[string]string `audit:"secret"`
 	// Reverse makes Create take over the topics that the source has mirrored from this cluster.
 	Reverse bool
+	// AddFlags makes Update apply Link.Consistent and Link.ACLs, which earlier releases would ignore.
+	AddFlags bool `json:",omitzero" since:"3"`
 	// Truncate lets Resume, Follow, or Create with Reverse, set aside what differs from the source.
 	Truncate bool
 	// FollowDeletions lets Resume give up the history and retention of topics that were taken over.

@@ -67,8 +67,7 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 		return err
 	})
 	if request.Secrets == nil && errors.Is(err, errUnreadable) {
-		return nil, fmt.Errorf("%w (if the source needs TLS or a login, give --source-config; "+
-			"a link forgets it when it finishes)", err)
+		return nil, fmt.Errorf("%w (if the source needs TLS or a login, give --source-config)", err)
 	}
 	var warnings []string
 	if err == nil && request.Reverse {
@@ -174,6 +173,8 @@ type checkRequest struct {
 	linkNode
 	// Upgraded makes a broker of 0.4.0 reject the request.
 	Upgraded bool `json:",omitzero" since:"2"`
+	// AddsFlags does that for 0.5.0, whose runners keep the flags that they started with.
+	AddsFlags bool `json:",omitzero" since:"3"`
 }
 
 // checkUpgraded returns an error unless every live broker keeps history and records copied commits.
@@ -216,7 +217,7 @@ func (s *Service) update(ctx context.Context, request Request) ([]LinkStatus, er
 	to := request.Link
 	reconnect := to.Source != "" || request.Secrets != nil
 	switch {
-	case link.Kind != KafkaKind && (reconnect || to.Topics != ""):
+	case link.Kind != KafkaKind && (reconnect || to.Topics != "" || request.AddFlags):
 		return nil, fmt.Errorf("link %s does not copy from a cluster", link.Name)
 	case request.Secrets != nil:
 		err = link.setSecrets(s.o.Broker.Config.Load(), request.Secrets)
@@ -229,11 +230,31 @@ func (s *Service) update(ctx context.Context, request Request) ([]LinkStatus, er
 	if err = cmp.Or(err, s.validate(link.Link)); err == nil && reconnect {
 		err = s.verify(ctx, &link, nil)
 	}
+	if err == nil && request.AddFlags {
+		err = s.addFlags(ctx, &link, to)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return s.change(ctx, link, func(_ *state, next *linkNode) {
 		next.Link, next.Secrets, next.Encrypted = link.Link, link.Secrets, link.Encrypted
+		next.Converted = link.Converted
+	})
+}
+
+// addFlags makes a running link consistent, or has it copy ACLs, after the checks of a new link.
+func (s *Service) addFlags(ctx context.Context, link *linkNode, wanted Link) error {
+	if _, err := askAll[struct{}](ctx, s, checkCommand, checkRequest{AddsFlags: true}); err != nil {
+		return fmt.Errorf("all brokers must run 0.6.0 or later: %w", err)
+	}
+	link.ACLs = link.ACLs || wanted.ACLs
+	return s.verify(ctx, link, func(source Source, _ map[string]SourceTopic) error {
+		if link.Consistent || !wanted.Consistent {
+			return nil
+		}
+		link.Consistent = true
+		link.Converted = true
+		return s.checkTakesCuts(ctx, source)
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 	"barnabas/internal/sys/tokenbucket"
 )
 
-// runner is a broker's work for one link, until its source or secrets change.
+// runner is a broker's work for one link, until its source, secrets or flags change.
 type runner struct {
 	s        *Service
 	link     linkNode // when it started; see current

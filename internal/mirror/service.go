@@ -146,7 +146,9 @@ func (s *Service) updateRunners() {
 	for id, r := range s.mu.runners {
 		link := links[r.link.Name]
 		sameSource := link.Source == r.link.Source && link.Secrets == r.link.Secrets
-		if link.ID != id || link.Finished || !sameSource {
+		sameFlags := link.Consistent == r.link.Consistent && link.ACLs == r.link.ACLs
+		ended := link.ID != id || link.Finished
+		if ended || !sameSource || !sameFlags {
 			r.cancel()
 			delete(s.mu.runners, id)
 		}

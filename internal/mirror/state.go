@@ -37,6 +37,8 @@ type linkNode struct {
 	RecordsOrigins bool `json:"records_origins,omitempty"`
 	// Truncated means that an operator has let the link set records aside.
 	Truncated bool `json:"truncated,omitempty"`
+	// Converted means that the link became consistent while it ran.
+	Converted bool `json:"converted,omitempty" since:"3"`
 	// Omissions is the abridged list of the last sync. UnsafeGroups has what failovers have added.
 	Omissions    []Omission `json:"omissions,omitempty"`
 	UnsafeGroups []Omission `json:"unsafe_groups,omitempty"`
@@ -177,10 +179,11 @@ func (s *state) setControl(tp wire.TopicPartition, c control) {
 	s.topics[tp.Topic] = t
 }
 
-// end stops the copying of some topics, or of the whole link.
+// end stops the copying of some topics, or of the whole link, which keeps its secrets for a follow.
 func (s *state) end(link linkNode, topics []string, whole bool) {
 	if whole {
-		link.Finished, link.Secrets, link.Encrypted, link.CopiedACLs = true, "", false, nil
+		link.Finished = true
+		link.CopiedACLs = nil
 		s.links[link.Name] = link
 		return
 	}

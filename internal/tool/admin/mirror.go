@@ -34,7 +34,7 @@ var mirrorActions = []mirrorAction{
 	{"follow", mirror.FollowCommand, "name",
 		"source source-config topics rate-limit replication-factor acls consistent truncate yes"},
 	{"status", mirror.StatusCommand, "", "name partitions"},
-	{"update", mirror.UpdateCommand, "name", "source source-config topics rate-limit replication-factor"},
+	{"update", mirror.UpdateCommand, "name", "source source-config topics rate-limit replication-factor acls consistent"},
 	{"pause", mirror.PauseCommand, "name", ""},
 	{"resume", mirror.ResumeCommand, "name", "truncate follow-deletions topics yes"},
 	{"promote", mirror.PromoteCommand, "name", "topics timeout quiet-period keep-offsets yes"},
@@ -211,6 +211,7 @@ func runMirror(c *cli.Call) error {
 	if m.request, err = parseMirrorRequest(c); err != nil {
 		return err
 	}
+	m.request.AddFlags = action.word == "update" && c.Args.Count("acls", "consistent") > 0
 	if m.timeout, err = durationOption(c.Args, "timeout"); err != nil {
 		return err
 	}
@@ -219,7 +220,7 @@ func runMirror(c *cli.Call) error {
 		return err
 	}
 	patience := mirrorResponseTimeout / 3 // a frozen controller is given up sooner
-	if action.word == "promote" || action.word == "follow" || c.Args.Count("source", "source-config", "truncate") > 0 {
+	if action.word == "promote" || action.word == "follow" || c.Args.Count("source", "source-config", "truncate", "acls", "consistent") > 0 {
 		patience = mirrorResponseTimeout
 	}
 	m.kafka, err = c.Connect(c.Args.Text("bootstrap-server"), props, kgo.RequestTimeoutOverhead(patience))
@@ -248,6 +249,9 @@ func runMirror(c *cli.Call) error {
 		err = m.failOver(action.word == "delete")
 	default:
 		err = m.send(action.command)
+	}
+	if errors.Is(err, command.ErrUnsupported) && m.request.AddFlags {
+		return fmt.Errorf("%w; update takes --consistent and --acls once all brokers run 0.6.0 or later", err)
 	}
 	if errors.Is(err, command.ErrUnsupported) {
 		return fmt.Errorf("%w; --bootstrap-server names the destination", err)
