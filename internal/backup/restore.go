@@ -20,7 +20,10 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-const maxLinkName = 100
+const (
+	maxLinkName     = 100
+	maxActiveGroups = 1000 // they are stored in a znode
+)
 
 // CommandLine begins each command that an error of RestoreCommand suggests. The tool adds the
 // options of its connection there.
@@ -68,6 +71,10 @@ type Report struct {
 	Warnings   []string            `json:"warnings,omitempty"`
 	Links      []string            `json:"paused_links,omitempty"`
 	Schemas    []string            `json:"schemas,omitempty"` // which subjects came along, and which did not
+	// Once it has finished, Aborted has the transactions that were open at the end of the records, and Groups
+	// says by name why some do not have the snapshot's offsets.
+	Aborted mirror.Aborted    `json:"aborted,omitzero"`
+	Groups  map[string]string `json:"inexact_groups,omitempty"`
 }
 
 // RestoredPartition says how far a partition's data reaches.
@@ -306,6 +313,7 @@ func (r *restorer) finish(ctx context.Context, q *RestoreRequest, plan *znode.Re
 	}
 	const noOffsets = "these groups have members here, and got no offsets unless they joined after the records had arrived"
 	groups := r.activeGroups(ctx, c)
+	plan.ActiveGroups = groups[:min(len(groups), maxActiveGroups)]
 	if q.Topic == "" {
 		plan.Gaps = appendNamed(plan.Gaps, noOffsets+", so they may skip or repeat work; for an exact result, stop them "+
 			"and restore into a new cluster", groups)
@@ -378,6 +386,11 @@ func report(plan znode.Restore, c *contents, status *mirror.LinkStatus) *Report 
 		r.Problems = append(r.Problems, "the result is not exact: transactions may be torn, and groups may skip work")
 	}
 	r.Problems = append(r.Problems, plan.Gaps...)
-	r.Consistent = r.Finished && len(r.Problems) == 0 && plan.TopicID == "" && c.exact()
+	if r.Finished {
+		wholeCut := plan.TopicID == "" && c.exact() && !c.hasPartialCopies()
+		r.Consistent = wholeCut && len(r.Problems) == 0
+		r.Aborted = mirror.AbortedIn(status.Topics)
+		r.Groups = c.inexactGroups(plan.ActiveGroups)
+	}
 	return r
 }

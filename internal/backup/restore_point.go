@@ -155,12 +155,9 @@ func (c *contents) consistencyWarnings(whole bool) (warnings []string) {
 				behind = append(behind, fmt.Sprint(name, "-", i))
 			}
 		}
-		for _, o := range t.Offsets {
-			tp := wire.TopicPartition{Topic: name, Partition: o.Partition}
-			if !c.removed && t.Name == name && o.Offset < c.partition(tp).Copy.Start {
-				overtaken = append(overtaken, fmt.Sprintf("%s in %s", o.Name, tp))
-			}
-		}
+	}
+	for group, tp := range c.overtaken {
+		overtaken = append(overtaken, fmt.Sprintf("%s in %s", group, tp))
 	}
 	if whole && !c.exact() {
 		since := "there is no complete cut"
@@ -178,6 +175,47 @@ func (c *contents) consistencyWarnings(whole bool) (warnings []string) {
 		"offsets, or have none and may skip records", slices.Clone(c.StaleGroups))
 	return appendNamed(warnings,
 		"these groups skip records that had been deleted before they committed them", overtaken)
+}
+
+// overtaken yields each group with the partitions in which its offset is below the first restored record.
+func (c *contents) overtaken(yield func(string, wire.TopicPartition) bool) {
+	for name, id := range c.ids {
+		t := c.Topics[id]
+		if c.removed || t.Name != name {
+			continue
+		}
+		for _, o := range t.Offsets {
+			tp := wire.TopicPartition{Topic: name, Partition: o.Partition}
+			if o.Offset < c.partition(tp).Copy.Start && !yield(o.Name, tp) {
+				return
+			}
+		}
+	}
+}
+
+// inexactGroups returns why some groups do not go on where the original's were, by name.
+func (c *contents) inexactGroups(active []string) map[string]string {
+	reasons := map[string]string{}
+	for name := range c.overtaken {
+		reasons[name] = "it skips records that had been deleted before it committed them"
+	}
+	for _, name := range c.StaleGroups {
+		reasons[name] = "it could not be read for the cut, and has older offsets or none"
+	}
+	for _, name := range active {
+		reasons[name] = "it has members here, so it may have got no offsets"
+	}
+	return reasons
+}
+
+// hasPartialCopies reports whether a link was filling some topics. No cut waits for their transactions.
+func (s *snapshot) hasPartialCopies() bool {
+	for _, t := range s.Topics {
+		if t.Filling && !t.deleted() {
+			return true
+		}
+	}
+	return false
 }
 
 // appendNamed adds a warning about some things, if there are any.

@@ -145,6 +145,8 @@ func inexactness(point, selected *snapshot) []string {
 		return []string{"its cluster was itself being restored, so it holds only a part"}
 	case point == nil || !point.completesCut():
 		return []string{"it has no complete cut, so a restore may tear transactions and skip work"}
+	case point.hasPartialCopies():
+		return []string{"some topics were being mirrored or restored, so a restore may tear their transactions"}
 	case checkPoint(point, selected, false) != nil:
 		return []string{"its last complete cut is from " + point.Point.Time.UTC().Format(TimeFormat) +
 			", and it has much newer records"}

@@ -172,7 +172,15 @@ func (s *Service) finishTopics(ctx context.Context, pending reports) (err error)
 			request.Topics, maxProducer = append(request.Topics, tp.Topic), max(maxProducer, r.MaxProducer)
 		}
 	}
-	if request.Topics = slices.Compact(slices.Sorted(slices.Values(request.Topics))); len(request.Topics) == 0 {
+	request.Topics = slices.Compact(slices.Sorted(slices.Values(request.Topics)))
+	// A leader that has not reported would abort transactions that nobody has recorded.
+	request.Topics = slices.DeleteFunc(request.Topics, func(name string) bool {
+		return slices.ContainsFunc(s.partitionsOf(name, current.topics[name]), func(tp wire.TopicPartition) bool {
+			_, reported := pending[tp]
+			return !reported
+		})
+	})
+	if len(request.Topics) == 0 {
 		return nil
 	}
 	if request.Reset, err = s.avoidProducerIDs(ctx, maxProducer); err != nil {
@@ -205,6 +213,7 @@ func (s *Service) finishTopics(ctx context.Context, pending reports) (err error)
 		for name, t := range finished {
 			if old := next.topics[name]; old.ID == t.ID && next.stateOf(old) == Finishing {
 				t.Copied = old.Copied
+				t.Aborted = old.Aborted
 				next.topics[name] = t
 			}
 		}
@@ -212,7 +221,7 @@ func (s *Service) finishTopics(ctx context.Context, pending reports) (err error)
 	}))
 }
 
-// recordCopied sets topicNode.Copied from each partition's first report, which precedes its final markers.
+// recordCopied sets topicNode.Copied and Aborted from each partition's first report, which precedes its final markers.
 func (s *Service) recordCopied(ctx context.Context, pending reports) error {
 	return s.store.update(ctx, func(next *state) error {
 		copied := map[string]map[int32]int64{}
@@ -221,6 +230,11 @@ func (s *Service) recordCopied(ctx context.Context, pending reports) error {
 			if t.ID != r.TopicID || next.stateOf(t) != Finishing || t.Rewind {
 				continue
 			}
+			t.Aborted = t.Aborted.with(r.Open)
+			if r.OpenTransaction && r.Stable != nil { // a leader of 0.5.0 names only the first
+				t.Aborted = t.Aborted.with([]Transaction{{tp.Topic, tp.Partition, -1, *r.Stable, r.End - 1}})
+			}
+			next.topics[tp.Topic] = t
 			if copied[tp.Topic] == nil {
 				copied[tp.Topic] = map[int32]int64{}
 			}

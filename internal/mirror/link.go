@@ -119,6 +119,8 @@ type LinkStatus struct {
 	Findings []problem.Problem `json:"findings,omitempty"`
 	// RecoveryPoint is the cut to which a failover of a consistent link would go back.
 	RecoveryPoint *PointStatus `json:"recovery_point,omitempty"`
+	// Truncated means that the link may have set records aside to follow its source.
+	Truncated bool `json:"truncated,omitempty"`
 	// Waiting says why Promote or Failover has changed nothing. The sender repeats the request.
 	Waiting string `json:"waiting,omitempty"`
 
@@ -178,7 +180,8 @@ type TopicStatus struct {
 	// Growing means that it therefore keeps, without limit, what applications delete at the source.
 	Growing bool `json:"growing,omitempty"`
 	// Cut is the time of the cut to which a failover took it back.
-	Cut time.Time `json:"cut,omitzero"`
+	Cut     time.Time `json:"cut,omitzero"`
+	Aborted Aborted   `json:"aborted,omitzero"`
 }
 
 // PartitionStatus describes a partition, or what it was when mirroring ended. -1 is unknown.

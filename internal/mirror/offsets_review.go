@@ -16,11 +16,12 @@ import (
 // The controller reviews the offsets that a link has left here when the source deletes some, and at a
 // failover. It finds them by their recorded origins, so it need not have copied them itself.
 
-// linkedGroup is a consumer group's offsets in the topics of a link, apart from its own commits.
+// linkedGroup is a consumer group's offsets in the topics of a link.
 type linkedGroup struct {
 	Name        string
 	Coordinator int32
-	Offsets     []group.StoredOffset
+	Offsets     []group.StoredOffset // apart from Own
+	Own         []group.StoredOffset `json:",omitempty"` // what its consumers have committed here
 	// InUse means that the group has members here, or commits of its own.
 	InUse bool
 }
@@ -43,9 +44,12 @@ func (s *Service) serveLinkedGroups(ctx context.Context, linkID string) (list []
 		err := s.editOffsets(ctx, g, func(committed localOffsets, hasMembers bool) []group.StoredOffset {
 			linked.InUse = hasMembers
 			for _, c := range committed {
-				if c.Origin == group.Own {
-					linked.InUse = true
-				} else if t := current.topics[c.Topic]; t.LinkID == linkID && t.State == Mirroring {
+				linked.InUse = linked.InUse || c.Origin == group.Own
+				switch t := current.topics[c.Topic]; {
+				case t.LinkID != linkID || t.State != Mirroring:
+				case c.Origin == group.Own:
+					linked.Own = append(linked.Own, c)
+				default:
 					linked.Offsets = append(linked.Offsets, c)
 				}
 			}
@@ -54,7 +58,7 @@ func (s *Service) serveLinkedGroups(ctx context.Context, linkID string) (list []
 		if err != nil {
 			return nil, err
 		}
-		if len(linked.Offsets) > 0 {
+		if len(linked.Offsets)+len(linked.Own) > 0 {
 			list = append(list, linked)
 		}
 	}
@@ -146,6 +150,17 @@ func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 	return listed
 }
 
+// pastPoint returns why a group's own commits in the sorted topics keep it from the offsets of a cut, or "".
+func (g linkedGroup) pastPoint(topics []string, atPoint groupOffsets) string {
+	for _, c := range g.Own {
+		_, selected := slices.BinarySearch(topics, c.Topic)
+		if selected && c.Offset > atPoint[groupPartition{g.Name, c.TopicPartition}].offset {
+			return "its consumers have committed offsets here beyond the cut's, which it keeps up to the new end of each partition"
+		}
+	}
+	return ""
+}
+
 // settleOffsets prepares the groups for a failover of the sorted topics, without the source. It returns
 // the groups that do not continue from an offset of the source. A failure is listed, and stops nothing.
 // point is nil unless the topics go back to it, which then sets the offsets that it has.
@@ -193,6 +208,9 @@ func (s *Service) settleOffsets(ctx context.Context, link linkNode, topics []str
 	groups, unlisted := askAll[linkedGroup](ctx, s, linkedGroupsCommand, link.ID)
 	edits := map[int32][]offsetEdit{}
 	for _, g := range groups {
+		if reason := g.pastPoint(topics, atPoint); point != nil && reason != "" {
+			reasons[g.Name] = reason
+		}
 		for _, c := range g.Offsets {
 			_, selected := slices.BinarySearch(topics, c.Topic)
 			start := reports[c.TopicPartition].Start

@@ -46,6 +46,17 @@ func (o Omission) String() string {
 	return fmt.Sprintf("%ss: %s", o.Kind, o.Reason)
 }
 
+const (
+	onlyOtherTopics = "it has offsets only in topics that the link does not mirror"
+	noGroupsSeen    = "the link sees none with offsets. If the source has " +
+		"some, the link's user needs Describe on them, or they will start without offsets here"
+)
+
+// ConcernsOffsets reports whether groups of the link's topics may not have the source's offsets.
+func (o Omission) ConcernsOffsets() bool {
+	return o.Kind == OmittedGroup && o.Reason != onlyOtherTopics && o.Reason != noGroupsSeen
+}
+
 // sortOmissions orders a list by kind, reason and name, and removes duplicates.
 func sortOmissions(list []Omission) []Omission {
 	slices.SortFunc(list, func(a, b Omission) int {
@@ -157,7 +168,7 @@ func omittedGroups(f *findings, current *state, linkID string) (list []Omission)
 	}
 	for _, g := range f.groups {
 		if len(g.Offsets) > 0 && !slices.ContainsFunc(g.Offsets, linked) {
-			list = append(list, Omission{OmittedGroup, g.Name, "it has offsets only in topics that the link does not mirror"})
+			list = append(list, Omission{OmittedGroup, g.Name, onlyOtherTopics})
 		}
 	}
 	visible := slices.ContainsFunc(f.groups, func(g Group) bool { return len(g.Offsets) > 0 })
@@ -165,8 +176,7 @@ func omittedGroups(f *findings, current *state, linkID string) (list []Omission)
 	case !f.allGroups:
 		list = append(list, Omission{Kind: OmittedGroup, Reason: "the offsets of some could not be read at the source"})
 	case !visible:
-		list = append(list, Omission{Kind: OmittedGroup, Reason: "the link sees none with offsets. If the source has " +
-			"some, the link's user needs Describe on them, or they will start without offsets here"})
+		list = append(list, Omission{Kind: OmittedGroup, Reason: noGroupsSeen})
 	}
 	return list
 }

@@ -79,8 +79,7 @@ func (s *Service) avoidProducerIDs(ctx context.Context, maxCopied int64) (collid
 	return collide, err
 }
 
-func maxProducerID(log *storage.Log) (id int64) {
-	producers, _ := log.Producers() // Mirror.Finish reports the error
+func maxProducerID(producers []storage.ProducerInfo) (id int64) {
 	for _, p := range producers {
 		if p.ID != producerstate.ResetID {
 			id = max(id, p.ID)

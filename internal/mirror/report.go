@@ -54,6 +54,8 @@ type report struct {
 	HasRemote   bool   `json:",omitempty"` // only from serveBounds: there are tiered records below Start
 	RemoteEnd   int64  `json:",omitempty"` // the records below it are only in tiered storage
 
+	// Open has the open transactions while it is finishing.
+	Open []Transaction `json:",omitempty"`
 	// Silence is the time since the source last responded, or 0 if it never has to this leader.
 	Silence time.Duration `json:",omitempty"`
 	// See progress.
@@ -101,7 +103,9 @@ func (s *Service) serveReport(ctx context.Context, request reportRequest) (list 
 				continue
 			}
 			if _, r.OpenTransaction = p.Log().FirstOpenTransaction(); finishing {
-				r.MaxProducer = maxProducerID(p.Log())
+				producers, _ := p.Log().Producers() // Mirror.Finish reports the error
+				r.MaxProducer = maxProducerID(producers)
+				r.Open = openTransactions(p, producers)
 			}
 			if local := p.Log().StartOffset(); p.Records().StartOffset() < local {
 				r.RemoteEnd = local

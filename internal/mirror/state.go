@@ -66,6 +66,8 @@ type topicNode struct {
 	Ends   []int64 `json:"end_offsets,omitempty"`
 	// Copied is, by partition, how far the source's log was copied. Unlike Ends, it excludes the final markers.
 	Copied map[int32]int64 `json:"copied_offsets,omitempty"`
+	// Aborted is recorded before the final markers are appended.
+	Aborted Aborted `json:"aborted,omitzero"`
 }
 
 // Origin identifies the topic that another was copied from.

@@ -101,12 +101,14 @@ func (s *Service) describeLink(ctx context.Context, link linkNode, f *findings) 
 			f = f.whilePaused(link.Name, status.RecoveryPoint)
 		}
 	}
+	status.Truncated = link.Truncated
 	status.addFindings(link, f)
 	for _, name := range current.topicsOf(link.ID, Mirroring, Paused, Finishing, Finished) {
 		t := current.topics[name]
 		topic, count := TopicStatus{Name: name, State: current.stateOf(t)}, s.partitionCount(name, t)
 		topic.KeepsHistory = current.stateOf(t) != Finishing && t.State != Finished && t.keepsHistory()
 		topic.Growing = topic.KeepsHistory && s.grows(name, t, reports)
+		topic.Aborted = t.Aborted
 		if t.Cut != 0 {
 			topic.Cut = time.UnixMilli(t.Cut)
 		}

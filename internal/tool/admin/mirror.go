@@ -200,6 +200,7 @@ type mirrorCall struct {
 	request mirror.Request
 	timeout time.Duration
 	links   []mirror.LinkStatus // the last response
+	ended   bool                // it has made topics writable, or repeats a command that has
 }
 
 func runMirror(c *cli.Call) error {
@@ -275,6 +276,7 @@ func (m *mirrorCall) promote() error {
 		}
 		switch waiting := m.links[0].Waiting; {
 		case waiting == "":
+			m.ended = true
 			return m.awaitWritable()
 		case time.Now().After(deadline):
 			return fmt.Errorf("promote timed out after %v and changed nothing: %s", m.timeout, waiting)
@@ -287,7 +289,9 @@ func (m *mirrorCall) promote() error {
 
 func (m *mirrorCall) failOver(remove bool) error {
 	err := m.send(mirror.StatusCommand)
+	m.ended = !remove
 	if err == nil && m.links[0].State != mirror.Finished {
+		m.ended = true
 		var effect string
 		effect, err = m.chooseCut(m.links[0], remove)
 		if err == nil {

@@ -97,8 +97,13 @@ func (m *mirrorCall) print(action string) (err error) {
 	if action == "delete" {
 		m.Printf("\nDeleted the link. Its topics and their records remain.\n")
 	}
+	result := map[string]any{"links": m.links}
+	if report := m.report(action); report != nil {
+		report.print(m.Call)
+		result["recovery"] = report
+	}
 	if m.JSON {
-		err = m.PrintJSON(map[string]any{"links": m.links})
+		err = m.PrintJSON(result)
 	}
 	wantedCut := action == "failover" && !m.Args.Has("latest")
 	if err == nil && wantedCut && len(missedCut(m.links[0].Topics...)) > 0 {

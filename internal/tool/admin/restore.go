@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -113,10 +115,17 @@ func runRestore(c *cli.Call) error {
 		if err != nil {
 			return err
 		}
+		report := restoreReport(c, k, q, r)
 		if c.JSON {
-			err = c.PrintJSON(r)
+			err = c.PrintJSON(struct {
+				*backup.Report
+				Recovery *recoveryReport `json:"recovery,omitempty"`
+			}{r, report})
 		} else {
 			err = printRestore(c, r, cmp.Or(q.As, q.Topic))
+		}
+		if report != nil {
+			report.print(c)
 		}
 		if len(r.Problems) > 0 {
 			fmt.Fprintf(c.Err, "The restore is incomplete:\n  %s\n", strings.Join(r.Problems, "\n  "))
@@ -124,6 +133,35 @@ func runRestore(c *cli.Call) error {
 		}
 		return err
 	})
+}
+
+// restoreReport returns nil if no topic was filled, as when schemas were added to the existing ones.
+func restoreReport(c *cli.Call, k *kgo.Client, q backup.RestoreRequest, restored *backup.Report) *recoveryReport {
+	if len(restored.Partitions) == 0 {
+		return nil
+	}
+	r := &recoveryReport{
+		Point: pointAt(atSnapshot, restored.Time), Exact: restored.Consistent, Aborted: restored.Aborted,
+		Groups: map[string]string{},
+	}
+	maps.Copy(r.Groups, restored.Groups)
+	if r.Exact {
+		r.Point.Kind = atCut
+	}
+	var topics []string
+	for _, p := range restored.Partitions {
+		topics = append(topics, p.Topic)
+	}
+	instances := "every Kafka Streams instance"
+	if q.Topic != "" {
+		instances += " that keeps a table of " + topics[0]
+	}
+	r.addStateStep(c.Context, k, slices.Compact(topics), instances)
+	r.addReviewSteps(connectionOf(c).Options())
+	if q.Topic == "" {
+		r.addCheckpointStep()
+	}
+	return r
 }
 
 // followRestore prints the progress until the restore has finished, or is stuck.
@@ -177,7 +215,9 @@ func completeRestoreCommands(c *cli.Call, err error) error {
 func printRestore(c *cli.Call, r *backup.Report, topic string) error {
 	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "Restored from backup %s, snapshot of %s.\n", r.Backup, snapshotTime(r.Time))
-	if r.Consistent {
+	if r.Consistent && len(r.Groups) > 0 {
+		fmt.Fprintln(w, "It is a consistent cut: transactions are whole.")
+	} else if r.Consistent {
 		fmt.Fprintln(w, "It is a consistent cut: transactions are whole, and groups skip no work.")
 	}
 	fmt.Fprintln(w)
