@@ -59,7 +59,11 @@ func (s *S3) Behind(quirk Quirk) *S3 {
 		}
 		_, _ = io.Copy(io.Discard, r.Body)
 		w.WriteHeader(status)
-		_, _ = io.WriteString(w, "<Error><Code>"+strings.ReplaceAll(http.StatusText(status), " ", "")+"</Code></Error>")
+		code := strings.ReplaceAll(http.StatusText(status), " ", "")
+		if status == http.StatusForbidden {
+			code = "AccessDenied"
+		}
+		_, _ = io.WriteString(w, "<Error><Code>"+code+"</Code></Error>")
 	}))
 	s.t.Cleanup(front.Close)
 	return &S3{t: s.t, address: front.Listener.Addr().String()}

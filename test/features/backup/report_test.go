@@ -1,0 +1,84 @@
+//go:build interop
+
+package backup
+
+import (
+	"net/http"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestARestoreNamesWhatApplicationsMustKnow(t *testing.T) {
+	c, _, root := single(t)
+	c.CreateTopic("credit", 1)
+	c.CreateTopic("word-count-totals-changelog", 1)
+	c.Produce("credit", "a=plain")
+	c.Produce("word-count-totals-changelog", "a=1")
+	c.Commit("word-count", "word-count-totals-changelog", 0, 1)
+	k := c.Client(kgo.TransactionalID("tx"), kgo.TransactionTimeout(10*time.Minute))
+	fixture.Check(t, k.BeginTransaction())
+	c.Send(k, "credit", 0, "b=first", "c=second")
+	cut := takeSnapshot(c.User)
+	c.Run("topics delete --topic credit")
+	fixture.Check(t, k.EndTransaction(c.Context(), kgo.TryCommit))
+
+	report := c.Await("restore --topic credit", "Restored from")
+	fixture.Contains(t, report, "credit-0: within offsets 1 to 2", "may have committed")
+	read := regexp.MustCompile(`barnabas console-consumer .*(--topic .*)`).FindStringSubmatch(report)[1]
+	c.Succeeds("console-consumer "+read, "Offset:1 b first", "Offset:2 c second")
+
+	from := " --from " + fixture.PropertiesFile(t, secret, "backup.storage.root="+root)
+	report = fixture.Single(t, small()...).Succeeds("restore --output json --time " + cut + from)
+	fixture.Contains(t, strings.Join(strings.Fields(report), ""),
+		`"kind":"cut"`, `"exact":true`, `"first_offset":1`, `"streams_applications":["word-count"]`, "remove-local-state")
+	fixture.Lacks(t, report, "may have committed")
+}
+
+func TestTheBackupOfAStandbyIsNoConsistentCut(t *testing.T) {
+	standby, _, root := single(t)
+	primary := fixture.Single(t, small()...)
+	primary.CreateTopic("t", 1)
+	primary.Produce("t", "a=1")
+	standby.Run("mirror create --name primary --topics t --source " + primary.Bootstrap)
+	standby.Read("t", 0)
+	takeSnapshot(standby.User)
+	from := " --from " + fixture.PropertiesFile(t, secret, "backup.storage.root="+root)
+	report := fixture.Single(t, small()...).Succeeds("restore"+from, "may be torn")
+	fixture.Lacks(t, report, "transactions are whole", "resume exactly")
+}
+
+func TestDeniedObjectsAreAProblemAndARestoreCanPassThem(t *testing.T) {
+	var denying atomic.Bool
+	store := real.StartS3(t).Behind(func(r *http.Request) int {
+		if denying.Load() && r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/00000000000000000000-") {
+			return http.StatusForbidden
+		}
+		return 0
+	})
+	c := fixture.Single(t, small(append(store.Properties("backup."), secret)...)...)
+	c.CreateTopic("t", 1)
+	for _, record := range []string{"a=archived", "b=recent"} {
+		c.Produce("t", record)
+		takeSnapshot(c.User)
+	}
+	c.Node(1).Stop()
+	denying.Store(true)
+	c.Node(1).Restart(t) // a new controller sweeps at once
+	c.Await("status", "backup-unreadable")
+	fixture.Lacks(t, c.Exits(2, "backup status", "denies access"), "Backup: complete")
+	c.Fails("restore --topic t --as part --skip-bad-objects", "lacks offsets 0 to 0, whose object cannot be read", "AccessDenied")
+	fixture.Equal(t, c.Read("part", 0), "1:b=recent")
+
+	denying.Store(false)
+	takeSnapshot(c.User)
+	c.Run("restore --topic t --as whole")
+	fixture.Equal(t, c.Read("whole", 0), "0:a=archived", "1:b=recent")
+}
