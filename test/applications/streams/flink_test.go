@@ -66,10 +66,11 @@ type flinkJob struct {
 	restores  int // on command
 }
 
-func startFlink(t *testing.T, c *fixture.Cluster) *flinkJob {
+func startFlink(t *testing.T, c *fixture.Cluster, options ...string) *flinkJob {
 	t.Helper()
 	classPath, class := real.Compiled(t, real.Flink(t), "testdata/FlinkNumbers.java")
 	cmd := real.QuickJava("512m", real.Log4j(t), "-Djava.io.tmpdir="+t.TempDir(), "-cp", classPath, class, c.Bootstrap, numbersTopic)
+	cmd.Args = append(cmd.Args, options...)
 	commands, err := cmd.StdinPipe()
 	fixture.Check(t, err)
 	return &flinkJob{

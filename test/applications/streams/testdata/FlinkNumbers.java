@@ -20,8 +20,9 @@ import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 import org.apache.flink.streaming.api.functions.source.legacy.SourceFunction;
 
 /**
- * FlinkNumbers BOOTSTRAP TOPIC writes 0, 1, 2 and so on through Flink's exactly-once sink. It takes commands from
+ * FlinkNumbers BOOTSTRAP TOPIC [OPTION=VALUE...] writes 0, 1, 2 and so on through Flink's exactly-once sink. It takes commands from
  * standard input: a number, below which it writes; "checkpoint"; and "fail", which restores the latest checkpoint.
+ * The options are Flink's, and "sink", which is the uid and the transactional id prefix of the sink.
  */
 public class FlinkNumbers {
     static volatile long limit;
@@ -38,11 +39,15 @@ public class FlinkNumbers {
         // A busy machine must not restart the job.
         config.setString("heartbeat.timeout", "10 min");
         config.setString("pekko.ask.timeout", "10 min");
+        for (String option : List.of(args).subList(2, args.length)) {
+            config.setString(option.split("=", 2)[0], option.split("=", 2)[1]);
+        }
+        String sinkName = config.getString("sink", args[1]);
 
         StreamExecutionEnvironment env = new StreamExecutionEnvironment(config);
         env.setParallelism(1);
         env.enableCheckpointing(Duration.ofDays(10_000).toMillis()); // in effect, only on command
-        env.addSource(new Numbers()).sinkTo(sink(args[0], args[1]));
+        env.addSource(new Numbers()).uid("source").sinkTo(sink(args[0], args[1], sinkName)).uid(sinkName);
 
         try (MiniCluster cluster = new MiniCluster(new MiniClusterConfiguration.Builder().setConfiguration(config).build())) {
             cluster.start();
@@ -58,7 +63,7 @@ public class FlinkNumbers {
         }
     }
 
-    static KafkaSink<String> sink(String bootstrap, String topic) {
+    static KafkaSink<String> sink(String bootstrap, String topic, String prefix) {
         return KafkaSink.<String>builder()
             .setBootstrapServers(bootstrap)
             .setRecordSerializer(KafkaRecordSerializationSchema.builder()
@@ -66,7 +71,7 @@ public class FlinkNumbers {
                 .setValueSerializationSchema(new SimpleStringSchema())
                 .build())
             .setDeliveryGuarantee(DeliveryGuarantee.EXACTLY_ONCE)
-            .setTransactionalIdPrefix(topic)
+            .setTransactionalIdPrefix(prefix)
             .setProperty("transaction.timeout.ms", "900000")
             .setProperty("max.block.ms", "600000")
             .build();
