@@ -262,11 +262,6 @@ func (r *restorer) start(ctx context.Context, q *RestoreRequest, replace bool) (
 			return plan, err
 		}
 	}
-	if q.Topic == "" {
-		if err := r.restoreAccess(ctx, s); err != nil {
-			return plan, err
-		}
-	}
 	if err := r.forgetGaps(ctx, link.Link.Name); err != nil {
 		return plan, err
 	}
@@ -275,6 +270,15 @@ func (r *restorer) start(ctx context.Context, q *RestoreRequest, replace bool) (
 	}
 	if err := r.put(ctx, restorePath(link), plan.Encode()); err != nil {
 		return plan, err
+	}
+	// The names are reserved from here on. A client may have taken one while the store was read.
+	if err := r.checkVacant(ctx, q); err != nil {
+		return plan, err
+	}
+	if q.Topic == "" {
+		if err := r.restoreAccess(ctx, s); err != nil {
+			return plan, err
+		}
 	}
 	link.Link.Kind, link.Link.Topics, link.Link.Once = LinkKind, ".*", true
 	link.Link.Source = fmt.Sprintf("backup %s in %s", plan.Backup, settings.Location)

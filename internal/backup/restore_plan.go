@@ -32,7 +32,8 @@ func (r *restorer) checkVacant(ctx context.Context, q *RestoreRequest) error {
 	wanted := strings.ReplaceAll(cmp.Or(q.As, q.Topic), ".", "_") // such names collide
 	for _, name := range slices.DeleteFunc(names, isInternal) {
 		if q.Topic == "" {
-			return fmt.Errorf("the cluster is not empty: it has topic %s; use a new cluster, or restore one --topic", name)
+			return fmt.Errorf("the cluster is not empty: it has topic %s; use a new cluster, or restore one --topic. "+
+				"If a running client has just created it, stop the client and delete the topic", name)
 		}
 		if strings.ReplaceAll(name, ".", "_") == wanted {
 			return fmt.Errorf("topic %s exists, and a restore overwrites nothing; choose another name with --as", name)

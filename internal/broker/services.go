@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"barnabas/internal/api"
+	"barnabas/internal/backup"
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
 	"barnabas/internal/service"
@@ -43,7 +44,8 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 	tierPolicy := tiering.New(tiering.Options{Config: b.config, Tier: b.tier, Peers: b.peers, Mirrors: b.mirrors})
 	creator := creation.New(creation.Options{
 		Config: b.config, Metadata: b.metadata, ZooKeeper: store, Controller: b.controller,
-		Placer: placer, Tiering: tierPolicy, HasQuorum: c.KRaft(), HasRegistry: b.registry != nil, Logger: log,
+		Restores: backup.Reservations{ZooKeeper: b.zk, Mirrors: b.mirrors},
+		Placer:   placer, Tiering: tierPolicy, HasQuorum: c.KRaft(), HasRegistry: b.registry != nil, Logger: log,
 	})
 	configs := configstore.New(configstore.Options{
 		BrokerID: id, Config: b.config, Metadata: b.metadata, ZooKeeper: store,

@@ -207,6 +207,12 @@ func (s *Service) Copied(topic string) (filling bool, finishedAt []int64) {
 	return t.State != Finished, t.Ends
 }
 
+// HasLink reports whether there is a link of a name, and whether it has finished.
+func (s *Service) HasLink(name string) (exists, finished bool) {
+	link, exists := s.state().links[name]
+	return exists, link.Finished
+}
+
 // partitionCount returns 0 unless the topic of a znode exists.
 func (s *Service) partitionCount(name string, t topicNode) int32 {
 	if local := s.o.Broker.Metadata.Topic(name); local != nil && topicID(local.ID) == t.ID {

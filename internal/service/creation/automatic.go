@@ -39,6 +39,11 @@ func (cr *Creator) CreateAutomatically(ctx context.Context, names []string) []wi
 			codes[i] = cr.automaticCode(name, err)
 			continue
 		}
+		if cr.o.Restores != nil {
+			if reserved, err := cr.o.Restores.Reserved(ctx, name); reserved || err != nil {
+				continue // the client asks again
+			}
+		}
 		topics = append(topics, t)
 		at = append(at, i)
 	}

@@ -31,12 +31,18 @@ type Controller interface {
 	CreateTopics(ctx context.Context, topics []controller.NewTopic) []error
 }
 
+// Restores knows the topics that must not be created automatically (backup.Reservations).
+type Restores interface {
+	Reserved(ctx context.Context, topic string) (bool, error)
+}
+
 // Options are the arguments of [New].
 type Options struct {
 	Config     *config.Dynamic
 	Metadata   *metadata.Cache
 	ZooKeeper  ZooKeeper
 	Controller Controller
+	Restores   Restores // optional
 	Placer     *placement.Placer
 	Tiering    *tiering.Policy
 	Logger     *slog.Logger

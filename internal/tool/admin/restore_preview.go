@@ -106,7 +106,8 @@ func checkVacant(existing []string, q backup.RestoreRequest) error {
 		switch {
 		case cli.IsInternal(name):
 		case target == "":
-			return cli.Errorf("the cluster is not empty: it has topic %s; use a new cluster, or restore one --topic", name)
+			return cli.Errorf("the cluster is not empty: it has topic %s; use a new cluster, or restore one --topic. "+
+				"If a running client has just created it, stop the client and delete the topic", name)
 		case strings.ReplaceAll(name, ".", "_") == strings.ReplaceAll(target, ".", "_"): // such names collide
 			return cli.Errorf("topic %s exists, and a restore overwrites nothing; choose another name with --as", name)
 		}

@@ -1,0 +1,58 @@
+package backup
+
+import (
+	"context"
+	"path"
+	"time"
+
+	"barnabas/internal/mirror"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+)
+
+// startPatience ends the reservations of a restore that failed before it created its link, and was not repeated.
+const startPatience = 5 * time.Minute
+
+// Reservations keep clients from creating the topics of a restore, which lets them in before it creates those.
+//
+// They are read without a barrier: a restore writes them before the ACLs and users, so a broker that
+// has let such a client in sees them too.
+type Reservations struct {
+	ZooKeeper *zookeeper.Client
+	Mirrors   *mirror.Service
+}
+
+// Reserved reports whether a restore in progress is going to create a topic.
+func (r Reservations) Reserved(ctx context.Context, topic string) (bool, error) {
+	if isInternal(topic) {
+		return false, nil
+	}
+	_, planned, err := r.ZooKeeper.Exists(ctx, path.Join(znode.PausedTopics, topic))
+	if err != nil || !planned {
+		return false, err
+	}
+	for _, q := range []RestoreRequest{{}, {Topic: topic}} {
+		if running, err := r.inProgress(ctx, q.link()); running || err != nil {
+			return running, err
+		}
+	}
+	return false, nil
+}
+
+func (r Reservations) inProgress(ctx context.Context, link mirror.Request) (bool, error) {
+	data, stat, err := r.ZooKeeper.Get(ctx, restorePath(link))
+	if zookeeper.IsNodeError(err) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	if err := r.Mirrors.Load(ctx); err != nil {
+		return false, err
+	}
+	if exists, finished := r.Mirrors.HasLink(link.Link.Name); exists {
+		return !finished, nil
+	}
+	plan, err := znode.DecodeRestore(data)
+	starting := plan.FinishedBy == "" && time.Since(time.UnixMilli(stat.Mtime)) < startPatience
+	return starting, err
+}
