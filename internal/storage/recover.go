@@ -315,7 +315,7 @@ func (ld *loader) truncateCorrupt(s *segment.Segment, good, end int64, cause err
 		return err
 	}
 	zeros := aside == ""
-	garbled := cause != segment.ErrTorn && !zeros
+	garbled := cause != segment.ErrTorn && !zeros && !ld.halfWritten(s, good, end)
 	if held || garbled {
 		l.lostTail.raise(tailCorrupt)
 	}
@@ -337,6 +337,21 @@ func (ld *loader) truncateCorrupt(s *segment.Segment, good, end int64, cause err
 	}
 	s.Size.Store(good)
 	return nil
+}
+
+// halfWritten reports whether a power loss during its write explains the corrupt batch at a position
+// and offset. That is ordinary under load, and must not abort the transactions that were fsynced.
+func (ld *loader) halfWritten(s *segment.Segment, pos, offset int64) bool {
+	l := ld.log
+	if !l.dir().syncsTransactions || ld.keptWrites() {
+		return false
+	}
+	batch, err := s.ExamineCorrupt(pos)
+	if err != nil { // an unreadable sector is damage
+		return false
+	}
+	wasFsynced := batch.Transactional && offset < l.hw.Load()
+	return batch.Unwritten && !wasFsynced
 }
 
 // dropEmpty removes the segments from index i on, which hold nothing.

@@ -159,6 +159,55 @@ func TestOnlyARebootKeepsTransactions(t *testing.T) {
 	}
 }
 
+func TestAHalfWrittenBatchIsToldFromDamage(t *testing.T) {
+	loseSector := func(b []byte, _ int) { clear(b[1024:1536]) }
+	for name, c := range map[string]struct {
+		change                   func(segment []byte, lastBatch int)
+		transactional, committed bool
+		sameBoot                 bool
+		kept                     bool
+	}{
+		"its first sector":            {kept: true, change: func(b []byte, last int) { clear(b[last:512]) }},
+		"its last sector":             {kept: true, change: func(b []byte, _ int) { clear(b[2048:]) }},
+		"a committed plain batch":     {kept: true, change: loseSector, committed: true},
+		"a transaction before fsync":  {kept: true, change: loseSector, transactional: true},
+		"a transaction after fsync":   {change: loseSector, transactional: true, committed: true},
+		"the page cache has survived": {change: loseSector, sameBoot: true},
+		"less than a sector":          {change: func(b []byte, _ int) { clear(b[1025:1536]) }},
+		"damage before the sector": {change: func(b []byte, last int) {
+			b[last-2] ^= 1
+			loseSector(b, last)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			mem := vfs.NewMem()
+			l := create(t, openSyncingTransactions(t, mem, "true", "a"), topicConfig(t))
+			transactional(t, l, 1, 0, 1)
+			options := record.BatchOptions{Transactional: c.transactional, Producer: &record.Producer{ID: 2}}
+			last := batch(t, options, 1, 1000, strings.Repeat("v", 2048))
+			_, err := l.Append(AppendRequest{Records: last, LogAppendTime: -1})
+			must(t, err)
+			if c.committed {
+				l.SetHighWatermark(2)
+				must(t, l.dir().saveHighWatermarks(true))
+			}
+			mem = mem.CrashClone(vfs.KillProcess, nil)
+			patch(t, mem, l.segments.Active().Path(), func(b []byte) []byte {
+				c.change(b, len(b)-len(last))
+				return b
+			})
+			boot := "b"
+			if c.sameBoot {
+				boot = "a"
+			}
+			l, loss := restartWithSurvey(t, mem, boot)
+			if loss.KeptTransactions != c.kept || l.EndOffset() > 1 {
+				t.Fatalf("the log ends at %d: %+v", l.EndOffset(), loss)
+			}
+		})
+	}
+}
+
 func TestARebootIsNoSignOfLossInTheTransactionLog(t *testing.T) {
 	mem := vfs.NewMem()
 	l, err := openSyncingTransactions(t, mem, "true", "a").Create(wire.TopicPartition{Topic: wire.TransactionsTopic}, wire.UUID{}, nil)
