@@ -1,8 +1,9 @@
 // Package membership determines this broker's identity and when it may join the
 // cluster, and reconciles its logs with ZooKeeper. It owns the broker's ZooKeeper session, its registration under
-// /brokers/ids, its child of /brokers/barnabas_generations, the lineages of the partitions that it leads, and six files:
+// /brokers/ids, its child of /brokers/barnabas_generations, the lineages of the partitions that it leads, and these files:
 //
 //	<first log dir>/.barnabas_session    the session, for the next run to close
+//	<first log dir>/.barnabas_session.ID  empty; names the session while the disk is full
 //	<first log dir>/.barnabas_producer_id  the last producer id that this broker was given
 //	<first log dir>/.barnabas_absent_replicas  how far the replicas on dead brokers can reach
 //	<log dir>/.barnabas_rejoining        present from log recovery until the ISRs are left

@@ -52,7 +52,7 @@ func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 	if err != nil {
 		return err
 	}
-	if holder != 0 && holder != m.previousID {
+	if holder != 0 && holder != m.previousID && !m.hasSessionMarker(holder) {
 		m.distrust = "the previous run did not use these log directories"
 	}
 	if err := m.restoreProducerIDs(ctx); err != nil {

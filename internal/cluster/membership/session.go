@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"barnabas/internal/storage/layout"
@@ -25,6 +24,7 @@ import (
 //	id=0x10000abcd0001
 //	password=32 hex digits
 //	origin=BOOT_ID/DEVICE/INODE
+//	volume=FSID/INODE       empty on a block device
 //	fsync.transactions=true log.flush.transactions; releases before 0.6.0 omit it
 //	abandoned=true          only if the broker exited while ZooKeeper was unreachable
 const sessionFile = ".barnabas_session"
@@ -34,6 +34,7 @@ type savedSession struct {
 	id       uint64
 	password []byte
 	origin   string // empty in files of the first release
+	volume   string
 	// abandoned means that the owner has exited, even if this is a copy of its directory.
 	abandoned bool
 
@@ -42,17 +43,6 @@ type savedSession struct {
 
 func (m *Member) sessionDir() string  { return m.o.Config.LogDirs()[0] }
 func (m *Member) sessionPath() string { return filepath.Join(m.sessionDir(), sessionFile) }
-
-// origin identifies the log directory within this boot of this machine. A copy
-// or a snapshot of the directory has another origin.
-func (m *Member) origin() string {
-	if info, err := m.o.FS.Stat(m.sessionDir()); err == nil {
-		if s, ok := info.Sys().(*syscall.Stat_t); ok {
-			return fmt.Sprintf("%s/%d/%d", m.o.BootID, s.Dev, s.Ino)
-		}
-	}
-	return m.o.BootID + "/" + m.sessionDir()
-}
 
 // readSession returns the session of the previous run. An unreadable file
 // counts as none, which at worst costs a wait for the session to expire.
@@ -72,6 +62,8 @@ func (m *Member) readSession() (s savedSession, ok bool) {
 			s.password, err = hex.DecodeString(value)
 		case "origin":
 			s.origin = value
+		case "volume":
+			s.volume = value
 		case "fsync.transactions":
 			s.syncsTransactions = value == "true"
 		case "abandoned":
@@ -87,17 +79,19 @@ func (m *Member) readSession() (s savedSession, ok bool) {
 // saveSession fsyncs the file. After a power loss, the next run would otherwise take its own
 // registration for that of another directory, and distrust even the logs that fsync each record.
 func (m *Member) saveSession() {
-	text := fmt.Sprintf("connect=%s\nid=%s\npassword=%x\norigin=%s\nfsync.transactions=%t\n",
-		m.o.Config.String("zookeeper.connect"), sessionName(m.zk.SessionID()), m.zk.Password(), m.origin(),
+	text := fmt.Sprintf("connect=%s\nid=%s\npassword=%x\norigin=%s\nvolume=%s\nfsync.transactions=%t\n",
+		m.o.Config.String("zookeeper.connect"), sessionName(m.zk.SessionID()), m.zk.Password(), m.origin(), m.volume(),
 		m.o.Config.Bool("log.flush.transactions"))
 	repeated := m.saveAgain != nil
 	m.saveAgain = nil
 	err := vfs.WriteFileAtomic(m.o.FS, m.sessionPath(), []byte(text), 0o600, true)
 	if err == nil {
 		m.saved.Store(true)
+		m.removeSessionMarkers()
 		return
 	}
-	if vfs.NoSpace(err) { // or a crash long after the disk was full would be reported as a loss
+	if vfs.NoSpace(err) {
+		err = errors.Join(err, m.writeSessionMarker())
 		m.saveAgain = time.After(retryBackoff)
 	}
 	if !repeated {
@@ -145,7 +139,7 @@ func (m *Member) closePreviousSession(ctx context.Context) error {
 	}
 	m.previousID = int64(previous.id)
 	if previous.origin != m.origin() && !previous.abandoned {
-		if strings.HasPrefix(previous.origin, m.o.BootID+"/") { // a reboot is for Survey to judge
+		if previous.wasCopied(m.o.BootID, m.volume()) {
 			m.distrust = "the log directory is a copy of a running broker's"
 		}
 		if !m.o.Config.OwnsKeeper() {
