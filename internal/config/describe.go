@@ -47,6 +47,13 @@ func (b *Broker) Describe(keys []string) []Entry {
 	if b.Bool(allowEveryone) {
 		names[allowEveryone] = true
 	}
+	// Operators must be able to see what an acknowledgement means, wherever that may differ from Kafka.
+	if b.EmbeddedKeeper() || b.Bool("log.flush.transactions") {
+		names["log.flush.transactions"] = true
+	}
+	if b.String("log.flush.visible.topics") != "" {
+		names["log.flush.visible.topics"] = true
+	}
 	var entries []Entry
 	for _, name := range wanted(names, keys) {
 		entries = append(entries, b.brokerEntry(name, b.brokerValue(name)))

@@ -115,6 +115,31 @@ func TestDescribeMatchesKafka(t *testing.T) {
 	}
 }
 
+func TestDescribeShowsWhatIsFsynced(t *testing.T) {
+	const transactions, topics = "log.flush.transactions", "log.flush.visible.topics"
+	for _, c := range []struct {
+		set  map[string]string
+		want string
+	}{
+		{map[string]string{}, "true"},
+		{map[string]string{transactions: "false", topics: ".*"}, "false .*"},
+		{map[string]string{"zookeeper.connect": "zk:2181"}, ""},
+		{map[string]string{"zookeeper.connect": "zk:2181", transactions: "true"}, "true"},
+	} {
+		b, err := NewBroker(c.set)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var values []string
+		for _, e := range b.Describe([]string{transactions, topics}) {
+			values = append(values, *e.Value)
+		}
+		if got := strings.Join(values, " "); got != c.want {
+			t.Errorf("%v is described as %q, want %q", c.set, got, c.want)
+		}
+	}
+}
+
 func TestDescribeOfSomeKeys(t *testing.T) {
 	b := describedBroker(t)
 	tests := []struct {

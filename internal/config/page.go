@@ -127,6 +127,9 @@ func appliedSection(w *strings.Builder, title string, t *table, want func(*Defin
 		if t == brokerTable && slices.Contains(autotunedBuffers, d.Name) {
 			dflt = code(autotunedBuffer, "")
 		}
+		if embedded, differs := embeddedDefaults[d.Name]; differs && d.Ours { // a quorum changes some of the others again
+			dflt = code(embedded, "") + " on the [embedded ZooKeeper](#defaults-that-differ-from-kafkas), else " + dflt
+		}
 		if t == topicTable || t == groupTable {
 			mode = code(d.BrokerKey, "none")
 		}
