@@ -26,7 +26,8 @@ func Command() *cli.Command {
 			{Name: "nodes", Arg: "hosts",
 				Text: "All nodes, separated by commas, as clients and other nodes reach them. New ones are added. " +
 					"HOST:PORT moves the client port from 9092, and the node's other ports by the same amount."},
-			{Name: "fsync", Text: "Fsync every record before it is acknowledged, also on nodes that are added later. It lowers throughput."},
+			{Name: "fsync", Text: "Fsync every record before it is acknowledged, also on nodes that are added later. It lowers throughput. " +
+				"Transactions are fsynced without it."},
 			{Name: "replace", Arg: "old=new", Text: "Give a node another address. It keeps its id."},
 			{Name: "remove", Arg: "host", Text: "Forget a node that is no voter, after barnabas decommission."},
 			{Name: "renew", Text: "Give every node new keys and certificates of the same CAs."},

@@ -53,6 +53,9 @@ func (p *plan) report(w io.Writer) {
 	} else {
 		p.reportNodeChanges(w)
 	}
+	if p.after.Fsync && !p.before.Fsync {
+		fmt.Fprint(w, fsyncNotice)
+	}
 	for _, text := range p.byHand {
 		fmt.Fprintf(w, "\n%s\n", text)
 	}
@@ -109,14 +112,15 @@ func (p *plan) reportCreation(w io.Writer) {
 	fmt.Fprintf(w, "\nThe schema registry is at https://%s and the web UI at https://%s.\n", first.at(registryPort), first.at(uiPort))
 	fmt.Fprintf(w, "Log in there as %s, with the password in %s.\n", adminUser, p.dir.join(adminFile))
 	if p.after.Fsync {
-		fmt.Fprintf(w, "\nEvery record is fsynced, so a power loss loses none that was acknowledged with acks=all.\n")
-		if len(p.after.Nodes) == 1 {
-			fmt.Fprintf(w, "One node has one copy of each record, so a lost disk loses records.\n")
-		}
-		return
+		fmt.Fprint(w, fsyncNotice)
+	} else {
+		fmt.Fprint(w, noFsyncNotice)
 	}
 	if len(p.after.Nodes) == 1 {
-		fmt.Fprintf(w, "\nOne node has one copy of each record, so a lost disk or a power loss loses records.\n")
+		fmt.Fprintf(w, "One node has one copy of each record, so a lost disk loses records.\n")
+		return
+	}
+	if p.after.Fsync {
 		return
 	}
 	fmt.Fprint(w, `

@@ -45,6 +45,13 @@ func TestFsyncAppliesToPresentAndLaterNodes(t *testing.T) {
 	}
 }
 
+func TestAddingFsyncNamesItsEffectAndCost(t *testing.T) {
+	out := newSite(t, "--nodes a").run("--fsync")
+	if !strings.Contains(out, "every record is fsynced") || !strings.Contains(out, "lowers throughput") {
+		t.Errorf("the change is not explained:\n%s", out)
+	}
+}
+
 func TestClientsMustTrustTheRoot(t *testing.T) {
 	now := time.Now()
 	template := func(name string) *x509.Certificate {
