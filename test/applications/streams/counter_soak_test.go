@@ -123,6 +123,23 @@ func TestAnApplicationThatRanOnKafkaGoesOnAfterAnImport(t *testing.T) {
 	fixture.Equal(t, c.memberIDs(), members...)
 }
 
+// Kafka gives the topic after the join the partition count of the table, although the stream has more.
+func TestAJoinOfUnequalTopicsGoesOnAfterAnImport(t *testing.T) {
+	n := onKafka(t)
+	c := newCounter(t, fixture.UserOf(t, n.Addr), 1)
+	c.User.Run("topics create --topic rows --partitions 2")
+	c.User.Run("topics alter --topic words --partitions 4")
+	app := c.start("a", "streams", "table=rows")
+	c.check()
+	fixture.Contains(t, c.User.Run("topics describe --topic counter-by-word-repartition"), "PartitionCount: 2")
+	app.Stop()
+	n.Stop()
+	real.Run(t, patience, exec.Command(real.Binary(t), "import-kraft", n.File(t)))
+	real.StartNodes(t, n)
+	c.start("a", "streams", "table=rows")
+	c.check()
+}
+
 func TestAGroupThatAnEarlierReleaseImportedSurvivesUpgradeAndRollback(t *testing.T) {
 	n := onKafka(t)
 	c := newCounter(t, fixture.UserOf(t, n.Addr), 1)

@@ -9,6 +9,9 @@ import org.apache.kafka.streams.StreamsMetadata;
 import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
 import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.Grouped;
+import org.apache.kafka.streams.kstream.Joined;
+import org.apache.kafka.streams.kstream.KStream;
+import org.apache.kafka.streams.kstream.KTable;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
 import org.apache.kafka.streams.processor.StandbyUpdateListener;
@@ -20,6 +23,18 @@ import org.apache.kafka.streams.state.Stores;
  * It prints what an interactive query would find at each instance, whenever that changes, and why a standby ends.
  */
 public class Counter {
+    /** With the property "table", the words first pass through a join with that topic. */
+    static KStream<String, String> words(StreamsBuilder b, String table) {
+        Consumed<String, String> strings = Consumed.with(Serdes.String(), Serdes.String());
+        if (table == null) {
+            return b.stream("words", strings);
+        }
+        KTable<String, String> rows = b.table(table, strings, Materialized.as(Stores.inMemoryKeyValueStore("rows")));
+        return b.stream("words", strings)
+            .selectKey((key, word) -> word)
+            .leftJoin(rows, (word, row) -> word, Joined.with(Serdes.String(), Serdes.String(), Serdes.String()));
+    }
+
     public static void main(String[] args) throws InterruptedException {
         Properties p = new Properties();
         p.put("application.id", "counter");
@@ -30,7 +45,7 @@ public class Counter {
             p.put(arg.split("=", 2)[0], arg.split("=", 2)[1]);
         }
         StreamsBuilder b = new StreamsBuilder();
-        b.stream("words", Consumed.with(Serdes.String(), Serdes.String()))
+        words(b, (String) p.remove("table"))
             .groupBy((key, word) -> word, Grouped.with("by-word", Serdes.String(), Serdes.String()))
             .count(Materialized.as(Stores.inMemoryKeyValueStore("totals")))
             .toStream()
