@@ -3,6 +3,7 @@
 package safeguards
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,6 +26,14 @@ func untilRetentionHasRun(c *fixture.Cluster, broker int, topic string) {
 	for _, last := range []string{"last_offset=0", "last_offset=1"} {
 		c.SendRecords(client, kgo.StringRecord("expires"))
 		untilLogged(c.T(), c.Node(broker), "deleted segments", topic, last)
+	}
+}
+
+func untilLogIsEmpty(c *fixture.Cluster, topic string, brokers ...int) {
+	c.T().Helper()
+	for _, id := range brokers {
+		what := fmt.Sprintf("broker %d has expired all of %s", id, topic)
+		real.Until(c.T(), time.Minute, what, func() bool { return len(logBytes(c, id, topic)) == 0 })
 	}
 }
 
@@ -51,7 +60,7 @@ func TestAFollowerExpiresOnlyWhatItsLeaderHasExpired(t *testing.T) {
 	}
 
 	setConfig(c, "orders", "retention.ms", "1")
-	untilLogIs(c, nil, "orders", 3, 1) // with the follower's active segment
+	untilLogIsEmpty(c, "orders", 3, 1) // with the follower's active segment
 }
 
 func TestAFollowerThatIsLowOnSpaceExpiresOnlyItsOwnRecords(t *testing.T) {
@@ -66,7 +75,7 @@ func TestAFollowerThatIsLowOnSpaceExpiresOnlyItsOwnRecords(t *testing.T) {
 	fill(c, "orders", []int32{2, 3, 1})
 	want := logBytes(c, 1, "orders")
 	fixture.Check(t, os.WriteFile(ballast, make([]byte, 40<<20), 0o600))
-	untilLogIs(c, nil, "orders", 3)
+	untilLogIsEmpty(c, "orders", 3)
 
 	c.Node(3).Stop()
 	fixture.Check(t, os.Remove(ballast))
