@@ -1,11 +1,12 @@
 package shares
 
 import (
+	"context"
+	"time"
+
 	"barnabas/internal/coordinator/share"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
-	"context"
-	"time"
 )
 
 // epochCheckTimeout bounds how much later a deposed leader is fenced while ZooKeeper is unavailable.

@@ -1,8 +1,9 @@
 package why
 
 import (
-	"barnabas/internal/replica"
 	"fmt"
+
+	"barnabas/internal/replica"
 )
 
 // whyCleanup explains what keeps retention or compaction from removing a

@@ -1,11 +1,12 @@
 package why
 
 import (
+	"errors"
+	"fmt"
+
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
-	"errors"
-	"fmt"
 )
 
 // whyDamage names the offsets that this broker's replica cannot serve.
