@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 
 	"barnabas/internal/cluster/bootstrap"
 	"barnabas/internal/config"
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/protocol/topicname"
 )
 
 // An Option configures [Start].
@@ -83,8 +83,6 @@ var reservedProperties = []string{"broker.id", "node.id", "log.dir", "log.dirs",
 
 const credentialsProperty = "bootstrap.credentials.file"
 
-var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
-
 func newOptions(list []Option) (*options, error) {
 	o := &options{brokers: 1, topics: map[string]int{}, topicConfigs: map[string]map[string]string{}, properties: map[string]string{}}
 	for _, apply := range list {
@@ -98,7 +96,7 @@ func newOptions(list []Option) (*options, error) {
 	}
 	o.brokers = max(o.brokers, o.voters)
 	for name, partitions := range o.topics {
-		if !topicName.MatchString(name) || name == "." || name == ".." {
+		if !topicname.IsLegal(name) {
 			return nil, fmt.Errorf("WithTopic(%q): a name has up to 249 ASCII letters, digits, '.', '_' and '-'", name)
 		}
 		if partitions < 1 {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"barnabas/internal/protocol/topicname"
 )
 
 // TopicFilter selects topics by a regular expression that must match the whole name
@@ -39,7 +41,7 @@ func (f TopicFilter) String() string { return f.expression }
 // internalTopic is the only internal topic of Kafka 0.8.2 (kafka.common.Topic). All
 // members must agree on the topics that a filter matches, so the later
 // __transaction_state is not excluded.
-const internalTopic = "__consumer_offsets"
+const internalTopic = topicname.Offsets
 
 // Allows reports whether the filter selects a topic. hideInternal excludes
 // __consumer_offsets (exclude.internal.topics).

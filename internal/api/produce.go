@@ -275,7 +275,7 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 	case records == nil:
 		d.code = wire.InvalidRecord // Kafka sends no response at all
 		return
-	case internalName(name) && p.q.ClientID != adminClientID:
+	case topicname.IsInternal(name) && p.q.ClientID != adminClientID:
 		d.code = wire.InvalidTopicException
 		return
 	}
@@ -401,11 +401,6 @@ func (p *producing) rejected(d *produced) {
 }
 
 func putCode(b []byte, code wire.Code) { b[0], b[1] = byte(uint16(code)>>8), byte(code) }
-
-// internalName reports whether only coordinators write to a topic.
-func internalName(name []byte) bool {
-	return string(name) == "__consumer_offsets" || string(name) == "__transaction_state" || string(name) == topicname.ShareState
-}
 
 // leaderEndpoints collects the addresses of the leaders that a response names
 // (KIP-951).

@@ -3,6 +3,7 @@ package api
 import (
 	"barnabas/internal/coordinator"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/service/transactions"
@@ -40,7 +41,7 @@ func (b *Broker) verifyProduce(q *Request, id string) (*verifying, requestError)
 		several = several || seen && p != producer
 		producer, seen = p, true
 		name, t := b.producedTopic(q, topic)
-		if t != nil && b.allowsQuietly(q, acl.Write, acl.Topic, t.Name) && (!internalName(name) || q.ClientID == adminClientID) {
+		if t != nil && b.allowsQuietly(q, acl.Write, acl.Topic, t.Name) && (!topicname.IsInternal(name) || q.ClientID == adminClientID) {
 			v = append(v, transactions.Verdict{TopicPartition: wire.TopicPartition{Topic: t.Name, Partition: index}})
 		}
 	})

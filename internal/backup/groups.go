@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/cut"
 	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
 
@@ -146,7 +147,7 @@ func (r *round) collectGroups(ctx context.Context, wanted func(groupKind) bool) 
 func (r *round) listGroups(ctx context.Context) (groups map[group]bool, failed map[int32]error) {
 	groups, failed = map[group]bool{}, map[int32]error{}
 	coordinators := map[int32]bool{}
-	if t := r.o.Metadata.Topic(offsetsTopic); t != nil {
+	if t := r.o.Metadata.Topic(topicname.Offsets); t != nil {
 		for _, p := range t.Partitions {
 			coordinators[p.Leader] = true
 		}

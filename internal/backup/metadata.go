@@ -10,17 +10,11 @@ import (
 
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
 )
-
-const offsetsTopic = "__consumer_offsets"
-
-// isInternal reports whether a topic is a coordinator's. Groups are saved by their offsets instead.
-func isInternal(name string) bool {
-	return name == offsetsTopic || name == "__transaction_state" || name == "__share_group_state"
-}
 
 // inheritedConfigs decide what a topic keeps, so it must not get other defaults for them from a new cluster.
 var inheritedConfigs = []string{
@@ -127,7 +121,8 @@ func (r *round) readTopics(ctx context.Context, offsets map[string][]groupOffset
 	for at, data := range znodes {
 		name := path.Base(at)
 		_, deleting := znodes[znode.DeleteTopicPath(name)]
-		if at != znode.TopicPath(name) || deleting || isInternal(name) {
+		// The coordinators' topics are left out: groups are saved by their offsets instead.
+		if at != znode.TopicPath(name) || deleting || topicname.IsInternal(name) {
 			continue
 		}
 		if r.o.excludes(name) {

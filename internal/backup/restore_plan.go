@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
 )
 
 func (r *restorer) checkName(name string) error {
-	if isInternal(name) {
+	if topicname.IsInternal(name) {
 		return fmt.Errorf("%s is an internal topic; group offsets are restored with the topics that they belong to", name)
 	}
 	if reason := r.o.BadTopicName(name); reason != "" {
@@ -29,13 +30,13 @@ func (r *restorer) checkVacant(ctx context.Context, q *RestoreRequest) error {
 	if err != nil {
 		return err
 	}
-	wanted := strings.ReplaceAll(cmp.Or(q.As, q.Topic), ".", "_") // such names collide
-	for _, name := range slices.DeleteFunc(names, isInternal) {
+	wanted := topicname.CollisionKey(cmp.Or(q.As, q.Topic))
+	for _, name := range slices.DeleteFunc(names, topicname.IsInternal) {
 		if q.Topic == "" {
 			return fmt.Errorf("the cluster is not empty: it has topic %s; use a new cluster, or restore one --topic. "+
 				"If a running client has just created it, stop the client and delete the topic", name)
 		}
-		if strings.ReplaceAll(name, ".", "_") == wanted {
+		if topicname.CollisionKey(name) == wanted {
 			return fmt.Errorf("topic %s exists, and a restore overwrites nothing; choose another name with --as", name)
 		}
 	}

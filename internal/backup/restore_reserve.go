@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
 )
@@ -24,7 +25,7 @@ type Reservations struct {
 
 // Reserved reports whether a restore in progress is going to create a topic.
 func (r Reservations) Reserved(ctx context.Context, topic string) (bool, error) {
-	if isInternal(topic) {
+	if topicname.IsInternal(topic) {
 		return false, nil
 	}
 	_, planned, err := r.ZooKeeper.Exists(ctx, path.Join(znode.PausedTopics, topic))

@@ -3,13 +3,8 @@ package cut
 import (
 	"fmt"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
-)
-
-const (
-	offsetsTopic      = "__consumer_offsets"
-	transactionsTopic = "__transaction_state"
-	shareStateTopic   = "__share_group_state"
 )
 
 // reading is what a leader has read of a partition.
@@ -55,7 +50,7 @@ func assemble(stored []storedTopic, readings map[int32][]reading) (map[string]To
 			// A partition that is new, and that its first leader did not have yet, was empty. A new
 			// transaction coordinator has had no lease, and may have committed since.
 			neverLed := leader.epoch < 0 || (leader.epoch == 0 && tookPart)
-			wasEmpty := !wasRead && neverLed && i >= t.known && t.name != transactionsTopic
+			wasEmpty := !wasRead && neverLed && i >= t.known && t.name != topicname.Transactions
 			switch {
 			case wasRead && position.Epoch == leader.epoch:
 				partitions[i] = position

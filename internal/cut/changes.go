@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"barnabas/internal/protocol/topicname"
 )
 
 // Most groups commit nothing between two cuts. So the controller keeps the offsets of the last cut,
@@ -105,7 +107,7 @@ func (t *taking) readOffsets(ctx context.Context, leaders []leadership, position
 		known := cmp.Or(collected[index], &groupOffsets{})
 		var changes offsetChanges
 		if err := t.call(ctx, leaders[i].broker, offsetsCommand, offsetsRequest{t.id, index, known.version}, &changes); err != nil {
-			return nil, fmt.Errorf("%s-%d: %w", offsetsTopic, i, err)
+			return nil, fmt.Errorf("%s-%d: %w", topicname.Offsets, i, err)
 		}
 		known.apply(&changes)
 		collected[index] = known

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -80,7 +81,7 @@ func TestAssemble(t *testing.T) {
 		{"created, without a first leader", stored("t", 0, -1, -1), nothing, "[{0 0 0 0}]"},
 		{"created on a broker that took no part", stored("t", 0, 3, 0), nothing, "has changed"},
 		{"created, with a second leader", stored("t", 0, 1, 1), nothing, "has changed"},
-		{"a new coordinator has had no lease", stored(transactionsTopic, 0, 1, 0), nothing, "has changed"},
+		{"a new coordinator has had no lease", stored(topicname.Transactions, 0, 1, 0), nothing, "has changed"},
 	} {
 		topics, err := assemble([]storedTopic{c.stored}, c.readings)
 		if got := fmt.Sprint(topics["id"].Partitions, err); !strings.Contains(got, c.want) {

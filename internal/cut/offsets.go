@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 )
@@ -33,7 +34,7 @@ func (s *Service) serveOffsets(ctx context.Context, q offsetsRequest) (*offsetCh
 	if p == nil {
 		return nil, errUnknownCut
 	}
-	led := p.find(wire.TopicPartition{Topic: offsetsTopic, Partition: q.Partition})
+	led := p.find(wire.TopicPartition{Topic: topicname.Offsets, Partition: q.Partition})
 	if !led.complete {
 		return nil, errUnknownCut
 	}

@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
@@ -67,9 +68,9 @@ type ledPartition struct {
 // readIn returns the step in which the end of a topic is read.
 func readIn(topic string) step {
 	switch topic {
-	case transactionsTopic:
+	case topicname.Transactions:
 		return leaseStep
-	case offsetsTopic:
+	case topicname.Offsets:
 		return groupsStep
 	case wire.SchemasTopic:
 		return schemasStep
@@ -170,7 +171,7 @@ func (s *Service) prepare(ctx context.Context, id string, unheld bool) error {
 func (p *participant) begin(partition *replica.Partition) *ledPartition {
 	epoch := partition.View().LeaderEpoch
 	log, code := partition.Leading(epoch)
-	if code != wire.None || partition.Topic == shareStateTopic {
+	if code != wire.None || partition.Topic == topicname.ShareState {
 		return nil
 	}
 	var hold *storage.Hold

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -106,10 +107,10 @@ type taking struct {
 
 // covers reports whether the cut needs a position in each partition of a topic.
 func (t *taking) covers(topic string) bool {
-	if topic == offsetsTopic || topic == transactionsTopic {
+	if topic == topicname.Offsets || topic == topicname.Transactions {
 		return true
 	}
-	return topic != shareStateTopic && !t.excluded(topic)
+	return topic != topicname.ShareState && !t.excluded(topic)
 }
 
 func (t *taking) run(ctx context.Context) (*Cut, error) {
@@ -141,12 +142,12 @@ func (t *taking) run(ctx context.Context) (*Cut, error) {
 		return nil, err
 	}
 	for _, topic := range stored {
-		if topic.name == offsetsTopic {
+		if topic.name == topicname.Offsets {
 			if c.Offsets, err = t.readOffsets(ctx, topic.leaders, c.Topics[topic.id].Partitions); err != nil {
 				return nil, err
 			}
 		}
-		if topic.name == offsetsTopic || topic.name == transactionsTopic {
+		if topic.name == topicname.Offsets || topic.name == topicname.Transactions {
 			delete(c.Topics, topic.id)
 		}
 	}

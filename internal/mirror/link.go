@@ -50,7 +50,7 @@ func (l Link) excludes(topic string) bool {
 	if l.Kind == KafkaKind {
 		return strings.HasPrefix(topic, "__")
 	}
-	return topic == topicname.Offsets || topic == topicname.Transactions || topic == topicname.ShareState
+	return topicname.IsInternal(topic)
 }
 
 // Request is the argument of every command. Most need only Link.Name. Update changes the fields

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/manifest"
 	"barnabas/internal/storage/segment"
@@ -39,7 +40,7 @@ func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 
 // snapshotTopic is pruned to snapshots that replace all records before them. A start
 // offset that survived a power loss without them would lose the whole state.
-const snapshotTopic = "__share_group_state"
+const snapshotTopic = topicname.ShareState
 
 // RaiseStartOffset is DeleteRecordsTo for a follower that applies its leader's start
 // offset, regardless of cleanup.policy.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/checkpoint"
 	"barnabas/internal/storage/layout"
@@ -202,7 +203,7 @@ func (s Survey) keptTransactions(l *Log, signs Loss) bool {
 	// batches without an fsync, a power loss does that to them.
 	syncedLogs, rebooted := s.synced[l.Dir()]
 	_, listed := syncedLogs[l.tp]
-	syncedAll := listed || l.tp.Topic == wire.TransactionsTopic
+	syncedAll := listed || l.tp.Topic == topicname.Transactions
 	fsyncedIntact := !l.lostTail.atLeast(tailDamaged) && l.EndOffset() >= s.fsynced[l.tp]
 	return rebooted && !syncedAll && fsyncedIntact
 }
@@ -212,7 +213,7 @@ func (s Survey) signsIn(l *Log) Loss {
 	tp := l.tp
 	syncedLogs, rebooted := s.synced[l.Dir()]
 	_, listed := syncedLogs[tp]
-	onlyTransactions := tp.Topic == wire.TransactionsTopic && s.syncedTransactions[l.Dir()]
+	onlyTransactions := tp.Topic == topicname.Transactions && s.syncedTransactions[l.Dir()]
 	synced := listed || onlyTransactions
 	if end := l.EndOffset(); end < s.ends[tp] {
 		// The high watermark's checkpoint usually reaches the disk before the records below it.

@@ -1,6 +1,9 @@
 package storage
 
-import "barnabas/internal/protocol/wire"
+import (
+	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/protocol/wire"
+)
 
 // With log.flush.transactions, a power loss takes no more from a transaction than kill -9 does
 // (invariants 31 and 32). An append of a transactional batch raises Log.syncDue, and CommitEnd stays
@@ -14,7 +17,7 @@ func (l *Log) syncsBatch(transactional bool) bool {
 	if l.copying { // it is fsynced as a whole before it replaces the original
 		return false
 	}
-	return transactional || l.tp.Topic == wire.TransactionsTopic
+	return transactional || l.tp.Topic == topicname.Transactions
 }
 
 // syncTransactions returns once the transactional batches below an offset are durable. A plain batch

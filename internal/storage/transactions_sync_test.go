@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
@@ -39,7 +40,7 @@ func TestOnlyTransactionsAreFsynced(t *testing.T) {
 		{"transactional", "t", transactionalBatch(t), true},
 		{"commit", "t", control(t, 1, 0, true, 1), true},
 		{"abort", "t", control(t, 1, 0, false, 1), true},
-		{"state", wire.TransactionsTopic, plain(t, 1, 1000, "v"), true},
+		{"state", topicname.Transactions, plain(t, 1, 1000, "v"), true},
 	} {
 		for _, setting := range []string{"true", "false"} {
 			m := openSyncingTransactions(t, vfs.NewMem(), setting, "a")
@@ -210,7 +211,7 @@ func TestAHalfWrittenBatchIsToldFromDamage(t *testing.T) {
 
 func TestARebootIsNoSignOfLossInTheTransactionLog(t *testing.T) {
 	mem := vfs.NewMem()
-	l, err := openSyncingTransactions(t, mem, "true", "a").Create(wire.TopicPartition{Topic: wire.TransactionsTopic}, wire.UUID{}, nil)
+	l, err := openSyncingTransactions(t, mem, "true", "a").Create(wire.TopicPartition{Topic: topicname.Transactions}, wire.UUID{}, nil)
 	must(t, err)
 	appendPlain(t, l, 1, 1000, "v")
 	l, loss := restartWithSurvey(t, mem.CrashClone(vfs.LoseUnsynced, nil), "b")

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/vfs"
@@ -195,7 +196,7 @@ func (m *Member) surveyedLoss(tp wire.TopicPartition, topicID wire.UUID) storage
 	if log, exists := m.logs.Log(tp); exists {
 		marker, found := m.interrupted[log.Dir()]
 		transactionsKept := loss.KeptTransactions && marker.vouchesForTransactions(tp.String())
-		allKept := marker.vouchesFor(tp.String()) || transactionsKept && tp.Topic == wire.TransactionsTopic
+		allKept := marker.vouchesFor(tp.String()) || transactionsKept && tp.Topic == topicname.Transactions
 		switch {
 		case !allKept:
 			loss = storage.Loss{Reason: cmp.Or(loss.Reason, startupInterrupted), Certain: loss.Certain}

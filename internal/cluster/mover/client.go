@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/balance"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -258,7 +259,7 @@ func (c Client) quorumOf(ctx context.Context, broker *kgo.Broker) (*Quorum, erro
 	if err != nil || !slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == request.Key() }) {
 		return nil, err
 	}
-	request.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	request.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: topicname.ClusterMetadata, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
 	r, err := request.RequestWith(ctx, broker)
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/quorum"
@@ -22,9 +23,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-// MetadataTopic is the name under which DescribeQuorum reports the quorum's log.
-const MetadataTopic = "__cluster_metadata"
 
 // Silence is the time without contact, or without catching up, after which a member is
 // reported as down. A member whose disk hangs still responds to heartbeats.
@@ -126,8 +124,8 @@ func DirectoryID(raftID uint64) (id wire.UUID) {
 }
 
 func (s *Service) describeQuorum(ctx context.Context, in *kmsg.DescribeQuorumRequest) kmsg.Response {
-	if len(in.Topics) != 1 || in.Topics[0].Topic != MetadataTopic || len(in.Topics[0].Partitions) != 1 || in.Topics[0].Partitions[0].Partition != 0 {
-		return Reject(in, wire.UnknownTopicOrPartition, "the quorum has only the partition "+MetadataTopic+"-0")
+	if len(in.Topics) != 1 || in.Topics[0].Topic != topicname.ClusterMetadata || len(in.Topics[0].Partitions) != 1 || in.Topics[0].Partitions[0].Partition != 0 {
+		return Reject(in, wire.UnknownTopicOrPartition, "the quorum has only the partition "+topicname.ClusterMetadata+"-0")
 	}
 	status, err := s.describe(ctx)
 	if err != nil {
@@ -152,7 +150,7 @@ func (s *Service) describeQuorum(ctx context.Context, in *kmsg.DescribeQuorumReq
 				Listeners: []kmsg.DescribeQuorumResponseNodeListener{{Name: s.o.Config.Quorum().ListenerName, Host: host, Port: port}}})
 		}
 	}
-	out.Topics = []kmsg.DescribeQuorumResponseTopic{{Topic: MetadataTopic, Partitions: []kmsg.DescribeQuorumResponseTopicPartition{p}}}
+	out.Topics = []kmsg.DescribeQuorumResponseTopic{{Topic: topicname.ClusterMetadata, Partitions: []kmsg.DescribeQuorumResponseTopicPartition{p}}}
 	return out
 }
 

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -45,7 +46,7 @@ const (
 // DescribeRequest returns the request whose response [Summarize] reads.
 func DescribeRequest() *kmsg.DescribeQuorumRequest {
 	return &kmsg.DescribeQuorumRequest{Version: 2,
-		Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}}
+		Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: topicname.ClusterMetadata, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}}
 }
 
 // Summarize reads the response of Barnabas or of a KRaft cluster. An error in the
@@ -55,7 +56,7 @@ func Summarize(r *kmsg.DescribeQuorumResponse) (*Summary, error) {
 		return nil, err
 	}
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return nil, fmt.Errorf("the DescribeQuorum response does not describe %s-0 alone", MetadataTopic)
+		return nil, fmt.Errorf("the DescribeQuorum response does not describe %s-0 alone", topicname.ClusterMetadata)
 	}
 	p := r.Topics[0].Partitions[0]
 	if err := responseError(p.ErrorCode, p.ErrorMessage); err != nil {

@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
 
@@ -16,7 +17,6 @@ import (
 )
 
 const (
-	stateTopic  = "__transaction_state"
 	commandName = "transactions.reconcile"
 	// askTimeout bounds the wait for the coordinators, so that one that hangs holds up only its own producers.
 	askTimeout = 5 * time.Second
@@ -63,7 +63,7 @@ func (r *Reconciler) respond(ctx context.Context, q question) []response {
 	results := map[int32]result{}
 	epochs := map[int32]int32{}
 	for _, partition := range led {
-		p := r.o.Replicas.Partition(wire.TopicPartition{Topic: stateTopic, Partition: partition})
+		p := r.o.Replicas.Partition(wire.TopicPartition{Topic: topicname.Transactions, Partition: partition})
 		if p == nil {
 			continue
 		}
@@ -157,7 +157,7 @@ func (r *Reconciler) readLeaders(ctx context.Context) []leadership {
 	if zk.Barrier(ctx) != nil {
 		return nil
 	}
-	data, _, err := zk.Get(ctx, znode.TopicPath(stateTopic))
+	data, _, err := zk.Get(ctx, znode.TopicPath(topicname.Transactions))
 	if err != nil {
 		return nil
 	}
@@ -167,7 +167,7 @@ func (r *Reconciler) readLeaders(ctx context.Context) []leadership {
 	}
 	paths := make([]string, len(topic.Partitions))
 	for i := range paths {
-		paths[i] = znode.StatePath(stateTopic, int32(i))
+		paths[i] = znode.StatePath(topicname.Transactions, int32(i))
 	}
 	states, err := zk.GetMany(ctx, paths, false)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/cluster/loss"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/protocol/problem"
+	"barnabas/internal/protocol/topicname"
 )
 
 var producerUnreconciled = problem.Define(problem.Definition{
@@ -60,7 +61,7 @@ func (r *Reconciler) noteEnded(f finding) {
 // AbortedByCoordinator reports a transaction that a coordinator on this broker has aborted. It does not block.
 func (r *Reconciler) AbortedByCoordinator(a txn.AbortedAfterLoss) {
 	cause := fmt.Sprintf("a transaction of %q was aborted, because %s", a.TransactionalID, a.Reason)
-	r.noteAborted(problem.Resource{Kind: problem.KindTransactionalID, Name: a.TransactionalID}, stateTopic, cause)
+	r.noteAborted(problem.Resource{Kind: problem.KindTransactionalID, Name: a.TransactionalID}, topicname.Transactions, cause)
 }
 
 func (r *Reconciler) noteAborted(resource problem.Resource, topic, cause string) {

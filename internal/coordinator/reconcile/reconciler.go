@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
@@ -134,7 +135,7 @@ func (r *Reconciler) StableAtSuspect(p *replica.Partition, stable, highWatermark
 
 // LostBelow is txn.Config.LostBelow for a partition of __transaction_state.
 func (r *Reconciler) LostBelow(partition int32) int64 {
-	p := r.o.Replicas.Partition(wire.TopicPartition{Topic: stateTopic, Partition: partition})
+	p := r.o.Replicas.Partition(wire.TopicPartition{Topic: topicname.Transactions, Partition: partition})
 	epoch := r.lostBefore(p)
 	if epoch == 0 {
 		return 0
@@ -202,7 +203,7 @@ func (r *Reconciler) tellCoordinators() {
 
 // sweep examines the open transactions once, and reports whether it has resolved them all.
 func (r *Reconciler) sweep(ctx context.Context) bool {
-	coordinatorLost := r.o.Losses.HasTopic(stateTopic)
+	coordinatorLost := r.o.Losses.HasTopic(topicname.Transactions)
 	found := r.findOpen(coordinatorLost)
 	for batch := range slices.Chunk(found, maxQuestions) {
 		var q question
@@ -229,7 +230,7 @@ func (r *Reconciler) sweep(ctx context.Context) bool {
 
 // findOpen returns the transactions to ask about.
 func (r *Reconciler) findOpen(coordinatorLost bool) (found []finding) {
-	if r.o.Losses.Empty() && r.o.Metadata.Topic(stateTopic) == nil {
+	if r.o.Losses.Empty() && r.o.Metadata.Topic(topicname.Transactions) == nil {
 		return nil // the cluster has never had a transaction
 	}
 	now := time.Now()

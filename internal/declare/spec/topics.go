@@ -5,19 +5,14 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 )
 
 // IsInternal reports whether the brokers or their schema registry create and configure a topic themselves.
 func IsInternal(topic string) bool {
-	return slices.Contains([]string{"__consumer_offsets", "__transaction_state", "__share_group_state", wire.SchemasTopic}, topic)
-}
-
-func validTopicName(name string) bool {
-	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-	return len(name) <= 249 && name != "." && name != ".." && strings.Trim(name, allowed) == ""
+	return topicname.IsInternal(topic) || topic == wire.SchemasTopic
 }
 
 // readTopic reads a topic of our format, or the spec of a KafkaTopic. They name the factor differently.
@@ -33,11 +28,11 @@ func (l *loader) readTopic(o *object, name, factorKey string) {
 		readReplicaCounts(o, &topic)
 	}
 	// Kafka's metrics do not tell . from _, so it rejects the second of two such names.
-	collisionKey := "name like " + strings.ReplaceAll(name, ".", "_")
+	collisionKey := "name like " + topicname.CollisionKey(name)
 	similar, collides := l.declared[collisionKey]
 	switch {
 	case name == "":
-	case !validTopicName(name):
+	case !topicname.IsLegal(name):
 		o.failf("name", "invalid topic name %.260q: use up to 249 ASCII letters, digits, '.', '_' and '-'", name)
 	case IsInternal(name):
 		l.notef(o.at, "topic %s is internal, and is left out", name)

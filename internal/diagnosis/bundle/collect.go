@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/mover"
-	"barnabas/internal/cluster/voters"
 	"barnabas/internal/config"
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -231,7 +231,7 @@ func describeQuorum(ctx context.Context, broker *kgo.Broker) (*mover.Quorum, err
 	}
 	request := kmsg.NewPtrDescribeQuorumRequest()
 	request.Topics = []kmsg.DescribeQuorumRequestTopic{
-		{Topic: voters.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
+		{Topic: topicname.ClusterMetadata, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
 	}
 	response, err := request.RequestWith(ctx, broker)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/security"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/zk/znode"
@@ -89,7 +90,7 @@ func (im *image) check(c *config.Broker, r *Report) {
 	}
 	for _, t := range im.topics {
 		switch {
-		case t.name != "__share_group_state":
+		case t.name != topicname.ShareState:
 		case im.features[metadataVersion] < version41:
 			r.warn("the share groups of Kafka 4.0's early access are not kept")
 		case !c.Shares() && !c.ControllerOnly():

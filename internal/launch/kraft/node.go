@@ -12,12 +12,13 @@ import (
 	"syscall"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
 )
 
 const (
-	metadataLog = "__cluster_metadata-0"
+	metadataLog = topicname.ClusterMetadata + "-0"
 	lockFile    = ".lock"
 
 	// importedText replaces the metadata log (invariant 4).

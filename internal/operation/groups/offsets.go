@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"barnabas/internal/operation"
+	"barnabas/internal/protocol/topicname"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,9 +39,8 @@ func FetchCommitted(ctx context.Context, k *kgo.Client, group string) (kadm.Offs
 // OffsetsInKafka is FetchCommitted for a group that may keep its offsets in ZooKeeper. It avoids
 // FindCoordinator where that would create the offsets topic.
 func OffsetsInKafka(ctx context.Context, k *kgo.Client, group string) (kadm.OffsetResponses, error) {
-	const offsetsTopic = "__consumer_offsets"
-	topics, err := kadm.NewClient(k).ListTopicsWithInternal(ctx, offsetsTopic)
-	if err == nil && errors.Is(topics[offsetsTopic].Err, kerr.UnknownTopicOrPartition) {
+	topics, err := kadm.NewClient(k).ListTopicsWithInternal(ctx, topicname.Offsets)
+	if err == nil && errors.Is(topics[topicname.Offsets].Err, kerr.UnknownTopicOrPartition) {
 		return nil, nil
 	}
 	committed, err := FetchCommitted(ctx, k, group)

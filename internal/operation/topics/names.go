@@ -2,19 +2,9 @@ package topics
 
 import (
 	"strings"
+
+	"barnabas/internal/protocol/topicname"
 )
-
-const maxNameLength = 249
-
-// LegalName reports whether a topic may have this name.
-func LegalName(name string) bool {
-	const legal = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-	switch name {
-	case "", ".", "..":
-		return false
-	}
-	return len(name) <= maxNameLength && strings.Trim(name, legal) == ""
-}
 
 // QuoteNames rewrites a comma-separated list of patterns so that each entry that is a legal topic
 // name matches only that topic. A comma within brackets belongs to its pattern.
@@ -23,7 +13,7 @@ func QuoteNames(list string) string {
 	depth := 0
 	for i, entry := range entries {
 		// Kafka's topic filter drops spaces and surrounding quotes.
-		if depth <= 0 && LegalName(strings.Trim(entry, " \t\r\n\"'")) {
+		if depth <= 0 && topicname.IsLegal(strings.Trim(entry, " \t\r\n\"'")) {
 			entries[i] = strings.ReplaceAll(entry, ".", `\.`)
 		}
 		depth += strings.Count(entry, "(") + strings.Count(entry, "[")

@@ -2,6 +2,8 @@
 // topics. It has no state.
 package topicname
 
+import "strings"
+
 // Offsets is the topic of committed offsets and group members.
 const Offsets = "__consumer_offsets"
 
@@ -16,8 +18,13 @@ const ClusterMetadata = "__cluster_metadata"
 
 // IsInternal reports whether clients see the topic as internal
 // (org.apache.kafka.common.internals.Topic; the last is of share groups).
-func IsInternal(name string) bool {
-	return name == Offsets || name == Transactions || name == ShareState
+// It takes bytes too, so that a produce request need not allocate a string.
+func IsInternal[Name string | []byte](name Name) bool {
+	switch string(name) {
+	case Offsets, Transactions, ShareState:
+		return true
+	}
+	return false
 }
 
 // MaxLength is the longest name of a topic: a directory name less "-" and a
@@ -33,15 +40,29 @@ func WhyInvalid(name string) string {
 		return "Topic name is invalid: '" + name + "' is not allowed"
 	case len(name) > MaxLength:
 		return "Topic name is invalid: the length of '" + name + "' is longer than the max allowed length 249"
+	case !HasLegalCharacters(name):
+		return "Topic name is invalid: '" + name + "' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
 	}
-	for i := range len(name) {
-		c := name[i]
+	return ""
+}
+
+// IsLegal reports whether a topic may have this name.
+func IsLegal(name string) bool { return WhyInvalid(name) == "" }
+
+// HasLegalCharacters reports whether every character of text may be part of a topic's name.
+func HasLegalCharacters(text string) bool {
+	for i := range len(text) {
+		c := text[i]
 		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
 		digit := c >= '0' && c <= '9'
 		separator := c == '.' || c == '_' || c == '-'
 		if !letter && !digit && !separator {
-			return "Topic name is invalid: '" + name + "' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
+			return false
 		}
 	}
-	return ""
+	return true
 }
+
+// CollisionKey is equal for names that cannot both exist, because Kafka's metrics do not
+// distinguish '.' from '_'.
+func CollisionKey(name string) string { return strings.ReplaceAll(name, ".", "_") }

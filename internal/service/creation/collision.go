@@ -89,7 +89,7 @@ func mayCollide(name string) bool { return strings.ContainsAny(name, "._") }
 
 // collide reports whether two different names are equal but for '.' and '_'.
 func collide(a, b string) bool {
-	return len(a) == len(b) && a != b && strings.ReplaceAll(a, ".", "_") == strings.ReplaceAll(b, ".", "_")
+	return len(a) == len(b) && a != b && topicname.CollisionKey(a) == topicname.CollisionKey(b)
 }
 
 // otherSpellings returns all names that collide with name, or nil if there are

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -35,9 +36,7 @@ const (
 	DeleteDirSuffix   = "-delete"
 	FutureDirSuffix   = "-future"
 	StrayDirSuffix    = "-stray"
-	metadataTopic     = "__cluster_metadata"
 	maxNameLen        = 255
-	maxTopicLen       = 249
 	offsetDigits      = 20
 	MaxSmallFile      = 64 << 20 // limit for files that are read whole, except snapshots
 	MaxSnapshot       = 1 << 30  // of some 23 million producers
@@ -68,7 +67,7 @@ func ParsePartitionDir(name string) (wire.TopicPartition, bool) {
 		return wire.TopicPartition{}, false
 	}
 	p, err := strconv.ParseUint(name[i+1:], 10, 31)
-	if err != nil || name[:i] == metadataTopic || strconv.FormatUint(p, 10) != name[i+1:] {
+	if err != nil || name[:i] == topicname.ClusterMetadata || strconv.FormatUint(p, 10) != name[i+1:] {
 		return wire.TopicPartition{}, false
 	}
 	return wire.TopicPartition{Topic: name[:i], Partition: int32(p)}, true
@@ -133,7 +132,7 @@ func DeleteDirName(tp wire.TopicPartition) string {
 // partition's, because Kafka 2.8 exits on a directory that ends in -stray.
 func StrayDirName(tp wire.TopicPartition) string {
 	mark := "." + UniqueName() + ".stray"
-	return wire.TopicPartition{Topic: ShortenTopic(tp.Topic, maxTopicLen-len(mark)) + mark, Partition: tp.Partition}.String()
+	return wire.TopicPartition{Topic: ShortenTopic(tp.Topic, topicname.MaxLength-len(mark)) + mark, Partition: tp.Partition}.String()
 }
 
 func ShortenTopic(topic string, most int) string { return topic[:min(len(topic), most)] }

@@ -3,12 +3,11 @@ package admin
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"barnabas/internal/backup"
 	"barnabas/internal/mirror"
-	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
 
@@ -96,7 +95,7 @@ func previewContents(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) error 
 // checkVacant rejects a restore whose target exists, as the controller does.
 func checkVacant(existing []string, q backup.RestoreRequest) error {
 	target := cmp.Or(q.As, q.Topic)
-	if target != "" && (!topics.LegalName(target) || cli.IsInternal(target)) {
+	if target != "" && (!topicname.IsLegal(target) || topicname.IsInternal(target)) {
 		return cli.Errorf("a restored topic cannot have the name %q", target)
 	}
 	if q.Topic == wire.SchemasTopic && target == q.Topic { // its schemas are added to the existing ones
@@ -104,11 +103,11 @@ func checkVacant(existing []string, q backup.RestoreRequest) error {
 	}
 	for _, name := range existing {
 		switch {
-		case cli.IsInternal(name):
+		case topicname.IsInternal(name):
 		case target == "":
 			return cli.Errorf("the cluster is not empty: it has topic %s; use a new cluster, or restore one --topic. "+
 				"If a running client has just created it, stop the client and delete the topic", name)
-		case strings.ReplaceAll(name, ".", "_") == strings.ReplaceAll(target, ".", "_"): // such names collide
+		case topicname.CollisionKey(name) == topicname.CollisionKey(target):
 			return cli.Errorf("topic %s exists, and a restore overwrites nothing; choose another name with --as", name)
 		}
 	}

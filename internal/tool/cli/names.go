@@ -10,14 +10,10 @@ import (
 
 	"barnabas/internal/java/javaregex"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/topicname"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
-
-// IsInternal reports whether Kafka counts a topic among its own.
-func IsInternal(topic string) bool {
-	return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == "__share_group_state"
-}
 
 // TopicFilter is TopicFilter.IncludeList of Kafka's tools: a regular expression
 // with a comma for |.
@@ -27,7 +23,7 @@ func TopicFilter(expression string) (func(topic string, hideInternal bool) (bool
 		return nil, Terse("%s is an invalid regex.\n%v", expression, err)
 	}
 	return func(topic string, hideInternal bool) (bool, error) {
-		if hideInternal && IsInternal(topic) {
+		if hideInternal && topicname.IsInternal(topic) {
 			return false, nil
 		}
 		return p.Match(topic)
@@ -114,7 +110,7 @@ func Atoi(s string) (int32, error) {
 func (c *Call) WarnOfMissingTopics(all kadm.TopicDetails) {
 	for entry := range strings.SplitSeq(c.Args.Text("topic"), ",") {
 		name := strings.TrimSpace(entry)
-		if _, exists := all[name]; exists || !topics.LegalName(name) {
+		if _, exists := all[name]; exists || !topicname.IsLegal(name) {
 			continue
 		}
 		matches, _ := MatchingTopics(all, name, false) // a legal name is a valid pattern

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/topicname"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -178,7 +179,7 @@ func readTransaction(b []byte) (v kmsg.TxnMetadataValue, state string, partition
 		return v, "", nil, err
 	}
 	for _, t := range v.Topics {
-		if len(t.Topic) > 249 { // it is no name, and would be written for each partition
+		if len(t.Topic) > topicname.MaxLength { // it is no name, and would be written for each partition
 			return v, "", nil, fmt.Errorf("invalid topic name of %d bytes", len(t.Topic))
 		}
 		for _, p := range t.Partitions {

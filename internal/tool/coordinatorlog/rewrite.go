@@ -2,6 +2,7 @@ package coordinatorlog
 
 import (
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/topicname"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -10,9 +11,9 @@ import (
 // It leaves the records of other topics, and those that it cannot decode, as they are.
 func Rewrite(r *kgo.Record) {
 	decode := DumpOffsets
-	if r.Topic == "__transaction_state" {
+	if r.Topic == topicname.Transactions {
 		decode = DumpTransactions
-	} else if r.Topic != "__consumer_offsets" {
+	} else if r.Topic != topicname.Offsets {
 		return
 	}
 	key, value, err := decode(&record.Record{Offset: r.Offset, Key: r.Key, Value: r.Value})

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -66,7 +67,7 @@ func runGetOffsets(c *cli.Call) error {
 		}
 		var set kadm.TopicsSet
 		for _, t := range all {
-			if a.Has("exclude-internal-topics") && cli.IsInternal(t.Topic) {
+			if a.Has("exclude-internal-topics") && topicname.IsInternal(t.Topic) {
 				continue
 			}
 			for _, p := range t.Partitions {

@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/tool/admin"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/configs"
@@ -351,7 +352,7 @@ func deleteTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 		return nothingToDo(c)
 	}
 	for _, name := range names {
-		if cli.IsInternal(name) {
+		if topicname.IsInternal(name) {
 			c.Warnf("%s is an internal topic, with the state of all groups or transactions.", name)
 		}
 	}

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strings"
 
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/config"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/configs"
@@ -81,8 +81,6 @@ func topicsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 	return nil
 }
 
-var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]*$`)
-
 func createOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 	name := c.Args.Text("topic")
 	if cli.Collides(name) && !c.JSON {
@@ -98,9 +96,9 @@ func createOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 		return cli.Errorf("Topic '%s' already exists.", name)
 	}
 	switch {
-	case !topicName.MatchString(name):
+	case !topicname.HasLegalCharacters(name):
 		return cli.Errorf("Topic name \"%s\" is illegal, it contains a character other than ASCII alphanumerics, '.', '_' and '-'", name)
-	case name == "" || name == "." || name == ".." || len(name) > 249:
+	case !topicname.IsLegal(name):
 		return cli.Errorf("Topic name is illegal, it can't be empty, \".\" or \"..\", or longer than 249 characters")
 	}
 	values, err := topicConfigs(c)
@@ -307,7 +305,7 @@ func deleteOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, names []s
 		return err
 	}
 	for _, name := range names {
-		if cli.IsInternal(name) {
+		if topicname.IsInternal(name) {
 			return cli.Errorf("Topic %s is a kafka internal topic and is not allowed to be marked as deletion.", name)
 		}
 		if err := zkadmin.CheckSchemasNotOwned(ctx, zk, name); err != nil {

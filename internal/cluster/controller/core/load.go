@@ -2,8 +2,8 @@ package core
 
 import (
 	"slices"
-	"strings"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -106,10 +106,7 @@ func (m *Machine) rejectTopic(name, why string) {
 // legalTopic reports whether a topic name is valid, and rejects the topic if not
 // (org.apache.kafka.common.internals.Topic).
 func (m *Machine) legalTopic(name string) bool {
-	legal := name != "" && name != "." && name != ".." && len(name) <= 249 &&
-		!strings.ContainsFunc(name, func(r rune) bool {
-			return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '.' && r != '_' && r != '-'
-		})
+	legal := topicname.IsLegal(name)
 	if !legal {
 		m.rejectTopic(name, "invalid topic name")
 	}
