@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"barnabas/internal/sys/loopback"
 )
 
 // Voter is an entry of controller.quorum.voters.
@@ -112,7 +114,7 @@ func (b *Broker) isOwnController(address string) bool {
 		return false
 	}
 	hostname, _ := os.Hostname()
-	ownPort, ownHost := false, isLoopback(host) || host == hostname
+	ownPort, ownHost := false, loopback.IsHost(host) || host == hostname
 	for _, item := range splitList(b.static["listeners"] + "," + b.static["advertised.listeners"]) {
 		if m := endPoint.FindStringSubmatch(item); m != nil {
 			ownHost = ownHost || strings.EqualFold(m[2], host)
@@ -121,8 +123,6 @@ func (b *Broker) isOwnController(address string) bool {
 	}
 	return ownHost && ownPort
 }
-
-func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
 // deriveSoleVoter never fails: releases accepted these files without reading their
 // controller listener. What would be an error or a new exposure keeps it closed.
@@ -140,7 +140,7 @@ func (b *Broker) deriveSoleVoter() {
 	case b.Bool(AllowUnauthenticated):
 	case unauthenticated && b.RestrictsClients():
 		q.Closed = "it has no authentication, while clients are authenticated or authorized" + remedy
-	case exposed && !slices.ContainsFunc(b.listeners, func(l Listener) bool { return !isLoopback(l.Host) }):
+	case exposed && !slices.ContainsFunc(b.listeners, func(l Listener) bool { return !loopback.IsHost(l.Host) }):
 		q.Closed = "it has no authentication and is reachable from other hosts, which the client listeners are not" + remedy
 	}
 	if b.quorum = q; q.Closed != "" {
@@ -154,7 +154,7 @@ func (b *Broker) Authenticates(l Listener) bool {
 }
 
 // Exposes reports whether a listener admits anyone from other hosts.
-func (b *Broker) Exposes(l Listener) bool { return !b.Authenticates(l) && !isLoopback(l.Host) }
+func (b *Broker) Exposes(l Listener) bool { return !b.Authenticates(l) && !loopback.IsHost(l.Host) }
 
 // RestrictsClients reports whether there is an authorizer or a client listener
 // with authentication.

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"slices"
 	"strings"
 
 	"barnabas/internal/config"
 	"barnabas/internal/java/keystore"
+	"barnabas/internal/sys/loopback"
 )
 
 // policy is the security that follows from one state of the broker's configuration. The
@@ -106,16 +106,11 @@ func Check(c *config.Broker) (warnings []config.Warning, err error) {
 	}
 	certificate, err := loadCertificate(c)
 	host, _, _ := net.SplitHostPort(address)
-	if p := newPolicy(c); p.login && !p.tls && certificate == nil && !isLoopback(host) {
+	if p := newPolicy(c); p.login && !p.tls && certificate == nil && !loopback.IsHostInAnyZone(host) {
 		warnings = append(warnings, config.Warning{Key: "schema.registry.listen",
 			Text: "the schema registry receives passwords and tokens unencrypted; set schema.registry.tls.cert.file"})
 	}
 	return warnings, errors.Join(err, CheckListeners(c))
-}
-
-func isLoopback(host string) bool {
-	ip, _ := netip.ParseAddr(host)
-	return ip.IsLoopback() || host == "localhost"
 }
 
 func loadCertificate(c *config.Broker) (*tls.Config, error) {

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/schema"
 	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/loopback"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/zookeeper"
 
@@ -72,8 +73,9 @@ func (o *Options) browserAddress(port string) string {
 	return dialable(net.JoinHostPort(host, port))
 }
 
+// isLoopback ignores case, as the Host header does.
 func isLoopback(host string) bool {
-	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+	return loopback.IsHost(strings.ToLower(host))
 }
 
 // local reports whether only this machine reaches the UI. Allowed hosts on a

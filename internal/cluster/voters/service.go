@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/sys/audit"
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/loopback"
 	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/quorum"
 
@@ -155,7 +156,7 @@ func (s *Service) checkOwnAddress() error {
 		return nil
 	}
 	address := c.Quorum().Bootstrap[0]
-	if host, _, _ := net.SplitHostPort(address); host == "localhost" || net.ParseIP(host).IsLoopback() {
+	if host, _, _ := net.SplitHostPort(address); loopback.IsHost(host) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, ownAddressTimeout)

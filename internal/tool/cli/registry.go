@@ -20,6 +20,7 @@ import (
 	"barnabas/internal/operation"
 	"barnabas/internal/protocol/wire"
 	secure "barnabas/internal/security"
+	"barnabas/internal/sys/loopback"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -90,17 +91,12 @@ func AddRegistryLogin(props map[string]string, urls []string) {
 	user, password, inClear := secure.Client{Properties: secure.FromMap(props), JVM: config.JVMOptionsFromEnv()}.Password()
 	exposes := func(address string) bool {
 		u, err := url.Parse(address)
-		return err != nil || (u.Scheme != "https" && !isLoopback(u.Hostname()))
+		return err != nil || (u.Scheme != "https" && !loopback.IsHostInAnyZone(u.Hostname()))
 	}
 	exposedAlready := inClear && protocol == "SASL_PLAINTEXT"
 	if user != "" && strings.HasPrefix(protocol, "SASL_") && (exposedAlready || !slices.ContainsFunc(urls, exposes)) {
 		props["basic.auth.user.info"] = user + ":" + password
 	}
-}
-
-func isLoopback(host string) bool {
-	ip, _ := netip.ParseAddr(host)
-	return ip.IsLoopback() || host == "localhost"
 }
 
 // registryOf returns the URL by which this client reaches a broker's registry, or "" if it has none.

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"barnabas/internal/sys/loopback"
 )
 
 // The ports of a node whose address has none. With another client port, all move by the same amount.
@@ -79,7 +81,7 @@ func (a address) String() string {
 }
 
 func (a address) isLoopback() bool {
-	return a.Host == "localhost" || net.ParseIP(a.Host).IsLoopback()
+	return loopback.IsHost(a.Host)
 }
 
 // moved returns this node's port in the place of a standard one.
