@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -200,9 +201,7 @@ func (c *Consumer) register(ctx context.Context) error {
 			return err
 		}
 		c.config.logger.Info("consumer id is registered by another session; waiting for it to expire", "id", c.id)
-		select {
-		case <-time.After(min(c.config.backoff+50*time.Millisecond, time.Second)):
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, min(c.config.backoff+50*time.Millisecond, time.Second)) {
 			return ctx.Err()
 		}
 	}

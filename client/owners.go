@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -77,10 +78,7 @@ func (c *Consumer) release(ctx context.Context, parts []*ownedPartition, retries
 			if try == retries {
 				break
 			}
-			select {
-			case <-time.After(time.Second): // offsets.channel.backoff.ms
-			case <-ctx.Done():
-			}
+			pacing.Sleep(ctx, time.Second) // offsets.channel.backoff.ms
 		}
 		for _, o := range parts {
 			delete(c.owned, o.TopicPartition)

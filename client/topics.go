@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/sys/pacing"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -166,11 +168,7 @@ func (n *topicGate) exists(ctx context.Context, topic string) (found bool) {
 		default:
 			return false
 		}
-		timer := time.NewTimer(50 * time.Millisecond)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !pacing.Sleep(ctx, 50*time.Millisecond) {
 			return false
 		}
 	}

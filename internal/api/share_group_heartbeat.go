@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/service/routing"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -84,13 +85,11 @@ func (b *Broker) joinShareGroup(q *Request, in kmsg.ShareGroupHeartbeatRequest, 
 				q.Reply(r)
 				return
 			}
-			select {
-			case <-time.After(interval):
-				outcome = heartbeat(r.MemberEpoch)
-			case <-ctx.Done():
+			if !pacing.Sleep(ctx, interval) {
 				q.Reply(r)
 				return
 			}
+			outcome = heartbeat(r.MemberEpoch)
 		}
 	})
 }

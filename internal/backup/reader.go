@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/znode"
 )
 
@@ -51,10 +52,7 @@ func (r *reader) Read(
 		}
 	}
 	if total == 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
+		pacing.Sleep(ctx, wait)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/bucket"
+	"barnabas/internal/sys/pacing"
 )
 
 // maxReplaced bounds the keys that a sweep remembers. The next sweep merges the rest.
@@ -29,10 +30,8 @@ func (s *Service) deleteAfterGrace(ctx context.Context, a *archive) {
 	if len(a.replaced.keys) == 0 {
 		return
 	}
-	select {
-	case <-ctx.Done():
+	if !pacing.Sleep(ctx, a.grace-time.Since(a.replaced.since)) {
 		return
-	case <-time.After(a.grace - time.Since(a.replaced.since)):
 	}
 	if s.checkSoleWriter(ctx, a) == nil {
 		_ = a.deleteReplaced(ctx)

@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/origin"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -134,10 +135,8 @@ func (s *Service) Run(ctx context.Context) {
 		if s.o.IsController() {
 			s.lead(ctx)
 		}
-		select {
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, controllerPoll) {
 			return
-		case <-time.After(controllerPoll):
 		}
 	}
 }
@@ -239,7 +238,7 @@ func (r *round) nextDue() time.Time {
 	if r.cutErr == nil {
 		r.backoff = 0
 	} else {
-		r.backoff = min(max(2*r.backoff, firstCutBackoff), r.interval())
+		r.backoff = pacing.DoubleFrom(r.backoff, firstCutBackoff, r.interval())
 	}
 	switch {
 	case r.unfinished.Load() || r.pending != nil:

@@ -1,6 +1,10 @@
 package backup
 
-import "time"
+import (
+	"time"
+
+	"barnabas/internal/sys/pacing"
+)
 
 const (
 	roundsPerSweep = 36
@@ -31,5 +35,5 @@ func (s *sweepSchedule) noteEnd(now time.Time, err error) {
 		return
 	}
 	s.due = now.Add(s.backoff)
-	s.backoff = min(max(2*s.backoff, s.interval), s.period)
+	s.backoff = pacing.DoubleFrom(s.backoff, s.interval, s.period)
 }

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 )
 
 const (
@@ -312,10 +313,8 @@ func (u *upload) read(ctx context.Context, offset, upTo int64, maxBytes int) (da
 			slice, err = u.hold.Read(offset, maxBytes-len(data), upTo)
 		}
 		if errors.Is(err, replica.ErrPending) {
-			select {
-			case <-time.After(downloadPoll):
+			if pacing.Sleep(ctx, downloadPoll) {
 				continue
-			case <-ctx.Done():
 			}
 		}
 		if err != nil && last == nil {

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/declare/spec"
 	"barnabas/internal/security"
 	"barnabas/internal/service/creation"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/znode"
 )
 
@@ -64,12 +65,10 @@ func (b *Broker) createUsers(ctx context.Context) error {
 		store := dynconfig.NewStore(b.zk)
 		err := store.UpdateConfig(ctx, user, setPassword)
 		for errors.Is(err, dynconfig.ErrNoController) { // the first election is in progress
-			select {
-			case <-ctx.Done():
+			if !pacing.Sleep(ctx, 20*time.Millisecond) {
 				return ctx.Err()
-			case <-time.After(20 * time.Millisecond):
-				err = store.UpdateConfig(ctx, user, setPassword)
 			}
+			err = store.UpdateConfig(ctx, user, setPassword)
 		}
 		if err != nil {
 			return fmt.Errorf("creating SCRAM user %s: %w", name, err)

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"barnabas/internal/sys/pacing"
 )
 
 const (
@@ -140,10 +142,8 @@ func (d *directory) locked(ctx context.Context, key string, f func() error) erro
 		if err != syscall.EWOULDBLOCK && err != syscall.EINTR {
 			return fmt.Errorf("lock %s: %w", path, err)
 		}
-		select {
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, lockRetry) {
 			return fmt.Errorf("lock %s: %w", path, ctx.Err())
-		case <-time.After(lockRetry):
 		}
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/sys/pacing"
+
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
@@ -69,10 +71,8 @@ func paced(ctx context.Context, write func() error) error {
 		if !throttled || attempt == attempts {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, throttlePause) {
 			return err
-		case <-time.After(throttlePause):
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/pacing"
 )
 
 const (
@@ -55,7 +56,7 @@ func (s *shard[M]) load(run uint64) {
 
 // loadLater has the partition loaded again after a pause.
 func (s *shard[M]) loadLater() {
-	s.pause = min(max(2*s.pause, firstPause), longestPause)
+	s.pause = pacing.DoubleFrom(s.pause, firstPause, longestPause)
 	s.reload = s.r.o.Now().Add(s.pause)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -46,7 +47,7 @@ func Apply(ctx context.Context, c Cluster, s *spec.Spec, o Options) (*Plan, erro
 		o.Done(step)
 	}
 	var least time.Duration // grows once the cluster has shown that it is changing
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, longestPause) {
+	for pause := 20 * time.Millisecond; ; pause = pacing.Double(pause, longestPause) {
 		plan, err := c.attempt(ctx, s, o, done)
 		if err == nil {
 			return plan, nil
@@ -59,7 +60,7 @@ func Apply(ctx context.Context, c Cluster, s *spec.Spec, o Options) (*Plan, erro
 			return plan, err
 		}
 		o.Retrying(err)
-		if !sleep(ctx, pause) {
+		if !pacing.Sleep(ctx, pause) {
 			return plan, errors.Join(ctx.Err(), err)
 		}
 	}
@@ -93,7 +94,7 @@ func (c Cluster) awaitVisible(ctx context.Context, s *spec.Spec, policy Policy, 
 	c.TryLogin = nil
 	policy.ResetPasswords = false
 	deadline := time.Now().Add(failoverPatience)
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, longestPause) {
+	for pause := 10 * time.Millisecond; ; pause = pacing.Double(pause, longestPause) {
 		current, err := c.read(ctx, s, policy)
 		if isDenied(err) {
 			plan.Notes = append(plan.Notes, "this client can no longer read the result: "+err.Error())
@@ -106,19 +107,10 @@ func (c Cluster) awaitVisible(ctx context.Context, s *spec.Spec, policy Policy, 
 			}
 			err = fmt.Errorf("it still needs the step \"%s\"; is something else changing it?", remaining.Steps[0])
 		}
-		if time.Now().After(deadline) || !sleep(ctx, pause) {
+		if time.Now().After(deadline) || !pacing.Sleep(ctx, pause) {
 			// Not wrapped: the steps have run, and Apply must not start again.
 			return fmt.Errorf("the steps have run, but the cluster does not show their result: %v", err)
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,7 +26,7 @@ func (c Cluster) trimReplicas(ctx context.Context, steps []Step) []error {
 			if !kerr.IsRetriable(errs[i]) || time.Now().After(deadline) {
 				break
 			}
-			if !sleep(ctx, backoff) {
+			if !pacing.Sleep(ctx, backoff) {
 				break
 			}
 		}

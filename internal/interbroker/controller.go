@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -121,18 +122,14 @@ const (
 // AllocateProducerIDs asks the active controller for a block of producer ids,
 // again after each error, until ctx ends.
 func (c *Client) AllocateProducerIDs(ctx context.Context) (start int64, count int32, err error) {
-	for backoff := minAllocationBackoff; ; backoff = min(2*backoff, maxAllocationBackoff) {
+	for backoff := minAllocationBackoff; ; backoff = pacing.Double(backoff, maxAllocationBackoff) {
 		if start, count, err = c.askForProducerIDs(ctx); err == nil {
 			return start, count, nil
 		}
 		if 2*backoff == maxAllocationBackoff && ctx.Err() == nil { // once, and not for a quick failover
 			c.o.Logger.Warn("allocating producer ids failed; retrying", "err", err)
 		}
-		pause := time.NewTimer(backoff)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
+		if !pacing.Sleep(ctx, backoff) {
 			return 0, 0, err
 		}
 	}

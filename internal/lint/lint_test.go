@@ -86,8 +86,9 @@ var notInDecisions = []string{"os", "net", "sync", "context", "barnabas/internal
 // notCalled are the functions of otherwise harmless packages that decision code
 // must not use.
 var notCalled = map[string][]string{
-	"time": {"Now", "Since", "Until", "After", "AfterFunc", "NewTimer", "NewTicker", "Sleep"},
-	"slog": {"Default", "Debug", "Info", "Warn", "Error", "Log", "New"},
+	"time":   {"Now", "Since", "Until", "After", "AfterFunc", "NewTimer", "NewTicker", "Sleep"},
+	"pacing": {"Sleep", "SleepOrWake"},
+	"slog":   {"Default", "Debug", "Info", "Warn", "Error", "Log", "New"},
 }
 
 // free are directories outside the layers: the public client, and what only tests

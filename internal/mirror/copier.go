@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 )
 
 const (
@@ -51,7 +52,7 @@ func (r *runner) copyPartitions(ctx context.Context) {
 		if !complete {
 			interval = syncInterval
 		}
-		if !sleep(ctx, retryBackoff/2, nil) {
+		if !pacing.Sleep(ctx, retryBackoff/2) {
 			return
 		}
 		select {
@@ -204,7 +205,7 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 			}
 		}
 		if len(reading) == 0 {
-			sleep(ctx, wait, nil)
+			pacing.Sleep(ctx, wait)
 			continue
 		}
 		bytes := 0
@@ -220,7 +221,7 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 			}
 		}
 		if r.charge(bytes); bytes == 0 { // a source that does not wait must not cause a busy loop
-			sleep(ctx, shortWait-time.Since(began), nil)
+			pacing.Sleep(ctx, shortWait-time.Since(began))
 		}
 	}
 }
@@ -238,7 +239,7 @@ func (r *runner) awaitRate(ctx context.Context) int {
 		r.mu.rate.Refill(time.Now())
 		delay := r.mu.rate.Delay(maxReadWait)
 		r.mu.Unlock()
-		if delay == 0 || !sleep(ctx, delay, nil) {
+		if delay == 0 || !pacing.Sleep(ctx, delay) {
 			return int(min(limit/readsPerSecond+1, maxReadBytes))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 )
 
 // A consistent link queues its source's cuts where another link queues the offsets that it has read.
@@ -64,10 +65,10 @@ func (s *Service) checkTakesCuts(ctx context.Context, source Source) error {
 		return fmt.Errorf("--consistent: all brokers must be upgraded first: %w", err)
 	}
 	_, err := askForCut(ctx, source, nil)
-	if errors.Is(err, errNoCuts) && sleep(ctx, syncInterval, nil) { // the previous command may have set the interval
+	if errors.Is(err, errNoCuts) && pacing.Sleep(ctx, syncInterval) { // the previous command may have set the interval
 		_, err = askForCut(ctx, source, nil)
 	}
-	for errors.Is(err, wire.NotController) && sleep(ctx, retryBackoff, nil) {
+	for errors.Is(err, wire.NotController) && pacing.Sleep(ctx, retryBackoff) {
 		_, err = askForCut(ctx, source, nil)
 	}
 	switch {

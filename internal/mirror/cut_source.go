@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/cut"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/wakeup"
 )
 
@@ -51,7 +52,7 @@ func (s *Service) cutInterval() time.Duration {
 // takeCuts owns Service.cut.
 func (s *Service) takeCuts() {
 	var began time.Time
-	for pause := syncInterval; sleep(s.ctx, pause, nil); {
+	for pause := syncInterval; pacing.Sleep(s.ctx, pause); {
 		interval := s.cutInterval()
 		if interval == 0 || !s.o.Controller.IsActive() {
 			s.cut.Store(nil)

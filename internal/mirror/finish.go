@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -20,7 +21,7 @@ import (
 func (s *Service) supervise() {
 	var pointsRead time.Time
 	var pointsSwept int64 // the zxid of the state at that time
-	for interval := time.Duration(0); sleep(s.ctx, interval, s.pending); {
+	for interval := time.Duration(0); pacing.SleepOrWake(s.ctx, interval, s.pending); {
 		current := s.state()
 		interval = time.Hour
 		for _, t := range current.topics {

@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 )
 
 // After a drill both clusters have records that the other lacks, exactly as after a failover. Only
@@ -41,7 +42,7 @@ func (s *Service) serveWrites(ctx context.Context, topics []namedTopic) (written
 			ends[p.Log()] = p.Log().EndOffset()
 		}
 	}
-	if len(ends) == 0 || !sleep(ctx, writesWindow, nil) {
+	if len(ends) == 0 || !pacing.Sleep(ctx, writesWindow) {
 		return nil, ctx.Err()
 	}
 	for log, end := range ends {

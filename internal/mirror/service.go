@@ -243,13 +243,3 @@ func signal(ch chan<- struct{}) {
 	default:
 	}
 }
-
-// sleep waits for d or a signal, and returns false if ctx has ended.
-func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
-	select {
-	case <-time.After(d):
-	case <-wake:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}

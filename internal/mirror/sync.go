@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -18,7 +19,7 @@ const existsHere = "it already exists in this cluster"
 
 // keepInSync copies everything but records while this broker is the active controller.
 func (r *runner) keepInSync(ctx context.Context) {
-	for interval := syncInterval; sleep(ctx, interval, nil); {
+	for interval := syncInterval; pacing.Sleep(ctx, interval); {
 		began := time.Now()
 		_ = r.syncing.do(ctx, func() error { // fails only when ctx ends
 			if _, err := r.current(r.s.state()); !r.s.o.Controller.IsActive() {

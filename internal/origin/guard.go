@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -62,10 +63,7 @@ func (g *Guard) Check() error {
 // Await is [Guard.Check], but returns ErrPending only if ctx ends.
 func (g *Guard) Await(ctx context.Context) error {
 	for errors.Is(g.Check(), ErrPending) && ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryInterval / 10):
-		}
+		pacing.Sleep(ctx, retryInterval/10)
 	}
 	return g.Check()
 }

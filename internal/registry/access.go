@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/security"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/sys/pacing"
 )
 
 // checkOrigin keeps web pages out. The registry serves none, so every origin is another's.
@@ -67,7 +68,7 @@ func (r *Registry) authenticate(p *policy, request *http.Request) (string, error
 		return "", catalog.Errorf(http.StatusUnauthorized, "Unauthorized: send the password or the token of a user of listener %s", p.listener)
 	}
 	r.store.warn("schema registry authentication failed", "remote", request.RemoteAddr, "err", err)
-	sleep(request.Context(), p.config.Duration("connection.failed.authentication.delay.ms"))
+	pacing.Sleep(request.Context(), p.config.Duration("connection.failed.authentication.delay.ms"))
 	return "", catalog.Errorf(http.StatusUnauthorized, "Unauthorized: invalid credentials")
 }
 

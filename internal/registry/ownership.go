@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/registry/catalog"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/znode"
 )
 
@@ -203,7 +204,7 @@ func (s *store) keepUp(ctx context.Context) {
 		s.mu.RUnlock()
 		if err := u.step(ctx); err != nil {
 			s.log.Debug("cannot update the schema registry's znode; retrying", "err", err)
-			sleep(ctx, upkeepPause)
+			pacing.Sleep(ctx, upkeepPause)
 			continue
 		}
 		select {
@@ -241,7 +242,7 @@ func (u *upkeep) step(ctx context.Context) error {
 		return err
 	}
 	err := u.record(ctx)
-	sleep(ctx, upkeepPause)
+	pacing.Sleep(ctx, upkeepPause)
 	return err
 }
 

@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/pacing"
 )
 
 const (
@@ -254,18 +255,9 @@ func retry(ctx context.Context, f func() error) error {
 		if errors.Is(err, errConflict) {
 			pause = rand.N(maxYield / 4)
 		}
-		if !sleep(ctx, pause) {
+		if !pacing.Sleep(ctx, pause) {
 			return catalog.Errorf(catalog.Timeout, "Timed out waiting for the topic %s: %v", wire.SchemasTopic, cause)
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
 	}
 }
 
@@ -276,7 +268,7 @@ func (s *store) write(ctx context.Context, op operation, d decision) (any, error
 	default:
 		select {
 		case s.turn <- struct{}{}:
-			sleep(ctx, rand.N(maxYield))
+			pacing.Sleep(ctx, rand.N(maxYield))
 		case <-ctx.Done():
 			return nil, catalog.Errorf(catalog.Timeout, "Timed out waiting for earlier changes to the topic %s", wire.SchemasTopic)
 		}

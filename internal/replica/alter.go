@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -130,14 +131,10 @@ func (q *isrChanges) run(ctx context.Context) {
 		}
 		q.logResult(err)
 		if list = left; err != nil || len(left) > 0 {
-			timer := time.NewTimer(backoff)
-			backoff = min(2*backoff, maxAlterBackoff)
-			select {
-			case <-timer.C:
-			case <-ctx.Done():
-				timer.Stop()
+			if !pacing.Sleep(ctx, backoff) {
 				return
 			}
+			backoff = pacing.Double(backoff, maxAlterBackoff)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 )
 
 const (
@@ -415,10 +416,7 @@ func (c *followed) lastFetchedEpoch() int32 {
 func (f *fetcher) backOff(c *followed) {
 	f.s.forget(c)
 	limit := f.m.cluster.Config.Load().Duration("replica.fetch.backoff.ms")
-	backoff := limit
-	if c.attempts < 16 {
-		backoff = min(limit, initialBackoff<<c.attempts)
-	}
+	backoff := pacing.Backoff(initialBackoff, limit, c.attempts)
 	c.attempts++
 	c.until = time.Now().Add(backoff)
 	if c.state != delayed {
@@ -526,7 +524,7 @@ func (f *fetcher) appended(c *followed, d *partitionData, at position, err error
 func (c *followed) repeatsTruncation(target int64) bool {
 	repeats := c.truncations - maxRepeatedTruncations
 	return repeats >= 0 && target == c.truncatedTo &&
-		time.Since(c.truncatedAt) < min(repeatedTruncationWait<<min(repeats, 16), maxRepeatedTruncationWait)
+		time.Since(c.truncatedAt) < pacing.Backoff(repeatedTruncationWait, maxRepeatedTruncationWait, repeats)
 }
 
 // diverged truncates to the end of the last epoch that both logs share. It returns

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/wakeup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -70,16 +71,14 @@ func (m *Manager) watchFullDisks(ctx context.Context) {
 		if interval == fullDiskInterval { // not a backoff, so it may be shorter
 			wait = wakeup.Until(interval)
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, wait) {
 			return
 		}
 		retry := m.takeCreationRetry()
 		handover := m.hasYielded() || len(m.o.Storage.FullDirs()) > 0 && slices.ContainsFunc(m.table.all(), (*Partition).shouldYield)
 		if retry || handover {
 			m.cluster.NotifyLogDirEvent(ctx)
-			interval = min(2*interval, maxFullDiskInterval)
+			interval = pacing.Double(interval, maxFullDiskInterval)
 		} else {
 			interval = fullDiskInterval
 		}

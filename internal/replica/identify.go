@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 )
 
 // A log whose topic id is not the controller's, and that is too new to be a deleted
@@ -97,7 +98,7 @@ func (m *Manager) identifyLogs(ctx context.Context) {
 		case <-m.idDoubted:
 			backoff = repairInterval
 		case <-retry:
-			backoff = min(2*backoff, maxRepairBackoff)
+			backoff = pacing.Double(backoff, maxRepairBackoff)
 		case <-ctx.Done():
 			return
 		}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"barnabas/internal/sys/pacing"
 )
 
 // idleISRChecks is how many checks in a row an idle broker skips. The limit covers a log
@@ -16,9 +18,7 @@ const idleISRChecks = 19
 func (m *Manager) watchISRs(ctx context.Context) {
 	var checked uint64 // Changes before the last check
 	for skips := 0; ; {
-		select {
-		case <-time.After(max(m.o.LagTime()/2, time.Millisecond)):
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, max(m.o.LagTime()/2, time.Millisecond)) {
 			return
 		}
 		changes, fetched := m.Changes(), m.fetched.Swap(false)

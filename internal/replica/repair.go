@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 )
 
 // A replica whose log has damage (storage.Damage) copies the range from the other
@@ -185,7 +186,7 @@ func (m *Manager) awaitRepairWork(ctx context.Context, tick *time.Ticker) {
 func (p *Partition) repairFailed(err error) (first bool) {
 	last, f := p.repair.failure.Load(), &repairFailure{err: err, backoff: repairInterval}
 	if last != nil {
-		f.backoff = min(2*last.backoff, maxRepairBackoff)
+		f.backoff = pacing.Double(last.backoff, maxRepairBackoff)
 	} else {
 		p.m.events.Warn("failed to repair log; retrying with backoff, see barnabas why", "partition", p.TopicPartition.String(), "err", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/sys/pacing"
 )
 
 // ReloadCertificates rereads the key and trust stores of all listeners at each interval,
@@ -14,10 +15,8 @@ import (
 func (m *Manager) ReloadCertificates(ctx context.Context, c *config.Dynamic, interval time.Duration) {
 	var logged string
 	for {
-		select {
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, interval) {
 			return
-		case <-time.After(interval):
 		}
 		if err := m.reloadTLS(c); err == nil {
 			logged = ""

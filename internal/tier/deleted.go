@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/bucket"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -20,7 +21,7 @@ const lateWrites = 10 * time.Minute
 // registrations, so a ZooKeeper that was restored from before a topic existed deletes nothing of it.
 func (m *Manager) deleteTopics() {
 	missing := map[string]time.Time{} // since when, by topic id
-	for sleep(m.ctx, m.interval) == nil {
+	for pacing.Sleep(m.ctx, m.interval) {
 		var err error
 		if m.o.IsController() {
 			err = m.reviewTopics(m.ctx, missing)

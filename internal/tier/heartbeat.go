@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/bucket"
 	"barnabas/internal/config"
 	"barnabas/internal/origin"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -123,10 +124,10 @@ func (m *Manager) fenced() error {
 // its disks. Every broker then sends one, so that its changes fence the copies from before its start.
 func (m *Manager) sendHeartbeats() {
 	if claimed, err := m.claimed(m.ctx); claimed || err != nil {
-		_ = sleep(m.ctx, m.heartbeatTimeout())
+		pacing.Sleep(m.ctx, m.heartbeatTimeout())
 	}
 	var seen sighting
-	for ok := true; ok; ok = sleep(m.ctx, m.heartbeatInterval()) == nil {
+	for ok := true; ok; ok = pacing.Sleep(m.ctx, m.heartbeatInterval()) {
 		var err error
 		confirmed := m.o.Origin.Await(m.ctx) == nil
 		if !m.isSettled() || m.o.IsController() {

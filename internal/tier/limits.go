@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/tokenbucket"
 )
 
@@ -32,14 +33,6 @@ func (s signal) wake() {
 	}
 }
 
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err()
-}
-
 // quota limits a broker's transfers in one direction to the rate in a dynamic property.
 type quota struct {
 	config   *config.Dynamic
@@ -62,7 +55,7 @@ func (q *quota) take(ctx context.Context, bytes int64) error {
 			b.Used += float64(bytes)
 		}
 		q.mu.Unlock()
-		if delay == 0 || sleep(ctx, delay) != nil {
+		if delay == 0 || !pacing.Sleep(ctx, delay) {
 			return ctx.Err()
 		}
 	}

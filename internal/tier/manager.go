@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/zookeeper"
 )
 
@@ -122,7 +123,7 @@ func (m *Manager) Start() {
 		m.spawn(m.watch)
 		m.spawn(m.deleteTopics)
 		m.spawn(m.sendHeartbeats)
-		m.spawn(func() { m.started.Store(sleep(m.ctx, startupWait) == nil) })
+		m.spawn(func() { m.started.Store(pacing.Sleep(m.ctx, startupWait)) })
 	}
 }
 
@@ -167,7 +168,7 @@ func (m *Manager) RoleChanged(p *replica.Partition) {
 // watch checks the store, and starts the tasks of idle partitions whose topics became tiered.
 func (m *Manager) watch() {
 	recorded := false
-	for ok := true; ok; ok = sleep(m.ctx, m.interval) == nil {
+	for ok := true; ok; ok = pacing.Sleep(m.ctx, m.interval) {
 		for _, p := range m.o.Partitions() {
 			m.Log(p)
 		}

@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tier/catalog"
 )
 
@@ -21,7 +22,7 @@ const catalogPoll = 5 * time.Millisecond
 func (l *Log) await(ctx context.Context) (*state, error) {
 	for {
 		s, err := l.current()
-		if !errors.Is(err, replica.ErrPending) || l.m.ctx.Err() != nil || sleep(ctx, catalogPoll) != nil {
+		if !errors.Is(err, replica.ErrPending) || l.m.ctx.Err() != nil || !pacing.Sleep(ctx, catalogPoll) {
 			return s, err
 		}
 	}

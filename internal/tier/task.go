@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/sys/pacing"
 )
 
 const (
@@ -46,7 +47,9 @@ func (l *Log) run() {
 		}
 		wait, due := l.m.interval, l.due
 		if err != nil && ctx.Err() == nil {
-			wait, due, retry = min(wait, retry), nil, min(2*retry, lastRetry)
+			wait = min(wait, retry)
+			due = nil
+			retry = pacing.Double(retry, lastRetry)
 		} else {
 			retry = firstRetry
 		}

@@ -11,7 +11,7 @@ import (
 	"unicode"
 
 	"barnabas/internal/security/acl"
-	"barnabas/internal/tool/cli"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -56,7 +56,7 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 		if errors.Is(err, errWrongPassword) {
 			// Not the name, since people type their password there by mistake.
 			s.rejections.Warn("web UI rejected a login", "remote", r.RemoteAddr)
-			cli.Pause(ctx, failedLoginDelay)
+			pacing.Sleep(ctx, failedLoginDelay)
 		}
 		return err
 	})

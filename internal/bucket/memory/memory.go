@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"barnabas/internal/bucket"
+	"barnabas/internal/sys/pacing"
 )
 
 // Op is a kind of request.
@@ -96,10 +97,7 @@ func (s *Store) serve(ctx context.Context, op Op, key string, applyLocked func()
 		fault = faults(op, key)
 	}
 	if fault.Delay > 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(fault.Delay):
-		}
+		pacing.Sleep(ctx, fault.Delay)
 	}
 	if err := ctx.Err(); err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -140,20 +141,11 @@ const identifyTime = 3 * time.Second
 
 func (s *Service) mixed(ctx context.Context) bool {
 	for deadline := time.Now().Add(identifyTime); !s.o.AllBarnabas(); {
-		if time.Now().After(deadline) || !sleep(ctx, 50*time.Millisecond) {
+		if time.Now().After(deadline) || !pacing.Sleep(ctx, 50*time.Millisecond) {
 			return true
 		}
 	}
 	return false
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // Submit adds to the stored intent, or cancels it, and cordons the brokers to remove.

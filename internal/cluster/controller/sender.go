@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/controller/core"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -94,14 +95,7 @@ func (s *sender) identify(endpoints []Endpoint) {
 
 // pause waits before a retry. It returns false if the sender is canceled.
 func (s *sender) pause() bool {
-	timer := time.NewTimer(retryAfter)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-s.ctx.Done():
-		return false
-	}
+	return pacing.Sleep(s.ctx, retryAfter)
 }
 
 func (t *term) disconnect(broker int32) {

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"time"
 
 	"barnabas/internal/cluster/controller/core"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/zookeeper"
 )
@@ -58,10 +58,8 @@ func (t *term) write(e core.Writes) {
 // after posts a timer's event to the event loop when it is due.
 func (t *term) after(e core.Timer) {
 	t.work.Go(func() {
-		select {
-		case <-time.After(e.After):
+		if pacing.Sleep(t.ctx, e.After) {
 			t.done(e.Event, nil)
-		case <-t.ctx.Done():
 		}
 	})
 }

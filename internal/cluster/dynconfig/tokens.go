@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -265,10 +266,8 @@ var errRenewed = errors.New("the token has been renewed")
 // Purge deletes expired tokens while this broker is the controller, until ctx ends.
 func (t *Tokens) Purge(ctx context.Context, isController func() bool) {
 	for {
-		select {
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, t.config.Duration("delegation.token.expiry.check.interval.ms")) {
 			return
-		case <-time.After(t.config.Duration("delegation.token.expiry.check.interval.ms")):
 		}
 		for _, cached := range t.cache.All() {
 			if cached.Expiry().After(time.Now()) || !isController() {

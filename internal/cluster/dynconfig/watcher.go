@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -119,10 +120,8 @@ func (w *Watcher) Run(ctx context.Context) {
 			return
 		case <-w.retry:
 		}
-		select {
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, retryBackoff) {
 			return
-		case <-time.After(retryBackoff):
 		}
 		if w.serial.do(ctx, func() error { return w.reload(ctx, slices.Collect(maps.Keys(w.failed))) }) != nil {
 			w.scheduleRetry()

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/znode"
 )
@@ -152,7 +153,7 @@ func (m *Member) TrackAbsentReplicas(ctx context.Context, cache *metadata.Cache,
 	}
 	for cache.WaitFor(changed, ctx.Done()) && ctx.Err() == nil {
 		seen, unreachable = cache.Cluster().Brokers, m.o.Unreachable()
-		for interval := minAbsenceInterval; ctx.Err() == nil && !changed(); interval = min(2*interval, maxAbsenceInterval) {
+		for interval := minAbsenceInterval; ctx.Err() == nil && !changed(); interval = pacing.Double(interval, maxAbsenceInterval) {
 			var affected []*replica.Partition
 			for _, p := range replicas.Partitions() {
 				v := p.View()

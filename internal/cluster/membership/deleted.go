@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/znode"
 )
 
@@ -29,7 +30,7 @@ func (m *Member) DropDeletedTopics(ctx context.Context, cache *metadata.Cache, r
 			if first {
 				m.log.Warn("checking for deleted topics failed; retrying", "err", err)
 			}
-			sleep(ctx, retryBackoff)
+			pacing.Sleep(ctx, retryBackoff)
 		}
 	}
 }

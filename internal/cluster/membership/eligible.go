@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -43,7 +44,7 @@ func (m *Member) TrackMinISR(ctx context.Context) {
 		}
 		if err != nil {
 			m.log.Debug("publishing min.insync.replicas failed; retrying", "err", err)
-			sleep(ctx, minISRRetry)
+			pacing.Sleep(ctx, minISRRetry)
 			m.MinISRChanged()
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"barnabas/internal/replica"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -136,7 +137,7 @@ func (m *Member) TrackGenerations(ctx context.Context, replicas *replica.Manager
 	var changes uint64
 	ends := g.ends
 	for failing := false; ; {
-		if sleep(ctx, interval); ctx.Err() != nil {
+		if !pacing.Sleep(ctx, interval) {
 			return
 		}
 		if now := replicas.Changes(); now != changes {

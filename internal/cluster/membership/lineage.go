@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/replica"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -62,7 +63,8 @@ func (m *Member) SaveLineages(ctx context.Context) {
 		m.lineages.mu.Unlock()
 		list = slices.DeleteFunc(list, func(in *replica.Inheritance) bool { return !in.Current() })
 		if list, retry = m.writeLineages(ctx, list), nil; len(list) > 0 {
-			retry, backoff = time.After(backoff), min(2*backoff, retryBackoff)
+			retry = time.After(backoff)
+			backoff = pacing.Double(backoff, retryBackoff)
 		}
 	}
 }

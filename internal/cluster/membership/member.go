@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -248,7 +249,7 @@ func (m *Member) renewSession(ctx context.Context, h Hooks) error {
 		}
 		if !errors.Is(err, jute.ErrSessionExpired) && ctx.Err() == nil {
 			m.log.Error("registration after session expiry failed; retrying", "err", err)
-			sleep(ctx, retryBackoff)
+			pacing.Sleep(ctx, retryBackoff)
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -286,12 +287,4 @@ func (m *Member) read(ctx context.Context, path string) (zookeeper.Read, error) 
 		return zookeeper.Read{}, err
 	}
 	return reads[0], reads[0].Err
-}
-
-// sleep returns after d, or earlier if ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -43,7 +44,7 @@ func (m *Member) awaitFreeID(ctx context.Context) (holder int64, err error) {
 			m.log.Warn("waiting for another registration of this broker.id to expire", "err", m.idTaken(node), "timeout", m.expiryTimeout())
 		}
 		holder = node.Stat.EphemeralOwner
-		sleep(ctx, pollInterval)
+		pacing.Sleep(ctx, pollInterval)
 	}
 }
 
@@ -211,7 +212,7 @@ func (m *Member) ReportLogDirFailure(ctx context.Context) {
 		if first {
 			m.log.Error("reporting a log directory failure to the controller failed; retrying", "err", err)
 		}
-		sleep(ctx, retryBackoff)
+		pacing.Sleep(ctx, retryBackoff)
 	}
 }
 

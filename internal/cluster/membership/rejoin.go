@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -113,14 +114,14 @@ func (r *rejoin) leaveISRs(ctx context.Context) error {
 		r.unverified.Store(true)
 	}
 	began, logAt := time.Now(), time.Second
-	for pause := time.Millisecond; err == nil && len(pending) > 0; pause = min(2*pause, pollInterval) {
+	for pause := time.Millisecond; err == nil && len(pending) > 0; pause = pacing.Double(pause, pollInterval) {
 		waited := time.Since(began)
 		if waited >= logAt {
 			logAt = waited + progressInterval
 			r.log.Info("waiting for the controller to remove this broker from ISRs", "partitions", len(pending), "example", pending[0].String())
 		}
 		if pending, err = r.round(ctx, pending, waited); len(pending) > 0 {
-			sleep(ctx, pause)
+			pacing.Sleep(ctx, pause)
 		}
 	}
 	return err

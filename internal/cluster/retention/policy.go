@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/sys/wakeup"
 )
@@ -180,10 +181,7 @@ func (p *Policy) save() (err error) {
 // until ctx ends.
 func (p *Policy) Run(ctx context.Context, logs *storage.Manager) {
 	for ctx.Err() == nil {
-		select {
-		case <-time.After(wakeup.Until(reviewInterval)):
-		case <-ctx.Done():
-		}
+		pacing.Sleep(ctx, wakeup.Until(reviewInterval))
 		p.mu.Lock()
 		starts := maps.Clone(p.mu.starts)
 		p.mu.Unlock()

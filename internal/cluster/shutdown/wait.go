@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/voters"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -55,10 +56,8 @@ func Wait(ctx context.Context, o Options) error {
 			o.Logger.Warn("delaying shutdown for up to controlled.shutdown.wait.ms", "reason", err)
 			nextLog = time.Now().Add(logInterval)
 		}
-		select {
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, pollInterval) {
 			return err
-		case <-time.After(pollInterval):
 		}
 	}
 }

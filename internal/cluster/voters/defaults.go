@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -41,10 +42,8 @@ func (s *Service) publishDefaults(ctx context.Context) {
 			}
 			delay = publishRetry
 		}
-		select {
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, delay) {
 			return
-		case <-time.After(delay):
 		}
 	}
 }

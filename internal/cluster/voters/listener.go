@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/pacing"
 )
 
 // maxStrangers bounds the connections that are not yet trusted (invariant 3).
@@ -112,10 +113,8 @@ func (l *listener) awaitSlot() {
 		if !full {
 			return
 		}
-		select {
-		case <-l.s.ctx.Done():
+		if !pacing.Sleep(l.s.ctx, 5*time.Millisecond) {
 			return
-		case <-time.After(5 * time.Millisecond):
 		}
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 )
 
 // Options configure a Writer. All fields are required.
@@ -239,7 +240,7 @@ const (
 
 // backOff waits after a failure, and logs one that lasts.
 func (m *Writer) backOff(broker int32, q *brokerQueue, cause error) {
-	t := time.NewTimer(min(m.o.Pause<<min(q.failures, 16), max(m.o.Pause, maxBackoff)))
+	t := time.NewTimer(pacing.Backoff(m.o.Pause, max(m.o.Pause, maxBackoff), q.failures))
 	defer t.Stop()
 	if q.failures++; q.failures > quietFailures && time.Since(q.logged) >= logInterval && m.ctx.Err() == nil {
 		q.logged = time.Now()

@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -180,12 +181,10 @@ func (r *Reconciler) Run(ctx context.Context) {
 			timer.Reset(sweepInterval)
 		} else {
 			timer.Reset(retry)
-			retry = min(2*retry, longestRetry)
+			retry = pacing.Double(retry, longestRetry)
 		}
-		select { // so that a failover of many partitions costs few sweeps
-		case <-time.After(firstRetry):
-		case <-ctx.Done():
-		}
+		// The pause lets a failover of many partitions cost few sweeps.
+		pacing.Sleep(ctx, firstRetry)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/sys/pacing"
 )
 
 const partCommand = "debug.collect"
@@ -126,10 +127,7 @@ func profileCPU(ctx context.Context, length time.Duration, out io.Writer) error 
 		return err
 	}
 	defer pprof.StopCPUProfile()
-	select {
-	case <-time.After(length):
-	case <-ctx.Done():
-	}
+	pacing.Sleep(ctx, length)
 	return ctx.Err()
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/operation/records"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -64,9 +65,7 @@ func Explain(
 	if *before.report.TotalBacklog == 0 {
 		return compare(before, before), nil
 	}
-	select {
-	case <-time.After(interval):
-	case <-ctx.Done():
+	if !pacing.Sleep(ctx, interval) {
 		return Explanation{}, ctx.Err()
 	}
 	after, err := takeSample(ctx, k, describe)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/operation"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -41,9 +42,7 @@ func FindStreams(ctx context.Context, client *kgo.Client, name string) (*Streams
 		case !kerr.IsRetriable(err), time.Since(start) > coordinatorPatience:
 			return g, err
 		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, 100*time.Millisecond) {
 			return nil, err
 		}
 	}

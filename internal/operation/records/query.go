@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/sys/pacing"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -149,7 +151,7 @@ func (r *run) follow(ctx context.Context) error {
 	r.total = 0
 	r.Patience = 0 // the next round is the retry
 	r.sink.Progress(r.read, r.total)
-	for pause(ctx) {
+	for pacing.Sleep(ctx, pollInterval) {
 		isLastRound := !r.Until.IsZero() && time.Now().After(r.Until)
 		err := r.sendNew(ctx)
 		r.warnOfFilter()
@@ -201,15 +203,5 @@ func (r *run) warnOnce(format string, args ...any) {
 	if !r.warned[message] {
 		r.warned[message] = true
 		r.sink.Warning(message)
-	}
-}
-
-// pause waits for pollInterval, and returns false if the context ends first.
-func pause(ctx context.Context) bool {
-	select {
-	case <-time.After(pollInterval):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/sys/pacing"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -94,7 +96,7 @@ func (r *run) awaitLogs(ctx context.Context) ([]partitionLog, error) {
 				l.From = l.To
 			}
 		})
-		if !isTransient(unavailable(logs)) || time.Since(start) >= r.Patience || !pause(ctx) {
+		if !isTransient(unavailable(logs)) || time.Since(start) >= r.Patience || !pacing.Sleep(ctx, pollInterval) {
 			return logs, ctx.Err()
 		}
 	}
@@ -178,7 +180,7 @@ func (r *run) fetch(ctx context.Context, s Span, visit func(Record) bool) (next 
 			return next, nil
 		}
 		s.From = next
-		if !isTransient(err) || time.Since(start) >= r.Patience || !pause(ctx) {
+		if !isTransient(err) || time.Since(start) >= r.Patience || !pacing.Sleep(ctx, pollInterval) {
 			return next, fmt.Errorf("cannot read %s-%d at offset %d: %w", s.Topic, s.Partition, next, err)
 		}
 		_, err = r.describe(ctx)

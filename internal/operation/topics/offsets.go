@@ -6,6 +6,8 @@ import (
 	"math"
 	"time"
 
+	"barnabas/internal/sys/pacing"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -60,9 +62,7 @@ func Offsets(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, millis int6
 		if pending == 0 || stalls == maxStalls {
 			break
 		}
-		select {
-		case <-time.After(lookupBackoff):
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, lookupBackoff) {
 			return nil, ctx.Err()
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/operation"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,10 +36,8 @@ func awaitController(ctx context.Context, client *kgo.Client) (*kgo.Broker, erro
 		if isDefiniteRejection(err) || time.Since(start) > electionTimeout {
 			return nil, fmt.Errorf("waiting for a controller: %w", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, electionBackoff) {
 			return nil, ctx.Err()
-		case <-time.After(electionBackoff):
 		}
 	}
 }

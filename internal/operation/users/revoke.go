@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/cluster/revocation"
 	"barnabas/internal/operation"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -197,10 +198,8 @@ func (r *Revocation) call(ctx context.Context, client *kgo.Client, broker int32,
 		if !errors.Is(err, kerr.SaslAuthenticationFailed) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, loginBackoff) {
 			return err
-		case <-time.After(loginBackoff):
 		}
 	}
 }

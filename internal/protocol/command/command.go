@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -117,9 +118,7 @@ func CallController(ctx context.Context, client *kgo.Client, name string, in, ou
 		if retry := unreachable || errors.Is(err, wire.NotController); !retry || time.Now().After(deadline) {
 			return err
 		}
-		select {
-		case <-time.After(electionBackoff):
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, electionBackoff) {
 			return err
 		}
 	}

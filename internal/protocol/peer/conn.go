@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -216,10 +217,7 @@ func (c *Conn) failed() {
 	if c.o.Cluster.Failed != nil {
 		c.o.Cluster.Failed(c.o.Broker)
 	}
-	pause := c.o.MaxPause
-	if c.failures < 16 {
-		pause = min(pause, firstPause<<c.failures)
-	}
+	pause := pacing.Backoff(firstPause, c.o.MaxPause, c.failures)
 	c.failures++
 	c.notBefore = time.Now().Add(pause - rand.N(pause/4+1))
 }
@@ -269,11 +267,7 @@ func (c *Conn) connect(ctx context.Context) error {
 		return nil
 	}
 	if pause := time.Until(c.notBefore); pause > 0 {
-		timer := time.NewTimer(pause)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, pause) {
 			return ctx.Err()
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 )
 
 // Lease is how long a committed state write shows that no later leader has confirmed an
@@ -74,9 +75,7 @@ func (c *Commit) Written(ctx context.Context) wire.Code {
 func (c *Commit) Wait(ctx context.Context) wire.Code {
 	code := c.Written(ctx)
 	if left := time.Until(c.formerLease); code == wire.None && left > 0 {
-		select {
-		case <-time.After(left):
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, left) {
 			return wire.RequestTimedOut
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/pacing"
 )
 
 const (
@@ -200,14 +201,7 @@ func isFinal(code wire.Code) bool {
 
 // pause waits before the next attempt and reports whether there should be one.
 func (p *Partition) pause(ctx context.Context, attempt int) bool {
-	t := time.NewTimer(min(firstPause<<min(attempt, 10), longestPause))
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return p.leads()
-	case <-ctx.Done():
-		return false
-	}
+	return pacing.Sleep(ctx, pacing.Backoff(firstPause, longestPause, attempt)) && p.leads()
 }
 
 func (p *Partition) warn(message string, err error) { p.Warn(message, "err", err) }

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/sys/pacing"
+
 	"github.com/MicahParks/jwkset"
 	"github.com/golang-jwt/jwt/v5"
 )
@@ -132,7 +134,7 @@ func (k *Keys) update(now time.Time) error {
 	keys, err := k.fetch()
 	now, k.failure = now.Add(time.Since(called)), err
 	if err != nil {
-		k.backoff = min(max(2*k.backoff, k.endpoint.Backoff), k.endpoint.MaxBackoff)
+		k.backoff = pacing.DoubleFrom(k.backoff, k.endpoint.Backoff, k.endpoint.MaxBackoff)
 		k.notBefore = now.Add(k.backoff)
 		k.log.Warn("JWKS refresh failed", "err", err)
 		return err

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/sys/pacing"
+
 	"github.com/golang-jwt/jwt/v5"
 )
 
@@ -71,9 +73,7 @@ func (c *tokenCache) get(ctx context.Context) (string, error) {
 		if errors.Is(err, errRejected) || time.Until(deadline) < backoff {
 			return "", err
 		}
-		select {
-		case <-time.After(backoff):
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, backoff) {
 			return "", err
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"barnabas/internal/service"
 	"barnabas/internal/service/creation"
 	"barnabas/internal/service/routing"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -94,14 +95,12 @@ func (s *Service) Apply(ctx context.Context, op *share.Op) share.Result {
 
 // applyWhile is Apply that asks before each attempt whether op is still wanted.
 func (s *Service) applyWhile(ctx context.Context, op *share.Op, wanted func() bool) share.Result {
-	for pause := 5 * time.Millisecond; wanted(); pause = min(2*pause, 200*time.Millisecond) {
+	for pause := 5 * time.Millisecond; wanted(); pause = pacing.Double(pause, 200*time.Millisecond) {
 		r := s.try(ctx, op)
 		if r.Code != wire.NotCoordinator && r.Code != wire.CoordinatorNotAvailable && r.Code != wire.CoordinatorLoadInProgress {
 			return r
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, pause) {
 			return share.Result{Code: wire.CoordinatorNotAvailable}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/bucket"
 	"barnabas/internal/operation/timespec"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -123,7 +124,7 @@ func backUpNow(c *cli.Call, k *kgo.Client) (backup.Status, error) {
 			shown = r.Status.Problems[0]
 			fmt.Fprintln(c.Err, "Retrying:", completeTakeover(shown, connectionOf(c)))
 		}
-		if !cli.Pause(ctx, max(backupPoll, time.Since(healthy)/4)) {
+		if !pacing.Sleep(ctx, max(backupPoll, time.Since(healthy)/4)) {
 			return r.Status, ctx.Err()
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/operation/timespec"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -270,7 +271,7 @@ func (m *mirrorCall) send(name string) error {
 // promote never abandons a request, so it knows at the timeout that nothing has changed.
 func (m *mirrorCall) promote() error {
 	var shown time.Time
-	for deadline := time.Now().Add(m.timeout); ; cli.Pause(m.Context, mirrorPoll) {
+	for deadline := time.Now().Add(m.timeout); ; pacing.Sleep(m.Context, mirrorPoll) {
 		if err := m.send(mirror.PromoteCommand); err != nil {
 			return err
 		}
@@ -325,7 +326,7 @@ func keepFindings(link *mirror.LinkStatus, last mirror.LinkStatus) {
 
 func (m *mirrorCall) awaitWritable() error {
 	last := m.links[0]
-	for deadline := time.Now().Add(m.timeout); ; cli.Pause(m.Context, mirrorPoll/3) {
+	for deadline := time.Now().Add(m.timeout); ; pacing.Sleep(m.Context, mirrorPoll/3) {
 		if err := m.send(mirror.StatusCommand); err != nil {
 			return err
 		}

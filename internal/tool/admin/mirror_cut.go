@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 )
 
@@ -29,7 +30,7 @@ func (m *mirrorCall) chooseCut(link mirror.LinkStatus, remove bool) (string, err
 
 // sendFailover repeats the request while a partition waits for its leader.
 func (m *mirrorCall) sendFailover() error {
-	for deadline := time.Now().Add(m.timeout); ; cli.Pause(m.Context, mirrorPoll) {
+	for deadline := time.Now().Add(m.timeout); ; pacing.Sleep(m.Context, mirrorPoll) {
 		err := m.send(mirror.FailoverCommand)
 		if errors.Is(err, command.ErrUnsupported) && m.request.AtLastContact { // a controller of 0.5.0 counts until now
 			m.request.AtLastContact = false

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/diagnosis"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -185,7 +186,7 @@ const electionTimeout = 30 * time.Second
 func snapshotAfterElections(ctx context.Context, client mover.Client) (*balance.Cluster, error) {
 	for deadline := time.Now().Add(electionTimeout); ; {
 		cluster, err := mover.Snapshot(ctx, client)
-		if err != nil || !cluster.Electing() || time.Now().After(deadline) || !cli.Pause(ctx, 250*time.Millisecond) {
+		if err != nil || !cluster.Electing() || time.Now().After(deadline) || !pacing.Sleep(ctx, 250*time.Millisecond) {
 			return cluster, err
 		}
 	}

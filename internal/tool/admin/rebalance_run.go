@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 )
 
@@ -34,7 +35,7 @@ func persist(c *cli.Call, step func() (done bool, err error)) error {
 		case mover.Denied(err), errors.Is(err, wire.InvalidReplicaAssignment), errors.Is(err, wire.InvalidRequest), time.Since(succeeded) > patience:
 			return err
 		}
-		if !cli.Pause(c.Context, mover.Pause(time.Since(began))) {
+		if !pacing.Sleep(c.Context, mover.Pause(time.Since(began))) {
 			return c.Context.Err()
 		}
 	}

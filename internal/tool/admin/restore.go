@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/backup"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -199,7 +200,7 @@ func followRestore(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) (*backup
 			fmt.Fprintf(c.Err, "Restoring %s: %d of %d offsets.%s\n",
 				cli.Counted(len(r.Partitions), "partition"), done, total, problems)
 		}
-		cli.Pause(c.Context, backupPoll) // the next call reports an interruption
+		pacing.Sleep(c.Context, backupPoll) // the next call reports an interruption
 	}
 }
 

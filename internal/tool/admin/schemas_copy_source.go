@@ -18,6 +18,7 @@ import (
 
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/schema"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -76,7 +77,7 @@ func (s *schemaSource) get(ctx context.Context, path string, query url.Values, i
 		if !mayPass(err) || attempt == sourceAttempts {
 			return s.explain(path, err)
 		}
-		cli.Pause(ctx, sourceBackoff<<(attempt-1)) // the next request reports an interruption
+		pacing.Sleep(ctx, sourceBackoff<<(attempt-1)) // the next request reports an interruption
 	}
 }
 

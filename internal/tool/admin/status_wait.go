@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/operation/timespec"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -62,7 +63,7 @@ func awaitHealthy(c *cli.Call, k *kgo.Client, timeout time.Duration) (*ClusterSt
 			fmt.Fprintf(c.Err, "Waiting: %s.\n", obstacle)
 			shown = obstacle
 		}
-		cli.Pause(ctx, statusPoll)
+		pacing.Sleep(ctx, statusPoll)
 		next, nextErr := DescribeStatus(ctx, k)
 		if ctx.Err() != nil { // the attempt was cut short, and says nothing about the cluster
 			if c.Context.Err() == nil {

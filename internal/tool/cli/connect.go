@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -127,19 +126,4 @@ var serverPattern = regexp.MustCompile(`^\[?[0-9a-zA-Z\-%._:]+\]?:[0-9]+$`)
 func ValidServers(list string) bool {
 	seeds := client.BootstrapAddresses(list)
 	return len(seeds) > 0 && !slices.ContainsFunc(seeds, func(s string) bool { return !serverPattern.MatchString(s) })
-}
-
-// Pause sleeps, and returns false if the command is interrupted.
-func Pause(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

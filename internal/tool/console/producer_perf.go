@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 )
 
@@ -359,7 +360,7 @@ func perfSend(c *cli.Call, r *perfRun, p *client.Producer, l *latencies) error {
 		bar.Show(n + 1)
 		if r.throughput > 0 {
 			due := l.start.Add(time.Duration(float64(n+1) / r.throughput * float64(time.Second)))
-			if !cli.Pause(c.Context, time.Until(due)) {
+			if !pacing.Sleep(c.Context, time.Until(due)) {
 				break
 			}
 		}

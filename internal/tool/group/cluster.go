@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -52,7 +53,7 @@ func missingTopic(c *cli.Call, admin cluster, name string) error {
 func onCoordinator(c *cli.Call, f func() error) error {
 	for start := time.Now(); ; {
 		err := f()
-		if !errors.Is(err, kerr.CoordinatorNotAvailable) || time.Since(start) > cli.RequestTimeout || !cli.Pause(c.Context, 100*time.Millisecond) {
+		if !errors.Is(err, kerr.CoordinatorNotAvailable) || time.Since(start) > cli.RequestTimeout || !pacing.Sleep(c.Context, 100*time.Millisecond) {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -65,7 +66,7 @@ func moveDirs(c *cli.Call, admin *kadm.Client, list []dirMove) error {
 			return failed
 		case !time.Now().Before(end):
 			return bare("Timed out before log directory move%s could be started for: %s", map[bool]string{true: "s"}[len(list) > 1], joinDirs(list))
-		case !cli.Pause(c.Context, 100*time.Millisecond):
+		case !pacing.Sleep(c.Context, 100*time.Millisecond):
 			return c.Context.Err()
 		}
 	}

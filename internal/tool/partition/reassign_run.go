@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/operation"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -484,7 +485,7 @@ func awaitMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client, moves []move) er
 		} else {
 			bar.Show(int64(len(moves) - moving))
 		}
-		if !cli.Pause(c.Context, time.Second) {
+		if !pacing.Sleep(c.Context, time.Second) {
 			return c.Context.Err()
 		}
 	}

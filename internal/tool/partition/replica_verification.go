@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -159,7 +160,7 @@ func (v *verification) run() error {
 		// Only the first partition of a response may exceed the size limits.
 		v.partitions = append(v.partitions[1:], v.partitions[0])
 		if !advanced {
-			cli.Pause(v.Context, 100*time.Millisecond-time.Since(began))
+			pacing.Sleep(v.Context, 100*time.Millisecond-time.Since(began))
 		}
 	}
 }

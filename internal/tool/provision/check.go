@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/security"
+	"barnabas/internal/sys/pacing"
 )
 
 const (
@@ -80,10 +81,8 @@ func (k *checker) await(ctx context.Context, n node) error {
 		if err == nil || time.Now().After(deadline) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !pacing.Sleep(ctx, checkPause) {
 			return ctx.Err()
-		case <-time.After(checkPause):
 		}
 	}
 }

@@ -26,6 +26,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/java/properties"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"golang.org/x/sys/unix"
@@ -185,7 +186,7 @@ func (s server) detach(c *cli.Call, args []string) error {
 		if _, ok := home.running(s)[child.Process.Pid]; ok {
 			break
 		}
-		if !cli.Pause(running, 5*time.Millisecond) {
+		if !pacing.Sleep(running, 5*time.Millisecond) {
 			return fmt.Errorf("the server exited at startup; see %s", out.Name())
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"barnabas/internal/schema"
 	"barnabas/internal/security"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -353,7 +354,7 @@ func (u *usersCall) awaitLogin(s *clientSettings) {
 		if ctx.Err() == nil {
 			failure = err
 		}
-		if !cli.Pause(ctx, 200*time.Millisecond) {
+		if !pacing.Sleep(ctx, 200*time.Millisecond) {
 			fmt.Fprintf(u.Err, "Warning: the password is set, but %s cannot log in with %s at every broker: %s\n",
 				s.User, s.Mechanism, cli.ErrorText(cmp.Or(failure, err)))
 			return

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/sys/pacing"
+
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
@@ -238,7 +240,7 @@ func (m *member) startFetch(leader int32) {
 		}
 		if err != nil && m.ctx.Err() == nil {
 			m.n.log.Warn("failed to fetch the leader's snapshot", "leader", leader, "err", err)
-			pause(m.ctx, time.Second, nil)
+			pacing.Sleep(m.ctx, time.Second)
 		}
 		m.post(func() {
 			if m.fetching = false; err == nil && h.At.Index > m.applied.Index {

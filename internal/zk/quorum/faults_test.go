@@ -15,6 +15,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/zookeeper"
@@ -118,7 +119,7 @@ func (w *workload) access(ctx context.Context, zk *zookeeper.Client, in access, 
 // run is one client. Its session must survive, and the zxids of its writes must grow.
 func (w *workload) run(ctx context.Context, zk *zookeeper.Client, rng *rand.Rand) {
 	seen, last := map[string]int32{}, int64(0)
-	for i := 0; pause(ctx, time.Duration(rng.Int64N(int64(200*time.Millisecond))), nil) && zk.WaitConnected(ctx) == nil; i++ {
+	for i := 0; pacing.Sleep(ctx, time.Duration(rng.Int64N(int64(200*time.Millisecond)))) && zk.WaitConnected(ctx) == nil; i++ {
 		in := access{path: registers[rng.IntN(len(registers))], write: rng.IntN(2) == 0, value: fmt.Sprint(zk.SessionID(), "-", i), expected: -1}
 		if rng.IntN(2) == 0 {
 			in.expected = seen[in.path]
@@ -141,7 +142,7 @@ func (w *workload) run(ctx context.Context, zk *zookeeper.Client, rng *rand.Rand
 
 // roam creates sessions on one machine and resumes them at once on another.
 func (w *workload) roam(ctx context.Context, hosts int32, rng *rand.Rand) {
-	for pause(ctx, 200*time.Millisecond, nil) {
+	for pacing.Sleep(ctx, 200*time.Millisecond) {
 		first, err := w.c.connect(1+rng.Int32N(hosts), jute.ConnectRequest{Timeout: 4000}, 300*time.Millisecond)
 		if err != nil {
 			continue

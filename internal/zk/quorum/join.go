@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/keeper"
 )
@@ -141,7 +142,7 @@ func (n *Node) enter(st *keeper.State) error {
 			if _, disk := errors.AsType[*fs.PathError](err); disk { // each attempt costs the leader a snapshot
 				n.setWaiting(v.wait)
 				n.bypassDisk(err, v)
-				pause(n.work, diskRetry, nil)
+				pacing.Sleep(n.work, diskRetry)
 			}
 		}
 		if !s.wait(n.work, v.wait) {
@@ -215,7 +216,7 @@ func (n *Node) watch(ctx context.Context) {
 		r := n.route()
 		if r.leader != NoLeader {
 			n.awaitRecovery(ctx)
-			if !pause(ctx, reportInterval, r.done) {
+			if !pacing.SleepOrWake(ctx, reportInterval, r.done) {
 				return
 			}
 			n.checkOwnAddress(ctx)
@@ -226,7 +227,7 @@ func (n *Node) watch(ctx context.Context) {
 			}
 			continue
 		}
-		if !pause(ctx, 3*tickInterval, r.done) { // most elections end sooner
+		if !pacing.SleepOrWake(ctx, 3*tickInterval, r.done) { // most elections end sooner
 			return
 		}
 		for s := (search{n: n}); n.route().leader == NoLeader; {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/sys/pacing"
+
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 )
@@ -131,7 +133,7 @@ func (m *member) send(msg *pb.Message) {
 
 // runLink dials a node and sends its messages, until ctx ends.
 func (m *member) runLink(ctx context.Context, node int32, l *link) {
-	for delay := 25 * time.Millisecond; ; delay = min(2*delay, time.Second) {
+	for delay := 25 * time.Millisecond; ; delay = pacing.Double(delay, time.Second) {
 		var addr string
 		m.post(func() { addr = m.addressOf(node) })
 		nc, resp, err := m.n.openWithin(ctx, silence, addr, request{Kind: kindLink, Voter: Voter{ID: node}})
@@ -151,7 +153,7 @@ func (m *member) runLink(ctx context.Context, node int32, l *link) {
 		for len(l.queue) > 0 {
 			<-l.queue
 		}
-		if !pause(ctx, delay, l.redial) {
+		if !pacing.SleepOrWake(ctx, delay, l.redial) {
 			return
 		}
 	}

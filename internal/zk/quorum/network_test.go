@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"barnabas/internal/sys/pacing"
 )
 
 const latency = 200 * time.Microsecond
@@ -76,7 +78,7 @@ func (p *process) dial(ctx context.Context, addr string) (net.Conn, error) {
 		to := n.serving[name]
 		if p.dead || to == nil || to.dead {
 			n.mu.Unlock()
-			pause(ctx, latency, nil)
+			pacing.Sleep(ctx, latency)
 			return nil, syscall.ECONNREFUSED
 		}
 		wait := max(time.Until(n.arrivalLocked(p.host, to.host)), time.Until(n.arrivalLocked(to.host, p.host)))
@@ -88,7 +90,7 @@ func (p *process) dial(ctx context.Context, addr string) (net.Conn, error) {
 			return near, nil
 		}
 		n.mu.Unlock()
-		if !pause(ctx, wait, nil) {
+		if !pacing.Sleep(ctx, wait) {
 			return nil, ctx.Err()
 		}
 	}
@@ -115,7 +117,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		if wait == 0 {
 			return n, err
 		}
-		pause(context.Background(), wait, c.wake)
+		pacing.SleepOrWake(context.Background(), wait, c.wake)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/znode"
@@ -196,7 +197,7 @@ func (n *Node) run(h holdings) {
 			n.log.Error("quorum storage failed; this node does not vote until it works again", "dir", n.o.Dir, "err", err)
 			n.setWaiting(fmt.Sprintf("this node's disk has failed: %v", err))
 			n.bypassDisk(err, n.survey(n.work))
-			pause(n.work, diskRetry, nil)
+			pacing.Sleep(n.work, diskRetry)
 		}
 		if n.work.Err() != nil {
 			break
@@ -259,18 +260,6 @@ var errInternal = errors.New("quorum: internal error")
 func isFatal(err error) bool {
 	return slices.ContainsFunc([]error{ErrVoterList, ErrDuplicateID, ErrOtherCluster, ErrNoMetadata, ErrUnsupported, errInternal},
 		func(kind error) bool { return errors.Is(err, kind) })
-}
-
-// pause waits for d or wake, and reports whether ctx is still active.
-func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-wake:
-	case <-t.C:
-	}
-	return ctx.Err() == nil
 }
 
 // notify signals a channel of capacity 1 without blocking.
@@ -393,7 +382,7 @@ func (n *Node) Close() error {
 	defer close(n.closed)
 	ctx, cancel := context.WithTimeout(n.work, time.Second)
 	defer cancel()
-	for errors.Is(n.call((*member).resign), errPending) && pause(ctx, 2*time.Millisecond, nil) {
+	for errors.Is(n.call((*member).resign), errPending) && pacing.Sleep(ctx, 2*time.Millisecond) {
 	}
 	n.mu.Lock()
 	n.mu.closed = true

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/keeper"
 )
 
@@ -85,7 +86,7 @@ func (n replication) Forward(nc net.Conn, from keeper.Origin, hello []byte) (ear
 			_ = far.Close()
 			break
 		}
-		if !pause(ctx, 2*tickInterval, r.done) {
+		if !pacing.SleepOrWake(ctx, 2*tickInterval, r.done) {
 			break
 		}
 	}

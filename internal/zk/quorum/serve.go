@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/keeper"
 )
 
@@ -184,7 +185,7 @@ func (n *Node) commit(ctx context.Context, f func(*member) error) error {
 			}
 			return f(m)
 		})
-		if !errors.Is(err, errPending) || !pause(ctx, 5*time.Millisecond, nil) {
+		if !errors.Is(err, errPending) || !pacing.Sleep(ctx, 5*time.Millisecond) {
 			return err
 		}
 	}
@@ -247,7 +248,7 @@ func (n *Node) toLeader(ctx context.Context, req request) (*Status, error) {
 		if n.work.Err() != nil {
 			return nil, keeper.ErrClosed
 		}
-		if !pause(ctx, tickInterval, r.done) {
+		if !pacing.SleepOrWake(ctx, tickInterval, r.done) {
 			return nil, fmt.Errorf("quorum: %v: %w", last, ctx.Err())
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"net"
 	"time"
 
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 )
 
@@ -52,13 +53,8 @@ func (c *Client) run() {
 		if (at+1)%len(c.servers) != 0 {
 			continue
 		}
-		timer := time.NewTimer(backoff)
-		select {
-		case <-timer.C:
-		case <-c.ctx.Done():
-		}
-		timer.Stop()
-		backoff = min(2*backoff, maxBackoff)
+		pacing.Sleep(c.ctx, backoff)
+		backoff = pacing.Double(backoff, maxBackoff)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/health"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/znode"
 )
 
@@ -73,7 +74,8 @@ func (m *Machine) hold(id int32) time.Duration {
 	if f.count < 2 {
 		return 0
 	}
-	return max(0, f.cleared.Add(min(firstHold<<min(f.count-2, 10), maxHold)).Sub(m.now))
+	hold := pacing.Backoff(firstHold, maxHold, f.count-2)
+	return max(0, f.cleared.Add(hold).Sub(m.now))
 }
 
 // judged reports whether the verdict is about a broker's current registration.
