@@ -9,8 +9,6 @@ import (
 	"barnabas/internal/cut"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/registry"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // loadBackupSettings runs early, so that a mistake stops startup before anything has changed.
@@ -32,12 +30,7 @@ func (b *Broker) restoreDestination() backup.Destination {
 func (b *Broker) newBackup(services api.Services, schemas *registry.Topic) (*backup.Service, *cut.Service) {
 	pool := b.peers.NewPool("backup")
 	b.onClose("backup connections", func() error { pool.Close(); return nil })
-	send := func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
-		if broker == b.info.ID {
-			return b.api.Local(ctx, r)
-		}
-		return pool.Request(ctx, broker, r)
-	}
+	send := pool.OrLocal(b.serveLocally)
 	cuts := cut.New(cut.Options{
 		ZooKeeper: b.zk, Metadata: b.metadata, Replicas: b.replicas, Transactions: b.transactions, Send: send,
 		Reconciler: b.reconciler,

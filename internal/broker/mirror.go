@@ -8,8 +8,6 @@ import (
 	"barnabas/internal/cut"
 	"barnabas/internal/mirror"
 	"barnabas/internal/mirror/kafkasource"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func (b *Broker) loadMirrors(ctx context.Context) (err error) {
@@ -27,12 +25,7 @@ func (b *Broker) attachMirrors(cuts *cut.Service) (run func()) {
 			Handlers: b.api, Groups: b.api.Coordinators, TopicPlanner: b.api.Creator,
 		},
 		Controller: b.controller, Cuts: cuts, SchemaCopy: b.schemas.CopyState,
-		Send: func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
-			if broker == b.info.ID {
-				return b.api.Local(ctx, r)
-			}
-			return pool.Request(ctx, broker, r)
-		},
+		Send: pool.OrLocal(b.serveLocally),
 		Sources: map[string]mirror.Opener{
 			backup.LinkKind:  b.restoreDestination().Open,
 			mirror.KafkaKind: kafkasource.Opener(b.dial, b.config.Load()),

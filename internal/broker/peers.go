@@ -12,6 +12,8 @@ import (
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/replica"
 	"barnabas/internal/sys/admission"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // newPeers creates the client for requests to other brokers.
@@ -23,6 +25,12 @@ func (b *Broker) newPeers() *interbroker.Client {
 		Identified: func() { b.health.Refresh() }, // a new cluster's first reports wait for it
 		Dialer:     b.dialerTo, Logger: b.log,
 	})
+}
+
+// serveLocally handles a request of this broker to itself. Unlike b.api.Local, it can be given
+// to services that are constructed before b.api.
+func (b *Broker) serveLocally(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
+	return b.api.Local(ctx, r)
 }
 
 // clientID is the client id of inter-broker requests, as in Kafka.

@@ -7,8 +7,6 @@ import (
 	"barnabas/internal/registry"
 	"barnabas/internal/service/creation"
 	"barnabas/internal/zk/znode"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // bindRegistry opens the schema registry's port, so that a conflict stops startup before
@@ -38,12 +36,7 @@ func (b *Broker) openSchemasTopic(ctx context.Context, creator *creation.Creator
 		BrokerID: b.info.ID, Metadata: b.metadata, ZooKeeper: b.zk,
 		TopicExists: b.schemasTopicExists, CreateTopic: creator.EnsureSchemasTopic,
 		Copied: b.mirrors.Copied, RefreshCopied: b.mirrors.Refresh,
-		Send: func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
-			if broker == b.info.ID {
-				return b.api.Local(ctx, r)
-			}
-			return pool.Request(ctx, broker, r)
-		},
+		Send: pool.OrLocal(b.serveLocally),
 	}
 	schemas := registry.NewTopic(cluster, b.config, b.log.With("part", "registry"))
 	if b.authorizer == nil {

@@ -23,11 +23,7 @@ func (b *Broker) newRetention() {
 			}
 		},
 		Connect: func(id int32) *peer.Conn {
-			return peer.New(peer.Options{
-				Cluster: b.peers.Cluster(), Broker: id, Negotiate: true,
-				Address:  func() (string, bool) { return b.peers.Address(id) },
-				ClientID: b.clientID(), Dialer: b.peers.Dialer(),
-			})
+			return b.peers.Route().To(id, peer.Options{ClientID: b.clientID(), Negotiate: true})
 		},
 	})
 	b.retention = retention.NewPolicy(retention.Options{

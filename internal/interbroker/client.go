@@ -92,6 +92,34 @@ func (c *Client) clientID() string { return strconv.Itoa(int(c.o.BrokerID)) }
 // Cluster returns the peer.Options.Cluster of this broker's connections.
 func (c *Client) Cluster() peer.Cluster { return c.o.Cluster }
 
+// Route leads to the inter-broker listener of other brokers.
+func (c *Client) Route() peer.Route {
+	return peer.Route{Cluster: c.o.Cluster, Address: c.Address, Dialer: c.Dialer()}
+}
+
+// optionsFor returns the usual options of a connection whose client id names its purpose.
+func (c *Client) optionsFor(purpose string) peer.Options {
+	return peer.Options{
+		ClientID: "broker-" + c.clientID() + "-" + purpose,
+		Timeout:  c.o.Config.Load().Duration("request.timeout.ms"),
+	}
+}
+
+// controlConn returns a new connection to or from the controller. It sets the client id and
+// the timings of o.
+func (c *Client) controlConn(broker int32, o peer.Options) *peer.Conn {
+	conf := c.o.Config.Load()
+	o.ClientID = c.clientID()
+	o.Timeout = conf.Duration("controller.socket.timeout.ms")
+	o.MaxPause = controlPause
+	route := peer.Route{
+		Cluster: c.o.Cluster,
+		Address: func(id int32) (string, bool) { return c.addressOn(id, controlListener(c.o.Config.Load())) },
+		Dialer:  c.DialerTo(controlListener(conf)),
+	}
+	return route.To(broker, o)
+}
+
 // Dialer connects to the inter-broker listener of other brokers.
 func (c *Client) Dialer() peer.Dialer { return c.DialerTo(c.o.Config.Load().InterBrokerListener()) }
 

@@ -72,14 +72,8 @@ func (l *controllerLink) to() (conn *peer.Conn, id int32, err error) {
 		return nil, id, errNoController
 	}
 	if l.mu.conn == nil {
-		conf := l.c.o.Config.Load()
 		l.mu.id = id
-		l.mu.conn = peer.New(peer.Options{
-			Cluster: l.c.o.Cluster, Broker: id,
-			Address:  func() (string, bool) { return l.c.addressOn(id, controlListener(l.c.o.Config.Load())) },
-			ClientID: l.c.clientID(), Negotiate: true, Timeout: conf.Duration("controller.socket.timeout.ms"),
-			MaxPause: controlPause, Dialer: l.c.DialerTo(controlListener(conf)),
-		})
+		l.mu.conn = l.c.controlConn(id, peer.Options{Negotiate: true})
 	}
 	return l.mu.conn, id, nil
 }

@@ -177,10 +177,7 @@ func (k *identities) probe(ctx context.Context, broker *metadata.Broker) {
 }
 
 func (c *Client) identifyConn(id int32, address func() (string, bool)) *peer.Conn {
-	return peer.New(peer.Options{
-		Cluster: c.o.Cluster, Broker: id, Address: address,
-		ClientID: c.clientID(), Negotiate: true, Timeout: identifyTimeout, Dialer: c.Dialer(),
-	})
+	return c.Route().To(id, peer.Options{Address: address, ClientID: c.clientID(), Negotiate: true, Timeout: identifyTimeout})
 }
 
 // Identify reports whether the broker with these registered endpoints is Barnabas.

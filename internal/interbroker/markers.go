@@ -82,12 +82,10 @@ func (c *Client) markerConn(broker int32) *peer.Conn {
 	defer c.markerConns.mu.Unlock()
 	conn := c.markerConns.byBroker[broker]
 	if conn == nil {
-		conn = peer.New(peer.Options{
-			Cluster: c.o.Cluster, Broker: broker,
-			Address:  func() (string, bool) { return c.Address(broker) },
-			ClientID: "broker-" + c.clientID() + "-txn-marker-sender", Timeout: c.o.Config.Load().Duration("request.timeout.ms"),
-			MaxPause: MarkerBackoff, Negotiate: true, Dialer: c.Dialer(),
-		})
+		o := c.optionsFor("txn-marker-sender")
+		o.MaxPause = MarkerBackoff
+		o.Negotiate = true
+		conn = c.Route().To(broker, o)
 		c.markerConns.byBroker[broker] = conn
 		if c.markerConns.closed {
 			conn.Close()

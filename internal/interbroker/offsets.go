@@ -40,12 +40,7 @@ func (r *OffsetReader) list(ctx context.Context, byLeader map[int32][]wire.Topic
 	for leader, partitions := range byLeader {
 		conn := r.conns[leader]
 		if conn == nil {
-			conn = peer.New(peer.Options{
-				Cluster: r.c.o.Cluster, Broker: leader,
-				Address:  func() (string, bool) { return r.c.Address(leader) },
-				ClientID: "broker-" + r.c.clientID() + "-consumer-lag",
-				Timeout:  r.c.o.Config.Load().Duration("request.timeout.ms"), Dialer: r.c.Dialer(),
-			})
+			conn = r.c.Route().To(leader, r.c.optionsFor("consumer-lag"))
 			r.conns[leader] = conn
 		}
 		conn.Eager() // the caller's pace is the backoff

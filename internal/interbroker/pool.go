@@ -57,6 +57,19 @@ func (p *Pool) Request(ctx context.Context, broker int32, r kmsg.Request) (kmsg.
 	return conn.Request(ctx, r)
 }
 
+// OrLocal returns a Request that passes the requests for this broker to local, so that they
+// need neither a listener nor a login.
+func (p *Pool) OrLocal(
+	local func(context.Context, kmsg.Request) (kmsg.Response, error),
+) func(context.Context, int32, kmsg.Request) (kmsg.Response, error) {
+	return func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
+		if broker == p.c.o.BrokerID {
+			return local(ctx, r)
+		}
+		return p.Request(ctx, broker, r)
+	}
+}
+
 func (p *Pool) take(broker int32, from *pooled) (conn *peer.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -64,12 +77,7 @@ func (p *Pool) take(broker int32, from *pooled) (conn *peer.Conn) {
 		conn, from.idle = from.idle[n-1], from.idle[:n-1]
 		return conn
 	}
-	return peer.New(peer.Options{
-		Cluster: p.c.o.Cluster, Broker: broker,
-		Address:  func() (string, bool) { return p.c.Address(broker) },
-		ClientID: "broker-" + p.c.clientID() + "-" + p.purpose,
-		Timeout:  p.c.o.Config.Load().Duration("request.timeout.ms"), Dialer: p.c.Dialer(),
-	})
+	return p.c.Route().To(broker, p.c.optionsFor(p.purpose))
 }
 
 func (p *Pool) put(to *pooled, conn *peer.Conn) {

@@ -35,11 +35,7 @@ func (c *Client) Target(id int32, endpoints []controller.Endpoint) controller.Ta
 		}
 		return addressIn(endpoints, controlListener(conf))
 	}
-	return &remote{conn: peer.New(peer.Options{
-		Cluster: c.o.Cluster, Broker: id,
-		Address:  address,
-		ClientID: c.clientID(), Timeout: conf.Duration("controller.socket.timeout.ms"), MaxPause: controlPause, Dialer: c.DialerTo(controlListener(conf)),
-	})}
+	return &remote{conn: c.controlConn(id, peer.Options{Address: address})}
 }
 
 func ask[R kmsg.Response](ctx context.Context, r *remote, request kmsg.Request) (result R, err error) {

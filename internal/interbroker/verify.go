@@ -61,12 +61,9 @@ func (c *Client) VerifyTransaction(ctx context.Context, broker int32, question t
 	}
 	to := v.mu.brokers[broker]
 	if to == nil {
-		to = &verifierQueue{conn: peer.New(peer.Options{
-			Cluster: v.c.o.Cluster, Broker: broker,
-			Address:  func() (string, bool) { return v.c.Address(broker) },
-			ClientID: "broker-" + v.c.clientID() + "-add-partitions-to-txn-manager", Negotiate: true,
-			Timeout: v.c.o.Config.Load().Duration("request.timeout.ms"), Dialer: v.c.Dialer(),
-		})}
+		o := c.optionsFor("add-partitions-to-txn-manager")
+		o.Negotiate = true
+		to = &verifierQueue{conn: c.Route().To(broker, o)}
 		v.mu.brokers[broker] = to
 	}
 	to.waiting = append(to.waiting, q)

@@ -95,12 +95,10 @@ func (s *fetchers) startLocked(key fetcherKey) *fetcher {
 	c := o.Config.Load()
 	f := &fetcher{
 		all: s, m: s.m, key: key, wake: make(chan struct{}, 1),
-		conn: peer.New(peer.Options{
-			Cluster: o.Peers, Broker: key.leader,
-			Address:  func() (string, bool) { return o.Address(key.leader) },
+		conn: o.route().To(key.leader, peer.Options{
 			ClientID: o.ClientID, Timeout: c.Duration("replica.socket.timeout.ms"), MaxPause: c.Duration("replica.fetch.backoff.ms"),
-			MaxResponse: maxResponseSize(c), Dialer: o.Dialer,
-			Negotiate: o.IBP.OffsetsForLeaderEpoch() < flexibleEpochVersion, // see epochEnds
+			MaxResponse: maxResponseSize(c),
+			Negotiate:   o.IBP.OffsetsForLeaderEpoch() < flexibleEpochVersion, // see epochEnds
 		}),
 		topics:      map[string]*followedTopic{},
 		maxInFlight: c.Int("replica.fetch.max.in.flight"),
@@ -111,6 +109,11 @@ func (s *fetchers) startLocked(key fetcherKey) *fetcher {
 	s.mu.all[key] = f
 	s.m.work.Go(func() { f.run(s.m.ctx) })
 	return f
+}
+
+// route leads to the brokers that replicas fetch and repair from.
+func (c *Cluster) route() peer.Route {
+	return peer.Route{Cluster: c.Peers, Address: c.Address, Dialer: c.Dialer}
 }
 
 // maxResponseSize bounds a Fetch response. Kafka's leaders exceed the request's limit

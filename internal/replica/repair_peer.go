@@ -38,10 +38,8 @@ type repairPeer struct {
 
 func (p *Partition) newRepairPeer(ctx context.Context, id int32) *repairPeer {
 	c := p.m.cluster
-	r := &repairPeer{ctx: ctx, p: p, id: id, conn: peer.New(peer.Options{
-		Cluster: c.Peers, Broker: id,
-		Address:  func() (string, bool) { return c.Address(id) },
-		ClientID: c.ClientID, Timeout: repairTimeout, MaxResponse: maxResponseSize(c.Config.Load()), Dialer: c.Dialer, Negotiate: true,
+	r := &repairPeer{ctx: ctx, p: p, id: id, conn: c.route().To(id, peer.Options{
+		ClientID: c.ClientID, Timeout: repairTimeout, MaxResponse: maxResponseSize(c.Config.Load()), Negotiate: true,
 	})}
 	if !p.m.isAlive(id) {
 		r.down = errors.New("it is not running")

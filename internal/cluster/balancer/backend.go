@@ -146,8 +146,8 @@ func (b *backend) Request(ctx context.Context, broker int32, r kmsg.Request) (km
 	b.mu.Lock()
 	conn := b.mu.conns[broker]
 	if conn == nil {
-		conn = peer.New(peer.Options{Address: func() (string, bool) { return b.o.Address(broker) },
-			Cluster: b.o.Peers, Broker: broker, ClientID: "barnabas-balancer", Negotiate: true, Dialer: b.o.Dialer()})
+		route := peer.Route{Cluster: b.o.Peers, Address: b.o.Address, Dialer: b.o.Dialer()}
+		conn = route.To(broker, peer.Options{ClientID: "barnabas-balancer", Negotiate: true})
 		b.mu.conns[broker] = conn
 	}
 	b.mu.Unlock()

@@ -45,9 +45,8 @@ func (m *Monitor) askPeersUntilConnected(ctx context.Context) {
 		if e == nil {
 			continue
 		}
-		conn := peer.New(peer.Options{
-			Cluster: peer.Cluster{ID: m.o.ClusterID}, Broker: b.ID, Dialer: m.o.Dialer(e.Listener),
-			Address:  func() (string, bool) { return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))), true },
+		conn := m.route(e.Listener).To(b.ID, peer.Options{
+			Address:  peer.FixedAddress(net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))),
 			ClientID: wire.ProbeClientID, Timeout: ticksPerTimeout * m.interval, MaxPause: m.interval,
 		})
 		defer conn.Close()

@@ -66,16 +66,19 @@ func (m *Monitor) setPeers(ctx context.Context, peers map[peerID][]string) {
 	}
 }
 
+// route leads to a listener of the peers. Callers give the address, and judge failures themselves.
+func (m *Monitor) route(listener string) peer.Route {
+	return peer.Route{Cluster: peer.Cluster{ID: m.o.ClusterID}, Dialer: m.o.Dialer(listener)}
+}
+
 // probeLoop sends ApiVersions, which needs no authorization or disk, to each listener
 // that brokers use. One probe per timeout is padded, and so is each after a failure.
 func (m *Monitor) probeLoop(ctx context.Context, id peerID, p *probe) {
 	conns := make([]*peer.Conn, len(m.o.Listeners))
 	for i, listener := range m.o.Listeners {
-		conns[i] = peer.New(peer.Options{
-			Cluster: peer.Cluster{ID: m.o.ClusterID}, Broker: id.broker,
+		conns[i] = m.route(listener).To(id.broker, peer.Options{
 			Address:  func() (string, bool) { return (*p.addresses.Load())[i], true },
 			ClientID: wire.ProbeClientID, Timeout: 2 * ticksPerTimeout * m.interval, MaxPause: m.interval / 2,
-			Dialer: m.o.Dialer(listener),
 		})
 		defer conns[i].Close()
 	}

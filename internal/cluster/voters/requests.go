@@ -67,7 +67,7 @@ func (s *Service) Respond(ctx context.Context, in kmsg.Request) kmsg.Response {
 
 // connect returns a connection to a controller listener, which dials on first use.
 func (s *Service) connect(address string) *peer.Conn {
-	return peer.New(peer.Options{Address: func() (string, bool) { return address, true }, ClientID: clientID(s.o.Config),
+	return peer.New(peer.Options{Address: peer.FixedAddress(address), ClientID: clientID(s.o.Config),
 		Negotiate: true, Timeout: changeTimeout + voterTimeout, MaxResponse: 1 << 20, Dialer: s.credentials.current()})
 }
 

@@ -89,7 +89,7 @@ func (in *inspection) protocolVersion(ctx context.Context, dialer peer.Dialer, i
 		return "", fmt.Errorf("does not advertise the inter-broker listener %s", listener)
 	}
 	address := net.JoinHostPort(endpoints[i].Host, strconv.Itoa(int(endpoints[i].Port)))
-	conn := peer.New(peer.Options{Address: func() (string, bool) { return address, true }, ClientID: "check-config", Timeout: connectTimeout, Dialer: dialer})
+	conn := peer.New(peer.Options{Address: peer.FixedAddress(address), ClientID: "check-config", Timeout: connectTimeout, Dialer: dialer})
 	defer conn.Close()
 	response, err := conn.Request(ctx, &kmsg.DescribeConfigsRequest{Version: 1, Resources: []kmsg.DescribeConfigsRequestResource{
 		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id)), ConfigNames: []string{protocolKey}},

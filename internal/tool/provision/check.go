@@ -66,7 +66,7 @@ func checkLoaded(ctx context.Context, path string, c *cluster, exact bool) error
 
 func (k *checker) await(ctx context.Context, n node) error {
 	conn := peer.New(peer.Options{
-		Address:  func() (string, bool) { return n.at(internalPort), true },
+		Address:  peer.FixedAddress(n.at(internalPort)),
 		ClientID: "barnabas-init", Timeout: nodeTimeout, Dialer: k.dialer,
 	})
 	defer conn.Close()
