@@ -37,7 +37,7 @@ var tierDefinitions = append(storeDefinitions("rsm.config."),
 const TierEnable = "remote.log.storage.system.enable"
 
 // TierTakeover is the broker property that names the last heartbeat of another copy of the cluster, or
-// the token of a broker on unconfirmed disks.
+// the token of a broker whose disks may be a copy.
 const TierTakeover = "remote.log.storage.takeover"
 
 const (

@@ -19,6 +19,8 @@ var standardTerms = []struct{ paraphrase, term string }{
 	{`under way`, "in flight or in progress"},
 	{`tells? whether`, "reports whether"},
 	{`lost power`, "power loss"},
+	{`pledg(e|es|ed|ing)`, "fetch fence"},
+	{`seat(s|ed)?`, "member or roster entry"},
 	{`thrifty|kin|lie down`, "a name that says what it is"},
 }
 

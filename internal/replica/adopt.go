@@ -17,7 +17,7 @@ import (
 
 // A log can lose its newest records without any local sign, as when a recent snapshot is
 // restored. If its replica was in the ISR, it may be elected, and the followers would then
-// truncate committed records. So a replica that starts in the ISR is unconfirmed until it has
+// truncate committed records. So a replica that starts in the ISR may be stale until it has
 // caught up with another leader or has appended a record. While it leads, it adopts the
 // records of any follower whose log continues its own (invariant 17). Those may also be
 // records that were never committed, which any new leader is free to commit.
@@ -42,7 +42,7 @@ var (
 // Compare must be called with a follower's latest epoch and log end offset before the
 // follower is told where to truncate. It returns true if the follower must ask again.
 func (p *Partition) Compare(follower, epoch int32, end int64) bool {
-	if !p.unconfirmed.Load() {
+	if !p.mayBeStale.Load() {
 		return false
 	}
 	own := wire.LogEnd{Offset: p.log.EndOffset()}
@@ -55,7 +55,7 @@ func (p *Partition) Compare(follower, epoch int32, end int64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v, c := p.view.Load(), &p.mu.comparison
-	if !p.unconfirmed.Load() || v.Role != Leader || !slices.Contains(v.Replicas, follower) {
+	if !p.mayBeStale.Load() || v.Role != Leader || !slices.Contains(v.Replicas, follower) {
 		return false
 	}
 	first := len(c.offers) == 0
@@ -75,7 +75,7 @@ func (p *Partition) Compare(follower, epoch int32, end int64) bool {
 // Comparing reports whether a leader's log may be about to grow by adopted records. It
 // must not tell a consumer that an offset is beyond its end meanwhile.
 func (p *Partition) Comparing() bool {
-	if !p.unconfirmed.Load() {
+	if !p.mayBeStale.Load() {
 		return false
 	}
 	p.mu.Lock()
@@ -86,7 +86,7 @@ func (p *Partition) Comparing() bool {
 // DelaysAppend reports whether a producer's append would be rejected only because of the
 // comparison, which is expected to end soon. The request should wait rather than fail.
 func (p *Partition) DelaysAppend(all bool) bool {
-	if !p.unconfirmed.Load() {
+	if !p.mayBeStale.Load() {
 		return false
 	}
 	p.mu.Lock()
@@ -95,7 +95,7 @@ func (p *Partition) DelaysAppend(all bool) bool {
 }
 
 func (p *Partition) holdsLocked(all bool) bool {
-	return p.unconfirmed.Load() && p.view.Load().Role == Leader && p.mu.comparison.holds(&p.mu.isr, all, p.m.o.Now())
+	return p.mayBeStale.Load() && p.view.Load().Role == Leader && p.mu.comparison.holds(&p.mu.isr, all, p.m.o.Now())
 }
 
 // adoptOffers copies the records that followers offer, one log at a time, until ctx ends.
@@ -117,7 +117,7 @@ func (m *Manager) adoptOffers(ctx context.Context) {
 		pending = false
 		peers := map[int32]*repairPeer{}
 		for _, p := range m.table.all() {
-			if p.unconfirmed.Load() && p.adoptBest(ctx, peers, failing) {
+			if p.mayBeStale.Load() && p.adoptBest(ctx, peers, failing) {
 				pending = true
 			}
 		}
@@ -281,7 +281,7 @@ func (p *Partition) restartEpoch(epoch int32) error {
 // mayAdopt checks that the leader epoch continues without an append. The caller holds p.role.
 func (p *Partition) mayAdopt(epoch int32) error {
 	switch v := p.view.Load(); {
-	case !p.unconfirmed.Load():
+	case !p.mayBeStale.Load():
 		return errNothingToAdopt
 	case v.Role != Leader || v.LeaderEpoch != epoch:
 		return wire.NotLeaderOrFollower

@@ -157,7 +157,7 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 		}
 		p = newPartition(m, tp, log)
 		p.doubtsEpoch = log.DoubtsLastEpoch()
-		p.unconfirmed.Store(stored && m.cluster != nil && len(s.Replicas) > 1 && !m.Lost(tp))
+		p.mayBeStale.Store(stored && m.cluster != nil && len(s.Replicas) > 1 && !m.Lost(tp))
 	}
 	m.noteElectionLocked(p, s)
 	if err := p.become(v); errors.Is(err, storage.ErrOffline) { // the directory failure has been logged

@@ -27,8 +27,8 @@ func (p *Partition) following(epoch int32, f func(*storage.Log) error) error {
 	return f(p.log)
 }
 
-// prepareToFetch returns the log's error. Outside the ISR it first drops an unconfirmed last batch.
-// A crash alone can leave the first batch of an epoch unconfirmed, and the leader may have died
+// prepareToFetch returns the log's error. Outside the ISR it first drops an unvalidated last batch.
+// A crash alone can leave the first batch of an epoch unvalidated, and the leader may have died
 // since and lost it. So that batch stays until the leader has responded.
 func (c *followed) prepareToFetch(log *storage.Log) error {
 	p := c.p
@@ -38,7 +38,7 @@ func (c *followed) prepareToFetch(log *storage.Log) error {
 	if inISR || c.awaitsLeader {
 		return log.Err()
 	}
-	dropped, err := log.DropUnconfirmed()
+	dropped, err := log.DropUnvalidated()
 	if dropped {
 		p.setFollowerHW(log, min(p.hw.Load(), log.EndOffset()))
 	}
@@ -89,8 +89,8 @@ func (p *Partition) appendFetched(epoch int32, d *partitionData) (at position, e
 		}
 		p.setFollowerHW(log, min(d.hw, log.EndOffset()))
 		at = positionOf(log)
-		if p.unconfirmed.Load() && at.end >= d.hw && (len(set) == 0 || at.epoch == epoch) {
-			p.unconfirmed.Store(false) // it has all that the leader took over
+		if p.mayBeStale.Load() && at.end >= d.hw && (len(set) == 0 || at.epoch == epoch) {
+			p.mayBeStale.Store(false) // it has all that the leader took over
 		}
 		return nil
 	})

@@ -42,7 +42,7 @@ func (p *Partition) ConsumerFetchedNothing(offset int64) {
 
 // mayAdoptLater reports whether a restarted leader has yet to see the log of a follower, running or not.
 func (p *Partition) mayAdoptLater() bool {
-	if !p.unconfirmed.Load() {
+	if !p.mayBeStale.Load() {
 		return false
 	}
 	p.mu.Lock()

@@ -32,7 +32,7 @@ func (p *Partition) Follows(f *FollowerFetch) wire.Code {
 	return wire.NotLeaderOrFollower
 }
 
-// Withholds reports whether a follower must retry its fetch, because a wire.Pledge has to be
+// Withholds reports whether a follower must retry its fetch, because a wire.FetchFence has to be
 // withdrawn first. The caller has read the log end offset, and sends nothing beyond it.
 // It holds no lock of the partition: the first fetch of an absent follower waits for an fsync.
 func (p *Partition) Withholds(follower int32) bool {

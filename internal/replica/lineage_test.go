@@ -79,7 +79,7 @@ func TestInheritedRecordsAreCommittedOnceTheLineageIsSaved(t *testing.T) {
 			h.expect(2, 2)
 		},
 		"adopted records need a new one": func(h *heir) {
-			h.unconfirmed.Store(true)
+			h.mayBeStale.Store(true)
 			h.led(1, 7)
 			h.queued[0].Saved()
 			h.expect(1, 2)

@@ -92,12 +92,12 @@ func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReque
 		m.mu.reportedLost[tp] = m.ControllerEpoch()
 	}
 	if !end.Lost && m.o.Covered != nil {
-		covered, pledges := m.o.Covered(tp, end.Offset)
+		covered, fences := m.o.Covered(tp, end.Offset)
 		if len(covered) > 0 {
 			resp.UnknownTags.Set(wire.CoveredTag, wire.EncodeCovered(covered))
 		}
-		if len(pledges) > 0 {
-			resp.UnknownTags.Set(wire.PledgeTag, wire.EncodePledges(pledges))
+		if len(fences) > 0 {
+			resp.UnknownTags.Set(wire.FetchFenceTag, wire.EncodeFetchFences(fences))
 		}
 	}
 	resp.UnknownTags.Set(wire.ExtensionTag, end.Encode())
@@ -107,7 +107,7 @@ func (p *Partition) committed() wire.Committed {
 	p.role.RLock()
 	defer p.role.RUnlock()
 	c := wire.Committed{HighWatermark: p.log.HighWatermark()}
-	if p.doubtsEpoch && p.unconfirmed.Load() {
+	if p.doubtsEpoch && p.mayBeStale.Load() {
 		_, c.DoubtsEpoch = p.log.BeforeLoneEpoch()
 	}
 	return c

@@ -28,9 +28,9 @@ type Options struct {
 	// Lost are the partitions that this broker declines to lead. Optional.
 	Lost LostLogs
 	// Covered returns the absent replicas that hold no acknowledged record beyond a
-	// local log with this end offset, and this replica's pledges. It is called under
+	// local log with this end offset, and this replica's fetch fences. It is called under
 	// Manager.mu. Optional.
-	Covered func(tp wire.TopicPartition, end int64) ([]wire.Cover, []wire.Pledge)
+	Covered func(tp wire.TopicPartition, end int64) ([]wire.Cover, []wire.FetchFence)
 	// Withholds reports whether a follower must not be sent records yet. Optional.
 	Withholds func(tp wire.TopicPartition, follower int32) bool
 	Lineages  Lineages // optional

@@ -93,7 +93,7 @@ func (m Mirror) AppendBatches(set []byte) error {
 		err = m.log.OwnCompaction()
 	}
 	if err == nil {
-		m.unconfirmed.Store(false)
+		m.mayBeStale.Store(false)
 		err = appendSet(m.log, set)
 	}
 	info.LastOffset = m.log.EndOffset() - 1
@@ -123,7 +123,7 @@ func (m Mirror) RaiseStart(offset int64) error {
 	return m.exclusively(Mirrored, func() error {
 		restarts := offset > m.log.EndOffset()
 		if restarts {
-			m.unconfirmed.Store(false)
+			m.mayBeStale.Store(false)
 			if err := m.log.TruncateFullyAndStartAt(offset); err != nil {
 				return err
 			}
@@ -193,7 +193,7 @@ func (m Mirror) truncateLocal(mode WriteMode, offset int64) error {
 		if offset < m.log.Compaction().Cleaned { // invariant 16
 			offset = 0
 		}
-		m.unconfirmed.Store(false)
+		m.mayBeStale.Store(false)
 		m.log.SetHighWatermark(min(m.hw.Load(), offset)) // first, as in rewind
 		if err := m.log.TruncateTo(offset); err != nil {
 			return err
@@ -217,7 +217,7 @@ func (m Mirror) Finish(markers func([]storage.ProducerInfo) []record.Batch) erro
 		if err != nil {
 			return err
 		}
-		m.unconfirmed.Store(false) // adopted records would come after the markers
+		m.mayBeStale.Store(false) // adopted records would come after the markers
 		for _, b := range markers(producers) {
 			request := storage.AppendRequest{Records: b, LeaderEpoch: m.Epoch, LogAppendTime: -1, Origin: storage.Coordinator}
 			if _, err := m.log.Append(request); err != nil {

@@ -70,8 +70,8 @@ type Partition struct {
 	repair   repairState
 	fetchLag atomic.Int64 // see FetchLag
 
-	// unconfirmed is set while only its own disk says that the log is complete; see adopt.go.
-	unconfirmed atomic.Bool
+	// mayBeStale is set while only its own disk says that the log is complete; see adopt.go.
+	mayBeStale atomic.Bool
 	// rebuild is set on an offline replica by Manager.Rebuild.
 	rebuild atomic.Bool
 	// doubtsEpoch is set if a corrupt epoch could make it win an election from outside the ISR. Guarded by role.
@@ -241,8 +241,8 @@ func (p *Partition) append(req storage.AppendRequest, all bool, since *View) (st
 	req.DeferSync = all
 	hw := p.hw.Load()
 	info, err := p.log.Append(req)
-	if p.unconfirmed.Load() && p.log.EndOffset() > v.EpochStart {
-		p.unconfirmed.Store(false)
+	if p.mayBeStale.Load() && p.log.EndOffset() > v.EpochStart {
+		p.mayBeStale.Store(false)
 	}
 	if err == nil && hw > info.FirstOffset && !info.Duplicate { // the end offset recorded at shutdown was wrong; see correctEnd
 		p.mu.Lock()
@@ -326,7 +326,7 @@ func (p *Partition) become(v *View) error {
 	}
 	electable := slices.Contains(v.ISR, p.m.o.BrokerID) || slices.Contains(v.Eligible, p.m.o.BrokerID)
 	if v.Adoptions = old.Adoptions; !electable && (v.LeaderID >= 0 || !p.doubtsEpoch) {
-		p.unconfirmed.Store(false) // it has to catch up before it can lead
+		p.mayBeStale.Store(false) // it has to catch up before it can lead
 	}
 	p.log.SetReplicated(len(v.Replicas) > 1)
 	if len(v.Replicas) > 1 {

@@ -108,7 +108,7 @@ func (p *Partition) ResumeAt(v *View, end, offset int64, markers [][]byte) error
 	if _, code := p.Leading(v.LeaderEpoch); code != wire.None || p.Comparing() || p.log.EndOffset() != end {
 		return wire.NotLeaderOrFollower
 	}
-	p.unconfirmed.Store(false) // as after an append
+	p.mayBeStale.Store(false) // as after an append
 	if err := p.log.TruncateFullyAndStartAt(offset); err != nil {
 		return err
 	}

@@ -48,8 +48,8 @@ func (l *Log) unvalidatedBatch() *unvalidatedBatch {
 	return nil
 }
 
-// DropUnconfirmed moves an unvalidated last batch to the quarantine, and reports whether there was one.
-func (l *Log) DropUnconfirmed() (bool, error) {
+// DropUnvalidated moves an unvalidated last batch to the quarantine, and reports whether there was one.
+func (l *Log) DropUnvalidated() (bool, error) {
 	if err := l.ready(); err != nil {
 		return false, err
 	}

@@ -307,7 +307,7 @@ func TestAnUnlistedLastBatchWithAWrongHeaderWinsNoElectionAndIsFetchedAgain(t *t
 			}
 			r.reload()
 		}
-		if dropped, err := r.l.DropUnconfirmed(); !dropped || err != nil || r.l.EndOffset() != 6 || r.l.LatestEpoch() != 3 {
+		if dropped, err := r.l.DropUnvalidated(); !dropped || err != nil || r.l.EndOffset() != 6 || r.l.LatestEpoch() != 3 {
 			t.Errorf("%s: %v, %v; the log ends at %d", name, dropped, err, r.l.EndOffset())
 		}
 	}

@@ -83,7 +83,7 @@ func TestALeaderWithoutItsEpochsAcceptsNoDivergedFollower(t *testing.T) {
 }
 
 // The leader may have died and lost that batch, so that the follower has the last copy.
-func TestAFollowerKeepsAnUnconfirmedBatchUntilItsLeaderResponds(t *testing.T) {
+func TestAFollowerKeepsAnUnvalidatedBatchUntilItsLeaderResponds(t *testing.T) {
 	onIdleCluster(t, 1, func(c *client) error {
 		w := c.w
 		c.inOneSegment()

@@ -28,16 +28,16 @@ func TestRestoredAndForeignVoters(t *testing.T) {
 	}
 }
 
-// inSync returns an error unless every voter is up, has its seat and has applied the log.
+// inSync returns an error unless every voter is up, is in the roster and has applied the log.
 func (q *realQuorum) inSync() error {
 	_, lead := q.leader()
 	for _, v := range q.voters {
 		run := v.run.Load()
 		s := run.Status()
-		seated := slices.ContainsFunc(lead.Members, func(m quorum.Member) bool {
+		admitted := slices.ContainsFunc(lead.Members, func(m quorum.Member) bool {
 			return m.Voter && m.DirectoryID == s.DirectoryID && m.Lag == 0
 		})
-		if run.down.Load() || !seated || !s.Serving || s.Applied < lead.Commit {
+		if run.down.Load() || !admitted || !s.Serving || s.Applied < lead.Commit {
 			return fmt.Errorf("voter %d is not in sync with the leader's index %d: %+v", v.host, lead.Commit, s)
 		}
 	}

@@ -76,14 +76,14 @@ func (s Store) Configs(ctx context.Context, t znode.EntityType) ([]Entry, error)
 // read, and change is called again after a conflict, so concurrent updates do
 // not undo each other. The notification is part of the same transaction.
 func (s Store) UpdateConfig(ctx context.Context, e znode.ConfigEntity, change func(Config) (map[string]string, error)) error {
-	var unconfirmed []byte // data of a write whose response was lost
+	var unacknowledged []byte // data of a write whose response was lost
 	for {
 		current, err := s.Config(ctx, e)
 		if err != nil {
 			return err
 		}
 		props := current.Props
-		if unconfirmed == nil || !bytes.Equal(current.data, unconfirmed) {
+		if unacknowledged == nil || !bytes.Equal(current.data, unacknowledged) {
 			if props, err = change(current); err != nil {
 				return err
 			}
@@ -91,7 +91,7 @@ func (s Store) UpdateConfig(ctx context.Context, e znode.ConfigEntity, change fu
 		data := znode.EncodeConfig(props)
 		switch err := s.write(ctx, e, current, data); {
 		case errors.Is(err, jute.ErrConnectionLoss):
-			unconfirmed = data
+			unacknowledged = data
 		case errors.Is(err, jute.ErrBadVersion), errors.Is(err, jute.ErrNodeExists):
 		case errors.Is(err, jute.ErrNoNode):
 			if err := s.zk.EnsurePaths(ctx, path.Dir(e.Path()), znode.ConfigChanges); err != nil {

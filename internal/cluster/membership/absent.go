@@ -32,7 +32,7 @@ import (
 // absentFile holds an absences value:
 //
 //	REGISTRATIONS ZXID
-//	TOPIC PARTITION BROKER OFFSET led LEADER_EPOCH    one line per bound; a pledge omits "led"
+//	TOPIC PARTITION BROKER OFFSET led LEADER_EPOCH    one line per bound; a fetch fence omits "led"
 //	crc32: 8 hex digits
 const absentFile = ".barnabas_absent_replicas"
 
@@ -54,9 +54,9 @@ type absences struct {
 type bound struct {
 	offset int64     // exclusive
 	at     time.Time // when it was recorded; zero if by an earlier run
-	// pledged is set if it holds only together with the other replicas' pledges, see pledge.go.
-	pledged bool
-	epoch   int32 // the leader epoch in which it was recorded, or -1
+	// fetchFence is set if it holds only together with the other replicas' fetch fences, see fetch_fence.go.
+	fetchFence bool
+	epoch      int32 // the leader epoch in which it was recorded, or -1
 }
 
 func (a *absences) set(tp wire.TopicPartition, broker int32, b bound) {
@@ -72,7 +72,7 @@ func (a *absences) encode() string {
 	for tp, bounds := range a.bounds {
 		for broker, b := range bounds {
 			fields := []any{tp.Topic, tp.Partition, broker, b.offset}
-			if !b.pledged {
+			if !b.fetchFence {
 				fields = append(fields, "led")
 			}
 			lines = append(lines, fmt.Sprintln(append(fields, b.epoch)...))
@@ -104,7 +104,7 @@ func decodeAbsences(data []byte) (*absences, error) {
 		if n < 4 {
 			return nil, err
 		}
-		b.pledged = n == 5 && !led
+		b.fetchFence = n == 5 && !led
 		a.set(tp, broker, b)
 	}
 	return a, nil
@@ -130,17 +130,17 @@ func (m *Member) loadAbsences() {
 }
 
 // Covered returns the absent replicas that hold no acknowledged record beyond a local
-// log with this end offset, and the pledges. PrepareReplicas has verified that they still hold.
-func (m *Member) Covered(tp wire.TopicPartition, end int64) (covers []wire.Cover, pledges []wire.Pledge) {
+// log with this end offset, and the fetch fences. PrepareReplicas has verified that they still hold.
+func (m *Member) Covered(tp wire.TopicPartition, end int64) (covers []wire.Cover, fences []wire.FetchFence) {
 	bounds := m.absent.Load().bounds[tp]
 	for _, broker := range slices.Sorted(maps.Keys(bounds)) {
-		if b := bounds[broker]; b.pledged {
-			pledges = append(pledges, wire.Pledge{Broker: broker, LeaderEpoch: b.epoch, Covered: b.offset <= end})
+		if b := bounds[broker]; b.fetchFence {
+			fences = append(fences, wire.FetchFence{Broker: broker, LeaderEpoch: b.epoch, Covered: b.offset <= end})
 		} else if b.offset <= end {
 			covers = append(covers, wire.Cover{Broker: broker, LeaderEpoch: b.epoch})
 		}
 	}
-	return covers, pledges
+	return covers, fences
 }
 
 // TrackAbsentReplicas keeps the bounds current until ctx ends.
@@ -201,7 +201,7 @@ func (m *Member) updateAbsences(ctx context.Context, affected []*replica.Partiti
 			_, hosted := m.logs.Log(tp)
 			for broker, b := range bounds {
 				czxid, back := live[broker]
-				if b.pledged { // one from before a restart is kept until the election
+				if b.fetchFence { // one from before a restart is kept until the election
 					p := replicas.Partition(tp)
 					needed := unreachable[broker] != "" || p == nil || p.View().LeaderID == znode.NoLeader
 					back = back && (czxid > old.zxid || !needed) || m.hasReturned(broker)
@@ -219,7 +219,7 @@ func (m *Member) updateAbsences(ctx context.Context, affected []*replica.Partiti
 			case !registered && p.View().Role == replica.Leader:
 				next.observe(p, broker)
 			case registered && unreachable[broker] != "" && !m.hasReturned(broker):
-				next.pledge(p, broker)
+				next.fenceFetches(p, broker)
 			}
 		}
 	}
@@ -238,7 +238,7 @@ func (m *Member) updateAbsences(ctx context.Context, affected []*replica.Partiti
 func (m *Member) withdrawBounds(tp wire.TopicPartition, follower int32) {
 	bounded := func() bool {
 		b, ok := m.absent.Load().bounds[tp][follower]
-		return ok && !b.pledged
+		return ok && !b.fetchFence
 	}
 	registered := true
 	if live := m.observing.Load(); live != nil { // first, because an update clears it last
@@ -256,7 +256,7 @@ func (m *Member) withdrawBounds(tp wire.TopicPartition, follower int32) {
 	next := &absences{old.registrations, old.zxid, map[wire.TopicPartition]map[int32]bound{}}
 	for partition, bounds := range old.bounds { // all at once, for a single fsync
 		for broker, b := range bounds {
-			if broker != follower || b.pledged {
+			if broker != follower || b.fetchFence {
 				next.set(partition, broker, b)
 			}
 		}
@@ -284,7 +284,7 @@ func (a *absences) observe(p *replica.Partition, broker int32) {
 	end := p.Log().EndOffset()
 	b, ok := a.bounds[p.TopicPartition][broker]
 	switch {
-	case ok && !b.pledged && !lastFetch.After(b.at):
+	case ok && !b.fetchFence && !lastFetch.After(b.at):
 	case inactive && p.View() == view:
 		a.set(p.TopicPartition, broker, bound{offset: end, at: now, epoch: view.LeaderEpoch})
 	default:

@@ -40,7 +40,7 @@
 //     after a barrier, the assignment also excludes this broker.
 //  9. A replica is reported as covered only if its broker has not registered since
 //     this broker, as the leader, recorded a log end offset that it still has.
-//  10. A bound or pledge leaves the disk before its broker is sent a record.
+//  10. A bound or fetch fence leaves the disk before its broker is sent a record.
 //  11. A generation is fsynced in an online log directory before ZooKeeper has it for that
 //     directory, and none begins before invariant 2 holds.
 //  12. A lineage is written only while the state znode has its leader epoch. So it never

@@ -99,7 +99,7 @@ func (m *Member) checkGenerations(ctx context.Context) error {
 		} else {
 			m.survey.Distrust(d.Path, reason)
 		}
-		if first, _ := filepath.Abs(m.sessionDir()); first == d.Path { // its pledges may have been withdrawn since
+		if first, _ := filepath.Abs(m.sessionDir()); first == d.Path { // its fetch fences may have been withdrawn since
 			m.saveAbsences("")
 			m.absent.Store(&absences{})
 		}

@@ -25,19 +25,19 @@ func DecodeCovered(b []byte) (all []Cover) {
 	return all
 }
 
-// PledgeTag is a tagged field beside a [LogEnd]. It lists Pledges, each as two int32 and a bool.
-const PledgeTag = ExtensionTag + 19
+// FetchFenceTag is a tagged field beside a [LogEnd]. It lists FetchFences, each as two int32 and a bool.
+const FetchFenceTag = ExtensionTag + 19
 
-// Pledge states that a replica has sent another no record since it was in a leader epoch.
-type Pledge struct {
+// FetchFence states that a replica has sent another no record since it was in a leader epoch.
+type FetchFence struct {
 	Broker, LeaderEpoch int32
 	// Covered is set if the replica led in that epoch, and the reported log reaches as far
 	// as its log did then.
 	Covered bool
 }
 
-// EncodePledges returns the value of PledgeTag.
-func EncodePledges(all []Pledge) (b []byte) {
+// EncodeFetchFences returns the value of FetchFenceTag.
+func EncodeFetchFences(all []FetchFence) (b []byte) {
 	for _, p := range all {
 		b = append(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, uint32(p.Broker)), uint32(p.LeaderEpoch)), 0)
 		if p.Covered {
@@ -47,10 +47,10 @@ func EncodePledges(all []Pledge) (b []byte) {
 	return b
 }
 
-// DecodePledges is the inverse of EncodePledges.
-func DecodePledges(b []byte) (all []Pledge) {
+// DecodeFetchFences is the inverse of EncodeFetchFences.
+func DecodeFetchFences(b []byte) (all []FetchFence) {
 	for ; len(b) >= 9; b = b[9:] {
-		all = append(all, Pledge{int32(binary.BigEndian.Uint32(b)), int32(binary.BigEndian.Uint32(b[4:])), b[8] == 1})
+		all = append(all, FetchFence{int32(binary.BigEndian.Uint32(b)), int32(binary.BigEndian.Uint32(b[4:])), b[8] == 1})
 	}
 	return all
 }

@@ -48,24 +48,24 @@ func (a *acquisition) wants(s *span) bool {
 	return s.ready(a.now) && !forOthers
 }
 
-// Standing is how a member relates to the isolated records of its partitions.
-type Standing struct {
+// IsolationState is how a member relates to the isolated records of its partitions.
+type IsolationState struct {
 	Idle    bool // it is known to hold no locks
 	Blocked bool // it holds an isolated record, and gets nothing else
 	Picky   bool // it is blocked, or must leave isolated records to others
 }
 
-// Isolate returns a member's standing in these partitions of one group. Locks are
+// Isolate returns a member's state in these partitions of one group. Locks are
 // searched only while some record is isolated.
-func Isolate(member string, partitions []*Partition) Standing {
+func Isolate(member string, partitions []*Partition) IsolationState {
 	if !slices.ContainsFunc(partitions, func(p *Partition) bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return p.mu.w.isolating
 	}) {
-		return Standing{}
+		return IsolationState{}
 	}
-	t := Standing{Idle: true}
+	t := IsolationState{Idle: true}
 	for _, p := range partitions {
 		p.mu.Lock()
 		for i := range p.mu.w.spans {

@@ -65,7 +65,7 @@ type Partition struct {
 // Waiter is a fetch that waits for records.
 type Waiter struct {
 	Wake  chan struct{} // of capacity 1
-	Picky atomic.Bool   // may decline records: it waits for more bytes, or see Standing.Picky
+	Picky atomic.Bool   // may decline records: it waits for more bytes, or see IsolationState.Picky
 }
 
 func signal(c chan struct{}) {

@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// admit gives a node a seat, once it is certain that the node is no stranger and that the
+// admit adds a node to the roster, once it is certain that the node is no stranger and that the
 // leader's messages will reach that very process. It goes by names alone: an empty node
 // with a copy of a voter's configuration connects from somewhere too.
 func (n *Node) admit(req request) error {
 	p, listed := req.From, n.listedAddress(req.From.NodeID)
 	var addr string
 	var vacant bool        // no process with its id is connected
-	var unidentified error // why it may get a seat only at its listed address
+	var unidentified error // why it may be admitted only at its listed address
 	err := n.call(func(m *member) error {
 		if addr, vacant = m.addressOf(p.NodeID), m.inbound[p.NodeID] == nil; vacant && listed == "" {
 			addr = p.Addr
@@ -56,7 +56,7 @@ func (m *member) identify(req request) error {
 	}
 	var voters []int32
 	found := 0
-	for _, s := range m.roster.Seats {
+	for _, s := range m.roster.Members {
 		if !s.Voter {
 			continue
 		}
@@ -114,16 +114,16 @@ func (m *member) checkJoin(p peer) error {
 	return m.checkImport(p)
 }
 
-// admit gives a directory a seat as a learner.
+// admit adds a directory to the roster as a learner.
 func (m *member) admit(p peer) error {
-	if _, ok := m.roster.seat(p.Dir); ok {
+	if _, ok := m.roster.entry(p.Dir); ok {
 		return nil
 	}
-	if len(m.roster.Seats) >= maxSeats {
-		return fmt.Errorf("the quorum has %d members already", maxSeats)
+	if len(m.roster.Members) >= maxMembers {
+		return fmt.Errorf("the quorum has %d members already", maxMembers)
 	}
 	m.heard[p.Dir] = time.Now()
-	c := m.roster.admit(seat{NodeID: p.NodeID, Dir: p.Dir, Addr: p.Addr})
+	c := m.roster.admit(rosterEntry{NodeID: p.NodeID, Dir: p.Dir, Addr: p.Addr})
 	if c.learner == 0 {
 		return m.change(c, "remove earlier learner", p.NodeID)
 	}

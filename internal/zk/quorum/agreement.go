@@ -58,7 +58,7 @@ func (m *member) reportFor(node int32) *report {
 // term, at index or later.
 func (m *member) majorityEqualSince(index uint64) bool {
 	var voters, same int
-	for _, s := range m.roster.Seats {
+	for _, s := range m.roster.Members {
 		if !s.Voter {
 			continue
 		}

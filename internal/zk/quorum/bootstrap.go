@@ -63,7 +63,7 @@ const (
 // occupant is the node that last responded at a bootstrap address.
 type occupant struct {
 	id, earlier int32 // earlier is id unless there was a change
-	unconfirmed int   // rounds
+	roundsLeft  int   // until the address is confirmed
 }
 
 // occupants is keyed by bootstrap address.
@@ -85,8 +85,8 @@ func (known occupants) record(probes []probe) (voters []int32, problem string) {
 			o = occupant{id, id, confirmations}
 		case o.id != id:
 			o = occupant{id, o.id, confirmationsAfterChange}
-		case o.unconfirmed > 1:
-			o.unconfirmed--
+		case o.roundsLeft > 1:
+			o.roundsLeft--
 		default:
 			o = occupant{id, id, 0}
 		}
@@ -96,7 +96,7 @@ func (known occupants) record(probes []probe) (voters []int32, problem string) {
 			problem = fmt.Sprintf("wrong voter list: both %s and %s lead to node %d"+remedy, probes[j].Addr, p.Addr, id)
 		case o.earlier != id:
 			problem = fmt.Sprintf("wrong voter list: %s has led to node %d and to node %d"+remedy, p.Addr, o.earlier, id)
-		case o.unconfirmed == 0 || exists:
+		case o.roundsLeft == 0 || exists:
 			voters = append(voters, id)
 		}
 	}
@@ -120,7 +120,7 @@ type founding struct {
 	excluded []int32 // the voters that it does not wait for
 }
 
-// invitation names the leader that a node is to ask for a seat.
+// invitation names the leader that a node is to ask for admission.
 type invitation struct {
 	addr   string
 	quorum string

@@ -204,9 +204,9 @@ func (d directory) create(node int32, dir uint64, fill func(name string) (snapsh
 }
 
 // found creates a quorum with the state st, whose only voter is the directory of self.
-func (d directory) found(self seat, r roster, st *keeper.State) error {
+func (d directory) found(self rosterEntry, r roster, st *keeper.State) error {
 	self.Voter = true
-	r.Quorum, r.Seats = fmt.Sprintf("%016x", randomID()), []seat{self}
+	r.Quorum, r.Members = fmt.Sprintf("%016x", randomID()), []rosterEntry{self}
 	h := snapshotHeader{At: position{1, 1}, Roster: r, Raft: confState{Voters: []uint64{self.Dir}}}
 	return d.create(self.NodeID, self.Dir, func(name string) (snapshotHeader, error) {
 		_, err := writeSnapshot(d.fs, name, h, st.Snapshot(), nil)

@@ -26,10 +26,10 @@
 //  9. A quorum is created only when all listed voters have responded, list the same ids
 //     and have never belonged to one. It serves only after all of them have joined.
 //     Each bootstrap address must lead to a different node, and always to the same.
-//  10. A node changes its disk only after the leader has committed its seat, or as the
+//  10. A node changes its disk only after the leader has committed its admission, or as the
 //     seed.
 //  11. A stranger stops a member only if a majority of the voters belongs to its quorum. A
-//     node gets a seat only at an address that the leader lists, or if it names the
+//     node is admitted only at an address that the leader lists, or if it names the
 //     cluster's id or has found a majority of the voters.
 //  12. A recovered quorum serves only after a majority of the listed voters has joined it,
 //     so that recovering several nodes cannot give several clusters.

@@ -159,11 +159,11 @@ func (n *Node) seed(st *keeper.State, excluded []int32) error {
 	self := n.self()
 	n.log.Info("creating the quorum", "voters", idList(self.Voters), "znodes", st.Znodes(), "zxid", fmt.Sprintf("%#x", st.Header().Zxid))
 	sole := len(self.Voters) == 1
-	return n.dir.found(seat{NodeID: self.NodeID, Dir: self.Dir, Addr: self.Addr},
+	return n.dir.found(rosterEntry{NodeID: self.NodeID, Dir: self.Dir, Addr: self.Addr},
 		roster{Origin: st.Header().Zxid, Wanted: self.Voters, Formed: sole, Sole: sole, Excluded: excluded}, st)
 }
 
-// join changes the disk only after the leader has committed this node's seat.
+// join changes the disk only after the leader has committed this node's admission.
 func (n *Node) join(at *invitation) error {
 	leader, err := n.ask(n.work, requestTimeout, at.addr, at.request())
 	if err != nil {
@@ -209,8 +209,8 @@ func (n *Node) fetchSnapshot(ctx context.Context, addr, quorum, name string) (sn
 	return c.snapshot, nil
 }
 
-// watch runs beside a member. While that has no leader, it finds out why, and asks for a
-// seat in case it has lost its own.
+// watch runs beside a member. While that has no leader, it finds out why, and asks for
+// admission in case it has been removed from the roster.
 func (n *Node) watch(ctx context.Context) {
 	for {
 		r := n.route()

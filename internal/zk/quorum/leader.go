@@ -15,11 +15,11 @@ import (
 const (
 	// stallTicks is for how long a leader's disk may hold up committed entries.
 	stallTicks = 20
-	// learnerTimeout is when a silent learner loses its seat. It gets a new one if it returns.
+	// learnerTimeout is when a silent learner is removed. It is admitted again if it returns.
 	learnerTimeout = 5 * time.Minute
 	// promotionLag is how many entries a learner may lack when it is promoted.
 	promotionLag = 64
-	maxSeats     = 256
+	maxMembers   = 256
 )
 
 // Errors of requests that can be retried.
@@ -68,7 +68,7 @@ func (m *member) mayServe(r roster) bool {
 		return r.Formed
 	}
 	o, joined := m.n.o, 0
-	for _, s := range r.Seats {
+	for _, s := range r.Members {
 		listed := len(o.Bootstrap) > 0 || slices.ContainsFunc(o.Voters, func(v Voter) bool { return v.ID == s.NodeID })
 		if s.Voter && listed {
 			joined++
@@ -135,7 +135,7 @@ func (m *member) active(dir uint64) bool {
 func (m *member) transfer() bool {
 	var best, match uint64
 	m.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
-		if s, _ := m.roster.seat(id); id != m.id && s.Voter && m.active(id) && pr.Match > match {
+		if s, _ := m.roster.entry(id); id != m.id && s.Voter && m.active(id) && pr.Match > match {
 			best, match = id, pr.Match
 		}
 	})
@@ -190,7 +190,7 @@ func (m *member) change(c change, what string, node int32) error {
 
 // promotable reports whether a learner is in contact and has caught up. That it is
 // connected also means that its node's earlier directory is not.
-func (m *member) promotable(s seat) (ok bool) {
+func (m *member) promotable(s rosterEntry) (ok bool) {
 	m.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
 		if id == s.Dir {
 			ok = pr.State == tracker.StateReplicate && pr.Match+promotionLag >= m.status.GetCommit()
@@ -212,7 +212,7 @@ func (m *member) reconcile() {
 		next.Wanted, next.Sole = listed, false
 		_ = m.change(change{next: next}, "expect the configured voters", m.n.o.NodeID)
 	}
-	for _, s := range r.Seats {
+	for _, s := range r.Members {
 		switch {
 		case s.Voter:
 		case slices.Contains(r.Wanted, s.NodeID) && m.promotable(s):
@@ -224,10 +224,10 @@ func (m *member) reconcile() {
 }
 
 func (m *member) addVoter(v Voter) error {
-	if _, ok := m.roster.seatOf(v.ID, true); ok {
+	if _, ok := m.roster.entryOf(v.ID, true); ok {
 		return nil
 	}
-	s, ok := m.roster.seatOf(v.ID, false)
+	s, ok := m.roster.entryOf(v.ID, false)
 	switch in := m.inbound[v.ID]; {
 	case in != nil && in.from.Observer:
 		return fmt.Errorf("%w: node %d is configured as an observer", ErrRejected, v.ID)

@@ -303,7 +303,7 @@ func TestObserverServesButNeverVotes(t *testing.T) {
 		observer.stop()
 		elapse(learnerTimeout + time.Minute)
 		if s := c.awaitLeader(voting...).Status(); len(s.Members) != 3 {
-			c.Fatalf("a silent learner kept its seat: %+v", s)
+			c.Fatalf("a silent learner is still a member: %+v", s)
 		}
 		observer.start()
 		c.has(observer, "/a")

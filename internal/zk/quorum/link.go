@@ -71,9 +71,9 @@ func (m *member) addressOf(node int32) string {
 	if in := m.inbound[node]; in != nil && in.from.Addr != "" {
 		return in.from.Addr
 	}
-	s, ok := m.roster.seatOf(node, false) // a learner is the node's newer directory
+	s, ok := m.roster.entryOf(node, false) // a learner is the node's newer directory
 	if !ok {
-		s, _ = m.roster.seatOf(node, true)
+		s, _ = m.roster.entryOf(node, true)
 	}
 	return s.Addr
 }
@@ -84,10 +84,10 @@ func (n *Node) listedAddress(node int32) string {
 	return n.mu.listed[node]
 }
 
-// updateLinks keeps a link to every node that has a seat or has connected.
+// updateLinks keeps a link to every node that is in the roster or has connected.
 func (m *member) updateLinks() {
 	var peers []int32
-	for _, s := range m.roster.Seats {
+	for _, s := range m.roster.Members {
 		peers = append(peers, s.NodeID)
 	}
 	for node := range m.inbound {
@@ -215,13 +215,13 @@ func (l *link) pump(ctx context.Context, nc net.Conn, first *report) error {
 // its id gets one, so a cloned directory cannot vote beside the original.
 func (m *member) accept(in *inbound) error {
 	p, old := in.from, m.inbound[in.from.NodeID]
-	switch s, seated := m.roster.seat(p.Dir); {
+	switch s, admitted := m.roster.entry(p.Dir); {
 	case p.Quorum != m.roster.Quorum:
 		return fmt.Errorf("node %d belongs to quorum %s, not %s", m.n.o.NodeID, m.roster.Quorum, p.Quorum)
-	case p.Dir == m.id || p.NodeID == m.n.o.NodeID || seated && s.NodeID != p.NodeID || old != nil && old.from.Process != p.Process:
+	case p.Dir == m.id || p.NodeID == m.n.o.NodeID || admitted && s.NodeID != p.NodeID || old != nil && old.from.Process != p.Process:
 		return fmt.Errorf("another process has node id %d or its directory", p.NodeID)
-	case old == nil && len(m.inbound) >= maxSeats:
-		return fmt.Errorf("%d members are connected already", maxSeats)
+	case old == nil && len(m.inbound) >= maxMembers:
+		return fmt.Errorf("%d members are connected already", maxMembers)
 	case old != nil:
 		go old.nc.Close() // may block with TLS
 	}

@@ -224,7 +224,7 @@ func (m *member) compareList() {
 // campaignSoon schedules a campaign after delay, and after those of the voters with a
 // lower node id, except gone.
 func (m *member) campaignSoon(gone uint64, delay time.Duration) {
-	for _, s := range m.roster.Seats {
+	for _, s := range m.roster.Members {
 		switch {
 		case s.Dir == m.id && s.Voter:
 			m.hurryIn = m.status.GetTerm()
@@ -416,7 +416,7 @@ func (m *member) reportMismatch(index uint64) {
 
 func (m *member) setRoster(r roster) {
 	m.roster = r
-	for _, s := range r.Seats {
+	for _, s := range r.Members {
 		m.nodeOf[s.Dir] = s.NodeID
 	}
 	m.updateLinks()
@@ -424,7 +424,7 @@ func (m *member) setRoster(r roster) {
 
 // describe fills in the member's part of a Status.
 func (m *member) describe(s *Status) {
-	own, _ := m.roster.seat(m.id)
+	own, _ := m.roster.entry(m.id)
 	lead := m.status.Lead
 	s.Voters = slices.Clone(m.roster.Wanted)
 	s.DirectoryID, s.Term, s.Commit, s.Applied = m.id, m.status.GetTerm(), m.status.GetCommit(), m.applied.Index
@@ -438,8 +438,8 @@ func (m *member) describe(s *Status) {
 	default:
 		s.Role = Candidate
 	}
-	for _, seat := range m.roster.Seats {
-		s.Members = append(s.Members, Member{NodeID: seat.NodeID, DirectoryID: seat.Dir, Addr: m.addressOf(seat.NodeID), Voter: seat.Voter})
+	for _, e := range m.roster.Members {
+		s.Members = append(s.Members, Member{NodeID: e.NodeID, DirectoryID: e.Dir, Addr: m.addressOf(e.NodeID), Voter: e.Voter})
 	}
 	if ids := m.differing(); lead == raft.None && len(ids) > 0 {
 		s.Waiting = fmt.Sprintf("no leader: this node's znodes differ from those of %s; "+

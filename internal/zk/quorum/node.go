@@ -169,7 +169,7 @@ func (n *Node) load() (h holdings, err error) {
 	default:
 		h.store, self.Store, self.Former = nil, nil, false
 		self.Dir, self.Quorum, self.Supersedes = c.log.Dir, c.log.Quorum, c.snapshot.Roster.Supersedes
-		if s, ok := c.snapshot.Roster.seat(self.Dir); ok && self.Addr == "" {
+		if s, ok := c.snapshot.Roster.entry(self.Dir); ok && self.Addr == "" {
 			self.Addr = s.Addr
 		}
 	}

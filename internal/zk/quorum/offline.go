@@ -101,12 +101,12 @@ func ReadState(fsys vfs.FS, dir string) (st *keeper.State, err error) {
 // (invariant 12). It returns what it recovered from.
 func Recover(fsys vfs.FS, dir string) (Stored, error) {
 	return withOffline(fsys, dir, func(o *offline) error {
-		own, _ := o.roster.find(func(s seat) bool { return s.NodeID == o.NodeID })
+		own, _ := o.roster.find(func(s rosterEntry) bool { return s.NodeID == o.NodeID })
 		r := o.roster.wanting(o.NodeID)
 		r.Formed, r.Supersedes = false, append(slices.Clone(r.Supersedes), r.Quorum)
 		r.Excluded = nil
 		o.state.Fence()
-		return directory{fsys, dir}.found(seat{NodeID: o.NodeID, Dir: randomID(), Addr: own.Addr}, r, o.state)
+		return directory{fsys, dir}.found(rosterEntry{NodeID: o.NodeID, Dir: randomID(), Addr: own.Addr}, r, o.state)
 	})
 }
 

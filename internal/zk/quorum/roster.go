@@ -11,42 +11,42 @@ import (
 // the whole of the next one. It is immutable.
 type roster struct {
 	Quorum     string
-	Supersedes []string `json:",omitempty"` // the quorums that this one was recovered from
-	Origin     int64    // zxid of the store that the quorum started from
-	Seats      []seat
-	Wanted     []int32 // node ids that should have a voter, sorted
-	Formed     bool    // enough nodes have been voters for clients to be served; see mayServe
-	Sole       bool    `json:",omitempty"` // created from a list of one; a longer list extends Wanted
-	Excluded   []int32 `json:",omitempty"` // lost before an import; the quorum formed without them
+	Supersedes []string      `json:",omitempty"` // the quorums that this one was recovered from
+	Origin     int64         // zxid of the store that the quorum started from
+	Members    []rosterEntry `json:"Seats"` // the key is stored, and read by earlier releases
+	Wanted     []int32       // node ids that should have a voter, sorted
+	Formed     bool          // enough nodes have been voters for clients to be served; see mayServe
+	Sole       bool          `json:",omitempty"` // created from a list of one; a longer list extends Wanted
+	Excluded   []int32       `json:",omitempty"` // lost before an import; the quorum formed without them
 }
 
-// seat is a directory's membership.
-type seat struct {
+// rosterEntry is a directory's membership.
+type rosterEntry struct {
 	NodeID int32
 	Dir    uint64
 	Addr   string // used only if no configuration or connection gives one
 	Voter  bool
 }
 
-func (r roster) seat(dir uint64) (seat, bool) {
-	return r.find(func(s seat) bool { return s.Dir == dir })
+func (r roster) entry(dir uint64) (rosterEntry, bool) {
+	return r.find(func(s rosterEntry) bool { return s.Dir == dir })
 }
 
-func (r roster) seatOf(node int32, voter bool) (seat, bool) {
-	return r.find(func(s seat) bool { return s.NodeID == node && s.Voter == voter })
+func (r roster) entryOf(node int32, voter bool) (rosterEntry, bool) {
+	return r.find(func(s rosterEntry) bool { return s.NodeID == node && s.Voter == voter })
 }
 
-func (r roster) find(match func(seat) bool) (seat, bool) {
-	if i := slices.IndexFunc(r.Seats, match); i >= 0 {
-		return r.Seats[i], true
+func (r roster) find(match func(rosterEntry) bool) (rosterEntry, bool) {
+	if i := slices.IndexFunc(r.Members, match); i >= 0 {
+		return r.Members[i], true
 	}
-	return seat{}, false
+	return rosterEntry{}, false
 }
 
 // missing returns the wanted nodes that have no voter and are not excluded.
 func (r roster) missing() []int32 {
 	return slices.DeleteFunc(slices.Clone(r.Wanted), func(id int32) bool {
-		_, ok := r.seatOf(id, true)
+		_, ok := r.entryOf(id, true)
 		return ok || slices.Contains(r.Excluded, id)
 	})
 }
@@ -58,14 +58,14 @@ type change struct {
 }
 
 func (r roster) without(dir uint64) roster {
-	r.Seats = slices.DeleteFunc(slices.Clone(r.Seats), func(s seat) bool { return s.Dir == dir })
+	r.Members = slices.DeleteFunc(slices.Clone(r.Members), func(s rosterEntry) bool { return s.Dir == dir })
 	return r
 }
 
-func (r roster) with(s seat) roster {
+func (r roster) with(s rosterEntry) roster {
 	r = r.without(s.Dir)
-	r.Seats = append(r.Seats, s)
-	slices.SortStableFunc(r.Seats, func(a, b seat) int { return int(a.NodeID) - int(b.NodeID) })
+	r.Members = append(r.Members, s)
+	slices.SortStableFunc(r.Members, func(a, b rosterEntry) int { return int(a.NodeID) - int(b.NodeID) })
 	return r
 }
 
@@ -74,21 +74,21 @@ func (r roster) wanting(ids ...int32) roster {
 	return r
 }
 
-// admit returns the next step towards a seat for a new directory. A node has at most one
+// admit returns the next step towards admitting a new directory. A node has at most one
 // learner.
-func (r roster) admit(s seat) change {
-	if old, ok := r.seatOf(s.NodeID, false); ok {
+func (r roster) admit(s rosterEntry) change {
+	if old, ok := r.entryOf(s.NodeID, false); ok {
 		return r.drop(old)
 	}
 	return change{next: r.with(s), learner: s.Dir}
 }
 
-func (r roster) drop(s seat) change { return change{next: r.without(s.Dir), remove: s.Dir} }
+func (r roster) drop(s rosterEntry) change { return change{next: r.without(s.Dir), remove: s.Dir} }
 
 // promote makes a learner its node's voter. If the node has one, the two are swapped in
 // one joint change.
-func (r roster) promote(s seat) change {
-	old, _ := r.seatOf(s.NodeID, true)
+func (r roster) promote(s rosterEntry) change {
+	old, _ := r.entryOf(s.NodeID, true)
 	s.Voter = true
 	next := r.without(old.Dir).with(s)
 	next.Formed = next.Formed || len(next.missing()) == 0
@@ -98,11 +98,11 @@ func (r roster) promote(s seat) change {
 // removeVoter removes a node from the voters. active reports whether a directory is in
 // contact with the leader.
 func (r roster) removeVoter(id int32, active func(dir uint64) bool) (change, error) {
-	old, _ := r.seatOf(id, true)
+	old, _ := r.entryOf(id, true)
 	next := r.without(old.Dir)
 	next.Wanted = slices.DeleteFunc(slices.Clone(r.Wanted), func(w int32) bool { return w == id })
 	var up, down []int32
-	for _, s := range next.Seats {
+	for _, s := range next.Members {
 		switch {
 		case s.Voter && active(s.Dir):
 			up = append(up, s.NodeID)

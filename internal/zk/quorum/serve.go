@@ -140,7 +140,7 @@ func (c peerConn) sendSnapshot() error {
 	var ended <-chan struct{}
 	taken := make(chan struct{})
 	err := c.n.call(func(m *member) error {
-		if _, ok := m.roster.seat(c.req.From.Dir); !ok {
+		if _, ok := m.roster.entry(c.req.From.Dir); !ok {
 			return fmt.Errorf("the directory of node %d is not a member of the quorum", c.req.From.NodeID)
 		}
 		m.requests, ended = append(m.requests, taken), m.ctx.Done()

@@ -31,7 +31,7 @@ func (c *cluster) makeLeader(want *machine) {
 	c.Helper()
 	for lead := c.startAll(); lead != want; lead = c.startAll() {
 		c.must(lead.call(func(m *member) error {
-			s, _ := m.roster.seatOf(want.options.NodeID, true)
+			s, _ := m.roster.entryOf(want.options.NodeID, true)
 			m.raft.TransferLeader(s.Dir)
 			return nil
 		}))
@@ -151,7 +151,7 @@ func TestRecoveredVoterTakesItsVotersFromItsList(t *testing.T) {
 	})
 }
 
-func TestNodeWithOneMistypedAddressTakesNoSeat(t *testing.T) {
+func TestNodeWithOneMistypedAddressIsNotAdmitted(t *testing.T) {
 	for _, id := range []int32{3, 4} {
 		simulate(t, 3, func(c *cluster) {
 			c.startAll()

@@ -22,8 +22,8 @@ func TestElectionSkipsSupersededEpochs(t *testing.T) {
 		return evidence{2: {wire.CoveredTag: wire.EncodeCovered([]wire.Cover{{Broker: 3, LeaderEpoch: epoch}})}}
 	}
 	fences := evidence{
-		1: {wire.PledgeTag: wire.EncodePledges([]wire.Pledge{{Broker: 3, LeaderEpoch: 2}})},
-		2: {wire.PledgeTag: wire.EncodePledges([]wire.Pledge{{Broker: 3, LeaderEpoch: 2, Covered: true}})},
+		1: {wire.FetchFenceTag: wire.EncodeFetchFences([]wire.FetchFence{{Broker: 3, LeaderEpoch: 2}})},
+		2: {wire.FetchFenceTag: wire.EncodeFetchFences([]wire.FetchFence{{Broker: 3, LeaderEpoch: 2, Covered: true}})},
 	}
 	// commits has replica 3 report a high watermark, and replica 2 whether it doubts its last epoch.
 	commits := func(hw int64, doubts bool) evidence {

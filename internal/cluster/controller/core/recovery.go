@@ -30,7 +30,7 @@ const (
 type report struct {
 	wire.LogEnd
 	covered     []wire.Cover
-	fences      []wire.Pledge // the replicas to which this one has stopped sending records
+	fences      []wire.FetchFence // the replicas to which this one has stopped sending records
 	committed   wire.Committed
 	status      reportStatus
 	brokerEpoch int64
@@ -95,7 +95,7 @@ func (m *Machine) coveredByFences(p *partition, id int32) bool {
 	others := without(p.replicas, []int32{id})
 	for _, other := range without(others, m.absent(p)) {
 		fences := m.reportOf(p, other).fences
-		i := slices.IndexFunc(fences, func(f wire.Pledge) bool { return f.Broker == id })
+		i := slices.IndexFunc(fences, func(f wire.FetchFence) bool { return f.Broker == id })
 		if i < 0 {
 			return false // it may have fetched from this one
 		}
@@ -149,8 +149,8 @@ func (m *Machine) takeReport(p *partition, b *broker, resp *kmsg.LeaderAndISRRes
 			switch tag {
 			case wire.CoveredTag:
 				r.covered = wire.DecodeCovered(value)
-			case wire.PledgeTag:
-				r.fences = wire.DecodePledges(value)
+			case wire.FetchFenceTag:
+				r.fences = wire.DecodeFetchFences(value)
 			case wire.CommittedTag:
 				r.committed = wire.DecodeCommitted(value)
 			}
