@@ -3,7 +3,8 @@
 // administrative APIs where they are missing.
 //
 // Metadata, configs and groups are read with franz-go. Records are fetched on connections of
-// package peer, which reuse their buffers. A reader belongs to one goroutine.
+// package peer, which reuse their buffers. A reader belongs to one goroutine. The lock of the
+// seeds is held while franz-go closes its connections to the former ones.
 package kafkasource
 
 import (
@@ -39,6 +40,7 @@ type source struct {
 	*kgo.Client
 	clientID  string
 	dialer    peer.Dialer
+	seeds     *seeds
 	cluster   atomic.Pointer[string] // the id in the last metadata
 	addresses sync.Map               // by broker id
 	apis      atomic.Pointer[servedAPIs]
@@ -61,9 +63,10 @@ func Opener(dial func(ctx context.Context, network, address string) (net.Conn, e
 		s := &source{clientID: cmp.Or(secrets["client.id"], "barnabas-mirror-"+link.Name), dialer: transport}
 		versions := kversion.Stable()
 		versions.SetMaxKeyVersion(int16(kmsg.OffsetFetch), offsetsByName)
+		bootstrap := strings.Split(link.Source, ",")
 		options := []kgo.Opt{
 			kgo.MaxVersions(versions),
-			kgo.SeedBrokers(strings.Split(link.Source, ",")...), kgo.ClientID(s.clientID), kgo.DisableClientMetrics(),
+			kgo.SeedBrokers(bootstrap...), kgo.ClientID(s.clientID), kgo.DisableClientMetrics(),
 			kgo.RetryTimeout(retryTimeout), kgo.RequestRetries(3), kgo.MetadataMinAge(100 * time.Millisecond),
 			kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
 			kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) {
@@ -79,6 +82,7 @@ func Opener(dial func(ctx context.Context, network, address string) (net.Conn, e
 		if s.Client, err = kgo.NewClient(options...); err != nil {
 			return nil, fmt.Errorf("--source: %w", err)
 		}
+		s.seeds = newSeeds(bootstrap, s.UpdateSeedBrokers)
 		return s, nil
 	}
 }
@@ -92,17 +96,23 @@ func (s *source) Topics(ctx context.Context, names []string) (string, map[string
 	response, err := request.RequestWith(ctx, s)
 	switch {
 	case err != nil:
+		s.seeds.follow(nil)
 		return "", nil, err
 	case response.Version < oldest:
 		return "", nil, fmt.Errorf("it serves only version %d of Metadata; a link needs version %d", response.Version, oldest)
 	case len(response.Brokers) == 0:
+		s.seeds.follow(nil)
 		return "", nil, errors.New("it has no metadata yet")
 	}
 	cluster := cmp.Or(response.ClusterID, new(""))
 	s.cluster.Store(cluster)
+	var live []string
 	for _, b := range response.Brokers {
-		s.addresses.Store(b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
+		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		s.addresses.Store(b.NodeID, address)
+		live = append(live, address)
 	}
+	s.seeds.follow(live)
 	topics := map[string]mirror.SourceTopic{}
 	for _, t := range response.Topics {
 		if t.Topic == nil || wire.Code(t.ErrorCode) == wire.UnknownTopicOrPartition {
