@@ -121,6 +121,8 @@ func acceptLossOnAll(c *cli.Call, k *kgo.Client, brokers []int32, tp wire.TopicP
 	for _, id := range brokers {
 		response, err := acceptLossOn(c, k.Broker(int(id)), tp, loss)
 		switch message := response.Undecided; {
+		case err != nil && c.IsDown(k, id):
+			failure = cli.Errorf("broker %d is down, so its replica is unchanged. Once it runs, barnabas why %s shows any damage there", id, tp.Topic)
 		case err != nil:
 			failure = cli.Wrapf(err, "broker %d did not accept the loss: %v", id, cli.ErrorText(err))
 		case response.Damaged:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"barnabas/internal/config"
@@ -230,6 +231,11 @@ func createTopic(c *cli.Call, k *kgo.Client) error {
 		}
 	}
 	err = topics.Create(c.Context, k, spec, c.DryRun())
+	if errors.Is(err, kerr.RequestTimedOut) {
+		if down := c.DownBrokers(k, slices.Concat(spec.Assignment...)...); len(down) > 0 {
+			return cli.Wrapf(err, "The request timed out. Brokers %v are down or do not exist, and a partition appears only once one of its brokers runs.", down)
+		}
+	}
 	switch {
 	case errors.Is(err, kerr.TopicAlreadyExists) && c.Args.Has("if-not-exists"):
 		return nothingToDo(c)

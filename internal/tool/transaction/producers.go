@@ -33,10 +33,14 @@ func (r *transactionsRun) producers(parts kadm.TopicsSet) ([]activeProducer, err
 		ask.Topics = append(ask.Topics, kmsg.DescribeProducersRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
 	}
 	var requestor kmsg.Requestor = r.kafka
-	if id, ok := r.numbers["broker-id"]; ok {
+	id, ofOneBroker := r.numbers["broker-id"]
+	if ofOneBroker {
 		requestor = r.kafka.Broker(int(id))
 	}
 	resp, err := ask.RequestWith(r.Context, requestor)
+	if err != nil && ofOneBroker && r.IsDown(r.kafka, int32(id)) {
+		return nil, cli.Errorf("broker %d is down or does not exist", id)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const seedTimeout = 2 * time.Second
+
+// dropSilentSeeds takes from a new client the bootstrap servers that hang or are powered off. kgo returns to
+// its seeds every few requests, even to one that the cluster no longer lists, and waits up to 20 s each time.
+//
+// A seed that refuses the connection costs no time and may be restarting, so it stays. So do all if none responds.
+func dropSilentSeeds(ctx context.Context, k *kgo.Client, addresses []string) error {
+	seeds := k.SeedBrokers()
+	if len(seeds) < 2 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, seedTimeout)
+	defer cancel()
+	responded := make([]bool, len(seeds))
+	silent := make([]bool, len(seeds))
+	var probes sync.WaitGroup
+	for i, seed := range seeds {
+		probes.Go(func() {
+			request := kmsg.NewPtrApiVersionsRequest()
+			request.ClientSoftwareName = wire.SoftwareName
+			request.ClientSoftwareVersion = "tool"
+			_, err := seed.Request(ctx, request)
+			responded[i] = err == nil
+			deadline, _ := ctx.Deadline() // a dial can notice it before ctx does
+			silent[i] = err != nil && !time.Now().Before(deadline)
+		})
+	}
+	probes.Wait()
+	if !slices.Contains(responded, true) || !slices.Contains(silent, true) {
+		return nil
+	}
+	var kept []string
+	for i, address := range addresses {
+		if !silent[i] {
+			kept = append(kept, address)
+		}
+	}
+	return k.UpdateSeedBrokers(kept...)
+}
+
+// DownBrokers returns those of the ids that the cluster does not list, to explain a request that has failed:
+// kgo says only "unknown broker". It returns none if the cluster does not respond, and for Kafka's scripts.
+func (c *Call) DownBrokers(k *kgo.Client, ids ...int32) []int32 {
+	if c.Script || len(ids) == 0 {
+		return nil
+	}
+	cluster, err := kadm.NewClient(k).BrokerMetadata(c.Context)
+	if err != nil {
+		return nil
+	}
+	live := cluster.Brokers.NodeIDs()
+	distinct := slices.Compact(slices.Sorted(slices.Values(ids)))
+	return slices.DeleteFunc(distinct, func(id int32) bool { return slices.Contains(live, id) })
+}
+
+// IsDown is DownBrokers for one broker.
+func (c *Call) IsDown(k *kgo.Client, id int32) bool { return len(c.DownBrokers(k, id)) > 0 }
