@@ -138,10 +138,14 @@ func quorumProblems(c *balance.Cluster, q *mover.Quorum, err error) []problem.Pr
 	}
 	problems := voterRackProblems(c, q.Voters)
 	if len(q.Lagging) > 0 {
-		cause := fmt.Sprintf("voters %v are out of contact with the quorum's leader", q.Lagging)
-		problems = append(problems, voterDown.New(problem.Cluster(), cause, problem.Remedy{
-			Text: "Start them. If one is gone for good, start its configuration on an empty disk.",
-		}))
+		problems = append(problems, downVotersProblem(q.Lagging))
 	}
 	return problems
+}
+
+func downVotersProblem(ids []int32) problem.Problem {
+	cause := fmt.Sprintf("voters %v are out of contact with the quorum's leader", ids)
+	return voterDown.New(problem.Cluster(), cause, problem.Remedy{
+		Text: "Start them. If one is gone for good, start its configuration on an empty disk.",
+	})
 }

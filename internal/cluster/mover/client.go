@@ -225,6 +225,8 @@ type Quorum struct {
 	Voters []int32 `json:"voters"`
 	// Lagging are the voters that the leader has not heard from for voterSilence.
 	Lagging []int32 `json:"lagging,omitempty"`
+	// LastContact is when the leader last heard from each voter, in Unix milliseconds of its clock.
+	LastContact map[int32]int64 `json:"-"`
 }
 
 const voterSilence = 10 * time.Second
@@ -276,7 +278,7 @@ func QuorumIn(r *kmsg.DescribeQuorumResponse) (*Quorum, error) {
 	if err := codeError(p.ErrorCode, p.ErrorMessage); err != nil {
 		return nil, err
 	}
-	q := &Quorum{Leader: p.LeaderID}
+	q := &Quorum{Leader: p.LeaderID, LastContact: map[int32]int64{}}
 	var latest int64 // by the leader's clock
 	for _, voter := range p.CurrentVoters {
 		latest = max(latest, voter.LastFetchTimestamp)
@@ -286,6 +288,7 @@ func QuorumIn(r *kmsg.DescribeQuorumResponse) (*Quorum, error) {
 			q.Lagging = append(q.Lagging, voter.ReplicaID)
 		}
 		q.Voters = append(q.Voters, voter.ReplicaID)
+		q.LastContact[voter.ReplicaID] = voter.LastFetchTimestamp
 	}
 	return q, nil
 }

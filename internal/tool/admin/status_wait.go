@@ -51,11 +51,14 @@ func parseWait(a *cli.Args) (time.Duration, error) {
 // awaitHealthy repeats DescribeStatus, and returns the last result. The first attempt may outlast the
 // timeout, so that there is always a state or an error to show.
 func awaitHealthy(c *cli.Call, k *kgo.Client, timeout time.Duration) (*ClusterStatus, error) {
+	if timeout == 0 {
+		return DescribeStatus(c.Context, k)
+	}
 	ctx, cancel := context.WithTimeout(c.Context, timeout)
 	defer cancel()
-	s, err := DescribeStatus(c.Context, k)
+	s, err := describeWithVoters(c.Context, k)
 	shown := ""
-	for timeout > 0 && !isRejection(err) {
+	for !isRejection(err) {
 		if s != nil && s.exitCode(c.Args.Has("strict")) == 0 {
 			break
 		}
@@ -64,7 +67,7 @@ func awaitHealthy(c *cli.Call, k *kgo.Client, timeout time.Duration) (*ClusterSt
 			shown = obstacle
 		}
 		pacing.Sleep(ctx, statusPoll)
-		next, nextErr := DescribeStatus(ctx, k)
+		next, nextErr := describeWithVoters(ctx, k)
 		if ctx.Err() != nil { // the attempt was cut short, and says nothing about the cluster
 			if c.Context.Err() == nil {
 				fmt.Fprintf(c.Err, "Timed out after %v.\n", timeout)
@@ -74,6 +77,20 @@ func awaitHealthy(c *cli.Call, k *kgo.Client, timeout time.Duration) (*ClusterSt
 		s = next
 		err = nextErr
 	}
+	return s, err
+}
+
+// describeWithVoters calls a cluster healthy only if all voters are in contact now, because the caller may stop one next.
+func describeWithVoters(ctx context.Context, k *kgo.Client) (*ClusterStatus, error) {
+	s, err := DescribeStatus(ctx, k)
+	if err != nil || s.State != diagnosis.Healthy || s.Quorum == nil {
+		return s, err
+	}
+	err = s.Report.ConfirmVoters(ctx, k)
+	if err != nil {
+		s.Report.AddFailure("the quorum could not be described: " + cli.ErrorText(err))
+	}
+	s.summarize()
 	return s, err
 }
 
