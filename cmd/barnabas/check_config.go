@@ -156,13 +156,17 @@ func (v verdict) printText(out io.Writer) {
 
 // printProblems prints one cause for each remedy.
 func printProblems(c *preflight.Cluster, row func(label string, value any)) {
-	for _, group := range diagnosis.Groups(c.Findings) {
+	for _, cause := range diagnosis.Causes(c.Findings) {
+		group := cause.Group
 		f := group[0]
 		text := fmt.Sprintf("%s (%s): %s", f.Code, f.Severity, f.Cause)
 		if len(group) > 1 {
 			text += fmt.Sprintf(", and %d more like it", len(group)-1)
 		}
 		row("problem", text)
+		for _, consequence := range cause.Consequences {
+			row("leads to", fmt.Sprintf("%s (%s)", consequence[0].Code, consequence[0].Severity))
+		}
 		row("remedy", f.Remedy.Advice())
 		if line := f.Remedy.CommandLine(problem.Connection{BootstrapServer: c.Bootstrap}); line != "" {
 			row("command", line)

@@ -24,8 +24,8 @@ var (
 	})
 	strayLogs = problem.Define(problem.Definition{
 		Code: "stray-logs", Severity: problem.Warning,
-		Meaning: "A broker has [quarantined](../operate/damage.md#quarantine) the log of an earlier topic of the same name. " +
-			"It never expires.",
+		Meaning: "A broker has [quarantined](../operate/damage.md#quarantine) the log of an earlier topic of the same name, " +
+			"or of a removed replica whose partition was offline or reported a possible loss. It never expires.",
 		Remedy: "Inspect the directories with `barnabas dump-log`, and remove them while the broker is stopped.",
 	})
 )
@@ -46,7 +46,7 @@ func (b *Broker) checkKeptFiles(context.Context) ([]problem.Problem, error) {
 				"producers may have sent the records again. Then delete the files, or let them expire.")
 		add(heldFiles, kept.Held, "quarantined files",
 			"Inspect the files *.held.cut with barnabas dump-log, and then delete them. Most are in partition directories.")
-		add(strayLogs, kept.Stray, "logs of earlier topics",
+		add(strayLogs, kept.Stray, "logs of earlier topics or removed replicas",
 			"Inspect the directories *stray* with barnabas dump-log, and then remove them while the broker is stopped.")
 	}
 	return problems, nil

@@ -73,8 +73,10 @@ func (a *Autopilot) Decide(now time.Time, c *Cluster, grace time.Duration) Decis
 	}
 	d.Goal.Remove = overdue(a.missing, missing, func(id int32) string { return describeMissing(c, id, grace) })
 	d.Goal.Rebuild = overdue(a.failed, withFailedReplicas(c), func(id int32) string { return describeFailed(c, id, grace) })
-	if left := a.changed.Add(min(grace, longestSettling)).Sub(now); d.Waiting == "" && left > 0 {
-		d.Recheck, d.Waiting = left, "the set of live brokers changed recently"
+	settling := min(grace, longestSettling)
+	if left := a.changed.Add(settling).Sub(now); d.Waiting == "" && left > 0 {
+		d.Recheck = left
+		d.Waiting = fmt.Sprintf("the set of live brokers changed recently; it resumes %v after the last change", settling)
 	}
 	d.Goal.Balance = d.Waiting == ""
 	return d

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The exit statuses of the status command. 1 is an error, as for every command.
@@ -155,6 +157,7 @@ func (s *ClusterStatus) addDetails(ctx context.Context, k *kgo.Client) error {
 	}
 	s.Partitions = len(c.Partitions)
 	s.addBrokers(c)
+	s.addLastAddresses(ctx, k)
 	s.addMoves(c)
 	if err := s.addPartitions(ctx, k, c); err != nil || !s.Report.HasWorkingController() {
 		return err
@@ -221,6 +224,26 @@ func (s *ClusterStatus) addBrokers(c *balance.Cluster) {
 			if a.State == "up" && b.State == "up" {
 				s.Skew = Skew{max(s.Skew.Replicas, a.Replicas-b.Replicas), max(s.Skew.Leaders, a.Leaders-b.Leaders), max(s.Skew.Bytes, a.Bytes-b.Bytes)}
 			}
+		}
+	}
+}
+
+// addLastAddresses says which machine to start for a broker that is down, if the controller remembers it.
+func (s *ClusterStatus) addLastAddresses(ctx context.Context, k *kgo.Client) {
+	lacksAddress := func(b BrokerStatus) bool { return b.Address == "" }
+	if !slices.ContainsFunc(s.Brokers, lacksAddress) || !s.Report.HasWorkingController() {
+		return
+	}
+	request := kmsg.NewPtrDescribeClusterRequest()
+	request.IncludeFencedBrokers = true
+	response, err := request.RequestWith(ctx, k.Broker(int(s.Controller)))
+	if err != nil {
+		return // older brokers lack the request
+	}
+	for _, known := range response.Brokers {
+		i := slices.IndexFunc(s.Brokers, func(b BrokerStatus) bool { return b.ID == known.NodeID && lacksAddress(b) })
+		if i >= 0 && known.Host != "" {
+			s.Brokers[i].Address = net.JoinHostPort(known.Host, fmt.Sprint(known.Port))
 		}
 	}
 }
@@ -335,7 +358,11 @@ func (s *ClusterStatus) print(c *cli.Call) error {
 		for _, d := range b.Dirs {
 			disks = append(disks, diskText(d))
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%d\t%s\t%s\n", b.ID, b.Address, b.Rack, b.State, b.Replicas, b.Leaders, balance.FormatBytes(b.Bytes), strings.Join(disks, ", "))
+		size := balance.FormatBytes(b.Bytes)
+		if b.State == "down" {
+			size = "unknown"
+		}
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%d\t%s\t%s\n", b.ID, b.Address, b.Rack, b.State, b.Replicas, b.Leaders, size, strings.Join(disks, ", "))
 	}
 	if err := w.Flush(); err != nil {
 		return err

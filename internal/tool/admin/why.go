@@ -93,7 +93,11 @@ func runWhy(c *cli.Call) error {
 		for _, d := range disks {
 			fmt.Fprintln(c.Out, d)
 		}
-		printSome(c, "Problems", others, mostListed, func(f diagnosis.Finding) string {
+		var causes []diagnosis.Finding // the remedies name their consequences
+		for _, cause := range diagnosis.Causes(others) {
+			causes = append(causes, cause.Group...)
+		}
+		printSome(c, "Problems", causes, mostListed, func(f diagnosis.Finding) string {
 			return completeTakeover(f.Cause, connectionOf(c))
 		})
 		printRemedies(c, findings)
@@ -136,6 +140,7 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 		reasons = append(reasons, said...)
 	}
 	blameSilent(reasons, silent)
+	slices.SortStableFunc(reasons, func(a, b string) int { return cmp.Compare(laggingPartition(a), laggingPartition(b)) })
 	if meta.Controller < 0 {
 		reasons = append(reasons, "The responding broker knows of no controller. Check its connection to ZooKeeper, and the controller's log for connection or authorization errors.")
 	} else if strangers[meta.Controller] {
@@ -153,6 +158,15 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 		}
 	}
 	return reasons, nil
+}
+
+// laggingPartition returns the partition of a leader's reason about a follower, or -1 for any other reason.
+func laggingPartition(reason string) int {
+	var partition int
+	if _, err := fmt.Sscanf(reason, "Partition %d: replica", &partition); err != nil {
+		return -1
+	}
+	return partition
 }
 
 // whyTimeout keeps the responses close in time, so that they describe one state of the
