@@ -20,11 +20,14 @@ func TestTwoOfThreeNodesDoEverything(t *testing.T) {
 	t.Parallel()
 	c := fixture.Init(t, 3, tinySegments, fixture.With(real.PatientPeers,
 		"balance.disk.limit.percent=100", // keeps the disk of the test's machine out of the verdict
+		"delegation.token.secret.key=0123456789abcdef",
 		"backup.storage.root="+t.TempDir(), "backup.encryption.secret=0123456789abcdef",
 		"remote.log.storage.system.enable=true", "remote.log.manager.task.interval.ms=100", "rsm.config.storage.root="+t.TempDir()))
 	c.Node(3).Stop()
 	u := c.At(c.Addresses(2))
 	u.AwaitLiveBrokers(2)
+	// The node has no replica yet, so only the quorum misses it.
+	u.Fails("status --wait=1ms", "Timed out")
 
 	// In this order, the standby's first transaction follows its failover.
 	for _, use := range []func(*testing.T, fixture.User){takeOverAsAStandby, useTheInternalTopics, useTheNewerGroups, useTiering} {
@@ -36,6 +39,7 @@ func TestTwoOfThreeNodesDoEverything(t *testing.T) {
 			t.Errorf("%s: exit status %d, want failure %t and %q in:\n%s", row.command, status, row.fails, row.prints, output)
 		}
 	}
+	fixture.Contains(t, u.Output("status"), c.Node(3).Addr)
 	fixture.Equal(t, u.Read("restored", 0), u.Read("orders", 0)...)
 	topics, err := u.Admin().ListTopicsWithInternal(u.Context())
 	fixture.Check(t, err)
@@ -49,6 +53,7 @@ func TestTwoOfThreeNodesDoEverything(t *testing.T) {
 	}
 
 	c.Start(c.Node(3))
+	c.Await("metadata-quorum add-controller --controller-id 3", "Added")
 	awaitNoWarning(t, c.User)
 	fixture.Lacks(t, c.Node(3).Output(), "may have lost")
 }
@@ -81,6 +86,8 @@ func commandsWithoutNode3(t *testing.T) []commandCase {
 		{command: "configs alter --topic wide --add-config retention.ms=86400000", prints: "Completed"},
 		{command: "configs alter --broker-defaults --add-config log.cleaner.threads=2", prints: "Completed"},
 		{command: "configs describe --broker 3", prints: "broker 3 is down", fails: true},
+		{command: "configs alter --broker 3 --add-config log.cleaner.threads=2", prints: "broker 3 is down", fails: true},
+		{command: "configs describe --broker-logger 3", prints: "broker 3 is down", fails: true},
 		{command: "apply " + declared, prints: "declared"},
 		{command: "apply " + widened, prints: "broker 3 is down", fails: true},
 		{command: "export", prints: "orders"},
@@ -90,12 +97,15 @@ func commandsWithoutNode3(t *testing.T) []commandCase {
 		{command: "users set-password app --out " + filepath.Join(dir, "new")},
 		{command: "acls list", prints: "User:app"},
 		{command: "users delete app"},
+		{command: "delegation-tokens --create --max-life-time-period -1", prints: "Created delegation token"},
+		{command: "delegation-tokens --describe", prints: "Total number of tokens"},
 		{command: "groups --list", prints: "workers"},
 		{command: "consumer-groups describe --group app", prints: "orders"},
 		{command: "consumer-groups --reset-offsets --group app --all-topics --to-earliest --execute", prints: "orders"},
 		{command: "share-groups --describe --group workers", prints: "jobs"},
 		{command: "streams-groups --list", prints: "counter"},
 		{command: "transactions list", prints: "app"},
+		{command: "transactions find-hanging --broker-id 3", prints: "broker 3 is down", fails: true},
 		{command: "backup now"},
 		{command: "backup status"},
 		{command: "restore --topic orders --as restored"},
@@ -107,16 +117,21 @@ func commandsWithoutNode3(t *testing.T) []commandCase {
 		{command: "cluster cluster-id", prints: "Cluster ID"},
 		{command: "broker-api-versions", prints: "Produce"},
 		{command: "metadata-quorum describe --status", prints: "LeaderId"},
+		{command: "metadata-quorum remove-controller --controller-id 2", prints: "node 3 cannot be reached", fails: true},
+		{command: "accept-loss --topic orders --partition 0 --offsets 0-1", prints: "broker 3 is down", fails: true},
 		{command: "acknowledge-loss --all-topics"},
 		{command: "debug-bundle --profile-seconds 0 --file " + filepath.Join(dir, "bundle.tar.gz")},
 		{command: "status", prints: "broker 3 is down", fails: true},
 		{command: "why orders", prints: "replica 3 is not in sync"},
+		{command: "why orders", prints: "Problems (1): broker 3 is down"},
 		{command: "reassign-partitions --execute --reassignment-json-file " + move, prints: "broker id 3", fails: true},
 		{command: "topics alter --topic narrow --replication-factor 3", prints: "broker 3 is down", fails: true},
 		{command: "rebalance --execute", prints: "brokers [3] are down", fails: true},
 		{command: "protect --execute", prints: "broker 3 is down", fails: true},
 		{command: "decommission --broker 2 --execute", prints: "broker 3 is offline", fails: true},
 		{command: "topics delete --topic narrow"},
+		{command: "metadata-quorum remove-controller --controller-id 3", prints: "Removed"},
+		{command: "metadata-quorum add-controller --controller-id 3", prints: "node 3 has not joined", fails: true},
 	}
 }
 

@@ -3,6 +3,7 @@
 package problems
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -36,6 +37,18 @@ func TestUncommittedRecordsOfAnOldLeaderAreKeptButNoProblem(t *testing.T) {
 	if len(files) != 1 {
 		t.Fatalf("set aside: %q, %v", files, err)
 	}
+
+	// 0.5.0 ignores the marker, so it reports the file. It must leave both for the next upgrade.
+	leader.Stop()
+	fixture.OfRelease(real.FifthRelease)(t, leader)
+	c.Launch(leader)
+	fixture.Contains(t, c.Run("status --wait"), "set-aside-files")
+	leader.Stop()
+	leader.Binary = ""
+	c.Launch(leader)
+	fixture.Lacks(t, c.Run("status --wait"), "set-aside-files")
+	_, err = os.Stat(files[0])
+	fixture.Check(t, err)
 }
 
 func TestOnlyPurgesOfProcessedRecordsAreLeftOutOfTheText(t *testing.T) {
