@@ -18,13 +18,17 @@ const seedTimeout = 2 * time.Second
 // dropSilentSeeds takes from a new client the bootstrap servers that hang or are powered off. kgo returns to
 // its seeds every few requests, even to one that the cluster no longer lists, and waits up to 20 s each time.
 //
-// A seed that refuses the connection costs no time and may be restarting, so it stays. So do all if none responds.
+// A seed that rejects the connection costs no time and may be restarting, so it stays. So do all if none responds.
 func dropSilentSeeds(ctx context.Context, k *kgo.Client, addresses []string) error {
 	seeds := k.SeedBrokers()
 	if len(seeds) < 2 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, seedTimeout)
+	timeout := seedTimeout
+	if deadline, ok := ctx.Deadline(); ok { // shell completion has little time in all
+		timeout = min(timeout, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	responded := make([]bool, len(seeds))
 	silent := make([]bool, len(seeds))
