@@ -52,8 +52,8 @@ func TestTwoOfThreeNodesDoEverything(t *testing.T) {
 		}
 	}
 
-	c.Start(c.Node(3))
-	c.Await("metadata-quorum add-controller --controller-id 3", "Added")
+	c.Launch(c.Node(3)) // it is not ready until it votes again
+	u.Await("metadata-quorum add-controller --controller-id 3", "Added")
 	awaitNoWarning(t, c.User)
 	fixture.Lacks(t, c.Node(3).Output(), "may have lost")
 }
@@ -129,6 +129,7 @@ func commandsWithoutNode3(t *testing.T) []commandCase {
 		{command: "rebalance --execute", prints: "brokers [3] are down", fails: true},
 		{command: "protect --execute", prints: "broker 3 is down", fails: true},
 		{command: "decommission --broker 2 --execute", prints: "broker 3 is offline", fails: true},
+		{command: "decommission --broker 3", prints: "Impossible moves, by reason (1)", fails: true},
 		{command: "topics delete --topic narrow"},
 		{command: "metadata-quorum remove-controller --controller-id 3", prints: "Removed"},
 		{command: "metadata-quorum add-controller --controller-id 3", prints: "node 3 has not joined", fails: true},

@@ -228,7 +228,7 @@ func PlanAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) 
 	plan, err := planFor(c.Context, client, cluster, intent.Goal)
 	if err != nil {
 		if plan != nil && len(plan.Blocked) > 1 {
-			printSome(c, "Impossible moves", plan.Blocked, mostPlanned, balance.Blocked.String)
+			printBlocked(c, plan.Blocked)
 		}
 		return err
 	}
@@ -268,6 +268,21 @@ func printAllFinished(c *cli.Call, plan *balance.Plan) {
 	}
 }
 
+// printBlocked prints each reason once, after its partitions.
+func printBlocked(c *cli.Call, blocked []balance.Blocked) {
+	var reasons []string
+	partitions := map[string][]string{}
+	for _, b := range blocked {
+		if partitions[b.Reason] == nil {
+			reasons = append(reasons, b.Reason)
+		}
+		partitions[b.Reason] = append(partitions[b.Reason], fmt.Sprintf("%s-%d", b.Topic, b.Partition))
+	}
+	printSome(c, "Impossible moves, by reason", reasons, mostPlanned, func(reason string) string {
+		return diagnosis.Some(partitions[reason]) + ": " + reason
+	})
+}
+
 func printPlan(c *cli.Call, plan *balance.Plan) {
 	printSome(c, "Moves", plan.Moves, mostPlanned, func(m balance.Move) string {
 		return fmt.Sprintf("%s: %v -> %v, %s (%s)", m.TopicPartition(), m.From, m.To, balance.FormatBytes(m.Bytes), m.Reason)
@@ -275,7 +290,7 @@ func printPlan(c *cli.Call, plan *balance.Plan) {
 	printSome(c, "Moves between log directories", plan.LogMoves, mostPlanned, func(m balance.LogMove) string {
 		return fmt.Sprintf("%s on broker %d: %s -> %s, %s (%s)", m.TopicPartition(), m.Broker, m.From, m.To, balance.FormatBytes(m.Bytes), m.Reason)
 	})
-	printSome(c, "Impossible moves", plan.Blocked, mostPlanned, balance.Blocked.String)
+	printBlocked(c, plan.Blocked)
 	if plan.Empty() {
 		c.Printf("Nothing to move.\n")
 	} else {
