@@ -38,7 +38,7 @@ func fetchConfigs(c *cli.Call, client *kgo.Client, e entity) (all []kadm.Config,
 	}
 	described, err := configs.Describe(c.Context, client, e.resource())
 	if err != nil {
-		return nil, explainAbsence(c, kadm.NewClient(client), e, err)
+		return nil, explainAbsence(c, client, e, err)
 	}
 	for _, k := range described {
 		entry := kadm.Config{Key: k.Name, Value: k.Value, Sensitive: k.IsSensitive, Source: k.Source}
@@ -51,17 +51,16 @@ func fetchConfigs(c *cli.Call, client *kgo.Client, e entity) (all []kadm.Config,
 }
 
 // explainAbsence replaces the error for a topic that does not exist, or for a broker that is down.
-func explainAbsence(c *cli.Call, admin *kadm.Client, e entity, err error) error {
+func explainAbsence(c *cli.Call, client *kgo.Client, e entity, err error) error {
 	switch {
 	case c.Script:
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		existing, _ := admin.ListTopicsWithInternal(c.Context) // only for the suggestion
+		existing, _ := kadm.NewClient(client).ListTopicsWithInternal(c.Context) // only for the suggestion
 		return cli.Wrapf(err, "Topic '%s' does not exist.%s", e.name, cli.DidYouMean(e.name, existing.Names()))
-	case e.kind == "brokers" && !e.all:
+	case (e.kind == "brokers" || e.kind == "broker-loggers") && !e.all:
 		id, _ := cli.Atoi(e.name) // checkEntity has parsed it
-		live, listErr := admin.ListBrokers(c.Context)
-		if listErr == nil && !slices.Contains(live.NodeIDs(), id) {
-			return cli.Terse("broker %d is down or does not exist; only it can report its configuration", id)
+		if c.IsDown(client, id) {
+			return cli.Terse("broker %d is down or does not exist; its configuration can be read and changed only while it runs", id)
 		}
 	}
 	return err
