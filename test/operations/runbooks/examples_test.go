@@ -16,6 +16,8 @@ import (
 var pagesWithExamples = []string{
 	"docs/operate/troubleshooting.md",
 	"docs/operate/cleanup.md",
+	"docs/operate/durability.md",
+	"docs/operate/lag.md",
 	"docs/operate/features.md",
 	"docs/operate/restore-zookeeper.md",
 	"docs/operate/ui.md",

@@ -316,7 +316,7 @@ func TestThePageOnDamage(t *testing.T) {
 func TestThePageOnDailyWork(t *testing.T) {
 	g := newGuide(t, "docs/operate/daily-work.md")
 	g.env = append(g.env, "XDG_CONFIG_HOME="+t.TempDir(), cli.ServerVariable+"=")
-	g.ports = strings.NewReplacer("localhost:9092", fixture.Start(t, 1).Bootstrap)
+	g.dir = filepath.Dir(fixture.Init(t, 1).Out)
 	g.follow()
 }
 
