@@ -18,6 +18,9 @@ var pagesWithExamples = []string{
 	"docs/operate/cleanup.md",
 	"docs/operate/durability.md",
 	"docs/operate/lag.md",
+	"docs/operate/quorum.md",
+	"docs/operate/monitoring.md",
+	"docs/operate/certificates.md",
 	"docs/operate/features.md",
 	"docs/operate/restore-zookeeper.md",
 	"docs/operate/ui.md",
@@ -28,12 +31,18 @@ var pagesWithExamples = []string{
 	"docs/operate/logging.md",
 	"docs/operate/schemas.md",
 	"docs/operate/apply.md",
+	"docs/operate/backup.md",
 	"docs/operate/scaling.md",
+	"docs/operate/tiered-storage.md",
 }
 
 // A page's opening is the text before its first section.
 func TestTheExamplesThatOpenThePages(t *testing.T) {
-	shared := newReader(t, 3)
+	// Directories stand for the pages' buckets.
+	backup := []string{"backup.storage.root=" + t.TempDir(), "backup.encryption.secret=" + strings.Repeat("5f", 32)}
+	tiering := fixture.With("remote.log.storage.system.enable=true", "rsm.config.storage.root="+t.TempDir())
+	shared := newReader(t, 3, fixture.With(backup...), tiering)
+	fixture.Check(t, os.WriteFile(filepath.Join(shared.dir, "backup.properties"), []byte(strings.Join(backup, "\n")), 0o600))
 	shared.env = append(shared.env, "no_proxy=127.0.0.1") // for curl
 	shared.addresses = strings.NewReplacer(
 		"kafka1:8080", shared.Address(1, fixture.UIPort),
