@@ -126,7 +126,7 @@ type foundOffsets struct {
 }
 
 // hasEnd reports whether recovery is the log end offset, as a clean shutdown has recorded it.
-func (f foundOffsets) hasEnd() bool { return f.clean && f.known }
+func (f *foundOffsets) hasEnd() bool { return f.clean && f.known }
 
 // The states of a log.
 const (
