@@ -6,18 +6,22 @@ import (
 	"sync"
 
 	"barnabas/internal/tool/acls"
-	"barnabas/internal/tool/admin"
+	"barnabas/internal/tool/apply"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/cluster"
 	"barnabas/internal/tool/configs"
 	"barnabas/internal/tool/console"
 	"barnabas/internal/tool/dataloss"
+	"barnabas/internal/tool/diagnose"
 	"barnabas/internal/tool/format"
 	"barnabas/internal/tool/group"
 	"barnabas/internal/tool/logfile"
 	"barnabas/internal/tool/partition"
 	"barnabas/internal/tool/profile"
 	"barnabas/internal/tool/provision"
+	"barnabas/internal/tool/rebalance"
+	"barnabas/internal/tool/recovery"
+	"barnabas/internal/tool/schemas"
 	"barnabas/internal/tool/service"
 	"barnabas/internal/tool/token"
 	"barnabas/internal/tool/topic"
@@ -64,17 +68,17 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		logfile.CheckLogCommand(),
 		logfile.RestoreRecordsCommand(),
 		group.OffsetCheckerCommand(),
-		admin.StatusCommand(),
-		admin.RebalanceCommand(),
-		admin.DecommissionCommand(),
-		admin.ProtectCommand(),
-		admin.MirrorCommand(),
-		admin.SchemasCommand(),
-		admin.ApplyCommand(),
-		admin.ExportCommand(),
-		admin.BackupCommand(),
-		admin.RestoreCommand(),
-		group.ExtendWhy(admin.WhyCommand()),
+		diagnose.StatusCommand(),
+		rebalance.RebalanceCommand(),
+		rebalance.DecommissionCommand(),
+		rebalance.ProtectCommand(),
+		recovery.MirrorCommand(),
+		schemas.SchemasCommand(),
+		apply.ApplyCommand(),
+		apply.ExportCommand(),
+		recovery.BackupCommand(),
+		recovery.RestoreCommand(),
+		group.ExtendWhy(diagnose.WhyCommand()),
 		cluster.DebugBundleCommand(),
 		dataloss.AcceptLossCommand(),
 		dataloss.AcknowledgeLossCommand(),

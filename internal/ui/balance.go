@@ -9,7 +9,8 @@ import (
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/tool/admin"
+	"barnabas/internal/tool/diagnose"
+	"barnabas/internal/tool/rebalance"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -30,7 +31,7 @@ func balanceError(err error) error {
 }
 
 func getBalance(r *request) (any, error) {
-	s, err := admin.DescribeStatus(r.ctx, r.kafka)
+	s, err := diagnose.DescribeStatus(r.ctx, r.kafka)
 	if err != nil {
 		return nil, balanceError(err)
 	}
@@ -51,7 +52,7 @@ type movesRequest struct {
 func (in movesRequest) intent(r *request) (mover.Intent, error) {
 	switch in.Action {
 	case "rebalance":
-		return admin.RebalanceIntent(), nil
+		return rebalance.RebalanceIntent(), nil
 	case "decommission":
 		id, err := strconv.ParseUint(in.Name, 10, 31)
 		if err != nil {
@@ -71,7 +72,7 @@ func (in movesRequest) plan(r *request) (mover.Intent, *balance.Plan, error) {
 	if err != nil {
 		return intent, nil, err
 	}
-	plan, err := admin.PlanMoves(r.ctx, r.kafka, intent.Goal)
+	plan, err := rebalance.PlanMoves(r.ctx, r.kafka, intent.Goal)
 	return intent, plan, balanceError(err)
 }
 

@@ -4,7 +4,7 @@ import (
 	"barnabas/internal/backup"
 	"barnabas/internal/diagnosis"
 	reported "barnabas/internal/protocol/problem"
-	"barnabas/internal/tool/admin"
+	"barnabas/internal/tool/diagnose"
 )
 
 // The bounds of the overview's list. barnabas status has all of it.
@@ -89,7 +89,7 @@ func (r *request) backupAge(report *diagnosis.Report) *backupAge {
 	}
 	r, cancel := r.detail()
 	defer cancel()
-	status, _ := admin.DescribeBackup(r.ctx, r.kafka, report.Controller)
+	status, _ := diagnose.DescribeBackup(r.ctx, r.kafka, report.Controller)
 	return ageOf(status)
 }
 

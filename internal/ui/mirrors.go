@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"barnabas/internal/mirror"
-	"barnabas/internal/tool/admin"
+	"barnabas/internal/tool/recovery"
 )
 
 type linkRow struct {
@@ -24,7 +24,7 @@ type mirroredRow struct {
 }
 
 func getMirrors(r *request) (any, error) {
-	found, err := admin.DescribeLinks(r.ctx, r.kafka)
+	found, err := recovery.DescribeLinks(r.ctx, r.kafka)
 	var links []linkRow
 	var rows []mirroredRow
 	for _, l := range found {

@@ -15,8 +15,8 @@ import (
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/tool/admin"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/diagnose"
 	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -230,7 +230,7 @@ func (r *request) pendingDeletions() (topics []string) {
 func (r *request) why(topic string) []string {
 	r, cancel := r.detail()
 	defer cancel()
-	reasons, err := admin.Why(r.ctx, r.admin, r.kafka, topic)
+	reasons, err := diagnose.Why(r.ctx, r.admin, r.kafka, topic)
 	if err != nil {
 		return []string{"The topic's state could not be checked: " + cli.ErrorText(err)}
 	}

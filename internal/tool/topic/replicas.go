@@ -3,8 +3,8 @@ package topic
 import (
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
-	"barnabas/internal/tool/admin"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/rebalance"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,7 +20,7 @@ func changeReplicationFactor(c *cli.Call, k *kgo.Client) error {
 		return cli.Errorf("The replication factor must be between 1 and 32767 inclusive")
 	}
 	intent := mover.Intent{Goal: balance.Goal{Factors: map[string]int{}}}
-	if intent.Throttle, err = admin.ParseThrottle(c); err != nil {
+	if intent.Throttle, err = rebalance.ParseThrottle(c); err != nil {
 		return err
 	}
 	names, _, err := topicsNamed(c, kadm.NewClient(k))
@@ -30,5 +30,5 @@ func changeReplicationFactor(c *cli.Call, k *kgo.Client) error {
 	for _, name := range names {
 		intent.Goal.Factors[name] = int(factor)
 	}
-	return admin.PlanAndMove(c, k, intent, !c.DryRun())
+	return rebalance.PlanAndMove(c, k, intent, !c.DryRun())
 }

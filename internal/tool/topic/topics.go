@@ -11,9 +11,9 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/topicname"
-	"barnabas/internal/tool/admin"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/configs"
+	"barnabas/internal/tool/rebalance"
 	"barnabas/internal/tool/zkadmin"
 	"barnabas/internal/zk/zookeeper"
 
@@ -60,7 +60,7 @@ func TopicsCommand() *cli.Command {
 			{Name: "zookeeper", Arg: "String: hosts", Text: "DEPRECATED, The connection string for the zookeeper connection in the form host:port. Multiple hosts can be given to allow fail-over. (In Kafka's script up to 2.8.)"},
 			{Name: "under-min-isr-partitions", Text: "if set when describing topics, only show partitions whose isr count is less than the configured minimum."},
 			{Name: "under-replicated-partitions", Text: "if set when describing topics, only show under replicated partitions"},
-			admin.ThrottleOption, cli.Yes, cli.DryRun,
+			rebalance.ThrottleOption, cli.Yes, cli.DryRun,
 		},
 		Run: runTopics,
 	}

@@ -1,0 +1,158 @@
+package apply
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"barnabas/internal/declare"
+	"barnabas/internal/declare/spec"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// ApplyCommand brings a cluster to what files declare. Kafka has no counterpart.
+func ApplyCommand() *cli.Command {
+	return &cli.Command{
+		Name: "apply", Short: "Bring topics, users, ACLs, quotas and schemas to what YAML files say",
+		Purpose: "This tool brings topics, configs, users, ACLs, quotas and schemas to what YAML files declare. " +
+			"It also reads Strimzi's KafkaTopic and KafkaUser, and works with Apache Kafka.",
+		Long: "Each argument is a file, a directory of .yaml and .yml files, or - for standard input. " +
+			"docs/operate/apply.md describes them. Nothing changes if a file is invalid, or if a step needs an option that " +
+			"is not given. No topic is ever deleted. If this command is interrupted, run it again.",
+		Example: []string{
+			"barnabas apply cluster.yaml --dry-run",
+			"barnabas apply --bootstrap-server localhost:9092 topics.yaml users.yaml",
+		},
+		Options: []cli.Option{
+			cli.Bootstrap, cli.CommandConfig,
+			{Name: "dry-run", Text: "Print the steps and have the brokers validate them, but change nothing."},
+			{Name: "prune", Text: "Remove the configs, limits, credentials and ACLs that declared topics, groups, quotas and " +
+				"principals have beyond the files."},
+			{Name: "allow-record-loss", Text: "Allow steps that can delete records, such as a shorter retention, " +
+				"another cleanup policy or fewer replicas."},
+			{Name: "allow-more-partitions", Text: "Allow adding partitions to a topic, which sends keys to other partitions."},
+			{Name: "reset-passwords", Text: "Set the passwords of existing users even if no login can check them."},
+			{Name: "secrets-dir", Arg: "String: directory", Text: "A directory with a subdirectory for each Secret, and a file " +
+				"in it for each key. The default is the variable " + spec.SecretsVariable + "."},
+			{Name: "strimzi-cluster", Arg: "String: name", Text: "Skip the resources of other Strimzi clusters than this one, " +
+				"given as NAME or NAMESPACE/NAME. The default is the variable " + spec.ClusterVariable + "."},
+			{Name: "wait", Arg: "Integer: seconds", Default: "0",
+				Text: "How long to wait for a cluster that is unreachable or has too few brokers."},
+		},
+		Run: runApply,
+	}
+}
+
+// applied is the JSON output of the apply command.
+type applied struct {
+	DryRun bool `json:"dry_run"`
+	// Steps are those that ran, or would run.
+	Steps []declare.Step `json:"steps"`
+	Notes []string       `json:"notes,omitempty"`
+	Error string         `json:"error,omitempty"`
+}
+
+func applyOptions(c *cli.Call) (o declare.Options, err error) {
+	a := c.Args
+	if len(a.Rest) == 0 {
+		return o, cli.Usage("Name at least one file.")
+	}
+	if err := a.Require("bootstrap-server"); err != nil {
+		return o, err
+	}
+	seconds, _, err := a.Integer("wait", 32)
+	if err == nil && seconds < 0 {
+		err = cli.Usage("--wait must not be negative.")
+	}
+	o.Wait = time.Duration(seconds) * time.Second
+	o.DryRun = a.Has("dry-run")
+	o.Policy = declare.Policy{
+		Prune:               a.Has("prune"),
+		ResetPasswords:      a.Has("reset-passwords"),
+		AllowRecordLoss:     a.Has("allow-record-loss"),
+		AllowMorePartitions: a.Has("allow-more-partitions"),
+	}
+	return o, err
+}
+
+func runApply(c *cli.Call) error {
+	options, err := applyOptions(c)
+	if err != nil {
+		return err
+	}
+	result := applied{DryRun: options.DryRun, Steps: []declare.Step{}}
+	declared, err := spec.Load(spec.Sources{
+		Paths:   c.Args.Rest,
+		Stdin:   c.In,
+		Secrets: c.Args.Text("secrets-dir"),
+		Cluster: c.Args.Text("strimzi-cluster"),
+	})
+	if err != nil {
+		return result.print(c, err)
+	}
+	target, err := connectTarget(c)
+	if err != nil {
+		return err
+	}
+	defer target.kafka.Close()
+	options.Caller = declare.Caller{User: cli.UserOf(target.properties), Mechanism: cli.Mechanism(target.properties)}
+	options.Done = func(step declare.Step) {
+		result.Steps = append(result.Steps, step)
+		c.Printf("%s\n", step)
+	}
+	waitingFor := ""
+	options.Retrying = func(err error) {
+		if err.Error() != waitingFor {
+			waitingFor = err.Error()
+			fmt.Fprintf(c.Err, "Trying again after: %s\n", waitingFor)
+		}
+	}
+	plan, err := declare.Apply(c.Context, target.cluster(), declared, options)
+	result.Notes = declared.Notes
+	if plan != nil {
+		result.Notes = slices.Concat(result.Notes, plan.Notes)
+	}
+	if plan != nil && options.DryRun {
+		for _, step := range plan.Steps {
+			options.Done(step)
+		}
+	}
+	return result.print(c, err)
+}
+
+func (a applied) print(c *cli.Call, failure error) error {
+	for _, note := range a.Notes {
+		fmt.Fprintf(c.Err, "Note: %s\n", note)
+	}
+	changes := cli.Counted(len(a.Steps), "change")
+	_, rejected := errors.AsType[*spec.Error](failure)
+	if failure != nil {
+		a.Error = failure.Error()
+		fmt.Fprintln(c.Err, a.Error)
+		c.Hint(failure)
+	}
+	switch {
+	case failure == nil && len(a.Steps) == 0:
+		c.Printf("No changes.\n")
+	case failure == nil && a.DryRun:
+		c.Printf("%s planned. Nothing was changed.\n", changes)
+	case failure == nil:
+		c.Printf("%s made.\n", changes)
+	case !a.DryRun && len(a.Steps) > 0:
+		fmt.Fprintf(c.Err, "%s made before the failure. Run the command again to make the rest.\n", changes)
+	case rejected && !errors.Is(failure, kerr.RequestTimedOut): // a step that timed out may still take effect
+		fmt.Fprintln(c.Err, "Nothing was changed.")
+	}
+	if c.JSON {
+		if err := c.PrintJSON(a); err != nil {
+			return err
+		}
+	}
+	if failure != nil {
+		return cli.ErrReported
+	}
+	return nil
+}

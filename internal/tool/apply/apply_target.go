@@ -1,0 +1,141 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"barnabas/internal/backup"
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/cluster/mover"
+	"barnabas/internal/declare"
+	"barnabas/internal/declare/spec"
+	"barnabas/internal/operation/users"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/schema"
+	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/rebalance"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+	"github.com/twmb/franz-go/pkg/sr"
+)
+
+// applyTarget is the cluster of an apply or export command. The command's goroutine owns it.
+type applyTarget struct {
+	call       *cli.Call
+	properties map[string]string
+	kafka      *kgo.Client
+	registry   *sr.Client // once it is found
+	// notOffered has the mechanisms that the listener has turned down, so that each is tried once.
+	notOffered map[string]bool
+}
+
+func connectTarget(c *cli.Call) (*applyTarget, error) {
+	properties, err := cli.ReadProperties(c.Args.Text("command-config"))
+	if err != nil {
+		return nil, err
+	}
+	k, err := c.Connect(c.Args.Text("bootstrap-server"), properties)
+	return &applyTarget{call: c, properties: properties, kafka: k, notOffered: map[string]bool{}}, err
+}
+
+func (t *applyTarget) cluster() declare.Cluster {
+	return declare.Cluster{
+		Kafka:          t.kafka,
+		Registry:       t.findRegistry,
+		TryLogin:       t.tryLogin,
+		RestorePaused:  t.restorePaused,
+		SetFactors:     t.setFactors,
+		PlanRevocation: t.planRevocation,
+	}
+}
+
+func (t *applyTarget) findRegistry(ctx context.Context) (*sr.Client, error) {
+	if t.registry != nil {
+		return t.registry, nil
+	}
+	properties, err := cli.FindRegistry(ctx, t.kafka, t.properties)
+	if err != nil {
+		return nil, err
+	}
+	registry, err := schema.NewRegistry(properties)
+	if err != nil {
+		return nil, err
+	}
+	if registry == nil {
+		return nil, declare.ErrNoRegistry
+	}
+	t.registry = registry.Client()
+	return t.registry, nil
+}
+
+// tryLogin connects to the command's own listener, with its TLS settings.
+func (t *applyTarget) tryLogin(ctx context.Context, user, mechanism, password string) (declare.Login, error) {
+	transport, hasSASL := strings.CutPrefix(strings.ToUpper(t.properties["security.protocol"]), "SASL_")
+	if !hasSASL || t.notOffered[mechanism] {
+		return declare.Unchecked, nil
+	}
+	properties := maps.Clone(t.properties)
+	properties["security.protocol"] = transport
+	credentials := scram.Auth{User: user, Pass: password}
+	login := credentials.AsSha512Mechanism()
+	if mechanism == spec.SHA256 {
+		login = credentials.AsSha256Mechanism()
+	}
+	k, err := t.call.Connect(t.call.Args.Text("bootstrap-server"), properties, kgo.SASL(login))
+	if err != nil {
+		return declare.Unchecked, err
+	}
+	defer k.Close()
+	err = k.Ping(ctx)
+	switch {
+	case err == nil:
+		return declare.Accepted, nil
+	case errors.Is(err, kerr.SaslAuthenticationFailed):
+		return declare.Rejected, nil
+	case errors.Is(err, kerr.UnsupportedSaslMechanism):
+		t.notOffered[mechanism] = true
+		return declare.Unchecked, nil
+	}
+	return declare.Unchecked, err
+}
+
+func (t *applyTarget) restorePaused(ctx context.Context) (bool, error) {
+	var status backup.Status
+	err := command.CallController(ctx, t.kafka, backup.StatusCommand, struct{}{}, &status)
+	if errors.Is(err, command.ErrUnsupported) {
+		return false, nil
+	}
+	return status.Paused > 0, err
+}
+
+// setFactors is topics --alter --replication-factor, with the plan of the moves on standard error.
+func (t *applyTarget) setFactors(ctx context.Context, factors map[string]int) error {
+	progress := &cli.Call{Context: ctx, Args: t.call.Args, Command: t.call.Command, Out: t.call.Err, Err: t.call.Err}
+	return rebalance.PlanAndMove(progress, t.kafka, mover.Intent{Goal: balance.Goal{Factors: factors}}, true)
+}
+
+// planRevocation does what users delete does, and likewise only warns of brokers that cannot revoke.
+func (t *applyTarget) planRevocation(ctx context.Context, user string) (func(context.Context) error, error) {
+	revocation, err := users.PlanRevocationIfSupported(ctx, t.kafka, user)
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context) error {
+		revoked, err := revocation.Apply(ctx, t.kafka)
+		if err != nil {
+			return fmt.Errorf(`%w; to end them, run "barnabas users create" and "barnabas users delete"`, err)
+		}
+		if n := len(revoked.Confirmed); n > 0 {
+			t.call.Notef("Ended the connections and delegation tokens of %s on %s.", user, cli.Counted(n, "broker"))
+		}
+		for _, warning := range revoked.Warnings(user) {
+			t.call.Warnf("%s", warning)
+		}
+		return nil
+	}, nil
+}

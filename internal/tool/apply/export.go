@@ -1,0 +1,65 @@
+package apply
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"barnabas/internal/declare"
+	"barnabas/internal/declare/spec"
+	"barnabas/internal/tool/cli"
+)
+
+// ExportCommand prints a file for the apply command. Kafka has no counterpart.
+func ExportCommand() *cli.Command {
+	return &cli.Command{
+		Name: "export", Short: "Print topics, users, ACLs, quotas and schemas as a file for apply",
+		Purpose: "This tool prints the topics, configs, users, ACLs, quotas and schemas of a cluster as a YAML file for barnabas apply.",
+		Long: "It leaves out passwords and other secrets, internal topics and replication throttles. " +
+			"If it cannot read a section, it prints nothing and fails. It works with Apache Kafka too.",
+		Example: []string{
+			"barnabas export --bootstrap-server localhost:9092",
+			"barnabas export --only topics,schemas",
+		},
+		Options: []cli.Option{
+			cli.Bootstrap, cli.CommandConfig,
+			{Name: "only", Arg: "String: sections", Values: declare.Sections,
+				Text: "The sections to print, separated by commas: " + strings.Join(declare.Sections, ", ") + "."},
+		},
+		Run: runExport,
+	}
+}
+
+func runExport(c *cli.Call) error {
+	if len(c.Args.Rest) > 0 {
+		return cli.Usage("Unexpected argument %q. The file goes to standard output.", c.Args.Rest[0])
+	}
+	sections := declare.Sections
+	if c.Args.Has("only") {
+		sections = strings.Split(strings.Join(c.Args.All("only"), ","), ",")
+	}
+	for _, section := range sections {
+		if !slices.Contains(declare.Sections, section) {
+			return cli.Usage("Unknown section %q: expected %s.", section, strings.Join(declare.Sections, ", "))
+		}
+	}
+	if err := c.Args.Require("bootstrap-server"); err != nil {
+		return err
+	}
+	target, err := connectTarget(c)
+	if err != nil {
+		return err
+	}
+	defer target.kafka.Close()
+	exported, err := declare.Export(c.Context, target.cluster(), sections)
+	if err != nil {
+		return cli.Wrapf(err, "%v", err)
+	}
+	for _, note := range exported.Notes {
+		fmt.Fprintf(c.Err, "Note: %s\n", note)
+	}
+	if c.JSON {
+		return c.PrintJSON(spec.Document(exported))
+	}
+	return spec.Write(c.Out, exported)
+}

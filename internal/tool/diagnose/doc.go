@@ -1,0 +1,2 @@
+// Package diagnose implements status and why. The web UI shares their reports.
+package diagnose

@@ -1,0 +1,260 @@
+package diagnose
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"barnabas/internal/diagnosis"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/recovery"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// WhyCommand explains what blocks a topic. Kafka has no counterpart.
+func WhyCommand() *cli.Command {
+	return &cli.Command{
+		Name: "why", Short: "Explain why a topic is unavailable or stuck",
+		Purpose: "This tool explains what is wrong with a topic: an offline partition and the replicas it needs, an out-of-sync replica, an ISR below min.insync.replicas, a blocked deletion or reassignment, suspended retention or compaction, and a failed or full log directory.",
+		Long:    "It queries every Barnabas broker: the controller for pending operations, leaders for follower lag, and all brokers for their log directories. For Apache Kafka brokers it can use only the metadata that clients see. The reasons are also in the brokers' logs. It adds the repairs and the last scrub of the log directories of the topic's brokers, once there has been either, and the problems from barnabas status that concern the topic, with their remedies. The exit status is 0 whatever it finds; in scripts, use that of barnabas status.",
+		Example: []string{"barnabas why --bootstrap-server localhost:9092 --topic orders", "barnabas why orders"},
+		Options: []cli.Option{
+			{Name: "bootstrap-server", Arg: "String: server to connect to", Text: "The Kafka server to connect to."},
+			cli.CommandConfig,
+			{Name: "topic", Arg: "String: topic", Topic: true, Text: "The topic. It may also be a positional argument."},
+		},
+		Words: func(ctx context.Context, c *cli.Command, before []string) []string {
+			return c.ClusterNames(ctx, cli.Option{Topic: true}, before)
+		},
+		Run: runWhy,
+	}
+}
+
+func runWhy(c *cli.Call) error {
+	topic, err := c.Args.One("topic")
+	if err != nil {
+		return err
+	}
+	switch rest := c.Args.Rest; {
+	case topic == "" && len(rest) == 1:
+		topic = rest[0]
+	case topic == "" || len(rest) > 0:
+		return cli.Usage("Name one topic.")
+	}
+	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
+		var disks []diskIntegrity
+		var wg sync.WaitGroup
+		wg.Go(func() { disks = integrityOf(c.Context, admin, k, topic) })
+		var report *diagnosis.Report
+		var reportErr error
+		ctx, cancel := context.WithTimeout(c.Context, whyProblemsTimeout)
+		defer cancel()
+		wg.Go(func() { report, reportErr = diagnosis.FetchWithin(ctx, k, cli.WhyTimeout) })
+		reasons, err := Why(c.Context, admin, k, topic)
+		wg.Wait()
+		if err != nil {
+			return err
+		}
+		meta, metaErr := admin.Metadata(ctx, topic)
+		detail := meta.Topics[topic]
+		detail.Topic = topic // also after an error
+		findings := findingsOf(withFailure(report, cmp.Or(reportErr, metaErr)), detail)
+		others := findings
+		if len(reasons) == 0 {
+			reasons, others = reasonsAmong(findings)
+		}
+		for i, r := range reasons { // brokers do not know which of their addresses the user reaches
+			reasons[i] = strings.ReplaceAll(r, "--bootstrap-server HOST:PORT", c.Connection().Options())
+		}
+		if c.JSON {
+			return recovery.PrintJSONWithTakeover(c, struct {
+				Topic    string          `json:"topic"`
+				Reasons  []string        `json:"reasons"`
+				Disks    []diskIntegrity `json:"log_dirs,omitempty"`
+				Findings []Finding       `json:"findings,omitempty"`
+			}{topic, reasons, disks, WithCommandLines(findings, c.Connection())})
+		}
+		for _, r := range reasons {
+			fmt.Fprintln(c.Out, recovery.CompleteTakeover(r, c.Connection()))
+		}
+		if len(reasons) == 0 {
+			fmt.Fprintf(c.Out, "Topic %s waits for nothing.\n", topic)
+		}
+		for _, d := range disks {
+			fmt.Fprintln(c.Out, d)
+		}
+		var causes []diagnosis.Finding // the remedies name their consequences
+		for _, cause := range diagnosis.Causes(others) {
+			causes = append(causes, cause.Group...)
+		}
+		cli.PrintSome(c, "Problems", causes, cli.MostListed, func(f diagnosis.Finding) string {
+			return recovery.CompleteTakeover(f.Cause, c.Connection())
+		})
+		printRemedies(c, findings)
+		return nil
+	})
+}
+
+// Why collects the reasons of all brokers: the controller's first.
+func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) ([]string, error) {
+	meta, err := admin.Metadata(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	if err := meta.Topics[topic].Err; errors.Is(err, kerr.InvalidTopicException) {
+		return nil, cli.Wrapf(err, "%q is not a valid topic name", topic)
+	}
+	brokers := meta.Brokers.NodeIDs()
+	slices.SortStableFunc(brokers, func(a, b int32) int {
+		switch meta.Controller {
+		case a:
+			return -1
+		case b:
+			return 1
+		}
+		return 0
+	})
+	reasons, strangers := []string{}, map[int32]bool{}
+	var silent []int32
+	for i, response := range askBrokers(ctx, k, brokers, topic) {
+		id, said, ours, err := brokers[i], response.reasons, response.ours, response.err
+		switch {
+		case errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, kerr.TopicAuthorizationFailed):
+			return nil, err
+		case err != nil:
+			reasons = append(reasons, fmt.Sprintf("Broker %d did not respond: %v.", id, cli.ErrorText(err)))
+			silent = append(silent, id)
+		case !ours:
+			strangers[id] = true
+		}
+		reasons = append(reasons, said...)
+	}
+	blameSilent(reasons, silent)
+	slices.SortStableFunc(reasons, func(a, b string) int { return cmp.Compare(laggingPartition(a), laggingPartition(b)) })
+	if meta.Controller < 0 {
+		reasons = append(reasons, "The responding broker knows of no controller. Check its connection to ZooKeeper, and the controller's log for connection or authorization errors.")
+	} else if strangers[meta.Controller] {
+		seen, err := whySeen(ctx, admin, topic, meta)
+		if err != nil {
+			return nil, err
+		}
+		reasons = append(reasons, seen...)
+	} else if !slices.Contains(silent, meta.Controller) {
+		reasons = append(reasons, recovery.WhyMirrored(ctx, k.Broker(int(meta.Controller)), topic)...)
+	}
+	for _, p := range meta.Topics[topic].Partitions.Sorted() {
+		if out := outOf(p.Replicas, p.ISR); strangers[p.Leader] && len(out) > 0 {
+			reasons = append(reasons, fmt.Sprintf("Partition %d: replicas %v are not in sync; the leader, broker %d, is Apache Kafka and reports no reason.", p.Partition, out, p.Leader))
+		}
+	}
+	return reasons, nil
+}
+
+// laggingPartition returns the partition of a leader's reason about a follower, or -1 for any other reason.
+func laggingPartition(reason string) int {
+	var partition int
+	if _, err := fmt.Sscanf(reason, "Partition %d: replica", &partition); err != nil {
+		return -1
+	}
+	return partition
+}
+
+type whyResponse struct {
+	reasons []string
+	ours    bool
+	err     error
+}
+
+// askBrokers asks all brokers at once, so that a frozen one delays no other.
+func askBrokers(ctx context.Context, k *kgo.Client, brokers []int32, topic string) []whyResponse {
+	ctx, cancel := context.WithTimeout(ctx, cli.WhyTimeout)
+	defer cancel()
+	responses := make([]whyResponse, len(brokers))
+	var wg sync.WaitGroup
+	for i, id := range brokers {
+		wg.Go(func() {
+			r := &responses[i]
+			if r.reasons, r.ours, r.err = whyOf(ctx, k.Broker(int(id)), topic); errors.Is(r.err, context.DeadlineExceeded) {
+				r.err = fmt.Errorf("timeout after %v", cli.WhyTimeout)
+			}
+		})
+	}
+	wg.Wait()
+	return responses
+}
+
+// blameSilent corrects the advice to read the log of a replica that has not fetched, if its
+// broker does not respond to this command either.
+func blameSilent(reasons []string, silent []int32) {
+	for i, reason := range reasons {
+		rest, _, advises := strings.Cut(reason, " If the leader is reachable from there")
+		if advises && slices.ContainsFunc(silent, func(id int32) bool { return strings.Contains(rest, fmt.Sprintf(": replica %d is not in sync", id)) }) {
+			reasons[i] = rest + " It is unreachable, paused, or down with a ZooKeeper session that has not expired yet."
+		}
+	}
+}
+
+// whyOf asks one broker by a tagged field that only Barnabas knows.
+func whyOf(ctx context.Context, broker *kgo.Broker, topic string) (reasons []string, ours bool, err error) {
+	request := kmsg.NewPtrDescribeClusterRequest()
+	request.UnknownTags.Set(wire.ExtensionTag, []byte(topic))
+	resp, err := broker.RetriableRequest(ctx, request)
+	if err != nil {
+		return nil, false, err
+	}
+	r := resp.(*kmsg.DescribeClusterResponse)
+	if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+		return nil, false, err
+	}
+	r.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == wire.ExtensionTag {
+			ours = true
+			err = json.Unmarshal(value, &reasons)
+		}
+	})
+	return reasons, ours, err
+}
+
+// whySeen derives reasons from the metadata alone, for a Kafka controller.
+func whySeen(ctx context.Context, admin *kadm.Client, topic string, meta kadm.Metadata) ([]string, error) {
+	t := meta.Topics[topic]
+	if t.Err != nil {
+		return []string{fmt.Sprintf("Topic %s is not known to clients (%s). The controller, broker %d, is Apache Kafka and does not say whether it is being deleted: look at /admin/delete_topics.",
+			topic, strings.TrimSuffix(t.Err.Error(), "."), meta.Controller)}, nil
+	}
+	var reasons []string
+	moving, err := admin.ListPartitionReassignments(ctx, meta.Topics.TopicsSet())
+	if err != nil {
+		return nil, err
+	}
+	moves := moving[topic]
+	for _, p := range t.Partitions.Sorted() {
+		if m, ok := moves[p.Partition]; ok {
+			reasons = append(reasons, fmt.Sprintf("Partition %d is being reassigned: adding replicas %v, removing %v; the ISR is %v.", p.Partition, m.AddingReplicas, m.RemovingReplicas, p.ISR))
+		}
+		if p.Leader < 0 {
+			reasons = append(reasons, fmt.Sprintf("Partition %d has no leader: one of brokers %v has to come back; of its replicas %v, %v are offline.", p.Partition, p.ISR, p.Replicas, p.OfflineReplicas))
+		}
+	}
+	return reasons, nil
+}
+
+// outOf returns the elements of all that are not in some.
+func outOf(all, some []int32) (out []int32) {
+	for _, id := range all {
+		if !slices.Contains(some, id) {
+			out = append(out, id)
+		}
+	}
+	return out
+}

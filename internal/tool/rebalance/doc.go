@@ -1,0 +1,3 @@
+// Package rebalance implements the commands that move replicas: rebalance, decommission and protect.
+// The web UI shares their plans.
+package rebalance

@@ -1,0 +1,303 @@
+package rebalance
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/cluster/mover"
+	"barnabas/internal/diagnosis"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// MinISRKey is the topic config that protect raises.
+const MinISRKey = "min.insync.replicas"
+
+// ProtectCommand raises the replication of all topics. Kafka has no counterpart.
+func ProtectCommand() *cli.Command {
+	return &cli.Command{
+		Name: "protect", Short: "Give every topic three replicas and min.insync.replicas=2",
+		Purpose: "This tool raises every topic, internal ones included, to three replicas, or to two on two brokers. " +
+			"It then sets min.insync.replicas=2 on each topic that has three replicas in sync, and as the brokers' default " +
+			"once all topics have. Without --execute it changes nothing.",
+		Long: "It lowers nothing, and leaves out a topic whose copies would take a disk above the limit, or whose warning is " +
+			"in warnings.silenced. With --execute, the exit status is 2 if a topic could not be protected. " +
+			"If this command is interrupted, run it again; barnabas rebalance --cancel stops its moves.",
+		Example: []string{
+			"barnabas protect --bootstrap-server localhost:9092",
+			"barnabas protect --bootstrap-server localhost:9092 --execute",
+		},
+		Options: []cli.Option{
+			cli.Bootstrap, cli.CommandConfig, ThrottleOption, diskLimitOption, cli.DryRun,
+			{Name: "execute", Text: "Run the plan to the end."},
+		},
+		Run: runProtect,
+	}
+}
+
+// protection is the JSON output of the protect command.
+type protection struct {
+	Factors map[string]int `json:"replication_factors"`
+	Plan    *balance.Plan  `json:"plan"`
+	// MinISR are the topics that get min.insync.replicas=2.
+	MinISR        []string `json:"min_isr_topics"`
+	DefaultMinISR bool     `json:"default_min_isr"`
+	// Skipped has the reason for each topic that stays under-protected.
+	Skipped  map[string]string `json:"skipped"`
+	Warnings []string          `json:"warnings,omitempty"`
+	Executed bool              `json:"executed"`
+}
+
+// protector is one run of the protect command.
+type protector struct {
+	*cli.Call
+	client mover.Client
+	report *diagnosis.Report
+	result protection
+}
+
+func runProtect(c *cli.Call) error {
+	if len(c.Args.Rest) > 0 {
+		return cli.Usage("Unexpected argument %q.", c.Args.Rest[0])
+	}
+	if err := c.Args.Require("bootstrap-server"); err != nil {
+		return err
+	}
+	throttle, err := ParseThrottle(c)
+	if err != nil {
+		return err
+	}
+	limit, err := parseDiskLimit(c)
+	if err != nil {
+		return err
+	}
+	return c.WithAdmin(func(_ *kadm.Client, k *kgo.Client) error {
+		report, err := diagnosis.Fetch(c.Context, k)
+		if err != nil {
+			return err
+		}
+		p := &protector{Call: c, client: mover.Client{Kafka: k}, report: report}
+		return p.run(mover.Intent{Goal: balance.Goal{DiskLimit: limit}, Throttle: throttle})
+	})
+}
+
+func (p *protector) run(intent mover.Intent) error {
+	cluster, err := snapshotAfterElections(p.Context, p.client)
+	if err != nil {
+		return err
+	}
+	if err := checkSeesAllTopics(p.Context, p.client, cluster); err != nil {
+		return err
+	}
+	balancer, err := p.client.Status(p.Context)
+	if err != nil {
+		return err
+	}
+	var pending balance.Goal
+	if balancer != nil {
+		intent.Goal.DiskLimit = cmp.Or(intent.Goal.DiskLimit, balancer.DiskLimit)
+		if balancer.Intent != nil {
+			pending = balancer.Intent.Goal
+		}
+	}
+	pending.DiskLimit = intent.Goal.DiskLimit
+	p.result = planReplicas(cluster, pending, p.report.Accepted().SingleCopy)
+	intent.Goal.Factors = p.result.Factors
+	if err := p.planMinISR(cluster, p.result.Factors); err != nil {
+		return err
+	}
+	p.printPlan()
+
+	p.result.Executed = p.Args.Has("execute") && !p.DryRun()
+	if p.result.Executed {
+		err = p.execute(intent)
+	} else if p.DryRun() {
+		p.Printf("Dry run: nothing was changed.\n")
+	} else if len(p.result.Factors)+len(p.result.MinISR) > 0 || p.result.DefaultMinISR {
+		p.Printf("Nothing was changed. Add --execute to run this plan.\n")
+	}
+	if err != nil {
+		return err
+	}
+	cli.PrintSome(p.Call, "Topics that stay under-protected", slices.Sorted(maps.Keys(p.result.Skipped)), mostPlanned,
+		func(topic string) string { return topic + ": " + p.result.Skipped[topic] })
+	if p.JSON {
+		err = p.PrintJSON(p.result)
+	}
+	if err == nil && p.result.Executed && len(p.result.Skipped) > 0 {
+		return &cli.ExitError{Code: cli.ExitDegraded}
+	}
+	return err
+}
+
+// planReplicas chooses the topics that can be raised. pending has the disk limit, and what the
+// controller is already working on.
+func planReplicas(c *balance.Cluster, pending balance.Goal, accepted map[string]bool) protection {
+	usable := 0
+	for _, b := range c.Brokers {
+		if !b.Cordoned && !slices.Contains(pending.Remove, b.ID) {
+			usable++
+		}
+	}
+	target := min(usable, diagnosis.SafeReplicas)
+	result := protection{Factors: map[string]int{}, Skipped: map[string]string{}}
+	for topic, t := range replicationOf(c) {
+		if t.fewest < target && !accepted[topic] {
+			// A factor applies to all partitions, so a smaller one would lower some.
+			result.Factors[topic] = max(target, t.most, pending.Factors[topic])
+		}
+	}
+	for {
+		// Moves that an operator requests may exceed the disk limit, so plan as if nobody had.
+		goal := balance.Goal{Factors: result.Factors, DiskLimit: pending.DiskLimit, Requested: &balance.Goal{}}
+		plan := balance.NewPlan(c, goal)
+		planned := len(result.Factors)
+		for _, b := range plan.Blocked {
+			if result.Factors[b.Topic] > 0 {
+				result.Skipped[b.Topic] = b.Reason
+				delete(result.Factors, b.Topic)
+			}
+		}
+		if len(result.Factors) == planned {
+			result.Plan = &plan
+			return result
+		}
+	}
+}
+
+// replication describes the partitions of a topic.
+type replication struct {
+	fewest, most int // replicas
+	inSync       int // the smallest ISR
+}
+
+func replicationOf(c *balance.Cluster) map[string]replication {
+	topics := map[string]replication{}
+	for _, p := range c.Partitions {
+		t, seen := topics[p.Topic]
+		if !seen {
+			t = replication{fewest: len(p.Replicas), inSync: len(p.ISR)}
+		}
+		// Neither a replica that is being removed nor one on a dead broker protects anything.
+		inSync := 0
+		for _, id := range p.Replicas {
+			if slices.Contains(p.ISR, id) && c.Alive(id) {
+				inSync++
+			}
+		}
+		t.fewest = min(t.fewest, len(p.Replicas))
+		t.most = max(t.most, len(p.Replicas))
+		t.inSync = min(t.inSync, inSync)
+		topics[p.Topic] = t
+	}
+	return topics
+}
+
+// planMinISR chooses the topics that have three replicas in sync, or will with these factors.
+func (p *protector) planMinISR(c *balance.Cluster, factors map[string]int) error {
+	topics := replicationOf(c)
+	names := slices.Sorted(maps.Keys(topics))
+	minISR, err := p.report.MinISR(p.Context, p.client.Kafka, names)
+	if mover.Denied(err) {
+		return cli.Errorf("this principal may not read %s: it needs DescribeConfigs on all topics", MinISRKey)
+	}
+	if err != nil {
+		return err
+	}
+	accepted := p.report.Accepted().LowMinISR
+	p.result.MinISR = []string{}
+	allSafe := len(accepted) == 0
+	for _, name := range names {
+		t := topics[name]
+		safe := t.inSync >= diagnosis.SafeReplicas || factors[name] >= diagnosis.SafeReplicas
+		allSafe = allSafe && safe
+		least, known := minISR[name]
+		if factors[name] > 0 && least > t.fewest {
+			warning := fmt.Sprintf("%s has %s=%d, so it rejects acks=all until its new replicas are in sync", name, MinISRKey, least)
+			p.result.Warnings = append(p.result.Warnings, warning)
+		}
+		switch {
+		case !known || least >= diagnosis.SafeMinISR || accepted[name]:
+		case safe:
+			p.result.MinISR = append(p.result.MinISR, name)
+		case t.fewest >= diagnosis.SafeReplicas:
+			p.result.Skipped[name] = "fewer than three of its replicas are in sync"
+		}
+	}
+	p.result.DefaultMinISR = false
+	if allSafe && slices.ContainsFunc(p.report.Active(), diagnosis.Finding.IsLowDefaultMinISR) {
+		p.result.DefaultMinISR, err = p.defaultLowersNothing(c)
+	}
+	return err
+}
+
+// defaultLowersNothing checks each broker, since a cluster-wide default overrides their files.
+func (p *protector) defaultLowersNothing(c *balance.Cluster) (bool, error) {
+	if len(c.Missing(nil)) > 0 {
+		return false, nil
+	}
+	var brokers []mover.Resource
+	for _, b := range c.Brokers {
+		brokers = append(brokers, mover.BrokerResource(b.ID))
+	}
+	configs, err := p.client.Configs(p.Context, brokers, []string{MinISRKey})
+	for _, values := range configs {
+		if least, _ := strconv.Atoi(values[MinISRKey]); least > diagnosis.SafeMinISR {
+			return false, nil
+		}
+	}
+	return err == nil, err
+}
+
+func (p *protector) printPlan() {
+	printPlan(p.Call, p.result.Plan)
+	cli.PrintSome(p.Call, "Topics that get min.insync.replicas=2 once three replicas are in sync", p.result.MinISR, mostPlanned,
+		func(topic string) string { return topic })
+	if p.result.DefaultMinISR {
+		p.Printf("The brokers' default of min.insync.replicas then becomes 2.\n")
+	}
+	cli.PrintWarnings(p.Call, p.result.Warnings)
+}
+
+func (p *protector) execute(intent mover.Intent) error {
+	if len(intent.Goal.Factors) > 0 {
+		if err := runIntent(p.Call, p.client, intent); err != nil {
+			return err
+		}
+		if _, err := verifyGoal(p.Call, p.client, intent.Goal); err != nil {
+			return err
+		}
+		printAllFinished(p.Call, p.result.Plan)
+	}
+	// What counts is the ISR now, not what the plan expected.
+	cluster, err := mover.Snapshot(p.Context, p.client)
+	if err != nil {
+		return err
+	}
+	if err := p.planMinISR(cluster, nil); err != nil {
+		return err
+	}
+	change := map[string]string{MinISRKey: strconv.Itoa(diagnosis.SafeMinISR)}
+	for _, topic := range p.result.MinISR {
+		err := p.client.SetConfig(p.Context, mover.TopicResource(topic), change)
+		if mover.Denied(err) {
+			p.result.Skipped[topic] = fmt.Sprintf("setting %s needs AlterConfigs on the topic", MinISRKey)
+		} else if err != nil {
+			p.result.Skipped[topic] = fmt.Sprintf("setting %s failed: %v", MinISRKey, err)
+		}
+	}
+	if p.result.DefaultMinISR {
+		if err := p.client.SetConfig(p.Context, mover.Resource{Type: kmsg.ConfigResourceTypeBroker}, change); err != nil {
+			return fmt.Errorf("setting the default of %s: %w", MinISRKey, err)
+		}
+	}
+	p.Printf("Finished.\n")
+	return nil
+}

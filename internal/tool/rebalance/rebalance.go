@@ -1,0 +1,316 @@
+package rebalance
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/cluster/mover"
+	"barnabas/internal/diagnosis"
+	"barnabas/internal/sys/pacing"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// mostPlanned bounds the moves of a plan in text output.
+const mostPlanned = 30
+
+const movesHelp = "Under a Barnabas controller the moves continue if this command is interrupted. " +
+	"If any broker is Apache Kafka, this command drives them: after an interruption, run it again or with --cancel."
+
+// ThrottleOption limits the rate of moves.
+var ThrottleOption = cli.Option{Name: "throttle", Arg: "Long: bytes per second", Ours: true,
+	Text: "The rate at which each broker sends, and receives, moving replicas. The default is the controller's balance.throttle.bytes.per.second, or 32 MiB/s. A replication throttle that is already set takes precedence."}
+
+var diskLimitOption = cli.Option{Name: "disk-limit", Arg: "Integer: percent",
+	Text: "How full a disk may be. The default is the controller's balance.disk.limit.percent, or 80."}
+
+var moveOptions = []cli.Option{
+	cli.Bootstrap, cli.CommandConfig, ThrottleOption,
+	{Name: "execute", Text: "Run the plan to the end and elect the preferred leaders."},
+	{Name: "cancel", Text: "Stop all moves of rebalance, decommission and topics --replication-factor. Finished moves stay."},
+	diskLimitOption, cli.DryRun,
+}
+
+// RebalanceCommand evens out a cluster. Kafka has no counterpart.
+func RebalanceCommand() *cli.Command {
+	return &cli.Command{
+		Name: "rebalance", Short: "Even out replicas, leaders and disks with few moves",
+		Purpose: "This tool plans the moves that spread partitions over racks, relieve full disks, empty cordoned log directories, rebuild the replicas of failed ones, and even out replicas, leaders and bytes. Without --execute it changes nothing.",
+		Long:    movesHelp,
+		Example: []string{"barnabas rebalance --bootstrap-server localhost:9092", "barnabas rebalance --bootstrap-server localhost:9092 --execute"},
+		Options: moveOptions,
+		Run:     func(c *cli.Call) error { return runMoves(c, RebalanceIntent()) },
+	}
+}
+
+// RebalanceIntent returns the intent of the rebalance command.
+func RebalanceIntent() mover.Intent {
+	return mover.Intent{Goal: balance.Goal{Balance: true, EmptyCordoned: true}, ElectAll: true}
+}
+
+// DecommissionCommand drains brokers. Kafka has no counterpart.
+func DecommissionCommand() *cli.Command {
+	return &cli.Command{
+		Name: "decommission", Short: "Move all replicas off a live or dead broker",
+		Purpose: "This tool cordons a broker, moves its replicas to the others, and says when it is safe to turn off. The broker may be dead. Without --execute it changes nothing.",
+		Long:    "The broker stays cordoned until --cancel. The exit status is 2 if it is drained but not yet safe to turn off. " + movesHelp,
+		Example: []string{"barnabas decommission --bootstrap-server localhost:9092 --broker 3", "barnabas decommission --bootstrap-server localhost:9092 3 --execute"},
+		Options: append([]cli.Option{{Name: "broker", Arg: "String: broker ids", Required: true, Text: "The broker, or several separated by commas."}}, moveOptions...),
+		Run: func(c *cli.Call) error {
+			if err := c.Args.Require("broker"); err != nil {
+				return err
+			}
+			var goal balance.Goal
+			for text := range strings.SplitSeq(strings.Join(c.Args.All("broker"), ","), ",") {
+				id, err := strconv.ParseUint(strings.TrimSpace(text), 10, 31)
+				if err != nil {
+					return cli.Usage("--broker takes broker ids, not %q.", text)
+				}
+				goal = goal.Merge(balance.Goal{Remove: []int32{int32(id)}})
+			}
+			return runMoves(c, mover.Intent{Goal: goal})
+		},
+	}
+}
+
+// movesResult is the JSON output of the commands that move replicas.
+type movesResult struct {
+	Plan     *balance.Plan `json:"plan,omitempty"`
+	Warnings []string      `json:"warnings,omitempty"`
+	Executed bool          `json:"executed"`
+	Canceled bool          `json:"canceled,omitempty"`
+	Brokers  []removal     `json:"brokers,omitempty"`
+}
+
+// removal says whether a drained broker can be turned off.
+type removal struct {
+	Broker int32  `json:"broker"`
+	Safe   bool   `json:"safe_to_turn_off"`
+	Note   string `json:"note"`
+}
+
+// ParseThrottle returns 0 without the option.
+func ParseThrottle(c *cli.Call) (int64, error) {
+	throttle, given, err := c.Args.Integer("throttle", 63)
+	if err == nil && given && throttle < 1 {
+		err = cli.Usage("--throttle must be at least 1 byte per second.")
+	}
+	return throttle, err
+}
+
+// parseDiskLimit returns 0 without the option.
+func parseDiskLimit(c *cli.Call) (int, error) {
+	limit, given, err := c.Args.Integer("disk-limit", 32)
+	if err == nil && given && (limit < 10 || limit > 100) {
+		err = cli.Usage("--disk-limit must be between 10 and 100 percent.")
+	}
+	return int(limit), err
+}
+
+func runMoves(c *cli.Call, intent mover.Intent) (err error) {
+	if len(c.Args.Rest) > 0 {
+		return cli.Usage("Unexpected argument %q.", c.Args.Rest[0])
+	}
+	if err := c.Args.Require("bootstrap-server"); err != nil {
+		return err
+	}
+	if err := c.Args.Exclude("cancel", "execute", "throttle", "disk-limit"); err != nil {
+		return err
+	}
+	if intent.Throttle, err = ParseThrottle(c); err != nil {
+		return err
+	}
+	if intent.Goal.DiskLimit, err = parseDiskLimit(c); err != nil {
+		return err
+	}
+	intent.Cancel = c.Args.Has("cancel")
+	return c.WithAdmin(func(_ *kadm.Client, k *kgo.Client) error {
+		if intent.Cancel {
+			return cancelIntent(c, mover.Client{Kafka: k}, intent)
+		}
+		return PlanAndMove(c, k, intent, c.Args.Has("execute") && !c.DryRun())
+	})
+}
+
+// PlanMoves returns the plan for a goal, or the reason why the goal is rejected.
+func PlanMoves(ctx context.Context, k *kgo.Client, goal balance.Goal) (*balance.Plan, error) {
+	client := mover.Client{Kafka: k}
+	cluster, err := snapshotAfterElections(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	return planFor(ctx, client, cluster, goal)
+}
+
+func planFor(ctx context.Context, client mover.Client, c *balance.Cluster, goal balance.Goal) (*balance.Plan, error) {
+	if goal.Balance || len(goal.Remove) > 0 {
+		if err := checkSeesAllTopics(ctx, client, c); err != nil {
+			return nil, err
+		}
+	}
+	status, err := client.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var leaving []int32
+	if status != nil {
+		goal.DiskLimit = cmp.Or(goal.DiskLimit, status.DiskLimit)
+		if status.Intent != nil {
+			leaving = status.Intent.Goal.Remove
+		}
+	}
+	if err := checkBrokersExist(c, balance.Without(goal.Remove, leaving)); err != nil {
+		return nil, err
+	}
+	goal = balance.Goal{Remove: leaving}.Merge(goal)
+	plan := balance.NewPlan(c, goal)
+	if err := balance.Check(c, goal, &plan); err != nil {
+		return &plan, cli.Errorf("%v; nothing was changed", err)
+	}
+	return &plan, checkMinISR(ctx, client, &plan)
+}
+
+// electionTimeout exceeds the default ZooKeeper session, after which a dead leader is replaced.
+const electionTimeout = 30 * time.Second
+
+// snapshotAfterElections waits for the failover of a broker that has just died, because a
+// partition without a leader cannot move.
+func snapshotAfterElections(ctx context.Context, client mover.Client) (*balance.Cluster, error) {
+	for deadline := time.Now().Add(electionTimeout); ; {
+		cluster, err := mover.Snapshot(ctx, client)
+		if err != nil || !cluster.Electing() || time.Now().After(deadline) || !pacing.Sleep(ctx, 250*time.Millisecond) {
+			return cluster, err
+		}
+	}
+}
+
+// checkSeesAllTopics keeps a plan for the whole cluster from leaving out the topics that ACLs hide.
+func checkSeesAllTopics(ctx context.Context, client mover.Client, c *balance.Cluster) error {
+	hidden, err := diagnosis.HidesTopics(ctx, client.Kafka, c)
+	if err == nil && hidden {
+		return cli.Errorf("this principal may not describe some topics, so the plan would leave them out; nothing was changed. " +
+			"It needs Describe on all topics: grant that with barnabas acls --add --operation Describe --topic '*'")
+	}
+	return err
+}
+
+// checkBrokersExist keeps a mistyped id from being reported as safe to turn off.
+func checkBrokersExist(cluster *balance.Cluster, ids []int32) error {
+	var running []int32
+	for _, b := range cluster.Brokers {
+		if b.Alive {
+			running = append(running, b.ID)
+		}
+	}
+	for _, id := range ids {
+		if !slices.Contains(running, id) && !slices.ContainsFunc(cluster.Partitions, func(p balance.Partition) bool { return p.On(id) }) {
+			return cli.Errorf("broker %d is not running and has no replicas, so it is already removed or never existed; the running brokers are %v", id, running)
+		}
+	}
+	return nil
+}
+
+// PlanAndMove prints the plan for an intent, and runs it to its end if execute is set.
+func PlanAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) error {
+	client := mover.Client{Kafka: k}
+	cluster, err := snapshotAfterElections(c.Context, client)
+	if err != nil {
+		return err
+	}
+	plan, err := planFor(c.Context, client, cluster, intent.Goal)
+	if err != nil {
+		if plan != nil && len(plan.Blocked) > 1 {
+			printBlocked(c, plan.Blocked)
+		}
+		return err
+	}
+	printPlan(c, plan)
+	result := movesResult{Plan: plan, Executed: execute, Warnings: planWarnings(cluster, plan)}
+	cli.PrintWarnings(c, result.Warnings)
+	if execute {
+		if err := runIntent(c, client, intent); err != nil {
+			return err
+		}
+		if result.Brokers, err = verifyGoal(c, client, intent.Goal); err != nil {
+			return err
+		}
+		printAllFinished(c, plan)
+		c.Printf("Finished.\n")
+	} else if c.DryRun() {
+		c.Printf("Dry run: nothing was changed.\n")
+	} else if !plan.Empty() || len(intent.Goal.Remove) > 0 {
+		c.Printf("Nothing was changed. Add --execute to run this plan.\n")
+	}
+	for _, r := range result.Brokers {
+		c.Printf("%s\n", r.Note)
+	}
+	if c.JSON {
+		err = c.PrintJSON(result)
+	}
+	if err == nil && slices.ContainsFunc(result.Brokers, func(r removal) bool { return !r.Safe }) {
+		return &cli.ExitError{Code: cli.ExitDegraded}
+	}
+	return err
+}
+
+// printAllFinished follows the last progress line, which may be seconds old.
+func printAllFinished(c *cli.Call, plan *balance.Plan) {
+	if moves := len(plan.Moves) + len(plan.LogMoves); moves > 0 {
+		fmt.Fprintf(c.Err, "%d of %[1]d moves finished.\n", moves)
+	}
+}
+
+// printBlocked prints each reason once, after its partitions.
+func printBlocked(c *cli.Call, blocked []balance.Blocked) {
+	var reasons []string
+	partitions := map[string][]string{}
+	for _, b := range blocked {
+		if partitions[b.Reason] == nil {
+			reasons = append(reasons, b.Reason)
+		}
+		partitions[b.Reason] = append(partitions[b.Reason], fmt.Sprintf("%s-%d", b.Topic, b.Partition))
+	}
+	cli.PrintSome(c, "Impossible moves, by reason", reasons, mostPlanned, func(reason string) string {
+		return diagnosis.Some(partitions[reason]) + ": " + reason
+	})
+}
+
+func printPlan(c *cli.Call, plan *balance.Plan) {
+	cli.PrintSome(c, "Moves", plan.Moves, mostPlanned, func(m balance.Move) string {
+		return fmt.Sprintf("%s: %v -> %v, %s (%s)", m.TopicPartition(), m.From, m.To, balance.FormatBytes(m.Bytes), m.Reason)
+	})
+	cli.PrintSome(c, "Moves between log directories", plan.LogMoves, mostPlanned, func(m balance.LogMove) string {
+		return fmt.Sprintf("%s on broker %d: %s -> %s, %s (%s)", m.TopicPartition(), m.Broker, m.From, m.To, balance.FormatBytes(m.Bytes), m.Reason)
+	})
+	printBlocked(c, plan.Blocked)
+	if plan.Empty() {
+		c.Printf("Nothing to move.\n")
+	} else {
+		c.Printf("The plan copies %s, %s in all.\n",
+			cli.Counted(plan.Copies+len(plan.LogMoves), "replica"), balance.FormatBytes(plan.Bytes))
+	}
+}
+
+// checkMinISR rejects a plan that shrinks a partition below min.insync.replicas.
+func checkMinISR(ctx context.Context, client mover.Client, plan *balance.Plan) error {
+	shrinking := slices.DeleteFunc(slices.Clone(plan.Moves), func(m balance.Move) bool { return len(m.To) >= len(m.From) })
+	var topics []mover.Resource
+	for _, m := range shrinking {
+		topics = append(topics, mover.TopicResource(m.Topic))
+	}
+	configs, err := client.Configs(ctx, slices.Compact(topics), []string{MinISRKey})
+	for _, m := range shrinking {
+		if least, _ := strconv.Atoi(configs[mover.TopicResource(m.Topic)][MinISRKey]); least > len(m.To) {
+			return cli.Errorf("topic %s has %s=%d, so writes with acks=all would fail; lower that first. Nothing was changed", m.Topic, MinISRKey, least)
+		}
+	}
+	return err
+}

@@ -1,0 +1,298 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"barnabas/internal/backup"
+	"barnabas/internal/bucket"
+	"barnabas/internal/diagnosis"
+	"barnabas/internal/operation/timespec"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/sys/pacing"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	backupPoll = 250 * time.Millisecond
+	// backupPatience is how long a command waits through problems, which a change of leaders also causes.
+	backupPatience = 30 * time.Second
+)
+
+// snapshotOptions choose a snapshot.
+var snapshotOptions = []cli.Option{
+	{Name: "from", Arg: "String: file", Text: "A file with the backup.* properties, if the brokers do not have them."},
+	{Name: "backup", Arg: "String: name", Text: "The name or cluster id of a backup, if the store holds several."},
+	{Name: "time", Arg: "String: time", Text: "Use the last snapshot up to a time (2026-01-31T12:00:00Z) or age (90m)."},
+}
+
+// BackupCommand shows and drives the continuous backup. Kafka has no counterpart.
+func BackupCommand() *cli.Command {
+	return &cli.Command{
+		Name: "backup", Short: "Show the backup's age and contents, or bring it up to date",
+		Purpose: "This tool reports on the backup that brokers with backup.* properties take continuously.",
+		Long: "status exits with 2 if the backup is older than backup.max.lag.ms, or its objects cannot be read or expired. " +
+			"list --from and verify need no cluster. " +
+			"verify exits with 1 if an object is missing or corrupt.",
+		Example: []string{
+			"barnabas backup status", "barnabas backup now", "barnabas backup list --from backup.properties",
+			"barnabas backup verify --from backup.properties",
+		},
+		Options: append([]cli.Option{
+			cli.Bootstrap, cli.CommandConfig,
+			{Name: "status", Text: "Show the backup's age and problems. This is the default."},
+			{Name: "now", Text: "Wait until everything written so far is restorable."},
+			{Name: "list", Text: "List the backups in the store, and their topics."},
+			{Name: "verify", Text: "Read every object that a restore needs from the store of --from, and check it."},
+		}, snapshotOptions...),
+		Run: runBackup,
+	}
+}
+
+func runBackup(c *cli.Call) error {
+	switch {
+	case len(c.Args.Rest) > 0 || c.Args.Count("status", "now", "list", "verify") > 1:
+		return cli.Usage("Give one action: status, now, list or verify.")
+	case c.Args.Has("list"):
+		return listBackups(c)
+	case c.Args.Has("verify"):
+		return verifyBackups(c)
+	case c.Args.Count("from", "backup", "time") > 0:
+		return cli.Usage("--from, --backup and --time are options of list and verify.")
+	}
+	return WithPatientClient(c, func(k *kgo.Client) (err error) {
+		var s backup.Status
+		if c.Args.Has("now") {
+			s, err = backUpNow(c, k)
+		} else {
+			err = command.CallController(c.Context, k, backup.StatusCommand, struct{}{}, &s)
+		}
+		switch {
+		case err != nil:
+		case !s.Enabled:
+			err = backup.ErrDisabled
+		case c.JSON:
+			err = PrintJSONWithTakeover(c, s)
+		case s.Unproven():
+			PrintBackup(c, &s)
+		default:
+			PrintBackup(c, &s)
+			c.Printf("%s in %s holds %s, and %d deleted within %v.\n",
+				s.Name, s.Location, cli.Counted(s.Topics, "topic"), s.Deleted, formatAge(roundedMillis(s.RetentionMs)))
+		}
+		if err == nil && s.Degraded() && !c.Args.Has("now") {
+			return &cli.ExitError{Code: cli.ExitDegraded}
+		}
+		return err
+	})
+}
+
+// WithPatientClient is for commands that a broker serves with many requests to the store.
+func WithPatientClient(c *cli.Call, f func(*kgo.Client) error) error {
+	properties, err := cli.ReadProperties(c.Args.Text("command-config"))
+	if err != nil {
+		return err
+	}
+	k, err := c.Connect(c.Args.Text("bootstrap-server"), properties, kgo.RequestTimeoutOverhead(mirrorResponseTimeout))
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	return f(k)
+}
+
+func backUpNow(c *cli.Call, k *kgo.Client) (backup.Status, error) {
+	ctx, shown := c.Context, ""
+	for since, healthy := (time.Time{}), time.Now(); ; {
+		var r backup.NowResponse
+		err := command.CallController(ctx, k, backup.NowCommand, since, &r)
+		if restorable := r.Done() && r.Status.Unreadable == ""; err != nil || restorable {
+			return r.Status, err
+		}
+		if since = r.Since; len(r.Status.Problems) == 0 {
+			healthy = time.Now()
+		} else if time.Since(healthy) > backupPatience {
+			problems := CompleteTakeover(strings.Join(r.Status.Problems, "\n  "), c.Connection())
+			return r.Status, cli.Errorf("the backup is incomplete:\n  %s", problems)
+		} else if shown != r.Status.Problems[0] {
+			shown = r.Status.Problems[0]
+			fmt.Fprintln(c.Err, "Retrying:", CompleteTakeover(shown, c.Connection()))
+		}
+		if !pacing.Sleep(ctx, max(backupPoll, time.Since(healthy)/4)) {
+			return r.Status, ctx.Err()
+		}
+	}
+}
+
+func roundedMillis(ms int64) time.Duration {
+	return (time.Duration(ms) * time.Millisecond).Round(100 * time.Millisecond)
+}
+
+// snapshotTime prints a time as --time accepts it.
+func snapshotTime(t time.Time) string {
+	if t.IsZero() {
+		return "-"
+	}
+	return t.UTC().Format(backup.TimeFormat)
+}
+
+func PrintBackup(c *cli.Call, s *backup.Status) {
+	if s == nil {
+		return
+	}
+	if s.Unreadable != "" {
+		c.Printf("Backup: not restorable in full, because records cannot be read: %s\n", s.Unreadable)
+	} else if !s.CompleteAt.IsZero() {
+		c.Printf("Backup: complete up to %s, %v ago (limit %v).\n",
+			snapshotTime(s.CompleteAt), roundedMillis(s.AgeMs), roundedMillis(s.MaxLagMs))
+	} else if s.Enabled {
+		c.Printf("Backup: not known to be complete.\n")
+	}
+	for _, problem := range s.Problems {
+		c.Printf("  %s\n", CompleteTakeover(problem, c.Connection()))
+	}
+	if s.Unprocessed() > 0 {
+		c.Printf("  %d records were removed before they were copied\n", s.Unprocessed())
+	}
+	cli.PrintSome(c, "Corrupt, and no longer in the logs", s.Corrupt, cli.MostListed, backup.BadObject.String)
+	cli.PrintSome(c, "Only in earlier snapshots", s.Losses, cli.MostListed, func(loss string) string { return loss })
+	if s.Paused > 0 {
+		c.Printf("Retention is paused on %s until barnabas restore resume-retention.\n",
+			cli.Counted(s.Paused, "restored topic"))
+	}
+}
+
+const day = 24 * time.Hour
+
+func formatAge(d time.Duration) string {
+	if d >= day && d%day == 0 {
+		return fmt.Sprintf("%dd", d/day)
+	}
+	return d.String()
+}
+
+func parseSelection(c *cli.Call) (s backup.Selection, err error) {
+	for _, o := range c.Command.Options {
+		if o.Arg == "" || !c.Args.Has(o.Name) {
+			continue
+		}
+		if value, err := c.Args.One(o.Name); err != nil {
+			return s, err
+		} else if value == "" {
+			return s, cli.Usage("--%s is empty.", o.Name)
+		}
+	}
+	if s.Backup = c.Args.Text("backup"); c.Args.Has("time") {
+		text := c.Args.Text("time")
+		if text == "0" { // this option has always taken it as an age
+			text = "now"
+		}
+		s.Time, err = timespec.Time(text, time.Now(), time.UTC)
+		if err != nil {
+			return s, cli.Usage("--time %v.", err)
+		}
+	}
+	return s, nil
+}
+
+// readStore returns the backup properties in the file of --from, which may be a whole server.properties.
+func readStore(c *cli.Call) (map[string]string, *backup.Settings, error) {
+	if !c.Args.Has("from") {
+		return nil, nil, nil
+	}
+	file := c.Args.Text("from")
+	properties, err := cli.ReadProperties(file)
+	if err != nil {
+		return nil, nil, err
+	}
+	maps.DeleteFunc(properties, func(key, _ string) bool { return !strings.HasPrefix(key, backup.PropertyPrefix) })
+	for key, value := range properties {
+		properties[key] = strings.TrimSpace(value) // as a broker does
+	}
+	if root := backup.PropertyPrefix + "storage.root"; properties[root] != "" {
+		if properties[root], err = filepath.Abs(properties[root]); err != nil {
+			return nil, nil, err
+		}
+	}
+	if err := bucket.InlineCertificates(backup.PropertyPrefix, properties); err != nil {
+		return nil, nil, cli.Errorf("%s: %v", file, err)
+	}
+	settings, err := backup.ParseSettings(func(name string) string { return properties[name] })
+	if err == nil && settings == nil {
+		err = backup.ErrDisabled
+	}
+	if err != nil {
+		return nil, nil, cli.Errorf("%s: %v", file, err)
+	}
+	return properties, settings, nil
+}
+
+// readListings describes the backups in the store of --from, or else in the brokers' own.
+func readListings(c *cli.Call, selection backup.Selection) (listings []backup.Listing, err error) {
+	_, settings, err := readStore(c)
+	if err != nil {
+		return nil, err
+	}
+	if settings == nil {
+		err = WithPatientClient(c, func(k *kgo.Client) error {
+			return command.CallController(c.Context, k, backup.ListCommand, selection, &listings)
+		})
+		return listings, err
+	}
+	listings, err = settings.List(c.Context, selection)
+	if err != nil { // no hint about brokers applies
+		return nil, cli.Errorf("reading the store that %s names: %v", c.Args.Text("from"), err)
+	}
+	return listings, nil
+}
+
+func listBackups(c *cli.Call) error {
+	selection, err := parseSelection(c)
+	if err != nil {
+		return err
+	}
+	listings, err := readListings(c, selection)
+	if err != nil {
+		return err
+	}
+	unreadable := cli.ErrReported // unless one backup is readable
+	for _, l := range listings {
+		if l.Error == "" {
+			unreadable = nil
+		} else {
+			fmt.Fprintf(c.Err, "Backup %s: %s\n", l.Name, l.Error)
+		}
+	}
+	if c.JSON {
+		return errors.Join(c.PrintJSON(listings), unreadable)
+	}
+	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
+	for _, l := range listings {
+		if l.Error != "" {
+			continue
+		}
+		fmt.Fprintf(w, "Backup %s at %s; its snapshots go back to %s.\n",
+			l.Name, snapshotTime(l.Time), snapshotTime(l.Oldest))
+		if l.Restoring {
+			fmt.Fprintln(w, "Its cluster was itself being restored, so it holds only a part.")
+		} else if !l.Cut.IsZero() && !l.Cut.Equal(l.Time) {
+			fmt.Fprintf(w, "Its last complete cut is from %s.\n", snapshotTime(l.Cut))
+		}
+		if len(l.Excluded) > 0 {
+			fmt.Fprintf(w, "backup.exclude.topics leaves out %s.\n", diagnosis.Some(l.Excluded))
+		}
+		fmt.Fprintln(w, "TOPIC\tID\tPARTITIONS\tOFFSETS\tREMOVED-OFFSETS\tDELETED")
+		for _, t := range l.Topics {
+			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%s\n",
+				t.Name, t.ID, t.Partitions, t.Offsets, t.Removed, snapshotTime(t.DeletedAt))
+		}
+	}
+	return errors.Join(w.Flush(), unreadable)
+}

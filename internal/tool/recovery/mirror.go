@@ -1,0 +1,347 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/client"
+	"barnabas/internal/config"
+	"barnabas/internal/mirror"
+	"barnabas/internal/mirror/kafkasource"
+	"barnabas/internal/operation/timespec"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// mirrorAction is an action of the mirror command, with the options that apply to it.
+type mirrorAction struct {
+	word, command      string
+	required, optional string
+}
+
+var mirrorActions = []mirrorAction{
+	{"create", mirror.CreateCommand, "name source topics",
+		"source-config rate-limit replication-factor acls consistent reverse truncate yes"},
+	{"follow", mirror.FollowCommand, "name",
+		"source source-config topics rate-limit replication-factor acls consistent truncate yes"},
+	{"status", mirror.StatusCommand, "", "name partitions"},
+	{"update", mirror.UpdateCommand, "name", "source source-config topics rate-limit replication-factor acls consistent"},
+	{"pause", mirror.PauseCommand, "name", ""},
+	{"resume", mirror.ResumeCommand, "name", "truncate follow-deletions topics yes"},
+	{"promote", mirror.PromoteCommand, "name", "topics timeout quiet-period keep-offsets yes"},
+	{"failover", mirror.FailoverCommand, "name", "topics max-age latest timeout yes"},
+	{"delete", mirror.DeleteCommand, "name", "timeout yes"},
+}
+
+var mirrorOptions = []cli.Option{
+	{Name: "name", Arg: "String: name", Text: "The link."},
+	{Name: "source", Arg: "String: servers", Text: "HOST:PORT of the source, as this cluster's brokers reach it."},
+	{Name: "source-config", Arg: "String: file", Text: "Client properties for the source: TLS and SASL."},
+	{Name: "topics", Arg: "String: regex", Text: "The topics to mirror or act on. Commas separate patterns."},
+	{Name: "acls", Text: "Also copy the ACLs of mirrored topics, groups and transactional ids."},
+	{Name: "consistent", Text: "Follow the cuts of a Barnabas source, so that exactly-once applications stay exact after a failover."},
+	{Name: "max-age", Arg: "String: duration", Default: "5m",
+		Text: "How old a cut the failover of a consistent link may go back to. The default counts up to the last contact with the source."},
+	{Name: "latest", Text: "Fail over a consistent link with all records that have arrived, instead of going back to its cut."},
+	{Name: "rate-limit", Arg: "Long: bytes per second", Text: "What each broker may fetch for the link; 0 is no limit."},
+	{Name: "replication-factor", Arg: "Integer: replicas",
+		Text: "For new topics. The default is this cluster's, or the source's if that is higher and fits."},
+	{Name: "reverse", Text: "Take over the topics that the source has mirrored from this cluster."},
+	{Name: "truncate", Text: "Set aside what differs from the source: in stopped partitions, or with follow or --reverse."},
+	{Name: "follow-deletions",
+		Text: "Let topics that kept their history take the source's retention, and delete what the source has deleted."},
+	{Name: "keep-offsets", Text: "Promote although groups have higher offsets here than at the source."},
+	{Name: "partitions", Text: "Show each partition."},
+	{Name: "timeout", Arg: "String: duration", Default: "60s", Text: "How long to wait."},
+	{Name: "quiet-period", Arg: "String: duration", Default: "6s",
+		Text: "How long the source must have no writes and commits before promote proceeds."},
+	{Name: "yes", Text: "Do not ask for confirmation on a terminal."},
+}
+
+const (
+	mirrorPoll = 300 * time.Millisecond
+	// mirrorResponseTimeout exceeds what the controller may spend on a source that does not respond.
+	mirrorResponseTimeout = 70 * time.Second
+)
+
+// MirrorCommand manages links to other clusters. Kafka has no counterpart.
+func MirrorCommand() *cli.Command {
+	const at = " --bootstrap-server new:9092 --name old"
+	return &cli.Command{
+		Name: "mirror", Short: "Mirror topics from another cluster, with the same offsets",
+		Purpose: "This tool manages links, by which the brokers of --bootstrap-server copy topics from another cluster. " +
+			"The actions are " + strings.Join(mirrorWords(), ", ") + ".",
+		Long: "Mirrored topics are read-only. promote makes them writable once the source is quiet and nothing is missing. " +
+			"failover does so at once, without the source, and takes a consistent link back to its last complete cut. " +
+			"delete is failover --latest, and then removes the link. " +
+			"follow makes writable topics follow the source again from where both logs agree, for a failback or after a drill. " +
+			"The exit status of status is 2 if a link has a problem.",
+		Example: []string{"barnabas mirror create" + at + " --source old:9092 --topics '.*'",
+			"barnabas mirror status" + at, "barnabas mirror promote" + at},
+		Options: append([]cli.Option{cli.Bootstrap, cli.CommandConfig, cli.DryRun}, mirrorOptions...),
+		Words:   func(context.Context, *cli.Command, []string) []string { return mirrorWords() },
+		Run:     runMirror,
+	}
+}
+
+func mirrorWords() (words []string) {
+	for _, a := range mirrorActions {
+		words = append(words, a.word)
+	}
+	return words
+}
+
+func parseMirrorAction(a *cli.Args) (action mirrorAction, err error) {
+	if len(a.Rest) == 0 || !slices.Contains(mirrorWords(), a.Rest[0]) {
+		return action, cli.Usage("Expected one of the actions %s.", strings.Join(mirrorWords(), ", "))
+	} else if len(a.Rest) > 1 {
+		return action, cli.Usage("Unexpected argument %q. Quote the pattern of --topics.", a.Rest[1])
+	}
+	action = mirrorActions[slices.Index(mirrorWords(), a.Rest[0])]
+	required, optional := strings.Fields(action.required), strings.Fields(action.optional)
+	for _, o := range mirrorOptions {
+		switch value, err := a.One(o.Name); {
+		case !a.Has(o.Name):
+		case !slices.Contains(required, o.Name) && !slices.Contains(optional, o.Name):
+			return action, cli.Usage("--%s does not apply to %s.", o.Name, action.word)
+		case err != nil:
+			return action, err
+		case o.Arg != "" && value == "":
+			return action, cli.Usage("--%s is empty.", o.Name)
+		}
+	}
+	switch {
+	case action.word == "update" && a.Count(optional...) == 0:
+		return action, cli.Usage("update needs one of --%s.", strings.Join(optional, ", --"))
+	case action.word == "create" && a.Has("truncate") && !a.Has("reverse"):
+		return action, cli.Usage("create takes --truncate only with --reverse.")
+	case a.Has("latest") && a.Has("max-age"):
+		return action, cli.Usage("--latest goes back to no cut, so it takes no --max-age.")
+	case action.word == "resume" && a.Has("topics") && a.Count("truncate", "follow-deletions") == 0:
+		return action, cli.Usage("resume applies to the whole link; --topics only limits --truncate and --follow-deletions.")
+	}
+	return action, a.Require(append(required, "bootstrap-server")...)
+}
+
+func durationOption(a *cli.Args, name string) (time.Duration, error) {
+	text := a.Text(name)
+	if _, err := strconv.Atoi(text); err == nil {
+		text += "s"
+	}
+	d, err := timespec.Duration(text)
+	if err != nil || d <= 0 {
+		return 0, cli.Usage("--%s takes a positive duration, such as 30s or 5m.", name)
+	}
+	return d, nil
+}
+
+// joinPatterns turns a list, as MirrorMaker takes it, into one pattern. No topic has a comma in its name.
+func joinPatterns(list string) string {
+	bracketsOrComma := regexp.MustCompile(`\{[^}]*\}|\[[^\]]*\]|\s*,\s*`)
+	return bracketsOrComma.ReplaceAllStringFunc(list, func(match string) string {
+		if strings.TrimSpace(match) == "," {
+			return "|"
+		}
+		return match
+	})
+}
+
+func parseMirrorRequest(c *cli.Call) (r mirror.Request, err error) {
+	a := c.Args
+	r.Link = mirror.Link{Name: a.Text("name"), ID: wire.NewUUID().String(), ACLs: a.Has("acls"),
+		Topics: joinPatterns(a.Text("topics")), Source: strings.Join(client.BootstrapAddresses(a.Text("source")), ",")}
+	r.Reverse, r.Truncate, r.KeepOffsets = a.Has("reverse"), a.Has("truncate"), a.Has("keep-offsets")
+	r.Link.Consistent = a.Has("consistent")
+	r.FollowDeletions = a.Has("follow-deletions")
+	if a.Has("source") && !cli.ValidServers(a.Text("source")) {
+		return r, cli.Usage("--source takes HOST:PORT, or several separated by commas.")
+	}
+	switch limit, given, err := a.Integer("rate-limit", 63); {
+	case err != nil:
+		return r, err
+	case limit < 0:
+		return r, cli.Usage("--rate-limit must not be negative.")
+	case given && limit == 0:
+		r.Link.RateLimit = -1 // 0 would leave it unchanged
+	default:
+		r.Link.RateLimit = limit
+	}
+	factor, given, err := a.Integer("replication-factor", 16)
+	if r.Link.ReplicationFactor = int(factor); err != nil || (given && factor < 1) {
+		return r, cli.Usage("--replication-factor takes a number of brokers.")
+	}
+	if r.Quiet, err = durationOption(a, "quiet-period"); err != nil || !a.Has("source-config") {
+		return r, err
+	}
+	props, err := cli.ReadProperties(a.Text("source-config"))
+	if err == nil {
+		c.WarnMisspelled(props)
+		r.Secrets, err = kafkasource.Secrets(props, config.JVMOptionsFromEnv())
+	}
+	if err != nil {
+		return r, fmt.Errorf("--source-config: %w", err)
+	}
+	return r, nil
+}
+
+// mirrorCall is one run of the mirror command.
+type mirrorCall struct {
+	*cli.Call
+	kafka   *kgo.Client
+	request mirror.Request
+	timeout time.Duration
+	links   []mirror.LinkStatus // the last response
+	ended   bool                // it has made topics writable, or repeats a command that has
+}
+
+func runMirror(c *cli.Call) error {
+	action, err := parseMirrorAction(c.Args)
+	if err != nil {
+		return err
+	}
+	m := &mirrorCall{Call: c}
+	if m.request, err = parseMirrorRequest(c); err != nil {
+		return err
+	}
+	m.request.AddFlags = action.word == "update" && c.Args.Count("acls", "consistent") > 0
+	if m.timeout, err = durationOption(c.Args, "timeout"); err != nil {
+		return err
+	}
+	props, err := cli.ReadProperties(c.Args.Text("command-config"))
+	if err != nil {
+		return err
+	}
+	patience := mirrorResponseTimeout / 3 // a frozen controller is given up sooner
+	if action.word == "promote" || action.word == "follow" || c.Args.Count("source", "source-config", "truncate", "acls", "consistent") > 0 {
+		patience = mirrorResponseTimeout
+	}
+	m.kafka, err = c.Connect(c.Args.Text("bootstrap-server"), props, kgo.RequestTimeoutOverhead(patience))
+	if err != nil {
+		return err
+	}
+	defer m.kafka.Close()
+	if c.DryRun() && action.word != "status" {
+		return m.preview(action.word)
+	}
+	if m.request.Truncate {
+		err = c.Confirm("Records in this cluster that the source does not have will be set aside.")
+	} else if m.request.Reverse || action.word == "follow" {
+		err = c.Confirm("The topics become read-only in this cluster.")
+	}
+	if err == nil && m.request.FollowDeletions {
+		err = c.Confirm("Records in this cluster that the source has deleted will be deleted for good.")
+	}
+	if err != nil {
+		return err
+	}
+	switch action.word {
+	case "promote":
+		err = m.promote()
+	case "failover", "delete":
+		err = m.failOver(action.word == "delete")
+	default:
+		err = m.send(action.command)
+	}
+	if errors.Is(err, command.ErrUnsupported) && m.request.AddFlags {
+		return fmt.Errorf("%w; update takes --consistent and --acls once all brokers run 0.6.0 or later", err)
+	}
+	if errors.Is(err, command.ErrUnsupported) {
+		return fmt.Errorf("%w; --bootstrap-server names the destination", err)
+	} else if err != nil {
+		return err
+	}
+	return m.print(action.word)
+}
+
+func (m *mirrorCall) send(name string) error {
+	m.links = nil
+	return command.CallController(m.Context, m.kafka, name, m.request, &m.links)
+}
+
+// promote never abandons a request, so it knows at the timeout that nothing has changed.
+func (m *mirrorCall) promote() error {
+	var shown time.Time
+	for deadline := time.Now().Add(m.timeout); ; pacing.Sleep(m.Context, mirrorPoll) {
+		if err := m.send(mirror.PromoteCommand); err != nil {
+			return err
+		}
+		switch waiting := m.links[0].Waiting; {
+		case waiting == "":
+			m.ended = true
+			return m.awaitWritable()
+		case time.Now().After(deadline):
+			return fmt.Errorf("promote timed out after %v and changed nothing: %s", m.timeout, waiting)
+		case time.Since(shown) > 5*time.Second:
+			fmt.Fprintf(m.Err, "Waiting: %s.\n", waiting)
+			shown = time.Now()
+		}
+	}
+}
+
+func (m *mirrorCall) failOver(remove bool) error {
+	err := m.send(mirror.StatusCommand)
+	m.ended = !remove
+	if err == nil && m.links[0].State != mirror.Finished {
+		m.ended = true
+		var effect string
+		effect, err = m.chooseCut(m.links[0], remove)
+		if err == nil {
+			err = m.Confirm(effect)
+		}
+	}
+	if err == nil {
+		err = m.sendFailover()
+	}
+	if err == nil {
+		err = m.awaitWritable()
+	}
+	if err == nil && remove {
+		last := m.links[0]
+		err = m.send(mirror.DeleteCommand)
+		if err == nil {
+			keepFindings(&m.links[0], last)
+		}
+	}
+	return err
+}
+
+// keepFindings adds what a finished link no longer knows in full.
+func keepFindings(link *mirror.LinkStatus, last mirror.LinkStatus) {
+	link.Skipped = last.Skipped
+	link.DifferingOffsets = last.DifferingOffsets
+	link.LocalACLs = last.LocalACLs
+	link.Groups = last.Groups
+	link.Omissions = last.Omissions
+}
+
+func (m *mirrorCall) awaitWritable() error {
+	last := m.links[0]
+	for deadline := time.Now().Add(m.timeout); ; pacing.Sleep(m.Context, mirrorPoll/3) {
+		if err := m.send(mirror.StatusCommand); err != nil {
+			return err
+		}
+		topics := m.links[0].Topics
+		i := slices.IndexFunc(topics, func(t mirror.TopicStatus) bool { return t.State == mirror.Finishing })
+		if i < 0 {
+			keepFindings(&m.links[0], last)
+			return nil
+		}
+		if time.Now().After(deadline) {
+			if m.request.MaxAge > 0 {
+				fmt.Fprintln(m.Err, "If `mirror status` shows that a topic cannot go back to the cut, --latest gives that up.")
+			}
+			return fmt.Errorf("mirroring has ended, but %s is not writable yet; it will be once all its partitions have "+
+				"a leader and min.insync.replicas (see `barnabas why %[1]s`)", topics[i].Name)
+		}
+	}
+}

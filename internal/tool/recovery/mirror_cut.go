@@ -1,0 +1,110 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
+	"barnabas/internal/tool/cli"
+)
+
+// chooseCut says how a consistent link ends, and returns what the operator is asked to confirm.
+func (m *mirrorCall) chooseCut(link mirror.LinkStatus, remove bool) (string, error) {
+	const latest = "Mirroring will end for good, and the topics become writable with the records that have arrived."
+	if remove || m.Args.Has("latest") {
+		m.request.Latest = link.Consistent // other links have no choice, and may be served by 0.4.0
+		return latest, nil
+	}
+	if !link.Consistent && !m.Args.Has("max-age") {
+		return latest, nil
+	}
+	maxAge, err := durationOption(m.Args, "max-age")
+	m.request.MaxAge = maxAge
+	m.request.AtLastContact = !m.Args.Has("max-age")
+	return "Mirroring will end for good. The topics go back to the last complete cut, and later records are set aside.", err
+}
+
+// sendFailover repeats the request while a partition waits for its leader.
+func (m *mirrorCall) sendFailover() error {
+	for deadline := time.Now().Add(m.timeout); ; pacing.Sleep(m.Context, mirrorPoll) {
+		err := m.send(mirror.FailoverCommand)
+		if errors.Is(err, command.ErrUnsupported) && m.request.AtLastContact { // a controller of 0.5.0 counts until now
+			m.request.AtLastContact = false
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		switch waiting := m.links[0].Waiting; {
+		case waiting == "":
+			m.request.AtLastContact = false // any controller must accept the requests for the status
+			return nil
+		case time.Now().After(deadline):
+			return fmt.Errorf("failover timed out after %v and changed nothing: %s; --latest does not need the cut",
+				m.timeout, waiting)
+		}
+	}
+}
+
+// printCut prints the recovery point of a consistent link, and what a failover made of it.
+func (m *mirrorCall) printCut(l mirror.LinkStatus, action string) {
+	if !l.Consistent {
+		return
+	}
+	switch point := l.RecoveryPoint; {
+	case l.State != mirror.Mirroring && l.State != mirror.Paused:
+	case point == nil:
+		m.Printf("The link is consistent. It has no recovery point until it has copied a whole cut.\n")
+	default:
+		m.Printf("The recovery point is %.1f s old (the cut of %s).\n", point.AgeSeconds, point.Time.UTC().Format(time.RFC3339))
+	}
+	var cut time.Time
+	var setAside, kept []string
+	for _, t := range l.Topics {
+		if t.State != mirror.Finished || t.Promoted {
+			continue
+		}
+		if t.Cut.IsZero() && t.Name != wire.SchemasTopic && len(missedCut(t)) == 0 {
+			kept = append(kept, t.Name)
+			continue
+		}
+		if t.Cut.After(cut) {
+			cut = t.Cut
+		}
+		for _, p := range t.Partitions {
+			if p.SetAside > 0 {
+				setAside = append(setAside, fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, cli.Counted(int(p.SetAside), "offset")))
+			}
+		}
+	}
+	missed := missedCut(l.Topics...)
+	if len(missed) > 0 {
+		m.Printf("The failover did not reach the cut in all partitions.\n")
+	} else if !cut.IsZero() {
+		m.Printf("The failover went back to the cut of %s.\n", cut.UTC().Format(time.RFC3339))
+	}
+	most := cli.MostListed
+	if action == "failover" {
+		most = len(setAside) + len(kept) + len(missed)
+	}
+	same := func(line string) string { return line }
+	cli.PrintSome(m.Call, "Offsets after the cut, which are set aside (see docs/operate/set-aside.md)", setAside, most, same)
+	cli.PrintSome(m.Call, "Topics that keep all that had arrived, so a transaction may survive in part", kept, most, same)
+	cli.PrintSome(m.Call, "Partitions that may not be at the cut, so a transaction may survive in part", missed, most, same)
+}
+
+// missedCut names the partitions that a failover should have taken back to a cut, and may not have.
+func missedCut(topics ...mirror.TopicStatus) (names []string) {
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			if p.MissedCut {
+				names = append(names, fmt.Sprintf("%s-%d", t.Name, p.Partition))
+			}
+		}
+	}
+	return names
+}

@@ -1,0 +1,63 @@
+package recovery
+
+import (
+	"maps"
+	"slices"
+
+	"barnabas/internal/mirror"
+	"barnabas/internal/tool/cli"
+)
+
+// printCarryOver prints the groups that a link copies, and what it leaves behind.
+func (m *mirrorCall) printCarryOver(l mirror.LinkStatus, action string) {
+	const (
+		mostAtACutover = 100
+		// quietWait is how long group offsets wait on a busy link that keeps up, in seconds.
+		quietWait = 5
+	)
+	most := mostAtACutover
+	if action == "status" {
+		most = cli.MostListed
+	}
+	for _, warning := range l.Warnings {
+		m.Printf("Warning: %s.\n", warning)
+	}
+	if action == "pause" || action == "resume" || action == "update" { // the list predates the change
+		return
+	}
+	if w := l.OffsetsWait; w != nil && w.Seconds >= quietWait {
+		m.Printf("Warning: %s. To go on without that topic, leave it out with `mirror update --topics`.\n", w)
+	}
+	cli.PrintSome(m.Call, "Groups whose offsets are copied", l.Groups, most, func(name string) string { return name })
+	omissions := l.Omissions
+	if len(omissions) == 0 {
+		omissions = omissionsOfFourthRelease(l)
+	}
+	if len(omissions) > 0 {
+		m.Printf("What will not carry over (%d):\n", len(omissions))
+	}
+	for len(omissions) > 0 {
+		same := 1 // a long run of one reason must not hide the others
+		for same < len(omissions) && omissions[same].Reason == omissions[0].Reason {
+			same++
+		}
+		for _, o := range omissions[:min(same, most)] {
+			m.Printf("  %s\n", o)
+		}
+		if same > most {
+			m.Printf("  and %d more like that; --output json lists all\n", same-most)
+		}
+		omissions = omissions[same:]
+	}
+}
+
+// omissionsOfFourthRelease returns what a controller of 0.4.0 reports in other fields.
+func omissionsOfFourthRelease(l mirror.LinkStatus) (list []mirror.Omission) {
+	for _, name := range slices.Sorted(maps.Keys(l.Skipped)) {
+		list = append(list, mirror.Omission{Kind: mirror.OmittedTopic, Name: name, Reason: l.Skipped[name]})
+	}
+	for _, name := range l.ActiveGroups {
+		list = append(list, mirror.Omission{Kind: mirror.OmittedGroup, Name: name, Reason: "it has members here"})
+	}
+	return list
+}

@@ -1,0 +1,106 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"barnabas/internal/java/javaregex"
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/wire"
+)
+
+// report returns nil unless the action has made topics writable, or may take records back.
+func (m *mirrorCall) report(action string) *recoveryReport {
+	follows := action == "follow" || m.request.Reverse || m.request.Truncate
+	if !follows && !m.ended {
+		return nil
+	}
+	link := m.links[0]
+	topics := m.selected(link.Topics)
+	var names []string
+	for _, t := range topics {
+		names = append(names, t.Name)
+	}
+	r := &recoveryReport{Aborted: mirror.AbortedIn(topics), Groups: inexactGroups(link, names)}
+	connection := m.Call.Connection().Options()
+	if follows {
+		r.Point.Kind = following
+	} else {
+		r.locate(topics, link.Topics, action == "promote")
+	}
+	if r.Point.Kind == atCut || r.Point.Kind == atLatest {
+		r.addStep("stop-source-clients", "Unless this is a drill, make sure that no client writes to the source if it returns.", "")
+		r.addStateStep(m.Context, m.kafka, names, "every Kafka Streams instance")
+	} else if link.Truncated {
+		r.addStateStep(m.Context, m.kafka, names, "every Kafka Streams instance that used this cluster before it followed the source")
+	}
+	r.addReviewSteps(connection)
+	if follows {
+		r.addStep("promote", "The topics are read-only. To move applications here, stop them at the source, and run:",
+			fmt.Sprintf("barnabas mirror promote --name %s %s", link.Name, connection))
+	} else {
+		r.addCheckpointStep()
+	}
+	return r
+}
+
+// selected returns the topics that --topics matches.
+func (m *mirrorCall) selected(topics []mirror.TopicStatus) []mirror.TopicStatus {
+	pattern, err := javaregex.CompileWhole(cmp.Or(m.request.Link.Topics, ".*"))
+	if err != nil { // a finished link ignores the pattern
+		return topics
+	}
+	return slices.DeleteFunc(slices.Clone(topics), func(t mirror.TopicStatus) bool {
+		matches, _ := pattern.Match(t.Name)
+		return !matches
+	})
+}
+
+// locate sets the point at which some of a link's topics have ended, and names those of all that are elsewhere.
+func (r *recoveryReport) locate(ended, all []mirror.TopicStatus, promoting bool) {
+	var cut time.Time
+	promoted := false
+	for _, t := range ended {
+		promoted = promoted || t.Promoted
+		if t.Cut.After(cut) {
+			cut = t.Cut
+		}
+	}
+	switch {
+	case promoting && promoted:
+		r.Point.Kind = atSourceEnd
+	case !cut.IsZero():
+		r.Point = pointAt(atCut, cut)
+	default:
+		r.Point.Kind = atLatest
+		return
+	}
+	r.Exact = len(missedCut(ended...)) == 0
+	for _, t := range all {
+		reached := t.Promoted
+		if r.Point.Kind == atCut {
+			reached = t.Cut.Equal(cut)
+		}
+		if !reached && t.Name != wire.SchemasTopic { // further schemas do no harm
+			r.InexactTopics = append(r.InexactTopics, t.Name)
+		}
+	}
+}
+
+// inexactGroups has the name "*" for groups that the link could not name.
+func inexactGroups(link mirror.LinkStatus, topics []string) map[string]string {
+	reasons := map[string]string{}
+	for _, o := range link.Omissions {
+		if o.ConcernsOffsets() {
+			reasons[cmp.Or(o.Name, "*")] = o.Reason
+		}
+	}
+	for _, d := range link.DifferingOffsets {
+		if reasons[d.Group] == "" && slices.Contains(topics, d.Topic) {
+			reasons[d.Group] = d.String()
+		}
+	}
+	return reasons
+}

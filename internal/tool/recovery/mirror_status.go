@@ -1,0 +1,221 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// DescribeLinks returns all links of a cluster. Kafka has none.
+func DescribeLinks(ctx context.Context, k *kgo.Client) ([]mirror.LinkStatus, error) {
+	links := []mirror.LinkStatus{}
+	err := command.CallController(ctx, k, mirror.StatusCommand, mirror.Request{}, &links)
+	if errors.Is(err, command.ErrUnsupported) {
+		err = nil
+	}
+	return links, err
+}
+
+// WhyMirrored explains a topic that a link fills. A controller that does not respond is reported already.
+func WhyMirrored(ctx context.Context, controller *kgo.Broker, topic string) (reasons []string) {
+	ctx, cancel := context.WithTimeout(ctx, cli.WhyTimeout)
+	defer cancel()
+	var links []mirror.LinkStatus
+	_ = command.Call(ctx, controller.Request, mirror.StatusCommand, mirror.Request{}, &links)
+	for _, l := range links {
+		for _, t := range l.Topics {
+			if t.Name != topic || t.State == mirror.Finished {
+				continue
+			}
+			reasons = append(reasons, fmt.Sprintf("Topic %s is read-only: link %s copies it from %s (state: %s). "+
+				"See barnabas mirror status.", topic, l.Name, l.Source, t.State))
+			for _, p := range t.Partitions {
+				if p.Problem != "" {
+					reasons = append(reasons, fmt.Sprintf("Partition %d is not being copied: %s.", p.Partition, p.Problem))
+				}
+			}
+		}
+	}
+	return reasons
+}
+
+func linkProblems(l mirror.LinkStatus) []string {
+	problems := slices.Clone(l.Problems)
+	for _, t := range l.Topics {
+		for _, p := range t.Partitions {
+			if p.Problem != "" && !slices.Contains(l.Problems, p.Problem) {
+				problems = append(problems, fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, p.Problem))
+			}
+		}
+	}
+	return problems
+}
+
+func (m *mirrorCall) print(action string) (err error) {
+	healthy := true
+	if len(m.links) == 0 {
+		m.Printf("There are no links.\n")
+	}
+	for i, l := range m.links {
+		healthy = healthy && len(linkProblems(l)) == 0
+		if i > 0 {
+			m.Printf("\n")
+		}
+		m.Printf("Link %s from %s is %s: %s (pattern %s).\n",
+			l.Name, l.Source, l.State, cli.Counted(len(l.Topics), "topic"), l.Link.Topics)
+		if len(l.Topics)+len(l.Skipped)+len(l.Problems) == 0 && action != "update" && l.State == mirror.Mirroring {
+			m.Printf("Warning: it mirrors no topic yet. The pattern must match whole names that the link may describe.\n")
+		}
+		if l.RateLimit > 0 && l.State != mirror.Finished {
+			m.Printf("The rate limit is %d bytes per second and broker.\n", l.RateLimit)
+		}
+		if slices.Contains([]string{"create", "follow", "update", "pause", "resume"}, action) {
+			l.Topics = nil // their leaders have yet to react
+		}
+		if !m.JSON && len(l.Topics) > 0 {
+			err = errors.Join(err, m.printTopics(l))
+		}
+		m.printCut(l, action)
+		m.printCarryOver(l, action)
+		m.printNotes(l)
+	}
+	if m.request.Truncate {
+		m.Printf("\nRecords that differ go to set-aside.TOPIC-PARTITION.* in the log directories. The file names have " +
+			"their offsets.\nThese files expire; see docs/operate/set-aside.md.\n")
+	}
+	if action == "delete" {
+		m.Printf("\nDeleted the link. Its topics and their records remain.\n")
+	}
+	result := map[string]any{"links": m.links}
+	if report := m.report(action); report != nil {
+		report.print(m.Call)
+		result["recovery"] = report
+	}
+	if m.JSON {
+		err = m.PrintJSON(result)
+	}
+	wantedCut := action == "failover" && !m.Args.Has("latest")
+	if err == nil && wantedCut && len(missedCut(m.links[0].Topics...)) > 0 {
+		return errors.New("the topics are writable, but not all are at the cut, so exactly-once processing has ended")
+	}
+	ended := action == "failover" || action == "delete"
+	if err == nil && ended && slices.Contains(m.links[0].Omissions, mirror.UnloweredOffsets) {
+		return errors.New("the topics are writable, but groups may skip records: not all offsets could be lowered " +
+			"to the ends of the partitions; check and reset them before you start producers")
+	}
+	if err == nil && action == "status" && !healthy {
+		return &cli.ExitError{Code: cli.ExitDegraded}
+	}
+	return err
+}
+
+// knownNumber formats a number that is -1 if unknown.
+func knownNumber(n int64) string {
+	if n < 0 {
+		return "-"
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+func (m *mirrorCall) printTopics(l mirror.LinkStatus) error {
+	w := tabwriter.NewWriter(m.Out, 0, 0, 2, ' ', 0)
+	if m.Args.Has("partitions") {
+		fmt.Fprintln(w, "\nTOPIC\tSTATE\tPARTITION\tSTART\tEND\tSOURCE-END\tLAG\tLAG-SECONDS")
+	} else {
+		fmt.Fprintln(w, "\nTOPIC\tSTATE\tPARTITIONS\tLAG\tLAG-SECONDS")
+	}
+	for _, t := range l.Topics {
+		state, lag := string(t.State), knownNumber(t.Lag)
+		if t.State == mirror.Finished {
+			state = "writable"
+		}
+		for _, p := range t.Partitions {
+			if p.Lag < 0 {
+				lag = "-"
+			}
+			if m.Args.Has("partitions") {
+				fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%.1f\n", t.Name, state, p.Partition, knownNumber(p.Start),
+					knownNumber(p.End), knownNumber(p.SourceEnd), knownNumber(p.Lag), max(p.LagSeconds, 0))
+			}
+		}
+		if !m.Args.Has("partitions") {
+			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%.1f\n", t.Name, state, len(t.Partitions), lag, t.LagSeconds)
+		}
+	}
+	return w.Flush()
+}
+
+func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
+	var missing, caughtUp, expired, stopped, keeping, growing []string
+	for _, t := range l.Topics {
+		if t.Growing {
+			growing = append(growing, t.Name)
+		}
+		if t.KeepsHistory {
+			keeping = append(keeping, t.Name)
+		}
+		for _, p := range t.Partitions {
+			if p.Stopped {
+				stopped = append(stopped, regexp.QuoteMeta(t.Name))
+			}
+			if missed := p.Expired - p.Purged; missed > 0 {
+				expired = append(expired, fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, cli.Counted(int(missed), "offset")))
+			}
+			if t.State == mirror.Finished && !t.Promoted {
+				line := fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, describeShortfall(p))
+				if p.Lag == 0 && !p.OpenTransaction {
+					caughtUp = append(caughtUp, line)
+				} else {
+					missing = append(missing, line)
+				}
+			}
+		}
+	}
+	list := func(title string, lines []string, most int) {
+		cli.PrintSome(m.Call, title, lines, most, func(line string) string { return line })
+	}
+	cli.PrintSome(m.Call, "Offsets that differ", l.DifferingOffsets, cli.MostListed, mirror.OffsetDifference.String)
+	list("ACLs that exist only here; remove those that were revoked at the source", l.LocalACLs, cli.MostListed)
+	list("Configs that are translated or skipped; an invalid one turns off the cleanup that it governs", l.RejectedConfigs, cli.MostListed)
+	list("Topics that keep their own history and retention, until `mirror resume --follow-deletions`", keeping, cli.MostListed)
+	list("Warning: these grow without limit, since they keep what applications delete at the source", growing, cli.MostListed)
+	list("Offsets that the source deleted before they were copied", expired, cli.MostListed)
+	missing = append(missing, caughtUp...)
+	list("What may be missing after the failover, besides topics that the link had not seen", missing, len(missing))
+	list("Problems", linkProblems(l), cli.MostListed)
+	if len(stopped) > 0 {
+		options := fmt.Sprintf("%s --name %s --topics '%s'", m.Call.Connection().Options(),
+			l.Name, strings.Join(slices.Compact(stopped), "|"))
+		m.Printf("\nA stopped partition keeps its records. To keep them and allow writes:\n"+
+			"  barnabas mirror failover %s\nTo set aside what differs, and go on:\n"+
+			"  barnabas mirror resume %[1]s --truncate\n", strings.TrimSpace(options))
+	}
+}
+
+func describeShortfall(p mirror.PartitionStatus) string {
+	text := "an unknown number of records"
+	if p.Lag >= 0 {
+		text = fmt.Sprintf("%s up to offset %d, and any later ones", cli.Counted(int(p.Lag), "record"), p.SourceEnd)
+	}
+	if p.Lag == 0 {
+		text = fmt.Sprintf("any records from offset %d on, where the source was last seen to end", p.SourceEnd)
+	}
+	if p.LagSeconds >= 1 {
+		text += fmt.Sprintf("; the copy was last known to be complete %.0f s earlier", p.LagSeconds)
+	}
+	if p.OpenTransaction {
+		text += "; open transactions were aborted"
+	}
+	return text
+}

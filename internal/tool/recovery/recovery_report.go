@@ -1,0 +1,173 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"barnabas/internal/mirror"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	mostReported = 100
+	// groupListTimeout keeps a broker that is down from delaying the report.
+	groupListTimeout = 5 * time.Second
+)
+
+// recoveryReport ends restore, failover, promote and follow.
+type recoveryReport struct {
+	Point recoveryPoint `json:"point"`
+	// Exact holds for applications whose offsets and state are in Kafka, apart from InexactTopics and Groups.
+	Exact         bool           `json:"exact"`
+	InexactTopics []string       `json:"inexact_topics,omitempty"`
+	Aborted       mirror.Aborted `json:"aborted"`
+	// Groups says by name why each is not at the point's offsets.
+	Groups map[string]string `json:"inexact_groups"`
+	// Applications are those of Kafka Streams whose local state must be removed, as far as names show them.
+	Applications []string       `json:"streams_applications,omitempty"`
+	Steps        []recoveryStep `json:"steps"`
+}
+
+type recoveryPoint struct {
+	Kind       pointKind `json:"kind"`
+	Time       time.Time `json:"time,omitzero"`
+	AgeSeconds float64   `json:"age_seconds,omitzero"`
+}
+
+type pointKind string
+
+const (
+	atCut       pointKind = "cut"
+	atSnapshot  pointKind = "snapshot"
+	atLatest    pointKind = "latest"
+	atSourceEnd pointKind = "source-end"
+	following   pointKind = "following"
+)
+
+// recoveryStep is something to do before applications start.
+type recoveryStep struct {
+	Code    string `json:"code"`
+	Text    string `json:"text"`
+	Command string `json:"command,omitempty"`
+}
+
+func pointAt(kind pointKind, at time.Time) recoveryPoint {
+	return recoveryPoint{kind, at.UTC(), max(time.Since(at), 0).Round(time.Millisecond).Seconds()}
+}
+
+func (p recoveryPoint) String() string {
+	switch p.Kind {
+	case atLatest:
+		return "the records that had arrived in each partition"
+	case atSourceEnd:
+		return "all records of the source"
+	case following:
+		return "the last records that both clusters share, from which the link goes on"
+	}
+	return fmt.Sprintf("the %s of %s, %v ago", p.Kind, snapshotTime(p.Time), time.Duration(p.AgeSeconds)*time.Second)
+}
+
+func (r *recoveryReport) addStep(code, text, command string) {
+	r.Steps = append(r.Steps, recoveryStep{code, text, command})
+}
+
+// addStateStep is for topics that may lack records which applications have seen. instances says which ones.
+func (r *recoveryReport) addStateStep(ctx context.Context, k *kgo.Client, topics []string, instances string) {
+	r.Applications = streamsApplications(ctx, k, topics)
+	text := "Remove the local state (state.dir) of " + instances + ", or its results will be wrong."
+	if len(r.Applications) > 0 {
+		text += " These applications have changelogs: " + strings.Join(r.Applications, ", ") + "."
+	}
+	r.addStep("remove-local-state", text, "")
+}
+
+// streamsApplications finds application ids: each is a group, and begins the names of its changelogs.
+// A changelog stands in for an application whose group is not listed.
+func streamsApplications(ctx context.Context, k *kgo.Client, topics []string) []string {
+	changelogs := slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return !strings.HasSuffix(name, "-changelog") })
+	if len(changelogs) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, groupListTimeout)
+	defer cancel()
+	groups, _ := kadm.NewClient(k).ListGroups(ctx) // the recovery has succeeded either way
+	var names []string
+	for _, topic := range changelogs {
+		before := len(names)
+		for group := range groups {
+			if strings.HasPrefix(topic, group+"-") {
+				names = append(names, group)
+			}
+		}
+		if len(names) == before {
+			names = append(names, topic)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// addCheckpointStep is for a cluster that lacks the transactions which a checkpoint names.
+func (r *recoveryReport) addCheckpointStep() {
+	checkpoint := "the last checkpoint but one that completed before this point, so it repeats the output since then"
+	if r.Point.Kind == atSourceEnd {
+		checkpoint = "the savepoint with which you stopped it"
+	}
+	r.addStep("resume-checkpoints", "Resume a job with checkpoints outside Kafka, such as Flink's, from "+checkpoint+
+		". Drop the state of its Kafka sinks: see docs/recover/applications.md.", "")
+}
+
+// addReviewSteps covers the transactions and groups that the report lists.
+func (r *recoveryReport) addReviewSteps(connection string) {
+	// At a cut, a transaction is aborted in all of its partitions, and its input is processed again.
+	mayBeTorn := func(t mirror.Transaction) bool { return !r.Exact || slices.Contains(r.InexactTopics, t.Topic) }
+	if i := slices.IndexFunc(r.Aborted.Transactions, mayBeTorn); i >= 0 {
+		t := r.Aborted.Transactions[i]
+		r.addStep("review-aborted", "The aborted transactions may have committed in other partitions. "+
+			"Read their records, and write those again that are missing. For the first:",
+			fmt.Sprintf("barnabas console-consumer %s --topic %s --partition %d --offset %d --max-messages %d "+
+				"--timeout-ms 10000 --isolation-level read_uncommitted --property print.offset=true --property print.key=true",
+				connection, t.Topic, t.Partition, t.FirstOffset, t.LastOffset-t.FirstOffset+1))
+	}
+	if len(r.Groups) > 0 {
+		r.addStep("review-groups", "Stop the members of the groups above, and check their offsets:",
+			"barnabas consumer-groups describe --all-groups "+connection)
+	}
+}
+
+func (r *recoveryReport) print(c *cli.Call) {
+	c.Printf("\nPoint reached: %s.\n", r.Point)
+	switch {
+	case r.Point.Kind == following:
+	case !r.Exact:
+		c.Printf("Applications may repeat work, and find a transaction in part.\n")
+	case len(r.Groups)+len(r.InexactTopics) > 0:
+		c.Printf("Applications whose offsets and state are in Kafka resume exactly, unless they use a topic or group below.\n")
+	default:
+		c.Printf("Applications whose offsets and state are in Kafka resume exactly.\n")
+	}
+	cli.PrintSome(c, "Topics that are not at this point", r.InexactTopics, mostReported, func(name string) string { return name })
+	cli.PrintSome(c, "Transactions that were open, and are aborted", r.Aborted.Transactions, mostReported, func(t mirror.Transaction) string {
+		return fmt.Sprintf("%s-%d: within offsets %d to %d, producer %s", t.Topic, t.Partition, t.FirstOffset, t.LastOffset, knownNumber(t.ProducerID))
+	})
+	if r.Aborted.Incomplete {
+		c.Printf("  and more than could be recorded\n")
+	}
+	cli.PrintSome(c, "Groups that are not at this point's offsets", slices.Sorted(maps.Keys(r.Groups)), mostReported, func(name string) string {
+		return name + ": " + r.Groups[name]
+	})
+	c.Printf("Before applications start on this cluster:\n")
+	for i, step := range r.Steps {
+		c.Printf("  %d. %s\n", i+1, step.Text)
+		if step.Command != "" {
+			c.Printf("       %s\n", step.Command)
+		}
+	}
+}

@@ -1,0 +1,284 @@
+package recovery
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"barnabas/internal/backup"
+	"barnabas/internal/diagnosis"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const restoreProgressInterval = 2 * time.Second
+
+// RestoreCommand restores a cluster or a topic from a backup. Kafka has no counterpart.
+func RestoreCommand() *cli.Command {
+	return &cli.Command{
+		Name: "restore", Short: "Fill an empty cluster, or bring back a topic, from a backup",
+		Purpose: "This tool restores a cluster or a topic with its offsets. " +
+			"It only reads the backup, and overwrites no topic.",
+		Long: "A cluster is restored to its last consistent cut, or to the last before --time. " +
+			"The brokers do the work. After an interruption, repeat the command. It needs Alter on the cluster. " +
+			"--dry-run reads the store of --from on this machine.",
+		Example: []string{
+			"barnabas restore --bootstrap-server localhost:9092 --from backup.properties",
+			"barnabas restore --bootstrap-server localhost:9092 --topic orders --as orders-before --time 2h",
+			"barnabas restore resume-retention --bootstrap-server localhost:9092",
+		},
+		Options: append([]cli.Option{
+			cli.Bootstrap, cli.CommandConfig, cli.DryRun,
+			{Name: "topic", Arg: "String: topic", Topic: true, Text: "Only this topic, which may have been deleted."},
+			{Name: "topic-id", Arg: "String: id", Text: "The id of the topic, if several have had its name."},
+			{Name: "as", Arg: "String: topic", Text: "A new name for the topic."},
+			{Name: "removed-records", Arg: "String: include or exclude", Values: []string{"include", "exclude"},
+				Text: "Records that retention or DeleteRecords removed. By default, only --topic includes them."},
+			{Name: "ignore-schema-conflicts",
+				Text: "Restore --topic although schema ids of the backup name other schemas here, or its schemas cannot be restored."},
+			{Name: "latest", Text: "Take the newest records of each partition instead of the last consistent cut."},
+			{Name: "skip-bad-objects", Text: "Leave out the records of missing, corrupt and archived objects. The result is not exact."},
+			{Name: "give-up", Text: "End the restore in progress with the records that have arrived."},
+			{Name: "resume-retention", Text: "Give restored topics their retention and tiering back."},
+		}, snapshotOptions...),
+		Run: runRestore,
+	}
+}
+
+func parseRestore(c *cli.Call) (q backup.RestoreRequest, err error) {
+	a := c.Args
+	q = backup.RestoreRequest{
+		Topic: a.Text("topic"), TopicID: a.Text("topic-id"), As: a.Text("as"), GiveUp: a.Has("give-up"), Run: rand.Text(),
+	}
+	removed := a.Text("removed-records")
+	switch {
+	case len(a.Rest) > 0:
+		return q, cli.Usage("Unexpected argument %q.", a.Rest[0])
+	case !a.Has("topic") && a.Count("as", "topic-id") > 0:
+		return q, cli.Usage("--as and --topic-id need --topic.")
+	case !a.Has("topic") && a.Has("ignore-schema-conflicts"):
+		return q, cli.Usage("--ignore-schema-conflicts needs --topic.")
+	case removed != "" && removed != "include" && removed != "exclude":
+		return q, cli.Usage("--removed-records must be include or exclude, not %q.", removed)
+	}
+	q.IgnoreSchemaConflicts = a.Has("ignore-schema-conflicts")
+	q.Removed = removed == "include" || (removed == "" && q.Topic != "")
+	err = a.Exclude("resume-retention", "from", "backup", "time", "topic-id", "as", "removed-records", "give-up", "latest",
+		"skip-bad-objects")
+	if err != nil {
+		return q, err
+	}
+	if q.Selection, err = parseSelection(c); err != nil {
+		return q, err
+	}
+	q.Options = typedOptions(c, "backup", "time", "topic", "topic-id", "as", "removed-records")
+	q.SkipBad = a.Has("skip-bad-objects")
+	q.Latest = a.Has("latest")
+	if q.Latest {
+		q.Options += " --latest"
+	}
+	q.Properties, _, err = readStore(c)
+	return q, err
+}
+
+// typedOptions returns those of the options that the command line has, each after a space.
+func typedOptions(c *cli.Call, names ...string) (text string) {
+	for _, name := range names {
+		if c.Args.Has(name) {
+			text += " --" + name + "=" + c.Args.Text(name)
+		}
+	}
+	return text
+}
+
+func runRestore(c *cli.Call) error {
+	q, err := parseRestore(c)
+	if err != nil {
+		return err
+	}
+	return WithPatientClient(c, func(k *kgo.Client) error {
+		if c.DryRun() {
+			return previewRestore(c, k, q)
+		}
+		if c.Args.Has("resume-retention") {
+			return resumeRetention(c, k, q.Topic)
+		}
+		r, err := followRestore(c, k, q)
+		if err != nil {
+			return err
+		}
+		report := restoreReport(c, k, q, r)
+		if c.JSON {
+			err = c.PrintJSON(struct {
+				*backup.Report
+				Recovery *recoveryReport `json:"recovery,omitempty"`
+			}{r, report})
+		} else {
+			err = printRestore(c, r, cmp.Or(q.As, q.Topic))
+		}
+		if report != nil {
+			report.print(c)
+		}
+		if len(r.Problems) > 0 {
+			fmt.Fprintf(c.Err, "The restore is incomplete:\n  %s\n", strings.Join(r.Problems, "\n  "))
+			return errors.Join(err, cli.ErrReported)
+		}
+		return err
+	})
+}
+
+// restoreReport returns nil if no topic was filled, as when schemas were added to the existing ones.
+func restoreReport(c *cli.Call, k *kgo.Client, q backup.RestoreRequest, restored *backup.Report) *recoveryReport {
+	if len(restored.Partitions) == 0 {
+		return nil
+	}
+	r := &recoveryReport{
+		Point: pointAt(atSnapshot, restored.Time), Exact: restored.Consistent, Aborted: restored.Aborted,
+		Groups: map[string]string{},
+	}
+	maps.Copy(r.Groups, restored.Groups)
+	if r.Exact {
+		r.Point.Kind = atCut
+	}
+	var topics []string
+	for _, p := range restored.Partitions {
+		topics = append(topics, p.Topic)
+	}
+	instances := "every Kafka Streams instance"
+	if q.Topic != "" {
+		instances += " that keeps a table of " + topics[0]
+	}
+	r.addStateStep(c.Context, k, slices.Compact(topics), instances)
+	r.addReviewSteps(c.Connection().Options())
+	if q.Topic == "" {
+		r.addCheckpointStep()
+	}
+	return r
+}
+
+// followRestore prints the progress until the restore has finished, or is stuck.
+func followRestore(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) (*backup.Report, error) {
+	var shown, advanced time.Time
+	var most int64
+	for {
+		r := new(backup.Report)
+		if err := command.CallController(c.Context, k, backup.RestoreCommand, q, r); err != nil {
+			if !shown.IsZero() {
+				fmt.Fprintln(c.Err, "The brokers go on with the restore. Repeat the command to finish it.")
+			}
+			return nil, completeRestoreCommands(c, err)
+		}
+		if r.Finished {
+			return r, nil
+		}
+		var done, total int64
+		for _, p := range r.Partitions {
+			done, total = done+p.End-p.Start, total+p.BackupEnd-p.Start
+		}
+		problems := ""
+		for _, problem := range r.Problems[:min(len(r.Problems), cli.MostListed)] {
+			problems += "\n  " + problem
+		}
+		if done > most || problems == "" || advanced.IsZero() {
+			most, advanced = max(most, done), time.Now()
+		} else if time.Since(advanced) > backupPatience {
+			return nil, cli.Errorf("the restore is stuck:%s\nThe brokers keep trying. "+
+				"Repeat the command to wait again. Add --skip-bad-objects to go on without the records of missing, "+
+				"corrupt or archived objects, or --give-up to keep what has arrived.", problems)
+		}
+		if time.Since(shown) >= restoreProgressInterval {
+			shown = time.Now()
+			fmt.Fprintf(c.Err, "Restoring %s: %d of %d offsets.%s\n",
+				cli.Counted(len(r.Partitions), "partition"), done, total, problems)
+		}
+		pacing.Sleep(c.Context, backupPoll) // the next call reports an interruption
+	}
+}
+
+// completeRestoreCommands makes the commands that an error suggests for a running restore run as they are printed.
+func completeRestoreCommands(c *cli.Call, err error) error {
+	if !strings.Contains(err.Error(), "restore is in progress;") {
+		return err
+	}
+	line := strings.TrimSpace(backup.CommandLine+" "+c.Connection().Options()) + typedOptions(c, "from")
+	return cli.Errorf("%s", strings.ReplaceAll(err.Error(), backup.CommandLine, line))
+}
+
+func printRestore(c *cli.Call, r *backup.Report, topic string) error {
+	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(w, "Restored from backup %s, snapshot of %s.\n", r.Backup, snapshotTime(r.Time))
+	if r.Consistent && len(r.Groups) > 0 {
+		fmt.Fprintln(w, "It is a consistent cut: transactions are whole.")
+	} else if r.Consistent {
+		fmt.Fprintln(w, "It is a consistent cut: transactions are whole, and groups skip no work.")
+	}
+	fmt.Fprintln(w)
+	for _, note := range r.Schemas {
+		fmt.Fprintf(w, "%s.\n", note)
+	}
+	if topic == wire.SchemasTopic && len(r.Partitions) == 0 { // the schemas were added to the existing topic
+		for _, warning := range r.Warnings {
+			fmt.Fprintf(w, "Warning: %s.\n", warning)
+		}
+		return w.Flush()
+	}
+	if len(r.Schemas) > 0 {
+		fmt.Fprintln(w)
+	}
+	fmt.Fprintln(w, "TOPIC\tPARTITION\tSTART-OFFSET\tEND-OFFSET\tCOMPLETE-UP-TO")
+	for _, p := range r.Partitions {
+		complete := snapshotTime(p.CompleteAt)
+		if p.End < p.BackupEnd || p.CompleteAt.IsZero() {
+			complete = "incomplete"
+		}
+		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\n", p.Topic, p.Partition, p.Start, p.End, complete)
+	}
+	fmt.Fprintln(w)
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(w, "Warning: %s.\n", warning)
+	}
+	connection := " " + c.Connection().Options()
+	if topic != "" {
+		topic = " --topic=" + topic
+	}
+	fmt.Fprintf(w, "Retention is paused. To resume it, which deletes the records that have expired:\n"+
+		"  barnabas restore resume-retention%s%s\n", connection, topic)
+	if len(r.Links) > 0 {
+		fmt.Fprintln(w, "Mirror links are paused. Unless this is a drill, resume them:")
+	}
+	for _, name := range r.Links {
+		fmt.Fprintf(w, "  barnabas mirror resume%s --name=%s\n", connection, name)
+	}
+	return w.Flush()
+}
+
+func resumeRetention(c *cli.Call, k *kgo.Client, topic string) error {
+	var r backup.Resumed
+	if err := command.CallController(c.Context, k, backup.ResumeCommand, topic, &r); err != nil {
+		return err
+	}
+	var failure error
+	for _, problem := range r.Problems {
+		fmt.Fprintln(c.Err, problem)
+		failure = cli.ErrReported
+	}
+	if c.JSON {
+		return errors.Join(c.PrintJSON(r), failure)
+	}
+	if len(r.Topics) == 0 && failure == nil {
+		c.Printf("No restore has paused the retention of %s.\n", cmp.Or(topic, "any topic"))
+	} else if len(r.Topics) > 0 {
+		c.Printf("Resumed the retention of %s.\n", diagnosis.Some(r.Topics))
+	}
+	return failure
+}

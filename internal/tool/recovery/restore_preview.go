@@ -1,0 +1,152 @@
+package recovery
+
+import (
+	"cmp"
+	"slices"
+
+	"barnabas/internal/backup"
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// previewRestore is the dry run of restore. It works from the listing of the backups, which every
+// release serves, and never sends the request that starts a restore.
+func previewRestore(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) error {
+	var err error
+	switch {
+	case c.Args.Has("resume-retention"):
+		err = previewResumption(c, k, q.Topic)
+	case q.GiveUp:
+		err = previewGivingUp(c, k, cmp.Or(q.As, q.Topic))
+	default:
+		err = previewContents(c, k, q)
+	}
+	if err != nil {
+		return err
+	}
+	return c.EndDryRun(nil)
+}
+
+func previewResumption(c *cli.Call, k *kgo.Client, topic string) error {
+	var status backup.Status
+	if err := command.CallController(c.Context, k, backup.StatusCommand, struct{}{}, &status); err != nil {
+		return err
+	}
+	subject := cli.Counted(status.Paused, "restored topic")
+	if topic != "" {
+		subject = topic + " if it is paused"
+	}
+	if status.Paused > 0 {
+		c.Would("resume the retention of %s, which deletes the records that have expired", subject)
+	}
+	return nil
+}
+
+func previewGivingUp(c *cli.Call, k *kgo.Client, topic string) error {
+	links, err := DescribeLinks(c.Context, k)
+	if err != nil {
+		return err
+	}
+	restoring := func(l mirror.LinkStatus) bool { return l.Kind == backup.LinkKind && l.State != mirror.Finished }
+	if slices.ContainsFunc(links, restoring) {
+		c.Would("end any restore of %s with the records that have arrived", cmp.Or(topic, "the cluster"))
+	}
+	return nil
+}
+
+func previewContents(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) error {
+	cluster, err := kadm.NewClient(k).Metadata(c.Context)
+	if err != nil {
+		return err
+	}
+	if err := checkVacant(cluster.Topics.Names(), q); err != nil {
+		return err
+	}
+	listings, err := readListings(c, q.Selection)
+	if err != nil {
+		return err
+	}
+	for _, l := range listings {
+		if l.Error != "" {
+			c.Warnf("backup %s: %s", l.Name, l.Error)
+		}
+	}
+	l, err := chooseListing(listings, q, cluster.Cluster)
+	if err != nil {
+		return err
+	}
+	for _, t := range l.Topics {
+		offsets := t.Offsets
+		if q.Removed {
+			offsets += t.Removed
+		}
+		c.Would("restore %s as %s, with %s and about %d offsets", t.Name, cmp.Or(q.As, t.Name), cli.Counted(t.Partitions, "partition"), offsets)
+	}
+	c.Notef("This is backup %s at %s. Only the restore itself chooses the exact cut, and checks groups and schemas.", l.Name, snapshotTime(l.Time))
+	return nil
+}
+
+// checkVacant rejects a restore whose target exists, as the controller does.
+func checkVacant(existing []string, q backup.RestoreRequest) error {
+	target := cmp.Or(q.As, q.Topic)
+	if target != "" && (!topicname.IsLegal(target) || topicname.IsInternal(target)) {
+		return cli.Errorf("a restored topic cannot have the name %q", target)
+	}
+	if q.Topic == wire.SchemasTopic && target == q.Topic { // its schemas are added to the existing ones
+		return nil
+	}
+	for _, name := range existing {
+		switch {
+		case topicname.IsInternal(name):
+		case target == "":
+			return cli.Errorf("the cluster is not empty: it has topic %s; use a new cluster, or restore one --topic. "+
+				"If a running client has just created it, stop the client and delete the topic", name)
+		case topicname.CollisionKey(name) == topicname.CollisionKey(target):
+			return cli.Errorf("topic %s exists, and a restore overwrites nothing; choose another name with --as", name)
+		}
+	}
+	return nil
+}
+
+// chooseListing returns the one backup that a request can mean, with only the topics that it selects.
+// A topic comes from the cluster's own backup if that has it, and a whole cluster never does.
+func chooseListing(listings []backup.Listing, q backup.RestoreRequest, clusterID string) (backup.Listing, error) {
+	unwanted := func(t backup.ListedTopic) bool {
+		if q.Topic == "" {
+			return !t.DeletedAt.IsZero()
+		}
+		return t.Name != q.Topic || (q.TopicID != "" && t.ID != q.TopicID)
+	}
+	var usable, own []backup.Listing
+	for _, l := range listings {
+		l.Topics = slices.DeleteFunc(l.Topics, unwanted)
+		switch {
+		case len(l.Topics) == 0:
+		case l.ClusterID == clusterID:
+			own = append(own, l)
+		case !l.Restoring || (q.Backup != "" && q.Latest):
+			usable = append(usable, l)
+		}
+	}
+	if q.Topic != "" && len(own) > 0 {
+		usable = own
+	}
+	var reason string
+	switch {
+	case len(usable) == 0:
+		reason = "no backup has " + cmp.Or(q.Topic, "the topics of another cluster")
+	case len(usable) > 1:
+		reason = "the store holds several backups; choose one with --backup"
+	case q.Topic != "" && len(usable[0].Topics) > 1:
+		reason = "the backup has several topics called " + q.Topic + "; choose one with --topic-id"
+	default:
+		return usable[0], nil
+	}
+	return backup.Listing{}, cli.Errorf("%s; see barnabas backup list", reason)
+}

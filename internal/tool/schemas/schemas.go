@@ -1,0 +1,379 @@
+package schemas
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"barnabas/internal/schema"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/sr"
+)
+
+// schemaActions are the options of which the command needs one.
+var schemaActions = []string{"list", "describe", "register", "check", "delete", "set-compatibility", "copy", "accept-loss"}
+
+// registryTimeout outlasts the registry's own, whose error names the cause.
+const registryTimeout = 30 * time.Second
+
+// SchemasCommand manages a schema registry. Kafka has no counterpart.
+func SchemasCommand() *cli.Command {
+	return &cli.Command{
+		Name: "schemas", Short: "List, register, check, delete and copy schemas",
+		Purpose: "This tool manages the subjects of a schema registry.",
+		Long: "It finds the cluster's own registry through the brokers, and uses the TLS settings and the password of --command-config. " +
+			"For another registry, give --registry-url and Confluent's client properties, such as basic.auth.user.info. " +
+			"--check exits with status 1 if the schema is incompatible.",
+		Example: []string{
+			"barnabas schemas list",
+			"barnabas schemas register --subject orders-value --file order.avsc",
+			"barnabas schemas check --subject orders-value --file order.proto --reference money.proto=money.proto:1",
+			"barnabas schemas delete --bootstrap-server localhost:9092 --subject orders-value --schema-version 2",
+			"barnabas schemas copy --bootstrap-server localhost:9092 --from https://registry.example.org --from-config old.properties",
+		},
+		Options: append([]cli.Option{
+			{Name: "bootstrap-server", Arg: "String: server to connect to", Text: "The Kafka server to connect to."},
+			cli.CommandConfig,
+			{Name: "registry-url", Arg: "String: URL", Text: "The registry, if it is not the cluster's own."},
+			{Name: "list", Text: "List the subjects, or the versions of --subject."},
+			{Name: "describe", Text: "Print a version of --subject, or the schema with --id."},
+			{Name: "register", Text: "Register --file under --subject, after the local files that it imports, unless it is there."},
+			{Name: "check", Text: "Check whether --file is compatible with --subject."},
+			{Name: "delete", Text: "Delete --subject, or one version of it. Its schemas are still served by id."},
+			{Name: "set-compatibility", Arg: "String: level", Text: "Set the compatibility level of --subject, or the default.",
+				Values: strings.Fields("BACKWARD BACKWARD_TRANSITIVE FORWARD FORWARD_TRANSITIVE FULL FULL_TRANSITIVE NONE")},
+			{Name: "subject", Arg: "String: subject", Text: "The subject. Serializers use TOPIC-key and TOPIC-value."},
+			{Name: "schema-version", Arg: "Integer or latest", Text: "The version to describe, delete or check against."},
+			{Name: "id", Arg: "Integer: id", Text: "The id of the schema to describe."},
+			{Name: "file", Arg: "String: path", Text: "The schema; - is standard input."},
+			{Name: "type", Arg: "String: type", Values: []string{"AVRO", "PROTOBUF", "JSON"},
+				Text: "The type of the schema. By default .avsc is AVRO, .proto PROTOBUF and .json JSON."},
+			{Name: "reference", Arg: "NAME=SUBJECT:VERSION", Text: "A registered schema that --file imports under this name. It may be repeated."},
+			{Name: "import-path", Arg: "String: directory",
+				Text: "A directory with files that --file imports, beside its own. They are registered first, each under the name of its import. It may be repeated."},
+			{Name: "normalize", Text: "Normalize the schema first."},
+			{Name: "deleted", Text: "Include soft-deleted versions in --list and --describe."},
+			{Name: "permanent", Text: "With --delete, remove what is already soft-deleted. Records with its ids become unreadable."},
+			cli.Yes,
+		}, schemaCopyOptions...),
+		Run: runSchemas,
+	}
+}
+
+// schemasCall is one run of the command.
+type schemasCall struct {
+	*cli.Call
+	ctx      context.Context
+	registry *sr.Client
+	subject  string
+	version  int // 0 if none is given, -1 for the latest
+	schema   sr.Schema
+}
+
+func runSchemas(c *cli.Call) error {
+	s := &schemasCall{Call: c}
+	if err := s.parse(); err != nil {
+		return err
+	}
+	if c.Args.Has("accept-loss") {
+		return acceptSchemaLoss(c)
+	}
+	if c.Args.Has("permanent") {
+		if err := c.Confirm("Delete permanently from subject " + s.subject + "?"); err != nil {
+			return err
+		}
+	}
+	if err := s.connect(); err != nil {
+		return err
+	}
+	if c.Args.Has("copy") {
+		return s.copy() // it bounds each of its requests
+	}
+	ctx, cancel := context.WithTimeout(c.Context, registryTimeout)
+	defer cancel()
+	params := []sr.Param{sr.Verbose}
+	for name, param := range map[string]sr.Param{"normalize": sr.Normalize, "deleted": sr.ShowDeleted} {
+		if c.Args.Has(name) {
+			params = append(params, param)
+		}
+	}
+	s.ctx = sr.WithParams(ctx, params...)
+	for name, action := range map[string]func() error{"list": s.list, "describe": s.describe, "register": s.register,
+		"check": s.check, "delete": s.delete, "set-compatibility": s.setCompatibility} {
+		if c.Args.Has(name) {
+			return explainRegistry(action())
+		}
+	}
+	return nil
+}
+
+func (s *schemasCall) parse() (err error) {
+	a := s.Args
+	if a.Count(schemaActions...) != 1 || len(a.Rest) > 0 {
+		return cli.Usage("Give exactly one of --%s.", strings.Join(schemaActions, ", --"))
+	}
+	for _, o := range []struct {
+		name string
+		with []string
+	}{
+		{"schema-version", []string{"describe", "delete", "check"}}, {"id", []string{"describe"}}, {"permanent", []string{"delete"}},
+		{"deleted", []string{"list", "describe"}}, {"file", []string{"register", "check"}}, {"type", []string{"register", "check"}},
+		{"reference", []string{"register", "check"}}, {"normalize", []string{"register", "check"}},
+		{"import-path", []string{"register", "check"}},
+		{"dry-run", []string{"delete", "copy", "accept-loss"}},
+	} {
+		if a.Has(o.name) && a.Count(o.with...) == 0 {
+			return cli.Usage("--%s needs --%s.", o.name, strings.Join(o.with, " or --"))
+		}
+	}
+	if err := checkCopyOptions(a); err != nil {
+		return err
+	}
+	if s.subject, err = a.One("subject"); err != nil {
+		return err
+	}
+	if s.subject == "" && (a.Has("subject") || a.Count("list", "id", "set-compatibility", "copy", "accept-loss") == 0) {
+		return cli.Usage("Name a subject with --subject.")
+	}
+	if a.Has("schema-version") {
+		if s.version, err = parseSchemaVersion(a.Text("schema-version")); err != nil {
+			return err
+		}
+	}
+	if a.Count("register", "check") > 0 {
+		return cmp.Or(a.Require("file"), s.readSchema())
+	}
+	return a.Exclude("id", "schema-version")
+}
+
+func parseSchemaVersion(text string) (int, error) {
+	if text == "latest" {
+		return -1, nil
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n <= 0 {
+		return 0, cli.Usage("Invalid version %q: expected a positive number or latest.", text)
+	}
+	return n, nil
+}
+
+func (s *schemasCall) readSchema() error {
+	path, in := s.Args.Text("file"), s.In
+	format := cmp.Or(schema.Format(strings.ToUpper(s.Args.Text("type"))), schema.FormatOf(path))
+	if format == "" || s.schema.Type.UnmarshalText([]byte(format)) != nil {
+		return cli.Usage("Give --type AVRO, PROTOBUF or JSON.")
+	}
+	for _, text := range s.Args.All("reference") {
+		name, target, _ := strings.Cut(text, "=")
+		colon := strings.LastIndexByte(target, ':')
+		if name == "" || colon <= 0 {
+			return cli.Usage("Invalid --reference %q: expected NAME=SUBJECT:VERSION.", text)
+		}
+		version, err := parseSchemaVersion(target[colon+1:])
+		if err != nil {
+			return err
+		}
+		s.schema.References = append(s.schema.References, sr.SchemaReference{Name: name, Subject: target[:colon], Version: version})
+	}
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		in = file
+	}
+	source, err := schema.ReadSource(in, path, format)
+	s.schema.Schema = source.Text
+	return err
+}
+
+// resolveImports adds the references to the local files that the schema imports. With create,
+// it registers those that are new.
+func (s *schemasCall) resolveImports(create bool) (err error) {
+	importer := schema.Importer{Client: s.registry, Given: s.schema.References, Create: create}
+	importer.Path.Directories = s.Args.All("import-path")
+	if file := s.Args.Text("file"); file != "-" {
+		importer.Path.File = file
+	}
+	importer.Created = func(v sr.SubjectSchema) {
+		fmt.Fprintf(s.Err, "Registered the import %s as version %d, with id %d.\n", v.Subject, v.Version, v.ID)
+	}
+	local := schema.Source{Format: schema.Format(s.schema.Type.String()), Text: s.schema.Schema}
+	s.schema, err = importer.Schema(s.ctx, s.subject, local)
+	return err
+}
+
+func (s *schemasCall) connect() error {
+	props, err := cli.ReadProperties(s.Args.Text("command-config"))
+	if err != nil {
+		return err
+	}
+	if props[schema.URLProperty] = cmp.Or(s.Args.Text("registry-url"), props[schema.URLProperty]); props[schema.URLProperty] == "" {
+		if err := s.Args.Require("bootstrap-server"); err != nil {
+			return err
+		}
+		k, err := s.Connect(s.Args.Text("bootstrap-server"), props)
+		if err != nil {
+			return err
+		}
+		defer k.Close()
+		if props, err = cli.FindRegistry(s.Context, k, props); err != nil {
+			return err
+		}
+	}
+	registry, err := schema.NewRegistry(props)
+	if err != nil {
+		return err
+	}
+	if registry == nil {
+		return errors.New("no broker serves a schema registry; set schema.registry.listen on the brokers, or give --registry-url")
+	}
+	s.registry = registry.Client()
+	return nil
+}
+
+func explainRegistry(err error) error {
+	response, ok := errors.AsType[*sr.ResponseError](err)
+	switch {
+	case !ok:
+		return err
+	case response.StatusCode == http.StatusUnauthorized:
+		return errors.New("the schema registry requires a login; set basic.auth.user.info or bearer.auth.token in --command-config")
+	case response.Message == "":
+		return fmt.Errorf("the schema registry responded with status %d", response.StatusCode)
+	}
+	return errors.New(response.Message)
+}
+
+// print writes document with --output json, and otherwise the text.
+func (s *schemasCall) print(document any, format string, args ...any) error {
+	if s.JSON {
+		return s.PrintJSON(document)
+	}
+	_, err := fmt.Fprintf(s.Out, format, args...)
+	return err
+}
+
+func (s *schemasCall) list() error {
+	if s.subject == "" {
+		subjects, err := s.registry.Subjects(s.ctx)
+		if err != nil {
+			return err
+		}
+		return s.print(subjects, "%s", strings.Join(append(subjects, ""), "\n"))
+	}
+	versions, err := s.registry.Schemas(s.ctx, s.subject)
+	if err != nil {
+		return err
+	}
+	var text strings.Builder
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "VERSION\tID\tTYPE")
+	for _, v := range versions {
+		fmt.Fprintf(table, "%d\t%d\t%s\n", v.Version, v.ID, v.Type)
+	}
+	_ = table.Flush() // a builder never fails
+	return s.print(versions, "%s", &text)
+}
+
+func (s *schemasCall) describe() error {
+	id, byID, err := s.Args.Integer("id", 32)
+	if err != nil {
+		return err
+	}
+	found := sr.SubjectSchema{ID: int(id)}
+	if byID {
+		found.Schema, err = s.registry.SchemaByID(sr.WithParams(s.ctx, sr.Subject(s.subject)), found.ID)
+	} else {
+		found, err = s.registry.SchemaByVersion(s.ctx, s.subject, cmp.Or(s.version, -1))
+	}
+	if err != nil {
+		return err
+	}
+	return s.print(found, "%s\n", strings.TrimSuffix(found.Schema.Schema, "\n"))
+}
+
+func (s *schemasCall) register() error {
+	if err := s.resolveImports(true); err != nil {
+		return err
+	}
+	if _, err := s.registry.RegisterSchema(s.ctx, s.subject, s.schema, -1, -1); err != nil {
+		return err
+	}
+	found, err := s.registry.LookupSchema(s.ctx, s.subject, s.schema)
+	if err != nil {
+		return err
+	}
+	return s.print(found, "Version %d of subject %s has id %d.\n", found.Version, found.Subject, found.ID)
+}
+
+func (s *schemasCall) check() error {
+	if err := s.resolveImports(false); err != nil {
+		return err
+	}
+	const asRegistration = -2 // sr's number for the versions that the level selects
+	result, err := s.registry.CheckCompatibility(s.ctx, s.subject, cmp.Or(s.version, asRegistration), s.schema)
+	switch {
+	case err != nil:
+		return err
+	case result.Is:
+		var missing *sr.ResponseError
+		if _, err := s.registry.SubjectVersions(s.ctx, s.subject); errors.As(err, &missing) && missing.StatusCode == http.StatusNotFound {
+			return s.print(result, "Subject %s has no versions, so any schema is compatible with it.\n", s.subject)
+		}
+		return s.print(result, "The schema is compatible with subject %s.\n", s.subject)
+	}
+	err = s.print(result, "The schema is incompatible with subject %s:\n  %s\n", s.subject, strings.Join(result.Messages, "\n  "))
+	return cmp.Or(err, cli.ErrReported)
+}
+
+func (s *schemasCall) delete() (err error) {
+	if s.DryRun() {
+		return s.previewDelete()
+	}
+	how, verb, versions := sr.DeleteHow(s.Args.Has("permanent")), "Soft-deleted", []int{s.version}
+	if how == sr.HardDelete {
+		verb = "Permanently deleted"
+	}
+	if s.version < 0 {
+		ctx := s.ctx
+		if how == sr.HardDelete {
+			ctx = sr.WithParams(ctx, sr.ShowDeleted)
+		}
+		latest, err := s.registry.SchemaByVersion(ctx, s.subject, -1)
+		if err != nil {
+			return err
+		}
+		versions[0] = latest.Version
+	}
+	if s.version == 0 {
+		versions, err = s.registry.DeleteSubject(s.ctx, s.subject, how)
+	} else {
+		err = s.registry.DeleteSchema(s.ctx, s.subject, versions[0], how)
+	}
+	if err != nil {
+		return err
+	}
+	return s.print(map[string]any{"subject": s.subject, "versions": versions}, "%s versions %v of subject %s.\n", verb, versions, s.subject)
+}
+
+func (s *schemasCall) setCompatibility() error {
+	var level sr.CompatibilityLevel
+	if text := s.Args.Text("set-compatibility"); level.UnmarshalText([]byte(text)) != nil || level == 0 {
+		return cli.Usage("Invalid compatibility level %q. Use NONE, or BACKWARD, FORWARD or FULL with or without _TRANSITIVE.", text)
+	}
+	if err := s.registry.SetCompatibility(s.ctx, sr.SetCompatibility{Level: level}, s.subject)[0].Err; err != nil {
+		return err
+	}
+	return s.print(map[string]any{"subject": s.subject, "compatibility": level},
+		"The compatibility level of %s is %s.\n", cmp.Or(s.subject, "subjects without their own"), level)
+}
