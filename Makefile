@@ -36,7 +36,7 @@ REGISTRY_PORT ?= 8081
 REGISTRY = $(if $(REGISTRY_PORT),--override schema.registry.listen=127.0.0.1:$(REGISTRY_PORT) --override schema.registry.listen.fallback=true)
 run: build
 	@ui='$(UI)'; if [ -n "$$ui" ] && ! ./bin/barnabas check-config $$ui $(ARGS) >/dev/null 2>&1; then \
-		ui=; echo "starting without the web UI: check-config rejects it with these arguments (see docs/operate/ui.md)"; fi; \
+		ui=; echo "starting without the web UI: check-config rejects it with these arguments (see docs/operate/daily/ui.md)"; fi; \
 		registry='$(REGISTRY)'; if [ -n "$$registry" ] && ! ./bin/barnabas check-config $$registry $(ARGS) >/dev/null 2>&1; then \
 		registry=; echo "starting without the schema registry: check-config rejects it with these arguments"; fi; \
 		exec ./bin/barnabas start $$ui $$registry $(ARGS)

@@ -41,7 +41,7 @@ func TestPagesEqualTheHelp(t *testing.T) {
 func TestPagesHaveAnIndex(t *testing.T) {
 	var page strings.Builder
 	page.WriteString("# Commands\n\nThis page is generated from the table of commands. " +
-		"[Daily work](../../operate/daily-work.md) has the conventions that they share.\n")
+		"[Daily work](../../operate/daily/README.md) has the conventions that they share.\n")
 	program := root()
 	for _, group := range append(program.Groups(), &cobra.Group{}) {
 		fmt.Fprintf(&page, "\n## %s\n\n| Command | Purpose | Kafka's script |\n|---|---|---|\n", cmp.Or(group.ID, "Others"))

@@ -37,7 +37,7 @@ func zookeeperCommand() *cobra.Command {
 		Use:   "zookeeper",
 		Short: "Run a ZooKeeper server, standalone or in an ensemble",
 		Long: `Run a ZooKeeper server, for Kafka brokers and their tools. With --id and
---voters it is a member of an ensemble: see docs/operate/quorum.md. Every
+--voters it is a member of an ensemble: see docs/operate/scaling/quorum.md. Every
 write is fsynced before it is acknowledged. A standalone server's files have Apache
 ZooKeeper's format: see "export" and "import". SASL users come from the
 section Server of the JAAS file named in KAFKA_OPTS.`,
@@ -146,7 +146,7 @@ func (f *zookeeperFlags) run() error {
 const consumerProtocolNote = `The consumer group protocol (KIP-848) is on by default only with the embedded
 ZooKeeper. To keep it, set group.coordinator.rebalance.protocols=classic,consumer,share,streams
 together with zookeeper.connect. Apache Kafka in ZooKeeper mode cannot load such
-groups: see docs/operate/back-to-kafka.md to keep offsets.`
+groups: see docs/operate/migration/back-to-kafka.md to keep offsets.`
 
 func exportCommand() *cobra.Command {
 	var dir, to string

@@ -16,7 +16,7 @@ This page is generated from the registry in ` + "`internal/api`" + `; do not edi
 An API that is not listed here is not advertised, and a request for it closes the connection.
 The newest version of each is that of Kafka 4.4. Topology descriptions (KIP-1331), client telemetry (KIP-714), two-phase commit (KIP-939) and
 KRaft's internal APIs, UnregisterController included, are not served.
-The last column lists the ACLs that are checked when an [authorizer](../operate/authorization.md) is configured.
+The last column lists the ACLs that are checked when an [authorizer](../operate/security/authorization.md) is configured.
 
 | Key | API | Versions | Authorization |
 |---|---|---|---|
@@ -30,7 +30,7 @@ The last column lists the ACLs that are checked when an [authorizer](../operate/
 			audited = append(audited, a.Name)
 		}
 	}
-	fmt.Fprintf(&w, "\nThe [audit log](../operate/audit.md) records the changes of %s.\n", strings.Join(audited, ", "))
+	fmt.Fprintf(&w, "\nThe [audit log](../operate/security/audit.md) records the changes of %s.\n", strings.Join(audited, ", "))
 	for _, a := range All() {
 		fmt.Fprintf(&w, "\n## %s\n\n", a.Name)
 		for i, added := range a.Versions {

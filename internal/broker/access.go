@@ -53,7 +53,7 @@ func (b *Broker) unappliedAccess() (err error) {
 func (b *Broker) warnIfNoUsers() {
 	for _, l := range b.config.Load().Listeners() {
 		if b.security.Listener(l.Name).OnlySCRAM() && b.security.Users.Empty() {
-			b.log.Warn("listener accepts only SCRAM, but no SCRAM user exists; see docs/operate/sasl.md for the first one", "listener", l.Name)
+			b.log.Warn("listener accepts only SCRAM, but no SCRAM user exists; see docs/operate/security/sasl.md for the first one", "listener", l.Name)
 		}
 	}
 }

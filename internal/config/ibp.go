@@ -91,7 +91,7 @@ func ParseIBP(s string) (IBP, error) {
 	v := slices.Index(allVersions, name) - oldestIBP
 	if v < 0 {
 		return 0, fmt.Errorf("version %s is too old: use one of 2.4 to 3.9. First upgrade every Kafka broker to 2.8 or later, "+
-			"then set inter.broker.protocol.version=2.8 on all of them in a second rolling restart (see docs/operate/migration.md)", s)
+			"then set inter.broker.protocol.version=2.8 on all of them in a second rolling restart (see docs/operate/migration/rolling.md)", s)
 	}
 	if v > int(LatestIBP) {
 		return 0, fmt.Errorf("version %s is not supported: use one of 2.4 to 3.9", s)

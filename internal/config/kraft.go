@@ -46,7 +46,7 @@ const (
 const KeeperSubdirectory = "barnabas.keeper"
 
 // KRaftMigration tells the operator of a KRaft cluster how to proceed.
-const KRaftMigration = "To take it over, stop Kafka and run barnabas import-kraft on each node (see docs/operate/move.md)"
+const KRaftMigration = "To take it over, stop Kafka and run barnabas import-kraft on each node (see docs/operate/migration/README.md)"
 
 const rebalanceProtocols = "group.coordinator.rebalance.protocols"
 

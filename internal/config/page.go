@@ -30,7 +30,7 @@ Precedence, highest first: per-broker dynamic config, cluster-wide dynamic defau
 | unknown | a warning suggests the closest known name |
 
 ~check-config~ gives the same verdict without starting or writing anything, and exits with status 1 if the broker would not start.
-It does not test whether ports are free. [Migration](../operate/migration.md) describes ~--cluster~.
+It does not test whether ports are free. [Migration](../operate/migration/rolling.md) describes ~--cluster~.
 
 ## File format
 
@@ -70,15 +70,15 @@ The "update mode" column says whether ~barnabas configs --alter~ can change a pr
 ## KRaft files
 
 A file with ~process.roles~ runs on the embedded ZooKeeper, which the nodes with the role ~controller~ replicate: see
-[a cluster of three machines](../start/cluster.md) and [the quorum](../operate/quorum.md). ~keeper.listen~ defaults to none, and ~keeper.dir~
+[a cluster of three machines](../start/cluster.md) and [the quorum](../operate/scaling/quorum.md). ~keeper.listen~ defaults to none, and ~keeper.dir~
 to ~` + KeeperSubdirectory + `~ in ~metadata.log.dir~ or the first log directory. No formatting step is needed. Directories that hold
-KRaft data need an [import](../operate/move.md). Unless one node is both the broker and the sole voter, internal topics default to three replicas (two with
+KRaft data need an [import](../operate/migration/README.md). Unless one node is both the broker and the sole voter, internal topics default to three replicas (two with
 two voters) and ~listeners~ has Kafka's default.
 
 ## Defaults that differ from Kafka's
 
 ~queued.max.request.bytes~ defaults to 256 MiB, or to ~socket.request.max.bytes~ if that is larger, but to at most an eighth of the
-[memory limit](../operate/sizing.md). That eighth also bounds the default of ~log.cleaner.dedupe.buffer.size~. ~socket.send.buffer.bytes~,
+[memory limit](resource-limits.md). That eighth also bounds the default of ~log.cleaner.dedupe.buffer.size~. ~socket.send.buffer.bytes~,
 ~socket.receive.buffer.bytes~ and ~replica.socket.receive.buffer.bytes~ default to -1, so that the kernel sizes the buffers for the link. On the embedded ZooKeeper these defaults also apply:
 
 | property | default |

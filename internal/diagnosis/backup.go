@@ -12,12 +12,12 @@ import (
 var (
 	backupLate = problem.Define(problem.Definition{
 		Code: "backup-late", Severity: problem.Degraded,
-		Meaning: "The [backup](../operate/backup.md) was last complete more than `backup.max.lag.ms` ago.",
+		Meaning: "The [backup](../operate/copies/backup.md) was last complete more than `backup.max.lag.ms` ago.",
 		Remedy:  "`barnabas backup status` names the cause. The backup catches up by itself once that is gone.",
 	})
 	backupFailing = problem.Define(problem.Definition{
 		Code: "backup-failing", Severity: problem.Degraded,
-		Meaning: "The [backup](../operate/backup.md) fails, and nothing is known to be restorable.",
+		Meaning: "The [backup](../operate/copies/backup.md) fails, and nothing is known to be restorable.",
 		Remedy:  "`barnabas backup status` names the cause, which is usually the store's address or credentials.",
 	})
 )

@@ -15,12 +15,12 @@ var (
 		Code: "cleanup-suspended", Severity: problem.Warning,
 		Meaning: "Retention and compaction of a topic are suspended, because its configuration is missing, unreadable " +
 			"or invalid. Its disk usage grows.",
-		Remedy: "[Correct the configuration](../operate/stored-configuration.md#suspended-cleanup), " +
+		Remedy: "[Correct the configuration](../zookeeper/stored-configuration.md#suspended-cleanup), " +
 			"or remove the logs if the topic is gone.",
 	})
 	futureTimestamp = problem.Define(problem.Definition{
 		Code: "future-timestamp", Severity: problem.Warning,
-		Meaning: "A record's [timestamp is in the future](../operate/cleanup.md#timestamps-in-the-future), " +
+		Meaning: "A record's [timestamp is in the future](../operate/daily/cleanup.md#timestamps-in-the-future), " +
 			"which stops retention or compaction at its segment.",
 		Remedy: "Fix the producer. `barnabas why TOPIC` names the segment and the way past it.",
 	})

@@ -10,7 +10,7 @@ import (
 var clockAhead = problem.Define(problem.Definition{
 	Code: "clock-ahead", Severity: problem.Warning,
 	Meaning: "A broker's clock is an hour or more ahead of most other brokers', so it " +
-		"[deletes nothing by time](../operate/cleanup.md#followers-and-clocks). Its disk usage grows.",
+		"[deletes nothing by time](../operate/daily/cleanup.md#followers-and-clocks). Its disk usage grows.",
 	Remedy: "Correct the clock. Cleanup resumes by itself.",
 })
 

@@ -15,12 +15,12 @@ var (
 	dirOffline = problem.Define(problem.Definition{
 		Code: "log-dir-offline", Severity: problem.Degraded,
 		Meaning: "A log directory has failed, and its replicas are offline. The broker's log has the I/O error.",
-		Remedy:  "[Replace the disk](../operate/scaling.md#disks), and restart the broker.",
+		Remedy:  "[Replace the disk](../operate/scaling/README.md#disks), and restart the broker.",
 	})
 	diskAboveLimit = problem.Define(problem.Definition{
 		Code: "disk-above-limit", Severity: problem.Degraded,
 		Meaning: "The disk of a log directory is fuller than `balance.disk.limit.percent`.",
-		Remedy:  "Lower the retention of the largest topics, [rebalance](../operate/scaling.md), or grow the disk.",
+		Remedy:  "Lower the retention of the largest topics, [rebalance](../operate/scaling/README.md), or grow the disk.",
 	})
 	diskFull = problem.Define(problem.Definition{
 		Code: "disk-full", Severity: problem.Degraded,
@@ -29,19 +29,19 @@ var (
 	})
 	replicasDamaged = problem.Define(problem.Definition{
 		Code: "replicas-damaged", Severity: problem.Degraded,
-		Meaning: "Replicas have [missing or corrupt records](../operate/damage.md), or the id of another topic.",
+		Meaning: "Replicas have [missing or corrupt records](../recover/damage.md), or the id of another topic.",
 		Remedy:  "The broker repairs them from other replicas. `barnabas why TOPIC` says if it cannot.",
 	})
 	repairFailing = problem.Define(problem.Definition{
 		Code: "repair-failing", Severity: problem.Degraded,
 		Meaning: "No running replica can supply a range of damaged records, so fetches of that range fail.",
 		Remedy: "Start any replica that is down, or put a copy of the file back. Otherwise " +
-			"[give the records up](../operate/damage.md#when-no-replica-has-the-records) with `barnabas accept-loss`.",
+			"[give the records up](../recover/damage.md#when-no-replica-has-the-records) with `barnabas accept-loss`.",
 	})
 	tierFailing = problem.Define(problem.Definition{
 		Code: "tiered-storage-failing", Severity: problem.Degraded,
 		Meaning: "A broker cannot use the remote store, or its uploads are five minutes behind.",
-		Remedy:  "[Remove the cause](../operate/tiered-storage.md#when-something-fails) before the disks fill.",
+		Remedy:  "[Remove the cause](../operate/copies/tiered-storage.md#when-something-fails) before the disks fill.",
 	})
 	deadLettersStuck = problem.Define(problem.Definition{
 		Code: "dead-letters-stuck", Severity: problem.Degraded,

@@ -11,20 +11,20 @@ import (
 var (
 	setAsideFiles = problem.Define(problem.Definition{
 		Code: "set-aside-files", Severity: problem.Warning,
-		Meaning: "A follower has truncated its log and [set aside](../operate/set-aside.md) records that may have been committed: " +
+		Meaning: "A follower has truncated its log and [set aside](../recover/set-aside.md) records that may have been committed: " +
 			"after an unclean election or a possible loss, or under a release before 0.6.0. " +
 			"The uncommitted records that a clean change of leader leaves are not reported.",
 		Remedy: "Read the files, and restore only what the topic lacks with `barnabas restore-records`. Then delete them, or let them expire.",
 	})
 	heldFiles = problem.Define(problem.Definition{
 		Code: "held-files", Severity: problem.Warning,
-		Meaning: "A broker has [quarantined](../operate/damage.md#quarantine) bytes that may be the last copy of records. " +
+		Meaning: "A broker has [quarantined](../recover/damage.md#quarantine) bytes that may be the last copy of records. " +
 			"They never expire.",
 		Remedy: "Inspect the `*.held.cut` files with `barnabas dump-log`, and delete them.",
 	})
 	strayLogs = problem.Define(problem.Definition{
 		Code: "stray-logs", Severity: problem.Warning,
-		Meaning: "A broker has [quarantined](../operate/damage.md#quarantine) the log of an earlier topic of the same name, " +
+		Meaning: "A broker has [quarantined](../recover/damage.md#quarantine) the log of an earlier topic of the same name, " +
 			"or of a removed replica whose partition was offline or reported a possible loss. It never expires.",
 		Remedy: "Inspect the directories with `barnabas dump-log`, and remove them while the broker is stopped.",
 	})

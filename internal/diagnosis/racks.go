@@ -22,7 +22,7 @@ var (
 	quorumInOneRack = problem.Define(problem.Definition{
 		Code: "quorum-depends-on-rack", Severity: problem.Warning,
 		Meaning: "One rack has half of the voters or more, although the cluster has three racks.",
-		Remedy:  "[Replace a voter](../operate/quorum.md#adding-and-removing-voters) with one in another rack.",
+		Remedy:  "[Replace a voter](../operate/scaling/quorum.md#adding-and-removing-voters) with one in another rack.",
 	})
 )
 

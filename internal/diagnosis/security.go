@@ -30,7 +30,7 @@ var (
 		Code: "controller-port-open", Severity: problem.Warning,
 		Meaning: "The controller listener has no authentication, and other hosts can reach it or clients are restricted. " +
 			"Whoever connects to it can change all metadata, ACLs and credentials included.",
-		Remedy: "[Give it SASL or client certificates](../operate/quorum.md#security). If a firewall protects it, silence this warning.",
+		Remedy: "[Give it SASL or client certificates](../operate/scaling/quorum.md#security). If a firewall protects it, silence this warning.",
 	})
 )
 

@@ -15,7 +15,7 @@ const requestsIntroduction = `# Barnabas's administrative requests
 
 This page is generated from the table in ` + "`internal/protocol/command`" + `; do not edit it.
 
-These commands do what Kafka's protocol has no API for. They travel as JSON in a [tagged field](../internals/formats/extensions.md) of DescribeCluster, and are sent by ` + "`barnabas`" + `, the web UI and other brokers. The page shows which ACLs each needs, and what its name in the [audit log](../operate/audit.md) stands for.
+These commands do what Kafka's protocol has no API for. They travel as JSON in a [tagged field](../internals/formats/extensions.md) of DescribeCluster, and are sent by ` + "`barnabas`" + `, the web UI and other brokers. The page shows which ACLs each needs, and what its name in the [audit log](../operate/security/audit.md) stands for.
 
 A command that changes anything is rejected if it has a field that the broker does not know. A request that sets an option of a later version is not served by an earlier release, which therefore cannot ignore the option.
 `

@@ -81,7 +81,7 @@ config: {}
 #   rsm.config.storage.aws.secret.access.key: {secret: s3, key: secret-access-key}
 configFrom: {}
 
-# Topics, users, ACLs, quotas and schemas, as in docs/operate/apply.md. A Job applies them whenever these values change.
+# Topics, users, ACLs, quotas and schemas, as in docs/operate/daily/apply.md. A Job applies them whenever these values change.
 apply:
   resources: {} # the content of a file: {topics: [{name: orders}]}
   files: {} # texts by file name. Those that end in .yaml are applied, and can refer to the others

@@ -47,7 +47,7 @@ var recordsHeld = problem.Define(problem.Definition{
 	Code: "late-replica-records", Severity: problem.Warning,
 	Meaning: "A replica had records that the leader elected after a possible loss lacks. They may have been acknowledged, so " +
 		"they were set aside and do not expire.",
-	Remedy: "[Read or restore](../operate/set-aside.md) the records. After `barnabas acknowledge-loss` the file expires like any other.",
+	Remedy: "[Read or restore](../recover/set-aside.md) the records. After `barnabas acknowledge-loss` the file expires like any other.",
 })
 
 // Acknowledgement returns the arguments of barnabas that acknowledge a topic's losses.

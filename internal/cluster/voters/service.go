@@ -100,7 +100,7 @@ func (s *Service) open() error {
 		dir = absolute
 	}
 	if !standalone && !c.KRaft() { // invariant 4
-		return fmt.Errorf("keeper.dir %s belongs to a quorum: set process.roles and controller.quorum.voters as on its other nodes (see docs/operate/quorum.md)", dir)
+		return fmt.Errorf("keeper.dir %s belongs to a quorum: set process.roles and controller.quorum.voters as on its other nodes (see docs/operate/scaling/quorum.md)", dir)
 	}
 	if err := s.openListener(); err != nil && standalone {
 		s.log.Warn("controller listener is not opened, so no other node can join", "reason", err)

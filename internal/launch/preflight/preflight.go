@@ -128,7 +128,7 @@ func Load(in Input) *Report {
 	}
 	if c := r.Config; c != nil && slices.ContainsFunc(c.List("metric.reporters"), func(class string) bool { return strings.HasSuffix(class, "CruiseControlMetricsReporter") }) {
 		r.Warnings = append(r.Warnings, Finding{Key: "metric.reporters",
-			Message: "Cruise Control's reporter is not loaded, and Cruise Control does not start without its samples; use its Prometheus sampler (docs/operate/ecosystem.md#cruise-control)"})
+			Message: "Cruise Control's reporter is not loaded, and Cruise Control does not start without its samples; use its Prometheus sampler (docs/operate/migration/ecosystem.md#cruise-control)"})
 	}
 	if r.Config != nil {
 		if _, err := backup.ParseSettings(r.Config.String); err != nil {

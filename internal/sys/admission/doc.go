@@ -2,7 +2,7 @@
 // memory, threads blocked in disk calls, and file descriptors.
 //
 // A [Controller] creates the limits of one broker and reports their usage. It
-// starts no goroutine. docs/operate/sizing.md lists the limits.
+// starts no goroutine. docs/reference/resource-limits.md lists the limits.
 //
 // # Locks
 //

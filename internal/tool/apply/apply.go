@@ -20,7 +20,7 @@ func ApplyCommand() *cli.Command {
 		Purpose: "This tool brings topics, configs, users, ACLs, quotas and schemas to what YAML files declare. " +
 			"It also reads Strimzi's KafkaTopic and KafkaUser, and works with Apache Kafka.",
 		Long: "Each argument is a file, a directory of .yaml and .yml files, or - for standard input. " +
-			"docs/operate/apply.md describes them. Nothing changes if a file is invalid, or if a step needs an option that " +
+			"docs/operate/daily/apply.md describes them. Nothing changes if a file is invalid, or if a step needs an option that " +
 			"is not given. No topic is ever deleted. If this command is interrupted, run it again.",
 		Example: []string{
 			"barnabas apply cluster.yaml --dry-run",

@@ -26,7 +26,7 @@ func MetadataQuorumCommand() *cli.Command {
 		Purpose: "This tool describes kraft metadata quorum status.",
 		Long: "describe shows the leader, the voters and their lag. add-controller makes a running controller a voter, and remove-controller removes one.\n\n" +
 			"inspect and recover work on the directory of a stopped voter. After the permanent loss of a majority, inspect every survivor and recover the one " +
-			"with the highest term, then the highest index: it becomes the sole voter of a new quorum. See docs/operate/quorum.md.",
+			"with the highest term, then the highest index: it becomes the sole voter of a new quorum. See docs/operate/scaling/quorum.md.",
 		Example: []string{
 			"barnabas metadata-quorum --bootstrap-server localhost:9092 describe --status",
 			"barnabas metadata-quorum --bootstrap-controller localhost:9093 describe --replication",

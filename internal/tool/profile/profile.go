@@ -27,7 +27,7 @@ func ProfileCommand() *cli.Command {
 		Long: "save NAME copies --command-config into ~/.config/barnabas/profiles, readable only by you. " +
 			"list shows the profiles, and delete NAME removes one.\n\n" +
 			"use NAME makes a profile the default of the commands that only read, create or produce, and use --none undoes that. " +
-			"Every other command needs --profile or --bootstrap-server. See docs/operate/users.md.",
+			"Every other command needs --profile or --bootstrap-server. See docs/operate/security/users.md.",
 		Example: []string{
 			"barnabas profile save prod --command-config admin.properties",
 			"barnabas topics list --profile prod",

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-const lostDirectoryPage = "docs/operate/certificates.md#if-the-directory-of-init-is-lost"
+const lostDirectoryPage = "docs/operate/security/certificates.md#if-the-directory-of-init-is-lost"
 
 // summary is the output with --output json.
 type summary struct {

@@ -92,7 +92,7 @@ func (m *mirrorCall) print(action string) (err error) {
 	}
 	if m.request.Truncate {
 		m.Printf("\nRecords that differ go to set-aside.TOPIC-PARTITION.* in the log directories. The file names have " +
-			"their offsets.\nThese files expire; see docs/operate/set-aside.md.\n")
+			"their offsets.\nThese files expire; see docs/recover/set-aside.md.\n")
 	}
 	if action == "delete" {
 		m.Printf("\nDeleted the link. Its topics and their records remain.\n")

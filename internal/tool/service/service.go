@@ -72,7 +72,7 @@ func Commands() []*cli.Command {
 	}, {
 		Name: "zookeeper-server-start", Script: "zookeeper-server-start", Short: "Start a ZooKeeper server from zookeeper.properties",
 		Purpose: "Starts the embedded ZooKeeper alone: [-daemon] zookeeper.properties",
-		Long:    zookeeperServer.daemonHelp() + " With server.N lines and a myid file it is a member of an ensemble of Barnabas servers (see docs/operate/quorum.md). Settings without effect are named at startup.",
+		Long:    zookeeperServer.daemonHelp() + " With server.N lines and a myid file it is a member of an ensemble of Barnabas servers (see docs/operate/scaling/quorum.md). Settings without effect are named at startup.",
 		Example: []string{"barnabas zookeeper-server-start -daemon zookeeper.properties"},
 		OwnArgs: true, Server: true, Run: startZooKeeper,
 	}, {

@@ -23,7 +23,7 @@ func Command() *cli.Command {
 			"The options that grant access may be repeated, and a name that ends in * is a prefix. Access to a topic includes its schemas.\n\n" +
 			"grant NAME adds access with the same options, and describe NAME shows it. barnabas acls --remove takes it away.\n\n" +
 			"set-password NAME replaces the password, and keeps open connections unless you add --revoke. " +
-			"delete NAME removes the password and the ACLs that allow the user anything, and always revokes. See docs/operate/users.md.",
+			"delete NAME removes the password and the ACLs that allow the user anything, and always revokes. See docs/operate/security/users.md.",
 		Example: []string{
 			"barnabas users create billing --produce invoices --consume orders --group billing --profile prod --out billing",
 			"barnabas users grant billing --consume refunds --profile prod",

@@ -52,7 +52,7 @@ func controllerProperties(n *fixture.Node, listeners ...controllerListener) []st
 		"controller.quorum.voters="+strings.Join(voters, ","))
 }
 
-// The steps are those of "Changing the controller listener" in docs/operate/quorum.md.
+// The steps are those of "Changing the controller listener" in docs/operate/scaling/quorum.md.
 func TestARunningQuorumMovesToASecureListener(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 3, quick)

@@ -11,7 +11,7 @@ import (
 	"barnabas/test/support/fixture"
 )
 
-// The steps are those of "If the directory of init is lost" in docs/operate/certificates.md, with restarts
+// The steps are those of "If the directory of init is lost" in docs/operate/security/certificates.md, with restarts
 // in place of the waits.
 func TestNodesMoveToANewDirectoryOfInit(t *testing.T) {
 	c := fixture.Init(t, 3, quick)

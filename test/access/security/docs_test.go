@@ -18,9 +18,9 @@ func TestTheGuideSecuresABroker(t *testing.T) {
 	real.Kcat(t)
 	dir, port := t.TempDir(), real.FreePort(t)
 	page := func(name string) string {
-		return strings.ReplaceAll(string(must(os.ReadFile("../../../docs/operate/"+name))), "9093", port)
+		return strings.ReplaceAll(string(must(os.ReadFile("../../../docs/operate/security/"+name))), "9093", port)
 	}
-	blocks := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(page("security.md"), 4)
+	blocks := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(page("without-init.md"), 4)
 	shell := func(script string) *exec.Cmd {
 		cmd := exec.Command("sh", "-ec", script)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+filepath.Dir(real.Binary(t))+":"+os.Getenv("PATH"))

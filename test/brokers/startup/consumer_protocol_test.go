@@ -24,7 +24,7 @@ func TestConsumerProtocolIsOnByDefaultAndItsOffsetsMoveToAnEnsemble(t *testing.T
 	// To an ensemble. The round trip fails unless the group resumes at its offset.
 	_, note, err := real.Try(t, timeout, s.command("zookeeper export --to exported"))
 	must(t, err)
-	s.contains(note, "KIP-848", "docs/operate/back-to-kafka.md")
+	s.contains(note, "KIP-848", "docs/operate/migration/back-to-kafka.md")
 	zk := real.StartZooKeeper(t, s.expand("dataDir={dir}/exported"))
 	s.zk = zk.Addr
 	s.start("server.properties --override zookeeper.connect={zk} --override log.dirs=barnabas-data/logs --override group.coordinator.rebalance.protocols=classic,consumer")

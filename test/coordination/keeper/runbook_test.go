@@ -175,7 +175,7 @@ func readKept(t *testing.T, a *load.Admin, zk *keepertest.Client) kept {
 	return k
 }
 
-// The runbooks of docs/operate/embedded-zookeeper.md: from one broker on the embedded
+// The runbooks of docs/zookeeper/embedded.md: from one broker on the embedded
 // ZooKeeper to three on an ensemble of Apache ZooKeeper, and back, while a
 // producer, transactions and a consumer group go on.
 func TestOneBrokerGrowsToThreeOnAnEnsembleAndComesBack(t *testing.T) {

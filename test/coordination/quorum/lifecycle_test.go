@@ -81,7 +81,7 @@ func TestTwoWipedNodesStartNoSecondClusterAndRecoveryRestoresTheFirst(t *testing
 	}
 }
 
-// The steps are those of docs/operate/quorum.md.
+// The steps are those of docs/operate/scaling/quorum.md.
 func TestBackupOfOneVoterRestoresTheClusterWithLaterChangesRepeated(t *testing.T) {
 	t.Parallel()
 	nodes := real.NewQuorum(t, 3, quick...)

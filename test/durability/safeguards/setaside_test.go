@@ -64,7 +64,7 @@ func loseRecords(c *fixture.Cluster) (lost []*kgo.Record, files []string) {
 	return lost, files
 }
 
-// The procedure of docs/operate/set-aside.md.
+// The procedure of docs/recover/set-aside.md.
 func TestTruncatedRecordsCanBeReadAndRestored(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)

@@ -118,7 +118,7 @@ const shareGroups = "group.coordinator.rebalance.protocols=classic,consumer,shar
 
 func TestTheManualsFileAppliesAndExports(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/operate/apply.md")
+	page, err := os.ReadFile("../../../docs/operate/daily/apply.md")
 	fixture.Check(t, err)
 	example := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(string(page))[1]
 	c := fixture.Start(t, 3, fixture.WithRegistry(), fixture.With(withACLs...), fixture.With(shareGroups))

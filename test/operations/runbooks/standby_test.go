@@ -20,7 +20,7 @@ func TestAStandbyThroughADrillAFailoverAndAFailback(t *testing.T) {
 		standby.Await("mirror status", "(the cut of")
 		r.Node(1).Kill()
 	}
-	r.follow("../operate/standby.md")
+	r.follow("../operate/copies/standby.md")
 	checkOrders(t, r.User)
 	standby.Await("mirror status", "(the cut of")
 }

@@ -297,7 +297,7 @@ func TestTheDevelopPages(t *testing.T) {
 }
 
 func TestThePageOnDamage(t *testing.T) {
-	g := newGuide(t, "docs/operate/damage.md")
+	g := newGuide(t, "docs/recover/damage.md")
 	page, err := os.ReadFile(g.page)
 	if err != nil {
 		t.Fatal(err)
@@ -314,7 +314,7 @@ func TestThePageOnDamage(t *testing.T) {
 }
 
 func TestThePageOnDailyWork(t *testing.T) {
-	g := newGuide(t, "docs/operate/daily-work.md")
+	g := newGuide(t, "docs/operate/daily/README.md")
 	g.env = append(g.env, "XDG_CONFIG_HOME="+t.TempDir(), cli.ServerVariable+"=")
 	g.dir = filepath.Dir(fixture.Init(t, 1).Out)
 	g.follow()
@@ -322,6 +322,6 @@ func TestThePageOnDailyWork(t *testing.T) {
 
 func TestTheReadme(t *testing.T) { newGuide(t, "README.md").follow() }
 
-func TestTheMigrationPage(t *testing.T) { newGuide(t, "docs/operate/migration.md").follow() }
+func TestTheMigrationPage(t *testing.T) { newGuide(t, "docs/operate/migration/rolling.md").follow() }
 
 func TestThePageOnZooKeeper(t *testing.T) { newGuide(t, "docs/zookeeper/README.md").follow() }

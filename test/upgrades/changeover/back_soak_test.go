@@ -16,7 +16,7 @@ import (
 	"barnabas/test/support/real"
 )
 
-// forKafka makes the changes of docs/operate/back-to-kafka.md to a file that barnabas init has written.
+// forKafka makes the changes of docs/operate/migration/back-to-kafka.md to a file that barnabas init has written.
 func forKafka(properties string, id int, zookeeper string) string {
 	properties = regexp.MustCompile(`(?m)^(process\.roles|controller\.quorum\.|controller\.listener\.names).*$`).
 		ReplaceAllString(properties, "")

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The steps are those of docs/operate/back-to-kafka.md.
+// The steps are those of docs/operate/migration/back-to-kafka.md.
 func TestAQuorumGoesBackToKafka(t *testing.T) {
 	t.Parallel()
 	const superUser = "super.users=User:ANONYMOUS"

@@ -1,5 +1,5 @@
 // Package changeover tests that a running Apache Kafka cluster changes over to
 // Barnabas broker by broker, on the same directories, ids and server.properties,
 // and back again, while a producer and a consumer group go on. The steps are
-// those of docs/operate/migration.md, and for a quorum of docs/operate/back-to-kafka.md.
+// those of docs/operate/migration/rolling.md, and for a quorum of docs/operate/migration/back-to-kafka.md.
 package changeover
