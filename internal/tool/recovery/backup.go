@@ -143,6 +143,7 @@ func snapshotTime(t time.Time) string {
 	return t.UTC().Format(backup.TimeFormat)
 }
 
+// PrintBackup prints the state of the backup, for backup status and for status.
 func PrintBackup(c *cli.Call, s *backup.Status) {
 	if s == nil {
 		return
