@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
@@ -265,6 +266,7 @@ func (s *Service) serveFinish(ctx context.Context, request finishRequest) (list 
 	if err := s.Refresh(ctx); err != nil { // invariant 2
 		return nil, err
 	}
+	s.flushGroupOffsets()
 	current := s.state()
 	for _, p := range led {
 		t := current.topics[p.Topic]
@@ -279,4 +281,15 @@ func (s *Service) serveFinish(ctx context.Context, request finishRequest) (list 
 		}
 	}
 	return list, nil
+}
+
+// flushGroupOffsets makes the copied offsets as durable as the records. No consumer would commit them again
+// after a power loss, and a group without offsets may skip to the end.
+func (s *Service) flushGroupOffsets() {
+	for _, p := range s.o.Broker.Replicas.Partitions() {
+		hasOffsets := p.Topic == topicname.Offsets || p.Topic == topicname.ShareState
+		if hasOffsets && p.Log() != nil {
+			_ = p.Log().Flush() // a failure takes the directory offline, which must not stop a failover
+		}
+	}
 }

@@ -147,7 +147,7 @@ func TestATieredTransactionReachesItsMirrorAndBackupThroughAPowerLoss(t *testing
 	c.Run("backup now")
 	restored := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), tiering())
 	restored.Run("restore --from " + fixture.PropertiesFile(t, store...))
-	restored.Reboot(restored.Nodes...) // restored offsets are plain records, which a power loss may take
+	restored.LosePower(restored.Nodes...)
 	restored.Start(restored.Nodes...)
 	fixture.Equal(t, committedKeys(restored, s.name, 0), s.wantKeys...)
 	restored.AwaitCommitted(s.name, s.name, s.wantOffset)
