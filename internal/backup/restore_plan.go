@@ -31,6 +31,10 @@ func (r *restorer) checkVacant(ctx context.Context, q *RestoreRequest) error {
 		return err
 	}
 	wanted := topicname.CollisionKey(cmp.Or(q.As, q.Topic))
+	if i := slices.IndexFunc(names, r.o.restored); i >= 0 && q.Topic == "" {
+		return fmt.Errorf("the cluster is not empty: a restore or link has finished copying topic %s; "+
+			"use a new cluster, or restore one --topic", names[i])
+	}
 	for _, name := range slices.DeleteFunc(names, topicname.IsInternal) {
 		if q.Topic == "" {
 			return fmt.Errorf("the cluster is not empty: it has topic %s; use a new cluster, or restore one --topic. "+

@@ -105,8 +105,7 @@ func checkVacant(existing []string, q backup.RestoreRequest) error {
 		switch {
 		case topicname.IsInternal(name):
 		case target == "":
-			return cli.Errorf("the cluster is not empty: it has topic %s; use a new cluster, or restore one --topic. "+
-				"If a running client has just created it, stop the client and delete the topic", name)
+			return cli.Errorf("the cluster is not empty: it has topic %s; use a new cluster, or restore one --topic", name)
 		case topicname.CollisionKey(name) == topicname.CollisionKey(target):
 			return cli.Errorf("topic %s exists, and a restore overwrites nothing; choose another name with --as", name)
 		}

@@ -39,6 +39,7 @@ func TestAClientThatARestoreLetsInCannotCreateItsTopics(t *testing.T) {
 	})
 	restored.Succeeds("restore --from "+fixture.PropertiesFile(t, store...), "It is a consistent cut")
 	fixture.Equal(t, restored.Read("orders", 0), "0:a=1")
+	restored.Fails("restore --from "+fixture.PropertiesFile(t, store...), "has finished copying topic orders")
 
 	restored.Run("topics delete --topic orders")
 	restored.Await("get-offsets --topic orders", "orders:0:0") // the reservation has ended
