@@ -33,8 +33,11 @@ func (m *mirrorCall) report(action string) *recoveryReport {
 	if r.Point.Kind == atCut || r.Point.Kind == atLatest {
 		r.addStep("stop-source-clients", "Unless this is a drill, make sure that no client writes to the source if it returns.", "")
 		r.addStateStep(m.Context, m.kafka, names, "every Kafka Streams instance")
-	} else if link.Truncated {
+	} else if link.Truncated || m.request.Truncate { // a controller of 0.5.0 does not report it
 		r.addStateStep(m.Context, m.kafka, names, "every Kafka Streams instance that used this cluster before it followed the source")
+	}
+	if follows || link.Truncated {
+		r.addOpenTransactionsStep(m.Context, m.kafka, names)
 	}
 	r.addReviewSteps(connection)
 	if follows {
@@ -43,7 +46,16 @@ func (m *mirrorCall) report(action string) *recoveryReport {
 	} else {
 		r.addCheckpointStep()
 	}
+	if !follows && slices.ContainsFunc(link.Omissions, sawNoGroups) {
+		r.addStep("review-unseen-groups", "The link saw no group with offsets. If the source had some, its ACLs hid them, "+
+			"and they do not resume exactly: set their offsets here.", "")
+	}
 	return r
+}
+
+// sawNoGroups matches the omission that may be harmless: a source without groups looks like one that hides them.
+func sawNoGroups(o mirror.Omission) bool {
+	return o.Kind == mirror.OmittedGroup && o.Name == "" && !o.ConcernsOffsets()
 }
 
 // selected returns the topics that --topics matches.

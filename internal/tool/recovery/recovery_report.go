@@ -17,8 +17,8 @@ import (
 
 const (
 	mostReported = 100
-	// groupListTimeout keeps a broker that is down from delaying the report.
-	groupListTimeout = 5 * time.Second
+	// listTimeout keeps a broker that is down from delaying the report.
+	listTimeout = 5 * time.Second
 )
 
 // recoveryReport ends restore, failover, promote and follow.
@@ -95,7 +95,7 @@ func streamsApplications(ctx context.Context, k *kgo.Client, topics []string) []
 	if len(changelogs) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, groupListTimeout)
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	groups, _ := kadm.NewClient(k).ListGroups(ctx) // the recovery has succeeded either way
 	var names []string
@@ -112,6 +112,30 @@ func streamsApplications(ctx context.Context, k *kgo.Client, topics []string) []
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// addOpenTransactionsStep is for topics that were writable here before. A link replaces their records,
+// but leaves this cluster's transaction coordinators as they were.
+func (r *recoveryReport) addOpenTransactionsStep(ctx context.Context, k *kgo.Client, topics []string) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	admin := kadm.NewClient(k)
+	listed, _ := admin.ListTransactions(ctx, nil, []string{"Ongoing"}) // the recovery has succeeded either way
+	if len(listed) == 0 {
+		return
+	}
+	described, _ := admin.DescribeTransactions(ctx, listed.TransactionalIDs()...)
+	var ids []string
+	for _, t := range described.Sorted() {
+		if slices.ContainsFunc(topics, func(name string) bool { return len(t.Topics[name]) > 0 }) {
+			ids = append(ids, t.TxnID)
+		}
+	}
+	if len(ids) > 0 {
+		r.addStep("restart-producers", "Transactions are still open in this cluster: "+strings.Join(ids, ", ")+". "+
+			"Kill their producers, which must not commit records that the link has replaced. "+
+			"Their groups wait until they time out, or a producer starts here with the same transactional id.", "")
+	}
 }
 
 // addCheckpointStep is for a cluster that lacks the transactions which a checkpoint names.

@@ -162,6 +162,9 @@ func restoreReport(c *cli.Call, k *kgo.Client, q backup.RestoreRequest, restored
 	r.addReviewSteps(c.Connection().Options())
 	if q.Topic == "" {
 		r.addCheckpointStep()
+	} else {
+		r.addStep("review-external-offsets", "Check the jobs that keep offsets of this topic outside Kafka, as Flink does. "+
+			"An offset beyond a partition's restored end skips new records.", "")
 	}
 	return r
 }
