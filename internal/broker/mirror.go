@@ -22,7 +22,7 @@ func (b *Broker) attachMirrors(cuts *cut.Service) (run func()) {
 		Broker: &mirror.Broker{
 			ID: b.info.ID, ClusterID: b.info.ClusterID, Config: b.config, Metadata: b.metadata, Replicas: b.replicas,
 			Authorizer: b.authorizer, ZooKeeper: b.api.ZooKeeper, Commands: b.api.Commands,
-			Handlers: b.api, Groups: b.api.Coordinators, TopicPlanner: b.api.Creator,
+			Handlers: b.api, Groups: b.api.Coordinators, Transactions: b.api.Coordinators, TopicPlanner: b.api.Creator,
 		},
 		Controller: b.controller, Cuts: cuts, SchemaCopy: b.schemas.CopyState,
 		Send: pool.OrLocal(b.serveLocally),

@@ -29,6 +29,7 @@ type Broker struct {
 	Commands   command.Handlers // Attach adds those of links
 	Handlers
 	Groups
+	Transactions
 	TopicPlanner
 }
 
@@ -48,6 +49,11 @@ type Handlers interface {
 // Groups changes the offsets of the groups that this broker coordinates.
 type Groups interface {
 	EditOffsets(ctx context.Context, groupID string, edit group.OffsetEditor) error
+}
+
+// Transactions ends transactions that this broker coordinates.
+type Transactions interface {
+	AbortTransactionsIn(ctx context.Context, topics []string, reason string) error
 }
 
 // TopicPlanner validates and places a topic that will be a copy of one with this many replicas.

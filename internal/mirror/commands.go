@@ -49,6 +49,10 @@ var (
 		Name: writesCommand, Access: command.ClusterAction,
 		Summary: "Returns the topics that producers are writing to at a broker.",
 	})
+	_ = command.Define[[]string](command.Spec{
+		Name: abortCommand, Access: command.ClusterAction, Changes: true,
+		Summary: "Aborts the open transactions in topics that a link has taken over.",
+	})
 	_ = command.Define[finishRequest](command.Spec{
 		Name: finishCommand, Access: command.ClusterAction, Changes: true,
 		Summary: "Prepares mirrored partitions for writes.",

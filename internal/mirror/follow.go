@@ -100,6 +100,7 @@ func (s *Service) rejoin(ctx context.Context, link linkNode, request Request) ([
 		return nil, err
 	}
 	s.log.Info("topics follow their link again", "link", link.Name, "topics", len(found))
+	warnings = append(warnings, s.abortLocalTransactions(ctx, found)...)
 	if r := s.runner(link.ID); r != nil && !link.Paused {
 		r.sync(ctx)
 	}

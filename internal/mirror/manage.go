@@ -80,6 +80,7 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 		return nil, err
 	}
 	s.log.Info("created link", "link", link.Name, "source", link.Source, "topics", link.Topics, "reverse", request.Reverse)
+	warnings = append(warnings, s.abortLocalTransactions(ctx, found)...)
 	s.updateRunners()
 	if r := s.runner(link.ID); r != nil {
 		r.sync(ctx)

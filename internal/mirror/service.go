@@ -107,6 +107,7 @@ func (s *Service) Attach(ctx context.Context, o Options) {
 	command.Handle(commands, clampCommand, s.serveClamp)
 	command.Handle(commands, boundsCommand, s.serveBounds)
 	command.Handle(commands, writesCommand, s.serveWrites)
+	command.Handle(commands, abortCommand, s.serveAbort)
 	command.Handle(commands, linkedGroupsCommand, s.serveLinkedGroups)
 	command.Handle(commands, editCommand, s.serveEdits)
 	command.Handle(commands, releaseCommand, s.serveRelease)

@@ -59,3 +59,15 @@ func ParseState(name string) (State, bool) {
 	i := slices.Index(stateNames[:], name)
 	return State(i), i >= 0
 }
+
+// AbortIn aborts the open transactions that have a partition of the topics, as their timeout would.
+func (m *Machine) AbortIn(topics []string, reason string, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+	inTopics := func(p wire.TopicPartition) bool { return slices.Contains(topics, p.Topic) }
+	for _, id := range slices.Sorted(maps.Keys(m.ids)) {
+		t := m.ids[id]
+		if t.state == Ongoing && slices.ContainsFunc(t.partitions, inTopics) {
+			m.fence(t, reason, now, out)
+		}
+	}
+	out.Reply(from, wire.None)
+}

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"barnabas/internal/cluster/metadata"
@@ -106,4 +107,23 @@ func (r *Coordinators) EditOffsets(ctx context.Context, id string, edit group.Of
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// AbortTransactionsIn aborts the open transactions of this broker's coordinators that have a partition
+// of the topics. It returns once those decisions are committed.
+func (r *Coordinators) AbortTransactionsIn(ctx context.Context, topics []string, reason string) error {
+	partitions, loading := r.o.Transactions.Led()
+	var errs []error
+	if loading {
+		errs = append(errs, wire.CoordinatorLoadInProgress)
+	}
+	for _, partition := range partitions {
+		_, code := Await(ctx, func(caller coordinator.Caller) {
+			r.o.Transactions.Do(partition, caller, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
+				m.AbortIn(topics, reason, caller, now, out)
+			})
+		})
+		errs = append(errs, code.Err())
+	}
+	return errors.Join(errs...)
 }

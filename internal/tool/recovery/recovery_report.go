@@ -115,7 +115,7 @@ func streamsApplications(ctx context.Context, k *kgo.Client, topics []string) []
 }
 
 // addOpenTransactionsStep is for topics that were writable here before. A link replaces their records,
-// but leaves this cluster's transaction coordinators as they were.
+// and may have failed to abort their transactions.
 func (r *recoveryReport) addOpenTransactionsStep(ctx context.Context, k *kgo.Client, topics []string) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()

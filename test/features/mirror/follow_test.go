@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/test/support/fixture"
 
@@ -102,4 +103,35 @@ func TestFollowingAgainResumesWhereBothLogsAgree(t *testing.T) {
 		t.Errorf("a partition was copied again:\n%s", log)
 	}
 	primary.Fails("mirror follow --name back --topics t --source "+standby.Bootstrap, "still mirrors t")
+}
+
+func TestFollowingAbortsTheTransactionsOfItsTopics(t *testing.T) {
+	t.Parallel()
+	primary, _ := single(t)
+	standby, _ := single(t)
+	primary.CreateTopic("t", 1)
+	writeBatches(primary, "t", "a")
+	standby.CreateTopic("local", 1)
+	createLink(standby, "t", primary)
+	awaitValues(standby, "t", "a")
+	standby.Succeeds("mirror failover --name t")
+
+	open := func(topic string) *kgo.Client {
+		producer := standby.Client(kgo.TransactionalID(topic), kgo.TransactionTimeout(10*time.Minute))
+		fixture.Check(t, producer.BeginTransaction())
+		standby.Send(producer, topic, 0, "k=drill")
+		return producer
+	}
+	replaced := open("t")
+	unrelated := open("local")
+	standby.Succeeds("mirror follow --name t --truncate")
+	writeBatches(primary, "t", "b")
+	awaitValues(standby, "t", "a b")
+	standby.Await("transactions describe --transactional-id t", "CompleteAbort")
+	standby.Succeeds("mirror promote --name t")
+
+	if replaced.EndTransaction(t.Context(), kgo.TryCommit) == nil {
+		t.Error("a transaction has committed without its record")
+	}
+	fixture.Check(t, unrelated.EndTransaction(t.Context(), kgo.TryCommit))
 }
