@@ -123,7 +123,7 @@ func TestCancelKeepsTheOperatorsThrottlesAndLiftsTheCordon(t *testing.T) {
 	run := real.Start(t, "decommission", c.Command("decommission --broker 2 --execute"))
 	untilStatus(c, "moves", moving)
 	real.Until(t, patience, "the cordon", func() bool {
-		out := stdoutOf(c, "topics --create --topic probe --replica-assignment 2 --config min.insync.replicas=1")
+		out := c.Output("topics --create --topic probe --replica-assignment 2 --config min.insync.replicas=1")
 		if strings.Contains(out, "Created") {
 			c.Run("topics --delete --topic probe")
 		}
