@@ -36,10 +36,14 @@ func openAzure(s azureSettings, roots *x509.CertPool) (*azure, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newAzure(s, transport)
+}
+
+func newAzure(s azureSettings, transport http.RoundTripper) (*azure, error) {
 	// A redirect would pass a signed URL on to another host, as the Referer.
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	client, err := s.connect(&container.ClientOptions{ClientOptions: azcore.ClientOptions{
-		Transport: &http.Client{Transport: checkedTransport{transport, isNoPage}, CheckRedirect: stay},
+		Transport: &http.Client{Transport: checkedTransport{transport, isFromAzure}, CheckRedirect: stay},
 		Retry:     policy.RetryOptions{MaxRetries: attempts - 1, RetryDelay: azureRetryDelay},
 		Telemetry: policy.TelemetryOptions{Disabled: true},
 	}})
@@ -60,7 +64,8 @@ func (a *azure) wrap(op, key string, err error) error {
 	case errors.As(err, &response):
 		err = fmt.Errorf("%s (HTTP %d)", cmp.Or(response.ErrorCode, http.StatusText(response.StatusCode)), response.StatusCode)
 		switch bloberror.Code(response.ErrorCode) {
-		case bloberror.BlobArchived, bloberror.BlobBeingRehydrated, bloberror.AuthorizationPermissionMismatch:
+		case bloberror.BlobArchived, bloberror.BlobBeingRehydrated, bloberror.AuthorizationPermissionMismatch,
+			"KeyVaultEncryptionKeyNotFound", "KeyVaultVaultNotFound":
 			err = fmt.Errorf("%w: %w", ErrDenied, err)
 		}
 	case errors.As(err, &request):
@@ -108,7 +113,18 @@ func (a *azure) Get(ctx context.Context, key string, offset, length int64) (io.R
 	if errors.As(err, &failure) && failure.StatusCode == http.StatusRequestedRangeNotSatisfiable {
 		return http.NoBody, "", nil
 	}
-	return response.Body, string(valueOf(response.ETag)), a.wrap("get", key, err)
+	if err != nil {
+		return nil, "", a.wrap("get", key, err)
+	}
+	size := int64(-1)
+	if response.ContentLength != nil {
+		size = *response.ContentLength
+	}
+	if err := checkRange(offset, length, valueOf(response.ContentRange), size); err != nil {
+		response.Body.Close()
+		return nil, "", a.wrap("get", key, err)
+	}
+	return response.Body, string(valueOf(response.ETag)), nil
 }
 
 func (a *azure) Stat(ctx context.Context, key string) (Object, error) {

@@ -13,7 +13,7 @@
 //  3. No key leads outside the prefix that the store was opened with.
 //  4. [ErrNotFound] comes from a store that works. A missing bucket or root directory is another error.
 //  5. Credentials come from the environment or an instance role only if the settings ask for that.
-//  6. The page of a proxy or web server is an error, never an object, a listing or an acknowledgement.
+//  6. The page of a proxy or web server is an error, never an object, a listing, a denial or an acknowledgement.
 package bucket
 
 import (

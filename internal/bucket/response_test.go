@@ -38,6 +38,20 @@ func mockS3(t *testing.T, endpoint, region string, serve handlerTransport) *s3 {
 	return s
 }
 
+// mockStores returns a store of each protocol.
+func mockStores(t *testing.T, serve handlerTransport) []Store {
+	t.Helper()
+	settings, err := parseConnectionString("BlobEndpoint=https://127.0.0.1/account;AccountName=account;AccountKey=a2V5", "container")
+	if err != nil {
+		t.Fatal(err)
+	}
+	a, err := newAzure(*settings, serve)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return []Store{mockS3(t, "https://127.0.0.1", "", serve), a}
+}
+
 func reject(w http.ResponseWriter, status int, code string) {
 	w.WriteHeader(status)
 	fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
@@ -47,7 +61,10 @@ func TestRequestsGoToTheEndpointThatWasGiven(t *testing.T) {
 	for _, host := range []string{"s3.eu-west-1.amazonaws.com", "s3.dualstack.eu-west-1.amazonaws.com"} {
 		for _, region := range []string{"", "eu-west-1"} {
 			var got string
-			s := mockS3(t, "https://"+host, region, func(_ http.ResponseWriter, r *http.Request) { got = r.URL.Host })
+			s := mockS3(t, "https://"+host, region, func(w http.ResponseWriter, r *http.Request) {
+				got = r.URL.Host
+				w.Header().Set("ETag", "1")
+			})
 			if _, _, err := Read(t.Context(), s, "key"); err != nil || got != "bucket."+host {
 				t.Errorf("%s in region %q: the request was for %s: %v", host, region, got, err)
 			}
@@ -56,35 +73,113 @@ func TestRequestsGoToTheEndpointThatWasGiven(t *testing.T) {
 }
 
 func TestAWebPageIsNoResponseOfAStore(t *testing.T) {
+	pages := map[string]string{
+		"text/html":        "<html><body>Sign in</body></html>",
+		"text/plain":       "OK",
+		"application/json": "{}",
+		"application/xml":  "<ListAllMyBucketsResult/>",
+		"":                 "",
+	}
+	statuses := []int{http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusForbidden, http.StatusNotFound}
 	synctest.Test(t, func(t *testing.T) {
-		for _, status := range []int{http.StatusOK, http.StatusNotFound} {
-			s := mockS3(t, "https://127.0.0.1", "", func(w http.ResponseWriter, _ *http.Request) {
-				w.Header().Set("Content-Type", "text/html")
-				w.WriteHeader(status)
-				fmt.Fprint(w, "<html><body>Sign in</body></html>")
-			})
-			_, listErr := s.Children(t.Context(), "")
-			_, _, readErr := Read(t.Context(), s, "key")
-			_, statErr := s.Stat(t.Context(), "key")
-			for i, err := range []error{listErr, readErr, statErr} {
-				if !strings.Contains(fmt.Sprint(err), "not an object store's") {
-					t.Errorf("request %d with status %d: %v", i, status, err)
+		for contentType, page := range pages {
+			for _, status := range statuses {
+				serve := func(w http.ResponseWriter, _ *http.Request) {
+					w.Header().Set("Content-Type", contentType)
+					w.WriteHeader(status)
+					fmt.Fprint(w, page)
 				}
-			}
-			if _, err := Write(t.Context(), s, "key", []byte("x"), Condition{}); err == nil {
-				t.Errorf("a write succeeded with status %d", status)
+				for _, s := range mockStores(t, serve) {
+					for request, err := range tryEachRequest(t, s) {
+						if !strings.Contains(fmt.Sprint(err), "not an object store's") {
+							t.Errorf("%T: %s got %q with status %d: %v", s, request, page, status, err)
+						}
+					}
+				}
 			}
 		}
 	})
 }
 
-func TestAnArchivedObjectIsDenied(t *testing.T) {
-	s := mockS3(t, "https://127.0.0.1", "", func(w http.ResponseWriter, _ *http.Request) {
-		reject(w, http.StatusForbidden, "InvalidObjectState")
+func tryEachRequest(t *testing.T, s Store) map[string]error {
+	errs := map[string]error{}
+	_, errs["list"] = s.Children(t.Context(), "")
+	_, _, errs["get"] = Read(t.Context(), s, "key")
+	_, errs["stat"] = s.Stat(t.Context(), "key")
+	_, errs["put"] = Write(t.Context(), s, "key", []byte("x"), Condition{})
+	errs["delete"] = s.Delete(t.Context(), "key")
+	return errs
+}
+
+func TestGooglesResponsesToWritesAreAccepted(t *testing.T) {
+	s := mockS3(t, "https://127.0.0.1", "", func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete {
+			reject(w, http.StatusNotFound, "NoSuchKey")
+			return
+		}
+		w.Header().Set("Content-Type", "text/html; charset=UTF-8")
+		w.Header().Set("Content-Length", "0")
+		w.Header().Set("ETag", "1")
 	})
-	_, _, err := Read(t.Context(), s, "key")
-	if !errors.Is(err, ErrDenied) || !strings.Contains(err.Error(), "InvalidObjectState") {
+	_, err := Write(t.Context(), s, "key", []byte("x"), Condition{})
+	if err := errors.Join(err, s.Delete(t.Context(), "key")); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAnIgnoredRangeIsAnError(t *testing.T) {
+	for _, c := range []struct {
+		offset, length int64
+		contentRange   string // of a response with ten bytes
+		ignored        bool
+	}{
+		{offset: 5, length: 10, ignored: true},
+		{offset: 5, length: ToEnd, ignored: true},
+		{offset: 0, length: 9, ignored: true},
+		{offset: 5, length: 10, contentRange: "bytes 50-59/60", ignored: true},
+		{offset: 5, length: 2, contentRange: "bytes 5-14/15", ignored: true},
+		{offset: 5, length: 20, contentRange: "bytes 5-14/15"},
+		{offset: 0, length: 10},
+	} {
+		serve := func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("ETag", "1")
+			w.Header().Set("Content-Length", "10")
+			w.Header().Set("Content-Range", c.contentRange)
+			fmt.Fprint(w, "0123456789")
+		}
+		for _, s := range mockStores(t, serve) {
+			_, _, err := s.Get(t.Context(), "key", c.offset, c.length)
+			if (err != nil) != c.ignored {
+				t.Errorf("%T, %+v: %v", s, c, err)
+			}
+		}
+	}
+}
+
+func TestAnObjectIsDeniedOnlyIfAnOperatorMustAct(t *testing.T) {
+	for code, want := range map[string]bool{
+		"AccessDenied":                  true,
+		"InvalidObjectState":            true,
+		"KMS.DisabledException":         true,
+		"KMS.KMSInvalidStateException":  true,
+		"KMS.NotFoundException":         true,
+		"KMS.ThrottlingException":       false,
+		"BlobArchived":                  true,
+		"KeyVaultEncryptionKeyNotFound": true,
+		"AuthenticationFailed":          false,
+	} {
+		serve := func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Ms-Error-Code", code)
+			reject(w, http.StatusForbidden, code)
+		}
+		denied := false // each code belongs to one protocol
+		for _, s := range mockStores(t, serve) {
+			_, _, err := Read(t.Context(), s, "key")
+			denied = denied || errors.Is(err, ErrDenied) && strings.Contains(err.Error(), code)
+		}
+		if denied != want {
+			t.Errorf("%s: denied is %t", code, denied)
+		}
 	}
 }
 

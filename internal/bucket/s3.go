@@ -86,7 +86,10 @@ func (s *s3) wrap(op, key string, err error) error {
 		err = ErrNotFound
 	case minio.PreconditionFailed, "ConditionalRequestConflict":
 		err = ErrConflict
-	case minio.AccessDenied, "InvalidObjectState", "KMS.DisabledException":
+	case minio.AccessDenied, "InvalidObjectState",
+		// The other errors of KMS, such as throttling, end without an operator.
+		"KMS.AccessDeniedException", "KMS.DisabledException", "KMS.InvalidKeyUsageException",
+		"KMS.KMSInvalidStateException", "KMS.NotFoundException":
 		err = fmt.Errorf("%w (%s): %w", ErrDenied, code, err)
 	}
 	return fmt.Errorf("%s s3://%s/%s: %w", op, s.bucket, key, err)
@@ -169,11 +172,18 @@ func (s *s3) Get(ctx context.Context, key string, offset, length int64) (io.Read
 	case offset > 0:
 		options.Set("Range", fmt.Sprintf("bytes=%d-", offset))
 	}
-	body, info, _, err := s.core.GetObject(ctx, s.bucket, key, options)
+	body, info, header, err := s.core.GetObject(ctx, s.bucket, key, options)
 	if minio.ToErrorResponse(err).StatusCode == http.StatusRequestedRangeNotSatisfiable {
 		return http.NoBody, "", nil
 	}
-	return body, info.ETag, s.wrap("get", key, err)
+	if err != nil {
+		return nil, "", s.wrap("get", key, err)
+	}
+	if err := checkRange(offset, length, header.Get("Content-Range"), info.Size); err != nil {
+		body.Close()
+		return nil, "", s.wrap("get", key, err)
+	}
+	return body, info.ETag, nil
 }
 
 func (s *s3) Stat(ctx context.Context, key string) (Object, error) {
@@ -181,8 +191,9 @@ func (s *s3) Stat(ctx context.Context, key string) (Object, error) {
 		return Object{}, err
 	}
 	info, err := s.core.StatObject(ctx, s.bucket, key, minio.StatObjectOptions{})
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
-		// A response to HEAD has no body to say whether the key or the bucket is missing (invariant 4).
+	if code := minio.ToErrorResponse(err).Code; code == minio.NoSuchKey || code == minio.AccessDenied {
+		// A response to HEAD has no body to say whether the key or the bucket is missing (invariant 4),
+		// or whether a proxy sent it (invariant 6).
 		body, _, err := s.Get(ctx, key, 0, 1)
 		if err != nil {
 			return Object{}, err

@@ -17,9 +17,10 @@ import (
 // privateServer accepts every upload and passes on its header. It returns the properties of
 // its bucket, and a file with its certificate.
 func privateServer(t *testing.T, headers chan<- http.Header) (properties map[string]string, caFile string) {
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		headers <- r.Header
+		w.Header().Set("ETag", "1")
 	}))
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.StartTLS()
