@@ -190,7 +190,9 @@ func (w *world) sendAlter(b *fakeBroker, tp wire.TopicPartition, req *kmsg.Alter
 		if !ok {
 			return
 		}
-		delete(b.pending, tp)
+		if b.pending[tp] == req { // a repeated request gets a second response, which must not end a later one
+			delete(b.pending, tp)
+		}
 		if resp.ErrorCode != 0 {
 			return
 		}

@@ -35,6 +35,39 @@ func TestRandomOrders(t *testing.T) {
 	}
 }
 
+// A leader repeats an ISR change, and proposes the next one between the two responses. The controller
+// writes that one and fails, so only the leader's retry can tell it the new ISR.
+func TestALeaderRetriesAnISRChangeAfterALateResponseToThePreviousOne(t *testing.T) {
+	w := newWorld(t, testConfig())
+	w.up(1)
+	w.up(2)
+	w.elect()
+	w.call(CreateTopics{[]NewTopic{{Name: "t", Assignment: [][]int32{{1, 2}}}}})
+	tp := wire.TopicPartition{Topic: "t"}
+	leader := w.brokers[1]
+	w.alterISRBy(leader, tp, []int32{1})
+	w.ask(CreateTopics{[]NewTopic{{Name: "between", Assignment: [][]int32{{1}}}}}, func(any) {})
+	w.alterISRBy(leader, tp, []int32{1})
+	w.doIO()
+	w.deliver() // the first response; the repetition waits behind the new topic
+	w.alterISRBy(leader, tp, []int32{1, 2})
+	for w.tree[znode.StatePath("t", 0)].version < 2 {
+		if !w.doIO() && !w.deliver() {
+			t.Fatalf("the second change is not written:\n%s", &w.trace)
+		}
+	}
+	w.failover()
+	w.settle()
+	if leader.pending[tp] == nil {
+		t.Fatal("the leader has forgotten the second change")
+	}
+	w.sendAlter(leader, tp, leader.pending[tp])
+	w.settle()
+	if isr := leader.leaders[tp].ISR; len(isr) != 2 {
+		t.Errorf("the leader has the ISR %v", isr)
+	}
+}
+
 type chaos struct {
 	*world
 	*rand.Rand
