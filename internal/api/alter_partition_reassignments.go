@@ -81,6 +81,9 @@ func (b *Broker) reassign(ctx context.Context, requested []controller.Reassignme
 // reassignKeepingFactor rejects the reassignments that would change a replication
 // factor, and starts the others. A moving partition's factor is that of its target.
 func (b *Broker) reassignKeepingFactor(ctx context.Context, requested []controller.Reassignment) ([]controller.PartitionError, error) {
+	if b.Partitions.AwaitsTopics() { // the metadata has no factors yet
+		return nil, reject(wire.NotController, "") // clients retry this, but take an unknown topic for a deleted one
+	}
 	ongoing, err := b.Controller.ListReassignments(ctx, nil)
 	if err != nil {
 		return nil, err

@@ -1,11 +1,14 @@
 package api
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 
+	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service/placement"
 	"barnabas/internal/service/routing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,10 +19,19 @@ type activeController struct{ inactive }
 
 func (activeController) IsActive() bool { return true }
 
+func (activeController) ListReassignments(context.Context, []wire.TopicPartition) ([]controller.OngoingReassignment, error) {
+	return nil, nil
+}
+
+func (activeController) Reassign(context.Context, []controller.Reassignment) ([]controller.PartitionError, error) {
+	return nil, nil
+}
+
 func TestAStartingBrokerRespondsWithCodesThatClientsRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := brokerOn(t, storedTopics{n: 1}, map[string]string{"group.coordinator.rebalance.protocols": "classic,consumer,share"})
 		b.Controller = activeController{}
+		b.Placer = placement.New(placement.Options{Config: b.Config, Metadata: metadata.New()})
 		b.Peers = knownPeers{allBarnabas: true}
 		b.Metadata.Update(&kmsg.UpdateMetadataRequest{LiveBrokers: []kmsg.UpdateMetadataRequestLiveBroker{{ID: 1}}})
 		id := wire.NewUUID()
@@ -34,6 +46,13 @@ func TestAStartingBrokerRespondsWithCodesThatClientsRetry(t *testing.T) {
 		want("Metadata", call[*kmsg.MetadataResponse](t, b, 12, byID).Topics[0].ErrorCode, wire.LeaderNotAvailable)
 		deletion := &kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}}
 		want("DeleteTopics", call[*kmsg.DeleteTopicsResponse](t, b, 6, deletion).Topics[0].ErrorCode, wire.NotController)
+		move := &kmsg.AlterPartitionAssignmentsRequest{Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{
+			{Topic: "absent", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{1}}}},
+		}}
+		reassign := func() int16 {
+			return call[*kmsg.AlterPartitionAssignmentsResponse](t, b, 1, move).Topics[0].Partitions[0].ErrorCode
+		}
+		want("AlterPartitionReassignments", reassign(), wire.NotController)
 
 		const loading = wire.CoordinatorLoadInProgress
 		fetch := &kmsg.OffsetFetchRequest{Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
@@ -49,6 +68,7 @@ func TestAStartingBrokerRespondsWithCodesThatClientsRetry(t *testing.T) {
 
 		cluster(b.Metadata, wire.NewUUID())
 		want("Metadata afterwards", call[*kmsg.MetadataResponse](t, b, 12, byID).Topics[0].ErrorCode, wire.UnknownTopicID)
+		want("AlterPartitionReassignments afterwards", reassign(), wire.UnknownTopicOrPartition)
 		want("DeleteTopics afterwards", call[*kmsg.DeleteTopicsResponse](t, b, 6, deletion).Topics[0].ErrorCode, wire.UnknownTopicID)
 	})
 }
