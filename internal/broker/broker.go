@@ -238,6 +238,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 			} else if starting.Err() != nil {
 				err = context.Cause(starting)
 			}
+			err = b.explainFullDisk(err)
 			if closing := b.closeAll(false); closing != nil {
 				err = errors.Join(err, closing)
 			}

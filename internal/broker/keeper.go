@@ -32,6 +32,7 @@ func (b *Broker) openKeeper(context.Context) error {
 	if err := b.openVoters(c, o); err != nil || c.BrokerOnly() {
 		return err
 	}
+	b.warnOfFullKeeperDisk()
 	if listen := c.String("keeper.listen"); listen != "" {
 		socket, err := b.listen("tcp", listen)
 		if err != nil {

@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"barnabas/internal/cluster/dynconfig"
@@ -47,10 +46,6 @@ func (b *Broker) identify(ctx context.Context) error {
 
 func (b *Broker) register(ctx context.Context) error {
 	if err := b.member.Join(ctx, b.storage); err != nil {
-		// ZooKeeper's protocol has no error for a full disk.
-		if full := b.storage.FullDirs(); len(full) > 0 && errors.Is(err, jute.ErrSystemError) {
-			return fmt.Errorf("%w; the disk of %s is full: free some space and start again", err, full[0])
-		}
 		return err
 	}
 	b.onClose("generation", func() error { b.member.FinishGenerations(b.replicas); return nil })
