@@ -19,6 +19,8 @@ type Cluster struct {
 	TryLogin func(ctx context.Context, user, mechanism, password string) (Login, error)
 	// RestorePaused reports whether a restore has paused the retention of any topic.
 	RestorePaused func(context.Context) (bool, error)
+	// HidesTopics reports whether there are topics that the principal may not describe.
+	HidesTopics func(context.Context) (bool, error)
 	// SetFactors moves replicas until the topics have these replication factors.
 	SetFactors func(context.Context, map[string]int) error
 	// PlanRevocation rejects a user that brokers log in with. revoke ends the user's connections and tokens.

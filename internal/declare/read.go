@@ -209,6 +209,11 @@ func (c Cluster) readDefaults(ctx context.Context, s *spec.Spec, policy Policy, 
 	current.hasTopics = slices.ContainsFunc(metadata.Topics, func(t kmsg.MetadataResponseTopic) bool {
 		return !t.IsInternal && !spec.IsInternal(*t.Topic)
 	})
+	if !current.hasTopics && !policy.CreateOnly {
+		// A default also deletes the records of hidden topics, so doubt counts as having some.
+		hidden, err := c.HidesTopics(ctx)
+		current.hasTopics = hidden || err != nil
+	}
 	current.defaults, err = c.defaults(ctx)
 	if err != nil || policy.CreateOnly || len(UnknownDefaults(s.Defaults)) == 0 || current.brokers == 0 {
 		return err

@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"barnabas/internal/cluster/balance"
@@ -30,12 +31,38 @@ func HidesTopics(ctx context.Context, k *kgo.Client, c *balance.Cluster) (bool, 
 	return false, nil
 }
 
+// MetadataHidesTopics is HidesTopics for a caller that has no snapshot. It fails without Describe on the cluster.
+func MetadataHidesTopics(ctx context.Context, k *kgo.Client) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics = []kmsg.MetadataRequestTopic{}
+	metadata, err := request.RequestWith(ctx, k)
+	if err != nil {
+		return false, err
+	}
+	if metadata.ControllerID >= 0 {
+		if hides := ask(ctx, k, &Node{ID: metadata.ControllerID}, brokerTimeout).HidesTopics; hides != nil {
+			return *hides, nil
+		}
+	}
+	for _, b := range metadata.Brokers {
+		if hides, err := storesHiddenTopic(ctx, k.Broker(int(b.NodeID))); hides || err != nil {
+			return hides, err
+		}
+	}
+	return false, nil
+}
+
 // storesHiddenTopic asks for the metadata of a broker's logs by name, which distinguishes a topic that
 // is denied from one that is being deleted.
 func storesHiddenTopic(ctx context.Context, broker kmsg.Requestor) (bool, error) {
 	logs, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, broker)
 	if err != nil {
 		return false, err
+	}
+	if len(logs.Dirs) == 0 { // before version 3, a denial has no error code
+		return false, errors.New("a broker did not list its logs, which takes Describe on the cluster")
 	}
 	request := kmsg.NewPtrMetadataRequest()
 	request.AllowAutoTopicCreation = false

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/declare"
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/diagnosis"
 	"barnabas/internal/operation/users"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/schema"
@@ -49,6 +50,7 @@ func (t *applyTarget) cluster() declare.Cluster {
 		Registry:       t.findRegistry,
 		TryLogin:       t.tryLogin,
 		RestorePaused:  t.restorePaused,
+		HidesTopics:    t.hidesTopics,
 		SetFactors:     t.setFactors,
 		PlanRevocation: t.planRevocation,
 	}
@@ -111,6 +113,10 @@ func (t *applyTarget) restorePaused(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	return status.Paused > 0, err
+}
+
+func (t *applyTarget) hidesTopics(ctx context.Context) (bool, error) {
+	return diagnosis.MetadataHidesTopics(ctx, t.kafka)
 }
 
 // setFactors is topics --alter --replication-factor, with the plan of the moves on standard error.

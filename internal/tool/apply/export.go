@@ -55,6 +55,9 @@ func runExport(c *cli.Call) error {
 	if err != nil {
 		return cli.Wrapf(err, "%v", err)
 	}
+	if slices.Contains(sections, "topics") || slices.Contains(sections, "schemas") { // a subject has its topic's ACLs
+		warnOfHiddenTopics(c, target)
+	}
 	for _, note := range exported.Notes {
 		fmt.Fprintf(c.Err, "Note: %s\n", note)
 	}
@@ -62,4 +65,16 @@ func runExport(c *cli.Call) error {
 		return c.PrintJSON(spec.Document(exported))
 	}
 	return spec.Write(c.Out, exported)
+}
+
+// warnOfHiddenTopics does not fail the command, because the owner of some topics may export those.
+func warnOfHiddenTopics(c *cli.Call, target *applyTarget) {
+	switch hidden, err := target.hidesTopics(c.Context); {
+	case err != nil:
+		c.Warnf("the export leaves out any topics and schemas that this principal may not describe, "+
+			"and could not check whether there are some: %v", err)
+	case hidden:
+		c.Warnf("this principal may not describe some topics, so the export leaves out those and their schemas. " +
+			"A complete export needs Describe and DescribeConfigs on all topics.")
+	}
 }

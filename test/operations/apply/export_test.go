@@ -3,6 +3,7 @@
 package apply
 
 import (
+	"fmt"
 	"testing"
 
 	"barnabas/test/support/fixture"
@@ -65,4 +66,21 @@ func TestUnevenReplicasSurviveAnExport(t *testing.T) {
 	fewer := file(t, "topics: [{name: uneven, partitions: 3, replicaCounts: [1, 1, 1]}]")
 	fixture.Contains(t, c.Output("apply "+fewer), noChanges, "only to a new topic")
 	c.Fails("apply "+file(t, "topics: [{name: short, partitions: 4, "+uneven+"}]"), "one number for each partition")
+}
+
+// checkHiddenTopics creates the user ops, who may configure the cluster and sees none of its topics.
+func checkHiddenTopics(t *testing.T, admin, ops fixture.User) {
+	t.Helper()
+	const user = "users: [{name: ops, password: secret, acls: [{resource: {type: cluster}, operations: [%s]}]}]"
+	shorten := "apply --dry-run " + file(t, "cluster: {config: {log.retention.ms: 1}}")
+	fixture.Lacks(t, admin.Exits(0, "export"), "may not describe")
+
+	admin.Run("apply " + file(t, fmt.Sprintf(user, "DescribeConfigs, AlterConfigs")))
+	ops.Fails(shorten, "can delete records")
+	ops.Exits(0, "export --only topics", "could not check")
+
+	admin.Run("apply " + file(t, fmt.Sprintf(user, "Describe")))
+	ops.Fails(shorten, "can delete records")
+	ops.Exits(0, "export --only topics", "may not describe some topics")
+	fixture.Lacks(t, ops.Exits(0, "export --only quotas"), "may not describe")
 }

@@ -60,6 +60,7 @@ users:
 	admin.Run("apply --prune " + file(t,
 		"{apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, metadata: {name: billing}, spec: {authentication: {type: tls}}}"))
 	fixture.Lacks(t, admin.Run("export"), "billing")
+	checkHiddenTopics(t, admin, loggedIn(c.User, "ops", "secret"))
 
 	fixture.Check(t, os.WriteFile(path, []byte("topics:\n  - name: a\n    config:\n      retention.ms: long\n"), 0o600))
 	check := exec.Command(real.Binary(t), "check-config", c.Node(1).File(t), "--apply", path)
