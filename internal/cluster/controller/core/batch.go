@@ -100,8 +100,9 @@ func (m *Machine) addStopReplica(id int32, p *partition, remove bool) {
 func (m *Machine) flush() {
 	b := m.batch
 	m.batch = batch{}
+	built := map[*topic]builtTopic{}
 	for _, id := range sortedKeys(b.lead) {
-		m.sendLeaderAndISR(m.brokers[id], b.lead[id])
+		m.sendLeaderAndISR(b, m.brokers[id], built)
 	}
 	m.sendMetadata(b)
 	for _, id := range sortedKeys(b.stop) {
@@ -109,37 +110,39 @@ func (m *Machine) flush() {
 	}
 }
 
-func (m *Machine) sendLeaderAndISR(b *broker, parts map[*partition]bool) {
+// builtTopic is a topic's part of one broker's LeaderAndIsr. Brokers that are told the same share
+// it, because a failover queues several requests for each that list every partition.
+type builtTopic struct {
+	broker int32
+	parts  []*partition
+	state  kmsg.LeaderAndISRRequestTopicState
+}
+
+// suits reports whether leaderAndISRTopic would build the same for a broker and its partitions.
+func (t builtTopic) suits(b batch, broker int32, parts []*partition) bool {
+	differs := func(p *partition) bool {
+		return b.lead[broker][p] != b.lead[t.broker][p] || p.wantsReport(broker) != p.wantsReport(t.broker)
+	}
+	return slices.Equal(parts, t.parts) && !slices.ContainsFunc(parts, differs)
+}
+
+// sendLeaderAndISR emits one broker's request. built has the batch's latest part for each topic.
+func (m *Machine) sendLeaderAndISR(b batch, to *broker, built map[*topic]builtTopic) {
 	r := kmsg.NewPtrLeaderAndISRRequest()
 	r.Version = m.cfg.IBP.LeaderAndIsr()
-	r.ControllerID, r.ControllerEpoch, r.BrokerEpoch = m.cfg.BrokerID, m.epoch, b.epoch
+	r.ControllerID, r.ControllerEpoch, r.BrokerEpoch = m.cfg.BrokerID, m.epoch, to.epoch
 	leaders := map[int32]bool{}
-	var last *topic
-	list := inOrder(parts)
-	for i, p := range list {
-		if p.topic != last {
-			last = p.topic
-			t := kmsg.NewLeaderAndISRRequestTopicState()
-			t.Topic, t.TopicID = last.name, last.id
-			t.PartitionStates = slices.Grow(t.PartitionStates, countFirstTopic(list[i:]))
-			r.TopicStates = append(r.TopicStates, t)
+	for rest := inOrder(b.lead[to.id]); len(rest) > 0; {
+		parts := rest[:countFirstTopic(rest)]
+		rest = rest[len(parts):]
+		t := parts[0].topic
+		if !built[t].suits(b, to.id, parts) {
+			built[t] = builtTopic{to.id, parts, m.leaderAndISRTopic(b, to.id, parts)}
 		}
-		s := kmsg.NewLeaderAndISRRequestTopicPartition()
-		s.Topic, s.Partition = p.topic.name, p.id
-		s.ControllerEpoch = p.lead.ControllerEpoch
-		s.Leader, s.LeaderEpoch, s.ISR, s.ZKVersion = p.lead.Leader, p.lead.LeaderEpoch, p.lead.ISR, p.version
-		s.Replicas, s.AddingReplicas, s.RemovingReplicas = p.replicas, p.adding, p.removing
-		s.IsNew, s.LeaderRecoveryState = parts[p], p.lead.RecoveryState
-		wire.SetInt32s(&s.UnknownTags, wire.EligibleTag, m.eligibility.Eligible(p.lead, m.epoch)...)
-		if end := p.lead.TransactionsEnd; end != nil {
-			end.SetIn(&s.UnknownTags)
+		r.TopicStates = append(r.TopicStates, built[t].state)
+		for _, p := range parts {
+			leaders[p.lead.Leader] = true
 		}
-		if p.wantsReport(b.id) {
-			s.UnknownTags.Set(wire.ExtensionTag, nil)
-		}
-		t := &r.TopicStates[len(r.TopicStates)-1]
-		t.PartitionStates = append(t.PartitionStates, s)
-		leaders[p.lead.Leader] = true
 	}
 	for _, id := range sortedKeys(leaders) {
 		if l := m.brokers[id]; l != nil {
@@ -149,7 +152,33 @@ func (m *Machine) sendLeaderAndISR(b *broker, parts map[*partition]bool) {
 			r.LiveLeaders = append(r.LiveLeaders, live)
 		}
 	}
-	m.emit(Send{b.id, r})
+	m.emit(Send{to.id, r})
+}
+
+// leaderAndISRTopic returns what a broker is told of partitions of one topic. Whatever depends on
+// the broker must be compared in builtTopic.suits.
+func (m *Machine) leaderAndISRTopic(b batch, broker int32, parts []*partition) kmsg.LeaderAndISRRequestTopicState {
+	t := kmsg.NewLeaderAndISRRequestTopicState()
+	t.Topic = parts[0].topic.name
+	t.TopicID = parts[0].topic.id
+	t.PartitionStates = slices.Grow(t.PartitionStates, len(parts))
+	for _, p := range parts {
+		s := kmsg.NewLeaderAndISRRequestTopicPartition()
+		s.Topic, s.Partition = p.topic.name, p.id
+		s.ControllerEpoch = p.lead.ControllerEpoch
+		s.Leader, s.LeaderEpoch, s.ISR, s.ZKVersion = p.lead.Leader, p.lead.LeaderEpoch, p.lead.ISR, p.version
+		s.Replicas, s.AddingReplicas, s.RemovingReplicas = p.replicas, p.adding, p.removing
+		s.IsNew, s.LeaderRecoveryState = b.lead[broker][p], p.lead.RecoveryState
+		wire.SetInt32s(&s.UnknownTags, wire.EligibleTag, m.eligibility.Eligible(p.lead, m.epoch)...)
+		if end := p.lead.TransactionsEnd; end != nil {
+			end.SetIn(&s.UnknownTags)
+		}
+		if p.wantsReport(broker) {
+			s.UnknownTags.Set(wire.ExtensionTag, nil)
+		}
+		t.PartitionStates = append(t.PartitionStates, s)
+	}
+	return t
 }
 
 // countFirstTopic returns how many partitions of a sorted list belong to its first topic.

@@ -12,8 +12,8 @@ import (
 // maxRounds bounds the retries of a write that keeps conflicting with other writers.
 const maxRounds = 10
 
-// maxStatesAtOnce bounds the states that are planned, encoded and logged together, because a
-// failover may change every partition. They take about a megabyte in requests.
+// maxStatesAtOnce bounds the states that are read, or planned, encoded and logged together, because
+// a failover may change every partition. They take about a megabyte in requests.
 const maxStatesAtOnce = 5000
 
 // change returns a partition's next state and the cause, for the log. Without a
@@ -186,14 +186,16 @@ func sameState(a, b znode.PartitionState) bool {
 // readStates reads state znodes into memory, and reports for each partition whether its
 // state is usable.
 func (m *Machine) readStates(parts []*partition) (usable []bool) {
-	reads := make([]Read, len(parts))
-	for i, p := range parts {
-		reads[i] = Read{Kind: ReadData, Path: znode.StatePath(p.topic.name, p.id)}
-	}
-	usable = make([]bool, len(parts))
-	results := m.read(reads)
-	for i, node := range results {
-		usable[i] = m.loadState(parts[i], node)
+	usable = make([]bool, 0, len(parts))
+	for some := range slices.Chunk(parts, maxStatesAtOnce) {
+		reads := make([]Read, len(some))
+		for i, p := range some {
+			reads[i] = Read{Kind: ReadData, Path: znode.StatePath(p.topic.name, p.id)}
+		}
+		results := m.read(reads)
+		for i, node := range results {
+			usable = append(usable, m.loadState(some[i], node))
+		}
 	}
 	return usable
 }
