@@ -98,11 +98,11 @@ type partition struct {
 	removing []int32
 
 	state   partitionState
-	led     bool // the state node exists
-	lead    znode.PartitionState
+	led     bool  // the state node exists
 	version int32 // data version of the state node
+	lead    znode.PartitionState
 
-	replicaStates   map[int32]replicaState
+	replicaStates   replicaStates
 	reports         map[int32]report // by broker, while there is no leader
 	lineage         wire.Lineage     // see readLineages
 	waitingSince    time.Time        // see awaitMajority
@@ -193,7 +193,7 @@ func (t *topic) is(stat jute.Stat) bool {
 }
 
 func (m *Machine) addPartition(t *topic, id int32, a znode.Assignment) *partition {
-	p := &partition{topic: t, id: id, replicaStates: map[int32]replicaState{}}
+	p := &partition{topic: t, id: id, replicaStates: make(replicaStates, 0, len(a.Replicas))}
 	t.partitions[id] = p
 	m.setAssignment(p, a.Replicas, a.Adding, a.Removing)
 	if p.moving() && !t.deletion {

@@ -171,7 +171,7 @@ func (m *Machine) topicCreated(n *newTopic) {
 // with its topic; ok is false for one without a live replica.
 func (m *Machine) partitionCreated(p *partition, s znode.PartitionState, ok bool) {
 	for _, id := range p.replicas {
-		p.replicaStates[id] = replicaOnline
+		p.replicaStates.set(id, replicaOnline)
 	}
 	if !ok {
 		p.offlineReason = "no replica is on a live broker"

@@ -77,7 +77,7 @@ func (m *Machine) doomed(t *topic) bool { return t.deletion }
 func (t *topic) allReplicas(s replicaState) bool {
 	for _, p := range t.partitions {
 		for _, have := range p.replicaStates {
-			if have != s {
+			if have.state != s {
 				return false
 			}
 		}
@@ -90,9 +90,9 @@ func (t *topic) anyReplica(s replicaState) bool { return len(t.replicasIn(s)) > 
 func (t *topic) replicasIn(s replicaState) []replica {
 	var list []replica
 	for _, p := range t.ordered() {
-		for _, id := range sortedKeys(p.replicaStates) {
-			if p.replicaStates[id] == s {
-				list = append(list, replica{p, id})
+		for _, have := range p.replicaStates {
+			if have.state == s {
+				list = append(list, replica{p, have.broker})
 			}
 		}
 	}
@@ -121,9 +121,9 @@ func (m *Machine) startDeletions(topics []*topic) {
 	for _, t := range topics {
 		var dead []replica
 		for _, p := range t.ordered() {
-			for _, id := range sortedKeys(p.replicaStates) {
-				switch {
-				case p.replicaStates[id] == replicaDeleted:
+			for _, have := range p.replicaStates {
+				switch id := have.broker; {
+				case have.state == replicaDeleted:
 				case m.online(id, p):
 					alive = append(alive, replica{p, id})
 				default:
@@ -158,8 +158,8 @@ func (m *Machine) handleDeadReplicas(t *topic, dead []replica) bool {
 		return true
 	}
 	for _, r := range dead {
-		if r.replicaStates[r.broker] != replicaDeletionIneligible {
-			r.replicaStates[r.broker] = replicaDeletionIneligible
+		if r.replicaStates.of(r.broker) != replicaDeletionIneligible {
+			r.replicaStates.set(r.broker, replicaDeletionIneligible)
 		}
 	}
 	t.ineligible = "replicas are on brokers that are not live"
@@ -169,7 +169,7 @@ func (m *Machine) handleDeadReplicas(t *topic, dead []replica) bool {
 
 // skipDeletion counts a dead replica as deleted. Its broker deletes the log later.
 func (r replica) skipDeletion() {
-	r.replicaStates[r.broker] = replicaDeleted
+	r.replicaStates.set(r.broker, replicaDeleted)
 	if !slices.Contains(r.topic.missedBy, r.broker) {
 		r.topic.missedBy = append(r.topic.missedBy, r.broker)
 	}
@@ -256,8 +256,8 @@ func (m *Machine) replicaDeletionFailed(replicas []replica, why string) {
 		return
 	}
 	for _, r := range replicas {
-		if s := r.replicaStates[r.broker]; s == replicaDeletionStarted || s == replicaOffline {
-			r.replicaStates[r.broker] = replicaDeletionIneligible
+		if s := r.replicaStates.of(r.broker); s == replicaDeletionStarted || s == replicaOffline {
+			r.replicaStates.set(r.broker, replicaDeletionIneligible)
 		}
 		if m.maySkip(r.topic, []replica{r}) {
 			r.skipDeletion()
@@ -280,7 +280,7 @@ func (m *Machine) handleStopReplicaResponse(b *broker, req *kmsg.StopReplicaRequ
 	why := ""
 	for _, tp := range deletedIn(req) {
 		p := m.partition(tp)
-		if p == nil || !p.topic.deletion || p.replicaStates[b.id] != replicaDeletionStarted {
+		if p == nil || !p.topic.deletion || p.replicaStates.of(b.id) != replicaDeletionStarted {
 			continue
 		}
 		code := wire.Code(resp.ErrorCode)
@@ -292,7 +292,7 @@ func (m *Machine) handleStopReplicaResponse(b *broker, req *kmsg.StopReplicaRequ
 			why = "a broker could not delete a replica: " + code.Error()
 			continue
 		}
-		p.replicaStates[b.id] = replicaDeleted
+		p.replicaStates.set(b.id, replicaDeleted)
 	}
 	m.replicaDeletionFailed(failed, why)
 	m.resumeDeletions()

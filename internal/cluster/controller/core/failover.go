@@ -161,10 +161,10 @@ func (m *Machine) initReplicaStates() (online, offline, unassigned []replica) {
 		}
 		for _, id := range p.replicas {
 			if m.online(id, p) {
-				p.replicaStates[id] = replicaOnline
+				p.replicaStates.set(id, replicaOnline)
 				online = append(online, replica{p, id})
 			} else {
-				p.replicaStates[id] = replicaDeletionIneligible
+				p.replicaStates.set(id, replicaDeletionIneligible)
 				offline = append(offline, replica{p, id})
 			}
 		}
@@ -190,11 +190,11 @@ func (m *Machine) connectBrokers(haveReplicas bool) {
 func (m *Machine) removeFromISRs(offline, unassigned []replica) {
 	// Only a replica that has a state can go offline, so the unassigned get one meanwhile.
 	for _, r := range unassigned {
-		r.replicaStates[r.broker] = replicaOnline
+		r.replicaStates.set(r.broker, replicaOnline)
 	}
 	m.replicasOffline(slices.Concat(unassigned, offline))
 	for _, r := range unassigned {
-		delete(r.replicaStates, r.broker)
+		r.replicaStates.remove(r.broker)
 	}
 }
 

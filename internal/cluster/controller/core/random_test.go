@@ -347,9 +347,9 @@ func (c *chaos) checkPartition(t *testing.T, p *partition) {
 	if p.state != partitionOnline || !c.m.online(p.lead.Leader, p) || !subset(p.lead.ISR, p.replicas) || !sameSet(p.lead.ISR, p.replicas) {
 		t.Errorf("%s: %s, %+v, replicas %v", p, p.state, p.lead, p.replicas)
 	}
-	for id, s := range p.replicaStates {
-		if s != replicaOnline || !slices.Contains(p.replicas, id) {
-			t.Errorf("%s: replica %d is %s", p, id, s)
+	for _, r := range p.replicaStates {
+		if r.state != replicaOnline || !slices.Contains(p.replicas, r.broker) {
+			t.Errorf("%s: replica %d is %s", p, r.broker, r.state)
 		}
 	}
 	for id, b := range c.brokers {

@@ -158,8 +158,8 @@ func (m *Machine) addReplicas(parts []*partition) {
 	}
 	for _, p := range parts {
 		for _, id := range p.adding {
-			if p.replicaStates[id] == replicaAbsent {
-				p.replicaStates[id] = replicaNew
+			if p.replicaStates.of(id) == replicaAbsent {
+				p.replicaStates.set(id, replicaNew)
 			}
 		}
 		m.info("reassignment in progress", "partition", p.String(), "target", p.target(), "status", m.whyMoving(p))
@@ -176,8 +176,8 @@ func (m *Machine) finishReassignments(parts []*partition) {
 	for _, p := range parts {
 		gone = append(gone, replicasOf(p, p.removing)...)
 		for _, id := range p.adding {
-			if s := p.replicaStates[id]; s == replicaNew || s == replicaAbsent {
-				p.replicaStates[id] = replicaOnline
+			if s := p.replicaStates.of(id); s == replicaNew || s == replicaAbsent {
+				p.replicaStates.set(id, replicaOnline)
 			}
 		}
 		m.setAssignment(p, p.target(), nil, nil)

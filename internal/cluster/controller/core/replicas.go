@@ -10,7 +10,7 @@ import (
 // others.
 func (m *Machine) valid(replicas []replica, to replicaState) []replica {
 	return filter(replicas, func(r replica) bool {
-		from := r.replicaStates[r.broker]
+		from := r.replicaStates.of(r.broker)
 		if slices.Contains(replicaFrom[to], from) {
 			return true
 		}
@@ -27,10 +27,10 @@ func (m *Machine) replicasOnline(replicas []replica) {
 
 func (m *Machine) markOnline(replicas []replica) {
 	for _, r := range m.valid(replicas, replicaOnline) {
-		if r.led && r.replicaStates[r.broker] != replicaNew {
+		if r.led && r.replicaStates.of(r.broker) != replicaNew {
 			m.addLeaderAndISR([]int32{r.broker}, r.partition, false)
 		}
-		r.replicaStates[r.broker] = replicaOnline
+		r.replicaStates.set(r.broker, replicaOnline)
 	}
 }
 
@@ -43,7 +43,7 @@ func (m *Machine) replicasOffline(replicas []replica) {
 	told := map[*partition]bool{}
 	for _, r := range replicas {
 		m.addStopReplica(r.broker, r.partition, false)
-		r.replicaStates[r.broker] = replicaOffline
+		r.replicaStates.set(r.broker, replicaOffline)
 		switch {
 		case m.doomed(r.topic):
 		case r.led:
@@ -117,7 +117,7 @@ func withoutReplicas(s znode.PartitionState, replicas []int32) (znode.PartitionS
 // replicasDeletionStarted asks brokers to delete replicas.
 func (m *Machine) replicasDeletionStarted(replicas []replica) {
 	for _, r := range m.valid(replicas, replicaDeletionStarted) {
-		r.replicaStates[r.broker] = replicaDeletionStarted
+		r.replicaStates.set(r.broker, replicaDeletionStarted)
 		m.addStopReplica(r.broker, r.partition, true)
 	}
 	m.flush()
@@ -126,7 +126,7 @@ func (m *Machine) replicasDeletionStarted(replicas []replica) {
 // replicasBecome makes a state transition that needs no request to brokers.
 func (m *Machine) replicasBecome(replicas []replica, to replicaState) {
 	for _, r := range m.valid(replicas, to) {
-		r.replicaStates[r.broker] = to
+		r.replicaStates.set(r.broker, to)
 	}
 }
 
@@ -141,7 +141,7 @@ func (m *Machine) removeReplicas(replicas []replica) {
 	deletable := filter(replicas, func(r replica) bool { return m.doomed(r.topic) || !slices.Contains(r.lead.ISR, r.broker) })
 	m.replicasDeletionStarted(deletable)
 	for _, r := range replicas {
-		delete(r.replicaStates, r.broker)
+		r.replicaStates.remove(r.broker)
 	}
 }
 

@@ -64,7 +64,7 @@ func (m *Machine) startPartitions(parts []*partition) {
 			m.setPartitionState(p, partitionNew)
 		}
 		for _, id := range p.replicas {
-			p.replicaStates[id] = replicaNew
+			p.replicaStates.set(id, replicaNew)
 			replicas = append(replicas, replica{p, id})
 		}
 	}
