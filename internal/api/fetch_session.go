@@ -34,6 +34,7 @@ func (f *fetching) createSession() {
 	session.mu.busy = true
 	added := f.b.Fetches.Add(&session.Session, fetchsession.Options{
 		Contents: session, Partitions: len(f.own.list), UsesIDs: f.q.Version >= 13, Follower: f.fromFollower(),
+		Broker: fetchsession.Broker{ID: f.replica, Epoch: f.brokerEpoch},
 	})
 	if !added {
 		return

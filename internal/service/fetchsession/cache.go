@@ -52,7 +52,8 @@ func (c *Cache) Add(s *Session, o Options) bool {
 	if o.Follower {
 		s.activity = new(Activity)
 		s.activity.record(now)
-		c.endAbandoned(now)
+		s.broker = o.Broker
+		c.endAbandoned(o.Broker, now)
 	}
 	return c.insert(s, now)
 }
@@ -112,14 +113,16 @@ func (c *Cache) victimLocked(session *Session, now time.Time) *Session {
 	return nil
 }
 
-// endAbandoned ends the sessions of followers that have stopped using them. A follower that
-// restarts cannot end its session, which holds every partition that it fetched and is notified
-// of each append to them. Eviction would remove it only once the cache is full.
-func (c *Cache) endAbandoned(now time.Time) {
+// endAbandoned ends the sessions of followers that have stopped using them, and those from earlier
+// registrations of the follower that opens a new one. A follower that restarts cannot end its
+// session, which holds every partition that it fetched and is notified of each append to them.
+// Eviction would remove it only once the cache is full.
+func (c *Cache) endAbandoned(opener Broker, now time.Time) {
 	var abandoned []int32
 	c.mu.Lock()
 	for id, session := range c.mu.byID {
-		if session.privileged && now.Sub(session.lastUsed()) > protection {
+		unused := now.Sub(session.lastUsed()) > protection
+		if session.privileged && (unused || session.broker.precedes(opener)) {
 			abandoned = append(abandoned, id)
 		}
 	}

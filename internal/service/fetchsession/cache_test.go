@@ -55,3 +55,33 @@ func TestTheEpochWrapsAroundToOne(t *testing.T) {
 		}
 	}
 }
+
+func TestANewSessionEndsThoseFromBeforeItsFollowersRestart(t *testing.T) {
+	for _, tc := range []struct {
+		name      string
+		old, next Options
+		retired   int
+	}{
+		{"a restart", ofFollower(2, 10), ofFollower(2, 11), 1},
+		{"a second fetcher", ofFollower(2, 10), ofFollower(2, 10), 0},
+		{"a delayed request", ofFollower(2, 11), ofFollower(2, 10), 0},
+		{"another follower", ofFollower(2, 10), ofFollower(3, 11), 0},
+		{"an unknown epoch", ofFollower(2, -1), ofFollower(2, 11), 0},
+		{"a consumer's session", Options{}, ofFollower(0, 11), 0},
+		{"an unauthorized follower", ofFollower(2, 10), Options{Broker: Broker{2, 11}}, 0},
+	} {
+		c := NewCache(10, func() time.Time { return time.Unix(1000, 0) })
+		var old, next counted
+		tc.old.Contents = &old
+		tc.next.Contents = &next
+		c.Add(&old.Session, tc.old)
+		c.Add(&next.Session, tc.next)
+		if old.retired != tc.retired || c.Len() != 2-tc.retired {
+			t.Errorf("%s: the old session was retired %d times, and %d remain", tc.name, old.retired, c.Len())
+		}
+	}
+}
+
+func ofFollower(id int32, epoch int64) Options {
+	return Options{Follower: true, Broker: Broker{id, epoch}}
+}

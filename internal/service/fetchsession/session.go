@@ -20,6 +20,18 @@ type Options struct {
 	Partitions int
 	UsesIDs    bool // its requests identify topics by id
 	Follower   bool
+	Broker     Broker // valid for a follower
+}
+
+// Broker is one registration of a follower.
+type Broker struct {
+	ID    int32
+	Epoch int64 // -1 if unknown, as before Fetch v15
+}
+
+// precedes reports whether the same broker has registered again as next.
+func (b Broker) precedes(next Broker) bool {
+	return b.ID == next.ID && b.Epoch >= 0 && b.Epoch < next.Epoch
 }
 
 // Session is an entry of the cache. Only one request at a time may call Advance.
@@ -30,6 +42,7 @@ type Session struct {
 	usesIDs    bool
 	created    time.Time
 	privileged bool      // a follower's
+	broker     Broker    // valid if privileged
 	activity   *Activity // nil unless privileged
 	epoch      int32     // that the next request must have
 
