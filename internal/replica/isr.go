@@ -8,16 +8,16 @@ import (
 // follower is a leader's state for another replica (Kafka's cluster.Replica).
 type follower struct {
 	id          int32
+	hasFetched  bool  // has fetched since it left the ISR, or since the epoch began
+	rejected    bool  // it was kept out of the ISR or cut off, and has not advanced since
+	rejections  int   // in this leader epoch
 	end         int64 // log end offset; -1 until it fetches in this epoch
 	start       int64 // log start offset
 	caughtUp    time.Time
 	fetched     time.Time       // time of the last fetch
 	endAtFetch  int64           // the leader's log end offset at that time
 	brokerEpoch int64           // -1 if unknown
-	hasFetched  bool            // has fetched since it left the ISR, or since the epoch began
 	session     FollowerSession // nil without a fetch session
-	rejected    bool            // it was kept out of the ISR or cut off, and has not advanced since
-	rejections  int             // in this leader epoch
 
 	// goal is the log end offset that the leader had at goalAt; see pursue.
 	goal   int64

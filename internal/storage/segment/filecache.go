@@ -59,7 +59,7 @@ type Handle struct {
 	used   atomic.Bool             // since the clock last passed
 	closed atomic.Bool
 	Failed atomic.Bool // see FileRef.ReadFailed
-	slot   int         // in cache.mu.open, guarded by cache.mu
+	slot   int32       // in cache.mu.open, guarded by cache.mu
 }
 
 func (h *Handle) path() string { return h.At.Name(h.suffix) }
@@ -163,7 +163,7 @@ func (c *fileCache) add(h *Handle) {
 	var victim *Handle
 	c.mu.Lock()
 	if !c.hasLocked(h) { // a concurrent drop and reopen may have added it
-		h.slot = len(c.mu.open)
+		h.slot = int32(len(c.mu.open))
 		c.mu.open = append(c.mu.open, h)
 	}
 	if len(c.mu.open) > c.limit {
@@ -201,7 +201,7 @@ func (c *fileCache) remove(h *Handle) {
 }
 
 func (c *fileCache) hasLocked(h *Handle) bool {
-	return h.slot < len(c.mu.open) && c.mu.open[h.slot] == h
+	return int(h.slot) < len(c.mu.open) && c.mu.open[h.slot] == h
 }
 
 func (c *fileCache) removeLocked(h *Handle) {

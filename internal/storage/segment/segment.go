@@ -11,7 +11,8 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// Segment is one .log file with its indexes.
+// Segment is one .log file with its indexes. Small fields are adjacent, here and in its parts, to
+// avoid padding: a broker may have hundreds of thousands.
 type Segment struct {
 	location
 	segmentHealth
@@ -34,8 +35,8 @@ type Segment struct {
 	LastTimeEntry  int64 // timestamp of the last time index entry, -1
 	WritebackAt    int64 // the size at which writeback is next due
 
-	Growing    atomic.Bool  // is queued for writeback
 	ReservedTo atomic.Int64 // this process reserved disk space up to here
+	Growing    atomic.Bool  // is queued for writeback
 
 	Active   atomic.Bool // appends go here; its indexes are not rebuilt by readers
 	Reserved atomic.Bool // disk space may be reserved beyond its end

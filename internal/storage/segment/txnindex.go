@@ -24,12 +24,12 @@ type TxnIndex struct {
 	mu struct {
 		sync.Mutex
 		loaded bool
+		lost   bool // see WasLost
 		all    []txnindex.Entry
 		saved  int // entries in the file; -1 if it must be rewritten
 
 		listed manifest.Checksum // in the manifest
 		sum    manifest.Checksum // of a prefix of the saved entries
-		lost   bool              // see WasLost
 	}
 }
 
