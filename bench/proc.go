@@ -24,13 +24,18 @@ func cpuSeconds(pid int) float64 {
 }
 
 // residentMB returns a process's resident memory in MiB.
-func residentMB(pid int) float64 {
+func residentMB(pid int) float64 { return statusMB(pid, "VmRSS:") }
+
+// peakResidentMB returns the most that residentMB has been.
+func peakResidentMB(pid int) float64 { return statusMB(pid, "VmHWM:") }
+
+func statusMB(pid int, field string) float64 {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0
 	}
 	for line := range strings.Lines(string(b)) {
-		if rest, ok := strings.CutPrefix(line, "VmRSS:"); ok {
+		if rest, ok := strings.CutPrefix(line, field); ok {
 			kb, _ := strconv.ParseFloat(strings.Fields(rest)[0], 64)
 			return kb / 1024
 		}

@@ -175,9 +175,12 @@ func TestScalePartitions(t *testing.T) {
 }
 
 func partitionCosts(t *testing.T, partitions int) (costs []phaseCost) {
+	t.Setenv("GOGC", "") // or the brokers would not pace their collections
 	zk := real.StartKeeper(t)
 	defer zk.Kill()
-	c := startCluster(t, fixture.ZooKeeperAt(zk.Addr), 3, "auto.leader.rebalance.enable=false")
+	// The timeouts are long so that a busy machine adds no failovers of its own.
+	c := startCluster(t, fixture.ZooKeeperAt(zk.Addr), 3, "auto.leader.rebalance.enable=false",
+		"broker.failure.detection.ms=30000", "zookeeper.session.timeout.ms=40000")
 	defer c.Kill(c.Nodes...)
 	untilReplicating(c, "warm-up")
 	used := func() time.Duration {
@@ -187,6 +190,7 @@ func partitionCosts(t *testing.T, partitions int) (costs []phaseCost) {
 		}
 		return total
 	}
+	peak := 0.0 // of any broker so far
 	phase := func(name string, run func()) {
 		began, before := time.Now(), used()
 		run()
@@ -194,10 +198,11 @@ func partitionCosts(t *testing.T, partitions int) (costs []phaseCost) {
 		cpu, memory := used()-before, 0.0
 		for _, m := range c.Nodes {
 			memory = max(memory, residentMB(m.PID()))
+			peak = max(peak, peakResidentMB(m.PID()))
 		}
 		costs = append(costs, phaseCost{name, cpu})
-		fmt.Printf("%6d partitions: %-36s CPU %6.2f s   elapsed %6.2f s   largest broker %4.0f MB\n",
-			partitions, name, cpu.Seconds(), time.Since(began).Seconds(), memory)
+		fmt.Printf("%6d partitions: %-36s CPU %6.2f s   elapsed %6.2f s   largest broker %4.0f MB   peak %4.0f MB\n",
+			partitions, name, cpu.Seconds(), time.Since(began).Seconds(), memory, peak)
 	}
 	topics := topicNames("scale", partitions/10)
 	restart := func(id int32, signal syscall.Signal) {
