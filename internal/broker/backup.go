@@ -33,7 +33,7 @@ func (b *Broker) newBackup(services api.Services, schemas *registry.Topic) (*bac
 	send := pool.OrLocal(b.serveLocally)
 	cuts := cut.New(cut.Options{
 		ZooKeeper: b.zk, Metadata: b.metadata, Replicas: b.replicas, Transactions: b.transactions, Send: send,
-		Reconciler: b.reconciler,
+		Reconciler: b.reconciler, Brokers: b.servingBrokers,
 	})
 	b.onClose("cuts", func() error { cuts.Close(); return nil })
 	s := backup.New(backup.Options{

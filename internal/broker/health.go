@@ -67,3 +67,26 @@ func (b *Broker) startMonitor() {
 		}
 	})
 }
+
+// servingBrokers returns the registered brokers, without those that are unreachable and lead nothing.
+// A crashed broker stays registered until its session expires, long after its leaderships have moved.
+func (b *Broker) servingBrokers() (ids []int32) {
+	unreachable := b.health.Verdict().Unreachable
+	for _, broker := range b.metadata.Cluster().Brokers {
+		if unreachable[broker.ID] == "" || b.leadsAnyPartition(broker.ID) {
+			ids = append(ids, broker.ID)
+		}
+	}
+	return ids
+}
+
+func (b *Broker) leadsAnyPartition(broker int32) bool {
+	for _, topic := range b.metadata.Topics() {
+		for _, p := range topic.Partitions {
+			if p.Leader == broker {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -39,6 +39,8 @@ type Options struct {
 	Replicas     *replica.Manager
 	Transactions *coordinator.Runtime[*txn.Machine]
 	Reconciler   *reconcile.Reconciler
+	// Brokers returns those that take part in a cut. If it omits a leader, the cut fails (invariant 4).
+	Brokers func() []int32
 	// Send sends a request to a broker, which may be this one.
 	Send func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error)
 }

@@ -59,7 +59,7 @@ func (s *Service) take(ctx context.Context, excluded func(topic string) bool, un
 		return nil, ctx.Err()
 	}
 	for attempt := 1; ; attempt++ {
-		t := &taking{Service: s, id: rand.Text(), began: time.Now(), brokers: s.brokers(), excluded: excluded, unheld: unheld}
+		t := &taking{Service: s, id: rand.Text(), began: time.Now(), brokers: s.o.Brokers(), excluded: excluded, unheld: unheld}
 		c, err := t.run(ctx)
 		if err == nil {
 			return c, nil
@@ -82,15 +82,8 @@ func (s *Service) take(ctx context.Context, excluded func(topic string) bool, un
 // Finish lifts the holds of a cut that has been copied or given up. A broker that does not respond
 // in time lifts them by itself.
 func (s *Service) Finish(ctx context.Context, id string) {
-	t := &taking{Service: s, id: id, brokers: s.brokers()}
+	t := &taking{Service: s, id: id, brokers: s.o.Brokers()}
 	_, _ = t.step(ctx, finishStep, txn.MaxLease)
-}
-
-func (s *Service) brokers() (ids []int32) {
-	for _, b := range s.o.Metadata.Cluster().Brokers {
-		ids = append(ids, b.ID)
-	}
-	return ids
 }
 
 // taking is one attempt to take a cut.

@@ -50,6 +50,15 @@ func (o groupOffsets) groups() map[string]bool {
 	return names
 }
 
+func (o groupOffsets) hasShareGroups() bool {
+	for _, offset := range o {
+		if offset.share {
+			return true
+		}
+	}
+	return false
+}
+
 // snapshot is what the source had at about one time, read in the order of the fields.
 type snapshot struct {
 	// starts may be applied once the offsets are: an application commits before it deletes its input.

@@ -52,6 +52,9 @@ const (
 		"some, the link's user needs Describe on them, or they will start without offsets here"
 )
 
+// UnreadGroups does not concern a failover to a cut, which has the offsets of all consumer groups itself.
+var UnreadGroups = Omission{Kind: OmittedGroup, Reason: "the offsets of some could not be read at the source"}
+
 // ConcernsOffsets reports whether groups of the link's topics may not have the source's offsets.
 func (o Omission) ConcernsOffsets() bool {
 	return o.Kind == OmittedGroup && o.Reason != onlyOtherTopics && o.Reason != noGroupsSeen
@@ -174,7 +177,10 @@ func omittedGroups(f *findings, current *state, linkID string) (list []Omission)
 	visible := slices.ContainsFunc(f.groups, func(g Group) bool { return len(g.Offsets) > 0 })
 	switch {
 	case !f.allGroups:
-		list = append(list, Omission{Kind: OmittedGroup, Reason: "the offsets of some could not be read at the source"})
+		list = append(list, UnreadGroups)
+		if f.offsets.queue.latest.hasShareGroups() { // a cut does not make up for these
+			list = append(list, Omission{Kind: OmittedGroup, Reason: "share groups may have older offsets, since not all groups could be read"})
+		}
 	case !visible:
 		list = append(list, Omission{Kind: OmittedGroup, Reason: noGroupsSeen})
 	}

@@ -34,20 +34,20 @@ func askAll[Out, In any](ctx context.Context, s *Service, name string, requests 
 
 // askEach sends each live broker its requests until one fails, and returns the responses that came.
 func askEach[Out, In any](ctx context.Context, s *Service, name string, in func(broker int32) []In) ([]Out, error) {
-	brokers := s.o.Broker.Metadata.Cluster().Brokers
+	brokers := s.o.Brokers()
 	outs, errs := make([][]Out, len(brokers)), make([]error, len(brokers))
 	var calls sync.WaitGroup
-	for i, b := range brokers {
+	for i, broker := range brokers {
 		send := func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
 			ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 			defer cancel()
-			return s.o.Send(ctx, b.ID, r)
+			return s.o.Send(ctx, broker, r)
 		}
 		calls.Go(func() {
-			for _, request := range in(b.ID) {
+			for _, request := range in(broker) {
 				var out []Out
 				if err := command.Call(ctx, send, name, request, &out); err != nil {
-					errs[i] = fmt.Errorf("broker %d: %w", b.ID, err)
+					errs[i] = fmt.Errorf("broker %d: %w", broker, err)
 					return
 				}
 				outs[i] = append(outs[i], out...)

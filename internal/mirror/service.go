@@ -30,6 +30,8 @@ type Options struct {
 	Broker     *Broker
 	Controller *controller.Controller
 	Cuts       *cut.Service
+	// Brokers returns the live brokers, among them every leader.
+	Brokers func() []int32
 	// Send reaches any broker of this cluster, this one included.
 	Send       func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error)
 	Sources    map[string]Opener // by Link.Kind

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
 	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/topicname"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -28,7 +30,7 @@ func (s *source) listGroups(ctx context.Context) (groups []listedGroup, err erro
 		return nil, err
 	}
 	seen := map[string]bool{} // a group that moves has two coordinators
-	for _, shard := range s.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
+	for _, shard := range s.askForGroups(ctx) {
 		if err = cmp.Or(err, shard.Err); shard.Err != nil {
 			continue
 		}
@@ -42,6 +44,40 @@ func (s *source) listGroups(ctx context.Context) (groups []listedGroup, err erro
 		}
 	}
 	return groups, err
+}
+
+// askForGroups sends ListGroups to all brokers. If one fails, it asks only the coordinators, provided
+// that it can find them all: a cluster lists a crashed broker long after its groups have moved.
+func (s *source) askForGroups(ctx context.Context) []kgo.ResponseShard {
+	all := s.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest())
+	failed := map[int32]bool{}
+	for _, shard := range all {
+		if shard.Err != nil {
+			failed[shard.Meta.NodeID] = true
+		}
+	}
+	if len(failed) == 0 || len(failed) == len(all) {
+		return all
+	}
+	_, topics, _ := s.Topics(ctx, []string{topicname.Offsets}) // after an error, the first one stands
+	var coordinators []int32
+	for _, at := range topics[topicname.Offsets].Partitions {
+		if at.Node < 0 || failed[at.Node] {
+			return all
+		}
+		coordinators = append(coordinators, at.Node)
+	}
+	if len(coordinators) == 0 {
+		return all
+	}
+	// The first responses may be from before the groups moved.
+	var again []kgo.ResponseShard
+	slices.Sort(coordinators)
+	for _, node := range slices.Compact(coordinators) {
+		response, err := s.Broker(int(node)).Request(ctx, kmsg.NewPtrListGroupsRequest())
+		again = append(again, kgo.ResponseShard{Meta: kgo.BrokerMetadata{NodeID: node}, Resp: response, Err: err})
+	}
+	return again
 }
 
 func (s *source) Groups(ctx context.Context) ([]mirror.Group, error) {
@@ -60,7 +96,11 @@ func (s *source) Groups(ctx context.Context) ([]mirror.Group, error) {
 			defer func() { <-slots }()
 			g := &groups[i]
 			g.Name, g.Share = entry.Group, entry.ProtocolType == "share"
-			offsets, err := mirror.FetchOffsets(ctx, s.Request, g.Name, g.Share)
+			send := s.Request
+			if g.Share { // kgo would keep to a crashed coordinator for as long as the source lists it
+				send = s.Broker(int(entry.coordinator)).Request
+			}
+			offsets, err := mirror.FetchOffsets(ctx, send, g.Name, g.Share)
 			if err != nil {
 				errs[i] = fmt.Errorf("group %s: %w", g.Name, err)
 			}

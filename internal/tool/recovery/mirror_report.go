@@ -23,13 +23,14 @@ func (m *mirrorCall) report(action string) *recoveryReport {
 	for _, t := range topics {
 		names = append(names, t.Name)
 	}
-	r := &recoveryReport{Aborted: mirror.AbortedIn(topics), Groups: inexactGroups(link, names)}
+	r := &recoveryReport{Aborted: mirror.AbortedIn(topics)}
 	connection := m.Call.Connection().Options()
 	if follows {
 		r.Point.Kind = following
 	} else {
 		r.locate(topics, link.Topics, action == "promote")
 	}
+	r.Groups = inexactGroups(link, names, r.Point.Kind)
 	if r.Point.Kind == atCut || r.Point.Kind == atLatest {
 		r.addStep("stop-source-clients", "Unless this is a drill, make sure that no client writes to the source if it returns.", "")
 		r.addStateStep(m.Context, m.kafka, names, "every Kafka Streams instance")
@@ -102,10 +103,11 @@ func (r *recoveryReport) locate(ended, all []mirror.TopicStatus, promoting bool)
 }
 
 // inexactGroups has the name "*" for groups that the link could not name.
-func inexactGroups(link mirror.LinkStatus, topics []string) map[string]string {
+func inexactGroups(link mirror.LinkStatus, topics []string, point pointKind) map[string]string {
 	reasons := map[string]string{}
 	for _, o := range link.Omissions {
-		if o.ConcernsOffsets() {
+		setByCut := point == atCut && o == mirror.UnreadGroups
+		if o.ConcernsOffsets() && !setByCut {
 			reasons[cmp.Or(o.Name, "*")] = o.Reason
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/load"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -63,6 +64,42 @@ func TestTheRecoveryPointGoesOnThroughOrdinaryWork(t *testing.T) {
 	primaryNode.Kill()
 	standby.Succeeds("mirror failover --name t", "Point reached: the cut of", "aborted (1): t-table-0: within offsets",
 		"offsets (1): local: its consumers have committed")
+}
+
+// The sessions outlast the test, so the crashed nodes stay registered.
+func TestRecoveryPointsGoOnWithoutACrashedNode(t *testing.T) {
+	t.Parallel()
+	const longSession = "zookeeper.session.timeout.ms=600000"
+	primary, primaryNodes := three(t, longSession, "mirror.cut.interval.ms=500",
+		"backup.storage.root="+t.TempDir(), "backup.encryption.secret=0123456789abcdef")
+	standby, standbyNodes := three(t, longSession)
+	primary.CreateTopic("t", 3)
+	writeBatches(primary, "t", "a")
+	commit(primary, "g", "t", 1)
+	createLink(standby, "t", primary, "--consistent")
+	standby.AwaitCommitted("g", "t", 1)
+
+	primaryNodes.Node(1).Kill()
+	standbyNodes.Node(1).Kill()
+	killed := time.Now()
+	for _, c := range []*fixture.Cluster{primaryNodes, standbyNodes} {
+		for _, survivor := range c.Nodes[1:] {
+			load.UntilEach(t, connect(t, survivor.Addr).SharedAdmin(), 0, "__consumer_offsets", 2, "new coordinators",
+				func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader > 1 })
+		}
+	}
+	// The earlier clients would keep to a crashed coordinator.
+	primary = connect(t, primaryNodes.Node(2).Addr)
+	standby = connect(t, standbyNodes.Node(2).Addr)
+	writeBatches(primary, "t", "b")
+	commit(primary, "g", "t", 2)
+	standby.AwaitCommitted("g", "t", 2)
+	t.Log("a new recovery point took", time.Since(killed))
+	awaitSuccess(primary, "backup now")
+	awaitSuccess(standby, "mirror status")
+	standby.Succeeds("mirror failover --name t", "resume exactly.")
+	primary.AwaitLiveBrokers(3)
+	standby.AwaitLiveBrokers(3)
 }
 
 // openLongTransaction leaves a transaction open in a topic and in a group's offsets.
