@@ -27,6 +27,7 @@ func (b *Broker) newTransactions(c *config.Broker) {
 		IDExpiration: c.Duration("transactional.id.expiration.ms"),
 		IDCheck:      c.Duration("transaction.remove.expired.transaction.cleanup.interval.ms"),
 		TrustsClock:  b.clock.Trusted,
+		TakenOver:    b.mirrors.TakenOver,
 		V2:           func() bool { return b.features.Load().Transactions >= 2 },
 	}
 	b.open = new(producers.OpenTransactions)

@@ -53,7 +53,7 @@ type Groups interface {
 
 // Transactions ends transactions that this broker coordinates.
 type Transactions interface {
-	AbortTransactionsIn(ctx context.Context, topics []string, reason string) error
+	AbortTransactionsIn(ctx context.Context, topics []string, reason string) (coordinated []int32, err error)
 }
 
 // TopicPlanner validates and places a topic that will be a copy of one with this many replicas.

@@ -116,13 +116,14 @@ func (s *Service) serveLeaders(ctx context.Context, pending reports) error {
 	if unclamped == nil && len(limits) > 0 {
 		unclamped = s.checkCoordinators()
 	}
+	unsettled := errors.Join(unclamped, s.abortTruncated(ctx, limits))
 	now := time.Now().UnixMilli()
-	return errors.Join(unclamped, s.renewEpochs(ctx, renew), s.store.update(ctx, func(next *state) error {
+	return errors.Join(unsettled, s.renewEpochs(ctx, renew), s.store.update(ctx, func(next *state) error {
 		for tp, r := range pending {
 			t := next.topics[tp.Topic]
 			switch c := t.Partitions[tp.Partition]; {
 			case t.ID != r.TopicID || t.State != Mirroring || c.Changed != r.Changed:
-			case r.Truncated != nil && unclamped == nil:
+			case r.Truncated != nil && unsettled == nil:
 				next.setControl(tp, c.with("", now))
 			case r.StopReason != c.Stopped:
 				c.Stopped = r.StopReason

@@ -35,7 +35,7 @@ func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, er
 	case exists && old.Kind != KafkaKind:
 		return nil, fmt.Errorf("link %s does not copy from a cluster", link.Name)
 	case exists && old.ID == link.ID: // the response was lost
-		return s.Status(ctx, request)
+		return s.repeatTakeover(ctx, old.ID, request)
 	case exists && !old.Finished:
 		return s.rejoin(ctx, old, request)
 	}
@@ -78,7 +78,7 @@ func (s *Service) rejoin(ctx context.Context, link linkNode, request Request) ([
 		return err
 	})
 	if errors.Is(err, errNothingShared) && len(mirrored) > 0 { // they follow already
-		return s.Status(ctx, request)
+		return s.repeatTakeover(ctx, link.ID, request)
 	}
 	var warnings []string
 	if err == nil {
@@ -100,7 +100,7 @@ func (s *Service) rejoin(ctx context.Context, link linkNode, request Request) ([
 		return nil, err
 	}
 	s.log.Info("topics follow their link again", "link", link.Name, "topics", len(found))
-	warnings = append(warnings, s.abortLocalTransactions(ctx, found)...)
+	warnings = append(warnings, s.abortLocalTransactions(ctx, link.ID)...)
 	if r := s.runner(link.ID); r != nil && !link.Paused {
 		r.sync(ctx)
 	}

@@ -4,52 +4,93 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/sys/pacing"
 )
 
-// A link that takes over a topic replaces the records of the transactions that are open in it. Unless
-// those are aborted, their commits succeed without the records, and their pending offsets block groups.
+// A link that takes over a topic replaces the records of the transactions that are open in it. Their
+// coordinators reject a commit while the topic follows. They must be aborted too, or they could commit
+// after a promotion, and their pending offsets would block groups. The command does that at once. In case
+// it fails, any controller does it again before a partition is copied (serveLeaders).
 
 const abortCommand = "mirror.abort"
 
-// abortLocalTransactions follows a takeover. A failure is only a warning, because the takeover stands.
-func (s *Service) abortLocalTransactions(ctx context.Context, taken map[string]takeover) (warnings []string) {
-	if len(taken) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, 3*peerTimeout)
-	defer cancel()
-	// Every leader learns of the takeover first, or it would append a marker that the source lacks.
-	_, _ = askAll[struct{}](ctx, s, abortCommand, []string{}) // the next round reports errors
+// TakenOver is txn.Config.TakenOver.
+func (s *Service) TakenOver(topic string) bool {
+	filling, _ := s.Copied(topic)
+	return filling && s.state().topics[topic].Created == 0
+}
 
-	topics := split(slices.Sorted(maps.Keys(taken)))
+// abortLocalTransactions follows a takeover. A failure is only a warning, because the takeover stands.
+func (s *Service) abortLocalTransactions(ctx context.Context, linkID string) (warnings []string) {
+	topics := omit(s.state().topicsOf(linkID, Mirroring, Paused), func(name string) bool { return !s.TakenOver(name) })
+	ctx, cancel := context.WithTimeout(ctx, 2*peerTimeout)
+	defer cancel()
 	for {
-		_, err := askAll[struct{}](ctx, s, abortCommand, topics...)
+		err := s.abortIn(ctx, topics)
 		if err == nil {
 			return nil
 		}
 		if errors.Is(err, command.ErrUnsupported) || !pacing.Sleep(ctx, retryBackoff) {
-			return []string{fmt.Sprintf("transactions may still be open in these topics, so kill their producers: %v", err)}
+			return []string{fmt.Sprintf("transactions may still be open in these topics; "+
+				"kill their producers, or repeat `mirror follow` once this has passed: %v", err)}
 		}
 	}
 }
 
-func (s *Service) serveAbort(ctx context.Context, topics []string) ([]struct{}, error) {
-	if err := s.Refresh(ctx); err != nil {
+// repeatTakeover responds to a request that has taken effect before. Its controller may have failed halfway.
+func (s *Service) repeatTakeover(ctx context.Context, linkID string, request Request) ([]LinkStatus, error) {
+	return s.statusWith(ctx, request, s.abortLocalTransactions(ctx, linkID))
+}
+
+// abortTruncated is abortIn for the topics of some partitions.
+func (s *Service) abortTruncated(ctx context.Context, partitions []Offset) error {
+	var topics []string
+	for _, p := range partitions {
+		if s.TakenOver(p.Topic) {
+			topics = append(topics, p.Topic)
+		}
+	}
+	slices.Sort(topics)
+	err := s.abortIn(ctx, slices.Compact(topics))
+	if errors.Is(err, command.ErrUnsupported) { // copying must not wait for the end of an upgrade
+		return nil
+	}
+	return err
+}
+
+// abortIn returns an error unless every coordinator has aborted its transactions in the topics.
+func (s *Service) abortIn(ctx context.Context, topics []string) error {
+	coordinators := s.o.Broker.Metadata.Topic(topicname.Transactions)
+	if coordinators == nil || len(topics) == 0 {
+		return nil
+	}
+	// Every leader learns of the takeover first, or it would append a marker that the source lacks.
+	_, _ = askAll[int32](ctx, s, abortCommand, []string{}) // the next round reports errors
+
+	for _, part := range split(topics) {
+		done, err := askAll[int32](ctx, s, abortCommand, part)
+		if err != nil {
+			return err
+		}
+		for _, p := range coordinators.Partitions {
+			if !slices.Contains(done, p.Index) {
+				return fmt.Errorf("%s-%d has no leader here", topicname.Transactions, p.Index)
+			}
+		}
+	}
+	return nil
+}
+
+// serveAbort returns the partitions of __transaction_state that it has covered.
+func (s *Service) serveAbort(ctx context.Context, topics []string) ([]int32, error) {
+	if err := s.Refresh(ctx); err != nil || len(topics) == 0 {
 		return nil, err
 	}
 	// A delayed request must not abort what has begun after a promotion.
-	current := s.state()
-	topics = omit(topics, func(name string) bool {
-		t, linked := current.topics[name]
-		return !linked || t.State == Finished
-	})
-	if len(topics) == 0 {
-		return nil, nil
-	}
-	return nil, s.o.Broker.AbortTransactionsIn(ctx, topics, "a link has taken over one of its topics")
+	topics = omit(topics, func(name string) bool { return !s.TakenOver(name) })
+	return s.o.Broker.AbortTransactionsIn(ctx, topics, "a link has taken over one of its topics")
 }

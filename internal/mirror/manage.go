@@ -45,7 +45,7 @@ func (s *Service) Create(ctx context.Context, request Request) ([]LinkStatus, er
 
 func (s *Service) create(ctx context.Context, request Request, allowed direction) ([]LinkStatus, error) {
 	if old, exists := s.state().links[request.Link.Name]; exists && old.ID == request.Link.ID && request.Reverse {
-		return s.Status(ctx, request) // the response was lost
+		return s.repeatTakeover(ctx, old.ID, request) // the response was lost
 	}
 	link := linkNode{Link: request.Link, Reversed: request.Reverse}
 	link.ID, link.RateLimit = cmp.Or(link.ID, wire.NewUUID().String()), max(link.RateLimit, 0)
@@ -80,7 +80,7 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 		return nil, err
 	}
 	s.log.Info("created link", "link", link.Name, "source", link.Source, "topics", link.Topics, "reverse", request.Reverse)
-	warnings = append(warnings, s.abortLocalTransactions(ctx, found)...)
+	warnings = append(warnings, s.abortLocalTransactions(ctx, link.ID)...)
 	s.updateRunners()
 	if r := s.runner(link.ID); r != nil {
 		r.sync(ctx)

@@ -71,3 +71,16 @@ func (m *Machine) AbortIn(topics []string, reason string, from coordinator.Calle
 	}
 	out.Reply(from, wire.None)
 }
+
+// abortIfTakenOver precedes a commit, which must not succeed without its records. AbortIn comes too
+// late for a coordinator that was unavailable at the takeover.
+func (m *Machine) abortIfTakenOver(t *transaction, now time.Time, out *coordinator.Effects) wire.Code {
+	if m.c.TakenOver == nil || t.state != Ongoing {
+		return wire.None
+	}
+	if !slices.ContainsFunc(t.partitions, func(p wire.TopicPartition) bool { return m.c.TakenOver(p.Topic) }) {
+		return wire.None
+	}
+	m.fence(t, "a link has taken over one of its topics", now, out)
+	return wire.ProducerFenced
+}

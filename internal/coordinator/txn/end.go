@@ -47,6 +47,9 @@ func (m *Machine) EndAndBump(r End, from coordinator.Caller, now time.Time, out 
 		return
 	}
 	t, code := m.check(r.TransactionalID, r.Producer)
+	if code == wire.None && r.Commit {
+		code = m.abortIfTakenOver(t, now, out)
+	}
 	switch {
 	case code != wire.None:
 		reject(code)

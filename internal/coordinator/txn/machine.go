@@ -25,6 +25,8 @@ type Config struct {
 	LostBelow func() int64
 	// LostAt, optional, returns when a partition was last found to have possibly lost records, in ms.
 	LostAt func(wire.TopicPartition) (at int64, lost bool)
+	// TakenOver, optional, reports whether a link is replacing the records that were written to a topic.
+	TakenOver func(topic string) bool
 }
 
 // Send is the command to write a transaction's markers. Its executor then calls

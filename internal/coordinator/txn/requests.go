@@ -183,6 +183,9 @@ func (m *Machine) Verify(id string, p coordinator.Producer, partitions []wire.To
 // that is stored, and the markers follow (TransactionCoordinator.endTransaction).
 func (m *Machine) EndTxn(id string, p coordinator.Producer, commit bool, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	t, code := m.check(id, p)
+	if code == wire.None && commit {
+		code = m.abortIfTakenOver(t, now, out)
+	}
 	if code != wire.None {
 		out.Reply(from, code)
 		return

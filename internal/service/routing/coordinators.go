@@ -110,8 +110,8 @@ func (r *Coordinators) EditOffsets(ctx context.Context, id string, edit group.Of
 }
 
 // AbortTransactionsIn aborts the open transactions of this broker's coordinators that have a partition
-// of the topics. It returns once those decisions are committed.
-func (r *Coordinators) AbortTransactionsIn(ctx context.Context, topics []string, reason string) error {
+// of the topics. It returns the coordinators' partitions once those decisions are committed.
+func (r *Coordinators) AbortTransactionsIn(ctx context.Context, topics []string, reason string) ([]int32, error) {
 	partitions, loading := r.o.Transactions.Led()
 	var errs []error
 	if loading {
@@ -125,5 +125,5 @@ func (r *Coordinators) AbortTransactionsIn(ctx context.Context, topics []string,
 		})
 		errs = append(errs, code.Err())
 	}
-	return errors.Join(errs...)
+	return partitions, errors.Join(errs...)
 }

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 func TestAFailbackKeepsThePrimarysHistory(t *testing.T) {
@@ -134,4 +136,39 @@ func TestFollowingAbortsTheTransactionsOfItsTopics(t *testing.T) {
 		t.Error("a transaction has committed without its record")
 	}
 	fixture.Check(t, unrelated.EndTransaction(t.Context(), kgo.TryCommit))
+}
+
+func TestFollowingAbortsTransactionsWhoseCoordinatorWasDown(t *testing.T) {
+	t.Parallel()
+	nodes := fixture.StartOn(t, fixture.Embedded, 2, fixture.With(with(real.PatientPeers)...))
+	primary := connect(t, nodes.Node(1).Addr)
+	standby, _ := single(t)
+	primary.CreateTopicOn("__transaction_state", []int32{2}, "min.insync.replicas=1")
+	primary.CreateTopicOn("t", []int32{1})
+	writeBatches(primary, "t", "a")
+	createLink(standby, "t", primary)
+	awaitValues(standby, "t", "a")
+	standby.Succeeds("mirror failover --name t")
+	open := func(id string, versions *kversion.Versions) *kgo.Client {
+		producer := primary.Client(kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute), kgo.MaxVersions(versions))
+		fixture.Check(t, producer.BeginTransaction())
+		primary.Send(producer, "t", 0, "k=replaced")
+		return producer
+	}
+	committing := []*kgo.Client{open("old", kversion.V3_9_0()), open("new", kversion.Stable())}
+	open("silent", kversion.Stable())
+
+	nodes.Node(2).Stop()
+	for range 2 {
+		primary.Succeeds("mirror follow --name back --topics t --truncate --source "+standby.Bootstrap, "transactions may still be open")
+	}
+	nodes.Node(2).Restart(t)
+	for _, producer := range committing {
+		if producer.EndTransaction(primary.Context(), kgo.TryCommit) == nil {
+			t.Error("a transaction has committed without its record")
+		}
+	}
+	primary.Await("transactions describe --transactional-id silent", "CompleteAbort")
+	writeBatches(standby, "t", "b")
+	awaitValues(primary, "t", "a b")
 }
