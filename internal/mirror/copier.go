@@ -14,6 +14,8 @@ import (
 const (
 	maxReadBytes = 8 << 20
 	maxReadWait  = 500 * time.Millisecond
+	// idleReadWait replaces it after a read without records. A record ends either wait at once.
+	idleReadWait = time.Second
 	// shortWait replaces maxReadWait while a partition waits for its followers.
 	shortWait = 10 * time.Millisecond
 	// locateInterval is how often the source's leaders are looked up without a reason, such as a failed
@@ -186,9 +188,13 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 	}
 	var reading []*partitionCopy
 	var from []Position
+	idle := false
 	for round := 0; ctx.Err() == nil; round++ {
 		maxBytes := r.awaitRate(ctx)
 		wait, began := maxReadWait, time.Now()
+		if idle {
+			wait = idleReadWait
+		}
 		reading, from = reading[:0], from[:0]
 		_, paused := r.current(r.s.state())
 		for i := range all {
@@ -220,6 +226,7 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 				c.backOff(err)
 			}
 		}
+		idle = err == nil && bytes == 0
 		if r.charge(bytes); bytes == 0 { // a source that does not wait must not cause a busy loop
 			pacing.Sleep(ctx, shortWait-time.Since(began))
 		}

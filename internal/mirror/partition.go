@@ -23,7 +23,7 @@ const (
 	// stoppedInterval is how often a stopped partition is compared with its source.
 	stoppedInterval = 2 * time.Second
 	// freshFor is how long an observation of the source's end offset counts as current.
-	freshFor = 2 * time.Second
+	freshFor = idleReadWait + 1500*time.Millisecond
 )
 
 // missedTombstones is the reason for a stop that only a new copy ends. It is stored in control.Stopped.

@@ -94,7 +94,7 @@ type Cluster interface {
 	Source
 	// Request sends a request to any of its brokers.
 	Request(context.Context, kmsg.Request) (kmsg.Response, error)
-	// RequestController sends one to its active controller.
+	// RequestController sends one to its active controller, and may repeat it.
 	RequestController(context.Context, kmsg.Request) (kmsg.Response, error)
 	// Consumers returns, for each topic that is assigned to members of groups, one such group.
 	Consumers(context.Context) (map[string]string, error)

@@ -38,12 +38,13 @@ const (
 
 type source struct {
 	*kgo.Client
-	clientID  string
-	dialer    peer.Dialer
-	seeds     *seeds
-	cluster   atomic.Pointer[string] // the id in the last metadata
-	addresses sync.Map               // by broker id
-	apis      atomic.Pointer[servedAPIs]
+	clientID   string
+	dialer     peer.Dialer
+	seeds      *seeds
+	cluster    atomic.Pointer[string] // the id in the last metadata
+	controller atomic.Pointer[int32]  // likewise; nil once it has failed
+	addresses  sync.Map               // by broker id
+	apis       atomic.Pointer[servedAPIs]
 }
 
 // Opener returns the mirror.Opener. A link's secrets are the result of [Secrets].
@@ -106,6 +107,7 @@ func (s *source) Topics(ctx context.Context, names []string) (string, map[string
 	}
 	cluster := cmp.Or(response.ClusterID, new(""))
 	s.cluster.Store(cluster)
+	s.controller.Store(new(response.ControllerID))
 	var live []string
 	for _, b := range response.Brokers {
 		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
@@ -134,6 +136,15 @@ func (s *source) Topics(ctx context.Context, names []string) (string, map[string
 func (s *source) RequestController(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
 	if err := s.require(ctx, kmsg.Key(request.Key())); err != nil {
 		return nil, err
+	}
+	if known := s.controller.Load(); known != nil && *known >= 0 {
+		response, err := s.Broker(int(*known)).Request(ctx, request)
+		described, isCommand := response.(*kmsg.DescribeClusterResponse)
+		deposed := isCommand && wire.Code(described.ErrorCode) == wire.NotController
+		if err == nil && !deposed {
+			return response, nil
+		}
+		s.controller.CompareAndSwap(known, nil)
 	}
 	noTopics := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
 	cluster, err := noTopics.RequestWith(ctx, s)

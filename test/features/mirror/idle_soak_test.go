@@ -20,7 +20,7 @@ func TestAnIdleLinkCostsLittle(t *testing.T) {
 		window = 10 * time.Minute
 	)
 	t.Parallel()
-	from, broker := single(t)
+	from, _ := single(t)
 	var names []string
 	for i := range topics {
 		names = append(names, fmt.Sprint("topic-", i))
@@ -31,15 +31,7 @@ func TestAnIdleLinkCostsLittle(t *testing.T) {
 	for i := range groups {
 		commit(from, fmt.Sprint("group-", i), names[i], 0)
 	}
-	served, err := kmsg.NewPtrApiVersionsRequest().RequestWith(from.Context(), from.SharedAdmin().Raw)
-	fixture.Check(t, err)
-	versions := map[kmsg.Key]int16{}
-	for _, api := range served.ApiKeys {
-		if kmsg.RequestForKey(api.ApiKey) != nil && api.ApiKey != int16(kmsg.ApiVersions) {
-			versions[kmsg.Key(api.ApiKey)] = api.MaxVersion
-		}
-	}
-	counter := startFront(t, vendor{versions: versions, ownConfigs: true}, broker.Addr)
+	counter := startCounter(t, from)
 	to, _ := single(t)
 	to.Succeeds("mirror create --name idle --topics .* --source " + counter.address.String())
 	to.AwaitCommitted(fmt.Sprint("group-", groups-1), names[groups-1], 0)
@@ -55,4 +47,39 @@ func TestAnIdleLinkCostsLittle(t *testing.T) {
 		t.Error("the goal is under 10 requests a second and 2 GB a day")
 	}
 	to.Succeeds("mirror status", fmt.Sprint(topics, " topics"))
+}
+
+func TestAnIdleConsistentLinkSendsFewRequests(t *testing.T) {
+	const window = time.Minute
+	t.Parallel()
+	from, _ := single(t, "mirror.cut.interval.ms=2000")
+	from.CreateTopic("t", 1204)
+	writeBatches(from, "t", "a")
+	commit(from, "g", "t", 1)
+	counter := startCounter(t, from)
+	to, _ := single(t)
+	to.Succeeds("mirror create --consistent --name idle --topics t --source " + counter.address.String())
+	to.AwaitCommitted("g", "t", 1)
+	awaitSuccess(to, "mirror status")
+
+	requests := counter.requests.Load()
+	<-time.After(window)
+	perSecond := float64(counter.requests.Load()-requests) / window.Seconds()
+	t.Logf("%.1f requests a second", perSecond)
+	if perSecond > 3 {
+		t.Error("the goal is at most 3 requests a second")
+	}
+}
+
+// startCounter returns a front that serves all APIs of a single broker.
+func startCounter(t *testing.T, from fixture.User) *front {
+	served, err := kmsg.NewPtrApiVersionsRequest().RequestWith(from.Context(), from.SharedAdmin().Raw)
+	fixture.Check(t, err)
+	versions := map[kmsg.Key]int16{}
+	for _, api := range served.ApiKeys {
+		if kmsg.RequestForKey(api.ApiKey) != nil && api.ApiKey != int16(kmsg.ApiVersions) {
+			versions[kmsg.Key(api.ApiKey)] = api.MaxVersion
+		}
+	}
+	return startFront(t, vendor{versions: versions, ownConfigs: true}, from.Bootstrap)
 }
