@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"barnabas/internal/cluster/controller"
@@ -73,9 +74,14 @@ func (b *Broker) createRequested(ctx, waiting context.Context, q *Request, in *k
 	var topics []controller.NewTopic
 	var at []int
 	names := b.Creator.StoredNames(ctx)
+	// It is read after the first authorization, since a restore reserves its names before it lets clients in.
+	restoring := sync.OnceValue(func() bool { return b.Creator.MayBeRestoring(ctx) })
 	for i := range in.Topics {
 		want, result := &in.Topics[i], &r.Topics[i]
 		t, err := b.planRequested(ctx, q, want, times[want.Topic], names)
+		if err == nil && restoring() {
+			err = b.Creator.CheckNotRestoring(ctx, t.Name)
+		}
 		if err == nil && !in.ValidateOnly && !q.admitMutation(len(t.Assignment), strictSince) {
 			err = errThrottled
 		}

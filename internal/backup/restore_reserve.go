@@ -23,6 +23,12 @@ type Reservations struct {
 	Mirrors   *mirror.Service
 }
 
+// MayReserve returns false only if no name is reserved.
+func (r Reservations) MayReserve(ctx context.Context) bool {
+	_, planned, err := r.ZooKeeper.Exists(ctx, znode.PausedTopics)
+	return planned || err != nil
+}
+
 // Reserved reports whether a restore in progress is going to create a topic.
 func (r Reservations) Reserved(ctx context.Context, topic string) (bool, error) {
 	if topicname.IsInternal(topic) {

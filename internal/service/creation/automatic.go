@@ -39,10 +39,8 @@ func (cr *Creator) CreateAutomatically(ctx context.Context, names []string) []wi
 			codes[i] = cr.automaticCode(name, err)
 			continue
 		}
-		if cr.o.Restores != nil {
-			if reserved, err := cr.o.Restores.Reserved(ctx, name); reserved || err != nil {
-				continue // the client asks again
-			}
+		if cr.CheckNotRestoring(ctx, name) != nil {
+			continue // the client asks again
 		}
 		topics = append(topics, t)
 		at = append(at, i)

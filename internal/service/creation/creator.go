@@ -31,8 +31,9 @@ type Controller interface {
 	CreateTopics(ctx context.Context, topics []controller.NewTopic) []error
 }
 
-// Restores knows the topics that must not be created automatically (backup.Reservations).
+// Restores knows the topics that only a restore may create (backup.Reservations).
 type Restores interface {
+	MayReserve(ctx context.Context) bool
 	Reserved(ctx context.Context, topic string) (bool, error)
 }
 

@@ -48,6 +48,9 @@ func (cr *Creator) CreateAndWait(ctx context.Context, w Request) error {
 	if err != nil {
 		return err
 	}
+	if err := cr.CheckNotRestoring(ctx, w.Name); err != nil {
+		return err
+	}
 	if err := cr.Create(ctx, []controller.NewTopic{t})[0]; err != nil {
 		return err
 	}

@@ -104,6 +104,24 @@ func (cr *Creator) applyVoterDefaults(ctx context.Context, c *config.Broker, w *
 	return nil
 }
 
+// MayBeRestoring spares a request with many topics the read of CheckNotRestoring for each.
+func (cr *Creator) MayBeRestoring(ctx context.Context) bool {
+	return cr.o.Restores != nil && cr.o.Restores.MayReserve(ctx)
+}
+
+// CheckNotRestoring rejects the name of a topic that a restore is about to create. An application that
+// creates its topics at startup takes that error for success, and waits for the topic.
+func (cr *Creator) CheckNotRestoring(ctx context.Context, name string) error {
+	if cr.o.Restores == nil {
+		return nil
+	}
+	reserved, err := cr.o.Restores.Reserved(ctx, name)
+	if reserved {
+		return service.Reject(wire.TopicAlreadyExists, "Topic '"+name+"' is being restored from a backup.")
+	}
+	return err
+}
+
 // AlreadyExists is the rejection of a name that is in use.
 func AlreadyExists(name string) *service.Error {
 	return service.Reject(wire.TopicAlreadyExists, "Topic '"+name+"' already exists.")

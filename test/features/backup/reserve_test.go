@@ -37,7 +37,16 @@ func TestAClientThatARestoreLetsInCannotCreateItsTopics(t *testing.T) {
 			_, _ = request.RequestWith(ctx, client.Broker(1)) // it is denied at first
 		}
 	})
+	creating, stopCreating := context.WithCancel(ctx)
+	defer stopCreating()
+	admin := app.Admin()
+	asking.Go(func() {
+		for pace := time.Tick(2 * time.Millisecond); creating.Err() == nil; <-pace {
+			_, _ = admin.CreateTopic(creating, 1, 1, nil, "orders") // likewise
+		}
+	})
 	restored.Succeeds("restore --from "+fixture.PropertiesFile(t, store...), "It is a consistent cut")
+	stopCreating()
 	fixture.Equal(t, restored.Read("orders", 0), "0:a=1")
 	restored.Fails("restore --from "+fixture.PropertiesFile(t, store...), "has finished copying topic orders")
 
