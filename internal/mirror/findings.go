@@ -23,6 +23,7 @@ type findings struct {
 	// awaitedPartition is one reason why the latest offsets are not safe.
 	awaitedPartition wire.TopicPartition
 	activeGroups     []string
+	uncommitted      bool // a coordinator here did not take some offsets
 	differing        []OffsetDifference
 
 	omissions []Omission

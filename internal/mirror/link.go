@@ -121,6 +121,10 @@ type LinkStatus struct {
 	RecoveryPoint *PointStatus `json:"recovery_point,omitempty"`
 	// Truncated means that the link may have set records aside to follow its source.
 	Truncated bool `json:"truncated,omitempty"`
+	// SourceLost means that the last attempt to read the source cluster has failed.
+	SourceLost bool `json:"source_unreadable,omitempty"`
+	// KeepsCredentials means that a link has finished, and still stores them for a follow.
+	KeepsCredentials bool `json:"keeps_credentials,omitempty"`
 	// Waiting says why Promote or Failover has changed nothing. The sender repeats the request.
 	Waiting string `json:"waiting,omitempty"`
 
@@ -166,8 +170,8 @@ func (d OffsetDifference) String() string {
 	return fmt.Sprintf("group %s has %s in %s-%d here, and %d at the source", d.Group, here, d.Topic, d.Partition, d.Source)
 }
 
-// TopicStatus describes a topic of a link. Its lag is the sum of the known lags in records, and
-// the maximum in seconds.
+// TopicStatus describes a topic of a link. Its lag is the sum in records, and the maximum in seconds.
+// If a partition's is unknown, a LinkStatus has -1 records, while LinkStats adds up the others.
 type TopicStatus struct {
 	Name       string            `json:"name"`
 	State      State             `json:"state"`

@@ -83,7 +83,7 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 	warnings = append(warnings, s.abortLocalTransactions(ctx, link.ID)...)
 	s.updateRunners()
 	if r := s.runner(link.ID); r != nil {
-		r.sync(ctx)
+		r.syncFirst(ctx)
 	}
 	return s.statusWith(ctx, request, warnings)
 }
@@ -344,6 +344,7 @@ func (s *Service) Delete(ctx context.Context, request Request) ([]LinkStatus, er
 	if err != nil {
 		return nil, err
 	}
+	list[0].KeepsCredentials = false
 	s.log.Info("deleting link", "link", request.Link.Name)
 	return list, s.store.update(ctx, func(next *state) error {
 		if link := next.links[request.Link.Name]; link.Finished {

@@ -61,6 +61,7 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 	outcome, err := r.copyOffsets(ctx, f.offsets, check)
 	f.offsets.copied = outcome.copied
 	f.noteCopies(outcome)
+	f.uncommitted = errors.Is(err, errNoCoordinator) || len(outcome.failed) > 0
 	if err != nil || r.link.Once {
 		return err
 	}

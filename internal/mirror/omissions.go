@@ -112,6 +112,9 @@ func (r *runner) noteOmissions(ctx context.Context, source Source, topics map[st
 			at:     time.Now(),
 			topics: mirrored,
 		}
+		if _, listed := topics[wire.SchemasTopic]; !listed && r.s.hasRegistry() {
+			f.access.noSchemas = r.sourceHasNoSchemas(ctx, cluster)
+		}
 	}
 	f.omissions = sortOmissions(slices.Concat(r.omittedTopics(topics, f), omittedGroups(f, r.s.state(), r.link.ID),
 		r.omittedSchemas(ctx, topics, f), f.access.list))
@@ -129,9 +132,10 @@ func (r *runner) noteOmissions(ctx context.Context, source Source, topics map[st
 
 // accessOmissions is the last comparison of ACLs and users.
 type accessOmissions struct {
-	list   []Omission
-	at     time.Time
-	topics int // the link's at that time; another topic may bring ACLs
+	list      []Omission
+	at        time.Time
+	topics    int  // the link's at that time; another topic may bring ACLs
+	noSchemas bool // the source has none, and hides none
 }
 
 // copiedBySomeLink reports whether the topic here is a copy of the source's, even a finished one.
@@ -196,9 +200,7 @@ type SchemaCopy struct {
 func (r *runner) omittedSchemas(ctx context.Context, topics map[string]SourceTopic, f *findings) []Omission {
 	const reason = "they are not copied, so a schema id in a record may name another schema here. Copy them with " +
 		"`barnabas schemas copy --from SOURCE_REGISTRY_URL --bootstrap-server HOST:PORT`"
-	b := r.s.o.Broker
 	_, atSource := topics[wire.SchemasTopic]
-	registryHere := b.Config.Load().String("schema.registry.listen") != "" || b.Metadata.Topic(wire.SchemasTopic) != nil
 	if r.copiedBySomeLink(wire.SchemasTopic) && f.skipped[wire.SchemasTopic] != existsHere {
 		return nil
 	}
@@ -212,10 +214,25 @@ func (r *runner) omittedSchemas(ctx context.Context, topics map[string]SourceTop
 		return nil
 	case atSource:
 		return []Omission{{Kind: OmittedSchemas, Reason: reason}}
-	case registryHere: // a hosted registry has no such topic, and ACLs can hide it
+	case r.s.hasRegistry() && !f.access.noSchemas:
 		return []Omission{{Kind: OmittedSchemas, Reason: "if the records use a schema registry, " + reason}}
 	}
 	return nil
+}
+
+func (s *Service) hasRegistry() bool {
+	b := s.o.Broker
+	return b.Config.Load().String("schema.registry.listen") != "" || b.Metadata.Topic(wire.SchemasTopic) != nil
+}
+
+// sourceHasNoSchemas reports whether the source is Barnabas, and denies having the topic of schemas.
+// A list of topics does not show that: ACLs can hide the topic, and a hosted registry has none.
+func (r *runner) sourceHasNoSchemas(ctx context.Context, source Cluster) bool {
+	_, named, err := r.describe(ctx, []string{wire.SchemasTopic})
+	if err != nil || len(named) > 0 {
+		return false
+	}
+	return r.link.Consistent || command.Call(ctx, source.Request, originsCommand, struct{}{}, &struct{}{}) == nil
 }
 
 func (r *runner) omittedACLs(ctx context.Context, source Cluster) (list []Omission) {

@@ -108,6 +108,10 @@ func statusRemedy(link string) problem.Remedy {
 func findProblems(status LinkStatus, f *findings) (list []problem.Problem) {
 	link := problem.Resource{Kind: problem.KindLink, Name: status.Name}
 	showStatus := statusRemedy(status.Name)
+	if status.SourceLost {
+		showStatus.Text = "If the source is lost, fail over: see docs/recover/lost-region.md. " +
+			"Otherwise remove the causes that this command lists, and the link continues."
+	}
 	cause := func(text string) string { return causeIn(status.Name, text) }
 	reported := map[problem.Resource]bool{}
 	for _, failure := range f.failures {
@@ -130,7 +134,7 @@ func findProblems(status LinkStatus, f *findings) (list []problem.Problem) {
 		case failure.about.Kind == problem.KindTopic:
 			list = append(list, topicFails.New(failure.about, cause(failure.text), showStatus))
 		default:
-			list = append(list, LinkProblem(status.Name, failure.text))
+			list = append(list, linkFails.New(link, cause(failure.text), showStatus))
 		}
 		reported[failure.about] = true
 	}

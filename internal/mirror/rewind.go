@@ -55,7 +55,7 @@ func (s *Service) choosePoint(ctx context.Context, link linkNode, request Reques
 	err = point.checkFailover(partitions, current.topics, all)
 	age := time.Since(point.Time)
 	behind := age
-	if request.AtLastContact {
+	if request.AtLastContact && !link.Paused { // the source may have run on unseen during a pause
 		behind = lastContact(s.findingsOf(link).contact, all, time.Now()).Sub(point.Time)
 	}
 	switch {

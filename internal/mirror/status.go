@@ -68,8 +68,10 @@ func (l *LinkStatus) addFindings(link linkNode, f *findings) {
 	}
 	l.Omissions = sortOmissions(omissions)
 	if link.Finished {
+		l.KeepsCredentials = link.Kind == KafkaKind && link.Secrets != ""
 		return
 	}
+	l.SourceLost = link.Kind == KafkaKind && f.sourceLost && !link.Paused
 	l.Problems = f.problems(nil)
 	if !q.current() && f.awaitedPartition.Topic != "" {
 		behind := time.Since(q.since).Round(time.Second)
@@ -124,6 +126,9 @@ func (s *Service) describeLink(ctx context.Context, link linkNode, f *findings) 
 				p = settledIfDeleted(p)
 			}
 			topic.add(p)
+		}
+		if slices.ContainsFunc(topic.Partitions, func(p PartitionStatus) bool { return p.Lag < 0 }) {
+			topic.Lag = -1
 		}
 		if topic.State == Mirroring && slices.Contains(f.deleted, name) {
 			topic.State = Deleted

@@ -40,6 +40,19 @@ func (r *runner) sync(ctx context.Context) {
 	_ = r.syncing.do(ctx, func() error { r.syncLocked(ctx, true); return nil })
 }
 
+// syncFirst is sync for a new link. Its offsets may be the first in this cluster, whose coordinators then
+// need a moment to start. That is no problem to report.
+func (r *runner) syncFirst(ctx context.Context) {
+	r.sync(ctx)
+	deadline := time.Now().Add(peerTimeout)
+	for !r.link.Once && r.findings.Load().uncommitted {
+		if time.Now().After(deadline) || !pacing.Sleep(ctx, retryBackoff) {
+			return
+		}
+		r.sync(ctx)
+	}
+}
+
 // syncLocked copies everything but records once. Unless it is thorough, it reuses recent responses of the source.
 func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 	bounded, cancel := context.WithTimeout(ctx, sourceTimeout)

@@ -25,7 +25,14 @@ func (m *mirrorCall) chooseCut(link mirror.LinkStatus, remove bool) (string, err
 	maxAge, err := durationOption(m.Args, "max-age")
 	m.request.MaxAge = maxAge
 	m.request.AtLastContact = !m.Args.Has("max-age")
-	return "Mirroring will end for good. The topics go back to the last complete cut, and later records are set aside.", err
+	return "Mirroring will end for good. The topics go back to " + describeCut(link) + ", and later records are set aside.", err
+}
+
+func describeCut(link mirror.LinkStatus) string {
+	if link.RecoveryPoint == nil {
+		return "the last complete cut"
+	}
+	return fmt.Sprintf("the last complete cut (%v old)", time.Duration(link.RecoveryPoint.AgeSeconds)*time.Second)
 }
 
 // sendFailover repeats the request while a partition waits for its leader.

@@ -63,7 +63,7 @@ func (m *mirrorCall) endsWith(action string, link mirror.LinkStatus) string {
 	case action == "promote":
 		return "once it has all records of the source"
 	case action == "failover" && link.Consistent && !m.Args.Has("latest"):
-		return "with the records after the last complete cut set aside"
+		return "with the records after " + describeCut(link) + " set aside"
 	}
 	return "with the records that have arrived"
 }

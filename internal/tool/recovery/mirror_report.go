@@ -23,7 +23,7 @@ func (m *mirrorCall) report(action string) *recoveryReport {
 	for _, t := range topics {
 		names = append(names, t.Name)
 	}
-	r := &recoveryReport{Aborted: mirror.AbortedIn(topics)}
+	r := newRecoveryReport(mirror.AbortedIn(topics))
 	connection := m.Call.Connection().Options()
 	if follows {
 		r.Point.Kind = following

@@ -91,7 +91,7 @@ func (m *mirrorCall) print(action string) (err error) {
 		m.printNotes(l)
 	}
 	if m.request.Truncate {
-		m.Printf("\nRecords that differ go to set-aside.TOPIC-PARTITION.* in the log directories. The file names have " +
+		m.Printf("\nIf any records differ, they go to set-aside.TOPIC-PARTITION.* in the log directories. The file names have " +
 			"their offsets.\nThese files expire; see docs/recover/set-aside.md.\n")
 	}
 	if action == "delete" {
@@ -194,6 +194,13 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 	missing = append(missing, caughtUp...)
 	list("What may be missing after the failover, besides topics that the link had not seen", missing, len(missing))
 	list("Problems", linkProblems(l), cli.MostListed)
+	if l.SourceLost {
+		m.Printf("If the source is lost, fail over (see docs/recover/lost-region.md):\n  barnabas mirror failover --name %s %s\n",
+			l.Name, m.Call.Connection().Options())
+	}
+	if l.KeepsCredentials {
+		m.Printf("The link keeps the source's credentials for `mirror follow`. `mirror delete` removes them, and no records.\n")
+	}
 	if len(stopped) > 0 {
 		options := fmt.Sprintf("%s --name %s --topics '%s'", m.Call.Connection().Options(),
 			l.Name, strings.Join(slices.Compact(stopped), "|"))

@@ -26,13 +26,21 @@ type recoveryReport struct {
 	Point recoveryPoint `json:"point"`
 	// Exact holds for applications whose offsets and state are in Kafka, apart from InexactTopics and Groups.
 	Exact         bool           `json:"exact"`
-	InexactTopics []string       `json:"inexact_topics,omitempty"`
+	InexactTopics []string       `json:"inexact_topics"`
 	Aborted       mirror.Aborted `json:"aborted"`
 	// Groups says by name why each is not at the point's offsets.
 	Groups map[string]string `json:"inexact_groups"`
 	// Applications are those of Kafka Streams whose local state must be removed, as far as names show them.
-	Applications []string       `json:"streams_applications,omitempty"`
+	Applications []string       `json:"streams_applications"`
 	Steps        []recoveryStep `json:"steps"`
+}
+
+// newRecoveryReport returns a report whose lists are empty in JSON, and not null.
+func newRecoveryReport(aborted mirror.Aborted) *recoveryReport {
+	if aborted.Transactions == nil { // from a controller of 0.5.0
+		aborted.Transactions = []mirror.Transaction{}
+	}
+	return &recoveryReport{Aborted: aborted, InexactTopics: []string{}, Groups: map[string]string{}, Applications: []string{}}
 }
 
 type recoveryPoint struct {
@@ -80,7 +88,7 @@ func (r *recoveryReport) addStep(code, text, command string) {
 
 // addStateStep is for topics that may lack records which applications have seen. instances says which ones.
 func (r *recoveryReport) addStateStep(ctx context.Context, k *kgo.Client, topics []string, instances string) {
-	r.Applications = streamsApplications(ctx, k, topics)
+	r.Applications = append(r.Applications, streamsApplications(ctx, k, topics)...)
 	text := "Remove the local state (state.dir) of " + instances + ", or its results will be wrong."
 	if len(r.Applications) > 0 {
 		text += " These applications have changelogs: " + strings.Join(r.Applications, ", ") + "."

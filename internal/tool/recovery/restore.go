@@ -13,6 +13,7 @@ import (
 
 	"barnabas/internal/backup"
 	"barnabas/internal/diagnosis"
+	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
@@ -119,10 +120,7 @@ func runRestore(c *cli.Call) error {
 		}
 		report := restoreReport(c, k, q, r)
 		if c.JSON {
-			err = c.PrintJSON(struct {
-				*backup.Report
-				Recovery *recoveryReport `json:"recovery,omitempty"`
-			}{r, report})
+			err = printRestoreJSON(c, *r, report)
 		} else {
 			err = printRestore(c, r, cmp.Or(q.As, q.Topic))
 		}
@@ -142,10 +140,9 @@ func restoreReport(c *cli.Call, k *kgo.Client, q backup.RestoreRequest, restored
 	if len(restored.Partitions) == 0 {
 		return nil
 	}
-	r := &recoveryReport{
-		Point: pointAt(atSnapshot, restored.Time), Exact: restored.Consistent, Aborted: restored.Aborted,
-		Groups: map[string]string{},
-	}
+	r := newRecoveryReport(restored.Aborted)
+	r.Point = pointAt(atSnapshot, restored.Time)
+	r.Exact = restored.Consistent
 	maps.Copy(r.Groups, restored.Groups)
 	if r.Exact {
 		r.Point.Kind = atCut
@@ -156,7 +153,7 @@ func restoreReport(c *cli.Call, k *kgo.Client, q backup.RestoreRequest, restored
 	}
 	instances := "every Kafka Streams instance"
 	if q.Topic != "" {
-		instances += " that keeps a table of " + topics[0]
+		instances += " that has a table of an earlier topic named " + topics[0]
 	}
 	r.addStateStep(c.Context, k, slices.Compact(topics), instances)
 	r.addReviewSteps(c.Connection().Options())
@@ -215,6 +212,17 @@ func completeRestoreCommands(c *cli.Call, err error) error {
 	}
 	line := strings.TrimSpace(backup.CommandLine+" "+c.Connection().Options()) + typedOptions(c, "from")
 	return cli.Errorf("%s", strings.ReplaceAll(err.Error(), backup.CommandLine, line))
+}
+
+func printRestoreJSON(c *cli.Call, r backup.Report, recovery *recoveryReport) error {
+	// These are part of recovery.
+	r.Aborted = mirror.Aborted{}
+	r.Groups = nil
+	return c.PrintJSON(struct {
+		backup.Report
+		RetentionPaused bool            `json:"retention_paused"`
+		Recovery        *recoveryReport `json:"recovery,omitempty"`
+	}{r, len(r.Partitions) > 0, recovery})
 }
 
 func printRestore(c *cli.Call, r *backup.Report, topic string) error {

@@ -38,7 +38,11 @@ func TestARestoreNamesWhatApplicationsMustKnow(t *testing.T) {
 	from := " --from " + fixture.PropertiesFile(t, secret, "backup.storage.root="+root)
 	report = fixture.Single(t, small()...).Succeeds("restore --output json --time " + cut + from)
 	fixture.Contains(t, strings.Join(strings.Fields(report), ""),
-		`"kind":"cut"`, `"exact":true`, `"first_offset":1`, `"streams_applications":["word-count"]`, "remove-local-state")
+		`"kind":"cut"`, `"exact":true`, `"first_offset":1`, `"streams_applications":["word-count"]`, "remove-local-state",
+		`"inexact_topics":[]`, `"retention_paused":true`)
+	if strings.Count(report, `"aborted"`) != 1 {
+		t.Errorf("the aborted transactions are not listed once:\n%s", report)
+	}
 	fixture.Lacks(t, report, "may have committed")
 }
 

@@ -8,7 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/command"
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -97,4 +100,37 @@ func TestAFailoverGoesBackToTheLastCut(t *testing.T) {
 		awaitValues(standby, name, "a b c")
 	}
 	standby.AwaitCommitted("g", "promoted", 3)
+}
+
+func TestAStandbyReportsWhatMattersAndNoFalseAlarm(t *testing.T) {
+	t.Parallel()
+	primary, primaryNode := single(t, "mirror.cut.interval.ms=200")
+	standby, standbyNode := single(t, "schema.registry.listen=127.0.0.1:"+real.FreePort(t))
+	primary.CreateTopic("t", 1)
+	writeBatches(primary, "t", "a")
+	commit(primary, "g", "t", 1)
+	fixture.Lacks(t, createLink(standby, "t", primary), "coordinator", "COORDINATOR", "schemas")
+	standby.Succeeds("mirror update --name t --consistent")
+	standby.Await("mirror failover --name t --dry-run", "s old) set aside")
+
+	primaryNode.Kill()
+	standby.Await("mirror status", "barnabas mirror failover --name t")
+	standby.Await("status", "lost-region.md")
+
+	// The age of a paused link's cut counts until now. This is the default of --max-age, with a shorter limit.
+	standby.Succeeds("mirror pause --name t")
+	request := mirror.Request{Link: mirror.Link{Name: "t"}, MaxAge: 4 * time.Second, AtLastContact: true}
+	var links []mirror.LinkStatus
+	call := func(name string) error {
+		return command.CallController(standby.Context(), standby.SharedAdmin().Raw, name, request, &links)
+	}
+	standby.Eventually(func() error {
+		fixture.Check(t, call(mirror.StatusCommand))
+		return expect("an old cut", links[0].RecoveryPoint.AgeSeconds > request.MaxAge.Seconds(), true)
+	})
+	fixture.Contains(t, fmt.Sprint(call(mirror.FailoverCommand)), "--max-age is 4s")
+
+	standbyNode.Kill()
+	standbyNode.Restart(t)
+	fixture.Lacks(t, standby.Await("mirror status --output json", `"lag":-1`), `"lag":0`)
 }

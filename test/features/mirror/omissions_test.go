@@ -67,5 +67,6 @@ func TestEveryCommandListsWhatWillNotCarryOver(t *testing.T) {
 	fixture.Lacks(t, out, `"t-second"`, `"t-taken"`, `"t-unreadable"`, "topic t-taken", "of t-unreadable")
 
 	to.Succeeds("mirror failover --name t", list[1:]...)
-	to.Succeeds("mirror status --name t", list[1:]...)
+	fixture.Contains(t, to.Succeeds("mirror status --name t", list[1:]...), "keeps the source's credentials")
+	fixture.Lacks(t, to.Succeeds("mirror delete --name t"), "keeps the source's credentials")
 }
