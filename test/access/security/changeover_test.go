@@ -17,6 +17,7 @@ import (
 
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
+	"barnabas/test/support/manual"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -189,6 +190,17 @@ func (c *changeover) checkZnodes(id int, topic string, token createdToken) {
 	}
 }
 
+// checkConfig repeats the manual's check of the first broker's files until it passes.
+func (c *changeover) checkConfig() {
+	line := manual.Arguments(c.t, "docs/operate/migration/security-from-kafka.md", "barnabas")[0]
+	args := strings.Fields(strings.ReplaceAll(line, "server.properties", c.files[1]))
+	real.Until(c.t, 3*time.Minute, line, func() bool {
+		stdout, stderr, err := real.Try(c.t, time.Minute, exec.Command(real.Binary(c.t), args...))
+		c.t.Log(stdout, stderr)
+		return err == nil && strings.Contains(stdout, "Broker 1 can be replaced now.")
+	})
+}
+
 func TestSecuredClusterChangesOverAndBack(t *testing.T) {
 	c := newChangeover(t)
 	createOnBoth(t, kadm.NewClient(c.root), 1)
@@ -198,6 +210,7 @@ func TestSecuredClusterChangesOverAndBack(t *testing.T) {
 	token := must(request[createdToken](t, c.client(1, "app"), &kmsg.CreateDelegationTokenRequest{}))
 	stop := c.load()
 	c.settle(1)
+	c.checkConfig()
 	for _, kind := range []string{"barnabas", "kafka"} {
 		for id := 1; id <= 2; id++ {
 			c.brokers[id].Stop()

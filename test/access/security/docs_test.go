@@ -36,10 +36,6 @@ func TestTheGuideSecuresABroker(t *testing.T) {
 	if got != "orders:0:1\n" {
 		t.Errorf("offsets: %q", got)
 	}
-	addUser := regexp.MustCompile("(?s)```sh\n(.*?)```\n```text\n(.*?)```").FindStringSubmatch(page("sasl.md"))
-	if got := real.Run(t, time.Minute, shell(addUser[1])); got != addUser[2] {
-		t.Errorf("sasl.md shows %q, but the command printed %q", addUser[2], got)
-	}
 	renew := regexp.MustCompile("(?s)## Renew.*?```sh\n(.*?)```").FindStringSubmatch(page("tls.md"))[1]
 	real.Run(t, time.Minute, shell("mv cert.pem old.pem\n"+blocks[0][1]+"cp cert.pem new.pem; cat old.pem >>cert.pem\n"+renew))
 	broker.UntilRunning(time.Minute, "serves the new certificate", func() bool {

@@ -12,7 +12,7 @@ import (
 	"barnabas/test/support/real"
 )
 
-// pagesWithExamples share a cluster. Those that expect it to be at rest come first.
+// pagesWithExamples share a cluster. Those that expect it to be at rest come first, and the last kills a node.
 var pagesWithExamples = []string{
 	"docs/operate/daily/troubleshooting.md",
 	"docs/operate/daily/cleanup.md",
@@ -25,6 +25,9 @@ var pagesWithExamples = []string{
 	"docs/operate/copies/copying-files.md",
 	"docs/operate/daily/ui.md",
 	"docs/operate/security/users.md",
+	"docs/operate/security/sasl.md",
+	"docs/operate/security/tls.md",
+	"docs/operate/migration/ecosystem.md",
 	"docs/operate/security/authorization.md",
 	"docs/operate/security/quotas.md",
 	"docs/operate/security/audit.md",
@@ -34,10 +37,13 @@ var pagesWithExamples = []string{
 	"docs/operate/copies/backup.md",
 	"docs/operate/scaling/README.md",
 	"docs/operate/copies/tiered-storage.md",
+	"docs/operate/scaling/hardware.md",
+	"docs/operate/failover.md",
 }
 
 // A page's opening is the text before its first section.
 func TestTheExamplesThatOpenThePages(t *testing.T) {
+	real.Kcat(t)
 	// Directories stand for the pages' buckets.
 	backup := []string{"backup.storage.root=" + t.TempDir(), "backup.encryption.secret=" + strings.Repeat("5f", 32)}
 	tiering := fixture.With("remote.log.storage.system.enable=true", "rsm.config.storage.root="+t.TempDir())
@@ -45,6 +51,7 @@ func TestTheExamplesThatOpenThePages(t *testing.T) {
 	fixture.Check(t, os.WriteFile(filepath.Join(shared.dir, "backup.properties"), []byte(strings.Join(backup, "\n")), 0o600))
 	shared.env = append(shared.env, "no_proxy=127.0.0.1") // for curl
 	shared.addresses = strings.NewReplacer(
+		"kafka1:9092", shared.Address(1, fixture.ClientPort),
 		"kafka1:8080", shared.Address(1, fixture.UIPort),
 		"localhost:9404", shared.Address(1, fixture.MetricsPort),
 	)
@@ -54,10 +61,7 @@ func TestTheExamplesThatOpenThePages(t *testing.T) {
 			r := *shared
 			r.t = t
 			r.actions = map[string]func(){"collect the logs": r.collectLogs}
-			text, err := os.ReadFile(filepath.Join("../../..", page))
-			fixture.Check(t, err)
-			opening, _, _ := strings.Cut(string(text), "\n## ")
-			r.followText(page, opening)
+			r.followOpening(page)
 		})
 	}
 }

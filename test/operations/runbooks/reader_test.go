@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/manual"
 	"barnabas/test/support/real"
 )
 
@@ -30,7 +31,8 @@ const (
 //
 // A comment "<!-- test: WHAT -->" stands for what the page says in words. It is either one of
 // the actions in act, or it says how to run the next block: "on N" in a node's directory, "in
-// the background", "may fail", "until it succeeds" or "until it matches".
+// the background", "may fail", "until it succeeds" or "until it matches". Before a ```properties
+// block it is "save as FILE" or "restart with".
 type reader struct {
 	*fixture.Secured
 	t          *testing.T
@@ -96,13 +98,18 @@ func (r *reader) shell(script string) {
 }
 
 // part is a comment or a block of a page.
-var part = regexp.MustCompile("(?sm)^ *<!-- test: (.*?) -->$|^( *)```(sh|text)\n(.*?)^ *```$")
+var part = regexp.MustCompile("(?sm)^ *<!-- test: (.*?) -->$|^( *)```(sh|text|properties)\n(.*?)^ *```$")
 
 func (r *reader) follow(page string) {
 	r.t.Helper()
 	text, err := os.ReadFile(filepath.Join("../../../docs/recover", page))
 	fixture.Check(r.t, err)
 	r.followText(page, string(text))
+}
+
+func (r *reader) followOpening(page string) {
+	r.t.Helper()
+	r.followText(page, manual.Opening(r.t, page))
 }
 
 func (r *reader) followText(page, text string) {
@@ -126,8 +133,30 @@ func (r *reader) followText(page, text string) {
 			}
 			r.run(how, content(p), want)
 			how = ""
+		case kind == "properties" && how != "":
+			r.configure(how, r.addresses.Replace(content(p)))
+			how = ""
 		}
 	}
+}
+
+// configure saves properties as a file, or appends them to each node's and restarts the nodes.
+func (r *reader) configure(how, properties string) {
+	r.t.Helper()
+	if name, ok := strings.CutPrefix(how, "save as "); ok {
+		fixture.Check(r.t, os.WriteFile(filepath.Join(r.dir, name), []byte(properties), 0o600))
+		return
+	}
+	if how != "restart with" {
+		r.t.Fatalf("what does %q mean?", how)
+	}
+	for _, n := range r.Nodes {
+		file := filepath.Join(n.Home(), "server.properties")
+		old, err := os.ReadFile(file)
+		fixture.Check(r.t, err)
+		fixture.Check(r.t, os.WriteFile(file, append(old, properties...), 0o600))
+	}
+	r.Roll("")
 }
 
 var manner = regexp.MustCompile(`^(?:on (\d) ?)?(|in the background|may fail|until it succeeds|until it matches)$`)
@@ -195,6 +224,8 @@ func (r *reader) act(comment string) bool {
 		for _, n := range r.nodes(rest) {
 			n.Stop()
 		}
+	case "kill":
+		r.Kill(r.nodes(rest)...)
 	case "start":
 		kept, replaced, _ := strings.Cut(rest, " and replace ")
 		r.Start(append(r.nodes(kept), r.replace(replaced)...)...)

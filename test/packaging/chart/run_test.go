@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/test/support/manual"
 	"barnabas/test/support/real"
 )
 
@@ -319,13 +320,17 @@ func TestHooksDrainAndUncordon(t *testing.T) {
 
 func TestHookRejectsAnUnsafeUpdate(t *testing.T) {
 	t.Parallel()
-	r := render(t)
+	// The release is the one that the manual installs and checks.
+	const page = "docs/operate/kubernetes.md"
+	r := render(t, strings.Fields(manual.Arguments(t, page, "helm install kafka packaging/chart")[0])...)
 	job := r["Job/kafka-status"]
 	job.expect(t, "metadata/annotations", `{"helm.sh/hook":"pre-upgrade",`+
 		`"helm.sh/hook-delete-policy":"before-hook-creation,hook-succeeded",`+
 		`"helm.sh/hook-output-log-policy":"hook-failed","helm.sh/hook-weight":"3"}`)
 	m := newMachine(t, r)
 	m.apply(r)
+	status := manual.Arguments(t, page, "kubectl exec kafka-0 -- barnabas")[0]
+	contains(t, m.run(status), "The cluster is healthy: 3 brokers")
 	m.upgrade(r)
 
 	failure := m.hook(render(t, "--set", `config.num\.partitions=many`)["Job/kafka-check-config"])

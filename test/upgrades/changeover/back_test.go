@@ -3,7 +3,6 @@
 package changeover
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,12 +14,19 @@ import (
 	"time"
 
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/manual"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The steps are those of docs/operate/migration/back-to-kafka.md.
+// step returns the manual's command that begins with these words. The pairs replace its names and paths.
+func step(t *testing.T, words string, pairs ...string) string {
+	rest := manual.Arguments(t, "docs/operate/migration/back-to-kafka.md", "barnabas "+words)[0]
+	command := strings.TrimSuffix(words+" "+rest, " --profile prod")
+	return strings.NewReplacer(pairs...).Replace(command)
+}
+
 func TestAQuorumGoesBackToKafka(t *testing.T) {
 	t.Parallel()
 	const superUser = "super.users=User:ANONYMOUS"
@@ -50,14 +56,13 @@ func TestAQuorumGoesBackToKafka(t *testing.T) {
 	member.Close()
 	c.Await("share-groups --reset-offsets --group queue --topic orders --to-earliest --execute", "queue orders 0 0")
 
-	c.Run("features disable --feature transaction.version")
-	const export = " --reset-offsets --all-topics --to-current --dry-run --export --group "
+	c.Run(step(t, "features"))
 	exported := map[string]string{
-		"modern": c.Run("consumer-groups" + export + "modern"),
-		"queue":  c.Run("share-groups" + export + "queue"),
+		"modern": c.Run(step(t, "consumer-groups --reset-offsets --export", "billing", "modern")),
+		"queue":  c.Run(step(t, "share-groups --reset-offsets --export", "workers", "queue")),
 	}
-	c.Run("share-groups --delete --all-groups")
-	c.Run("topics --delete --topic __share_group_state")
+	c.Run(step(t, "share-groups --delete"))
+	c.Run(step(t, "topics --delete"))
 	c.AwaitGone("topics --list", "__share_group_state")
 
 	// The voter that stops first misses a change.
@@ -67,7 +72,7 @@ func TestAQuorumGoesBackToKafka(t *testing.T) {
 	c.Node(3).Stop()
 	keeper := func(n *fixture.Node) string { return filepath.Join(n.Dir, "barnabas.keeper") }
 	position := func(n *fixture.Node) (numbers []int) {
-		report := offline("metadata-quorum inspect --dir " + keeper(n))
+		report := offline(step(t, "metadata-quorum", "data/barnabas.keeper", keeper(n)))
 		for _, match := range regexp.MustCompile(`(?:Term|Index):\s+(\d+)`).FindAllStringSubmatch(report, -1) {
 			number, _ := strconv.Atoi(match[1])
 			numbers = append(numbers, number)
@@ -76,13 +81,14 @@ func TestAQuorumGoesBackToKafka(t *testing.T) {
 	}
 	newest := slices.MaxFunc(c.Nodes, func(a, b *fixture.Node) int { return slices.Compare(position(a), position(b)) })
 	data := filepath.Join(t.TempDir(), "export")
-	fixture.Contains(t, offline("zookeeper export --dir "+keeper(newest)+" --to "+data), "one of 3 voters", "metadata-quorum inspect")
+	export := step(t, "zookeeper export", "data/barnabas.keeper", keeper(newest), "exported", data)
+	fixture.Contains(t, offline(export), "one of 3 voters", "metadata-quorum inspect")
 	zk := real.StartZooKeeper(t, "dataDir="+data)
 	pace := time.NewTicker(time.Second)
 	defer pace.Stop()
 	real.Until(t, 3*time.Minute, "the end of the old sessions", func() bool {
 		<-pace.C
-		return strings.Contains(offline("zookeeper-shell "+zk.Addr+" ls /brokers/ids"), "[]")
+		return strings.Contains(offline(step(t, "zookeeper-shell", "zookeeper1:2181", zk.Addr)), "[]")
 	})
 
 	var addresses []string
@@ -107,7 +113,7 @@ func TestAQuorumGoesBackToKafka(t *testing.T) {
 		file := filepath.Join(t.TempDir(), group+".csv")
 		fixture.Check(t, os.WriteFile(file, []byte(exported[group]), 0o600))
 		kafka.Committed(group, "orders", 0) // waits for its coordinator
-		kafka.Run(fmt.Sprintf("consumer-groups --reset-offsets --group %s --from-file %s --execute", group, file))
+		kafka.Run(step(t, "consumer-groups --reset-offsets --from-file", "billing.csv", file, "billing", group))
 		if got := kafka.Committed(group, "orders", 0); got != want {
 			t.Errorf("group %s is at offset %d, not %d", group, got, want)
 		}

@@ -69,9 +69,10 @@ func (c *clients) importForGood() {
 	before := c.describe()
 	fixture.Check(c, c.transactional.BeginTransaction())
 	c.write(c.transactional)
+	dryRun, execute, _ := documentedImport(c)
 	for _, n := range c.cluster.Nodes {
-		run(c, n, "import-kraft --dry-run", true, "ACLs: 4, SCRAM users: 1, delegation tokens: 1")
-		run(c, n, "import-kraft", false, "stop the node first")
+		run(c, n, dryRun, true, "ACLs: 4, SCRAM users: 1, delegation tokens: 1")
+		run(c, n, execute, false, "stop the node first")
 	}
 	c.stopKafka(c.cluster)
 	acknowledged := c.send(c.idempotent)

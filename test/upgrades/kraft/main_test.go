@@ -16,6 +16,7 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/manual"
 	"barnabas/test/support/real"
 )
 
@@ -142,10 +143,18 @@ func run(t testing.TB, n *fixture.Node, command string, succeeds bool, text stri
 	}
 }
 
+// documentedImport returns the commands of the manual, without the file that run adds.
+func documentedImport(t testing.TB) (dryRun, execute, start string) {
+	commands := manual.Arguments(t, "docs/operate/migration/README.md", "barnabas")
+	withoutFile := strings.NewReplacer(" server.properties", "").Replace
+	return withoutFile(commands[0]), withoutFile(commands[1]), withoutFile(commands[2])
+}
+
 func importAndStart(c *fixture.Cluster) {
+	_, execute, start := documentedImport(c.T())
 	for _, n := range c.Nodes {
-		run(c.T(), n, "start", false, "barnabas import-kraft")
-		run(c.T(), n, "import-kraft", true, "now imported")
+		run(c.T(), n, start, false, "barnabas import-kraft")
+		run(c.T(), n, execute, true, "now imported")
 		n.Kafka = ""
 	}
 	c.Start(c.Nodes...)
