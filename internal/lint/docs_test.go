@@ -139,3 +139,27 @@ func TestReleasedPathsLeadToTheirPages(t *testing.T) {
 		}
 	}
 }
+
+func TestOperatorsPagesHaveATestedExampleAndEndWithLimits(t *testing.T) {
+	files := textFiles(t)
+	var tests strings.Builder
+	for name, text := range files {
+		if strings.HasPrefix(name, "test/") && strings.HasSuffix(name, "_test.go") {
+			tests.WriteString(text)
+		}
+	}
+	for name, page := range files {
+		if !strings.HasPrefix(name, "docs/operate/") || forwarding.MatchString(page) {
+			continue
+		}
+		sections := strings.Split(page, "\n## ")
+		if len(sections) == 1 || !strings.HasPrefix(sections[len(sections)-1], "Limits") {
+			t.Errorf("%s must end with a section Limits", name)
+		} else if !strings.Contains(sections[0]+sections[1], "```sh\n") {
+			t.Errorf("%s needs an example before its second section", name)
+		}
+		if !strings.Contains(tests.String(), strings.TrimPrefix(name, "docs/")+`"`) {
+			t.Errorf("no test reads %s; add it to pagesWithExamples in test/operations/runbooks", name)
+		}
+	}
+}

@@ -18,9 +18,9 @@ func TestTheGuideSecuresABroker(t *testing.T) {
 	real.Kcat(t)
 	dir, port := t.TempDir(), real.FreePort(t)
 	page := func(name string) string {
-		return strings.ReplaceAll(string(must(os.ReadFile("../../../docs/operate/security/"+name))), "9093", port)
+		return strings.ReplaceAll(string(must(os.ReadFile("../../../"+name))), "9093", port)
 	}
-	blocks := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(page("without-init.md"), 4)
+	blocks := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(page("docs/operate/security/without-init.md"), 4)
 	shell := func(script string) *exec.Cmd {
 		cmd := exec.Command("sh", "-ec", script)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+filepath.Dir(real.Binary(t))+":"+os.Getenv("PATH"))
@@ -36,7 +36,7 @@ func TestTheGuideSecuresABroker(t *testing.T) {
 	if got != "orders:0:1\n" {
 		t.Errorf("offsets: %q", got)
 	}
-	renew := regexp.MustCompile("(?s)## Renew.*?```sh\n(.*?)```").FindStringSubmatch(page("tls.md"))[1]
+	renew := regexp.MustCompile("(?s)## Renew.*?```sh\n(.*?)```").FindStringSubmatch(page("docs/operate/security/tls.md"))[1]
 	real.Run(t, time.Minute, shell("mv cert.pem old.pem\n"+blocks[0][1]+"cp cert.pem new.pem; cat old.pem >>cert.pem\n"+renew))
 	broker.UntilRunning(time.Minute, "serves the new certificate", func() bool {
 		return shell("openssl s_client -verify_return_error -CAfile new.pem -connect localhost:"+port).Run() == nil

@@ -218,7 +218,8 @@ func TestAStalledFollowerShowsAsASlowRequestAndAnISRShrink(t *testing.T) {
 }
 
 func TestEveryOwnMetricIsInTheManual(t *testing.T) {
-	manual := readFile(t, manualFile) + readFile(t, "../../../docs/reference/kafka-metrics.md")
+	const reference = "../../../docs/reference/metrics.md"
+	manual := readFile(t, manualFile) + readFile(t, reference) + readFile(t, "../../../docs/reference/kafka-metrics.md")
 	body := awaitStatus(t, startWithTopic(t).http+"/metrics", http.StatusOK)
 	voters := real.NewQuorum(t, 3, "schema.registry.listen=127.0.0.1:0") // only their leader serves all metrics of the quorum
 	real.StartNodes(t, voters...)
@@ -231,7 +232,7 @@ func TestEveryOwnMetricIsInTheManual(t *testing.T) {
 	body += backupMetrics(t) + mirrorMetrics(t)
 	for _, m := range regexp.MustCompile(`# TYPE (barnabas_\w+)`).FindAllStringSubmatch(body, -1) {
 		if !strings.Contains(manual, "`"+m[1]+"`") {
-			t.Errorf("%s is not in %s", m[1], manualFile)
+			t.Errorf("%s is not in %s", m[1], reference)
 		}
 	}
 	for _, name := range regexp.MustCompile(`\b(barnabas|kafka_[a-z]+_[a-z]+)_\w+`).FindAllString(manual, -1) {

@@ -25,9 +25,9 @@ func TestThePageOnKerberos(t *testing.T) {
 	}
 	r.addresses = strings.NewReplacer(
 		"kafka1:9092", r.Bootstrap,
-		"kafka/kafka1", "kafka/127.0.0.1",
+		"kafka/kafka1", "kafka/localhost", // clients look up the name of 127.0.0.1
 		"EXAMPLE.COM", kdc.Realm,
-		"kafka.keytab", kdc.Keytab(t, "kafka/127.0.0.1"),
+		"kafka.keytab", kdc.Keytab(t, "kafka/localhost"),
 		"alice.keytab", kdc.Keytab(t, "alice"),
 	)
 	r.followOpening("docs/operate/security/kerberos.md")
