@@ -12,6 +12,7 @@
 #   make test-containers the Compose files and Testcontainers on Docker and the chart on Kubernetes; see test/packaging/containers/README.md
 #   make check       format, vet, staticcheck, lint, and types on every platform; needs npm for the web UI
 #   make bench       compare with Kafka and other brokers, and rewrite docs/reference/performance.md
+#   make bench-secure compare the cluster of "barnabas init" with Kafka, and rewrite its section of that page and the README's table
 #   make soak        long random runs, every combination, cross-compilation, and the recordings checked against Kafka
 #                    it takes many hours; CONTRIBUTING.md lists its parts
 #   make fuzz        each fuzz target for a minute; FUZZ=10s changes that

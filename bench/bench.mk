@@ -1,10 +1,15 @@
 # The benchmark targets. The Makefile includes this file, so paths begin at the repository's root.
-.PHONY: bench
+.PHONY: bench bench-secure
 
 bench: build
 	./bench/setup
 	CGO_ENABLED=0 go -C bench/headline build -o ../../bin/headline .
 	./bin/headline $(ARGS)
+
+bench-secure: build
+	./bench/setup secure
+	CGO_ENABLED=0 go -C bench/headline build -o ../../bin/headline .
+	./bin/headline -secure $(ARGS)
 
 bench-tier: build
 	./test/setup

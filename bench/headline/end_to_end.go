@@ -17,21 +17,25 @@ import (
 // endToEnd sends a record of 1 KiB at each interval, and times it from its send until each consumer
 // group has received it. A group has one member, which commits its offsets.
 type endToEnd struct {
-	groups   int
-	interval time.Duration
+	groups     int // with none, there is one consumer without a group
+	partitions int // default 12
+	interval   time.Duration
 }
 
 func (e endToEnd) round(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
-	const partitions = 4 * clusterSize
+	partitions := cmp.Or(e.partitions, 4*clusterSize)
 	t, err := createTopic(ctx, s, partitions)
 	if err != nil {
 		return nil, err
 	}
 	defer closeInto(ctx, &err, t)
-	consumers := make([]*kgo.Client, e.groups)
+	consumers := make([]*kgo.Client, max(e.groups, 1))
 	for i := range consumers {
-		consumers[i] = t.client(false, kgo.ConsumerGroup(newName()), kgo.ConsumeTopics(t.name),
-			kgo.FetchMaxWait(500*time.Millisecond))
+		opts := []kgo.Opt{kgo.ConsumeTopics(t.name), kgo.FetchMaxWait(500 * time.Millisecond)}
+		if e.groups > 0 {
+			opts = append(opts, kgo.ConsumerGroup(newName()))
+		}
+		consumers[i] = t.client(false, opts...)
 	}
 	for _, c := range consumers { // a member that has each partition's first record has joined
 		if err := consume(ctx, c, partitions, func(*kgo.Record) {}); err != nil {
@@ -39,11 +43,19 @@ func (e endToEnd) round(ctx context.Context, s *system, d time.Duration) (_ samp
 		}
 	}
 	awaitIdleMachine(10 * time.Second) // a JVM goes on compiling what earlier rounds have run
+	return timeDeliveries(ctx, s, t.admin, consumers, e.interval, d, func(i int) *kgo.Record {
+		return &kgo.Record{Partition: int32(i % partitions), Value: event(i)}
+	})
+}
+
+// timeDeliveries sends a record at each interval, with the time as its key, until each consumer has received all.
+func timeDeliveries(ctx context.Context, s *system, producer *kgo.Client, consumers []*kgo.Client,
+	interval, d time.Duration, next func(i int) *kgo.Record) (sample, error) {
 	receiving, stop := context.WithCancel(ctx)
 	defer stop()
 	var running sync.WaitGroup
-	records, began := max(int(d/e.interval), 1), time.Now()
-	took, errs := make([][]float64, e.groups), make([]error, e.groups)
+	records, began := max(int(d/interval), 1), time.Now()
+	took, errs := make([][]float64, len(consumers)), make([]error, len(consumers))
 	for i, c := range consumers {
 		running.Go(func() {
 			errs[i] = consume(receiving, c, records, func(r *kgo.Record) {
@@ -52,9 +64,10 @@ func (e endToEnd) round(ctx context.Context, s *system, d time.Duration) (_ samp
 			})
 		})
 	}
-	got, err := steadyLoad(ctx, s, t.admin, e.interval, after(time.Duration(records)*e.interval), func(i int) *kgo.Record {
-		sent := binary.BigEndian.AppendUint64(nil, uint64(time.Since(began)))
-		return &kgo.Record{Partition: int32(i % partitions), Key: sent, Value: event(i)}
+	got, err := steadyLoad(ctx, s, producer, interval, after(time.Duration(records)*interval), func(i int) *kgo.Record {
+		r := next(i)
+		r.Key = binary.BigEndian.AppendUint64(nil, uint64(time.Since(began)))
+		return r
 	})
 	if err != nil {
 		stop()

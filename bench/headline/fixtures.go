@@ -38,6 +38,15 @@ var events = sync.OnceValue(func() (events [][]byte) {
 // event returns recordSize bytes of JSON-like text. No batch holds the same one twice.
 func event(i int) []byte { return events()[i%len(events())] }
 
+// eventBytes returns that many bytes of consecutive events.
+func eventBytes(size int) []byte {
+	var all []byte
+	for i := 0; len(all) < size; i++ {
+		all = append(all, event(i)...)
+	}
+	return all[:size]
+}
+
 // selfSigned returns a key and its certificate for 127.0.0.1, in PEM.
 var selfSigned = sync.OnceValue(func() string {
 	key := must(ecdsa.GenerateKey(elliptic.P256(), cryptorand.Reader))

@@ -32,17 +32,25 @@ func newClient(addr string, opts ...kgo.Opt) *kgo.Client {
 	}, opts...)...))
 }
 
-func servesMetadata(ctx context.Context, addr string) error {
-	if err := accepts(ctx, addr); err != nil {
+// client returns a client of the system, which the caller closes.
+func (s *system) client(opts ...kgo.Opt) *kgo.Client {
+	return newClient(s.addr(), slices.Concat(s.clientOptions, opts)...)
+}
+
+// listsBrokers returns a check that a broker's metadata has at least n brokers.
+func listsBrokers(n int, opts ...kgo.Opt) func(context.Context, string) error {
+	return func(ctx context.Context, addr string) error {
+		if err := accepts(ctx, addr); err != nil {
+			return err
+		}
+		c := newClient(addr, opts...)
+		defer c.Close()
+		response, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.SeedBrokers()[0])
+		if err == nil && len(response.Brokers) < n {
+			return fmt.Errorf("%d of %d brokers are registered", len(response.Brokers), n)
+		}
 		return err
 	}
-	c := newClient(addr)
-	defer c.Close()
-	response, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.SeedBrokers()[0])
-	if err == nil && len(response.Brokers) == 0 {
-		return errors.New("no broker is registered")
-	}
-	return err
 }
 
 func clientTLS() *tls.Config {
@@ -51,11 +59,14 @@ func clientTLS() *tls.Config {
 	return &tls.Config{RootCAs: roots}
 }
 
+// namePrefix begins the names of topics, groups and transactional ids.
+const namePrefix = "bench"
+
 var names atomic.Int64
 
-func newName() string { return fmt.Sprint("bench", names.Add(1)) }
+func newName() string { return fmt.Sprint(namePrefix, names.Add(1)) }
 
-// topic has a replica on every broker. Broker p%n leads partition p.
+// topic has a replica on every broker. The brokers lead its partitions in turn.
 type topic struct {
 	system  *system
 	name    string
@@ -76,7 +87,7 @@ func createTopic(ctx context.Context, s *system, partitions int, configs ...stri
 	for p := range partitions {
 		assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p)}
 		for i := range s.brokers {
-			assignment.Replicas = append(assignment.Replicas, int32((p+i)%len(s.brokers)))
+			assignment.Replicas = append(assignment.Replicas, int32(s.firstID+(p+i)%len(s.brokers)))
 		}
 		want.ReplicaAssignment = append(want.ReplicaAssignment, assignment)
 		first = append(first, &kgo.Record{Partition: int32(p), Key: []byte("first"), Value: event(p)})
@@ -96,11 +107,10 @@ func createTopic(ctx context.Context, s *system, partitions int, configs ...stri
 }
 
 func (t *topic) client(secure bool, opts ...kgo.Opt) *kgo.Client {
-	addr := t.system.addr()
 	if secure {
-		addr, opts = t.system.tlsAddr, append(opts, kgo.DialTLSConfig(clientTLS()))
+		opts = append(opts, kgo.SeedBrokers(t.system.tlsAddr), kgo.DialTLSConfig(clientTLS()))
 	}
-	c := newClient(addr, append(opts, kgo.DefaultProduceTopic(t.name))...)
+	c := t.system.client(append(opts, kgo.DefaultProduceTopic(t.name))...)
 	t.clients = append(t.clients, c)
 	return c
 }
@@ -135,6 +145,11 @@ func (t *topic) close(ctx context.Context) error {
 
 // closeInto is for defer: it adds the error of a close to *err.
 func closeInto(ctx context.Context, err *error, c interface{ close(context.Context) error }) {
+	if ctx.Err() != nil { // what a round leaves after its timeout would burden all later ones
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+		defer cancel()
+	}
 	*err = errors.Join(*err, c.close(ctx))
 }
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -30,7 +31,7 @@ func environment(o options, dir string) [][]string {
 	if strings.Contains(field("/proc/cpuinfo", "flags"), "hypervisor") {
 		machine = "virtual machine"
 	}
-	return [][]string{
+	rows := [][]string{
 		{"Hardware", fmt.Sprintf("%s, %d cores of %s, %.0f GiB", machine, runtime.NumCPU(), field("/proc/cpuinfo", "model name"), numericField("/proc/meminfo", "MemTotal")/(1<<20))},
 		{"System", fmt.Sprintf("Linux %s, %s, loopback with %s", kernel, output("findmnt", "-no", "FSTYPE", "-T", dir), field("/proc/sys/net/ipv4/tcp_congestion_control", ""))},
 		{"Peers", fmt.Sprintf("%s, %s, RabbitMQ %s, ActiveMQ %s, NATS %s", kafka3, kafka4, version("rabbitmq"), version("activemq"), version("nats"))},
@@ -38,6 +39,10 @@ func environment(o options, dir string) [][]string {
 		{"Rounds", fmt.Sprintf("%d of %v, unless a section says otherwise", o.rounds, o.round)},
 		{"Date", time.Now().Format(time.DateOnly)},
 	}
+	if o.secure { // its one peer is named in the tables, and each workload has its own rounds
+		return slices.DeleteFunc(rows, func(row []string) bool { return row[0] == "Peers" || row[0] == "Rounds" })
+	}
+	return rows
 }
 
 // build returns the commit of a broker binary, which is the last line of its version, or else

@@ -1,9 +1,9 @@
 //go:build linux
 
 // Command headline measures Barnabas beside its peers, and writes the tables and
-// charts of docs/reference/performance.md and the README. "make bench" runs it from the
-// repository's root. It is a module of its own so that the peers' clients stay out
-// of the product's dependencies.
+// charts of docs/reference/performance.md and the README. "make bench" and "make bench-secure"
+// run it from the repository's root. It is a module of its own so that the peers'
+// clients stay out of the product's dependencies.
 //
 // A suite (suite_*.go) starts systems (systems.go) and compares them on workloads.
 // The runner (runner.go) schedules the rounds and saves every sample; report.go
@@ -22,24 +22,33 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"syscall"
 	"time"
 )
 
-const publishedResults = "docs/reference/performance/results.json"
+// Each kind of run publishes its samples in a file of its own.
+const (
+	resultsDir        = "docs/reference/performance"
+	resultsName       = "results.json"
+	secureResultsName = "secure.json"
+)
 
 type options struct {
 	binary, previous, results string
 	workloads, systems, skip  *regexp.Regexp
 	rounds                    int
 	round, limit, warmUp      time.Duration
-	smoke                     bool
+	smoke, secure             bool
 }
 
 func main() {
 	log.SetFlags(log.Ltime)
 	if len(os.Args) == 4 && os.Args[1] == "floor" {
 		log.Fatal(serveFloor(os.Args[2], os.Args[3]))
+	}
+	if len(os.Args) == 3 && os.Args[1] == injectorCommand {
+		log.Fatal(delayFsyncs(os.Args[2]))
 	}
 	if err := run(); err != nil {
 		log.Fatal(err)
@@ -49,7 +58,7 @@ func main() {
 func run() error {
 	o := options{workloads: regexp.MustCompile(""), systems: regexp.MustCompile(""), skip: regexp.MustCompile("^$")}
 	flag.StringVar(&o.binary, "binary", "bin/barnabas", "the broker to measure")
-	flag.StringVar(&o.previous, "previous", "", "the `binary` of an earlier release, to measure beside it in the cluster and queue workloads")
+	flag.StringVar(&o.previous, "previous", "", "the `binary` of an earlier release, to measure beside it in the secure, cluster and queue workloads")
 	flag.StringVar(&o.results, "results", "bin/results.json", "where the samples are saved")
 	flag.TextVar(o.workloads, "run", o.workloads, "run only the workloads that match this `regexp`")
 	flag.TextVar(o.systems, "systems", o.systems, "start only the systems that match this `regexp`, such as 'Barnabas|floor'")
@@ -57,8 +66,9 @@ func run() error {
 	flag.IntVar(&o.rounds, "rounds", 5, "measured rounds per workload and system")
 	flag.DurationVar(&o.round, "round", 500*time.Millisecond, "duration of a round")
 	flag.DurationVar(&o.limit, "limit", 45*time.Minute, "workloads that have not run by then fail")
-	flag.DurationVar(&o.warmUp, "warm-up", 0, "how much longer each workload that has a warm-up may warm the JVMs; raise -limit to match")
+	flag.DurationVar(&o.warmUp, "warm-up", 0, "how much longer each workload that has a warm-up may warm the JVMs; raise -limit to match.\nWith -secure, the duration of Kafka's warm-up")
 	flag.BoolVar(&o.smoke, "smoke", false, "test the harness: one short round, little data, no warm-up")
+	flag.BoolVar(&o.secure, "secure", false, "measure the cluster of barnabas init, and the disk's floor; a workload has at most three rounds")
 	partial := flag.Bool("update", false, "replace the published figures that this run measures, and keep the others")
 	renderOnly := flag.String("render", "", "measure nothing, and write the documentation from this results `file`")
 	flag.Parse()
@@ -82,7 +92,7 @@ func run() error {
 		return err
 	}
 	if o.previous != "" {
-		if !o.systems.MatchString(previous) {
+		if !slices.ContainsFunc([]string{previous, previousFsync}, o.systems.MatchString) {
 			return fmt.Errorf("-previous has no effect, because -systems does not match %q", previous)
 		}
 		if o.previous, err = filepath.Abs(o.previous); err != nil {
@@ -95,6 +105,16 @@ func run() error {
 	debug.SetGCPercent(400) // leaves more of the machine to the brokers
 	// Only the standard run replaces all published figures.
 	publish := flag.NFlag() == 0
+	publishedResults := filepath.Join(resultsDir, resultsName)
+	if o.secure {
+		publish = onlyFlags("secure", "warm-up") // the page states the warm-up
+		publishedResults = filepath.Join(resultsDir, secureResultsName)
+	}
+	if *partial {
+		if _, err := readResults(publishedResults); err != nil {
+			return fmt.Errorf("-update needs the results of a full run: %w", err)
+		}
+	}
 	if publish {
 		o.results = publishedResults
 	}
@@ -105,11 +125,17 @@ func run() error {
 	if o.workloads.String() != "" {
 		suites = append(suites, queueSuite, halfRateSuite, roundTripSuite)
 	}
+	if o.secure {
+		suites = secureSuites(o)
+	}
 	if err := r.run(ctx, suites...); err != nil {
 		return err
 	}
+	if o.secure {
+		fmt.Print("\n", r.saved.secureTables())
+	}
 	if *partial {
-		if err := update(&r.saved); err != nil {
+		if err := update(publishedResults, &r.saved); err != nil {
 			return err
 		}
 	}
@@ -119,6 +145,13 @@ func run() error {
 		}
 	}
 	return r.saved.failures()
+}
+
+// onlyFlags reports whether the command line has no other flags.
+func onlyFlags(names ...string) bool {
+	only := true
+	flag.Visit(func(f *flag.Flag) { only = only && slices.Contains(names, f.Name) })
+	return only
 }
 
 // isolate executes the program again in new namespaces, and configures their

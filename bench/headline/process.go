@@ -19,11 +19,12 @@ import (
 
 // process is a server. It runs in dir, and stores its records in dir/data.
 type process struct {
-	dir, addr string
-	files     map[string]string // written to dir
-	format    []string          // a command that initializes dir
-	args, env []string
-	ready     func(ctx context.Context, addr string) error
+	dir, addr  string
+	files      map[string]string // written to dir
+	format     []string          // a command that initializes dir
+	args, env  []string
+	ready      func(ctx context.Context, addr string) error
+	fsyncDelay time.Duration // added to each fsync
 
 	cmd     *exec.Cmd
 	exited  context.Context // canceled by the goroutine that waits for cmd
@@ -61,7 +62,13 @@ func (p *process) start(ctx context.Context) error {
 	cmd := exec.Command(p.args[0], p.args[1:]...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.dir, append(os.Environ(), p.env...), output, output
 	p.started = time.Now()
-	if err := cmd.Start(); err != nil {
+	stopInjector := func() {}
+	if p.fsyncDelay > 0 {
+		stopInjector, err = withSlowFsyncs(p.fsyncDelay, cmd.Start)
+	} else {
+		err = cmd.Start()
+	}
+	if err != nil {
 		return err
 	}
 	exited, exit := context.WithCancel(context.Background())
@@ -70,15 +77,20 @@ func (p *process) start(ctx context.Context) error {
 	defer cancel()
 	go func() {
 		_ = cmd.Wait() // usually killed
+		stopInjector()
 		exit()
 		cancel()
 	}()
 	if err := await(ctx, func() error { return p.ready(ctx, p.addr) }); err != nil {
-		text, _ := os.ReadFile(output.Name())
-		return fmt.Errorf("startup failed: %w: %s", err, text[max(0, len(text)-2000):])
+		return fmt.Errorf("startup failed: %w: %s", err, p.lastOutput())
 	}
 	p.startup = time.Since(p.started)
 	return nil
+}
+
+func (p *process) lastOutput() []byte {
+	text, _ := os.ReadFile(filepath.Join(p.dir, "output")) // only for an error's text
+	return text[max(0, len(text)-2000):]
 }
 
 func (p *process) stop(signal syscall.Signal) {
@@ -109,6 +121,10 @@ func (p *process) jit() (total time.Duration) {
 
 func (p *process) residentMB() float64 { return numericField(p.proc("status"), "VmRSS") * 1024 / 1e6 }
 func (p *process) diskReadMB() float64 { return numericField(p.proc("io"), "read_bytes") / 1e6 }
+
+func (p *process) peakResidentMB() float64 {
+	return numericField(p.proc("status"), "VmHWM") * 1024 / 1e6
+}
 
 func (p *process) proc(name string) string {
 	return fmt.Sprintf("/proc/%d/%s", p.cmd.Process.Pid, name)

@@ -13,13 +13,19 @@ import (
 	"strings"
 )
 
+const performancePage = "docs/reference/performance.md"
+
 var peers = []string{barnabas, kafka3, kafka4, jetStream, rabbitClassic, rabbitLog, activeMQ}
 
 // render writes the charts, and the sections between <!-- bench:NAME --> and <!-- /bench -->.
+// The two kinds of run have no section in common.
 func render(path string) error {
 	r, err := readResults(path)
 	if err != nil {
 		return err
+	}
+	if r.Secure {
+		return r.renderSecure()
 	}
 	r.deriveReplicatedFloor()
 	for name, c := range r.charts() {
@@ -27,7 +33,7 @@ func render(path string) error {
 	}
 	timeline := r.timeline("sustained", "Longest acknowledgement in each second, RF 3 at 20 MB/s (lower is better)")
 	err = errors.Join(err, os.WriteFile("docs/reference/performance/sustained.svg", []byte(timeline), 0o644))
-	return errors.Join(err, replaceSections("docs/reference/performance.md", r.sections()), replaceSections("README.md", map[string]string{"headline": r.headline()}))
+	return errors.Join(err, replaceSections(performancePage, r.sections()))
 }
 
 func replaceSections(path string, sections map[string]string) error {
@@ -120,45 +126,17 @@ func (r *results) sections() map[string]string {
 }
 
 func (r *results) environmentTable() string {
-	rows := [][]string{{"Last full run", fmt.Sprintf("`make bench`, %d min %d s", r.Seconds/60, r.Seconds%60)}}
+	rows := [][]string{{"Last full run", "`make bench`, " + minutes(r.Seconds)}}
 	rows = append(rows, r.Environment...)
 	rows = append(rows, []string{"Build", r.pageBuild()})
 	return table(rows)
 }
 
+func minutes(seconds int) string { return fmt.Sprintf("%d min %d s", seconds/60, seconds%60) }
+
 // relative divides Barnabas' median by another system's.
 func (r *results) relative(workload, system string, m metric) float64 {
 	return r.cell(workload, barnabas).median(m) / r.cell(workload, system).median(m)
-}
-
-// headline omits a figure that is not established because a JVM was still warming up.
-func (r *results) headline() string {
-	rows := [][]string{{"", barnabas, kafka3, kafka4}}
-	var shown []figure
-	for _, f := range []figure{
-		{"CPU to produce a 1 KiB record in 16 KiB batches, µs", "plain", cpuPerRecord}, {"The same with gzip, µs", "gzip", cpuPerRecord},
-		{"Acknowledgement p99 at 1,000 records/s, ms", "latency", p99},
-		{"p99.9 over a minute at RF 3 and 20 MB/s, ms", "sustained", p999}, {"Failover of 3 partitions after `kill -9`, ms", "failover", elapsed},
-		{"Memory after produce and consume workloads, MB", "memory-mixed", resident}, {"Startup, ms", "startup", elapsed},
-	} {
-		title := f.title
-		if len(r.cell(f.workload, barnabas).Rounds) == 1 {
-			title += " (one run)"
-		}
-		row, established := []string{title}, true
-		for _, system := range rows[0][1:] {
-			c := r.cell(f.workload, system)
-			text := number(c.median(f.metric))
-			if f.metric == elapsed { // "19.6k" milliseconds is hard to compare with "7998"
-				text = fmt.Sprintf("%.0f", c.median(f.metric))
-			}
-			row, established = append(row, text), established && !c.StillWarming
-		}
-		if established {
-			rows, shown = append(rows, row), append(shown, f)
-		}
-	}
-	return table(rows) + r.builds(barnabas, shown)
 }
 
 func (r *results) row(f figure, systems ...string) []string {

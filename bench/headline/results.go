@@ -35,6 +35,13 @@ const (
 	scraped          metric = "resident_after_scrape_mb"
 	scrapeCPU        metric = "scrape_cpu_ms"
 	overhead         metric = "overhead_percent"
+	coreShare        metric = "core_percent"
+	callRate         metric = "system_calls_per_s"
+	peakResident     metric = "peak_resident_mb"
+	syncInTurn       metric = "in_turn_ms"
+	syncAtOnce       metric = "at_once_ms"
+	syncFileSystem   metric = "syncfs_ms"
+	syncOneFile      metric = "one_file_ms"
 )
 
 const secondPrefix = "max_ms_in_second_"
@@ -57,12 +64,14 @@ type cell struct {
 	Workload, System string
 	Build            string   // of Barnabas in that run
 	WarmUp           []sample `json:",omitempty"`
+	WarmUpSeconds    int      `json:",omitempty"` // of the system, before all workloads
 	Rounds           []sample
 	StillWarming     bool   `json:",omitempty"`
 	Error            string `json:",omitempty"`
 }
 
 type results struct {
+	Secure      bool       `json:",omitempty"` // of "make bench-secure"
 	Environment [][]string // pairs of name and value
 	Seconds     int
 	Cells       []*cell

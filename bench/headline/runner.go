@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,8 +11,11 @@ import (
 	"maps"
 	"math"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,6 +25,8 @@ type suite struct {
 	systems   func(*runner) []*system
 	workloads []workload
 	handOver  bool // the next suite continues with these systems, which are warm
+	// warmUp, if set, warms each system for all workloads before the first is measured.
+	warmUp func(*runner, context.Context, *system, []workload)
 }
 
 // round applies a load for about d, and measures it.
@@ -30,6 +36,7 @@ type workload struct {
 	name, title string
 	budget      time.Duration // its share of the schedule; unused time goes to later workloads
 	round       round
+	warmUp      round              // its part in the suite's warmUp
 	only        func(*system) bool // nil selects all systems
 	length      int                // of a round, in multiples of -round; default 1
 	rounds      int                // if set, that many rounds and no adaptive warm-up
@@ -57,6 +64,7 @@ func (r *runner) run(ctx context.Context, suites ...suite) (err error) {
 	defer r.stopSystems()
 	r.began, r.due, r.port = time.Now(), time.Now(), 20000
 	r.saved.Environment = environment(r.options, r.dir)
+	r.saved.Secure = r.secure
 	var names []string
 	for _, s := range suites {
 		for _, w := range s.workloads {
@@ -67,8 +75,12 @@ func (r *runner) run(ctx context.Context, suites ...suite) (err error) {
 		}
 	}
 	if len(r.saved.Cells) == 0 {
+		systems := append(slices.Clone(peers), floor, lastRelease, previous)
+		if r.secure {
+			systems = slices.Concat(defaultSystems, []string{noFsync, allFsync, slowDisk, injectorAlone, previousFsync, floor, slowFloor})
+		}
 		return fmt.Errorf("nothing matches -run and -systems; the workloads are %v, and the systems %q",
-			slices.Compact(slices.Sorted(slices.Values(names))), append(slices.Clone(peers), floor, lastRelease, previous))
+			slices.Compact(slices.Sorted(slices.Values(names))), systems)
 	}
 	return nil
 }
@@ -98,6 +110,9 @@ func (r *runner) runSuite(ctx context.Context, suite suite) error {
 		if suite.startup > 0 { // otherwise the workloads start the systems
 			_, s.failed = r.bounded(ctx, r.round, func(ctx context.Context) (sample, error) { return nil, s.start(ctx) })
 		}
+		if suite.warmUp != nil && s.failed == nil && !r.smoke {
+			suite.warmUp(r, ctx, s, workloads)
+		}
 	}
 	for _, w := range workloads {
 		r.due = r.due.Add(w.budget + r.warmUp)
@@ -119,10 +134,15 @@ func (r *runner) selects(w workload, s *system) bool {
 // compare warms the systems, and then measures them in interleaved rounds. A system
 // that fails takes no further part in this workload.
 func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
+	if len(systems) == 0 {
+		return
+	}
 	d := r.round * time.Duration(max(w.length, 1))
 	cells := make([]*cell, len(systems))
 	for i, s := range systems {
 		cells[i] = &cell{Workload: w.name, System: s.name, Build: build(r.binary)}
+		cells[i].WarmUp = s.warmUps[w.name]
+		cells[i].WarmUpSeconds = int(s.warmedFor.Seconds())
 		if s.failed != nil {
 			cells[i].Error = s.failed.Error()
 		}
@@ -195,13 +215,18 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 			step(i, d, &cells[i].Rounds)
 		}
 	}
-	for _, c := range cells {
-		if w.rounds > 0 && c.median(jitCores) >= 0.1 {
+	for i, c := range cells {
+		compiling := w.rounds > 0 && c.median(jitCores) >= 0.1
+		if compiling || c.gainedSince(systems[i].warmUps[w.name]) {
 			c.StillWarming = true
 		}
 	}
 	r.saved.Cells = append(r.saved.Cells, cells...)
-	log.Printf("%s (%v ahead of schedule)", w.name, time.Until(r.due).Round(time.Second))
+	if r.secure { // its workloads have fixed rounds, and no budgets
+		log.Print(w.name)
+	} else {
+		log.Printf("%s (%v ahead of schedule)", w.name, time.Until(r.due).Round(time.Second))
+	}
 	for _, c := range cells {
 		fmt.Printf("  %-24s%s", c.System, c.Error)
 		if c.Error == "" {
@@ -230,6 +255,11 @@ func (r *runner) bounded(ctx context.Context, d time.Duration, step func(context
 	var got sample
 	done := make(chan error, 1)
 	go func() {
+		defer func() { // as on a response without the expected entry; the other workloads still run
+			if cause := recover(); cause != nil {
+				done <- fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
+			}
+		}()
 		var err error
 		got, err = step(ctx)
 		done <- err
@@ -268,4 +298,27 @@ func repeat(d time.Duration, f func() (int, error)) (total int, err error) {
 			return total, err
 		}
 	}
+}
+
+// together calls f(0) to f(n-1) concurrently, waits for all, and returns one of their errors.
+func together(n int, f func(i int) error) error {
+	var running sync.WaitGroup
+	errs := make([]error, n)
+	for i := range n {
+		running.Go(func() { errs[i] = f(i) })
+	}
+	running.Wait()
+	return cmp.Or(errs...)
+}
+
+// repeatTogether is repeat in n goroutines, which share a deadline.
+func repeatTogether(n int, d time.Duration, f func(i int) (int, error)) (int, error) {
+	var total atomic.Int64
+	end := time.Now().Add(d)
+	err := together(n, func(i int) error {
+		count, err := repeat(time.Until(end), func() (int, error) { return f(i) })
+		total.Add(int64(count))
+		return err
+	})
+	return int(total.Load()), err
 }

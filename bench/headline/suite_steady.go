@@ -83,13 +83,10 @@ func sustained(ctx context.Context, s *system, d, interval time.Duration) (_ sam
 		return nil, err
 	}
 	defer closeInto(ctx, &err, second)
-	var value []byte
-	for i := 0; len(value) < size; i++ {
-		value = append(value, event(i)...)
-	}
+	value := eventBytes(size)
 	awaitIdleMachine(10 * time.Second) // another system may still be compiling, or deleting its topics
 	return steadyLoad(ctx, s, first.client(false), interval, after(d), func(i int) *kgo.Record {
-		r := &kgo.Record{Partition: int32(i % (expiring + compacted)), Value: value[:size]}
+		r := &kgo.Record{Partition: int32(i % (expiring + compacted)), Value: value}
 		r.Key = binary.BigEndian.AppendUint64(nil, uint64(i/(expiring+compacted)%keys))
 		if r.Partition >= expiring {
 			r.Topic, r.Partition = second.name, r.Partition-expiring

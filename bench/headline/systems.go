@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const (
@@ -42,11 +44,31 @@ type system struct {
 	prepare           func(context.Context, *system) error // optional, after startup
 	failed            error                                // why it takes no further part
 	timeouts          int
+
+	// Only the secure run sets these.
+	dir           string                               // the output of barnabas init, or where the floor writes
+	launch        func(context.Context, *system) error // replaces the usual startup
+	firstID       int                                  // of the brokers
+	password      string                               // the application's
+	clientOptions []kgo.Opt
+	fsyncDelay    time.Duration       // of the floor
+	warmUps       map[string][]sample // by workload
+	warmedFor     time.Duration
 }
 
 func (s *system) addr() string { return s.brokers[0].addr }
 
+func (s *system) addrs() (all []string) {
+	for _, p := range s.brokers {
+		all = append(all, p.addr)
+	}
+	return all
+}
+
 func (s *system) start(ctx context.Context) error {
+	if s.launch != nil {
+		return s.launch(ctx, s)
+	}
 	for _, r := range s.relays {
 		if err := r.start(); err != nil {
 			return err
@@ -161,11 +183,15 @@ type brokerOptions struct {
 
 const controllerID = 100
 
-// kraft makes p a node of Kafka 4.4, and returns its KRaft properties.
-func (p *process) kraft(id int, roles string, voter int, voterAddr string) []string {
+func (p *process) runKafka4() {
 	jars := installed("kafka-4.4.0", "*")
 	p.format = java(jars, "kafka.tools.StorageTool", "format", "-t", "YmFybmFiYXMtYmVuY2gtMQ", "-c", "server.properties")
 	p.args = java(jars, "kafka.Kafka", "server.properties")
+}
+
+// kraft makes p a node of Kafka 4.4, and returns its KRaft properties.
+func (p *process) kraft(id int, roles string, voter int, voterAddr string) []string {
+	p.runKafka4()
 	return []string{fmt.Sprint("node.id=", id), "process.roles=" + roles, "controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=", voter, "@", voterAddr)}
 }
 
@@ -207,7 +233,7 @@ func (r *runner) kafkaSystem(name string, o brokerOptions) *system {
 	}
 	for id := range max(o.count, 1) {
 		p := r.newProcess()
-		p.ready, p.files = servesMetadata, map[string]string{}
+		p.ready, p.files = listsBrokers(1), map[string]string{}
 		listeners := "listeners=PLAINTEXT://" + p.addr
 		lines := slices.Concat(commonProperties, o.properties, []string{fmt.Sprint("broker.id=", id), "log.dirs=" + p.data()})
 		if o.tls {

@@ -10,13 +10,13 @@ import (
 
 // update replaces the published cells that a run has measured without an error. The systems of a
 // workload must be comparable, so it drops those measured beside another build or on other hardware.
-func update(run *results) error {
-	published, err := readResults(publishedResults)
+func update(path string, run *results) error {
+	published, err := readResults(path)
 	if err != nil {
 		return err
 	}
 	for _, c := range run.Cells {
-		if c.Error != "" || c.System == previous {
+		if c.Error != "" || strings.HasPrefix(c.System, previous) {
 			continue
 		}
 		if hardware := run.hardware(); hardware != published.hardware() {
@@ -27,7 +27,7 @@ func update(run *results) error {
 		}
 		published.Cells = append(slices.DeleteFunc(published.Cells, outdated), c)
 	}
-	return published.save(publishedResults)
+	return published.save(path)
 }
 
 func (r *results) hardware() string { return r.Environment[0][1] }

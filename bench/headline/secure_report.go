@@ -1,0 +1,189 @@
+//go:build linux
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// secureFigures are the rows of the secure cluster's table.
+var secureFigures = []figure{
+	{"Produce 1 KiB in 16 KiB batches: records/s", "produce", rate},
+	{"CPU per record, µs", "produce", cpuPerRecord},
+	{"Consume: records/s", "consume", rate},
+	{"CPU per record, µs", "consume", cpuPerRecord},
+	{"Four producers: transactions over ten partitions per second", "transactions", rate},
+	{"CPU per transaction, µs", "transactions", cpuPerRecord},
+	{"Connect, log in and send one record: CPU, µs", "connect", cpuPerRecord},
+	{"End to end at 200 records/s: p50, ms", "end-to-end", p50},
+	{"p99, ms", "end-to-end", p99},
+	{"p99.9, ms", "end-to-end", p999},
+	{"CPU per record, µs", "end-to-end", cpuPerRecord},
+	{"An idle node after those: % of a core", "idle", coreShare},
+	{"System calls per second", "idle", callRate},
+	{"Memory, MB", "idle", resident},
+	{"Peak memory until then, MB", "idle", peakResident},
+	{"Exactly-once Kafka Streams over 100 partitions: records/s", "streams", rate},
+	{"CPU per record, µs", "streams", cpuPerRecord},
+	{"Input to committed output at 200 records/s: p50, ms", "streams", p50},
+	{"p99, ms", "streams", p99},
+	{"Failover after `kill -9`, ms", "failover", elapsed},
+}
+
+func (r *results) renderSecure() error {
+	section := r.secureTables() + "\n" + r.secureEnvironment()
+	return errors.Join(
+		replaceSections(performancePage, map[string]string{"secure": section}),
+		replaceSections("README.md", map[string]string{"headline": r.headline()}))
+}
+
+func (r *results) secureTables() string {
+	return strings.Join([]string{
+		r.byFigure([]string{barnabas, noFsync, allFsync, slowDisk, kafka4, previous, previousFsync}, secureFigures...),
+		"What fsync costs:\n",
+		r.fsyncRatios(),
+		r.injectorCost(),
+		"The disk's floor is the records/s of a program that only appends and fsyncs three copies of those batches. " +
+			"A producer has at most five batches of a partition in flight.\n",
+		r.byFigure([]string{floor, slowFloor},
+			figure{"3 × 48 files, an fsync for each batch", "disk-files", rate},
+			figure{"3 × 48 files, an fsync for five batches", "disk-files-pipelined", rate},
+			figure{"3 journals, an fsync for 48 batches", "disk-journal", rate},
+			figure{"3 journals, an fsync for 5 × 48 batches", "disk-journal-pipelined", rate}),
+		"Making one append to each of many files durable, in ms:\n",
+		r.appendTimes(),
+	}, "\n")
+}
+
+// byFigure has a column for each of the systems that ran.
+func (r *results) byFigure(systems []string, figures ...figure) string {
+	systems = slices.DeleteFunc(systems, func(system string) bool {
+		return !slices.ContainsFunc(r.Cells, func(c *cell) bool { return c.System == system })
+	})
+	if len(systems) == 0 {
+		return "Not measured.\n"
+	}
+	rows := [][]string{secureHeader(systems)}
+	for _, f := range figures {
+		rows = append(rows, r.row(f, systems...))
+	}
+	return table(rows)
+}
+
+func secureHeader(systems []string) []string {
+	header := []string{""}
+	for _, system := range systems {
+		if slices.Contains(defaultSystems, system) {
+			system += ", defaults"
+		}
+		header = append(header, system)
+	}
+	return header
+}
+
+// quotient divides the medians of two cells.
+func quotient(a, b *cell, m metric) string { return ratio(a.median(m)/b.median(m)) + b.mark() }
+
+func (r *results) fsyncRatios() string {
+	row := func(title, workload string, m metric, base, slowBase *cell, goal string) []string {
+		return []string{title, quotient(r.cell(workload, allFsync), base, m), quotient(r.cell(workload, slowDisk), slowBase, m), goal}
+	}
+	toSystem := func(title, workload string, m metric, system, goal string) []string {
+		base := r.cell(workload, system)
+		return row(title, workload, m, base, base, goal)
+	}
+	toFloor := func(title, workload string) []string {
+		return row(title, "produce", rate, r.cell(workload, floor), r.cell(workload, slowFloor), "")
+	}
+	return table([][]string{
+		{"", allFsync, slowDisk, "Goal"},
+		toSystem("Records/s, with fsync / Kafka without", "produce", rate, kafka4, "at least 1, or 0.8 of the floor"),
+		toFloor("The same / the floor with an fsync for each batch", "disk-files"),
+		toFloor("The same / the floor with an fsync for five batches", "disk-files-pipelined"),
+		toSystem("CPU per record, with fsync / without", "produce", cpuPerRecord, noFsync, "at most 2"),
+		toSystem("Transactions per second, with fsync / without", "transactions", rate, noFsync, "at least 0.35"),
+	})
+}
+
+func (r *results) injectorCost() string {
+	kept := func(workload string) string {
+		return quotient(r.cell(workload, injectorAlone), r.cell(workload, allFsync), rate)
+	}
+	return fmt.Sprintf("The injector of the 2 ms adds %s ms to a call on an idle machine. Set to no delay, it adds %s ms, "+
+		"and leaves %s of the records/s and %s of the transactions per second.\n",
+		number(r.cell("injector", slowFloor).median(elapsed)), number(r.cell("injector", floor).median(elapsed)),
+		kept("produce"), kept("transactions"))
+}
+
+func (r *results) appendTimes() string {
+	row := func(title, workload, system string) []string {
+		c := r.cell(workload, system)
+		return []string{title, c.format(syncInTurn), c.format(syncAtOnce), c.format(syncFileSystem), c.format(syncOneFile)}
+	}
+	return table([][]string{
+		{"", "`fdatasync` in turn", "16 at once", "One `syncfs`", "The same bytes in one file"},
+		row("10 files, 1 KiB", "disk-append-10", floor),
+		row("48 files, 16 KiB", "disk-append-48", floor),
+		row("10 files, 1 KiB, + 2 ms", "disk-append-10", slowFloor),
+		row("48 files, 16 KiB, + 2 ms", "disk-append-48", slowFloor),
+	})
+}
+
+func (r *results) secureEnvironment() string {
+	// There are several of each after -update.
+	var builds, warmUps []string
+	for _, c := range r.Cells {
+		builds = append(builds, c.Build)
+		if c.System == kafka4 {
+			warmUps = append(warmUps, minutes(c.WarmUpSeconds))
+		}
+	}
+	distinct := func(all []string) string {
+		slices.Sort(all)
+		return strings.Join(slices.Compact(all), "; ")
+	}
+	rows := [][]string{{"Last full run", "`make bench-secure`, " + minutes(r.Seconds)}}
+	rows = append(rows, r.Environment...)
+	return table(append(rows,
+		[]string{"Build", distinct(builds)},
+		[]string{"Kafka's warm-up", distinct(warmUps)},
+		[]string{"Samples", fmt.Sprintf("[%s](performance/%[1]s)", secureResultsName)}))
+}
+
+// headline is the README's table, with the text that depends on it.
+func (r *results) headline() string {
+	systems := []string{barnabas, allFsync, kafka4}
+	rows := [][]string{secureHeader(systems)}
+	for _, f := range []figure{
+		{"Produce, records of 1 KiB per second", "produce", rate},
+		{"End-to-end p99 at 200 records/s, ms", "end-to-end", p99},
+		{"Memory of a node after the load, MB (one run)", "idle", resident},
+		{"Failover after `kill -9`, ms", "failover", elapsed},
+	} {
+		row := []string{f.title}
+		for _, system := range systems {
+			row = append(row, r.cell(f.workload, system).formatMedian(f.metric))
+		}
+		rows = append(rows, row)
+	}
+	text := "`make bench-secure` runs the three nodes of `barnabas init`, with TLS, SCRAM, ACLs and three replicas, on one machine with the clients.\n" +
+		"By default, neither broker fsyncs these records before it acknowledges them, and Kafka has a heap of 1 GiB. Figures are medians of three rounds.\n\n" +
+		table(rows) + "\nHardware: " + r.hardware() + ".\n"
+	if strings.Contains(text, warmingMark) {
+		text += warmingMark + " Kafka's JVM was still warming up, which favors Barnabas.\n"
+	}
+	return text
+}
+
+func (c *cell) formatMedian(m metric) string {
+	if c.Error != "" {
+		return "failed"
+	}
+	if m == elapsed && len(c.Rounds) > 0 { // "19.6k" milliseconds is hard to compare with "7998"
+		return fmt.Sprintf("%.0f", c.median(m))
+	}
+	return number(c.median(m)) + c.mark()
+}

@@ -1,0 +1,199 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// defaultSystems run the files of barnabas init with their default settings.
+var defaultSystems = []string{barnabas, previous, kafka4}
+
+// The other systems of the secure run.
+const (
+	noFsync       = "Barnabas, no fsync"
+	allFsync      = "Barnabas, fsync"
+	slowDisk      = "Barnabas, fsync + 2 ms"
+	injectorAlone = "Barnabas, fsync + 0 ms"
+	previousFsync = previous + ", fsync"
+	slowFloor     = floor + " + 2 ms"
+)
+
+const (
+	securePartitions = 48
+	slowFsync        = 2 * time.Millisecond
+)
+
+// secureSuites has a suite for each cluster, so that only one runs at a time. The machine's speed drifts, so
+// systems whose figures are divided by one another are close together. Kafka's warm-up gets the time that is left.
+func secureSuites(o options) []suite {
+	on := func(c secureCluster) suite {
+		return suite{startup: 3 * time.Second, systems: c.systems, workloads: secureWorkloads(o)}
+	}
+	fsync := []string{"log.flush.visible.topics=.*"}
+	var suites []suite
+	if o.previous != "" {
+		suites = append(suites,
+			on(secureCluster{name: previousFsync, binary: o.previous, properties: fsync}),
+			on(secureCluster{name: previous, binary: o.previous}))
+	}
+	kafka := on(secureCluster{name: kafka4, binary: o.binary, properties: kafkaOnInit})
+	kafka.warmUp = (*runner).warmKafka
+	return append(suites,
+		on(secureCluster{name: barnabas, binary: o.binary}),
+		on(secureCluster{name: noFsync, binary: o.binary, properties: []string{"log.flush.transactions=false"}}),
+		on(secureCluster{name: allFsync, binary: o.binary, properties: fsync}),
+		diskSuite,
+		on(secureCluster{name: injectorAlone, binary: o.binary, properties: fsync, fsyncDelay: time.Nanosecond}),
+		on(secureCluster{name: slowDisk, binary: o.binary, properties: fsync, fsyncDelay: slowFsync}),
+		kafka)
+}
+
+// secureWorkloads end with the failover, after which a JVM is cold.
+func secureWorkloads(o options) []workload {
+	job := streams{partitions: 100}
+	if o.smoke {
+		job.partitions = clusterSize
+	}
+	return []workload{
+		{name: "produce", length: 4, rounds: 3, round: spreadProduce, warmUp: spreadProduce},
+		{name: "consume", length: 6, rounds: 1, only: defaultsAnd(), round: spreadConsume, warmUp: spreadConsume},
+		{name: "transactions", length: 4, rounds: 3, round: transactions, warmUp: transactions},
+		{name: "connect", length: 2, rounds: 3, only: defaultsAnd(), round: connections, warmUp: connections},
+		{name: "end-to-end", length: 11, rounds: 3, only: defaultsAnd(allFsync, slowDisk, previousFsync),
+			round:  endToEnd{partitions: securePartitions, interval: 5 * time.Millisecond}.round,
+			warmUp: endToEnd{partitions: securePartitions, interval: 2 * time.Millisecond}.round},
+		{name: "idle", length: 8, rounds: 1, only: defaultsAnd(allFsync), round: idle},
+		{name: "streams", length: 8, rounds: 1, only: defaultsAnd(noFsync, allFsync, slowDisk), setup: time.Minute,
+			round: job.round, warmUp: job.round},
+		{name: "failover", rounds: clusterSize, only: defaultsAnd(allFsync), setup: time.Minute, round: replaceNext(syscall.SIGKILL)},
+	}
+}
+
+// defaultsAnd selects the clusters with default settings, and the named ones.
+func defaultsAnd(names ...string) func(*system) bool {
+	names = append(names, defaultSystems...)
+	return func(s *system) bool { return slices.Contains(names, s.name) }
+}
+
+// spreadRecord goes to each partition in turn, as records with keys do.
+func spreadRecord(i int) *kgo.Record {
+	return &kgo.Record{Partition: int32(i % securePartitions), Value: event(i)}
+}
+
+// firstRecords ends a source of records after n.
+func firstRecords(n int, next func(i int) *kgo.Record) func(int) *kgo.Record {
+	return func(i int) *kgo.Record {
+		if i == n {
+			return nil
+		}
+		return next(i)
+	}
+}
+
+// batchingClient buffers twice what can be in flight. That keeps batches full, and drains soon after a round.
+func (t *topic) batchingClient() *kgo.Client {
+	return t.client(false, kgo.ProducerBatchMaxBytes(batchBytes), kgo.ProducerLinger(5*time.Millisecond),
+		kgo.MaxBufferedRecords(2*inFlight*securePartitions*recordsPerBatch))
+}
+
+func spreadProduce(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
+	t, err := createTopic(ctx, s, securePartitions)
+	if err != nil {
+		return nil, err
+	}
+	defer closeInto(ctx, &err, t)
+	c := t.batchingClient()
+	if _, err := produce(ctx, c, firstRecords(securePartitions, spreadRecord)); err != nil { // logs in
+		return nil, err
+	}
+	const mostRecords = 2_000_000 // 6 GB with their replicas
+	return s.measure(func() (int, error) {
+		began := time.Now()
+		return produce(ctx, c, firstRecords(mostRecords, func(i int) *kgo.Record {
+			if i%64 == 63 && time.Since(began) > d {
+				return nil
+			}
+			return spreadRecord(i)
+		}))
+	})
+}
+
+// spreadConsume has one new consumer after the other read a topic from the page cache.
+func spreadConsume(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
+	t, err := createTopic(ctx, s, securePartitions)
+	if err != nil {
+		return nil, err
+	}
+	defer closeInto(ctx, &err, t)
+	records := backlog(min(d, 3*time.Second), 100)
+	if _, err := produce(ctx, t.batchingClient(), firstRecords(records, spreadRecord)); err != nil {
+		return nil, err
+	}
+	read := func() (int, error) {
+		c := s.client(kgo.ConsumeTopics(t.name))
+		defer c.Close()
+		return records, consume(ctx, c, records, func(*kgo.Record) {})
+	}
+	if _, err := read(); err != nil { // grows the client's heap
+		return nil, err
+	}
+	return s.measure(func() (int, error) { return repeat(d, read) })
+}
+
+// transactions counts the commits of four producers. Each has a record in ten partitions.
+func transactions(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
+	const producers, partitions = 4, 10
+	t, err := createTopic(ctx, s, securePartitions)
+	if err != nil {
+		return nil, err
+	}
+	defer closeInto(ctx, &err, t)
+	var clients [producers]*kgo.Client
+	var sent [producers]int
+	for i := range clients {
+		// An id selects its coordinator, so all rounds and systems have the same ones.
+		id := kgo.TransactionalID(fmt.Sprint(namePrefix, "-producer-", i))
+		// The retries outlast the creation of __transaction_state.
+		clients[i] = t.client(false, id, kgo.ProducerLinger(5*time.Millisecond), kgo.RequestRetries(10_000))
+		sent[i] = i * securePartitions / producers
+	}
+	commit := func(producer int) (int, error) {
+		c := clients[producer]
+		if err := c.BeginTransaction(); err != nil {
+			return 0, err
+		}
+		n, err := produce(ctx, c, firstRecords(partitions, func(i int) *kgo.Record { return spreadRecord(sent[producer] + i) }))
+		if err != nil {
+			return 0, err
+		}
+		sent[producer] += n
+		return 1, c.EndTransaction(ctx, kgo.TryCommit)
+	}
+	if _, err := repeatTogether(producers, 0, commit); err != nil { // logs in
+		return nil, err
+	}
+	return s.measure(func() (int, error) { return repeatTogether(producers, d, commit) })
+}
+
+// connections counts clients that connect, log in, send one record and leave.
+func connections(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
+	t, err := createTopic(ctx, s, securePartitions)
+	if err != nil {
+		return nil, err
+	}
+	defer closeInto(ctx, &err, t)
+	return s.measure(func() (int, error) {
+		return repeatTogether(clusterSize, d, func(i int) (int, error) {
+			c := s.client(kgo.DefaultProduceTopic(t.name))
+			defer c.Close()
+			return 1, c.ProduceSync(ctx, spreadRecord(i)).FirstErr()
+		})
+	})
+}
