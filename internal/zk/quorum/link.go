@@ -16,7 +16,7 @@ import (
 )
 
 // Each member dials every other and sends its Raft messages over that connection, a link.
-// Both ends send an empty frame every pingInterval, and close a link that is silent.
+// Both ends send a frame, if only an empty one, every pingInterval, and close a link that is silent.
 
 const pingInterval = time.Second
 
@@ -205,6 +205,7 @@ func (l *link) pump(ctx context.Context, nc net.Conn, first *report) error {
 		if _, err := nc.Write(buf); err != nil {
 			return err
 		}
+		ticker.Reset(pingInterval)
 		if buf = buf[:0]; cap(buf) > 2*flushAt {
 			buf = nil
 		}

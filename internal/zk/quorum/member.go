@@ -65,6 +65,7 @@ type member struct {
 	inbound  map[int32]*inbound
 	hurry    *time.Timer // for a campaign ahead of the election timeout
 	hurryIn  uint64      // the term in which it was set
+	ticks    tickSchedule
 	ticked   time.Time
 	reportIn int       // ticks until the next reports
 	reported time.Time // last warning about the digest
@@ -152,15 +153,18 @@ func (m *member) run() {
 	if len(m.conf.Voters) == 1 {
 		m.campaignSoon(0, 0)
 	}
-	ticker := time.NewTicker(tickInterval)
-	defer ticker.Stop()
+	m.ticks = newTickSchedule()
+	defer m.ticks.timer.Stop()
 	for ; m.ctx.Err() == nil; m.advance() {
+		following := m.status.Lead != raft.None && m.status.Lead != m.id
+		m.ticks.arm(following && m.reportIn > 0) // see reportSoon
 		select {
 		case <-m.ctx.Done():
 			return
-		case <-ticker.C:
-			m.tick()
+		case <-m.ticks.timer.C:
+			m.runDueTicks()
 		case d := <-m.inbox:
+			m.runDueTicks() // first, since the message may restart the election timeout
 			m.receive(d)
 		case job := <-m.written:
 			m.finishWrite(job)
@@ -178,8 +182,13 @@ func (m *member) run() {
 // call runs f on the member's goroutine and waits for it.
 func (m *member) call(f func() error) error {
 	err, done := errNotMember, make(chan struct{})
+	run := func() {
+		defer close(done) // also if Raft panics
+		m.runDueTicks()
+		err = f()
+	}
 	select {
-	case m.calls <- func() { defer close(done); err = f() }:
+	case m.calls <- run:
 		<-done
 	case <-m.ctx.Done():
 	}
@@ -188,6 +197,12 @@ func (m *member) call(f func() error) error {
 
 // post is call for a function without a result.
 func (m *member) post(f func()) { _ = m.call(func() error { f(); return nil }) }
+
+func (m *member) runDueTicks() {
+	for range m.ticks.takeDue(m.status.Lead == m.id) {
+		m.tick()
+	}
+}
 
 func (m *member) tick() {
 	m.checkPause()
@@ -251,6 +266,9 @@ func (m *member) receive(d delivery) {
 	}
 	m.heard[msg.GetFrom()] = time.Now()
 	current := msg.GetTerm() >= m.status.GetTerm()
+	if current && msg.GetType() == pb.MsgHeartbeat {
+		m.ticks.heartbeat = time.Now()
+	}
 	switch kind := msg.GetType(); {
 	case kind == pb.MsgHeartbeat && current && msg.GetCommit() > m.last:
 		m.stop(fmt.Errorf("%w: it ends at index %d, and the leader has seen %d", errRolledBack, m.last, msg.GetCommit()))

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -20,6 +21,7 @@ type network struct {
 	mu      sync.Mutex // guards everything here, and all processes and conns
 	blocked map[[2]int32]time.Time
 	serving map[string]*process
+	writes  atomic.Int64
 }
 
 // process is the network as one run of a node, or a client, sees it.
@@ -153,6 +155,7 @@ func (c *conn) Write(b []byte) (int, error) {
 		return 0, net.ErrClosed
 	}
 	if len(b) > 0 {
+		c.p.net.writes.Add(1)
 		c.sendLocked(slices.Clone(b))
 	}
 	return len(b), nil
