@@ -1,6 +1,10 @@
 package replica
 
-import "time"
+import (
+	"time"
+
+	"barnabas/internal/sys/wakeup"
+)
 
 // A partition that joins a fetcher is not replicated until the fetch in flight
 // ends, which on an idle leader takes replica.fetch.wait.max.ms. Canceling that
@@ -22,7 +26,11 @@ const (
 
 // fetchWait returns the max wait of a fetch that is sent so long after a partition joined.
 func fetchWait(sinceChange, configured time.Duration) time.Duration {
-	return min(configured, max(cancelDelay, sinceChange/2))
+	// Idle fetches end together, so that both brokers wake once for all of them. The request has
+	// whole milliseconds, and rounding down would end the wait just before that instant.
+	idle := wakeup.Toward(configured, configured/10)
+	idle = (idle + time.Millisecond - 1).Truncate(time.Millisecond)
+	return min(configured, idle, max(cancelDelay, sinceChange/2))
 }
 
 // inFlight describes a fetch that has been sent.

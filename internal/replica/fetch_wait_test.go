@@ -37,6 +37,28 @@ func TestBurstOfNewPartitionsKeepsTheFetchSession(t *testing.T) {
 	})
 }
 
+func TestIdleFetchesEndAtACommonInstant(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const configured = 500 * time.Millisecond
+		const roundTrip = 300 * time.Microsecond
+		<-time.After(333 * time.Millisecond)
+		for i := range 20 {
+			<-time.After(roundTrip)
+			wait := fetchWait(time.Hour, configured).Truncate(time.Millisecond)
+			if wait < configured*9/10 || wait > configured {
+				t.Errorf("fetch %d waits for %v", i, wait)
+			}
+			<-time.After(wait)
+			if late := time.Since(time.Now().Truncate(configured)); i >= 10 && late >= time.Millisecond {
+				t.Errorf("fetch %d ends %v after the common instant", i, late)
+			}
+		}
+		if wait := fetchWait(time.Hour, 0); wait != 0 {
+			t.Errorf("a configured wait of 0 became %v", wait)
+		}
+	})
+}
+
 func TestFetchIsCanceledOnlyWhenThatIsWorthItsSession(t *testing.T) {
 	now := time.Now()
 	due := now.Add(400 * time.Millisecond)

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 )
 
 // ReloadCertificates rereads the key and trust stores of all listeners at each interval,
@@ -15,7 +16,7 @@ import (
 func (m *Manager) ReloadCertificates(ctx context.Context, c *config.Dynamic, interval time.Duration) {
 	var logged string
 	for {
-		if !pacing.Sleep(ctx, interval) {
+		if !pacing.Sleep(ctx, wakeup.Until(interval)) {
 			return
 		}
 		if err := m.reloadTLS(c); err == nil {

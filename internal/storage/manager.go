@@ -24,6 +24,7 @@ import (
 	"barnabas/internal/storage/throttle"
 	"barnabas/internal/storage/worklist"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/sys/wakeup"
 )
 
 // eventsPerSecond is how many similar events are logged before the rest is summarized.
@@ -269,6 +270,7 @@ func (m *Manager) start() {
 				case <-m.stop:
 					return
 				case <-t.C:
+					t.Reset(wakeup.Toward(time.Second, time.Second/10))
 					work(m.o.Now())
 				}
 			}

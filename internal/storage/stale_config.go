@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/worklist"
+	"barnabas/internal/sys/wakeup"
 )
 
 // confirmGrace is how long Options.ConfirmConfig may take before the configuration
@@ -58,6 +59,7 @@ func (m *Manager) watchLowSpace() {
 		case <-m.staleConfig.wake:
 			m.staleConfig.due = time.Time{}
 		case <-t.C:
+			t.Reset(wakeup.Toward(time.Second, time.Second/10))
 		}
 		m.retainWithStaleConfig(m.o.Now())
 	}

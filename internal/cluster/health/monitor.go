@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/replica"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -160,8 +161,9 @@ func (m *Monitor) Run(ctx context.Context) {
 		m.work.Go(func() { m.witnessLoop(ctx) })
 		m.work.Go(func() { m.yieldLoop(ctx, failing) })
 	}
-	// A timer and not a ticker, so that no ticks are made up for after a pause.
-	timer := time.NewTimer(m.interval)
+	// A timer and not a ticker, so that no ticks are made up for after a pause. Each
+	// probe gets nearly a whole interval, even after a tick that was late.
+	timer := time.NewTimer(wakeup.Until(m.interval))
 	defer timer.Stop()
 	for await(ctx, timer.C) {
 		isolated := m.tick()
@@ -175,7 +177,7 @@ func (m *Monitor) Run(ctx context.Context) {
 		}
 		signal(ticked)
 		signal(connectivityDue)
-		timer.Reset(m.interval)
+		timer.Reset(wakeup.Toward(m.interval, m.interval/50))
 	}
 }
 

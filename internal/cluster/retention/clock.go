@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/wakeup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -125,7 +126,7 @@ func (c *Clock) Run(ctx context.Context) {
 			c.o.Logger.Info("clock is no longer ahead of the other brokers; deleting by time again")
 		}
 		for waited := time.Duration(0); waited < askInterval; waited += retryInterval {
-			wait, cancel := context.WithTimeout(ctx, retryInterval)
+			wait, cancel := context.WithTimeout(ctx, wakeup.Toward(retryInterval, retryInterval/10))
 			changed := c.o.Metadata.WaitFor(func() bool { return !slices.Equal(c.peers(), peers) }, wait.Done())
 			cancel()
 			if changed || ctx.Err() != nil || !warned.IsZero() || !c.Trusted(c.o.Now()) {

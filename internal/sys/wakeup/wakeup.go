@@ -12,3 +12,9 @@ func Until(period time.Duration) time.Duration {
 	now := time.Now()
 	return period - now.Sub(now.Truncate(period))
 }
+
+// Toward is Until for a wait that may fall short of period by no more than slack. Repeated waits
+// approach the multiples of period, and then stay on them.
+func Toward(period, slack time.Duration) time.Duration {
+	return max(Until(period), period-slack)
+}

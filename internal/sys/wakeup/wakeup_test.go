@@ -17,3 +17,16 @@ func TestWaitsThatBeginApartEndTogether(t *testing.T) {
 		}
 	})
 }
+
+func TestWaitsApproachTheCommonInstantWithinTheirSlack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		<-time.After(250 * time.Millisecond)
+		for i, want := range []int64{900, 900, 950, 1000, 1000} {
+			wait := Toward(time.Second, 100*time.Millisecond)
+			if wait.Milliseconds() != want {
+				t.Errorf("wait %d is %v, want %d ms", i, wait, want)
+			}
+			<-time.After(wait)
+		}
+	})
+}
