@@ -46,6 +46,8 @@ func TestTierKeepsTheLogStartThroughARestartDuringAnOutage(t *testing.T) {
 		x.expect(x.deleteRecords(2) == wire.None, "DeleteRecords failed")
 		x.fail("", "", memory.Fault{Err: errStore})
 		x.restart(false, x.state().ISR...)
+		electPreferred(x.client) // or the automatic election could interrupt a fetch below
+		wait(x.ctx, time.Second)
 		end := x.write(3)
 		wait(x.ctx, 8*time.Second)
 		x.untilWhy(errStore.Error())
