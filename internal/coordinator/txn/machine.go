@@ -200,7 +200,7 @@ func (m *Machine) Expired(timer coordinator.Timer, now time.Time, out *coordinat
 	switch {
 	case t == nil:
 	case timer.Kind == waitTimer:
-		t.giveUp(out)
+		t.giveUp(timer, now, out)
 	case t.state == Ongoing:
 		m.fence(t, "transaction timeout", now, out)
 	}

@@ -111,10 +111,8 @@ func (m *Machine) Add(id string, p coordinator.Producer, partitions []wire.Topic
 	case code != wire.None:
 		out.Reply(from, code)
 	case t.decided():
-		if len(t.waiting) == 0 {
-			out.Set(waitOf(id), now.Add(wait))
-		}
-		t.waiting = append(t.waiting, waitingAdd{p, partitions, from})
+		t.waiting = append(t.waiting, waitingAdd{p, partitions, from, now.Add(wait)})
+		out.Set(waitOf(id), t.firstDeadline())
 	default:
 		m.add(t, t.stored, partitions, from, now, out)
 	}
@@ -125,6 +123,7 @@ type waitingAdd struct {
 	coordinator.Producer
 	partitions []wire.TopicPartition
 	from       coordinator.Caller
+	deadline   time.Time
 }
 
 // add is Add for a transaction whose state will be s. It returns what that
@@ -147,12 +146,26 @@ func (m *Machine) add(t *transaction, s stored, partitions []wire.TopicPartition
 	return s
 }
 
-// giveUp fails the Adds that have waited too long.
-func (t *transaction) giveUp(out *coordinator.Effects) {
+// giveUp fails the Adds that have waited too long. Another broker's waits briefly and is repeated, but
+// the failure of a client's costs its producer a backoff, so each has its own deadline.
+func (t *transaction) giveUp(timer coordinator.Timer, now time.Time, out *coordinator.Effects) {
+	var rest []waitingAdd
 	for _, w := range t.waiting {
+		if w.deadline.After(now) {
+			rest = append(rest, w)
+			continue
+		}
 		out.Reply(w.from, wire.ConcurrentTransactions)
 	}
-	t.waiting = nil
+	t.waiting = rest
+	if len(rest) > 0 {
+		out.Set(timer, t.firstDeadline())
+	}
+}
+
+// firstDeadline requires a waiting Add.
+func (t *transaction) firstDeadline() time.Time {
+	return slices.MinFunc(t.waiting, func(a, b waitingAdd) int { return a.deadline.Compare(b.deadline) }).deadline
 }
 
 // merged returns a new list of the partitions of both, in order.

@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "regenerate the traces of testdata/*.txt
 //	init ID [known=P:E] [fresh=P]    add ID P:E t-0 t-1 ...    verify ID P:E t-0 ...
 //	end ID P:E commit|abort          complete ID P:E           pass 3s    restart
 //	bump ID P:E commit|abort [fresh=P]                         have ID P:E    version 2
-//	hold LEASE                       release LEASE
+//	hold LEASE                       release LEASE             add-briefly ID P:E t-0 ...
 type world struct {
 	script.World[*Machine]
 	asked int
@@ -100,6 +100,8 @@ func (w *world) command(name string, words []string) error {
 			}
 		}
 		w.Step(func() { w.M.Init(r, from, w.Now, &w.Out) })
+	case "add-briefly":
+		w.Step(func() { w.M.Add(id, pair(rest[0]), parts, 25*time.Millisecond, from, w.Now, &w.Out) })
 	case "add":
 		w.Step(func() { w.M.Add(id, pair(rest[0]), parts, time.Second, from, w.Now, &w.Out) })
 	case "verify":
