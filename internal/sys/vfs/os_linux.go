@@ -105,7 +105,7 @@ func (f *osFile) Truncate(size int64) error {
 }
 
 func (f *osFile) Sync() error {
-	if err := retry(func() error { return unix.Fdatasync(f.fd) }); err != nil {
+	if err := retry(func() error { return fdatasync(f.fd) }); err != nil {
 		return f.fail("sync", err)
 	}
 	return nil
