@@ -23,7 +23,7 @@ const (
 	// slowAppend is the duration after which a partition's next append is expected to wait too.
 	slowAppend = 100 * time.Millisecond
 	// maxSyncedAppends is how many appends of a lane are in progress.
-	maxSyncedAppends = 8
+	maxSyncedAppends = 16
 )
 
 // waitingAppends are the appends of a fetcher that run on other goroutines.

@@ -17,6 +17,10 @@ const (
 	maxDiskReads  = 32
 )
 
+// maxDiskSyncs of the writes may be fsyncs of files, so that an append that needs none does not queue
+// behind them. Reaching it is normal under load, and is not reported.
+const maxDiskSyncs = 48
+
 // Disks is a file system that bounds the concurrent calls in each log directory.
 // A blocked system call occupies a thread, and the runtime exits when it cannot
 // create another. Close, Lock, Free and OpenVolume are not limited: clients cannot
@@ -29,13 +33,19 @@ type Disks struct {
 type disk struct {
 	path          string
 	reads, writes *Gate
+	syncs         chan struct{} // a token for each fsync in progress
 }
 
 // Disks wraps fsys. Calls outside dirs are not limited.
 func (c *Controller) Disks(fsys vfs.FS, dirs []string) *Disks {
 	d := &Disks{FS: fsys}
 	for _, dir := range dirs {
-		d.dirs = append(d.dirs, disk{filepath.Clean(dir), c.Gate("disk_reads", dir, maxDiskReads), c.Gate("disk_writes", dir, maxDiskWrites)})
+		d.dirs = append(d.dirs, disk{
+			path:   filepath.Clean(dir),
+			reads:  c.Gate("disk_reads", dir, maxDiskReads),
+			writes: c.Gate("disk_writes", dir, maxDiskWrites),
+			syncs:  make(chan struct{}, maxDiskSyncs),
+		})
 	}
 	return d
 }
@@ -78,7 +88,7 @@ func (d *Disks) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, err
 	if err != nil {
 		return nil, err
 	}
-	return &file{f, dir.reads, dir.writes}, nil
+	return &file{f, dir.reads, dir.writes, dir.syncs}, nil
 }
 
 // Mkdir implements [vfs.FS].
@@ -138,6 +148,7 @@ func (d *Disks) ReadDir(name string) ([]fs.DirEntry, error) {
 type file struct {
 	vfs.File
 	reads, writes *Gate
+	syncs         chan struct{} // nil outside the log directories
 }
 
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
@@ -161,6 +172,10 @@ func (f *file) Truncate(size int64) error {
 }
 
 func (f *file) Sync() error {
+	if f.syncs != nil {
+		f.syncs <- struct{}{}
+		defer func() { <-f.syncs }()
+	}
 	defer enter(f.writes).Leave()
 	return f.File.Sync()
 }
