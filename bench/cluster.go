@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
@@ -49,8 +50,18 @@ func createPlaced(c *fixture.Cluster, topic string, partitions int, place func(i
 	r.Topics, r.TimeoutMillis = append(r.Topics, want), 600_000
 	ctx, cancel := context.WithTimeout(context.Background(), 11*time.Minute)
 	defer cancel()
-	if _, err := r.RequestWith(ctx, c.SharedAdmin().Raw); err != nil {
-		c.T().Fatal(err)
+	code := wire.None
+	// A large failover outlasts the client's own retries.
+	real.Until(c.T(), 10*time.Minute, "a controller to create "+topic, func() bool {
+		response, err := r.RequestWith(ctx, c.SharedAdmin().Raw)
+		if err != nil {
+			c.T().Fatal(err)
+		}
+		code = wire.Code(response.Topics[0].ErrorCode)
+		return code != wire.NotController
+	})
+	if code != wire.None && code != wire.TopicAlreadyExists { // as after a lost response
+		c.T().Fatalf("create %s: %v", topic, code)
 	}
 	settle(c, topic, partitions)
 }
