@@ -74,7 +74,8 @@ func (r *Report) inspect(ctx context.Context) error {
 		return r.inspectQuorum(ctx)
 	}
 	if c.EmbeddedKeeper() {
-		return errors.New("--cluster needs a valid zookeeper.connect, or a quorum of several nodes")
+		return errors.New("--cluster needs a valid zookeeper.connect, or a quorum of several nodes; " +
+			"check a single node without it, since no other can serve during its restart")
 	}
 	o, err := broker.ZooKeeperOptions(c)
 	if err != nil {

@@ -329,3 +329,17 @@ func TestToolsOnTornSegments(t *testing.T) {
 		}
 	}
 }
+
+func TestARepairedCopySaysThatItLacksTheKeeper(t *testing.T) {
+	dir := t.TempDir()
+	keeper := filepath.Join(dir, "barnabas.keeper")
+	if err := os.Mkdir(keeper, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	var said strings.Builder
+	call := &cli.Call{Context: t.Context(), Out: &said, Err: &said}
+	err := CheckLogCommand().Execute(call, []string{"--log-dirs", dir, "--repair-to", t.TempDir(), "--quiet"})
+	if !strings.Contains(said.String(), "the copy lacks "+keeper) {
+		t.Errorf("%v:\n%s", err, said.String())
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/metafile"
 	"barnabas/internal/sys/vfs"
@@ -72,6 +73,10 @@ var kept = []string{"meta.properties", "log-start-offset-checkpoint", "replicati
 func (r *repairer) files(from, to string) error {
 	if err := os.MkdirAll(to, 0o755); err != nil {
 		return err
+	}
+	keeper := filepath.Join(from, config.KeeperSubdirectory)
+	if _, err := os.Stat(keeper); err == nil {
+		r.k.c.Warnf("the copy lacks %s, the embedded ZooKeeper's data. Copy that into %s before a node starts on it.", keeper, to)
 	}
 	for _, name := range kept {
 		b, err := os.ReadFile(filepath.Join(from, name))

@@ -198,7 +198,11 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 	if slices.Equal(p.before.voters(), p.after.voters()) {
 		change = "Nodes have a new server.properties."
 	}
-	p.reportCopies(w, staying, serverFile, change+" Restart them with it, one at a time.", installProperties)
+	change += " Restart them with it, one at a time."
+	if len(p.before.Nodes) > 1 {
+		change += "\nBefore each restart, wait until all replicas are in sync: barnabas status --wait=10m"
+	}
+	p.reportCopies(w, staying, serverFile, change, installProperties)
 	if len(p.before.Nodes) == 1 && len(p.after.Nodes) > 1 {
 		fmt.Fprintf(w, "\nThe new nodes wait for that restart. Existing topics still have one replica, so then run:\n")
 		fmt.Fprintf(w, "  barnabas protect --execute %s\n", p.connection())
