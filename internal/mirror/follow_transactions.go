@@ -18,15 +18,23 @@ import (
 
 const abortCommand = "mirror.abort"
 
-// TakenOver is txn.Config.TakenOver.
+// TakenOver is txn.Config.TakenOver, which reads the state without a barrier. A topic that is finishing
+// here may be writable at its leader already, so it does not count. Brokers load that much in serveFinish.
 func (s *Service) TakenOver(topic string) bool {
+	current := s.state()
+	t, linked := current.topics[topic]
+	return linked && isCopied(current.stateOf(t), t) && s.replacesRecords(topic)
+}
+
+// replacesRecords reports whether a link has taken a topic over, and has not made it writable again.
+func (s *Service) replacesRecords(topic string) bool {
 	filling, _ := s.Copied(topic)
 	return filling && s.state().topics[topic].Created == 0
 }
 
 // abortLocalTransactions follows a takeover. A failure is only a warning, because the takeover stands.
 func (s *Service) abortLocalTransactions(ctx context.Context, linkID string) (warnings []string) {
-	topics := omit(s.state().topicsOf(linkID, Mirroring, Paused), func(name string) bool { return !s.TakenOver(name) })
+	topics := omit(s.state().topicsOf(linkID, Mirroring, Paused), func(name string) bool { return !s.replacesRecords(name) })
 	ctx, cancel := context.WithTimeout(ctx, 2*peerTimeout)
 	defer cancel()
 	for {
@@ -50,7 +58,7 @@ func (s *Service) repeatTakeover(ctx context.Context, linkID string, request Req
 func (s *Service) abortTruncated(ctx context.Context, partitions []Offset) error {
 	var topics []string
 	for _, p := range partitions {
-		if s.TakenOver(p.Topic) {
+		if s.replacesRecords(p.Topic) {
 			topics = append(topics, p.Topic)
 		}
 	}
@@ -91,6 +99,6 @@ func (s *Service) serveAbort(ctx context.Context, topics []string) ([]int32, err
 		return nil, err
 	}
 	// A delayed request must not abort what has begun after a promotion.
-	topics = omit(topics, func(name string) bool { return !s.TakenOver(name) })
+	topics = omit(topics, func(name string) bool { return !s.replacesRecords(name) })
 	return s.o.Broker.AbortTransactionsIn(ctx, topics, "a link has taken over one of its topics")
 }
