@@ -31,6 +31,7 @@ type plan struct {
 	stepTaken bool     // a CA change has advanced
 	rewritten int      // how many existing nodes had no server.properties
 	byHand    []string // changes to lines that the operator has edited
+	notes     []string // what the operator must know before copying files
 }
 
 // newPlan reads the directory, and writes nothing.
@@ -177,6 +178,10 @@ func (p *plan) putNodes() error {
 	if err != nil {
 		return err
 	}
+	edited, err := p.readEdits()
+	if err != nil {
+		return err
+	}
 	for _, n := range p.after.Nodes {
 		for _, r := range p.after.roles() {
 			if err := p.putStores(n, r); err != nil {
@@ -192,12 +197,18 @@ func (p *plan) putNodes() error {
 		if existed {
 			oldCluster = p.before
 		}
-		isNewFile := p.dir.lacks(in(serverFile))
+		isNewFile := p.lacksProperties(n)
 		if existed && isNewFile {
 			p.rewritten++
 		}
-		err := errors.Join(
-			p.putProperties(in(serverFile), oldCluster.serverProperties(oldNode), p.after.serverProperties(n)),
+		var err error
+		if isNewFile {
+			p.putNewProperties(n, edited)
+		} else {
+			err = p.putProperties(in(serverFile), oldCluster.serverProperties(oldNode), p.after.serverProperties(n))
+		}
+		err = errors.Join(
+			err,
 			p.putProperties(in(nodeClientFile), nodeClientProperties(oldNode), nodeClientProperties(n)),
 			p.putProperties(in(uiFile), uiProperties(), uiProperties()),
 		)
@@ -210,6 +221,7 @@ func (p *plan) putNodes() error {
 			return err
 		}
 	}
+	p.remindOfMachines()
 	return nil
 }
 

@@ -18,6 +18,7 @@ type summary struct {
 	Nodes            []node   `json:"nodes"`
 	Changed          []string `json:"changed"` // relative to --out
 	ByHand           []string `json:"by_hand"`
+	Notes            []string `json:"notes"`
 }
 
 func (p *plan) summary() summary {
@@ -26,6 +27,7 @@ func (p *plan) summary() summary {
 		Nodes:            p.after.Nodes,
 		Changed:          append([]string{}, p.dir.changed...),
 		ByHand:           append([]string{}, p.byHand...),
+		Notes:            append([]string{}, p.notes...),
 	}
 }
 
@@ -48,6 +50,10 @@ func (p *plan) report(w io.Writer) {
 	} else {
 		fmt.Fprintf(w, "Updated %s.\n", p.out)
 	}
+	// These precede the steps, which copy the files.
+	for _, text := range slices.Concat(p.notes, p.byHand) {
+		fmt.Fprintf(w, "\n%s\n", text)
+	}
 	if p.onlyRewritesNodes() {
 		p.reportLostDirectory(w)
 	} else {
@@ -55,9 +61,6 @@ func (p *plan) report(w io.Writer) {
 	}
 	if p.after.Fsync && !p.before.Fsync {
 		fmt.Fprint(w, fsyncNotice)
-	}
-	for _, text := range p.byHand {
-		fmt.Fprintf(w, "\n%s\n", text)
 	}
 	p.reportAuthorities(w)
 }
