@@ -67,8 +67,11 @@ func (s *tickSchedule) arm(mayDefer bool) {
 	case s.alarm.Equal(s.next):
 		return
 	case s.next.Before(now):
-		s.timer.Reset(0) // takeDue needs the old alarm to count the deferred ticks
-		return
+		// takeDue counts the deferred ticks up to the alarm, and a pause from it.
+		alarm = now
+		if s.alarm.Before(now) {
+			alarm = s.alarm
+		}
 	}
 	s.alarm = alarm
 	s.timer.Reset(alarm.Sub(now))

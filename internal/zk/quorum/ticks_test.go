@@ -52,6 +52,22 @@ func TestTicksAreOnTimeWhenAnElectionCanStart(t *testing.T) {
 	}
 }
 
+// A follower that has applied a new epoch runs an overdue tick at once, to send its reports.
+func TestTicksGoOnIfTheLeaderFallsSilentAfterAnOverdueTick(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTickSchedule()
+		elapse(tickInterval / 2)
+		before, _ := follow(&s, time.Tick(tickInterval), time.Second+3*tickInterval/4)
+		s.arm(false)
+		<-s.timer.C
+		before += s.takeDue(false)
+		after, _ := follow(&s, nil, (electionTicks-1)*tickInterval)
+		if want := int(time.Since(s.origin) / tickInterval); before+after != want {
+			t.Errorf("%d ticks, want %d", before+after, want)
+		}
+	})
+}
+
 func TestPauseOfAFollowerCountsAsOneTick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newTickSchedule()
