@@ -156,3 +156,13 @@ func TestOnlyItsOwnPartitionWaitsForTheFsyncOfATransaction(t *testing.T) {
 		l.want(1, 3, 2)
 	})
 }
+
+func TestAFetchAfterTheLeadersFailedFsyncAcknowledgesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newSyncingLeader(t, 1, []int32{1, 2}, "log.flush.visible.topics", ".*")
+		l.append(0, batch(t, 0, 0, "v"))
+		l.finishFsync(syscall.EIO)
+		l.partitions[0].Fetched(&FollowerFetch{Replica: 2, BrokerEpoch: -1, Offset: 2}, 2)
+		l.want(1, 1)
+	})
+}

@@ -235,8 +235,9 @@ func (l *Log) EndOffset() int64 {
 // replicated: the log end offset, or the flushed offset with flush.messages=1, for
 // log.flush.visible.topics, and while a transactional batch waits for its fsync.
 func (l *Log) CommitEnd() int64 {
-	if l.flushFirst(l.config.Load()) && l.ready() == nil {
-		return l.flushed.Load()
+	if l.flushFirst(l.config.Load()) {
+		_ = l.ready() // also on failure, since that may be the fsync's
+		return min(l.flushed.Load(), l.EndOffset())
 	}
 	end := l.EndOffset() // first, so that syncDue covers every batch below it
 	due := l.syncDue.Load()
