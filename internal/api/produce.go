@@ -61,7 +61,7 @@ type producing struct {
 	transaction     *verifying // nil without one
 }
 
-// handleProduce appends each partition's records. It responds at once for acks=1, and
+// handleProduce appends each partition's records. It responds after any fsync for acks=1, and
 // when the high watermark has passed them for acks=all. For acks=0 there is no
 // response, and an error closes the connection (KafkaApis.handleProduceRequest).
 func handleProduce(b *Broker, q *Request) {
@@ -226,7 +226,7 @@ func (p *producing) partition(name []byte, t *replica.Topic, index int32, record
 		p.append(&d, name, t, index, records)
 		d.countTraffic(len(records))
 	}
-	wait := false
+	wait := d.info.SyncDeferred
 	if p.acks == -1 && d.code == wire.None && d.info.LastOffset >= 0 {
 		code, done := d.part.Acked(d.info.LastOffset + 1)
 		if wait = !done; done {
@@ -319,6 +319,7 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 		d.part.Count(replica.ProduceConversions, int64(checked.Records))
 	}
 	request := storage.AppendRequest{Records: checked.Set, LogAppendTime: checked.LogAppendTime, EndOffset: end}
+	request.DeferSync = p.acks != 0 // with acks=0, only the wait for the fsync slows the producer
 	if checked.Transactional {
 		v := p.transaction.of(name, index)
 		if d.code = v.Code; d.code != wire.None {

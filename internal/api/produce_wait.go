@@ -1,6 +1,7 @@
 package api
 
 import (
+	"math"
 	"sync"
 	"time"
 
@@ -10,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// pendingAck is a partition of an acks=all request whose records are appended
-// and not yet replicated. Its error code in the response is written when the wait
+// pendingAck is a partition whose records are appended, and not yet replicated or, with acks=1,
+// fsynced. Its error code in the response is written when the wait
 // ends; nothing else of the response depends on it.
 type pendingAck struct {
 	part   *replica.Partition
@@ -44,9 +45,14 @@ func (p *producing) awaitAcks() {
 	d.mu.waits, d.mu.left = waits, len(waits)+1 // one for this function
 	q.Cancel = d.expire
 	q.ReleaseFrame()
+	await := (*replica.Partition).Await
+	if p.acks == 1 {
+		await = (*replica.Partition).AwaitSync
+		timeout = math.MaxInt64 // as in Kafka, it bounds only replication
+	}
 	d.timer = time.AfterFunc(max(timeout, 0), d.expire)
 	for i := range waits {
-		if code, done := waits[i].part.Await(waits[i].offset, d, i); done {
+		if code, done := await(waits[i].part, waits[i].offset, d, i); done {
 			d.Acked(i, code)
 		}
 	}

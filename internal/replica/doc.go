@@ -96,6 +96,6 @@
 //     once its lineage is saved, or after lineageTimeout.
 //  19. A follower's append that waits for the disk holds up the other partitions of its fetcher
 //     only briefly. Its position is reported once it has ended; see fetch_append.go.
-//  20. A leader's high watermark passes a record only after the fsync that it needs. With acks=all
+//  20. A leader's high watermark passes a record only after the fsync that it needs. Except with acks=0,
 //     that runs on a goroutine of the Manager; see leader_sync.go.
 package replica

@@ -8,7 +8,7 @@ import (
 // A write with acks=all is acknowledged by the high watermark, which does not pass a record before the
 // fsync that it needs (invariant 20). So the append leaves that fsync to another goroutine. Meanwhile
 // the followers fetch and fsync, the request's other partitions begin theirs, and later appends
-// accumulate for the next one.
+// accumulate for the next one. A write with acks=1 does the same, and waits in Partition.AwaitSync.
 
 // maxLeaderSyncs is how many of these fsyncs run at once in a log directory. Each holds a thread.
 const maxLeaderSyncs = 16
@@ -65,6 +65,7 @@ func (s *leaderSyncs) sync(ctx context.Context, p *Partition, slots chan struct{
 		s.request(p)
 	}
 	p.advance(durable, Unknown)
+	p.completeAcks() // those of AwaitSync
 }
 
 // close waits for the fsyncs in progress. The caller has canceled Manager.ctx.

@@ -166,3 +166,32 @@ func TestAFetchAfterTheLeadersFailedFsyncAcknowledgesNothing(t *testing.T) {
 		l.want(1, 1)
 	})
 }
+
+type ackResults chan wire.Code
+
+func (r ackResults) Acked(_ int, code wire.Code) { r <- code }
+
+func TestAcksOneWaitsForTheLeadersFsyncAlone(t *testing.T) {
+	for _, result := range []error{nil, syscall.EIO} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newSyncingLeader(t, 1, []int32{1, 2}, "log.flush.visible.topics", ".*")
+			p := l.partitions[0]
+			request := storage.AppendRequest{Records: batch(t, 0, 0, "v"), LogAppendTime: -1, DeferSync: true}
+			if _, err := p.Append(request, false); err != nil {
+				t.Fatal(err)
+			}
+			results := make(ackResults, 1)
+			if _, done := p.AwaitSync(2, results, 0); done || len(results) > 0 {
+				t.Fatal("acknowledged before the fsync")
+			}
+			l.finishFsync(result)
+			if result != nil {
+				p.completeAcks()
+				p.end(Offline)
+			}
+			if code := <-results; (code == wire.None) != (result == nil) {
+				t.Errorf("an fsync that returned %v gave %v", result, code)
+			}
+		})
+	}
+}

@@ -174,8 +174,8 @@ func (p *Partition) Serving(epoch int32) (*storage.Log, wire.Code) {
 // Append writes a validated record set as the leader, and advances the high watermark
 // as far as the ISR allows. With all (acks=all), it fails with NOT_ENOUGH_REPLICAS if
 // the ISR is too small. Records are in the page cache when it returns. An fsync that they
-// need has ended too, except with all, where [Partition.Await] waits for it. The error is a
-// wire.Code or a storage error (see storage.Code).
+// need has ended too, except with all, where [Partition.Await] waits for it, or with req.DeferSync,
+// where [Partition.AwaitSync] does. The error is a wire.Code or a storage error (see storage.Code).
 func (p *Partition) Append(req storage.AppendRequest, all bool) (storage.AppendInfo, error) {
 	return p.appendAndAdvance(req, all, nil)
 }
@@ -238,7 +238,7 @@ func (p *Partition) append(req storage.AppendRequest, all bool, since *View) (st
 		}
 	}
 	req.LeaderEpoch = v.LeaderEpoch
-	req.DeferSync = all
+	req.DeferSync = req.DeferSync || all
 	hw := p.hw.Load()
 	info, err := p.log.Append(req)
 	if p.mayBeStale.Load() && p.log.EndOffset() > v.EpochStart {

@@ -13,27 +13,45 @@ type AckWaiter interface {
 }
 
 type ackWait struct {
-	offset int64 // exclusive
-	w      AckWaiter
-	index  int
+	offset   int64 // exclusive
+	w        AckWaiter
+	index    int
+	syncOnly bool // see AwaitSync
 }
 
 // Await checks a produce request that needs the high watermark to reach offset
 // (exclusive). If done is false, the wait is registered and w.Acked will be called
 // with index.
 func (p *Partition) Await(offset int64, w AckWaiter, index int) (code wire.Code, done bool) {
-	if code, done = p.Acked(offset); done {
+	return p.await(ackWait{offset: offset, w: w, index: index})
+}
+
+// AwaitSync is Await for acks=1, after an append whose fsync was deferred. It waits for no follower.
+func (p *Partition) AwaitSync(offset int64, w AckWaiter, index int) (code wire.Code, done bool) {
+	return p.await(ackWait{offset: offset, w: w, index: index, syncOnly: true})
+}
+
+func (p *Partition) await(a ackWait) (code wire.Code, done bool) {
+	if code, done = p.resultOf(a); done {
 		return code, true
 	}
 	p.acks.Lock()
-	p.acks.waits = append(p.acks.waits, ackWait{offset, w, index})
+	p.acks.waits = append(p.acks.waits, a)
 	p.acks.n.Add(1)
 	p.acks.Unlock()
 	// The high watermark may have advanced before the wait was registered.
-	if _, done = p.Acked(offset); done {
+	if _, done = p.resultOf(a); done {
 		p.completeAcks()
 	}
 	return wire.None, false
+}
+
+func (p *Partition) resultOf(a ackWait) (wire.Code, bool) {
+	// A sole replica's record must be readable once it is acknowledged.
+	if v := p.view.Load(); a.syncOnly && v.Role == Leader && !v.solo {
+		return wire.None, p.log.CommitEnd() >= a.offset // takes no lock, since the append loaded the log
+	}
+	return p.Acked(a.offset)
 }
 
 // Acked is Await without registering a wait.
@@ -71,7 +89,7 @@ func (p *Partition) completeAcks() {
 	p.acks.Lock()
 	rest := p.acks.waits[:0]
 	for _, a := range p.acks.waits {
-		if code, done := p.Acked(a.offset); done {
+		if code, done := p.resultOf(a); done {
 			over = append(over, ended{a, code})
 		} else {
 			rest = append(rest, a)
