@@ -6,12 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"time"
 
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/sys/pacing"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -90,36 +87,4 @@ func Call(ctx context.Context, send Sender, name string, in, out any) error {
 		return fmt.Errorf("%s with the option %s: %w", name, needed.Path, ErrUnsupported)
 	}
 	return ErrUnsupported
-}
-
-const (
-	electionTimeout = 30 * time.Second
-	electionBackoff = 200 * time.Millisecond
-)
-
-// CallController is Call to the active controller. It retries while the controller is
-// unreachable or the handler returns wire.NotController.
-func CallController(ctx context.Context, client *kgo.Client, name string, in, out any) error {
-	for deadline := time.Now().Add(electionTimeout); ; {
-		request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
-		cluster, err := request.RequestWith(ctx, client)
-		if err != nil {
-			return err
-		}
-		unreachable := false
-		err = Call(ctx, func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
-			if cluster.ControllerID < 0 {
-				return nil, wire.NotController
-			}
-			response, err := client.Broker(int(cluster.ControllerID)).Request(ctx, r)
-			unreachable = err != nil
-			return response, err
-		}, name, in, out)
-		if retry := unreachable || errors.Is(err, wire.NotController); !retry || time.Now().After(deadline) {
-			return err
-		}
-		if !pacing.Sleep(ctx, electionBackoff) {
-			return err
-		}
-	}
 }

@@ -112,7 +112,7 @@ func backUpNow(c *cli.Call, k *kgo.Client) (backup.Status, error) {
 	ctx, shown := c.Context, ""
 	for since, healthy := (time.Time{}), time.Now(); ; {
 		var r backup.NowResponse
-		err := command.CallController(ctx, k, backup.NowCommand, since, &r)
+		err := command.PollController(ctx, k, backup.NowCommand, since, &r)
 		if restorable := r.Done() && r.Status.Unreadable == ""; err != nil || restorable {
 			return r.Status, err
 		}
