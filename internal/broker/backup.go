@@ -30,7 +30,7 @@ func (b *Broker) restoreDestination() backup.Destination {
 func (b *Broker) newBackup(services api.Services, schemas *registry.Topic) (*backup.Service, *cut.Service) {
 	pool := b.peers.NewPool("backup")
 	b.onClose("backup connections", func() error { pool.Close(); return nil })
-	send := pool.OrLocal(b.serveLocally)
+	send := b.whileServing(pool.OrLocal(b.serveLocally))
 	cuts := cut.New(cut.Options{
 		ZooKeeper: b.zk, Metadata: b.metadata, Replicas: b.replicas, Transactions: b.transactions, Send: send,
 		Reconciler: b.reconciler, Brokers: b.servingBrokers,

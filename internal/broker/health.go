@@ -2,11 +2,16 @@ package broker
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"barnabas/internal/cluster/health"
 	"barnabas/internal/config"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/vfs"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const failureDetection = "broker.failure.detection.ms"
@@ -78,6 +83,39 @@ func (b *Broker) servingBrokers() (ids []int32) {
 		}
 	}
 	return ids
+}
+
+// servingPoll is how often a request that is waiting checks on its broker.
+const servingPoll = 250 * time.Millisecond
+
+var errPeerUnreachable = errors.New("it is unreachable")
+
+type sendFunc = func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error)
+
+// whileServing ends a request once its broker is not among servingBrokers. One that hangs or is powered
+// off closes no connection. The goroutine that checks starts only for a slow request, and ends with it.
+func (b *Broker) whileServing(send sendFunc) sendFunc {
+	return func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
+		if broker == b.info.ID {
+			return send(ctx, broker, r)
+		}
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		check := time.AfterFunc(servingPoll, func() {
+			for slices.Contains(b.servingBrokers(), broker) {
+				if !pacing.Sleep(ctx, servingPoll) {
+					return
+				}
+			}
+			cancel(errPeerUnreachable)
+		})
+		defer check.Stop()
+		response, err := send(ctx, broker, r)
+		if err != nil && errors.Is(context.Cause(ctx), errPeerUnreachable) {
+			return nil, errPeerUnreachable
+		}
+		return response, err
+	}
 }
 
 func (b *Broker) leadsAnyPartition(broker int32) bool {

@@ -25,7 +25,7 @@ func (b *Broker) attachMirrors(cuts *cut.Service) (run func()) {
 			Handlers: b.api, Groups: b.api.Coordinators, Transactions: b.api.Coordinators, TopicPlanner: b.api.Creator,
 		},
 		Controller: b.controller, Cuts: cuts, SchemaCopy: b.schemas.CopyState,
-		Brokers: b.servingBrokers, Send: pool.OrLocal(b.serveLocally),
+		Brokers: b.servingBrokers, Send: b.whileServing(pool.OrLocal(b.serveLocally)),
 		Sources: map[string]mirror.Opener{
 			backup.LinkKind:  b.restoreDestination().Open,
 			mirror.KafkaKind: kafkasource.Opener(b.dial, b.config.Load()),

@@ -19,6 +19,7 @@ const existsHere = "it already exists in this cluster"
 
 // keepInSync copies everything but records while this broker is the active controller.
 func (r *runner) keepInSync(ctx context.Context) {
+	var previous time.Duration
 	for interval := syncInterval; pacing.Sleep(ctx, interval); {
 		began := time.Now()
 		_ = r.syncing.do(ctx, func() error { // fails only when ctx ends
@@ -31,7 +32,10 @@ func (r *runner) keepInSync(ctx context.Context) {
 			}
 			return nil
 		})
-		interval = min(max(syncInterval, 4*time.Since(began)), 5*syncInterval) // a large source is asked less often
+		// A large source is asked less often. A single slow sync has rather waited for a broker that hangs.
+		took := time.Since(began)
+		interval = min(max(syncInterval, 4*min(took, previous)), 5*syncInterval)
+		previous = took
 	}
 }
 

@@ -15,16 +15,24 @@ import (
 
 // withLink runs f on two clusters, the second of which mirrors the first.
 func withLink(t *testing.T, f func(t *testing.T, primary, standby site)) {
+	withLinkOf(t, mirror.Link{}, nil, f)
+}
+
+// withLinkOf is withLink with the link's flags, and more properties for both clusters.
+func withLinkOf(t *testing.T, flags mirror.Link, properties map[string]string, f func(t *testing.T, primary, standby site)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		rng := newRandom(1)
-		primary, standby := newSite(ctx, rng.fork(), &history{}, 9192, nil), newSite(ctx, rng.fork(), &history{}, 9292, nil)
+		primary := newSite(ctx, rng.fork(), &history{}, 9192, properties)
+		standby := newSite(ctx, rng.fork(), &history{}, 9292, properties)
 		for _, s := range []site{primary, standby} {
 			defer s.w.running.Wait()
 			defer s.close()
 		}
 		defer cancel()
-		link := mirror.Request{Link: mirror.Link{Source: standby.reach(primary), Topics: strings.Join(mirroredTopics, "|")}}
+		link := mirror.Request{Link: flags}
+		link.Link.Source = standby.reach(primary)
+		link.Link.Topics = strings.Join(mirroredTopics, "|")
 		if !primary.eventually(primary.healthy) || !primary.eventually(primary.createTopics) ||
 			!standby.eventually(standby.healthy) || !standby.command(mirror.CreateCommand, link, mirror.Mirroring) {
 			t.Fatal(primary.w.history.violations, standby.w.history.violations)

@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -41,6 +40,7 @@ type source struct {
 	clientID   string
 	dialer     peer.Dialer
 	seeds      *seeds
+	silent     *silentBrokers
 	cluster    atomic.Pointer[string] // the id in the last metadata
 	controller atomic.Pointer[int32]  // likewise; nil once it has failed
 	addresses  sync.Map               // by broker id
@@ -61,7 +61,9 @@ func Opener(dial func(ctx context.Context, network, address string) (net.Conn, e
 		if err != nil {
 			return nil, fmt.Errorf("--source-config: %w", err)
 		}
-		s := &source{clientID: cmp.Or(secrets["client.id"], "barnabas-mirror-"+link.Name), dialer: transport}
+		s := &source{clientID: cmp.Or(secrets["client.id"], "barnabas-mirror-"+link.Name)}
+		s.silent = newSilentBrokers(transport, func(node int32) kmsg.Requestor { return s.Broker(int(node)) })
+		s.dialer = s.silent
 		versions := kversion.Stable()
 		versions.SetMaxKeyVersion(int16(kmsg.OffsetFetch), offsetsByName)
 		bootstrap := strings.Split(link.Source, ",")
@@ -73,12 +75,12 @@ func Opener(dial func(ctx context.Context, network, address string) (net.Conn, e
 			kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) {
 				ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 				defer cancel()
-				return transport.Dial(ctx, address)
+				return s.silent.Dial(ctx, address)
 			}),
 		}
 		if mechanism != nil {
 			options = append(options, kgo.SASL(mechanism))
-			s.dialer = peer.SASL{Dialer: transport, Mechanism: mechanism, ClientID: s.clientID}
+			s.dialer = peer.SASL{Dialer: s.silent, Mechanism: mechanism, ClientID: s.clientID}
 		}
 		if s.Client, err = kgo.NewClient(options...); err != nil {
 			return nil, fmt.Errorf("--source: %w", err)
@@ -110,11 +112,12 @@ func (s *source) Topics(ctx context.Context, names []string) (string, map[string
 	s.controller.Store(new(response.ControllerID))
 	var live []string
 	for _, b := range response.Brokers {
-		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		address := addressOf(b)
 		s.addresses.Store(b.NodeID, address)
 		live = append(live, address)
 	}
 	s.seeds.follow(live)
+	s.silent.follow(response)
 	topics := map[string]mirror.SourceTopic{}
 	for _, t := range response.Topics {
 		if t.Topic == nil || wire.Code(t.ErrorCode) == wire.UnknownTopicOrPartition {
