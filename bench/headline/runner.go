@@ -42,6 +42,8 @@ type workload struct {
 	rounds      int                // if set, that many rounds and no adaptive warm-up
 	jvmWarmUp   int                // with rounds: the unmeasured rounds of a JVM
 	setup       time.Duration      // extends the timeout of a round
+
+	unrepeatable bool // each round does something else; see measureRound
 }
 
 // runner is modified by the main goroutine only.
@@ -153,7 +155,7 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 			return
 		}
 		s, began := systems[i], time.Now()
-		got, err := r.bounded(ctx, d+w.setup, func(ctx context.Context) (sample, error) { return w.round(ctx, s, d) })
+		got, err := r.measureRound(ctx, w, s, d)
 		if errors.Is(err, context.DeadlineExceeded) {
 			if s.timeouts++; s.timeouts == 2 { // a hung system must not use up the run
 				s.failed = errors.New("two earlier workloads timed out")

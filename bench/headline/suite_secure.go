@@ -72,7 +72,8 @@ func secureWorkloads(o options) []workload {
 		{name: "idle", length: 8, rounds: 1, only: defaultsAnd(allFsync), round: idle},
 		{name: "streams", length: 8, rounds: 1, only: defaultsAnd(noFsync, allFsync, slowDisk), setup: time.Minute,
 			round: job.round, warmUp: job.round},
-		{name: "failover", rounds: clusterSize, only: defaultsAnd(allFsync), setup: time.Minute, round: replaceNext(syscall.SIGKILL)},
+		{name: "failover", rounds: clusterSize, only: defaultsAnd(allFsync), setup: time.Minute,
+			round: replaceNext(syscall.SIGKILL), unrepeatable: true},
 	}
 }
 
