@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/cluster/revocation"
+	"barnabas/internal/service/placement"
 )
 
 // loadRevocations precedes confirmAccess, which applies the passwords of the revocations that it skips.
@@ -18,6 +20,9 @@ func (b *Broker) loadRevocations(ctx context.Context) (err error) {
 		Users:        b.security.Users,
 		LogsInAs:     func(user string) bool { return b.security.LogsInAs(b.config.Load(), user) },
 		CloseRevoked: func() int { return b.server.CloseRevoked() }, // the server is created later
+		Cordoned: func(ctx context.Context, id int32) (bool, error) {
+			return placement.CordonedWhileDown(ctx, dynconfig.NewStore(b.zk), id)
+		},
 	})
 	if err != nil {
 		return fmt.Errorf("reading revocations from ZooKeeper: %w", err)

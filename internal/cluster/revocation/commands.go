@@ -35,7 +35,7 @@ type Request struct {
 type Status struct {
 	// InterBroker is whether the broker connects to the others with the user's password.
 	InterBroker bool `json:"interBroker"`
-	// Unregistered are the brokers that have left the metadata. They may still have clients.
+	// Unregistered are the brokers that have left the metadata without a decommission. They may still have clients.
 	Unregistered []int32 `json:"unregistered"`
 }
 
@@ -56,13 +56,25 @@ func (s *Service) serveRevoke(ctx context.Context, in Request) (done struct{}, e
 }
 
 func (s *Service) serveStatus(ctx context.Context, in Request) (Status, error) {
-	status := Status{InterBroker: s.o.LogsInAs(in.User)}
+	status := Status{InterBroker: s.o.LogsInAs(in.User), Unregistered: s.unregistered(ctx)}
+	return status, s.CatchUp(ctx)
+}
+
+// unregistered leaves out the brokers that were decommissioned: they are cordoned, and have no replicas.
+func (s *Service) unregistered(ctx context.Context) (ids []int32) {
 	cluster := s.o.Metadata.Cluster()
+	for _, b := range s.o.Metadata.Fenced(cluster) {
+		ids = append(ids, b.ID)
+	}
 	const nobody = -1
-	for _, b := range slices.Concat(s.o.Metadata.Fenced(cluster), cluster.Others(nobody).Brokers) {
-		if cluster.Broker(b.ID) == nil && !slices.Contains(status.Unregistered, b.ID) {
-			status.Unregistered = append(status.Unregistered, b.ID)
+	for _, b := range cluster.Others(nobody).Brokers {
+		if cluster.Broker(b.ID) != nil || slices.Contains(ids, b.ID) {
+			continue
+		}
+		// In doubt the broker is named, since it may have clients.
+		if cordoned, err := s.o.Cordoned(ctx, b.ID); err != nil || !cordoned {
+			ids = append(ids, b.ID)
 		}
 	}
-	return status, s.CatchUp(ctx)
+	return ids
 }

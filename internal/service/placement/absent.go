@@ -61,7 +61,7 @@ func (pl *Placer) readAbsentBrokers(ctx context.Context, cluster *metadata.Clust
 		return a, err
 	}
 	for _, broker := range brokerRacks(slices.Concat(down, empty)) {
-		switch cordoned, err := pl.cordonedWhileDown(ctx, broker.ID); {
+		switch cordoned, err := CordonedWhileDown(ctx, pl.o.ZooKeeper, broker.ID); {
 		case err != nil:
 			return a, err
 		case cordoned:
@@ -105,14 +105,14 @@ func (pl *Placer) votersWithoutReplicas(ctx context.Context, found []*metadata.B
 	return brokers, nil
 }
 
-// cordonedWhileDown also reads the broker's dynamic configuration, where a decommission begins:
-// a broker that is down has not published that cordon.
-func (pl *Placer) cordonedWhileDown(ctx context.Context, id int32) (bool, error) {
-	_, published, err := pl.o.ZooKeeper.Exists(ctx, znode.CordonedPath(id))
+// CordonedWhileDown reports whether a broker that is down is cordoned. It also reads the broker's
+// dynamic configuration, where a decommission begins: such a broker has not published that cordon.
+func CordonedWhileDown(ctx context.Context, zk ZooKeeper, id int32) (bool, error) {
+	_, published, err := zk.Exists(ctx, znode.CordonedPath(id))
 	if published || err != nil {
 		return published, err
 	}
-	stored, err := pl.o.ZooKeeper.Config(ctx, znode.BrokerConfig(id))
+	stored, err := zk.Config(ctx, znode.BrokerConfig(id))
 	return strings.TrimSpace(stored.Props[mover.CordonKey]) == "*", err
 }
 

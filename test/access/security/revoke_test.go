@@ -206,6 +206,21 @@ func TestAnUnreachableNodeRevokesWhenItReturns(t *testing.T) {
 	token.expect("the token", 0)
 }
 
+func TestARevocationNamesAStoppedBrokerButNoDecommissionedOne(t *testing.T) {
+	t.Parallel()
+	c := fixture.StartOn(t, fixture.Standalone, 3, fixture.With(real.PatientPeers))
+	u := c.At(c.Node(1).Addr)
+	u.Run("users create app")
+	u.Await("decommission --broker 3 --execute", "It is safe to turn off")
+	c.Node(2).Stop()
+	c.Node(3).Stop()
+	u.AwaitLiveBrokers(1)
+	output, status := u.Try("users delete app")
+	if status != 0 || !strings.Contains(output, "broker 2 is unreachable") || strings.Contains(output, "broker 3") {
+		t.Errorf("exit status %d:\n%s", status, output)
+	}
+}
+
 func TestAnEarlierReleaseDeletesAUserWithAWarning(t *testing.T) {
 	t.Parallel()
 	c := fixture.Start(t, 1, fixture.OfRelease(real.FifthRelease))
