@@ -12,7 +12,7 @@ import (
 // kgo asks just one broker for the coordinator. That can be a bootstrap server that is down, or a
 // broker that has crashed and is still registered. Each attempt asks the next.
 func AskCoordinator[T any](k *kgo.Client, request func(*kadm.Client) (T, error)) (result T, err error) {
-	for range len(k.SeedBrokers()) + 1 {
+	for range max(len(k.SeedBrokers()), len(k.DiscoveredBrokers())) + 1 {
 		result, err = request(kadm.NewClient(k))
 		if !reachedNoBroker(err) {
 			break

@@ -100,7 +100,7 @@ func (c *Call) Connect(servers string, props map[string]string, more ...kgo.Opt)
 	if err != nil {
 		return nil, fmt.Errorf("--bootstrap-server %s: %w", servers, err)
 	}
-	if err := dropSilentSeeds(c.Context, k, client.BootstrapAddresses(servers)); err != nil {
+	if err := dropDownSeeds(c.Context, k, client.BootstrapAddresses(servers)); err != nil {
 		k.Close()
 		return nil, err
 	}

@@ -15,11 +15,11 @@ import (
 
 const seedTimeout = 2 * time.Second
 
-// dropSilentSeeds takes from a new client the bootstrap servers that hang or are powered off. kgo returns to
-// its seeds every few requests, even to one that the cluster no longer lists, and waits up to 20 s each time.
-//
-// A seed that rejects the connection costs no time and may be restarting, so it stays. So do all if none responds.
-func dropSilentSeeds(ctx context.Context, k *kgo.Client, addresses []string) error {
+// dropDownSeeds takes from a new client the bootstrap servers that do not respond, unless none does.
+// kgo returns to its seeds every few requests, even to one that the cluster no longer lists. If that one
+// hangs, kgo waits up to 20 s each time. If it rejects connections, a request fails when it gets that seed
+// twice in a row, which happens to concurrent requests. A broker that returns is found in the metadata.
+func dropDownSeeds(ctx context.Context, k *kgo.Client, addresses []string) error {
 	seeds := k.SeedBrokers()
 	if len(seeds) < 2 {
 		return nil
@@ -31,7 +31,6 @@ func dropSilentSeeds(ctx context.Context, k *kgo.Client, addresses []string) err
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	responded := make([]bool, len(seeds))
-	silent := make([]bool, len(seeds))
 	var probes sync.WaitGroup
 	for i, seed := range seeds {
 		probes.Go(func() {
@@ -40,17 +39,15 @@ func dropSilentSeeds(ctx context.Context, k *kgo.Client, addresses []string) err
 			request.ClientSoftwareVersion = "tool"
 			_, err := seed.Request(ctx, request)
 			responded[i] = err == nil
-			deadline, _ := ctx.Deadline() // a dial can notice it before ctx does
-			silent[i] = err != nil && !time.Now().Before(deadline)
 		})
 	}
 	probes.Wait()
-	if !slices.Contains(responded, true) || !slices.Contains(silent, true) {
+	if !slices.Contains(responded, true) || !slices.Contains(responded, false) {
 		return nil
 	}
 	var kept []string
 	for i, address := range addresses {
-		if !silent[i] {
+		if responded[i] {
 			kept = append(kept, address)
 		}
 	}

@@ -52,14 +52,14 @@ func dialInMemory(ctx context.Context, _, address string) (net.Conn, error) {
 	return near, nil
 }
 
-func TestOnlySilentBootstrapServersAreDropped(t *testing.T) {
+func TestBootstrapServersThatAreDownAreDroppedUnlessAllAre(t *testing.T) {
 	for _, tc := range []struct {
 		servers string
 		kept    int
 		wait    time.Duration
 	}{
-		{"live:1,stopped:1", 2, 0},
-		{"frozen:1,live:1,off:1,stopped:1", 2, seedTimeout},
+		{"live:1,stopped:1", 1, 0},
+		{"frozen:1,live:1,off:1,stopped:1", 1, seedTimeout},
 		{"frozen:1,stopped:1", 2, seedTimeout},
 		{"frozen:1", 1, 0},
 	} {
@@ -71,7 +71,7 @@ func TestOnlySilentBootstrapServersAreDropped(t *testing.T) {
 			}
 			defer k.Close()
 			began := time.Now()
-			if err := dropSilentSeeds(t.Context(), k, addresses); err != nil {
+			if err := dropDownSeeds(t.Context(), k, addresses); err != nil {
 				t.Fatal(err)
 			}
 			if kept := len(k.SeedBrokers()); kept != tc.kept || time.Since(began) != tc.wait {
