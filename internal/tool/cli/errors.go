@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -142,6 +143,9 @@ func Retriable(err error) bool {
 		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
+// producers are the commands that only write records.
+var producers = []string{"produce", "console-producer", "producer-perf-test"}
+
 // Hint prints advice for an error, if there is any.
 func (c *Call) Hint(err error) {
 	var next string
@@ -179,6 +183,9 @@ func (c *Call) Hint(err error) {
 		next = "Stop the group's consumers first; \"barnabas share-groups --describe --members\" shows them."
 	case errors.Is(err, kerr.NonEmptyGroup):
 		next = "Stop the group's consumers first; \"barnabas consumer-groups --describe --members\" shows them."
+	case errors.Is(err, kerr.ClusterAuthorizationFailed) && slices.Contains(producers, c.Command.Name):
+		// That is how a broker denies a producer id to a principal that may write to no topic.
+		next = "The principal may not write to any topic. An administrator allows that with \"barnabas users grant USER --produce TOPIC\"."
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed):
 		next = "The principal is not authorized. --command-config sets the credentials; an administrator grants access with \"barnabas users grant\" or \"barnabas acls --add\"."
 	case errors.Is(err, fs.ErrPermission):

@@ -39,3 +39,14 @@ func TestTheHintLeadsToTheSameClusterOrToARunbook(t *testing.T) {
 		}
 	}
 }
+
+func TestAProducerThatIsDeniedItsIDLearnsWhichRightItLacks(t *testing.T) {
+	for command, want := range map[string]string{"produce": "--produce TOPIC", "status": "is not authorized"} {
+		var said strings.Builder
+		c := &Call{Command: &Command{Name: command, Options: []Option{Bootstrap}}, Err: &said}
+		c.Hint(kerr.ClusterAuthorizationFailed)
+		if !strings.Contains(said.String(), want) {
+			t.Errorf("%s: %s", command, &said)
+		}
+	}
+}
