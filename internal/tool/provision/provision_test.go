@@ -282,6 +282,18 @@ func TestOwnCertificatesGoToTheNodesThatTheyName(t *testing.T) {
 	s.changes("--rotate-ca trust --skip-check", stateFile, "node-1/node-ca.pem", "node-2/node-ca.pem", "node-3/node-ca.pem")
 }
 
+func TestTheReportNamesWhatAChangeLeavesOutsideTheCluster(t *testing.T) {
+	s := newSite(t, "--nodes a,b,c,d")
+	for _, step := range []struct{ line, want string }{
+		{"--remove d", "Erase the files of node 4"},
+		{"--rotate-ca trust --skip-check", "mirror update --source-config"},
+	} {
+		if out := s.run(step.line); !strings.Contains(out, step.want) {
+			t.Errorf("%s does not print %q:\n%s", step.line, step.want, out)
+		}
+	}
+}
+
 func TestThePrintedCommandsNameEveryVoter(t *testing.T) {
 	out := newSite(t, "--nodes a").run("--nodes a,b,c")
 	if !strings.Contains(out, "--bootstrap-server a:9092,b:9092,c:9092 ") {

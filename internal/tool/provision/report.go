@@ -191,6 +191,12 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 				n.ID, old.address)
 		}
 	}
+	for _, old := range p.before.Nodes {
+		if !slices.ContainsFunc(p.after.Nodes, func(n node) bool { return n.ID == old.ID }) {
+			fmt.Fprintf(w, "\nErase the files of node %d at %s. Its certificate gives full access until you change the CA.\n",
+				old.ID, old.address)
+		}
+	}
 	if len(fresh) > 0 {
 		p.reportStart(w, fresh)
 	}
@@ -239,6 +245,7 @@ func (p *plan) reportAuthorities(w io.Writer) {
 		fmt.Fprintf(w, "cannot connect after the next step, and init cannot check that. A java.properties from \"users create\"\n")
 		fmt.Fprintf(w, "has the old CA inline: replace both of its ssl.truststore.certificates settings with\n")
 		fmt.Fprintf(w, "ssl.truststore.location and schema.registry.ssl.truststore.location, set to the path of the new file.\n")
+		fmt.Fprintf(w, "A mirror link that reads this cluster needs the new file too: barnabas mirror update --source-config.\n")
 		fmt.Fprintf(w, "Then run:\n")
 		if clients.Next.External {
 			next(stepReissue + " --client-cert FILE --client-key FILE")
