@@ -72,7 +72,7 @@ func runBackup(c *cli.Call) error {
 		if c.Args.Has("now") {
 			s, err = backUpNow(c, k)
 		} else {
-			err = command.CallController(c.Context, k, backup.StatusCommand, struct{}{}, &s)
+			err = command.PollController(c.Context, k, backup.StatusCommand, struct{}{}, &s)
 		}
 		switch {
 		case err != nil:

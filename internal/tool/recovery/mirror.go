@@ -265,6 +265,9 @@ func runMirror(c *cli.Call) error {
 
 func (m *mirrorCall) send(name string) error {
 	m.links = nil
+	if name == mirror.StatusCommand { // it changes nothing, so it need not wait for a controller that hangs
+		return command.PollController(m.Context, m.kafka, name, m.request, &m.links)
+	}
 	return command.CallController(m.Context, m.kafka, name, m.request, &m.links)
 }
 

@@ -102,6 +102,28 @@ func TestRecoveryPointsGoOnWithoutACrashedNode(t *testing.T) {
 	standby.AwaitLiveBrokers(3)
 }
 
+func TestStatusCommandsLeaveAHungController(t *testing.T) {
+	t.Parallel()
+	cluster, nodes := three(t, "backup.storage.root="+t.TempDir(), "backup.encryption.secret=0123456789abcdef")
+	for _, line := range []string{"mirror status", "backup status"} {
+		awaitSuccess(cluster, "backup now")
+		metadata, err := cluster.Admin().BrokerMetadata(cluster.Context())
+		fixture.Check(t, err)
+		controller := nodes.Node(int(metadata.Controller))
+		others := cluster.Via(nodes.Node(int(metadata.Controller)%3 + 1))
+
+		controller.Freeze()
+		began := time.Now()
+		output, status := others.Try(line)
+		// A new controller may report problems, with the status 2. The shortest request timeout is 23 s.
+		if took := time.Since(began); status == 1 || took > 20*time.Second {
+			t.Errorf("%s took %v and exited with %d:\n%s", line, took, status, output)
+		}
+		controller.Thaw()
+		cluster.AwaitLiveBrokers(3)
+	}
+}
+
 // openLongTransaction leaves a transaction open in a topic and in a group's offsets.
 func openLongTransaction(c fixture.User, topic, group string) {
 	const name = "long"
