@@ -87,6 +87,7 @@ func (s *Service) rejoin(ctx context.Context, link linkNode, request Request) ([
 	if err != nil {
 		return nil, err
 	}
+	open := s.openBeforeTakeover(ctx, found)
 	err = s.store.update(ctx, func(next *state) error {
 		current := next.links[link.Name]
 		if current.ID != link.ID || current.Finished {
@@ -104,7 +105,7 @@ func (s *Service) rejoin(ctx context.Context, link linkNode, request Request) ([
 	if r := s.runner(link.ID); r != nil && !link.Paused {
 		r.sync(ctx)
 	}
-	return s.statusWith(ctx, request, warnings)
+	return s.takeoverStatus(ctx, request, warnings, open)
 }
 
 // differsFrom reports whether a request asks for settings that the link lacks. A repeated command does not.

@@ -32,6 +32,47 @@ func (s *Service) replacesRecords(topic string) bool {
 	return filling && s.state().topics[topic].Created == 0
 }
 
+// openBeforeTakeover returns, by topic, the transactions that a takeover is about to abort. The leaders
+// must be asked first, because truncation removes all traces of them.
+func (s *Service) openBeforeTakeover(ctx context.Context, topics map[string]takeover) map[string]Aborted {
+	var ids []namedTopic
+	for name := range topics {
+		if local := s.o.Broker.Metadata.Topic(name); local != nil {
+			ids = append(ids, namedTopic{name, topicID(local.ID)})
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	leaders := s.bounds(ctx, ids)
+	open := map[string]Aborted{}
+	for _, t := range ids {
+		var aborted Aborted
+		for _, tp := range s.partitionsOf(t.Name, topicNode{ID: t.ID}) {
+			r, reported := leaders[tp]
+			aborted = aborted.with(r.Open)
+			unlisted := r.OpenTransaction && len(r.Open) == 0
+			aborted.Incomplete = aborted.Incomplete || !reported || unlisted
+		}
+		open[t.Name] = aborted
+	}
+	return open
+}
+
+// takeoverStatus is statusWith, and the result of openBeforeTakeover. That is not stored, so only this response has it.
+func (s *Service) takeoverStatus(ctx context.Context, request Request, warnings []string,
+	open map[string]Aborted) ([]LinkStatus, error) {
+	list, err := s.statusWith(ctx, request, warnings)
+	for _, link := range list {
+		for i, t := range link.Topics {
+			if aborted, takenOver := open[t.Name]; takenOver {
+				link.Topics[i].Aborted = aborted
+			}
+		}
+	}
+	return list, err
+}
+
 // abortLocalTransactions follows a takeover. A failure is only a warning, because the takeover stands.
 func (s *Service) abortLocalTransactions(ctx context.Context, linkID string) (warnings []string) {
 	topics := omit(s.state().topicsOf(linkID, Mirroring, Paused), func(name string) bool { return !s.replacesRecords(name) })

@@ -73,7 +73,9 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 	if err == nil && request.Reverse {
 		warnings, err = s.checkTakeover(ctx, link.Link, found, request.Truncate, allowed)
 	}
+	var open map[string]Aborted
 	if err == nil {
+		open = s.openBeforeTakeover(ctx, found)
 		err = s.add(ctx, link, found, request.Truncate)
 	}
 	if err != nil {
@@ -85,7 +87,7 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 	if r := s.runner(link.ID); r != nil {
 		r.syncFirst(ctx)
 	}
-	return s.statusWith(ctx, request, warnings)
+	return s.takeoverStatus(ctx, request, warnings, open)
 }
 
 // add stores a link that takes over some existing topics. One that follows again replaces a

@@ -54,7 +54,7 @@ type report struct {
 	HasRemote   bool   `json:",omitempty"` // only from serveBounds: there are tiered records below Start
 	RemoteEnd   int64  `json:",omitempty"` // the records below it are only in tiered storage
 
-	// Open has the open transactions while it is finishing.
+	// Open has the open transactions while it is finishing, and from serveBounds.
 	Open []Transaction `json:",omitempty"`
 	// Silence is the time since the source last responded, or 0 if it never has to this leader.
 	Silence time.Duration `json:",omitempty"`

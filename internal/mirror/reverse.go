@@ -140,15 +140,23 @@ type namedTopic struct {
 	ID   topicID
 }
 
-// serveBounds reports the local log start and end offsets of the topics' partitions that this broker leads.
+// serveBounds reports the local log start and end offsets, and the open transactions, of the topics'
+// partitions that this broker leads.
 func (s *Service) serveBounds(_ context.Context, topics []namedTopic) (list []report, err error) {
 	for _, t := range topics {
 		for _, p := range s.led(t.Name, topicNode{ID: t.ID}) {
 			bounds := PartitionStatus{Partition: p.Index, Start: p.Log().StartOffset(), End: p.Log().EndOffset()}
-			if p.Log().Err() == nil {
-				list = append(list, report{Topic: t.Name, TopicID: t.ID, Epoch: p.Epoch, PartitionStatus: bounds,
-					HasRemote: p.Records().StartOffset() < bounds.Start})
+			if p.Log().Err() != nil {
+				continue
 			}
+			r := report{Topic: t.Name, TopicID: t.ID, Epoch: p.Epoch, PartitionStatus: bounds,
+				HasRemote: p.Records().StartOffset() < bounds.Start}
+			_, r.OpenTransaction = p.Log().FirstOpenTransaction()
+			if r.OpenTransaction {
+				producers, _ := p.Log().Producers() // openBeforeTakeover notices that they are missing
+				r.Open = openTransactions(p, producers)
+			}
+			list = append(list, r)
 		}
 	}
 	return list, nil

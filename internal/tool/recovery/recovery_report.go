@@ -160,7 +160,8 @@ func (r *recoveryReport) addCheckpointStep() {
 func (r *recoveryReport) addReviewSteps(connection string) {
 	// At a cut, a transaction is aborted in all of its partitions, and its input is processed again.
 	mayBeTorn := func(t mirror.Transaction) bool { return !r.Exact || slices.Contains(r.InexactTopics, t.Topic) }
-	if i := slices.IndexFunc(r.Aborted.Transactions, mayBeTorn); i >= 0 {
+	replaced := r.Point.Kind == following // the source's records take their offsets, so there is nothing to read
+	if i := slices.IndexFunc(r.Aborted.Transactions, mayBeTorn); i >= 0 && !replaced {
 		t := r.Aborted.Transactions[i]
 		r.addStep("review-aborted", "The aborted transactions may have committed in other partitions. "+
 			"Read their records, and write those again that are missing. For the first:",
@@ -189,7 +190,9 @@ func (r *recoveryReport) print(c *cli.Call) {
 	cli.PrintSome(c, "Transactions that were open, and are aborted", r.Aborted.Transactions, mostReported, func(t mirror.Transaction) string {
 		return fmt.Sprintf("%s-%d: within offsets %d to %d, producer %s", t.Topic, t.Partition, t.FirstOffset, t.LastOffset, knownNumber(t.ProducerID))
 	})
-	if r.Aborted.Incomplete {
+	if r.Aborted.Incomplete && len(r.Aborted.Transactions) == 0 {
+		c.Printf("Transactions that were open are aborted, but not all partitions could list theirs.\n")
+	} else if r.Aborted.Incomplete {
 		c.Printf("  and more than could be recorded\n")
 	}
 	cli.PrintSome(c, "Groups that are not at this point's offsets", slices.Sorted(maps.Keys(r.Groups)), mostReported, func(name string) string {

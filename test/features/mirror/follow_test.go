@@ -126,7 +126,8 @@ func TestFollowingAbortsTheTransactionsOfItsTopics(t *testing.T) {
 	}
 	replaced := open("t")
 	unrelated := open("local")
-	standby.Succeeds("mirror follow --name t --truncate")
+	report := standby.Succeeds("mirror follow --name t --truncate", "were open, and are aborted (1)", "t-0: within offsets")
+	fixture.Lacks(t, report, "console-consumer") // those offsets get the primary's records
 	writeBatches(primary, "t", "b")
 	awaitValues(standby, "t", "a b")
 	standby.Await("transactions describe --transactional-id t", "CompleteAbort")
