@@ -135,6 +135,8 @@ type LinkStatus struct {
 type PointStatus struct {
 	Time       time.Time `json:"time"`
 	AgeSeconds float64   `json:"age_seconds"`
+	// LastContact is when the link last reached its source. It is zero after a restart, until it does again.
+	LastContact time.Time `json:"last_contact,omitzero"`
 }
 
 // OffsetsWait names a partition that lacks records which were written before the source's commits.

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"errors"
 	"testing"
 	"time"
@@ -146,7 +147,7 @@ func TestTheLastContactIsTheLatestThatAnyBrokerKnows(t *testing.T) {
 		"a new leader":          {now.Add(-time.Hour), 0, time.Hour},
 		"all have restarted":    {time.Time{}, 0, 0},
 	} {
-		if got := now.Sub(lastContact(c.controller, reports{{Topic: "t"}: {Silence: c.leader}}, now)); got != c.want {
+		if got := now.Sub(cmp.Or(lastContact(c.controller, reports{{Topic: "t"}: {Silence: c.leader}}, now), now)); got != c.want {
 			t.Errorf("%s: %v ago, want %v", name, got, c.want)
 		}
 	}

@@ -55,8 +55,14 @@ func (s *Service) choosePoint(ctx context.Context, link linkNode, request Reques
 	err = point.checkFailover(partitions, current.topics, all)
 	age := time.Since(point.Time)
 	behind := age
+	why := ""
 	if request.AtLastContact && !link.Paused { // the source may have run on unseen during a pause
-		behind = lastContact(s.findingsOf(link).contact, all, time.Now()).Sub(point.Time)
+		contact := lastContact(s.findingsOf(link).contact, all, time.Now())
+		if contact.IsZero() { // the source may have run until now
+			why = " The age counts until now, because the last contact with the source is not known after a restart of the brokers."
+		} else {
+			behind = contact.Sub(point.Time)
+		}
 	}
 	switch {
 	case errors.Is(err, errNotReached):
@@ -64,9 +70,9 @@ func (s *Service) choosePoint(ctx context.Context, link linkNode, request Reques
 	case err != nil:
 		return nil, fmt.Errorf("the failover changed nothing: it cannot go back to the last cut (%w). %s", err, orLatest)
 	case behind > request.MaxAge:
-		return nil, fmt.Errorf("the failover changed nothing: the last complete cut is from %s, %v ago, and --max-age is %v. "+
+		return nil, fmt.Errorf("the failover changed nothing: the last complete cut is from %s, %v ago, and --max-age is %v.%s "+
 			"`--max-age %v` goes back to it, and sets later records aside. %s", point.Time.UTC().Format(time.RFC3339),
-			age.Round(time.Second), request.MaxAge, (age + 10*time.Minute).Truncate(5*time.Minute), orLatest)
+			age.Round(time.Second), request.MaxAge, why, SufficientMaxAge(age), orLatest)
 	}
 	if err := s.checkCoordinators(); err != nil { // the groups could not get the cut's offsets
 		return nil, fmt.Errorf("%w, so %w", err, errNotReached)
@@ -74,8 +80,13 @@ func (s *Service) choosePoint(ctx context.Context, link linkNode, request Reques
 	return point, nil
 }
 
-// lastContact returns when the controller or any leader last reached the source. If none has since it
-// started, the source may have run until now.
+// SufficientMaxAge returns a round limit that accepts a cut of this age for at least five more minutes.
+func SufficientMaxAge(age time.Duration) time.Duration {
+	return (age + 10*time.Minute).Truncate(5 * time.Minute)
+}
+
+// lastContact returns when the controller or any leader last reached the source, or zero if none has
+// since it started.
 func lastContact(controller time.Time, leaders reports, now time.Time) time.Time {
 	contact := controller
 	for _, r := range leaders {
@@ -83,7 +94,7 @@ func lastContact(controller time.Time, leaders reports, now time.Time) time.Time
 			contact = latest(contact, now.Add(-r.Silence))
 		}
 	}
-	return cmp.Or(contact, now)
+	return contact
 }
 
 func (s *Service) partitionsOf(name string, t topicNode) (partitions []wire.TopicPartition) {

@@ -97,7 +97,8 @@ func (s *Service) describeLink(ctx context.Context, link linkNode, f *findings) 
 	if link.Consistent && !link.Finished {
 		point, _ := s.loadPoint(ctx, link.ID) // a sync reports the error
 		if point = cmp.Or(point, s.point(link.ID)); point != nil {
-			status.RecoveryPoint = &PointStatus{point.Time, time.Since(point.Time).Round(time.Millisecond).Seconds()}
+			status.RecoveryPoint = &PointStatus{Time: point.Time, AgeSeconds: time.Since(point.Time).Round(time.Millisecond).Seconds(),
+				LastContact: lastContact(f.contact, reports, time.Now())}
 		}
 		if link.Paused && !link.Restored {
 			f = f.whilePaused(link.Name, status.RecoveryPoint)

@@ -35,6 +35,28 @@ func describeCut(link mirror.LinkStatus) string {
 	return fmt.Sprintf("the last complete cut (%v old)", time.Duration(link.RecoveryPoint.AgeSeconds)*time.Second)
 }
 
+// defaultMaxAge is the default of --max-age.
+const defaultMaxAge = 5 * time.Minute
+
+// failoverOption returns the option without which a link's failover may be rejected, and a line that says why.
+func failoverOption(link mirror.LinkStatus) (option, why string) {
+	point := link.RecoveryPoint
+	switch {
+	case !link.Consistent:
+		return "", ""
+	case point == nil:
+		return " --latest", "There is no cut to go back to. --latest keeps all records that have arrived, and ends exactly-once processing.\n"
+	case point.LastContact.IsZero():
+		why = "The last contact with the source is not known after a restart of the brokers, so the cut's age counts until now."
+	case point.LastContact.Sub(point.Time) > defaultMaxAge:
+		why = fmt.Sprintf("The source was still running %v after the cut.", point.LastContact.Sub(point.Time).Round(time.Second))
+	default:
+		return "", ""
+	}
+	maxAge := mirror.SufficientMaxAge(time.Duration(point.AgeSeconds) * time.Second)
+	return fmt.Sprintf(" --max-age %v", maxAge), why + "\n--max-age accepts the loss of all that was written after the cut.\n"
+}
+
 // sendFailover repeats the request while a partition waits for its leader.
 func (m *mirrorCall) sendFailover() error {
 	for deadline := time.Now().Add(m.timeout); ; pacing.Sleep(m.Context, mirrorPoll) {

@@ -195,8 +195,9 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 	list("What may be missing after the failover, besides topics that the link had not seen", missing, len(missing))
 	list("Problems", linkProblems(l), cli.MostListed)
 	if l.SourceLost {
-		m.Printf("If the source is lost, fail over (see docs/recover/lost-region.md):\n  barnabas mirror failover --name %s %s\n",
-			l.Name, m.Call.Connection().Options())
+		option, why := failoverOption(l)
+		m.Printf("If the source is lost, fail over (see docs/recover/lost-region.md):\n  barnabas mirror failover --name %s%s %s\n%s",
+			l.Name, option, m.Call.Connection().Options(), why)
 	}
 	if l.KeepsCredentials {
 		m.Printf("The link keeps the source's credentials for `mirror follow`. `mirror delete` removes them, and no records.\n")

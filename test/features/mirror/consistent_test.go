@@ -114,7 +114,7 @@ func TestAStandbyReportsWhatMattersAndNoFalseAlarm(t *testing.T) {
 	standby.Await("mirror failover --name t --dry-run", "s old) set aside")
 
 	primaryNode.Kill()
-	standby.Await("mirror status", "barnabas mirror failover --name t")
+	fixture.Lacks(t, standby.Await("mirror status", "barnabas mirror failover --name t"), "--max-age")
 	standby.Await("status", "lost-region.md")
 
 	// The age of a paused link's cut counts until now. This is the default of --max-age, with a shorter limit.
@@ -133,4 +133,10 @@ func TestAStandbyReportsWhatMattersAndNoFalseAlarm(t *testing.T) {
 	standbyNode.Kill()
 	standbyNode.Restart(t)
 	fixture.Lacks(t, standby.Await("mirror status --output json", `"lag":-1`), `"lag":0`)
+
+	// The restart has lost the time of the last contact.
+	standby.Succeeds("mirror resume --name t")
+	standby.Await("mirror status", "barnabas mirror failover --name t --max-age 10m0s", "not known after a restart")
+	fixture.Contains(t, fmt.Sprint(call(mirror.FailoverCommand)), "--max-age is 4s", "not known after a restart")
+	standby.Succeeds("mirror failover --name t --max-age 10m0s", "went back to the cut")
 }
