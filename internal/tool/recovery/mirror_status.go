@@ -173,7 +173,7 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 				expired = append(expired, fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, cli.Counted(int(missed), "offset")))
 			}
 			if t.State == mirror.Finished && !t.Promoted {
-				line := fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, describeShortfall(p))
+				line := fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, describeShortfall(p, !t.Cut.IsZero()))
 				if p.Lag == 0 && !p.OpenTransaction {
 					caughtUp = append(caughtUp, line)
 				} else {
@@ -211,15 +211,18 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 	}
 }
 
-func describeShortfall(p mirror.PartitionStatus) string {
+func describeShortfall(p mirror.PartitionStatus, atCut bool) string {
 	text := "an unknown number of records"
 	if p.Lag >= 0 {
-		text = fmt.Sprintf("%s up to offset %d, and any later ones", cli.Counted(int(p.Lag), "record"), p.SourceEnd)
+		text = fmt.Sprintf("%s below %d, and any later ones", cli.Counted(int(p.Lag), "offset"), p.SourceEnd)
 	}
 	if p.Lag == 0 {
 		text = fmt.Sprintf("any records from offset %d on, where the source was last seen to end", p.SourceEnd)
 	}
-	if p.LagSeconds >= 1 {
+	// The lag dates what had arrived, not what a cut keeps. After a restart it counts from the newest record.
+	if atCut {
+		text += "; the copy is complete up to the cut"
+	} else if p.LagSeconds >= 1 {
 		text += fmt.Sprintf("; the copy was last known to be complete %.0f s earlier", p.LagSeconds)
 	}
 	if p.OpenTransaction {

@@ -36,7 +36,7 @@ func TestFailoverAndReversal(t *testing.T) {
 	primary.Fails(reverse, "still mirrors t")
 
 	quorum.Kill(nodes...)
-	standby.Succeeds("mirror failover --name t", "2 records up to offset 6", "open transactions were aborted")
+	standby.Succeeds("mirror failover --name t", "2 offsets below 6", "open transactions were aborted")
 	broker.Kill()
 	broker.Restart(t)
 	writeBatches(standby, "t", "d", "e f")
