@@ -113,6 +113,6 @@ func (f *findings) whilePaused(link string, point *PointStatus) *findings {
 	next := *f
 	next.failures = omit(f.failures, func(old failure) bool { return old.about.Kind == problem.KindLink })
 	next.noteAbout(problem.Resource{Kind: problem.KindLink, Name: link}, "there is no recent recovery point",
-		errors.New("the link is paused; `mirror resume` continues it"))
+		fmt.Errorf("the link is paused; `mirror resume --name %s` continues it", link))
 	return &next
 }

@@ -26,7 +26,8 @@ func (m *mirrorCall) printCarryOver(l mirror.LinkStatus, action string) {
 		return
 	}
 	if w := l.OffsetsWait; w != nil && w.Seconds >= quietWait {
-		m.Printf("Warning: %s. To go on without that topic, leave it out with `mirror update --topics`.\n", w)
+		m.Printf("Warning: %s. To go on without that topic, give a pattern that leaves it out:\n  %s\n",
+			w, m.commandFor(l, "update", "--topics", "PATTERN"))
 	}
 	cli.PrintSome(m.Call, "Groups whose offsets are copied", l.Groups, most, func(name string) string { return name })
 	omissions := l.Omissions

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -191,7 +192,11 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 	cli.PrintSome(m.Call, "Offsets that differ", l.DifferingOffsets, cli.MostListed, mirror.OffsetDifference.String)
 	list("ACLs that exist only here; remove those that were revoked at the source", l.LocalACLs, cli.MostListed)
 	list("Configs that are translated or skipped; an invalid one turns off the cleanup that it governs", l.RejectedConfigs, cli.MostListed)
-	list("Topics that keep their own history and retention, until `mirror resume --follow-deletions`", keeping, cli.MostListed)
+	list("Topics that keep their own history and retention", keeping, cli.MostListed)
+	if len(keeping) > 0 {
+		m.Printf("To give them the source's retention, and delete for good what it has deleted:\n  %s\n",
+			m.commandFor(l, "resume", "--follow-deletions"))
+	}
 	list("Warning: these grow without limit, since they keep what applications delete at the source", growing, cli.MostListed)
 	list("Offsets that the source deleted before they were copied", expired, cli.MostListed)
 	missing = append(missing, caughtUp...)
@@ -203,7 +208,8 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 			l.Name, option, m.Call.Connection().Options(), why)
 	}
 	if l.KeepsCredentials {
-		m.Printf("The link keeps the source's credentials for `mirror follow`. `mirror delete` removes them, and no records.\n")
+		m.Printf("The link keeps the source's credentials for `mirror follow`. To remove them and the link, but no records:\n  %s\n",
+			m.commandFor(l, "delete"))
 	}
 	if len(stopped) > 0 {
 		options := fmt.Sprintf("%s --name %s --topics '%s'", m.Call.Connection().Options(),
@@ -212,6 +218,12 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 			"  barnabas mirror failover %s\nTo set aside what differs, and go on:\n"+
 			"  barnabas mirror resume %[1]s --truncate\n", strings.TrimSpace(options))
 	}
+}
+
+// commandFor returns an action on a link as a command that runs as it is printed.
+func (m *mirrorCall) commandFor(l mirror.LinkStatus, action string, options ...string) string {
+	words := append([]string{"mirror", action, "--name", l.Name}, options...)
+	return problem.Remedy{Command: words}.CommandLine(m.Call.Connection())
 }
 
 func describeShortfall(p mirror.PartitionStatus, atCut bool) string {

@@ -37,7 +37,8 @@ func TestAFailbackKeepsThePrimarysHistory(t *testing.T) {
 	}
 
 	createLink(primary, "t", standby, "--reverse")
-	primary.Await("mirror status", "keep their own history", "t-gap-0: 2", "t-all-0: 3")
+	primary.Await("mirror status", "keep their own history", "t-gap-0: 2", "t-all-0: 3",
+		"barnabas mirror resume --name t --follow-deletions --bootstrap-server")
 	primary.Await("topics --describe --topic t-part", "segment.ms=7654321", "retention.ms=-1")
 	awaitValues(primary, "t-part", "a b c d e f")
 	fixture.Check(t, trim(standby, "t-part", 4))
