@@ -12,9 +12,11 @@ var (
 	setAsideFiles = problem.Define(problem.Definition{
 		Code: "set-aside-files", Severity: problem.Warning,
 		Meaning: "A follower has truncated its log and [set aside](../recover/set-aside.md) records that may have been committed: " +
-			"after an unclean election or a possible loss, or under a release before 0.6.0. " +
+			"after an unclean election, a possible loss, or the drill or failover of a standby, or under a release before 0.6.0. " +
 			"The uncommitted records that a clean change of leader leaves are not reported.",
-		Remedy: "Read the files, and restore only what the topic lacks with `barnabas restore-records`. Then delete them, or let them expire.",
+		Remedy: "Read the files, and restore only what the topic lacks with `barnabas restore-records`: " +
+			"neither the records of a drill, nor output that applications write again after a failover. " +
+			"Then delete the files, or let them expire.",
 	})
 	heldFiles = problem.Define(problem.Definition{
 		Code: "held-files", Severity: problem.Warning,
@@ -43,7 +45,8 @@ func (b *Broker) checkKeptFiles(context.Context) ([]problem.Problem, error) {
 		}
 		add(setAsideFiles, kept.SetAside+b.countInDoubt(kept.Uncommitted), "files of truncated records",
 			"Read the files set-aside.* with barnabas dump-log. Restore only what the topic lacks, with barnabas restore-records: "+
-				"producers may have sent the records again. Then delete the files, or let them expire.")
+				"producers may have sent the records again. Restore neither the records of a drill, nor output that "+
+				"applications write again after a failover. Then delete the files, or let them expire.")
 		add(heldFiles, kept.Held, "quarantined files",
 			"Inspect the files *.held.cut with barnabas dump-log, and then delete them. Most are in partition directories.")
 		add(strayLogs, kept.Stray, "logs of earlier topics or removed replicas",
