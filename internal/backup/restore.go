@@ -75,6 +75,16 @@ type Report struct {
 	// says by name why some do not have the snapshot's offsets.
 	Aborted mirror.Aborted    `json:"aborted,omitzero"`
 	Groups  map[string]string `json:"inexact_groups,omitempty"`
+	// Offsets are the snapshot's, for the groups that had members at the end of a topic's restore.
+	Offsets []GroupOffsets `json:"group_offsets,omitempty"`
+}
+
+// GroupOffsets are the offsets that a restore may have been unable to give to a group.
+type GroupOffsets struct {
+	Group   string          `json:"group"`
+	Share   bool            `json:"share"`
+	Topic   string          `json:"topic"`
+	Offsets map[int32]int64 `json:"offsets"` // by partition
 }
 
 // RestoredPartition says how far a partition's data reaches.
@@ -395,6 +405,9 @@ func report(plan znode.Restore, c *contents, status *mirror.LinkStatus) *Report 
 		r.Consistent = wholeCut && len(r.Problems) == 0
 		r.Aborted = mirror.AbortedIn(status.Topics)
 		r.Groups = c.inexactGroups(plan.ActiveGroups)
+		if plan.TopicID != "" {
+			r.Offsets = c.offsetsOf(plan.ActiveGroups, plan.As)
+		}
 	}
 	return r
 }

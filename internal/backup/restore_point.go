@@ -208,6 +208,23 @@ func (c *contents) inexactGroups(active []string) map[string]string {
 	return reasons
 }
 
+// offsetsOf returns the offsets of some groups in the only topic that is restored.
+func (c *contents) offsetsOf(names []string, topic string) (list []GroupOffsets) {
+	all := c.offsets()
+	for _, name := range slices.Compact(slices.Clone(names)) { // two brokers list a group whose coordinator moves
+		for _, kind := range []groupKind{consumerGroup, shareGroup} {
+			offsets := map[int32]int64{}
+			for _, o := range all[group{name, kind}] {
+				offsets[o.Partition] = o.Offset
+			}
+			if len(offsets) > 0 {
+				list = append(list, GroupOffsets{Group: name, Share: kind == shareGroup, Topic: topic, Offsets: offsets})
+			}
+		}
+	}
+	return list
+}
+
 // hasPartialCopies reports whether a link was filling some topics. No cut waits for their transactions.
 func (s *snapshot) hasPartialCopies() bool {
 	for _, t := range s.Topics {

@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
@@ -157,6 +158,10 @@ func restoreReport(c *cli.Call, k *kgo.Client, q backup.RestoreRequest, restored
 	}
 	r.addStateStep(c.Context, k, slices.Compact(topics), instances)
 	r.addReviewSteps(c.Connection().Options())
+	for _, g := range restored.Offsets {
+		r.addStep("reset-offsets", "Once its members have stopped, give group "+g.Group+" this point's offsets "+
+			"(topic,partition,offset). It then repeats whatever it has read since the restore:", resetCommand(g, c.Connection()))
+	}
 	if q.Topic == "" {
 		r.addCheckpointStep()
 	} else {
@@ -164,6 +169,20 @@ func restoreReport(c *cli.Call, k *kgo.Client, q backup.RestoreRequest, restored
 			"An offset beyond a partition's restored end skips new records.", "")
 	}
 	return r
+}
+
+// resetCommand returns one line for a POSIX shell, however many partitions the topic has.
+func resetCommand(g backup.GroupOffsets, connection problem.Connection) string {
+	var rows []string
+	for _, partition := range slices.Sorted(maps.Keys(g.Offsets)) {
+		rows = append(rows, fmt.Sprintf("%s,%d,%d", g.Topic, partition, g.Offsets[partition]))
+	}
+	tool := "consumer-groups"
+	if g.Share {
+		tool = "share-groups"
+	}
+	reset := problem.Remedy{Command: []string{tool, "reset-offsets", "--group=" + g.Group, "--from-file", "/dev/stdin", "--execute"}}
+	return `printf '%s\n' ` + strings.Join(rows, " ") + " | " + reset.CommandLine(connection)
 }
 
 // followRestore prints the progress until the restore has finished, or is stuck.

@@ -4,7 +4,9 @@ package backup
 
 import (
 	"bytes"
+	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -14,6 +16,8 @@ import (
 
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestDeletedTopicsAndRecordsComeBack(t *testing.T) {
@@ -24,6 +28,7 @@ func TestDeletedTopicsAndRecordsComeBack(t *testing.T) {
 	c.Produce("t", "c=3", "d=4")
 	all := c.Read("t", 0)
 	c.Commit("g", "t", 0, 3)
+	c.Commit("app's", "t", 0, 2)
 	takeSnapshot(c.User)
 	c.DeleteRecords("t", 0, 3)
 	takeSnapshot(c.User)
@@ -38,7 +43,25 @@ func TestDeletedTopicsAndRecordsComeBack(t *testing.T) {
 
 	c.Run("topics delete --topic t")
 	takeSnapshot(c.User)
-	c.Run("restore --topic t")
+	member := c.Client(kgo.ConsumerGroup("app's"), kgo.ConsumeTopics("kept"), kgo.DisableAutoCommit())
+	c.Await("consumer-groups describe --group app's --state", "Stable")
+	var report struct {
+		Offsets  json.RawMessage `json:"group_offsets"`
+		Recovery struct {
+			Steps []struct{ Code, Command string }
+		}
+	}
+	fixture.Check(t, json.Unmarshal([]byte(c.Run("restore --topic t --output json")), &report))
+	fixture.Contains(t, strings.Join(strings.Fields(string(report.Offsets)), ""),
+		`[{"group":"app's","share":false,"topic":"t","offsets":{"0":2}}]`)
+	member.Close()
+	c.AwaitGone("consumer-groups describe --group app's --state", "Stable")
+	for _, step := range report.Recovery.Steps {
+		if step.Code == "reset-offsets" {
+			real.Run(t, time.Minute, exec.Command("sh", "-c", strings.Replace(step.Command, "barnabas", real.Binary(t), 1)))
+		}
+	}
+	fixture.Contains(t, c.Run("consumer-groups describe --group app's"), "app's t 0 2 ")
 	equalAndNotEmpty(t, c.Read("t", 0), all)
 	fixture.Contains(t, c.Run("consumer-groups describe --group g"), "g t 0 3 ")
 	takeSnapshot(c.User)
