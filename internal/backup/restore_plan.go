@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -208,11 +209,27 @@ func (r *restorer) warnings(c *contents, whole bool) (warnings []string) {
 	if whole && len(c.Topics) > len(c.ids) {
 		warnings = append(warnings, "deleted topics are left out; see barnabas backup list, and restore them with --topic")
 	}
-	for _, id := range c.ids {
-		if c.Topics[id].Replicas > c.brokers {
-			return append(warnings,
-				fmt.Sprintf("replication factors and %s are limited to %d, the number of brokers", minISR, c.brokers))
+	return warnings
+}
+
+// replicationWarnings names the topics that are less safe than their originals. It needs them to
+// exist, because brokers may have registered between the plan and their creation.
+func (r *restorer) replicationWarnings(c *contents) []string {
+	var fewerReplicas, lowerMinISR []string
+	for name, id := range c.ids {
+		original := c.Topics[id]
+		restored := r.o.Metadata.Partition(name, 0)
+		if restored == nil {
+			continue
+		}
+		if len(restored.Replicas) < original.Replicas {
+			fewerReplicas = append(fewerReplicas, name)
+		}
+		if wanted, _ := strconv.Atoi(cmp.Or(original.Configs[minISR], c.Defaults[minISR])); wanted > c.brokers {
+			lowerMinISR = append(lowerMinISR, name)
 		}
 	}
-	return warnings
+	warnings := appendNamed(nil, "these topics have fewer replicas than they had, because there were too few brokers", fewerReplicas)
+	return appendNamed(warnings,
+		fmt.Sprintf("%s of these topics is lowered to %d, the number of brokers when the restore began", minISR, c.brokers), lowerMinISR)
 }

@@ -64,7 +64,7 @@ type Options struct {
 	BadTopicName   func(name string) (reason string)
 	// CheckTiering returns why restored topics cannot be tiered while they are filled, or nil.
 	CheckTiering func(context.Context) error
-	// CountBrokers includes those that are down but take new replicas.
+	// CountBrokers includes those that are down but take new replicas, and those that new topics wait for.
 	CountBrokers func(context.Context) (int, error)
 	// CatchUp waits until Config reflects ZooKeeper.
 	CatchUp func(context.Context) error

@@ -41,7 +41,7 @@ func (b *Broker) newBackup(services api.Services, schemas *registry.Topic) (*bac
 		Mirrors: b.mirrors, Logger: b.log.With("part", "backup"),
 		IsController: b.controller.IsActive, TrustsClock: b.clock.Trusted, Origin: b.origin,
 		BadTopicName: topicname.WhyInvalid, CatchUp: b.configs.CatchUp, RestoreSchemas: schemas.Restore,
-		Cuts: cuts, Send: send, CheckTiering: services.Tiering.CheckCopies, CountBrokers: services.Placer.CountBrokers,
+		Cuts: cuts, Send: send, CheckTiering: services.Tiering.CheckCopies, CountBrokers: services.Creator.MostReplicas,
 	})
 	return s, cuts
 }

@@ -142,24 +142,44 @@ func (cr *Creator) chooseReplicas(ctx context.Context, c *config.Broker, cordons
 	return cr.o.Placer.PlaceTopic(ctx, cordons, int(partitions), int(factor))
 }
 
+// MostReplicas returns the highest replication factor that PlanCopy chooses now. That is more than the
+// number of brokers while some nodes of a new cluster have yet to register: copies wait for those.
+func (cr *Creator) MostReplicas(ctx context.Context) (int, error) {
+	factor, err := cr.defaultFactor(ctx)
+	if err != nil {
+		return 0, err
+	}
+	brokers, err := cr.o.Placer.CountBrokers(ctx)
+	return max(factor, brokers), err
+}
+
+func (cr *Creator) defaultFactor(ctx context.Context) (int, error) {
+	w := Request{Partitions: 1, Factor: -1}
+	c := cr.o.Config.Load()
+	if err := cr.applyVoterDefaults(ctx, c, &w); err != nil {
+		return 0, err
+	}
+	if w.Factor < 0 {
+		return int(c.Int32("default.replication.factor")), nil
+	}
+	return int(w.Factor), nil
+}
+
 // PlanCopy validates and places a topic that will be a copy of one with this many replicas. With
 // a factor of 0 it gets the default, or more if the original has more and there are enough brokers.
 func (cr *Creator) PlanCopy(ctx context.Context, name string, partitions, replicas, factor int,
 	configs map[string]string) (controller.NewTopic, error) {
 	w := Request{Name: name, Partitions: int32(partitions), Factor: -1, Configs: maps.Clone(configs)}
-	c := cr.o.Config.Load()
-	if err := cr.applyVoterDefaults(ctx, c, &w); err != nil {
+	least, err := cr.defaultFactor(ctx)
+	if err != nil {
 		return controller.NewTopic{}, err
-	}
-	if w.Factor < 0 {
-		w.Factor = c.Int32("default.replication.factor")
 	}
 	if factor == 0 {
 		brokers, err := cr.o.Placer.CountBrokers(ctx)
 		if err != nil {
 			return controller.NewTopic{}, err
 		}
-		factor = max(int(w.Factor), min(replicas, brokers))
+		factor = max(least, min(replicas, brokers))
 	}
 	w.Factor = int32(factor)
 	t, err := cr.Plan(ctx, w, cr.StoredNames(ctx))

@@ -107,7 +107,8 @@ func TestOneNodeRestoresThreeThatWereDestroyed(t *testing.T) {
 		"listeners=PLAINTEXT://{addr},SASL_PLAINTEXT://"+login))
 	takeSnapshot(c.User)
 	before := objects(t, store, names[0]+"/")
-	fixture.Contains(t, c.Run("restore --from "+fixture.PropertiesFile(t, shared...)), "orders 2 0 9 20", "empty 0 0 0 20", "resume-retention")
+	fixture.Contains(t, c.Run("restore --from "+fixture.PropertiesFile(t, shared...)), "orders 2 0 9 20", "empty 0 0 0 20", "resume-retention",
+		"have fewer replicas than they had", "min.insync.replicas of these topics is lowered to 1")
 	for partition := range int32(3) {
 		fixture.Equal(t, c.Read("orders", partition), "0:a=committed", "1:b=committed", "8:c=last")
 	}

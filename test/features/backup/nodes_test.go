@@ -116,3 +116,21 @@ func TestThreeNodesRestoreFromAFile(t *testing.T) {
 		expectNotStored(t, n.Dir, value)
 	}
 }
+
+func TestANodeThatStartsLateLowersNoSettingOfARestore(t *testing.T) {
+	old, b, root := single(t)
+	old.CreateTopic("t", 1)
+	old.Run("configs alter --topic t --add-config min.insync.replicas=3")
+	takeSnapshot(old.User)
+	b.Kill()
+
+	c := fixture.StartOn(t, fixture.Embedded, 2, fixture.With(small("default.replication.factor=3")...))
+	restore := c.Command("restore --from " + fixture.PropertiesFile(t, secret, "backup.storage.root="+root))
+	p := real.Start(t, "restore", restore)
+	p.UntilRunning(time.Minute, "the plan", func() bool { return strings.Contains(p.Output(), "Restoring") })
+	c.Add(3)
+	real.Until(t, time.Minute, "the report", func() bool { return strings.Contains(p.Output(), "Point reached") })
+	fixture.Lacks(t, p.Output(), "Warning")
+	c.Await("topics describe --topic t", "ReplicationFactor: 3")
+	fixture.Contains(t, c.Run("topics describe --topic t"), "min.insync.replicas=3")
+}
