@@ -153,7 +153,9 @@ func restoreReport(c *cli.Call, k *kgo.Client, q backup.RestoreRequest, restored
 		topics = append(topics, p.Topic)
 	}
 	instances := "every Kafka Streams instance"
-	if q.Topic != "" {
+	if q.As != "" && q.As != q.Topic {
+		instances = "any Kafka Streams instance that already has a table and will now fill it from " + q.As
+	} else if q.Topic != "" {
 		instances += " that has a table of an earlier topic named " + topics[0]
 	}
 	r.addStateStep(c.Context, k, slices.Compact(topics), instances)
@@ -281,7 +283,8 @@ func printRestore(c *cli.Call, r *backup.Report, topic string) error {
 	if topic != "" {
 		topic = " --topic=" + topic
 	}
-	fmt.Fprintf(w, "Retention is paused. To resume it, which deletes the records that have expired:\n"+
+	fmt.Fprintf(w, "Retention is paused, and can stay so until applications have read the old records.\n"+
+		"To resume it, which deletes the records that have expired:\n"+
 		"  barnabas restore resume-retention%s%s\n", connection, topic)
 	if len(r.Links) > 0 {
 		fmt.Fprintln(w, "Mirror links are paused. Unless this is a drill, resume them:")

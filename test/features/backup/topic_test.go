@@ -38,7 +38,7 @@ func TestDeletedTopicsAndRecordsComeBack(t *testing.T) {
 	c.Fails("restore --topic t --as u --time 9h", "no snapshot")
 	c.Run("restore --topic t --as earlier --time " + earlier)
 	equalAndNotEmpty(t, c.Read("earlier", 0), all[:2])
-	c.Run("restore --topic t --as kept --removed-records exclude")
+	fixture.Lacks(t, c.Succeeds("restore --topic t --as kept --removed-records exclude", "fill it from kept"), "earlier topic")
 	equalAndNotEmpty(t, c.Read("kept", 0), all[3:])
 
 	c.Run("topics delete --topic t")
