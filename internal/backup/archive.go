@@ -158,6 +158,7 @@ func (a *archive) search(ctx context.Context, all []listed, limit time.Time,
 	if limit.IsZero() {
 		return a.newest(ctx, all)
 	}
+	var oldest time.Time // of the snapshots after the limit
 	for len(all) > 0 {
 		middle := len(all) / 2
 		switch s, err := a.newest(ctx, all[:middle+1]); {
@@ -166,14 +167,18 @@ func (a *archive) search(ctx context.Context, all []listed, limit time.Time,
 		case err != nil:
 			return nil, err
 		case timeOf(s).Truncate(time.Millisecond).After(limit): // as commands print it
+			oldest = timeOf(s)
 			all = all[:middle]
 		default:
 			found, all = s, all[middle+1:]
 		}
 	}
+	if found == nil && oldest.IsZero() {
+		return nil, errNoSnapshot
+	}
 	if found == nil {
-		return nil, fmt.Errorf("%w from %s or earlier; barnabas backup list shows the oldest",
-			errNoSnapshot, limit.Format(time.RFC3339))
+		return nil, fmt.Errorf("%w from %s or earlier; the oldest is from %s",
+			errNoSnapshot, formatTime(limit), oldest.UTC().Format(TimeFormat))
 	}
 	return found, nil
 }

@@ -58,7 +58,7 @@ func TestTimeSelectsACutThatTookSeveralRounds(t *testing.T) {
 	expectText(t, s.outcome(RestoreRequest{}), "--time=2026-01-01T00:01:00.000Z")
 	expectText(t, s.outcome(RestoreRequest{Selection: atMinute(1)}), "snapshot 5 up to 10 []")
 	expectText(t, s.outcome(RestoreRequest{Topic: "t", Selection: atMinute(1)}), "snapshot 5 up to 10 []")
-	expectText(t, s.outcome(RestoreRequest{Selection: atMinute(0)}), "no snapshot from")
+	expectText(t, s.outcome(RestoreRequest{Selection: atMinute(0)}), "no snapshot from", "the oldest is from 2026-01-01T00:05:00.000Z")
 
 	s.add("b", pointingSnapshot(3, 0, 0)) // in which the topic is already beyond the cut
 	expectText(t, s.outcome(RestoreRequest{Topic: "t", Selection: atMinute(3)}), "snapshot 3 up to 30 []")
