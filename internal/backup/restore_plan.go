@@ -27,7 +27,13 @@ func (r *restorer) checkName(name string) error {
 }
 
 func (r *restorer) checkVacant(ctx context.Context, q *RestoreRequest) error {
-	names, err := dynconfig.NewStore(r.o.ZooKeeper).Children(ctx, znode.Topics)
+	store := dynconfig.NewStore(r.o.ZooKeeper)
+	// Deletions are read first, so that one which ends between the reads does not look like an existing topic.
+	deleting, err := store.Children(ctx, znode.DeleteTopics)
+	if err != nil {
+		return err
+	}
+	names, err := store.Children(ctx, znode.Topics)
 	if err != nil {
 		return err
 	}
@@ -41,9 +47,13 @@ func (r *restorer) checkVacant(ctx context.Context, q *RestoreRequest) error {
 			return fmt.Errorf("the cluster is not empty: it has topic %s; use a new cluster, or restore one --topic. "+
 				"If a running client has just created it, stop the client and delete the topic", name)
 		}
-		if topicname.CollisionKey(name) == wanted {
-			return fmt.Errorf("topic %s exists, and a restore overwrites nothing; choose another name with --as", name)
+		if topicname.CollisionKey(name) != wanted {
+			continue
 		}
+		if slices.Contains(deleting, name) {
+			return fmt.Errorf("topic %s is still being deleted; repeat the command when that has finished", name)
+		}
+		return fmt.Errorf("topic %s exists, and a restore overwrites nothing; choose another name with --as", name)
 	}
 	return nil
 }

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
@@ -203,4 +205,15 @@ func TestRestoreStopsAtACorruptObjectAndSurvivesACrash(t *testing.T) {
 	if !bytes.Contains(stored, []byte("restore-foreign")) || bytes.Contains(stored, []byte(value)) {
 		t.Errorf("%v must have the restore, and not its secret", logs)
 	}
+}
+
+func TestARestoreSaysThatADeletionIsPending(t *testing.T) {
+	// A topic without an id waits for its dead broker, so its deletion stays pending.
+	c, _, _ := single(t, "inter.broker.protocol.version=2.7")
+	_, _, err := c.Session().Create(t.Context(), znode.TopicPath("t"), []byte(`{"version":1,"partitions":{"0":[9]}}`), zookeeper.Persistent)
+	fixture.Check(t, err)
+	c.Fails("restore --topic t", "topic t exists")
+	_, _, err = c.Session().Create(t.Context(), znode.DeleteTopicPath("t"), nil, zookeeper.Persistent)
+	fixture.Check(t, err)
+	c.Fails("restore --topic t", "topic t is still being deleted")
 }
