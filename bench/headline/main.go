@@ -132,7 +132,7 @@ func run() error {
 		return err
 	}
 	if o.secure {
-		fmt.Print("\n", r.saved.secureTables())
+		fmt.Print("\n", r.saved.secureTables(), "\n", r.saved.calibration())
 	}
 	if *partial {
 		if err := update(publishedResults, &r.saved); err != nil {

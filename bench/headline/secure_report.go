@@ -12,47 +12,57 @@ import (
 // secureFigures are the rows of the secure cluster's table.
 var secureFigures = []figure{
 	{"Produce 1 KiB in 16 KiB batches: records/s", "produce", rate},
-	{"CPU per record, µs", "produce", cpuPerRecord},
+	{"Produce: CPU per record, µs", "produce", cpuPerRecord},
 	{"Consume: records/s", "consume", rate},
-	{"CPU per record, µs", "consume", cpuPerRecord},
-	{"Four producers: transactions over ten partitions per second", "transactions", rate},
-	{"CPU per transaction, µs", "transactions", cpuPerRecord},
+	{"Consume: CPU per record, µs", "consume", cpuPerRecord},
+	{"Transactions of four producers over ten partitions: per second", "transactions", rate},
+	{"Transactions: CPU for each, µs", "transactions", cpuPerRecord},
 	{"Connect, log in and send one record: CPU, µs", "connect", cpuPerRecord},
 	{"End to end at 200 records/s: p50, ms", "end-to-end", p50},
-	{"p99, ms", "end-to-end", p99},
-	{"p99.9, ms", "end-to-end", p999},
-	{"CPU per record, µs", "end-to-end", cpuPerRecord},
-	{"An idle node after those: % of a core", "idle", coreShare},
-	{"System calls per second", "idle", callRate},
-	{"Memory, MB", "idle", resident},
-	{"Peak memory until then, MB", "idle", peakResident},
-	{"Exactly-once Kafka Streams over 100 partitions: records/s", "streams", rate},
-	{"CPU per record, µs", "streams", cpuPerRecord},
-	{"Input to committed output at 200 records/s: p50, ms", "streams", p50},
-	{"p99, ms", "streams", p99},
+	{"End to end: p99, ms", "end-to-end", p99},
+	{"End to end: p99.9, ms", "end-to-end", p999},
+	{"End to end: CPU per record, µs", "end-to-end", cpuPerRecord},
+	{"Idle node, after those: % of a core", "idle", coreShare},
+	{"Idle node: system calls per second", "idle", callRate},
+	{"Idle node: memory, MB", "idle", resident},
+	{"Idle node: peak memory until then, MB", "idle", peakResident},
+	{"Kafka Streams, exactly once, over 100 partitions: records/s", "streams", rate},
+	{"Kafka Streams: CPU per record, µs", "streams", cpuPerRecord},
+	{"Kafka Streams at 200 records/s, from input to committed output: p50, ms", "streams", p50},
+	{"Kafka Streams: p99, ms", "streams", p99},
 	{"Failover after `kill -9`, ms", "failover", elapsed},
 }
+
+const methodPage = "bench/README.md"
 
 func (r *results) renderSecure() error {
 	section := r.secureTables() + "\n" + r.secureEnvironment()
 	return errors.Join(
 		replaceSections(performancePage, map[string]string{"secure": section}),
+		replaceSections(methodPage, map[string]string{"calibration": r.calibration()}),
 		replaceSections("README.md", map[string]string{"headline": r.headline()}))
 }
 
 func (r *results) secureTables() string {
 	return strings.Join([]string{
 		r.byFigure([]string{barnabas, noFsync, allFsync, slowDisk, kafka4, previous, previousFsync}, secureFigures...),
-		"What fsync costs:\n",
-		r.fsyncRatios(),
-		r.injectorCost(),
-		"The disk's floor is the records/s of a program that only appends and fsyncs three copies of those batches. " +
-			"A producer has at most five batches of a partition in flight.\n",
+		"The disk's *floor* is the records/s of a program that only appends and fsyncs three copies of the same batches. " +
+			"A producer has at most five batches of a partition in flight, so one fsync can cover no more. " +
+			"The last two rows write a single journal for each node, which Barnabas does not.\n",
 		r.byFigure([]string{floor, slowFloor},
 			figure{"3 × 48 files, an fsync for each batch", "disk-files", rate},
 			figure{"3 × 48 files, an fsync for five batches", "disk-files-pipelined", rate},
 			figure{"3 journals, an fsync for 48 batches", "disk-journal", rate},
 			figure{"3 journals, an fsync for 5 × 48 batches", "disk-journal-pipelined", rate}),
+		"What fsync costs, as ratios of the medians above:\n",
+		r.fsyncRatios(),
+	}, "\n")
+}
+
+// calibration is about the harness and the disk, and not about a broker.
+func (r *results) calibration() string {
+	return strings.Join([]string{
+		r.injectorCost(),
 		"Making one append to each of many files durable, in ms:\n",
 		r.appendTimes(),
 	}, "\n")
@@ -88,23 +98,24 @@ func secureHeader(systems []string) []string {
 func quotient(a, b *cell, m metric) string { return ratio(a.median(m)/b.median(m)) + b.mark() }
 
 func (r *results) fsyncRatios() string {
-	row := func(title, workload string, m metric, base, slowBase *cell, goal string) []string {
-		return []string{title, quotient(r.cell(workload, allFsync), base, m), quotient(r.cell(workload, slowDisk), slowBase, m), goal}
+	row := func(title, workload string, m metric, base, slowBase *cell) []string {
+		return []string{title, quotient(r.cell(workload, allFsync), base, m), quotient(r.cell(workload, slowDisk), slowBase, m)}
 	}
-	toSystem := func(title, workload string, m metric, system, goal string) []string {
+	toSystem := func(title, workload string, m metric, system string) []string {
 		base := r.cell(workload, system)
-		return row(title, workload, m, base, base, goal)
+		return row(title, workload, m, base, base)
 	}
 	toFloor := func(title, workload string) []string {
-		return row(title, "produce", rate, r.cell(workload, floor), r.cell(workload, slowFloor), "")
+		return row(title, "produce", rate, r.cell(workload, floor), r.cell(workload, slowFloor))
 	}
 	return table([][]string{
-		{"", allFsync, slowDisk, "Goal"},
-		toSystem("Records/s, with fsync / Kafka without", "produce", rate, kafka4, "at least 1, or 0.8 of the floor"),
-		toFloor("The same / the floor with an fsync for each batch", "disk-files"),
-		toFloor("The same / the floor with an fsync for five batches", "disk-files-pipelined"),
-		toSystem("CPU per record, with fsync / without", "produce", cpuPerRecord, noFsync, "at most 2"),
-		toSystem("Transactions per second, with fsync / without", "transactions", rate, noFsync, "at least 0.35"),
+		{"", allFsync, slowDisk},
+		toSystem("Produced records/s, against no fsync", "produce", rate, noFsync),
+		toSystem("Produced records/s, against Kafka without fsync", "produce", rate, kafka4),
+		toFloor("Produced records/s, against the floor with an fsync for each batch", "disk-files"),
+		toFloor("Produced records/s, against the floor with an fsync for five batches", "disk-files-pipelined"),
+		toSystem("CPU per produced record, against no fsync", "produce", cpuPerRecord, noFsync),
+		toSystem("Transactions per second, against no fsync", "transactions", rate, noFsync),
 	})
 }
 
@@ -170,7 +181,9 @@ func (r *results) headline() string {
 		rows = append(rows, row)
 	}
 	text := "`make bench-secure` runs the three nodes of `barnabas init`, with TLS, SCRAM, ACLs and three replicas, on one machine with the clients.\n" +
-		"By default, neither broker fsyncs these records before it acknowledges them, and Kafka has a heap of 1 GiB. Figures are medians of three rounds.\n\n" +
+		"By default, Barnabas fsyncs only transactions before it acknowledges them, and Kafka nothing. " +
+		"`init --fsync` [fsyncs every record](docs/operate/durability.md#fsync-everything).\n" +
+		"Figures are medians of three rounds of a few seconds, which the page cache can absorb. Kafka has its default heap of 1 GiB.\n\n" +
 		table(rows) + "\nHardware: " + r.hardware() + ".\n"
 	if strings.Contains(text, warmingMark) {
 		text += warmingMark + " Kafka's JVM was still warming up, which favors Barnabas.\n"
