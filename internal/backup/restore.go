@@ -325,7 +325,7 @@ func (r *restorer) finish(ctx context.Context, q *RestoreRequest, plan *znode.Re
 	if err := r.restoreZooKeeperGroups(ctx, c); err != nil {
 		return err
 	}
-	plan.Warnings = append(plan.Warnings, r.replicationWarnings(c)...)
+	plan.Warnings = append(plan.Warnings, r.replicationWarnings(c, plan.TopicID == "")...)
 	const noOffsets = "these groups have members here, and got no offsets unless they joined after the records had arrived"
 	groups := r.activeGroups(ctx, c)
 	plan.ActiveGroups = groups[:min(len(groups), maxActiveGroups)]

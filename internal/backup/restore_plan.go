@@ -224,7 +224,11 @@ func (r *restorer) warnings(c *contents, whole bool) (warnings []string) {
 
 // replicationWarnings names the topics that are less safe than their originals. It needs them to
 // exist, because brokers may have registered between the plan and their creation.
-func (r *restorer) replicationWarnings(c *contents) []string {
+func (r *restorer) replicationWarnings(c *contents, whole bool) []string {
+	inherited := "" // a single topic inherits this cluster's default, which a restore does not change
+	if whole {
+		inherited = c.Entities[znode.BrokerDefaultConfig().EntityPath()][minISR]
+	}
 	var fewerReplicas, lowerMinISR []string
 	for name, id := range c.ids {
 		original := c.Topics[id]
@@ -235,7 +239,7 @@ func (r *restorer) replicationWarnings(c *contents) []string {
 		if len(restored.Replicas) < original.Replicas {
 			fewerReplicas = append(fewerReplicas, name)
 		}
-		if wanted, _ := strconv.Atoi(cmp.Or(original.Configs[minISR], c.Defaults[minISR])); wanted > c.brokers {
+		if wanted, _ := strconv.Atoi(cmp.Or(original.Configs[minISR], inherited)); wanted > c.brokers {
 			lowerMinISR = append(lowerMinISR, name)
 		}
 	}

@@ -62,6 +62,7 @@ func TestOneNodeRestoresThreeThatWereDestroyed(t *testing.T) {
 		"--config min.insync.replicas=2 --config retention.ms=86400000")
 	old.Run("topics create --topic __state --replication-factor 3 --config cleanup.policy=compact")
 	old.Run("topics create --topic empty --replication-factor 3")
+	old.Run("configs alter --broker-defaults --add-config min.insync.replicas=2")
 	old.Run("configs alter --user alice --add-config SCRAM-SHA-256=[password=secret]")
 	old.Run("configs alter --client app --add-config producer_byte_rate=12345678")
 	old.Run("acls add --allow-principal User:alice --consumer --topic orders --group billing")
@@ -108,7 +109,7 @@ func TestOneNodeRestoresThreeThatWereDestroyed(t *testing.T) {
 	takeSnapshot(c.User)
 	before := objects(t, store, names[0]+"/")
 	fixture.Contains(t, c.Run("restore --from "+fixture.PropertiesFile(t, shared...)), "orders 2 0 9 20", "empty 0 0 0 20", "resume-retention",
-		"have fewer replicas than they had", "min.insync.replicas of these topics is lowered to 1")
+		"have fewer replicas than they had", "is lowered to 1, the number of brokers when the restore began: __state, _schemas, empty, orders")
 	for partition := range int32(3) {
 		fixture.Equal(t, c.Read("orders", partition), "0:a=committed", "1:b=committed", "8:c=last")
 	}
