@@ -49,10 +49,9 @@ func (s *Service) openBeforeTakeover(ctx context.Context, topics map[string]take
 	for _, t := range ids {
 		var aborted Aborted
 		for _, tp := range s.partitionsOf(t.Name, topicNode{ID: t.ID}) {
-			r, reported := leaders[tp]
+			r := leaders[tp] // zero if the leader did not respond
 			aborted = aborted.with(r.Open)
-			unlisted := r.OpenTransaction && len(r.Open) == 0
-			aborted.Incomplete = aborted.Incomplete || !reported || unlisted
+			aborted.Incomplete = aborted.Incomplete || !r.ListsOpen
 		}
 		open[t.Name] = aborted
 	}

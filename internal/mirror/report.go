@@ -56,6 +56,8 @@ type report struct {
 
 	// Open has the open transactions while it is finishing, and from serveBounds.
 	Open []Transaction `json:",omitempty"`
+	// ListsOpen says that Open is whole in a report of serveBounds. Releases before 0.6.0 list none there.
+	ListsOpen bool `json:",omitempty"`
 	// Silence is the time since the source last responded, or 0 if it never has to this leader.
 	Silence time.Duration `json:",omitempty"`
 	// See progress.

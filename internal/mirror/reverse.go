@@ -153,9 +153,10 @@ func (s *Service) serveBounds(_ context.Context, topics []namedTopic) (list []re
 				HasRemote: p.Records().StartOffset() < bounds.Start}
 			_, r.OpenTransaction = p.Log().FirstOpenTransaction()
 			if r.OpenTransaction {
-				producers, _ := p.Log().Producers() // openBeforeTakeover notices that they are missing
+				producers, _ := p.Log().Producers() // without them, ListsOpen is false
 				r.Open = openTransactions(p, producers)
 			}
+			r.ListsOpen = !r.OpenTransaction || len(r.Open) > 0
 			list = append(list, r)
 		}
 	}

@@ -47,7 +47,7 @@ func failoverOption(link mirror.LinkStatus) (option, why string) {
 	case point == nil:
 		return " --latest", "There is no cut to go back to. --latest keeps all records that have arrived, and ends exactly-once processing.\n"
 	case point.LastContact.IsZero():
-		why = "The last contact with the source is not known after a restart of the brokers, so the cut's age counts until now."
+		why = "The last contact with the source is not known, as after a restart of the brokers, so the cut's age counts until now."
 	case point.LastContact.Sub(point.Time) > defaultMaxAge:
 		why = fmt.Sprintf("The source was still running %v after the cut.", point.LastContact.Sub(point.Time).Round(time.Second))
 	default:

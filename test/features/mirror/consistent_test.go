@@ -136,7 +136,7 @@ func TestAStandbyReportsWhatMattersAndNoFalseAlarm(t *testing.T) {
 
 	// The restart has lost the time of the last contact.
 	standby.Succeeds("mirror resume --name t")
-	standby.Await("mirror status", "barnabas mirror failover --name t --max-age 10m0s", "not known after a restart")
+	standby.Await("mirror status", "barnabas mirror failover --name t --max-age 10m0s", "not known, as after a restart")
 	fixture.Contains(t, fmt.Sprint(call(mirror.FailoverCommand)), "--max-age is 4s", "not known after a restart")
 	standby.Succeeds("mirror failover --name t --max-age 10m0s", "went back to the cut", "complete up to the cut")
 }
