@@ -204,8 +204,6 @@ type PartitionStatus struct {
 	OpenTransaction bool   `json:"open_transaction,omitempty"`
 	Stopped         bool   `json:"stopped,omitempty"`
 	Problem         string `json:"problem,omitempty"`
-	// Comparing means that it has just begun to look for where it differs from the source. That is a Problem if it lasts.
-	Comparing bool `json:"comparing,omitempty"`
 	// Purged is the part of Expired that Kafka Streams had processed, and then deleted from a repartition topic.
 	Purged int64 `json:"purged,omitempty"`
 	// SetAside counts the offsets after the cut that were known when a failover went back to it.

@@ -123,9 +123,6 @@ func (s *Service) describeLink(ctx context.Context, link linkNode, f *findings) 
 			if topic.State == Paused && p.Problem == comparing { // it waits for the resume, as after a restore
 				p.Problem = ""
 			}
-			if !link.Once {
-				p = routineIfComparing(p, t.Partitions[index], time.Now())
-			}
 			if !link.Once && slices.Contains(f.deleted, name) {
 				p = settledIfDeleted(p)
 			}
@@ -164,19 +161,6 @@ func describePartition(t topicNode, tp wire.TopicPartition, reports reports) Par
 		p.Purged = f.Purged
 		p.SetAside = f.SetAside
 		p.MissedCut = f.MissedCut
-	}
-	return p
-}
-
-// comparingLate is how long the comparison with the source may take before that is a problem.
-const comparingLate = time.Minute
-
-// routineIfComparing clears the problem of a partition that was told to truncate a moment ago, as after
-// every drill. A comparison that fails has another problem, which stays.
-func routineIfComparing(p PartitionStatus, c control, now time.Time) PartitionStatus {
-	if p.Problem == comparing && now.Sub(time.UnixMilli(c.Changed)) < comparingLate {
-		p.Problem = ""
-		p.Comparing = true
 	}
 	return p
 }

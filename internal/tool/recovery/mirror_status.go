@@ -141,9 +141,6 @@ func (m *mirrorCall) printTopics(l mirror.LinkStatus) error {
 		if t.State == mirror.Finished {
 			state = "writable"
 		}
-		if t.State == mirror.Mirroring && slices.ContainsFunc(t.Partitions, func(p mirror.PartitionStatus) bool { return p.Comparing }) {
-			state = "comparing"
-		}
 		for _, p := range t.Partitions {
 			if p.Lag < 0 {
 				lag = "-"

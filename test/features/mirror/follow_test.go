@@ -129,7 +129,6 @@ func TestFollowingAbortsTheTransactionsOfItsTopics(t *testing.T) {
 	unrelated := open("local")
 	report := standby.Succeeds("mirror follow --name t --truncate", "were open, and are aborted (1)", "t-0: within offsets")
 	fixture.Lacks(t, report, "console-consumer") // those offsets get the primary's records
-	standby.Succeeds("mirror status")
 	writeBatches(primary, "t", "b")
 	awaitValues(standby, "t", "a b")
 	standby.Await("transactions describe --transactional-id t", "CompleteAbort")
