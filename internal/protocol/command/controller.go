@@ -19,31 +19,43 @@ const (
 	lookupInterval = 500 * time.Millisecond
 )
 
-// CallController is Call to the active controller. It retries while the controller is
-// unreachable or the handler returns wire.NotController.
+// CallController is Call to the active controller. It retries while the controller is unreachable or the
+// handler returns wire.NotController. It never abandons the command, so it sends that only to a controller
+// that has just responded.
 func CallController(ctx context.Context, client *kgo.Client, name string, in, out any) error {
 	return callController(ctx, client, name, in, out, func(controller int32) Sender {
-		return client.Broker(int(controller)).Request
+		return func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
+			if _, err := untilDeposed(client, controller)(ctx, noTopics()); err != nil {
+				return nil, err
+			}
+			return client.Broker(int(controller)).Request(ctx, r)
+		}
 	})
 }
 
 // PollController is CallController for a command that may be interrupted and repeated at any time.
-// It leaves a controller that hangs as soon as a broker names another.
 func PollController(ctx context.Context, client *kgo.Client, name string, in, out any) error {
-	return callController(ctx, client, name, in, out, func(controller int32) Sender {
-		return func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
-			waiting, cancel := context.WithCancel(ctx)
-			defer cancel()
-			go func() { // outlasts the request by at most one lookup
-				for pacing.Sleep(waiting, lookupInterval) {
-					if now, _ := findController(ctx, client); now >= 0 && now != controller {
-						cancel()
-					}
+	return callController(ctx, client, name, in, out, func(controller int32) Sender { return untilDeposed(client, controller) })
+}
+
+// untilDeposed returns a Sender that leaves a controller that hangs as soon as a broker names another.
+func untilDeposed(client *kgo.Client, controller int32) Sender {
+	return func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
+		waiting, cancel := context.WithCancel(ctx)
+		defer cancel()
+		go func() { // outlasts the request by at most one lookup
+			for pacing.Sleep(waiting, lookupInterval) {
+				if now, _ := findController(ctx, client); now >= 0 && now != controller {
+					cancel()
 				}
-			}()
-			return client.Broker(int(controller)).Request(waiting, r)
-		}
-	})
+			}
+		}()
+		return client.Broker(int(controller)).Request(waiting, r)
+	}
+}
+
+func noTopics() *kmsg.MetadataRequest {
+	return &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
 }
 
 func callController(ctx context.Context, client *kgo.Client, name string, in, out any, to func(int32) Sender) error {
@@ -81,8 +93,7 @@ func findController(ctx context.Context, client *kgo.Client) (int32, error) {
 	first := make(chan result, 1)
 	for {
 		go func() {
-			request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
-			cluster, err := request.RequestWith(ctx, client)
+			cluster, err := noTopics().RequestWith(ctx, client)
 			select {
 			case first <- result{cluster, err}:
 			default:

@@ -102,10 +102,10 @@ func TestRecoveryPointsGoOnWithoutACrashedNode(t *testing.T) {
 	standby.AwaitLiveBrokers(3)
 }
 
-func TestStatusCommandsLeaveAHungController(t *testing.T) {
+func TestCommandsLeaveAHungController(t *testing.T) {
 	t.Parallel()
 	cluster, nodes := three(t, "backup.storage.root="+t.TempDir(), "backup.encryption.secret=0123456789abcdef")
-	for _, line := range []string{"mirror status", "backup status"} {
+	for _, line := range []string{"mirror status", "backup status", "restore resume-retention"} {
 		awaitSuccess(cluster, "backup now")
 		metadata, err := cluster.Admin().BrokerMetadata(cluster.Context())
 		fixture.Check(t, err)
