@@ -62,11 +62,13 @@ func (o Omission) ConcernsOffsets() bool {
 
 // sortOmissions orders a list by kind, reason and name, and removes duplicates.
 func sortOmissions(list []Omission) []Omission {
-	slices.SortFunc(list, func(a, b Omission) int {
-		return cmp.Or(cmp.Compare(slices.Index(omissionKinds, a.Kind), slices.Index(omissionKinds, b.Kind)),
-			cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Name, b.Name))
-	})
+	slices.SortFunc(list, compareOmissions)
 	return slices.Compact(list)
+}
+
+func compareOmissions(a, b Omission) int {
+	return cmp.Or(cmp.Compare(slices.Index(omissionKinds, a.Kind), slices.Index(omissionKinds, b.Kind)),
+		cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Name, b.Name))
 }
 
 // abridge shortens a sorted list to fit into a link's znode. It keeps the first entries of each reason.
@@ -99,11 +101,11 @@ func abridge(list []Omission) (short []Omission) {
 // accessInterval is how often the ACLs and users of both clusters are compared.
 const accessInterval = 15 * time.Second
 
-// noteOmissions makes the list, and stores it for a failover at which the source cannot be asked.
-func (r *runner) noteOmissions(ctx context.Context, source Source, topics map[string]SourceTopic, f *findings) error {
+// noteOmissions makes the list.
+func (r *runner) noteOmissions(ctx context.Context, source Source, topics map[string]SourceTopic, f *findings) {
 	cluster, live := source.(Cluster)
 	if !live {
-		return nil
+		return
 	}
 	mirrored := len(r.s.state().topicsOf(r.link.ID, Mirroring))
 	if time.Since(f.access.at) >= accessInterval || f.access.topics != mirrored {
@@ -118,6 +120,10 @@ func (r *runner) noteOmissions(ctx context.Context, source Source, topics map[st
 	}
 	f.omissions = sortOmissions(slices.Concat(r.omittedTopics(topics, f), omittedGroups(f, r.s.state(), r.link.ID),
 		r.omittedSchemas(ctx, topics, f), f.access.list))
+}
+
+// storeOmissions stores the list for a failover at which the source cannot be asked.
+func (r *runner) storeOmissions(ctx context.Context, f *findings) error {
 	stored := abridge(f.omissions)
 	if slices.Equal(stored, r.s.state().links[r.link.Name].Omissions) {
 		return nil

@@ -85,7 +85,14 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 		f.note("copying topics", r.syncTopics(bounded, source, f))
 		f.note("copying group offsets", r.syncOffsets(bounded, source, before, f))
 		f.note("copying ACLs", r.syncACLs(bounded, source, nil, f))
-		f.note("recording what will not carry over", r.noteOmissions(bounded, source, topics, f))
+		r.noteOmissions(bounded, source, topics, f)
+		if lost := r.confirmSource(ctx, before, f, bounded.Err() != nil); lost != nil {
+			offsets := f.offsets // they were read before the loss, and may have been applied
+			f = before.withoutSource(lost)
+			f.offsets = offsets
+		} else {
+			f.note("recording what will not carry over", r.storeOmissions(bounded, f))
+		}
 	}
 	if r.link.Consistent {
 		r.noteLatePoint(f)
@@ -101,6 +108,23 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 		r.log.Warn("link is not in sync; retrying", "problems", f.problems(nil))
 	}
 	return f
+}
+
+// confirmSource asks a cluster once more if a sync has found something new to report. If the source was lost
+// midway, those findings would blame whatever the sync did next, and would stand throughout the outage.
+func (r *runner) confirmSource(ctx context.Context, before, f *findings, timedOut bool) error {
+	added := func(o Omission) bool {
+		_, known := slices.BinarySearchFunc(before.omissions, o, compareOmissions)
+		return !known
+	}
+	suspect := timedOut || len(f.failures) > len(before.failures) || slices.ContainsFunc(f.omissions, added)
+	if r.link.Kind != KafkaKind || !suspect {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	defer cancel()
+	_, _, err := r.describe(ctx, nil)
+	return err
 }
 
 // readGroups precedes the listing of topics, which then has every partition that was written before a commit.

@@ -49,6 +49,9 @@ type front struct {
 	logins  atomic.Int64
 	// The requests that reached the broker, and their size with that of its responses.
 	requests, bytes atomic.Int64
+	// lostAt is a request from which on the front closes every connection. lost is set once that has arrived.
+	lostAt atomic.Pointer[kmsg.Key]
+	lost   atomic.Bool
 }
 
 func startFront(t testing.TB, v vendor, broker string) *front {
@@ -97,6 +100,10 @@ func (f *front) serve(client net.Conn) {
 			return
 		}
 		key := kmsg.Key(binary.BigEndian.Uint16(frame))
+		if at := f.lostAt.Load(); f.lost.Load() || (at != nil && *at == key) {
+			f.lost.Store(true)
+			return
+		}
 		request := key.Request()
 		request.SetVersion(int16(binary.BigEndian.Uint16(frame[2:])))
 		response := request.ResponseKind()

@@ -7,6 +7,8 @@ import (
 
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestEveryCommandListsWhatWillNotCarryOver(t *testing.T) {
@@ -69,4 +71,19 @@ func TestEveryCommandListsWhatWillNotCarryOver(t *testing.T) {
 	to.Succeeds("mirror failover --name t", list[1:]...)
 	fixture.Contains(t, to.Succeeds("mirror status --name t", list[1:]...), "keeps the source's credentials")
 	fixture.Lacks(t, to.Succeeds("mirror delete --name t"), "keeps the source's credentials")
+}
+
+func TestASourceThatIsLostDuringASyncAddsNothingToTheList(t *testing.T) {
+	t.Parallel()
+	from, source := single(t)
+	apis := oldAPIs(map[kmsg.Key]int16{kmsg.DescribeACLs: 1, kmsg.DescribeUserSCRAMCredentials: 0})
+	front := startFront(t, vendor{versions: apis, ownConfigs: true}, source.Addr)
+	to, _ := single(t)
+	from.CreateTopic("t", 1)
+	const unknown = "could not be compared"
+	fixture.Lacks(t, to.Succeeds("mirror create --name t --topics t.* --source "+front.address.String()), unknown)
+	front.lostAt.Store(new(kmsg.DescribeACLs))
+	from.CreateTopic("t-new", 1) // makes the link compare the ACLs again
+	fixture.Lacks(t, to.Await("mirror status", "cannot read from the source"), unknown)
+	fixture.Lacks(t, to.Succeeds("mirror failover --name t"), unknown)
 }
