@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -129,6 +130,13 @@ type LinkStatus struct {
 	Waiting string `json:"waiting,omitempty"`
 
 	from *findings // on the controller, what the status was made from
+}
+
+// Comparing reports whether a partition is still looking for where it differs from the source.
+func (l LinkStatus) Comparing() bool {
+	return slices.ContainsFunc(l.Topics, func(t TopicStatus) bool {
+		return slices.ContainsFunc(t.Partitions, func(p PartitionStatus) bool { return p.Problem == comparing })
+	})
 }
 
 // PointStatus describes a recovery point.

@@ -72,6 +72,7 @@ const (
 	mirrorPoll = 300 * time.Millisecond
 	// mirrorResponseTimeout exceeds what the controller may spend on a source that does not respond.
 	mirrorResponseTimeout = 70 * time.Second
+	comparisonTimeout     = 15 * time.Second
 )
 
 // MirrorCommand manages links to other clusters. Kafka has no counterpart.
@@ -251,6 +252,9 @@ func runMirror(c *cli.Call) error {
 		err = m.failOver(action.word == "delete")
 	default:
 		err = m.send(action.command)
+		if err == nil && m.follows(action.word) {
+			m.awaitComparison()
+		}
 	}
 	if errors.Is(err, command.ErrUnsupported) && m.request.AddFlags {
 		return fmt.Errorf("%w; update takes --consistent and --acls once all brokers run 0.6.0 or later", err)
@@ -269,6 +273,39 @@ func (m *mirrorCall) send(name string) error {
 		return command.PollController(m.Context, m.kafka, name, m.request, &m.links)
 	}
 	return command.CallController(m.Context, m.kafka, name, m.request, &m.links)
+}
+
+// follows reports whether the action makes partitions compare their records with the source's.
+func (m *mirrorCall) follows(action string) bool {
+	return action == "follow" || m.request.Reverse || m.request.Truncate
+}
+
+// awaitComparison gives the partitions time to set aside what differs, which status reports as a problem.
+// The link goes on with that, so the command has succeeded either way.
+func (m *mirrorCall) awaitComparison() {
+	ctx, cancel := context.WithTimeout(m.Context, comparisonTimeout)
+	defer cancel()
+	for m.links[0].Comparing() {
+		var next []mirror.LinkStatus
+		if !pacing.Sleep(ctx, mirrorPoll) || command.PollController(ctx, m.kafka, mirror.StatusCommand, m.request, &next) != nil {
+			fmt.Fprintln(m.Err, "The link is still comparing partitions with the source; see barnabas mirror status.")
+			return
+		}
+		keepTakeover(&next[0], m.links[0])
+		m.links = next
+	}
+}
+
+// keepTakeover adds what only the response to a takeover has.
+func keepTakeover(link *mirror.LinkStatus, first mirror.LinkStatus) {
+	link.Warnings = first.Warnings
+	aborted := map[string]mirror.Aborted{}
+	for _, t := range first.Topics {
+		aborted[t.Name] = t.Aborted
+	}
+	for i, t := range link.Topics {
+		link.Topics[i].Aborted = aborted[t.Name]
+	}
 }
 
 // promote never abandons a request, so it knows at the timeout that nothing has changed.

@@ -13,7 +13,7 @@ import (
 
 // report returns nil unless the action has made topics writable, or may take records back.
 func (m *mirrorCall) report(action string) *recoveryReport {
-	follows := action == "follow" || m.request.Reverse || m.request.Truncate
+	follows := m.follows(action)
 	if !follows && !m.ended {
 		return nil
 	}
