@@ -36,7 +36,8 @@
 //  5. A copied offset is at most the local high watermark, and replaces neither that of a group
 //     with members nor a higher one that a consumer has committed here since the topic last began
 //     to follow. The coordinator stores the origin with each offset. A promotion waits while
-//     offsets differ, unless the operator keeps the higher ones.
+//     offsets differ, unless the operator keeps the higher ones. Once records were set aside, a
+//     failover replaces the offsets from before, even in a group with members (offsets_settle.go).
 //  6. A topic becomes writable only when no transaction is open in it, and no producer of this
 //     cluster can be taken for one of the source (producers.go).
 //  7. A link that copies ACLs creates a topic only when all that cover it are stored here, and a

@@ -40,7 +40,9 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	}
 	var unsafe []Omission
 	if len(topics) > 0 && !link.Once {
-		unsafe = s.settleOffsets(ctx, link, topics, reports, point)
+		var replaced map[groupPartition]bool
+		unsafe, replaced = s.settleOffsets(ctx, link, topics, reports, point)
+		f = f.afterReplacing(replaced)
 	}
 	err = s.store.update(ctx, func(next *state) error {
 		link, err := next.link(link.Name)

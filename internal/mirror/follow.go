@@ -212,6 +212,9 @@ func (s *Service) takeOver(next *state, link linkNode, topics map[string]takeove
 			t.Partitions[p.Index] = control{Agreed: found.agreed[p.Index]}.with(how, now)
 		}
 		next.topics[name] = t
+		if truncate {
+			s.distrustShares(next, []string{name})
+		}
 	}
 	return nil
 }

@@ -285,7 +285,10 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 	now := time.Now().UnixMilli()
 	return s.change(ctx, link, func(next *state, link *linkNode) {
 		link.Paused, link.Restored = false, false
-		link.Truncated = link.Truncated || len(stopped) > 0
+		if len(stopped) > 0 {
+			link.Truncated = true
+			s.distrustShares(next, next.topicsOf(link.ID, Mirroring, Paused))
+		}
 		for _, name := range following {
 			next.followDeletions(name)
 		}

@@ -58,13 +58,14 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 		}
 	}
 	f.offsets.queue = q
-	outcome, err := r.copyOffsets(ctx, f.offsets, check)
+	outcome, err := r.copyOffsets(ctx, f.offsets, check, false)
 	f.offsets.copied = outcome.copied
 	f.noteCopies(outcome)
 	f.uncommitted = errors.Is(err, errNoCoordinator) || len(outcome.failed) > 0
 	if err != nil || r.link.Once {
 		return err
 	}
+	f.note("recording the offsets of share groups", r.trustShares(ctx, f, outcome))
 	if !r.sweep(ctx, source, f) {
 		return nil // the problems are noted, and deletions keep waiting
 	}
@@ -127,7 +128,11 @@ func (r *runner) beginRecording(ctx context.Context) error {
 
 // copyOutcome is what the coordinators made of some offsets.
 type copyOutcome struct {
-	copied    map[groupPartition]int64
+	copied map[groupPartition]int64
+	// shares has the offsets of share groups that are not stale, and whether each is safe.
+	shares map[groupPartition]bool
+	// rejected has the safe offsets of groups with members.
+	rejected  map[groupPartition]Offset
 	active    []string // groups with members here
 	atStart   []string // share groups that have no safe offset
 	failed    map[string]error
@@ -149,10 +154,12 @@ func planCopies(state offsetState, check progressCheck) (copies map[string]group
 	for key := range state.queue.latest {
 		report, reported := check.reports[key.TopicPartition]
 		o, safe := state.queue.wanted(key)
-		if !reported || report.Truncating || (safe && !check.usable(report)) {
+		unusable := report.Truncating || (safe && !check.usable(report))
+		if !reported || (unusable && !o.share) { // no review at a failover finds a share group
 			skipped = append(skipped, key.TopicPartition)
 			continue
 		}
+		safe = safe && !unusable
 		start := int64(-1)
 		if safe {
 			o.offset = min(o.offset, report.End)
@@ -172,43 +179,30 @@ func planCopies(state offsetState, check progressCheck) (copies map[string]group
 	return copies, skipped
 }
 
-// copyOffsets sends a queue's offsets to their coordinators here.
-func (r *runner) copyOffsets(ctx context.Context, state offsetState, check progressCheck) (copyOutcome, error) {
+// copyOffsets sends a queue's offsets to their coordinators here. failover is for replaceStale.
+func (r *runner) copyOffsets(ctx context.Context, state offsetState, check progressCheck, failover bool) (copyOutcome, error) {
 	copies, skipped := planCopies(state, check)
-	outcome := copyOutcome{copied: map[groupPartition]int64{}, failed: map[string]error{}, skipped: skipped}
+	outcome := copyOutcome{copied: map[groupPartition]int64{}, shares: map[groupPartition]bool{},
+		rejected: map[groupPartition]Offset{}, failed: map[string]error{}, skipped: skipped}
 	for key, offset := range state.copied {
 		if _, remains := state.queue.latest[key]; remains {
 			outcome.copied[key] = offset
 		}
 	}
 	recorded := r.s.state().links[r.link.Name].RecordsOrigins
-	results, err := r.s.sendCopies(ctx, copies, recorded)
-	if errors.Is(err, command.ErrUnsupported) { // a coordinator runs 0.4.0
+	results, err := r.s.sendCopies(ctx, copies, commitRequest{Recorded: recorded, Failover: failover})
+	if errors.Is(err, command.ErrUnsupported) { // a coordinator runs an earlier release
 		for name, c := range copies {
 			copies[name] = c.onlySafe()
 		}
-		results, err = r.s.sendCopies(ctx, copies, false)
+		results, err = r.s.sendCopies(ctx, copies, commitRequest{})
 	}
 	for _, result := range results {
 		c := copies[result.Group]
-		outcome.differing = append(outcome.differing, result.Differing...)
-		switch {
-		case result.First < 0 || result.First > result.End || result.End > len(c.Offsets):
+		if result.First < 0 || result.First > result.End || result.End > len(c.Offsets) {
 			return outcome, fmt.Errorf("a malformed response for group %s", result.Group)
-		case result.Active:
-			outcome.active = append(outcome.active, result.Group)
-			continue
-		case result.Error != "":
-			outcome.failed[result.Group] = errors.New(result.Error)
-			continue
-		case result.AtStart:
-			outcome.atStart = append(outcome.atStart, result.Group)
 		}
-		for i := result.First; i < result.End; i++ {
-			if o := c.at(i); o.safe() {
-				outcome.copied[groupPartition{result.Group, o.TopicPartition}] = o.Offset.Offset
-			}
-		}
+		outcome.add(c, result)
 	}
 	outcome.active = slices.Compact(slices.Sorted(slices.Values(outcome.active)))
 	slices.SortFunc(outcome.differing, func(a, b OffsetDifference) int {
@@ -217,7 +211,36 @@ func (r *runner) copyOffsets(ctx context.Context, state offsetState, check progr
 	return outcome, err
 }
 
-func (s *Service) sendCopies(ctx context.Context, copies map[string]groupCopy, recorded bool) ([]commitResult, error) {
+// add notes a coordinator's result for a part of a group's offsets.
+func (o *copyOutcome) add(c groupCopy, result commitResult) {
+	o.differing = append(o.differing, result.Differing...)
+	switch {
+	case result.Active:
+		o.active = append(o.active, result.Group)
+	case result.Error != "":
+		o.failed[result.Group] = errors.New(result.Error)
+		return
+	case result.AtStart:
+		o.atStart = append(o.atStart, result.Group)
+	}
+	for i := result.First; i < result.End; i++ {
+		sent := c.at(i)
+		key := groupPartition{result.Group, sent.TopicPartition}
+		if c.Share && !result.Stale {
+			o.shares[key] = sent.safe()
+		}
+		switch {
+		case !sent.safe():
+		case result.Active:
+			o.rejected[key] = sent.Offset
+		case !result.Stale:
+			o.copied[key] = sent.Offset.Offset
+		}
+	}
+}
+
+// sendCopies sends requests with the flags of options.
+func (s *Service) sendCopies(ctx context.Context, copies map[string]groupCopy, options commitRequest) ([]commitResult, error) {
 	if len(copies) == 0 {
 		return nil, nil
 	}
@@ -234,7 +257,7 @@ func (s *Service) sendCopies(ctx context.Context, copies map[string]groupCopy, r
 	}
 	results, err := askEach[commitResult](ctx, s, commitCommand, func(broker int32) (requests []commitRequest) {
 		for _, groups := range split(byBroker[broker]) {
-			requests = append(requests, commitRequest{s.state().zxid, groups, recorded})
+			requests = append(requests, commitRequest{s.state().zxid, groups, options.Recorded, options.Failover})
 		}
 		return requests
 	})

@@ -68,6 +68,7 @@ type commitRequest struct {
 	Zxid     int64
 	Groups   []groupCopy
 	Recorded bool `json:",omitzero" since:"2"` // linkNode.RecordsOrigins
+	Failover bool `json:",omitzero" since:"3"` // see replaceStale
 }
 
 type commitResult struct {
@@ -75,6 +76,7 @@ type commitResult struct {
 	First, End int                // the range of the group's offsets
 	Active     bool               `json:",omitempty"`
 	AtStart    bool               `json:",omitempty"` // only for a share group
+	Stale      bool               `json:",omitempty"` // members have kept replaceStale from a share group
 	Error      string             `json:",omitempty"`
 	Differing  []OffsetDifference `json:",omitempty"`
 }
@@ -88,12 +90,19 @@ func (s *Service) serveCommit(ctx context.Context, request commitRequest) (resul
 		if wrongStarts || len(g.Previous) != len(g.Offsets) {
 			return nil, wire.InvalidRequest
 		}
-		results = append(results, s.commitCopy(ctx, g, request.Recorded && !g.Share))
+		results = append(results, s.commitCopy(ctx, g, request.Recorded && !g.Share, request.Failover))
 	}
 	return results, nil
 }
 
-func (s *Service) commitCopy(ctx context.Context, g groupCopy, recorded bool) commitResult {
+func (s *Service) commitCopy(ctx context.Context, g groupCopy, recorded, failover bool) commitResult {
+	result := commitResult{Group: g.Name, First: g.First, End: g.First + len(g.Offsets)}
+	if err := s.replaceStale(ctx, g, failover); errors.Is(err, wire.NonEmptyGroup) {
+		result.Stale = true
+	} else if err != nil {
+		result.Error = err.Error()
+		return result
+	}
 	var plan copyPlan
 	active := false
 	err := s.editOffsets(ctx, g.Group, func(committed localOffsets, hasMembers bool) []group.StoredOffset {
@@ -104,7 +113,6 @@ func (s *Service) commitCopy(ctx context.Context, g groupCopy, recorded bool) co
 		}
 		return plan.changes
 	})
-	result := commitResult{Group: g.Name, First: g.First, End: g.First + len(g.Offsets)}
 	switch {
 	case err != nil && !errors.Is(err, wire.NonEmptyGroup):
 		result.Error = err.Error()
@@ -125,7 +133,7 @@ func (s *Service) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, 
 	for _, g := range groups {
 		edit := func(committed localOffsets, _ bool) []group.StoredOffset { return decideTakeover(committed, limits) }
 		err := s.editOffsetsIn(ctx, g, edit, func(state State, t topicNode) bool { return isCopied(state, t) || t.Rewind })
-		if err != nil && !errors.Is(err, wire.NonEmptyGroup) { // a share group's members detect the truncation
+		if err != nil && !errors.Is(err, wire.NonEmptyGroup) { // see offsets_shares.go
 			return nil, fmt.Errorf("group %s: %w", g.Name, err)
 		}
 	}

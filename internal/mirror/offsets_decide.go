@@ -34,9 +34,7 @@ func inferredOrigin(here group.StoredOffset, previous int64) group.Origin {
 // decideCopy returns what a group should have in a partition. That is here if nothing changes.
 // recorded says that a commit without an origin is a consumer's own.
 func decideCopy(c offsetCopy, here group.StoredOffset, exists, recorded bool) group.StoredOffset {
-	// With the source's leader epoch, consumers would ignore this cluster's metadata.
-	copied := group.StoredOffset{TopicPartition: c.TopicPartition, Offset: c.Offset.Offset, LeaderEpoch: -1,
-		Metadata: c.Metadata, Origin: group.Copied}
+	copied := copiedOffset(c.Offset)
 	if exists && here.Origin == group.Own && !recorded {
 		here.Origin = inferredOrigin(here, c.previous)
 	}
@@ -54,6 +52,12 @@ func decideCopy(c offsetCopy, here group.StoredOffset, exists, recorded bool) gr
 		return copied
 	}
 	return here
+}
+
+// copiedOffset has no leader epoch. With the source's, consumers would ignore this cluster's metadata.
+func copiedOffset(o Offset) group.StoredOffset {
+	return group.StoredOffset{TopicPartition: o.TopicPartition, Offset: o.Offset, LeaderEpoch: -1,
+		Metadata: o.Metadata, Origin: group.Copied}
 }
 
 func provisional(tp wire.TopicPartition, start int64) group.StoredOffset {

@@ -1,11 +1,9 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"barnabas/internal/coordinator/group"
@@ -26,7 +24,8 @@ type linkedGroup struct {
 	InUse bool
 }
 
-// offsetEdit replaces an offset unless it has changed, or its group has members.
+// offsetEdit replaces an offset unless it has changed, or its group has members. Those do not protect
+// a replaceable offset, in which none of them has committed since the topic follows again.
 type offsetEdit struct {
 	Group    string
 	From, To group.StoredOffset
@@ -74,7 +73,8 @@ func (s *Service) serveEdits(ctx context.Context, edits []offsetEdit) ([]struct{
 		err := s.editOffsets(ctx, Group{Name: name}, func(committed localOffsets, hasMembers bool) []group.StoredOffset {
 			var changes []group.StoredOffset
 			for _, e := range edits {
-				if !hasMembers && committed[e.From.TopicPartition] == e.From {
+				protected := hasMembers && e.From.Origin != group.Replaceable
+				if !protected && committed[e.From.TopicPartition] == e.From {
 					changes = append(changes, e.To)
 				}
 			}
@@ -148,97 +148,4 @@ func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 	}
 	f.offsets.swept = r.s.sendEdits(ctx, edits) == nil && complete && listed
 	return listed
-}
-
-// pastPoint returns why a group's own commits in the sorted topics keep it from the offsets of a cut, or "".
-func (g linkedGroup) pastPoint(topics []string, atPoint groupOffsets) string {
-	for _, c := range g.Own {
-		_, selected := slices.BinarySearch(topics, c.Topic)
-		if selected && c.Offset > atPoint[groupPartition{g.Name, c.TopicPartition}].offset {
-			return "its consumers have committed offsets here beyond the cut's, which it keeps up to the new end of each partition"
-		}
-	}
-	return ""
-}
-
-// settleOffsets prepares the groups for a failover of the sorted topics, without the source. It returns
-// the groups that do not continue from an offset of the source. A failure is listed, and stops nothing.
-// point is nil unless the topics go back to it, which then sets the offsets that it has.
-func (s *Service) settleOffsets(ctx context.Context, link linkNode, topics []string, reports reports,
-	point *recoveryPoint) []Omission {
-	const (
-		restarted = "it had no safe offset in some partitions, and starts at their log start"
-		unknown   = "it keeps offsets from before the topics followed again, and may skip work whose results were set aside"
-	)
-	ctx, cancel := context.WithTimeout(ctx, 2*peerTimeout)
-	defer cancel()
-	reasons := map[string]string{}
-	var limits []Offset // of partitions whose groups the controller has not reviewed since they were truncated
-	for tp, r := range reports {
-		if _, selected := slices.BinarySearch(topics, tp.Topic); selected && r.Truncating && link.Truncated {
-			limits = append(limits, Offset{TopicPartition: tp, Offset: r.End})
-		}
-	}
-	_, unclamped := askAll[struct{}](ctx, s, clampCommand, split(limits)...)
-	var err error
-	var atPoint groupOffsets
-	if point != nil {
-		atPoint = point.offsets(func(string) bool { return true })
-	}
-	known := atPoint.groups() // the source's groups
-	allKnown := false
-	if r := s.runner(link.ID); r != nil {
-		f := r.findings.Load()
-		check := progressCheck{awaited: f.awaited, reports: reports, sourceLost: true}
-		state := f.offsets
-		if point == nil {
-			state.queue = state.queue.advance(check)
-		}
-		maps.Copy(known, state.queue.latest.groups())
-		allKnown = f.allGroups
-		var outcome copyOutcome
-		outcome, err = r.copyOffsets(ctx, state, check)
-		for _, name := range outcome.atStart {
-			reasons[name] = restarted
-		}
-		for name, failure := range outcome.failed {
-			reasons[name] = "its offsets could not be committed here: " + failure.Error()
-		}
-	}
-	groups, unlisted := askAll[linkedGroup](ctx, s, linkedGroupsCommand, link.ID)
-	edits := map[int32][]offsetEdit{}
-	for _, g := range groups {
-		if reason := g.pastPoint(topics, atPoint); point != nil && reason != "" {
-			reasons[g.Name] = reason
-		}
-		for _, c := range g.Offsets {
-			_, selected := slices.BinarySearch(topics, c.Topic)
-			start := reports[c.TopicPartition].Start
-			_, inPoint := atPoint[groupPartition{g.Name, c.TopicPartition}]
-			switch {
-			case !selected, inPoint:
-			case restartsAtFailover(c, start, link.Truncated && known[g.Name]):
-				reasons[g.Name] = restarted
-				if _, reported := reports[c.TopicPartition]; reported {
-					edit := offsetEdit{g.Name, c, provisional(c.TopicPartition, start)}
-					edits[g.Coordinator] = append(edits[g.Coordinator], edit)
-				}
-			case c.Origin == group.Replaceable && link.Truncated && !allKnown:
-				reasons[g.Name] = unknown
-			}
-		}
-	}
-	if len(reasons) > 0 {
-		s.log.Warn("groups have no safe offsets at the failover", "link", link.Name,
-			"groups", joinSome(slices.Sorted(maps.Keys(reasons))))
-	}
-	var list []Omission
-	for name, reason := range reasons {
-		list = append(list, Omission{OmittedGroup, name, reason})
-	}
-	unsent := s.sendEdits(ctx, edits)
-	if err := cmp.Or(unclamped, err, unlisted, s.checkCoordinators(), unsent); err != nil {
-		list = append(list, Omission{Kind: OmittedGroup, Reason: "some may lack offsets here: " + err.Error()})
-	}
-	return list
 }

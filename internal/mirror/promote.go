@@ -177,7 +177,7 @@ func (r *runner) copyFinalOffsets(ctx context.Context, f *findings, topics []str
 	})
 	final := f.offsets
 	final.queue.safe = snapshot{offsets: final.queue.latest}
-	outcome, err := r.copyOffsets(ctx, final, progressCheck{reports: selected})
+	outcome, err := r.copyOffsets(ctx, final, progressCheck{reports: selected}, false)
 	var last findings
 	last.note("copying group offsets", err)
 	last.noteCopies(outcome)

@@ -68,7 +68,6 @@ func drillFailoverAndFailback(t *testing.T, round int) {
 	primary.Start(primary.Nodes...)
 	primary.Run("mirror follow --name standby --truncate --topics bank-.* --source " + standby.Bootstrap)
 	// The bank's members stay in their groups for a session timeout, which a promotion would wait for.
-	primary.AwaitGone("mirror status", "Problems")
 	primary.Run("mirror failover --name standby")
 	skipsNothing(t, b, primary)
 }

@@ -1,0 +1,126 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"barnabas/internal/coordinator/group"
+	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// When a link sets records aside, the offsets that groups have reached here may stand for work whose
+// results are gone. A consumer group's are marked group.Replaceable. A share group's have no origin, so
+// their topic is marked with StaleShares until the source's safe offsets have replaced them all.
+
+// distrustShares marks the topics that a link has taken over.
+func (s *Service) distrustShares(next *state, topics []string) {
+	if s.o.Broker.Metadata.Topic(topicname.ShareState) == nil { // no share group has offsets here
+		return
+	}
+	for _, name := range topics {
+		if t := next.topics[name]; t.Created == 0 {
+			t.StaleShares = true
+			next.topics[name] = t
+		}
+	}
+}
+
+func (s *state) hasStaleShares(topic string) bool {
+	t := s.topics[topic]
+	return t.StaleShares && isCopied(s.stateOf(t), t)
+}
+
+// trustShares removes the mark from the topics in which every share group of the source has a safe offset.
+func (r *runner) trustShares(ctx context.Context, f *findings, outcome copyOutcome) error {
+	current := r.s.state()
+	done := map[string]bool{}
+	for name := range f.topics {
+		if current.hasStaleShares(name) {
+			done[name] = true
+		}
+	}
+	for key, o := range f.offsets.queue.latest {
+		if o.share && !outcome.shares[key] {
+			delete(done, key.Topic)
+		}
+	}
+	if len(done) == 0 || !f.allGroups {
+		return nil
+	}
+	return r.s.store.update(ctx, func(next *state) error {
+		for name := range done {
+			if t := next.topics[name]; t.LinkID == r.link.ID {
+				t.StaleShares = false
+				next.topics[name] = t
+			}
+		}
+		return nil
+	})
+}
+
+// decideStale returns the start offsets that replace a share group's stale ones. An equal offset is
+// replaced too, which drops the acknowledgements beyond it. Only a failover cannot wait for a safe offset.
+func decideStale(g groupCopy, committed map[wire.TopicPartition]Committed, stale func(topic string) bool,
+	failover bool) (changes []group.StoredOffset) {
+	for i := range g.Offsets {
+		c := g.at(i)
+		here, exists := committed[c.TopicPartition]
+		switch {
+		case !stale(c.Topic), !exists, here.Offset.Offset == c.previous:
+		case c.safe():
+			changes = append(changes, copiedOffset(c.Offset))
+		case failover:
+			changes = append(changes, provisional(c.TopicPartition, c.start))
+		}
+	}
+	return changes
+}
+
+// replaceStale applies decideStale at the group's coordinator. It fails with wire.NonEmptyGroup if the
+// group has members. A failover removes them first, since those of a drill outlast their processes.
+func (s *Service) replaceStale(ctx context.Context, g groupCopy, failover bool) error {
+	stale := func(topic string) bool { return s.state().hasStaleShares(topic) }
+	if !g.Share || !slices.ContainsFunc(g.Offsets, func(o Offset) bool { return stale(o.Topic) }) {
+		return nil
+	}
+	committed, err := FetchOffsets(ctx, s.o.Broker.Local, g.Name, true)
+	if err != nil {
+		return err
+	}
+	changes := decideStale(g, committed, stale, failover)
+	if len(changes) == 0 {
+		return nil
+	}
+	err = s.commitShare(ctx, g.Name, changes)
+	if !failover || !errors.Is(err, wire.NonEmptyGroup) {
+		return err
+	}
+	if err := s.removeShareMembers(ctx, g.Name); err != nil {
+		return err
+	}
+	return s.commitShare(ctx, g.Name, changes)
+}
+
+// removeShareMembers has the effect of their session timeouts. A member that still runs joins again.
+func (s *Service) removeShareMembers(ctx context.Context, name string) error {
+	const leaveEpoch = -1
+	described, err := local[*kmsg.ShareGroupDescribeResponse](ctx, s,
+		&kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: []string{name}})
+	if err != nil {
+		return err
+	}
+	for _, g := range described.Groups {
+		for _, member := range g.Members {
+			// If a member remains, the commit that follows is rejected.
+			_, failure := s.o.Broker.Local(ctx,
+				&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: name, MemberID: member.MemberID, MemberEpoch: leaveEpoch})
+			err = cmp.Or(err, failure)
+		}
+	}
+	return err
+}
