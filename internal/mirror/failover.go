@@ -40,9 +40,7 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	}
 	var unsafe []Omission
 	if len(topics) > 0 && !link.Once {
-		var replaced map[groupPartition]bool
-		unsafe, replaced = s.settleOffsets(ctx, link, topics, reports, point)
-		f = f.afterReplacing(replaced)
+		unsafe, f = s.settleOffsets(ctx, link, topics, reports, point)
 	}
 	err = s.store.update(ctx, func(next *state) error {
 		link, err := next.link(link.Name)

@@ -130,9 +130,7 @@ func (r *runner) beginRecording(ctx context.Context) error {
 type copyOutcome struct {
 	copied map[groupPartition]int64
 	// shares has the offsets of share groups that are not stale, and whether each is safe.
-	shares map[groupPartition]bool
-	// rejected has the safe offsets of groups with members.
-	rejected  map[groupPartition]Offset
+	shares    map[groupPartition]bool
 	active    []string // groups with members here
 	atStart   []string // share groups that have no safe offset
 	failed    map[string]error
@@ -183,7 +181,7 @@ func planCopies(state offsetState, check progressCheck) (copies map[string]group
 func (r *runner) copyOffsets(ctx context.Context, state offsetState, check progressCheck, failover bool) (copyOutcome, error) {
 	copies, skipped := planCopies(state, check)
 	outcome := copyOutcome{copied: map[groupPartition]int64{}, shares: map[groupPartition]bool{},
-		rejected: map[groupPartition]Offset{}, failed: map[string]error{}, skipped: skipped}
+		failed: map[string]error{}, skipped: skipped}
 	for key, offset := range state.copied {
 		if _, remains := state.queue.latest[key]; remains {
 			outcome.copied[key] = offset
@@ -229,11 +227,7 @@ func (o *copyOutcome) add(c groupCopy, result commitResult) {
 		if c.Share && !result.Stale {
 			o.shares[key] = sent.safe()
 		}
-		switch {
-		case !sent.safe():
-		case result.Active:
-			o.rejected[key] = sent.Offset
-		case !result.Stale:
+		if sent.safe() && !result.Active && !result.Stale {
 			o.copied[key] = sent.Offset.Offset
 		}
 	}

@@ -21,7 +21,8 @@ type linkedGroup struct {
 	Offsets     []group.StoredOffset // apart from Own
 	Own         []group.StoredOffset `json:",omitempty"` // what its consumers have committed here
 	// InUse means that the group has members here, or commits of its own.
-	InUse bool
+	InUse      bool
+	HasMembers bool `json:",omitempty"`
 }
 
 // offsetEdit replaces an offset unless it has changed, or its group has members. Those do not protect
@@ -42,6 +43,7 @@ func (s *Service) serveLinkedGroups(ctx context.Context, linkID string) (list []
 		linked := linkedGroup{Name: g.Name, Coordinator: s.o.Broker.ID}
 		err := s.editOffsets(ctx, g, func(committed localOffsets, hasMembers bool) []group.StoredOffset {
 			linked.InUse = hasMembers
+			linked.HasMembers = hasMembers
 			for _, c := range committed {
 				linked.InUse = linked.InUse || c.Origin == group.Own
 				switch t := current.topics[c.Topic]; {

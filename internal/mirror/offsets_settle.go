@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/wire"
@@ -12,11 +13,13 @@ import (
 
 // This file prepares the groups for a failover, without the source.
 
-// The reasons why a group does not continue from an offset of the source.
+// The reasons why a group does not simply continue from an offset of the source.
 const (
 	restartedAtStart = "it had no safe offset in some partitions, and starts at their log start"
-	maySkip          = "it keeps offsets from before the topics followed again, and may skip work whose results were set aside"
-	sharesMaySkip    = "share groups may keep offsets from before the topics followed again, and skip work whose results were set aside"
+	maySkip          = "it keeps offsets from before the topics followed again, and may skip work whose results were set aside unless you reset them"
+	sharesMaySkip    = "share groups may keep offsets from before the topics followed again, " +
+		"and skip work whose results were set aside unless you reset them"
+	hadMembers = "its offsets were replaced while it had members here; restart any that still run, or they skip work"
 )
 
 // settlement is the work of one call of settleOffsets.
@@ -24,28 +27,30 @@ type settlement struct {
 	link    linkNode
 	topics  []string // sorted
 	reports reports
+	last    *findings
 	toPoint bool // the topics go back to the recovery point, which then sets atPoint
 	atPoint groupOffsets
 
-	known    map[string]bool // the source's groups
-	allKnown bool
-	outcome  copyOutcome
+	known   map[string]bool // the source's groups
+	safe    map[groupPartition]Offset
+	outcome *copyOutcome // nil unless the last copy has succeeded
 
-	reasons map[string]string      // by group
-	edits   map[int32][]offsetEdit // by coordinator
-	// replaced are the offsets that get the source's value, or the log start, although a sync has left them.
+	reasons  map[string]string      // by group
+	edits    map[int32][]offsetEdit // by coordinator
 	replaced map[groupPartition]bool
+	moved    map[string]bool // the groups with members in which a replaced offset changes
 }
 
-// settleOffsets prepares the groups for a failover of the sorted topics. It returns the groups that do not
-// continue from an offset of the source, and settlement.replaced. A failure is listed, and stops nothing.
+// settleOffsets prepares the groups for a failover of the sorted topics. It returns those that need the operator's
+// attention, and the link's findings as they are afterwards. A failure is listed, and stops nothing.
 // point is nil unless the topics go back to it.
 func (s *Service) settleOffsets(ctx context.Context, link linkNode, topics []string, reports reports,
-	point *recoveryPoint) (list []Omission, replaced map[groupPartition]bool) {
+	point *recoveryPoint) (list []Omission, after *findings) {
 	ctx, cancel := context.WithTimeout(ctx, 2*peerTimeout)
 	defer cancel()
-	x := settlement{link: link, topics: topics, reports: reports, toPoint: point != nil,
-		reasons: map[string]string{}, edits: map[int32][]offsetEdit{}, replaced: map[groupPartition]bool{}}
+	x := settlement{link: link, topics: topics, reports: reports, last: s.findingsOf(link), toPoint: point != nil,
+		safe: map[groupPartition]Offset{}, reasons: map[string]string{}, edits: map[int32][]offsetEdit{},
+		replaced: map[groupPartition]bool{}, moved: map[string]bool{}}
 	if point != nil {
 		x.atPoint = point.offsets(func(string) bool { return true })
 	}
@@ -64,17 +69,20 @@ func (s *Service) settleOffsets(ctx context.Context, link linkNode, topics []str
 		s.log.Warn("groups have no safe offsets at the failover", "link", link.Name,
 			"groups", joinSome(slices.Sorted(maps.Keys(x.reasons))))
 	}
+	for name := range x.moved {
+		x.reasons[name] = strings.TrimPrefix(x.reasons[name]+"; "+hadMembers, "; ")
+	}
 	for name, reason := range x.reasons {
 		list = append(list, Omission{OmittedGroup, name, reason})
 	}
-	if staleShares && !x.allKnown {
+	if staleShares && !x.last.allGroups {
 		list = append(list, Omission{Kind: OmittedGroup, Reason: sharesMaySkip})
 	}
 	unsent := s.sendEdits(ctx, x.edits)
 	if err := cmp.Or(unclamped, uncopied, unlisted, s.checkCoordinators(), unsent); err != nil {
-		return append(list, Omission{Kind: OmittedGroup, Reason: "some may lack offsets here: " + err.Error()}), nil
+		return append(list, Omission{Kind: OmittedGroup, Reason: "some may lack offsets here: " + err.Error()}), x.last
 	}
-	return list, x.replaced
+	return list, x.findings()
 }
 
 func (x *settlement) selects(topic string) bool {
@@ -93,31 +101,33 @@ func (x *settlement) unreviewedLimits() (limits []Offset) {
 }
 
 // copyLast applies the offsets that the controller has read, and that have become safe since.
-func (x *settlement) copyLast(ctx context.Context, r *runner, staleShares bool) (err error) {
-	f := r.findings.Load()
-	check := progressCheck{awaited: f.awaited, reports: x.reports, sourceLost: true}
-	state := f.offsets
+func (x *settlement) copyLast(ctx context.Context, r *runner, staleShares bool) error {
+	check := progressCheck{awaited: x.last.awaited, reports: x.reports, sourceLost: true}
+	state := x.last.offsets
 	if !x.toPoint {
 		state.queue = state.queue.advance(check)
 	}
 	maps.Copy(x.known, state.queue.latest.groups())
-	x.allKnown = f.allGroups
-	x.outcome, err = r.copyOffsets(ctx, state, check, staleShares)
-	for _, name := range x.outcome.atStart {
+	check.reports = x.reports.of(x.topics)
+	copies, _ := planCopies(state, check)
+	for name, g := range copies {
+		for i := range g.Offsets {
+			if c := g.at(i); c.safe() {
+				x.safe[groupPartition{name, c.TopicPartition}] = c.Offset
+			}
+		}
+	}
+	outcome, err := r.copyOffsets(ctx, state, check, staleShares)
+	if err == nil {
+		x.outcome = &outcome
+	}
+	for _, name := range outcome.atStart {
 		x.reasons[name] = restartedAtStart
 	}
-	current := r.s.state()
-	for key, o := range state.queue.latest {
-		if !o.share || !x.selects(key.Topic) || !current.hasStaleShares(key.Topic) {
-			continue
-		}
-		if _, trusted := x.outcome.shares[key]; !trusted {
-			x.reasons[key.group] = maySkip
-		} else if _, rejected := x.outcome.rejected[key]; !rejected {
-			x.replaced[key] = true
-		}
+	for _, name := range r.s.state().stillStale(state.queue.latest, x.topics, outcome) {
+		x.reasons[name] = maySkip
 	}
-	for name, failure := range x.outcome.failed {
+	for name, failure := range outcome.failed {
 		x.reasons[name] = "its offsets could not be committed here: " + failure.Error()
 	}
 	return err
@@ -131,33 +141,43 @@ func (x *settlement) review(g linkedGroup) {
 	for _, c := range g.Offsets {
 		key := groupPartition{g.Name, c.TopicPartition}
 		report, reported := x.reports[c.TopicPartition]
-		_, inPoint := x.atPoint[key]
-		safe, rejected := x.outcome.rejected[key]
+		atPoint, inPoint := x.atPoint[key]
+		safe, hasSafe := x.safe[key]
 		distrusted := c.Origin == group.Replaceable && x.link.Truncated
 		switch {
 		case !x.selects(c.Topic):
 		case inPoint:
-			x.replaced[key] = true
-		case distrusted && rejected:
+			x.noteReplaced(g, c, atPoint.offset)
+		case distrusted && hasSafe: // members have kept the copy from it
 			x.edit(g, c, copiedOffset(safe))
 		case !restartsAtFailover(c, report.Start, x.link.Truncated && x.known[g.Name]):
-			if distrusted && !x.allKnown {
+			if distrusted && !x.last.allGroups {
 				x.reasons[g.Name] = maySkip
 			}
-		case reported:
-			x.reasons[g.Name] = cmp.Or(x.reasons[g.Name], restartedAtStart)
-			x.edit(g, c, provisional(c.TopicPartition, report.Start))
-		case distrusted: // its log start is not known
+		case distrusted && !reported: // its log start is not known
 			x.reasons[g.Name] = maySkip
 		default:
 			x.reasons[g.Name] = cmp.Or(x.reasons[g.Name], restartedAtStart)
+			if reported {
+				x.edit(g, c, provisional(c.TopicPartition, report.Start))
+			}
 		}
 	}
 }
 
 func (x *settlement) edit(g linkedGroup, from, to group.StoredOffset) {
 	x.edits[g.Coordinator] = append(x.edits[g.Coordinator], offsetEdit{g.Name, from, to})
-	x.replaced[groupPartition{g.Name, from.TopicPartition}] = from.Origin == group.Replaceable
+	if from.Origin == group.Replaceable { // see offsetEdit
+		x.noteReplaced(g, from, to.Offset)
+	}
+}
+
+// noteReplaced notes that an offset changes. A running member keeps its position, and cannot be told from a killed one.
+func (x *settlement) noteReplaced(g linkedGroup, from group.StoredOffset, to int64) {
+	x.replaced[groupPartition{g.Name, from.TopicPartition}] = true
+	if g.HasMembers && from.Offset != to {
+		x.moved[g.Name] = true
+	}
 }
 
 // pastPoint returns why a group's own commits in the sorted topics keep it from the offsets of a cut, or "".
@@ -171,17 +191,27 @@ func (g linkedGroup) pastPoint(topics []string, atPoint groupOffsets) string {
 	return ""
 }
 
-// afterReplacing returns the findings without the differences that a failover has removed.
-func (f *findings) afterReplacing(replaced map[groupPartition]bool) *findings {
-	next := *f
-	next.differing = nil
-	differs := map[string]bool{}
-	for _, d := range f.differing {
-		if !replaced[groupPartition{d.Group, wire.TopicPartition{Topic: d.Topic, Partition: d.Partition}}] {
-			next.differing = append(next.differing, d)
-			differs[d.Group] = true
+// findings returns those of the last sync, with the differences that remain after the failover.
+func (x *settlement) findings() *findings {
+	differing, active := x.last.differing, x.last.activeGroups
+	if x.outcome != nil {
+		compared := func(d OffsetDifference) bool {
+			r, reported := x.reports[d.partition()]
+			return reported && x.selects(d.Topic) && !r.Truncating && !r.Stopped
 		}
+		differing = slices.Concat(omit(differing, compared), x.outcome.differing)
+		active = slices.Compact(slices.Sorted(slices.Values(slices.Concat(active, x.outcome.active))))
 	}
-	next.activeGroups = omit(f.activeGroups, func(name string) bool { return !differs[name] })
+	next := *x.last
+	next.differing = omit(differing, func(d OffsetDifference) bool { return x.replaced[groupPartition{d.Group, d.partition()}] })
+	differs := map[string]bool{}
+	for _, d := range next.differing {
+		differs[d.Group] = true
+	}
+	next.activeGroups = omit(active, func(name string) bool { return !differs[name] })
 	return &next
+}
+
+func (d OffsetDifference) partition() wire.TopicPartition {
+	return wire.TopicPartition{Topic: d.Topic, Partition: d.Partition}
 }

@@ -63,6 +63,18 @@ func (r *runner) trustShares(ctx context.Context, f *findings, outcome copyOutco
 	})
 }
 
+// stillStale returns the sorted share groups whose stale offsets in the sorted topics a copy has not replaced.
+func (s *state) stillStale(offsets groupOffsets, topics []string, outcome copyOutcome) (groups []string) {
+	for key, o := range offsets {
+		_, selected := slices.BinarySearch(topics, key.Topic)
+		if _, trusted := outcome.shares[key]; o.share && selected && !trusted && s.hasStaleShares(key.Topic) {
+			groups = append(groups, key.group)
+		}
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups)
+}
+
 // decideStale returns the start offsets that replace a share group's stale ones. An equal offset is
 // replaced too, which drops the acknowledgements beyond it. Only a failover cannot wait for a safe offset.
 func decideStale(g groupCopy, committed map[wire.TopicPartition]Committed, stale func(topic string) bool,

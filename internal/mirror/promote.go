@@ -170,11 +170,7 @@ func (r *runner) copyFinalOffsets(ctx context.Context, f *findings, topics []str
 	if r.link.Once {
 		return nil
 	}
-	selected := maps.Clone(f.reports)
-	maps.DeleteFunc(selected, func(tp wire.TopicPartition, _ report) bool {
-		_, found := slices.BinarySearch(topics, tp.Topic)
-		return !found
-	})
+	selected := f.reports.of(topics)
 	final := f.offsets
 	final.queue.safe = snapshot{offsets: final.queue.latest}
 	outcome, err := r.copyOffsets(ctx, final, progressCheck{reports: selected}, false)
@@ -182,6 +178,10 @@ func (r *runner) copyFinalOffsets(ctx context.Context, f *findings, topics []str
 	last.note("copying group offsets", err)
 	last.noteCopies(outcome)
 	obstacles := append(last.problems(nil), findDiffering(outcome.differing, topics, keepHigher)...)
+	if stale := r.s.state().stillStale(final.queue.latest, topics, outcome); len(stale) > 0 && !keepHigher {
+		obstacles = append(obstacles, fmt.Sprintf("share groups have members here from before the topics followed again (%s); "+
+			"stop them, and wait for their session timeout", joinSome(stale)))
+	}
 	if len(obstacles) == 0 {
 		r.s.releaseStarts(ctx, selected.deletable(), selected)
 	}
@@ -216,8 +216,9 @@ func findDiffering(differing []OffsetDifference, topics []string, keepHigher boo
 	if len(higher) == 0 {
 		return obstacles
 	}
-	return append(obstacles, joinSome(higher)+"; take the source's offsets by deleting these here "+
-		"(`consumer-groups --delete-offsets`), or add --keep-offsets if the consumers have moved here")
+	return append(obstacles, joinSome(higher)+"; take the source's offsets by stopping the members here, which takes their "+
+		"session timeout, and deleting those that remain (`--delete-offsets` of consumer-groups or share-groups), "+
+		"or add --keep-offsets if the consumers have moved here")
 }
 
 // findIncomplete takes a sample, and returns the reasons why the topics are not complete.

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"barnabas/internal/protocol/wire"
@@ -68,6 +69,17 @@ type report struct {
 }
 
 type reports map[wire.TopicPartition]report
+
+// of returns the reports of the sorted topics.
+func (all reports) of(topics []string) reports {
+	selected := reports{}
+	for tp, r := range all {
+		if _, found := slices.BinarySearch(topics, tp.Topic); found {
+			selected[tp] = r
+		}
+	}
+	return selected
+}
 
 // reports asks all leaders. Those that do not respond are missing from the result.
 func (s *Service) reports(ctx context.Context, request reportRequest) reports {

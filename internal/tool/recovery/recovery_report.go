@@ -170,7 +170,7 @@ func (r *recoveryReport) addReviewSteps(connection string) {
 				connection, t.Topic, t.Partition, t.FirstOffset, t.LastOffset-t.FirstOffset+1))
 	}
 	if len(r.Groups) > 0 {
-		r.addStep("review-groups", "Stop the members of the groups above, and check their offsets:",
+		r.addStep("review-groups", "Stop the members of the groups above, and check their offsets (with share-groups for a share group):",
 			"barnabas consumer-groups describe --all-groups "+connection)
 	}
 }

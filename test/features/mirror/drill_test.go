@@ -58,7 +58,8 @@ func TestAFailoverRightAfterADrillTakesTheSafeOffsets(t *testing.T) {
 	d.standby.Await("mirror status", "group readers has offset 3 in t-in-0 here, and 1 at the source",
 		"group workers has offset 3 in t-in-0 here, and 1 at the source")
 	d.source.Kill()
-	fixture.Lacks(t, d.standby.Succeeds("mirror failover --name t"), "group readers", "group workers", "not at this point")
+	report := d.standby.Succeeds("mirror failover --name t", "readers: its offsets were replaced while it had members here; restart")
+	fixture.Lacks(t, report, "has offset 3", "group workers", "no safe offset")
 	d.standby.AwaitCommitted("readers", "t-in", 1)
 	d.standby.Succeeds("share-groups --describe --group workers", "t-in 0 1 ")
 	workers := []kgo.Opt{kgo.ShareGroup("workers"), kgo.ConsumeTopics("t-in")}
@@ -106,5 +107,30 @@ func TestAFailoverTrustsOffsetsThatWereCopiedAfterADrill(t *testing.T) {
 	d.broker.Restart(t)
 	d.standby.Await("share-groups --describe --group workers", "t-in 0 3 ")
 	fixture.Lacks(t, d.standby.Succeeds("mirror failover --name t"), "share groups", "group workers")
+	d.standby.Succeeds("share-groups --describe --group workers", "t-in 0 3 ")
+}
+
+func TestAFailoverRightAfterADrillKeepsOffsetsThatEqualTheSafeOnes(t *testing.T) {
+	t.Parallel()
+	d := runDrill(t)
+	d.finishInput(d.primary, 3)
+	d.standby.Succeeds("mirror follow --name t --truncate")
+	commit(d.primary, "later", "t-in", 2)
+	d.standby.AwaitCommitted("later", "t-in", 2)
+	// The members may have acknowledged records beyond that offset.
+	d.standby.Await("mirror promote --name t --quiet-period 1ms --timeout 1ms", "changed nothing",
+		"share groups have members here from before the topics followed again (workers)")
+	d.source.Kill()
+	fixture.Lacks(t, d.standby.Succeeds("mirror failover --name t"), "group readers", "group workers", "not at this point")
+	d.standby.AwaitCommitted("readers", "t-in", 3)
+	d.standby.Succeeds("share-groups --describe --group workers", "t-in 0 3 ")
+}
+
+func TestAFailoverOfOtherTopicsLeavesADrillsOffsets(t *testing.T) {
+	t.Parallel()
+	d := runDrill(t)
+	d.standby.Succeeds("mirror follow --name t --truncate")
+	d.standby.Await("mirror status", "group workers has offset 3 in t-in-0 here")
+	d.standby.Succeeds("mirror failover --name t --topics t-out")
 	d.standby.Succeeds("share-groups --describe --group workers", "t-in 0 3 ")
 }
