@@ -72,8 +72,12 @@ func TestCommandsWaitForMovesBetweenThreeBrokers(t *testing.T) {
 			}
 			p.brokers[0].Restart(t)
 			p.act(t, []string{"% settle"})
+			limit := time.Minute
+			if name == "kafka" { // it may elect the leader, and not respond until the request times out
+				limit = 15 * time.Second
+			}
 			real.Until(t, time.Minute, "the preferred leader to be elected", func() bool {
-				_, _, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), c.args("leader-election --bootstrap-server @B --election-type preferred --topic still --partition 0")...))
+				_, _, err := real.Try(t, limit, exec.Command(real.Binary(t), c.args("leader-election --bootstrap-server @B --election-type preferred --topic still --partition 0")...))
 				return err == nil
 			})
 			real.Until(t, time.Minute, "every broker to know of the election", func() bool { // the controller responds first
