@@ -38,7 +38,7 @@ type findings struct {
 	idleUntil time.Time
 	zxid      int64
 	contact   time.Time // when the source listed its topics
-	// sourceLost means that all other fields are those of an earlier sync.
+	// sourceLost means that all other fields are from before the source was lost.
 	sourceLost bool
 }
 

@@ -87,9 +87,9 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 		f.note("copying ACLs", r.syncACLs(bounded, source, nil, f))
 		r.noteOmissions(bounded, source, topics, f)
 		if lost := r.confirmSource(ctx, before, f, bounded.Err() != nil); lost != nil {
-			offsets := f.offsets // they were read before the loss, and may have been applied
-			f = before.withoutSource(lost)
-			f.offsets = offsets
+			f = f.withoutSource(lost) // its offsets and the topics that they wait for belong together
+			f.omissions = before.omissions
+			f.access = before.access
 		} else {
 			f.note("recording what will not carry over", r.storeOmissions(bounded, f))
 		}

@@ -73,17 +73,27 @@ func TestEveryCommandListsWhatWillNotCarryOver(t *testing.T) {
 	fixture.Lacks(t, to.Succeeds("mirror delete --name t"), "keeps the source's credentials")
 }
 
-func TestASourceThatIsLostDuringASyncAddsNothingToTheList(t *testing.T) {
+func TestASourceThatIsLostDuringASyncLeavesTrueFindings(t *testing.T) {
 	t.Parallel()
 	from, source := single(t)
 	apis := oldAPIs(map[kmsg.Key]int16{kmsg.DescribeACLs: 1, kmsg.DescribeUserSCRAMCredentials: 0})
 	front := startFront(t, vendor{versions: apis, ownConfigs: true}, source.Addr)
 	to, _ := single(t)
 	from.CreateTopic("t", 1)
+	writeBatches(from, "t", "a b")
+	commit(from, "g", "t", 1)
 	const unknown = "could not be compared"
 	fixture.Lacks(t, to.Succeeds("mirror create --name t --topics t.* --source "+front.address.String()), unknown)
+	to.AwaitCommitted("g", "t", 1)
+
+	// One sync finds a new topic, and an offset that waits for it. The topic makes it compare the ACLs again.
+	to.Succeeds("mirror pause --name t")
+	from.CreateTopic("t-new", 1)
+	leaveOpen(from, "t-new")
+	commit(from, "g", "t", 2)
 	front.lostAt.Store(new(kmsg.DescribeACLs))
-	from.CreateTopic("t-new", 1) // makes the link compare the ACLs again
+	to.Succeeds("mirror resume --name t")
 	fixture.Lacks(t, to.Await("mirror status", "cannot read from the source"), unknown)
 	fixture.Lacks(t, to.Succeeds("mirror failover --name t"), unknown)
+	fixture.Check(t, expect("the offset", to.Committed("g", "t", 0), 1))
 }
