@@ -17,10 +17,11 @@ const (
 	ThirdRelease  = "c7284a51deaad6ec66ca94210d60339664d03997" // 0.3.0
 	FourthRelease = "c8a90f4de4b5154cca4c7e5513d7c468dbe68c9e" // 0.4.0
 	FifthRelease  = "5b6722a56d299d6a13f281f3d4b1aec470ec8101" // 0.5.0
+	SixthRelease  = "2f3e764b39f0e8cc043a6b1d156c479d3c6d3581" // 0.6.0
 )
 
 // Releases are those commits, the oldest first.
-var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease}
+var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease}
 
 // Release returns the source tree and the binary of the first release.
 func Release(t testing.TB) (source, binary string) {
