@@ -71,7 +71,7 @@ func (m *Machine) Commit(c *Commit, from coordinator.Caller, now time.Time, out 
 		code = wire.GroupIDNotFound
 	case c.Generation >= 0 && c.Kafka4:
 		code = wire.IllegalGeneration
-	case c.Producer != nil && (c.Generation >= 0 || c.Member != "" || c.Instance != nil):
+	case c.Generation >= 0 && c.Producer != nil:
 		code = wire.UnknownMemberID
 	case c.Generation >= 0:
 		// Only a standalone consumer may commit to a group that does not exist.
@@ -123,6 +123,9 @@ func (m *Machine) checkCommit(g *group, c *Commit) wire.Code {
 		return g.consumer.checkCommit(c, m.c.Topic)
 	}
 	switch {
+	case c.Generation < 0 && g.state == empty:
+		// A consumer that assigns its own partitions may still send a member id or an instance id.
+		return wire.None
 	case c.Generation >= 0 || c.Member != "" || c.Instance != nil:
 		if code := g.checkMember(c.Member, c.Instance); code != wire.None {
 			return code
@@ -130,7 +133,7 @@ func (m *Machine) checkCommit(g *group, c *Commit) wire.Code {
 		if c.Generation != g.generation {
 			return wire.IllegalGeneration
 		}
-	case c.Producer == nil && g.state != empty:
+	case c.Producer == nil:
 		return wire.UnknownMemberID
 	}
 	if g.state == completing && c.Producer == nil {
