@@ -130,10 +130,13 @@ func TestAPowerLossDoesNotAwaitAReplicaThatNeverFetched(t *testing.T) {
 }
 
 func TestAReplicaIsRemovedWhileItsBrokerIsDown(t *testing.T) {
-	reportLoss := func(parent string) func(*client, partition, []*machine) {
+	reportLoss := func(loss znode.Loss) func(*client, partition, []*machine) {
 		return func(c *client, p partition, _ []*machine) {
-			loss := znode.Loss{Topic: p.Topic, TopicID: p.topicID.String(), Broker: p.Leader, Timestamp: time.Now().UnixMilli()}
-			_, _, err := c.w.zk.admin.CreateRecursive(c.ctx, znode.LossPrefix(parent), znode.EncodeLosses([]znode.Loss{loss}), zookeeper.PersistentSequential)
+			loss.Topic = p.Topic
+			loss.TopicID = p.topicID.String()
+			loss.Broker = p.Leader
+			loss.Timestamp = time.Now().UnixMilli()
+			_, _, err := c.w.zk.admin.CreateRecursive(c.ctx, znode.LossPrefix(loss.Parent()), znode.EncodeLosses([]znode.Loss{loss}), zookeeper.PersistentSequential)
 			c.w.must(err)
 		}
 	}
@@ -144,8 +147,10 @@ func TestAReplicaIsRemovedWhileItsBrokerIsDown(t *testing.T) {
 		"the partition is healthy": {func(*client, partition, []*machine) {}, 0},
 		"the topic is deleted":     {func(c *client, _ partition, _ []*machine) { c.eventually(c.deleteScratch) }, 0},
 		"the partition is offline": {func(c *client, _ partition, remaining []*machine) { c.w.shutDown(remaining...) }, 1},
-		"a loss is possible":       {reportLoss(znode.Losses), 1},
-		"a plain loss is possible": {reportLoss(znode.PlainLosses), 1},
+		"a loss is possible":       {reportLoss(znode.Loss{}), 1},
+		"a plain loss is possible": {reportLoss(znode.Loss{SparesTransactions: true}), 1},
+		"a loss is acknowledged":   {reportLoss(znode.Loss{Unclean: true, Acknowledged: true}), 1},
+		"a container restarted":    {reportLoss(znode.Loss{NewMount: true, Acknowledged: true}), 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onIdleCluster(t, 1, func(c *client) error {

@@ -14,7 +14,8 @@
 // Invariants:
 //  1. An entry applies on its broker before the partition serves there, even if it is not saved yet.
 //  2. Acknowledging an entry ends only its report.
-//  3. An entry is deleted only after its retention, and once every replica is in sync. So a
-//     replica that returns late still learns that the records it truncates may have been acknowledged.
+//  3. An entry is deleted only after its retention, once every replica is in sync, and once no
+//     removal of a replica is pending. So a broker that returns late still learns that the records
+//     which it would truncate or delete may have been acknowledged.
 //  4. An entry that spares transactions, or is not reported, hides no earlier one.
 package loss

@@ -245,18 +245,6 @@ func (l *Ledger) Run(ctx context.Context, settled func(znode.Loss) bool) {
 	}
 }
 
-// prune deletes the znodes that invariant 3 no longer needs.
-func (l *Ledger) prune(ctx context.Context, now time.Time, settled func(znode.Loss) bool) {
-	l.syncing.Lock()
-	defer l.syncing.Unlock()
-	needed := func(entry znode.Loss) bool { return !expired(entry, now) || !settled(entry) }
-	for path, entries := range l.syncing.nodes {
-		if !slices.ContainsFunc(entries, needed) {
-			_ = l.zk.Delete(ctx, path, zookeeper.AnyVersion) // another broker was faster, or the next round is
-		}
-	}
-}
-
 func expired(entry znode.Loss, now time.Time) bool {
 	return now.Sub(time.UnixMilli(entry.Timestamp)) > Retention
 }

@@ -77,6 +77,15 @@ func TestALossIsSharedAcknowledgedAndPruned(t *testing.T) {
 	if !finder.Transactions().HasTopic("small") || len(finder.Problems(later, always)) > 0 {
 		t.Error("an old loss must be kept for a replica that is out of sync, but not reported")
 	}
+	removal := znode.RemovedReplicaPath(3, id, small.Partition)
+	_, _, err = zk.CreateRecursive(t.Context(), removal, []byte(small.Topic), zookeeper.Persistent)
+	must(err)
+	finder.prune(t.Context(), later, always)
+	must(finder.Sync(t.Context()))
+	if !finder.Transactions().HasTopic("small") {
+		t.Error("an old loss must be kept for a removed replica whose broker has not returned")
+	}
+	must(zk.Delete(t.Context(), removal, zookeeper.AnyVersion))
 	finder.prune(t.Context(), later, always)
 	must(finder.Sync(t.Context()))
 	if !finder.Transactions().Empty() {

@@ -68,6 +68,9 @@ func (f removalFacts) action() removalAction {
 		return removalWaits
 	case !f.leaderLive, f.possibleLoss:
 		return removalSetsAside
+	case f.state.RecoveryState == znode.Recovering:
+		// The leader was elected uncleanly, and may not have saved its loss yet.
+		return removalSetsAside
 	case f.logEpoch > f.state.LeaderEpoch: // ZooKeeper was restored, and the record with it
 		return removalSetsAside
 	}
@@ -207,7 +210,7 @@ type lostPartition struct {
 	partition int32
 }
 
-// readPossibleLosses returns the partitions with a loss that no operator has acknowledged. It reads
+// readPossibleLosses returns the partitions whose leader may lack acknowledged records. It reads
 // ZooKeeper, because the ledger may be older than the barrier.
 func (m *Member) readPossibleLosses(ctx context.Context) (map[lostPartition]bool, error) {
 	var paths []string
@@ -231,7 +234,9 @@ func (m *Member) readPossibleLosses(ctx context.Context) (map[lostPartition]bool
 	for _, data := range nodes {
 		entries, _ := znode.DecodeLosses(data) // the ledger logs and ignores an unreadable list
 		for _, entry := range entries {
-			if !entry.Acknowledged {
+			// An operator's acknowledgement ends only the report. A new mount id alone is no
+			// reason to keep a log, since each restart of a container brings one.
+			if !entry.NewMount {
 				lost[lostPartition{entry.TopicID, entry.Partition}] = true
 			}
 		}

@@ -23,6 +23,7 @@ func TestARemovedReplicaIsDeletedOnlyWithoutDoubt(t *testing.T) {
 		"requests are on their way": {func(f *removalFacts) { f.announced = false }, removalWaits},
 		"the partition is offline":  {func(f *removalFacts) { f.leaderLive = false }, removalSetsAside},
 		"a possible loss":           {func(f *removalFacts) { f.possibleLoss = true }, removalSetsAside},
+		"an unclean election":       {func(f *removalFacts) { f.state.RecoveryState = znode.Recovering }, removalSetsAside},
 		"ZooKeeper was restored":    {func(f *removalFacts) { f.logEpoch = 6 }, removalSetsAside},
 	} {
 		f := removalFacts{
