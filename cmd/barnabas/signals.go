@@ -29,18 +29,36 @@ const together = 500 * time.Millisecond
 // untilSignal returns a context that ends with the first SIGTERM, SIGINT or SIGHUP.
 // A later SIGTERM or SIGINT exits the process at once.
 func untilSignal() (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(context.Background())
+	return watchSignals(func(signalError) int { return 1 })
+}
+
+// signalError is the cause of a context that a signal has ended.
+type signalError struct{ os.Signal }
+
+// Error names the signal.
+func (s signalError) Error() string { return "signal: " + s.String() }
+
+// Unwrap serves callers of libraries that return a context's cause in place of its error.
+func (signalError) Unwrap() error { return context.Canceled }
+
+// status returns the exit status by the shell's convention.
+func (s signalError) status() int { return 128 + int(s.Signal.(syscall.Signal)) }
+
+// watchSignals is untilSignal with the exit status for the later signal.
+func watchSignals(forcedStatus func(signalError) int) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(context.Background())
 	signals, hangups := make(chan os.Signal, 1), make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	if !signal.Ignored(syscall.SIGHUP) { // as under nohup
 		signal.Notify(hangups, syscall.SIGHUP)
 	}
 	go func() {
+		var first os.Signal
 		select {
-		case <-signals:
-		case <-hangups:
+		case first = <-signals:
+		case first = <-hangups:
 		}
-		cancel()
+		cancel(signalError{first})
 		for window := time.NewTimer(together).C; window != nil; {
 			select {
 			case <-signals:
@@ -49,9 +67,9 @@ func untilSignal() (context.Context, context.CancelFunc) {
 			}
 		}
 		fmt.Fprintln(os.Stderr, "barnabas: still stopping; a second signal forces an exit")
-		<-signals
+		second := <-signals
 		fmt.Fprintln(os.Stderr, "barnabas: second signal, stopping at once")
-		os.Exit(1)
+		os.Exit(forcedStatus(signalError{second}))
 	}()
-	return ctx, cancel
+	return ctx, func() { cancel(nil) }
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -73,28 +72,25 @@ func toolCommand(c *cli.Command, script bool) *cobra.Command {
 	return cmd
 }
 
-// runTool runs a command until it returns, a signal arrives, or its output pipe
-// closes. A second signal exits at once.
+// runTool runs a command until it returns, a signal arrives, or its output
+// fails. A second signal exits at once.
 func runTool(c *cli.Command, args []string, script bool) error {
 	if c.Server {
 		return runServer(c, args, script)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	signal.Ignore(syscall.SIGPIPE) // a consumer has a group to leave
-	stopped := make(chan syscall.Signal, 1)
-	go func() {
-		s := <-signals
-		signal.Stop(signals)
-		if n, ok := s.(syscall.Signal); ok {
-			stopped <- n
-		}
-		cancel()
-	}()
-	call := &cli.Call{Context: ctx, Script: script, Release: version, In: &interruptible{ctx, os.Stdin}, Out: &pipe{os.Stdout, cancel}, Err: os.Stderr,
-		Screen: term.IsTerminal(int(os.Stderr.Fd())), Scrolls: term.IsTerminal(int(os.Stdout.Fd()))}
+	signaled, stop := watchSignals(signalError.status)
+	defer stop()
+	ctx, cancel := context.WithCancelCause(signaled)
+	defer cancel(nil)
+	stdout := &output{file: os.Stdout, ctx: ctx, cancel: cancel}
+	call := &cli.Call{
+		Context: ctx, Script: script, Release: version,
+		In: cli.Interruptible(ctx, os.Stdin), Out: stdout, Err: os.Stderr,
+		Piped:   isPipe(os.Stdin),
+		Screen:  term.IsTerminal(int(os.Stderr.Fd())),
+		Scrolls: term.IsTerminal(int(os.Stdout.Fd())),
+	}
 	call.CheckUI = ui.CheckSettings
 	out, _ := os.Stdout.Stat() // SameFile is false for nil
 	errOut, _ := os.Stderr.Stat()
@@ -103,12 +99,16 @@ func runTool(c *cli.Command, args []string, script bool) error {
 		call.Keyboard = os.Stdin
 	}
 	err := c.Execute(call, args)
-	var exit *cli.ExitError
-	select {
-	case s := <-stopped:
-		os.Exit(128 + int(s)) // the shell's convention
-	default:
+	// A reader such as head closes the pipe on purpose. Kafka's scripts ignore every failed write.
+	isOutputLost := stdout.err() != nil && !errors.Is(stdout.err(), syscall.EPIPE)
+	if isOutputLost && !script {
+		fmt.Fprintf(os.Stderr, "The output is incomplete: %v\n", stdout.err())
+		err = cli.ErrReported
 	}
+	if received, ok := errors.AsType[signalError](context.Cause(signaled)); ok {
+		os.Exit(received.status())
+	}
+	var exit *cli.ExitError
 	switch {
 	case err == nil:
 		return nil
@@ -130,44 +130,6 @@ func runServer(c *cli.Command, args []string, script bool) error {
 		return errReported
 	}
 	return nil
-}
-
-// interruptible is standard input whose Read returns when the command is canceled.
-type interruptible struct {
-	ctx context.Context
-	in  io.Reader
-}
-
-func (r *interruptible) Read(p []byte) (int, error) {
-	type result struct {
-		n   int
-		err error
-	}
-	buf, done := make([]byte, len(p)), make(chan result, 1)
-	go func() { // ends with the process at the latest
-		n, err := r.in.Read(buf)
-		done <- result{n, err}
-	}()
-	select {
-	case got := <-done:
-		return copy(p, buf[:got.n]), got.err
-	case <-r.ctx.Done():
-		return 0, r.ctx.Err()
-	}
-}
-
-// pipe is standard output; the command is canceled when its reader closes it.
-type pipe struct {
-	out    io.Writer
-	cancel context.CancelFunc
-}
-
-func (w *pipe) Write(p []byte) (int, error) {
-	n, err := w.out.Write(p)
-	if err != nil {
-		w.cancel()
-	}
-	return n, err
 }
 
 func installLinksCommand() *cobra.Command {

@@ -13,8 +13,9 @@ import (
 // maxLine bounds a line of the console producer's input.
 const maxLine = 64 << 20
 
-// scanLines splits input as Java's readLine does: at \n, \r or \r\n.
-func scanLines(in io.Reader) *bufio.Scanner {
+// scanLines splits input as Java's readLine does: at \n, \r or \r\n. A last line without
+// one of those counts only if neither an error nor a signal has cut it short.
+func scanLines(c *cli.Call, in io.Reader) *bufio.Scanner {
 	afterCR, searched := false, 0
 	lines := bufio.NewScanner(in)
 	lines.Buffer(make([]byte, 64<<10), maxLine)
@@ -30,6 +31,13 @@ func scanLines(in io.Reader) *bufio.Scanner {
 			return end + 1, data[start:end], nil
 		}
 		if atEOF && len(data) > start {
+			// The scanner also sets atEOF after a read error.
+			if err := lines.Err(); err != nil {
+				return 0, nil, err
+			}
+			if err := c.ConfirmEndOfInput(); err != nil {
+				return 0, nil, err
+			}
 			searched = 0
 			return len(data), data[start:], nil
 		}

@@ -177,7 +177,7 @@ func produceLines(c *cli.Call, p *client.Producer, reader *lineReader) (sent int
 	if reader.isJSON && c.Keyboard == nil {
 		in, bad = asUTF8(in)
 	}
-	lines := scanLines(in)
+	lines := scanLines(c, in)
 	for n := 1; bad == nil && c.Context.Err() == nil; n++ {
 		if c.Keyboard != nil && (c.Script || !c.JSON) {
 			fmt.Fprint(c.Out, ">")
