@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/java/properties"
+	"barnabas/internal/launch/zkimport"
 	"barnabas/internal/security/zkauth"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/keeper"
@@ -196,22 +197,36 @@ same Term and a higher Index.
 }
 
 func importCommand() *cobra.Command {
-	var dir, from, logs string
+	var o zkimport.Options
 	cmd := &cobra.Command{
 		Use:   "import",
 		Short: "Take over the data of Apache ZooKeeper",
 		Long: `Take over the data of one server of Apache ZooKeeper 3.4 to 3.9, stopped: its
-newest snapshot and its transaction logs. Open sessions expire, with their
-ephemeral nodes.`,
-		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
-			m, err := keeper.Import(from, logs, dir)
-			return moved(m, err)
+newest snapshot and its transaction logs. Standard error names each cluster that
+was found, its topics and the time of its last change.
+
+With --chroot, one stopped cluster moves to a quorum or to a single node. Its
+subtree becomes the root, without sessions and ephemeral znodes. A broker that has
+started on the result no longer starts on the former ZooKeeper.
+
+Without --chroot, the whole tree is copied for "barnabas zookeeper". Clients keep
+their sessions if they reconnect in time.`,
+		Example: `  barnabas zookeeper import --from zk-data --from-logs zk-logs --chroot /kafka --dir data/barnabas.keeper`,
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("chroot") && o.Chroot == "" {
+				return errors.New("--chroot is empty: pass / if zookeeper.connect has no chroot")
+			}
+			o.Notes = cmd.ErrOrStderr()
+			return moved(zkimport.Import(o))
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "ZooKeeper's dataDir")
-	cmd.Flags().StringVar(&logs, "from-logs", "", "ZooKeeper's dataLogDir, if it is another directory")
-	cmd.Flags().StringVar(&dir, "dir", "barnabas-data/keeper", "directory for the embedded ZooKeeper's data (keeper.dir); must hold no data")
+	flags := cmd.Flags()
+	flags.StringVar(&o.Source.Dir, "from", "", "ZooKeeper's dataDir")
+	flags.StringVar(&o.Source.LogDir, "from-logs", "", "ZooKeeper's dataLogDir, if it is another directory")
+	flags.BoolVar(&o.Source.WithoutLogs, "without-logs", false, "accept a snapshot that no transaction log continues; any later change is lost")
+	flags.StringVar(&o.Chroot, "chroot", "", "move only the cluster at this path of zookeeper.connect, or at /; its brokers must be stopped")
+	flags.StringVar(&o.Dir, "dir", "barnabas-data/keeper", "directory for the embedded ZooKeeper's data (keeper.dir); must hold no data")
 	_ = cmd.MarkFlagRequired("from")
 	return cmd
 }

@@ -148,6 +148,7 @@ func newCore(img image, seed []byte, o Options, now time.Time) *core {
 	c.lastSession = firstSession(now) - 1
 	for id, timeout := range img.sessions {
 		s := &session{id: id, timeout: time.Duration(timeout) * time.Millisecond}
+		s.imported = img.secret == nil // Apache ZooKeeper's files have no secret
 		c.sessions[id] = s
 		c.lastSession = max(c.lastSession, id)
 		c.expiry.touch(s, now, s.timeout)

@@ -62,6 +62,7 @@ type fileStore struct {
 	lock   io.Closer
 
 	readOnly  bool     // another server's files: never repaired
+	importing bool     // Source.Read judges a lack of logs
 	unsynced  []string // directories with entries that are not fsynced yet
 	log       vfs.File // nil: none yet
 	first     bool     // no log exists, so the next one is log.1
@@ -417,6 +418,12 @@ func (s *fileStore) recover() (image, error) {
 			return img, fmt.Errorf("%w: %s: there is no snapshot and the first log is %s", ErrCorrupt, s.dir, logName(logs[0]))
 		}
 		img.tree = firstTree()
+	}
+	logsMayBeElsewhere := len(logs) == 0 && img.secret == nil && s.logDir == ""
+	if logsMayBeElsewhere && !s.importing {
+		if err := s.checkTakeover(img.zxid); err != nil {
+			return img, err
+		}
 	}
 	if len(logs) == 0 && img.secret != nil {
 		s.logger.Warn("there is no transaction log; any changes since the snapshot are lost", "dir", s.dir, "snapshot", snapshotName(img.zxid))

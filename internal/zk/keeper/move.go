@@ -43,29 +43,6 @@ func Export(dir, to string) (Moved, error) {
 	return writeStore(vfs.OS, to, &img)
 }
 
-// Import creates a store in the empty directory dir from the files of a stopped Apache
-// ZooKeeper 3.4 to 3.9. from is its dataDir and logs its dataLogDir, or "" if they are
-// the same. Compressed snapshots are not supported.
-func Import(from, logs, dir string) (Moved, error) {
-	s := &fileStore{fs: vfs.OS, dir: from, logger: slog.Default(), readOnly: true}
-	if logs != "" {
-		s.logDir = logs
-	}
-	for _, d := range []string{from, s.logs()} {
-		if ok, err := vfs.Exists(vfs.OS, filepath.Join(d, dataSubdir)); err != nil || !ok {
-			return Moved{}, fmt.Errorf("keeper: %s has no directory %s: is it ZooKeeper's dataDir? (%w)", d, dataSubdir, errors.Join(err, os.ErrNotExist))
-		}
-	}
-	img, err := s.load()
-	if err != nil {
-		return Moved{}, fmt.Errorf("%s: %w", from, err)
-	}
-	if img.tree == nil {
-		return Moved{}, fmt.Errorf("keeper: %s: no snapshot and no log (%w)", from, os.ErrNotExist)
-	}
-	return writeStore(vfs.OS, dir, &img)
-}
-
 // writeStore writes an image as the one snapshot of a new store.
 func writeStore(fsys vfs.FS, dir string, img *image) (Moved, error) {
 	s, err := openFiles(fsys, dir, slog.Default())
@@ -80,6 +57,7 @@ func writeStore(fsys vfs.FS, dir string, img *image) (Moved, error) {
 		}
 	}
 	snap := img.tree.begin(img.zxid, img.sessions)
+	snap.exported = true
 	defer img.tree.endSnapshot()
 	w, err := s.openSnapshot(snap)
 	if err != nil {

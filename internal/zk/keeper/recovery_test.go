@@ -129,7 +129,7 @@ func TestImportRejectsACorruptLog(t *testing.T) {
 	if err := errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "log.1"), log, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if m, err := Import(from, "", t.TempDir()); !errors.Is(err, ErrCorrupt) {
+	if m, err := importStore(from, t.TempDir()); !errors.Is(err, ErrCorrupt) {
 		t.Fatalf("imported %d nodes, %v", m.Nodes, err)
 	}
 }
@@ -160,7 +160,7 @@ func TestAMissingLogAfterTheSnapshotStopsStartup(t *testing.T) {
 		}
 	}
 	put(from, "log.1", log[:starts[1]])
-	if _, err := Import(from, "", dir); err != nil { // writes snapshot.1
+	if _, err := importStore(from, dir); err != nil { // writes snapshot.1
 		t.Fatal(err)
 	}
 	o := quiet()

@@ -18,7 +18,7 @@ import (
 
 // A snapshot file is Apache ZooKeeper's (FileSnap, SerializeUtils):
 //
-//	int magic "ZKSN", int version 2, long dbid -1
+//	int magic "ZKSN", int version 2, long dbid -1 or exportDBID
 //	int count of sessions, and of each: long id, int timeout
 //	int count of ACLs, and of each: long index, vector<ACL>
 //	of each node, parents first: ustring path ("" is the root), buffer data,
@@ -27,6 +27,10 @@ import (
 //	long Adler-32 of everything before, ustring "/"
 //
 // Apache 3.6 and later add a digest of the tree, which is not read.
+
+// exportDBID, "barnabas" in ASCII, marks the snapshot of a new store, which is complete without
+// a log. Apache ZooKeeper and earlier releases ignore the field.
+const exportDBID = 0x6261726e61626173
 
 // statPersisted is the encoded size of a node's StatPersisted.
 const statPersisted = 4*8 + 3*4 + 2*8
@@ -60,7 +64,11 @@ func (s *fileStore) openSnapshot(snap *snapshot) (*snapshotFile, error) {
 
 func newSnapshotFile(s *fileStore, snap *snapshot, f vfs.File) *snapshotFile {
 	w := &snapshotFile{s: s, snap: snap, f: f, sum: adler32.New()}
-	w.e.B = append(w.e.B, fileHeader(snapMagic, -1)...)
+	dbid := int64(-1)
+	if snap.exported {
+		dbid = exportDBID
+	}
+	w.e.B = append(w.e.B, fileHeader(snapMagic, dbid)...)
 	w.e.Int(int32(len(snap.sessions)))
 	for id, timeout := range snap.sessions {
 		w.e.Long(id)

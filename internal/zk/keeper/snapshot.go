@@ -12,6 +12,7 @@ import (
 type snapshot struct {
 	zxid     int64
 	sessions map[int64]int32 // id to timeout in milliseconds
+	exported bool            // no log continues it
 
 	end     int // slots[:end] belong to it
 	next    int // the next slot to take

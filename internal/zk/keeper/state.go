@@ -69,7 +69,7 @@ func ReadStore(fsys vfs.FS, dir, logDir string, logger *slog.Logger) (st *State,
 	if own = img.secret != nil; !own {
 		h.Secret, h.Imported = newSecret(), slices.Collect(maps.Keys(img.sessions))
 		// Clients have seen the first zxid of an epoch, even if it has no transaction.
-		if text, err := vfs.ReadFile(fsys, s.path("currentEpoch"), 64); err == nil {
+		if text, err := vfs.ReadFile(fsys, s.path(epochFile), 64); err == nil {
 			epoch, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 32)
 			h.Zxid = max(h.Zxid, epoch<<32)
 		}

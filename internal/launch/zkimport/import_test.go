@@ -1,0 +1,86 @@
+package zkimport
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/znode"
+)
+
+// sharedEnsemble has a stopped cluster and a running one.
+func sharedEnsemble(t *testing.T) keeper.Source {
+	st, err := keeper.StateOf(map[string][]byte{
+		"/kafka/stopped" + znode.ClusterIDPath:       znode.EncodeClusterID("first"),
+		"/kafka/stopped" + znode.TopicPath("orders"): nil,
+		"/running" + znode.ClusterIDPath:             znode.EncodeClusterID("second"),
+		"/running" + znode.BrokerPath(7):             nil,
+	}, time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	if _, err := st.Export(dir); err != nil {
+		t.Fatal(err)
+	}
+	return keeper.Source{Dir: dir}
+}
+
+func TestAMoveNeedsAStoppedClusterAtItsChroot(t *testing.T) {
+	source := sharedEnsemble(t)
+	for chroot, want := range map[string]string{
+		"/":        "but at /kafka/stopped and /running",
+		"/kafka":   "but at /kafka/stopped and /running",
+		"/missing": "no cluster at --chroot /missing",
+		"running":  "such as /kafka",
+		"/running": "brokers [7] are registered",
+	} {
+		dir := filepath.Join(t.TempDir(), "keeper")
+		_, err := Import(Options{Source: source, Dir: dir, Chroot: chroot, Notes: io.Discard})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", chroot, err, want)
+		}
+		if _, err := os.Stat(dir); err == nil {
+			t.Errorf("%s: the directory was created", chroot)
+		}
+	}
+}
+
+func TestATakeoverNamesClustersAndBrokers(t *testing.T) {
+	var notes strings.Builder
+	if _, err := Import(Options{Source: sharedEnsemble(t), Dir: t.TempDir(), Notes: &notes}); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"cluster first at /kafka/stopped, last changed at 2020-01-02T03:04:05Z, with 1 topic: orders",
+		"Brokers [7] are registered at /running",
+		"--chroot /kafka/stopped",
+	} {
+		if !strings.Contains(notes.String(), want) {
+			t.Errorf("%q is not in:\n%s", want, &notes)
+		}
+	}
+}
+
+func TestEachMoveAddsAnID(t *testing.T) {
+	source := sharedEnsemble(t)
+	for _, chroot := range []string{"/kafka/stopped", "", "/"} {
+		dir := t.TempDir()
+		if _, err := Import(Options{Source: source, Dir: dir, Chroot: chroot, Notes: io.Discard}); err != nil {
+			t.Fatal(err)
+		}
+		source = keeper.Source{Dir: dir}
+	}
+	st, err := source.Read()
+	if err != nil {
+		t.Fatal(err)
+	}
+	ids, err := znode.DecodeMoves(st.Data(znode.MovesPath))
+	if err != nil || len(ids) != 2 || ids[0] == ids[1] {
+		t.Errorf("after two moves and a takeover: %v, %v", ids, err)
+	}
+}
