@@ -47,6 +47,7 @@ func handleAlterClientQuotas(b *Broker, q *Request) {
 			place[key] = len(r.Entries)
 			r.Entries = append(r.Entries, result)
 		}
+		b.awaitConfigs(ctx, q)
 		q.Reply(r)
 	})
 }

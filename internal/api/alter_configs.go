@@ -33,7 +33,7 @@ func handleAlterConfigs(b *Broker, q *Request) {
 	b.background(q, func(ctx context.Context) {
 		r := kmsg.NewPtrAlterConfigsResponse()
 		alter := func(i int) error { return b.replaceConfig(ctx, keys[i], in.Resources[i].Configs, in.ValidateOnly) }
-		for i, e := range b.alterResources(q, keys, alter) {
+		for i, e := range b.alterResources(ctx, q, keys, alter) {
 			result := kmsg.NewAlterConfigsResponseResource()
 			result.ResourceType, result.ResourceName = keys[i].kind, keys[i].name
 			if e != nil {

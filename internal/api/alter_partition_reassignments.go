@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/forwarding"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -26,7 +27,7 @@ func handleAlterPartitionReassignments(b *Broker, q *Request) {
 	if !q.Decode(in) || b.submitsIntent(q, &in.UnknownTags) {
 		return
 	}
-	b.background(q, func(ctx context.Context) {
+	b.backgroundWait(q, func(ctx, waiting context.Context) {
 		var requested []controller.Reassignment
 		for _, t := range in.Topics {
 			for _, p := range t.Partitions {
@@ -35,13 +36,18 @@ func handleAlterPartitionReassignments(b *Broker, q *Request) {
 					TopicPartition: wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Replicas: p.Replicas, NeedsLeader: planned})
 			}
 		}
-		r := b.reassign(ctx, requested, q.Version == 0 || in.AllowReplicationFactorChange)
+		active, _ := b.findController(waiting, q, in.TimeoutMillis)
+		r := b.reassign(ctx, active, requested, q.Version == 0 || in.AllowReplicationFactorChange)
+		if r.ErrorCode == 0 {
+			b.awaitMetadata(waiting, q)
+		}
 		r.AllowReplicationFactorChange = in.AllowReplicationFactorChange
 		q.Reply(r)
 	})
 }
 
-func (b *Broker) reassign(ctx context.Context, requested []controller.Reassignment, mayChangeFactor bool) *kmsg.AlterPartitionAssignmentsResponse {
+func (b *Broker) reassign(ctx context.Context, active forwarding.Operations,
+	requested []controller.Reassignment, mayChangeFactor bool) *kmsg.AlterPartitionAssignmentsResponse {
 	r := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	r.ErrorMessage = new(string) // Kafka's is empty, not null
 	r.Topics = []kmsg.AlterPartitionAssignmentsResponseTopic{}
@@ -49,7 +55,7 @@ func (b *Broker) reassign(ctx context.Context, requested []controller.Reassignme
 	if !mayChangeFactor {
 		start = b.reassignKeepingFactor
 	}
-	outcomes, err := start(ctx, requested)
+	outcomes, err := start(ctx, active, requested)
 	if rejected := b.toError("reassigning partitions", err); rejected != nil {
 		message := rejected.Message
 		if message == "" {
@@ -80,11 +86,12 @@ func (b *Broker) reassign(ctx context.Context, requested []controller.Reassignme
 
 // reassignKeepingFactor rejects the reassignments that would change a replication
 // factor, and starts the others. A moving partition's factor is that of its target.
-func (b *Broker) reassignKeepingFactor(ctx context.Context, requested []controller.Reassignment) ([]controller.PartitionError, error) {
+func (b *Broker) reassignKeepingFactor(ctx context.Context, active forwarding.Operations,
+	requested []controller.Reassignment) ([]controller.PartitionError, error) {
 	if b.Partitions.AwaitsTopics() { // the metadata has no factors yet
 		return nil, reject(wire.NotController, "") // clients retry this, but take an unknown topic for a deleted one
 	}
-	ongoing, err := b.Controller.ListReassignments(ctx, nil)
+	ongoing, err := active.ListReassignments(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -112,12 +119,13 @@ func (b *Broker) reassignKeepingFactor(ctx context.Context, requested []controll
 		}
 		rejected = append(rejected, controller.PartitionError{TopicPartition: w.TopicPartition, Err: e})
 	}
-	outcomes, err := b.reassignUncordoned(ctx, kept)
+	outcomes, err := b.reassignUncordoned(ctx, active, kept)
 	return append(outcomes, rejected...), err
 }
 
 // reassignUncordoned is Controller.Reassign, but rejects new replicas on cordoned brokers.
-func (b *Broker) reassignUncordoned(ctx context.Context, requested []controller.Reassignment) ([]controller.PartitionError, error) {
+func (b *Broker) reassignUncordoned(ctx context.Context, active forwarding.Operations,
+	requested []controller.Reassignment) ([]controller.PartitionError, error) {
 	c := b.Placer.Cordons(ctx)
 	var rejected []controller.PartitionError
 	allowed := slices.DeleteFunc(slices.Clone(requested), func(r controller.Reassignment) bool {
@@ -131,6 +139,6 @@ func (b *Broker) reassignUncordoned(ctx context.Context, requested []controller.
 		}
 		return err != nil
 	})
-	outcomes, err := b.Controller.Reassign(ctx, allowed)
+	outcomes, err := active.Reassign(ctx, allowed)
 	return append(outcomes, rejected...), err
 }

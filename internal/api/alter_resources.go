@@ -25,7 +25,7 @@ type resourceKey struct {
 
 // alterResources alters one resource after the other; one that is named twice is
 // rejected.
-func (b *Broker) alterResources(q *Request, keys []resourceKey, alter func(i int) error) []*Error {
+func (b *Broker) alterResources(ctx context.Context, q *Request, keys []resourceKey, alter func(i int) error) []*Error {
 	times := map[resourceKey]int{}
 	for _, k := range keys {
 		times[k]++
@@ -39,6 +39,9 @@ func (b *Broker) alterResources(q *Request, keys []resourceKey, alter func(i int
 		} else {
 			rejections[i] = b.toError("altering configs of "+k.name, alter(i))
 		}
+	}
+	if slices.Contains(rejections, nil) {
+		b.awaitConfigs(ctx, q)
 	}
 	return rejections
 }

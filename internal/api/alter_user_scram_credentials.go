@@ -46,15 +46,17 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 		result.ErrorMessage = &message
 		r.Results = append(r.Results, result)
 	}
-	if !b.Controller.IsActive() {
-		for _, user := range alteredUsers(in) {
-			addResult(user, reject(wire.NotController, explain(wire.NotController)))
-		}
-		q.Reply(r)
-		return
-	}
 	changes, failed := scramChanges(in)
-	b.background(q, func(ctx context.Context) {
+	b.backgroundWait(q, func(ctx, waiting context.Context) {
+		// This broker writes the znodes itself, but only where it would forward other requests.
+		_, found := b.findController(waiting, q, 0)
+		if !found {
+			for _, user := range alteredUsers(in) {
+				addResult(user, reject(wire.NotController, explain(wire.NotController)))
+			}
+			q.Reply(r)
+			return
+		}
 		for _, user := range alteredUsers(in) {
 			e := failed[user]
 			if e == nil {
@@ -62,6 +64,7 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 			}
 			addResult(user, e)
 		}
+		b.awaitConfigs(ctx, q)
 		q.Reply(r)
 	})
 }

@@ -24,6 +24,7 @@ import (
 	"barnabas/internal/service/configstore"
 	"barnabas/internal/service/creation"
 	"barnabas/internal/service/fetchsession"
+	"barnabas/internal/service/forwarding"
 	"barnabas/internal/service/limits"
 	"barnabas/internal/service/placement"
 	"barnabas/internal/service/routing"
@@ -65,7 +66,7 @@ type Controller interface {
 	ControllerServices
 	IsActive() bool
 	CreatePartitions(ctx context.Context, topic string, from int, added [][]int32) error
-	DeleteTopics(ctx context.Context, topics []string) []error
+	DeleteTopics(ctx context.Context, topics []string, ids map[string]wire.UUID) []error
 }
 
 // Peers knows what the live brokers run (*interbroker.Client).
@@ -111,6 +112,7 @@ type Services struct {
 	Coordinators *routing.Coordinators
 	Placer       *placement.Placer
 	Creator      *creation.Creator
+	Forwarder    *forwarding.Forwarder // nil with an external ZooKeeper
 	Tiering      *tiering.Policy
 	Configs      *configstore.Store
 	Verifier     *transactions.Verifier
@@ -126,12 +128,13 @@ type Services struct {
 type Broker struct {
 	Services
 
-	ID           int32
-	ClusterID    string
-	Config       *config.Dynamic
-	GroupConfigs *dynconfig.Groups
-	RackAware    bool             // consumers are sent to a replica in their rack (replica.selector.class)
-	Commands     command.Handlers // the requests that Kafka's protocol lacks, by name
+	ID            int32
+	ClusterID     string
+	Config        *config.Dynamic
+	ConfigWatcher *dynconfig.Watcher
+	GroupConfigs  *dynconfig.Groups
+	RackAware     bool             // consumers are sent to a replica in their rack (replica.selector.class)
+	Commands      command.Handlers // the requests that Kafka's protocol lacks, by name
 
 	// What this broker stores and coordinates.
 	Replicas     *replica.Manager
@@ -227,16 +230,19 @@ func (b *Broker) backgroundWait(q *Request, f func(ctx, waiting context.Context)
 // defaultRequestTimeout applies to a request that has no timeout of its own.
 const defaultRequestTimeout = 5 * time.Second
 
+func timeoutOrDefault(millis int32) time.Duration {
+	if millis <= 0 {
+		return defaultRequestTimeout
+	}
+	return timeoutOf(millis)
+}
+
 // awaitZooKeeper returns ctx once ZooKeeper responds. If it does not within the
 // request's timeout, the result is a canceled context, with which every ZooKeeper call
 // fails before it starts. The client then gets REQUEST_TIMED_OUT while it still waits,
 // and no topic is created or deleted afterwards.
 func (b *Broker) awaitZooKeeper(ctx context.Context, timeoutMillis int32) context.Context {
-	timeout := defaultRequestTimeout
-	if timeoutMillis > 0 {
-		timeout = time.Duration(timeoutMillis) * time.Millisecond
-	}
-	short, cancel := context.WithTimeout(ctx, timeout)
+	short, cancel := context.WithTimeout(ctx, timeoutOrDefault(timeoutMillis))
 	defer cancel()
 	if _, _, err := b.ZooKeeper.Exists(short, znode.Topics); err != nil {
 		return short

@@ -73,6 +73,9 @@ func (b *Broker) HandleCommands() {
 	command.Handle(b.Commands, mover.RebuildCommand, b.serveRebuild)
 	command.Handle(b.Commands, mover.StatusCommand, b.serveBalanceStatus)
 	command.Handle(b.Commands, mover.SubmitCommand, b.serveIntent)
+	if b.Forwarder != nil {
+		b.Forwarder.Handle(b.Commands, ownController{ControllerServices: b.Controller, b: b}, b.Log)
+	}
 }
 
 // authorizeCommand returns an error unless the sender has the access that a command needs.

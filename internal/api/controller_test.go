@@ -16,7 +16,9 @@ func (inactive) IsActive() bool { return false }
 func (inactive) CreatePartitions(context.Context, string, int, [][]int32) error {
 	panic("not the controller")
 }
-func (inactive) DeleteTopics(context.Context, []string) []error { panic("not the controller") }
+func (inactive) DeleteTopics(context.Context, []string, map[string]wire.UUID) []error {
+	panic("not the controller")
+}
 
 func TestOnlyTheControllerChangesTopics(t *testing.T) {
 	b := handlersBroker(t, nil)

@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/forwarding"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 
@@ -34,16 +35,17 @@ func handleCreatePartitions(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
-	if !b.Controller.IsActive() {
-		r := kmsg.NewPtrCreatePartitionsResponse()
-		for _, t := range in.Topics {
-			r.Topics = append(r.Topics, partitionsResult(t.Topic, reject(wire.NotController, "")))
-		}
-		q.Reply(r)
-		return
-	}
 	b.backgroundWait(q, func(ctx, waiting context.Context) {
-		q.Reply(b.growTopics(b.awaitZooKeeper(ctx, in.TimeoutMillis), waiting, q, in))
+		active, found := b.findController(waiting, q, in.TimeoutMillis)
+		if !found {
+			r := kmsg.NewPtrCreatePartitionsResponse()
+			for _, t := range in.Topics {
+				r.Topics = append(r.Topics, partitionsResult(t.Topic, reject(wire.NotController, "")))
+			}
+			q.Reply(r)
+			return
+		}
+		q.Reply(b.growTopics(b.awaitZooKeeper(ctx, in.TimeoutMillis), waiting, q, active, in))
 	})
 }
 
@@ -56,7 +58,8 @@ func partitionsResult(topic string, e *Error) kmsg.CreatePartitionsResponseTopic
 	return t
 }
 
-func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, in *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
+func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, active forwarding.Operations,
+	in *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
 	times := map[string]int{}
 	for _, t := range in.Topics {
 		times[t.Topic]++
@@ -71,7 +74,7 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, in *kmsg.C
 			failed[t.Topic] = reject(wire.TopicAuthorizationFailed, "The topic authorization is failed.")
 			continue
 		}
-		if err := b.growTopic(ctx, q, t, in.ValidateOnly); err != nil {
+		if err := b.growTopic(ctx, q, active, t, in.ValidateOnly); err != nil {
 			failed[t.Topic] = b.toError("adding partitions to topic "+t.Topic, err)
 		} else if !in.ValidateOnly {
 			grown[t.Topic] = int(t.Count)
@@ -100,15 +103,12 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, in *kmsg.C
 }
 
 // growTopic adds partitions, checked as in ZkAdminManager.createPartitions.
-func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
+func (b *Broker) growTopic(ctx context.Context, q *Request, active forwarding.Operations, t kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
 	unknown := reject(wire.UnknownTopicOrPartition, "The topic '"+t.Topic+"' does not exist.")
 	if topicname.WhyInvalid(t.Topic) != "" {
 		return unknown
 	}
-	if b.readOnly(t.Topic) && !q.Conn.local {
-		return reject(wire.PolicyViolation, readOnlyTopic.Message)
-	}
-	if err := b.guardSchemas(ctx, t.Topic, "it must keep its one partition"); err != nil {
+	if err := b.guardGrowth(ctx, t.Topic, q.Conn.local); err != nil {
 		return err
 	}
 	if _, deleting, err := b.ZooKeeper.Exists(ctx, znode.DeleteTopicPath(t.Topic)); err != nil {
@@ -142,11 +142,20 @@ func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartiti
 	if !q.admitMutation(len(added), 3) {
 		return errThrottled
 	}
-	if err := b.Controller.CreatePartitions(ctx, t.Topic, len(topic.Partitions), added); err != nil {
+	if err := active.CreatePartitions(ctx, t.Topic, len(topic.Partitions), added); err != nil {
 		return err
 	}
 	b.Log.Info("added partitions", "topic", t.Topic, "partitions", t.Count)
 	return nil
+}
+
+// guardGrowth rejects new partitions of a topic that a link, a restore or the schema registry owns.
+// local is whether the request is this broker's own.
+func (b *Broker) guardGrowth(ctx context.Context, topic string, local bool) error {
+	if b.readOnly(topic) && !local {
+		return reject(wire.PolicyViolation, readOnlyTopic.Message)
+	}
+	return b.guardSchemas(ctx, topic, "it must keep its one partition")
 }
 
 // readOnly reports whether a topic is being mirrored or restored.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -63,10 +64,54 @@ func handleCreateTopics(b *Broker, q *Request) {
 		return
 	}
 	b.backgroundWait(q, func(ctx, waiting context.Context) {
-		b.createRequested(b.awaitZooKeeper(ctx, in.TimeoutMillis), waiting, q, in, r, times, 6)
+		ctx = b.awaitZooKeeper(ctx, in.TimeoutMillis)
+		var deleting []string
+		if ctx.Err() == nil && b.administersLikeKafka4(q) {
+			deleting = b.awaitDeletions(waiting, q, in)
+		}
+		b.createRequested(ctx, waiting, q, in, r, times, 6)
+		b.explainDeletions(r, deleting, in.TimeoutMillis)
 		b.withholdConfigs(q, r)
 		q.Reply(r)
 	})
+}
+
+// awaitDeletions waits until deleted topics have released the requested names, which in Kafka 4 they
+// do at once. It returns the names that they still hold.
+func (b *Broker) awaitDeletions(ctx context.Context, q *Request, in *kmsg.CreateTopicsRequest) []string {
+	mayCreateAny := b.allowsClusterQuietly(q, acl.Create)
+	var names []string
+	for _, t := range in.Topics {
+		if mayCreateAny || b.allowsQuietly(q, acl.Create, acl.Topic, t.Topic) {
+			names = append(names, t.Topic)
+		}
+	}
+	// The last quarter of the timeout is for the other topics, and for the response.
+	timeout := min(timeoutOrDefault(in.TimeoutMillis), zooKeeperTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout*3/4)
+	defer cancel()
+	deleting := b.Creator.AwaitDeletions(ctx, names)
+
+	// This broker may have yet to learn of a deletion that another one has confirmed.
+	known := func(name string) bool { return b.Metadata.Topic(name) != nil }
+	if slices.ContainsFunc(names, known) {
+		b.awaitMetadata(ctx, q)
+	}
+	return deleting
+}
+
+// explainDeletions replaces TOPIC_ALREADY_EXISTS, which applications take for success, with a retriable error.
+func (b *Broker) explainDeletions(r *kmsg.CreateTopicsResponse, deleting []string, timeoutMillis int32) {
+	code := wire.RequestTimedOut
+	if timeoutMillis <= 0 {
+		code = wire.LeaderNotAvailable // without a timeout, REQUEST_TIMED_OUT means that the creation has begun
+	}
+	for i := range r.Topics {
+		t := &r.Topics[i]
+		if wire.Code(t.ErrorCode) == wire.TopicAlreadyExists && slices.Contains(deleting, t.Topic) {
+			b.failTopic(t, reject(code, "Topic '"+t.Topic+"' was not created, because an earlier topic of that name is still being deleted."))
+		}
+	}
 }
 
 func (b *Broker) createRequested(ctx, waiting context.Context, q *Request, in *kmsg.CreateTopicsRequest, r *kmsg.CreateTopicsResponse,

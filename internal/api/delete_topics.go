@@ -2,11 +2,14 @@ package api
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/forwarding"
+	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -52,31 +55,37 @@ func handleDeleteTopics(b *Broker, q *Request) {
 		}
 		q.Reply(r)
 	}
-	disabled := wire.TopicDeletionDisabled
-	if q.Version < 3 {
-		disabled = wire.InvalidRequest
+	b.backgroundWait(q, func(ctx, waiting context.Context) {
+		active, found := b.findController(waiting, q, in.TimeoutMillis)
+		switch {
+		case !found:
+			failAll(wire.NotController)
+			return
+		case !b.Config.Load().Bool("delete.topic.enable"):
+			failAll(deletionDisabled(q.Version))
+			return
+		case both: // a name and an id, or neither
+			failAll(wire.InvalidRequest)
+			return
+		}
+		ctx = b.awaitZooKeeper(ctx, in.TimeoutMillis)
+		switch forbidden, err := b.voterForbidsDeletion(ctx); {
+		case err != nil:
+			failAll(b.toError("reading the voters' delete.topic.enable", err).Code)
+		case forbidden:
+			failAll(deletionDisabled(q.Version))
+		default:
+			b.deleteTopics(ctx, waiting, q, active, r.Topics, timeoutOf(in.TimeoutMillis))
+			q.Reply(r)
+		}
+	})
+}
+
+func deletionDisabled(version int16) wire.Code {
+	if version < 3 {
+		return wire.InvalidRequest
 	}
-	switch {
-	case !b.Controller.IsActive():
-		failAll(wire.NotController)
-	case !b.Config.Load().Bool("delete.topic.enable"):
-		failAll(disabled)
-	case both: // a name and an id, or neither
-		failAll(wire.InvalidRequest)
-	default:
-		b.backgroundWait(q, func(ctx, waiting context.Context) {
-			ctx = b.awaitZooKeeper(ctx, in.TimeoutMillis)
-			switch forbidden, err := b.voterForbidsDeletion(ctx); {
-			case err != nil:
-				failAll(b.toError("reading the voters' delete.topic.enable", err).Code)
-			case forbidden:
-				failAll(disabled)
-			default:
-				b.deleteTopics(ctx, waiting, q, r.Topics, time.Duration(in.TimeoutMillis)*time.Millisecond)
-				q.Reply(r)
-			}
-		})
-	}
+	return wire.TopicDeletionDisabled
 }
 
 // voterForbidsDeletion applies a voter's delete.topic.enable, as a KRaft controller does.
@@ -90,8 +99,10 @@ func (b *Broker) voterForbidsDeletion(ctx context.Context) (bool, error) {
 
 // deleteTopics queues the topics for deletion, fills in the codes, and waits until
 // they are gone from this broker's metadata.
-func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, topics []kmsg.DeleteTopicsResponseTopic, timeout time.Duration) {
-	var names []string
+func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, active forwarding.Operations,
+	topics []kmsg.DeleteTopicsResponseTopic, timeout time.Duration) {
+	_, forwarded := active.(*forwarding.Remote)
+	var doomed []forwarding.Topic
 	codes := map[string]wire.Code{}
 	unknownID := wire.UnknownTopicID
 	if b.Partitions.AwaitsTopics() {
@@ -124,28 +135,50 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, topics [
 			t.ErrorMessage = text(e.Message)
 			continue
 		}
+		id := wire.UUID(t.TopicID)
+		if forwarded && id.IsZero() && code == wire.None {
+			id, code = b.storedTopicID(ctx, *t.Topic)
+		}
 		if known := b.Metadata.Topic(*t.Topic); known != nil && code == wire.None && !q.admitMutation(len(known.Partitions), 5) {
 			code = wire.ThrottlingQuotaExceeded
 		}
 		codes[*t.Topic] = code
 		if code == wire.None {
-			names = append(names, *t.Topic)
+			doomed = append(doomed, forwarding.Topic{Name: *t.Topic, ID: id})
 		}
 	}
-	if len(names) > 0 {
-		b.backUpFirst(waiting, timeout, names)
-		for i, err := range b.Controller.DeleteTopics(ctx, names) {
-			if e := b.toError("deleting topic "+names[i], err); e != nil && e.Code != wire.None {
-				codes[names[i]] = e.Code
-			}
+	before := b.topicIDs(doomed)
+	for i, err := range active.DeleteTopics(ctx, doomed, timeout) {
+		name := doomed[i].Name
+		switch {
+		case errors.Is(err, wire.TopicDeletionDisabled):
+			codes[name] = deletionDisabled(q.Version)
+		case err != nil:
+			codes[name] = b.toError("deleting topic "+name, err).Code
 		}
-		b.waitForDeletion(waiting, timeout, codes)
 	}
+	b.waitForDeletion(waiting, timeout, codes, before)
 	for i := range topics {
 		if t := &topics[i]; t.ErrorCode == 0 {
 			t.ErrorCode = int16(codes[*t.Topic])
 		}
 	}
+}
+
+// storedTopicID returns zero for a topic that has no id, or whose znode is malformed.
+func (b *Broker) storedTopicID(ctx context.Context, name string) (wire.UUID, wire.Code) {
+	data, _, err := b.ZooKeeper.Get(ctx, znode.TopicPath(name))
+	if errors.Is(err, jute.ErrNoNode) {
+		return wire.UUID{}, wire.UnknownTopicOrPartition
+	}
+	if err != nil {
+		return wire.UUID{}, b.toError("looking for topic "+name, err).Code
+	}
+	topic, err := znode.DecodeTopic(data)
+	if err != nil {
+		return wire.UUID{}, wire.None
+	}
+	return topic.ID, wire.None
 }
 
 // deletable also checks ZooKeeper, since a topic that is in no broker's metadata can
@@ -167,10 +200,27 @@ func (b *Broker) deletable(ctx context.Context, name string) wire.Code {
 	return wire.None
 }
 
-func (b *Broker) waitForDeletion(ctx context.Context, timeout time.Duration, codes map[string]wire.Code) {
+// topicIDs returns the id that each topic has before its deletion, or zero.
+func (b *Broker) topicIDs(topics []forwarding.Topic) map[string]wire.UUID {
+	ids := make(map[string]wire.UUID, len(topics))
+	for _, t := range topics {
+		ids[t.Name] = t.ID
+		if known := b.Metadata.Topic(t.Name); known != nil && t.ID.IsZero() {
+			ids[t.Name] = known.ID
+		}
+	}
+	return ids
+}
+
+func (b *Broker) waitForDeletion(ctx context.Context, timeout time.Duration, codes map[string]wire.Code, ids map[string]wire.UUID) {
+	// A client may have created the topic again by the time that this broker looks.
+	remains := func(name string) bool {
+		t := b.Metadata.Topic(name)
+		return t != nil && (t.ID == ids[name] || t.ID.IsZero() || ids[name].IsZero())
+	}
 	gone := func() bool {
 		for name, code := range codes {
-			if code == wire.None && b.Metadata.Topic(name) != nil {
+			if code == wire.None && remains(name) {
 				return false
 			}
 		}
@@ -182,7 +232,7 @@ func (b *Broker) waitForDeletion(ctx context.Context, timeout time.Duration, cod
 		b.Metadata.WaitFor(gone, ctx.Done())
 	}
 	for name, code := range codes {
-		if code == wire.None && (timeout <= 0 || b.Metadata.Topic(name) != nil) {
+		if code == wire.None && (timeout <= 0 || remains(name)) {
 			codes[name] = wire.RequestTimedOut
 		}
 	}

@@ -30,10 +30,10 @@ func handleElectLeaders(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
-	b.background(q, func(ctx context.Context) { q.Reply(b.electLeaders(ctx, in)) })
+	b.backgroundWait(q, func(ctx, waiting context.Context) { q.Reply(b.electLeaders(ctx, waiting, q, in)) })
 }
 
-func (b *Broker) electLeaders(ctx context.Context, in *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersResponse {
+func (b *Broker) electLeaders(ctx, waiting context.Context, q *Request, in *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersResponse {
 	kind, all := controller.ElectPreferred, in.Topics == nil
 	if in.Version >= 1 {
 		kind = controller.ElectionType(in.ElectionType)
@@ -43,8 +43,10 @@ func (b *Broker) electLeaders(ctx context.Context, in *kmsg.ElectLeadersRequest)
 	if kind != controller.ElectPreferred && kind != controller.ElectUnclean {
 		return unknownElection(in)
 	}
-	var parts []wire.TopicPartition
+	active, _ := b.findController(waiting, q, in.TimeoutMillis)
+	parts := []wire.TopicPartition{} // not nil, which the controller takes for all partitions
 	if all {
+		parts = nil
 		for _, t := range b.Metadata.Topics() {
 			for _, p := range t.Partitions {
 				parts = append(parts, wire.TopicPartition{Topic: t.Name, Partition: p.Index})
@@ -56,12 +58,14 @@ func (b *Broker) electLeaders(ctx context.Context, in *kmsg.ElectLeadersRequest)
 			parts = append(parts, wire.TopicPartition{Topic: t.Topic, Partition: p})
 		}
 	}
-	outcomes, err := b.Controller.ElectLeaders(ctx, kind, parts)
+	outcomes, err := active.ElectLeaders(ctx, kind, parts)
 	if err != nil {
 		outcomes = outcomes[:0]
 		for _, tp := range parts {
 			outcomes = append(outcomes, controller.PartitionError{TopicPartition: tp, Err: err})
 		}
+	} else {
+		b.awaitMetadata(waiting, q)
 	}
 	b.waitForElected(ctx, in.TimeoutMillis, outcomes)
 	var by byTopic[kmsg.ElectLeadersResponseTopicPartition]

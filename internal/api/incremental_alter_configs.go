@@ -37,7 +37,7 @@ func handleIncrementalAlterConfigs(b *Broker, q *Request) {
 	b.background(q, func(ctx context.Context) {
 		r := kmsg.NewPtrIncrementalAlterConfigsResponse()
 		alter := func(i int) error { return b.changeConfig(ctx, keys[i], in.Resources[i].Configs, in.ValidateOnly) }
-		for i, e := range b.alterResources(q, keys, alter) {
+		for i, e := range b.alterResources(ctx, q, keys, alter) {
 			result := kmsg.NewIncrementalAlterConfigsResponseResource()
 			result.ResourceType, result.ResourceName = keys[i].kind, keys[i].name
 			if e != nil {

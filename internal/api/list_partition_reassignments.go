@@ -5,6 +5,7 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/forwarding"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -31,15 +32,16 @@ func handleListPartitionReassignments(b *Broker, q *Request) {
 				parts = append(parts, wire.TopicPartition{Topic: t.Topic, Partition: p})
 			}
 		}
-		q.Reply(b.listReassignments(ctx, parts))
+		active, _ := b.findController(ctx, q, in.TimeoutMillis)
+		q.Reply(b.listReassignments(ctx, active, parts))
 	})
 }
 
-func (b *Broker) listReassignments(ctx context.Context, parts []wire.TopicPartition) *kmsg.ListPartitionReassignmentsResponse {
+func (b *Broker) listReassignments(ctx context.Context, active forwarding.Operations, parts []wire.TopicPartition) *kmsg.ListPartitionReassignmentsResponse {
 	r := kmsg.NewPtrListPartitionReassignmentsResponse()
 	r.ErrorMessage = new(string) // Kafka's is empty, not null
 	r.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
-	ongoing, err := b.Controller.ListReassignments(ctx, parts)
+	ongoing, err := active.ListReassignments(ctx, parts)
 	if rejected := b.toError("listing reassignments", err); rejected != nil {
 		message := rejected.Message
 		if message == "" {

@@ -103,8 +103,7 @@ type metadataResult struct {
 }
 
 // handleMetadata responds from the cache that UpdateMetadata feeds. It creates unknown
-// topics if the request and auto.create.topics.enable allow it, and returns
-// LEADER_NOT_AVAILABLE for them, so that the client retries.
+// topics if the request and auto.create.topics.enable allow it.
 func handleMetadata(b *Broker, q *Request) { b.afterFirstTopics(q, serveMetadata) }
 
 func serveMetadata(b *Broker, q *Request) {
@@ -148,13 +147,30 @@ func serveMetadata(b *Broker, q *Request) {
 	}
 	in.topics = nil // they alias the frame
 	b.background(q, func(ctx context.Context) {
-		codes := b.Creator.CreateAutomatically(ctx, wanted)
-		b.chargeAutoCreation(q, wanted, codes)
-		for i := range wanted {
-			results = append(results, metadataResult{code: codes[i], name: &wanted[i]})
-		}
-		b.replyMetadata(q, &in, results)
+		b.replyMetadata(q, &in, append(results, b.createOnFirstUse(ctx, q, wanted)...))
 	})
+}
+
+// createOnFirstUse creates topics, and returns their entries. Until a new topic has leaders, ZooKeeper mode
+// reports LEADER_NOT_AVAILABLE, and Kafka 4 UNKNOWN_TOPIC_OR_PARTITION. KafkaJS retries only the first and
+// kafka-ts only the second, so a broker on the embedded ZooKeeper tries to respond with the topic itself.
+func (b *Broker) createOnFirstUse(ctx context.Context, q *Request, names []string) []metadataResult {
+	var codes []wire.Code
+	var ready map[string]bool
+	if b.administersLikeKafka4(q) {
+		codes, ready = b.Creator.CreateForMetadata(ctx, names)
+	} else {
+		codes = b.Creator.CreateAutomatically(ctx, names)
+	}
+	b.chargeAutoCreation(q, names, codes)
+	results := make([]metadataResult, len(names))
+	for i, name := range names {
+		results[i] = metadataResult{code: codes[i], name: &name}
+		if t := b.Metadata.Topic(name); ready[name] && t != nil {
+			results[i] = metadataResult{name: &name, id: t.ID, topic: t}
+		}
+	}
+	return results
 }
 
 // metadataResults returns the entries of the requested topics, and the names that are

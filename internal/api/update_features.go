@@ -37,15 +37,17 @@ func handleUpdateFeatures(b *Broker, q *Request) {
 		r.ErrorCode, r.ErrorMessage, r.Results = int16(code), text(message), nil
 		q.Reply(r)
 	}
-	switch {
-	case !b.Controller.IsActive():
-		fail(wire.NotController, explain(wire.NotController))
-		return
-	case b.Config.Load().IBP() < config.V2_7IV0:
-		fail(wire.InvalidRequest, "Feature versioning system is disabled.")
-		return
-	}
-	b.background(q, func(ctx context.Context) {
+	b.backgroundWait(q, func(ctx, waiting context.Context) {
+		// This broker writes the znode itself, but only where it would forward other requests.
+		_, found := b.findController(waiting, q, in.TimeoutMillis)
+		switch {
+		case !found:
+			fail(wire.NotController, explain(wire.NotController))
+			return
+		case b.Config.Load().IBP() < config.V2_7IV0:
+			fail(wire.InvalidRequest, "Feature versioning system is disabled.")
+			return
+		}
 		known := b.features(b.Features.Load())
 		level := int16(-1)
 		at := map[string]int{} // a repeated feature gets one result, for its last entry

@@ -58,12 +58,13 @@ func (b *Broker) newHandlers(c *config.Broker, services api.Services, moves *bal
 	return &api.Broker{
 		Services: services,
 
-		ID:           b.info.ID,
-		ClusterID:    b.info.ClusterID,
-		Config:       b.config,
-		GroupConfigs: b.groupConfigs,
-		RackAware:    c.String("replica.selector.class") == "org.apache.kafka.common.replica.RackAwareReplicaSelector",
-		Commands:     command.Handlers{},
+		ID:            b.info.ID,
+		ClusterID:     b.info.ClusterID,
+		Config:        b.config,
+		ConfigWatcher: b.configs,
+		GroupConfigs:  b.groupConfigs,
+		RackAware:     c.String("replica.selector.class") == "org.apache.kafka.common.replica.RackAwareReplicaSelector",
+		Commands:      command.Handlers{},
 
 		Replicas:     b.replicas,
 		Storage:      b.storage,

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/service/creation"
 	"barnabas/internal/service/deadletter"
 	"barnabas/internal/service/fetchsession"
+	"barnabas/internal/service/forwarding"
 	"barnabas/internal/service/limits"
 	"barnabas/internal/service/placement"
 	"barnabas/internal/service/routing"
@@ -83,6 +84,7 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 		Coordinators: coordinators,
 		Placer:       placer,
 		Creator:      creator,
+		Forwarder:    b.newForwarder(c),
 		Tiering:      tierPolicy,
 		Configs:      configs,
 		Verifier:     verifier,
@@ -95,4 +97,14 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 			Replicas: b.replicas, Storage: b.storage, Tier: b.tier, Delivery: deliveries,
 		}),
 	}
+}
+
+// newForwarder returns nil with an external ZooKeeper, where brokers respond as Kafka 3.9 does.
+func (b *Broker) newForwarder(c *config.Broker) *forwarding.Forwarder {
+	if !c.EmbeddedKeeper() {
+		return nil
+	}
+	pool := b.peers.NewPool("forwarding")
+	b.onClose("forwarding connections", func() error { pool.Close(); return nil })
+	return forwarding.New(forwarding.Options{BrokerID: b.info.ID, Metadata: b.metadata, Controller: b.controller, Send: pool.Request})
 }

@@ -58,8 +58,11 @@ type (
 	zkEvent  struct{ event zookeeper.Event }
 	elect    struct{} // the broker is registered: read /controller and try to create it if absent
 	expired  struct{ done chan<- struct{} }
-	delivery struct{ all chan<- []<-chan struct{} } // requests the delivered channel of every sender
-	fromTerm struct {                               // an event that is dropped once its term has ended
+	delivery struct { // requests the delivered channels of the senders
+		to  func(broker int32) bool
+		all chan<- []<-chan struct{}
+	}
+	fromTerm struct { // an event that is dropped once its term has ended
 		term *term
 		ev   core.Event
 	}
@@ -138,8 +141,22 @@ func (c *Controller) SessionExpired(ctx context.Context) error {
 // ctx is done. An active controller waits for this at shutdown; otherwise its
 // successor would have to resend them.
 func (c *Controller) Delivered(ctx context.Context) {
+	c.awaitDelivery(ctx, func(int32) bool { return true })
+}
+
+// SyncBroker blocks until a broker has received the results of all earlier calls, or ctx is done.
+// It returns at once unless this controller is active.
+func (c *Controller) SyncBroker(ctx context.Context, broker int32) {
+	// A handler may reply to its call before it sends the requests.
+	if _, err := call[core.Barrier](ctx, c, core.Barrier{}); err != nil {
+		return
+	}
+	c.awaitDelivery(ctx, func(id int32) bool { return id == broker })
+}
+
+func (c *Controller) awaitDelivery(ctx context.Context, to func(broker int32) bool) {
 	channels := make(chan []<-chan struct{}, 1)
-	if !c.push(delivery{channels}) {
+	if !c.push(delivery{to, channels}) {
 		return
 	}
 	select {
@@ -261,7 +278,9 @@ func (c *Controller) handle(ev any) {
 		var all []<-chan struct{}
 		if c.term != nil {
 			for _, s := range c.term.senders {
-				all = append(all, s.delivered())
+				if ev.to(s.broker) {
+					all = append(all, s.delivered())
+				}
 			}
 		}
 		ev.all <- all

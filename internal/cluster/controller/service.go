@@ -206,9 +206,10 @@ func (c *Controller) CreatePartitions(ctx context.Context, topic string, from in
 }
 
 // DeleteTopics queues topics for deletion (a node under /admin/delete_topics)
-// and returns an error per topic. Active controller only.
-func (c *Controller) DeleteTopics(ctx context.Context, topics []string) []error {
-	list, err := call[[]core.Rejection](ctx, c, core.DeleteTopics{Topics: topics})
+// and returns an error per topic. ids, optional, has the id that a topic must have.
+// Active controller only.
+func (c *Controller) DeleteTopics(ctx context.Context, topics []string, ids map[string]wire.UUID) []error {
+	list, err := call[[]core.Rejection](ctx, c, core.DeleteTopics{Topics: topics, IDs: ids})
 	return rejections(list, len(topics), err)
 }
 

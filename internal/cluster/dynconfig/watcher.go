@@ -132,7 +132,18 @@ func (w *Watcher) Run(ctx context.Context) {
 // CatchUp returns once every change announced before the call is applied.
 func (w *Watcher) CatchUp(ctx context.Context) error { return w.follower.CatchUp(ctx) }
 
-// confirmTimeout bounds the wait for ZooKeeper in Confirm.
+// ApplyOwnChanges applies the changes that this session has written, which needs no barrier.
+func (w *Watcher) ApplyOwnChanges(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	select {
+	case <-w.running: // callbacks must not fire during startup
+		_, _ = w.follower.poll(ctx) // Run is notified too, and logs and retries a failure
+	case <-ctx.Done():
+	}
+}
+
+// confirmTimeout bounds the wait for ZooKeeper in Confirm and ApplyOwnChanges.
 const confirmTimeout = 10 * time.Second
 
 // Confirm reports whether the applied configuration is current. Retention and

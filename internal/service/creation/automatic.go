@@ -3,6 +3,7 @@ package creation
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"barnabas/internal/cluster/controller"
@@ -51,6 +52,34 @@ func (cr *Creator) CreateAutomatically(ctx context.Context, names []string) []wi
 		}
 	}
 	return codes
+}
+
+// leaderTimeout is short, because the responses behind a Metadata response wait with it.
+const leaderTimeout = 2 * time.Second
+
+// CreateForMetadata is CreateAutomatically, but waits briefly for a pending deletion and for the leaders.
+// The topics in ready have them, although their code is LEADER_NOT_AVAILABLE.
+func (cr *Creator) CreateForMetadata(ctx context.Context, names []string) (codes []wire.Code, ready map[string]bool) {
+	// A client asks again and again for a topic that cannot be created yet, and must not stall each time.
+	overdue := func(name string) bool { return cr.overdue.Exhausted(name, time.Now()) }
+	waiting, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	cr.AwaitDeletions(waiting, slices.DeleteFunc(slices.Clone(names), overdue))
+
+	codes = cr.CreateAutomatically(ctx, names)
+	expected := map[string]int{}
+	for i, name := range names {
+		if codes[i] == wire.LeaderNotAvailable && !overdue(name) {
+			expected[name] = 1 // the controller announces all partitions together
+		}
+	}
+	ready = cr.WaitForLeaders(waiting, leaderTimeout, expected)
+	for name := range expected {
+		if !ready[name] {
+			cr.overdue.Allow(name, time.Now())
+		}
+	}
+	return codes, ready
 }
 
 func (cr *Creator) automaticCode(name string, err error) wire.Code {

@@ -22,7 +22,11 @@ func (cr *Creator) checkUnused(ctx context.Context, name string, names func() ([
 		return err
 	case there:
 		return AlreadyExists(name)
-	case !mayCollide(name):
+	}
+	if err := cr.checkNotDeleting(ctx, name); err != nil {
+		return err
+	}
+	if !mayCollide(name) {
 		return nil
 	}
 	all, err := cr.collisionCandidates(ctx, name, names)

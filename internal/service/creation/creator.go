@@ -57,6 +57,7 @@ type Creator struct {
 	o        Options
 	creating sync.Map                    // the names that are reserved
 	warnings logburst.Limiter[wire.Code] // clients retry a failed automatic creation
+	overdue  logburst.Limiter[string]    // the topics that CreateForMetadata has recently waited for in vain
 }
 
 // New returns a Creator.

@@ -167,8 +167,12 @@ func (s situation) play(t *testing.T, b *broker, newest map[kmsg.Key]int16) (tra
 			if err != nil || p.key == kmsg.SASLHandshake {
 				c = b.login(t, s.name)
 			}
-			transcript = append(transcript, fmt.Sprintf("%s v%d %s", p.key.Name(), version, canonical(response)))
 			x.settle(response)
+			// Barnabas waits for the leader of a topic that it creates, and Kafka lets the client ask again.
+			if r, ok := response.(*kmsg.MetadataResponse); ok && awaitsLeader(r) {
+				response = raw.Do[kmsg.Response](c, x.request(p.key, version, p.body))
+			}
+			transcript = append(transcript, fmt.Sprintf("%s v%d %s", p.key.Name(), version, canonical(response)))
 		}
 	}
 	after := x.inspect()
@@ -194,6 +198,10 @@ func (x *trial) prepare() {
 	do(kmsg.AddPartitionsToTxn, 1, `{`+inTransaction+`,"Topics":`+ownPartition+`}`)
 }
 
+func awaitsLeader(r *kmsg.MetadataResponse) bool {
+	return len(r.Topics) == 1 && wire.Code(r.Topics[0].ErrorCode) == wire.LeaderNotAvailable
+}
+
 // settle waits for the effects that follow a response.
 func (x *trial) settle(response kmsg.Response) {
 	until := func(key kmsg.Key, version int16, body, want string) {
@@ -210,7 +218,7 @@ func (x *trial) settle(response kmsg.Response) {
 			})
 		}
 	case *kmsg.MetadataResponse:
-		if len(r.Topics) == 1 && wire.Code(r.Topics[0].ErrorCode) == wire.LeaderNotAvailable {
+		if awaitsLeader(r) {
 			until(kmsg.Metadata, 12, `{"Topics":[{"Topic":"$N-auto"}]}`, `"Leader":1`)
 		}
 	case *kmsg.DeleteTopicsResponse:

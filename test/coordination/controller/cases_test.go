@@ -169,7 +169,7 @@ func services(w *world) {
 	if list, err := b.ctl.ListReassignments(ctx, nil); err != nil || len(list) != 0 {
 		w.t.Errorf("reassignments: %v %v", list, err)
 	}
-	if err := b.ctl.DeleteTopics(ctx, []string{"t", "ghost"}); err[0] != nil || !errors.Is(err[1], wire.UnknownTopicOrPartition) {
+	if err := b.ctl.DeleteTopics(ctx, []string{"t", "ghost"}, nil); err[0] != nil || !errors.Is(err[1], wire.UnknownTopicOrPartition) {
 		w.t.Errorf("deletion: %v", err)
 	}
 	w.until("t is deleted", func() bool { return !w.exists("/brokers/topics/t") && b.metadata.Topic("t") == nil })
@@ -430,7 +430,7 @@ func thousandTopics(w *world) {
 	for i := range names {
 		names[i] = topics[i].Name
 	}
-	if err := errors.Join(b.ctl.DeleteTopics(w.ctx(), names)...); err != nil {
+	if err := errors.Join(b.ctl.DeleteTopics(w.ctx(), names, nil)...); err != nil {
 		w.t.Fatal(err)
 	}
 	w.until("all topics are deleted", func() bool {

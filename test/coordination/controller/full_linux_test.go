@@ -69,7 +69,7 @@ func TestAControllerOnAFullDiskGoesOnWhenThereIsRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.active(2)
-	if err := b.ctl.DeleteTopics(ctx, []string{"t"})[0]; err != nil {
+	if err := b.ctl.DeleteTopics(ctx, []string{"t"}, nil)[0]; err != nil {
 		t.Error(err)
 	}
 	w.until("t is deleted", func() bool { return !w.exists("/brokers/topics/t") })

@@ -66,8 +66,12 @@ func TestMetadataNullEmptyUnknown(t *testing.T) {
 			t.Error("it was created after all")
 		}
 		first := raw.Do[*kmsg.MetadataResponse](c, metadata(1, []string{"makes-itself"}, false)).Topics[0]
-		if first.ErrorCode != 5 {
-			t.Errorf("v1 unknown: error %d at first, want 5", first.ErrorCode)
+		want := int16(0) // on the embedded ZooKeeper, the response waits for the leader
+		if to.apache {
+			want = 5
+		}
+		if first.ErrorCode != want {
+			t.Errorf("v1 unknown: error %d at first, want %d", first.ErrorCode, want)
 		}
 		real.Until(t, 20*time.Second, "the topic that made itself has a leader", func() bool {
 			got := raw.Do[*kmsg.MetadataResponse](c, metadata(1, []string{"makes-itself"}, false)).Topics[0]

@@ -275,13 +275,18 @@ func (m *Machine) grown(t *topic, r CreatePartitions, states map[int32]znode.Par
 
 // deleteTopics queues topics for deletion for the DeleteTopics API. One that is
 // queued already is no error.
-func (m *Machine) deleteTopics(call uint64, topics []string) {
+func (m *Machine) deleteTopics(call uint64, topics []string, ids map[string]wire.UUID) {
 	rejections := make([]Rejection, len(topics))
 	var names []string
 	var units []Unit
 	index := map[int]int{}
 	for i, name := range topics {
-		if m.topics[name] == nil && !m.unreadable[name] {
+		t := m.topics[name]
+		exists := t != nil || m.unreadable[name]
+		if id := ids[name]; !id.IsZero() {
+			exists = t != nil && t.id == id
+		}
+		if !exists {
 			rejections[i] = Rejection{wire.UnknownTopicOrPartition, wire.UnknownTopicOrPartition.Error()}
 			continue
 		}

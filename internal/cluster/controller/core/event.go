@@ -123,7 +123,14 @@ type CreatePartitions struct {
 }
 
 // DeleteTopics is a Call; its result is []Rejection, one per topic.
-type DeleteTopics struct{ Topics []string }
+type DeleteTopics struct {
+	Topics []string
+	// IDs, optional, has the id that a topic must have. A topic with another one counts as unknown.
+	IDs map[string]wire.UUID
+}
+
+// Barrier is a Call that returns once the earlier events are handled; its result is a Barrier.
+type Barrier struct{}
 
 // PartitionResult is the outcome for one partition.
 type PartitionResult struct {

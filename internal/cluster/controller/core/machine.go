@@ -244,7 +244,10 @@ func (m *Machine) call(c Call) {
 	case CreatePartitions:
 		m.createPartitions(c.ID, r)
 	case DeleteTopics:
-		m.deleteTopics(c.ID, r.Topics)
+		m.deleteTopics(c.ID, r.Topics, r.IDs)
+	case Barrier:
+		m.refreshTopics() // the caller's next request may name a new topic
+		m.reply(c.ID, r)
 	case ElectLeaders:
 		m.reply(c.ID, m.electLeaders(r))
 	case Reassign:

@@ -160,7 +160,7 @@ func (c *chaos) act() {
 	case 8:
 		c.toolGrows()
 	case 9:
-		c.ask(DeleteTopics{[]string{c.topic()}}, ignore)
+		c.ask(DeleteTopics{Topics: []string{c.topic()}}, ignore)
 	case 10:
 		c.create(znode.DeleteTopicPath(c.topic()), "")
 	case 11, 12:

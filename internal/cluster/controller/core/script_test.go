@@ -256,7 +256,7 @@ func (w *world) doCall(what string, rest []string) error {
 	case "grow":
 		w.call(CreatePartitions{Topic: rest[0], From: int(numbers(rest[1])[0]), Added: lists(rest[2:])})
 	case "delete":
-		w.call(DeleteTopics{rest})
+		w.call(DeleteTopics{Topics: rest})
 	case "preferred":
 		w.call(ElectLeaders{Partitions: parseTPs(rest)})
 	case "unclean":
