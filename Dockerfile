@@ -1,5 +1,4 @@
-# The image of "make dist" for those who prefer docker build. It lacks
-# THIRD_PARTY_LICENSES, so redistribute the one from "make dist".
+# The image of "make dist" for those who prefer docker build.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY . .
@@ -7,6 +6,7 @@ RUN make install DESTDIR=/image PREFIX=/usr \
  && mkdir -p /image/etc /image/opt/kafka /data && mkdir -m 1777 /image/tmp \
  && ln -s /usr/lib/barnabas/bin /image/opt/kafka/bin \
  && install -D -m 644 -t /image/usr/share/doc/barnabas LICENSE NOTICE \
+ && go -C packaging/build run . -licenses -out /image/usr/share/doc/barnabas \
  && echo 'barnabas:x:1000:0::/var/lib/kafka/data:/sbin/nologin' >/image/etc/passwd \
  && install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt \
  && install -d -m 775 /data/data

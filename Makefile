@@ -11,12 +11,14 @@
 #   make image-testcontainers the image for Testcontainers, in dist/; needs apt-get
 #   make test-containers the Compose files and Testcontainers on Docker and the chart on Kubernetes; see test/packaging/containers/README.md
 #   make check       format, vet, staticcheck, lint, and types on every platform; needs npm for the web UI
+#   make cover       the statement coverage of each package by its unit tests, and bin/cover.html; PKG= selects packages
+#   make vuln        known vulnerabilities in Go and the dependencies; needs the internet
 #   make bench       compare with Kafka and other brokers, and rewrite docs/reference/performance.md
 #   make bench-secure compare the cluster of "barnabas init" with Kafka, and rewrite its section of that page and the README's table
 #   make soak        long random runs, every combination, cross-compilation, and the recordings checked against Kafka
 #                    it takes many hours; CONTRIBUTING.md lists its parts
 #   make fuzz        each fuzz target for a minute; FUZZ=10s changes that
-.PHONY: build run run-cluster install uninstall dist image-testcontainers check lint cross test test-interop test-containers test-quick
+.PHONY: build run run-cluster install uninstall dist image-testcontainers check lint cross test test-interop test-containers test-quick cover vuln
 SHELL := /bin/bash -o pipefail
 # With equal flags, all targets and all checkouts share the build cache.
 export CGO_ENABLED := 0
@@ -79,6 +81,7 @@ check: lint
 	bash -n bench/setup
 	for script in test/packaging/containers/{setup*,cluster,boot,bin/*} packaging/testcontainers/*; do bash -n $$script || exit 1; done
 	bash -n packaging/run-cluster
+	bash -n test/packaging/emulate-arm64
 
 lint:
 	go test -count=1 ./internal/lint
@@ -108,6 +111,15 @@ test test-interop: build
 	$(if $(filter test-interop,$@),./test/setup)
 	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && BARNABAS_BINARY="$$binary/barnabas" \
 		go run ./test/support/run -run '$(value RUN)' -count $(COUNT) $(JOBS:%=-p %) $@ $(PKG)
+
+cover:
+	mkdir -p bin
+	go test -vet=off -timeout 40m -coverprofile bin/cover.out $(or $(PKG),./internal/... ./cmd/... ./client/... ./barnabastest/...)
+	go tool cover -html bin/cover.out -o bin/cover.html
+	@go tool cover -func bin/cover.out | tail -n 1
+
+vuln:
+	go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 $(ARGS) ./cmd/... ./client/... ./barnabastest/...
 
 IMAGE :=
 test-containers: ARCH = $(shell go env GOARCH)

@@ -14,9 +14,12 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 )
+
+const licensesFile = "THIRD_PARTY_LICENSES"
 
 // file is an entry of an archive: a directory if its path ends with a slash, a
 // symbolic link if it has a target.
@@ -67,14 +70,24 @@ func readTree(dir string, names ...string) (files []file, err error) {
 
 func (t *target) documentation() ([]file, error) {
 	const metricRules = "internal/metrics/jmx/default.yml" // the manual links to it as a file to copy
-	files, err := readTree(t.source, "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE", "NOTICE", "docs", "packaging",
+	files, err := readTree(t.source, "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "LICENSE", "NOTICE", "docs", "packaging",
 		"bench/README.md", "test/simulation/README.md", metricRules)
 	if err != nil {
 		return nil, err
 	}
 	files = slices.DeleteFunc(files, func(f file) bool { return strings.HasPrefix(f.path, "packaging/build/") })
 	licenses, err := t.licenses()
-	return append(files, file{path: "THIRD_PARTY_LICENSES", data: licenses}), err
+	return append(files, file{path: licensesFile, data: licenses}), err
+}
+
+// writeLicenses writes only THIRD_PARTY_LICENSES, for a binary that is built for this machine.
+func (r *release) writeLicenses() error {
+	host := &target{release: r, os: runtime.GOOS, arch: runtime.GOARCH}
+	text, err := host.licenses()
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(r.out, licensesFile), text, 0o644)
 }
 
 // licenses returns the license files of Go and of every module in the binary.

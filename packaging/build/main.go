@@ -47,9 +47,16 @@ func main() {
 	flag.StringVar(&r.commit, "commit", "", "commit of the release")
 	epoch := flag.Int64("epoch", 0, "time of the commit in Unix seconds")
 	platforms := flag.String("platforms", "", "OS/ARCH pairs, separated by spaces")
+	onlyLicenses := flag.Bool("licenses", false, "write only "+licensesFile+", as the Dockerfile does")
 	flag.Parse()
 	r.time = time.Unix(*epoch, 0).UTC()
-	if err := r.build(strings.Fields(*platforms)); err != nil {
+	var err error
+	if *onlyLicenses {
+		err = r.writeLicenses()
+	} else {
+		err = r.build(strings.Fields(*platforms))
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "dist:", err)
 		os.Exit(1)
 	}
