@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"barnabas/internal/operation"
-	"barnabas/internal/security"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,9 +28,8 @@ func (u User) AddMechanism(name string, iterations int32) error {
 		return reject("Invalid mechanism %q: expected SCRAM-SHA-256 or SCRAM-SHA-512.", name)
 	}
 	iterations = cmp.Or(iterations, u.Iterations[name], defaultIterations)
-	// The client computes the hash, before a broker could reject a huge number.
-	if iterations < defaultIterations || iterations > security.MaxSCRAMIterations {
-		return reject("The iterations are between %d and %d.", defaultIterations, security.MaxSCRAMIterations)
+	if err := checkIterations(iterations); err != nil {
+		return err
 	}
 	u.Iterations[name] = iterations
 	return nil
@@ -43,9 +41,16 @@ func SetPassword(ctx context.Context, client *kgo.Client, user User, password st
 	if password == "" {
 		return reject("The password is missing.")
 	}
+	var upserts []kadm.UpsertSCRAM
+	for _, name := range user.Mechanisms() {
+		upsert, err := SaltPassword(user.Name, password, mechanisms[name], user.Iterations[name])
+		if err != nil {
+			return err
+		}
+		upserts = append(upserts, upsert)
+	}
 	// One at a time, since Kafka rejects a request that names a user twice.
-	for i, name := range user.Mechanisms() {
-		upsert := kadm.UpsertSCRAM{User: user.Name, Password: password, Mechanism: mechanisms[name], Iterations: user.Iterations[name]}
+	for i, upsert := range upserts {
 		results, err := kadm.NewClient(client).AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{upsert})
 		switch err := alterError(results[user.Name], err); {
 		case err == nil:

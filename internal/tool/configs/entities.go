@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/operation/users"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -422,7 +423,10 @@ func alterCredentials(c *cli.Call, admin *kadm.Client, user string, set map[stri
 		if err != nil {
 			return err
 		}
-		u := kadm.UpsertSCRAM{User: user, Mechanism: m, Iterations: iterations, Password: password}
+		u, err := users.SaltPassword(user, password, m, iterations)
+		if err != nil {
+			return err
+		}
 		upsert = append(upsert, u)
 	}
 	for _, name := range remove {
