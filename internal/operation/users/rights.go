@@ -27,13 +27,18 @@ type Rights struct {
 // Bindings returns the ACLs that give a user the rights.
 func (r Rights) Bindings(user string) (all []acl.Binding) {
 	add := func(role string, resource acl.ResourceType, names []string) {
+		operations := acls.Roles[role][resource]
+		if resource == acl.Topic {
+			// The roles of kafka-acls lack this, but frameworks such as Quix Streams read a topic's settings at startup.
+			operations = append(slices.Clone(operations), acl.DescribeConfigs)
+		}
 		for _, name := range names {
 			pattern := acl.Pattern{Resource: resource, Type: acl.Literal, Name: name}
 			if prefix, ok := strings.CutSuffix(name, acl.Wildcard); ok && prefix != "" {
 				pattern.Type = acl.Prefixed
 				pattern.Name = prefix
 			}
-			for _, operation := range acls.Roles[role][resource] {
+			for _, operation := range operations {
 				entry := acl.Entry{Principal: principalPrefix + user, Host: acl.Wildcard, Operation: operation, Permission: acl.Allow}
 				binding := acl.Binding{Pattern: pattern, Entry: entry}
 				if !slices.Contains(all, binding) {

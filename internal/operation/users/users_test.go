@@ -66,7 +66,7 @@ func TestAUserIsCreatedGrantedMoreAndDeleted(t *testing.T) {
 	wantRejection(t, err, "lock you out")
 	deletion, err := PlanDeletion(ctx, client, admin, "app")
 	check(t, err)
-	want := []string{"SCRAM-SHA-256", "Topic logs.*: Describe, Read", "Group readers: Read"}
+	want := []string{"SCRAM-SHA-256", "Topic logs.*: Describe, DescribeConfigs, Read", "Group readers: Read"}
 	if got := slices.Concat(deletion.Mechanisms, Summarize(deletion.ACLs)); !slices.Equal(got, want) {
 		t.Errorf("the deletion covers %q, not %q", got, want)
 	}

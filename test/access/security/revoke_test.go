@@ -136,11 +136,11 @@ func revokeRealClients(t *testing.T, c *fixture.Secured) {
 func revokeAndDelete(t *testing.T, c *fixture.Secured) {
 	c.Run("users create alice" + passwordOption(t, "first"))
 	fixture.Contains(t, c.Output("users grant alice --consume orders --group a,b"), `"a,b" is one name`)
-	c.Await("users describe alice", "Topic orders: Describe, Read Group a,b: Read")
+	c.Await("users describe alice", "Topic orders: Describe, DescribeConfigs, Read Group a,b: Read")
 	first := holdLogin(t, c.Login("alice", "first"))
 	token := first.holdToken(c, "alice")
 	fixture.Contains(t, c.Output("users set-password alice"+passwordOption(t, "second")), "Open connections", "--revoke")
-	c.Await("users delete alice --dry-run", "would delete user alice and 3 ACLs")
+	c.Await("users delete alice --dry-run", "would delete user alice and 4 ACLs")
 	c.Run("users set-password alice --revoke --dry-run")
 	first.expect("after a planned change", 3)
 	second := holdLogin(t, c.Login("alice", "second"))
@@ -157,7 +157,7 @@ func revokeAndDelete(t *testing.T, c *fixture.Secured) {
 	third.expect("a planned change between revocations", 3)
 	newToken.expect("a token from after the revocation", 3)
 
-	fixture.Contains(t, c.Run("users delete alice"), "3 ACLs")
+	fixture.Contains(t, c.Run("users delete alice"), "4 ACLs")
 	c.Run("users create alice --consume orders")
 	third.expect("a deleted user whose name is used again", 0)
 	newToken.expect("a deleted user's token", 0)

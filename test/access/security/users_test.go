@@ -69,7 +69,7 @@ func TestOneUsersCreateGivesWorkingSettingsToJavaAndPython(t *testing.T) {
 	c := fixture.Init(t, 3, fixture.With("group.initial.rebalance.delay.ms=0"))
 	w := newWorkstation(t, c)
 	created := w.run("users create app --produce orders --consume orders --group app --profile prod --out app")
-	fixture.Contains(t, created, "Topic orders: Create, Describe, Read, Write", "Group app: Read", "registry.properties")
+	fixture.Contains(t, created, "Topic orders: Create, Describe, DescribeConfigs, Read, Write", "Group app: Read", "registry.properties")
 
 	const schema = `{"type":"record","name":"Order","fields":[{"name":"client","type":"string"}]}`
 	dir := filepath.Join(w.dir, "app")
@@ -102,7 +102,7 @@ func TestPasswordsAreChangedAndUsersDeletedThroughAProfile(t *testing.T) {
 	c := fixture.Init(t, 1)
 	w := newWorkstation(t, c)
 	printed := w.run("users create app --produce logs.* --transactional-id app-* --profile prod")
-	fixture.Contains(t, printed, "Topic logs.*: Create, Describe, Write", "TransactionalId app-*: Describe, Write",
+	fixture.Contains(t, printed, "Topic logs.*: Create, Describe, DescribeConfigs, Write", "TransactionalId app-*: Describe, Write",
 		"sasl.jaas.config=", "sasl.password=", "ssl.ca.location="+filepath.Join(c.Out, "ca.pem"), "schema.registry.url=https://")
 	if strings.Contains(printed, c.Password) {
 		t.Errorf("the administrator's password was printed:\n%s", printed)
@@ -141,7 +141,7 @@ func TestPasswordsAreChangedAndUsersDeletedThroughAProfile(t *testing.T) {
 	c.Await("topics list", "logs.web")
 
 	c.Run("acls --add --deny-principal User:app --operation Read --topic secrets")
-	fixture.Contains(t, c.Run("users delete app"), "Deleted user app and 5 ACLs")
+	fixture.Contains(t, c.Run("users delete app"), "Deleted user app and 6 ACLs")
 	w.await("topics list --command-config second/java.properties", "uthentication failed")
 	if left := c.Run("acls --list"); strings.Contains(left, "ALLOW") || !strings.Contains(left, "DENY") {
 		t.Errorf("ACLs after the deletion:\n%s", left)
