@@ -287,10 +287,25 @@ func TestTheReportNamesWhatAChangeLeavesOutsideTheCluster(t *testing.T) {
 	for _, step := range []struct{ line, want string }{
 		{"--remove d", "Erase the files of node 4"},
 		{"--rotate-ca trust --skip-check", "mirror update --source-config"},
+		{"--rotate-ca reissue --skip-check", "--rotate-ca drop"},
+		{"--rotate-ca drop --skip-check", "restart the nodes, one at a time"},
 	} {
 		if out := s.run(step.line); !strings.Contains(out, step.want) {
 			t.Errorf("%s does not print %q:\n%s", step.line, step.want, out)
 		}
+	}
+}
+
+func TestTheStepsForThePackageRestartARunningService(t *testing.T) {
+	steps := regexp.MustCompile(`sudo (install|systemctl) .*`)
+	printed := steps.FindAllString(newSite(t, "").run("--nodes a,b,c"), -1)
+	page, err := os.ReadFile("../../../docs/start/cluster.md")
+	check(t, err)
+	if !strings.Contains(string(page), strings.Join(printed, "\n")) {
+		t.Errorf("the manual lacks the steps %q", printed)
+	}
+	if last := printed[len(printed)-1]; !strings.Contains(last, "systemctl restart") {
+		t.Errorf("the last step is %q", last)
 	}
 }
 

@@ -22,12 +22,16 @@ type summary struct {
 }
 
 func (p *plan) summary() summary {
+	notes := append([]string{}, p.notes...)
+	if p.dropsNodeCA() {
+		notes = append(notes, restartNotice)
+	}
 	return summary{
 		BootstrapServers: p.after.bootstrapServers(),
 		Nodes:            p.after.Nodes,
 		Changed:          append([]string{}, p.dir.changed...),
 		ByHand:           append([]string{}, p.byHand...),
-		Notes:            append([]string{}, p.notes...),
+		Notes:            notes,
 	}
 }
 
@@ -92,6 +96,7 @@ with %s:
   3. Once every node has had those for 10 seconds, copy the new node.pem and server.pem to each.
   4. After another 10 seconds, replace node-ca.pem and ca.pem with the new files. Then this succeeds:
      barnabas init --out %s --check
+  5. If someone else may have the lost directory, restart the nodes one at a time, to close its connections.
 `, lostDirectoryPage, quote(p.out))
 }
 
@@ -149,7 +154,9 @@ func (p *plan) reportStart(w io.Writer, nodes []node) {
 	fmt.Fprintf(w, "Or, in the node's directory, install it as the service of the deb or rpm package:\n")
 	fmt.Fprintf(w, "  %s\n", installProperties)
 	fmt.Fprintf(w, "  %s\n", installData("*.pem", credentialsFile, uiFile, nodeClientFile))
-	fmt.Fprintf(w, "  sudo systemctl enable --now --no-block barnabas\n")
+	fmt.Fprintf(w, "  sudo systemctl enable barnabas\n")
+	// The service may be running with the package's sample configuration, which a start would leave in force.
+	fmt.Fprintf(w, "  sudo systemctl restart --no-block barnabas\n")
 }
 
 const installProperties = "sudo install -o root -g barnabas -m 640 " + serverFile + " /etc/barnabas/"
@@ -187,13 +194,13 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 		}
 		fresh = append(fresh, n)
 		if existed {
-			fmt.Fprintf(w, "\nStop node %d at %s for good, if it still runs. Its certificate stays valid until you change the CA.\n",
+			fmt.Fprintf(w, "\nStop node %d at %s for good, if it still runs. Its certificate stays valid until you change the CA and restart the nodes.\n",
 				n.ID, old.address)
 		}
 	}
 	for _, old := range p.before.Nodes {
 		if !slices.ContainsFunc(p.after.Nodes, func(n node) bool { return n.ID == old.ID }) {
-			fmt.Fprintf(w, "\nErase the files of node %d at %s. Its certificate gives full access until you change the CA.\n",
+			fmt.Fprintf(w, "\nErase the files of node %d at %s. Its certificate gives full access until you change the CA and restart the nodes.\n",
 				old.ID, old.address)
 		}
 	}
@@ -235,6 +242,16 @@ func (p *plan) reportCopies(w io.Writer, nodes []node, pattern, heading, install
 	return true
 }
 
+// restartNotice ends a change of the nodes' CA, because a certificate is checked only when a connection opens.
+const restartNotice = `Once every node has these files, restart the nodes, one at a time. Until then, a connection that was
+opened with a certificate of the old CA, such as a removed node's, keeps full access.
+Before each restart, wait until all replicas are in sync: barnabas status --wait=10m`
+
+// dropsNodeCA reports whether this run ends the trust in the nodes' previous CA.
+func (p *plan) dropsNodeCA() bool {
+	return p.before != nil && p.before.NodeCA.Previous != nil && p.after.NodeCA.Previous == nil
+}
+
 func (p *plan) reportAuthorities(w io.Writer) {
 	next := func(step string) { fmt.Fprintf(w, "  barnabas init --out %s --rotate-ca %s\n", quote(p.out), step) }
 	nodes := p.after.NodeCA
@@ -258,8 +275,11 @@ func (p *plan) reportAuthorities(w io.Writer) {
 	case nodes.changing() || clients.changing():
 		fmt.Fprintf(w, "\nThe old CA is still trusted. The last step of the change is:\n")
 		next(stepDrop)
-	case p.stepTaken:
+	case p.stepTaken && !p.dropsNodeCA():
 		fmt.Fprintf(w, "\nThe CA change is complete once the nodes have these files.\n")
+	}
+	if p.dropsNodeCA() {
+		fmt.Fprintf(w, "\n%s\n", restartNotice)
 	}
 	if !p.renew {
 		return
