@@ -69,6 +69,17 @@ func TestUpgradeRollbackPowerLossAndUpgrade(t *testing.T) {
 	}
 }
 
+func TestTheFsyncRecordOfAnEarlierReleaseSparesItsTransactions(t *testing.T) {
+	c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.OfRelease(real.SixthRelease))
+	node := c.Node(1)
+	inherited := newScript(t, c, 2, commit, leaveOpen)
+	inherited.run()
+	c.LosePower(node)
+	node.Binary = ""
+	c.Start(node)
+	inherited.resume()
+}
+
 func TestAMixedClusterKeepsThePromisesOfTheEarlierRelease(t *testing.T) {
 	counts := []int{1}
 	if load.Soak() {
