@@ -1,5 +1,5 @@
 # The benchmark targets. The Makefile includes this file, so paths begin at the repository's root.
-.PHONY: bench bench-secure
+.PHONY: bench bench-secure bench-sustained
 
 bench: build
 	./bench/setup
@@ -10,6 +10,11 @@ bench-secure: build
 	./bench/setup secure
 	CGO_ENABLED=0 go -C bench/headline build -o ../../bin/headline .
 	./bin/headline -secure $(ARGS)
+
+bench-sustained: build
+	./bench/setup sustained
+	CGO_ENABLED=0 go -C bench/headline build -o ../../bin/headline .
+	./bin/headline -sustained -limit 2h $(ARGS)
 
 bench-tier: build
 	./test/setup

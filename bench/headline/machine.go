@@ -39,7 +39,7 @@ func environment(o options, dir string) [][]string {
 		{"Rounds", fmt.Sprintf("%d of %v, unless a section says otherwise", o.rounds, o.round)},
 		{"Date", time.Now().Format(time.DateOnly)},
 	}
-	if o.secure { // its one peer is named in the tables, and each workload has its own rounds
+	if o.secure || o.sustained { // its one peer is named in the tables, and each workload has its own rounds
 		return slices.DeleteFunc(rows, func(row []string) bool { return row[0] == "Peers" || row[0] == "Rounds" })
 	}
 	return rows

@@ -39,7 +39,7 @@ type options struct {
 	workloads, systems, skip  *regexp.Regexp
 	rounds                    int
 	round, limit, warmUp      time.Duration
-	smoke, secure             bool
+	smoke, secure, sustained  bool
 }
 
 func main() {
@@ -66,9 +66,10 @@ func run() error {
 	flag.IntVar(&o.rounds, "rounds", 5, "measured rounds per workload and system")
 	flag.DurationVar(&o.round, "round", 500*time.Millisecond, "duration of a round")
 	flag.DurationVar(&o.limit, "limit", 45*time.Minute, "workloads that have not run by then fail")
-	flag.DurationVar(&o.warmUp, "warm-up", 0, "how much longer each workload that has a warm-up may warm the JVMs; raise -limit to match.\nWith -secure, the duration of Kafka's warm-up")
+	flag.DurationVar(&o.warmUp, "warm-up", 0, "how much longer each workload that has a warm-up may warm the JVMs; raise -limit to match.\nWith -secure or -sustained, the duration of Kafka's warm-up")
 	flag.BoolVar(&o.smoke, "smoke", false, "test the harness: one short round, little data, no warm-up")
 	flag.BoolVar(&o.secure, "secure", false, "measure the cluster of barnabas init, and the disk's floor; a workload has at most three rounds")
+	flag.BoolVar(&o.sustained, "sustained", false, "run Kafka's own benchmarks on the cluster of barnabas init, and print the table")
 	partial := flag.Bool("update", false, "replace the published figures that this run measures, and keep the others")
 	renderOnly := flag.String("render", "", "measure nothing, and write the documentation from this results `file`")
 	flag.Parse()
@@ -80,6 +81,9 @@ func run() error {
 	}
 	if *partial && o.smoke {
 		return fmt.Errorf("-update cannot publish the figures of -smoke")
+	}
+	if o.sustained && (o.secure || *partial) {
+		return fmt.Errorf("-sustained goes with neither -secure nor -update")
 	}
 	if *renderOnly != "" {
 		return render(*renderOnly)
@@ -128,8 +132,14 @@ func run() error {
 	if o.secure {
 		suites = secureSuites(o)
 	}
+	if o.sustained {
+		suites = []suite{sustainedSuite(r)}
+	}
 	if err := r.run(ctx, suites...); err != nil {
 		return err
+	}
+	if o.sustained {
+		fmt.Print("\n", r.sustainedTable())
 	}
 	if o.secure {
 		fmt.Print("\n", r.saved.secureTables(), "\n", r.saved.calibration())

@@ -81,6 +81,9 @@ func (r *runner) run(ctx context.Context, suites ...suite) (err error) {
 		if r.secure {
 			systems = slices.Concat(defaultSystems, []string{noFsync, allFsync, slowDisk, injectorAlone, previousFsync, floor, slowFloor})
 		}
+		if r.sustained {
+			systems = slices.Concat(defaultSystems, []string{allFsync, floor})
+		}
 		return fmt.Errorf("nothing matches -run and -systems; the workloads are %v, and the systems %q",
 			slices.Compact(slices.Sorted(slices.Values(names))), systems)
 	}
@@ -224,7 +227,7 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 		}
 	}
 	r.saved.Cells = append(r.saved.Cells, cells...)
-	if r.secure { // its workloads have fixed rounds, and no budgets
+	if r.secure || r.sustained { // their workloads have fixed rounds, and no budgets
 		log.Print(w.name)
 	} else {
 		log.Printf("%s (%v ahead of schedule)", w.name, time.Until(r.due).Round(time.Second))

@@ -125,6 +125,18 @@ func login(ca []byte, user, password string) []kgo.Opt {
 	}
 }
 
+// javaLogin returns the properties with which a Java client connects as the application.
+func (s *system) javaLogin() []string {
+	return []string{
+		"bootstrap.servers=" + strings.Join(s.addrs(), ","),
+		"security.protocol=SASL_SSL",
+		"ssl.truststore.type=PEM",
+		"ssl.truststore.location=" + filepath.Join(s.dir, "ca.pem"),
+		"sasl.mechanism=SCRAM-SHA-512",
+		fmt.Sprintf("sasl.jaas.config=%s required username=%q password=%q;", scramModule, application, s.password),
+	}
+}
+
 // createApplication returns once every node knows the user and its ACLs.
 func createApplication(ctx context.Context, s *system, adminLogin []kgo.Opt) error {
 	admin := newClient(s.addr(), adminLogin...)

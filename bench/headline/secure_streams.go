@@ -61,13 +61,8 @@ func streamsJob(s *system, id, input, output string) *process {
 		"processing.guarantee=exactly_once_v2",
 		"transaction.timeout.ms=60000", // the first transactions on cold brokers can exceed the default
 		"state.dir=data",
-		"bootstrap.servers=" + strings.Join(s.addrs(), ","),
-		"security.protocol=SASL_SSL",
-		"ssl.truststore.type=PEM",
-		"ssl.truststore.location=" + filepath.Join(s.dir, "ca.pem"),
-		"sasl.mechanism=SCRAM-SHA-512",
-		fmt.Sprintf("sasl.jaas.config=%s required username=%q password=%q;", scramModule, application, s.password),
 	}
+	properties = append(properties, s.javaLogin()...)
 	return &process{
 		dir:   filepath.Join(s.dir, id),
 		files: map[string]string{"Latest.java": streamsSource, "job.properties": strings.Join(properties, "\n")},
