@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -27,6 +28,10 @@ var ErrStarted = errors.New("client: the consumer's streams were already created
 // within rebalance.max.retries (ConsumerRebalanceFailedException).
 var ErrRebalance = errors.New("client: the rebalance failed")
 
+// ErrNotOwner is wrapped by the error of a commit for partitions that may have another owner
+// by now. The group receives their uncommitted records again.
+var ErrNotOwner = errors.New("client: the consumer may no longer own its partitions")
+
 // Consumer is a member of a ZooKeeper-coordinated consumer group. It can share a group
 // with the high-level consumer of Kafka 0.8
 // (kafka.consumer.ZookeeperConsumerConnector). It is safe for concurrent use.
@@ -39,6 +44,8 @@ type Consumer struct {
 	zk      *zookeeper.Client
 	kafka   *kgo.Client // nil until brokers were found
 	fetcher *fetcher
+	lease   *sessionLease
+	probe   *brokerProbe
 	store   *offsetStore
 
 	// set by start, before run
@@ -49,6 +56,8 @@ type Consumer struct {
 	// owned by run
 	owned map[wire.TopicPartition]*ownedPartition
 	stale map[wire.TopicPartition]string // owner znodes that may still need deleting
+	// lostOffsets is set if partitions with uncommitted offsets were lost since the last Commit.
+	lostOffsets bool
 
 	commits chan commitRequest
 	ctx     context.Context
@@ -72,7 +81,7 @@ func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error)
 		o.consumer(config)
 	}
 	if config.logger == nil {
-		config.logger = slog.New(slog.DiscardHandler)
+		config.logger = slog.Default()
 	}
 	config.applyProperties()
 	if err := errors.Join(append(config.errs, config.check()...)...); err != nil {
@@ -101,6 +110,7 @@ func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error)
 		return nil, fmt.Errorf("%w: %w", ErrOption, err)
 	}
 	c.zk = zk
+	c.lease = newSessionLease(zk, c.wakeStreams)
 	connect, stop := context.WithTimeout(ctx, config.connectTimeout)
 	defer stop()
 	if err := zk.Start(connect); err != nil {
@@ -155,6 +165,7 @@ func (c *Consumer) makeStreams(n int) []*Stream {
 	list := make([]*Stream, n)
 	for i := range list {
 		s := newStream(i, c.config.timeout, c.config.chunks*c.config.fetchBytes, nil)
+		s.lease = c.lease
 		s.onDrained = func() {
 			if f := c.fetcher; f != nil {
 				f.resume(s)
@@ -163,6 +174,14 @@ func (c *Consumer) makeStreams(n int) []*Stream {
 		list[i] = s
 	}
 	return list
+}
+
+func (c *Consumer) wakeStreams() {
+	for _, list := range c.streams {
+		for _, s := range list {
+			s.signal()
+		}
+	}
 }
 
 // streamOf returns the stream of one of this consumer's threads.
@@ -193,7 +212,8 @@ func (c *Consumer) start(ctx context.Context, r znode.ConsumerRegistration, stre
 		return err
 	}
 	c.kafka = kafka
-	c.fetcher = newFetcher(kafka)
+	c.probe = newBrokerProbe(kafka)
+	c.fetcher = newFetcher(kafka, c.config.reset != FailReset)
 	admin := kadm.NewClient(kafka)
 	c.store = &offsetStore{c.config.storage, c.config.group, c.zk, admin}
 	go c.fetcher.run(c.ctx)
@@ -211,24 +231,39 @@ func (c *Consumer) start(ctx context.Context, r znode.ConsumerRegistration, stre
 // connectKafka creates a client without real seed brokers. Each rebalance sets them
 // from ZooKeeper.
 func (c *Consumer) connectKafka() (*kgo.Client, error) {
-	reset := kgo.NewOffset().AtEnd()
-	switch c.config.reset {
-	case Smallest:
-		reset = kgo.NewOffset().AtStart()
-	case FailReset:
-		reset = kgo.NoResetOffset()
-	}
+	// kgo does not tell where it has reset a partition, so resetOutOfRange does that.
+	reset := kgo.NoResetOffset()
 	opts := []kgo.Opt{
 		kgo.SeedBrokers("127.0.0.1:1"), kgo.ClientID(c.config.clientID), kgo.ConsumeResetOffset(reset), kgo.DisableClientMetrics(),
 		kgo.FetchMaxPartitionBytes(int32(min(c.config.fetchBytes, 1<<30))), kgo.FetchMinBytes(int32(c.config.fetchMin)),
-		kgo.FetchMaxWait(max(c.config.fetchWait, 10*time.Millisecond)), kgo.MetadataMinAge(c.config.leaderPause),
+		kgo.FetchMaxWait(min(max(c.config.fetchWait, 10*time.Millisecond), math.MaxInt32*time.Millisecond)), kgo.MetadataMinAge(c.config.leaderPause),
 		kgo.WithPools(new(slabs)), byTopicName(),
+	}
+	if c.config.readCommitted {
+		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	if c.config.requestTimeout > 0 {
+		opts = append(opts, kgo.RequestTimeoutOverhead(min(max(c.config.requestTimeout, minOverhead), maxOverhead)))
+	}
+	if c.config.dialTimeout > 0 {
+		opts = append(opts, kgo.DialTimeout(c.config.dialTimeout))
 	}
 	return c.config.secure.newClient(slices.Concat(opts, c.config.native, c.config.secure.options))
 }
 
-// Commit commits the offsets of the records that the streams have returned.
+// Commit commits the offsets of the records that the streams have returned from Next or
+// finished in Process, in the partitions that the consumer owns. It returns ErrNotOwner while the
+// ZooKeeper session may have expired, and once after uncommitted offsets were lost with a session.
 func (c *Consumer) Commit(ctx context.Context) error {
+	c.mu.Lock()
+	started, closed := c.started, c.closed
+	c.mu.Unlock()
+	switch {
+	case closed && !started:
+		return ErrClosed
+	case !started || ctx.Err() != nil:
+		return ctx.Err()
+	}
 	request := commitRequest{ctx, make(chan error, 1)}
 	select {
 	case c.commits <- request:
@@ -237,16 +272,12 @@ func (c *Consumer) Commit(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	select {
-	case err := <-request.done:
-		return err
-	case <-c.done:
-		return ErrClosed
-	}
+	return <-request.done // ctx bounds the commit
 }
 
 // Close closes the streams, commits if AutoCommit is on, leaves the group and closes
-// the session. It blocks until all of this is done.
+// the session. It blocks until all of this is done. It logs a commit that fails; call Commit
+// first to get the error.
 func (c *Consumer) Close() {
 	c.mu.Lock()
 	started, closed := c.started, c.closed
@@ -262,6 +293,7 @@ func (c *Consumer) Close() {
 	if c.fetcher != nil {
 		<-c.fetcher.done
 		c.kafka.Close()
+		c.probe.running.Wait()
 	}
 	c.zk.Close()
 }

@@ -13,7 +13,8 @@ import (
 )
 
 // Reset selects where to start if a partition has no committed offset or the offset is
-// out of range (auto.offset.reset).
+// out of range (auto.offset.reset). The next commit stores the new position. If retention
+// overtakes a consumer that is reading, Largest too resumes at the oldest record.
 type Reset int8
 
 // The values of Reset.
@@ -41,7 +42,7 @@ type Listener struct {
 	// BeforeRelease is called after the partitions have stopped delivering records, and
 	// before their offsets are committed and their owner znodes deleted
 	// (ConsumerRebalanceListener.beforeReleasingPartitions). commit commits their offsets;
-	// with AutoCommit that happens anyway.
+	// with AutoCommit that happens anyway. It fails once BeforeRelease has returned.
 	BeforeRelease func(partitions map[string][]int32, commit func(context.Context) error)
 	// Lost is called instead if the ZooKeeper session is lost. Other members may already
 	// own the partitions, and nothing is committed.
@@ -86,6 +87,10 @@ type consumerConfig struct {
 	chunks      int
 	leaderPause time.Duration
 	timeout     time.Duration // of Next; < 0: none
+
+	readCommitted  bool
+	requestTimeout time.Duration // 0: kgo's
+	dialTimeout    time.Duration // 0: the dialer's own
 
 	props map[string]string
 	errs  []error
@@ -184,8 +189,9 @@ func NextTimeout(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.timeout = d })
 }
 
-// ConsumerProperties applies the properties of a Kafka 0.8 consumer.properties; see
-// [ReadProperties]. They override all options but Native. Unknown names are logged.
+// ConsumerProperties applies the properties of a Kafka consumer.properties, under their 0.8 or
+// current names; see [ReadProperties]. They override all options but Native.
+// A name of 0.8 takes precedence over the current one. Unknown names are logged.
 // security.protocol, ssl.* and sasl.* apply to brokers, on their first listener of that protocol.
 func ConsumerProperties(props map[string]string) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.props = props })
@@ -196,6 +202,7 @@ func (c *consumerConfig) applyProperties() {
 		return
 	}
 	r := newPropertyReader(c.props)
+	r.leniently(func() { c.readCurrentNames(r) }) // first, so that the names of 0.8 take precedence
 	r.string(&c.zookeeper, "zookeeper.connect")
 	r.string(&c.group, "group.id")
 	r.string(&c.id, "consumer.id")
@@ -216,13 +223,35 @@ func (c *consumerConfig) applyProperties() {
 	r.int(&c.chunks, 1, "queued.max.message.chunks")
 	r.ms(&c.leaderPause, 1, "refresh.leader.backoff.ms")
 	r.ms(&c.timeout, -1, "consumer.timeout.ms")
-	r.text("socket.timeout.ms", "socket.receive.buffer.bytes", "num.consumer.fetchers", "offsets.channel.backoff.ms", "offsets.channel.socket.timeout.ms") // left to franz-go
 	c.readChoices(r)
-	c.secure = r.security(c.native)
-	for _, name := range r.unknown() {
-		c.logger.Warn("ignoring unknown consumer property", "name", name)
+	c.dialTimeout = r.dialTimeout()
+	c.secure = r.security(c.native, c.dialTimeout)
+	for name := range c.props {
+		describesTLS := strings.HasPrefix(name, "zookeeper.ssl.") || name == "zookeeper.clientCnxnSocket"
+		if describesTLS && c.zookeeperTLS != nil {
+			r.known[name] = true // the caller has applied it with ZooKeeperTLS
+		}
 	}
+	r.logIgnored(c.logger, "socket.timeout.ms", "socket.receive.buffer.bytes", "num.consumer.fetchers",
+		"offsets.channel.backoff.ms", "offsets.channel.socket.timeout.ms", "bootstrap.servers")
 	c.errs = append(c.errs, r.errs...)
+}
+
+// readCurrentNames reads the properties of Java's consumer that 0.8 lacks or names differently.
+func (c *consumerConfig) readCurrentNames(r *propertyReader) {
+	r.bool(&c.autoCommit, "enable.auto.commit")
+	r.int(&c.fetchBytes, 1, "max.partition.fetch.bytes")
+	r.ms(&c.fetchWait, 0, "fetch.max.wait.ms")
+	r.ms(&c.requestTimeout, 1, "request.timeout.ms")
+	if name, v, ok := r.text("isolation.level"); ok {
+		switch strings.ToLower(v) {
+		case "read_committed":
+			c.readCommitted = true
+		case "read_uncommitted":
+		default:
+			r.bad(name, v, "read_committed or read_uncommitted")
+		}
+	}
 }
 
 func (c *consumerConfig) readChoices(r *propertyReader) {
@@ -240,9 +269,9 @@ func (c *consumerConfig) readChoices(r *propertyReader) {
 	}
 	if name, v, ok := r.text("partition.assignment.strategy"); ok {
 		switch strings.ToLower(v) {
-		case "range":
+		case "range", "org.apache.kafka.clients.consumer.rangeassignor":
 			c.strategy = Range
-		case "roundrobin":
+		case "roundrobin", "org.apache.kafka.clients.consumer.roundrobinassignor":
 			c.strategy = RoundRobinAssignment
 		default:
 			r.bad(name, v, "range or roundrobin")

@@ -3,10 +3,13 @@
 // Both are configured with options or with Kafka's properties, under their 0.8 or
 // current names.
 //
-// A producer never drops a record silently. It reports every record's partition and
-// offset, or its error, through the return value, the record's callback or the
-// producer's error callback. The package writes no files, and Close stops its
-// goroutines.
+// A producer never drops a record silently. It reports each accepted record once, before
+// Close returns: through the return value, the record's callback or the producer's error
+// callback. A failure that has none of those is logged, and returned by the next Flush or
+// Close. A caller's context never affects another call's records.
+//
+// [Stream.Process] processes each record at least once. The package writes no files, and
+// Close stops its goroutines. docs/develop/go.md has whole programs.
 //
 // Producer:
 //
@@ -23,7 +26,8 @@
 //
 //  4. A partition is consumed only while its owner znode names one of this
 //     consumer's threads and the session is known to be alive.
-//  5. Offsets are committed only for records that a stream has returned. A
+//  5. Offsets are committed only for records that Next has returned or a handler of
+//     Process has finished, and for resets. A released partition is never committed. A
 //     partition's offset is committed before its owner znode is deleted, and
 //     read after its owner znode is created.
 //  6. Assignments are computed from ZooKeeper's content by the pure functions in

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/signal"
+	"sync"
+	"syscall"
 	"time"
 
 	"barnabas/client"
@@ -76,9 +79,10 @@ func ExampleProducerProperties() {
 }
 
 // Two streams of a topic, read in two goroutines, in a group that ZooKeeper
-// coordinates.
+// coordinates. A signal ends them, and Close commits what they have finished.
 func ExampleConsumer_Streams() {
-	ctx := context.Background()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
 	consumer, err := client.NewConsumer(ctx, client.ZooKeeper("localhost:2181"), client.Group("bakery"), client.OffsetReset(client.Smallest))
 	if err != nil {
 		log.Fatal(err)
@@ -88,17 +92,20 @@ func ExampleConsumer_Streams() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	var readers sync.WaitGroup
 	for _, s := range streams["orders"] {
-		go func() {
-			for m, err := range s.All(ctx) {
-				if err != nil {
-					return
-				}
-				fmt.Println(m.Partition, m.Offset, string(m.Value))
+		readers.Go(func() {
+			defer stop() // an unread stream would stall its partitions
+			err := s.Process(ctx, func(_ context.Context, m client.Message) error {
+				_, err := fmt.Println(m.Partition, m.Offset, string(m.Value))
+				return err
+			})
+			if !errors.Is(err, context.Canceled) {
+				log.Println(err)
 			}
-		}()
+		})
 	}
-	select {} // until the program ends
+	readers.Wait()
 }
 
 // All topics that begin with "orders", also those to come.

@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/protocol/wire"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -23,6 +24,8 @@ type fetcher struct {
 	turn    chan struct{} // semaphore held during a poll or a removal
 	resumed chan struct{} // capacity 1: a stream is no longer full
 	done    chan struct{}
+	// outOfRange has capacity 1, and asks the consumer to reset partitions. It is nil under FailReset.
+	outOfRange chan struct{}
 
 	mu struct {
 		sync.Mutex
@@ -32,9 +35,12 @@ type fetcher struct {
 	}
 }
 
-func newFetcher(kafka *kgo.Client) *fetcher {
+func newFetcher(kafka *kgo.Client, resets bool) *fetcher {
 	f := &fetcher{kafka: kafka, turn: make(chan struct{}, 1), resumed: make(chan struct{}, 1), done: make(chan struct{})}
 	f.mu.parts = map[wire.TopicPartition]*ownedPartition{}
+	if resets {
+		f.outOfRange = make(chan struct{}, 1)
+	}
 	f.turn <- struct{}{}
 	return f
 }
@@ -48,7 +54,7 @@ func byTopic(parts []*ownedPartition) map[string][]int32 {
 	return m
 }
 
-// add starts fetching partitions at their positions.
+// add starts fetching partitions at their fetch offsets.
 func (f *fetcher) add(parts []*ownedPartition) {
 	offsets := map[string]map[int32]kgo.Offset{}
 	f.mu.Lock()
@@ -60,7 +66,8 @@ func (f *fetcher) add(parts []*ownedPartition) {
 		if offsets[o.Topic] == nil {
 			offsets[o.Topic] = map[int32]kgo.Offset{}
 		}
-		offsets[o.Topic][o.Partition] = kgo.NewOffset().At(o.position())
+		at, _ := o.fetchOffset()
+		offsets[o.Topic][o.Partition] = kgo.NewOffset().At(at)
 	}
 	f.kafka.ResumeFetchPartitions(byTopic(parts)) // an earlier ownership may have paused them
 	f.kafka.AddConsumePartitions(offsets)
@@ -172,7 +179,7 @@ func (f *fetcher) poll(ctx context.Context) {
 			return
 		}
 		if p.Err != nil && !errors.Is(p.Err, context.Canceled) {
-			o.stream.fail(p.Err)
+			f.handleError(o, p.Err)
 		}
 		if len(p.Records) > 0 {
 			if o.stream.put(chunk{of: o, records: p.Records, bytes: sizeOf(p.Records)}) {
@@ -192,4 +199,20 @@ func (f *fetcher) poll(ctx context.Context) {
 			f.kafka.ResumeFetchPartitions(byTopic(parts))
 		}
 	}
+}
+
+func (f *fetcher) handleError(o *ownedPartition, err error) {
+	if errors.Is(err, kerr.OffsetOutOfRange) && f.outOfRange != nil {
+		f.kafka.PauseFetchPartitions(byTopic([]*ownedPartition{o})) // until add resumes it
+		o.outOfRange.Store(true)
+		select {
+		case f.outOfRange <- struct{}{}:
+		default:
+		}
+		return
+	}
+	if loss, ok := errors.AsType[*kgo.ErrDataLoss](err); ok && loss.ResetTo >= 0 {
+		o.stream.move(o, loss.ResetTo) // kgo resumes where the log was truncated
+	}
+	o.stream.fail(err)
 }

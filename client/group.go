@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"barnabas/internal/protocol/wire"
@@ -30,11 +31,16 @@ type loopState struct {
 	again    <-chan time.Time // fires for the next attempt
 	expiry   <-chan time.Time // fires when the session must have expired
 	lastErr  error
+	brokers  []string // at the last attempt
 }
 
 // run is the consumer's event loop.
 func (c *Consumer) run() {
 	defer close(c.done)
+	var renewals sync.WaitGroup
+	defer renewals.Wait()
+	renewals.Go(func() { c.lease.run(c.ctx) })
+	var resetAgain <-chan time.Time
 	l := &loopState{need: true, register: true, first: true}
 	var commits <-chan time.Time
 	if c.config.autoCommit {
@@ -55,14 +61,18 @@ func (c *Consumer) run() {
 			}
 			c.handleEvents(l, e)
 		case <-commits:
-			if !c.zk.Connected() {
-				continue // do not commit while ZooKeeper is unreachable
+			if len(uncommitted(c.all())) == 0 {
+				continue
 			}
 			if err := c.commitWithTimeout(c.ctx, c.all()); err != nil {
 				c.config.logger.Warn("offset commit failed; retrying at the next interval", "err", err)
 			}
 		case r := <-c.commits:
-			r.done <- c.commitWithTimeout(r.ctx, c.all())
+			c.serveCommit(r)
+		case <-c.fetcher.outOfRange:
+			resetAgain = c.resetOutOfRange()
+		case <-resetAgain:
+			resetAgain = c.resetOutOfRange()
 		case <-l.again:
 			l.again = nil
 			l.need = true
@@ -82,11 +92,14 @@ func (c *Consumer) handleEvents(l *loopState, e zookeeper.Event) {
 		case e.Type != jute.EventNone:
 			l.need = true
 		case e.State == jute.StateExpired:
+			c.lease.suspend()
 			c.lose()
 			l.need, l.register, l.expiry, l.lost = true, true, nil, false
 		case e.State == jute.StateDisconnected:
+			c.lease.suspend()
 			l.expiry = time.After(c.zk.SessionTimeout())
 		case e.State == jute.StateSyncConnected:
+			c.lease.renewSoon()
 			l.need = l.need || l.lost || l.again != nil
 			l.expiry, l.lost = nil, false
 		}
@@ -125,13 +138,6 @@ func (c *Consumer) try(l *loopState) {
 	}
 }
 
-// commitWithTimeout bounds a commit, so that the loop cannot miss a session expiry.
-func (c *Consumer) commitWithTimeout(ctx context.Context, parts []*ownedPartition) error {
-	ctx, cancel := context.WithTimeout(ctx, c.zk.SessionTimeout()/3)
-	defer cancel()
-	return c.commit(ctx, parts)
-}
-
 // countTry counts a backoff that elapsed without a successful rebalance.
 func (c *Consumer) countTry(l *loopState) {
 	if l.tries++; l.tries <= c.config.retries {
@@ -151,7 +157,7 @@ func (c *Consumer) countTry(l *loopState) {
 
 func (c *Consumer) attempt(l *loopState) error {
 	if l.register {
-		if err := c.zk.Renew(c.ctx); err != nil {
+		if err := c.renewSession(); err != nil {
 			return err
 		}
 		if err := c.register(c.ctx); err != nil {
@@ -177,11 +183,35 @@ func (c *Consumer) attempt(l *loopState) error {
 	if err := c.kafka.UpdateSeedBrokers(view.brokers...); err != nil {
 		c.config.logger.Warn("cannot use the brokers registered in ZooKeeper", "err", err)
 	}
+	brokerLeft := slices.ContainsFunc(l.brokers, func(b string) bool { return !slices.Contains(view.brokers, b) })
+	if brokerLeft {
+		// The other brokers learn of it a moment after ZooKeeper.
+		for i := range maxProbes {
+			c.probe.start(c.ctx, time.Duration(i)*time.Second)
+		}
+	}
+	l.brokers = view.brokers
 	want, err := assignPartitions(c.config.strategy, view.group, view.partitions, c.id)
 	if err != nil {
 		return err
 	}
 	return c.apply(ctx, want)
+}
+
+// renewSession starts a new session if the last one has expired. The wait is bounded, so
+// that the loop goes on responding to Commit.
+func (c *Consumer) renewSession() error {
+	ctx, cancel := context.WithTimeout(c.ctx, c.zk.SessionTimeout())
+	defer cancel()
+	if err := c.zk.Renew(ctx); err != nil {
+		c.lose()
+		return err
+	}
+	if id := c.zk.SessionID(); id != c.lease.session.Load() {
+		c.lose() // the event of the expiry may still be queued
+		c.lease.follow(id)
+	}
+	return nil
 }
 
 // register creates this consumer's ephemeral znode. It retries while another session

@@ -73,6 +73,11 @@ type producerConfig struct {
 	delivery   time.Duration // of a record; 0: derived from the retries
 	idempotent bool
 
+	retriesSet      bool          // retries is not the default
+	idempotenceSet  bool          // by enable.idempotence
+	dialTimeout     time.Duration // 0: the dialer's own
+	failoverTimeout time.Duration // replaces timeout for idempotent requests; 0: none
+
 	transactionalID    string
 	transactionTimeout time.Duration
 
@@ -103,7 +108,7 @@ type producerConfig struct {
 
 func defaultProducerConfig() *producerConfig {
 	return &producerConfig{
-		clientID: "barnabas", acks: AllAcks, retries: 3, backoff: 100 * time.Millisecond, timeout: 30 * time.Second,
+		clientID: "barnabas", acks: AllAcks, retries: 3, backoff: 100 * time.Millisecond, timeout: defaultRequestTimeout,
 		partitioner: Murmur2(), keys: ByType, values: ByType,
 		batchBytes: 1000000, queueRecords: 10000, queueBytes: 32 << 20, queueWait: -1,
 		metadataAge: 5 * time.Minute, transactionTimeout: time.Minute,
@@ -121,7 +126,8 @@ func ClientID(id string) Option {
 	return option{func(c *producerConfig) { c.clientID = id }, func(c *consumerConfig) { c.clientID = id }}
 }
 
-// Logger sets the logger. Nothing is logged by default.
+// Logger sets the logger. The default is slog.Default(). It gets the lost records that no callback
+// reports, the failed commits that no call returns, offset resets and ignored properties.
 func Logger(l *slog.Logger) Option {
 	return option{func(c *producerConfig) { c.logger = l }, func(c *consumerConfig) { c.logger = l }}
 }
@@ -139,7 +145,10 @@ func RequiredAcks(a Acks) ProducerOption {
 // Retries sets the number of retries of a failed record and the backoff before each; 3
 // and 100 ms by default (message.send.max.retries, retry.backoff.ms).
 func Retries(n int, backoff time.Duration) ProducerOption {
-	return producerOption(func(c *producerConfig) { c.retries, c.backoff = n, backoff })
+	return producerOption(func(c *producerConfig) {
+		c.retries, c.backoff = n, backoff
+		c.retriesSet = true
+	})
 }
 
 // RequestTimeout sets how long a broker may take to respond; 30 s by default
@@ -150,6 +159,7 @@ func RequestTimeout(d time.Duration) ProducerOption {
 
 // DeliveryTimeout bounds the time from Send until a record succeeds or fails,
 // including retries (delivery.timeout.ms). The default allows for all retries.
+// A record that still awaits a response then fails with ErrOutcomeUnknown.
 // With kgo.StreamingCompression in Native, it counts from the record's timestamp.
 func DeliveryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.delivery = d })
@@ -157,7 +167,7 @@ func DeliveryTimeout(d time.Duration) ProducerOption {
 
 // Idempotent makes brokers discard duplicates (KIP-98, since 0.11). It requires
 // AllAcks. A record whose outcome is unknown is then retried beyond Retries, until
-// DeliveryTimeout. Off by default.
+// DeliveryTimeout. Off by default, but see ProducerProperties.
 func Idempotent() ProducerOption {
 	return producerOption(func(c *producerConfig) { c.idempotent = true })
 }
@@ -201,8 +211,11 @@ func ValueSerializer(s Serializer) ProducerOption {
 // Batches sets when queued records are sent: once there are that many records over all
 // topics (0: no limit) or that many bytes for one partition, or the oldest record has
 // waited for wait (batch.num.messages, batch.size, queue.buffering.max.ms, linger.ms).
-// The defaults are 1,000,000 bytes and no wait. A larger record is sent alone. A
-// transactional producer counts bytes over all partitions, and its batches may grow to
+// The defaults are 1,000,000 bytes and no wait. A larger record is sent alone. Batches stay
+// within the max.message.bytes that a topic has at its first record, if the producer may
+// describe the topic's configs.
+//
+// A transactional producer counts bytes over all partitions, and its batches may grow to
 // the topic's max.message.bytes; without permission to describe the topic's configs it
 // rejects a larger record.
 func Batches(records, bytes int, wait time.Duration) ProducerOption {
@@ -211,14 +224,14 @@ func Batches(records, bytes int, wait time.Duration) ProducerOption {
 
 // Queue bounds what an asynchronous producer holds, in records and in bytes of
 // keys and values: 10,000 and 32 MiB by default (queue.buffering.max.messages,
-// buffer.memory).
+// buffer.memory). Synchronous records have the same bounds, counted separately.
 func Queue(records, bytes int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.queueRecords, c.queueBytes = records, bytes })
 }
 
 // WhenFull sets how long Send blocks on a full queue: indefinitely (-1, the default),
 // up to wait, or not at all (0). It then drops the record and returns ErrQueueFull
-// (queue.enqueue.timeout.ms, max.block.ms).
+// (queue.enqueue.timeout.ms, max.block.ms). A callback does not block: its record exceeds the bound.
 func WhenFull(wait time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.queueWait = wait })
 }
@@ -230,7 +243,7 @@ func OnDropped(f func(*Record)) ProducerOption {
 }
 
 // OnFailed sets a callback for failed records that were queued without their own
-// callback. Calls do not overlap, and they block the producer.
+// callback. Calls do not overlap, and the queue fills up behind a slow one.
 func OnFailed(f func(*SendError)) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.failed = f })
 }
@@ -238,6 +251,11 @@ func OnFailed(f func(*SendError)) ProducerOption {
 // ProducerProperties applies the properties of a Kafka producer.properties, under
 // their 0.8 or current names; see [ReadProperties]. They override all options but Native.
 // security.protocol, ssl.* and sasl.* apply as in Java. Unknown names are logged.
+//
+// socket.connection.setup.timeout.ms together with a request.timeout.ms below 30 s, as
+// "barnabas users create" writes them, asks for quick failover. An early retry could duplicate
+// records, so the producer turns idempotence on. Where its settings or the broker rule that out,
+// it keeps RequestTimeout. The delivery timeout is not shortened.
 func ProducerProperties(props map[string]string) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.props = props })
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -66,19 +65,10 @@ func (c *Consumer) stop(parts []*ownedPartition) {
 func (c *Consumer) release(ctx context.Context, parts []*ownedPartition, retries int) error {
 	if len(parts) > 0 {
 		c.stop(parts)
-		if f := c.config.listener.BeforeRelease; f != nil {
-			f(byTopic(parts), func(ctx context.Context) error { return c.commit(ctx, parts) })
-		}
-		for try := 0; c.config.autoCommit && ctx.Err() == nil; try++ {
-			err := c.commit(ctx, parts)
-			if err == nil {
-				break
-			}
-			c.config.logger.Warn("offsets of released partitions were not committed", "err", err)
-			if try == retries {
-				break
-			}
-			pacing.Sleep(ctx, time.Second) // offsets.channel.backoff.ms
+		c.awaitHandlers(ctx, parts)
+		c.beforeRelease(parts)
+		if c.config.autoCommit {
+			c.commitReleased(parts, retries)
 		}
 		for _, o := range parts {
 			delete(c.owned, o.TopicPartition)
@@ -86,6 +76,26 @@ func (c *Consumer) release(ctx context.Context, parts []*ownedPartition, retries
 		}
 	}
 	return c.deleteStale(ctx)
+}
+
+// awaitHandlers gives the handlers of Process time to finish the records of stopped partitions.
+// Other members are waiting, and Kafka's give up after rebalance.max.retries.
+func (c *Consumer) awaitHandlers(ctx context.Context, parts []*ownedPartition) {
+	ctx, cancel := context.WithTimeout(ctx, min(c.zk.SessionTimeout(), closeTimeout)/2)
+	defer cancel()
+	for _, o := range parts {
+		returned := o.stream.handlerOf(o)
+		for returned != nil && !isClosed(returned) {
+			select {
+			case <-returned:
+			case r := <-c.commits: // it may be the handler's
+				c.serveCommit(r)
+			case <-ctx.Done():
+				c.config.logger.Warn("releasing a partition whose handler is still running", "topic", o.Topic, "partition", o.Partition)
+				returned = nil
+			}
+		}
+	}
 }
 
 // deleteStale deletes the owner znodes of released partitions, if this session still
@@ -212,70 +222,6 @@ func (c *Consumer) begin(ctx context.Context, parts []*ownedPartition) error {
 	return reset
 }
 
-// resetOffsets applies auto.offset.reset to partitions without an offset. It returns
-// those for which that failed, and the error.
-func (c *Consumer) resetOffsets(ctx context.Context, parts []*ownedPartition) (failed map[*ownedPartition]bool, err error) {
-	if len(parts) == 0 {
-		return nil, nil
-	}
-	if c.config.reset == FailReset {
-		for _, o := range parts {
-			o.stream.fail(fmt.Errorf("client: group %q has no offset of %s/%d, and auto.offset.reset is none", c.config.group, o.Topic, o.Partition))
-		}
-		return nil, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	var topics []string
-	for topic := range byTopic(parts) {
-		topics = append(topics, topic)
-	}
-	list := c.store.admin.ListEndOffsets
-	if c.config.reset == Smallest {
-		list = c.store.admin.ListStartOffsets
-	}
-	listed, err := list(ctx, topics...)
-	failed = map[*ownedPartition]bool{}
-	for _, o := range parts {
-		l, ok := listed.Lookup(o.Topic, o.Partition)
-		switch {
-		case !ok && err == nil:
-			err = fmt.Errorf("no leader of %s/%d responded to ListOffsets", o.Topic, o.Partition)
-			fallthrough
-		case !ok:
-			failed[o] = true
-		case l.Err != nil:
-			failed[o] = true
-			err = fmt.Errorf("%s/%d: %w", o.Topic, o.Partition, l.Err)
-		default:
-			o.begin(l.Offset)
-		}
-	}
-	if len(failed) == 0 {
-		err = nil // the errors concern other partitions
-	}
-	return failed, err
-}
-
-// commit commits the offsets that have changed.
-func (c *Consumer) commit(ctx context.Context, parts []*ownedPartition) error {
-	moved := map[wire.TopicPartition]int64{}
-	for _, o := range parts {
-		if at := o.position(); at >= 0 && at != o.committed {
-			moved[o.TopicPartition] = at
-		}
-	}
-	if err := c.store.store(ctx, moved); err != nil {
-		return err
-	}
-	for _, o := range parts {
-		if at, ok := moved[o.TopicPartition]; ok {
-			o.committed = at
-		}
-	}
-	return nil
-}
-
 // lose drops all ownership without a commit. The session has probably expired, so
 // other members may own the partitions.
 func (c *Consumer) lose() {
@@ -285,6 +231,10 @@ func (c *Consumer) lose() {
 		return
 	}
 	c.stop(parts)
+	if len(uncommitted(parts)) > 0 {
+		c.lostOffsets = true
+		c.config.logger.Warn("offsets were not committed before the ZooKeeper session was lost", "group", c.config.group)
+	}
 	for _, o := range parts {
 		c.stale[o.TopicPartition] = o.owner
 	}
@@ -307,6 +257,9 @@ func (c *Consumer) leave() {
 	}
 	parts := c.all()
 	if len(parts) == 0 || !c.zk.Connected() {
+		if c.config.autoCommit && len(uncommitted(parts)) > 0 {
+			c.config.logger.Warn("offsets were not committed because ZooKeeper is unreachable", "group", c.config.group)
+		}
 		return
 	}
 	if err := c.release(ctx, parts, c.config.commitRetries); err != nil {

@@ -59,11 +59,7 @@ func RoundRobin() Partitioner {
 func ScalaHash() Partitioner { return builtin{PartitionerFunc(byScalaHash), scalaPartitioner{}} }
 
 func byScalaHash(r *Record, _ []byte, n int) int {
-	key := r.PartitionKey
-	if key == nil {
-		key = r.Key
-	}
-	h, err := JavaHash(key)
+	h, err := JavaHash(partitionKey(r))
 	if err != nil {
 		return -1 // serialize has already rejected such a key
 	}
@@ -78,12 +74,27 @@ func (scalaPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
 
 type scalaTopic struct{ rest kgo.TopicPartitioner }
 
-func keyed(r *Record) bool { return r.Key != nil || r.PartitionKey != nil }
+// partitionKey returns the value that ScalaHash hashes, or nil.
+func partitionKey(r *Record) any {
+	switch {
+	case !isNull(r.PartitionKey):
+		return r.PartitionKey
+	case !isNull(r.Key):
+		return r.Key
+	}
+	return nil
+}
 
-func (t *scalaTopic) RequiresConsistency(k *kgo.Record) bool { return keyed(inFlightOf(k).record) }
+// isNull is also true of a nil []byte, such as the key of a Message without one.
+func isNull(key any) bool {
+	b, isBytes := key.([]byte)
+	return key == nil || isBytes && b == nil
+}
+
+func (t *scalaTopic) RequiresConsistency(k *kgo.Record) bool { return inFlightOf(k).keyed }
 
 func (t *scalaTopic) Partition(k *kgo.Record, n int) int {
-	if r := inFlightOf(k).record; keyed(r) {
+	if inFlightOf(k).keyed {
 		return int(absolute(inFlightOf(k).hash)) % n
 	}
 	return t.rest.Partition(k, n)
@@ -131,7 +142,10 @@ func (customTopic) RequiresConsistency(*kgo.Record) bool { return true }
 func (o customTopic) Partition(k *kgo.Record, n int) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.p.Partition(inFlightOf(k).record, k.Key, n)
+	s := inFlightOf(k)
+	s.viewMu.Lock()
+	defer s.viewMu.Unlock()
+	return o.p.Partition(s.view, k.Key, n)
 }
 
 type chosenFirst struct{ next kgo.Partitioner }
@@ -154,12 +168,12 @@ func (c chosenFirst) ForTopic(topic string) kgo.TopicPartitioner {
 type chosenTopic struct{ next kgo.TopicPartitioner }
 
 func (c *chosenTopic) RequiresConsistency(k *kgo.Record) bool {
-	return inFlightOf(k).record.Partition != nil || c.next.RequiresConsistency(k)
+	return inFlightOf(k).explicit || c.next.RequiresConsistency(k)
 }
 
 func (c *chosenTopic) Partition(k *kgo.Record, n int) int {
-	if p := inFlightOf(k).record.Partition; p != nil {
-		return int(*p)
+	if s := inFlightOf(k); s.explicit {
+		return int(s.partition)
 	}
 	return c.next.Partition(k, n)
 }
@@ -177,8 +191,8 @@ type chosenBackup struct {
 }
 
 func (c *chosenBackup) PartitionByBackup(k *kgo.Record, n int, iter kgo.TopicBackupIter) int {
-	if p := inFlightOf(k).record.Partition; p != nil {
-		return int(*p)
+	if s := inFlightOf(k); s.explicit {
+		return int(s.partition)
 	}
 	return c.backup.PartitionByBackup(k, n, iter)
 }

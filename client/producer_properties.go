@@ -1,9 +1,13 @@
 package client
 
 import (
+	"math"
 	"strings"
 	"time"
 )
+
+// kgo's bounds on the interval between metadata requests.
+const minMetadataAge, maxMetadataAge = 10 * time.Millisecond, time.Hour
 
 // applyProperties overrides the options with Kafka's properties.
 func (c *producerConfig) applyProperties() {
@@ -19,12 +23,15 @@ func (c *producerConfig) applyProperties() {
 	r.string(&c.clientID, "client.id")
 	c.readModes(r)
 	c.readClasses(r)
-	c.secure = r.security(c.native)
+	c.dialTimeout = r.dialTimeout()
+	c.secure = r.security(c.native, c.dialTimeout)
 	r.int(&c.retries, 0, "retries", "message.send.max.retries")
 	r.ms(&c.backoff, 0, "retry.backoff.ms")
-	r.ms(&c.timeout, 1, "request.timeout.ms", "timeout.ms")
+	c.retriesSet = c.retriesSet || r.has("retries", "message.send.max.retries")
+	c.readRequestTimeout(r)
 	r.ms(&c.delivery, 0, "delivery.timeout.ms")
 	r.bool(&c.idempotent, "enable.idempotence")
+	c.idempotenceSet = r.has("enable.idempotence")
 	if r.string(&c.transactionalID, "transactional.id"); c.transactionalID != "" {
 		c.idempotent = true
 	}
@@ -36,14 +43,15 @@ func (c *producerConfig) applyProperties() {
 	r.int(&c.queueBytes, 1, "buffer.memory")
 	r.ms(&c.queueWait, -1, "queue.enqueue.timeout.ms", "max.block.ms")
 	r.int(&c.inFlight, 1, "max.in.flight.requests.per.connection")
-	r.ms(&c.metadataAge, 1, "metadata.max.age.ms", "topic.metadata.refresh.interval.ms")
+	r.ms(&c.metadataAge, math.MinInt32, "metadata.max.age.ms", "topic.metadata.refresh.interval.ms")
+	if c.metadataAge < 0 { // in 0.8: only after a failure
+		c.metadataAge = maxMetadataAge
+	}
+	c.metadataAge = min(max(c.metadataAge, minMetadataAge), maxMetadataAge)
 	if name, v, ok := r.text("compressed.topics"); ok && v != "" {
 		r.bad(name, v, "an empty value: compression applies to all topics; use a separate producer without compression.codec for the others")
 	}
-	r.text("send.buffer.bytes", "receive.buffer.bytes", "max.request.size", "connections.max.idle.ms") // left to franz-go
-	for _, name := range r.unknown() {
-		c.logger.Warn("ignoring unknown producer property", "name", name)
-	}
+	r.logIgnored(c.logger, "send.buffer.bytes", "receive.buffer.bytes", "max.request.size", "connections.max.idle.ms")
 	c.errs = append(c.errs, r.errs...)
 }
 

@@ -2,6 +2,8 @@ package client
 
 import (
 	"errors"
+	"log"
+	"log/slog"
 	"maps"
 	"strings"
 	"testing"
@@ -69,5 +71,37 @@ func TestAutoCommitHasAnInterval(t *testing.T) {
 	c.applyProperties()
 	if !c.autoCommit || c.commitInterval != time.Minute {
 		t.Errorf("auto commit %t, every %v", c.autoCommit, c.commitInterval)
+	}
+}
+
+func TestIgnoredPropertiesGoToTheDefaultLogger(t *testing.T) {
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged) // where slog.Default() writes
+	p, err := NewProducer(ProducerProperties(map[string]string{
+		"bootstrap.servers": "127.0.0.1:1", "topic.metadata.refresh.interval.ms": "-1",
+		"lingr.ms": "5", "send.buffer.bytes": "1", "socket.connection.setup.timeout.ms": "soon",
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close(t.Context())
+	for _, name := range []string{"lingr.ms", "send.buffer.bytes", "socket.connection.setup.timeout.ms"} {
+		if !strings.Contains(logged.String(), name) {
+			t.Errorf("the log lacks %s:\n%s", name, &logged)
+		}
+	}
+}
+
+func TestAConsumerPrefersTheNamesOf08AndRejectsNoCurrentOne(t *testing.T) {
+	c := defaultConsumerConfig()
+	c.logger = slog.New(slog.DiscardHandler)
+	c.props = map[string]string{
+		"auto.commit.enable": "false", "enable.auto.commit": "true", "max.partition.fetch.bytes": "7",
+		"isolation.level": "serializable", "fetch.max.wait.ms": "soon",
+	}
+	c.applyProperties()
+	if len(c.errs) > 0 || c.autoCommit || c.fetchBytes != 7 {
+		t.Errorf("%+v", c)
 	}
 }

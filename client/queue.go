@@ -16,7 +16,7 @@ var ErrQueueFull = errors.New("client: the producer's queue is full")
 // of records that Close could not send in time.
 var ErrClosed = errors.New("client: closed")
 
-// queueLimiter bounds the records and bytes that an asynchronous producer holds.
+// queueLimiter bounds the records and bytes that a producer holds.
 // Blocked senders are admitted in FIFO order. Acknowledgements arrive in bursts, so
 // waiters are admitted once a quarter of the capacity is free, or after a tick if any
 // is. A sender then runs for a while instead of waking for each record.
@@ -27,13 +27,16 @@ var ErrClosed = errors.New("client: closed")
 // mu guards all mutable state and is held only briefly.
 type queueLimiter struct {
 	maxRecords, maxBytes int
-	full                 func() // called when a sender must wait; may be nil
+	full                 func()          // called when a sender must wait; may be nil
+	closed               <-chan struct{} // ends every wait
+	// exempt reports whether the caller is the goroutine that frees capacity, and so would wait
+	// for itself. It may be nil.
+	exempt func() bool
 
 	mu struct {
 		sync.Mutex
 		records, bytes int
-		waiters        list.List // of *waiter
-		sent, failed   int64
+		waiters        list.List         // of *waiter
 		idle, back     []*inFlightRecord // idle[used:] are free; back replaces idle when it runs out
 		used           int
 	}
@@ -90,14 +93,23 @@ func (q *queueLimiter) acquire(ctx context.Context, bytes int, limit time.Durati
 	}
 	look := time.NewTicker(tick)
 	defer look.Stop()
+	asked := false
 	for err == nil {
 		select {
 		case <-w.admitted:
 			return nil, true, nil
 		case <-look.C:
+			// exempt is slow, so only a sender that has waited asks, and only once.
+			force := !asked && q.exempt != nil && q.exempt()
+			asked = true
 			q.mu.Lock()
 			q.admitLocked()
+			if force && !isClosed(w.admitted) {
+				q.admitOneLocked(place)
+			}
 			q.mu.Unlock()
+		case <-q.closed:
+			err = ErrClosed
 		case <-late:
 			err = ErrQueueFull
 		case <-ctx.Done():
@@ -116,20 +128,19 @@ func (q *queueLimiter) acquire(ctx context.Context, bytes int, limit time.Durati
 	return nil, true, err
 }
 
-// complete is release for an accepted record. It counts the outcome and recycles s,
-// which is zeroed or nil.
-func (q *queueLimiter) complete(bytes int, sent bool, s *inFlightRecord) {
+// complete is release for the records of reports. It recycles those that were sent.
+func (q *queueLimiter) complete(reports []report) {
 	q.mu.Lock()
-	if sent {
-		q.mu.sent++
-	} else {
-		q.mu.failed++
+	defer q.mu.Unlock()
+	for i := range reports {
+		r := &reports[i]
+		if r.spare != nil && len(q.mu.back) < maxIdle {
+			q.mu.back = append(q.mu.back, r.spare)
+		}
+		if r.frees {
+			q.releaseLocked(r.size)
+		}
 	}
-	if s != nil && len(q.mu.back) < maxIdle {
-		q.mu.back = append(q.mu.back, s)
-	}
-	q.releaseLocked(bytes)
-	q.mu.Unlock()
 }
 
 // release frees the capacity of a record.
@@ -153,23 +164,19 @@ func (q *queueLimiter) admitLocked() {
 		if !q.fitsLocked(w.bytes) {
 			return
 		}
-		q.mu.records++
-		q.mu.bytes += w.bytes
-		q.mu.waiters.Remove(front)
-		close(w.admitted)
+		q.admitOneLocked(front)
 	}
 }
 
-// count counts records that bypassed the queue.
-func (q *queueLimiter) count(sent, failed int) {
-	q.mu.Lock()
-	q.mu.sent += int64(sent)
-	q.mu.failed += int64(failed)
-	q.mu.Unlock()
+func (q *queueLimiter) admitOneLocked(place *list.Element) {
+	w := q.mu.waiters.Remove(place).(*waiter)
+	q.mu.records++
+	q.mu.bytes += w.bytes
+	close(w.admitted)
 }
 
-func (q *queueLimiter) stats() ProducerStats {
+func (q *queueLimiter) used() (records, bytes int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return ProducerStats{Queued: q.mu.records, QueuedBytes: q.mu.bytes, Sent: q.mu.sent, Failed: q.mu.failed}
+	return q.mu.records, q.mu.bytes
 }

@@ -1,9 +1,14 @@
 package client
 
 import (
+	"errors"
 	"fmt"
 	"time"
 )
+
+// ErrOutcomeUnknown is wrapped by the error of a record that the producer still held when its
+// caller's context or its delivery timeout ended. Sending it again may duplicate it.
+var ErrOutcomeUnknown = errors.New("client: the outcome is unknown, and the record may still arrive")
 
 // Header is a record header (since 0.11).
 type Header struct {
@@ -11,10 +16,11 @@ type Header struct {
 	Value []byte
 }
 
-// Record is a record to produce. It must not be modified until it has completed.
+// Record is a record to produce. The caller may reuse it and its memory once Send or SendSync
+// returns. After SendAsync, it must not be modified until it has completed.
 type Record struct {
 	Topic string
-	// Key and Value go through the producer's serializers; nil is null.
+	// Key and Value go through the producer's serializers; nil is null, and so is a nil []byte key.
 	Key, Value any
 	// PartitionKey, if not nil, replaces Key for [ScalaHash] and custom partitioners
 	// (partKey of kafka.producer.KeyedMessage, 0.8).
@@ -48,7 +54,7 @@ func (e *SendError) Error() string {
 		return "client: no record failed"
 	}
 	first := e.Failed[0]
-	return fmt.Sprintf("client: %d records were not sent; the first, to topic %q: %v", len(e.Failed), first.Record.Topic, first.Err)
+	return fmt.Sprintf("client: %d records were not acknowledged; the first, to topic %q: %v", len(e.Failed), first.Record.Topic, first.Err)
 }
 
 // Unwrap returns the errors of the records.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/java/properties"
@@ -25,20 +26,20 @@ type brokerSecurity struct {
 }
 
 // security reads the properties that protect connections to brokers.
-func (r *propertyReader) security(native []kgo.Opt) brokerSecurity {
+func (r *propertyReader) security(native []kgo.Opt, dialTimeout time.Duration) brokerSecurity {
 	for name := range r.props {
 		if security.IsClientProperty(name) || properties.IsProviderKey(name) {
 			r.known[name] = true
 		}
 	}
-	s, err := newBrokerSecurity(r.props, native)
+	s, err := newBrokerSecurity(r.props, native, dialTimeout)
 	if err != nil {
 		r.errs = append(r.errs, fmt.Errorf("%w: %w", ErrOption, err))
 	}
 	return s
 }
 
-func newBrokerSecurity(props map[string]string, native []kgo.Opt) (s brokerSecurity, err error) {
+func newBrokerSecurity(props map[string]string, native []kgo.Opt, dialTimeout time.Duration) (s brokerSecurity, err error) {
 	settings, err := securityProperties(props, "security.")
 	if err != nil {
 		return s, err
@@ -53,7 +54,7 @@ func newBrokerSecurity(props map[string]string, native []kgo.Opt) (s brokerSecur
 		if err != nil {
 			return s, err
 		}
-		s.options = append(s.options, kgo.Dialer(dial))
+		s.options = append(s.options, kgo.Dialer(dialWithin(dialTimeout, dial)))
 	}
 	if !asked.SASL {
 		return s, nil

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"barnabas/internal/protocol/wire"
@@ -38,6 +40,10 @@ type ownedPartition struct {
 	// guarded by stream.mu
 	next    int64 // the offset after the last record taken; -1: none known
 	revoked bool  // no more of its records may be delivered
+	fetchAt int64 // the offset after the last record queued
+	reading bool  // a record has been queued
+
+	outOfRange atomic.Bool // set by the fetcher, and cleared by the run loop
 
 	committed int64 // last committed offset; owned by the run loop
 }
@@ -50,6 +56,7 @@ type chunk struct {
 	records []*kgo.Record
 	taken   int // of records
 	bytes   int
+	end     int64 // the partition's position after the last record
 }
 
 // sizeOf estimates the size of records by sampling. Most records of a large fetch are
@@ -79,6 +86,7 @@ type Stream struct {
 	timeout   time.Duration
 	onDrained func() // called when the queue has shrunk below half
 	limit     int    // of bytes queued
+	lease     *sessionLease
 
 	mu struct {
 		sync.Mutex
@@ -88,6 +96,10 @@ type Stream struct {
 		closed bool
 		last   *ownedPartition // the partition of the last record taken
 		err    error           // for the next call
+
+		lastOffset int64           // of the last record taken
+		handling   *ownedPartition // the partition of the record that a handler of Process has
+		returned   chan struct{}   // closed when that handler returns; nil unless a release waits
 	}
 	wake chan struct{} // of capacity 1
 }
@@ -104,16 +116,24 @@ func (s *Stream) signal() {
 }
 
 // Next returns the next record, blocking until there is one. The record then counts as
-// consumed. The error is ErrClosed, ErrTimeout, that of ctx, or a partition's
-// unrecoverable error.
+// consumed, and may be committed before the caller has processed it; see Process. The error is
+// ErrClosed, ErrTimeout, that of ctx, or a partition's unrecoverable error.
+//
+// Next returns no record once ctx has ended, and waits while the ZooKeeper session may have expired.
 func (s *Stream) Next(ctx context.Context) (m Message, err error) {
-	r, err := s.take()
+	r, err := s.take(ctx, false)
 	if r == nil && err == nil {
-		r, err = s.await(ctx)
+		r, err = s.await(ctx, false)
 	}
 	if err != nil {
 		return m, err
 	}
+	m.fill(r)
+	r.Recycle() // see slabs
+	return m, nil
+}
+
+func (m *Message) fill(r *kgo.Record) {
 	m.Topic, m.Partition, m.Offset, m.Key, m.Value = r.Topic, r.Partition, r.Offset, r.Key, r.Value
 	if r.Attrs.TimestampType() >= 0 {
 		m.Timestamp = r.Timestamp
@@ -121,24 +141,24 @@ func (s *Stream) Next(ctx context.Context) (m Message, err error) {
 	for _, h := range r.Headers {
 		m.Headers = append(m.Headers, Header(h))
 	}
-	r.Recycle() // see slabs
-	return m, nil
 }
 
-// Abandon closes the stream after its last record could not be processed. That
-// record no longer counts as consumed, so the next commit leaves it to the group.
+// Abandon closes the stream after the last record of Next could not be processed. That
+// record no longer counts as consumed, so the next commit leaves it to the group. This comes too
+// late if a rebalance has committed and released its partition meanwhile: the group then skips
+// the record. Process has no such limit.
 func (s *Stream) Abandon() {
 	s.close()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.last != nil {
-		s.mu.last.next--
+		s.mu.last.next = s.mu.lastOffset
 		s.mu.last = nil
 	}
 }
 
 // await is a blocking take.
-func (s *Stream) await(ctx context.Context) (*kgo.Record, error) {
+func (s *Stream) await(ctx context.Context, hold bool) (*kgo.Record, error) {
 	var late <-chan time.Time
 	if s.timeout >= 0 {
 		timer := time.NewTimer(s.timeout)
@@ -153,7 +173,8 @@ func (s *Stream) await(ctx context.Context) (*kgo.Record, error) {
 		case <-late:
 			return nil, ErrTimeout
 		}
-		if r, err := s.take(); r != nil || err != nil {
+		r, err := s.take(ctx, hold)
+		if r != nil || err != nil {
 			return r, err
 		}
 	}
@@ -171,12 +192,18 @@ func (s *Stream) All(ctx context.Context) iter.Seq2[Message, error] {
 	}
 }
 
-// take returns the next record, if there is one.
-func (s *Stream) take() (r *kgo.Record, err error) {
+// take returns the next record, if one may be delivered. With hold, the record stays at the
+// head of the queue until finish.
+func (s *Stream) take(ctx context.Context, hold bool) (r *kgo.Record, err error) {
+	if err := ctx.Err(); err != nil {
+		s.signal() // this reader may have received another's wakeup
+		return nil, err
+	}
 	s.mu.Lock()
 	if s.mu.err != nil {
 		err, s.mu.err = s.mu.err, nil
 		s.mu.Unlock()
+		s.signal()
 		return nil, err
 	}
 	if s.mu.closed {
@@ -184,23 +211,19 @@ func (s *Stream) take() (r *kgo.Record, err error) {
 		s.signal() // wake the next blocked reader
 		return nil, ErrClosed
 	}
-	if len(s.mu.chunks) == 0 {
+	if len(s.mu.chunks) == 0 || s.mu.handling != nil || !s.lease.valid() {
 		s.mu.Unlock()
 		return nil, nil
 	}
 	c := &s.mu.chunks[0]
 	r = c.records[c.taken]
-	c.taken++
-	c.of.next, s.mu.last = r.Offset+1, c.of
-	drained := false
-	if c.taken == len(c.records) {
-		s.mu.bytes -= c.bytes
-		s.mu.chunks[0] = chunk{}
-		s.mu.chunks = s.mu.chunks[1:]
-		if s.mu.full && s.mu.bytes <= s.limit/2 {
-			s.mu.full, drained = false, true
-		}
+	if hold {
+		s.mu.handling, s.mu.last = c.of, nil
+		s.mu.Unlock()
+		return r, nil
 	}
+	s.mu.last, s.mu.lastOffset = c.of, r.Offset
+	drained := s.advanceLocked(r)
 	more := len(s.mu.chunks) > 0
 	s.mu.Unlock()
 	if more && len(s.wake) == 0 {
@@ -212,6 +235,42 @@ func (s *Stream) take() (r *kgo.Record, err error) {
 	return r, nil
 }
 
+// advanceLocked consumes r, the head of the queue, and reports whether the stream has ceased to be full.
+func (s *Stream) advanceLocked(r *kgo.Record) (drained bool) {
+	c := &s.mu.chunks[0]
+	c.taken++
+	if c.taken < len(c.records) {
+		c.of.next = r.Offset + 1
+		return false
+	}
+	c.of.next = c.end
+	s.mu.bytes -= c.bytes
+	s.mu.chunks[0] = chunk{}
+	s.mu.chunks = s.mu.chunks[1:]
+	drained = s.mu.full && s.mu.bytes <= s.limit/2
+	if drained {
+		s.mu.full = false
+	}
+	return drained
+}
+
+// move resets a partition. Its position follows once its queued records are consumed.
+func (s *Stream) move(o *ownedPartition, offset int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o.fetchAt = offset
+	if o.revoked || s.mu.closed {
+		return // its queued records were discarded, not consumed
+	}
+	for i, c := range slices.Backward(s.mu.chunks) {
+		if c.of == o {
+			s.mu.chunks[i].end = offset
+			return
+		}
+	}
+	o.next = offset
+}
+
 // put queues a chunk, unless its partition was revoked, and reports whether the stream
 // is full.
 func (s *Stream) put(c chunk) (full bool) {
@@ -221,6 +280,8 @@ func (s *Stream) put(c chunk) (full bool) {
 		s.mu.Unlock()
 		return full
 	}
+	c.end = c.records[len(c.records)-1].Offset + 1
+	c.of.fetchAt, c.of.reading = c.end, true
 	s.mu.chunks = append(s.mu.chunks, c)
 	s.mu.bytes += c.bytes
 	if s.mu.bytes > s.limit {
@@ -285,8 +346,15 @@ func (o *ownedPartition) position() int64 {
 	return o.next
 }
 
+// fetchOffset returns where fetching continues, and whether any record has been fetched.
+func (o *ownedPartition) fetchOffset() (offset int64, reading bool) {
+	o.stream.mu.Lock()
+	defer o.stream.mu.Unlock()
+	return o.fetchAt, o.reading
+}
+
 func (o *ownedPartition) begin(offset int64) {
 	o.stream.mu.Lock()
-	o.next = offset
+	o.next, o.fetchAt = offset, offset
 	o.stream.mu.Unlock()
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -36,6 +37,8 @@ func TestMessagesOutliveTheMemoryOfTheirRecords(t *testing.T) {
 	pool := new(slabs)
 	resumed := make(chan struct{})
 	s := newStream(0, -1, 2000, func() { resumed <- struct{}{} })
+	s.lease = newSessionLease(nil, nil)
+	s.lease.until.Store(math.MaxInt64)
 	o := &ownedPartition{TopicPartition: wire.TopicPartition{Topic: "t", Partition: 3}, stream: s}
 	const total = 10000
 	got := make([]Message, total)

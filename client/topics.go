@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,100 +19,105 @@ import (
 // leaders. Java's producers wait max.block.ms.
 const topicWait = 10 * time.Second
 
-// topicGate holds back the first records of each topic until the topic exists. With
-// auto.create.topics.enable, the metadata request creates it. Later records cost one
+// maxMissing bounds how many missing topics a producer remembers.
+const maxMissing = 1024
+
+// topicGate holds back the first records of each topic until the topic exists and its route is
+// known. With auto.create.topics.enable, the metadata request creates it. Later records cost one
 // map lookup.
 //
-// mu guards the held records. It is held while they are submitted, to preserve their
-// order.
+// One goroutine runs await for each topic with held records; Producer.Close waits for them.
+// mu guards the held records. It is held while they are submitted, to preserve their order.
 type topicGate struct {
-	kafka  *kgo.Client
-	limits *batchLimits // loaded before a topic is ready; nil without transactions
-	// ready is a copy-on-write map of the topics that exist. The value is true once a
-	// record was acknowledged, which proves that kgo knows the topic too.
-	ready atomic.Pointer[map[string]bool]
+	kafka   *kgo.Client
+	senders []*sender
+	limits  *batchLimits
+	wait    time.Duration
+	ready   atomic.Pointer[map[string]route] // copied on write
 
 	mu struct {
 		sync.Mutex
-		waiting map[string][]func() // submits each held record
-		idle    chan struct{}       // closed while nothing waits
+		waiting map[string][]*inFlightRecord
+		missing map[string]bool // topics that were waited for in vain
+		idle    chan struct{}   // closed while nothing waits
 	}
 }
 
-func newTopicGate(kafka *kgo.Client, limits *batchLimits) *topicGate {
-	n := &topicGate{kafka: kafka, limits: limits}
-	n.ready.Store(&map[string]bool{})
-	n.mu.waiting = map[string][]func(){}
+// route is how a topic's records are sent.
+type route struct {
+	sender     *sender
+	aloneAbove int
+}
+
+func newTopicGate(senders []*sender, limits *batchLimits, delivery time.Duration) *topicGate {
+	n := &topicGate{kafka: senders[0].batches, senders: senders, limits: limits, wait: topicWait}
+	if delivery > 0 {
+		n.wait = min(topicWait, delivery/2) // leaves kgo the time to name the cause
+	}
+	n.ready.Store(&map[string]route{})
+	n.mu.waiting = map[string][]*inFlightRecord{}
+	n.mu.missing = map[string]bool{}
 	n.mu.idle = make(chan struct{})
 	close(n.mu.idle)
 	return n
 }
 
-func (n *topicGate) isReady(topic string) (ready, acked bool) {
-	acked, ready = (*n.ready.Load())[topic]
-	return ready, acked
-}
-
-// markAcked records that a record of the topic was acknowledged.
-func (n *topicGate) markAcked(topic string) {
-	if _, acked := n.isReady(topic); !acked {
-		n.mu.Lock()
-		n.addLocked(topic, true)
-		n.mu.Unlock()
+// submit passes a record to its sender: immediately if the topic is ready, and otherwise
+// once it is or the wait times out. It does not block.
+func (n *topicGate) submit(ctx context.Context, s *inFlightRecord) {
+	topic := s.kafka.Topic
+	if r, ready := (*n.ready.Load())[topic]; ready {
+		r.sender.produce(s, r.aloneAbove)
+		return
 	}
-}
-
-// whenReady calls submit immediately if the topic exists. Otherwise another goroutine
-// calls it once the topic exists or the wait times out.
-func (n *topicGate) whenReady(ctx context.Context, topic string, submit func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if ready, _ := n.isReady(topic); ready {
-		submit()
+	if r, ready := (*n.ready.Load())[topic]; ready {
+		r.sender.produce(s, r.aloneAbove)
 		return
 	}
 	list, begun := n.mu.waiting[topic]
 	if len(n.mu.waiting) == 0 {
 		n.mu.idle = make(chan struct{})
 	}
-	n.mu.waiting[topic] = append(list, submit)
+	n.mu.waiting[topic] = append(list, s)
 	if !begun {
-		go n.await(ctx, topic)
+		go n.await(ctx, topic, n.mu.missing[topic])
 	}
 }
 
-func (n *topicGate) await(ctx context.Context, topic string) {
-	there := n.exists(ctx, topic)
+func (n *topicGate) await(ctx context.Context, topic string, wasMissing bool) {
+	ctx, cancel := context.WithTimeout(ctx, n.wait)
+	defer cancel()
+	r := route{n.senders[0], n.senders[0].aloneAbove("")}
+	ready := false
+	metadata, missing := n.find(ctx, topic, wasMissing)
+	if metadata != nil {
+		settings := n.limits.load(ctx, topic, mayDescribeConfigs(metadata))
+		r.sender, ready = chooseSender(ctx, n.senders, settings)
+		r.aloneAbove = r.sender.aloneAbove(topic)
+	}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, submit := range n.mu.waiting[topic] {
-		submit()
+	for _, s := range n.mu.waiting[topic] {
+		r.sender.produce(s, r.aloneAbove)
 	}
 	delete(n.mu.waiting, topic)
-	if there {
-		n.addLocked(topic, false)
+	if ready {
+		routes := maps.Clone(*n.ready.Load())
+		routes[topic] = r
+		n.ready.Store(&routes)
+	}
+	if missing {
+		if len(n.mu.missing) == maxMissing {
+			clear(n.mu.missing)
+		}
+		n.mu.missing[topic] = true
 	}
 	if len(n.mu.waiting) == 0 {
 		close(n.mu.idle)
 	}
-}
-
-func (n *topicGate) addLocked(topic string, acked bool) {
-	ready := map[string]bool{topic: acked}
-	for t, p := range *n.ready.Load() {
-		ready[t] = ready[t] || p
-	}
-	n.ready.Store(&ready)
-}
-
-// wait is a blocking whenReady.
-func (n *topicGate) wait(ctx context.Context, topic string) {
-	if ready, _ := n.isReady(topic); ready || !n.exists(ctx, topic) {
-		return
-	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.addLocked(topic, false)
 }
 
 // drained returns when nothing is held back, or with ctx's error.
@@ -130,46 +137,43 @@ func (n *topicGate) drained(ctx context.Context) error {
 // submitted anyway. Producing has its own retries.
 const leaderWait = time.Second
 
-// exists polls the metadata until the topic and its leaders exist. If no broker
-// responds it gives up immediately, because producing has its own retries.
-func (n *topicGate) exists(ctx context.Context, topic string) (found bool) {
-	ctx, cancel := context.WithTimeout(ctx, topicWait)
-	defer cancel()
-	defer func() {
-		if found && n.limits != nil {
-			n.limits.load(ctx, n.kafka, topic)
-		}
-	}()
+// find polls the metadata until the topic and its leaders exist. It returns nil if the topic
+// is missing, or immediately if no broker responds, because producing has its own retries.
+// It does not wait a second time for a topic that was missing.
+func (n *topicGate) find(ctx context.Context, topic string, wasMissing bool) (found *kmsg.MetadataResponseTopic, missing bool) {
 	var seen time.Time
 	for {
 		req := kmsg.NewPtrMetadataRequest()
 		req.AllowAutoTopicCreation = true
-		one := kmsg.NewMetadataRequestTopic()
-		one.Topic = kmsg.StringPtr(topic)
-		req.Topics = append(req.Topics, one)
+		req.IncludeTopicAuthorizedOperations = true
+		req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
 		resp, err := req.RequestWith(ctx, n.kafka)
 		if err != nil || len(resp.Topics) != 1 {
-			return false
+			return nil, missing
 		}
-		code := resp.Topics[0].ErrorCode
-		if code == 0 && seen.IsZero() {
-			seen = time.Now()
-		}
-		if !seen.IsZero() && time.Since(seen) > leaderWait {
-			return true
-		}
-		for _, p := range resp.Topics[0].Partitions {
-			code = max(code, p.ErrorCode)
-		}
-		switch kerr.ErrorForCode(code) {
+		t := &resp.Topics[0]
+		switch kerr.ErrorForCode(t.ErrorCode) {
 		case nil:
-			return true
-		case kerr.UnknownTopicOrPartition, kerr.LeaderNotAvailable:
+			if seen.IsZero() {
+				seen = time.Now()
+			}
+			leaderless := slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
+				return p.ErrorCode == kerr.LeaderNotAvailable.Code
+			})
+			if !leaderless || time.Since(seen) > leaderWait {
+				return t, false
+			}
+		case kerr.UnknownTopicOrPartition:
+			missing = true
+			if wasMissing {
+				return nil, true
+			}
+		case kerr.LeaderNotAvailable: // it is being created
 		default:
-			return false
+			return nil, false
 		}
 		if !pacing.Sleep(ctx, 50*time.Millisecond) {
-			return false
+			return nil, missing
 		}
 	}
 }

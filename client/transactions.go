@@ -39,26 +39,45 @@ func (p *Producer) noteFailure(err error) {
 	}
 }
 
-// Commit flushes the queue and commits the transaction. If a record failed or the
-// transaction was aborted, it returns that error and the caller must call Abort.
+// Commit flushes the queue and commits the transaction. If the transaction was aborted, or
+// any call or callback got an error for one of its records, Commit returns that error and the
+// caller must call Abort.
 func (p *Producer) Commit(ctx context.Context) error {
-	if err := p.Flush(ctx); err != nil {
+	if err := ctx.Err(); err != nil {
 		return err
+	}
+	if err := p.flush(ctx); err != nil {
+		return err
+	}
+	// Callbacks may have sent further records, whose results count too.
+	if p.failure.Load() == nil {
+		if err := p.sendUntil(ctx, p.pending.barrier()); err != nil {
+			return err
+		}
 	}
 	if err := p.failure.Load(); err != nil {
 		return fmt.Errorf("a record of the transaction failed: %w", *err)
+	}
+	if err := p.kafka.Flush(ctx); err != nil {
+		return err
 	}
 	return translateError(p.kafka.EndTransaction(ctx, kgo.TryCommit))
 }
 
 // Abort discards the queued records and aborts the transaction, whose records
-// read_committed consumers never see.
+// read_committed consumers never see. Flush and Close no longer return their failures.
 func (p *Producer) Abort(ctx context.Context) error {
 	if err := p.topics.drained(ctx); err != nil {
 		return err
 	}
-	if err := p.kafka.AbortBufferedRecords(ctx); err != nil {
-		return translateError(err)
+	for _, s := range p.senders {
+		if err := s.batches.AbortBufferedRecords(ctx); err != nil {
+			return translateError(err)
+		}
 	}
+	if err := p.flush(ctx); err != nil {
+		return err
+	}
+	p.unreported.take()
 	return translateError(p.kafka.EndTransaction(ctx, kgo.TryAbort))
 }

@@ -1,0 +1,113 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"time"
+
+	"barnabas/internal/security"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	defaultRequestTimeout = 30 * time.Second
+	// Bounds on kgo.RequestTimeoutOverhead, which is the whole timeout of most requests.
+	minOverhead, maxOverhead = 2 * time.Second, 15 * time.Minute
+	// maxIdempotentInFlight is how many batches of a producer a broker remembers.
+	maxIdempotentInFlight = 5
+	// failoverRetries replaces the default of 3, so that shorter attempts outlast as long an outage.
+	failoverRetries = 15
+)
+
+// dialTimeout returns 0 if the properties set none. Java's timeout grows from the first
+// property to the second. kgo has one value, which must allow for the slowest connection.
+func (r *propertyReader) dialTimeout() (timeout time.Duration) {
+	r.leniently(func() {
+		r.ms(&timeout, 1, "socket.connection.setup.timeout.ms")
+		r.ms(&timeout, 1, "socket.connection.setup.timeout.max.ms")
+	})
+	return timeout
+}
+
+// dialWithin bounds a dialer, since kgo.DialTimeout applies only to kgo's own.
+func dialWithin(timeout time.Duration, dial security.DialFunc) security.DialFunc {
+	if timeout == 0 {
+		return dial
+	}
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return dial(ctx, network, address)
+	}
+}
+
+// readRequestTimeout recognizes settings for quick failover. They are written for Java's
+// producer, and rely on its being idempotent by default.
+func (c *producerConfig) readRequestTimeout(r *propertyReader) {
+	var timeout time.Duration
+	r.ms(&timeout, 1, "request.timeout.ms", "timeout.ms")
+	switch {
+	case timeout == 0:
+	case c.dialTimeout > 0 && timeout < defaultRequestTimeout:
+		c.failoverTimeout = timeout
+		c.timeout = max(c.timeout, timeout)
+	default:
+		c.timeout = timeout
+	}
+}
+
+// failoverOptions shorten the timeouts of an idempotent client.
+func (c *producerConfig) failoverOptions() []kgo.Opt {
+	if c.failoverTimeout == 0 {
+		return nil
+	}
+	// kgo waits for a Produce response for the sum of these two, and Java for request.timeout.ms.
+	half := max(c.failoverTimeout/2, minOverhead)
+	opts := []kgo.Opt{kgo.ProduceRequestTimeout(half), kgo.RequestTimeoutOverhead(half)}
+	if !c.retriesSet {
+		opts = append(opts, kgo.RecordRetries(failoverRetries), kgo.RequestRetries(failoverRetries))
+	}
+	return opts
+}
+
+// idempotenceChoices returns whether each of the producer's senders is idempotent, in order of preference.
+func (c *producerConfig) idempotenceChoices() []bool {
+	if c.failoverTimeout == 0 {
+		return []bool{c.idempotent}
+	}
+	// kgo accepts a transactional id only together with options that keep idempotence intact.
+	nativeAllows := kgo.ValidateOpts(slices.Concat(c.native, []kgo.Opt{kgo.TransactionalID("probe")})...) == nil
+	settingsAllow := !c.idempotenceSet && c.acks == AllAcks && c.retries > 0 && c.inFlight <= maxIdempotentInFlight
+	switch {
+	case nativeAllows && c.idempotent:
+		return []bool{true}
+	case nativeAllows && settingsAllow:
+		return []bool{true, false}
+	}
+	c.logger.Warn("ignoring a short request.timeout.ms, which could duplicate records without idempotence", "timeout", c.timeout)
+	c.failoverTimeout = 0
+	return []bool{c.idempotent}
+}
+
+// chooseSender returns the first of senders, unless there is a second and the broker or the topic
+// rules idempotence out. decided is false if no broker has responded.
+func chooseSender(ctx context.Context, senders []*sender, topic topicSettings) (_ *sender, decided bool) {
+	if len(senders) == 1 {
+		return senders[0], true
+	}
+	if topic.oldFormat {
+		return senders[1], true
+	}
+	id, _, err := senders[0].batches.ProducerID(ctx)
+	code, hasCode := errors.AsType[*kerr.Error](err)
+	denied := hasCode && !code.Retriable // before 2.8, it takes the IdempotentWrite ACL
+	unsupported := err == nil && id < 0  // before 0.11
+	if denied || unsupported {
+		return senders[1], true
+	}
+	return senders[0], err == nil
+}

@@ -1,0 +1,56 @@
+package client
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestOnlyAnIdempotentClientGetsShortTimeouts(t *testing.T) {
+	const file = "bootstrap.servers=127.0.0.1:1\nrequest.timeout.ms=10000\nsocket.connection.setup.timeout.ms=5000\n"
+	for _, c := range []struct {
+		property string
+		native   []kgo.Opt
+		quick    bool
+	}{
+		{quick: true},
+		{property: "enable.idempotence=true", quick: true},
+		{property: "transactional.id=till", quick: true},
+		{property: "enable.idempotence=false"},
+		{property: "acks=1"},
+		{property: "retries=0"},
+		{property: "max.in.flight.requests.per.connection=6"},
+		{native: []kgo.Opt{kgo.DisableIdempotentWrite()}},
+		{native: []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck())}},
+	} {
+		props, err := ReadProperties(strings.NewReader(file + c.property))
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := NewProducer(ProducerProperties(props), Native(c.native...), Logger(slog.New(slog.DiscardHandler)))
+		if err != nil {
+			t.Fatalf("%+v: %v", c, err)
+		}
+		for i, s := range p.senders {
+			duration := func(option any) time.Duration { return s.batches.OptValue(option).(time.Duration) }
+			idempotent := !s.batches.OptValue(kgo.DisableIdempotentWrite).(bool)
+			want := 40 * time.Second
+			if idempotent {
+				want = 10 * time.Second
+			}
+			timeout := duration(kgo.ProduceRequestTimeout) + duration(kgo.RequestTimeoutOverhead)
+			if idempotent != (c.quick && i == 0) || timeout != want {
+				t.Errorf("%+v: sender %d has idempotence %t and a timeout of %v", c, i, idempotent, timeout)
+			}
+			if got := duration(kgo.RecordDeliveryTimeout); got != time.Duration(p.config.retries+1)*31*time.Second {
+				t.Errorf("%+v: the delivery timeout is %v", c, got)
+			}
+		}
+		if err := p.Close(t.Context()); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -1,0 +1,166 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// inFlightRecord is the state of an accepted record.
+//
+// It is also the kgo record's context, through which the partitioner finds it. That context
+// has the caller's values and never ends, because kgo applies one record's cancellation to its
+// whole request and partition.
+type inFlightRecord struct {
+	kafka    kgo.Record
+	caller   context.Context
+	record   *Record      // the one to report
+	done     func(Result) // may be nil
+	call     *syncCall    // nil unless SendSync sent it
+	index    int          // in call
+	size     int
+	buffer   []byte    // see copyBytes
+	accepted time.Time // zero if its delivery timeout is left to kgo
+	via      *sender
+
+	hash       int32 // of the key, for ScalaHash
+	partition  int32 // if explicit
+	explicit   bool
+	keyed      bool
+	dated      bool // the caller has set the timestamp
+	cancelable bool // it fails if caller ends before kgo has it
+	alone      bool // it exceeds its topic's batches
+
+	// guarded by pendingRecords.mu
+	reported   bool
+	sequence   uint64
+	prev, next *inFlightRecord
+
+	expired atomic.Bool // its delivery timeout has passed
+
+	// view is what a custom partitioner reads, with viewMu held: record, or a copy after detach.
+	viewMu sync.Mutex
+	view   *Record
+}
+
+func inFlightOf(k *kgo.Record) *inFlightRecord { return k.Context.(*inFlightRecord) }
+
+func (*inFlightRecord) Deadline() (time.Time, bool) { return time.Time{}, false }
+func (*inFlightRecord) Done() <-chan struct{}       { return nil }
+func (*inFlightRecord) Err() error                  { return nil }
+func (s *inFlightRecord) Value(key any) any         { return s.caller.Value(key) }
+
+// serialized is a record's serialized form, computed before it is queued.
+type serialized struct {
+	key, value []byte
+	hash       int32 // of the key, for ScalaHash
+	keyed      bool  // for ScalaHash
+	size       int   // of key, value and headers
+}
+
+func (p *Producer) serialize(r *Record) (b serialized, err error) {
+	if !isNull(r.Key) {
+		if b.key, err = p.config.keys.Serialize(r.Topic, r.Key); err != nil {
+			return b, err
+		}
+	}
+	if r.Value != nil {
+		if b.value, err = p.config.values.Serialize(r.Topic, r.Value); err != nil {
+			return b, err
+		}
+	}
+	if key := partitionKey(r); p.scala && r.Partition == nil && key != nil {
+		b.keyed = true
+		if b.hash, err = JavaHash(key); err != nil {
+			return b, err
+		}
+	}
+	b.size = len(b.key) + len(b.value)
+	for _, h := range r.Headers {
+		b.size += len(h.Key) + len(h.Value)
+	}
+	return b, nil
+}
+
+// fill initializes the zeroed s. It only writes to s, because that memory is probably
+// cached by the CPU that completed the previous record.
+func (s *inFlightRecord) fill(ctx context.Context, r *Record, b *serialized) {
+	s.caller = ctx
+	s.record, s.view = r, r
+	s.size = b.size
+	s.hash, s.keyed = b.hash, b.keyed
+	s.dated = !r.Timestamp.IsZero()
+	if r.Partition != nil {
+		s.partition, s.explicit = *r.Partition, true
+	}
+	s.kafka.Context = s
+	s.kafka.Topic = r.Topic
+	s.kafka.Timestamp = r.Timestamp
+	s.kafka.Key, s.kafka.Value = b.key, b.value
+	if len(r.Headers) > 0 {
+		headers := make([]kgo.RecordHeader, len(r.Headers))
+		for i, h := range r.Headers {
+			headers[i] = kgo.RecordHeader(h)
+		}
+		s.kafka.Headers = headers
+	}
+}
+
+// startClock lets the record be reported while kgo still holds it. The caller may then
+// reuse its memory, so kgo gets a copy.
+func (s *inFlightRecord) startClock(now time.Time) {
+	s.accepted = now
+	if !s.dated {
+		s.kafka.Timestamp = now
+	}
+	s.buffer = slices.Grow(s.buffer, s.size)
+	s.kafka.Key = s.copyBytes(s.kafka.Key)
+	s.kafka.Value = s.copyBytes(s.kafka.Value)
+	for i, h := range s.kafka.Headers {
+		s.kafka.Headers[i].Value = s.copyBytes(h.Value)
+	}
+}
+
+// copyBytes copies b into the record's buffer. Null and empty stay distinct.
+func (s *inFlightRecord) copyBytes(b []byte) []byte {
+	if len(b) == 0 {
+		return b
+	}
+	start := len(s.buffer)
+	s.buffer = append(s.buffer, b...)
+	return slices.Clip(s.buffer[start:])
+}
+
+// detach keeps a custom partitioner that has yet to run from reading the caller's Record.
+func (s *inFlightRecord) detach() {
+	s.viewMu.Lock()
+	defer s.viewMu.Unlock()
+	s.view = s.view.clone()
+}
+
+// withdrawn returns why a record that was held back must no longer go to kgo, or nil.
+func (s *inFlightRecord) withdrawn() error {
+	switch {
+	case s.expired.Load():
+		return kgo.ErrRecordTimeout
+	case s.cancelable:
+		return s.caller.Err()
+	}
+	return nil
+}
+
+// maxIdleBuffer bounds the buffer that a recycled record keeps.
+const maxIdleBuffer = 2048
+
+// reset prepares s for another record.
+func (s *inFlightRecord) reset() {
+	buffer := s.buffer
+	*s = inFlightRecord{}
+	if cap(buffer) <= maxIdleBuffer {
+		s.buffer = buffer[:0]
+	}
+}
