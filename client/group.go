@@ -64,7 +64,8 @@ func (c *Consumer) run() {
 			if len(uncommitted(c.all())) == 0 {
 				continue
 			}
-			if err := c.commitWithTimeout(c.ctx, c.all()); err != nil {
+			err := c.commitWithTimeout(c.ctx, c.all())
+			if err != nil && c.ctx.Err() == nil { // Close makes a commit of its own
 				c.config.logger.Warn("offset commit failed; retrying at the next interval", "err", err)
 			}
 		case r := <-c.commits:
