@@ -7,7 +7,7 @@ RACE := CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=0 GORACE=atexit_sleep
 # Each part of "make soak" is a target of its own, so that a failure repeats only that part.
 SOAK_FAULTS := $(addprefix soak-faults-,files rollback links stops default all)
 SOAK_PROCESSES := $(addprefix soak-test-,$(filter-out simulation,$(patsubst test/%/,%,$(dir $(wildcard test/*/.)))))
-SOAK_PARTS := soak-seeds soak-simulation soak-mutations soak-bank soak-backup soak-slow-disks \
+SOAK_PARTS := soak-seeds soak-client soak-simulation soak-mutations soak-bank soak-backup soak-slow-disks \
 	$(SOAK_FAULTS) soak-unit $(SOAK_PROCESSES)
 .PHONY: $(SOAK_PARTS)
 soak: cross fuzz $(SOAK_PARTS)
@@ -15,6 +15,11 @@ soak: cross fuzz $(SOAK_PARTS)
 soak-seeds:
 	BARNABAS_SEED=random $(TEST) -count=10 -timeout 3h \
 		$$(grep -rl --include='*_test.go' testseed internal client | xargs dirname | sort -u | sed 's|^|./|') | $(TALLY)
+
+CLIENT_TIME ?= 20m
+soak-client:
+	BARNABAS_SEED=random BARNABAS_MODEL_TIME=$(CLIENT_TIME) $(RACE) -tags interop -count=1 -timeout 3h \
+		-run '^TestModel$$' ./test/applications/client | $(TALLY)
 
 soak-simulation:
 	BARNABAS_SIMULATION_SEEDS=300 $(TEST) -run '^TestSimulation$$' ./test/simulation | $(TALLY)
