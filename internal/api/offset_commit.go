@@ -56,7 +56,6 @@ func handleOffsetCommit(b *Broker, q *Request) {
 		denied = wire.CoordinatorLoadInProgress // consumers do not retry a commit to an unknown topic
 	}
 	c := &groups.Commit{Group: in.Group, Member: in.MemberID, Instance: in.InstanceID, Generation: in.Generation, Version: q.Version}
-	c.Kafka4 = b.Config.Load().Consumers()
 	now := q.Received.UnixMilli()
 	valid := false
 	for i := range in.Topics {

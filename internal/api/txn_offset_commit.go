@@ -35,7 +35,6 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 		return
 	}
 	c := &groups.Commit{Group: in.Group, Member: in.MemberID, Instance: in.InstanceID, Generation: in.Generation, Version: q.Version}
-	c.Kafka4 = b.Config.Load().Consumers()
 	c.Producer = &coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}
 	denied := wire.None
 	if !b.allows(q, acl.Write, acl.TransactionalID, in.TransactionalID) {

@@ -29,6 +29,7 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 		NewID:         randomUUID,
 		TrustsClock:   b.clock.Trusted,
 
+		Kafka4:            c.Consumers(),
 		ConsumerSession:   c.Duration("group.consumer.session.timeout.ms"),
 		ConsumerHeartbeat: c.Duration("group.consumer.heartbeat.interval.ms"),
 		ConsumerMaxSize:   c.Int("group.consumer.max.size"),

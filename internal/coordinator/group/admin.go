@@ -36,7 +36,10 @@ func (m *Machine) Describe(id string, from coordinator.Caller, out *coordinator.
 			ProtocolMetadata: []byte{}, MemberAssignment: []byte{},
 		}
 		if g.state == stable {
-			d.ProtocolMetadata, d.MemberAssignment = notNil(member.metadata(g.protocol)), notNil(member.assignment)
+			d.ProtocolMetadata = notNil(member.metadata(g.protocol))
+		}
+		if g.state == stable || m.c.Kafka4 { // which shows the last assignment during a rebalance
+			d.MemberAssignment = notNil(member.assignment)
 		}
 		r.Members = append(r.Members, d)
 	}
@@ -122,13 +125,14 @@ func (m *Machine) ConsumerDescribe(id string, from coordinator.Caller, out *coor
 		return
 	}
 	c := g.consumer
-	r.State, r.Epoch, r.AssignmentEpoch, r.AssignorName = c.state(), c.epoch, c.assigned, c.assignor(nil)
+	r.State, r.Epoch, r.AssignmentEpoch, r.AssignorName = c.state(), c.epoch, c.assigned, c.assignor(nil, "")
 	for _, id := range c.order {
 		member := c.members[id]
+		owns := member.partitions.with(member.revoking)
 		d := kmsg.ConsumerGroupDescribeResponseGroupMember{
 			MemberID: id, InstanceID: member.instance, RackID: member.rack, MemberEpoch: member.epoch, ClientID: member.clientID, ClientHost: member.host,
 			SubscribedTopics: member.topics, SubscribedTopicRegex: member.regex,
-			Assignment: m.described(member.partitions), TargetAssignment: m.described(c.target[id]),
+			Assignment: m.described(owns), TargetAssignment: m.described(c.target[id]),
 		}
 		if member.classic == nil {
 			d.MemberType = 1

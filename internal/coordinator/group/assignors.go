@@ -55,7 +55,7 @@ func (m *Machine) retarget(g *group, c *consumerGroup, changed *consumerMember, 
 	for _, t := range topics {
 		shapes[t.name] = t
 	}
-	target := assignors[c.assignor(changed)](shapes, all)
+	target := assignors[c.assignor(changed, replaces)](shapes, all)
 	for _, s := range all {
 		if known, ok := c.target[s.id]; !ok || !known.equal(target[s.id]) {
 			g.putTarget(s.id, target[s.id], out)
@@ -66,8 +66,8 @@ func (m *Machine) retarget(g *group, c *consumerGroup, changed *consumerMember, 
 }
 
 // assignor returns the assignor that most members request. changed, if set, overrides
-// the stored state of that member.
-func (c *consumerGroup) assignor(changed *consumerMember) string {
+// the stored state of that member, or of the one that it replaces.
+func (c *consumerGroup) assignor(changed *consumerMember, replaces string) string {
 	votes, best := map[string]int{}, defaultAssignor
 	vote := func(m *consumerMember) {
 		if name := m.assignor; name != nil && assignors[*name] != nil {
@@ -77,7 +77,7 @@ func (c *consumerGroup) assignor(changed *consumerMember) string {
 		}
 	}
 	for _, id := range c.order {
-		if changed == nil || id != changed.id {
+		if changed == nil || id != changed.id && id != replaces {
 			vote(c.members[id])
 		}
 	}

@@ -33,13 +33,21 @@ func (m *Machine) joinConsumers(g *group, j *joining) {
 		return
 	}
 	known := j.MemberID != ""
-	if len(c.members) >= m.c.ConsumerMaxSize && c.members[j.MemberID] == nil {
+	predecessor := c.staticMember(j.InstanceID)
+	needsRoom := c.members[j.MemberID] == nil && predecessor == nil
+	if needsRoom && len(c.members) >= m.c.ConsumerMaxSize {
 		j.reject(wire.GroupMaxSizeReached)
 		return
 	}
 	if !known && j.InstanceID == nil && j.Version >= 4 {
 		j.rejectAs(m.c.NewID(), wire.MemberIDRequired)
 		return
+	}
+	if !known && predecessor != nil {
+		downgraded := m.downgradeByReplacing(g, predecessor, j)
+		if downgraded {
+			return
+		}
 	}
 	h := &heartbeat{
 		group: g.id, member: j.MemberID, epoch: leaveEpoch, instance: j.InstanceID, rack: s.Rack, rebalanceTimeout: int32(j.rebalanceTimeout),
@@ -221,96 +229,4 @@ func (m *Machine) leaveConsumers(g *group, members []kmsg.LeaveGroupRequestMembe
 		m.fenceConsumers(g, gone, reasonLeft, now, out)
 	}
 	return codes
-}
-
-// upgrade converts a classic group that a KIP-848 consumer joins into a consumer
-// group, if the policy allows (convertToConsumerGroup). Waiting members must rejoin.
-func (m *Machine) upgrade(g *group, out *coordinator.Effects, now time.Time) (*consumerGroup, bool) {
-	if !m.c.Upgrade || g.protocolType != consumerType || g.protocol == "" || len(g.members) > m.c.ConsumerMaxSize {
-		return nil, false
-	}
-	c := newConsumerGroup()
-	c.epoch, c.assigned = g.generation, g.generation
-	for _, old := range g.order {
-		protocols := slices.Clone(old.protocols)
-		s, ok := subscription(protocols)
-		if !ok {
-			return nil, false
-		}
-		var a kmsg.ConsumerMemberAssignment
-		var has []kmsg.ConsumerMemberMetadataOwnedPartition
-		if len(old.assignment) > 0 && a.ReadFrom(old.assignment) == nil {
-			for _, t := range a.Topics {
-				has = append(has, kmsg.ConsumerMemberMetadataOwnedPartition(t))
-			}
-		}
-		member := &consumerMember{
-			id: old.id, clientID: old.clientID, host: old.host, instance: old.instance, rack: s.Rack, topics: sortedNames(s.Topics),
-			rebalanceTimeout: int32(old.rebalanceTimeout), classic: &classicMember{int32(old.sessionTimeout), protocols},
-			epoch: g.generation, previous: g.generation, partitions: m.named(has),
-		}
-		c.put(member)
-		c.target[member.id] = member.partitions
-	}
-	for _, old := range g.order {
-		if old.join != nil {
-			out.ReplyNow(old.join, JoinError(old.id, wire.RebalanceInProgress))
-		}
-		if old.sync != nil {
-			out.ReplyNow(old.sync, SyncError(wire.RebalanceInProgress))
-		}
-		out.Stop(sessionOf(g, old.id))
-	}
-	for id := range g.pending {
-		out.Stop(pendingOf(g, id))
-	}
-	out.Stop(joinOf(g))
-	out.Stop(syncOf(g))
-	out.Append(groupKey(g.id), nil)
-	for _, id := range c.order {
-		g.putMember(c.members[id], out)
-	}
-	g.putEpoch(c.epoch, out)
-	for _, id := range c.order {
-		g.putTarget(id, c.target[id], out)
-	}
-	out.Append(consumerKey(targetEpochKey, g.id, ""), epochValue(c.assigned))
-	for _, id := range c.order {
-		g.putCurrent(c.members[id], out)
-		m.renewClassicSession(g, c.members[id], now, out)
-	}
-	return c, true
-}
-
-// downgrade converts a consumer group whose last KIP-848 member leaves into a classic
-// group, if the policy allows (convertToClassicGroup). The group then rebalances.
-func (m *Machine) downgrade(g *group, leaving string, now time.Time, out *coordinator.Effects) bool {
-	c := g.consumer
-	if !m.c.Downgrade || len(c.members) < 2 || len(c.members)-1 > m.c.MaxSize {
-		return false
-	}
-	left := newGroup(g.id, now.UnixMilli())
-	left.protocolType, left.generation = consumerType, c.epoch
-	for _, id := range c.order {
-		stays := c.members[id]
-		if id == leaving {
-			continue
-		}
-		if stays.classic == nil {
-			return false
-		}
-		left.add(&member{
-			id: id, clientID: stays.clientID, host: stays.host, instance: stays.instance, protocols: stays.classic.protocols,
-			rebalanceTimeout: int64(stays.rebalanceTimeout), sessionTimeout: int64(stays.classic.sessionTimeout), assignment: m.classicAssignment(stays),
-		})
-	}
-	left.protocol = left.choose()
-	g.dropConsumers(out)
-	out.Append(groupKey(g.id), groupValue(left, left.stateTime, nil))
-	for _, member := range left.order {
-		m.stopConsumer(g.id, member.id, out)
-		m.renewSession(left, member, now, out)
-	}
-	out.Set(coordinator.Timer{Kind: downgradedTimer, A: g.id}, now)
-	return true
 }

@@ -175,10 +175,8 @@ func (m *Machine) consumersFor(h *heartbeat) (*group, *consumerGroup, *rejection
 		g.dropClassic(h.out)
 		return g, createConsumerGroup(), nil
 	case h.create:
-		c, ok := m.upgrade(g, h.out, h.now)
-		if ok {
-			return g, c, nil
-		}
+		c, rejected := m.upgrade(g, h.out, h.now)
+		return g, c, rejected
 	}
 	return nil, nil, reject(wire.GroupIDNotFound, "Group %s is not a consumer group.", h.group)
 }
@@ -258,8 +256,8 @@ func (m *Machine) staticConsumer(g *group, c *consumerGroup, h *heartbeat) (*con
 		return c.members[h.member], nil
 	case known == nil:
 		return nil, reject(wire.UnknownMemberID, "Instance id %s is unknown.", *h.instance)
-	case known.id == h.member && (h.create || known.epoch != staticLeaveEpoch):
-		if known.epoch == staticLeaveEpoch {
+	case known.id == h.member:
+		if h.create && known.epoch == staticLeaveEpoch {
 			back := *known
 			back.epoch, back.previous = joinEpoch, joinEpoch
 			return &back, nil
@@ -308,7 +306,10 @@ func (m *Machine) assignMember(g *group, c *consumerGroup, before, after *consum
 	}
 	patterns, matchesChanged := m.match(g, c, before, after, h)
 	topics := m.shapes(c.subscribedWith(after, h.replaces, patterns))
-	grown := resubscribed || matchesChanged || h.replaces == "" && c.members[after.id] == nil
+	isNew := h.replaces == "" && c.members[after.id] == nil
+	changedVote := !isNew && !sameString(before.assignor, after.assignor)
+	otherAssignor := changedVote && c.assignor(after, h.replaces) != c.assignor(nil, "")
+	grown := resubscribed || otherAssignor || matchesChanged || isNew
 	if !slices.Equal(topics, c.topics) {
 		h.out.Append(consumerKey(subscriptionKey, g.id, ""), subscriptionValue(topics))
 		grown = true
@@ -320,9 +321,9 @@ func (m *Machine) assignMember(g *group, c *consumerGroup, before, after *consum
 	if grown {
 		epoch++
 		why := cause{reason: reasonTopics}
-		if h.replaces == "" && c.members[after.id] == nil {
+		if isNew {
 			why = after.cause(reasonJoined)
-		} else if resubscribed {
+		} else if resubscribed || otherAssignor {
 			why = after.cause(reasonMetadata)
 		}
 		why.logRebalance(h.out, g, epoch)
@@ -331,7 +332,11 @@ func (m *Machine) assignMember(g *group, c *consumerGroup, before, after *consum
 	if epoch > c.assigned && !isWithin(m.assignmentInterval(g, c, h), c.assignedAt, h.now) {
 		target, targetEpoch = m.retarget(g, c, after, h.replaces, topics, patterns, epoch, h.out), epoch
 	}
-	return c.advance(g, after, targetEpoch, target, h)
+	after = c.advance(g, after, targetEpoch, target, h)
+	if resubscribed && after.state == unrevoked {
+		return g.revokeUnsubscribed(after, m.shapes(after.wants(patterns)), h.out)
+	}
+	return after
 }
 
 // maxAssignedAtOnce is the size up to which a consumer group's target follows each change at
@@ -372,11 +377,12 @@ func (c *consumerGroup) advance(g *group, member *consumerMember, epoch int32, t
 	return moved
 }
 
+func sameString(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
+
 // sameMember reports whether two states of a member have the same record.
 func sameMember(a, b *consumerMember) bool {
-	same := func(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
-	return same(a.instance, b.instance) && same(a.rack, b.rack) && a.clientID == b.clientID && a.host == b.host && slices.Equal(a.topics, b.topics) &&
-		same(a.regex, b.regex) && a.rebalanceTimeout == b.rebalanceTimeout && same(a.assignor, b.assignor) && (a.classic == b.classic || a.classic.equal(b.classic))
+	return sameString(a.instance, b.instance) && sameString(a.rack, b.rack) && a.clientID == b.clientID && a.host == b.host && slices.Equal(a.topics, b.topics) &&
+		sameString(a.regex, b.regex) && a.rebalanceTimeout == b.rebalanceTimeout && sameString(a.assignor, b.assignor) && (a.classic == b.classic || a.classic.equal(b.classic))
 }
 
 func (c *classicMember) equal(o *classicMember) bool {
@@ -472,8 +478,11 @@ func (m *Machine) fenceConsumers(g *group, gone []*consumerMember, reason string
 		m.fenceStreams(g, gone, reason, out)
 		return
 	}
-	if len(gone) == 1 && m.downgrade(g, gone[0].id, now, out) {
-		return
+	if staying, allClassic := c.classicMembersWithout(gone); allClassic {
+		classic := m.downgrade(g, staying, now, out)
+		if classic != nil {
+			return
+		}
 	}
 	subscribers := map[string]int{}
 	for t, n := range c.subscribers {

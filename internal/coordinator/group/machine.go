@@ -23,6 +23,9 @@ type Config struct {
 	// TrustsClock, optional, reports whether offsets may expire.
 	TrustsClock func(now time.Time) bool
 
+	// Kafka4 selects the behavior of Kafka 4 where that of 3.9 differs, also for classic groups.
+	Kafka4 bool
+
 	// Of groups of the consumer protocol (KIP-848).
 	ConsumerSession    time.Duration // group.consumer.session.timeout.ms
 	ConsumerHeartbeat  time.Duration // group.consumer.heartbeat.interval.ms
@@ -63,6 +66,9 @@ type Machine struct {
 	// superseded holds, during a load, the keys of streams groups whose id another kind of
 	// group has taken. See supersedeStreams.
 	superseded map[string]struct{}
+	// downgraded is the result of a downgrade, until its record is replayed right after that event.
+	// It has what the record lacks: the join phase, and all protocols of its members.
+	downgraded *group
 	// streamsRebalances counts the epochs that streams groups have begun since the load.
 	streamsRebalances int64
 }
@@ -84,7 +90,6 @@ const (
 	consumerRebalanceTimer // it has not revoked its partitions
 	consumerJoinTimer      // a classic member has not rejoined
 	consumerSyncTimer      // a classic member has not sent SyncGroup
-	downgradedTimer        // the group has become a classic one: rebalance
 	shareSessionTimer      // the session of a share group's member expires
 )
 
@@ -249,6 +254,14 @@ func (m *Machine) replayGroup(id string, s *stored) {
 		g = newGroup(id, -1)
 		m.groups[id] = g
 	}
+	if classic := m.downgraded; classic != nil && classic.id == id {
+		classic.offsets, classic.txnOffsets = g.offsets, g.txnOffsets
+		classic.stored = true
+		classic.resubscribe()
+		m.groups[id] = classic
+		m.downgraded = nil
+		return
+	}
 	g.consumer, g.stored = nil, true
 	kept := map[string]struct{}{}
 	for i := range s.members {
@@ -356,10 +369,6 @@ func (m *Machine) Expired(t coordinator.Timer, now time.Time, out *coordinator.E
 		m.joinPhaseOver(g, now, out)
 	case syncTimer:
 		m.syncPhaseOver(g, now, out)
-	case downgradedTimer:
-		if g.state == stable {
-			m.rebalance(g, cause{reason: reasonDowngraded}, now, out)
-		}
 	default:
 		m.consumerExpired(t, g, now, out)
 	}

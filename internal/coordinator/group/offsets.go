@@ -22,17 +22,15 @@ type Commit struct {
 	Producer *coordinator.Producer
 	Verified int64 // see coordinator.Effects
 	Version  int16 // of the request
-	// Kafka4 selects the errors of Kafka 4 for a missing group, where those of 3.9 differ.
-	Kafka4  bool
-	Offsets []CommitOffset
+	Offsets  []CommitOffset
 }
 
 // knowsMissingGroups reports whether the sender may get GROUP_ID_NOT_FOUND.
-func (c *Commit) knowsMissingGroups() bool {
+func (c *Commit) knowsMissingGroups(kafka4 bool) bool {
 	if c.Producer != nil {
 		return c.Version >= 6
 	}
-	return c.Version >= 10 || c.Version == 9 && c.Kafka4
+	return c.Version >= 10 || c.Version == 9 && kafka4
 }
 
 // CommitOffset is one offset of a Commit. One with a Code is already rejected.
@@ -67,9 +65,9 @@ func (m *Machine) Commit(c *Commit, from coordinator.Caller, now time.Time, out 
 		code = wire.GroupIDNotFound
 	case g != nil:
 		code = m.checkCommit(g, c)
-	case c.Generation >= 0 && c.knowsMissingGroups():
+	case c.Generation >= 0 && c.knowsMissingGroups(m.c.Kafka4):
 		code = wire.GroupIDNotFound
-	case c.Generation >= 0 && c.Kafka4:
+	case c.Generation >= 0 && m.c.Kafka4:
 		code = wire.IllegalGeneration
 	case c.Generation >= 0 && c.Producer != nil:
 		code = wire.UnknownMemberID
@@ -279,7 +277,7 @@ func (m *Machine) DeleteOffsets(r *kmsg.OffsetDeleteRequest, skip func(topic str
 		topic.Partitions = append(topic.Partitions, rest...)
 		response.Topics = append(response.Topics, topic)
 	}
-	m.removeIfUnused(g, len(out.Records), out)
+	m.offsetsDeleted(g, len(out.Records), out)
 	out.Reply(from, response)
 }
 
@@ -310,6 +308,14 @@ func (g *group) offsetCount() int {
 	return n
 }
 
+// offsetsDeleted removes a group with its last offset, as Kafka 3.9 does. Kafka 4 leaves that to
+// the next check for expired offsets, so a DeleteGroups request that follows still succeeds.
+func (m *Machine) offsetsDeleted(g *group, deleted int, out *coordinator.Effects) {
+	if !m.c.Kafka4 {
+		m.removeIfUnused(g, deleted, out)
+	}
+}
+
 // removeIfUnused deletes an empty group that has no offsets beyond those that out
 // deletes (cleanupGroupMetadata).
 func (m *Machine) removeIfUnused(g *group, deleted int, out *coordinator.Effects) {
@@ -331,7 +337,7 @@ func (m *Machine) PartitionsDeleted(gone []wire.TopicPartition, from coordinator
 			}
 		}
 		if deleted := len(out.Records) - before; deleted > 0 {
-			m.removeIfUnused(g, deleted, out)
+			m.offsetsDeleted(g, deleted, out)
 		}
 	}
 	out.Reply(from, nil)

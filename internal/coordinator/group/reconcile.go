@@ -1,5 +1,10 @@
 package group
 
+import (
+	"barnabas/internal/coordinator"
+	"barnabas/internal/protocol/wire"
+)
+
 // reconcile moves a member one step towards its target (CurrentAssignmentBuilder). It
 // returns the member itself if nothing changes. A member first revokes the partitions
 // outside its target, then moves to the target's epoch and receives the partitions
@@ -14,6 +19,24 @@ func (c *consumerGroup) reconcile(m *consumerMember, epoch int32, target, has as
 		return c.next(m, m.epoch+1, epoch, target, has, listed, replaces)
 	}
 	return c.next(m, m.epoch, epoch, target, has, listed, replaces)
+}
+
+// revokeUnsubscribed extends a member's pending revocation to the topics that it has unsubscribed
+// from, and stores that. Otherwise it would stay assigned to them until the revocation ends.
+func (g *group) revokeUnsubscribed(m *consumerMember, topics []topicShape, out *coordinator.Effects) *consumerMember {
+	subscribed := map[wire.UUID]bool{}
+	for _, t := range topics {
+		subscribed[t.id] = true
+	}
+	dropped := m.partitions.where(func(p owned) bool { return !subscribed[p.topic] })
+	if dropped.count() == 0 {
+		return m
+	}
+	n := *m
+	n.partitions = m.partitions.where(func(p owned) bool { return subscribed[p.topic] })
+	n.revoking = m.revoking.with(dropped)
+	g.putCurrent(&n, out)
+	return &n
 }
 
 // stillHas reports whether a member may still own a partition that it must revoke. One
