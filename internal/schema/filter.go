@@ -212,6 +212,12 @@ func (f *Filter) compare(v any, c condition) (order int, ordered bool) {
 			return other.Compare(at), true
 		}
 	}
+	// A date stands for its whole day. With ">" it remains the day's first moment.
+	if len(c.literal) == len(time.DateOnly) && c.operator != ">" {
+		if _, ok := timestamp(text); ok {
+			text = text[:len(time.DateOnly)]
+		}
+	}
 	return bytes.Compare(f.fold([]byte(text)), f.fold([]byte(c.literal))), true
 }
 

@@ -218,6 +218,7 @@ func TestFiltersNeverOrderNumbersOrTimesAsText(t *testing.T) {
 		{"amount = 92,0", false, true}, {`amount > "1000"`, false, false}, {`amount < "1000"`, true, false}, {"amount != null", true, false},
 		{"either > 9", true, false}, {`id = "92"`, true, false}, {`at > "2026-03-01 09:30:00"`, false, false},
 		{`at > "2026-03-01 08:30"`, true, false}, {"at = 2026-03-01T10:00:00+01:00", true, false}, {"at > 2026-03-01", true, false},
+		{"at = 2026-03-01", true, false}, {"at <= 2026-03-01", true, false}, {"at != 2026-03-01", false, false}, {"at = 2026-03-02", false, false},
 	} {
 		f := NewFilter(c.filter, false)
 		if got := f.Matches(nil, []byte(value)); got != c.matches || (f.Note() != "") != c.note {

@@ -3,10 +3,13 @@ package records
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
+	"barnabas/internal/schema"
 	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,13 +19,16 @@ import (
 // pollInterval is the pause before a retry, and between two looks at a followed topic.
 const pollInterval = 200 * time.Millisecond
 
-// Query selects records of a topic, up to the last stable offsets at the time that it begins.
+// Query selects records of a topic, up to its ends at the time that the query begins. With
+// CommittedOnly those are the last stable offsets.
 type Query struct {
 	Topic      string
 	Partitions []int32 // nil is all
+	// Offsets, if set, needs a query of one partition. With Follow the range must be open.
+	Offsets *OffsetRange
 	Selection
-	// Last, if set, keeps only that many of the newest records, and orders them by time.
-	// Otherwise one partition follows another.
+	// Last, if set, takes that many records from the end of each partition, and keeps that many of the
+	// newest among them. It merges the partitions by time. Otherwise one partition follows another.
 	Last *int
 	// Follow goes on with new records until the context ends or Until has passed.
 	Follow bool
@@ -66,6 +72,11 @@ func (q Query) Run(ctx context.Context, client *kgo.Client, sink Sink) error {
 	if err != nil {
 		return err
 	}
+	if q.Offsets != nil {
+		if err := r.narrow(logs); err != nil {
+			return err
+		}
+	}
 	spans := r.spans(logs)
 	if q.Last != nil {
 		err = r.sendLast(ctx, spans)
@@ -78,7 +89,7 @@ func (q Query) Run(ctx context.Context, client *kgo.Client, sink Sink) error {
 			r.warnOnce("None of the searched records has the field %q.", field)
 		}
 	}
-	err = cmp.Or(err, unavailable(logs))
+	err = cmp.Or(err, unavailable(logs), r.unsearched())
 	if err != nil || !q.Follow {
 		return err
 	}
@@ -126,10 +137,11 @@ func (r *run) sendLast(ctx context.Context, spans []Span) error {
 			return err
 		}
 		r.read += span.To - span.From // the rest is not needed
-		newest = Merge(newest, found, r.isNewer)
+		newest = append(newest, found...)
+		slices.SortStableFunc(newest, r.newestFirst)
 		newest = newest[:min(len(newest), *r.Last)]
 	}
-	for _, record := range slices.Backward(newest) {
+	for _, record := range slices.Backward(r.inLogOrder(newest)) {
 		if err := r.sink.Record(record); err != nil {
 			return err
 		}
@@ -137,13 +149,28 @@ func (r *run) sendLast(ctx context.Context, spans []Span) error {
 	return nil
 }
 
-// isNewer orders records of different partitions. A burst has one timestamp, and its last records
-// are then most likely those nearest to the ends.
-func (r *run) isNewer(x, y Record) bool {
-	if x.Timestamp.Equal(y.Timestamp) {
-		return r.next[x.Partition]-x.Offset < r.next[y.Partition]-y.Offset
+// inLogOrder merges the records' partitions by time, newest first. Each partition keeps the order
+// of its offsets, which decides a key's current value.
+func (r *run) inLogOrder(records []Record) (merged []Record) {
+	byPartition := map[int32][]Record{}
+	for _, record := range records {
+		byPartition[record.Partition] = append(byPartition[record.Partition], record)
 	}
-	return x.Timestamp.After(y.Timestamp)
+	for _, partition := range slices.Sorted(maps.Keys(byPartition)) {
+		log := byPartition[partition]
+		slices.SortFunc(log, func(x, y Record) int { return cmp.Compare(y.Offset, x.Offset) })
+		merged = Merge(merged, log, func(x, y Record) bool { return r.newestFirst(x, y) < 0 })
+	}
+	return merged
+}
+
+// newestFirst orders records by time. A burst has one timestamp, and its last records
+// are then most likely those nearest to the ends.
+func (r *run) newestFirst(x, y Record) int {
+	if !x.Timestamp.Equal(y.Timestamp) {
+		return y.Timestamp.Compare(x.Timestamp)
+	}
+	return cmp.Or(cmp.Compare(r.next[x.Partition]-x.Offset, r.next[y.Partition]-y.Offset), cmp.Compare(y.Partition, x.Partition))
 }
 
 // follow polls the ends of the partitions, and so finds new partitions and leaders too.
@@ -157,6 +184,8 @@ func (r *run) follow(ctx context.Context) error {
 		r.warnOfFilter()
 		switch {
 		case ctx.Err() != nil:
+		case r.unsearched() != nil:
+			return r.unsearched()
 		case isTransient(err):
 			r.warnOnce("Waiting for topic %s: %v", r.Topic, err)
 		case err != nil, isLastRound:
@@ -187,6 +216,20 @@ func (r *run) sendNew(ctx context.Context) error {
 		pending = cmp.Or(pending, err)
 	}
 	return pending
+}
+
+// unsearched returns an error if the filter has rejected records because their schemas were unavailable.
+func (r *run) unsearched() error {
+	cause := r.search.RegistryErr
+	// A cluster seems to have no registry while the brokers that serve it are down. But plain binary
+	// values can resemble a schema id too, so that counts only if a condition never found its field.
+	if errors.Is(r.search.DecodeErr, schema.ErrNoRegistry) && len(r.Filter.UnknownFields()) > 0 {
+		cause = r.search.DecodeErr
+	}
+	if cause == nil {
+		return nil
+	}
+	return fmt.Errorf("some records could not be searched without their schemas: %v", cause) // unwrapped: no broker has failed
 }
 
 func (r *run) warnOfFilter() {

@@ -22,7 +22,7 @@ import (
 // ErrNoTopic is the error of a query for a topic that does not exist.
 var ErrNoTopic = errors.New("the topic does not exist")
 
-// partitionLog is the readable part of a partition, which ends at its last stable offset.
+// partitionLog is the readable part of a partition.
 type partitionLog struct {
 	Span
 	highWatermark int64
@@ -72,14 +72,21 @@ func (r *run) logs(ctx context.Context) ([]partitionLog, error) {
 	for i, p := range partitions {
 		logs[i].Span = Span{Topic: r.Topic, Partition: p}
 	}
-	r.list(ctx, logs, latest, readCommitted, func(l *partitionLog, offset int64) { l.To = offset })
+	r.list(ctx, logs, latest, r.isolation(), func(l *partitionLog, offset int64) { l.To = offset })
 	return logs, nil
+}
+
+func (r *run) isolation() int8 {
+	if r.CommittedOnly {
+		return readCommitted
+	}
+	return readUncommitted
 }
 
 // awaitLogs is logs with the starts and high watermarks. It waits for unavailable partitions.
 func (r *run) awaitLogs(ctx context.Context) ([]partitionLog, error) {
 	first := int64(earliest)
-	if r.Since.UnixMilli() > 0 {
+	if r.Since.UnixMilli() > 0 && r.Offsets == nil { // narrow needs the start of the log
 		first = r.Since.UnixMilli()
 	}
 	for start := time.Now(); ; {
@@ -89,7 +96,7 @@ func (r *run) awaitLogs(ctx context.Context) ([]partitionLog, error) {
 		}
 		r.list(ctx, logs, latest, readUncommitted, func(l *partitionLog, offset int64) { l.highWatermark = offset })
 		// Once more, or records that arrived between the two lookups would seem to be held back.
-		r.list(ctx, logs, latest, readCommitted, func(l *partitionLog, offset int64) { l.To = offset })
+		r.list(ctx, logs, latest, r.isolation(), func(l *partitionLog, offset int64) { l.To = offset })
 		r.list(ctx, logs, first, readUncommitted, func(l *partitionLog, offset int64) {
 			l.From = min(offset, l.To)
 			if offset < 0 { // no record is that recent
@@ -170,7 +177,7 @@ func unavailable(logs []partitionLog) error {
 func (r *run) fetch(ctx context.Context, s Span, visit func(Record) bool) (next int64, err error) {
 	for start := time.Now(); ; {
 		s.Leader = r.leaders[s.Partition]
-		next, err = Reader{Client: r.client}.Fetch(ctx, s, visit)
+		next, err = Reader{Client: r.client, PastStable: !r.CommittedOnly}.Fetch(ctx, s, visit)
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			next, err = r.skipDeleted(ctx, s)
 		}

@@ -65,7 +65,8 @@ func TestQueries(t *testing.T) {
 		for want, q := range map[string]records.Query{
 			"1 9 3 5 2 4 6": {},
 			"2 4 6":         {Partitions: []int32{1}},
-			"4 5 6":         {Last: new(3)},
+			"9 5 6":         {Last: new(3)},
+			"9 3":           {Partitions: []int32{0}, Offsets: &records.OffsetRange{First: 1, Last: 2}},
 			"3 2 4":         {Selection: records.Selection{Since: at(2), Until: at(5)}},
 			"2 3":           {Last: new(2), Selection: records.Selection{Filter: schema.NewFilter("key < 4", false)}},
 			"":              {Selection: records.Selection{Since: at(10)}},

@@ -3,6 +3,7 @@ package records
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -41,6 +42,8 @@ type Search struct {
 	Scanned int64
 	// DecodeErr is set if the filter has rejected a record whose value it could not read.
 	DecodeErr error
+	// RegistryErr is set if the filter has rejected a record for whose schema the registry failed.
+	RegistryErr error
 }
 
 func (s *Search) expired() bool { return !s.Deadline.IsZero() && time.Now().After(s.Deadline) }
@@ -63,7 +66,17 @@ func (s *Search) selects(ctx context.Context, r *Record) bool {
 		return true
 	}
 	s.DecodeErr = cmp.Or(s.DecodeErr, r.DecodedValue.Err)
+	s.RegistryErr = cmp.Or(s.RegistryErr, registryError(r.DecodedValue), registryError(r.DecodedKey))
 	return false
+}
+
+// registryError returns the error of a decoding, unless the cause lies in the data.
+func registryError(d schema.Decoded) error {
+	foundFormat := d.Format != ""
+	if foundFormat || errors.Is(d.Err, schema.ErrNotFound) || errors.Is(d.Err, schema.ErrNoRegistry) {
+		return nil
+	}
+	return d.Err
 }
 
 func matches(f *schema.Filter, r *Record) bool {
