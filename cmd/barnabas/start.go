@@ -180,8 +180,8 @@ func greet(out io.Writer, info broker.Info, uiURL string) {
 	}
 	if len(info.Advertised) > 0 {
 		address, login := whereToTry(info.Advertised)
-		fmt.Fprintf(out, "try:\n  %[1]s console-producer --bootstrap-server %[2]s%[3]s --topic greetings        (type lines, end with Ctrl-D)\n"+
-			"  %[1]s console-consumer --bootstrap-server %[2]s%[3]s --topic greetings --from-beginning\n", programName(os.Args[0]), address, login)
+		fmt.Fprintf(out, "try:\n  echo hello | %[1]s produce greetings --bootstrap-server %[2]s%[3]s\n"+
+			"  %[1]s consume greetings --bootstrap-server %[2]s%[3]s\n", programName(os.Args[0]), address, login)
 		if login != "" {
 			fmt.Fprintln(out, "  FILE has a client's security settings, such as the admin.properties that barnabas init wrote.")
 		}

@@ -78,6 +78,7 @@ func TestConsumeAndProduce(t *testing.T) {
 	intoHead.Stdout = pipe
 	fixture.Check(t, intoHead.Run())
 
+	c.CreateTopic("narrow", 1, "max.message.bytes=300")
 	oversized := strings.Repeat("x", 2<<20)
 	for _, x := range []struct {
 		line, input string
@@ -93,8 +94,14 @@ func TestConsumeAndProduce(t *testing.T) {
 		{"produce copy --input json", u.Run("consume orders --output json"), 1, "consume --raw"},
 		{"produce copy --input json", u.Run("consume orders --output json --property value.format=hex"), 1, "consume --raw"},
 		{"consume orders --where stauts=failed", "", 0, `has the field "stauts"`},
-		{"produce copy", "small\n" + oversized, 1, "1 of 2 records failed"},
-		{"console-producer copy", oversized, 1, "1 of 1 record failed"},
+		{"produce copy", "small\n" + oversized + "\nnext\n", 1, "--lines 2- Line 2 has 2097152 bytes"},
+		{"produce copy --input json", `{"value":"` + oversized + `"}`, 0, ""},
+		{"produce narrow", strings.Repeat("a short line\n", 200), 0, ""},
+		{"produce copy --input json", strings.Repeat("\x00", 100), 1, "NUL byte on line 1"},
+		{"produce copy --partition 7", "v\n", 1, "no partition 7"},
+		{"consume orders --where status=paid --property schema.registry.url=http://127.0.0.1:" + real.FreePort(t), "", 1, "could not be searched"},
+		{"produce orders", paid, 0, "--property value.format=schema"},
+		{"console-producer copy", oversized, 1, "max.message.bytes=1048588"},
 		{"console-producer copy --property parse.keys=true", "", 0, "did you mean parse.key?"},
 		{"console-consumer bytse --timeout-ms 1", "", 0, "Did you mean bytes?"},
 	} {

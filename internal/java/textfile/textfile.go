@@ -74,7 +74,7 @@ func Decode(data []byte) ([]byte, error) {
 		data = bytes.ReplaceAll(data, []byte("\n"+bom), []byte("\n"))
 	}
 	if i := bytes.IndexByte(data, 0); i >= 0 {
-		return nil, fmt.Errorf("%w: NUL byte on line %d; the file is binary or mixes encodings, save it as UTF-8", ErrEncoding, lastLine(data[:i]))
+		return nil, nulError(lastLine(data[:i]))
 	}
 	return data, nil
 }

@@ -65,3 +65,25 @@ func (c *Call) EndWithReader() {
 		out.WatchReader()
 	}
 }
+
+// Draining returns the context for writes that are under way when stop ends. It outlives stop until the
+// count of acknowledged writes has stood still for ShutdownTimeout. Kafka's scripts wait without that limit.
+func (c *Call) Draining(stop context.Context, acknowledged func() int64) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(stop))
+	if c.Script {
+		return ctx, cancel
+	}
+	unregister := context.AfterFunc(stop, func() {
+		defer cancel()
+		for {
+			before := acknowledged()
+			if !pacing.Sleep(ctx, ShutdownTimeout) || acknowledged() == before {
+				return
+			}
+		}
+	})
+	return ctx, func() {
+		unregister()
+		cancel()
+	}
+}

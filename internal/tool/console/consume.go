@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"maps"
 	"strings"
@@ -25,7 +26,7 @@ func ConsumeCommand() *cli.Command {
 		Name: "consume", Short: "Print or search the records of a topic",
 		Purpose: "This tool prints the values of a topic's records, decoded by their schemas, and stops at the end.",
 		Long: "It leaves out aborted and open transactions, joins no group, and creates no topic. " +
-			"With --last the records are ordered by time; otherwise one partition follows another.\n" +
+			"With --last the partitions are merged by time; otherwise one partition follows another.\n" +
 			"A time is an age (90m, 7d), now, today, yesterday, a date, or 2026-01-02T12:00:00Z. Without a zone it is in UTC.",
 		Example: []string{
 			"barnabas consume orders --last 10",
@@ -36,8 +37,11 @@ func ConsumeCommand() *cli.Command {
 			cli.Bootstrap, cli.CommandConfig,
 			yesOption,
 			{Name: "follow", Short: "f", Text: "Wait for new records at the end."},
+			{Name: "isolation-level", Arg: "level", Default: "read_committed", Values: consumerChoices["isolation.level"],
+				Text: "With read_uncommitted, also print the records of aborted and open transactions."},
 			{Name: "last", Arg: "count", Text: "Print only this many of the newest matching records, of all partitions together."},
 			{Name: "match-case", Text: "Make --where distinguish upper and lower case."},
+			{Name: "offset", Arg: "range", Text: "Print only these offsets of one --partition: 21 is one record, 21-30 is ten, and 21- is all from there on."},
 			{Name: "partition", Arg: "numbers", Text: "Read only these partitions, as in 0,2."},
 			{Name: "property", Arg: "name=value", Text: "A formatter property of console-consumer, such as print.key=true." + serdeHelp},
 			{Name: "raw", Text: "Do not decode. With --output json, \"barnabas produce --input json\" reads the result."},
@@ -62,7 +66,16 @@ func oneTopic(a *cli.Args) (string, error) {
 }
 
 func parseQuery(a *cli.Args, now time.Time) (q records.Query, err error) {
-	q.CommittedOnly = true
+	switch level := a.Text("isolation-level"); level {
+	case "read_committed":
+		q.CommittedOnly = true
+	case "read_uncommitted":
+	default:
+		return q, cli.Usage("--isolation-level %s: expected read_committed or read_uncommitted.", level)
+	}
+	if q.Offsets, err = offsetOption(a); err != nil {
+		return q, err
+	}
 	q.Follow = a.Has("follow")
 	q.Patience = cli.RequestTimeout
 	if q.Topic, err = oneTopic(a); err != nil {
@@ -101,6 +114,22 @@ func parseQuery(a *cli.Args, now time.Time) (q records.Query, err error) {
 		q.Filter = schema.NewFilter(where, a.Has("match-case"))
 	}
 	return q, nil
+}
+
+// offsetOption returns nil without --offset.
+func offsetOption(a *cli.Args) (*records.OffsetRange, error) {
+	text, err := a.One("offset")
+	if err != nil || !a.Has("offset") {
+		return nil, err
+	}
+	r, ok := parseRange(text)
+	switch {
+	case !ok:
+		return nil, cli.Usage("--offset %s: expected 21, 21-30 or 21-. --last counts from the end.", text)
+	case a.Has("follow") && r.last != openEnd:
+		return nil, cli.Usage("--follow needs a range without an end: --offset %d-", r.first)
+	}
+	return &records.OffsetRange{First: r.first, Last: r.last}, nil
 }
 
 // timeOption returns the zero time for an option that was not given.
@@ -151,15 +180,21 @@ func runConsume(c *cli.Call) error {
 			return err
 		}
 	}
+	c.EndWithReader()
 	err = query.Run(c.Context, k, out)
 	err = cmp.Or(out.close(), err)
 	switch {
-	case errors.Is(err, syscall.EPIPE) && c.Context.Err() != nil: // a reader such as head has enough
+	case errors.Is(context.Cause(c.Context), syscall.EPIPE): // a reader such as head has enough
+	case errors.Is(err, records.ErrSeveralPartitions):
+		return cli.Usage("--offset needs one --partition, because %v.", err)
 	case errors.Is(err, records.ErrNoTopic):
 		listed, _ := kadm.NewClient(k).ListTopics(c.Context) // a suggestion is optional
 		return cli.Wrapf(kerr.UnknownTopicOrPartition, "Topic '%s' does not exist.%s", query.Topic, cli.DidYouMean(query.Topic, listed.Names()))
 	case err != nil:
 		return cli.Wrapf(err, "Consuming %s failed: %v", query.Topic, err)
+	case out.count == 0 && a.Has("offset") && a.Count("where", "since", "until", "last") == 0:
+		return cli.Errorf("--offset %s has no record to print: only transaction markers, records that compaction removed, "+
+			"or aborted ones, which --isolation-level read_uncommitted shows.", a.Text("offset"))
 	case out.count == 0 && c.Screen:
 		c.Notef("No record was found.")
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -77,6 +76,7 @@ type consoleConsumer struct {
 	props        map[string]string
 	fetching     []kgo.Opt // from props
 	format       formatter
+	commits      *commits                                            // nil if it commits nothing
 	matches      func(topic string, hideInternal bool) (bool, error) // the expression, with include
 }
 
@@ -104,7 +104,8 @@ func runConsoleConsumer(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	defer k.Close()
+	defer leave(k)
+	c.EndWithReader()
 	return consume(c, k, o)
 }
 
@@ -217,18 +218,19 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 	if o.props["allow.auto.create.topics"] != "false" {
 		opts = append(opts, kgo.AllowAutoTopicCreation())
 	}
-	reset := o.at
+	reset := kgo.NewOffset().AtEnd()
 	switch policy := o.props["auto.offset.reset"]; {
-	case c.Args.Has("from-beginning"), o.hasPartition:
-	case policy == "earliest":
+	case o.at == kgo.NewOffset().AtStart(), policy == "earliest":
 		reset = kgo.NewOffset().AtStart()
+	case policy == "none" && o.hasPartition:
+		reset = kgo.NoResetOffset()
 	case policy == "none" && !o.inGroup():
 		return nil, cli.Terse("auto.offset.reset=none needs the committed offsets of a --group")
 	case policy == "none":
 		reset = kgo.NewOffset().AtCommitted()
 	}
 	if o.hasPartition {
-		return append(opts, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.topic: {o.partition: o.at}})), nil
+		return append(opts, kgo.ConsumeResetOffset(reset), kgo.ConsumePartitions(assignment{o.topic: {o.partition: o.at}})), nil
 	}
 	if o.include {
 		var err error
@@ -243,19 +245,18 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 		if o.props["enable.auto.commit"] == "false" {
 			return append(opts, kgo.DisableAutoCommit()), nil
 		}
+		o.commits = newCommits(group)
+		opts = append(opts, o.commits.options()...)
 		list := (*kadm.Client).ListEndOffsets
 		switch {
 		case reset == kgo.NewOffset().AtStart():
 			list = (*kadm.Client).ListStartOffsets
 		case reset == kgo.NewOffset().AtCommitted():
-			return append(opts, kgo.AutoCommitMarks()), nil
+			return opts, nil
 		case o.props["isolation.level"] == "read_committed":
 			list = (*kadm.Client).ListCommittedOffsets
 		}
-		for _, o := range commitStarts(list) {
-			opts = append(opts, o)
-		}
-		return append(opts, kgo.AutoCommitMarks()), nil
+		return append(opts, commitStarts(list)...), nil
 	}
 	return append(opts, kgo.ConsumeResetOffset(reset)), nil
 }
@@ -314,38 +315,28 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 				c.Hint(err)
 			}
 		})
-		var written []*kgo.Record
-		for it := fetches.RecordIter(); !it.Done() && (o.most < 0 || count < o.most); {
-			r := it.Next()
-			if err := o.format.write(out, r); err != nil && !c.Args.Has("skip-message-on-error") {
-				bad = err
-				break
-			}
-			if o.inGroup() {
-				written = append(written, r)
-			}
-			count++
-		}
+		printed, reached, err := o.print(c, out, fetches, o.most-count)
+		bad = cmp.Or(err, bad)
 		// After a failed write the whole fetch is left to the group: the reader
 		// may also have missed the part that the pipe accepted.
 		if err := out.Flush(); err != nil {
 			fmt.Fprintln(c.Err, "Unable to write to standard out, closing consumer.")
 			bad = cli.ErrReported
-		} else {
-			k.MarkCommitRecords(written...)
+			if o.commits != nil && !c.Script {
+				c.Notef("The last fetch is neither counted nor committed, so the group gets its records again.")
+				printed = 0
+			}
+		} else if o.commits != nil {
+			o.commits.mark(k, reached...)
 		}
-		if fetches.NumRecords() > 0 {
+		count += printed
+		if printed > 0 {
 			last = time.Now()
 		}
 	}
 	var uncommitted error
-	if o.inGroup() && o.props["enable.auto.commit"] != "false" {
-		commit, cancel := context.WithTimeout(context.WithoutCancel(c.Context), 5*time.Second)
-		defer cancel()
-		if err := k.CommitMarkedOffsets(commit); err != nil {
-			fmt.Fprintln(c.Err, "Offsets were not committed: "+cli.ErrorText(err))
-			uncommitted = c.Fail(cli.ErrReported)
-		}
+	if o.commits != nil {
+		uncommitted = o.commits.finish(c, k)
 	}
 	if errors.Is(bad, context.DeadlineExceeded) {
 		fmt.Fprintln(c.Err, "Error processing message, terminating consumer process: \nTimeout: no record arrived within --timeout-ms.")
@@ -360,42 +351,30 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 	return cmp.Or(bad, uncommitted)
 }
 
-// commitStarts commits the start offsets of newly assigned partitions that have no
-// committed offset. Records that are not printed are then left to the group, as with
-// Java's consumer, which commits its positions.
-func commitStarts(list func(*kadm.Client, context.Context, ...string) (kadm.ListedOffsets, error)) []kgo.GroupOpt {
-	var k *kgo.Client // of the callback that comes first
-	return []kgo.GroupOpt{
-		kgo.OnPartitionsAssigned(func(_ context.Context, client *kgo.Client, _ map[string][]int32) { k = client }),
-		kgo.AdjustFetchOffsetsFn(func(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
-			var topics []string
-			for topic, parts := range offsets {
-				if slices.ContainsFunc(slices.Collect(maps.Values(parts)), unset) {
-					topics = append(topics, topic)
+// print writes up to room records, or all if that is negative. It returns how many it wrote, and the
+// last record that it has dealt with in each partition.
+func (o *consoleConsumer) print(c *cli.Call, out *bufio.Writer, fetches kgo.Fetches, room int64) (count int64, last []*kgo.Record, bad error) {
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		done := 0
+		for _, r := range p.Records {
+			if !r.Attrs.IsControl() {
+				if count == room || bad != nil {
+					break
 				}
-			}
-			if len(topics) == 0 {
-				return offsets, nil
-			}
-			listed, err := list(kadm.NewClient(k), ctx, topics...)
-			if ctx.Err() != nil {
-				return nil, err
-			}
-			var starts []*kgo.Record // before the first
-			listed.Each(func(l kadm.ListedOffset) {
-				if at, ok := offsets[l.Topic][l.Partition]; ok && unset(at) && l.Err == nil { // else the client asks until it is told, and nothing is committed
-					offsets[l.Topic][l.Partition] = kgo.NewOffset().At(l.Offset)
-					starts = append(starts, &kgo.Record{Topic: l.Topic, Partition: l.Partition, Offset: l.Offset - 1, LeaderEpoch: -1})
+				if err := o.format.write(out, r); err != nil && !c.Args.Has("skip-message-on-error") {
+					bad = err
+					break
 				}
-			})
-			return offsets, k.CommitRecords(ctx, starts...)
-		}),
-	}
+				count++
+			}
+			done++
+		}
+		if done > 0 {
+			last = append(last, p.Records[done-1])
+		}
+	})
+	return count, last, bad
 }
-
-// unset reports whether a partition has no committed offset, so that the reset policy
-// applies.
-func unset(at kgo.Offset) bool { return at.EpochOffset().Offset < 0 }
 
 // anyGroup returns a unique group id.
 func anyGroup() string { return "console-consumer-" + strconv.Itoa(rand.IntN(100000)) }

@@ -1,10 +1,12 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -133,21 +135,21 @@ func runConsumerPerf(c *cli.Call) error {
 	}
 	start := time.Now()
 	join := &joins{since: start}
+	progress := newCommits(group)
 	opts := []kgo.Opt{kgo.ConsumeTopics(a.Text("topic")), kgo.ConsumerGroup(group), kgo.ConsumeResetOffset(at),
 		kgo.FetchMaxPartitionBytes(int32(size)), kgo.FetchMaxWait(500 * time.Millisecond), kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()),
 		kgo.OnPartitionsAssigned(join.assigned), kgo.OnPartitionsLost(join.revoked),
 		kgo.OnPartitionsRevoked(func(ctx context.Context, k *kgo.Client, parts map[string][]int32) {
-			if err := k.CommitUncommittedOffsets(ctx); err != nil {
-				fmt.Fprintln(c.Err, "Offsets were not committed: "+cli.ErrorText(err))
-			}
+			k.CommitOffsetsSync(ctx, k.MarkedOffsets(), progress.onCommit)
 			join.revoked(ctx, k, parts)
 		})}
-	k, err := c.Connect(servers, props, append(opts, fetching...)...)
+	k, err := c.Connect(servers, props, slices.Concat(opts, progress.options(), fetching)...)
 	if err != nil {
 		return err
 	}
-	defer k.Close()
-	return measure(c, k, join, start, most, time.Duration(wait)*time.Millisecond, time.Duration(interval)*time.Millisecond)
+	defer leave(k)
+	err = measure(c, k, progress, join, start, most, time.Duration(wait)*time.Millisecond, time.Duration(interval)*time.Millisecond)
+	return cmp.Or(err, progress.finish(c, k))
 }
 
 func perfHeader(c *cli.Call) {
@@ -166,7 +168,7 @@ func perfTime(t time.Time) string {
 	return t.Format("2006-01-02 15:04:05") + fmt.Sprintf(":%03d", t.Nanosecond()/1e6)
 }
 
-func measure(c *cli.Call, k *kgo.Client, join *joins, start time.Time, most int64, wait, interval time.Duration) error {
+func measure(c *cli.Call, k *kgo.Client, progress *commits, join *joins, start time.Time, most int64, wait, interval time.Duration) error {
 	detailed := c.Args.Has("show-detailed-stats")
 	run := consumed{}
 	window, before := start, run
@@ -194,8 +196,15 @@ func measure(c *cli.Call, k *kgo.Client, join *joins, start time.Time, most int6
 			break
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
-			run.records++
-			run.bytes += int64(len(r.Key) + len(r.Value))
+			if !r.Attrs.IsControl() {
+				run.records++
+				run.bytes += int64(len(r.Key) + len(r.Value))
+			}
+		})
+		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+			if n := len(p.Records); n > 0 {
+				progress.mark(k, p.Records[n-1])
+			}
 		})
 		if detailed && time.Since(window) >= interval {
 			run.joined = join.total()

@@ -1,3 +1,13 @@
 // Package console implements the commands that produce and consume records: consume and produce,
 // Kafka's console producer and consumers, their formatters, and the performance tests.
+//
+// # Invariants
+//
+//  1. Input that a signal or a read error has cut short is never sent.
+//  2. A consumer commits or acknowledges a record only after it has written it.
+//  3. A producer stops at its first failure. It calls a line stored only if a broker acknowledged it,
+//     and not stored only if the line was never sent or a broker rejected it.
+//  4. A commit that no coordinator has confirmed is an error.
+//
+// Under the names of Kafka's scripts, Kafka's behavior replaces 3 and 4.
 package console

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 
-	"barnabas/internal/java/textfile"
 	"barnabas/internal/tool/cli"
 )
 
@@ -25,7 +24,7 @@ func scanLines(c *cli.Call, in io.Reader) *bufio.Scanner {
 			start = 1
 		}
 		from := max(start, searched)
-		if n := bytes.IndexAny(data[from:], "\r\n"); n >= 0 {
+		if n := indexLineEnd(data[from:]); n >= 0 {
 			end := from + n
 			afterCR, searched = data[end] == '\r', 0
 			return end + 1, data[start:end], nil
@@ -47,22 +46,24 @@ func scanLines(c *cli.Call, in io.Reader) *bufio.Scanner {
 	return lines
 }
 
-// maxWideInput bounds input in UTF-16 or UTF-32, which is converted as a whole.
-const maxWideInput = 1 << 30
-
-// asUTF8 converts input that an editor or PowerShell saved in another Unicode encoding.
-func asUTF8(in io.Reader) (io.Reader, error) {
-	buffered := bufio.NewReader(in)
-	start, _ := buffered.Peek(2) // the next read repeats the error
-	isWide := string(start) == "\xff\xfe" || string(start) == "\xfe\xff" || bytes.IndexByte(start, 0) >= 0
-	if !isWide {
-		return buffered, nil
+// indexLineEnd is bytes.IndexAny for \r and \n, which would look at one byte at a time. The window
+// bounds the search for one of the two in input that has only the other.
+func indexLineEnd(data []byte) int {
+	const window = 1024
+	for start := 0; start < len(data); start += window {
+		part := data[start:min(start+window, len(data))]
+		end := bytes.IndexByte(part, '\n')
+		if end >= 0 {
+			part = part[:end]
+		}
+		if cr := bytes.IndexByte(part, '\r'); cr >= 0 {
+			end = cr
+		}
+		if end >= 0 {
+			return start + end
+		}
 	}
-	text, err := textfile.ReadAll(buffered, maxWideInput)
-	if err != nil {
-		return nil, fmt.Errorf("standard input: %w", err)
-	}
-	return bytes.NewReader(text), nil
+	return -1
 }
 
 // warnOfEncoding reports the marks that editors put in a file. Records are data,

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"strconv"
@@ -17,19 +18,28 @@ func ProduceCommand() *cli.Command {
 		Purpose: "This tool sends each line of standard input as a record.",
 		Long: "It is idempotent and waits for all in-sync replicas, whatever the profile says, so a retry adds no duplicate. " +
 			"The exit status is 1 unless every record was acknowledged.\n" +
+			"It stops at the first line that fails, or at a signal, and then lists the lines that are stored, unknown and not stored.\n" +
+			"A key chooses its partition as in Java's producer. librdkafka's default differs, so to replace or delete a record, " +
+			"find its partition with \"barnabas consume --verbose\" and give --partition.\n" +
 			`With --input json a line is {"key":"k","value":"v","headers":[{"key":"h","value":"x"}]}. ` +
 			"Only the value is required. A key or value may be null, or be given as keyBase64 or valueBase64.",
 		Example: []string{
 			"echo hello | barnabas produce greetings",
 			"barnabas produce orders --property value.format=schema < orders.jsonl",
+			"echo corrected | barnabas produce orders --key 42 --partition 0 --header source=repair",
 			"barnabas consume orders --raw --output json | barnabas produce copy --input json",
 		},
 		Options: []cli.Option{
 			cli.Bootstrap, cli.CommandConfig,
+			{Name: "file", Arg: "path", Text: "Send this whole file as one record, with its newlines. - is standard input."},
+			{Name: "header", Arg: "name=value", Text: "Add this header to each record. It may be repeated."},
 			{Name: "input", Arg: "text or json", Default: "text", Values: []string{"text", "json"},
 				Text: "Whether a line is a value, or a whole record as consume --raw --output json prints it."},
 			{Name: "keep-partitions", Text: "With --input json, use each line's partition. Otherwise the key decides."},
 			{Name: "keep-timestamps", Text: "With --input json, use each line's timestamp. Retention counts from it."},
+			{Name: "key", Arg: "text", Text: "The key of each record."},
+			linesOption,
+			{Name: "partition", Arg: "number", Text: "Send each record to this partition, whatever its key."},
 			{Name: "property", Arg: "name=value", Text: "A reader property of console-producer, such as parse.key=true." + serdeHelp},
 			{Name: "topic", Arg: "topic", Topic: true, Text: "The topic. It may also be a positional argument."},
 			yesOption,
@@ -52,20 +62,25 @@ func runProduce(c *cli.Call) error {
 	case format == "text" && a.Count("keep-partitions", "keep-timestamps") > 0:
 		return cli.Usage("--keep-partitions and --keep-timestamps need --input json.")
 	}
+	_, err = a.One("file")
+	err = cmp.Or(err, a.Exclude("file", "lines"), a.Exclude("partition", "keep-partitions"))
+	if err != nil {
+		return err
+	}
 	props, err := idempotentProperties(c)
 	if err != nil {
 		return err
 	}
-	missing, known, err := lookUpTopic(c.Context, props["bootstrap.servers"], props, topic)
-	if missing {
-		err = c.CautionUnknown("topic", topic, known, producingCreates)
+	to, err := lookUpDestination(c.Context, props, topic)
+	if to.missing {
+		err = c.CautionUnknown("topic", topic, to.others, producingCreates)
 	}
 	if err != nil {
 		return err
 	}
 	// Only the delivery timeout ends the retries, even of a request that may have been written.
 	// A topic that no broker creates is not worth that wait.
-	sent, err := sendInput(c, props, kgo.AllowIdempotentProduceCancellation(), kgo.UnknownTopicRetries(20))
+	sent, err := sendInput(c, props, to, kgo.AllowIdempotentProduceCancellation(), kgo.UnknownTopicRetries(20))
 	switch {
 	case err != nil:
 		return err
@@ -84,7 +99,8 @@ func idempotentProperties(c *cli.Call) (map[string]string, error) {
 		return nil, err
 	}
 	props := map[string]string{
-		"batch.size":          "16384", // within any usual max.message.bytes
+		"batch.size":          "16384",   // within any usual max.message.bytes
+		"buffer.memory":       "8388608", // also bounds what is unknown after an outage
 		"linger.ms":           "5",
 		"delivery.timeout.ms": "60000",
 		"retries":             strconv.Itoa(math.MaxInt32),

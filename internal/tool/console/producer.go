@@ -1,23 +1,15 @@
 package console
 
 import (
-	"bufio"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/protocol/wire"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // ConsoleProducerCommand is kafka-console-producer
@@ -52,6 +44,7 @@ func ConsoleProducerCommand() *cli.Command {
 			{Name: "sync", Text: "If set message send requests to the brokers are synchronously, one at a time as they arrive."},
 			{Name: "timeout", Arg: "Long: timeout_ms", Default: "1000", Text: "If set and the producer is running in asynchronous mode, this gives the maximum amount of time a message will queue awaiting sufficient batch size. The value is given in ms. This is the option to control `linger.ms` in producer configs."},
 			{Name: "topic", Arg: "String: topic", Required: true, Topic: true, Text: "The topic id to produce messages to."},
+			linesOption.OutsideScript(),
 			cli.Yes.OutsideScript(),
 		},
 		Run: runConsoleProducer,
@@ -77,36 +70,20 @@ func runConsoleProducer(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	var to destination
+	if !c.Script {
+		ctx, cancel := context.WithTimeout(c.Context, lookupTimeout)
+		defer cancel()
+		to, _ = lookUpDestination(ctx, props, a.Text("topic")) // the producer waits for its brokers, and reports their errors
+	}
 	// To create a topic by producing to it is usual here, so only a likely misspelling is reported.
-	missing, known := isTopicMissing(c, props["bootstrap.servers"], props)
-	if missing && cli.Nearest(a.Text("topic"), known) != "" {
-		if err := c.CautionUnknown("topic", a.Text("topic"), known, producingCreates); err != nil {
+	if to.missing && cli.Nearest(a.Text("topic"), to.others) != "" {
+		if err := c.CautionUnknown("topic", a.Text("topic"), to.others, producingCreates); err != nil {
 			return err
 		}
 	}
-	_, err = sendInput(c, props)
+	_, err = sendInput(c, props, to)
 	return err
-}
-
-// sendInput produces standard input, and returns how many records were acknowledged.
-func sendInput(c *cli.Call, props map[string]string, more ...kgo.Opt) (sent int, err error) {
-	reader, err := newLineReader(c, props)
-	if err != nil {
-		return 0, err
-	}
-	secure, err := c.TakeSecurity(props)
-	if err != nil {
-		return 0, err
-	}
-	if size, err := strconv.Atoi(props["batch.size"]); err != nil || size < 0 {
-		return 0, cli.Terse("Invalid value %s for configuration batch.size: expected a number of bytes", props["batch.size"])
-	}
-	native := slices.Concat(secure, more, []kgo.Opt{kgo.DialTimeout(5 * time.Second)})
-	p, err := newProducer(c, client.ClientID("console-producer"), client.ProducerProperties(props), client.Native(native...))
-	if err != nil {
-		return 0, err
-	}
-	return produceLines(c, p, reader)
 }
 
 // producerProperties merges --producer.config, the options and --producer-property, in
@@ -151,87 +128,6 @@ func producerProperties(c *cli.Call, servers string) (map[string]string, error) 
 		}
 	}
 	return props, nil
-}
-
-// produceLines sends until the input ends. A line that cannot be read ends it
-// with an error; what came before is sent.
-func produceLines(c *cli.Call, p *client.Producer, reader *lineReader) (sent int, err error) {
-	var mu sync.Mutex
-	var failed error
-	failures := 0
-	done := func(r client.Result) {
-		if r.Err == nil {
-			return
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		failures++
-		if failed == nil {
-			failed = r.Err
-		}
-		fmt.Fprintf(c.Err, "Error when sending message to topic %s: %s\n", r.Record.Topic, cli.ErrorText(r.Err))
-	}
-	ctx := context.WithoutCancel(c.Context) // what was read is sent, Ctrl-C or not; a second one ends the process
-	in, topic := c.In, c.Args.Text("topic")
-	var bad error
-	if reader.isJSON && c.Keyboard == nil {
-		in, bad = asUTF8(in)
-	}
-	lines := scanLines(c, in)
-	for n := 1; bad == nil && c.Context.Err() == nil; n++ {
-		if c.Keyboard != nil && (c.Script || !c.JSON) {
-			fmt.Fprint(c.Out, ">")
-		}
-		if !lines.Scan() {
-			if errors.Is(lines.Err(), bufio.ErrTooLong) {
-				bad = fmt.Errorf("line %d of the input exceeds the limit of %d bytes", n, maxLine)
-			} else if c.Context.Err() == nil {
-				bad = lines.Err()
-			}
-			break
-		}
-		line := lines.Text()
-		if reader.isJSON { // text, in which a byte order mark or an empty line is no data
-			line = strings.TrimSuffix(strings.TrimPrefix(line, "\ufeff"), "\x1a")
-			if strings.TrimSpace(line) == "" && reader.null(line) != nil {
-				continue
-			}
-		} else if n == 1 {
-			warnOfEncoding(c, lines.Bytes())
-		}
-		r, err := reader.record(topic, line, n)
-		if err != nil {
-			bad = err
-			break
-		}
-		if c.Args.Has("sync") {
-			if _, err := p.SendSync(ctx, r); err != nil {
-				bad = err
-			}
-			continue
-		}
-		bad = p.SendAsync(ctx, r, done)
-	}
-	if err := p.Close(ctx); err != nil && bad == nil {
-		bad = err
-	}
-	if topic == wire.SchemasTopic && errors.Is(errors.Join(bad, failed), kerr.PolicyViolation) {
-		// The Kafka client drops the broker's message.
-		fmt.Fprintln(c.Err, wire.SchemasGuardReason("writing to it needs ClusterAction on the cluster, and no mirror may be filling it"))
-	}
-	mu.Lock()
-	defer mu.Unlock()
-	sent = int(p.Stats().Sent)
-	switch {
-	case bad != nil:
-		c.Notef("Stopped after producing %s.", cli.Counted(sent, "record"))
-		return sent, bad
-	case failed != nil && !c.Script:
-		return sent, cli.Wrapf(failed, "%d of %s failed: %s", failures, cli.Counted(sent+failures, "record"), cli.ErrorText(failed))
-	case failed != nil:
-		c.Hint(failed)
-	}
-	return sent, nil // as Kafka's script: failed sends are reported, and the status is 0
 }
 
 // lineReader is kafka.tools.ConsoleProducer.LineMessageReader.
@@ -289,7 +185,7 @@ func newLineReader(c *cli.Call, client map[string]string) (*lineReader, error) {
 		return nil, err
 	}
 	readsRecords := a.Text("input") == "json"
-	if l.key != nil && !l.parseKey && !readsRecords {
+	if l.key != nil && !l.parseKey && !readsRecords && !a.Has("key") {
 		return nil, cli.Terse("A key's format or schema needs parse.key=true")
 	}
 	l.value, err = newEncoder(c.Context, props, "value", a.Text("topic"), registry)

@@ -3,6 +3,8 @@ package console
 import (
 	"bytes"
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -15,6 +17,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/operation/records"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 )
@@ -28,6 +31,7 @@ func ProducerPerfCommand() *cli.Command {
 		Example: []string{"barnabas producer-perf-test --topic t --num-records 1000000 --record-size 100 --throughput -1 --producer-props bootstrap.servers=localhost:9092"},
 		OwnArgs: true,
 		Options: []cli.Option{
+			{Name: "bootstrap-server", Arg: "HOST:PORT", Ours: true, Text: "The server to connect to, in place of the property bootstrap.servers."},
 			{Name: "topic", Arg: "TOPIC", Required: true, Topic: true, Text: "produce messages to this topic"},
 			{Name: "num-records", Arg: "NUM-RECORDS", Required: true, Text: "number of messages to produce"},
 			{Name: "payload-delimiter", Arg: "PAYLOAD-DELIMITER", Default: `\n`, Text: "provides delimiter to be used when --payload-file is provided."},
@@ -82,7 +86,7 @@ type perfRun struct {
 
 // perfProperties reads the file of client properties that the command line or a profile names.
 func perfProperties(c *cli.Call, values map[string][]string) (map[string]string, error) {
-	for _, name := range []string{"producer.config", "command-config", "profile", "producer-props"} {
+	for _, name := range []string{"bootstrap-server", "producer.config", "command-config", "profile", "producer-props"} {
 		if list, given := values[name]; given {
 			c.Args.Set(name, list...)
 		}
@@ -91,7 +95,7 @@ func perfProperties(c *cli.Call, values map[string][]string) (map[string]string,
 		return nil, err
 	}
 	props, err := cli.ReadProperties(c.Args.Text("producer.config"))
-	if err == nil && c.Args.Has("bootstrap-server") { // which only a profile sets
+	if err == nil && c.Args.Has("bootstrap-server") {
 		props["bootstrap.servers"] = c.Args.Text("bootstrap-server")
 	}
 	return props, err
@@ -133,7 +137,7 @@ func readPerf(c *cli.Call) (*perfRun, error) {
 	}
 	if !c.Script && r.props["bootstrap.servers"] == "" {
 		r.props["bootstrap.servers"] = cli.FallbackServer()
-	} else if len(values["producer-props"]) == 0 && c.Args.Text("producer.config") == "" {
+	} else if len(values["producer-props"]) == 0 && c.Args.Text("producer.config") == "" && !c.Args.Has("bootstrap-server") {
 		return nil, cli.Terse("Either --producer-props or --producer.config must be specified.")
 	}
 	if ms := one("transaction-duration-ms"); ms != "" {
@@ -203,7 +207,7 @@ func payloads(c *cli.Call, values map[string][]string, one func(string) string) 
 // Lock: mu, over all.
 type latencies struct {
 	start    time.Time
-	hopeless atomic.Bool // records fail, and none was acknowledged
+	hopeless atomic.Bool // a failure has ended the run
 
 	mu struct {
 		sync.Mutex
@@ -237,12 +241,22 @@ func (l *latencies) add(c *cli.Call, ms int64, size int) {
 	}
 }
 
-func (l *latencies) fail(err error) {
+func (l *latencies) acknowledged() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return int64(len(l.mu.all))
+}
+
+func (l *latencies) fail(c *cli.Call, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.mu.failed++
 	l.mu.failure = err
-	l.hopeless.Store(len(l.mu.all) == 0)
+	// Kafka's script goes on after a failure. A full queue drops records only if it is told to.
+	goesOn := c.Script || errors.Is(err, client.ErrQueueFull)
+	if len(l.mu.all) == 0 || !goesOn {
+		l.hopeless.Store(true)
+	}
 }
 
 func (l *latencies) report(c *cli.Call) error {
@@ -250,6 +264,9 @@ func (l *latencies) report(c *cli.Call) error {
 	defer l.mu.Unlock()
 	passed := time.Since(l.start).Seconds()
 	n := len(l.mu.all)
+	if l.mu.failed > 0 && !records.IsRejection(l.mu.failure, int64(n)) {
+		c.Notef("Up to %s without an acknowledgement may be stored.", cli.Counted(int(l.mu.failed), "record"))
+	}
 	if n == 0 {
 		return l.mu.failure
 	}
@@ -268,7 +285,7 @@ func (l *latencies) report(c *cli.Call) error {
 	fmt.Fprintf(c.Out, "%d records sent, %f records/sec (%.2f MB/sec), %.2f ms avg latency, %.2f ms max latency, %d ms 50th, %d ms 95th, %d ms 99th, %d ms 99.9th.\n",
 		n, rate, mb, float64(sum)/float64(n), float64(l.mu.all[n-1]), at(0.5), at(0.95), at(0.99), at(0.999))
 	if l.mu.failed > 0 {
-		fmt.Fprintf(c.Err, "%d records were not sent: %s\n", l.mu.failed, cli.ErrorText(l.mu.failure))
+		fmt.Fprintf(c.Err, "%d records were not acknowledged: %s\n", l.mu.failed, cli.ErrorText(l.mu.failure))
 		return cli.ErrReported
 	}
 	return nil
@@ -313,11 +330,13 @@ func runProducerPerf(c *cli.Call) error {
 	}
 	l := &latencies{start: time.Now()}
 	l.mu.windowStart = l.start
-	err = perfSend(c, r, p, l)
-	if e := p.Close(c.Context); err == nil && c.Context.Err() == nil {
-		err = e
-	}
-	if err != nil && c.Context.Err() == nil {
+	// After a signal, the queued records are still sent, and an open transaction is committed.
+	ctx, release := c.Draining(c.Context, l.acknowledged)
+	defer release()
+	err = perfSend(ctx, c, r, p, l)
+	_ = p.Close(ctx) // each record that this fails has its callback
+	if err != nil {
+		c.Notef("Stopped after %s. The commit of the last transaction was not confirmed.", cli.Counted(int(l.acknowledged()), "record"))
 		return err
 	}
 	return l.report(c)
@@ -325,7 +344,7 @@ func runProducerPerf(c *cli.Call) error {
 
 // perfSend sends the records at the rate asked for. The error is that of a
 // transaction; a record's goes to l.
-func perfSend(c *cli.Call, r *perfRun, p *client.Producer, l *latencies) error {
+func perfSend(ctx context.Context, c *cli.Call, r *perfRun, p *client.Producer, l *latencies) error {
 	bar := c.Progress("records sent", r.records)
 	defer bar.End()
 	var began time.Time // the transaction; zero: there is none
@@ -341,18 +360,18 @@ func perfSend(c *cli.Call, r *perfRun, p *client.Producer, l *latencies) error {
 			}
 			began = sent
 		}
-		err := p.SendAsync(c.Context, &client.Record{Topic: r.topic, Value: value, Timestamp: sent}, func(result client.Result) {
+		err := p.SendAsync(ctx, &client.Record{Topic: r.topic, Value: value, Timestamp: sent}, func(result client.Result) {
 			if result.Err != nil {
-				l.fail(result.Err)
+				l.fail(c, result.Err)
 				return
 			}
 			l.add(c, time.Since(sent).Milliseconds(), len(value))
 		})
 		if err != nil {
-			l.fail(err)
+			l.fail(c, err)
 		}
 		if r.transaction > 0 && sent.Sub(began) >= r.transaction {
-			if err := p.Commit(c.Context); err != nil {
+			if err := p.Commit(ctx); err != nil {
 				return err
 			}
 			began = time.Time{}
@@ -366,7 +385,7 @@ func perfSend(c *cli.Call, r *perfRun, p *client.Producer, l *latencies) error {
 		}
 	}
 	if !began.IsZero() {
-		return p.Commit(c.Context)
+		return p.Commit(ctx)
 	}
 	return nil
 }

@@ -156,7 +156,8 @@ func (f *decodingFormat) write(w *bufio.Writer, r *kgo.Record) error {
 		if data == nil || *d == (schema.Decoder{}) {
 			return data, false
 		}
-		decoded := d.Decode(f.c.Context, data, schema.IDHeader(r, side))
+		// After a signal, the rest of the fetch would otherwise be printed as bytes, and committed.
+		decoded := d.Decode(context.WithoutCancel(f.c.Context), data, schema.IDHeader(r, side))
 		if decoded.Err != nil {
 			fmt.Fprintf(f.c.Err, "The %s at offset %d of %s-%d is printed as bytes: %v\n", side, r.Offset, r.Topic, r.Partition, decoded.Err)
 		} else if decoded.Format == "" && f.expectsID[side] {

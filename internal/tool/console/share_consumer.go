@@ -141,6 +141,7 @@ func runShareConsumer(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	c.EndWithReader()
 	err = o.consume(c, k)
 	flush, cancel := context.WithTimeout(context.WithoutCancel(c.Context), 10*time.Second)
 	defer cancel()
@@ -149,7 +150,8 @@ func runShareConsumer(c *cli.Call) error {
 	case failed = <-unconfirmed:
 	default:
 	}
-	if k.Close(); failed != nil {
+	leave(k)
+	if failed != nil {
 		fmt.Fprintln(c.Err, "Some acknowledgements were not confirmed, so their records may be delivered again: "+cli.ErrorText(failed))
 		err = cmp.Or(err, c.Fail(cli.ErrReported))
 	}
@@ -206,7 +208,7 @@ func (o *shareConsumer) print(c *cli.Call, out *bufio.Writer, records []*kgo.Rec
 		statuses = append(statuses, status)
 	}
 	if err := out.Flush(); err != nil {
-		return cli.Terse("Unable to write to standard out, closing consumer.")
+		return cli.Errorf("Unable to write to standard out, closing consumer.")
 	}
 	for i, status := range statuses {
 		records[i].Ack(status)

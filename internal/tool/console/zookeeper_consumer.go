@@ -2,6 +2,7 @@ package console
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,7 +85,25 @@ func consumeOld(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	return writeOld(c, stream, format, most)
+	c.EndWithReader()
+	err = writeOld(c, stream, format, most)
+	return cmp.Or(err, commitOld(c, consumer, props))
+}
+
+// commitOld makes the last commit, whose failure Close would not return.
+func commitOld(c *cli.Call, consumer *client.Consumer, props map[string]string) error {
+	enabled := cmp.Or(props["enable.auto.commit"], props["auto.commit.enable"])
+	if strings.EqualFold(strings.TrimSpace(enabled), "false") {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Context), cli.ShutdownTimeout)
+	defer cancel()
+	if err := consumer.Commit(ctx); err != nil {
+		fmt.Fprintln(c.Err, "Offsets were not committed: "+cli.ErrorText(err))
+		c.Notef("Group %s may get the records since its last commit again.", props["group.id"])
+		return c.Fail(cli.ErrReported)
+	}
+	return nil
 }
 
 // oldOffsets rejects --from-beginning for a group that has offsets, and deletes

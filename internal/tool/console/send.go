@@ -1,0 +1,315 @@
+package console
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"barnabas/client"
+	"barnabas/internal/java/textfile"
+	"barnabas/internal/operation/records"
+	"barnabas/internal/schema"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+var linesOption = cli.Option{
+	Name: "lines", Arg: "ranges",
+	Text: "Send only these lines of the input, as in 7,20-29,41-. A run that stops early prints the list that remains.",
+}
+
+// sender is one run of produce or console-producer. The command's goroutine owns it, and shares
+// only results with the producer's callbacks.
+type sender struct {
+	c        *cli.Call
+	topic    string
+	to       destination
+	reader   *lineReader
+	fields   fixedFields
+	selected lineSet
+
+	producer   *client.Producer
+	options    []client.ProducerOption // of producer
+	compressed map[kgo.CompressionCodec]*client.Producer
+	// A record above aloneAbove bytes may be rejected, so no later line is sent before its result is known.
+	aloneAbove int
+	sync       bool
+
+	reading context.Context // ends with a signal or the first failure
+	sending context.Context // ends if the brokers then stop responding
+	pending sync.WaitGroup  // the records whose callbacks have yet to run
+	results sendResults
+
+	handled  int64 // the last line that was sent or skipped
+	complete bool  // no line follows it
+}
+
+// sendInput produces the input, and returns how many records were acknowledged.
+func sendInput(c *cli.Call, props map[string]string, to destination, more ...kgo.Opt) (sent int, err error) {
+	s, err := newSender(c, props, to, more)
+	if err != nil {
+		return 0, err
+	}
+	s.reading, s.results.stop = context.WithCancel(c.Context)
+	defer s.results.stop()
+	var release context.CancelFunc
+	s.sending, release = c.Draining(s.reading, s.results.stored.Load)
+	defer release()
+
+	if c.Args.Has("file") {
+		err = s.sendFile(c.Args.Text("file"))
+	} else {
+		err = s.sendLines()
+	}
+	_ = s.producer.Close(s.sending) // each record that this fails has its callback
+	for _, p := range s.compressed {
+		_ = p.Close(s.sending) // it is idle
+	}
+	s.pending.Wait()
+	return int(s.results.stored.Load()), s.report(err)
+}
+
+func newSender(c *cli.Call, props map[string]string, to destination, more []kgo.Opt) (s *sender, err error) {
+	s = &sender{
+		c: c, topic: c.Args.Text("topic"), to: to, sync: c.Args.Has("sync"),
+		selected:   lineSet{{1, openEnd}},
+		compressed: map[kgo.CompressionCodec]*client.Producer{},
+	}
+	if c.Args.Has("lines") {
+		var ok bool
+		s.selected, ok = parseLineSet(strings.Join(c.Args.All("lines"), ","))
+		if !ok {
+			return nil, cli.Usage("--lines: expected line numbers from 1 on, such as 7,20-29,41-.")
+		}
+	}
+	if s.reader, err = newLineReader(c, props); err != nil {
+		return nil, err
+	}
+	if s.fields, err = readFixedFields(c.Args, s.reader); err != nil {
+		return nil, err
+	}
+	secure, err := c.TakeSecurity(props)
+	if err != nil {
+		return nil, err
+	}
+	batchBytes, err := strconv.Atoi(props["batch.size"])
+	if err != nil || batchBytes < 0 {
+		return nil, cli.Terse("Invalid value %s for configuration batch.size: expected a number of bytes", props["batch.size"])
+	}
+	s.aloneAbove = cmp.Or(to.maxMessageBytes, batchBytes)
+	s.results.readGuarantees(props)
+	native := slices.Concat(secure, more, []kgo.Opt{kgo.DialTimeout(5 * time.Second)})
+	s.options = []client.ProducerOption{client.ClientID("console-producer"), client.ProducerProperties(props), client.Native(native...)}
+	s.producer, err = newProducer(c, s.options...)
+	return s, err
+}
+
+// sendLines sends until the input ends, a line is invalid, a record fails or a signal arrives.
+func (s *sender) sendLines() error {
+	c := s.c
+	in := cli.Interruptible(s.reading, c.In)
+	if s.reader.isJSON && c.Keyboard == nil {
+		in = textfile.NewReader(in)
+	}
+	lines := scanLines(c, in)
+	for s.reading.Err() == nil {
+		if c.Keyboard != nil && (c.Script || !c.JSON) {
+			fmt.Fprint(c.Out, ">")
+		}
+		n := s.handled + 1
+		if !lines.Scan() {
+			if errors.Is(lines.Err(), bufio.ErrTooLong) {
+				return fmt.Errorf("line %d of the input exceeds the limit of %d bytes", n, maxLine)
+			}
+			// A pipe may have ended only because a signal has ended its writer.
+			s.complete = lines.Err() == nil && !c.Piped
+			return lines.Err()
+		}
+		if s.selected.contains(n) {
+			if err := s.sendLine(lines.Bytes(), n); err != nil {
+				return err
+			}
+		}
+		s.handled = n
+	}
+	return s.reading.Err()
+}
+
+func (s *sender) sendLine(data []byte, n int64) error {
+	line := string(data)
+	if s.reader.isJSON { // text, in which a byte order mark or an empty line is no data
+		line = strings.TrimSuffix(strings.TrimPrefix(line, "\ufeff"), "\x1a")
+		if strings.TrimSpace(line) == "" && s.reader.null(line) != nil {
+			return nil
+		}
+	} else if n == 1 {
+		warnOfEncoding(s.c, data)
+	}
+	r, err := s.reader.record(s.topic, line, int(n))
+	if err != nil {
+		return err
+	}
+	return s.send(r, n)
+}
+
+// sendFile sends a file, or standard input for "-", as one record.
+func (s *sender) sendFile(path string) error {
+	in := s.c.In
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		info, err := file.Stat()
+		s.c.Piped = err != nil || !info.Mode().IsRegular() // as with a shell's <(command)
+		in = cli.Interruptible(s.reading, file)
+	}
+	data, err := io.ReadAll(io.LimitReader(in, maxLine+1))
+	if err != nil {
+		return err
+	}
+	if len(data) > maxLine {
+		return fmt.Errorf("--file %s exceeds the limit of %d bytes", path, maxLine)
+	}
+	if err := s.c.ConfirmEndOfInput(); err != nil {
+		return err
+	}
+	if s.reader.isJSON {
+		if data, err = textfile.Decode(data); err != nil {
+			return fmt.Errorf("--file %s: %w", path, err)
+		}
+	}
+	r, err := s.reader.record(s.topic, string(data), 1)
+	if err != nil {
+		return err
+	}
+	return s.send(r, 1)
+}
+
+// send returns an error only for a record that it has not sent. The result of any other goes to s.results.
+func (s *sender) send(r *client.Record, line int64) error {
+	s.fields.apply(r)
+	if s.c.Script {
+		return s.sendAsScript(r)
+	}
+	if r.Partition != nil && s.to.partitions > 0 && int(*r.Partition) >= s.to.partitions {
+		return cli.Errorf("Topic %s has partitions 0 to %d, and no partition %d.", s.topic, s.to.partitions-1, *r.Partition)
+	}
+	if len(s.to.hasSchema) > 0 {
+		s.warnOfSchema(r, "key", r.Key, s.reader.key)
+		s.warnOfSchema(r, "value", r.Value, s.reader.value)
+	}
+	if s.sync || batchSize(r) > s.aloneAbove {
+		return s.sendAlone(r, line)
+	}
+	s.pending.Add(1)
+	err := s.producer.SendAsync(s.sending, r, func(result client.Result) {
+		s.results.add(sendResult{line: line, err: result.Err})
+		s.pending.Done()
+	})
+	if err != nil {
+		s.pending.Done()
+	}
+	return err
+}
+
+// sendAsScript reports a failed record and goes on, as Kafka's script does without --sync.
+func (s *sender) sendAsScript(r *client.Record) error {
+	if s.sync {
+		_, err := s.producer.SendSync(s.sending, r)
+		return err
+	}
+	return s.producer.SendAsync(s.sending, r, func(result client.Result) {
+		if result.Err != nil {
+			fmt.Fprintf(s.c.Err, "Error when sending message to topic %s: %s\n", s.topic, cli.ErrorText(result.Err))
+			s.results.keepFirst(sendResult{err: result.Err})
+		}
+	})
+}
+
+// sendAlone sends a record after all earlier ones have been acknowledged, and waits for its result.
+func (s *sender) sendAlone(r *client.Record, line int64) error {
+	if err := s.producer.Flush(s.sending); err != nil {
+		return err
+	}
+	if err := s.reading.Err(); err != nil {
+		return err
+	}
+	results, _ := s.producer.SendSync(s.sending, r) // the result has the error
+	// A copied record may have fitted its first topic only because it was compressed.
+	isCopy := s.reader.whole != nil
+	for _, codec := range records.StrongCodecs() {
+		if !isCopy || !errors.Is(results[0].Err, kerr.MessageTooLarge) {
+			break
+		}
+		p, err := s.compressing(codec)
+		if err != nil {
+			return err
+		}
+		results, _ = p.SendSync(s.sending, r)
+	}
+	s.results.add(sendResult{line: line, err: results[0].Err, alone: true, size: recordSize(r)})
+	return nil
+}
+
+func (s *sender) compressing(codec kgo.CompressionCodec) (*client.Producer, error) {
+	if p := s.compressed[codec]; p != nil {
+		return p, nil
+	}
+	quiet := client.Logger(slog.New(slog.DiscardHandler)) // the first producer has warned of the properties
+	p, err := client.NewProducer(append(s.options, quiet, client.Native(kgo.ProducerBatchCompression(codec)))...)
+	if err == nil {
+		s.compressed[codec] = p
+	}
+	return p, err
+}
+
+// warnOfSchema warns once for each side of a topic that has a schema and gets a record without one.
+func (s *sender) warnOfSchema(r *client.Record, side string, field any, encode encoder) {
+	if !s.to.hasSchema[side] || field == nil || encode != nil {
+		return
+	}
+	data, _ := field.([]byte) // only --input json carries encoded records
+	hasIDHeader := slices.ContainsFunc(r.Headers, func(h client.Header) bool { return h.Key == "__"+side+"_schema_id" })
+	if hasIDHeader || schema.IsFramed(data, nil) {
+		return
+	}
+	delete(s.to.hasSchema, side)
+	s.c.Warnf("topic %[1]s has a schema for its %[2]ss, but these are sent without it, which may stop its consumers. "+
+		"--property %[2]s.format=schema encodes them.", s.topic, side)
+}
+
+// recordSize returns the bytes of a record's key, value and headers.
+func recordSize(r *client.Record) (size int) {
+	for _, field := range [...]any{r.Key, r.Value} {
+		switch field := field.(type) {
+		case string:
+			size += len(field)
+		case []byte:
+			size += len(field)
+		}
+	}
+	for _, h := range r.Headers {
+		size += len(h.Key) + len(h.Value)
+	}
+	return size
+}
+
+// batchSize returns an upper bound of the size of a batch that has only this record.
+func batchSize(r *client.Record) int {
+	const batchFraming, headerFraming = 100, 10
+	return recordSize(r) + batchFraming + headerFraming*len(r.Headers)
+}

@@ -1,0 +1,174 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"barnabas/client"
+	"barnabas/internal/operation/records"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// sendResult is what became of one line.
+type sendResult struct {
+	line  int64
+	err   error
+	alone bool // no other record shared its batch
+	size  int  // set if it was alone
+}
+
+// sendResults collects the results of a run. The first failure ends the reading of the input, so
+// the producer's queue bounds the number of failures.
+type sendResults struct {
+	stop           context.CancelFunc // ends the reading
+	unacknowledged bool               // with acks=0, success only means that a record was sent
+	unordered      bool               // a broker may store the batch that follows a rejected one
+	stored         atomic.Int64
+
+	mu struct {
+		sync.Mutex
+		first             sendResult // the failure that stopped the run
+		rejected, unknown []numberRange
+	}
+}
+
+func (r *sendResults) readGuarantees(props map[string]string) {
+	get := func(name string) string { return strings.ToLower(strings.TrimSpace(props[name])) }
+	inFlight, _ := strconv.Atoi(get("max.in.flight.requests.per.connection")) // the client rejects a bad one
+	r.unacknowledged = get("acks") == "0"
+	r.unordered = inFlight > 1 && get("enable.idempotence") != "true"
+}
+
+func (r *sendResults) add(result sendResult) {
+	if result.err == nil {
+		r.stored.Add(1)
+		return
+	}
+	r.keepFirst(result)
+	r.stop()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	line := numberRange{result.line, result.line}
+	if records.IsRejection(result.err, r.stored.Load()) && (result.alone || !r.unordered) {
+		r.mu.rejected = append(r.mu.rejected, line)
+	} else {
+		r.mu.unknown = append(r.mu.unknown, line)
+	}
+}
+
+func (r *sendResults) keepFirst(failure sendResult) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.first.err == nil {
+		r.mu.first = failure
+	}
+}
+
+func (r *sendResults) failures() (first sendResult, rejected, unknown lineSet) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.mu.first, unite(r.mu.rejected), unite(r.mu.unknown)
+}
+
+// report says how far a run got, unless it stored everything, and returns the command's error.
+// inputErr is what ended the reading.
+func (s *sender) report(inputErr error) error {
+	c := s.c
+	first, _, unknown := s.results.failures()
+	if s.topic == wire.SchemasTopic && errors.Is(errors.Join(inputErr, first.err), kerr.PolicyViolation) {
+		// The Kafka client drops the broker's message.
+		fmt.Fprintln(c.Err, wire.SchemasGuardReason("writing to it needs ClusterAction on the cluster, and no mirror may be filling it"))
+	}
+	if c.Script { // Kafka's script exits with 0 after failed sends
+		if first.err != nil && inputErr == nil {
+			c.Hint(first.err)
+		}
+		return inputErr
+	}
+	err := cmp.Or(s.explain(first), inputErr, c.Context.Err())
+	if err == nil {
+		return nil
+	}
+	count := int(s.results.stored.Load())
+	c.Notef("Stopped after producing %s.", cli.Counted(count, "record"))
+	document := map[string]any{"error": cli.ErrorText(err), "topic": s.topic, "produced": count}
+	switch {
+	case c.Args.Has("file") && len(unknown) > 0:
+		c.Notef("It is unknown whether the record is stored.")
+	case c.Args.Has("file"):
+	case c.Keyboard != nil && first.err == nil: // every line that was entered is stored
+	default:
+		s.reportLines(document)
+	}
+	if c.JSON {
+		_ = c.PrintJSON(document) // the command fails anyway
+	}
+	if errors.Is(err, context.Canceled) {
+		return cli.ErrReported
+	}
+	return c.Fail(err)
+}
+
+// reportLines prints which lines are stored, and adds that to the JSON document.
+func (s *sender) reportLines(document map[string]any) {
+	_, rejected, unknown := s.results.failures()
+	handled := s.selected.without(lineSet{{s.handled + 1, openEnd}})
+	if s.results.unacknowledged {
+		unknown = handled.without(rejected)
+	}
+	stored := handled.without(rejected).without(unknown)
+	remaining := rejected
+	if !s.complete {
+		remaining = unite(slices.Concat(rejected, s.selected.without(handled)))
+	}
+	document["storedLines"] = stored.String()
+	document["unknownLines"] = unknown.String()
+	document["remainingLines"] = remaining.String()
+
+	s.c.Notef("Stored lines: %s", cmp.Or(stored.String(), "none"))
+	if len(unknown) > 0 {
+		s.c.Notef("Unknown lines: %s", unknown)
+		s.c.Notef("No broker confirmed or rejected those. Look for them in the topic: sending them again may store them twice.")
+	}
+	if len(remaining) > 0 && len(stored)+len(unknown) > 0 {
+		s.c.Notef("The other lines are not stored. To send them, give the same input and --lines %s", remaining)
+	}
+}
+
+// explain returns the error for the failure that stopped the run, or nil if there is none.
+func (s *sender) explain(failure sendResult) error {
+	subject := fmt.Sprintf("Line %d", failure.line)
+	if s.c.Args.Has("file") {
+		subject = "The record"
+	} else if !failure.alone {
+		subject = fmt.Sprintf("The batch that begins with line %d", failure.line)
+	}
+	limit := "max.message.bytes"
+	if s.to.maxMessageBytes > 0 {
+		limit += "=" + strconv.Itoa(s.to.maxMessageBytes)
+	}
+	switch err := failure.err; {
+	case err == nil:
+		return nil
+	case errors.Is(err, kerr.MessageTooLarge) && failure.alone:
+		return cli.Errorf("%s has %d bytes, which with a batch's header is too large for %s of topic %s.", subject, failure.size, limit, s.topic)
+	case errors.Is(err, kerr.MessageTooLarge):
+		return cli.Errorf("%s is too large for %s of topic %s. Set batch.size below that in --command-config.", subject, limit, s.topic)
+	case errors.Is(err, kerr.InvalidRecord):
+		return cli.Wrapf(err, "%s failed: %s On a compacted topic, each record needs a key.", subject, cli.ErrorText(err))
+	case errors.Is(err, context.Canceled), errors.Is(err, client.ErrClosed):
+		return cli.Errorf("No broker acknowledged a record for %v after the signal.", cli.ShutdownTimeout)
+	default:
+		return cli.Wrapf(err, "%s failed: %s", subject, cli.ErrorText(err))
+	}
+}

@@ -1,0 +1,104 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"strconv"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/schema"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// adviceTimeout bounds each lookup without which records can still be sent.
+const adviceTimeout = 2 * time.Second
+
+// destination is what a producing command knows of its topic. A number is 0 if it is unknown.
+type destination struct {
+	missing         bool
+	others          []string // the topics that exist, if this one does not
+	partitions      int
+	maxMessageBytes int
+	hasSchema       map[string]bool // by side, key or value: whether the registry has its subject
+}
+
+// lookUpDestination fails only if no broker responds. It creates no topic.
+func lookUpDestination(ctx context.Context, props map[string]string, topic string) (d destination, err error) {
+	opts, err := cli.ClientOptions(props["bootstrap.servers"], props, config.JVMOptionsFromEnv())
+	if err != nil {
+		return d, err
+	}
+	k, err := kgo.NewClient(opts...)
+	if err != nil {
+		return d, err
+	}
+	defer k.Close()
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	request.IncludeTopicAuthorizedOperations = true
+	response, err := request.RequestWith(ctx, k)
+	if err != nil || len(response.Topics) != 1 {
+		return d, err
+	}
+	described := response.Topics[0]
+	d.partitions = len(described.Partitions)
+	d.missing = errors.Is(kerr.ErrorForCode(described.ErrorCode), kerr.UnknownTopicOrPartition)
+	if d.missing {
+		listed, _ := kadm.NewClient(k).ListTopics(ctx) // a suggestion is optional
+		d.others = listed.Names()
+	}
+	if described.ErrorCode != 0 {
+		return d, nil
+	}
+	// A request that is bound to be denied would only add to the broker's audit log.
+	if described.AuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) != 0 {
+		d.maxMessageBytes = maxMessageBytes(ctx, k, topic)
+	}
+	d.hasSchema = sidesWithSchemas(ctx, k, props, topic)
+	return d, nil
+}
+
+func maxMessageBytes(ctx context.Context, k *kgo.Client, topic string) (limit int) {
+	ctx, cancel := context.WithTimeout(ctx, adviceTimeout)
+	defer cancel()
+	resources, _ := kadm.NewClient(k).DescribeTopicConfigs(ctx, topic) // the limit is then unknown
+	for _, resource := range resources {
+		for _, setting := range resource.Configs {
+			if setting.Key == "max.message.bytes" {
+				limit, _ = strconv.Atoi(setting.MaybeValue())
+			}
+		}
+	}
+	return limit
+}
+
+func sidesWithSchemas(ctx context.Context, k *kgo.Client, props map[string]string, topic string) map[string]bool {
+	// The search has a timeout of its own, because one frozen broker uses all of it.
+	searching, cancel := context.WithTimeout(ctx, adviceTimeout)
+	defer cancel()
+	found, err := cli.FindRegistry(searching, k, maps.Clone(props))
+	if err != nil {
+		return nil
+	}
+	registry, err := schema.NewRegistry(found)
+	if err != nil || registry == nil {
+		return nil
+	}
+	ctx, cancel = context.WithTimeout(ctx, adviceTimeout)
+	defer cancel()
+	sides := map[string]bool{}
+	for _, side := range []string{"value", "key"} {
+		versions, _ := registry.Client().SubjectVersions(ctx, topic+"-"+side) // most topics have no subject
+		if len(versions) > 0 {
+			sides[side] = true
+		}
+	}
+	return sides
+}
