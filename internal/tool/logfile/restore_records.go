@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -39,7 +38,7 @@ func RestoreRecordsCommand() *cli.Command {
 	}
 }
 
-// restoreChunkBytes is how much is produced per request, unless one record is larger.
+// restoreChunkBytes is the most that is produced per request, unless one record is larger.
 const restoreChunkBytes = 256 << 10
 
 // restore is one run of restore-records.
@@ -49,10 +48,9 @@ type restore struct {
 	from    int64
 	markers map[int64][]bool // per producer, in log order: whether each one commits
 
-	client       *kgo.Client // nil in a dry run
+	writer       *restoreWriter // nil in a dry run
 	partition    int32
-	pending      []*kgo.Record
-	pendingFrom  int64 // the original offset of pending[0]
+	pending      []restoredRecord
 	pendingBytes int
 
 	restored, aborted, open int64
@@ -71,22 +69,31 @@ func runRestoreRecords(c *cli.Call) (err error) {
 		if err := r.connect(); err != nil {
 			return err
 		}
-		defer r.client.Close()
+		defer r.writer.close()
 	}
 	if err := r.eachBatch(r.collectMarker); err != nil { // also verifies everything first
 		return err
 	}
-	if err := r.eachBatch(r.restoreBatch); err != nil {
+	err = r.eachBatch(r.restoreBatch)
+	if err == nil {
+		err = r.flush()
+	}
+	if err != nil {
+		if r.writer != nil {
+			r.writer.reportStop()
+		}
 		return err
 	}
-	if err := r.flush(); err != nil {
-		return err
-	}
+	defer func() {
+		if err != nil && r.writer != nil { // a second run would append the records again
+			c.Notef("All %d records were restored. Only the summary could not be written.", r.restored)
+		}
+	}()
 	if c.JSON {
-		return c.PrintJSON(map[string]any{"restored": r.restored, "skippedAborted": r.aborted, "skippedOpen": r.open, "dryRun": r.client == nil})
+		return c.PrintJSON(map[string]any{"restored": r.restored, "skippedAborted": r.aborted, "skippedOpen": r.open, "dryRun": r.writer == nil})
 	}
 	verb := "Restored"
-	if r.client == nil {
+	if r.writer == nil {
 		verb = "Would restore"
 	}
 	_, err = fmt.Fprintf(c.Out, "%s %d records; skipped %d of aborted and %d of open transactions.\n", verb, r.restored, r.aborted, r.open)
@@ -142,8 +149,8 @@ func (r *restore) connect() error {
 			return err
 		}
 	}
-	r.client, err = r.c.Connect(args.Text("bootstrap-server"), props, kgo.DefaultProduceTopic(args.Text("topic")), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchMaxBytes(64<<20))
+	r.writer = &restoreWriter{c: r.c, props: props, clients: map[kgo.CompressionCodec]*kgo.Client{}, batchRecords: 1, next: r.from}
+	_, err = r.writer.client(kgo.SnappyCompression())
 	return err
 }
 
@@ -233,30 +240,26 @@ func (r *restore) add(x *record.Record) error {
 	if x.Timestamp >= 0 {
 		out.Timestamp = time.UnixMilli(x.Timestamp)
 	}
-	size := len(x.Key) + len(x.Value) + overhead
+	size := len(x.Key) + len(x.Value)
 	for _, h := range x.Headers.All() {
 		out.Headers = append(out.Headers, kgo.RecordHeader(h))
-		size += len(h.Key) + len(h.Value) + overhead
+		size += len(h.Key) + len(h.Value)
 	}
-	if r.pendingBytes+size > restoreChunkBytes {
+	framed := size + overhead*(1+len(out.Headers))
+	if r.pendingBytes+framed > restoreChunkBytes {
 		if err := r.flush(); err != nil {
 			return err
 		}
 	}
-	if len(r.pending) == 0 {
-		r.pendingFrom = x.Offset
-	}
-	r.pending, r.pendingBytes = append(r.pending, out), r.pendingBytes+size
+	r.pending = append(r.pending, restoredRecord{out, x.Offset, size})
+	r.pendingBytes += framed
 	return nil
 }
 
 func (r *restore) flush() error {
-	if r.client != nil {
-		// Not kgo.RecordDeliveryTimeout, which counts from the record's timestamp.
-		ctx, cancel := context.WithTimeout(r.c.Context, 2*time.Minute)
-		defer cancel()
-		if err := r.client.ProduceSync(ctx, r.pending...).FirstErr(); err != nil {
-			return fmt.Errorf("produce failed after %d records (resume with --from-offset %d, which may repeat up to %d): %w", r.restored, r.pendingFrom, len(r.pending), err)
+	if r.writer != nil {
+		if err := r.writer.write(r.pending); err != nil {
+			return err
 		}
 	}
 	r.restored += int64(len(r.pending))
