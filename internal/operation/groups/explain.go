@@ -37,12 +37,26 @@ type Reason struct {
 	Partitions []int32 `json:"partitions,omitempty"`
 	Owner      string  `json:"consumerId,omitempty"`
 	Text       string  `json:"text"`
+	// Waiting are the partitions that are not moving yet, while their owners work on others.
+	Waiting []int32 `json:"waitingPartitions,omitempty"`
+	// Records has the first uncommitted record of each partition whose owner may be failing on it.
+	Records []NextRecord `json:"records,omitempty"`
+}
+
+// NextRecord is the first record of a partition that a group has not committed.
+type NextRecord struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+	// Unstable is set if an open transaction hides it from read_committed consumers.
+	Unstable bool `json:"unstable,omitempty"`
 }
 
 // movement is a partition in both samples.
 type movement struct{ before, after position }
 
 func (m movement) consumed() int64 { return max(0, m.after.next()-m.before.next()) }
+
+func (m movement) produced() int64 { return *m.after.End - *m.before.End }
 
 // committed reports whether the group has changed its offset. Without a commit, next also moves with retention.
 func (m movement) committed() bool {
@@ -60,7 +74,7 @@ func (m movement) isBehind() bool {
 }
 
 // causes returns what holds a partition back. isSettled is false if the whole group has a reason.
-func (m movement) causes(isSettled bool) (causes []Cause) {
+func (m movement) causes(isSettled bool, owner workload) (causes []Cause) {
 	now := m.after
 	if !now.available || !m.before.available {
 		return []Cause{Unavailable}
@@ -77,9 +91,9 @@ func (m movement) causes(isSettled bool) (causes []Cause) {
 	}
 	switch {
 	case !m.isBehind(), now.start == *now.End:
-	case m.committed() && m.consumed() > *now.End-*m.before.End:
+	case owner.isBusy && owner.consumed > owner.produced:
 		causes = append(causes, CatchingUp)
-	case m.committed():
+	case owner.isBusy:
 		causes = append(causes, Slow)
 	case isSettled && now.Consumer == "":
 		causes = append(causes, Unassigned)
@@ -108,6 +122,7 @@ func compare(before, after sample) Explanation {
 		e.Reasons = append(e.Reasons, groupReasons(before.report, after.report)...)
 	}
 	isSettled := len(e.Reasons) == 0
+	owners := workloads(movements)
 
 	type key struct {
 		cause        Cause
@@ -116,7 +131,11 @@ func compare(before, after sample) Explanation {
 	var order []key
 	alike := map[key][]movement{}
 	for _, m := range movements {
-		for _, cause := range m.causes(isSettled) {
+		owner := owners[m.after.Consumer]
+		if hasMembers && m.after.Consumer == "" && !m.committed() { // no member is going to reach it
+			owner = workload{}
+		}
+		for _, cause := range m.causes(isSettled, owner) {
 			k := key{cause: cause, topic: m.after.Topic}
 			if cause == Stuck || cause == NoCommit {
 				k.owner = m.after.Consumer
@@ -131,8 +150,18 @@ func compare(before, after sample) Explanation {
 		reason := Reason{Cause: k.cause, Topic: k.topic, Owner: k.owner}
 		for _, m := range alike[k] {
 			reason.Partitions = append(reason.Partitions, m.after.Partition)
+			switch {
+			case k.cause == Stuck, k.cause == NoCommit:
+				offset := max(m.after.next(), m.after.start, m.after.nextRecord)
+				reason.Records = append(reason.Records, NextRecord{m.after.Partition, offset, offset >= m.after.stable})
+			case (k.cause == CatchingUp || k.cause == Slow) && !m.committed():
+				reason.Waiting = append(reason.Waiting, m.after.Partition)
+			}
 		}
-		reason.Text = reason.subject() + ": " + describeCause(k.cause, alike[k], after.at.Sub(before.at))
+		reason.Text = reason.name(reason.Partitions) + ": " + describeCause(k.cause, alike[k], owners, after.at.Sub(before.at))
+		if len(reason.Waiting) > 0 {
+			reason.Text += " Not moving yet, while the owner works on other partitions: " + reason.name(reason.Waiting) + "."
+		}
 		e.Reasons = append(e.Reasons, reason)
 	}
 	e.Summary = summarize(after.report, len(e.Reasons) > 0)

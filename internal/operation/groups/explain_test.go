@@ -78,3 +78,43 @@ func TestTwoSamplesNameTheCauseOfLag(t *testing.T) {
 		}
 	}
 }
+
+func TestEachMemberIsJudgedByAllItsPartitions(t *testing.T) {
+	type partition struct {
+		owner                  string
+		from, to, end, nextEnd int64
+	}
+	still := partition{"m", 0, 0, 100, 100}
+	for name, c := range map[string]struct {
+		partitions []partition
+		causes     []Cause
+		text       string
+	}{
+		"one at a time":        {[]partition{{"m", 0, 50, 100, 100}, still, still}, []Cause{CatchingUp}, "250 takes about 50s"},
+		"just finished one":    {[]partition{{"m", 0, 100, 100, 100}, still}, []Cause{CatchingUp}, "Not moving yet"},
+		"slow in sum":          {[]partition{{"m", 0, 50, 100, 130}, {"m", 0, 0, 100, 130}}, []Cause{Slow}, "5.0 records/s while 6.0"},
+		"no backlog elsewhere": {[]partition{{"m", 90, 140, 100, 150}, still, still}, []Cause{Stuck}, "t-1, t-2: stuck"},
+		"only another is busy": {[]partition{{"n", 0, 50, 100, 100}, still}, []Cause{CatchingUp, Stuck}, "t-1: stuck"},
+		"the slowest decides":  {[]partition{{"m", 0, 90, 100, 100}, {"n", 0, 10, 100, 100}}, []Cause{CatchingUp}, "about 1m30s"},
+	} {
+		before := reading{end: 1, member: "m"}.sample(0)
+		after := reading{end: 1, member: "m"}.sample(10)
+		before.partitions, after.partitions = nil, nil
+		for i, p := range c.partitions {
+			at := func(commit, end int64) position {
+				row := Row{Topic: "t", Partition: int32(i), Consumer: p.owner, Current: &commit, End: &end}
+				return position{Row: row, available: true, stable: end}
+			}
+			before.partitions = append(before.partitions, at(p.from, p.end))
+			after.partitions = append(after.partitions, at(p.to, p.nextEnd))
+		}
+		e := compare(before, after)
+		var causes []Cause
+		for _, reason := range e.Reasons {
+			causes = append(causes, reason.Cause)
+		}
+		if !slices.Equal(causes, c.causes) || !strings.Contains(fmt.Sprint(e), c.text) {
+			t.Errorf("%s: %+v; want %v and %q", name, e, c.causes, c.text)
+		}
+	}
+}

@@ -24,33 +24,30 @@ func summarize(r Report, hasReasons bool) string {
 	return fmt.Sprintf("Group %s has a backlog of %d.", r.Group, *r.TotalBacklog)
 }
 
-// subject names the first few partitions of a reason.
-func (r Reason) subject() string {
+// name lists the first few of some partitions of the reason's topic.
+func (r Reason) name(partitions []int32) string {
 	const most = 5
 	var names []string
-	for _, p := range r.Partitions[:min(most, len(r.Partitions))] {
+	for _, p := range partitions[:min(most, len(partitions))] {
 		names = append(names, fmt.Sprintf("%s-%d", r.Topic, p))
 	}
-	if len(r.Partitions) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(r.Partitions)-most)
+	if len(partitions) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(partitions)-most)
 	}
 	return strings.Join(names, ", ")
 }
 
 // describeCause puts into words what some partitions have in common.
-func describeCause(cause Cause, movements []movement, elapsed time.Duration) string {
+func describeCause(cause Cause, movements []movement, owners map[string]workload, elapsed time.Duration) string {
 	if cause == Unavailable {
 		return fmt.Sprintf(`the offsets are unavailable. "barnabas why %s" has the reason.`, movements[0].after.Topic)
 	}
-	var lag, deleted, held, consumed, produced int64
+	var lag, deleted, held int64
 	for _, m := range movements {
 		lag += m.after.lag()
 		deleted += m.after.start - m.after.next()
 		held += *m.after.End - m.after.stable
-		consumed += m.consumed()
-		produced += *m.after.End - *m.before.End
 	}
-	rates := fmt.Sprintf("It commits %.1f records/s while %.1f arrive", float64(consumed)/elapsed.Seconds(), float64(produced)/elapsed.Seconds())
 	switch cause {
 	case BeyondEnd:
 		return "the committed offset is beyond the end of the log, so the group may skip new records. Reset its offsets."
@@ -65,14 +62,34 @@ func describeCause(cause Cause, movements []movement, elapsed time.Duration) str
 	case NoCommit:
 		return fmt.Sprintf("no commit yet, with a backlog of %d. %s It has started at the end and skips those records, "+
 			"or is stuck before its first commit.", lag, describeOwner(movements[0].after.Row))
-	case Slow:
-		return fmt.Sprintf("the group is slower than its producers. %s, with a lag of %d.", rates, lag)
-	case CatchingUp:
-		seconds := elapsed.Seconds() * float64(lag) / float64(consumed-produced)
-		remaining := time.Duration(min(math.Ceil(seconds), math.MaxInt32)) * time.Second
-		return fmt.Sprintf("the group is catching up. %s, so the lag of %d takes about %v.", rates, lag, remaining)
+	case Slow, CatchingUp:
+		return describePace(cause, movements, owners, lag, elapsed)
 	}
 	return describeStuck(movements, lag, elapsed)
+}
+
+// describePace gives the rates of the partitions' owners, each with all of its backlog.
+func describePace(cause Cause, movements []movement, all map[string]workload, lag int64, elapsed time.Duration) string {
+	owners := map[string]workload{}
+	for _, m := range movements {
+		owners[m.after.Consumer] = all[m.after.Consumer]
+	}
+	var consumed, produced float64
+	for _, w := range owners {
+		consumed += float64(w.consumed)
+		produced += float64(w.produced)
+	}
+	rates := fmt.Sprintf("It commits %.1f records/s while %.1f arrive", consumed/elapsed.Seconds(), produced/elapsed.Seconds())
+	if cause == Slow {
+		return fmt.Sprintf("the group is slower than its producers. %s, with a lag of %d.", rates, lag)
+	}
+	// A member that has finished does not help the others.
+	var seconds float64
+	for _, w := range owners {
+		seconds = max(seconds, elapsed.Seconds()*float64(w.lag)/float64(w.consumed-w.produced))
+	}
+	remaining := time.Duration(min(math.Ceil(seconds), math.MaxInt32)) * time.Second
+	return fmt.Sprintf("the group is catching up. %s, and the lag of %d takes about %v.", rates, lag, remaining)
 }
 
 func describeStuck(movements []movement, lag int64, elapsed time.Duration) string {

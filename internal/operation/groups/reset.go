@@ -34,7 +34,7 @@ const (
 	ToOffset
 	ShiftBy
 	ToTime
-	// RewindToTime is ToTime that skips no record: it keeps an earlier commit, and needs a commit.
+	// RewindToTime is ToTime that skips no record: it keeps an earlier commit, and leaves out partitions without one.
 	RewindToTime
 )
 
@@ -154,6 +154,10 @@ func PlanReset(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, committed
 	var changes []Change
 	for _, t := range set.Sorted() {
 		for _, p := range slices.Sorted(slices.Values(t.Partitions)) {
+			current, listed := committed.Lookup(t.Topic, p)
+			if to.Kind == RewindToTime && (!listed || current.At < 0) {
+				continue
+			}
 			change, err := to.apply(t.Topic, p, bounds, committed, atTime)
 			if err != nil {
 				return nil, err
@@ -186,9 +190,6 @@ func (to Target) apply(topic string, p int32, b Bounds, committed kadm.OffsetRes
 		}
 		return b.Clamp(topic, p, current.At+min(to.Value, math.MaxInt64-current.At))
 	case RewindToTime:
-		if !hasCommit {
-			return Change{}, errorf(ErrNoCommit, "Partition %s-%d has no committed offset to rewind. --all-topics selects those that do.", topic, p)
-		}
 		if found := atTime[topic][p]; found.Offset >= 0 {
 			return b.Clamp(topic, p, min(current.At, found.Offset))
 		}

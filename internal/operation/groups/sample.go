@@ -35,6 +35,8 @@ type position struct {
 	// onlyMarkers is set if all that follows the commit, up to the stable offset, is transaction
 	// markers and aborted records. Many clients never commit past those.
 	onlyMarkers bool
+	// nextRecord is the offset of the first record from the commit on, or 0 if that is unknown.
+	nextRecord int64
 }
 
 // next returns the offset that the group has reached.
@@ -72,7 +74,20 @@ func Explain(
 	if err != nil {
 		return Explanation{}, err
 	}
-	after.findMarkers(ctx, k, fetch, before)
+	// The search for markers comes first: it decides which partitions are stuck.
+	earlier := before.byPartition()
+	after.findRecords(ctx, k, fetch, func(p position) bool {
+		return earlier[p.id()].next() == p.next() && p.stable-p.next() <= markerOffsets
+	})
+	var stuck kadm.TopicsSet
+	for _, reason := range compare(before, after).Reasons {
+		for _, record := range reason.Records {
+			stuck.Add(reason.Topic, record.Partition)
+		}
+	}
+	after.findRecords(ctx, k, fetch, func(p position) bool {
+		return stuck.Lookup(p.Topic, p.Partition) && p.stable-p.next() > markerOffsets
+	})
 	e := compare(before, after)
 	for i, reason := range e.Reasons {
 		if reason.Cause == OpenTransaction {
@@ -111,21 +126,18 @@ func takeSample(ctx context.Context, k *kgo.Client, describe func() (Report, err
 	return s, ctx.Err()
 }
 
-// findMarkers looks at no more than markerOffsets of a partition, and for markerTimeout in all.
+// A lag of up to markerOffsets may be only markers. findRecords reads for markerTimeout in all.
 const (
 	markerOffsets = 1000
 	markerTimeout = 5 * time.Second
 )
 
-// findMarkers sets onlyMarkers for the partitions that have not moved, if the client may read them.
-func (s *sample) findMarkers(ctx context.Context, k *kgo.Client, fetch records.Fetcher, before sample) {
+// findRecords sets onlyMarkers and nextRecord for the wanted partitions, if the client may read them.
+func (s *sample) findRecords(ctx context.Context, k *kgo.Client, fetch records.Fetcher, wanted func(position) bool) {
 	ctx, cancel := context.WithTimeout(ctx, markerTimeout)
 	defer cancel()
-	earlier := before.byPartition()
 	for i, p := range s.partitions {
-		pending := p.stable - p.next()
-		isStill := p.available && earlier[p.id()].next() == p.next()
-		if !isStill || pending <= 0 || pending > markerOffsets {
+		if !p.available || p.stable <= p.next() || !wanted(p) {
 			continue
 		}
 		meta, err := kadm.NewClient(k).Metadata(ctx, p.Topic)
@@ -136,7 +148,8 @@ func (s *sample) findMarkers(ctx context.Context, k *kgo.Client, fetch records.F
 		span := records.Span{Topic: p.Topic, Partition: p.Partition, Leader: leader, From: p.next(), To: p.stable}
 		search := records.Search{Selection: records.Selection{CommittedOnly: true}, Fetch: fetch}
 		hasRecord := false
-		err = search.Forward(ctx, &span, func(records.Record) bool {
+		err = search.Forward(ctx, &span, func(r records.Record) bool {
+			s.partitions[i].nextRecord = r.Offset
 			hasRecord = true
 			return false
 		})

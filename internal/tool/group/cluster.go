@@ -2,8 +2,10 @@ package group
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
@@ -29,6 +31,13 @@ func nearestGroup(c *cli.Call, admin cluster, name string) string {
 	}
 	listed, _ := admin.ListGroups(c.Context) // a suggestion is optional
 	return cli.DidYouMean(name, listed.Groups())
+}
+
+// unknownGroup describes a group that no coordinator knows. It may still have members in ZooKeeper.
+func unknownGroup(c *cli.Call, admin cluster, name string) string {
+	checker := problem.Remedy{Command: []string{"consumer-offset-checker", "--group", name, "--zookeeper", "HOST:PORT"}, Offline: true}
+	const format = "Consumer group '%s' does not exist on the brokers.%s\nThey do not see a group that ZooKeeper coordinates. For one of those, run: %s"
+	return fmt.Sprintf(format, name, nearestGroup(c, admin, name), checker.CommandLine(problem.Connection{}))
 }
 
 // withNearestGroup adds a suggestion to the error for a group that does not exist.

@@ -28,7 +28,7 @@ func describeGroups(c *cli.Call, admin cluster) error {
 		case c.Script:
 			r.TotalLag = new(int64) // released output
 		default:
-			c.Notef("Consumer group '%s' does not exist.%s", r.Group, nearestGroup(c, admin, r.Group))
+			c.Notef("%s", unknownGroup(c, admin, r.Group))
 		}
 	}
 	if c.JSON {

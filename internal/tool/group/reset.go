@@ -23,6 +23,12 @@ type reset struct {
 }
 
 func printResets(c *cli.Call, resets []reset, severalGroups bool) error {
+	defer func() {
+		// A failed write cancels the command, and a second --shift-by would move the offsets again.
+		if c.Context.Err() != nil && c.Args.Has("execute") {
+			c.Notef("The offsets were reset.")
+		}
+	}()
 	switch {
 	case c.JSON:
 		return c.PrintJSON(map[string]any{"executed": c.Args.Has("execute"), "offsets": append([]reset{}, resets...)})
@@ -138,6 +144,11 @@ func planPartitions(c *cli.Call, admin cluster, group string, set kadm.TopicsSet
 		c.Warnf("group %q has no offsets to reset.", group)
 		return nil, nil
 	}
+	named := 0
+	set.Each(func(string, int32) { named++ })
+	if named > len(resets) {
+		c.Warnf("group %q has no commit in %s, where auto.offset.reset still decides.", group, cli.Counted(named-len(resets), "partition"))
+	}
 	return resets, checkDirection(c, group, changes, committed)
 }
 
@@ -211,6 +222,10 @@ func commitEach(c *cli.Call, resets []reset, commit func(group string, offsets k
 	names := cli.SortedKeys(byGroup)
 	for i, group := range names {
 		err := commit(group, byGroup[group])
+		code, responded := errors.AsType[*kerr.Error](err)
+		if err != nil && (!responded || code.Retriable) {
+			c.Notef("It is unknown whether group %s was reset. Describe it before you repeat the command.", group)
+		}
 		if err != nil && i > 0 {
 			c.Notef("The reset failed at group %s, after it had changed %s.", group, cli.Named("group", names[:i]))
 		}

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/operation/timespec"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,7 +23,10 @@ func ExtendWhy(why *cli.Command) *cli.Command {
 	why.Short = "Explain why a topic is stuck, or why a group lags"
 	why.Long += "\nWith --group it explains a consumer, share or streams group's lag from two samples: no members, a rebalance, " +
 		"a stuck partition and its owner, an open transaction, offsets that retention has passed, or consumers that are " +
-		"slower than their producers."
+		"slower than their producers.\n" +
+		"For a stuck partition it prints the command that shows the first uncommitted record. To skip a record, stop the consumers and run " +
+		"\"barnabas consumer-groups reset-offsets GROUP --topic TOPIC:PARTITION --to-offset NEXT --execute\", where NEXT is its offset plus 1. " +
+		"\"barnabas produce TOPIC --partition PARTITION --key KEY\" sends a corrected one."
 	why.Example = append(why.Example, "barnabas why --group billing")
 	why.Options = append(why.Options,
 		cli.Option{Name: "group", Arg: "String: group", Group: true, Text: "The group whose lag to explain."},
@@ -98,8 +103,11 @@ func explainLag(c *cli.Call) error {
 		return r, err
 	}
 	e, err := groups.Explain(c.Context, k, records.Reader{Client: k}.Fetch, describe, interval)
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return cli.Wrapf(err, "%s", unknownGroup(c, cluster{kadm.NewClient(k), k}, name))
+	}
 	if err != nil {
-		return withNearestGroup(c, cluster{kadm.NewClient(k), k}, name, err)
+		return err
 	}
 	isStuck := slices.ContainsFunc(e.Reasons, func(r groups.Reason) bool { return r.Cause == groups.Stuck })
 	if isStuck && interval < groups.SampleInterval {
@@ -111,6 +119,26 @@ func explainLag(c *cli.Call) error {
 	c.Printf("%s\n", c.Escape(e.Summary))
 	for _, reason := range e.Reasons {
 		c.Printf("%s\n", c.Escape(reason.Text))
+		printNextRecords(c, reason)
 	}
 	return nil
+}
+
+// printNextRecords prints the commands that show what the first few partitions of a reason wait at.
+func printNextRecords(c *cli.Call, reason groups.Reason) {
+	const most = 10
+	if len(reason.Records) > 0 {
+		c.Printf("To see the first uncommitted record (a consumer that commits in batches may be at a later one):\n")
+	}
+	for i, r := range reason.Records {
+		if i == most {
+			c.Printf("  --output json has the offsets of %d more.\n", len(reason.Records)-most)
+			break
+		}
+		words := []string{"consume", "--topic", reason.Topic, "--partition", fmt.Sprint(r.Partition), "--offset", fmt.Sprint(r.Offset), "--verbose"}
+		if r.Unstable {
+			words = append(words, "--isolation-level", "read_uncommitted")
+		}
+		c.Printf("  %s\n", problem.Remedy{Command: words}.CommandLine(c.Connection()))
+	}
 }
