@@ -25,13 +25,17 @@ export const duration = (ms) => {
 };
 
 /**
- * Local time as "2024-01-31 09:30:00.000". A producer can set a timestamp that is no date.
+ * Local time as "2024-01-31 09:30:00.000+01:00", which the commands accept. Without the zone they would read it as UTC.
+ * A producer can set a timestamp that is no date.
  * @type {(ms: number) => string}
  */
 export const time = (ms) => {
   if (ms <= 0) return "–";
-  const local = new Date(ms - new Date(ms).getTimezoneOffset() * 6e4);
-  return Number.isNaN(local.getTime()) ? String(ms) : local.toISOString().slice(0, -1).replace("T", " ");
+  const east = -Math.round(new Date(ms).getTimezoneOffset()) * 6e4;
+  const local = new Date(ms + east);
+  if (Number.isNaN(local.getTime())) return String(ms);
+  const offset = (east < 0 ? "-" : "+") + new Date(Math.abs(east)).toISOString().slice(11, 16);
+  return local.toISOString().slice(0, -1).replace("T", " ") + (east === 0 ? "Z" : offset);
 };
 
 /**

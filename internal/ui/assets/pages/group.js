@@ -53,12 +53,16 @@ const previewForm = (id, changes) => ({
   submit: (field) => post("reset-offsets", { ...id, changes, confirm: field("confirm") }),
 });
 
-/** @type {(id: GroupID, offsets: { topic: string }[]) => import("../dialog.js").Form} */
-export const resetForm = (id, offsets) => ({
-  title: `Reset offsets of ${id.name}`,
+/**
+ * The form asks for the partitions, unless `only` names one.
+ * @type {(id: GroupID, offsets: { topic: string }[], only?: GroupOffset) => import("../dialog.js").Form}
+ */
+export const resetForm = (id, offsets, only) => ({
+  title: only ? `Reset ${id.name} in ${only.topic}-${only.partition}` : `Reset offsets of ${id.name}`,
   action: "Preview",
   body: (field) => [
-    select("Topic", { name: "topic" }, [["", "All topics"], ...new Map(offsets.map(({ topic }) => [topic, topic]))]),
+    !only &&
+      select("Topic", { name: "topic" }, [["", "All topics"], ...new Map(offsets.map(({ topic }) => [topic, topic]))]),
     field("topic") &&
       input("Partitions", { name: "partitions", placeholder: "All, or a list such as 0,2", pattern: "\\d+(,\\d+)*" }),
     select("Reset to", { name: "to" }, Object.entries(TARGETS)),
@@ -69,7 +73,8 @@ export const resetForm = (id, offsets) => ({
       input("Records (negative to go back)", { name: "value", type: "number", required: true }),
   ],
   submit: async (field) => {
-    const topic = [field("topic"), field("partitions")].filter(Boolean).join(":");
+    const scope = only ? [only.topic, only.partition] : [field("topic"), field("partitions")].filter(Boolean);
+    const topic = scope.join(":");
     const value = field("time") ? new Date(field("time")).toISOString() : field("value");
     return previewForm(id, await get("reset-plan", { ...id, topic, to: field("to"), value }));
   },
@@ -89,8 +94,8 @@ export const deleteForm = (name) => ({
   },
 });
 
-/** @type {(view: View, offsets: GroupOffset[]) => Tag} */
-const offsetTable = (view, offsets) => {
+/** @type {(view: View, id: GroupID, offsets: GroupOffset[]) => Tag} */
+const offsetTable = (view, id, offsets) => {
   const highest = offsets.reduce((max, p) => Math.max(max, p.lag ?? 0), 0);
   return pagedTable(
     view,
@@ -113,6 +118,11 @@ const offsetTable = (view, offsets) => {
       { title: "End offset", style: "number extra", cell: (p) => count(p.logEndOffset) },
       { title: "Lag", style: "number", cell: (p) => count(p.lag) },
       { title: "", style: "extra", cell: (p) => bar(p.lag ?? 0, highest, "Relative lag") },
+      {
+        title: "",
+        style: "extra",
+        cell: (p) => view.writes && button("Reset", () => openDialog(view, resetForm(id, offsets, p))),
+      },
     ],
   );
 };
@@ -180,7 +190,7 @@ export const groupPage = (view) => {
           muted(
             "A partition without a committed offset counts with all its records. A consumer that starts at the end skips them.",
           ),
-        card("Offsets", offsetTable(view, offsets)),
+        card("Offsets", offsetTable(view, id, offsets)),
         card(
           "Members",
           members.length > 0

@@ -109,6 +109,16 @@ await step("reset offsets in Kafka and in ZooKeeper", async () => {
   await confirm("billing");
   assert.match(command(describe), /"totalLag":180/);
 
+  // The button of a row moves only its partition.
+  for (const [shift, lag] of Object.entries({ 1: 179, "-1": 180 })) {
+    await press("Reset");
+    await field("Reset to").selectOption("Shift by");
+    await field("Records (negative to go back)").fill(shift);
+    await press("Preview");
+    await confirm("billing");
+    assert.match(command(describe), new RegExp(`"totalLag":${lag}`));
+  }
+
   await open("group?kind=zookeeper&name=archiver");
   await see("h1", "archiver");
   await press("Reset offsets");

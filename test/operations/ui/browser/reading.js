@@ -114,7 +114,7 @@ export const readRecords = async () => {
     await field("Start from").selectOption("Time");
     await field("Local time").fill("2024-01-31T03:00");
     await press("Search");
-    await see(FIRST_ROW, "order-120", "2024-01-31 03:00:00");
+    await see(FIRST_ROW, "order-120", "2024-01-31 03:00:00.000+01:00");
     await field("Start from").selectOption("Offset");
     await field("Partition").selectOption("2");
     await field("Offset").fill("10");
