@@ -66,7 +66,7 @@ func (c *Call) EndWithReader() {
 	}
 }
 
-// Draining returns the context for writes that are under way when stop ends. It outlives stop until the
+// Draining returns the context for writes that are in flight when stop ends. It outlives stop until the
 // count of acknowledged writes has stood still for ShutdownTimeout. Kafka's scripts wait without that limit.
 func (c *Call) Draining(stop context.Context, acknowledged func() int64) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(stop))
