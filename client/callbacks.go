@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,7 +17,7 @@ const (
 	// callbackTimeout is how long Close waits for one callback after its context has ended.
 	callbackTimeout = 5 * time.Second
 	// reportsAtOnce is how many records leave the queue together, just before their callbacks.
-	reportsAtOnce = 256
+	reportsAtOnce = 64
 )
 
 var errCallbackBlocked = errors.New("client: a callback is blocked, so the records after it are not reported yet")
@@ -48,9 +47,9 @@ type callbackQueue struct {
 
 	mu struct {
 		sync.Mutex
-		reports []report
-		busy    bool // reports are queued or being delivered
-		closed  bool
+		first, last *inFlightRecord
+		busy        bool // reports are queued or being delivered
+		closed      bool
 	}
 }
 
@@ -58,9 +57,14 @@ func newCallbackQueue(c *producerConfig, limiter *queueLimiter) *callbackQueue {
 	return &callbackQueue{failed: c.failed, logger: c.logger, limiter: limiter, wake: make(chan struct{}, 1), exited: make(chan struct{})}
 }
 
-func (q *callbackQueue) add(r report) {
+func (q *callbackQueue) add(s *inFlightRecord) {
 	q.mu.Lock()
-	q.mu.reports = append(q.mu.reports, r)
+	if q.mu.last == nil {
+		q.mu.first = s
+	} else {
+		q.mu.last.next = s
+	}
+	q.mu.last = s
 	wasIdle := !q.mu.busy
 	q.mu.busy = true
 	q.mu.Unlock()
@@ -79,19 +83,22 @@ func (q *callbackQueue) signal() {
 func (q *callbackQueue) run() {
 	defer close(q.exited)
 	q.goroutine.Store(goroutineID())
-	var reports []report
+	buffer := make([]report, reportsAtOnce)
 	for {
 		q.mu.Lock()
-		reports, q.mu.reports = q.mu.reports, reports[:0]
-		q.mu.busy = len(reports) > 0
+		list := q.mu.first
+		q.mu.first, q.mu.last = nil, nil
+		q.mu.busy = list != nil
 		closed := q.mu.closed
 		q.mu.Unlock()
 		switch {
-		case len(reports) > 0:
-			for some := range slices.Chunk(reports, reportsAtOnce) {
-				q.limiter.complete(some)
-				q.deliver(some)
-				clear(some)
+		case list != nil:
+			for list != nil {
+				var n int
+				n, list = takeReports(list, buffer)
+				q.limiter.complete(buffer[:n])
+				q.deliver(buffer[:n])
+				clear(buffer[:n])
 			}
 		case closed:
 			return
@@ -99,6 +106,23 @@ func (q *callbackQueue) run() {
 			<-q.wake
 		}
 	}
+}
+
+// takeReports moves the results at the start of list into the zeroed buffer.
+func takeReports(list *inFlightRecord, buffer []report) (n int, rest *inFlightRecord) {
+	for ; list != nil && n < len(buffer); n++ {
+		s, r := list, &buffer[n]
+		list = s.next
+		r.result = s.result(s.err)
+		r.done = s.done
+		r.size = s.size
+		r.frees = !s.placeholder
+		if r.frees && s.err == nil {
+			s.reset()
+			r.spare = s
+		}
+	}
+	return n, list
 }
 
 func (q *callbackQueue) deliver(reports []report) {
@@ -143,7 +167,7 @@ func (q *callbackQueue) wait(ctx context.Context) error {
 		return nil
 	}
 	reached := make(chan struct{})
-	q.add(report{done: func(Result) { close(reached) }})
+	q.add(&inFlightRecord{placeholder: true, done: func(Result) { close(reached) }})
 	select {
 	case <-reached:
 	case <-q.exited:

@@ -35,10 +35,14 @@ type inFlightRecord struct {
 	cancelable bool // it fails if caller ends before kgo has it
 	alone      bool // it exceeds its topic's batches
 
-	// guarded by pendingRecords.mu
+	// placeholder marks an entry of callbackQueue that has no room in the queue to free.
+	placeholder bool
+
+	// guarded by pendingRecords.mu, and owned by callbackQueue once it is there
 	reported   bool
 	sequence   uint64
 	prev, next *inFlightRecord
+	err        error
 
 	expired atomic.Bool // its delivery timeout has passed
 
@@ -151,6 +155,13 @@ func (s *inFlightRecord) withdrawn() error {
 		return s.caller.Err()
 	}
 	return nil
+}
+
+func (s *inFlightRecord) result(err error) Result {
+	if err != nil {
+		return Result{s.record, -1, -1, err}
+	}
+	return Result{s.record, s.kafka.Partition, s.kafka.Offset, nil}
 }
 
 // maxIdleBuffer bounds the buffer that a recycled record keeps.

@@ -243,27 +243,22 @@ func (p *Producer) finish(k *kgo.Record, err error) {
 // report passes on a record's one result. held tells that a sender still has the record.
 func (p *Producer) report(s *inFlightRecord, err error, held bool) {
 	p.noteFailure(err)
-	result := Result{Record: s.record, Partition: -1, Offset: -1, Err: err}
-	if err == nil {
-		result.Partition = s.kafka.Partition
-		if p.config.acks != NoAcks { // otherwise kgo counts from 0 in each batch
-			result.Offset = s.kafka.Offset
-		}
-	}
 	if held && p.custom {
 		s.detach()
 	}
+	if err == nil && p.config.acks == NoAcks {
+		s.kafka.Offset = -1 // kgo counts from 0 in each batch
+	}
 	if s.call != nil {
-		s.call.set(s.index, result)
+		s.call.set(s.index, s.result(err))
 		return
 	}
 	if err != nil && s.done == nil && p.config.failed == nil {
-		p.unreported.add(result, s.size)
+		p.unreported.add(s.result(err), s.size)
 	}
-	r := report{result: result, done: s.done, size: s.size, frees: !held}
-	if err == nil {
-		s.reset()
-		r.spare = s
+	if held {
+		s = &inFlightRecord{record: s.record, done: s.done, placeholder: true}
 	}
-	p.callbacks.add(r)
+	s.err = err
+	p.callbacks.add(s)
 }
