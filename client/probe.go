@@ -28,7 +28,7 @@ func newBrokerProbe(kafka *kgo.Client) *brokerProbe {
 	return &brokerProbe{kafka: kafka, slots: make(chan struct{}, maxProbes)}
 }
 
-// start sends a request after delay, unless maxProbes are under way. It does not block.
+// start sends a request after delay, unless maxProbes are in flight. It does not block.
 func (b *brokerProbe) start(ctx context.Context, delay time.Duration) {
 	select {
 	case b.slots <- struct{}{}:

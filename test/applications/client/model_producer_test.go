@@ -27,7 +27,7 @@ type producerProgram struct {
 	mode       client.Mode
 	fault      fault
 	idempotent bool
-	underWay   chan struct{} // closed when the fault is due
+	faultDue   chan struct{} // closed when the fault is due
 
 	mu struct {
 		sync.Mutex
@@ -38,7 +38,7 @@ type producerProgram struct {
 func (m *model) newProgram(mode client.Mode, f fault) *producerProgram {
 	p := &producerProgram{embedded: m.embedded, ledger: m.ledger, random: m.fork(), mode: mode, fault: f}
 	p.network = newNetwork(m.t)
-	p.underWay = make(chan struct{})
+	p.faultDue = make(chan struct{})
 	p.idempotent = m.random.IntN(2) == 0
 	retries := 1000
 	if f == brokerStops && m.random.IntN(2) == 0 {
@@ -70,7 +70,7 @@ func (p *producerProgram) run() {
 	finished := make(chan struct{}, programGoroutines)
 	startFault := sync.OnceFunc(func() {
 		p.network.freeze(p.Addrs()...) // only under brokersHang does the producer use it
-		close(p.underWay)
+		close(p.faultDue)
 	})
 	for range programGoroutines {
 		random := rand.New(rand.NewPCG(p.random.Uint64(), 0))

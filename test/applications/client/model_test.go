@@ -106,7 +106,7 @@ func (m *model) round(f fault) {
 		programs = append(programs, p)
 		running.Go(p.run)
 	}
-	<-programs[m.random.IntN(len(programs))].underWay
+	<-programs[m.random.IntN(len(programs))].faultDue
 	switch f {
 	case brokerStops:
 		id := m.random.IntN(modelBrokers)
