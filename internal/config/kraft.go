@@ -171,6 +171,7 @@ func (b *Broker) checkKRaft(p *problems) {
 }
 
 func (b *Broker) noEffectOfKRaft(key string) string {
+	const neededByImport = " Keep the property for import-kraft and its --undo."
 	switch {
 	case (!b.KRaft() || !Known(key)) && strings.HasPrefix(key, "controller.quorum."):
 		return kraftOnly
@@ -185,10 +186,12 @@ func (b *Broker) noEffectOfKRaft(key string) string {
 		return "zookeeper.session.timeout.ms takes precedence."
 	case slices.Contains(ignoredByKRaft, key):
 		return "Ignored when process.roles is set."
-	case b.BrokerOnly() && (strings.HasPrefix(key, "keeper.") || key == metadataLogDir):
+	case b.BrokerOnly() && key == metadataLogDir:
+		return "The embedded ZooKeeper runs on the nodes with the role controller." + neededByImport
+	case b.BrokerOnly() && strings.HasPrefix(key, "keeper."):
 		return "The embedded ZooKeeper runs on the nodes with the role controller."
 	case key == metadataLogDir && filepath.Dir(b.String("keeper.dir")) != filepath.Clean(b.String(key)):
-		return "The embedded ZooKeeper's data is in " + b.String("keeper.dir") + "."
+		return "The embedded ZooKeeper's data is in " + b.String("keeper.dir") + "." + neededByImport
 	case key == quorumBootstrap && len(b.List(quorumVoters)) > 0:
 		return quorumVoters + " takes precedence."
 	case b.ControllerOnly() && strings.HasPrefix(key, "ui."):

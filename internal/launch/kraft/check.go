@@ -85,6 +85,7 @@ func (im *image) check(c *config.Broker, r *Report) {
 			r.warn("%s has no effect on a node that is only a controller: set it on the brokers", key)
 		}
 	}
+	im.checkTimestampLimit(c, r)
 	if im.features["streams.version"] > 0 && !c.Streams() && !c.ControllerOnly() {
 		r.warn("streams groups will keep only their offsets: add streams to group.coordinator.rebalance.protocols, or remove that key")
 	}
@@ -97,6 +98,17 @@ func (im *image) check(c *config.Broker, r *Report) {
 			r.reject("the cluster has share groups: add share to group.coordinator.rebalance.protocols, or remove that key")
 		}
 	}
+}
+
+// checkTimestampLimit names a default that Kafka 4.0 has changed (KIP-1030). Ours is that of 3.9.
+func (im *image) checkTimestampLimit(c *config.Broker, r *Report) {
+	const key = "log.message.timestamp.after.max.ms"
+	dynamic := im.configs[znode.BrokerDefaultConfig()][key] != "" || im.configs[znode.BrokerConfig(c.ID())][key] != ""
+	if im.features[metadataVersion] < version40 || c.ControllerOnly() || c.IsSet(key) || dynamic {
+		return
+	}
+	r.warn("Kafka 4 rejects records whose timestamp is more than an hour ahead, and Barnabas by default does not: "+
+		"to keep that limit, set %s=3600000 on every broker", key)
 }
 
 func checkConfig(c *config.Broker, e znode.ConfigEntity, props map[string]string, r *Report) {

@@ -19,6 +19,7 @@ import (
 const (
 	metadataVersion = "metadata.version"
 
+	version40     = 22 // 4.0-IV0
 	version41     = 26 // 4.1-IV0: the final records of share groups
 	versionCIDR   = 32 // 4.4-IV1: an ACL's host may be a range
 	newestVersion = 33 // 4.4-IV2

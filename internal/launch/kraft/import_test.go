@@ -224,3 +224,36 @@ func TestTheStartConfigHasDynamicKeyStores(t *testing.T) {
 		t.Errorf("got %+v, %v", c.Describe([]string{key}), complete)
 	}
 }
+
+func TestAnUndoInAnotherMetadataDirectoryFails(t *testing.T) {
+	for _, logDirs := range []string{"/b", "/b,/a"} {
+		s := newSite(t, "4.4")
+		s.properties["metadata.log.dir"] = "/a"
+		s.properties["log.dirs"] = logDirs
+		asImported := s.options()
+		s.succeeds(Import, asImported)
+		delete(s.properties, "metadata.log.dir")
+		r, err := Undo(s.options())
+		if r.Done || !strings.Contains(fmt.Sprint(err), "metadata.log.dir") {
+			t.Errorf("log.dirs=%s: %+v, %v", logDirs, r, err)
+		}
+		s.succeeds(Undo, asImported)
+	}
+}
+
+func TestAnImportNamesTheTimestampLimitOfKafka4(t *testing.T) {
+	const key = "log.message.timestamp.after.max.ms"
+	warns := func(s *site) bool {
+		r, err := Import(s.options())
+		s.must(err)
+		return strings.Contains(fmt.Sprint(r.Warnings), key+"=3600000")
+	}
+	if !warns(newSite(t, "4.4")) || warns(newSite(t, "3.9")) {
+		t.Error("only an import from Kafka 4 should warn")
+	}
+	s := newSite(t, "4.4")
+	s.properties[key] = "1000"
+	if warns(s) {
+		t.Error("the warning ignores the property")
+	}
+}

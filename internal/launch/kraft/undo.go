@@ -25,8 +25,9 @@ func Undo(o Options) (r Report, err error) {
 		return r, err
 	}
 	defer n.close()
-	if r.Done = n.stage == notImported; r.Done {
-		return r, nil
+	if n.stage == notImported {
+		err := n.checkNothingToUndo()
+		return Report{Done: err == nil}, err
 	}
 	originals, clusterID, err := n.originals()
 	if err != nil {
@@ -76,6 +77,19 @@ func Undo(o Options) (r Report, err error) {
 	return r, nil
 }
 
+// checkNothingToUndo is for a metadata directory without a sign of an import. That proves nothing
+// unless it is the directory that Kafka uses.
+func (n *node) checkNothingToUndo() error {
+	if exists(n.FS, n.home, metadataLog) {
+		return nil
+	}
+	if exists(n.FS, n.home, layout.KRaftDir) {
+		return n.checkKafkas() // says how to restore the missing marker
+	}
+	return fmt.Errorf("nothing was undone: %s has neither Kafka's metadata log nor an imported one. "+
+		"metadata.log.dir and the order of log.dirs must be as they were at the import", n.home)
+}
+
 // checkUnchanged implements invariant 5.
 func (n *node) checkUnchanged(dir string, was, is *original, r *Report) error {
 	entries, err := n.FS.ReadDir(dir)
@@ -109,7 +123,7 @@ func (n *node) checkUnchanged(dir string, was, is *original, r *Report) error {
 	}
 	if len(changed) > 0 {
 		r.reject("Barnabas has changed logs in %s, so Kafka's metadata no longer describes them: %s. "+
-			"To return, copy the topics to a new Kafka cluster with MirrorMaker", dir, strings.Join(changed, ", "))
+			"The way back now leads to Kafka 3.9 on ZooKeeper, and copies no records: see docs/operate/migration/back-to-kafka.md", dir, strings.Join(changed, ", "))
 	}
 	return err
 }
