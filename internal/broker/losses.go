@@ -88,11 +88,14 @@ func (b *Broker) holdsSetAside(l *storage.Log, offset int64) bool {
 }
 
 // leaderIsComplete reports whether the partition has had no possible loss since an offset was written.
-// Kafka records none, so nothing is known of its leaders.
 func (b *Broker) leaderIsComplete(l *storage.Log, offset int64) bool {
 	entry, ok := b.member.Losses().Of(l.Partition(), l.TopicID())
 	lostSince := ok && l.EpochForOffset(offset) < entry.LeaderEpoch
-	return !lostSince && !b.peers.AnyRunsKafka()
+	// Kafka records no loss, so beside it the high watermark is the only evidence. That is not enough
+	// if it is a checkpoint from before a crash, or if Kafka may elect any replica by itself.
+	weakEvidence := b.member.Crashed() || l.Config().UncleanLeaderElectionEnable
+	unrecordedLoss := weakEvidence && b.peers.AnyRunsKafka()
+	return !lostSince && !unrecordedLoss
 }
 
 func (b *Broker) acknowledgeLoss(ctx context.Context, r loss.AcknowledgeRequest) (done loss.Acknowledged, err error) {

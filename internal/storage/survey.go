@@ -126,6 +126,9 @@ func hasOnlyBootID(fsys vfs.FS, dir, bootID string) bool {
 	return err == nil && bootID != "" && strings.TrimSpace(string(last)) == bootID
 }
 
+// Crashed reports whether a directory was not shut down cleanly.
+func (s Survey) Crashed() bool { return s.crashed }
+
 // MountUnknown reports whether a release before 0.3.0 has crashed since the machine's boot. It
 // recorded no mount id, so its directories are distrusted although nothing shows a remount.
 func (s Survey) MountUnknown() bool { return s.noMountID }

@@ -99,6 +99,7 @@ type Member struct {
 	distrust        string                   // why no log can be assumed complete; empty if there is no such reason
 
 	foundTopics bool // set by Join
+	crashed     bool // set by Survey
 
 	generations generations
 	restored    atomic.Bool
@@ -153,6 +154,9 @@ func (m *Member) Registered() bool { return m.registered.Load() }
 
 // FoundTopics reports whether ZooKeeper had any topic when the broker joined.
 func (m *Member) FoundTopics() bool { return m.foundTopics }
+
+// Crashed reports whether the previous run ended without a clean shutdown.
+func (m *Member) Crashed() bool { return m.crashed }
 
 // LostLogs returns the partitions that this broker must not lead.
 func (m *Member) LostLogs() *LostLogs { return m.lost }

@@ -34,6 +34,7 @@ func (m *Member) Survey() (err error) {
 	if m.survey, err = storage.TakeSurvey(m.o.FS, dirs, m.o.BootID); err != nil {
 		return err
 	}
+	m.crashed = m.survey.Crashed()
 	m.inherited = !slices.ContainsFunc(dirs, m.hasRunIn) || m.survey.MountUnknown()
 	// An earlier release drops the directories' record only with its first checkpoint, a second
 	// after its start. But it replaces the session file before it serves.
