@@ -39,12 +39,18 @@ func (b *Broker) connect(ctx context.Context) error {
 }
 
 func (b *Broker) identify(ctx context.Context) error {
+	if err := b.checkMove(ctx); err != nil {
+		return err
+	}
 	id, err := b.member.Identify(ctx)
 	b.info.ID, b.info.ClusterID, b.info.LogDirs = id.BrokerID, id.ClusterID, b.config.Load().LogDirs()
 	return err
 }
 
 func (b *Broker) register(ctx context.Context) error {
+	if err := b.recordMove(ctx); err != nil {
+		return err
+	}
 	if err := b.member.Join(ctx, b.storage); err != nil {
 		return err
 	}

@@ -56,7 +56,8 @@ func (m *Member) clusterID(ctx context.Context, stored string) (string, error) {
 	switch {
 	case absent && stored != "":
 		return "", fmt.Errorf("the log directories belong to cluster %s (meta.properties), but ZooKeeper (%s) has no cluster id: its data was lost, or it is the wrong ZooKeeper. "+
-			"Restore ZooKeeper's data; or, if it is lost for good, run barnabas rebuild-metadata (docs/recover/lost-metadata.md); or use other log.dirs",
+			"Restore ZooKeeper's data; or, if it is lost for good, run barnabas rebuild-metadata (docs/recover/lost-metadata.md); or use other log.dirs. "+
+			"After a zookeeper import that lacked --chroot, nothing is lost: see docs/operate/migration/to-a-quorum.md#if-a-step-fails",
 			stored, m.zooKeeperName())
 	case err != nil && !absent:
 		return "", fmt.Errorf("ZooKeeper: reading %s: %w", znode.ClusterIDPath, err)

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/cluster/moved"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
@@ -43,7 +44,9 @@ type Inventory struct {
 	Tiering bool `json:"tiering,omitempty"`
 	// ProducerID is the last id of the node's latest block, or 0 if it has recorded none.
 	ProducerID int64 `json:"producer_id,omitempty"`
-	Logs       []Log `json:"logs"`
+	// Moves are the ids that the node requires of an external ZooKeeper.
+	Moves []string `json:"moves,omitempty"`
+	Logs  []Log    `json:"logs"`
 }
 
 // Log is one replica.
@@ -96,6 +99,9 @@ func OfDirs(fsys vfs.FS, dirs []string) (Inventory, error) {
 		}
 		in.Logs = append(in.Logs, logs...)
 		in.ProducerID = max(in.ProducerID, lastProducerID(fsys, dir))
+		if id := moved.Recorded(fsys, dir); id != "" {
+			in.Moves = append(in.Moves, id)
+		}
 	}
 	identity, err := metafile.ReadIdentity(fsys, dirs)
 	if err != nil {

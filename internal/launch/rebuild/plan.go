@@ -42,6 +42,8 @@ type Plan struct {
 	usesTiering bool
 	// producerID is the highest that a node has recorded.
 	producerID int64
+	// moves are the ids that the nodes have recorded, with repetitions.
+	moves []string
 }
 
 // Topic is a rebuilt topic.
@@ -113,6 +115,7 @@ func (p *Plan) addNode(in Inventory) {
 	p.Nodes = append(p.Nodes, in.Node)
 	p.usesTiering = p.usesTiering || in.Tiering
 	p.producerID = max(p.producerID, in.ProducerID)
+	p.moves = append(p.moves, in.Moves...)
 	switch {
 	case p.ClusterID == "":
 		p.ClusterID = in.ClusterID

@@ -2,6 +2,7 @@ package rebuild
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"barnabas/internal/zk/znode"
@@ -32,6 +33,10 @@ func (p *Plan) znodes(now time.Time) []entry {
 	}
 	if p.skipsFirstUsers {
 		entries = append(entries, entry{znode.BootstrapPath, nil})
+	}
+	if len(p.moves) > 0 {
+		ids := slices.Compact(slices.Sorted(slices.Values(p.moves)))
+		entries = append(entries, entry{znode.MovesPath, znode.EncodeMoves(ids)})
 	}
 	// Invariant 6. A mirror's or a restored cluster's ids lie far above the clock. Kafka's directories
 	// record none, but Kafka counts from 0, and no cluster issues one every millisecond since 1970.
