@@ -19,6 +19,7 @@ var runbooks = []struct {
 	{"recover/full-disk.md", []problem.Code{"disk-full", "disk-above-limit"}},
 	{"recover/expired-certificate.md", []problem.Code{"certificate-expiring", "certificate-expired"}},
 	{"recover/offline-partition.md", []problem.Code{"partition-offline", "election-waits"}},
+	{"recover/topic-id.md", []problem.Code{"topic-id-mismatch"}},
 	{"recover/damage.md", []problem.Code{"replicas-damaged", "repair-failing", "held-files", "stray-logs"}},
 	{"recover/set-aside.md", []problem.Code{"possible-loss", "set-aside-files", "late-replica-records"}},
 	{"operate/copies/schemas.md#if-the-topic-is-lost", []problem.Code{"schemas-lost"}},

@@ -287,7 +287,7 @@ func (c *Controller) handle(ev any) {
 	case statsRequest:
 		ev <- Stats{c.machine.Stats(), c.electionTime.times.Snapshot()}
 	case waitsRequest:
-		ev <- waits{c.machine.ElectionWaits(), c.machine.BlockedDeletions()}
+		ev <- waits{c.machine.ElectionWaits(), c.machine.BlockedDeletions(), c.machine.RejectedIDs()}
 	case fromTerm:
 		if ev.term == c.term {
 			c.step(ev.ev)

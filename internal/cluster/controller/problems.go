@@ -27,10 +27,25 @@ var deletionBlocked = problem.Define(problem.Definition{
 	Remedy: "Start the broker, on an empty disk if need be, or replace its failed disk and restart it. The deletion then completes.",
 })
 
+var topicIDMismatch = problem.Define(problem.Definition{
+	Code: "topic-id-mismatch", Severity: problem.Unavailable,
+	Meaning: "A broker that should lead a partition rejects the topic's id, because its log has another. Some or all clients " +
+		"cannot use the partition. Usually a tool from before Kafka 2.8 has dropped the id from ZooKeeper, and a controller has generated a new one.",
+	Remedy: "Compare the ids in the logs of all replicas, and [restore the topic's id](../recover/topic-id.md). No record has been deleted.",
+})
+
+// TopicIDProblem describes a topic whose id a log contradicts.
+func TopicIDProblem(topic, cause string) problem.Problem {
+	return topicIDMismatch.New(problem.Topic(topic), cause, problem.Remedy{
+		Text: "Delete no log. Compare partition.metadata on all replicas, and restore the topic's id as the runbook says.",
+	})
+}
+
 // waits is what the controller cannot finish without an operator.
 type waits struct {
 	elections []core.ElectionWait
 	deletions []core.BlockedDeletion
+	topicIDs  []core.RejectedID
 }
 
 // waitsRequest is the event that asks the loop for its waits.
@@ -51,6 +66,10 @@ func (c *Controller) Problems(ctx context.Context) ([]problem.Problem, error) {
 		}
 		for _, d := range found.deletions {
 			problems = append(problems, deletionProblem(d))
+		}
+		for _, r := range found.topicIDs {
+			cause := fmt.Sprintf("%s has the topic id %s, but its logs on brokers %v have another", r.Topic, r.ID, r.Brokers)
+			problems = append(problems, TopicIDProblem(r.Topic, cause))
 		}
 		return problems, nil
 	case <-c.ctx.Done():

@@ -82,6 +82,8 @@ type topic struct {
 	minISR      int32 // its override of min.insync.replicas, or 0; see readMinISRs
 	minISRKnown bool
 
+	idRejections map[replica]int64 // the broker epoch of each replica whose log has another topic id
+
 	deletion   bool    // queued for deletion
 	started    bool    // its partitions are NonExistent
 	missedBy   []int32 // unregistered brokers whose replicas the deletion has skipped

@@ -1,6 +1,9 @@
 package core
 
 import (
+	"cmp"
+	"slices"
+
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -95,6 +98,7 @@ func (m *Machine) addReplicaResult(results *replicaResults, b *broker, p *partit
 	if results.requested[p] {
 		m.takeReport(p, b, r)
 	}
+	p.noteIDRejection(b, wire.Code(r.ErrorCode) == wire.InconsistentTopicID)
 	end, _ := logEndIn(r)
 	switch code := wire.Code(r.ErrorCode); {
 	case code == wire.None:
@@ -125,4 +129,44 @@ func (m *Machine) electRebuilt(rebuilt []*partition) {
 	if len(waiting) > 0 {
 		m.electLeaderless(waiting)
 	}
+}
+
+func (p *partition) noteIDRejection(b *broker, rejected bool) {
+	t := p.topic
+	if !rejected {
+		delete(t.idRejections, replica{p, b.id})
+		return
+	}
+	if t.idRejections == nil {
+		t.idRejections = map[replica]int64{}
+	}
+	t.idRejections[replica{p, b.id}] = b.epoch
+}
+
+// RejectedID is a topic whose id the logs of some leaders contradict.
+type RejectedID struct {
+	Topic   string
+	ID      wire.UUID
+	Brokers []int32
+}
+
+// RejectedIDs lists the topics whose id a leader that runs Kafka has rejected, in order.
+// Barnabas brokers report their own logs.
+func (m *Machine) RejectedIDs() (rejected []RejectedID) {
+	kafka := m.others()
+	for _, t := range m.topics {
+		leaders := map[int32]bool{}
+		for r, epoch := range t.idRejections {
+			b := m.brokers[r.broker]
+			sameRun := b != nil && b.epoch == epoch
+			if sameRun && slices.Contains(kafka, b.id) && r.lead.Leader == b.id {
+				leaders[b.id] = true
+			}
+		}
+		if len(leaders) > 0 {
+			rejected = append(rejected, RejectedID{Topic: t.name, ID: t.id, Brokers: sortedKeys(leaders)})
+		}
+	}
+	slices.SortFunc(rejected, func(a, b RejectedID) int { return cmp.Compare(a.Topic, b.Topic) })
+	return rejected
 }
