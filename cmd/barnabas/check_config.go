@@ -21,13 +21,16 @@ const clusterCheckTimeout = 2 * time.Minute
 func checkConfigCommand() *cobra.Command {
 	var in preflight.Input
 	var cluster, rejectUnknown bool
-	var output string
+	var output, replaces string
 	cmd := &cobra.Command{
 		Use:   "check-config [server.properties]",
 		Short: "Check a broker configuration without starting or writing anything",
 		Long: `Check a broker configuration, the files that it names and its log directories,
 without starting or writing anything. Run it as the broker's user, with its
 KAFKA_OPTS. It does not test whether ports are free.
+
+Before a move from an external ZooKeeper to a quorum, check the new file with
+--replaces and the current one. See docs/operate/migration/to-a-quorum.md.
 
 The exit status is 1 if the broker would not start or, with --cluster, if it
 should not be replaced now.`,
@@ -43,7 +46,12 @@ should not be replaced now.`,
 			case !in.FromEnv && len(in.Overrides) == 0:
 				return errors.New("nothing to check: name a server.properties file, or pass --from-env")
 			}
+			in.BeforeImport = replaces != ""
 			report := loadReport(in)
+			if replaces != "" {
+				report.CheckMove(cmd.Context(), replaces)
+				cluster = cluster && len(report.Errors) == 0 // it might look for a quorum that does not exist yet
+			}
 			if cluster {
 				ctx, cancel := context.WithTimeout(cmd.Context(), clusterCheckTimeout)
 				defer cancel()
@@ -59,6 +67,7 @@ should not be replaced now.`,
 	addInputFlags(cmd, &in)
 	addApplyFlag(cmd, &in)
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "also read the live cluster and report whether this broker can be replaced now")
+	cmd.Flags().StringVar(&replaces, "replaces", "", "the broker's current file, with zookeeper.connect; compare with it, and use it for --cluster")
 	cmd.Flags().BoolVar(&rejectUnknown, "reject-unknown", false, "treat an unknown property as an error")
 	cmd.Flags().StringVar(&output, "output", "text", "text or json")
 	return cmd

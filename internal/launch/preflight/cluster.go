@@ -13,9 +13,11 @@ import (
 	"time"
 
 	"barnabas/internal/broker"
+	"barnabas/internal/cluster/moved"
 	"barnabas/internal/cluster/voters"
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -65,7 +67,11 @@ func (r *Report) CheckCluster(ctx context.Context) {
 	if r.Cluster.BrokerID < 0 {
 		r.Cluster.BrokerID = r.identity.BrokerID
 	}
-	r.Cluster.Blockers.addError("", r.inspect(ctx))
+	inspect := r.inspect
+	if r.current != nil {
+		inspect = r.inspectBeforeMove
+	}
+	r.Cluster.Blockers.addError("", inspect(ctx))
 }
 
 func (r *Report) inspect(ctx context.Context) error {
@@ -109,7 +115,8 @@ func (r *Report) inspect(ctx context.Context) error {
 func (r *Report) inspectZnodes(ctx context.Context, zk *zookeeper.Client) error {
 	in := &inspection{Report: r, zk: zk, chroot: r.Config.ZooKeeper().Chroot, brokers: map[int32]znode.Broker{}}
 	for _, step := range []func(context.Context) error{
-		zk.Barrier, in.checkClusterID, in.checkWriteAccess, in.readBrokers, in.checkController, in.applyBrokerConfigs, in.checkTopics,
+		zk.Barrier, in.checkFormerZooKeeper, in.checkClusterID, in.checkWriteAccess, in.readBrokers, in.checkController,
+		in.applyBrokerConfigs, in.checkTopics, in.checkMovingCluster,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -182,6 +189,15 @@ func (in *inspection) readChildren(ctx context.Context, parent string) (map[stri
 	return children, err
 }
 
+func (in *inspection) checkFormerZooKeeper(ctx context.Context) error {
+	data, err := in.read(ctx, znode.MovesPath)
+	if err != nil {
+		return err
+	}
+	in.Errors.addError("", moved.Check(vfs.OS, in.Config, func() ([]byte, error) { return data[0], nil }))
+	return nil
+}
+
 func (in *inspection) checkClusterID(ctx context.Context) error {
 	data, err := in.read(ctx, znode.ClusterIDPath)
 	if err != nil {
@@ -231,7 +247,7 @@ func (in *inspection) checkController(ctx context.Context) error {
 		return err
 	case controller.KRaftEpoch > 0:
 		in.Cluster.Blockers.addf("", "the cluster is being migrated to KRaft")
-	case controller.BrokerID == in.Cluster.BrokerID && len(in.brokers) > 1:
+	case controller.BrokerID == in.Cluster.BrokerID && len(in.brokers) > 1 && in.next == nil:
 		in.Warnings.addf("", "this broker is the controller; replace it last, so that the controller moves only once")
 	}
 	in.Cluster.Controller = controller.BrokerID
@@ -258,5 +274,11 @@ func (in *inspection) applyBrokerConfigs(ctx context.Context) error {
 		in.Errors = append(in.Errors, Finding{Source: source, Key: w.Key, Message: w.Key + " controls access but is invalid"})
 	}
 	in.Config = c
+	if in.next != nil {
+		in.next, _ = in.next.WithStored(perBroker, clusterWide) // the warnings would repeat those above
+		for _, w := range in.next.UnappliedAccess() {
+			in.Errors = append(in.Errors, Finding{Source: source, Key: w.Key, Message: w.Key + " controls access but does not fit the new configuration"})
+		}
+	}
 	return nil
 }

@@ -43,6 +43,8 @@ type Input struct {
 	// Apply names files of topics, users and so on, which the broker creates if they are missing.
 	Apply   []string
 	AnyData bool // the content of the log directories is not checked
+	// BeforeImport accepts that keeper.dir does not exist yet.
+	BeforeImport bool
 }
 
 // Finding is one problem or remark.
@@ -93,6 +95,10 @@ type Report struct {
 
 	identity   storage.Identity // from meta.properties
 	declaredIn []string         // the paths for LoadDeclared
+
+	// Before a move, CheckMove sets current to the running broker's configuration. That is Config
+	// during CheckCluster, and next holds the one that is being checked.
+	current, next *config.Broker
 }
 
 // Load reads and validates the static configuration and the identity of the log
@@ -140,7 +146,7 @@ func Load(in Input) *Report {
 	}
 	r.declaredIn = slices.Concat(in.Apply, env.Apply)
 	if !in.AnyData {
-		r.checkIdentity()
+		r.checkIdentity(in.BeforeImport)
 		r.loadBootstrap()
 		r.addFirstAdmin(env.AdminPassword)
 	}
@@ -164,7 +170,7 @@ func (r *Report) Err() error {
 
 // checkIdentity rejects directories of another broker or of KRaft before the
 // embedded ZooKeeper creates its own directory inside one of them.
-func (r *Report) checkIdentity() {
+func (r *Report) checkIdentity(beforeImport bool) {
 	c := r.Config
 	var err error
 	r.identity, err = metafile.ResolveIdentity(vfs.OS, c.LogDirs(), c.ID())
@@ -175,6 +181,9 @@ func (r *Report) checkIdentity() {
 	r.Errors.addError("", err)
 	if id := r.identity.BrokerID; id >= 0 && c.ID() >= 0 && id != c.ID() {
 		r.Errors.addf("", "broker.id is %d, but meta.properties in %s has broker.id %d: set broker.id=%[3]d, or use other log.dirs", c.ID(), strings.Join(c.LogDirs(), ","), id)
+	}
+	if beforeImport {
+		return
 	}
 	if _, err := os.Stat(c.String("keeper.dir")); c.OwnsKeeper() && r.identity.ClusterID != "" && errors.Is(err, fs.ErrNotExist) {
 		r.Errors.addf("", "the log directories belong to cluster %s (meta.properties), but the embedded ZooKeeper has no cluster id: keeper.dir %s does not exist. "+
@@ -190,6 +199,7 @@ func (r *Report) CheckResources() {
 		return
 	}
 	r.checkStoreDirectories()
+	r.checkMessageFormat()
 	warnings, err := security.Check(c)
 	r.Warnings.addWarnings(warnings)
 	r.Errors.addError("", err)

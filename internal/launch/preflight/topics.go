@@ -54,11 +54,14 @@ func (in *inspection) checkTopics(ctx context.Context) error {
 	blockers, warnings := tally{}, tally{}
 	var partitions []partition
 	var paths []string
-	for name, data := range topics {
-		topic, err := znode.DecodeTopic(data)
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
+		topic, err := znode.DecodeTopic(topics[name])
 		if err != nil {
 			blockers.add("topics with a malformed assignment", name)
 			continue
+		}
+		if err := in.checkTopicID(ctx, name, topic); err != nil {
+			return err
 		}
 		c := in.topicConfig(name, configs[name], blockers, warnings)
 		if _, ours := tiered[topic.ID.String()]; c.RemoteStorage && !ours {
@@ -94,6 +97,9 @@ func (in *inspection) topicConfig(name string, data []byte, blockers, warnings t
 	if topic.CleanupSuspended != "" {
 		blockers.add("topics whose cleanup would be suspended because of an invalid config", name)
 	}
+	if isOldFormat(in.Config, overrides[topicFormatKey]) {
+		warnings.add("topics whose "+topicFormatKey+" must be deleted, for consumers from before 0.11, "+oldFormatRemedy, name)
+	}
 	problems, _ := in.Config.ValidateTopic(overrides).(config.Errors)
 	for _, e := range problems {
 		switch {
@@ -128,6 +134,7 @@ func (in *inspection) checkPartition(p partition, data []byte, blockers, warning
 	case len(isr) < len(p.Replicas):
 		in.Cluster.UnderReplicated++
 		blockers.add("under-replicated partitions", p.name)
+	case in.next != nil: // a move stops all brokers anyway
 	case !slices.Contains(isr, in.Cluster.BrokerID):
 	case len(isr) == 1:
 		warnings.add("partitions that have no other replica and are offline during the restart", p.name)
