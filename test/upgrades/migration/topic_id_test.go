@@ -1,0 +1,67 @@
+//go:build interop
+
+package migration
+
+import (
+	"regexp"
+	"testing"
+
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+)
+
+// restoreTopicID runs the command that the check prints.
+func (s *site) restoreTopicID(m *machine, cause string) {
+	s.t.Helper()
+	stored := regexp.MustCompile(`topic_id: (\S+)`).FindStringSubmatch(s.follow(m, topicIDPage, "grep"))[1]
+	output := s.fails(m, s.lines(topicIDPage, "barnabas check-config")[0], "topic orders", cause, stored+", restore it with: ")
+	s.run(m, regexp.MustCompile(`restore it with: (.*)`).FindStringSubmatch(output)[1])
+}
+
+func TestALostTopicIDIsReportedAndRepaired(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 2)
+	first := s.machines[0]
+	s.use(real.StartKeeper(t), "/kafka")
+	s.start(s.machines...)
+	s.CreateTopicOn("orders", []int32{1, 2})
+	s.Produce("orders", "a=1")
+	// A running Barnabas controller would write the id back.
+	dropID := func() {
+		s.stop(s.machines...)
+		s.run(first, `barnabas zookeeper-shell zookeeper1:2181/kafka set /brokers/topics/orders '{"version":1,"partitions":{"0":[1,2]}}'`)
+	}
+	loseID := func() {
+		dropID()
+		s.start(s.machines...)
+		s.Await("status", "topic-id-mismatch", "unavailable", topicIDPage)
+	}
+	isRepaired := func() {
+		t.Helper()
+		fixture.Lacks(t, s.awaitHealthy(), "topic-id-mismatch")
+		s.User = s.In(t) // its shared client knows the previous id
+		fixture.Equal(t, s.Read("orders", 0), "0:a=1")
+	}
+
+	dropID()
+	s.restoreTopicID(first, "has no topic_id")
+	s.start(s.machines...)
+	isRepaired()
+
+	loseID()
+	s.restoreTopicID(first, "but this broker's logs have")
+	s.follow(first, topicIDPage, "barnabas zookeeper-shell")
+	for _, m := range s.machines {
+		s.stop(m)
+		s.start(m)
+	}
+	isRepaired()
+
+	loseID()
+	for _, m := range s.machines {
+		s.stop(m)
+		s.follow(m, topicIDPage, "rm")
+		s.start(m)
+	}
+	isRepaired()
+}
