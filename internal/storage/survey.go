@@ -29,6 +29,8 @@ type Survey struct {
 	// syncedTransactions has the directories that fsynced their transactions, and show no sign of
 	// loss but a lost page cache.
 	syncedTransactions map[string]bool
+	// hasBootID is false for a directory in synced after an I/O error or an announced restore.
+	hasBootID map[string]bool
 }
 
 // newMountID is the reason to distrust a directory whose page cache has most likely survived.
@@ -42,6 +44,9 @@ type Loss struct {
 	Reboot bool
 	// Unacknowledged means that no acknowledged record can be missing, although there is a sign.
 	Unacknowledged bool
+	// Fsynced means that the log fsynced each record before it acknowledged it, and that its only sign
+	// is a last write that a reboot has cut short.
+	Fsynced bool
 	// KeptTransactions means that no acknowledged transactional batch or marker can be missing: they
 	// were fsynced, and a reboot explains all signs.
 	KeptTransactions bool
@@ -64,6 +69,7 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 		synced:     map[string]map[wire.TopicPartition]int64{},
 
 		syncedTransactions: map[string]bool{},
+		hasBootID:          map[string]bool{},
 	}
 	for _, dir := range dirs {
 		if err := layout.CheckUnused(fsys, dir); err != nil {
@@ -81,6 +87,7 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 			s.Distrust(dir, reason)
 			if abs, err := filepath.Abs(dir); err == nil {
 				s.synced[abs] = readSynced(fsys, dir)
+				s.hasBootID[abs], _ = vfs.Exists(fsys, filepath.Join(dir, layout.BootFile))
 			}
 		}
 		for _, name := range []string{layout.HighWatermarkFile, layout.RecoveryPointFile} {
@@ -232,6 +239,7 @@ func (s Survey) signsIn(l *Log) Loss {
 			Reason:         "loading found the end of the log corrupt or missing",
 			Reboot:         torn && (rebooted || keptAcknowledged),
 			Unacknowledged: torn && keptAcknowledged,
+			Fsynced:        torn && rebooted && s.hasBootID[l.Dir()] && (stillListed || onlyTransactions),
 		}
 	}
 	if b := l.unvalidatedBatch(); b != nil && b.implausible {

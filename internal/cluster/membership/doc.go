@@ -48,6 +48,7 @@
 //     replaces a later one, and none changes while a partition has no leader.
 //  13. If the broker was the last to hold a partition's acknowledged records and may have lost
 //     some, then the leader epoch is raised and the loss is in ZooKeeper before it registers.
+//     A topic that is being deleted has no loss.
 //  14. A loss spares transactions only if a replica that was complete has fsynced them and shows no
 //     sign but a reboot, and the log that leads reaches as far (spare.go).
 //

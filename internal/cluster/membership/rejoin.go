@@ -250,6 +250,7 @@ func (r *rejoin) round(ctx context.Context, replicas []assignment, waited time.D
 			r.onlyNewMount[rep.TopicPartition] = hadAll && loss.OnlyNewMount()
 			// Under a leader, the replica falls behind.
 			f.state.Lossless = withMember(s.Lossless, r.id, kept && f.state.Leader == znode.NoLeader)
+			f.state.Fsynced = withMember(s.Fsynced, r.id, r.provesFsync(s.PartitionState, f))
 			if f.state.Leader == znode.NoLeader {
 				f.state.TransactionsEnd = r.transactionsEnd(rep, s.PartitionState, wasComplete)
 			}
@@ -258,6 +259,14 @@ func (r *rejoin) round(ctx context.Context, replicas []assignment, waited time.D
 	}
 	conflicts, err := r.write(ctx, fences)
 	return append(pending, conflicts...), err
+}
+
+// provesFsync decides whether a fence lists this replica in znode.PartitionState.Fsynced. newLoss has
+// cleared Loss.Fsynced if the metadata or the directory was restored.
+func (r *rejoin) provesFsync(before znode.PartitionState, f fence) bool {
+	doubtedEarlier := slices.Contains(before.Unverified, r.id) && !slices.Contains(before.Fsynced, r.id)
+	complete := slices.Contains(f.state.Lossless, r.id) && slices.Contains(f.state.FormerISR, r.id)
+	return f.loss.Fsynced && complete && !r.inherited && !doubtedEarlier
 }
 
 func (r *rejoin) liveBrokers(ctx context.Context) (ids []int32, err error) {
@@ -310,6 +319,13 @@ type fence struct {
 
 // write returns the replicas whose state must be read again.
 func (r *rejoin) write(ctx context.Context, fences []fence) (conflicts []assignment, err error) {
+	if len(fences) == 0 {
+		return nil, nil
+	}
+	deleting, err := r.children(ctx, znode.DeleteTopics)
+	if err != nil {
+		return nil, err
+	}
 	calls := make([]*zookeeper.Call, len(fences))
 	for i, f := range fences {
 		calls[i] = r.zk.Go(zookeeper.SetOp(znode.StatePath(f.Topic, f.Partition), f.state.Encode(), f.version))
@@ -320,6 +336,8 @@ func (r *rejoin) write(ctx context.Context, fences []fence) (conflicts []assignm
 			conflicts = append(conflicts, f.assignment)
 		case err != nil:
 			return nil, fmt.Errorf("writing %s: %w", znode.StatePath(f.Topic, f.Partition), err)
+		case slices.Contains(deleting, f.Topic) && r.o.Config.Bool("delete.topic.enable"):
+			// The previous run may have deleted the log on request, and the controller will ask again.
 		case !f.replicated:
 			r.noteLoss(f)
 			if f.loss.Certain {

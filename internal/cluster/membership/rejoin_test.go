@@ -186,6 +186,9 @@ func TestARestartBeforeTheElectionInventsNoLoss(t *testing.T) {
 				if !slices.Contains(s.Unverified, 1) || slices.Contains(s.Lossless, 1) != c.lossless {
 					t.Fatalf("%s: the state is %+v", when, s)
 				}
+				if slices.Contains(s.Fsynced, 1) != c.lossless {
+					t.Fatalf("%s: the fsynced replicas are %v", when, s.Fsynced)
+				}
 				_, reported := b.member.Losses().Of(partition, wire.UUID{})
 				kept := b.member.keptAcknowledged[partition] // ElectedIncomplete reports a loss without it
 				if reported == c.lossless || kept != c.lossless {
@@ -201,5 +204,62 @@ func TestARestartBeforeTheElectionInventsNoLoss(t *testing.T) {
 			b.tearLastWrite()
 			check("after another power loss")
 		})
+	}
+}
+
+func TestMoreThanARebootIsNoProofOfFsync(t *testing.T) {
+	for name, change := range map[string]func(*loneBroker){
+		"restored metadata": func(b *loneBroker) {
+			b.must(vfs.WriteFile(b.disk, "/d/"+producerIDFile, []byte("999\n"), 0o644))
+		},
+		"an announced restore": func(b *loneBroker) { b.must(b.disk.Remove("/d/" + layout.BootFile)) },
+		"an inherited log": func(b *loneBroker) {
+			for _, name := range []string{layout.BootFile, sessionFile, generationFile} {
+				b.must(b.disk.RemoveAll("/d/" + name))
+			}
+		},
+		"missing committed records": func(b *loneBroker) {
+			b.must(vfs.WriteFile(b.disk, "/d/"+layout.RecoveryPointFile, []byte("0\n1\nt 0 2\n"), 0o644))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := startLoneBroker(t, map[string]string{"flush.messages": "1"})
+			b.cutPower()
+			b.tearLastWrite()
+			change(b)
+			check := func(when string) {
+				b.start()
+				b.logs.Tick(time.Now())
+				if s := b.state(); !slices.Contains(s.Unverified, 1) || len(s.Fsynced) > 0 {
+					t.Fatalf("%s: the state is %+v", when, s)
+				}
+			}
+			check("at first")
+			b.cutPower()
+			b.tearLastWrite()
+			check("after another power loss")
+		})
+	}
+}
+
+func TestAPowerLossDuringADeletionIsNoLoss(t *testing.T) {
+	for _, replicas := range [][]int32{{1}, {1, 2, 3}} {
+		for _, requested := range []bool{true, false} {
+			b := startLoneBroker(t, nil)
+			topic := znode.Topic{Partitions: map[int32]znode.Assignment{0: {Replicas: replicas}}}
+			_, err := b.member.zk.Set(t.Context(), znode.TopicPath("t"), topic.Encode(), zookeeper.AnyVersion)
+			b.must(err)
+			if requested {
+				_, _, err = b.member.zk.Create(t.Context(), znode.DeleteTopicPath("t"), nil, zookeeper.Persistent)
+				b.must(err)
+			}
+			b.must(b.logs.Delete(partition))
+			b.must(b.logs.SyncDeletions())
+			b.cutPower()
+			b.start()
+			if entry, reported := b.member.Losses().Reported(partition); reported == requested {
+				t.Errorf("replicas %v, deletion requested: %t; the loss is %+v", replicas, requested, entry)
+			}
+		}
 	}
 }

@@ -35,6 +35,9 @@ type PartitionState struct {
 	// Lossless are the unverified replicas that were complete, and whose signs of loss concern no
 	// acknowledged record. It lets them remember that across restarts, and lasts like Unverified.
 	Lossless []int32
+	// Fsynced are the lossless replicas that fsynced each record before they acknowledged it, and have
+	// shown only reboots. Lossless also has inherited logs, and those beside restored metadata. It lasts like Unverified.
+	Fsynced []int32
 	// Absent are the replicas whose brokers were down when the partition was created, and that no
 	// controller has told of a leader since. They hold no records. The key is our own.
 	Absent []int32
@@ -69,6 +72,9 @@ func (s PartitionState) AppendTo(dst []byte) []byte {
 	}
 	if len(s.Lossless) > 0 {
 		dst = appendInt32s(append(dst, `,"lossless_replicas":`...), s.Lossless)
+	}
+	if len(s.Fsynced) > 0 {
+		dst = appendInt32s(append(dst, `,"fsynced_replicas":`...), s.Fsynced)
 	}
 	if len(s.Absent) > 0 {
 		dst = appendInt32s(append(dst, `,"absent_replicas":`...), s.Absent)
@@ -105,6 +111,8 @@ func DecodePartitionState(data []byte) (PartitionState, error) {
 			s.FormerISR = p.int32s()
 		case "lossless_replicas":
 			s.Lossless = p.int32s()
+		case "fsynced_replicas":
+			s.Fsynced = p.int32s()
 		case "absent_replicas":
 			s.Absent = p.int32s()
 		case "transactions_end":

@@ -38,7 +38,8 @@
 //  11. An eligible replica holds every committed record. It is elected only if no
 //     member of the ISR can be (see eligible.go).
 //  12. With Config.MajorityWait, the election stops waiting for absent replicas once most
-//     replicas are back that were in sync and have only rebooted (see majority.go).
+//     replicas are back that were in sync and have only rebooted. If each of them fsynced before
+//     it acknowledged, it does not wait at all, with or without the setting (see majority.go).
 //  13. A replica that is marked absent has never been told of a leader. So it holds no
 //     records, and no election awaits it (see absent.go).
 //  14. No handler outlives its term: the end of the term unwinds it where it waits. So a

@@ -187,6 +187,7 @@ func (m *Machine) checkAlteration(a *alteration, t *topic, version int16, r *kms
 	a.want = p.lead
 	a.want.Unverified = nil
 	a.want.Lossless = nil
+	a.want.Fsynced = nil
 	a.want.TransactionsEnd = nil
 	a.want.ISR = slices.Clone(r.NewISR)
 	if version >= 3 {

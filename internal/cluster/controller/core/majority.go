@@ -8,7 +8,7 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// This file ends the wait for absent replicas after Config.MajorityWait (invariant 12).
+// This file ends the wait for absent replicas once a majority is back (invariant 12).
 
 // majorityPoll is how often partitions that wait are checked, while there are any.
 const majorityPoll = 500 * time.Millisecond
@@ -63,6 +63,15 @@ func (m *Machine) majorityIsBack(p *partition) bool {
 	unknown := without(m.onlineReplicas(p), slices.Concat(reported, m.withStatus(p, reportFailed), m.absent(p)))
 	back := filter(reported, func(id int32) bool { return slices.Contains(p.lead.FormerISR, id) })
 	return len(unknown) == 0 && 2*len(back) > len(p.replicas)
+}
+
+// fsyncedMajorityIsBack reports whether the election need not wait at all. Each replica of such a
+// majority was complete, and a reboot cannot have cost it an acknowledged record.
+func (m *Machine) fsyncedMajorityIsBack(p *partition) bool {
+	proven := filter(m.withStatus(p, reportReceived), func(id int32) bool {
+		return slices.Contains(p.lead.Fsynced, id) && slices.Contains(p.lead.FormerISR, id) && !p.reports[id].Lost
+	})
+	return 2*len(proven) > len(p.replicas) && m.majorityIsBack(p)
 }
 
 // majorityIsDue reports whether the election may run without the absent replicas.

@@ -14,6 +14,12 @@ func TestElectionAmongAMajority(t *testing.T) {
 		all         = state + `"isr":[3],"unverified_replicas":[1,2],"former_isr":[1,2,3]}`
 		oneWasStale = state + `"isr":[3],"unverified_replicas":[1,2],"former_isr":[2,3]}`
 		unknown     = state + `"isr":[3],"unverified_replicas":[1,2]}`
+
+		lossless     = state + `"isr":[3],"unverified_replicas":[1,2],"lossless_replicas":[1,2],`
+		onlyLossless = lossless + `"former_isr":[1,2,3]}`
+		fsynced      = lossless + `"former_isr":[1,2,3],"fsynced_replicas":[1,2]}`
+		oneFsynced   = lossless + `"former_isr":[1,2,3],"fsynced_replicas":[2]}`
+		staleFsynced = lossless + `"former_isr":[2,3],"fsynced_replicas":[1,2]}`
 	)
 	ours := map[int32]wire.LogEnd{1: {Offset: 10}, 2: {Offset: 20}, 3: {Offset: 30}}
 	for name, tc := range map[string]struct {
@@ -31,6 +37,13 @@ func TestElectionAmongAMajority(t *testing.T) {
 		"not if the ISR is unknown":   {false, ours, []string{unknown, "up 1", "up 2"}, time.Hour, -1},
 		"not with a replica on Kafka": {false, map[int32]wire.LogEnd{1: {Offset: 10}}, []string{all, "up 1", "up 2"}, time.Hour, -1},
 		"a new controller elects too": {false, ours, []string{all, "up 1", "up 2", "failover"}, time.Minute, 2},
+
+		"at once if both fsynced":         {false, ours, []string{fsynced, "up 1", "up 2"}, 0, 2},
+		"the same without the setting":    {true, ours, []string{fsynced, "up 1", "up 2"}, 0, 2},
+		"not with one of them back":       {false, ours, []string{fsynced, "up 1"}, 0, -1},
+		"not if only one fsynced":         {false, ours, []string{oneFsynced, "up 1", "up 2"}, 0, -1},
+		"not if one was out of sync":      {false, ours, []string{staleFsynced, "up 1", "up 2"}, 0, -1},
+		"not if they are merely lossless": {false, ours, []string{onlyLossless, "up 1", "up 2"}, 0, -1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := cluster(t, []string{"1,2,3,4"})
@@ -46,7 +59,7 @@ func TestElectionAmongAMajority(t *testing.T) {
 			w.now = w.now.Add(tc.waited)
 			command(t, &w, "timers")
 			s := w.state(t)
-			if s.Leader != tc.leader || s.Leader >= 0 && len(s.FormerISR) > 0 || len(w.problems) > 0 {
+			if s.Leader != tc.leader || s.Leader >= 0 && len(s.FormerISR)+len(s.Fsynced) > 0 || len(w.problems) > 0 {
 				t.Errorf("state %+v, want leader %d; problems: %v", s, tc.leader, w.problems)
 			}
 			if waits := w.m.ElectionWaits(); (len(waits) > 0) != (tc.leader < 0) {

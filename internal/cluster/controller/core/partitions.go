@@ -246,6 +246,11 @@ func (m *Machine) chooseOffline(p *partition, next znode.PartitionState, s strat
 			return next, why
 		}
 	}
+	if m.fsyncedMajorityIsBack(p) {
+		next.Leader = m.mostComplete(p)
+		next.ISR = []int32{next.Leader}
+		return next, "most complete log of a majority that fsynced every acknowledged record"
+	}
 	if m.majorityIsDue(p) {
 		next.Leader = m.mostComplete(p)
 		next.ISR = []int32{next.Leader}

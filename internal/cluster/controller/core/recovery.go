@@ -202,6 +202,7 @@ func (m *Machine) leadershipDeclined(id int32, parts []*partition) {
 		s, _ = withoutReplicas(s, []int32{id})
 		s.Unverified = []int32{id}
 		s.Lossless = nil
+		s.Fsynced = nil
 		return s, "the leader has lost its log"
 	}
 	marked := m.updateStates(parts, mark)

@@ -59,6 +59,7 @@ func (m *Machine) planStates(parts []*partition, c change) []stateWrite {
 		if next.Leader != znode.NoLeader { // these only serve the election of one
 			next.Unverified = nil
 			next.Lossless = nil
+			next.Fsynced = nil
 			next.TransactionsEnd = nil
 		}
 		next = m.withFormerISR(p, next)
