@@ -104,7 +104,9 @@ func (l *Log) Damage() (all []Damage) {
 		return nil
 	}
 	start := l.segments.Start()
-	for _, s := range l.segments.All() {
+	segs := l.segments.All()
+	// Earlier segments only await their deletion. After a crash in a trim, one overlaps its successor.
+	for _, s := range segs[max(segment.Floor(segs, start), 0):] {
 		if d := s.Damage.Load(); d != nil {
 			for _, h := range d.Holes {
 				if h.End > start || h.First >= start {

@@ -123,4 +123,6 @@
 //     __transaction_state only once it is fsynced, and only an append with DeferSync returns before that.
 //  32. A directory has the record of that setting only while invariant 31 holds for all that it
 //     has served or inherited.
+//  33. Retention neither deletes a record above the high watermark nor raises that. To free the
+//     rest of its segment, it first makes a copy of those records durable; see trim.go.
 package storage

@@ -211,7 +211,7 @@ func (l *Log) writeMetadata(segs []*segment.Segment, snapshots []snapshot.Pendin
 	return l.saveEpochs(true)
 }
 
-// keepProducers makes the snapshot at first, a segment's base offset, durable, so that
+// keepProducers makes the snapshot at first, where the log will begin, durable, so that
 // producer state survives the removal of the records below it. ENOSPC leaves the log
 // usable. The caller holds maintenance.
 func (l *Log) keepProducers(first int64) error {
@@ -233,7 +233,7 @@ func (l *Log) keepProducers(first int64) error {
 		return err
 	}
 	p, from, err := l.producersAt(segs, first)
-	if err == nil && from < first { // a crash prevented its write
+	if err == nil && from < first { // it is inside a segment, or a crash prevented its write
 		if err = l.files().SyncTxnIndexes(segs...); err == nil {
 			err = l.snapshots().Write(snapshot.Take(p, first))
 		}

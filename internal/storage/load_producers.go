@@ -91,15 +91,16 @@ func (l *Log) replayTxns(segs []*segment.Segment, i int) (all []txnindex.Entry, 
 	return all, from, err
 }
 
-// producersAt computes the producer state at a segment's base from the newest valid
+// producersAt computes the producer state at an offset from the newest valid
 // snapshot up to there; from is that snapshot's offset.
-func (l *Log) producersAt(segs []*segment.Segment, base int64) (p *producerstate.State, from int64, err error) {
-	p, from, err = l.snapshots().ReadNewestIn(segs[0].Base, base)
+func (l *Log) producersAt(segs []*segment.Segment, offset int64) (p *producerstate.State, from int64, err error) {
+	p, from, err = l.snapshots().ReadNewestIn(segs[0].Base, offset)
 	if err != nil {
 		return nil, 0, err
 	}
-	if from < base {
-		err = l.replay(p, segs[:segment.Floor(segs, base)], from, func(*segment.Segment, txnindex.Entry) {})
+	if from < offset {
+		earlier := segs[:segment.Floor(segs, offset-1)+1]
+		err = l.replayBelow(offset, p, earlier, from, func(*segment.Segment, txnindex.Entry) {})
 	}
 	return p, from, err
 }

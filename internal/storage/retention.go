@@ -102,9 +102,17 @@ func (l *Log) retainWithin(limit expiry, now int64) error {
 	if l.state.Load() != loaded {
 		return nil
 	}
+	defer l.checkFutureTimestamp(now)
+	if err := l.deleteExpired(limit, now); err != nil || !limit.trims {
+		return err
+	}
+	return l.trimFirst(limit, now)
+}
+
+// deleteExpired deletes whole segments. The caller holds maintenance.
+func (l *Log) deleteExpired(limit expiry, now int64) error {
 	segs := l.segments.All()
 	end := l.segments.End()
-	defer l.checkFutureTimestamp(now)
 	reasons, err := l.expired(limit, now, segs, end)
 	n := len(reasons)
 	if err != nil || n == 0 {
@@ -223,6 +231,8 @@ func (l *Log) mayExpire(limit expiry, now int64) (bool, error) {
 		return false, nil
 	case len(bases) > 1 && bases[1] <= l.segments.Start():
 		return true, nil
+	case limit.trims && bases[0] < l.segments.Start():
+		return true, nil
 	case first == 0 && len(bases) == 1:
 		return false, nil
 	}
@@ -250,7 +260,7 @@ func (l *Log) expired(limit expiry, now int64, segs []*segment.Segment, logEnd i
 		if end > hw {
 			break
 		}
-		below := end <= start && (i+1 < len(segs) || limit.follows)
+		below := end <= start && (i+1 < len(segs) || limit.follows || limit.trims)
 		big := spare >= 0 && spare >= s.Size.Load()
 		old := false
 		if !below && !big && limit.ms >= 0 {

@@ -40,13 +40,15 @@ type expiry struct {
 	ms, bytes int64 // retention.ms and retention.bytes; -1 where they do not apply
 	follows   bool  // the active segment goes too, once it is below the log start offset
 	local     bool  // they apply only because space is low
+	trims     bool  // space is so low that deleted records do not wait for the rest of their segment
 }
 
 func (l *Log) expiry(now time.Time) expiry {
 	c, policy := l.config.Load(), l.dir().policy
-	e := expiry{ms: -1, bytes: -1, follows: policy.Follows(l)}
+	e := expiry{ms: -1, bytes: -1, follows: policy.Follows(l), trims: l.LowOnSpace()}
 	if c.RemoteStorage { // package tier raises the start offset
-		return expiry{ms: -1, bytes: -1, follows: true}
+		// That often leaves it inside a segment, so trimming waits until the disk is all but full.
+		return expiry{ms: -1, bytes: -1, follows: true, trims: l.dir().space.Tight()}
 	}
 	trusted := policy.TrustsClock(now)
 	e.local = l.LowOnSpace() && (e.follows || !trusted)

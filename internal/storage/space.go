@@ -51,6 +51,9 @@ func (l *Log) releaseReserved() error {
 // DiskFull reports whether the log rejects appends for lack of disk space.
 func (l *Log) DiskFull() bool { return l.dir().space.Full() }
 
+// DiskExhausted reports whether the reserve is gone too, so that even a truncation could fail.
+func (l *Log) DiskExhausted() bool { return l.dir().space.Exhausted() }
+
 // FullDirs returns the log directories that reject appends for lack of disk space.
 func (m *Manager) FullDirs() (paths []string) {
 	for _, d := range m.dirs {

@@ -8,7 +8,6 @@ import (
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/storage/snapshot"
-	"barnabas/internal/storage/txnindex"
 )
 
 // SegmentSizes yields the base offset and size of each segment of a loaded log.
@@ -37,6 +36,27 @@ func (l *Log) ExpiredBelow(ms, bytes int64) (int64, error) {
 	return end, err
 }
 
+// CommittedExpiredBelow is ExpiredBelow for a log whose high watermark is held up. The segment that
+// has the high watermark counts as if it ended there.
+func (l *Log) CommittedExpiredBelow(ms, bytes int64) (int64, error) {
+	offset, err := l.ExpiredBelow(ms, bytes)
+	if err != nil {
+		return offset, err
+	}
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	hw := l.hw.Load()
+	first := l.segments.First()
+	if first.Base != offset {
+		return offset, nil // whole segments go first
+	}
+	expired, err := l.committedExpired(expiry{ms: ms, bytes: bytes}, l.dir().now().UnixMilli(), first, hw)
+	if expired {
+		return hw, nil
+	}
+	return offset, err
+}
+
 // RemoveBelowStart frees the space of the segments below the log start offset at once, without waiting
 // for log.retention.check.interval.ms and file.delete.delay.ms.
 func (l *Log) RemoveBelowStart() error {
@@ -54,14 +74,10 @@ func (l *Log) ProducersAt(offset int64) ([]byte, error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	segs := l.segments.All()
-	i := segment.Floor(segs, offset)
-	if i < 0 {
+	if offset < segs[0].Base {
 		return nil, ErrOffsetOutOfRange
 	}
-	p, _, err := l.producersAt(segs, segs[i].Base)
-	if err == nil && offset > segs[i].Base {
-		err = l.replayBelow(offset, p, segs[i:i+1], segs[i].Base, func(*segment.Segment, txnindex.Entry) {})
-	}
+	p, _, err := l.producersAt(segs, offset)
 	if err != nil {
 		return nil, err
 	}

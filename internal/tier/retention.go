@@ -21,13 +21,22 @@ func (m *Manager) trusted(ms int64) int64 {
 	return ms
 }
 
+// expiredBelow applies limits to the local segments. Below min.insync.replicas nothing is committed, and
+// the cause may be followers whose disks are full of the very segment that has the high watermark.
+func (l *Log) expiredBelow(ms, bytes int64) (int64, error) {
+	if replication, _ := l.p.Why(); replication.Rejected {
+		return l.local.CommittedExpiredBelow(ms, bytes)
+	}
+	return l.local.ExpiredBelow(ms, bytes)
+}
+
 // expiredLocally returns the offset below which local retention keeps nothing.
 func (l *Log) expiredLocally() (int64, error) {
 	c := l.local.Config()
 	if c.RemoteCopyDisable {
 		return 0, nil
 	}
-	offset, err := l.local.ExpiredBelow(l.m.trusted(c.LocalRetentionMs), c.LocalRetentionBytes)
+	offset, err := l.expiredBelow(l.m.trusted(c.LocalRetentionMs), c.LocalRetentionBytes)
 	return min(offset, l.keptForMirror()), err
 }
 
@@ -134,7 +143,7 @@ func (l *Log) expired(ctx context.Context, s *state) (int64, error) {
 		}
 	}
 	localStart := l.local.StartOffset()
-	offset, err := l.local.ExpiredBelow(ms, bytes)
+	offset, err := l.expiredBelow(ms, bytes)
 	if offset <= localStart { // which says nothing about the records before it
 		return s.End, err
 	}

@@ -210,3 +210,26 @@ func (s *Segment) LargestValidFrom(offset int64) (int64, error) {
 	}
 	return largest, err
 }
+
+// AllOlder reports whether the batches that begin below an offset have timestamps, and all of those
+// are before ts. It reads them all only if the time index shows no newer one.
+func (s *Segment) AllOlder(ts, offset int64) (bool, error) {
+	size := s.Size.Load()
+	newer, found, err := s.SearchTime(ts, s.Base, size, func(*Scanner) {})
+	if err != nil || found && newer.Offset < offset {
+		return false, err
+	}
+	older := true
+	err = s.scanFrom(s.Base, size, func(sc *Scanner) error {
+		if sc.Header.BaseOffset() >= offset {
+			return errFound
+		}
+		largest := sc.Header.MaxTimestamp()
+		older = 0 <= largest && largest < ts
+		if !older {
+			return errFound
+		}
+		return nil
+	})
+	return older && err == nil, err
+}

@@ -112,6 +112,18 @@ func (m *Monitor) Scarce() bool { return m.scarce.Load() }
 // Exhausted reports whether another process has filled the disk, so that checkpoints would fail.
 func (m *Monitor) Exhausted() bool { return m.exhausted.Load() }
 
+// Spare returns how much a copy may take that then frees space. It neither makes the directory Full
+// nor, if it is, Exhausted. Unlike the states, it takes the lock.
+func (m *Monitor) Spare() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	untouched := Reserve(m.mu.total)
+	if m.Full() {
+		untouched /= 8
+	}
+	return max(m.mu.emptyAt-m.written.Load()-untouched, 0)
+}
+
 // NoteDenied records that a write has found no space. statfs can miss that, as it does a quota.
 func (m *Monitor) NoteDenied() { m.denied.Store(true) }
 
