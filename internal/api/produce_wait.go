@@ -2,6 +2,7 @@ package api
 
 import (
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -50,7 +51,7 @@ func (p *producing) awaitAcks() {
 		await = (*replica.Partition).AwaitSync
 		timeout = math.MaxInt64 // as in Kafka, it bounds only replication
 	}
-	d.timer = time.AfterFunc(max(timeout, 0), d.expire)
+	d.timer = time.AfterFunc(max(timeout, 0), d.timeOut)
 	for i := range waits {
 		if code, done := await(waits[i].part, waits[i].offset, d, i); done {
 			d.Acked(i, code)
@@ -125,6 +126,28 @@ func (d *delayedProduce) nameLeaders(q *Request) {
 	}
 	q.W.B = r.AppendTo(q.W.B[:d.start])
 	q.Done()
+}
+
+// syncPoll is how often a request that has timed out checks whether its fsyncs have ended.
+const syncPoll = 50 * time.Millisecond
+
+// timeOut expires the request, but not while a partition waits only for the leader's fsync. Kafka
+// fsyncs within the append, so its timeout never fails a write that needs no follower.
+func (d *delayedProduce) timeOut() {
+	d.mu.Lock()
+	if d.mu.over {
+		d.mu.Unlock()
+		return
+	}
+	waits := slices.Clone(d.mu.waits)
+	d.mu.Unlock()
+	for _, w := range waits {
+		if !w.ended && w.part.AwaitsNoFollower(w.offset) {
+			time.AfterFunc(syncPoll, d.timeOut)
+			return
+		}
+	}
+	d.expire()
 }
 
 // expire ends all waits that are left.

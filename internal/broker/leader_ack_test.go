@@ -14,7 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestARequestWithAcksOneFsyncsItsPartitionsTogether(t *testing.T) {
+func TestARequestWithAcksOneFsyncsItsPartitionsTogether(t *testing.T) { produceWithoutTimeout(t, 1) }
+
+func TestTheFsyncOfAnOnlyReplicaDoesNotTimeOut(t *testing.T) { produceWithoutTimeout(t, -1) }
+
+// produceWithoutTimeout writes to partitions whose fsyncs end only once all have begun.
+func produceWithoutTimeout(t *testing.T, acks int16) {
 	const partitions = 4
 	var holding atomic.Bool
 	var begun, ended atomic.Int32
@@ -46,7 +51,7 @@ func TestARequestWithAcksOneFsyncsItsPartitionsTogether(t *testing.T) {
 		topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: i, Records: batch})
 	}
 	// Its timeout is 0, which must not matter.
-	request := &kmsg.ProduceRequest{Version: 9, Acks: 1, Topics: []kmsg.ProduceRequestTopic{topic}}
+	request := &kmsg.ProduceRequest{Version: 9, Acks: acks, Topics: []kmsg.ProduceRequestTopic{topic}}
 	raw.Ask[*kmsg.ProduceResponse](t, c.seeds()[0], request) // creates the files
 	holding.Store(true)
 	response := raw.Ask[*kmsg.ProduceResponse](t, c.seeds()[0], request)

@@ -76,6 +76,19 @@ func (p *Partition) Acked(offset int64) (wire.Code, bool) {
 	return wire.None, true
 }
 
+// AwaitsNoFollower reports whether a wait for an offset ends as soon as the leader's own fsync has.
+func (p *Partition) AwaitsNoFollower(offset int64) bool {
+	if v := p.view.Load(); v.Role != Leader || len(v.ISR) > 1 {
+		return false
+	}
+	durable := p.log.CommitEnd()
+	if durable < offset {
+		return true
+	}
+	p.advance(durable, Unknown) // the fsync's goroutine may not have got there yet
+	return p.hw.Load() >= offset
+}
+
 // completeAcks completes every wait that has a result.
 func (p *Partition) completeAcks() {
 	if p.acks.n.Load() == 0 {
