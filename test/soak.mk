@@ -25,6 +25,8 @@ soak-simulation:
 	BARNABAS_SIMULATION_SEEDS=300 $(TEST) -run '^TestSimulation$$' ./test/simulation | $(TALLY)
 	BARNABAS_SIMULATION_MIRROR_SEEDS=500 BARNABAS_SIMULATION_TIME=1h BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -tags soak -timeout 3h \
 		-skip '^Test(Simulation|Bank|Backup|RemovedSafeguardsAreFound|SlowDisks)$$' ./test/simulation | $(TALLY)
+	BARNABAS_SIMULATION_FILLING_SEEDS=500 BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -timeout 1h \
+		-run '^TestTheRunbookFreesDisks' ./test/simulation | $(TALLY)
 	$(RACE) -cpu=1 -timeout 2h ./test/simulation | $(TALLY)
 soak-mutations:
 	$(TEST) -tags soak -timeout 5h -run '^TestRemovedSafeguardsAreFound$$' ./test/simulation | $(TALLY)

@@ -166,6 +166,7 @@ func (f *fetcher) resetOffset(ctx context.Context, c *followed) error {
 		return err
 	}
 	c.at = at
+	c.fetchOnce = true // to report the new log start offset
 	f.ready(c)
 	return nil
 }

@@ -110,9 +110,11 @@ type followed struct {
 
 	postponed *postponedTruncation
 
-	startRaised bool  // on a full disk; only a fetch reports that to the leader
-	raising     bool  // see startRaises
-	savedStart  int64 // the log start offset to report meanwhile
+	fetchOnce bool      // although the disk is full; see followStartOffsets
+	fullSince time.Time // when it began to wait for disk space, after its last fetch
+
+	raising    bool  // see startRaises
+	savedStart int64 // the log start offset to report meanwhile
 
 	checked, needs compactionCheck
 	compaction     wire.Compaction // the leader's, at the last check
@@ -355,11 +357,13 @@ func (f *fetcher) ready(c *followed) {
 		f.backOff(c)
 		return
 	}
-	if c.p.awaitsDiskSpace() && !c.startRaised {
+	if c.p.awaitsDiskSpace() && !c.fetchOnce {
 		f.handleLogError(c, storage.ErrDiskFull)
 		return
 	}
-	c.state, c.startRaised = fetching, false
+	c.state = fetching
+	c.fetchOnce = false
+	c.fullSince = time.Time{}
 	f.s.include(c)
 }
 
@@ -380,7 +384,7 @@ func (f *fetcher) handleLogError(c *followed, err error) {
 			c.logged = time.Now()
 			log.Error("follower failed to append or truncate; retrying with backoff", "err", err)
 		}
-		if errors.Is(err, storage.ErrDiskFull) {
+		if errors.Is(err, storage.ErrDiskFull) || c.p.log.DiskFull() {
 			f.full = append(f.full, c)
 		}
 		c.attempts = max(c.attempts, localErrorAttempts)

@@ -83,7 +83,11 @@ func (p *Partition) appendFetched(epoch int32, d *partitionData) (at position, e
 			return fmt.Errorf("%w: %d, not %d", errEndMoved, end, d.offset)
 		}
 		if len(set) > 0 {
-			if err := appendSet(log, set); err != nil {
+			err := appendSet(log, set)
+			if errors.Is(err, storage.ErrDiskFull) { // retention frees nothing above the high watermark
+				p.setFollowerHW(log, min(d.hw, log.EndOffset()))
+			}
+			if err != nil {
 				return err
 			}
 		}

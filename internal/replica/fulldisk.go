@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -22,6 +23,9 @@ import (
 const (
 	fullDiskInterval    = time.Second
 	maxFullDiskInterval = 8 * time.Second // while the controller does not act
+
+	// highWatermarkPoll is how often a full follower asks whether its last records are committed.
+	highWatermarkPoll = 5 * time.Second
 )
 
 // shouldYield reports whether another replica should lead in place of this one.
@@ -108,7 +112,8 @@ func (p *Partition) awaitsDiskSpace() bool {
 }
 
 // followStartOffsets applies the leader's log start offset to the followers that a full
-// disk keeps from replicating, so that DeleteRecords frees their space too.
+// disk keeps from replicating, so that DeleteRecords frees their space too. It also decides
+// which of them fetch once. They store nothing of the response but its high watermark.
 func (f *fetcher) followStartOffsets(ctx context.Context) {
 	list := slices.DeleteFunc(f.full, func(c *followed) bool { return c.state != delayed })
 	if f.full = nil; len(list) == 0 {
@@ -126,8 +131,23 @@ func (f *fetcher) followStartOffsets(ctx context.Context) {
 		}
 		_ = c.p.following(c.epoch, func(log *storage.Log) error {
 			start := c.p.deletable(min(sharedStart(leader), c.p.hw.Load())) // later records may diverge
-			c.startRaised = c.startRaised || start > log.StartOffset()
+			mustReport := start > log.SharedStart()                         // only a fetch tells the leader
+			c.fullSince = cmp.Or(c.fullSince, time.Now())
+			c.fetchOnce = c.fetchOnce || mustReport || c.needsHighWatermark(log, sharedStart(leader))
 			return log.RaiseStartOffset(start)
 		})
 	}
+}
+
+// needsHighWatermark reports whether a full follower could free more space after a fetch. It deletes
+// nothing above its own high watermark, and only a fetch shows that those records match the leader's.
+func (c *followed) needsHighWatermark(log *storage.Log, leaderStart int64) bool {
+	if log.DiskExhausted() {
+		return false // the response may call for a truncation
+	}
+	hw := c.p.hw.Load()
+	if hw < leaderStart {
+		return true
+	}
+	return hw < log.EndOffset() && time.Since(c.fullSince) >= highWatermarkPoll
 }

@@ -101,7 +101,7 @@ func (p *Partition) Nearest(offset int64, near func(broker int32) bool) (int32, 
 }
 
 // LowWatermark returns the minimum log start offset of the leader and its live
-// followers, for DeleteRecords. It returns false until every live follower has
+// followers, for DeleteRecords. It returns false until every member of the ISR has
 // reported one.
 func (p *Partition) LowWatermark(alive func(int32) bool) (int64, bool) {
 	low := p.log.StartOffset()
@@ -111,6 +111,9 @@ func (p *Partition) LowWatermark(alive func(int32) bool) (int64, bool) {
 		f := &p.mu.isr.followers[i]
 		if alive != nil && !alive(f.id) {
 			continue
+		}
+		if f.start < 0 && !p.mu.isr.inMaximal(f.id) {
+			continue // it does not fetch, as on a full disk, and so counts like one that is down
 		}
 		if f.start < 0 {
 			return -1, false

@@ -27,6 +27,7 @@ type machine struct {
 	dirs   []string
 	config *config.Broker
 	full   atomic.Pointer[fullDisk]
+	small  atomic.Pointer[smallDisk]
 	slow   atomic.Pointer[slowness]
 	jump   atomic.Pointer[clockJump]
 
@@ -124,7 +125,7 @@ func (m *machine) launchLocked() {
 	m.process = p
 	o := broker.Options{
 		Config: m.config, Logger: slog.New(logHandler{history: m.w.history, source: m.name, net: p.net}),
-		FS: processFS{vfs.NewFaulty(m.disk, p.beforeIO), m}, Listen: p.net.Listen, Dial: p.net.Dial,
+		FS: processFS{vfs.NewFaulty(m.disk, p.beforeIO), m, m.disk}, Listen: p.net.Listen, Dial: p.net.Dial,
 		BootID: fmt.Sprintf("boot-%d-%d", m.host, m.boots), Now: m.now, TierStore: m.w.remote.store(),
 		Backup: m.w.backups.settings(),
 	}
@@ -195,6 +196,9 @@ func (m *machine) freeSpace() int64 {
 	if f := m.full.Load(); f != nil && time.Now().Before(f.until) {
 		return f.free
 	}
+	if d := m.small.Load(); d != nil {
+		return d.free.Load()
+	}
 	return diskSize / 2
 }
 
@@ -237,10 +241,16 @@ const diskSize = 10 << 30
 // processFS is a machine's disk as one process sees it.
 type processFS struct {
 	vfs.FS
-	m *machine
+	m    *machine
+	disk *vfs.Mem // without faults
 }
 
-func (f processFS) Free(string) (free, total int64, err error) { return f.m.freeSpace(), diskSize, nil }
+func (f processFS) Free(string) (free, total int64, err error) {
+	if d := f.m.small.Load(); d != nil {
+		return d.measure(f.disk), smallDiskSize, nil
+	}
+	return f.m.freeSpace(), diskSize, nil
+}
 
 // Lock holds no lock: a machine has one live process, and the goroutines of a
 // killed one must not keep the next from starting.

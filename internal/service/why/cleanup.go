@@ -2,8 +2,12 @@ package why
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+	"time"
 
 	"barnabas/internal/replica"
+	"barnabas/internal/storage"
 )
 
 // whyCleanup explains what keeps retention or compaction from removing a
@@ -25,4 +29,48 @@ func (e *Explainer) whyCleanup(p *replica.Partition) (reasons []string) {
 			p.Index, f.Segment, e.o.BrokerID, f.Timestamp, f.Setting, remedy))
 	}
 	return reasons
+}
+
+// whyNoSpaceIsFreed names the way out for the logs on a full disk that a lower retention would not shrink.
+func (e *Explainer) whyNoSpaceIsFreed(topic string) (reasons []string) {
+	if len(e.o.Storage.FullDirs()) == 0 {
+		return nil
+	}
+	partitions := map[string][]int32{}
+	for _, l := range e.o.Storage.Logs() {
+		tp := l.Partition()
+		if tp.Topic != topic || !l.DiskFull() {
+			continue
+		}
+		if obstacle := cleanupObstacle(l); obstacle != "" {
+			partitions[obstacle] = append(partitions[obstacle], tp.Partition)
+		}
+	}
+	for _, obstacle := range slices.Sorted(maps.Keys(partitions)) {
+		slices.Sort(partitions[obstacle])
+		reasons = append(reasons, fmt.Sprintf("Broker %d: retention cannot free the space of partitions %v now, because %s",
+			e.o.BrokerID, partitions[obstacle], obstacle))
+	}
+	return reasons
+}
+
+func cleanupObstacle(l *storage.Log) string {
+	c := l.Config()
+	switch {
+	case c.CleanupSuspended != "":
+		return "" // that has a reason of its own
+	case !c.Delete:
+		return "the topic's cleanup.policy lacks delete. Grow the disk, or free the space of another topic."
+	case c.FileDeleteDelayMs > time.Minute.Milliseconds():
+		return "file.delete.delay.ms keeps deleted segments. Set it to 60000 before you lower the retention. " +
+			"A restart of the broker removes the segments that wait already."
+	case !l.UncommittedBlocksCleanup():
+		return ""
+	case l.DiskExhausted():
+		return "their uncommitted records must be copied first, and the disk has no reserve left. " +
+			"Grow the disk, remove other files from it, or delete a topic."
+	}
+	return "too many of their records are not committed. That ends once enough replicas are in sync. " +
+		"If none can catch up, grow a disk, free the space of another topic, or delete this one. " +
+		"Or set min.insync.replicas=1 on the topic until the space is back, which commits records that only the leader has."
 }

@@ -56,6 +56,9 @@ func (e *Explainer) Topic(ctx context.Context, topic string) []string {
 		reasons = append(reasons, fmt.Sprintf("Broker %d is not connected to ZooKeeper: its metadata may be stale. "+
 			"Check that the ensemble is reachable and has a quorum; without one, leaders and ISRs cannot change.", e.o.BrokerID))
 	}
+	// These come early, so that the many partitions which they explain do not crowd them out.
+	reasons = append(reasons, e.whyDisks(topic)...)
+	reasons = append(reasons, e.whyNoSpaceIsFreed(topic)...)
 	if e.o.Controller.IsActive() {
 		said, err := e.o.Controller.Why(ctx, topic)
 		if err != nil {
@@ -81,7 +84,6 @@ func (e *Explainer) Topic(ctx context.Context, topic string) []string {
 		}
 	}
 	reasons = append(reasons, e.whyTopicID(topic)...)
-	reasons = append(reasons, e.whyDisks(topic)...)
 	reasons = append(reasons, e.whyDeadLetters(topic)...)
 	if len(reasons) > mostReasons {
 		reasons = append(reasons[:mostReasons], fmt.Sprintf("And %d more.", len(reasons)-mostReasons))

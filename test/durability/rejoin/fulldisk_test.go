@@ -16,6 +16,7 @@ import (
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func smallDisk(t *testing.T) string {
@@ -25,6 +26,31 @@ func smallDisk(t *testing.T) string {
 	}
 	t.Cleanup(func() { fixture.Check(t, exec.Command("umount", disk).Run()) })
 	return disk
+}
+
+func TestFollowersThatFillWithinTheFirstSegmentAreFreed(t *testing.T) {
+	t.Parallel()
+	smallFollowers := func(_ testing.TB, n *fixture.Node) {
+		if n.ID > 1 {
+			fixture.InDir(smallDisk(t))(t, n)
+		}
+	}
+	c := fixture.Start(t, 3, smallFollowers, fixture.With("min.insync.replicas=2", real.PatientPeers))
+	c.Run("topics create --topic orders --replica-assignment 1:2:3")
+	c.Run("topics create --topic clicks --replica-assignment 1:2:3")
+	for _, cure := range []string{"topics empty clicks", "configs alter clicks --add-config retention.ms=1000"} {
+		producer := c.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
+		for range 128 { // the client retries those that do not fit until it is closed
+			producer.Produce(t.Context(), &kgo.Record{Topic: "clicks", Value: make([]byte, 512<<10)}, nil)
+		}
+		c.Await("why clicks", "Broker 2: the disk", "Broker 3: the disk")
+		producer.Close()
+		c.Run(cure)
+		c.AwaitGone("why clicks", "is almost full")
+		c.AwaitISR("clicks", 1, 3)
+		c.Produce("orders", "order=")
+	}
+	fixture.Equal(t, c.Read("orders", 0), "0:order=", "1:order=")
 }
 
 func TestDeleteRecordsReachesAFullReplica(t *testing.T) {
