@@ -92,3 +92,21 @@ func TestALossIsSharedAcknowledgedAndPruned(t *testing.T) {
 		t.Error("an old loss of a partition in sync was kept")
 	}
 }
+
+func TestAReportSaysWhetherTransactionsSurvived(t *testing.T) {
+	orders := wire.TopicPartition{Topic: "orders"}
+	for worse, intact := range map[wire.TopicPartition]bool{
+		{Topic: "other"}:                true,
+		orders:                          false,
+		{Topic: "orders", Partition: 1}: false,
+		{Topic: "__transaction_state"}:  false,
+	} {
+		l := New(nil, 1, slog.New(slog.DiscardHandler))
+		l.Note(worse, wire.UUID{}, 1, Cause{Reason: "corruption"})
+		l.Note(orders, wire.UUID{}, 2, Cause{Reason: "a reboot", SparesTransactions: true})
+		cause := l.Problems(time.Now(), func(entry znode.Loss) bool { return entry.Topic == "orders" })[0].Cause
+		if !strings.Contains(cause, "may have lost acknowledged records") || strings.Contains(cause, "are intact") != intact {
+			t.Errorf("after corruption in %v: %s", worse, cause)
+		}
+	}
+}

@@ -9,6 +9,8 @@ import (
 
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
+	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/zk/znode"
 )
@@ -65,15 +67,26 @@ func (l *Ledger) Problems(now time.Time, exists func(znode.Loss) bool) []problem
 			byTopic[entry.Topic] = append(byTopic[entry.Topic], entry)
 		}
 	}
+	coordinatorsIntact := !l.Transactions().HasTopic(topicname.Transactions)
 	var problems []problem.Problem
 	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
-		problems = append(problems, possibleLoss.New(problem.Topic(topic), describe(byTopic[topic]), problem.Remedy{
+		cause := describe(byTopic[topic])
+		if coordinatorsIntact && !slices.ContainsFunc(byTopic[topic], l.mayAffectTransactions) {
+			cause += "; its transactions were fsynced and are intact, so only records outside them can be missing"
+		}
+		problems = append(problems, possibleLoss.New(problem.Topic(topic), cause, problem.Remedy{
 			Text: "Check what the applications wrote last, and rewind any group that had committed an offset in the lost records: " +
 				"it can skip new records up to there. The command then ends this report.",
 			Command: Acknowledgement(topic),
 		}))
 	}
 	return problems
+}
+
+// mayAffectTransactions also counts the partition's other entries, which the reported one may hide.
+func (l *Ledger) mayAffectTransactions(entry znode.Loss) bool {
+	other, found := l.Transactions().Latest(wire.TopicPartition{Topic: entry.Topic, Partition: entry.Partition})
+	return found && other.TopicID == entry.TopicID
 }
 
 // maxListed is how many partitions a problem names.
