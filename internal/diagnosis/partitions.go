@@ -82,6 +82,11 @@ func partitionProblems(partitions []balance.Partition, minISR map[string]int) []
 	)
 }
 
+// AddPartitions records unhealthy partitions that a tool has seen, although no broker had listed them.
+func (r *Report) AddPartitions(partitions []balance.Partition, minISR map[string]int) {
+	r.Findings = merge(append(r.Findings, newFindings(partitionProblems(partitions, minISR), nil)...))
+}
+
 // checkLedPartitions is done by leaders, because only a broker with a replica has the topic's configuration.
 func (b *Broker) checkLedPartitions(ctx context.Context) ([]problem.Problem, error) {
 	c := b.snapshot(func(p *metadata.Partition) bool { return p.Leader == b.ID })

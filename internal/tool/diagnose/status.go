@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/rebalance"
 	"barnabas/internal/tool/recovery"
@@ -73,6 +74,9 @@ type ClusterStatus struct {
 	Findings []Finding `json:"findings"`
 
 	Report *diagnosis.Report `json:"-"`
+
+	// contradicted is set if the brokers listed no problem, and the metadata then showed unhealthy partitions.
+	contradicted bool
 }
 
 // BrokerStatus is a broker and its load.
@@ -129,6 +133,16 @@ type MoveStatus struct {
 // DescribeStatus collects the state of a cluster. If only the details fail, it returns the verdict
 // and the problems with the error.
 func DescribeStatus(ctx context.Context, k *kgo.Client) (*ClusterStatus, error) {
+	s, err := describeOnce(ctx, k)
+	if err != nil || !s.contradicted {
+		return s, err
+	}
+	// The two were read at different moments, and the metadata lags behind the leaders.
+	pacing.Sleep(ctx, statusPoll)
+	return describeOnce(ctx, k)
+}
+
+func describeOnce(ctx context.Context, k *kgo.Client) (*ClusterStatus, error) {
 	report, err := diagnosis.Fetch(ctx, k)
 	if err != nil {
 		return nil, err
@@ -145,7 +159,7 @@ func DescribeStatus(ctx context.Context, k *kgo.Client) (*ClusterStatus, error) 
 	return s, err
 }
 
-// addDetails adds the figures and lists, none of which decides the verdict.
+// addDetails adds the figures and lists. Of these, only unhealthy partitions can change the verdict.
 func (s *ClusterStatus) addDetails(ctx context.Context, k *kgo.Client) error {
 	c, err := s.Report.Snapshot(ctx, k)
 	if err != nil {
@@ -263,10 +277,10 @@ func (s *ClusterStatus) addMoves(c *balance.Cluster) {
 // addPartitions lists those that are unhealthy or depend on one rack.
 func (s *ClusterStatus) addPartitions(ctx context.Context, k *kgo.Client, c *balance.Cluster) error {
 	var topics []string
-	var unhealthy []*balance.Partition
+	var unhealthy []balance.Partition
 	for i := range c.Partitions {
 		if p := &c.Partitions[i]; diagnosis.PartitionState(p, 0) != "" {
-			unhealthy = append(unhealthy, p)
+			unhealthy = append(unhealthy, *p)
 			topics = append(topics, p.Topic)
 		}
 	}
@@ -275,14 +289,7 @@ func (s *ClusterStatus) addPartitions(ctx context.Context, k *kgo.Client, c *bal
 		topics = append(topics, e.Topic)
 	}
 	minISR, err := s.Report.MinISR(ctx, k, topics)
-	for _, p := range unhealthy {
-		state := diagnosis.PartitionState(p, minISR[p.Topic])
-		s.Unhealthy = append(s.Unhealthy, UnhealthyPartition{p.Topic, p.Partition, state, diagnosis.SettledReplicas(p), p.ISR})
-	}
-	// By name, the worst state comes first.
-	slices.SortStableFunc(s.Unhealthy, func(a, b UnhealthyPartition) int {
-		return cmp.Or(strings.Compare(a.Problem, b.Problem), diagnosis.CompareTopics(a.Topic, b.Topic))
-	})
+	s.addUnhealthy(unhealthy, minISR)
 	for _, e := range exposures {
 		if least := max(minISR[e.Topic], 1); diagnosis.StopsWithoutRack(e, least) {
 			s.Exposed = append(s.Exposed, ExposedPartition{e.Topic, e.Partition.Partition, e.Replicas, e.Rack, e.Survivors, least})
@@ -290,6 +297,23 @@ func (s *ClusterStatus) addPartitions(ctx context.Context, k *kgo.Client, c *bal
 	}
 	slices.SortStableFunc(s.Exposed, func(a, b ExposedPartition) int { return diagnosis.CompareTopics(a.Topic, b.Topic) })
 	return err
+}
+
+// addUnhealthy lists partitions, and keeps the verdict from calling them healthy.
+func (s *ClusterStatus) addUnhealthy(unhealthy []balance.Partition, minISR map[string]int) {
+	for i := range unhealthy {
+		p := &unhealthy[i]
+		state := diagnosis.PartitionState(p, minISR[p.Topic])
+		s.Unhealthy = append(s.Unhealthy, UnhealthyPartition{p.Topic, p.Partition, state, diagnosis.SettledReplicas(p), p.ISR})
+	}
+	if len(unhealthy) > 0 && s.Report.State() == diagnosis.Healthy {
+		s.contradicted = true
+		s.Report.AddPartitions(unhealthy, minISR)
+	}
+	// By name, the worst state comes first.
+	slices.SortStableFunc(s.Unhealthy, func(a, b UnhealthyPartition) int {
+		return cmp.Or(strings.Compare(a.Problem, b.Problem), diagnosis.CompareTopics(a.Topic, b.Topic))
+	})
 }
 
 func runStatus(c *cli.Call) error {

@@ -1,0 +1,23 @@
+package diagnose
+
+import (
+	"testing"
+
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/diagnosis"
+)
+
+func TestPartitionsThatFailAfterTheBrokersReportedDecideTheVerdict(t *testing.T) {
+	for want, unhealthy := range map[string][]balance.Partition{
+		"healthy":     nil,
+		"degraded":    {{Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1}}},
+		"unavailable": {{Leader: -1, Replicas: []int32{1, 2}, ISR: []int32{1}}},
+	} {
+		s := &ClusterStatus{Report: &diagnosis.Report{}}
+		s.addUnhealthy(unhealthy, nil)
+		s.summarize()
+		if s.State != want || len(s.Problems) != len(unhealthy) {
+			t.Errorf("the cluster is %s with the problems %q, want %s", s.State, s.Problems, want)
+		}
+	}
+}
