@@ -46,11 +46,12 @@ var (
 
 // Problems is a problem.Source. Whether the backup is late follows from its [Status].
 func (s *Service) Problems(ctx context.Context) (problems []problem.Problem, _ error) {
+	problems = s.missingProblems(ctx)
 	if !s.o.IsController() {
-		return nil, nil
+		return problems, nil
 	}
 	status, _ := s.Status()
-	problems = status.findings()
+	problems = append(problems, status.findings()...)
 	restored := func(t *metadata.Topic) bool { return s.o.restored(t.Name) }
 	if !slices.ContainsFunc(s.o.Metadata.Topics(), restored) { // which spares most clusters a read of ZooKeeper
 		return problems, nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"barnabas/internal/bucket"
@@ -84,8 +85,9 @@ func (o *Options) call(ctx context.Context, broker int32, name string, in, out a
 type Service struct {
 	o                 Options
 	maxLag, retention time.Duration
-	process           string        // tells this process from earlier ones of the broker
-	wake              chan struct{} // asks for a round
+	process           string                 // tells this process from earlier ones of the broker
+	wake              chan struct{}          // asks for a round
+	markedName        atomic.Pointer[string] // of the backup, once directoryLacksBackup has read it
 	mu                struct {
 		sync.Mutex
 		copying   map[wire.TopicPartition]time.Time // see Copying
@@ -304,7 +306,7 @@ const startOver = "to begin a new backup, change backup.key.prefix"
 func (s *Service) verify(ctx context.Context, store bucket.Store) error {
 	err := bucket.Verify(ctx, store, s.o.ClusterID)
 	if errors.Is(err, bucket.ErrUnmarked) {
-		return fmt.Errorf("the backup is missing from %s, which is unmounted, not shared by all brokers, or emptied; %s",
+		return fmt.Errorf(missingText+"%s, which is unmounted, not shared by all brokers, or emptied; %s",
 			s.o.Settings.Location, startOver)
 	}
 	return err

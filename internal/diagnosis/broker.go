@@ -93,7 +93,8 @@ func (b *Broker) addSources(s *Service) {
 
 	s.Add("the cluster", b.onController(b.checkCluster))
 	s.Add("the quorum", b.onController(b.checkQuorum))
-	s.Add("the releases", b.onController((&releases{b: b}).check))
+	s.Add("the releases", b.onController(b.releaseSource()))
+	s.Add("what the brokers fsync", b.onController(b.fsyncSource()))
 	s.Add("the backup", b.onController(b.checkBackup))
 	s.Add("the links", b.onController(b.checkLinks))
 }

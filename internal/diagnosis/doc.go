@@ -6,7 +6,7 @@
 // which is what status, why, check-config and the web UI show. For brokers that return no list,
 // such as Kafka's, it derives what it can from Kafka's APIs, with the functions that brokers use.
 //
-// Nothing runs between requests. Service.mu, source.mu and releases.mu are leaves. A source has at
+// Nothing runs between requests. Service.mu, source.mu and peerValues.mu are leaves. A source has at
 // most one goroutine, which ends when no run is pending. Concurrent requests share a run, but never
 // one that began before they arrived.
 //

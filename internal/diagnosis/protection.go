@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/protocol/problem"
@@ -29,6 +31,12 @@ var (
 		Meaning: "A topic has three replicas or more, but `min.insync.replicas` is 1. " +
 			"While the followers are out of sync, `acks=all` is acknowledged with a single copy.",
 		Remedy: "[`barnabas protect --execute`](commands/protect.md) sets it to 2.",
+	})
+	noSpareReplica = problem.Define(problem.Definition{
+		Code: "topic-no-spare-replica", Severity: problem.Warning,
+		Meaning: "A topic has two replicas, and `min.insync.replicas` requires both. " +
+			"It rejects writes with `acks=all` whenever either broker is down, as in a rolling restart.",
+		Remedy: "[`barnabas protect --execute`](commands/protect.md) adds a third replica, if the cluster has a third broker.",
 	})
 	defaultSingleCopy = problem.Define(problem.Definition{
 		Code: "default-single-copy", Severity: problem.Warning,
@@ -73,7 +81,7 @@ func (f Finding) IsLowDefaultMinISR() bool { return f.Code == defaultLowMinISR.C
 // IsLackOfProtection reports whether a finding is a risk that a topic was configured with, and
 // not something that it waits for.
 func (f Finding) IsLackOfProtection() bool {
-	return f.Code == singleCopy.Code || f.Code == lowMinISR.Code
+	return f.Code == singleCopy.Code || f.Code == lowMinISR.Code || f.Code == noSpareReplica.Code
 }
 
 func singleCopyProblems(c *balance.Cluster) []problem.Problem {
@@ -91,17 +99,32 @@ func singleCopyProblems(c *balance.Cluster) []problem.Problem {
 
 // minISRProblems names no partitions, so that all leaders of a topic report the same.
 func minISRProblems(partitions []balance.Partition, minISR map[string]int) []problem.Problem {
-	var problems []problem.Problem
-	reported := map[string]bool{}
+	low := map[string]bool{}
+	noSpare := map[string]bool{}
 	for i := range partitions {
 		p := &partitions[i]
 		least, known := minISR[p.Topic]
-		replicated := len(SettledReplicas(p)) >= SafeReplicas
-		if known && least < SafeMinISR && replicated && !reported[p.Topic] {
-			reported[p.Topic] = true
-			cause := fmt.Sprintf("topic %s has min.insync.replicas=1, so acks=all may keep a single copy", p.Topic)
-			problems = append(problems, lowMinISR.New(problem.Topic(p.Topic), cause, protectRemedy))
+		replicas := len(SettledReplicas(p))
+		switch {
+		case !known:
+		case least < SafeMinISR && replicas >= SafeReplicas:
+			low[p.Topic] = true
+		case least >= SafeMinISR && replicas == SafeMinISR:
+			noSpare[p.Topic] = true
 		}
+	}
+	var problems []problem.Problem
+	for _, topic := range slices.Sorted(maps.Keys(low)) {
+		cause := fmt.Sprintf("topic %s has min.insync.replicas=1, so acks=all may keep a single copy", topic)
+		problems = append(problems, lowMinISR.New(problem.Topic(topic), cause, protectRemedy))
+	}
+	for _, topic := range slices.Sorted(maps.Keys(noSpare)) {
+		cause := fmt.Sprintf("topic %s has two replicas and min.insync.replicas=%d, so acks=all fails while either is down",
+			topic, minISR[topic])
+		problems = append(problems, noSpareReplica.New(problem.Topic(topic), cause, problem.Remedy{
+			Text:    "Give the topic a third replica, which needs a third broker. Without --execute, the command shows its plan.",
+			Command: protectRemedy.Command,
+		}))
 	}
 	return problems
 }

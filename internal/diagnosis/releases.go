@@ -7,14 +7,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
-	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var mixedReleases = problem.Define(problem.Definition{
@@ -63,72 +58,28 @@ func releaseProblems(nodes []Node) []problem.Problem {
 	return []problem.Problem{mixedReleases.New(problem.Cluster(), cause, remedy)}
 }
 
-// releaseTimeout keeps a frozen broker from delaying the controller's list for long.
-const releaseTimeout = time.Second
-
-// releases is the controller's memory of what the other brokers run.
-type releases struct {
-	b  *Broker
-	mu struct {
-		sync.Mutex
-		known map[int32]knownRelease
+func (b *Broker) releaseSource() problem.Source {
+	releases := newPeerValues(b.Metadata, b.askRelease)
+	return func(ctx context.Context) ([]problem.Problem, error) {
+		var nodes []Node
+		for _, peer := range releases.all(ctx) {
+			nodes = append(nodes, Node{ID: peer.broker, Release: peer.value})
+		}
+		return releaseProblems(nodes), nil
 	}
 }
 
-// knownRelease holds until the broker registers again, which a new controller may have missed.
-type knownRelease struct {
-	name            string
-	since           uint64
-	controllerEpoch int32
-}
-
-func (r *releases) check(ctx context.Context) ([]problem.Problem, error) {
-	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
-	defer cancel()
-	cluster := r.b.Metadata.Cluster()
-	nodes := make([]Node, len(cluster.Brokers))
-	var asked sync.WaitGroup
-	for i, broker := range cluster.Brokers {
-		asked.Go(func() { nodes[i] = Node{ID: broker.ID, Release: r.of(ctx, broker, cluster.ControllerEpoch)} })
+func (b *Broker) askRelease(ctx context.Context, id int32) (string, bool) {
+	if id == b.ID {
+		return b.releaseName(), true
 	}
-	asked.Wait()
-	return releaseProblems(nodes), nil
-}
-
-// of returns "" for a broker that does not respond, which is a problem of its own.
-func (r *releases) of(ctx context.Context, broker *metadata.Broker, controllerEpoch int32) string {
-	r.mu.Lock()
-	known := r.mu.known[broker.ID]
-	r.mu.Unlock()
-	if known.name != "" && known.since == broker.Since && known.controllerEpoch == controllerEpoch {
-		return known.name
-	}
-	name := r.ask(ctx, broker.ID)
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.mu.known == nil {
-		r.mu.known = map[int32]knownRelease{}
-	}
-	r.mu.known[broker.ID] = knownRelease{name, broker.Since, controllerEpoch}
-	return name
-}
-
-func (r *releases) ask(ctx context.Context, id int32) string {
-	switch ours, identified := r.b.Peers.IsBarnabas(id); {
-	case id == r.b.ID:
-		return r.b.releaseName()
-	case !identified:
-		return ""
-	case !ours:
-		return Kafka
-	}
-	send := func(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
-		return r.b.Pool.Request(ctx, id, request)
+	if ours, identified := b.Peers.IsBarnabas(id); !ours {
+		return Kafka, identified
 	}
 	var name string
-	if err := command.Call(ctx, send, releaseCommand, struct{}{}, &name); errors.Is(err, command.ErrUnsupported) {
-		return olderBarnabas
+	err := b.callPeer(ctx, id, releaseCommand, &name)
+	if errors.Is(err, command.ErrUnsupported) {
+		return olderBarnabas, true
 	}
-	return name
+	return name, err == nil
 }

@@ -30,7 +30,7 @@ var runbooks = []struct {
 	{"zookeeper/stored-configuration.md#suspended-cleanup", []problem.Code{"cleanup-suspended"}},
 	{"operate/copies/backup.md", []problem.Code{
 		"backup-failing", "backup-late", "backup-object-corrupt", "backup-unreadable", "backup-sweep-failing",
-		"backup-group-stale", "restore-retention-paused",
+		"backup-group-stale", "backup-missing", "restore-retention-paused",
 	}},
 	{"operate/copies/mirroring.md", []problem.Code{
 		"mirror-link", "mirror-topic", "mirror-topic-skipped", "mirror-group", "mirror-cuts-failing",
@@ -38,7 +38,10 @@ var runbooks = []struct {
 	}},
 	{"operate/copies/tiered-storage.md#when-something-fails", []problem.Code{"tiered-storage-failing"}},
 	{"develop/queues.md", []problem.Code{"dead-letters-stuck"}},
-	{"reference/commands/protect.md", []problem.Code{"topic-single-copy", "topic-low-min-isr", "default-single-copy", "default-low-min-isr"}},
+	{"reference/commands/protect.md", []problem.Code{
+		"topic-single-copy", "topic-low-min-isr", "topic-no-spare-replica", "default-single-copy", "default-low-min-isr",
+	}},
+	{"operate/durability.md#fsync-everything", []problem.Code{"fsync-differs"}},
 	{"operate/scaling/quorum.md", []problem.Code{"controller-port-open", "quorum-depends-on-rack"}},
 	{"operate/upgrade.md", []problem.Code{"mixed-releases"}},
 	{"operate/monitoring.md#problems", []problem.Code{"check-failed", "check-denied"}},

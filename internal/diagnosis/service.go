@@ -66,6 +66,9 @@ func (s *Service) Attach(b Broker) {
 	s.b = b
 	s.b.addSources(s)
 	command.HandleWithCaller(b.Commands, problemsCommand, s.serve)
+	command.Handle(b.Commands, fsyncCommand, func(context.Context, struct{}) (fsyncSettings, error) {
+		return b.fsyncSettings(), nil
+	})
 	command.Handle(b.Commands, releaseCommand, func(context.Context, struct{}) (string, error) {
 		return b.releaseName(), nil
 	})
