@@ -96,6 +96,7 @@ func (c *Call) Connect(servers string, props map[string]string, more ...kgo.Opt)
 		return nil, err
 	}
 	opts = append(opts, kgo.WithHooks(&c.reach))
+	opts = append(opts, dialerOptions(c.Context)...)
 	k, err := kgo.NewClient(append(opts, more...)...)
 	if err != nil {
 		return nil, fmt.Errorf("--bootstrap-server %s: %w", servers, err)
