@@ -38,7 +38,7 @@ func openTransactions(p replica.Mirror, producers []storage.ProducerInfo) (open 
 
 // with adds the transactions of a partition, unless it is listed. It leaves the old list to the states that share it.
 func (a Aborted) with(more []Transaction) Aborted {
-	more = omit(more, func(t Transaction) bool {
+	more = slices.DeleteFunc(slices.Clone(more), func(t Transaction) bool {
 		return slices.ContainsFunc(a.Transactions, func(known Transaction) bool { return known.Partition == t.Partition })
 	})
 	if len(more) == 0 {

@@ -91,8 +91,8 @@ func (r *runner) protect(ctx context.Context, source Source, planned []controlle
 		return planned
 	}
 	var names []string
-	for _, plan := range planned {
-		names = append(names, plan.Name)
+	for _, topic := range planned {
+		names = append(names, topic.Name)
 	}
 	failure := r.syncACLs(ctx, source, names, &findings{}) // it may concern only some topics
 	missing, here, err := r.listBothACLs(ctx, cluster)
@@ -102,10 +102,10 @@ func (r *runner) protect(ctx context.Context, source Source, planned []controlle
 	for hash := range here {
 		delete(missing, hash)
 	}
-	return slices.DeleteFunc(planned, func(plan controller.NewTopic) bool {
+	return slices.DeleteFunc(planned, func(topic controller.NewTopic) bool {
 		for _, b := range missing {
-			if covers(b, []string{plan.Name}) {
-				f.noteTopic(plan.Name, "topic "+plan.Name+" waits for its ACLs", cmp.Or(failure, errors.New("they have just changed")))
+			if covers(b, []string{topic.Name}) {
+				f.noteTopic(topic.Name, "topic "+topic.Name+" waits for its ACLs", cmp.Or(failure, errors.New("they have just changed")))
 				return true
 			}
 		}

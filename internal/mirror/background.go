@@ -56,7 +56,7 @@ func (f *streak) resource() problem.Resource {
 // Problems is a problem.Source. Those of each link are in its status.
 func (s *Service) Problems(context.Context) (list []problem.Problem, _ error) {
 	remedy := problem.Remedy{Text: "Remove the cause. The controller keeps trying."}
-	if f := cmp.Or(s.cut.Load(), &sourceCut{}).failures; f.lasts() {
+	if f := cmp.Or(s.cut.Load(), &takenCut{}).failures; f.lasts() {
 		list = append(list, cutsFail.New(f.resource(), "no cut can be taken for standbys: "+f.cause, remedy))
 	}
 	if f := s.supervision.Load(); f.lasts() {

@@ -14,7 +14,7 @@ func TestOnlyLastingFailuresOfTheControllerAreProblems(t *testing.T) {
 			t.Helper()
 			failures := s.extend(s.supervision.Load(), err)
 			s.supervision.Store(failures)
-			s.cut.Store(&sourceCut{failures: failures})
+			s.cut.Store(&takenCut{failures: failures})
 			problems, _ := s.Problems(t.Context())
 			got := ""
 			for _, p := range problems {

@@ -86,51 +86,51 @@ func (s *Service) checkTakesCuts(ctx context.Context, source Source) error {
 
 // readCut precedes the listing of topics, which then has all of the cut's that still exist.
 func (r *runner) readCut(ctx context.Context, f *findings) {
-	state := &f.offsets.cuts
-	if state.since.IsZero() {
-		state.since = time.Now()
+	cuts := &f.offsets.cuts
+	if cuts.since.IsZero() {
+		cuts.since = time.Now()
 	}
 	source, err := r.source()
 	var next *sourceCut
 	if err == nil {
-		next, err = askForCut(ctx, source, state.latest)
+		next, err = askForCut(ctx, source, cuts.latest)
 	}
 	if err != nil {
-		state.obstacle = err
+		cuts.obstacle = err
 		return
 	}
-	state.interval = next.Interval
-	if errors.Is(state.obstacle, errNoCuts) {
-		state.obstacle = nil
+	cuts.interval = next.Interval
+	if errors.Is(cuts.obstacle, errNoCuts) {
+		cuts.obstacle = nil
 	}
 	if next.Failing {
 		cause := cmp.Or(next.Cause, "its controller's log says why")
-		state.obstacle = topicObstacle{errors.New("the source fails to take cuts: " + cause), next.CauseTopic}
+		cuts.obstacle = topicObstacle{errors.New("the source fails to take cuts: " + cause), next.CauseTopic}
 	}
 	// Until it became consistent, the link applied offsets and deletions that an older cut may lack.
-	predatesLink := r.link.Converted && r.s.point(r.link.ID) == nil && next.at.Before(state.since)
+	predatesLink := r.link.Converted && r.s.point(r.link.ID) == nil && next.at.Before(cuts.since)
 	if next.ID != "" && !predatesLink {
-		state.latest = next
+		cuts.latest = next
 	}
 }
 
 // queueCut adds the latest cut to a queue that has just read the source's offsets, unless it is there.
 func (f *findings) queueCut(q offsetQueue, now time.Time) offsetQueue {
-	state := &f.offsets.cuts
-	from := state.latest
-	if from == nil || from.ID == state.queued {
+	cuts := &f.offsets.cuts
+	from := cuts.latest
+	if from == nil || from.ID == cuts.queued {
 		return q
 	}
-	state.queued = from.ID
-	if state.nextShares.at.Before(from.at) {
-		state.shares = state.nextShares
-		state.nextShares = snapshot{offsets: maps.Clone(q.latest), at: now}
-		maps.DeleteFunc(state.nextShares.offsets, func(_ groupPartition, o groupOffset) bool { return !o.share })
+	cuts.queued = from.ID
+	if cuts.nextShares.at.Before(from.at) {
+		cuts.shares = cuts.nextShares
+		cuts.nextShares = snapshot{offsets: maps.Clone(q.latest), at: now}
+		maps.DeleteFunc(cuts.nextShares.offsets, func(_ groupPartition, o groupOffset) bool { return !o.share })
 	}
 	next := snapshot{cut: from, at: from.at, offsets: groupOffsets{}}
 	next.starts = map[wire.TopicPartition]int64{}
 	next.ends = map[wire.TopicPartition]int64{}
-	maps.Copy(next.offsets, state.shares.offsets)
+	maps.Copy(next.offsets, cuts.shares.offsets)
 	for _, topic := range from.Topics {
 		if _, mirrored := f.topics[topic.Name]; !mirrored {
 			continue
@@ -148,10 +148,10 @@ func (f *findings) queueCut(q offsetQueue, now time.Time) offsetQueue {
 
 // completeCut stores the newest cut that has been copied, makes its offsets safe, and drops void ones.
 func (r *runner) completeCut(ctx context.Context, q offsetQueue, f *findings) offsetQueue {
-	state := &f.offsets.cuts
+	cuts := &f.offsets.cuts
 	last, err := r.s.loadPoint(ctx, r.link.ID)
 	if err != nil {
-		state.obstacle = err
+		cuts.obstacle = err
 		return q
 	}
 	current := r.s.state()
@@ -159,7 +159,7 @@ func (r *runner) completeCut(ctx context.Context, q offsetQueue, f *findings) of
 	if err != nil || len(current.rewinding(link.ID)) > 0 { // those topics need the point as it is
 		return q
 	}
-	if last != nil && time.Since(state.saved) < last.saveInterval() {
+	if last != nil && time.Since(cuts.saved) < last.saveInterval() {
 		return q
 	}
 	progress := cutProgress{link: link, topics: current.topics, awaited: f.awaited, reports: f.reports, last: last}
@@ -168,18 +168,18 @@ func (r *runner) completeCut(ctx context.Context, q offsetQueue, f *findings) of
 		point, tp, err := progress.complete(s.cut)
 		if err != nil {
 			f.awaitedPartition = tp
-			state.obstacle = f.obstacleIn(tp, err)
+			cuts.obstacle = f.obstacleIn(tp, err)
 			if errors.Is(err, errNotReached) {
 				waiting = slices.Insert(waiting, 0, s)
 			}
 			continue
 		}
 		if err := r.s.savePoint(ctx, current, link.ID, point); err != nil {
-			state.obstacle = fmt.Errorf("storing the cut: %w", err)
+			cuts.obstacle = fmt.Errorf("storing the cut: %w", err)
 			return q
 		}
-		state.obstacle = nil
-		state.saved = time.Now()
+		cuts.obstacle = nil
+		cuts.saved = time.Now()
 		q.safe = s
 		q.since = s.at
 		break

@@ -41,8 +41,13 @@ type sourceCut struct {
 	Cause      string `json:",omitempty"`
 	CauseTopic string `json:",omitempty"`
 
-	at       time.Time // when the cut was begun, or earlier, by this broker's clock
-	failures *streak   // only at the source
+	at time.Time `json:"-"` // when the cut was begun, or earlier, by this broker's clock
+}
+
+// takenCut is the latest cut of this cluster, and the failures to take a newer one.
+type takenCut struct {
+	sourceCut
+	failures *streak
 }
 
 func (s *Service) cutInterval() time.Duration {
@@ -71,7 +76,7 @@ func (s *Service) takeCuts() {
 func (s *Service) takeCut() {
 	ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
 	defer cancel()
-	last := *cmp.Or(s.cut.Load(), &sourceCut{})
+	last := *cmp.Or(s.cut.Load(), &takenCut{})
 	var filling []string
 	for name := range s.state().topics {
 		if incomplete, _ := s.Copied(name); incomplete {
@@ -99,7 +104,7 @@ func (s *Service) takeCut() {
 	if samePositions && slices.Equal(next.Filling, last.Filling) {
 		next.Content = cmp.Or(last.Content, next.Content)
 	}
-	s.cut.Store(&next)
+	s.cut.Store(&takenCut{sourceCut: next})
 }
 
 // serveCut returns the latest cut, without the topics and groups that the caller may not describe.
@@ -107,7 +112,7 @@ func (s *Service) serveCut(_ context.Context, caller command.Caller, known strin
 	if !s.o.Controller.IsActive() {
 		return sourceCut{}, wire.NotController
 	}
-	latest := cmp.Or(s.cut.Load(), &sourceCut{})
+	latest := cmp.Or(s.cut.Load(), &takenCut{})
 	response := sourceCut{ID: latest.ID, Content: latest.Content, Interval: s.cutInterval()}
 	if f := latest.failures; f != nil {
 		response.Failing = true
@@ -120,7 +125,7 @@ func (s *Service) serveCut(_ context.Context, caller command.Caller, known strin
 		return response, nil
 	}
 	response.Age = time.Since(latest.at)
-	topics, groups := latest.visibleTo(caller)
+	topics, groups := visibleTo(caller, &latest.sourceCut)
 	response.Content += "/" + hashNames(topics, groups)
 	if known == response.Content {
 		return response, nil
@@ -138,7 +143,7 @@ func (s *Service) serveCut(_ context.Context, caller command.Caller, known strin
 }
 
 // visibleTo returns the cut's topics and groups that a caller may describe.
-func (c *sourceCut) visibleTo(caller command.Caller) (topics, groups map[string]bool) {
+func visibleTo(caller command.Caller, c *sourceCut) (topics, groups map[string]bool) {
 	topics = map[string]bool{}
 	groups = map[string]bool{}
 	for _, t := range c.Topics {

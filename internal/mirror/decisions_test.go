@@ -80,7 +80,12 @@ func TestOnlyAProducersSequenceIsCompared(t *testing.T) {
 
 func TestFinalMarkersAreAppendedOnce(t *testing.T) {
 	producers := producerstate.New()
-	first := batchOf(t, record.BatchOptions{Producer: &record.Producer{Epoch: 3}, Transactional: true}, 0, "a")
+	builder := record.NewBuilder(record.BatchOptions{Producer: &record.Producer{Epoch: 3}, Transactional: true})
+	builder.Append(1, nil, []byte("a"))
+	first, err := builder.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
 	producers.Apply(first, producerstate.Marker{})
 	for _, b := range finalMarkers(producers.Describe(), true, time.Now()) {
 		m, err := producerstate.ReadMarker(b)

@@ -51,7 +51,7 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 		s.failOverTopics(next, topics, reports)
 		for _, name := range topics {
 			if t := next.topics[name]; point != nil && point.covers(name, t) {
-				next.topics[name] = t.goBack(name, point, reports)
+				next.topics[name] = goBack(t, name, point, reports)
 			}
 		}
 		if len(unsafe) > 0 {

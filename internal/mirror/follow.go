@@ -62,7 +62,7 @@ func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, er
 func (s *Service) rejoin(ctx context.Context, link linkNode, request Request) ([]LinkStatus, error) {
 	asked := request.Link
 	secrets, _ := link.secrets(s.o.Broker.Config.Load()) // verify reports the error
-	if link.differsFrom(request, secrets) {
+	if request.differsFrom(link.Link, secrets) {
 		return nil, fmt.Errorf("link %s has not finished, so follow takes only --topics and --truncate; "+
 			"change its settings with `mirror update`", link.Name)
 	}
@@ -109,10 +109,10 @@ func (s *Service) rejoin(ctx context.Context, link linkNode, request Request) ([
 }
 
 // differsFrom reports whether a request asks for settings that the link lacks. A repeated command does not.
-func (l Link) differsFrom(request Request, secrets map[string]string) bool {
-	asked := request.Link
+func (r Request) differsFrom(l Link, secrets map[string]string) bool {
+	asked := r.Link
 	otherSource := cmp.Or(asked.Source, l.Source) != l.Source
-	otherSecrets := request.Secrets != nil && !maps.Equal(request.Secrets, secrets)
+	otherSecrets := r.Secrets != nil && !maps.Equal(r.Secrets, secrets)
 	moreFlags := (asked.ACLs && !l.ACLs) || (asked.Consistent && !l.Consistent)
 	otherRate := max(cmp.Or(asked.RateLimit, l.RateLimit), 0) != l.RateLimit
 	otherFactor := cmp.Or(asked.ReplicationFactor, l.ReplicationFactor) != l.ReplicationFactor

@@ -17,7 +17,7 @@ func TestARepeatedFollowAsksForNothingNew(t *testing.T) {
 		"no rate limit":  {Request{Link: Link{RateLimit: -1}}, true},
 		"fewer replicas": {Request{Link: Link{ReplicationFactor: 1}}, true},
 	} {
-		if got := link.differsFrom(c.request, secrets); got != c.differs {
+		if got := c.request.differsFrom(link, secrets); got != c.differs {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}

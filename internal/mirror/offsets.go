@@ -146,12 +146,12 @@ func (f *findings) noteCopies(outcome copyOutcome) {
 	}
 }
 
-// planCopies returns what to send for each group.
-func planCopies(state offsetState, check progressCheck) (copies map[string]groupCopy, skipped []wire.TopicPartition) {
+// planCopies returns what to send for each group. copied has the safe offsets that were sent last.
+func planCopies(queue offsetQueue, copied map[groupPartition]int64, check progressCheck) (copies map[string]groupCopy, skipped []wire.TopicPartition) {
 	copies = map[string]groupCopy{}
-	for key := range state.queue.latest {
+	for key := range queue.latest {
 		report, reported := check.reports[key.TopicPartition]
-		o, safe := state.queue.wanted(key)
+		o, safe := queue.wanted(key)
 		unusable := report.Truncating || (safe && !check.usable(report))
 		if !reported || (unusable && !o.share) { // no review at a failover finds a share group
 			skipped = append(skipped, key.TopicPartition)
@@ -164,7 +164,7 @@ func planCopies(state offsetState, check progressCheck) (copies map[string]group
 		} else {
 			start = max(report.Start, 0)
 		}
-		previous, known := state.copied[key]
+		previous, known := copied[key]
 		if !known {
 			previous = -1
 		}
@@ -178,12 +178,12 @@ func planCopies(state offsetState, check progressCheck) (copies map[string]group
 }
 
 // copyOffsets sends a queue's offsets to their coordinators here. failover is for replaceStale.
-func (r *runner) copyOffsets(ctx context.Context, state offsetState, check progressCheck, failover bool) (copyOutcome, error) {
-	copies, skipped := planCopies(state, check)
+func (r *runner) copyOffsets(ctx context.Context, offsets offsetState, check progressCheck, failover bool) (copyOutcome, error) {
+	copies, skipped := planCopies(offsets.queue, offsets.copied, check)
 	outcome := copyOutcome{copied: map[groupPartition]int64{}, shares: map[groupPartition]bool{},
 		failed: map[string]error{}, skipped: skipped}
-	for key, offset := range state.copied {
-		if _, remains := state.queue.latest[key]; remains {
+	for key, offset := range offsets.copied {
+		if _, remains := offsets.queue.latest[key]; remains {
 			outcome.copied[key] = offset
 		}
 	}
@@ -245,7 +245,7 @@ func (s *Service) sendCopies(ctx context.Context, copies map[string]groupCopy, o
 	byBroker := map[int32][]groupCopy{}
 	expected := 0
 	for _, name := range slices.Sorted(maps.Keys(coordinators)) {
-		parts := copies[name].parts()
+		parts := splitGroup(copies[name])
 		byBroker[coordinators[name]] = append(byBroker[coordinators[name]], parts...)
 		expected += len(parts)
 	}

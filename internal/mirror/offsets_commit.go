@@ -49,8 +49,8 @@ func (g groupCopy) onlySafe() groupCopy {
 	return safe
 }
 
-// parts divides a group whose offsets may not fit into a request.
-func (g groupCopy) parts() (parts []groupCopy) {
+// splitGroup divides a group whose offsets may not fit into a request.
+func splitGroup(g groupCopy) (parts []groupCopy) {
 	first := 0
 	for _, offsets := range split(g.Offsets) {
 		end := first + len(offsets)
@@ -103,25 +103,25 @@ func (s *Service) commitCopy(ctx context.Context, g groupCopy, recorded, failove
 		result.Error = err.Error()
 		return result
 	}
-	var plan copyPlan
+	var decided copyPlan
 	active := false
 	err := s.editOffsets(ctx, g.Group, func(committed localOffsets, hasMembers bool) []group.StoredOffset {
-		plan = decideCopies(g, committed, recorded)
+		decided = decideCopies(g, committed, recorded)
 		active = hasMembers
 		if active {
 			return nil
 		}
-		return plan.changes
+		return decided.changes
 	})
 	switch {
 	case err != nil && !errors.Is(err, wire.NonEmptyGroup):
 		result.Error = err.Error()
 	case err != nil || active:
-		result.Active = len(plan.replaced) > 0
-		result.Differing = slices.Concat(plan.kept, plan.replaced)
+		result.Active = len(decided.replaced) > 0
+		result.Differing = slices.Concat(decided.kept, decided.replaced)
 	default:
-		result.Differing = plan.kept
-		result.AtStart = plan.atStart && g.Share
+		result.Differing = decided.kept
+		result.AtStart = decided.atStart && g.Share
 	}
 	return result
 }
@@ -132,7 +132,7 @@ func (s *Service) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, 
 	groups, err := s.localGroups(ctx)
 	for _, g := range groups {
 		edit := func(committed localOffsets, _ bool) []group.StoredOffset { return decideTakeover(committed, limits) }
-		err := s.editOffsetsIn(ctx, g, edit, func(state State, t topicNode) bool { return isCopied(state, t) || t.Rewind })
+		err := s.editOffsetsIn(ctx, g, edit, func(now State, t topicNode) bool { return isCopied(now, t) || t.Rewind })
 		if err != nil && !errors.Is(err, wire.NonEmptyGroup) { // see offsets_shares.go
 			return nil, fmt.Errorf("group %s: %w", g.Name, err)
 		}
@@ -158,7 +158,7 @@ func (s *Service) editOffsets(ctx context.Context, g Group, edit group.OffsetEdi
 	return s.editOffsetsIn(ctx, g, edit, isCopied)
 }
 
-func isCopied(state State, _ topicNode) bool { return state == Mirroring || state == Paused }
+func isCopied(now State, _ topicNode) bool { return now == Mirroring || now == Paused }
 
 // editOffsetsIn is editOffsets for the topics that are allowed when the coordinator calls edit.
 func (s *Service) editOffsetsIn(ctx context.Context, g Group, edit group.OffsetEditor, allowed func(State, topicNode) bool) error {

@@ -103,13 +103,13 @@ func (x *settlement) unreviewedLimits() (limits []Offset) {
 // copyLast applies the offsets that the controller has read, and that have become safe since.
 func (x *settlement) copyLast(ctx context.Context, r *runner, staleShares bool) error {
 	check := progressCheck{awaited: x.last.awaited, reports: x.reports, sourceLost: true}
-	state := x.last.offsets
+	offsets := x.last.offsets
 	if !x.toPoint {
-		state.queue = state.queue.advance(check)
+		offsets.queue = offsets.queue.advance(check)
 	}
-	maps.Copy(x.known, state.queue.latest.groups())
+	maps.Copy(x.known, offsets.queue.latest.groups())
 	check.reports = x.reports.of(x.topics)
-	copies, _ := planCopies(state, check)
+	copies, _ := planCopies(offsets.queue, offsets.copied, check)
 	for name, g := range copies {
 		for i := range g.Offsets {
 			if c := g.at(i); c.safe() {
@@ -117,14 +117,14 @@ func (x *settlement) copyLast(ctx context.Context, r *runner, staleShares bool) 
 			}
 		}
 	}
-	outcome, err := r.copyOffsets(ctx, state, check, staleShares)
+	outcome, err := r.copyOffsets(ctx, offsets, check, staleShares)
 	if err == nil {
 		x.outcome = &outcome
 	}
 	for _, name := range outcome.atStart {
 		x.reasons[name] = restartedAtStart
 	}
-	for _, name := range r.s.state().stillStale(state.queue.latest, x.topics, outcome) {
+	for _, name := range stillStale(r.s.state(), offsets.queue.latest, x.topics, outcome) {
 		x.reasons[name] = maySkip
 	}
 	for name, failure := range outcome.failed {

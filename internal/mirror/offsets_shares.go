@@ -64,7 +64,7 @@ func (r *runner) trustShares(ctx context.Context, f *findings, outcome copyOutco
 }
 
 // stillStale returns the sorted share groups whose stale offsets in the sorted topics a copy has not replaced.
-func (s *state) stillStale(offsets groupOffsets, topics []string, outcome copyOutcome) (groups []string) {
+func stillStale(s *state, offsets groupOffsets, topics []string, outcome copyOutcome) (groups []string) {
 	for key, o := range offsets {
 		_, selected := slices.BinarySearch(topics, key.Topic)
 		if _, trusted := outcome.shares[key]; o.share && selected && !trusted && s.hasStaleShares(key.Topic) {

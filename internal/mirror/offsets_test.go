@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -198,22 +197,6 @@ func TestWhichOffsetsRestartAtAFailover(t *testing.T) {
 		got := [2]bool{restartsAtFailover(here, start, false), restartsAtFailover(here, start, true)}
 		if got != want {
 			t.Errorf("%+v: got %v, want %v", here, got, want)
-		}
-	}
-}
-
-func TestOnlyWholeSegmentsCountAsHeld(t *testing.T) {
-	sizes := map[int64]int64{0: 1, 10: 2, 20: 4}
-	segments := func(yield func(base, size int64) bool) {
-		for _, base := range slices.Sorted(maps.Keys(sizes)) {
-			if !yield(base, sizes[base]) {
-				return
-			}
-		}
-	}
-	for offset, want := range map[int64]int64{9: 0, 10: 1, 19: 1, 25: 3} {
-		if got := bytesBelow(segments, offset); got != want {
-			t.Errorf("below %d: got %d, want %d", offset, got, want)
 		}
 	}
 }

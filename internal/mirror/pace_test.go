@@ -3,15 +3,24 @@ package mirror
 import (
 	"testing"
 	"time"
+
+	"barnabas/internal/protocol/wire"
 )
+
+var idlePartition = wire.TopicPartition{Topic: "orders"}
+
+func copiedTo(end int64) report {
+	return report{PartitionStatus: PartitionStatus{End: end}, Copying: true}
+}
 
 func TestOnlyALargeIdleLinkRests(t *testing.T) {
 	if idleInterval(50, 50) > syncInterval || configInterval(50) > 0 {
 		t.Errorf("a small link waits %v, and %v for configs", idleInterval(50, 50), configInterval(50))
 	}
 	idle := func(change func(*findings)) bool {
-		queue := billed(offsetQueue{}, 30).advance(copiedUpTo(copying(30)))
-		before := &findings{offsets: offsetState{queue: queue}, reports: reports{orders: copying(30)}}
+		offsets := groupOffsets{{"billing", idlePartition}: {offset: 30}}
+		queue := offsetQueue{latest: offsets, safe: snapshot{offsets: offsets}}
+		before := &findings{offsets: offsetState{queue: queue}, reports: reports{idlePartition: copiedTo(30)}}
 		f := *before
 		change(&f)
 		return f.idleAfter(before)
@@ -20,14 +29,28 @@ func TestOnlyALargeIdleLinkRests(t *testing.T) {
 		t.Error("a link without changes is not idle")
 	}
 	for name, change := range map[string]func(*findings){
-		"a record":  func(f *findings) { f.reports = reports{orders: copying(31)} },
+		"a record":  func(f *findings) { f.reports = reports{idlePartition: copiedTo(31)} },
 		"a failure": func(f *findings) { f.failures = []failure{{}} },
 		"a commit": func(f *findings) {
-			f.offsets.queue = f.offsets.queue.read(groupOffsets{billing: {offset: 31}}, true, time.Time{})
+			f.offsets.queue = f.offsets.queue.read(groupOffsets{{"billing", idlePartition}: {offset: 31}}, true, time.Time{})
 		},
 	} {
 		if idle(change) {
 			t.Errorf("a link is idle despite %s", name)
+		}
+	}
+}
+
+func TestALinkAwaitsACutWithItsLastRecords(t *testing.T) {
+	f := &findings{awaited: map[string]SourceTopic{idlePartition.Topic: {}}, reports: reports{idlePartition: copiedTo(30)}}
+	if f.awaitsCut() {
+		t.Error("a link without cuts awaits one")
+	}
+	f.offsets.cuts.latest = &sourceCut{}
+	for end, want := range map[int64]bool{29: true, 30: false} {
+		f.offsets.queue.safe.ends = map[wire.TopicPartition]int64{idlePartition: end}
+		if f.awaitsCut() != want {
+			t.Errorf("with a cut at %d: want %t", end, want)
 		}
 	}
 }

@@ -22,9 +22,9 @@ type recoveryPoint struct {
 	Pattern string   `json:"pattern"`
 	Without []string `json:"without,omitempty"` // sorted
 
-	matches func(topic string) bool // Pattern
-	zxid    int64                   // of its znode
-	size    int                     // of its znode, in bytes
+	matches func(topic string) bool `json:"-"` // Pattern
+	zxid    int64                   `json:"-"` // of its znode
+	size    int                     `json:"-"` // of its znode, in bytes
 }
 
 type pointTopic struct {

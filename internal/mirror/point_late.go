@@ -45,17 +45,17 @@ func (r *runner) noteLatePoint(f *findings) {
 	if !f.sourceLost && f.noteStoppedPoint(r.link.Name) {
 		return
 	}
-	state := f.offsets.cuts
+	cuts := f.offsets.cuts
 	text := "there is no recovery point yet"
-	age := time.Since(cmp.Or(state.since, time.Now()))
+	age := time.Since(cmp.Or(cuts.since, time.Now()))
 	if point := r.s.point(r.link.ID); point != nil {
 		age = time.Since(point.Time)
 		text = fmt.Sprintf("the recovery point is %v old", age.Round(time.Second))
 	}
-	if age <= pointLate+2*state.interval && !errors.Is(state.obstacle, errNoCuts) {
+	if age <= pointLate+2*cuts.interval && !errors.Is(cuts.obstacle, errNoCuts) {
 		return
 	}
-	cause := cmp.Or(state.obstacle, errors.New("the source has no newer cut"))
+	cause := cmp.Or(cuts.obstacle, errors.New("the source has no newer cut"))
 	if f.sourceLost {
 		cause = errors.New("the source cannot be read")
 	}

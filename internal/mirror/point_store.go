@@ -87,22 +87,22 @@ func decodePoint(data []byte) (*recoveryPoint, error) {
 	return point, err
 }
 
-func (p *recoveryPoint) encode() ([]byte, error) {
+func (p *recoveryPoint) encode(maxBytes int) ([]byte, error) {
 	var data bytes.Buffer
 	text := gzip.NewWriter(&data)
 	if err := errors.Join(json.NewEncoder(text).Encode(p), text.Close()); err != nil {
 		return nil, err
 	}
-	if data.Len() > maxTransaction {
+	if data.Len() > maxBytes {
 		return nil, fmt.Errorf("its positions and group offsets exceed %d bytes; divide the topics among several links",
-			maxTransaction)
+			maxBytes)
 	}
 	return data.Bytes(), nil
 }
 
 // savePoint fails with a conflict if the state has changed, so no point follows the start of a failover.
 func (s *Service) savePoint(ctx context.Context, basis *state, linkID string, point *recoveryPoint) error {
-	data, err := point.encode()
+	data, err := point.encode(maxTransaction)
 	if err != nil {
 		return err
 	}

@@ -76,7 +76,7 @@ func TestAFailoverEmptiesOnlyTopicsThatAreNewerThanTheCut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	data, _ := point.encode()
+	data, _ := point.encode(1 << 20)
 	if point, err = decodePoint(data); err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func TestAFailoverEmptiesOnlyTopicsThatAreNewerThanTheCut(t *testing.T) {
 			t.Errorf("tiered below %d: %v", remoteEnd, err)
 		}
 	}
-	if interval := point.saveInterval(); interval <= 0 || interval >= syncInterval {
+	if interval := point.saveInterval(); interval <= 0 || interval >= time.Second {
 		t.Errorf("a small point delays the next by %v", interval)
 	}
 	truncated := map[string]topicNode{"t": {ID: topicID{1}, Partitions: map[int32]control{0: {Changed: 1}}}}

@@ -178,7 +178,7 @@ func (r *runner) copyFinalOffsets(ctx context.Context, f *findings, topics []str
 	last.note("copying group offsets", err)
 	last.noteCopies(outcome)
 	obstacles := append(last.problems(nil), findDiffering(outcome.differing, topics, keepHigher)...)
-	stale := r.s.state().stillStale(final.queue.latest, topics, outcome)
+	stale := stillStale(r.s.state(), final.queue.latest, topics, outcome)
 	if len(obstacles) == 0 && len(stale) > 0 && !keepHigher { // after a failure, members need not be the cause
 		obstacles = append(obstacles, fmt.Sprintf("share groups have members here from before the topics followed again (%s); "+
 			"stop them and wait for their session timeout, or add --keep-offsets if they have moved here", joinSome(stale)))

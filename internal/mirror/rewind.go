@@ -109,7 +109,7 @@ func comparePartitions(a, b wire.TopicPartition) int {
 }
 
 // goBack marks a topic that has just been failed over, and adds what it sets aside to its shortfall.
-func (t topicNode) goBack(name string, point *recoveryPoint, all reports) topicNode {
+func goBack(t topicNode, name string, point *recoveryPoint, all reports) topicNode {
 	t.Rewind = true
 	t.Failover = slices.Clone(t.Failover)
 	for index := range t.Failover {
@@ -155,7 +155,7 @@ func (s *Service) rewindLink(ctx context.Context, current *state, linkID string,
 	if point == nil {
 		s.log.Warn("the recovery point was removed; topics keep the records that they have", "topics", joinSome(names))
 		return s.endRewind(ctx, current, names, func(name string, t topicNode) topicNode {
-			return t.abandonCut(name, nil, nil)
+			return abandonCut(t, name, nil, nil)
 		})
 	}
 	results, err := askAll[rewound](ctx, s, rewindCommand, linkID)
@@ -209,7 +209,7 @@ func (s *Service) rewindLink(ctx context.Context, current *state, linkID string,
 		return err
 	}
 	return s.endRewind(ctx, current, names, func(name string, t topicNode) topicNode {
-		return t.reachCut(point, tooLate[name])
+		return reachCut(t, point, tooLate[name])
 	})
 }
 

@@ -16,7 +16,7 @@ var UnloweredOffsets = Omission{Kind: OmittedGroup, Reason: "some may have an of
 	"that went back, and would skip its next records; compare them with `consumer-groups --describe --all-groups`"}
 
 // reachCut records that all partitions are at the point, except the late ones.
-func (t topicNode) reachCut(point *recoveryPoint, late []int32) topicNode {
+func reachCut(t topicNode, point *recoveryPoint, late []int32) topicNode {
 	if len(late) == 0 {
 		t.Cut = point.Time.UnixMilli()
 		return t
@@ -33,7 +33,7 @@ func (t topicNode) reachCut(point *recoveryPoint, late []int32) topicNode {
 
 // abandonCut records that no partition is known to be at the point, which may be nil. Even one that was
 // truncated may lack the cut's group offsets.
-func (t topicNode) abandonCut(name string, point *recoveryPoint, all reports) topicNode {
+func abandonCut(t topicNode, name string, point *recoveryPoint, all reports) topicNode {
 	t.Failover = slices.Clone(t.Failover)
 	t.Copied = map[int32]int64{}
 	for index := range t.Failover {
@@ -83,7 +83,7 @@ func (s *Service) abandonRewind(ctx context.Context, link linkNode, pattern stri
 		}
 	}
 	return s.endRewind(ctx, current, names, func(name string, t topicNode) topicNode {
-		return t.abandonCut(name, point, all)
+		return abandonCut(t, name, point, all)
 	})
 }
 

@@ -12,32 +12,18 @@ import (
 func TestAPartialRewindReportsEachPartition(t *testing.T) {
 	point := &recoveryPoint{Topics: map[string]pointTopic{"t": {Partitions: []pointPartition{{End: 5}, {End: 5}}}}}
 	topic := topicNode{Failover: []shortfall{{SetAside: 2}, {SetAside: 3}}}
-	late := topic.reachCut(point, []int32{1})
+	late := reachCut(topic, point, []int32{1})
 	if late.Cut != 0 || !slices.Equal(late.Failover, []shortfall{{SetAside: 2}, {MissedCut: true}}) {
 		t.Errorf("with a late partition: %+v", late)
 	}
 	if p := describePartition(late, wire.TopicPartition{Topic: "t"}, nil); p.SetAside != 2 {
 		t.Errorf("its sibling: %+v", p)
 	}
-	all := reports{{Topic: "t"}: copying(5), {Topic: "t", Partition: 1}: copying(8)}
-	abandoned := topic.abandonCut("t", point, all)
+	all := reports{{Topic: "t"}: copiedTo(5), {Topic: "t", Partition: 1}: copiedTo(8)}
+	abandoned := abandonCut(topic, "t", point, all)
 	want := []shortfall{{SetAside: 2, MissedCut: true}, {MissedCut: true}}
 	if !slices.Equal(abandoned.Failover, want) || abandoned.Copied[1] != 5 {
 		t.Errorf("after giving up: %+v", abandoned)
-	}
-}
-
-func TestALinkAwaitsACutWithItsLastRecords(t *testing.T) {
-	f := &findings{awaited: map[string]SourceTopic{orders.Topic: {}}, reports: reports{orders: copying(30)}}
-	if f.awaitsCut() {
-		t.Error("a link without cuts awaits one")
-	}
-	f.offsets.cuts.latest = &sourceCut{}
-	for end, want := range map[int64]bool{29: true, 30: false} {
-		f.offsets.queue.safe.ends = map[wire.TopicPartition]int64{orders: end}
-		if f.awaitsCut() != want {
-			t.Errorf("with a cut at %d: want %t", end, want)
-		}
 	}
 }
 
@@ -46,7 +32,7 @@ func TestTheContentOfACutDependsOnACLs(t *testing.T) {
 	hashes := map[string]bool{}
 	for _, hidden := range []string{"", "t", "g"} {
 		caller := command.Caller{MayDescribe: func(_ command.Resource, name string) bool { return name != hidden }}
-		hashes[hashNames(c.visibleTo(caller))] = true
+		hashes[hashNames(visibleTo(caller, c))] = true
 	}
 	if len(hashes) != 3 {
 		t.Errorf("three views have %d hashes", len(hashes))

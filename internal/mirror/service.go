@@ -52,8 +52,8 @@ type Service struct {
 	changed chan struct{} // wakes Run
 	pending chan struct{} // wakes supervise
 
-	cut         atomic.Pointer[sourceCut] // the latest that this controller has taken for other clusters
-	supervision atomic.Pointer[streak]    // the failures of supervise, which writes it
+	cut         atomic.Pointer[takenCut] // the latest that this controller has taken for other clusters
+	supervision atomic.Pointer[streak]   // the failures of supervise, which writes it
 
 	mu struct {
 		sync.Mutex

@@ -239,10 +239,10 @@ func (r *runner) syncTopics(ctx context.Context, source Source, f *findings) err
 			f.noteTopic(name, "configuring "+name, r.configure(ctx, name, t, wanted))
 			continue
 		}
-		plan, err := b.PlanCopy(ctx, name, len(from.Partitions), from.Replicas, link.ReplicationFactor, wanted)
+		topic, err := b.PlanCopy(ctx, name, len(from.Partitions), from.Replicas, link.ReplicationFactor, wanted)
 		f.noteTopic(name, "creating "+name, err)
 		if err == nil {
-			planned = append(planned, plan)
+			planned = append(planned, topic)
 		}
 	}
 	return r.createTopics(ctx, current, r.protect(ctx, source, planned, f), f)
@@ -255,12 +255,12 @@ func (r *runner) createTopics(ctx context.Context, before *state, planned []cont
 	}
 	now := time.Now().UnixMilli()
 	err := r.s.store.update(ctx, func(next *state) error {
-		for _, plan := range planned {
-			if id := next.topics[plan.Name].ID; id != before.topics[plan.Name].ID && id != topicID(plan.ID) {
-				return fmt.Errorf("another link is creating %s", plan.Name)
+		for _, topic := range planned {
+			if id := next.topics[topic.Name].ID; id != before.topics[topic.Name].ID && id != topicID(topic.ID) {
+				return fmt.Errorf("another link is creating %s", topic.Name)
 			}
-			next.topics[plan.Name] = topicNode{ID: topicID(plan.ID), Link: r.link.Name, LinkID: r.link.ID, State: Mirroring,
-				Origin: Origin{r.link.Cluster, topicID(f.topics[plan.Name].ID)}, Created: now, Configs: plan.Config}
+			next.topics[topic.Name] = topicNode{ID: topicID(topic.ID), Link: r.link.Name, LinkID: r.link.ID, State: Mirroring,
+				Origin: Origin{r.link.Cluster, topicID(f.topics[topic.Name].ID)}, Created: now, Configs: topic.Config}
 		}
 		_, err := r.current(next)
 		return err
