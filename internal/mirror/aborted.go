@@ -1,55 +1,18 @@
 package mirror
 
 import (
-	"cmp"
-	"slices"
-
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 )
-
-// maxAborted bounds the transactions in a topic's znode.
-const maxAborted = 1000
-
-// Aborted has the transactions that were open in a topic when its copying ended.
-type Aborted struct {
-	Transactions []Transaction `json:"transactions"`
-	Incomplete   bool          `json:"incomplete,omitempty"` // there were more
-}
-
-// Transaction is a transaction's part in one partition. Other producers' records may lie between its offsets.
-type Transaction struct {
-	Topic       string `json:"topic"`
-	Partition   int32  `json:"partition"`
-	ProducerID  int64  `json:"producer_id"` // -1: unknown
-	FirstOffset int64  `json:"first_offset"`
-	LastOffset  int64  `json:"last_offset"` // of all that was copied
-}
 
 // openTransactions returns those that finalMarkers would abort.
 func openTransactions(p replica.Mirror, producers []storage.ProducerInfo) (open []Transaction) {
 	for _, producer := range producers {
 		if producer.TxnStart >= 0 {
-			open = append(open, Transaction{p.Topic, p.Index, producer.ID, producer.TxnStart, p.Log().EndOffset() - 1})
+			open = append(open, Transaction{Topic: p.Topic, Partition: p.Index, ProducerID: producer.ID, FirstOffset: producer.TxnStart, LastOffset: p.Log().EndOffset() - 1})
 		}
 	}
 	return open
-}
-
-// with adds the transactions of a partition, unless it is listed. It leaves the old list to the states that share it.
-func (a Aborted) with(more []Transaction) Aborted {
-	more = slices.DeleteFunc(slices.Clone(more), func(t Transaction) bool {
-		return slices.ContainsFunc(a.Transactions, func(known Transaction) bool { return known.Partition == t.Partition })
-	})
-	if len(more) == 0 {
-		return a
-	}
-	all := slices.Concat(a.Transactions, more)
-	slices.SortFunc(all, func(a, b Transaction) int {
-		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.FirstOffset, b.FirstOffset))
-	})
-	kept := min(len(all), maxAborted)
-	return Aborted{all[:kept], a.Incomplete || kept < len(all)}
 }
 
 // AbortedIn joins the lists of topics.

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"barnabas/internal/cluster/controller"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -134,7 +135,7 @@ func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, 
 	if err != nil {
 		return err
 	}
-	mirrored, promoted := current.topicsOf(link.ID, Mirroring), current.topicsOf(link.ID, Finishing, Finished)
+	mirrored, promoted := current.TopicsOf(link.ID, Mirroring), current.TopicsOf(link.ID, Finishing, Finished)
 	mirrored = append(mirrored, planned...)
 	slices.Sort(mirrored)
 	var added, removed []binding
@@ -178,10 +179,10 @@ func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, 
 		}
 	}
 	slices.Sort(f.localACLs)
-	err = r.s.store.update(ctx, func(next *state) error { // first, or a crash would leave an ACL forever
+	err = r.s.store.update(ctx, func(next *state.Tree) error { // first, or a crash would leave an ACL forever
 		link, err := r.current(next)
 		link.CopiedACLs = slices.Sorted(maps.Keys(copied))
-		next.links[r.link.Name] = link
+		next.Links[r.link.Name] = link
 		return err
 	})
 	// In this order, no intermediate state allows what neither the old nor the new one does.

@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/zk/znode"
 )
 
@@ -38,13 +39,13 @@ func usableConfigs(c *config.Broker, source map[string]string) (map[string]strin
 }
 
 // configure applies what has changed at the source, so an override made here lasts until then.
-func (r *runner) configure(ctx context.Context, name string, t topicNode, wanted map[string]string) error {
+func (r *runner) configure(ctx context.Context, name string, t state.TopicNode, wanted map[string]string) error {
 	if maps.Equal(t.Configs, wanted) {
 		return nil
 	}
 	b := r.s.o.Broker
 	err := b.ZooKeeper.UpdateConfig(ctx, znode.TopicConfig(name), func(c dynconfig.Config) (map[string]string, error) {
-		kept := func(key string) bool { return t.keepsHistory() && slices.Contains(cleanupKeys, key) }
+		kept := func(key string) bool { return t.KeepsHistory() && slices.Contains(state.CleanupKeys, key) }
 		for key := range t.Configs {
 			if _, stays := wanted[key]; !stays && !kept(key) {
 				delete(c.Props, key)
@@ -56,7 +57,7 @@ func (r *runner) configure(ctx context.Context, name string, t topicNode, wanted
 				c.Props[key] = value
 			}
 		}
-		if t.keepsHistory() {
+		if t.KeepsHistory() {
 			here, _ := b.Config.Load().Topic(c.Props) // usable despite an error
 			source, _ := b.Config.Load().Topic(wanted)
 			maps.Copy(c.Props, raisedCleanup(here, source))
@@ -66,10 +67,10 @@ func (r *runner) configure(ctx context.Context, name string, t topicNode, wanted
 	if err != nil {
 		return err
 	}
-	return r.s.store.update(ctx, func(next *state) error {
-		if now := next.topics[name]; now.ID == t.ID && now.keepsHistory() == t.keepsHistory() {
+	return r.s.store.update(ctx, func(next *state.Tree) error {
+		if now := next.Topics[name]; now.ID == t.ID && now.KeepsHistory() == t.KeepsHistory() {
 			now.Configs = wanted
-			next.topics[name] = now
+			next.Topics[name] = now
 		}
 		return nil
 	})

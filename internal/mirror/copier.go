@@ -96,8 +96,8 @@ func (r *runner) assign(ctx context.Context, workers map[int32]worker, next map[
 func (r *runner) updateCopies(ctx context.Context) (topics []string, err error) {
 	current, old, added := r.s.state(), *r.copies.Load(), false
 	copies := map[wire.TopicPartition]*partitionCopy{}
-	for _, name := range current.topicsOf(r.link.ID, Mirroring, Paused) {
-		t := current.topics[name]
+	for _, name := range current.TopicsOf(r.link.ID, Mirroring, Paused) {
+		t := current.Topics[name]
 		for _, p := range r.s.led(name, t) {
 			c := old[p.TopicPartition]
 			if c == nil || !c.serves(p, t) {
@@ -115,7 +115,7 @@ func (r *runner) updateCopies(ctx context.Context) (topics []string, err error) 
 				return nil, err
 			}
 		}
-		if r.s.state().zxid != current.zxid {
+		if r.s.state().Zxid != current.Zxid {
 			return r.updateCopies(ctx)
 		}
 	}
@@ -146,7 +146,7 @@ func (r *runner) locate(ctx context.Context) (next map[int32]assignment, complet
 			c.setProblem(err)
 		case t.Err != nil:
 			c.setProblem(t.Err)
-		case exists && c.sourceID.replacedBy(t.ID):
+		case exists && c.sourceID.ReplacedBy(t.ID):
 			c.stop("the topic was deleted and created again at the source")
 		case int(tp.Partition) >= len(t.Partitions):
 			c.setProblem(errNoSourceTopic)
@@ -163,11 +163,6 @@ func (r *runner) locate(ctx context.Context) (next map[int32]assignment, complet
 		complete = false
 	}
 	return next, complete, err
-}
-
-// replacedBy allows for a source that gets topic ids by an upgrade.
-func (id topicID) replacedBy(now wire.UUID) bool {
-	return id != topicID{} && !now.IsZero() && id != topicID(now)
 }
 
 // observeEnds keeps the lag of a paused link current.
@@ -237,7 +232,7 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 func (r *runner) awaitRate(ctx context.Context) int {
 	const readsPerSecond = 4
 	for {
-		limit := r.s.state().links[r.link.Name].RateLimit
+		limit := r.s.state().Links[r.link.Name].RateLimit
 		r.mu.Lock()
 		if r.mu.rate.Rate = float64(max(limit, 0)); limit <= 0 {
 			r.mu.rate.Used, limit = 0, readsPerSecond*maxReadBytes

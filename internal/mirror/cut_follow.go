@@ -156,13 +156,13 @@ func (r *runner) completeCut(ctx context.Context, q offsetQueue, f *findings) of
 	}
 	current := r.s.state()
 	link, err := r.current(current)
-	if err != nil || len(current.rewinding(link.ID)) > 0 { // those topics need the point as it is
+	if err != nil || len(current.Rewinding(link.ID)) > 0 { // those topics need the point as it is
 		return q
 	}
 	if last != nil && time.Since(cuts.saved) < last.saveInterval() {
 		return q
 	}
-	progress := cutProgress{link: link, topics: current.topics, awaited: f.awaited, reports: f.reports, last: last}
+	progress := cutProgress{link: link, topics: current.Topics, awaited: f.awaited, reports: f.reports, last: last}
 	var waiting []snapshot
 	for _, s := range slices.Backward(q.waiting) {
 		point, tp, err := progress.complete(s.cut)

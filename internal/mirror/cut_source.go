@@ -78,7 +78,7 @@ func (s *Service) takeCut() {
 	defer cancel()
 	last := *cmp.Or(s.cut.Load(), &takenCut{})
 	var filling []string
-	for name := range s.state().topics {
+	for name := range s.state().Topics {
 		if incomplete, _ := s.Copied(name); incomplete {
 			filling = append(filling, name)
 		}

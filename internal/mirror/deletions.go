@@ -88,7 +88,7 @@ func (s *Service) releaseStarts(ctx context.Context, starts map[wire.TopicPartit
 func (s *Service) serveRelease(_ context.Context, limits []Offset) ([]struct{}, error) {
 	current := s.state()
 	for _, limit := range limits {
-		t := current.topics[limit.Topic]
+		t := current.Topics[limit.Topic]
 		r := s.runner(t.LinkID)
 		if r == nil {
 			continue
@@ -106,7 +106,7 @@ func (s *Service) purged(r report) int64 {
 	if r.GapEnd == 0 { // also from a leader of 0.5.0
 		return 0
 	}
-	runner := s.runner(s.state().topics[r.Topic].LinkID)
+	runner := s.runner(s.state().Topics[r.Topic].LinkID)
 	if runner == nil {
 		return 0
 	}

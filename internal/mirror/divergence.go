@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/replica"
 )
@@ -41,7 +42,7 @@ func (c *partitionCopy) verify(offset, sourceStart int64, set []byte) error {
 
 // truncate takes the next step of control.Truncate.
 func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error) {
-	if c.control.Truncate == truncateCopied && c.common < c.Log().EndOffset() {
+	if c.control.Truncate == state.TruncateCopied && c.common < c.Log().EndOffset() {
 		end := c.Log().EndOffset()
 		if copied, err := c.checkCopied(ctx, reader, end); !copied {
 			if err == nil {
@@ -53,7 +54,7 @@ func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error)
 			c.common = end
 		}
 	}
-	if c.control.Truncate == truncateAll {
+	if c.control.Truncate == state.TruncateAll {
 		c.common = 0
 	} else if c.common < 0 {
 		if c.common, err = c.findCommon(ctx, reader); err != nil {

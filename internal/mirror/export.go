@@ -6,34 +6,36 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"barnabas/internal/mirror/state"
 )
 
 // exportedLink is a link in a backup.
 type exportedLink struct {
-	Link       Link               `json:"link"`
-	Cluster    string             `json:"source_cluster_id"`
-	Secrets    map[string]string  `json:"secrets"`
-	CopiedACLs []uint64           `json:"copied_acls"`
-	Topics     map[string]topicID `json:"source_topic_ids"`
-	Reversed   bool               `json:"reversed,omitempty"`
+	Link       Link                     `json:"link"`
+	Cluster    string                   `json:"source_cluster_id"`
+	Secrets    map[string]string        `json:"secrets"`
+	CopiedACLs []uint64                 `json:"copied_acls"`
+	Topics     map[string]state.TopicID `json:"source_topic_ids"`
+	Reversed   bool                     `json:"reversed,omitempty"`
 }
 
 // Export returns the unfinished links to other clusters, with their secrets in the clear.
 func (s *Service) Export() ([]byte, error) {
 	current := s.state()
 	var list []exportedLink
-	for _, name := range slices.Sorted(maps.Keys(current.links)) {
-		link := current.links[name]
+	for _, name := range slices.Sorted(maps.Keys(current.Links)) {
+		link := current.Links[name]
 		if link.Finished || link.Kind != KafkaKind {
 			continue
 		}
-		secrets, err := link.secrets(s.o.Broker.Config.Load())
+		secrets, err := link.DecodeSecrets(s.o.Broker.Config.Load())
 		if err != nil {
 			return nil, fmt.Errorf("link %s: %w", name, err)
 		}
-		e := exportedLink{link.Link, link.Cluster, secrets, link.CopiedACLs, map[string]topicID{}, link.Reversed}
-		for _, topic := range current.topicsOf(link.ID, Mirroring, Paused) {
-			e.Topics[topic] = current.topics[topic].SourceID
+		e := exportedLink{link.Link, link.Cluster, secrets, link.CopiedACLs, map[string]state.TopicID{}, link.Reversed}
+		for _, topic := range current.TopicsOf(link.ID, Mirroring, Paused) {
+			e.Topics[topic] = current.Topics[topic].SourceID
 		}
 		list = append(list, e)
 	}
@@ -51,14 +53,14 @@ func (s *Service) Import(ctx context.Context, data []byte) (names []string, err 
 		return nil, err
 	}
 	for _, e := range list {
-		link := linkNode{Link: e.Link, Cluster: e.Cluster, CopiedACLs: e.CopiedACLs, Reversed: e.Reversed,
+		link := state.LinkNode{Link: e.Link, Cluster: e.Cluster, CopiedACLs: e.CopiedACLs, Reversed: e.Reversed,
 			Paused: true, Restored: true}
-		if err := link.setSecrets(s.o.Broker.Config.Load(), e.Secrets); err != nil {
+		if err := link.SetSecrets(s.o.Broker.Config.Load(), e.Secrets); err != nil {
 			return names, err
 		}
 		restored := map[string]takeover{}
 		for name, sourceID := range e.Topics {
-			if t := s.state().topics[name]; s.partitionCount(name, t) > 0 { // otherwise the restore has skipped it
+			if t := s.state().Topics[name]; s.partitionCount(name, t) > 0 { // otherwise the restore has skipped it
 				restored[name] = takeover{sourceID: sourceID, agreed: t.Copied}
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -19,7 +20,7 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 		r.sync(last)
 		cancel()
 	}
-	topics, err := s.state().selectTopics(link, request.Link.Topics)
+	topics, err := s.state().SelectTopics(link, request.Link.Topics)
 	if err != nil {
 		return nil, err
 	}
@@ -38,27 +39,27 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	} else if err != nil {
 		return nil, err
 	}
-	var unsafe []Omission
+	var unsafe []state.Omission
 	if len(topics) > 0 && !link.Once {
 		unsafe, f = s.settleOffsets(ctx, link, topics, reports, point)
 	}
-	err = s.store.update(ctx, func(next *state) error {
-		link, err := next.link(link.Name)
+	err = s.store.update(ctx, func(next *state.Tree) error {
+		link, err := next.Link(link.Name)
 		if err != nil {
 			return err
 		}
-		topics, err := next.selectTopics(link, request.Link.Topics)
+		topics, err := next.SelectTopics(link, request.Link.Topics)
 		s.failOverTopics(next, topics, reports)
 		for _, name := range topics {
-			if t := next.topics[name]; point != nil && point.covers(name, t) {
-				next.topics[name] = goBack(t, name, point, reports)
+			if t := next.Topics[name]; point != nil && point.covers(name, t) {
+				next.Topics[name] = goBack(t, name, point, reports)
 			}
 		}
 		if len(unsafe) > 0 {
-			link.UnsafeGroups = abridge(sortOmissions(slices.Concat(link.UnsafeGroups, unsafe)))
-			next.links[link.Name] = link
+			link.UnsafeGroups = state.Abridge(state.SortOmissions(slices.Concat(link.UnsafeGroups, unsafe)))
+			next.Links[link.Name] = link
 		}
-		next.end(link, nil, request.Link.Topics == "")
+		next.End(link, nil, request.Link.Topics == "")
 		return err
 	})
 	if err != nil {
@@ -69,24 +70,24 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	}
 	list, err := s.finalStatus(ctx, link.Name, f)
 	if err == nil { // the znode may lack some
-		list[0].Omissions = sortOmissions(append(list[0].Omissions, unsafe...))
+		list[0].Omissions = state.SortOmissions(append(list[0].Omissions, unsafe...))
 	}
 	return list, err
 }
 
 // failOverTopics ends the copying of topics, and records what they are known to lack.
-func (s *Service) failOverTopics(next *state, topics []string, reports reports) {
+func (s *Service) failOverTopics(next *state.Tree, topics []string, reports reports) {
 	for _, name := range topics {
-		t := next.topics[name]
+		t := next.Topics[name]
 		if t.State != Mirroring {
 			continue
 		}
 		for index := range s.partitionCount(name, t) {
-			p := describePartition(next.topics[name], wire.TopicPartition{Topic: name, Partition: index}, reports)
-			t.Failover = append(t.Failover, shortfall{SourceEnd: p.SourceEnd, Lag: p.Lag, LagSeconds: p.LagSeconds,
+			p := describePartition(next.Topics[name], wire.TopicPartition{Topic: name, Partition: index}, reports)
+			t.Failover = append(t.Failover, state.Shortfall{SourceEnd: p.SourceEnd, Lag: p.Lag, LagSeconds: p.LagSeconds,
 				OpenTransaction: p.OpenTransaction, Expired: p.Expired, Purged: p.Purged})
 		}
 		t.State = Finishing
-		next.topics[name] = t
+		next.Topics[name] = t
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
 )
@@ -26,7 +27,7 @@ type findings struct {
 	uncommitted      bool // a coordinator here did not take some offsets
 	differing        []OffsetDifference
 
-	omissions []Omission
+	omissions []state.Omission
 	access    accessOmissions
 
 	reports   reports

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/controller"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
@@ -25,26 +26,26 @@ func (s *Service) supervise() {
 	for interval := time.Duration(0); pacing.SleepOrWake(s.ctx, interval, s.pending); {
 		current := s.state()
 		interval = time.Hour
-		for _, t := range current.topics {
-			if current.stateOf(t) == Finishing {
+		for _, t := range current.Topics {
+			if current.StateOf(t) == Finishing {
 				interval = retryBackoff / 2
 			} else if t.State != Finished {
 				interval = min(interval, syncInterval)
 			}
 		}
-		if current.zxid > 0 && time.Since(pointsRead) >= pointInterval {
+		if current.Zxid > 0 && time.Since(pointsRead) >= pointInterval {
 			pointsRead = time.Now()
 			s.refreshPoints(current)
 		}
-		unswept := current.zxid != pointsSwept && current.malformed == nil
+		unswept := current.Zxid != pointsSwept && current.Malformed == nil
 		if unswept && s.o.Controller.IsActive() && s.forgetPoints(s.ctx, current) == nil {
-			pointsSwept = current.zxid
+			pointsSwept = current.Zxid
 		}
-		if len(current.topics) == 0 || !s.o.Controller.IsActive() {
+		if len(current.Topics) == 0 || !s.o.Controller.IsActive() {
 			s.supervision.Store(nil)
 			continue
 		}
-		err := current.malformed
+		err := current.Malformed
 		if err == nil {
 			ctx, cancel := context.WithTimeout(s.ctx, sourceTimeout)
 			pending := s.reports(ctx, reportRequest{Pending: true})
@@ -61,7 +62,7 @@ func (s *Service) supervise() {
 }
 
 // storedPartitions is partitionCount from ZooKeeper, since the metadata cache may lag.
-func (s *Service) storedPartitions(ctx context.Context, name string, t topicNode) (int, error) {
+func (s *Service) storedPartitions(ctx context.Context, name string, t state.TopicNode) (int, error) {
 	data, _, err := s.o.Broker.ZooKeeper.Get(ctx, znode.TopicPath(name))
 	if errors.Is(err, jute.ErrNoNode) {
 		return 0, nil
@@ -69,7 +70,7 @@ func (s *Service) storedPartitions(ctx context.Context, name string, t topicNode
 		return 0, err
 	}
 	stored, err := znode.DecodeTopic(data)
-	if err != nil || topicID(stored.ID) != t.ID {
+	if err != nil || state.TopicID(stored.ID) != t.ID {
 		return 0, err
 	}
 	return len(stored.Partitions), nil
@@ -78,9 +79,9 @@ func (s *Service) storedPartitions(ctx context.Context, name string, t topicNode
 // forgetDeleted removes the znodes of deleted topics once their link has ended. Until then they
 // keep it from copying a promoted topic again.
 func (s *Service) forgetDeleted(ctx context.Context) error {
-	current, deleted := s.state(), map[topicID]bool{}
-	for name, t := range current.topics {
-		link := current.links[t.Link]
+	current, deleted := s.state(), map[state.TopicID]bool{}
+	for name, t := range current.Topics {
+		link := current.Links[t.Link]
 		ended := link.ID != t.LinkID || link.Finished || t.State == Finishing
 		if ended && s.partitionCount(name, t) == 0 {
 			count, err := s.storedPartitions(ctx, name, t)
@@ -90,8 +91,8 @@ func (s *Service) forgetDeleted(ctx context.Context) error {
 	if len(deleted) == 0 {
 		return nil
 	}
-	return s.store.update(ctx, func(next *state) error {
-		maps.DeleteFunc(next.topics, func(_ string, t topicNode) bool { return deleted[t.ID] })
+	return s.store.update(ctx, func(next *state.Tree) error {
+		maps.DeleteFunc(next.Topics, func(_ string, t state.TopicNode) bool { return deleted[t.ID] })
 		return nil
 	})
 }
@@ -107,8 +108,8 @@ func (s *Service) serveLeaders(ctx context.Context, pending reports) error {
 		if r.NewEpoch {
 			renew = append(renew, tp)
 		}
-		how := s.state().topics[tp.Topic].Partitions[tp.Partition].Truncate
-		if r.Truncated != nil && (how == truncateDiverged || how == truncateCopied) {
+		how := s.state().Topics[tp.Topic].Partitions[tp.Partition].Truncate
+		if r.Truncated != nil && (how == state.TruncateDiverged || how == state.TruncateCopied) {
 			limits = append(limits, Offset{TopicPartition: tp, Offset: *r.Truncated})
 		}
 	}
@@ -118,16 +119,16 @@ func (s *Service) serveLeaders(ctx context.Context, pending reports) error {
 	}
 	unsettled := errors.Join(unclamped, s.abortTruncated(ctx, limits))
 	now := time.Now().UnixMilli()
-	return errors.Join(unsettled, s.renewEpochs(ctx, renew), s.store.update(ctx, func(next *state) error {
+	return errors.Join(unsettled, s.renewEpochs(ctx, renew), s.store.update(ctx, func(next *state.Tree) error {
 		for tp, r := range pending {
-			t := next.topics[tp.Topic]
+			t := next.Topics[tp.Topic]
 			switch c := t.Partitions[tp.Partition]; {
 			case t.ID != r.TopicID || t.State != Mirroring || c.Changed != r.Changed:
 			case r.Truncated != nil && unsettled == nil:
-				next.setControl(tp, c.with("", now))
+				next.SetControl(tp, c.With("", now))
 			case r.StopReason != c.Stopped:
 				c.Stopped = r.StopReason
-				next.setControl(tp, c)
+				next.SetControl(tp, c)
 			}
 		}
 		return nil
@@ -171,14 +172,14 @@ type finishRequest struct {
 func (s *Service) finishTopics(ctx context.Context, pending reports) (err error) {
 	current, request, maxProducer := s.state(), finishRequest{}, int64(0)
 	for tp, r := range pending {
-		if t := current.topics[tp.Topic]; current.stateOf(t) == Finishing && !t.Rewind {
+		if t := current.Topics[tp.Topic]; current.StateOf(t) == Finishing && !t.Rewind {
 			request.Topics, maxProducer = append(request.Topics, tp.Topic), max(maxProducer, r.MaxProducer)
 		}
 	}
 	request.Topics = slices.Compact(slices.Sorted(slices.Values(request.Topics)))
 	// A leader that has not reported would abort transactions that nobody has recorded.
 	request.Topics = slices.DeleteFunc(request.Topics, func(name string) bool {
-		return slices.ContainsFunc(s.partitionsOf(name, current.topics[name]), func(tp wire.TopicPartition) bool {
+		return slices.ContainsFunc(s.partitionsOf(name, current.Topics[name]), func(tp wire.TopicPartition) bool {
 			_, reported := pending[tp]
 			return !reported
 		})
@@ -197,9 +198,9 @@ func (s *Service) finishTopics(ctx context.Context, pending reports) (err error)
 		parts = append(parts, finishRequest{topics, request.Reset})
 	}
 	list, failure := askAll[report](ctx, s, finishCommand, parts...)
-	done, finished := s.fromLeaders(list), map[string]topicNode{}
+	done, finished := s.fromLeaders(list), map[string]state.TopicNode{}
 	for _, name := range request.Topics {
-		t := current.topics[name]
+		t := current.Topics[name]
 		count, err := s.storedPartitions(ctx, name, t)
 		failure = errors.Join(failure, err)
 		t.State, t.Configs, t.Partitions = Finished, nil, nil
@@ -212,32 +213,32 @@ func (s *Service) finishTopics(ctx context.Context, pending reports) (err error)
 			finished[name] = t
 		}
 	}
-	return errors.Join(failure, s.store.update(ctx, func(next *state) error {
+	return errors.Join(failure, s.store.update(ctx, func(next *state.Tree) error {
 		for name, t := range finished {
-			if old := next.topics[name]; old.ID == t.ID && next.stateOf(old) == Finishing {
+			if old := next.Topics[name]; old.ID == t.ID && next.StateOf(old) == Finishing {
 				t.Copied = old.Copied
 				t.Aborted = old.Aborted
-				next.topics[name] = t
+				next.Topics[name] = t
 			}
 		}
 		return nil
 	}))
 }
 
-// recordCopied sets topicNode.Copied and Aborted from each partition's first report, which precedes its final markers.
+// recordCopied sets state.TopicNode.Copied and Aborted from each partition's first report, which precedes its final markers.
 func (s *Service) recordCopied(ctx context.Context, pending reports) error {
-	return s.store.update(ctx, func(next *state) error {
+	return s.store.update(ctx, func(next *state.Tree) error {
 		copied := map[string]map[int32]int64{}
 		for tp, r := range pending {
-			t := next.topics[tp.Topic]
-			if t.ID != r.TopicID || next.stateOf(t) != Finishing || t.Rewind {
+			t := next.Topics[tp.Topic]
+			if t.ID != r.TopicID || next.StateOf(t) != Finishing || t.Rewind {
 				continue
 			}
-			t.Aborted = t.Aborted.with(r.Open)
+			t.Aborted = t.Aborted.With(r.Open)
 			if r.OpenTransaction && r.Stable != nil { // a leader of 0.5.0 names only the first
-				t.Aborted = t.Aborted.with([]Transaction{{tp.Topic, tp.Partition, -1, *r.Stable, r.End - 1}})
+				t.Aborted = t.Aborted.With([]Transaction{{Topic: tp.Topic, Partition: tp.Partition, ProducerID: -1, FirstOffset: *r.Stable, LastOffset: r.End - 1}})
 			}
-			next.topics[tp.Topic] = t
+			next.Topics[tp.Topic] = t
 			if copied[tp.Topic] == nil {
 				copied[tp.Topic] = map[int32]int64{}
 			}
@@ -249,10 +250,10 @@ func (s *Service) recordCopied(ctx context.Context, pending reports) error {
 			copied[tp.Topic][tp.Partition] = r.End
 		}
 		for name, offsets := range copied {
-			t := next.topics[name]
+			t := next.Topics[name]
 			maps.Copy(offsets, t.Copied)
 			t.Copied = offsets
-			next.topics[name] = t
+			next.Topics[name] = t
 		}
 		return nil
 	})
@@ -262,7 +263,7 @@ func (s *Service) recordCopied(ctx context.Context, pending reports) error {
 func (s *Service) serveFinish(ctx context.Context, request finishRequest) (list []report, err error) {
 	var led []replica.Mirror
 	for _, name := range request.Topics {
-		led = append(led, s.led(name, s.state().topics[name])...)
+		led = append(led, s.led(name, s.state().Topics[name])...)
 	}
 	if err := s.Refresh(ctx); err != nil { // invariant 2
 		return nil, err
@@ -270,11 +271,11 @@ func (s *Service) serveFinish(ctx context.Context, request finishRequest) (list 
 	s.flushGroupOffsets()
 	current := s.state()
 	for _, p := range led {
-		t := current.topics[p.Topic]
+		t := current.Topics[p.Topic]
 		markers := func(producers []storage.ProducerInfo) []record.Batch {
 			return finalMarkers(producers, request.Reset && p.Log().EndOffset() > 0, time.Now())
 		}
-		ready := current.stateOf(t) == Finishing && !t.Rewind
+		ready := current.StateOf(t) == Finishing && !t.Rewind
 		if ready && p.Finish(markers) == nil { // storage logs its errors
 			r := s.reportOn(p, t)
 			r.Start = p.Records().StartOffset()

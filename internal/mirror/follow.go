@@ -9,12 +9,13 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 )
 
 // takeover is a topic that exists here, and is about to follow its source again.
 type takeover struct {
-	sourceID topicID
+	sourceID state.TopicID
 	// agreed is, by partition, how far one of the clusters had copied the other when their last link ended.
 	agreed map[int32]int64
 	// wasConsistent means that the source copied it from here with a consistent link.
@@ -28,7 +29,7 @@ func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, er
 		return nil, err
 	}
 	link := &request.Link
-	old, exists := s.state().links[link.Name]
+	old, exists := s.state().Links[link.Name]
 	switch {
 	case !exists && (link.Source == "" || link.Topics == ""):
 		return nil, fmt.Errorf("there is no link named %q; add --source and --topics to create it", link.Name)
@@ -48,7 +49,7 @@ func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, er
 	link.RateLimit = cmp.Or(link.RateLimit, old.RateLimit)
 	link.ReplicationFactor = cmp.Or(link.ReplicationFactor, old.ReplicationFactor)
 	if request.Secrets == nil && link.Source == old.Source { // stored credentials go to no other address
-		secrets, err := old.secrets(s.o.Broker.Config.Load())
+		secrets, err := old.DecodeSecrets(s.o.Broker.Config.Load())
 		if err != nil {
 			return nil, errors.New("the link's stored credentials cannot be decrypted; give --source-config")
 		}
@@ -59,14 +60,14 @@ func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, er
 }
 
 // rejoin returns topics to a link that has gone on mirroring others.
-func (s *Service) rejoin(ctx context.Context, link linkNode, request Request) ([]LinkStatus, error) {
+func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Request) ([]LinkStatus, error) {
 	asked := request.Link
-	secrets, _ := link.secrets(s.o.Broker.Config.Load()) // verify reports the error
+	secrets, _ := link.DecodeSecrets(s.o.Broker.Config.Load()) // verify reports the error
 	if request.differsFrom(link.Link, secrets) {
 		return nil, fmt.Errorf("link %s has not finished, so follow takes only --topics and --truncate; "+
 			"change its settings with `mirror update`", link.Name)
 	}
-	mirrored, err := s.state().selectTopics(link, asked.Topics)
+	mirrored, err := s.state().SelectTopics(link, asked.Topics)
 	if err != nil {
 		return nil, err
 	}
@@ -88,13 +89,13 @@ func (s *Service) rejoin(ctx context.Context, link linkNode, request Request) ([
 		return nil, err
 	}
 	open := s.openBeforeTakeover(ctx, found)
-	err = s.store.update(ctx, func(next *state) error {
-		current := next.links[link.Name]
+	err = s.store.update(ctx, func(next *state.Tree) error {
+		current := next.Links[link.Name]
 		if current.ID != link.ID || current.Finished {
 			return errLinkChanged
 		}
 		current.Truncated = current.Truncated || request.Truncate
-		next.links[link.Name] = current
+		next.Links[link.Name] = current
 		return s.takeOver(next, link, found, request.Truncate)
 	})
 	if err != nil {
@@ -130,7 +131,7 @@ const (
 var errNothingShared = errors.New("the source has mirrored none of these topics from this cluster")
 
 // findTakeovers returns the writable topics that share their records with the source's.
-func (s *Service) findTakeovers(ctx context.Context, link linkNode, source Source,
+func (s *Service) findTakeovers(ctx context.Context, link state.LinkNode, source Source,
 	topics map[string]SourceTopic, allowed direction) (map[string]takeover, error) {
 	if err := s.checkUpgraded(ctx); err != nil {
 		return nil, fmt.Errorf("all brokers must be upgraded first, or they would delete what the source lacks: %w", err)
@@ -140,14 +141,14 @@ func (s *Service) findTakeovers(ctx context.Context, link linkNode, source Sourc
 	if cluster, live := source.(Cluster); live {
 		unasked = command.Call(ctx, cluster.Request, originsCommand, struct{}{}, &origins)
 	}
-	matches, _ := matcher(link.Topics) // it was validated
+	matches, _ := state.Matcher(link.Topics) // it was validated
 	current := s.state()
 	found := map[string]takeover{}
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
-		from, t := topics[name], current.topics[name]
+		from, t := topics[name], current.Topics[name]
 		known := s.partitionCount(name, t) > 0
 		copiedThere := s.isOriginOf(name, from, origins[name])
-		sameSource := t.Cluster == link.Cluster && !t.SourceID.replacedBy(from.ID)
+		sameSource := t.Cluster == link.Cluster && !t.SourceID.ReplacedBy(from.ID)
 		copiedHere := allowed == eitherDirection && known && sameSource
 		following := known && t.State == Mirroring && t.LinkID == link.ID
 		local := s.o.Broker.Metadata.Topic(name)
@@ -173,10 +174,10 @@ func (s *Service) findTakeovers(ctx context.Context, link linkNode, source Sourc
 				agreed[index] = max(agreed[index], offset)
 			}
 		}
-		if err := s.checkLocalTail(ctx, namedTopic{name, topicID(local.ID)}, agreed); err != nil {
+		if err := s.checkLocalTail(ctx, namedTopic{name, state.TopicID(local.ID)}, agreed); err != nil {
 			return nil, err
 		}
-		found[name] = takeover{topicID(from.ID), agreed, copiedThere && origins[name].Consistent}
+		found[name] = takeover{state.TopicID(from.ID), agreed, copiedThere && origins[name].Consistent}
 	}
 	switch {
 	case len(found) > 0:
@@ -190,15 +191,15 @@ func (s *Service) findTakeovers(ctx context.Context, link linkNode, source Sourc
 }
 
 // takeOver makes existing topics part of a link.
-func (s *Service) takeOver(next *state, link linkNode, topics map[string]takeover, truncate bool) error {
-	how := truncateCopied
+func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[string]takeover, truncate bool) error {
+	how := state.TruncateCopied
 	if truncate {
-		how = truncateDiverged
+		how = state.TruncateDiverged
 	}
 	now := time.Now().UnixMilli()
 	for name, found := range topics {
 		local := s.o.Broker.Metadata.Topic(name)
-		old, known := next.topics[name]
+		old, known := next.Topics[name]
 		unfinished := known && old.State != Finished
 		if unfinished && old.LinkID != link.ID {
 			return fmt.Errorf("topic %s is being filled by link %s", name, old.Link)
@@ -206,29 +207,15 @@ func (s *Service) takeOver(next *state, link linkNode, topics map[string]takeove
 		if local == nil || unfinished {
 			continue
 		}
-		t := topicNode{ID: topicID(local.ID), Link: link.Name, LinkID: link.ID, State: Mirroring,
-			Origin: Origin{link.Cluster, found.sourceID}, Partitions: map[int32]control{}}
+		t := state.TopicNode{ID: state.TopicID(local.ID), Link: link.Name, LinkID: link.ID, State: Mirroring,
+			Origin: state.Origin{Cluster: link.Cluster, SourceID: found.sourceID}, Partitions: map[int32]state.Control{}}
 		for _, p := range local.Partitions {
-			t.Partitions[p.Index] = control{Agreed: found.agreed[p.Index]}.with(how, now)
+			t.Partitions[p.Index] = state.Control{Agreed: found.agreed[p.Index]}.With(how, now)
 		}
-		next.topics[name] = t
+		next.Topics[name] = t
 		if truncate {
 			s.distrustShares(next, []string{name})
 		}
 	}
 	return nil
-}
-
-// followDeletions ends the protection of a topic's history. Its cleanup configs are then copied again.
-func (s *state) followDeletions(name string) {
-	t := s.topics[name]
-	if t.State != Mirroring || !t.keepsHistory() {
-		return
-	}
-	t.FollowsDeletions = true
-	t.Configs = maps.Clone(t.Configs)
-	for _, key := range cleanupKeys {
-		delete(t.Configs, key)
-	}
-	s.topics[name] = t
 }

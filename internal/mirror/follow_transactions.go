@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/sys/pacing"
@@ -22,14 +23,14 @@ const abortCommand = "mirror.abort"
 // here may be writable at its leader already, so it does not count. Brokers load that much in serveFinish.
 func (s *Service) TakenOver(topic string) bool {
 	current := s.state()
-	t, linked := current.topics[topic]
-	return linked && isCopied(current.stateOf(t), t) && s.replacesRecords(topic)
+	t, linked := current.Topics[topic]
+	return linked && isCopied(current.StateOf(t), t) && s.replacesRecords(topic)
 }
 
 // replacesRecords reports whether a link has taken a topic over, and has not made it writable again.
 func (s *Service) replacesRecords(topic string) bool {
 	filling, _ := s.Copied(topic)
-	return filling && s.state().topics[topic].Created == 0
+	return filling && s.state().Topics[topic].Created == 0
 }
 
 // openBeforeTakeover returns, by topic, the transactions that a takeover is about to abort. The leaders
@@ -38,7 +39,7 @@ func (s *Service) openBeforeTakeover(ctx context.Context, topics map[string]take
 	var ids []namedTopic
 	for name := range topics {
 		if local := s.o.Broker.Metadata.Topic(name); local != nil {
-			ids = append(ids, namedTopic{name, topicID(local.ID)})
+			ids = append(ids, namedTopic{name, state.TopicID(local.ID)})
 		}
 	}
 	if len(ids) == 0 {
@@ -48,9 +49,9 @@ func (s *Service) openBeforeTakeover(ctx context.Context, topics map[string]take
 	open := map[string]Aborted{}
 	for _, t := range ids {
 		var aborted Aborted
-		for _, tp := range s.partitionsOf(t.Name, topicNode{ID: t.ID}) {
+		for _, tp := range s.partitionsOf(t.Name, state.TopicNode{ID: t.ID}) {
 			r := leaders[tp] // zero if the leader did not respond
-			aborted = aborted.with(r.Open)
+			aborted = aborted.With(r.Open)
 			aborted.Incomplete = aborted.Incomplete || !r.ListsOpen
 		}
 		open[t.Name] = aborted
@@ -74,7 +75,7 @@ func (s *Service) takeoverStatus(ctx context.Context, request Request, warnings 
 
 // abortLocalTransactions follows a takeover. A failure is only a warning, because the takeover stands.
 func (s *Service) abortLocalTransactions(ctx context.Context, linkID string) (warnings []string) {
-	topics := omit(s.state().topicsOf(linkID, Mirroring, Paused), func(name string) bool { return !s.replacesRecords(name) })
+	topics := omit(s.state().TopicsOf(linkID, Mirroring, Paused), func(name string) bool { return !s.replacesRecords(name) })
 	ctx, cancel := context.WithTimeout(ctx, 2*peerTimeout)
 	defer cancel()
 	for {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
@@ -38,7 +39,7 @@ func (s *Service) checkNoWrites(ctx context.Context, topics []namedTopic) error 
 func (s *Service) serveWrites(ctx context.Context, topics []namedTopic) (written []string, err error) {
 	ends := map[*storage.Log]int64{}
 	for _, t := range topics {
-		for _, p := range s.led(t.Name, topicNode{ID: t.ID}) {
+		for _, p := range s.led(t.Name, state.TopicNode{ID: t.ID}) {
 			ends[p.Log()] = p.Log().EndOffset()
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 )
@@ -17,14 +18,6 @@ import (
 
 // expiryInterval is how often a partition that keeps its history applies its own retention.
 const expiryInterval = 10 * time.Second
-
-// cleanupKeys are the configs that decide how long a record stays.
-var cleanupKeys = []string{"cleanup.policy", "retention.ms", "retention.bytes",
-	"delete.retention.ms", "min.compaction.lag.ms", "max.compaction.lag.ms"}
-
-// keepsHistory reports whether the link has taken the topic over instead of creating it, and no
-// operator has told it to follow the source's deletions.
-func (t topicNode) keepsHistory() bool { return t.Created == 0 && !t.FollowsDeletions }
 
 // raisedCleanup returns the overrides with which a topic keeps records for at least as long as its
 // source does, and as it does now. It compacts only if both policies do.
@@ -59,7 +52,7 @@ func raisedCleanup(here, source *config.Topic) map[string]string {
 
 // grows reports whether a topic that keeps its history holds records that an application has deleted
 // at the source. The source has no retention then, so the link has lifted this topic's too.
-func (s *Service) grows(name string, t topicNode, all reports) bool {
+func (s *Service) grows(name string, t state.TopicNode, all reports) bool {
 	unlimited := func(key string) bool { return strings.HasPrefix(t.Configs[key], "-") }
 	if !unlimited("retention.ms") || !unlimited("retention.bytes") {
 		return false
@@ -70,7 +63,7 @@ func (s *Service) grows(name string, t topicNode, all reports) bool {
 }
 
 func (c *partitionCopy) keepsHistory() bool {
-	return c.r.s.state().topics[c.Topic].keepsHistory() && !c.empty()
+	return c.r.s.state().Topics[c.Topic].KeepsHistory() && !c.empty()
 }
 
 // expiredHere returns the offset below which this topic's own retention keeps nothing.

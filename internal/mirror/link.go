@@ -3,12 +3,10 @@ package mirror
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"barnabas/internal/java/javaregex"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/problem"
-	"barnabas/internal/protocol/topicname"
 )
 
 // The commands of operators. Each takes a Request, goes to the active controller, and returns
@@ -24,35 +22,6 @@ const (
 	DeleteCommand   = "mirror.delete"
 	FollowCommand   = "mirror.follow"
 )
-
-// KafkaKind is the Kind of a link to a cluster.
-const KafkaKind = "kafka"
-
-// Link is what an operator has asked for.
-type Link struct {
-	Name string `json:"name" audit:"resource"`
-	// ID distinguishes links of the same name. A sender sets it to make Create idempotent.
-	ID     string `json:"id"`
-	Kind   string `json:"kind"`   // selects the Opener
-	Source string `json:"source"` // shown to operators
-	Topics string `json:"topics"` // a Java regular expression for whole names
-	ACLs   bool   `json:"acls,omitempty"`
-	// RateLimit is in bytes per second and broker. There is none unless it is positive.
-	RateLimit         int64 `json:"rate_limit,omitempty"`
-	ReplicationFactor int   `json:"replication_factor,omitempty"`
-	// Consistent makes the link follow its source's cuts, so that a failover can go back to one.
-	Consistent bool `json:"consistent,omitempty" since:"2"`
-	// Once is for a source that does not change. The link promotes itself.
-	Once bool `json:"once,omitempty"`
-}
-
-// excludes reports whether a topic belongs to the source itself, or to its vendor.
-func (l Link) excludes(topic string) bool {
-	if l.Kind == KafkaKind {
-		return strings.HasPrefix(topic, "__")
-	}
-	return topicname.IsInternal(topic)
-}
 
 // Request is the argument of every command. Most need only Link.Name. Update changes the fields
 // that are set. For resume, promote and failover, Link.Topics selects some of the link's topics.
@@ -80,19 +49,6 @@ type Request struct {
 	Quiet time.Duration
 }
 
-// State is the state of a link or topic.
-type State string
-
-// The states.
-const (
-	Mirroring State = "mirroring"
-	Paused    State = "paused"
-	Stopped   State = "stopped"        // a topic with a partition that differs from its source
-	Deleted   State = "source-deleted" // a topic that the source no longer has
-	Finishing State = "finishing"      // no longer copied, and not yet writable
-	Finished  State = "finished"       // writable
-)
-
 // LinkStatus describes a link.
 type LinkStatus struct {
 	Link
@@ -114,8 +70,8 @@ type LinkStatus struct {
 	// Groups have offsets at the source that the link copies.
 	Groups []string `json:"copied_groups,omitempty"`
 	// Omissions is the one list of what will not carry over.
-	Omissions []Omission `json:"not_carried_over,omitempty"`
-	Warnings  []string   `json:"warnings,omitempty"`
+	Omissions []state.Omission `json:"not_carried_over,omitempty"`
+	Warnings  []string         `json:"warnings,omitempty"`
 	// Findings has the problems and warnings with their codes and remedies.
 	Findings []problem.Problem `json:"findings,omitempty"`
 	// RecoveryPoint is the cut to which a failover of a consistent link would go back.
@@ -218,16 +174,4 @@ type PartitionStatus struct {
 	SetAside int64 `json:"set_aside,omitempty"`
 	// MissedCut means that a failover began to go back to a cut, but the partition may not be at it.
 	MissedCut bool `json:"missed_cut,omitempty"`
-}
-
-// matcher compiles Link.Topics. An empty pattern matches all topics.
-func matcher(pattern string) (func(topic string) bool, error) {
-	compiled, err := javaregex.CompileWhole(pattern)
-	if err != nil {
-		return nil, fmt.Errorf("--topics is not a valid regular expression ('.*' selects all topics): %w", err)
-	}
-	return func(topic string) bool {
-		matches, _ := compiled.Match(topic) // a pattern that times out does not match
-		return matches || pattern == ""
-	}, nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -22,11 +23,11 @@ func (s *Service) ready(ctx context.Context) error {
 }
 
 // begin is ready for a change to an existing link.
-func (s *Service) begin(ctx context.Context, request Request) (linkNode, error) {
+func (s *Service) begin(ctx context.Context, request Request) (state.LinkNode, error) {
 	if err := s.ready(ctx); err != nil {
-		return linkNode{}, err
+		return state.LinkNode{}, err
 	}
-	return s.state().link(request.Link.Name)
+	return s.state().Link(request.Link.Name)
 }
 
 // createForOperator allows no other kind of source, which might use the broker's files or credentials.
@@ -44,12 +45,12 @@ func (s *Service) Create(ctx context.Context, request Request) ([]LinkStatus, er
 }
 
 func (s *Service) create(ctx context.Context, request Request, allowed direction) ([]LinkStatus, error) {
-	if old, exists := s.state().links[request.Link.Name]; exists && old.ID == request.Link.ID && request.Reverse {
+	if old, exists := s.state().Links[request.Link.Name]; exists && old.ID == request.Link.ID && request.Reverse {
 		return s.repeatTakeover(ctx, old.ID, request) // the response was lost
 	}
-	link := linkNode{Link: request.Link, Reversed: request.Reverse}
+	link := state.LinkNode{Link: request.Link, Reversed: request.Reverse}
 	link.ID, link.RateLimit = cmp.Or(link.ID, wire.NewUUID().String()), max(link.RateLimit, 0)
-	if err := link.setSecrets(s.o.Broker.Config.Load(), request.Secrets); err != nil {
+	if err := link.SetSecrets(s.o.Broker.Config.Load(), request.Secrets); err != nil {
 		return nil, err
 	}
 	var found map[string]takeover
@@ -92,14 +93,14 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 
 // add stores a link that takes over some existing topics. One that follows again replaces a
 // finished link of its name.
-func (s *Service) add(ctx context.Context, link linkNode, existing map[string]takeover, truncate bool) error {
+func (s *Service) add(ctx context.Context, link state.LinkNode, existing map[string]takeover, truncate bool) error {
 	if err := s.chooseProducerIDs(ctx); err != nil {
 		return err
 	}
 	link.RecordsOrigins = s.checkUpgraded(ctx) == nil
 	link.Truncated = truncate
-	return s.store.update(ctx, func(next *state) error {
-		old, exists := next.links[link.Name]
+	return s.store.update(ctx, func(next *state.Tree) error {
+		old, exists := next.Links[link.Name]
 		switch {
 		case old.ID == link.ID:
 			return nil
@@ -109,7 +110,7 @@ func (s *Service) add(ctx context.Context, link linkNode, existing map[string]ta
 			return fmt.Errorf("link %s already exists and has finished; `mirror follow` starts it again, "+
 				"and `mirror delete` frees its name", link.Name)
 		}
-		next.links[link.Name] = link
+		next.Links[link.Name] = link
 		return s.takeOver(next, link, existing, truncate)
 	})
 }
@@ -127,14 +128,14 @@ func (s *Service) validate(link Link) error {
 	case s.o.Broker.Config.Load().IBP() < config.V2_8IV0:
 		return errors.New("mirroring needs topic ids; set inter.broker.protocol.version to 2.8 or later")
 	}
-	_, err := matcher(link.Topics)
+	_, err := state.Matcher(link.Topics)
 	return err
 }
 
 var errUnreadable = errors.New("cannot read from")
 
 // verify checks that all brokers can use a link and that its source responds, and sets its Cluster.
-func (s *Service) verify(ctx context.Context, link *linkNode, then func(Source, map[string]SourceTopic) error) error {
+func (s *Service) verify(ctx context.Context, link *state.LinkNode, then func(Source, map[string]SourceTopic) error) error {
 	if err := s.validate(link.Link); err != nil {
 		return err
 	}
@@ -165,7 +166,7 @@ func (s *Service) verify(ctx context.Context, link *linkNode, then func(Source, 
 		}
 	}
 	link.Cluster = cmp.Or(link.Cluster, id)
-	if err := link.checkCluster(id); err != nil || then == nil {
+	if err := link.CheckCluster(id); err != nil || then == nil {
 		return err
 	}
 	return then(source, topics)
@@ -173,7 +174,7 @@ func (s *Service) verify(ctx context.Context, link *linkNode, then func(Source, 
 
 // checkRequest is a link whose secrets a broker must be able to decrypt.
 type checkRequest struct {
-	linkNode
+	state.LinkNode
 	// Upgraded makes a broker of 0.4.0 reject the request.
 	Upgraded bool `json:",omitzero" since:"2"`
 	// AddsFlags does that for 0.5.0, whose runners keep the flags that they started with.
@@ -188,27 +189,27 @@ func (s *Service) checkUpgraded(ctx context.Context) error {
 
 // serveCheck shows that this broker supports links, and can decrypt their secrets.
 func (s *Service) serveCheck(_ context.Context, link checkRequest) ([]struct{}, error) {
-	_, err := link.secrets(s.o.Broker.Config.Load())
+	_, err := link.DecodeSecrets(s.o.Broker.Config.Load())
 	return nil, err
 }
 
 // change modifies an unfinished link.
-func (s *Service) change(ctx context.Context, old linkNode, f func(*state, *linkNode)) ([]LinkStatus, error) {
-	err := s.store.update(ctx, func(next *state) error {
-		link, err := next.unfinishedLink(old.Name)
+func (s *Service) change(ctx context.Context, old state.LinkNode, f func(*state.Tree, *state.LinkNode)) ([]LinkStatus, error) {
+	err := s.store.update(ctx, func(next *state.Tree) error {
+		link, err := next.UnfinishedLink(old.Name)
 		if err == nil && link.ID != old.ID {
 			err = errLinkChanged
 		}
 		if err == nil {
 			f(next, &link)
-			next.links[link.Name] = link
+			next.Links[link.Name] = link
 		}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	s.log.Info("changed link", "link", old.Name, "paused", s.state().links[old.Name].Paused)
+	s.log.Info("changed link", "link", old.Name, "paused", s.state().Links[old.Name].Paused)
 	return s.Status(ctx, Request{Link: old.Link})
 }
 
@@ -223,7 +224,7 @@ func (s *Service) update(ctx context.Context, request Request) ([]LinkStatus, er
 	case link.Kind != KafkaKind && (reconnect || to.Topics != "" || request.AddFlags):
 		return nil, fmt.Errorf("link %s does not copy from a cluster", link.Name)
 	case request.Secrets != nil:
-		err = link.setSecrets(s.o.Broker.Config.Load(), request.Secrets)
+		err = link.SetSecrets(s.o.Broker.Config.Load(), request.Secrets)
 	case reconnect && link.Secrets != "":
 		return nil, errors.New("--source needs --source-config: stored credentials are not sent to another address")
 	}
@@ -239,14 +240,14 @@ func (s *Service) update(ctx context.Context, request Request) ([]LinkStatus, er
 	if err != nil {
 		return nil, err
 	}
-	return s.change(ctx, link, func(_ *state, next *linkNode) {
+	return s.change(ctx, link, func(_ *state.Tree, next *state.LinkNode) {
 		next.Link, next.Secrets, next.Encrypted = link.Link, link.Secrets, link.Encrypted
 		next.Converted = link.Converted
 	})
 }
 
 // addFlags makes a running link consistent, or has it copy ACLs, after the checks of a new link.
-func (s *Service) addFlags(ctx context.Context, link *linkNode, wanted Link) error {
+func (s *Service) addFlags(ctx context.Context, link *state.LinkNode, wanted Link) error {
 	if _, err := askAll[struct{}](ctx, s, checkCommand, checkRequest{AddsFlags: true}); err != nil {
 		return fmt.Errorf("all brokers must run 0.6.0 or later: %w", err)
 	}
@@ -266,7 +267,7 @@ func (s *Service) pause(ctx context.Context, request Request) ([]LinkStatus, err
 	if err != nil {
 		return nil, err
 	}
-	return s.change(ctx, link, func(_ *state, next *linkNode) { next.Paused = true })
+	return s.change(ctx, link, func(_ *state.Tree, next *state.LinkNode) { next.Paused = true })
 }
 
 func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, error) {
@@ -277,30 +278,30 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 	}
 	var following []string
 	if err == nil && request.FollowDeletions {
-		following, err = s.state().selectTopics(link, request.Link.Topics)
+		following, err = s.state().SelectTopics(link, request.Link.Topics)
 	}
 	if err != nil {
 		return nil, err
 	}
 	now := time.Now().UnixMilli()
-	return s.change(ctx, link, func(next *state, link *linkNode) {
+	return s.change(ctx, link, func(next *state.Tree, link *state.LinkNode) {
 		link.Paused, link.Restored = false, false
 		if len(stopped) > 0 {
 			link.Truncated = true
-			s.distrustShares(next, next.topicsOf(link.ID, Mirroring, Paused))
+			s.distrustShares(next, next.TopicsOf(link.ID, Mirroring, Paused))
 		}
 		for _, name := range following {
-			next.followDeletions(name)
+			next.FollowDeletions(name)
 		}
 		for tp, how := range stopped {
-			if t := next.topics[tp.Topic]; t.LinkID == link.ID && t.State == Mirroring {
-				c := t.Partitions[tp.Partition].with(how.truncate, now)
+			if t := next.Topics[tp.Topic]; t.LinkID == link.ID && t.State == Mirroring {
+				c := t.Partitions[tp.Partition].With(how.truncate, now)
 				if how.replaced {
 					c.Agreed = 0
 				}
 				t.SourceID = how.sourceID
-				next.topics[tp.Topic] = t
-				next.setControl(tp, c)
+				next.Topics[tp.Topic] = t
+				next.SetControl(tp, c)
 			}
 		}
 	})
@@ -308,24 +309,24 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 
 // restart says how a stopped partition follows its source again.
 type restart struct {
-	sourceID topicID
-	truncate truncation
+	sourceID state.TopicID
+	truncate state.Truncation
 	replaced bool // the source has another topic of that name
 }
 
 // findStopped returns the partitions that differ from the source.
-func (s *Service) findStopped(ctx context.Context, link linkNode,
+func (s *Service) findStopped(ctx context.Context, link state.LinkNode,
 	pattern string) (map[wire.TopicPartition]restart, error) {
 	current, stopped := s.state(), map[wire.TopicPartition]restart{}
-	names, err := current.selectTopics(link, pattern)
+	names, err := current.SelectTopics(link, pattern)
 	if err != nil {
 		return nil, err
 	}
 	reports := s.reports(ctx, reportRequest{LinkID: link.ID})
 	return stopped, s.verify(ctx, &link, func(_ Source, topics map[string]SourceTopic) error {
 		for _, name := range names {
-			t, from := current.topics[name], topics[name]
-			count, replaced := s.partitionCount(name, t), t.SourceID.replacedBy(from.ID)
+			t, from := current.Topics[name], topics[name]
+			count, replaced := s.partitionCount(name, t), t.SourceID.ReplacedBy(from.ID)
 			if replaced && len(from.Partitions) < int(count) {
 				return fmt.Errorf("topic %s now has fewer partitions at the source; delete it here to copy it again", name)
 			}
@@ -333,9 +334,9 @@ func (s *Service) findStopped(ctx context.Context, link linkNode,
 				tp := wire.TopicPartition{Topic: name, Partition: index}
 				switch reason := cmp.Or(reports[tp].StopReason, t.Partitions[index].Stopped); {
 				case reason == missedTombstones && !replaced:
-					stopped[tp] = restart{topicID(from.ID), truncateAll, false}
+					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateAll, false}
 				case reason != "" || replaced:
-					stopped[tp] = restart{topicID(from.ID), truncateDiverged, replaced}
+					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateDiverged, replaced}
 				}
 			}
 		}
@@ -351,9 +352,9 @@ func (s *Service) Delete(ctx context.Context, request Request) ([]LinkStatus, er
 	}
 	list[0].KeepsCredentials = false
 	s.log.Info("deleting link", "link", request.Link.Name)
-	return list, s.store.update(ctx, func(next *state) error {
-		if link := next.links[request.Link.Name]; link.Finished {
-			delete(next.links, link.Name)
+	return list, s.store.update(ctx, func(next *state.Tree) error {
+		if link := next.Links[request.Link.Name]; link.Finished {
+			delete(next.Links, link.Name)
 		}
 		return nil
 	})

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 
@@ -111,17 +112,17 @@ func (r *runner) readEnds(ctx context.Context, source Source, f *findings) (map[
 
 // beginRecording ends the inference of origins on a link of 0.4.0, once its copies have been marked.
 func (r *runner) beginRecording(ctx context.Context) error {
-	if r.s.state().links[r.link.Name].RecordsOrigins || r.s.checkUpgraded(ctx) != nil {
+	if r.s.state().Links[r.link.Name].RecordsOrigins || r.s.checkUpgraded(ctx) != nil {
 		return nil
 	}
 	if !r.upgraded { // the commits of this sync may have preceded the last upgrade
 		r.upgraded = true
 		return nil
 	}
-	return r.s.store.update(ctx, func(next *state) error {
+	return r.s.store.update(ctx, func(next *state.Tree) error {
 		link, err := r.current(next)
 		link.RecordsOrigins = true
-		next.links[r.link.Name] = link
+		next.Links[r.link.Name] = link
 		return err
 	})
 }
@@ -187,7 +188,7 @@ func (r *runner) copyOffsets(ctx context.Context, offsets offsetState, check pro
 			outcome.copied[key] = offset
 		}
 	}
-	recorded := r.s.state().links[r.link.Name].RecordsOrigins
+	recorded := r.s.state().Links[r.link.Name].RecordsOrigins
 	results, err := r.s.sendCopies(ctx, copies, commitRequest{Recorded: recorded, Failover: failover})
 	if errors.Is(err, command.ErrUnsupported) { // a coordinator runs an earlier release
 		for name, c := range copies {
@@ -251,7 +252,7 @@ func (s *Service) sendCopies(ctx context.Context, copies map[string]groupCopy, o
 	}
 	results, err := askEach[commitResult](ctx, s, commitCommand, func(broker int32) (requests []commitRequest) {
 		for _, groups := range split(byBroker[broker]) {
-			requests = append(requests, commitRequest{s.state().zxid, groups, options.Recorded, options.Failover})
+			requests = append(requests, commitRequest{s.state().Zxid, groups, options.Recorded, options.Failover})
 		}
 		return requests
 	})

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -67,7 +68,7 @@ func splitGroup(g groupCopy) (parts []groupCopy) {
 type commitRequest struct {
 	Zxid     int64
 	Groups   []groupCopy
-	Recorded bool `json:",omitzero" since:"2"` // linkNode.RecordsOrigins
+	Recorded bool `json:",omitzero" since:"2"` // state.LinkNode.RecordsOrigins
 	Failover bool `json:",omitzero" since:"3"` // see replaceStale
 }
 
@@ -132,7 +133,7 @@ func (s *Service) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, 
 	groups, err := s.localGroups(ctx)
 	for _, g := range groups {
 		edit := func(committed localOffsets, _ bool) []group.StoredOffset { return decideTakeover(committed, limits) }
-		err := s.editOffsetsIn(ctx, g, edit, func(now State, t topicNode) bool { return isCopied(now, t) || t.Rewind })
+		err := s.editOffsetsIn(ctx, g, edit, func(now State, t state.TopicNode) bool { return isCopied(now, t) || t.Rewind })
 		if err != nil && !errors.Is(err, wire.NonEmptyGroup) { // see offsets_shares.go
 			return nil, fmt.Errorf("group %s: %w", g.Name, err)
 		}
@@ -158,15 +159,15 @@ func (s *Service) editOffsets(ctx context.Context, g Group, edit group.OffsetEdi
 	return s.editOffsetsIn(ctx, g, edit, isCopied)
 }
 
-func isCopied(now State, _ topicNode) bool { return now == Mirroring || now == Paused }
+func isCopied(now State, _ state.TopicNode) bool { return now == Mirroring || now == Paused }
 
 // editOffsetsIn is editOffsets for the topics that are allowed when the coordinator calls edit.
-func (s *Service) editOffsetsIn(ctx context.Context, g Group, edit group.OffsetEditor, allowed func(State, topicNode) bool) error {
+func (s *Service) editOffsetsIn(ctx context.Context, g Group, edit group.OffsetEditor, allowed func(State, state.TopicNode) bool) error {
 	editMirrored := func(committed localOffsets, hasMembers bool) []group.StoredOffset {
 		current := s.state()
 		return slices.DeleteFunc(edit(committed, hasMembers), func(c group.StoredOffset) bool {
-			t := current.topics[c.Topic]
-			return !allowed(current.stateOf(t), t)
+			t := current.Topics[c.Topic]
+			return !allowed(current.StateOf(t), t)
 		})
 	}
 	if !g.Share {

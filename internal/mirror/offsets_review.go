@@ -46,7 +46,7 @@ func (s *Service) serveLinkedGroups(ctx context.Context, linkID string) (list []
 			linked.HasMembers = hasMembers
 			for _, c := range committed {
 				linked.InUse = linked.InUse || c.Origin == group.Own
-				switch t := current.topics[c.Topic]; {
+				switch t := current.Topics[c.Topic]; {
 				case t.LinkID != linkID || t.State != Mirroring:
 				case c.Origin == group.Own:
 					linked.Own = append(linked.Own, c)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -24,7 +25,7 @@ const (
 
 // settlement is the work of one call of settleOffsets.
 type settlement struct {
-	link    linkNode
+	link    state.LinkNode
 	topics  []string // sorted
 	reports reports
 	last    *findings
@@ -44,8 +45,8 @@ type settlement struct {
 // settleOffsets prepares the groups for a failover of the sorted topics. It returns those that need the operator's
 // attention, and the link's findings as they are afterwards. A failure is listed, and stops nothing.
 // point is nil unless the topics go back to it.
-func (s *Service) settleOffsets(ctx context.Context, link linkNode, topics []string, reports reports,
-	point *recoveryPoint) (list []Omission, after *findings) {
+func (s *Service) settleOffsets(ctx context.Context, link state.LinkNode, topics []string, reports reports,
+	point *recoveryPoint) (list []state.Omission, after *findings) {
 	ctx, cancel := context.WithTimeout(ctx, 2*peerTimeout)
 	defer cancel()
 	x := settlement{link: link, topics: topics, reports: reports, last: s.findingsOf(link), toPoint: point != nil,
@@ -56,7 +57,7 @@ func (s *Service) settleOffsets(ctx context.Context, link linkNode, topics []str
 	}
 	x.known = x.atPoint.groups()
 	_, unclamped := askAll[struct{}](ctx, s, clampCommand, split(x.unreviewedLimits())...)
-	staleShares := slices.ContainsFunc(topics, s.state().hasStaleShares)
+	staleShares := slices.ContainsFunc(topics, s.state().HasStaleShares)
 	var uncopied error
 	if r := s.runner(link.ID); r != nil {
 		uncopied = x.copyLast(ctx, r, staleShares)
@@ -73,14 +74,14 @@ func (s *Service) settleOffsets(ctx context.Context, link linkNode, topics []str
 		x.reasons[name] = strings.TrimPrefix(x.reasons[name]+"; "+hadMembers, "; ")
 	}
 	for name, reason := range x.reasons {
-		list = append(list, Omission{OmittedGroup, name, reason})
+		list = append(list, state.Omission{Kind: state.OmittedGroup, Name: name, Reason: reason})
 	}
 	if staleShares && !x.last.allGroups {
-		list = append(list, Omission{Kind: OmittedGroup, Reason: sharesMaySkip})
+		list = append(list, state.Omission{Kind: state.OmittedGroup, Reason: sharesMaySkip})
 	}
 	unsent := s.sendEdits(ctx, x.edits)
 	if err := cmp.Or(unclamped, uncopied, unlisted, s.checkCoordinators(), unsent); err != nil {
-		return append(list, Omission{Kind: OmittedGroup, Reason: "some may lack offsets here: " + err.Error()}), x.last
+		return append(list, state.Omission{Kind: state.OmittedGroup, Reason: "some may lack offsets here: " + err.Error()}), x.last
 	}
 	return list, x.findings()
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 
@@ -18,21 +19,16 @@ import (
 // their topic is marked with StaleShares until the source's safe offsets have replaced them all.
 
 // distrustShares marks the topics that a link has taken over.
-func (s *Service) distrustShares(next *state, topics []string) {
+func (s *Service) distrustShares(next *state.Tree, topics []string) {
 	if s.o.Broker.Metadata.Topic(topicname.ShareState) == nil { // no share group has offsets here
 		return
 	}
 	for _, name := range topics {
-		if t := next.topics[name]; t.Created == 0 {
+		if t := next.Topics[name]; t.Created == 0 {
 			t.StaleShares = true
-			next.topics[name] = t
+			next.Topics[name] = t
 		}
 	}
-}
-
-func (s *state) hasStaleShares(topic string) bool {
-	t := s.topics[topic]
-	return t.StaleShares && isCopied(s.stateOf(t), t)
 }
 
 // trustShares removes the mark from the topics in which every share group of the source has a safe offset.
@@ -40,7 +36,7 @@ func (r *runner) trustShares(ctx context.Context, f *findings, outcome copyOutco
 	current := r.s.state()
 	done := map[string]bool{}
 	for name := range f.topics {
-		if current.hasStaleShares(name) {
+		if current.HasStaleShares(name) {
 			done[name] = true
 		}
 	}
@@ -52,11 +48,11 @@ func (r *runner) trustShares(ctx context.Context, f *findings, outcome copyOutco
 	if len(done) == 0 || !f.allGroups {
 		return nil
 	}
-	return r.s.store.update(ctx, func(next *state) error {
+	return r.s.store.update(ctx, func(next *state.Tree) error {
 		for name := range done {
-			if t := next.topics[name]; t.LinkID == r.link.ID {
+			if t := next.Topics[name]; t.LinkID == r.link.ID {
 				t.StaleShares = false
-				next.topics[name] = t
+				next.Topics[name] = t
 			}
 		}
 		return nil
@@ -64,10 +60,10 @@ func (r *runner) trustShares(ctx context.Context, f *findings, outcome copyOutco
 }
 
 // stillStale returns the sorted share groups whose stale offsets in the sorted topics a copy has not replaced.
-func stillStale(s *state, offsets groupOffsets, topics []string, outcome copyOutcome) (groups []string) {
+func stillStale(s *state.Tree, offsets groupOffsets, topics []string, outcome copyOutcome) (groups []string) {
 	for key, o := range offsets {
 		_, selected := slices.BinarySearch(topics, key.Topic)
-		if _, trusted := outcome.shares[key]; o.share && selected && !trusted && s.hasStaleShares(key.Topic) {
+		if _, trusted := outcome.shares[key]; o.share && selected && !trusted && s.HasStaleShares(key.Topic) {
 			groups = append(groups, key.group)
 		}
 	}
@@ -96,7 +92,7 @@ func decideStale(g groupCopy, committed map[wire.TopicPartition]Committed, stale
 // replaceStale applies decideStale at the group's coordinator. It fails with wire.NonEmptyGroup if the
 // group has members. A failover removes them first, since those of a drill outlast their processes.
 func (s *Service) replaceStale(ctx context.Context, g groupCopy, failover bool) error {
-	stale := func(topic string) bool { return s.state().hasStaleShares(topic) }
+	stale := func(topic string) bool { return s.state().HasStaleShares(topic) }
 	if !g.Share || !slices.ContainsFunc(g.Offsets, func(o Offset) bool { return stale(o.Topic) }) {
 		return nil
 	}

@@ -60,7 +60,7 @@ func (f *findings) awaitsCut() bool {
 // resting reports whether the next sync can wait. New records or an operator's change end the wait.
 func (r *runner) resting(ctx context.Context) bool {
 	f := r.findings.Load()
-	if !time.Now().Before(f.idleUntil) || r.s.state().zxid != f.zxid {
+	if !time.Now().Before(f.idleUntil) || r.s.state().Zxid != f.zxid {
 		return false
 	}
 	return sameProgress(f.reports, r.s.reports(ctx, reportRequest{LinkID: r.link.ID})) && r.sameCut(ctx, f)
@@ -97,7 +97,7 @@ func (r *runner) readConfigs(ctx context.Context, source Source, f *findings) er
 	var unread []string
 	for _, name := range slices.Sorted(maps.Keys(f.topics)) {
 		configs, known := old.byTopic[name]
-		if known && r.s.partitionCount(name, current.topics[name]) > 0 {
+		if known && r.s.partitionCount(name, current.Topics[name]) > 0 {
 			f.configs.byTopic[name] = configs
 		} else {
 			unread = append(unread, name)

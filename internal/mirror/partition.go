@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
@@ -36,8 +37,8 @@ var errOverlap = errors.New("a batch of the source overlaps the end of the log")
 type partitionCopy struct {
 	replica.Mirror
 	r        *runner
-	sourceID topicID
-	control  control
+	sourceID state.TopicID
+	control  state.Control
 
 	// These belong to the worker.
 	sourceEpoch  int32
@@ -94,7 +95,7 @@ type requests struct {
 }
 
 // newCopy takes over what the previous copy on this broker knew, if there is one.
-func newCopy(r *runner, p replica.Mirror, t topicNode, previous *partitionCopy) *partitionCopy {
+func newCopy(r *runner, p replica.Mirror, t state.TopicNode, previous *partitionCopy) *partitionCopy {
 	c := &partitionCopy{Mirror: p, r: r, sourceID: t.SourceID, control: t.Partitions[p.Index], common: -1}
 	c.mu.StopReason = c.control.Stopped
 	if previous != nil && previous.serves(replica.Mirror{Partition: p.Partition, Epoch: p.Epoch - 1}, t) {
@@ -113,7 +114,7 @@ func newCopy(r *runner, p replica.Mirror, t topicNode, previous *partitionCopy) 
 	return c
 }
 
-func (c *partitionCopy) serves(p replica.Mirror, t topicNode) bool {
+func (c *partitionCopy) serves(p replica.Mirror, t state.TopicNode) bool {
 	return c.Mirror == p && c.sourceID == t.SourceID && c.control.Changed == t.Partitions[p.Index].Changed
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/cut"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -28,7 +29,7 @@ type recoveryPoint struct {
 }
 
 type pointTopic struct {
-	ID         topicID          `json:"id"` // in this cluster
+	ID         state.TopicID    `json:"id"` // in this cluster
 	Partitions []pointPartition `json:"partitions"`
 	Offsets    []cut.Offset     `json:"offsets,omitempty"`
 }
@@ -55,7 +56,7 @@ var (
 var errNotReached = errors.New("it has not been replicated up to the cut")
 
 // covers reports whether a topic goes back at a failover. The others keep all that has arrived.
-func (p *recoveryPoint) covers(name string, t topicNode) bool {
+func (p *recoveryPoint) covers(name string, t state.TopicNode) bool {
 	if name == wire.SchemasTopic { // a record that is set aside may be read again, and no id may be reused
 		return false
 	}
@@ -71,7 +72,7 @@ func (p *recoveryPoint) leavesOut(name string) bool {
 }
 
 // position returns where a partition of a covered topic was. One that is newer than the cut was empty.
-func (p *recoveryPoint) position(tp wire.TopicPartition, t topicNode) (pointPartition, error) {
+func (p *recoveryPoint) position(tp wire.TopicPartition, t state.TopicNode) (pointPartition, error) {
 	stored, listed := p.Topics[tp.Topic]
 	if listed && stored.ID != t.ID {
 		return pointPartition{}, errCopiedAgain
@@ -102,8 +103,8 @@ func (at pointPartition) check(r report) error {
 // cutProgress is what the controller knows when it compares the copy with a cut. The source's
 // topics were listed after the cut was read, and the leaders have reported after that.
 type cutProgress struct {
-	link    linkNode
-	topics  map[string]topicNode
+	link    state.LinkNode
+	topics  map[string]state.TopicNode
 	awaited map[string]SourceTopic
 	reports reports
 	last    *recoveryPoint // may be nil
@@ -112,7 +113,7 @@ type cutProgress struct {
 // complete returns the point for a cut. Otherwise it names a partition that is in the way. The cut
 // is then void, unless the error is errNotReached.
 func (c cutProgress) complete(from *sourceCut) (*recoveryPoint, wire.TopicPartition, error) {
-	matches, err := matcher(c.link.Topics)
+	matches, err := state.Matcher(c.link.Topics)
 	if err != nil {
 		return nil, wire.TopicPartition{}, err
 	}
@@ -198,7 +199,7 @@ func firstUnread(partition int32, p cut.Partition, offsets []cut.Offset) int64 {
 }
 
 // checkFailover returns an error unless some partitions can go back to the point.
-func (p *recoveryPoint) checkFailover(partitions []wire.TopicPartition, topics map[string]topicNode, all reports) error {
+func (p *recoveryPoint) checkFailover(partitions []wire.TopicPartition, topics map[string]state.TopicNode, all reports) error {
 	for _, tp := range partitions {
 		at, err := p.position(tp, topics[tp.Topic])
 		r, reported := all[tp]

@@ -13,6 +13,7 @@ import (
 	"path"
 	"time"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
 	"barnabas/internal/zk/jute"
@@ -83,7 +84,7 @@ func decodePoint(data []byte) (*recoveryPoint, error) {
 		return nil, err
 	}
 	point.size = len(data)
-	point.matches, err = matcher(point.Pattern)
+	point.matches, err = state.Matcher(point.Pattern)
 	return point, err
 }
 
@@ -101,13 +102,13 @@ func (p *recoveryPoint) encode(maxBytes int) ([]byte, error) {
 }
 
 // savePoint fails with a conflict if the state has changed, so no point follows the start of a failover.
-func (s *Service) savePoint(ctx context.Context, basis *state, linkID string, point *recoveryPoint) error {
+func (s *Service) savePoint(ctx context.Context, basis *state.Tree, linkID string, point *recoveryPoint) error {
 	data, err := point.encode(maxTransaction)
 	if err != nil {
 		return err
 	}
 	zk := s.store.zk
-	unchanged := zookeeper.CheckOp(znode.Mirror, basis.version)
+	unchanged := zookeeper.CheckOp(znode.Mirror, basis.Version)
 	_, err = zk.Multi(ctx, unchanged, zookeeper.SetOp(pointPath(linkID), data, zookeeper.AnyVersion))
 	if errors.Is(err, jute.ErrNoNode) {
 		if err := zk.EnsurePaths(ctx, znode.MirrorPoints); err != nil {
@@ -121,27 +122,11 @@ func (s *Service) savePoint(ctx context.Context, basis *state, linkID string, po
 	return err
 }
 
-// linksWithPoints returns the ids of the links whose points may still be needed.
-func (s *state) linksWithPoints() map[string]bool {
-	ids := map[string]bool{}
-	for _, link := range s.links {
-		if link.Consistent && !link.Finished {
-			ids[link.ID] = true
-		}
-	}
-	for _, t := range s.topics {
-		if t.Rewind {
-			ids[t.LinkID] = true
-		}
-	}
-	return ids
-}
-
 // refreshPoints lets compaction go on. After a failure it only stays further behind.
-func (s *Service) refreshPoints(current *state) {
+func (s *Service) refreshPoints(current *state.Tree) {
 	ctx, cancel := context.WithTimeout(s.ctx, peerTimeout)
 	defer cancel()
-	needed := current.linksWithPoints()
+	needed := current.LinksWithPoints()
 	for id := range needed {
 		_, _ = s.loadPoint(ctx, id)
 	}
@@ -151,18 +136,18 @@ func (s *Service) refreshPoints(current *state) {
 }
 
 // forgetPoints removes the points of links that have ended.
-func (s *Service) forgetPoints(ctx context.Context, current *state) error {
+func (s *Service) forgetPoints(ctx context.Context, current *state.Tree) error {
 	names, _, err := s.store.zk.Children(ctx, znode.MirrorPoints)
 	if errors.Is(err, jute.ErrNoNode) {
 		return nil
 	}
 	needed := map[string]bool{}
-	for id := range current.linksWithPoints() {
+	for id := range current.LinksWithPoints() {
 		needed[path.Base(pointPath(id))] = true
 	}
 	for _, name := range names {
 		if err == nil && !needed[name] {
-			_, err = s.store.zk.Multi(ctx, zookeeper.CheckOp(znode.Mirror, current.version),
+			_, err = s.store.zk.Multi(ctx, zookeeper.CheckOp(znode.Mirror, current.Version),
 				zookeeper.DeleteOp(znode.MirrorPoints+"/"+name, zookeeper.AnyVersion))
 		}
 	}
@@ -174,11 +159,11 @@ func (s *Service) forgetPoints(ctx context.Context, current *state) error {
 func (s *Service) CleanupLimit(log *storage.Log) int64 {
 	current := s.state()
 	tp := log.Partition()
-	t, mirrored := current.topics[tp.Topic]
-	if !mirrored || t.State == Finished || t.ID != topicID(log.TopicID()) {
+	t, mirrored := current.Topics[tp.Topic]
+	if !mirrored || t.State == Finished || t.ID != state.TopicID(log.TopicID()) {
 		return math.MaxInt64
 	}
-	link := current.links[t.Link]
+	link := current.Links[t.Link]
 	mayGoBack := t.Rewind || (link.ID == t.LinkID && link.Consistent)
 	if !mayGoBack || tp.Topic == wire.SchemasTopic {
 		return math.MaxInt64

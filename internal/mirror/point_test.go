@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/cut"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -21,10 +22,10 @@ func copiedCut() (*sourceCut, cutProgress, report) {
 		Offsets: map[string][]cut.Offset{"t": {{Group: "g", Offset: 12}}},
 	}
 	progress := cutProgress{
-		link: linkNode{Link: Link{ID: "link", Topics: "t.*"}},
-		topics: map[string]topicNode{
-			"t":         {ID: topicID{1}, LinkID: "link", Created: 1},
-			"t-deleted": {ID: topicID{2}, LinkID: "link", Created: 1},
+		link: state.LinkNode{Link: Link{ID: "link", Topics: "t.*"}},
+		topics: map[string]state.TopicNode{
+			"t":         {ID: state.TopicID{1}, LinkID: "link", Created: 1},
+			"t-deleted": {ID: state.TopicID{2}, LinkID: "link", Created: 1},
 		},
 		awaited: map[string]SourceTopic{"t": {ID: sourceID}},
 	}
@@ -32,7 +33,7 @@ func copiedCut() (*sourceCut, cutProgress, report) {
 }
 
 func TestACutCountsOnlyWithAllOfItsRecords(t *testing.T) {
-	takenOver := func(c *cutProgress) { c.topics["t"] = topicNode{ID: topicID{1}, LinkID: "link"} }
+	takenOver := func(c *cutProgress) { c.topics["t"] = state.TopicNode{ID: state.TopicID{1}, LinkID: "link"} }
 	for name, c := range map[string]struct {
 		change func(*report, *cutProgress, *sourceCut)
 		want   error
@@ -56,7 +57,7 @@ func TestACutCountsOnlyWithAllOfItsRecords(t *testing.T) {
 			c.awaited["t-hidden"] = SourceTopic{Err: wire.TopicAuthorizationFailed}
 		}, errNotReached},
 		"older than the point": {func(_ *report, c *cutProgress, _ *sourceCut) {
-			c.last = &recoveryPoint{Topics: map[string]pointTopic{"t": {ID: topicID{1}, Partitions: []pointPartition{{End: 21}}}}}
+			c.last = &recoveryPoint{Topics: map[string]pointTopic{"t": {ID: state.TopicID{1}, Partitions: []pointPartition{{End: 21}}}}}
 		}, errOlderCut},
 	} {
 		from, progress, r := copiedCut()
@@ -81,11 +82,11 @@ func TestAFailoverEmptiesOnlyTopicsThatAreNewerThanTheCut(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]bool{"t": true, "t-new": true, "t-deleted": false, "t-skipped": false, "widened": false} {
-		if got := point.covers(name, topicNode{Created: 1}); got != want {
+		if got := point.covers(name, state.TopicNode{Created: 1}); got != want {
 			t.Errorf("%s goes back: %t", name, got)
 		}
 	}
-	if point.covers("t-taken-over", topicNode{}) {
+	if point.covers("t-taken-over", state.TopicNode{}) {
 		t.Error("a topic with a history of its own would be emptied")
 	}
 	partitions := []wire.TopicPartition{tp}
@@ -104,7 +105,7 @@ func TestAFailoverEmptiesOnlyTopicsThatAreNewerThanTheCut(t *testing.T) {
 	if interval := point.saveInterval(); interval <= 0 || interval >= time.Second {
 		t.Errorf("a small point delays the next by %v", interval)
 	}
-	truncated := map[string]topicNode{"t": {ID: topicID{1}, Partitions: map[int32]control{0: {Changed: 1}}}}
+	truncated := map[string]state.TopicNode{"t": {ID: state.TopicID{1}, Partitions: map[int32]state.Control{0: {Changed: 1}}}}
 	if err := point.checkFailover(partitions, truncated, progress.reports); !errors.Is(err, errCopiedAgain) {
 		t.Errorf("after a truncation: %v", err)
 	}

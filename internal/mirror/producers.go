@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage"
 	"barnabas/internal/storage/producerstate"
@@ -59,8 +60,8 @@ func (s *Service) chooseProducerIDs(ctx context.Context) error {
 	if err != nil || !unused {
 		return err
 	}
-	return s.store.update(ctx, func(next *state) error {
-		next.root.FirstProducerID = first
+	return s.store.update(ctx, func(next *state.Tree) error {
+		next.Root.FirstProducerID = first
 		return nil
 	})
 }
@@ -68,7 +69,7 @@ func (s *Service) chooseProducerIDs(ctx context.Context) error {
 // avoidProducerIDs keeps future blocks clear of the copied ids, whose producers may move here
 // without a restart. It reports whether ids that were issued already can collide with them.
 func (s *Service) avoidProducerIDs(ctx context.Context, maxCopied int64) (collide bool, err error) {
-	first := s.state().root.FirstProducerID
+	first := s.state().Root.FirstProducerID
 	err = s.moveProducerIDs(ctx, func(last int64) int64 {
 		collide = first == 0 || last < first || last >= first+idRange
 		if collide && maxCopied > last && maxCopied < math.MaxInt64/2 {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
 )
@@ -71,7 +72,7 @@ func (s *Service) promote(ctx context.Context, request Request) ([]LinkStatus, e
 func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting string, err error) {
 	began, pattern := time.Now(), request.Link.Topics
 	f := r.syncLocked(ctx, true)
-	selected, err := r.s.state().selectTopics(r.link, pattern)
+	selected, err := r.s.state().SelectTopics(r.link, pattern)
 	if err != nil && len(f.failures) == 0 {
 		return "", err
 	}
@@ -87,7 +88,7 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 		if f.offsets.queue.current() {
 			obstacles = append(obstacles, findDiffering(f.differing, topics, request.KeepOffsets)...)
 		}
-		if len(r.s.state().topicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
+		if len(r.s.state().TopicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
 			obstacles = append(obstacles, "the link mirrors no topic; check its pattern, and its ACLs at the source")
 		}
 	}
@@ -103,7 +104,7 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 	if obstacles := r.copyFinalOffsets(ctx, f, topics, request.KeepOffsets); len(obstacles) > 0 {
 		return joinSome(obstacles), nil
 	}
-	err = r.s.store.update(ctx, func(next *state) error {
+	err = r.s.store.update(ctx, func(next *state.Tree) error {
 		link, err := r.current(next)
 		if link.Finished {
 			return nil
@@ -115,7 +116,7 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 			link.Secrets = ""
 			link.Encrypted = false
 		}
-		next.end(link, topics, pattern == "")
+		next.End(link, topics, pattern == "")
 		return err
 	})
 	if err == nil {
@@ -139,7 +140,7 @@ func (r *runner) required(f *findings, selected []string, pattern string) []stri
 		_, awaited := f.awaited[name]
 		return !awaited
 	})
-	endsLink := pattern == "" && len(r.s.state().topicsOf(r.link.ID, Finishing, Finished)) > 0
+	endsLink := pattern == "" && len(r.s.state().TopicsOf(r.link.ID, Finishing, Finished)) > 0
 	if len(topics) == 0 && !endsLink {
 		return selected
 	}
@@ -149,7 +150,7 @@ func (r *runner) required(f *findings, selected []string, pattern string) []stri
 // concerns returns whether a failure stops the promotion of some topics, or of those that the link
 // should have created for the pattern.
 func (f *findings) concerns(topics []string, pattern string) func(failure) bool {
-	matches, err := matcher(pattern)
+	matches, err := state.Matcher(pattern)
 	return func(failed failure) bool {
 		about := failed.about
 		if about.Kind == problem.KindLink { // its recovery point is late, which a promotion does not need
@@ -191,7 +192,7 @@ func (r *runner) copyFinalOffsets(ctx context.Context, f *findings, topics []str
 
 // findSkipped returns an obstacle if a topic that matches a pattern was never copied.
 func (f *findings) findSkipped(pattern string) []string {
-	matches, _ := matcher(pattern) // selectTopics has validated it
+	matches, _ := state.Matcher(pattern) // SelectTopics has validated it
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(f.skipped)), func(name string) bool {
 		return f.skipped[name] != existsHere || !matches(name)
 	})
@@ -230,7 +231,7 @@ func (r *runner) findIncomplete(ctx context.Context, f *findings, topics []strin
 	var partitions []wire.TopicPartition
 	for _, name := range topics {
 		from, exists := f.topics[name]
-		if !exists && r.s.partitionCount(name, r.s.state().topics[name]) > 0 {
+		if !exists && r.s.partitionCount(name, r.s.state().Topics[name]) > 0 {
 			add("topic %s was deleted at the source; keep its copy with `mirror failover --topics`", name)
 		}
 		for index := range int32(len(from.Partitions)) {
@@ -283,16 +284,4 @@ func (r *runner) findIncomplete(ctx context.Context, f *findings, topics []strin
 		add("reading the source's groups: %v", err)
 	}
 	return reasons
-}
-
-// selectTopics returns the link's topics that match a pattern and are still mirrored.
-func (s *state) selectTopics(link linkNode, pattern string) ([]string, error) {
-	matches, err := matcher(pattern)
-	if err != nil {
-		return nil, err
-	}
-	if pattern != "" && !slices.ContainsFunc(s.topicsOf(link.ID, Mirroring, Paused, Finishing, Finished), matches) {
-		return nil, fmt.Errorf("no topic of link %s matches %q", link.Name, pattern)
-	}
-	return slices.DeleteFunc(s.topicsOf(link.ID, Mirroring, Paused), func(name string) bool { return !matches(name) }), nil
 }

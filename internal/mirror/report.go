@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 )
@@ -25,7 +26,7 @@ const (
 
 // catchUp makes the state at least as new as the controller's.
 func (s *Service) catchUp(ctx context.Context, zxid int64) error {
-	if s.state().zxid >= zxid {
+	if s.state().Zxid >= zxid {
 		return nil
 	}
 	return s.Refresh(ctx)
@@ -40,7 +41,7 @@ type reportRequest struct {
 // report is a leader's view of a partition that is not writable.
 type report struct {
 	Topic   string
-	TopicID topicID
+	TopicID state.TopicID
 	PartitionStatus
 	requests
 	Epoch       int32
@@ -83,7 +84,7 @@ func (all reports) of(topics []string) reports {
 
 // reports asks all leaders. Those that do not respond are missing from the result.
 func (s *Service) reports(ctx context.Context, request reportRequest) reports {
-	request.Zxid = s.state().zxid
+	request.Zxid = s.state().Zxid
 	list, _ := askAll[report](ctx, s, reportCommand, request)
 	return s.fromLeaders(list)
 }
@@ -93,7 +94,7 @@ func (s *Service) fromLeaders(list []report) reports {
 	all := reports{}
 	for _, r := range list {
 		p := s.o.Broker.Metadata.Partition(r.Topic, r.Partition)
-		if p != nil && r.Epoch >= p.LeaderEpoch && r.TopicID == s.state().topics[r.Topic].ID {
+		if p != nil && r.Epoch >= p.LeaderEpoch && r.TopicID == s.state().Topics[r.Topic].ID {
 			r.Purged = s.purged(r)
 			all[wire.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r
 		}
@@ -106,11 +107,11 @@ func (s *Service) serveReport(ctx context.Context, request reportRequest) (list 
 		return nil, err
 	}
 	current := s.state()
-	for name, t := range current.topics {
+	for name, t := range current.Topics {
 		if t.State == Finished || (request.LinkID != "" && request.LinkID != t.LinkID) {
 			continue
 		}
-		finishing := current.stateOf(t) == Finishing
+		finishing := current.StateOf(t) == Finishing
 		for _, p := range s.led(name, t) {
 			r := s.reportOn(p, t)
 			if r.Start = p.Records().StartOffset(); p.Log().Err() != nil {
@@ -139,7 +140,7 @@ func (s *Service) serveReport(ctx context.Context, request reportRequest) (list 
 const comparing = "comparing with the source, and setting aside what differs"
 
 // reportOn does no I/O.
-func (s *Service) reportOn(p replica.Mirror, t topicNode) report {
+func (s *Service) reportOn(p replica.Mirror, t state.TopicNode) report {
 	control := t.Partitions[p.Index]
 	r := report{Topic: p.Topic, TopicID: t.ID, Epoch: p.Epoch, Changed: control.Changed, Replicated: p.Replicated()}
 	r.PartitionStatus = unknownPartition(p.Index)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
@@ -16,8 +17,8 @@ import (
 const originsCommand = "mirror.origins"
 
 type topicOrigin struct {
-	Origin
-	ID       topicID
+	state.Origin
+	ID       state.TopicID
 	Finished bool
 	Copied   map[int32]int64
 	// Consistent is set if the link was, as far as that is still known.
@@ -27,9 +28,9 @@ type topicOrigin struct {
 func (s *Service) origins(_ context.Context, caller command.Caller, _ struct{}) (map[string]topicOrigin, error) {
 	origins := map[string]topicOrigin{}
 	current := s.state()
-	for name, t := range current.topics {
+	for name, t := range current.Topics {
 		if caller.MayDescribe(command.Topic, name) {
-			link := current.links[t.Link]
+			link := current.Links[t.Link]
 			origins[name] = topicOrigin{t.Origin, t.ID, t.State == Finished, t.Copied, link.ID == t.LinkID && link.Consistent}
 		}
 	}
@@ -39,16 +40,16 @@ func (s *Service) origins(_ context.Context, caller command.Caller, _ struct{}) 
 // isOriginOf reports whether a topic of the source is a copy of the one with its name here.
 func (s *Service) isOriginOf(name string, from SourceTopic, o topicOrigin) bool {
 	local := s.o.Broker.Metadata.Topic(name)
-	return local != nil && o.ID == topicID(from.ID) && o.Origin == Origin{s.o.Broker.ClusterID, topicID(local.ID)}
+	return local != nil && o.ID == state.TopicID(from.ID) && o.Origin == state.Origin{Cluster: s.o.Broker.ClusterID, SourceID: state.TopicID(local.ID)}
 }
 
 // checkNotReversal catches a forgotten --reverse. The link would skip the topics, and the usual
 // remedy, deleting them here, would lose the records that were never copied.
-func (s *Service) checkNotReversal(ctx context.Context, link linkNode, source Cluster,
+func (s *Service) checkNotReversal(ctx context.Context, link state.LinkNode, source Cluster,
 	topics map[string]SourceTopic) error {
-	matches, _ := matcher(link.Topics) // it was validated
+	matches, _ := state.Matcher(link.Topics) // it was validated
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(topics)), func(name string) bool {
-		return link.excludes(name) || s.o.Broker.Metadata.Topic(name) == nil || !matches(name)
+		return link.Excludes(name) || s.o.Broker.Metadata.Topic(name) == nil || !matches(name)
 	})
 	var origins map[string]topicOrigin
 	if len(names) > 0 { // the call fails with Kafka, or without Describe on the cluster
@@ -73,7 +74,7 @@ func (s *Service) checkTakeover(ctx context.Context, link Link, topics map[strin
 	wasConsistent := false
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		if local := s.o.Broker.Metadata.Topic(name); local != nil {
-			ids = append(ids, namedTopic{name, topicID(local.ID)})
+			ids = append(ids, namedTopic{name, state.TopicID(local.ID)})
 		}
 		wasConsistent = wasConsistent || topics[name].wasConsistent
 	}
@@ -103,7 +104,7 @@ func (s *Service) findExcess(ctx context.Context, ids []namedTopic, topics map[s
 	leaders := s.bounds(ctx, ids)
 	for _, t := range ids {
 		count := int64(0)
-		for _, tp := range s.partitionsOf(t.Name, topicNode{ID: t.ID}) {
+		for _, tp := range s.partitionsOf(t.Name, state.TopicNode{ID: t.ID}) {
 			r, reported := leaders[tp]
 			if !reported && err == nil {
 				err = fmt.Errorf("%s has no leader here, or it does not respond; try again", tp)
@@ -137,14 +138,14 @@ func joinSome(list []string) string {
 
 type namedTopic struct {
 	Name string
-	ID   topicID
+	ID   state.TopicID
 }
 
 // serveBounds reports the local log start and end offsets, and the open transactions, of the topics'
 // partitions that this broker leads.
 func (s *Service) serveBounds(_ context.Context, topics []namedTopic) (list []report, err error) {
 	for _, t := range topics {
-		for _, p := range s.led(t.Name, topicNode{ID: t.ID}) {
+		for _, p := range s.led(t.Name, state.TopicNode{ID: t.ID}) {
 			bounds := PartitionStatus{Partition: p.Index, Start: p.Log().StartOffset(), End: p.Log().EndOffset()}
 			if p.Log().Err() != nil {
 				continue
@@ -171,7 +172,7 @@ func (s *Service) checkLocalTail(ctx context.Context, topic namedTopic, agreed m
 		return err
 	}
 	leaders := s.bounds(ctx, []namedTopic{topic})
-	for _, tp := range s.partitionsOf(topic.Name, topicNode{ID: topic.ID}) {
+	for _, tp := range s.partitionsOf(topic.Name, state.TopicNode{ID: topic.ID}) {
 		r, reported := leaders[tp]
 		if !reported {
 			return fmt.Errorf("%s has no leader here, or it does not respond; try again", tp)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 )
@@ -28,7 +29,7 @@ const (
 
 // choosePoint returns the point to which a failover takes the topics back, or nil. The error is
 // errNotReached if the same request may succeed in a moment.
-func (s *Service) choosePoint(ctx context.Context, link linkNode, request Request, topics []string,
+func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request Request, topics []string,
 	all reports) (*recoveryPoint, error) {
 	switch {
 	case !link.Consistent && request.MaxAge > 0:
@@ -48,11 +49,11 @@ func (s *Service) choosePoint(ctx context.Context, link linkNode, request Reques
 	current := s.state()
 	var partitions []wire.TopicPartition
 	for _, name := range topics {
-		if t := current.topics[name]; point.covers(name, t) {
+		if t := current.Topics[name]; point.covers(name, t) {
 			partitions = append(partitions, s.partitionsOf(name, t)...)
 		}
 	}
-	err = point.checkFailover(partitions, current.topics, all)
+	err = point.checkFailover(partitions, current.Topics, all)
 	age := time.Since(point.Time)
 	behind := age
 	why := ""
@@ -97,7 +98,7 @@ func lastContact(controller time.Time, leaders reports, now time.Time) time.Time
 	return contact
 }
 
-func (s *Service) partitionsOf(name string, t topicNode) (partitions []wire.TopicPartition) {
+func (s *Service) partitionsOf(name string, t state.TopicNode) (partitions []wire.TopicPartition) {
 	for index := range s.partitionCount(name, t) {
 		partitions = append(partitions, wire.TopicPartition{Topic: name, Partition: index})
 	}
@@ -109,7 +110,7 @@ func comparePartitions(a, b wire.TopicPartition) int {
 }
 
 // goBack marks a topic that has just been failed over, and adds what it sets aside to its shortfall.
-func goBack(t topicNode, name string, point *recoveryPoint, all reports) topicNode {
+func goBack(t state.TopicNode, name string, point *recoveryPoint, all reports) state.TopicNode {
 	t.Rewind = true
 	t.Failover = slices.Clone(t.Failover)
 	for index := range t.Failover {
@@ -125,16 +126,11 @@ func goBack(t topicNode, name string, point *recoveryPoint, all reports) topicNo
 	return t
 }
 
-// rewinding returns the sorted names of a link's topics that have yet to go back.
-func (s *state) rewinding(linkID string) []string {
-	return slices.DeleteFunc(s.topicsOf(linkID, Finishing), func(name string) bool { return !s.topics[name].Rewind })
-}
-
 // rewindTopics takes the next step for all topics that have yet to go back.
 func (s *Service) rewindTopics(ctx context.Context) (err error) {
 	current := s.state()
-	for id := range current.linksWithPoints() {
-		if names := current.rewinding(id); len(names) > 0 {
+	for id := range current.LinksWithPoints() {
+		if names := current.Rewinding(id); len(names) > 0 {
 			err = errors.Join(err, s.rewindLink(ctx, current, id, names))
 		}
 	}
@@ -147,14 +143,14 @@ type rewound struct {
 	TooLate bool `json:",omitempty"` // it keeps its records, since truncating would lose older ones
 }
 
-func (s *Service) rewindLink(ctx context.Context, current *state, linkID string, names []string) error {
+func (s *Service) rewindLink(ctx context.Context, current *state.Tree, linkID string, names []string) error {
 	point, err := s.loadPoint(ctx, linkID)
 	if err != nil {
 		return err
 	}
 	if point == nil {
 		s.log.Warn("the recovery point was removed; topics keep the records that they have", "topics", joinSome(names))
-		return s.endRewind(ctx, current, names, func(name string, t topicNode) topicNode {
+		return s.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
 			return abandonCut(t, name, nil, nil)
 		})
 	}
@@ -179,7 +175,7 @@ func (s *Service) rewindLink(ctx context.Context, current *state, linkID string,
 	var limits []Offset
 	complete := true
 	for _, name := range names {
-		count, err := s.storedPartitions(ctx, name, current.topics[name])
+		count, err := s.storedPartitions(ctx, name, current.Topics[name])
 		if err != nil {
 			return err
 		}
@@ -208,19 +204,19 @@ func (s *Service) rewindLink(ctx context.Context, current *state, linkID string,
 	if err := s.checkCoordinators(); err != nil {
 		return err
 	}
-	return s.endRewind(ctx, current, names, func(name string, t topicNode) topicNode {
+	return s.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
 		return reachCut(t, point, tooLate[name])
 	})
 }
 
-func (s *Service) endRewind(ctx context.Context, before *state, names []string,
-	outcome func(name string, t topicNode) topicNode) error {
-	return s.store.update(ctx, func(next *state) error {
+func (s *Service) endRewind(ctx context.Context, before *state.Tree, names []string,
+	outcome func(name string, t state.TopicNode) state.TopicNode) error {
+	return s.store.update(ctx, func(next *state.Tree) error {
 		for _, name := range names {
-			t, old := next.topics[name], before.topics[name]
+			t, old := next.Topics[name], before.Topics[name]
 			if t.Rewind && t.ID == old.ID && t.LinkID == old.LinkID {
 				t.Rewind = false
-				next.topics[name] = outcome(name, t)
+				next.Topics[name] = outcome(name, t)
 			}
 		}
 		return nil
@@ -230,19 +226,19 @@ func (s *Service) endRewind(ctx context.Context, before *state, names []string,
 // serveRewind truncates the partitions that this broker leads at a link's recovery point.
 func (s *Service) serveRewind(ctx context.Context, linkID string) (list []rewound, err error) {
 	var led []replica.Mirror
-	for _, name := range s.state().topicsOf(linkID, Mirroring, Paused, Finishing) {
-		led = append(led, s.led(name, s.state().topics[name])...)
+	for _, name := range s.state().TopicsOf(linkID, Mirroring, Paused, Finishing) {
+		led = append(led, s.led(name, s.state().Topics[name])...)
 	}
 	if err := s.Refresh(ctx); err != nil { // invariant 2
 		return nil, err
 	}
 	current := s.state()
 	point, err := s.loadPoint(ctx, linkID)
-	if point == nil || s.state().zxid != current.zxid { // the controller asks again
+	if point == nil || s.state().Zxid != current.Zxid { // the controller asks again
 		return nil, err
 	}
 	for _, p := range led {
-		t := current.topics[p.Topic]
+		t := current.Topics[p.Topic]
 		if !t.Rewind || t.LinkID != linkID {
 			continue
 		}
@@ -317,7 +313,7 @@ func (s *Service) serveRecommit(ctx context.Context, groups []Group) (done []str
 			}
 			return changes
 		}
-		err := s.editOffsetsIn(ctx, g, edit, func(_ State, t topicNode) bool { return t.Rewind })
+		err := s.editOffsetsIn(ctx, g, edit, func(_ State, t state.TopicNode) bool { return t.Rewind })
 		if errors.Is(err, wire.GroupIDNotFound) || errors.Is(err, wire.OffsetMetadataTooLarge) {
 			s.log.Warn("a group cannot have the offsets of the recovery point", "group", g.Name, "err", err) // no retry would help
 		} else if err != nil {

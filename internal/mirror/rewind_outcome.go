@@ -6,17 +6,14 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 )
 
 // This file records how far a topic went back to its recovery point, and lets an operator give that up.
 
-// UnloweredOffsets is listed if a failover has given up going back, and could not review all groups.
-var UnloweredOffsets = Omission{Kind: OmittedGroup, Reason: "some may have an offset beyond the end of a partition " +
-	"that went back, and would skip its next records; compare them with `consumer-groups --describe --all-groups`"}
-
 // reachCut records that all partitions are at the point, except the late ones.
-func reachCut(t topicNode, point *recoveryPoint, late []int32) topicNode {
+func reachCut(t state.TopicNode, point *recoveryPoint, late []int32) state.TopicNode {
 	if len(late) == 0 {
 		t.Cut = point.Time.UnixMilli()
 		return t
@@ -33,7 +30,7 @@ func reachCut(t topicNode, point *recoveryPoint, late []int32) topicNode {
 
 // abandonCut records that no partition is known to be at the point, which may be nil. Even one that was
 // truncated may lack the cut's group offsets.
-func abandonCut(t topicNode, name string, point *recoveryPoint, all reports) topicNode {
+func abandonCut(t state.TopicNode, name string, point *recoveryPoint, all reports) state.TopicNode {
 	t.Failover = slices.Clone(t.Failover)
 	t.Copied = map[int32]int64{}
 	for index := range t.Failover {
@@ -54,13 +51,13 @@ func abandonCut(t topicNode, name string, point *recoveryPoint, all reports) top
 }
 
 // abandonRewind lets the topics that match a pattern become writable without going back any further.
-func (s *Service) abandonRewind(ctx context.Context, link linkNode, pattern string, all reports) error {
-	matches, err := matcher(pattern)
+func (s *Service) abandonRewind(ctx context.Context, link state.LinkNode, pattern string, all reports) error {
+	matches, err := state.Matcher(pattern)
 	if err != nil {
 		return err
 	}
 	current := s.state()
-	names := omit(current.rewinding(link.ID), func(name string) bool { return !matches(name) })
+	names := omit(current.Rewinding(link.ID), func(name string) bool { return !matches(name) })
 	if len(names) == 0 {
 		return nil
 	}
@@ -69,30 +66,30 @@ func (s *Service) abandonRewind(ctx context.Context, link linkNode, pattern stri
 	point, _ := s.loadPoint(ctx, link.ID)
 	s.log.Warn("giving up going back to the recovery point", "topics", joinSome(names), "offsets_err", unlowered)
 	if unlowered != nil {
-		err := s.store.update(ctx, func(next *state) error {
-			link, err := next.link(link.Name)
+		err := s.store.update(ctx, func(next *state.Tree) error {
+			link, err := next.Link(link.Name)
 			if err != nil {
 				return err
 			}
-			link.UnsafeGroups = sortOmissions(slices.Concat(link.UnsafeGroups, []Omission{UnloweredOffsets}))
-			next.links[link.Name] = link
+			link.UnsafeGroups = state.SortOmissions(slices.Concat(link.UnsafeGroups, []state.Omission{state.UnloweredOffsets}))
+			next.Links[link.Name] = link
 			return nil
 		})
 		if err != nil {
 			return err
 		}
 	}
-	return s.endRewind(ctx, current, names, func(name string, t topicNode) topicNode {
+	return s.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
 		return abandonCut(t, name, point, all)
 	})
 }
 
 // lowerOffsets leaves no group beyond the end of a partition that was truncated, or else returns an error.
-func (s *Service) lowerOffsets(ctx context.Context, current *state, names []string, all reports) error {
+func (s *Service) lowerOffsets(ctx context.Context, current *state.Tree, names []string, all reports) error {
 	var limits []Offset
 	var unreported error
 	for _, name := range names {
-		for _, tp := range s.partitionsOf(name, current.topics[name]) {
+		for _, tp := range s.partitionsOf(name, current.Topics[name]) {
 			r, reported := all[tp]
 			if !reported {
 				unreported = fmt.Errorf("%s has no leader here, or it does not respond", tp)

@@ -5,15 +5,16 @@ import (
 	"testing"
 
 	"barnabas/internal/cut"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 )
 
 func TestAPartialRewindReportsEachPartition(t *testing.T) {
 	point := &recoveryPoint{Topics: map[string]pointTopic{"t": {Partitions: []pointPartition{{End: 5}, {End: 5}}}}}
-	topic := topicNode{Failover: []shortfall{{SetAside: 2}, {SetAside: 3}}}
+	topic := state.TopicNode{Failover: []state.Shortfall{{SetAside: 2}, {SetAside: 3}}}
 	late := reachCut(topic, point, []int32{1})
-	if late.Cut != 0 || !slices.Equal(late.Failover, []shortfall{{SetAside: 2}, {MissedCut: true}}) {
+	if late.Cut != 0 || !slices.Equal(late.Failover, []state.Shortfall{{SetAside: 2}, {MissedCut: true}}) {
 		t.Errorf("with a late partition: %+v", late)
 	}
 	if p := describePartition(late, wire.TopicPartition{Topic: "t"}, nil); p.SetAside != 2 {
@@ -21,7 +22,7 @@ func TestAPartialRewindReportsEachPartition(t *testing.T) {
 	}
 	all := reports{{Topic: "t"}: copiedTo(5), {Topic: "t", Partition: 1}: copiedTo(8)}
 	abandoned := abandonCut(topic, "t", point, all)
-	want := []shortfall{{SetAside: 2, MissedCut: true}, {MissedCut: true}}
+	want := []state.Shortfall{{SetAside: 2, MissedCut: true}, {MissedCut: true}}
 	if !slices.Equal(abandoned.Failover, want) || abandoned.Copied[1] != 5 {
 		t.Errorf("after giving up: %+v", abandoned)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cut"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/replica"
 	"barnabas/internal/zk/znode"
@@ -69,7 +70,7 @@ func Open(ctx context.Context, zk *zookeeper.Client, log *slog.Logger) (*Service
 	s.mu.points = map[string]*recoveryPoint{}
 	s.store.zk, s.store.turn = zk, make(lock, 1)
 	s.store.changed = func() { signal(s.changed); signal(s.pending) }
-	s.store.current.Store(newState())
+	s.store.current.Store(state.NewTree())
 	if err := s.Load(ctx); err != nil {
 		return nil, fmt.Errorf("reading %s from ZooKeeper: %w", znode.Mirror, err)
 	}
@@ -87,7 +88,7 @@ func (s *Service) Refresh(ctx context.Context) error {
 	return s.Load(ctx)
 }
 
-func (s *Service) state() *state { return s.store.current.Load() }
+func (s *Service) state() *state.Tree { return s.store.current.Load() }
 
 // Attach registers the commands. Run must follow, and ends with ctx.
 func (s *Service) Attach(ctx context.Context, o Options) {
@@ -125,7 +126,7 @@ func (s *Service) Run() {
 	s.running.Go(s.takeCuts)
 	for s.ctx.Err() == nil {
 		var retry <-chan time.Time
-		if s.Load(s.ctx) != nil || s.state().malformed != nil {
+		if s.Load(s.ctx) != nil || s.state().Malformed != nil {
 			retry = time.After(syncInterval)
 		}
 		s.updateRunners()
@@ -145,7 +146,7 @@ func (s *Service) Run() {
 func (s *Service) updateRunners() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	links := s.state().links
+	links := s.state().Links
 	for id, r := range s.mu.runners {
 		link := links[r.link.Name]
 		sameSource := link.Source == r.link.Source && link.Secrets == r.link.Secrets
@@ -174,7 +175,7 @@ func (s *Service) runner(linkID string) *runner {
 
 // RoleChanged is for replica.Options.RoleChanged.
 func (s *Service) RoleChanged(p *replica.Partition) {
-	if t, mirrored := s.state().topics[p.Topic]; mirrored {
+	if t, mirrored := s.state().Topics[p.Topic]; mirrored {
 		if r := s.runner(t.LinkID); r != nil {
 			signal(r.reassign)
 		}
@@ -184,17 +185,17 @@ func (s *Service) RoleChanged(p *replica.Partition) {
 // WriteMode is replica.Options.WriteMode.
 func (s *Service) WriteMode(p *replica.Partition) replica.WriteMode {
 	current := s.state()
-	if len(current.topics) == 0 {
+	if len(current.Topics) == 0 {
 		return replica.Writable
 	}
-	switch t, mirrored := current.topics[p.Topic]; {
+	switch t, mirrored := current.Topics[p.Topic]; {
 	case !mirrored || t.State == Finished:
 		return replica.Writable
 	case t.State == "": // malformed
 		return replica.Frozen
-	case t.ID != topicID(p.Log().TopicID()):
+	case t.ID != state.TopicID(p.Log().TopicID()):
 		return replica.Writable
-	case current.stateOf(t) == Mirroring:
+	case current.StateOf(t) == Mirroring:
 		return replica.Mirrored
 	}
 	return replica.Frozen
@@ -203,8 +204,8 @@ func (s *Service) WriteMode(p *replica.Partition) replica.WriteMode {
 // Copied reports whether a topic is being filled. If it once was, finishedAt has the end offsets
 // of its partitions when it became writable.
 func (s *Service) Copied(topic string) (filling bool, finishedAt []int64) {
-	t, mirrored := s.state().topics[topic]
-	if local := s.o.Broker.Metadata.Topic(topic); !mirrored || (local != nil && topicID(local.ID) != t.ID) {
+	t, mirrored := s.state().Topics[topic]
+	if local := s.o.Broker.Metadata.Topic(topic); !mirrored || (local != nil && state.TopicID(local.ID) != t.ID) {
 		return false, nil
 	}
 	return t.State != Finished, t.Ends
@@ -212,27 +213,27 @@ func (s *Service) Copied(topic string) (filling bool, finishedAt []int64) {
 
 // HasLink reports whether there is a link of a name, and whether it has finished.
 func (s *Service) HasLink(name string) (exists, finished bool) {
-	link, exists := s.state().links[name]
+	link, exists := s.state().Links[name]
 	return exists, link.Finished
 }
 
 // partitionCount returns 0 unless the topic of a znode exists.
-func (s *Service) partitionCount(name string, t topicNode) int32 {
-	if local := s.o.Broker.Metadata.Topic(name); local != nil && topicID(local.ID) == t.ID {
+func (s *Service) partitionCount(name string, t state.TopicNode) int32 {
+	if local := s.o.Broker.Metadata.Topic(name); local != nil && state.TopicID(local.ID) == t.ID {
 		return int32(len(local.Partitions))
 	}
 	return 0
 }
 
 // led returns the partitions of a topic that this broker leads.
-func (s *Service) led(name string, t topicNode) (led []replica.Mirror) {
+func (s *Service) led(name string, t state.TopicNode) (led []replica.Mirror) {
 	hosted := s.o.Broker.Replicas.Topic([]byte(name))
 	if hosted == nil {
 		return nil
 	}
 	for index := range s.partitionCount(name, t) {
 		if p := hosted.Partition(index); p != nil {
-			if v := p.View(); v.Role == replica.Leader && topicID(p.Log().TopicID()) == t.ID {
+			if v := p.View(); v.Role == replica.Leader && state.TopicID(p.Log().TopicID()) == t.ID {
 				led = append(led, replica.Mirror{Partition: p, Epoch: v.LeaderEpoch})
 			}
 		}

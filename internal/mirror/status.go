@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -16,23 +17,23 @@ func (s *Service) Status(ctx context.Context, request Request) ([]LinkStatus, er
 		return nil, wire.NotController
 	}
 	current := s.state()
-	names := slices.Sorted(maps.Keys(current.links))
+	names := slices.Sorted(maps.Keys(current.Links))
 	if request.Link.Name != "" {
 		names = []string{request.Link.Name}
 	}
 	list := []LinkStatus{}
 	for _, name := range names {
-		link, err := current.link(name)
+		link, err := current.Link(name)
 		if err != nil {
 			return nil, err
 		}
 		list = append(list, s.describeLink(ctx, link, s.findingsOf(link)))
 	}
-	return list, current.malformed
+	return list, current.Malformed
 }
 
 // findingsOf returns those of the last sync, or empty ones if the link does not run.
-func (s *Service) findingsOf(link linkNode) *findings {
+func (s *Service) findingsOf(link state.LinkNode) *findings {
 	if r := s.runner(link.ID); r != nil {
 		return r.findings.Load()
 	}
@@ -41,7 +42,7 @@ func (s *Service) findingsOf(link linkNode) *findings {
 
 // finalStatus describes a link that may have just finished, and has then forgotten its findings.
 func (s *Service) finalStatus(ctx context.Context, name string, f *findings) ([]LinkStatus, error) {
-	link, err := s.state().link(name)
+	link, err := s.state().Link(name)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +50,7 @@ func (s *Service) finalStatus(ctx context.Context, name string, f *findings) ([]
 }
 
 // addFindings sets the fields that come from a sync.
-func (l *LinkStatus) addFindings(link linkNode, f *findings) {
+func (l *LinkStatus) addFindings(link state.LinkNode, f *findings) {
 	l.from = f
 	l.Skipped = f.skipped
 	l.ActiveGroups = f.activeGroups
@@ -64,9 +65,9 @@ func (l *LinkStatus) addFindings(link linkNode, f *findings) {
 	}
 	omissions = slices.Concat(omissions, link.UnsafeGroups)
 	for _, name := range f.activeGroups {
-		omissions = append(omissions, Omission{OmittedGroup, name, "its offsets are not copied while it has members here"})
+		omissions = append(omissions, state.Omission{Kind: state.OmittedGroup, Name: name, Reason: "its offsets are not copied while it has members here"})
 	}
-	l.Omissions = sortOmissions(omissions)
+	l.Omissions = state.SortOmissions(omissions)
 	if link.Finished {
 		l.KeepsCredentials = link.Kind == KafkaKind && link.Secrets != ""
 		return
@@ -77,17 +78,17 @@ func (l *LinkStatus) addFindings(link linkNode, f *findings) {
 		behind := time.Since(q.since).Round(time.Second)
 		l.OffsetsWait = &OffsetsWait{behind.Seconds(), f.awaitedPartition.Topic, f.awaitedPartition.Partition}
 	}
-	if link.storesPlainSecret() {
+	if link.StoresPlainSecret() {
 		l.Warnings = append(l.Warnings, plainSecretsWarning)
 	}
 }
 
-func (s *Service) describeLink(ctx context.Context, link linkNode, f *findings) LinkStatus {
+func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *findings) LinkStatus {
 	current := s.state()
 	reports := s.reports(ctx, reportRequest{LinkID: link.ID}) // all brokers now know what is writable
 	status := LinkStatus{Link: link.Link, State: Mirroring, SourceCluster: link.Cluster, Topics: []TopicStatus{}}
 	switch {
-	case link.Finished && len(current.topicsOf(link.ID, Finishing)) > 0:
+	case link.Finished && len(current.TopicsOf(link.ID, Finishing)) > 0:
 		status.State = Finishing
 	case link.Finished:
 		status.State = Finished
@@ -106,10 +107,10 @@ func (s *Service) describeLink(ctx context.Context, link linkNode, f *findings) 
 	}
 	status.Truncated = link.Truncated
 	status.addFindings(link, f)
-	for _, name := range current.topicsOf(link.ID, Mirroring, Paused, Finishing, Finished) {
-		t := current.topics[name]
-		topic, count := TopicStatus{Name: name, State: current.stateOf(t)}, s.partitionCount(name, t)
-		topic.KeepsHistory = current.stateOf(t) != Finishing && t.State != Finished && t.keepsHistory()
+	for _, name := range current.TopicsOf(link.ID, Mirroring, Paused, Finishing, Finished) {
+		t := current.Topics[name]
+		topic, count := TopicStatus{Name: name, State: current.StateOf(t)}, s.partitionCount(name, t)
+		topic.KeepsHistory = current.StateOf(t) != Finishing && t.State != Finished && t.KeepsHistory()
 		topic.Growing = topic.KeepsHistory && s.grows(name, t, reports)
 		topic.Aborted = t.Aborted
 		if t.Cut != 0 {
@@ -145,7 +146,7 @@ func (s *Service) describeLink(ctx context.Context, link linkNode, f *findings) 
 	return status
 }
 
-func describePartition(t topicNode, tp wire.TopicPartition, reports reports) PartitionStatus {
+func describePartition(t state.TopicNode, tp wire.TopicPartition, reports reports) PartitionStatus {
 	r, reported := reports[tp]
 	p, i := r.PartitionStatus, tp.Partition
 	if t.State == Finished {
@@ -195,16 +196,16 @@ type LinkStats struct {
 // Stats returns the values of the metrics.
 func (s *Service) Stats() (list []LinkStats) {
 	current := s.state()
-	for _, name := range slices.Sorted(maps.Keys(current.links)) {
-		r := s.runner(current.links[name].ID)
+	for _, name := range slices.Sorted(maps.Keys(current.Links)) {
+		r := s.runner(current.Links[name].ID)
 		if r == nil {
 			continue
 		}
 		stats := LinkStats{name, r.bytes.Load(), r.expired.Load(), len(r.findings.Load().failures), nil}
-		for _, name := range current.topicsOf(r.link.ID, Mirroring, Paused) {
+		for _, name := range current.TopicsOf(r.link.ID, Mirroring, Paused) {
 			topic := TopicStatus{Name: name}
-			for _, p := range s.led(name, current.topics[name]) {
-				topic.add(settledIfDeleted(s.reportOn(p, current.topics[name]).PartitionStatus))
+			for _, p := range s.led(name, current.Topics[name]) {
+				topic.add(settledIfDeleted(s.reportOn(p, current.Topics[name]).PartitionStatus))
 			}
 			if len(topic.Partitions) > 0 {
 				stats.Topics = append(stats.Topics, topic)

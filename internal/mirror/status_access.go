@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
 )
@@ -45,7 +46,7 @@ func (l *LinkStatus) hide(caller command.Caller) {
 		name, _, _ := strings.Cut(line, ":")
 		return topic(name)
 	})
-	l.Omissions = omit(l.Omissions, func(o Omission) bool {
+	l.Omissions = omit(l.Omissions, func(o state.Omission) bool {
 		return o.Name != "" && resource(problem.Resource{Kind: problem.Kind(o.Kind), Name: o.Name})
 	})
 	l.Skipped = maps.Clone(l.Skipped)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -36,7 +37,7 @@ type store struct {
 	zk      *zookeeper.Client
 	changed func()
 	turn    lock // serializes loads and updates
-	current atomic.Pointer[state]
+	current atomic.Pointer[state.Tree]
 }
 
 // load reads the state if it has changed, and renews the watch.
@@ -51,9 +52,9 @@ func (s *store) loadLocked(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			retry := next.malformed != nil && next == s.current.Load() // a repair does not set znode.Mirror
-			if stat.Mzxid == next.zxid && !retry {
-				if s.current.Swap(next) != next && next.malformed == nil {
+			retry := next.Malformed != nil && next == s.current.Load() // a repair does not set znode.Mirror
+			if stat.Mzxid == next.Zxid && !retry {
+				if s.current.Swap(next) != next && next.Malformed == nil {
 					s.changed()
 				}
 				return nil
@@ -65,18 +66,18 @@ func (s *store) loadLocked(ctx context.Context) error {
 	})
 }
 
-func (s *store) read(ctx context.Context, root jute.Stat) (*state, error) {
-	next := newState()
-	next.zxid, next.version = root.Mzxid, root.Version
+func (s *store) read(ctx context.Context, root jute.Stat) (*state.Tree, error) {
+	next := state.NewTree()
+	next.Zxid, next.Version = root.Mzxid, root.Version
 	data, _, err := s.zk.Get(ctx, znode.Mirror)
 	if err != nil && !zookeeper.IsNodeError(err) {
 		return nil, err
 	}
-	_ = json.Unmarshal(data, &next.root) // the zero value is safe
-	if err := readChildren(ctx, s.zk, znode.MirrorLinks, next.links, &next.malformed); err != nil {
+	_ = json.Unmarshal(data, &next.Root) // the zero value is safe
+	if err := readChildren(ctx, s.zk, znode.MirrorLinks, next.Links, &next.Malformed); err != nil {
 		return nil, err
 	}
-	return next, readChildren(ctx, s.zk, znode.MirrorTopics, next.topics, &next.malformed)
+	return next, readChildren(ctx, s.zk, znode.MirrorTopics, next.Topics, &next.Malformed)
 }
 
 // readChildren decodes the children of a znode. A malformed one gets the zero value.
@@ -106,21 +107,21 @@ func readChildren[T any](ctx context.Context, zk *zookeeper.Client, dir string, 
 // update stores what change does to the root and the two maps of a copy of the state. change is
 // called again after a conflict or a lost response, so it must be idempotent. A large update
 // takes several transactions, with the links in the last.
-func (s *store) update(ctx context.Context, change func(*state) error) error {
+func (s *store) update(ctx context.Context, change func(*state.Tree) error) error {
 	return s.turn.do(ctx, func() error {
 		for {
 			old := s.current.Load()
-			if old.malformed != nil {
-				return old.malformed
+			if old.Malformed != nil {
+				return old.Malformed
 			}
 			next := *old
-			next.links, next.topics = maps.Clone(old.links), maps.Clone(old.topics)
+			next.Links, next.Topics = maps.Clone(old.Links), maps.Clone(old.Topics)
 			if err := change(&next); err != nil {
 				return err
 			}
-			writes := slices.Concat(diff(znode.MirrorTopics, old.topics, next.topics),
-				diff(znode.MirrorLinks, old.links, next.links))
-			if len(writes) == 0 && next.root == old.root {
+			writes := slices.Concat(diff(znode.MirrorTopics, old.Topics, next.Topics),
+				diff(znode.MirrorLinks, old.Links, next.Links))
+			if len(writes) == 0 && next.Root == old.Root {
 				return nil
 			}
 			err := s.write(ctx, &next, writes)
@@ -165,17 +166,17 @@ func diff[T any](dir string, old, next map[string]T) (writes []write) {
 	return writes
 }
 
-func (s *store) write(ctx context.Context, next *state, writes []write) error {
+func (s *store) write(ctx context.Context, next *state.Tree, writes []write) error {
 	if slices.ContainsFunc(writes, func(w write) bool { return w.size > maxTransaction }) {
 		return fmt.Errorf("the state of a link or topic would exceed %d bytes", maxTransaction)
 	}
-	if next.version == 0 {
+	if next.Version == 0 {
 		if err := s.zk.EnsurePaths(ctx, znode.MirrorTopics, znode.MirrorLinks); err != nil {
 			return err
 		}
 	}
-	root, _ := json.Marshal(next.root) // cannot fail for this type
-	for version := next.version; ; version++ {
+	root, _ := json.Marshal(next.Root) // cannot fail for this type
+	for version := next.Version; ; version++ {
 		ops := []zookeeper.Op{zookeeper.SetOp(znode.Mirror, root, version)}
 		for size := 0; len(writes) > 0 && size+writes[0].size <= maxTransaction; writes = writes[1:] {
 			ops, size = append(ops, writes[0].op), size+writes[0].size

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/controller"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
 
@@ -62,7 +63,7 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 	bounded, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	before := r.findings.Load()
-	f := &findings{offsets: before.offsets, zxid: r.s.state().zxid}
+	f := &findings{offsets: before.offsets, zxid: r.s.state().Zxid}
 	if !thorough {
 		f.access = before.access
 		f.configs = before.configs
@@ -113,8 +114,8 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 // confirmSource asks a cluster once more if a sync has found something new to report. If the source was lost
 // midway, those findings would blame whatever the sync did next, and would stand throughout the outage.
 func (r *runner) confirmSource(ctx context.Context, before, f *findings, timedOut bool) error {
-	added := func(o Omission) bool {
-		_, known := slices.BinarySearchFunc(before.omissions, o, compareOmissions)
+	added := func(o state.Omission) bool {
+		_, known := slices.BinarySearchFunc(before.omissions, o, state.CompareOmissions)
 		return !known
 	}
 	suspect := timedOut || len(f.failures) > len(before.failures) || slices.ContainsFunc(f.omissions, added)
@@ -144,7 +145,7 @@ func (r *runner) sortTopics(ctx context.Context, topics map[string]SourceTopic, 
 	if err != nil {
 		return err
 	}
-	matches, err := matcher(link.Topics)
+	matches, err := state.Matcher(link.Topics)
 	if err != nil {
 		return err
 	}
@@ -156,11 +157,11 @@ func (r *runner) sortTopics(ctx context.Context, topics map[string]SourceTopic, 
 	f.skipped = map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		from := topics[name]
-		t, known := current.topics[name]
+		t, known := current.Topics[name]
 		ours := t.LinkID == link.ID
 		mirrored := ours && r.s.partitionCount(name, t) > 0
 		switch {
-		case link.excludes(name), ours && t.State != Mirroring:
+		case link.Excludes(name), ours && t.State != Mirroring:
 			continue
 		case !mirrored && !matches(name):
 			continue
@@ -173,7 +174,7 @@ func (r *runner) sortTopics(ctx context.Context, topics map[string]SourceTopic, 
 				f.noteTopic(name, "topic "+name+" is not mirrored", skippedError(name))
 			}
 			continue
-		case mirrored && t.SourceID.replacedBy(from.ID): // its leaders stop
+		case mirrored && t.SourceID.ReplacedBy(from.ID): // its leaders stop
 		case from.Err != nil:
 			f.noteTopic(name, "topic "+name, from.Err)
 		default:
@@ -188,10 +189,10 @@ func (r *runner) sortTopics(ctx context.Context, topics map[string]SourceTopic, 
 
 // findDeleted asks for the mirrored topics that the source has not listed, and adds those that it may
 // still have. A list also lacks the topics that the link may no longer describe.
-func (r *runner) findDeleted(ctx context.Context, current *state, topics map[string]SourceTopic, f *findings) error {
-	unlisted := slices.DeleteFunc(current.topicsOf(r.link.ID, Mirroring), func(name string) bool {
+func (r *runner) findDeleted(ctx context.Context, current *state.Tree, topics map[string]SourceTopic, f *findings) error {
+	unlisted := slices.DeleteFunc(current.TopicsOf(r.link.ID, Mirroring), func(name string) bool {
 		_, listed := topics[name]
-		return listed || r.s.partitionCount(name, current.topics[name]) == 0
+		return listed || r.s.partitionCount(name, current.Topics[name]) == 0
 	})
 	if len(unlisted) == 0 {
 		return nil
@@ -217,7 +218,7 @@ func (r *runner) syncTopics(ctx context.Context, source Source, f *findings) err
 	unread := r.readConfigs(ctx, source, f)
 	var planned []controller.NewTopic
 	for _, name := range slices.Sorted(maps.Keys(f.topics)) {
-		t, from := current.topics[name], f.topics[name]
+		t, from := current.Topics[name], f.topics[name]
 		wanted, known := f.configs.byTopic[name]
 		if !known && unread != nil { // this cluster's default retention might delete the copy
 			f.noteTopic(name, "reading the configs of "+name, unread)
@@ -249,18 +250,18 @@ func (r *runner) syncTopics(ctx context.Context, source Source, f *findings) err
 }
 
 // createTopics creates topics that did not exist when the state was before (invariant 1).
-func (r *runner) createTopics(ctx context.Context, before *state, planned []controller.NewTopic, f *findings) error {
+func (r *runner) createTopics(ctx context.Context, before *state.Tree, planned []controller.NewTopic, f *findings) error {
 	if len(planned) == 0 {
 		return nil
 	}
 	now := time.Now().UnixMilli()
-	err := r.s.store.update(ctx, func(next *state) error {
+	err := r.s.store.update(ctx, func(next *state.Tree) error {
 		for _, topic := range planned {
-			if id := next.topics[topic.Name].ID; id != before.topics[topic.Name].ID && id != topicID(topic.ID) {
+			if id := next.Topics[topic.Name].ID; id != before.Topics[topic.Name].ID && id != state.TopicID(topic.ID) {
 				return fmt.Errorf("another link is creating %s", topic.Name)
 			}
-			next.topics[topic.Name] = topicNode{ID: topicID(topic.ID), Link: r.link.Name, LinkID: r.link.ID, State: Mirroring,
-				Origin: Origin{r.link.Cluster, topicID(f.topics[topic.Name].ID)}, Created: now, Configs: topic.Config}
+			next.Topics[topic.Name] = state.TopicNode{ID: state.TopicID(topic.ID), Link: r.link.Name, LinkID: r.link.ID, State: Mirroring,
+				Origin: state.Origin{Cluster: r.link.Cluster, SourceID: state.TopicID(f.topics[topic.Name].ID)}, Created: now, Configs: topic.Config}
 		}
 		_, err := r.current(next)
 		return err
@@ -281,7 +282,7 @@ func (r *runner) createTopics(ctx context.Context, before *state, planned []cont
 	return nil
 }
 
-func (r *runner) addPartitions(ctx context.Context, name string, t topicNode, count int) error {
+func (r *runner) addPartitions(ctx context.Context, name string, t state.TopicNode, count int) error {
 	if int(r.s.partitionCount(name, t)) >= count {
 		return nil
 	}

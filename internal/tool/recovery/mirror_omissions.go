@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"barnabas/internal/mirror"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/tool/cli"
 )
 
@@ -53,12 +54,12 @@ func (m *mirrorCall) printCarryOver(l mirror.LinkStatus, action string) {
 }
 
 // omissionsOfFourthRelease returns what a controller of 0.4.0 reports in other fields.
-func omissionsOfFourthRelease(l mirror.LinkStatus) (list []mirror.Omission) {
+func omissionsOfFourthRelease(l mirror.LinkStatus) (list []state.Omission) {
 	for _, name := range slices.Sorted(maps.Keys(l.Skipped)) {
-		list = append(list, mirror.Omission{Kind: mirror.OmittedTopic, Name: name, Reason: l.Skipped[name]})
+		list = append(list, state.Omission{Kind: state.OmittedTopic, Name: name, Reason: l.Skipped[name]})
 	}
 	for _, name := range l.ActiveGroups {
-		list = append(list, mirror.Omission{Kind: mirror.OmittedGroup, Name: name, Reason: "it has members here"})
+		list = append(list, state.Omission{Kind: state.OmittedGroup, Name: name, Reason: "it has members here"})
 	}
 	return list
 }

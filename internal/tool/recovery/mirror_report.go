@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/java/javaregex"
 	"barnabas/internal/mirror"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -55,8 +56,8 @@ func (m *mirrorCall) report(action string) *recoveryReport {
 }
 
 // sawNoGroups matches the omission that may be harmless: a source without groups looks like one that hides them.
-func sawNoGroups(o mirror.Omission) bool {
-	return o.Kind == mirror.OmittedGroup && o.Name == "" && !o.ConcernsOffsets()
+func sawNoGroups(o state.Omission) bool {
+	return o.Kind == state.OmittedGroup && o.Name == "" && !o.ConcernsOffsets()
 }
 
 // selected returns the topics that --topics matches.
@@ -106,7 +107,7 @@ func (r *recoveryReport) locate(ended, all []mirror.TopicStatus, promoting bool)
 func inexactGroups(link mirror.LinkStatus, topics []string, point pointKind) map[string]string {
 	reasons := map[string]string{}
 	for _, o := range link.Omissions {
-		setByCut := point == atCut && o == mirror.UnreadGroups
+		setByCut := point == atCut && o == state.UnreadGroups
 		if o.ConcernsOffsets() && !setByCut {
 			reasons[cmp.Or(o.Name, "*")] = o.Reason
 		}

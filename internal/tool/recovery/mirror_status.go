@@ -11,6 +11,7 @@ import (
 	"text/tabwriter"
 
 	"barnabas/internal/mirror"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/tool/cli"
@@ -111,7 +112,7 @@ func (m *mirrorCall) print(action string) (err error) {
 		return errors.New("the topics are writable, but not all are at the cut, so exactly-once processing has ended")
 	}
 	ended := action == "failover" || action == "delete"
-	if err == nil && ended && slices.Contains(m.links[0].Omissions, mirror.UnloweredOffsets) {
+	if err == nil && ended && slices.Contains(m.links[0].Omissions, state.UnloweredOffsets) {
 		return errors.New("the topics are writable, but groups may skip records: not all offsets could be lowered " +
 			"to the ends of the partitions; check and reset them before you start producers")
 	}

@@ -1,0 +1,24 @@
+package mirror
+
+import "barnabas/internal/mirror/state"
+
+// The stored types that are also part of requests and responses.
+type (
+	Link        = state.Link
+	State       = state.State
+	Aborted     = state.Aborted
+	Transaction = state.Transaction
+)
+
+// KafkaKind is the Kind of a link to a cluster.
+const KafkaKind = state.KafkaKind
+
+// The states of links and topics.
+const (
+	Mirroring = state.Mirroring
+	Paused    = state.Paused
+	Stopped   = state.Stopped
+	Deleted   = state.Deleted
+	Finishing = state.Finishing
+	Finished  = state.Finished
+)

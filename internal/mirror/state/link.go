@@ -1,0 +1,79 @@
+package state
+
+import (
+	"fmt"
+	"strings"
+
+	"barnabas/internal/java/javaregex"
+	"barnabas/internal/protocol/topicname"
+)
+
+// KafkaKind is the Kind of a link to a cluster.
+const KafkaKind = "kafka"
+
+// Link is what an operator has asked for.
+type Link struct {
+	Name string `json:"name" audit:"resource"`
+	// ID distinguishes links of the same name. A sender sets it to make Create idempotent.
+	ID     string `json:"id"`
+	Kind   string `json:"kind"`   // selects the Opener
+	Source string `json:"source"` // shown to operators
+	Topics string `json:"topics"` // a Java regular expression for whole names
+	ACLs   bool   `json:"acls,omitempty"`
+	// RateLimit is in bytes per second and broker. There is none unless it is positive.
+	RateLimit         int64 `json:"rate_limit,omitempty"`
+	ReplicationFactor int   `json:"replication_factor,omitempty"`
+	// Consistent makes the link follow its source's cuts, so that a failover can go back to one.
+	Consistent bool `json:"consistent,omitempty" since:"2"`
+	// Once is for a source that does not change. The link promotes itself.
+	Once bool `json:"once,omitempty"`
+}
+
+// Excludes reports whether a topic belongs to the source itself, or to its vendor.
+func (l Link) Excludes(topic string) bool {
+	if l.Kind == KafkaKind {
+		return strings.HasPrefix(topic, "__")
+	}
+	return topicname.IsInternal(topic)
+}
+
+// Matcher compiles Link.Topics. An empty pattern matches all topics.
+func Matcher(pattern string) (func(topic string) bool, error) {
+	compiled, err := javaregex.CompileWhole(pattern)
+	if err != nil {
+		return nil, fmt.Errorf("--topics is not a valid regular expression ('.*' selects all topics): %w", err)
+	}
+	return func(topic string) bool {
+		matches, _ := compiled.Match(topic) // a pattern that times out does not match
+		return matches || pattern == ""
+	}, nil
+}
+
+type LinkNode struct {
+	Link
+	Cluster    string   `json:"source_cluster_id"`
+	Secrets    string   `json:"secrets,omitempty"` // JSON, encoded like a dynamic password if Encrypted
+	Encrypted  bool     `json:"encrypted,omitempty"`
+	Paused     bool     `json:"paused,omitempty"`
+	Restored   bool     `json:"restored,omitempty"` // paused, and the source must not be contacted
+	Finished   bool     `json:"finished,omitempty"`
+	Reversed   bool     `json:"reversed,omitempty"`
+	CopiedACLs []uint64 `json:"copied_acls,omitempty"` // hashes
+	// RecordsOrigins means that every copied commit is marked as one. A link of 0.4.0 gets it after the upgrade.
+	RecordsOrigins bool `json:"records_origins,omitempty"`
+	// Truncated means that an operator has let the link set records aside.
+	Truncated bool `json:"truncated,omitempty"`
+	// Converted means that the link became consistent while it ran.
+	Converted bool `json:"converted,omitempty" since:"3"`
+	// Omissions is the abridged list of the last sync. UnsafeGroups has what failovers have added.
+	Omissions    []Omission `json:"omissions,omitempty"`
+	UnsafeGroups []Omission `json:"unsafe_groups,omitempty"`
+}
+
+func (l LinkNode) CheckCluster(found string) error {
+	if found == l.Cluster {
+		return nil
+	}
+	return fmt.Errorf("%s is cluster %s, but the link copies from cluster %s; correct the address with "+
+		"`mirror update`, or keep the copy with `mirror failover`", l.Source, found, l.Cluster)
+}

@@ -1,0 +1,52 @@
+package state
+
+import (
+	"encoding/json"
+	"errors"
+
+	"barnabas/internal/config"
+)
+
+// passwordKey is any property that package config encodes.
+const passwordKey = "sasl.jaas.config"
+
+func (l *LinkNode) SetSecrets(c *config.Broker, secrets map[string]string) error {
+	if l.Secrets, l.Encrypted = "", false; len(secrets) == 0 {
+		return nil
+	}
+	plain, _ := json.Marshal(secrets) // cannot fail for this type
+	encoded, err := c.EncodePasswords(map[string]string{passwordKey: string(plain)})
+	if errors.Is(err, config.ErrNoSecret) {
+		l.Secrets = string(plain)
+		return nil
+	}
+	l.Secrets, l.Encrypted = encoded[passwordKey], true
+	return err
+}
+
+// StoresPlainSecret reports whether a password or private key is stored without encryption.
+func (l LinkNode) StoresPlainSecret() bool {
+	var secrets map[string]string
+	if l.Encrypted || json.Unmarshal([]byte(l.Secrets), &secrets) != nil {
+		return false
+	}
+	usesRole := secrets["sasl.mechanism"] == "AWS_MSK_IAM" && secrets["awsSecretAccessKey"] == ""
+	hasLogin := secrets["sasl.mechanism"] != "" && !usesRole
+	return hasLogin || secrets["ssl.keystore.key"] != ""
+}
+
+func (l LinkNode) DecodeSecrets(c *config.Broker) (secrets map[string]string, err error) {
+	if l.Secrets == "" {
+		return nil, nil
+	}
+	stored := map[string]string{passwordKey: l.Secrets}
+	if l.Encrypted {
+		stored, _, _ = c.ReencodePasswords(stored) // for password.encoder.old.secret
+		stored, _ = c.DecodePasswords(stored)
+	}
+	if json.Unmarshal([]byte(stored[passwordKey]), &secrets) != nil {
+		return nil, errors.New("cannot decrypt the link's credentials: all brokers need the same " +
+			"password.encoder.secret; after changing it, run `mirror update --source-config`")
+	}
+	return secrets, nil
+}

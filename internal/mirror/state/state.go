@@ -1,0 +1,155 @@
+package state
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"barnabas/internal/protocol/wire"
+)
+
+// Tree is the content of znode.Mirror. A published state is immutable, with all that it refers to.
+type Tree struct {
+	Root   rootNode
+	Links  map[string]LinkNode
+	Topics map[string]TopicNode
+
+	Zxid      int64 // of the last change; 0 without znode.Mirror
+	Version   int32
+	Malformed error // while a znode cannot be read, nothing is changed
+}
+
+// FollowDeletions ends the protection of a topic's history. Its cleanup configs are then copied again.
+func (s *Tree) FollowDeletions(name string) {
+	t := s.Topics[name]
+	if t.State != Mirroring || !t.KeepsHistory() {
+		return
+	}
+	t.FollowsDeletions = true
+	t.Configs = maps.Clone(t.Configs)
+	for _, key := range CleanupKeys {
+		delete(t.Configs, key)
+	}
+	s.Topics[name] = t
+}
+
+func (s *Tree) HasStaleShares(topic string) bool {
+	t := s.Topics[topic]
+	return t.StaleShares && (s.StateOf(t) == Mirroring || s.StateOf(t) == Paused)
+}
+
+// LinksWithPoints returns the ids of the links whose points may still be needed.
+func (s *Tree) LinksWithPoints() map[string]bool {
+	ids := map[string]bool{}
+	for _, link := range s.Links {
+		if link.Consistent && !link.Finished {
+			ids[link.ID] = true
+		}
+	}
+	for _, t := range s.Topics {
+		if t.Rewind {
+			ids[t.LinkID] = true
+		}
+	}
+	return ids
+}
+
+// SelectTopics returns the link's topics that match a pattern and are still mirrored.
+func (s *Tree) SelectTopics(link LinkNode, pattern string) ([]string, error) {
+	matches, err := Matcher(pattern)
+	if err != nil {
+		return nil, err
+	}
+	if pattern != "" && !slices.ContainsFunc(s.TopicsOf(link.ID, Mirroring, Paused, Finishing, Finished), matches) {
+		return nil, fmt.Errorf("no topic of link %s matches %q", link.Name, pattern)
+	}
+	return slices.DeleteFunc(s.TopicsOf(link.ID, Mirroring, Paused), func(name string) bool { return !matches(name) }), nil
+}
+
+// Rewinding returns the sorted names of a link's topics that have yet to go back.
+func (s *Tree) Rewinding(linkID string) []string {
+	return slices.DeleteFunc(s.TopicsOf(linkID, Finishing), func(name string) bool { return !s.Topics[name].Rewind })
+}
+
+// StateOf returns Mirroring, Paused, Finishing or Finished.
+func (s *Tree) StateOf(t TopicNode) State {
+	switch link, exists := s.Links[t.Link]; {
+	case t.State != Mirroring:
+		return t.State
+	case !exists || link.ID != t.LinkID || link.Finished:
+		return Finishing
+	case link.Paused:
+		return Paused
+	}
+	return Mirroring
+}
+
+// TopicsOf returns the sorted names of a link's topics that are in one of the states.
+func (s *Tree) TopicsOf(linkID string, states ...State) (names []string) {
+	for name, t := range s.Topics {
+		if t.LinkID == linkID && slices.Contains(states, s.StateOf(t)) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (s *Tree) Link(name string) (LinkNode, error) {
+	link, exists := s.Links[name]
+	if !exists {
+		return link, fmt.Errorf("there is no link named %q", name)
+	}
+	return link, nil
+}
+
+func (s *Tree) UnfinishedLink(name string) (LinkNode, error) {
+	link, err := s.Link(name)
+	if err == nil && link.Finished {
+		err = fmt.Errorf("link %s has finished, and its topics are no longer mirrored", name)
+	}
+	return link, err
+}
+
+func (s *Tree) SetControl(tp wire.TopicPartition, c Control) {
+	t := s.Topics[tp.Topic]
+	controls := map[int32]Control{}
+	maps.Copy(controls, t.Partitions)
+	controls[tp.Partition], t.Partitions = c, controls
+	s.Topics[tp.Topic] = t
+}
+
+// End stops the copying of some topics, or of the whole link, which keeps its secrets for a follow.
+func (s *Tree) End(link LinkNode, topics []string, whole bool) {
+	if whole {
+		link.Finished = true
+		link.CopiedACLs = nil
+		s.Links[link.Name] = link
+		return
+	}
+	for _, name := range topics {
+		if t := s.Topics[name]; t.State == Mirroring {
+			t.State = Finishing
+			s.Topics[name] = t
+		}
+	}
+}
+
+type rootNode struct {
+	FirstProducerID int64 `json:"first_producer_id,omitempty"` // see producers.go
+}
+
+func NewTree() *Tree { return &Tree{Links: map[string]LinkNode{}, Topics: map[string]TopicNode{}} }
+
+// State is the state of a link or topic.
+type State string
+
+// The states.
+const (
+	Mirroring State = "mirroring"
+	Paused    State = "paused"
+	Stopped   State = "stopped"        // a topic with a partition that differs from its source
+	Deleted   State = "source-deleted" // a topic that the source no longer has
+	Finishing State = "finishing"      // no longer copied, and not yet writable
+	Finished  State = "finished"       // writable
+)

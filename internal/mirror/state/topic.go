@@ -1,0 +1,105 @@
+package state
+
+import "barnabas/internal/protocol/wire"
+
+type TopicNode struct {
+	ID     TopicID `json:"id"`
+	Link   string  `json:"link"`
+	LinkID string  `json:"link_id"`
+	Origin
+	State   State             `json:"state"`             // Mirroring, Finishing or Finished; see StateOf
+	Created int64             `json:"created_ms"`        // 0 if the link has taken the topic over
+	Configs map[string]string `json:"configs,omitempty"` // as last copied
+	// FollowsDeletions is the operator's consent that ends KeepsHistory.
+	FollowsDeletions bool `json:"follows_deletions,omitempty"`
+	// StaleShares means that share groups may have offsets from before records were set aside (offsets_shares.go).
+	StaleShares bool `json:"stale_shares,omitempty"`
+	// Partitions has those that were ever stopped or truncated.
+	Partitions map[int32]Control `json:"partitions,omitempty"`
+	// Failover is set unless the topic was promoted.
+	Failover []Shortfall `json:"failover,omitempty"`
+	// Rewind is set until the topic has gone back to its link's recovery point, and Cut then has that time.
+	Rewind bool  `json:"rewind,omitempty"`
+	Cut    int64 `json:"cut_ms,omitempty"`
+	// Starts and Ends are the partitions' offsets when the topic became writable.
+	Starts []int64 `json:"start_offsets,omitempty"`
+	Ends   []int64 `json:"end_offsets,omitempty"`
+	// Copied is, by partition, how far the source's log was copied. Unlike Ends, it excludes the final markers.
+	Copied map[int32]int64 `json:"copied_offsets,omitempty"`
+	// Aborted is recorded before the final markers are appended.
+	Aborted Aborted `json:"aborted,omitzero"`
+}
+
+// KeepsHistory reports whether the link has taken the topic over instead of creating it, and no
+// operator has told it to follow the source's deletions.
+func (t TopicNode) KeepsHistory() bool { return t.Created == 0 && !t.FollowsDeletions }
+
+// CleanupKeys are the configs that decide how long a record stays.
+var CleanupKeys = []string{"cleanup.policy", "retention.ms", "retention.bytes",
+	"delete.retention.ms", "min.compaction.lag.ms", "max.compaction.lag.ms"}
+
+// Origin identifies the topic that another was copied from.
+type Origin struct {
+	Cluster  string  `json:"source_cluster_id"`
+	SourceID TopicID `json:"source_topic_id"`
+}
+
+// Shortfall is what was known to be missing from a partition at a failover.
+type Shortfall struct {
+	SourceEnd       int64   `json:"source_end"`
+	Lag             int64   `json:"lag"`
+	LagSeconds      float64 `json:"seconds"`
+	OpenTransaction bool    `json:"open,omitempty"`
+	Expired         int64   `json:"expired,omitempty"`
+	Purged          int64   `json:"purged,omitempty"`
+	SetAside        int64   `json:"set_aside,omitempty"`
+	MissedCut       bool    `json:"missed_cut,omitempty"`
+}
+
+// Control is what a partition's leader must know from its predecessors and the controller.
+type Control struct {
+	Stopped  string     `json:"stopped,omitempty"` // the reason
+	Truncate Truncation `json:"truncate,omitempty"`
+	// Changed is when Truncate last changed (ms). It always increases, and so dates reports.
+	Changed int64 `json:"changed_ms,omitempty"`
+	Emptied int64 `json:"emptied_ms,omitempty"` // the time of the last TruncateAll
+	// Agreed is how far a link had made the two logs equal before this takeover. Retention and
+	// compaction may since have removed the batches that would show it.
+	Agreed int64 `json:"agreed_offset,omitempty"`
+}
+
+func (c Control) With(t Truncation, now int64) Control {
+	if c.Truncate == TruncateAll && t == "" {
+		c.Emptied = now
+	}
+	if t == "" {
+		c.Agreed = 0
+	}
+	return Control{Truncate: t, Changed: max(now, c.Changed+1), Emptied: c.Emptied, Agreed: c.Agreed}
+}
+
+// Truncation says what a leader sets aside before it copies again.
+type Truncation string
+
+const (
+	TruncateDiverged Truncation = "diverged"
+	TruncateAll      Truncation = "all"
+	// TruncateCopied is for a log that should have nothing of its own. If it has, it stops.
+	TruncateCopied Truncation = "copied"
+)
+
+// TopicID is a wire.UUID with Kafka's text form in JSON.
+type TopicID wire.UUID
+
+// ReplacedBy allows for a source that gets topic ids by an upgrade.
+func (id TopicID) ReplacedBy(now wire.UUID) bool {
+	return id != TopicID{} && !now.IsZero() && id != TopicID(now)
+}
+
+func (id TopicID) MarshalText() ([]byte, error) { return []byte(wire.UUID(id).String()), nil }
+
+func (id *TopicID) UnmarshalText(text []byte) error {
+	parsed, err := wire.ParseUUID(string(text))
+	*id = TopicID(parsed)
+	return err
+}
