@@ -1,6 +1,9 @@
 package mirror
 
-import "barnabas/internal/mirror/state"
+import (
+	"barnabas/internal/mirror/plan"
+	"barnabas/internal/mirror/state"
+)
 
 // The stored types that are also part of requests and responses.
 type (
@@ -21,4 +24,14 @@ const (
 	Deleted   = state.Deleted
 	Finishing = state.Finishing
 	Finished  = state.Finished
+)
+
+// The inputs and results of decisions that are also part of [Source] and of responses.
+type (
+	SourceTopic      = plan.SourceTopic
+	Location         = plan.Location
+	Group            = plan.Group
+	Offset           = plan.Offset
+	PartitionStatus  = plan.PartitionStatus
+	OffsetDifference = plan.OffsetDifference
 )

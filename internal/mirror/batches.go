@@ -51,38 +51,3 @@ func convertUp(b record.Batch) (record.Batch, error) {
 	}
 	return builder.Build()
 }
-
-// verdict is the result of comparing two logs at one offset.
-type verdict int8
-
-const (
-	undecided verdict = iota // retention or compaction has removed the evidence
-	identical
-	different
-)
-
-// compare compares the headers of two batches, either of which may be missing.
-func compare(a, b record.Batch) verdict {
-	if len(a) == 0 || len(b) == 0 {
-		return undecided
-	}
-	sameRange := a.BaseOffset() == b.BaseOffset() && a.LastOffset() == b.LastOffset()
-	// Some clients send a sequence without a producer id, and compaction here does not keep that.
-	sameSequence := !a.HasProducerID() || a.BaseSequence() == b.BaseSequence()
-	sameProducer := a.ProducerID() == b.ProducerID() && sameSequence
-	switch {
-	case sameRange && a.CRC() == b.CRC():
-		return identical
-	case a.LastOffset() < b.BaseOffset() || b.LastOffset() < a.BaseOffset():
-		return undecided
-	case sameRange && sameProducer && (cleaned(a) || cleaned(b)):
-		return undecided
-	}
-	return different
-}
-
-// cleaned reports whether compaction has rewritten a batch.
-func cleaned(b record.Batch) bool {
-	_, hasHorizon := b.DeleteHorizon()
-	return hasHorizon || b.Count() <= b.LastOffsetDelta()
-}

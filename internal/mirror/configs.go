@@ -6,37 +6,10 @@ import (
 	"slices"
 
 	"barnabas/internal/cluster/dynconfig"
-	"barnabas/internal/config"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/zk/znode"
 )
-
-// usableConfigs returns a source's configs without the values that this cluster rejects, and the
-// reason if there are any. If one of those concerns cleanup, what it governs is turned off.
-func usableConfigs(c *config.Broker, source map[string]string) (map[string]string, error) {
-	err := c.ValidateTopic(source)
-	rejected, _ := err.(config.Errors)
-	usable := c.StorableTopic(source)
-	for _, e := range rejected {
-		delete(usable, e.Key)
-	}
-	for _, e := range rejected {
-		switch e.Key {
-		case "cleanup.policy":
-			usable[e.Key] = "delete" // unlike compact, it accepts records without a key
-			usable["retention.ms"] = "-1"
-			usable["retention.bytes"] = "-1"
-		case "retention.ms", "retention.bytes":
-			usable[e.Key] = "-1"
-		case "delete.retention.ms", "max.compaction.lag.ms":
-			usable[e.Key] = never
-		case "min.compaction.lag.ms":
-			usable[e.Key] = never
-			usable["max.compaction.lag.ms"] = never
-		}
-	}
-	return usable, err
-}
 
 // configure applies what has changed at the source, so an override made here lasts until then.
 func (r *runner) configure(ctx context.Context, name string, t state.TopicNode, wanted map[string]string) error {
@@ -60,7 +33,7 @@ func (r *runner) configure(ctx context.Context, name string, t state.TopicNode, 
 		if t.KeepsHistory() {
 			here, _ := b.Config.Load().Topic(c.Props) // usable despite an error
 			source, _ := b.Config.Load().Topic(wanted)
-			maps.Copy(c.Props, raisedCleanup(here, source))
+			maps.Copy(c.Props, plan.RaisedCleanup(here, source))
 		}
 		return c.Props, c.Malformed
 	})

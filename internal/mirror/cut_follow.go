@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
@@ -23,8 +24,8 @@ var errNoCuts = errors.New("the source takes no cuts; run this there: " +
 
 // cutState is what the controller carries from one sync of a consistent link to the next.
 type cutState struct {
-	latest   *sourceCut // the last that was read, or nil
-	queued   string     // the id of the last that was queued
+	latest   *plan.SourceCut // the last that was read, or nil
+	queued   string          // the id of the last that was queued
 	interval time.Duration
 	since    time.Time // of this controller's first sync
 	saved    time.Time // when it last stored a point; zero if the next one must not wait
@@ -32,25 +33,25 @@ type cutState struct {
 	obstacle error
 	// A cut lacks share groups, and any offsets that were read before it skip nothing. shares were
 	// read before latest, and nextShares wait for a later cut.
-	shares, nextShares snapshot
+	shares, nextShares plan.Snapshot
 }
 
 // askForCut returns the source's latest cut. known, which may be nil, saves sending the same content again.
-func askForCut(ctx context.Context, source Source, known *sourceCut) (*sourceCut, error) {
+func askForCut(ctx context.Context, source Source, known *plan.SourceCut) (*plan.SourceCut, error) {
 	cluster, live := source.(Cluster)
 	if !live {
 		return nil, command.ErrUnsupported
 	}
-	known = cmp.Or(known, &sourceCut{})
+	known = cmp.Or(known, &plan.SourceCut{})
 	asked := time.Now()
-	var next sourceCut
+	var next plan.SourceCut
 	if err := command.Call(ctx, cluster.RequestController, cutCommand, known.Content, &next); err != nil {
 		return nil, err
 	}
 	if next.Interval == 0 {
 		return nil, errNoCuts
 	}
-	next.at = asked.Add(-next.Age)
+	next.At = asked.Add(-next.Age)
 	if next.Content == known.Content {
 		next.Topics = known.Topics
 		next.Offsets = known.Offsets
@@ -91,7 +92,7 @@ func (r *runner) readCut(ctx context.Context, f *findings) {
 		cuts.since = time.Now()
 	}
 	source, err := r.source()
-	var next *sourceCut
+	var next *plan.SourceCut
 	if err == nil {
 		next, err = askForCut(ctx, source, cuts.latest)
 	}
@@ -108,46 +109,46 @@ func (r *runner) readCut(ctx context.Context, f *findings) {
 		cuts.obstacle = topicObstacle{errors.New("the source fails to take cuts: " + cause), next.CauseTopic}
 	}
 	// Until it became consistent, the link applied offsets and deletions that an older cut may lack.
-	predatesLink := r.link.Converted && r.s.point(r.link.ID) == nil && next.at.Before(cuts.since)
+	predatesLink := r.link.Converted && r.s.point(r.link.ID) == nil && next.At.Before(cuts.since)
 	if next.ID != "" && !predatesLink {
 		cuts.latest = next
 	}
 }
 
 // queueCut adds the latest cut to a queue that has just read the source's offsets, unless it is there.
-func (f *findings) queueCut(q offsetQueue, now time.Time) offsetQueue {
+func (f *findings) queueCut(q plan.OffsetQueue, now time.Time) plan.OffsetQueue {
 	cuts := &f.offsets.cuts
 	from := cuts.latest
 	if from == nil || from.ID == cuts.queued {
 		return q
 	}
 	cuts.queued = from.ID
-	if cuts.nextShares.at.Before(from.at) {
+	if cuts.nextShares.At.Before(from.At) {
 		cuts.shares = cuts.nextShares
-		cuts.nextShares = snapshot{offsets: maps.Clone(q.latest), at: now}
-		maps.DeleteFunc(cuts.nextShares.offsets, func(_ groupPartition, o groupOffset) bool { return !o.share })
+		cuts.nextShares = plan.Snapshot{Offsets: maps.Clone(q.Latest), At: now}
+		maps.DeleteFunc(cuts.nextShares.Offsets, func(_ plan.GroupPartition, o plan.GroupOffset) bool { return !o.Share })
 	}
-	next := snapshot{cut: from, at: from.at, offsets: groupOffsets{}}
-	next.starts = map[wire.TopicPartition]int64{}
-	next.ends = map[wire.TopicPartition]int64{}
-	maps.Copy(next.offsets, cuts.shares.offsets)
+	next := plan.Snapshot{Cut: from, At: from.At, Offsets: plan.GroupOffsets{}}
+	next.Starts = map[wire.TopicPartition]int64{}
+	next.Ends = map[wire.TopicPartition]int64{}
+	maps.Copy(next.Offsets, cuts.shares.Offsets)
 	for _, topic := range from.Topics {
 		if _, mirrored := f.topics[topic.Name]; !mirrored {
 			continue
 		}
-		next.offsets.addCut(topic.Name, from.Offsets[topic.Name])
+		next.Offsets.AddCut(topic.Name, from.Offsets[topic.Name])
 		for index, p := range topic.Partitions {
 			tp := wire.TopicPartition{Topic: topic.Name, Partition: int32(index)}
-			next.starts[tp] = p.Start
-			next.ends[tp] = p.End
+			next.Starts[tp] = p.Start
+			next.Ends[tp] = p.End
 		}
 	}
-	next.offsets = next.offsets.atMost(q.latest)
-	return q.add(next)
+	next.Offsets = next.Offsets.AtMost(q.Latest)
+	return q.Add(next)
 }
 
 // completeCut stores the newest cut that has been copied, makes its offsets safe, and drops void ones.
-func (r *runner) completeCut(ctx context.Context, q offsetQueue, f *findings) offsetQueue {
+func (r *runner) completeCut(ctx context.Context, q plan.OffsetQueue, f *findings) plan.OffsetQueue {
 	cuts := &f.offsets.cuts
 	last, err := r.s.loadPoint(ctx, r.link.ID)
 	if err != nil {
@@ -159,17 +160,17 @@ func (r *runner) completeCut(ctx context.Context, q offsetQueue, f *findings) of
 	if err != nil || len(current.Rewinding(link.ID)) > 0 { // those topics need the point as it is
 		return q
 	}
-	if last != nil && time.Since(cuts.saved) < last.saveInterval() {
+	if last != nil && time.Since(cuts.saved) < last.SaveInterval() {
 		return q
 	}
-	progress := cutProgress{link: link, topics: current.Topics, awaited: f.awaited, reports: f.reports, last: last}
-	var waiting []snapshot
-	for _, s := range slices.Backward(q.waiting) {
-		point, tp, err := progress.complete(s.cut)
+	progress := plan.CutProgress{Link: link, Topics: current.Topics, Awaited: f.awaited, Reports: f.reports, Last: last}
+	var waiting []plan.Snapshot
+	for _, s := range slices.Backward(q.Waiting) {
+		point, tp, err := progress.Complete(s.Cut)
 		if err != nil {
 			f.awaitedPartition = tp
 			cuts.obstacle = f.obstacleIn(tp, err)
-			if errors.Is(err, errNotReached) {
+			if errors.Is(err, plan.ErrNotReached) {
 				waiting = slices.Insert(waiting, 0, s)
 			}
 			continue
@@ -180,10 +181,10 @@ func (r *runner) completeCut(ctx context.Context, q offsetQueue, f *findings) of
 		}
 		cuts.obstacle = nil
 		cuts.saved = time.Now()
-		q.safe = s
-		q.since = s.at
+		q.Safe = s
+		q.Since = s.At
 		break
 	}
-	q.waiting = waiting
+	q.Waiting = waiting
 	return q
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/cut"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
@@ -25,28 +26,9 @@ const (
 	cutIntervalKey = "mirror.cut.interval.ms"
 )
 
-// sourceCut is the response to cutCommand, whose request is the Content that the caller has.
-type sourceCut struct {
-	ID string // empty if there is no cut yet
-	// Content is the ID of the first cut that had these topics and offsets. They are left out if the caller has them.
-	// A response adds a hash of the names that the caller may describe, since ACLs change while a source is quiet.
-	Content  string
-	Topics   map[string]cut.Topic    `json:",omitempty"` // by id
-	Offsets  map[string][]cut.Offset `json:",omitempty"` // by topic name
-	Filling  []string                `json:",omitempty"` // topics that are incomplete copies themselves
-	Age      time.Duration
-	Interval time.Duration // 0 if the source takes no cuts
-	Failing  bool          `json:",omitempty"` // the last attempt
-	// Cause is the error of that attempt, unless the caller may not describe CauseTopic, which it names.
-	Cause      string `json:",omitempty"`
-	CauseTopic string `json:",omitempty"`
-
-	at time.Time `json:"-"` // when the cut was begun, or earlier, by this broker's clock
-}
-
 // takenCut is the latest cut of this cluster, and the failures to take a newer one.
 type takenCut struct {
-	sourceCut
+	plan.SourceCut
 	failures *streak
 }
 
@@ -93,7 +75,7 @@ func (s *Service) takeCut() {
 		s.cut.Store(&last)
 		return
 	}
-	next := sourceCut{ID: taken.ID, Content: taken.ID, Topics: taken.Topics, Filling: filling, at: taken.Time}
+	next := plan.SourceCut{ID: taken.ID, Content: taken.ID, Topics: taken.Topics, Filling: filling, At: taken.Time}
 	next.Offsets = map[string][]cut.Offset{}
 	for name, offsets := range taken.Offsets {
 		next.Offsets[name] = slices.SortedFunc(slices.Values(slices.Concat(offsets...)), func(a, b cut.Offset) int {
@@ -104,16 +86,16 @@ func (s *Service) takeCut() {
 	if samePositions && slices.Equal(next.Filling, last.Filling) {
 		next.Content = cmp.Or(last.Content, next.Content)
 	}
-	s.cut.Store(&takenCut{sourceCut: next})
+	s.cut.Store(&takenCut{SourceCut: next})
 }
 
 // serveCut returns the latest cut, without the topics and groups that the caller may not describe.
-func (s *Service) serveCut(_ context.Context, caller command.Caller, known string) (sourceCut, error) {
+func (s *Service) serveCut(_ context.Context, caller command.Caller, known string) (plan.SourceCut, error) {
 	if !s.o.Controller.IsActive() {
-		return sourceCut{}, wire.NotController
+		return plan.SourceCut{}, wire.NotController
 	}
 	latest := cmp.Or(s.cut.Load(), &takenCut{})
-	response := sourceCut{ID: latest.ID, Content: latest.Content, Interval: s.cutInterval()}
+	response := plan.SourceCut{ID: latest.ID, Content: latest.Content, Interval: s.cutInterval()}
 	if f := latest.failures; f != nil {
 		response.Failing = true
 		if f.topic == "" || caller.MayDescribe(command.Topic, f.topic) {
@@ -124,8 +106,8 @@ func (s *Service) serveCut(_ context.Context, caller command.Caller, known strin
 	if latest.ID == "" {
 		return response, nil
 	}
-	response.Age = time.Since(latest.at)
-	topics, groups := visibleTo(caller, &latest.sourceCut)
+	response.Age = time.Since(latest.At)
+	topics, groups := visibleTo(caller, &latest.SourceCut)
 	response.Content += "/" + hashNames(topics, groups)
 	if known == response.Content {
 		return response, nil
@@ -143,7 +125,7 @@ func (s *Service) serveCut(_ context.Context, caller command.Caller, known strin
 }
 
 // visibleTo returns the cut's topics and groups that a caller may describe.
-func visibleTo(caller command.Caller, c *sourceCut) (topics, groups map[string]bool) {
+func visibleTo(caller command.Caller, c *plan.SourceCut) (topics, groups map[string]bool) {
 	topics = map[string]bool{}
 	groups = map[string]bool{}
 	for _, t := range c.Topics {

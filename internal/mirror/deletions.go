@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"barnabas/internal/cut"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -61,19 +62,8 @@ func bytesBelow(segments func(yield func(base, size int64) bool), offset int64) 
 	return total
 }
 
-// deletable returns the log start offsets that leaders wait to apply.
-func (all reports) deletable() map[wire.TopicPartition]int64 {
-	starts := map[wire.TopicPartition]int64{}
-	for tp, r := range all {
-		if r.Copying && r.Deletable > r.Start {
-			starts[tp] = r.Deletable
-		}
-	}
-	return starts
-}
-
 // releaseStarts lets leaders delete up to these offsets. After a failure, the next sync sends them again.
-func (s *Service) releaseStarts(ctx context.Context, starts map[wire.TopicPartition]int64, latest reports) {
+func (s *Service) releaseStarts(ctx context.Context, starts map[wire.TopicPartition]int64, latest plan.Reports) {
 	var limits []Offset
 	for tp, start := range starts {
 		if r := latest[tp]; r.Copying && start > r.Start { // otherwise its offsets were not sent
@@ -102,7 +92,7 @@ func (s *Service) serveRelease(_ context.Context, limits []Offset) ([]struct{}, 
 }
 
 // purged returns PartitionStatus.Purged. Only the controller has the source's offsets, which decide it.
-func (s *Service) purged(r report) int64 {
+func (s *Service) purged(r plan.Report) int64 {
 	if r.GapEnd == 0 { // also from a leader of 0.5.0
 		return 0
 	}
@@ -110,10 +100,10 @@ func (s *Service) purged(r report) int64 {
 	if runner == nil {
 		return 0
 	}
-	offsets := runner.findings.Load().offsets.queue.latest
+	offsets := runner.findings.Load().offsets.queue.Latest
 	committed := func(group string) (int64, bool) {
-		o, ok := offsets[groupPartition{group, wire.TopicPartition{Topic: r.Topic, Partition: r.Partition}}]
-		return o.offset, ok
+		o, ok := offsets[plan.GroupPartition{Group: group, TopicPartition: wire.TopicPartition{Topic: r.Topic, Partition: r.Partition}}]
+		return o.Offset, ok
 	}
 	if !cut.IsPurge(r.Topic, r.GapEnd, committed) {
 		return 0

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/replica"
@@ -25,13 +26,13 @@ func (c *partitionCopy) verify(offset, sourceStart int64, set []byte) error {
 	if last != nil && len(set) == 0 && offset >= sourceStart {
 		return nil // other partitions have filled the response
 	}
-	result := compare(last, set)
-	if result == different {
+	result := plan.CompareBatches(last, set)
+	if result == plan.Different {
 		c.stop(fmt.Sprintf("the source was truncated, and has other records at offset %d", offset))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if result == identical && c.mu.StopReason != missedTombstones {
+	if result == plan.Identical && c.mu.StopReason != missedTombstones {
 		c.mu.StopReason = ""
 	}
 	if c.verified = c.mu.StopReason == ""; !c.verified {
@@ -90,14 +91,14 @@ func (c *partitionCopy) checkCopied(ctx context.Context, reader Reader, end int6
 	if err != nil {
 		return false, err
 	}
-	result := compare(last, chunk.Batches)
-	unproven := result == undecided && end > c.control.Agreed
-	if result == different || unproven || chunk.End <= offset {
+	result := plan.CompareBatches(last, chunk.Batches)
+	unproven := result == plan.Undecided && end > c.control.Agreed
+	if result == plan.Different || unproven || chunk.End <= offset {
 		c.stop(fmt.Sprintf("this cluster has records up to offset %d that the source did not copy", offset))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if result == identical { // a new leader has adopted the records of a follower
+	if result == plan.Identical { // a new leader has adopted the records of a follower
 		c.mu.StopReason = ""
 	}
 	return c.mu.StopReason == "", nil
@@ -146,13 +147,13 @@ func (c *partitionCopy) findCommon(ctx context.Context, reader Reader) (int64, e
 		return -1, err
 	}
 	low := max(c.Log().StartOffset(), bounds.Start, agreed)
-	common, err := lastCommon(low, high, func(offset int64) (int64, error) {
+	common, err := plan.LastCommon(low, high, func(offset int64) (int64, error) {
 		local, err := c.localBatch(offset)
 		if err != nil {
 			return 0, err
 		}
 		chunk, err := c.readOne(ctx, reader, offset)
-		if err != nil || compare(local, chunk.Batches) != identical {
+		if err != nil || plan.CompareBatches(local, chunk.Batches) != plan.Identical {
 			return 0, err
 		}
 		return local.NextOffset(), nil
@@ -170,29 +171,8 @@ func (c *partitionCopy) confirmAgreed(ctx context.Context, reader Reader, agreed
 		return agreed, err
 	}
 	chunk, err := c.readOne(ctx, reader, agreed-1)
-	if err != nil || compare(local, chunk.Batches) == different {
+	if err != nil || plan.CompareBatches(local, chunk.Batches) == plan.Different {
 		return 0, err
 	}
 	return agreed, nil
-}
-
-// lastCommon searches [low, high). probe returns the end of the batch at an offset if both logs have
-// it, else 0. The search begins at the end, where compaction is least likely to hide a match. A
-// hidden match only makes more records be copied again.
-func lastCommon(low, high int64, probe func(offset int64) (int64, error)) (common int64, err error) {
-	for step := int64(1); low < high; {
-		offset := low + (high-low)/2
-		if common == 0 {
-			offset, step = max(high-step, low), 2*step
-		}
-		switch next, err := probe(offset); {
-		case err != nil:
-			return -1, err
-		case next > 0:
-			common, low = next, next
-		default:
-			high = offset
-		}
-	}
-	return common, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 )
@@ -32,7 +33,7 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	}
 	f := s.findingsOf(link)
 	point, err := s.choosePoint(ctx, link, request, topics, reports)
-	if errors.Is(err, errNotReached) {
+	if errors.Is(err, plan.ErrNotReached) {
 		status := s.describeLink(ctx, link, f)
 		status.Waiting = err.Error()
 		return []LinkStatus{status}, nil
@@ -51,8 +52,8 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 		topics, err := next.SelectTopics(link, request.Link.Topics)
 		s.failOverTopics(next, topics, reports)
 		for _, name := range topics {
-			if t := next.Topics[name]; point != nil && point.covers(name, t) {
-				next.Topics[name] = goBack(t, name, point, reports)
+			if t := next.Topics[name]; point != nil && point.Covers(name, t) {
+				next.Topics[name] = plan.GoBack(t, name, point, reports)
 			}
 		}
 		if len(unsafe) > 0 {
@@ -76,7 +77,7 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 }
 
 // failOverTopics ends the copying of topics, and records what they are known to lack.
-func (s *Service) failOverTopics(next *state.Tree, topics []string, reports reports) {
+func (s *Service) failOverTopics(next *state.Tree, topics []string, reports plan.Reports) {
 	for _, name := range topics {
 		t := next.Topics[name]
 		if t.State != Mirroring {

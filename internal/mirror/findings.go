@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
@@ -30,7 +31,7 @@ type findings struct {
 	omissions []state.Omission
 	access    accessOmissions
 
-	reports   reports
+	reports   plan.Reports
 	localACLs []string
 	rejected  []string // configs
 	failures  []failure
@@ -39,7 +40,7 @@ type findings struct {
 	idleUntil time.Time
 	zxid      int64
 	contact   time.Time // when the source listed its topics
-	// sourceLost means that all other fields are from before the source was lost.
+	// SourceLost means that all other fields are from before the source was lost.
 	sourceLost bool
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/controller"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/topicname"
@@ -98,7 +99,7 @@ func (s *Service) forgetDeleted(ctx context.Context) error {
 }
 
 // serveLeaders does what leaders have requested.
-func (s *Service) serveLeaders(ctx context.Context, pending reports) error {
+func (s *Service) serveLeaders(ctx context.Context, pending plan.Reports) error {
 	if len(pending) == 0 {
 		return nil
 	}
@@ -169,7 +170,7 @@ type finishRequest struct {
 }
 
 // finishTopics makes the finishing topics writable whose final markers are committed (invariant 6).
-func (s *Service) finishTopics(ctx context.Context, pending reports) (err error) {
+func (s *Service) finishTopics(ctx context.Context, pending plan.Reports) (err error) {
 	current, request, maxProducer := s.state(), finishRequest{}, int64(0)
 	for tp, r := range pending {
 		if t := current.Topics[tp.Topic]; current.StateOf(t) == Finishing && !t.Rewind {
@@ -197,7 +198,7 @@ func (s *Service) finishTopics(ctx context.Context, pending reports) (err error)
 	for _, topics := range split(request.Topics) {
 		parts = append(parts, finishRequest{topics, request.Reset})
 	}
-	list, failure := askAll[report](ctx, s, finishCommand, parts...)
+	list, failure := askAll[plan.Report](ctx, s, finishCommand, parts...)
 	done, finished := s.fromLeaders(list), map[string]state.TopicNode{}
 	for _, name := range request.Topics {
 		t := current.Topics[name]
@@ -226,7 +227,7 @@ func (s *Service) finishTopics(ctx context.Context, pending reports) (err error)
 }
 
 // recordCopied sets state.TopicNode.Copied and Aborted from each partition's first report, which precedes its final markers.
-func (s *Service) recordCopied(ctx context.Context, pending reports) error {
+func (s *Service) recordCopied(ctx context.Context, pending plan.Reports) error {
 	return s.store.update(ctx, func(next *state.Tree) error {
 		copied := map[string]map[int32]int64{}
 		for tp, r := range pending {
@@ -260,7 +261,7 @@ func (s *Service) recordCopied(ctx context.Context, pending reports) error {
 }
 
 // serveFinish appends the final markers, and reports the partitions that have them.
-func (s *Service) serveFinish(ctx context.Context, request finishRequest) (list []report, err error) {
+func (s *Service) serveFinish(ctx context.Context, request finishRequest) (list []plan.Report, err error) {
 	var led []replica.Mirror
 	for _, name := range request.Topics {
 		led = append(led, s.led(name, s.state().Topics[name])...)

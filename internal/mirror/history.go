@@ -2,11 +2,10 @@ package mirror
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"barnabas/internal/config"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
@@ -19,40 +18,9 @@ import (
 // expiryInterval is how often a partition that keeps its history applies its own retention.
 const expiryInterval = 10 * time.Second
 
-// raisedCleanup returns the overrides with which a topic keeps records for at least as long as its
-// source does, and as it does now. It compacts only if both policies do.
-func raisedCleanup(here, source *config.Topic) map[string]string {
-	const unlimited = -1
-	raised := map[string]string{}
-	raise := func(key string, from, to int64) {
-		if from >= 0 && (to < 0 || to > from) {
-			raised[key] = strconv.FormatInt(to, 10)
-		}
-	}
-	stopsCompacting := here.Compact && !source.Compact
-	if stopsCompacting {
-		raised["cleanup.policy"] = "delete"
-	}
-	switch {
-	case stopsCompacting && !here.Delete: // its retention has had no effect so far
-		raise("retention.ms", here.RetentionMs, unlimited)
-		raise("retention.bytes", here.RetentionBytes, unlimited)
-	case source.Delete:
-		raise("retention.ms", here.RetentionMs, source.RetentionMs)
-		raise("retention.bytes", here.RetentionBytes, source.RetentionBytes)
-	case here.Delete:
-		raise("retention.ms", here.RetentionMs, unlimited)
-		raise("retention.bytes", here.RetentionBytes, unlimited)
-	}
-	raise("delete.retention.ms", here.DeleteRetentionMs, source.DeleteRetentionMs)
-	raise("min.compaction.lag.ms", here.MinCompactionLagMs, source.MinCompactionLagMs)
-	raise("max.compaction.lag.ms", here.MaxCompactionLagMs, source.MaxCompactionLagMs)
-	return raised
-}
-
 // grows reports whether a topic that keeps its history holds records that an application has deleted
 // at the source. The source has no retention then, so the link has lifted this topic's too.
-func (s *Service) grows(name string, t state.TopicNode, all reports) bool {
+func (s *Service) grows(name string, t state.TopicNode, all plan.Reports) bool {
 	unlimited := func(key string) bool { return strings.HasPrefix(t.Configs[key], "-") }
 	if !unlimited("retention.ms") || !unlimited("retention.bytes") {
 		return false

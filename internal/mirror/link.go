@@ -119,23 +119,6 @@ func (w OffsetsWait) String() string {
 		"and its transactions have ended", w.Seconds, partition)
 }
 
-// OffsetDifference is a group's offset in both clusters.
-type OffsetDifference struct {
-	Group     string `json:"group"`
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Here      int64  `json:"offset"`        // -1 if there is none
-	Source    int64  `json:"source_offset"` // at most the copied end
-}
-
-func (d OffsetDifference) String() string {
-	here := "no offset"
-	if d.Here >= 0 {
-		here = fmt.Sprint("offset ", d.Here)
-	}
-	return fmt.Sprintf("group %s has %s in %s-%d here, and %d at the source", d.Group, here, d.Topic, d.Partition, d.Source)
-}
-
 // TopicStatus describes a topic of a link. Its lag is the sum in records, and the maximum in seconds.
 // If a partition's is unknown, a LinkStatus has -1 records, while LinkStats adds up the others.
 type TopicStatus struct {
@@ -152,26 +135,4 @@ type TopicStatus struct {
 	// Cut is the time of the cut to which a failover took it back.
 	Cut     time.Time `json:"cut,omitzero"`
 	Aborted Aborted   `json:"aborted,omitzero"`
-}
-
-// PartitionStatus describes a partition, or what it was when mirroring ended. -1 is unknown.
-type PartitionStatus struct {
-	Partition int32 `json:"partition"`
-	Start     int64 `json:"start_offset"`
-	End       int64 `json:"end_offset"` // the high watermark
-	SourceEnd int64 `json:"source_end_offset"`
-	Lag       int64 `json:"lag"`
-	// LagSeconds is the time since the copy last had all of the source's records.
-	LagSeconds float64 `json:"lag_seconds"`
-	// Expired counts the offsets that the source deleted before the current leader copied them.
-	Expired         int64  `json:"expired,omitempty"`
-	OpenTransaction bool   `json:"open_transaction,omitempty"`
-	Stopped         bool   `json:"stopped,omitempty"`
-	Problem         string `json:"problem,omitempty"`
-	// Purged is the part of Expired that Kafka Streams had processed, and then deleted from a repartition topic.
-	Purged int64 `json:"purged,omitempty"`
-	// SetAside counts the offsets after the cut that were known when a failover went back to it.
-	SetAside int64 `json:"set_aside,omitempty"`
-	// MissedCut means that a failover began to go back to a cut, but the partition may not be at it.
-	MissedCut bool `json:"missed_cut,omitempty"`
 }

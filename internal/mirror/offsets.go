@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
@@ -18,9 +19,9 @@ import (
 
 // offsetState is what the controller carries from one sync to the next. It is immutable.
 type offsetState struct {
-	queue  offsetQueue
-	copied map[groupPartition]int64 // the last safe offsets that were sent, for inferredOrigin
-	swept  bool                     // no copy here belongs to a group that the source has deleted
+	queue  plan.OffsetQueue
+	copied map[plan.GroupPartition]int64 // the last safe offsets that were sent, for inferredOrigin
+	swept  bool                          // no copy here belongs to a group that the source has deleted
 	cuts   cutState
 }
 
@@ -28,34 +29,34 @@ type offsetState struct {
 // for them. f.groups were read before f.awaited, and the reports of before earlier still.
 func (r *runner) syncOffsets(ctx context.Context, source Source, before *findings, f *findings) error {
 	now := time.Now()
-	offsets := offsetsIn(f.groups, f.topics)
-	for key := range f.offsets.queue.latest {
+	offsets := plan.OffsetsIn(f.groups, f.topics)
+	for key := range f.offsets.queue.Latest {
 		if _, remains := offsets[key]; !remains {
 			f.offsets.swept = false
 		}
 	}
-	q := f.offsets.queue.read(offsets, f.allGroups, now)
-	next := snapshot{offsets: q.latest, at: now}
+	q := f.offsets.queue.Read(offsets, f.allGroups, now)
+	next := plan.Snapshot{Offsets: q.Latest, At: now}
 	if f.allGroups {
-		next.starts = before.reports.deletable()
+		next.Starts = before.reports.Deletable()
 	}
 	if r.link.Consistent {
 		q = f.queueCut(q, now)
-	} else if r.link.Once || q.current() || len(q.latest) == 0 { // a backup has chosen its own point
-		q.safe = next
-		q.waiting = nil
+	} else if r.link.Once || q.Current() || len(q.Latest) == 0 { // a backup has chosen its own point
+		q.Safe = next
+		q.Waiting = nil
 	} else if ends, known := r.readEnds(ctx, source, f); known {
-		next.ends = ends
-		q = q.add(next)
+		next.Ends = ends
+		q = q.Add(next)
 	}
 	f.reports = r.s.reports(ctx, reportRequest{LinkID: r.link.ID})
-	check := progressCheck{awaited: f.awaited, reports: f.reports}
+	check := plan.ProgressCheck{Awaited: f.awaited, Reports: f.reports}
 	if r.link.Consistent {
 		q = r.completeCut(ctx, q, f)
 	} else {
-		q = q.advance(check)
-		if len(q.waiting) > 0 {
-			f.awaitedPartition, _ = check.missing(q.waiting[0])
+		q = q.Advance(check)
+		if len(q.Waiting) > 0 {
+			f.awaitedPartition, _ = check.Missing(q.Waiting[0])
 		}
 	}
 	f.offsets.queue = q
@@ -70,9 +71,9 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 	if !r.sweep(ctx, source, f) {
 		return nil // the problems are noted, and deletions keep waiting
 	}
-	starts := maps.Clone(q.safe.starts)
-	for key := range q.latest {
-		if outcome.failed[key.group] != nil { // the group still has an older offset here
+	starts := maps.Clone(q.Safe.Starts)
+	for key := range q.Latest {
+		if outcome.failed[key.Group] != nil { // the group still has an older offset here
 			delete(starts, key.TopicPartition)
 		}
 	}
@@ -129,9 +130,9 @@ func (r *runner) beginRecording(ctx context.Context) error {
 
 // copyOutcome is what the coordinators made of some offsets.
 type copyOutcome struct {
-	copied map[groupPartition]int64
+	copied map[plan.GroupPartition]int64
 	// shares has the offsets of share groups that are not stale, and whether each is safe.
-	shares    map[groupPartition]bool
+	shares    map[plan.GroupPartition]bool
 	active    []string // groups with members here
 	atStart   []string // share groups that have no safe offset
 	failed    map[string]error
@@ -147,44 +148,13 @@ func (f *findings) noteCopies(outcome copyOutcome) {
 	}
 }
 
-// planCopies returns what to send for each group. copied has the safe offsets that were sent last.
-func planCopies(queue offsetQueue, copied map[groupPartition]int64, check progressCheck) (copies map[string]groupCopy, skipped []wire.TopicPartition) {
-	copies = map[string]groupCopy{}
-	for key := range queue.latest {
-		report, reported := check.reports[key.TopicPartition]
-		o, safe := queue.wanted(key)
-		unusable := report.Truncating || (safe && !check.usable(report))
-		if !reported || (unusable && !o.share) { // no review at a failover finds a share group
-			skipped = append(skipped, key.TopicPartition)
-			continue
-		}
-		safe = safe && !unusable
-		start := int64(-1)
-		if safe {
-			o.offset = min(o.offset, report.End)
-		} else {
-			start = max(report.Start, 0)
-		}
-		previous, known := copied[key]
-		if !known {
-			previous = -1
-		}
-		c := copies[key.group]
-		c.Name = key.group
-		c.Share = o.share
-		c.add(offsetCopy{Offset{key.TopicPartition, o.offset, o.metadata}, previous, start})
-		copies[key.group] = c
-	}
-	return copies, skipped
-}
-
 // copyOffsets sends a queue's offsets to their coordinators here. failover is for replaceStale.
-func (r *runner) copyOffsets(ctx context.Context, offsets offsetState, check progressCheck, failover bool) (copyOutcome, error) {
-	copies, skipped := planCopies(offsets.queue, offsets.copied, check)
-	outcome := copyOutcome{copied: map[groupPartition]int64{}, shares: map[groupPartition]bool{},
+func (r *runner) copyOffsets(ctx context.Context, offsets offsetState, check plan.ProgressCheck, failover bool) (copyOutcome, error) {
+	copies, skipped := plan.Copies(offsets.queue, offsets.copied, check)
+	outcome := copyOutcome{copied: map[plan.GroupPartition]int64{}, shares: map[plan.GroupPartition]bool{},
 		failed: map[string]error{}, skipped: skipped}
 	for key, offset := range offsets.copied {
-		if _, remains := offsets.queue.latest[key]; remains {
+		if _, remains := offsets.queue.Latest[key]; remains {
 			outcome.copied[key] = offset
 		}
 	}
@@ -192,7 +162,7 @@ func (r *runner) copyOffsets(ctx context.Context, offsets offsetState, check pro
 	results, err := r.s.sendCopies(ctx, copies, commitRequest{Recorded: recorded, Failover: failover})
 	if errors.Is(err, command.ErrUnsupported) { // a coordinator runs an earlier release
 		for name, c := range copies {
-			copies[name] = c.onlySafe()
+			copies[name] = c.OnlySafe()
 		}
 		results, err = r.s.sendCopies(ctx, copies, commitRequest{})
 	}
@@ -211,7 +181,7 @@ func (r *runner) copyOffsets(ctx context.Context, offsets offsetState, check pro
 }
 
 // add notes a coordinator's result for a part of a group's offsets.
-func (o *copyOutcome) add(c groupCopy, result commitResult) {
+func (o *copyOutcome) add(c plan.GroupCopy, result commitResult) {
 	o.differing = append(o.differing, result.Differing...)
 	switch {
 	case result.Active:
@@ -223,19 +193,19 @@ func (o *copyOutcome) add(c groupCopy, result commitResult) {
 		o.atStart = append(o.atStart, result.Group)
 	}
 	for i := result.First; i < result.End; i++ {
-		sent := c.at(i)
-		key := groupPartition{result.Group, sent.TopicPartition}
+		sent := c.At(i)
+		key := plan.GroupPartition{Group: result.Group, TopicPartition: sent.TopicPartition}
 		if c.Share && !result.Stale {
-			o.shares[key] = sent.safe()
+			o.shares[key] = sent.Safe()
 		}
-		if sent.safe() && !result.Active && !result.Stale {
+		if sent.Safe() && !result.Active && !result.Stale {
 			o.copied[key] = sent.Offset.Offset
 		}
 	}
 }
 
 // sendCopies sends requests with the flags of options.
-func (s *Service) sendCopies(ctx context.Context, copies map[string]groupCopy, options commitRequest) ([]commitResult, error) {
+func (s *Service) sendCopies(ctx context.Context, copies map[string]plan.GroupCopy, options commitRequest) ([]commitResult, error) {
 	if len(copies) == 0 {
 		return nil, nil
 	}
@@ -243,7 +213,7 @@ func (s *Service) sendCopies(ctx context.Context, copies map[string]groupCopy, o
 	if err != nil {
 		return nil, err
 	}
-	byBroker := map[int32][]groupCopy{}
+	byBroker := map[int32][]plan.GroupCopy{}
 	expected := 0
 	for _, name := range slices.Sorted(maps.Keys(coordinators)) {
 		parts := splitGroup(copies[name])

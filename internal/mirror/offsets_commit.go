@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 
@@ -16,46 +17,12 @@ import (
 
 // This file is a group coordinator's side of the copying of offsets.
 
-// groupCopy is a list of offsetCopy, in the form that 0.4.0 knows.
-type groupCopy struct {
-	Group
-	Previous []int64
-	First    int     // the index of Offsets[0] among all of the group's
-	Starts   []int64 `json:",omitempty" since:"2"` // empty if all are safe
-}
-
-func (g *groupCopy) add(c offsetCopy) {
-	g.Offsets = append(g.Offsets, c.Offset)
-	g.Previous = append(g.Previous, c.previous)
-	g.Starts = append(g.Starts, c.start)
-}
-
-func (g groupCopy) at(i int) offsetCopy {
-	c := offsetCopy{Offset: g.Offsets[i], previous: g.Previous[i], start: -1}
-	if len(g.Starts) > 0 {
-		c.start = g.Starts[i]
-	}
-	return c
-}
-
-// onlySafe returns the offsets that a coordinator of 0.4.0 may commit.
-func (g groupCopy) onlySafe() groupCopy {
-	safe := groupCopy{Group: Group{Name: g.Name, Share: g.Share}}
-	for i := range g.Offsets {
-		if c := g.at(i); c.safe() {
-			safe.add(c)
-		}
-	}
-	safe.Starts = nil
-	return safe
-}
-
 // splitGroup divides a group whose offsets may not fit into a request.
-func splitGroup(g groupCopy) (parts []groupCopy) {
+func splitGroup(g plan.GroupCopy) (parts []plan.GroupCopy) {
 	first := 0
 	for _, offsets := range split(g.Offsets) {
 		end := first + len(offsets)
-		part := groupCopy{Group: Group{g.Name, g.Share, offsets}, Previous: g.Previous[first:end], First: first}
+		part := plan.GroupCopy{Group: Group{Name: g.Name, Share: g.Share, Offsets: offsets}, Previous: g.Previous[first:end], First: first}
 		if len(g.Starts) > 0 {
 			part.Starts = g.Starts[first:end]
 		}
@@ -67,7 +34,7 @@ func splitGroup(g groupCopy) (parts []groupCopy) {
 
 type commitRequest struct {
 	Zxid     int64
-	Groups   []groupCopy
+	Groups   []plan.GroupCopy
 	Recorded bool `json:",omitzero" since:"2"` // state.LinkNode.RecordsOrigins
 	Failover bool `json:",omitzero" since:"3"` // see replaceStale
 }
@@ -96,7 +63,7 @@ func (s *Service) serveCommit(ctx context.Context, request commitRequest) (resul
 	return results, nil
 }
 
-func (s *Service) commitCopy(ctx context.Context, g groupCopy, recorded, failover bool) commitResult {
+func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, failover bool) commitResult {
 	result := commitResult{Group: g.Name, First: g.First, End: g.First + len(g.Offsets)}
 	if err := s.replaceStale(ctx, g, failover); errors.Is(err, wire.NonEmptyGroup) {
 		result.Stale = true
@@ -104,35 +71,37 @@ func (s *Service) commitCopy(ctx context.Context, g groupCopy, recorded, failove
 		result.Error = err.Error()
 		return result
 	}
-	var decided copyPlan
+	var decided plan.CopyPlan
 	active := false
-	err := s.editOffsets(ctx, g.Group, func(committed localOffsets, hasMembers bool) []group.StoredOffset {
-		decided = decideCopies(g, committed, recorded)
+	err := s.editOffsets(ctx, g.Group, func(committed plan.LocalOffsets, hasMembers bool) []group.StoredOffset {
+		decided = plan.DecideCopies(g, committed, recorded)
 		active = hasMembers
 		if active {
 			return nil
 		}
-		return decided.changes
+		return decided.Changes
 	})
 	switch {
 	case err != nil && !errors.Is(err, wire.NonEmptyGroup):
 		result.Error = err.Error()
 	case err != nil || active:
-		result.Active = len(decided.replaced) > 0
-		result.Differing = slices.Concat(decided.kept, decided.replaced)
+		result.Active = len(decided.Replaced) > 0
+		result.Differing = slices.Concat(decided.Kept, decided.Replaced)
 	default:
-		result.Differing = decided.kept
-		result.AtStart = decided.atStart && g.Share
+		result.Differing = decided.Kept
+		result.AtStart = decided.AtStart && g.Share
 	}
 	return result
 }
 
-// serveClamp applies decideTakeover to every group. It includes those with members: the consumers
+// serveClamp applies plan.DecideTakeover to every group. It includes those with members: the consumers
 // of a drill remain members for a while after they were killed.
 func (s *Service) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, error) {
 	groups, err := s.localGroups(ctx)
 	for _, g := range groups {
-		edit := func(committed localOffsets, _ bool) []group.StoredOffset { return decideTakeover(committed, limits) }
+		edit := func(committed plan.LocalOffsets, _ bool) []group.StoredOffset {
+			return plan.DecideTakeover(committed, limits)
+		}
 		err := s.editOffsetsIn(ctx, g, edit, func(now State, t state.TopicNode) bool { return isCopied(now, t) || t.Rewind })
 		if err != nil && !errors.Is(err, wire.NonEmptyGroup) { // see offsets_shares.go
 			return nil, fmt.Errorf("group %s: %w", g.Name, err)
@@ -163,7 +132,7 @@ func isCopied(now State, _ state.TopicNode) bool { return now == Mirroring || no
 
 // editOffsetsIn is editOffsets for the topics that are allowed when the coordinator calls edit.
 func (s *Service) editOffsetsIn(ctx context.Context, g Group, edit group.OffsetEditor, allowed func(State, state.TopicNode) bool) error {
-	editMirrored := func(committed localOffsets, hasMembers bool) []group.StoredOffset {
+	editMirrored := func(committed plan.LocalOffsets, hasMembers bool) []group.StoredOffset {
 		current := s.state()
 		return slices.DeleteFunc(edit(committed, hasMembers), func(c group.StoredOffset) bool {
 			t := current.Topics[c.Topic]
@@ -177,7 +146,7 @@ func (s *Service) editOffsetsIn(ctx context.Context, g Group, edit group.OffsetE
 	if err != nil {
 		return err
 	}
-	committed := localOffsets{}
+	committed := plan.LocalOffsets{}
 	for tp, o := range fetched {
 		committed[tp] = group.StoredOffset{TopicPartition: tp, Offset: o.Offset.Offset, LeaderEpoch: -1}
 	}

@@ -5,32 +5,27 @@ import (
 	"context"
 	"errors"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Committed is an offset as a coordinator has it.
-type Committed struct {
-	Offset
-	LeaderEpoch int32
-}
-
 // FetchOffsets asks a group's coordinator for all of its offsets. A missing group has none.
 func FetchOffsets(ctx context.Context, send command.Sender, group string,
-	share bool) (map[wire.TopicPartition]Committed, error) {
+	share bool) (map[wire.TopicPartition]plan.Committed, error) {
 	var request kmsg.Request = &kmsg.OffsetFetchRequest{Version: 7, Group: group}
 	if share {
 		request = &kmsg.DescribeShareGroupOffsetsRequest{
 			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
 	}
 	response, err := send(ctx, request)
-	offsets := map[wire.TopicPartition]Committed{}
+	offsets := map[wire.TopicPartition]plan.Committed{}
 	add := func(topic string, partition int32, offset int64, metadata *string, epoch int32, code int16) {
 		tp := wire.TopicPartition{Topic: topic, Partition: partition}
 		if err = cmp.Or(err, ResponseError(code, nil)); code == 0 && offset >= 0 {
-			offsets[tp] = Committed{Offset{tp, offset, *cmp.Or(metadata, new(""))}, epoch}
+			offsets[tp] = plan.Committed{Offset: Offset{TopicPartition: tp, Offset: offset, Metadata: *cmp.Or(metadata, new(""))}, LeaderEpoch: epoch}
 		}
 	}
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/topicname"
 )
@@ -41,7 +42,7 @@ func (s *Service) serveLinkedGroups(ctx context.Context, linkID string) (list []
 	current := s.state()
 	for _, g := range slices.DeleteFunc(groups, func(g Group) bool { return g.Share }) {
 		linked := linkedGroup{Name: g.Name, Coordinator: s.o.Broker.ID}
-		err := s.editOffsets(ctx, g, func(committed localOffsets, hasMembers bool) []group.StoredOffset {
+		err := s.editOffsets(ctx, g, func(committed plan.LocalOffsets, hasMembers bool) []group.StoredOffset {
 			linked.InUse = hasMembers
 			linked.HasMembers = hasMembers
 			for _, c := range committed {
@@ -72,7 +73,7 @@ func (s *Service) serveEdits(ctx context.Context, edits []offsetEdit) ([]struct{
 		byGroup[e.Group] = append(byGroup[e.Group], e)
 	}
 	for name, edits := range byGroup {
-		err := s.editOffsets(ctx, Group{Name: name}, func(committed localOffsets, hasMembers bool) []group.StoredOffset {
+		err := s.editOffsets(ctx, Group{Name: name}, func(committed plan.LocalOffsets, hasMembers bool) []group.StoredOffset {
 			var changes []group.StoredOffset
 			for _, e := range edits {
 				protected := hasMembers && e.From.Origin != group.Replaceable
@@ -126,7 +127,7 @@ func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 	for _, g := range groups {
 		unlisted := slices.DeleteFunc(g.Offsets, func(c group.StoredOffset) bool {
 			_, mirrored := f.topics[c.Topic]
-			_, remains := f.offsets.queue.latest[groupPartition{g.Name, c.TopicPartition}]
+			_, remains := f.offsets.queue.Latest[plan.GroupPartition{Group: g.Name, TopicPartition: c.TopicPartition}]
 			return !mirrored || remains || c.Origin == group.Replaceable
 		})
 		if g.InUse || len(unlisted) == 0 {

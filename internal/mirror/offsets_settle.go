@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
-	"barnabas/internal/protocol/wire"
 )
 
 // This file prepares the groups for a failover, without the source.
@@ -27,35 +27,35 @@ const (
 type settlement struct {
 	link    state.LinkNode
 	topics  []string // sorted
-	reports reports
+	reports plan.Reports
 	last    *findings
 	toPoint bool // the topics go back to the recovery point, which then sets atPoint
-	atPoint groupOffsets
+	atPoint plan.GroupOffsets
 
 	known   map[string]bool // the source's groups
-	safe    map[groupPartition]Offset
+	safe    map[plan.GroupPartition]Offset
 	outcome *copyOutcome // nil unless the last copy has succeeded
 
 	reasons  map[string]string      // by group
 	edits    map[int32][]offsetEdit // by coordinator
-	replaced map[groupPartition]bool
+	replaced map[plan.GroupPartition]bool
 	moved    map[string]bool // the groups with members in which a replaced offset changes
 }
 
 // settleOffsets prepares the groups for a failover of the sorted topics. It returns those that need the operator's
 // attention, and the link's findings as they are afterwards. A failure is listed, and stops nothing.
 // point is nil unless the topics go back to it.
-func (s *Service) settleOffsets(ctx context.Context, link state.LinkNode, topics []string, reports reports,
-	point *recoveryPoint) (list []state.Omission, after *findings) {
+func (s *Service) settleOffsets(ctx context.Context, link state.LinkNode, topics []string, reports plan.Reports,
+	point *plan.RecoveryPoint) (list []state.Omission, after *findings) {
 	ctx, cancel := context.WithTimeout(ctx, 2*peerTimeout)
 	defer cancel()
 	x := settlement{link: link, topics: topics, reports: reports, last: s.findingsOf(link), toPoint: point != nil,
-		safe: map[groupPartition]Offset{}, reasons: map[string]string{}, edits: map[int32][]offsetEdit{},
-		replaced: map[groupPartition]bool{}, moved: map[string]bool{}}
+		safe: map[plan.GroupPartition]Offset{}, reasons: map[string]string{}, edits: map[int32][]offsetEdit{},
+		replaced: map[plan.GroupPartition]bool{}, moved: map[string]bool{}}
 	if point != nil {
-		x.atPoint = point.offsets(func(string) bool { return true })
+		x.atPoint = point.Offsets(func(string) bool { return true })
 	}
-	x.known = x.atPoint.groups()
+	x.known = x.atPoint.Groups()
 	_, unclamped := askAll[struct{}](ctx, s, clampCommand, split(x.unreviewedLimits())...)
 	staleShares := slices.ContainsFunc(topics, s.state().HasStaleShares)
 	var uncopied error
@@ -103,18 +103,18 @@ func (x *settlement) unreviewedLimits() (limits []Offset) {
 
 // copyLast applies the offsets that the controller has read, and that have become safe since.
 func (x *settlement) copyLast(ctx context.Context, r *runner, staleShares bool) error {
-	check := progressCheck{awaited: x.last.awaited, reports: x.reports, sourceLost: true}
+	check := plan.ProgressCheck{Awaited: x.last.awaited, Reports: x.reports, SourceLost: true}
 	offsets := x.last.offsets
 	if !x.toPoint {
-		offsets.queue = offsets.queue.advance(check)
+		offsets.queue = offsets.queue.Advance(check)
 	}
-	maps.Copy(x.known, offsets.queue.latest.groups())
-	check.reports = x.reports.of(x.topics)
-	copies, _ := planCopies(offsets.queue, offsets.copied, check)
+	maps.Copy(x.known, offsets.queue.Latest.Groups())
+	check.Reports = x.reports.Of(x.topics)
+	copies, _ := plan.Copies(offsets.queue, offsets.copied, check)
 	for name, g := range copies {
 		for i := range g.Offsets {
-			if c := g.at(i); c.safe() {
-				x.safe[groupPartition{name, c.TopicPartition}] = c.Offset
+			if c := g.At(i); c.Safe() {
+				x.safe[plan.GroupPartition{Group: name, TopicPartition: c.TopicPartition}] = c.Offset
 			}
 		}
 	}
@@ -125,7 +125,7 @@ func (x *settlement) copyLast(ctx context.Context, r *runner, staleShares bool) 
 	for _, name := range outcome.atStart {
 		x.reasons[name] = restartedAtStart
 	}
-	for _, name := range stillStale(r.s.state(), offsets.queue.latest, x.topics, outcome) {
+	for _, name := range stillStale(r.s.state(), offsets.queue.Latest, x.topics, outcome) {
 		x.reasons[name] = maySkip
 	}
 	for name, failure := range outcome.failed {
@@ -140,7 +140,7 @@ func (x *settlement) review(g linkedGroup) {
 		x.reasons[g.Name] = reason
 	}
 	for _, c := range g.Offsets {
-		key := groupPartition{g.Name, c.TopicPartition}
+		key := plan.GroupPartition{Group: g.Name, TopicPartition: c.TopicPartition}
 		report, reported := x.reports[c.TopicPartition]
 		atPoint, inPoint := x.atPoint[key]
 		safe, hasSafe := x.safe[key]
@@ -148,10 +148,10 @@ func (x *settlement) review(g linkedGroup) {
 		switch {
 		case !x.selects(c.Topic):
 		case inPoint:
-			x.noteReplaced(g, c, atPoint.offset)
+			x.noteReplaced(g, c, atPoint.Offset)
 		case distrusted && hasSafe: // members have kept the copy from it
-			x.edit(g, c, copiedOffset(safe))
-		case !restartsAtFailover(c, report.Start, x.link.Truncated && x.known[g.Name]):
+			x.edit(g, c, plan.CopiedOffset(safe))
+		case !plan.RestartsAtFailover(c, report.Start, x.link.Truncated && x.known[g.Name]):
 			if distrusted && !x.last.allGroups {
 				x.reasons[g.Name] = maySkip
 			}
@@ -160,7 +160,7 @@ func (x *settlement) review(g linkedGroup) {
 		default:
 			x.reasons[g.Name] = cmp.Or(x.reasons[g.Name], restartedAtStart)
 			if reported {
-				x.edit(g, c, provisional(c.TopicPartition, report.Start))
+				x.edit(g, c, plan.Provisional(c.TopicPartition, report.Start))
 			}
 		}
 	}
@@ -175,17 +175,17 @@ func (x *settlement) edit(g linkedGroup, from, to group.StoredOffset) {
 
 // noteReplaced notes that an offset changes. A running member keeps its position, and cannot be told from a killed one.
 func (x *settlement) noteReplaced(g linkedGroup, from group.StoredOffset, to int64) {
-	x.replaced[groupPartition{g.Name, from.TopicPartition}] = true
+	x.replaced[plan.GroupPartition{Group: g.Name, TopicPartition: from.TopicPartition}] = true
 	if g.HasMembers && from.Offset != to {
 		x.moved[g.Name] = true
 	}
 }
 
 // pastPoint returns why a group's own commits in the sorted topics keep it from the offsets of a cut, or "".
-func (g linkedGroup) pastPoint(topics []string, atPoint groupOffsets) string {
+func (g linkedGroup) pastPoint(topics []string, atPoint plan.GroupOffsets) string {
 	for _, c := range g.Own {
 		_, selected := slices.BinarySearch(topics, c.Topic)
-		if selected && c.Offset > atPoint[groupPartition{g.Name, c.TopicPartition}].offset {
+		if selected && c.Offset > atPoint[plan.GroupPartition{Group: g.Name, TopicPartition: c.TopicPartition}].Offset {
 			return "its consumers have committed offsets here beyond the cut's, which it keeps up to the new end of each partition"
 		}
 	}
@@ -197,22 +197,20 @@ func (x *settlement) findings() *findings {
 	differing, active := x.last.differing, x.last.activeGroups
 	if x.outcome != nil {
 		compared := func(d OffsetDifference) bool {
-			r, reported := x.reports[d.partition()]
+			r, reported := x.reports[d.TopicPartition()]
 			return reported && x.selects(d.Topic) && !r.Truncating && !r.Stopped
 		}
 		differing = slices.Concat(omit(differing, compared), x.outcome.differing)
 		active = slices.Compact(slices.Sorted(slices.Values(slices.Concat(active, x.outcome.active))))
 	}
 	next := *x.last
-	next.differing = omit(differing, func(d OffsetDifference) bool { return x.replaced[groupPartition{d.Group, d.partition()}] })
+	next.differing = omit(differing, func(d OffsetDifference) bool {
+		return x.replaced[plan.GroupPartition{Group: d.Group, TopicPartition: d.TopicPartition()}]
+	})
 	differs := map[string]bool{}
 	for _, d := range next.differing {
 		differs[d.Group] = true
 	}
 	next.activeGroups = omit(active, func(name string) bool { return !differs[name] })
 	return &next
-}
-
-func (d OffsetDifference) partition() wire.TopicPartition {
-	return wire.TopicPartition{Topic: d.Topic, Partition: d.Partition}
 }

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"barnabas/internal/coordinator/group"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
@@ -40,8 +40,8 @@ func (r *runner) trustShares(ctx context.Context, f *findings, outcome copyOutco
 			done[name] = true
 		}
 	}
-	for key, o := range f.offsets.queue.latest {
-		if o.share && !outcome.shares[key] {
+	for key, o := range f.offsets.queue.Latest {
+		if o.Share && !outcome.shares[key] {
 			delete(done, key.Topic)
 		}
 	}
@@ -60,38 +60,20 @@ func (r *runner) trustShares(ctx context.Context, f *findings, outcome copyOutco
 }
 
 // stillStale returns the sorted share groups whose stale offsets in the sorted topics a copy has not replaced.
-func stillStale(s *state.Tree, offsets groupOffsets, topics []string, outcome copyOutcome) (groups []string) {
+func stillStale(s *state.Tree, offsets plan.GroupOffsets, topics []string, outcome copyOutcome) (groups []string) {
 	for key, o := range offsets {
 		_, selected := slices.BinarySearch(topics, key.Topic)
-		if _, trusted := outcome.shares[key]; o.share && selected && !trusted && s.HasStaleShares(key.Topic) {
-			groups = append(groups, key.group)
+		if _, trusted := outcome.shares[key]; o.Share && selected && !trusted && s.HasStaleShares(key.Topic) {
+			groups = append(groups, key.Group)
 		}
 	}
 	slices.Sort(groups)
 	return slices.Compact(groups)
 }
 
-// decideStale returns the start offsets that replace a share group's stale ones. An equal offset is
-// replaced too, which drops the acknowledgements beyond it. Only a failover cannot wait for a safe offset.
-func decideStale(g groupCopy, committed map[wire.TopicPartition]Committed, stale func(topic string) bool,
-	failover bool) (changes []group.StoredOffset) {
-	for i := range g.Offsets {
-		c := g.at(i)
-		here, exists := committed[c.TopicPartition]
-		switch {
-		case !stale(c.Topic), !exists, here.Offset.Offset == c.previous:
-		case c.safe():
-			changes = append(changes, copiedOffset(c.Offset))
-		case failover:
-			changes = append(changes, provisional(c.TopicPartition, c.start))
-		}
-	}
-	return changes
-}
-
-// replaceStale applies decideStale at the group's coordinator. It fails with wire.NonEmptyGroup if the
+// replaceStale applies plan.DecideStale at the group's coordinator. It fails with wire.NonEmptyGroup if the
 // group has members. A failover removes them first, since those of a drill outlast their processes.
-func (s *Service) replaceStale(ctx context.Context, g groupCopy, failover bool) error {
+func (s *Service) replaceStale(ctx context.Context, g plan.GroupCopy, failover bool) error {
 	stale := func(topic string) bool { return s.state().HasStaleShares(topic) }
 	if !g.Share || !slices.ContainsFunc(g.Offsets, func(o Offset) bool { return stale(o.Topic) }) {
 		return nil
@@ -100,7 +82,7 @@ func (s *Service) replaceStale(ctx context.Context, g groupCopy, failover bool) 
 	if err != nil {
 		return err
 	}
-	changes := decideStale(g, committed, stale, failover)
+	changes := plan.DecideStale(g, committed, stale, failover)
 	if len(changes) == 0 {
 		return nil
 	}

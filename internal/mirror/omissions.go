@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
@@ -106,7 +107,7 @@ func omittedGroups(f *findings, current *state.Tree, linkID string) (list []stat
 	switch {
 	case !f.allGroups:
 		list = append(list, state.UnreadGroups)
-		if f.offsets.queue.latest.hasShareGroups() { // a cut does not make up for these
+		if f.offsets.queue.Latest.HasShareGroups() { // a cut does not make up for these
 			list = append(list, state.Omission{Kind: state.OmittedGroup, Reason: "share groups may have older offsets, since not all groups could be read"})
 		}
 	case !visible:
@@ -164,7 +165,7 @@ func (r *runner) omittedACLs(ctx context.Context, source Cluster) (list []state.
 	if errors.Is(err, wire.SecurityDisabled) {
 		return nil
 	}
-	var here map[uint64]binding
+	var here map[uint64]plan.ACL
 	if err == nil && r.s.o.Broker.Authorizer != nil {
 		here, err = listACLs(ctx, r.s.o.Broker.Local)
 	}
@@ -180,12 +181,12 @@ func (r *runner) omittedACLs(ctx context.Context, source Cluster) (list []state.
 		switch {
 		case !r.link.ACLs:
 			reason = "the link was created without --acls"
-		case inScope(b, mirrored):
+		case plan.InScope(b, mirrored):
 			reason = "it has not been copied yet"
 		case b.ResourceType == kmsg.ACLResourceTypeTopic:
 			reason = "it covers no mirrored topic"
 		}
-		list = append(list, state.Omission{Kind: state.OmittedACL, Name: describeACL(b), Reason: reason})
+		list = append(list, state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(b), Reason: reason})
 	}
 	return list
 }

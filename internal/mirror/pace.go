@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"barnabas/internal/mirror/plan"
 )
 
 // Kafka reports no changes of topics, groups or configs, so a link must read them all again. It
@@ -30,16 +32,16 @@ func configInterval(topics int) time.Duration {
 }
 
 // sameProgress reports whether no partition has changed between two reports.
-func sameProgress(a, b reports) bool {
-	return maps.EqualFunc(a, b, func(a, b report) bool {
+func sameProgress(a, b plan.Reports) bool {
+	return maps.EqualFunc(a, b, func(a, b plan.Report) bool {
 		return a.End == b.End && a.Deletable == b.Deletable && a.Copying == b.Copying
 	})
 }
 
 // idleAfter reports whether a sync has found nothing new, and left nothing to do.
 func (f *findings) idleAfter(before *findings) bool {
-	pending := len(f.failures) > 0 || !f.offsets.queue.current() || len(f.reports.deletable()) > 0
-	sameOffsets := maps.Equal(f.offsets.queue.latest, before.offsets.queue.latest)
+	pending := len(f.failures) > 0 || !f.offsets.queue.Current() || len(f.reports.Deletable()) > 0
+	sameOffsets := maps.Equal(f.offsets.queue.Latest, before.offsets.queue.Latest)
 	return !pending && !f.awaitsCut() && sameOffsets && sameProgress(f.reports, before.reports)
 }
 
@@ -50,7 +52,7 @@ func (f *findings) awaitsCut() bool {
 		return false
 	}
 	for tp, r := range f.reports {
-		if _, awaited := f.awaited[tp.Topic]; awaited && r.End > f.offsets.queue.safe.ends[tp] {
+		if _, awaited := f.awaited[tp.Topic]; awaited && r.End > f.offsets.queue.Safe.Ends[tp] {
 			return true
 		}
 	}

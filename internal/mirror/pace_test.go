@@ -4,13 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/protocol/wire"
 )
 
 var idlePartition = wire.TopicPartition{Topic: "orders"}
 
-func copiedTo(end int64) report {
-	return report{PartitionStatus: PartitionStatus{End: end}, Copying: true}
+func copiedTo(end int64) plan.Report {
+	return plan.Report{PartitionStatus: PartitionStatus{End: end}, Copying: true}
 }
 
 func TestOnlyALargeIdleLinkRests(t *testing.T) {
@@ -18,9 +19,9 @@ func TestOnlyALargeIdleLinkRests(t *testing.T) {
 		t.Errorf("a small link waits %v, and %v for configs", idleInterval(50, 50), configInterval(50))
 	}
 	idle := func(change func(*findings)) bool {
-		offsets := groupOffsets{{"billing", idlePartition}: {offset: 30}}
-		queue := offsetQueue{latest: offsets, safe: snapshot{offsets: offsets}}
-		before := &findings{offsets: offsetState{queue: queue}, reports: reports{idlePartition: copiedTo(30)}}
+		offsets := plan.GroupOffsets{{Group: "billing", TopicPartition: idlePartition}: {Offset: 30}}
+		queue := plan.OffsetQueue{Latest: offsets, Safe: plan.Snapshot{Offsets: offsets}}
+		before := &findings{offsets: offsetState{queue: queue}, reports: plan.Reports{idlePartition: copiedTo(30)}}
 		f := *before
 		change(&f)
 		return f.idleAfter(before)
@@ -29,10 +30,10 @@ func TestOnlyALargeIdleLinkRests(t *testing.T) {
 		t.Error("a link without changes is not idle")
 	}
 	for name, change := range map[string]func(*findings){
-		"a record":  func(f *findings) { f.reports = reports{idlePartition: copiedTo(31)} },
+		"a record":  func(f *findings) { f.reports = plan.Reports{idlePartition: copiedTo(31)} },
 		"a failure": func(f *findings) { f.failures = []failure{{}} },
 		"a commit": func(f *findings) {
-			f.offsets.queue = f.offsets.queue.read(groupOffsets{{"billing", idlePartition}: {offset: 31}}, true, time.Time{})
+			f.offsets.queue = f.offsets.queue.Read(plan.GroupOffsets{{Group: "billing", TopicPartition: idlePartition}: {Offset: 31}}, true, time.Time{})
 		},
 	} {
 		if idle(change) {
@@ -42,13 +43,13 @@ func TestOnlyALargeIdleLinkRests(t *testing.T) {
 }
 
 func TestALinkAwaitsACutWithItsLastRecords(t *testing.T) {
-	f := &findings{awaited: map[string]SourceTopic{idlePartition.Topic: {}}, reports: reports{idlePartition: copiedTo(30)}}
+	f := &findings{awaited: map[string]SourceTopic{idlePartition.Topic: {}}, reports: plan.Reports{idlePartition: copiedTo(30)}}
 	if f.awaitsCut() {
 		t.Error("a link without cuts awaits one")
 	}
-	f.offsets.cuts.latest = &sourceCut{}
+	f.offsets.cuts.latest = &plan.SourceCut{}
 	for end, want := range map[int64]bool{29: true, 30: false} {
-		f.offsets.queue.safe.ends = map[wire.TopicPartition]int64{idlePartition: end}
+		f.offsets.queue.Safe.Ends = map[wire.TopicPartition]int64{idlePartition: end}
 		if f.awaitsCut() != want {
 			t.Errorf("with a cut at %d: want %t", end, want)
 		}

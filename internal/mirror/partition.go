@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
@@ -58,7 +59,7 @@ type partitionCopy struct {
 	mu struct {
 		sync.Mutex
 		progress
-		requests
+		plan.Requests
 		problem   string
 		following bool // the last observation came from a verified read
 	}
@@ -85,13 +86,6 @@ type progress struct {
 	// until limitCleaned lowers it.
 	sourceCleaned int64
 	unseenGaps    bool // an earlier leader may have copied some
-}
-
-// requests is what a leader needs the controller to do or to record.
-type requests struct {
-	StopReason string `json:",omitempty"`
-	NewEpoch   bool   `json:",omitempty"`
-	Truncated  *int64 `json:",omitempty"` // the offset at which the logs diverged
 }
 
 // newCopy takes over what the previous copy on this broker knew, if there is one.

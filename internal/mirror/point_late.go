@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
 )
@@ -23,11 +24,11 @@ type topicObstacle struct {
 	topic string
 }
 
-// obstacleIn explains an error of cutProgress.complete.
+// obstacleIn explains an error of plan.CutProgress.complete.
 func (f *findings) obstacleIn(tp wire.TopicPartition, err error) error {
 	r, reported := f.reports[tp]
 	switch {
-	case !errors.Is(err, errNotReached):
+	case !errors.Is(err, plan.ErrNotReached):
 	case f.awaited[tp.Topic].Err != nil:
 		err = fmt.Errorf("the source does not describe it: %w", f.awaited[tp.Topic].Err)
 	case !reported:
@@ -78,7 +79,7 @@ func (f *findings) noteStoppedPoint(link string) (found bool) {
 	if len(stopped) == 0 {
 		return false
 	}
-	tp := slices.MinFunc(stopped, comparePartitions)
+	tp := slices.MinFunc(stopped, plan.ComparePartitions)
 	f.failures = append(f.failures, failure{
 		about:   problem.Resource{Kind: problem.KindLink, Name: link},
 		text:    fmt.Sprintf("the recovery point of all topics has stopped until you act on %s: %s", tp, f.reports[tp].StopReason),

@@ -1,11 +1,8 @@
 package mirror
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,6 +10,7 @@ import (
 	"path"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
@@ -27,14 +25,6 @@ import (
 // pointInterval is how often a broker that is not the controller reads the points.
 const pointInterval = 5 * time.Second
 
-// pointBytesPerSecond bounds what a link writes to ZooKeeper, so a large point is stored less often.
-const pointBytesPerSecond = 64 << 10
-
-// saveInterval returns how long after the point was stored the next one may be.
-func (p *recoveryPoint) saveInterval() time.Duration {
-	return time.Duration(p.size) * time.Second / pointBytesPerSecond
-}
-
 // pointPath hashes the link's id, which a client has chosen.
 func pointPath(linkID string) string {
 	sum := sha256.Sum256([]byte(linkID))
@@ -42,68 +32,41 @@ func pointPath(linkID string) string {
 }
 
 // point returns a link's point as this broker last read it, or nil.
-func (s *Service) point(linkID string) *recoveryPoint {
+func (s *Service) point(linkID string) *plan.RecoveryPoint {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.points[linkID]
 }
 
 // loadPoint reads a link's point if it has changed. It returns nil if there is none.
-func (s *Service) loadPoint(ctx context.Context, linkID string) (*recoveryPoint, error) {
+func (s *Service) loadPoint(ctx context.Context, linkID string) (*plan.RecoveryPoint, error) {
 	stat, exists, err := s.store.zk.Exists(ctx, pointPath(linkID))
 	if err != nil || !exists {
 		return nil, err
 	}
-	if known := s.point(linkID); known != nil && known.zxid >= stat.Mzxid {
+	if known := s.point(linkID); known != nil && known.Zxid >= stat.Mzxid {
 		return known, nil
 	}
 	data, stat, err := s.store.zk.Get(ctx, pointPath(linkID))
 	if err != nil {
 		return nil, err
 	}
-	point, err := decodePoint(data)
+	point, err := plan.DecodePoint(data)
 	if err != nil {
 		return nil, fmt.Errorf("znode %s is malformed; delete it: %w", pointPath(linkID), err)
 	}
-	point.zxid = stat.Mzxid
+	point.Zxid = stat.Mzxid
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if known := s.mu.points[linkID]; known == nil || known.zxid < point.zxid {
+	if known := s.mu.points[linkID]; known == nil || known.Zxid < point.Zxid {
 		s.mu.points[linkID] = point
 	}
 	return point, nil
 }
 
-func decodePoint(data []byte) (*recoveryPoint, error) {
-	text, err := gzip.NewReader(bytes.NewReader(data))
-	if err != nil {
-		return nil, err
-	}
-	point := &recoveryPoint{}
-	if err := json.NewDecoder(text).Decode(point); err != nil {
-		return nil, err
-	}
-	point.size = len(data)
-	point.matches, err = state.Matcher(point.Pattern)
-	return point, err
-}
-
-func (p *recoveryPoint) encode(maxBytes int) ([]byte, error) {
-	var data bytes.Buffer
-	text := gzip.NewWriter(&data)
-	if err := errors.Join(json.NewEncoder(text).Encode(p), text.Close()); err != nil {
-		return nil, err
-	}
-	if data.Len() > maxBytes {
-		return nil, fmt.Errorf("its positions and group offsets exceed %d bytes; divide the topics among several links",
-			maxBytes)
-	}
-	return data.Bytes(), nil
-}
-
 // savePoint fails with a conflict if the state has changed, so no point follows the start of a failover.
-func (s *Service) savePoint(ctx context.Context, basis *state.Tree, linkID string, point *recoveryPoint) error {
-	data, err := point.encode(maxTransaction)
+func (s *Service) savePoint(ctx context.Context, basis *state.Tree, linkID string, point *plan.RecoveryPoint) error {
+	data, err := point.Encode(maxTransaction)
 	if err != nil {
 		return err
 	}
@@ -132,7 +95,7 @@ func (s *Service) refreshPoints(current *state.Tree) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.mu.points, func(id string, _ *recoveryPoint) bool { return !needed[id] })
+	maps.DeleteFunc(s.mu.points, func(id string, _ *plan.RecoveryPoint) bool { return !needed[id] })
 }
 
 // forgetPoints removes the points of links that have ended.
@@ -172,9 +135,9 @@ func (s *Service) CleanupLimit(log *storage.Log) int64 {
 	switch {
 	case point == nil:
 		return 0
-	case point.leavesOut(tp.Topic):
+	case point.LeavesOut(tp.Topic):
 		return math.MaxInt64
 	}
-	at, _ := point.position(tp, t) // zero until a later cut has the partition
+	at, _ := point.Position(tp, t) // zero until a later cut has the partition
 	return at.Stable
 }

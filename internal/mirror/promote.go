@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
@@ -16,7 +17,7 @@ import (
 type sample struct {
 	topics  string // the pattern of the request
 	ends    map[wire.TopicPartition]int64
-	offsets map[groupPartition]int64
+	offsets map[plan.GroupPartition]int64
 	since   time.Time // when these values were first seen
 	change  string    // what distinguished them from the previous ones
 }
@@ -34,7 +35,7 @@ func (s sample) after(next sample) sample {
 	}
 	for key, offset := range next.offsets {
 		if old, known := s.offsets[key]; !known || old != offset {
-			next.change = "group " + key.group + " still commits offsets at the source"
+			next.change = "group " + key.Group + " still commits offsets at the source"
 			return next
 		}
 	}
@@ -85,7 +86,7 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 	obstacles := r.findIncomplete(ctx, f, topics, pattern)
 	if !r.link.Once { // a restore leaves existing topics and groups as they are
 		obstacles = slices.Concat(f.findSkipped(pattern), obstacles)
-		if f.offsets.queue.current() {
+		if f.offsets.queue.Current() {
 			obstacles = append(obstacles, findDiffering(f.differing, topics, request.KeepOffsets)...)
 		}
 		if len(r.s.state().TopicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
@@ -171,21 +172,21 @@ func (r *runner) copyFinalOffsets(ctx context.Context, f *findings, topics []str
 	if r.link.Once {
 		return nil
 	}
-	selected := f.reports.of(topics)
+	selected := f.reports.Of(topics)
 	final := f.offsets
-	final.queue.safe = snapshot{offsets: final.queue.latest}
-	outcome, err := r.copyOffsets(ctx, final, progressCheck{reports: selected}, false)
+	final.queue.Safe = plan.Snapshot{Offsets: final.queue.Latest}
+	outcome, err := r.copyOffsets(ctx, final, plan.ProgressCheck{Reports: selected}, false)
 	var last findings
 	last.note("copying group offsets", err)
 	last.noteCopies(outcome)
 	obstacles := append(last.problems(nil), findDiffering(outcome.differing, topics, keepHigher)...)
-	stale := stillStale(r.s.state(), final.queue.latest, topics, outcome)
+	stale := stillStale(r.s.state(), final.queue.Latest, topics, outcome)
 	if len(obstacles) == 0 && len(stale) > 0 && !keepHigher { // after a failure, members need not be the cause
 		obstacles = append(obstacles, fmt.Sprintf("share groups have members here from before the topics followed again (%s); "+
 			"stop them and wait for their session timeout, or add --keep-offsets if they have moved here", joinSome(stale)))
 	}
 	if len(obstacles) == 0 {
-		r.s.releaseStarts(ctx, selected.deletable(), selected)
+		r.s.releaseStarts(ctx, selected.Deletable(), selected)
 	}
 	return obstacles
 }
@@ -243,11 +244,11 @@ func (r *runner) findIncomplete(ctx context.Context, f *findings, topics []strin
 	if err != nil {
 		return append(reasons, "reading the source's end offsets: "+err.Error())
 	}
-	next := sample{topics: pattern, ends: ends, offsets: map[groupPartition]int64{}}
+	next := sample{topics: pattern, ends: ends, offsets: map[plan.GroupPartition]int64{}}
 	for _, g := range f.groups {
 		for _, o := range g.Offsets {
 			if _, selected := next.ends[o.TopicPartition]; selected {
-				next.offsets[groupPartition{g.Name, o.TopicPartition}] = o.Offset
+				next.offsets[plan.GroupPartition{Group: g.Name, TopicPartition: o.TopicPartition}] = o.Offset
 			}
 		}
 	}

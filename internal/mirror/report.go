@@ -2,9 +2,9 @@ package mirror
 
 import (
 	"context"
-	"slices"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
@@ -38,60 +38,16 @@ type reportRequest struct {
 	Pending bool   // only partitions that need the controller
 }
 
-// report is a leader's view of a partition that is not writable.
-type report struct {
-	Topic   string
-	TopicID state.TopicID
-	PartitionStatus
-	requests
-	Epoch       int32
-	Changed     int64  `json:",omitempty"` // of the control that requests refers to
-	Copying     bool   `json:",omitempty"` // it was compared with the source, and has no problem
-	Replicated  bool   `json:",omitempty"`
-	MaxProducer int64  `json:",omitempty"` // only while it is finishing
-	Truncating  bool   `json:",omitempty"`
-	Deletable   int64  `json:",omitempty"` // see partitionCopy
-	Stable      *int64 `json:",omitempty"` // the last stable offset
-	Cleaned     int64  `json:",omitempty"` // how far the log is compacted
-	HasRemote   bool   `json:",omitempty"` // only from serveBounds: there are tiered records below Start
-	RemoteEnd   int64  `json:",omitempty"` // the records below it are only in tiered storage
-
-	// Open has the open transactions while it is finishing, and from serveBounds.
-	Open []Transaction `json:",omitempty"`
-	// ListsOpen says that Open is whole in a report of serveBounds. Releases before 0.6.0 list none there.
-	ListsOpen bool `json:",omitempty"`
-	// Silence is the time since the source last responded, or 0 if it never has to this leader.
-	Silence time.Duration `json:",omitempty"`
-	// See progress.
-	SourceEpoch   int32 `json:",omitempty"`
-	SourceStart   int64 `json:",omitempty"`
-	SourceCleaned int64 `json:",omitempty"`
-	GapEnd        int64 `json:",omitempty"`
-}
-
-type reports map[wire.TopicPartition]report
-
-// of returns the reports of the sorted topics.
-func (all reports) of(topics []string) reports {
-	selected := reports{}
-	for tp, r := range all {
-		if _, found := slices.BinarySearch(topics, tp.Topic); found {
-			selected[tp] = r
-		}
-	}
-	return selected
-}
-
 // reports asks all leaders. Those that do not respond are missing from the result.
-func (s *Service) reports(ctx context.Context, request reportRequest) reports {
+func (s *Service) reports(ctx context.Context, request reportRequest) plan.Reports {
 	request.Zxid = s.state().Zxid
-	list, _ := askAll[report](ctx, s, reportCommand, request)
+	list, _ := askAll[plan.Report](ctx, s, reportCommand, request)
 	return s.fromLeaders(list)
 }
 
 // fromLeaders drops the reports of deposed leaders and deleted topics.
-func (s *Service) fromLeaders(list []report) reports {
-	all := reports{}
+func (s *Service) fromLeaders(list []plan.Report) plan.Reports {
+	all := plan.Reports{}
 	for _, r := range list {
 		p := s.o.Broker.Metadata.Partition(r.Topic, r.Partition)
 		if p != nil && r.Epoch >= p.LeaderEpoch && r.TopicID == s.state().Topics[r.Topic].ID {
@@ -102,7 +58,7 @@ func (s *Service) fromLeaders(list []report) reports {
 	return all
 }
 
-func (s *Service) serveReport(ctx context.Context, request reportRequest) (list []report, err error) {
+func (s *Service) serveReport(ctx context.Context, request reportRequest) (list []plan.Report, err error) {
 	if err := s.catchUp(ctx, request.Zxid); err != nil {
 		return nil, err
 	}
@@ -127,8 +83,8 @@ func (s *Service) serveReport(ctx context.Context, request reportRequest) (list 
 			}
 			r.Stable = new(p.LastStableOffset())
 			r.Cleaned = p.Log().CompactionForPeer(true).Cleaned
-			recorded := requests{StopReason: t.Partitions[p.Index].Stopped}
-			if !request.Pending || finishing || r.requests != recorded {
+			recorded := plan.Requests{StopReason: t.Partitions[p.Index].Stopped}
+			if !request.Pending || finishing || r.Requests != recorded {
 				list = append(list, r)
 			}
 		}
@@ -140,9 +96,9 @@ func (s *Service) serveReport(ctx context.Context, request reportRequest) (list 
 const comparing = "comparing with the source, and setting aside what differs"
 
 // reportOn does no I/O.
-func (s *Service) reportOn(p replica.Mirror, t state.TopicNode) report {
+func (s *Service) reportOn(p replica.Mirror, t state.TopicNode) plan.Report {
 	control := t.Partitions[p.Index]
-	r := report{Topic: p.Topic, TopicID: t.ID, Epoch: p.Epoch, Changed: control.Changed, Replicated: p.Replicated()}
+	r := plan.Report{Topic: p.Topic, TopicID: t.ID, Epoch: p.Epoch, Changed: control.Changed, Replicated: p.Replicated()}
 	r.PartitionStatus = unknownPartition(p.Index)
 	r.End, r.StopReason = p.HighWatermark(), control.Stopped
 	if runner := s.runner(t.LinkID); runner != nil {
@@ -150,7 +106,7 @@ func (s *Service) reportOn(p replica.Mirror, t state.TopicNode) report {
 			c.mu.Lock()
 			lag, age := c.mu.lag(r.End, time.Now())
 			r.SourceEnd, r.Lag, r.LagSeconds = c.mu.sourceEnd, lag, float64(max(age.Milliseconds(), 0))/1000
-			r.Expired, r.Problem, r.requests = c.mu.expired, c.mu.problem, c.mu.requests
+			r.Expired, r.Problem, r.Requests = c.mu.expired, c.mu.problem, c.mu.Requests
 			r.Copying = c.mu.following
 			r.SourceEpoch = c.mu.epoch
 			r.SourceStart = c.mu.sourceStart

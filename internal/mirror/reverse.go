@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
@@ -143,14 +144,14 @@ type namedTopic struct {
 
 // serveBounds reports the local log start and end offsets, and the open transactions, of the topics'
 // partitions that this broker leads.
-func (s *Service) serveBounds(_ context.Context, topics []namedTopic) (list []report, err error) {
+func (s *Service) serveBounds(_ context.Context, topics []namedTopic) (list []plan.Report, err error) {
 	for _, t := range topics {
 		for _, p := range s.led(t.Name, state.TopicNode{ID: t.ID}) {
 			bounds := PartitionStatus{Partition: p.Index, Start: p.Log().StartOffset(), End: p.Log().EndOffset()}
 			if p.Log().Err() != nil {
 				continue
 			}
-			r := report{Topic: t.Name, TopicID: t.ID, Epoch: p.Epoch, PartitionStatus: bounds,
+			r := plan.Report{Topic: t.Name, TopicID: t.ID, Epoch: p.Epoch, PartitionStatus: bounds,
 				HasRemote: p.Records().StartOffset() < bounds.Start}
 			_, r.OpenTransaction = p.Log().FirstOpenTransaction()
 			if r.OpenTransaction {
@@ -187,9 +188,9 @@ func (s *Service) checkLocalTail(ctx context.Context, topic namedTopic, agreed m
 }
 
 // bounds asks the leaders. Those that do not respond are missing from the result.
-func (s *Service) bounds(ctx context.Context, topics []namedTopic) reports {
-	list, _ := askAll[report](ctx, s, boundsCommand, split(topics)...)
-	leaders := reports{}
+func (s *Service) bounds(ctx context.Context, topics []namedTopic) plan.Reports {
+	list, _ := askAll[plan.Report](ctx, s, boundsCommand, split(topics)...)
+	leaders := plan.Reports{}
 	for _, r := range list {
 		if p := s.o.Broker.Metadata.Partition(r.Topic, r.Partition); p != nil && r.Epoch >= p.LeaderEpoch {
 			leaders[wire.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
@@ -28,9 +29,9 @@ const (
 )
 
 // choosePoint returns the point to which a failover takes the topics back, or nil. The error is
-// errNotReached if the same request may succeed in a moment.
+// plan.ErrNotReached if the same request may succeed in a moment.
 func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request Request, topics []string,
-	all reports) (*recoveryPoint, error) {
+	all plan.Reports) (*plan.RecoveryPoint, error) {
 	switch {
 	case !link.Consistent && request.MaxAge > 0:
 		return nil, fmt.Errorf("link %s was created without --consistent, so it has no cut to go back to", link.Name)
@@ -49,11 +50,11 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 	current := s.state()
 	var partitions []wire.TopicPartition
 	for _, name := range topics {
-		if t := current.Topics[name]; point.covers(name, t) {
+		if t := current.Topics[name]; point.Covers(name, t) {
 			partitions = append(partitions, s.partitionsOf(name, t)...)
 		}
 	}
-	err = point.checkFailover(partitions, current.Topics, all)
+	err = point.CheckFailover(partitions, current.Topics, all)
 	age := time.Since(point.Time)
 	behind := age
 	why := ""
@@ -66,7 +67,7 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 		}
 	}
 	switch {
-	case errors.Is(err, errNotReached):
+	case errors.Is(err, plan.ErrNotReached):
 		return nil, err
 	case err != nil:
 		return nil, fmt.Errorf("the failover changed nothing: it cannot go back to the last cut (%w). %s", err, orLatest)
@@ -76,7 +77,7 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 			age.Round(time.Second), request.MaxAge, why, SufficientMaxAge(age), orLatest)
 	}
 	if err := s.checkCoordinators(); err != nil { // the groups could not get the cut's offsets
-		return nil, fmt.Errorf("%w, so %w", err, errNotReached)
+		return nil, fmt.Errorf("%w, so %w", err, plan.ErrNotReached)
 	}
 	return point, nil
 }
@@ -88,7 +89,7 @@ func SufficientMaxAge(age time.Duration) time.Duration {
 
 // lastContact returns when the controller or any leader last reached the source, or zero if none has
 // since it started.
-func lastContact(controller time.Time, leaders reports, now time.Time) time.Time {
+func lastContact(controller time.Time, leaders plan.Reports, now time.Time) time.Time {
 	contact := controller
 	for _, r := range leaders {
 		if r.Silence > 0 {
@@ -105,27 +106,6 @@ func (s *Service) partitionsOf(name string, t state.TopicNode) (partitions []wir
 	return partitions
 }
 
-func comparePartitions(a, b wire.TopicPartition) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-}
-
-// goBack marks a topic that has just been failed over, and adds what it sets aside to its shortfall.
-func goBack(t state.TopicNode, name string, point *recoveryPoint, all reports) state.TopicNode {
-	t.Rewind = true
-	t.Failover = slices.Clone(t.Failover)
-	for index := range t.Failover {
-		tp := wire.TopicPartition{Topic: name, Partition: int32(index)}
-		at, _ := point.position(tp, t) // checkFailover has accepted it
-		f := &t.Failover[index]
-		f.SetAside = max(all[tp].End-at.End, 0)
-		f.OpenTransaction = at.Stable < at.End
-		if f.Lag >= 0 {
-			f.Lag += f.SetAside
-		}
-	}
-	return t
-}
-
 // rewindTopics takes the next step for all topics that have yet to go back.
 func (s *Service) rewindTopics(ctx context.Context) (err error) {
 	current := s.state()
@@ -139,7 +119,7 @@ func (s *Service) rewindTopics(ctx context.Context) (err error) {
 
 // rewound is a leader's response to rewindCommand.
 type rewound struct {
-	report
+	plan.Report
 	TooLate bool `json:",omitempty"` // it keeps its records, since truncating would lose older ones
 }
 
@@ -151,18 +131,18 @@ func (s *Service) rewindLink(ctx context.Context, current *state.Tree, linkID st
 	if point == nil {
 		s.log.Warn("the recovery point was removed; topics keep the records that they have", "topics", joinSome(names))
 		return s.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
-			return abandonCut(t, name, nil, nil)
+			return plan.AbandonCut(t, name, nil, nil)
 		})
 	}
 	results, err := askAll[rewound](ctx, s, rewindCommand, linkID)
 	if err != nil {
 		return err
 	}
-	var list []report
+	var list []plan.Report
 	var failure error
 	tooLate := map[string][]int32{}
 	for _, r := range results {
-		list = append(list, r.report)
+		list = append(list, r.Report)
 		if r.TooLate {
 			tooLate[r.Topic] = append(tooLate[r.Topic], r.Partition)
 		}
@@ -191,7 +171,7 @@ func (s *Service) rewindLink(ctx context.Context, current *state.Tree, linkID st
 	if !complete {
 		return errors.Join(failure, s.renewEpochs(ctx, renew))
 	}
-	offsets := point.offsets(func(topic string) bool {
+	offsets := point.Offsets(func(topic string) bool {
 		_, found := slices.BinarySearch(names, topic)
 		return found
 	})
@@ -205,7 +185,7 @@ func (s *Service) rewindLink(ctx context.Context, current *state.Tree, linkID st
 		return err
 	}
 	return s.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
-		return reachCut(t, point, tooLate[name])
+		return plan.ReachCut(t, point, tooLate[name])
 	})
 }
 
@@ -242,7 +222,7 @@ func (s *Service) serveRewind(ctx context.Context, linkID string) (list []rewoun
 		if !t.Rewind || t.LinkID != linkID {
 			continue
 		}
-		at, void := point.position(p.TopicPartition, t)
+		at, void := point.Position(p.TopicPartition, t)
 		// A replica that was low on space may have compacted further than the leader that was checked.
 		tooLate := void != nil || (at.End > 0 && p.Log().Compaction().Cleaned > at.Stable)
 		end := p.Log().EndOffset()
@@ -274,10 +254,10 @@ func (s *Service) serveRewind(ctx context.Context, linkID string) (list []rewoun
 
 // recommit gives the groups the offsets of the cut. A controller may have failed before it applied
 // them, or have lowered them after a reset that the cut does not have.
-func (s *Service) recommit(ctx context.Context, offsets groupOffsets) error {
+func (s *Service) recommit(ctx context.Context, offsets plan.GroupOffsets) error {
 	byGroup := map[string][]Offset{}
 	for key, o := range offsets {
-		byGroup[key.group] = append(byGroup[key.group], Offset{key.TopicPartition, o.offset, o.metadata})
+		byGroup[key.Group] = append(byGroup[key.Group], Offset{TopicPartition: key.TopicPartition, Offset: o.Offset, Metadata: o.Metadata})
 	}
 	if len(byGroup) == 0 {
 		return nil
@@ -304,10 +284,10 @@ func (s *Service) recommit(ctx context.Context, offsets groupOffsets) error {
 // serveRecommit includes groups with members, as serveClamp does. It returns the names of all.
 func (s *Service) serveRecommit(ctx context.Context, groups []Group) (done []string, err error) {
 	for _, g := range groups {
-		edit := func(committed localOffsets, _ bool) (changes []group.StoredOffset) {
+		edit := func(committed plan.LocalOffsets, _ bool) (changes []group.StoredOffset) {
 			for _, o := range g.Offsets {
 				here, exists := committed[o.TopicPartition]
-				if next := decideCopy(offsetCopy{o, -1, -1}, here, exists, true); next != here {
+				if next := plan.DecideCopy(plan.OffsetCopy{Offset: o, Previous: -1, Start: -1}, here, exists, true); next != here {
 					changes = append(changes, next)
 				}
 			}

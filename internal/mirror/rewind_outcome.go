@@ -6,52 +6,14 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
-	"barnabas/internal/protocol/wire"
 )
 
 // This file records how far a topic went back to its recovery point, and lets an operator give that up.
 
-// reachCut records that all partitions are at the point, except the late ones.
-func reachCut(t state.TopicNode, point *recoveryPoint, late []int32) state.TopicNode {
-	if len(late) == 0 {
-		t.Cut = point.Time.UnixMilli()
-		return t
-	}
-	t.Failover = slices.Clone(t.Failover)
-	for index := range t.Failover {
-		if slices.Contains(late, int32(index)) {
-			t.Failover[index].MissedCut = true
-			t.Failover[index].SetAside = 0
-		}
-	}
-	return t
-}
-
-// abandonCut records that no partition is known to be at the point, which may be nil. Even one that was
-// truncated may lack the cut's group offsets.
-func abandonCut(t state.TopicNode, name string, point *recoveryPoint, all reports) state.TopicNode {
-	t.Failover = slices.Clone(t.Failover)
-	t.Copied = map[int32]int64{}
-	for index := range t.Failover {
-		tp := wire.TopicPartition{Topic: name, Partition: int32(index)}
-		var at pointPartition
-		if point != nil {
-			at, _ = point.position(tp, t) // zero if it is void
-		}
-		r, reported := all[tp]
-		t.Failover[index].MissedCut = true
-		if !reported || r.End > at.End {
-			t.Failover[index].SetAside = 0
-		}
-		// A truncation may still be in progress, so nothing after the cut counts as copied.
-		t.Copied[tp.Partition] = min(at.End, r.End)
-	}
-	return t
-}
-
 // abandonRewind lets the topics that match a pattern become writable without going back any further.
-func (s *Service) abandonRewind(ctx context.Context, link state.LinkNode, pattern string, all reports) error {
+func (s *Service) abandonRewind(ctx context.Context, link state.LinkNode, pattern string, all plan.Reports) error {
 	matches, err := state.Matcher(pattern)
 	if err != nil {
 		return err
@@ -80,12 +42,12 @@ func (s *Service) abandonRewind(ctx context.Context, link state.LinkNode, patter
 		}
 	}
 	return s.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
-		return abandonCut(t, name, point, all)
+		return plan.AbandonCut(t, name, point, all)
 	})
 }
 
 // lowerOffsets leaves no group beyond the end of a partition that was truncated, or else returns an error.
-func (s *Service) lowerOffsets(ctx context.Context, current *state.Tree, names []string, all reports) error {
+func (s *Service) lowerOffsets(ctx context.Context, current *state.Tree, names []string, all plan.Reports) error {
 	var limits []Offset
 	var unreported error
 	for _, name := range names {

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cut"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/replica"
@@ -58,8 +59,8 @@ type Service struct {
 
 	mu struct {
 		sync.Mutex
-		runners map[string]*runner        // by Link.ID; nil once Run has ended
-		points  map[string]*recoveryPoint // by Link.ID
+		runners map[string]*runner             // by Link.ID; nil once Run has ended
+		points  map[string]*plan.RecoveryPoint // by Link.ID
 	}
 }
 
@@ -67,7 +68,7 @@ type Service struct {
 func Open(ctx context.Context, zk *zookeeper.Client, log *slog.Logger) (*Service, error) {
 	s := &Service{log: log, changed: make(chan struct{}, 1), pending: make(chan struct{}, 1)}
 	s.mu.runners = map[string]*runner{}
-	s.mu.points = map[string]*recoveryPoint{}
+	s.mu.points = map[string]*plan.RecoveryPoint{}
 	s.store.zk, s.store.turn = zk, make(lock, 1)
 	s.store.changed = func() { signal(s.changed); signal(s.pending) }
 	s.store.current.Store(state.NewTree())

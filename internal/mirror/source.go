@@ -31,20 +31,6 @@ type Source interface {
 	Close()
 }
 
-// SourceTopic is a topic of a Source.
-type SourceTopic struct {
-	ID         wire.UUID // zero if the source has no ids
-	Replicas   int
-	Partitions []Location
-	Err        error // the topic may exist, but cannot be described
-}
-
-// Location says where a partition is read. A broker reads from different nodes in parallel.
-type Location struct {
-	Node  int32 // -1: unavailable
-	Epoch int32 // passed on to the Reader
-}
-
 // Reader reads batches. One goroutine uses it.
 type Reader interface {
 	// Read calls deliver at most once for each position, with its index. It reads about
@@ -73,20 +59,6 @@ type Chunk struct {
 	// Uncommitted is set if the offset is beyond End, and the source's log reaches it nevertheless.
 	Uncommitted bool
 	Err         error
-}
-
-// Group has the committed offsets of a consumer group, or the start offsets of a share group.
-type Group struct {
-	Name    string
-	Share   bool
-	Offsets []Offset
-}
-
-// Offset is a group's position in a partition.
-type Offset struct {
-	wire.TopicPartition
-	Offset   int64
-	Metadata string
 }
 
 // Cluster is a Source that is a running cluster.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 )
@@ -58,7 +59,7 @@ func (l *LinkStatus) addFindings(link state.LinkNode, f *findings) {
 	l.LocalACLs = f.localACLs
 	l.RejectedConfigs = f.rejected
 	q := f.offsets.queue
-	l.Groups = without(slices.Sorted(maps.Keys(q.latest.groups())), f.activeGroups)
+	l.Groups = without(slices.Sorted(maps.Keys(q.Latest.Groups())), f.activeGroups)
 	omissions := f.omissions
 	if omissions == nil { // this controller has not reached the source
 		omissions = link.Omissions
@@ -74,8 +75,8 @@ func (l *LinkStatus) addFindings(link state.LinkNode, f *findings) {
 	}
 	l.SourceLost = link.Kind == KafkaKind && f.sourceLost && !link.Paused
 	l.Problems = f.problems(nil)
-	if !q.current() && f.awaitedPartition.Topic != "" {
-		behind := time.Since(q.since).Round(time.Second)
+	if !q.Current() && f.awaitedPartition.Topic != "" {
+		behind := time.Since(q.Since).Round(time.Second)
 		l.OffsetsWait = &OffsetsWait{behind.Seconds(), f.awaitedPartition.Topic, f.awaitedPartition.Partition}
 	}
 	if link.StoresPlainSecret() {
@@ -146,7 +147,7 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 	return status
 }
 
-func describePartition(t state.TopicNode, tp wire.TopicPartition, reports reports) PartitionStatus {
+func describePartition(t state.TopicNode, tp wire.TopicPartition, reports plan.Reports) PartitionStatus {
 	r, reported := reports[tp]
 	p, i := r.PartitionStatus, tp.Partition
 	if t.State == Finished {

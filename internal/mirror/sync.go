@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/controller"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
@@ -102,7 +103,7 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 		return f
 	}
 	if f.idleAfter(before) {
-		f.idleUntil = time.Now().Add(idleInterval(len(f.reports), len(f.offsets.queue.latest)))
+		f.idleUntil = time.Now().Add(idleInterval(len(f.reports), len(f.offsets.queue.Latest)))
 	}
 	r.findings.Store(f)
 	if len(f.failures) > 0 && len(before.failures) == 0 {
@@ -226,12 +227,12 @@ func (r *runner) syncTopics(ctx context.Context, source Source, f *findings) err
 		}
 		if link.Kind == KafkaKind {
 			var notes []string
-			wanted, notes = translateConfigs(wanted)
+			wanted, notes = plan.TranslateConfigs(wanted)
 			for _, note := range notes {
 				f.rejected = append(f.rejected, name+": "+note)
 			}
 		}
-		wanted, rejected := usableConfigs(b.Config.Load(), wanted)
+		wanted, rejected := plan.UsableConfigs(b.Config.Load(), wanted)
 		if rejected != nil {
 			f.rejected = append(f.rejected, fmt.Sprintf("%s: %v", name, rejected))
 		}

@@ -21,6 +21,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/mirror"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
@@ -208,7 +209,7 @@ func (s *source) Configs(ctx context.Context, topics []string) (map[string]map[s
 		configs := map[string]string{}
 		for _, c := range r.Configs {
 			override := c.Source == kmsg.ConfigSourceDynamicTopicConfig || (response.Version == 0 && !c.IsDefault)
-			wanted := slices.Contains(overrideKeys, c.Name) || mirror.IsForeignConfig(c.Name) // the link lists those
+			wanted := slices.Contains(overrideKeys, c.Name) || plan.IsForeignConfig(c.Name) // the link lists those
 			if c.Value != nil && ((override && wanted) || slices.Contains(effectiveKeys, c.Name)) {
 				configs[c.Name] = *c.Value
 			}

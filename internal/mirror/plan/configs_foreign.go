@@ -1,4 +1,4 @@
-package mirror
+package plan
 
 import (
 	"fmt"
@@ -45,8 +45,8 @@ var kafkaTopicKeys = sync.OnceValue(func() map[string]bool {
 // IsForeignConfig reports whether Kafka has no topic config of that name.
 func IsForeignConfig(key string) bool { return !kafkaTopicKeys()[key] }
 
-// translateConfigs returns a cluster's configs in Kafka's terms, and a note on each that it has changed.
-func translateConfigs(source map[string]string) (configs map[string]string, notes []string) {
+// TranslateConfigs returns a cluster's configs in Kafka's terms, and a note on each that it has changed.
+func TranslateConfigs(source map[string]string) (configs map[string]string, notes []string) {
 	configs = map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(source)) {
 		value := source[key]

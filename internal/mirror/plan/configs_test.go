@@ -1,4 +1,4 @@
-package mirror
+package plan
 
 import (
 	"maps"
@@ -34,8 +34,26 @@ func TestATakeoverOnlyRaisesRetention(t *testing.T) {
 	} {
 		here, _ := broker.Topic(parse(c.here))
 		source, _ := broker.Topic(parse(c.source))
-		if got := raisedCleanup(here, source); !maps.Equal(got, parse(c.want)) {
+		if got := RaisedCleanup(here, source); !maps.Equal(got, parse(c.want)) {
 			t.Errorf("%q here and %q at the source: got %v, want %q", c.here, c.source, got, c.want)
+		}
+	}
+}
+
+func TestARejectedConfigTurnsOffOnlyTheCleanupThatItGoverns(t *testing.T) {
+	broker, err := config.NewBroker(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for key, retention := range map[string]int64{
+		"segment.bytes": 5, "retention.bytes": 5, "delete.retention.ms": 5, "retention.ms": -1, "cleanup.policy": -1,
+	} {
+		usable, rejected := UsableConfigs(broker, map[string]string{"retention.ms": "5", key: "invalid"})
+		if topic, err := broker.Topic(usable); rejected == nil || err != nil || topic.RetentionMs != retention {
+			t.Errorf("%s: %v, %v, %v", key, usable, rejected, err)
+		}
+		if want := map[string]string{"retention.bytes": "-1", "delete.retention.ms": never}[key]; want != "" && usable[key] != want {
+			t.Errorf("%s is %q, not %s", key, usable[key], want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package mirror
+package plan
 
 import (
 	"errors"
@@ -15,26 +15,26 @@ import (
 // This file decides when a consistent link has copied a cut, and whether it can still go back to
 // it (invariant 10). It has no I/O.
 
-// recoveryPoint is the last cut of its source that a link has copied completely. It is immutable.
-type recoveryPoint struct {
+// RecoveryPoint is the last cut of its source that a link has copied completely. It is immutable.
+type RecoveryPoint struct {
 	Time   time.Time             `json:"time"`
-	Topics map[string]pointTopic `json:"topics"`
+	Topics map[string]PointTopic `json:"topics"`
 	// A topic is newer than the cut if it matches Pattern, and is neither in Topics nor in Without.
 	Pattern string   `json:"pattern"`
 	Without []string `json:"without,omitempty"` // sorted
 
 	matches func(topic string) bool `json:"-"` // Pattern
-	zxid    int64                   `json:"-"` // of its znode
+	Zxid    int64                   `json:"-"` // of its znode
 	size    int                     `json:"-"` // of its znode, in bytes
 }
 
-type pointTopic struct {
+type PointTopic struct {
 	ID         state.TopicID    `json:"id"` // in this cluster
-	Partitions []pointPartition `json:"partitions"`
+	Partitions []PointPartition `json:"partitions"`
 	Offsets    []cut.Offset     `json:"offsets,omitempty"`
 }
 
-type pointPartition struct {
+type PointPartition struct {
 	Start   int64 `json:"start"` // the first offset that applications need
 	Stable  int64 `json:"stable"`
 	End     int64 `json:"end"`
@@ -52,46 +52,46 @@ var (
 	errTieredHere  = errors.New("records after the cut are only in tiered storage here")
 )
 
-// errNotReached means that a partition may yet reach a cut.
-var errNotReached = errors.New("it has not been replicated up to the cut")
+// ErrNotReached means that a partition may yet reach a cut.
+var ErrNotReached = errors.New("it has not been replicated up to the cut")
 
-// covers reports whether a topic goes back at a failover. The others keep all that has arrived.
-func (p *recoveryPoint) covers(name string, t state.TopicNode) bool {
+// Covers reports whether a topic goes back at a failover. The others keep all that has arrived.
+func (p *RecoveryPoint) Covers(name string, t state.TopicNode) bool {
 	if name == wire.SchemasTopic { // a record that is set aside may be read again, and no id may be reused
 		return false
 	}
 	if _, listed := p.Topics[name]; listed {
 		return true
 	}
-	return t.Created != 0 && p.matches(name) && !p.leavesOut(name)
+	return t.Created != 0 && p.matches(name) && !p.LeavesOut(name)
 }
 
-func (p *recoveryPoint) leavesOut(name string) bool {
+func (p *RecoveryPoint) LeavesOut(name string) bool {
 	_, found := slices.BinarySearch(p.Without, name)
 	return found
 }
 
-// position returns where a partition of a covered topic was. One that is newer than the cut was empty.
-func (p *recoveryPoint) position(tp wire.TopicPartition, t state.TopicNode) (pointPartition, error) {
+// Position returns where a partition of a covered topic was. One that is newer than the cut was empty.
+func (p *RecoveryPoint) Position(tp wire.TopicPartition, t state.TopicNode) (PointPartition, error) {
 	stored, listed := p.Topics[tp.Topic]
 	if listed && stored.ID != t.ID {
-		return pointPartition{}, errCopiedAgain
+		return PointPartition{}, errCopiedAgain
 	}
 	if int(tp.Partition) >= len(stored.Partitions) {
-		return pointPartition{}, nil
+		return PointPartition{}, nil
 	}
 	at := stored.Partitions[tp.Partition]
 	if at.Changed != t.Partitions[tp.Partition].Changed {
-		return pointPartition{}, errCopiedAgain
+		return PointPartition{}, errCopiedAgain
 	}
 	return at, nil
 }
 
 // check returns an error unless truncating a leader's log at End restores the position.
-func (at pointPartition) check(r report) error {
+func (at PointPartition) check(r Report) error {
 	switch {
 	case r.End < at.End:
-		return errNotReached
+		return ErrNotReached
 	case at.End > 0 && r.Cleaned > at.Stable:
 		return errCleanedHere
 	case at.Start < at.End && r.Start > at.Start:
@@ -100,39 +100,39 @@ func (at pointPartition) check(r report) error {
 	return nil
 }
 
-// cutProgress is what the controller knows when it compares the copy with a cut. The source's
+// CutProgress is what the controller knows when it compares the copy with a cut. The source's
 // topics were listed after the cut was read, and the leaders have reported after that.
-type cutProgress struct {
-	link    state.LinkNode
-	topics  map[string]state.TopicNode
-	awaited map[string]SourceTopic
-	reports reports
-	last    *recoveryPoint // may be nil
+type CutProgress struct {
+	Link    state.LinkNode
+	Topics  map[string]state.TopicNode
+	Awaited map[string]SourceTopic
+	Reports Reports
+	Last    *RecoveryPoint // may be nil
 }
 
-// complete returns the point for a cut. Otherwise it names a partition that is in the way. The cut
-// is then void, unless the error is errNotReached.
-func (c cutProgress) complete(from *sourceCut) (*recoveryPoint, wire.TopicPartition, error) {
-	matches, err := state.Matcher(c.link.Topics)
+// Complete returns the point for a cut. Otherwise it names a partition that is in the way. The cut
+// is then void, unless the error is ErrNotReached.
+func (c CutProgress) Complete(from *SourceCut) (*RecoveryPoint, wire.TopicPartition, error) {
+	matches, err := state.Matcher(c.Link.Topics)
 	if err != nil {
 		return nil, wire.TopicPartition{}, err
 	}
-	point := &recoveryPoint{Time: from.at, Topics: map[string]pointTopic{}, Pattern: c.link.Topics, matches: matches}
+	point := &RecoveryPoint{Time: from.At, Topics: map[string]PointTopic{}, Pattern: c.Link.Topics, matches: matches}
 	without := map[string]bool{}
-	for name, t := range c.topics {
-		if _, awaited := c.awaited[name]; !awaited && t.LinkID == c.link.ID {
+	for name, t := range c.Topics {
+		if _, awaited := c.Awaited[name]; !awaited && t.LinkID == c.Link.ID {
 			without[name] = true
 		}
 	}
 	var behind []wire.TopicPartition
-	for name, now := range c.awaited {
+	for name, now := range c.Awaited {
 		if now.Err != nil { // the cut may lack it for the same reason
 			behind = append(behind, wire.TopicPartition{Topic: name})
 		}
 	}
 	for id, topic := range from.Topics {
 		name := topic.Name
-		now, awaited := c.awaited[name]
+		now, awaited := c.Awaited[name]
 		switch {
 		case !awaited && matches(name):
 			without[name] = true
@@ -144,11 +144,11 @@ func (c cutProgress) complete(from *sourceCut) (*recoveryPoint, wire.TopicPartit
 		case slices.Contains(from.Filling, name):
 			return nil, wire.TopicPartition{Topic: name}, errSourceFills
 		}
-		copied := pointTopic{ID: c.topics[name].ID, Offsets: from.Offsets[name]}
+		copied := PointTopic{ID: c.Topics[name].ID, Offsets: from.Offsets[name]}
 		for index, position := range topic.Partitions {
 			tp := wire.TopicPartition{Topic: name, Partition: int32(index)}
 			at, err := c.completePartition(tp, position, copied.Offsets)
-			if errors.Is(err, errNotReached) {
+			if errors.Is(err, ErrNotReached) {
 				behind = append(behind, tp)
 			} else if err != nil {
 				return nil, tp, err
@@ -158,29 +158,29 @@ func (c cutProgress) complete(from *sourceCut) (*recoveryPoint, wire.TopicPartit
 		point.Topics[name] = copied
 	}
 	if len(behind) > 0 {
-		return nil, slices.MinFunc(behind, comparePartitions), errNotReached
+		return nil, slices.MinFunc(behind, ComparePartitions), ErrNotReached
 	}
 	point.Without = slices.Sorted(maps.Keys(without))
 	return point, wire.TopicPartition{}, nil
 }
 
-func (c cutProgress) completePartition(tp wire.TopicPartition, p cut.Partition, offsets []cut.Offset) (pointPartition, error) {
-	t := c.topics[tp.Topic]
-	at := pointPartition{Start: p.Start, Stable: p.Stable, End: p.End, Changed: t.Partitions[tp.Partition].Changed}
+func (c CutProgress) completePartition(tp wire.TopicPartition, p cut.Partition, offsets []cut.Offset) (PointPartition, error) {
+	t := c.Topics[tp.Topic]
+	at := PointPartition{Start: p.Start, Stable: p.Stable, End: p.End, Changed: t.Partitions[tp.Partition].Changed}
 	if t.Created == 0 { // it may have deleted more than its source before it was taken over
 		at.Start = firstUnread(tp.Partition, p, offsets)
 	}
-	r, reported := c.reports[tp]
+	r, reported := c.Reports[tp]
 	switch {
 	case !reported || !r.Copying || r.Changed != at.Changed || r.SourceEpoch < p.Epoch:
-		return at, errNotReached
+		return at, ErrNotReached
 	case r.SourceEpoch > p.Epoch: // the new leader may have other records at these offsets
 		return at, cut.ErrLeaderChanged
 	case p.Start < p.End && r.SourceCleaned > p.Stable:
 		return at, cut.ErrCompacted
 	}
-	if c.last != nil {
-		if before, err := c.last.position(tp, t); err == nil && before.End > at.End {
+	if c.Last != nil {
+		if before, err := c.Last.Position(tp, t); err == nil && before.End > at.End {
 			return at, errOlderCut
 		}
 	}
@@ -198,13 +198,13 @@ func firstUnread(partition int32, p cut.Partition, offsets []cut.Offset) int64 {
 	return first
 }
 
-// checkFailover returns an error unless some partitions can go back to the point.
-func (p *recoveryPoint) checkFailover(partitions []wire.TopicPartition, topics map[string]state.TopicNode, all reports) error {
+// CheckFailover returns an error unless some partitions can go back to the point.
+func (p *RecoveryPoint) CheckFailover(partitions []wire.TopicPartition, topics map[string]state.TopicNode, all Reports) error {
 	for _, tp := range partitions {
-		at, err := p.position(tp, topics[tp.Topic])
+		at, err := p.Position(tp, topics[tp.Topic])
 		r, reported := all[tp]
 		if err == nil && !reported {
-			return fmt.Errorf("%s has no leader here, or it does not respond, so %w", tp, errNotReached)
+			return fmt.Errorf("%s has no leader here, or it does not respond, so %w", tp, ErrNotReached)
 		}
 		if err == nil {
 			err = at.check(r)
@@ -219,20 +219,20 @@ func (p *recoveryPoint) checkFailover(partitions []wire.TopicPartition, topics m
 	return nil
 }
 
-// offsets returns the groups' offsets in the topics that are wanted.
-func (p *recoveryPoint) offsets(wanted func(topic string) bool) groupOffsets {
-	all := groupOffsets{}
+// Offsets returns the groups' offsets in the topics that are wanted.
+func (p *RecoveryPoint) Offsets(wanted func(topic string) bool) GroupOffsets {
+	all := GroupOffsets{}
 	for name, t := range p.Topics {
 		if wanted(name) {
-			all.addCut(name, t.Offsets)
+			all.AddCut(name, t.Offsets)
 		}
 	}
 	return all
 }
 
-func (o groupOffsets) addCut(topic string, offsets []cut.Offset) {
+func (o GroupOffsets) AddCut(topic string, offsets []cut.Offset) {
 	for _, committed := range offsets {
-		key := groupPartition{committed.Group, wire.TopicPartition{Topic: topic, Partition: committed.Partition}}
-		o[key] = groupOffset{offset: committed.Offset, metadata: committed.Metadata}
+		key := GroupPartition{committed.Group, wire.TopicPartition{Topic: topic, Partition: committed.Partition}}
+		o[key] = GroupOffset{Offset: committed.Offset, Metadata: committed.Metadata}
 	}
 }

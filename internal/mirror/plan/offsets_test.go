@@ -1,4 +1,4 @@
-package mirror
+package plan
 
 import (
 	"slices"
@@ -12,123 +12,123 @@ import (
 var (
 	orders   = wire.TopicPartition{Topic: "orders"}
 	invoices = wire.TopicPartition{Topic: "invoices"}
-	billing  = groupPartition{"billing", orders}
+	billing  = GroupPartition{"billing", orders}
 )
 
 // billed adds the snapshot of a source that has written n invoices, and committed as many orders.
-func billed(q offsetQueue, n int64) offsetQueue {
+func billed(q OffsetQueue, n int64) OffsetQueue {
 	now := time.Unix(n, 0)
-	q = q.read(groupOffsets{billing: {offset: n}}, true, now)
-	return q.add(snapshot{offsets: q.latest, ends: map[wire.TopicPartition]int64{orders: n, invoices: n}, at: now})
+	q = q.Read(GroupOffsets{billing: {Offset: n}}, true, now)
+	return q.Add(Snapshot{Offsets: q.Latest, Ends: map[wire.TopicPartition]int64{orders: n, invoices: n}, At: now})
 }
 
-func copiedUpTo(ofInvoices report) progressCheck {
-	return progressCheck{
-		awaited: map[string]SourceTopic{"orders": {}, "invoices": {}},
-		reports: reports{orders: copying(1000), invoices: ofInvoices},
+func copiedUpTo(ofInvoices Report) ProgressCheck {
+	return ProgressCheck{
+		Awaited: map[string]SourceTopic{"orders": {}, "invoices": {}},
+		Reports: Reports{orders: copying(1000), invoices: ofInvoices},
 	}
 }
 
-func copying(end int64) report {
-	return report{PartitionStatus: PartitionStatus{End: end}, Stable: &end, Copying: true}
+func copying(end int64) Report {
+	return Report{PartitionStatus: PartitionStatus{End: end}, Stable: &end, Copying: true}
 }
 
 func TestAnAgingCopyIsCommittedAgain(t *testing.T) {
-	var g groupCopy
-	g.add(offsetCopy{Offset{orders, 5, ""}, 5, -1})
+	var g GroupCopy
+	g.add(OffsetCopy{Offset{orders, 5, ""}, 5, -1})
 	for aging, want := range map[bool]int{false: 0, true: 1} {
 		here := group.StoredOffset{TopicPartition: orders, Offset: 5, LeaderEpoch: -1, Origin: group.Copied, Aging: aging}
-		plan := decideCopies(g, localOffsets{orders: here}, true)
-		if len(plan.changes) != want || len(plan.kept)+len(plan.replaced) > 0 {
+		plan := DecideCopies(g, LocalOffsets{orders: here}, true)
+		if len(plan.Changes) != want || len(plan.Kept)+len(plan.Replaced) > 0 {
 			t.Errorf("aging %t: %+v", aging, plan)
 		}
 	}
 }
 
 func TestAnOffsetIsSafeOnlyWithEverythingBeforeIt(t *testing.T) {
-	with := func(change func(*report)) progressCheck {
+	with := func(change func(*Report)) ProgressCheck {
 		r := copying(30)
 		change(&r)
 		return copiedUpTo(r)
 	}
-	lost := func(c progressCheck) progressCheck {
-		c.sourceLost = true
+	lost := func(c ProgressCheck) ProgressCheck {
+		c.SourceLost = true
 		return c
 	}
 	deleted := copiedUpTo(copying(0))
-	delete(deleted.awaited, "invoices")
-	leaderless := copiedUpTo(report{})
-	delete(leaderless.reports, invoices)
-	interrupted := with(func(r *report) { r.Copying = false })
+	delete(deleted.Awaited, "invoices")
+	leaderless := copiedUpTo(Report{})
+	delete(leaderless.Reports, invoices)
+	interrupted := with(func(r *Report) { r.Copying = false })
 	for name, c := range map[string]struct {
-		check progressCheck
+		check ProgressCheck
 		want  int64 // -1: none is safe
 	}{
 		"behind the first":       {copiedUpTo(copying(9)), -1},
 		"between two":            {copiedUpTo(copying(29)), 20},
 		"complete":               {copiedUpTo(copying(30)), 30},
-		"an open transaction":    {with(func(r *report) { r.Stable = new(int64(19)) }), 10},
-		"a leader of 0.4.0":      {with(func(r *report) { r.Stable = nil }), 30},
-		"one with a transaction": {copiedUpTo(report{Copying: true, PartitionStatus: PartitionStatus{End: 30, OpenTransaction: true}}), -1},
+		"an open transaction":    {with(func(r *Report) { r.Stable = new(int64(19)) }), 10},
+		"a leader of 0.4.0":      {with(func(r *Report) { r.Stable = nil }), 30},
+		"one with a transaction": {copiedUpTo(Report{Copying: true, PartitionStatus: PartitionStatus{End: 30, OpenTransaction: true}}), -1},
 		"no leader":              {lost(leaderless), -1},
 		"not compared":           {interrupted, -1},
 		"at a failover":          {lost(interrupted), 30},
-		"stopped":                {lost(copiedUpTo(report{PartitionStatus: PartitionStatus{End: 30, Stopped: true}})), -1},
+		"stopped":                {lost(copiedUpTo(Report{PartitionStatus: PartitionStatus{End: 30, Stopped: true}})), -1},
 		"deleted at the source":  {deleted, 30},
 	} {
-		q := billed(billed(billed(offsetQueue{}, 10), 20), 30).advance(c.check)
+		q := billed(billed(billed(OffsetQueue{}, 10), 20), 30).Advance(c.check)
 		got, safe := q.wanted(billing)
 		if !safe {
-			got.offset = -1
+			got.Offset = -1
 		}
-		if got.offset != c.want || q.current() != (c.want == 30) {
-			t.Errorf("%s: got %d, want %d; current: %t", name, got.offset, c.want, q.current())
+		if got.Offset != c.want || q.Current() != (c.want == 30) {
+			t.Errorf("%s: got %d, want %d; current: %t", name, got.Offset, c.want, q.Current())
 		}
 	}
 }
 
 func TestACopyThatIsAlwaysBehindMakesProgress(t *testing.T) {
 	const lag = 100
-	var q offsetQueue
+	var q OffsetQueue
 	for n := int64(1); n < 1000; n++ {
-		q = billed(q, n).advance(copiedUpTo(copying(n - lag)))
+		q = billed(q, n).Advance(copiedUpTo(copying(n - lag)))
 		got, safe := q.wanted(billing)
-		tooOld := n > lag && (!safe || got.offset < n-2*lag)
-		if tooOld || (safe && got.offset > n-lag) || len(q.waiting) > maxWaiting {
-			t.Fatalf("at %d: offset %d, safe %t, %d waiting", n, got.offset, safe, len(q.waiting))
+		tooOld := n > lag && (!safe || got.Offset < n-2*lag)
+		if tooOld || (safe && got.Offset > n-lag) || len(q.Waiting) > maxWaiting {
+			t.Fatalf("at %d: offset %d, safe %t, %d waiting", n, got.Offset, safe, len(q.Waiting))
 		}
 	}
 }
 
 func TestAResetNeedNotWaitAndAFailedReadForgetsNothing(t *testing.T) {
-	q := billed(offsetQueue{}, 30).advance(copiedUpTo(copying(30)))
-	q = q.read(nil, false, time.Time{})
-	if got, safe := q.wanted(billing); got.offset != 30 || !safe {
-		t.Errorf("after a failed read: %d, %t", got.offset, safe)
+	q := billed(OffsetQueue{}, 30).Advance(copiedUpTo(copying(30)))
+	q = q.Read(nil, false, time.Time{})
+	if got, safe := q.wanted(billing); got.Offset != 30 || !safe {
+		t.Errorf("after a failed read: %d, %t", got.Offset, safe)
 	}
-	q = q.read(groupOffsets{billing: {offset: 5}}, true, time.Time{})
-	if got, safe := q.wanted(billing); got.offset != 5 || !safe {
-		t.Errorf("after a reset: %d, %t", got.offset, safe)
+	q = q.Read(GroupOffsets{billing: {Offset: 5}}, true, time.Time{})
+	if got, safe := q.wanted(billing); got.Offset != 5 || !safe {
+		t.Errorf("after a reset: %d, %t", got.Offset, safe)
 	}
 }
 
 func TestWorkThatIsDoneAgainWaitsAgain(t *testing.T) {
 	reached := copiedUpTo(copying(40))
-	before := billed(billed(offsetQueue{}, 30).advance(reached), 40) // 30 is safe, and 40 waits
-	again := groupOffsets{billing: {offset: 20}}
+	before := billed(billed(OffsetQueue{}, 30).Advance(reached), 40) // 30 is safe, and 40 waits
+	again := GroupOffsets{billing: {Offset: 20}}
 
-	reset := before.read(groupOffsets{billing: {offset: 0}}, true, time.Time{}).read(again, true, time.Time{})
-	for _, q := range []offsetQueue{reset, reset.advance(reached)} {
-		if got, safe := q.wanted(billing); got.offset != 0 || !safe || q.current() {
-			t.Errorf("after a reset: %d, %t", got.offset, safe)
+	reset := before.Read(GroupOffsets{billing: {Offset: 0}}, true, time.Time{}).Read(again, true, time.Time{})
+	for _, q := range []OffsetQueue{reset, reset.Advance(reached)} {
+		if got, safe := q.wanted(billing); got.Offset != 0 || !safe || q.Current() {
+			t.Errorf("after a reset: %d, %t", got.Offset, safe)
 		}
 	}
-	recreated := before.read(groupOffsets{}, true, time.Time{}).read(again, true, time.Time{}).advance(reached)
+	recreated := before.Read(GroupOffsets{}, true, time.Time{}).Read(again, true, time.Time{}).Advance(reached)
 	if _, safe := recreated.wanted(billing); safe {
 		t.Error("the offset of a group that was created again is safe")
 	}
-	if got, _ := before.wanted(billing); got.offset != 30 {
-		t.Errorf("an earlier queue has changed to %d", got.offset)
+	if got, _ := before.wanted(billing); got.Offset != 30 {
+		t.Errorf("an earlier queue has changed to %d", got.Offset)
 	}
 }
 
@@ -138,13 +138,13 @@ func stored(offset int64, origin group.Origin) group.StoredOffset {
 
 func TestWhatACopyReplaces(t *testing.T) {
 	const start = 2
-	safe := offsetCopy{Offset{TopicPartition: orders, Offset: 5}, -1, -1}
-	unsafe := offsetCopy{safe.Offset, -1, start}
-	after := func(previous int64) offsetCopy { return offsetCopy{safe.Offset, previous, -1} }
+	safe := OffsetCopy{Offset{TopicPartition: orders, Offset: 5}, -1, -1}
+	unsafe := OffsetCopy{safe.Offset, -1, start}
+	after := func(previous int64) OffsetCopy { return OffsetCopy{safe.Offset, previous, -1} }
 	none := group.StoredOffset{Offset: -1}
 	withEpoch := group.StoredOffset{TopicPartition: orders, Offset: 9}
 	for name, c := range map[string]struct {
-		copy       offsetCopy
+		copy       OffsetCopy
 		recorded   bool
 		here, want group.StoredOffset
 	}{
@@ -165,7 +165,7 @@ func TestWhatACopyReplaces(t *testing.T) {
 		"unsafe, a drill's commit":  {unsafe, true, stored(9, group.Replaceable), stored(5, group.Replaceable)},
 		"unsafe, a copy from 0.4.0": {unsafe, false, stored(3, group.Own), stored(3, group.Copied)},
 	} {
-		if got := decideCopy(c.copy, c.here, c.here != none, c.recorded); got != c.want {
+		if got := DecideCopy(c.copy, c.here, c.here != none, c.recorded); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
@@ -179,7 +179,7 @@ func TestATakeoverMakesCommitsReplaceable(t *testing.T) {
 		stored(9, group.Copied): {stored(5, group.Copied)},
 		stored(3, group.Copied): nil,
 	} {
-		if got := decideTakeover(localOffsets{orders: here}, limits); !slices.Equal(got, want) {
+		if got := DecideTakeover(LocalOffsets{orders: here}, limits); !slices.Equal(got, want) {
 			t.Errorf("%+v: got %+v, want %+v", here, got, want)
 		}
 	}
@@ -194,7 +194,7 @@ func TestWhichOffsetsRestartAtAFailover(t *testing.T) {
 		stored(4, group.Copied):      {false, false},
 		stored(3, group.Own):         {false, false},
 	} {
-		got := [2]bool{restartsAtFailover(here, start, false), restartsAtFailover(here, start, true)}
+		got := [2]bool{RestartsAtFailover(here, start, false), RestartsAtFailover(here, start, true)}
 		if got != want {
 			t.Errorf("%+v: got %v, want %v", here, got, want)
 		}

@@ -1,0 +1,239 @@
+package plan
+
+import (
+	"fmt"
+
+	"barnabas/internal/coordinator/group"
+	"barnabas/internal/protocol/wire"
+)
+
+// This file decides what a link does to the offsets of this cluster's groups (invariant 5). It has no I/O.
+
+type LocalOffsets = map[wire.TopicPartition]group.StoredOffset
+
+// OffsetCopy is one offset of the source, as the controller sends it to a coordinator.
+type OffsetCopy struct {
+	Offset
+	Previous int64 // what this controller last copied, or -1
+	Start    int64 // the log start offset here if the offset is not safe yet, or else -1
+}
+
+func (c OffsetCopy) Safe() bool { return c.Start < 0 }
+
+// inferredOrigin judges a commit whose origin was not recorded: that of a share group, or one from
+// 0.4.0. A copy is recognized by its value or, after a change of controller, by having no leader epoch.
+func inferredOrigin(here group.StoredOffset, previous int64) group.Origin {
+	copied := here.LeaderEpoch < 0
+	if previous >= 0 {
+		copied = here.Offset == previous
+	}
+	if copied {
+		return group.Copied
+	}
+	return group.Own
+}
+
+// DecideCopy returns what a group should have in a partition. That is here if nothing changes.
+// recorded says that a commit without an origin is a consumer's own.
+func DecideCopy(c OffsetCopy, here group.StoredOffset, exists, recorded bool) group.StoredOffset {
+	copied := CopiedOffset(c.Offset)
+	if exists && here.Origin == group.Own && !recorded {
+		here.Origin = inferredOrigin(here, c.Previous)
+	}
+	own := exists && here.Origin == group.Own
+	switch {
+	case c.Safe() && (!own || copied.Offset > here.Offset):
+		return copied
+	case own:
+		return here
+	case !exists || here.Origin == group.Provisional:
+		// Without an offset, auto.offset.reset=latest would skip everything after a failover.
+		return Provisional(c.TopicPartition, c.Start)
+	case copied.Offset < here.Offset:
+		copied.Origin = here.Origin
+		return copied
+	}
+	return here
+}
+
+// CopiedOffset has no leader epoch. With the source's, consumers would ignore this cluster's metadata.
+func CopiedOffset(o Offset) group.StoredOffset {
+	return group.StoredOffset{TopicPartition: o.TopicPartition, Offset: o.Offset, LeaderEpoch: -1,
+		Metadata: o.Metadata, Origin: group.Copied}
+}
+
+func Provisional(tp wire.TopicPartition, start int64) group.StoredOffset {
+	return group.StoredOffset{TopicPartition: tp, Offset: start, LeaderEpoch: -1, Origin: group.Provisional}
+}
+
+// CopyPlan is the outcome of DecideCopies.
+type CopyPlan struct {
+	Changes []group.StoredOffset
+	// Kept and replaced are the safe offsets that differ from those here.
+	Kept, Replaced []OffsetDifference
+	AtStart        bool // an offset that is not safe leaves the group at the log start
+}
+
+func DecideCopies(g GroupCopy, committed LocalOffsets, recorded bool) (plan CopyPlan) {
+	for i := range g.Offsets {
+		c := g.At(i)
+		here, exists := committed[c.TopicPartition]
+		if !exists {
+			here.Offset = -1
+		}
+		next := DecideCopy(c, here, exists, recorded)
+		if next != here {
+			plan.Changes = append(plan.Changes, next)
+		}
+		difference := OffsetDifference{g.Name, c.Topic, c.Partition, here.Offset, c.Offset.Offset}
+		switch {
+		case !c.Safe():
+			plan.AtStart = plan.AtStart || next.Offset <= c.Start
+		case difference.Here == difference.Source:
+		case next.Offset == difference.Source:
+			plan.Replaced = append(plan.Replaced, difference)
+		default:
+			plan.Kept = append(plan.Kept, difference)
+		}
+	}
+	return plan
+}
+
+// DecideTakeover returns the changes to a group's offsets in partitions that follow their source again
+// from the limits. Its own commits become replaceable, and none may point into what was set aside.
+func DecideTakeover(committed LocalOffsets, limits []Offset) (changes []group.StoredOffset) {
+	for _, limit := range limits {
+		here, exists := committed[limit.TopicPartition]
+		next := here
+		if next.Origin == group.Own {
+			next.Origin = group.Replaceable
+		}
+		if next.Offset > limit.Offset {
+			next.Offset = limit.Offset
+			next.LeaderEpoch = -1
+			next.Metadata = ""
+		}
+		if exists && next != here {
+			changes = append(changes, next)
+		}
+	}
+	return changes
+}
+
+// RestartsAtFailover reports whether an offset must become the log start offset. distrusted says that
+// the source has the group, and that results of its earlier work here may have been set aside.
+func RestartsAtFailover(here group.StoredOffset, start int64, distrusted bool) bool {
+	switch here.Origin {
+	case group.Provisional:
+		return true
+	case group.Replaceable:
+		return distrusted
+	case group.Copied:
+		return here.Offset < start // the consumer's reset policy might skip the whole log
+	}
+	return false
+}
+
+// OffsetDifference is a group's offset in both clusters.
+type OffsetDifference struct {
+	Group     string `json:"group"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Here      int64  `json:"offset"`        // -1 if there is none
+	Source    int64  `json:"source_offset"` // at most the copied end
+}
+
+func (d OffsetDifference) String() string {
+	here := "no offset"
+	if d.Here >= 0 {
+		here = fmt.Sprint("offset ", d.Here)
+	}
+	return fmt.Sprintf("group %s has %s in %s-%d here, and %d at the source", d.Group, here, d.Topic, d.Partition, d.Source)
+}
+
+func (d OffsetDifference) TopicPartition() wire.TopicPartition {
+	return wire.TopicPartition{Topic: d.Topic, Partition: d.Partition}
+}
+
+// GroupCopy is a list of OffsetCopy, in the form that 0.4.0 knows.
+type GroupCopy struct {
+	Group
+	Previous []int64
+	First    int     // the index of Offsets[0] among all of the group's
+	Starts   []int64 `json:",omitempty" since:"2"` // empty if all are safe
+}
+
+func (g *GroupCopy) add(c OffsetCopy) {
+	g.Offsets = append(g.Offsets, c.Offset)
+	g.Previous = append(g.Previous, c.Previous)
+	g.Starts = append(g.Starts, c.Start)
+}
+
+func (g GroupCopy) At(i int) OffsetCopy {
+	c := OffsetCopy{Offset: g.Offsets[i], Previous: g.Previous[i], Start: -1}
+	if len(g.Starts) > 0 {
+		c.Start = g.Starts[i]
+	}
+	return c
+}
+
+// OnlySafe returns the offsets that a coordinator of 0.4.0 may commit.
+func (g GroupCopy) OnlySafe() GroupCopy {
+	safe := GroupCopy{Group: Group{Name: g.Name, Share: g.Share}}
+	for i := range g.Offsets {
+		if c := g.At(i); c.Safe() {
+			safe.add(c)
+		}
+	}
+	safe.Starts = nil
+	return safe
+}
+
+// Copies returns what to send for each group. copied has the safe offsets that were sent last.
+func Copies(queue OffsetQueue, copied map[GroupPartition]int64, check ProgressCheck) (copies map[string]GroupCopy, skipped []wire.TopicPartition) {
+	copies = map[string]GroupCopy{}
+	for key := range queue.Latest {
+		report, reported := check.Reports[key.TopicPartition]
+		o, safe := queue.wanted(key)
+		unusable := report.Truncating || (safe && !check.usable(report))
+		if !reported || (unusable && !o.Share) { // no review at a failover finds a share group
+			skipped = append(skipped, key.TopicPartition)
+			continue
+		}
+		safe = safe && !unusable
+		start := int64(-1)
+		if safe {
+			o.Offset = min(o.Offset, report.End)
+		} else {
+			start = max(report.Start, 0)
+		}
+		previous, known := copied[key]
+		if !known {
+			previous = -1
+		}
+		c := copies[key.Group]
+		c.Name = key.Group
+		c.Share = o.Share
+		c.add(OffsetCopy{Offset{key.TopicPartition, o.Offset, o.Metadata}, previous, start})
+		copies[key.Group] = c
+	}
+	return copies, skipped
+}
+
+// DecideStale returns the start offsets that replace a share group's stale ones. An equal offset is
+// replaced too, which drops the acknowledgements beyond it. Only a failover cannot wait for a safe offset.
+func DecideStale(g GroupCopy, committed map[wire.TopicPartition]Committed, stale func(topic string) bool,
+	failover bool) (changes []group.StoredOffset) {
+	for i := range g.Offsets {
+		c := g.At(i)
+		here, exists := committed[c.TopicPartition]
+		switch {
+		case !stale(c.Topic), !exists, here.Offset.Offset == c.Previous:
+		case c.Safe():
+			changes = append(changes, CopiedOffset(c.Offset))
+		case failover:
+			changes = append(changes, Provisional(c.TopicPartition, c.Start))
+		}
+	}
+	return changes
+}

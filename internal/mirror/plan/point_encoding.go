@@ -1,0 +1,47 @@
+package plan
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"barnabas/internal/mirror/state"
+)
+
+// pointBytesPerSecond bounds what a link writes to ZooKeeper, so a large point is stored less often.
+const pointBytesPerSecond = 64 << 10
+
+// SaveInterval returns how long after the point was stored the next one may be.
+func (p *RecoveryPoint) SaveInterval() time.Duration {
+	return time.Duration(p.size) * time.Second / pointBytesPerSecond
+}
+
+func DecodePoint(data []byte) (*RecoveryPoint, error) {
+	text, err := gzip.NewReader(bytes.NewReader(data))
+	if err != nil {
+		return nil, err
+	}
+	point := &RecoveryPoint{}
+	if err := json.NewDecoder(text).Decode(point); err != nil {
+		return nil, err
+	}
+	point.size = len(data)
+	point.matches, err = state.Matcher(point.Pattern)
+	return point, err
+}
+
+func (p *RecoveryPoint) Encode(maxBytes int) ([]byte, error) {
+	var data bytes.Buffer
+	text := gzip.NewWriter(&data)
+	if err := errors.Join(json.NewEncoder(text).Encode(p), text.Close()); err != nil {
+		return nil, err
+	}
+	if data.Len() > maxBytes {
+		return nil, fmt.Errorf("its positions and group offsets exceed %d bytes; divide the topics among several links",
+			maxBytes)
+	}
+	return data.Bytes(), nil
+}

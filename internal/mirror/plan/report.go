@@ -1,0 +1,109 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"barnabas/internal/mirror/state"
+	"barnabas/internal/protocol/wire"
+)
+
+// PartitionStatus describes a partition, or what it was when mirroring ended. -1 is unknown.
+type PartitionStatus struct {
+	Partition int32 `json:"partition"`
+	Start     int64 `json:"start_offset"`
+	End       int64 `json:"end_offset"` // the high watermark
+	SourceEnd int64 `json:"source_end_offset"`
+	Lag       int64 `json:"lag"`
+	// LagSeconds is the time since the copy last had all of the source's records.
+	LagSeconds float64 `json:"lag_seconds"`
+	// Expired counts the offsets that the source deleted before the current leader copied them.
+	Expired         int64  `json:"expired,omitempty"`
+	OpenTransaction bool   `json:"open_transaction,omitempty"`
+	Stopped         bool   `json:"stopped,omitempty"`
+	Problem         string `json:"problem,omitempty"`
+	// Purged is the part of Expired that Kafka Streams had processed, and then deleted from a repartition topic.
+	Purged int64 `json:"purged,omitempty"`
+	// SetAside counts the offsets after the cut that were known when a failover went back to it.
+	SetAside int64 `json:"set_aside,omitempty"`
+	// MissedCut means that a failover began to go back to a cut, but the partition may not be at it.
+	MissedCut bool `json:"missed_cut,omitempty"`
+}
+
+// Requests is what a leader needs the controller to do or to record.
+type Requests struct {
+	StopReason string `json:",omitempty"`
+	NewEpoch   bool   `json:",omitempty"`
+	Truncated  *int64 `json:",omitempty"` // the offset at which the logs diverged
+}
+
+// Report is a leader's view of a partition that is not writable.
+type Report struct {
+	Topic   string
+	TopicID state.TopicID
+	PartitionStatus
+	Requests
+	Epoch       int32
+	Changed     int64  `json:",omitempty"` // of the control that requests refers to
+	Copying     bool   `json:",omitempty"` // it was compared with the source, and has no problem
+	Replicated  bool   `json:",omitempty"`
+	MaxProducer int64  `json:",omitempty"` // only while it is finishing
+	Truncating  bool   `json:",omitempty"`
+	Deletable   int64  `json:",omitempty"` // see partitionCopy
+	Stable      *int64 `json:",omitempty"` // the last stable offset
+	Cleaned     int64  `json:",omitempty"` // how far the log is compacted
+	HasRemote   bool   `json:",omitempty"` // only from serveBounds: there are tiered records below Start
+	RemoteEnd   int64  `json:",omitempty"` // the records below it are only in tiered storage
+
+	// Open has the open transactions while it is finishing, and from serveBounds.
+	Open []state.Transaction `json:",omitempty"`
+	// ListsOpen says that Open is whole in a report of serveBounds. Releases before 0.6.0 list none there.
+	ListsOpen bool `json:",omitempty"`
+	// Silence is the time since the source last responded, or 0 if it never has to this leader.
+	Silence time.Duration `json:",omitempty"`
+	// See progress.
+	SourceEpoch   int32 `json:",omitempty"`
+	SourceStart   int64 `json:",omitempty"`
+	SourceCleaned int64 `json:",omitempty"`
+	GapEnd        int64 `json:",omitempty"`
+}
+
+// decidedEnd returns the offset below which all records are replicated, and all transactions ended.
+func (r Report) decidedEnd() int64 {
+	switch {
+	case r.Stable != nil:
+		return *r.Stable
+	case r.OpenTransaction: // a leader of 0.4.0 does not say where it began
+		return 0
+	}
+	return r.End
+}
+
+type Reports map[wire.TopicPartition]Report
+
+// Deletable returns the log start offsets that leaders wait to apply.
+func (all Reports) Deletable() map[wire.TopicPartition]int64 {
+	starts := map[wire.TopicPartition]int64{}
+	for tp, r := range all {
+		if r.Copying && r.Deletable > r.Start {
+			starts[tp] = r.Deletable
+		}
+	}
+	return starts
+}
+
+// Of returns the reports of the sorted topics.
+func (all Reports) Of(topics []string) Reports {
+	selected := Reports{}
+	for tp, r := range all {
+		if _, found := slices.BinarySearch(topics, tp.Topic); found {
+			selected[tp] = r
+		}
+	}
+	return selected
+}
+
+func ComparePartitions(a, b wire.TopicPartition) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+}

@@ -1,0 +1,61 @@
+package plan
+
+import (
+	"time"
+
+	"barnabas/internal/cut"
+	"barnabas/internal/protocol/wire"
+)
+
+// SourceTopic is a topic of a Source.
+type SourceTopic struct {
+	ID         wire.UUID // zero if the source has no ids
+	Replicas   int
+	Partitions []Location
+	Err        error // the topic may exist, but cannot be described
+}
+
+// Location says where a partition is read. A broker reads from different nodes in parallel.
+type Location struct {
+	Node  int32 // -1: unavailable
+	Epoch int32 // passed on to the Reader
+}
+
+// Group has the committed offsets of a consumer group, or the start offsets of a share group.
+type Group struct {
+	Name    string
+	Share   bool
+	Offsets []Offset
+}
+
+// Offset is a group's position in a partition.
+type Offset struct {
+	wire.TopicPartition
+	Offset   int64
+	Metadata string
+}
+
+// Committed is an offset as a coordinator has it.
+type Committed struct {
+	Offset
+	LeaderEpoch int32
+}
+
+// SourceCut is the response to cutCommand, whose request is the Content that the caller has.
+type SourceCut struct {
+	ID string // empty if there is no cut yet
+	// Content is the ID of the first cut that had these topics and offsets. They are left out if the caller has them.
+	// A response adds a hash of the names that the caller may describe, since ACLs change while a source is quiet.
+	Content  string
+	Topics   map[string]cut.Topic    `json:",omitempty"` // by id
+	Offsets  map[string][]cut.Offset `json:",omitempty"` // by topic name
+	Filling  []string                `json:",omitempty"` // topics that are incomplete copies themselves
+	Age      time.Duration
+	Interval time.Duration // 0 if the source takes no cuts
+	Failing  bool          `json:",omitempty"` // the last attempt
+	// Cause is the error of that attempt, unless the caller may not describe CauseTopic, which it names.
+	Cause      string `json:",omitempty"`
+	CauseTopic string `json:",omitempty"`
+
+	At time.Time `json:"-"` // when the cut was begun, or earlier, by this broker's clock
+}

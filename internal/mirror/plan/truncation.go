@@ -1,0 +1,59 @@
+package plan
+
+import "barnabas/internal/protocol/record"
+
+// Verdict is the result of comparing two logs at one offset.
+type Verdict int8
+
+const (
+	Undecided Verdict = iota // retention or compaction has removed the evidence
+	Identical
+	Different
+)
+
+// CompareBatches compares the headers of two batches, either of which may be missing.
+func CompareBatches(a, b record.Batch) Verdict {
+	if len(a) == 0 || len(b) == 0 {
+		return Undecided
+	}
+	sameRange := a.BaseOffset() == b.BaseOffset() && a.LastOffset() == b.LastOffset()
+	// Some clients send a sequence without a producer id, and compaction here does not keep that.
+	sameSequence := !a.HasProducerID() || a.BaseSequence() == b.BaseSequence()
+	sameProducer := a.ProducerID() == b.ProducerID() && sameSequence
+	switch {
+	case sameRange && a.CRC() == b.CRC():
+		return Identical
+	case a.LastOffset() < b.BaseOffset() || b.LastOffset() < a.BaseOffset():
+		return Undecided
+	case sameRange && sameProducer && (cleaned(a) || cleaned(b)):
+		return Undecided
+	}
+	return Different
+}
+
+// cleaned reports whether compaction has rewritten a batch.
+func cleaned(b record.Batch) bool {
+	_, hasHorizon := b.DeleteHorizon()
+	return hasHorizon || b.Count() <= b.LastOffsetDelta()
+}
+
+// LastCommon searches [low, high). probe returns the end of the batch at an offset if both logs have
+// it, else 0. The search begins at the end, where compaction is least likely to hide a match. A
+// hidden match only makes more records be copied again.
+func LastCommon(low, high int64, probe func(offset int64) (int64, error)) (common int64, err error) {
+	for step := int64(1); low < high; {
+		offset := low + (high-low)/2
+		if common == 0 {
+			offset, step = max(high-step, low), 2*step
+		}
+		switch next, err := probe(offset); {
+		case err != nil:
+			return -1, err
+		case next > 0:
+			common, low = next, next
+		default:
+			high = offset
+		}
+	}
+	return common, nil
+}
