@@ -114,11 +114,11 @@ func (s *Service) serveLeaders(ctx context.Context, pending plan.Reports) error 
 			limits = append(limits, Offset{TopicPartition: tp, Offset: *r.Truncated})
 		}
 	}
-	_, unclamped := askAll[struct{}](ctx, s, clampCommand, split(limits)...)
-	if unclamped == nil && len(limits) > 0 {
-		unclamped = s.checkCoordinators()
+	_, clampErr := askAll[struct{}](ctx, s, clampCommand, split(limits)...)
+	if clampErr == nil && len(limits) > 0 {
+		clampErr = s.checkCoordinators()
 	}
-	unsettled := errors.Join(unclamped, s.abortTruncated(ctx, limits))
+	unsettled := errors.Join(clampErr, s.abortTruncated(ctx, limits))
 	now := time.Now().UnixMilli()
 	return errors.Join(unsettled, s.renewEpochs(ctx, renew), s.store.update(ctx, func(next *state.Tree) error {
 		for tp, r := range pending {

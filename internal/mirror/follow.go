@@ -214,7 +214,7 @@ func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[str
 		}
 		next.Topics[name] = t
 		if truncate {
-			s.distrustShares(next, []string{name})
+			s.markShares(next, []string{name})
 		}
 	}
 	return nil

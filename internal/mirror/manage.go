@@ -288,7 +288,7 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 		link.Paused, link.Restored = false, false
 		if len(stopped) > 0 {
 			link.Truncated = true
-			s.distrustShares(next, next.TopicsOf(link.ID, Mirroring, Paused))
+			s.markShares(next, next.TopicsOf(link.ID, Mirroring, Paused))
 		}
 		for _, name := range following {
 			next.FollowDeletions(name)

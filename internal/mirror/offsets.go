@@ -67,7 +67,7 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 	if err != nil || r.link.Once {
 		return err
 	}
-	f.note("recording the offsets of share groups", r.trustShares(ctx, f, outcome))
+	f.note("recording the offsets of share groups", r.unmarkShares(ctx, f, outcome))
 	if !r.sweep(ctx, source, f) {
 		return nil // the problems are noted, and deletions keep waiting
 	}
@@ -131,7 +131,7 @@ func (r *runner) beginRecording(ctx context.Context) error {
 // copyOutcome is what the coordinators made of some offsets.
 type copyOutcome struct {
 	copied map[plan.GroupPartition]int64
-	// shares has the offsets of share groups that are not stale, and whether each is safe.
+	// shares has the offsets of share groups that are not replaceable, and whether each is safe.
 	shares    map[plan.GroupPartition]bool
 	active    []string // groups with members here
 	atStart   []string // share groups that have no safe offset
@@ -148,7 +148,7 @@ func (f *findings) noteCopies(outcome copyOutcome) {
 	}
 }
 
-// copyOffsets sends a queue's offsets to their coordinators here. failover is for replaceStale.
+// copyOffsets sends a queue's offsets to their coordinators here. failover is for replaceShares.
 func (r *runner) copyOffsets(ctx context.Context, offsets offsetState, check plan.ProgressCheck, failover bool) (copyOutcome, error) {
 	copies, skipped := plan.Copies(offsets.queue, offsets.copied, check)
 	outcome := copyOutcome{copied: map[plan.GroupPartition]int64{}, shares: map[plan.GroupPartition]bool{},
@@ -195,10 +195,10 @@ func (o *copyOutcome) add(c plan.GroupCopy, result commitResult) {
 	for i := result.First; i < result.End; i++ {
 		sent := c.At(i)
 		key := plan.GroupPartition{Group: result.Group, TopicPartition: sent.TopicPartition}
-		if c.Share && !result.Stale {
+		if c.Share && !result.Blocked {
 			o.shares[key] = sent.Safe()
 		}
-		if sent.Safe() && !result.Active && !result.Stale {
+		if sent.Safe() && !result.Active && !result.Blocked {
 			o.copied[key] = sent.Offset.Offset
 		}
 	}

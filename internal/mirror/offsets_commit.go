@@ -36,15 +36,15 @@ type commitRequest struct {
 	Zxid     int64
 	Groups   []plan.GroupCopy
 	Recorded bool `json:",omitzero" since:"2"` // state.LinkNode.RecordsOrigins
-	Failover bool `json:",omitzero" since:"3"` // see replaceStale
+	Failover bool `json:",omitzero" since:"3"` // see replaceShares
 }
 
 type commitResult struct {
 	Group      string
 	First, End int                // the range of the group's offsets
 	Active     bool               `json:",omitempty"`
-	AtStart    bool               `json:",omitempty"` // only for a share group
-	Stale      bool               `json:",omitempty"` // members have kept replaceStale from a share group
+	AtStart    bool               `json:",omitempty"`      // only for a share group
+	Blocked    bool               `json:"Stale,omitempty"` // members have kept replaceShares from a share group
 	Error      string             `json:",omitempty"`
 	Differing  []OffsetDifference `json:",omitempty"`
 }
@@ -65,8 +65,8 @@ func (s *Service) serveCommit(ctx context.Context, request commitRequest) (resul
 
 func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, failover bool) commitResult {
 	result := commitResult{Group: g.Name, First: g.First, End: g.First + len(g.Offsets)}
-	if err := s.replaceStale(ctx, g, failover); errors.Is(err, wire.NonEmptyGroup) {
-		result.Stale = true
+	if err := s.replaceShares(ctx, g, failover); errors.Is(err, wire.NonEmptyGroup) {
+		result.Blocked = true
 	} else if err != nil {
 		result.Error = err.Error()
 		return result

@@ -56,11 +56,11 @@ func (s *Service) settleOffsets(ctx context.Context, link state.LinkNode, topics
 		x.atPoint = point.Offsets(func(string) bool { return true })
 	}
 	x.known = x.atPoint.Groups()
-	_, unclamped := askAll[struct{}](ctx, s, clampCommand, split(x.unreviewedLimits())...)
-	staleShares := slices.ContainsFunc(topics, s.state().HasStaleShares)
+	_, clampErr := askAll[struct{}](ctx, s, clampCommand, split(x.truncatingEnds())...)
+	replaceableShares := slices.ContainsFunc(topics, s.state().HasReplaceableShares)
 	var uncopied error
 	if r := s.runner(link.ID); r != nil {
-		uncopied = x.copyLast(ctx, r, staleShares)
+		uncopied = x.copyLast(ctx, r, replaceableShares)
 	}
 	groups, unlisted := askAll[linkedGroup](ctx, s, linkedGroupsCommand, link.ID)
 	for _, g := range groups {
@@ -76,11 +76,11 @@ func (s *Service) settleOffsets(ctx context.Context, link state.LinkNode, topics
 	for name, reason := range x.reasons {
 		list = append(list, state.Omission{Kind: state.OmittedGroup, Name: name, Reason: reason})
 	}
-	if staleShares && !x.last.allGroups {
+	if replaceableShares && !x.last.allGroups {
 		list = append(list, state.Omission{Kind: state.OmittedGroup, Reason: sharesMaySkip})
 	}
 	unsent := s.sendEdits(ctx, x.edits)
-	if err := cmp.Or(unclamped, uncopied, unlisted, s.checkCoordinators(), unsent); err != nil {
+	if err := cmp.Or(clampErr, uncopied, unlisted, s.checkCoordinators(), unsent); err != nil {
 		return append(list, state.Omission{Kind: state.OmittedGroup, Reason: "some may lack offsets here: " + err.Error()}), x.last
 	}
 	return list, x.findings()
@@ -91,8 +91,8 @@ func (x *settlement) selects(topic string) bool {
 	return selected
 }
 
-// unreviewedLimits returns the ends of partitions whose groups the controller has not reviewed since they were truncated.
-func (x *settlement) unreviewedLimits() (limits []Offset) {
+// truncatingEnds returns the ends of partitions whose groups the controller has not reviewed since they were truncated.
+func (x *settlement) truncatingEnds() (limits []Offset) {
 	for tp, r := range x.reports {
 		if x.selects(tp.Topic) && r.Truncating && x.link.Truncated {
 			limits = append(limits, Offset{TopicPartition: tp, Offset: r.End})
@@ -102,7 +102,7 @@ func (x *settlement) unreviewedLimits() (limits []Offset) {
 }
 
 // copyLast applies the offsets that the controller has read, and that have become safe since.
-func (x *settlement) copyLast(ctx context.Context, r *runner, staleShares bool) error {
+func (x *settlement) copyLast(ctx context.Context, r *runner, replaceableShares bool) error {
 	check := plan.ProgressCheck{Awaited: x.last.awaited, Reports: x.reports, SourceLost: true}
 	offsets := x.last.offsets
 	if !x.toPoint {
@@ -118,14 +118,14 @@ func (x *settlement) copyLast(ctx context.Context, r *runner, staleShares bool) 
 			}
 		}
 	}
-	outcome, err := r.copyOffsets(ctx, offsets, check, staleShares)
+	outcome, err := r.copyOffsets(ctx, offsets, check, replaceableShares)
 	if err == nil {
 		x.outcome = &outcome
 	}
 	for _, name := range outcome.atStart {
 		x.reasons[name] = restartedAtStart
 	}
-	for _, name := range stillStale(r.s.state(), offsets.queue.Latest, x.topics, outcome) {
+	for _, name := range unreplacedShares(r.s.state(), offsets.queue.Latest, x.topics, outcome) {
 		x.reasons[name] = maySkip
 	}
 	for name, failure := range outcome.failed {

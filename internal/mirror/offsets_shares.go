@@ -16,27 +16,27 @@ import (
 
 // When a link sets records aside, the offsets that groups have reached here may stand for work whose
 // results are gone. A consumer group's are marked group.Replaceable. A share group's have no origin, so
-// their topic is marked with StaleShares until the source's safe offsets have replaced them all.
+// their topic is marked with ReplaceableShares until the source's safe offsets have replaced them all.
 
-// distrustShares marks the topics that a link has taken over.
-func (s *Service) distrustShares(next *state.Tree, topics []string) {
+// markShares marks the topics that a link has taken over.
+func (s *Service) markShares(next *state.Tree, topics []string) {
 	if s.o.Broker.Metadata.Topic(topicname.ShareState) == nil { // no share group has offsets here
 		return
 	}
 	for _, name := range topics {
 		if t := next.Topics[name]; t.Created == 0 {
-			t.StaleShares = true
+			t.ReplaceableShares = true
 			next.Topics[name] = t
 		}
 	}
 }
 
-// trustShares removes the mark from the topics in which every share group of the source has a safe offset.
-func (r *runner) trustShares(ctx context.Context, f *findings, outcome copyOutcome) error {
+// unmarkShares removes the mark from the topics in which every share group of the source has a safe offset.
+func (r *runner) unmarkShares(ctx context.Context, f *findings, outcome copyOutcome) error {
 	current := r.s.state()
 	done := map[string]bool{}
 	for name := range f.topics {
-		if current.HasStaleShares(name) {
+		if current.HasReplaceableShares(name) {
 			done[name] = true
 		}
 	}
@@ -51,7 +51,7 @@ func (r *runner) trustShares(ctx context.Context, f *findings, outcome copyOutco
 	return r.s.store.update(ctx, func(next *state.Tree) error {
 		for name := range done {
 			if t := next.Topics[name]; t.LinkID == r.link.ID {
-				t.StaleShares = false
+				t.ReplaceableShares = false
 				next.Topics[name] = t
 			}
 		}
@@ -59,11 +59,11 @@ func (r *runner) trustShares(ctx context.Context, f *findings, outcome copyOutco
 	})
 }
 
-// stillStale returns the sorted share groups whose stale offsets in the sorted topics a copy has not replaced.
-func stillStale(s *state.Tree, offsets plan.GroupOffsets, topics []string, outcome copyOutcome) (groups []string) {
+// unreplacedShares returns the sorted share groups whose replaceable offsets in the sorted topics a copy has not replaced.
+func unreplacedShares(s *state.Tree, offsets plan.GroupOffsets, topics []string, outcome copyOutcome) (groups []string) {
 	for key, o := range offsets {
 		_, selected := slices.BinarySearch(topics, key.Topic)
-		if _, trusted := outcome.shares[key]; o.Share && selected && !trusted && s.HasStaleShares(key.Topic) {
+		if _, replaced := outcome.shares[key]; o.Share && selected && !replaced && s.HasReplaceableShares(key.Topic) {
 			groups = append(groups, key.Group)
 		}
 	}
@@ -71,18 +71,18 @@ func stillStale(s *state.Tree, offsets plan.GroupOffsets, topics []string, outco
 	return slices.Compact(groups)
 }
 
-// replaceStale applies plan.DecideStale at the group's coordinator. It fails with wire.NonEmptyGroup if the
+// replaceShares applies plan.DecideShares at the group's coordinator. It fails with wire.NonEmptyGroup if the
 // group has members. A failover removes them first, since those of a drill outlast their processes.
-func (s *Service) replaceStale(ctx context.Context, g plan.GroupCopy, failover bool) error {
-	stale := func(topic string) bool { return s.state().HasStaleShares(topic) }
-	if !g.Share || !slices.ContainsFunc(g.Offsets, func(o Offset) bool { return stale(o.Topic) }) {
+func (s *Service) replaceShares(ctx context.Context, g plan.GroupCopy, failover bool) error {
+	replaceable := func(topic string) bool { return s.state().HasReplaceableShares(topic) }
+	if !g.Share || !slices.ContainsFunc(g.Offsets, func(o Offset) bool { return replaceable(o.Topic) }) {
 		return nil
 	}
 	committed, err := FetchOffsets(ctx, s.o.Broker.Local, g.Name, true)
 	if err != nil {
 		return err
 	}
-	changes := plan.DecideStale(g, committed, stale, failover)
+	changes := plan.DecideShares(g, committed, replaceable, failover)
 	if len(changes) == 0 {
 		return nil
 	}

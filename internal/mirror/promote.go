@@ -180,10 +180,10 @@ func (r *runner) copyFinalOffsets(ctx context.Context, f *findings, topics []str
 	last.note("copying group offsets", err)
 	last.noteCopies(outcome)
 	obstacles := append(last.problems(nil), findDiffering(outcome.differing, topics, keepHigher)...)
-	stale := stillStale(r.s.state(), final.queue.Latest, topics, outcome)
-	if len(obstacles) == 0 && len(stale) > 0 && !keepHigher { // after a failure, members need not be the cause
+	replaceable := unreplacedShares(r.s.state(), final.queue.Latest, topics, outcome)
+	if len(obstacles) == 0 && len(replaceable) > 0 && !keepHigher { // after a failure, members need not be the cause
 		obstacles = append(obstacles, fmt.Sprintf("share groups have members here from before the topics followed again (%s); "+
-			"stop them and wait for their session timeout, or add --keep-offsets if they have moved here", joinSome(stale)))
+			"stop them and wait for their session timeout, or add --keep-offsets if they have moved here", joinSome(replaceable)))
 	}
 	if len(obstacles) == 0 {
 		r.s.releaseStarts(ctx, selected.Deletable(), selected)

@@ -220,15 +220,15 @@ func Copies(queue OffsetQueue, copied map[GroupPartition]int64, check ProgressCh
 	return copies, skipped
 }
 
-// DecideStale returns the start offsets that replace a share group's stale ones. An equal offset is
+// DecideShares returns the start offsets that replace a share group's replaceable ones. An equal offset is
 // replaced too, which drops the acknowledgements beyond it. Only a failover cannot wait for a safe offset.
-func DecideStale(g GroupCopy, committed map[wire.TopicPartition]Committed, stale func(topic string) bool,
+func DecideShares(g GroupCopy, committed map[wire.TopicPartition]Committed, replaceable func(topic string) bool,
 	failover bool) (changes []group.StoredOffset) {
 	for i := range g.Offsets {
 		c := g.At(i)
 		here, exists := committed[c.TopicPartition]
 		switch {
-		case !stale(c.Topic), !exists, here.Offset.Offset == c.Previous:
+		case !replaceable(c.Topic), !exists, here.Offset.Offset == c.Previous:
 		case c.Safe():
 			changes = append(changes, CopiedOffset(c.Offset))
 		case failover:

@@ -33,9 +33,9 @@ func (s *Tree) FollowDeletions(name string) {
 	s.Topics[name] = t
 }
 
-func (s *Tree) HasStaleShares(topic string) bool {
+func (s *Tree) HasReplaceableShares(topic string) bool {
 	t := s.Topics[topic]
-	return t.StaleShares && (s.StateOf(t) == Mirroring || s.StateOf(t) == Paused)
+	return t.ReplaceableShares && (s.StateOf(t) == Mirroring || s.StateOf(t) == Paused)
 }
 
 // LinksWithPoints returns the ids of the links whose points may still be needed.

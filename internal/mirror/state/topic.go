@@ -12,8 +12,8 @@ type TopicNode struct {
 	Configs map[string]string `json:"configs,omitempty"` // as last copied
 	// FollowsDeletions is the operator's consent that ends KeepsHistory.
 	FollowsDeletions bool `json:"follows_deletions,omitempty"`
-	// StaleShares means that share groups may have offsets from before records were set aside (offsets_shares.go).
-	StaleShares bool `json:"stale_shares,omitempty"`
+	// ReplaceableShares means that share groups may have offsets from before records were set aside (offsets_shares.go).
+	ReplaceableShares bool `json:"stale_shares,omitempty"`
 	// Partitions has those that were ever stopped or truncated.
 	Partitions map[int32]Control `json:"partitions,omitempty"`
 	// Failover is set unless the topic was promoted.
