@@ -341,6 +341,12 @@ func (c *partitionCopy) sourceIsShorter(chunk Chunk, now time.Time) error {
 // backOff delays the next attempt. err may be nil.
 func (c *partitionCopy) backOff(err error) {
 	c.verified, c.retryAt = false, latest(c.retryAt, time.Now().Add(retryBackoff))
+	if errors.Is(err, ErrReconnected) {
+		c.mu.Lock()
+		c.mu.following = false // no offset or cut may rest on this log until it is verified again
+		c.mu.Unlock()
+		return
+	}
 	if err != nil {
 		c.setProblem(err)
 		signal(c.r.reassign)

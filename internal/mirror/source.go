@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"barnabas/internal/protocol/wire"
@@ -38,6 +39,10 @@ type Reader interface {
 	Read(ctx context.Context, from []Position, maxBytes int, wait time.Duration, deliver func(int, Chunk)) error
 	Close()
 }
+
+// ErrReconnected is from a Reader whose connection was replaced, as when a SASL session is renewed. The
+// link compares its logs again, since the source may have restarted, but reports no problem.
+var ErrReconnected = errors.New("the connection was replaced")
 
 // Position is the next offset to read from a partition.
 type Position struct {

@@ -66,13 +66,23 @@ func iamMechanism(secrets map[string]string, broker *config.Broker) (sasl.Mechan
 		return nil, fmt.Errorf("%w. To use the brokers' own AWS credentials instead, set %s=true on all of them", err, roleKey)
 	}
 	// A role's credentials are renewed well before they expire, since MSK rejects too short a session.
-	role := &credentials.IAM{Client: &http.Client{Timeout: roleTimeout}}
-	own := credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, role})
-	return aws.ManagedStreamingIAM(func(context.Context) (aws.Auth, error) {
-		value, err := own.GetWithContext(nil)
-		if err == nil && value.AccessKeyID == "" {
-			err = errors.New("the broker has no AWS credentials in its environment, and no role")
-		}
-		return aws.Auth{AccessKey: value.AccessKeyID, SecretKey: value.SecretAccessKey, SessionToken: value.SessionToken}, err
-	}), nil
+	role := credentials.New(&credentials.IAM{Client: &http.Client{Timeout: roleTimeout}})
+	environment := credentials.NewEnvAWS()
+	return aws.ManagedStreamingIAM(func(context.Context) (aws.Auth, error) { return ownCredentials(environment, role) }), nil
+}
+
+// ownCredentials prefers the environment's keys to the role's. credentials.Chain would drop the role's
+// error, so that a denial by STS would read as if there were no role.
+func ownCredentials(environment, role *credentials.Credentials) (aws.Auth, error) {
+	value, err := environment.GetWithContext(nil)
+	if err != nil || value.AccessKeyID == "" {
+		value, err = role.GetWithContext(nil)
+	}
+	switch {
+	case err != nil:
+		return aws.Auth{}, fmt.Errorf("the broker has no AWS credentials in its environment, and cannot get those of a role: %w", err)
+	case value.AccessKeyID == "":
+		return aws.Auth{}, errors.New("the broker has no AWS credentials in its environment, and no role")
+	}
+	return aws.Auth{AccessKey: value.AccessKeyID, SecretKey: value.SecretAccessKey, SessionToken: value.SessionToken}, nil
 }

@@ -3,7 +3,6 @@ package kafkasource
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"net"
@@ -25,9 +24,6 @@ const (
 	maxPartitionBytes = 4 << 20
 	maxResponse       = 256 << 20
 )
-
-// errReconnected makes the link compare its logs again, since the source may have restarted.
-var errReconnected = errors.New("the connection was replaced")
 
 // reader fetches from one broker as a consumer with read_uncommitted, in a fetch session.
 type reader struct {
@@ -119,7 +115,7 @@ func (r *reader) fetch(ctx context.Context, from []mirror.Position, maxBytes int
 	starts, noStart := listOffsets(ctx, negotiated{r.conn}, outside, earliest)
 	ends, noEnd := listOffsets(ctx, negotiated{r.conn}, outside, latest)
 	if r.session.redialed {
-		return errReconnected
+		return mirror.ErrReconnected
 	}
 	for _, p := range outside {
 		deliver(r.session.partitions[p.TopicPartition].index,
@@ -170,7 +166,7 @@ func (s *session) receive(response *kmsg.FetchResponse,
 	deliver func(int, mirror.Chunk)) (outside []mirror.Position, err error) {
 	switch {
 	case s.redialed:
-		return nil, errReconnected
+		return nil, mirror.ErrReconnected
 	case response.ErrorCode != 0:
 		return nil, sourceError(response.ErrorCode)
 	case response.SessionID != 0:

@@ -81,7 +81,7 @@ func Opener(dial func(ctx context.Context, network, address string) (net.Conn, e
 		}
 		if mechanism != nil {
 			options = append(options, kgo.SASL(mechanism))
-			s.dialer = peer.SASL{Dialer: s.silent, Mechanism: mechanism, ClientID: s.clientID}
+			s.dialer = peer.SASL{Dialer: s.silent, Mechanism: mechanism, ClientID: s.clientID, Negotiate: true}
 		}
 		if s.Client, err = kgo.NewClient(options...); err != nil {
 			return nil, fmt.Errorf("--source: %w", err)

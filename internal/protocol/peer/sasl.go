@@ -24,6 +24,9 @@ type SASL struct {
 	Mechanism sasl.Mechanism
 	ClientID  string
 	Timeout   time.Duration // per response; 0: 30 s
+	// Negotiate spends a round trip on ApiVersions, and so also reaches the brokers from 1.0 to 2.1,
+	// which serve only SaslAuthenticate v0.
+	Negotiate bool
 }
 
 // Dial connects to host:port and authenticates.
@@ -56,6 +59,10 @@ type expiringConn struct {
 func (s SASL) authenticate(ctx context.Context, nc net.Conn, address string) (lifetime time.Duration, err error) {
 	c := New(Options{ClientID: s.ClientID, Timeout: s.Timeout, MaxResponse: maxToken})
 	c.nc = nc
+	version, err := s.authenticateVersion(ctx, c)
+	if err != nil {
+		return 0, err
+	}
 	hello := kmsg.NewPtrSASLHandshakeRequest()
 	hello.Version, hello.Mechanism = 1, s.Mechanism.Name()
 	resp := hello.ResponseKind().(*kmsg.SASLHandshakeResponse)
@@ -72,7 +79,7 @@ func (s SASL) authenticate(ctx context.Context, nc net.Conn, address string) (li
 	done := false // GSSAPI is done before its last token is sent
 	for range maxTokens {
 		r := kmsg.NewPtrSASLAuthenticateRequest()
-		r.Version, r.SASLAuthBytes = 1, token
+		r.Version, r.SASLAuthBytes = version, token
 		resp := r.ResponseKind().(*kmsg.SASLAuthenticateResponse)
 		if err := c.once(ctx, r, resp); err != nil {
 			return 0, err
@@ -93,6 +100,19 @@ func (s SASL) authenticate(ctx context.Context, nc net.Conn, address string) (li
 		}
 	}
 	return 0, fmt.Errorf("%w: too many SASL round trips", ErrBadResponse)
+}
+
+// authenticateVersion chooses the version of SaslAuthenticate. Version 1 adds the session's lifetime.
+func (s SASL) authenticateVersion(ctx context.Context, c *Conn) (int16, error) {
+	const newest = 1
+	if !s.Negotiate {
+		return newest, nil
+	}
+	versions, _, err := c.negotiate(ctx, []int16{0}) // every broker serves version 0
+	if err != nil {
+		return 0, err
+	}
+	return versions.Best(int16(kmsg.SASLAuthenticate), newest)
 }
 
 // once sends a request on a connection that is still being set up.

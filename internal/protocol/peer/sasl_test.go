@@ -36,3 +36,32 @@ func TestAuthenticatedConnectionHasNoDeadline(t *testing.T) {
 		}
 	})
 }
+
+func TestAuthenticationUsesAVersionThatTheBrokerServes(t *testing.T) {
+	for served, want := range map[int16]int16{0: 0, 1: 1, 2: 1} {
+		client, server := net.Pipe()
+		sent := make(chan int16, 1)
+		go func() {
+			defer server.Close()
+			apis := []kmsg.ApiVersionsResponseApiKey{{ApiKey: int16(kmsg.SASLAuthenticate), MaxVersion: served}}
+			request := make([]byte, 1024)
+			for _, r := range []kmsg.Response{
+				&kmsg.ApiVersionsResponse{ApiKeys: apis}, &kmsg.SASLHandshakeResponse{}, &kmsg.SASLAuthenticateResponse{Version: want},
+			} {
+				server.Read(request)
+				body := r.AppendTo(request[8:12]) // after the correlation id
+				server.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...))
+			}
+			sent <- int16(binary.BigEndian.Uint16(request[6:]))
+			server.Read(request)
+		}()
+		pipe := Plaintext{Connect: func(context.Context, string, string) (net.Conn, error) { return client, nil }}
+		dialer := SASL{Dialer: pipe, Mechanism: plain.Auth{User: "u", Pass: "p"}.AsMechanism(), Negotiate: true}
+		_, err := dialer.Dial(t.Context(), "pipe")
+		client.Close()
+		got := <-sent
+		if err != nil || got != want {
+			t.Errorf("a broker that serves up to version %d got version %d: %v", served, got, err)
+		}
+	}
+}
