@@ -17,18 +17,17 @@ const (
 	idleItemsPerSecond = 120
 	maxIdleInterval    = time.Minute
 
-	// The configs of up to freeConfigTopics are read in every sync. Each further topic delays them.
-	freeConfigTopics    = 50
-	configDelayPerTopic = 300 * time.Millisecond
-	maxConfigInterval   = 10 * time.Minute
+	// The configs of a topic or group take about 1.3 KB, so this delay for each costs 0.3 GB a day.
+	configDelay       = 400 * time.Millisecond
+	maxConfigInterval = 10 * time.Minute
 )
 
 func idleInterval(partitions, offsets int) time.Duration {
 	return min(time.Duration(partitions+offsets)*time.Second/idleItemsPerSecond, maxIdleInterval)
 }
 
-func configInterval(topics int) time.Duration {
-	return min(time.Duration(max(topics-freeConfigTopics, 0))*configDelayPerTopic, maxConfigInterval)
+func configInterval(resources int) time.Duration {
+	return min(time.Duration(resources)*configDelay, maxConfigInterval)
 }
 
 // sameProgress reports whether no partition has changed between two reports.

@@ -15,8 +15,8 @@ func copiedTo(end int64) plan.Report {
 }
 
 func TestOnlyALargeIdleLinkRests(t *testing.T) {
-	if idleInterval(50, 50) > syncInterval || configInterval(50) > 0 {
-		t.Errorf("a small link waits %v, and %v for configs", idleInterval(50, 50), configInterval(50))
+	if idleInterval(50, 50) > syncInterval || configInterval(2) > syncInterval {
+		t.Errorf("a small link waits %v, and %v for configs", idleInterval(50, 50), configInterval(2))
 	}
 	idle := func(change func(*findings)) bool {
 		offsets := plan.GroupOffsets{{Group: "billing", TopicPartition: idlePartition}: {Offset: 30}}
