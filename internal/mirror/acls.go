@@ -19,14 +19,14 @@ import (
 )
 
 // listACLs returns all ACLs of a cluster by their hash, which is what a link stores.
-func listACLs(ctx context.Context, send command.Sender) (map[uint64]plan.ACL, error) {
+func listACLs(ctx context.Context, send command.Sender) (plan.ACLs, error) {
 	response, err := send(ctx, &kmsg.DescribeACLsRequest{Version: 2, ResourceType: kmsg.ACLResourceTypeAny,
 		ResourcePatternType: kmsg.ACLResourcePatternTypeAny, Operation: kmsg.ACLOperationAny,
 		PermissionType: kmsg.ACLPermissionTypeAny})
 	if err != nil {
 		return nil, err
 	}
-	described, all := response.(*kmsg.DescribeACLsResponse), map[uint64]plan.ACL{}
+	described, all := response.(*kmsg.DescribeACLsResponse), plan.ACLs{}
 	for _, r := range described.Resources {
 		for _, a := range r.ACLs {
 			sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %d %q %q %d %d", r.ResourceType, r.ResourceName,
@@ -59,6 +59,9 @@ func (r *runner) protect(ctx context.Context, source Source, planned []controlle
 	for hash := range here {
 		delete(missing, hash)
 	}
+	for _, hash := range missing.Allows(r.s.state().Links[r.link.Name].RevokedACLs) {
+		delete(missing, hash)
+	}
 	return slices.DeleteFunc(planned, func(topic controller.NewTopic) bool {
 		for _, b := range missing {
 			if plan.Covers(b, []string{topic.Name}) {
@@ -70,7 +73,7 @@ func (r *runner) protect(ctx context.Context, source Source, planned []controlle
 	})
 }
 
-func (r *runner) listBothACLs(ctx context.Context, source Cluster) (there, here map[uint64]plan.ACL, err error) {
+func (r *runner) listBothACLs(ctx context.Context, source Cluster) (there, here plan.ACLs, err error) {
 	if there, err = listACLs(ctx, source.Request); err != nil {
 		return nil, nil, fmt.Errorf("at the source: %w", err)
 	}
@@ -78,8 +81,7 @@ func (r *runner) listBothACLs(ctx context.Context, source Cluster) (there, here 
 	return there, here, err
 }
 
-// syncACLs copies the ACLs of the link's present and planned topics, and of all groups and transactional
-// ids. It removes only those that it has created or, on a reversed link, has seen in both clusters.
+// syncACLs applies plan.DecideACLs to the link's present and planned topics.
 func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, f *findings) error {
 	current := r.s.state()
 	link, err := r.current(current)
@@ -91,53 +93,23 @@ func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, 
 	if err != nil {
 		return err
 	}
-	mirrored, promoted := current.TopicsOf(link.ID, Mirroring), current.TopicsOf(link.ID, Finishing, Finished)
-	mirrored = append(mirrored, planned...)
+	mirrored := append(current.TopicsOf(link.ID, Mirroring), planned...)
 	slices.Sort(mirrored)
-	var added, removed []plan.ACL
-	copied := map[uint64]bool{}
-	for _, hash := range link.CopiedACLs {
-		b, exists := here[hash]
-		if !exists || (plan.Covers(b, promoted) && !plan.Covers(b, mirrored)) {
-			continue
-		}
-		copied[hash] = true
-		if _, kept := there[hash]; !kept {
-			removed = append(removed, b)
-		}
-	}
-	var broad []plan.ACL // copied Allows, which also reach topics that are not mirrored
-	for hash, b := range there {
-		_, many := plan.PrefixOf(b)
-		allows := b.PermissionType == kmsg.ACLPermissionTypeAllow
-		switch _, exists := here[hash]; {
-		case !plan.InScope(b, mirrored):
-		case !exists:
-			copied[hash], added = true, append(added, b)
-		case link.Reversed && (allows || !many): // a broad Deny may protect what only this cluster has
-			copied[hash] = true
-		}
-		if copied[hash] && allows && many {
-			broad = append(broad, b)
-		}
-	}
-	for hash, b := range there {
-		if _, exists := here[hash]; exists || copied[hash] || b.PermissionType != kmsg.ACLPermissionTypeDeny {
-			continue
-		}
-		if slices.ContainsFunc(broad, func(allow plan.ACL) bool { return plan.Restricts(b, allow) }) {
-			copied[hash], added = true, append(added, b)
-		}
-	}
-	for hash, b := range here {
-		if _, shared := there[hash]; !shared && !copied[hash] && plan.InScope(b, mirrored) {
+	decided := plan.DecideACLs(link, there, here, mirrored, current.WritableFrom(link.Cluster))
+	added, removed := decided.Add, decided.Remove
+	for hash, b := range decided.Apply(here) {
+		if _, shared := there[hash]; !shared && plan.InScope(b, mirrored) {
 			f.localACLs = append(f.localACLs, plan.DescribeACL(b))
 		}
 	}
 	slices.Sort(f.localACLs)
 	err = r.s.store.update(ctx, func(next *state.Tree) error { // first, or a crash would leave an ACL forever
 		link, err := r.current(next)
-		link.CopiedACLs = slices.Sorted(maps.Keys(copied))
+		if !slices.Equal(link.RevokedACLs, current.Links[link.Name].RevokedACLs) {
+			return errors.New("topics have just begun to follow again") // the next sync knows their revocations
+		}
+		link.CopiedACLs = decided.Copied
+		link.RevokedACLs = decided.Revoked
 		next.Links[r.link.Name] = link
 		return err
 	})
@@ -151,8 +123,8 @@ func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, 
 	return err
 }
 
-func only(list []plan.ACL, permission kmsg.ACLPermissionType) []plan.ACL {
-	return slices.DeleteFunc(slices.Clone(list), func(b plan.ACL) bool { return b.PermissionType != permission })
+func only(all plan.ACLs, permission kmsg.ACLPermissionType) []plan.ACL {
+	return slices.DeleteFunc(slices.Collect(maps.Values(all)), func(b plan.ACL) bool { return b.PermissionType != permission })
 }
 
 func (s *Service) changeACLs(ctx context.Context, added, removed []plan.ACL) (failure error) {

@@ -38,6 +38,7 @@ type ZooKeeper interface {
 	Get(ctx context.Context, path string) ([]byte, jute.Stat, error)
 	Set(ctx context.Context, path string, data []byte, version int32) (jute.Stat, error)
 	Config(ctx context.Context, e znode.ConfigEntity) (dynconfig.Config, error)
+	Configs(ctx context.Context, t znode.EntityType) ([]dynconfig.Entry, error)
 	UpdateConfig(ctx context.Context, e znode.ConfigEntity, change func(dynconfig.Config) (map[string]string, error)) error
 }
 

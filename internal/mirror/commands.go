@@ -26,6 +26,10 @@ var (
 		Summary: "Tells another cluster where this one's topics were mirrored from.",
 	})
 	_ = command.Define[string](command.Spec{
+		Name: copiedACLsCommand, Access: command.Describe,
+		Summary: "Tells another cluster which ACLs this one has copied from it.",
+	})
+	_ = command.Define[string](command.Spec{
 		Name: cutCommand, Access: command.Describe,
 		Summary: "Returns this cluster's latest consistent cut to a cluster that mirrors it.",
 	})

@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	"maps"
-	"slices"
 
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/mirror/plan"
@@ -11,31 +10,16 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// configure applies what has changed at the source, so an override made here lasts until then.
+// configure applies plan.DecideConfigs if the source's configs have changed.
 func (r *runner) configure(ctx context.Context, name string, t state.TopicNode, wanted map[string]string) error {
 	if maps.Equal(t.Configs, wanted) {
 		return nil
 	}
 	b := r.s.o.Broker
-	err := b.ZooKeeper.UpdateConfig(ctx, znode.TopicConfig(name), func(c dynconfig.Config) (map[string]string, error) {
-		kept := func(key string) bool { return t.KeepsHistory() && slices.Contains(state.CleanupKeys, key) }
-		for key := range t.Configs {
-			if _, stays := wanted[key]; !stays && !kept(key) {
-				delete(c.Props, key)
-			}
-		}
-		for key, value := range wanted {
-			old, copied := t.Configs[key]
-			if (!copied || old != value) && !kept(key) {
-				c.Props[key] = value
-			}
-		}
-		if t.KeepsHistory() {
-			here, _ := b.Config.Load().Topic(c.Props) // usable despite an error
-			source, _ := b.Config.Load().Topic(wanted)
-			maps.Copy(c.Props, plan.RaisedCleanup(here, source))
-		}
-		return c.Props, c.Malformed
+	var history state.ConfigHistory
+	err := b.ZooKeeper.UpdateConfig(ctx, znode.TopicConfig(name), func(c dynconfig.Config) (next map[string]string, _ error) {
+		next, history = plan.DecideConfigs(b.Config.Load(), t, c.Props, wanted)
+		return next, c.Malformed
 	})
 	if err != nil {
 		return err
@@ -43,8 +27,19 @@ func (r *runner) configure(ctx context.Context, name string, t state.TopicNode, 
 	return r.s.store.update(ctx, func(next *state.Tree) error {
 		if now := next.Topics[name]; now.ID == t.ID && now.KeepsHistory() == t.KeepsHistory() {
 			now.Configs = wanted
+			now.ConfigHistory = history
 			next.Topics[name] = now
 		}
 		return nil
 	})
+}
+
+// localConfigs returns the overrides of this cluster's topics or groups, by name.
+func (s *Service) localConfigs(ctx context.Context, of znode.EntityType) (map[string]map[string]string, error) {
+	entries, err := s.o.Broker.ZooKeeper.Configs(ctx, of)
+	configs := map[string]map[string]string{}
+	for _, e := range entries {
+		configs[e.Entity.Name] = e.Props
+	}
+	return configs, err
 }

@@ -53,4 +53,7 @@
 //     all of the cut's records, read from the leader that the cut names (point.go). Group offsets,
 //     deletions and compaction never pass the stored point, so a failover can go back to it
 //     (rewind.go). A bound on disk space overrides that, and the failover then changes nothing.
+//  11. A link never overwrites local state merely because the source lacks it. It removes only ACLs that
+//     a link has copied, and copies back no Allow or config that the source has from this cluster, and
+//     that an operator has changed here since (follow_inherit.go).
 package mirror

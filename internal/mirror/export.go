@@ -12,12 +12,13 @@ import (
 
 // exportedLink is a link in a backup.
 type exportedLink struct {
-	Link       Link                     `json:"link"`
-	Cluster    string                   `json:"source_cluster_id"`
-	Secrets    map[string]string        `json:"secrets"`
-	CopiedACLs []uint64                 `json:"copied_acls"`
-	Topics     map[string]state.TopicID `json:"source_topic_ids"`
-	Reversed   bool                     `json:"reversed,omitempty"`
+	Link        Link                     `json:"link"`
+	Cluster     string                   `json:"source_cluster_id"`
+	Secrets     map[string]string        `json:"secrets"`
+	CopiedACLs  []uint64                 `json:"copied_acls"`
+	Topics      map[string]state.TopicID `json:"source_topic_ids"`
+	Reversed    bool                     `json:"reversed,omitempty"`
+	RevokedACLs []uint64                 `json:"revoked_acls,omitempty"`
 }
 
 // Export returns the unfinished links to other clusters, with their secrets in the clear.
@@ -33,7 +34,7 @@ func (s *Service) Export() ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("link %s: %w", name, err)
 		}
-		e := exportedLink{link.Link, link.Cluster, secrets, link.CopiedACLs, map[string]state.TopicID{}, link.Reversed}
+		e := exportedLink{link.Link, link.Cluster, secrets, link.CopiedACLs, map[string]state.TopicID{}, link.Reversed, link.RevokedACLs}
 		for _, topic := range current.TopicsOf(link.ID, Mirroring, Paused) {
 			e.Topics[topic] = current.Topics[topic].SourceID
 		}
@@ -54,7 +55,7 @@ func (s *Service) Import(ctx context.Context, data []byte) (names []string, err 
 	}
 	for _, e := range list {
 		link := state.LinkNode{Link: e.Link, Cluster: e.Cluster, CopiedACLs: e.CopiedACLs, Reversed: e.Reversed,
-			Paused: true, Restored: true}
+			RevokedACLs: e.RevokedACLs, Paused: true, Restored: true}
 		if err := link.SetSecrets(s.o.Broker.Config.Load(), e.Secrets); err != nil {
 			return names, err
 		}

@@ -204,7 +204,7 @@ func (s *Service) finishTopics(ctx context.Context, pending plan.Reports) (err e
 		t := current.Topics[name]
 		count, err := s.storedPartitions(ctx, name, t)
 		failure = errors.Join(failure, err)
-		t.State, t.Configs, t.Partitions = Finished, nil, nil
+		t = t.Finish()
 		for index := range int32(count) {
 			if r := done[wire.TopicPartition{Topic: name, Partition: index}]; r.Replicated {
 				t.Starts, t.Ends = append(t.Starts, r.Start), append(t.Ends, r.End)

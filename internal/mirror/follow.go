@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/zk/znode"
 )
 
 // takeover is a topic that exists here, and is about to follow its source again.
@@ -20,6 +23,15 @@ type takeover struct {
 	agreed map[int32]int64
 	// wasConsistent means that the source copied it from here with a consistent link.
 	wasConsistent bool
+	overrides     map[string]string // its configs here
+	history       state.ConfigHistory
+}
+
+// takeovers is what one command takes over.
+type takeovers struct {
+	topics   map[string]takeover
+	missing  []string // the matching topics that only the source has
+	warnings []string
 }
 
 // follow makes writable topics follow the cluster that they share their records with. That is a
@@ -73,9 +85,9 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 	}
 	selection := link
 	selection.Topics = cmp.Or(asked.Topics, link.Topics)
-	var found map[string]takeover
+	var found takeovers
 	err = s.verify(ctx, &selection, func(source Source, topics map[string]SourceTopic) (err error) {
-		found, err = s.findTakeovers(ctx, selection, source, topics, eitherDirection)
+		found, err = s.prepareTakeovers(ctx, &selection, source, topics, eitherDirection)
 		return err
 	})
 	if errors.Is(err, errNothingShared) && len(mirrored) > 0 { // they follow already
@@ -83,26 +95,33 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 	}
 	var warnings []string
 	if err == nil {
-		warnings, err = s.checkTakeover(ctx, link.Link, found, request.Truncate, eitherDirection)
+		warnings, err = s.checkTakeover(ctx, link.Link, found.topics, request.Truncate, eitherDirection)
 	}
 	if err != nil {
 		return nil, err
 	}
-	open := s.openBeforeTakeover(ctx, found)
+	open := s.openBeforeTakeover(ctx, found.topics)
 	err = s.store.update(ctx, func(next *state.Tree) error {
 		current := next.Links[link.Name]
 		if current.ID != link.ID || current.Finished {
 			return errLinkChanged
 		}
 		current.Truncated = current.Truncated || request.Truncate
+		current.RevokedACLs = selection.RevokedACLs
 		next.Links[link.Name] = current
-		return s.takeOver(next, link, found, request.Truncate)
+		for _, name := range found.missing {
+			// The znode of a promoted topic keeps the link from copying it again after a deletion.
+			if t := next.Topics[name]; t.LinkID == link.ID && t.State == Finished {
+				delete(next.Topics, name)
+			}
+		}
+		return s.takeOver(next, link, found.topics, request.Truncate)
 	})
 	if err != nil {
 		return nil, err
 	}
-	s.log.Info("topics follow their link again", "link", link.Name, "topics", len(found))
-	warnings = append(warnings, s.abortLocalTransactions(ctx, link.ID)...)
+	s.log.Info("topics follow their link again", "link", link.Name, "topics", len(found.topics))
+	warnings = slices.Concat(warnings, found.warnings, s.abortLocalTransactions(ctx, link.ID))
 	if r := s.runner(link.ID); r != nil && !link.Paused {
 		r.sync(ctx)
 	}
@@ -130,11 +149,26 @@ const (
 
 var errNothingShared = errors.New("the source has mirrored none of these topics from this cluster")
 
+// prepareTakeovers finds and checks the topics, and gives the link the ACLs that it inherits. It changes nothing.
+func (s *Service) prepareTakeovers(ctx context.Context, link *state.LinkNode, source Source,
+	topics map[string]SourceTopic, allowed direction) (takeovers, error) {
+	found, err := s.findTakeovers(ctx, *link, source, topics, allowed)
+	if err != nil {
+		return found, err
+	}
+	found.warnings = s.warnOfConfigs(ctx, source, found.topics)
+	if len(found.missing) > 0 {
+		found.warnings = append(found.warnings, "the link creates the topics that only the source has, "+
+			"even if they were deleted here ("+strings.Join(found.missing, ", ")+")")
+	}
+	return found, s.inheritACLs(ctx, link, source)
+}
+
 // findTakeovers returns the writable topics that share their records with the source's.
 func (s *Service) findTakeovers(ctx context.Context, link state.LinkNode, source Source,
-	topics map[string]SourceTopic, allowed direction) (map[string]takeover, error) {
+	topics map[string]SourceTopic, allowed direction) (found takeovers, err error) {
 	if err := s.checkUpgraded(ctx); err != nil {
-		return nil, fmt.Errorf("all brokers must be upgraded first, or they would delete what the source lacks: %w", err)
+		return found, fmt.Errorf("all brokers must be upgraded first, or they would delete what the source lacks: %w", err)
 	}
 	var origins map[string]topicOrigin
 	var unasked error // the source may be Kafka, which matters only if it should have copied from here
@@ -143,7 +177,12 @@ func (s *Service) findTakeovers(ctx context.Context, link state.LinkNode, source
 	}
 	matches, _ := state.Matcher(link.Topics) // it was validated
 	current := s.state()
-	found := map[string]takeover{}
+	overrides, err := s.localConfigs(ctx, znode.TopicEntity)
+	if err != nil {
+		return found, err
+	}
+	found.topics = map[string]takeover{}
+	copiesAgain := false // a topic was deleted here so that the link would copy it again
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		from, t := topics[name], current.Topics[name]
 		known := s.partitionCount(name, t) > 0
@@ -153,41 +192,56 @@ func (s *Service) findTakeovers(ctx context.Context, link state.LinkNode, source
 		following := known && t.State == Mirroring && t.LinkID == link.ID
 		local := s.o.Broker.Metadata.Topic(name)
 		switch {
+		case local == nil && matches(name) && !link.Excludes(name):
+			found.missing = append(found.missing, name)
+			cameFromHere := origins[name].Finished && origins[name].Cluster == s.o.Broker.ClusterID
+			old, followedBefore := current.Links[link.Name]
+			copiesAgain = copiesAgain || cameFromHere || (followedBefore && old.Cluster == link.Cluster)
+			continue
 		case local == nil, !matches(name), following, !copiedThere && !copiedHere:
 			continue
 		case from.Err != nil:
-			return nil, fmt.Errorf("topic %s: %w", name, from.Err)
+			return found, fmt.Errorf("topic %s: %w", name, from.Err)
 		case known && t.State != Finished:
-			return nil, fmt.Errorf("topic %s is being filled by link %s", name, t.Link)
+			return found, fmt.Errorf("topic %s is being filled by link %s", name, t.Link)
 		case copiedThere && !origins[name].Finished:
-			return nil, fmt.Errorf("the source still mirrors %s from this cluster; promote or fail it over there first", name)
+			return found, fmt.Errorf("the source still mirrors %s from this cluster; promote or fail it over there first", name)
 		case len(from.Partitions) < len(local.Partitions):
-			return nil, fmt.Errorf("topic %s has %d partitions here; add the missing ones at the source first",
+			return found, fmt.Errorf("topic %s has %d partitions here; add the missing ones at the source first",
 				name, len(local.Partitions))
 		}
 		agreed := map[int32]int64{}
+		var own, theirs state.ConfigHistory
 		if copiedThere {
+			theirs = origins[name].History
 			maps.Copy(agreed, origins[name].Copied)
 		}
 		if known && sameSource { // if each has copied the other, the later link went further
+			own = t.ConfigHistory
 			for index, offset := range t.Copied {
 				agreed[index] = max(agreed[index], offset)
 			}
 		}
 		if err := s.checkLocalTail(ctx, namedTopic{name, state.TopicID(local.ID)}, agreed); err != nil {
-			return nil, err
+			return found, err
 		}
-		found[name] = takeover{state.TopicID(from.ID), agreed, copiedThere && origins[name].Consistent}
+		found.topics[name] = takeover{
+			sourceID:      state.TopicID(from.ID),
+			agreed:        agreed,
+			wasConsistent: copiedThere && origins[name].Consistent,
+			overrides:     overrides[name],
+			history:       plan.InheritConfigs(own, theirs, plan.EffectiveConfigs(s.o.Broker.Config.Load(), overrides[name])),
+		}
 	}
 	switch {
-	case len(found) > 0:
+	case len(found.topics) > 0, copiesAgain:
 		return found, nil
 	case unasked != nil:
-		return nil, fmt.Errorf("%w, or does not say so: %w", errNothingShared, unasked)
+		return found, fmt.Errorf("%w, or does not say so: %w", errNothingShared, unasked)
 	case allowed == eitherDirection:
-		return nil, fmt.Errorf("%w, and none was mirrored from it", errNothingShared)
+		return found, fmt.Errorf("%w, and none was mirrored from it", errNothingShared)
 	}
-	return nil, fmt.Errorf("--reverse: %w; to end a drill, use `mirror follow`", errNothingShared)
+	return found, fmt.Errorf("--reverse: %w; to end a drill, use `mirror follow`", errNothingShared)
 }
 
 // takeOver makes existing topics part of a link.
@@ -209,6 +263,8 @@ func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[str
 		}
 		t := state.TopicNode{ID: state.TopicID(local.ID), Link: link.Name, LinkID: link.ID, State: Mirroring,
 			Origin: state.Origin{Cluster: link.Cluster, SourceID: found.sourceID}, Partitions: map[int32]state.Control{}}
+		t.ConfigHistory = found.history
+		t.Began = now
 		for _, p := range local.Partitions {
 			t.Partitions[p.Index] = state.Control{Agreed: found.agreed[p.Index]}.With(how, now)
 		}

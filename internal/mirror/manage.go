@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"time"
 
 	"barnabas/internal/config"
@@ -53,7 +54,7 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 	if err := link.SetSecrets(s.o.Broker.Config.Load(), request.Secrets); err != nil {
 		return nil, err
 	}
-	var found map[string]takeover
+	var found takeovers
 	err := s.verify(ctx, &link, func(source Source, topics map[string]SourceTopic) (err error) {
 		if link.Consistent {
 			if err := s.checkTakesCuts(ctx, source); err != nil {
@@ -61,7 +62,7 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 			}
 		}
 		if request.Reverse {
-			found, err = s.findTakeovers(ctx, link, source, topics, allowed)
+			found, err = s.prepareTakeovers(ctx, &link, source, topics, allowed)
 		} else if cluster, live := source.(Cluster); live {
 			err = s.checkNotReversal(ctx, link, cluster, topics)
 		}
@@ -72,18 +73,18 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 	}
 	var warnings []string
 	if err == nil && request.Reverse {
-		warnings, err = s.checkTakeover(ctx, link.Link, found, request.Truncate, allowed)
+		warnings, err = s.checkTakeover(ctx, link.Link, found.topics, request.Truncate, allowed)
 	}
 	var open map[string]Aborted
 	if err == nil {
-		open = s.openBeforeTakeover(ctx, found)
-		err = s.add(ctx, link, found, request.Truncate)
+		open = s.openBeforeTakeover(ctx, found.topics)
+		err = s.add(ctx, link, found.topics, request.Truncate)
 	}
 	if err != nil {
 		return nil, err
 	}
 	s.log.Info("created link", "link", link.Name, "source", link.Source, "topics", link.Topics, "reverse", request.Reverse)
-	warnings = append(warnings, s.abortLocalTransactions(ctx, link.ID)...)
+	warnings = slices.Concat(warnings, found.warnings, s.abortLocalTransactions(ctx, link.ID))
 	s.updateRunners()
 	if r := s.runner(link.ID); r != nil {
 		r.syncFirst(ctx)

@@ -23,7 +23,8 @@ type topicOrigin struct {
 	Finished bool
 	Copied   map[int32]int64
 	// Consistent is set if the link was, as far as that is still known.
-	Consistent bool `json:",omitempty"`
+	Consistent bool                `json:",omitempty"`
+	History    state.ConfigHistory `json:",omitzero"`
 }
 
 func (s *Service) origins(_ context.Context, caller command.Caller, _ struct{}) (map[string]topicOrigin, error) {
@@ -32,7 +33,8 @@ func (s *Service) origins(_ context.Context, caller command.Caller, _ struct{}) 
 	for name, t := range current.Topics {
 		if caller.MayDescribe(command.Topic, name) {
 			link := current.Links[t.Link]
-			origins[name] = topicOrigin{t.Origin, t.ID, t.State == Finished, t.Copied, link.ID == t.LinkID && link.Consistent}
+			origins[name] = topicOrigin{Origin: t.Origin, ID: t.ID, Finished: t.State == Finished, Copied: t.Copied,
+				Consistent: link.ID == t.LinkID && link.Consistent, History: t.ConfigHistory}
 		}
 	}
 	return origins, nil

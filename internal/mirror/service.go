@@ -104,6 +104,7 @@ func (s *Service) Attach(ctx context.Context, o Options) {
 	command.HandleWithCaller(commands, StatusCommand, s.statusFor)
 	command.HandleWithCaller(commands, originsCommand, s.origins)
 	command.HandleWithCaller(commands, cutCommand, s.serveCut)
+	command.Handle(commands, copiedACLsCommand, s.serveCopiedACLs)
 	command.Handle(commands, checkCommand, s.serveCheck)
 	command.Handle(commands, reportCommand, s.serveReport)
 	command.Handle(commands, finishCommand, s.serveFinish)

@@ -2,8 +2,11 @@ package plan
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+
+	"barnabas/internal/mirror/state"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -33,8 +36,8 @@ func InScope(b ACL, topics []string) bool {
 	return ofClients || Covers(b, topics)
 }
 
-// PrefixOf returns what all names that an ACL matches begin with, and whether it matches more than one.
-func PrefixOf(b ACL) (prefix string, many bool) {
+// prefixOf returns what all names that an ACL matches begin with, and whether it matches more than one.
+func prefixOf(b ACL) (prefix string, many bool) {
 	prefixed := b.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed
 	if !prefixed && b.ResourceName == "*" {
 		return "", true
@@ -42,12 +45,98 @@ func PrefixOf(b ACL) (prefix string, many bool) {
 	return b.ResourceName, prefixed
 }
 
-// Restricts reports whether a Deny may apply to a request that a wildcard or prefixed Allow matches.
-func Restricts(deny, allow ACL) bool {
+// restricts reports whether a Deny may apply to a request that a wildcard or prefixed Allow matches.
+func restricts(deny, allow ACL) bool {
 	const anyone = "User:*"
-	allowed, _ := PrefixOf(allow)
-	denied, many := PrefixOf(deny)
+	allowed, _ := prefixOf(allow)
+	denied, many := prefixOf(deny)
 	sameName := strings.HasPrefix(denied, allowed) || (many && strings.HasPrefix(allowed, denied))
 	sameUser := deny.Principal == allow.Principal || deny.Principal == anyone || allow.Principal == anyone
 	return deny.ResourceType == allow.ResourceType && sameName && sameUser
+}
+
+// ACLs has a cluster's ACLs by their hash, which is what a link stores.
+type ACLs map[uint64]ACL
+
+// Allows returns the hashes that are those of Allows in the set, sorted and without duplicates.
+func (all ACLs) Allows(hashes []uint64) (allows []uint64) {
+	for _, hash := range hashes {
+		if all[hash].PermissionType == kmsg.ACLPermissionTypeAllow {
+			allows = append(allows, hash)
+		}
+	}
+	slices.Sort(allows)
+	return slices.Compact(allows)
+}
+
+// ACLPlan is the result of [DecideACLs].
+type ACLPlan struct {
+	Add, Remove     ACLs
+	Copied, Revoked []uint64 // the link's next CopiedACLs and RevokedACLs
+}
+
+// Apply returns the ACLs that this cluster has after the changes.
+func (p ACLPlan) Apply(here ACLs) ACLs {
+	next := ACLs{}
+	maps.Copy(next, here)
+	maps.Copy(next, p.Add)
+	for hash := range p.Remove {
+		delete(next, hash)
+	}
+	return next
+}
+
+// DecideACLs copies the ACLs of the mirrored topics, and of all groups and transactional ids. It removes
+// only those that the link owns: it or an earlier link has created them or, if it is reversed, it has seen them
+// in both clusters. writable are the topics that were once copied from this source. Both lists are sorted.
+func DecideACLs(link state.LinkNode, there, here ACLs, mirrored, writable []string) ACLPlan {
+	p := ACLPlan{Add: ACLs{}, Remove: ACLs{}}
+	owned := map[uint64]bool{}
+	for _, hash := range link.CopiedACLs {
+		b, exists := here[hash]
+		_, kept := there[hash]
+		dormant := Covers(b, writable) && !Covers(b, mirrored)
+		if !exists || (dormant && b.PermissionType == kmsg.ACLPermissionTypeDeny) {
+			continue // a Deny may come to protect records that only this cluster has
+		}
+		owned[hash] = true // also while it is being removed, which may fail
+		if !kept && !dormant {
+			p.Remove[hash] = b
+		}
+	}
+	// A revocation needs no record once the source has made it too, or an operator has granted it again here.
+	for _, hash := range there.Allows(link.RevokedACLs) {
+		if _, exists := here[hash]; !exists {
+			p.Revoked = append(p.Revoked, hash)
+		}
+	}
+	var broad []ACL // owned Allows, which also reach topics that are not mirrored
+	for hash, b := range there {
+		_, many := prefixOf(b)
+		_, exists := here[hash]
+		allows := b.PermissionType == kmsg.ACLPermissionTypeAllow
+		switch {
+		case !InScope(b, mirrored), slices.Contains(p.Revoked, hash):
+			continue
+		case !exists:
+			owned[hash] = true
+			p.Add[hash] = b
+		case link.Reversed && (allows || !many): // a broad Deny may protect what only this cluster has
+			owned[hash] = true
+		}
+		if owned[hash] && allows && many {
+			broad = append(broad, b)
+		}
+	}
+	for hash, b := range there {
+		if _, exists := here[hash]; exists || b.PermissionType != kmsg.ACLPermissionTypeDeny {
+			continue
+		}
+		if slices.ContainsFunc(broad, func(allow ACL) bool { return restricts(b, allow) }) {
+			owned[hash] = true
+			p.Add[hash] = b
+		}
+	}
+	p.Copied = slices.Sorted(maps.Keys(owned))
+	return p
 }

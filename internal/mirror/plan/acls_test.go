@@ -21,7 +21,7 @@ func TestADenyRestrictsTheAllowsThatItOverlaps(t *testing.T) {
 		{"eve ab", "eve a..."}: true, {"eve ab...", "eve a..."}: true, {"eve a...", "eve ab..."}: true,
 		{"eve *", "eve a..."}: true, {"eve a", "eve ab..."}: false, {"eve b...", "eve a..."}: false,
 	} {
-		if got := Restricts(parse(pair[0]), parse(pair[1])); got != want {
+		if got := restricts(parse(pair[0]), parse(pair[1])); got != want {
 			t.Errorf("Deny %s, Allow %s: got %t", pair[0], pair[1], got)
 		}
 	}

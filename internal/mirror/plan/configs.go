@@ -1,9 +1,12 @@
 package plan
 
 import (
+	"maps"
+	"slices"
 	"strconv"
 
 	"barnabas/internal/config"
+	"barnabas/internal/mirror/state"
 )
 
 // UsableConfigs returns a source's configs without the values that this cluster rejects, and the
@@ -33,9 +36,9 @@ func UsableConfigs(c *config.Broker, source map[string]string) (map[string]strin
 	return usable, err
 }
 
-// RaisedCleanup returns the overrides with which a topic keeps records for at least as long as its
+// raisedCleanup returns the overrides with which a topic keeps records for at least as long as its
 // source does, and as it does now. It compacts only if both policies do.
-func RaisedCleanup(here, source *config.Topic) map[string]string {
+func raisedCleanup(here, source *config.Topic) map[string]string {
 	const unlimited = -1
 	raised := map[string]string{}
 	raise := func(key string, from, to int64) {
@@ -62,4 +65,94 @@ func RaisedCleanup(here, source *config.Topic) map[string]string {
 	raise("min.compaction.lag.ms", here.MinCompactionLagMs, source.MinCompactionLagMs)
 	raise("max.compaction.lag.ms", here.MaxCompactionLagMs, source.MaxCompactionLagMs)
 	return raised
+}
+
+// EffectiveConfigs returns the value of every config of a topic with these overrides, in one spelling.
+func EffectiveConfigs(c *config.Broker, overrides map[string]string) map[string]string {
+	values := map[string]string{}
+	for _, entry := range c.DescribeTopic(overrides, nil) {
+		if entry.Value != nil {
+			values[entry.Name] = *entry.Value
+		}
+	}
+	return values
+}
+
+// InheritConfigs returns the history with which a link takes a topic over. own is from this cluster's last
+// link, and source from the source's link from here; either may be zero. here has the effective configs.
+func InheritConfigs(own, source state.ConfigHistory, here map[string]string) state.ConfigHistory {
+	if own.SourceBegan == source.Began {
+		// The source has not copied the topic since this cluster last followed it. So this is the
+		// end of a drill, and the source's configs replace the drill's.
+		return own
+	}
+	next := state.ConfigHistory{SourceBegan: source.Began, Written: map[string]string{}, Outdated: map[string]string{}}
+	maps.Copy(next.Written, own.Written)
+	for key, value := range source.Written {
+		if here[key] == value {
+			next.Written[key] = value // the source has had it, so any other value there is newer
+		} else {
+			next.Outdated[key] = value
+		}
+	}
+	return next
+}
+
+// DecideConfigs returns a topic's next overrides and history. It applies only what has changed at the
+// source since t.Configs, so an override made here lasts until the source changes that key.
+func DecideConfigs(c *config.Broker, t state.TopicNode, overrides, wanted map[string]string) (map[string]string, state.ConfigHistory) {
+	before := EffectiveConfigs(c, overrides)
+	source := EffectiveConfigs(c, wanted)
+	history := t.ConfigHistory
+	history.Outdated = maps.Clone(t.Outdated)
+	maps.DeleteFunc(history.Outdated, func(key, value string) bool { return source[key] != value })
+	changed := func(key string) bool {
+		old, copied := t.Configs[key]
+		_, outdated := history.Outdated[key]
+		return !outdated && (!copied || old != wanted[key])
+	}
+	onlyRises := func(key string) bool { return t.KeepsHistory() && slices.Contains(state.CleanupKeys, key) }
+
+	next := map[string]string{}
+	maps.Copy(next, overrides)
+	for key := range t.Configs {
+		if _, stays := wanted[key]; !stays && !onlyRises(key) {
+			delete(next, key)
+		}
+	}
+	for key, value := range wanted {
+		if changed(key) && !onlyRises(key) {
+			next[key] = value
+		}
+	}
+	if t.KeepsHistory() {
+		// Where the source has nothing new, the local value stands in for it, and so raises nothing.
+		floor := map[string]string{}
+		for _, key := range state.CleanupKeys {
+			floor[key] = before[key]
+			if changed(key) {
+				floor[key] = source[key]
+			}
+		}
+		maps.Copy(next, RaisedOverrides(c, next, floor))
+	}
+	if t.Created != 0 { // its Configs say what the link has written
+		return next, history
+	}
+	after := EffectiveConfigs(c, next)
+	history.Written = map[string]string{}
+	for key := range wanted {
+		value := after[key]
+		if value != before[key] || value == source[key] || value == t.Written[key] {
+			history.Written[key] = value
+		}
+	}
+	return next, history
+}
+
+// RaisedOverrides returns the overrides that a topic needs in order to keep every record that its source keeps.
+func RaisedOverrides(c *config.Broker, here, source map[string]string) map[string]string {
+	local, _ := c.Topic(here) // both are usable despite an error
+	remote, _ := c.Topic(source)
+	return raisedCleanup(local, remote)
 }

@@ -34,7 +34,7 @@ func TestATakeoverOnlyRaisesRetention(t *testing.T) {
 	} {
 		here, _ := broker.Topic(parse(c.here))
 		source, _ := broker.Topic(parse(c.source))
-		if got := RaisedCleanup(here, source); !maps.Equal(got, parse(c.want)) {
+		if got := raisedCleanup(here, source); !maps.Equal(got, parse(c.want)) {
 			t.Errorf("%q here and %q at the source: got %v, want %q", c.here, c.source, got, c.want)
 		}
 	}

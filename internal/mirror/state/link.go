@@ -58,7 +58,9 @@ type LinkNode struct {
 	Restored   bool     `json:"restored,omitempty"` // paused, and the source must not be contacted
 	Finished   bool     `json:"finished,omitempty"`
 	Reversed   bool     `json:"reversed,omitempty"`
-	CopiedACLs []uint64 `json:"copied_acls,omitempty"` // hashes
+	CopiedACLs []uint64 `json:"copied_acls,omitempty"` // the hashes of those that it owns; a later link inherits the Allows
+	// RevokedACLs are Allows that the source has copied from here, and that were removed here since. They are not copied back.
+	RevokedACLs []uint64 `json:"revoked_acls,omitempty" since:"4"`
 	// RecordsOrigins means that every copied commit is marked as one. A link of 0.4.0 gets it after the upgrade.
 	RecordsOrigins bool `json:"records_origins,omitempty"`
 	// Truncated means that an operator has let the link set records aside.

@@ -10,7 +10,7 @@ import (
 
 // Tree is the content of znode.Mirror. A published state is immutable, with all that it refers to.
 type Tree struct {
-	Root   rootNode
+	Root   RootNode
 	Links  map[string]LinkNode
 	Topics map[string]TopicNode
 
@@ -18,6 +18,14 @@ type Tree struct {
 	Version   int32
 	Malformed error // while a znode cannot be read, nothing is changed
 }
+
+// RootNode is the data of znode.Mirror itself.
+type RootNode struct {
+	FirstProducerID int64 `json:"first_producer_id,omitempty"` // see producers.go of package mirror
+}
+
+// NewTree returns the state of a cluster without links.
+func NewTree() *Tree { return &Tree{Links: map[string]LinkNode{}, Topics: map[string]TopicNode{}} }
 
 // FollowDeletions ends the protection of a topic's history. Its cleanup configs are then copied again.
 func (s *Tree) FollowDeletions(name string) {
@@ -27,15 +35,17 @@ func (s *Tree) FollowDeletions(name string) {
 	}
 	t.FollowsDeletions = true
 	t.Configs = maps.Clone(t.Configs)
+	t.Outdated = maps.Clone(t.Outdated)
 	for _, key := range CleanupKeys {
+		delete(t.Outdated, key)
 		delete(t.Configs, key)
 	}
 	s.Topics[name] = t
 }
 
+// HasReplaceableShares reports whether a topic has that mark, and a link can still replace the offsets.
 func (s *Tree) HasReplaceableShares(topic string) bool {
-	t := s.Topics[topic]
-	return t.ReplaceableShares && (s.StateOf(t) == Mirroring || s.StateOf(t) == Paused)
+	return s.Topics[topic].ReplaceableShares && s.Follows(topic)
 }
 
 // LinksWithPoints returns the ids of the links whose points may still be needed.
@@ -52,6 +62,33 @@ func (s *Tree) LinksWithPoints() map[string]bool {
 		}
 	}
 	return ids
+}
+
+// ACLsFrom returns the hashes of the ACLs that finished links, or all links, have copied from a cluster.
+func (s *Tree) ACLsFrom(cluster string, all bool) (hashes []uint64) {
+	for _, link := range s.Links {
+		if link.Cluster == cluster && (all || link.Finished) {
+			hashes = append(hashes, link.CopiedACLs...)
+		}
+	}
+	return hashes
+}
+
+// WritableFrom returns the sorted topics that any link has copied from a cluster, and no longer does.
+func (s *Tree) WritableFrom(cluster string) (names []string) {
+	for name, t := range s.Topics {
+		if t.Cluster == cluster && !s.Follows(name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Follows reports whether a link, which may be paused, still copies a topic.
+func (s *Tree) Follows(topic string) bool {
+	now := s.StateOf(s.Topics[topic])
+	return now == Mirroring || now == Paused
 }
 
 // SelectTopics returns the link's topics that match a pattern and are still mirrored.
@@ -119,11 +156,10 @@ func (s *Tree) SetControl(tp wire.TopicPartition, c Control) {
 	s.Topics[tp.Topic] = t
 }
 
-// End stops the copying of some topics, or of the whole link, which keeps its secrets for a follow.
+// End stops the copying of some topics, or of the whole link, which keeps its secrets and ACLs for a follow.
 func (s *Tree) End(link LinkNode, topics []string, whole bool) {
 	if whole {
 		link.Finished = true
-		link.CopiedACLs = nil
 		s.Links[link.Name] = link
 		return
 	}
@@ -134,12 +170,6 @@ func (s *Tree) End(link LinkNode, topics []string, whole bool) {
 		}
 	}
 }
-
-type rootNode struct {
-	FirstProducerID int64 `json:"first_producer_id,omitempty"` // see producers.go
-}
-
-func NewTree() *Tree { return &Tree{Links: map[string]LinkNode{}, Topics: map[string]TopicNode{}} }
 
 // State is the state of a link or topic.
 type State string

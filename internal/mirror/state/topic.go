@@ -9,7 +9,8 @@ type TopicNode struct {
 	Origin
 	State   State             `json:"state"`             // Mirroring, Finishing or Finished; see StateOf
 	Created int64             `json:"created_ms"`        // 0 if the link has taken the topic over
-	Configs map[string]string `json:"configs,omitempty"` // as last copied
+	Configs map[string]string `json:"configs,omitempty"` // the source's, as last copied
+	ConfigHistory
 	// FollowsDeletions is the operator's consent that ends KeepsHistory.
 	FollowsDeletions bool `json:"follows_deletions,omitempty"`
 	// ReplaceableShares means that share groups may have offsets from before records were set aside (offsets_shares.go).
@@ -33,6 +34,32 @@ type TopicNode struct {
 // KeepsHistory reports whether the link has taken the topic over instead of creating it, and no
 // operator has told it to follow the source's deletions.
 func (t TopicNode) KeepsHistory() bool { return t.Created == 0 && !t.FollowsDeletions }
+
+// ConfigHistory tells the config values that links have written from those that an operator has chosen.
+// It outlasts the link, and a later link in either direction reads it.
+type ConfigHistory struct {
+	// Written has the values that a link has set here, or has seen in both clusters.
+	Written map[string]string `json:"written_configs,omitempty"`
+	// Outdated has the values that the source's link from here wrote there, and that differ from this
+	// cluster's. They are not copied back.
+	Outdated map[string]string `json:"outdated_configs,omitempty"`
+	// Began is when the topic last began to follow, and SourceBegan what the source's topic had in that field then.
+	// They identify those events, and are only compared for equality.
+	Began       int64 `json:"began_ms,omitempty"`
+	SourceBegan int64 `json:"source_began_ms,omitempty"`
+}
+
+// Finish returns the node of a topic that has become writable.
+func (t TopicNode) Finish() TopicNode {
+	if t.Created != 0 { // the link has written all of the source's values
+		t.Written = t.Configs
+		t.Began = t.Created
+	}
+	t.State = Finished
+	t.Configs = nil
+	t.Partitions = nil
+	return t
+}
 
 // CleanupKeys are the configs that decide how long a record stays.
 var CleanupKeys = []string{"cleanup.policy", "retention.ms", "retention.bytes",

@@ -1,0 +1,79 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/internal/mirror/plan"
+	"barnabas/internal/mirror/state"
+	"barnabas/internal/protocol/command"
+)
+
+// Each cluster knows which ACLs and configs its links have written. A takeover combines what both know, so
+// that a copy which has gone out of date does not come back and undo an operator's change (invariant 11).
+
+// copiedACLsCommand takes a cluster's id, and returns the hashes of the ACLs that links have copied from it.
+const copiedACLsCommand = "mirror.acls"
+
+func (s *Service) serveCopiedACLs(_ context.Context, cluster string) ([]uint64, error) {
+	return s.state().ACLsFrom(cluster, true), nil
+}
+
+// inheritACLs gives a link the Allows that finished links have copied from its source, and records
+// those that the source has copied from here, and that were revoked here since.
+func (s *Service) inheritACLs(ctx context.Context, link *state.LinkNode, source Source) error {
+	cluster, live := source.(Cluster)
+	if !live || s.o.Broker.Authorizer == nil {
+		return nil
+	}
+	here, err := listACLs(ctx, s.o.Broker.Local)
+	if err != nil {
+		return fmt.Errorf("reading this cluster's ACLs: %w", err)
+	}
+	link.CopiedACLs = here.Allows(s.state().ACLsFrom(link.Cluster, false))
+	var copiedThere []uint64
+	err = command.Call(ctx, cluster.Request, copiedACLsCommand, s.o.Broker.ClusterID, &copiedThere)
+	recordsNone := errors.Is(err, command.ErrUnsupported) // the source is Kafka, or an earlier release
+	if err != nil && !recordsNone && link.ACLs {
+		return fmt.Errorf("asking the source which ACLs it has copied: %w", err)
+	}
+	link.RevokedACLs = slices.DeleteFunc(copiedThere, func(hash uint64) bool {
+		_, exists := here[hash]
+		return exists
+	})
+	return nil
+}
+
+// warnOfConfigs names the configs that a takeover is about to change, since nothing keeps their old values.
+func (s *Service) warnOfConfigs(ctx context.Context, source Source, topics map[string]takeover) (warnings []string) {
+	if len(topics) == 0 {
+		return nil
+	}
+	broker := s.o.Broker.Config.Load()
+	read, err := source.Configs(ctx, slices.Sorted(maps.Keys(topics)))
+	if err != nil {
+		warnings = append(warnings, "the source's configs may replace those of some topics, and could not be compared: "+err.Error())
+	}
+	for _, name := range slices.Sorted(maps.Keys(read)) {
+		t := topics[name]
+		wanted, _ := plan.TranslateConfigs(read[name]) // the sync reports what these two leave out
+		wanted, _ = plan.UsableConfigs(broker, wanted)
+		next, _ := plan.DecideConfigs(broker, state.TopicNode{ConfigHistory: t.history}, t.overrides, wanted)
+		before := plan.EffectiveConfigs(broker, t.overrides)
+		after := plan.EffectiveConfigs(broker, next)
+		var changes []string
+		for _, key := range slices.Sorted(maps.Keys(next)) {
+			if before[key] != after[key] {
+				changes = append(changes, fmt.Sprintf("%s from %s to %s", key, before[key], after[key]))
+			}
+		}
+		if len(changes) > 0 {
+			warnings = append(warnings, fmt.Sprintf("to follow the source, topic %s changes %s", name, strings.Join(changes, ", ")))
+		}
+	}
+	return warnings
+}
