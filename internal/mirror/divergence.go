@@ -62,8 +62,20 @@ func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error)
 			return err
 		}
 	}
+	atRisk, err := c.historyAtRisk(ctx, reader)
+	if err != nil {
+		return err
+	}
+	if atRisk {
+		c.stopTruncating(plan.HistoryAtRisk)
+		return nil
+	}
 	end := c.Log().EndOffset()
 	err = c.Truncate(c.common)
+	if errors.Is(err, replica.ErrOnlyRemote) {
+		c.stopTruncating(plan.TailIsRemote)
+		return nil
+	}
 	if now := c.Log().EndOffset(); now < end {
 		c.r.events.Warn("set records aside to follow the source", "partition", c.String(),
 			"old_log_end_offset", end, "log_end_offset", now)
@@ -75,6 +87,34 @@ func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error)
 		c.mu.Truncated = new(c.common)
 	}
 	return err
+}
+
+// historyAtRisk applies plan.Log.LosesHistory to the next truncation.
+func (c *partitionCopy) historyAtRisk(ctx context.Context, reader Reader) (bool, error) {
+	if !c.keepsHistory() {
+		return false, nil
+	}
+	expired, err := c.expiredHere(time.Now())
+	if err != nil {
+		return false, err
+	}
+	log := plan.Log{Start: max(c.Records().StartOffset(), expired), End: c.Log().EndOffset(), Cleaned: c.Log().Compaction().Cleaned}
+	common := c.common
+	whole := c.control.Truncate == state.TruncateAll
+	if whole { // all of its records came from the source
+		common = log.End
+	}
+	if !log.LosesHistory(common, log.End, whole) { // not even if the source has nothing, so it need not be asked
+		return false, nil
+	}
+	source, err := c.sourceBounds(ctx, reader)
+	return log.LosesHistory(common, source.Start, whole), err
+}
+
+// stopTruncating stops the partition. The leader tries again, and the end of the truncation ends the stop.
+func (c *partitionCopy) stopTruncating(reason string) {
+	c.stop(reason)
+	c.retryAt = time.Now().Add(stoppedInterval)
 }
 
 // checkCopied stops the partition if the source lacks its last batch, and reports whether it may go on.

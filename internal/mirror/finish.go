@@ -243,7 +243,8 @@ func (s *Service) recordCopied(ctx context.Context, pending plan.Reports) error 
 			if copied[tp.Topic] == nil {
 				copied[tp.Topic] = map[int32]int64{}
 			}
-			if r.Stopped && r.StopReason != missedTombstones { // the source may have other records at any offset
+			keepsAgreed := slices.Contains([]string{missedTombstones, plan.HistoryAtRisk}, r.StopReason)
+			if r.Stopped && !keepsAgreed { // the source may have other records at any offset
 				r.End = 0
 			} else if c := t.Partitions[tp.Partition]; c.Truncate != "" { // its tail may still differ
 				r.End = min(r.End, c.Agreed)

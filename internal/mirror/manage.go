@@ -333,8 +333,9 @@ func (s *Service) findStopped(ctx context.Context, link state.LinkNode,
 			}
 			for index := range min(count, int32(len(from.Partitions))) {
 				tp := wire.TopicPartition{Topic: name, Partition: index}
+				wasEmptying := t.Partitions[index].Truncate == state.TruncateAll
 				switch reason := cmp.Or(reports[tp].StopReason, t.Partitions[index].Stopped); {
-				case reason == missedTombstones && !replaced:
+				case !replaced && (reason == missedTombstones || (reason != "" && wasEmptying)):
 					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateAll, false}
 				case reason != "" || replaced:
 					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateDiverged, replaced}

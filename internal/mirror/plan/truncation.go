@@ -57,3 +57,26 @@ func LastCommon(low, high int64, probe func(offset int64) (int64, error)) (commo
 	}
 	return common, nil
 }
+
+// The reasons for a stop in which a leader has not truncated. They are stored in state.Control.Stopped.
+const (
+	// TailIsRemote means that only deleting the topic here lets it follow its source.
+	TailIsRemote = "the logs differ at records that are only in tiered storage here, where they cannot be set aside"
+	// HistoryAtRisk means that [Log.LosesHistory] holds.
+	HistoryAtRisk = "this compacted partition can only be set aside as a whole, and the source lacks its oldest records; " +
+		"`mirror resume --truncate --follow-deletions` gives those up"
+)
+
+// Log is a partition that keeps its history, and is about to be truncated.
+type Log struct {
+	Start, End int64 // of the records that its own retention keeps
+	Cleaned    int64 // how far it is compacted
+}
+
+// LosesHistory reports whether following the source would set aside records that both logs once had, and that cannot be
+// copied again (invariant 8). The logs agree below common. whole says that the log must be set aside in any case.
+func (l Log) LosesHistory(common, sourceStart int64, whole bool) bool {
+	// A record of the tail may have replaced an older one, so storage then sets the whole log aside.
+	whole = whole || common < min(l.Cleaned, l.End)
+	return whole && l.Start < min(common, sourceStart)
+}
