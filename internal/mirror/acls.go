@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"barnabas/internal/cluster/controller"
+	"barnabas/internal/mirror/compare"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
@@ -90,6 +91,8 @@ func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, 
 		return nil
 	}
 	there, here, err := r.listBothACLs(ctx, cluster)
+	f.read.source.ACLs = compare.Read(there, err)
+	f.read.here.ACLs = compare.Read(here, err)
 	if err != nil {
 		return err
 	}
@@ -97,12 +100,6 @@ func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, 
 	slices.Sort(mirrored)
 	decided := plan.DecideACLs(link, there, here, mirrored, current.WritableFrom(link.Cluster))
 	added, removed := decided.Add, decided.Remove
-	for hash, b := range decided.Apply(here) {
-		if _, shared := there[hash]; !shared && plan.InScope(b, mirrored) {
-			f.localACLs = append(f.localACLs, plan.DescribeACL(b))
-		}
-	}
-	slices.Sort(f.localACLs)
 	err = r.s.store.update(ctx, func(next *state.Tree) error { // first, or a crash would leave an ACL forever
 		link, err := r.current(next)
 		if !slices.Equal(link.RevokedACLs, current.Links[link.Name].RevokedACLs) {
@@ -119,6 +116,9 @@ func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, 
 	}
 	if err == nil {
 		err = r.s.changeACLs(ctx, only(added, kmsg.ACLPermissionTypeAllow), only(removed, kmsg.ACLPermissionTypeDeny))
+	}
+	if err == nil {
+		f.read.here.ACLs.Value = decided.Apply(here)
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"barnabas/internal/mirror/compare"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 )
@@ -34,4 +35,5 @@ type (
 	Offset           = plan.Offset
 	PartitionStatus  = plan.PartitionStatus
 	OffsetDifference = plan.OffsetDifference
+	SchemaCopy       = compare.SchemaCopy
 )

@@ -73,6 +73,10 @@ var (
 		Name: linkedGroupsCommand, Access: command.ClusterAction,
 		Summary: "Returns the committed offsets that a link may replace.",
 	})
+	_ = command.Define[string](command.Spec{
+		Name: linkedSharesCommand, Access: command.ClusterAction,
+		Summary: "Returns the start offsets of share groups in the topics of a link.",
+	})
 	_ = command.Define[[]offsetEdit](command.Spec{
 		Name: editCommand, Access: command.ClusterAction, Changes: true,
 		Summary: "Replaces or deletes copied offsets of groups.",

@@ -1,5 +1,6 @@
 // Package mirror fills topics from a [Source], with the source's offsets: another cluster
-// (package kafkasource) or a backup.
+// (package kafkasource) or a backup. It does all the I/O. Package state has what it stores, package
+// plan decides what it changes, and package compare what its reports may claim.
 //
 // # State
 //
@@ -15,7 +16,8 @@
 // reports (finish.go), and a third takes cuts for other clusters (cut_source.go).
 // Each unfinished link has a runner on every broker. One of its goroutines
 // assigns the partitions led here to workers, one per node of the source (copier.go). The other
-// works only on the controller, and copies topics, configs, offsets and ACLs (sync.go).
+// works only on the controller, and copies topics, configs, offsets and ACLs (sync.go). It then compares
+// the clusters (comparison.go).
 //
 // # Locks
 //
@@ -37,7 +39,7 @@
 //     with members nor a higher one that a consumer has committed here since the topic last began
 //     to follow. The coordinator stores the origin with each offset. A promotion waits while
 //     offsets differ, unless the operator keeps the higher ones. Once records were set aside, a
-//     failover replaces the offsets from before, even in a group with members (offsets_settle.go).
+//     failover replaces the offsets from before, even in a group with members (package plan).
 //  6. A topic becomes writable only when no transaction is open in it, and no producer of this
 //     cluster can be taken for one of the source (producers.go).
 //  7. A link that copies ACLs creates a topic only when all that cover it are stored here, and a
@@ -46,11 +48,11 @@
 //     its own retention and the source have both deleted it, and its retention is never lowered
 //     (history.go). Only an operator ends that.
 //  9. A cluster's group offset is copied only when everything that was written there before it is
-//     replicated here, with its transactions ended (offsets_queue.go). Until then the group has an
+//     replicated here, with its transactions ended (plan.OffsetQueue). Until then the group has an
 //     older offset or the log start offset, and the records from there on stay, within a bound
 //     (deletions.go).
 //  10. A consistent link stores a cut of its source as its recovery point only if every partition has
-//     all of the cut's records, read from the leader that the cut names (point.go). Group offsets,
+//     all of the cut's records, read from the leader that the cut names (plan.CutProgress). Group offsets,
 //     deletions and compaction never pass the stored point, so a failover can go back to it
 //     (rewind.go). A bound on disk space overrides that, and the failover then changes nothing.
 //  11. A link never overwrites local state merely because the source lacks it. It removes only ACLs that

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
+	"barnabas/internal/mirror/compare"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
@@ -16,10 +18,9 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	if err != nil {
 		return nil, err
 	}
-	if r := s.runner(link.ID); r != nil && !link.Paused && !r.findings.Load().sourceLost {
-		last, cancel := context.WithTimeout(ctx, 2*syncInterval) // the source may still have newer offsets
-		r.sync(last)
-		cancel()
+	began := time.Now()
+	if !link.Paused {
+		s.syncBriefly(ctx, link.ID) // the source may still have newer offsets
 	}
 	topics, err := s.state().SelectTopics(link, request.Link.Topics)
 	if err != nil {
@@ -40,9 +41,13 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	} else if err != nil {
 		return nil, err
 	}
-	var unsafe []state.Omission
-	if len(topics) > 0 && !link.Once {
-		unsafe, f = s.settleOffsets(ctx, link, topics, reports, point)
+	compares := len(topics) > 0 && !link.Once
+	if compares {
+		offsets := s.failOverOffsets(ctx, link, topics, reports, point)
+		f = &offsets.after
+		sourceRead := !f.sourceLost && !f.contact.Before(began)
+		s.compareAtFailover(ctx, link.Name, f, reports, compare.Failover{Topics: topics, AtPoint: offsets.AtPoint, SourceRead: sourceRead})
+		f.omissions = state.SortOmissions(slices.Concat(f.omissions, offsets.named))
 	}
 	err = s.store.update(ctx, func(next *state.Tree) error {
 		link, err := next.Link(link.Name)
@@ -56,8 +61,9 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 				next.Topics[name] = plan.GoBack(t, name, point, reports)
 			}
 		}
-		if len(unsafe) > 0 {
-			link.UnsafeGroups = state.Abridge(state.SortOmissions(slices.Concat(link.UnsafeGroups, unsafe)))
+		if compares {
+			link.RecordEnd(f.omissions, topics)
+			link.Omissions = state.Abridge(f.omissions) // for a command that is repeated
 			next.Links[link.Name] = link
 		}
 		next.End(link, nil, request.Link.Topics == "")
@@ -69,11 +75,7 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	if !link.Finished {
 		s.log.Info("failed over mirrored topics", "link", link.Name, "pattern", request.Link.Topics)
 	}
-	list, err := s.finalStatus(ctx, link.Name, f)
-	if err == nil { // the znode may lack some
-		list[0].Omissions = state.SortOmissions(append(list[0].Omissions, unsafe...))
-	}
-	return list, err
+	return s.finalStatus(ctx, link.Name, f)
 }
 
 // failOverTopics ends the copying of topics, and records what they are known to lack.

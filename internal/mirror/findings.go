@@ -28,14 +28,16 @@ type findings struct {
 	uncommitted      bool // a coordinator here did not take some offsets
 	differing        []OffsetDifference
 
-	omissions []state.Omission
-	access    accessOmissions
+	safeShares map[plan.GroupPartition]bool // the offsets of share groups that have a safe copy here
 
-	reports   plan.Reports
-	localACLs []string
-	rejected  []string // configs
-	failures  []failure
-	configs   sourceConfigs
+	read      readings
+	compared  bool // omissions is the result of a comparison
+	omissions []state.Omission
+
+	reports  plan.Reports
+	rejected []string // configs
+	failures []failure
+	configs  sourceConfigs
 	// idleUntil is when the next sync is due, unless records arrive or the state leaves zxid.
 	idleUntil time.Time
 	zxid      int64

@@ -107,6 +107,10 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 			return errLinkChanged
 		}
 		current.Truncated = current.Truncated || request.Truncate
+		current.Ended = state.About(current.Ended, func(topic string) bool {
+			_, follows := found.topics[topic]
+			return !follows && !slices.Contains(found.missing, topic)
+		})
 		current.RevokedACLs = selection.RevokedACLs
 		next.Links[link.Name] = current
 		for _, name := range found.missing {
@@ -154,6 +158,9 @@ func (s *Service) prepareTakeovers(ctx context.Context, link *state.LinkNode, so
 	topics map[string]SourceTopic, allowed direction) (takeovers, error) {
 	found, err := s.findTakeovers(ctx, *link, source, topics, allowed)
 	if err != nil {
+		return found, err
+	}
+	if err := s.checkLocalTails(ctx, *link, source, found.topics); err != nil {
 		return found, err
 	}
 	found.warnings = s.warnOfConfigs(ctx, source, found.topics)
@@ -221,9 +228,6 @@ func (s *Service) findTakeovers(ctx context.Context, link state.LinkNode, source
 			for index, offset := range t.Copied {
 				agreed[index] = max(agreed[index], offset)
 			}
-		}
-		if err := s.checkLocalTail(ctx, namedTopic{name, state.TopicID(local.ID)}, agreed); err != nil {
-			return found, err
 		}
 		found.topics[name] = takeover{
 			sourceID:      state.TopicID(from.ID),

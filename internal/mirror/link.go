@@ -72,6 +72,9 @@ type LinkStatus struct {
 	// Omissions is the one list of what will not carry over.
 	Omissions []state.Omission `json:"not_carried_over,omitempty"`
 	Warnings  []string         `json:"warnings,omitempty"`
+	// Comparison is "pending" while Omissions predates a truncation or a partition's first read, and
+	// otherwise "done". A controller before 0.7.0 leaves it empty.
+	Comparison string `json:"comparison,omitempty"`
 	// Findings has the problems and warnings with their codes and remedies.
 	Findings []problem.Problem `json:"findings,omitempty"`
 	// RecoveryPoint is the cut to which a failover of a consistent link would go back.
@@ -88,9 +91,15 @@ type LinkStatus struct {
 	from *findings // on the controller, what the status was made from
 }
 
-// Comparing reports whether a partition is still looking for where it differs from the source.
+const (
+	comparisonPending = "pending"
+	comparisonDone    = "done"
+)
+
+// Comparing reports whether a partition is still looking for where it differs from the source, or the
+// clusters have not been compared since.
 func (l LinkStatus) Comparing() bool {
-	return slices.ContainsFunc(l.Topics, func(t TopicStatus) bool {
+	return l.Comparison == comparisonPending || slices.ContainsFunc(l.Topics, func(t TopicStatus) bool {
 		return slices.ContainsFunc(t.Partitions, func(p PartitionStatus) bool { return p.Problem == comparing })
 	})
 }

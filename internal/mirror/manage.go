@@ -285,7 +285,7 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 		return nil, err
 	}
 	now := time.Now().UnixMilli()
-	return s.change(ctx, link, func(next *state.Tree, link *state.LinkNode) {
+	list, err := s.change(ctx, link, func(next *state.Tree, link *state.LinkNode) {
 		link.Paused, link.Restored = false, false
 		if len(stopped) > 0 {
 			link.Truncated = true
@@ -306,6 +306,12 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 			}
 		}
 	})
+	if err != nil || link.Once {
+		return list, err
+	}
+	// A topic that was deleted in order to be copied again then exists for the operator's next command.
+	s.syncBriefly(ctx, link.ID)
+	return s.Status(ctx, request)
 }
 
 // restart says how a stopped partition follows its source again.

@@ -67,7 +67,7 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 	if err != nil || r.link.Once {
 		return err
 	}
-	f.note("recording the offsets of share groups", r.unmarkShares(ctx, f, outcome))
+	f.safeShares = outcome.shares
 	if !r.sweep(ctx, source, f) {
 		return nil // the problems are noted, and deletions keep waiting
 	}

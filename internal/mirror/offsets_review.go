@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,15 +16,10 @@ import (
 // The controller reviews the offsets that a link has left here when the source deletes some, and at a
 // failover. It finds them by their recorded origins, so it need not have copied them itself.
 
-// linkedGroup is a consumer group's offsets in the topics of a link.
-type linkedGroup struct {
-	Name        string
-	Coordinator int32
-	Offsets     []group.StoredOffset // apart from Own
-	Own         []group.StoredOffset `json:",omitempty"` // what its consumers have committed here
-	// InUse means that the group has members here, or commits of its own.
-	InUse      bool
-	HasMembers bool `json:",omitempty"`
+// linkedGroups returns the consumer groups that have offsets in a link's topics. With an error it may return some.
+func (s *Service) linkedGroups(ctx context.Context, linkID string) ([]plan.LocalGroup, error) {
+	groups, err := askAll[plan.LocalGroup](ctx, s, linkedGroupsCommand, linkID)
+	return groups, cmp.Or(err, s.checkCoordinators())
 }
 
 // offsetEdit replaces an offset unless it has changed, or its group has members. Those do not protect
@@ -34,14 +30,14 @@ type offsetEdit struct {
 }
 
 // serveLinkedGroups returns the groups that this broker coordinates.
-func (s *Service) serveLinkedGroups(ctx context.Context, linkID string) (list []linkedGroup, err error) {
+func (s *Service) serveLinkedGroups(ctx context.Context, linkID string) (list []plan.LocalGroup, err error) {
 	groups, err := s.localGroups(ctx)
 	if err != nil {
 		return nil, err
 	}
 	current := s.state()
 	for _, g := range slices.DeleteFunc(groups, func(g Group) bool { return g.Share }) {
-		linked := linkedGroup{Name: g.Name, Coordinator: s.o.Broker.ID}
+		linked := plan.LocalGroup{Name: g.Name, Coordinator: s.o.Broker.ID}
 		err := s.editOffsets(ctx, g, func(committed plan.LocalOffsets, hasMembers bool) []group.StoredOffset {
 			linked.InUse = hasMembers
 			linked.HasMembers = hasMembers
@@ -117,11 +113,11 @@ func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 	if f.offsets.swept || !live || !f.allGroups {
 		return f.offsets.swept
 	}
-	groups, err := askAll[linkedGroup](ctx, r.s, linkedGroupsCommand, r.link.ID)
+	groups, err := r.s.linkedGroups(ctx, r.link.ID)
 	if errors.Is(err, command.ErrUnsupported) { // deletions must not wait for the end of an upgrade
 		return true
 	}
-	complete := err == nil && r.s.checkCoordinators() == nil
+	complete := err == nil
 	listed := true
 	edits := map[int32][]offsetEdit{}
 	for _, g := range groups {

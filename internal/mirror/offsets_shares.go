@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"barnabas/internal/mirror/compare"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/topicname"
@@ -31,21 +32,62 @@ func (s *Service) markShares(next *state.Tree, topics []string) {
 	}
 }
 
-// unmarkShares removes the mark from the topics in which every share group of the source has a safe offset.
-func (r *runner) unmarkShares(ctx context.Context, f *findings, outcome copyOutcome) error {
+const linkedSharesCommand = "mirror.shares"
+
+// linkedShares is linkedGroups for share groups.
+func (s *Service) linkedShares(ctx context.Context, linkID string) ([]Group, error) {
+	if s.o.Broker.Metadata.Topic(topicname.ShareState) == nil {
+		return nil, nil
+	}
+	groups, err := askAll[Group](ctx, s, linkedSharesCommand, linkID)
+	return groups, cmp.Or(err, s.checkCoordinators())
+}
+
+// serveLinkedShares returns the share groups that this broker coordinates.
+func (s *Service) serveLinkedShares(ctx context.Context, linkID string) (list []Group, err error) {
+	groups, err := s.localGroups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	current := s.state()
+	for _, g := range slices.DeleteFunc(groups, func(g Group) bool { return !g.Share }) {
+		offsets, err := FetchOffsets(ctx, s.o.Broker.Local, g.Name, true)
+		if err != nil {
+			return nil, err
+		}
+		for tp, o := range offsets {
+			if current.Topics[tp.Topic].LinkID == linkID && current.Follows(tp.Topic) {
+				g.Offsets = append(g.Offsets, o.Offset)
+			}
+		}
+		if len(g.Offsets) > 0 {
+			list = append(list, g)
+		}
+	}
+	return list, nil
+}
+
+// unmarkShares removes the mark from the topics in which every share group of the source has a safe offset,
+// and the comparison has found no other that needs a reset.
+func (r *runner) unmarkShares(ctx context.Context, f *findings) error {
 	current := r.s.state()
 	done := map[string]bool{}
 	for name := range f.topics {
-		if current.HasReplaceableShares(name) {
+		if current.HasReplaceableShares(name) && !compare.HasLeftoverShares(f.omissions, name) {
 			done[name] = true
 		}
 	}
 	for key, o := range f.offsets.queue.Latest {
-		if o.Share && !outcome.shares[key] {
+		if o.Share && !f.safeShares[key] {
 			delete(done, key.Topic)
 		}
 	}
-	if len(done) == 0 || !f.allGroups {
+	for tp, report := range f.reports {
+		if report.Truncating { // its log start offset may yet fall below an offset
+			delete(done, tp.Topic)
+		}
+	}
+	if len(done) == 0 || !f.allGroups || !f.read.here.Shares.Known {
 		return nil
 	}
 	return r.s.store.update(ctx, func(next *state.Tree) error {

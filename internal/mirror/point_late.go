@@ -99,6 +99,11 @@ func (f *findings) restartRemedy(link, topic string) problem.Remedy {
 			Command: []string{"topics", "--delete", "--topic", regexp.QuoteMeta(topic)},
 		}
 	}
+	for tp, r := range f.reports {
+		if tp.Topic == topic && (r.StopReason == plan.TailIsRemote || r.StopReason == plan.HistoryAtRisk) {
+			return statusRemedy(link) // --truncate alone would stop again
+		}
+	}
 	return problem.Remedy{
 		Loss:    "The topic's records that the source does not have are set aside, and then expire.",
 		Text:    "Let the topic follow the source again.",

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/compare"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
 )
@@ -85,7 +86,7 @@ func skippedError(topic string) error {
 	if topic == wire.SchemasTopic {
 		remedy = "merge the schemas with `barnabas schemas copy`, and"
 	}
-	return fmt.Errorf("%s; %s leave it out with `mirror update --topics`", existsHere, remedy)
+	return fmt.Errorf("%s; %s leave it out with `mirror update --topics`", compare.ExistsHere, remedy)
 }
 
 // LinkProblem returns a problem that concerns a whole link.
@@ -123,9 +124,9 @@ func findProblems(status LinkStatus, f *findings) (list []problem.Problem) {
 			list = append(list, pointBehind.New(failure.resource(), cause(failure.text), showStatus))
 		case failure.about.Kind == problem.KindGroup:
 			list = append(list, groupFails.New(failure.about, cause(failure.text), showStatus))
-		case f.skipped[failure.about.Name] == existsHere && failure.about.Name == wire.SchemasTopic:
+		case f.skipped[failure.about.Name] == compare.ExistsHere && failure.about.Name == wire.SchemasTopic:
 			list = append(list, topicSkipped.New(failure.about, cause(failure.text), showStatus))
-		case f.skipped[failure.about.Name] == existsHere:
+		case f.skipped[failure.about.Name] == compare.ExistsHere:
 			list = append(list, topicSkipped.New(failure.about, cause(failure.text), problem.Remedy{
 				Loss:    "The records that the topic has in this cluster are deleted.",
 				Text:    "Delete the topic here, and the link copies it.",

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/compare"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/problem"
@@ -56,14 +57,16 @@ func (s *Service) promote(ctx context.Context, request Request) ([]LinkStatus, e
 	if link.Paused || r == nil {
 		return nil, fmt.Errorf("link %s is paused; resume it first, or use `mirror failover`", link.Name)
 	}
+	var f *findings
 	err = r.syncing.do(ctx, func() (err error) {
 		waiting, err = r.promoteLocked(ctx, request)
+		f = r.findings.Load() // the next sync leaves the promoted topics out
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	list, err := s.finalStatus(ctx, link.Name, r.findings.Load())
+	list, err := s.finalStatus(ctx, link.Name, f)
 	if err == nil {
 		list[0].Waiting = waiting
 	}
@@ -85,7 +88,7 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 	}
 	obstacles := r.findIncomplete(ctx, f, topics, pattern)
 	if !r.link.Once { // a restore leaves existing topics and groups as they are
-		obstacles = slices.Concat(f.findSkipped(pattern), obstacles)
+		obstacles = slices.Concat(f.findSkipped(pattern), f.findUnread(topics), obstacles)
 		if f.offsets.queue.Current() {
 			obstacles = append(obstacles, findDiffering(f.differing, topics, request.KeepOffsets)...)
 		}
@@ -110,6 +113,8 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 		if link.Finished {
 			return nil
 		}
+		link.RecordEnd(f.omissions, topics)
+		next.Links[link.Name] = link
 		if pattern == "" { // the end of the link also ends the topics that it has not waited for
 			r.s.failOverTopics(next, without(selected, topics), f.reports)
 		}
@@ -191,11 +196,21 @@ func (r *runner) copyFinalOffsets(ctx context.Context, f *findings, topics []str
 	return obstacles
 }
 
+// findUnread returns an obstacle if a group would skip the source's oldest records, which the topics lack.
+func (f *findings) findUnread(topics []string) []string {
+	obstacles := compare.Claim(f.omissions, nil, topics, false).Obstacles
+	if len(obstacles) == 0 {
+		return nil
+	}
+	return []string{joinSome(obstacles) + "; let the group read them there, or copy the topic again if `mirror status` offers that, " +
+		"or give them up with `mirror failover --latest`"}
+}
+
 // findSkipped returns an obstacle if a topic that matches a pattern was never copied.
 func (f *findings) findSkipped(pattern string) []string {
 	matches, _ := state.Matcher(pattern) // SelectTopics has validated it
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(f.skipped)), func(name string) bool {
-		return f.skipped[name] != existsHere || !matches(name)
+		return f.skipped[name] != compare.ExistsHere || !matches(name)
 	})
 	if len(names) == 0 {
 		return nil

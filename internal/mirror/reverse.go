@@ -11,7 +11,6 @@ import (
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/zk/znode"
 )
 
 // originsCommand asks any broker which of its cluster's topics were mirrored, and from where.
@@ -154,7 +153,7 @@ func (s *Service) serveBounds(_ context.Context, topics []namedTopic) (list []pl
 				continue
 			}
 			r := plan.Report{Topic: t.Name, TopicID: t.ID, Epoch: p.Epoch, PartitionStatus: bounds,
-				HasRemote: p.Records().StartOffset() < bounds.Start}
+				Oldest: p.Records().StartOffset(), HasRemote: p.Records().StartOffset() < bounds.Start}
 			_, r.OpenTransaction = p.Log().FirstOpenTransaction()
 			if r.OpenTransaction {
 				producers, _ := p.Log().Producers() // without them, ListsOpen is false
@@ -165,28 +164,6 @@ func (s *Service) serveBounds(_ context.Context, topics []namedTopic) (list []pl
 		}
 	}
 	return list, nil
-}
-
-// checkLocalTail rejects a tiered topic whose logs agree only below its local records. Records that
-// are only remote cannot be set aside. agreed is by partition.
-func (s *Service) checkLocalTail(ctx context.Context, topic namedTopic, agreed map[int32]int64) error {
-	c, err := s.o.Broker.ZooKeeper.Config(ctx, znode.TopicConfig(topic.Name))
-	if err != nil || !strings.EqualFold(strings.TrimSpace(c.Props["remote.storage.enable"]), "true") {
-		return err
-	}
-	leaders := s.bounds(ctx, []namedTopic{topic})
-	for _, tp := range s.partitionsOf(topic.Name, state.TopicNode{ID: topic.ID}) {
-		r, reported := leaders[tp]
-		if !reported {
-			return fmt.Errorf("%s has no leader here, or it does not respond; try again", tp)
-		}
-		if r.HasRemote && agreed[tp.Partition] < r.Start {
-			return fmt.Errorf("the command changed nothing: %s agrees with the source up to offset %d, but its records "+
-				"below offset %d are only in tiered storage here, where they cannot be set aside; "+
-				"leave it out of --topics, or delete it here to copy it again", tp, agreed[tp.Partition], r.Start)
-		}
-	}
-	return nil
 }
 
 // bounds asks the leaders. Those that do not respond are missing from the result.

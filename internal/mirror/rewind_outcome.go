@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/mirror/compare"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 )
@@ -33,7 +34,7 @@ func (s *Service) abandonRewind(ctx context.Context, link state.LinkNode, patter
 			if err != nil {
 				return err
 			}
-			link.UnsafeGroups = state.SortOmissions(slices.Concat(link.UnsafeGroups, []state.Omission{state.UnloweredOffsets}))
+			link.Ended = state.SortOmissions(slices.Concat(link.Ended, []state.Omission{compare.OffsetsBeyondEnd}))
 			next.Links[link.Name] = link
 			return nil
 		})

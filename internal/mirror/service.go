@@ -114,6 +114,7 @@ func (s *Service) Attach(ctx context.Context, o Options) {
 	command.Handle(commands, writesCommand, s.serveWrites)
 	command.Handle(commands, abortCommand, s.serveAbort)
 	command.Handle(commands, linkedGroupsCommand, s.serveLinkedGroups)
+	command.Handle(commands, linkedSharesCommand, s.serveLinkedShares)
 	command.Handle(commands, editCommand, s.serveEdits)
 	command.Handle(commands, releaseCommand, s.serveRelease)
 	command.Handle(commands, rewindCommand, s.serveRewind)

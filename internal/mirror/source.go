@@ -73,6 +73,10 @@ type Cluster interface {
 	Request(context.Context, kmsg.Request) (kmsg.Response, error)
 	// RequestController sends one to its active controller, and may repeat it.
 	RequestController(context.Context, kmsg.Request) (kmsg.Response, error)
+	// Starts is Ends for the log start offsets.
+	Starts(ctx context.Context, partitions []wire.TopicPartition) (map[wire.TopicPartition]int64, error)
+	// GroupConfigs returns the overrides of all groups that have some. known is the result of Groups.
+	GroupConfigs(ctx context.Context, known []Group) (map[string]map[string]string, error)
 	// Consumers returns, for each topic that is assigned to members of groups, one such group.
 	Consumers(context.Context) (map[string]string, error)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/mirror/compare"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
@@ -56,19 +57,9 @@ func (l *LinkStatus) addFindings(link state.LinkNode, f *findings) {
 	l.Skipped = f.skipped
 	l.ActiveGroups = f.activeGroups
 	l.DifferingOffsets = f.differing
-	l.LocalACLs = f.localACLs
 	l.RejectedConfigs = f.rejected
 	q := f.offsets.queue
 	l.Groups = without(slices.Sorted(maps.Keys(q.Latest.Groups())), f.activeGroups)
-	omissions := f.omissions
-	if omissions == nil { // this controller has not reached the source
-		omissions = link.Omissions
-	}
-	omissions = slices.Concat(omissions, link.UnsafeGroups)
-	for _, name := range f.activeGroups {
-		omissions = append(omissions, state.Omission{Kind: state.OmittedGroup, Name: name, Reason: "its offsets are not copied while it has members here"})
-	}
-	l.Omissions = state.SortOmissions(omissions)
 	if link.Finished {
 		l.KeepsCredentials = link.Kind == KafkaKind && link.Secrets != ""
 		return
@@ -81,6 +72,41 @@ func (l *LinkStatus) addFindings(link state.LinkNode, f *findings) {
 	}
 	if link.StoresPlainSecret() {
 		l.Warnings = append(l.Warnings, plainSecretsWarning)
+	}
+}
+
+// addComparison sets the fields that come from the last comparison. now has the leaders' present reports.
+func (l *LinkStatus) addComparison(current *state.Tree, link state.LinkNode, f *findings, now plan.Reports) {
+	list := f.omissions
+	if !f.compared { // this controller has not reached the source
+		list = compare.Stored(link)
+	}
+	list = state.SortOmissions(slices.Concat(list, link.Ended, compare.ActiveGroups(f.activeGroups, f.differing)))
+	running := l.State == Mirroring && !f.sourceLost && !link.Once
+	l.Comparison = comparisonDone
+	interrupted := map[string]bool{}
+	for tp, r := range now {
+		if !current.Follows(tp.Topic) {
+			continue
+		}
+		compared := f.reports[tp]
+		sameLog := r.TopicID == compared.TopicID && r.Changed == compared.Changed && r.StopReason == compared.StopReason
+		if !sameLog || r.Copying != compared.Copying {
+			interrupted[tp.Topic] = true
+		}
+		awaitsFirstRead := !compared.Copying && r.Problem == ""
+		if running && (!sameLog || awaitsFirstRead) {
+			l.Comparison = comparisonPending
+		}
+	}
+	// A step that deletes a topic must not outlast what made it safe.
+	l.Omissions = state.WithoutSteps(list, func(step state.Step) bool {
+		return step.NeedsSource && (!running || !current.Follows(step.Topic) || interrupted[step.Topic])
+	})
+	for _, o := range l.Omissions {
+		if o.Effect == state.LocalACL && o.Name != "" {
+			l.LocalACLs = append(l.LocalACLs, o.Name)
+		}
 	}
 }
 
@@ -108,6 +134,7 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 	}
 	status.Truncated = link.Truncated
 	status.addFindings(link, f)
+	status.addComparison(current, link, f, reports)
 	for _, name := range current.TopicsOf(link.ID, Mirroring, Paused, Finishing, Finished) {
 		t := current.Topics[name]
 		topic, count := TopicStatus{Name: name, State: current.StateOf(t)}, s.partitionCount(name, t)

@@ -46,8 +46,10 @@ func (l *LinkStatus) hide(caller command.Caller) {
 		name, _, _ := strings.Cut(line, ":")
 		return topic(name)
 	})
+	l.Omissions = state.About(l.Omissions, func(name string) bool { return !topic(name) })
 	l.Omissions = omit(l.Omissions, func(o state.Omission) bool {
-		return o.Name != "" && resource(problem.Resource{Kind: problem.Kind(o.Kind), Name: o.Name})
+		ofGroup := o.Kind == state.OmittedGroup || o.Kind == state.OmittedGroupConfig
+		return o.Name != "" && ((ofGroup && group(o.Name)) || (o.Kind == state.OmittedTopic && topic(o.Name)))
 	})
 	l.Skipped = maps.Clone(l.Skipped)
 	maps.DeleteFunc(l.Skipped, func(name, _ string) bool { return topic(name) })

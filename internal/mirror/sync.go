@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/controller"
+	"barnabas/internal/mirror/compare"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
@@ -15,9 +16,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-// existsHere is a reason to skip a topic.
-const existsHere = "it already exists in this cluster"
 
 // keepInSync copies everything but records while this broker is the active controller.
 func (r *runner) keepInSync(ctx context.Context) {
@@ -46,6 +44,17 @@ func (r *runner) sync(ctx context.Context) {
 	_ = r.syncing.do(ctx, func() error { r.syncLocked(ctx, true); return nil })
 }
 
+// syncBriefly is sync for a command that must not wait for the source.
+func (s *Service) syncBriefly(ctx context.Context, linkID string) {
+	r := s.runner(linkID)
+	if r == nil || r.findings.Load().sourceLost {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*syncInterval)
+	defer cancel()
+	r.sync(ctx)
+}
+
 // syncFirst is sync for a new link. Its offsets may be the first in this cluster, whose coordinators then
 // need a moment to start. That is no problem to report.
 func (r *runner) syncFirst(ctx context.Context) {
@@ -64,11 +73,11 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 	bounded, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	before := r.findings.Load()
-	f := &findings{offsets: before.offsets, zxid: r.s.state().Zxid}
+	f := &findings{offsets: before.offsets, read: before.read, zxid: r.s.state().Zxid}
 	if !thorough {
-		f.access = before.access
 		f.configs = before.configs
 	} else {
+		f.read.expire()
 		f.offsets.cuts.saved = time.Time{} // a failover needs the newest cut
 	}
 	if r.link.Consistent {
@@ -87,13 +96,15 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 		f.note("copying topics", r.syncTopics(bounded, source, f))
 		f.note("copying group offsets", r.syncOffsets(bounded, source, before, f))
 		f.note("copying ACLs", r.syncACLs(bounded, source, nil, f))
-		r.noteOmissions(bounded, source, topics, f)
+		r.compareClusters(bounded, source, topics, f)
 		if lost := r.confirmSource(ctx, before, f, bounded.Err() != nil); lost != nil {
 			f = f.withoutSource(lost) // its offsets and the topics that they wait for belong together
 			f.omissions = before.omissions
-			f.access = before.access
+			f.compared = before.compared
+			f.read = before.read
 		} else {
 			f.note("recording what will not carry over", r.storeOmissions(bounded, f))
+			f.note("recording the offsets of share groups", r.unmarkShares(bounded, f))
 		}
 	}
 	if r.link.Consistent {
@@ -170,7 +181,7 @@ func (r *runner) sortTopics(ctx context.Context, topics map[string]SourceTopic, 
 			f.skipped[name] = "link " + t.Link + " mirrors it"
 			continue
 		case !mirrored && r.s.o.Broker.Metadata.Topic(name) != nil:
-			f.skipped[name] = existsHere
+			f.skipped[name] = compare.ExistsHere
 			if !link.Once { // a restore reports that itself
 				f.noteTopic(name, "topic "+name+" is not mirrored", skippedError(name))
 			}

@@ -36,6 +36,8 @@ const (
 	retryTimeout = 3 * time.Second // the link retries too, and reports the error meanwhile
 )
 
+var _ mirror.Cluster = (*source)(nil)
+
 type source struct {
 	*kgo.Client
 	clientID   string
@@ -226,11 +228,19 @@ const (
 )
 
 func (s *source) Ends(ctx context.Context, partitions []wire.TopicPartition) (map[wire.TopicPartition]int64, error) {
+	return listOffsets(ctx, s, inAnyEpoch(partitions), latest)
+}
+
+func (s *source) Starts(ctx context.Context, partitions []wire.TopicPartition) (map[wire.TopicPartition]int64, error) {
+	return listOffsets(ctx, s, inAnyEpoch(partitions), earliest)
+}
+
+func inAnyEpoch(partitions []wire.TopicPartition) []mirror.Position {
 	from := make([]mirror.Position, len(partitions))
 	for i, tp := range partitions {
 		from[i] = mirror.Position{TopicPartition: tp, Epoch: -1}
 	}
-	return listOffsets(ctx, s, from, latest)
+	return from
 }
 
 // listOffsets returns an error unless it has found all offsets.

@@ -22,6 +22,10 @@ type servedAPIs struct {
 
 // serves reports whether the source has an API. Hosted services lack some of the administrative ones.
 func (s *source) serves(ctx context.Context, key kmsg.Key) (bool, error) {
+	return s.servesVersion(ctx, key, 0)
+}
+
+func (s *source) servesVersion(ctx context.Context, key kmsg.Key, least int16) (bool, error) {
 	apis := s.apis.Load()
 	if apis == nil || time.Since(apis.at) > versionsInterval {
 		request := kmsg.NewPtrApiVersionsRequest()
@@ -37,7 +41,9 @@ func (s *source) serves(ctx context.Context, key kmsg.Key) (bool, error) {
 		apis = &servedAPIs{response.ApiKeys, time.Now()}
 		s.apis.Store(apis)
 	}
-	return slices.ContainsFunc(apis.list, func(api kmsg.ApiVersionsResponseApiKey) bool { return api.ApiKey == int16(key) }), nil
+	return slices.ContainsFunc(apis.list, func(api kmsg.ApiVersionsResponseApiKey) bool {
+		return api.ApiKey == int16(key) && api.MaxVersion >= least
+	}), nil
 }
 
 // Request sends no request of an API that the source lacks, to which it might close the connection.

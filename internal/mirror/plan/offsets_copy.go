@@ -36,7 +36,7 @@ func inferredOrigin(here group.StoredOffset, previous int64) group.Origin {
 // DecideCopy returns what a group should have in a partition. That is here if nothing changes.
 // recorded says that a commit without an origin is a consumer's own.
 func DecideCopy(c OffsetCopy, here group.StoredOffset, exists, recorded bool) group.StoredOffset {
-	copied := CopiedOffset(c.Offset)
+	copied := copiedOffset(c.Offset)
 	if exists && here.Origin == group.Own && !recorded {
 		here.Origin = inferredOrigin(here, c.Previous)
 	}
@@ -48,7 +48,7 @@ func DecideCopy(c OffsetCopy, here group.StoredOffset, exists, recorded bool) gr
 		return here
 	case !exists || here.Origin == group.Provisional:
 		// Without an offset, auto.offset.reset=latest would skip everything after a failover.
-		return Provisional(c.TopicPartition, c.Start)
+		return provisional(c.TopicPartition, c.Start)
 	case copied.Offset < here.Offset:
 		copied.Origin = here.Origin
 		return copied
@@ -56,13 +56,13 @@ func DecideCopy(c OffsetCopy, here group.StoredOffset, exists, recorded bool) gr
 	return here
 }
 
-// CopiedOffset has no leader epoch. With the source's, consumers would ignore this cluster's metadata.
-func CopiedOffset(o Offset) group.StoredOffset {
+// copiedOffset has no leader epoch. With the source's, consumers would ignore this cluster's metadata.
+func copiedOffset(o Offset) group.StoredOffset {
 	return group.StoredOffset{TopicPartition: o.TopicPartition, Offset: o.Offset, LeaderEpoch: -1,
 		Metadata: o.Metadata, Origin: group.Copied}
 }
 
-func Provisional(tp wire.TopicPartition, start int64) group.StoredOffset {
+func provisional(tp wire.TopicPartition, start int64) group.StoredOffset {
 	return group.StoredOffset{TopicPartition: tp, Offset: start, LeaderEpoch: -1, Origin: group.Provisional}
 }
 
@@ -118,20 +118,6 @@ func DecideTakeover(committed LocalOffsets, limits []Offset) (changes []group.St
 		}
 	}
 	return changes
-}
-
-// RestartsAtFailover reports whether an offset must become the log start offset. distrusted says that
-// the source has the group, and that results of its earlier work here may have been set aside.
-func RestartsAtFailover(here group.StoredOffset, start int64, distrusted bool) bool {
-	switch here.Origin {
-	case group.Provisional:
-		return true
-	case group.Replaceable:
-		return distrusted
-	case group.Copied:
-		return here.Offset < start // the consumer's reset policy might skip the whole log
-	}
-	return false
 }
 
 // OffsetDifference is a group's offset in both clusters.
@@ -230,9 +216,9 @@ func DecideShares(g GroupCopy, committed map[wire.TopicPartition]Committed, repl
 		switch {
 		case !replaceable(c.Topic), !exists, here.Offset.Offset == c.Previous:
 		case c.Safe():
-			changes = append(changes, CopiedOffset(c.Offset))
+			changes = append(changes, copiedOffset(c.Offset))
 		case failover:
-			changes = append(changes, Provisional(c.TopicPartition, c.Start))
+			changes = append(changes, provisional(c.TopicPartition, c.Start))
 		}
 	}
 	return changes

@@ -184,19 +184,3 @@ func TestATakeoverMakesCommitsReplaceable(t *testing.T) {
 		}
 	}
 }
-
-func TestWhichOffsetsRestartAtAFailover(t *testing.T) {
-	const start = 4
-	for here, want := range map[group.StoredOffset][2]bool{
-		stored(4, group.Provisional): {true, true},
-		stored(9, group.Replaceable): {false, true},
-		stored(3, group.Copied):      {true, true},
-		stored(4, group.Copied):      {false, false},
-		stored(3, group.Own):         {false, false},
-	} {
-		got := [2]bool{RestartsAtFailover(here, start, false), RestartsAtFailover(here, start, true)}
-		if got != want {
-			t.Errorf("%+v: got %v, want %v", here, got, want)
-		}
-	}
-}

@@ -54,6 +54,7 @@ type Report struct {
 	Stable      *int64 `json:",omitempty"` // the last stable offset
 	Cleaned     int64  `json:",omitempty"` // how far the log is compacted
 	HasRemote   bool   `json:",omitempty"` // only from serveBounds: there are tiered records below Start
+	Oldest      int64  `json:",omitempty"` // only from serveBounds: the log start offset with those, or 0 before 0.7.0
 	RemoteEnd   int64  `json:",omitempty"` // the records below it are only in tiered storage
 
 	// Open has the open transactions while it is finishing, and from serveBounds.

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"barnabas/internal/java/javaregex"
@@ -67,9 +68,11 @@ type LinkNode struct {
 	Truncated bool `json:"truncated,omitempty"`
 	// Converted means that the link became consistent while it ran.
 	Converted bool `json:"converted,omitempty" since:"3"`
-	// Omissions is the abridged list of the last sync. UnsafeGroups has what failovers have added.
-	Omissions    []Omission `json:"omissions,omitempty"`
-	UnsafeGroups []Omission `json:"unsafe_groups,omitempty"`
+	// Omissions is the abridged list of the last comparison. Ended has what held when topics became writable.
+	Omissions []Omission `json:"omissions,omitempty"`
+	Ended     []Omission `json:"unsafe_groups,omitempty"`
+	// Compared means that Omissions is from a whole comparison. Releases before 0.7.0 compared less, and drop this field.
+	Compared bool `json:"compared,omitempty" since:"4"`
 }
 
 func (l LinkNode) CheckCluster(found string) error {
@@ -78,4 +81,13 @@ func (l LinkNode) CheckCluster(found string) error {
 	}
 	return fmt.Errorf("%s is cluster %s, but the link copies from cluster %s; correct the address with "+
 		"`mirror update`, or keep the copy with `mirror failover`", l.Source, found, l.Cluster)
+}
+
+// RecordEnd keeps the entries about topics that become writable, which later comparisons leave out.
+// It drops their steps, which would do harm once the applications run.
+func (l *LinkNode) RecordEnd(list []Omission, topics []string) {
+	ended := About(list, func(topic string) bool { return slices.Contains(topics, topic) })
+	ended = slices.DeleteFunc(ended, func(o Omission) bool { return len(o.Topics) == 0 })
+	ended = WithoutSteps(ended, func(Step) bool { return true })
+	l.Ended = Abridge(SortOmissions(slices.Concat(l.Ended, ended)))
 }

@@ -2,30 +2,25 @@ package state
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
+
+	"barnabas/internal/protocol/problem"
 )
 
-// Omission is something that clients have at the source, and will not find here.
+// Omission is a way in which clients will find this cluster different from the source.
 type Omission struct {
 	Kind   OmissionKind `json:"kind"`
 	Name   string       `json:"name,omitempty"` // empty if the reason concerns the whole kind
 	Reason string       `json:"reason"`
-}
-
-func (o Omission) String() string {
-	switch {
-	case o.Name != "":
-		return fmt.Sprintf("%s %s: %s", o.Kind, o.Name, o.Reason)
-	case o.Kind == OmittedSchemas:
-		return "schemas: " + o.Reason
-	}
-	return fmt.Sprintf("%ss: %s", o.Kind, o.Reason)
-}
-
-// ConcernsOffsets reports whether groups of the link's topics may not have the source's offsets.
-func (o Omission) ConcernsOffsets() bool {
-	return o.Kind == OmittedGroup && o.Reason != OnlyOtherTopics && o.Reason != NoGroupsSeen
+	// Effect is empty if a release before 0.7.0 has made or stored the entry.
+	Effect Effect `json:"effect,omitempty" since:"4"`
+	// Unknown means that one side could not be read, so the clusters may or may not differ.
+	Unknown bool `json:"unknown,omitempty" since:"4"`
+	// Topics are the sorted topics whose clients it concerns. It is empty if that may be any.
+	Topics []string `json:"topics,omitempty" since:"4"`
+	Steps  []Step   `json:"steps,omitempty" since:"4"`
 }
 
 // OmissionKind is what an Omission is about.
@@ -33,62 +28,158 @@ type OmissionKind string
 
 // The kinds, in the order of the list.
 const (
-	OmittedTopic   OmissionKind = "topic"
-	OmittedGroup   OmissionKind = "group"
-	OmittedSchemas OmissionKind = "schemas"
-	OmittedACL     OmissionKind = "ACL"
-	OmittedUser    OmissionKind = "user"
+	OmittedSource      OmissionKind = "source"
+	OmittedTopic       OmissionKind = "topic"
+	OmittedGroup       OmissionKind = "group"
+	OmittedGroupConfig OmissionKind = "group config"
+	OmittedSchemas     OmissionKind = "schemas"
+	OmittedACL         OmissionKind = "ACL"
+	OmittedUser        OmissionKind = "user"
 )
 
-var omissionKinds = []OmissionKind{OmittedTopic, OmittedGroup, OmittedSchemas, OmittedACL, OmittedUser}
+var omissionKinds = []OmissionKind{OmittedSource, OmittedTopic, OmittedGroup, OmittedGroupConfig, OmittedSchemas, OmittedACL, OmittedUser}
 
+// Effect is what an Omission means for applications. Claims rest on it, and never on the wording of a reason.
+type Effect string
+
+// The effects. The values are stored.
 const (
-	OnlyOtherTopics = "it has offsets only in topics that the link does not mirror"
-	NoGroupsSeen    = "the link sees none with offsets. If the source has " +
-		"some, the link's user needs Describe on them, or they will start without offsets here"
+	Notice            Effect = "notice"              // it changes no claim
+	KeepsLess         Effect = "keeps-less"          // once the topic is writable, it deletes records that the source would keep
+	LocalACL          Effect = "local-acl"           // only this cluster has the ACL
+	LacksRecords      Effect = "lacks-records"       // the topic is inexact
+	NeedsRecords      Effect = "needs-records"       // the group has yet to read such records, so promote waits
+	InexactGroup      Effect = "inexact-group"       // the group may repeat or skip work
+	InexactWithoutCut Effect = "inexact-without-cut" // the same, unless a failover takes the offsets from a cut
+	BeyondEnd         Effect = "beyond-end"          // groups would skip the next records, so the command fails
+	NoGroupsSeen      Effect = "no-groups-seen"      // the source has no groups, or hides them
 )
 
-// UnreadGroups does not concern a failover to a cut, which has the offsets of all consumer groups itself.
-var UnreadGroups = Omission{Kind: OmittedGroup, Reason: "the offsets of some could not be read at the source"}
-
-// UnloweredOffsets is listed if a failover has given up going back, and could not review all groups.
-var UnloweredOffsets = Omission{Kind: OmittedGroup, Reason: "some may have an offset beyond the end of a partition " +
-	"that went back, and would skip its next records; compare them with `consumer-groups --describe --all-groups`"}
-
-// SortOmissions orders a list by kind, reason and name, and removes duplicates.
-func SortOmissions(list []Omission) []Omission {
-	slices.SortFunc(list, CompareOmissions)
-	return slices.Compact(list)
+// Step is a command that removes a difference.
+type Step struct {
+	Code string `json:"code"`
+	problem.Remedy
+	Topic  string `json:"topic,omitempty"`   // if it concerns only one
+	SaveTo string `json:"save_to,omitempty"` // the file for the command's output
+	// NeedsSource means that the step is safe only while the link reads its source. Such a step is never stored.
+	NeedsSource bool `json:"-"`
 }
 
+// CommandLine returns the step as a line for a POSIX shell.
+func (s Step) CommandLine(c problem.Connection) string {
+	if s.SaveTo == "" {
+		return s.Remedy.CommandLine(c)
+	}
+	return s.Remedy.CommandLine(c) + " > " + s.SaveTo // it is made of a topic's name, which needs no quotes
+}
+
+func (o Omission) String() string {
+	switch {
+	case o.Name != "":
+		return fmt.Sprintf("%s %s: %s", o.Kind, o.Name, o.Reason)
+	case o.Kind == OmittedSchemas || o.Kind == OmittedSource:
+		return fmt.Sprintf("%s: %s", o.Kind, o.Reason)
+	}
+	return fmt.Sprintf("%ss: %s", o.Kind, o.Reason)
+}
+
+// WithoutSteps returns a copy of a list without some steps.
+func WithoutSteps(list []Omission, unwanted func(Step) bool) []Omission {
+	list = slices.Clone(list)
+	for i, o := range list {
+		list[i].Steps = nil
+		for _, step := range o.Steps {
+			if !unwanted(step) {
+				list[i].Steps = append(list[i].Steps, step)
+			}
+		}
+	}
+	return list
+}
+
+// About returns the entries and steps that may concern the selected topics.
+func About(list []Omission, selected func(topic string) bool) (about []Omission) {
+	for _, o := range WithoutSteps(list, func(s Step) bool { return s.Topic != "" && !selected(s.Topic) }) {
+		if len(o.Topics) > 0 {
+			o.Topics = slices.DeleteFunc(slices.Clone(o.Topics), func(name string) bool { return !selected(name) })
+			if len(o.Topics) == 0 {
+				continue
+			}
+		}
+		about = append(about, o)
+	}
+	return about
+}
+
+// SortOmissions orders a list by kind, reason and name, and merges the entries that are equal in those.
+func SortOmissions(list []Omission) (sorted []Omission) {
+	for _, o := range slices.SortedStableFunc(slices.Values(list), CompareOmissions) {
+		last := len(sorted) - 1
+		if last >= 0 && CompareOmissions(sorted[last], o) == 0 {
+			sorted[last] = sorted[last].merge(o)
+		} else {
+			sorted = append(sorted, o)
+		}
+	}
+	return sorted
+}
+
+// merge prefers the receiver's step where both have one of a kind for a topic.
+func (o Omission) merge(other Omission) Omission {
+	if len(o.Topics) == 0 || len(other.Topics) == 0 {
+		o.Topics = nil
+	} else {
+		o.Topics = slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.Topics, other.Topics))))
+	}
+	own := o.Steps
+	for _, step := range other.Steps {
+		if !slices.ContainsFunc(own, func(s Step) bool { return s.Code == step.Code && s.Topic == step.Topic }) {
+			o.Steps = append(slices.Clip(o.Steps), step)
+		}
+	}
+	return o
+}
+
+// CompareOmissions is the order of SortOmissions.
 func CompareOmissions(a, b Omission) int {
 	return cmp.Or(cmp.Compare(slices.Index(omissionKinds, a.Kind), slices.Index(omissionKinds, b.Kind)),
 		cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Name, b.Name))
 }
 
-// Abridge shortens a sorted list to fit into a link's znode. It keeps the first entries of each reason.
+// Abridge returns what a link's znode keeps of a sorted list: the first entries of each reason. An entry
+// without a name stands for the others and has their effect, so that no claim gets stronger.
 func Abridge(list []Omission) (short []Omission) {
 	const (
-		mostPerReason = 50
-		mostBytes     = 128 << 10
+		mostPerReason      = 50
+		mostBytesPerEffect = 32 << 10 // so that notices crowd out nothing that matters
 	)
-	size := 0
-	dropped := map[OmissionKind]int{}
-	seen := map[Omission]int{}
-	for _, o := range list {
-		reason := Omission{Kind: o.Kind, Reason: o.Reason}
-		seen[reason]++
-		if seen[reason] > mostPerReason || size+len(o.Name)+len(o.Reason) > mostBytes {
-			dropped[o.Kind]++
-			continue
-		}
-		size += len(o.Name) + len(o.Reason)
-		short = append(short, o)
+	type class struct {
+		kind   OmissionKind
+		effect Effect
 	}
-	for _, kind := range omissionKinds {
-		if dropped[kind] > 0 {
-			short = append(short, Omission{Kind: kind, Reason: fmt.Sprintf("%d more are not recorded here", dropped[kind])})
+	sizes := map[Effect]int{}
+	seen := map[string]int{}
+	dropped := map[class]int{}
+	var classes []class
+	for _, o := range WithoutSteps(list, func(s Step) bool { return s.NeedsSource }) {
+		seen[o.Reason]++
+		if seen[o.Reason] <= mostPerReason && sizes[o.Effect] <= mostBytesPerEffect {
+			encoded, _ := json.Marshal(o) // cannot fail for this type
+			sizes[o.Effect] += len(encoded)
+			if sizes[o.Effect] <= mostBytesPerEffect {
+				short = append(short, o)
+				continue
+			}
 		}
+		c := class{o.Kind, o.Effect}
+		if dropped[c] == 0 {
+			classes = append(classes, c)
+		}
+		dropped[c]++
+	}
+	for _, c := range classes {
+		reason := fmt.Sprintf("%d more are not recorded here (%s)", dropped[c], cmp.Or(c.effect, Notice))
+		short = append(short, Omission{Kind: c.kind, Reason: reason, Effect: c.effect})
 	}
 	return short
 }

@@ -254,6 +254,8 @@ func runMirror(c *cli.Call) error {
 		err = m.send(action.command)
 		if err == nil && m.follows(action.word) {
 			m.awaitComparison()
+		} else if err != nil {
+			err = m.completeSteps(err)
 		}
 	}
 	if errors.Is(err, command.ErrUnsupported) && m.request.AddFlags {
@@ -320,7 +322,8 @@ func (m *mirrorCall) promote() error {
 			m.ended = true
 			return m.awaitWritable()
 		case time.Now().After(deadline):
-			return fmt.Errorf("promote timed out after %v and changed nothing: %s", m.timeout, waiting)
+			steps := strings.TrimSuffix(m.pendingSteps(m.links[0]), "\n")
+			return fmt.Errorf("promote timed out after %v and changed nothing: %s%s", m.timeout, waiting, steps)
 		case time.Since(shown) > 5*time.Second:
 			fmt.Fprintf(m.Err, "Waiting: %s.\n", waiting)
 			shown = time.Now()

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -31,8 +32,14 @@ func (m *mirrorCall) printCarryOver(l mirror.LinkStatus, action string) {
 			w, m.commandFor(l, "update", "--topics", "PATTERN"))
 	}
 	cli.PrintSome(m.Call, "Groups whose offsets are copied", l.Groups, most, func(name string) string { return name })
-	omissions := l.Omissions
-	if len(omissions) == 0 {
+	for _, o := range l.Omissions {
+		if o.Effect == state.KeepsLess {
+			m.Printf("Warning: once it is writable, topic %s deletes records that the source would keep.\n", cmp.Or(o.Name, "*"))
+		}
+	}
+	// printNotes lists the local ACLs.
+	omissions := slices.DeleteFunc(slices.Clone(l.Omissions), func(o state.Omission) bool { return o.Effect == state.LocalACL && o.Name != "" })
+	if len(omissions) == 0 && l.Comparison == "" {
 		omissions = omissionsOfFourthRelease(l)
 	}
 	if len(omissions) > 0 {
@@ -51,6 +58,14 @@ func (m *mirrorCall) printCarryOver(l mirror.LinkStatus, action string) {
 		}
 		omissions = omissions[same:]
 	}
+}
+
+// withDifferencesOf leaves out the differences that concern only a link's other topics.
+func withDifferencesOf(l mirror.LinkStatus, topics []string) mirror.LinkStatus {
+	selected := func(topic string) bool { return slices.Contains(topics, topic) }
+	l.Omissions = state.About(l.Omissions, selected)
+	l.DifferingOffsets = slices.DeleteFunc(slices.Clone(l.DifferingOffsets), func(d mirror.OffsetDifference) bool { return !selected(d.Topic) })
+	return l
 }
 
 // omissionsOfFourthRelease returns what a controller of 0.4.0 reports in other fields.

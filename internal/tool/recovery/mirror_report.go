@@ -8,7 +8,7 @@ import (
 
 	"barnabas/internal/java/javaregex"
 	"barnabas/internal/mirror"
-	"barnabas/internal/mirror/state"
+	"barnabas/internal/mirror/compare"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -20,10 +20,7 @@ func (m *mirrorCall) report(action string) *recoveryReport {
 	}
 	link := m.links[0]
 	topics := m.selected(link.Topics)
-	var names []string
-	for _, t := range topics {
-		names = append(names, t.Name)
-	}
+	names := m.selectedNames(link)
 	r := newRecoveryReport(mirror.AbortedIn(topics))
 	connection := m.Call.Connection().Options()
 	if follows {
@@ -31,7 +28,8 @@ func (m *mirrorCall) report(action string) *recoveryReport {
 	} else {
 		r.locate(topics, link.Topics, action == "promote")
 	}
-	r.Groups = inexactGroups(link, names, r.Point.Kind)
+	claims := m.claims(link, r.Point.Kind == atCut)
+	r.addClaims(claims)
 	if r.Point.Kind == atCut || r.Point.Kind == atLatest {
 		r.addStep("stop-source-clients", "Unless this is a drill, make sure that no client writes to the source if it returns.", "")
 		r.addStateStep(m.Context, m.kafka, names, "every Kafka Streams instance")
@@ -41,6 +39,7 @@ func (m *mirrorCall) report(action string) *recoveryReport {
 	if follows || link.Truncated {
 		r.addOpenTransactionsStep(m.Context, m.kafka, names)
 	}
+	r.Steps = append(r.Steps, m.runnable(claims.Steps)...)
 	r.addReviewSteps(connection)
 	if follows {
 		r.addStep("promote", "The topics are read-only. To move applications here, stop them at the source, and run:",
@@ -48,16 +47,11 @@ func (m *mirrorCall) report(action string) *recoveryReport {
 	} else {
 		r.addCheckpointStep()
 	}
-	if !follows && slices.ContainsFunc(link.Omissions, sawNoGroups) {
+	if !follows && claims.NoGroupsSeen {
 		r.addStep("review-unseen-groups", "The link saw no group with offsets. If the source had some, its ACLs hid them, "+
 			"and they do not resume exactly: set their offsets here.", "")
 	}
 	return r
-}
-
-// sawNoGroups matches the omission that may be harmless: a source without groups looks like one that hides them.
-func sawNoGroups(o state.Omission) bool {
-	return o.Kind == state.OmittedGroup && o.Name == "" && !o.ConcernsOffsets()
 }
 
 // selected returns the topics that --topics matches.
@@ -103,19 +97,12 @@ func (r *recoveryReport) locate(ended, all []mirror.TopicStatus, promoting bool)
 	}
 }
 
-// inexactGroups has the name "*" for groups that the link could not name.
-func inexactGroups(link mirror.LinkStatus, topics []string, point pointKind) map[string]string {
-	reasons := map[string]string{}
-	for _, o := range link.Omissions {
-		setByCut := point == atCut && o == state.UnreadGroups
-		if o.ConcernsOffsets() && !setByCut {
-			reasons[cmp.Or(o.Name, "*")] = o.Reason
-		}
-	}
-	for _, d := range link.DifferingOffsets {
-		if reasons[d.Group] == "" && slices.Contains(topics, d.Topic) {
-			reasons[d.Group] = d.String()
-		}
-	}
-	return reasons
+// addClaims qualifies the point by what the comparison of the clusters has shown.
+func (r *recoveryReport) addClaims(claims compare.Claims) {
+	r.Groups = claims.Groups
+	r.Unknown = claims.Unknown
+	r.Point.LacksOldest = len(claims.LackRecords) > 0
+	r.InexactTopics = append(r.InexactTopics, claims.LackRecords...)
+	slices.Sort(r.InexactTopics)
+	r.InexactTopics = slices.Compact(r.InexactTopics)
 }

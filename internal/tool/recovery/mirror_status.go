@@ -11,7 +11,7 @@ import (
 	"text/tabwriter"
 
 	"barnabas/internal/mirror"
-	"barnabas/internal/mirror/state"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/tool/cli"
@@ -82,8 +82,14 @@ func (m *mirrorCall) print(action string) (err error) {
 		if l.RateLimit > 0 && l.State != mirror.Finished {
 			m.Printf("The rate limit is %d bytes per second and broker.\n", l.RateLimit)
 		}
+		if m.ended && m.Args.Has("topics") {
+			l = withDifferencesOf(l, m.selectedNames(l))
+		}
 		if slices.Contains([]string{"create", "follow", "update", "pause", "resume"}, action) {
-			l.Topics = nil // their leaders have yet to react
+			// Their leaders have yet to react, unless the command has waited for them.
+			l.Topics = slices.DeleteFunc(slices.Clone(l.Topics), func(t mirror.TopicStatus) bool {
+				return !m.follows(action) || t.State != mirror.Stopped
+			})
 		}
 		if !m.JSON && len(l.Topics) > 0 {
 			err = errors.Join(err, m.printTopics(l))
@@ -91,6 +97,9 @@ func (m *mirrorCall) print(action string) (err error) {
 		m.printCut(l, action)
 		m.printCarryOver(l, action)
 		m.printNotes(l)
+		if action == "status" || (action == "create" && !m.follows(action)) { // the others end in a report, or change little
+			m.Printf("%s", m.pendingSteps(m.links[i]))
+		}
 	}
 	if m.request.Truncate {
 		m.Printf("\nIf any records differ, they go to set-aside.TOPIC-PARTITION.* in the log directories. The file names have " +
@@ -112,7 +121,7 @@ func (m *mirrorCall) print(action string) (err error) {
 		return errors.New("the topics are writable, but not all are at the cut, so exactly-once processing has ended")
 	}
 	ended := action == "failover" || action == "delete"
-	if err == nil && ended && slices.Contains(m.links[0].Omissions, state.UnloweredOffsets) {
+	if err == nil && ended && m.claims(m.links[0], false).BeyondEnd {
 		return errors.New("the topics are writable, but groups may skip records: not all offsets could be lowered " +
 			"to the ends of the partitions; check and reset them before you start producers")
 	}
@@ -168,7 +177,8 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 			keeping = append(keeping, t.Name)
 		}
 		for _, p := range t.Partitions {
-			if p.Stopped {
+			// --truncate alone would stop these two again. The problem or the steps say what helps.
+			if p.Stopped && p.Problem != plan.TailIsRemote && p.Problem != plan.HistoryAtRisk {
 				stopped = append(stopped, regexp.QuoteMeta(t.Name))
 			}
 			if missed := p.Expired - p.Purged; missed > 0 {

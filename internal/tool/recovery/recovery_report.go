@@ -30,6 +30,8 @@ type recoveryReport struct {
 	Aborted       mirror.Aborted `json:"aborted"`
 	// Groups says by name why each is not at the point's offsets.
 	Groups map[string]string `json:"inexact_groups"`
+	// Unknown has what a link could not compare, and so may differ from the source.
+	Unknown []string `json:"not_compared,omitempty"`
 	// Applications are those of Kafka Streams whose local state must be removed, as far as names show them.
 	Applications []string       `json:"streams_applications"`
 	Steps        []recoveryStep `json:"steps"`
@@ -47,6 +49,8 @@ type recoveryPoint struct {
 	Kind       pointKind `json:"kind"`
 	Time       time.Time `json:"time,omitzero"`
 	AgeSeconds float64   `json:"age_seconds,omitzero"`
+	// LacksOldest means that some of the inexact topics begin later than at the source.
+	LacksOldest bool `json:"lacks_oldest_records,omitempty"`
 }
 
 type pointKind string
@@ -67,7 +71,7 @@ type recoveryStep struct {
 }
 
 func pointAt(kind pointKind, at time.Time) recoveryPoint {
-	return recoveryPoint{kind, at.UTC(), max(time.Since(at), 0).Round(time.Millisecond).Seconds()}
+	return recoveryPoint{Kind: kind, Time: at.UTC(), AgeSeconds: max(time.Since(at), 0).Round(time.Millisecond).Seconds()}
 }
 
 func (p recoveryPoint) String() string {
@@ -75,6 +79,9 @@ func (p recoveryPoint) String() string {
 	case atLatest:
 		return "the records that had arrived in each partition"
 	case atSourceEnd:
+		if p.LacksOldest {
+			return "the end of the source's logs, without the oldest records of some topics"
+		}
 		return "all records of the source"
 	case following:
 		return "the last records that both clusters share, from which the link goes on"
@@ -198,11 +205,18 @@ func (r *recoveryReport) print(c *cli.Call) {
 	cli.PrintSome(c, "Groups that are not at this point's offsets", slices.Sorted(maps.Keys(r.Groups)), mostReported, func(name string) string {
 		return name + ": " + r.Groups[name]
 	})
-	c.Printf("Before applications start on this cluster:\n")
-	for i, step := range r.Steps {
-		c.Printf("  %d. %s\n", i+1, step.Text)
+	cli.PrintSome(c, "Not compared, so the above does not cover", r.Unknown, mostReported, func(line string) string { return line })
+	c.Printf("Before applications start on this cluster:\n%s", numbered(r.Steps))
+}
+
+// numbered returns the lines of a list of steps.
+func numbered(steps []recoveryStep) string {
+	var text strings.Builder
+	for i, step := range steps {
+		fmt.Fprintf(&text, "  %d. %s\n", i+1, step.Text)
 		if step.Command != "" {
-			c.Printf("       %s\n", step.Command)
+			fmt.Fprintf(&text, "       %s\n", step.Command)
 		}
 	}
+	return text.String()
 }

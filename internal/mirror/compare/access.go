@@ -1,0 +1,105 @@
+package compare
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"barnabas/internal/mirror/plan"
+	"barnabas/internal/mirror/state"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func (c *comparison) acls() {
+	if err := cmp.Or(c.Source.ACLs.failure(), c.Here.ACLs.failure()); err != nil {
+		c.addUnknownAccess(state.OmittedACL, err)
+		return
+	}
+	there, here := c.Source.ACLs.Value, c.Here.ACLs.Value
+	for hash, b := range there {
+		if _, exists := here[hash]; exists {
+			continue
+		}
+		o := state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(b)}
+		const ifNeeded = "If clients need this ACL of the source here, add it:"
+		switch {
+		case !c.Link.ACLs:
+			o.Reason = "the link was created without --acls"
+		case slices.Contains(c.Link.RevokedACLs, hash):
+			o.Reason = "it was removed here after the source had copied it, so it is not copied back; remove it at the source too"
+		case plan.InScope(b, c.following):
+			o.Reason = "it has not been copied yet"
+			if c.Failover != nil { // and now never will be
+				o.Steps = aclSteps("add-acl", ifNeeded, b, "--add")
+			}
+		case b.ResourceType == kmsg.ACLResourceTypeTopic:
+			o.Reason = "it covers no mirrored topic"
+		default:
+			o.Reason = "the link copies only ACLs of topics, groups and transactional ids"
+			o.Steps = aclSteps("add-acl", ifNeeded, b, "--add")
+		}
+		c.add(o)
+	}
+	for hash, b := range here {
+		if _, shared := there[hash]; shared || !c.Link.ACLs || !plan.InScope(b, c.following) {
+			continue
+		}
+		o := state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(b), Effect: state.LocalACL, Reason: "it exists only here"}
+		// Removing a Deny grants access, perhaps to records that only this cluster has, so no step suggests it.
+		if b.PermissionType == kmsg.ACLPermissionTypeAllow {
+			o.Steps = aclSteps("remove-acl", "If this ACL was revoked at the source, remove it here:", b, "--remove", "--force")
+		}
+		c.add(o)
+	}
+}
+
+// resourceOptions has the option of the acls command for each type of resource that has a name.
+var resourceOptions = map[kmsg.ACLResourceType]string{
+	kmsg.ACLResourceTypeTopic:           "--topic",
+	kmsg.ACLResourceTypeGroup:           "--group",
+	kmsg.ACLResourceTypeTransactionalId: "--transactional-id",
+	kmsg.ACLResourceTypeDelegationToken: "--delegation-token",
+	kmsg.ACLResourceTypeUser:            "--user-principal",
+}
+
+// aclSteps returns the step that adds or removes one ACL, or none for a vendor's own type of resource.
+func aclSteps(code, text string, b plan.ACL, action ...string) []state.Step {
+	resource := []string{resourceOptions[b.ResourceType], b.ResourceName}
+	if b.ResourceType == kmsg.ACLResourceTypeCluster {
+		resource = []string{"--cluster"}
+	}
+	if resource[0] == "" {
+		return nil
+	}
+	if b.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed {
+		resource = append(resource, "--resource-pattern-type", "prefixed")
+	}
+	permission := "--" + strings.ToLower(b.PermissionType.String())
+	operation := strings.ReplaceAll(b.Operation.String(), "_", "")
+	entry := []string{permission + "-principal", b.Principal, permission + "-host", b.Host, "--operation", operation}
+	return []state.Step{step(code, "", text, slices.Concat([]string{"acls"}, action, entry, resource)...)}
+}
+
+func (c *comparison) users() {
+	if err := cmp.Or(c.Source.Users.failure(), c.Here.Users.failure()); err != nil {
+		c.addUnknownAccess(state.OmittedUser, err)
+		return
+	}
+	for name := range c.Source.Users.Value {
+		if !c.Here.Users.Value[name] {
+			c.add(state.Omission{Kind: state.OmittedUser, Name: name,
+				Reason: "no API exports a SCRAM password, so it cannot log in until it is created here"})
+		}
+	}
+}
+
+func (c *comparison) addUnknownAccess(kind state.OmissionKind, err error) {
+	reason := "they could not be compared, so any may be missing here: " + err.Error()
+	if errors.Is(err, wire.ClusterAuthorizationFailed) {
+		reason += "; the link's user needs Describe on the source cluster"
+	}
+	c.add(state.Omission{Kind: kind, Reason: reason, Unknown: true})
+}

@@ -1,0 +1,141 @@
+package compare
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/internal/config"
+	"barnabas/internal/mirror/plan"
+	"barnabas/internal/mirror/state"
+	"barnabas/internal/protocol/wire"
+)
+
+// deliveryKeys are the group configs that decide which records a share group gets.
+var deliveryKeys = []string{"share.auto.offset.reset", "share.isolation.level"}
+
+func (c *comparison) topicConfigs() {
+	if err := c.Here.TopicConfigs.failure(); err != nil {
+		c.add(state.Omission{Kind: state.OmittedTopic, Unknown: true, Reason: "their configs could not be compared: " + err.Error()})
+		return
+	}
+	for _, name := range c.following {
+		c.configsOf(name, c.State.Topics[name], c.Here.TopicConfigs.Value[name])
+	}
+}
+
+func (c *comparison) configsOf(name string, t state.TopicNode, overrides map[string]string) {
+	o := state.Omission{Kind: state.OmittedTopic, Name: name, Topics: []string{name}}
+	if t.Configs == nil {
+		o.Unknown = true
+		o.Reason = "its configs have not been read at the source"
+		c.add(o)
+		return
+	}
+	if maps.Equal(t.Configs, overrides) { // the usual case needs no parsing
+		return
+	}
+	here := plan.EffectiveConfigs(c.Broker, overrides)
+	source := plan.EffectiveConfigs(c.Broker, t.Configs)
+	var differing []string
+	chosenHere := false
+	for _, key := range slices.Sorted(maps.Keys(t.Configs)) {
+		if here[key] == source[key] {
+			continue
+		}
+		differing = append(differing, fmt.Sprintf("%s is %s here, and %s at the source", key, here[key], source[key]))
+		_, outdated := t.Outdated[key]
+		chosenHere = chosenHere || (outdated && slices.Contains(state.CleanupKeys, key))
+	}
+	if len(differing) == 0 {
+		return
+	}
+	o.Reason = strings.Join(differing, "; ")
+	if raised := plan.RaisedOverrides(c.Broker, overrides, t.Configs); len(raised) > 0 {
+		o.Effect = state.KeepsLess
+		if !chosenHere { // otherwise the step would undo the newer change
+			o.Steps = []state.Step{step("raise-retention", name, "Unless "+name+" is meant to keep fewer records here than at the source:",
+				"configs", "--alter", "--topic", name, "--add-config", configList(raised))}
+		}
+	}
+	c.add(o)
+}
+
+// groupConfigs lists the overrides that differ. No link copies them.
+func (c *comparison) groupConfigs() {
+	if err := cmp.Or(c.Source.GroupConfigs.failure(), c.Here.GroupConfigs.failure()); err != nil {
+		reason := "they could not be compared, so a share group may start elsewhere in a partition that is new to it: " + err.Error()
+		if errors.Is(err, wire.ClusterAuthorizationFailed) || errors.Is(err, wire.GroupAuthorizationFailed) {
+			reason += "; the link's user needs DescribeConfigs on the source cluster and on its groups"
+		}
+		c.add(state.Omission{Kind: state.OmittedGroupConfig, Unknown: true, Reason: reason})
+	}
+	everRead := c.Source.GroupConfigs.Known || c.Source.GroupConfigs.Value != nil
+	if !everRead || !c.Here.GroupConfigs.Known {
+		return
+	}
+	atSource := map[string]bool{}
+	for name := range c.Source.GroupConfigs.Value {
+		atSource[name] = true
+	}
+	for _, g := range c.Source.Groups {
+		atSource[g.Name] = true
+	}
+	for name := range atSource {
+		here, source := c.Here.GroupConfigs.Value[name], c.Source.GroupConfigs.Value[name]
+		if !maps.Equal(here, source) {
+			c.configsOfGroup(name, here, source)
+		}
+	}
+}
+
+func (c *comparison) configsOfGroup(name string, here, source map[string]string) {
+	// It has no Topics, since its offsets do not show which topics it has yet to begin.
+	o := state.Omission{Kind: state.OmittedGroupConfig, Name: name}
+	add := map[string]string{}
+	var differing, remove []string
+	for _, d := range config.GroupDefinitions() {
+		local, setHere := here[d.Name]
+		wanted, setThere := source[d.Name]
+		switch {
+		case local == wanted:
+			continue
+		case setThere:
+			add[d.Name] = wanted
+		case setHere:
+			remove = append(remove, d.Name)
+		}
+		differing = append(differing, fmt.Sprintf("%s is %s here, and %s at the source", d.Name, cmp.Or(local, "not set"), cmp.Or(wanted, "not set")))
+		if slices.Contains(deliveryKeys, d.Name) {
+			o.Effect = state.InexactGroup
+		}
+	}
+	if len(add) > 0 {
+		o.Steps = append(o.Steps, step("configure-group", "", "Give group "+name+" the configs that it has at the source:",
+			"configs", "--alter", "--group", name, "--add-config", configList(add)))
+	}
+	if len(remove) > 0 {
+		o.Steps = append(o.Steps, step("unconfigure-group", "", "If these configs of group "+name+" were removed at the source, remove them here:",
+			"configs", "--alter", "--group", name, "--delete-config", strings.Join(remove, ",")))
+	}
+	if len(differing) > 0 {
+		o.Reason = strings.Join(differing, "; ")
+		c.add(o)
+	}
+}
+
+// configList returns the argument of --add-config.
+func configList(configs map[string]string) string {
+	var pairs []string
+	for _, key := range slices.Sorted(maps.Keys(configs)) {
+		value := configs[key]
+		if strings.Contains(value, ",") {
+			value = "[" + value + "]"
+		}
+		pairs = append(pairs, key+"="+value)
+	}
+	return strings.Join(pairs, ",")
+}

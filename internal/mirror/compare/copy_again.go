@@ -1,0 +1,121 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"barnabas/internal/mirror/state"
+)
+
+const (
+	// slowRate, in bytes per second, keeps a new copy from filling the disk before it is tiered.
+	slowRate = 1 << 20
+	// mostInMemory is how many records `consume --last` may be asked to hold.
+	mostInMemory = 100_000
+)
+
+// CopyAgain is a topic that can only follow its source as a new copy. The caller has checked invariant 3.
+type CopyAgain struct {
+	Link     state.Link
+	Topic    string
+	Purpose  string // begins the sentence of the step that deletes the topic
+	Unshared []Tail
+	Configs  map[string]string // the overrides to restore
+}
+
+// Tail is the end of a partition, which the source lacks.
+type Tail struct {
+	Partition int32
+	Offsets   int64 // at most; 0 if that is not known
+}
+
+// Steps returns the way for a topic that its link follows.
+func (a CopyAgain) Steps() []state.Step {
+	create := step("copy-topic", a.Topic, "Let the link create the topic again:", "mirror", "resume", "--name", a.Link.Name)
+	steps := slices.Concat(a.save(), a.limitRate(), a.delete(), []state.Step{create}, a.configure(), a.restoreRate())
+	for i := range steps {
+		steps[i].NeedsSource = true
+	}
+	return steps
+}
+
+// StepsToFollow returns the way for tiered topics that follow has rejected. running says that their link has not finished.
+func StepsToFollow(topics []CopyAgain, running bool) (steps []state.Step) {
+	first := topics[0]
+	for _, a := range topics {
+		steps = slices.Concat(steps, a.save(), a.delete())
+	}
+	follow := step("copy-topic", "", "Follow the source, slowly until the new copy is tiered:",
+		"mirror", "follow", "--name", first.Link.Name, "--truncate")
+	if running {
+		steps = append(steps, first.limitRate()...)
+	} else {
+		follow.Command = append(follow.Command, "--rate-limit", first.slowRate())
+	}
+	steps = append(steps, follow)
+	for _, a := range topics {
+		steps = append(steps, a.configure()...)
+	}
+	return append(steps, first.restoreRate()...)
+}
+
+// IsTiered reports whether a topic's overrides turn tiered storage on.
+func IsTiered(overrides map[string]string) bool {
+	return strings.EqualFold(strings.TrimSpace(overrides["remote.storage.enable"]), "true")
+}
+
+func (a CopyAgain) save() (steps []state.Step) {
+	for _, tail := range a.Unshared {
+		text := fmt.Sprintf("Save the records of %s-%d that the source may lack, and go on only if that succeeds. "+
+			"`barnabas produce --input json` reads the file:", a.Topic, tail.Partition)
+		s := step("save-records", a.Topic, text,
+			"consume", "--topic", a.Topic, "--partition", fmt.Sprint(tail.Partition), "--raw", "--output", "json")
+		if tail.Offsets > 0 && tail.Offsets <= mostInMemory {
+			s.Command = append(s.Command, "--last", fmt.Sprint(tail.Offsets))
+		}
+		s.SaveTo = fmt.Sprintf("%s-%d.jsonl", a.Topic, tail.Partition)
+		steps = append(steps, s)
+	}
+	return steps
+}
+
+func (a CopyAgain) delete() []state.Step {
+	text := fmt.Sprintf("%s, delete %s here, with its groups' offsets, and copy it again. "+
+		"Until the new copy is complete, only the source has its records:", a.Purpose, a.Topic)
+	return []state.Step{step("delete-topic", a.Topic, text, "topics", "--delete", "--topic", regexp.QuoteMeta(a.Topic))}
+}
+
+func (a CopyAgain) configure() []state.Step {
+	configs := maps.Clone(a.Configs)
+	// These name the replicas of the deleted topic.
+	delete(configs, "leader.replication.throttled.replicas")
+	delete(configs, "follower.replication.throttled.replicas")
+	if len(configs) == 0 {
+		return nil
+	}
+	return []state.Step{step("configure-topic", a.Topic, "Restore the configs that the topic had here. Repeat this if it does not exist yet:",
+		"configs", "--alter", "--topic", a.Topic, "--add-config", configList(configs))}
+}
+
+func (a CopyAgain) slowRate() string {
+	return fmt.Sprint(min(cmp.Or(a.Link.RateLimit, slowRate), slowRate))
+}
+
+func (a CopyAgain) limitRate() []state.Step {
+	return a.setRate("limit-rate", "Slow the link down until the new copy is tiered:", a.slowRate())
+}
+
+func (a CopyAgain) restoreRate() []state.Step {
+	return a.setRate("restore-rate", "Restore the link's rate:", fmt.Sprint(a.Link.RateLimit))
+}
+
+func (a CopyAgain) setRate(code, text, rate string) []state.Step {
+	if !IsTiered(a.Configs) {
+		return nil
+	}
+	return []state.Step{step(code, a.Topic, text, "mirror", "update", "--name", a.Link.Name, "--rate-limit", rate)}
+}

@@ -1,0 +1,184 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/internal/coordinator/group"
+	"barnabas/internal/mirror/plan"
+	"barnabas/internal/mirror/state"
+	"barnabas/internal/protocol/wire"
+)
+
+// Earlier releases tell these reasons by their text, and so does effectOf. They must not change.
+const (
+	onlyOtherTopics = "it has offsets only in topics that the link does not mirror"
+	unreadGroups    = "the offsets of some could not be read at the source"
+	noGroupsSeen    = "the link sees none with offsets. If the source has " +
+		"some, the link's user needs Describe on them, or they will start without offsets here"
+	beyondEnd = "some may have an offset beyond the end of a partition " +
+		"that went back, and would skip its next records; compare them with `consumer-groups --describe --all-groups`"
+)
+
+// MaySkip is the reason of a group that keeps replaceable offsets after records were set aside.
+const MaySkip = "it keeps offsets from before the topics followed again, and may skip work whose results were set aside unless you reset them"
+
+const resetCode = "reset-offsets"
+
+// OffsetsBeyondEnd is listed if a failover has given up going back, and could not lower the offsets of all groups.
+var OffsetsBeyondEnd = state.Omission{Kind: state.OmittedGroup, Effect: state.BeyondEnd, Reason: beyondEnd}
+
+// InexactGroup returns the entry of a group that may repeat or skip work in some topics, or in any.
+func InexactGroup(name, reason string, topics ...string) state.Omission {
+	return state.Omission{Kind: state.OmittedGroup, Name: name, Reason: reason, Effect: state.InexactGroup, Topics: topics}
+}
+
+// ActiveGroups returns the entries of the sorted groups whose members keep the source's offsets from them.
+// They are no part of the stored list, because members come and go.
+func ActiveGroups(active []string, differing []plan.OffsetDifference) (list []state.Omission) {
+	for _, d := range differing {
+		if _, found := slices.BinarySearch(active, d.Group); found {
+			list = append(list, InexactGroup(d.Group, "its offsets are not copied while it has members here", d.Topic))
+		}
+	}
+	return list
+}
+
+// groups lists the source's groups that get no offsets here.
+func (c *comparison) groups() {
+	linked := func(o plan.Offset) bool {
+		_, planned := c.Source.Mirrored[o.Topic] // if it cannot be created, it is listed itself
+		return planned || c.State.Topics[o.Topic].LinkID == c.Link.ID
+	}
+	visible := false
+	for _, g := range c.Source.Groups {
+		visible = visible || len(g.Offsets) > 0
+		if len(g.Offsets) > 0 && !slices.ContainsFunc(g.Offsets, linked) {
+			c.add(state.Omission{Kind: state.OmittedGroup, Name: g.Name, Reason: onlyOtherTopics})
+		}
+	}
+	switch {
+	case !c.Source.AllGroups:
+		c.add(state.Omission{Kind: state.OmittedGroup, Reason: unreadGroups, Effect: state.InexactWithoutCut, Unknown: true})
+		if c.Source.Offsets.HasShareGroups() { // a cut does not make up for these
+			c.addUnknownGroups("share groups may have older offsets, since not all groups could be read")
+		}
+	case !visible:
+		c.add(state.Omission{Kind: state.OmittedGroup, Reason: noGroupsSeen, Effect: state.NoGroupsSeen})
+	}
+}
+
+func (c *comparison) addUnknownGroups(reason string, topics ...string) {
+	o := InexactGroup("", reason, topics...)
+	o.Unknown = true
+	c.add(o)
+}
+
+// leftoverOffsets lists the offsets that may stand for work whose results were set aside, and that no
+// offset of the source will replace. Only an operator knows whether such a group had results.
+func (c *comparison) leftoverOffsets() {
+	if !c.Link.Truncated {
+		return
+	}
+	if err := cmp.Or(c.Here.Groups.failure(), c.Here.Shares.failure()); err != nil {
+		c.addUnknownGroups("some may keep offsets from before the topics followed again, since not all could be read here: " + err.Error())
+	}
+	for _, g := range c.Here.Groups.Value {
+		leftover := map[string][]int32{}
+		for _, o := range slices.Concat(g.Offsets, g.Own) {
+			if c.isLeftover(g.Name, o) && c.skipsRecords(o.TopicPartition, o.Offset) {
+				leftover[o.Topic] = append(leftover[o.Topic], o.Partition)
+			}
+		}
+		c.addLeftover("consumer-groups", g.Name, leftover)
+	}
+	for _, g := range c.Here.Shares.Value {
+		leftover := map[string][]int32{}
+		for _, o := range g.Offsets {
+			if c.isLeftoverShare(g.Name, o.TopicPartition) && c.skipsRecords(o.TopicPartition, o.Offset) {
+				leftover[o.Topic] = append(leftover[o.Topic], o.Partition)
+			}
+		}
+		c.addLeftover("share-groups", g.Name, leftover)
+	}
+	for _, name := range c.following {
+		if c.failsOver(name) && c.State.HasReplaceableShares(name) && !c.knowsGroups() {
+			c.addUnknownGroups("share groups may keep offsets from before the topics followed again, "+
+				"and skip work whose results were set aside unless you reset them", name)
+		}
+	}
+}
+
+func (c *comparison) isLeftover(name string, o group.StoredOffset) bool {
+	key := plan.GroupPartition{Group: name, TopicPartition: o.TopicPartition}
+	switch {
+	case o.Origin == group.Replaceable && c.failsOver(o.Topic):
+		_, replaced := c.Failover.AtPoint[key] // the failover has replaced all others that it can
+		return !replaced
+	case o.Origin == group.Replaceable, o.Origin == group.Own && c.wasNotMarked(o.Topic):
+		return c.sourceLacks(key)
+	}
+	return false
+}
+
+func (c *comparison) isLeftoverShare(name string, tp wire.TopicPartition) bool {
+	marked := c.State.HasReplaceableShares(tp.Topic)
+	if marked && c.failsOver(tp.Topic) && c.Source == nil {
+		// The mark is on the whole topic. If the stored list says which groups it is for, the others have copies.
+		return !HasLeftoverShares(c.Link.Omissions, tp.Topic)
+	}
+	return (marked || c.wasNotMarked(tp.Topic)) && c.sourceLacks(plan.GroupPartition{Group: name, TopicPartition: tp})
+}
+
+// wasNotMarked reports whether a topic went on following while the link set aside records of others, as
+// in a drill with --topics. Nothing then shows which of its offsets are older than that.
+func (c *comparison) wasNotMarked(topic string) bool {
+	return c.rejoined && c.State.Topics[topic].Created != 0
+}
+
+func (c *comparison) failsOver(topic string) bool {
+	return c.Failover != nil && slices.Contains(c.Failover.Topics, topic)
+}
+
+func (c *comparison) knowsGroups() bool { return c.Source != nil && c.Source.AllGroups }
+
+// sourceLacks reports whether the source was read, and no offset was seen for a key.
+func (c *comparison) sourceLacks(key plan.GroupPartition) bool {
+	if c.Source == nil {
+		return false
+	}
+	_, exists := c.Source.Offsets[key]
+	// While the link goes on, a later sync can read the group. A failover is the last chance to name it.
+	return !exists && (c.Source.AllGroups || c.failsOver(key.Topic))
+}
+
+// skipsRecords takes an unknown log start offset for 0.
+func (c *comparison) skipsRecords(tp wire.TopicPartition, offset int64) bool {
+	return offset > c.Here.Reports[tp].Start
+}
+
+// addLeftover takes partitions by topic.
+func (c *comparison) addLeftover(tool, name string, partitions map[string][]int32) {
+	for _, topic := range slices.Sorted(maps.Keys(partitions)) {
+		var numbers []string
+		for _, index := range slices.Sorted(slices.Values(partitions[topic])) {
+			numbers = append(numbers, fmt.Sprint(index))
+		}
+		o := InexactGroup(name, MaySkip, topic)
+		text := fmt.Sprintf("If the results of group %s were set aside, stop its members, and let it read %s again:", name, topic)
+		o.Steps = []state.Step{step(resetCode, topic, text,
+			tool, "--reset-offsets", "--group", name, "--topic", topic+":"+strings.Join(numbers, ","), "--to-earliest", "--execute")}
+		c.add(o)
+	}
+}
+
+// HasLeftoverShares reports whether a list asks for the reset of a share group in a topic.
+func HasLeftoverShares(list []state.Omission, topic string) bool {
+	resets := func(s state.Step) bool {
+		return s.Code == resetCode && s.Topic == topic && slices.Index(s.Command, "share-groups") == 0
+	}
+	return slices.ContainsFunc(list, func(o state.Omission) bool { return slices.ContainsFunc(o.Steps, resets) })
+}

@@ -1,0 +1,97 @@
+package compare
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"barnabas/internal/cut"
+	"barnabas/internal/mirror/plan"
+	"barnabas/internal/mirror/state"
+	"barnabas/internal/protocol/wire"
+)
+
+// records compares the beginnings of the logs. A link only appends, so it never fills in older records.
+func (c *comparison) records() {
+	lacking := map[wire.TopicPartition]bool{}
+	for _, name := range c.following {
+		if !slices.Contains(c.Source.Deleted, name) {
+			c.recordsOf(name, lacking)
+		}
+	}
+	for key, o := range c.Source.Offsets {
+		if lacking[key.TopicPartition] && o.Offset < c.Source.Starts[key.TopicPartition].Here {
+			c.add(state.Omission{Kind: state.OmittedGroup, Name: key.Group, Effect: state.NeedsRecords, Topics: []string{key.Topic},
+				Reason: "it has yet to read older records that only the source has"})
+		}
+	}
+}
+
+// recordsOf lists one topic, and adds its partitions that lack records to a set.
+func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]bool) {
+	t := c.State.Topics[name]
+	again := CopyAgain{Link: c.Link.Link, Topic: name, Configs: c.ownOverrides(name)}
+	_, awaited := c.Source.Awaited[name] // otherwise the link would not create it again
+	deletable := awaited && c.Here.TopicConfigs.Known
+	var missing int64
+	var unknown, remoteTail, hasOlder bool
+	for index := range c.Here.Topics[name].Partitions {
+		tp := wire.TopicPartition{Topic: name, Partition: index}
+		r, reported := c.Here.Reports[tp]
+		starts, known := c.Source.Starts[tp]
+		switch {
+		case r.StopReason == plan.TailIsRemote:
+			remoteTail = true
+			again.Unshared = append(again.Unshared, Tail{Partition: index})
+			deletable = deletable && known && !r.OpenTransaction // which would hide records from the step that saves them
+		case !known || !r.Copying: // it may have records of its own
+			deletable = false
+		}
+		switch {
+		case !known:
+			unknown = unknown || !reported || r.Start != 0 // no log begins before offset 0
+		case starts.Here < starts.Source:
+			// A plain copy is about to delete those records anyway.
+			hasOlder = hasOlder || t.KeepsHistory() || r.Stopped
+		case starts.Here > starts.Source && !c.isPurged(tp, starts.Here):
+			lacking[tp] = true
+			missing += starts.Here - starts.Source
+		}
+	}
+	o := state.Omission{Kind: state.OmittedTopic, Name: name, Topics: []string{name}}
+	switch {
+	case missing > 0:
+		o.Effect = state.LacksRecords
+		o.Reason = "the source has older records, which this cluster lacks"
+		again.Purpose = fmt.Sprintf("If this cluster needs the %d older offsets", missing)
+	case remoteTail:
+		o.Reason = plan.TailIsRemote
+		again.Purpose = "To follow the source"
+	case unknown:
+		o.Unknown = true
+		o.Reason = "the source may have older records, since not all log start offsets are known"
+	default:
+		return
+	}
+	if hasOlder && !o.Unknown {
+		o.Reason += "; it cannot be copied again, because the source lacks older records that it has here"
+	} else if deletable {
+		o.Steps = again.Steps()
+	}
+	c.add(o)
+}
+
+func (c *comparison) isPurged(tp wire.TopicPartition, below int64) bool {
+	return cut.IsPurge(tp.Topic, below, func(group string) (int64, bool) {
+		o, exists := c.Source.Offsets[plan.GroupPartition{Group: group, TopicPartition: tp}]
+		return o.Offset, exists
+	})
+}
+
+// ownOverrides returns the overrides that a new copy of a topic would not get from the source.
+func (c *comparison) ownOverrides(name string) map[string]string {
+	own := maps.Clone(c.Here.TopicConfigs.Value[name])
+	source := c.State.Topics[name].Configs
+	maps.DeleteFunc(own, func(key, value string) bool { return source[key] == value })
+	return own
+}

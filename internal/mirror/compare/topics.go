@@ -1,0 +1,68 @@
+package compare
+
+import (
+	"barnabas/internal/mirror/state"
+	"barnabas/internal/protocol/wire"
+)
+
+// ExistsHere is a reason in Source.Skipped.
+const ExistsHere = "it already exists in this cluster"
+
+// copiedBySomeLink reports whether the topic here is a copy of the source's, even a finished one.
+func (c *comparison) copiedBySomeLink(name string) bool {
+	return c.isCopy(name) && c.State.Topics[name].Cluster == c.Link.Cluster
+}
+
+func (c *comparison) topics() {
+	add := func(name, reason string) {
+		c.add(state.Omission{Kind: state.OmittedTopic, Name: name, Reason: reason})
+	}
+	for _, name := range c.Source.Deleted {
+		add(name, "the source has deleted it; the copy stays, and nothing waits for it")
+	}
+	for name := range c.Source.Topics {
+		_, awaited := c.Source.Awaited[name]
+		_, mirrored := c.Source.Mirrored[name]
+		switch {
+		case c.Source.Skipped[name] != "":
+			add(name, c.Source.Skipped[name])
+		case mirrored && !awaited:
+			add(name, "the link's pattern no longer matches it; it is still copied, but nothing waits for it")
+		case c.Link.Excludes(name), c.copiedBySomeLink(name):
+		case awaited:
+			add(name, "it could not be created here yet")
+		case name != wire.SchemasTopic: // that has an entry of its own
+			add(name, "the link's pattern does not match it")
+		}
+	}
+	matches, err := state.Matcher(c.Link.Topics)
+	if err != nil { // the sync fails with that error
+		return
+	}
+	for name := range c.Here.Topics {
+		_, atSource := c.Source.Topics[name]
+		filled := c.isCopy(name) && (c.State.Follows(name) || c.State.Topics[name].LinkID == c.Link.ID)
+		internal := c.Link.Excludes(name) || name == wire.SchemasTopic
+		if !atSource && !filled && !internal && matches(name) {
+			// No step deletes it, since it may hold the only copy of its records (invariant 3).
+			add(name, "it exists only here; if it was deleted at the source, `barnabas topics delete` does the same here")
+		}
+	}
+}
+
+func (c *comparison) schemas() {
+	const notCopied = "they are not copied, so a schema id in a record may name another schema here. Copy them with " +
+		"`barnabas schemas copy --from SOURCE_REGISTRY_URL --bootstrap-server HOST:PORT`"
+	add := func(reason string) { c.add(state.Omission{Kind: state.OmittedSchemas, Reason: reason}) }
+	_, atSource := c.Source.Topics[wire.SchemasTopic]
+	switch {
+	case c.copiedBySomeLink(wire.SchemasTopic) && c.Source.Skipped[wire.SchemasTopic] != ExistsHere:
+	case c.Here.SchemaCopy.Open:
+		add("those that were registered after the last `barnabas schemas copy`. Run it once more with --cutover when the clients move")
+	case c.Here.SchemaCopy.Begun:
+	case atSource:
+		add(notCopied)
+	case c.Here.HasRegistry && !c.Source.NoSchemas:
+		add("if the records use a schema registry, " + notCopied)
+	}
+}

@@ -1,0 +1,239 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"time"
+
+	"barnabas/internal/mirror/compare"
+	"barnabas/internal/mirror/plan"
+	"barnabas/internal/mirror/state"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// This file reads both clusters for compare.Compare, and stores the result.
+
+// accessInterval is how often a link reads the users, the group configs, and the ACLs that it does not copy.
+const accessInterval = 15 * time.Second
+
+// readings is the input of the last comparison. A sync reads again only what is due. It is immutable once published.
+type readings struct {
+	source compare.Source
+	here   compare.Local
+
+	accessAt       time.Time
+	topics         int // the link's at accessAt; another topic may bring ACLs
+	groupConfigsAt time.Time
+	localAt        time.Time
+	localZxid      int64 // of the state at localAt; a change of a topic's configs or a truncation changes it
+}
+
+// expire makes all readings due.
+func (r *readings) expire() {
+	r.accessAt = time.Time{}
+	r.groupConfigsAt = time.Time{}
+	r.localAt = time.Time{}
+}
+
+// compareClusters ends a sync. topics are all that the source has listed.
+func (r *runner) compareClusters(ctx context.Context, source Source, topics map[string]SourceTopic, f *findings) {
+	cluster, live := source.(Cluster)
+	if !live {
+		return
+	}
+	current := r.s.state()
+	link := current.Links[r.link.Name]
+	there, here := &f.read.source, &f.read.here
+	there.Topics = topics
+	there.Mirrored = f.topics
+	there.Awaited = f.awaited
+	there.Skipped = f.skipped
+	there.Deleted = f.deleted
+	there.Groups = f.groups
+	there.AllGroups = f.allGroups
+	there.Offsets = f.offsets.queue.Latest
+	there.Starts = readStarts(ctx, cluster, f)
+	here.Reports = f.reports
+	here.Topics = r.s.localTopics()
+	r.readSchemaCopy(ctx, here)
+
+	mirrored := len(current.TopicsOf(link.ID, Mirroring))
+	if time.Since(f.read.accessAt) >= accessInterval || f.read.topics != mirrored {
+		f.read.accessAt = time.Now()
+		f.read.topics = mirrored
+		r.readAccess(ctx, cluster, there, here)
+	}
+	if time.Since(f.read.groupConfigsAt) >= max(accessInterval, configInterval(len(there.GroupConfigs.Value))) {
+		f.read.groupConfigsAt = time.Now()
+		configs, err := cluster.GroupConfigs(ctx, f.groups)
+		if err != nil { // a source that is failing must not take the steps from a failover
+			configs = there.GroupConfigs.Value
+		}
+		there.GroupConfigs = compare.Read(configs, err)
+	}
+	localInterval := configInterval(len(here.Topics) + len(here.Groups.Value) + len(here.Shares.Value))
+	if time.Since(f.read.localAt) >= localInterval || f.read.localZxid != current.Zxid {
+		f.read.localAt = time.Now()
+		f.read.localZxid = current.Zxid
+		r.s.readLocal(ctx, link, here)
+	}
+	f.omissions = compare.Compare(compare.Input{Broker: r.s.o.Broker.Config.Load(), State: current, Link: link, Source: there, Here: *here})
+	f.compared = true
+}
+
+// compareAtFailover compares what this cluster has now with what is last known of the source.
+func (s *Service) compareAtFailover(ctx context.Context, name string, f *findings, reports plan.Reports, failover compare.Failover) {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	current := s.state()
+	in := compare.Input{Broker: s.o.Broker.Config.Load(), State: current, Link: current.Links[name], Here: f.read.here, Failover: &failover}
+	if f.compared {
+		in.Source = &f.read.source
+	}
+	in.Here.Reports = reports
+	in.Here.Topics = s.localTopics()
+	in.Here.ACLs = s.localACLs(ctx)
+	in.Here.Users = compare.Read(listUsers(ctx, s.o.Broker.Local))
+	s.readLocal(ctx, in.Link, &in.Here)
+	f.omissions = compare.Compare(in)
+	f.compared = true
+}
+
+// storeOmissions stores the list for a failover at which the source cannot be asked.
+func (r *runner) storeOmissions(ctx context.Context, f *findings) error {
+	stored := state.Abridge(f.omissions)
+	before := r.s.state().Links[r.link.Name]
+	if reflect.DeepEqual(stored, before.Omissions) && before.Compared == f.compared {
+		return nil
+	}
+	return r.s.store.update(ctx, func(next *state.Tree) error {
+		link, err := r.current(next)
+		link.Omissions = stored
+		link.Compared = f.compared
+		next.Links[r.link.Name] = link
+		return err
+	})
+}
+
+// readStarts returns the log start offsets of the partitions for which both are known.
+func readStarts(ctx context.Context, source Cluster, f *findings) map[wire.TopicPartition]compare.Starts {
+	starts := map[wire.TopicPartition]compare.Starts{}
+	for tp, earlier := range f.read.source.Starts {
+		// A partition that is interrupted keeps its last result, unless its log is being replaced.
+		r, reported := f.reports[tp]
+		_, mirrored := f.topics[tp.Topic]
+		if mirrored && (!reported || (!r.Truncating && r.Start >= earlier.Here)) {
+			starts[tp] = earlier
+		}
+	}
+	var doubtful []wire.TopicPartition
+	for tp, r := range f.reports {
+		switch {
+		case r.Copying && r.SourceStart >= r.Start:
+			starts[tp] = compare.Starts{Here: r.Start, Source: r.SourceStart}
+		case r.Copying, r.StopReason == plan.TailIsRemote:
+			// The leader's value may be older than its own log start offset, and one of 0.4.0 reports none.
+			doubtful = append(doubtful, tp)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	read, _ := source.Starts(ctx, doubtful)
+	for _, tp := range doubtful {
+		r := f.reports[tp]
+		start, known := read[tp]
+		switch {
+		case known:
+			starts[tp] = compare.Starts{Here: r.Start, Source: start}
+		case r.Copying && r.Stable != nil: // a failed request must not let a promotion pass
+			starts[tp] = compare.Starts{Here: r.Start, Source: r.SourceStart}
+		default:
+			delete(starts, tp)
+		}
+	}
+	return starts
+}
+
+func (s *Service) localTopics() map[string]compare.LocalTopic {
+	topics := map[string]compare.LocalTopic{}
+	for _, t := range s.o.Broker.Metadata.Topics() {
+		topics[t.Name] = compare.LocalTopic{ID: state.TopicID(t.ID), Partitions: int32(len(t.Partitions))}
+	}
+	return topics
+}
+
+// readLocal reads this cluster's configs and offsets.
+func (s *Service) readLocal(ctx context.Context, link state.LinkNode, here *compare.Local) {
+	here.TopicConfigs = compare.Read(s.localConfigs(ctx, znode.TopicEntity))
+	here.GroupConfigs = compare.Read(s.localConfigs(ctx, znode.GroupEntity))
+	if !link.Truncated {
+		return
+	}
+	// A broker that hangs should delay the recovery point by one timeout, and not by two.
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	here.Groups = compare.Read(s.linkedGroups(ctx, link.ID))
+	here.Shares = compare.Read(s.linkedShares(ctx, link.ID))
+}
+
+func (r *runner) readAccess(ctx context.Context, source Cluster, there *compare.Source, here *compare.Local) {
+	if !r.link.ACLs { // otherwise syncACLs has just read them
+		acls, err := listACLs(ctx, source.Request)
+		if errors.Is(err, wire.SecurityDisabled) {
+			err = nil
+		}
+		there.ACLs = compare.Read(acls, err)
+		here.ACLs = r.s.localACLs(ctx)
+	}
+	there.Users = compare.Read(listUsers(ctx, source.Request))
+	here.Users = compare.Read(listUsers(ctx, r.s.o.Broker.Local))
+	_, listed := there.Topics[wire.SchemasTopic]
+	there.NoSchemas = !listed && here.HasRegistry && r.sourceHasNoSchemas(ctx, source)
+}
+
+func (s *Service) localACLs(ctx context.Context) compare.Reading[plan.ACLs] {
+	if s.o.Broker.Authorizer == nil {
+		return compare.Read(plan.ACLs{}, nil)
+	}
+	return compare.Read(listACLs(ctx, s.o.Broker.Local))
+}
+
+func (r *runner) readSchemaCopy(ctx context.Context, here *compare.Local) {
+	_, hasTopic := here.Topics[wire.SchemasTopic]
+	here.HasRegistry = hasTopic || r.s.o.Broker.Config.Load().String("schema.registry.listen") != ""
+	if r.s.state().Follows(wire.SchemasTopic) { // it is read-only, so nothing else copies schemas into it
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, syncInterval)
+	defer cancel()
+	here.SchemaCopy = r.s.o.SchemaCopy(ctx)
+}
+
+// sourceHasNoSchemas reports whether the source is Barnabas, and denies having the topic of schemas.
+// A list of topics does not show that: ACLs can hide the topic, and a hosted registry has none.
+func (r *runner) sourceHasNoSchemas(ctx context.Context, source Cluster) bool {
+	_, named, err := r.describe(ctx, []string{wire.SchemasTopic})
+	if err != nil || len(named) > 0 {
+		return false
+	}
+	return r.link.Consistent || command.Call(ctx, source.Request, originsCommand, struct{}{}, &struct{}{}) == nil
+}
+
+// listUsers returns the users that have SCRAM credentials.
+func listUsers(ctx context.Context, send command.Sender) (map[string]bool, error) {
+	response, err := send(ctx, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest())
+	if err != nil {
+		return nil, err
+	}
+	described := response.(*kmsg.DescribeUserSCRAMCredentialsResponse)
+	users := map[string]bool{}
+	for _, result := range described.Results {
+		users[result.User] = true
+	}
+	return users, ResponseError(described.ErrorCode, nil)
+}

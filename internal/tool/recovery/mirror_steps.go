@@ -1,0 +1,90 @@
+package recovery
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"barnabas/internal/mirror"
+	"barnabas/internal/mirror/compare"
+	"barnabas/internal/mirror/state"
+	"barnabas/internal/protocol/problem"
+	"barnabas/internal/tool/cli"
+)
+
+// claims returns what the controller's comparison says about the topics that --topics selects.
+func (m *mirrorCall) claims(link mirror.LinkStatus, atCut bool) compare.Claims {
+	list := link.Omissions
+	if link.Comparison == "" { // the controller runs an earlier release
+		list = append(slices.Clip(list), compare.NotCompared)
+	}
+	return compare.Claim(list, link.DifferingOffsets, m.selectedNames(link), atCut)
+}
+
+func (m *mirrorCall) selectedNames(link mirror.LinkStatus) (names []string) {
+	for _, t := range m.selected(link.Topics) {
+		names = append(names, t.Name)
+	}
+	return names
+}
+
+// runnable returns steps whose commands run as they are printed.
+func (m *mirrorCall) runnable(steps []state.Step) (list []recoveryStep) {
+	for _, step := range steps {
+		list = append(list, recoveryStep{step.Code, step.Advice(), step.CommandLine(m.Call.Connection())})
+	}
+	return list
+}
+
+// pendingSteps returns the steps of a link that goes on, or "". Those of a writable topic are left out,
+// because its applications may run by now.
+func (m *mirrorCall) pendingSteps(link mirror.LinkStatus) string {
+	link.Topics = slices.DeleteFunc(slices.Clone(link.Topics), func(t mirror.TopicStatus) bool {
+		return t.State == mirror.Finishing || t.State == mirror.Finished
+	})
+	steps := m.claims(link, false).Steps
+	if len(link.Topics) == 0 || len(steps) == 0 {
+		return ""
+	}
+	return "\nSteps that remove differences from the source:\n" + numbered(m.runnable(steps))
+}
+
+// completeSteps makes the commands in a rejection of follow run as they are printed. The controller
+// knows neither how its user connects, nor the name of the file with the source's credentials.
+func (m *mirrorCall) completeSteps(err error) error {
+	const start = "       barnabas "
+	if !strings.Contains(err.Error(), start) {
+		return err
+	}
+	lines := strings.Split(cli.ErrorText(err), "\n")
+	for i, line := range lines {
+		if !strings.HasPrefix(line, start) {
+			continue
+		}
+		line, file, saves := strings.Cut(line, " > ")
+		if strings.HasPrefix(line, start+"mirror follow ") {
+			line += m.linkOptions()
+		}
+		lines[i] = line + " " + m.Call.Connection().Options()
+		if saves {
+			lines[i] += " > " + file
+		}
+	}
+	return errors.New(strings.Join(lines, "\n"))
+}
+
+// linkOptions returns the options of this call that describe a link, quoted for a shell.
+func (m *mirrorCall) linkOptions() string {
+	var words []string
+	for _, name := range []string{"source", "source-config", "topics", "replication-factor"} {
+		if m.Args.Has(name) {
+			words = append(words, "--"+name, m.Args.Text(name))
+		}
+	}
+	for _, name := range []string{"acls", "consistent"} {
+		if m.Args.Has(name) {
+			words = append(words, "--"+name)
+		}
+	}
+	return strings.TrimPrefix(problem.Remedy{Command: words}.CommandLine(problem.Connection{}), "barnabas")
+}
