@@ -64,6 +64,10 @@ type site struct {
 }
 
 func newSite(ctx context.Context, rng *random, h *history, linkPort int, more map[string]string) site {
+	return newSiteOf(ctx, 3, rng, h, linkPort, more)
+}
+
+func newSiteOf(ctx context.Context, brokers host, rng *random, h *history, linkPort int, more map[string]string) site {
 	h.start = time.Now()
 	w := &world{ctx: ctx, history: h, totals: &totals{}, ledger: newLedger(), shares: newShares(0),
 		changes: make(chan struct{}), tree: &tree{nodes: map[string]*jute.GetDataResponse{}}}
@@ -74,7 +78,7 @@ func newSite(ctx context.Context, rng *random, h *history, linkPort int, more ma
 		w.faults = append(w.faults, faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == name })])
 	}
 	w.zk = startEnsemble(w)
-	for id := host(1); id <= 3; id++ {
+	for id := host(1); id <= brokers; id++ {
 		m, properties := newMachine(w, id, []string{"/data/a"}, brokerProperties), maps.Clone(brokerProperties)
 		maps.Copy(properties, map[string]string{
 			"broker.id": fmt.Sprint(id), "log.dirs": m.dirs[0], "replica.lag.time.max.ms": "4000",

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -81,7 +82,7 @@ func (r *standbyRun) takeOver(from, to site, how, source string) bool {
 		hasProblem := func(t mirror.TopicStatus) bool { return t.State != mirror.Mirroring || t.Partitions[0].Problem != "" }
 		return len(l.Topics) == 5 && !slices.ContainsFunc(l.Topics, hasProblem) && (l.RecoveryPoint != nil) == r.consistent
 	}
-	if !to.repeat(how, mirror.Request{Link: link, Truncate: how == mirror.FollowCommand}, follows) {
+	if !to.repeat(how, mirror.Request{Link: link, Truncate: how == mirror.FollowCommand}, follows) || !to.eventually(to.configureGroups) {
 		return false
 	}
 	slower := mirror.Link{Name: link.Name, RateLimit: pick[int64](r.rng, 300, 3000, 30000)}
@@ -103,7 +104,7 @@ func (r *standbyRun) takeOver(from, to site, how, source string) bool {
 	})
 	run.Stop()
 	atSource.Wait()
-	if !failedOver || !recovered || !to.eventually(func() error { return r.bank.Create(to.ctx, to.forBank()) }) {
+	if !failedOver || !recovered {
 		return false
 	}
 	findings := r.bank.Start(to.ctx, to.forBank()).Finish().Without(bank.Lost)
@@ -114,6 +115,24 @@ func (r *standbyRun) takeOver(from, to site, how, source string) bool {
 		to.w.history.violate(application, "after takeover %d: %v", r.links, f)
 	}
 	return len(findings) == 0
+}
+
+// configureGroups runs the printed steps that give groups their configs, which no link copies.
+func (s site) configureGroups() error {
+	status, err := s.barnabas([]string{"mirror", "status"})
+	if err != nil || strings.Contains(status, "compared") {
+		return errors.New(status)
+	}
+	for _, match := range printedStep.FindAllStringSubmatch(status, -1) {
+		if !strings.HasPrefix(match[2], "configs --alter --group") {
+			continue
+		}
+		output, err := s.barnabas(strings.Fields(match[2]))
+		if err != nil {
+			return errors.New(output)
+		}
+	}
+	return nil
 }
 
 // repeat sends a command until its link is as wanted.

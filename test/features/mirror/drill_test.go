@@ -131,6 +131,6 @@ func TestAFailoverOfOtherTopicsLeavesADrillsOffsets(t *testing.T) {
 	d := runDrill(t)
 	d.standby.Succeeds("mirror follow --name t --truncate")
 	d.standby.Await("mirror status", "group workers has offset 3 in t-in-0 here")
-	d.standby.Succeeds("mirror failover --name t --topics t-out")
+	fixture.Lacks(t, d.standby.Succeeds("mirror failover --name t --topics t-out"), "group workers", "workers:", "readers:")
 	d.standby.Succeeds("share-groups --describe --group workers", "t-in 0 3 ")
 }

@@ -49,6 +49,29 @@ func TestAnIdleLinkCostsLittle(t *testing.T) {
 	to.Succeeds("mirror status", fmt.Sprint(topics, " topics"))
 }
 
+// The window has three readings of the configs.
+func TestASmallIdleLinkCostsLittle(t *testing.T) {
+	const window = time.Minute
+	t.Parallel()
+	from, _ := single(t)
+	for i := range 50 {
+		from.CreateTopic(fmt.Sprint("topic-", i), 1)
+	}
+	commit(from, "g", "topic-0", 0)
+	counter := startCounter(t, from)
+	to, _ := single(t)
+	to.Succeeds("mirror create --name idle --topics .* --source " + counter.address.String())
+	awaitSuccess(to, "mirror status")
+
+	bytes := counter.bytes.Load()
+	<-time.After(window)
+	gigabytesPerDay := float64(counter.bytes.Load()-bytes) / 1e9 * 24 / window.Hours()
+	t.Logf("%.2f GB a day", gigabytesPerDay)
+	if gigabytesPerDay >= 1 {
+		t.Error("the goal is under 1 GB a day")
+	}
+}
+
 func TestAnIdleConsistentLinkSendsFewRequests(t *testing.T) {
 	const window = time.Minute
 	t.Parallel()

@@ -5,6 +5,8 @@ package mirror
 import (
 	"fmt"
 	"testing"
+
+	"barnabas/test/support/fixture"
 )
 
 func TestATieredTopicFollowsAgainUnlessItsTailIsRemote(t *testing.T) {
@@ -54,4 +56,12 @@ func TestATieredTopicFollowsAgainUnlessItsTailIsRemote(t *testing.T) {
 	})
 	standby.Fails("mirror follow --name t --truncate", "changed nothing", "only in tiered storage")
 	writeBatches(standby, "t", "writable")
+
+	// The printed steps keep the records that only the standby has, and its tiering.
+	saved := runSteps(standby, standby.Output("mirror follow --name t --truncate"))
+	fixture.Contains(t, saved, `"x"`, `"y"`, `"z"`, `"writable"`)
+	awaitValues(standby, "t", "a b c d e")
+	expectReadOnly(standby, "t")
+	standby.Await("configs --describe --topic t", "remote.storage.enable=true", "local.retention.bytes=1")
+	fixture.Lacks(t, standby.Await("mirror status", "The recovery point is"), "rate limit")
 }

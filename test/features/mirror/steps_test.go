@@ -1,0 +1,94 @@
+//go:build interop
+
+package mirror
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+)
+
+// runSteps gives a shell the commands of the numbered steps in a text, and returns what they have saved.
+func runSteps(c fixture.User, text string) (saved string) {
+	t := c.T()
+	t.Helper()
+	dir := t.TempDir()
+	steps := regexp.MustCompile(`(?m)^ {7}barnabas (.*)$`).FindAllStringSubmatch(text, -1)
+	if len(steps) == 0 {
+		t.Fatalf("there are no steps in:\n%s", text)
+	}
+	for _, step := range steps {
+		if !strings.HasPrefix(step[1], "mirror promote") {
+			shell := exec.Command("sh", "-c", `"$0" `+step[1], real.Binary(t))
+			shell.Dir = dir
+			real.Run(t, patience, shell)
+		}
+	}
+	files, err := os.ReadDir(dir)
+	fixture.Check(t, err)
+	for _, file := range files {
+		data, err := os.ReadFile(filepath.Join(dir, file.Name()))
+		fixture.Check(t, err)
+		saved += string(data)
+	}
+	return saved
+}
+
+func TestThePrintedStepsOfAFailbackRemoveTheDifferences(t *testing.T) {
+	t.Parallel()
+	primary, _ := single(t, authorizer...)
+	standby, _ := single(t, authorizer...)
+	const acl = " --allow-principal User:o'neil --operation DescribeConfigs --topic t --group g --resource-pattern-type prefixed"
+	primary.CreateTopic("t.1", 1)
+	primary.Succeeds("acls --add" + acl)
+	writeBatches(primary, "t.1", "a", "b", "c")
+	createLink(standby, "t", primary, "--acls")
+	promoteLink(standby, "t")
+
+	standby.Succeeds("acls --remove --force" + acl)
+	standby.Succeeds("acls --add --allow-principal User:new --operation IdempotentWrite --cluster")
+	standby.Succeeds("configs --alter --group workers --add-config share.auto.offset.reset=earliest")
+	commit(standby, "g", "t.1", 1)
+	fixture.Check(t, trim(primary, "t.1", 2))
+	primary.Succeeds("mirror follow --name t --topics t.* --acls --source " + standby.Bootstrap)
+	runSteps(primary, primary.Await("mirror promote --name t --timeout 1ms", "group g has yet to read", "topics --delete"))
+
+	report := promoteLink(primary, "t")
+	fixture.Contains(t, report, "all records of the source", "resume exactly.")
+	fixture.Lacks(t, report, "will not carry over", "only here", "Not compared")
+	awaitValues(primary, "t.1", "a b c")
+	primary.AwaitCommitted("g", "t.1", 1)
+	fixture.Lacks(t, primary.Succeeds("acls --list", "User:new"), "neil")
+}
+
+func TestACompactedPartitionKeepsHistoryThatItsSourceLacks(t *testing.T) {
+	t.Parallel()
+	primary, _ := single(t)
+	standby, _ := single(t)
+	primary.CreateTopic("t", 1, "cleanup.policy=compact,delete")
+	writeBatches(primary, "t", "old=1", "k=1")
+	createLink(standby, "t", primary)
+	promoteLink(standby, "t")
+	fixture.Check(t, trim(primary, "t", 1))
+	standby.Succeeds("configs --alter --topic t --add-config segment.ms=1,min.cleanable.dirty.ratio=0")
+	writeBatches(standby, "t", "k=drill")
+	fillers := 0
+	standby.Eventually(func() error {
+		fillers++
+		writeBatches(standby, "t", fmt.Sprintf("filler%d=1", fillers))
+		return contains(valuesOf(standby, "t"), "old=1 k=drill")
+	})
+
+	standby.Succeeds("mirror follow --name t --truncate")
+	standby.Await("mirror status", "t stopped", "the source lacks its oldest records", "--follow-deletions")
+	fixture.Contains(t, valuesOf(standby, "t"), "old=1")
+	standby.Succeeds("mirror resume --name t --topics t --truncate --follow-deletions")
+	awaitValues(standby, "t", "k=1")
+}
