@@ -169,14 +169,14 @@ func (s *Service) localTopics() map[string]compare.LocalTopic {
 
 // readLocal reads this cluster's configs and offsets.
 func (s *Service) readLocal(ctx context.Context, link state.LinkNode, here *compare.Local) {
+	// A node that hangs should delay the recovery point by one timeout, and not by one for each reading.
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
 	here.TopicConfigs = compare.Read(s.localConfigs(ctx, znode.TopicEntity))
 	here.GroupConfigs = compare.Read(s.localConfigs(ctx, znode.GroupEntity))
 	if !link.Truncated {
 		return
 	}
-	// A broker that hangs should delay the recovery point by one timeout, and not by two.
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
 	here.Groups = compare.Read(s.linkedGroups(ctx, link.ID))
 	here.Shares = compare.Read(s.linkedShares(ctx, link.ID))
 }

@@ -50,6 +50,13 @@ func (c *comparison) configsOf(name string, t state.TopicNode, overrides map[str
 		_, outdated := t.Outdated[key]
 		chosenHere = chosenHere || (outdated && slices.Contains(state.CleanupKeys, key))
 	}
+	for _, key := range slices.Sorted(maps.Keys(t.Written)) {
+		// The source has removed this override while no link ran. It always has the cleanup keys.
+		_, atSource := t.Configs[key]
+		if !atSource && here[key] != source[key] && !slices.Contains(state.CleanupKeys, key) {
+			differing = append(differing, fmt.Sprintf("%s is %s here, and not set at the source", key, here[key]))
+		}
+	}
 	if len(differing) == 0 {
 		return
 	}

@@ -20,7 +20,7 @@
 //   - The ends of the logs, and offsets that wait to become safe. Those are the link's lag.
 //   - Older records that only this cluster has, and those that Kafka Streams has purged after reading them.
 //   - Internal topics, and topics that only this cluster has if the pattern does not match them, or another link fills them.
-//   - Topic configs that no link copies, and overrides of keys that the source does not override.
+//   - Topic configs that no link copies, and an operator's overrides of keys that the source does not override.
 //   - Offsets that only this cluster has, unless records were set aside after they were committed.
 //   - The configs of a group that only this cluster has, and group configs that Barnabas does not have.
 //   - ACLs that only this cluster has, if the link would not copy them. Users that only this cluster has.

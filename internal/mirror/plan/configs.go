@@ -141,9 +141,10 @@ func DecideConfigs(c *config.Broker, t state.TopicNode, overrides, wanted map[st
 	}
 	after := EffectiveConfigs(c, next)
 	history.Written = map[string]string{}
-	for key := range wanted {
-		value := after[key]
-		if value != before[key] || value == source[key] || value == t.Written[key] {
+	for key, value := range after {
+		_, copied := wanted[key]
+		written, recorded := t.Written[key] // also one that the source has removed since
+		if value != before[key] || (copied && value == source[key]) || (recorded && value == written) {
 			history.Written[key] = value
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
+	"barnabas/internal/mirror/state"
 )
 
 func TestATakeoverOnlyRaisesRetention(t *testing.T) {
@@ -55,5 +56,20 @@ func TestARejectedConfigTurnsOffOnlyTheCleanupThatItGoverns(t *testing.T) {
 		if want := map[string]string{"retention.bytes": "-1", "delete.retention.ms": never}[key]; want != "" && usable[key] != want {
 			t.Errorf("%s is %q, not %s", key, usable[key], want)
 		}
+	}
+}
+
+func TestAnOverrideThatWasRemovedDuringADrillDoesNotReturn(t *testing.T) {
+	broker, err := config.NewBroker(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := map[string]string{"segment.ms": "5000"}
+	copied := state.TopicNode{Created: 1, Configs: old}.Finish()
+	standby, history := DecideConfigs(broker, state.TopicNode{ConfigHistory: copied.ConfigHistory}, old, nil)
+	failback := state.TopicNode{ConfigHistory: InheritConfigs(state.ConfigHistory{}, history, EffectiveConfigs(broker, nil))}
+	primary, _ := DecideConfigs(broker, failback, nil, standby)
+	if len(primary) > 0 {
+		t.Errorf("the primary gets %v", primary)
 	}
 }
