@@ -9,7 +9,8 @@ import (
 func openTransactions(p replica.Mirror, producers []storage.ProducerInfo) (open []Transaction) {
 	for _, producer := range producers {
 		if producer.TxnStart >= 0 {
-			open = append(open, Transaction{Topic: p.Topic, Partition: p.Index, ProducerID: producer.ID, FirstOffset: producer.TxnStart, LastOffset: p.Log().EndOffset() - 1})
+			open = append(open, Transaction{Topic: p.Topic, Partition: p.Index, ProducerID: producer.ID,
+				FirstOffset: producer.TxnStart, LastOffset: p.Log().EndOffset() - 1})
 		}
 	}
 	return open

@@ -237,7 +237,8 @@ func (s *Service) recordCopied(ctx context.Context, pending plan.Reports) error 
 			}
 			t.Aborted = t.Aborted.With(r.Open)
 			if r.OpenTransaction && r.Stable != nil { // a leader of 0.5.0 names only the first
-				t.Aborted = t.Aborted.With([]Transaction{{Topic: tp.Topic, Partition: tp.Partition, ProducerID: -1, FirstOffset: *r.Stable, LastOffset: r.End - 1}})
+				t.Aborted = t.Aborted.With([]Transaction{{Topic: tp.Topic, Partition: tp.Partition, ProducerID: -1,
+					FirstOffset: *r.Stable, LastOffset: r.End - 1}})
 			}
 			next.Topics[tp.Topic] = t
 			if copied[tp.Topic] == nil {

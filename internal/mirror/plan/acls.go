@@ -11,8 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// ACL is one entry: a principal, a host, an operation and a resource pattern.
 type ACL = kmsg.CreateACLsRequestCreation
 
+// DescribeACL returns the name of an ACL in reports.
 func DescribeACL(b ACL) string {
 	return fmt.Sprintf("%v %s from %s to %v %v:%v:%s", b.PermissionType, b.Principal, b.Host, b.Operation,
 		b.ResourceType, b.ResourcePatternType, b.ResourceName)

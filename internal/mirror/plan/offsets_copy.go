@@ -7,8 +7,9 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// This file decides what a link does to the offsets of this cluster's groups (invariant 5). It has no I/O.
+// This file decides what a link does to the offsets of this cluster's groups (invariant 5).
 
+// LocalOffsets has a group's offsets in this cluster.
 type LocalOffsets = map[wire.TopicPartition]group.StoredOffset
 
 // OffsetCopy is one offset of the source, as the controller sends it to a coordinator.
@@ -18,6 +19,7 @@ type OffsetCopy struct {
 	Start    int64 // the log start offset here if the offset is not safe yet, or else -1
 }
 
+// Safe reports whether everything before the offset has been copied.
 func (c OffsetCopy) Safe() bool { return c.Start < 0 }
 
 // inferredOrigin judges a commit whose origin was not recorded: that of a share group, or one from
@@ -74,6 +76,7 @@ type CopyPlan struct {
 	AtStart        bool // an offset that is not safe leaves the group at the log start
 }
 
+// DecideCopies applies DecideCopy to all of a group's offsets.
 func DecideCopies(g GroupCopy, committed LocalOffsets, recorded bool) (plan CopyPlan) {
 	for i := range g.Offsets {
 		c := g.At(i)
@@ -137,6 +140,7 @@ func (d OffsetDifference) String() string {
 	return fmt.Sprintf("group %s has %s in %s-%d here, and %d at the source", d.Group, here, d.Topic, d.Partition, d.Source)
 }
 
+// TopicPartition returns where the offsets differ.
 func (d OffsetDifference) TopicPartition() wire.TopicPartition {
 	return wire.TopicPartition{Topic: d.Topic, Partition: d.Partition}
 }
@@ -155,6 +159,7 @@ func (g *GroupCopy) add(c OffsetCopy) {
 	g.Starts = append(g.Starts, c.Start)
 }
 
+// At returns one offset of the list.
 func (g GroupCopy) At(i int) OffsetCopy {
 	c := OffsetCopy{Offset: g.Offsets[i], Previous: g.Previous[i], Start: -1}
 	if len(g.Starts) > 0 {

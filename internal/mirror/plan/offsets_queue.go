@@ -10,16 +10,18 @@ import (
 
 // A commit says that the work before it is done, and the results of that work may be in any topic.
 // So the controller reads the source's group offsets, then its end offsets, and the group offsets
-// become safe only when every partition here has reached those ends (invariant 9). This file has no I/O.
+// become safe only when every partition here has reached those ends (invariant 9).
 
 // maxWaiting bounds the snapshots in memory.
 const maxWaiting = 8
 
+// GroupPartition identifies a group's offset.
 type GroupPartition struct {
 	Group string
 	wire.TopicPartition
 }
 
+// GroupOffset is an offset of the source.
 type GroupOffset struct {
 	Offset   int64
 	Metadata string
@@ -42,6 +44,7 @@ func OffsetsIn(groups []Group, topics map[string]SourceTopic) GroupOffsets {
 	return offsets
 }
 
+// Groups returns the groups that have offsets.
 func (o GroupOffsets) Groups() map[string]bool {
 	names := map[string]bool{}
 	for key := range o {
@@ -50,6 +53,7 @@ func (o GroupOffsets) Groups() map[string]bool {
 	return names
 }
 
+// HasShareGroups reports whether any offset is that of a share group.
 func (o GroupOffsets) HasShareGroups() bool {
 	for _, offset := range o {
 		if offset.Share {

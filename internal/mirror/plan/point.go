@@ -13,7 +13,7 @@ import (
 )
 
 // This file decides when a consistent link has copied a cut, and whether it can still go back to
-// it (invariant 10). It has no I/O.
+// it (invariant 10).
 
 // RecoveryPoint is the last cut of its source that a link has copied completely. It is immutable.
 type RecoveryPoint struct {
@@ -28,12 +28,14 @@ type RecoveryPoint struct {
 	size    int                     `json:"-"` // of its znode, in bytes
 }
 
+// PointTopic is a topic at a recovery point.
 type PointTopic struct {
 	ID         state.TopicID    `json:"id"` // in this cluster
 	Partitions []PointPartition `json:"partitions"`
 	Offsets    []cut.Offset     `json:"offsets,omitempty"`
 }
 
+// PointPartition is a partition at a recovery point.
 type PointPartition struct {
 	Start   int64 `json:"start"` // the first offset that applications need
 	Stable  int64 `json:"stable"`
@@ -66,6 +68,7 @@ func (p *RecoveryPoint) Covers(name string, t state.TopicNode) bool {
 	return t.Created != 0 && p.matches(name) && !p.LeavesOut(name)
 }
 
+// LeavesOut reports whether the point was completed without waiting for a topic.
 func (p *RecoveryPoint) LeavesOut(name string) bool {
 	_, found := slices.BinarySearch(p.Without, name)
 	return found
@@ -230,6 +233,7 @@ func (p *RecoveryPoint) Offsets(wanted func(topic string) bool) GroupOffsets {
 	return all
 }
 
+// AddCut adds the offsets that a cut has in a topic.
 func (o GroupOffsets) AddCut(topic string, offsets []cut.Offset) {
 	for _, committed := range offsets {
 		key := GroupPartition{committed.Group, wire.TopicPartition{Topic: topic, Partition: committed.Partition}}

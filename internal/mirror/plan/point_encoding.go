@@ -19,6 +19,7 @@ func (p *RecoveryPoint) SaveInterval() time.Duration {
 	return time.Duration(p.size) * time.Second / pointBytesPerSecond
 }
 
+// DecodePoint reads the gzipped JSON of a znode.
 func DecodePoint(data []byte) (*RecoveryPoint, error) {
 	text, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
@@ -33,6 +34,7 @@ func DecodePoint(data []byte) (*RecoveryPoint, error) {
 	return point, err
 }
 
+// Encode returns the point as gzipped JSON.
 func (p *RecoveryPoint) Encode(maxBytes int) ([]byte, error) {
 	var data bytes.Buffer
 	text := gzip.NewWriter(&data)

@@ -50,7 +50,7 @@ type Report struct {
 	Replicated  bool   `json:",omitempty"`
 	MaxProducer int64  `json:",omitempty"` // only while it is finishing
 	Truncating  bool   `json:",omitempty"`
-	Deletable   int64  `json:",omitempty"` // see partitionCopy
+	Deletable   int64  `json:",omitempty"` // how far the log start offset may rise
 	Stable      *int64 `json:",omitempty"` // the last stable offset
 	Cleaned     int64  `json:",omitempty"` // how far the log is compacted
 	HasRemote   bool   `json:",omitempty"` // only from serveBounds: there are tiered records below Start
@@ -63,7 +63,7 @@ type Report struct {
 	ListsOpen bool `json:",omitempty"`
 	// Silence is the time since the source last responded, or 0 if it never has to this leader.
 	Silence time.Duration `json:",omitempty"`
-	// See progress.
+	// See the type progress of package mirror.
 	SourceEpoch   int32 `json:",omitempty"`
 	SourceStart   int64 `json:",omitempty"`
 	SourceCleaned int64 `json:",omitempty"`
@@ -81,6 +81,7 @@ func (r Report) decidedEnd() int64 {
 	return r.End
 }
 
+// Reports lacks the partitions whose leaders did not respond.
 type Reports map[wire.TopicPartition]Report
 
 // Deletable returns the log start offsets that leaders wait to apply.
@@ -105,6 +106,7 @@ func (all Reports) Of(topics []string) Reports {
 	return selected
 }
 
+// ComparePartitions orders by topic, and then by number.
 func ComparePartitions(a, b wire.TopicPartition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }

@@ -50,6 +50,7 @@ func Matcher(pattern string) (func(topic string) bool, error) {
 	}, nil
 }
 
+// LinkNode is the data of a link's znode.
 type LinkNode struct {
 	Link
 	Cluster    string   `json:"source_cluster_id"`
@@ -75,6 +76,7 @@ type LinkNode struct {
 	Compared bool `json:"compared,omitempty" since:"4"`
 }
 
+// CheckCluster returns an error unless a cluster id is that of the link's source.
 func (l LinkNode) CheckCluster(found string) error {
 	if found == l.Cluster {
 		return nil

@@ -10,6 +10,7 @@ import (
 // passwordKey is any property that package config encodes.
 const passwordKey = "sasl.jaas.config"
 
+// SetSecrets stores the credentials for the source, encrypted if the broker has a password.encoder.secret.
 func (l *LinkNode) SetSecrets(c *config.Broker, secrets map[string]string) error {
 	if l.Secrets, l.Encrypted = "", false; len(secrets) == 0 {
 		return nil
@@ -35,6 +36,7 @@ func (l LinkNode) StoresPlainSecret() bool {
 	return hasLogin || secrets["ssl.keystore.key"] != ""
 }
 
+// DecodeSecrets returns what SetSecrets has stored.
 func (l LinkNode) DecodeSecrets(c *config.Broker) (secrets map[string]string, err error) {
 	if l.Secrets == "" {
 		return nil, nil

@@ -132,6 +132,7 @@ func (s *Tree) TopicsOf(linkID string, states ...State) (names []string) {
 	return names
 }
 
+// Link returns the link of a name, or an error for the operator.
 func (s *Tree) Link(name string) (LinkNode, error) {
 	link, exists := s.Links[name]
 	if !exists {
@@ -140,6 +141,7 @@ func (s *Tree) Link(name string) (LinkNode, error) {
 	return link, nil
 }
 
+// UnfinishedLink is Link for a command that needs a link which still copies.
 func (s *Tree) UnfinishedLink(name string) (LinkNode, error) {
 	link, err := s.Link(name)
 	if err == nil && link.Finished {
@@ -148,6 +150,7 @@ func (s *Tree) UnfinishedLink(name string) (LinkNode, error) {
 	return link, err
 }
 
+// SetControl replaces a partition's control.
 func (s *Tree) SetControl(tp wire.TopicPartition, c Control) {
 	t := s.Topics[tp.Topic]
 	controls := map[int32]Control{}

@@ -2,6 +2,7 @@ package state
 
 import "barnabas/internal/protocol/wire"
 
+// TopicNode is the data of a mirrored topic's znode, which stays when the topic becomes writable.
 type TopicNode struct {
 	ID     TopicID `json:"id"`
 	Link   string  `json:"link"`
@@ -13,7 +14,7 @@ type TopicNode struct {
 	ConfigHistory
 	// FollowsDeletions is the operator's consent that ends KeepsHistory.
 	FollowsDeletions bool `json:"follows_deletions,omitempty"`
-	// ReplaceableShares means that share groups may have offsets from before records were set aside (offsets_shares.go).
+	// ReplaceableShares means that share groups may have offsets from before records were set aside (see package plan).
 	ReplaceableShares bool `json:"stale_shares,omitempty"`
 	// Partitions has those that were ever stopped or truncated.
 	Partitions map[int32]Control `json:"partitions,omitempty"`
@@ -95,6 +96,7 @@ type Control struct {
 	Agreed int64 `json:"agreed_offset,omitempty"`
 }
 
+// With returns the control that begins a truncation, or that ends one if t is empty.
 func (c Control) With(t Truncation, now int64) Control {
 	if c.Truncate == TruncateAll && t == "" {
 		c.Emptied = now
