@@ -57,7 +57,9 @@ func TestASmallIdleLinkCostsLittle(t *testing.T) {
 	for i := range 50 {
 		from.CreateTopic(fmt.Sprint("topic-", i), 1)
 	}
-	commit(from, "g", "topic-0", 0)
+	for i := range 10 {
+		commit(from, fmt.Sprint("group-", i), fmt.Sprint("topic-", i), 0)
+	}
 	counter := startCounter(t, from)
 	to, _ := single(t)
 	to.Succeeds("mirror create --name idle --topics .* --source " + counter.address.String())
