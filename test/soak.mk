@@ -7,7 +7,7 @@ RACE := CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=0 GORACE=atexit_sleep
 # Each part of "make soak" is a target of its own, so that a failure repeats only that part.
 SOAK_FAULTS := $(addprefix soak-faults-,files rollback links stops default all)
 SOAK_PROCESSES := $(addprefix soak-test-,$(filter-out simulation,$(patsubst test/%/,%,$(dir $(wildcard test/*/.)))))
-SOAK_PARTS := soak-seeds soak-client soak-simulation soak-mutations soak-bank soak-backup soak-slow-disks \
+SOAK_PARTS := soak-seeds soak-client soak-simulation soak-mutations soak-bank soak-backup soak-standby soak-slow-disks \
 	$(SOAK_FAULTS) soak-unit $(SOAK_PROCESSES)
 .PHONY: $(SOAK_PARTS)
 soak: cross fuzz $(SOAK_PARTS)
@@ -24,7 +24,7 @@ soak-client:
 soak-simulation:
 	BARNABAS_SIMULATION_SEEDS=300 $(TEST) -run '^TestSimulation$$' ./test/simulation | $(TALLY)
 	BARNABAS_SIMULATION_MIRROR_SEEDS=500 BARNABAS_SIMULATION_TIME=1h BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -tags soak -timeout 3h \
-		-skip '^Test(Simulation|Bank|Backup|RemovedSafeguardsAreFound|SlowDisks)$$' ./test/simulation | $(TALLY)
+		-skip '^Test(Simulation|Bank|Backup|ARandomOperatorOfAStandby|RemovedSafeguardsAreFound|SlowDisks)$$' ./test/simulation | $(TALLY)
 	BARNABAS_SIMULATION_FILLING_SEEDS=500 BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -timeout 1h \
 		-run '^TestTheRunbookFreesDisks' ./test/simulation | $(TALLY)
 	$(RACE) -cpu=1 -timeout 2h ./test/simulation | $(TALLY)
@@ -41,6 +41,9 @@ soak-bank:
 	$(call simulate,TestBank,30m)
 soak-backup:
 	$(call simulate,TestBackup,30m)
+STANDBY_TIME ?= 30m
+soak-standby:
+	$(call simulate,TestARandomOperatorOfAStandby,$(STANDBY_TIME))
 soak-slow-disks soak-faults-default: TAGS = soak
 soak-slow-disks:
 	$(call simulate,TestSlowDisks,1h)

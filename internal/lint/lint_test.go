@@ -73,6 +73,7 @@ var decisions = []string{
 	"internal/security/quota/bucket.go", "internal/security/quota/limits.go",
 	"internal/cluster/health/detector.go", "internal/cluster/health/verdict.go", "internal/cluster/health/connectivity.go",
 	"internal/replica/isr.go",
+	"internal/mirror/state", "internal/mirror/plan", "internal/mirror/compare",
 	"internal/cut/cut.go", "internal/cut/assemble.go",
 	"internal/storage/manifest/plan.go",
 	"internal/declare/plan.go", "internal/declare/plan_topics.go", "internal/declare/plan_access.go",
