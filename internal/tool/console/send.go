@@ -31,7 +31,7 @@ var linesOption = cli.Option{
 }
 
 // sender is one run of produce or console-producer. The command's goroutine owns it, and shares
-// only results with the producer's callbacks.
+// only results, pending and spareLines with the producer's callbacks.
 type sender struct {
 	c        *cli.Call
 	topic    string
@@ -46,6 +46,8 @@ type sender struct {
 	// A record above aloneAbove bytes may be rejected, so no later line is sent before its result is known.
 	aloneAbove int
 	sync       bool
+	plain      bool      // see hasPlainLines
+	spareLines sync.Pool // of *plainLine
 
 	reading context.Context // ends with a signal or the first failure
 	sending context.Context // ends if the brokers then stop responding
@@ -109,6 +111,7 @@ func newSender(c *cli.Call, props map[string]string, to destination, more []kgo.
 		return nil, cli.Terse("Invalid value %s for configuration batch.size: expected a number of bytes", props["batch.size"])
 	}
 	s.aloneAbove = cmp.Or(to.maxMessageBytes, batchBytes)
+	s.plain = s.hasPlainLines(props)
 	s.results.readGuarantees(props)
 	native := slices.Concat(secure, more, []kgo.Opt{kgo.DialTimeout(5 * time.Second)})
 	s.options = []client.ProducerOption{client.ClientID("console-producer"), client.ProducerProperties(props), client.Native(native...)}
@@ -148,6 +151,9 @@ func (s *sender) sendLines() error {
 }
 
 func (s *sender) sendLine(data []byte, n int64) error {
+	if s.plain && n > 1 && len(data) <= maxPlainLine { // the first line may need a warning
+		return s.sendPlain(data, n)
+	}
 	line := string(data)
 	if s.reader.isJSON { // text, in which a byte order mark or an empty line is no data
 		line = strings.TrimSuffix(strings.TrimPrefix(line, "\ufeff"), "\x1a")
@@ -215,11 +221,16 @@ func (s *sender) send(r *client.Record, line int64) error {
 	if s.sync || batchSize(r) > s.aloneAbove {
 		return s.sendAlone(r, line)
 	}
-	s.pending.Add(1)
-	err := s.producer.SendAsync(s.sending, r, func(result client.Result) {
+	return s.enqueue(r, func(result client.Result) {
 		s.results.add(sendResult{line: line, err: result.Err})
 		s.pending.Done()
 	})
+}
+
+// enqueue counts a record as pending. done must end that.
+func (s *sender) enqueue(r *client.Record, done func(client.Result)) error {
+	s.pending.Add(1)
+	err := s.producer.SendAsync(s.sending, r, done)
 	if err != nil {
 		s.pending.Done()
 	}
