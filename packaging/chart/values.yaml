@@ -93,7 +93,7 @@ apply:
 # The security of barnabas init: TLS, SCRAM users, ACLs, and certificates between the nodes. Set one of the two.
 # It is fixed at installation, replaces tls.secret, and turns on podServices.
 security:
-  secret: "" # has the files of barnabas init
+  secret: "" # has the files of barnabas init, and its settings for fsync, elections and stored passwords
   certManager: false # cert-manager issues the certificates; sasl.secret may give admin a first password
 
 # TLS with a certificate of your own, and SASL. Whether they are on is fixed at installation.

@@ -54,6 +54,29 @@ server-tls: {{ $name }}-server-tls
   valueFrom: {secretKeyRef: {name: {{ quote .Values.sasl.secret }}, key: password}}
 {{- end }}
 
+{{- /* The properties that vary between clusters of barnabas init. Each is a key of security.secret. */}}
+{{- define "barnabas.initProperties" -}}
+log.flush.visible.topics majority.leader.election.wait.ms password.encoder.secret
+{{- end }}
+
+{{- /*
+Their variables. The keys are optional, because the Secret of an installed release may lack them.
+A variable of extraEnv replaces one of these, as a property of config or configFrom does.
+*/}}
+{{- define "barnabas.initEnv" -}}
+{{- $own := list }}
+{{- range .Values.extraEnv }}
+{{- $own = append $own .name }}
+{{- end }}
+{{- range $key := include "barnabas.initProperties" . | splitList " " }}
+{{- $variable := include "barnabas.variable" $key }}
+{{- if not (has $variable $own) }}
+- name: {{ $variable }}
+  valueFrom: {secretKeyRef: {name: {{ quote $.Values.security.secret }}, key: {{ $key }}, optional: true}}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- /* The variables of the security that barnabas init writes to server.properties. */}}
 {{- define "barnabas.secureEnv" -}}
 {{- $files := include "barnabas.certificates" (list . "$(KAFKA_NODE_ID)") | fromYaml -}}
@@ -75,6 +98,7 @@ server-tls: {{ $name }}-server-tls
 - {name: KAFKA_SUPER_USERS, value: {{ include "barnabas.superUsers" . | quote }}}
 {{- if .Values.security.secret }}
 - {name: KAFKA_BOOTSTRAP_CREDENTIALS_FILE, value: /etc/barnabas/security/bootstrap.credentials}
+{{- include "barnabas.initEnv" . }}
 {{- else if .Values.sasl.secret }}
 {{ include "barnabas.password" . }}
 - {name: BARNABAS_ADMIN_PASSWORD, value: "$(ADMIN_PASSWORD)"} # applies once per cluster

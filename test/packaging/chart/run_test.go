@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -77,6 +78,9 @@ var (
 	mountPath = regexp.MustCompile(`/etc/barnabas/|/var/lib/kafka/`)
 )
 
+// patientVariables precede a container's own, since the disk may be nearly full and the processor busy.
+var patientVariables = []string{"KAFKA_BALANCE_DISK_LIMIT_PERCENT=100", "KAFKA_BROKER_FAILURE_DETECTION_MS=60000"}
+
 // command returns the process of a container in the pod with this index, or -1 for a Job's.
 func (m *machine) command(workload, container object, index int) *exec.Cmd {
 	id := strconv.Itoa(index)
@@ -103,8 +107,7 @@ func (m *machine) command(workload, container object, index int) *exec.Cmd {
 		}
 	}
 	cmd := exec.Command(real.Binary(m.t))
-	// The disk may be nearly full, and the processor busy.
-	cmd.Env = []string{"KAFKA_BALANCE_DISK_LIMIT_PERCENT=100", "KAFKA_BROKER_FAILURE_DETECTION_MS=60000"}
+	cmd.Env = slices.Clone(patientVariables)
 	for _, v := range container.list("env") {
 		variables[v.text("name")] = localize(m.value(v, id))
 		cmd.Env = append(cmd.Env, v.text("name")+"="+variables[v.text("name")])
