@@ -10,7 +10,6 @@ import (
 
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/launch/preflight"
-	"barnabas/internal/protocol/problem"
 	"barnabas/internal/tool/cli"
 
 	"github.com/spf13/cobra"
@@ -177,8 +176,15 @@ func printProblems(c *preflight.Cluster, row func(label string, value any)) {
 			row("leads to", fmt.Sprintf("%s (%s)", consequence[0].Code, consequence[0].Severity))
 		}
 		row("remedy", f.Remedy.Advice())
-		if line := f.Remedy.CommandLine(problem.Connection{BootstrapServer: c.Bootstrap}); line != "" {
+		if line := f.Remedy.CommandLine(c.Connection); line != "" {
 			row("command", line)
+			switch {
+			case f.Remedy.Offline:
+			case c.Connection.CommandConfig != "":
+				row("note", "Run that command in the same directory and as the same user as this check.")
+			case c.Connection.Profile != "":
+				row("note", "Replace "+preflight.ProfilePlaceholder+" with an administrator's profile, or use --bootstrap-server and --command-config.")
+			}
 		}
 	}
 }

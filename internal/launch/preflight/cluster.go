@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/cluster/voters"
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -44,9 +45,9 @@ type Cluster struct {
 	Quorum *voters.Summary `json:"quorum,omitempty"` // with process.roles
 
 	// State and Findings are those of barnabas status. They are empty if no broker could be asked.
-	State     string              `json:"state,omitempty"`
-	Findings  []diagnosis.Finding `json:"findings,omitempty"`
-	Bootstrap string              `json:"-"` // a broker's address, for the remedies
+	State      string              `json:"state,omitempty"`
+	Findings   []diagnosis.Finding `json:"findings,omitempty"`
+	Connection problem.Connection  `json:"-"` // for the commands of the remedies
 }
 
 // inspection is the state of one CheckCluster.

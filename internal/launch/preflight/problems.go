@@ -6,8 +6,11 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/internal/diagnosis"
+	"barnabas/internal/java/properties"
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/problem"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -43,5 +46,27 @@ func (in *inspection) listProblems(ctx context.Context, dialer peer.Dialer, reac
 	}
 	in.Cluster.State = report.State()
 	in.Cluster.Findings = report.Active()
-	in.Cluster.Bootstrap = seeds[0]
+	in.Cluster.Connection = in.remedyConnection(seeds[0])
+}
+
+// ProfilePlaceholder stands in a remedy's command for credentials that only the operator has.
+const ProfilePlaceholder = "YOUR_PROFILE"
+
+// nodeClientFiles are where barnabas init and the chart put the client properties that log in as a node.
+var nodeClientFiles = []string{"node.properties", "/etc/barnabas/client/node.properties"}
+
+// remedyConnection returns how a command reaches the cluster from here. It names the inter-broker
+// address only together with the credentials that this listener requires.
+func (in *inspection) remedyConnection(address string) problem.Connection {
+	protocol, _ := in.Config.ListenerProtocol(in.Config.InterBrokerListener())
+	if protocol == config.Plaintext {
+		return problem.Connection{BootstrapServer: address}
+	}
+	for _, file := range nodeClientFiles {
+		client, err := properties.ReadFile(file)
+		if err == nil && client["security.protocol"] == protocol.String() {
+			return problem.Connection{BootstrapServer: address, CommandConfig: file}
+		}
+	}
+	return problem.Connection{Profile: ProfilePlaceholder}
 }
