@@ -115,6 +115,9 @@ func runApply(c *cli.Call) error {
 	if plan != nil {
 		result.Notes = slices.Concat(result.Notes, plan.Notes)
 	}
+	if err == nil && options.Prune {
+		result.Notes = slices.Concat(result.Notes, target.noteUndeclared(c.Context, declared))
+	}
 	if plan != nil && options.DryRun {
 		for _, step := range plan.Steps {
 			options.Done(step)

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"strings"
 
 	"barnabas/internal/backup"
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/declare"
-	"barnabas/internal/declare/spec"
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/operation/users"
 	"barnabas/internal/protocol/command"
@@ -19,9 +16,7 @@ import (
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/rebalance"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
@@ -31,8 +26,8 @@ type applyTarget struct {
 	properties map[string]string
 	kafka      *kgo.Client
 	registry   *sr.Client // once it is found
-	// notOffered has the mechanisms that the listener has turned down, so that each is tried once.
-	notOffered map[string]bool
+	// offered has, by mechanism, what mayOffer or a login has found, so that the listener is asked once.
+	offered map[string]bool
 }
 
 func connectTarget(c *cli.Call) (*applyTarget, error) {
@@ -41,7 +36,7 @@ func connectTarget(c *cli.Call) (*applyTarget, error) {
 		return nil, err
 	}
 	k, err := c.Connect(c.Args.Text("bootstrap-server"), properties)
-	return &applyTarget{call: c, properties: properties, kafka: k, notOffered: map[string]bool{}}, err
+	return &applyTarget{call: c, properties: properties, kafka: k, offered: map[string]bool{}}, err
 }
 
 func (t *applyTarget) cluster() declare.Cluster {
@@ -73,37 +68,6 @@ func (t *applyTarget) findRegistry(ctx context.Context) (*sr.Client, error) {
 	}
 	t.registry = registry.Client()
 	return t.registry, nil
-}
-
-// tryLogin connects to the command's own listener, with its TLS settings.
-func (t *applyTarget) tryLogin(ctx context.Context, user, mechanism, password string) (declare.Login, error) {
-	transport, hasSASL := strings.CutPrefix(strings.ToUpper(t.properties["security.protocol"]), "SASL_")
-	if !hasSASL || t.notOffered[mechanism] {
-		return declare.Unchecked, nil
-	}
-	properties := maps.Clone(t.properties)
-	properties["security.protocol"] = transport
-	credentials := scram.Auth{User: user, Pass: password}
-	login := credentials.AsSha512Mechanism()
-	if mechanism == spec.SHA256 {
-		login = credentials.AsSha256Mechanism()
-	}
-	k, err := t.call.Connect(t.call.Args.Text("bootstrap-server"), properties, kgo.SASL(login))
-	if err != nil {
-		return declare.Unchecked, err
-	}
-	defer k.Close()
-	err = k.Ping(ctx)
-	switch {
-	case err == nil:
-		return declare.Accepted, nil
-	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return declare.Rejected, nil
-	case errors.Is(err, kerr.UnsupportedSaslMechanism):
-		t.notOffered[mechanism] = true
-		return declare.Unchecked, nil
-	}
-	return declare.Unchecked, err
 }
 
 func (t *applyTarget) restorePaused(ctx context.Context) (bool, error) {

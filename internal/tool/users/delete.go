@@ -10,6 +10,8 @@ func (u *usersCall) delete() error {
 	if err != nil {
 		return err
 	}
+	u.Notef(`If a file of "barnabas apply" declares %s, remove the user there first. `+
+		"Otherwise the next apply, or a broker that starts with that file, creates the user again.", u.name)
 	if u.DryRun() {
 		return u.previewDeletion(deletion)
 	}

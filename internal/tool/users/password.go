@@ -26,6 +26,9 @@ func (u *usersCall) setPassword() error {
 			return err
 		}
 	}
+	// The cluster does not record which users are declared. This precedes the question, while the operator can still stop.
+	u.Notef(`If a file of "barnabas apply" declares the password of %s, change the declared secret first, and pass it with --password-file. `+
+		"Otherwise the next apply brings back the old password.", u.name)
 	if u.DryRun() {
 		return u.previewPassword()
 	}

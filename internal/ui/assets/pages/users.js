@@ -60,6 +60,7 @@ const passwordForm = ({ name }) => ({
     passwordInput(),
     checkbox("Close open connections and delete delegation tokens", { name: "revoke" }),
     muted("Choose that after a leak. The change applies to all of the user's mechanisms."),
+    muted("If barnabas apply sets this password, change the declared secret first, or the old one returns."),
   ],
   submit: (field) => post("alter-user", { name, password: field("password"), revoke: Boolean(field("revoke")) }),
 });
