@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -31,7 +32,9 @@ type partitionLog struct {
 
 // describe returns the query's partitions, and notes their leaders.
 func (r *run) describe(ctx context.Context) ([]int32, error) {
-	meta, err := kadm.NewClient(r.client).Metadata(ctx, r.Topic)
+	meta, err := operation.Hedge(ctx, func(ctx context.Context) (kadm.Metadata, error) {
+		return kadm.NewClient(r.client).Metadata(ctx, r.Topic)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -134,6 +137,10 @@ func (r *run) list(ctx context.Context, logs []partitionLog, timestamp int64, is
 	for leader, lookups := range byLeader {
 		request := kmsg.NewPtrListOffsetsRequest()
 		request.IsolationLevel = isolation
+		if timestamp == latest {
+			// The default of 30 seconds is for searches in a remote store, and kgo would wait that much longer for a dead leader.
+			request.TimeoutMillis = 0
+		}
 		request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: r.Topic, Partitions: lookups}}
 		response, err := request.RequestWith(ctx, r.client.Broker(int(leader)))
 		if err != nil {

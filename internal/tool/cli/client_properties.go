@@ -17,6 +17,7 @@ var connectionProperties = []string{
 	"ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type", "ssl.keystore.key", "ssl.keystore.certificate.chain",
 	"ssl.key.password", "ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type", "ssl.truststore.certificates",
 	"ssl.endpoint.identification.algorithm", "ssl.enabled.protocols", "ssl.cipher.suites",
+	requestTimeoutKey, setupTimeoutKey, maxSetupTimeoutKey,
 }
 
 func isRegistryProperty(name string) bool {

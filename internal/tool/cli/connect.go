@@ -21,10 +21,6 @@ import (
 // RequestTimeout is how long a command waits for a broker before it gives up.
 const RequestTimeout = 15 * time.Second
 
-// retryTimeout leaves time to try another broker after a frozen one, which kgo gives two
-// handshakes of 10 s.
-const retryTimeout = 25 * time.Second
-
 // ReadProperties reads a client's configuration: values are trimmed and references
 // to config providers resolved. "" is an empty file.
 func ReadProperties(file string) (map[string]string, error) {
@@ -65,17 +61,21 @@ func ClientOptions(servers string, props map[string]string, jvm config.JVMOption
 	}
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.ClientID("adminclient-" + strconv.Itoa(rand.IntN(100000))), kgo.DisableClientMetrics(),
-		kgo.RetryTimeout(retryTimeout), kgo.DialTimeout(5 * time.Second), kgo.MetadataMinAge(50 * time.Millisecond),
+		kgo.MetadataMinAge(50 * time.Millisecond),
 		kgo.RetryBackoffFn(func(n int) time.Duration { return min(time.Duration(n)*50*time.Millisecond, time.Second) }), kgo.RequestRetries(8),
 	}
 	if id := props["client.id"]; id != "" {
 		opts = append(opts, kgo.ClientID(id))
 	}
+	limits, err := readTimeouts(props)
+	if err != nil {
+		return nil, err
+	}
 	secure, err := security(props, jvm)
 	if err != nil {
 		return nil, err
 	}
-	return append(opts, secure...), nil
+	return slices.Concat(opts, limits.options(), secure), nil
 }
 
 // kafka connects to the brokers of --bootstrap-server with --command-config.

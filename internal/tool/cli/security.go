@@ -27,7 +27,11 @@ func security(props map[string]string, jvm config.JVMOptions) (opts []kgo.Opt, e
 		if err != nil {
 			return nil, err
 		}
-		opts = append(opts, kgo.Dialer(dial))
+		limits, err := readTimeouts(props)
+		if err != nil {
+			return nil, err
+		}
+		opts = append(opts, kgo.Dialer(limits.bound(dial)))
 	}
 	if asked.SASL {
 		m, err := saslMechanism(client, props)

@@ -169,7 +169,8 @@ func runConsume(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	k, err := c.Connect(a.Text("bootstrap-server"), connection, records.ClientOptions()...)
+	clientOptions := append(records.ClientOptions(), cli.ConsumerTimeouts(connection)...)
+	k, err := c.Connect(a.Text("bootstrap-server"), connection, clientOptions...)
 	if err != nil {
 		return err
 	}

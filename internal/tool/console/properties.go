@@ -58,6 +58,7 @@ func consumerOptions(c *cli.Call, props map[string]string, own ...string) (opts 
 	if props["isolation.level"] == "read_committed" {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
+	opts = append(opts, cli.ConsumerTimeouts(props)...)
 	return append(opts, kgo.Rack(props["client.rack"])), nil
 }
 
