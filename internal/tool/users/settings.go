@@ -47,9 +47,12 @@ type clientSettings struct {
 	Access     []string          `json:"access,omitempty"`
 	Java       map[string]string `json:"java,omitempty"`
 	Librdkafka map[string]string `json:"librdkafka,omitempty"`
+	// LibrdkafkaProducer and LibrdkafkaConsumer are Librdkafka with the settings for a quick failover.
+	LibrdkafkaProducer map[string]string `json:"librdkafkaProducer,omitempty"`
+	LibrdkafkaConsumer map[string]string `json:"librdkafkaConsumer,omitempty"`
 	// Registry is for the schema registry clients that go with librdkafka, which rejects their properties.
 	Registry map[string]string `json:"registry,omitempty"`
-	// Certificates has the PEM files that those two refer to, by name, unless they exist already.
+	// Certificates has the PEM files that the settings refer to, by name, unless they exist already.
 	Certificates map[string]string `json:"certificates,omitempty"`
 	// Files are the paths that were written for --out.
 	Files []string `json:"files,omitempty"`
@@ -86,6 +89,7 @@ func (u *usersCall) prepareSettings(mechanism string) (*clientSettings, error) {
 		return nil, err
 	}
 	s.addGroup(u.Args.Trimmed("group"))
+	s.deriveRoles()
 	if err := s.addRegistry(u.findRegistry()); err != nil {
 		return nil, err
 	}
@@ -148,6 +152,7 @@ func (s *clientSettings) addBrokers(servers string, admin map[string]string) err
 	protocol := strings.ToUpper(admin["security.protocol"])
 	common := map[string]string{"bootstrap.servers": servers, "security.protocol": protocol}
 	s.Java = cli.WithLogin(common, s.Mechanism, s.User, s.Password)
+	maps.Copy(s.Java, javaTimeouts)
 	s.Librdkafka = common
 	s.Librdkafka["sasl.mechanism"] = s.Mechanism
 	s.Librdkafka["sasl.username"] = s.User
@@ -232,6 +237,8 @@ func (s *clientSettings) files() (files []settingsFile) {
 	files = append(files,
 		settingsFile{"java.properties", "for Java clients, Kafka's scripts and --command-config", java},
 		settingsFile{"librdkafka.properties", "for kcat -F, and Confluent's clients for Python, Go, .NET and JavaScript", plainPairs(s.Librdkafka)},
+		s.roleFile("producer", s.LibrdkafkaProducer, librdkafkaProducer),
+		s.roleFile("consumer", s.LibrdkafkaConsumer, librdkafkaConsumer),
 	)
 	if s.Registry != nil {
 		files = append(files, settingsFile{"registry.properties", "for the schema registry client in Python", plainPairs(s.Registry)})
@@ -240,6 +247,15 @@ func (s *clientSettings) files() (files []settingsFile) {
 		files = append(files, settingsFile{name, "the certificates that ssl.ca.location names", s.Certificates[name]})
 	}
 	return files
+}
+
+// roleFile is complete for --out. The printed form has only the additions, so that a script finds one line with sasl.password.
+func (s *clientSettings) roleFile(role string, complete, additions map[string]string) settingsFile {
+	name := "librdkafka-" + role + ".properties"
+	if s.dir == "" {
+		return settingsFile{name, "add these lines to librdkafka.properties, so that a " + role + " fails over in seconds", plainPairs(additions)}
+	}
+	return settingsFile{name, "the same for a " + role + ", which then fails over in seconds", plainPairs(complete)}
 }
 
 // plainPairs formats properties without escapes, as kcat reads them.
@@ -291,6 +307,7 @@ func (s *clientSettings) hidePassword() {
 	}
 	s.Java = cli.WithLogin(s.Java, s.Mechanism, s.User, passwordPlaceholder)
 	s.Librdkafka["sasl.password"] = passwordPlaceholder
+	s.deriveRoles()
 	if s.Registry != nil {
 		s.Java["basic.auth.user.info"] = s.User + ":" + passwordPlaceholder
 		s.Registry["basic.auth.user.info"] = s.User + ":" + passwordPlaceholder
@@ -302,6 +319,9 @@ func (s *clientSettings) print(c *cli.Call, outcome string) error {
 	supplied := c.Args.Has("password-file")
 	if supplied {
 		s.hidePassword()
+	}
+	if s.Java != nil && !s.brief {
+		defer c.Notef("%s", idempotenceNotice) // follows the settings
 	}
 	if c.JSON && s.dir != "" {
 		return c.PrintJSON(clientSettings{User: s.User, Mechanism: s.Mechanism, Access: s.Access, Files: s.Files, Revoked: s.Revoked})
@@ -317,7 +337,7 @@ func (s *clientSettings) print(c *cli.Call, outcome string) error {
 	if s.dir != "" {
 		fmt.Fprintf(&text, "The settings, with the password, are in %s:\n", s.dir)
 		for _, f := range s.files() {
-			fmt.Fprintf(&text, "  %-22s %s\n", f.name, f.purpose)
+			fmt.Fprintf(&text, "  %-31s %s\n", f.name, f.purpose)
 		}
 	} else {
 		if supplied {

@@ -26,17 +26,43 @@ func TestOnlyAGeneratedPasswordIsPrinted(t *testing.T) {
 		if err := s.addRegistry(map[string]string{schema.URLProperty: "http://localhost:8081"}); err != nil {
 			t.Fatal(err)
 		}
+		s.deriveRoles()
 		args, err := Command().Parse(strings.Fields(c.line))
 		if err != nil {
 			t.Fatal(err)
 		}
 		var out strings.Builder
-		if err := s.print(&cli.Call{Args: args, Out: &out, JSON: c.json}, "Created."); err != nil {
+		if err := s.print(&cli.Call{Args: args, Out: &out, Err: &out, JSON: c.json}, "Created."); err != nil {
 			t.Fatal(err)
 		}
 		text := out.String()
 		if strings.Contains(text, password) != c.shown || strings.Contains(text, passwordPlaceholder) == c.shown {
 			t.Errorf("%+v prints:\n%s", c, text)
+		}
+	}
+}
+
+func TestNoProducerGetsAShortTimeoutWithoutIdempotence(t *testing.T) {
+	s := &clientSettings{User: "app", Password: "secret", Mechanism: "SCRAM-SHA-512", dir: t.TempDir()}
+	if err := s.addBrokers("b:9092", map[string]string{"security.protocol": "SASL_PLAINTEXT"}); err != nil {
+		t.Fatal(err)
+	}
+	s.addGroup([]string{"readers"})
+	s.deriveRoles()
+	texts := map[string]string{}
+	for _, file := range s.files() {
+		texts[file.name] = file.text
+	}
+	for name, want := range map[string]map[string]bool{
+		"java.properties":                {"request.timeout.ms=10000": true, "idempotence": false}, // Java's default
+		"librdkafka.properties":          {"timeout": false, "idempotence": false, "group.id": true},
+		"librdkafka-producer.properties": {"socket.timeout.ms=10000": true, "enable.idempotence=true": true, "group.id": false},
+		"librdkafka-consumer.properties": {"socket.timeout.ms=10000": true, "idempotence": false, "group.id": true},
+	} {
+		for part, present := range want {
+			if strings.Contains(texts[name], part) != present {
+				t.Errorf("whether %s has %q should be %v:\n%s", name, part, present, texts[name])
+			}
 		}
 	}
 }

@@ -147,3 +147,26 @@ func TestPasswordsAreChangedAndUsersDeletedThroughAProfile(t *testing.T) {
 		t.Errorf("ACLs after the deletion:\n%s", left)
 	}
 }
+
+func TestNoCommandWarnsOfTheSettingsOfUsersCreate(t *testing.T) {
+	t.Parallel()
+	c := fixture.Init(t, 1)
+	w := newWorkstation(t, c)
+	c.CreateTopic("orders", 1)
+	c.Produce("orders", "k=v")
+	c.Succeeds("users create app --produce orders --consume orders --group app --out "+w.dir, "enable.idempotence=true")
+	for _, line := range []string{
+		"topics list",
+		"produce orders",
+		"console-producer --topic orders",
+		"producer-perf-test --topic orders --num-records 1 --record-size 1 --throughput -1",
+		"consume orders",
+		"console-consumer --topic orders --from-beginning --max-messages 1",
+		"profile save app",
+	} {
+		output, ok := w.try(line + " --command-config java.properties")
+		if !ok || strings.Contains(output, "Warning") {
+			t.Errorf("%s prints:\n%s", line, output)
+		}
+	}
+}

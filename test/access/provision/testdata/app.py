@@ -17,11 +17,11 @@ def settings(name):
 
 registry = SchemaRegistryClient(settings("registry"))
 context = SerializationContext("orders", MessageField.VALUE)
-producer = Producer(settings("librdkafka"))
+producer = Producer(settings("librdkafka-producer"))
 producer.produce("orders", AvroSerializer(registry, SCHEMA)({"amount": 1}, context))
 producer.flush()
 
-consumer = Consumer({**settings("librdkafka"), "group.id": "app", "auto.offset.reset": "earliest"})
+consumer = Consumer({**settings("librdkafka-consumer"), "group.id": "app", "auto.offset.reset": "earliest"})
 consumer.subscribe(["orders"])
 while (message := consumer.poll(1)) is None:
     pass

@@ -18,13 +18,13 @@ def settings(name):
 
 context = SerializationContext(topic, MessageField.VALUE)
 serialize = AvroSerializer(SchemaRegistryClient(settings("registry.properties")), schema)
-producer = Producer(settings("librdkafka.properties"))
+producer = Producer(settings("librdkafka-producer.properties"))
 producer.produce(topic, serialize({"client": "python"}, context))
 assert producer.flush(60) == 0
 
 # A client of its own, which has not cached the schema.
 deserialize = AvroDeserializer(SchemaRegistryClient(settings("registry.properties")))
-consumer = Consumer(settings("librdkafka.properties"))
+consumer = Consumer(settings("librdkafka-consumer.properties"))
 consumer.assign([TopicPartition(topic, 0, 0)])
 message = consumer.poll(60)
 assert message is not None and message.error() is None, message and message.error()
