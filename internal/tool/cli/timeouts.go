@@ -2,13 +2,9 @@ package cli
 
 import (
 	"cmp"
-	"context"
-	"net"
 	"strconv"
 	"strings"
 	"time"
-
-	auth "barnabas/internal/security"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -53,18 +49,6 @@ func (t timeouts) options() []kgo.Opt {
 	}
 }
 
-// bound applies the dial timeout to a dialer, since kgo.DialTimeout applies only to kgo's own.
-func (t timeouts) bound(dial auth.DialFunc) auth.DialFunc {
-	if t.dial == 0 {
-		return dial
-	}
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, t.dial)
-		defer cancel()
-		return dial(ctx, network, address)
-	}
-}
-
 // ConsumerTimeouts are further options for [Call.Connect], with which a consumer leaves a dead
 // machine within about request.timeout.ms. A consumer's requests are safe to repeat.
 func ConsumerTimeouts(props map[string]string) []kgo.Opt {
@@ -72,7 +56,6 @@ func ConsumerTimeouts(props map[string]string) []kgo.Opt {
 	if t.request == 0 {
 		return nil
 	}
-	// After a fetch has timed out, kgo may ask the same machine for metadata, so each gets half of the time.
-	half := max(t.request/2, minOverhead)
-	return []kgo.Opt{kgo.RequestTimeoutOverhead(half), kgo.MetadataMaxAge(min(half, time.Minute))}
+	// After a fetch has timed out, kgo tries the same machine again, so each attempt gets half of the time.
+	return []kgo.Opt{kgo.RequestTimeoutOverhead(max(t.request/2, minOverhead))}
 }

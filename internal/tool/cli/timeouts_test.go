@@ -1,12 +1,8 @@
 package cli
 
 import (
-	"context"
-	"errors"
-	"net"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"barnabas/internal/config"
@@ -42,24 +38,6 @@ func TestAShortRequestTimeoutAppliesOnlyToConsumers(t *testing.T) {
 			t.Errorf("%+v: got %v and %v", c, admin, consumer)
 		}
 	}
-}
-
-func TestTheConnectionTimeoutBoundsADialer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		limits, err := readTimeouts(map[string]string{setupTimeoutKey: "1000", maxSetupTimeoutKey: "4000"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		hang := func(ctx context.Context, _, _ string) (net.Conn, error) {
-			<-ctx.Done()
-			return nil, ctx.Err()
-		}
-		began := time.Now()
-		_, err = limits.bound(hang)(t.Context(), "tcp", "")
-		if !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != 4*time.Second {
-			t.Errorf("%v after %v", err, time.Since(began))
-		}
-	})
 }
 
 func TestAnInvalidTimeoutIsNamed(t *testing.T) {
