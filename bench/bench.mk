@@ -38,3 +38,10 @@ bench-scale bench-failover bench-groups bench-zookeeper bench-storage bench-clie
 bench-mirror: build
 	BARNABAS_BENCH=1 ./test/setup
 	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags bench -count=1 -timeout 1h -v ./bench -run TestMirrorBeside
+
+# CASES is a pattern for SYSTEM/VICTIM, as in barnabas/leader, and CLIENTS a list, as in 'java franz-go'.
+.PHONY: bench-dead-machine
+bench-dead-machine: build
+	./test/setup
+	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' BARNABAS_BENCH_CLIENTS='$(CLIENTS)' \
+		go test -tags bench -count=$(or $(COUNT),1) -timeout 3h -v ./bench -run 'TestDeadMachine/$(CASES)'

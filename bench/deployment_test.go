@@ -105,7 +105,8 @@ func (d *deployment) addNamespaces() (host func(id int32) string) {
 	}
 	d.bridge = fmt.Sprint("bf", os.Getpid())
 	host = func(id int32) string { return fmt.Sprintf("198.19.%d.%d", os.Getpid()%256, id) }
-	d.ip("link", "add", d.bridge, "type", "bridge")
+	// Without an address of its own, a bridge has that of a port, and changes it when that port is cut off.
+	d.ip("link", "add", d.bridge, "address", "02:00:00:00:00:fe", "type", "bridge")
 	d.T().Cleanup(func() { d.ip("link", "del", d.bridge) })
 	d.ip("addr", "add", host(bridgeHost)+"/24", "dev", d.bridge)
 	d.ip("link", "set", d.bridge, "up")
