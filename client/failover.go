@@ -3,11 +3,11 @@ package client
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
 	"time"
 
 	"barnabas/internal/security"
+	"barnabas/internal/sys/redial"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -33,16 +33,13 @@ func (r *propertyReader) dialTimeout() (timeout time.Duration) {
 	return timeout
 }
 
-// dialWithin bounds a dialer, since kgo.DialTimeout applies only to kgo's own.
+// dialWithin bounds a dialer, since kgo.DialTimeout applies only to kgo's own. It also
+// keeps the requests that are queued for a dead machine from each waiting that long.
 func dialWithin(timeout time.Duration, dial security.DialFunc) security.DialFunc {
 	if timeout == 0 {
 		return dial
 	}
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		return dial(ctx, network, address)
-	}
+	return redial.Within(timeout, dial)
 }
 
 // readRequestTimeout recognizes settings for quick failover. They are written for Java's

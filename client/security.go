@@ -56,6 +56,10 @@ func newBrokerSecurity(props map[string]string, native []kgo.Opt, dialTimeout ti
 		}
 		s.options = append(s.options, kgo.Dialer(dialWithin(dialTimeout, dial)))
 	}
+	dialsNatively := func(option kgo.Opt) bool { return setsTLSConfig(option) || conflicts(option, kgo.DialTLS()) }
+	if !asked.TLS && dialTimeout > 0 && !slices.ContainsFunc(native, dialsNatively) {
+		s.options = append(s.options, kgo.Dialer(dialWithin(dialTimeout, new(net.Dialer).DialContext)))
+	}
 	if !asked.SASL {
 		return s, nil
 	}
