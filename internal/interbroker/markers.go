@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/coordinator/markers"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service/transactions"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -42,6 +43,8 @@ func (c *Client) WriteMarkers(ctx context.Context, broker int32, ends []markers.
 		}
 		request.Markers = append(request.Markers, m)
 	}
+	ctx, stop := c.markerContext(ctx, broker, ends)
+	defer stop()
 	response, err := c.markerConn(broker).RequestFor(ctx, func(versions *peer.Versions) (_ kmsg.Request, err error) {
 		if request.Version = c.o.Config.Load().IBP().WriteTxnMarkers(); bumped {
 			request.Version, err = versions.Best(request.Key(), 2)
@@ -75,6 +78,20 @@ func (c *Client) WriteMarkers(ctx context.Context, broker int32, ends []markers.
 		}
 	}
 	return codes, nil
+}
+
+// markerContext abandons the request to a leader that has been replaced, if every marker bumps its
+// producer's epoch. Another marker waits for the timeout, as in Kafka: if it arrived after that broker
+// had become the leader again, it would end the producer's next transaction.
+func (c *Client) markerContext(ctx context.Context, broker int32, ends []markers.End) (context.Context, func()) {
+	var partitions []wire.TopicPartition
+	for _, e := range ends {
+		if !e.Bumped {
+			return ctx, func() {}
+		}
+		partitions = append(partitions, e.Partitions...)
+	}
+	return transactions.WhileLeading(ctx, c.o.Metadata, broker, partitions...)
 }
 
 func (c *Client) markerConn(broker int32) *peer.Conn {

@@ -212,6 +212,8 @@ func (vr *Verifier) askVerification(v Verification) []wire.Code {
 	}
 	ctx, cancel := context.WithTimeout(vr.o.Tasks.Context(), vr.o.Config.Load().Duration("request.timeout.ms"))
 	defer cancel()
+	ctx, stop := WhileLeading(ctx, vr.o.Metadata, at.Leader, wire.TopicPartition{Topic: topicname.Transactions, Partition: partition})
+	defer stop()
 	codes, err := vr.o.Peers.VerifyTransaction(ctx, at.Leader, v)
 	switch {
 	case errors.Is(err, ErrNotVerified) && !v.Add:
