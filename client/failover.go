@@ -78,9 +78,12 @@ func (c *producerConfig) idempotenceChoices() []bool {
 	}
 	// kgo accepts a transactional id only together with options that keep idempotence intact.
 	nativeAllows := kgo.ValidateOpts(slices.Concat(c.native, []kgo.Opt{kgo.TransactionalID("probe")})...) == nil
+	// That also rules out AllowIdempotentProduceCancellation, which does no harm to a producer that has
+	// asked for idempotence. kgo accepts acks=1 only if an option has turned idempotence off.
+	nativeDisables := kgo.ValidateOpts(slices.Concat(c.native, []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck())})...) == nil
 	settingsAllow := !c.idempotenceSet && c.acks == AllAcks && c.retries > 0 && c.inFlight <= maxIdempotentInFlight
 	switch {
-	case nativeAllows && c.idempotent:
+	case c.idempotent && !nativeDisables:
 		return []bool{true}
 	case nativeAllows && settingsAllow:
 		return []bool{true, false}
