@@ -67,7 +67,7 @@ func handleCreateTopics(b *Broker, q *Request) {
 		ctx = b.awaitZooKeeper(ctx, in.TimeoutMillis)
 		var deleting []string
 		if ctx.Err() == nil && b.administersLikeKafka4(q) {
-			deleting = b.awaitDeletions(waiting, q, in)
+			deleting = b.awaitDeletions(ctx, waiting, q, in)
 		}
 		b.createRequested(ctx, waiting, q, in, r, times, 6)
 		b.explainDeletions(r, deleting, in.TimeoutMillis)
@@ -78,7 +78,7 @@ func handleCreateTopics(b *Broker, q *Request) {
 
 // awaitDeletions waits until deleted topics have released the requested names, which in Kafka 4 they
 // do at once. It returns the names that they still hold.
-func (b *Broker) awaitDeletions(ctx context.Context, q *Request, in *kmsg.CreateTopicsRequest) []string {
+func (b *Broker) awaitDeletions(ctx, waiting context.Context, q *Request, in *kmsg.CreateTopicsRequest) []string {
 	mayCreateAny := b.allowsClusterQuietly(q, acl.Create)
 	var names []string
 	for _, t := range in.Topics {
@@ -88,19 +88,20 @@ func (b *Broker) awaitDeletions(ctx context.Context, q *Request, in *kmsg.Create
 	}
 	// The last quarter of the timeout is for the other topics, and for the response.
 	timeout := min(timeoutOrDefault(in.TimeoutMillis), zooKeeperTimeout)
-	ctx, cancel := context.WithTimeout(ctx, timeout*3/4)
+	waiting, cancel := context.WithTimeout(waiting, timeout*3/4)
 	defer cancel()
-	deleting := b.Creator.AwaitDeletions(ctx, names)
+	deleting := b.Creator.AwaitDeletions(ctx, waiting, names)
 
 	// This broker may have yet to learn of a deletion that another one has confirmed.
 	known := func(name string) bool { return b.Metadata.Topic(name) != nil }
 	if slices.ContainsFunc(names, known) {
-		b.awaitMetadata(ctx, q)
+		b.awaitMetadata(waiting, q)
 	}
 	return deleting
 }
 
 // explainDeletions replaces TOPIC_ALREADY_EXISTS, which applications take for success, with a retriable error.
+// It does the same for a name that collides with a deleted one.
 func (b *Broker) explainDeletions(r *kmsg.CreateTopicsResponse, deleting []string, timeoutMillis int32) {
 	code := wire.RequestTimedOut
 	if timeoutMillis <= 0 {
@@ -108,7 +109,8 @@ func (b *Broker) explainDeletions(r *kmsg.CreateTopicsResponse, deleting []strin
 	}
 	for i := range r.Topics {
 		t := &r.Topics[i]
-		if wire.Code(t.ErrorCode) == wire.TopicAlreadyExists && slices.Contains(deleting, t.Topic) {
+		taken := wire.Code(t.ErrorCode) == wire.TopicAlreadyExists || wire.Code(t.ErrorCode) == wire.InvalidTopicException
+		if taken && slices.Contains(deleting, t.Topic) {
 			b.failTopic(t, reject(code, "Topic '"+t.Topic+"' was not created, because an earlier topic of that name is still being deleted."))
 		}
 	}

@@ -64,11 +64,14 @@ func (cr *Creator) CreateForMetadata(ctx context.Context, names []string) (codes
 	overdue := func(name string) bool { return cr.overdue.Exhausted(name, time.Now()) }
 	waiting, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
-	cr.AwaitDeletions(waiting, slices.DeleteFunc(slices.Clone(names), overdue))
+	deleting := cr.AwaitDeletions(waiting, waiting, slices.DeleteFunc(slices.Clone(names), overdue))
 
 	codes = cr.CreateAutomatically(ctx, names)
 	expected := map[string]int{}
 	for i, name := range names {
+		if codes[i] == wire.InvalidTopicException && (overdue(name) || slices.Contains(deleting, name)) {
+			codes[i] = wire.LeaderNotAvailable // the name collides only until the deletion ends
+		}
 		if codes[i] == wire.LeaderNotAvailable && !overdue(name) {
 			expected[name] = 1 // the controller announces all partitions together
 		}

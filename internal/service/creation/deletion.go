@@ -17,10 +17,11 @@ const (
 )
 
 // AwaitDeletions waits until no topic that has one of the names, or collides with it, is being
-// deleted. If ctx ends first, it returns the names that still wait.
+// deleted. If waiting ends first, it returns the names that still wait. Only ctx ends a read,
+// so that the result also holds after a very short wait.
 //
 // A deleted topic leaves the metadata at once, but keeps its znodes until its replicas are gone.
-func (cr *Creator) AwaitDeletions(ctx context.Context, names []string) (pending []string) {
+func (cr *Creator) AwaitDeletions(ctx, waiting context.Context, names []string) (pending []string) {
 	for backoff := minDeletionBackoff; len(names) > 0; backoff = min(2*backoff, maxDeletionBackoff) {
 		queued, err := cr.o.ZooKeeper.Children(ctx, znode.DeleteTopics)
 		if err != nil {
@@ -33,7 +34,7 @@ func (cr *Creator) AwaitDeletions(ctx context.Context, names []string) (pending 
 		pending = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 			return !deleting[topicname.CollisionKey(name)]
 		})
-		if len(pending) == 0 || !pacing.Sleep(ctx, backoff) {
+		if len(pending) == 0 || !pacing.Sleep(waiting, backoff) {
 			break
 		}
 	}

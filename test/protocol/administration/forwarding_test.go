@@ -113,11 +113,20 @@ func TestARepeatedDeletionSparesTheNextTopicOfThatName(t *testing.T) {
 func TestACreationBehindABlockedDeletionCanBeRetried(t *testing.T) {
 	c := fixture.StartOn(t, fixture.Embedded, 2, fixture.With(real.PatientPeers, "zookeeper.session.timeout.ms=40000"))
 	c.CreateTopicOn("t", []int32{1, 2})
+	c.CreateTopicOn("a.b", []int32{1, 2})
 	at := connect(t, c.Node(1))
 	c.Node(2).Freeze()
 	at.expect("DeleteTopics", at.delete("t"), wire.None)
 	at.expect("CreateTopics", at.create("t", 1, 2000, 1).ErrorCode, wire.RequestTimedOut)
 	at.expect("automatic creation", at.describe("t", true).ErrorCode, wire.LeaderNotAvailable)
+	for range 200 {
+		at.expect("CreateTopics with a short timeout", at.create("t", 1, 1, 1).ErrorCode, wire.RequestTimedOut)
+	}
+	at.expect("DeleteTopics", at.delete("a.b"), wire.None)
+	at.expect("CreateTopics of a colliding name", at.create("a_b", 1, 500, 1).ErrorCode, wire.RequestTimedOut)
+	for range 2 {
+		at.expect("automatic creation of a colliding name", at.describe("a_b", true).ErrorCode, wire.LeaderNotAvailable)
+	}
 	c.Node(2).Thaw()
 	at.expect("the retry", at.create("t", 1, timeoutMillis, 1).ErrorCode, wire.None)
 }
