@@ -148,7 +148,13 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, active f
 		}
 	}
 	before := b.topicIDs(doomed)
-	for i, err := range active.DeleteTopics(ctx, doomed, timeout) {
+	errs := active.DeleteTopics(ctx, doomed, timeout)
+	if forwarded {
+		forwarding.RepeatDeletions(ctx, doomed, errs, timeout, func() (forwarding.Operations, bool) {
+			return b.findController(waiting, q, int32(timeout.Milliseconds()))
+		})
+	}
+	for i, err := range errs {
 		name := doomed[i].Name
 		switch {
 		case errors.Is(err, wire.TopicDeletionDisabled):

@@ -5,8 +5,8 @@
 // The package has no state. Each command has one goroutine, which ends before the call returns.
 //
 // Invariants:
-//  1. A change goes only to a controller that has just responded, and to no other afterwards. If its
-//     outcome is unknown, the error is REQUEST_TIMED_OUT.
+//  1. A change goes only to a controller that has just responded. Only a deletion by id goes to
+//     another afterwards. If a change's outcome is unknown, the error is REQUEST_TIMED_OUT.
 //  2. A forwarded deletion names each topic's id. A connection may deliver a command twice or late,
 //     and the name may belong to a new topic by then.
 package forwarding
