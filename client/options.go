@@ -213,7 +213,8 @@ func ValueSerializer(s Serializer) ProducerOption {
 // waited for wait (batch.num.messages, batch.size, queue.buffering.max.ms, linger.ms).
 // The defaults are 1,000,000 bytes and no wait. A larger record is sent alone. Batches stay
 // within the max.message.bytes that a topic has at its first record, if the producer may
-// describe the topic's configs.
+// describe the topic's configs. The limit on records does not send those that still wait for
+// their topic's metadata.
 //
 // A transactional producer counts bytes over all partitions, and its batches may grow to
 // the topic's max.message.bytes; without permission to describe the topic's configs it
@@ -223,7 +224,7 @@ func Batches(records, bytes int, wait time.Duration) ProducerOption {
 }
 
 // Queue bounds what an asynchronous producer holds, in records and in bytes of
-// keys and values: 10,000 and 32 MiB by default (queue.buffering.max.messages,
+// keys, values and headers: 10,000 and 32 MiB by default (queue.buffering.max.messages,
 // buffer.memory). Synchronous records have the same bounds, counted separately.
 func Queue(records, bytes int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.queueRecords, c.queueBytes = records, bytes })
@@ -231,7 +232,7 @@ func Queue(records, bytes int) ProducerOption {
 
 // WhenFull sets how long Send blocks on a full queue: indefinitely (-1, the default),
 // up to wait, or not at all (0). It then drops the record and returns ErrQueueFull
-// (queue.enqueue.timeout.ms, max.block.ms). A callback does not block: its record exceeds the bound.
+// (queue.enqueue.timeout.ms, max.block.ms). Where a callback would block, its record exceeds the bound.
 func WhenFull(wait time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.queueWait = wait })
 }

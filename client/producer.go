@@ -51,9 +51,9 @@ type Producer struct {
 // ProducerStats holds a producer's counters since its creation.
 type ProducerStats struct {
 	Queued      int   // records currently queued or in flight
-	QueuedBytes int   // of their keys and values
+	QueuedBytes int   // of their keys, values and headers
 	Sent        int64 // acknowledged, or written when acks is 0
-	Failed      int64 // accepted and later failed
+	Failed      int64 // accepted and later failed, or rejected by a synchronous call
 	Waited      int64 // calls that found the queue full and waited
 	Dropped     int64 // records dropped because the queue was full, including Late
 	Late        int64 // records dropped after the WhenFull timeout

@@ -27,7 +27,7 @@ var ErrClosed = errors.New("client: closed")
 // mu guards all mutable state and is held only briefly.
 type queueLimiter struct {
 	maxRecords, maxBytes int
-	full                 func()          // called when a sender must wait; may be nil
+	full                 func()          // called while a sender waits; may be nil
 	closed               <-chan struct{} // ends every wait
 	// exempt reports whether the caller is the goroutine that frees capacity, and so would wait
 	// for itself. It may be nil.
@@ -47,6 +47,10 @@ const maxIdle = 1 << 14
 
 // tick is the longest that capacity stays unused while a sender waits.
 const tick = time.Millisecond
+
+// ticksPerFull is how often a waiting sender calls full again. The first call misses the records
+// that still wait for their topic's metadata.
+const ticksPerFull = 100
 
 type waiter struct {
 	bytes    int
@@ -93,21 +97,22 @@ func (q *queueLimiter) acquire(ctx context.Context, bytes int, limit time.Durati
 	}
 	look := time.NewTicker(tick)
 	defer look.Stop()
-	asked := false
-	for err == nil {
+	for ticks := 1; err == nil; ticks++ {
 		select {
 		case <-w.admitted:
 			return nil, true, nil
 		case <-look.C:
 			// exempt is slow, so only a sender that has waited asks, and only once.
-			force := !asked && q.exempt != nil && q.exempt()
-			asked = true
+			force := ticks == 1 && q.exempt != nil && q.exempt()
 			q.mu.Lock()
 			q.admitLocked()
 			if force && !isClosed(w.admitted) {
 				q.admitOneLocked(place)
 			}
 			q.mu.Unlock()
+			if q.full != nil && ticks%ticksPerFull == 0 {
+				q.full()
+			}
 		case <-q.closed:
 			err = ErrClosed
 		case <-late:

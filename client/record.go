@@ -36,14 +36,14 @@ type Record struct {
 // Result is the outcome of sending a record.
 type Result struct {
 	Record    *Record
-	Partition int32 // -1 when it was never chosen
+	Partition int32 // -1 with an error
 	Offset    int64 // -1 with an error, or when acks is 0
 	Err       error
 }
 
 // SendError holds the records that were not acknowledged, in the order in which they
 // were sent. They may still be in the log if a response was lost. The other records of
-// the same call were acknowledged.
+// the same call were acknowledged, or queued by an asynchronous Send.
 type SendError struct {
 	Failed []Result
 }
@@ -54,6 +54,9 @@ func (e *SendError) Error() string {
 		return "client: no record failed"
 	}
 	first := e.Failed[0]
+	if len(e.Failed) == 1 {
+		return fmt.Sprintf("client: a record to topic %q was not acknowledged: %v", first.Record.Topic, first.Err)
+	}
 	return fmt.Sprintf("client: %d records were not acknowledged; the first, to topic %q: %v", len(e.Failed), first.Record.Topic, first.Err)
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -225,6 +226,9 @@ func (p *Producer) finish(k *kgo.Record, err error) {
 		err = translateError(err)
 		if p.ctx.Err() != nil && errors.Is(err, context.Canceled) {
 			err = ErrClosed // kgo has canceled its own request
+		}
+		if errors.Is(err, kerr.UnsupportedForMessageFormat) {
+			p.topics.fallBack(k.Topic) // the producer could not describe the topic's format
 		}
 		if !s.via.idempotent && !s.alone {
 			p.shrunk.afterFailure(p.ctx, s.via.batches, k.Topic, k.Partition)

@@ -105,9 +105,7 @@ func (n *topicGate) await(ctx context.Context, topic string, wasMissing bool) {
 	}
 	delete(n.mu.waiting, topic)
 	if ready {
-		routes := maps.Clone(*n.ready.Load())
-		routes[topic] = r
-		n.ready.Store(&routes)
+		n.setRouteLocked(topic, r)
 	}
 	if missing {
 		if len(n.mu.missing) == maxMissing {
@@ -117,6 +115,24 @@ func (n *topicGate) await(ctx context.Context, topic string, wasMissing bool) {
 	}
 	if len(n.mu.waiting) == 0 {
 		close(n.mu.idle)
+	}
+}
+
+func (n *topicGate) setRouteLocked(topic string, r route) {
+	routes := maps.Clone(*n.ready.Load())
+	routes[topic] = r
+	n.ready.Store(&routes)
+}
+
+// fallBack sends a topic's later records without idempotence, if that is optional.
+func (n *topicGate) fallBack(topic string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	last := n.senders[len(n.senders)-1]
+	r, ready := (*n.ready.Load())[topic]
+	if ready && r.sender != last {
+		r.sender = last
+		n.setRouteLocked(topic, r)
 	}
 }
 
