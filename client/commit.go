@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -57,11 +59,24 @@ func (c *Consumer) commitWithTimeout(ctx context.Context, parts []*ownedPartitio
 // serveCommit responds to a call of Commit.
 func (c *Consumer) serveCommit(r commitRequest) {
 	err := c.commitWithTimeout(r.ctx, c.all())
-	if err == nil && c.lostOffsets {
-		err = fmt.Errorf("%w: the ZooKeeper session was lost before their offsets were committed", ErrNotOwner)
+	if err == nil && len(c.lostOffsets) > 0 {
+		err = c.checkLostOffsets(r.ctx)
 	}
-	c.lostOffsets = false
+	clear(c.lostOffsets)
 	r.done <- err
+}
+
+// checkLostOffsets returns ErrNotOwner unless the group has since committed every lost position.
+func (c *Consumer) checkLostOffsets(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, c.zk.SessionTimeout()/3)
+	defer cancel()
+	stored, err := c.store.load(ctx, slices.Collect(maps.Keys(c.lostOffsets)))
+	for tp, lost := range c.lostOffsets {
+		if err != nil || stored[tp] < lost {
+			return fmt.Errorf("%w: the ZooKeeper session was lost before their offsets were committed", ErrNotOwner)
+		}
+	}
+	return nil
 }
 
 // beforeRelease calls the listener, which can commit only until it returns.

@@ -56,13 +56,16 @@ type Consumer struct {
 	// owned by run
 	owned map[wire.TopicPartition]*ownedPartition
 	stale map[wire.TopicPartition]string // owner znodes that may still need deleting
-	// lostOffsets is set if partitions with uncommitted offsets were lost since the last Commit.
-	lostOffsets bool
+	// lostOffsets holds the uncommitted positions that were lost with a session since the last Commit.
+	lostOffsets map[wire.TopicPartition]int64
+	missing     map[string]bool // subscribed topics whose absence is logged
 
 	commits chan commitRequest
 	ctx     context.Context
 	cancel  context.CancelFunc
 	done    chan struct{} // closed when run returns
+
+	shutdown sync.Once // a second Close waits for the first
 
 	mu              sync.Mutex
 	started, closed bool
@@ -93,6 +96,7 @@ func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error)
 	c := &Consumer{
 		config: config, commits: make(chan commitRequest), done: make(chan struct{}), first: make(chan error, 1),
 		owned: map[wire.TopicPartition]*ownedPartition{}, stale: map[wire.TopicPartition]string{},
+		lostOffsets: map[wire.TopicPartition]int64{}, missing: map[string]bool{},
 	}
 	c.id = config.group + "_" + config.id
 	if config.id == "" {
@@ -115,6 +119,9 @@ func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error)
 	defer stop()
 	if err := zk.Start(connect); err != nil {
 		zk.Close()
+		if ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded) {
+			err = fmt.Errorf("no session within %v; check that this is ZooKeeper's port, not a broker's: %w", config.connectTimeout, err)
+		}
 		return nil, fmt.Errorf("client: ZooKeeper at %s: %w", config.zookeeper, err)
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -126,7 +133,7 @@ func (c *Consumer) ID() string { return c.id }
 
 // Streams joins the group and returns the requested number of streams for each topic,
 // once the first rebalance has completed. Every stream must be read; an unread stream
-// stalls its partitions.
+// stalls its partitions. After an error, call Close: the consumer may still claim partitions.
 func (c *Consumer) Streams(ctx context.Context, topics map[string]int) (map[string][]*Stream, error) {
 	subscription := map[string]int32{}
 	streams := map[string][]*Stream{}
@@ -213,7 +220,7 @@ func (c *Consumer) start(ctx context.Context, r znode.ConsumerRegistration, stre
 	}
 	c.kafka = kafka
 	c.probe = newBrokerProbe(kafka)
-	c.fetcher = newFetcher(kafka, c.config.reset != FailReset)
+	c.fetcher = newFetcher(kafka, c.config.reset != FailReset, c.config.logger)
 	admin := kadm.NewClient(kafka)
 	c.store = &offsetStore{c.config.storage, c.config.group, c.zk, admin}
 	go c.fetcher.run(c.ctx)
@@ -253,7 +260,8 @@ func (c *Consumer) connectKafka() (*kgo.Client, error) {
 
 // Commit commits the offsets of the records that the streams have returned from Next or
 // finished in Process, in the partitions that the consumer owns. It returns ErrNotOwner while the
-// ZooKeeper session may have expired, and once after uncommitted offsets were lost with a session.
+// ZooKeeper session may have expired, and once after uncommitted offsets were lost with a session,
+// unless the group has committed them since.
 func (c *Consumer) Commit(ctx context.Context) error {
 	c.mu.Lock()
 	started, closed := c.started, c.closed
@@ -278,17 +286,16 @@ func (c *Consumer) Commit(ctx context.Context) error {
 // Close closes the streams, commits if AutoCommit is on, leaves the group and closes
 // the session. It blocks until all of this is done. It logs a commit that fails; call Commit
 // first to get the error.
-func (c *Consumer) Close() {
+func (c *Consumer) Close() { c.shutdown.Do(c.close) }
+
+func (c *Consumer) close() {
 	c.mu.Lock()
-	started, closed := c.started, c.closed
+	started := c.started
 	c.closed = true
 	c.mu.Unlock()
 	c.cancel()
 	if started {
 		<-c.done
-	}
-	if closed {
-		return
 	}
 	if c.fetcher != nil {
 		<-c.fetcher.done

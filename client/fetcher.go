@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 
 	"barnabas/internal/protocol/wire"
@@ -27,6 +28,9 @@ type fetcher struct {
 	// outOfRange has capacity 1, and asks the consumer to reset partitions. It is nil under FailReset.
 	outOfRange chan struct{}
 
+	logger  *slog.Logger
+	failing map[string]bool // topics whose error is logged; owned by run
+
 	mu struct {
 		sync.Mutex
 		parts   map[wire.TopicPartition]*ownedPartition
@@ -35,9 +39,11 @@ type fetcher struct {
 	}
 }
 
-func newFetcher(kafka *kgo.Client, resets bool) *fetcher {
+func newFetcher(kafka *kgo.Client, resets bool, logger *slog.Logger) *fetcher {
 	f := &fetcher{kafka: kafka, turn: make(chan struct{}, 1), resumed: make(chan struct{}, 1), done: make(chan struct{})}
 	f.mu.parts = map[wire.TopicPartition]*ownedPartition{}
+	f.logger = logger
+	f.failing = map[string]bool{}
 	if resets {
 		f.outOfRange = make(chan struct{}, 1)
 	}
@@ -172,19 +178,34 @@ func (f *fetcher) poll(ctx context.Context) {
 
 	full := map[*Stream]bool{}
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		if p.Topic != "" && p.Partition < 0 {
+			f.logTopicError(p.Topic, p.Err)
+			return
+		}
 		f.mu.Lock()
 		o := f.mu.parts[wire.TopicPartition{Topic: p.Topic, Partition: p.Partition}]
 		f.mu.Unlock()
-		if o == nil {
+		if o == nil || o.outOfRange.Load() {
 			return
 		}
 		if p.Err != nil && !errors.Is(p.Err, context.Canceled) {
 			f.handleError(o, p.Err)
 		}
-		if len(p.Records) > 0 {
-			if o.stream.put(chunk{of: o, records: p.Records, bytes: sizeOf(p.Records)}) {
-				full[o.stream] = true
-			}
+		if len(p.Records) == 0 {
+			return
+		}
+		delete(f.failing, p.Topic)
+		// Leader epochs never decrease within a log, so the offset belongs to an earlier one.
+		// kgo keeps such an offset, because it leaves resets to the consumer.
+		epoch := p.Records[0].LeaderEpoch
+		logReplaced := epoch >= 0 && epoch < o.leaderEpoch
+		if logReplaced && f.outOfRange != nil {
+			f.requestReset(o)
+			return
+		}
+		o.leaderEpoch = p.Records[len(p.Records)-1].LeaderEpoch
+		if o.stream.put(chunk{of: o, records: p.Records, bytes: sizeOf(p.Records)}) {
+			full[o.stream] = true
 		}
 	})
 	if len(full) == 0 || f.allFull() {
@@ -203,16 +224,33 @@ func (f *fetcher) poll(ctx context.Context) {
 
 func (f *fetcher) handleError(o *ownedPartition, err error) {
 	if errors.Is(err, kerr.OffsetOutOfRange) && f.outOfRange != nil {
-		f.kafka.PauseFetchPartitions(byTopic([]*ownedPartition{o})) // until add resumes it
-		o.outOfRange.Store(true)
-		select {
-		case f.outOfRange <- struct{}{}:
-		default:
-		}
+		f.requestReset(o)
 		return
 	}
 	if loss, ok := errors.AsType[*kgo.ErrDataLoss](err); ok && loss.ResetTo >= 0 {
 		o.stream.move(o, loss.ResetTo) // kgo resumes where the log was truncated
+		o.leaderEpoch = 0
 	}
 	o.stream.fail(err)
+}
+
+// requestReset stops fetching a partition until the consumer has reset it.
+func (f *fetcher) requestReset(o *ownedPartition) {
+	f.kafka.PauseFetchPartitions(byTopic([]*ownedPartition{o})) // until add resumes it
+	o.leaderEpoch = 0
+	o.outOfRange.Store(true)
+	select {
+	case f.outOfRange <- struct{}{}:
+	default:
+	}
+}
+
+// logTopicError logs an error that names no partition, such as a denied topic. kgo keeps
+// retrying, so the error is logged once until the topic delivers records again.
+func (f *fetcher) logTopicError(topic string, err error) {
+	if f.failing[topic] {
+		return
+	}
+	f.failing[topic] = true
+	f.logger.Warn("cannot fetch from a topic; retrying", "topic", topic, "err", err)
 }

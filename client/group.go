@@ -178,6 +178,7 @@ func (c *Consumer) attempt(l *loopState) error {
 		l.need = true
 		return nil
 	}
+	c.logMissingTopics(view)
 	if len(view.brokers) == 0 {
 		return nil // as in 0.8: keep the assignment until the watch reports a broker
 	}
@@ -197,6 +198,20 @@ func (c *Consumer) attempt(l *loopState) error {
 		return err
 	}
 	return c.apply(ctx, want)
+}
+
+// logMissingTopics names each subscribed topic once while it does not exist.
+func (c *Consumer) logMissingTopics(v view) {
+	if isWild(c.registration) {
+		return
+	}
+	for topic := range c.registration.Subscription {
+		_, exists := v.partitions[topic]
+		if !exists && !c.missing[topic] {
+			c.config.logger.Warn("waiting for a topic that does not exist", "group", c.config.group, "topic", topic)
+		}
+		c.missing[topic] = !exists
+	}
 }
 
 // renewSession starts a new session if the last one has expired. The wait is bounded, so

@@ -231,8 +231,10 @@ func (c *Consumer) lose() {
 		return
 	}
 	c.stop(parts)
-	if len(uncommitted(parts)) > 0 {
-		c.lostOffsets = true
+	if lost := uncommitted(parts); len(lost) > 0 {
+		for tp, at := range lost {
+			c.lostOffsets[tp] = max(c.lostOffsets[tp], at)
+		}
 		c.config.logger.Warn("offsets were not committed before the ZooKeeper session was lost", "group", c.config.group)
 	}
 	for _, o := range parts {

@@ -60,8 +60,8 @@ func (c *Consumer) listOffsets(ctx context.Context, reset Reset, parts []*ownedP
 	return c.store.admin.ListEndOffsets(ctx, topics...)
 }
 
-// resetOutOfRange applies auto.offset.reset to the partitions whose fetch offset a broker has
-// rejected. If a leader does not respond, the returned channel fires for another attempt.
+// resetOutOfRange applies auto.offset.reset to the partitions whose fetch offset is not in
+// the log. If a leader does not respond, the returned channel fires for another attempt.
 func (c *Consumer) resetOutOfRange() (again <-chan time.Time) {
 	parts := slices.DeleteFunc(c.all(), func(o *ownedPartition) bool { return !o.outOfRange.Load() })
 	if len(parts) == 0 {

@@ -43,7 +43,8 @@ type ownedPartition struct {
 	fetchAt int64 // the offset after the last record queued
 	reading bool  // a record has been queued
 
-	outOfRange atomic.Bool // set by the fetcher, and cleared by the run loop
+	outOfRange  atomic.Bool // set by the fetcher, and cleared by the run loop
+	leaderEpoch int32       // of the last record fetched, or 0 after a reset; owned by the fetcher
 
 	committed int64 // last committed offset; owned by the run loop
 }
@@ -117,7 +118,8 @@ func (s *Stream) signal() {
 
 // Next returns the next record, blocking until there is one. The record then counts as
 // consumed, and may be committed before the caller has processed it; see Process. The error is
-// ErrClosed, ErrTimeout, that of ctx, or a partition's unrecoverable error.
+// ErrClosed, ErrTimeout, that of ctx, or a partition's error. After a *kgo.ErrDataLoss, which
+// reports a truncated or recreated log, the stream continues.
 //
 // Next returns no record once ctx has ended, and waits while the ZooKeeper session may have expired.
 func (s *Stream) Next(ctx context.Context) (m Message, err error) {
