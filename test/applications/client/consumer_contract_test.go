@@ -178,3 +178,26 @@ func TestCommitReturnsOnAConsumerThatNeverStarted(t *testing.T) {
 	c.Close()
 	wantError(t, c.Commit(e.ctx), client.ErrClosed)
 }
+
+func TestCommitReportsLostOffsetsUnlessTheGroupHasCaughtUp(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]error{"behind": client.ErrNotOwner, "caught up": nil} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := startEmbedded(t, 1)
+			e.fill("t", 2)
+			n := newNetwork(t)
+			c, stream := e.join(client.ZooKeeper(n.relayOf(e.ZooKeeper())), client.SessionTimeout(8*time.Second))
+			takeSome(t, stream, 2)
+			n.freeze(e.ZooKeeper())
+			e.awaitExpiry(c)
+			n.thaw()
+			e.wantNext(stream, 0)
+			if want == nil {
+				e.wantNext(stream, 1)
+			}
+			wantError(t, c.Commit(e.ctx), want)
+			fixture.Check(t, c.Commit(e.ctx))
+		})
+	}
+}

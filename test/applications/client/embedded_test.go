@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -160,4 +162,21 @@ func wantError(t *testing.T, err error, targets ...error) {
 			t.Fatalf("the error is %v, want %v", err, target)
 		}
 	}
+}
+
+// logCounter counts the lines of a client's log that contain a text.
+type logCounter struct {
+	text  string
+	lines atomic.Int64
+}
+
+func (l *logCounter) option() client.Option {
+	return client.Logger(slog.New(slog.NewTextHandler(l, nil)))
+}
+
+func (l *logCounter) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), l.text) {
+		l.lines.Add(1)
+	}
+	return len(line), nil
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/barnabastest"
 	"barnabas/client"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
@@ -97,4 +98,35 @@ func TestAConsumerGoesOnAfterItsTopicIsRecreated(t *testing.T) {
 	if err != nil || m.Offset != 0 {
 		t.Errorf("offset %d came: %v", m.Offset, err)
 	}
+}
+
+func TestAConsumerResetsWhenTheLeaderEpochGoesBack(t *testing.T) {
+	t.Parallel()
+	e := startEmbedded(t, 1, barnabastest.WithBrokers(3), barnabastest.WithProperty("auto.create.topics.enable", "false"))
+	leader := e.Leader("t", 0)
+	e.Stop(leader) // raises the leader epoch
+	e.Restart(leader)
+	e.fill("t", 3)
+	n := newNetwork(t)
+	c, stream := e.join(n.option(), client.ZooKeeper(n.relayOf(e.ZooKeeper())))
+	takeSome(t, stream, 3)
+
+	// The consumer misses the deletion, and its offset is within the new log.
+	n.freeze(append(e.Addrs(), e.ZooKeeper())...)
+	_, err := e.admin.DeleteTopic(e.ctx, "t")
+	fixture.Check(t, err)
+	real.Until(t, time.Minute, "the topic is recreated", func() bool {
+		_, err := e.admin.CreateTopic(e.ctx, 1, 1, nil, "t")
+		return err == nil
+	})
+	e.fill("t", 5)
+	n.thaw()
+
+	m, err := stream.Next(within(t, 2*time.Minute))
+	if _, reported := errors.AsType[*kgo.ErrDataLoss](err); !reported {
+		t.Fatalf("Next returned offset %d and %v", m.Offset, err)
+	}
+	e.wantNext(stream, 0)
+	fixture.Check(t, c.Commit(e.ctx))
+	e.wantCommitted(1)
 }
