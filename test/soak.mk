@@ -7,10 +7,14 @@ RACE := CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=0 GORACE=atexit_sleep
 # Each part of "make soak" is a target of its own, so that a failure repeats only that part.
 SOAK_FAULTS := $(addprefix soak-faults-,files rollback links stops default all)
 SOAK_PROCESSES := $(addprefix soak-test-,$(filter-out simulation,$(patsubst test/%/,%,$(dir $(wildcard test/*/.)))))
-SOAK_PARTS := soak-seeds soak-client soak-simulation soak-mutations soak-bank soak-backup soak-standby soak-slow-disks \
+SOAK_PARTS := soak-arm64 soak-seeds soak-client soak-simulation soak-mutations soak-bank soak-backup soak-standby soak-slow-disks \
 	$(SOAK_FAULTS) soak-unit $(SOAK_PROCESSES)
 .PHONY: $(SOAK_PARTS)
 soak: cross fuzz $(SOAK_PARTS)
+
+soak-arm64:
+	test/packaging/emulate-arm64 bin/arm64
+	BARNABAS_BINARY='$(CURDIR)/bin/arm64/barnabas' $(TEST) -p 1 -run '$(value RUN)' ./test/protocol/administration ./test/scenarios | $(TALLY)
 
 soak-seeds:
 	BARNABAS_SEED=random $(TEST) -count=10 -timeout 3h \
