@@ -375,7 +375,7 @@ func (u *usersCall) awaitLogin(s *clientSettings) {
 			failure = err
 		}
 		if !pacing.Sleep(ctx, 200*time.Millisecond) {
-			fmt.Fprintf(u.Err, "Warning: the password is set, but %s cannot log in with %s at every broker: %s\n",
+			fmt.Fprintf(u.Err, "Warning: the password is set, but the login of %s with %s could not be confirmed at one of the brokers: %s\n",
 				s.User, s.Mechanism, cli.ErrorText(cmp.Or(failure, err)))
 			return
 		}
