@@ -4,6 +4,9 @@
 // cluster, and acknowledge writes that the first one truncates. So an import adds an id to
 // znode.MovesPath, and each broker copies the latest id into its log directories.
 //
+// A broker that ran on the former ZooKeeper after the import would make the import stale. So an
+// unused import in a log directory counts like a recorded id.
+//
 // Only an external ZooKeeper must have the id. The embedded one may have been restored or rebuilt.
 // The package has no state and no goroutine.
 package moved
@@ -11,6 +14,7 @@ package moved
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,6 +22,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/znode"
 )
 
@@ -31,15 +36,31 @@ func Recorded(fsys vfs.FS, dir string) string {
 	return strings.TrimSpace(string(data))
 }
 
+// imported returns the latest id in a store that no server has used yet, or "". An unreadable store
+// has none, because no node can start on it either.
+func imported(fsys vfs.FS, store string) string {
+	st, used, err := keeper.ReadStore(fsys, store, "", slog.New(slog.DiscardHandler))
+	if err != nil || st == nil || used {
+		return ""
+	}
+	ids, err := znode.DecodeMoves(st.Data(znode.MovesPath))
+	if err != nil || len(ids) == 0 {
+		return ""
+	}
+	return ids[len(ids)-1]
+}
+
 // Check returns an error if the broker has moved away from its configured ZooKeeper. read returns the
-// current data of znode.MovesPath, and is called only for a broker that has moved.
+// current data of znode.MovesPath, and is called only for a broker that has an id.
 func Check(fsys vfs.FS, c *config.Broker, read func() ([]byte, error)) error {
 	if c.EmbeddedKeeper() {
 		return nil
 	}
 	for _, dir := range c.LogDirs() {
 		id := Recorded(fsys, dir)
-		if id == "" {
+		store := filepath.Join(dir, config.KeeperSubdirectory)
+		pending := imported(fsys, store)
+		if id == "" && pending == "" {
 			continue
 		}
 		data, err := read()
@@ -50,11 +71,18 @@ func Check(fsys vfs.FS, c *config.Broker, read func() ([]byte, error)) error {
 		if err != nil {
 			return err
 		}
-		if !slices.Contains(ids, id) {
+		if id != "" && !slices.Contains(ids, id) {
 			return fmt.Errorf("this broker's metadata has moved with barnabas zookeeper import, and ZooKeeper (%s) has no record of that move (%s). "+
 				"On its former ZooKeeper, the broker would lead a second cluster and lose writes. Start it with its new configuration, "+
-				"or see docs/operate/migration/to-a-quorum.md#go-back. To override this check, stop all nodes and remove %s from each log directory",
+				"or see docs/operate/migration/to-a-quorum.md#go-back. To override this check, stop all nodes and remove %s from each log directory. "+
+				"Then follow docs/recover/older-metadata.md before any broker starts, since an old retention can delete records",
 				c.ZooKeeper(), id, file)
+		}
+		if pending != "" && !slices.Contains(ids, pending) {
+			return fmt.Errorf("%s holds an unused import, which would become stale if this broker ran on ZooKeeper (%s). "+
+				"If any broker has run there since the import, or to abandon the move, move that directory away. "+
+				"Otherwise start this broker with its new configuration. See docs/operate/migration/to-a-quorum.md#go-back",
+				store, c.ZooKeeper())
 		}
 	}
 	return nil

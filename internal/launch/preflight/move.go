@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"barnabas/internal/cluster/voters"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/quorum"
 	"barnabas/internal/zk/znode"
 )
@@ -159,6 +161,7 @@ func (in *inspection) checkMovingCluster(ctx context.Context) error {
 		in.Warnings.addf("", "this node would be the only voter: all other brokers need process.roles=broker, and the same list of voters")
 		in.Errors.addError("", voters.CheckAdmission(in.next))
 	}
+	in.checkEarlierImport()
 	groups, _, err := in.zk.Children(ctx, in.chroot+znode.Consumers)
 	if err != nil && !errors.Is(err, jute.ErrNoNode) {
 		return fmt.Errorf("listing %s in ZooKeeper: %w", znode.Consumers, err)
@@ -169,6 +172,19 @@ func (in *inspection) checkMovingCluster(ctx context.Context) error {
 	}
 	warnings.report(&in.Warnings)
 	return nil
+}
+
+// checkEarlierImport rejects a store that exists while brokers still run on ZooKeeper.
+func (in *inspection) checkEarlierImport() {
+	if len(in.brokers) == 0 {
+		return
+	}
+	dir := in.next.String("keeper.dir")
+	st, _, err := keeper.ReadStore(vfs.OS, dir, "", slog.New(slog.DiscardHandler))
+	if err == nil && st != nil {
+		in.Errors.addf("keeper.dir", "%s holds metadata that is older than the running cluster's, and brokers could delete records on it. "+
+			"If it is left from an earlier attempt, move it away", dir)
+	}
 }
 
 // inspectBeforeMove reads the cluster with the broker's current configuration.

@@ -62,7 +62,11 @@ func Import(o Options) (keeper.Moved, error) {
 	}
 	ids := append(earlier, wire.NewUUID().String())
 	st.Put(znode.MovesPath, znode.EncodeMoves(ids), st.ACL(znode.ClusterIDPath), time.Now())
-	return st.Export(o.Dir)
+	result, err := st.Export(o.Dir)
+	if errors.Is(err, keeper.ErrNotEmpty) {
+		err = fmt.Errorf("%w. Nothing was imported. If that is an earlier import, it may be stale: move %s away, and repeat this command", err, o.Dir)
+	}
+	return result, err
 }
 
 func noteTakeover(notes io.Writer, clusters []cluster) {

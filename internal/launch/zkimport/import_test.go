@@ -84,3 +84,14 @@ func TestEachMoveAddsAnID(t *testing.T) {
 		t.Errorf("after two moves and a takeover: %v, %v", ids, err)
 	}
 }
+
+func TestARepeatedMoveWarnsOfTheEarlierImport(t *testing.T) {
+	o := Options{Source: sharedEnsemble(t), Dir: t.TempDir(), Chroot: "/kafka/stopped", Notes: io.Discard}
+	if _, err := Import(o); err != nil {
+		t.Fatal(err)
+	}
+	_, err := Import(o)
+	if err == nil || !strings.Contains(err.Error(), "it may be stale") {
+		t.Errorf("the second import: %v", err)
+	}
+}

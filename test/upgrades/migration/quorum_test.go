@@ -151,6 +151,24 @@ func TestAClusterMovesToAQuorumAndBack(t *testing.T) {
 	h.checkRecords()
 }
 
+func TestAnAbandonedImportMustBeMovedAway(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	m := s.machines[0]
+	former := s.serve(filepath.Join(m.home, "former"), "127.0.0.1:"+real.FreePort(t))
+	s.use(former, "")
+	s.start(m)
+	s.stop(m)
+	s.run(m, "barnabas zookeeper import --from former --chroot / --dir data/barnabas.keeper")
+	s.fails(m, "barnabas start server.properties", "holds an unused import")
+
+	s.follow(m, quorumPage, "mv data/barnabas.keeper")
+	s.start(m)
+	s.checkBeforehand()
+	s.write(m, "quorum.properties", s.quorumSettings(m).with("keeper.dir=abandoned.keeper"))
+	s.fails(m, s.lines(quorumPage, "barnabas check-config")[0], "older than the running cluster's")
+}
+
 func TestABrokerKeepsItsSessionThroughAStandaloneTakeover(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
