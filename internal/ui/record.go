@@ -64,6 +64,8 @@ type recordView struct {
 	HeaderCount   int        `json:"headerCount"`
 	Transactional bool       `json:"transactional"`
 	Transaction   string     `json:"transaction"` // a records.Transaction
+
+	sortTime int64 // see search.setSortTimes
 }
 
 func viewRecord(r records.Record, limit int) recordView {

@@ -64,6 +64,7 @@ func getRecords(r *request) (any, error) {
 		} else if err != nil {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d: %s", p.Partition, cli.ErrorText(err)))
 		}
+		s.setSortTimes(found)
 		merged := records.Merge(s.Records, found, s.precedes)
 		s.Records = merged[:min(len(merged), pageSize)]
 		for _, surplus := range merged[len(s.Records):] { // left for the next page
@@ -158,7 +159,18 @@ func (s *search) scan(p *records.Span) (found []recordView, err error) {
 	return found, err
 }
 
-func (s *search) precedes(a, b recordView) bool { return (a.Time > b.Time) == s.backward }
+// setSortTimes places each record of one partition no later than those that follow it. The cursor needs
+// them in offset order, so one stray timestamp would otherwise push all of those to the last page.
+func (s *search) setSortTimes(found []recordView) {
+	for i := range slices.Backward(found) {
+		found[i].sortTime = found[i].Time
+		if i+1 < len(found) && s.precedes(found[i+1], found[i]) {
+			found[i].sortTime = found[i+1].sortTime
+		}
+	}
+}
+
+func (s *search) precedes(a, b recordView) bool { return (a.sortTime > b.sortTime) == s.backward }
 
 // positions are offsets by partition. In a URL they read "0.17_1.42".
 type positions map[int32]int64

@@ -55,6 +55,25 @@ func TestPagesHoldEveryMatchOnceAndInOffsetOrder(t *testing.T) {
 	}
 }
 
+func TestAStrayTimestampHidesNoRecordOfItsPartition(t *testing.T) {
+	s, k := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("t", 2)))
+	now := time.Now()
+	var all []*kgo.Record
+	// Partition 1 has the oldest record at offset 1, and the newest at offset 2.
+	for partition, ages := range [][]time.Duration{slices.Repeat([]time.Duration{5}, pageSize), {2, 9, 1, 8}} {
+		for _, age := range ages {
+			all = append(all, &kgo.Record{Topic: "t", Partition: int32(partition), Timestamp: now.Add(-age * time.Minute)})
+		}
+	}
+	must(t, k.ProduceSync(t.Context(), all...).FirstErr())
+	for from, offset := range map[string]int64{"oldest": 1, "newest": 2} {
+		page := get[search](t, s, "records?name=t&from="+from)
+		if !slices.ContainsFunc(page.Records, func(r recordView) bool { return r.Partition == 1 && r.Offset == offset }) {
+			t.Errorf("the first page lacks the %s record", from)
+		}
+	}
+}
+
 func TestTailCountsWhatItSkips(t *testing.T) {
 	s, k := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("t", 2)))
 	var page search
