@@ -148,6 +148,7 @@ func compare(before, after sample) Explanation {
 	}
 	for _, k := range order {
 		reason := Reason{Cause: k.cause, Topic: k.topic, Owner: k.owner}
+		var due []int32 // waiting, although their owners have finished the others
 		for _, m := range alike[k] {
 			reason.Partitions = append(reason.Partitions, m.after.Partition)
 			switch {
@@ -156,11 +157,17 @@ func compare(before, after sample) Explanation {
 				reason.Records = append(reason.Records, NextRecord{m.after.Partition, offset, offset >= m.after.stable})
 			case (k.cause == CatchingUp || k.cause == Slow) && !m.committed():
 				reason.Waiting = append(reason.Waiting, m.after.Partition)
+				if !owners[m.after.Consumer].hasMoreToDo {
+					due = append(due, m.after.Partition)
+				}
 			}
 		}
 		reason.Text = reason.name(reason.Partitions) + ": " + describeCause(k.cause, alike[k], owners, after.at.Sub(before.at))
 		if len(reason.Waiting) > 0 {
 			reason.Text += " Not moving yet, while the owner works on other partitions: " + reason.name(reason.Waiting) + "."
+		}
+		if len(due) > 0 {
+			reason.Text += " The owner of " + reason.name(due) + " has just finished the others, so look again: it is stuck unless it moves on."
 		}
 		e.Reasons = append(e.Reasons, reason)
 	}

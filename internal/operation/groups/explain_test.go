@@ -94,6 +94,8 @@ func TestEachMemberIsJudgedByAllItsPartitions(t *testing.T) {
 		"just finished one":    {[]partition{{"m", 0, 100, 100, 100}, still}, []Cause{CatchingUp}, "Not moving yet"},
 		"slow in sum":          {[]partition{{"m", 0, 50, 100, 130}, {"m", 0, 0, 100, 130}}, []Cause{Slow}, "5.0 records/s while 6.0"},
 		"no backlog elsewhere": {[]partition{{"m", 90, 140, 100, 150}, still, still}, []Cause{Stuck}, "t-1, t-2: stuck"},
+		"sparse traffic":       {[]partition{{"m", 9, 10, 10, 10}, {"m", 10, 12, 10, 12}, still}, []Cause{Stuck}, "t-2: stuck"},
+		"one record elsewhere": {[]partition{{"m", 9, 10, 10, 10}, still}, []Cause{CatchingUp}, "look again"},
 		"only another is busy": {[]partition{{"n", 0, 50, 100, 100}, still}, []Cause{CatchingUp, Stuck}, "t-1: stuck"},
 		"the slowest decides":  {[]partition{{"m", 0, 90, 100, 100}, {"n", 0, 10, 100, 100}}, []Cause{CatchingUp}, "about 1m30s"},
 	} {
