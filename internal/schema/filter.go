@@ -226,6 +226,9 @@ func timestamp(text string) (time.Time, bool) {
 	if len(text) < len(layout)-len(":05") || text[4] != '-' {
 		return time.Time{}, false
 	}
+	if strings.HasSuffix(text, "]") { // Java's ZonedDateTime adds the zone's name to its offset
+		text, _, _ = strings.Cut(text, "[")
+	}
 	at, err := parseTime(layout, text, true)
 	if err != nil {
 		at, err = parseTime(strings.TrimSuffix(layout, ":05"), text, true)

@@ -219,6 +219,7 @@ func TestFiltersNeverOrderNumbersOrTimesAsText(t *testing.T) {
 		{"either > 9", true, false}, {`id = "92"`, true, false}, {`at > "2026-03-01 09:30:00"`, false, false},
 		{`at > "2026-03-01 08:30"`, true, false}, {"at = 2026-03-01T10:00:00+01:00", true, false}, {"at > 2026-03-01", true, false},
 		{"at = 2026-03-01", true, false}, {"at <= 2026-03-01", true, false}, {"at != 2026-03-01", false, false}, {"at = 2026-03-02", false, false},
+		{`at = "2026-03-01T10:00+01:00[Europe/Paris]"`, true, false},
 	} {
 		f := NewFilter(c.filter, false)
 		if got := f.Matches(nil, []byte(value)); got != c.matches || (f.Note() != "") != c.note {
