@@ -66,12 +66,12 @@ func (s *Search) selects(ctx context.Context, r *Record) bool {
 		return true
 	}
 	s.DecodeErr = cmp.Or(s.DecodeErr, r.DecodedValue.Err)
-	s.RegistryErr = cmp.Or(s.RegistryErr, registryError(r.DecodedValue), registryError(r.DecodedKey))
+	s.RegistryErr = cmp.Or(s.RegistryErr, RegistryError(r.DecodedValue), RegistryError(r.DecodedKey))
 	return false
 }
 
-// registryError returns the error of a decoding, unless the cause lies in the data.
-func registryError(d schema.Decoded) error {
+// RegistryError returns the error of a decoding, unless the cause lies in the data.
+func RegistryError(d schema.Decoded) error {
 	foundFormat := d.Format != ""
 	if foundFormat || errors.Is(d.Err, schema.ErrNotFound) || errors.Is(d.Err, schema.ErrNoRegistry) {
 		return nil

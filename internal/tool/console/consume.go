@@ -193,6 +193,8 @@ func runConsume(c *cli.Call) error {
 		return cli.Wrapf(kerr.UnknownTopicOrPartition, "Topic '%s' does not exist.%s", query.Topic, cli.DidYouMean(query.Topic, listed.Names()))
 	case err != nil:
 		return cli.Wrapf(err, "Consuming %s failed: %v", query.Topic, err)
+	case out.withoutSchema > 0:
+		return cli.Errorf("A schema was unavailable, so the output has %s as stored. --raw needs no registry.", cli.Counted(out.withoutSchema, "value"))
 	case out.count == 0 && a.Has("offset") && a.Count("where", "since", "until", "last") == 0:
 		return cli.Errorf("--offset %s has no record to print: only transaction markers, records that compaction removed, "+
 			"or aborted ones, which --isolation-level read_uncommitted shows.", a.Text("offset"))

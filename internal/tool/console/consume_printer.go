@@ -20,6 +20,9 @@ type printer struct {
 	bar    *cli.Progress
 	warned map[string]bool // the sides of which a field did not decode
 	count  int64
+	// withoutSchema counts the values for which the registry failed. Keys do not count,
+	// because a binary number often resembles a schema id.
+	withoutSchema int
 }
 
 func newPrinter(c *cli.Call, props map[string]string) (p *printer, err error) {
@@ -48,6 +51,9 @@ func (p *printer) Record(r records.Record) error {
 		format.decoded = decodedSides(r)
 		r.Key, format.key = p.decoded(r, "key", r.DecodedKey, r.Key)
 		r.Value, format.value = p.decoded(r, "value", r.DecodedValue, r.Value)
+		if records.RegistryError(r.DecodedValue) != nil {
+			p.withoutSchema++
+		}
 	}
 	if p.c.JSON {
 		return format.write(p.out, r.Record)

@@ -136,9 +136,12 @@ func (s *sender) sendLines() error {
 			if errors.Is(lines.Err(), bufio.ErrTooLong) {
 				return fmt.Errorf("line %d of the input exceeds the limit of %d bytes", n, maxLine)
 			}
+			if err := lines.Err(); err != nil {
+				return err
+			}
 			// A pipe may have ended only because a signal has ended its writer.
-			s.complete = lines.Err() == nil && !c.Piped
-			return lines.Err()
+			s.complete = !c.Piped
+			return s.checkInputLength()
 		}
 		if s.selected.contains(n) {
 			if err := s.sendLine(lines.Bytes(), n); err != nil {
@@ -148,6 +151,23 @@ func (s *sender) sendLines() error {
 		s.handled = n
 	}
 	return s.reading.Err()
+}
+
+// checkInputLength fails if the input has ended before the last range of --lines, as
+// when a run is resumed with a file that has been rotated.
+func (s *sender) checkInputLength() error {
+	last := s.selected[len(s.selected)-1]
+	needed := last.first
+	if last.last == openEnd { // a run that stops cannot know whether another line follows
+		needed--
+	}
+	if s.handled >= needed {
+		return nil
+	}
+	if err := s.c.ConfirmEndOfInput(); err != nil {
+		return err
+	}
+	return cli.Errorf("--lines asks for %s, but the input has only %s.", last, cli.Counted(int(s.handled), "line"))
 }
 
 func (s *sender) sendLine(data []byte, n int64) error {
