@@ -27,6 +27,8 @@ func TestABlockingRecordIsFoundSkippedAndReplaced(t *testing.T) {
 	c.Commit("billing", "orders", 1, 1)
 	c.Succeeds("consumer-groups reset-offsets billing --topic orders --rewind 1h --export", "orders,1,0", "no commit in 1 partition")
 
+	c.Succeeds("why --group billing --interval 1ms", "no members", "--topic orders --partition 1 --offset 4", "how to skip")
+
 	member := c.Client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 	said := c.Await("why --group billing --interval 1ms", "orders-1: stuck", "--offset 4")
 	member.Close()

@@ -39,14 +39,15 @@ type Reason struct {
 	Text       string  `json:"text"`
 	// Waiting are the partitions that are not moving yet, while their owners work on others.
 	Waiting []int32 `json:"waitingPartitions,omitempty"`
-	// Records has the first uncommitted record of each partition whose owner may be failing on it.
+	// Records has the first uncommitted record of each partition whose consumer may be failing on it.
 	Records []NextRecord `json:"records,omitempty"`
 }
 
 // NextRecord is the first record of a partition that a group has not committed.
 type NextRecord struct {
-	Partition int32 `json:"partition"`
-	Offset    int64 `json:"offset"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
 	// Unstable is set if an open transaction hides it from read_committed consumers.
 	Unstable bool `json:"unstable,omitempty"`
 }
@@ -122,6 +123,9 @@ func compare(before, after sample) Explanation {
 		e.Reasons = append(e.Reasons, groupReasons(before.report, after.report)...)
 	}
 	isSettled := len(e.Reasons) == 0
+	if !isSettled && e.Reasons[0].Cause == NoMembers { // they may have crashed on a record
+		e.Reasons[0].Records = resumePoints(movements)
+	}
 	owners := workloads(movements)
 
 	type key struct {
@@ -153,8 +157,7 @@ func compare(before, after sample) Explanation {
 			reason.Partitions = append(reason.Partitions, m.after.Partition)
 			switch {
 			case k.cause == Stuck, k.cause == NoCommit:
-				offset := max(m.after.next(), m.after.start, m.after.nextRecord)
-				reason.Records = append(reason.Records, NextRecord{m.after.Partition, offset, offset >= m.after.stable})
+				reason.Records = append(reason.Records, m.after.firstUncommitted())
 			case (k.cause == CatchingUp || k.cause == Slow) && !m.committed():
 				reason.Waiting = append(reason.Waiting, m.after.Partition)
 				if !owners[m.after.Consumer].hasMoreToDo {
@@ -173,6 +176,17 @@ func compare(before, after sample) Explanation {
 	}
 	e.Summary = summarize(after.report, len(e.Reasons) > 0)
 	return e
+}
+
+// resumePoints returns the next record of each partition in which the group has a commit and a lag.
+func resumePoints(movements []movement) (next []NextRecord) {
+	for _, m := range movements {
+		hasCommit := m.before.available && m.after.available && m.after.Current != nil
+		if hasCommit && m.isBehind() && m.after.start < *m.after.End {
+			next = append(next, m.after.firstUncommitted())
+		}
+	}
+	return next
 }
 
 func groupReasons(before, after Report) []Reason {

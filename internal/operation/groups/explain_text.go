@@ -99,7 +99,11 @@ func describeStuck(movements []movement, lag int64, elapsed time.Duration) strin
 		text += fmt.Sprintf(" at offset %d", first.next())
 	}
 	text += fmt.Sprintf(", with a lag of %d and no progress in %v. ", lag, elapsed.Round(100*time.Millisecond))
-	return text + describeOwner(first.Row) + " It hangs, fails on a record, or commits less often than that."
+	text += describeOwner(first.Row) + " It hangs, fails on a record, or commits less often than that."
+	if len(movements) > 1 {
+		text += " One record can block all of its partitions, so look for the offset in its log."
+	}
+	return text
 }
 
 func describeOwner(row Row) string {

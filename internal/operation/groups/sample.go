@@ -47,6 +47,11 @@ func (p position) next() int64 {
 	return *p.Current
 }
 
+func (p position) firstUncommitted() NextRecord {
+	offset := max(p.next(), p.start, p.nextRecord)
+	return NextRecord{Topic: p.Topic, Partition: p.Partition, Offset: offset, Unstable: offset >= p.stable}
+}
+
 // lag prefers the reported number, from which a share group omits what it has finished out of order.
 func (p position) lag() int64 {
 	if p.Lag != nil {
@@ -82,7 +87,7 @@ func Explain(
 	var stuck kadm.TopicsSet
 	for _, reason := range compare(before, after).Reasons {
 		for _, record := range reason.Records {
-			stuck.Add(reason.Topic, record.Partition)
+			stuck.Add(record.Topic, record.Partition)
 		}
 	}
 	after.findRecords(ctx, k, fetch, func(p position) bool {

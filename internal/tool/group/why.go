@@ -25,7 +25,8 @@ func ExtendWhy(why *cli.Command) *cli.Command {
 		"a stuck partition and its owner, an open transaction, offsets that retention has passed, or consumers that are " +
 		"slower than their producers.\n" +
 		"For a stuck partition it prints the command that shows the first uncommitted record. To skip a record, stop the consumers and run " +
-		"\"barnabas consumer-groups reset-offsets GROUP --topic TOPIC:PARTITION --to-offset NEXT --execute\", where NEXT is its offset plus 1. " +
+		"\"barnabas consumer-groups reset-offsets GROUP --topic TOPIC:PARTITION --to-offset NEXT --execute --bootstrap-server HOST:PORT\", " +
+		"where NEXT is its offset plus 1. " +
 		"\"barnabas produce TOPIC --partition PARTITION --key KEY\" sends a corrected one."
 	why.Example = append(why.Example, "barnabas why --group billing")
 	why.Options = append(why.Options,
@@ -121,6 +122,9 @@ func explainLag(c *cli.Call) error {
 		c.Printf("%s\n", c.Escape(reason.Text))
 		printNextRecords(c, reason)
 	}
+	if slices.ContainsFunc(e.Reasons, func(r groups.Reason) bool { return len(r.Records) > 0 }) {
+		c.Printf("If a consumer fails on a record, \"barnabas why --help\" shows how to skip it.\n")
+	}
 	return nil
 }
 
@@ -135,7 +139,7 @@ func printNextRecords(c *cli.Call, reason groups.Reason) {
 			c.Printf("  --output json has the offsets of %d more.\n", len(reason.Records)-most)
 			break
 		}
-		words := []string{"consume", "--topic", reason.Topic, "--partition", fmt.Sprint(r.Partition), "--offset", fmt.Sprint(r.Offset), "--verbose"}
+		words := []string{"consume", "--topic", r.Topic, "--partition", fmt.Sprint(r.Partition), "--offset", fmt.Sprint(r.Offset), "--verbose"}
 		if r.Unstable {
 			words = append(words, "--isolation-level", "read_uncommitted")
 		}
