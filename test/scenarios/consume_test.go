@@ -105,6 +105,8 @@ func TestConsumeAndProduce(t *testing.T) {
 		{"produce copy --lines 3-", "a\nb\n", 0, ""},
 		{"produce copy --lines 4-", "a\nb\n", 1, "only 2 lines"},
 		{"produce copy --lines 1,3", "a\nb\n", 1, "Stored lines: 1"},
+		{"produce copy --lines 2-", "a\nb\n" + oversized, 1, "other selected lines"},
+		{"produce copy " + schema, "", 1, "use < " + schema},
 		{"produce orders", paid, 0, "--property value.format=schema"},
 		{"console-producer copy", oversized, 1, "max.message.bytes=1048588"},
 		{"console-producer copy --property parse.keys=true", "", 0, "did you mean parse.key?"},

@@ -31,6 +31,7 @@ func ConsumeCommand() *cli.Command {
 		Example: []string{
 			"barnabas consume orders --last 10",
 			"barnabas consume orders --since yesterday --until today --where 'status = failed'",
+			"barnabas consume orders --partition 0 --offset 0-9 --verbose",
 			"barnabas consume orders --last 0 --follow --output json",
 		},
 		Options: []cli.Option{

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"math"
+	"os"
 	"strconv"
 
 	"barnabas/internal/tool/cli"
@@ -54,7 +55,7 @@ func runProduce(c *cli.Call) error {
 	a := c.Args
 	topic, err := oneTopic(a)
 	if err != nil {
-		return err
+		return cmp.Or(misplacedFile(a), err)
 	}
 	switch format := a.Text("input"); {
 	case format != "text" && format != "json":
@@ -88,6 +89,17 @@ func runProduce(c *cli.Call) error {
 		return c.PrintJSON(map[string]any{"topic": topic, "produced": sent})
 	case c.Screen:
 		c.Notef("Produced %s to %s.", cli.Counted(sent, "record"), topic)
+	}
+	return nil
+}
+
+// misplacedFile returns an error if a surplus argument names a file.
+func misplacedFile(a *cli.Args) error {
+	for _, word := range a.Rest {
+		info, err := os.Stat(word)
+		if err == nil && !info.IsDir() {
+			return cli.Usage("To send each line of a file, use < %s. To send it as one record, use --file %[1]s.", word)
+		}
 	}
 	return nil
 }

@@ -141,7 +141,11 @@ func (s *sender) reportLines(document map[string]any) {
 		s.c.Notef("No broker confirmed or rejected those. Look for them in the topic: sending them again may store them twice.")
 	}
 	if len(remaining) > 0 && len(stored)+len(unknown) > 0 {
-		s.c.Notef("The other lines are not stored. To send them, give the same input and --lines %s", remaining)
+		others := "The other lines"
+		if s.c.Args.Has("lines") { // an earlier run may have stored the rest
+			others = "The other selected lines"
+		}
+		s.c.Notef("%s are not stored. To send them, give the same input and --lines %s", others, remaining)
 	}
 }
 
