@@ -74,7 +74,8 @@ func Check(fsys vfs.FS, c *config.Broker, read func() ([]byte, error)) error {
 		if id != "" && !slices.Contains(ids, id) {
 			return fmt.Errorf("this broker's metadata has moved with barnabas zookeeper import, and ZooKeeper (%s) has no record of that move (%s). "+
 				"On its former ZooKeeper, the broker would lead a second cluster and lose writes. Start it with its new configuration, "+
-				"or see docs/operate/migration/to-a-quorum.md#go-back. To override this check, stop all nodes and remove %s from each log directory. "+
+				"or see docs/operate/migration/to-a-quorum.md#go-back. If this ZooKeeper holds an export, zookeeper.connect must have no chroot. "+
+				"To override this check, stop all nodes and remove %s from each log directory. "+
 				"Then follow docs/recover/older-metadata.md before any broker starts, since an old retention can delete records",
 				c.ZooKeeper(), id, file)
 		}

@@ -162,6 +162,9 @@ func (in *inspection) checkMovingCluster(ctx context.Context) error {
 		in.Errors.addError("", voters.CheckAdmission(in.next))
 	}
 	in.checkEarlierImport()
+	if err := in.noteTransactionVersion(ctx); err != nil {
+		return err
+	}
 	groups, _, err := in.zk.Children(ctx, in.chroot+znode.Consumers)
 	if err != nil && !errors.Is(err, jute.ErrNoNode) {
 		return fmt.Errorf("listing %s in ZooKeeper: %w", znode.Consumers, err)
@@ -171,6 +174,26 @@ func (in *inspection) checkMovingCluster(ctx context.Context) error {
 		warnings.add("groups in ZooKeeper, whose consumers must be stopped and then connect to the voters' keeper.listen", group)
 	}
 	warnings.report(&in.Warnings)
+	return nil
+}
+
+// noteTransactionVersion names the one changed default that is no property.
+func (in *inspection) noteTransactionVersion(ctx context.Context) error {
+	const feature = "transaction.version"
+	data, err := in.read(ctx, znode.FeatureLevelsPath)
+	if err != nil {
+		return err
+	}
+	var levels map[string]int16
+	if len(data[0]) > 0 {
+		levels, err = znode.DecodeFeatureLevels(data[0])
+		if err != nil {
+			return err
+		}
+	}
+	if _, stored := levels[feature]; !stored {
+		in.Warnings.addf("", "transactions v2 turn on; to keep them off, run barnabas features disable --feature %s before the stop", feature)
+	}
 	return nil
 }
 

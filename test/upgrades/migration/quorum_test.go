@@ -164,7 +164,9 @@ func TestAnAbandonedImportMustBeMovedAway(t *testing.T) {
 
 	s.follow(m, quorumPage, "mv data/barnabas.keeper")
 	s.start(m)
-	s.checkBeforehand()
+	fixture.Contains(t, s.checkBeforehand(), "transactions v2 turn on")
+	s.Run("features disable --feature transaction.version")
+	fixture.Lacks(t, s.checkBeforehand(), "transactions v2 turn on")
 	s.write(m, "quorum.properties", s.quorumSettings(m).with("keeper.dir=abandoned.keeper"))
 	s.fails(m, s.lines(quorumPage, "barnabas check-config")[0], "older than the running cluster's")
 }
