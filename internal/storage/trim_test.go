@@ -16,8 +16,10 @@ import (
 type stalledLog struct {
 	*testReplica
 	disk     *smallDisk
-	beforeIO func(vfs.Op)
+	beforeIO func(vfs.Op) error
 }
+
+func noIOFault(vfs.Op) error { return nil }
 
 const (
 	stalledHighWatermark = 6
@@ -27,10 +29,9 @@ const (
 )
 
 func newStalledLog(t *testing.T) *stalledLog {
-	s := &stalledLog{testReplica: &testReplica{t: t, fs: vfs.NewMem(), c: newClock()}, beforeIO: func(vfs.Op) {}}
+	s := &stalledLog{testReplica: &testReplica{t: t, fs: vfs.NewMem(), c: newClock()}, beforeIO: noIOFault}
 	s.disk = &smallDisk{FS: vfs.NewFaulty(s.fs, func(op vfs.Op, _ string, _ int) error {
-		s.beforeIO(op)
-		return nil
+		return s.beforeIO(op)
 	})}
 	s.disk.free.Store(300 << 20)
 	s.m = open(t, options(t, s.disk, s.c))
@@ -148,16 +149,17 @@ func TestATrimSurvivesACrashAtEachStep(t *testing.T) {
 	s.l.SetConfig(expiring)
 	s.disk.free.Store(fullDiskFree)
 	var crashes []*vfs.Mem
-	s.beforeIO = func(op vfs.Op) {
+	s.beforeIO = func(op vfs.Op) error {
 		if op == vfs.OpRead || op == vfs.OpStat {
-			return
+			return nil
 		}
 		for _, how := range []vfs.Crash{vfs.KillProcess, vfs.LoseUnsynced, vfs.LoseSome} {
 			crashes = append(crashes, s.fs.CrashClone(how, rng))
 		}
+		return nil
 	}
 	s.m.Tick(s.c.advance(5 * time.Second))
-	s.beforeIO = func(vfs.Op) {}
+	s.beforeIO = noIOFault
 
 	for i, mem := range crashes {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
