@@ -56,6 +56,9 @@ func (l local) StopReplica(ctx context.Context, r *kmsg.StopReplicaRequest) (*km
 	if err := l.b.member.CheckAddressee(ctx, r.BrokerEpoch); err != nil {
 		return nil, err
 	}
+	if err := l.b.member.PrepareStop(ctx, r, l.b.replicas); err != nil {
+		return nil, err
+	}
 	defer membership.ReleaseReplicas(r, l.b.replicas, l.b.configs)
 	return l.b.replicas.StopReplica(r), nil
 }

@@ -82,6 +82,7 @@ func (p *Partition) appendFetched(epoch int32, d *partitionData) (at position, e
 			at = positionOf(log)
 			return fmt.Errorf("%w: %d, not %d", errEndMoved, end, d.offset)
 		}
+		p.matchedEpoch.Store(epoch)
 		if len(set) > 0 {
 			err := appendSet(log, set)
 			if errors.Is(err, storage.ErrDiskFull) { // retention frees nothing above the high watermark

@@ -5,6 +5,8 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // ErrInUse reports that a Leftover may be a replica, so nothing was done to it.
@@ -34,6 +36,32 @@ func (m *Manager) leftoverLocked(tp wire.TopicPartition) (l Leftover) {
 		l.view = p.View()
 	}
 	return l
+}
+
+// RemovedBy returns the logs with records that a request would delete, unless it says that their topic is deleted.
+func (m *Manager) RemovedBy(r *kmsg.StopReplicaRequest) (removed []Leftover) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	eachStop(r, func(topic string, partition, epoch int32, del bool) {
+		if !del || epoch == leaderEpochOfDelete {
+			return
+		}
+		l := m.leftoverLocked(wire.TopicPartition{Topic: topic, Partition: partition})
+		fenced := l.view != nil && epoch != -1 && epoch < l.view.LeaderEpoch
+		if !fenced && l.Log != nil && l.Log.Err() == nil && l.Log.EndOffset() > 0 {
+			removed = append(removed, l)
+		}
+	})
+	return removed
+}
+
+// MatchedEpoch returns the last leader epoch in which a partition's leader was seen to have all
+// records of the local log. It is 0 if there was none since startup.
+func (m *Manager) MatchedEpoch(tp wire.TopicPartition) int32 {
+	if p := m.Partition(tp); p != nil {
+		return p.matchedEpoch.Load()
+	}
+	return 0
 }
 
 // DeleteLeftover deletes the log as StopReplica would. The caller makes that durable.

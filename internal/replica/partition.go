@@ -72,6 +72,8 @@ type Partition struct {
 
 	// mayBeStale is set while only its own disk says that the log is complete; see adopt.go.
 	mayBeStale atomic.Bool
+	// matchedEpoch is written by the fetcher; see Manager.MatchedEpoch.
+	matchedEpoch atomic.Int32
 	// rebuild is set on an offline replica by Manager.Rebuild.
 	rebuild atomic.Bool
 	// doubtsEpoch is set if a corrupt epoch could make it win an election from outside the ISR. Guarded by role.

@@ -183,6 +183,62 @@ func TestAReplicaIsRemovedWhileItsBrokerIsDown(t *testing.T) {
 	}
 }
 
+func TestAReplicaIsRemovedFromARunningBrokerAfterAnUncleanElection(t *testing.T) {
+	for name, tc := range map[string]struct {
+		reachesLeader bool
+		strays        int
+	}{
+		"before it has truncated": {false, 1},
+		"after it has truncated":  {true, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onIdleCluster(t, 1, func(c *client) error {
+				w := c.w
+				others := without([]int32{1, 2, 3}, []int32{w.tree.controller()})
+				complete := w.machines[others[0]-1]
+				behind := w.machines[others[1]-1]
+				c.eventually(c.deleteScratch)
+				create := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 2000, Topics: []kmsg.CreateTopicsRequestTopic{{
+					Topic: scratchTopic, NumPartitions: -1, ReplicationFactor: -1,
+					ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: others}},
+					Configs: []kmsg.CreateTopicsRequestTopicConfig{
+						{Name: "retention.ms", Value: new("-1")},
+						{Name: "min.insync.replicas", Value: new("1")},
+						{Name: "unclean.leader.election.enable", Value: new("true")},
+					},
+				}}}
+				if r := call[*kmsg.CreateTopicsResponse](c, w.tree.controller(), create); r == nil || r.Topics[0].ErrorCode != 0 {
+					return fmt.Errorf("creating the topic: %+v", r)
+				}
+				p, _ := w.replicasOf(scratchTopic)
+				c.write(p, 1, 0)
+				w.shutDown(behind)
+				c.write(p, 3, 0)
+				w.shutDown(complete)
+				w.startUp(behind)
+				wait(w.ctx, time.Minute)
+
+				if !tc.reachesLeader {
+					w.net.block(complete.host, behind.host, 2*time.Minute)
+				}
+				w.startUp(complete)
+				wait(w.ctx, 30*time.Second)
+				c.eventually(func() error { return c.moveScratch([]int32{others[1], w.tree.controller()}) })
+				c.eventually(func() error {
+					if files := complete.partitionFiles(p, "*.log"); len(files) > 0 {
+						return fmt.Errorf("%s still has %v", complete.name, files)
+					}
+					return nil
+				})
+				if n := w.strays(); n != tc.strays {
+					return fmt.Errorf("%d logs were set aside, want %d", n, tc.strays)
+				}
+				return nil
+			})
+		})
+	}
+}
+
 func TestAStartingBrokerCallsNoExistingTopicUnknown(t *testing.T) {
 	onIdleCluster(t, 1, func(c *client) error {
 		w := c.w

@@ -46,6 +46,7 @@ type removalFacts struct {
 	leaderLive   bool
 	announced    bool // the controller's metadata shows the partition without this broker
 	possibleLoss bool
+	lossEpoch    int32 // the leader epoch of the latest one
 }
 
 func (f removalFacts) action() removalAction {
@@ -187,7 +188,7 @@ func (m *Member) readRemovalFacts(ctx context.Context, removals []removal) ([]re
 		replaced := !topic.ID.IsZero() && topic.ID != r.topicID
 		f := removalFacts{broker: m.id, state: states[i], hasLog: r.local.Log != nil}
 		f.topicDeleted = !exists || replaced || queued
-		f.possibleLoss = lost[lostPartition{r.topicID.String(), r.Partition}]
+		f.lossEpoch, f.possibleLoss = lost[lostPartition{r.topicID.String(), r.Partition}]
 		if a, ok := topic.Partitions[r.Partition]; ok && !replaced {
 			f.assignment = &a
 		}
@@ -210,9 +211,9 @@ type lostPartition struct {
 	partition int32
 }
 
-// readPossibleLosses returns the partitions whose leader may lack acknowledged records. It reads
-// ZooKeeper, because the ledger may be older than the barrier.
-func (m *Member) readPossibleLosses(ctx context.Context) (map[lostPartition]bool, error) {
+// readPossibleLosses returns the partitions whose leader may lack acknowledged records, with the
+// leader epoch of the latest loss. It reads ZooKeeper, because the ledger may be older than the barrier.
+func (m *Member) readPossibleLosses(ctx context.Context) (map[lostPartition]int32, error) {
 	var paths []string
 	for _, parent := range []string{znode.Losses, znode.PlainLosses} {
 		names, err := m.children(ctx, parent)
@@ -230,14 +231,15 @@ func (m *Member) readPossibleLosses(ctx context.Context) (map[lostPartition]bool
 	if len(nodes) < len(paths) { // acknowledging some entries moves all of them to a new znode
 		return m.readPossibleLosses(ctx)
 	}
-	lost := map[lostPartition]bool{}
+	lost := map[lostPartition]int32{}
 	for _, data := range nodes {
 		entries, _ := znode.DecodeLosses(data) // the ledger logs and ignores an unreadable list
 		for _, entry := range entries {
 			// An operator's acknowledgement ends only the report. A new mount id alone is no
 			// reason to keep a log, since each restart of a container brings one.
 			if !entry.NewMount {
-				lost[lostPartition{entry.TopicID, entry.Partition}] = true
+				p := lostPartition{entry.TopicID, entry.Partition}
+				lost[p] = max(lost[p], entry.LeaderEpoch)
 			}
 		}
 	}
