@@ -126,7 +126,7 @@ func (s *Service) serveLeaders(ctx context.Context, pending plan.Reports) error 
 			switch c := t.Partitions[tp.Partition]; {
 			case t.ID != r.TopicID || t.State != Mirroring || c.Changed != r.Changed:
 			case r.Truncated != nil && unsettled == nil:
-				next.SetControl(tp, c.With("", now))
+				next.SetControl(tp, c.WithTruncation("", now))
 			case r.StopReason != c.Stopped:
 				c.Stopped = r.StopReason
 				next.SetControl(tp, c)

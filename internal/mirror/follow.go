@@ -270,7 +270,7 @@ func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[str
 		t.ConfigHistory = found.history
 		t.Began = now
 		for _, p := range local.Partitions {
-			t.Partitions[p.Index] = state.Control{Agreed: found.agreed[p.Index]}.With(how, now)
+			t.Partitions[p.Index] = state.Control{Agreed: found.agreed[p.Index]}.WithTruncation(how, now)
 		}
 		next.Topics[name] = t
 		if truncate {

@@ -296,7 +296,7 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 		}
 		for tp, how := range stopped {
 			if t := next.Topics[tp.Topic]; t.LinkID == link.ID && t.State == Mirroring {
-				c := t.Partitions[tp.Partition].With(how.truncate, now)
+				c := t.Partitions[tp.Partition].WithTruncation(how.truncate, now)
 				if how.replaced {
 					c.Agreed = 0
 				}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"barnabas/internal/config"
 )
@@ -34,16 +33,16 @@ var spellings = map[string]map[string]string{
 	"segment.ms":          {"-1": never},
 }
 
-var kafkaTopicKeys = sync.OnceValue(func() map[string]bool {
+var kafkaTopicKeys = func() map[string]bool {
 	keys := map[string]bool{}
 	for _, d := range config.TopicDefinitions() {
 		keys[d.Name] = true
 	}
 	return keys
-})
+}()
 
 // IsForeignConfig reports whether Kafka has no topic config of that name.
-func IsForeignConfig(key string) bool { return !kafkaTopicKeys()[key] }
+func IsForeignConfig(key string) bool { return !kafkaTopicKeys[key] }
 
 // TranslateConfigs returns a cluster's configs in Kafka's terms, and a note on each that it has changed.
 func TranslateConfigs(source map[string]string) (configs map[string]string, notes []string) {

@@ -96,8 +96,8 @@ type Control struct {
 	Agreed int64 `json:"agreed_offset,omitempty"`
 }
 
-// With returns the control that begins a truncation, or that ends one if t is empty.
-func (c Control) With(t Truncation, now int64) Control {
+// WithTruncation returns the control that begins a truncation, or that ends one if t is empty.
+func (c Control) WithTruncation(t Truncation, now int64) Control {
 	if c.Truncate == TruncateAll && t == "" {
 		c.Emptied = now
 	}
