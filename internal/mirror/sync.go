@@ -269,7 +269,9 @@ func (r *runner) createTopics(ctx context.Context, before *state.Tree, planned [
 	now := time.Now().UnixMilli()
 	err := r.s.store.update(ctx, func(next *state.Tree) error {
 		for _, topic := range planned {
-			if id := next.Topics[topic.Name].ID; id != before.Topics[topic.Name].ID && id != state.TopicID(topic.ID) {
+			// forgetDeleted may just have removed the znode of an earlier topic of this name.
+			stored, exists := next.Topics[topic.Name]
+			if exists && stored.ID != before.Topics[topic.Name].ID && stored.ID != state.TopicID(topic.ID) {
 				return fmt.Errorf("another link is creating %s", topic.Name)
 			}
 			next.Topics[topic.Name] = state.TopicNode{ID: state.TopicID(topic.ID), Link: r.link.Name, LinkID: r.link.ID, State: Mirroring,

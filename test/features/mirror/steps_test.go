@@ -20,15 +20,23 @@ func runSteps(c fixture.User, text string) (saved string) {
 	t := c.T()
 	t.Helper()
 	dir := t.TempDir()
-	steps := regexp.MustCompile(`(?m)^ {7}barnabas (.*)$`).FindAllStringSubmatch(text, -1)
+	steps := regexp.MustCompile(`(?m)^.*\n {7}barnabas (.*)$`).FindAllStringSubmatch(text, -1)
 	if len(steps) == 0 {
 		t.Fatalf("there are no steps in:\n%s", text)
 	}
 	for _, step := range steps {
-		if !strings.HasPrefix(step[1], "mirror promote") {
-			shell := exec.Command("sh", "-c", `"$0" `+step[1], real.Binary(t))
+		run := func() error {
+			shell := exec.CommandContext(c.Context(), "sh", "-c", `exec "$0" `+step[1], real.Binary(t))
 			shell.Dir = dir
-			real.Run(t, patience, shell)
+			output, err := shell.CombinedOutput()
+			return expect(step[1]+": "+string(output), err, nil)
+		}
+		switch {
+		case strings.HasPrefix(step[1], "mirror promote"):
+		case strings.Contains(step[0], "Repeat this if"):
+			c.Eventually(run)
+		default:
+			fixture.Check(t, run())
 		}
 	}
 	files, err := os.ReadDir(dir)
