@@ -49,6 +49,7 @@ func TestARandomOperatorOfAStandby(t *testing.T) {
 	fmt.Printf("random operator: %d seeds from %d, %d failed\n", ran, s.first, failed)
 }
 
+//race:off has one actor, and TestTheBankOnAStandby runs the same code amid faults
 func TestChangesBetweenTheStepsOfAStandby(t *testing.T) {
 	const (
 		drill    = "drill; end-drill; "
