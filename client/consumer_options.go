@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
+	"math"
 	"strings"
 	"time"
 
@@ -241,6 +242,7 @@ func (c *consumerConfig) applyProperties() {
 func (c *consumerConfig) readCurrentNames(r *propertyReader) {
 	r.bool(&c.autoCommit, "enable.auto.commit")
 	r.int(&c.fetchBytes, 1, "max.partition.fetch.bytes")
+	c.fetchBytes = min(c.fetchBytes, math.MaxInt32) // a stream's bound is a multiple, which must not overflow
 	r.ms(&c.fetchWait, 0, "fetch.max.wait.ms")
 	r.ms(&c.requestTimeout, 1, "request.timeout.ms")
 	if name, v, ok := r.text("isolation.level"); ok {
