@@ -25,7 +25,7 @@ const (
 	// Range assigns each thread a contiguous range of each topic's partitions.
 	Range Strategy = iota
 	// RoundRobinAssignment assigns the partitions of all topics in turn. All members must
-	// subscribe to the same topics with the same number of streams.
+	// subscribe to the same topics, and a member must have the same number of streams for each.
 	RoundRobinAssignment
 )
 

@@ -195,3 +195,23 @@ func TestFiltersReadAsKafkaReadsThem(t *testing.T) {
 		t.Error(m, err)
 	}
 }
+
+func TestRoundRobinNeedsEqualTopicsButNotEqualMembers(t *testing.T) {
+	group := []member{{"x", map[string]int{"a": 2}}, {"y", map[string]int{"a": 1}}}
+	got := drawn(t, RoundRobinAssignment, group, map[string][]int32{"a": {0, 1, 2}})
+	if want := "x-0: a/0\nx-1: a/1\ny-0: a/2"; got != want {
+		t.Errorf("%s\nwant\n%s", got, want)
+	}
+	group[1].topics["b"] = 1
+	if _, err := assignPartitions(RoundRobinAssignment, group, nil, "x"); !errors.Is(err, ErrAssignment) {
+		t.Errorf("unequal topics: %v", err)
+	}
+}
+
+func TestFiltersRejectLookaroundAndBackreferences(t *testing.T) {
+	for _, expression := range []string{`(?!a).*`, `.*(?<=a)`, `(a)\1`} {
+		if _, err := WhiteList(expression); !errors.Is(err, ErrOption) {
+			t.Errorf("%s: %v", expression, err)
+		}
+	}
+}

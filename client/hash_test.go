@@ -5,6 +5,10 @@ import (
 	"testing"
 )
 
+type fixedHash int32
+
+func (h fixedHash) JavaHash() int32 { return int32(h) }
+
 // The expected values come from java.lang and java.util (JDK 17).
 func TestHashCodesAreThoseOfJava(t *testing.T) {
 	for _, c := range []struct {
@@ -15,6 +19,7 @@ func TestHashCodesAreThoseOfJava(t *testing.T) {
 		{[]byte{}, 1}, {[]byte{0x80, 0x7f, 0}, -89280}, {[]byte("hello"), 127791473},
 		{int32(-7), -7}, {int64(-1), 0}, {int64(1) << 32, 1}, {7, 7}, {true, 1231}, {false, 1237},
 		{float32(1), 1065353216}, {1.5, 1073217536}, {math.NaN(), 2146959360},
+		{int16(-7), -7}, {int8(-7), -7}, {-7, 6}, {float32(math.NaN()), 2143289344}, {fixedHash(42), 42},
 	} {
 		got, err := JavaHash(c.value)
 		if err != nil || got != c.want {

@@ -252,6 +252,7 @@ func OnFailed(f func(*SendError)) ProducerOption {
 // ProducerProperties applies the properties of a Kafka producer.properties, under
 // their 0.8 or current names; see [ReadProperties]. They override all options but Native.
 // security.protocol, ssl.* and sasl.* apply as in Java. Unknown names are logged.
+// metadata.broker.list without partitioner.class selects [ScalaHash], even after PartitionWith.
 //
 // socket.connection.setup.timeout.ms together with a request.timeout.ms below 30 s, as
 // "barnabas users create" writes them, asks for quick failover. An early retry could duplicate
@@ -274,6 +275,7 @@ func Classes(byName map[string]any) ProducerOption {
 // These options take precedence over ssl.* and sasl.*. If security.protocol asks for TLS
 // and a dialer returns a bare *net.TCPConn, the TLS of ssl.* is added to it. A dialer
 // that returns any other connection is responsible for encrypting it.
+// kgo.DialTimeout has no effect where ssl.* or socket.connection.setup.timeout.ms supplies the dialer.
 func Native(opts ...kgo.Opt) Option {
 	return option{func(c *producerConfig) { c.native = append(c.native, opts...) }, func(c *consumerConfig) { c.native = append(c.native, opts...) }}
 }

@@ -7,6 +7,9 @@ import (
 )
 
 // Partitioner chooses the partition of a record that does not specify one.
+//
+// The partitioners of this package spread records as described only if the producer is given
+// them directly. Their Partition method, which a wrapper would call, only hashes the key.
 type Partitioner interface {
 	// Partition returns 0 to n-1, n being the number of the topic's
 	// partitions; another value fails the record. key is the serialized key,
@@ -28,8 +31,8 @@ type builtin struct {
 }
 
 // Murmur2 is the Java producer's default since 0.8.2: murmur2 of the serialized key
-// modulo the partition count. Records without a key fill one batch at a time on
-// partitions that have a leader, preferring the fastest (KIP-480, KIP-794).
+// modulo the partition count. Records without a key go to one partition for 64 KiB at a time.
+// It is one with a leader, preferably with few queued records (KIP-794).
 func Murmur2() Partitioner {
 	return builtin{PartitionerFunc(byMurmur2), kgo.UniformBytesPartitioner(64<<10, true, true, nil)}
 }

@@ -5,9 +5,12 @@ import (
 	"log"
 	"log/slog"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
@@ -103,5 +106,76 @@ func TestAConsumerPrefersTheNamesOf08AndRejectsNoCurrentOne(t *testing.T) {
 	c.applyProperties()
 	if len(c.errs) > 0 || c.autoCommit || c.fetchBytes != 7 {
 		t.Errorf("%+v", c)
+	}
+}
+
+func TestPropertiesAreReadInEachEncoding(t *testing.T) {
+	for encoding, text := range map[string]string{
+		"UTF-8":      "a=ü",
+		"UTF-16LE":   "\xff\xfea\x00=\x00\xfc\x00",
+		"UTF-16BE":   "\xfe\xff\x00a\x00=\x00\xfc",
+		"ISO 8859-1": "a=\xfc",
+	} {
+		got, err := ReadProperties(strings.NewReader(text))
+		if err != nil || got["a"] != "ü" {
+			t.Errorf("%s: %q, %v", encoding, got, err)
+		}
+	}
+}
+
+func TestPropertiesAreLimitedTo16MiB(t *testing.T) {
+	text := strings.Repeat("#", 16<<20+1)
+	if _, err := ReadProperties(strings.NewReader(text[1:])); err != nil {
+		t.Errorf("at the limit: %v", err)
+	}
+	if _, err := ReadProperties(strings.NewReader(text)); !errors.Is(err, ErrOption) {
+		t.Errorf("over the limit: %v", err)
+	}
+}
+
+func TestPropertiesOverrideOptionsButNotNative(t *testing.T) {
+	props := map[string]string{"metadata.broker.list": "127.0.0.1:1", "client.id": "property", "linger.ms": "5"}
+	p := idleProducer(t, Native(kgo.ProducerLinger(time.Second)), ProducerProperties(props), ClientID("option"), PartitionWith(Sticky()))
+	if id := p.kafka.OptValue(kgo.ClientID); id != "property" {
+		t.Errorf("the client id is %v", id)
+	}
+	if linger := p.kafka.OptValue(kgo.ProducerLinger); linger != time.Second {
+		t.Errorf("the producer lingers for %v", linger)
+	}
+	if !p.scala {
+		t.Error("metadata.broker.list did not select ScalaHash")
+	}
+}
+
+func TestBootstrapAddressesDropListenerNames(t *testing.T) {
+	got := BootstrapAddresses("SSL://a:1, b:2,", "[::1]:3")
+	if want := []string{"a:1", "b:2", "[::1]:3"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestConsumerPropertiesThatWereOnceIgnoredAcceptAnyValue(t *testing.T) {
+	names := []string{
+		"enable.auto.commit", "max.partition.fetch.bytes", "fetch.max.wait.ms", "request.timeout.ms",
+		"isolation.level", "socket.connection.setup.timeout.ms", "socket.connection.setup.timeout.max.ms",
+	}
+	for _, name := range names {
+		for _, value := range []string{"", "soon", "-1", "0", "1", "2147483648", "9223372036854775807"} {
+			c := defaultConsumerConfig()
+			c.logger = slog.New(slog.DiscardHandler)
+			c.props = map[string]string{"zookeeper.connect": "127.0.0.1:1", "group.id": "g", name: value}
+			c.applyProperties()
+			if err := errors.Join(append(c.errs, c.check()...)...); err != nil {
+				t.Fatal(err)
+			}
+			kafka, err := (&Consumer{config: c}).connectKafka()
+			if err != nil {
+				t.Fatalf("%s=%s: %v", name, value, err)
+			}
+			kafka.Close()
+			if bound := c.chunks * c.fetchBytes; bound <= 0 {
+				t.Errorf("%s=%s: a stream holds %d bytes", name, value, bound)
+			}
+		}
 	}
 }

@@ -7,12 +7,13 @@ import (
 	"math"
 )
 
-// ErrSerialize is wrapped by the error of a record whose key or value cannot be
-// serialized.
+// ErrSerialize is wrapped by the error of a record whose key or value a serializer of this
+// package rejects. The error of a custom serializer is reported unchanged.
 var ErrSerialize = errors.New("client: cannot serialize")
 
 // Serializer converts keys or values to bytes. It is called on each goroutine that
-// sends, and never with nil, which stays null.
+// sends, and never with nil, which stays null. A nil []byte also stays null as a key,
+// but as a value it is passed to the serializer.
 type Serializer interface {
 	Serialize(topic string, value any) ([]byte, error)
 }

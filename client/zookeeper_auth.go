@@ -11,7 +11,7 @@ import (
 )
 
 // ZooKeeperTLS connects to ZooKeeper over TLS. config returns the configuration
-// for a host of the connect string; nil means plaintext.
+// for a host of the connect string, and must not return nil. A nil function means plaintext.
 func ZooKeeperTLS(config func(host string) *tls.Config) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.zookeeperTLS = config })
 }
