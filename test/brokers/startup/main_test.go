@@ -86,7 +86,7 @@ func (s *site) fail(line string, more ...string) string {
 func (s *site) start(args string) *real.Process {
 	s.t.Helper()
 	p := real.Start(s.t, "barnabas", s.command("start "+args))
-	p.UntilRunning(timeout, "is ready", func() bool { return strings.Contains(p.Output(), "--from-beginning") })
+	p.UntilRunning(timeout, "is ready", func() bool { return strings.Contains(p.Output(), "consume greetings") })
 	return p
 }
 
