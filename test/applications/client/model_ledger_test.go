@@ -25,7 +25,8 @@ type entry struct {
 	value string
 
 	// set before the record is sent
-	unique     bool // nothing excuses a duplicate
+	idempotent bool // nothing excuses a duplicate
+	healthy    bool // only an election excuses one
 	mustArrive bool // nothing excuses a failure, except Close
 
 	// guarded by ledger.mu
@@ -104,22 +105,30 @@ func (l *ledger) checkStored(stored []*kgo.Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	places := map[string][]place{}
+	epochs := map[string][]int32{}
 	for _, r := range stored {
 		value := string(r.Value)
 		if l.mu.entries[value] == nil || string(r.Headers[0].Value) != value {
 			l.t.Fatalf("the log has the record %.20q, which nobody sent", value)
 		}
 		places[value] = append(places[value], place{r.Partition, r.Offset})
+		epochs[value] = append(epochs[value], r.LeaderEpoch)
 	}
 	for value, e := range l.mu.entries {
-		if problem := e.problem(places[value]); problem != "" {
+		if e.healthy && len(places[value]) > 1 {
+			l.t.Logf("record %.6s was stored in the leader epochs %v; idempotent: %v", value, epochs[value], e.idempotent)
+		}
+		if problem := e.problem(places[value], epochs[value]); problem != "" {
 			l.t.Errorf("record %.6s %s: it is stored at %v, and has the results %v", value, problem, places[value], e.results)
 		}
 	}
 	l.t.Logf("%d records were sent, and %d are stored", len(l.mu.entries), len(stored))
 }
 
-func (e *entry) problem(stored []place) string {
+func (e *entry) problem(stored []place, epochs []int32) string {
+	// A restarted broker gets its partitions back during a later round. The former leader then fails
+	// the writes that it has appended, and without idempotence their retry is a second copy.
+	twiceInOneEpoch := len(slices.Compact(slices.Clone(epochs))) < len(epochs)
 	switch {
 	case e.rejected && len(stored)+len(e.results) > 0:
 		return "was rejected"
@@ -127,7 +136,7 @@ func (e *entry) problem(stored []place) string {
 		return ""
 	case len(e.results) > 1:
 		return "was reported twice"
-	case e.unique && len(stored) > 1:
+	case e.idempotent && len(stored) > 1, e.healthy && twiceInOneEpoch:
 		return "was duplicated"
 	case len(e.results) == 0 && len(stored) == 0:
 		return "was lost silently"

@@ -115,7 +115,7 @@ func (p *producerProgram) step(random *rand.Rand) {
 	ctx, cancel := p.patience()
 	defer cancel()
 	healthy := p.fault != brokerStops && p.fault != brokersHang
-	e := &entry{unique: healthy || p.idempotent, mustArrive: healthy}
+	e := &entry{idempotent: p.idempotent, healthy: healthy, mustArrive: healthy}
 	switch random.IntN(20) {
 	case 0:
 		before := p.sentSoFar()
