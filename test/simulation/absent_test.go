@@ -194,7 +194,7 @@ func TestAReplicaIsRemovedFromARunningBrokerAfterAnUncleanElection(t *testing.T)
 		t.Run(name, func(t *testing.T) {
 			onIdleCluster(t, 1, func(c *client) error {
 				w := c.w
-				others := without([]int32{1, 2, 3}, []int32{w.tree.controller()})
+				others := without([]int32{1, 2, 3}, []int32{w.tree.controller()})[:2] // the controller may be a fourth broker
 				complete := w.machines[others[0]-1]
 				behind := w.machines[others[1]-1]
 				c.eventually(c.deleteScratch)

@@ -39,7 +39,7 @@
 //     its topic is missing from ZooKeeper. That of a removed replica is deleted only if,
 //     after a barrier, the assignment also excludes this broker, and the partition has a live
 //     leader and no possible loss, whether or not an operator has acknowledged it.
-//     After such a loss, StopReplica deletes it only if it has since matched a leader's log.
+//     After such a loss, it is deleted only if it has since matched a leader's log.
 //  9. A replica is reported as covered only if its broker has not registered since
 //     this broker, as the leader, recorded a log end offset that it still has.
 //  10. A bound or fetch fence leaves the disk before its broker is sent a record.

@@ -47,6 +47,12 @@ type removalFacts struct {
 	announced    bool // the controller's metadata shows the partition without this broker
 	possibleLoss bool
 	lossEpoch    int32 // the leader epoch of the latest one
+	matchedEpoch int32 // see replica.Manager.MatchedEpoch
+}
+
+// matchedSinceLoss reports whether the log has since been truncated to a leader's, which has set the lost records aside.
+func (f removalFacts) matchedSinceLoss() bool {
+	return f.matchedEpoch > 0 && f.matchedEpoch >= f.lossEpoch
 }
 
 func (f removalFacts) action() removalAction {
@@ -67,7 +73,7 @@ func (f removalFacts) action() removalAction {
 	case !f.announced:
 		// An older LeaderAndIsr request may still be on its way, and would make an empty log lead.
 		return removalWaits
-	case !f.leaderLive, f.possibleLoss:
+	case !f.leaderLive, f.possibleLoss && !f.matchedSinceLoss():
 		return removalSetsAside
 	case f.state.RecoveryState == znode.Recovering:
 		// The leader was elected uncleanly, and may not have saved its loss yet.
@@ -91,6 +97,8 @@ func (m *Member) applyRemovals(ctx context.Context, names []string, replicas *re
 	}
 	var done []zookeeper.Op
 	for i, r := range removals {
+		// On a running broker, the record can overtake the StopReplica request.
+		facts[i].matchedEpoch = replicas.MatchedEpoch(r.TopicPartition)
 		switch err := m.applyRemoval(r, facts[i].action(), replicas); {
 		case err == nil:
 			done = append(done, zookeeper.DeleteOp(r.path, zookeeper.AnyVersion))
