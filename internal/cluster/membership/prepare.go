@@ -116,7 +116,7 @@ func (m *Member) setStraysAside(ctx context.Context, t *kmsg.LeaderAndISRRequest
 		return err
 	}
 	for _, tp := range strays { // those that are left
-		switch dir, err := replicas.SetAside(tp, t.TopicID, time.UnixMilli(node.Stat.Ctime)); {
+		switch dir, err := replicas.SetAside(tp, t.TopicID, earliestCreation(node.Stat)); {
 		case err != nil:
 			m.log.Error("failed to set aside the log of a deleted topic", "partition", tp.String(), "err", err)
 		case dir != "":
@@ -124,6 +124,19 @@ func (m *Member) setStraysAside(ctx context.Context, t *kmsg.LeaderAndISRRequest
 		}
 	}
 	return nil
+}
+
+// fileTimeLag is how much older than its topic's znode a new log can look. Linux stamps files
+// with the time of the last tick, tar keeps whole seconds, and ZooKeeper has another clock.
+const fileTimeLag = 2 * time.Second
+
+// earliestCreation returns the file time before which a log with another id is not the topic's.
+func earliestCreation(topic jute.Stat) time.Time {
+	created := time.UnixMilli(topic.Ctime)
+	if topic.Version == 0 { // it has never had another id
+		return created
+	}
+	return created.Add(-fileTimeLag)
 }
 
 // mismatchedLogs returns the partitions whose local log has another topic id, or an

@@ -26,6 +26,10 @@ func TestALostTopicIDIsReportedAndRepaired(t *testing.T) {
 	s.start(s.machines...)
 	s.CreateTopicOn("orders", []int32{1, 2})
 	s.Produce("orders", "a=1")
+	// File times are coarse, so a log can look older than its topic.
+	for _, m := range s.machines {
+		s.run(m, "touch -r data/orders-0/partition.metadata -d '-1 second' data/orders-0/partition.metadata")
+	}
 	// A running Barnabas controller would write the id back.
 	dropID := func() {
 		s.stop(s.machines...)
