@@ -33,6 +33,7 @@ type duties struct {
 	name        string
 	coordinator bool // of every group and transactional id
 	controller  bool
+	killed      bool // only its process ends, so the kernel closes the connections
 }
 
 // TestDeadMachine measures what applications with the settings of "users create" see when the
@@ -48,6 +49,7 @@ func TestDeadMachine(t *testing.T) {
 			{name: "coordinator", coordinator: true},
 			{name: "controller", controller: true},
 			{name: "everything", coordinator: true, controller: true},
+			{name: "killed", coordinator: true, controller: true, killed: true},
 		} {
 			t.Run(s.name+"/"+victim.name, func(t *testing.T) { measureDeadMachine(t, s, victim, written) })
 		}
@@ -68,7 +70,11 @@ func measureDeadMachine(t *testing.T, s system, role duties, written map[string]
 	apps := d.startApps(d.writeSettings(written), coordinator)
 	app.WarmUp(apps)
 
-	d.loseMachine(victim)
+	if role.killed {
+		d.inject("kill", victim)
+	} else {
+		d.loseMachine(victim)
+	}
 	// A client can stall a second time, as when it next asks the dead machine for metadata.
 	pause(time.Duration(setting("BARNABAS_BENCH_SECONDS", 60)) * time.Second)
 	for _, a := range apps {

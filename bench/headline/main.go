@@ -1,7 +1,7 @@
 //go:build linux
 
 // Command headline measures Barnabas beside its peers, and writes the tables and
-// charts of docs/reference/performance.md and the README. "make bench" and "make bench-secure"
+// charts of docs/reference/performance.md and the README. The targets in bench/bench.mk
 // run it from the repository's root. It is a module of its own so that the peers'
 // clients stay out of the product's dependencies.
 //
@@ -29,9 +29,10 @@ import (
 
 // Each kind of run publishes its samples in a file of its own.
 const (
-	resultsDir        = "docs/reference/performance"
-	resultsName       = "results.json"
-	secureResultsName = "secure.json"
+	resultsDir           = "docs/reference/performance"
+	resultsName          = "results.json"
+	secureResultsName    = "secure.json"
+	sustainedResultsName = "sustained.json"
 )
 
 type options struct {
@@ -69,7 +70,7 @@ func run() error {
 	flag.DurationVar(&o.warmUp, "warm-up", 0, "how much longer each workload that has a warm-up may warm the JVMs; raise -limit to match.\nWith -secure or -sustained, the duration of Kafka's warm-up")
 	flag.BoolVar(&o.smoke, "smoke", false, "test the harness: one short round, little data, no warm-up")
 	flag.BoolVar(&o.secure, "secure", false, "measure the cluster of barnabas init, and the disk's floor; a workload has at most three rounds")
-	flag.BoolVar(&o.sustained, "sustained", false, "run Kafka's own benchmarks on the cluster of barnabas init, and print the table")
+	flag.BoolVar(&o.sustained, "sustained", false, "run Kafka's own benchmarks on the cluster of barnabas init")
 	partial := flag.Bool("update", false, "replace the published figures that this run measures, and keep the others")
 	renderOnly := flag.String("render", "", "measure nothing, and write the documentation from this results `file`")
 	flag.Parse()
@@ -114,6 +115,10 @@ func run() error {
 		publish = onlyFlags("secure", "warm-up") // the page states the warm-up
 		publishedResults = filepath.Join(resultsDir, secureResultsName)
 	}
+	if o.sustained {
+		publish = onlyFlags("sustained", "limit")
+		publishedResults = filepath.Join(resultsDir, sustainedResultsName)
+	}
 	if *partial {
 		if _, err := readResults(publishedResults); err != nil {
 			return fmt.Errorf("-update needs the results of a full run: %w", err)
@@ -139,7 +144,7 @@ func run() error {
 		return err
 	}
 	if o.sustained {
-		fmt.Print("\n", r.sustainedTable())
+		fmt.Print("\n", r.saved.sustainedTables())
 	}
 	if o.secure {
 		fmt.Print("\n", r.saved.secureTables(), "\n", r.saved.calibration())

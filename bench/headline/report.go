@@ -18,7 +18,7 @@ const performancePage = "docs/reference/performance.md"
 var peers = []string{barnabas, kafka3, kafka4, jetStream, rabbitClassic, rabbitLog, activeMQ}
 
 // render writes the charts, and the sections between <!-- bench:NAME --> and <!-- /bench -->.
-// The two kinds of run have no section in common.
+// The kinds of run have no section in common.
 func render(path string) error {
 	r, err := readResults(path)
 	if err != nil {
@@ -26,6 +26,9 @@ func render(path string) error {
 	}
 	if r.Secure {
 		return r.renderSecure()
+	}
+	if r.Sustained {
+		return r.renderSustained()
 	}
 	r.deriveReplicatedFloor()
 	for name, c := range r.charts() {

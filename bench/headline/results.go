@@ -72,6 +72,7 @@ type cell struct {
 
 type results struct {
 	Secure      bool       `json:",omitempty"` // of "make bench-secure"
+	Sustained   bool       `json:",omitempty"` // of "make bench-sustained"
 	Environment [][]string // pairs of name and value
 	Seconds     int
 	Cells       []*cell

@@ -67,6 +67,7 @@ func (r *runner) run(ctx context.Context, suites ...suite) (err error) {
 	r.began, r.due, r.port = time.Now(), time.Now(), 20000
 	r.saved.Environment = environment(r.options, r.dir)
 	r.saved.Secure = r.secure
+	r.saved.Sustained = r.sustained
 	var names []string
 	for _, s := range suites {
 		for _, w := range s.workloads {

@@ -36,14 +36,29 @@ var secureFigures = []figure{
 const methodPage = "bench/README.md"
 
 func (r *results) renderSecure() error {
-	section := r.secureTables() + "\n" + r.secureEnvironment()
+	section := r.secureTables() + "\n" + r.secureEnvironment("bench-secure", secureResultsName)
 	return errors.Join(
 		replaceSections(performancePage, map[string]string{"secure": section}),
-		replaceSections(methodPage, map[string]string{"calibration": r.calibration()}),
-		replaceSections("README.md", map[string]string{"headline": r.headline()}))
+		replaceSections(methodPage, map[string]string{"calibration": r.calibration()}))
+}
+
+// pooled returns a copy in which two systems that do the same work in a workload each have the rounds of both.
+func (r *results) pooled(workload, a, b string) *results {
+	rounds := slices.Concat(r.cell(workload, a).Rounds, r.cell(workload, b).Rounds)
+	pooled := *r
+	pooled.Cells = nil
+	for _, c := range r.Cells {
+		if c.Workload == workload && (c.System == a || c.System == b) {
+			c = new(*c)
+			c.Rounds = rounds
+		}
+		pooled.Cells = append(pooled.Cells, c)
+	}
+	return &pooled
 }
 
 func (r *results) secureTables() string {
+	r = r.pooled("produce", barnabas, noFsync).pooled("transactions", barnabas, allFsync)
 	return strings.Join([]string{
 		r.byFigure([]string{barnabas, noFsync, allFsync, slowDisk, kafka4, previous, previousFsync}, secureFigures...),
 		"The disk's *floor* is the records/s of a program that only appends and fsyncs three copies of the same batches. " +
@@ -143,7 +158,7 @@ func (r *results) appendTimes() string {
 	})
 }
 
-func (r *results) secureEnvironment() string {
+func (r *results) secureEnvironment(target, samples string) string {
 	// There are several of each after -update.
 	var builds, warmUps []string
 	for _, c := range r.Cells {
@@ -156,47 +171,10 @@ func (r *results) secureEnvironment() string {
 		slices.Sort(all)
 		return strings.Join(slices.Compact(all), "; ")
 	}
-	rows := [][]string{{"Last full run", "`make bench-secure`, " + minutes(r.Seconds)}}
+	rows := [][]string{{"Last full run", "`make " + target + "`, " + minutes(r.Seconds)}}
 	rows = append(rows, r.Environment...)
 	return table(append(rows,
 		[]string{"Build", distinct(builds)},
 		[]string{"Kafka's warm-up", distinct(warmUps)},
-		[]string{"Samples", fmt.Sprintf("[%s](performance/%[1]s)", secureResultsName)}))
-}
-
-// headline is the README's table, with the text that depends on it.
-func (r *results) headline() string {
-	systems := []string{barnabas, allFsync, kafka4}
-	rows := [][]string{secureHeader(systems)}
-	for _, f := range []figure{
-		{"Produce, records of 1 KiB per second", "produce", rate},
-		{"End-to-end p99 at 200 records/s, ms", "end-to-end", p99},
-		{"Memory of a node after the load, MB (one run)", "idle", resident},
-		{"Failover after `kill -9`, ms", "failover", elapsed},
-	} {
-		row := []string{f.title}
-		for _, system := range systems {
-			row = append(row, r.cell(f.workload, system).formatMedian(f.metric))
-		}
-		rows = append(rows, row)
-	}
-	text := "`make bench-secure` runs the three nodes of `barnabas init`, with TLS, SCRAM, ACLs and three replicas, on one machine with the clients.\n" +
-		"By default, Barnabas fsyncs only transactions before it acknowledges them, and Kafka nothing. " +
-		"`init --fsync` [fsyncs every record](docs/operate/durability.md#fsync-everything).\n" +
-		"Figures are medians of three rounds of a few seconds, which the page cache can absorb. Kafka has its default heap of 1 GiB.\n\n" +
-		table(rows) + "\nHardware: " + r.hardware() + ".\n"
-	if strings.Contains(text, warmingMark) {
-		text += warmingMark + " Kafka's JVM was still warming up, which favors Barnabas.\n"
-	}
-	return text
-}
-
-func (c *cell) formatMedian(m metric) string {
-	if c.Error != "" {
-		return "failed"
-	}
-	if m == elapsed && len(c.Rounds) > 0 { // "19.6k" milliseconds is hard to compare with "7998"
-		return fmt.Sprintf("%.0f", c.median(m))
-	}
-	return number(c.median(m)) + c.mark()
+		[]string{"Samples", fmt.Sprintf("[%s](performance/%[1]s)", samples)}))
 }

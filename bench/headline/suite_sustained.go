@@ -105,7 +105,7 @@ func atFullSpeed(records int, properties []string) round {
 
 // atHalfOfKafkasRate leaves out the first third of the round, in which the client's JVM is cold.
 func (r *runner) atHalfOfKafkasRate(ctx context.Context, s *system, d time.Duration) (sample, error) {
-	half := r.halfOfKafkasRate()
+	half := r.saved.halfOfKafkasRate()
 	if math.IsNaN(half) {
 		return nil, errors.New("it needs Kafka's result of default-batches")
 	}
@@ -113,8 +113,8 @@ func (r *runner) atHalfOfKafkasRate(ctx context.Context, s *system, d time.Durat
 	return produceThroughRetention(ctx, s, perfProducer{records: records, unmeasured: records / 3, perSecond: int(half)})
 }
 
-func (r *runner) halfOfKafkasRate() float64 {
-	return r.saved.cell("default-batches", kafka4).median(rate) / 2
+func (r *results) halfOfKafkasRate() float64 {
+	return r.cell("default-batches", kafka4).median(rate) / 2
 }
 
 func produceThroughRetention(ctx context.Context, s *system, producer perfProducer) (_ sample, err error) {
@@ -166,18 +166,4 @@ func writeSequentially(ctx context.Context, s *system, records int) (_ sample, e
 	}
 	err = logs.fdatasync(0)
 	return sample{rate: float64(records) / time.Since(began).Seconds()}, err
-}
-
-func (r *runner) sustainedTable() string {
-	halfRate := "At " + number(r.halfOfKafkasRate()) + " records/s, half of Kafka's rate: "
-	return r.saved.byFigure([]string{barnabas, allFsync, kafka4, previous, floor},
-		figure{"Default batches: records/s", "default-batches", rate},
-		figure{"Default batches: CPU per record, µs", "default-batches", cpuPerRecord},
-		figure{"Batches of 128 KiB: records/s", "large-batches", rate},
-		figure{"Batches of 128 KiB: CPU per record, µs", "large-batches", cpuPerRecord},
-		figure{"Peak memory of a node until then, MB", "large-batches", peakResident},
-		figure{"Consume: records/s", "consume", rate},
-		figure{"Consume: CPU per record, µs", "consume", cpuPerRecord},
-		figure{halfRate + "p50, ms", "half-rate", p50},
-		figure{halfRate + "p99, ms", "half-rate", p99})
 }

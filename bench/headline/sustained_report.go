@@ -1,0 +1,58 @@
+//go:build linux
+
+package main
+
+import (
+	"errors"
+	"strings"
+)
+
+func (r *results) renderSustained() error {
+	section := r.sustainedTables() + "\n" + r.secureEnvironment("bench-sustained", sustainedResultsName)
+	return errors.Join(
+		replaceSections(performancePage, map[string]string{"perf-test": section}),
+		replaceSections("README.md", map[string]string{"headline": r.headline()}))
+}
+
+func (r *results) sustainedTables() string {
+	halfRate := "Acknowledgement at " + number(r.halfOfKafkasRate()) + " records/s, half of Kafka's rate: "
+	figures := r.byFigure([]string{barnabas, allFsync, kafka4, previous, floor},
+		figure{"Default batches: records/s", "default-batches", rate},
+		figure{"Default batches: CPU per record, µs", "default-batches", cpuPerRecord},
+		figure{"Batches of 128 KiB: records/s", "large-batches", rate},
+		figure{"Batches of 128 KiB: CPU per record, µs", "large-batches", cpuPerRecord},
+		figure{"Peak memory of a node until then, MB", "large-batches", peakResident},
+		figure{"Consume: records/s", "consume", rate},
+		figure{"Consume: CPU per record, µs", "consume", cpuPerRecord},
+		figure{halfRate + "p50, ms", "half-rate", p50},
+		figure{halfRate + "p99, ms", "half-rate", p99})
+	return figures + "\nRatios of those medians:\n\n" + r.sustainedRatios()
+}
+
+func (r *results) sustainedRatios() string {
+	row := func(title, workload string, m metric, system string) []string {
+		base := r.cell(workload, system)
+		return []string{title, quotient(r.cell(workload, barnabas), base, m), quotient(r.cell(workload, allFsync), base, m)}
+	}
+	return table([][]string{
+		secureHeader([]string{barnabas, allFsync}),
+		row("Default batches: records/s, against Kafka", "default-batches", rate, kafka4),
+		row("Batches of 128 KiB: records/s, against Kafka", "large-batches", rate, kafka4),
+		row("Batches of 128 KiB: records/s, against the floor", "large-batches", rate, floor),
+		row("Batches of 128 KiB: CPU per record, against Kafka", "large-batches", cpuPerRecord, kafka4),
+	})
+}
+
+// headline is the README's table, with the text that depends on it.
+func (r *results) headline() string {
+	text := r.byFigure([]string{barnabas, allFsync, kafka4},
+		figure{"Records/s, default batches", "default-batches", rate},
+		figure{"Records/s, batches of 128 KiB", "large-batches", rate},
+		figure{"Acknowledgement p99 at " + number(r.halfOfKafkasRate()) + " records/s, ms", "half-rate", p99},
+		figure{"Peak memory of a node, MB", "half-rate", peakResident})
+	text += "\nHardware: " + r.hardware() + ".\n"
+	if strings.Contains(text, warmingMark) {
+		text += warmingMark + " Kafka's JVM was still warming up, which favors Barnabas.\n"
+	}
+	return text
+}
