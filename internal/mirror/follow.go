@@ -273,7 +273,7 @@ func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[str
 			t.Partitions[p.Index] = state.Control{Agreed: found.agreed[p.Index]}.WithTruncation(how, now)
 		}
 		next.Topics[name] = t
-		if truncate {
+		if truncate || link.Truncated {
 			s.markShares(next, []string{name})
 		}
 	}

@@ -99,7 +99,7 @@ func (s *Service) add(ctx context.Context, link state.LinkNode, existing map[str
 		return err
 	}
 	link.RecordsOrigins = s.checkUpgraded(ctx) == nil
-	link.Truncated = truncate
+	link.Truncated = truncate || (link.Reversed && s.state().LeftOffsetsFrom(link.Cluster))
 	return s.store.update(ctx, func(next *state.Tree) error {
 		old, exists := next.Links[link.Name]
 		switch {

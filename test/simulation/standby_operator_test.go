@@ -90,8 +90,20 @@ func TestChangesBetweenTheStepsOfAStandby(t *testing.T) {
 				"outage; restart standby; failover",
 			printed: "share-groups --reset-offsets",
 		},
+		{
+			name:  "a job's drill is followed by one that writes nothing",
+			lines: "drill; work standby audit; end-drill-unread; empty-drill; wait; outage; failover",
+		},
+		{
+			name:  "a share group's drill is followed by one that writes nothing",
+			lines: "hire primary workers; wait; drill; work standby workers; end-drill-unread; empty-drill; wait; outage; failover",
+		},
 		{name: "retention is lowered after a drill", lines: drill + "configure primary orders retention.ms=86400000; wait; " + outage},
 		{name: "compaction begins after a drill", lines: drill + "configure primary orders cleanup.policy=compact; wait; " + outage},
+		{
+			name:  "both clusters get a retention at once",
+			lines: "configure primary orders retention.ms=2592000000; configure standby orders retention.ms=-1; " + drill + outage,
+		},
 		{name: "a topic is deleted during an outage", lines: "outage; failover; delete standby; " + failback, printed: "topic extra"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

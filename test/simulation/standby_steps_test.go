@@ -134,6 +134,9 @@ func (x *regions) step(name string) {
 		x.noteCompared()
 	case "drill":
 		x.failOver()
+	case "empty-drill": // no application runs, so the operator takes no step, and nothing is set aside
+		x.must(x.standby, "mirror failover --name primary --latest")
+		x.follow(x.standby, "follow", false)
 	case "end-drill":
 		x.follow(x.standby, "follow --truncate", !unread)
 	case "outage":

@@ -65,7 +65,7 @@ type LinkNode struct {
 	RevokedACLs []uint64 `json:"revoked_acls,omitempty" since:"4"`
 	// RecordsOrigins means that every copied commit is marked as one. A link of 0.4.0 gets it after the upgrade.
 	RecordsOrigins bool `json:"records_origins,omitempty"`
-	// Truncated means that an operator has let the link set records aside.
+	// Truncated means that an operator has let the link set records aside, or an earlier one (see Tree.LeftOffsetsFrom).
 	Truncated bool `json:"truncated,omitempty"`
 	// Converted means that the link became consistent while it ran.
 	Converted bool `json:"converted,omitempty" since:"3"`

@@ -74,6 +74,21 @@ func (s *Tree) ACLsFrom(cluster string, all bool) (hashes []uint64) {
 	return hashes
 }
 
+// LeftOffsetsFrom reports whether a finished link from a cluster has set records aside, and may have ended
+// with groups whose offsets stand for those records. The next link must go on naming such groups.
+func (s *Tree) LeftOffsetsFrom(cluster string) bool {
+	inexact := func(o Omission) bool { return o.Kind == OmittedGroup && o.Effect == InexactGroup }
+	for _, link := range s.Links {
+		if link.Cluster != cluster || !link.Finished || !link.Truncated {
+			continue
+		}
+		if !link.Compared || slices.ContainsFunc(slices.Concat(link.Omissions, link.Ended), inexact) {
+			return true
+		}
+	}
+	return false
+}
+
 // WritableFrom returns the sorted topics that any link has copied from a cluster, and no longer does.
 func (s *Tree) WritableFrom(cluster string) (names []string) {
 	for name, t := range s.Topics {
