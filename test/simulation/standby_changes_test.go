@@ -42,7 +42,7 @@ func (x *regions) change(verb, cluster string, args []string) {
 	case verb == "configure":
 		x.must(c, "configs --alter --topic "+args[0]+" --add-config "+args[1])
 		key, value, _ := strings.Cut(args[1], "=")
-		x.ledger.configs[args[0]] = append(x.ledger.configs[args[0]], configChange{c, key, value, x.printed.Len()})
+		x.ledger.configure(args[0], configChange{in: c, key: key, value: value, at: x.printed.Len()})
 	case verb == "pause" && c.follows:
 		x.must(c, "mirror pause --name "+c.other.name)
 		x.must(c, "mirror resume --name "+c.other.name)

@@ -22,7 +22,10 @@ type operatorLedger struct {
 type configChange struct {
 	in         *region
 	key, value string
-	at         int // the length of regions.printed
+	at         int  // the length of regions.printed
+	seen       bool // the other cluster's link has had the time to read it
+	// rival is a value that the source had got just before, and that the link may read only after this change.
+	rival string
 }
 
 type grantedUser struct {
@@ -39,6 +42,15 @@ func newOperatorLedger() operatorLedger {
 		configs: map[string][]configChange{},
 		hired:   map[*region]bool{},
 	}
+}
+
+func (l *operatorLedger) configure(topic string, change configChange) {
+	for _, earlier := range l.configs[topic] {
+		if change.in.follows && earlier.in != change.in && earlier.key == change.key && !earlier.seen {
+			change.rival = earlier.value
+		}
+	}
+	l.configs[topic] = append(l.configs[topic], change)
 }
 
 // applies decides the steps that begin with a condition, which only the operator can judge.
@@ -63,6 +75,11 @@ func (x *regions) noteCompared() {
 		x.ledger.hired[c] = x.ledger.hired[c] || x.ledger.hired[c.other]
 		for _, u := range x.ledger.users {
 			u.knownTo[c] = u.knownTo[c] || u.knownTo[c.other]
+		}
+		for _, changes := range x.ledger.configs {
+			for i, change := range changes {
+				changes[i].seen = change.seen || change.in == c.other
+			}
 		}
 	}
 }
@@ -154,8 +171,9 @@ func (x *regions) checkConfigs() {
 		}
 		for _, c := range last {
 			holds := strings.Contains(described, " "+c.key+"="+c.value+" ")
+			overtaken := c.rival != "" && strings.Contains(described, " "+c.key+"="+c.rival+" ")
 			named := regexp.MustCompile(topic + ".*" + c.key).MatchString(x.printed.String()[c.at:])
-			if !holds && !(contested && named) {
+			if !holds && !overtaken && !(contested && named) {
 				x.violate("configs", "%s=%s was set for %s on the %s, and is undone", c.key, c.value, topic, c.in.name)
 			}
 		}
