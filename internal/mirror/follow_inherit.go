@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/config"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
@@ -48,6 +49,14 @@ func (s *Service) inheritACLs(ctx context.Context, link *state.LinkNode, source 
 	return nil
 }
 
+// nextOverrides returns the topic's overrides once it follows a source with these configs.
+func (t takeover) nextOverrides(broker *config.Broker, source map[string]string) map[string]string {
+	wanted, _ := plan.TranslateConfigs(source) // the sync reports what these two leave out
+	wanted, _ = plan.UsableConfigs(broker, wanted)
+	next, _ := plan.DecideConfigs(broker, state.TopicNode{ConfigHistory: t.history}, t.overrides, wanted)
+	return next
+}
+
 // warnOfConfigs names the configs that a takeover is about to change, since nothing keeps their old values.
 func (s *Service) warnOfConfigs(ctx context.Context, source Source, topics map[string]takeover) (warnings []string) {
 	if len(topics) == 0 {
@@ -60,9 +69,7 @@ func (s *Service) warnOfConfigs(ctx context.Context, source Source, topics map[s
 	}
 	for _, name := range slices.Sorted(maps.Keys(read)) {
 		t := topics[name]
-		wanted, _ := plan.TranslateConfigs(read[name]) // the sync reports what these two leave out
-		wanted, _ = plan.UsableConfigs(broker, wanted)
-		next, _ := plan.DecideConfigs(broker, state.TopicNode{ConfigHistory: t.history}, t.overrides, wanted)
+		next := t.nextOverrides(broker, read[name])
 		before := plan.EffectiveConfigs(broker, t.overrides)
 		after := plan.EffectiveConfigs(broker, next)
 		var changes []string

@@ -28,7 +28,7 @@ func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, sour
 	var partitions []wire.TopicPartition
 	var names []string
 	for _, t := range tiered {
-		again := compare.CopyAgain{Link: link.Link, Topic: t.Name, Purpose: "To follow the source", Configs: topics[t.Name].overrides}
+		again := compare.CopyAgain{Link: link.Link, Topic: t.Name, Purpose: "To follow the source"}
 		all := s.partitionsOf(t.Name, state.TopicNode{ID: t.ID})
 		isRemote := false
 		for _, tp := range all {
@@ -59,6 +59,14 @@ func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, sour
 		"where they cannot be set aside (%s). To keep such a topic as it is, leave it out of --topics", joinSome(names))
 	if err := checkDeletable(ctx, source, partitions, leaders); err != nil {
 		return fmt.Errorf("%s. It cannot be copied again now, because %v", text, err)
+	}
+	configs, err := source.Configs(ctx, names)
+	if err != nil {
+		return fmt.Errorf("%s. It cannot be copied again now, because the source's configs cannot be read: %v", text, err)
+	}
+	for i, again := range rejected {
+		// Restoring the present overrides would undo a retention that was extended at the source.
+		rejected[i].Configs = topics[again.Topic].nextOverrides(s.o.Broker.Config.Load(), configs[again.Topic])
 	}
 	text += ". If the clients use the source, copy it again:"
 	running := s.state().Links[link.Name].ID == link.ID

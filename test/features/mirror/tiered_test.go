@@ -47,7 +47,7 @@ func TestATieredTopicFollowsAgainUnlessItsTailIsRemote(t *testing.T) {
 	awaitValues(standby, "t", "a b c d e")
 
 	standby.Succeeds("mirror failover --name t --latest")
-	configure("local.retention.bytes=1")
+	configure("local.retention.bytes=1,retention.ms=3600000")
 	writeBatches(standby, "t", "x", "y", "z")
 	standby.Eventually(func() error {
 		var start int
@@ -57,11 +57,11 @@ func TestATieredTopicFollowsAgainUnlessItsTailIsRemote(t *testing.T) {
 	standby.Fails("mirror follow --name t --truncate", "changed nothing", "only in tiered storage")
 	writeBatches(standby, "t", "writable")
 
-	// The printed steps keep the records that only the standby has, and its tiering.
+	// The printed steps keep the records that only the standby has, and its tiering. They do not lower the source's retention.
 	saved := runSteps(standby, standby.Output("mirror follow --name t --truncate"))
 	fixture.Contains(t, saved, `"x"`, `"y"`, `"z"`, `"writable"`)
 	awaitValues(standby, "t", "a b c d e")
 	expectReadOnly(standby, "t")
-	standby.Await("configs --describe --topic t", "remote.storage.enable=true", "local.retention.bytes=1")
+	standby.Await("configs --describe --topic t", "remote.storage.enable=true", "local.retention.bytes=1", " retention.ms=-1 ")
 	fixture.Lacks(t, standby.Await("mirror status", "The recovery point is"), "rate limit")
 }
