@@ -222,9 +222,13 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 	if len(stopped) > 0 {
 		options := fmt.Sprintf("%s --name %s --topics '%s'", m.Call.Connection().Options(),
 			l.Name, strings.Join(slices.Compact(stopped), "|"))
+		latest := ""
+		if l.Consistent { // going back to the cut would set aside records that the source may no longer have
+			latest = " --latest"
+		}
 		m.Printf("\nA stopped partition keeps its records. To keep them and allow writes:\n"+
-			"  barnabas mirror failover %s\nTo set aside what differs, and go on:\n"+
-			"  barnabas mirror resume %[1]s --truncate\n", strings.TrimSpace(options))
+			"  barnabas mirror failover %s%s\nTo set aside what differs, and go on:\n"+
+			"  barnabas mirror resume %[1]s --truncate\n", strings.TrimSpace(options), latest)
 	}
 }
 

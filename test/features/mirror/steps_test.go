@@ -100,3 +100,28 @@ func TestACompactedPartitionKeepsHistoryThatItsSourceLacks(t *testing.T) {
 	standby.Succeeds("mirror resume --name t --topics t --truncate --follow-deletions")
 	awaitValues(standby, "t", "k=1")
 }
+
+func TestThePrintedFailoverOfAStoppedPartitionKeepsItsRecords(t *testing.T) {
+	t.Parallel()
+	primary, _ := single(t, "mirror.cut.interval.ms=200")
+	standby, _ := single(t)
+	primary.CreateTopic("t", 1)
+	writeBatches(primary, "t", "before-cut")
+	commit(primary, "g", "t", 1)
+	createLink(standby, "t", primary, "--consistent")
+	standby.AwaitCommitted("g", "t", 1)
+	primary.Succeeds(setCutInterval + "0")
+	standby.Await("mirror status", "the source takes no cuts")
+	writeBatches(primary, "t", "after-cut")
+	awaitValues(standby, "t", "before-cut after-cut")
+	primary.Succeeds("topics --delete --topic t")
+	awaitSuccess(primary, "topics --create --topic t --partitions 1")
+
+	const offer = "To keep them and allow writes:"
+	standby.Await("mirror status", offer)
+	_, rest, _ := strings.Cut(standby.Output("mirror status"), offer+"\n  ")
+	line, _, _ := strings.Cut(rest, "\n")
+	runSteps(standby, offer+"\n       "+line)
+	writeBatches(standby, "t", "new")
+	fixture.Check(t, expect("the records", valuesOf(standby, "t"), "before-cut after-cut new"))
+}
