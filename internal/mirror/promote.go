@@ -118,7 +118,7 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 		if pattern == "" { // the end of the link also ends the topics that it has not waited for
 			r.s.failOverTopics(next, without(selected, topics), f.reports)
 		}
-		if isStandby := link.Consistent || link.Reversed; !isStandby { // a migration has no further use for them
+		if !link.IsStandby() { // a migration has no further use for them
 			link.Secrets = ""
 			link.Encrypted = false
 		}

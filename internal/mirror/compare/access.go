@@ -29,7 +29,8 @@ func (c *comparison) acls() {
 		case !c.Link.ACLs:
 			o.Reason = "the link was created without --acls"
 		case slices.Contains(c.Link.RevokedACLs, hash):
-			o.Reason = "it was removed here after the source had copied it, so it is not copied back; remove it at the source too"
+			o.Reason = "it was removed here after the source had copied it, so it is not copied back; if it was revoked, remove it at the source too"
+			o.Steps = aclSteps("add-acl", "If this ACL was removed here only for a while, as in a drill, add it again:", b, "--add")
 		case plan.InScope(b, c.following):
 			o.Reason = "it has not been copied yet"
 			if c.Failover != nil { // and now never will be
@@ -44,13 +45,17 @@ func (c *comparison) acls() {
 		c.add(o)
 	}
 	for hash, b := range here {
-		if _, shared := there[hash]; shared || !c.Link.ACLs || !plan.InScope(b, c.following) {
+		_, shared := there[hash]
+		// The destination of a migration has administrators of its own. A standby should have the source's.
+		administers := b.ResourceType != kmsg.ACLResourceTypeTopic && c.Link.IsStandby()
+		compared := c.Link.ACLs && (administers || plan.InScope(b, c.following))
+		if shared || !compared {
 			continue
 		}
 		o := state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(b), Effect: state.LocalACL, Reason: "it exists only here"}
 		// Removing a Deny grants access, perhaps to records that only this cluster has, so no step suggests it.
 		if b.PermissionType == kmsg.ACLPermissionTypeAllow {
-			o.Steps = aclSteps("remove-acl", "If this ACL was revoked at the source, remove it here:", b, "--remove", "--force")
+			o.Steps = aclSteps("remove-acl", "If this ACL was revoked at the source, or granted only for a drill, remove it here:", b, "--remove", "--force")
 		}
 		c.add(o)
 	}
@@ -92,6 +97,13 @@ func (c *comparison) users() {
 		if !c.Here.Users.Value[name] {
 			c.add(state.Omission{Kind: state.OmittedUser, Name: name,
 				Reason: "no API exports a SCRAM password, so it cannot log in until it is created here"})
+		}
+	}
+	for name := range c.Here.Users.Value {
+		if c.Link.IsStandby() && !c.Source.Users.Value[name] {
+			// No step deletes it, since nothing could bring its password back, and it may be this cluster's only admin.
+			c.add(state.Omission{Kind: state.OmittedUser, Name: name,
+				Reason: "it exists only here; if it was deleted at the source, `barnabas users delete` does the same here"})
 		}
 	}
 }

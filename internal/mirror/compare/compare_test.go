@@ -168,6 +168,10 @@ func TestDifferencesAndTheirSteps(t *testing.T) {
 		{func(in *Input) { in.Here.ACLs.Value[1] = acl(kmsg.ACLPermissionTypeAllow) }, "only here", "remove-acl"},
 		{func(in *Input) { in.Here.ACLs.Value[1] = acl(kmsg.ACLPermissionTypeDeny) }, "only here", ""},
 		{func(in *Input) {
+			in.Source.ACLs.Value[1] = acl(kmsg.ACLPermissionTypeAllow)
+			in.Link.RevokedACLs = []uint64{1}
+		}, "not copied back", "add-acl"},
+		{func(in *Input) {
 			in.Here.Reports[first] = plan.Report{Requests: plan.Requests{StopReason: plan.TailIsRemote}}
 			in.Here.TopicConfigs.Value["t"]["remote.storage.enable"] = "true"
 		}, "only in tiered storage", "save-records limit-rate delete-topic copy-topic configure-topic restore-rate"},
@@ -177,6 +181,21 @@ func TestDifferencesAndTheirSteps(t *testing.T) {
 		list := Compare(in)
 		if steps := codesOf(claimsOf(list)); !strings.Contains(fmt.Sprint(list), c.listed) || steps != c.steps {
 			t.Errorf("got %v with the steps %q, want %q with %q", list, steps, c.listed, c.steps)
+		}
+	}
+}
+
+func TestOnlyAStandbyListsItsOwnUsersAndClusterACLs(t *testing.T) {
+	for bits := range 1 << 2 {
+		in := equalClusters(t)
+		in.Link.Consistent = bits&1 != 0
+		in.Link.Reversed = bits&2 != 0
+		in.Here.Users.Value["ops"] = true
+		in.Here.ACLs.Value[1] = plan.ACL{ResourceType: kmsg.ACLResourceTypeCluster, PermissionType: kmsg.ACLPermissionTypeAllow}
+		list := Compare(in)
+		got := []bool{strings.Contains(fmt.Sprint(list), "user ops: it exists only here"), codesOf(claimsOf(list)) == "remove-acl"}
+		if standby := bits != 0; !slices.Equal(got, []bool{standby, standby}) {
+			t.Errorf("case %02b: %v", bits, list)
 		}
 	}
 }

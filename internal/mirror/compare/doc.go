@@ -23,6 +23,7 @@
 //   - Topic configs that no link copies, and an operator's overrides of keys that the source does not override.
 //   - Offsets that only this cluster has, unless records were set aside after they were committed.
 //   - The configs of a group that only this cluster has, and group configs that Barnabas does not have.
-//   - ACLs that only this cluster has, if the link would not copy them. Users that only this cluster has.
+//   - ACLs that only this cluster has, if the link copies none, or they are of other topics.
+//   - Users, and ACLs of types that no link copies, that only the destination of a migration has.
 //   - Passwords, quotas and broker configs.
 package compare

@@ -76,6 +76,9 @@ type LinkNode struct {
 	Compared bool `json:"compared,omitempty" since:"4"`
 }
 
+// IsStandby reports whether the link is known to be more than a migration, so that clients may move in both directions.
+func (l LinkNode) IsStandby() bool { return l.Consistent || l.Reversed }
+
 // CheckCluster returns an error unless a cluster id is that of the link's source.
 func (l LinkNode) CheckCluster(found string) error {
 	if found == l.Cluster {

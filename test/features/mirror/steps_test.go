@@ -56,6 +56,7 @@ func TestThePrintedStepsOfAFailbackRemoveTheDifferences(t *testing.T) {
 	const acl = " --allow-principal User:o'neil --operation DescribeConfigs --topic t --group g --resource-pattern-type prefixed"
 	primary.CreateTopic("t.1", 1)
 	primary.Succeeds("acls --add" + acl)
+	primary.Succeeds("acls --add --allow-principal User:former-admin --operation Alter --cluster")
 	writeBatches(primary, "t.1", "a", "b", "c")
 	createLink(standby, "t", primary, "--acls")
 	promoteLink(standby, "t")
@@ -73,7 +74,7 @@ func TestThePrintedStepsOfAFailbackRemoveTheDifferences(t *testing.T) {
 	fixture.Lacks(t, report, "will not carry over", "only here", "Not compared")
 	awaitValues(primary, "t.1", "a b c")
 	primary.AwaitCommitted("g", "t.1", 1)
-	fixture.Lacks(t, primary.Succeeds("acls --list", "User:new"), "neil")
+	fixture.Lacks(t, primary.Succeeds("acls --list", "User:new"), "neil", "former-admin")
 }
 
 func TestACompactedPartitionKeepsHistoryThatItsSourceLacks(t *testing.T) {
