@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -87,6 +88,10 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 	source, topics, err := r.describe(bounded, nil)
 	if err == nil {
 		err = r.sortTopics(bounded, topics, f)
+	}
+	if errors.Is(err, errLinkChanged) {
+		// An operator has paused the link meanwhile. If this were published, the source would pass for lost.
+		return before.withoutSource(err)
 	}
 	if err != nil {
 		f = before.withoutSource(err)

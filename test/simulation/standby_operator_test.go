@@ -128,6 +128,16 @@ func TestChangesBetweenTheStepsOfAStandby(t *testing.T) {
 	}
 }
 
+// With this seed, the pause arrives while a sync waits for the source.
+//
+//race:off has one actor, and TestTheBankOnAStandby runs the same code amid faults
+func TestAPauseDuringASyncDoesNotLoseTheSource(t *testing.T) {
+	outcome := rehearsal{539035198, []string{"write primary refunds", "pause standby", "grant primary", "drill"}}.run(t)
+	if outcome.rule != "" || strings.Contains(outcome.printed, "If the source is lost") {
+		t.Errorf("%s\n%s", outcome.detail, outcome.transcript)
+	}
+}
+
 func randomRehearsal(seed uint64) rehearsal {
 	rng := newRandom(seed)
 	var steps []string
