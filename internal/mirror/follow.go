@@ -214,8 +214,8 @@ func (s *Service) findTakeovers(ctx context.Context, link state.LinkNode, source
 		case copiedThere && !origins[name].Finished:
 			return found, fmt.Errorf("the source still mirrors %s from this cluster; promote or fail it over there first", name)
 		case len(from.Partitions) < len(local.Partitions):
-			return found, fmt.Errorf("topic %s has %d partitions here; add the missing ones at the source first",
-				name, len(local.Partitions))
+			return found, fmt.Errorf("topic %s has %d partitions here; add the missing ones at the source first, "+
+				"or, if nobody needs the records that only this cluster has, delete the topic here to copy it again", name, len(local.Partitions))
 		}
 		agreed := map[int32]int64{}
 		var own, theirs state.ConfigHistory

@@ -81,6 +81,11 @@ func (s *Service) warnOfConfigs(ctx context.Context, source Source, topics map[s
 		if len(changes) > 0 {
 			warnings = append(warnings, fmt.Sprintf("to follow the source, topic %s changes %s", name, strings.Join(changes, ", ")))
 		}
+		unlimited := func(configs map[string]string) bool { return configs["retention.ms"] == "-1" }
+		if unlimited(after) && !unlimited(before) && !unlimited(read[name]) {
+			warnings = append(warnings, fmt.Sprintf("the cleanup policies of topic %s differ, so it gets unlimited retention here "+
+				"to keep what either would; `mirror resume --follow-deletions --topics %[1]s` gives it the source's configs", name))
+		}
 	}
 	return warnings
 }

@@ -82,7 +82,7 @@ const plainSecretsWarning = "the link's credentials are stored in ZooKeeper in c
 
 // skippedError says what to do about a topic that exists here.
 func skippedError(topic string) error {
-	remedy := "delete it here if its records are not needed, run `mirror follow` if it was once mirrored, or"
+	remedy := "delete it here if its records are not needed, run `mirror follow` if one topic began as a copy of the other, or"
 	if topic == wire.SchemasTopic {
 		remedy = "merge the schemas with `barnabas schemas copy`, and"
 	}

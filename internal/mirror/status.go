@@ -81,6 +81,9 @@ func (l *LinkStatus) addComparison(current *state.Tree, link state.LinkNode, f *
 	if !f.compared { // this controller has not reached the source
 		list = compare.Stored(link)
 	}
+	if l.State == Paused && link.Kind == KafkaKind {
+		list = append(slices.Clip(list), compare.WhilePaused)
+	}
 	list = state.SortOmissions(slices.Concat(list, link.Ended, compare.ActiveGroups(f.activeGroups, f.differing)))
 	running := l.State == Mirroring && !f.sourceLost && !link.Once
 	l.Comparison = comparisonDone

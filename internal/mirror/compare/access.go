@@ -29,7 +29,7 @@ func (c *comparison) acls() {
 		case !c.Link.ACLs:
 			o.Reason = "the link was created without --acls"
 		case slices.Contains(c.Link.RevokedACLs, hash):
-			o.Reason = "it was removed here after the source had copied it, so it is not copied back; if it was revoked, remove it at the source too"
+			o.Reason = "both clusters had it, and it was removed here, so it is not copied back; if it was revoked, remove it at the source too"
 			o.Steps = aclSteps("add-acl", "If this ACL was removed here only for a while, as in a drill, add it again:", b, "--add")
 		case plan.InScope(b, c.following):
 			o.Reason = "it has not been copied yet"
@@ -44,11 +44,23 @@ func (c *comparison) acls() {
 		}
 		c.add(o)
 	}
+	if c.Link.ACLs {
+		c.localACLs(there, here)
+	}
+}
+
+// localACLs lists the ACLs that only this cluster has.
+func (c *comparison) localACLs(there, here plan.ACLs) {
+	matches, err := state.Matcher(c.Link.Topics)
+	if err != nil { // the sync fails with that error
+		return
+	}
 	for hash, b := range here {
 		_, shared := there[hash]
-		// The destination of a migration has administrators of its own. A standby should have the source's.
-		administers := b.ResourceType != kmsg.ACLResourceTypeTopic && c.Link.IsStandby()
-		compared := c.Link.ACLs && (administers || plan.InScope(b, c.following))
+		// The destination of a migration has clients of its own. A standby should grant only what its source
+		// does, also on the cluster, and on topics that the source has deleted or has yet to create.
+		ofOtherTopics := b.ResourceType == kmsg.ACLResourceTypeTopic && !matches(b.ResourceName)
+		compared := plan.InScope(b, c.following) || (c.Link.IsStandby() && !ofOtherTopics)
 		if shared || !compared {
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 // topics or groups that the list does not name.
 type Claims struct {
 	LackRecords  []string          // the topics without the source's oldest records
+	NotCopied    []string          // the topics that the link should have copied, and has not
 	Groups       map[string]string // why each is inexact
 	Obstacles    []string          // to a promotion
 	Unknown      []string
@@ -33,6 +34,8 @@ func Claim(list []state.Omission, differing []plan.OffsetDifference, topics []st
 		switch effectOf(o) {
 		case state.LacksRecords:
 			claims.LackRecords = append(claims.LackRecords, name)
+		case state.NotCopied:
+			claims.NotCopied = append(claims.NotCopied, name)
 		case state.NeedsRecords:
 			claims.addGroup(name, o.Reason)
 			claims.Obstacles = append(claims.Obstacles,

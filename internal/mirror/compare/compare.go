@@ -142,6 +142,10 @@ func Compare(in Input) []state.Omission {
 var NotCompared = state.Omission{Kind: state.OmittedSource, Effect: state.Notice, Unknown: true,
 	Reason: "its oldest records and its configs have not been compared with this cluster's"}
 
+// WhilePaused qualifies the list of a paused link.
+var WhilePaused = state.Omission{Kind: state.OmittedSource, Effect: state.Notice, Unknown: true,
+	Reason: "changes that were made since the link was paused have not been compared"}
+
 // Stored returns what is known of a link without reading either cluster.
 func Stored(link state.LinkNode) []state.Omission {
 	if link.Compared || link.Kind != state.KafkaKind {

@@ -153,6 +153,9 @@ func TestDifferencesAndTheirSteps(t *testing.T) {
 	acl := func(permission kmsg.ACLPermissionType) plan.ACL {
 		return plan.ACL{ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "t", PermissionType: permission}
 	}
+	allowOn := func(topic string) plan.ACL {
+		return plan.ACL{ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: topic, PermissionType: kmsg.ACLPermissionTypeAllow}
+	}
 	earliest := map[string]string{"share.auto.offset.reset": "earliest"}
 	for _, c := range []struct {
 		change        func(*Input)
@@ -162,7 +165,15 @@ func TestDifferencesAndTheirSteps(t *testing.T) {
 		{func(in *Input) { in.Here.TopicConfigs.Value["t"]["retention.ms"] = "6" }, "6 here, and 5 at the source", ""},
 		{func(in *Input) { in.Source.GroupConfigs.Value["new"] = earliest }, "not set here", "configure-group"},
 		{func(in *Input) { in.Here.GroupConfigs.Value["g"] = earliest }, "not set at the source", "unconfigure-group"},
-		{func(in *Input) { in.Here.GroupConfigs.Value["local"] = earliest }, "[]", ""},
+		{func(in *Input) { in.Here.GroupConfigs.Value["drill"] = earliest }, "not set at the source", "unconfigure-group"},
+		{func(in *Input) {
+			in.Link.Reversed = false
+			in.Here.GroupConfigs.Value["local"] = earliest
+		}, "[]", ""},
+		{func(in *Input) { in.Here.TopicConfigs.Value["t"]["min.insync.replicas"] = "3" }, "3 here, and not set", "unconfigure-topic"},
+		{func(in *Input) { in.Here.TopicConfigs.Value["t"]["local.retention.ms"] = "3" }, "[]", ""},
+		{func(in *Input) { in.Here.ACLs.Value[1] = allowOn("t-deleted") }, "only here", "remove-acl"},
+		{func(in *Input) { in.Here.ACLs.Value[1] = allowOn("local") }, "[]", ""},
 		{func(in *Input) { in.Here.Topics["t2"] = LocalTopic{} }, "t2: it exists only here", ""},
 		{func(in *Input) { in.Here.Topics["local"] = LocalTopic{} }, "[]", ""},
 		{func(in *Input) { in.Here.ACLs.Value[1] = acl(kmsg.ACLPermissionTypeAllow) }, "only here", "remove-acl"},

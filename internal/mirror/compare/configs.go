@@ -17,6 +17,9 @@ import (
 // deliveryKeys are the group configs that decide which records a share group gets.
 var deliveryKeys = []string{"share.auto.offset.reset", "share.isolation.level"}
 
+// ifUnwanted ends the text of a step that removes configs.
+const ifUnwanted = " were removed at the source, or set only for a drill, remove them here:"
+
 func (c *comparison) topicConfigs() {
 	if err := c.Here.TopicConfigs.failure(); err != nil {
 		c.add(state.Omission{Kind: state.OmittedTopic, Unknown: true, Reason: "their configs could not be compared: " + err.Error()})
@@ -50,10 +53,13 @@ func (c *comparison) configsOf(name string, t state.TopicNode, overrides map[str
 		_, outdated := t.Outdated[key]
 		chosenHere = chosenHere || (outdated && slices.Contains(state.CleanupKeys, key))
 	}
-	for _, key := range slices.Sorted(maps.Keys(t.Written)) {
-		// The source has removed this override while no link ran. It always has the cleanup keys.
+	var onlyHere []string
+	for _, key := range plan.OverrideKeys {
+		// While no link ran, the source has removed this override, or a drill has set it. A link from here would copy it.
 		_, atSource := t.Configs[key]
-		if !atSource && here[key] != source[key] && !slices.Contains(state.CleanupKeys, key) {
+		_, setHere := overrides[key]
+		if t.Created == 0 && setHere && !atSource && here[key] != source[key] {
+			onlyHere = append(onlyHere, key)
 			differing = append(differing, fmt.Sprintf("%s is %s here, and not set at the source", key, here[key]))
 		}
 	}
@@ -67,6 +73,10 @@ func (c *comparison) configsOf(name string, t state.TopicNode, overrides map[str
 			o.Steps = []state.Step{step("raise-retention", name, "Unless "+name+" is meant to keep fewer records here than at the source:",
 				"configs", "--alter", "--topic", name, "--add-config", configList(raised))}
 		}
+	}
+	if len(onlyHere) > 0 {
+		o.Steps = append(o.Steps, step("unconfigure-topic", name, "If these configs of topic "+name+ifUnwanted,
+			"configs", "--alter", "--topic", name, "--delete-config", strings.Join(onlyHere, ",")))
 	}
 	c.add(o)
 }
@@ -84,14 +94,19 @@ func (c *comparison) groupConfigs() {
 	if !everRead || !c.Here.GroupConfigs.Known {
 		return
 	}
-	atSource := map[string]bool{}
+	compared := map[string]bool{}
 	for name := range c.Source.GroupConfigs.Value {
-		atSource[name] = true
+		compared[name] = true
 	}
 	for _, g := range c.Source.Groups {
-		atSource[g.Name] = true
+		compared[g.Name] = true
 	}
-	for name := range atSource {
+	if c.Link.IsStandby() {
+		for name := range c.Here.GroupConfigs.Value {
+			compared[name] = true
+		}
+	}
+	for name := range compared {
 		here, source := c.Here.GroupConfigs.Value[name], c.Source.GroupConfigs.Value[name]
 		if !maps.Equal(here, source) {
 			c.configsOfGroup(name, here, source)
@@ -125,7 +140,7 @@ func (c *comparison) configsOfGroup(name string, here, source map[string]string)
 			"configs", "--alter", "--group", name, "--add-config", configList(add)))
 	}
 	if len(remove) > 0 {
-		o.Steps = append(o.Steps, step("unconfigure-group", "", "If these configs of group "+name+" were removed at the source, remove them here:",
+		o.Steps = append(o.Steps, step("unconfigure-group", "", "If these configs of group "+name+ifUnwanted,
 			"configs", "--alter", "--group", name, "--delete-config", strings.Join(remove, ",")))
 	}
 	if len(differing) > 0 {

@@ -20,10 +20,10 @@
 //   - The ends of the logs, and offsets that wait to become safe. Those are the link's lag.
 //   - Older records that only this cluster has, and those that Kafka Streams has purged after reading them.
 //   - Internal topics, and topics that only this cluster has if the pattern does not match them, or another link fills them.
-//   - Topic configs that no link copies, and an operator's overrides of keys that the source does not override.
+//   - Topic configs that no link copies, and overrides that only this cluster has on a topic that the link has created.
 //   - Offsets that only this cluster has, unless records were set aside after they were committed.
-//   - The configs of a group that only this cluster has, and group configs that Barnabas does not have.
+//   - The configs of a group that only the destination of a migration has, and group configs that Barnabas does not have.
 //   - ACLs that only this cluster has, if the link copies none, or they are of other topics.
-//   - Users, and ACLs of types that no link copies, that only the destination of a migration has.
+//   - Users, and ACLs that the link would not copy, that only the destination of a migration has.
 //   - Passwords, quotas and broker configs.
 package compare

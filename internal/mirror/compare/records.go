@@ -22,7 +22,7 @@ func (c *comparison) records() {
 	for key, o := range c.Source.Offsets {
 		if lacking[key.TopicPartition] && o.Offset < c.Source.Starts[key.TopicPartition].Here {
 			c.add(state.Omission{Kind: state.OmittedGroup, Name: key.Group, Effect: state.NeedsRecords, Topics: []string{key.Topic},
-				Reason: "it has yet to read older records that only the source has"})
+				Reason: "it has yet to read older records that only the source has, and skips them in this cluster"})
 		}
 	}
 }
@@ -64,6 +64,9 @@ func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]bool
 		o.Effect = state.LacksRecords
 		o.Reason = "the source has older records, which this cluster lacks"
 		again.Purpose = fmt.Sprintf("If this cluster needs the %d older offsets", missing)
+		if c.Link.Consistent { // a cut is complete only with the records that its groups have yet to read
+			again.Purpose += ", or their lack keeps the whole link from getting a recovery point (see `mirror status`)"
+		}
 	case remoteTail:
 		o.Reason = plan.TailIsRemote
 		again.Purpose = "To follow the source"

@@ -17,6 +17,9 @@ func (c *comparison) topics() {
 	add := func(name, reason string) {
 		c.add(state.Omission{Kind: state.OmittedTopic, Name: name, Reason: reason})
 	}
+	addNotCopied := func(name, reason string) {
+		c.add(state.Omission{Kind: state.OmittedTopic, Name: name, Reason: reason, Effect: state.NotCopied})
+	}
 	for _, name := range c.Source.Deleted {
 		add(name, "the source has deleted it; the copy stays, and nothing waits for it")
 	}
@@ -24,13 +27,15 @@ func (c *comparison) topics() {
 		_, awaited := c.Source.Awaited[name]
 		_, mirrored := c.Source.Mirrored[name]
 		switch {
+		case c.Source.Skipped[name] == ExistsHere:
+			addNotCopied(name, ExistsHere)
 		case c.Source.Skipped[name] != "":
 			add(name, c.Source.Skipped[name])
 		case mirrored && !awaited:
 			add(name, "the link's pattern no longer matches it; it is still copied, but nothing waits for it")
 		case c.Link.Excludes(name), c.copiedBySomeLink(name):
 		case awaited:
-			add(name, "it could not be created here yet")
+			addNotCopied(name, "it could not be created here yet")
 		case name != wire.SchemasTopic: // that has an entry of its own
 			add(name, "the link's pattern does not match it")
 		}

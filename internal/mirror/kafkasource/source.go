@@ -170,18 +170,6 @@ func sourceError(code int16) error {
 	return fmt.Errorf("the source responded with %w", wire.Code(code))
 }
 
-// The topic configs that are copied. The others concern placement, throttles or tiering.
-var (
-	// effectiveKeys are copied even if they are the source's defaults, which may differ from ours.
-	effectiveKeys = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms",
-		"min.compaction.lag.ms", "max.compaction.lag.ms", "max.message.bytes", "message.timestamp.type"}
-	overrideKeys = []string{"compression.type", "compression.gzip.level", "compression.lz4.level",
-		"compression.zstd.level", "file.delete.delay.ms", "flush.messages", "flush.ms", "index.interval.bytes",
-		"message.timestamp.after.max.ms", "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms",
-		"min.cleanable.dirty.ratio", "min.insync.replicas", "segment.bytes", "segment.index.bytes",
-		"segment.jitter.ms", "segment.ms"}
-)
-
 func (s *source) Configs(ctx context.Context, topics []string) (map[string]map[string]string, error) {
 	all := map[string]map[string]string{}
 	served, err := s.serves(ctx, kmsg.DescribeConfigs)
@@ -211,8 +199,8 @@ func (s *source) Configs(ctx context.Context, topics []string) (map[string]map[s
 		configs := map[string]string{}
 		for _, c := range r.Configs {
 			override := c.Source == kmsg.ConfigSourceDynamicTopicConfig || (response.Version == 0 && !c.IsDefault)
-			wanted := slices.Contains(overrideKeys, c.Name) || plan.IsForeignConfig(c.Name) // the link lists those
-			if c.Value != nil && ((override && wanted) || slices.Contains(effectiveKeys, c.Name)) {
+			wanted := slices.Contains(plan.OverrideKeys, c.Name) || plan.IsForeignConfig(c.Name) // the link lists those
+			if c.Value != nil && ((override && wanted) || slices.Contains(plan.EffectiveKeys, c.Name)) {
 				configs[c.Name] = *c.Value
 			}
 		}

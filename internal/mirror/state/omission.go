@@ -48,6 +48,7 @@ const (
 	KeepsLess         Effect = "keeps-less"          // once the topic is writable, it deletes records that the source would keep
 	LocalACL          Effect = "local-acl"           // only this cluster has the ACL
 	LacksRecords      Effect = "lacks-records"       // the topic is inexact
+	NotCopied         Effect = "not-copied"          // the topic is inexact, since it is missing or is no copy
 	NeedsRecords      Effect = "needs-records"       // the group has yet to read such records, so promote waits
 	InexactGroup      Effect = "inexact-group"       // the group may repeat or skip work
 	InexactWithoutCut Effect = "inexact-without-cut" // the same, unless a failover takes the offsets from a cut

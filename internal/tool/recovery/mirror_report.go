@@ -102,7 +102,7 @@ func (r *recoveryReport) addClaims(claims compare.Claims) {
 	r.Groups = claims.Groups
 	r.Unknown = claims.Unknown
 	r.Point.LacksOldest = len(claims.LackRecords) > 0
-	r.InexactTopics = append(r.InexactTopics, claims.LackRecords...)
+	r.InexactTopics = slices.Concat(r.InexactTopics, claims.LackRecords, claims.NotCopied)
 	slices.Sort(r.InexactTopics)
 	r.InexactTopics = slices.Compact(r.InexactTopics)
 }

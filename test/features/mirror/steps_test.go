@@ -126,3 +126,17 @@ func TestThePrintedFailoverOfAStoppedPartitionKeepsItsRecords(t *testing.T) {
 	writeBatches(standby, "t", "new")
 	fixture.Check(t, expect("the records", valuesOf(standby, "t"), "before-cut after-cut new"))
 }
+
+func TestAFailoverDoesNotClaimASkippedTopic(t *testing.T) {
+	t.Parallel()
+	primary, _ := single(t, "mirror.cut.interval.ms=200")
+	standby, _ := single(t)
+	primary.CreateTopic("t", 1)
+	primary.CreateTopic("t-both", 1)
+	standby.CreateTopic("t-both", 1)
+	createLink(standby, "t", primary, "--consistent")
+	standby.Await("mirror status", "The recovery point is")
+	standby.Succeeds("mirror pause --name t")
+	standby.Await("mirror status", "since the link was paused have not been compared")
+	standby.Succeeds("mirror failover --name t", "unless they use a topic", "Topics that are not at this point (1): t-both")
+}
