@@ -56,7 +56,7 @@ type waitingAppend struct {
 	c      *followed
 	lane   *lane
 	wait   storage.Wait
-	buffer *[]byte // of data.set
+	buffer *[]byte // of data.set; nil if that is a part of the response
 	data   partitionData
 	done   chan struct{}
 
@@ -93,9 +93,11 @@ func (f *fetcher) beginAppend(c *followed, d *partitionData, wait storage.Wait) 
 		f.backOff(c) // the records are fetched again
 		return
 	}
-	a.buffer = appendBuffers.Get().(*[]byte)
-	*a.buffer = append((*a.buffer)[:0], d.set...) // the next response overwrites d.set
-	a.data.set = *a.buffer
+	if !f.waiting.mayUseResponse() {
+		a.buffer = appendBuffers.Get().(*[]byte)
+		*a.buffer = append((*a.buffer)[:0], d.set...) // the next response overwrites d.set
+		a.data.set = *a.buffer
+	}
 	c.appending = true
 	f.waiting.begun = append(f.waiting.begun, a)
 	f.m.work.Go(func() {
@@ -108,6 +110,10 @@ func (f *fetcher) beginAppend(c *followed, d *partitionData, wait storage.Wait) 
 		f.wakeUp()
 	})
 }
+
+// mayUseResponse reports whether an append needs no copy of its records. If it steps out, it keeps the
+// whole response in memory. That is rare under sharedGrace, and happens to one response at a time.
+func (w *waitingAppends) mayUseResponse() bool { return w.allSync && len(w.out) == 0 }
 
 func (w *waitingAppends) lane(key laneKey) *lane {
 	if w.lanes == nil {
@@ -128,6 +134,7 @@ func (f *fetcher) awaitAppends() {
 	grace := time.NewTimer(f.grace())
 	defer grace.Stop()
 	expired := false
+	responseInUse := false
 	besidePlain := time.Since(w.plainAt) < plainRecently
 	for _, a := range w.begun {
 		yields := besidePlain && a.wait == storage.WaitForTransaction
@@ -143,9 +150,13 @@ func (f *fetcher) awaitAppends() {
 			continue
 		}
 		f.s.forget(a.c)
-		a.lane.outBytes += len(*a.buffer)
+		responseInUse = responseInUse || a.buffer == nil
+		a.lane.outBytes += len(a.data.set)
 		w.out = append(w.out, a)
 		w.changed = time.Now()
+	}
+	if responseInUse {
+		f.conn.RetainResponse()
 	}
 	clear(w.begun)
 	w.begun = w.begun[:0]
@@ -186,7 +197,9 @@ func (a *waitingAppend) finished() bool {
 }
 
 func (f *fetcher) completeAppend(a *waitingAppend) {
-	defer appendBuffers.Put(a.buffer)
+	if a.buffer != nil {
+		defer appendBuffers.Put(a.buffer)
+	}
 	if a.c.state == removed {
 		return
 	}
@@ -204,7 +217,7 @@ func (f *fetcher) resumeAppended() {
 			still = append(still, a)
 			continue
 		}
-		a.lane.outBytes -= len(*a.buffer)
+		a.lane.outBytes -= len(a.data.set)
 		w.changed = time.Now()
 		f.completeAppend(a)
 		if a.c.state == fetching {

@@ -187,3 +187,21 @@ func TestAFollowerReportsPlainRecordsDuringTheFsyncOfATransaction(t *testing.T) 
 		}
 	})
 }
+
+func TestALaterResponseDoesNotOverwriteRecordsThatWaitForADisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newStalledFollower(t, vfs.OpWrite, ".log", "log.flush.interval.messages", "1")
+		f.leader.lead(f.Manager, 0, 1)
+		f.append()
+		f.append()
+		f.stalled.Store(true)
+		f.append()
+		f.leader.append(1, strings.Repeat("w", 3000)) // covers both sets of the previous response
+		f.leader.change(func() { f.leader.lose = true })
+		elapse(100 * time.Millisecond)
+		f.wantReported(t, 0, 4)
+		f.wantReported(t, 1, 2)
+		close(f.release)
+		f.leader.untilCopied(f.Manager, 1)
+	})
+}

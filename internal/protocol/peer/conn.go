@@ -166,6 +166,12 @@ func (c *Conn) RoundTrip(ctx context.Context, key, version int16, appendBody fun
 	return c.exchange(ctx, func(*Versions) (wire.Header, func([]byte) []byte, error) { return h, appendBody, nil }, read)
 }
 
+// RetainResponse keeps the last body from RoundTrip or [Pipeline.Receive] valid: later responses get
+// another buffer. It is for a Conn that only the calling goroutine uses, and may be called from read.
+func (c *Conn) RetainResponse() {
+	c.in = bytes.Clone(c.in) // a pipeline may have read ahead
+}
+
 type builder func(*Versions) (wire.Header, func([]byte) []byte, error)
 
 func (c *Conn) exchange(ctx context.Context, build builder, read func([]byte) error) error {
