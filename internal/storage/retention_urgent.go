@@ -13,8 +13,7 @@ const (
 	skippedDeleteDelay = time.Minute
 )
 
-// needsSpace leaves out a directory that denies writes, which counts as full but can delete nothing.
-func (d *logDir) needsSpace() bool { return d.Online() && d.space.Tight() && !d.space.Unwritable() }
+func (d *logDir) needsSpace() bool { return d.Online() && d.space.Tight() }
 
 // relieveTightDirs lets a lower retention or a deletion free space within seconds while writes fail.
 // It removes only what regular cleanup would, and invariant 8 protects readers.

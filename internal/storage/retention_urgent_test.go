@@ -2,6 +2,7 @@ package storage
 
 import (
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -35,4 +36,36 @@ func TestALowerRetentionFreesAFullDiskWithinSeconds(t *testing.T) {
 		}
 		must(t, m.Close())
 	}
+}
+
+func TestALowerRetentionFreesADiskThatTakesNoByte(t *testing.T) {
+	denied := false
+	disk := vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op, _ string, _ int) error {
+		if denied && op == vfs.OpWrite {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	c := newClock()
+	m := open(t, options(t, disk, c))
+	l := tenRecords(t, m)
+	m.Tick(c.advance(time.Hour))
+	first := layout.OffsetName(l.StartOffset(), layout.LogSuffix)
+	denied = true
+	l.dir().space.NoteDenied()
+	m.Tick(c.advance(time.Second))
+	if !l.dir().space.Unwritable() {
+		t.Fatal("the directory takes a file")
+	}
+
+	l.SetConfig(topicConfig(t, "retention.bytes", "1", "retention.ms", "-1"))
+	m.Tick(c.advance(5 * time.Second))
+	for name := range list(t, disk, l.path()) {
+		if strings.HasPrefix(name, first) {
+			t.Errorf("%s remains", name)
+		}
+	}
+	must(t, l.Err())
+	denied = false
+	must(t, m.Close())
 }
