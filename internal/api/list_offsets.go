@@ -266,7 +266,7 @@ func (l *listing) find(ctx context.Context, p *replica.Partition, name []byte, i
 	// After an election the high watermark may be below an offset that the previous leader
 	// returned. Return an error rather than go backwards (KIP-207).
 	lagging := wire.None
-	if l.replica == consumerReplica && view.EpochStart > p.HighWatermark() {
+	if l.replica == consumerReplica && view.InheritedEnd() > p.HighWatermark() {
 		if lagging = wire.LeaderNotAvailable; l.q.Version >= 5 {
 			lagging = wire.OffsetNotAvailable
 		}

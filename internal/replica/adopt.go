@@ -270,6 +270,7 @@ func (p *Partition) restartEpoch(epoch int32) error {
 	err := p.log.AssignEpoch(epoch)
 	v := *p.view.Load()
 	v.EpochStart, v.Adoptions = p.log.EndOffset(), v.Adoptions+1
+	v.inheritedEnd = v.EpochStart
 	inherited := p.inherit(p.view.Load(), &v)
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -214,7 +214,10 @@ func (q *isrChanges) handleResult(c *isrChange, r *kmsg.AlterPartitionResponseTo
 		q.m.events.Info("ISR change was based on stale state; waiting for the controller", "partition", c.p.TopicPartition.String(), "code", code, "isr", c.isr)
 		return true
 	case wire.OperationNotAttempted, wire.IneligibleReplica, wire.InvalidRequest:
-		q.m.events.Info("controller rejected ISR change", "partition", c.p.TopicPartition.String(), "code", code, "isr", c.isr)
+		// The change is proposed again for as long as a follower is ineligible, as on a full disk.
+		if logged := c.p.rejectedVersion.Swap(new(c.version)); logged == nil || *logged != c.version {
+			q.m.events.Info("controller rejected ISR change", "partition", c.p.TopicPartition.String(), "code", code, "isr", c.isr)
+		}
 		c.rejected()
 		return true
 	}

@@ -263,3 +263,17 @@ func TestIdleFollowerIsNotTakenForALateOne(t *testing.T) {
 type asker struct{ at time.Time }
 
 func (a asker) LastFetch() time.Time { return a.at }
+
+func TestOnlyAnotherLeaderCanHaveCommittedMore(t *testing.T) {
+	p := leading(t, &fakeController{}, config.LatestIBP, time.Hour, 1, 2, 3)
+	p.put(t, 3)
+	for _, step := range []struct {
+		epoch int32
+		want  int64
+	}{{6, 0}, {7, 0}, {9, 3}, {10, 3}} {
+		apply(t, p.m, 7, 1, p.log.TopicID(), state(0, 1, step.epoch, 1, 2, 3))
+		if got := p.View().InheritedEnd(); got != step.want {
+			t.Errorf("in epoch %d, the inherited end is %d, want %d", step.epoch, got, step.want)
+		}
+	}
+}

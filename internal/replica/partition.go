@@ -36,9 +36,14 @@ type View struct {
 	Adding          []int32
 	Removing        []int32
 
-	solo    bool // no other replicas, so the high watermark is the log end offset
-	unclean bool // the state has Kafka's mark of an unclean election
+	inheritedEnd int64 // see InheritedEnd
+	solo         bool  // no other replicas, so the high watermark is the log end offset
+	unclean      bool  // the state has Kafka's mark of an unclean election
 }
+
+// InheritedEnd returns the offset up to which an earlier leader can have committed. Unlike EpochStart, it
+// does not rise when the same leader gets the next epoch, as when the controller shrinks the ISR.
+func (v *View) InheritedEnd() int64 { return min(v.inheritedEnd, v.EpochStart) }
 
 // notLeaderCode returns the error code for clients of a partition that is not led
 // here.
@@ -78,6 +83,9 @@ type Partition struct {
 	rebuild atomic.Bool
 	// doubtsEpoch is set if a corrupt epoch could make it win an election from outside the ISR. Guarded by role.
 	doubtsEpoch bool
+
+	// rejectedVersion is the partition epoch in which a rejected ISR change was last logged, or nil.
+	rejectedVersion atomic.Pointer[int32]
 
 	candidacy candidacy // guarded by Manager.mu
 
@@ -339,6 +347,10 @@ func (p *Partition) become(v *View) error {
 		v.EpochStart = end
 		if old.Role == Leader && old.LeaderEpoch == v.LeaderEpoch {
 			v.EpochStart = old.EpochStart
+		}
+		v.inheritedEnd = end
+		if old.Role == Leader && (v.LeaderEpoch == old.LeaderEpoch || v.LeaderEpoch == old.LeaderEpoch+1) {
+			v.inheritedEnd = old.InheritedEnd() // no other broker has led in between
 		}
 		v.LeaderSince = v.LeaderEpoch
 		if old.Role == Leader {
