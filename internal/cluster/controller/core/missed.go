@@ -14,6 +14,11 @@ import (
 // record. A record has no effect while the assignment still has its broker.
 func (m *Machine) recordRemovals(replicas []replica) {
 	replicas = filter(replicas, m.needsRemovalRecord)
+	if len(replicas) > 0 && !m.cfg.Quorum && len(m.others()) > 0 {
+		// A Kafka broker saves no possible loss when it is elected uncleanly. A replica that is out of
+		// sync may then have the only complete log, and nothing would tell its broker to keep it.
+		replicas = filter(replicas, func(r replica) bool { return slices.Contains(r.lead.ISR, r.broker) })
+	}
 	var units []Unit
 	// The parents may exist already, so each is a unit of its own.
 	if len(replicas) > 0 {

@@ -11,12 +11,13 @@ func TestARemovedReplicaIsRecordedUntilItIsAssignedAgain(t *testing.T) {
 		script   []string
 		recorded bool
 	}{
-		"moved off a dead broker":    {[]string{"create t 1,3", "down 3", "reassign t-0 1,2", "isr t-0 1,2"}, true},
-		"the move has not finished":  {[]string{"create t 1,3", "down 3", "reassign t-0 1,2"}, false},
-		"a move to it is cancelled":  {[]string{"create t 1", "reassign t-0 1,3", "down 3", "reassign t-0 cancel"}, true},
+		"moved off a dead broker":    {[]string{"ours 2", "create t 1,3", "down 3", "reassign t-0 1,2", "isr t-0 1,2"}, true},
+		"another may run Kafka":      {[]string{"create t 2,3", "down 3", "reassign t-0 2"}, false},
+		"the move has not finished":  {[]string{"ours 2", "create t 1,3", "down 3", "reassign t-0 1,2"}, false},
+		"a move to it is cancelled":  {[]string{"ours 2", "create t 1", "reassign t-0 1,3", "down 3", "reassign t-0 cancel"}, true},
 		"it is dead, but registered": {[]string{"create t 1,3", "ours 3", "hold 3", "reassign t-0 1"}, true},
 		"it may run Kafka":           {[]string{"create t 1,3", "reassign t-0 1"}, false},
-		"it is assigned again":       {[]string{"create t 1,3", "down 3", "reassign t-0 1", "failover", "up 3", "reassign t-0 1,3"}, false},
+		"it is assigned again":       {[]string{"ours 2", "create t 1,3", "down 3", "reassign t-0 1", "failover", "up 3", "reassign t-0 1,3"}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := cluster(t, []string{"1,2,3"})
