@@ -255,7 +255,8 @@ func (c *Consumer) connectKafka() (*kgo.Client, error) {
 	if c.config.dialTimeout > 0 {
 		opts = append(opts, kgo.DialTimeout(c.config.dialTimeout))
 	}
-	return c.config.secure.newClient(slices.Concat(opts, c.config.native, c.config.secure.options))
+	dial := c.config.secure.dialOptions(c.config.dialTimeout, true) // fetches are retried without limit
+	return c.config.secure.newClient(slices.Concat(opts, c.config.native, c.config.secure.options, dial))
 }
 
 // Commit commits the offsets of the records that the streams have returned from Next or

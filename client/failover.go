@@ -2,11 +2,12 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
+	"net"
 	"slices"
 	"time"
 
-	"barnabas/internal/security"
 	"barnabas/internal/sys/redial"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,8 +20,6 @@ const (
 	minOverhead, maxOverhead = 2 * time.Second, 15 * time.Minute
 	// maxIdempotentInFlight is how many batches of a producer a broker remembers.
 	maxIdempotentInFlight = 5
-	// failoverRetries replaces the default of 3, so that shorter attempts outlast as long an outage.
-	failoverRetries = 15
 )
 
 // dialTimeout returns 0 if the properties set none. Java's timeout grows from the first
@@ -33,13 +32,29 @@ func (r *propertyReader) dialTimeout() (timeout time.Duration) {
 	return timeout
 }
 
-// dialWithin bounds a dialer, since kgo.DialTimeout applies only to kgo's own. It also
-// keeps the requests that are queued for a dead machine from each waiting that long.
-func dialWithin(timeout time.Duration, dial security.DialFunc) security.DialFunc {
-	if timeout == 0 {
-		return dial
+// dialOptions bound the dialer, since kgo.DialTimeout applies only to kgo's own. With failFast,
+// the requests that are queued for a dead machine do not each wait that long.
+func (s brokerSecurity) dialOptions(timeout time.Duration, failFast bool) []kgo.Opt {
+	switch {
+	case s.dial == nil:
+		return nil
+	case timeout == 0:
+		return []kgo.Opt{kgo.Dialer(s.dial)}
+	case failFast:
+		return []kgo.Opt{kgo.Dialer(redial.Within(timeout, s.dial))}
 	}
-	return redial.Within(timeout, dial)
+	return []kgo.Opt{kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return s.dial(ctx, network, address)
+	})}
+}
+
+// retriesWithoutLimit reports whether only the delivery timeout ends a sender's retries. Only then
+// may its dials fail fast: kgo counts each as a retry, so they would use up a limit in a moment.
+func (c *producerConfig) retriesWithoutLimit(idempotent bool) bool {
+	quickFailover := idempotent && c.failoverTimeout > 0
+	return c.retries >= maxRetries || quickFailover && !c.retriesSet
 }
 
 // readRequestTimeout recognizes settings for quick failover. They are written for Java's
@@ -66,9 +81,16 @@ func (c *producerConfig) failoverOptions() []kgo.Opt {
 	half := max(c.failoverTimeout/2, minOverhead)
 	opts := []kgo.Opt{kgo.ProduceRequestTimeout(half), kgo.RequestTimeoutOverhead(half)}
 	if !c.retriesSet {
-		opts = append(opts, kgo.RecordRetries(failoverRetries), kgo.RequestRetries(failoverRetries))
+		// Shorter attempts must outlast as long an outage.
+		opts = append(opts, kgo.RecordRetries(maxRetries), kgo.RequestRetries(maxRetries))
 	}
 	return opts
+}
+
+// isRejectedLogin reports whether an error comes from a wrong password, mechanism or CA.
+func isRejectedLogin(err error) bool {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	return untrusted || errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism)
 }
 
 // idempotenceChoices returns whether each of the producer's senders is idempotent, in order of preference.

@@ -1,11 +1,17 @@
 package client
 
 import (
+	"context"
+	"crypto/tls"
+	"errors"
 	"log/slog"
+	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -52,5 +58,50 @@ func TestOnlyAnIdempotentClientGetsShortTimeouts(t *testing.T) {
 		if err := p.Close(t.Context()); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+func TestFailedDialsDoNotUseUpTheRetriesAtOnce(t *testing.T) {
+	const file = "bootstrap.servers=127.0.0.1:1\nsecurity.protocol=SSL\nrequest.timeout.ms=10000\nsocket.connection.setup.timeout.ms=5000\n"
+	silent := kgo.Dialer(func(ctx context.Context, _, _ string) (net.Conn, error) {
+		<-ctx.Done()
+		return nil, &net.OpError{Op: "dial", Err: ctx.Err()}
+	})
+	for _, property := range []string{"", "retries=3", "acks=1"} {
+		synctest.Test(t, func(t *testing.T) {
+			props, err := ReadProperties(strings.NewReader(file + property))
+			if err != nil {
+				t.Fatal(err)
+			}
+			p, err := NewProducer(ProducerProperties(props), Native(silent), Logger(slog.New(slog.DiscardHandler)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer p.Close(t.Context())
+			began := time.Now()
+			err = p.Send(t.Context(), &Record{Topic: "orders"})
+			if waited := time.Since(began); err == nil || waited < time.Minute || waited > 3*time.Minute {
+				t.Errorf("with %q: %v after %v, want an error after one to three minutes", property, err, waited)
+			}
+		})
+	}
+}
+
+func TestARejectedLoginIsNotRetriedUntilTheDeliveryTimeout(t *testing.T) {
+	props := map[string]string{"bootstrap.servers": "127.0.0.1:1", "request.timeout.ms": "10000", "socket.connection.setup.timeout.ms": "5000"}
+	for _, rejection := range []error{kerr.SaslAuthenticationFailed, &tls.CertificateVerificationError{Err: errors.New("unknown authority")}} {
+		synctest.Test(t, func(t *testing.T) {
+			reject := kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return nil, rejection })
+			p, err := NewProducer(ProducerProperties(props), Native(reject))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer p.Close(t.Context())
+			began := time.Now()
+			err = p.Send(t.Context(), &Record{Topic: "orders"})
+			if waited := time.Since(began); !errors.Is(err, rejection) || waited > time.Second {
+				t.Errorf("%v after %v, want %v at once", err, waited, rejection)
+			}
+		})
 	}
 }

@@ -97,6 +97,7 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 	_, p.scala = b.native.(scalaPartitioner)
 
 	p.topics = newTopicGate(p.senders, limits, p.delivery)
+	p.topics.stopsAtLogin = p.config.failoverTimeout > 0
 	p.limiter = p.newLimiter()
 	p.syncLimiter = p.newLimiter()
 	p.callbacks = newCallbackQueue(c, p.limiter)

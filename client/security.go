@@ -19,8 +19,9 @@ import (
 
 // brokerSecurity is what security.protocol, ssl.* and sasl.* add to the options of Native.
 type brokerSecurity struct {
-	protocol string    // empty if the properties name none
-	options  []kgo.Opt // they follow those of Native
+	protocol string            // empty if the properties name none
+	options  []kgo.Opt         // they follow those of Native
+	dial     security.DialFunc // nil if kgo's or that of Native is used
 	// noLogin is why the properties give no login although the protocol needs one. Native may have it.
 	noLogin error
 }
@@ -54,11 +55,11 @@ func newBrokerSecurity(props map[string]string, native []kgo.Opt, dialTimeout ti
 		if err != nil {
 			return s, err
 		}
-		s.options = append(s.options, kgo.Dialer(dialWithin(dialTimeout, dial)))
+		s.dial = dial
 	}
 	dialsNatively := func(option kgo.Opt) bool { return setsTLSConfig(option) || conflicts(option, kgo.DialTLS()) }
 	if !asked.TLS && dialTimeout > 0 && !slices.ContainsFunc(native, dialsNatively) {
-		s.options = append(s.options, kgo.Dialer(dialWithin(dialTimeout, new(net.Dialer).DialContext)))
+		s.dial = new(net.Dialer).DialContext
 	}
 	if !asked.SASL {
 		return s, nil

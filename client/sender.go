@@ -42,7 +42,8 @@ type sender struct {
 func newSender(ctx context.Context, c *producerConfig, idempotent bool, limits *batchLimits, finish func(*kgo.Record, error)) (*sender, error) {
 	clock := &deliveryClock{}
 	options := append(c.kafkaOptions(idempotent), kgo.ProducerBatchMaxBytesFn(limits.of))
-	options = slices.Concat(options, c.native, c.secure.options, []kgo.Opt{kgo.WithHooks(clock)})
+	dial := c.secure.dialOptions(c.dialTimeout, c.retriesWithoutLimit(idempotent))
+	options = slices.Concat(options, c.native, c.secure.options, dial, []kgo.Opt{kgo.WithHooks(clock)})
 	kafka, err := c.secure.newClient(options)
 	if err != nil {
 		return nil, err
@@ -78,6 +79,12 @@ func (o *sender) produce(s *inFlightRecord, aloneAbove int) {
 		o.mu.drained = make(chan struct{})
 		go o.drain()
 	}
+}
+
+// fail completes a record without sending it.
+func (o *sender) fail(s *inFlightRecord, err error) {
+	s.via = o
+	o.finish(&s.kafka, err)
 }
 
 func (o *sender) handOver(s *inFlightRecord) {

@@ -34,6 +34,9 @@ type topicGate struct {
 	limits  *batchLimits
 	wait    time.Duration
 	ready   atomic.Pointer[map[string]route] // copied on write
+	// stopsAtLogin fails the held records if a broker rejects the login. With the settings
+	// of a quick failover, kgo would repeat that login until the delivery timeout.
+	stopsAtLogin bool
 
 	mu struct {
 		sync.Mutex
@@ -91,7 +94,8 @@ func (n *topicGate) await(ctx context.Context, topic string, wasMissing bool) {
 	defer cancel()
 	r := route{n.senders[0], n.senders[0].aloneAbove("")}
 	ready := false
-	metadata, missing := n.find(ctx, topic, wasMissing)
+	metadata, missing, err := n.find(ctx, topic, wasMissing)
+	rejected := n.stopsAtLogin && isRejectedLogin(err)
 	if metadata != nil {
 		settings := n.limits.load(ctx, topic, mayDescribeConfigs(metadata))
 		r.sender, ready = chooseSender(ctx, n.senders, settings)
@@ -101,6 +105,10 @@ func (n *topicGate) await(ctx context.Context, topic string, wasMissing bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, s := range n.mu.waiting[topic] {
+		if rejected {
+			r.sender.fail(s, err)
+			continue
+		}
 		r.sender.produce(s, r.aloneAbove)
 	}
 	delete(n.mu.waiting, topic)
@@ -156,7 +164,7 @@ const leaderWait = time.Second
 // find polls the metadata until the topic and its leaders exist. It returns nil if the topic
 // is missing, or immediately if no broker responds, because producing has its own retries.
 // It does not wait a second time for a topic that was missing.
-func (n *topicGate) find(ctx context.Context, topic string, wasMissing bool) (found *kmsg.MetadataResponseTopic, missing bool) {
+func (n *topicGate) find(ctx context.Context, topic string, wasMissing bool) (found *kmsg.MetadataResponseTopic, missing bool, _ error) {
 	var seen time.Time
 	for {
 		req := kmsg.NewPtrMetadataRequest()
@@ -165,7 +173,7 @@ func (n *topicGate) find(ctx context.Context, topic string, wasMissing bool) (fo
 		req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
 		resp, err := req.RequestWith(ctx, n.kafka)
 		if err != nil || len(resp.Topics) != 1 {
-			return nil, missing
+			return nil, missing, err
 		}
 		t := &resp.Topics[0]
 		switch kerr.ErrorForCode(t.ErrorCode) {
@@ -177,19 +185,19 @@ func (n *topicGate) find(ctx context.Context, topic string, wasMissing bool) (fo
 				return p.ErrorCode == kerr.LeaderNotAvailable.Code
 			})
 			if !leaderless || time.Since(seen) > leaderWait {
-				return t, false
+				return t, false, nil
 			}
 		case kerr.UnknownTopicOrPartition:
 			missing = true
 			if wasMissing {
-				return nil, true
+				return nil, true, nil
 			}
 		case kerr.LeaderNotAvailable: // it is being created
 		default:
-			return nil, false
+			return nil, false, nil
 		}
 		if !pacing.Sleep(ctx, 50*time.Millisecond) {
-			return nil, missing
+			return nil, missing, nil
 		}
 	}
 }

@@ -4,6 +4,8 @@
 // twice for each queued request, one request after the other, and moves a partition to its new
 // leader only when that queue is empty. Those waits add up to a minute.
 //
+// franz-go counts a dial that fails at once as a retry. So limit the retries by time, and not by number.
+//
 // A dialer has one lock, which it never holds across I/O, and no goroutine.
 //
 // Invariants:
