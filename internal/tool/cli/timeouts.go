@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -58,4 +59,15 @@ func ConsumerTimeouts(props map[string]string) []kgo.Opt {
 	}
 	// After a fetch has timed out, kgo tries the same machine again, so each attempt gets half of the time.
 	return []kgo.Opt{kgo.RequestTimeoutOverhead(max(t.request/2, minOverhead))}
+}
+
+// MemberRetries are further options for a group's member. With a connection timeout, the dials that
+// follow a failed one fail at once. They would use up a heartbeat's retries in two seconds, and the
+// member would then join again and repeat its uncommitted records. So only time limits its retries.
+func MemberRetries(props map[string]string) []kgo.Opt {
+	t, _ := readTimeouts(props) // Connect reports an invalid value
+	if t.dial == 0 {
+		return nil
+	}
+	return []kgo.Opt{kgo.RequestRetries(math.MaxInt32)}
 }

@@ -1,13 +1,19 @@
 package cli
 
 import (
+	"context"
+	"net"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/sys/redial"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestAShortRequestTimeoutAppliesOnlyToConsumers(t *testing.T) {
@@ -45,4 +51,28 @@ func TestAnInvalidTimeoutIsNamed(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), setupTimeoutKey) {
 		t.Errorf("got %v", err)
 	}
+}
+
+func TestAMemberRetriesThroughABriefNetworkFault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		props := map[string]string{requestTimeoutKey: "10000", setupTimeoutKey: "5000"}
+		options, err := ClientOptions("127.0.0.1:1", props, config.JVMOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		silent := redial.Within(5*time.Second, func(ctx context.Context, _, _ string) (net.Conn, error) {
+			<-ctx.Done()
+			return nil, &net.OpError{Op: "dial", Err: ctx.Err()}
+		})
+		k, err := kgo.NewClient(slices.Concat(options, MemberRetries(props), []kgo.Opt{kgo.Dialer(silent)})...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer k.Close()
+		began := time.Now()
+		_, err = k.SeedBrokers()[0].RetriableRequest(t.Context(), kmsg.NewPtrHeartbeatRequest())
+		if waited := time.Since(began); err == nil || waited < 20*time.Second || waited > 30*time.Second {
+			t.Errorf("%v after %v, want an error after about 25s", err, waited)
+		}
+	})
 }

@@ -242,6 +242,7 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 	}
 	if group := o.props["group.id"]; group != "" {
 		opts = append(opts, kgo.ConsumerGroup(group), kgo.ConsumeResetOffset(reset), kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()))
+		opts = append(opts, cli.MemberRetries(o.props)...)
 		if o.props["enable.auto.commit"] == "false" {
 			return append(opts, kgo.DisableAutoCommit()), nil
 		}
