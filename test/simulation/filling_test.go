@@ -131,7 +131,7 @@ func (f *filling) shrinkDisks() {
 	}
 }
 
-// startOthers runs the producers of other topics, and the seed's crashes.
+// startOthers runs the producers of other topics, and the seed's share consumers and crashes.
 func (f *filling) startOthers() (stop func()) {
 	ctx, cancel := context.WithCancel(f.ctx)
 	var actors sync.WaitGroup
@@ -142,6 +142,7 @@ func (f *filling) startOthers() (stop func()) {
 			run(c)
 		})
 	}
+	f.w.shares.start(ctx, f.w, f.rng, &actors)
 	if f.crashes {
 		f.w.faults = []fault{{"kill", kill}, {"restart", restart}, {"power-loss", powerLoss}}
 		rng := f.rng.fork()
@@ -249,14 +250,25 @@ func (f *filling) awaitRelief() (err error) {
 }
 
 // checkKept checks that every replica has the records that were above the high watermark.
-func (f *filling) checkKept() error {
+// In a tiered seed, the leader must serve those that precede a replica's local log.
+func (f *filling) checkKept() (err error) {
 	p, replicas := f.w.replicasOf(scratchTopic)
+	var served view
+	if f.w.remote != nil {
+		served, err = f.readAll(p.partitionID, readUncommitted)
+		if err != nil {
+			return err
+		}
+	}
 	f.w.mu.Lock()
 	defer f.w.mu.Unlock()
 	for _, m := range replicas {
 		log := m.imageLocked().logLocked(p.partitionID)
 		for offset, id := range f.kept {
 			stored, _ := log.at(offset)
+			if len(log) == 0 || offset < log[0].offset {
+				stored, _ = served.log.at(offset)
+			}
 			if offset >= f.deleted && stored.id != id {
 				return fmt.Errorf("%s lacks offset %d, although records were deleted only below %d", m.name, offset, f.deleted)
 			}
