@@ -76,7 +76,12 @@ func (l *Log) EndOffsetForEpoch(epoch int32) storage.EpochEnd {
 			end.EndOffset = min(end.EndOffset, max(e.Start, s.Start))
 			break
 		}
-		end.Epoch = e.Epoch
+		// DeleteRecords can skip records that were never uploaded, and whose epochs the catalog lacks.
+		// So an epoch whose records are all deleted does not show that no later one followed it.
+		first := max(e.Start, s.Start)
+		if first < s.End && catalog.EpochAt(s.Epochs, first) == e.Epoch {
+			end.Epoch = e.Epoch
+		}
 	}
 	return end
 }

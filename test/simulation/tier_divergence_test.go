@@ -68,3 +68,25 @@ func TestTierAdmitsNoFollowerThatOnlyTheCatalogCanCheck(t *testing.T) {
 		x.until("the divergence is reported", func() bool { return fetch().DivergingEpoch.EndOffset == shared })
 	})
 }
+
+func TestTierReportsNoDivergenceAfterDeletingRecordsThatWereOnlyLocal(t *testing.T) {
+	onTieredCluster(t, func(x *tiered) {
+		x.assign(0, 1, 2, 3)
+		x.write(2)
+		x.untilRemote()
+		x.set("segment.ms=3600000", "local.retention.ms=3600000")
+		x.assign(0, 2, 3, 1)
+		end := x.write(1)
+		epoch := x.read().log[end-1].leaderEpoch
+		code := x.deleteRecords(end)
+		x.expect(code == wire.None, "deleting the records: %v", code)
+
+		query := kmsg.OffsetForLeaderEpochRequestTopic{Topic: x.p.Topic,
+			Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{CurrentLeaderEpoch: -1, LeaderEpoch: epoch}}}
+		r := call[*kmsg.OffsetForLeaderEpochResponse](x.client, 2, &kmsg.OffsetForLeaderEpochRequest{
+			Version: 3, ReplicaID: 1, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{query}})
+		x.expect(r != nil, "no response")
+		got := r.Topics[0].Partitions[0]
+		x.expect(got.LeaderEpoch == epoch && got.EndOffset == end, "want epoch %d to end at %d, got %+v", epoch, end, got)
+	})
+}
