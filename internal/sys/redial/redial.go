@@ -17,6 +17,7 @@ package redial
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"sync"
@@ -66,6 +67,7 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	if err != nil {
 		// A refused connection, or the end of the caller's own context, comes before the deadline.
 		if !time.Now().Before(deadline) {
+			err = asDialTimeout(err, network, address)
 			d.markDead(state, err)
 		}
 		return nil, err
@@ -75,6 +77,15 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	defer d.mu.Unlock()
 	state.open[c] = true
 	return c, nil
+}
+
+// asDialTimeout covers a TLS handshake that timed out, as with a frozen broker whose kernel still
+// accepts connections. franz-go looks for a new coordinator only after an error of the dial itself.
+func asDialTimeout(err error, network, address string) error {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		return err
+	}
+	return fmt.Errorf("handshake with %s: %w", address, &net.OpError{Op: "dial", Net: network, Err: context.DeadlineExceeded})
 }
 
 // begin returns the timeout for a dial, or the recent failure that stands for it.

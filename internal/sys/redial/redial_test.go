@@ -48,6 +48,10 @@ func (m *machine) failsAfter(ctx context.Context, want time.Duration) {
 	if !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != want {
 		m.t.Errorf("%v after %v, want a timeout after %v", err, time.Since(began), want)
 	}
+	op, isOp := errors.AsType[*net.OpError](err)
+	if ctx.Err() == nil && (!isOp || op.Op != "dial" || !op.Timeout()) {
+		m.t.Errorf("franz-go would not take %v for a dial's timeout", err)
+	}
 }
 
 // readTimesOut is false for a closed connection.
