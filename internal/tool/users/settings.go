@@ -236,7 +236,7 @@ func (s *clientSettings) files() (files []settingsFile) {
 	}
 	files = append(files,
 		settingsFile{"java.properties", "for Java clients, Kafka's scripts and --command-config", java},
-		settingsFile{"librdkafka.properties", "for kcat -F, and Confluent's clients for Python, Go, .NET and JavaScript", plainPairs(s.Librdkafka)},
+		settingsFile{"librdkafka.properties", "for kcat -F, and Confluent's clients for Python, Go, .NET and JavaScript; fails over slowly", plainPairs(s.Librdkafka)},
 		s.roleFile("producer", s.LibrdkafkaProducer, librdkafkaProducer),
 		s.roleFile("consumer", s.LibrdkafkaConsumer, librdkafkaConsumer),
 	)
