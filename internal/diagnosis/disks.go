@@ -50,6 +50,9 @@ var (
 	})
 )
 
+// IsFullDisk reports whether a finding is of a log directory that rejects writes for lack of space.
+func (f Finding) IsFullDisk() bool { return f.Code == diskFull.Code }
+
 // storageProblems are those of one broker's log directories. diskLimit is in percent.
 func storageProblems(b *balance.Broker, diskLimit int) []problem.Problem {
 	var problems []problem.Problem

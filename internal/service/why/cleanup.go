@@ -60,7 +60,8 @@ func cleanupObstacle(l *storage.Log) string {
 	case c.CleanupSuspended != "":
 		return "" // that has a reason of its own
 	case !c.Delete:
-		return "the topic's cleanup.policy lacks delete. Grow the disk, or free the space of another topic."
+		return "the topic's cleanup.policy lacks delete. Grow the disk, or free the space of another topic. " +
+			"As a last resort, delete this topic, or add delete to its policy, after which retention also deletes the current value of a key."
 	case c.FileDeleteDelayMs > time.Minute.Milliseconds():
 		return "file.delete.delay.ms keeps deleted segments. Set it to 60000 before you lower the retention. " +
 			"A restart of the broker removes the segments that wait already."

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
+	"barnabas/internal/diagnosis"
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/operation/timespec"
@@ -114,6 +116,9 @@ func explainLag(c *cli.Call) error {
 	if isStuck && interval < groups.SampleInterval {
 		c.Warnf("clients commit every 5s by default, so within %v a healthy group can seem to make no progress.", interval)
 	}
+	if len(e.Reasons) > 0 {
+		warnOfFullDisks(c, k)
+	}
 	if c.JSON {
 		return c.PrintJSON(e)
 	}
@@ -126,6 +131,17 @@ func explainLag(c *cli.Call) error {
 		c.Printf("If a consumer fails on a record, \"barnabas why --help\" shows how to skip it.\n")
 	}
 	return nil
+}
+
+// warnOfFullDisks names a cause that the group's offsets cannot tell from a consumer that hangs.
+func warnOfFullDisks(c *cli.Call, k *kgo.Client) {
+	ctx, cancel := context.WithTimeout(c.Context, 2*time.Second)
+	defer cancel()
+	report, err := diagnosis.FetchWithin(ctx, k, time.Second)
+	if err == nil && slices.ContainsFunc(report.Active(), diagnosis.Finding.IsFullDisk) {
+		c.Warnf("a broker's disk is full, which can keep working consumers from joining and committing. " +
+			"Free it before you skip a record; see \"barnabas status\".")
+	}
 }
 
 // printNextRecords prints the commands that show what the first few partitions of a reason wait at.
