@@ -311,7 +311,24 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 	}
 	// A topic that was deleted in order to be copied again then exists for the operator's next command.
 	s.syncBriefly(ctx, link.ID)
-	return s.Status(ctx, request)
+	return s.statusWith(ctx, request, s.warnOfGaps(stopped))
+}
+
+// warnOfGaps names the replaced topics that keep their history. Such a log has a gap where the source deleted
+// records before they were copied. A restore may have brought those back, and the bounds of the logs do not show it.
+func (s *Service) warnOfGaps(stopped map[wire.TopicPartition]restart) []string {
+	var names []string
+	for tp, how := range stopped {
+		if how.replaced && s.state().Topics[tp.Topic].KeepsHistory() {
+			names = append(names, tp.Topic)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	slices.Sort(names)
+	return []string{"the link fills no gap within a log, so records that the source had deleted before they were copied " +
+		"may stay missing here after a restore (" + joinSome(slices.Compact(names)) + "); see docs/recover/deleted-topic.md"}
 }
 
 // restart says how a stopped partition follows its source again.

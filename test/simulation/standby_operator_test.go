@@ -79,6 +79,11 @@ func TestChangesBetweenTheStepsOfAStandby(t *testing.T) {
 			lines:   "trim primary orders; write primary orders; wait; restore primary orders; " + outage,
 			printed: "topics --delete",
 		},
+		{
+			name:    "a topic is restored with records that were never copied",
+			lines:   "drill; write primary orders; trim primary orders; write primary orders; end-drill; restore primary orders",
+			printed: "fills no gap",
+		},
 		{name: "access is revoked during a drill", lines: "drill; revoke primary; end-drill; " + outage, absent: "acls --remove"},
 		{name: "access is revoked during an outage", lines: "outage; failover; revoke standby; " + failback, printed: "acls --remove"},
 		{name: "access is revoked before a failback", lines: "outage; failover; return; revoke primary; follow; promote"},
