@@ -134,12 +134,31 @@ func (d *deployment) startApps(settings string, coordinator int32) (apps []*app.
 		}
 		spread(d.Cluster, o.Topic, app.Partitions)
 		spread(d.Cluster, o.TransactionTopic, app.Partitions)
+		d.awaitTopics(o.Topic, o.TransactionTopic)
 		apps = append(apps, app.Start(d.T(), client, o))
 	}
 	if len(apps) < len(selected) {
 		d.T().Fatalf("one of %q is not the name of a client", selected)
 	}
 	return apps
+}
+
+// awaitTopics waits until every broker knows the topics. Those of Kafka learn of them after the response.
+func (d *deployment) awaitTopics(names ...string) {
+	for _, n := range d.Nodes {
+		d.Eventually(func() error {
+			response, err := kmsg.NewPtrMetadataRequest().RequestWith(d.Context(), d.SharedAdmin().Raw.Broker(int(n.ID)))
+			if err != nil {
+				return err
+			}
+			for _, name := range names {
+				if !slices.ContainsFunc(response.Topics, func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == name }) {
+					return fmt.Errorf("broker %d does not know %s", n.ID, name)
+				}
+			}
+			return nil
+		})
+	}
 }
 
 // nameAt returns a group or a transactional id that a broker coordinates.
