@@ -269,6 +269,9 @@ func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[str
 			Origin: state.Origin{Cluster: link.Cluster, SourceID: found.sourceID}, Partitions: map[int32]state.Control{}}
 		t.ConfigHistory = found.history
 		t.Began = now
+		if old.ID == t.ID {
+			t.GapsBelow = old.GapsBelow
+		}
 		for _, p := range local.Partitions {
 			t.Partitions[p.Index] = state.Control{Agreed: found.agreed[p.Index]}.WithTruncation(how, now)
 		}

@@ -300,6 +300,9 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 				if how.replaced {
 					c.Agreed = 0
 				}
+				if tookOver := t.Created == 0; how.replaced && tookOver {
+					t = t.WithGapsBelow(tp.Partition, how.end)
+				}
 				t.SourceID = how.sourceID
 				next.Topics[tp.Topic] = t
 				next.SetControl(tp, c)
@@ -311,31 +314,15 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 	}
 	// A topic that was deleted in order to be copied again then exists for the operator's next command.
 	s.syncBriefly(ctx, link.ID)
-	return s.statusWith(ctx, request, s.warnOfGaps(stopped))
-}
-
-// warnOfGaps names the replaced topics that keep their history. Such a log has a gap where the source deleted
-// records before they were copied. A restore may have brought those back, and the bounds of the logs do not show it.
-func (s *Service) warnOfGaps(stopped map[wire.TopicPartition]restart) []string {
-	var names []string
-	for tp, how := range stopped {
-		if how.replaced && s.state().Topics[tp.Topic].KeepsHistory() {
-			names = append(names, tp.Topic)
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	slices.Sort(names)
-	return []string{"the link fills no gap within a log, so records that the source had deleted before they were copied " +
-		"may stay missing here after a restore (" + joinSome(slices.Compact(names)) + "); see docs/recover/deleted-topic.md"}
+	return s.Status(ctx, request)
 }
 
 // restart says how a stopped partition follows its source again.
 type restart struct {
 	sourceID state.TopicID
 	truncate state.Truncation
-	replaced bool // the source has another topic of that name
+	replaced bool  // the source has another topic of that name
+	end      int64 // of the local log, at most
 }
 
 // findStopped returns the partitions that differ from the source.
@@ -357,11 +344,15 @@ func (s *Service) findStopped(ctx context.Context, link state.LinkNode,
 			for index := range min(count, int32(len(from.Partitions))) {
 				tp := wire.TopicPartition{Topic: name, Partition: index}
 				wasEmptying := t.Partitions[index].Truncate == state.TruncateAll
+				end := int64(math.MaxInt64)
+				if r, reported := reports[tp]; reported && r.End >= 0 {
+					end = r.End
+				}
 				switch reason := cmp.Or(reports[tp].StopReason, t.Partitions[index].Stopped); {
 				case !replaced && (reason == missedTombstones || (reason != "" && wasEmptying)):
-					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateAll, false}
+					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateAll, false, end}
 				case reason != "" || replaced:
-					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateDiverged, replaced}
+					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateDiverged, replaced, end}
 				}
 			}
 		}

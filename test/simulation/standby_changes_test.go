@@ -226,17 +226,9 @@ func (x *regions) restore(c *region, topic string) {
 	x.send(c, x.ledger.inputs[topic])
 	delete(x.ledger.configs, topic)
 	wait(x.ctx, 5*time.Second)
-	report := x.must(c.other, "mirror resume --truncate --name "+c.name+" --topics "+topic)
-	x.obey(c.other, report)
+	x.obey(c.other, x.must(c.other, "mirror resume --truncate --name "+c.name+" --topics "+topic))
 	x.awaitProtection(c.other)
-	copied := x.read(c.other, topic)
-	// The page's limit: a record that was deleted before it was copied stays missing between two others.
-	inNamedGap := func(r *kgo.Record) bool {
-		older := slices.ContainsFunc(copied, func(o *kgo.Record) bool { return o.Partition == r.Partition && o.Offset < r.Offset })
-		newer := slices.ContainsFunc(copied, func(o *kgo.Record) bool { return o.Partition == r.Partition && o.Offset > r.Offset })
-		return older && newer && x.ledger.trimmed[string(r.Value)] && strings.Contains(report, "fills no gap")
-	}
-	if missing := slices.DeleteFunc(x.onlyIn(c, topic), inNamedGap); len(missing) > 0 {
+	if missing := x.onlyIn(c, topic); len(missing) > 0 {
 		x.violate("records", "after the printed steps, the %s lacks the restored record %s", c.other.name, missing[0].Value)
 	}
 }

@@ -82,7 +82,7 @@ func TestChangesBetweenTheStepsOfAStandby(t *testing.T) {
 		{
 			name:    "a topic is restored with records that were never copied",
 			lines:   "drill; write primary orders; trim primary orders; write primary orders; end-drill; restore primary orders",
-			printed: "fills no gap",
+			printed: "deleted before they were copied",
 		},
 		{name: "access is revoked during a drill", lines: "drill; revoke primary; end-drill; " + outage, absent: "acls --remove"},
 		{name: "access is revoked during an outage", lines: "outage; failover; revoke standby; " + failback, printed: "acls --remove"},

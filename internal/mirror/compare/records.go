@@ -13,28 +13,28 @@ import (
 
 // records compares the beginnings of the logs. A link only appends, so it never fills in older records.
 func (c *comparison) records() {
-	lacking := map[wire.TopicPartition]bool{}
+	lacking := map[wire.TopicPartition]int64{}
 	for _, name := range c.following {
 		if !slices.Contains(c.Source.Deleted, name) {
 			c.recordsOf(name, lacking)
 		}
 	}
 	for key, o := range c.Source.Offsets {
-		if lacking[key.TopicPartition] && o.Offset < c.Source.Starts[key.TopicPartition].Here {
+		if below, lacks := lacking[key.TopicPartition]; lacks && o.Offset < below {
 			c.add(state.Omission{Kind: state.OmittedGroup, Name: key.Group, Effect: state.NeedsRecords, Topics: []string{key.Topic},
 				Reason: "it has yet to read older records that only the source has, and skips them in this cluster"})
 		}
 	}
 }
 
-// recordsOf lists one topic, and adds its partitions that lack records to a set.
-func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]bool) {
+// recordsOf lists one topic, and notes the offsets below which its partitions lack records, or may.
+func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]int64) {
 	t := c.State.Topics[name]
 	again := CopyAgain{Link: c.Link.Link, Topic: name, Configs: c.ownOverrides(name)}
 	_, awaited := c.Source.Awaited[name] // otherwise the link would not create it again
 	deletable := awaited && c.Here.TopicConfigs.Known
 	var missing int64
-	var unknown, remoteTail, hasOlder bool
+	var unknown, remoteTail, hasOlder, mayHaveGap bool
 	for index := range c.Here.Topics[name].Partitions {
 		tp := wire.TopicPartition{Topic: name, Partition: index}
 		r, reported := c.Here.Reports[tp]
@@ -54,8 +54,12 @@ func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]bool
 			// A plain copy is about to delete those records anyway.
 			hasOlder = hasOlder || t.KeepsHistory() || r.Stopped
 		case starts.Here > starts.Source && !c.isPurged(tp, starts.Here):
-			lacking[tp] = true
+			lacking[tp] = starts.Here
 			missing += starts.Here - starts.Source
+		}
+		if below := t.GapsBelow[index]; below > max(r.Start, starts.Source) {
+			lacking[tp] = max(lacking[tp], below)
+			mayHaveGap = true
 		}
 	}
 	o := state.Omission{Kind: state.OmittedTopic, Name: name, Topics: []string{name}}
@@ -70,6 +74,10 @@ func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]bool
 	case remoteTail:
 		o.Reason = plan.TailIsRemote
 		again.Purpose = "To follow the source"
+	case mayHaveGap:
+		o.Effect = state.LacksRecords
+		o.Reason = "the source's topic was replaced, and may again have records that it had deleted before they were copied"
+		again.Purpose = "To be sure of all records"
 	case unknown:
 		o.Unknown = true
 		o.Reason = "the source may have older records, since not all log start offsets are known"

@@ -1,5 +1,7 @@
 package state
 
+import "maps"
+
 import "barnabas/internal/protocol/wire"
 
 // TopicNode is the data of a mirrored topic's znode, which stays when the topic becomes writable.
@@ -16,6 +18,10 @@ type TopicNode struct {
 	FollowsDeletions bool `json:"follows_deletions,omitempty"`
 	// ReplaceableShares means that share groups may have offsets from before records were set aside (see package plan).
 	ReplaceableShares bool `json:"stale_shares,omitempty"`
+	// GapsBelow has, by partition, the log's end when the source's topic was replaced. A log that keeps its history has
+	// a gap where the source deleted records before they were copied, and a restore may have brought those back.
+	// It outlasts the link.
+	GapsBelow map[int32]int64 `json:"gaps_below,omitempty"`
 	// Partitions has those that were ever stopped or truncated.
 	Partitions map[int32]Control `json:"partitions,omitempty"`
 	// Failover is set unless the topic was promoted.
@@ -35,6 +41,15 @@ type TopicNode struct {
 // KeepsHistory reports whether the link has taken the topic over instead of creating it, and no
 // operator has told it to follow the source's deletions.
 func (t TopicNode) KeepsHistory() bool { return t.Created == 0 && !t.FollowsDeletions }
+
+// WithGapsBelow returns a copy that has a partition's entry in GapsBelow.
+func (t TopicNode) WithGapsBelow(partition int32, end int64) TopicNode {
+	gaps := map[int32]int64{}
+	maps.Copy(gaps, t.GapsBelow)
+	gaps[partition] = end
+	t.GapsBelow = gaps
+	return t
+}
 
 // ConfigHistory tells the config values that links have written from those that an operator has chosen.
 // It outlasts the link, and a later link in either direction reads it.
