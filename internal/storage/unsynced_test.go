@@ -280,21 +280,15 @@ func TestWritebackIsSpreadAndMakesNothingDurable(t *testing.T) {
 	defer m.Close()
 	l := create(t, m, nil)
 	value := strings.Repeat("v", 32<<10)
-	for _, load := range []struct {
-		pause       time.Duration
-		step, steps int
-	}{{50 * time.Millisecond, writebackStep, 8}, {time.Millisecond, busyWritebackStep, 4}} {
-		calls = 0
-		for range load.steps * load.step / len(value) {
-			appendPlain(t, l, 1, 1000, value)
-			m.Tick(c.advance(load.pause))
-		}
-		if calls < load.steps/2 || calls > 2*load.steps+1 || l.FlushedOffset() != 0 || l.RecoveryPoint() != 0 {
-			t.Errorf("%d writebacks in %+v; flushed to %d, recovery point %d", calls, load, l.FlushedOffset(), l.RecoveryPoint())
-		}
+	for range 256 {
+		appendPlain(t, l, 1, 1000, value)
+		m.Tick(c.advance(time.Millisecond))
+	}
+	if steps := int(l.Size() / writebackStep); calls < steps/2 || calls > 2*steps || l.FlushedOffset() != 0 || l.RecoveryPoint() != 0 {
+		t.Errorf("%d writebacks of %d bytes; flushed to %d, recovery point %d", calls, l.Size(), l.FlushedOffset(), l.RecoveryPoint())
 	}
 	failure = syscall.EIO
-	appendPlain(t, l, 100, 1000, value)
+	appendPlain(t, l, 32, 1000, value)
 	m.Tick(c.Now())
 	if l.Err() == nil {
 		t.Error("the directory is online after a failed writeback")

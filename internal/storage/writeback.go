@@ -3,7 +3,6 @@ package storage
 import (
 	"math"
 	"math/rand/v2"
-	"time"
 
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/storage/space"
@@ -16,10 +15,6 @@ import (
 const (
 	// writebackStep is the mean growth between two writebacks of a segment.
 	writebackStep = 512 << 10
-	// busyWritebackStep applies instead after a step that took less than busyWithin. Each writeback
-	// has a fixed cost, above all on a virtual disk.
-	busyWritebackStep = 2 << 20
-	busyWithin        = 300 * time.Millisecond
 	// writebackAlign keeps writeback off the page that the next append changes.
 	writebackAlign = 64 << 10
 	// reserveStep is the least disk space reserved ahead of an active segment of at least
@@ -35,13 +30,7 @@ func (l *Log) grewLocked(seg *segment.Segment, size int64) {
 		return
 	}
 	idle := seg.WritebackAt == 0 && size < writebackStep && !l.config.Load().Preallocate
-	now := l.dir().now().UnixMilli()
-	step := int64(writebackStep)
-	if now-seg.WritebackTime < busyWithin.Milliseconds() {
-		step = busyWritebackStep
-	}
-	seg.WritebackAt = size + step/2 + rand.Int64N(step)
-	seg.WritebackTime = now
+	seg.WritebackAt = size + writebackStep/2 + rand.Int64N(writebackStep)
 	if idle || seg.Growing.Swap(true) {
 		return
 	}

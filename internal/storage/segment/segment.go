@@ -34,7 +34,6 @@ type Segment struct {
 	SinceIndex     int   // bytes since the last index entry
 	LastTimeEntry  int64 // timestamp of the last time index entry, -1
 	WritebackAt    int64 // the size at which writeback is next due
-	WritebackTime  int64 // when it was last due, in ms
 
 	ReservedTo atomic.Int64 // this process reserved disk space up to here
 	Growing    atomic.Bool  // is queued for writeback
