@@ -110,6 +110,22 @@ func TestEveryCombinationOfLogStartOffsets(t *testing.T) {
 	}
 }
 
+func TestAPossibleGapIsReportedWhileTheSourceHasItsOffsets(t *testing.T) {
+	for _, below := range []int64{0, 5, 6, 7, 8} {
+		for _, sourceStart := range []int64{5, 6, 8} {
+			in := equalClusters(t)
+			in.State.Topics["t"] = in.State.Topics["t"].WithGapsBelow(0, below)
+			in.Source.Starts[first] = Starts{Here: 5, Source: sourceStart}
+			claims := claimsOf(Compare(in))
+			lacks := below > sourceStart
+			got := []bool{len(claims.LackRecords) > 0, len(claims.Obstacles) > 0, strings.Contains(codesOf(claims), "delete-topic")}
+			if want := []bool{lacks, lacks && below > 7, lacks && sourceStart == 5}; !slices.Equal(got, want) {
+				t.Errorf("with gaps below %d, and a source that begins at %d: %+v", below, sourceStart, claims)
+			}
+		}
+	}
+}
+
 func TestEveryOffsetFromBeforeATruncationIsReplacedOrNamed(t *testing.T) {
 	for bits := range 1 << 6 {
 		bit := func(i int) bool { return bits>>i&1 == 1 }
