@@ -126,6 +126,9 @@ func (s *Service) serveLeaders(ctx context.Context, pending plan.Reports) error 
 			switch c := t.Partitions[tp.Partition]; {
 			case t.ID != r.TopicID || t.State != Mirroring || c.Changed != r.Changed:
 			case r.Truncated != nil && unsettled == nil:
+				if t.GapsBelow[tp.Partition] > *r.Truncated { // the rest is copied again
+					next.Topics[tp.Topic] = t.WithGapsBelow(tp.Partition, *r.Truncated)
+				}
 				next.SetControl(tp, c.WithTruncation("", now))
 			case r.StopReason != c.Stopped:
 				c.Stopped = r.StopReason

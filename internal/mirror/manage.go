@@ -301,7 +301,7 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 					c.Agreed = 0
 				}
 				if tookOver := t.Created == 0; how.replaced && tookOver {
-					t = t.WithGapsBelow(tp.Partition, how.end)
+					t = t.WithGapsBelow(tp.Partition, math.MaxInt64) // until the truncation ends
 				}
 				t.SourceID = how.sourceID
 				next.Topics[tp.Topic] = t
@@ -321,8 +321,7 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 type restart struct {
 	sourceID state.TopicID
 	truncate state.Truncation
-	replaced bool  // the source has another topic of that name
-	end      int64 // of the local log, at most
+	replaced bool // the source has another topic of that name
 }
 
 // findStopped returns the partitions that differ from the source.
@@ -344,15 +343,11 @@ func (s *Service) findStopped(ctx context.Context, link state.LinkNode,
 			for index := range min(count, int32(len(from.Partitions))) {
 				tp := wire.TopicPartition{Topic: name, Partition: index}
 				wasEmptying := t.Partitions[index].Truncate == state.TruncateAll
-				end := int64(math.MaxInt64)
-				if r, reported := reports[tp]; reported && r.End >= 0 {
-					end = r.End
-				}
 				switch reason := cmp.Or(reports[tp].StopReason, t.Partitions[index].Stopped); {
 				case !replaced && (reason == missedTombstones || (reason != "" && wasEmptying)):
-					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateAll, false, end}
+					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateAll, false}
 				case reason != "" || replaced:
-					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateDiverged, replaced, end}
+					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateDiverged, replaced}
 				}
 			}
 		}

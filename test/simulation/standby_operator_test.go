@@ -84,6 +84,12 @@ func TestChangesBetweenTheStepsOfAStandby(t *testing.T) {
 			lines:   "drill; write primary orders; trim primary orders; write primary orders; end-drill; restore primary orders",
 			printed: "deleted before they were copied",
 		},
+		{
+			name: "a topic is copied again after the primary has lowered its retention",
+			lines: "outage; failover; return; follow; promote; configure primary orders retention.ms=86400000; " +
+				"trim standby orders; protect; " + outage,
+			printed: "topics --delete",
+		},
 		{name: "access is revoked during a drill", lines: "drill; revoke primary; end-drill; " + outage, absent: "acls --remove"},
 		{name: "access is revoked during an outage", lines: "outage; failover; revoke standby; " + failback, printed: "acls --remove"},
 		{name: "access is revoked before a failback", lines: "outage; failover; return; revoke primary; follow; promote"},

@@ -21,8 +21,11 @@ func (c *comparison) records() {
 	}
 	for key, o := range c.Source.Offsets {
 		if below, lacks := lacking[key.TopicPartition]; lacks && o.Offset < below {
-			c.add(state.Omission{Kind: state.OmittedGroup, Name: key.Group, Effect: state.NeedsRecords, Topics: []string{key.Topic},
-				Reason: "it has yet to read older records that only the source has, and skips them in this cluster"})
+			reason := "it has yet to read older records that only the source has, and skips them in this cluster"
+			if o.Offset >= c.Source.Starts[key.TopicPartition].Here {
+				reason = "it has yet to read offsets that this cluster may lack"
+			}
+			c.add(state.Omission{Kind: state.OmittedGroup, Name: key.Group, Effect: state.NeedsRecords, Topics: []string{key.Topic}, Reason: reason})
 		}
 	}
 }
@@ -99,10 +102,11 @@ func (c *comparison) isPurged(tp wire.TopicPartition, below int64) bool {
 	})
 }
 
-// ownOverrides returns the overrides that a new copy of a topic would not get from the source.
+// ownOverrides returns the overrides that a new copy of a topic would not get from the source. It leaves out what a
+// link has written: set by hand, that would pass for an operator's choice, and undo the source's newer value at a failback.
 func (c *comparison) ownOverrides(name string) map[string]string {
 	own := maps.Clone(c.Here.TopicConfigs.Value[name])
-	source := c.State.Topics[name].Configs
-	maps.DeleteFunc(own, func(key, value string) bool { return source[key] == value })
+	t := c.State.Topics[name]
+	maps.DeleteFunc(own, func(key, value string) bool { return t.Configs[key] == value || t.Written[key] == value })
 	return own
 }

@@ -18,7 +18,7 @@ type TopicNode struct {
 	FollowsDeletions bool `json:"follows_deletions,omitempty"`
 	// ReplaceableShares means that share groups may have offsets from before records were set aside (see package plan).
 	ReplaceableShares bool `json:"stale_shares,omitempty"`
-	// GapsBelow has, by partition, the log's end when the source's topic was replaced. A log that keeps its history has
+	// GapsBelow has, by partition, how much of the log was kept when the source's topic was replaced. A log that keeps its history has
 	// a gap where the source deleted records before they were copied, and a restore may have brought those back.
 	// It outlasts the link.
 	GapsBelow map[int32]int64 `json:"gaps_below,omitempty"`
