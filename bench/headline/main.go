@@ -116,16 +116,13 @@ func run() error {
 		publishedResults = filepath.Join(resultsDir, secureResultsName)
 	}
 	if o.sustained {
-		publish = onlyFlags("sustained", "limit")
+		publish = onlyFlags("sustained", "limit", "warm-up")
 		publishedResults = filepath.Join(resultsDir, sustainedResultsName)
 	}
 	if *partial {
 		if _, err := readResults(publishedResults); err != nil {
 			return fmt.Errorf("-update needs the results of a full run: %w", err)
 		}
-	}
-	if publish {
-		o.results = publishedResults
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -148,6 +145,14 @@ func run() error {
 	}
 	if o.secure {
 		fmt.Print("\n", r.saved.secureTables(), "\n", r.saved.calibration())
+	}
+	if err := r.saved.failures(); err != nil && (o.sustained || ctx.Err() != nil) {
+		return fmt.Errorf("nothing is published; the samples are in %s: %w", o.results, err)
+	}
+	if publish {
+		if err := r.saved.save(publishedResults); err != nil {
+			return err
+		}
 	}
 	if *partial {
 		if err := update(publishedResults, &r.saved); err != nil {

@@ -22,7 +22,7 @@ func runPerfTool(ctx context.Context, t *topic, class string, records int, prope
 	if err := os.WriteFile(settings, []byte(strings.Join(append(s.javaLogin(), properties...), "\n")), 0o600); err != nil {
 		return "", err
 	}
-	command := java(installed("tools-4.4.0", "*"), "org.apache.kafka.tools."+class,
+	command := java(installed("tools-4.4.0", "*"), "-Duser.language=en", "-Duser.country=US", "org.apache.kafka.tools."+class,
 		"--bootstrap-server", strings.Join(s.addrs(), ","), "--command-config", settings,
 		"--topic", t.name, "--num-records", strconv.Itoa(records))
 	cmd := exec.CommandContext(ctx, command[0], append(command[1:], args...)...)

@@ -27,7 +27,7 @@ var largeBatches = []string{fmt.Sprint("batch.size=", largeBatchBytes), "linger.
 
 // sustainedSuite runs Kafka's own benchmarks. All clusters stay up, so that their rounds can take turns.
 func sustainedSuite(r *runner) suite {
-	// With their replicas, the records of a round are a tenth larger than the memory.
+	// With their replicas, these records are a tenth larger than the memory.
 	records := int(1.1 * numericField("/proc/meminfo", "MemTotal") * 1024 / (clusterSize * recordSize))
 	if r.smoke {
 		records = 20_000
@@ -39,7 +39,7 @@ func sustainedSuite(r *runner) suite {
 		warmUp:  (*runner).warmUntilSteady,
 		workloads: []workload{
 			{name: "default-batches", rounds: 3, setup: sustainedRoundLimit, only: isCluster,
-				round: atFullSpeed(records, nil), warmUp: atFullSpeed(records/4, nil)},
+				round: atFullSpeed(records/2, nil), warmUp: atFullSpeed(records/4, nil)},
 			{name: "large-batches", rounds: 3, setup: sustainedRoundLimit,
 				round: atFullSpeed(records, largeBatches), warmUp: atFullSpeed(records/4, largeBatches)},
 			{name: "consume", rounds: 3, setup: sustainedRoundLimit, only: defaultsAnd(),
@@ -81,6 +81,7 @@ func (r *runner) warmUntilSteady(ctx context.Context, s *system, workloads []wor
 		got, err := r.bounded(ctx, w.setup, func(ctx context.Context) (sample, error) { return w.warmUp(ctx, s, r.round) })
 		if err != nil {
 			s.failed = fmt.Errorf("warming up for %s: %w", w.name, err)
+			log.Print(s.failed)
 			return
 		}
 		log.Printf("warm-up: %s, %s records/s", w.name, number(got[rate]))

@@ -25,7 +25,9 @@ func (r *results) sustainedTables() string {
 		figure{"Consume: records/s", "consume", rate},
 		figure{"Consume: CPU per record, µs", "consume", cpuPerRecord},
 		figure{halfRate + "p50, ms", "half-rate", p50},
-		figure{halfRate + "p99, ms", "half-rate", p99})
+		figure{halfRate + "p99, ms", "half-rate", p99},
+		// A higher rate means that the client was catching up, which inflates the latencies.
+		figure{"The records/s in those rounds", "half-rate", rate})
 	return figures + "\nRatios of those medians:\n\n" + r.sustainedRatios()
 }
 
