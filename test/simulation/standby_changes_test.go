@@ -113,6 +113,7 @@ func (x *regions) writeInput(c *region, topic string) {
 func (x *regions) read(c *region, topics ...string) (records []*kgo.Record) {
 	x.with(c, func(ctx context.Context, k *kgo.Client) error {
 		records = nil
+		clear(c.leaders) // a former leader would respond too, with an older high watermark
 		starts, err := kadm.NewClient(k).ListStartOffsets(ctx, topics...)
 		if err = cmp.Or(err, starts.Error()); err != nil {
 			return err

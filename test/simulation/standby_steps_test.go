@@ -217,7 +217,6 @@ func (x *regions) promote() {
 	}
 	switch {
 	case err == nil:
-		wait(x.ctx, 5*time.Second) // a high watermark may lag; the link has ended, so it copies nothing meanwhile
 		x.checkPromotedRecords(report)
 	case strings.Contains(report, "failover --latest") && !strings.Contains(report, "topics --delete"):
 		report = x.must(x.primary, "mirror failover --name standby --latest")
