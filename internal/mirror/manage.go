@@ -300,7 +300,8 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 				if how.replaced {
 					c.Agreed = 0
 				}
-				if tookOver := t.Created == 0; how.replaced && tookOver {
+				// A topic that a reversed link has created can have copied the gaps of its source.
+				if mayHaveGaps := t.Created == 0 || link.Reversed; how.replaced && mayHaveGaps {
 					t = t.WithGapsBelow(tp.Partition, math.MaxInt64) // until the truncation ends
 				}
 				t.SourceID = how.sourceID

@@ -53,6 +53,11 @@ func (c *comparison) configsOf(name string, t state.TopicNode, overrides map[str
 		_, outdated := t.Outdated[key]
 		chosenHere = chosenHere || (outdated && slices.Contains(state.CleanupKeys, key))
 	}
+	// The link may have raised this value although the source's has not changed.
+	bothUnlimited := here["retention.ms"] == "-1" && source["retention.ms"] == "-1"
+	if t.KeepsHistory() && bothUnlimited && here["cleanup.policy"] != source["cleanup.policy"] {
+		differing = append(differing, "retention.ms is -1 here, to keep what either policy would")
+	}
 	var onlyHere []string
 	for _, key := range plan.OverrideKeys {
 		// While no link ran, the source has removed this override, or a drill has set it. A link from here would copy it.
