@@ -225,7 +225,7 @@ func (x *regions) restore(c *region, topic string) {
 	x.must(c, "topics --delete --topic "+topic)
 	x.must(c, "topics --create --partitions 2 --topic "+topic)
 	x.send(c, x.ledger.inputs[topic])
-	delete(x.ledger.configs, topic)
+	x.ledger.recreate(c, topic)
 	wait(x.ctx, 5*time.Second)
 	x.obey(c.other, x.must(c.other, "mirror resume --truncate --name "+c.name+" --topics "+topic))
 	x.awaitProtection(c.other)

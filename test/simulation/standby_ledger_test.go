@@ -26,6 +26,8 @@ type configChange struct {
 	seen       bool // the other cluster's link has had the time to read it
 	// rival is a value that the source had got just before, and that the link may read only after this change.
 	rival string
+	// superseded means that the other cluster has created the topic again. The value may stay, but need not.
+	superseded bool
 }
 
 type grantedUser struct {
@@ -46,17 +48,26 @@ func newOperatorLedger() operatorLedger {
 
 func (l *operatorLedger) configure(topic string, change configChange) {
 	for _, earlier := range l.configs[topic] {
-		if change.in.follows && earlier.in != change.in && earlier.key == change.key && !earlier.seen {
+		if change.in.follows && earlier.in != change.in && earlier.key == change.key && !earlier.seen && !earlier.superseded {
 			change.rival = earlier.value
 		}
 	}
 	l.configs[topic] = append(l.configs[topic], change)
 }
 
+// recreate forgets the configs that a cluster has deleted with a topic.
+func (l *operatorLedger) recreate(c *region, topic string) {
+	kept := slices.DeleteFunc(l.configs[topic], func(change configChange) bool { return change.in == c })
+	for i := range kept {
+		kept[i].superseded = true
+	}
+	l.configs[topic] = kept
+}
+
 // applies decides the steps that begin with a condition, which only the operator can judge.
 func (l *operatorLedger) applies(c *region, text, command string) bool {
 	if words := strings.Fields(command); strings.HasPrefix(text, "Unless") && words[2] == "--topic" {
-		return !slices.ContainsFunc(l.configs[words[3]], func(change configChange) bool { return change.in == c })
+		return !slices.ContainsFunc(l.configs[words[3]], func(change configChange) bool { return change.in == c && !change.superseded })
 	}
 	for _, u := range l.users {
 		if strings.Contains(command, u.name) {
@@ -167,7 +178,9 @@ func (x *regions) checkConfigs() {
 		contested := slices.ContainsFunc(changes, func(c configChange) bool { return c.in == x.standby })
 		last := map[string]configChange{}
 		for _, c := range changes {
-			last[c.key] = c
+			if !c.superseded {
+				last[c.key] = c
+			}
 		}
 		for _, c := range last {
 			holds := strings.Contains(described, " "+c.key+"="+c.value+" ")
