@@ -43,8 +43,8 @@ func sustainedSuite(r *runner) suite {
 			{name: "large-batches", rounds: 3, setup: sustainedRoundLimit,
 				round: atFullSpeed(records, largeBatches), warmUp: atFullSpeed(records/4, largeBatches)},
 			{name: "consume", rounds: 3, setup: sustainedRoundLimit, only: defaultsAnd(),
-				round: consumeBacklog(records / 2), warmUp: consumeBacklog(records / 8)},
-			{name: "half-rate", rounds: 3, length: 120, setup: time.Minute, only: isCluster, round: r.atHalfOfKafkasRate},
+				round: consumeBacklog(records / 3), warmUp: consumeBacklog(records / 8)},
+			{name: "half-rate", rounds: 3, length: 90, setup: time.Minute, only: isCluster, round: r.atHalfOfKafkasRate},
 		},
 	}
 }
