@@ -189,7 +189,7 @@ func (c *cell) format(m metric) string {
 		return "failed"
 	}
 	low, median, high := c.spread(m)
-	if len(c.Rounds) < 2 {
+	if len(c.Rounds) < 2 || math.IsNaN(median) {
 		return number(median) + c.mark()
 	}
 	to := "–"
