@@ -17,6 +17,21 @@ func (c *partitionCopy) localBatch(offset int64) (record.Batch, error) {
 	return batchHeader(c.Log(), offset)
 }
 
+// lastRemainingBatch returns the header of the log's last batch, or nil. Compaction may have removed
+// the batches at the last offsets. A read error, which verify reports, results in an earlier batch.
+func (c *partitionCopy) lastRemainingBatch() record.Batch {
+	var last record.Batch
+	low, high := c.Log().StartOffset(), c.Log().EndOffset()
+	for offset := high - 1; low < high; offset = low + (high-low)/2 {
+		if batch, _ := c.localBatch(offset); batch != nil {
+			last, low = batch, max(batch.NextOffset(), offset+1)
+		} else {
+			high = offset
+		}
+	}
+	return last
+}
+
 // verify sets c.verified if the source's batches at an offset continue the log (invariants 3 and 4).
 func (c *partitionCopy) verify(offset, sourceStart int64, set []byte) error {
 	last, err := c.localBatch(offset)

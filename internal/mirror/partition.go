@@ -102,7 +102,7 @@ func newCopy(r *runner, p replica.Mirror, t state.TopicNode, previous *partition
 		began: time.UnixMilli(cmp.Or(c.control.Emptied, t.Created)), initial: c.empty()}
 	compacted := p.Log().Config().Compact || strings.Contains(t.Configs["cleanup.policy"], "compact")
 	c.mu.unseenGaps = compacted && !c.empty()
-	if last, _ := c.localBatch(p.Log().EndOffset() - 1); last != nil { // verify reports errors
+	if last := c.lastRemainingBatch(); last != nil {
 		c.mu.noteTimestamp(last, time.Now())
 	}
 	return c
