@@ -32,7 +32,8 @@ func (b *Broker) newTransactions(c *config.Broker) {
 	}
 	b.open = new(producers.OpenTransactions)
 	b.markers = markers.New(markers.Options{
-		Leader: b.leaderOf, Write: b.writeMarkers, Done: b.markersWritten, Pause: interbroker.MarkerBackoff, Logger: b.log.With("part", "transactions"),
+		BrokerID: b.info.ID, Leader: b.leaderOf, Write: b.writeMarkers, Done: b.markersWritten,
+		Pause: interbroker.MarkerBackoff, Logger: b.log.With("part", "transactions"),
 	})
 	b.transactions = coordinator.New(coordinator.Options[*txn.Machine]{
 		Topic: topicname.Transactions,

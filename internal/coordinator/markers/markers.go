@@ -23,12 +23,14 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
 )
 
 // Options configure a Writer. All fields are required.
 type Options struct {
+	BrokerID int32
 	// Leader returns a partition's leader, or -1 if it has none. known is false if the
 	// cluster has no such partition.
 	Leader func(p wire.TopicPartition) (broker int32, known bool)
@@ -139,12 +141,24 @@ func (m *Writer) Close() {
 	m.running.Wait()
 }
 
+// predecessor returns the former coordinator while the metadata still names it, and otherwise noLeader.
+// LeaderAndIsr arrives before UpdateMetadata, so a new coordinator may see a dead machine as the leader
+// of other partitions too. A marker that is sent there waits for the request's timeout.
+func (m *Writer) predecessor(statePartition int32) int32 {
+	broker, known := m.o.Leader(wire.TopicPartition{Topic: topicname.Transactions, Partition: statePartition})
+	if !known || broker == m.o.BrokerID {
+		return noLeader
+	}
+	return broker
+}
+
 // routeLocked puts partitions into the queues of their leaders; from is the queue in
 // which they failed, or nil.
 func (m *Writer) routeLocked(e *ending, parts []wire.TopicPartition, from *brokerQueue) {
+	predecessor := m.predecessor(e.statePartition)
 	for _, p := range parts {
 		broker, known := m.o.Leader(p)
-		if !known || broker < 0 {
+		if !known || broker < 0 || broker == predecessor {
 			broker = noLeader
 		}
 		q := m.mu.queues[broker]

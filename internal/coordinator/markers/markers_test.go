@@ -18,7 +18,8 @@ func TestStuckMarkerBacksOffWithoutDelayingOthers(t *testing.T) {
 		var log strings.Builder
 		writes, stuck, done := 0, make(chan struct{}), make(chan string, 1)
 		w := New(Options{
-			Leader: func(wire.TopicPartition) (int32, bool) { return 1, true },
+			BrokerID: 1,
+			Leader:   func(wire.TopicPartition) (int32, bool) { return 1, true },
 			Write: func(_ context.Context, _ int32, ends []End) (codes [][]wire.Code, _ error) {
 				for _, e := range ends {
 					code := wire.None
@@ -49,6 +50,36 @@ func TestStuckMarkerBacksOffWithoutDelayingOthers(t *testing.T) {
 		}
 		if w.Close(); strings.Count(log.String(), "stuck-0") != 1 {
 			t.Errorf("want one warning that names the partition:\n%s", &log)
+		}
+	})
+}
+
+func TestANewCoordinatorSendsNoMarkerToItsDeadPredecessor(t *testing.T) {
+	const dead, self, timeout = 1, 2, 30 * time.Second
+	synctest.Test(t, func(t *testing.T) {
+		began, done := time.Now(), make(chan struct{})
+		w := New(Options{
+			BrokerID: self,
+			Leader: func(wire.TopicPartition) (int32, bool) {
+				if time.Since(began) < time.Millisecond { // UpdateMetadata has yet to arrive
+					return dead, true
+				}
+				return self, true
+			},
+			Write: func(_ context.Context, broker int32, _ []End) ([][]wire.Code, error) {
+				if broker == dead {
+					<-time.After(timeout)
+					return nil, context.DeadlineExceeded
+				}
+				return [][]wire.Code{{wire.None}}, nil
+			},
+			Done:  func(int32, string, coordinator.Producer) { close(done) },
+			Pause: 10 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
+		})
+		defer w.Close()
+		w.Send(0, txn.Send{TransactionalID: "prepared", Partitions: []wire.TopicPartition{{Topic: "orders"}}})
+		if <-done; time.Since(began) > time.Second {
+			t.Errorf("the transaction completed after %v", time.Since(began))
 		}
 	})
 }
