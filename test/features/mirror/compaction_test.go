@@ -23,7 +23,7 @@ func lacksBatch(c fixture.User, topic string, offset int64) error {
 	return err
 }
 
-// The age of the last record tells whether tombstones may have expired at the source. Here, the
+// The age of the last record decides whether tombstones may have expired at the source. Here, the
 // last offset that both clusters share has no record any more.
 func TestAFailbackContinuesALogWhoseLastBatchWasCompacted(t *testing.T) {
 	t.Parallel()
