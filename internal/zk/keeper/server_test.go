@@ -90,21 +90,24 @@ func TestWritesThatComeDuringACommitShareTheNext(t *testing.T) {
 	}()
 	c := connect(t, s)
 	const n = 900
-	go func() {
-		for i := range n {
-			if _, err := c.Send(jute.OpCreate, create(fmt.Sprint("/n", i), "", jute.Persistent)); err != nil {
-				t.Error(err)
-			}
+	write := func(i int) {
+		if _, err := c.Send(jute.OpCreate, create(fmt.Sprint("/n", i), "", jute.Persistent)); err != nil {
+			t.Error(err)
 		}
-	}()
+	}
+	// The other writes wait until the first commit has begun, or they could all join it.
+	write(0)
 	first := <-gate.came
-	for waiting := 0; waiting < n-len(first.txns); runtime.Gosched() {
+	for i := 1; i < n; i++ {
+		write(i)
+	}
+	for waiting := 0; waiting < n-1; runtime.Gosched() {
 		s.mu.Lock()
 		waiting = len(s.mu.core.pending)
 		s.mu.Unlock()
 	}
 	gate.let <- nil
-	if second := <-gate.came; len(second.txns) != n-len(first.txns) {
+	if second := <-gate.came; len(first.txns) != 1 || len(second.txns) != n-1 {
 		t.Errorf("%d and then %d of %d writes", len(first.txns), len(second.txns), n)
 	}
 	gate.let <- nil
