@@ -18,7 +18,10 @@ func TestBurstOfNewPartitionsKeepsTheFetchSession(t *testing.T) {
 		join := func(partition int32) {
 			began := time.Now()
 			s.lead(m, partition)
-			s.untilFetches(func(*kmsg.FetchRequest) bool { return s.members[partition] })
+			s.untilFetches(func(*kmsg.FetchRequest) bool {
+				_, member := s.members[partition]
+				return member
+			})
 			if waited := time.Since(began); waited > cancelDelay {
 				t.Errorf("partition %d waited %v for its first fetch", partition, waited)
 			}

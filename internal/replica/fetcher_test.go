@@ -45,7 +45,7 @@ type scripted struct {
 	look       func(*kmsg.FetchRequest)
 	versions   []kmsg.ApiVersionsResponseApiKey
 	sessions   int32
-	members    map[int32]bool // of the session
+	members    positions // of the session
 	requests   []*kmsg.FetchRequest
 	epochs     int // OffsetForLeaderEpoch requests
 	waiting    int
@@ -54,8 +54,11 @@ type scripted struct {
 	instead map[int32]record.Batch // what a partition gets in place of any batches
 }
 
+// positions has the last request for each partition.
+type positions map[int32]kmsg.FetchRequestTopicPartition
+
 func newScripted(t *testing.T) *scripted {
-	s := &scripted{t: t, id: wire.NewUUID(), epoch: 1, conns: map[net.Conn]bool{}, members: map[int32]bool{}}
+	s := &scripted{t: t, id: wire.NewUUID(), epoch: 1, conns: map[net.Conn]bool{}, members: positions{}}
 	s.cond = sync.NewCond(&s.mu)
 	return s
 }
@@ -183,17 +186,20 @@ func (s *scripted) fetchLocked(r *kmsg.FetchRequest, resp *kmsg.FetchResponse, c
 		}
 	case r.SessionEpoch == 0:
 		s.sessions++
-		s.members = map[int32]bool{}
+		s.members = positions{}
 	case s.lose || r.SessionID != s.sessions:
 		s.lose = false
 		resp.ErrorCode = int16(wire.FetchSessionIDNotFound)
 		return
 	}
 	resp.SessionID = s.sessions
-	offsets := map[int32]kmsg.FetchRequestTopicPartition{}
+	offsets := s.members // an incremental request lists only the partitions that have changed
+	if r.ReplicaID == RepairReplicaID {
+		offsets = positions{}
+	}
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
-			offsets[p.Partition], s.members[p.Partition] = p, true
+			offsets[p.Partition] = p
 		}
 	}
 	for _, t := range r.ForgottenTopics {
@@ -222,7 +228,7 @@ func (s *scripted) reasonLocked() string {
 	return fmt.Sprint(s.endLocked(), s.hw, s.start, s.epoch, s.reject, s.lose)
 }
 
-func (s *scripted) somethingLocked(offsets map[int32]kmsg.FetchRequestTopicPartition) bool {
+func (s *scripted) somethingLocked(offsets positions) bool {
 	for index, p := range offsets {
 		d := s.partitionLocked(index, &p)
 		if d.ErrorCode != 0 || len(d.RecordBatches) > 0 || d.DivergingEpoch.EndOffset >= 0 {
@@ -582,6 +588,15 @@ func TestSessionListsOnlyChangedPartitions(t *testing.T) {
 	if n := len(r.Topics[0].Partitions); n != 2 || r.SessionID != 0 {
 		t.Errorf("a new session of %d partitions, after session %d", n, r.SessionID)
 	}
+}
+
+func TestAnIdlePartitionStaysInTheSession(t *testing.T) {
+	s := newScripted(t)
+	m := following(t, s, config.LatestIBP, "replica.fetch.wait.max.ms", "1")
+	s.lead(m, 0)
+	s.untilFetches(func(r *kmsg.FetchRequest) bool { return r.SessionEpoch > 0 && len(r.Topics) == 0 })
+	s.append(1, "a")
+	s.untilCopied(m, 0)
 }
 
 func TestNewPartitionDoesNotWaitForTheFetchInFlight(t *testing.T) {

@@ -21,14 +21,15 @@ func TestAFollowerWhoseLogEndsInsideTheLeadersBatchTruncates(t *testing.T) {
 			s.lead(m, 0)
 			elapse(time.Second)
 			log := m.Partition(wire.TopicPartition{Topic: "t"}).Log()
-			s.change(func() { s.batches = s.batches[:1] })
+			s.change(func() { s.epoch++ }) // the follower is fenced while both logs are rewritten
+			synctest.Wait()
 			if err := log.TruncateTo(1); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := log.AppendFollower(batch(t, bases[0], 1, "b", "c", "d")); err != nil {
 				t.Fatal(err)
 			}
-			s.change(func() { s.batches, s.epoch = append(s.batches, batch(t, bases[1], 1, "b", "c", "d")), s.epoch+1 })
+			s.change(func() { s.batches[1] = batch(t, bases[1], 1, "b", "c", "d") })
 			s.append(1, "e", "f")
 			s.lead(m, 0)
 			if elapse(time.Second); log.EndOffset() != bases[0]+3 {
