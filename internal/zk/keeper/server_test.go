@@ -584,11 +584,11 @@ func TestOutstandingRequestsAreBoundedInBytes(t *testing.T) {
 		}
 		c.Close()
 		<-stopped
-		<-gate.came
-		gate.let <- nil
-		go func() {
-			<-gate.came
-			gate.let <- nil
+		defer close(gate.came)
+		go func() { // the requests may share one commit, or need more
+			for range gate.came {
+				gate.let <- nil
+			}
 		}()
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
