@@ -13,19 +13,35 @@ var followFromQuorum = []problem.Code{
 }
 
 // deferToQuorum makes an unavailable quorum the cause, and removes the advice that then misleads. A broker on an
-// empty disk cannot join then, and moves wait for nothing but the quorum.
+// empty disk cannot join then, no config can change, and moves wait for nothing but the quorum.
 func deferToQuorum(findings []Finding) []Finding {
-	if !slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == quorumUnavailable.Code }) {
+	has := func(code problem.Code) bool {
+		return slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == code })
+	}
+	if !has(quorumUnavailable.Code) {
 		return findings
 	}
 	for i, f := range findings {
 		if slices.Contains(followFromQuorum, f.Code) {
 			findings[i].CausedBy = quorumUnavailable.Code
 		}
-		if f.Code == brokerDown.Code && !f.Hidden {
+		switch {
+		case f.Hidden:
+		case f.Code == brokerDown.Code:
 			findings[i].Remedy = problem.Remedy{
 				Text: "Start it with its own disk; the end of its log says why it stopped. " +
 					"If that disk is gone, see quorum-unavailable first.",
+			}
+		case f.Code == diskFull.Code, f.Code == diskAboveLimit.Code:
+			findings[i].Remedy = problem.Remedy{
+				Text: "Grow the disk, or remove another program's files from it. " +
+					"A topic's retention cannot be lowered until the quorum is back.",
+			}
+		case f.Code == quorumUnavailable.Code && has(diskFull.Code):
+			findings[i].Remedy = problem.Remedy{
+				Text: "First free space on the full disks: a voter that cannot write does not vote until it can. " +
+					"Start any voter that is down, and check that the voters reach each other. " +
+					"Only if their disks are gone, follow docs/recover/lost-majority.md.",
 			}
 		}
 	}

@@ -25,3 +25,33 @@ func TestWithoutAQuorumOnlyItsRunbookIsNamed(t *testing.T) {
 		t.Errorf("without one: %s", got)
 	}
 }
+
+func TestAdviceOnFullDisksWorksWithoutTheQuorum(t *testing.T) {
+	usual := problem.Remedy{Text: "Grow the disk, or lower a topic's retention."}
+	aboveLimit := diskAboveLimit.New(problem.Node(1), "", usual)
+	full := diskFull.New(problem.Node(1), "", usual)
+	outage := quorumProblems(nil, nil, wire.LeaderNotAvailable)[0]
+
+	for name, tc := range map[string]struct {
+		problems []problem.Problem
+		code     problem.Code
+		want     string
+	}{
+		"the outage names the disks":     {[]problem.Problem{outage, full}, outage.Code, "First free space"},
+		"a voter may be down as well":    {[]problem.Problem{outage, full}, outage.Code, "Start any voter"},
+		"a full disk":                    {[]problem.Problem{outage, full}, full.Code, "cannot be lowered"},
+		"a disk above its limit":         {[]problem.Problem{outage, aboveLimit}, aboveLimit.Code, "cannot be lowered"},
+		"a full disk, but a live quorum": {[]problem.Problem{full}, full.Code, usual.Text},
+	} {
+		findings := deferToQuorum(newFindings(tc.problems, nil))
+		i := slices.IndexFunc(findings, func(f Finding) bool { return f.Code == tc.code })
+		if got := findings[i].Remedy.Text; !strings.Contains(got, tc.want) {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
+
+	findings := deferToQuorum(newFindings([]problem.Problem{outage, aboveLimit}, nil))
+	if got := findings[0].Remedy.Text; got != outage.Remedy.Text {
+		t.Errorf("no disk is full, but the advice is %q", got)
+	}
+}
