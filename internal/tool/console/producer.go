@@ -10,6 +10,8 @@ import (
 	"barnabas/client"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // ConsoleProducerCommand is kafka-console-producer
@@ -82,8 +84,31 @@ func runConsoleProducer(c *cli.Call) error {
 			return err
 		}
 	}
-	_, err = sendInput(c, props, to)
+	var options []kgo.Opt
+	if needsDefaultDeliveryTimeout(props) {
+		// As a property, it would make the producer copy each record.
+		options = append(options, kgo.RecordDeliveryTimeout(defaultDeliveryTimeout))
+	}
+	_, err = sendInput(c, props, to, options...)
 	return err
+}
+
+// defaultDeliveryTimeout is Kafka's default of delivery.timeout.ms.
+const defaultDeliveryTimeout = 2 * time.Minute
+
+// needsDefaultDeliveryTimeout reports whether package client would derive a shorter one. It allows only for a
+// record's own attempts, which are short here, so records would expire in the queue behind a slow broker.
+func needsDefaultDeliveryTimeout(props map[string]string) bool {
+	if _, set := props["delivery.timeout.ms"]; set {
+		return false
+	}
+	number := func(key string) float64 {
+		n, _ := strconv.ParseFloat(strings.TrimSpace(props[key]), 64) // the producer rejects an invalid one
+		return n
+	}
+	attemptMs := number("request.timeout.ms") + max(number("retry.backoff.ms"), 1000)
+	derivedMs := (number("retries")+1)*attemptMs + number("linger.ms")
+	return derivedMs < float64(defaultDeliveryTimeout.Milliseconds())
 }
 
 // producerProperties merges --producer.config, the options and --producer-property, in
