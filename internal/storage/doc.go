@@ -125,4 +125,5 @@
 //     has served or inherited.
 //  33. Retention neither deletes a record above the high watermark nor raises that. To free the
 //     rest of its segment, it first makes a copy of those records durable; see trim.go.
+//  34. A deletion takes no lasting space: a trim removes the segment that it has copied from.
 package storage

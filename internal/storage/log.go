@@ -76,6 +76,7 @@ type Log struct {
 	cleaned   atomic.Int64         // compacted up to here; -1 if never
 	changes   atomic.Uint64        // counts truncations, for the cleaner
 	hold      atomic.Pointer[Hold] // the latest, or nil
+	trimDelay trimDelay            // guarded by maintenance
 	// future is written under maintenance.
 	future atomic.Pointer[FutureTimestamp]
 	// compaction is the content of layout.CompactionFile, or nil; written under maintenance.

@@ -17,6 +17,9 @@ import (
 // is low on space, the first segment is therefore trimmed: the batches that must stay are copied
 // to a new segment, and the old one is deleted (invariant 33).
 //
+// The old file is removed at once, because the copy would otherwise add to a disk that is running
+// out. A long file.delete.delay.ms postpones the whole trim instead (invariant 34).
+//
 // A crash leaves the old segment, both, or the new one. With both, the old one lies below the log
 // start offset and the recovery point, so nothing reads it, and retention deletes it.
 
@@ -34,6 +37,30 @@ type trim struct {
 	start int64 // the log start offset afterwards
 	base  int64 // of the new segment; below start if that is inside a batch
 	pos   int64 // of the first batch that stays
+}
+
+// trimDelay keeps deleted records on disk for file.delete.delay.ms, less skippedDeleteDelay.
+type trimDelay struct {
+	waited  int64 // the records below it have been kept for long enough
+	waiting int64 // those below it were found deleted at since
+	since   int64 // ms
+}
+
+// passed notes that the records below start are deleted, and returns the offset below which they may be removed.
+func (d *trimDelay) passed(start, now, delayMs int64) int64 {
+	delayMs -= skippedDeleteDelay.Milliseconds()
+	if delayMs <= 0 {
+		return start
+	}
+
+	if now-d.since >= delayMs {
+		d.waited = d.waiting
+	}
+	if d.waiting == d.waited {
+		d.waiting = start
+		d.since = now
+	}
+	return min(start, d.waited)
 }
 
 // trimRoom returns how many bytes a trim may copy.
@@ -62,6 +89,7 @@ func (l *Log) trimFirst(limit expiry, now int64) error {
 	if l.Damaged() || first.Damage.Load() != nil {
 		return nil // the manifest must go on listing the damage
 	}
+
 	hw := l.hw.Load()
 	start := min(l.heldStart(l.segments.Start()), hw)
 	expired, err := l.committedExpired(limit, now, first, hw)
@@ -74,11 +102,18 @@ func (l *Log) trimFirst(limit expiry, now int64) error {
 	if start <= first.Base {
 		return nil
 	}
+
+	start = l.trimDelay.passed(start, now, l.config.Load().FileDeleteDelayMs)
+	if start <= first.Base {
+		return nil
+	}
+
 	size := first.Size.Load()
 	at, found, err := first.Locate(start, size)
 	if err != nil || !found || !l.mayCopy(size-at.Pos, at.Pos) {
 		return err
 	}
+
 	t := trim{log: l, old: first, start: start, base: min(at.Base, start), pos: at.Pos}
 	err = t.run(limit, now)
 	if _, corrupt := errors.AsType[*CorruptionError](err); corrupt {
@@ -130,8 +165,9 @@ func (t *trim) run(limit expiry, now int64) error {
 		l.dir().failUnlessFull(err)
 		return err
 	}
+
+	defer l.dir().checkSpace() // before the next log asks for room
 	made, err := t.write(now)
-	l.dir().checkSpace() // before the next log asks for room
 	if err != nil {
 		suffixes := []string{layout.LogSuffix + layout.TmpSuffix, layout.IndexSuffix, layout.TimeIndexSuffix, layout.TxnIndexSuffix}
 		return errors.Join(err, l.files().RemoveAt(t.base, suffixes...))
@@ -140,6 +176,10 @@ func (t *trim) run(limit expiry, now int64) error {
 		l.dir().Fail(err)
 		return err
 	}
+
+	discarded := t.old.Path() + layout.DeletedSuffix
+	l.dir().removeNow(l.dir().removals.TakeMatching(func(path string) bool { return path == discarded }))
+
 	l.dir().events.Info("trimmed a segment to free disk space", "partition", l.tp.String(), "segment", t.old.Base,
 		"freed_bytes", t.pos, "copied_bytes", made.Size.Load(), "log_start_offset", l.segments.Start())
 	return errors.Join(l.updateManifest(), l.snapshots().Remove(func(offset int64) bool { return offset < t.base }))

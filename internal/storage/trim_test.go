@@ -104,6 +104,47 @@ func TestAFullDiskFreesTheCommittedPartOfASegment(t *testing.T) {
 	}
 }
 
+func TestDeletingRecordsTakesNoLastingSpace(t *testing.T) {
+	const lowDiskFree = 80 << 20
+	for _, free := range []int64{lowDiskFree, fullDiskFree} {
+		for _, delay := range []time.Duration{time.Minute, time.Hour} {
+			t.Run(fmt.Sprint(free, " ", delay), func(t *testing.T) {
+				s := newStalledLog(t)
+				s.l.SetConfig(topicConfig(t, "retention.ms", "-1", "file.delete.delay.ms", fmt.Sprint(delay.Milliseconds())))
+				before := s.segmentBytes()
+				s.disk.free.Store(free)
+				_, err := s.l.DeleteRecordsTo(4)
+				must(t, err)
+
+				const step = 10 * time.Minute
+				for waited := time.Minute; waited < delay; waited += step {
+					s.m.Tick(s.c.advance(step))
+					if got := s.segmentBytes(); got != before {
+						t.Fatalf("bytes on disk after %v = %d, want the same %d", waited, got, before)
+					}
+				}
+
+				s.m.Tick(s.c.advance(step))
+				if got := s.segmentBytes(); got >= before {
+					t.Errorf("bytes on disk after the delay = %d, want under %d", got, before)
+				}
+			})
+		}
+	}
+}
+
+// segmentBytes includes the segments that await their removal.
+func (s *stalledLog) segmentBytes() (n int64) {
+	for name := range list(s.t, s.fs, s.l.path()) {
+		if strings.Contains(name, layout.LogSuffix) {
+			info, err := s.fs.Stat(s.l.files().Join(name))
+			must(s.t, err)
+			n += info.Size()
+		}
+	}
+	return n
+}
+
 func TestEmptyingALeaderOnAFullDiskFreesItsActiveSegment(t *testing.T) {
 	s := newStalledLog(t)
 	s.l.SetHighWatermark(stalledEnd)
