@@ -2,7 +2,6 @@ package balance
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 )
 
@@ -35,63 +34,6 @@ func (s *state) replicasByNode() [][]*part {
 		}
 	}
 	return lists
-}
-
-func (d *disk) above(percent int) bool { return d.Total > 0 && d.final > d.Total/100*int64(percent) }
-
-// relieveDisks moves logs off the disks that are above the limit, largest first, and
-// off cordoned directories if the goal says so.
-func (s *state) relieveDisks() {
-	var lists [][]*part
-	for _, n := range s.open {
-		for i := range s.nodes[n].disks {
-			d := &s.nodes[n].disks[i]
-			evacuate := d.Cordoned && s.goal.EmptyCordoned
-			if !evacuate && !d.above(s.goal.DiskLimit) {
-				continue
-			}
-			if lists == nil {
-				lists = s.replicasByNode()
-			}
-			var stuck *part
-			for _, p := range lists[n] {
-				switch {
-				case !slices.Contains(p.slots, slot{n, i}):
-				case evacuate:
-					if !s.moveOut(p, n, ForCordon) {
-						s.block(p, ForCordon, cmp.Or(p.frozen, "no other directory or broker has disk space for it"))
-					}
-				case p.Size > 0 && d.above(s.goal.DiskLimit) && !s.moveOut(p, n, ForDisk):
-					stuck = cmp.Or(stuck, p)
-				}
-			}
-			if stuck != nil && d.above(s.goal.DiskLimit) {
-				s.block(stuck, ForDisk, fmt.Sprintf("%s on broker %d stays above %d%% full: %s", d.Path, s.nodes[n].ID, s.goal.DiskLimit,
-					cmp.Or(stuck.frozen, "no other directory or broker can take the partition")))
-			}
-		}
-	}
-}
-
-// moveOut moves a replica to another directory of its broker, or else to another broker.
-func (s *state) moveOut(p *part, from int, why Reason) bool {
-	if p.frozen != "" {
-		return false
-	}
-	if d := s.nodes[from].diskFor(p.Partition, s.optional()); d >= 0 {
-		s.move(p, from, slot{from, d}, why)
-		return true
-	}
-	best := -1
-	for _, n := range s.open {
-		if (best < 0 || s.nodes[n].bytes < s.nodes[best].bytes) && s.canMove(p, from, n) {
-			best = n
-		}
-	}
-	if best >= 0 {
-		s.move(p, from, s.slotOn(p, best), why)
-	}
-	return best >= 0
 }
 
 // evenBytes swaps large replicas for small ones, which keeps the counts even. It reports

@@ -22,6 +22,8 @@
 //  6. A required move that is impossible is listed with its partition and reason.
 //  7. Only a move that an operator requires fills a disk beyond the limit. Directories on
 //     one file system share its space.
+//  8. [Verify] accepts a rebalance only if the brokers report no replica in a cordoned or
+//     failed directory, whatever the plan says.
 //
 // # Tolerances and placement
 //

@@ -133,6 +133,9 @@ func (p *Plan) Empty() bool { return len(p.Moves)+len(p.LogMoves) == 0 }
 func NewPlan(c *Cluster, g Goal) Plan {
 	s := newState(c, g)
 	s.eachTopic(s.moveRequired)
+	if g.Balance && g.EmptyCordoned {
+		s.emptyCordoned()
+	}
 	if g.Balance {
 		s.eachTopic(s.spreadRacks)
 		s.relieveDisks()

@@ -72,6 +72,7 @@ func (c *Cluster) apply(plan Plan) {
 	for _, m := range plan.Moves {
 		p := c.Partition(m.TopicPartition())
 		p.Replicas, p.ISR, p.Leader = m.To, m.To, m.To[0]
+		p.Logs = slices.DeleteFunc(p.Logs, func(l Log) bool { return !p.On(l.Broker) })
 	}
 	for _, m := range plan.LogMoves {
 		c.Partition(m.TopicPartition()).Log(m.Broker, false).Dir = m.To

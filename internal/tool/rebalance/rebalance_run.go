@@ -163,17 +163,11 @@ func verifyGoal(c *cli.Call, client mover.Client, goal balance.Goal) (removals [
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range cluster.Partitions {
-		if factor := goal.Factors[p.Topic]; slices.ContainsFunc(goal.Remove, p.On) || factor > 0 && factor != len(p.Replicas) {
-			return nil, cli.Errorf("the moves have ended, but %s is on brokers %v; they were canceled, or it is new. Run this command again", p.TopicPartition, slices.Concat(p.Replicas, p.Removing))
-		}
+	if status, _ := client.Status(c.Context); status != nil {
+		goal.DiskLimit = cmp.Or(goal.DiskLimit, status.DiskLimit)
 	}
-	if goal.Balance {
-		// Sizes keep changing, so only counts and racks show that the moves ended early.
-		plan, err := PlanMoves(c.Context, client.Kafka, goal)
-		if err == nil && slices.ContainsFunc(plan.Moves, func(m balance.Move) bool { return m.Reason == balance.ForReplicas || m.Reason == balance.ForRacks }) {
-			return nil, cli.Errorf("the moves have ended, but the cluster is uneven; they were canceled, or it has changed. Run this command again")
-		}
+	if _, err := balance.Verify(cluster, goal); err != nil {
+		return nil, cli.Errorf("the moves have ended, but %v", err)
 	}
 	for _, id := range goal.Remove {
 		r := removal{Broker: id}
