@@ -40,35 +40,46 @@ func handleDescribeShareGroupOffsets(b *Broker, q *Request) {
 		defer cancel()
 		r := kmsg.NewPtrDescribeShareGroupOffsetsResponse()
 		for _, g := range in.Groups {
-			out := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: g.GroupID}
-			code := b.checkShareGroup(q, acl.Describe, g.GroupID)
-			if code == wire.None && g.Topics == nil {
-				g.Topics, code = b.sharedTopics(ctx, q, g.GroupID)
-			}
-			if out.ErrorCode = int16(code); code == wire.None {
-				out.Topics = b.describeShareOffsets(ctx, q, g)
-			}
-			r.Groups = append(r.Groups, out)
+			topics, code := b.describeShareGroup(ctx, q, g)
+			r.Groups = append(r.Groups, kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: g.GroupID, ErrorCode: int16(code), Topics: topics})
 		}
 		q.Reply(r)
 	})
 }
 
-// sharedTopics returns the partitions that a group has offsets of and the sender may see.
-func (b *Broker) sharedTopics(ctx context.Context, q *Request, id string) (all []kmsg.DescribeShareGroupOffsetsRequestGroupTopic, code wire.Code) {
+// describeShareGroup describes the requested partitions, or else all that the group has a
+// position in and the sender may see.
+func (b *Broker) describeShareGroup(
+	ctx context.Context, q *Request, g kmsg.DescribeShareGroupOffsetsRequestGroup,
+) ([]kmsg.DescribeShareGroupOffsetsResponseGroupTopic, wire.Code) {
+	if code := b.checkShareGroup(q, acl.Describe, g.GroupID); code != wire.None {
+		return nil, code
+	}
+
+	// Any broker serves a request that names its partitions.
+	all := g.Topics == nil
 	r, code := routing.Await(ctx, func(c coordinator.Caller) {
-		b.Coordinators.AtGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.ShareTopics(id, c, out) })
+		b.Coordinators.AtGroup(g.GroupID, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.ShareTopics(g.GroupID, c, out) })
 	})
+	if all && code != wire.None {
+		return nil, code
+	}
+
 	topics, _ := r.([]groups.ShareTopic)
+	known := map[wire.UUID][]int32{}
 	for _, t := range topics {
-		if b.Metadata.TopicByID(t.ID) != nil && b.allowsQuietly(q, acl.Describe, acl.Topic, t.Name) {
-			all = append(all, kmsg.DescribeShareGroupOffsetsRequestGroupTopic{Topic: t.Name, Partitions: t.Partitions})
+		known[t.ID] = t.Partitions
+		if all && b.Metadata.TopicByID(t.ID) != nil && b.allowsQuietly(q, acl.Describe, acl.Topic, t.Name) {
+			g.Topics = append(g.Topics, kmsg.DescribeShareGroupOffsetsRequestGroupTopic{Topic: t.Name, Partitions: t.Partitions})
 		}
 	}
-	return all, code
+	return b.describeShareOffsets(ctx, q, g, known), wire.None
 }
 
-func (b *Broker) describeShareOffsets(ctx context.Context, q *Request, g kmsg.DescribeShareGroupOffsetsRequestGroup) (topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) {
+// describeShareOffsets takes the sorted partitions that the group has a position in.
+func (b *Broker) describeShareOffsets(
+	ctx context.Context, q *Request, g kmsg.DescribeShareGroupOffsetsRequestGroup, known map[wire.UUID][]int32,
+) (topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) {
 	var lookups []func()
 	for _, t := range g.Topics {
 		out := kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: t.Topic}
@@ -83,8 +94,9 @@ func (b *Broker) describeShareOffsets(ctx context.Context, q *Request, g kmsg.De
 			if !allowed {
 				p.ErrorCode = int16(wire.TopicAuthorizationFailed)
 			} else if topic != nil && topic.Partition(index) != nil && b.Metadata.Topic(topicname.ShareState) != nil {
+				_, isKnown := slices.BinarySearch(known[topic.ID], index)
 				lookups = append(lookups, func() {
-					b.describeShareOffset(ctx, t.Topic, delivery.Key{Group: g.GroupID, Topic: topic.ID, Partition: index}, p)
+					b.describeShareOffset(ctx, t.Topic, delivery.Key{Group: g.GroupID, Topic: topic.ID, Partition: index}, isKnown, p)
 				})
 			}
 		}
@@ -94,11 +106,18 @@ func (b *Broker) describeShareOffsets(ctx context.Context, q *Request, g kmsg.De
 	return topics
 }
 
-func (b *Broker) describeShareOffset(ctx context.Context, topic string, k delivery.Key, p *kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition) {
+func (b *Broker) describeShareOffset(ctx context.Context, topic string, k delivery.Key, isKnown bool, p *kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition) {
 	s := b.Shares.Apply(ctx, &share.Op{Kind: share.Summarize, Key: k})
 	if p.ErrorCode = int16(s.Code); s.Code != wire.None {
 		return
 	}
+
+	// The partition was added or its state was lost, and the next member reads all of it.
+	// Without an offset, a backup or a standby of the group would skip those records.
+	if isKnown && s.Missing() {
+		s.Start = 0
+	}
+
 	if p.StartOffset, p.LeaderEpoch = s.Start, s.LeaderEpoch; s.Start < 0 {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/share"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica/delivery"
 )
 
 func (s *scrape) shares() {
@@ -39,6 +40,9 @@ func (s *scrape) shareLag() {
 	ctx, cancel := context.WithTimeout(context.Background(), componentTimeout)
 	defer cancel()
 	positions := slices.Concat(coordinator.Inspect(ctx, s.ShareStates, (*share.Machine).Positions)...)
+	for _, added := range slices.Concat(coordinator.Inspect(ctx, s.Groups, (*group.Machine).AddedSharePartitions)...) {
+		positions = append(positions, share.Position{Key: delivery.Key(added)})
+	}
 	s.incomplete = s.incomplete || ctx.Err() != nil
 	slices.SortFunc(positions, func(a, b share.Position) int {
 		return cmp.Or(cmp.Compare(a.Key.Group, b.Key.Group), slices.Compare(a.Key.Topic[:], b.Key.Topic[:]))

@@ -79,7 +79,7 @@ func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, fa
 		if active {
 			return nil
 		}
-		return decided.Changes
+		return slices.Concat(decided.Changes, s.missingShareOffsets(g.Group, committed))
 	})
 	switch {
 	case err != nil && !errors.Is(err, wire.NonEmptyGroup):

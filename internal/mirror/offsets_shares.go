@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"barnabas/internal/coordinator/group"
 	"barnabas/internal/mirror/compare"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
@@ -155,4 +156,35 @@ func (s *Service) removeShareMembers(ctx context.Context, name string) error {
 		}
 	}
 	return err
+}
+
+// missingShareOffsets returns offset 0 for the partitions of a share group's topics in which neither cluster
+// has an offset. Such a partition may have been added after the group's last heartbeat, or after its offsets
+// were read. Here it is as old as its topic, so share.auto.offset.reset=latest would skip its records.
+func (s *Service) missingShareOffsets(g Group, committed plan.LocalOffsets) (changes []group.StoredOffset) {
+	if !g.Share {
+		return nil
+	}
+
+	copied := map[wire.TopicPartition]bool{}
+	var names []string
+	for _, o := range g.Offsets {
+		copied[o.TopicPartition] = true
+		names = append(names, o.Topic)
+	}
+	slices.Sort(names)
+
+	for _, name := range slices.Compact(names) {
+		topic := s.o.Broker.Metadata.Topic(name)
+		if topic == nil {
+			continue
+		}
+		for index := range int32(len(topic.Partitions)) {
+			tp := wire.TopicPartition{Topic: name, Partition: index}
+			if _, exists := committed[tp]; !exists && !copied[tp] {
+				changes = append(changes, group.StoredOffset{TopicPartition: tp})
+			}
+		}
+	}
+	return changes
 }

@@ -32,7 +32,8 @@
 //     assigned one only when no other member owns it or has yet to revoke it, and
 //     the assignment is stored before it is sent.
 //  7. A share group is assigned only partitions whose offsets are initialized, and
-//     has at most one change of its offsets in flight.
+//     has at most one change of its offsets in flight. A partition that is added to one of
+//     its topics is at offset 0 from then on, even while the group has no members.
 //  8. Invariant 6 holds for the active tasks of a streams group. No member is assigned
 //     a task that another member of its process holds, in whatever role. A task that
 //     only changes its role stays assigned to its member throughout.

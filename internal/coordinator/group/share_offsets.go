@@ -272,13 +272,55 @@ func (m *Machine) DeleteShareGroup(id string, from coordinator.Caller, now time.
 // HasShareGroup reports whether the id is that of a share group.
 func (m *Machine) HasShareGroup(id string) bool { return m.shares[id] != nil }
 
-// ShareTopics responds with the partitions that a group has offsets of, a []ShareTopic.
+// ShareTopics responds with the partitions that a group has a position in, a []ShareTopic.
+// Those that have no state at their share coordinator are at offset 0 (invariant 7).
 func (m *Machine) ShareTopics(id string, from coordinator.Caller, out *coordinator.Effects) {
 	var topics []ShareTopic
 	if g := m.shares[id]; g != nil {
-		topics = g.topics.initialized
+		for _, t := range g.topics.initialized {
+			t.Partitions = slices.Concat(t.Partitions, m.addedPartitions(g, t))
+			slices.Sort(t.Partitions)
+			topics = append(topics, t)
+		}
 	}
 	out.Reply(from, topics)
+}
+
+// addedPartitions returns those that an initialized topic has gained since the last
+// heartbeat of a member that subscribes to it.
+func (m *Machine) addedPartitions(g *shareGroup, t ShareTopic) (added []int32) {
+	id, count := m.c.Topic(t.Name)
+	if id != t.ID || int(count) <= len(t.Partitions) {
+		return nil
+	}
+
+	original := g.topics.initializing.of(t.ID)
+	for p := range count {
+		if !holds(t.Partitions, p) && !holds(original, p) {
+			added = append(added, p)
+		}
+	}
+	return added
+}
+
+// SharePartition is a partition of a share group.
+type SharePartition struct {
+	Group     string
+	Topic     wire.UUID
+	Partition int32
+}
+
+// AddedSharePartitions returns, in no order, the partitions that groups will read from
+// offset 0 and that no share coordinator knows of yet.
+func (m *Machine) AddedSharePartitions() (all []SharePartition) {
+	for _, g := range m.shares {
+		for _, t := range g.topics.initialized {
+			for _, p := range m.addedPartitions(g, t) {
+				all = append(all, SharePartition{g.id, t.ID, p})
+			}
+		}
+	}
+	return all
 }
 
 // ShareTopicsDeleted deletes the offsets of deleted topics. A group that is busy does so

@@ -41,6 +41,9 @@ type Result struct {
 	delivery.Stored
 }
 
+// Missing reports whether a Summarize has found that the partition has no state.
+func (r Result) Missing() bool { return r.Code == wire.None && r.StateEpoch == 0 && r.Start < 0 }
+
 // Prune is the command to delete the partition's records below an offset.
 type Prune struct{ Below int64 }
 

@@ -47,7 +47,7 @@ func (s *Service) CheckOffsets(check *group.ShareCheck, c coordinator.Caller) {
 			service.InParallel(len(missing), func(i int) {
 				op := &share.Op{Kind: share.Summarize, Key: delivery.Key{Group: check.Group, Topic: t.ID, Partition: t.Partitions[i]}}
 				r := s.applyWhile(ctx, op, func() bool { return available && ctx.Err() == nil })
-				missing[i] = r.Code == wire.None && r.StateEpoch == 0 && r.Start < 0
+				missing[i] = r.Missing()
 			})
 			for i, p := range t.Partitions {
 				if missing[i] {
