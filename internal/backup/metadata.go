@@ -17,10 +17,9 @@ import (
 )
 
 // inheritedConfigs decide what a topic keeps, so it must not get other defaults for them from a new cluster.
-var inheritedConfigs = []string{
-	"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms",
-	"max.message.bytes", "message.timestamp.type", "local.retention.ms", "local.retention.bytes",
-}
+var inheritedConfigs = config.TopicKeys(func(d *config.Definition) bool {
+	return d.Copy == config.CopyEffective || d.Governs == config.LocalRetention
+})
 
 func topicDefaults(c *config.Broker) map[string]string {
 	defaults := map[string]string{}

@@ -8,8 +8,8 @@ import (
 // The topic settings that decide which records are deleted, besides
 // cleanup.policy.
 var (
-	retentionKeys  = []string{"retention.ms", "retention.bytes"}
-	compactionKeys = []string{"min.compaction.lag.ms", "max.compaction.lag.ms", "delete.retention.ms", "min.cleanable.dirty.ratio"}
+	retentionKeys  = KeysGoverning(Retention)
+	compactionKeys = KeysGoverning(Compaction)
 )
 
 // CleanupKeys returns the topic settings that decide which records are deleted.

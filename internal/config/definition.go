@@ -80,6 +80,9 @@ type Definition struct {
 	// BrokerKey of a topic property names the broker property that holds its
 	// default, if there is one.
 	BrokerKey string
+	// Copy and Governs are set only for topic properties.
+	Copy    Copy
+	Governs Cleanup
 	// Hidden properties can be set but are never described (internal in
 	// Kafka's ConfigDef).
 	Hidden bool
@@ -112,12 +115,14 @@ func def(name string, t Type, dflt string, valid Validator, i Importance, m Mode
 	return d
 }
 
-func (d Definition) hidden() Definition             { d.Hidden = true; return d }
-func (d Definition) unused() Definition             { d.Unused = true; return d }
-func (d Definition) dynamicOnly() Definition        { d.DynamicOnly = true; return d }
-func (d Definition) ours() Definition               { d.Ours = true; return d }
-func (d Definition) legacy() Definition             { d.Legacy = true; return d.ours() }
-func (d Definition) as(brokerKey string) Definition { d.BrokerKey = brokerKey; return d }
+func (d Definition) hidden() Definition              { d.Hidden = true; return d }
+func (d Definition) unused() Definition              { d.Unused = true; return d }
+func (d Definition) dynamicOnly() Definition         { d.DynamicOnly = true; return d }
+func (d Definition) ours() Definition                { d.Ours = true; return d }
+func (d Definition) legacy() Definition              { d.Legacy = true; return d.ours() }
+func (d Definition) as(brokerKey string) Definition  { d.BrokerKey = brokerKey; return d }
+func (d Definition) links(how Copy) Definition       { d.Copy = how; return d }
+func (d Definition) governs(part Cleanup) Definition { d.Governs = part; return d }
 
 // table is a set of definitions by name.
 type table struct {

@@ -63,7 +63,8 @@ const DeadLetterTopicKey = "errors.deadletterqueue.group.enable"
 // groups are enabled.
 var shareTopicDefinitions = []Definition{
 	def(DeadLetterTopicKey, TypeBoolean, "false", anything, Medium, ClusterWide,
-		"Whether share groups may use the topic as their dead-letter topic. Accepted only while share groups are enabled.").ours(),
+		"Whether share groups may use the topic as their dead-letter topic. Accepted only while share groups are enabled.").ours().
+		links(CopyOverride),
 }
 
 const assignedAtOnce = "Assignments are computed as soon as the group changes."

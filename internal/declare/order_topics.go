@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"barnabas/internal/config"
 )
 
 const uncleanElection = "unclean.leader.election.enable"
@@ -17,14 +19,19 @@ type protection struct {
 	policy string
 }
 
-var protections = []protection{
-	{"retention.ms", "log.retention.ms", "delete"},
-	{"retention.bytes", "log.retention.bytes", "delete"},
-	{"delete.retention.ms", "log.cleaner.delete.retention.ms", "compact"},
-	{"min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", "compact"},
-	{"max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", "compact"},
-	{uncleanElection, uncleanElection, ""},
-	{minISR, minISR, ""},
+// recordBounds are the properties of which a lower value keeps fewer records.
+var recordBounds = config.TopicKeys((*config.Definition).BoundsRecords)
+
+var protections = listProtections()
+
+func listProtections() (list []protection) {
+	policies := map[config.Cleanup]string{config.Retention: "delete", config.Compaction: "compact"}
+	for _, d := range config.TopicDefinitions() {
+		if d.BoundsRecords() {
+			list = append(list, protection{d.Name, d.BrokerKey, policies[d.Governs]})
+		}
+	}
+	return append(list, protection{uncleanElection, uncleanElection, ""}, protection{minISR, minISR, ""})
 }
 
 // strength is higher for settings that keep more.

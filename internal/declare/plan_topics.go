@@ -142,7 +142,7 @@ func wouldResume(topic spec.Topic, current *topicState, policy Policy) bool {
 }
 
 func pausedByRestore(key string) bool {
-	return strings.HasPrefix(key, "retention.") || strings.HasPrefix(key, "local.retention.") || strings.HasPrefix(key, "remote.")
+	return slices.Contains(config.KeysGoverning(config.Retention, config.LocalRetention), key) || strings.HasPrefix(key, "remote.")
 }
 
 // UnknownDefaults returns the cluster's properties that Barnabas does not define. Brokers would store
@@ -210,7 +210,7 @@ func (p *planner) needsRecordLoss(at spec.Position, owner, change string) {
 const cleanupPolicy = "cleanup.policy"
 
 func onlyForCompaction(key string) bool {
-	return key == "delete.retention.ms" || key == "min.compaction.lag.ms" || key == "max.compaction.lag.ms"
+	return slices.Contains(config.KeysGoverning(config.Compaction), key)
 }
 
 // canLoseRecords reports whether changing a property of a topic, or the brokers' default for it, can
@@ -218,7 +218,7 @@ func onlyForCompaction(key string) bool {
 func canLoseRecords(key, old, now string) bool {
 	key = strings.TrimPrefix(strings.TrimPrefix(key, "log."), "cleaner.")
 	switch {
-	case key == "retention.ms" || key == "retention.bytes" || onlyForCompaction(key):
+	case slices.Contains(recordBounds, key):
 		return limit(now, 0) < limit(old, math.MaxInt64)
 	case key == cleanupPolicy:
 		return old == "" || now == "" || !spec.SameValue(key, old, now)

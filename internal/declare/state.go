@@ -1,6 +1,9 @@
 package declare
 
-import "barnabas/internal/declare/spec"
+import (
+	"barnabas/internal/config"
+	"barnabas/internal/declare/spec"
+)
 
 // state is what a cluster has of the things that a Spec declares.
 type state struct {
@@ -46,7 +49,12 @@ func (t *topicState) hasFactor(n int) bool { return t.fewest == n && t.most == n
 
 // keepsEverything reports whether the topic's retention is as a restore leaves it.
 func (t *topicState) keepsEverything() bool {
-	return t.own["retention.ms"] == "-1" && t.own["retention.bytes"] == "-1"
+	for _, key := range config.KeysGoverning(config.Retention) {
+		if t.own[key] != "-1" {
+			return false
+		}
+	}
+	return true
 }
 
 // Login is the result of trying a password.

@@ -12,14 +12,9 @@ import (
 // The topic configs that are copied. The others concern placement, throttles or tiering.
 var (
 	// EffectiveKeys are copied even if they are the source's defaults, which may differ from ours.
-	EffectiveKeys = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms",
-		"min.compaction.lag.ms", "max.compaction.lag.ms", "max.message.bytes", "message.timestamp.type"}
+	EffectiveKeys = config.TopicKeys(func(d *config.Definition) bool { return d.Copy == config.CopyEffective })
 	// OverrideKeys are copied only if the topic sets them.
-	OverrideKeys = []string{"compression.type", "compression.gzip.level", "compression.lz4.level",
-		"compression.zstd.level", "file.delete.delay.ms", "flush.messages", "flush.ms", "index.interval.bytes",
-		"message.timestamp.after.max.ms", "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms",
-		"min.cleanable.dirty.ratio", "min.insync.replicas", "segment.bytes", "segment.index.bytes",
-		"segment.jitter.ms", "segment.ms"}
+	OverrideKeys = config.TopicKeys(func(d *config.Definition) bool { return d.Copy == config.CopyOverride })
 )
 
 // UsableConfigs returns a source's configs without the values that this cluster rejects, and the

@@ -1,8 +1,11 @@
 package state
 
-import "maps"
+import (
+	"maps"
 
-import "barnabas/internal/protocol/wire"
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
+)
 
 // TopicNode is the data of a mirrored topic's znode, which stays when the topic becomes writable.
 type TopicNode struct {
@@ -29,6 +32,8 @@ type TopicNode struct {
 	// Rewind is set until the topic has gone back to its link's recovery point, and Cut then has that time.
 	Rewind bool  `json:"rewind,omitempty"`
 	Cut    int64 `json:"cut_ms,omitempty"`
+	// Writable is when the topic became writable (ms). Releases before 0.8.0 do not record it.
+	Writable int64 `json:"writable_ms,omitempty"`
 	// Starts and Ends are the partitions' offsets when the topic became writable.
 	Starts []int64 `json:"start_offsets,omitempty"`
 	Ends   []int64 `json:"end_offsets,omitempty"`
@@ -78,8 +83,9 @@ func (t TopicNode) Finish() TopicNode {
 }
 
 // CleanupKeys are the configs that decide how long a record stays.
-var CleanupKeys = []string{"cleanup.policy", "retention.ms", "retention.bytes",
-	"delete.retention.ms", "min.compaction.lag.ms", "max.compaction.lag.ms"}
+var CleanupKeys = config.TopicKeys(func(d *config.Definition) bool {
+	return d.Governs == config.CleanupPolicy || d.BoundsRecords()
+})
 
 // Origin identifies the topic that another was copied from.
 type Origin struct {
