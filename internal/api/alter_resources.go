@@ -10,7 +10,6 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/service/tiering"
-	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -80,7 +79,14 @@ func (b *Broker) alterConfig(ctx context.Context, key resourceKey, validateOnly 
 	if err := b.alterableTopic(ctx, key.name); err != nil {
 		return err
 	}
-	return b.Configs.Update(ctx, znode.TopicConfig(key.name), validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
+
+	// A replacement names no key: tools send back all that they have read, paused values included.
+	var named []string
+	for _, c := range a.changes {
+		named = append(named, c.Name)
+	}
+
+	return b.Configs.UpdateTopic(ctx, key.name, named, validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
 		props, err := a.apply(stored, config.TopicDefinitions())
 		if err != nil {
 			return nil, err

@@ -58,6 +58,7 @@ type ZooKeeper interface {
 	Config(ctx context.Context, e znode.ConfigEntity) (dynconfig.Config, error)
 	Configs(ctx context.Context, t znode.EntityType) ([]dynconfig.Entry, error)
 	UpdateConfig(ctx context.Context, e znode.ConfigEntity, change func(dynconfig.Config) (map[string]string, error)) error
+	UpdateRetention(ctx context.Context, topic string, keys []string, change func(dynconfig.Config) (map[string]string, error)) error
 }
 
 // Controller is the handlers' view of this broker's controller

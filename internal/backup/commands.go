@@ -28,7 +28,11 @@ var (
 	})
 	_ = command.Define[string](command.Spec{
 		Name: ResumeCommand, Access: command.Alter, Changes: true, Resource: "topic",
-		Summary: "Gives restored topics their retention and compaction back.",
+		Summary: "Gives restored topics their retention and tiering back.",
+	})
+	_ = command.Define[string](command.Spec{
+		Name: KeepCommand, Access: command.Alter, Changes: true, Resource: "topic",
+		Summary: "Gives restored topics their tiering back, and keeps their present retention.",
 	})
 )
 

@@ -40,6 +40,8 @@
 //     and a reader that misses an object finds its batches by listing again (locate.go). They are
 //     stored a grace period earlier, in case listings lag (replaced.go).
 //  10. An object that cannot be read is not corrupt. It is reported, and neither replaced nor deleted for it.
+//  11. Once its retention is resumed, a restored topic has its original's overrides and the operator's later
+//     changes. The report names every other override (restore_configs.go, restore_paused.go).
 //
 // # Goroutines and locks
 //

@@ -77,6 +77,8 @@ type Report struct {
 	Groups  map[string]string `json:"inexact_groups,omitempty"`
 	// Offsets are the snapshot's, for the groups that had members at the end of a topic's restore.
 	Offsets []GroupOffsets `json:"group_offsets,omitempty"`
+	// StartedEarlier is when another run of the command started this restore, if one did.
+	StartedEarlier time.Time `json:"started_earlier,omitzero"`
 }
 
 // GroupOffsets are the offsets that a restore may have been unable to give to a group.
@@ -133,7 +135,8 @@ func (r *restorer) serveRestore(ctx context.Context, q RestoreRequest) (*Report,
 	if err != nil {
 		return nil, err
 	}
-	active := status != nil && (plan.FinishedBy == "" || plan.FinishedBy == q.Run)
+
+	active := q.continues(plan, status)
 	if r.mergesSchemas(&q, active) {
 		return r.mergeSchemas(ctx, &q)
 	}
@@ -178,7 +181,32 @@ func (r *restorer) serveRestore(ctx context.Context, q RestoreRequest) (*Report,
 		delete(r.mu.sources, link.Link.Name)
 		r.handOut(ctx, &q, nil)
 	}
-	return report(plan, c, status), nil
+
+	result := report(plan, c, status)
+	if plan.StartedBy != q.Run && plan.StartedMs != 0 {
+		result.StartedEarlier = time.UnixMilli(plan.StartedMs).UTC()
+	}
+	return result, nil
+}
+
+// continues reports whether a request belongs to the stored restore, and does not begin another.
+func (q *RestoreRequest) continues(plan znode.Restore, status *mirror.LinkStatus) bool {
+	switch {
+	case status == nil:
+		return false
+	case plan.FinishedBy != "":
+		return plan.FinishedBy == q.Run
+	}
+	return awaitsCommand(plan, status) || plan.StartedBy == q.Run || q.GiveUp
+}
+
+// awaitsCommand reports whether a restore runs, or has a report that no command has printed. The report
+// of an interrupted command is void once all of its topics have been deleted.
+func awaitsCommand(plan znode.Restore, status *mirror.LinkStatus) bool {
+	if status == nil || plan.FinishedBy != "" {
+		return false
+	}
+	return status.State != mirror.Finished || len(status.Topics) > 0
 }
 
 // noSuchRestore returns an error that says how to give up the restores that are in progress, if any.
@@ -193,7 +221,7 @@ func (r *restorer) noSuchRestore(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if status != nil && plan.FinishedBy == "" {
+		if awaitsCommand(plan, status) {
 			others += fmt.Sprintf("\n  %s%s --give-up", CommandLine, plan.Selection)
 		}
 	}
@@ -254,14 +282,21 @@ func (r *restorer) start(ctx context.Context, q *RestoreRequest, replace bool) (
 	if err != nil {
 		return plan, err
 	}
+
+	plan.StartedBy = q.Run
+	plan.StartedMs = time.Now().UnixMilli()
 	r.planTiering(ctx, &plan, s)
+	if err := r.planPins(ctx, &plan, s); err != nil {
+		return plan, err
+	}
+
 	c, link := selectContents(s, plan), q.link()
 	if q.Topic == "" {
 		if err := r.checkGroupsEmpty(ctx, c); err != nil {
 			return plan, err
 		}
 	}
-	plan.Warnings = append(plan.Warnings, r.warnings(c, q.Topic == "")...)
+	plan.Warnings = slices.Concat(plan.Warnings, r.warnings(c, q.Topic == ""), r.configWarnings(c))
 	plan.From = len(q.Properties) > 0
 	plan.SkipBad = q.SkipBad
 	if err := r.restoreSchemas(ctx, q, settings, &plan, s); err != nil {

@@ -5,25 +5,22 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
 
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
-	"barnabas/internal/mirror"
-	"barnabas/internal/protocol/wire"
+	mirrorplan "barnabas/internal/mirror/plan"
 	"barnabas/internal/zk/znode"
-	"barnabas/internal/zk/zookeeper"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
 	minISR    = "min.insync.replicas"
 	unlimited = "-1"
 )
+
+var retentionKeys = config.KeysGoverning(config.Retention)
 
 func limitMinISR(configs map[string]string, brokers int) {
 	if n, _ := strconv.Atoi(configs[minISR]); n > brokers {
@@ -66,17 +63,64 @@ func (r *restorer) planTiering(ctx context.Context, plan *znode.Restore, s *snap
 		fmt.Sprintf("local disks must hold all records of the tiered topics (%s), because they cannot be tiered now: %v", topics, err))
 }
 
+// planPins compares the original's defaults with this cluster's as they will be after the restore,
+// which brings the dynamic defaults of a whole cluster along.
+func (r *restorer) planPins(ctx context.Context, plan *znode.Restore, s *snapshot) error {
+	store := dynconfig.NewStore(r.o.ZooKeeper)
+	own, ownErr := store.Config(ctx, znode.BrokerConfig(r.o.BrokerID))
+	shared, sharedErr := store.Config(ctx, znode.BrokerDefaultConfig())
+	if err := errors.Join(ownErr, sharedErr); err != nil {
+		return err
+	}
+
+	clusterWide := map[string]string{}
+	if plan.TopicID == "" {
+		maps.Copy(clusterWide, s.Entities[znode.BrokerDefaultConfig().EntityPath()])
+	}
+	maps.Copy(clusterWide, shared.Props)
+	after, _ := r.o.Config.Load().WithStored(own.Props, clusterWide) // dynconfig logs the warnings
+
+	plan.Pins = differingDefaults(s.Defaults, topicDefaults(after), s.ClusterID == r.o.ClusterID)
+	return nil
+}
+
+// differingDefaults returns those of the original's defaults that a restored topic needs as overrides.
+// In its own cluster, the topic would have inherited a limit that was raised since the snapshot.
+func differingDefaults(original, here map[string]string, sameCluster bool) map[string]string {
+	pins := map[string]string{}
+	for key, now := range here {
+		then, known := original[key]
+		inherits := then == now || (sameCluster && isRaised(then, now))
+		if known && !inherits {
+			pins[key] = then
+		}
+	}
+	return pins
+}
+
+func isRaised(from, to string) bool {
+	before, fromErr := strconv.ParseUint(from, 10, 64)
+	after, toErr := strconv.ParseUint(to, 10, 64)
+	return to == unlimited || (fromErr == nil && toErr == nil && after > before)
+}
+
 // topicConfigs returns the overrides of a restored topic, and those that wait for the operator.
 // Restored records are old, so retention would remove them before anybody has looked.
 func (d Destination) topicConfigs(c *contents, t *topic) (configs, paused map[string]string) {
-	configs, paused = map[string]string{}, map[string]string{}
-	for key, here := range topicDefaults(d.Config.Load()) {
-		applies := !configuresTiering(key) || config.Tiered(t.Configs)
-		if there, ok := c.Defaults[key]; ok && there != here && applies {
-			configs[key] = there
+	pins := c.pins
+	if pins == nil {
+		pins = differingDefaults(c.Defaults, topicDefaults(d.Config.Load()), false)
+	}
+
+	configs = map[string]string{}
+	for key, value := range pins {
+		if !configuresTiering(key) || config.Tiered(t.Configs) {
+			configs[key] = value
 		}
 	}
 	maps.Copy(configs, t.Configs)
+
+	paused = map[string]string{}
 	tiersAtOnce := c.tiered && t.uploads()
 	for key, value := range configs {
 		if configuresTiering(key) && !tiersAtOnce {
@@ -87,169 +131,45 @@ func (d Destination) topicConfigs(c *contents, t *topic) (configs, paused map[st
 		}
 	}
 	limitMinISR(configs, c.brokers)
-	for _, key := range []string{"retention.ms", "retention.bytes"} {
-		paused[key], configs[key] = configs[key], unlimited
+
+	for _, key := range retentionKeys {
+		paused[key] = configs[key]
+		configs[key] = unlimited
 	}
 	return configs, paused
 }
 
-func (r *restorer) savePaused(ctx context.Context, c *contents) error {
-	saved, err := glob(ctx, r.o.ZooKeeper, znode.PausedTopics+"/*")
-	if err != nil {
-		return err
-	}
+// configWarnings names the overrides that restored topics have in addition to their originals', or lack.
+func (r *restorer) configWarnings(c *contents) (warnings []string) {
+	const (
+		added = "these topics get the override %s=%s, which was the original's default and is not this cluster's, " +
+			"so changing the default does not affect them"
+		dropped = "these topics lose their override of %s, which does not apply to this cluster"
+	)
+
+	topics := map[string][]string{} // by warning
 	for name, id := range c.ids {
-		_, paused := r.o.topicConfigs(c, c.Topics[id])
-		if at, data := znode.PausedTopics+"/"+name, znode.EncodeConfig(paused); !slices.Equal(saved[at], data) {
-			if err := r.put(ctx, at, data); err != nil {
-				return err
+		original := c.Topics[id]
+		configs, paused := r.o.topicConfigs(c, original)
+		configs, _ = mirrorplan.UsableConfigs(r.o.Config.Load(), configs)
+		maps.Copy(configs, paused)
+
+		for key, value := range c.pins {
+			if _, own := original.Configs[key]; !own && configs[key] == value {
+				text := fmt.Sprintf(added, key, value)
+				topics[text] = append(topics[text], name)
+			}
+		}
+		for key := range original.Configs {
+			if _, kept := configs[key]; !kept {
+				text := fmt.Sprintf(dropped, key)
+				topics[text] = append(topics[text], name)
 			}
 		}
 	}
-	return nil
-}
 
-// countPaused returns how many restored topics wait for ResumeCommand, as far as ZooKeeper says in time.
-func (o *Options) countPaused(ctx context.Context) (n int) {
-	ctx, cancel := context.WithTimeout(ctx, commandWait/2)
-	defer cancel()
-	names, _, _ := o.ZooKeeper.Children(ctx, znode.PausedTopics)
-	for _, name := range names {
-		if o.restored(name) {
-			n++
-		}
+	for _, text := range slices.Sorted(maps.Keys(topics)) {
+		warnings = appendNamed(warnings, text, topics[text])
 	}
-	return n
-}
-
-// restored is false for a topic that has been deleted, or created again, since its restore.
-func (o *Options) restored(topic string) bool {
-	_, ends := o.Mirrors.Copied(topic)
-	return ends != nil && o.Metadata.Topic(topic) != nil
-}
-
-// Resumed is the response to ResumeCommand, whose request is a topic, or "" for all.
-type Resumed struct {
-	Topics   []string `json:"topics"`
-	Problems []string `json:"problems,omitempty"` // of topics that stay paused
-}
-
-func (r *restorer) serveResume(ctx context.Context, only string) (*Resumed, error) {
-	if !r.o.IsController() {
-		return nil, wire.NotController
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if err := r.checkFinished(ctx, only); err != nil {
-		return nil, err
-	}
-	saved, err := glob(ctx, r.o.ZooKeeper, znode.PausedTopics+"/*")
-	if err != nil {
-		return nil, err
-	}
-	resumed := &Resumed{Topics: []string{}}
-	for _, at := range slices.Sorted(maps.Keys(saved)) {
-		name := path.Base(at)
-		if only != "" && name != only {
-			continue
-		}
-		if r.o.restored(name) {
-			if err := r.resume(ctx, name, saved[at]); err != nil {
-				resumed.Problems = append(resumed.Problems, fmt.Sprintf("topic %s: %v", name, err))
-				continue
-			}
-			resumed.Topics = append(resumed.Topics, name)
-		}
-		if err := dynconfig.NewStore(r.o.ZooKeeper).Delete(ctx, at, zookeeper.AnyVersion); err != nil {
-			return nil, err
-		}
-	}
-	return resumed, nil
-}
-
-// checkFinished rejects a request while a restore may still create or fill its topics.
-func (r *restorer) checkFinished(ctx context.Context, topic string) error {
-	restores, err := glob(ctx, r.o.ZooKeeper, znode.Restores+"/*")
-	if err != nil {
-		return err
-	}
-	for at := range restores {
-		plan, status, err := r.current(ctx, linkNamed(path.Base(at)))
-		if err != nil {
-			return err
-		}
-		concerned := topic == "" || plan.As == "" || plan.As == topic
-		if concerned && status != nil && plan.FinishedBy == "" {
-			return fmt.Errorf("a restore has not finished; first repeat barnabas restore%s", plan.Selection)
-		}
-	}
-	return nil
-}
-
-// resume applies a topic's paused configs, except those that the operator has set meanwhile.
-func (r *restorer) resume(ctx context.Context, name string, data []byte) error {
-	paused, err := znode.DecodeConfig(data)
-	current, currentErr := dynconfig.NewStore(r.o.ZooKeeper).Config(ctx, znode.TopicConfig(name))
-	if err := errors.Join(err, currentErr); err != nil {
-		return err
-	}
-	retention, tiering := stillPaused(paused, current.Props)
-	if err := r.alter(ctx, name, retention); err != nil {
-		return err
-	}
-	if err := r.alter(ctx, name, tiering); err != nil {
-		return fmt.Errorf("retention is resumed, but not tiering: %w; "+
-			"fix that or set remote.storage.enable=false, and repeat the command", err)
-	}
-	return nil
-}
-
-func stillPaused(paused, current map[string]string) (retention, tiering map[string]string) {
-	retention, tiering = map[string]string{}, map[string]string{}
-	for key, value := range paused {
-		switch {
-		case !configuresTiering(key) && current[key] == unlimited:
-			retention[key] = value
-		case configuresTiering(key) && current[key] == "" && current["remote.storage.enable"] != "false":
-			tiering[key] = value
-		}
-	}
-	return retention, tiering
-}
-
-// unpause turns a restored topic's configs into those that it will have once it is resumed.
-func unpause(configs map[string]string, data []byte) error {
-	paused, err := znode.DecodeConfig(data)
-	retention, tiering := stillPaused(paused, configs)
-	maps.Copy(configs, tiering)
-	for key, value := range retention {
-		if configs[key] = value; value == "" {
-			delete(configs, key)
-		}
-	}
-	return err
-}
-
-// alter goes through the API, which validates the configs and prepares tiering.
-func (r *restorer) alter(ctx context.Context, name string, configs map[string]string) error {
-	if len(configs) == 0 {
-		return nil
-	}
-	resource := kmsg.IncrementalAlterConfigsRequestResource{
-		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name,
-	}
-	for key, value := range configs {
-		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: &value}
-		if value == "" {
-			change.Op = kmsg.IncrementalAlterConfigOpDelete
-		}
-		resource.Configs = append(resource.Configs, change)
-	}
-	request := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	response, err := r.o.Send(ctx, r.o.BrokerID, request)
-	if err != nil {
-		return err
-	}
-	result := response.(*kmsg.IncrementalAlterConfigsResponse).Resources[0]
-	return mirror.ResponseError(result.ErrorCode, result.ErrorMessage)
+	return warnings
 }

@@ -31,6 +31,7 @@ const (
 	ListCommand     = "backup.list"
 	RestoreCommand  = "restore.run"
 	ResumeCommand   = "restore.resume"
+	KeepCommand     = "restore.keep"
 	uploadCommand   = "backup.upload"
 	packCommand     = "backup.pack"
 	deletionCommand = "backup.deletion"
@@ -122,6 +123,7 @@ func (s *Service) Commands() command.Handlers {
 	command.Handle(commands, ListCommand, s.serveList)
 	command.Handle(commands, RestoreCommand, r.serveRestore)
 	command.Handle(commands, ResumeCommand, r.serveResume)
+	command.Handle(commands, KeepCommand, r.serveKeep)
 	command.Handle(commands, uploadCommand, s.serveUpload)
 	command.Handle(commands, packCommand, s.servePack)
 	command.Handle(commands, deletionCommand, s.serveDeletion)

@@ -84,10 +84,11 @@ type contents struct {
 	*snapshot
 	ids     map[string]string // of the topics, by their names here
 	brokers int
-	cut     bool     // snapshot has been limited to its cut
-	removed bool     // the records below the log start offsets are included
-	tiered  bool     // see znode.Restore
-	archive *archive // set by source.load
+	cut     bool              // snapshot has been limited to its cut
+	removed bool              // the records below the log start offsets are included
+	tiered  bool              // see znode.Restore
+	pins    map[string]string // likewise
+	archive *archive          // set by source.load
 }
 
 func selectContents(s *snapshot, plan znode.Restore) *contents {
@@ -96,6 +97,7 @@ func selectContents(s *snapshot, plan znode.Restore) *contents {
 	}
 	c := &contents{snapshot: s, ids: map[string]string{}, brokers: plan.Brokers, cut: plan.Cut, removed: plan.Removed}
 	c.tiered = plan.Tiered
+	c.pins = plan.Pins
 	for id, t := range s.Topics {
 		if id == plan.TopicID {
 			c.ids[plan.As] = id

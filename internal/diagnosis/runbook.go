@@ -36,6 +36,7 @@ var runbooks = []struct {
 		"mirror-link", "mirror-topic", "mirror-topic-skipped", "mirror-group", "mirror-cuts-failing",
 		"mirror-offsets-behind", "mirror-recovery-point", "mirror-history-grows", "mirror-secrets-unencrypted",
 	}},
+	{"operate/copies/standby.md", []problem.Code{"mirror-failed-over"}},
 	{"operate/copies/tiered-storage.md#when-something-fails", []problem.Code{"tiered-storage-failing"}},
 	{"develop/queues.md", []problem.Code{"dead-letters-stuck"}},
 	{"reference/commands/protect.md", []problem.Code{

@@ -208,6 +208,7 @@ func (s *Service) finishTopics(ctx context.Context, pending plan.Reports) (err e
 		count, err := s.storedPartitions(ctx, name, t)
 		failure = errors.Join(failure, err)
 		t = t.Finish()
+		t.Writable = time.Now().UnixMilli()
 		for index := range int32(count) {
 			if r := done[wire.TopicPartition{Topic: name, Partition: index}]; r.Replicated {
 				t.Starts, t.Ends = append(t.Starts, r.Start), append(t.Ends, r.End)

@@ -81,6 +81,8 @@ type LinkStatus struct {
 	RecoveryPoint *PointStatus `json:"recovery_point,omitempty"`
 	// Truncated means that the link may have set records aside to follow its source.
 	Truncated bool `json:"truncated,omitempty"`
+	// Standby means that the link is known to be more than a migration.
+	Standby bool `json:"standby,omitempty"`
 	// SourceLost means that the last attempt to read the source cluster has failed.
 	SourceLost bool `json:"source_unreadable,omitempty"`
 	// KeepsCredentials means that a link has finished, and still stores them for a follow.
@@ -144,4 +146,6 @@ type TopicStatus struct {
 	// Cut is the time of the cut to which a failover took it back.
 	Cut     time.Time `json:"cut,omitzero"`
 	Aborted Aborted   `json:"aborted,omitzero"`
+	// WritableSince is zero while the topic is read-only, or if a release before 0.8.0 has made it writable.
+	WritableSince time.Time `json:"writable_since,omitzero"`
 }

@@ -7,12 +7,16 @@ import (
 	"time"
 
 	"barnabas/internal/mirror/compare"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
 )
 
 // offsetsLate is how long group offsets may wait for records before that is a problem.
 const offsetsLate = time.Minute
+
+// FailedOverCode is the code of the warning that a link no longer protects its topics.
+const FailedOverCode = "mirror-failed-over"
 
 var (
 	linkFails = problem.Define(problem.Definition{
@@ -69,6 +73,13 @@ var (
 		Meaning: "A topic that [follows again](../operate/copies/mirroring.md#follow-again) keeps the records that an application " +
 			"deletes at the source, and has no retention. It grows without limit, as a repartition topic of Kafka Streams would.",
 		Remedy: "If those records are not needed, run `barnabas mirror resume --follow-deletions --topics`.",
+	})
+	failedOver = problem.Define(problem.Definition{
+		Code: FailedOverCode, Severity: problem.Warning,
+		Meaning: "A [standby](../operate/copies/standby.md) has failed over, so its link no longer copies some or all of its topics. " +
+			"If the source is still in use, another failover would lack all that was written there since.",
+		Remedy: "If this was a drill, end it with `barnabas mirror follow`. Otherwise [fail back](../operate/copies/standby.md#fail-back), " +
+			"or remove the link with `barnabas mirror delete`. If the link goes on with other topics, leave these out with `barnabas mirror update --topics`.",
 	})
 	plainSecrets = problem.Define(problem.Definition{
 		Code: "mirror-secrets-unencrypted", Severity: problem.Warning,
@@ -167,4 +178,44 @@ func findProblems(status LinkStatus, f *findings) (list []problem.Problem) {
 				"then give the credentials again with barnabas mirror update --source-config."}))
 	}
 	return list
+}
+
+// findFailedOver warns of topics that a failover has made writable. Only the operator knows whether that was a drill.
+func findFailedOver(status LinkStatus) []problem.Problem {
+	matches, err := state.Matcher(status.Link.Topics)
+	if err != nil || status.Kind != KafkaKind {
+		return nil
+	}
+
+	count := 0
+	var failed, promoted time.Time
+	for _, t := range status.Topics {
+		switch {
+		case t.Promoted:
+			promoted = latest(promoted, t.WritableSince)
+		case t.State == Finished && matches(t.Name):
+			failed = latest(failed, t.WritableSince)
+			count++
+		}
+	}
+
+	// A promotion also fails over the topics that the source has deleted, at about the same time.
+	endedByPromotion := status.State == Finished && !promoted.IsZero() && failed.Sub(promoted) < backgroundPatience
+	if count == 0 || endedByPromotion {
+		return nil
+	}
+
+	cause := fmt.Sprintf("link %s has not copied %d of its topics since a failover", status.Name, count)
+	if !failed.IsZero() {
+		cause += " at " + failed.UTC().Format(time.RFC3339)
+	}
+	end := "remove the link with barnabas mirror delete"
+	if status.State != Finished {
+		end = "leave those topics out with barnabas mirror update --topics"
+	}
+	return []problem.Problem{failedOver.New(problem.Resource{Kind: problem.KindLink, Name: status.Name}, cause, problem.Remedy{
+		Text: "If the clients have moved here, fail back (docs/operate/copies/standby.md), or " + end + ". " +
+			"Only if this was a drill, follow the source again.",
+		Command: []string{"mirror", "follow", "--name", status.Name},
+	})}
 }

@@ -136,6 +136,7 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 		}
 	}
 	status.Truncated = link.Truncated
+	status.Standby = link.IsStandby()
 	status.addFindings(link, f)
 	status.addComparison(current, link, f, reports)
 	for _, name := range current.TopicsOf(link.ID, Mirroring, Paused, Finishing, Finished) {
@@ -144,6 +145,9 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 		topic.KeepsHistory = current.StateOf(t) != Finishing && t.State != Finished && t.KeepsHistory()
 		topic.Growing = topic.KeepsHistory && s.grows(name, t, reports)
 		topic.Aborted = t.Aborted
+		if t.Writable != 0 {
+			topic.WritableSince = time.UnixMilli(t.Writable)
+		}
 		if t.Cut != 0 {
 			topic.Cut = time.UnixMilli(t.Cut)
 		}
@@ -173,7 +177,7 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 	if link.Finished { // its runner may not have ended yet
 		status.from = &findings{}
 	}
-	status.Findings = findProblems(status, status.from)
+	status.Findings = append(findProblems(status, status.from), findFailedOver(status)...)
 	return status
 }
 

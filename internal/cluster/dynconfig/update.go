@@ -76,6 +76,41 @@ func (s Store) Configs(ctx context.Context, t znode.EntityType) ([]Entry, error)
 // read, and change is called again after a conflict, so concurrent updates do
 // not undo each other. The notification is part of the same transaction.
 func (s Store) UpdateConfig(ctx context.Context, e znode.ConfigEntity, change func(Config) (map[string]string, error)) error {
+	return s.update(ctx, e, nil, change)
+}
+
+// UpdateRetention is UpdateConfig for a change that sets or deletes some retention configs of a topic. The
+// same transaction takes those keys out of what a restore has paused. The stored value cannot show the
+// operator's choice, because the pause uses -1 too.
+func (s Store) UpdateRetention(ctx context.Context, topic string, keys []string, change func(Config) (map[string]string, error)) error {
+	return s.update(ctx, znode.TopicConfig(topic), keys, change)
+}
+
+// unpauseOps returns the write, if any, that removes keys from a topic's znode below znode.PausedTopics.
+func (s Store) unpauseOps(ctx context.Context, topic string, keys []string) ([]zookeeper.Op, error) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+
+	at := path.Join(znode.PausedTopics, topic)
+	data, stat, err := s.Get(ctx, at)
+	if errors.Is(err, jute.ErrNoNode) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	paused, malformed := znode.DecodeConfig(data)
+	if malformed != nil { // nothing can be resumed from it either
+		return nil, nil
+	}
+
+	for _, key := range keys {
+		delete(paused, key)
+	}
+	return []zookeeper.Op{zookeeper.SetOp(at, znode.EncodeConfig(paused), stat.Version)}, nil
+}
+
+func (s Store) update(ctx context.Context, e znode.ConfigEntity, unpaused []string, change func(Config) (map[string]string, error)) error {
 	var unacknowledged []byte // data of a write whose response was lost
 	for {
 		current, err := s.Config(ctx, e)
@@ -88,8 +123,13 @@ func (s Store) UpdateConfig(ctx context.Context, e znode.ConfigEntity, change fu
 				return err
 			}
 		}
+		unpause, err := s.unpauseOps(ctx, e.Name, unpaused)
+		if err != nil {
+			return err
+		}
+
 		data := znode.EncodeConfig(props)
-		switch err := s.write(ctx, e, current, data); {
+		switch err := s.write(ctx, e, current, data, unpause...); {
 		case errors.Is(err, jute.ErrConnectionLoss):
 			unacknowledged = data
 		case errors.Is(err, jute.ErrBadVersion), errors.Is(err, jute.ErrNodeExists):
@@ -107,7 +147,7 @@ func (s Store) UpdateConfig(ctx context.Context, e znode.ConfigEntity, change fu
 }
 
 // write requires a controller, as Kafka 3.9 does.
-func (s Store) write(ctx context.Context, e znode.ConfigEntity, current Config, data []byte) error {
+func (s Store) write(ctx context.Context, e znode.ConfigEntity, current Config, data []byte, also ...zookeeper.Op) error {
 	ops := []zookeeper.Op{zookeeper.CheckOp(znode.ControllerPath, zookeeper.AnyVersion)}
 	if e.Type == znode.TopicEntity {
 		ops = append(ops, zookeeper.CheckOp(znode.TopicPath(e.Name), zookeeper.AnyVersion))
@@ -119,7 +159,7 @@ func (s Store) write(ctx context.Context, e znode.ConfigEntity, current Config, 
 		ops = append(ops, zookeeper.CreateOp(e.Path(), data, zookeeper.Persistent))
 	}
 	ops = append(ops, zookeeper.CreateOp(znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(e), zookeeper.PersistentSequential))
-	_, err := s.zk.Multi(ctx, ops...)
+	_, err := s.zk.Multi(ctx, append(ops, also...)...)
 	var failed *zookeeper.MultiError
 	switch {
 	case !errors.As(err, &failed) || failed.Err != jute.ErrNoNode || failed.Index >= checks:

@@ -27,6 +27,7 @@ type ZooKeeper interface {
 	Exists(ctx context.Context, path string) (jute.Stat, bool, error)
 	Config(ctx context.Context, e znode.ConfigEntity) (dynconfig.Config, error)
 	UpdateConfig(ctx context.Context, e znode.ConfigEntity, change func(dynconfig.Config) (map[string]string, error)) error
+	UpdateRetention(ctx context.Context, topic string, keys []string, change func(dynconfig.Config) (map[string]string, error)) error
 }
 
 // Options are the arguments of [New].
@@ -69,7 +70,25 @@ func (s *Store) Update(ctx context.Context, e znode.ConfigEntity, validateOnly b
 		}
 		return err
 	}
-	err := s.o.ZooKeeper.UpdateConfig(ctx, e, change)
+	return rejection(e, s.o.ZooKeeper.UpdateConfig(ctx, e, change))
+}
+
+// UpdateTopic is Update for a topic. named has the keys of an incremental change, which ends a
+// restore's pause of the retention configs among them.
+func (s *Store) UpdateTopic(ctx context.Context, topic string, named []string, validateOnly bool,
+	change func(dynconfig.Config) (map[string]string, error)) error {
+	e := znode.TopicConfig(topic)
+	retention := config.TopicKeys(func(d *config.Definition) bool {
+		return d.Governs == config.Retention && slices.Contains(named, d.Name)
+	})
+	if validateOnly || len(retention) == 0 {
+		return s.Update(ctx, e, validateOnly, change)
+	}
+	return rejection(e, s.o.ZooKeeper.UpdateRetention(ctx, topic, retention, change))
+}
+
+// rejection gives the error of a write its Kafka error code.
+func rejection(e znode.ConfigEntity, err error) error {
 	switch {
 	case errors.Is(err, dynconfig.ErrNoController):
 		return service.Reject(wire.NotController, "There is no controller at the moment.")

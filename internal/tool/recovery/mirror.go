@@ -84,6 +84,7 @@ func MirrorCommand() *cli.Command {
 			"The actions are " + strings.Join(mirrorWords(), ", ") + ".",
 		Long: "Mirrored topics are read-only. promote makes them writable once the source is quiet and nothing is missing. " +
 			"failover does so at once, without the source, and takes a consistent link back to its last complete cut. " +
+			"A repeated failover changes nothing, and fails if the first ended over five minutes ago, or with --max-age if its cut is older than that. " +
 			"delete is failover --latest, and then removes the link. " +
 			"follow makes writable topics follow the source again from where both logs agree, for a failback or after a drill. " +
 			"The exit status of status is 2 if a link has a problem.",
@@ -203,6 +204,7 @@ type mirrorCall struct {
 	timeout time.Duration
 	links   []mirror.LinkStatus // the last response
 	ended   bool                // it has made topics writable, or repeats a command that has
+	earlier earlierEnd
 }
 
 func runMirror(c *cli.Call) error {
@@ -312,6 +314,13 @@ func keepTakeover(link *mirror.LinkStatus, first mirror.LinkStatus) {
 
 // promote never abandons a request, so it knows at the timeout that nothing has changed.
 func (m *mirrorCall) promote() error {
+	if err := m.send(mirror.StatusCommand); err != nil {
+		return err
+	}
+	if err := m.checkRepeat("promote", m.links[0]); err != nil {
+		return err
+	}
+
 	var shown time.Time
 	for deadline := time.Now().Add(m.timeout); ; pacing.Sleep(m.Context, mirrorPoll) {
 		if err := m.send(mirror.PromoteCommand); err != nil {
@@ -333,8 +342,12 @@ func (m *mirrorCall) promote() error {
 
 func (m *mirrorCall) failOver(remove bool) error {
 	err := m.send(mirror.StatusCommand)
+	if err == nil && !remove {
+		err = m.checkRepeat("failover", m.links[0])
+	}
+
 	m.ended = !remove
-	if err == nil && m.links[0].State != mirror.Finished {
+	if err == nil && m.links[0].State != mirror.Finished && !m.earlier.whole {
 		m.ended = true
 		var effect string
 		effect, err = m.chooseCut(m.links[0], remove)

@@ -24,6 +24,11 @@ func (m *mirrorCall) printCarryOver(l mirror.LinkStatus, action string) {
 	for _, warning := range l.Warnings {
 		m.Printf("Warning: %s.\n", warning)
 	}
+	for _, p := range l.Findings {
+		if p.Code == mirror.FailedOverCode && action == "status" {
+			m.Printf("Warning: %s. %s\n  %s\n", p.Cause, p.Remedy.Text, p.Remedy.CommandLine(m.Call.Connection()))
+		}
+	}
 	if action == "pause" || action == "resume" || action == "update" { // the list predates the change
 		return
 	}

@@ -34,6 +34,11 @@ func (m *mirrorCall) preview(action string) error {
 	case i < 0:
 		return cli.Errorf("There is no link %s.%s", wanted.Name, cli.DidYouMean(wanted.Name, names))
 	case action == "promote" || action == "failover" || action == "delete":
+		if action != "delete" {
+			if err := m.checkRepeat(action, links[i]); err != nil {
+				return err
+			}
+		}
 		for _, t := range links[i].Topics {
 			if matches, _ := pattern.Match(t.Name); matches && t.State != mirror.Finished {
 				m.Would("end the mirroring of %s and make it writable, %s", t.Name, m.endsWith(action, links[i]))

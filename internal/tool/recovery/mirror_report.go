@@ -22,6 +22,11 @@ func (m *mirrorCall) report(action string) *recoveryReport {
 	topics := m.selected(link.Topics)
 	names := m.selectedNames(link)
 	r := newRecoveryReport(mirror.AbortedIn(topics))
+	if m.earlier.whole {
+		r.Repeated = true
+		r.EndedAt = endedAt(m.earlier.last).UTC()
+	}
+
 	connection := m.Call.Connection().Options()
 	if follows {
 		r.Point.Kind = following

@@ -110,11 +110,16 @@ func (m *mirrorCall) print(action string) (err error) {
 	}
 	result := map[string]any{"links": m.links}
 	if report := m.report(action); report != nil {
+		m.printEarlierEnd()
 		report.print(m.Call)
 		result["recovery"] = report
 	}
 	if m.JSON {
 		err = m.PrintJSON(result)
+	}
+
+	if err == nil && action == "failover" {
+		err = m.earlier.checkLeftBehind(m.selected(m.links[0].Topics))
 	}
 	wantedCut := action == "failover" && !m.Args.Has("latest")
 	if err == nil && wantedCut && len(missedCut(m.links[0].Topics...)) > 0 {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/diagnosis"
 	"barnabas/internal/mirror"
 	"barnabas/internal/tool/cli"
 
@@ -24,6 +25,9 @@ const (
 // recoveryReport ends restore, failover, promote and follow.
 type recoveryReport struct {
 	Point recoveryPoint `json:"point"`
+	// Repeated means that the command has changed nothing. EndedAt is then the time of the earlier one, if that is known.
+	Repeated bool      `json:"repeated,omitempty"`
+	EndedAt  time.Time `json:"ended_at,omitzero"`
 	// Exact holds for applications whose offsets and state are in Kafka, apart from InexactTopics and Groups.
 	Exact         bool           `json:"exact"`
 	InexactTopics []string       `json:"inexact_topics"`
@@ -219,4 +223,19 @@ func numbered(steps []recoveryStep) string {
 		}
 	}
 	return text.String()
+}
+
+// printOverrides prints each distinct override with the topics that have it.
+func printOverrides(c *cli.Call, heading string, byTopic map[string]map[string]string) {
+	topics := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(byTopic)) {
+		for key, value := range byTopic[name] {
+			override := key + "=" + value
+			topics[override] = append(topics[override], name)
+		}
+	}
+
+	cli.PrintSome(c, heading, slices.Sorted(maps.Keys(topics)), mostReported, func(override string) string {
+		return override + ": " + diagnosis.Some(topics[override])
+	})
 }

@@ -52,6 +52,7 @@ func RestoreCommand() *cli.Command {
 			{Name: "skip-bad-objects", Text: "Leave out the records of missing, corrupt and archived objects. The result is not exact."},
 			{Name: "give-up", Text: "End the restore in progress with the records that have arrived."},
 			{Name: "resume-retention", Text: "Give restored topics their retention and tiering back."},
+			{Name: "keep", Text: "With resume-retention: keep the retention that the topics have now, which is unlimited unless you have changed it."},
 		}, snapshotOptions...),
 		Run: runRestore,
 	}
@@ -70,6 +71,8 @@ func parseRestore(c *cli.Call) (q backup.RestoreRequest, err error) {
 		return q, cli.Usage("--as and --topic-id need --topic.")
 	case !a.Has("topic") && a.Has("ignore-schema-conflicts"):
 		return q, cli.Usage("--ignore-schema-conflicts needs --topic.")
+	case a.Has("keep") && !a.Has("resume-retention"):
+		return q, cli.Usage("--keep needs resume-retention.")
 	case removed != "" && removed != "include" && removed != "exclude":
 		return q, cli.Usage("--removed-records must be include or exclude, not %q.", removed)
 	}
@@ -248,6 +251,9 @@ func printRestoreJSON(c *cli.Call, r backup.Report, recovery *recoveryReport) er
 
 func printRestore(c *cli.Call, r *backup.Report, topic string) error {
 	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
+	if !r.StartedEarlier.IsZero() {
+		fmt.Fprintf(w, "This is the result of the restore that an earlier command started at %s.\n", snapshotTime(r.StartedEarlier))
+	}
 	fmt.Fprintf(w, "Restored from backup %s, snapshot of %s.\n", r.Backup, snapshotTime(r.Time))
 	if r.Consistent && len(r.Groups) > 0 {
 		fmt.Fprintln(w, "It is a consistent cut: transactions are whole.")
@@ -296,10 +302,15 @@ func printRestore(c *cli.Call, r *backup.Report, topic string) error {
 }
 
 func resumeRetention(c *cli.Call, k *kgo.Client, topic string) error {
+	name := backup.ResumeCommand
+	if c.Args.Has("keep") {
+		name = backup.KeepCommand
+	}
 	var r backup.Resumed
-	if err := command.CallController(c.Context, k, backup.ResumeCommand, topic, &r); err != nil {
+	if err := command.CallController(c.Context, k, name, topic, &r); err != nil {
 		return err
 	}
+
 	var failure error
 	for _, problem := range r.Problems {
 		fmt.Fprintln(c.Err, problem)
@@ -308,10 +319,15 @@ func resumeRetention(c *cli.Call, k *kgo.Client, topic string) error {
 	if c.JSON {
 		return errors.Join(c.PrintJSON(r), failure)
 	}
-	if len(r.Topics) == 0 && failure == nil {
-		c.Printf("No restore has paused the retention of %s.\n", cmp.Or(topic, "any topic"))
-	} else if len(r.Topics) > 0 {
+
+	switch {
+	case len(r.Topics) > 0 && c.Args.Has("keep"):
+		c.Printf("Kept the present retention of %s.\n", diagnosis.Some(r.Topics))
+	case len(r.Topics) > 0:
 		c.Printf("Resumed the retention of %s.\n", diagnosis.Some(r.Topics))
+	case failure == nil:
+		c.Printf("No restore has paused the retention of %s.\n", cmp.Or(topic, "any topic"))
 	}
+	printOverrides(c, "Overrides of the brokers' retention", r.Retention)
 	return failure
 }

@@ -42,7 +42,12 @@ func previewResumption(c *cli.Call, k *kgo.Client, topic string) error {
 	if topic != "" {
 		subject = topic + " if it is paused"
 	}
-	if status.Paused > 0 {
+
+	switch {
+	case status.Paused == 0:
+	case c.Args.Has("keep"):
+		c.Would("keep the present retention of %s, and resume tiering", subject)
+	default:
 		c.Would("resume the retention of %s, which deletes the records that have expired", subject)
 	}
 	return nil

@@ -12,7 +12,8 @@ const (
 	// one TOPIC-PARTITION each.
 	RestoreGaps = "/barnabas_restore/gaps"
 	// PausedTopics has, for each restored topic, the configs that wait for the operator, as
-	// EncodeConfig writes them. An empty value stands for the default.
+	// EncodeConfig writes them. An empty value stands for the default. A retention config leaves it
+	// when an operator sets or deletes that config.
 	PausedTopics = "/barnabas_restore/paused"
 )
 
@@ -51,6 +52,13 @@ type Restore struct {
 	From     bool   `json:"from,omitempty"`     // the command names the store, and not the brokers' properties
 
 	Tiered bool `json:"tiered,omitempty"` // tiered topics are tiered while they are filled
+
+	// Pins are the original's defaults that become overrides, since this cluster's differ. It is nil
+	// if a release before 0.8.0 has written the znode.
+	Pins map[string]string `json:"pinned_defaults,omitzero"`
+
+	StartedBy string `json:"started_by,omitempty"` // the run of the command that started it
+	StartedMs int64  `json:"started_ms,omitempty"`
 
 	Cut  bool     `json:"cut,omitempty"`  // the partitions end at the snapshot's cut
 	Omit []string `json:"omit,omitempty"` // the ids of deleted topics whose records have expired
