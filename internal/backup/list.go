@@ -38,6 +38,7 @@ type ListedTopic struct {
 	Offsets    int64     `json:"offsets"`
 	Removed    int64     `json:"removed_offsets"` // further ones, below the log start offsets
 	DeletedAt  time.Time `json:"deleted_at,omitzero"`
+	TopicOrigin
 }
 
 // candidate is the selected snapshot of a backup, or the reason why there is none.
@@ -108,16 +109,20 @@ func (l *Listing) describe(s *snapshot) {
 		l.Cut = s.Point.Time
 	}
 	for id, t := range s.Topics {
-		listed := ListedTopic{Name: t.Name, ID: id, Partitions: len(t.Partitions), DeletedAt: t.DeletedAt}
-		for _, p := range t.Partitions {
-			listed.Offsets += p.Copy.End - p.Copy.Start
-			listed.Removed += max(p.Copy.Start-p.Copy.first(), 0)
-		}
-		l.Topics = append(l.Topics, listed)
+		l.Topics = append(l.Topics, t.listed(id))
 	}
 	slices.SortFunc(l.Topics, func(a, b ListedTopic) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), a.DeletedAt.Compare(b.DeletedAt))
 	})
+}
+
+func (t *topic) listed(id string) ListedTopic {
+	listed := ListedTopic{Name: t.Name, ID: id, Partitions: len(t.Partitions), DeletedAt: t.DeletedAt, TopicOrigin: t.TopicOrigin}
+	for _, p := range t.Partitions {
+		listed.Offsets += p.Copy.End - p.Copy.Start
+		listed.Removed += max(p.Copy.Start-p.Copy.first(), 0)
+	}
+	return listed
 }
 
 func (s *Service) serveList(ctx context.Context, selection Selection) ([]Listing, error) {

@@ -144,6 +144,7 @@ func (r *round) readTopics(ctx context.Context, offsets map[string][]groupOffset
 		}
 		first := stored.Partitions[0]
 		t := &topic{Name: name, Configs: configs, Offsets: offsets[name], Filling: filling}
+		t.TopicOrigin = r.originOf(name, stored.ID)
 		t.Replicas = len(first.Replicas) - len(first.Removing)
 		if _, wasExcluded := slices.BinarySearch(r.last.Excluded, name); wasExcluded {
 			t.Partitions = make([]partition, len(stored.Partitions)) // its earlier copy may be expiring

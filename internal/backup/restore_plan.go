@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -108,7 +109,10 @@ func chooseBackup(ctx context.Context, from *Settings, q *RestoreRequest, cluste
 			continue
 		}
 		usable = append(usable, &c)
-		if c.snapshot.ClusterID == clusterID {
+
+		// What an abandoned restore has left must not stand in for the backup that it came from.
+		whole := func(id string) bool { return !c.snapshot.Topics[id].GivenUp }
+		if c.snapshot.ClusterID == clusterID && slices.ContainsFunc(q.matches(c.snapshot), whole) {
 			own = append(own, &c)
 		}
 		if c.restored(q).hasTopics() {
@@ -129,12 +133,7 @@ func chooseBackup(ctx context.Context, from *Settings, q *RestoreRequest, cluste
 	if len(usable) == 1 && locked == "" {
 		return usable[0], nil
 	}
-	choices := locked
-	for _, c := range usable {
-		var s Status
-		s.describe(c.snapshot)
-		choices += fmt.Sprintf("\n  --backup=%s  (%d topics at %s)", c.name, s.Topics, formatTime(c.snapshot.Time))
-	}
+	choices := describeBackups(usable) + locked
 	return nil, fmt.Errorf("%s holds several backups; choose one:%s", from.Location, choices)
 }
 
@@ -175,7 +174,10 @@ func (q *RestoreRequest) matches(s *snapshot) (ids []string) {
 			ids = append(ids, id)
 		}
 	}
-	slices.SortFunc(ids, func(a, b string) int { return s.Topics[a].DeletedAt.Compare(s.Topics[b].DeletedAt) })
+
+	// The one that exists comes first, and then the one that was deleted last.
+	end := func(id string) time.Time { return cmp.Or(s.Topics[id].DeletedAt, time.UnixMilli(math.MaxInt64)) }
+	slices.SortFunc(ids, func(a, b string) int { return end(b).Compare(end(a)) })
 	return ids
 }
 
@@ -187,31 +189,28 @@ func chooseTopic(s *snapshot, q *RestoreRequest) (id string, err error) {
 	}
 	choices := ""
 	for _, id := range ids {
-		t := s.Topics[id]
-		state := "existed at " + formatTime(s.Time) // it may have been deleted since
-		if t.deleted() {
-			state = "deleted before " + formatTime(t.DeletedAt)
-		}
-		var offsets int64
-		for _, p := range t.Partitions {
-			offsets += p.Copy.End - p.Copy.Start
-		}
-		choices += fmt.Sprintf("\n  --topic-id=%s  (%s, offsets: %d)", id, state, offsets)
+		choices += fmt.Sprintf("\n  --topic-id=%s  (%s)", id, s.Topics[id].listed(id).Lifetime(s.Time))
 	}
-	return "", fmt.Errorf("the backup has several topics called %s; choose one:%s", q.Topic, choices)
+	return "", fmt.Errorf("the backup has several topics called %s, the newest first; choose one:%s", q.Topic, choices)
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // warnings names what the original had, and this restore does not bring back.
 func (r *restorer) warnings(c *contents, whole bool) (warnings []string) {
-	for _, id := range c.ids {
+	var givenUp []string
+	for name, id := range c.ids {
 		warnings = append(warnings, c.Topics[id].losses()...)
+		if c.Topics[id].GivenUp {
+			givenUp = append(givenUp, name)
+		}
 	}
 	slices.Sort(warnings)
 	if more := len(warnings) - maxProblems; more > 0 {
 		warnings = append(warnings[:maxProblems], fmt.Sprintf("there are %d more such losses", more))
 	}
+
+	warnings = appendNamed(warnings, "these topics were left by a restore that was given up, so they may lack older records", givenUp)
 	warnings = append(warnings, c.consistencyWarnings(whole)...)
 	if whole && len(c.ACLs) > 0 && !r.o.Config.Load().HasAuthorizer() {
 		warnings = append(warnings, "the ACLs are restored, but not enforced until you set authorizer.class.name")

@@ -319,7 +319,7 @@ func (s *Service) verify(ctx context.Context, store bucket.Store) error {
 // would take all of that one's topics for deleted.
 func (s *Service) claim(ctx context.Context) (name string, err error) {
 	zk := s.o.ZooKeeper
-	own := znode.Backup{Name: znode.EncodeName(s.o.ClusterID) + time.Now().UTC().Format(".20060102T150405Z")}
+	own := znode.Backup{Name: znode.EncodeName(s.o.ClusterID) + time.Now().UTC().Format(nameSuffix)}
 	_, _, err = zk.Create(ctx, znode.BackupPath, own.Encode(), zookeeper.Persistent)
 	if err != nil && !errors.Is(err, jute.ErrNodeExists) {
 		return "", err

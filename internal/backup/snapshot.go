@@ -49,6 +49,7 @@ type topic struct {
 	// Cut has the offsets of each partition in the cut that this snapshot completes, if the topic is in one.
 	Cut     []span `json:"cut,omitempty"`
 	Filling bool   `json:"filling,omitempty"` // it was being mirrored or restored
+	TopicOrigin
 }
 
 func (t *topic) deleted() bool { return !t.DeletedAt.IsZero() }

@@ -160,15 +160,16 @@ func (s *source) Topics(ctx context.Context, names []string) (string, map[string
 	return s.plan.Backup, topics, nil // not the cluster id, which may be the destination's
 }
 
-func (s *source) Configs(ctx context.Context, names []string) (map[string]map[string]string, error) {
+func (s *source) Configs(ctx context.Context, names []string) (map[string]mirror.SourceConfigs, error) {
 	c, err := s.load(ctx)
 	if err != nil {
 		return nil, err
 	}
-	configs := map[string]map[string]string{}
+	configs := map[string]mirror.SourceConfigs{}
 	for _, name := range names {
 		if t := c.topic(name); t != nil {
-			configs[name], _ = s.destination.topicConfigs(c, t)
+			values, _ := s.destination.topicConfigs(c, t)
+			configs[name] = mirror.SourceConfigs{Values: values}
 		}
 	}
 	return configs, nil

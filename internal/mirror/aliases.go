@@ -30,6 +30,7 @@ const (
 // The inputs and results of decisions that are also part of [Source] and of responses.
 type (
 	SourceTopic      = plan.SourceTopic
+	SourceConfigs    = plan.SourceConfigs
 	Location         = plan.Location
 	Group            = plan.Group
 	Offset           = plan.Offset

@@ -61,6 +61,10 @@ var (
 		Name: finishCommand, Access: command.ClusterAction, Changes: true,
 		Summary: "Prepares mirrored partitions for writes.",
 	})
+	_ = command.Define[struct{}](command.Spec{
+		Name: defaultsCommand, Access: command.ClusterAction,
+		Summary: "Returns a broker's defaults of topic configs.",
+	})
 	_ = command.Define[commitRequest](command.Spec{
 		Name: commitCommand, Access: command.ClusterAction, Changes: true,
 		Summary: "Commits copied offsets of groups.",

@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"maps"
+	"slices"
 
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/mirror/plan"
@@ -10,23 +11,30 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// configure applies plan.DecideConfigs if the source's configs have changed.
-func (r *runner) configure(ctx context.Context, name string, t state.TopicNode, wanted map[string]string) error {
-	if maps.Equal(t.Configs, wanted) {
+// configure applies plan.FollowConfigs if the source's configs have changed.
+func (r *runner) configure(ctx context.Context, name string, t state.TopicNode, wanted SourceConfigs) error {
+	overridden := wanted.Overridden()
+	if maps.Equal(t.Configs, wanted.Values) && slices.Equal(t.Overridden, overridden) {
 		return nil
 	}
+
 	b := r.s.o.Broker
 	var history state.ConfigHistory
 	err := b.ZooKeeper.UpdateConfig(ctx, znode.TopicConfig(name), func(c dynconfig.Config) (next map[string]string, _ error) {
-		next, history = plan.DecideConfigs(b.Config.Load(), t, c.Props, wanted)
+		next, history = plan.FollowConfigs(b.Config.Load(), t, c.Props, wanted)
 		return next, c.Malformed
 	})
 	if err != nil {
 		return err
 	}
+
+	// A pin that is not recorded stays for good, so a command that stops waiting must not cancel this.
+	ctx, cancel := context.WithTimeout(r.s.ctx, peerTimeout)
+	defer cancel()
 	return r.s.store.update(ctx, func(next *state.Tree) error {
 		if now := next.Topics[name]; now.ID == t.ID && now.KeepsHistory() == t.KeepsHistory() {
-			now.Configs = wanted
+			now.Configs = wanted.Values
+			now.Overridden = overridden
 			now.ConfigHistory = history
 			next.Topics[name] = now
 		}

@@ -47,7 +47,7 @@ func (c *partitionCopy) verify(offset, sourceStart int64, set []byte) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if result == plan.Identical && c.mu.StopReason != missedTombstones {
+	if result == plan.Identical && c.mu.StopReason != plan.MissedTombstones {
 		c.mu.StopReason = ""
 	}
 	if c.verified = c.mu.StopReason == ""; !c.verified {

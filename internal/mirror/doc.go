@@ -58,4 +58,8 @@
 //  11. A link never overwrites local state merely because the source lacks it. It removes only ACLs that
 //     a link has copied, and copies back no Allow or config that the source has from this cluster, and
 //     that an operator has changed here since (follow_inherit.go).
+//  12. An override that a link has set only to stand for a default is removed before its topic becomes
+//     writable, unless that might change the value at some broker. The report names those that stay (unpin.go).
+//  13. A compacted topic that follows again counts as behind since its last link ended, and never
+//     only since it began to follow (tombstones.go).
 package mirror

@@ -55,7 +55,7 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 			return err
 		}
 		topics, err := next.SelectTopics(link, request.Link.Topics)
-		s.failOverTopics(next, topics, reports)
+		s.failOverTopics(next, topics, reports, began)
 		for _, name := range topics {
 			if t := next.Topics[name]; point != nil && point.Covers(name, t) {
 				next.Topics[name] = plan.GoBack(t, name, point, reports)
@@ -78,8 +78,8 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	return s.finalStatus(ctx, link.Name, f)
 }
 
-// failOverTopics ends the copying of topics, and records what they are known to lack.
-func (s *Service) failOverTopics(next *state.Tree, topics []string, reports plan.Reports) {
+// failOverTopics ends the copying of topics, and records what they are known to lack. began precedes the reports.
+func (s *Service) failOverTopics(next *state.Tree, topics []string, reports plan.Reports, began time.Time) {
 	for _, name := range topics {
 		t := next.Topics[name]
 		if t.State != Mirroring {
@@ -91,6 +91,7 @@ func (s *Service) failOverTopics(next *state.Tree, topics []string, reports plan
 				OpenTransaction: p.OpenTransaction, Expired: p.Expired, Purged: p.Purged})
 		}
 		t.State = Finishing
+		t.Ended = began.UnixMilli()
 		next.Topics[name] = t
 	}
 }

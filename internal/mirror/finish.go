@@ -218,6 +218,8 @@ func (s *Service) finishTopics(ctx context.Context, pending plan.Reports) (err e
 			finished[name] = t
 		}
 	}
+
+	s.unpinTopics(ctx, finished)
 	return errors.Join(failure, s.store.update(ctx, func(next *state.Tree) error {
 		for name, t := range finished {
 			if old := next.Topics[name]; old.ID == t.ID && next.StateOf(old) == Finishing {
@@ -248,7 +250,7 @@ func (s *Service) recordCopied(ctx context.Context, pending plan.Reports) error 
 			if copied[tp.Topic] == nil {
 				copied[tp.Topic] = map[int32]int64{}
 			}
-			keepsAgreed := slices.Contains([]string{missedTombstones, plan.HistoryAtRisk}, r.StopReason)
+			keepsAgreed := slices.Contains([]string{plan.MissedTombstones, plan.HistoryAtRisk}, r.StopReason)
 			if r.Stopped && !keepsAgreed { // the source may have other records at any offset
 				r.End = 0
 			} else if c := t.Partitions[tp.Partition]; c.Truncate != "" { // its tail may still differ

@@ -25,6 +25,7 @@ type takeover struct {
 	wasConsistent bool
 	overrides     map[string]string // its configs here
 	history       state.ConfigHistory
+	shared        state.SharedPoint
 }
 
 // takeovers is what one command takes over.
@@ -32,6 +33,7 @@ type takeovers struct {
 	topics   map[string]takeover
 	missing  []string // the matching topics that only the source has
 	warnings []string
+	failback bool
 }
 
 // follow makes writable topics follow the cluster that they share their records with. That is a
@@ -163,6 +165,8 @@ func (s *Service) prepareTakeovers(ctx context.Context, link *state.LinkNode, so
 	if err := s.checkLocalTails(ctx, *link, source, found.topics); err != nil {
 		return found, err
 	}
+
+	link.Failback = found.failback
 	found.warnings = s.warnOfConfigs(ctx, source, found.topics)
 	if len(found.missing) > 0 {
 		found.warnings = append(found.warnings, "the link creates the topics that only the source has, "+
@@ -217,19 +221,29 @@ func (s *Service) findTakeovers(ctx context.Context, link state.LinkNode, source
 			return found, fmt.Errorf("topic %s has %d partitions here; add the missing ones at the source first, "+
 				"or, if nobody needs the records that only this cluster has, delete the topic here to copy it again", name, len(local.Partitions))
 		}
+
 		agreed := map[int32]int64{}
 		var own, theirs state.ConfigHistory
+		var shared state.SharedPoint
 		if copiedThere {
+			shared = state.SharedPoint{At: origins[name].Ended, Offsets: origins[name].Copied}
 			theirs = origins[name].History
 			maps.Copy(agreed, origins[name].Copied)
 		}
 		if known && sameSource { // if each has copied the other, the later link went further
 			own = t.ConfigHistory
+			if complete := completeAtEnd(t); complete.At > shared.At && len(complete.Offsets) > 0 {
+				shared = complete
+			}
 			for index, offset := range t.Copied {
 				agreed[index] = max(agreed[index], offset)
 			}
 		}
+		settings, _ := s.o.Broker.Config.Load().Topic(overrides[name]) // it is usable despite an error
+		shared.DeleteRetentionMs = settings.DeleteRetentionMs
+
 		found.topics[name] = takeover{
+			shared:        shared,
 			sourceID:      state.TopicID(from.ID),
 			agreed:        agreed,
 			wasConsistent: copiedThere && origins[name].Consistent,
@@ -237,6 +251,8 @@ func (s *Service) findTakeovers(ctx context.Context, link state.LinkNode, source
 			history:       plan.InheritConfigs(own, theirs, plan.EffectiveConfigs(s.o.Broker.Config.Load(), overrides[name])),
 		}
 	}
+	found.failback = s.isFailback(slices.AppendSeq(slices.Clone(found.missing), maps.Keys(found.topics)), origins)
+
 	switch {
 	case len(found.topics) > 0, copiesAgain:
 		return found, nil
@@ -269,6 +285,8 @@ func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[str
 			Origin: state.Origin{Cluster: link.Cluster, SourceID: found.sourceID}, Partitions: map[int32]state.Control{}}
 		t.ConfigHistory = found.history
 		t.Began = now
+		t.Shared = found.shared
+		t.Failback = link.Failback
 		if old.ID == t.ID {
 			t.GapsBelow = old.GapsBelow
 		}

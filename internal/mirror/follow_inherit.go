@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,12 +50,12 @@ func (s *Service) inheritACLs(ctx context.Context, link *state.LinkNode, source 
 	return nil
 }
 
-// nextOverrides returns the topic's overrides once it follows a source with these configs.
-func (t takeover) nextOverrides(broker *config.Broker, source map[string]string) map[string]string {
-	wanted, _ := plan.TranslateConfigs(source) // the sync reports what these two leave out
-	wanted, _ = plan.UsableConfigs(broker, wanted)
-	next, _ := plan.DecideConfigs(broker, state.TopicNode{ConfigHistory: t.history}, t.overrides, wanted)
-	return next
+// nextOverrides returns the topic's overrides once it follows a source with these configs, and the pins among them.
+func (t takeover) nextOverrides(broker *config.Broker, source SourceConfigs) (overrides, pins map[string]string) {
+	source.Values, _ = plan.TranslateConfigs(source.Values) // the sync reports what these two leave out
+	source.Values, _ = plan.UsableConfigs(broker, source.Values)
+	overrides, history := plan.FollowConfigs(broker, state.TopicNode{ConfigHistory: t.history}, t.overrides, source)
+	return overrides, history.Pins
 }
 
 // warnOfConfigs names the configs that a takeover is about to change, since nothing keeps their old values.
@@ -69,20 +70,24 @@ func (s *Service) warnOfConfigs(ctx context.Context, source Source, topics map[s
 	}
 	for _, name := range slices.Sorted(maps.Keys(read)) {
 		t := topics[name]
-		next := t.nextOverrides(broker, read[name])
+		next, pins := t.nextOverrides(broker, read[name])
 		before := plan.EffectiveConfigs(broker, t.overrides)
 		after := plan.EffectiveConfigs(broker, next)
 		var changes []string
 		for _, key := range slices.Sorted(maps.Keys(next)) {
+			_, wasSet := t.overrides[key]
+			_, pinned := pins[key]
 			if before[key] != after[key] {
-				changes = append(changes, fmt.Sprintf("%s from %s to %s", key, before[key], after[key]))
+				changes = append(changes, fmt.Sprintf("%s from %s to %s", key, cmp.Or(before[key], "the default"), after[key]))
+			} else if !wasSet && !pinned {
+				changes = append(changes, fmt.Sprintf("%s from the default to the override %s", key, after[key]))
 			}
 		}
 		if len(changes) > 0 {
 			warnings = append(warnings, fmt.Sprintf("to follow the source, topic %s changes %s", name, strings.Join(changes, ", ")))
 		}
 		unlimited := func(configs map[string]string) bool { return configs["retention.ms"] == "-1" }
-		if unlimited(after) && !unlimited(before) && !unlimited(read[name]) {
+		if unlimited(after) && !unlimited(before) && !unlimited(read[name].Values) {
 			warnings = append(warnings, fmt.Sprintf("the cleanup policies of topic %s differ, so it gets unlimited retention here "+
 				"to keep what either would; `mirror resume --follow-deletions --topics %[1]s` gives it the source's configs", name))
 		}

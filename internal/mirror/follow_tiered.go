@@ -39,7 +39,7 @@ func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, sour
 			agreed := topics[t.Name].agreed[tp.Partition]
 			isRemote = isRemote || (r.HasRemote && agreed < r.Start)
 			if agreed < r.End {
-				again.Unshared = append(again.Unshared, compare.Tail{Partition: tp.Partition, Offsets: r.End - agreed})
+				again.Unshared = append(again.Unshared, compare.Tail{Partition: tp.Partition, From: max(agreed, r.Oldest)})
 			}
 		}
 		if isRemote {
@@ -66,7 +66,7 @@ func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, sour
 	}
 	for i, again := range rejected {
 		// Restoring the present overrides would undo a retention that was extended at the source.
-		rejected[i].Configs = topics[again.Topic].nextOverrides(s.o.Broker.Config.Load(), configs[again.Topic])
+		rejected[i].Configs, _ = topics[again.Topic].nextOverrides(s.o.Broker.Config.Load(), configs[again.Topic])
 	}
 	text += ". If the clients use the source, copy it again:"
 	running := s.state().Links[link.Name].ID == link.ID

@@ -83,6 +83,8 @@ type LinkStatus struct {
 	Truncated bool `json:"truncated,omitempty"`
 	// Standby means that the link is known to be more than a migration.
 	Standby bool `json:"standby,omitempty"`
+	// Failback means that the clients have left this cluster for the source, and are expected back.
+	Failback bool `json:"failback,omitempty"`
 	// SourceLost means that the last attempt to read the source cluster has failed.
 	SourceLost bool `json:"source_unreadable,omitempty"`
 	// KeepsCredentials means that a link has finished, and still stores them for a follow.
@@ -146,6 +148,8 @@ type TopicStatus struct {
 	// Cut is the time of the cut to which a failover took it back.
 	Cut     time.Time `json:"cut,omitzero"`
 	Aborted Aborted   `json:"aborted,omitzero"`
+	// Pins are the overrides that stood for the source's defaults, and stayed when the topic became writable.
+	Pins map[string]string `json:"pinned_configs,omitempty"`
 	// WritableSince is zero while the topic is read-only, or if a release before 0.8.0 has made it writable.
 	WritableSince time.Time `json:"writable_since,omitzero"`
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 )
@@ -305,6 +306,7 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 					t = t.WithGapsBelow(tp.Partition, math.MaxInt64) // until the truncation ends
 				}
 				t.SourceID = how.sourceID
+				t.Shared = state.SharedPoint{} // the source may have another log now
 				next.Topics[tp.Topic] = t
 				next.SetControl(tp, c)
 			}
@@ -345,7 +347,7 @@ func (s *Service) findStopped(ctx context.Context, link state.LinkNode,
 				tp := wire.TopicPartition{Topic: name, Partition: index}
 				wasEmptying := t.Partitions[index].Truncate == state.TruncateAll
 				switch reason := cmp.Or(reports[tp].StopReason, t.Partitions[index].Stopped); {
-				case !replaced && (reason == missedTombstones || (reason != "" && wasEmptying)):
+				case !replaced && (reason == plan.MissedTombstones || (reason != "" && wasEmptying)):
 					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateAll, false}
 				case reason != "" || replaced:
 					stopped[tp] = restart{state.TopicID(from.ID), state.TruncateDiverged, replaced}

@@ -83,7 +83,7 @@ func (r *runner) sameCut(ctx context.Context, f *findings) bool {
 
 // sourceConfigs has the topic configs that were read at or after a time. It is immutable.
 type sourceConfigs struct {
-	byTopic map[string]map[string]string
+	byTopic map[string]SourceConfigs
 	since   time.Time
 }
 
@@ -93,7 +93,7 @@ func (r *runner) readConfigs(ctx context.Context, source Source, f *findings) er
 	if time.Since(old.since) >= configInterval(len(f.topics)) {
 		old = sourceConfigs{since: time.Now()}
 	}
-	f.configs = sourceConfigs{byTopic: map[string]map[string]string{}, since: old.since}
+	f.configs = sourceConfigs{byTopic: map[string]SourceConfigs{}, since: old.since}
 	current := r.s.state()
 	var unread []string
 	for _, name := range slices.Sorted(maps.Keys(f.topics)) {

@@ -28,10 +28,6 @@ const (
 	freshFor = idleReadWait + 1500*time.Millisecond
 )
 
-// missedTombstones is the reason for a stop that only a new copy ends. It is stored in control.Stopped.
-const missedTombstones = "mirroring was behind for longer than delete.retention.ms and may have missed tombstones; " +
-	"`mirror resume --truncate` sets the whole partition aside and copies it again"
-
 var errOverlap = errors.New("a batch of the source overlaps the end of the log")
 
 // partitionCopy is the copying of a partition during one leader epoch and under one control.
@@ -239,11 +235,12 @@ func (c *partitionCopy) append(set []byte, end, sourceEnd int64, now time.Time) 
 		records += int64(last.Count())
 	}
 	compacted := records < last.NextOffset()-end
-	if compacted && c.mayMissTombstones(now) {
-		c.stop(missedTombstones)
-		return errors.New(missedTombstones)
-	}
-	if compacted { // before the append, so that no report has the records without it
+	if compacted {
+		if err := c.checkTombstones(now); err != nil {
+			return err
+		}
+
+		// This precedes the append, so that no report has the records without it.
 		c.mu.Lock()
 		c.mu.sourceCleaned = sourceEnd
 		c.mu.Unlock()
@@ -256,20 +253,6 @@ func (c *partitionCopy) append(set []byte, end, sourceEnd int64, now time.Time) 
 	defer c.mu.Unlock()
 	c.mu.noteTimestamp(last, now)
 	return nil
-}
-
-// mayMissTombstones reports whether the source may have removed a tombstone or marker that a local
-// record needs. An uninterrupted first pass is exempt, or it might never end.
-func (c *partitionCopy) mayMissTombstones(now time.Time) bool {
-	config := c.Log().Config()
-	if !config.Compact || c.r.link.Once || c.empty() {
-		return false
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	behind := now.Sub(latest(c.mu.complete, latest(c.mu.began, c.mu.newest)))
-	tooLong := behind.Milliseconds() > config.DeleteRetentionMs
-	return tooLong && !c.mu.initial
 }
 
 func latest(a, b time.Time) time.Time {

@@ -116,11 +116,18 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 		link.RecordEnd(f.omissions, topics)
 		next.Links[link.Name] = link
 		if pattern == "" { // the end of the link also ends the topics that it has not waited for
-			r.s.failOverTopics(next, without(selected, topics), f.reports)
+			r.s.failOverTopics(next, without(selected, topics), f.reports, began)
 		}
 		if !link.IsStandby() { // a migration has no further use for them
 			link.Secrets = ""
 			link.Encrypted = false
+		}
+
+		for _, name := range topics {
+			if t := next.Topics[name]; t.State == Mirroring {
+				t.Ended = began.UnixMilli()
+				next.Topics[name] = t
+			}
 		}
 		next.End(link, topics, pattern == "")
 		return err
@@ -202,7 +209,8 @@ func (f *findings) findUnread(topics []string) []string {
 	if len(obstacles) == 0 {
 		return nil
 	}
-	return []string{joinSome(obstacles) + "; let the group read them there, or copy the topic again if `mirror status` offers that, " +
+	return []string{joinSome(obstacles) + "; let the group read them there, or move it past them there, or " +
+		"copy the topic again if `mirror status` offers that, " +
 		"or give them up with `mirror failover --latest`"}
 }
 

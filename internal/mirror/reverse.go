@@ -24,6 +24,9 @@ type topicOrigin struct {
 	// Consistent is set if the link was, as far as that is still known.
 	Consistent bool                `json:",omitempty"`
 	History    state.ConfigHistory `json:",omitzero"`
+	// These are the topic's (state.TopicNode).
+	Ended    int64 `json:",omitempty"`
+	Failback bool  `json:",omitempty"`
 }
 
 func (s *Service) origins(_ context.Context, caller command.Caller, _ struct{}) (map[string]topicOrigin, error) {
@@ -33,7 +36,7 @@ func (s *Service) origins(_ context.Context, caller command.Caller, _ struct{}) 
 		if caller.MayDescribe(command.Topic, name) {
 			link := current.Links[t.Link]
 			origins[name] = topicOrigin{Origin: t.Origin, ID: t.ID, Finished: t.State == Finished, Copied: t.Copied,
-				Consistent: link.ID == t.LinkID && link.Consistent, History: t.ConfigHistory}
+				Consistent: link.ID == t.LinkID && link.Consistent, History: t.ConfigHistory, Ended: t.Ended, Failback: t.Failback}
 		}
 	}
 	return origins, nil
@@ -176,4 +179,25 @@ func (s *Service) bounds(ctx context.Context, topics []namedTopic) plan.Reports 
 		}
 	}
 	return leaders
+}
+
+// isFailback reports whether clients have left this cluster for the source since the topics last followed it.
+// Otherwise a takeover ends a drill, or makes this cluster the standby again after a failback.
+func (s *Service) isFailback(names []string, origins map[string]topicOrigin) (failback bool) {
+	current := s.state()
+	for _, name := range names {
+		there := origins[name]
+		if !there.Finished || there.Cluster != s.o.Broker.ClusterID {
+			continue
+		}
+		if there.Failback {
+			return false
+		}
+
+		here, known := current.Topics[name]
+		followedSince := known && here.SourceBegan == there.History.Began
+		abandoned := here.Failback && current.Links[here.Link].ID != here.LinkID
+		failback = failback || !followedSince || abandoned
+	}
+	return failback
 }

@@ -109,6 +109,7 @@ func (s *Service) Attach(ctx context.Context, o Options) {
 	command.Handle(commands, reportCommand, s.serveReport)
 	command.Handle(commands, finishCommand, s.serveFinish)
 	command.Handle(commands, commitCommand, s.serveCommit)
+	command.Handle(commands, defaultsCommand, s.serveDefaults)
 	command.Handle(commands, clampCommand, s.serveClamp)
 	command.Handle(commands, boundsCommand, s.serveBounds)
 	command.Handle(commands, writesCommand, s.serveWrites)
@@ -212,6 +213,14 @@ func (s *Service) Copied(topic string) (filling bool, finishedAt []int64) {
 		return false, nil
 	}
 	return t.State != Finished, t.Ends
+}
+
+// CopiedBy returns what is stored about a topic that a link of some kind has filled, while that link exists.
+func (s *Service) CopiedBy(kind, topic string) (t state.TopicNode, found bool) {
+	current := s.state()
+	t, found = current.Topics[topic]
+	link := current.Links[t.Link]
+	return t, found && link.ID == t.LinkID && link.Kind == kind
 }
 
 // HasLink reports whether there is a link of a name, and whether it has finished.

@@ -22,7 +22,7 @@ type Source interface {
 	Topics(ctx context.Context, names []string) (cluster string, topics map[string]SourceTopic, err error)
 	// Configs returns the overrides that the topics should have here. With an error it may
 	// return those of some topics.
-	Configs(ctx context.Context, topics []string) (map[string]map[string]string, error)
+	Configs(ctx context.Context, topics []string) (map[string]SourceConfigs, error)
 	// Ends returns the offset after the last batch of each partition. With an error it may return some.
 	Ends(ctx context.Context, partitions []wire.TopicPartition) (map[wire.TopicPartition]int64, error)
 	// Groups returns the committed offsets. With an error it may return those of some groups.

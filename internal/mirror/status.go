@@ -137,6 +137,7 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 	}
 	status.Truncated = link.Truncated
 	status.Standby = link.IsStandby()
+	status.Failback = link.Failback
 	status.addFindings(link, f)
 	status.addComparison(current, link, f, reports)
 	for _, name := range current.TopicsOf(link.ID, Mirroring, Paused, Finishing, Finished) {
@@ -153,6 +154,7 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 		}
 		if t.State == Finished {
 			count, topic.Promoted = min(count, int32(len(t.Ends)), int32(len(t.Starts))), t.Failover == nil
+			topic.Pins = t.Pins
 		}
 		for index := range count {
 			p := describePartition(t, wire.TopicPartition{Topic: name, Partition: index}, reports)

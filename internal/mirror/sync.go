@@ -243,12 +243,13 @@ func (r *runner) syncTopics(ctx context.Context, source Source, f *findings) err
 		}
 		if link.Kind == KafkaKind {
 			var notes []string
-			wanted, notes = plan.TranslateConfigs(wanted)
+			wanted.Values, notes = plan.TranslateConfigs(wanted.Values)
 			for _, note := range notes {
 				f.rejected = append(f.rejected, name+": "+note)
 			}
 		}
-		wanted, rejected := plan.UsableConfigs(b.Config.Load(), wanted)
+		var rejected error
+		wanted.Values, rejected = plan.UsableConfigs(b.Config.Load(), wanted.Values)
 		if rejected != nil {
 			f.rejected = append(f.rejected, fmt.Sprintf("%s: %v", name, rejected))
 		}
@@ -257,7 +258,7 @@ func (r *runner) syncTopics(ctx context.Context, source Source, f *findings) err
 			f.noteTopic(name, "configuring "+name, r.configure(ctx, name, t, wanted))
 			continue
 		}
-		topic, err := b.PlanCopy(ctx, name, len(from.Partitions), from.Replicas, link.ReplicationFactor, wanted)
+		topic, err := b.PlanCopy(ctx, name, len(from.Partitions), from.Replicas, link.ReplicationFactor, wanted.Values)
 		f.noteTopic(name, "creating "+name, err)
 		if err == nil {
 			planned = append(planned, topic)
@@ -279,8 +280,16 @@ func (r *runner) createTopics(ctx context.Context, before *state.Tree, planned [
 			if exists && stored.ID != before.Topics[topic.Name].ID && stored.ID != state.TopicID(topic.ID) {
 				return fmt.Errorf("another link is creating %s", topic.Name)
 			}
-			next.Topics[topic.Name] = state.TopicNode{ID: state.TopicID(topic.ID), Link: r.link.Name, LinkID: r.link.ID, State: Mirroring,
-				Origin: state.Origin{Cluster: r.link.Cluster, SourceID: state.TopicID(f.topics[topic.Name].ID)}, Created: now, Configs: topic.Config}
+
+			configs := SourceConfigs{Values: topic.Config, Inherited: f.configs.byTopic[topic.Name].Inherited}
+			next.Topics[topic.Name] = state.TopicNode{
+				ID: state.TopicID(topic.ID), Link: r.link.Name, LinkID: r.link.ID, State: Mirroring, Created: now,
+				Origin:        state.Origin{Cluster: r.link.Cluster, SourceID: state.TopicID(f.topics[topic.Name].ID)},
+				Configs:       topic.Config,
+				Overridden:    configs.Overridden(),
+				ConfigHistory: state.ConfigHistory{Pins: configs.Pins()},
+				Failback:      r.link.Failback,
+			}
 		}
 		_, err := r.current(next)
 		return err

@@ -3,6 +3,7 @@ package compare
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"barnabas/internal/mirror/plan"
@@ -58,6 +59,8 @@ func Claim(list []state.Omission, differing []plan.OffsetDifference, topics []st
 		}
 		claims.Steps = append(claims.Steps, o.Steps...)
 	}
+	slices.SortStableFunc(claims.Steps, func(a, b state.Step) int { return rank(a) - rank(b) })
+
 	for _, d := range differing {
 		if claims.Groups[d.Group] == "" && selected[d.Topic] {
 			claims.Groups[d.Group] = d.String()

@@ -11,18 +11,15 @@ import (
 	"barnabas/internal/mirror/state"
 )
 
-const (
-	// slowRate, in bytes per second, keeps a new copy from filling the disk before it is tiered.
-	slowRate = 1 << 20
-	// mostInMemory is how many records `consume --last` may be asked to hold.
-	mostInMemory = 100_000
-)
+// slowRate, in bytes per second, keeps a new copy from filling the disk before it is tiered.
+const slowRate = 1 << 20
 
 // CopyAgain is a topic that can only follow its source as a new copy. The caller has checked invariant 3.
 type CopyAgain struct {
 	Link     state.Link
 	Topic    string
 	Purpose  string // begins the sentence of the step that deletes the topic
+	Warning  string // a further sentence of that step, with a space at its end
 	Unshared []Tail
 	Configs  map[string]string // the overrides to restore
 }
@@ -30,7 +27,7 @@ type CopyAgain struct {
 // Tail is the end of a partition, which the source lacks.
 type Tail struct {
 	Partition int32
-	Offsets   int64 // at most; 0 if that is not known
+	From      int64 // its first offset; 0 if that is not known
 }
 
 // Steps returns the way for a topic that its link follows.
@@ -74,18 +71,19 @@ func (a CopyAgain) save() (steps []state.Step) {
 			"`barnabas produce --input json` reads the file:", a.Topic, tail.Partition)
 		s := step("save-records", a.Topic, text,
 			"consume", "--topic", a.Topic, "--partition", fmt.Sprint(tail.Partition), "--raw", "--output", "json")
-		if tail.Offsets > 0 && tail.Offsets <= mostInMemory {
-			s.Command = append(s.Command, "--last", fmt.Sprint(tail.Offsets))
-		}
 		s.SaveTo = fmt.Sprintf("%s-%d.jsonl", a.Topic, tail.Partition)
+		if tail.From > 0 {
+			s.Command = append(s.Command, "--offset", fmt.Sprintf("%d-", tail.From))
+			s.SaveTo = fmt.Sprintf("%s-%d-from-%d.jsonl", a.Topic, tail.Partition, tail.From) // an earlier failback's file stays
+		}
 		steps = append(steps, s)
 	}
 	return steps
 }
 
 func (a CopyAgain) delete() []state.Step {
-	text := fmt.Sprintf("%s, delete %s here, with its groups' offsets, and copy it again. "+
-		"Until the new copy is complete, only the source has its records:", a.Purpose, a.Topic)
+	text := fmt.Sprintf("%s, delete %s here, with its groups' offsets, and copy it again. %s"+
+		"Until the new copy is complete, only the source has its records:", a.Purpose, a.Topic, a.Warning)
 	return []state.Step{step("delete-topic", a.Topic, text, "topics", "--delete", "--topic", regexp.QuoteMeta(a.Topic))}
 }
 

@@ -19,13 +19,16 @@ func (c *comparison) records() {
 			c.recordsOf(name, lacking)
 		}
 	}
+
+	moves := c.moveSteps(lacking)
 	for key, o := range c.Source.Offsets {
 		if below, lacks := lacking[key.TopicPartition]; lacks && o.Offset < below {
 			reason := "it has yet to read older records that only the source has, and skips them in this cluster"
 			if o.Offset >= c.Source.Starts[key.TopicPartition].Here {
 				reason = "it has yet to read offsets that this cluster may lack"
 			}
-			c.add(state.Omission{Kind: state.OmittedGroup, Name: key.Group, Effect: state.NeedsRecords, Topics: []string{key.Topic}, Reason: reason})
+			c.add(state.Omission{Kind: state.OmittedGroup, Name: key.Group, Effect: state.NeedsRecords, Topics: []string{key.Topic},
+				Reason: reason, Steps: moves[groupTopic{key.Group, key.Topic}]})
 		}
 	}
 }
@@ -71,6 +74,11 @@ func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]int6
 		o.Effect = state.LacksRecords
 		o.Reason = "the source has older records, which this cluster lacks"
 		again.Purpose = fmt.Sprintf("If this cluster needs the %d older offsets", missing)
+		if t.Created == 0 { // it was writable here, so this cluster has deleted them
+			o.Steps = []state.Step{keepLogsStep(name, missing)}
+			again.Purpose = fmt.Sprintf("If instead this cluster needs the %d older offsets", missing)
+		}
+		again.Warning = "Records that were purged here on purpose then return. "
 		if c.Link.Consistent { // a cut is complete only with the records that its groups have yet to read
 			again.Purpose += ", or their lack keeps the whole link from getting a recovery point (see `mirror status`)"
 		}
@@ -90,7 +98,7 @@ func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]int6
 	if hasOlder && !o.Unknown {
 		o.Reason += "; it cannot be copied again, because the source lacks older records that it has here"
 	} else if deletable {
-		o.Steps = again.Steps()
+		o.Steps = append(o.Steps, again.Steps()...)
 	}
 	c.add(o)
 }
@@ -107,6 +115,8 @@ func (c *comparison) isPurged(tp wire.TopicPartition, below int64) bool {
 func (c *comparison) ownOverrides(name string) map[string]string {
 	own := maps.Clone(c.Here.TopicConfigs.Value[name])
 	t := c.State.Topics[name]
-	maps.DeleteFunc(own, func(key, value string) bool { return t.Configs[key] == value || t.Written[key] == value })
+	maps.DeleteFunc(own, func(key, value string) bool {
+		return t.Configs[key] == value || t.Written[key] == value || t.Pins[key] == value
+	})
 	return own
 }

@@ -170,15 +170,15 @@ func sourceError(code int16) error {
 	return fmt.Errorf("the source responded with %w", wire.Code(code))
 }
 
-func (s *source) Configs(ctx context.Context, topics []string) (map[string]map[string]string, error) {
-	all := map[string]map[string]string{}
+func (s *source) Configs(ctx context.Context, topics []string) (map[string]mirror.SourceConfigs, error) {
+	all := map[string]mirror.SourceConfigs{}
 	served, err := s.serves(ctx, kmsg.DescribeConfigs)
 	if err != nil {
 		return nil, err
 	}
 	if !served {
 		for _, name := range topics {
-			all[name] = map[string]string{}
+			all[name] = mirror.SourceConfigs{}
 		}
 		return all, nil
 	}
@@ -196,12 +196,19 @@ func (s *source) Configs(ctx context.Context, topics []string) (map[string]map[s
 			err = fmt.Errorf("DescribeConfigs: %w", sourceError(r.ErrorCode))
 			continue
 		}
-		configs := map[string]string{}
+
+		configs := mirror.SourceConfigs{Values: map[string]string{}}
 		for _, c := range r.Configs {
 			override := c.Source == kmsg.ConfigSourceDynamicTopicConfig || (response.Version == 0 && !c.IsDefault)
 			wanted := slices.Contains(plan.OverrideKeys, c.Name) || plan.IsForeignConfig(c.Name) // the link lists those
-			if c.Value != nil && ((override && wanted) || slices.Contains(plan.EffectiveKeys, c.Name)) {
-				configs[c.Name] = *c.Value
+			effective := slices.Contains(plan.EffectiveKeys, c.Name)
+			switch {
+			case c.Value == nil:
+			case override && (wanted || effective):
+				configs.Values[c.Name] = *c.Value
+			case effective:
+				configs.Values[c.Name] = *c.Value
+				configs.Inherited = append(configs.Inherited, c.Name)
 			}
 		}
 		all[r.ResourceName] = configs

@@ -95,6 +95,10 @@ func InheritConfigs(own, source state.ConfigHistory, here map[string]string) sta
 		return own
 	}
 	next := state.ConfigHistory{SourceBegan: source.Began, Written: map[string]string{}, Outdated: map[string]string{}}
+	next.Pins = own.Pins
+	next.Unpinned = own.Unpinned
+	next.SourcePins = source.Pins
+
 	maps.Copy(next.Written, own.Written)
 	for key, value := range source.Written {
 		if here[key] == value {

@@ -60,6 +60,9 @@ func LastCommon(low, high int64, probe func(offset int64) (int64, error)) (commo
 
 // The reasons for a stop in which a leader has not truncated. They are stored in state.Control.Stopped.
 const (
+	// MissedTombstones means that only a new copy of the partition lets it follow its source.
+	MissedTombstones = "mirroring was behind for longer than delete.retention.ms and may have missed tombstones; " +
+		"`mirror resume --truncate` sets the whole partition aside and copies it again"
 	// TailIsRemote means that only deleting the topic here lets it follow its source.
 	TailIsRemote = "the logs differ at records that are only in tiered storage here, where they cannot be set aside"
 	// HistoryAtRisk means that [Log.LosesHistory] holds.

@@ -69,6 +69,8 @@ type LinkNode struct {
 	Truncated bool `json:"truncated,omitempty"`
 	// Converted means that the link became consistent while it ran.
 	Converted bool `json:"converted,omitempty" since:"3"`
+	// Failback means that the clients have left this cluster for the source, and are expected back.
+	Failback bool `json:"failback,omitempty" since:"5"`
 	// Omissions is the abridged list of the last comparison. Ended has what held when topics became writable.
 	Omissions []Omission `json:"omissions,omitempty"`
 	Ended     []Omission `json:"unsafe_groups,omitempty"`

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"barnabas/internal/protocol/problem"
 )
@@ -62,16 +63,22 @@ type Step struct {
 	problem.Remedy
 	Topic  string `json:"topic,omitempty"`   // if it concerns only one
 	SaveTo string `json:"save_to,omitempty"` // the file for the command's output
+	// Input has the lines of the command's standard input, which need no quotes.
+	Input []string `json:"input,omitempty" since:"5"`
 	// NeedsSource means that the step is safe only while the link reads its source. Such a step is never stored.
 	NeedsSource bool `json:"-"`
 }
 
 // CommandLine returns the step as a line for a POSIX shell.
 func (s Step) CommandLine(c problem.Connection) string {
-	if s.SaveTo == "" {
-		return s.Remedy.CommandLine(c)
+	line := s.Remedy.CommandLine(c)
+	if len(s.Input) > 0 {
+		line = `printf '%s\n' ` + strings.Join(s.Input, " ") + " | " + line
 	}
-	return s.Remedy.CommandLine(c) + " > " + s.SaveTo // it is made of a topic's name, which needs no quotes
+	if s.SaveTo != "" {
+		line += " > " + s.SaveTo // it is made of a topic's name, which needs no quotes
+	}
+	return line
 }
 
 func (o Omission) String() string {

@@ -16,7 +16,13 @@ type TopicNode struct {
 	State   State             `json:"state"`             // Mirroring, Finishing or Finished; see StateOf
 	Created int64             `json:"created_ms"`        // 0 if the link has taken the topic over
 	Configs map[string]string `json:"configs,omitempty"` // the source's, as last copied
+	// Overridden has the sorted keys of Configs that the source's topic sets, among those that are copied in any case.
+	Overridden []string `json:"overridden_configs,omitempty"`
 	ConfigHistory
+	// Failback is that of its link, and outlasts it.
+	Failback bool `json:"failback,omitempty"`
+	// Shared is set from a takeover until the topic is writable or truncated again.
+	Shared SharedPoint `json:"shared,omitzero"`
 	// FollowsDeletions is the operator's consent that ends KeepsHistory.
 	FollowsDeletions bool `json:"follows_deletions,omitempty"`
 	// ReplaceableShares means that share groups may have offsets from before records were set aside (see package plan).
@@ -32,6 +38,8 @@ type TopicNode struct {
 	// Rewind is set until the topic has gone back to its link's recovery point, and Cut then has that time.
 	Rewind bool  `json:"rewind,omitempty"`
 	Cut    int64 `json:"cut_ms,omitempty"`
+	// Ended is when a failover or promotion stopped the copying (ms). It is 0 if the log may have differed from the source's.
+	Ended int64 `json:"ended_ms,omitempty"`
 	// Writable is when the topic became writable (ms). Releases before 0.8.0 do not record it.
 	Writable int64 `json:"writable_ms,omitempty"`
 	// Starts and Ends are the partitions' offsets when the topic became writable.
@@ -64,6 +72,12 @@ type ConfigHistory struct {
 	// Outdated has the values that the source's link from here wrote there, and that differ from this
 	// cluster's. They are not copied back.
 	Outdated map[string]string `json:"outdated_configs,omitempty"`
+	// Pins are the overrides that a link has set only to stand for a default (see pins.go of package plan).
+	// Unpinned has the keys of those that were removed when the topic last became writable.
+	Pins     map[string]string `json:"pinned_configs,omitempty"`
+	Unpinned []string          `json:"unpinned_configs,omitempty"`
+	// SourcePins are the Pins that the source's link from here has left there.
+	SourcePins map[string]string `json:"source_pinned_configs,omitempty"`
 	// Began is when the topic last began to follow, and SourceBegan what the source's topic had in that field then.
 	// They identify those events, and are only compared for equality.
 	Began       int64 `json:"began_ms,omitempty"`
@@ -76,7 +90,15 @@ func (t TopicNode) Finish() TopicNode {
 		t.Written = t.Configs
 		t.Began = t.Created
 	}
+	for _, c := range t.Partitions {
+		if c.Stopped != "" || c.Truncate != "" {
+			t.Ended = 0
+		}
+	}
+
 	t.State = Finished
+	t.Overridden = nil
+	t.Shared = SharedPoint{}
 	t.Configs = nil
 	t.Partitions = nil
 	return t
@@ -86,6 +108,15 @@ func (t TopicNode) Finish() TopicNode {
 var CleanupKeys = config.TopicKeys(func(d *config.Definition) bool {
 	return d.Governs == config.CleanupPolicy || d.BoundsRecords()
 })
+
+// SharedPoint dates the records that a topic lacks when it follows again.
+type SharedPoint struct {
+	// The source wrote its records from Offsets on, by partition, no earlier than At (ms).
+	At      int64           `json:"at_ms"`
+	Offsets map[int32]int64 `json:"offsets"`
+	// DeleteRetentionMs is the topic's own before the takeover, which may raise it.
+	DeleteRetentionMs int64 `json:"delete_retention_ms"`
+}
 
 // Origin identifies the topic that another was copied from.
 type Origin struct {

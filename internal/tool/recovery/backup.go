@@ -3,6 +3,7 @@ package recovery
 import (
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"path/filepath"
 	"strings"
@@ -289,6 +290,7 @@ func listBackups(c *cli.Call) error {
 		if len(l.Excluded) > 0 {
 			fmt.Fprintf(w, "backup.exclude.topics leaves out %s.\n", diagnosis.Some(l.Excluded))
 		}
+		printOrigins(w, l)
 		fmt.Fprintln(w, "TOPIC\tID\tPARTITIONS\tOFFSETS\tREMOVED-OFFSETS\tDELETED")
 		for _, t := range l.Topics {
 			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%s\n",
@@ -296,4 +298,21 @@ func listBackups(c *cli.Call) error {
 		}
 	}
 	return errors.Join(w.Flush(), unreadable)
+}
+
+// printOrigins helps to choose among backups, and among the topics that have had one name.
+func printOrigins(w io.Writer, l backup.Listing) {
+	if origin := l.Origin(); origin != "" {
+		fmt.Fprintf(w, "Origin: %s.\n", origin)
+	}
+
+	namesakes := map[string]int{}
+	for _, t := range l.Topics {
+		namesakes[t.Name]++
+	}
+	for _, t := range l.Topics {
+		if namesakes[t.Name] > 1 {
+			fmt.Fprintf(w, "Topic %s with id %s: %s.\n", t.Name, t.ID, t.Lifetime(l.Time))
+		}
+	}
 }

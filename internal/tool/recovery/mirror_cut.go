@@ -118,10 +118,10 @@ func (m *mirrorCall) printCut(l mirror.LinkStatus, action string) {
 	}
 	most := cli.MostListed
 	if action == "failover" {
-		most = len(setAside) + len(kept) + len(missed)
+		most = mostReported
 	}
 	same := func(line string) string { return line }
-	cli.PrintSome(m.Call, "Offsets after the cut, which are set aside (see docs/recover/set-aside.md)", setAside, most, same)
+	cli.PrintSome(m.Call, "Offsets after the cut, which are set aside (see docs/recover/set-aside.md)", setAside, 2*cli.MostListed, same)
 	cli.PrintSome(m.Call, "Topics that keep all that had arrived, so a transaction may survive in part", kept, most, same)
 	cli.PrintSome(m.Call, "Partitions that may not be at the cut, so a transaction may survive in part", missed, most, same)
 }

@@ -44,12 +44,13 @@ func (m *mirrorCall) report(action string) *recoveryReport {
 	if follows || link.Truncated {
 		r.addOpenTransactionsStep(m.Context, m.kafka, names)
 	}
-	r.Steps = append(r.Steps, m.runnable(claims.Steps)...)
+	r.Steps = append(r.Steps, m.runnable(link.Name, claims.Steps)...)
 	r.addReviewSteps(connection)
-	if follows {
-		r.addStep("promote", "The topics are read-only. To move applications here, stop them at the source, and run:",
+
+	if follows && link.Failback { // otherwise a promotion would end the standby's protection
+		r.addStep("promote", "The topics are read-only. To fail back, stop the applications at the source, and run:",
 			fmt.Sprintf("barnabas mirror promote --name %s %s", link.Name, connection))
-	} else {
+	} else if !follows {
 		r.addCheckpointStep()
 	}
 	if !follows && claims.NoGroupsSeen {
@@ -110,4 +111,21 @@ func (r *recoveryReport) addClaims(claims compare.Claims) {
 	r.InexactTopics = slices.Concat(r.InexactTopics, claims.LackRecords, claims.NotCopied)
 	slices.Sort(r.InexactTopics)
 	r.InexactTopics = slices.Compact(r.InexactTopics)
+}
+
+// printPins names the overrides that writable topics have only because of their link.
+func (m *mirrorCall) printPins() {
+	pins := map[string]map[string]string{}
+	for _, t := range m.selected(m.links[0].Topics) {
+		if len(t.Pins) > 0 {
+			pins[t.Name] = t.Pins
+		}
+	}
+	if !m.ended || len(pins) == 0 {
+		return
+	}
+
+	printOverrides(m.Call, "Overrides that keep the source's defaults, since a broker here has another default or did not tell its own", pins)
+	m.Printf("To give a topic this cluster's default, which may keep fewer records:\n"+
+		"  barnabas configs alter --topic TOPIC --delete-config KEY %s\n", m.Call.Connection().Options())
 }

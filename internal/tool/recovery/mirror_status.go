@@ -91,7 +91,8 @@ func (m *mirrorCall) print(action string) (err error) {
 				return !m.follows(action) || t.State != mirror.Stopped
 			})
 		}
-		if !m.JSON && len(l.Topics) > 0 {
+		onlySummary := action == "failover" && len(l.Topics) > mostReported // status prints the table
+		if !m.JSON && len(l.Topics) > 0 && !onlySummary {
 			err = errors.Join(err, m.printTopics(l))
 		}
 		m.printCut(l, action)
@@ -110,6 +111,7 @@ func (m *mirrorCall) print(action string) (err error) {
 	}
 	result := map[string]any{"links": m.links}
 	if report := m.report(action); report != nil {
+		m.printPins()
 		m.printEarlierEnd()
 		report.print(m.Call)
 		result["recovery"] = report
@@ -173,7 +175,7 @@ func (m *mirrorCall) printTopics(l mirror.LinkStatus) error {
 }
 
 func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
-	var missing, caughtUp, expired, stopped, keeping, growing []string
+	var missing, caughtUp, expired, keeping, growing []string
 	for _, t := range l.Topics {
 		if t.Growing {
 			growing = append(growing, t.Name)
@@ -182,10 +184,6 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 			keeping = append(keeping, t.Name)
 		}
 		for _, p := range t.Partitions {
-			// --truncate alone would stop these two again. The problem or the steps say what helps.
-			if p.Stopped && p.Problem != plan.TailIsRemote && p.Problem != plan.HistoryAtRisk {
-				stopped = append(stopped, regexp.QuoteMeta(t.Name))
-			}
 			if missed := p.Expired - p.Purged; missed > 0 {
 				expired = append(expired, fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, cli.Counted(int(missed), "offset")))
 			}
@@ -212,8 +210,15 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 	}
 	list("Warning: these grow without limit, since they keep what applications delete at the source", growing, cli.MostListed)
 	list("Offsets that the source deleted before they were copied", expired, cli.MostListed)
-	missing = append(missing, caughtUp...)
-	list("What may be missing after the failover, besides topics that the link had not seen", missing, len(missing))
+
+	if len(caughtUp) > cli.MostListed {
+		summary := fmt.Sprintf("%d partitions that had caught up: any records since the source was last seen", len(caughtUp))
+		missing = slices.Insert(missing, 0, summary)
+	} else {
+		missing = append(missing, caughtUp...)
+	}
+	list("What may be missing after the failover, besides topics that the link had not seen", missing, 2*cli.MostListed)
+
 	list("Problems", linkProblems(l), cli.MostListed)
 	if l.SourceLost {
 		option, why := failoverOption(l)
@@ -224,16 +229,45 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 		m.Printf("The link keeps the source's credentials for `mirror follow`. To remove them and the link, but no records:\n  %s\n",
 			m.commandFor(l, "delete"))
 	}
-	if len(stopped) > 0 {
-		options := fmt.Sprintf("%s --name %s --topics '%s'", m.Call.Connection().Options(),
-			l.Name, strings.Join(slices.Compact(stopped), "|"))
-		latest := ""
-		if l.Consistent { // going back to the cut would set aside records that the source may no longer have
-			latest = " --latest"
+	m.printStopped(l)
+}
+
+// printStopped offers both ways out of a stop, first the one that keeps the newest records.
+func (m *mirrorCall) printStopped(l mirror.LinkStatus) {
+	var behind, diverged []string
+	for _, t := range l.Topics {
+		var reasons []string
+		for _, p := range t.Partitions {
+			// --truncate alone would stop these two again. The problem or the steps say what helps.
+			if p.Stopped && p.Problem != plan.TailIsRemote && p.Problem != plan.HistoryAtRisk {
+				reasons = append(reasons, p.Problem)
+			}
 		}
-		m.Printf("\nA stopped partition keeps its records. To keep them and allow writes:\n"+
-			"  barnabas mirror failover %s%s\nTo set aside what differs, and go on:\n"+
-			"  barnabas mirror resume %[1]s --truncate\n", strings.TrimSpace(options), latest)
+		if slices.ContainsFunc(reasons, func(reason string) bool { return reason != plan.MissedTombstones }) {
+			diverged = append(diverged, regexp.QuoteMeta(t.Name))
+		} else if len(reasons) > 0 {
+			behind = append(behind, regexp.QuoteMeta(t.Name))
+		}
+	}
+
+	commands := func(topics []string) (resume, failover string) {
+		options := strings.TrimSpace(fmt.Sprintf("%s --name %s --topics '%s'", m.Call.Connection().Options(), l.Name, strings.Join(topics, "|")))
+		failover = "barnabas mirror failover " + options
+		if l.Consistent { // going back to the cut would set aside records that the source may no longer have
+			failover += " --latest"
+		}
+		return "barnabas mirror resume " + options + " --truncate", failover
+	}
+
+	if len(behind) > 0 {
+		resume, failover := commands(behind)
+		m.Printf("\nTo copy the stopped partitions again, with all of the source's updates:\n  %s\n"+
+			"If the source is lost, allow writes without its later updates:\n  %s\n", resume, failover)
+	}
+	if len(diverged) > 0 {
+		resume, failover := commands(diverged)
+		m.Printf("\nA stopped partition gets nothing new from the source, but keeps its records. To keep them and allow writes:\n  %s\n"+
+			"To set aside what differs, and go on:\n  %s\n", failover, resume)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/client"
 	"barnabas/internal/mirror"
 	"barnabas/internal/mirror/compare"
 	"barnabas/internal/mirror/state"
@@ -29,11 +30,36 @@ func (m *mirrorCall) selectedNames(link mirror.LinkStatus) (names []string) {
 }
 
 // runnable returns steps whose commands run as they are printed.
-func (m *mirrorCall) runnable(steps []state.Step) (list []recoveryStep) {
+func (m *mirrorCall) runnable(link string, steps []state.Step) (list []recoveryStep) {
 	for _, step := range steps {
+		step.Command = withProfile(step.Command, link)
 		list = append(list, recoveryStep{step.Code, step.Advice(), step.CommandLine(m.Call.Connection())})
 	}
 	return list
+}
+
+// withProfile gives a command for another cluster the saved profile that has one of its addresses. Among
+// several, only the operator knows which is an administrator's, unless one has the link's name.
+func withProfile(command []string, link string) []string {
+	at := slices.Index(command, "--bootstrap-server")
+	if at < 0 || at == len(command)-1 {
+		return command
+	}
+	servers := client.BootstrapAddresses(command[at+1])
+	isServer := func(address string) bool { return slices.Contains(servers, address) }
+
+	names, _ := cli.ProfileNames() // without any, the address stays
+	names = slices.DeleteFunc(names, func(name string) bool {
+		profile, err := cli.LoadProfile(name)
+		return err != nil || !slices.ContainsFunc(client.BootstrapAddresses(profile.Servers()), isServer)
+	})
+	if slices.Contains(names, link) {
+		names = []string{link}
+	}
+	if len(names) != 1 {
+		return command
+	}
+	return slices.Replace(slices.Clone(command), at, at+2, "--profile", names[0])
 }
 
 // pendingSteps returns the steps of a link that goes on, or "". Those of a writable topic are left out,
@@ -46,7 +72,7 @@ func (m *mirrorCall) pendingSteps(link mirror.LinkStatus) string {
 	if len(link.Topics) == 0 || len(steps) == 0 {
 		return ""
 	}
-	return "\nSteps that remove differences from the source:\n" + numbered(m.runnable(steps))
+	return "\nSteps that remove differences from the source:\n" + numbered(m.runnable(link.Name, steps))
 }
 
 // completeSteps makes the commands in a rejection of follow run as they are printed. The controller

@@ -46,7 +46,8 @@ func newRecoveryReport(aborted mirror.Aborted) *recoveryReport {
 	if aborted.Transactions == nil { // from a controller of 0.5.0
 		aborted.Transactions = []mirror.Transaction{}
 	}
-	return &recoveryReport{Aborted: aborted, InexactTopics: []string{}, Groups: map[string]string{}, Applications: []string{}}
+	return &recoveryReport{Aborted: aborted, InexactTopics: []string{}, Groups: map[string]string{},
+		Applications: []string{}, Steps: []recoveryStep{}}
 }
 
 type recoveryPoint struct {
@@ -210,7 +211,9 @@ func (r *recoveryReport) print(c *cli.Call) {
 		return name + ": " + r.Groups[name]
 	})
 	cli.PrintSome(c, "Not compared, so the above does not cover", r.Unknown, mostReported, func(line string) string { return line })
-	c.Printf("Before applications start on this cluster:\n%s", numbered(r.Steps))
+	if len(r.Steps) > 0 {
+		c.Printf("Before applications start on this cluster:\n%s", numbered(r.Steps))
+	}
 }
 
 // numbered returns the lines of a list of steps.

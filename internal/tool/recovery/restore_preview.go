@@ -132,6 +132,8 @@ func chooseListing(listings []backup.Listing, q backup.RestoreRequest, clusterID
 		l.Topics = slices.DeleteFunc(l.Topics, unwanted)
 		switch {
 		case len(l.Topics) == 0:
+		case q.Topic != "" && !slices.ContainsFunc(l.Topics, func(t backup.ListedTopic) bool { return !t.GivenUp }):
+			usable = append(usable, l)
 		case l.ClusterID == clusterID:
 			own = append(own, l)
 		case !l.Restoring || (q.Backup != "" && q.Latest):
