@@ -66,6 +66,9 @@ func (l *operatorLedger) recreate(c *region, topic string) {
 
 // applies decides the steps that begin with a condition, which only the operator can judge.
 func (l *operatorLedger) applies(c *region, text, command string) bool {
+	if strings.HasPrefix(text, "If you keep both logs") { // this operator copies the topic again
+		return false
+	}
 	if words := strings.Fields(command); strings.HasPrefix(text, "Unless") && words[2] == "--topic" {
 		return !slices.ContainsFunc(l.configs[words[3]], func(change configChange) bool { return change.in == c && !change.superseded })
 	}
@@ -188,6 +191,19 @@ func (x *regions) checkConfigs() {
 			named := regexp.MustCompile(topic + ".*" + c.key).MatchString(x.printed.String()[c.at:])
 			if !holds && !overtaken && !(contested && named) {
 				x.violate("configs", "%s=%s was set for %s on the %s, and is undone", c.key, c.value, topic, c.in.name)
+			}
+		}
+	}
+}
+
+// checkOverrides requires that an operator has set each override, or that a command has named it.
+func (x *regions) checkOverrides(c *region) {
+	override := regexp.MustCompile(`(?m)^ +([a-z.]+)=`)
+	for _, topic := range inputTopics {
+		for _, match := range override.FindAllStringSubmatch(x.must(c, "configs --describe --topic "+topic), -1) {
+			key := match[1]
+			if !strings.Contains(x.transcript.String(), key) {
+				x.violate("configs", "%s overrides %s on the %s, which nobody has set or named", topic, key, c.name)
 			}
 		}
 	}

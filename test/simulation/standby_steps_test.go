@@ -56,7 +56,8 @@ func (x *regions) retry(f func() error) {
 	}
 }
 
-func rehearse(r rehearsal) (outcome rehearsalOutcome) {
+// rehearse runs the lines, and then the further steps.
+func rehearse(r rehearsal, further ...func(*regions)) (outcome rehearsalOutcome) {
 	ctx, cancel := context.WithCancel(context.Background())
 	rng := newRandom(r.seed)
 	brokers := host(1)
@@ -107,6 +108,9 @@ func rehearse(r rehearsal) (outcome rehearsalOutcome) {
 		} else {
 			x.step(line)
 		}
+	}
+	for _, step := range further {
+		step(x)
 	}
 	return outcome
 }
@@ -170,6 +174,9 @@ func (x *regions) follow(c *region, action string, obeys bool) {
 		}
 	}
 	report := x.must(c, line)
+	if offered, want := strings.Contains(report, "barnabas mirror promote"), c == x.primary; offered != want {
+		x.violate("remedies", "the %s is told to promote: %v, want %v", c.name, offered, want)
+	}
 	c.follows = true
 	c.followed = true
 	if obeys {
@@ -207,6 +214,7 @@ func (x *regions) failOver() {
 	x.obey(x.standby, report)
 	x.checkJobs(x.standby)
 	x.checkAccess(x.standby)
+	x.checkOverrides(x.standby)
 }
 
 func (x *regions) promote() {
@@ -229,6 +237,7 @@ func (x *regions) promote() {
 	x.checkJobs(x.primary)
 	x.checkAccess(x.primary)
 	x.checkConfigs()
+	x.checkOverrides(x.primary)
 	x.checkDeletion()
 }
 

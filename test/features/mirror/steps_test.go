@@ -33,6 +33,7 @@ func runSteps(c fixture.User, text string) (saved string) {
 		}
 		switch {
 		case strings.HasPrefix(step[1], "mirror promote"):
+		case strings.Contains(step[0], "If you keep both logs"): // the alternative to copying a topic again
 		case strings.Contains(step[0], "Repeat this if"):
 			c.Eventually(run)
 		default:

@@ -96,6 +96,15 @@ func TestEachProblemOfAStandbyShowsEverywhereAndClears(t *testing.T) {
 			other.DeleteRecords("orders", 0, 2)
 		},
 	}, {
+		codes: []string{"mirror-failed-over"}, state: "healthy",
+		cause: func(o observer) {
+			other.Produce("drilled", "a=1")
+			o.Run("mirror create --name drill --topics drilled --source " + other.Bootstrap)
+			o.Read("drilled", 0)
+			o.Run("mirror failover --name drill")
+		},
+		cure: func(o observer) { o.Run("mirror follow --name drill --truncate") },
+	}, {
 		codes: []string{"mirror-recovery-point"}, state: "degraded",
 		cause: func(o observer) {
 			other.Produce("ledger", "a=1")

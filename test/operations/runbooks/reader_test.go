@@ -42,6 +42,8 @@ type reader struct {
 	background *real.Process
 	// actions are those that only one page needs.
 	actions map[string]func()
+	// ledger has the records that write has added to orders.
+	ledger []string
 }
 
 // newReader returns a reader of a cluster that has the topic orders with two records, of which
@@ -102,9 +104,23 @@ var part = regexp.MustCompile("(?sm)^ *<!-- test: (.*?) -->$|^( *)```(sh|text|pr
 
 func (r *reader) follow(page string) {
 	r.t.Helper()
-	text, err := os.ReadFile(filepath.Join("../../../docs/recover", page))
+	r.followPart(page, "", "")
+}
+
+// followPart follows a page from one text up to another, or to its end if that is "".
+func (r *reader) followPart(page, from, to string) {
+	r.t.Helper()
+	whole, err := os.ReadFile(filepath.Join("../../../docs/recover", page))
 	fixture.Check(r.t, err)
-	r.followText(page, string(text))
+
+	_, text, found := strings.Cut(string(whole), from)
+	if found && to != "" {
+		text, _, found = strings.Cut(text, to)
+	}
+	if !found {
+		r.t.Fatalf("%s has no part from %q to %q", page, from, to)
+	}
+	r.followText(page, text)
 }
 
 func (r *reader) followOpening(page string) {

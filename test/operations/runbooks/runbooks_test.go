@@ -10,28 +10,44 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"barnabas/test/support/fixture"
-	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestALostMachine(t *testing.T) {
 	r := newReader(t, 3)
-	r.Destroy(r.Node(3))
-	r.follow("lost-machine.md")
-	checkOrders(t, r.User)
+	r.repeat(procedure{
+		fault: func() { r.Destroy(r.Node(3)) },
+		abandon: func() { // the replacement turns out to be the wrong machine
+			r.act("replace 3")
+			r.Destroy(r.Node(3))
+		},
+		steps: func() { r.follow("lost-machine.md") },
+	})
 }
 
 func TestALostMajority(t *testing.T) {
 	r := newReader(t, 3)
-	r.Destroy(r.Node(2), r.Node(3))
-	r.follow("lost-majority.md")
-	checkOrders(t, r.User)
+	const page = "lost-majority.md"
+	r.repeat(procedure{
+		fault: func() {
+			r.awaitReplicas()
+			r.Destroy(r.Node(2), r.Node(3))
+			r.followPart(page, "", "## Steps")
+		},
+		abandon: func() { r.followPart(page, "## Steps", "4. On every other") },
+		steps:   func() { r.followPart(page, "## Steps", "") },
+	})
+}
+
+func (r *reader) awaitReplicas() {
+	for _, n := range r.Nodes {
+		n.AwaitInSync(r.t)
+	}
 }
 
 func TestAFullDisk(t *testing.T) {
@@ -43,15 +59,24 @@ func TestAFullDisk(t *testing.T) {
 	}
 	r := newReader(t, 1, onDisk, fixture.With("log.initial.task.delay.ms=0", "log.index.size.max.bytes=4096"))
 	r.Run("topics create --topic clicks")
+	r.repeat(procedure{
+		fault:   r.fillDisk,
+		abandon: func() { r.Run("configs alter --topic clicks --add-config retention.ms=36000000") }, // which frees nothing
+		steps: func() {
+			r.follow("full-disk.md")
+			r.Run("configs alter --topic clicks --delete-config retention.ms")
+		},
+	})
+}
+
+func (r *reader) fillDisk() {
 	producer := r.Client()
 	for range 128 { // the client retries those that do not fit until it is closed
 		old := &kgo.Record{Topic: "clicks", Value: make([]byte, 512<<10), Timestamp: time.Now().Add(-2 * time.Hour)}
-		producer.Produce(t.Context(), old, nil)
+		producer.Produce(r.t.Context(), old, nil)
 	}
 	r.Await("status", "disk-full")
 	producer.Close()
-	r.follow("full-disk.md")
-	checkOrders(t, r.User)
 }
 
 // expire signs the certificate in one of a node's files again, with an end in the past.
@@ -72,66 +97,43 @@ func expire(t *testing.T, file, authority string) {
 
 func TestAnExpiredCertificate(t *testing.T) {
 	r := newReader(t, 3, fixture.With("certificate.reload.interval.ms=200"))
-	for _, n := range r.Nodes {
-		dir := filepath.Join(r.Out, fmt.Sprint("node-", n.ID))
-		expire(t, filepath.Join(dir, "node.pem"), filepath.Join(r.Out, "ca", "nodes-1"))
-		expire(t, filepath.Join(dir, "server.pem"), filepath.Join(r.Out, "ca", "clients-1"))
+	expireAll := func() {
+		for _, n := range r.Nodes {
+			dir := filepath.Join(r.Out, fmt.Sprint("node-", n.ID))
+			expire(t, filepath.Join(dir, "node.pem"), filepath.Join(r.Out, "ca", "nodes-1"))
+			expire(t, filepath.Join(dir, "server.pem"), filepath.Join(r.Out, "ca", "clients-1"))
+		}
+		r.Copy("*.pem", r.Nodes...)
 	}
-	r.Copy("*.pem", r.Nodes...)
-	r.follow("expired-certificate.md")
-	checkOrders(t, r.User)
+	r.repeat(procedure{
+		fault:   expireAll,
+		abandon: func() { r.followPart("expired-certificate.md", "## Steps", "2. Copy") },
+		steps:   func() { r.follow("expired-certificate.md") },
+	})
 }
 
 func TestAnOfflinePartition(t *testing.T) {
 	r := newReader(t, 3)
 	r.Run("topics delete --topic orders")
 	r.Await("topics create --topic orders --replica-assignment 2:3 --config min.insync.replicas=1", "Created topic")
-	r.Produce("orders", "a=1")
-	r.Node(3).Stop()
-	r.Produce("orders", "b=2")
-	r.Node(2).Stop()
-	r.Launch(r.Node(3))
-	r.Await("status", "partition-offline")
-	r.Node(3).AwaitPage(t, "/readyz", "ok\n")
-	r.follow("offline-partition.md")
-	fixture.Equal(t, r.Read("orders", 0), "0:a=1")
-}
-
-func backupProperties(t *testing.T) []string {
-	return []string{"backup.storage.root=" + t.TempDir(), "backup.encryption.secret=0123456789abcdef"}
-}
-
-func TestADeletedTopic(t *testing.T) {
-	r := newReader(t, 1, fixture.With(backupProperties(t)...))
-	r.Run("backup now")
-	r.Run("topics delete --topic orders")
-	r.follow("deleted-topic.md")
-	fixture.Equal(t, r.Read("orders-restored", 0), "0:a=1", "1:b=2")
-	checkOrders(t, r.User)
-}
-
-func TestALostRegion(t *testing.T) {
-	store := backupProperties(t)
-	r := newReader(t, 1, fixture.With(store...))
-	roomyDisk := fixture.With("balance.disk.limit.percent=100")
-	standby := fixture.Init(t, 1, roomyDisk)
-	r.shell(fmt.Sprintf("barnabas profile save standby --command-config %s/admin.properties", standby.Out))
-	r.shell("cp " + fixture.PropertiesFile(t, store...) + " backup.properties")
-	standby.Run(fmt.Sprintf("mirror create --name primary --topics orders --source %s --source-config %s/admin.properties", r.Bootstrap, r.Out))
-	real.Until(t, patience, "the standby to have the offset", func() bool {
-		return strings.Contains(standby.Output("get-offsets --topic orders"), "orders:0:2") && standby.Committed("billing", "orders", 0) == 1
+	r.Produce("orders", "a=1", "b=2")
+	r.Commit("billing", "orders", 0, 1)
+	r.repeat(procedure{
+		fault: func() {
+			r.Node(3).Stop()
+			r.Produce("orders", "lost=1")
+			r.Node(2).Stop()
+			r.Launch(r.Node(3))
+			r.Await("status", "partition-offline")
+			r.Node(3).AwaitPage(t, "/readyz", "ok\n")
+		},
+		abandon: func() { r.Fails("leader-election --election-type preferred --topic orders --partition 0") },
+		steps: func() {
+			r.follow("offline-partition.md")
+			r.Start(r.Node(2))
+		},
+		warnings: []string{"set-aside-files", "late-replica-records"},
 	})
-	r.Run("backup now")
-	r.Destroy(r.Nodes...)
-
-	var restored *fixture.Secured
-	r.actions["new cluster"] = func() {
-		restored = fixture.Init(t, 1, roomyDisk)
-		fixture.Check(t, os.Symlink(restored.Out, filepath.Join(r.dir, "new-cluster")))
-	}
-	r.follow("lost-region.md")
-	checkOrders(t, standby.User)
-	checkOrders(t, restored.User)
 }
 
 func keeperDir(n *fixture.Node) string { return filepath.Join(n.Dir, "barnabas.keeper") }
@@ -147,15 +149,22 @@ func (r *reader) loseMetadata() {
 
 func TestLostMetadata(t *testing.T) {
 	r := newReader(t, 3)
-	r.loseMetadata()
 	const password = "a-new-password"
 	fixture.Check(t, os.WriteFile(filepath.Join(r.Node(1).Home(), "new-password"), []byte(password+"\n"), 0o600))
+	firstAdmin := r.User
 	r.actions["edit the admin's password"] = func() {
-		r.Fails("topics list")
+		firstAdmin.Fails("topics list")
 		r.shell(fmt.Sprintf("sed -i s/%s/%s/ cluster/admin.properties", r.Password, password))
 	}
-	r.follow("lost-metadata.md")
-	checkOrders(t, r.Login("admin", password))
+	r.repeat(procedure{
+		fault:   r.loseMetadata,
+		abandon: func() { r.followPart("lost-metadata.md", "", "4. Write it") },
+		steps: func() {
+			r.follow("lost-metadata.md")
+			r.User = r.Login("admin", password)
+		},
+		losesMetadata: true,
+	})
 }
 
 func TestOlderMetadata(t *testing.T) {

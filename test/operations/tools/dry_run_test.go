@@ -79,6 +79,7 @@ var dryRuns = map[string]string{
 	"restore --topic t --as again":                                                   "would restore t as again, with 4 partitions",
 	"restore --topic t":                                                              "!topic t exists",
 	"restore --topic t --give-up":                                                    "would change nothing",
+	"restore resume-retention --keep":                                                "keep the present retention",
 	"restore resume-retention":                                                       "1 restored topic",
 	"restore-records --topic t --files @D/set-aside.t-0.1.log":                       "!set-aside",
 	"schemas register --subject new --file @D/s.avsc":                                "!--dry-run",
