@@ -75,7 +75,7 @@ var (
 		Remedy: "If those records are not needed, run `barnabas mirror resume --follow-deletions --topics`.",
 	})
 	failedOver = problem.Define(problem.Definition{
-		Code: FailedOverCode, Severity: problem.Warning,
+		Code: "mirror-failed-over", Severity: problem.Warning,
 		Meaning: "A [standby](../operate/copies/standby.md) has failed over, so its link no longer copies some or all of its topics. " +
 			"If the source is still in use, another failover would lack all that was written there since.",
 		Remedy: "If this was a drill, end it with `barnabas mirror follow`. Otherwise [fail back](../operate/copies/standby.md#fail-back), " +

@@ -249,3 +249,26 @@ func TestACutMakesUpForGroupsThatCouldNotBeRead(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAFailbackMovesGroupsPastOlderRecords(t *testing.T) {
+	in := equalClusters(t)
+	in.Link.Source = "standby:9092"
+	in.Source.Starts = map[wire.TopicPartition]Starts{first: {9, 0}, second: {5, 2}}
+	in.Source.Offsets[plan.GroupPartition{Group: "g", TopicPartition: second}] = plan.GroupOffset{Offset: 1}
+	if got, want := codesOf(claimsOf(Compare(in))), "keep-logs delete-topic copy-topic"; got != want {
+		t.Errorf("steps of a standby = %q, want %q", got, want)
+	}
+
+	in.Link.Failback = true
+	claims := claimsOf(Compare(in))
+	if got, want := codesOf(claims), "keep-logs move-group delete-topic copy-topic"; got != want {
+		t.Fatalf("steps of a failback = %q, want %q", got, want)
+	}
+	move := claims.Steps[1]
+	if want := []string{"t,0,9", "t,1,5"}; !slices.Equal(move.Input, want) {
+		t.Errorf("input = %q, want %q", move.Input, want)
+	}
+	if want := "skips 5 unread offsets"; !strings.Contains(move.Text, want) {
+		t.Errorf("text = %q, want %q in it", move.Text, want)
+	}
+}
