@@ -136,7 +136,7 @@ func quorumProblems(c *balance.Cluster, q *mover.Quorum, err error) []problem.Pr
 	case q == nil:
 		return nil
 	}
-	problems := voterRackProblems(c, q.Voters)
+	problems := append(voterCountProblems(q.Voters), voterRackProblems(c, q.Voters)...)
 	if len(q.Lagging) > 0 {
 		problems = append(problems, downVotersProblem(q.Lagging))
 	}

@@ -43,7 +43,7 @@ var runbooks = []struct {
 		"topic-single-copy", "topic-low-min-isr", "topic-no-spare-replica", "default-single-copy", "default-low-min-isr",
 	}},
 	{"operate/durability.md#fsync-everything", []problem.Code{"fsync-differs"}},
-	{"operate/scaling/quorum.md", []problem.Code{"controller-port-open", "quorum-depends-on-rack"}},
+	{"operate/scaling/quorum.md", []problem.Code{"controller-port-open", "quorum-depends-on-rack", "quorum-two-voters"}},
 	{"operate/upgrade.md", []problem.Code{"mixed-releases"}},
 	{"operate/monitoring.md#problems", []problem.Code{"check-failed", "check-denied"}},
 }

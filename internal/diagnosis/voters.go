@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
+	"barnabas/internal/protocol/problem"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -16,6 +17,24 @@ const (
 	contactTimeout = 2 * time.Second
 	contactPoll    = 150 * time.Millisecond
 )
+
+// SafeVoters is the size of the smallest quorum that survives the loss of a voter.
+const SafeVoters = 3
+
+var twoVoters = problem.Define(problem.Definition{
+	Code: "quorum-two-voters", Severity: problem.Warning,
+	Meaning: "The quorum has two voters, and needs both. While either is down, nothing fails over and writes with `acks=all` can stall.",
+	Remedy:  "[Add a third voter](../operate/scaling/quorum.md#adding-and-removing-voters).",
+})
+
+func voterCountProblems(voters []int32) []problem.Problem {
+	if len(voters) != 2 {
+		return nil
+	}
+	const cause = "the quorum has only two voters, and stops if either fails"
+	remedy := problem.Remedy{Text: "Make a third node a voter. In a cluster from init, barnabas init --promote prints the steps."}
+	return []problem.Problem{twoVoters.New(problem.Cluster(), cause, remedy)}
+}
 
 // ConfirmVoters reports as down the voters that the quorum's leader does not hear from during the call.
 // Brokers report a voter without replicas only after ten seconds, in which a rolling restart would stop the next.

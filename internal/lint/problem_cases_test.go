@@ -15,6 +15,8 @@ var causedElsewhere = map[string]struct{ file, test string }{
 	"clock-ahead": {"internal/broker/retention_test.go", "TestABrokerWhoseClockIsAheadDeletesNothingByTime"},
 	// The table needs status, which fails for such a principal.
 	"check-denied": {"test/operations/problems/derived_test.go", "TestADeniedCheckShowsInTheUIAndClears"},
+	// This needs a change of the voters.
+	"quorum-two-voters": {"test/access/provision/voters_test.go", "TestABrokerTakesThePlaceOfAVoter"},
 	// This needs a change in ZooKeeper while no controller runs.
 	"topic-id-mismatch": {"test/upgrades/migration/topic_id_test.go", "TestALostTopicIDIsReportedAndRepaired"},
 	// These need a store that fails for single objects, or minutes of failures.

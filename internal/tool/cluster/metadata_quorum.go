@@ -260,6 +260,12 @@ func (t quorumTool) change(q *voters.Summary, add bool) error {
 			return err
 		}
 	}
+
+	others := slices.DeleteFunc(slices.Clone(q.Members), func(o voters.Member) bool { return o.ID == id || o.Role == voters.Observer })
+	if !add && len(others) == 2 {
+		t.Warnf("this leaves two voters, so the quorum stops if either fails. Add a third with add-controller.")
+	}
+
 	switch {
 	case t.JSON:
 		return t.PrintJSON(map[string]any{"id": id, "directoryId": m.DirectoryID, "voter": add, "dryRun": dryRun})

@@ -100,8 +100,9 @@ func (c *cluster) remove(a address) error {
 	if i < 0 {
 		return c.unknown(a)
 	}
-	if c.Nodes[i].Voter {
-		return fmt.Errorf("node %d is a voter, which the quorum needs: move it to another machine with --replace", c.Nodes[i].ID)
+	if c.Nodes[i].Voter && len(c.voters()) <= leastVoters {
+		return fmt.Errorf("node %d is a voter, which the quorum needs: first make another node a voter with --promote, "+
+			"or move this one to another machine with --replace", c.Nodes[i].ID)
 	}
 	c.Nodes = slices.Delete(c.Nodes, i, i+1)
 	return nil
@@ -135,7 +136,7 @@ func (c *cluster) checkNodes() error {
 	return nil
 }
 
-// bootstrapServers returns the client addresses of the voters, which are never removed.
+// bootstrapServers returns the client addresses of the voters.
 func (c *cluster) bootstrapServers() string {
 	var servers []string
 	for _, n := range c.voters() {

@@ -29,7 +29,8 @@ func Command() *cli.Command {
 			{Name: "fsync", Text: "Fsync every record before it is acknowledged, also on nodes that are added later. It lowers throughput. " +
 				"Transactions are fsynced without it."},
 			{Name: "replace", Arg: "old=new", Text: "Give a node another address. It keeps its id."},
-			{Name: "remove", Arg: "host", Text: "Forget a node that is no voter, after barnabas decommission."},
+			{Name: "remove", Arg: "host", Text: "Forget a node, after barnabas decommission. At least three voters must remain."},
+			{Name: "promote", Arg: "host", Text: "Make a node a voter, such as to take the place of one that is to be removed."},
 			{Name: "renew", Text: "Give every node new keys and certificates of the same CAs."},
 			{Name: "rotate-ca", Arg: "step", Values: []string{stepTrust, stepReissue, stepDrop},
 				Text: "Change the CAs in three runs: trust, reissue, drop. Each checks that every node has loaded the one before."},

@@ -98,6 +98,9 @@ func (p *plan) editsOf(n node) (map[string]edit, error) {
 	if p.after.Fsync && found[fsyncKey].value == allTopics { // putFsync adds it
 		delete(found, fsyncKey)
 	}
+	if !n.Voter && found[controllerAuthKey].removed { // an earlier release wrote the file
+		delete(found, controllerAuthKey)
+	}
 	return found, nil
 }
 
@@ -154,4 +157,24 @@ func (p *plan) remindOfMachines() {
 	const format = "init does not see what was edited on the machines, such as the settings of a backup, tiered storage or OAuth.\n" +
 		"Copy such edits to each %s first, or nodes will run without them."
 	p.notes = append(p.notes, fmt.Sprintf(format, p.dir.join("node-*/"+serverFile)))
+}
+
+// putMissing appends a paragraph that sets a key, unless the file has a value of that key.
+func (p *plan) putMissing(name, key, want, paragraph string) error {
+	data, err := p.dir.read(name)
+	if err != nil {
+		return err
+	}
+	existing, err := properties.Read(bytes.NewReader(data))
+	if err != nil {
+		return fmt.Errorf("%s: %w", p.dir.join(name), err)
+	}
+
+	switch value, set := existing[key]; {
+	case !set:
+		p.dir.put(name, slices.Concat(data, []byte(paragraph)))
+	case strings.TrimSpace(value) != want:
+		p.leaveToOperator(name, key+"="+want)
+	}
+	return nil
 }

@@ -1,14 +1,5 @@
 package provision
 
-import (
-	"bytes"
-	"fmt"
-	"slices"
-	"strings"
-
-	"barnabas/internal/java/properties"
-)
-
 const (
 	fsyncKey  = "log.flush.visible.topics"
 	allTopics = ".*"
@@ -35,19 +26,5 @@ func fsyncProperties() string {
 
 // putFsync adds the setting to a node's properties, unless the operator has a value there.
 func (p *plan) putFsync(name string) error {
-	data, err := p.dir.read(name)
-	if err != nil {
-		return err
-	}
-	existing, err := properties.Read(bytes.NewReader(data))
-	if err != nil {
-		return fmt.Errorf("%s: %w", p.dir.join(name), err)
-	}
-	switch value, set := existing[fsyncKey]; {
-	case !set:
-		p.dir.put(name, slices.Concat(data, []byte(fsyncProperties())))
-	case strings.TrimSpace(value) != allTopics:
-		p.leaveToOperator(name, fsyncKey+"="+allTopics)
-	}
-	return nil
+	return p.putMissing(name, fsyncKey, allTopics, fsyncProperties())
 }

@@ -86,6 +86,11 @@ func (p *plan) changeCluster() (err error) {
 			return err
 		}
 	}
+	for _, a := range p.promotions {
+		if err := p.after.promote(a); err != nil {
+			return err
+		}
+	}
 	if p.step != "" {
 		p.stepTaken, err = p.after.rotate(p.step, p.onlyCA, len(p.ownCA) > 0)
 	}
@@ -212,6 +217,9 @@ func (p *plan) putNodes() error {
 			p.putProperties(in(nodeClientFile), nodeClientProperties(oldNode), nodeClientProperties(n)),
 			p.putProperties(in(uiFile), uiProperties(), uiProperties()),
 		)
+		if err == nil && n.Voter && !oldNode.Voter {
+			err = p.putControllerAuth(in(serverFile))
+		}
 		// Only the option itself brings back a line that the operator has removed.
 		needsFsync := p.fsync || (p.after.Fsync && isNewFile)
 		if err == nil && needsFsync {

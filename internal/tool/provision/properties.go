@@ -61,9 +61,7 @@ func (c *cluster) serverProperties(n node) string {
 	t.set("ssl.truststore.type", "PEM")
 	t.set("ssl.truststore.location", nodeTrustFile)
 	t.set("listener.name.internal.ssl.client.auth", "required")
-	if n.Voter {
-		t.set("listener.name.controller.ssl.client.auth", "required")
-	}
+	t.set(controllerAuthKey, "required") // on brokers too, which may become voters
 	t.set("certificate.reload.interval.ms", 5000)
 
 	t.section("Clients see another certificate, which may be replaced by your own, and log in with a password.")

@@ -200,6 +200,9 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 	}
 	for _, old := range p.before.Nodes {
 		if !slices.ContainsFunc(p.after.Nodes, func(n node) bool { return n.ID == old.ID }) {
+			if old.Voter {
+				p.reportVoterRemoval(w, old)
+			}
 			fmt.Fprintf(w, "\nErase the files of node %d at %s. Its certificate gives full access until you change the CA and restart the nodes.\n",
 				old.ID, old.address)
 		}
@@ -211,7 +214,7 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 		fmt.Fprintf(w, "To check that they have loaded them:\n  barnabas init --out %s --check\n", quote(p.out))
 	}
 	change := "The other nodes have a new list of voters."
-	if slices.Equal(p.before.voters(), p.after.voters()) {
+	if slices.Equal(p.before.voters(), p.after.voters()) || len(p.promotions) > 0 {
 		change = "Nodes have a new server.properties."
 	}
 	change += " Restart them with it, one at a time."
@@ -219,6 +222,7 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 		change += "\nBefore each restart, wait until all replicas are in sync: barnabas status --wait=10m"
 	}
 	p.reportCopies(w, staying, serverFile, change, installProperties)
+	p.reportPromotions(w)
 	if len(p.before.Nodes) == 1 && len(p.after.Nodes) > 1 {
 		fmt.Fprintf(w, "\nThe new nodes wait for that restart. Existing topics still have one replica, so then run:\n")
 		fmt.Fprintf(w, "  barnabas protect --execute %s\n", p.connection())

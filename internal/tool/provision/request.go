@@ -18,6 +18,7 @@ type request struct {
 	nodes        []address
 	replacements []replacement
 	removals     []address
+	promotions   []address
 	renew        bool
 	fsync        bool
 	step, onlyCA string
@@ -35,7 +36,7 @@ type ownCertificate struct {
 }
 
 func (r request) changesExisting() bool {
-	return len(r.replacements)+len(r.removals) > 0 || r.renew || r.step != ""
+	return len(r.replacements)+len(r.removals)+len(r.promotions) > 0 || r.renew || r.step != ""
 }
 
 func parseRequest(a *cli.Args) (r request, err error) {
@@ -50,6 +51,10 @@ func parseRequest(a *cli.Args) (r request, err error) {
 	r.removals, err = parseAddresses(a.All("remove"))
 	if err != nil {
 		return r, cli.Terse("--remove: %v", err)
+	}
+	r.promotions, err = parseAddresses(a.All("promote"))
+	if err != nil {
+		return r, cli.Terse("--promote: %v", err)
 	}
 	for _, text := range a.All("replace") {
 		pair, err := parseAddresses(strings.Split(text, "="))
@@ -88,6 +93,10 @@ func checkOptions(a *cli.Args) error {
 		return cli.Usage("Give one --client-key for each --client-cert, in the same order")
 	}
 	if err := a.Exclude("rotate-ca", "replace", "remove"); err != nil {
+		return err
+	}
+	// The quorum must have its new voter before it loses or moves another.
+	if err := a.Exclude("promote", "remove", "replace", "rotate-ca", "check"); err != nil {
 		return err
 	}
 	return a.Exclude("check", "nodes", "replace", "remove", "renew", "fsync", "rotate-ca", "client-cert", "client-ca")
