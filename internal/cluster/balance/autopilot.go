@@ -17,6 +17,10 @@ const (
 // longestSettling bounds the wait after a broker joins, during which more may follow.
 const longestSettling = 30 * time.Second
 
+// catchUpTime is how long after a broker's return the automatic mode gives it back its leaderships.
+// One that takes longer to catch up gets them at the controller's regular check.
+const catchUpTime = 10 * time.Minute
+
 // Autopilot chooses the goal of the automatic mode. It measures absence from its own
 // first observation, so a new controller never takes a broker for long dead. The zero
 // value is ready to use.
@@ -32,6 +36,8 @@ type Decision struct {
 	Goal    Goal
 	Waiting string        // why it does less than balance the cluster, or ""
 	Recheck time.Duration // when a timer changes the decision; 0 if none runs
+	// CheckLeaders asks for the controller's check of leader imbalance, ahead of its interval.
+	CheckLeaders bool
 }
 
 // Decide observes a snapshot. grace is how long a broker may be missing, or a log
@@ -79,6 +85,7 @@ func (a *Autopilot) Decide(now time.Time, c *Cluster, grace time.Duration) Decis
 		d.Waiting = fmt.Sprintf("the set of live brokers changed recently; it resumes %v after the last change", settling)
 	}
 	d.Goal.Balance = d.Waiting == ""
+	d.CheckLeaders = d.Goal.Balance && now.Sub(a.changed) < catchUpTime
 	return d
 }
 

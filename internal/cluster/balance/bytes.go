@@ -42,16 +42,23 @@ func (s *state) evenBytes() bool {
 	if len(s.open) < 2 {
 		return false
 	}
-	var sum int64
+
+	var mean, lastingMean int64
 	for _, n := range s.open {
-		sum += s.nodes[n].bytes
+		mean += s.nodes[n].bytes
+		lastingMean += s.nodes[n].lasting
 	}
-	mean, first := sum/int64(len(s.open)), s.steps
+	mean /= int64(len(s.open))
+	lastingMean /= int64(len(s.open))
 	tolerance := max(mean/100*tolerancePercent, toleranceBytes)
+
+	// Only a difference that retention cannot undo counts (invariant 9).
 	uneven := func(heavy, light int) bool {
-		a, b := s.nodes[heavy].bytes, s.nodes[light].bytes
-		return a-b > tolerance && (a > mean+tolerance || b < mean-tolerance)
+		a, b := s.nodes[heavy].lasting, s.nodes[light].bytes
+		return a-b > tolerance && (a > mean+tolerance || b < lastingMean-tolerance)
 	}
+
+	first := s.steps
 	order := slices.Clone(s.open)
 	var lists [][]*part
 	for before := -1; before != s.steps; {
@@ -105,7 +112,8 @@ func (s *state) swap(heavy, light int, lists [][]*part, uneven func(heavy, light
 			q = others[0]
 		}
 		// The gain must be worth the two copies, and must not reverse the imbalance.
-		if q == nil || p.Size <= 2*q.Size || p.Size-q.Size > (s.nodes[heavy].bytes-s.nodes[light].bytes)/2 {
+		gap := s.nodes[heavy].lasting - s.nodes[light].bytes
+		if q == nil || p.lasting() <= 2*(q.Size+q.Rise) || p.Size-q.lasting() > gap/2 {
 			continue
 		}
 		if !s.fitTogether(p, light, q, heavy) {
@@ -144,29 +152,56 @@ func (s *state) evenDirs() {
 	var lists [][]*part
 	for _, n := range s.open {
 		disks := s.nodes[n].disks
-		for moved := len(disks) > 1; moved; {
-			moved = false
-			heavy, light, gap := unevenDirs(disks)
-			if gap == 0 || disks[heavy].fileSystem == disks[light].fileSystem {
+		for len(disks) > 1 {
+			u := unevenDirs(disks)
+			if u.gap <= u.tolerance || disks[u.heavy].fileSystem == disks[u.light].fileSystem {
 				break
 			}
 			if lists == nil {
 				lists = s.replicasByNode()
 			}
-			for _, p := range lists[n] {
-				if p.frozen == "" && p.Size > 0 && p.Size <= gap/2 && slices.Contains(p.slots, slot{n, heavy}) && disks[light].fits(p.Partition, s.optional()) {
-					s.move(p, n, slot{n, light}, ForBytes)
-					moved = true
-					break
-				}
+
+			i := slices.IndexFunc(lists[n], func(p *part) bool { return s.narrows(p, n, u) })
+			if i < 0 {
+				break
 			}
+			s.move(lists[n][i], n, slot{n, u.light}, ForBytes)
 		}
 	}
 }
 
-// unevenDirs returns the directories furthest above and below their share, and the
-// distance between them. gap is 0 within the tolerances.
-func unevenDirs(disks []disk) (heavy, light int, gap int64) {
+// dirGap is the directories of a broker that are furthest above and below their share.
+type dirGap struct {
+	heavy, light   int
+	gap, tolerance int64 // bytes
+}
+
+// mostlyTransient is true of an empty partition too, which retention may just have emptied.
+func (p *part) mostlyTransient() bool { return p.Transient >= p.lasting() }
+
+// narrows reports whether p may move from the heavy directory of a node to the light one,
+// and whether that still helps after retention has run.
+func (s *state) narrows(p *part, node int, u dirGap) bool {
+	if p.frozen != "" || p.Size == 0 || !slices.Contains(p.slots, slot{node, u.heavy}) {
+		return false
+	}
+	heavy, light := &s.nodes[node].disks[u.heavy], &s.nodes[node].disks[u.light]
+	if !light.fits(p.Partition, s.optional()) || !light.fitsRisen(p.Partition, s.optional()) {
+		return false
+	}
+
+	// The size of such a log says little, so its move must even out the number of them too.
+	if p.mostlyTransient() {
+		left := float64(heavy.transientLogs-1) / float64(max(heavy.Total, 1))
+		gained := float64(light.transientLogs+1) / float64(max(light.Total, 1))
+		return p.Size <= u.gap/2 && left >= gained
+	}
+
+	gap := u.gap - heavy.transient - light.rise
+	return gap > u.tolerance && p.Size <= gap/2
+}
+
+func unevenDirs(disks []disk) dirGap {
 	var bytes, capacity float64
 	count := 0
 	for _, d := range disks {
@@ -175,7 +210,8 @@ func unevenDirs(disks []disk) (heavy, light int, gap int64) {
 		}
 	}
 	excess := func(i int) int64 { return disks[i].bytes - int64(bytes*float64(max(disks[i].Total, 1))/capacity) }
-	heavy, light = -1, -1
+
+	heavy, light := -1, -1
 	for i, d := range disks {
 		if !d.accepts() {
 			continue
@@ -187,8 +223,7 @@ func unevenDirs(disks []disk) (heavy, light int, gap int64) {
 			light = i
 		}
 	}
-	if gap = excess(heavy) - excess(light); gap <= 2*max(int64(bytes)/int64(count)/100*tolerancePercent, toleranceBytes) {
-		gap = 0
-	}
-	return heavy, light, gap
+
+	tolerance := 2 * max(int64(bytes)/int64(count)/100*tolerancePercent, toleranceBytes)
+	return dirGap{heavy: heavy, light: light, gap: excess(heavy) - excess(light), tolerance: tolerance}
 }

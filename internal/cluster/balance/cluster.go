@@ -44,6 +44,8 @@ type Dir struct {
 	FileSystem string `json:"-"`
 	// Ours is set if the broker is Barnabas, whose use of disk space is known.
 	Ours bool `json:"-"`
+	// Deleting is the used space that its broker is about to free.
+	Deleting int64 `json:"-"`
 }
 
 // UsedPercent returns how full the file system is, rounded up as by df, or 0 if that is unknown.
@@ -65,7 +67,15 @@ type Partition struct {
 	Leader   int32   // negative if there is none
 	Size     int64   // of the leader's log, or else of the largest
 	Logs     []Log
+
+	TopicID wire.UUID // zero if unknown
+	// Transient is the part of Size that retention may take away, and Rise what Size is
+	// expected to regain.
+	Transient, Rise int64
 }
+
+// lasting is the size that the partition keeps while retention makes it rise and fall.
+func (p *Partition) lasting() int64 { return p.Size - p.Transient }
 
 // Log is a replica's log on a live broker.
 type Log struct {

@@ -19,12 +19,16 @@ type disk struct {
 	*fileSystem
 	logs  int
 	bytes int64 // of its logs
+
+	transient     int64 // of bytes
+	transientLogs int   // those that are mostly transient
 }
 
 // fileSystem is shared by the directories on it, also those of different brokers.
 type fileSystem struct {
-	final int64 // used bytes after all moves
-	peak  int64 // the same while no old replica has been deleted
+	final int64 // used bytes after all moves and pending deletions
+	peak  int64 // the same while nothing has been deleted
+	rise  int64 // what its logs are expected to regain
 }
 
 // sharesSpace reports whether two directories draw on the same free space. Their figures
@@ -54,6 +58,8 @@ func (s *state) addDisks(n *node) {
 			join(s.nodes[i].disks, false)
 		}
 		join(n.disks, true)
+
+		d.final -= dir.Deleting
 		n.disks, n.degraded = append(n.disks, d), n.degraded || dir.Offline
 	}
 	if len(n.disks) == 0 {
@@ -106,6 +112,11 @@ func (d *disk) fits(p *Partition, percent int) bool {
 	return d.accepts() && (d.Total <= 0 || d.peak+d.footprint(p) <= d.Total/100*int64(percent))
 }
 
+// fitsRisen is fits for the time when the logs have regained what retention took.
+func (d *disk) fitsRisen(p *Partition, percent int) bool {
+	return d.Total <= 0 || d.final+d.rise+p.Size+p.Rise <= d.Total/100*int64(percent)
+}
+
 // diskFor returns the emptiest directory in which p fits, or -1.
 func (n *node) diskFor(p *Partition, percent int) int {
 	best := -1
@@ -128,7 +139,7 @@ func (s *state) optional() int {
 
 // ceiling is the percentage up to which a required move of p may fill a disk (invariant 7).
 func (s *state) ceiling(p *part) int {
-	if r := s.goal.Requested; r != nil && !r.Balance && r.Factors[p.Topic] == 0 && !slices.ContainsFunc(r.Remove, p.On) {
+	if r := s.goal.Requested; s.goal.automatic() && r.Factor(p.Partition) == 0 && !slices.ContainsFunc(r.Remove, p.On) {
 		return s.goal.DiskLimit
 	}
 	return max(lastResort, s.goal.DiskLimit)

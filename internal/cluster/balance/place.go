@@ -5,6 +5,8 @@ type Load struct {
 	ID                int32
 	Rack              string
 	Replicas, Leaders int
+	// Seconds counts the partitions that it leads by their second replica.
+	Seconds map[int32]int
 }
 
 // Place adjusts a new topic's assignment, so that it is even over the racks and evens out
@@ -16,16 +18,24 @@ func Place(brokers []Load, assignment [][]int32) [][]int32 {
 		c.Brokers = append(c.Brokers, Broker{ID: b.ID, Rack: b.Rack, Alive: true})
 	}
 	for i, replicas := range assignment {
-		c.Partitions[i] = Partition{Replicas: replicas, Leader: replicas[0]}
+		c.Partitions[i] = Partition{Replicas: replicas, ISR: replicas, Leader: replicas[0]}
 	}
+
 	s := newState(c, Goal{Balance: true})
+	failovers := map[failover]int{}
 	for i, b := range brokers {
 		s.nodes[i].replicas += b.Replicas
 		s.nodes[i].leaders = b.Leaders
+		for id, n := range b.Seconds {
+			failovers[failover{b.ID, id}] = n
+		}
 	}
+
 	s.eachTopic(s.spreadRacks)
 	s.evenReplicas()
 	s.evenLeaders()
+	s.spreadFollowers(failovers)
+
 	placed := make([][]int32, len(assignment))
 	for i, p := range s.parts {
 		for _, r := range p.slots {

@@ -9,51 +9,6 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// DefaultDiskLimit is the default of Goal.DiskLimit.
-const DefaultDiskLimit = 80
-
-// Goal is what a plan should achieve. Its JSON form is stored in ZooKeeper.
-type Goal struct {
-	// Balance applies all goals. Without it, only what Remove and Factors require moves.
-	Balance bool `json:"balance,omitempty"`
-	// EmptyCordoned moves logs out of cordoned directories, and implies Rebuild for all brokers.
-	EmptyCordoned bool `json:"empty_cordoned,omitempty"`
-	// Remove lists the brokers, alive or dead, that must end with no replica.
-	Remove []int32 `json:"remove,omitempty"`
-	// Rebuild lists the brokers whose replicas in failed directories are rebuilt.
-	Rebuild []int32 `json:"rebuild,omitempty"`
-	// Factors are new replication factors, by topic.
-	Factors map[string]int `json:"factors,omitempty"`
-	// DiskLimit is the percentage of a disk above which it is relieved.
-	DiskLimit int `json:"disk_limit,omitempty"`
-	// Requested is the part of the goal that an operator has asked for, or nil for all of it.
-	Requested *Goal `json:"-"`
-}
-
-// IsZero reports whether the goal asks for nothing.
-func (g Goal) IsZero() bool { return !g.Balance && len(g.Remove)+len(g.Rebuild)+len(g.Factors) == 0 }
-
-// Rebuilds reports whether the replicas in the failed directories of a broker are to move.
-func (g Goal) Rebuilds(broker int32) bool {
-	return g.EmptyCordoned || slices.Contains(g.Rebuild, broker)
-}
-
-// Merge returns a goal that includes both. Where they conflict, later wins.
-func (g Goal) Merge(later Goal) Goal {
-	factors := map[string]int{}
-	maps.Copy(factors, g.Factors)
-	maps.Copy(factors, later.Factors)
-	return Goal{
-		Balance: g.Balance || later.Balance, EmptyCordoned: g.EmptyCordoned || later.EmptyCordoned,
-		Remove: union(g.Remove, later.Remove), Rebuild: union(g.Rebuild, later.Rebuild),
-		Factors: factors, DiskLimit: cmp.Or(later.DiskLimit, g.DiskLimit), Requested: cmp.Or(later.Requested, g.Requested),
-	}
-}
-
-func union(a, b []int32) []int32 {
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
-}
-
 // Reason is the goal that a move serves.
 type Reason string
 
@@ -68,6 +23,7 @@ const (
 	ForReplicas Reason = "replica count"
 	ForBytes    Reason = "bytes"
 	ForLeaders  Reason = "leader count"
+	ForFailover Reason = "failover spread"
 )
 
 // Move is a new replica list for a partition.
@@ -80,12 +36,17 @@ type Move struct {
 	Dirs   map[int32]string `json:"dirs,omitempty"`
 	Bytes  int64            `json:"bytes"` // to copy
 	Reason Reason           `json:"reason"`
+	// TopicID keeps the move from applying to a later topic of the same name. It may be zero.
+	TopicID wire.UUID `json:"-"`
 }
 
 // TopicPartition returns the partition that moves.
 func (m Move) TopicPartition() wire.TopicPartition {
 	return wire.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 }
+
+// IsFor reports whether the move was planned for the topic with this id, as far as that is known.
+func (m Move) IsFor(id wire.UUID) bool { return m.TopicID == id || m.TopicID.IsZero() || id.IsZero() }
 
 // LogMove moves a log to another directory of its broker. With ForFailure, the new log
 // copies the leader.
@@ -140,11 +101,14 @@ func NewPlan(c *Cluster, g Goal) Plan {
 		s.eachTopic(s.spreadRacks)
 		s.relieveDisks()
 	}
+
 	s.evenReplicas()
 	for g.Balance && s.evenBytes() {
 		s.evenReplicas() // a swap can unblock a move between racks
 	}
+
 	s.evenLeaders()
+	s.spreadFollowers(map[failover]int{})
 	if g.Balance {
 		s.evenDirs()
 		s.reportUnfilled()
@@ -183,7 +147,7 @@ func (s *state) plan() Plan {
 		if p.reason == "" {
 			continue
 		}
-		m := Move{Topic: p.Topic, Partition: p.Partition.Partition, From: p.Replicas, Reason: p.reason}
+		m := Move{Topic: p.Topic, Partition: p.Partition.Partition, From: p.Replicas, Reason: p.reason, TopicID: p.TopicID}
 		copies := 0
 		for _, r := range p.slots {
 			n := &s.nodes[r.node]
@@ -206,6 +170,9 @@ func (s *state) plan() Plan {
 		if !slices.Equal(m.From, m.To) {
 			if m.Bytes = int64(copies) * p.Size; copies == 0 && len(m.From) == len(m.To) {
 				m.Reason = ForLeaders
+				if m.From[0] == m.To[0] {
+					m.Reason = ForFailover
+				}
 			}
 			plan.Moves = append(plan.Moves, m)
 			plan.Copies += copies

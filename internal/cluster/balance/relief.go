@@ -118,7 +118,7 @@ func (s *state) moveOut(p *part, from int, why Reason) bool {
 
 	best := -1
 	for _, n := range s.open {
-		if (best < 0 || s.nodes[n].bytes < s.nodes[best].bytes) && s.canMove(p, from, n) {
+		if (best < 0 || s.nodes[n].bytes < s.nodes[best].bytes) && s.canTake(p, from, n) {
 			best = n
 		}
 	}

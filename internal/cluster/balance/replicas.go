@@ -2,6 +2,7 @@ package balance
 
 import (
 	"fmt"
+	"math/bits"
 	"slices"
 )
 
@@ -11,6 +12,9 @@ const (
 	oneCopy = 1
 	detour  = 2
 )
+
+// smallReplica is the size up to which the automatic mode copies a replica for the totals alone.
+const smallReplica = 16 << 20
 
 // evenReplicas evens out replicas per topic and then in total. Without Goal.Balance it
 // only redirects copies that the plan makes anyway.
@@ -25,8 +29,47 @@ func (s *state) evenReplicas() {
 	for before := -1; before != s.steps; {
 		before = s.steps
 		s.eachTopic(func(parts []part) { s.evenTopic(parts, most) })
-		s.evenTotals(min(most, oneCopy))
+		for _, class := range s.sizeClasses() {
+			s.class = &class
+			s.evenTotals(min(most, oneCopy))
+		}
+		s.class = nil
 	}
+}
+
+// sizeClass is the partitions whose sizes are within a factor of four.
+type sizeClass struct {
+	rank   int
+	topics [][]part // that have such a partition
+}
+
+// sizeRank is 0 below 64 KiB.
+func sizeRank(size int64) int { return (bits.Len64(uint64(size)>>16) + 1) / 2 }
+
+// sizeClasses returns the classes that have partitions, smallest first. Any topic can even out the
+// totals, so evenTotals tries the small partitions of all topics before it copies a larger one.
+func (s *state) sizeClasses() []sizeClass {
+	if s.classes != nil {
+		return s.classes
+	}
+
+	var byRank [32][][]part
+	for _, parts := range s.topics {
+		var listed [len(byRank)]bool
+		for i := range parts {
+			if rank := sizeRank(parts[i].Size); !listed[rank] {
+				listed[rank] = true
+				byRank[rank] = append(byRank[rank], parts)
+			}
+		}
+	}
+
+	for rank, topics := range byRank {
+		if len(topics) > 0 {
+			s.classes = append(s.classes, sizeClass{rank, topics})
+		}
+	}
+	return s.classes
 }
 
 // evenTopic shifts replicas between brokers whose counts of the topic differ by two or more.
@@ -141,7 +184,7 @@ func (s *state) shiftTotals(group []int, above, below, most int) {
 	if !uneven {
 		return
 	}
-	s.eachTopic(func(parts []part) {
+	s.eachOf(s.class.topics, func(parts []part) {
 		if pinned() || most == free && !slices.ContainsFunc(parts, func(p part) bool { return p.reason != "" }) {
 			return
 		}
@@ -220,17 +263,39 @@ func (s *state) relay(p *part, from, via, to int) bool {
 	return true
 }
 
-// movable returns a partition of list that may move, or nil.
-func (s *state) movable(list []*part, from, to int) *part {
+// movable returns the smallest partition of list that may move, or nil.
+func (s *state) movable(list []*part, from, to int) (smallest *part) {
 	if len(list) == 0 || s.nodes[to].diskFor(nil, s.optional()) < 0 {
 		return nil
 	}
+
 	for _, p := range list {
-		if s.canMove(p, from, to) {
-			return p
+		smaller := smallest == nil || p.Size < smallest.Size
+		if !smaller || s.tooLargeForTotals(p, from, to) || !s.canMove(p, from, to) {
+			continue
+		}
+		smallest = p
+
+		// A copy that the plan makes anyway goes elsewhere at no cost.
+		if p.Size == 0 || !p.had(from) {
+			break
 		}
 	}
-	return nil
+	return smallest
+}
+
+// tooLargeForTotals reports whether evenTotals, if it is running, must leave p's replica on from.
+func (s *state) tooLargeForTotals(p *part, from, to int) bool {
+	if s.class == nil || !p.had(from) {
+		return false
+	}
+	if sizeRank(p.Size) > s.class.rank {
+		return true
+	}
+
+	// Topics that come and go keep changing the totals, which alone are not worth a large copy.
+	evensBytes := s.nodes[from].bytes-s.nodes[to].bytes >= 2*p.Size
+	return s.goal.automatic() && p.Size > smallReplica && !evensBytes
 }
 
 // reportUnfilled names a move for each broker that its disks keep below the others.

@@ -9,7 +9,7 @@ import (
 // moveRequired takes a topic's replicas off leaving brokers and failed directories, and
 // applies its new replication factor.
 func (s *state) moveRequired(parts []part) {
-	factor := s.goal.Factors[parts[0].Topic]
+	factor := s.goal.Factor(parts[0].Partition)
 	for i := range parts {
 		p := &parts[i]
 		want := cmp.Or(max(factor, 0), len(p.slots))

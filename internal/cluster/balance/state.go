@@ -19,6 +19,9 @@ type state struct {
 	topic   topicIndex
 	visit   int   // counts the topics that eachTopic has visited
 	failed  []int // by pair of nodes: the visit and cost at which a shift last failed
+
+	classes []sizeClass // see sizeClasses
+	class   *sizeClass  // set while evenTotals shifts replicas
 }
 
 type node struct {
@@ -31,6 +34,7 @@ type node struct {
 	replicas int
 	leaders  int // of partitions outside the snapshot
 	bytes    int64
+	lasting  int64  // bytes, less what is transient
 	disks    []disk // never empty
 }
 
@@ -113,8 +117,7 @@ func (s *state) load(p *part, index map[int32]int) {
 			d.final += rest
 			d.peak += rest + d.footprint(p.Partition) - p.Size
 		}
-		d.logs, d.bytes = d.logs+1, d.bytes+p.Size
-		n.replicas, n.bytes = n.replicas+1, n.bytes+p.Size
+		s.count(p, r, 1)
 		p.origin[i], p.slots[i] = r, r
 	}
 	if i := slices.IndexFunc(p.slots, func(r slot) bool { return !s.leaves(p, r.node) && s.offline(p, r.node) }); i >= 0 && !s.shedsOffline(p) {
@@ -148,7 +151,7 @@ func (s *state) leaves(p *part, node int) bool {
 // shedsOffline reports whether p reaches its new replication factor with replicas that are
 // online and stay, so that the offline ones can be dropped.
 func (s *state) shedsOffline(p *part) bool {
-	factor, usable := s.goal.Factors[p.Topic], 0
+	factor, usable := s.goal.Factor(p.Partition), 0
 	for _, r := range p.slots {
 		if !s.nodes[r.node].leaving && !s.offline(p, r.node) {
 			usable++
@@ -157,20 +160,42 @@ func (s *state) shedsOffline(p *part) bool {
 	return factor > 0 && usable >= factor
 }
 
-// canMove reports whether an optional move of p's replica on from is allowed.
-func (s *state) canMove(p *part, from, to int) bool {
+// canTake reports whether racks and disks allow an optional move of p's replica on from.
+func (s *state) canTake(p *part, from, to int) bool {
 	if p.frozen != "" || p.has(to) || s.nodes[to].degraded {
 		return false
 	}
 	return s.keepsRacks(p, from, to) && s.nodes[to].diskFor(p.Partition, s.optional()) >= 0
 }
 
-// account adds (sign 1) or removes (sign -1) a replica.
-func (s *state) account(p *part, r slot, sign int) {
-	n, size := &s.nodes[r.node], int64(sign)*p.Size
+// canMove is canTake for a move that only evens the cluster out.
+func (s *state) canMove(p *part, from, to int) bool {
+	return s.canTake(p, from, to) && s.nodes[to].disks[s.slotOn(p, to).disk].fitsRisen(p.Partition, s.optional())
+}
+
+// count adds a replica to (sign 1) or removes it from (sign -1) the sums of its broker and directory.
+func (s *state) count(p *part, r slot, sign int) {
+	n := &s.nodes[r.node]
+	n.replicas += sign
+	n.bytes += int64(sign) * p.Size
+	n.lasting += int64(sign) * p.lasting()
+
 	d := &n.disks[r.disk]
-	n.replicas, n.bytes = n.replicas+sign, n.bytes+size
-	d.logs, d.bytes, d.final = d.logs+sign, d.bytes+size, d.final+size
+	d.logs += sign
+	d.bytes += int64(sign) * p.Size
+	d.transient += int64(sign) * p.Transient
+	d.rise += int64(sign) * p.Rise
+	if p.mostlyTransient() {
+		d.transientLogs += sign
+	}
+}
+
+// account is count for a change that the plan makes, which also takes or frees disk space.
+func (s *state) account(p *part, r slot, sign int) {
+	s.count(p, r, sign)
+
+	d := &s.nodes[r.node].disks[r.disk]
+	d.final += int64(sign) * p.Size
 	if !slices.Contains(p.origin, r) {
 		d.peak += int64(sign) * d.footprint(p.Partition)
 	}
@@ -262,9 +287,12 @@ func (t *topicIndex) remove(p *part, node int) {
 }
 
 // eachTopic calls f for each topic, with s.topic describing it.
-func (s *state) eachTopic(f func(parts []part)) {
+func (s *state) eachTopic(f func(parts []part)) { s.eachOf(s.topics, f) }
+
+// eachOf is eachTopic for some of the topics.
+func (s *state) eachOf(topics [][]part, f func(parts []part)) {
 	t := &s.topic
-	for _, parts := range s.topics {
+	for _, parts := range topics {
 		s.visit++
 		t.partitions = len(parts)
 		for _, n := range t.used {

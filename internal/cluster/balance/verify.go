@@ -10,7 +10,7 @@ import (
 func Verify(c *Cluster, g Goal) ([]Blocked, error) {
 	for i := range c.Partitions {
 		p := &c.Partitions[i]
-		factor := g.Factors[p.Topic]
+		factor := g.Factor(p)
 		wrongFactor := factor > 0 && factor != len(p.Replicas)
 		if wrongFactor || slices.ContainsFunc(g.Remove, p.On) {
 			return nil, fmt.Errorf("%s is on brokers %v; the moves were canceled, or it is new. Run this command again",

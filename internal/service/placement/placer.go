@@ -98,6 +98,7 @@ type brokerLoads struct {
 	sync.Mutex
 	counted           time.Time
 	replicas, leaders map[int32]int
+	seconds           map[int32]map[int32]int // by preferred leader and second replica
 }
 
 func (l *brokerLoads) addLocked(replicas []int32) {
@@ -106,6 +107,13 @@ func (l *brokerLoads) addLocked(replicas []int32) {
 		if i == 0 {
 			l.leaders[id]++
 		}
+	}
+
+	if len(replicas) > 1 {
+		if l.seconds[replicas[0]] == nil {
+			l.seconds[replicas[0]] = map[int32]int{}
+		}
+		l.seconds[replicas[0]][replicas[1]]++
 	}
 }
 
@@ -140,6 +148,7 @@ func (pl *Placer) placeOnLive(brokers []controller.BrokerRack, partitions, facto
 		l.counted = now
 		l.replicas = map[int32]int{}
 		l.leaders = map[int32]int{}
+		l.seconds = map[int32]map[int32]int{}
 		for _, t := range pl.o.Metadata.Topics() {
 			for _, p := range t.Partitions {
 				l.addLocked(p.Replicas)
@@ -148,7 +157,10 @@ func (pl *Placer) placeOnLive(brokers []controller.BrokerRack, partitions, facto
 	}
 	loads := make([]balance.Load, len(brokers))
 	for i, broker := range brokers {
-		loads[i] = balance.Load{ID: broker.ID, Rack: broker.Rack, Replicas: l.replicas[broker.ID], Leaders: l.leaders[broker.ID]}
+		loads[i] = balance.Load{
+			ID: broker.ID, Rack: broker.Rack,
+			Replicas: l.replicas[broker.ID], Leaders: l.leaders[broker.ID], Seconds: l.seconds[broker.ID],
+		}
 	}
 	assignment = balance.Place(loads, assignment)
 	for _, replicas := range assignment {
