@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"barnabas/internal/cluster/mover"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/sys/vfs"
@@ -37,6 +38,8 @@ func handleDescribeLogDirs(b *Broker, q *Request) {
 			wanted[wire.TopicPartition{Topic: t.Topic, Partition: p}] = true
 		}
 	}
+
+	forBalancer := wire.HasTag(&in.UnknownTags, mover.CleanupTag)
 	byDir := map[string][]described{}
 	for _, l := range b.Storage.Logs() {
 		if in.Topics == nil || wanted[l.Partition()] {
@@ -45,14 +48,19 @@ func handleDescribeLogDirs(b *Broker, q *Request) {
 				stats.Size = l.Size()
 			}
 			// The lag is how far it is behind the high watermark.
-			byDir[l.Dir()] = append(byDir[l.Dir()], described{l.Partition(), stats.Size, max(0, l.HighWatermark()-l.EndOffset()), false})
+			d := described{TopicPartition: l.Partition(), size: stats.Size, lag: max(0, l.HighWatermark()-l.EndOffset())}
+			if forBalancer {
+				d.transient = l.TransientBytes(stats)
+			}
+			byDir[l.Dir()] = append(byDir[l.Dir()], d)
 		}
 	}
 	for _, f := range b.Storage.Futures() {
 		if in.Topics == nil || wanted[f.Partition] {
-			byDir[f.Dir] = append(byDir[f.Dir], described{f.Partition, f.Size, f.Lag, true})
+			byDir[f.Dir] = append(byDir[f.Dir], described{TopicPartition: f.Partition, size: f.Size, lag: f.Lag, future: true})
 		}
 	}
+
 	r := kmsg.NewPtrDescribeLogDirsResponse()
 	for _, info := range b.Storage.Dirs() {
 		dir := kmsg.NewDescribeLogDirsResponseDir()
@@ -61,6 +69,10 @@ func handleDescribeLogDirs(b *Broker, q *Request) {
 			dir.ErrorCode = int16(wire.KafkaStorageError)
 		} else {
 			dir.Topics = describedTopics(byDir[info.Path])
+			// This precedes the free space, so that a removal in between cannot make the disk look fuller.
+			if forBalancer {
+				mover.SetCleanupBytes(&dir.UnknownTags, b.Storage.DeletingBytes(info.Path))
+			}
 			if usable, total, err := vfs.OS.Free(info.Path); err == nil {
 				dir.TotalBytes, dir.UsableBytes = total, usable
 			}
@@ -83,6 +95,7 @@ func handleDescribeLogDirs(b *Broker, q *Request) {
 type described struct {
 	wire.TopicPartition
 	size, lag int64
+	transient int64
 	future    bool
 }
 
@@ -96,7 +109,9 @@ func describedTopics(logs []described) []kmsg.DescribeLogDirsResponseDirTopic {
 			topics = append(topics, kmsg.DescribeLogDirsResponseDirTopic{Topic: l.Topic})
 		}
 		t := &topics[len(topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: l.Partition, Size: l.size, OffsetLag: l.lag, IsFuture: l.future})
+		p := kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: l.Partition, Size: l.size, OffsetLag: l.lag, IsFuture: l.future}
+		mover.SetCleanupBytes(&p.UnknownTags, l.transient)
+		t.Partitions = append(t.Partitions, p)
 	}
 	return topics
 }

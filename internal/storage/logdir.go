@@ -96,9 +96,11 @@ type logDir struct {
 	grown    *worklist.Queue[grownSegment] // writeBack
 	begun    *worklist.Set[*Log]           // saveBegunEpochs
 	removals removal.Queue                 // removeDue
-	measure  worklist.Signal               // checkSpace
-	newIDs   worklist.Signal               // syncNewTopicIDs
-	idScanAt time.Time                     // when that may run again; owned by its goroutine
+	// removalSizes is a map[string]int64 by path, which DeletingBytes replaces and never modifies.
+	removalSizes atomic.Value
+	measure      worklist.Signal // checkSpace
+	newIDs       worklist.Signal // syncNewTopicIDs
+	idScanAt     time.Time       // when that may run again; owned by its goroutine
 
 	// checkpoints guards the files below. It is held while one is written, so
 	// that an older state never overwrites a newer one.

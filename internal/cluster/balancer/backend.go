@@ -48,7 +48,7 @@ func (b *backend) Metadata(context.Context) (*balance.Cluster, error) {
 		for _, p := range t.Partitions {
 			if len(p.Replicas) > 0 {
 				c.Partitions = append(c.Partitions, balance.Partition{TopicPartition: wire.TopicPartition{Topic: t.Name, Partition: p.Index},
-					Replicas: p.Replicas, ISR: p.ISR, Offline: p.Offline, Leader: p.Leader})
+					Replicas: p.Replicas, ISR: p.ISR, Offline: p.Offline, Leader: p.Leader, TopicID: t.ID})
 			}
 		}
 	}
@@ -75,7 +75,10 @@ func (b *backend) Reassign(ctx context.Context, moves []balance.Move) (map[wire.
 			}
 			topic, _ = znode.DecodeTopic(data) // without partitions, the moves are rejected
 		}
-		if a := topic.Partitions[m.Partition]; m.To != nil && (!slices.Equal(a.Replicas, m.From) || len(a.Adding)+len(a.Removing) > 0) {
+
+		a := topic.Partitions[m.Partition]
+		asPlanned := m.IsFor(topic.ID) && slices.Equal(a.Replicas, m.From) && len(a.Adding)+len(a.Removing) == 0
+		if m.To != nil && !asPlanned {
 			rejected[m.TopicPartition()] = errStalePlan
 			continue
 		}

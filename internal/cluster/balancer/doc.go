@@ -4,7 +4,7 @@
 //
 // It owns the znodes /barnabas_balance and /barnabas_cordoned. [Service.Run] and
 // [Service.Publish] each belong to one goroutine of the broker. Requests share only
-// ZooKeeper and an atomic report with them. backend.mu guards the connections to other
+// ZooKeeper and atomic values with them. backend.mu guards the connections to other
 // brokers and is not held over I/O.
 //
 // Invariants:
@@ -14,4 +14,6 @@
 //  3. A rejected intent changes nothing.
 //  4. A reassignment starts only if the topic's znode has the replicas that it was
 //     planned for, because metadata lags.
+//  5. An entry leaves the intent once it is reached or its topic is deleted, so it never
+//     undoes a later change.
 package balancer

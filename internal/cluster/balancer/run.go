@@ -27,12 +27,11 @@ const (
 // term is the balancer's state while this broker is the controller. Run owns it.
 type term struct {
 	*Service
-	epoch     int32
-	mover     *mover.Mover
-	autopilot balance.Autopilot
-	informed  bool   // this broker's metadata has all partitions
-	running   bool   // a plan has been logged, and its end has not
-	problem   string // the last that was logged
+	epoch    int32
+	loop     loop
+	informed bool   // this broker's metadata has all partitions
+	running  bool   // a plan has been logged, and its end has not
+	problem  string // the last that was logged
 }
 
 // Run balances whenever this broker is the active controller, until ctx ends.
@@ -51,10 +50,11 @@ func (s *Service) Run(ctx context.Context) {
 			t = nil
 			s.backend.disconnect()
 			s.report.Store(&report{})
+			s.cancellations.Store(0)
 		}
 		if epoch > 0 && epoch == live.ControllerEpoch {
 			if t == nil {
-				t = &term{Service: s, epoch: epoch, mover: mover.New(s.backend)}
+				t = &term{Service: s, epoch: epoch, loop: loop{mover: mover.New(s.backend)}}
 			}
 			pause = t.step(ctx)
 		}
@@ -107,12 +107,13 @@ func (t *term) advance(ctx context.Context) (time.Duration, error) {
 	}
 	auto := c.Bool(autoKey)
 	if !auto {
-		t.autopilot = balance.Autopilot{}
+		t.loop.autopilot = balance.Autopilot{}
 	}
 	if !auto && !in.exists {
 		t.publish(report{})
 		return never, nil
 	}
+
 	if err := t.awaitMetadata(ctx); err != nil {
 		return 0, err
 	}
@@ -120,38 +121,45 @@ func (t *term) advance(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	var decision balance.Decision
-	if auto {
-		decision = t.autopilot.Decide(time.Now(), cluster, c.Duration(graceKey))
-		if !t.o.AllBarnabas() {
-			decision = balance.Decision{Waiting: "not every broker has identified itself as Barnabas", Recheck: identifyTime}
-		}
-	}
-	intent := in.Intent
-	intent.Goal = balance.Goal{DiskLimit: c.Int(diskLimitKey), Requested: &in.Goal}.Merge(decision.Goal).Merge(in.Goal)
-	intent.Throttle = cmp.Or(in.Throttle, c.Int64(throttleKey))
+
 	if !in.exists {
-		t.mover.Discard() // invariant 1
+		t.loop.mover.Discard() // invariant 1
 	}
-	progress, err := t.mover.Step(ctx, time.Now(), cluster, intent)
+	o, err := t.loop.step(ctx, time.Now(), cluster, in.Intent, settings{
+		auto: auto, mixed: !t.o.AllBarnabas(),
+		grace: c.Duration(graceKey), diskLimit: c.Int(diskLimitKey), throttle: c.Int64(throttleKey),
+	})
 	if err != nil {
 		return 0, err
 	}
-	t.logRun(progress, intent.Goal, in.pending())
-	t.publish(report{progress, decision.Waiting})
-	switch {
-	case !progress.Idle && !in.exists:
-		err = t.save(ctx, in)
-	case progress.Idle && in.exists && (progress.Done || reached(cluster, in.Goal)):
-		err = t.backend.store.Delete(ctx, znode.BalanceIntent, in.version)
-	case progress.Idle && !in.exists:
+	t.logRun(o.progress, o.goal, !in.IsZero())
+	t.publish(report{progress: o.progress, paused: o.decision.Waiting})
+
+	if o.progress.Idle && !in.exists {
+		if o.decision.CheckLeaders && !c.IsSet(leaderCheckKey) {
+			t.o.Controller.CheckLeaderImbalance()
+		}
 		// A failed directory wakes nobody, and is to be noticed within the grace period.
-		return min(autoInterval, max(retryInterval, c.Duration(graceKey)), cmp.Or(decision.Recheck, never)), nil
+		return min(autoInterval, max(retryInterval, c.Duration(graceKey)), cmp.Or(o.decision.Recheck, never)), nil
 	}
-	if progress.Moving == 0 && len(progress.Waiting) > 0 {
-		return max(retryInterval, mover.Pause(time.Since(began))), err
+
+	pause := mover.Pause(time.Since(began))
+	if o.progress.Moving == 0 && len(o.progress.Waiting) > 0 {
+		pause = max(retryInterval, pause)
 	}
-	return mover.Pause(time.Since(began)), err
+	return pause, t.storeRemaining(ctx, in, o)
+}
+
+// storeRemaining updates the intent's znode after a step (invariants 1 and 5).
+func (t *term) storeRemaining(ctx context.Context, in stored, o outcome) error {
+	if o.progress.Idle && o.remaining.IsZero() {
+		return t.backend.store.Delete(ctx, znode.BalanceIntent, in.version)
+	}
+	if in.exists && slices.Equal(encode(in.Intent), encode(o.remaining)) {
+		return nil
+	}
+	in.Intent = o.remaining
+	return t.save(ctx, in)
 }
 
 // awaitMetadata waits for the first requests of a new controller. A broker that has just
@@ -170,14 +178,6 @@ func (t *term) awaitMetadata(ctx context.Context) error {
 	return nil
 }
 
-// reached reports whether an idle mover waits only for the automatic mode's goal.
-func reached(c *balance.Cluster, g balance.Goal) bool {
-	return !(g.Balance && len(c.Missing(nil)) > 0) && !slices.ContainsFunc(c.Partitions, func(p balance.Partition) bool {
-		factor := g.Factors[p.Topic]
-		return factor > 0 && (p.Reassigning() || len(p.Replicas) != factor) || slices.ContainsFunc(g.Remove, p.On)
-	})
-}
-
 func (t *term) logRun(p mover.Progress, goal balance.Goal, requested bool) {
 	switch {
 	case !t.running && !p.Idle:
@@ -190,6 +190,7 @@ func (t *term) logRun(p mover.Progress, goal balance.Goal, requested bool) {
 
 // publish stores a report, and logs its first problem unless that is unchanged.
 func (t *term) publish(r report) {
+	r.finished = t.loop.mover.Finished()
 	if previous := t.report.Swap(&r); r.paused != "" && r.paused != previous.paused {
 		t.o.Logger.Info("automatic balancing is paused", "reason", r.paused)
 	}

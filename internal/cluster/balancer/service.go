@@ -31,6 +31,8 @@ const (
 	graceKey     = "balance.auto.grace.ms"
 	diskLimitKey = "balance.disk.limit.percent"
 	throttleKey  = "balance.throttle.bytes.per.second"
+	// An operator who has set this interval keeps it.
+	leaderCheckKey = "leader.imbalance.check.interval.seconds"
 )
 
 // Options are the arguments of [New].
@@ -58,12 +60,15 @@ type Service struct {
 	backend *backend
 	wake    chan struct{} // capacity 1; the intent or the configuration changed
 	report  atomic.Pointer[report]
+
+	cancellations atomic.Int32 // of all moves, in this term
 }
 
 // report is the outcome of the last step.
 type report struct {
 	progress mover.Progress
 	paused   string
+	finished int // moves in this term
 }
 
 // New returns a Service that does nothing until Run.
@@ -82,16 +87,17 @@ func signal(ch chan<- struct{}) {
 	}
 }
 
-// stored is the content of the intent's znode.
+// stored is the content of the intent's znode. The automatic mode stores an empty intent.
 type stored struct {
 	mover.Intent
 	exists  bool
 	version int32
 }
 
-// pending reports whether an operator waits for the intent. The automatic mode stores an
-// empty one.
-func (in stored) pending() bool { return in.Cancel || !in.Goal.IsZero() }
+func encode(in mover.Intent) []byte {
+	data, _ := json.Marshal(in) // cannot fail for these types
+	return data
+}
 
 func (s *Service) load(ctx context.Context) (stored, error) {
 	data, stat, err := s.backend.store.Get(ctx, znode.BalanceIntent)
@@ -107,7 +113,7 @@ func (s *Service) load(ctx context.Context) (stored, error) {
 }
 
 func (s *Service) save(ctx context.Context, in stored) (err error) {
-	data, _ := json.Marshal(in.Intent) // cannot fail for these types
+	data := encode(in.Intent)
 	if in.exists {
 		_, err = s.backend.store.Set(ctx, znode.BalanceIntent, data, in.version)
 		return err
@@ -124,10 +130,15 @@ func (s *Service) Status(ctx context.Context) (mover.Status, error) {
 	if !s.o.Controller.IsActive() {
 		return mover.Status{}, wire.NotController
 	}
-	c, r := s.o.Config.Load(), s.report.Load()
-	status := mover.Status{Auto: c.Bool(autoKey), Paused: r.paused, Progress: r.progress, DiskLimit: c.Int(diskLimitKey)}
+
+	// The report is read second, so that it has the moves of every entry that is gone.
 	in, err := s.load(ctx)
-	if in.pending() {
+	c, r := s.o.Config.Load(), s.report.Load()
+	status := mover.Status{
+		Auto: c.Bool(autoKey), Paused: r.paused, Progress: r.progress, DiskLimit: c.Int(diskLimitKey),
+		Totals: &mover.Totals{Moves: r.finished, Cancellations: int(s.cancellations.Load())},
+	}
+	if !in.IsZero() {
 		status.Intent = &in.Intent
 	}
 	return status, err
@@ -148,7 +159,7 @@ func (s *Service) mixed(ctx context.Context) bool {
 	return false
 }
 
-// Submit adds to the stored intent, or cancels it, and cordons the brokers to remove.
+// Submit adds to the stored intent, or cancels all or part of it, and cordons the brokers to remove.
 // Active controller only. A goal that cannot be reached is INVALID_REPLICA_ASSIGNMENT.
 func (s *Service) Submit(ctx context.Context, request mover.Intent) (mover.Status, error) {
 	if !s.o.Controller.IsActive() {
@@ -156,21 +167,22 @@ func (s *Service) Submit(ctx context.Context, request mover.Intent) (mover.Statu
 	}
 	for {
 		in, err := s.load(ctx)
-		switch {
-		case err != nil:
+		if err != nil {
 			return mover.Status{}, err
-		case !in.exists && s.mixed(ctx):
+		}
+		if !in.exists && s.mixed(ctx) {
 			return mover.Status{Mixed: true}, nil
-		case request.Cancel:
-			request.Goal.Remove = slices.Concat(request.Goal.Remove, in.Goal.Remove)
-			in.Intent = mover.Intent{Cancel: true}
-		default:
-			in.Intent = mover.Intent{Goal: in.Goal.Merge(request.Goal), Throttle: cmp.Or(request.Throttle, in.Throttle), ElectAll: in.ElectAll || request.ElectAll}
-			if err := s.check(ctx, in.Intent, request.Goal.Balance); err != nil {
+		}
+
+		var brokers []int32
+		in.Intent, brokers = in.With(request)
+		if !request.Cancel {
+			if in.Goal, err = s.admit(ctx, in.Intent, request.Goal.Balance); err != nil {
 				return mover.Status{}, err
 			}
 		}
-		if err := s.cordon(ctx, request.Goal.Remove, !request.Cancel); err != nil {
+
+		if err := s.cordon(ctx, brokers, !request.Cancel); err != nil {
 			return mover.Status{}, err
 		}
 		if err = s.save(ctx, in); conflict(err) {
@@ -180,28 +192,37 @@ func (s *Service) Submit(ctx context.Context, request mover.Intent) (mover.Statu
 		if err != nil {
 			return mover.Status{}, err
 		}
-		s.o.Logger.Info("balancing requested", "rebalance", request.Goal.Balance, "remove", request.Goal.Remove,
+
+		if request.CancelsAll() {
+			s.cancellations.Add(1)
+		}
+		s.o.Logger.Info("balancing requested", "rebalance", request.Goal.Balance, "remove", brokers,
 			"replication_factors", request.Goal.Factors, "cancel", request.Cancel)
 		return s.Status(ctx)
 	}
 }
 
-func (s *Service) check(ctx context.Context, in mover.Intent, rebalance bool) error {
+// admit checks that the goal of an intent can be reached, and returns it with the ids of its topics.
+// Commands send none, because a controller of an earlier release would reject them.
+func (s *Service) admit(ctx context.Context, in mover.Intent, rebalance bool) (balance.Goal, error) {
 	if in.Throttle < 0 || slices.ContainsFunc(in.Goal.Remove, func(id int32) bool { return id < 0 }) {
-		return &controller.Error{Code: wire.InvalidRequest, Message: "Throttles and broker ids must not be negative."}
+		return balance.Goal{}, &controller.Error{Code: wire.InvalidRequest, Message: "Throttles and broker ids must not be negative."}
 	}
 	c, err := mover.Snapshot(ctx, s.backend)
 	if err != nil {
-		return err
+		return balance.Goal{}, err
 	}
+
+	// Only the required moves can make a goal impossible.
 	goal := in.Goal
-	goal.Balance, goal.DiskLimit = false, cmp.Or(goal.DiskLimit, s.o.Config.Load().Int(diskLimitKey))
+	goal.Balance = false
+	goal.DiskLimit = cmp.Or(goal.DiskLimit, s.o.Config.Load().Int(diskLimitKey))
 	plan := balance.NewPlan(c, goal)
 	goal.Balance = rebalance
 	if err := balance.Check(c, goal, &plan); err != nil {
-		return &controller.Error{Code: wire.InvalidReplicaAssignment, Message: err.Error()}
+		return balance.Goal{}, &controller.Error{Code: wire.InvalidReplicaAssignment, Message: err.Error()}
 	}
-	return nil
+	return in.Goal.WithTopicIDs(c), nil
 }
 
 // cordon sets or removes the cordon of whole brokers.

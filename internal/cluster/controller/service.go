@@ -328,6 +328,9 @@ func (c *Controller) Why(ctx context.Context, topic string) ([]string, error) {
 // active.
 func (c *Controller) TopicConfigChanged(topic string) { c.push(core.TopicConfigChanged{Topic: topic}) }
 
+// CheckLeaderImbalance runs the check of auto.leader.rebalance.enable now, if that is on.
+func (c *Controller) CheckLeaderImbalance() { c.push(core.Tick{}) }
+
 // SetUncleanElection sets the broker-wide unclean.leader.election.enable, which
 // may change without restart.
 func (c *Controller) SetUncleanElection(enable bool) { c.push(core.UncleanElection{Enable: enable}) }

@@ -14,4 +14,5 @@
 //  3. Throttle rates and replica lists that an operator set are never changed.
 //  4. A throttle is set before its move starts, and removed before Progress.Idle.
 //  5. A reassignment is canceled only while an original replica is in sync.
+//  6. A move applies only to the topic that it was planned for, not to a later one of its name.
 package mover

@@ -42,6 +42,10 @@ type Mover struct {
 	elect   []wire.TopicPartition
 	meter   meter
 	planned time.Time // of the last plan, or the last step that had some of it left
+
+	keep      []int32 // Intent.Keep
+	finished  int     // moves of all runs
+	deletions deletions
 }
 
 // flightKey names a reassignment, with broker -1, or one broker's log move.
@@ -58,6 +62,10 @@ type flight struct {
 	lag      int64            // bytes left
 	leastLag int64
 	improved time.Time // when leastLag fell
+
+	size   int64         // of the new logs
+	copied int64         // the sum of their growth, which retention does not lower
+	old    []balance.Log // that are deleted once it has finished
 }
 
 // New returns a Mover that has no goal.
@@ -72,13 +80,14 @@ func Pause(took time.Duration) time.Duration {
 }
 
 // Step advances toward an intent, given a new snapshot. After an error it can be called
-// again. A goal that shrinks lets the moves in flight finish; Intent.Cancel stops them.
+// again. A goal that shrinks lets the moves in flight finish; Intent.Cancel and Intent.Keep stop them.
+// It adds the deletions that it knows of to the snapshot.
 func (m *Mover) Step(ctx context.Context, now time.Time, c *balance.Cluster, in Intent) (Progress, error) {
 	goal := balance.Goal{}.Merge(in.Goal)
 	if in.Cancel {
 		goal = balance.Goal{}
 	}
-	changed := !reflect.DeepEqual(goal, m.goal)
+	changed := !reflect.DeepEqual(goal, m.goal) || !slices.Equal(in.Keep, m.keep)
 	if len(m.flights) == 0 && (changed || in.Cancel) {
 		m.loaded = false // a command may have driven moves meanwhile
 	}
@@ -86,10 +95,14 @@ func (m *Mover) Step(ctx context.Context, now time.Time, c *balance.Cluster, in 
 		return Progress{}, fmt.Errorf("reading throttles: %w", err)
 	}
 	if changed {
-		m.goal, m.plan = goal, balance.Plan{}
+		m.goal = goal
+		m.keep = in.Keep
+		m.plan = balance.Plan{}
 	}
+
 	var p Progress
 	m.track(now, c)
+	m.deletions.apply(now, c)
 	if err := m.cancel(ctx, c, in.Cancel); err != nil {
 		return p, fmt.Errorf("canceling moves: %w", err)
 	}
@@ -99,17 +112,20 @@ func (m *Mover) Step(ctx context.Context, now time.Time, c *balance.Cluster, in 
 	if err := m.start(ctx, now, c, in.Throttle, &p); err != nil {
 		return p, err
 	}
+
 	// A flight may never end, and must not hold back what has become possible or necessary.
 	if changed || len(m.flights) == 0 || now.Sub(m.planned) >= stallTime {
 		m.planned = now
 		m.replan(c, &p)
 	}
+
 	p.Idle = len(m.flights) == 0 && m.plan.Empty()
 	m.explain(now, c, &p)
 	p.Done = p.Idle && len(p.Waiting) == 0
-	if err := m.electLeaders(ctx, c, p.Done && in.ElectAll); err != nil {
+	if err := m.electLeaders(ctx, c, in.ElectAll && m.balanced(c, p)); err != nil {
 		return Progress{}, fmt.Errorf("electing leaders: %w", err)
 	}
+
 	m.measure(now, &p)
 	if p.Idle {
 		if err := m.throttles.setRate(ctx, 0); err != nil {
@@ -133,12 +149,12 @@ func (m *Mover) adopt(ctx context.Context, now time.Time, c *balance.Cluster) er
 	for i := range c.Partitions {
 		p := &c.Partitions[i]
 		if named[p.TopicPartition] && p.Reassigning() {
-			m.launch(now, flight{Move: balance.Move{Topic: p.Topic, Partition: p.Partition, To: p.Replicas,
+			m.launch(now, p, flight{Move: balance.Move{Topic: p.Topic, Partition: p.Partition, To: p.Replicas,
 				From: slices.Concat(balance.Without(p.Replicas, p.Adding), p.Removing), Bytes: p.Size * int64(len(p.Adding))}})
 		}
 		for _, l := range p.Logs {
 			if from := p.Log(l.Broker, false); l.Future && from != nil && m.throttles.rate != 0 {
-				m.launch(now, flight{log: &balance.LogMove{Topic: p.Topic, Partition: p.Partition, Broker: l.Broker, From: from.Dir, To: l.Dir, Bytes: p.Size}})
+				m.launch(now, p, flight{log: &balance.LogMove{Topic: p.Topic, Partition: p.Partition, Broker: l.Broker, From: from.Dir, To: l.Dir, Bytes: p.Size}})
 			}
 		}
 	}
@@ -156,7 +172,9 @@ func (f *flight) key() flightKey {
 	return flightKey{f.TopicPartition(), -1}
 }
 
-func (m *Mover) launch(now time.Time, f flight) {
+func (m *Mover) launch(now time.Time, p *balance.Partition, f flight) {
+	f.TopicID = p.TopicID
+	f.observeLogs(p)
 	if f.log != nil {
 		f.Bytes = f.log.Bytes
 	}
@@ -197,6 +215,8 @@ func (f *flight) observe(now time.Time, p *balance.Partition) (active, finished 
 			f.lag += remaining(id, false)
 		}
 	}
+
+	f.observeLogs(p)
 	if active {
 		f.seen = now
 	}
@@ -206,17 +226,48 @@ func (f *flight) observe(now time.Time, p *balance.Partition) (active, finished 
 	return active, finished
 }
 
+// observeLogs notes what the flight has copied, and which logs it leaves behind.
+func (f *flight) observeLogs(p *balance.Partition) {
+	var size int64
+	var old []balance.Log
+	for _, l := range p.Logs {
+		before, after := slices.Contains(f.From, l.Broker), slices.Contains(f.To, l.Broker)
+		if f.log != nil && l.Broker == f.log.Broker {
+			before, after = l.Dir == f.log.From, l.Dir == f.log.To
+		}
+		switch {
+		case after && !before:
+			size += l.Size
+		case before && !after:
+			old = append(old, l)
+		}
+	}
+
+	// A snapshot lacks the logs of a broker that does not respond, and the old logs of a finished move.
+	if size > 0 {
+		f.copied += max(0, size-f.size)
+		f.size = size
+	}
+	if len(old) > 0 {
+		f.old = old
+	}
+}
+
 // track retires the flights that have finished or vanished.
 func (m *Mover) track(now time.Time, c *balance.Cluster) {
 	for _, f := range m.ordered() {
 		p := c.Partition(f.key().TopicPartition)
-		if p == nil {
+		if p == nil || !f.IsFor(p.TopicID) {
 			delete(m.flights, f.key())
 			continue
 		}
 		switch active, finished := f.observe(now, p); {
 		case finished:
-			m.meter.moves, m.meter.bytes = m.meter.moves+1, m.meter.bytes+f.Bytes
+			m.finished++
+			m.meter.moves++
+			m.meter.planned += f.Bytes
+			m.meter.copied += f.copied
+			m.deletions.add(now, f.old)
 			m.elect = append(m.elect, p.TopicPartition)
 			delete(m.flights, f.key())
 		case !active && now.Sub(f.seen) > metadataLag:
@@ -234,8 +285,8 @@ func (m *Mover) track(now time.Time, c *balance.Cluster) {
 	})
 }
 
-// cancel stops all flights, or those that wait for a dead broker or a failed directory that
-// the goal gives up.
+// cancel stops all flights, or else those of a canceled removal and those that wait for a dead
+// broker or a failed directory that the goal gives up.
 func (m *Mover) cancel(ctx context.Context, c *balance.Cluster, all bool) error {
 	var moves []balance.Move
 	for _, f := range m.ordered() {
@@ -247,6 +298,8 @@ func (m *Mover) cancel(ctx context.Context, c *balance.Cluster, all bool) error 
 			failed := slices.ContainsFunc(c.Broker(id).Dirs, func(d balance.Dir) bool { return d.Offline })
 			return failed && m.goal.Rebuilds(id) && slices.Contains(p.Offline, id)
 		}
+		unwanted := all || drains(f.Move, m.keep...) || slices.ContainsFunc(f.To, doomed)
+
 		switch {
 		case f.rebuilds():
 			if all { // there is no log to return to, so it goes on as an ordinary follower
@@ -259,7 +312,7 @@ func (m *Mover) cancel(ctx context.Context, c *balance.Cluster, all bool) error 
 				}
 				delete(m.flights, f.key())
 			}
-		case !all && !slices.ContainsFunc(f.To, doomed) || !p.Reassigning() || !slices.Equal(p.Replicas, f.To):
+		case !unwanted || !p.Reassigning() || !slices.Equal(p.Replicas, f.To):
 		case p.Leader >= 0 && len(balance.Without(p.ISR, p.Adding)) > 0:
 			moves = append(moves, balance.Move{Topic: p.Topic, Partition: p.Partition})
 		}
@@ -316,6 +369,10 @@ func (m *Mover) admit(now time.Time, c *balance.Cluster, progress *Progress) (mo
 			slices.ContainsFunc(adding, func(id int32) bool { return c.Broker(id) == nil || c.Broker(id).Cordoned }) {
 			return true
 		}
+		if !move.IsFor(p.TopicID) || drains(move, m.keep...) {
+			return true
+		}
+
 		if why := whyNotYet(c, p, move); why != "" {
 			progress.wait("%s cannot move yet: %s", tp, why)
 			return false
@@ -325,7 +382,7 @@ func (m *Mover) admit(now time.Time, c *balance.Cluster, progress *Progress) (mo
 		}
 		count(move)
 		moves = append(moves, move)
-		m.launch(now, flight{Move: move})
+		m.launch(now, p, flight{Move: move})
 		return true
 	})
 	return moves
@@ -358,7 +415,7 @@ func (m *Mover) admitLogs(now time.Time, c *balance.Cluster) (moves []balance.Lo
 		}
 		busy[move.Broker]++
 		moves = append(moves, move)
-		m.launch(now, f)
+		m.launch(now, p, f)
 		return true
 	})
 	return moves
@@ -465,3 +522,6 @@ func (m *Mover) electLeaders(ctx context.Context, c *balance.Cluster, all bool) 
 
 // Discard drops the moves that have not started, so that the next Step starts none.
 func (m *Mover) Discard() { m.plan = balance.Plan{} }
+
+// Finished returns how many moves have finished since New.
+func (m *Mover) Finished() int { return m.finished }

@@ -62,30 +62,40 @@ func reasons(plan *balance.Plan) map[balance.Reason]int {
 
 // meter counts the finished moves of a run.
 type meter struct {
-	moves int
-	bytes int64
-	began time.Time
-	base  int64 // bytes that a predecessor had copied
+	moves   int
+	planned int64 // their bytes when they were planned
+	copied  int64 // includes what was written meanwhile
+	began   time.Time
+	base    int64 // what a predecessor had gained on the writes
 }
 
 func (m *Mover) measure(now time.Time, p *Progress) {
 	p.Finished, p.Moving, p.SecondsLeft = m.meter.moves, len(m.flights), -1
 	p.Moves = p.Finished + p.Moving + len(m.plan.Moves) + len(m.plan.LogMoves)
-	p.Bytes, p.Copied = m.meter.bytes, m.meter.bytes
+
+	var left int64
+	gained := m.meter.planned
+	p.Copied = m.meter.copied
 	for _, f := range m.flights {
-		p.Bytes, p.Copied = p.Bytes+max(f.Bytes, f.lag), p.Copied+max(0, f.Bytes-f.lag)
+		p.Copied += f.copied
+		left += f.lag
+		gained += max(0, f.Bytes-f.lag)
 	}
 	for _, move := range m.plan.Moves {
-		p.Bytes += move.Bytes
+		left += move.Bytes
 	}
 	for _, move := range m.plan.LogMoves {
-		p.Bytes += move.Bytes
+		left += move.Bytes
 	}
+	p.Bytes = p.Copied + left
+
+	// New writes must be copied too, so the estimate goes by how fast the lag falls.
 	if m.meter.began.IsZero() {
-		m.meter.began, m.meter.base = now, p.Copied
+		m.meter.began = now
+		m.meter.base = gained
 	}
-	if copied := p.Copied - m.meter.base; copied > 0 {
-		p.SecondsLeft = int64(now.Sub(m.meter.began).Seconds() * float64(p.Bytes-p.Copied) / float64(copied))
+	if gained > m.meter.base {
+		p.SecondsLeft = int64(now.Sub(m.meter.began).Seconds() * float64(left) / float64(gained-m.meter.base))
 	}
 }
 
@@ -122,7 +132,7 @@ func (m *Mover) explain(now time.Time, c *balance.Cluster, progress *Progress) {
 	}
 	for i := range c.Partitions {
 		p := &c.Partitions[i]
-		if m.foreign[p.TopicPartition] != nil && (m.goal.Factors[p.Topic] > 0 || slices.ContainsFunc(m.goal.Remove, p.On)) {
+		if m.foreign[p.TopicPartition] != nil && (m.goal.Factor(p) > 0 || slices.ContainsFunc(m.goal.Remove, p.On)) {
 			progress.wait("another reassignment of %s must finish first", p.TopicPartition)
 		}
 	}

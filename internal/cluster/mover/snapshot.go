@@ -120,6 +120,7 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 	request.UnknownTags.Set(wire.IntegrityTag, nil)
 	request.UnknownTags.Set(wire.ReservedTag, nil)
 	request.UnknownTags.Set(wire.FileSystemTag, nil)
+	request.UnknownTags.Set(CleanupTag, nil)
 	response, err := b.Request(ctx, broker.ID, request)
 	if err != nil {
 		return nil, err
@@ -146,6 +147,7 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 		if d.TotalBytes > 0 {
 			dir.Total, dir.Usable = max(d.TotalBytes-wire.ReservedIn(&d.UnknownTags), d.UsableBytes), d.UsableBytes
 			dir.FileSystem = wire.FileSystemIn(&d.UnknownTags)
+			dir.Deleting = cleanupBytesIn(&d.UnknownTags)
 		}
 		if wire.HasTag(&d.UnknownTags, wire.FileSystemTag) { // which came with RebuildTag
 			broker.CanRebuild = true
@@ -166,6 +168,7 @@ func addLogs(c *balance.Cluster, broker *balance.Broker, dirs []kmsg.DescribeLog
 					broker.Unlisted++
 				} else if p.On(broker.ID) {
 					p.Logs = append(p.Logs, balance.Log{Broker: broker.ID, Dir: d.Dir, Size: l.Size, Future: l.IsFuture})
+					p.Transient = max(p.Transient, cleanupBytesIn(&l.UnknownTags))
 				}
 			}
 		}
@@ -186,6 +189,8 @@ func Complete(c *balance.Cluster) {
 		if l := p.Log(p.Leader, false); l != nil {
 			p.Size = l.Size
 		}
+		p.Transient = min(p.Transient, p.Size)
+
 		for _, id := range slices.Concat(p.Replicas, p.Removing) {
 			if !known[id] {
 				known[id], c.Brokers = true, append(c.Brokers, balance.Broker{ID: id})

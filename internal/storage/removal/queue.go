@@ -75,3 +75,15 @@ func (q *Queue) Redirect(from, to string) {
 		}
 	}
 }
+
+// Paths returns the scheduled paths.
+func (q *Queue) Paths() []string {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	paths := make([]string, len(q.mu.entries))
+	for i, e := range q.mu.entries {
+		paths[i] = e.path
+	}
+	return paths
+}

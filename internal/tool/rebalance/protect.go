@@ -117,7 +117,7 @@ func (p *protector) run(intent mover.Intent) error {
 
 	p.result.Executed = p.Args.Has("execute") && !p.DryRun()
 	if p.result.Executed {
-		err = p.execute(intent)
+		err = p.execute(cluster, intent)
 	} else if p.DryRun() {
 		p.Printf("Dry run: nothing was changed.\n")
 	} else if len(p.result.Factors)+len(p.result.MinISR) > 0 || p.result.DefaultMinISR {
@@ -266,16 +266,13 @@ func (p *protector) printPlan() {
 	cli.PrintWarnings(p.Call, p.result.Warnings)
 }
 
-func (p *protector) execute(intent mover.Intent) error {
+func (p *protector) execute(before *balance.Cluster, intent mover.Intent) error {
 	if len(intent.Goal.Factors) > 0 {
-		if err := runIntent(p.Call, p.client, intent); err != nil {
+		if _, err := moveAndVerify(p.Call, p.client, before, intent); err != nil {
 			return err
 		}
-		if _, err := verifyGoal(p.Call, p.client, intent.Goal); err != nil {
-			return err
-		}
-		printAllFinished(p.Call, p.result.Plan)
 	}
+
 	// What counts is the ISR now, not what the plan expected.
 	cluster, err := mover.Snapshot(p.Context, p.client)
 	if err != nil {

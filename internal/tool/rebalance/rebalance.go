@@ -32,11 +32,13 @@ var ThrottleOption = cli.Option{Name: "throttle", Arg: "Long: bytes per second",
 var diskLimitOption = cli.Option{Name: "disk-limit", Arg: "Integer: percent",
 	Text: "How full a disk may be. The default is the controller's balance.disk.limit.percent, or 80."}
 
-var moveOptions = []cli.Option{
-	cli.Bootstrap, cli.CommandConfig, ThrottleOption,
-	{Name: "execute", Text: "Run the plan to the end and elect the preferred leaders."},
-	{Name: "cancel", Text: "Stop all moves of rebalance, decommission and topics --replication-factor. Finished moves stay."},
-	diskLimitOption, cli.DryRun,
+func moveOptions(cancelText string) []cli.Option {
+	return []cli.Option{
+		cli.Bootstrap, cli.CommandConfig, ThrottleOption,
+		{Name: "execute", Text: "Run the plan to the end and elect the preferred leaders."},
+		{Name: "cancel", Text: cancelText + " Finished moves stay."},
+		diskLimitOption, cli.DryRun,
+	}
 }
 
 // RebalanceCommand evens out a cluster. Kafka has no counterpart.
@@ -44,9 +46,9 @@ func RebalanceCommand() *cli.Command {
 	return &cli.Command{
 		Name: "rebalance", Short: "Even out replicas, leaders and disks with few moves",
 		Purpose: "This tool plans the moves that spread partitions over racks, relieve full disks, empty cordoned log directories, rebuild the replicas of failed ones, and even out replicas, leaders and bytes. Without --execute it changes nothing.",
-		Long:    movesHelp,
+		Long:    "With --execute it moves what it can, and fails if a cordoned or failed log directory still has a log. " + movesHelp,
 		Example: []string{"barnabas rebalance --bootstrap-server localhost:9092", "barnabas rebalance --bootstrap-server localhost:9092 --execute"},
-		Options: moveOptions,
+		Options: moveOptions("Stop all moves of rebalance, decommission and topics --replication-factor."),
 		Run:     func(c *cli.Call) error { return runMoves(c, RebalanceIntent()) },
 	}
 }
@@ -63,7 +65,8 @@ func DecommissionCommand() *cli.Command {
 		Purpose: "This tool cordons a broker, moves its replicas to the others, and says when it is safe to turn off. The broker may be dead. Without --execute it changes nothing.",
 		Long:    "The broker stays cordoned until --cancel. The exit status is 2 if it is drained but not yet safe to turn off. " + movesHelp,
 		Example: []string{"barnabas decommission --bootstrap-server localhost:9092 --broker 3", "barnabas decommission --bootstrap-server localhost:9092 3 --execute"},
-		Options: append([]cli.Option{{Name: "broker", Arg: "String: broker ids", Required: true, Text: "The broker, or several separated by commas."}}, moveOptions...),
+		Options: append([]cli.Option{{Name: "broker", Arg: "String: broker ids", Required: true, Text: "The broker, or several separated by commas."}},
+			moveOptions("Stop the removal of these brokers, and restore the cordons that they had before.")...),
 		Run: func(c *cli.Call) error {
 			if err := c.Args.Require("broker"); err != nil {
 				return err
@@ -86,6 +89,7 @@ type movesResult struct {
 	Plan     *balance.Plan `json:"plan,omitempty"`
 	Warnings []string      `json:"warnings,omitempty"`
 	Executed bool          `json:"executed"`
+	Finished int           `json:"finished_moves,omitempty"`
 	Canceled bool          `json:"canceled,omitempty"`
 	Brokers  []removal     `json:"brokers,omitempty"`
 }
@@ -134,7 +138,7 @@ func runMoves(c *cli.Call, intent mover.Intent) (err error) {
 	intent.Cancel = c.Args.Has("cancel")
 	return c.WithAdmin(func(_ *kadm.Client, k *kgo.Client) error {
 		if intent.Cancel {
-			return cancelIntent(c, mover.Client{Kafka: k}, intent)
+			return cancelMoves(c, mover.Client{Kafka: k}, intent.Goal.Remove)
 		}
 		return PlanAndMove(c, k, intent, c.Args.Has("execute") && !c.DryRun())
 	})
@@ -232,23 +236,30 @@ func PlanAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) 
 		}
 		return err
 	}
+
 	printPlan(c, plan)
 	result := movesResult{Plan: plan, Executed: execute, Warnings: planWarnings(cluster, plan)}
 	cli.PrintWarnings(c, result.Warnings)
+
 	if execute {
-		if err := runIntent(c, client, intent); err != nil {
+		v, err := moveAndVerify(c, client, cluster, intent)
+		if err != nil {
 			return err
 		}
-		if result.Brokers, err = verifyGoal(c, client, intent.Goal); err != nil {
-			return err
+		result.Finished = v.moves
+		result.Brokers = v.removals
+		if len(v.blocked) > 0 {
+			warning := fmt.Sprintf("%s remained impossible, such as %s", cli.Counted(len(v.blocked), "move"), v.blocked[0])
+			cli.PrintWarnings(c, []string{warning})
+			result.Warnings = append(result.Warnings, warning)
 		}
-		printAllFinished(c, plan)
 		c.Printf("Finished.\n")
 	} else if c.DryRun() {
 		c.Printf("Dry run: nothing was changed.\n")
 	} else if !plan.Empty() || len(intent.Goal.Remove) > 0 {
 		c.Printf("Nothing was changed. Add --execute to run this plan.\n")
 	}
+
 	for _, r := range result.Brokers {
 		c.Printf("%s\n", r.Note)
 	}
@@ -259,13 +270,6 @@ func PlanAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) 
 		return &cli.ExitError{Code: cli.ExitDegraded}
 	}
 	return err
-}
-
-// printAllFinished follows the last progress line, which may be seconds old.
-func printAllFinished(c *cli.Call, plan *balance.Plan) {
-	if moves := len(plan.Moves) + len(plan.LogMoves); moves > 0 {
-		fmt.Fprintf(c.Err, "%d of %[1]d moves finished.\n", moves)
-	}
 }
 
 // printBlocked prints each reason once, after its partitions.

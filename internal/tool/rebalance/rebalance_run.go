@@ -61,143 +61,118 @@ func (w *progressPrinter) show(p mover.Progress) {
 	w.last, w.waiting = time.Now(), waiting
 }
 
-// runIntent has the controller run an intent and waits, or else runs it itself.
-func runIntent(c *cli.Call, client mover.Client, intent mover.Intent) error {
+// run is one command's request, from its submission to the end of its moves.
+type run struct {
+	*cli.Call
+	client  mover.Client
+	request mover.Intent
+	// topicIDs are those of request.Goal. They are not submitted: the controller looks them up.
+	topicIDs map[string]string
+
+	status   *mover.Status // the latest; nil under a Kafka controller
+	finished int           // the moves that the mover has finished meanwhile, for any command
+}
+
+// execute has the controller run the request and waits, or else runs it itself.
+func (r *run) execute() error {
 	var accepted bool
-	err := persist(c, func() (done bool, err error) {
-		accepted, err = client.Submit(c.Context, intent)
+	err := persist(r.Call, func() (done bool, err error) {
+		if r.status, err = r.client.Status(r.Context); err == nil {
+			accepted, err = r.client.Submit(r.Context, r.request)
+		}
 		return true, err
 	})
 	if err != nil {
 		return err
 	}
-	printer := &progressPrinter{c: c}
+
+	printer := &progressPrinter{c: r.Call}
 	if accepted {
-		canceled := false
-		err = persist(c, func() (bool, error) {
-			status, err := client.Status(c.Context)
-			if accepted = err != nil || status != nil; err != nil || status == nil || status.Intent == nil {
-				return true, err
-			}
-			canceled = status.Intent.Cancel && !intent.Cancel
-			printer.show(status.Progress)
-			return canceled, nil
-		})
-		if c.Context.Err() != nil {
-			fmt.Fprintln(c.Err, "The controller continues. barnabas status shows its progress, and --cancel stops it.")
-		} else if canceled {
-			return cli.Errorf("the moves were canceled")
-		}
-		if accepted || err != nil {
+		// Without a status, a Kafka broker has become the controller.
+		if err := r.await(printer); err != nil || r.status != nil {
 			return err
 		}
 	}
-	if err = driveMoves(c, client, intent, printer); err != nil {
-		fmt.Fprintln(c.Err, "Moves in flight continue, throttled. Run this command again to finish, or with --cancel to stop them.")
+
+	if err = r.drive(printer); err != nil {
+		fmt.Fprintln(r.Err, "Moves in flight continue, throttled. Run this command again to finish, or with --cancel to stop them.")
 	}
 	return err
 }
 
-// driveMoves runs an intent over the Admin API.
-func driveMoves(c *cli.Call, client mover.Client, intent mover.Intent, printer *progressPrinter) error {
-	m, uncordoned := mover.New(client), slices.Clone(intent.Goal.Remove)
-	intent.Throttle = cmp.Or(intent.Throttle, mover.DefaultThrottle)
-	return persist(c, func() (bool, error) {
-		cluster, err := mover.Snapshot(c.Context, client)
+// await waits until the controller has no entry of the request left.
+func (r *run) await(printer *progressPrinter) error {
+	canceled := false
+	err := persist(r.Call, func() (bool, error) {
+		status, err := r.client.Status(r.Context)
 		if err != nil {
 			return false, err
 		}
-		for _, id := range slices.Clone(uncordoned) {
+		before, now := totalsOf(r.status), totalsOf(status)
+		r.status = status
+		r.finished += max(0, now.Moves-before.Moves) // a new controller counts from 0
+
+		// A cancellation can begin and end between two polls.
+		pending := pendingOf(status)
+		canceled = !r.request.Cancel && (pending.Cancel || now.Cancellations > before.Cancellations)
+		if canceled || !pending.Includes(r.request) {
+			return true, nil
+		}
+		printer.show(status.Progress)
+		return false, nil
+	})
+
+	if r.Context.Err() != nil {
+		fmt.Fprintln(r.Err, "The controller continues. barnabas status shows its progress, and --cancel stops it.")
+	} else if canceled {
+		return cli.Errorf("the moves were canceled")
+	}
+	return err
+}
+
+func totalsOf(status *mover.Status) mover.Totals {
+	if status == nil || status.Totals == nil {
+		return mover.Totals{}
+	}
+	return *status.Totals
+}
+
+func pendingOf(status *mover.Status) mover.Intent {
+	if status == nil || status.Intent == nil {
+		return mover.Intent{}
+	}
+	return *status.Intent
+}
+
+// drive runs the request over the Admin API.
+func (r *run) drive(printer *progressPrinter) error {
+	m := mover.New(r.client)
+	defer func() { r.finished += m.Finished() }()
+
+	intent, brokers := mover.Intent{}.With(r.request)
+	intent.Goal.TopicIDs = r.topicIDs
+	intent.Throttle = cmp.Or(intent.Throttle, mover.DefaultThrottle)
+	return persist(r.Call, func() (bool, error) {
+		cluster, err := mover.Snapshot(r.Context, r.client)
+		if err != nil {
+			return false, err
+		}
+		for _, id := range slices.Clone(brokers) {
 			if cluster.Alive(id) { // only a broker itself changes its properties
-				if err := mover.Cordon(c.Context, client, id, !intent.Cancel); err != nil {
+				if err := mover.Cordon(r.Context, r.client, id, !r.request.Cancel); err != nil {
 					return false, err
 				}
-				uncordoned = balance.Without(uncordoned, []int32{id})
+				brokers = balance.Without(brokers, []int32{id})
 			}
 		}
-		progress, err := m.Step(c.Context, time.Now(), cluster, intent)
+
+		progress, err := m.Step(r.Context, time.Now(), cluster, intent)
 		printer.show(progress)
+
+		// The moves that this request has not canceled are left to their own command.
+		if len(intent.Keep) > 0 {
+			return m.Remaining(cluster, intent, progress).IsZero(), err
+		}
 		return progress.Done, err
 	})
-}
-
-func cancelIntent(c *cli.Call, client mover.Client, intent mover.Intent) error {
-	status, err := client.Status(c.Context)
-	if err != nil {
-		return err
-	}
-	if c.DryRun() {
-		c.Would("stop any moves in progress, and remove their throttles")
-		for _, id := range intent.Goal.Remove {
-			c.Would("uncordon broker %d", id)
-		}
-		return c.EndDryRun(nil)
-	}
-	if err := runIntent(c, client, mover.Intent{Goal: balance.Goal{Remove: intent.Goal.Remove}, Cancel: true}); err != nil {
-		return err
-	}
-	if c.JSON {
-		return c.PrintJSON(movesResult{Canceled: true})
-	}
-	c.Printf("Canceled. The moves have stopped, and their throttles are removed.\n")
-	for _, id := range intent.Goal.Remove {
-		c.Printf("Broker %d is no longer cordoned.\n", id)
-	}
-	if status != nil && status.Auto {
-		c.Printf("Automatic balancing may start new moves; balance.auto.enable=false turns it off.\n")
-	}
-	return nil
-}
-
-// verifyGoal checks that a goal holds, and returns what its drained brokers are still
-// needed for.
-func verifyGoal(c *cli.Call, client mover.Client, goal balance.Goal) (removals []removal, err error) {
-	var cluster *balance.Cluster
-	var quorum *mover.Quorum
-	err = persist(c, func() (done bool, err error) {
-		if cluster, err = mover.Snapshot(c.Context, client); err == nil && len(goal.Remove) > 0 {
-			quorum, err = client.Quorum(c.Context, cluster)
-		}
-		return true, err
-	})
-	if err != nil {
-		return nil, err
-	}
-	if status, _ := client.Status(c.Context); status != nil {
-		goal.DiskLimit = cmp.Or(goal.DiskLimit, status.DiskLimit)
-	}
-	if _, err := balance.Verify(cluster, goal); err != nil {
-		return nil, cli.Errorf("the moves have ended, but %v", err)
-	}
-	for _, id := range goal.Remove {
-		r := removal{Broker: id}
-		embedded := false
-		if quorum == nil && cluster.Alive(id) {
-			if embedded, err = runsZooKeeper(c, client, id); err != nil {
-				return nil, err
-			}
-		}
-		switch {
-		case quorum != nil && slices.Contains(quorum.Voters, id):
-			r.Note = fmt.Sprintf("Broker %d has no replicas, but it is a voter. Remove it from the quorum (barnabas metadata-quorum remove-controller) before you turn it off.", id)
-		case embedded:
-			r.Note = fmt.Sprintf("Broker %d has no replicas, but it runs the cluster's embedded ZooKeeper. Do not turn it off.", id)
-		case cluster.Alive(id) && cluster.Broker(id).Unlisted > 0:
-			r.Note = fmt.Sprintf("Broker %d still has %d logs of topics that are not listed: they are being deleted, or this principal may not describe them. Check that before you turn it off.",
-				id, cluster.Broker(id).Unlisted)
-		case cluster.Alive(id):
-			r.Safe, r.Note = true, fmt.Sprintf("Broker %d has no replicas and stays cordoned. It is safe to turn off.", id)
-		default:
-			r.Safe, r.Note = true, fmt.Sprintf("Broker %d is not running and has no replicas. It is safe to leave off.", id)
-		}
-		removals = append(removals, r)
-	}
-	return removals, nil
-}
-
-// runsZooKeeper reports whether a broker of a cluster without a quorum has no ensemble.
-func runsZooKeeper(c *cli.Call, client mover.Client, id int32) (bool, error) {
-	r := mover.BrokerResource(id)
-	configs, err := client.Configs(c.Context, []mover.Resource{r}, []string{"zookeeper.connect"})
-	return configs[r]["zookeeper.connect"] == "", err
 }

@@ -230,7 +230,11 @@ func createTopic(c *cli.Call, k *kgo.Client) error {
 			return err
 		}
 	}
+
 	err = topics.Create(c.Context, k, spec, c.DryRun())
+	if err == nil && len(spec.Assignment) > 0 {
+		rebalance.WarnOfAutomaticMode(c, k)
+	}
 	if errors.Is(err, kerr.RequestTimedOut) {
 		if down := c.DownBrokers(k, slices.Concat(spec.Assignment...)...); len(down) > 0 {
 			return cli.Wrapf(err, "The request timed out. Brokers %v are down or do not exist, and a partition appears only once one of its brokers runs.", down)
@@ -413,6 +417,10 @@ func growTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if err := topics.Grow(c.Context, k, growths, c.DryRun()); err != nil {
 		return err
 	}
+	if len(lists) > 0 {
+		rebalance.WarnOfAutomaticMode(c, k)
+	}
+
 	if c.DryRun() {
 		for _, name := range names {
 			c.Would("grow topic %s from %d to %d partitions", name, len(all[name].Partitions), count)

@@ -1,0 +1,107 @@
+package rebalance
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/cluster/mover"
+	"barnabas/internal/tool/cli"
+)
+
+// cancelMoves stops the removal of brokers, or all moves if it is given none.
+func cancelMoves(c *cli.Call, client mover.Client, brokers []int32) error {
+	status, err := client.Status(c.Context)
+	if err != nil {
+		return err
+	}
+	request := mover.Intent{Goal: balance.Goal{Remove: brokers}, Cancel: true}
+	others, uncordoned := pendingOf(status).With(request)
+	if !others.Goal.IsZero() && status.Totals == nil {
+		return cli.Errorf("the controller runs an earlier release, which would cancel the other moves too; nothing was changed. " +
+			"barnabas rebalance --cancel stops all of them")
+	}
+
+	moves := "moves"
+	if len(brokers) > 0 {
+		moves = fmt.Sprintf("moves off brokers %v", brokers)
+	}
+	if c.DryRun() {
+		c.Would("stop any %s in progress, and remove their throttles", moves)
+		for _, id := range uncordoned {
+			c.Would("uncordon broker %d", id)
+		}
+		return c.EndDryRun(nil)
+	}
+
+	r := &run{Call: c, client: client, request: request}
+	if err := r.execute(); err != nil {
+		return err
+	}
+	pending := pendingOf(r.status)
+	if (request.CancelsAll() && !pending.Goal.IsZero()) || pending.Includes(mover.Intent{Goal: request.Goal}) {
+		return cli.Errorf("another command has requested %s meanwhile; run this command again to stop them", moves)
+	}
+	if c.JSON {
+		return c.PrintJSON(movesResult{Canceled: true})
+	}
+
+	c.Printf("Canceled. The %s have stopped, and their throttles are removed.\n", moves)
+	if !pending.Goal.IsZero() {
+		c.Printf("The other moves continue; barnabas rebalance --cancel stops them.\n")
+	}
+	if status != nil && status.Auto {
+		c.Printf("Automatic balancing may start new moves; balance.auto.enable=false turns it off.\n")
+	}
+	return r.printCordons(uncordoned)
+}
+
+// configLag is how long a broker may take to apply a change of its cordon.
+const configLag = 10 * time.Second
+
+// printCordons prints the cordons that brokers report after a cancellation.
+func (r *run) printCordons(brokers []int32) error {
+	if len(brokers) == 0 {
+		return nil
+	}
+
+	var cluster *balance.Cluster
+	deadline := time.Now().Add(configLag)
+	err := persist(r.Call, func() (done bool, err error) {
+		if cluster, err = mover.Snapshot(r.Context, r.client); err != nil {
+			return false, err
+		}
+		for _, id := range brokers {
+			if cluster.Alive(id) && cluster.Broker(id).Cordoned {
+				return time.Now().After(deadline), nil
+			}
+		}
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+
+	for _, id := range brokers {
+		r.Printf("%s\n", describeCordon(cluster, id))
+	}
+	return nil
+}
+
+func describeCordon(c *balance.Cluster, id int32) string {
+	if !c.Alive(id) {
+		return fmt.Sprintf("Broker %d is not running. Once it is, barnabas status shows whether it is cordoned.", id)
+	}
+
+	var dirs []string
+	for _, d := range c.Broker(id).Dirs {
+		if d.Cordoned {
+			dirs = append(dirs, d.Path)
+		}
+	}
+	if len(dirs) == 0 {
+		return fmt.Sprintf("Broker %d is no longer cordoned.", id)
+	}
+	return fmt.Sprintf("Broker %d keeps its earlier cordon of %s.", id, strings.Join(dirs, ", "))
+}
