@@ -227,6 +227,7 @@ their sessions if they reconnect in time.`,
 	flags.BoolVar(&o.Source.WithoutLogs, "without-logs", false, "accept a snapshot that no transaction log continues; any later change is lost")
 	flags.StringVar(&o.Chroot, "chroot", "", "move only the cluster at this path of zookeeper.connect, or at /; its brokers must be stopped")
 	flags.StringVar(&o.Dir, "dir", "barnabas-data/keeper", "directory for the embedded ZooKeeper's data (keeper.dir); must hold no data")
+	flags.StringVar(&o.LogDir, "log-dir", "", "a log directory of this node, if --dir is not in one; files from before its last move are rejected")
 	_ = cmd.MarkFlagRequired("from")
 	return cmd
 }

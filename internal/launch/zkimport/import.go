@@ -25,6 +25,7 @@ import (
 type Options struct {
 	Source keeper.Source
 	Dir    string    // of the new store
+	LogDir string    // a log directory of this node; by default, the parent of Dir
 	Chroot string    // of the cluster that moves, or "" for a takeover
 	Notes  io.Writer // is told what the source holds
 }
@@ -36,6 +37,10 @@ func Import(o Options) (keeper.Moved, error) {
 			return keeper.Moved{}, fmt.Errorf("--chroot takes the path at the end of zookeeper.connect, such as /kafka, or / for none: %w", err)
 		}
 	}
+	if err := checkNotNested(o); err != nil {
+		return keeper.Moved{}, err
+	}
+
 	st, err := o.Source.Read()
 	if errors.Is(err, keeper.ErrNoLogs) {
 		return keeper.Moved{}, fmt.Errorf("%w. Pass the dataLogDir of the server's zoo.cfg as --from-logs: brokers can delete records on stale metadata. "+
@@ -44,27 +49,40 @@ func Import(o Options) (keeper.Moved, error) {
 	if err != nil {
 		return keeper.Moved{}, err
 	}
+
 	clusters := findClusters(st, "/")
 	for _, c := range clusters {
 		fmt.Fprintf(o.Notes, "Found %s.\n", c)
 	}
+
+	if o.Chroot != "" {
+		if err := checkMove(o.Chroot, clusters); err != nil {
+			return keeper.Moved{}, err
+		}
+	}
+	if err := checkRecordedMove(o, st, clusters); err != nil {
+		return keeper.Moved{}, err
+	}
+
 	if o.Chroot == "" {
 		noteTakeover(o.Notes, clusters)
 		return st.Export(o.Dir)
 	}
-	if err := checkMove(o.Chroot, clusters); err != nil {
-		return keeper.Moved{}, err
-	}
-	st = st.Subtree(o.Chroot)
+	return move(st.Subtree(o.Chroot), o.Dir)
+}
+
+// move writes a cluster's subtree with a new id.
+func move(st *keeper.State, dir string) (keeper.Moved, error) {
 	earlier, err := znode.DecodeMoves(st.Data(znode.MovesPath))
 	if err != nil {
 		return keeper.Moved{}, err
 	}
 	ids := append(earlier, wire.NewUUID().String())
 	st.Put(znode.MovesPath, znode.EncodeMoves(ids), st.ACL(znode.ClusterIDPath), time.Now())
-	result, err := st.Export(o.Dir)
+
+	result, err := st.Export(dir)
 	if errors.Is(err, keeper.ErrNotEmpty) {
-		err = fmt.Errorf("%w. Nothing was imported. If that is an earlier import, it may be stale: move %s away, and repeat this command", err, o.Dir)
+		err = fmt.Errorf("%w. Nothing was imported. If that is an earlier import, it may be stale: move %s away, and repeat this command", err, dir)
 	}
 	return result, err
 }

@@ -1,11 +1,13 @@
 package zkimport
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"barnabas/internal/zk/keeper"
@@ -93,5 +95,46 @@ func TestARepeatedMoveWarnsOfTheEarlierImport(t *testing.T) {
 	_, err := Import(o)
 	if err == nil || !strings.Contains(err.Error(), "it may be stale") {
 		t.Errorf("the second import: %v", err)
+	}
+}
+
+func TestACopyInsideAnEarlierCopyIsRejected(t *testing.T) {
+	for nested, wantRejected := range map[string]bool{
+		"zk-data/version-2/snapshot.9":   true,
+		"version-2/version-2/snapshot.9": true,
+		"logs/version-2/log.1":           false, // a dataLogDir
+	} {
+		source := sharedEnsemble(t)
+		if err := os.CopyFS(source.Dir, fstest.MapFS{nested: {}}); err != nil {
+			t.Fatal(err)
+		}
+
+		_, err := Import(Options{Source: source, Dir: t.TempDir(), Chroot: "/kafka/stopped", Notes: io.Discard})
+		if !wantRejected && err != nil {
+			t.Errorf("with %s: error = %v, want none", nested, err)
+		}
+		if wantRejected && !strings.Contains(fmt.Sprint(err), "holds a second store") {
+			t.Errorf("with %s: error = %v, want one about a second store", nested, err)
+		}
+	}
+}
+
+func TestFilesFromBeforeTheRecordedMoveAreRejected(t *testing.T) {
+	logDir := t.TempDir()
+	files := fstest.MapFS{"meta.properties": {}, ".barnabas_move": {Data: []byte("earlier\n")}}
+	if err := os.CopyFS(logDir, files); err != nil {
+		t.Fatal(err)
+	}
+
+	for name, o := range map[string]Options{
+		"a move":                 {Dir: logDir + "/barnabas.keeper/", Chroot: "/kafka/stopped"},
+		"a takeover":             {Dir: logDir + "/barnabas.keeper"},
+		"a move to another disk": {Dir: t.TempDir(), LogDir: logDir, Chroot: "/kafka/stopped"},
+	} {
+		o.Source = sharedEnsemble(t)
+		o.Notes = io.Discard
+		if _, err := Import(o); !strings.Contains(fmt.Sprint(err), "they lack its id earlier") {
+			t.Errorf("%s: error = %v, want one about the missing id", name, err)
+		}
 	}
 }

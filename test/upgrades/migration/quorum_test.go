@@ -49,7 +49,10 @@ func (s *site) checkBeforehand() (output string) {
 	return output
 }
 
-func (s *site) copyZooKeeper(to *machine) { s.run(to, "cp -R '"+s.zkHome+"'/zk-* .") }
+func (s *site) copyZooKeeper(to *machine) {
+	to.zkCopy = s.t.TempDir()
+	s.run(to, "cp -R '"+s.zkHome+`'/zk-* "$copy"`)
+}
 
 // moveToQuorum follows the page from the stop to the start. It imports on the last machine.
 func (s *site) moveToQuorum() {
@@ -113,8 +116,8 @@ func TestAClusterMovesToAQuorumAndBack(t *testing.T) {
 	s.copyZooKeeper(first)
 	importLine := s.lines(quorumPage, "barnabas zookeeper import")[0]
 	s.fails(first, importLine, "brokers [1 2 3] are registered")
-	s.fails(first, strings.Replace(importLine, "--from-logs zk-logs", "", 1), "transaction logs are missing", "--from-logs")
-	s.fails(first, "barnabas zookeeper --dir zk-data --listen "+first.keeper, "transaction logs are missing")
+	s.fails(first, strings.Replace(importLine, `--from-logs "$copy/zk-logs"`, "", 1), "transaction logs are missing", "--from-logs")
+	s.fails(first, "barnabas zookeeper --dir $copy/zk-data --listen "+first.keeper, "transaction logs are missing")
 
 	h.legInTransactions("to a quorum", func() {
 		s.moveToQuorum()
@@ -167,7 +170,8 @@ func TestAnAbandonedImportMustBeMovedAway(t *testing.T) {
 	fixture.Contains(t, s.checkBeforehand(), "transactions v2 turn on")
 	s.Run("features disable --feature transaction.version")
 	fixture.Lacks(t, s.checkBeforehand(), "transactions v2 turn on")
-	s.write(m, "quorum.properties", s.quorumSettings(m).with("keeper.dir=abandoned.keeper"))
+	abandoned := strings.TrimSpace(s.run(m, "echo abandoned.*/barnabas.keeper"))
+	s.write(m, "quorum.properties", s.quorumSettings(m).with("keeper.dir="+abandoned))
 	s.fails(m, s.lines(quorumPage, "barnabas check-config")[0], "older than the running cluster's")
 }
 
@@ -180,7 +184,7 @@ func TestABrokerKeepsItsSessionThroughAStandaloneTakeover(t *testing.T) {
 	s.start(m)
 	s.zk.Stop()
 	s.copyZooKeeper(m)
-	fixture.Contains(t, s.run(m, "barnabas zookeeper import --from zk-data --from-logs zk-logs --dir taken"), "Brokers [1] are registered")
+	fixture.Contains(t, s.run(m, "barnabas zookeeper import --from $copy/zk-data --from-logs $copy/zk-logs --dir taken"), "Brokers [1] are registered")
 	s.serve(filepath.Join(m.home, "taken"), s.zk.Addr)
 	s.CreateTopic("orders", 1)
 	fixture.Lacks(t, m.Output(), "session expired")

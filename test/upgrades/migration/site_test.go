@@ -48,6 +48,7 @@ type site struct {
 type machine struct {
 	*real.Process
 	id                                    int
+	zkCopy                                string // the directory that the page calls $copy
 	home                                  string
 	client, plaintext, controller, keeper string // host:port
 	properties                            settings
@@ -159,6 +160,7 @@ func (s *site) try(m *machine, line string) (string, error) {
 	line = strings.NewReplacer("zookeeper1:2181/kafka", s.connect, "zookeeper1:2181", s.connect, "--profile prod", s.profile).Replace(line)
 	cmd := exec.Command("sh", "-c", `barnabas() { exec "$0" "$@"; }; `+line, real.Binary(s.t))
 	cmd.Dir = m.home
+	cmd.Env = append(os.Environ(), "copy="+m.zkCopy)
 	stdout, stderr, err := real.Try(s.t, patience, cmd)
 	if err != nil {
 		err = fmt.Errorf("%s on machine %d: %w\n%s%s", line, m.id, err, stdout, stderr)
