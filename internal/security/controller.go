@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/peer"
@@ -78,6 +79,35 @@ func (m *Manager) UpdateControllerListeners(c *config.Broker) error {
 	for user, credentials := range users {
 		if err := m.Users.Set(user, credentials); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// CheckControllerPassword returns an error if the controller listener would reject the password with which
+// this node logs in to the other voters. Only PLAIN lists its users apart from that login.
+func (m *Manager) CheckControllerPassword(c *config.Broker) error {
+	q := c.Quorum()
+	listener := m.Listener(q.ListenerName)
+	if listener == nil || !usesSASL(q.Protocol) || q.Mechanism != plainName {
+		return nil
+	}
+
+	l, err := controllerLogin(c)
+	i := slices.IndexFunc(l.entries, hasPassword)
+	if i < 0 {
+		return errors.Join(err, l.missing(q.Mechanism))
+	}
+	user := l.entries[i].Options["username"]
+	token := []byte("\x00" + user + "\x00" + l.entries[i].Options["password"])
+
+	for _, mechanism := range listener.mechanisms() {
+		exchange, isPlain := mechanism.start().(plainExchange)
+		if !isPlain {
+			continue
+		}
+		if _, _, err := exchange.next(token, time.Time{}); err != nil {
+			return fmt.Errorf("the listener %s rejects this node's own password: in %s, user_%s must equal password", q.ListenerName, l.source, user)
 		}
 	}
 	return nil

@@ -19,10 +19,15 @@ func CheckAdmission(c *config.Broker) error {
 	if q.Closed != "" {
 		return errors.New("the controller listener is not opened: " + q.Closed)
 	}
+
 	k, err := loadCredentials(c, peer.Plaintext{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}
+	if err := k.servers.CheckControllerPassword(c); err != nil {
+		return err
+	}
+
 	principal := k.mu.principal
 	asksForCertificate := c.ForListener(q.ListenerName).String("ssl.client.auth") != "none"
 	if q.Protocol == config.Plaintext || (q.Protocol == config.SSL && !asksForCertificate) {

@@ -5,12 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
-	"syscall"
 
 	"barnabas/internal/cluster/voters"
 	"barnabas/internal/sys/vfs"
@@ -22,13 +18,6 @@ import (
 
 // This file checks the configuration with which a broker will leave an external ZooKeeper, while
 // the broker still runs on its current one.
-
-// changedByMove are the properties whose change needs no remark, or has a check of its own.
-var changedByMove = []string{
-	"process.roles", "node.id", "broker.id", "broker.id.generation.enable", "reserved.broker.max.id", "zookeeper.connect",
-	"controller.listener.names", "controller.quorum.voters", "controller.quorum.bootstrap.servers", "sasl.mechanism.controller.protocol",
-	"listeners", "advertised.listeners", "listener.security.protocol.map", "log.dir", "log.dirs", "metadata.log.dir",
-}
 
 // CheckMove compares the configuration with the broker's current one, which CheckCluster then uses
 // to reach the cluster. The report must have been loaded with BeforeImport.
@@ -79,76 +68,21 @@ func (r *Report) checkSameAccess() {
 	if r.current.HasAuthorizer() && !c.HasAuthorizer() {
 		r.Errors.addf("authorizer.class.name", "it is missing, so the cluster's ACLs would no longer be enforced")
 	}
+	for _, principal := range r.current.SuperUsers() {
+		if !slices.Contains(c.SuperUsers(), principal) {
+			r.Warnings.addf("super.users", "%s is missing, and would keep only what its ACLs allow", principal)
+		}
+	}
+
 	const secret = "password.encoder.secret"
 	if r.current.Has(secret) && r.current.String(secret) != c.String(secret) {
 		r.Errors.addf(secret, "it differs from the current one, which has encrypted the stored passwords")
 	}
+
 	for _, l := range r.current.AdvertisedListeners() {
 		if !slices.Contains(c.AdvertisedListeners(), l) {
 			r.Warnings.addf("advertised.listeners", "clients would no longer find %s with the protocol %s", l, l.Protocol)
 		}
-	}
-}
-
-// checkVoters finds what would let the node start, but keep the quorum from forming.
-func (r *Report) checkVoters(ctx context.Context) {
-	c := r.Config
-	if c.OwnsKeeper() {
-		return
-	}
-	if err := voters.CheckAdmission(c); err != nil {
-		r.Errors.addf("", "the other nodes could not join this one: %v", err)
-	}
-	q := c.Quorum()
-	resolving, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	for _, address := range q.Addresses() {
-		host, _, _ := net.SplitHostPort(address) // the configuration has been validated
-		if _, err := net.DefaultResolver.LookupHost(resolving, host); err != nil {
-			r.Errors.addf("", "the voter at %s cannot be found: %v", address, err)
-		}
-	}
-	_, listedPort, _ := net.SplitHostPort(q.Advertised) // empty if only bootstrap addresses are listed
-	for _, l := range q.Listeners {
-		if l.Name == q.ListenerName && listedPort != "" && listedPort != strconv.Itoa(l.Port) {
-			r.Errors.addf("", "the other nodes would connect to %s, but this node listens on %s", q.Advertised, l)
-		}
-		// Unlike the broker's other ports, this one must be free already.
-		socket, err := net.Listen("tcp", l.Address())
-		if errors.Is(err, syscall.EADDRINUSE) {
-			r.Errors.addf("listeners", "the port of %s is in use", l)
-		} else if err == nil {
-			_ = socket.Close() // it accepted nothing
-		}
-	}
-}
-
-// noteChangedValues names each property whose value changes although the new configuration does not
-// set it: its default differs, it is ignored, or its line was lost.
-func (r *Report) noteChangedValues() {
-	// Describe lists this one only where it is on.
-	before := map[string]*string{"log.flush.transactions": new("false")}
-	for _, entry := range r.current.Describe(nil) {
-		before[entry.Name] = entry.Value
-	}
-	for _, entry := range r.Config.Describe(nil) {
-		key, was := entry.Name, before[entry.Name]
-		if was == nil || !entry.IsDefault() || slices.Contains(changedByMove, key) {
-			continue
-		}
-		now := "none"
-		if entry.Value != nil {
-			now = *entry.Value
-		}
-		wasUnused := strings.HasPrefix(key, "group.share.") && !r.current.Shares()
-		if now == *was || wasUnused {
-			continue
-		}
-		remedy := fmt.Sprintf("to keep it, set %s=%s", key, *was)
-		if r.Config.KRaft() && (key == protocolKey || key == "zookeeper.set.acl") {
-			remedy = "a quorum ignores this property"
-		}
-		r.Warnings = append(r.Warnings, Finding{Key: key, Message: fmt.Sprintf("%s changes from %s to %s; %s", key, *was, now, remedy)})
 	}
 }
 
