@@ -28,6 +28,7 @@ type rebuildFlags struct {
 	execute          bool
 	allowMissing     bool
 	addMissingTopics bool
+	updateTopics     bool
 	zookeeper        string
 }
 
@@ -39,7 +40,7 @@ func rebuildMetadataCommand() *cobra.Command {
 		Short: "Rebuild the cluster id and topics from the logs of all nodes",
 		Long: `Rebuild the cluster id and the topics of a stopped cluster that has lost its metadata.
 Take an inventory on each other node, and pass those to one node. It previews the
-result unless --execute is given, and replaces nothing. See docs/recover/lost-metadata.md.`,
+result unless --execute is given, and changes no log. See docs/recover/lost-metadata.md.`,
 		Example: `  barnabas rebuild-metadata server.properties --inventory > node-2.json
   barnabas rebuild-metadata server.properties --with node-2.json --with node-3.json
   barnabas rebuild-metadata server.properties --with node-2.json --with node-3.json --execute`,
@@ -50,6 +51,10 @@ result unless --execute is given, and replaces nothing. See docs/recover/lost-me
 			} else if !in.FromEnv && len(in.Overrides) == 0 {
 				return errors.New("name this node's server.properties file, or pass --from-env")
 			}
+			if f.updateTopics && !f.addMissingTopics {
+				return errors.New("--update-topics needs --add-missing-topics")
+			}
+
 			f.execute = f.execute && !f.dryRun
 			return rebuildMetadata(cmd.Context(), cmd.OutOrStdout(), in, f)
 		},
@@ -62,6 +67,7 @@ result unless --execute is given, and replaces nothing. See docs/recover/lost-me
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only preview, even with --execute")
 	flags.BoolVar(&f.allowMissing, "allow-missing", false, "go on without nodes or a remote store that are gone; partitions that only they had start empty")
 	flags.BoolVar(&f.addMissingTopics, "add-missing-topics", false, "keep restored metadata, and add the topics that it lacks")
+	flags.BoolVar(&f.updateTopics, "update-topics", false, "with --add-missing-topics: also correct the topics that were since recreated, moved, grown or tiered")
 	flags.StringVar(&f.zookeeper, "zookeeper", "", "HOST:PORT of a running \"barnabas zookeeper\" to write to, instead of keeper.dir")
 	for _, name := range []string{"with", "execute", "allow-missing", "add-missing-topics", "zookeeper"} {
 		cmd.MarkFlagsMutuallyExclusive("inventory", name)
@@ -148,6 +154,7 @@ func rebuildInZooKeeper(ctx context.Context, out io.Writer, inventories []rebuil
 		return err
 	}
 	defer zk.Close()
+
 	stored, err := rebuild.ReadStored(ctx, zk)
 	if err != nil {
 		return fmt.Errorf("ZooKeeper: %w", err)
@@ -155,11 +162,14 @@ func rebuildInZooKeeper(ctx context.Context, out io.Writer, inventories []rebuil
 	if f.addMissingTopics {
 		o.Existing = stored.Topics()
 	}
+
 	plan, err := planRebuild(ctx, inventories, o)
 	if err != nil {
 		return err
 	}
+	plan.ReviewUpdates(f.updateTopics)
 	stored.Check(plan)
+
 	return finishRebuild(out, plan, o.Config, f, func() error {
 		return rebuild.SaveToZooKeeper(ctx, zk, plan, time.Now())
 	})
@@ -195,9 +205,15 @@ func finishRebuild(out io.Writer, plan *rebuild.Plan, c *config.Broker, f rebuil
 		fmt.Fprintln(out, "Nothing was changed. Add --execute to write this metadata.")
 		return nil
 	}
+
 	if err := save(); err != nil {
 		return fmt.Errorf("the metadata is incomplete, so start no node, and run this command again: %w", err)
 	}
-	fmt.Fprintln(out, "The metadata is written. Start all nodes; each partition waits for all its replicas.")
+
+	next := "Start all nodes; each partition waits for all its replicas."
+	if f.addMissingTopics {
+		next = "Before any node starts, raise each retention that you have raised since the copy."
+	}
+	fmt.Fprintln(out, "The metadata is written.", next)
 	return nil
 }

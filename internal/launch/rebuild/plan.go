@@ -22,8 +22,8 @@ type Options struct {
 	Config *config.Broker
 	// AllowMissing accepts that nodes, and with them whole partitions, are gone.
 	AllowMissing bool
-	// Existing, if not nil, names the topics of metadata that is kept. The plan adds the others.
-	Existing map[string]bool
+	// Existing, if not nil, has the topics of metadata that is kept. The plan adds the others.
+	Existing map[string]StoredTopic
 }
 
 // Plan is the metadata that the logs imply.
@@ -34,6 +34,8 @@ type Plan struct {
 	Warnings  []string
 	// Obstacles are the reasons why the plan must not be saved.
 	Obstacles []string
+	// updates are those of existing topics, by name.
+	updates []*update
 	// addsOnly says that the cluster's own znodes exist.
 	addsOnly bool
 	// skipsFirstUsers keeps the brokers from creating the cluster's first users again.
@@ -84,12 +86,16 @@ func NewPlan(inventories []Inventory, o Options) *Plan {
 	}
 	slices.Sort(p.Nodes)
 	p.Nodes = slices.Compact(p.Nodes)
+
 	if p.ClusterID == "" {
 		p.reject("no log directory names a cluster: pass the inventories of the brokers with --with")
 	}
 	p.checkVoters(o)
+
 	for _, name := range slices.Sorted(maps.Keys(byTopic)) {
-		if !o.Existing[name] {
+		if _, exists := o.Existing[name]; exists {
+			p.compareTopic(name, byTopic[name], o)
+		} else {
 			p.addTopic(name, byTopic[name], o)
 		}
 	}
@@ -151,14 +157,38 @@ func (p *Plan) checkVoters(o Options) {
 }
 
 func (p *Plan) addTopic(name string, replicas []replica, o Options) {
-	t := Topic{Name: name}
-	var agreed bool
-	t.ID, agreed = p.topicID(name, replicas)
-	if !agreed {
-		return
+	if t, ok := p.topicOf(name, replicas, o); ok {
+		p.Topics = append(p.Topics, t)
 	}
-	found := map[int32]Partition{}
-	var count int
+}
+
+// topicOf rebuilds a topic from its logs, or adds an obstacle.
+func (p *Plan) topicOf(name string, replicas []replica, o Options) (t Topic, ok bool) {
+	id, agreed := p.topicID(name, replicas)
+	if !agreed {
+		return Topic{}, false
+	}
+
+	found, count := partitionsOf(replicas)
+	configured, configs := creation.InternalTopic(o.Config, name)
+	internal := configs != nil
+	if internal && int(configured) != count {
+		p.warn("the logs of %s end with partition %d, but this node is configured to create %d partitions. "+
+			"If it had more, groups or transactions will not find their state", name, count-1, configured)
+	}
+	if !p.acceptsMissing(name, count, found, o) {
+		return Topic{}, false
+	}
+
+	t = Topic{Name: name, ID: id, Internal: internal, Partitions: assign(count, found)}
+	t.Configs = topicConfigs(configs, t.Partitions)
+	t.WasCompacted = slices.ContainsFunc(replicas, func(r replica) bool { return r.Compacted })
+	return t, true
+}
+
+// partitionsOf returns the partitions that have a log, and the partition count that the last one implies.
+func partitionsOf(replicas []replica) (found map[int32]Partition, count int) {
+	found = map[int32]Partition{}
 	for _, r := range replicas {
 		partition, seen := found[r.Partition]
 		if !seen || r.LeaderEpoch > partition.LeaderEpoch {
@@ -167,21 +197,11 @@ func (p *Plan) addTopic(name string, replicas []replica, o Options) {
 		if !slices.Contains(partition.Replicas, r.node) {
 			partition.Replicas = append(partition.Replicas, r.node)
 		}
+
 		found[r.Partition] = partition
 		count = max(count, int(r.Partition)+1)
-		t.WasCompacted = t.WasCompacted || r.Compacted
 	}
-	configured, configs := creation.InternalTopic(o.Config, name)
-	if t.Internal = configs != nil; t.Internal && int(configured) != count {
-		p.warn("the logs of %s end with partition %d, but this node is configured to create %d partitions. "+
-			"If it had more, groups or transactions will not find their state", name, count-1, configured)
-	}
-	if !p.acceptsMissing(name, count, found, o) {
-		return
-	}
-	t.Partitions = assign(count, found)
-	t.Configs = topicConfigs(configs, t.Partitions)
-	p.Topics = append(p.Topics, t)
+	return found, count
 }
 
 // topicID returns the id of a topic's logs, unless they have several (invariant 5).

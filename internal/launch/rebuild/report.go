@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"text/tabwriter"
 
 	"barnabas/internal/config"
@@ -18,10 +19,23 @@ func (p *Plan) Print(out io.Writer, c *config.Broker) {
 		fmt.Fprintf(table, "%s\t%d\t%s\t%s\n", t.Name, len(t.Partitions), t.replicaCounts(), t.cleanup())
 	}
 	_ = table.Flush() // the caller's next line fails too
+
+	if len(p.updates) > 0 {
+		fmt.Fprintln(out, "\nThese topics are updated, because they have changed since the metadata was copied:")
+	}
+	for _, u := range p.updates {
+		configs := "Its configs stay as in the copy"
+		if u.configs != nil {
+			configs = "Set its configs again: its retention is off"
+		}
+		fmt.Fprintf(out, "- %s: %s. %s.\n", u.name, strings.Join(u.reasons, "; "), configs)
+	}
+
 	fmt.Fprintln(out, "\nThe logs do not show:")
 	for _, line := range p.unrecovered(c) {
 		fmt.Fprintln(out, "-", line)
 	}
+
 	fmt.Fprintln(out)
 	for _, line := range p.Warnings {
 		fmt.Fprintln(out, "warning:", line)

@@ -38,6 +38,31 @@ func SaveToZooKeeper(ctx context.Context, zk *zookeeper.Client, p *Plan, now tim
 			return fmt.Errorf("creating %s: %w", e.path, err)
 		}
 	}
+
+	for _, u := range p.updates {
+		if err := saveUpdate(ctx, zk, u); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func saveUpdate(ctx context.Context, zk *zookeeper.Client, u *update) error {
+	for _, path := range u.obsolete() {
+		if err := zk.Delete(ctx, path, zookeeper.AnyVersion); err != nil && !errors.Is(err, jute.ErrNoNode) {
+			return fmt.Errorf("deleting %s: %w", path, err)
+		}
+	}
+
+	for _, e := range u.znodes() {
+		_, err := zk.Set(ctx, e.path, e.data, zookeeper.AnyVersion)
+		if errors.Is(err, jute.ErrNoNode) {
+			_, _, err = zk.CreateRecursive(ctx, e.path, e.data, zookeeper.Persistent)
+		}
+		if err != nil {
+			return fmt.Errorf("writing %s: %w", e.path, err)
+		}
+	}
 	return nil
 }
 
@@ -45,9 +70,9 @@ func SaveToZooKeeper(ctx context.Context, zk *zookeeper.Client, p *Plan, now tim
 type Stored struct {
 	clusterID string
 	brokers   []string
-	// assignments has the znode of each topic, and started the topics whose partitions all have a state.
+	// assignments has the znode of each topic.
 	assignments map[string][]byte
-	started     map[string]bool
+	topics      map[string]StoredTopic
 	// configs has the config znodes of the topics that have no znode of their own.
 	configs map[string][]byte
 }
@@ -57,19 +82,21 @@ func ReadStored(ctx context.Context, zk *zookeeper.Client) (*Stored, error) {
 	if err := zk.Barrier(ctx); err != nil {
 		return nil, err
 	}
+
 	r := reader{ctx: ctx, zk: zk}
-	s := &Stored{assignments: map[string][]byte{}, started: map[string]bool{}, configs: map[string][]byte{}}
+	s := &Stored{assignments: map[string][]byte{}, topics: map[string]StoredTopic{}, configs: map[string][]byte{}}
 	s.brokers = r.children(znode.BrokerIDs)
 	for _, name := range r.children(znode.Topics) {
 		s.assignments[name] = r.data(znode.TopicPath(name))
-		topic, err := znode.DecodeTopic(s.assignments[name])
-		s.started[name] = err != nil || r.data(znode.StatePath(name, int32(len(topic.Partitions)-1))) != nil
+		s.topics[name] = r.topic(name, s.assignments[name])
 	}
+
 	for _, name := range r.children(znode.Config + "/" + string(znode.TopicEntity)) {
 		if _, exists := s.assignments[name]; !exists {
 			s.configs[name] = r.data(znode.TopicConfig(name).Path())
 		}
 	}
+
 	id := r.data(znode.ClusterIDPath)
 	if r.err != nil || id == nil {
 		return s, r.err
@@ -79,9 +106,8 @@ func ReadStored(ctx context.Context, zk *zookeeper.Client) (*Stored, error) {
 	return s, err
 }
 
-// Topics returns the topics that need no rebuilding. Those that an interrupted run left
-// without all their states are not among them.
-func (s *Stored) Topics() map[string]bool { return s.started }
+// Topics returns the topics that have a znode.
+func (s *Stored) Topics() map[string]StoredTopic { return s.topics }
 
 // Check adds an obstacle for whatever in ZooKeeper contradicts the plan (invariant 1).
 func (s *Stored) Check(p *Plan) {
@@ -133,6 +159,22 @@ func (r *reader) data(path string) []byte {
 	data, _, err := r.zk.Get(r.ctx, path)
 	r.note(path, err)
 	return data
+}
+
+// topic takes a malformed znode for a missing one. The brokers report it.
+func (r *reader) topic(name string, assignment []byte) StoredTopic {
+	var t StoredTopic
+	if decoded, err := znode.DecodeTopic(assignment); err == nil {
+		t.Assignment = decoded
+	}
+	if tiered, err := znode.DecodeTieredTopic(r.data(znode.TieredTopicPath(t.Assignment.ID.String()))); err == nil {
+		t.Tiered = &tiered
+	}
+	t.Configs, _ = znode.DecodeConfig(r.data(znode.TopicConfig(name).Path()))
+
+	last := int32(len(t.Assignment.Partitions) - 1)
+	t.Unfinished = last >= 0 && r.data(znode.StatePath(name, last)) == nil
+	return t
 }
 
 func (r *reader) children(path string) []string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -58,6 +59,7 @@ func (p *Plan) listStore(ctx context.Context, store bucket.Store) error {
 	if err != nil {
 		return err
 	}
+
 	for i := range p.Topics {
 		t := &p.Topics[i]
 		if t.Internal || !slices.Contains(ids, t.ID.String()) {
@@ -67,7 +69,59 @@ func (p *Plan) listStore(ctx context.Context, store bucket.Store) error {
 			return err
 		}
 	}
+
+	for _, u := range p.updates {
+		if u.stored.Tiered == nil && !slices.Contains(ids, u.assignment.ID.String()) {
+			continue
+		}
+		if err := p.compareGeneration(ctx, store, u); err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// compareGeneration finds the objects of a stored topic that its metadata does not lead to.
+func (p *Plan) compareGeneration(ctx context.Context, store bucket.Store, u *update) error {
+	generations, err := numberedChildren(ctx, store, u.assignment.ID.String()+"/")
+	if err != nil {
+		return err
+	}
+
+	known := u.stored.Tiered
+	if u.recreated() {
+		known = nil
+	}
+	if len(generations) == 0 {
+		if known != nil && len(known.Catalogs) > 0 {
+			p.warn("%s is tiered in this metadata, but the remote store has none of its objects. "+
+				"If you turned its tiering off after the copy, do that again once the nodes run", u.name)
+		}
+		return nil
+	}
+
+	switch latest := slices.Max(generations); {
+	case known == nil, known.Unused && latest == known.Generation:
+		u.reasons = append(u.reasons, "its tiering was turned on")
+	case latest > known.Generation:
+		u.required = true
+		u.reasons = append(u.reasons, "its tiering was turned off and on again")
+	default:
+		return nil
+	}
+
+	// The retention has probably changed with the tiering (invariant 2).
+	t := Topic{Name: u.name, ID: u.assignment.ID, Partitions: make([]Partition, len(u.assignment.Partitions)), Configs: map[string]string{}}
+	if !u.recreated() {
+		maps.Copy(t.Configs, u.stored.Configs)
+		delete(t.Configs, "remote.log.delete.on.disable")
+	}
+	maps.Copy(t.Configs, topicConfigs(nil, nil))
+
+	err = p.findGeneration(ctx, store, &t)
+	u.configs = t.Configs
+	u.tiered = t.Tiered
+	return err
 }
 
 // findGeneration takes the latest generation that has objects. Turning tiering off begins a new

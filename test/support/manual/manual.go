@@ -47,3 +47,15 @@ func Arguments(t testing.TB, page, program string) []string {
 	}
 	return found
 }
+
+// Section returns the text below a second-level heading of a page.
+func Section(t testing.TB, page, heading string) string {
+	t.Helper()
+	_, rest, found := strings.Cut(read(t, page), "\n## "+heading+"\n")
+	if !found {
+		t.Fatalf("%s has no section %q", page, heading)
+	}
+
+	section, _, _ := strings.Cut(rest, "\n## ")
+	return section
+}
