@@ -20,12 +20,7 @@ type chart struct {
 }
 
 func (r *results) charts() map[string]chart {
-	var cpu []figure
-	for _, w := range titled(cpuSuite, clusterSuite) {
-		cpu = append(cpu, figure{w.title, w.name, cpuPerRecord})
-	}
 	return map[string]chart{
-		"cpu":        {r, "Broker CPU per record, µs (lower is better)", cpu, []string{barnabas, kafka3, kafka4, floor}},
 		"throughput": {r, "Messages of 1 KiB per second, one client (higher is better)", throughputFigures(), peers},
 		"latency":    {r, "Acknowledgement latency at 1,000 messages/s (lower is better)", latencyFigures, append(slices.Clone(peers), floor)},
 	}

@@ -14,37 +14,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// endToEnd sends a record of 1 KiB at each interval, and times it from its send until each consumer
-// group has received it. A group has one member, which commits its offsets.
+// endToEnd sends a record of 1 KiB at each interval, and times it from its send until a consumer has received it.
 type endToEnd struct {
-	groups     int // with none, there is one consumer without a group
-	partitions int // default 12
+	partitions int
 	interval   time.Duration
 }
 
 func (e endToEnd) round(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
-	partitions := cmp.Or(e.partitions, 4*clusterSize)
-	t, err := createTopic(ctx, s, partitions)
+	t, err := createTopic(ctx, s, e.partitions)
 	if err != nil {
 		return nil, err
 	}
 	defer closeInto(ctx, &err, t)
-	consumers := make([]*kgo.Client, max(e.groups, 1))
-	for i := range consumers {
-		opts := []kgo.Opt{kgo.ConsumeTopics(t.name), kgo.FetchMaxWait(500 * time.Millisecond)}
-		if e.groups > 0 {
-			opts = append(opts, kgo.ConsumerGroup(newName()))
-		}
-		consumers[i] = t.client(false, opts...)
+
+	consumer := t.client(kgo.ConsumeTopics(t.name), kgo.FetchMaxWait(500*time.Millisecond))
+	if err := consume(ctx, consumer, e.partitions, func(*kgo.Record) {}); err != nil {
+		return nil, err
 	}
-	for _, c := range consumers { // a member that has each partition's first record has joined
-		if err := consume(ctx, c, partitions, func(*kgo.Record) {}); err != nil {
-			return nil, err
-		}
-	}
+
 	awaitIdleMachine(10 * time.Second) // a JVM goes on compiling what earlier rounds have run
-	return timeDeliveries(ctx, s, t.admin, consumers, e.interval, d, func(i int) *kgo.Record {
-		return &kgo.Record{Partition: int32(i % partitions), Value: event(i)}
+	return timeDeliveries(ctx, s, t.admin, []*kgo.Client{consumer}, e.interval, d, func(i int) *kgo.Record {
+		return &kgo.Record{Partition: int32(i % e.partitions), Value: event(i)}
 	})
 }
 
@@ -64,7 +54,7 @@ func timeDeliveries(ctx context.Context, s *system, producer *kgo.Client, consum
 			})
 		})
 	}
-	got, err := steadyLoad(ctx, s, producer, interval, after(time.Duration(records)*interval), func(i int) *kgo.Record {
+	got, err := steadyLoad(ctx, s, producer, interval, time.Duration(records)*interval, func(i int) *kgo.Record {
 		r := next(i)
 		r.Key = binary.BigEndian.AppendUint64(nil, uint64(time.Since(began)))
 		return r

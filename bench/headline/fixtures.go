@@ -3,23 +3,15 @@
 package main
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	cryptorand "crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"sync"
-	"time"
 )
 
-const (
-	recordSize = 1024
-	keyFile    = "server.pem"
-)
+const recordSize = 1024
+
+// clusterSize is the number of nodes of the secure cluster.
+const clusterSize = 3
 
 var events = sync.OnceValue(func() (events [][]byte) {
 	random := rand.New(rand.NewPCG(1, 2))
@@ -46,16 +38,6 @@ func eventBytes(size int) []byte {
 	}
 	return all[:size]
 }
-
-// selfSigned returns a key and its certificate for 127.0.0.1, in PEM.
-var selfSigned = sync.OnceValue(func() string {
-	key := must(ecdsa.GenerateKey(elliptic.P256(), cryptorand.Reader))
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "bench"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour)}
-	certificate := must(x509.CreateCertificate(cryptorand.Reader, template, template, key.Public(), key))
-	return string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(key))})) +
-		string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}))
-})
 
 // must is for calls that fail only on a programming error.
 func must[T any](v T, err error) T {

@@ -4,13 +4,10 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -53,12 +50,6 @@ func listsBrokers(n int, opts ...kgo.Opt) func(context.Context, string) error {
 	}
 }
 
-func clientTLS() *tls.Config {
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(selfSigned()))
-	return &tls.Config{RootCAs: roots}
-}
-
 // namePrefix begins the names of topics, groups and transactional ids.
 const namePrefix = "bench"
 
@@ -77,7 +68,7 @@ type topic struct {
 // createTopic returns once every partition has a record. Configs are name=value.
 func createTopic(ctx context.Context, s *system, partitions int, configs ...string) (*topic, error) {
 	t := &topic{system: s, name: newName()}
-	t.admin = t.client(false)
+	t.admin = t.client()
 	want := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: -1, ReplicationFactor: -1}
 	for _, config := range configs {
 		name, value, _ := strings.Cut(config, "=")
@@ -106,10 +97,7 @@ func createTopic(ctx context.Context, s *system, partitions int, configs ...stri
 	return t, nil
 }
 
-func (t *topic) client(secure bool, opts ...kgo.Opt) *kgo.Client {
-	if secure {
-		opts = append(opts, kgo.SeedBrokers(t.system.tlsAddr), kgo.DialTLSConfig(clientTLS()))
-	}
+func (t *topic) client(opts ...kgo.Opt) *kgo.Client {
 	c := t.system.client(append(opts, kgo.DefaultProduceTopic(t.name))...)
 	t.clients = append(t.clients, c)
 	return c
@@ -169,36 +157,6 @@ func produce(ctx context.Context, c *kgo.Client, next func(i int) *kgo.Record) (
 	return n, errors.Join(c.Flush(ctx), context.Cause(ctx))
 }
 
-// fill appends n records to partition 0 in 16 KiB batches. Each key occurs four times.
-func (t *topic) fill(ctx context.Context, n int) error {
-	c := t.client(false, kgo.ProducerBatchMaxBytes(16<<10), kgo.ProducerLinger(5*time.Millisecond))
-	_, err := produce(ctx, c, func(i int) *kgo.Record {
-		if i == n {
-			return nil
-		}
-		return &kgo.Record{Key: binary.BigEndian.AppendUint64(nil, uint64(i%(n/4+1))), Value: event(i)}
-	})
-	return err
-}
-
-// fetcher reads partition 0 into one buffer. A client library would allocate each
-// response, and its garbage collection would show in the latencies beside it.
-type fetcher struct {
-	net.Conn
-	topic  string
-	buffer []byte
-}
-
-func (t *topic) fetcher(secure bool) (f *fetcher, err error) {
-	f = &fetcher{topic: t.name}
-	if secure {
-		f.Conn, err = tls.Dial("tcp", t.system.tlsAddr, clientTLS())
-	} else {
-		f.Conn, err = net.Dial("tcp", t.system.addr())
-	}
-	return f, err
-}
-
 // readFrame reads a size-prefixed message, reusing the buffer.
 func readFrame(r io.Reader, buffer []byte) ([]byte, error) {
 	buffer = append(buffer[:0], 0, 0, 0, 0)
@@ -211,41 +169,11 @@ func readFrame(r io.Reader, buffer []byte) ([]byte, error) {
 	return buffer, err
 }
 
-// fetch reads from a batch boundary, and counts the records without decoding them.
-func (f *fetcher) fetch(offset int, maxBytes int32) (records int, err error) {
-	partition := kmsg.NewFetchRequestTopicPartition()
-	partition.FetchOffset, partition.PartitionMaxBytes = int64(offset), maxBytes
-	request := kmsg.NewPtrFetchRequest()
-	request.Version, request.Topics = 11, []kmsg.FetchRequestTopic{{Topic: f.topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
-	if _, err := f.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench")).AppendRequest(f.buffer[:0], request, 1)); err != nil {
-		return 0, err
-	}
-	if f.buffer, err = readFrame(f, f.buffer); err != nil {
-		return 0, err
-	}
-	response := kmsg.FetchResponse{Version: request.Version}
-	if err := response.ReadFrom(f.buffer[4:]); err != nil {
-		return 0, err
-	}
-	if len(response.Topics) == 0 {
-		return 0, fmt.Errorf("fetch failed with error code %d", response.ErrorCode)
-	}
-	got := response.Topics[0].Partitions[0]
-	for b := got.RecordBatches; len(b) >= batchHeader && len(b) >= batchSize(b); b = b[batchSize(b):] {
-		records += batchRecords(b)
-	}
-	if records == 0 {
-		return 0, fmt.Errorf("no records at offset %d, error code %d", offset, got.ErrorCode)
-	}
-	return records, nil
-}
-
-// The header of a v2 record batch.
+// batchHeader is the size of the header of a v2 record batch.
 const batchHeader = 61
 
-func batchSize(b []byte) int                       { return 12 + int(binary.BigEndian.Uint32(b[8:])) }
-func batchCodec(b []byte) kgo.CompressionCodecType { return kgo.CompressionCodecType(b[22] & 7) }
-func batchRecords(b []byte) int                    { return int(binary.BigEndian.Uint32(b[57:])) }
+// batchRecords reads the count in the header of a v2 record batch.
+func batchRecords(b []byte) int { return int(binary.BigEndian.Uint32(b[57:])) }
 
 type kafkaQueue struct {
 	*topic
@@ -262,7 +190,7 @@ func openKafka(ctx context.Context, s *system, o queueOptions) (queue, error) {
 		return nil, err
 	}
 	if o.batch > 1 { // ProduceSync ends the linger
-		return kafkaQueue{t, t.client(false, kgo.ProducerLinger(5*time.Millisecond))}, nil
+		return kafkaQueue{t, t.client(kgo.ProducerLinger(5 * time.Millisecond))}, nil
 	}
 	return kafkaQueue{t, t.admin}, nil
 }
@@ -276,5 +204,5 @@ func (q kafkaQueue) send(ctx context.Context, n int) error {
 }
 
 func (q kafkaQueue) receive(ctx context.Context, n int) error {
-	return consume(ctx, q.client(false, kgo.ConsumeTopics(q.name)), n, func(*kgo.Record) {})
+	return consume(ctx, q.client(kgo.ConsumeTopics(q.name)), n, func(*kgo.Record) {})
 }

@@ -3,17 +3,12 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 func environment(o options, dir string) [][]string {
@@ -69,45 +64,4 @@ func awaitIdleMachine(timeout time.Duration) {
 			return
 		}
 	}
-}
-
-// supplyPages touches memory and frees it at 1 GB/s over d, or until stop is called.
-// A virtual machine returns idle memory to its host, and the fault that brings a page
-// back costs its next writer more than a broker's own work. Pages that were freed a
-// moment ago are still mapped, and the page cache takes those first.
-func supplyPages(d time.Duration) (stop func(), err error) {
-	const piece, interval = 8 << 20, 8 * time.Millisecond
-	size := piece * int(1+min(d, time.Second)/interval)
-	pool, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
-	if err != nil {
-		return nil, err
-	}
-	_ = unix.Madvise(pool, unix.MADV_HUGEPAGE) // only faster
-	for i := 0; i < size; i += os.Getpagesize() {
-		pool[i] = 1
-	}
-	done := make(chan struct{})
-	var freeing sync.WaitGroup
-	freeing.Go(func() {
-		defer unix.Munmap(pool)
-		tick := time.Tick(interval)
-		for at := 0; at < size; at += piece {
-			_ = unix.Madvise(pool[at:at+piece], unix.MADV_DONTNEED) // the range is valid
-			select {
-			case <-tick:
-			case <-done:
-				return
-			}
-		}
-	})
-	return func() { close(done); freeing.Wait() }, nil
-}
-
-// evict removes a file from the page cache.
-func evict(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED), f.Close())
 }

@@ -45,8 +45,8 @@ type options struct {
 
 func main() {
 	log.SetFlags(log.Ltime)
-	if len(os.Args) == 4 && os.Args[1] == "floor" {
-		log.Fatal(serveFloor(os.Args[2], os.Args[3]))
+	if len(os.Args) == 3 && os.Args[1] == "floor" {
+		log.Fatal(serveFloor(os.Args[2]))
 	}
 	if len(os.Args) == 3 && os.Args[1] == injectorCommand {
 		log.Fatal(delayFsyncs(os.Args[2]))
@@ -59,7 +59,7 @@ func main() {
 func run() error {
 	o := options{workloads: regexp.MustCompile(""), systems: regexp.MustCompile(""), skip: regexp.MustCompile("^$")}
 	flag.StringVar(&o.binary, "binary", "bin/barnabas", "the broker to measure")
-	flag.StringVar(&o.previous, "previous", "", "the `binary` of an earlier release, to measure beside it in the secure, cluster and queue workloads")
+	flag.StringVar(&o.previous, "previous", "", "the `binary` of an earlier release, to measure beside it in the secure and queue workloads")
 	flag.StringVar(&o.results, "results", "bin/results.json", "where the samples are saved")
 	flag.TextVar(o.workloads, "run", o.workloads, "run only the workloads that match this `regexp`")
 	flag.TextVar(o.systems, "systems", o.systems, "start only the systems that match this `regexp`, such as 'Barnabas|floor'")
@@ -127,9 +127,9 @@ func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	r := &runner{options: o}
-	suites := []suite{startupSuite, overheadSuite, cpuSuite, peerSuite, clusterSuite, quietSuite, distanceSuite}
+	suites := []suite{startupSuite, peerSuite}
 	if o.workloads.String() != "" {
-		suites = append(suites, queueSuite, halfRateSuite, roundTripSuite)
+		suites = append(suites, queueSuite)
 	}
 	if o.secure {
 		suites = secureSuites(o)

@@ -120,7 +120,6 @@ func (p *process) jit() (total time.Duration) {
 }
 
 func (p *process) residentMB() float64 { return numericField(p.proc("status"), "VmRSS") * 1024 / 1e6 }
-func (p *process) diskReadMB() float64 { return numericField(p.proc("io"), "read_bytes") / 1e6 }
 
 func (p *process) peakResidentMB() float64 {
 	return numericField(p.proc("status"), "VmHWM") * 1024 / 1e6

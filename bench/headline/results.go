@@ -26,15 +26,8 @@ const (
 	longest          metric = "max_ms"
 	machinePerRecord metric = "machine_cpu_us_per_record" // with the client and the kernel
 	idleShare        metric = "machine_idle_percent"
-	p99Alone         metric = "p99_alone_ms"
-	p99Floor         metric = "p99_floor_ms"
-	replayRate       metric = "replay_mb_per_s"
-	diskRate         metric = "disk_read_mb_per_s"
 	elapsed          metric = "elapsed_ms"
 	resident         metric = "resident_mb"
-	scraped          metric = "resident_after_scrape_mb"
-	scrapeCPU        metric = "scrape_cpu_ms"
-	overhead         metric = "overhead_percent"
 	coreShare        metric = "core_percent"
 	callRate         metric = "system_calls_per_s"
 	peakResident     metric = "peak_resident_mb"
@@ -43,11 +36,6 @@ const (
 	syncFileSystem   metric = "syncfs_ms"
 	syncOneFile      metric = "one_file_ms"
 )
-
-const secondPrefix = "max_ms_in_second_"
-
-// inSecond is the longest wait of the records sent in one second of a round.
-func inSecond(n int) metric { return metric(fmt.Sprint(secondPrefix, n)) }
 
 // sample is the result of one round.
 type sample map[metric]float64

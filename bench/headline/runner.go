@@ -13,7 +13,6 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,7 +23,6 @@ type suite struct {
 	startup   time.Duration // its share of the schedule
 	systems   func(*runner) []*system
 	workloads []workload
-	handOver  bool // the next suite continues with these systems, which are warm
 	// warmUp, if set, warms each system for all workloads before the first is measured.
 	warmUp func(*runner, context.Context, *system, []workload)
 }
@@ -40,10 +38,7 @@ type workload struct {
 	only        func(*system) bool // nil selects all systems
 	length      int                // of a round, in multiples of -round; default 1
 	rounds      int                // if set, that many rounds and no adaptive warm-up
-	jvmWarmUp   int                // with rounds: the unmeasured rounds of a JVM
 	setup       time.Duration      // extends the timeout of a round
-
-	unrepeatable bool // each round does something else; see measureRound
 }
 
 // runner is modified by the main goroutine only.
@@ -78,7 +73,7 @@ func (r *runner) run(ctx context.Context, suites ...suite) (err error) {
 		}
 	}
 	if len(r.saved.Cells) == 0 {
-		systems := append(slices.Clone(peers), floor, lastRelease, previous)
+		systems := append(slices.Clone(peers), floor, previous)
 		if r.secure {
 			systems = slices.Concat(defaultSystems, []string{noFsync, allFsync, slowDisk, injectorAlone, previousFsync, floor, slowFloor})
 		}
@@ -99,9 +94,8 @@ func (r *runner) stopSystems() {
 }
 
 func (r *runner) runSuite(ctx context.Context, suite suite) error {
-	if !suite.handOver {
-		defer r.stopSystems()
-	}
+	defer r.stopSystems()
+
 	workloads := slices.DeleteFunc(slices.Clone(suite.workloads), func(w workload) bool { return !r.workloads.MatchString(w.name) })
 	if len(workloads) == 0 {
 		return nil
@@ -109,7 +103,7 @@ func (r *runner) runSuite(ctx context.Context, suite suite) error {
 	r.due = r.due.Add(suite.startup)
 	for _, s := range suite.systems(r) {
 		needed := slices.ContainsFunc(workloads, func(w workload) bool { return r.selects(w, s) })
-		if !needed || slices.ContainsFunc(r.running, func(o *system) bool { return o.name == s.name }) {
+		if !needed {
 			continue
 		}
 		r.running = append(r.running, s)
@@ -176,22 +170,6 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 	rounds := r.rounds
 	if w.rounds > 0 {
 		rounds = min(rounds, w.rounds)
-		warmUp := func(i int, c *cell) {
-			step(i, d, &c.WarmUp)
-			c.StillWarming = c.Error == "" && c.WarmUp[len(c.WarmUp)-1][jitCores] >= 0.1
-		}
-		for i, c := range cells {
-			for n := 0; n < w.jvmWarmUp && systems[i].jvm && !r.smoke; n++ {
-				warmUp(i, c)
-			}
-		}
-		for began := time.Now(); slices.ContainsFunc(cells, warming) && time.Since(began) < r.warmUp; {
-			for i, c := range cells {
-				if warming(c) {
-					warmUp(i, c)
-				}
-			}
-		}
 	} else if !r.smoke {
 		for i, c := range cells {
 			step(i, d, &c.WarmUp)
@@ -237,9 +215,7 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 		fmt.Printf("  %-24s%s", c.System, c.Error)
 		if c.Error == "" {
 			for _, m := range slices.Sorted(maps.Keys(c.Rounds[0])) {
-				if !strings.HasPrefix(string(m), secondPrefix) {
-					fmt.Printf("  %s %s", m, c.format(m))
-				}
+				fmt.Printf("  %s %s", m, c.format(m))
 			}
 		}
 		fmt.Println()

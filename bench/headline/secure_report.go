@@ -13,8 +13,6 @@ import (
 var secureFigures = []figure{
 	{"Produce 1 KiB in 16 KiB batches: records/s", "produce", rate},
 	{"Produce: CPU per record, µs", "produce", cpuPerRecord},
-	{"Consume: records/s", "consume", rate},
-	{"Consume: CPU per record, µs", "consume", cpuPerRecord},
 	{"Transactions of four producers over ten partitions: per second", "transactions", rate},
 	{"Transactions: CPU for each, µs", "transactions", cpuPerRecord},
 	{"Connect, log in and send one record: CPU, µs", "connect", cpuPerRecord},
@@ -30,7 +28,6 @@ var secureFigures = []figure{
 	{"Kafka Streams: CPU per record, µs", "streams", cpuPerRecord},
 	{"Kafka Streams at 200 records/s, from input to committed output: p50, ms", "streams", p50},
 	{"Kafka Streams: p99, ms", "streams", p99},
-	{"Failover after `kill -9`, ms", "failover", elapsed},
 }
 
 const methodPage = "bench/README.md"

@@ -34,7 +34,7 @@ func (o streams) round(ctx context.Context, s *system, d time.Duration) (_ sampl
 	defer closeInto(ctx, &err, output)
 	id := newName()
 	changelog := &topic{system: s, name: id + "-latest-changelog"} // the job creates it
-	changelog.admin = changelog.client(false)
+	changelog.admin = changelog.client()
 	defer closeInto(ctx, &err, changelog)
 
 	job := streamsJob(s, id, input.name, output.name)
@@ -75,8 +75,8 @@ func streamsJob(s *system, id, input, output string) *process {
 // load measures the job's latency at 200 records a second, and then its throughput on a constant backlog.
 func (o streams) load(ctx context.Context, input, output *topic, d time.Duration) (sample, error) {
 	const valueSize, keys = 100, 10_000
-	producer := input.client(false, kgo.ProducerLinger(25*time.Millisecond))
-	consumer := output.client(false, kgo.ConsumeTopics(output.name), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+	producer := input.client(kgo.ProducerLinger(25 * time.Millisecond))
+	consumer := output.client(kgo.ConsumeTopics(output.name), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.FetchMaxWait(500*time.Millisecond))
 	// Each partition of both topics was created with a record.
 	if err := consume(ctx, consumer, 2*o.partitions, func(*kgo.Record) {}); err != nil {

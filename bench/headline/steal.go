@@ -23,7 +23,7 @@ const (
 // only one of them. There a disturbed round is repeated, and the least disturbed counts, whatever its result.
 func (r *runner) measureRound(ctx context.Context, w workload, s *system, d time.Duration) (sample, error) {
 	attempts := 1
-	if r.secure && !r.smoke && !w.unrepeatable {
+	if r.secure && !r.smoke {
 		attempts = maxAttempts
 	}
 	var best sample

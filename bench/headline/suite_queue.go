@@ -83,7 +83,7 @@ func (q kafkaQueue) shareWorker(ctx context.Context) (worker, error) {
 	}
 	var unconfirmed atomic.Bool
 	// Acknowledgements wait for the fetch in flight, hence the short wait.
-	c := q.client(false, kgo.ShareGroup(q.name), kgo.ConsumeTopics(q.name), kgo.ShareMaxRecords(prefetch), kgo.FetchMaxWait(10*time.Millisecond),
+	c := q.client(kgo.ShareGroup(q.name), kgo.ConsumeTopics(q.name), kgo.ShareMaxRecords(prefetch), kgo.FetchMaxWait(10*time.Millisecond),
 		kgo.ShareAckCallback(func(_ *kgo.Client, r kgo.ShareAckResults) { unconfirmed.CompareAndSwap(false, r.Error() != nil) }))
 	return func(ctx context.Context, n int) error {
 		for n > 0 && ctx.Err() == nil {

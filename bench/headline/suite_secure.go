@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -55,7 +54,6 @@ func secureSuites(o options) []suite {
 		kafka)
 }
 
-// secureWorkloads end with the failover, after which a JVM is cold.
 func secureWorkloads(o options) []workload {
 	job := streams{partitions: 100}
 	if o.smoke {
@@ -63,7 +61,6 @@ func secureWorkloads(o options) []workload {
 	}
 	return []workload{
 		{name: "produce", length: 4, rounds: 3, round: spreadProduce, warmUp: spreadProduce},
-		{name: "consume", length: 6, rounds: 1, only: defaultsAnd(), round: spreadConsume, warmUp: spreadConsume},
 		{name: "transactions", length: 4, rounds: 3, round: transactions, warmUp: transactions},
 		{name: "connect", length: 2, rounds: 3, only: defaultsAnd(), round: connections, warmUp: connections},
 		{name: "end-to-end", length: 11, rounds: 3, only: defaultsAnd(allFsync, slowDisk, previousFsync),
@@ -72,8 +69,6 @@ func secureWorkloads(o options) []workload {
 		{name: "idle", length: 8, rounds: 1, only: defaultsAnd(allFsync), round: idle},
 		{name: "streams", length: 8, rounds: 1, only: defaultsAnd(noFsync, allFsync, slowDisk), setup: time.Minute,
 			round: job.round, warmUp: job.round},
-		{name: "failover", rounds: clusterSize, only: defaultsAnd(allFsync), setup: time.Minute,
-			round: replaceNext(syscall.SIGKILL), unrepeatable: true},
 	}
 }
 
@@ -100,7 +95,7 @@ func firstRecords(n int, next func(i int) *kgo.Record) func(int) *kgo.Record {
 
 // batchingClient buffers twice what can be in flight. That keeps batches full, and drains soon after a round.
 func (t *topic) batchingClient() *kgo.Client {
-	return t.client(false, kgo.ProducerBatchMaxBytes(batchBytes), kgo.ProducerLinger(5*time.Millisecond),
+	return t.client(kgo.ProducerBatchMaxBytes(batchBytes), kgo.ProducerLinger(5*time.Millisecond),
 		kgo.MaxBufferedRecords(2*inFlight*securePartitions*recordsPerBatch))
 }
 
@@ -126,28 +121,6 @@ func spreadProduce(ctx context.Context, s *system, d time.Duration) (_ sample, e
 	})
 }
 
-// spreadConsume has one new consumer after the other read a topic from the page cache.
-func spreadConsume(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
-	t, err := createTopic(ctx, s, securePartitions)
-	if err != nil {
-		return nil, err
-	}
-	defer closeInto(ctx, &err, t)
-	records := backlog(min(d, 3*time.Second), 100)
-	if _, err := produce(ctx, t.batchingClient(), firstRecords(records, spreadRecord)); err != nil {
-		return nil, err
-	}
-	read := func() (int, error) {
-		c := s.client(kgo.ConsumeTopics(t.name))
-		defer c.Close()
-		return records, consume(ctx, c, records, func(*kgo.Record) {})
-	}
-	if _, err := read(); err != nil { // grows the client's heap
-		return nil, err
-	}
-	return s.measure(func() (int, error) { return repeat(d, read) })
-}
-
 // transactions counts the commits of four producers. Each has a record in ten partitions.
 func transactions(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
 	const producers, partitions = 4, 10
@@ -162,7 +135,7 @@ func transactions(ctx context.Context, s *system, d time.Duration) (_ sample, er
 		// An id selects its coordinator, so all rounds and systems have the same ones.
 		id := kgo.TransactionalID(fmt.Sprint(namePrefix, "-producer-", i))
 		// The retries outlast the creation of __transaction_state.
-		clients[i] = t.client(false, id, kgo.ProducerLinger(5*time.Millisecond), kgo.RequestRetries(10_000))
+		clients[i] = t.client(id, kgo.ProducerLinger(5*time.Millisecond), kgo.RequestRetries(10_000))
 		sent[i] = i * securePartitions / producers
 	}
 	commit := func(producer int) (int, error) {

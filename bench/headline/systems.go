@@ -21,8 +21,6 @@ import (
 const (
 	barnabas      = "Barnabas"
 	previous      = "previous release"
-	lastVersion   = "0.3.0" // bench/setup builds it
-	lastRelease   = "release " + lastVersion
 	kafka3        = "Kafka 3.9.1"
 	kafka4        = "Kafka 4.4.0"
 	floor         = "floor"
@@ -34,16 +32,13 @@ const (
 
 // system is a broker or a cluster under measurement.
 type system struct {
-	name              string
-	jvm               bool
-	helpers           []*process // started first and not measured
-	brokers           []*process
-	relays            []*relay
-	tlsAddr, httpAddr string
-	open              func(context.Context, *system, queueOptions) (queue, error)
-	prepare           func(context.Context, *system) error // optional, after startup
-	failed            error                                // why it takes no further part
-	timeouts          int
+	name     string
+	jvm      bool
+	helpers  []*process // started first and not measured
+	brokers  []*process
+	open     func(context.Context, *system, queueOptions) (queue, error)
+	failed   error // why it takes no further part
+	timeouts int
 
 	// Only the secure run sets these.
 	dir           string                               // the output of barnabas init, or where the floor writes
@@ -69,11 +64,7 @@ func (s *system) start(ctx context.Context) error {
 	if s.launch != nil {
 		return s.launch(ctx, s)
 	}
-	for _, r := range s.relays {
-		if err := r.start(); err != nil {
-			return err
-		}
-	}
+
 	for _, p := range slices.Concat(s.helpers, s.brokers) {
 		if err := p.install(ctx); err != nil {
 			return err
@@ -81,9 +72,6 @@ func (s *system) start(ctx context.Context) error {
 		if err := p.start(ctx); err != nil {
 			return err
 		}
-	}
-	if s.prepare != nil {
-		return s.prepare(ctx, s)
 	}
 	return nil
 }
@@ -93,9 +81,6 @@ func (s *system) stop() {
 	for _, p := range slices.Concat(s.brokers, s.helpers) {
 		p.stop(syscall.SIGKILL)
 		os.RemoveAll(p.dir)
-	}
-	for _, r := range s.relays {
-		r.stop()
 	}
 }
 
@@ -175,33 +160,13 @@ var commonProperties = []string{
 }
 
 type brokerOptions struct {
-	count      int // default 1
-	tls        bool
-	roundTrip  time.Duration // between brokers
 	properties []string
 }
-
-const controllerID = 100
 
 func (p *process) runKafka4() {
 	jars := installed("kafka-4.4.0", "*")
 	p.format = java(jars, "kafka.tools.StorageTool", "format", "-t", "YmFybmFiYXMtYmVuY2gtMQ", "-c", "server.properties")
 	p.args = java(jars, "kafka.Kafka", "server.properties")
-}
-
-// kraft makes p a node of Kafka 4.4, and returns its KRaft properties.
-func (p *process) kraft(id int, roles string, voter int, voterAddr string) []string {
-	p.runKafka4()
-	return []string{fmt.Sprint("node.id=", id), "process.roles=" + roles, "controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=", voter, "@", voterAddr)}
-}
-
-// kraftController stands in the place of a cluster's ZooKeeper.
-func (r *runner) kraftController() *process {
-	p := r.newProcess()
-	lines := append(p.kraft(controllerID, "controller", controllerID, p.addr), "listeners=CONTROLLER://"+p.addr, "log.dirs="+p.data(),
-		"auto.leader.rebalance.enable=false", "min.insync.replicas=2")
-	p.files = map[string]string{"server.properties": strings.Join(lines, "\n")}
-	return p
 }
 
 // previousRelease returns the system of -previous, if that is set.
@@ -222,60 +187,31 @@ func (r *runner) release(name, binary string, o brokerOptions) *system {
 	return s
 }
 
-// kafkaSystem configures barnabas, kafka3 or kafka4.
+// kafkaSystem configures one broker of barnabas, kafka3 or kafka4.
 func (r *runner) kafkaSystem(name string, o brokerOptions) *system {
-	s := &system{name: name, jvm: name != barnabas, open: openKafka}
-	switch {
-	case name == kafka4 && o.count > 1:
-		s.helpers = []*process{r.kraftController()}
-	case name == kafka3 || o.count > 1:
+	p := r.newProcess()
+	p.ready = listsBrokers(1)
+	s := &system{name: name, jvm: name != barnabas, open: openKafka, brokers: []*process{p}}
+
+	listeners := "listeners=PLAINTEXT://" + p.addr
+	lines := slices.Concat(commonProperties, o.properties, []string{"broker.id=0", "log.dirs=" + p.data(), "advertised." + listeners})
+
+	switch name {
+	case barnabas:
+		p.args = []string{r.binary, "start", "server.properties"}
+		lines = append(lines, "keeper.listen="+r.newAddr())
+	case kafka3:
+		p.args = java(installed("kafka-3.9.1", "*"), "kafka.Kafka", "server.properties")
 		s.helpers = []*process{r.zooKeeper()}
+		lines = append(lines, "zookeeper.connect="+s.helpers[0].addr, "inter.broker.protocol.version=3.9")
+	case kafka4:
+		p.runKafka4()
+		controller := r.newAddr()
+		listeners += ",CONTROLLER://" + controller
+		lines = append(lines, "node.id=0", "process.roles=broker,controller", "controller.quorum.voters=0@"+controller,
+			"controller.listener.names=CONTROLLER", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT")
 	}
-	for id := range max(o.count, 1) {
-		p := r.newProcess()
-		p.ready, p.files = listsBrokers(1), map[string]string{}
-		listeners := "listeners=PLAINTEXT://" + p.addr
-		lines := slices.Concat(commonProperties, o.properties, []string{fmt.Sprint("broker.id=", id), "log.dirs=" + p.data()})
-		if o.tls {
-			s.tlsAddr, p.files[keyFile] = r.newAddr(), selfSigned()
-			listeners += ",SSL://" + s.tlsAddr
-			lines = append(lines, "ssl.keystore.type=PEM", "ssl.keystore.location="+keyFile)
-			if s.jvm { // the suite that Go selects
-				lines = append(lines, "ssl.cipher.suites=TLS_AES_128_GCM_SHA256")
-			}
-		}
-		advertised := "advertised." + listeners
-		if o.roundTrip > 0 {
-			link := &relay{from: r.newAddr(), to: r.newAddr(), delay: o.roundTrip / 2}
-			s.relays = append(s.relays, link)
-			listeners, advertised = listeners+",REPLICATION://"+link.to, advertised+",REPLICATION://"+link.from
-			lines = append(lines, "inter.broker.listener.name=REPLICATION")
-		}
-		if o.roundTrip > 0 || name == kafka4 {
-			lines = append(lines, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT,REPLICATION:PLAINTEXT")
-		}
-		lines = append(lines, advertised)
-		if s.helpers != nil && name != kafka4 {
-			lines = append(lines, "zookeeper.connect="+s.helpers[0].addr, "inter.broker.protocol.version=3.9")
-		} else if name == barnabas {
-			lines = append(lines, "keeper.listen="+r.newAddr())
-		}
-		switch name {
-		case barnabas:
-			p.args = []string{r.binary, "start", "server.properties"}
-		case kafka3:
-			p.args = java(installed("kafka-3.9.1", "*"), "kafka.Kafka", "server.properties")
-		case kafka4:
-			if s.helpers != nil {
-				lines = append(lines, p.kraft(id, "broker", controllerID, s.helpers[0].addr)...)
-				break
-			}
-			controller := r.newAddr()
-			listeners += ",CONTROLLER://" + controller
-			lines = append(lines, p.kraft(id, "broker,controller", id, controller)...)
-		}
-		p.files["server.properties"] = strings.Join(append(lines, listeners), "\n")
-		s.brokers = append(s.brokers, p)
-	}
+
+	p.files = map[string]string{"server.properties": strings.Join(append(lines, listeners), "\n")}
 	return s
 }
