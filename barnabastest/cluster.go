@@ -137,6 +137,7 @@ func (c *Cluster) Leader(topic string, partition int) int {
 // have taken over. It does nothing if the broker is down.
 func (c *Cluster) Stop(id int) {
 	c.tb.Helper()
+	c.createInternalTopics(id)
 	if p := c.detach(id); p != nil {
 		c.orphan(p)
 		c.check(fmt.Sprint("stopping broker ", id), p.broker.Stop())
@@ -149,6 +150,7 @@ func (c *Cluster) Stop(id int) {
 // returns when the others have taken over. It does nothing if the broker is down.
 func (c *Cluster) Kill(id int) {
 	c.tb.Helper()
+	c.createInternalTopics(id)
 	if p := c.detach(id); p != nil {
 		c.orphan(p)
 		p.kill()

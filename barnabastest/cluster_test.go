@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/sys/pacing"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -103,6 +105,30 @@ func TestAnotherBrokerTakesOver(t *testing.T) {
 		}
 	}
 	expect(t, c, "0", "1", "2")
+}
+
+func TestAGroupBeginsAndGoesOnWithABrokerDown(t *testing.T) {
+	t.Parallel()
+	c := Start(t, WithBrokers(3), WithTopic("orders", 1))
+	produce(t, c, "0")
+	c.Kill(0)
+
+	ctx, client := connect(t, c, kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("readers"), kgo.DisableAutoCommit())
+	records := client.PollFetches(ctx).Records()
+	for len(records) == 0 && ctx.Err() == nil {
+		records = client.PollFetches(ctx).Records()
+	}
+	if len(records) != 1 {
+		t.Fatalf("records = %d, want 1", len(records))
+	}
+
+	c.Restart(0)
+	c.Kill(int(kadm.NewClient(client).FindGroupCoordinators(ctx, "readers")["readers"].NodeID))
+	for err := client.CommitRecords(ctx, records...); err != nil; err = client.CommitRecords(ctx, records...) {
+		if !pacing.Sleep(ctx, 50*time.Millisecond) {
+			t.Fatalf("commit after the loss of the coordinator: %v", err)
+		}
+	}
 }
 
 func TestPropertiesAndTopicConfigsApply(t *testing.T) {

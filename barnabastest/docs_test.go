@@ -37,9 +37,26 @@ func TestDocumentedExampleRunsInAnotherModule(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-v", "-vet=off", "-count=1", "-timeout=2m", ".")
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOWORK=off")
-	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS") {
-		t.Fatalf("%v\n%s", err, out)
+
+	run := func(workspace string, args ...string) string {
+		cmd := exec.CommandContext(t.Context(), "go", args...)
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), "GOWORK="+workspace)
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("go %s: %v\n%s", args[0], err, out)
+		}
+		return string(out)
+	}
+
+	// The page's lines alone must resolve every import.
+	run("off", "list", "-deps", "-test", ".")
+
+	// With -trimpath, a required module has its version in each path, and so would be compiled again.
+	// As a module of a workspace, it shares the build cache with this test.
+	workspace := filepath.Join(dir, "go.work")
+	run(workspace, "work", "init", ".", root)
+	if out := run(workspace, "test", "-v", "-vet=off", "-count=1", "-timeout=2m", "."); !strings.Contains(out, "--- PASS") {
+		t.Fatalf("no test has passed:\n%s", out)
 	}
 }
