@@ -7,12 +7,17 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/tool/console/delivery"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // lateLoadTimeout bounds how long kgo's metadata update waits for a topic's configs.
 const lateLoadTimeout = 2 * time.Second
+
+// maxLargeBatch bounds a batch that exceeds batch.size and has several records.
+const maxLargeBatch = 1 << 20
 
 // batchLimits keeps each topic's batches within its max.message.bytes, since kgo cannot split a
 // batch that the broker rejects. kgo fixes a partition's limit for good, so a topic is read once.
@@ -22,18 +27,21 @@ type batchLimits struct {
 	configured    int32
 	transactional bool
 	compressed    bool
-	byTopic       sync.Map // string to topicSettings
+	command       *delivery.Policy // may be nil
+	byTopic       sync.Map         // string to topicSettings
 }
 
 // topicSettings is what a producer derives from a topic's configs.
 type topicSettings struct {
 	batchBytes int32
-	oldFormat  bool // its message format has no producer ids
+	largeBytes int32 // the limit of batches that exceed batch.size; 0 if the topic does not tell
+	oldFormat  bool  // its message format has no producer ids
 }
 
 func newBatchLimits(ctx context.Context, c *producerConfig) *batchLimits {
 	return &batchLimits{
 		ctx:           ctx,
+		command:       c.command,
 		configured:    c.batchLimit(),
 		transactional: c.transactionalID != "",
 		compressed:    len(c.compression) > 0 && c.compression[0] != kgo.NoCompression(),
@@ -55,6 +63,18 @@ func (l *batchLimits) of(topic string) int32 {
 	return settings.(topicSettings).batchBytes
 }
 
+func (l *batchLimits) loaded(topic string) (topicSettings, bool) {
+	stored, _ := l.byTopic.Load(topic)
+	settings, ok := stored.(topicSettings)
+	return settings, ok
+}
+
+// largeOf is of for a sender's second client.
+func (l *batchLimits) largeOf(topic string) int32 {
+	settings, _ := l.loaded(topic)
+	return max(settings.largeBytes, minBatchBytes)
+}
+
 // mayDescribeConfigs spares the broker's authorizer log a denial. A broker before 2.3 does not tell.
 func mayDescribeConfigs(t *kmsg.MetadataResponseTopic) bool {
 	return t.AuthorizedOperations <= 0 || t.AuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) != 0
@@ -62,39 +82,66 @@ func mayDescribeConfigs(t *kmsg.MetadataResponseTopic) bool {
 
 // load reads a topic's settings. If that fails or is not allowed, batch.size applies.
 func (l *batchLimits) load(ctx context.Context, topic string, allowed bool) topicSettings {
+	if settings, ok := l.loaded(topic); ok {
+		return settings
+	}
+
 	settings := topicSettings{batchBytes: l.configured}
 	if allowed {
 		req := kmsg.NewPtrDescribeConfigsRequest()
 		req.Resources = []kmsg.DescribeConfigsRequestResource{{
 			ResourceType: kmsg.ConfigResourceTypeTopic,
 			ResourceName: topic,
-			ConfigNames:  []string{"max.message.bytes", "message.format.version"},
+			ConfigNames:  []string{"max.message.bytes", "segment.bytes", "message.format.version"},
 		}}
 		resp, err := req.RequestWith(ctx, l.kafka)
 		if err != nil || len(resp.Resources) != 1 || resp.Resources[0].ErrorCode != 0 {
 			return settings // of tries once more
 		}
-		for _, config := range resp.Resources[0].Configs {
-			switch {
-			case config.Value == nil:
-			case config.Name == "max.message.bytes":
-				settings.batchBytes = l.within(*config.Value)
-			case config.Name == "message.format.version":
-				settings.oldFormat = strings.HasPrefix(*config.Value, "0.") && !strings.HasPrefix(*config.Value, "0.11")
-			}
-		}
+		settings = l.settingsFrom(resp.Resources[0].Configs)
 	}
+
 	stored, _ := l.byTopic.LoadOrStore(topic, settings)
 	return stored.(topicSettings)
 }
 
-// within returns the batch limit for a value of max.message.bytes.
-func (l *batchLimits) within(maxMessageBytes string) int32 {
-	n, err := strconv.Atoi(maxMessageBytes)
-	if err != nil {
-		return l.configured
+func (l *batchLimits) settingsFrom(configs []kmsg.DescribeConfigsResponseResourceConfig) topicSettings {
+	values := map[string]string{}
+	for _, config := range configs {
+		if config.Value != nil {
+			values[config.Name] = *config.Value
+		}
 	}
-	limit := int32(min(n, maxRecordBytes))
+
+	format := values["message.format.version"]
+	settings := topicSettings{batchBytes: l.configured, oldFormat: strings.HasPrefix(format, "0.") && !strings.HasPrefix(format, "0.11")}
+	limit, err := strconv.Atoi(values["max.message.bytes"])
+	if err != nil {
+		return settings
+	}
+	if l.command != nil {
+		l.command.OnLimit(limit)
+	}
+
+	// A broker also rejects a batch that exceeds a segment.
+	if segment, err := strconv.Atoi(values["segment.bytes"]); err == nil {
+		limit = min(limit, segment)
+	}
+	settings.batchBytes = l.within(int32(min(limit, maxRecordBytes)))
+
+	// A batch grows if the broker converts it, and by a little if the broker compresses random bytes.
+	if !settings.oldFormat {
+		large := int32(min(limit, maxLargeBatch))
+		settings.largeBytes = large - large/64
+	}
+	if l.command != nil && l.command.LargeBatches {
+		settings.batchBytes = max(settings.batchBytes, settings.largeBytes)
+	}
+	return settings
+}
+
+// within returns the limit of the usual batches in a topic that accepts so many bytes.
+func (l *batchLimits) within(limit int32) int32 {
 	if !l.transactional {
 		return min(l.configured, limit)
 	}

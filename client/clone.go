@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"reflect"
 	"slices"
+	"strings"
+	"sync"
 )
 
 // clone returns a copy that later changes to r do not affect. Keys and values keep their
@@ -50,11 +52,12 @@ func (c copies) of(v reflect.Value) reflect.Value {
 	return result
 }
 
-// unshare replaces what v refers to with copies. It cannot reach unexported fields.
+// unshare replaces what v refers to with copies. It cannot reach unexported fields, and
+// must not read what a serializer skips or a lock guards: another goroutine may be writing that.
 func (c copies) unshare(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
-		for i := range v.NumField() {
+		for _, i := range layoutOf(v.Type()).copied {
 			c.unshare(v.Field(i))
 		}
 	case reflect.Array:
@@ -64,7 +67,7 @@ func (c copies) unshare(v reflect.Value) {
 			v.Set(c.of(v.Elem()))
 		}
 	case reflect.Pointer, reflect.Map, reflect.Slice:
-		if v.CanSet() && !v.IsNil() {
+		if v.CanSet() && !v.IsNil() && !holdsLock(v.Type().Elem()) {
 			v.Set(c.ofReference(v))
 		}
 	}
@@ -103,4 +106,46 @@ func (c copies) ofReference(v reflect.Value) reflect.Value {
 		}
 	}
 	return c[key]
+}
+
+// structLayout is how a struct type is copied.
+type structLayout struct {
+	locked bool  // it holds a lock
+	copied []int // the fields whose referents are copied
+}
+
+// structLayouts caches layoutOf by reflect.Type.
+var structLayouts sync.Map
+
+func layoutOf(t reflect.Type) *structLayout {
+	if known, ok := structLayouts.Load(t); ok {
+		return known.(*structLayout)
+	}
+
+	layout := new(structLayout)
+	for i := range t.NumField() {
+		field := t.Field(i)
+		pointsToLock := field.Type.Kind() == reflect.Pointer && field.Type.Elem().PkgPath() == "sync"
+		if pointsToLock || holdsLock(field.Type) {
+			layout = &structLayout{locked: true}
+			break
+		}
+		if !strings.Contains(string(field.Tag), `:"-"`) {
+			layout.copied = append(layout.copied, i)
+		}
+	}
+
+	structLayouts.Store(t, layout)
+	return layout
+}
+
+// holdsLock reports whether a value of the type is, or has a field that is, a lock or an atomic.
+func holdsLock(t reflect.Type) bool {
+	switch {
+	case t.PkgPath() == "sync", t.PkgPath() == "sync/atomic":
+		return true
+	case t.Kind() == reflect.Array:
+		return t.Len() > 0 && holdsLock(t.Elem()) // a Protobuf message has a [0]sync.Mutex, only for go vet
+	}
+	return t.Kind() == reflect.Struct && layoutOf(t).locked
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"encoding/json"
 	"reflect"
+	"sync"
 	"testing"
 )
 
@@ -29,5 +30,50 @@ func TestACopyOfARecordKeepsItsTypesAndSharesNothing(t *testing.T) {
 	o.id, *r.Partition = 0, 0
 	if want, _ := build(); !reflect.DeepEqual(got, want) {
 		t.Errorf("the copy is %+v with the value %+v", got, got.Value)
+	}
+}
+
+func TestACopySharesWhatAnotherGoroutineMayWrite(t *testing.T) {
+	type locked struct {
+		sync.RWMutex
+		Items map[string]int
+	}
+	type pointsToLock struct {
+		Lock  *sync.Mutex
+		Items map[string]int
+	}
+	type generated struct {
+		_     [0]sync.Mutex
+		Items map[string]int
+	}
+	type order struct {
+		Skipped   map[string]int `json:"-"`
+		Dash      map[string]int `json:"-,"`
+		Locked    *locked
+		List      []locked
+		Pointing  *pointsToLock
+		Generated *generated
+	}
+
+	items := map[string]int{}
+	value := &order{items, items, &locked{Items: items}, []locked{{Items: items}}, &pointsToLock{Items: items}, &generated{Items: items}}
+	got := cloneValue(value).(*order)
+	items["later"] = 1
+
+	for _, field := range []struct {
+		name   string
+		items  map[string]int
+		shared bool
+	}{
+		{"Skipped", got.Skipped, true},
+		{"Dash", got.Dash, false},
+		{"Locked", got.Locked.Items, true},
+		{"List", got.List[0].Items, true},
+		{"Pointing", got.Pointing.Items, true},
+		{"Generated", got.Generated.Items, false},
+	} {
+		if shared := len(field.items) > 0; shared != field.shared {
+			t.Errorf("%s: shared = %t, want %t", field.name, shared, field.shared)
+		}
 	}
 }

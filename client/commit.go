@@ -17,14 +17,39 @@ import (
 func uncommitted(parts []*ownedPartition) map[wire.TopicPartition]int64 {
 	moved := map[wire.TopicPartition]int64{}
 	for _, o := range parts {
-		if at := o.position(); at >= 0 && at != o.committed {
+		if at := o.position(); at >= 0 && at != o.committed && !o.deleted {
 			moved[o.TopicPartition] = at
 		}
 	}
 	return moved
 }
 
-// commit commits the offsets that have changed.
+// offsetsToCommit returns what a commit of parts writes.
+func (c *Consumer) offsetsToCommit(parts []*ownedPartition) offsetCommit {
+	offsets := offsetCommit{moved: uncommitted(parts), unchanged: map[wire.TopicPartition]int64{}}
+	for _, o := range parts {
+		switch {
+		case o.deleted:
+			if c.config.reset != FailReset && c.config.storage != InKafka {
+				offsets.deleted = append(offsets.deleted, o.TopicPartition)
+			}
+		case c.config.storage == InBoth && !o.written && o.committed >= 0:
+			offsets.moved[o.TopicPartition] = o.position() // only one of the two may have it
+		}
+	}
+
+	// Kafka sees no member in this group, so it expires each offset that is not renewed.
+	if c.config.storage != InZooKeeper {
+		for tp, o := range c.owned {
+			if _, moved := offsets.moved[tp]; !moved && o.committed >= 0 && !o.deleted {
+				offsets.unchanged[tp] = o.committed
+			}
+		}
+	}
+	return offsets
+}
+
+// commit stores the positions of parts.
 func (c *Consumer) commit(ctx context.Context, parts []*ownedPartition) error {
 	if err := c.lease.confirm(ctx); err != nil {
 		return err
@@ -35,13 +60,15 @@ func (c *Consumer) commit(ctx context.Context, parts []*ownedPartition) error {
 		ctx, cancel = context.WithDeadline(ctx, c.lease.earliestExpiry())
 		defer cancel()
 	}
-	moved := uncommitted(parts)
-	err := c.store.store(ctx, moved)
+
+	offsets := c.offsetsToCommit(parts)
+	err := c.store.store(ctx, offsets)
 	for _, o := range parts {
-		at, ok := moved[o.TopicPartition]
+		at, ok := offsets.moved[o.TopicPartition]
 		switch {
 		case ok && err == nil:
 			o.committed = at
+			o.written = true
 		case ok:
 			o.committed = -1 // it may have been stored, and Abandon may yet return to the old offset
 		}
@@ -54,6 +81,29 @@ func (c *Consumer) commitWithTimeout(ctx context.Context, parts []*ownedPartitio
 	ctx, cancel := context.WithTimeout(ctx, c.zk.SessionTimeout()/3)
 	defer cancel()
 	return c.commit(ctx, parts)
+}
+
+// startHeld starts fetching the partitions that were reset. With auto-commit it stores their positions
+// first: after a crash, another reset would skip what the program has received but not processed.
+func (c *Consumer) startHeld() error {
+	held := slices.DeleteFunc(c.all(), func(o *ownedPartition) bool { return !o.held })
+	if len(held) == 0 {
+		return nil
+	}
+
+	if c.config.autoCommit {
+		ctx, cancel := context.WithTimeout(c.ctx, c.zk.SessionTimeout())
+		defer cancel()
+		if err := c.commit(ctx, held); err != nil {
+			return fmt.Errorf("store the start offsets: %w", err)
+		}
+	}
+
+	for _, o := range held {
+		o.held = false
+	}
+	c.fetcher.add(held)
+	return nil
 }
 
 // serveCommit responds to a call of Commit.
@@ -70,7 +120,7 @@ func (c *Consumer) serveCommit(r commitRequest) {
 func (c *Consumer) checkLostOffsets(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.zk.SessionTimeout()/3)
 	defer cancel()
-	stored, err := c.store.load(ctx, slices.Collect(maps.Keys(c.lostOffsets)))
+	stored, err := c.store.load(ctx, slices.Collect(maps.Keys(c.lostOffsets)), nil)
 	for tp, lost := range c.lostOffsets {
 		if err != nil || stored[tp] < lost {
 			return fmt.Errorf("%w: the ZooKeeper session was lost before their offsets were committed", ErrNotOwner)
@@ -99,13 +149,15 @@ func (c *Consumer) commitReleased(parts []*ownedPartition, retries int) {
 	// The commit has its own deadline: neither a slow listener nor Close must cancel it.
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	for try := 0; len(uncommitted(parts)) > 0; try++ {
+
+	for try := 0; !c.offsetsToCommit(parts).isEmpty(); try++ {
 		err := c.commit(ctx, parts)
 		if err == nil {
 			return
 		}
 		c.config.logger.Warn("offsets of released partitions were not committed", "group", c.config.group, "err", err)
-		if try == retries || errors.Is(err, ErrNotOwner) || ctx.Err() != nil {
+		onlyRenews := len(uncommitted(parts)) == 0
+		if onlyRenews || try == retries || errors.Is(err, ErrNotOwner) || ctx.Err() != nil {
 			return
 		}
 		pacing.Sleep(ctx, time.Second) // offsets.channel.backoff.ms

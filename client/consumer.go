@@ -51,7 +51,8 @@ type Consumer struct {
 	// set by start, before run
 	registration znode.ConsumerRegistration
 	streams      map[string][]*Stream // by topic; "" for a filter's
-	first        chan error           // the outcome of the first rebalance
+	logins       loginWatch
+	first        chan error // the outcome of the first rebalance
 
 	// owned by run
 	owned map[wire.TopicPartition]*ownedPartition
@@ -59,6 +60,7 @@ type Consumer struct {
 	// lostOffsets holds the uncommitted positions that were lost with a session since the last Commit.
 	lostOffsets map[wire.TopicPartition]int64
 	missing     map[string]bool // subscribed topics whose absence is logged
+	history     map[string]topicHistory
 
 	commits chan commitRequest
 	ctx     context.Context
@@ -96,7 +98,7 @@ func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error)
 	c := &Consumer{
 		config: config, commits: make(chan commitRequest), done: make(chan struct{}), first: make(chan error, 1),
 		owned: map[wire.TopicPartition]*ownedPartition{}, stale: map[wire.TopicPartition]string{},
-		lostOffsets: map[wire.TopicPartition]int64{}, missing: map[string]bool{},
+		lostOffsets: map[wire.TopicPartition]int64{}, missing: map[string]bool{}, history: map[string]topicHistory{},
 	}
 	c.id = config.group + "_" + config.id
 	if config.id == "" {
@@ -211,8 +213,10 @@ func (c *Consumer) start(ctx context.Context, r znode.ConsumerRegistration, stre
 	}
 	c.started = true
 	c.mu.Unlock()
+
 	r.Timestamp = time.Now().UnixMilli()
 	c.registration, c.streams = r, streams
+	c.logins = loginWatch{consumer: c, rejected: make(chan error, 1)}
 	kafka, err := c.connectKafka()
 	if err != nil {
 		close(c.done)
@@ -223,10 +227,13 @@ func (c *Consumer) start(ctx context.Context, r znode.ConsumerRegistration, stre
 	c.fetcher = newFetcher(kafka, c.config.reset != FailReset, c.config.logger)
 	admin := kadm.NewClient(kafka)
 	c.store = &offsetStore{c.config.storage, c.config.group, c.zk, admin}
+
 	go c.fetcher.run(c.ctx)
 	go c.run()
 	select {
 	case err := <-c.first:
+		return err
+	case err := <-c.logins.rejected:
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
@@ -244,7 +251,7 @@ func (c *Consumer) connectKafka() (*kgo.Client, error) {
 		kgo.SeedBrokers("127.0.0.1:1"), kgo.ClientID(c.config.clientID), kgo.ConsumeResetOffset(reset), kgo.DisableClientMetrics(),
 		kgo.FetchMaxPartitionBytes(int32(min(c.config.fetchBytes, 1<<30))), kgo.FetchMinBytes(int32(c.config.fetchMin)),
 		kgo.FetchMaxWait(min(max(c.config.fetchWait, 10*time.Millisecond), math.MaxInt32*time.Millisecond)), kgo.MetadataMinAge(c.config.leaderPause),
-		kgo.WithPools(new(slabs)), byTopicName(),
+		kgo.WithPools(new(slabs)), byTopicName(), kgo.WithHooks(&c.logins),
 	}
 	if c.config.readCommitted {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))

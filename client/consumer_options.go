@@ -144,7 +144,8 @@ func OffsetStorage(s Storage) ConsumerOption {
 }
 
 // AutoCommit sets the commit interval; one minute by default. With 0, only Commit
-// commits offsets (auto.commit.enable, auto.commit.interval.ms).
+// commits offsets (auto.commit.enable, auto.commit.interval.ms). Otherwise the consumer also
+// stores the position that OffsetReset gives a partition, before it delivers from there.
 func AutoCommit(interval time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) {
 		if c.autoCommit = interval > 0; c.autoCommit {

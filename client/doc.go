@@ -34,6 +34,14 @@
 //     assign.go, with the same result as in any other implementation
 //     (kafka.consumer.PartitionAssignor of 0.8.2).
 //
+// Outcomes:
+//
+//  7. The coordinator is asked to commit a transaction at most once, apart from retries of that
+//     request. Commit and Abort report that one result until the next Begin.
+//  8. With auto-commit, a partition delivers nothing from a position that a reset chose until that
+//     position is stored. Each commit to Kafka renews the offsets that have not changed.
+//  9. Only ZooKeeper shows that a topic was deleted. An error of a broker's metadata moves no offset.
+//
 // Each type documents its own locks. None is held during I/O.
 //
 // # Differences from Kafka 0.8

@@ -54,7 +54,8 @@ func (s brokerSecurity) dialOptions(timeout time.Duration, failFast bool) []kgo.
 // may its dials fail fast: kgo counts each as a retry, so they would use up a limit in a moment.
 func (c *producerConfig) retriesWithoutLimit(idempotent bool) bool {
 	quickFailover := idempotent && c.failoverTimeout > 0
-	return c.retries >= maxRetries || quickFailover && !c.retriesSet
+	unlimitedByDefault := quickFailover || c.command != nil
+	return c.retries >= maxRetries || (unlimitedByDefault && !c.retriesSet)
 }
 
 // readRequestTimeout recognizes settings for quick failover. They are written for Java's
@@ -95,9 +96,10 @@ func isRejectedLogin(err error) bool {
 
 // idempotenceChoices returns whether each of the producer's senders is idempotent, in order of preference.
 func (c *producerConfig) idempotenceChoices() []bool {
-	if c.failoverTimeout == 0 {
+	if c.failoverTimeout == 0 && c.command == nil {
 		return []bool{c.idempotent}
 	}
+
 	// kgo accepts a transactional id only together with options that keep idempotence intact.
 	nativeAllows := kgo.ValidateOpts(slices.Concat(c.native, []kgo.Opt{kgo.TransactionalID("probe")})...) == nil
 	// That also rules out AllowIdempotentProduceCancellation, which does no harm to a producer that has
@@ -110,9 +112,17 @@ func (c *producerConfig) idempotenceChoices() []bool {
 	case nativeAllows && settingsAllow:
 		return []bool{true, false}
 	}
-	c.logger.Warn("ignoring a short request.timeout.ms, which could duplicate records without idempotence", "timeout", c.timeout)
-	c.failoverTimeout = 0
+
+	if c.failoverTimeout > 0 {
+		c.logger.Warn("ignoring a short request.timeout.ms, which could duplicate records without idempotence", "timeout", c.timeout)
+		c.failoverTimeout = 0
+	}
 	return []bool{c.idempotent}
+}
+
+// rejectsIdempotence reports whether a record failed only because its sender is idempotent.
+func rejectsIdempotence(err error) bool {
+	return errors.Is(err, kerr.UnsupportedForMessageFormat) || errors.Is(err, kerr.ClusterAuthorizationFailed)
 }
 
 // chooseSender returns the first of senders, unless there is a second and the broker or the topic

@@ -61,7 +61,7 @@ func (c *Consumer) run() {
 			}
 			c.handleEvents(l, e)
 		case <-commits:
-			if len(uncommitted(c.all())) == 0 {
+			if c.offsetsToCommit(c.all()).isEmpty() {
 				continue
 			}
 			err := c.commitWithTimeout(c.ctx, c.all())
@@ -71,6 +71,7 @@ func (c *Consumer) run() {
 		case r := <-c.commits:
 			c.serveCommit(r)
 		case <-c.fetcher.outOfRange:
+			c.try(l) // the topic may have been recreated, and its watch not have fired yet
 			resetAgain = c.resetOutOfRange()
 		case <-resetAgain:
 			resetAgain = c.resetOutOfRange()
@@ -178,7 +179,7 @@ func (c *Consumer) attempt(l *loopState) error {
 		l.need = true
 		return nil
 	}
-	c.logMissingTopics(view)
+	c.trackTopics(view)
 	if len(view.brokers) == 0 {
 		return nil // as in 0.8: keep the assignment until the watch reports a broker
 	}
@@ -198,20 +199,6 @@ func (c *Consumer) attempt(l *loopState) error {
 		return err
 	}
 	return c.apply(ctx, want)
-}
-
-// logMissingTopics names each subscribed topic once while it does not exist.
-func (c *Consumer) logMissingTopics(v view) {
-	if isWild(c.registration) {
-		return
-	}
-	for topic := range c.registration.Subscription {
-		_, exists := v.partitions[topic]
-		if !exists && !c.missing[topic] {
-			c.config.logger.Warn("waiting for a topic that does not exist", "group", c.config.group, "topic", topic)
-		}
-		c.missing[topic] = !exists
-	}
 }
 
 // renewSession starts a new session if the last one has expired. The wait is bounded, so
@@ -257,12 +244,13 @@ func (c *Consumer) register(ctx context.Context) error {
 type view struct {
 	group      []member
 	partitions map[string][]int32
+	identities map[string]topicIdentity
 	brokers    []string // host:port
 }
 
 // read reads the members, topics and brokers, and sets watches on them.
 func (c *Consumer) read(ctx context.Context) (view, error) {
-	v := view{partitions: map[string][]int32{}}
+	v := view{partitions: map[string][]int32{}, identities: map[string]topicIdentity{}}
 	ids, _, err := c.zk.ChildrenW(ctx, znode.ConsumerIDsPath(c.config.group))
 	if err != nil {
 		return v, err
@@ -346,6 +334,7 @@ func (c *Consumer) readTopics(ctx context.Context, v *view) error {
 			return fmt.Errorf("%s: %w", paths[i], err)
 		}
 		v.partitions[topics[i]] = slices.Sorted(maps.Keys(topic.Partitions))
+		v.identities[topics[i]] = topicIdentity{created: r.Stat.Czxid, id: topic.ID}
 	}
 	return nil
 }

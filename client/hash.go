@@ -50,6 +50,9 @@ func JavaHash(value any) (int32, error) {
 	case JavaHasher:
 		return v.JavaHash(), nil
 	}
+	if plain, ok := underlyingText(value); ok {
+		return JavaHash(plain)
+	}
 	return 0, fmt.Errorf("client: %T has no hash code; let it implement JavaHasher", value)
 }
 

@@ -16,16 +16,17 @@ import (
 // has the caller's values and never ends, because kgo applies one record's cancellation to its
 // whole request and partition.
 type inFlightRecord struct {
-	kafka    kgo.Record
-	caller   context.Context
-	record   *Record      // the one to report
-	done     func(Result) // may be nil
-	call     *syncCall    // nil unless SendSync sent it
-	index    int          // in call
-	size     int
-	buffer   []byte    // see copyBytes
-	accepted time.Time // zero if its delivery timeout is left to kgo
-	via      *sender
+	kafka      kgo.Record
+	caller     context.Context
+	record     *Record      // the one to report
+	done       func(Result) // may be nil
+	call       *syncCall    // nil unless SendSync sent it
+	index      int          // in call
+	size       int
+	buffer     []byte    // see copyBytes
+	accepted   time.Time // zero if its delivery timeout is left to kgo
+	via        *sender
+	createTime int64 // in milliseconds, if dated; deliveryClock overwrites the one in kafka
 
 	hash       int32 // of the key, for ScalaHash
 	partition  int32 // if explicit
@@ -33,18 +34,20 @@ type inFlightRecord struct {
 	keyed      bool
 	dated      bool // the caller has set the timestamp
 	cancelable bool // it fails if caller ends before kgo has it
-	alone      bool // it exceeds its topic's batches
+	oversized  bool // it exceeds its topic's usual batches
+	alone      bool // it exceeds its topic's large batches
 
 	// placeholder marks an entry of callbackQueue that has no room in the queue to free.
 	placeholder bool
 
 	// guarded by pendingRecords.mu, and owned by callbackQueue once it is there
 	reported   bool
+	unlisted   bool // check has taken it off the list
 	sequence   uint64
 	prev, next *inFlightRecord
 	err        error
 
-	expired atomic.Bool // its delivery timeout has passed
+	expired atomic.Pointer[error] // set once a timeout has passed
 
 	// view is what a custom partitioner reads, with viewMu held: record, or a copy after detach.
 	viewMu sync.Mutex
@@ -97,7 +100,10 @@ func (s *inFlightRecord) fill(ctx context.Context, r *Record, b *serialized) {
 	s.record, s.view = r, r
 	s.size = b.size
 	s.hash, s.keyed = b.hash, b.keyed
-	s.dated = !r.Timestamp.IsZero()
+	if !r.Timestamp.IsZero() {
+		s.dated = true
+		s.createTime = r.Timestamp.UnixMilli()
+	}
 	if r.Partition != nil {
 		s.partition, s.explicit = *r.Partition, true
 	}
@@ -148,10 +154,10 @@ func (s *inFlightRecord) detach() {
 
 // withdrawn returns why a record that was held back must no longer go to kgo, or nil.
 func (s *inFlightRecord) withdrawn() error {
-	switch {
-	case s.expired.Load():
-		return kgo.ErrRecordTimeout
-	case s.cancelable:
+	if err := s.expired.Load(); err != nil {
+		return *err
+	}
+	if s.cancelable {
 		return s.caller.Err()
 	}
 	return nil

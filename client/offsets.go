@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"barnabas/internal/protocol/wire"
@@ -23,8 +24,11 @@ type offsetStore struct {
 	admin *kadm.Client
 }
 
+// outdatedOffset stands for an offset in ZooKeeper that is older than its topic.
+const outdatedOffset = -2
+
 // load returns the committed offsets. Partitions without one are omitted.
-func (s *offsetStore) load(ctx context.Context, parts []wire.TopicPartition) (map[wire.TopicPartition]int64, error) {
+func (s *offsetStore) load(ctx context.Context, parts []wire.TopicPartition, history map[string]topicHistory) (map[wire.TopicPartition]int64, error) {
 	found := map[wire.TopicPartition]int64{}
 	if s.where != InKafka {
 		paths := make([]string, len(parts))
@@ -45,6 +49,9 @@ func (s *offsetStore) load(ctx context.Context, parts []wire.TopicPartition) (ma
 			offset, err := znode.DecodeConsumerOffset(r.Data)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", paths[i], err)
+			}
+			if r.Stat.Mzxid < history[parts[i].Topic].appeared {
+				offset = outdatedOffset
 			}
 			found[parts[i]] = offset
 		}
@@ -72,27 +79,59 @@ func (s *offsetStore) load(ctx context.Context, parts []wire.TopicPartition) (ma
 	return found, nil
 }
 
+// offsetCommit is what one commit writes.
+type offsetCommit struct {
+	moved     map[wire.TopicPartition]int64
+	unchanged map[wire.TopicPartition]int64 // only to Kafka
+	// deleted are set to 0 in ZooKeeper, where offsets outlive their topic. Kafka deletes its own.
+	deleted []wire.TopicPartition
+}
+
+func (o offsetCommit) isEmpty() bool { return len(o.moved)+len(o.unchanged)+len(o.deleted) == 0 }
+
 // store writes offsets.
-func (s *offsetStore) store(ctx context.Context, offsets map[wire.TopicPartition]int64) error {
-	if len(offsets) == 0 {
-		return nil
-	}
+func (s *offsetStore) store(ctx context.Context, offsets offsetCommit) error {
 	var errs []error
 	if s.where != InZooKeeper {
-		all := kadm.Offsets{}
-		for tp, offset := range offsets {
-			all.AddOffset(tp.Topic, tp.Partition, offset, -1)
-		}
-		if err := s.admin.CommitAllOffsets(ctx, s.group, all); err != nil {
+		if err := s.storeInKafka(ctx, offsets); err != nil {
 			errs = append(errs, fmt.Errorf("commit to Kafka: %w", err))
 		}
 	}
-	if s.where != InKafka {
-		if err := s.zk.Retry(ctx, func() error { return s.storeInZooKeeper(ctx, offsets) }); err != nil {
+
+	znodes := maps.Clone(offsets.moved)
+	for _, tp := range offsets.deleted {
+		znodes[tp] = 0
+	}
+	if s.where != InKafka && len(znodes) > 0 {
+		if err := s.zk.Retry(ctx, func() error { return s.storeInZooKeeper(ctx, znodes) }); err != nil {
 			errs = append(errs, fmt.Errorf("commit to ZooKeeper: %w", err))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func (s *offsetStore) storeInKafka(ctx context.Context, offsets offsetCommit) error {
+	all := kadm.Offsets{}
+	for _, list := range []map[wire.TopicPartition]int64{offsets.moved, offsets.unchanged} {
+		for tp, offset := range list {
+			all.AddOffset(tp.Topic, tp.Partition, offset, -1)
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+
+	results, err := s.admin.CommitOffsets(ctx, s.group, all)
+	if err != nil {
+		return err
+	}
+
+	// An idle topic that is being deleted must not fail the commit of the others.
+	results.DeleteFunc(func(r kadm.OffsetResponse) bool {
+		_, unchanged := offsets.unchanged[wire.TopicPartition{Topic: r.Topic, Partition: r.Partition}]
+		return unchanged && errors.Is(r.Err, kerr.UnknownTopicOrPartition)
+	})
+	return results.Error()
 }
 
 // storeInZooKeeper sets all offsets in one pipelined round and creates the missing

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/tool/console/delivery"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -80,6 +82,9 @@ type producerConfig struct {
 
 	transactionalID    string
 	transactionTimeout time.Duration
+	endings            endingCounts
+
+	command *delivery.Policy // nil unless the producer is that of a command
 
 	compression []kgo.CompressionCodec
 	partitioner Partitioner
@@ -211,7 +216,7 @@ func ValueSerializer(s Serializer) ProducerOption {
 // Batches sets when queued records are sent: once there are that many records over all
 // topics (0: no limit) or that many bytes for one partition, or the oldest record has
 // waited for wait (batch.num.messages, batch.size, queue.buffering.max.ms, linger.ms).
-// The defaults are 1,000,000 bytes and no wait. A larger record is sent alone. Batches stay
+// The defaults are 1,000,000 bytes and no wait. A larger record gets a larger batch. Batches stay
 // within the max.message.bytes that a topic has at its first record, if the producer may
 // describe the topic's configs. The limit on records does not send those that still wait for
 // their topic's metadata.
@@ -277,7 +282,17 @@ func Classes(byName map[string]any) ProducerOption {
 // that returns any other connection is responsible for encrypting it.
 // kgo.DialTimeout has no effect where ssl.* or socket.connection.setup.timeout.ms supplies the dialer.
 func Native(opts ...kgo.Opt) Option {
-	return option{func(c *producerConfig) { c.native = append(c.native, opts...) }, func(c *consumerConfig) { c.native = append(c.native, opts...) }}
+	return option{func(c *producerConfig) { c.addNative(opts) }, func(c *consumerConfig) { c.native = append(c.native, opts...) }}
+}
+
+func (c *producerConfig) addNative(opts []kgo.Opt) {
+	for _, o := range opts {
+		if policy, ok := o.(*delivery.Policy); ok {
+			c.command = policy
+		} else {
+			c.native = append(c.native, o)
+		}
+	}
 }
 
 // BootstrapAddresses returns the host:port entries of values of bootstrap.servers.

@@ -19,13 +19,14 @@ import (
 func (c *Consumer) apply(ctx context.Context, want map[wire.TopicPartition]int) error {
 	var release []*ownedPartition
 	for tp, o := range c.owned {
-		if thread, keep := want[tp]; !keep || c.streamOf(tp.Topic, thread) != o.stream {
+		if thread, keep := want[tp]; !keep || o.deleted || c.streamOf(tp.Topic, thread) != o.stream {
 			release = append(release, o)
 		}
 	}
 	if err := c.release(ctx, release, 0); err != nil {
 		return err
 	}
+
 	var claim []*ownedPartition
 	for tp, t := range want {
 		if c.owned[tp] == nil {
@@ -37,7 +38,8 @@ func (c *Consumer) apply(ctx context.Context, want map[wire.TopicPartition]int) 
 	if err != nil {
 		return err
 	}
-	if err := c.begin(ctx, got); err != nil {
+
+	if err := errors.Join(c.begin(ctx, got), c.startHeld()); err != nil {
 		return err
 	}
 	if taken > 0 {
@@ -183,7 +185,7 @@ func (c *Consumer) ownedAlready(ctx context.Context, o *ownedPartition) (bool, e
 	return stat.EphemeralOwner == c.zk.SessionID() && string(data) == o.owner, nil
 }
 
-// begin loads the offsets of newly claimed partitions and starts fetching them.
+// begin loads the offsets of newly claimed partitions and starts fetching those that have one.
 func (c *Consumer) begin(ctx context.Context, parts []*ownedPartition) error {
 	if len(parts) == 0 {
 		return nil
@@ -192,29 +194,36 @@ func (c *Consumer) begin(ctx context.Context, parts []*ownedPartition) error {
 	for i, o := range parts {
 		names[i] = o.TopicPartition
 	}
-	offsets, err := c.store.load(ctx, names)
+	offsets, err := c.store.load(ctx, names, c.history)
 	if err != nil {
 		return err
 	}
-	var without []*ownedPartition
+
+	var without, recreated []*ownedPartition
 	for _, o := range parts {
-		if offset, ok := offsets[o.TopicPartition]; ok && offset >= 0 {
+		switch offset, ok := offsets[o.TopicPartition]; {
+		case ok && offset >= 0:
 			o.begin(offset)
 			o.committed = offset
-		} else {
+		case offset == outdatedOffset || c.history[o.Topic].recreated:
+			recreated = append(recreated, o) // the group has read none of this topic's records
+		default:
 			without = append(without, o)
 		}
 	}
-	failed, reset := c.resetOffsets(c.ctx, without)
+
+	failed := map[*ownedPartition]bool{}
+	reset := errors.Join(c.resetOffsets(without, c.config.reset, failed), c.resetOffsets(recreated, Smallest, failed))
 	parts = slices.DeleteFunc(parts, func(o *ownedPartition) bool { return failed[o] })
 	if f := c.config.listener.BeforeStart; f != nil && len(parts) > 0 {
 		f(byTopic(parts))
 	}
+
 	var start []*ownedPartition
 	for _, o := range parts {
 		c.owned[o.TopicPartition] = o
 		delete(c.stale, o.TopicPartition)
-		if o.position() >= 0 {
+		if o.committed >= 0 {
 			start = append(start, o)
 		}
 	}

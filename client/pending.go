@@ -1,7 +1,6 @@
 package client
 
 import (
-	"fmt"
 	"sync"
 	"time"
 
@@ -16,7 +15,7 @@ const (
 	stallTime = time.Second
 )
 
-var errExpired = fmt.Errorf("%w: %w", ErrOutcomeUnknown, kgo.ErrRecordTimeout)
+var errExpired = unconfirmedRecord(kgo.ErrRecordTimeout)
 
 // pendingRecords lists a producer's records from their acceptance until they complete or their
 // delivery timeout passes, and has each of them reported once.
@@ -72,7 +71,7 @@ func (p *pendingRecords) complete(s *inFlightRecord, err error) (reportedEarlier
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	reportedEarlier = s.reported
-	if !s.expired.Load() {
+	if !s.unlisted {
 		p.removeLocked(s)
 	}
 	p.reportLocked(s, err, false)
@@ -131,7 +130,8 @@ func (p *pendingRecords) check() {
 		}
 		age := now.Sub(s.accepted)
 		if p.timeout > 0 && age-checkInterval >= p.timeout {
-			s.expired.Store(true)
+			s.expired.Store(&errExpired)
+			s.unlisted = true
 			p.removeLocked(s)
 			p.reportLocked(s, errExpired, true)
 			continue
@@ -144,6 +144,30 @@ func (p *pendingRecords) check() {
 		p.mu.timer = time.AfterFunc(checkInterval, p.check)
 		return
 	}
+}
+
+// expireAll keeps the listed records from being handed to kgo, and makes err the error of those that fail.
+func (p *pendingRecords) expireAll(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for s := p.mu.first; s != nil; s = s.next {
+		s.expired.Store(&err)
+	}
+}
+
+// progress is how far a producer has got.
+type progress struct {
+	sent   int64
+	oldest uint64 // the sequence of the first pending record; 0: none
+}
+
+func (p *pendingRecords) progress() progress {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.first == nil {
+		return progress{sent: p.mu.sent}
+	}
+	return progress{sent: p.mu.sent, oldest: p.mu.first.sequence}
 }
 
 // barrier returns a channel that is closed when no record accepted so far is pending.

@@ -27,6 +27,7 @@ type Producer struct {
 	kafka      *kgo.Client // of the first sender
 	shrunk     shrinkCheck
 	probe      *brokerProbe
+	watchdog   watchdog // runs only for a command
 	unreported unreportedFailures
 
 	scala    bool          // the partitioner wants hash codes
@@ -41,7 +42,8 @@ type Producer struct {
 	unsentBytes atomic.Int64 // likewise, counted only in transactions
 	counts      struct{ dropped, waited, late atomic.Int64 }
 
-	failure atomic.Pointer[error] // of the first record that failed since Begin
+	transaction atomic.Pointer[transaction] // the latest; nil before the first Begin
+	failure     atomic.Pointer[error]       // of the first record that failed since Begin
 
 	ctx      context.Context // canceled when Close stops sending
 	end      context.CancelFunc
@@ -73,8 +75,13 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 	if err := errors.Join(append(c.errs, c.check()...)...); err != nil {
 		return nil, err
 	}
+
 	p := &Producer{config: c}
 	p.ctx, p.end = context.WithCancel(context.Background())
+	p.limiter = newQueueLimiter(c.queueRecords, c.queueBytes, p.ctx.Done())
+	p.syncLimiter = newQueueLimiter(c.queueRecords, c.queueBytes, p.ctx.Done())
+	p.addCommandHooks()
+
 	limits := newBatchLimits(p.ctx, c)
 	for _, idempotent := range c.idempotenceChoices() {
 		s, err := newSender(p.ctx, c, idempotent, limits, p.finish)
@@ -91,31 +98,44 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 	// Native may have changed these settings.
 	p.delivery = p.kafka.OptValue(kgo.RecordDeliveryTimeout).(time.Duration)
 	p.lingers = p.kafka.OptValue(kgo.ProducerLinger).(time.Duration) > 0 || p.kafka.OptValue(kgo.ManualFlushing).(bool)
-	p.expires = p.senders[0].idempotent || c.delivery > 0
+	p.expires = c.delivery > 0 || (p.senders[0].idempotent && c.command == nil)
 	b, isBuiltin := c.partitioner.(builtin)
 	p.custom = !isBuiltin
 	_, p.scala = b.native.(scalaPartitioner)
 
-	p.topics = newTopicGate(p.senders, limits, p.delivery)
-	p.topics.stopsAtLogin = p.config.failoverTimeout > 0
-	p.limiter = p.newLimiter()
-	p.syncLimiter = p.newLimiter()
+	p.topics = newTopicGate(c, p.senders, limits, p.delivery)
+	if p.lingers { // stop lingering when a queue is full
+		p.limiter.full = p.dispatch
+		p.syncLimiter.full = p.dispatch
+	}
 	p.callbacks = newCallbackQueue(c, p.limiter)
 	p.limiter.exempt = p.callbacks.isCaller
 	p.pending = &pendingRecords{timeout: p.delivery, report: p.report}
 	if c.failoverTimeout > 0 && p.senders[0].idempotent {
 		p.pending.stalled = func() { p.probe.start(p.ctx, 0) }
 	}
+
 	go p.callbacks.run()
+	if c.command != nil {
+		p.watchdog.running.Go(func() { p.watchdog.run(p.ctx) })
+	}
+	if c.command != nil && c.command.ConnectsEarly {
+		p.watchdog.running.Go(func() { p.topics.prepare(p.ctx, c.command.Topic) })
+	}
 	return p, nil
 }
 
-func (p *Producer) newLimiter() *queueLimiter {
-	q := &queueLimiter{maxRecords: p.config.queueRecords, maxBytes: p.config.queueBytes, closed: p.ctx.Done()}
-	if p.lingers {
-		q.full = p.dispatch // stop lingering when the queue is full
+func (p *Producer) addCommandHooks() {
+	c := p.config
+	if c.command == nil {
+		return
 	}
-	return q
+
+	p.watchdog = watchdog{producer: p, policy: c.command}
+	c.native = append(c.native, kgo.WithHooks(&p.watchdog))
+	if c.command.LargeBatches {
+		c.native = append(c.native, kgo.WithHooks(newSendWindow(p.limiter, c.queueBytes)))
+	}
 }
 
 // canceledCtx is an already canceled context.
@@ -182,7 +202,7 @@ func (p *Producer) flush(ctx context.Context) error {
 
 // Close rejects new records, sends the queued ones and waits for them to complete. If
 // ctx ends first, the rest fail with ErrClosed and Close returns the error of ctx. It also
-// returns unreported failures, as Flush does.
+// returns unreported failures, as Flush does. A commit or an abort that is still running gets five seconds.
 //
 // Every record is reported before Close returns, even after ctx has ended. There are two
 // exceptions: a callback that calls Close precedes the remaining callbacks, and once ctx has
@@ -190,8 +210,15 @@ func (p *Producer) flush(ctx context.Context) error {
 func (p *Producer) Close(ctx context.Context) error {
 	p.pending.close()
 	err := p.flush(ctx)
+
+	grace, cancel := context.WithTimeout(ctx, endingGrace)
+	defer cancel()
+	p.transaction.Load().wait(grace)
+
 	p.shutdown.Do(func() {
 		p.closeSenders()
+		p.transaction.Load().wait(context.Background())
+		p.watchdog.running.Wait()
 		_ = p.topics.drained(context.Background()) // the rest is handed to a closed client
 		<-p.pending.barrier()
 		p.pending.stopTimer()
@@ -199,6 +226,7 @@ func (p *Producer) Close(ctx context.Context) error {
 		p.probe.running.Wait()
 		p.callbacks.close()
 	})
+
 	if stuck := p.callbacks.waitForExit(); stuck != nil {
 		err = errors.Join(err, stuck)
 	}

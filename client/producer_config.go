@@ -31,7 +31,7 @@ func (c *producerConfig) batchLimit() int32 {
 
 // deliveryTimeout returns 0 if there is none.
 func (c *producerConfig) deliveryTimeout() time.Duration {
-	if c.delivery <= 0 && c.retries < maxRetries {
+	if c.delivery <= 0 && c.retries < maxRetries && c.command == nil {
 		return time.Duration(c.retries+1)*(c.timeout+max(c.backoff, time.Second)) + c.batchTime
 	}
 	return max(c.delivery, 0)
@@ -78,5 +78,28 @@ func (c *producerConfig) kafkaOptions(idempotent bool) []kgo.Opt {
 	} else {
 		opts = append(opts, kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(inFlight))
 	}
-	return opts
+	return append(opts, c.commandOptions(idempotent)...)
+}
+
+// commandOptions leave it to the watchdog to end a command's retries, unless the user has limited them.
+func (c *producerConfig) commandOptions(idempotent bool) []kgo.Opt {
+	if c.command == nil {
+		return nil
+	}
+
+	// A proxy accepts and closes the connections of a broker that is down. The other requests
+	// end soon, with an error that names the cause, and a record's next retry repeats them.
+	opts := []kgo.Opt{kgo.AlwaysRetryEOF(), kgo.RequestRetries(3)}
+	if idempotent && c.transactionalID == "" {
+		opts = append(opts, kgo.AllowIdempotentProduceCancellation()) // limits also hold without a response
+	}
+	if c.retriesSet {
+		return opts
+	}
+
+	if !idempotent && c.acks == AllAcks {
+		// Each request that times out behind a slow follower adds a duplicate.
+		opts = append(opts, kgo.ProduceRequestTimeout(max(c.timeout, defaultRequestTimeout)))
+	}
+	return append(opts, kgo.RecordRetries(maxRetries), kgo.UnknownTopicRetries(-1))
 }

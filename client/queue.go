@@ -26,15 +26,16 @@ var ErrClosed = errors.New("client: closed")
 //
 // mu guards all mutable state and is held only briefly.
 type queueLimiter struct {
-	maxRecords, maxBytes int
-	full                 func()          // called while a sender waits; may be nil
-	closed               <-chan struct{} // ends every wait
+	maxRecords int
+	full       func()          // called while a sender waits; may be nil
+	closed     <-chan struct{} // ends every wait
 	// exempt reports whether the caller is the goroutine that frees capacity, and so would wait
 	// for itself. It may be nil.
 	exempt func() bool
 
 	mu struct {
 		sync.Mutex
+		maxBytes       int
 		records, bytes int
 		waiters        list.List         // of *waiter
 		idle, back     []*inFlightRecord // idle[used:] are free; back replaces idle when it runs out
@@ -57,8 +58,27 @@ type waiter struct {
 	admitted chan struct{} // closed on admission
 }
 
+func newQueueLimiter(maxRecords, maxBytes int, closed <-chan struct{}) *queueLimiter {
+	q := &queueLimiter{maxRecords: maxRecords, closed: closed}
+	q.mu.maxBytes = maxBytes
+	return q
+}
+
+// capacity returns the limit in bytes.
+func (q *queueLimiter) capacity() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.mu.maxBytes
+}
+
+func (q *queueLimiter) setMaxBytes(bytes int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.mu.maxBytes = bytes
+}
+
 func (q *queueLimiter) fitsLocked(bytes int) bool {
-	return q.mu.records == 0 || q.mu.records < q.maxRecords && q.mu.bytes+bytes <= q.maxBytes
+	return q.mu.records == 0 || (q.mu.records < q.maxRecords && q.mu.bytes+bytes <= q.mu.maxBytes)
 }
 
 // acquire reserves capacity for a record. If the queue is full, it waits indefinitely
@@ -158,7 +178,7 @@ func (q *queueLimiter) release(bytes int) {
 func (q *queueLimiter) releaseLocked(bytes int) {
 	q.mu.records--
 	q.mu.bytes -= bytes
-	if q.mu.waiters.Len() > 0 && q.maxRecords-q.mu.records > q.maxRecords/4 && q.maxBytes-q.mu.bytes > q.maxBytes/4 {
+	if q.mu.waiters.Len() > 0 && q.maxRecords-q.mu.records > q.maxRecords/4 && q.mu.maxBytes-q.mu.bytes > q.mu.maxBytes/4 {
 		q.admitLocked()
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 func TestAFullQueueAdmitsInTheOrderOfArrival(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := &queueLimiter{maxRecords: 1, maxBytes: 100}
+		q := newQueueLimiter(1, 100, nil)
 		ctx := t.Context()
 		if _, waited, err := q.acquire(ctx, 10, -1); waited || err != nil {
 			t.Fatal(waited, err)
@@ -41,7 +41,7 @@ func TestAFullQueueAdmitsInTheOrderOfArrival(t *testing.T) {
 
 func TestAFullQueueTimesOutOrFailsImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := &queueLimiter{maxRecords: 10, maxBytes: 100}
+		q := newQueueLimiter(10, 100, nil)
 		if _, _, err := q.acquire(t.Context(), 1000, 0); err != nil {
 			t.Fatal("a record larger than the queue must pass alone:", err)
 		}
@@ -67,7 +67,7 @@ func TestAFullQueueTimesOutOrFailsImmediately(t *testing.T) {
 // One that gives up must let a smaller one behind it in.
 func TestTheNextInLineEntersWhenTheFirstGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := &queueLimiter{maxRecords: 10, maxBytes: 100}
+		q := newQueueLimiter(10, 100, nil)
 		_, _, _ = q.acquire(t.Context(), 60, 0)
 		go func() { _, _, _ = q.acquire(t.Context(), 90, time.Second) }()
 		synctest.Wait()

@@ -8,7 +8,12 @@ import (
 
 // ErrOutcomeUnknown is wrapped by the error of a record that the producer still held when its
 // caller's context or its delivery timeout ended. Sending it again may duplicate it.
-var ErrOutcomeUnknown = errors.New("client: the outcome is unknown, and the record may still arrive")
+// It is also wrapped by the errors of Commit and Abort for a transaction that may be committed.
+var ErrOutcomeUnknown = errors.New("client: the outcome is unknown")
+
+func unconfirmedRecord(cause error) error {
+	return fmt.Errorf("%w, and the record may still arrive: %w", ErrOutcomeUnknown, cause)
+}
 
 // Header is a record header (since 0.11).
 type Header struct {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -11,41 +12,37 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// resetOffsets applies auto.offset.reset to partitions without an offset. It returns
-// those for which that failed, and the error.
-func (c *Consumer) resetOffsets(ctx context.Context, parts []*ownedPartition) (failed map[*ownedPartition]bool, err error) {
+// resetOffsets gives a position to partitions without an offset, unless auto.offset.reset is none.
+// It adds those to failed whose leaders do not tell one.
+func (c *Consumer) resetOffsets(parts []*ownedPartition, to Reset, failed map[*ownedPartition]bool) (err error) {
 	if len(parts) == 0 {
-		return nil, nil
+		return nil
 	}
 	if c.config.reset == FailReset {
 		for _, o := range parts {
 			o.stream.fail(fmt.Errorf("client: group %q has no offset of %s/%d, and auto.offset.reset is none", c.config.group, o.Topic, o.Partition))
 		}
-		return nil, nil
+		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+
+	ctx, cancel := context.WithTimeout(c.ctx, 30*time.Second)
 	defer cancel()
-	listed, err := c.listOffsets(ctx, c.config.reset, parts)
-	failed = map[*ownedPartition]bool{}
+	listed, listErr := c.listOffsets(ctx, to, parts) // the error may concern other partitions
+
 	for _, o := range parts {
-		l, ok := listed.Lookup(o.Topic, o.Partition)
-		switch {
-		case !ok && err == nil:
-			err = fmt.Errorf("no leader of %s/%d responded to ListOffsets", o.Topic, o.Partition)
-			fallthrough
+		switch l, ok := listed.Lookup(o.Topic, o.Partition); {
 		case !ok:
 			failed[o] = true
+			err = cmp.Or(listErr, fmt.Errorf("no leader of %s/%d responded to ListOffsets", o.Topic, o.Partition))
 		case l.Err != nil:
 			failed[o] = true
 			err = fmt.Errorf("%s/%d: %w", o.Topic, o.Partition, l.Err)
 		default:
 			o.begin(l.Offset)
+			o.held = true
 		}
 	}
-	if len(failed) == 0 {
-		err = nil // the errors concern other partitions
-	}
-	return failed, err
+	return err
 }
 
 // listOffsets returns the offsets that reset stands for, in the topics of parts.
@@ -61,12 +58,22 @@ func (c *Consumer) listOffsets(ctx context.Context, reset Reset, parts []*ownedP
 }
 
 // resetOutOfRange applies auto.offset.reset to the partitions whose fetch offset is not in
-// the log. If a leader does not respond, the returned channel fires for another attempt.
+// the log. If that fails, the returned channel fires for another attempt.
 func (c *Consumer) resetOutOfRange() (again <-chan time.Time) {
+	again = c.moveOutOfRange()
+	if err := c.startHeld(); err != nil && c.ctx.Err() == nil {
+		c.config.logger.Warn("cannot resume after an offset reset; retrying", "group", c.config.group, "err", err)
+		return time.After(max(c.config.backoff, c.config.leaderPause))
+	}
+	return again
+}
+
+func (c *Consumer) moveOutOfRange() (again <-chan time.Time) {
 	parts := slices.DeleteFunc(c.all(), func(o *ownedPartition) bool { return !o.outOfRange.Load() })
 	if len(parts) == 0 {
 		return nil
 	}
+
 	c.fetcher.remove(parts)
 	ctx, cancel := context.WithTimeout(c.ctx, c.zk.SessionTimeout())
 	defer cancel()
@@ -76,7 +83,7 @@ func (c *Consumer) resetOutOfRange() (again <-chan time.Time) {
 	if c.config.reset != Smallest {
 		targets, _ = c.listOffsets(ctx, c.config.reset, parts)
 	}
-	var moved []*ownedPartition
+
 	for _, o := range parts {
 		start, hasStart := starts.Lookup(o.Topic, o.Partition)
 		target, hasTarget := targets.Lookup(o.Topic, o.Partition)
@@ -84,6 +91,7 @@ func (c *Consumer) resetOutOfRange() (again <-chan time.Time) {
 			again = time.After(c.config.leaderPause)
 			continue
 		}
+
 		from, reading := o.fetchOffset()
 		switch {
 		case reading && from < start.Offset:
@@ -95,8 +103,7 @@ func (c *Consumer) resetOutOfRange() (again <-chan time.Time) {
 		c.config.logger.Warn("reset an offset that is out of range",
 			"group", c.config.group, "topic", o.Topic, "partition", o.Partition, "from", from, "to", target.Offset)
 		o.outOfRange.Store(false)
-		moved = append(moved, o)
+		o.held = true
 	}
-	c.fetcher.add(moved)
 	return again
 }

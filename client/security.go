@@ -57,8 +57,7 @@ func newBrokerSecurity(props map[string]string, native []kgo.Opt, dialTimeout ti
 		}
 		s.dial = dial
 	}
-	dialsNatively := func(option kgo.Opt) bool { return setsTLSConfig(option) || conflicts(option, kgo.DialTLS()) }
-	if !asked.TLS && dialTimeout > 0 && !slices.ContainsFunc(native, dialsNatively) {
+	if !asked.TLS && dialTimeout > 0 && !slices.ContainsFunc(native, setsDialing) {
 		s.dial = new(net.Dialer).DialContext
 	}
 	if !asked.SASL {
@@ -162,6 +161,11 @@ func nativeDialer(native []kgo.Opt) (security.DialFunc, error) {
 		return dial, nil
 	}
 	return nil, nil
+}
+
+// setsDialing reports whether an option is a dialer or a TLS config.
+func setsDialing(option kgo.Opt) bool {
+	return setsTLSConfig(option) || conflicts(option, kgo.DialTLS())
 }
 
 func setsTLSConfig(option kgo.Opt) bool {

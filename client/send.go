@@ -3,11 +3,9 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -16,7 +14,8 @@ import (
 //
 // With Sync it is SendSync. With Async it queues a copy of each record, and ctx bounds only the
 // wait for room in the queue. A later failure is reported with the copy: to OnFailed, or else by
-// the next Flush or Close. The copy shares only what unexported fields of a key or value point to.
+// the next Flush or Close. The copy of a key or value shares what its unexported fields and its fields
+// with a tag such as `json:"-"` point to, and any struct that holds a lock or an atomic.
 func (p *Producer) Send(ctx context.Context, records ...*Record) error {
 	if p.config.mode == Sync {
 		_, err := p.SendSync(ctx, records...)
@@ -103,10 +102,18 @@ func (p *Producer) drop(r *Record, waited bool) {
 	}
 }
 
+// accept makes a record pending. One that overlapped the end of a transaction could slip into the next.
+func (p *Producer) accept(s *inFlightRecord) error {
+	if p.config.endings.running.Load() > 0 {
+		return errEnding
+	}
+	return p.pending.add(s)
+}
+
 // enqueue accepts an admitted record, unless the producer is closed.
 func (p *Producer) enqueue(s *inFlightRecord) error {
 	size := s.size // s may be recycled as soon as it is submitted
-	if err := p.pending.add(s); err != nil {
+	if err := p.accept(s); err != nil {
 		p.limiter.release(size)
 		return err
 	}
@@ -172,7 +179,7 @@ func (p *Producer) SendSync(ctx context.Context, records ...*Record) ([]Result, 
 		accepted = append(accepted, s)
 	}
 	if err := p.sendUntil(ctx, call.done); err != nil {
-		p.pending.abandon(accepted, fmt.Errorf("%w: %w", ErrOutcomeUnknown, err))
+		p.pending.abandon(accepted, unconfirmedRecord(err))
 	}
 	var failed []Result
 	for _, r := range call.results {
@@ -203,7 +210,7 @@ func (p *Producer) acceptSync(ctx context.Context, r *Record, s *inFlightRecord)
 	}
 	s.fill(ctx, r, &b)
 	s.startClock(time.Now())
-	if err := p.pending.add(s); err != nil {
+	if err := p.accept(s); err != nil {
 		p.syncLimiter.release(b.size)
 		return err
 	}
@@ -219,21 +226,21 @@ func translateError(err error) error {
 	return err
 }
 
-// finish is called once for each accepted record, when no sender holds it any longer.
+// finish is called when a sender no longer holds a record.
 func (p *Producer) finish(k *kgo.Record, err error) {
 	s := inFlightOf(k)
 	if err != nil {
-		err = translateError(err)
-		if p.ctx.Err() != nil && errors.Is(err, context.Canceled) {
-			err = ErrClosed // kgo has canceled its own request
+		if s.via != p.topics.fallback() && rejectsIdempotence(err) {
+			p.resend(s)
+			return
 		}
-		if errors.Is(err, kerr.UnsupportedForMessageFormat) {
-			p.topics.fallBack(k.Topic) // the producer could not describe the topic's format
-		}
-		if !s.via.idempotent && !s.alone {
+
+		err = p.causeOf(s, err)
+		if !s.via.idempotent && !s.oversized {
 			p.shrunk.afterFailure(p.ctx, s.via.batches, k.Topic, k.Partition)
 		}
 	}
+
 	size, synchronous := s.size, s.call != nil // s may be recycled once it is complete
 	if synchronous {
 		p.syncLimiter.release(size)
@@ -242,6 +249,31 @@ func (p *Producer) finish(k *kgo.Record, err error) {
 	if reportedEarlier && !synchronous {
 		p.limiter.release(size)
 	}
+}
+
+// causeOf replaces the errors that the producer itself has made kgo return.
+func (p *Producer) causeOf(s *inFlightRecord, err error) error {
+	if expired := s.expired.Load(); expired != nil {
+		return *expired
+	}
+	if p.ctx.Err() != nil && errors.Is(err, context.Canceled) {
+		return ErrClosed
+	}
+	return translateError(err)
+}
+
+// resend sends a rejected record again without idempotence. kgo fails a partition's records in
+// order, and topicGate holds back the later ones meanwhile.
+func (p *Producer) resend(s *inFlightRecord) {
+	topic := s.kafka.Topic
+	p.topics.fallBack(topic)
+
+	s.cancelable = false
+	if s.dated {
+		s.kafka.Timestamp = time.UnixMilli(s.createTime)
+	}
+	plain := p.topics.fallback()
+	plain.produce(s, plain.sizesOf(topic))
 }
 
 // report passes on a record's one result. held tells that a sender still has the record.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -19,23 +20,25 @@ const (
 	batchOverhead, headerOverhead = 100, 10
 )
 
-// sender hands records to kgo. It sends a record that exceeds its topic's batches in a batch of
-// its own, as Kafka's producer does. kgo rejects such a record, so it goes through a second
-// client, after the earlier records have completed and before the later ones start.
+// sender hands records to kgo. Kafka's producer takes a record that exceeds batch.size, but kgo
+// rejects it, and cannot split a batch that the broker rejects. So such a record goes through a second
+// client, whose batches are as large as the topic allows, or else alone through a third. Records change
+// clients only after the earlier ones have completed, which preserves their order.
 //
 // One goroutine runs drain while the queue is not empty; close waits for it.
 type sender struct {
 	batches    *kgo.Client
 	idempotent bool
 	options    []kgo.Opt
+	limits     *batchLimits
 	finish     func(*kgo.Record, error) // called once for each record; it does not block
 	ctx        context.Context          // canceled when Close stops sending
 
 	mu struct {
 		sync.RWMutex
-		queue   []*inFlightRecord
-		drained chan struct{} // closed when drain ends; nil while it does not run
-		single  *kgo.Client   // nil until a record needs it
+		queue         []*inFlightRecord
+		drained       chan struct{} // closed when drain ends; nil while it does not run
+		large, single *kgo.Client   // each is nil until a record needs it
 	}
 }
 
@@ -44,34 +47,64 @@ func newSender(ctx context.Context, c *producerConfig, idempotent bool, limits *
 	options := append(c.kafkaOptions(idempotent), kgo.ProducerBatchMaxBytesFn(limits.of))
 	dial := c.secure.dialOptions(c.dialTimeout, c.retriesWithoutLimit(idempotent))
 	options = slices.Concat(options, c.native, c.secure.options, dial, []kgo.Opt{kgo.WithHooks(clock)})
-	kafka, err := c.secure.newClient(options)
+
+	kafka, err := c.newClient(options)
 	if err != nil {
 		return nil, err
 	}
 	clock.off = kafka.OptValue(kgo.StreamingCompression).(bool)
-	return &sender{batches: kafka, idempotent: idempotent, options: options, finish: finish, ctx: ctx}, nil
+	return &sender{batches: kafka, idempotent: idempotent, options: options, limits: limits, finish: finish, ctx: ctx}, nil
 }
 
-// aloneAbove returns the size above which a record of the topic needs the second client.
-func (o *sender) aloneAbove(topic string) int {
+func (c *producerConfig) newClient(options []kgo.Opt) (*kgo.Client, error) {
+	if c.transactionalID == "" {
+		return c.secure.newClient(options)
+	}
+
+	dialer := &endingDialer{endings: &c.endings}
+	kafka, err := c.secure.newClient(slices.Concat(options, dialer.options()))
+	if err != nil {
+		return nil, err
+	}
+	if err := dialer.adopt(options, kafka.OptValue(kgo.DialTimeout).(time.Duration)); err != nil {
+		kafka.Close()
+		return nil, err
+	}
+	return kafka, nil
+}
+
+// batchSizes are the limits of a topic's batches in a sender's first and second client.
+type batchSizes struct{ usual, large int }
+
+// sizesOf does not block. It returns the defaults for a topic whose settings are not loaded.
+func (o *sender) sizesOf(topic string) batchSizes {
 	if transactional, _ := o.batches.OptValues(kgo.TransactionalID)[1].(bool); transactional {
-		return math.MaxInt // a second client would fence the first
+		return batchSizes{usual: math.MaxInt} // a second client would fence the first
+	}
+
+	settings, loaded := o.limits.loaded(topic)
+	if !loaded {
+		topic = ""
 	}
 	limitOf := o.batches.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)
-	return int(limitOf(topic))
+	return batchSizes{usual: int(limitOf(topic)), large: int(settings.largeBytes)}
 }
 
 // produce is kgo's Produce for a record of any size. It does not block.
-func (o *sender) produce(s *inFlightRecord, aloneAbove int) {
+func (o *sender) produce(s *inFlightRecord, sizes batchSizes) {
+	size := s.size + batchOverhead + headerOverhead*len(s.kafka.Headers)
 	s.via = o
-	s.alone = s.size+batchOverhead+headerOverhead*len(s.kafka.Headers) > aloneAbove
+	s.oversized = size > sizes.usual
+	s.alone = size > sizes.large
+
 	o.mu.RLock()
-	if o.mu.drained == nil && !s.alone {
-		o.handOver(s)
+	if o.mu.drained == nil && !s.oversized {
+		o.handOver(o.batches, s)
 		o.mu.RUnlock()
 		return
 	}
 	o.mu.RUnlock()
+
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.mu.queue = append(o.mu.queue, s)
@@ -87,73 +120,124 @@ func (o *sender) fail(s *inFlightRecord, err error) {
 	o.finish(&s.kafka, err)
 }
 
-func (o *sender) handOver(s *inFlightRecord) {
+func (o *sender) handOver(kafka *kgo.Client, s *inFlightRecord) {
 	if err := s.withdrawn(); err != nil {
 		o.finish(&s.kafka, err)
 		return
 	}
-	o.batches.Produce(context.Background(), &s.kafka, o.finish)
+	kafka.Produce(context.Background(), &s.kafka, o.finish)
 }
 
 func (o *sender) drain() {
+	current := o.batches // the only client that may hold records
+	use := func(next *kgo.Client) {
+		if next != current {
+			_ = current.Flush(context.Background()) // closing the client completes every record
+			current = next
+		}
+	}
+
 	for {
-		o.mu.Lock()
-		queue := o.mu.queue
-		o.mu.queue = nil
-		if len(queue) == 0 {
-			close(o.mu.drained)
-			o.mu.drained = nil
-			o.mu.Unlock()
+		queue, ended := o.takeQueue(current == o.batches)
+		if ended {
 			return
 		}
-		o.mu.Unlock()
+		if len(queue) == 0 {
+			use(o.batches)
+		}
+
 		for _, s := range queue {
-			if s.alone {
-				o.finish(&s.kafka, o.sendAlone(s))
-			} else {
-				o.handOver(s)
+			alone := s.oversized && s.alone // s may be recycled once it is handed over
+			next, err := o.clientFor(s, current)
+			if err != nil {
+				o.finish(&s.kafka, err)
+				continue
+			}
+
+			use(next)
+			o.handOver(next, s)
+			if alone {
+				use(o.batches)
 			}
 		}
-		_ = o.batches.Flush(canceledCtx) // these have waited already: do not linger
+		_ = current.Flush(canceledCtx) // these have waited already: do not linger
 	}
 }
 
-func (o *sender) sendAlone(s *inFlightRecord) error {
-	_ = o.batches.Flush(context.Background()) // closing the client completes every record
-	if err := s.withdrawn(); err != nil {
-		return err
+// takeQueue empties the queue. If it is empty already and mayEnd is set, it ends the drain.
+func (o *sender) takeQueue(mayEnd bool) (queue []*inFlightRecord, ended bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	queue = o.mu.queue
+	o.mu.queue = nil
+
+	ended = mayEnd && len(queue) == 0
+	if ended {
+		close(o.mu.drained)
+		o.mu.drained = nil
 	}
-	single, err := o.client()
-	if err != nil {
-		return err
-	}
-	return single.ProduceSync(context.Background(), &s.kafka).FirstErr()
+	return queue, ended
 }
 
-func (o *sender) client() (_ *kgo.Client, err error) {
+// clientFor lets a small record follow large ones in their client, since each change costs a round trip.
+func (o *sender) clientFor(s *inFlightRecord, current *kgo.Client) (_ *kgo.Client, err error) {
+	switch {
+	case !s.oversized && s.alone:
+		return o.batches, nil
+	case !s.oversized:
+		return current, nil
+	}
+
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.ctx.Err() != nil {
 		return nil, ErrClosed
 	}
-	if o.mu.single == nil {
-		limit := min(maxRecordBytes, o.batches.OptValue(kgo.BrokerMaxWriteBytes).(int32))
-		o.mu.single, err = kgo.NewClient(append(o.options, kgo.ProducerBatchMaxBytes(limit), kgo.ProducerLinger(0))...)
+
+	kafka := &o.mu.large
+	limit := kgo.ProducerBatchMaxBytesFn(o.limits.largeOf)
+	if s.alone {
+		kafka = &o.mu.single
+		limit = kgo.ProducerBatchMaxBytes(min(maxRecordBytes, o.batches.OptValue(kgo.BrokerMaxWriteBytes).(int32)))
 	}
-	return o.mu.single, err
+	if *kafka == nil {
+		*kafka, err = kgo.NewClient(slices.Concat(o.options, []kgo.Opt{limit, kgo.ProducerLinger(0)})...)
+	}
+	return *kafka, err
+}
+
+// clients returns the clients that exist.
+func (o *sender) clients() []*kgo.Client {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	all := []*kgo.Client{o.batches, o.mu.large, o.mu.single}
+	return slices.DeleteFunc(all, func(kafka *kgo.Client) bool { return kafka == nil })
+}
+
+// flush returns when the sender holds no record, or when ctx ends.
+func (o *sender) flush(ctx context.Context) {
+	o.awaitDrain(ctx)
+	_ = o.batches.Flush(ctx) // its only error is that of ctx
+}
+
+func (o *sender) awaitDrain(ctx context.Context) {
+	o.mu.RLock()
+	drained := o.mu.drained
+	o.mu.RUnlock()
+	if drained == nil {
+		return
+	}
+
+	select {
+	case <-drained:
+	case <-ctx.Done():
+	}
 }
 
 // close fails the queued records. The caller has canceled ctx.
 func (o *sender) close() {
-	o.batches.Close()
-	o.mu.Lock()
-	single, drained := o.mu.single, o.mu.drained
-	o.mu.single = nil
-	o.mu.Unlock()
-	if single != nil {
-		single.Close()
+	for _, kafka := range o.clients() {
+		kafka.Close()
 	}
-	if drained != nil {
-		<-drained
-	}
+	o.awaitDrain(context.Background())
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
 )
 
 // ErrSerialize is wrapped by the error of a record whose key or value a serializer of this
@@ -28,7 +29,7 @@ func cannot(value any, as string) error { return fmt.Errorf("%w %T as %s", ErrSe
 
 // Serializers that exist in Kafka under the names that [SerializerNames] lists.
 var (
-	// Bytes passes []byte and string through as they are.
+	// Bytes passes []byte and string through as they are, and also types such as json.RawMessage.
 	Bytes Serializer = SerializerFunc(serializeBytes)
 	// Strings writes string as UTF-8; what a []byte holds is passed through.
 	Strings Serializer = SerializerFunc(serializeBytes)
@@ -46,7 +47,7 @@ var (
 	Doubles Serializer = SerializerFunc(serializeDouble)
 	// Booleans writes one byte, 0 or 1.
 	Booleans Serializer = SerializerFunc(serializeBoolean)
-	// ByType is the default: []byte and string as they are, int32 as Integers,
+	// ByType is the default: []byte and string as Bytes, int32 as Integers,
 	// int64 and int as Longs, int16 as Shorts, float32 as Floats, float64 as
 	// Doubles, bool as Booleans.
 	ByType Serializer = SerializerFunc(serializeByType)
@@ -59,7 +60,21 @@ func serializeBytes(_ string, value any) ([]byte, error) {
 	case string:
 		return []byte(v), nil
 	}
+	if plain, ok := underlyingText(value); ok {
+		return serializeBytes("", plain)
+	}
 	return nil, cannot(value, "bytes")
+}
+
+// underlyingText converts a value of a type such as json.RawMessage to its []byte or string.
+func underlyingText(value any) (plain any, ok bool) {
+	switch v := reflect.ValueOf(value); {
+	case v.Kind() == reflect.String:
+		return v.String(), true
+	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8:
+		return v.Bytes(), true
+	}
+	return nil, false
 }
 
 func serializeInteger(_ string, value any) ([]byte, error) {
@@ -139,6 +154,9 @@ func serializeByType(topic string, value any) ([]byte, error) {
 		return serializeDouble(topic, v)
 	case bool:
 		return serializeBoolean(topic, v)
+	}
+	if plain, ok := underlyingText(value); ok {
+		return serializeBytes(topic, plain)
 	}
 	return nil, fmt.Errorf("%w: %T has no serializer; set one with KeySerializer or ValueSerializer", ErrSerialize, value)
 }

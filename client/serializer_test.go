@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"math"
 	"testing"
@@ -91,6 +92,16 @@ func TestEachSerializerPropertySelectsARegisteredClass(t *testing.T) {
 		b, err := p.serialize(&Record{Key: "k", Value: "v"})
 		if got := string(b.key) + " " + string(b.value); err != nil || got != want {
 			t.Errorf("%s: %q, %v; want %q", name, got, err, want)
+		}
+	}
+}
+
+func TestNamedBytesAndStringsPassThrough(t *testing.T) {
+	for _, value := range []any{json.RawMessage("12"), json.Number("12")} {
+		for _, serializer := range []Serializer{ByType, Bytes, Strings} {
+			if got, err := serializer.Serialize("t", value); err != nil || string(got) != "12" {
+				t.Errorf("%T = %q, %v, want 12", value, got, err)
+			}
 		}
 	}
 }

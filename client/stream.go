@@ -46,7 +46,11 @@ type ownedPartition struct {
 	outOfRange  atomic.Bool // set by the fetcher, and cleared by the run loop
 	leaderEpoch int32       // of the last record fetched, or 0 after a reset; owned by the fetcher
 
-	committed int64 // last committed offset; owned by the run loop
+	// owned by the run loop
+	committed int64 // the last committed offset; -1: none known
+	written   bool  // this ownership has made a commit
+	held      bool  // a reset has chosen its position, and fetching has yet to start there
+	deleted   bool  // its topic is gone, so the next rebalance releases it
 }
 
 // chunk holds one partition's records from one fetch. Consumed records stay referenced
@@ -118,8 +122,8 @@ func (s *Stream) signal() {
 
 // Next returns the next record, blocking until there is one. The record then counts as
 // consumed, and may be committed before the caller has processed it; see Process. The error is
-// ErrClosed, ErrTimeout, that of ctx, or a partition's error. After a *kgo.ErrDataLoss, which
-// reports a truncated or recreated log, the stream continues.
+// ErrClosed, ErrTimeout, that of ctx, a rejected login, or a partition's error. After a
+// *kgo.ErrDataLoss, which reports a truncated or recreated log, the stream continues.
 //
 // Next returns no record once ctx has ended, and waits while the ZooKeeper session may have expired.
 func (s *Stream) Next(ctx context.Context) (m Message, err error) {

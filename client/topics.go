@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -37,29 +38,39 @@ type topicGate struct {
 	// stopsAtLogin fails the held records if a broker rejects the login. With the settings
 	// of a quick failover, kgo would repeat that login until the delivery timeout.
 	stopsAtLogin bool
+	// stopsAtMissing fails the held records of a missing topic, which kgo would retry without limit.
+	stopsAtMissing bool
 
 	mu struct {
 		sync.Mutex
 		waiting map[string][]*inFlightRecord
 		missing map[string]bool // topics that were waited for in vain
+		plain   map[string]bool // topics that have left the first sender
 		idle    chan struct{}   // closed while nothing waits
 	}
 }
 
 // route is how a topic's records are sent.
 type route struct {
-	sender     *sender
-	aloneAbove int
+	sender *sender
+	sizes  batchSizes
 }
 
-func newTopicGate(senders []*sender, limits *batchLimits, delivery time.Duration) *topicGate {
+func newTopicGate(c *producerConfig, senders []*sender, limits *batchLimits, delivery time.Duration) *topicGate {
 	n := &topicGate{kafka: senders[0].batches, senders: senders, limits: limits, wait: topicWait}
+	n.stopsAtLogin = c.failoverTimeout > 0 || c.command != nil
+	if c.command != nil {
+		n.stopsAtMissing = !c.command.AwaitsTopic
+		delivery = cmp.Or(delivery, c.command.TopicTimeout)
+	}
 	if delivery > 0 {
 		n.wait = min(topicWait, delivery/2) // leaves kgo the time to name the cause
 	}
+
 	n.ready.Store(&map[string]route{})
 	n.mu.waiting = map[string][]*inFlightRecord{}
 	n.mu.missing = map[string]bool{}
+	n.mu.plain = map[string]bool{}
 	n.mu.idle = make(chan struct{})
 	close(n.mu.idle)
 	return n
@@ -69,48 +80,75 @@ func newTopicGate(senders []*sender, limits *batchLimits, delivery time.Duration
 // once it is or the wait times out. It does not block.
 func (n *topicGate) submit(ctx context.Context, s *inFlightRecord) {
 	topic := s.kafka.Topic
-	if r, ready := (*n.ready.Load())[topic]; ready {
-		r.sender.produce(s, r.aloneAbove)
+
+	// A route that fallBack can end is used only under the lock.
+	if r, ready := (*n.ready.Load())[topic]; ready && r.sender == n.fallback() {
+		r.sender.produce(s, r.sizes)
 		return
 	}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if r, ready := (*n.ready.Load())[topic]; ready {
-		r.sender.produce(s, r.aloneAbove)
+		r.sender.produce(s, r.sizes)
 		return
 	}
+
 	list, begun := n.mu.waiting[topic]
 	if len(n.mu.waiting) == 0 {
 		n.mu.idle = make(chan struct{})
 	}
 	n.mu.waiting[topic] = append(list, s)
 	if !begun {
-		go n.await(ctx, topic, n.mu.missing[topic])
+		go n.await(ctx, topic, n.mu.missing[topic], n.mu.plain[topic])
 	}
 }
 
-func (n *topicGate) await(ctx context.Context, topic string, wasMissing bool) {
+func (n *topicGate) await(ctx context.Context, topic string, wasMissing, plain bool) {
+	senders := n.senders
+	if plain {
+		// The earlier records must reach the second sender first. Other topics may keep the first one busy.
+		flushing, cancel := context.WithTimeout(ctx, n.wait)
+		senders[0].flush(flushing)
+		cancel()
+		senders = senders[1:]
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, n.wait)
 	defer cancel()
-	r := route{n.senders[0], n.senders[0].aloneAbove("")}
+	r := route{sender: senders[0]}
 	ready := false
 	metadata, missing, err := n.find(ctx, topic, wasMissing)
-	rejected := n.stopsAtLogin && isRejectedLogin(err)
 	if metadata != nil {
 		settings := n.limits.load(ctx, topic, mayDescribeConfigs(metadata))
-		r.sender, ready = chooseSender(ctx, n.senders, settings)
-		r.aloneAbove = r.sender.aloneAbove(topic)
+		r.sender, ready = chooseSender(ctx, senders, settings)
+		n.limits.of(topic) // settles the limits if load has failed
+	}
+	r.sizes = r.sender.sizesOf(topic)
+
+	var failure error
+	switch {
+	case n.stopsAtLogin && isRejectedLogin(err):
+		failure = err
+	case n.stopsAtMissing && missing:
+		failure = kerr.UnknownTopicOrPartition
 	}
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.mu.plain[topic] && !plain {
+		go n.await(senders[0].ctx, topic, wasMissing, true) // fallBack was called meanwhile
+		return
+	}
+
 	for _, s := range n.mu.waiting[topic] {
-		if rejected {
-			r.sender.fail(s, err)
+		if failure != nil {
+			r.sender.fail(s, failure)
 			continue
 		}
-		r.sender.produce(s, r.aloneAbove)
+		r.sender.produce(s, r.sizes)
 	}
+
 	delete(n.mu.waiting, topic)
 	if ready {
 		n.setRouteLocked(topic, r)
@@ -132,16 +170,41 @@ func (n *topicGate) setRouteLocked(topic string, r route) {
 	n.ready.Store(&routes)
 }
 
+// prepare makes the requests that a topic's first record would wait for. It creates no topic.
+func (n *topicGate) prepare(ctx context.Context, topic string) {
+	req := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, IncludeTopicAuthorizedOperations: true}
+	resp, err := req.RequestWith(ctx, n.kafka)
+	if err != nil || len(resp.Topics) != 1 || resp.Topics[0].ErrorCode != 0 {
+		return
+	}
+
+	// The first record repeats whatever fails here.
+	var requests sync.WaitGroup
+	requests.Go(func() { n.limits.load(ctx, topic, mayDescribeConfigs(&resp.Topics[0])) })
+	requests.Go(func() { _, _, _ = n.kafka.ProducerID(ctx) })
+	requests.Wait()
+}
+
+// fallback returns the sender without idempotence, or the only one.
+func (n *topicGate) fallback() *sender { return n.senders[len(n.senders)-1] }
+
+// senderOf returns the sender that takes a topic's records.
+func (n *topicGate) senderOf(topic string) *sender {
+	return cmp.Or((*n.ready.Load())[topic].sender, n.senders[0])
+}
+
 // fallBack sends a topic's later records without idempotence, if that is optional.
 func (n *topicGate) fallBack(topic string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	last := n.senders[len(n.senders)-1]
-	r, ready := (*n.ready.Load())[topic]
-	if ready && r.sender != last {
-		r.sender = last
-		n.setRouteLocked(topic, r)
+	if len(n.senders) == 1 || n.mu.plain[topic] {
+		return
 	}
+
+	n.mu.plain[topic] = true
+	routes := maps.Clone(*n.ready.Load())
+	delete(routes, topic)
+	n.ready.Store(&routes)
 }
 
 // drained returns when nothing is held back, or with ctx's error.

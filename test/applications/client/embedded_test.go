@@ -155,6 +155,26 @@ func (e *embedded) deleteBefore(topic string, offset int64) {
 	})
 }
 
+// deleteTopic returns once ZooKeeper no longer has "t".
+func (e *embedded) deleteTopic() {
+	e.t.Helper()
+	_, err := e.admin.DeleteTopic(e.ctx, "t")
+	fixture.Check(e.t, err)
+
+	real.Until(e.t, time.Minute, "the topic is deleted", func() bool {
+		_, exists, err := e.zk.Exists(e.ctx, znode.TopicPath("t"))
+		return err == nil && !exists
+	})
+}
+
+func (e *embedded) createTopic(partitions int32) {
+	e.t.Helper()
+	real.Until(e.t, time.Minute, "the topic is created", func() bool {
+		_, err := e.admin.CreateTopic(e.ctx, partitions, 1, nil, "t")
+		return err == nil
+	})
+}
+
 func wantError(t *testing.T, err error, targets ...error) {
 	t.Helper()
 	for _, target := range targets {

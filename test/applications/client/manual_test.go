@@ -41,6 +41,8 @@ func buildPrograms(t *testing.T, page string) (binaries []string) {
 func TestTheProgramsOfTheManualLoseNothingToSignals(t *testing.T) {
 	t.Parallel()
 	programs := buildPrograms(t, "develop/go.md")
+	t.Run("franz-go", func(t *testing.T) { runSecureWorker(t, programs[2]) })
+
 	e := startEmbedded(t, 1, barnabastest.WithTopic("orders", 1))
 	listen := fmt.Sprint("127.0.0.1:", real.FreePort(t))
 	server := exec.CommandContext(e.ctx, programs[0], e.Addrs()[0], listen)
@@ -89,4 +91,23 @@ func TestTheProgramsOfTheManualLoseNothingToSignals(t *testing.T) {
 	if err != nil || len(handled) != orders {
 		t.Errorf("%d of %d orders were handled: %v", len(handled), orders, err)
 	}
+}
+
+// runSecureWorker runs the page's franz-go program on the cluster of barnabas init.
+func runSecureWorker(t *testing.T, program string) {
+	c := fixture.Init(t, 1, fixture.With("offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"))
+	c.CreateTopic("orders", 1)
+	c.Produce("orders", "1=bread", "2=cake")
+
+	dir := t.TempDir()
+	password := filepath.Join(dir, "password")
+	fixture.Check(t, os.WriteFile(password, []byte("a password for this test\n"), 0o600))
+	c.Run("users create baker --consume orders --group bakery --password-file " + password + " --out " + dir)
+
+	worker := real.Start(t, "worker", exec.Command(program, c.Bootstrap, filepath.Join(dir, "ca.pem"), password))
+	worker.UntilRunning(time.Minute, "prints the orders", func() bool { return strings.Contains(worker.Output(), "bread\ncake\n") })
+	if status := worker.Stop(); status != 0 {
+		t.Errorf("status after SIGTERM = %d, want 0", status)
+	}
+	c.AwaitCommitted("bakery", "orders", 2)
 }

@@ -65,7 +65,14 @@ func runModel(t *testing.T, seed uint64) {
 	key, value, _ := strings.Cut(real.PatientPeers, "=")
 	m := &model{random: rand.New(rand.NewPCG(seed, 0)), ledger: newLedger(t)}
 	m.embedded = startEmbedded(t, modelPartitions, barnabastest.WithBrokers(modelBrokers),
-		barnabastest.WithTopic("jobs", 1), barnabastest.WithProperty(key, value))
+		barnabastest.WithTopic("jobs", 1), barnabastest.WithTopic("payments", 1),
+		barnabastest.WithTopic("crash", 1), barnabastest.WithTopic("idle", 1), barnabastest.WithProperty(key, value))
+	m.ctx = within(t, 10*time.Minute)
+
+	m.moveIdleOffset()
+	m.crashNewGroup()
+	m.runTransactions()
+
 	faults := []fault{noFault, noFault, brokerStops, brokerStops, brokersHang, sessionExpires, offsetExpires}
 	m.random.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
 	for _, f := range faults {

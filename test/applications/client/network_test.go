@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"barnabas/client"
@@ -17,7 +18,10 @@ import (
 // network relays a client's connections over loopback, and can hold back their bytes.
 // Its goroutines end with the test.
 type network struct {
-	t  testing.TB
+	t testing.TB
+	// losesResponses closes each connection on which its target responds.
+	losesResponses atomic.Bool
+
 	mu struct {
 		sync.Mutex
 		relays map[string]string // by target
@@ -97,16 +101,20 @@ func (n *network) serve(near net.Conn, target string) {
 		near.Close()
 		return
 	}
-	go n.forward(near, far, target)
-	n.forward(far, near, target)
+	go n.forward(near, far, target, true)
+	n.forward(far, near, target, false)
 }
 
-func (n *network) forward(to, from net.Conn, target string) {
+func (n *network) forward(to, from net.Conn, target string, responses bool) {
 	defer to.Close()
 	buffer := make([]byte, 16<<10)
 	for {
 		size, readErr := from.Read(buffer)
 		n.awaitThaw(target)
+		if responses && n.losesResponses.Load() {
+			return
+		}
+
 		_, writeErr := to.Write(buffer[:size])
 		if readErr != nil || writeErr != nil {
 			return

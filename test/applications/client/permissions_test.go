@@ -3,6 +3,7 @@
 package client
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const aclAuthorizer = "kafka.security.authorizer.AclAuthorizer"
@@ -70,10 +72,43 @@ func TestQuickFailoverWritesToAnOldMessageFormat(t *testing.T) {
 	fixture.Check(t, p.Send(ctx, &client.Record{Topic: "described"}))
 
 	// The producer learns the format of this topic only from a rejection.
-	wantError(t, p.Send(ctx, record("rejected")), kerr.UnsupportedForMessageFormat)
-	results, err := p.SendSync(ctx, record("next"))
-	if err != nil || results[0].Offset != 0 {
-		t.Errorf("the result is %+v", results[0])
+	const count = 20_000 // some are sent after that rejection
+	first := time.Now().Add(-time.Hour).Truncate(time.Millisecond)
+	for i := range count {
+		fixture.Check(t, p.SendAsync(ctx, &client.Record{Topic: "t", Value: fmt.Sprint(i), Timestamp: first}, nil))
+	}
+	fixture.Check(t, p.Flush(ctx))
+
+	drain(t, broker, "t", count, func(r *kgo.Record) {
+		if string(r.Value) != fmt.Sprint(r.Offset) || !r.Timestamp.Equal(first) {
+			t.Fatalf("offset %d has record %s of %v, want record %[1]d of %[4]v", r.Offset, r.Value, r.Timestamp, first)
+		}
+	})
+}
+
+func TestAConsumerReturnsARejectedLogin(t *testing.T) {
+	const module = "org.apache.kafka.common.security.plain.PlainLoginModule required "
+	e := startEmbedded(t, 1,
+		barnabastest.WithProperty("listeners", "PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0"),
+		barnabastest.WithProperty("sasl.enabled.mechanisms", "PLAIN"),
+		barnabastest.WithProperty("listener.name.sasl_plaintext.plain.sasl.jaas.config", module+`user_app="right";`),
+	)
+	member, _ := e.join()
+	member.Close() // the group "g" now has an offset, so its rebalance asks no broker
+
+	for _, group := range []string{"g", "new"} {
+		c, err := client.NewConsumer(e.ctx, client.ZooKeeper(e.ZooKeeper()), client.Group(group), client.Logger(quiet),
+			client.Rebalances(1000, time.Second), client.ConsumerProperties(map[string]string{
+				"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.jaas.config": module + `username="app" password="wrong";`,
+			}))
+		fixture.Check(t, err)
+
+		streams, err := c.Streams(e.ctx, map[string]int{"t": 1})
+		if err == nil {
+			_, err = streams["t"][0].Next(e.ctx)
+		}
+		c.Close()
+		wantError(t, err, kerr.SaslAuthenticationFailed)
 	}
 }
 

@@ -5,6 +5,7 @@ package client
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -59,6 +60,50 @@ func TestAsynchronousSendOutlivesItsContextAndItsMemory(t *testing.T) {
 	fixture.Check(t, p.Close(within(t, 50*time.Second)))
 	e.wantValues(want...)
 	wantError(t, p.Send(e.ctx, record("late")), client.ErrClosed)
+}
+
+func TestAReusedValueReachesThePartitionerOnFailedAndClose(t *testing.T) {
+	type order struct{ Lines []int }
+	describe := func(r *client.Record) string { return fmt.Sprint(r.Key, r.Value.(*order).Lines) }
+	e := startEmbedded(t, 1)
+
+	for _, hasCallback := range []bool{true, false} {
+		var partitioned, failed []string
+		noteFailed := func(err *client.SendError) {
+			for _, r := range err.Records() {
+				failed = append(failed, describe(r))
+			}
+		}
+		n := newNetwork(t)
+		options := []client.ProducerOption{
+			n.option(), client.SendMode(client.Async),
+			client.ValueSerializer(client.SerializerFunc(func(_ string, value any) ([]byte, error) { return json.Marshal(value) })),
+			client.PartitionWith(client.PartitionerFunc(func(r *client.Record, _ []byte, _ int) int {
+				partitioned = append(partitioned, describe(r))
+				return -1 // fails the record
+			})),
+		}
+		if hasCallback {
+			options = append(options, client.OnFailed(noteFailed))
+		}
+		p := e.producer(options...)
+
+		// The partitioner runs only once the topic's metadata has arrived.
+		n.freeze(e.Addrs()...)
+		key, value := []byte{0}, &order{Lines: []int{0}}
+		for range 3 {
+			fixture.Check(t, p.Send(e.ctx, &client.Record{Topic: "t", Key: key, Value: value}))
+			key[0]++
+			value.Lines[0]++
+		}
+		n.thaw()
+
+		if err, ok := errors.AsType[*client.SendError](p.Close(e.ctx)); ok {
+			noteFailed(err)
+		}
+		fixture.Equal(t, partitioned, "[0] [0]", "[1] [1]", "[2] [2]")
+		fixture.Equal(t, failed, partitioned...)
+	}
 }
 
 func TestFlushReturnsUnreportedFailuresOnceAndInBoundedMemory(t *testing.T) {

@@ -130,3 +130,33 @@ func TestAConsumerResetsWhenTheLeaderEpochGoesBack(t *testing.T) {
 	fixture.Check(t, c.Commit(e.ctx))
 	e.wantCommitted(1)
 }
+
+func TestAConsumerReadsAllOfARecreatedTopic(t *testing.T) {
+	for name, option := range map[string]client.ConsumerOption{
+		"auto-commit":    client.AutoCommit(time.Hour),
+		"manual commits": client.AutoCommit(0),
+		"dual commits":   client.OffsetStorage(client.InBoth),
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := startEmbedded(t, 1, barnabastest.WithProperty("auto.create.topics.enable", "false"))
+			n := newNetwork(t)
+			absence := &logCounter{text: "does not exist"}
+			c, stream := e.join(option, absence.option(), client.OffsetReset(client.Largest), n.option())
+			e.fill("t", 100)
+			takeSome(t, stream, 100)
+			fixture.Check(t, c.Commit(e.ctx))
+
+			e.deleteTopic()
+			real.Until(t, time.Minute, "the absence is logged", func() bool { return absence.lines.Load() > 0 })
+
+			// The old offset is within the new log by the time that the consumer reaches a broker.
+			n.freeze(e.Addrs()...)
+			e.createTopic(1)
+			e.fill("t", 300)
+			n.thaw()
+			for offset := range int64(300) {
+				e.wantNext(stream, offset)
+			}
+		})
+	}
+}

@@ -4,10 +4,12 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
 	"barnabas/client"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -73,4 +75,37 @@ func TestATransactionTakesRecordsLargerThanABatch(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestADeferredAbortWorksWithAnEndedContext(t *testing.T) {
+	e := startEmbedded(t, 1)
+	p := e.producer(client.Transactional("id", time.Minute))
+	fixture.Check(t, p.Abort(ended()))
+
+	fixture.Check(t, errors.Join(p.Begin(), p.Send(e.ctx, record("aborted")), p.SendAsync(e.ctx, record("queued"), nil)))
+	_ = p.Abort(ended()) // it need not have finished
+	fixture.Check(t, errors.Join(p.Begin(), p.Send(e.ctx, record("committed")), p.Commit(e.ctx), p.Abort(ended())))
+
+	fixture.Check(t, p.SendAsync(e.ctx, record("without Begin"), nil))
+	fixture.Contains(t, fmt.Sprint(p.Commit(e.ctx)), "not in a transaction")
+
+	_, stream := e.join(client.ConsumerProperties(map[string]string{"isolation.level": "read_committed"}))
+	m, err := stream.Next(e.ctx)
+	fixture.Check(t, err)
+	fixture.Equal(t, []string{string(m.Value)}, "committed")
+}
+
+func TestCloseEndsACommitWhoseOutcomeStaysUnknown(t *testing.T) {
+	e := startEmbedded(t, 1)
+	n := newNetwork(t)
+	p := e.producer(client.Transactional("id", 15*time.Minute), n.option())
+	fixture.Check(t, errors.Join(p.Begin(), p.Send(e.ctx, record("v"))))
+
+	n.freeze(e.Addrs()...)
+	real.Until(t, time.Minute, "the commit begins", func() bool {
+		return errors.Is(p.Commit(within(t, 20*time.Millisecond)), client.ErrOutcomeUnknown)
+	})
+	fixture.Check(t, p.Close(ended()))
+	wantError(t, p.Commit(e.ctx), client.ErrOutcomeUnknown, client.ErrClosed)
+	wantError(t, p.Abort(e.ctx), client.ErrOutcomeUnknown)
 }
