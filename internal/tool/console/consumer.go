@@ -35,11 +35,13 @@ func ConsoleConsumerCommand() *cli.Command {
 		},
 		Options: []cli.Option{
 			cli.Bootstrap,
+			{Name: "command-property", Arg: "String: consumer_prop", Text: "The newer name of --consumer-property."},
 			{Name: "consumer-property", Arg: "String: consumer_prop", Text: "A mechanism to pass user-defined properties in the form key=value to the consumer."},
 			{Name: "consumer.config", Arg: "String: config file", Text: "Consumer config properties file. Note that [consumer-property] takes precedence over this config."},
 			{Name: "enable-systest-events", Text: "Log lifecycle events of the consumer in addition to logging consumed messages. (This is specific for system tests.)"},
 			{Name: "formatter", Arg: "String: class", Default: "org.apache.kafka.tools.consumer.DefaultMessageFormatter", Text: "The name of a class to use for formatting kafka messages for display.", Values: formatters()},
 			{Name: "formatter-config", Arg: "String: config file", Text: "Config properties file to initialize the message formatter. Note that [property] takes precedence over this config."},
+			{Name: "formatter-property", Arg: "String: prop", Text: "The newer name of --property."},
 			{Name: "from-beginning", Text: "If the consumer does not already have an established offset to consume from, start with the earliest message present in the log rather than the latest message."},
 			{Name: "group", Arg: "String: consumer group id", Group: true, Text: "The consumer group id of the consumer."},
 			{Name: "include", Arg: "String: Java regex (String)", Text: "Regular expression specifying list of topics to include for consumption."},
@@ -83,6 +85,13 @@ type consoleConsumer struct {
 func (o *consoleConsumer) inGroup() bool { return o.props["group.id"] != "" && !o.hasPartition }
 
 func runConsoleConsumer(c *cli.Call) error {
+	if err := acceptNewName(c.Args, "property", "formatter-property"); err != nil {
+		return err
+	}
+	if err := acceptNewName(c.Args, "consumer-property", "command-property"); err != nil {
+		return err
+	}
+
 	if c.DryRun() && c.Args.Count("zookeeper", "delete-consumer-offsets") < 2 {
 		return cli.Usage("--dry-run previews --zookeeper with --delete-consumer-offsets. \"barnabas consume\" reads without any change.")
 	}

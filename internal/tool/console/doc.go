@@ -8,6 +8,8 @@
 //  3. A producer stops at its first failure. It calls a line stored only if a broker acknowledged it,
 //     and not stored only if the line was never sent or a broker rejected it.
 //  4. A commit that no coordinator has confirmed is an error.
+//  5. A producer times out when nothing is acknowledged. Time in its own queue counts only against a
+//     delivery.timeout.ms that the user has set.
 //
 // Under the names of Kafka's scripts, Kafka's behavior replaces 3 and 4.
 package console

@@ -3,13 +3,11 @@ package console
 import (
 	"cmp"
 	"maps"
-	"math"
 	"os"
-	"strconv"
+	"time"
 
 	"barnabas/internal/tool/cli"
-
-	"github.com/twmb/franz-go/pkg/kgo"
+	"barnabas/internal/tool/console/delivery"
 )
 
 // ProduceCommand is the console producer with safe settings. Kafka has no counterpart.
@@ -68,10 +66,17 @@ func runProduce(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	props, err := idempotentProperties(c)
+
+	props, policy, err := produceSettings(c)
 	if err != nil {
 		return err
 	}
+	s, err := newSender(c, props, policy)
+	if err != nil {
+		return err
+	}
+	defer s.close()
+
 	to, err := lookUpDestination(c.Context, props, topic)
 	if to.missing {
 		err = c.CautionUnknown("topic", topic, to.others, producingCreates)
@@ -79,9 +84,8 @@ func runProduce(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	// Only the delivery timeout ends the retries, even of a request that may have been written.
-	// A topic that no broker creates is not worth that wait.
-	sent, err := sendInput(c, props, to, kgo.AllowIdempotentProduceCancellation(), kgo.UnknownTopicRetries(20))
+
+	sent, err := s.sendInput(props, to)
 	switch {
 	case err != nil:
 		return err
@@ -104,26 +108,32 @@ func misplacedFile(a *cli.Args) error {
 	return nil
 }
 
-// idempotentProperties returns the client's properties with the settings that produce promises.
-func idempotentProperties(c *cli.Call) (map[string]string, error) {
+// produceSettings returns the client's properties with the settings that produce promises.
+func produceSettings(c *cli.Call) (map[string]string, *delivery.Policy, error) {
 	given, err := cli.ReadProperties(c.Args.Text("command-config"))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+
+	policy := &delivery.Policy{ConnectsEarly: true, LargeBatches: given["batch.size"] == ""}
+	if given["delivery.timeout.ms"] == "" {
+		policy.Timeout = time.Minute
+	}
+
 	props := map[string]string{
-		"batch.size":          "16384",   // within any usual max.message.bytes
-		"buffer.memory":       "8388608", // also bounds what is unknown after an outage
-		"linger.ms":           "5",
-		"delivery.timeout.ms": "60000",
-		"retries":             strconv.Itoa(math.MaxInt32),
+		"batch.size":                   "16384",   // for a topic whose max.message.bytes is unknown
+		"buffer.memory":                "8388608", // also bounds what is unknown after an outage
+		"linger.ms":                    "5",
+		"queue.buffering.max.messages": "65536",
 	}
 	maps.Copy(props, given)
 	props["bootstrap.servers"] = c.Servers(c.Args.Text("bootstrap-server"), given)
 	props["enable.idempotence"] = "true"
 	props["acks"] = "all"
+
 	// The file may be that of an application, which its transactional id would fence.
 	for _, name := range []string{"transactional.id", "request.required.acks", "key.serializer", "value.serializer"} {
 		delete(props, name)
 	}
-	return props, nil
+	return props, policy, nil
 }

@@ -1,7 +1,10 @@
 package console
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +13,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/console/delivery"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -28,17 +32,19 @@ func ConsoleProducerCommand() *cli.Command {
 			{Name: "batch-size", Arg: "Integer: size", Default: "16384", Text: "Number of bytes to send in a single batch if they are not being sent synchronously. please note that this option will be replaced if max-partition-memory-bytes is also set"},
 			cli.Bootstrap,
 			{Name: "broker-list", Arg: "String: broker-list", Text: "DEPRECATED, use --bootstrap-server instead; ignored if --bootstrap-server is specified. The broker list string in the form HOST1:PORT1,HOST2:PORT2."},
+			{Name: "command-property", Arg: "String: producer_prop", Text: "The newer name of --producer-property."},
 			{Name: "compression-codec", Arg: "String: compression-codec", Optional: true, Values: []string{"none", "gzip", "snappy", "lz4", "zstd"}, Text: "The compression codec: either 'none', 'gzip', 'snappy', 'lz4', or 'zstd'. If specified without value, then it defaults to 'gzip'"},
 			{Name: "line-reader", Arg: "String: reader_class", Default: "kafka.tools.ConsoleProducer$LineMessageReader", Text: "The class name of the class to use for reading lines from standard in. By default each line is read as a separate message."},
-			{Name: "max-block-ms", Arg: "Long: max block on send", Default: "60000", Text: "The max time that the producer will block for during a send request."},
+			{Name: "max-block-ms", Arg: "Long: max block on send", Text: "The max time that the producer will block for during a send request. By default it waits a minute for its topic, and for room in its buffer as long as it retries."},
 			{Name: "max-memory-bytes", Arg: "Long: total memory in bytes", Default: "33554432", Text: "The total memory used by the producer to buffer records waiting to be sent to the server. This is the option to control `buffer.memory` in producer configs."},
 			{Name: "max-partition-memory-bytes", Arg: "Integer: memory in bytes per partition", Default: "16384", Text: "The size of a partition's batches. This is the option to control `batch.size` in producer configs."},
-			{Name: "message-send-max-retries", Arg: "Integer", Default: "3", Text: "How often the producer tries again before it gives up and drops the message. This is the option to control `retries` in producer configs."},
+			{Name: "message-send-max-retries", Arg: "Integer", Text: "How often the producer tries again before it gives up and drops the message. By default it tries until no message has been acknowledged for two minutes. This is the option to control `retries` in producer configs."},
 			{Name: "metadata-expiry-ms", Arg: "Long: metadata expiration interval", Default: "300000", Text: "The period of time in milliseconds after which we force a refresh of metadata even if we haven't seen any leadership changes."},
 			{Name: "producer-property", Arg: "String: producer_prop", Text: "A mechanism to pass user-defined properties in the form key=value to the producer."},
 			{Name: "producer.config", Arg: "String: config file", Text: "Producer config properties file. Note that [producer-property] takes precedence over this config."},
 			{Name: "property", Arg: "String: prop", Text: "A property in the form key=value for the reader of lines. Default properties include:\nparse.key=false\nparse.headers=false\nignore.error=false\nkey.separator=\\t\nheaders.delimiter=\\t\nheaders.separator=,\nheaders.key.separator=:\nnull.marker=   When set, any fields (key, value and headers) equal to this will be replaced by null\nDefault parsing pattern when:\nparse.headers=true and parse.key=true: \"h1:v1,h2:v2...\\tkey\\tvalue\"\nparse.key=true: \"key\\tvalue\"\nparse.headers=true: \"h1:v1,h2:v2...\\tvalue\"" + serdeHelp},
 			{Name: "reader-config", Arg: "String: config file", Text: "Config properties file for the message reader. Note that [property] takes precedence over this config."},
+			{Name: "reader-property", Arg: "String: prop", Text: "The newer name of --property."},
 			{Name: "request-required-acks", Arg: "String: request required acks", Default: "-1", Text: "The required `acks` of the producer requests"},
 			{Name: "request-timeout-ms", Arg: "Integer: request timeout ms", Default: "1500", Text: "The ack timeout of the producer requests. Value must be non-negative and non-zero."},
 			{Name: "retry-backoff-ms", Arg: "Long", Default: "100", Text: "The pause before each retry. This is the option to control `retry.backoff.ms` in producer configs."},
@@ -58,6 +64,10 @@ func runConsoleProducer(c *cli.Call) error {
 	if err := a.Require("topic"); err != nil {
 		return err
 	}
+	if err := cmp.Or(acceptNewName(a, "property", "reader-property"), acceptNewName(a, "producer-property", "command-property")); err != nil {
+		return err
+	}
+
 	servers := a.Text("bootstrap-server")
 	if servers == "" {
 		servers = a.Text("broker-list")
@@ -72,43 +82,65 @@ func runConsoleProducer(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	var to destination
 	if !c.Script {
 		ctx, cancel := context.WithTimeout(c.Context, lookupTimeout)
 		defer cancel()
-		to, _ = lookUpDestination(ctx, props, a.Text("topic")) // the producer waits for its brokers, and reports their errors
+		to, err = lookUpDestination(ctx, props, a.Text("topic"))
+
+		// That usually means a wrong security.protocol. After any other error, the producer waits for its brokers.
+		if _, hungUp := errors.AsType[*kgo.ErrFirstReadEOF](err); hungUp {
+			return err
+		}
 	}
+
 	// To create a topic by producing to it is usual here, so only a likely misspelling is reported.
 	if to.missing && cli.Nearest(a.Text("topic"), to.others) != "" {
 		if err := c.CautionUnknown("topic", a.Text("topic"), to.others, producingCreates); err != nil {
 			return err
 		}
 	}
-	var options []kgo.Opt
-	if needsDefaultDeliveryTimeout(props) {
-		// As a property, it would make the producer copy each record.
-		options = append(options, kgo.RecordDeliveryTimeout(defaultDeliveryTimeout))
+
+	s, err := newSender(c, props, consolePolicy(props, c.Script))
+	if err != nil {
+		return err
 	}
-	_, err = sendInput(c, props, to, options...)
+	defer s.close()
+
+	_, err = s.sendInput(props, to)
 	return err
 }
 
-// defaultDeliveryTimeout is Kafka's default of delivery.timeout.ms.
-const defaultDeliveryTimeout = 2 * time.Minute
+// Kafka's defaults of delivery.timeout.ms and max.block.ms.
+const (
+	defaultDeliveryTimeout = 2 * time.Minute
+	defaultMaxBlock        = time.Minute
+)
 
-// needsDefaultDeliveryTimeout reports whether package client would derive a shorter one. It allows only for a
-// record's own attempts, which are short here, so records would expire in the queue behind a slow broker.
-func needsDefaultDeliveryTimeout(props map[string]string) bool {
-	if _, set := props["delivery.timeout.ms"]; set {
-		return false
-	}
+// consolePolicy waits as long as Kafka's producer does, but counts from the last acknowledgement.
+func consolePolicy(props map[string]string, script bool) *delivery.Policy {
+	policy := &delivery.Policy{AwaitsTopic: script}
 	number := func(key string) float64 {
 		n, _ := strconv.ParseFloat(strings.TrimSpace(props[key]), 64) // the producer rejects an invalid one
 		return n
 	}
-	attemptMs := number("request.timeout.ms") + max(number("retry.backoff.ms"), 1000)
-	derivedMs := (number("retries")+1)*attemptMs + number("linger.ms")
-	return derivedMs < float64(defaultDeliveryTimeout.Milliseconds())
+
+	_, hasDeliveryTimeout := props["delivery.timeout.ms"]
+	if !hasDeliveryTimeout {
+		// The attempts that the user has asked for may take longer than the default.
+		attemptMs := number("request.timeout.ms") + max(number("retry.backoff.ms"), 1000)
+		allMs := min((number("retries")+1)*attemptMs, math.MaxInt32)
+		attempts := time.Duration(allMs) * time.Millisecond
+		policy.Timeout = max(defaultDeliveryTimeout, attempts)
+		policy.TopicTimeout = max(defaultMaxBlock, attempts)
+	}
+
+	// The first metadata takes a moment even in a healthy cluster.
+	if ms := min(number("max.block.ms"), math.MaxInt32); ms > 0 {
+		policy.TopicTimeout = max(time.Duration(ms)*time.Millisecond, lookupTimeout)
+	}
+	return policy
 }
 
 // producerProperties merges --producer.config, the options and --producer-property, in
@@ -133,13 +165,22 @@ func producerProperties(c *cli.Call, servers string) (map[string]string, error) 
 		props["compression.type"] = codec
 	}
 	for option, name := range map[string]string{
-		"timeout": "linger.ms", "request-required-acks": "acks", "request-timeout-ms": "request.timeout.ms", "message-send-max-retries": "retries",
-		"retry-backoff-ms": "retry.backoff.ms", "max-memory-bytes": "buffer.memory", "metadata-expiry-ms": "metadata.max.age.ms", "max-block-ms": "max.block.ms",
+		"timeout": "linger.ms", "request-required-acks": "acks", "request-timeout-ms": "request.timeout.ms",
+		"retry-backoff-ms": "retry.backoff.ms", "max-memory-bytes": "buffer.memory", "metadata-expiry-ms": "metadata.max.age.ms",
 	} {
 		if _, set := props[name]; !set || a.Has(option) {
 			props[name] = a.Text(option)
 		}
 	}
+
+	// Kafka counts no failed connection against its three retries, and has no limit on queued records.
+	// The same defaults here would drop lines in an outage that Kafka's producer outlasts.
+	for option, name := range map[string]string{"message-send-max-retries": "retries", "max-block-ms": "max.block.ms"} {
+		if a.Has(option) {
+			props[name] = a.Text(option)
+		}
+	}
+
 	size := "batch-size"
 	if a.Has("max-partition-memory-bytes") {
 		size = "max-partition-memory-bytes"

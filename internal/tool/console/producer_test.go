@@ -1,25 +1,32 @@
 package console
 
-import "testing"
+import (
+	"math"
+	"testing"
+	"time"
+)
 
-func TestTheDefaultDeliveryTimeoutYieldsToTheSettings(t *testing.T) {
+func TestTheDefaultTimeoutsYieldToTheSettings(t *testing.T) {
+	const longest = math.MaxInt32 * time.Millisecond
 	for _, tc := range []struct {
-		name, value string
-		want        bool
+		name, value  string
+		timeout      time.Duration
+		topicTimeout time.Duration
 	}{
-		{"retries", "3", true},
-		{"retries", "0", true},
-		{"delivery.timeout.ms", "5000", false},
-		// Package client derives a longer timeout from these, or none.
-		{"retries", "2147483647", false},
-		{"request.timeout.ms", "30000", false},
-		{"retry.backoff.ms", "60000", false},
-		{"linger.ms", "300000", false},
+		{"retries", "3", 2 * time.Minute, time.Minute},
+		{"retries", "0", 2 * time.Minute, time.Minute},
+		{"delivery.timeout.ms", "5000", 0, 0},
+		{"max.block.ms", "10000", 2 * time.Minute, 10 * time.Second},
+		{"retries", "2147483647", longest, longest},
+		{"request.timeout.ms", "30000", 124 * time.Second, 124 * time.Second},
+		{"retry.backoff.ms", "60000", 246 * time.Second, 246 * time.Second},
 	} {
-		props := map[string]string{"retries": "3", "request.timeout.ms": "1500", "retry.backoff.ms": "100", "linger.ms": "1000"}
+		props := map[string]string{"retries": "3", "request.timeout.ms": "1500", "retry.backoff.ms": "100"}
 		props[tc.name] = tc.value
-		if got := needsDefaultDeliveryTimeout(props); got != tc.want {
-			t.Errorf("with %s=%s: got %t, want %t", tc.name, tc.value, got, tc.want)
+
+		got := consolePolicy(props, false)
+		if got.Timeout != tc.timeout || got.TopicTimeout != tc.topicTimeout {
+			t.Errorf("with %s=%s: timeouts = %v and %v, want %v and %v", tc.name, tc.value, got.Timeout, got.TopicTimeout, tc.timeout, tc.topicTimeout)
 		}
 	}
 }

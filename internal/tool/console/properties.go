@@ -62,6 +62,18 @@ func consumerOptions(c *cli.Call, props map[string]string, own ...string) (opts 
 	return append(opts, kgo.Rack(props["client.rack"])), nil
 }
 
+// acceptNewName gives an option the values of the name that it has in Kafka 4.
+func acceptNewName(a *cli.Args, name, newer string) error {
+	if err := a.Exclude(name, newer); err != nil {
+		return err
+	}
+
+	if a.Has(newer) {
+		a.Set(name, a.All(newer)...)
+	}
+	return nil
+}
+
 // newProducer is client.NewProducer, with a warning for the properties that it ignores.
 func newProducer(c *cli.Call, opts ...client.ProducerOption) (*client.Producer, error) {
 	ignored := &ignoredProperties{Handler: slog.DiscardHandler}

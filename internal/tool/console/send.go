@@ -2,17 +2,18 @@ package console
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"barnabas/client"
@@ -20,6 +21,7 @@ import (
 	"barnabas/internal/operation/records"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/console/delivery"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,7 +33,7 @@ var linesOption = cli.Option{
 }
 
 // sender is one run of produce or console-producer. The command's goroutine owns it, and shares
-// only results, pending and spareLines with the producer's callbacks.
+// only results, pending, aloneAbove and spareLines with the producer's callbacks.
 type sender struct {
 	c        *cli.Call
 	topic    string
@@ -44,7 +46,7 @@ type sender struct {
 	options    []client.ProducerOption // of producer
 	compressed map[kgo.CompressionCodec]*client.Producer
 	// A record above aloneAbove bytes may be rejected, so no later line is sent before its result is known.
-	aloneAbove int
+	aloneAbove atomic.Int64
 	sync       bool
 	plain      bool      // see hasPlainLines
 	spareLines sync.Pool // of *plainLine
@@ -59,11 +61,12 @@ type sender struct {
 }
 
 // sendInput produces the input, and returns how many records were acknowledged.
-func sendInput(c *cli.Call, props map[string]string, to destination, more ...kgo.Opt) (sent int, err error) {
-	s, err := newSender(c, props, to, more)
-	if err != nil {
+func (s *sender) sendInput(props map[string]string, to destination) (sent int, err error) {
+	c := s.c
+	if err := s.readOptions(props, to); err != nil {
 		return 0, err
 	}
+
 	s.reading, s.results.stop = context.WithCancel(c.Context)
 	defer s.results.stop()
 	var release context.CancelFunc
@@ -75,6 +78,7 @@ func sendInput(c *cli.Call, props map[string]string, to destination, more ...kgo
 	} else {
 		err = s.sendLines()
 	}
+
 	_ = s.producer.Close(s.sending) // each record that this fails has its callback
 	for _, p := range s.compressed {
 		_ = p.Close(s.sending) // it is idle
@@ -83,25 +87,15 @@ func sendInput(c *cli.Call, props map[string]string, to destination, more ...kgo
 	return int(s.results.stored.Load()), s.report(err)
 }
 
-func newSender(c *cli.Call, props map[string]string, to destination, more []kgo.Opt) (s *sender, err error) {
-	s = &sender{
-		c: c, topic: c.Args.Text("topic"), to: to, sync: c.Args.Has("sync"),
+// newSender creates the producer. The caller must call close.
+func newSender(c *cli.Call, props map[string]string, policy *delivery.Policy) (*sender, error) {
+	s := &sender{
+		c: c, topic: c.Args.Text("topic"), sync: c.Args.Has("sync"),
 		selected:   lineSet{{1, openEnd}},
 		compressed: map[kgo.CompressionCodec]*client.Producer{},
 	}
-	if c.Args.Has("lines") {
-		var ok bool
-		s.selected, ok = parseLineSet(strings.Join(c.Args.All("lines"), ","))
-		if !ok {
-			return nil, cli.Usage("--lines: expected line numbers from 1 on, such as 7,20-29,41-.")
-		}
-	}
-	if s.reader, err = newLineReader(c, props); err != nil {
-		return nil, err
-	}
-	if s.fields, err = readFixedFields(c.Args, s.reader); err != nil {
-		return nil, err
-	}
+
+	props = maps.Clone(props)
 	secure, err := c.TakeSecurity(props)
 	if err != nil {
 		return nil, err
@@ -110,13 +104,47 @@ func newSender(c *cli.Call, props map[string]string, to destination, more []kgo.
 	if err != nil || batchBytes < 0 {
 		return nil, cli.Terse("Invalid value %s for configuration batch.size: expected a number of bytes", props["batch.size"])
 	}
-	s.aloneAbove = cmp.Or(to.maxMessageBytes, batchBytes)
-	s.plain = s.hasPlainLines(props)
+	s.aloneAbove.Store(int64(batchBytes))
 	s.results.readGuarantees(props)
-	native := slices.Concat(secure, more, []kgo.Opt{kgo.DialTimeout(5 * time.Second)})
+
+	policy.Topic = s.topic
+	policy.OnLimit = func(bytes int) { s.aloneAbove.Store(int64(bytes)) } // producing may have created the topic
+	policy.OnWaiting = func(cause error) {
+		fmt.Fprintf(c.Err, "Warning: still trying to send to topic %s: %s\n", s.topic, cli.ErrorText(cause))
+	}
+
+	native := slices.Concat(secure, []kgo.Opt{policy, kgo.DialTimeout(5 * time.Second)})
 	s.options = []client.ProducerOption{client.ClientID("console-producer"), client.ProducerProperties(props), client.Native(native...)}
 	s.producer, err = newProducer(c, s.options...)
 	return s, err
+}
+
+// close ends a producer that sendInput has not closed, and which therefore has no records.
+func (s *sender) close() { _ = s.producer.Close(s.c.Context) }
+
+// readOptions reads how lines become records.
+func (s *sender) readOptions(props map[string]string, to destination) (err error) {
+	a := s.c.Args
+	if a.Has("lines") {
+		var ok bool
+		s.selected, ok = parseLineSet(strings.Join(a.All("lines"), ","))
+		if !ok {
+			return cli.Usage("--lines: expected line numbers from 1 on, such as 7,20-29,41-.")
+		}
+	}
+	if s.reader, err = newLineReader(s.c, props); err != nil {
+		return err
+	}
+	if s.fields, err = readFixedFields(a, s.reader); err != nil {
+		return err
+	}
+
+	s.to = to
+	if to.maxMessageBytes > 0 {
+		s.aloneAbove.Store(int64(to.maxMessageBytes))
+	}
+	s.plain = s.hasPlainLines(props)
+	return nil
 }
 
 // sendLines sends until the input ends, a line is invalid, a record fails or a signal arrives.
@@ -238,7 +266,7 @@ func (s *sender) send(r *client.Record, line int64) error {
 		s.warnOfSchema(r, "key", r.Key, s.reader.key)
 		s.warnOfSchema(r, "value", r.Value, s.reader.value)
 	}
-	if s.sync || batchSize(r) > s.aloneAbove {
+	if s.sync || batchSize(r) > int(s.aloneAbove.Load()) {
 		return s.sendAlone(r, line)
 	}
 	return s.enqueue(r, func(result client.Result) {

@@ -22,7 +22,7 @@ func (s *sender) hasPlainLines(props map[string]string) bool {
 	isParsed := r.parseKey || r.parseHeaders || r.hasNull || r.isJSON || r.value != nil
 	hasSerializer := props["value.serializer"] != "" || props["serializer.class"] != ""
 	hasFields := s.c.Args.Count("key", "partition", "header") > 0
-	mayGoAlone := s.sync || batchSize(&client.Record{})+maxPlainLine > s.aloneAbove
+	mayGoAlone := s.sync || batchSize(&client.Record{})+maxPlainLine > int(s.aloneAbove.Load())
 	return !s.c.Script && !isParsed && !hasSerializer && !hasFields && !mayGoAlone && len(s.to.hasSchema) == 0
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"strconv"
+	"sync"
 	"time"
 
 	"barnabas/internal/config"
@@ -57,11 +58,14 @@ func lookUpDestination(ctx context.Context, props map[string]string, topic strin
 	if described.ErrorCode != 0 {
 		return d, nil
 	}
+
 	// A request that is bound to be denied would only add to the broker's audit log.
+	var describing sync.WaitGroup
 	if described.AuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) != 0 {
-		d.maxMessageBytes = maxMessageBytes(ctx, k, topic)
+		describing.Go(func() { d.maxMessageBytes = maxMessageBytes(ctx, k, topic) })
 	}
 	d.hasSchema = sidesWithSchemas(ctx, k, props, topic)
+	describing.Wait()
 	return d, nil
 }
 

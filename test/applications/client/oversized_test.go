@@ -5,10 +5,15 @@ package client
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"barnabas/barnabastest"
 	"barnabas/client"
+	"barnabas/internal/tool/console/delivery"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -37,5 +42,26 @@ func TestRecordsLargerThanABatchAreSentAloneAndInOrder(t *testing.T) {
 				t.Errorf("%s: record %s is at offset %d", mode, r.Key, r.Offset)
 			}
 		})
+	}
+}
+
+// batchCounter is a kgo hook that counts the acknowledged batches.
+type batchCounter struct{ atomic.Int64 }
+
+func (b *batchCounter) OnProduceBatchWritten(kgo.BrokerMetadata, string, int32, kgo.ProduceBatchMetrics) {
+	b.Add(1)
+}
+
+func TestLargeRecordsShareBatchesThatFitASegment(t *testing.T) {
+	e := startEmbedded(t, 1, barnabastest.WithTopicConfig("t", "segment.bytes", "500000"))
+	for name, option := range map[string]client.Option{"library": client.Native(), "produce": asCommand(delivery.Policy{LargeBatches: true})} {
+		var batches batchCounter
+		p := e.producer(option, client.Batches(0, 16384, time.Second), client.Native(kgo.WithHooks(&batches)))
+		records := slices.Repeat([]*client.Record{record(make([]byte, 20_000)), record("small")}, 400)
+		fixture.Check(t, p.Send(e.ctx, records...))
+
+		if got := batches.Load(); got > 200 {
+			t.Errorf("%s: batches = %d for %d records, want at most 200", name, got, len(records))
+		}
 	}
 }
