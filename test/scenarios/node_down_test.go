@@ -159,6 +159,7 @@ func takeOverAsAStandby(t *testing.T, u fixture.User) {
 	})
 	primary.Destroy(primary.Nodes...)
 	u.Run("mirror failover --name primary")
+	u.Run("mirror delete --name primary") // the primary is gone for good, and this ends the warning
 	fixture.Equal(t, u.Read("orders", 0), "0:a=1", "1:a=2")
 }
 

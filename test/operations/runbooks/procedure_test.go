@@ -24,8 +24,8 @@ type procedure struct {
 	sampled bool
 	// losesMetadata means that the page says so. Later rounds must still end as the first did.
 	losesMetadata bool
-	// warnings are the codes that the page announces.
-	warnings []string
+	// warnings are the codes that the page announces, and abandonWarnings those that the mistake causes.
+	warnings, abandonWarnings []string
 }
 
 // repeat runs a procedure twice, with writes between, and then once more after an abandoned attempt.
@@ -52,6 +52,7 @@ func (r *reader) repeat(p procedure) {
 		p.fault()
 		if abandoned {
 			p.abandon()
+			allowed = append(allowed, p.abandonWarnings...)
 		}
 		p.steps()
 

@@ -44,6 +44,8 @@ func TestAStandbyThroughADrillAFailoverAndAFailback(t *testing.T) {
 			r.write(standby.User)
 		},
 		steps: func() { r.followPart(page, "## Fail back", "") },
+		// Deleting the link appends a marker, which the next attempt sets aside.
+		abandonWarnings: []string{"set-aside-files"},
 	})
 	awaitProtection(standby.User)
 }
