@@ -130,8 +130,12 @@ func (f *shareFetch) tooManyStrays(add, forget []delivery.Key) bool {
 // prepare sets the limits and opens the session's partitions.
 func (f *shareFetch) prepare(in *kmsg.ShareFetchRequest) {
 	q := f.q
+
+	// Version 1, which librdkafka sends, has no acquire mode. Its member could not otherwise take
+	// one slow job at a time, nor can it renew the locks of the rest of a batch.
+	wantsOne := in.Version < 2 && in.MaxRecords == 1
 	f.want = delivery.Fetch{
-		Member: f.member, MaxRecords: int(in.MaxRecords), Strict: in.ShareAcquireMode == recordLimit, MinOne: true,
+		Member: f.member, MaxRecords: int(in.MaxRecords), Strict: in.ShareAcquireMode == recordLimit || wantsOne, MinOne: true,
 		MaxBytes: max(0, min(int(in.MaxBytes), f.b.Config.Load().Int("fetch.max.bytes"))),
 	}
 	if meter := q.quotas.Meter(quota.Fetch); meter != nil { // as in fetching.applyQuota

@@ -114,6 +114,13 @@ var differences = []*difference{
 		parts:  []int{inDescription},
 	},
 	{
+		reason: "A fetch for one record locks only one in version 1, whose clients have no other way to take one job at a time.",
+		cases:  `/ ShareFetch from \w+ at session epoch 0 / v1`,
+		ours:   `^ok \d:\d \|`,
+		kafka:  `^ok \d:\d \d:\d`,
+		parts:  []int{inResponse},
+	},
+	{
 		reason: "A removed member of a full share group is told to rejoin. It gets Kafka's error then, if the group is still full.",
 		cases:  `^share full / a stranger`,
 		ours:   `^UNKNOWN_MEMBER_ID`,
