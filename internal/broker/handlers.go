@@ -33,6 +33,7 @@ func (b *Broker) startHandlers(ctx context.Context, c *config.Broker, memoryLimi
 	maps.Copy(b.api.Commands, schemas.Commands())
 	b.serveBundle()
 	b.attachLosses()
+	b.attachShares()
 	b.attachBackup(backups)
 	b.attachProblems(moves, backups)
 	runLinks := b.attachMirrors(cuts)

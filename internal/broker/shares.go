@@ -1,12 +1,15 @@
 package broker
 
 import (
+	"context"
 	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/share"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/replica/delivery"
 	"barnabas/internal/service/deadletter"
@@ -55,4 +58,13 @@ func (b *Broker) newDelivery(c *config.Broker, memoryLimit int64, states *shares
 	})
 	b.onClose("share partitions", func() error { m.Close(); return nil })
 	return m
+}
+
+// attachShares registers the command and the problems of share groups.
+func (b *Broker) attachShares() {
+	deliveries := b.api.Delivery
+	command.HandleWithCaller(b.api.Commands, delivery.ActivityCommand, deliveries.ServeActivity)
+	b.ReportProblems("its share groups", func(context.Context) ([]problem.Problem, error) {
+		return deliveries.Problems(b.info.ID), nil
+	})
 }

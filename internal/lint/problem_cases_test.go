@@ -17,6 +17,9 @@ var causedElsewhere = map[string]struct{ file, test string }{
 	"check-denied": {"test/operations/problems/derived_test.go", "TestADeniedCheckShowsInTheUIAndClears"},
 	// This needs a change of the voters.
 	"quorum-two-voters": {"test/access/provision/voters_test.go", "TestABrokerTakesThePlaceOfAVoter"},
+	// These end only with time.
+	"share-records-dropped": {"test/applications/share/reports_test.go", "TestDroppedJobsAreReported"},
+	"share-limit-reached":   {"internal/replica/delivery/problems_test.go", "TestAReachedLimitIsAProblemWhileMembersAreRejected"},
 	// This needs a change in ZooKeeper while no controller runs.
 	"topic-id-mismatch": {"test/upgrades/migration/topic_id_test.go", "TestALostTopicIDIsReportedAndRepaired"},
 	// These need a store that fails for single objects, or minutes of failures.

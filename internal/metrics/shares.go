@@ -28,6 +28,7 @@ func (s *scrape) shares() {
 	s.out.Counter("barnabas_share_expired_locks_total", "Records whose lock timed out.").Sample(float64(d.Expired))
 	s.out.Counter("barnabas_share_exhausted_records_total", "Records that reached the delivery limit.").Sample(float64(d.Exhausted))
 	s.out.Counter("barnabas_share_deleted_records_total", "Offsets that the log deleted before a share group finished them.").Sample(float64(d.Deleted))
+	s.shareDrops()
 	s.out.Counter("barnabas_share_dead_letters_total", "Records written to dead-letter topics.").Sample(float64(d.DeadLetters))
 	s.out.Counter("barnabas_share_dead_letter_failures_total", "Failed attempts to write dead letters.").Sample(float64(d.DeadLetterFailures))
 	s.out.Counter("barnabas_share_state_write_failures_total", "Failed writes to a share coordinator.").Sample(float64(d.WriteFailures))

@@ -22,7 +22,7 @@ var actions = map[string][]string{
 	"restore":             {"resume-retention"},
 	"schemas":             {"accept-loss", "check", "copy", "delete", "describe", "list", "register"},
 	"streams-groups":      {"delete", "delete-offsets", "describe", "list", "reset-offsets"},
-	"share-groups":        {"delete", "delete-offsets", "describe", "list", "reset-offsets"},
+	"share-groups":        {"create", "delete", "delete-offsets", "describe", "list", "replay", "reset-offsets"},
 	"topics":              {"alter", "create", "delete", "describe", "empty", "list"},
 }
 
@@ -83,7 +83,7 @@ var omitsServer = map[string]func(*cli.Args) bool{
 	"rebalance":              previews,
 	"schemas":                func(a *cli.Args) bool { return !a.Has("delete") },
 	"streams-groups":         withOption("list", "describe"),
-	"share-groups":           withOption("list", "describe"),
+	"share-groups":           withOption("list", "describe", "create", "replay"),
 	"status":                 always,
 	"topics":                 withOption("list", "describe", "create"),
 	"transactions":           withAction("list", "describe", "describe-producers", "find-hanging"),

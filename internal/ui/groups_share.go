@@ -13,7 +13,13 @@ import (
 // shareGroup is the kind of a share group (KIP-932) in the list of groups.
 const shareGroup = "share"
 
-func getShareGroup(r *request) (any, error) { return r.existingShareGroup(r.query.Get("name")) }
+func getShareGroup(r *request) (any, error) {
+	g, err := r.existingShareGroup(r.query.Get("name"))
+	if err == nil {
+		g.CountRecords(r.ctx, r.kafka)
+	}
+	return g, err
+}
 
 func (r *request) existingShareGroup(name string) (groups.ShareReport, error) {
 	g, err := groups.DescribeShare(r.ctx, r.kafka, name)

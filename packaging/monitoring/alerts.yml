@@ -268,3 +268,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
           runbook: docs/operate/monitoring.md#barnabasfiledescriptorslow
+
+      # The second term finds a group that has dropped records before its first scrape.
+      - alert: BarnabasShareGroupDropsRecords
+        expr: >-
+          sum by (job, group) (increase(barnabas_share_group_dropped_records_total{job="barnabas"}[15m]) > 0
+          or (barnabas_share_group_dropped_records_total{job="barnabas"} > 0
+          unless last_over_time(barnabas_share_group_dropped_records_total{job="barnabas"}[1d] offset 15m) > 0))
+        labels:
+          severity: critical
+        annotations:
+          summary: "Share group {{ $labels.group }} has dropped about {{ $value | humanize }} records"
+          runbook: docs/operate/monitoring.md#barnabassharegroupdropsrecords

@@ -9,5 +9,5 @@
 //  1. An offset that could not be looked up is an error or [Unknown], and so is every sum of it.
 //  2. Only [Commit], [CommitShare], [Delete], [DeleteOffsets] and [DeleteShareOffsets] change the cluster.
 //
-// The package has no state and starts no goroutine.
+// The package has no state. An operation's goroutines end before it returns.
 package groups

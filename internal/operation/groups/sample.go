@@ -70,7 +70,7 @@ func Explain(
 		return Explanation{}, err
 	}
 	if *before.report.TotalBacklog == 0 {
-		return compare(before, before), nil
+		return compare(before, before).withDeliveries(ctx, k, before.report), nil
 	}
 	if !pacing.Sleep(ctx, interval) {
 		return Explanation{}, ctx.Err()
@@ -99,7 +99,7 @@ func Explain(
 			e.Reasons[i].Text += nameTransactions(ctx, k, reason)
 		}
 	}
-	return e, nil
+	return e.withDeliveries(ctx, k, after.report), nil
 }
 
 func takeSample(ctx context.Context, k *kgo.Client, describe func() (Report, error)) (s sample, err error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // IsShare reports whether a listed group is a share group.
@@ -26,6 +27,8 @@ type ShareReport struct {
 	Offsets     []ShareRow `json:"offsets"`
 	Members     []Member   `json:"members"`
 	TotalLag    int64      `json:"totalLag"` // -1 while a partition's is unavailable
+	// Records is nil until CountRecords is called.
+	Records *ShareRecords `json:"records,omitempty"`
 	// Unavailable is set if a start offset is -1 because of an error, and not because there is none.
 	Unavailable error `json:"-"`
 
@@ -39,6 +42,26 @@ type ShareRow struct {
 	LeaderEpoch int32  `json:"leaderEpoch"`
 	Start       int64  `json:"startOffset"`
 	Lag         int64  `json:"lag"`
+}
+
+// CheckShareName fails if no share group can have this name, because the cluster serves none or a group of
+// another type has it. Clients retry that without a word. It ignores other errors, which recur in the next request.
+func CheckShareName(ctx context.Context, k *kgo.Client, name string) error {
+	const disabled = "The cluster does not serve share groups: group.coordinator.rebalance.protocols must list share on every broker."
+	response, err := operation.AskCoordinator(k, func(*kadm.Client) (*kmsg.ShareGroupDescribeResponse, error) {
+		return (&kmsg.ShareGroupDescribeRequest{GroupIDs: []string{name}}).RequestWith(ctx, k)
+	})
+	if err == nil && len(response.Groups) == 1 {
+		err = operation.ResponseError(response.Groups[0].ErrorCode, response.Groups[0].ErrorMessage)
+	}
+
+	switch {
+	case operation.LacksAPI(err), errors.Is(err, kerr.UnsupportedVersion):
+		return errorf(kerr.InvalidRequest, disabled)
+	case errors.Is(err, kerr.GroupIDNotFound) && strings.HasSuffix(err.Error(), "is not a share group."): // only the text tells
+		return errorf(kerr.InvalidGroupID, "Group '%s' is a consumer or streams group, not a share group. Choose another name.", name)
+	}
+	return nil
 }
 
 // DescribeShare returns a group's report, or an error that wraps kerr.GroupIDNotFound.

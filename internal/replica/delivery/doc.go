@@ -12,8 +12,8 @@
 // # Locks
 //
 // The order is Manager.mu, Partition.reading, the replica's subscriber lock,
-// Partition.mu. Partition.reading is held while batch headers are read from the log, so
-// that members do not read the same batches only to lose the race for them.
+// Partition.mu, history.mu. Partition.reading is held while batch headers are read from the
+// log, so that members do not read the same batches only to lose the race for them.
 //
 // # Invariants
 //
@@ -37,4 +37,6 @@
 //     from a former leader that does not know of its successor. See lease.go.
 //  10. The stored state names the leader epochs of all records that it refers to, so that
 //     the coordinator can rewind it for a leader whose log diverges. See epochs.go.
+//  11. A record that is finished although no member accepted or rejected it, and that has no
+//     dead letter, is counted for its group and logged. See history.go.
 package delivery

@@ -7,8 +7,9 @@ import (
 	"barnabas/internal/config"
 )
 
-// This file keeps a record that crashes its consumer from taking its neighbors to the
-// delivery limit (invariant 8).
+// This file makes it less likely that a record that crashes its consumer takes its neighbors
+// to the delivery limit (invariant 8). A member that fetches ahead while it works for longer
+// than the isolation still holds a neighbor when it crashes.
 
 // isolation is how long a last attempt waits for a member without locks, and how long the
 // member that has it gets nothing else.

@@ -51,6 +51,9 @@ type Manager struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
+	history   history
+	dropLines logburst.Limiter[string] // by group
+
 	stats struct {
 		acknowledged                                   [Renew + 1]atomic.Int64
 		expired, exhausted, deleted                    atomic.Int64
@@ -69,6 +72,7 @@ func NewManager(o Options) *Manager {
 	m := &Manager{o: o, events: logburst.New(o.Logger, 5)}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.mu.groups, m.mu.sessions = map[string]map[Key]*Partition{}, map[sessionKey]*Session{}
+	m.history.mu.groups = map[string]failures{}
 	return m
 }
 
@@ -87,6 +91,7 @@ func (m *Manager) admit(c *admission.Claim, n int) bool {
 		return true
 	}
 	m.o.Memory.Reached("new share sessions and share partitions are rejected")
+	m.history.reach(memoryLimit)
 	return false
 }
 
@@ -95,6 +100,7 @@ func (m *Manager) mayGrow() bool {
 		return true
 	}
 	m.o.Memory.Reached("share groups get only redeliveries until records are acknowledged")
+	m.history.reach(memoryLimit)
 	return false
 }
 
@@ -168,11 +174,13 @@ func (m *Manager) Acknowledge(k Key, member string, acks []Ack) (*Commit, *Error
 	return p.acknowledge(member, acks)
 }
 
-// count moves n into the totals.
-func (m *Manager) count(n *Counts) {
+// count moves a group's n into the totals.
+func (m *Manager) count(group string, n *Counts) {
 	if *n == (Counts{}) {
 		return
 	}
+
+	m.history.add(group, *n)
 	for kind, records := range n.Acknowledged {
 		m.stats.acknowledged[kind].Add(records)
 	}

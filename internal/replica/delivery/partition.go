@@ -39,6 +39,7 @@ type Partition struct {
 	kick        chan struct{} // of capacity 1: run has work
 	users       int           // sessions; guarded by Manager.mu
 	base        admission.Claim
+	abandoned   atomic.Bool // there are such records, which run has yet to log
 
 	reading sync.Mutex
 	mu      struct {
@@ -129,7 +130,12 @@ func (p *Partition) changedLocked() {
 		p.m.o.Memory.Charge(&p.mu.spans, int64(n)*int64(unsafe.Sizeof(span{})))
 		p.mu.charged = n
 	}
-	p.m.count(&p.mu.counts)
+
+	if p.mu.counts.Abandoned > 0 {
+		p.abandoned.Store(true)
+	}
+	p.m.count(p.Key.Group, &p.mu.counts)
+
 	if w.dirty || p.mu.commit != nil || !w.due.IsZero() && (p.mu.armed.IsZero() || w.due.Before(p.mu.armed)) {
 		signal(p.kick)
 	}
@@ -209,6 +215,16 @@ func (p *Partition) warn(message string, err error) { p.Warn(message, "err", err
 // Warn logs a warning about the partition, at a limited rate.
 func (p *Partition) Warn(message string, args ...any) {
 	p.m.events.Warn(message, append([]any{"group", p.Key.Group, "partition", p.Replica.TopicPartition.String()}, args...)...)
+}
+
+// logAbandoned reports dropped records without holding a lock (invariant 11).
+func (p *Partition) logAbandoned() {
+	if !p.abandoned.Swap(false) {
+		return
+	}
+	if _, ok := p.m.dropLines.Allow(p.Key.Group, time.Now()); ok {
+		p.Warn("a share group dropped failed records because it has no dead-letter topic", "total_records", p.m.history.of(p.Key.Group).abandoned)
+	}
 }
 
 var errNoState = errors.New("it has no state: the group was not assigned the partition, or the state was lost")
@@ -302,6 +318,7 @@ func (p *Partition) serve(ctx context.Context, forwarders *sync.WaitGroup) wire.
 	defer timer.Stop()
 	for failures := 0; p.leads(); {
 		change, commit, due := p.prepare(ctx, forwarders)
+		p.logAbandoned()
 		if change == nil {
 			if p.m.closeIfIdle(p) {
 				return wire.None
@@ -444,7 +461,9 @@ func (p *Partition) forwardSome(ctx context.Context, letters []Letter) (err erro
 			return err
 		}
 	}
+
 	var written []Range
+	var abandoned int64
 	if c := p.config(); c.DeadLetterTopic != "" {
 		written, err = p.m.o.DeadLetters(ctx, p, c, letters)
 		for _, r := range written {
@@ -453,10 +472,13 @@ func (p *Partition) forwardSome(ctx context.Context, letters []Letter) (err erro
 	} else { // the group no longer wants them
 		for _, l := range letters {
 			written = append(written, l.Range)
+			abandoned += l.Last - l.First + 1
 		}
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.mu.counts.Abandoned += abandoned
 	p.mu.w.archive(written)
 	p.changedLocked()
 	p.wakeLocked()

@@ -44,9 +44,15 @@ func (m *Manager) Open(group, member string, gone <-chan struct{}) (*Session, wi
 	if old := m.mu.sessions[s.key]; old != nil {
 		old.endLocked()
 	}
-	if m.mu.closed || len(m.mu.sessions) >= m.o.MaxSessions || !m.admit(&s.claim, sessionCost+len(group)) {
+
+	full := len(m.mu.sessions) >= m.o.MaxSessions
+	if full {
+		m.history.reach(sessionLimit)
+	}
+	if m.mu.closed || full || !m.admit(&s.claim, sessionCost+len(group)) {
 		return nil, wire.ShareSessionLimitReached
 	}
+
 	m.mu.sessions[s.key] = s
 	m.running.Go(func() {
 		select {

@@ -190,6 +190,16 @@ func (w *window) next(a *acquisition) (int64, bool) {
 	return w.end, a.grow && w.mayGrow(a.c)
 }
 
+// delayed returns the number of records that wait for the end of their backoff.
+func (w *window) delayed(now time.Time) (n int64) {
+	for i := range w.spans {
+		if s := &w.spans[i]; s.State == Available && !s.ready(now) {
+			n += s.size()
+		}
+	}
+	return n
+}
+
 // room returns how many more records the lock limit allows.
 func (w *window) room(c *config.Group) int64 { return int64(c.MaxLocks) - (w.unfinished - w.archiving) }
 
@@ -309,6 +319,9 @@ func (s *span) unlock(released bool, c *config.Group, now time.Time, n *Counts) 
 	if s.Deliveries >= c.DeliveryLimit {
 		n.Exhausted += s.size()
 		s.giveUp(false, c)
+		if s.State.Finished() {
+			n.Abandoned += s.size()
+		}
 		return
 	}
 	s.set(Available)
@@ -321,6 +334,7 @@ type Counts struct {
 	Acknowledged [Renew + 1]int64 // by type
 	Expired      int64            // their lock timed out
 	Exhausted    int64            // they reached the delivery limit
+	Abandoned    int64            // they are given up without a dead letter, and not at a member's request
 	Deleted      int64            // the log deleted them before they were finished
 }
 

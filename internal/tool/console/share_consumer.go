@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -141,6 +142,11 @@ func runShareConsumer(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	if err := o.checkGroup(c, k); err != nil {
+		leave(k)
+		return err
+	}
+
 	c.EndWithReader()
 	err = o.consume(c, k)
 	flush, cancel := context.WithTimeout(context.WithoutCancel(c.Context), 10*time.Second)
@@ -159,6 +165,21 @@ func runShareConsumer(c *cli.Call) error {
 		fmt.Fprintln(c.Out, "shutdown_complete")
 	}
 	return err
+}
+
+func (o *shareConsumer) checkGroup(c *cli.Call, k *kgo.Client) error {
+	ctx, cancel := context.WithTimeout(c.Context, cli.RequestTimeout)
+	defer cancel()
+	group := o.props["group.id"]
+	if err := groups.CheckShareName(ctx, k, group); err != nil {
+		return err
+	}
+
+	if o.status == kgo.AckRelease {
+		c.Warnf(`each release uses up one of a record's attempts. After the last, group %s drops the record unless it has `+
+			`a dead-letter topic. "barnabas consume" reads records without that risk.`, group)
+	}
+	return nil
 }
 
 func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {

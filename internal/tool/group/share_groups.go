@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"barnabas/internal/operation/groups"
+	"barnabas/internal/operation/queues"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,30 +17,46 @@ import (
 // (org.apache.kafka.tools.consumer.group.ShareGroupCommand).
 func ShareGroupsCommand() *cli.Command {
 	flag := func(name, text string) cli.Option { return cli.Option{Name: name, Text: text} }
+	ours := func(name, arg, text string) cli.Option {
+		return cli.Option{Name: name, Arg: arg, Text: text}.OutsideScript()
+	}
 	return &cli.Command{
-		Name: "share-groups", Script: "kafka-share-groups", Release: "4.4.0", Short: "List, describe, reset and delete share groups",
+		Name: "share-groups", Script: "kafka-share-groups", Release: "4.4.0", Short: "Create, describe, reset and delete queues, and replay their dead letters",
 		Purpose: "This tool helps to list, describe, delete and manage the offsets of share groups.",
+		Long: "create sets up a work queue: the topic if it is missing, a start at the earliest record, a backoff, and the dead-letter topic " +
+			"dlq.GROUP with copies and no expiry. It keeps the configs that the group has, and a repeat changes only what its options name.\n" +
+			"replay sends the group's dead letters back to their topics, at least once. Other groups see them too. It commits its progress " +
+			"in the consumer group GROUP.replay, deletes nothing, and exits with 1 if it cannot send a letter.",
 		Example: []string{
+			"barnabas share-groups create workers --topic jobs",
+			"barnabas share-groups replay workers --dry-run",
 			"barnabas share-groups --bootstrap-server localhost:9092 --describe --group workers",
 			"barnabas share-groups --bootstrap-server localhost:9092 --reset-offsets --group workers --topic jobs --to-earliest --execute",
 		},
 		Options: []cli.Option{
 			flag("all-groups", "Apply to all share groups."),
 			flag("all-topics", "With --reset-offsets, apply to all topics of the group."),
+			ours("attempts", "count", "With --create, the most deliveries of a job. The brokers' default is 5."),
+			ours("backoff", "duration", "With --create, the pause before a job's second attempt, which doubles with each further one. A new queue has "+queues.DefaultBackoff.String()+"."),
 			cli.Bootstrap, cli.CommandConfig,
 			cli.Option{Name: "by-duration", Arg: "String: duration", Text: "Reset to the offset at this time before now, such as 90m."}.OutsideScript(),
+			ours("create", "", "Set up the group as a work queue on --topic."),
+			ours("dead-letter-topic", "topic", "With --create, the dead-letter topic, in place of dlq.GROUP."),
 			flag("delete", "Delete share groups that have no members, with their offsets."),
 			flag("delete-offsets", "Delete the offsets that one share group has of the given topics."),
 			flag("describe", "Show the offsets, members or state of share groups."),
-			flag("dry-run", "With --reset-offsets, show the new offsets without setting them. This is the default. Under the name barnabas, it also previews --delete and --delete-offsets."),
+			flag("dry-run", "With --reset-offsets, show the new offsets without setting them. This is the default. Under the name barnabas, it also previews --create, --replay, --delete and --delete-offsets."),
 			rewindOption,
 			flag("execute", "With --reset-offsets, set the new offsets."),
 			flag("export", "With --reset-offsets, print the new offsets as CSV."),
 			{Name: "from-file", Arg: "String: path to CSV file", Text: "Reset to the offsets in a CSV file."},
 			{Name: "group", Arg: "String: group id", Group: true, Text: "The share group id."},
 			flag("list", "List all share groups."),
+			ours("lock-duration", "duration", "With --create, the time that a worker has to finish a job or to renew its lock. The brokers' default is 30s."),
 			flag("members", "With --describe, show the members."),
 			flag("offsets", "With --describe, show each partition's start offset and lag. This is the default."),
+			ours("partitions", "count", "With --create, the partitions of the topic if it is missing."),
+			ours("replay", "", "Send the group's dead letters back to their topics."),
 			flag("reset-offsets", "Set the start offsets of a share group that has no members. The delivery state of all its records is discarded."),
 			{Name: "state", Arg: "String", Optional: true, Text: "With --describe, show the group's state. With --list, show the states, or only the groups in the given ones: Empty, Stable, Dead."},
 			{Name: "timeout", Arg: "Long: timeout (ms)", Default: "30000", Text: "How long to wait for the brokers."},
@@ -48,7 +65,7 @@ func ShareGroupsCommand() *cli.Command {
 			flag("to-earliest", "Reset to the earliest offset."),
 			flag("to-latest", "Reset to the latest offset."),
 			{Name: "to-offset", Arg: "Long: offset", Text: "Reset to this offset."},
-			{Name: "topic", Arg: "String: topic", Topic: true, Text: "A topic whose offsets are reset or deleted. To reset some partitions, write topic:0,1,2."},
+			{Name: "topic", Arg: "String: topic", Topic: true, Text: "The topic of a new queue, or one whose offsets are reset or deleted. To reset some partitions, write topic:0,1,2."},
 			flag("verbose", "With --describe, also show epochs."),
 			cli.Yes,
 		},
@@ -58,7 +75,27 @@ func ShareGroupsCommand() *cli.Command {
 
 var shareResetWays = []string{"to-offset", "to-datetime", "to-earliest", "to-latest", "to-current", "from-file"}
 
+// checkQueueAction checks the actions that Kafka's script lacks.
+func checkQueueAction(a *cli.Args) error {
+	if len(a.All("group")) != 1 || strings.TrimSpace(a.Text("group")) == "" {
+		return cli.Usage("Name one share group.")
+	}
+
+	others := slices.Concat(groupActions, shareResetWays,
+		[]string{"all-groups", "all-topics", "by-duration", rewindOption.Name, "execute", "export", "members", "offsets", "state"})
+	return cmp.Or(a.Require("bootstrap-server"), a.Exclude("create", others...), a.Exclude("replay", append(others, "create", "topic")...))
+}
+
 func checkShareGroups(a *cli.Args) error {
+	for _, option := range queueSettings {
+		if a.Has(option) && !a.Has("create") {
+			return cli.Usage("--%s is only for create.", option)
+		}
+	}
+	if a.Count("create", "replay") > 0 {
+		return checkQueueAction(a)
+	}
+
 	if a.Count(groupActions...) != 1 {
 		return cli.Usage("Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets.")
 	}
@@ -82,6 +119,14 @@ func runShareGroups(c *cli.Call) error {
 	if _, _, err := c.Args.Integer("timeout", 32); err != nil {
 		return err
 	}
+
+	switch {
+	case c.Args.Has("create"):
+		return createQueue(c)
+	case c.Args.Has("replay"):
+		return replayDeadLetters(c)
+	}
+
 	return withCluster(c, func(admin cluster) error {
 		if c.Args.Has("list") {
 			return listShareGroups(c, admin)
@@ -162,8 +207,12 @@ func describeShareGroups(c *cli.Call, admin cluster, names []string) error {
 		if r.Unavailable != nil {
 			fmt.Fprintln(c.Err, "Warning:", r.Unavailable)
 		}
+		if !c.Script && c.Args.Count("members", "state") == 0 {
+			r.CountRecords(c.Context, admin.kafka)
+		}
 		reports = append(reports, r)
 	}
+
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"groups": reports})
 	}
@@ -177,8 +226,23 @@ func describeShareGroups(c *cli.Call, admin cluster, names []string) error {
 		default:
 			fmt.Fprintf(c.Out, "\nShare group '%s' has no offset information.\n", r.Group)
 		}
+		if r.Records != nil {
+			noteRecords(c, r.Records)
+		}
 	}
 	return nil
+}
+
+// noteRecords writes to standard error, so that standard output stays Kafka's table.
+func noteRecords(c *cli.Call, r *groups.ShareRecords) {
+	number := func(n int64) string {
+		if n == groups.Unknown {
+			return "unknown"
+		}
+		return fmt.Sprint(n)
+	}
+	c.Notef("\nWaiting: %s. In flight: %s. Dead-lettered: %s (to replay: %s). Dropped: %s.",
+		number(r.Waiting), number(r.InFlight), number(r.DeadLettered), number(r.ToReplay), number(r.Dropped))
 }
 
 // shareTable returns the rows of --describe, with a header. Only --verbose shows epochs.

@@ -19,8 +19,12 @@ import (
 
 // shareTimeout bounds one step of share-groups by --timeout.
 func shareTimeout(c *cli.Call) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(c.Context, shareStepTime(c))
+}
+
+func shareStepTime(c *cli.Call) time.Duration {
 	millis, _ := cli.Atoi(c.Args.Text("timeout")) // runShareGroups has checked it
-	return context.WithTimeout(c.Context, time.Duration(millis)*time.Millisecond)
+	return time.Duration(millis) * time.Millisecond
 }
 
 // deleteShareGroups checks the type of each group first: DeleteGroups takes any.

@@ -255,6 +255,7 @@ interface Endpoints {
     offsets: { topic: string; partition: number; startOffset: number; lag: number }[];
     members: (Member & { partitions: number })[];
     totalLag: number;
+    records: { waiting: number; inFlight: number; deadLettered: number; toReplay: number; dropped: number };
   };
   "reset-plan": { topic: string; partition: number; current: number; offset: number }[];
   znode: {

@@ -94,7 +94,7 @@ func tools(q queue) {
 	run("share-groups --reset-offsets --group tools --topic tools --to-offset 1 --execute", "NEW-OFFSET tools tools 0 1")
 	run("share-groups --describe --group tools", "GROUP TOPIC PARTITION START-OFFSET LAG tools tools 0 1 2")
 	run("why --group tools --interval 1ms", "has a backlog of 2.", "no members")
-	run("console-share-consumer --group tools --topic tools --max-messages 1 --release", "record-1 Processed a total of 1 messages")
+	run("console-share-consumer --group tools --topic tools --max-messages 1 --release", "record-1 Warning: each release", "Processed a total of 1 messages")
 	run("console-share-consumer --group tools --topic tools --max-messages 2 --formatter-property print.delivery=true", "Delivery:2 record-1", " record-2 Processed a total of 2")
 	run("share-groups --describe --group tools --verbose", "LEADER-EPOCH START-OFFSET LAG tools tools 0 0 3 0")
 	run("share-groups --list --state empty", "tools Empty")

@@ -156,6 +156,8 @@ func TestDashboardAndAlertsWithPrometheus(t *testing.T) {
 		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.HasPrefix(s, "barnabas_mirror_") })
 		// These brokers have no quorum; test/coordination/quorum looks for its series.
 		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.HasPrefix(s, "barnabas_quorum_") })
+		// TestDroppedJobsRaiseAnAlert has a group that drops records.
+		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.HasPrefix(s, "barnabas_share_group_dropped_") })
 		// A healthy cluster has only warnings; the killed broker brings a problem.
 		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.Contains(s, `severity!="warning"`) })
 		for _, query := range append(dashboardQueries(t), selectors...) {

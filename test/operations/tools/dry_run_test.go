@@ -86,6 +86,8 @@ var dryRuns = map[string]string{
 	"schemas delete --subject s":                                                     "would",
 	"schemas copy --from http://@R":                                                  "ry run",
 	"schemas accept-loss":                                                            "ry run",
+	"share-groups create queue --topic t":                                            "would create topic dlq.queue",
+	"share-groups replay queue":                                                      "!no dead-letter topic",
 	"share-groups delete queue":                                                      "would delete",
 	"share-groups delete-offsets queue --topic t":                                    "would delete",
 	"share-groups reset-offsets queue --topic t --to-latest":                         "NEW-OFFSET",

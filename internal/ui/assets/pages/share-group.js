@@ -27,10 +27,16 @@ export const shareGroupPage = (view) => () => {
     loaded(resource, (g) => [
       stats({
         State: stateBadge(g.state),
-        "Unfinished records": count(g.totalLag),
         Members: count(g.members.length),
         "Dead-letter topic": deadLetters ? link(deadLetters, "topic", { name: deadLetters }) : "–",
         Coordinator: g.coordinator,
+      }),
+      stats({
+        Waiting: count(g.records.waiting),
+        "In flight": count(g.records.inFlight),
+        "Dead-lettered": count(g.records.deadLettered),
+        "To replay": count(g.records.toReplay),
+        Dropped: count(g.records.dropped),
       }),
       lagReasons(view, { kind: "share", name }),
       card(

@@ -14,6 +14,7 @@ await step("a group with a member", async () => {
   await see("tr", "busy", "Share", "Stable");
   await follow("busy");
   await see("tr", "worker-1", "127.0.0.1");
+  await see("main", "Waiting", "In flight", "Dead-lettered", "Dropped");
   await checkLayout("share-group");
   await press("Reset offsets");
   await press("Preview");

@@ -1,0 +1,101 @@
+package groups
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"barnabas/internal/replica/delivery"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// The causes that only a share group has.
+const (
+	Dropped     Cause = "dropped"
+	DeadLetters Cause = "dead-letters"
+	LocksExpire Cause = "locks-expire"
+	Retrying    Cause = "retrying"
+	BrokerLimit Cause = "broker-limit"
+)
+
+// withDeliveries adds what the offsets of a share group do not show. Any other group's explanation stays as it is.
+func (e Explanation) withDeliveries(ctx context.Context, k *kgo.Client, r Report) Explanation {
+	if !r.isShare {
+		return e
+	}
+
+	activity, complete := shareActivity(ctx, k, r.Group)
+	_, toReplay := countLetters(ctx, k, r.Group, shareSettings(ctx, k, r.Group))
+	if complete {
+		e.explainStuck(activity, len(r.Members))
+	}
+
+	reasons := deliveryReasons(activity, toReplay, e.Backlog)
+	if len(reasons) > 0 {
+		e.Reasons = append(reasons, e.Reasons...)
+		e.Summary = summarize(r, true)
+	}
+	if activity.Dropping {
+		e.Summary += " It has dropped records within the last hour."
+	}
+	if !complete {
+		e.Summary += " Not every broker has reported the group's dropped records and expired locks."
+	}
+	return e
+}
+
+// explainStuck rewords the reasons that take a start offset for a commit. It stays at the oldest unfinished record.
+func (e *Explanation) explainStuck(a delivery.Activity, members int) {
+	if a.Limit != "" { // which keeps members from their first fetch
+		e.Reasons = slices.DeleteFunc(e.Reasons, func(r Reason) bool { return r.Cause == NoCommit })
+	}
+
+	var holders string
+	switch {
+	case a.Locked > int64(members):
+		holders = fmt.Sprintf("The group's %d member(s) hold %d records at once. Those that they do not acknowledge "+
+			"before the locks expire run again, so take one record at a time if they are slow.", members, a.Locked)
+	case a.Locked > 0:
+		holders = fmt.Sprintf("The group's members hold %d record(s), which may be long jobs.", a.Locked)
+	case a.Delayed+a.PendingLetters == 0:
+		holders = "No member holds a record. One that has crashed keeps its partitions until share.session.timeout.ms has passed."
+	}
+
+	for i, r := range e.Reasons {
+		if r.Cause == Stuck {
+			const format = "%s: the oldest unfinished record has not changed between the samples. The owner is %s. %s"
+			e.Reasons[i].Text = strings.TrimSpace(fmt.Sprintf(format, r.name(r.Partitions), r.Owner, holders))
+		}
+	}
+}
+
+func deliveryReasons(a delivery.Activity, toReplay, backlog int64) (reasons []Reason) {
+	add := func(cause Cause, format string, args ...any) {
+		reasons = append(reasons, Reason{Cause: cause, Text: fmt.Sprintf(format, args...)})
+	}
+
+	if dropped := a.Abandoned + a.Deleted; dropped > 0 {
+		causes, advice := delivery.DescribeDrops(a.Abandoned, a.Deleted)
+		add(Dropped, "The group has dropped %d record(s) since the brokers started: %s. %s", dropped, causes, advice)
+	}
+	if a.Limit != "" && backlog != 0 {
+		add(BrokerLimit, `A broker has reached its limit %s, so some members get no records. "barnabas status" names it.`, a.Limit)
+	}
+	if a.Expiring {
+		add(LocksExpire, "Locks expire before their records are acknowledged, %d so far, and each uses up an attempt. "+
+			"A member's batch or job takes longer than share.record.lock.duration.ms. Take one record at a time and renew its lock, "+
+			`or raise --lock-duration with "barnabas share-groups create".`, a.Expired)
+	}
+	if a.Delayed > 0 {
+		add(Retrying, "%d record(s) have failed and wait for their next attempt. Read the members' logs.", a.Delayed)
+	}
+	if a.PendingLetters > 0 {
+		add(DeadLetters, `%d record(s) wait to be written to the dead-letter topic. If that lasts, "barnabas why TOPIC" has the error.`, a.PendingLetters)
+	}
+	if toReplay > 0 {
+		add(DeadLetters, `The dead-letter topic has %d record(s) that were not replayed. "barnabas share-groups replay" sends them back.`, toReplay)
+	}
+	return reasons
+}

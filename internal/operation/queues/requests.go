@@ -1,0 +1,76 @@
+package queues
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"barnabas/internal/operation"
+	"barnabas/internal/operation/configs"
+	"barnabas/internal/sys/pacing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const retryPause = 100 * time.Millisecond
+
+// retry repeats a step while a leader or a coordinator is not ready, until ctx ends.
+func retry(ctx context.Context, step func() error) error {
+	for {
+		err := step()
+		_, unreachable := errors.AsType[net.Error](err)
+		_, partial := errors.AsType[*kadm.ShardErrors](err)
+		transient := unreachable || partial || kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err)
+		if !transient || !pacing.Sleep(ctx, retryPause) {
+			return err
+		}
+	}
+}
+
+// failed says which step an error is of, or returns nil for none. A broker's code stays attached.
+func failed(err error, format string, args ...any) error {
+	if err == nil {
+		return nil
+	}
+
+	step := fmt.Sprintf(format, args...)
+	code, hasCode := errors.AsType[*kerr.Error](err)
+	if !hasCode {
+		return fmt.Errorf("%s: %w", step, err)
+	}
+	cause := code.Description
+	if described, ok := errors.AsType[*operation.BrokerError](err); ok {
+		cause = described.Error()
+	}
+	return reject(code, "%s: %s", step, cause)
+}
+
+func reject(code *kerr.Error, format string, args ...any) error {
+	return &operation.BrokerError{Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+func groupResource(name string) configs.Resource {
+	return configs.Resource{Type: kmsg.ConfigResourceTypeGroupConfig, Name: name}
+}
+
+func topicResource(name string) configs.Resource {
+	return configs.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: name}
+}
+
+// describeTopic fails with kerr.UnknownTopicOrPartition for a missing topic, and does not create it.
+func describeTopic(ctx context.Context, k *kgo.Client, name string) (kadm.TopicDetail, error) {
+	metadata, err := kadm.NewClient(k).Metadata(ctx, name)
+	if err != nil {
+		return kadm.TopicDetail{}, err
+	}
+	topic, ok := metadata.Topics[name]
+	if !ok {
+		return topic, kerr.UnknownTopicOrPartition
+	}
+	return topic, topic.Err
+}

@@ -1,0 +1,170 @@
+package queues
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/operation/configs"
+	"barnabas/internal/operation/groups"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The configs of a share group.
+const (
+	lockKey       = "share.record.lock.duration.ms"
+	attemptsKey   = "share.delivery.count.limit"
+	backoffKey    = "share.redelivery.backoff.ms"
+	maxBackoffKey = "share.redelivery.backoff.max.ms"
+	copyKey       = "errors.deadletterqueue.copy.record.enable"
+)
+
+// DefaultBackoff lets Kafka's five attempts outlast the restart of a database.
+const DefaultBackoff = 10 * time.Second
+
+// Request is a queue as its operator wants it. A nil or empty setting keeps its present value.
+type Request struct {
+	Group, Topic    string
+	Partitions      int32 // of a new topic, or topics.Default
+	DeadLetterTopic string
+	Lock, Backoff   *time.Duration
+	Attempts        *int64
+}
+
+func overrides(group configs.Values, key string) bool {
+	return group[key].Source == kmsg.ConfigSourceGroupConfig
+}
+
+// isSetUp reports whether a group has had a setup. A config that it lacks was then removed on purpose.
+func isSetUp(group configs.Values) bool {
+	return overrides(group, groups.DeadLetterTopicKey) && overrides(group, maxBackoffKey)
+}
+
+// changes returns the configs to set on a group that has these now (invariant 1).
+func (r Request) changes(current configs.Values) map[string]string {
+	number := func(n int64) string { return strconv.FormatInt(n, 10) }
+	maxBackoff := current.Int(maxBackoffKey)
+	set := map[string]string{}
+
+	for key, value := range map[string]string{
+		groups.ResetKey:           "earliest",
+		groups.DeadLetterTopicKey: "dlq." + r.Group,
+		copyKey:                   "true",
+		backoffKey:                number(min(DefaultBackoff.Milliseconds(), maxBackoff)),
+		maxBackoffKey:             number(maxBackoff),
+	} {
+		_, supported := current[key] // Kafka has no backoff
+		if supported && !isSetUp(current) && !overrides(current, key) {
+			set[key] = value
+		}
+	}
+
+	if r.DeadLetterTopic != "" {
+		set[groups.DeadLetterTopicKey] = r.DeadLetterTopic
+	}
+	if r.Lock != nil {
+		set[lockKey] = number(r.Lock.Milliseconds())
+	}
+	if r.Attempts != nil {
+		set[attemptsKey] = number(*r.Attempts)
+	}
+	if r.Backoff != nil {
+		set[backoffKey] = number(r.Backoff.Milliseconds())
+		if r.Backoff.Milliseconds() > maxBackoff { // brokers reject a backoff above its bound
+			set[maxBackoffKey] = set[backoffKey]
+		}
+	}
+
+	for key, value := range set {
+		if overrides(current, key) && current.Text(key) == value {
+			delete(set, key)
+		}
+	}
+	return set
+}
+
+// Queue is the settings that apply after a setup.
+type Queue struct {
+	Group           string `json:"group"`
+	Topic           string `json:"topic"`
+	DeadLetterTopic string `json:"deadLetterTopic"`
+	LockMillis      int64  `json:"lockDurationMs"`
+	Attempts        int64  `json:"attempts"`
+	BackoffMillis   int64  `json:"backoffMs"`
+	// OutageMillis is the least time from a record's first attempt to its last.
+	OutageMillis int64 `json:"outageMs"`
+	// The topic's retention is -1 for no limit, and nil until the topic exists.
+	RetentionMillis *int64   `json:"retentionMs"`
+	RetentionBytes  *int64   `json:"retentionBytes"`
+	Warnings        []string `json:"warnings"`
+}
+
+// Queue returns the settings that the setup leads to.
+func (s *Setup) Queue() Queue {
+	q := Queue{
+		Group: s.request.Group, Topic: s.request.Topic, DeadLetterTopic: s.deadLetterTopic(),
+		LockMillis: s.group.Int(lockKey), Attempts: s.group.Int(attemptsKey), BackoffMillis: s.group.Int(backoffKey),
+		Warnings: append(s.risks(), s.warnings...),
+	}
+
+	pause := q.BackoffMillis
+	for range q.Attempts - 1 {
+		q.OutageMillis += pause
+		pause = min(2*pause, s.group.Int(maxBackoffKey))
+	}
+
+	if s.topic != nil {
+		millis, bytes := retention(s.topic)
+		q.RetentionMillis = &millis
+		q.RetentionBytes = &bytes
+		if millis >= 0 && millis < q.OutageMillis {
+			q.Warnings = append(q.Warnings, "retention.ms of topic "+q.Topic+" can delete a job before its last attempt.")
+		}
+	}
+	return q
+}
+
+func retention(topic configs.Values) (millis, bytes int64) {
+	if !strings.Contains(topic.Text("cleanup.policy"), "delete") {
+		return -1, -1
+	}
+	return topic.Int("retention.ms"), topic.Int("retention.bytes")
+}
+
+func isCompacted(topic configs.Values) bool {
+	return strings.Contains(topic.Text("cleanup.policy"), "compact")
+}
+
+func takesDeadLetters(topic configs.Values) bool {
+	return strings.EqualFold(topic.Text(config.DeadLetterTopicKey), "true")
+}
+
+// risks names the existing configs that the setup keeps, although they can lose jobs.
+func (s *Setup) risks() []string {
+	risks := []string{}
+	add := func(applies bool, format string, args ...any) {
+		if applies {
+			risks = append(risks, fmt.Sprintf(format, args...))
+		}
+	}
+
+	name := s.deadLetterTopic()
+	reset := s.group.Text(groups.ResetKey)
+	add(reset != "earliest", "the group keeps %s=%s, so it can skip the jobs from before its first worker.", groups.ResetKey, reset)
+	add(name == "", "the group has no dead-letter topic, so it drops a job after the last attempt.")
+	add(name != "" && s.group.Text(copyKey) != "true", "the group keeps %s=false, so its dead letters cannot be replayed.", copyKey)
+	add(isCompacted(s.topic), "topic %s is compacted, so a job can be replaced by a later one with its key.", s.request.Topic)
+	if s.letters == nil {
+		return risks
+	}
+
+	millis, bytes := retention(s.letters)
+	expires := millis >= 0 || bytes >= 0 || isCompacted(s.letters)
+	add(expires, "topic %s keeps its retention and cleanup.policy, which delete dead letters.", name)
+	add(!takesDeadLetters(s.letters) && !s.EnablesLetters, "topic %s takes no dead letters until %s is true.", name, config.DeadLetterTopicKey)
+	add(s.letters.Int(sizeKey) <= s.topic.Int(sizeKey), "%s of topic %s is too small for copies of the largest jobs.", sizeKey, name)
+	return risks
+}

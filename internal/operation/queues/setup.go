@@ -1,0 +1,207 @@
+package queues
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"barnabas/internal/config"
+	"barnabas/internal/operation"
+	"barnabas/internal/operation/configs"
+	"barnabas/internal/operation/groups"
+	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/topicname"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	sizeKey = "max.message.bytes"
+	// headerRoom is what a dead letter may have beyond the size of its record.
+	headerRoom = 64 << 10
+)
+
+// Setup is the validated changes that make a share group a queue.
+type Setup struct {
+	CreatesTopic   bool
+	CreatesLetters bool              // the dead-letter topic
+	EnablesLetters bool              // in a dead-letter topic that exists
+	Set            map[string]string // configs of the group
+
+	request        Request
+	group          configs.Values // with Set
+	topic, letters configs.Values // nil for a missing topic
+	warnings       []string
+}
+
+func (s *Setup) deadLetterTopic() string { return s.group.Text(groups.DeadLetterTopicKey) }
+
+// PlanSetup has the brokers validate every change, and makes none.
+func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
+	if err := groups.CheckShareName(ctx, k, r.Group); err != nil {
+		return nil, err
+	}
+	current, err := configs.Read(ctx, k, groupResource(r.Group))
+	if err != nil {
+		return nil, failed(err, "Cannot read the configs of group %s", r.Group)
+	}
+
+	mayEnableLetters := !isSetUp(current) || r.DeadLetterTopic != ""
+	s := &Setup{request: r, Set: r.changes(current), group: current}
+	for key, value := range s.Set {
+		s.group[key] = configs.Value{Text: value}
+	}
+
+	if s.topic, err = readTopic(ctx, k, r.Topic); err != nil {
+		return nil, err
+	}
+	s.CreatesTopic = s.topic == nil
+	if !s.CreatesTopic && r.Partitions != topics.Default {
+		if t, err := describeTopic(ctx, k, r.Topic); err != nil || len(t.Partitions) != int(r.Partitions) {
+			s.warnings = append(s.warnings, fmt.Sprintf(`topic %s exists and keeps its partitions; "barnabas topics alter" adds some.`, r.Topic))
+		}
+	}
+
+	switch name := s.deadLetterTopic(); {
+	case name == "":
+	case name == r.Topic:
+		return nil, reject(kerr.InvalidRequest, "Topic %s cannot hold both the jobs and their dead letters.", name)
+	case !topicname.IsLegal(name):
+		return nil, reject(kerr.InvalidRequest, "%q is not a valid name for a topic. Choose another with --dead-letter-topic.", name)
+	default:
+		if s.letters, err = readTopic(ctx, k, name); err != nil {
+			return nil, err
+		}
+		s.CreatesLetters = s.letters == nil
+		s.EnablesLetters = mayEnableLetters && !s.CreatesLetters && !takesDeadLetters(s.letters)
+	}
+
+	const validateOnly = true
+	return s, cmp.Or(s.configureGroup(ctx, k, validateOnly), s.createTopic(ctx, k, validateOnly), s.prepareLetters(ctx, k, validateOnly))
+}
+
+// readTopic returns nil for a topic that does not exist.
+func readTopic(ctx context.Context, k *kgo.Client, name string) (configs.Values, error) {
+	values, err := configs.Read(ctx, k, topicResource(name))
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return nil, nil
+	}
+	return values, failed(err, "Cannot use topic %s", name)
+}
+
+// Apply makes the changes. After a failure, a new setup makes the rest.
+func (s *Setup) Apply(ctx context.Context, k *kgo.Client) error {
+	const validateOnly = false
+	if err := s.createTopic(ctx, k, validateOnly); err != nil {
+		return err
+	}
+	err := retry(ctx, func() (err error) {
+		s.topic, err = configs.Read(ctx, k, topicResource(s.request.Topic))
+		return err
+	})
+	if err != nil {
+		return failed(err, "Cannot read the configs of topic %s", s.request.Topic)
+	}
+
+	// The dead-letter topic comes first, or a running group's letters would wait for it.
+	if err := s.prepareLetters(ctx, k, validateOnly); err != nil {
+		return err
+	}
+	if err := s.configureGroup(ctx, k, validateOnly); err != nil {
+		return err
+	}
+
+	// The configs alone make the queue safe.
+	if err := retry(ctx, func() error { return s.start(ctx, k) }); err != nil {
+		s.warnings = append(s.warnings, failed(err, "the group shows no waiting jobs until a worker has joined it").Error())
+	}
+	return nil
+}
+
+func (s *Setup) createTopic(ctx context.Context, k *kgo.Client, validateOnly bool) error {
+	if !s.CreatesTopic {
+		return nil
+	}
+	return create(ctx, k, topics.Spec{Name: s.request.Topic, Partitions: s.request.Partitions, Replicas: topics.Default}, validateOnly)
+}
+
+func (s *Setup) prepareLetters(ctx context.Context, k *kgo.Client, validateOnly bool) error {
+	name := s.deadLetterTopic()
+	if s.EnablesLetters {
+		change := configs.Change{Set: map[string]string{config.DeadLetterTopicKey: "true"}}
+		return failed(configs.Alter(ctx, k, topicResource(name), change, validateOnly), "Cannot configure topic %s", name)
+	}
+	if !s.CreatesLetters {
+		return nil
+	}
+
+	size := min(s.topic.Int(sizeKey)+headerRoom, math.MaxInt32)
+	spec := topics.Spec{Name: name, Partitions: 1, Replicas: topics.Default, Configs: map[string]*string{
+		config.DeadLetterTopicKey: new("true"),
+		"cleanup.policy":          new("delete"),
+		"retention.ms":            new("-1"),
+		"retention.bytes":         new("-1"),
+		sizeKey:                   new(strconv.FormatInt(size, 10)),
+	}}
+	return create(ctx, k, spec, validateOnly)
+}
+
+func create(ctx context.Context, k *kgo.Client, spec topics.Spec, validateOnly bool) error {
+	err := topics.Create(ctx, k, spec, validateOnly)
+	if errors.Is(err, kerr.TopicAlreadyExists) { // as when several workers run the setup as they start
+		return nil
+	}
+	return failed(err, "Cannot create topic %s", spec.Name)
+}
+
+func (s *Setup) configureGroup(ctx context.Context, k *kgo.Client, validateOnly bool) error {
+	if len(s.Set) == 0 {
+		return nil
+	}
+	err := configs.Alter(ctx, k, groupResource(s.request.Group), configs.Change{Set: s.Set}, validateOnly)
+
+	// Kafka's message has the bounds, but not where they come from.
+	if rejection, ok := errors.AsType[*operation.BrokerError](err); ok {
+		for _, key := range []string{lockKey, attemptsKey} {
+			if strings.Contains(rejection.Message, key) {
+				const format = "\nThe broker properties group.share.min.%s and group.share.max.%[1]s set the bounds. " +
+					"Changing one takes a restart of each broker."
+				rejection.Message += fmt.Sprintf(format, strings.TrimPrefix(key, "share."))
+			}
+		}
+	}
+	return failed(err, "Cannot configure group %s", s.request.Group)
+}
+
+// start gives a group that is new to the topic the offsets that its first worker would get. Until it has
+// some, it has no lag, and nothing shows that its jobs wait or expire.
+func (s *Setup) start(ctx context.Context, k *kgo.Client) error {
+	if s.group.Text(groups.ResetKey) != "earliest" {
+		return nil
+	}
+	starts, err := kadm.NewClient(k).ListStartOffsets(ctx, s.request.Topic)
+	if err := cmp.Or(err, starts.Error()); err != nil {
+		return err
+	}
+
+	g, err := groups.DescribeShare(ctx, k, s.request.Group)
+	if err = cmp.Or(err, g.Unavailable); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return err
+	}
+	offsets := starts.Offsets()
+	for _, o := range g.Offsets {
+		if o.Start >= 0 { // invariant 1
+			offsets.Delete(o.Topic, o.Partition)
+		}
+	}
+	if len(g.Members) > 0 || len(offsets[s.request.Topic]) == 0 {
+		return nil
+	}
+	return groups.CommitShare(ctx, k, s.request.Group, offsets)
+}

@@ -1,0 +1,102 @@
+package delivery
+
+import (
+	"maps"
+	"sync"
+	"time"
+)
+
+// maxHistories bounds the groups that a history holds. Clients choose their names.
+const maxHistories = 1000
+
+// history is what has gone wrong since the broker started. It outlasts the share partitions,
+// which close with their last session (invariant 11).
+type history struct {
+	mu struct {
+		sync.Mutex // a leaf; guards what follows
+		groups     map[string]failures
+		limit      string // the last one that a member has reached
+		limitAt    time.Time
+	}
+}
+
+// failures are those of one group, in records.
+type failures struct {
+	abandoned, deleted, expired int64
+	droppedAt, expiredAt        time.Time
+}
+
+func (f failures) dropped() int64 { return f.abandoned + f.deleted }
+
+func (h *history) add(group string, n Counts) {
+	if n.Abandoned+n.Deleted+n.Expired == 0 {
+		return
+	}
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	f, known := h.mu.groups[group]
+	if !known && len(h.mu.groups) >= maxHistories {
+		h.evictLocked()
+	}
+
+	f.abandoned += n.Abandoned
+	f.deleted += n.Deleted
+	f.expired += n.Expired
+	if n.Abandoned+n.Deleted > 0 {
+		f.droppedAt = time.Now()
+	}
+	if n.Expired > 0 {
+		f.expiredAt = time.Now()
+	}
+	h.mu.groups[group] = f
+}
+
+// evictLocked forgets a group that has dropped nothing, or else the one whose last drop is oldest.
+func (h *history) evictLocked() {
+	var oldest string
+	for group, f := range h.mu.groups {
+		if oldest == "" || f.droppedAt.Before(h.mu.groups[oldest].droppedAt) {
+			oldest = group
+		}
+	}
+	delete(h.mu.groups, oldest)
+}
+
+func (h *history) of(group string) failures {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.mu.groups[group]
+}
+
+func (h *history) all() map[string]failures {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return maps.Clone(h.mu.groups)
+}
+
+// The limits of a broker that keep records from members.
+const (
+	memoryLimit  = "share_memory"
+	sessionLimit = "group.share.max.share.sessions"
+)
+
+// limitPeriod is how long a limit counts as reached. Clients retry much sooner.
+const limitPeriod = 15 * time.Second
+
+func (h *history) reach(limit string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.mu.limit = limit
+	h.mu.limitAt = time.Now()
+}
+
+// reached returns the limit that keeps records from some member now, or "".
+func (h *history) reached() string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if time.Since(h.mu.limitAt) >= limitPeriod {
+		return ""
+	}
+	return h.mu.limit
+}

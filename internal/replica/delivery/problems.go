@@ -1,0 +1,64 @@
+package delivery
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"barnabas/internal/protocol/problem"
+)
+
+var (
+	recordsDropped = problem.Define(problem.Definition{
+		Code: "share-records-dropped", Severity: problem.Warning,
+		Meaning: "A [share group](../develop/queues.md#dropped-jobs) has dropped records within the last hour. " +
+			"They ran out of attempts without a dead-letter topic, or were deleted before the group finished them.",
+		Remedy: "Give the group a dead-letter topic with `barnabas share-groups create`, or raise the topic's retention. " +
+			"The warning ends an hour after the last drop, or when the broker restarts.",
+	})
+	limitReached = problem.Define(problem.Definition{
+		Code: "share-limit-reached", Severity: problem.Degraded,
+		Meaning: "A broker has no memory or no session left for [share groups](../develop/queues.md), so some of their members get no records.",
+		Remedy: "Stop the share consumers that you do not need. Otherwise raise `group.share.max.share.sessions`, " +
+			"or the broker's memory limit, of which `share_memory` is an eighth.",
+	})
+)
+
+// Problems returns those of the broker with this id.
+func (m *Manager) Problems(broker int32) (all []problem.Problem) {
+	groups := m.history.all()
+	for _, group := range slices.Sorted(maps.Keys(groups)) {
+		if f := groups[group]; time.Since(f.droppedAt) < dropPeriod {
+			causes, advice := DescribeDrops(f.abandoned, f.deleted)
+			cause := fmt.Sprintf("share group %s has dropped %d record(s) since broker %d started: %s", group, f.dropped(), broker, causes)
+			all = append(all, recordsDropped.New(problem.Resource{Kind: problem.KindGroup, Name: group}, cause, problem.Remedy{Text: advice}))
+		}
+	}
+
+	if limit := m.history.reached(); limit != "" {
+		cause := fmt.Sprintf("broker %d has reached its limit %s, so some share consumers get no records", broker, limit)
+		advice := "Stop the share consumers that you do not need, or raise that property."
+		if limit == memoryLimit {
+			advice = "Stop the share consumers that you do not need, or give the broker more memory."
+		}
+		all = append(all, limitReached.New(problem.Node(broker), cause, problem.Remedy{Text: advice}))
+	}
+	return all
+}
+
+// DescribeDrops returns a clause with the causes of a group's drops, and sentences on what prevents more.
+func DescribeDrops(abandoned, deleted int64) (causes, advice string) {
+	var clauses, sentences []string
+	if abandoned > 0 {
+		clauses = append(clauses, fmt.Sprintf("%d failed without a dead-letter topic", abandoned))
+		sentences = append(sentences, `"barnabas share-groups create" gives the group a backoff and a dead-letter topic. `+
+			"The failed records are still in their topic, and a reset of the group's offsets delivers them again.")
+	}
+	if deleted > 0 {
+		clauses = append(clauses, fmt.Sprintf("%d were deleted before it finished them", deleted))
+		sentences = append(sentences, "Keep the retention of the group's topics above its longest backlog.")
+	}
+	return strings.Join(clauses, ", and "), strings.Join(sentences, " ")
+}

@@ -1,0 +1,48 @@
+//go:build interop
+
+package share
+
+import (
+	"testing"
+
+	"barnabas/test/support/fixture"
+)
+
+func TestCreateValidatesFirstAndARepeatChangesOnlyWhatItNames(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.With(quickLocks...))
+	c.CreateTopic("orders", 1)
+	c.Commit("billing", "orders", 0, 0)
+	c.Fails("console-share-consumer orders --group billing", "'billing' is a consumer or streams group")
+
+	before := c.Run("export")
+	for line, cause := range map[string]string{
+		"workers --topic jobs --lock-duration 15m":      "group.share.max.record.lock.duration.ms",
+		"workers --topic jobs --attempts 11":            "group.share.max.delivery.count.limit",
+		"workers --topic jobs --backoff soon":           "--backoff",
+		"workers --topic jobs --partitions 0":           "Cannot create topic jobs",
+		"workers --topic jobs --dead-letter-topic dead": "errors.deadletterqueue.topic.name.prefix",
+		"workers --topic dlq.workers":                   "both the jobs and their dead letters",
+		"workers":                                       "one --topic",
+		"a/b --topic jobs":                              "--dead-letter-topic",
+		"billing --topic jobs":                          "not a share group",
+	} {
+		c.Fails("share-groups create "+line, cause)
+	}
+	c.Succeeds("share-groups create workers --topic jobs --dry-run", "would create topic dlq.workers")
+	expect(t, c.Run("export"), before)
+
+	c.Succeeds("share-groups create workers --topic jobs --attempts 10", "an outage of 25m10s", "after 7 days")
+	c.Produce("jobs", "k=1", "k=2")
+	c.Run("console-share-consumer jobs --group workers --max-messages 1")
+
+	c.Run("configs alter --group workers --delete-config share.redelivery.backoff.ms")
+	c.Run("configs alter --topic dlq.workers --add-config retention.ms=864000000")
+	before = c.Run("export")
+	fixture.Contains(t, before, "errors.deadletterqueue.topic.name", "errors.deadletterqueue.group.enable")
+	c.Succeeds("share-groups create workers --topic jobs", "which delete dead letters")
+	expect(t, c.Run("export"), before)
+
+	c.Succeeds("share-groups create workers --topic jobs --lock-duration 45s", "A worker has 45s", "10 attempts", "an outage of 0s")
+	c.Await("share-groups describe workers", "workers jobs 0 1 1")
+}
