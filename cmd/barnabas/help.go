@@ -10,7 +10,7 @@ import (
 
 // tasks are the sections of --help.
 var tasks = []struct{ title, commands string }{
-	{"Daily work", "status why topics configs consume produce consumer-groups schemas users apply profile ui"},
+	{"Daily work", "status why clients topics configs consume produce consumer-groups schemas users apply profile ui"},
 	{"Run a broker", "init start check-config storage import-kraft health chart-hook zookeeper " +
 		"server-start server-stop zookeeper-server-start zookeeper-server-stop"},
 	{"Write and read records", "console-producer console-consumer console-share-consumer get-offsets delete-records"},

@@ -107,8 +107,10 @@ func (b *Broker) allows(q *Request, op acl.Operation, t acl.ResourceType, name s
 		return true
 	}
 	// The clone keeps name from escaping, so callers convert bytes on the stack.
+	kept := strings.Clone(name)
+	q.noteDenial(op, t, kept)
 	b.Authorizer.Denied(authorizer.Denial{
-		Subject: q.Conn.subject(), Operation: op, Resource: t, Name: strings.Clone(name), API: Lookup(q.Key).Name,
+		Subject: q.Conn.subject(), Operation: op, Resource: t, Name: kept, API: Lookup(q.Key).Name,
 	}, q.Received)
 	return false
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net"
 
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/protocol/command"
@@ -19,6 +20,8 @@ var commandOperations = map[command.Access][]acl.Operation{
 	command.Alter:                {acl.Alter},
 	command.Describe:             {acl.Describe},
 	command.ClusterAction:        {acl.ClusterAction},
+
+	command.DescribeAndDescribeConfigs: {acl.Describe, acl.DescribeConfigs},
 }
 
 var commandResources = map[command.Resource]acl.ResourceType{
@@ -66,9 +69,31 @@ func (b *Broker) serveWhy(ctx context.Context, caller command.Caller, topic stri
 	return b.Explainer.Topic(ctx, topic), nil
 }
 
+// RightsCommand returns the caller's acl.Operations on the cluster. Kafka's request for them counts
+// as a denial without Describe, which a tool that polls must not cause.
+const RightsCommand = "rights"
+
+var _ = command.Define[struct{}](command.Spec{
+	Name: RightsCommand, Access: command.Anyone,
+	Summary: "Returns the operations that the caller may perform on the cluster.",
+})
+
+func (b *Broker) serveRights(_ context.Context, caller command.Caller, _ struct{}) (acl.Operations, error) {
+	all := acl.Cluster.Operations()
+	if b.Authorizer == nil {
+		return all, nil
+	}
+
+	host, _, err := net.SplitHostPort(caller.Address)
+	subject := acl.Subject{Principal: caller.Principal, Host: host}
+	return all & b.Authorizer.Policy().Permitted(subject, acl.Cluster, acl.ClusterName), err
+}
+
 // HandleCommands adds the commands of this package to Commands.
 func (b *Broker) HandleCommands() {
 	command.HandleWithCaller(b.Commands, WhyCommand, b.serveWhy)
+	command.HandleWithCaller(b.Commands, RightsCommand, b.serveRights)
+	command.Handle(b.Commands, TieredSizesCommand, b.serveTieredSizes)
 	command.HandleWithCaller(b.Commands, AcceptLossCommand, b.serveAcceptLoss)
 	command.Handle(b.Commands, mover.RebuildCommand, b.serveRebuild)
 	command.Handle(b.Commands, mover.StatusCommand, b.serveBalanceStatus)

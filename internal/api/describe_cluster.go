@@ -24,6 +24,7 @@ var _ = register(API{
 	Access: needs(acl.Describe, acl.Cluster).note("only for authorized operations and Barnabas's commands").
 		and(acl.Describe, acl.Topic).note("only for `barnabas why`").
 		and(acl.Alter, acl.Cluster).note("commands").and(acl.AlterConfigs, acl.Cluster).note("mirror").
+		and(acl.DescribeConfigs, acl.Cluster).note("clients").
 		and(acl.Delete, acl.Topic).note("accept-loss").
 		and(acl.ClusterAction, acl.Cluster).note("between brokers"),
 	Handle: handleDescribeCluster,

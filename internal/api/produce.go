@@ -235,6 +235,9 @@ func (p *producing) partition(name []byte, t *replica.Topic, index int32, record
 	}
 	d.code = codeFor(p.q.Version, d.code)
 	p.q.Stats.count(d.code)
+	if d.code != wire.None && !p.conditional {
+		p.q.noteRejection(d.code, name, records)
+	}
 	if p.acks == 0 {
 		if d.code != wire.None {
 			p.failed = d.code

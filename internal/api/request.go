@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
 	"barnabas/internal/security/quota"
+	"barnabas/internal/service/clients"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
 
@@ -92,6 +93,7 @@ type Request struct {
 	wire.Header
 	Body     []byte // what follows the header; aliases the frame
 	Conn     *Conn
+	Client   *clients.Client // the sender's entry; nil for the broker's own requests
 	Received time.Time
 	Claim    *admission.Claim // the server's: the memory of the frame; may be nil
 

@@ -41,6 +41,7 @@ import (
 	"barnabas/internal/security/quota"
 	"barnabas/internal/server"
 	"barnabas/internal/server/listeners"
+	"barnabas/internal/service/clients"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/audit"
@@ -175,6 +176,7 @@ type Broker struct {
 	configs    *dynconfig.Watcher
 
 	problems diagnosis.Service
+	clients  clients.Table
 
 	groupConfigs *dynconfig.Groups
 	shareStates  *coordinator.Runtime[*share.Machine]

@@ -210,7 +210,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	of := server.NewAddressLimits(b.log)
 	of.Refresh(ctx, c)
 	s, err := server.New(server.Options{
-		Listeners: b.listeners.Initial(), Broker: b.api, Quotas: b.quotas, Limits: b.limits(c, of),
+		Listeners: b.listeners.Initial(), Broker: b.api, Quotas: b.quotas, Clients: &b.clients, Limits: b.limits(c, of),
 		Admission: b.admission, MemoryLimit: memoryLimit, QueuedBytes: requestMemory(c, memoryLimit),
 		SendBuffer: c.Int("socket.send.buffer.bytes"), ReceiveBuffer: c.Int("socket.receive.buffer.bytes"),
 		Metrics: b.metrics.Enabled(), SlowRequest: c.Duration("slow.request.threshold.ms"),

@@ -31,6 +31,8 @@ func (b *Broker) startHandlers(ctx context.Context, c *config.Broker, memoryLimi
 	b.revocations.Handle(b.api.Commands)
 	cuts.AddCommands(b.api.Commands)
 	maps.Copy(b.api.Commands, schemas.Commands())
+	b.clients.Handle(b.api.Commands)
+	b.trackLag()
 	b.serveBundle()
 	b.attachLosses()
 	b.attachShares()

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"barnabas/internal/metrics"
+	"barnabas/internal/service/lag"
 )
 
 // loadMetricsRules runs early, so that a bad rule file stops startup before
@@ -31,13 +32,23 @@ func (b *Broker) openHTTP() error {
 	return b.metrics.Start(b.listen, b.admission)
 }
 
+// trackLag runs even without a metrics port, since tools and other brokers ask for its estimates.
+func (b *Broker) trackLag() {
+	tracker := lag.NewTracker(b.replicas)
+	tracker.Handle(b.api.Commands)
+	b.running.Go(func() { tracker.Run(b.ctx) })
+}
+
 // attachMetrics is the last step of startup, and so the first to be undone.
 func (b *Broker) attachMetrics(context.Context) error {
+	pool := b.peers.NewPool("consumer-lag")
+	b.onClose("consumer lag connections", func() error { pool.Close(); return nil })
+
 	b.metrics.Attach(&metrics.Sources{
 		ID: b.info.ID, ClusterID: b.info.ClusterID, Config: b.config, Metadata: b.metadata,
 		Replicas: b.replicas, Storage: b.storage, Tier: b.tier, Fetches: b.api.Fetches,
 		Groups: b.groups, Transactions: b.transactions, ShareStates: b.shareStates, Delivery: b.api.Delivery,
-		Quotas: b.quotas, Authorizer: b.authorizer,
+		Quotas: b.quotas, Authorizer: b.authorizer, Clients: &b.clients, Send: pool.OrLocal(b.api.Local),
 		Server: b.server, Controller: b.controller, ZooKeeper: b.zk,
 		Configs: b.configs, Security: b.security, Peers: b.peers, Health: b.health, Registered: b.member.Registered, Admission: b.admission,
 		Registry: b.registry, Backup: b.backup.Load(), Mirrors: b.mirrors, Problems: &b.problems,

@@ -93,7 +93,7 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 		Shares:       shareService,
 		Delivery:     deliveries,
 		Explainer: why.New(why.Options{
-			BrokerID: id, ZooKeeper: store, Controller: b.controller,
+			BrokerID: id, HasQuorum: c.KRaft(), ZooKeeper: store, Controller: b.controller,
 			Replicas: b.replicas, Storage: b.storage, Tier: b.tier, Delivery: deliveries,
 		}),
 	}

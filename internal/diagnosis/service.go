@@ -46,7 +46,8 @@ const (
 
 // Service is one broker's list of problems. The zero value accepts sources, and Attach completes it.
 type Service struct {
-	b Broker // set by Attach, before any request or scrape
+	b          Broker    // set by Attach, before any request or scrape
+	forScrapes []*source // set by Attach; commands leave them out
 
 	mu struct { // guards the list, to which startup adds while requests are served
 		sync.Mutex
@@ -65,6 +66,7 @@ func (s *Service) Add(name string, check problem.Source) {
 func (s *Service) Attach(b Broker) {
 	s.b = b
 	s.b.addSources(s)
+	s.forScrapes = []*source{{name: "the other nodes", check: s.b.checkWhileDisconnected}}
 	command.HandleWithCaller(b.Commands, problemsCommand, s.serve)
 	command.Handle(b.Commands, fsyncCommand, func(context.Context, struct{}) (fsyncSettings, error) {
 		return b.fsyncSettings(), nil
@@ -77,14 +79,14 @@ func (s *Service) Attach(b Broker) {
 // Sample returns this broker's findings for a scrape, which cannot wait as long as status does. A
 // source that is only slow is no problem, but makes the list incomplete.
 func (s *Service) Sample(ctx context.Context) (findings []Finding, complete bool) {
-	return s.list(ctx, (*source).hangs)
+	return s.list(ctx, (*source).hangs, s.forScrapes...)
 }
 
 // list returns soon after ctx ends, even if a source does not. timeoutFails says whether it is a
 // problem that a source has timed out.
-func (s *Service) list(ctx context.Context, timeoutFails func(*source) bool) (findings []Finding, complete bool) {
+func (s *Service) list(ctx context.Context, timeoutFails func(*source) bool, more ...*source) (findings []Finding, complete bool) {
 	s.mu.Lock()
-	sources := slices.Clone(s.mu.sources)
+	sources := slices.Concat(s.mu.sources, more)
 	s.mu.Unlock()
 
 	lists := make([][]problem.Problem, len(sources))

@@ -10,8 +10,8 @@ import (
 )
 
 // uncommittedBacklog reports the records that the lag leaves out. An entry with an unavailable
-// partition has no sample, since a partial sum would look like progress.
-func (s *scrape) uncommittedBacklog(entries []lagEntry) {
+// partition has no sample, since a partial sum would look like progress. It returns the logLengths.
+func (s *scrape) uncommittedBacklog(entries []lagEntry) map[wire.TopicPartition]int64 {
 	wanted := map[wire.TopicPartition]int32{}
 	for _, e := range entries {
 		maps.Insert(wanted, s.uncommitted(e))
@@ -30,6 +30,7 @@ func (s *scrape) uncommittedBacklog(entries []lagEntry) {
 			s.out.Sample(float64(backlog), "group", e.group, "topic", e.topic)
 		}
 	}
+	return lengths
 }
 
 // uncommitted yields the partitions for which an entry has no commit, with their leaders.

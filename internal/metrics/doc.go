@@ -12,8 +12,8 @@
 // never take it. Each endpoint has one goroutine, which Service.Close ends.
 //
 // Invariants:
-//  1. A scrape loads no idle log, and does not wait for replication. Only the list of
-//     problems may wait for ZooKeeper, for at most 2 s.
+//  1. A scrape loads an idle log only for a group's lag, and does not wait for replication. Only
+//     the list of problems may wait for ZooKeeper, for at most 2 s.
 //  2. Every value is measured. A Kafka metric without an equivalent is absent.
 //  3. Each label value that a client can choose has a limit on its cardinality.
 //  4. A port whose rule file restricts access enforces that, or stays closed.
@@ -22,5 +22,6 @@
 //
 // A group's coordinator reports its lag. At each scrape it sends one ListOffsets request to
 // each leader and waits up to 2 s; without a response it uses its own replica, if it has
-// one. Partitions without a commit take two more requests, of up to 0.5 s each.
+// one. Partitions without a commit take two more requests, of up to 0.5 s each. The lag in
+// seconds takes one more, of up to 1 s, to the leaders at which records wait (package lag).
 package metrics

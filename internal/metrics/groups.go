@@ -55,6 +55,10 @@ type lagEntry struct {
 	group, topic string
 	members      int
 	committed    []group.Committed
+	subscribed   bool  // some member reads the topic
+	commits      bool  // the group has a commit in some topic
+	assignedAt   int64 // as in group.Stats
+	backlogs     []backlog
 
 	known               bool // some partition's high watermark is
 	offset, lag, maxLag int64
@@ -67,15 +71,17 @@ func selectEntries(groups []group.Stats, limit int, exists func(topic string) bo
 		return cmp.Or(oneIf(b.Members > 0)-oneIf(a.Members > 0), cmp.Compare(a.ID, b.ID))
 	})
 	for _, g := range groups {
-		if len(entries) == limit {
-			omitted += len(g.Offsets)
-			continue
-		}
-		for _, topic := range slices.Sorted(maps.Keys(g.Offsets)) {
+		topics := slices.AppendSeq(slices.Clone(g.Subscribed), maps.Keys(g.Offsets))
+		slices.Sort(topics)
+		for _, topic := range slices.Compact(topics) {
 			if len(entries) == limit {
 				omitted++
 			} else if exists(topic) {
-				entries = append(entries, lagEntry{group: boundedID(g.ID), topic: topic, members: g.Members, committed: g.Offsets[topic]})
+				_, subscribed := slices.BinarySearch(g.Subscribed, topic)
+				entries = append(entries, lagEntry{
+					group: boundedID(g.ID), topic: topic, members: g.Members, committed: g.Offsets[topic],
+					subscribed: subscribed, commits: len(g.Offsets) > 0, assignedAt: g.AssignedAt,
+				})
 			}
 		}
 	}
@@ -109,7 +115,7 @@ func (s *scrape) consumerLag(groups []group.Stats) {
 	}
 	s.out.Gauge("barnabas_consumer_lag_omitted_entries", "Pairs of group and topic beyond metrics.consumer.lag.max.entries.").Sample(float64(omitted))
 	s.out.Gauge("barnabas_consumer_lag_unknown_partitions", "Partitions left out of the lag because their high watermark is unavailable.").Sample(float64(unknown))
-	s.out.Gauge("barnabas_consumer_group_members", "Members of a group that has committed offsets.")
+	s.out.Gauge("barnabas_consumer_group_members", "Members of a group that has committed offsets or a subscription.")
 	for i, e := range entries {
 		if i == 0 || e.group != entries[i-1].group {
 			s.out.Sample(float64(e.members), "group", e.group)
@@ -119,7 +125,13 @@ func (s *scrape) consumerLag(groups []group.Stats) {
 	for _, e := range entries {
 		s.out.Sample(float64(e.offset), "group", e.group, "topic", e.topic)
 	}
-	s.uncommittedBacklog(entries)
+
+	lengths := s.uncommittedBacklog(entries)
+	for i := range entries {
+		s.addBacklogs(&entries[i], ends, lengths)
+	}
+	s.lagSeconds(entries, "barnabas_consumer_group_lag_seconds", "barnabas_consumer_group_lagging_records")
+
 	entries = slices.DeleteFunc(entries, func(e lagEntry) bool { return !e.known })
 	s.out.Gauge("barnabas_consumer_group_lag", "Records between a group's committed offsets and the high watermarks of a topic.")
 	for _, e := range entries {

@@ -21,3 +21,19 @@ func (s *scrape) failureDetection() {
 		}
 	}
 }
+
+// peers lets the alerts name a broker whose machine has died together with the agent that scraped it.
+func (s *scrape) peers() {
+	cluster := s.Metadata.Cluster()
+	s.out.Gauge("barnabas_peer_registered", "1 for each other Barnabas broker that is registered, and 0 for a broker that has replicas but is not.")
+	for _, b := range cluster.Brokers {
+		if b.ID != s.ID && !s.Peers.RunsKafka(b.ID) {
+			s.out.Sample(1, "broker_id", strconv.Itoa(int(b.ID)))
+		}
+	}
+	for _, b := range s.Metadata.Fenced(cluster) {
+		if b.ID != s.ID {
+			s.out.Sample(0, "broker_id", strconv.Itoa(int(b.ID)))
+		}
+	}
+}

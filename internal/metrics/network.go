@@ -148,3 +148,10 @@ func (s *scrape) connections() {
 		s.page.Bean("kafka.network:type=Acceptor,name=AcceptorBlockedPercent", "listener", name).TimeMeter(l.Blocked, "blocked time")
 	}
 }
+
+// clientFailures has no labels: barnabas clients names who fails.
+func (s *scrape) clientFailures() {
+	s.out.Counter("barnabas_failed_logins_total", "Failed TLS handshakes and SASL logins.").Sample(float64(s.Clients.FailedLogins()))
+	s.out.Counter("barnabas_rejected_records_total", "Produced records that were rejected with an error that a retry does not cure.").
+		Sample(float64(s.Clients.RejectedRecords()))
+}

@@ -71,6 +71,9 @@ func (s *scrape) quorum(q quorum.Status) {
 		}
 	}
 	each("barnabas_quorum_member_lag_entries", "Committed entries that a member lacks; only on the leader.", func(m quorum.Member) float64 { return float64(m.Lag) })
+	each("barnabas_quorum_member_responding", "1 if a member has responded lately; only on the leader.", func(m quorum.Member) float64 {
+		return float64(oneIf(m.NodeID == q.NodeID || time.Since(m.LastContact) < voters.Silence))
+	})
 	each("barnabas_quorum_member_up", "1 if a member has responded and been caught up lately; only on the leader.", func(m quorum.Member) float64 {
 		return float64(oneIf(m.NodeID == q.NodeID || max(time.Since(m.LastContact), time.Since(m.LastCaughtUp)) < voters.Silence))
 	})

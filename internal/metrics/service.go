@@ -36,7 +36,9 @@ import (
 	"barnabas/internal/security"
 	"barnabas/internal/security/quota"
 	"barnabas/internal/server"
+	"barnabas/internal/service/clients"
 	"barnabas/internal/service/fetchsession"
+	"barnabas/internal/service/lag"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/tier"
@@ -73,6 +75,8 @@ type Sources struct {
 	Authorizer   *authorizer.Authorizer // nil if none is configured
 
 	Server     *server.Server
+	Clients    *clients.Table
+	Send       lag.Sender // to any broker, including this one
 	Controller *controller.Controller
 	ZooKeeper  *zookeeper.Client
 	Configs    *dynconfig.Watcher

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/coordinator/share"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica/delivery"
+	"barnabas/internal/service/lag"
 )
 
 func (s *scrape) shares() {
@@ -63,17 +64,22 @@ func (s *scrape) shareLag() {
 		}
 		e := &entries[len(entries)-1]
 		e.committed = append(e.committed, group.Committed{Partition: p.Key.Partition, Offset: p.Start + int64(p.Complete)})
+		e.backlogs = append(e.backlogs, backlog{from: lag.Position{Topic: topic.Name, Partition: p.Key.Partition, Offset: p.Start}})
 	}
 	ends, _ := s.highWatermarks(entries)
 	s.out.Gauge("barnabas_share_group_lag", "A share group's unfinished records in the partitions that this broker coordinates. Sum it over the brokers.")
 	for _, e := range entries {
-		for _, c := range e.committed {
+		for i, c := range e.committed {
 			if end, ok := ends[wire.TopicPartition{Topic: e.topic, Partition: c.Partition}]; ok {
-				e.known, e.lag = true, e.lag+max(0, end-c.Offset)
+				e.backlogs[i].records = max(0, end-c.Offset)
+				e.backlogs[i].counted = true
+				e.lag += e.backlogs[i].records
+				e.known = true
 			}
 		}
 		if e.known {
 			s.out.Sample(float64(e.lag), "group", e.group, "topic", e.topic)
 		}
 	}
+	s.lagSeconds(entries, "barnabas_share_group_lag_seconds", "barnabas_share_group_lagging_records")
 }

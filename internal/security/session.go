@@ -56,6 +56,7 @@ type Session struct {
 	exchange  exchange
 	identity  atomic.Pointer[identity] // nil until the first authentication
 	rejection error                    // a failure that the client has yet to acknowledge
+	failure   loginFailure
 	ends      time.Time
 	began     time.Time // of the last authentication after the first
 }
@@ -184,6 +185,7 @@ func (s *Session) Handshake(version int16, name string, now time.Time) (wire.Cod
 		return wire.None, settings.names, nil
 	}
 	s.fail()
+	s.failure.reason = "the SASL mechanism is not enabled"
 	return wire.UnsupportedSASLMechanism, settings.names, fmt.Errorf("SASL mechanism %.100q is not in sasl.enabled.mechanisms", name)
 }
 
@@ -202,6 +204,9 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Response, error) {
 		return s.reject(s.rejection), nil
 	}
 	response, id, err := s.exchange.next(token, now)
+	if err != nil {
+		s.noteRejected(token)
+	}
 	switch old := s.identity.Load(); {
 	case err != nil && response == nil:
 		return s.reject(err), nil
@@ -225,6 +230,7 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Response, error) {
 	previous := s.identity.Swap(id)
 	if s.Revoked() {
 		s.identity.Store(previous)
+		s.failure = loginFailure{id.principal, "the credentials are revoked"}
 		return s.reject(errRevoked), nil
 	}
 	outcomes.successful.Add(1)

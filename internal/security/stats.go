@@ -22,15 +22,17 @@ func (l *Listener) Stats() Stats {
 
 // CountHandshake records the result of a TLS handshake. A client that only
 // disconnects, as health checks do, has not failed to authenticate.
-func (l *Listener) CountHandshake(err error) {
+func (l *Listener) CountHandshake(err error) (failed bool) {
 	op, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case errors.Is(err, io.EOF), op != nil && (op.Op == "read" || op.Op == "write"):
 	case err != nil:
 		l.first.failed.Add(1)
+		return true
 	case !usesSASL(l.protocol):
 		l.first.successful.Add(1)
 	}
+	return false
 }
 
 // outcomes returns the counters of the authentication in progress.

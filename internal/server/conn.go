@@ -45,6 +45,7 @@ type conn struct {
 	active    atomic.Int64             // unix nanoseconds of the last request
 	software  atomic.Pointer[Software] // nil until the client has named it
 	parkState parkState
+	attached  attachment
 
 	accepted  time.Time
 	priority  atomic.Int32
@@ -107,9 +108,11 @@ func newConn(s *Server, l *Listener, nc net.Conn, host string) *conn {
 // serve reads and handles requests until the connection closes or is parked.
 func (c *conn) serve() {
 	c.runReader(func() error {
+		c.attach("", false, c.accepted)
 		if err := c.handshake(); err != nil {
 			return err
 		}
+		c.identify(time.Now())
 		return c.loop()
 	})
 }
@@ -123,6 +126,7 @@ func (c *conn) runReader(read func() error) {
 			c.shut()
 		}
 		if !isParked {
+			c.detach(time.Now())
 			c.s.leave(c)
 		}
 	}()
@@ -133,6 +137,7 @@ func (c *conn) runReader(read func() error) {
 	// The client may have half-closed after its last request. Waiting requests get the
 	// results so far, and running ones complete.
 	c.logClose(err)
+	c.noteFailedLogin(err)
 	c.mu.Lock()
 	c.mu.readErr = err
 	c.mu.Unlock()
@@ -157,7 +162,9 @@ func (c *conn) handshake() error {
 	if err == nil {
 		c.info.CertificatePrincipal, err = c.listener.Security.CertificatePrincipal(t.ConnectionState())
 	}
-	c.listener.Security.CountHandshake(err)
+	if failed := c.listener.Security.CountHandshake(err); failed {
+		c.attached.client.FailLogin("the TLS handshake failed", time.Now())
+	}
 	var op *net.OpError
 	switch {
 	case err == nil || c.s.stopping():
@@ -335,6 +342,8 @@ func (c *conn) handle(f frame) error {
 		r.recycle()
 		return err
 	}
+	r.Client = c.identify(r.Received)
+	r.size = f.size
 	if !c.admit(r, &f) {
 		r.recycle()
 		return errShutdown
@@ -350,6 +359,10 @@ func (c *conn) handle(f frame) error {
 	c.run(f.api, r)
 	r.mark(Local)
 	c.noteSoftware()
+	c.attachSoftware()
+	if !c.attached.authenticated {
+		c.identify(r.Received) // the request may have completed the login
+	}
 	c.promote(f.api.Key)
 	return c.afterHandler(r)
 }

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/api"
 	"barnabas/internal/security"
 	"barnabas/internal/security/quota"
+	"barnabas/internal/service/clients"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/vfs"
 )
@@ -52,6 +53,7 @@ type Options struct {
 	Broker    *api.Broker
 	Limits    Limits         // optional
 	Quotas    *quota.Manager // optional: connection rates per IP address
+	Clients   *clients.Table // optional
 	// Admission reports the server's limits; optional.
 	Admission *admission.Controller
 	// MemoryLimit is the process's, from which the budgets are derived; optional.
@@ -85,6 +87,9 @@ func (o *Options) fill() error {
 	}
 	if o.Admission == nil {
 		o.Admission = admission.New(o.Logger)
+	}
+	if o.Clients == nil {
+		o.Clients = &clients.Table{}
 	}
 	if o.WatchRead == nil {
 		o.WatchRead = func(_ string, read func() error) { _ = read() }

@@ -15,6 +15,7 @@ type request struct {
 	s             *Server
 	c             *conn
 	frame         *buffer         // nil once released
+	size          int             // of the frame
 	reuse         bool            // the frame's buffer may return to the pool
 	claim         admission.Claim // of the frame and the decoded request
 	responseClaim admission.Claim
@@ -45,6 +46,15 @@ func (r *request) releaseFrame() {
 	r.c.mu.bytes -= r.counted
 	r.counted = 0
 	r.c.mu.Unlock()
+}
+
+// responseSize returns the bytes of the response, with its size field.
+func (r *request) responseSize() int {
+	n := len(r.W.B)
+	for i := range r.Inserts {
+		n += r.Inserts[i].Len()
+	}
+	return n
 }
 
 // recycle returns the request to the pool. No reference to it may remain.

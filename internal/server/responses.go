@@ -197,6 +197,9 @@ func (c *conn) respond(r *request, closing bool) {
 	if r.Stats.FromFollower && c.priority.Load() != interBroker && c.mayBeBroker() {
 		c.priority.Store(interBroker)
 	}
+	if !r.panicked {
+		r.countForClient()
+	}
 	if !closing {
 		err = c.put(r)
 	}
@@ -263,10 +266,7 @@ func (c *conn) logCanceled(r *request) {
 }
 
 func (c *conn) send(r *request) error {
-	n := len(r.W.B) - 4
-	for i := range r.Inserts {
-		n += r.Inserts[i].Len()
-	}
+	n := r.responseSize() - 4
 	if n > 1<<31-1 {
 		return errResponseTooLarge
 	}

@@ -79,6 +79,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		recovery.BackupCommand(),
 		recovery.RestoreCommand(),
 		group.ExtendWhy(diagnose.WhyCommand()),
+		diagnose.ClientsCommand(),
 		cluster.DebugBundleCommand(),
 		dataloss.AcceptLossCommand(),
 		dataloss.AcknowledgeLossCommand(),

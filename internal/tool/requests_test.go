@@ -21,12 +21,13 @@ A command that changes anything is rejected if it has a field that the broker do
 `
 
 var accessNames = map[command.Access]string{
-	command.AlterAndAlterConfigs: "Alter and AlterConfigs on Cluster",
-	command.Alter:                "Alter on Cluster",
-	command.Describe:             "Describe on Cluster",
-	command.ClusterAction:        "ClusterAction on Cluster",
-	command.Anyone:               "none",
-	command.DeleteOnTopic:        "Delete on Topic",
+	command.AlterAndAlterConfigs:       "Alter and AlterConfigs on Cluster",
+	command.Alter:                      "Alter on Cluster",
+	command.Describe:                   "Describe on Cluster",
+	command.ClusterAction:              "ClusterAction on Cluster",
+	command.Anyone:                     "none",
+	command.DescribeAndDescribeConfigs: "Describe and DescribeConfigs on Cluster",
+	command.DeleteOnTopic:              "Delete on Topic",
 }
 
 func requestsPage() string {

@@ -90,7 +90,8 @@ var omitsServer = map[string]func(*cli.Args) bool{
 	"users": func(a *cli.Args) bool {
 		return len(a.Rest) > 0 && (a.Rest[0] == "list" || a.Rest[0] == "describe" || a.Rest[0] == "create")
 	},
-	"why": always,
+	"why":     always,
+	"clients": always,
 }
 
 func always(*cli.Args) bool { return true }

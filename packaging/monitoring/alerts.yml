@@ -1,11 +1,67 @@
 # Prometheus alerting rules for one cluster, scraped as job="barnabas" with the
 # default metric names. BarnabasNotScraped fires if the job has another name.
+# They need Prometheus 2.42 or later, which scrapes and evaluates at least once a minute.
+# alertmanager.yml keeps the consequences of a fault from notifying.
 # Each alert has a section in docs/operate/monitoring.md.
 groups:
   - name: barnabas
     rules:
+      # When an agent dies with its machine, nothing marks its series as stale, and queries return their
+      # last values for five minutes.
+      - record: instance:barnabas_reporting
+        expr: up{job="barnabas"} == 1 and present_over_time(up{job="barnabas"}[90s])
+
+      # The instance that each broker id was last scraped at. The rule reads itself, so that it outlasts an outage.
+      - record: instance:barnabas_broker_last_seen
+        expr: >-
+          topk by (job, broker_id) (1, timestamp(barnabas_broker_info{job="barnabas"})
+          or last_over_time(instance:barnabas_broker_last_seen{job="barnabas"}[1h]))
+
+      # A group's series move with its coordinator. These stay.
+      - record: group:barnabas_consumer_lag_seconds
+        expr: >-
+          max by (job, group, topic) (barnabas_consumer_group_lag_seconds{job="barnabas"}
+          and on (job, instance) instance:barnabas_reporting{job="barnabas"})
+
+      - record: group:barnabas_consumer_lagging_records
+        expr: >-
+          max by (job, group, topic) (barnabas_consumer_group_lagging_records{job="barnabas"}
+          and on (job, instance) instance:barnabas_reporting{job="barnabas"})
+
+      - record: group:barnabas_consumer_committed_offsets
+        expr: >-
+          max by (job, group, topic) (barnabas_consumer_group_committed_offsets{job="barnabas"}
+          and on (job, instance) instance:barnabas_reporting{job="barnabas"})
+
+      - record: group:barnabas_share_lag_seconds
+        expr: >-
+          max by (job, group, topic) (barnabas_share_group_lag_seconds{job="barnabas"}
+          and on (job, instance) instance:barnabas_reporting{job="barnabas"})
+
+      # Each broker reports some of a share group's partitions. Those that keep up would add only noise.
+      - record: group:barnabas_share_lagging_records
+        expr: >-
+          sum by (job, group, topic) (barnabas_share_group_lagging_records{job="barnabas"}
+          and barnabas_share_group_lag_seconds{job="barnabas"} > on (job, group, topic) group_left () group:barnabas_share_lag_seconds{job="barnabas"} / 2
+          and on (job, instance) instance:barnabas_reporting{job="barnabas"})
+
+      # Lag grows if the oldest record gets older and the records that wait get no fewer. A group that
+      # works through a burst, or replays history, fails one of the two.
+      - record: group:barnabas_consumer_growing_lag_seconds
+        expr: >-
+          group:barnabas_consumer_lag_seconds{job="barnabas"} > 90
+          and delta(group:barnabas_consumer_lag_seconds{job="barnabas"}[3m]) > 0
+          and delta(group:barnabas_consumer_lagging_records{job="barnabas"}[3m]) >= 0
+          and on (job, group) max_over_time(barnabas_consumer_group_members{job="barnabas"}[2m]) > 0
+
+      - record: group:barnabas_share_growing_lag_seconds
+        expr: >-
+          group:barnabas_share_lag_seconds{job="barnabas"} > 90
+          and delta(group:barnabas_share_lag_seconds{job="barnabas"}[3m]) > 0
+          and delta(group:barnabas_share_lagging_records{job="barnabas"}[3m]) >= 0
+
       - alert: BarnabasNotScraped
-        expr: absent(barnabas_build_info{job="barnabas"} or barnabas_broker_info{job="barnabas"})
+        expr: absent(barnabas_build_info{job="barnabas"}) and absent(barnabas_broker_info{job="barnabas"})
         for: 5m
         labels:
           severity: critical
@@ -31,13 +87,25 @@ groups:
           summary: "The cluster has the warning {{ $labels.code }}; barnabas status has the remedy"
           runbook: docs/operate/monitoring.md#barnabaswarning
 
+      # Its scrape fails; or its peers know it, but it is silent; or they have lost it, and it has not
+      # said why. The alert outlasts the broker's return, so that catching up notifies nobody.
       - alert: BarnabasBrokerDown
-        expr: up{job="barnabas"} == 0
+        expr: >-
+          up{job="barnabas"} == 0
+          or max without (broker_id, cluster_id) (
+            (instance:barnabas_broker_last_seen{job="barnabas"}
+              and on (job, broker_id) barnabas_peer_registered{job="barnabas"}
+              unless on (job, instance) instance:barnabas_reporting{job="barnabas"})
+            or (instance:barnabas_broker_last_seen{job="barnabas"}
+              and on (job, broker_id) max by (job, broker_id) (barnabas_peer_registered{job="barnabas"}) == 0
+              unless on (job, instance) kafka_server_kafkaserver_brokerstate{job="barnabas"} < 3
+              unless on (job, instance) barnabas_zookeeper_connected{job="barnabas"} == 0))
         for: 1m
+        keep_firing_for: 2m
         labels:
           severity: critical
         annotations:
-          summary: "Broker {{ $labels.instance }} does not respond to scrapes"
+          summary: "Broker {{ $labels.instance }} is down, or does not respond to scrapes"
           runbook: docs/operate/monitoring.md#barnabasbrokerdown
 
       - alert: BarnabasBrokerNotRunning
@@ -50,7 +118,10 @@ groups:
           runbook: docs/operate/monitoring.md#barnabasbrokernotrunning
 
       - alert: BarnabasControllerCount
-        expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job="barnabas"}) != 1
+        expr: >-
+          sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job="barnabas"}) == 0
+          or sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job="barnabas"}
+          and on (job, instance) instance:barnabas_reporting{job="barnabas"}) > 1
         for: 2m
         labels:
           severity: critical
@@ -60,7 +131,7 @@ groups:
 
       - alert: BarnabasOfflinePartitions
         expr: sum by (job) (kafka_controller_kafkacontroller_offlinepartitionscount{job="barnabas"}) > 0
-        for: 1m
+        for: 2m
         labels:
           severity: critical
         annotations:
@@ -78,7 +149,7 @@ groups:
 
       - alert: BarnabasUnderMinISR
         expr: kafka_server_replicamanager_underminisrpartitioncount{job="barnabas"} > 0
-        for: 1m
+        for: 2m
         labels:
           severity: critical
         annotations:
@@ -200,7 +271,7 @@ groups:
           runbook: docs/operate/monitoring.md#barnabasquorumvoterdown
 
       - alert: BarnabasQuorumVoterLagging
-        expr: barnabas_quorum_member_lag_entries{job="barnabas", voter="true"} > 1000
+        expr: barnabas_quorum_member_lag_entries{job="barnabas", voter="true"} > 1000 unless barnabas_quorum_member_responding{job="barnabas"} == 0
         for: 5m
         labels:
           severity: warning
@@ -217,13 +288,69 @@ groups:
           runbook: docs/operate/monitoring.md#barnabasquorumdiverged
 
       - alert: BarnabasConsumerGroupStalled
-        expr: barnabas_consumer_group_max_partition_lag{job="barnabas"} > 1 and changes(barnabas_consumer_group_committed_offsets{job="barnabas"}[2m]) == 0
+        expr: >-
+          max by (job, group, topic) (last_over_time(barnabas_consumer_group_max_partition_lag{job="barnabas"}[2m])) > 1
+          and changes(group:barnabas_consumer_committed_offsets{job="barnabas"}[2m]) == 0
+          unless max_over_time(group:barnabas_consumer_lag_seconds{job="barnabas"}[2m]) == 0
         for: 5m
+        keep_firing_for: 6m
         labels:
           severity: warning
         annotations:
-          summary: "Group {{ $labels.group }} lags on {{ $labels.topic }} and commits no progress"
+          summary: "Group {{ $labels.group }} lags on {{ $labels.topic }} and commits no progress; barnabas why --group has the cause"
           runbook: docs/operate/monitoring.md#barnabasconsumergroupstalled
+
+      - alert: BarnabasConsumerGroupLagGrowing
+        expr: last_over_time(group:barnabas_consumer_growing_lag_seconds{job="barnabas"}[2m])
+        for: 6m
+        keep_firing_for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }} and does not catch up; barnabas why --group has the cause"
+          runbook: docs/operate/monitoring.md#barnabasconsumergrouplaggrowing
+
+      - alert: BarnabasShareGroupLagGrowing
+        expr: last_over_time(group:barnabas_share_growing_lag_seconds{job="barnabas"}[2m])
+        for: 6m
+        keep_firing_for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Records in {{ $labels.topic }} have waited {{ $value | humanizeDuration }} for share group {{ $labels.group }}; barnabas why --group has the cause"
+          runbook: docs/operate/monitoring.md#barnabassharegrouplaggrowing
+
+      - alert: BarnabasLoginsFailing
+        expr: sum by (job) (increase(barnabas_failed_logins_total{job="barnabas"}[3m])) > 0
+        for: 6m
+        keep_firing_for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Logins keep failing; barnabas clients --failing names the client"
+          runbook: docs/operate/monitoring.md#barnabasloginsfailing
+
+      - alert: BarnabasRecordsRejected
+        expr: sum by (job) (increase(barnabas_rejected_records_total{job="barnabas"}[3m])) > 0
+        for: 6m
+        keep_firing_for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Produced records keep being rejected; barnabas clients --failing names the producer"
+          runbook: docs/operate/monitoring.md#barnabasrecordsrejected
+
+      - alert: BarnabasClientsDenied
+        expr: >-
+          sum by (job) (increase(kafka_network_requestmetrics_errors_total{job="barnabas", error=~".*_AUTHORIZATION_FAILED",
+          request=~"Metadata|FindCoordinator|InitProducerId|Fetch|ShareFetch|JoinGroup|.*Heartbeat|.*OffsetCommit|Add.*ToTxn"}[3m])) > 0
+        for: 6m
+        keep_firing_for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The ACLs keep denying a producer or consumer; barnabas clients --failing names it"
+          runbook: docs/operate/monitoring.md#barnabasclientsdenied
 
       - alert: BarnabasProduceLatencyHigh
         expr: histogram_quantile(0.99, rate(barnabas_request_duration_seconds_bucket{job="barnabas", request="Produce"}[5m])) > 1
@@ -240,11 +367,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} denies {{ $value | humanize }} operations per second"
+          summary: "{{ $labels.instance }} denies {{ $value | humanize }} operations per second; barnabas clients --failing names the client"
           runbook: docs/operate/monitoring.md#barnabasauthorizationdenials
 
       - alert: BarnabasBackupLate
-        expr: max(barnabas_backup_max_lag_seconds{job="barnabas"}) unless max(barnabas_backup_age_seconds{job="barnabas"} <= barnabas_backup_max_lag_seconds{job="barnabas"})
+        expr: max by (job) (barnabas_backup_max_lag_seconds{job="barnabas"}) unless max by (job) (barnabas_backup_age_seconds{job="barnabas"} <= barnabas_backup_max_lag_seconds{job="barnabas"})
         for: 5m
         labels:
           severity: warning

@@ -1,5 +1,10 @@
 package group
 
+import (
+	"maps"
+	"slices"
+)
+
 // Stats describes a group for metrics. It shares no mutable memory with the
 // machine.
 type Stats struct {
@@ -8,6 +13,9 @@ type Stats struct {
 	Streams bool   // it is a streams group
 	Members int
 	Offsets map[string][]Committed // by topic
+
+	Subscribed []string // the members' topics, sorted
+	AssignedAt int64    // ms; when the group last rebalanced, if positive
 }
 
 // Committed is a group's committed offset in a partition.
@@ -21,7 +29,10 @@ func (m *Machine) Stats() []Stats {
 	all := make([]Stats, 0, len(m.groups))
 	for _, g := range m.groups {
 		s := Stats{ID: g.id, State: g.listed().GroupState, Members: len(g.members), Offsets: make(map[string][]Committed, len(g.offsets))}
+		s.Subscribed = g.subscribedTopics()
+		s.AssignedAt = g.stateTime
 		if g.consumer != nil {
+			s.AssignedAt = g.consumer.assignedAt
 			s.Members = len(g.consumer.members)
 			s.Streams = g.isStreams()
 		}
@@ -35,6 +46,32 @@ func (m *Machine) Stats() []Stats {
 		all = append(all, s)
 	}
 	return all
+}
+
+// subscribedTopics returns the topics that the members read, also during a rebalance.
+func (g *group) subscribedTopics() (topics []string) {
+	switch {
+	case !g.hasMembers():
+	case g.isStreams():
+		if t := g.consumer.streams.topology; t != nil {
+			topics = slices.Collect(maps.Keys(t.readers))
+		}
+	case g.consumer != nil:
+		for _, t := range g.consumer.topics {
+			topics = append(topics, t.name)
+		}
+	case len(g.subscribed) > 0:
+		topics = slices.Collect(maps.Keys(g.subscribed))
+	case g.protocolType == consumerType:
+		// Consumers that keep crashing spend most of their time in a first rebalance.
+		for _, m := range g.order {
+			if len(m.protocols) > 0 {
+				eachTopic(m.protocols[0].metadata, func(topic string) { topics = append(topics, topic) })
+			}
+		}
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
 }
 
 // StreamsRebalances counts the rebalances of streams groups since the partition was loaded.

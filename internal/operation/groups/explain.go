@@ -10,6 +10,8 @@ type Cause string
 const (
 	NoMembers       Cause = "no-members"
 	Rebalancing     Cause = "rebalancing"
+	Denied          Cause = "denied"
+	Throttled       Cause = "throttled"
 	NotReady        Cause = "not-ready"
 	Unavailable     Cause = "unavailable"
 	RetentionPassed Cause = "retention-passed"
@@ -28,6 +30,8 @@ type Explanation struct {
 	Backlog int64    `json:"totalBacklog"`
 	Summary string   `json:"summary"`
 	Reasons []Reason `json:"reasons"`
+	// LagSeconds is nil if it is unknown.
+	LagSeconds *float64 `json:"lagSeconds"`
 }
 
 // Reason is one cause, for the whole group or for some partitions of a topic.
@@ -75,7 +79,7 @@ func (m movement) isBehind() bool {
 }
 
 // causes returns what holds a partition back. isSettled is false if the whole group has a reason.
-func (m movement) causes(isSettled bool, owner workload) (causes []Cause) {
+func (m movement) causes(isSettled, hasMembers bool, owner workload) (causes []Cause) {
 	now := m.after
 	if !now.available || !m.before.available {
 		return []Cause{Unavailable}
@@ -96,7 +100,7 @@ func (m movement) causes(isSettled bool, owner workload) (causes []Cause) {
 		causes = append(causes, CatchingUp)
 	case owner.isBusy:
 		causes = append(causes, Slow)
-	case isSettled && now.Consumer == "":
+	case isSettled && hasMembers && now.Consumer == "":
 		causes = append(causes, Unassigned)
 	case isSettled && now.Current == nil:
 		causes = append(causes, NoCommit)
@@ -125,6 +129,9 @@ func compare(before, after sample) Explanation {
 	isSettled := len(e.Reasons) == 0
 	if !isSettled && e.Reasons[0].Cause == NoMembers { // they may have crashed on a record
 		e.Reasons[0].Records = resumePoints(movements)
+		if len(e.Reasons[0].Records) > 0 && !after.report.isShare {
+			e.Reasons[0].Text += " A consumer that assigns its own partitions is no member: if one is running, it is stuck."
+		}
 	}
 	owners := workloads(movements)
 
@@ -139,7 +146,7 @@ func compare(before, after sample) Explanation {
 		if hasMembers && m.after.Consumer == "" && !m.committed() { // no member is going to reach it
 			owner = workload{}
 		}
-		for _, cause := range m.causes(isSettled, owner) {
+		for _, cause := range m.causes(isSettled, hasMembers, owner) {
 			k := key{cause: cause, topic: m.after.Topic}
 			if cause == Stuck || cause == NoCommit {
 				k.owner = m.after.Consumer

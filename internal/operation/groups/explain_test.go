@@ -120,3 +120,22 @@ func TestEachMemberIsJudgedByAllItsPartitions(t *testing.T) {
 		}
 	}
 }
+
+func TestASelfAssignedConsumerIsStuckAndNotUnassigned(t *testing.T) {
+	// Partition 1 keeps up, which shows that a consumer runs.
+	at := func(seconds, end int64) sample {
+		s := reading{commit: 10, end: end}.sample(seconds)
+		moving := reading{commit: end, end: end}.sample(seconds).partitions[0]
+		moving.Partition = 1
+		s.partitions = append(s.partitions, moving)
+		return s
+	}
+
+	reasons := compare(at(0, 100), at(10, 200)).Reasons
+	if len(reasons) != 1 || reasons[0].Cause != Stuck {
+		t.Fatalf("reasons = %+v, want only %s", reasons, Stuck)
+	}
+	if want := "assigns its own partitions"; !strings.Contains(reasons[0].Text, want) {
+		t.Errorf("text = %q, want it to say %q", reasons[0].Text, want)
+	}
+}

@@ -1,8 +1,10 @@
 package groups
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 )
@@ -81,7 +83,7 @@ func describePace(cause Cause, movements []movement, all map[string]workload, la
 	}
 	rates := fmt.Sprintf("It commits %.1f records/s while %.1f arrive", consumed/elapsed.Seconds(), produced/elapsed.Seconds())
 	if cause == Slow {
-		return fmt.Sprintf("the group is slower than its producers. %s, with a lag of %d.", rates, lag)
+		return fmt.Sprintf("the group is slower than its producers. %s, with a lag of %d.%s", rates, lag, nameSlowest(movements))
 	}
 	// A member that has finished does not help the others.
 	var seconds float64
@@ -90,6 +92,15 @@ func describePace(cause Cause, movements []movement, all map[string]workload, la
 	}
 	remaining := time.Duration(min(math.Ceil(seconds), math.MaxInt32)) * time.Second
 	return fmt.Sprintf("the group is catching up. %s, and the lag of %d takes about %v.", rates, lag, remaining)
+}
+
+// nameSlowest returns a sentence on the owner of the partition with the most lag, or "" if it has none.
+func nameSlowest(movements []movement) string {
+	worst := slices.MaxFunc(movements, func(a, b movement) int { return cmp.Compare(a.after.lag(), b.after.lag()) }).after
+	if worst.Host == "" {
+		return ""
+	}
+	return fmt.Sprintf(" The furthest behind is client %s on %s.", worst.Client, strings.TrimPrefix(worst.Host, "/"))
 }
 
 func describeStuck(movements []movement, lag int64, elapsed time.Duration) string {
@@ -107,6 +118,9 @@ func describeStuck(movements []movement, lag int64, elapsed time.Duration) strin
 }
 
 func describeOwner(row Row) string {
+	if row.Consumer == "" {
+		return "The consumer assigns its own partitions, so the brokers cannot name it."
+	}
 	if row.Host == "" {
 		return fmt.Sprintf("The owner is %s.", row.Consumer)
 	}

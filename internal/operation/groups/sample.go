@@ -70,7 +70,9 @@ func Explain(
 		return Explanation{}, err
 	}
 	if *before.report.TotalBacklog == 0 {
-		return compare(before, before).withDeliveries(ctx, k, before.report), nil
+		e := compare(before, before).withDeliveries(ctx, k, before.report)
+		e.addDetails(ctx, k, before.report)
+		return e, nil
 	}
 	if !pacing.Sleep(ctx, interval) {
 		return Explanation{}, ctx.Err()
@@ -99,7 +101,9 @@ func Explain(
 			e.Reasons[i].Text += nameTransactions(ctx, k, reason)
 		}
 	}
-	return e.withDeliveries(ctx, k, after.report), nil
+	e = e.withDeliveries(ctx, k, after.report)
+	e.addDetails(ctx, k, after.report)
+	return e, nil
 }
 
 func takeSample(ctx context.Context, k *kgo.Client, describe func() (Report, error)) (s sample, err error) {

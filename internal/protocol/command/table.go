@@ -19,6 +19,7 @@ const (
 	ClusterAction // for commands between brokers
 	Anyone        // the handler decides what its Caller may see
 	DeleteOnTopic // on the topic in the field "topic" of the request, and nothing on the cluster
+	DescribeAndDescribeConfigs
 )
 
 // Spec is one entry of the table of commands.
@@ -27,8 +28,7 @@ type Spec struct {
 	// Summary is one sentence for the reference.
 	Summary string
 	Access  Access
-	// Changes marks a command that changes anything. It is decoded strictly, and is audited unless
-	// it is between brokers.
+	// Changes marks a command that changes anything. It is decoded strictly, and is audited.
 	Changes bool
 	// Resource is the kind of thing that a change applies to, such as "topic" or "link".
 	Resource string

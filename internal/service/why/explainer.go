@@ -29,6 +29,7 @@ type Controller interface {
 // Options are the arguments of [New].
 type Options struct {
 	BrokerID   int32
+	HasQuorum  bool // the voters take the place of a ZooKeeper ensemble
 	ZooKeeper  ZooKeeper
 	Controller Controller
 	Replicas   *replica.Manager
@@ -52,7 +53,12 @@ const mostReasons = 1000
 // controller, as a leader, and from its own log directories.
 func (e *Explainer) Topic(ctx context.Context, topic string) []string {
 	reasons := []string{}
-	if !e.o.ZooKeeper.Connected() {
+	switch {
+	case e.o.ZooKeeper.Connected():
+	case e.o.HasQuorum:
+		reasons = append(reasons, fmt.Sprintf("Broker %d is not connected to the metadata quorum: its metadata may be stale. "+
+			"Check that a majority of the voters runs; without one, leaders and ISRs cannot change.", e.o.BrokerID))
+	default:
 		reasons = append(reasons, fmt.Sprintf("Broker %d is not connected to ZooKeeper: its metadata may be stale. "+
 			"Check that the ensemble is reachable and has a quorum; without one, leaders and ISRs cannot change.", e.o.BrokerID))
 	}

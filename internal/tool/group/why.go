@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"barnabas/internal/diagnosis"
@@ -24,7 +25,7 @@ import (
 func ExtendWhy(why *cli.Command) *cli.Command {
 	why.Short = "Explain why a topic is stuck, or why a group lags"
 	why.Long += "\nWith --group it explains a consumer, share or streams group's lag from two samples: no members, a rebalance, " +
-		"a stuck partition and its owner, an open transaction, offsets that retention has passed, or consumers that are " +
+		"a stuck partition and its owner, an open transaction, offsets that retention has passed, a quota or an ACL, or consumers that are " +
 		"slower than their producers.\n" +
 		"For a stuck partition it prints the command that shows the first uncommitted record. To skip a record, stop the consumers and run " +
 		"\"barnabas consumer-groups reset-offsets GROUP --topic TOPIC:PARTITION --to-offset NEXT --execute --bootstrap-server HOST:PORT\", " +
@@ -107,7 +108,7 @@ func explainLag(c *cli.Call) error {
 	}
 	e, err := groups.Explain(c.Context, k, records.Reader{Client: k}.Fetch, describe, interval)
 	if errors.Is(err, kerr.GroupIDNotFound) {
-		return cli.Wrapf(err, "%s", unknownGroup(c, cluster{kadm.NewClient(k), k}, name))
+		return cli.Wrapf(err, "%s", whyMissing(c, k, name))
 	}
 	if err != nil {
 		return err
@@ -131,6 +132,20 @@ func explainLag(c *cli.Call) error {
 		c.Printf("If a consumer fails on a record, \"barnabas why --help\" shows how to skip it.\n")
 	}
 	return nil
+}
+
+// whyMissing explains a group that the brokers do not know. A consumer that is denied never creates its group.
+func whyMissing(c *cli.Call, k *kgo.Client, name string) string {
+	denials := groups.ClientReasons(c.Context, k, groups.Report{Group: name})
+	if len(denials) == 0 {
+		return unknownGroup(c, cluster{kadm.NewClient(k), k}, name)
+	}
+
+	lines := []string{fmt.Sprintf("No consumer has joined group '%s', and the ACLs deny access to it.", name)}
+	for _, denial := range denials {
+		lines = append(lines, denial.Text)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // warnOfFullDisks names a cause that the group's offsets cannot tell from a consumer that hangs.

@@ -4,10 +4,15 @@ package metrics
 
 import (
 	"fmt"
+	"net"
 	"net/http"
+	"strings"
 	"testing"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/raw"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const cpuSeconds, residentBytes = "process_cpu_seconds_total", "process_resident_memory_bytes"
@@ -38,5 +43,28 @@ func BenchmarkScrape(b *testing.B) {
 			b.ReportMetric(first[residentBytes]/(1<<20), "MB-before")
 			b.ReportMetric(last[residentBytes]/(1<<20), "MB-after")
 		})
+	}
+}
+
+// BenchmarkClients times barnabas clients while 5,000 different clients are connected.
+func BenchmarkClients(b *testing.B) {
+	const clients = 5000
+	broker := startBroker(b, 1)
+	for i := range clients {
+		conn, err := net.Dial("tcp", broker.Addr)
+		fixture.Check(b, err)
+		b.Cleanup(func() { conn.Close() })
+		formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID(fmt.Sprint("app-", i)))
+		_, err = conn.Write(formatter.AppendRequest(nil, kmsg.NewPtrApiVersionsRequest(), 1))
+		fixture.Check(b, err)
+		_, err = conn.Read(make([]byte, 4096))
+		fixture.Check(b, err)
+	}
+
+	user := fixture.UserOf(b, broker.Addr)
+	for b.Loop() {
+		if listed := strings.Count(user.Run("clients --limit 0"), "app-"); listed != clients {
+			b.Fatalf("clients listed = %d, want %d", listed, clients)
+		}
 	}
 }

@@ -98,6 +98,16 @@ func dashboardQueries(t *testing.T) (queries []string) {
 	return queries
 }
 
+// awaitPanels waits for data in the dashboard's queries that contain a text.
+func (p prometheus) awaitPanels(t *testing.T, text string) {
+	t.Helper()
+	for _, query := range dashboardQueries(t) {
+		if strings.Contains(query, text) {
+			p.await(t, query)
+		}
+	}
+}
+
 func TestDashboardAndAlertsWithPrometheus(t *testing.T) {
 	disk := t.TempDir()
 	if _, errOut, err := real.Try(t, time.Minute, exec.Command("mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", disk)); err != nil {
@@ -144,6 +154,7 @@ func TestDashboardAndAlertsWithPrometheus(t *testing.T) {
 		for _, query := range regexp.MustCompile(`barnabas_mirror_\w+`).FindAllString(readFile(t, alertsFile), -1) {
 			p.await(t, query)
 		}
+		p.awaitPanels(t, "barnabas_mirror_")
 		source.Kill()
 		p.awaitFiring(t, "BarnabasMirrorBehind", `link="east"`)
 		run("mirror", "delete", "--name", "east")
@@ -151,16 +162,18 @@ func TestDashboardAndAlertsWithPrometheus(t *testing.T) {
 		p.awaitQuiet(t)
 	})
 	t.Run("every query has data", func(t *testing.T) {
-		selectors := regexp.MustCompile(`\w+\{job=[^}]+\}`).FindAllString(readFile(t, alertsFile), -1)
-		// The link was deleted; its series were checked above.
-		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.HasPrefix(s, "barnabas_mirror_") })
-		// These brokers have no quorum; test/coordination/quorum looks for its series.
-		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.HasPrefix(s, "barnabas_quorum_") })
+		selectors := regexp.MustCompile(`[\w:]+\{job=[^}]+\}`).FindAllString(readFile(t, alertsFile), -1)
+		selectors = append(selectors, dashboardQueries(t)...)
+		// TestEachOutageNotifiesOnceAndLeadsToItsCause has a queue, growing lag and denials.
 		// TestDroppedJobsRaiseAnAlert has a group that drops records.
-		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.HasPrefix(s, "barnabas_share_group_dropped_") })
+		selectors = slices.DeleteFunc(selectors, regexp.MustCompile(`barnabas_share_|growing_lag|AUTHORIZATION_FAILED`).MatchString)
+		// The link was deleted; its series were checked above.
+		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.Contains(s, "barnabas_mirror_") })
+		// These brokers have no quorum; test/coordination/quorum looks for its series.
+		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.Contains(s, "barnabas_quorum_") })
 		// A healthy cluster has only warnings; the killed broker brings a problem.
 		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.Contains(s, `severity!="warning"`) })
-		for _, query := range append(dashboardQueries(t), selectors...) {
+		for _, query := range selectors {
 			p.await(t, query)
 		}
 		p.awaitFiring(t, "BarnabasCertificateExpiring", `listener="SSL"`)

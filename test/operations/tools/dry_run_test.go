@@ -22,7 +22,7 @@ import (
 
 // keepsData has the commands, or else their actions, that neither delete nor move data.
 var keepsData = []string{
-	"backup", "broker-api-versions", "check-log", "cluster", "console-producer", "console-share-consumer", "consume",
+	"backup", "broker-api-versions", "check-log", "clients", "cluster", "console-producer", "console-share-consumer", "consume",
 	"consumer-offset-checker", "consumer-perf-test", "debug-bundle", "delegation-tokens", "dump-log", "export",
 	"get-offsets", "groups", "init", "log-dirs", "preferred-replica-election", "produce", "producer-perf-test",
 	"replica-verification", "server-start", "server-stop", "status", "storage", "why",

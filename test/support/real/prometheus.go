@@ -17,3 +17,17 @@ func Prometheus(t testing.TB, args ...string) *exec.Cmd {
 	t.Helper()
 	return exec.Command(need(t, "Prometheus", filepath.Join(Cache(), "prometheus", "usr", "bin", "prometheus")), args...)
 }
+
+// Promtool returns a command that runs Prometheus' tool for rules.
+func Promtool(t testing.TB, args ...string) *exec.Cmd {
+	t.Helper()
+	return exec.Command(need(t, "promtool", filepath.Join(Cache(), "prometheus", "usr", "bin", "promtool")), args...)
+}
+
+// Alertmanager returns a command that runs an Alertmanager without peers.
+func Alertmanager(t testing.TB, args ...string) *exec.Cmd {
+	t.Helper()
+	need(t, "Alertmanager's templates", "/usr/share/prometheus/alertmanager/default.tmpl")
+	path := need(t, "Alertmanager", filepath.Join(Cache(), "prometheus-alertmanager", "usr", "bin", "prometheus-alertmanager"))
+	return exec.Command(path, append(args, "--cluster.listen-address=")...)
+}

@@ -1,0 +1,51 @@
+package api
+
+import (
+	"regexp"
+	"strings"
+	"sync"
+
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// This file holds what the handlers add to the table of clients.
+
+// brokerClientID matches the client ids that brokers use with each other.
+var brokerClientID = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(\d+|broker-\d+-[a-z0-9-]+|barnabas-balancer|` + wire.ProbeClientID + `)$`)
+})
+
+// LooksLikeBroker reports whether a connection has a broker's client id and rights. Whoever has
+// those rights can choose such an id, so the result must not grant anything.
+func (b *Broker) LooksLikeBroker(c *Conn, clientID string) bool {
+	return brokerClientID().MatchString(clientID) && b.MayBeBroker(c)
+}
+
+func (q *Request) noteDenial(op acl.Operation, t acl.ResourceType, name string) {
+	kind := command.Resource(strings.ToLower(t.String()))
+	if t == acl.TransactionalID {
+		kind = command.TransactionalID
+	}
+	q.Client.Deny(op.String(), kind, name, q.Received)
+}
+
+// noteRejection counts a partition's records, unless producers recover from the error by themselves.
+func (q *Request) noteRejection(code wire.Code, topic, records []byte) {
+	isOfSequence := code == wire.OutOfOrderSequenceNumber || code == wire.DuplicateSequenceNumber || code == wire.UnknownProducerID
+	isRetriable := kerr.IsRetriable(kerr.ErrorForCode(int16(code))) && code != wire.CorruptMessage
+	if isOfSequence || isRetriable {
+		return
+	}
+
+	// The header of a rejected batch may be wrong.
+	count := 1
+	if b := record.Batch(records); len(b) >= record.BatchHeaderSize && b.Magic() >= 2 {
+		count = min(max(int(b.Count()), 1), len(b))
+	}
+	q.Client.Reject(int64(count), code.String(), string(topic), q.Received)
+}

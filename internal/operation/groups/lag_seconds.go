@@ -1,0 +1,66 @@
+package groups
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"barnabas/internal/service/lag"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// detailTimeout bounds the requests that an explanation can do without.
+const detailTimeout = 3 * time.Second
+
+// LagSeconds estimates how long the oldest unconsumed record of some partitions has waited. It
+// returns nil if their leaders do not say, as Apache Kafka's cannot.
+func LagSeconds(ctx context.Context, k *kgo.Client, rows []Row) *float64 {
+	var positions []lag.Position
+	for _, row := range rows {
+		at := lag.Position{Topic: row.Topic, Partition: row.Partition, Offset: -1}
+		if row.Current != nil {
+			at.Offset = *row.Current
+		}
+		isRead := row.Current != nil || row.Consumer != ""
+		mayLag := row.Lag == nil || *row.Lag > 0
+		if isRead && mayLag {
+			positions = append(positions, at)
+		}
+	}
+	if len(positions) == 0 {
+		return new(0.0)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	meta, err := kadm.NewClient(k).Metadata(ctx, partitionsOf(rows).Topics()...)
+	if err != nil {
+		return nil
+	}
+	byLeader := map[int32][]lag.Position{}
+	for _, at := range positions {
+		if p, found := meta.Topics[at.Topic].Partitions[at.Partition]; found && p.Leader >= 0 {
+			byLeader[p.Leader] = append(byLeader[p.Leader], at)
+		}
+	}
+
+	send := func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
+		return k.Broker(int(broker)).Request(ctx, r)
+	}
+	worst, known := lag.Ask(ctx, send, byLeader).Worst(positions)
+	if !known {
+		return nil
+	}
+	return new(worst.Seconds())
+}
+
+func (e *Explanation) addLagSeconds(ctx context.Context, k *kgo.Client, r Report) {
+	e.LagSeconds = LagSeconds(ctx, k, r.Partitions())
+	isWorthSaying := e.LagSeconds != nil && *e.LagSeconds >= 1
+	if isWorthSaying && len(e.Reasons) > 0 {
+		e.Summary += fmt.Sprintf(" Its oldest record has waited about %v.", time.Duration(*e.LagSeconds)*time.Second)
+	}
+}

@@ -1,0 +1,175 @@
+package clients
+
+import (
+	"container/list"
+	"slices"
+	"sync"
+	"time"
+
+	"barnabas/internal/protocol/command"
+)
+
+const (
+	// Rates cover the current bucket and the full ones before it: at least half a minute.
+	bucketLength = 5 * time.Second
+	buckets      = 7
+	// maxFailures is how many different failures a client keeps.
+	maxFailures = 6
+)
+
+// Kind is a kind of failure.
+type Kind string
+
+// The kinds of failure.
+const (
+	Throttled   Kind = "throttled"
+	Rejected    Kind = "rejected"
+	Denied      Kind = "denied"
+	LoginFailed Kind = "login-failed"
+)
+
+// Cause is what went wrong for a client.
+type Cause struct {
+	Kind Kind `json:"kind"`
+	// Detail is the throttled API, the error of the records, the denied operation, or why the login failed.
+	Detail       string           `json:"detail"`
+	ResourceType command.Resource `json:"resource_type,omitempty"`
+	// Resource is empty if the caller may not describe it.
+	Resource string `json:"resource,omitempty"`
+}
+
+// Totals count from when a broker first saw a client.
+type Totals struct {
+	ThrottledMs     int64 `json:"throttled_ms"`
+	RejectedRecords int64 `json:"rejected_records"`
+	Denials         int64 `json:"denials"`
+	FailedLogins    int64 `json:"failed_logins"`
+}
+
+// Client is an entry of the Table. A nil Client ignores Deny and Reject, for the requests that a
+// broker sends to itself.
+type Client struct {
+	table     *Table
+	id        Identity
+	firstSeen time.Time
+
+	// Guarded by Table.mu.
+	connections int
+	recent      *list.Element // set while it has no connection
+	left        time.Time
+
+	mu struct {
+		sync.Mutex
+		software       string
+		lastActive     time.Duration // since firstSeen
+		traffic        [buckets]bucket
+		totals         Totals
+		throttledUntil time.Time
+		failures       []failure // the latest last
+	}
+}
+
+type bucket struct {
+	number            int64 // of bucket lengths since firstSeen
+	requests, in, out int64
+}
+
+type failure struct {
+	Cause
+	last time.Time
+}
+
+// SetSoftware notes the library that the client has named in ApiVersions.
+func (c *Client) SetSoftware(name, version string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.software = shorten(name + " " + version)
+}
+
+// Count adds a request with the bytes of its frame and of its response.
+func (c *Client) Count(in, out int, received time.Time) {
+	elapsed := max(0, received.Sub(c.firstSeen))
+	number := int64(elapsed / bucketLength)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.lastActive = max(c.mu.lastActive, elapsed)
+	b := &c.mu.traffic[number%buckets]
+	if b.number < number {
+		*b = bucket{number: number}
+	}
+	b.requests++
+	b.in += int64(in)
+	b.out += int64(out)
+}
+
+// Throttle notes that a quota mutes one of the client's connections after a request of an API.
+func (c *Client) Throttle(api string, delay time.Duration, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	// The delays of requests that are in flight together overlap.
+	until := now.Add(delay)
+	if until.After(c.mu.throttledUntil) {
+		c.mu.totals.ThrottledMs += min(delay, until.Sub(c.mu.throttledUntil)).Milliseconds()
+		c.mu.throttledUntil = until
+	}
+	c.noteLocked(Cause{Kind: Throttled, Detail: api}, c.mu.throttledUntil)
+}
+
+// Reject notes records that were rejected with an error that a retry does not cure.
+func (c *Client) Reject(records int64, code, topic string, now time.Time) {
+	if c == nil {
+		return
+	}
+	c.table.rejectedRecords.Add(records)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.totals.RejectedRecords += records
+	c.noteLocked(Cause{Kind: Rejected, Detail: code, ResourceType: command.Topic, Resource: topic}, now)
+}
+
+// Deny notes an operation that the ACLs denied.
+func (c *Client) Deny(operation string, kind command.Resource, name string, now time.Time) {
+	if c == nil {
+		return
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.totals.Denials++
+	c.noteLocked(Cause{Kind: Denied, Detail: operation, ResourceType: kind, Resource: name}, now)
+}
+
+// FailLogin notes a failed authentication. The reason must quote nothing that the client sent.
+func (c *Client) FailLogin(reason string, now time.Time) {
+	c.table.failedLogins.Add(1)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.totals.FailedLogins++
+	c.mu.lastActive = max(c.mu.lastActive, now.Sub(c.firstSeen))
+	c.noteLocked(Cause{Kind: LoginFailed, Detail: reason}, now)
+}
+
+func (c *Client) noteLocked(cause Cause, now time.Time) {
+	// A part of a name could not be checked against the ACLs (invariant 2).
+	if len(cause.Resource) > maxText {
+		cause.Resource = ""
+	}
+
+	failures := slices.DeleteFunc(c.mu.failures, func(f failure) bool { return f.Cause == cause })
+	if len(failures) == maxFailures {
+		failures = slices.Delete(failures, 0, 1)
+	}
+	c.mu.failures = append(failures, failure{cause, now})
+}
+
+// worthKeeping reports whether the client has failed, or has sent a request after its login.
+func (c *Client) worthKeeping() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	hasRequests := c.mu.traffic != [buckets]bucket{}
+	return len(c.mu.failures) > 0 || (hasRequests && !c.id.Unauthenticated)
+}

@@ -1,0 +1,16 @@
+// Package clients keeps a broker's table of present and recent clients, for barnabas clients.
+//
+// A client is the connections that share a principal, a client id and an address. Package server
+// attaches each connection to its [Client] and counts the traffic, and the handlers add what they
+// reject. Time comes in as an argument, and the package has no goroutine.
+//
+// Table.mu guards the set of clients and their connections. A request takes only Client.mu, which
+// guards one client's counters and may be taken under Table.mu.
+//
+// Invariants:
+//  1. Memory is bounded: an entry for each connection, and a fixed number of recent ones, each
+//     with strings of a limited length. Unauthenticated clients displace only each other.
+//  2. A report names only resources that its caller may describe.
+//  3. A failed login names only a user that exists, since people type passwords there.
+//  4. Metrics get totals, and none of a client's strings.
+package clients

@@ -1,0 +1,160 @@
+package lag
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/sys/pacing"
+)
+
+const (
+	// sampleInterval is by how much an estimate of a recent record's age can be too low.
+	sampleInterval = 5 * time.Second
+	// maxSearches bounds the results that are kept for one replica.
+	maxSearches = 16
+	// maxReaders bounds the searches in progress, and so the goroutines that a hung disk can hold.
+	maxReaders = 4
+)
+
+// Tracker has the histories of one broker's replicas. It is safe for concurrent use.
+type Tracker struct {
+	replicas *replica.Manager
+	started  time.Time
+	readers  chan struct{}
+
+	mu struct { // guards the map and its values
+		sync.Mutex
+		tracked map[*replica.Partition]*tracked
+	}
+}
+
+type tracked struct {
+	history history
+	// searches are kept by their first offset, so that a group that stands still costs no reads.
+	searches map[int64]search
+}
+
+// NewTracker returns a Tracker, whose Run the caller starts.
+func NewTracker(replicas *replica.Manager) *Tracker {
+	t := &Tracker{replicas: replicas, started: time.Now(), readers: make(chan struct{}, maxReaders)}
+	t.mu.tracked = map[*replica.Partition]*tracked{}
+	return t
+}
+
+// Run samples the replicas until ctx ends. It reads no file, and loads no idle log.
+func (t *Tracker) Run(ctx context.Context) {
+	for pacing.Sleep(ctx, sampleInterval) {
+		for _, p := range t.replicas.Partitions() {
+			if isActive(p) {
+				t.sample(p)
+			}
+		}
+
+		t.mu.Lock()
+		maps.DeleteFunc(t.mu.tracked, func(p *replica.Partition, _ *tracked) bool { return !isActive(p) })
+		t.mu.Unlock()
+	}
+}
+
+func isActive(p *replica.Partition) bool {
+	role := p.View().Role
+	return p.Log() != nil && (role == replica.Leader || role == replica.Follower)
+}
+
+// sample adds a replica's last stable offset to its history, and returns both.
+func (t *Tracker) sample(p *replica.Partition) (state *tracked, end int64) {
+	end = p.HighWatermark()
+	if p.Log().UnstableRecords() > 0 { // LastStableOffset would load an idle log
+		end = p.LastStableOffset()
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	state = t.mu.tracked[p]
+	if state == nil {
+		state = &tracked{}
+		t.mu.tracked[p] = state
+	}
+	if truncated := state.history.observe(end, time.Since(t.started)); truncated {
+		state.searches = nil
+	}
+	return state, end
+}
+
+// age returns how long the first record from a position on has waited. Only the leader knows.
+func (t *Tracker) age(ctx context.Context, at Position) (age time.Duration, known bool) {
+	p := t.replicas.Partition(wire.TopicPartition{Topic: at.Topic, Partition: at.Partition})
+	if p == nil {
+		return 0, false
+	}
+	if _, code := p.Leading(-1); code != wire.None {
+		return 0, false
+	}
+
+	state, end := t.sample(p)
+	if max(at.Offset, 0) >= end {
+		return 0, true
+	}
+	first, err := t.firstRecord(ctx, p, state, at.Offset, end)
+	if err != nil {
+		return 0, false
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Since(t.started)
+	isIdle := at.UnlessIdleFor > 0 && !state.history.grewSince(now-at.UnlessIdleFor)
+	if isIdle || !first.found {
+		return 0, true
+	}
+	return state.history.age(first.offset, now), true
+}
+
+// firstRecord looks for the first record in [from, end) that a read_committed consumer gets.
+func (t *Tracker) firstRecord(ctx context.Context, p *replica.Partition, state *tracked, from, end int64) (search, error) {
+	select {
+	case t.readers <- struct{}{}:
+		defer func() { <-t.readers }()
+	case <-ctx.Done():
+		return search{}, ctx.Err()
+	}
+
+	local, usable := p.Log().Stats()
+	if !usable {
+		return search{}, wire.KafkaStorageError
+	}
+	start := local.StartOffset
+	records := p.Records()
+	if tiered, ok := records.(replica.TieredLog); ok {
+		start = tiered.StartOffset()
+	}
+	from = max(from, start)
+
+	t.mu.Lock()
+	s, resumed := state.searches[from]
+	isIdle := !state.history.grewSince(0)
+	t.mu.Unlock()
+	if !resumed {
+		s.offset = from
+	}
+
+	// A long backlog is not worth loading an idle log or downloading a segment.
+	isCostly := isIdle || s.offset < local.StartOffset
+	if isCostly && end-s.offset > fewOffsets {
+		return search{offset: s.offset, found: true}, nil
+	}
+	err := s.advance(ctx, records, end)
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	isFull := !resumed && len(state.searches) >= maxSearches
+	if state.searches == nil || isFull {
+		state.searches = map[int64]search{}
+	}
+	state.searches[from] = s
+	return s, err
+}

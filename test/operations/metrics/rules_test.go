@@ -1,0 +1,270 @@
+//go:build interop
+
+package metrics
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+	"barnabas/test/support/testseed"
+)
+
+// The tests of this file give promtool the shipped rules, with their real durations, and the
+// series of a model. Times are in seconds.
+const (
+	onset    = 5 * 60 // of each story's event
+	storyEnd = onset + 20*60
+)
+
+// story is what happens to a group that reads three partitions. Zero fields are as for a healthy group.
+type story struct {
+	produces func(second int) int            // records for each partition
+	consumes func(second, partition int) int // at most
+	absent   func(second int) bool           // the group has no member
+	replays  bool                            // at the onset, it goes back to records from before the brokers started
+	share    bool
+	alerts   []string // that fire within ten minutes, and stay
+}
+
+// from returns a rate that changes at the onset.
+func from(before, after int) func(int) int {
+	return func(second int) int {
+		if second < onset {
+			return before
+		}
+		return after
+	}
+}
+
+func everywhere(rate func(int) int) func(int, int) int {
+	return func(second, _ int) int { return rate(second) }
+}
+
+func during(seconds int) func(int) bool {
+	return func(second int) bool { return onset <= second && second < onset+seconds }
+}
+
+func stories() map[string]story {
+	const growing, stalled = "BarnabasConsumerGroupLagGrowing", "BarnabasConsumerGroupStalled"
+	oneStuck := func(second, partition int) int { return from(1000, 1000*partition)(second) }
+	burst := func(second int) int { return map[int]int{onset: 100_000}[second] }
+	return map[string]story{
+		"hung":                {consumes: everywhere(from(1000, 0)), alerts: []string{growing, stalled}},
+		"crashed":             {absent: during(storyEnd), alerts: []string{stalled}},
+		"one-partition-stuck": {consumes: oneStuck, alerts: []string{growing}},
+		"30-times-too-slow":   {consumes: everywhere(from(1000, 1)), alerts: []string{growing}},
+		"no-workers":          {share: true, absent: during(storyEnd), alerts: []string{"BarnabasShareGroupLagGrowing"}},
+
+		"healthy":          {},
+		"deployment":       {absent: during(180)},
+		"queue-deployment": {share: true, absent: during(180)},
+		"replay":           {replays: true, consumes: everywhere(from(1000, 60))},
+		"nightly-load":     {produces: burst, consumes: everywhere(from(50, 50))},
+		"nightly-jobs":     {share: true, produces: burst, consumes: everywhere(from(50, 50))},
+	}
+}
+
+// modelPartition is a partition with the arrival time of each record that waits.
+type modelPartition struct {
+	waiting   []int
+	committed int
+}
+
+func (p *modelPartition) age(second int) int {
+	if len(p.waiting) == 0 {
+		return 0
+	}
+	return second - p.waiting[0]
+}
+
+func (s story) isAbsent(second int) bool { return s.absent != nil && s.absent(second) }
+
+func (s story) advance(p *modelPartition, second, index int, random *rand.Rand) {
+	produced, capacity := random.IntN(61), 1000
+	if s.produces != nil {
+		produced = s.produces(second)
+	}
+	if s.consumes != nil {
+		capacity = s.consumes(second, index)
+	}
+
+	if s.replays && second == onset {
+		p.waiting = append(make([]int, 100_000), p.waiting...)
+	}
+	p.waiting = append(p.waiting, slices.Repeat([]int{second}, produced)...)
+	if commits := second%5 == 0 && !s.isAbsent(second); commits {
+		consumed := min(len(p.waiting), 5*capacity)
+		p.waiting = p.waiting[consumed:]
+		p.committed += consumed
+	}
+}
+
+func (s story) gauges(partitions []modelPartition, second int) map[string]int {
+	g := map[string]int{"lagging_records": 0, "members": 1}
+	if s.isAbsent(second) {
+		g["members"] = 0
+	}
+	for _, p := range partitions {
+		g["lag_seconds"] = max(g["lag_seconds"], p.age(second))
+		g["max_partition_lag"] = max(g["max_partition_lag"], len(p.waiting))
+		g["committed_offsets"] += p.committed
+	}
+	for _, p := range partitions {
+		if p.age(second) > g["lag_seconds"]/2 {
+			g["lagging_records"] += len(p.waiting)
+		}
+	}
+	return g
+}
+
+// recording has each series' values, in promtool's notation.
+type recording map[string][]string
+
+func (r recording) add(name string, node int, labels string, value any) {
+	series := fmt.Sprintf(`%s{job="barnabas", instance="node%d", %s}`, name, node, labels)
+	r[series] = append(r[series], fmt.Sprint(value))
+}
+
+// record plays the story. The coordinator moves every few minutes, and then misses a scrape.
+func (s story) record(r recording, group string, interval int, random *rand.Rand) {
+	prefix := "barnabas_consumer_group_"
+	if s.share {
+		prefix = "barnabas_share_group_"
+	}
+	partitions := make([]modelPartition, 3)
+	phase := random.IntN(interval)
+	tenure := 240 + random.IntN(120)
+
+	for second := range storyEnd + interval {
+		for i := range partitions {
+			s.advance(&partitions[i], second, i, random)
+		}
+		if second%interval != phase {
+			continue
+		}
+		for name, value := range s.gauges(partitions, second) {
+			for node := range 3 {
+				var sample any = "stale"
+				if coordinates := second/tenure%3 == node && second%tenure >= interval; coordinates {
+					sample = value
+				}
+				r.add(prefix+name, node, fmt.Sprintf(`group=%q, topic="t"`, group), sample)
+			}
+		}
+	}
+}
+
+// expectation is a query at a time, and the labels of its results, whose values must be 1.
+type expectation struct {
+	query  string
+	second int
+	labels []string
+}
+
+func checkRules(t *testing.T, r recording, interval int, expectations ...expectation) {
+	type object = map[string]any
+	var inputs, checks []object
+	for series, values := range r {
+		inputs = append(inputs, object{"series": series, "values": strings.Join(values, " ")})
+	}
+	for _, e := range expectations {
+		var samples []object
+		for _, labels := range e.labels {
+			samples = append(samples, object{"labels": labels, "value": 1})
+		}
+		checks = append(checks, object{"expr": e.query, "eval_time": fmt.Sprint(e.second, "s"), "exp_samples": samples})
+	}
+
+	rules, err := filepath.Abs(alertsFile)
+	fixture.Check(t, err)
+	step := fmt.Sprint(interval, "s")
+	text, err := json.Marshal(object{
+		"rule_files": []string{rules}, "evaluation_interval": step,
+		"tests": []object{{"interval": step, "input_series": inputs, "promql_expr_test": checks}},
+	})
+	fixture.Check(t, err)
+	file := writeFile(t, filepath.Join(t.TempDir(), "test.yml"), string(text))
+	if stdout, stderr, err := real.Try(t, 5*time.Minute, real.Promtool(t, "test", "rules", file)); err != nil {
+		t.Errorf("with a scrape every %s: %v\n%s%s", step, err, stdout, stderr)
+	}
+}
+
+func TestLagAlertsFireForOutagesAndNotForRoutineWork(t *testing.T) {
+	random := rand.New(rand.NewPCG(testseed.New(t), 0))
+	all := stories()
+	for _, interval := range []int{15, 60} {
+		r := recording{}
+		var want []string
+		for _, group := range slices.Sorted(maps.Keys(all)) {
+			all[group].record(r, group, interval, random)
+			for _, alert := range all[group].alerts {
+				want = append(want, fmt.Sprintf(`{alertname=%q, group=%q}`, alert, group))
+			}
+		}
+		for node := range 3 {
+			r.add("up", node, "", fmt.Sprint("1+0x", storyEnd/interval))
+		}
+
+		const firing = `ALERTS{alertstate="firing", group!=""}`
+		throughout := fmt.Sprintf("group by (alertname, group) (count_over_time(%s[601s]) > %d)", firing, 600/interval)
+		checkRules(t, r, interval,
+			expectation{"group by (alertname, group) (count_over_time(" + firing + "[1h]))", storyEnd, want},
+			expectation{throughout, storyEnd, want})
+	}
+}
+
+// recordNodes plays three brokers, of which the first that runs is the controller. A broker that
+// is down fails its scrapes or, if its agent is down too, sends nothing.
+func recordNodes(interval int, agentsDie bool, isDown func(node, second int) bool) recording {
+	r := recording{}
+	asNumber := map[bool]int{true: 1}
+	for second := 0; second <= storyEnd; second += interval {
+		for node := range 3 {
+			add := func(name, labels string, value any) {
+				switch {
+				case !isDown(node, second):
+				case agentsDie:
+					value = "_"
+				case name == "up":
+					value = 0
+				default:
+					value = "stale"
+				}
+				r.add(name, node, labels, value)
+			}
+
+			add("up", "", 1)
+			add("barnabas_broker_info", fmt.Sprintf(`broker_id="%d", cluster_id="c"`, node), 1)
+			add("kafka_controller_kafkacontroller_activecontrollercount", "", asNumber[node == asNumber[isDown(0, second)]])
+			for _, peer := range []int{(node + 1) % 3, (node + 2) % 3} {
+				add("barnabas_peer_registered", fmt.Sprintf(`broker_id="%d"`, peer), asNumber[!isDown(peer, second)])
+			}
+		}
+	}
+	return r
+}
+
+func TestADeadMachineIsNamedAndARollingRestartIsNot(t *testing.T) {
+	const now = `group by (alertname, instance) (ALERTS{alertstate="firing"})`
+	const ever = `group by (alertname, instance) (count_over_time(ALERTS{alertstate="firing"}[1h]))`
+	dies := func(node, second int) bool { return node == 0 && second >= onset }
+	restarts := func(node, second int) bool { return during(40)(second - 120*node) }
+	named := []string{`{alertname="BarnabasBrokerDown", instance="node0"}`}
+
+	for _, interval := range []int{20, 60} {
+		for _, agentsDie := range []bool{false, true} {
+			checkRules(t, recordNodes(interval, agentsDie, dies), interval,
+				expectation{now, onset + 60, named}, expectation{now, storyEnd, named}, expectation{ever, storyEnd, named})
+			checkRules(t, recordNodes(interval, agentsDie, restarts), interval, expectation{ever, storyEnd, nil})
+		}
+	}
+}
