@@ -12,17 +12,32 @@ import (
 
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service/forwarding"
 	"barnabas/internal/sys/audit"
 )
 
-// auditCommand records a command that changes something. Those between brokers follow from an
-// operator's or from a schedule, so only their denials are recorded.
+// auditCommand records a command that changes something. That includes those between brokers,
+// which anybody with ClusterAction can send.
 func (b *Broker) auditCommand(q *Request, spec *command.Spec, request, response []byte, code wire.Code) {
-	isBetweenBrokers := spec.Access == command.ClusterAction && outcomeOf(code) != audit.Denied
-	if b.Audit == nil || !spec.Changes || isBetweenBrokers || q.Conn.local {
+	if b.Audit == nil || !spec.Changes || q.Conn.local {
 		return
 	}
-	t := &trail{log: b.Audit, actor: q.actor(), code: code, hasCode: true}
+	t := &trail{log: b.Audit, actor: q.actor(), action: spec.Name, code: code, hasCode: true}
+	if forwarding.Describe(forwardedTrail{t}, spec.Name, request, response) {
+		t.record()
+		return
+	}
+
+	// Backups and links send their steps every few seconds.
+	isRoutine := spec.Access == command.ClusterAction && b.LooksLikeBroker(q.Conn, q.ClientID)
+	if isRoutine {
+		if suppressed, due := b.Audit.Repeated(fmt.Sprint(q.Conn.ID, " ", spec.Name), 1); due {
+			t.another("cluster", "").suppressed = suppressed
+			t.record()
+		}
+		return
+	}
+
 	t.command(spec.Name, request)
 	if code == wire.None && spec.Finished != nil && !spec.Finished(response) {
 		if _, first := b.Audit.Repeated(t.actor.Principal+" "+spec.Name+" "+string(request), 1); !first {
@@ -31,6 +46,19 @@ func (b *Broker) auditCommand(q *Request, spec *command.Spec, request, response 
 		t.unfinished = true
 	}
 	t.record()
+}
+
+// forwardedTrail implements forwarding.Trail.
+type forwardedTrail struct{ *trail }
+
+func (t forwardedTrail) Value(topic, name string, value any) { t.topic(topic).set(name, value) }
+
+func (t forwardedTrail) Result(topic, partition string, code wire.Code) {
+	if partition == "" {
+		t.topic(topic).result(int16(code))
+	} else {
+		t.topic(topic).partResult(partition, int16(code))
+	}
 }
 
 // command adds the change that a command of the table asks for.
@@ -88,6 +116,7 @@ func (c *change) setField(path string, v reflect.Value) {
 			inner = strings.TrimPrefix(path+"."+strings.ToLower(cmp.Or(name, field.Name)), ".")
 		}
 		switch tag := field.Tag.Get("audit"); {
+		case tag == "-":
 		case tag == "secret" || secretField().MatchString(field.Name):
 			c.set(inner, audit.Hidden)
 		case tag == "resource" && value.Kind() == reflect.String && cmp.Or(c.name, value.String()) == value.String():

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/json"
 	"log/slog"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service"
 	"barnabas/internal/sys/audit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -147,6 +149,42 @@ func TestAResourceWithoutAResultIsNotLoggedAsChanged(t *testing.T) {
 		})
 		if got != "" {
 			t.Errorf("%s without partitions was logged: %s", kmsg.NameForKey(in.Key()), got)
+		}
+	}
+}
+
+func TestAForwardedChangeIsAuditedWithTheOutcomeOfEachTopic(t *testing.T) {
+	response, err := json.Marshal([]*service.Error{nil, service.Reject(wire.TopicDeletionDisabled, "no")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := auditOf(t, func(b *Broker, q *Request) {
+		q.ClientID = "broker-2-forwarding"
+		for range 2 {
+			const request = `{"topics":[{"name":"a"},{"name":"b"}]}`
+			b.auditCommand(q, command.Lookup("controller.delete-topics"), []byte(request), response, wire.None)
+		}
+	})
+
+	for _, want := range []string{"resource=a outcome=success", "resource=b outcome=failed error=TOPIC_DELETION_DISABLED"} {
+		if n := strings.Count(got, "action=controller.delete-topics resource_type=topic "+want); n != 2 {
+			t.Errorf("lines with %s = %d, want 2:\n%s", want, n, got)
+		}
+	}
+}
+
+var _ = command.Define[string](command.Spec{Name: "test.step", Access: command.ClusterAction, Changes: true})
+
+func TestOnlyABrokersRepeatedStepsAreLeftOut(t *testing.T) {
+	for clientID, want := range map[string]int{"broker-2-backup": 1, "script": 3} {
+		got := auditOf(t, func(b *Broker, q *Request) {
+			q.ClientID = clientID
+			for range 3 {
+				b.auditCommand(q, command.Lookup("test.step"), []byte(`"orders"`), nil, wire.None)
+			}
+		})
+		if n := strings.Count(got, "action=test.step"); n != want {
+			t.Errorf("lines of %s = %d, want %d:\n%s", clientID, n, want, got)
 		}
 	}
 }

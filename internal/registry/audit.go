@@ -48,7 +48,7 @@ func (r *Registry) audited(run runFunc, actor audit.Actor, route *route, c *call
 func (c *call) auditEvent(actor audit.Actor, route *route, response any, err error) audit.Event {
 	e := audit.Event{
 		Actor: actor, Action: route.method + " /" + route.path, ResourceType: "subject", Resource: c.subject,
-		Values: c.auditValues(route),
+		Values: c.auditValues(route, response),
 	}
 	switch {
 	case c.name != "":
@@ -83,9 +83,9 @@ func outcomeOf(err error) (outcome audit.Outcome, code string) {
 }
 
 // auditValues leaves out schemas, metadata and rules, whose parameters can be the keys of an encryption.
-func (c *call) auditValues(route *route) (values []audit.Value) {
+func (c *call) auditValues(route *route, response any) (values []audit.Value) {
 	if c.version != 0 {
-		values = append(values, audit.Value{Name: "version", Text: fmt.Sprint(c.version)})
+		values = append(values, audit.Value{Name: "version", Text: c.auditedVersion(response)})
 	}
 	for _, name := range []string{"permanent", "force", "recursive"} {
 		if c.flag(name) {
@@ -115,6 +115,17 @@ func (c *call) auditValues(route *route) (values []audit.Value) {
 		values = append(values, audit.Value{Name: name, Text: fmt.Sprint(setting)})
 	}
 	return values
+}
+
+// auditedVersion replaces "latest" with the number in the response to a deletion, if there is one.
+func (c *call) auditedVersion(response any) string {
+	if c.version != catalog.Latest {
+		return fmt.Sprint(c.version)
+	}
+	if deleted, ok := response.(int); ok && deleted > 0 {
+		return fmt.Sprint(deleted)
+	}
+	return "latest"
 }
 
 // registeredAs returns the id and the version in the response to a registration.

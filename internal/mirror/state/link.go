@@ -16,7 +16,7 @@ const KafkaKind = "kafka"
 type Link struct {
 	Name string `json:"name" audit:"resource"`
 	// ID distinguishes links of the same name. A sender sets it to make Create idempotent.
-	ID     string `json:"id"`
+	ID     string `json:"id" audit:"-"`
 	Kind   string `json:"kind"`   // selects the Opener
 	Source string `json:"source"` // shown to operators
 	Topics string `json:"topics"` // a Java regular expression for whole names

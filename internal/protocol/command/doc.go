@@ -11,6 +11,7 @@
 //	since:"2"         the version of the command that added the field, which must be omitzero or omitempty
 //	audit:"secret"    the value never appears in the audit log
 //	audit:"resource"  the value names what the command changes
+//	audit:"-"         the value is no part of the change, and is left out
 //
 // Invariants:
 //

@@ -1,6 +1,7 @@
 // Package forwarding lets any broker on the embedded ZooKeeper serve the administrative requests that
 // only the controller can carry out. The broker that receives a request authorizes, charges and audits
-// it. It then sends the controller a command that needs ClusterAction and names no client.
+// it. It then sends the controller a command that needs ClusterAction and names no client. The
+// controller audits that too, since any principal with ClusterAction can send it.
 //
 // The package has no state. Each command has one goroutine, which ends before the call returns.
 //

@@ -145,6 +145,9 @@ func TestEveryAdministrativeChangeIsAuditedWithoutSecrets(t *testing.T) {
 	b.expect(t, "alice", `action="PUT /config" resource_type=registry`, "outcome=success values.compatibility=NONE")
 	b.expect(t, "bob", `action="DELETE /subjects/{subject}"`, "outcome=denied")
 	b.expect(t, "alice", `action="DELETE /subjects/{subject}" resource_type=subject resource=orders-value outcome=success`)
+	b.askRegistry(t, "alice", "DELETE", "/subjects/orders-value/versions/latest?permanent=true", "")
+	b.expect(t, "alice", `action="DELETE /subjects/{subject}/versions/{version}"`, "outcome=success values.version=1 ")
+	fixture.Lacks(t, b.Output(), "link.id") // each command makes one up
 	run("topics --delete --topic orders", "action=DeleteTopics resource_type=topic resource=orders outcome=success")
 
 	if n := strings.Count(b.Output(), `action="POST /subjects`); n != 1 {
