@@ -8,8 +8,11 @@ import (
 	"strconv"
 	"sync"
 
+	"barnabas/internal/api"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,6 +51,7 @@ func lookup[K comparable](m map[K]int64, key K) int64 {
 // metadata describes the named topics, or all. It never creates one.
 func (r *request) metadata(topics ...string) (*kmsg.MetadataResponse, error) {
 	req := kmsg.NewPtrMetadataRequest()
+	req.IncludeTopicAuthorizedOperations = true // for minISR
 	for _, name := range topics {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
@@ -102,6 +106,10 @@ func (r *request) bounds(timestamp int64, topics ...topicMetadata) (starts, ends
 
 // logDirs describes a broker's log directories with the given partitions; nil is all.
 func (r *request) logDirs(broker int32, topics []kmsg.DescribeLogDirsRequestTopic) ([]kmsg.DescribeLogDirsResponseDir, error) {
+	if !r.may(acl.Describe) {
+		return nil, kerr.ClusterAuthorizationFailed
+	}
+
 	describe := &kmsg.DescribeLogDirsRequest{Topics: topics}
 	describe.UnknownTags.Set(wire.IntegrityTag, nil)
 	describe.UnknownTags.Set(wire.ReservedTag, nil)
@@ -149,8 +157,48 @@ func (r *request) sizes(topics ...topicMetadata) map[replicaID]int64 {
 	return found
 }
 
+// tieredSizes returns, for the leader of each tiered partition, its bytes in both tiers, or unknown.
+func (r *request) tieredSizes(topics ...topicMetadata) map[replicaID]int64 {
+	const topicsPerCommand = 2000
+	if !r.may(acl.Describe) {
+		return nil
+	}
+	r, cancel := r.detail()
+	defer cancel()
+
+	byLeader := map[int32][]string{}
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			if p.Leader >= 0 {
+				byLeader[p.Leader] = append(byLeader[p.Leader], *t.Topic)
+			}
+		}
+	}
+	leaders := slices.Collect(maps.Keys(byLeader))
+	responses := make([][]api.TieredSize, len(leaders))
+	inParallel(leaders, func(i int, id int32) {
+		for names := range slices.Chunk(slices.Compact(byLeader[id]), topicsPerCommand) {
+			var sizes []api.TieredSize
+			if command.Call(r.ctx, r.kafka.Broker(int(id)).Request, api.TieredSizesCommand, names, &sizes) == nil {
+				responses[i] = append(responses[i], sizes...)
+			}
+		}
+	})
+
+	found := map[replicaID]int64{}
+	for i, id := range leaders {
+		for _, size := range responses[i] {
+			found[replicaID{partitionID{size.Topic, size.Partition}, id}] = size.Bytes
+		}
+	}
+	return found
+}
+
 // reassignments lists all that are in progress. It needs Describe on the cluster.
 func (r *request) reassignments() (reassignments, error) {
+	if !r.may(acl.Describe) {
+		return nil, kerr.ClusterAuthorizationFailed
+	}
 	r, cancel := r.detail()
 	defer cancel()
 	return topics.ListReassignments(r.ctx, r.kafka)

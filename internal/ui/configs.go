@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -63,11 +64,16 @@ func getConfigs(r *request) (any, error) {
 	return rows, nil
 }
 
-// minISR is topics.MinISR, within the time for a detail.
+// minISR is topics.MinISR, within the time for a detail, and without the topics that would be denied.
 func (r *request) minISR(metadata ...topicMetadata) map[string]int {
 	r, cancel := r.detail()
 	defer cancel()
-	return topics.MinISR(r.ctx, r.kafka, metadata)
+
+	isDenied := func(t topicMetadata) bool {
+		isReported := t.AuthorizedOperations > 0
+		return isReported && !acl.Operations(t.AuthorizedOperations).Has(acl.DescribeConfigs)
+	}
+	return topics.MinISR(r.ctx, r.kafka, slices.DeleteFunc(slices.Clone(metadata), isDenied))
 }
 
 type configChange struct {

@@ -4,6 +4,7 @@ import (
 	"barnabas/internal/backup"
 	"barnabas/internal/diagnosis"
 	reported "barnabas/internal/protocol/problem"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/tool/diagnose"
 )
 
@@ -39,6 +40,12 @@ type backupAge struct {
 	AgeMs int64 `json:"ageMs"` // unknown if no snapshot is known
 }
 
+// getVerdict is for the pages other than the overview.
+func getVerdict(r *request) (any, error) {
+	v, _, err := r.verdict()
+	return v, err
+}
+
 func (r *request) verdict() (verdict, *diagnosis.Report, error) {
 	report, err := diagnosis.FetchWithin(r.ctx, r.kafka, detailTimeout)
 	if err != nil {
@@ -48,7 +55,7 @@ func (r *request) verdict() (verdict, *diagnosis.Report, error) {
 	causes := diagnosis.Causes(active)
 	v := verdict{
 		State: report.State(), Problems: []findingGroup{},
-		Silenced: len(report.Findings) - len(active), Backup: r.backupAge(report),
+		Silenced: len(report.Findings) - len(active),
 	}
 	connection := reported.Connection{BootstrapServer: r.server.options.Bootstrap, CommandConfig: r.server.options.CommandConfig}
 	if r.session != nil {
@@ -84,7 +91,7 @@ func newFindingGroup(group diagnosis.Group, connection reported.Connection) find
 // backupAge returns nil without a backup, or if the controller does not say. A backup that fails
 // is among the problems either way.
 func (r *request) backupAge(report *diagnosis.Report) *backupAge {
-	if !report.HasWorkingController() || report.Node(report.Controller).Release == diagnosis.Kafka {
+	if !report.HasWorkingController() || report.Node(report.Controller).Release == diagnosis.Kafka || !r.may(acl.Describe) {
 		return nil
 	}
 	r, cancel := r.detail()

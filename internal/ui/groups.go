@@ -25,6 +25,8 @@ type groupRow struct {
 	Topics  []string `json:"topics"`
 	Lag     int64    `json:"lag"`
 	Streams bool     `json:"streams,omitempty"`
+
+	LagSeconds *float64 `json:"lagSeconds"` // nil if unknown
 }
 
 func (g *groupRow) sortKey(column string) (int64, string) {
@@ -33,6 +35,11 @@ func (g *groupRow) sortKey(column string) (int64, string) {
 		return int64(g.Members), g.Name
 	case "lag":
 		return g.Lag, g.Name
+	case "time":
+		if g.LagSeconds == nil {
+			return unknown, g.Name
+		}
+		return int64(*g.LagSeconds), g.Name
 	}
 	return 0, g.Name
 }
@@ -48,7 +55,7 @@ func getGroups(r *request) (any, error) {
 		for _, name := range names {
 			if r.matches(name) {
 				streams := kind == kafkaGroup && groups.IsStreams(listed[name])
-				rows = append(rows, &groupRow{name, kind, "Unknown", unknown, []string{}, unknown, streams})
+				rows = append(rows, &groupRow{name, kind, "Unknown", unknown, []string{}, unknown, streams, nil})
 			}
 		}
 	}
@@ -68,7 +75,7 @@ func getGroups(r *request) (any, error) {
 	}
 	topic := r.query.Get("topic")
 	column, _ := r.sortColumn()
-	all := topic != "" || column == "members" || column == "lag"
+	all := topic != "" || column == "members" || column == "lag" || column == "time"
 	if all {
 		warning = cmp.Or(warning, r.summarize(rows, topic))
 		rows = slices.DeleteFunc(rows, func(g *groupRow) bool { return topic != "" && len(g.Topics) == 0 })
@@ -101,11 +108,26 @@ func (r *request) summarize(rows []*groupRow, topic string) error {
 			topics[p.Topic] = true
 		}
 		row.State, row.Members, row.Topics, row.Lag = g.State, len(g.Members), array(slices.Sorted(maps.Keys(topics))), groups.Backlog(g.Rows)
+		row.LagSeconds = groups.LagSeconds(r.ctx, r.kafka, g.Rows)
 		if topic == "" && g.Exists() {
 			row.Lag = *g.TotalBacklog
 		}
 	})
 	return cmp.Or(errs...)
+}
+
+// shareLagSeconds is groups.LagSeconds for a share group, in one topic if given.
+func (r *request) shareLagSeconds(g groups.ShareReport, topic string) *float64 {
+	if g.TotalLag < 0 {
+		return nil
+	}
+	var rows []groups.Row
+	for _, p := range g.Offsets {
+		if topic == "" || p.Topic == topic {
+			rows = append(rows, groups.Row{Topic: p.Topic, Partition: p.Partition, Current: &p.Start, Lag: &p.Lag})
+		}
+	}
+	return groups.LagSeconds(r.ctx, r.kafka, rows)
 }
 
 // addBacklog makes the backlog the lag of a report, since the UI shows no other.

@@ -65,5 +65,6 @@ func (r *request) summarizeShare(row *groupRow, topic string) error {
 	if row.Topics = slices.Compact(row.Topics); g.TotalLag < 0 {
 		row.Lag = unknown
 	}
+	row.LagSeconds = r.shareLagSeconds(g, topic)
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"strings"
+	"sync/atomic"
 
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
@@ -20,6 +21,7 @@ type identity struct {
 	kafka        onDemand[*kgo.Client]
 	registry     *schema.Registry // nil unless the options name one
 	found        foundRegistry
+	rights       atomic.Pointer[clusterRights] // nil until a page needs them
 }
 
 // newIdentity reads the key stores that the options name, and opens no connection.

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/sys/pacing"
 
@@ -123,10 +124,8 @@ func (s *session) verify(ctx context.Context, maxAge time.Duration) error {
 
 // mayAlterCluster is false if the cluster does not say, as Kafka before 2.8 cannot.
 func mayAlterCluster(ctx context.Context, k *kgo.Client) bool {
-	request := kmsg.NewPtrDescribeClusterRequest()
-	request.IncludeClusterAuthorizedOperations = true
-	response, err := request.RequestWith(ctx, k)
-	return err == nil && response.ErrorCode == 0 && acl.Operations(response.ClusterAuthorizedOperations).Has(acl.Alter)
+	rights, err := acls.ClusterRights(ctx, k)
+	return err == nil && rights.Has(acl.Describe) && rights.Has(acl.Alter)
 }
 
 // explainToUser adapts the error of a session's request, and ends the session if its password no longer works.

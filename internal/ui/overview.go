@@ -2,7 +2,6 @@ package ui
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"math"
 	"net"
@@ -13,48 +12,18 @@ import (
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/voters"
 	"barnabas/internal/diagnosis"
-	"barnabas/internal/operation/topics"
+	"barnabas/internal/operation"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/diagnose"
 	"barnabas/internal/zk/znode"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // maxExplained is the number of stuck topics on the overview. Each costs a request to every broker.
 const maxExplained = 5
-
-// health counts partitions.
-type health struct {
-	Partitions      int `json:"partitions"`
-	Offline         int `json:"offline"`
-	UnderReplicated int `json:"underReplicated"`
-	UnderMinISR     int `json:"underMinIsr"`
-	Reassigning     int `json:"reassigning"`
-}
-
-func (h *health) add(t topicMetadata, moving reassignments, minISR map[string]int) {
-	for _, p := range topics.Partitions(t, moving) {
-		h.Partitions++
-		if p.Reassigning {
-			h.Reassigning++
-		}
-		if p.Leader < 0 {
-			h.Offline++
-		} else if p.UnderReplicated() {
-			h.UnderReplicated++
-			if p.UnderMinISR(minISR[*t.Topic]) {
-				h.UnderMinISR++
-			}
-		}
-	}
-}
-
-func (h health) severity() int64 {
-	return int64(8*min(h.Offline, 1) + 4*min(h.UnderMinISR, 1) + 2*min(h.UnderReplicated, 1) + min(h.Reassigning, 1))
-}
 
 type brokerRow struct {
 	ID          int32   `json:"id"`
@@ -106,12 +75,15 @@ func getOverview(r *request) (any, error) {
 	var verdictErr error
 	wg.Go(func() { o.verdict, report, verdictErr = r.verdict() })
 	wg.Go(func() { deleting = r.pendingDeletions() })
-	moving, err := r.reassignments()
-	minISR := r.minISR(meta.Topics...)
+	e := r.gatherEvidence(meta.Topics...)
 	wg.Wait()
 	if verdictErr != nil {
 		return nil, verdictErr
 	}
+
+	e.stale = e.stale || !report.HasWorkingController()
+	o.Backup = r.backupAge(report)
+	r.addLastAddresses(o.Brokers)
 	if !report.Node(o.Controller).Responds { // brokers remember it for as long as no other can be elected
 		o.Controller = -1
 	}
@@ -124,20 +96,35 @@ func getOverview(r *request) (any, error) {
 		b.Release = report.Node(b.ID).Release
 		b.Disks = array(b.Disks)
 	}
+
+	o.addTopics(meta.Topics, deleting, e)
+	inParallel(o.Stuck, func(_ int, t *stuckTopic) {
+		if r.may(acl.Describe) {
+			t.Reasons = r.why(t.Name)
+		} else {
+			t.Reasons = []string{"The reasons need Describe on the cluster."}
+		}
+	})
+	return o, nil
+}
+
+// addTopics counts the topics and their partitions, and lists the first few that need attention.
+func (o *overview) addTopics(topics []topicMetadata, deleting []string, e evidence) {
 	for _, name := range deleting {
 		o.Stuck = append(o.Stuck, &stuckTopic{Name: name, Deleting: true})
 	}
-	for _, t := range meta.Topics {
-		if o.add(t, moving, minISR); t.IsInternal {
+	for _, t := range topics {
+		if o.add(t, e); t.IsInternal {
 			o.Internal++
 		} else {
 			o.Topics++
 		}
 		var h health
-		if h.add(t, moving, minISR); h.severity() > 0 && !slices.Contains(deleting, *t.Topic) {
+		if h.add(t, e); h.severity() > 0 && !slices.Contains(deleting, *t.Topic) {
 			o.Stuck = append(o.Stuck, &stuckTopic{health: h, Name: *t.Topic, internal: t.IsInternal})
 		}
 	}
+
 	slices.SortFunc(o.Stuck, func(a, b *stuckTopic) int {
 		switch { // the topics that people know come first
 		case a.internal && !b.internal:
@@ -148,14 +135,28 @@ func getOverview(r *request) (any, error) {
 		return cmp.Or(cmp.Compare(b.severity(), a.severity()), cmp.Compare(a.Name, b.Name))
 	})
 	o.StuckTotal, o.Stuck = len(o.Stuck), array(o.Stuck[:min(len(o.Stuck), maxExplained)])
-	inParallel(o.Stuck, func(_ int, t *stuckTopic) {
-		if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-			t.Reasons = []string{"The reasons need Describe on the cluster."}
-		} else {
-			t.Reasons = r.why(t.Name)
+}
+
+// addLastAddresses completes the rows of brokers that are down, which Metadata omits. A broker
+// remembers the address unless it has started since, so each is asked in turn.
+func (r *request) addLastAddresses(rows []*brokerRow) {
+	r, cancel := r.detail()
+	defer cancel()
+
+	lacksAddress := func(b *brokerRow) bool { return b.Address == "" }
+	for _, asked := range rows {
+		if asked.State != "Up" || !slices.ContainsFunc(rows, lacksAddress) {
+			continue
 		}
-	})
-	return o, nil
+		brokers, _ := operation.AllBrokers(r.ctx, r.kafka.Broker(int(asked.ID))) // the page can do without
+		for _, b := range brokers {
+			i := slices.IndexFunc(rows, func(row *brokerRow) bool { return row.ID == b.NodeID })
+			if i >= 0 && lacksAddress(rows[i]) && b.Host != "" {
+				rows[i].Address = net.JoinHostPort(b.Host, cli.Itoa(b.Port))
+				rows[i].Rack = b.Rack
+			}
+		}
+	}
 }
 
 // brokerRows lists the registered brokers, and those that only assignments still name.
@@ -180,25 +181,18 @@ func brokerRows(meta *kmsg.MetadataResponse) []*brokerRow {
 	return array(slices.SortedFunc(maps.Values(rows), func(a, b *brokerRow) int { return cmp.Compare(a.ID, b.ID) }))
 }
 
-// probe contacts a broker, which reveals a crash before its ZooKeeper session expires.
+// probe fills in the state and the disks of a registered broker.
 func (r *request) probe(b *brokerRow) {
 	if b.Address == "" {
 		return
 	}
 	r, cancel := r.detail()
 	defer cancel()
-	versions := kmsg.NewPtrApiVersionsRequest() // its default node id names no destination
-	versions.ClientSoftwareName, versions.ClientSoftwareVersion = wire.SoftwareName, "ui"
-	resp, err := r.kafka.Broker(int(b.ID)).RetriableRequest(r.ctx, versions)
-	if err != nil {
+	if b.Software = r.software(b.ID); b.Software == "" {
 		return
 	}
-	b.State, b.Software = "Up", "Apache Kafka"
-	resp.(*kmsg.ApiVersionsResponse).UnknownTags.Each(func(tag uint32, _ []byte) {
-		if tag == wire.ExtensionTag {
-			b.Software = "Barnabas"
-		}
-	})
+	b.State = "Up"
+
 	dirs, _ := r.logDirs(b.ID, []kmsg.DescribeLogDirsRequestTopic{}) // the broker's page shows the error
 	for _, dir := range dirs {
 		disk := balance.Dir{Path: dir.Dir, Offline: dir.ErrorCode != 0}

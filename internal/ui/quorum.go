@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/cluster/voters"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -26,6 +27,9 @@ func (r *request) embedsZooKeeper() bool {
 
 // quorum returns nil if the broker has no voters, does not respond, or denies the request.
 func (r *request) quorum(broker int32) *quorumState {
+	if !r.may(acl.Describe) {
+		return nil
+	}
 	resp, err := voters.DescribeRequest().RequestWith(r.ctx, r.kafka.Broker(int(broker)))
 	if err != nil {
 		return nil

@@ -142,6 +142,8 @@ func (s *Server) routes() http.Handler {
 	for pattern, handle := range map[string]handler{
 		"GET /api/session":        getSession,
 		"GET /api/overview":       getOverview,
+		"GET /api/verdict":        getVerdict,
+		"GET /api/clients":        getClients,
 		"GET /api/totals":         getTotals,
 		"GET /api/log-dirs":       getLogDirs,
 		"GET /api/topics":         getTopics,

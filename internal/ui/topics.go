@@ -1,13 +1,12 @@
 package ui
 
 import (
-	"errors"
+	"maps"
 	"slices"
 	"sync"
 
 	"barnabas/internal/operation/topics"
-
-	"github.com/twmb/franz-go/pkg/kerr"
+	"barnabas/internal/security/acl"
 )
 
 type topicRow struct {
@@ -16,15 +15,15 @@ type topicRow struct {
 	Internal bool   `json:"internal"`
 	Replicas int    `json:"replicas"`
 	Records  int64  `json:"records"` // end minus start offsets
-	Size     int64  `json:"size"`    // of the leaders' logs
+	Size     int64  `json:"size"`    // of the leaders' logs, in both tiers
 
 	meta topicMetadata
 }
 
-func newTopicRow(t topicMetadata, moving reassignments, minISR map[string]int) *topicRow {
+func newTopicRow(t topicMetadata, e evidence) *topicRow {
 	row := &topicRow{Name: *t.Topic, Internal: holdsState(t), meta: t}
-	row.add(t, moving, minISR)
-	for _, p := range topics.Partitions(t, moving) {
+	row.add(t, e)
+	for _, p := range topics.Partitions(t, e.moving) {
 		row.Replicas = max(row.Replicas, p.ReplicationFactor())
 	}
 	return row
@@ -54,8 +53,12 @@ func (r *request) measure(rows ...*topicRow) (starts, ends map[partitionID]int64
 	}
 	var wg sync.WaitGroup
 	wg.Go(func() { starts, ends = r.bounds(earliest, topics...) })
+	var tiered map[replicaID]int64
+	wg.Go(func() { tiered = r.tieredSizes(topics...) })
 	sizes = r.sizes(topics...)
 	wg.Wait()
+	maps.Copy(sizes, tiered)
+
 	for _, row := range rows {
 		row.Size = sumPartitions(row.meta, func(id replicaID) int64 { return lookup(sizes, id) })
 		row.Records = sumPartitions(row.meta, func(id replicaID) int64 {
@@ -74,12 +77,11 @@ func getTopics(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	moving, _ := r.reassignments() // without them, a moving partition shows as under-replicated
-	minISR := r.minISR(meta.Topics...)
+	e := r.gatherEvidence(meta.Topics...)
 	var rows []*topicRow
 	for _, t := range meta.Topics {
 		if r.matches(*t.Topic) && (!t.IsInternal || r.query.Has("internal")) {
-			rows = append(rows, newTopicRow(t, moving, minISR))
+			rows = append(rows, newTopicRow(t, e))
 		}
 	}
 	column, _ := r.sortColumn()
@@ -115,23 +117,23 @@ func getTopic(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	moving, err := r.reassignments()
+	e := r.gatherEvidence(t)
 	result := struct {
 		*topicRow
 		Layout  []partitionRow `json:"layout"`
 		Reasons []string       `json:"reasons"`
-	}{newTopicRow(t, moving, r.minISR(t)), []partitionRow{}, []string{}}
+	}{newTopicRow(t, e), []partitionRow{}, []string{}}
 	var wg sync.WaitGroup
-	if !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+	if r.may(acl.Describe) {
 		wg.Go(func() { result.Reasons = r.why(*t.Topic) })
 	}
 	starts, ends, sizes := r.measure(result.topicRow)
 	wg.Wait()
-	for _, p := range topics.Partitions(t, moving) {
+	for _, p := range topics.Partitions(t, e.moving) {
 		id := partitionID{*t.Topic, p.ID}
 		row := partitionRow{p.ID, lookup(starts, id), lookup(ends, id), lookup(sizes, replicaID{id, p.Leader}), []replicaCell{}}
 		for _, broker := range p.Replicas {
-			row.Replicas = append(row.Replicas, replicaCell{broker, replicaState(p, broker),
+			row.Replicas = append(row.Replicas, replicaCell{broker, replicaState(p, broker, e),
 				slices.Contains(p.Removing, broker), lookup(sizes, replicaID{id, broker})})
 		}
 		result.Layout = append(result.Layout, row)
@@ -139,8 +141,10 @@ func getTopic(r *request) (any, error) {
 	return result, nil
 }
 
-func replicaState(p topics.Partition, broker int32) string {
+func replicaState(p topics.Partition, broker int32, e evidence) string {
 	switch {
+	case slices.Contains(e.silent, broker):
+		return "Unreachable"
 	case broker == p.Leader:
 		return "Leader"
 	case slices.Contains(p.Offline, broker):

@@ -4,10 +4,12 @@ import { h, render } from "./dom.js";
 import { aclsPage } from "./pages/acls.js";
 import { balancePage } from "./pages/balance.js";
 import { brokerPage } from "./pages/broker.js";
+import { clientsPage } from "./pages/clients.js";
 import { groupPage } from "./pages/group.js";
 import { groupsPage } from "./pages/groups.js";
 import { mirrorsPage } from "./pages/mirrors.js";
 import { overviewPage } from "./pages/overview.js";
+import { verdictBanner } from "./pages/problems.js";
 import { quotasPage } from "./pages/quotas.js";
 import { subjectPage, subjectsPage } from "./pages/schemas.js";
 import { shareGroupPage } from "./pages/share-group.js";
@@ -26,6 +28,7 @@ const SECTIONS = [
   { name: "overview", title: "Overview", pages: { "": overviewPage, overview: overviewPage, broker: brokerPage } },
   { name: "topics", title: "Topics", pages: { topics: topicsPage, topic: topicPage } },
   { name: "groups", title: "Groups", pages: { groups: groupsPage, group: groupPage, "share-group": shareGroupPage } },
+  { name: "clients", title: "Clients", pages: { clients: clientsPage } },
   { name: "schemas", title: "Schemas", pages: { schemas: subjectsPage, subject: subjectPage } },
   { name: "balance", title: "Balance", pages: { balance: balancePage } },
   { name: "mirrors", title: "Mirrors", pages: { mirrors: mirrorsPage } },
@@ -111,11 +114,13 @@ const redraw = () => {
     visit = { key, view, draw: (section?.pages[page] ?? missingPage)(view) };
     document.title = [params.name, section?.title, "Barnabas"].filter(Boolean).join(" · ");
   }
+  const banner = section?.pages[page] !== overviewPage && verdictBanner(frame);
   render(root, [
     button("Skip to content", focusContent, "skip"),
     sidebar(session, section?.name),
-    h("main.stack", { key, tabindex: -1 }, visit.draw()),
+    h("main.stack", { key, tabindex: -1 }, banner, visit.draw()),
   ]);
+  frame.sweep();
   visit.view.sweep();
   if (previous && previous !== visit) {
     previous.view.sweep();
@@ -124,6 +129,9 @@ const redraw = () => {
     focusContent();
   }
 };
+
+/** Polls what outlasts a page. */
+const frame = new View(false, redraw);
 
 /** @param {Problem} [rejection] of the last attempt to sign in */
 const start = async (rejection) => {

@@ -14,7 +14,7 @@ const PAGE_SIZE = 50;
 /** @type {(column: Column<never>, view?: View) => Tag} */
 const header = ({ title, style, sort }, view) => {
   if (!sort || !view) return h("th", { scope: "col", class: style }, title);
-  const current = view.param("sort") || "name";
+  const current = view.param("sort") || view.defaultSort;
   const [first, second] = sort === "name" ? [sort, `-${sort}`] : [`-${sort}`, sort];
   const order = { [sort]: "ascending", [`-${sort}`]: "descending" }[current];
   return h(

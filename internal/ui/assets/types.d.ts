@@ -23,6 +23,7 @@ interface Health {
   underReplicated: number;
   underMinIsr: number;
   reassigning: number;
+  unknown: number;
 }
 
 interface Broker {
@@ -54,7 +55,7 @@ interface Partition {
   size: number;
   replicas: {
     broker: number;
-    state: "Leader" | "In sync" | "Out of sync" | "Adding" | "Offline";
+    state: "Leader" | "In sync" | "Out of sync" | "Adding" | "Offline" | "Unreachable";
     removing: boolean;
     size: number;
   }[];
@@ -207,6 +208,21 @@ interface Endpoints {
       problem: string;
     } | null;
   };
+  verdict: Pick<Endpoints["overview"], "state" | "problems">;
+  clients: Listing<{
+    name: string;
+    user: string;
+    address: string;
+    software: string;
+    connections: number;
+    bytes_in_per_second: number;
+    bytes_out_per_second: number;
+    throttled_ms: number;
+    rejected_records: number;
+    denials: number;
+    failed_logins: number;
+    problems: string[];
+  }>;
   totals: { time: number; topics: Record<string, [records: number, bytes: number]>; brokers: Record<number, number> };
   "log-dirs": {
     path: string;
@@ -238,6 +254,7 @@ interface Endpoints {
     members: number;
     topics: string[];
     lag: number;
+    lagSeconds: number | null;
     streams?: boolean;
   }>;
   group: {

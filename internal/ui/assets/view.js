@@ -2,6 +2,7 @@
 import { get, problemOf, withQuery } from "./api.js";
 
 const POLL_MS = 2000;
+const DENIED_POLL_MS = 600_000;
 
 /**
  * The latest response and error. While `loading`, data belongs to earlier parameters.
@@ -34,6 +35,9 @@ const pause = (ms) => new Promise((resolve) => setTimeout(() => requestAnimation
 export class View {
   /** @type {Map<string, { url: string, used: boolean, abort: AbortController, resource: Resource<unknown> }>} */
   #polls = new Map();
+
+  /** The order of a table until the URL names one. */
+  defaultSort = "name";
 
   /**
    * @param {boolean} writes
@@ -117,8 +121,10 @@ export class View {
       }
       resource.loading = false;
       this.redraw();
+      // Brokers log and count each denial.
+      const retry = resource.error?.status === 403 ? DENIED_POLL_MS : POLL_MS;
+      const wait = resource.error ? retry : interval;
       // A slow cluster is polled less often.
-      const wait = resource.error ? POLL_MS : interval;
       await pause(Math.min(Math.max(wait, 3 * (performance.now() - started)), 4 * wait));
     }
   }

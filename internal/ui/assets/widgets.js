@@ -7,6 +7,7 @@ const ICONS = {
   overview: "M3 12h4l3-8 4 16 3-8h4",
   topics: "M3 8l9-5 9 5-9 5zM3 12l9 5 9-5M3 16l9 5 9-5",
   groups: "M9 4a3.5 3.5 0 100 7 3.5 3.5 0 000-7M2 20c1-7 13-7 14 0M16 4c4 1 4 6 0 7M18 15c2 1 4 2 4 5",
+  clients: "M4 5h16v11H4zM9 20h6M12 16v4",
   schemas: "M9 4c-5 0 0 8-5 8 5 0 0 8 5 8M15 4c5 0 0 8 5 8-5 0 0 8-5 8",
   users: "M12 4a4 4 0 100 8 4 4 0 000-8M4 21c1-8 15-8 16 0",
   balance: "M12 4v16M8 20h8M5 7h14M2 14l3-7 3 7zM16 14l3-7 3 7z",
@@ -149,11 +150,12 @@ export const searchBox = (view, label) =>
   });
 
 /** @type {(health: Health) => Tag} */
-export const healthBadges = ({ offline, underMinIsr, underReplicated, reassigning }) =>
+export const healthBadges = ({ offline, underMinIsr, underReplicated, reassigning, unknown }) =>
   inline(
     offline > 0 && badge("bad", `${count(offline)} offline`),
+    unknown > 0 && badge("warn", `${count(unknown)} unknown`),
     underMinIsr > 0 && badge("bad", `${count(underMinIsr)} under min ISR`),
     underReplicated > 0 && badge("warn", `${count(underReplicated)} under-replicated`),
     reassigning > 0 && badge("info", `${count(reassigning)} reassigning`),
-    offline + underReplicated + reassigning === 0 && badge("good", "Healthy"),
+    offline + unknown + underReplicated + reassigning === 0 && badge("good", "Healthy"),
   );

@@ -1,5 +1,5 @@
 // The list of consumer groups, of the cluster or of one topic.
-import { count } from "../format.js";
+import { count, duration } from "../format.js";
 import { listParams, pagedTable } from "../table.js";
 import { badge, bar, card, heading, inline, link, loaded, muted, searchBox, toolbar } from "../widgets.js";
 
@@ -46,6 +46,12 @@ export const groupList = (view, topic) =>
         },
         { title: "Members", sort: "members", style: "number extra", cell: (g) => count(g.members) },
         { title: "Lag", sort: "lag", style: "number", cell: (g) => count(g.lag) },
+        {
+          title: "Behind",
+          sort: "time",
+          style: "number extra",
+          cell: (g) => (g.lagSeconds === null ? "–" : duration(1000 * g.lagSeconds)),
+        },
         { title: "", style: "extra", cell: (g) => bar(g.lag, highest, "Relative lag") },
       ]);
     }),

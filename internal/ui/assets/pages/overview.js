@@ -48,6 +48,12 @@ const stuckTopics = ({ stuck, stuckTotal }) =>
       h("footer", {}, link(`All ${plural(stuckTotal, "affected topic")}`, "topics", { sort: "-status", internal: 1 })),
   );
 
+/** @type {(n: number, health: Health) => string} */
+const partitionCount = (n, { unknown }) => {
+  if (unknown === 0) return count(n);
+  return n > 0 ? `At least ${count(n)}` : "Unknown";
+};
+
 /** @param {Broker["disks"][number]} disk */
 const diskUsage = ({ path, offline, total_bytes: total, usable_bytes: usable }) => {
   const percent = total > 0 ? `${Math.ceil((100 * (total - usable)) / total)}%` : "–";
@@ -143,8 +149,8 @@ export const overviewPage = (view) => {
             cluster.internalTopics > 0 && h("small.muted", {}, ` + ${count(cluster.internalTopics)} internal`),
           ],
           Partitions: count(cluster.partitions),
-          "Under-replicated": count(cluster.underReplicated),
-          Offline: count(cluster.offline),
+          "Under-replicated": partitionCount(cluster.underReplicated, cluster),
+          Offline: partitionCount(cluster.offline, cluster),
           ...(cluster.backup && { "Backup age": backupAge(cluster.backup) }),
         }),
         problemList(cluster),

@@ -4,7 +4,14 @@ import { bytes, count } from "../format.js";
 import { pagedTable, paginate } from "../table.js";
 import { bar, card, link, muted, toolbar } from "../widgets.js";
 
-const STYLES = { Leader: "leader", "In sync": "good", "Out of sync": "warn", Adding: "info", Offline: "bad" };
+const STYLES = {
+  Leader: "leader",
+  "In sync": "good",
+  "Out of sync": "warn",
+  Adding: "info",
+  Offline: "bad",
+  Unreachable: "bad",
+};
 
 /** @type {(partition: Partition, broker: number) => Content} */
 const replicaOn = (partition, broker) => {

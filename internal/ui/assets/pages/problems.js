@@ -1,9 +1,10 @@
 // The cluster's verdict and its problems, as barnabas status shows them.
 import { h } from "../dom.js";
 import { count, plural } from "../format.js";
-import { badge, bullets, card, code, inline, muted, notice } from "../widgets.js";
+import { badge, bullets, card, code, inline, link, muted, notice } from "../widgets.js";
 
 const CAUSES_IN_VERDICT = 3;
+const BANNER_POLL_MS = 5000;
 const COUNTED = ["partition-offline", "partition-under-min-isr", "partition-under-replicated"];
 
 /** @type {Record<string, Tone>} */
@@ -22,10 +23,11 @@ const OUTAGES = {
  */
 const sentence = (cause) => `${cause.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase())}.`;
 
-/** @param {Endpoints["overview"]} cluster */
-const summary = ({ problems, offline, underMinIsr, underReplicated }) => {
+/** @param {Endpoints["verdict"] & Partial<Health>} cluster */
+const summary = ({ problems, offline = 0, underMinIsr = 0, underReplicated = 0, unknown = 0 }) => {
   const counts = [
     offline > 0 && `${plural(offline, "partition")} offline.`,
+    unknown > 0 && `The state of ${plural(unknown, "partition")} is unknown.`,
     underMinIsr > 0 && `${plural(underMinIsr, "partition")} below min.insync.replicas.`,
     underReplicated > 0 && `${plural(underReplicated, "partition")} under-replicated.`,
   ].filter(Boolean);
@@ -36,12 +38,28 @@ const summary = ({ problems, offline, underMinIsr, underReplicated }) => {
   return [...causes.slice(0, CAUSES_IN_VERDICT).map(sentence), ...counts].join(" ");
 };
 
+/** @type {(cluster: Endpoints["verdict"], ...more: Content[]) => Tag} */
+const faultNotice = (cluster, ...more) => {
+  if (cluster.state !== "unavailable") return notice("warn", "The cluster is degraded", summary(cluster), more);
+  const outage = cluster.problems.map((p) => OUTAGES[p.code]).find(Boolean);
+  return notice("bad", outage ?? "The cluster is unavailable", summary(cluster), more);
+};
+
+/**
+ * Heads every page but the overview, unless the cluster is healthy.
+ * @type {(view: View) => Content}
+ */
+export const verdictBanner = (view) => {
+  const { data, error } = view.use("verdict", {}, { interval: BANNER_POLL_MS });
+  const details = link("See the problems", "overview");
+  if (error) return notice("warn", "The state of the cluster is unknown", details);
+  return data !== undefined && data.state !== "healthy" && faultNotice(data, " ", details);
+};
+
 /** @param {Endpoints["overview"]} cluster */
 export const verdict = (cluster) => {
-  const { state, problems, stuckTotal } = cluster;
-  const outage = problems.map((p) => OUTAGES[p.code]).find(Boolean);
-  if (state === "unavailable") return notice("bad", outage ?? "The cluster is unavailable", summary(cluster));
-  if (state !== "healthy") return notice("warn", "The cluster is degraded", summary(cluster));
+  const { state, problems, stuckTotal, unknown } = cluster;
+  if (state !== "healthy" || unknown > 0) return faultNotice(cluster);
   if (stuckTotal > 0)
     return notice("info", "Changes are in progress", `${plural(stuckTotal, "topic")} being reassigned or deleted.`);
   const risks = problems.length > 0 ? " The warnings below are risks that do not affect clients now." : "";

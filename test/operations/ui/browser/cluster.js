@@ -164,6 +164,15 @@ await step("preview and start moves", async () => {
 
 await readReassignment();
 
+await step("the clients are listed and searched", async () => {
+  await follow("Clients");
+  await see("tr", "dashboard", "User:ANONYMOUS", "127.0.0.1", "kgo");
+  await follow("In/s");
+  await checkLayout("clients");
+  await field("Search clients").fill("nobody-has-this-name");
+  await see(".empty", "No matching clients");
+});
+
 await step("a killed broker shows without a reload", async () => {
   await follow("Overview");
   await see("tr", "Broker 3", "Up");
@@ -177,6 +186,8 @@ await step("a killed broker shows without a reload", async () => {
   await checkLayout("degraded");
   await follow("orders");
   await see("tr", "Leader", "In sync", "Offline");
+  await see(".notice", "reject writes", "See the problems");
+  await checkLayout("degraded-topic");
 });
 
 await browser.close();
