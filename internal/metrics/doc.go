@@ -12,8 +12,8 @@
 // never take it. Each endpoint has one goroutine, which Service.Close ends.
 //
 // Invariants:
-//  1. A scrape loads an idle log only for a group's lag, and does not wait for replication. Only
-//     the list of problems may wait for ZooKeeper, for at most 2 s.
+//  1. A scrape loads an idle log only for the lag of a share group or of a group with members, and
+//     does not wait for replication. Only the list of problems may wait for ZooKeeper, for at most 2 s.
 //  2. Every value is measured. A Kafka metric without an equivalent is absent.
 //  3. Each label value that a client can choose has a limit on its cardinality.
 //  4. A port whose rule file restricts access enforces that, or stays closed.

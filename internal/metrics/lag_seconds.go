@@ -21,7 +21,7 @@ func (s *scrape) addBacklogs(e *lagEntry, ends, lengths map[wire.TopicPartition]
 	for _, c := range e.committed {
 		if c.Offset >= 0 {
 			end, counted := ends[wire.TopicPartition{Topic: e.topic, Partition: c.Partition}]
-			from := lag.Position{Topic: e.topic, Partition: c.Partition, Offset: c.Offset}
+			from := lag.Position{Topic: e.topic, Partition: c.Partition, Offset: c.Offset, Rough: e.members == 0}
 			e.backlogs = append(e.backlogs, backlog{from, max(0, end-c.Offset), counted})
 		}
 	}

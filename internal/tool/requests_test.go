@@ -68,7 +68,7 @@ func TestPagesHaveTheTableOfAdministrativeRequests(t *testing.T) {
 func TestEveryCommandThatChangesAnythingIsAudited(t *testing.T) {
 	privilegedReads := []string{"backup.list", "debug.collect"}
 	for _, c := range command.All() {
-		mayChange := !slices.Contains([]command.Access{command.Describe, command.Anyone}, c.Access)
+		mayChange := !slices.Contains([]command.Access{command.Describe, command.DescribeAndDescribeConfigs, command.Anyone}, c.Access)
 		switch {
 		case c.Summary == "" || accessNames[c.Access] == "":
 			t.Errorf("%s has no summary, or an access without a name", c.Name)

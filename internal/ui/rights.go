@@ -23,13 +23,13 @@ type clusterRights struct {
 
 // may reports whether a request that needs an operation on the cluster is worth sending. Pages
 // poll, so their denials would flood the brokers' logs and raise alerts. It protects nothing: where
-// the cluster has never said, the answer is yes.
+// the cluster has never said, it returns true.
 func (r *request) may(op acl.Operation) bool {
 	known := r.identity.rights.Load()
 	timeout := rightsTimeout
 	if known == nil {
 		known = &clusterRights{operations: acl.Cluster.Operations()}
-		timeout = detailTimeout // there is no earlier answer to go by
+		timeout = detailTimeout // there is no earlier response to go by
 	}
 	if time.Since(known.checked) < rightsLifetime {
 		return known.operations.Has(op)

@@ -32,6 +32,8 @@ type Position struct {
 	Offset    int64  `json:"offset"` // negative for the start of the log
 	// UnlessIdleFor, if set, makes the age 0 if the partition has received no record for so long.
 	UnlessIdleFor time.Duration `json:"unless_idle_for,omitempty"`
+	// Rough spares an idle log from being loaded. Its markers may then count as records.
+	Rough bool `json:"rough,omitempty"`
 }
 
 // Handle adds the command with which this broker serves Ask.

@@ -11,6 +11,7 @@
 //  1. Only the broker's monotonic clock counts. Producers choose their records' timestamps.
 //  2. A replica's history has at most maxSpans entries, and is never stored. Records that precede it
 //     count from its beginning, so their age is a lower bound.
-//  3. Transaction markers, aborted records and what an open transaction holds back are no lag.
+//  3. Transaction markers, aborted records and what an open transaction holds back are no lag,
+//     except as Position.Rough and fewOffsets allow.
 //  4. An age that cannot be determined is missing, and never zero.
 package lag

@@ -2,6 +2,7 @@ package lag
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"sync"
 	"time"
@@ -19,6 +20,8 @@ const (
 	// maxReaders bounds the searches in progress, and so the goroutines that a hung disk can hold.
 	maxReaders = 4
 )
+
+var errMayBeMarker = errors.New("the last offset of an idle log may be a marker")
 
 // Tracker has the histories of one broker's replicas. It is safe for concurrent use.
 type Tracker struct {
@@ -99,7 +102,7 @@ func (t *Tracker) age(ctx context.Context, at Position) (age time.Duration, know
 	if max(at.Offset, 0) >= end {
 		return 0, true
 	}
-	first, err := t.firstRecord(ctx, p, state, at.Offset, end)
+	first, err := t.firstRecord(ctx, p, state, at, end)
 	if err != nil {
 		return 0, false
 	}
@@ -114,8 +117,8 @@ func (t *Tracker) age(ctx context.Context, at Position) (age time.Duration, know
 	return state.history.age(first.offset, now), true
 }
 
-// firstRecord looks for the first record in [from, end) that a read_committed consumer gets.
-func (t *Tracker) firstRecord(ctx context.Context, p *replica.Partition, state *tracked, from, end int64) (search, error) {
+// firstRecord looks for the first record between a position and end that a read_committed consumer gets.
+func (t *Tracker) firstRecord(ctx context.Context, p *replica.Partition, state *tracked, at Position, end int64) (search, error) {
 	select {
 	case t.readers <- struct{}{}:
 		defer func() { <-t.readers }()
@@ -132,11 +135,12 @@ func (t *Tracker) firstRecord(ctx context.Context, p *replica.Partition, state *
 	if tiered, ok := records.(replica.TieredLog); ok {
 		start = tiered.StartOffset()
 	}
-	from = max(from, start)
+	from := max(at.Offset, start)
 
+	hasTraffic := t.hasTraffic(p.Topic)
 	t.mu.Lock()
 	s, resumed := state.searches[from]
-	isIdle := !state.history.grewSince(0)
+	isIdle := !state.history.grewSince(0) && !hasTraffic
 	t.mu.Unlock()
 	if !resumed {
 		s.offset = from
@@ -146,6 +150,12 @@ func (t *Tracker) firstRecord(ctx context.Context, p *replica.Partition, state *
 	isCostly := isIdle || s.offset < local.StartOffset
 	if isCostly && end-s.offset > fewOffsets {
 		return search{offset: s.offset, found: true}, nil
+	}
+	if isIdle && at.Rough && !resumed {
+		if end-from == 1 {
+			return search{}, errMayBeMarker
+		}
+		return search{offset: from, found: from < end}, nil
 	}
 	err := s.advance(ctx, records, end)
 
@@ -157,4 +167,14 @@ func (t *Tracker) firstRecord(ctx context.Context, p *replica.Partition, state *
 	}
 	state.searches[from] = s
 	return s, err
+}
+
+// hasTraffic reports whether clients have written or read a topic here since the broker started.
+func (t *Tracker) hasTraffic(name string) bool {
+	topic := t.replicas.Topic([]byte(name))
+	if topic == nil {
+		return false
+	}
+	traffic := topic.Traffic()
+	return traffic[replica.BytesIn].Load() > 0 || traffic[replica.BytesOut].Load() > 0
 }

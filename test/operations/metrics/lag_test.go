@@ -59,5 +59,6 @@ func TestOnlyRecordsThatConsumersGetCountAsLag(t *testing.T) {
 	eventually(t, check)
 	b.Stop()
 	b.Restart(t)
+	u.Produce("orders", "behind the open transaction") // a scrape leaves an idle log closed
 	eventually(t, check)
 }

@@ -31,6 +31,7 @@ var pagesWithExamples = []string{
 	"docs/operate/security/authorization.md",
 	"docs/operate/security/quotas.md",
 	"docs/operate/security/audit.md",
+	"docs/operate/daily/clients.md",
 	"docs/operate/daily/logging.md",
 	"docs/operate/copies/schemas.md",
 	"docs/operate/daily/apply.md",

@@ -86,6 +86,9 @@ func TestAForwardedDeletionIsAuthorizedAuditedAndBackedUp(t *testing.T) {
 		})
 	})
 	fixture.Lacks(t, controller.Output(), "action=DeleteTopics")
+	controller.UntilRunning(time.Minute, "the audit line of the forwarded command", func() bool {
+		return strings.Contains(controller.Output(), "action=controller.delete-topics resource_type=topic resource=own outcome=success")
+	})
 
 	deletion := map[string]any{"topics": []forwarding.Topic{{Name: "foreign"}}}
 	err = command.Call(c.Context(), app.Broker(controller.ID).Request, "controller.delete-topics", deletion, new(any))

@@ -1,4 +1,4 @@
-//go:build interop
+//go:build interop && soak
 
 package metrics
 
@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -17,29 +16,8 @@ import (
 	"time"
 
 	"barnabas/test/support/fixture"
-	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 )
-
-const alertmanagerFile = "../../../packaging/monitoring/alertmanager.yml"
-
-// scaled shortens a duration of the shipped files. A soak run uses them as they are.
-func scaled(d time.Duration) time.Duration {
-	if load.Soak() {
-		return d
-	}
-	return d / 15
-}
-
-// scaledFile returns a shipped file with its durations scaled.
-func scaledFile(t *testing.T, path string) string {
-	text := regexp.MustCompile(`\b\d+[ms]\b`).ReplaceAllStringFunc(readFile(t, path), func(duration string) string {
-		d, err := time.ParseDuration(duration)
-		fixture.Check(t, err)
-		return fmt.Sprint(scaled(d).Milliseconds(), "ms")
-	})
-	return strings.ReplaceAll(text, "} > 90\n", fmt.Sprintln("} >", scaled(90*time.Second).Seconds()))
-}
 
 // pager is Prometheus and Alertmanager with the shipped files, and the person whom they notify.
 type pager struct {
@@ -54,18 +32,9 @@ type pager struct {
 	}
 }
 
-type alert struct{ Labels map[string]string }
-
-// names returns each alert's name with what it is about. It leaves out those about the test's own machine.
-func names(alerts []alert) (all []string) {
-	for _, a := range alerts {
-		l := a.Labels
-		if !slices.Contains([]string{"BarnabasDiskSpaceLow", "BarnabasProduceLatencyHigh", "BarnabasWarning"}, l["alertname"]) {
-			all = append(all, strings.TrimSpace(strings.TrimPrefix(l["alertname"], "Barnabas")+" "+l["group"]+l["code"]+l["instance"]))
-		}
-	}
-	slices.Sort(all)
-	return all
+// isOfTheMachine reports whether an alert depends on the disk and the load of the test's own machine.
+func isOfTheMachine(name string) bool {
+	return strings.HasPrefix(name, "DiskSpaceLow") || strings.HasPrefix(name, "ProduceLatencyHigh")
 }
 
 func startPager(t *testing.T, nodes []*fixture.Node, withAgents bool) *pager {
@@ -73,7 +42,7 @@ func startPager(t *testing.T, nodes []*fixture.Node, withAgents bool) *pager {
 	p.mu.notified = map[string]bool{}
 	p.startAlertmanager()
 
-	rules := writeFile(t, filepath.Join(t.TempDir(), "alerts.yml"), scaledFile(t, alertsFile))
+	rules := writeFile(t, filepath.Join(t.TempDir(), "alerts.yml"), readFile(t, alertsFile))
 	config := fmt.Sprintf("rule_files: [%s]\nalerting: {alertmanagers: [{static_configs: [{targets: [%q]}]}]}\n", rules, p.alertmanager)
 	if !withAgents {
 		config += scrapeConfig(nodes...)
@@ -102,7 +71,7 @@ func scrapeConfig(nodes ...*fixture.Node) string {
 
 func runPrometheus(t *testing.T, config string, flags ...string) (addr string, _ *real.Process) {
 	addr = "127.0.0.1:" + real.FreePort(t)
-	config += fmt.Sprintf("global: {scrape_interval: %v, evaluation_interval: %[1]v}\n", scaled(45*time.Second))
+	config += "global: {scrape_interval: 45s, evaluation_interval: 45s}\n"
 	flags = append(flags, "--web.listen-address="+addr, "--config.file="+writeFile(t, filepath.Join(t.TempDir(), "prometheus.yml"), config))
 
 	process := real.Start(t, "prometheus", real.Prometheus(t, flags...))
@@ -116,12 +85,9 @@ func (p *pager) startAlertmanager() {
 	t.Cleanup(webhook.Close)
 
 	const receiver = "  - name: on-call\n"
-	config := strings.Replace(scaledFile(t, alertmanagerFile), receiver,
+	config := strings.Replace(readFile(t, alertmanagerFile), receiver,
 		receiver+fmt.Sprintf("    webhook_configs: [{url: %q, send_resolved: false}]\n", webhook.URL), 1)
-	p.alertmanager = "127.0.0.1:" + real.FreePort(t)
-	real.Start(t, "alertmanager", real.Alertmanager(t, "--web.listen-address="+p.alertmanager, "--storage.path="+t.TempDir(),
-		"--config.file="+writeFile(t, filepath.Join(t.TempDir(), "alertmanager.yml"), config)))
-	awaitStatus(t, p.alertmanager+"/-/ready", http.StatusOK)
+	p.alertmanager = startAlertmanager(t, config)
 }
 
 func (p *pager) receive(w http.ResponseWriter, r *http.Request) {
@@ -133,13 +99,12 @@ func (p *pager) receive(w http.ResponseWriter, r *http.Request) {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, name := range names(notification.Alerts) {
-		p.mu.notified[name] = true
+	for _, a := range notification.Alerts {
+		p.mu.notified[a.String()] = true
 	}
 }
 
-// awaitOnly waits until these alerts have notified, and all others are inhibited or excluded. A soak run
-// also requires that no other has ever notified. Scaled durations are too short for that on a busy machine.
+// awaitOnly waits until these alerts are active and have notified. No other may ever have notified.
 func (p *pager) awaitOnly(want ...string) {
 	p.t.Helper()
 	want = slices.Sorted(slices.Values(want))
@@ -151,19 +116,14 @@ func (p *pager) awaitOnly(want ...string) {
 	}()
 
 	poll(p.t, "the expected alerts", func() bool {
-		var alerts []alert
-		_, body := get(p.alertmanager + "/api/v2/alerts?inhibited=false&receiver=on-call")
-		fixture.Check(p.t, json.Unmarshal([]byte(body), &alerts))
-		active = names(alerts)
+		active = slices.DeleteFunc(notifying(p.t, p.alertmanager, "barnabas"), isOfTheMachine)
 
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		notified = slices.Sorted(maps.Keys(p.mu.notified))
+		notified = slices.DeleteFunc(slices.Sorted(maps.Keys(p.mu.notified)), isOfTheMachine)
 		return slices.Equal(active, want) && !slices.ContainsFunc(want, func(name string) bool { return !p.mu.notified[name] })
 	})
-	if load.Soak() {
-		fixture.Equal(p.t, notified, want...)
-	}
+	fixture.Equal(p.t, notified, want...)
 }
 
 // awaitProblem waits until BarnabasProblem fires for a code, whether or not it is inhibited.
@@ -178,7 +138,7 @@ func (p *pager) awaitProblem(code string) {
 // poll is for what takes an alert's time.
 func poll(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	limit := max(scaled(11*time.Minute), 4*time.Minute)
+	const limit = 11 * time.Minute
 	deadline := time.Now().Add(limit)
 	for tick := time.Tick(time.Second); !done(); <-tick {
 		if time.Now().After(deadline) {

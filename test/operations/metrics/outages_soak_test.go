@@ -1,4 +1,4 @@
-//go:build interop
+//go:build interop && soak
 
 package metrics
 
@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"barnabas/test/support/fixture"
-	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -116,6 +115,7 @@ func (a applications) startFailing() {
 	a.everySecond(func(ctx context.Context, _ int64) { keyless.ProduceSync(ctx, &kgo.Record{Topic: "profiles"}) })
 }
 
+// The rules keep their real durations, so this takes about twenty minutes.
 func TestEachOutageNotifiesOnceAndLeadsToItsCause(t *testing.T) {
 	c := fixture.Init(t, 3, fixture.With("balance.disk.limit.percent=100", "offsets.topic.num.partitions=3",
 		"transaction.state.log.num.partitions=1", "share.coordinator.state.topic.num.partitions=3"))
@@ -143,9 +143,8 @@ func TestEachOutageNotifiesOnceAndLeadsToItsCause(t *testing.T) {
 	pagers[0].awaitPanels(t, "barnabas_share_")
 	pagers[0].awaitPanels(t, "barnabas_quorum_")
 
-	if load.Soak() {
-		c.Roll("")
-	}
+	// A rolling restart must notify nobody.
+	c.Roll("")
 
 	// The controller's machine dies, and its agent with it.
 	meta, err := c.Admin().BrokerMetadata(c.Context())
