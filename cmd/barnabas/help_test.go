@@ -16,7 +16,7 @@ func TestEveryCommandIsListedUnderATask(t *testing.T) {
 
 func TestHelpOpensWithDailyWork(t *testing.T) {
 	help, err := run("--help")
-	firstSection := regexp.MustCompile(`\[command\]\n\nDaily work:\n(  .*\n){12}\n`)
+	firstSection := regexp.MustCompile(`\[command\]\n\nDaily work:\n(  .*\n){13}\n`)
 	if err != nil || !firstSection.MatchString(help) || !strings.HasSuffix(help, dailyExamples) {
 		t.Errorf("%v\n%s", err, help)
 	}
