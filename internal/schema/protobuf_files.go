@@ -225,13 +225,18 @@ func (f *protoFiles) compiled(name string, data []byte) (*descriptorpb.FileDescr
 	return file, nil
 }
 
-// countTokens bounds what the parser will allocate, and checks the edition. The lexical rules of Go's scanner are
-// close enough to Protobuf's, and the parser reports what is wrong with a token.
-func countTokens(text string, left *budget) error {
-	var s scanner.Scanner
-	s.Init(strings.NewReader(text))
+// newProtoScanner returns Go's scanner, whose lexical rules are close enough to Protobuf's.
+// The parser reports what is wrong with a token.
+func newProtoScanner(text string) *scanner.Scanner {
+	s := new(scanner.Scanner).Init(strings.NewReader(text))
 	s.Mode = scanner.ScanIdents | scanner.ScanFloats | scanner.ScanChars | scanner.ScanStrings | scanner.ScanComments
 	s.Error = func(*scanner.Scanner, string) {}
+	return s
+}
+
+// countTokens bounds what the parser will allocate, and checks the edition.
+func countTokens(text string, left *budget) error {
+	s := newProtoScanner(text)
 	depth := 0
 	begun := false // whether there was a token other than a comment
 	inEdition := false

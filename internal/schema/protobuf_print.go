@@ -64,7 +64,7 @@ func (c *protobufCodec) print(normalize bool) string {
 	scope, messages := p.scope(name, file.MessageType, file.Extension)
 	lines := sections(head, append(imports, public...), p.statements(file.Options),
 		append(messages, p.enums(file.EnumType)...), p.extensions(scope, file.Extension), p.services(file.Service))
-	return strings.Join(lines, "\n") + "\n"
+	return RepairProtobuf(strings.Join(lines, "\n") + "\n")
 }
 
 // sections joins groups of lines with an empty line.
