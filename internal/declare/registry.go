@@ -111,11 +111,31 @@ func (r registry) lookUp(ctx context.Context, declared *spec.Schema, existing []
 		}
 	}
 	found, err := r.client.LookupSchema(ctx, declared.Subject, request)
+	if isNotFound(err) && declared.Format == schema.JSON {
+		request.References = formerReferences(declared, request.References)
+		hasThem := func(v sr.SubjectSchema) bool { return schema.SameReferences(v.References, request.References) }
+		if slices.ContainsFunc(existing, hasThem) {
+			found, err = r.client.LookupSchema(ctx, declared.Subject, request)
+		}
+	}
 	if isNotFound(err) {
 		return nil
 	}
 	r.versions[declared] = found.Version
 	return err
+}
+
+// formerReferences returns schema.FormerReferences for the resolved references of a declared schema.
+func formerReferences(declared *spec.Schema, resolved []sr.SchemaReference) []sr.SchemaReference {
+	var listed, files []sr.SchemaReference
+	for i, reference := range declared.References {
+		if !reference.Found {
+			listed = append(listed, resolved[i])
+		} else if !reference.Alias {
+			files = append(files, resolved[i])
+		}
+	}
+	return schema.FormerReferences(listed, files)
 }
 
 // isExportOf reports whether a declared schema is a stored one as Export writes it, with references

@@ -7,17 +7,36 @@ import (
 )
 
 // avroComparison applies the specification's rules of schema resolution as Java's
-// SchemaCompatibility does. Like it, it ignores logical types.
+// SchemaCompatibility does. Like it, it leaves logical types out of the verdict.
 type avroComparison struct {
 	// records holds the result of each pair of records. A pair that is being compared has
 	// none yet, which ends a recursion.
-	records map[[2]*avroType]findings
-	steps   *budget
+	records  map[[2]*avroType]findings
+	steps    *budget
+	warnings *findings
 }
 
-func compareAvro(reader, writer *avroType, steps *budget) findings {
-	c := avroComparison{map[[2]*avroType]findings{}, steps}
-	return c.compare(reader, writer, "the schema")
+func compareAvro(reader, writer *avroType, steps *budget) (problems, warnings findings) {
+	c := avroComparison{map[[2]*avroType]findings{}, steps, &warnings}
+	problems = c.compare(reader, writer, "the schema")
+	return problems, warnings
+}
+
+// compareLogical warns if the same bytes stand for another value in the reader.
+func (c avroComparison) compareLogical(r, w *avroType, where string) {
+	decimals := r.logical == "decimal" && w.logical == "decimal"
+	bothLogical := r.logical != "" && w.logical != ""
+	oneDecimal := r.logical == "decimal" || w.logical == "decimal"
+
+	switch {
+	case decimals && r.scale != w.scale:
+		c.warnings.add(where, "DECIMAL_SCALE_CHANGED",
+			"the reader's %s has another scale than the writer's %s, which moves the decimal point of each value", r, w)
+	case decimals && r.precision < w.precision:
+		c.warnings.add(where, "DECIMAL_PRECISION_DECREASED", "the reader's %s has fewer digits than the writer's %s", r, w)
+	case r.logical != w.logical && (bothLogical || oneDecimal):
+		c.warnings.add(where, "LOGICAL_TYPE_CHANGED", "the reader takes the writer's %s for %s without converting it", w, r)
+	}
 }
 
 func promotes(writer, reader string) bool {
@@ -39,6 +58,10 @@ func (c avroComparison) compare(r, w *avroType, where string) (found findings) {
 	if c.steps.spend(1+len(r.aliases)) != nil {
 		return nil
 	}
+	if r.kind != "union" && w.kind != "union" {
+		c.compareLogical(r, w, where)
+	}
+
 	switch {
 	case w.kind == "union":
 		for _, branch := range w.children {

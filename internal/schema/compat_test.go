@@ -206,3 +206,81 @@ func TestJSONSchemaRules(t *testing.T) {
 	}
 	checkRules(t, JSON, func(keywords string) string { return "{" + keywords + "}" }, rules)
 }
+
+func TestDefinitionsAreComparedWhereverTheyAreUsed(t *testing.T) {
+	const ref = `{"$ref":"#/$defs/d"}`
+	var rules []rule
+	for use, backward := range map[string]string{
+		`"if":{"minimum":1},"then":` + ref:  "",
+		`"if":{"minimum":1},"else":` + ref:  "",
+		`"contains":` + ref:                 "",
+		`"unevaluatedItems":` + ref:         "",
+		`"unevaluatedProperties":` + ref:    "",
+		`"then":false,"if":` + ref:          "CONDITION_CHANGED",
+		`"maxContains":1,"contains":` + ref: "CONTAINS_CHANGED",
+	} {
+		with := func(definition string) string { return use + `,"$defs":{"d":{` + definition + `}}` }
+		rules = append(rules,
+			rule{"widened", with(`"type":"integer"`), with(`"type":"number"`), backward, "the reader"},
+			rule{"described", with(`"type":"integer"`) + `,"maxLength":1`, with(`"type":"integer","title":"t"`), "", "MAX_LENGTH"})
+	}
+
+	patterns := func(more string) string {
+		return `"additionalProperties":false,"patternProperties":{"^[a-z]+$":{"type":"string"}` + more + `}`
+	}
+	rules = append(rules,
+		rule{"disjoint pattern", patterns(""), patterns(`,"^[0-9]+$":{"type":"null"}`), "", "patternProperties"},
+		rule{"pattern in another part", patterns("") + `,"allOf":[{"patternProperties":{"id$":{}}}]`, patterns(""), "", ""},
+		rule{"overlapping pattern", patterns(""), patterns(`,"id$":{"type":"null"}`), "TYPE_CHANGED", "patternProperties"})
+	checkRules(t, JSON, func(keywords string) string { return "{" + keywords + "}" }, rules)
+}
+
+func TestTheLenientPolicyTellsTheBranchesOfAUnionApart(t *testing.T) {
+	const (
+		id, amount, text = `"id":{}`, `,"amount":{"type":"number"}`, `,"amount":{"type":"string"}`
+		paid, sent       = `"kind":{"const":"paid"}`, `"kind":{"const":"sent"}`
+	)
+	union := func(branches [2]string) *Parsed {
+		const closed = `{"type":"object","additionalProperties":false,"properties":{`
+		return mustParse(t, JSON, `{"oneOf":[`+closed+branches[0]+`}},`+closed+branches[1]+`}}]}`)
+	}
+	for _, c := range []struct {
+		writer, reader [2]string
+		compatible     bool
+	}{
+		{[2]string{id + amount, id}, [2]string{id + text, id}, false},
+		{[2]string{id + amount, id}, [2]string{id, id + text}, false},
+		{[2]string{id + amount + `,"x":{}`, id}, [2]string{id, id + amount}, true},
+		{[2]string{paid + amount, sent + text}, [2]string{paid, sent + text}, true},
+		{[2]string{id + amount, sent + text}, [2]string{id, sent + text}, true},
+	} {
+		if found := Lenient.Incompatibilities(union(c.reader), union(c.writer)); (found == nil) != c.compatible {
+			t.Errorf("%s reading %s: %q, want compatible = %t", c.reader, c.writer, found, c.compatible)
+		}
+	}
+}
+
+func TestCompatibleChangesThatBreakReadersHaveWarnings(t *testing.T) {
+	const decimal = `["null",{"type":"bytes","logicalType":"decimal",`
+	for _, c := range []struct {
+		format               Format
+		writer, reader, want string
+	}{
+		{Avro, decimal + `"precision":9,"scale":2}]`, decimal + `"precision":9,"scale":4}]`, "DECIMAL_SCALE_CHANGED"},
+		{Avro, decimal + `"precision":9}]`, decimal + `"precision":5}]`, "DECIMAL_PRECISION_DECREASED"},
+		{Avro, decimal + `"precision":5}]`, decimal + `"precision":9}]`, ""},
+		{Avro, `{"type":"int","logicalType":"time-millis"}`, `{"type":"long","logicalType":"time-micros"}`, "LOGICAL_TYPE_CHANGED"},
+		{JSON, `{}`, `{"properties":{"a":{"default":1}},"required":["a"]}`, "fill in no default"},
+		{JSON, `{"properties":{"a":{}}}`, `{"additionalProperties":false}`, "the reader forbids it"},
+		{JSON, `{}`, `{"properties":{"a":{"type":"null"}}}`, ""},
+	} {
+		reader, writer := mustParse(t, c.format, c.reader), mustParse(t, c.format, c.writer)
+		if found := Lenient.Incompatibilities(reader, writer); found != nil {
+			t.Errorf("%s reading %s: %q, want compatible", c.reader, c.writer, found)
+		}
+		got := strings.Join(Lenient.Warnings(reader, writer), "\n")
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s reading %s: warnings %q, want %q", c.reader, c.writer, got, c.want)
+		}
+	}
+}

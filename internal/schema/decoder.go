@@ -25,6 +25,9 @@ type Decoder struct {
 	Format   string
 	Registry *Registry // optional
 	Local    *Schema   // optional; for payloads that the registry does not describe
+	// LengthPrefix is set if a value of the Avro schema "bytes" has its length after the schema id,
+	// as releases up to 0.7.0 wrote it.
+	LengthPrefix bool
 }
 
 // Decoded is the result of decoding a key or a value.
@@ -33,6 +36,8 @@ type Decoded struct {
 	Text []byte
 	// Omitted describes data that Text lacks: a Protobuf field that is newer than the schema.
 	Omitted string
+	// Ambiguous is set if the payload would also decode with Decoder.LengthPrefix.
+	Ambiguous bool
 	// Format names what it was decoded as.
 	Format   string
 	SchemaID int     // 0 if the data is not framed
@@ -68,23 +73,44 @@ func framedID(data []byte) int {
 // IsFramed reports whether data, or its IDHeader, seems to name a schema in a registry.
 func IsFramed(data, idHeader []byte) bool { return idHeader != nil || framedID(data) > 0 }
 
-// Decode decodes data. idHeader is the record's IDHeader.
-func (d *Decoder) Decode(ctx context.Context, data, idHeader []byte) (r Decoded) {
+// DecodeSide decodes a side of a record, key or value.
+func (d *Decoder) DecodeSide(ctx context.Context, r *kgo.Record, side string) Decoded {
+	data := r.Value
+	if side == "key" {
+		data = r.Key
+	}
+
+	idHeader := IDHeader(r, side)
+	subject := ""
+	if IsFramed(data, idHeader) {
+		subject = r.Topic + "-" + side
+	}
+	return d.decode(ctx, subject, data, idHeader)
+}
+
+// Decode decodes data of an unknown topic, whose ids are those of the default context. idHeader is
+// the record's IDHeader.
+func (d *Decoder) Decode(ctx context.Context, data, idHeader []byte) Decoded {
+	return d.decode(ctx, "", data, idHeader)
+}
+
+func (d *Decoder) decode(ctx context.Context, subject string, data, idHeader []byte) (r Decoded) {
 	if d.Format != "" {
 		r.Format = d.Format
 		r.Text, r.Err = decodePlain(d.Format, data)
 		return r
 	}
+
 	payload, id := data, 0
 	if idHeader == nil && framedID(data) > 0 {
 		payload, id = data[headerSize:], framedID(data)
 	}
 	switch r.SchemaID = id; {
 	case idHeader != nil:
-		r = d.decodeByHeader(ctx, data, idHeader)
+		r = d.decodeByHeader(ctx, subject, data, idHeader)
 	case id > 0 && d.Registry != nil:
-		if r.Schema, r.Err = d.Registry.ByID(ctx, id); r.Err == nil {
-			r.Text, r.Omitted, r.Err = r.Schema.decodeFramed(payload)
+		if r.Schema, r.Err = d.Registry.ByID(ctx, id, subject); r.Err == nil {
+			d.decodeFramed(&r, payload)
 		} else if d.Local != nil && errors.Is(r.Err, ErrNotFound) { // then the zero was no magic byte
 			if text, omitted, err := d.Local.decode(data, nil); err == nil {
 				r = Decoded{Text: text, Omitted: omitted, Schema: d.Local}
@@ -95,6 +121,7 @@ func (d *Decoder) Decode(ctx context.Context, data, idHeader []byte) (r Decoded)
 	case id > 0:
 		r.Err = ErrNoRegistry
 	}
+
 	if r.Schema != nil {
 		r.Format = r.Schema.format.Title()
 	} else if r.Err != nil && isDocument(payload) {
@@ -107,13 +134,15 @@ func (d *Decoder) Decode(ctx context.Context, data, idHeader []byte) (r Decoded)
 }
 
 // decodeByHeader decodes a payload whose schema id or GUID, and message index, are in a record header.
-func (d *Decoder) decodeByHeader(ctx context.Context, payload, header []byte) (r Decoded) {
+func (d *Decoder) decodeByHeader(ctx context.Context, subject string, payload, header []byte) (r Decoded) {
 	var key schemaKey
 	var rest []byte
 	var err error
 	if key.guid, rest, err = new(sr.ConfluentHeader).DecodeGUID(header); err != nil {
 		key.id, rest, err = new(sr.ConfluentHeader).DecodeID(header)
+		key.subject = subject
 	}
+
 	switch r.SchemaID = key.id; {
 	case err != nil:
 		r.Err = errors.New("its schema id header is invalid")
@@ -129,9 +158,27 @@ func (d *Decoder) decodeByHeader(ctx context.Context, payload, header []byte) (r
 	}
 	var index []int
 	if index, _, r.Err = r.Schema.splitIndex(rest); r.Err == nil {
-		r.Text, r.Omitted, r.Err = r.Schema.decode(payload, index)
+		d.decodePayload(&r, payload, index)
 	}
 	return r
+}
+
+// decodeFramed decodes what follows a schema id with r.Schema.
+func (d *Decoder) decodeFramed(r *Decoded, data []byte) {
+	index, payload, err := r.Schema.splitIndex(data)
+	if r.Err = err; err == nil {
+		d.decodePayload(r, payload, index)
+	}
+}
+
+// decodePayload decodes a payload that has a schema id with r.Schema.
+func (d *Decoder) decodePayload(r *Decoded, payload []byte, index []int) {
+	if r.Schema.isAvroBytes() && !d.LengthPrefix {
+		length, size := binary.Varint(payload)
+		r.Ambiguous = size > 0 && length == int64(len(payload)-size)
+		payload = append(binary.AppendVarint(nil, int64(len(payload))), payload...)
+	}
+	r.Text, r.Omitted, r.Err = r.Schema.decode(payload, index)
 }
 
 func isDocument(data []byte) bool {
@@ -146,7 +193,7 @@ func (d *Decoder) decodeLocally(data []byte, id int) Decoded {
 		return bare
 	}
 	framed := Decoded{Schema: d.Local, SchemaID: id}
-	framed.Text, framed.Omitted, framed.Err = d.Local.decodeFramed(data[headerSize:])
+	d.decodeFramed(&framed, data[headerSize:])
 	switch {
 	case bare.Err == nil && framed.Err == nil:
 		framed.Err = errors.New("it is valid both with and without a schema id")

@@ -23,6 +23,10 @@
 //     Protobuf field that the schema lacks is left out, and [Decoded] says so.
 //  4. Encoding stores the value that the JSON states, or fails. Only a float or a double
 //     is rounded. What decoding prints encodes to the same value, in the same branch.
+//  5. Protobuf options are printed in the spelling that protoc, Wire and protobufjs share.
+//     [RepairProtobuf] turns what an earlier release printed into what this one prints.
+//  6. An import with .. is followed only to a file within the [ImportPath]'s directories.
+//  7. An id is looked up with its subject, and a reference in the context of its schema.
 //
 // The package starts no goroutine, but the library of backtracking patterns runs a clock while
 // they are in use. A Registry's lock guards its cache and is not held
@@ -36,7 +40,8 @@
 //
 // # Tests
 //
-// protoc is the oracle for Protobuf, in test/features/registry. Java Avro is that for Avro:
+// protoc, Wire and protobufjs are the oracles for Protobuf, in test/features/registry. A validator
+// tries to disprove the verdicts on generated JSON Schemas. Java Avro is the oracle for Avro:
 // go test -tags soak ./internal/schema checks the recorded
 // verdicts and 50,000 new pairs, and -update records again.
 package schema

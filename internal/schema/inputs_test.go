@@ -183,14 +183,14 @@ func TestLocalImportsAreResolved(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"shop/v1/order.proto": "shop/money.proto(unit.proto())given.proto()",
-		"order.json":          "parts/line.json(parts/money.json())",
-		"own.json":            "parts/money.json()",
+		"order.json":          "parts/line.json(money.json())parts/money.json()",
+		"own.json":            "./parts/money.json()https://example.com/parts/money.json()",
 		"cycle.json":          "cycle.json refers to itself",
 	} {
 		file := filepath.Join(root, name)
 		source, err := readSourceFile(file, FormatOf(file))
 		if err == nil {
-			source, err = ImportPath{File: file}.Resolve(source, func(name string) bool { return name == "given.proto" })
+			source, err = ImportPath{File: file}.Resolve(source, "given.proto")
 		}
 		if got := outline(source); got != want && !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %s, %v", name, got, err)

@@ -34,16 +34,21 @@ type jsonParser struct {
 	resources map[string]any // by URI: documents, schemas with an $id, and anchors
 	visited   map[*object]bool
 	pending   []jsonRef
+	// scope has the references of the document that is being walked, and scopes those of each by its URI.
+	scope  []Reference
+	scopes map[string][]Reference
 }
 
 type jsonRef struct {
-	from *object
-	to   *url.URL
+	from  *object
+	to    *url.URL
+	scope []Reference // of its document
 }
 
-func (p *parsing) jsonSchema(text string) (*jsonCodec, error) {
+func (p *parsing) jsonSchema(text string, references []Reference) (*jsonCodec, error) {
 	c := &jsonCodec{text: text, targets: map[*object]any{}, dynamic: map[string][]any{}, loaded: map[string]string{}}
-	j := &jsonParser{parsing: p, jsonCodec: c, resources: map[string]any{}, visited: map[*object]bool{}}
+	j := &jsonParser{parsing: p, jsonCodec: c, resources: map[string]any{}, visited: map[*object]bool{},
+		scope: references, scopes: map[string][]Reference{}}
 	base, _ := url.Parse(localBase + rootFile)
 	var err error
 	if c.root, err = j.document(text, base, p.strict); err != nil {
@@ -51,7 +56,7 @@ func (p *parsing) jsonSchema(text string) (*jsonCodec, error) {
 	}
 	for i := 0; i < len(j.pending); i++ {
 		ref := j.pending[i]
-		target, err := j.resolve(ref.to)
+		target, err := j.resolve(ref)
 		if err == nil {
 			c.targets[ref.from] = target
 			continue
@@ -68,7 +73,9 @@ func (p *parsing) jsonSchema(text string) (*jsonCodec, error) {
 
 func (c *jsonCodec) print(normalize bool) string { return treeStyle{sorted: normalize}.print(c.root) }
 
-func refOf(s *object) string { return cmp.Or(s.text("$ref"), s.text("$dynamicRef")) }
+func refOf(s *object) string {
+	return cmp.Or(s.text("$ref"), s.text("$dynamicRef"), s.text("$recursiveRef"))
+}
 
 func dynamicAnchor(s *object) string {
 	_, anchor, _ := strings.Cut(s.text("$dynamicRef"), "#")
@@ -92,6 +99,7 @@ func (j *jsonParser) document(text string, uri *url.URL, strict bool) (any, erro
 		return nil, fmt.Errorf("%s is not a schema", brief(tree))
 	}
 	j.resources[uri.String()] = tree
+	j.scopes[uri.String()] = j.scope
 	return tree, j.walk(tree, uri, "#", strict)
 }
 
@@ -130,7 +138,7 @@ func (j *jsonParser) identify(s *object, base *url.URL) (*url.URL, error) {
 		if err != nil {
 			return nil, fmt.Errorf("$ref: %w", err)
 		}
-		j.pending = append(j.pending, jsonRef{s, uri})
+		j.pending = append(j.pending, jsonRef{s, uri, j.scope})
 	}
 	return base, nil
 }
@@ -231,14 +239,16 @@ func checkKeyword(keyword string, value any) (expected string) {
 	return expected
 }
 
-// resolve finds the schema at a URI.
-func (j *jsonParser) resolve(uri *url.URL) (any, error) {
+// resolve finds the schema that a $ref refers to.
+func (j *jsonParser) resolve(ref jsonRef) (any, error) {
+	uri := ref.to
 	whole := withoutFragment(uri)
 	if j.resources[whole.String()] == nil {
-		if err := j.load(whole); err != nil {
+		if err := j.load(ref, whole); err != nil {
 			return nil, err
 		}
 	}
+
 	node := j.resources[whole.String()]
 	if pointer, ok := strings.CutPrefix(uri.Fragment, "/"); ok {
 		for step := range strings.SplitSeq(pointer, "/") {
@@ -255,32 +265,54 @@ func (j *jsonParser) resolve(uri *url.URL) (any, error) {
 	if !isSchema(node) {
 		return nil, errors.New("there is no schema at that place")
 	}
+
+	j.scope = j.scopes[whole.String()]
 	return node, j.walk(node, whole, uri.Fragment, false) // it may be under an unknown keyword
 }
 
-// load parses the reference whose name a URI ends in, or else a local file.
-func (j *jsonParser) load(uri *url.URL) (err error) {
-	name, text, longest := uri.String(), "", -1
-	for _, r := range j.references {
-		relative := strings.TrimLeft(strings.TrimSuffix(r.name, "#"), "./")
-		if (name == relative || strings.HasSuffix(name, "/"+relative)) && len(relative) > longest {
-			text, longest = r.text, len(relative)
-		}
-	}
-	if file, isLocal := strings.CutPrefix(name, localBase); longest < 0 && !isLocal {
-		return errNoReference
-	} else if longest < 0 {
-		if text, err = j.readFile(file); err != nil {
-			return err
-		}
-	}
-	// Several URIs can end in one name, and each is parsed again.
-	if err := j.tokens.spend(tokensPerDocument + len(text)/tokenMemory); err != nil {
+// load parses the document of a $ref.
+func (j *jsonParser) load(ref jsonRef, uri *url.URL) error {
+	source, err := j.find(ref, uri.String())
+	if err != nil {
 		return err
 	}
-	j.loaded[name] = text
-	_, err = j.document(text, uri, false)
+
+	// Several URIs can end in one name, and each is parsed again.
+	if err := j.tokens.spend(tokensPerDocument + len(source.Text)/tokenMemory); err != nil {
+		return err
+	}
+	j.loaded[uri.String()] = source.Text
+	j.scope = source.References
+	_, err = j.document(source.Text, uri, false)
 	return err
+}
+
+// find prefers the document's own reference with the name in its $ref, because files in two
+// directories may have one name. Otherwise it returns any whose name the URI ends in, or a local file.
+func (j *jsonParser) find(ref jsonRef, uri string) (found Source, err error) {
+	written, _, _ := strings.Cut(refOf(ref.from), "#")
+	if i := slices.IndexFunc(ref.scope, func(r Reference) bool { return r.Name == written }); i >= 0 {
+		return ref.scope[i].Source, nil
+	}
+
+	longest := -1
+	for _, r := range j.references {
+		relative := strings.TrimLeft(strings.TrimSuffix(r.name, "#"), "./")
+		if namesFile(uri, relative) && len(relative) > longest {
+			found.Text = r.text
+			longest = len(relative)
+		}
+	}
+	if longest >= 0 {
+		return found, nil
+	}
+
+	file, isLocal := strings.CutPrefix(uri, localBase)
+	if !isLocal {
+		return found, errNoReference
+	}
+	found.Text, err = j.readFile(file)
+	return found, err
 }
 
 // itemSchemas returns the schemas of an array's first items, and that of the rest or nil.

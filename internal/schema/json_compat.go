@@ -3,7 +3,6 @@ package schema
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -111,15 +110,26 @@ type jsonComparison struct {
 	matched map[*object]int
 	steps   *budget
 	depth   int
-	lenient bool
+
+	jsonRules
+	withoutDrops *jsonComparison // the same without mayDrop, once it is needed
 }
 
-func compareJSON(reader, writer *jsonCodec, policy Policy, steps *budget) findings {
-	if reader.print(true) == writer.print(true) && maps.Equal(reader.loaded, writer.loaded) {
+// jsonRules select what a comparison assumes beyond what a validator does.
+type jsonRules struct {
+	lenient    bool // a writer writes only the properties that it declares
+	mayDrop    bool // a reader ignores the properties that it does not declare
+	noDefaults bool // a reader does not fill in the default of a required property
+}
+
+func compareJSON(reader, writer *jsonCodec, rules jsonRules, steps *budget) findings {
+	// The rules below cannot prove of every schema that it reads its own data.
+	if newJSONComparison(reader, writer, stepBudget("")).equivalent(reader.root, writer.root) {
 		return nil
 	}
+
 	c := newJSONComparison(reader, writer, steps)
-	c.lenient = policy == Lenient
+	c.jsonRules = rules
 	return c.compare(reader.root, c.written(writer.root), "#")
 }
 
@@ -254,10 +264,13 @@ func (c *jsonComparison) keywords(r *object, w written, path string) (found find
 			found.merge(c.anyBranch(r, keyword, w, path))
 		}
 	}
-	found.merge(c.values(r, w, path))
+	found.merge(c.values(r.list("enum"), w, path))
+	if r.has("const") {
+		found.merge(c.values([]any{r.get("const")}, w, path))
+	}
 	found.merge(c.negation(r, w, path))
 	if r.has("if") {
-		found.merge(c.unchanged(r, w, path, "CONDITION_CHANGED", "if", "then", "else"))
+		found.merge(c.condition(r, w, path))
 	}
 	if w.types&typeString != 0 {
 		found.merge(c.strings(r, w, path))
@@ -274,29 +287,6 @@ func (c *jsonComparison) keywords(r *object, w written, path string) (found find
 	return found
 }
 
-// anyBranch also reports why the closest branch does not accept what is written.
-func (c *jsonComparison) anyBranch(r *object, keyword string, w written, path string) (found findings) {
-	branches := r.list(keyword)
-	var closest findings
-	isOtherType := func(f findings) bool {
-		return strings.HasPrefix(f[0], path+": ") && strings.HasSuffix(f[0], "(TYPE_CHANGED)")
-	}
-	for n := range branches {
-		i := (c.matched[r] + n) % len(branches)
-		reasons := c.compare(branches[i], w, path)
-		if len(reasons) == 0 {
-			c.matched[r] = i
-			return nil
-		}
-		if !isOtherType(reasons) && (closest == nil || len(reasons) < len(closest)) {
-			closest = reasons
-		}
-	}
-	found.add(path, "SUM_TYPE_NARROWED", "no branch of the reader's %s accepts the writer's %s", keyword, w.types)
-	found.merge(closest)
-	return found
-}
-
 // text returns a form that is equal for equal values.
 func (c *jsonComparison) text(value any) string {
 	text := treeStyle{sorted: true, number: func(n json.Number) string {
@@ -307,23 +297,29 @@ func (c *jsonComparison) text(value any) string {
 	return text
 }
 
-func (c *jsonComparison) values(r *object, w written, path string) (found findings) {
-	if allowedValues(r) == nil {
+// values checks a list of the only values that the reader allows, or nil.
+func (c *jsonComparison) values(only []any, w written, path string) (found findings) {
+	if only == nil {
 		return nil
 	}
 	allowed := map[string]bool{}
-	for _, value := range allowedValues(r) {
+	for _, value := range only {
 		allowed[c.text(value)] = true
 	}
+
 	var lists [][]any
 	for _, part := range w.parts {
-		if values := allowedValues(part); values != nil {
+		if values := part.list("enum"); values != nil {
 			lists = append(lists, values)
+		}
+		if part.has("const") {
+			lists = append(lists, []any{part.get("const")})
 		}
 	}
 	if w.types&^(typeNull|typeBoolean) == 0 {
 		lists = append(lists, []any{nil, true, false})
 	}
+
 	if len(lists) == 0 {
 		found.add(path, "ENUM_ARRAY_NARROWED", "the reader allows only certain values, and the writer any")
 	}
@@ -347,7 +343,13 @@ func (c *jsonComparison) negation(r *object, w written, path string) (found find
 	if !r.has("not") {
 		return nil
 	}
+	same := func(part *object) bool { return part.has("not") && c.equivalent(r.get("not"), part.get("not")) }
+	if slices.ContainsFunc(w.parts, same) {
+		return nil
+	}
+
 	reverse := newJSONComparison(c.writer, c.reader, c.steps)
+	reverse.noDefaults = true
 	reverse.depth = c.depth
 	excluded := reverse.written(r.get("not"))
 	if excluded.types &= w.types; excluded.types == 0 {
@@ -362,13 +364,11 @@ func (c *jsonComparison) negation(r *object, w written, path string) (found find
 	return found
 }
 
-// unchanged compares keywords that have no finer rule: the writer must have the same.
-func (c *jsonComparison) unchanged(r *object, w written, path, kind string, keywords ...string) (found findings) {
-	same := func(part *object) bool {
-		return !slices.ContainsFunc(keywords, func(k string) bool { return c.text(part.get(k)) != c.text(r.get(k)) })
-	}
+// unchanged compares a keyword that holds no schema and has no finer rule: the writer must have the same.
+func (c *jsonComparison) unchanged(r *object, w written, path, kind, keyword string) (found findings) {
+	same := func(part *object) bool { return c.text(part.get(keyword)) == c.text(r.get(keyword)) }
 	if !slices.ContainsFunc(w.parts, same) {
-		found.add(path, kind, "the reader adds or changes %q", strings.Join(keywords, "/"))
+		found.add(path, kind, "the reader adds or changes %q", keyword)
 	}
 	return found
 }

@@ -38,10 +38,15 @@ type Source struct {
 }
 
 // Reference is a schema under the name by which another refers to it: an Avro type, a
-// Protobuf import or the URI of a $ref. The first of several with one name counts.
+// Protobuf import or the URI of a $ref. The first of several with one name counts, but a
+// JSON Schema's own references come before those of other documents.
 type Reference struct {
 	Name   string
 	Source Source
+
+	// The rest is set by ImportPath.Resolve.
+	Subject string // under which the file is registered; empty if the user has given the reference
+	Alias   bool   // no $ref of the schema has this name, but clients look the file up by it
 }
 
 // Parsed is a valid schema. It may be used from any goroutine.
@@ -154,7 +159,7 @@ func (p *parsing) parse(s Source) (*Parsed, error) {
 	case parsed.format == Protobuf:
 		parsed.codec, err = p.protobuf(text)
 	case parsed.format == JSON:
-		parsed.codec, err = p.jsonSchema(text)
+		parsed.codec, err = p.jsonSchema(text, s.References)
 	default:
 		return nil, fmt.Errorf("unknown schema type %.40q; expected AVRO, PROTOBUF or JSON", s.Format)
 	}
@@ -286,14 +291,33 @@ func (policy Policy) Incompatibilities(reader, writer *Parsed) []string {
 	steps := stepBudget("comparing the schemas")
 	switch r := reader.codec.(type) {
 	case *avroCodec:
-		found = compareAvro(r.root, writer.codec.(*avroCodec).root, steps)
+		found, _ = compareAvro(r.root, writer.codec.(*avroCodec).root, steps)
 	case *protobufCodec:
 		found = compareProtobuf(r.file, writer.codec.(*protobufCodec).file)
 	case *jsonCodec:
-		found = compareJSON(r, writer.codec.(*jsonCodec), policy, steps)
+		rules := jsonRules{lenient: policy == Lenient, mayDrop: policy == Lenient}
+		found = compareJSON(r, writer.codec.(*jsonCodec), rules, steps)
 	}
 	if err := steps.spend(0); err != nil {
 		return []string{err.Error()}
+	}
+	return found
+}
+
+// Warnings returns how a reader that is compatible may still misread or reject a writer's data.
+// The rules of compatibility allow these changes because Confluent's do.
+func (policy Policy) Warnings(reader, writer *Parsed) []string {
+	if reader.format != writer.format {
+		return nil
+	}
+
+	var found findings
+	steps := stepBudget("comparing the schemas")
+	switch r := reader.codec.(type) {
+	case *avroCodec:
+		_, found = compareAvro(r.root, writer.codec.(*avroCodec).root, steps)
+	case *jsonCodec:
+		found = compareJSON(r, writer.codec.(*jsonCodec), jsonRules{lenient: policy == Lenient, noDefaults: true}, steps)
 	}
 	return found
 }

@@ -24,7 +24,7 @@ func mustParse(t testing.TB, format Format, text string, references ...Reference
 }
 
 func reference(format Format, name, text string, references ...Reference) Reference {
-	return Reference{name, Source{format, text, references}}
+	return Reference{Name: name, Source: Source{format, text, references}}
 }
 
 const shopProto = `// A comment.

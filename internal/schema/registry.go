@@ -54,6 +54,8 @@ type Registry struct {
 type schemaKey struct {
 	id   int
 	guid string
+	// subject selects the context of an id, since each context counts its own. It may be empty.
+	subject string
 }
 
 type lookup struct {
@@ -116,8 +118,12 @@ func NewRegistryVia(props map[string]string, connect dialFunc) (*Registry, error
 		return nil, fmt.Errorf("schema.registry.ssl: %w", err)
 	}
 	dialer := registryDialer{connect, current}
+	transport := registryTransport{
+		RoundTripper: &http.Transport{DialContext: dialer.dial, DialTLSContext: dialer.dialTLS, DisableKeepAlives: true},
+		last:         addresses[len(addresses)-1],
+	}
 	options := []sr.ClientOpt{sr.URLs(addresses...), sr.UserAgent("barnabas"), sr.HTTPClient(&http.Client{
-		Transport:     limitedTransport{&http.Transport{DialContext: dialer.dial, DialTLSContext: dialer.dialTLS, DisableKeepAlives: true}},
+		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("redirects are not followed") },
 	})}
 	if user, password, ok := strings.Cut(userInfo, ":"); ok {
@@ -166,20 +172,32 @@ func (d registryDialer) dialTLS(ctx context.Context, network, address string) (n
 	return secure, nil
 }
 
-// limitedTransport bounds the size of responses.
-type limitedTransport struct{ http.RoundTripper }
-
-func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	response, err := t.RoundTripper.RoundTrip(request)
-	if err == nil {
-		response.Body = http.MaxBytesReader(nil, response.Body, 2*MaxSize) // JSON escapes the text
-	}
-	return response, err
+// registryTransport bounds the size of responses, and sends a read that one server fails to the next.
+type registryTransport struct {
+	http.RoundTripper
+	last string // the address after which there is no other
 }
 
-// ByID returns the schema with this id.
-func (r *Registry) ByID(ctx context.Context, id int) (*Schema, error) {
-	return r.lookUp(ctx, schemaKey{id: id})
+func (t registryTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := t.RoundTripper.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+
+	// The client tries its next address only after an error of the transport.
+	failedRead := request.Method == http.MethodGet && response.StatusCode >= http.StatusInternalServerError
+	if failedRead && !strings.HasPrefix(request.URL.String(), t.last+"/") {
+		response.Body.Close()
+		return nil, errors.New(response.Status)
+	}
+
+	response.Body = http.MaxBytesReader(nil, response.Body, 2*MaxSize) // JSON escapes the text
+	return response, nil
+}
+
+// ByID returns the schema with an id, from the context in which a subject has that id.
+func (r *Registry) ByID(ctx context.Context, id int, subject string) (*Schema, error) {
+	return r.lookUp(ctx, schemaKey{id: id, subject: subject})
 }
 
 func (r *Registry) lookUp(ctx context.Context, key schemaKey) (*Schema, error) {
@@ -192,24 +210,21 @@ func (r *Registry) lookUp(ctx context.Context, key schemaKey) (*Schema, error) {
 	if down.valid() {
 		return nil, down.err
 	}
+
 	bounded, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
-	var found sr.SubjectSchema
-	var err error
-	if key.guid != "" {
-		found, err = r.client.SchemaByGUID(bounded, key.guid)
-	} else {
-		found.Schema, err = r.client.SchemaByID(bounded, key.id)
-	}
+	found, err := r.fetch(bounded, key)
+
 	// A registry with ACLs forbids single schemas.
 	response, responded := errors.AsType[*sr.ResponseError](err)
 	unusable := err != nil && (!responded || response.StatusCode != http.StatusNotFound && response.StatusCode != http.StatusForbidden)
 	if l = (lookup{err: explain(err), at: time.Now()}); err == nil {
-		l.schema, l.err = r.resolve(bounded, key.id, found.Schema)
+		l.schema, l.err = r.resolve(bounded, key.id, found)
 	}
 	if l.err != nil && !unusable {
 		l.err = fmt.Errorf("%w (schema %s)", l.err, cmp.Or(key.guid, strconv.Itoa(key.id)))
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
@@ -231,6 +246,36 @@ func (r *Registry) lookUp(ctx context.Context, key schemaKey) (*Schema, error) {
 	return l.schema, l.err
 }
 
+// fetch asks for an id with its subject, as Confluent's deserializers do.
+func (r *Registry) fetch(ctx context.Context, key schemaKey) (found sr.SubjectSchema, err error) {
+	// The response does not name the context, in which its references have to be sought.
+	ctx = sr.WithParams(ctx, sr.RawParams(url.Values{"referenceFormat": {"qualified"}}))
+	if key.guid != "" {
+		return r.client.SchemaByGUID(ctx, key.guid)
+	}
+
+	found.Schema, err = r.client.SchemaByID(sr.WithParams(ctx, sr.Subject(key.subject)), key.id)
+	if key.subject != "" && (hasStatus(err, http.StatusNotFound) || hasStatus(err, http.StatusForbidden)) {
+		// The subject may be named after the record, and some registries look in the given one only.
+		found.Schema, err = r.client.SchemaByID(ctx, key.id)
+	}
+	return found, err
+}
+
+func hasStatus(err error, status int) bool {
+	response, responded := errors.AsType[*sr.ResponseError](err)
+	return responded && response.StatusCode == status
+}
+
+// InContextOf returns the subject that a reference in a schema of the subject parent names.
+func InContextOf(parent, subject string) string {
+	if !strings.HasPrefix(parent, ":.") || strings.HasPrefix(subject, ":.") {
+		return subject
+	}
+	context, _, _ := strings.Cut(parent[1:], ":")
+	return ":" + context + ":" + subject
+}
+
 // Latest returns the newest schema of a subject.
 func (r *Registry) Latest(ctx context.Context, subject string) (*Schema, error) {
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
@@ -239,7 +284,7 @@ func (r *Registry) Latest(ctx context.Context, subject string) (*Schema, error) 
 	if err != nil {
 		return nil, fmt.Errorf("subject %s: %w", subject, explain(err))
 	}
-	return r.resolve(ctx, found.ID, found.Schema)
+	return r.resolve(ctx, found.ID, found)
 }
 
 // Register returns a local schema as the registry has it under a subject. With create,
@@ -247,14 +292,14 @@ func (r *Registry) Latest(ctx context.Context, subject string) (*Schema, error) 
 func (r *Registry) Register(ctx context.Context, subject string, local *Schema, create bool) (*Schema, error) {
 	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 	defer cancel()
-	importer := Importer{Client: r.client, Path: ImportPath{File: local.file}, Create: create}
+	importer := Importer{Client: r.client, Path: local.path, Create: create}
 	source, err := importer.Schema(ctx, subject, Source{Format: local.format, Text: local.text})
 	if err != nil {
 		return nil, err
 	}
 	registered := *local
 	found, err := r.client.LookupSchema(ctx, subject, source)
-	if response, ok := errors.AsType[*sr.ResponseError](err); ok && response.StatusCode == http.StatusNotFound && create {
+	if hasStatus(err, http.StatusNotFound) && create {
 		found.ID, err = r.client.RegisterSchema(ctx, subject, source, -1, -1)
 	}
 	if err != nil {
@@ -262,40 +307,43 @@ func (r *Registry) Register(ctx context.Context, subject string, local *Schema, 
 	}
 	if local.format == Protobuf && found.Schema.Schema != "" && found.Schema.Schema != local.Canonical() {
 		// Its message indexes may differ from the file's, and consumers go by the stored form.
-		return r.resolve(ctx, found.ID, found.Schema)
+		return r.resolve(ctx, found.ID, found)
 	}
 	registered.id = found.ID
 	return &registered, nil
 }
 
 // resolve fetches a schema's references and parses it.
-func (r *Registry) resolve(ctx context.Context, id int, source sr.Schema) (*Schema, error) {
-	seen := map[sr.SchemaReference]bool{}
+func (r *Registry) resolve(ctx context.Context, id int, root sr.SubjectSchema) (*Schema, error) {
+	ctx = sr.WithParams(ctx, sr.ShowDeleted) // records outlive the soft deletion of their schemas
+	fetched := map[sr.SubjectVersion]Source{}
 	memory := memoryBudget(MaxMemory)
-	var fetch func(sr.Schema) (Source, error)
-	fetch = func(from sr.Schema) (Source, error) {
-		s := Source{Format: Format(from.Type.String()), Text: from.Schema}
+
+	var complete func(sr.SubjectSchema) (Source, error)
+	complete = func(from sr.SubjectSchema) (Source, error) {
+		s := Source{Format: Format(from.Type.String()), Text: from.Schema.Schema}
 		if err := memory.spendDocument(s.Text); err != nil {
 			return s, err
 		}
 		for _, ref := range from.References {
-			if seen[ref] {
-				continue
+			name := sr.SubjectVersion{Subject: InContextOf(from.Subject, ref.Subject), Version: ref.Version}
+			if _, seen := fetched[name]; !seen {
+				found, err := r.client.SchemaByVersion(ctx, name.Subject, name.Version)
+				if err != nil {
+					return s, fmt.Errorf("reference %s: %w", ref.Name, explain(err))
+				}
+				found.Subject = InContextOf(name.Subject, found.Subject)
+				fetched[name] = Source{Format: s.Format, Text: found.Schema.Schema} // ends a cycle
+				if fetched[name], err = complete(found); err != nil {
+					return s, err
+				}
 			}
-			seen[ref] = true
-			found, err := r.client.SchemaByVersion(ctx, ref.Subject, ref.Version)
-			if err != nil {
-				return s, fmt.Errorf("reference %s: %w", ref.Name, explain(err))
-			}
-			referred, err := fetch(found.Schema)
-			if err != nil {
-				return s, err
-			}
-			s.References = append(s.References, Reference{ref.Name, referred})
+			s.References = append(s.References, Reference{Name: ref.Name, Source: fetched[name]})
 		}
 		return s, nil
 	}
-	whole, err := fetch(source)
+
+	whole, err := complete(root)
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package schema
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,8 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
-// Importer finds the local files that a schema refers to in a registry. Like Confluent's
-// serializers, it uses a file's name in the import as its subject.
+// Importer finds the local files that a schema refers to in a registry.
 type Importer struct {
 	Client *sr.Client
 	Path   ImportPath
@@ -26,80 +24,176 @@ type Importer struct {
 
 // Schema returns a local schema as a request about a subject states it, with its references.
 func (i Importer) Schema(ctx context.Context, subject string, local Source) (sr.Schema, error) {
-	run := importing{Importer: i, known: map[string]sr.SchemaReference{}}
-	isGiven := func(name string) bool {
-		for _, given := range i.Given {
-			if given.Name == name || (local.Format == JSON && namesFile(given.Name, name)) {
-				run.known[name] = given
-				return true
-			}
-		}
-		return false
+	plan, err := i.Plan(ctx, subject, local)
+	if err == nil && len(plan.Unregistered) > 0 {
+		name := plan.Unregistered[0].Subject
+		err = fmt.Errorf("import %s: it is not registered under that subject, or has changed since; register it first", name)
 	}
-	if strings.HasPrefix(subject, ":.") {
-		name, _, _ := strings.Cut(subject[1:], ":")
-		run.context = ":" + name + ":"
+	return plan.Schema, err
+}
+
+// Plan is a local schema with the imports that have to be registered before it.
+type Plan struct {
+	Schema sr.Schema
+	// Unregistered has each import after its own. A reference to one names the latest version of its subject.
+	Unregistered []sr.SubjectSchema
+	// FormerNames is set if the schema is stored with FormerReferences, which Schema then has.
+	FormerNames bool
+}
+
+// InvalidFilesError is a fault of a local schema or of its imports, as opposed to one of the registry.
+type InvalidFilesError struct{ error }
+
+// Plan is like Schema, but an import that is new or has changed is no error. Without Create it only reads.
+func (i Importer) Plan(ctx context.Context, subject string, local Source) (Plan, error) {
+	var given []string
+	for _, reference := range i.Given {
+		given = append(given, reference.Name)
 	}
-	whole, err := i.Path.Resolve(local, isGiven)
+	whole, err := i.Path.Resolve(local, given...)
 	if err == nil && len(whole.References) > 0 && len(i.Given) == 0 {
 		_, err = ParseStored(whole) // so that nothing is registered for an invalid schema
 	}
 	if err != nil {
-		return sr.Schema{}, err
+		return Plan{}, InvalidFilesError{err}
 	}
-	return run.schema(ctx, whole, slices.Clone(i.Given))
+
+	run := &importing{Importer: i, root: subject, versions: map[string]int{}}
+	plan, _, err := run.state(ctx, subject, whole, i.Given)
+	plan.Unregistered = run.unregistered
+	return plan, err
 }
 
-// importing is the state of one call to Importer.Schema.
+// importing is the state of one call to Importer.Plan.
 type importing struct {
 	Importer
-	context string                        // the prefix of the subjects, which references leave out
-	known   map[string]sr.SchemaReference // by name
+	root         string         // the subject, whose context the imports share
+	versions     map[string]int // of each import by its subject, or unregisteredVersion
+	unregistered []sr.SubjectSchema
 }
 
-// schema adds the references of a source to those that it is given.
-func (i importing) schema(ctx context.Context, source Source, references []sr.SchemaReference) (sr.Schema, error) {
-	s := sr.Schema{Schema: source.Text, References: references}
+// unregisteredVersion means the latest, which an import is once it is registered.
+const unregisteredVersion = -1
+
+// state returns a schema with its references after the given ones, and whether all are registered.
+func (i *importing) state(ctx context.Context, subject string, source Source,
+	given []sr.SchemaReference) (plan Plan, complete bool, err error) {
+	s := sr.Schema{Schema: source.Text, References: slices.Clone(given)}
 	if err := s.Type.UnmarshalText([]byte(source.Format)); err != nil {
-		return s, err
+		return Plan{}, false, err
 	}
+
+	complete = true
+	var files []sr.SchemaReference
 	for _, r := range source.References {
-		if _, ok := i.known[r.Name]; !ok {
-			imported, err := i.schema(ctx, r.Source, nil)
-			if err != nil {
-				return s, err
-			}
-			found, err := i.find(ctx, i.context+r.Name, imported)
-			if err != nil {
-				return s, fmt.Errorf("import %s: %w", r.Name, err)
-			}
-			i.known[r.Name] = sr.SchemaReference{Name: r.Name, Subject: r.Name, Version: found.Version}
+		reference, err := i.reference(ctx, r)
+		if err != nil {
+			return Plan{}, false, err
 		}
-		if !slices.Contains(s.References, i.known[r.Name]) {
-			s.References = append(s.References, i.known[r.Name])
+		if !slices.Contains(s.References, reference) {
+			s.References = append(s.References, reference)
 		}
+		if r.Subject == "" {
+			given = append(slices.Clip(given), reference)
+		} else if !r.Alias {
+			files = append(files, reference)
+		}
+		complete = complete && i.versions[r.Subject] != unregisteredVersion
 	}
-	return s, nil
+
+	former := s
+	former.References = FormerReferences(given, files)
+	mayBeFormer := complete && source.Format == JSON && !SameReferences(former.References, s.References)
+	if mayBeFormer && i.has(ctx, subject, former) && !i.has(ctx, subject, s) {
+		return Plan{Schema: former, FormerNames: true}, true, nil
+	}
+	return Plan{Schema: s}, complete, nil
 }
 
-func (i importing) find(ctx context.Context, subject string, s sr.Schema) (sr.SubjectSchema, error) {
-	found, err := i.Client.LookupSchema(ctx, subject, s)
-	response, responded := errors.AsType[*sr.ResponseError](err)
-	missing := responded && response.StatusCode == http.StatusNotFound
-	// A lookup also finds a subject of another context, which the reference would not name.
-	missing = missing || (err == nil && found.Subject != subject && strings.HasPrefix(found.Subject, ":."))
-	switch {
-	case !missing:
-		return found, explain(err)
-	case !i.Create:
-		return found, fmt.Errorf("it is not registered under the subject %s, or has changed since; register it first", subject)
+// FormerReferences returns the references of a JSON Schema as releases up to 0.7.0 registered it.
+// They named each file after its subject, whatever the $ref said, and added no aliases.
+func FormerReferences(given, files []sr.SchemaReference) (former []sr.SchemaReference) {
+	for n, reference := range slices.Concat(given, files) {
+		if n >= len(given) {
+			reference.Name = reference.Subject
+		}
+		if !slices.Contains(former, reference) {
+			former = append(former, reference)
+		}
 	}
+	return former
+}
+
+// SameReferences compares two lists without repetitions, in any order.
+func SameReferences(a, b []sr.SchemaReference) bool {
+	return len(a) == len(b) && !slices.ContainsFunc(a, func(r sr.SchemaReference) bool { return !slices.Contains(b, r) })
+}
+
+// has leaves an error for the next request about the subject to report.
+func (i *importing) has(ctx context.Context, subject string, s sr.Schema) bool {
+	version, err := i.lookUp(ctx, subject, s)
+	return err == nil && version != unregisteredVersion
+}
+
+// reference finds an import, after its own imports.
+func (i *importing) reference(ctx context.Context, r Reference) (sr.SchemaReference, error) {
+	if r.Subject == "" {
+		return i.Given[slices.IndexFunc(i.Given, func(given sr.SchemaReference) bool { return given.Name == r.Name })], nil
+	}
+
+	if _, known := i.versions[r.Subject]; !known {
+		subject := InContextOf(i.root, r.Subject)
+		plan, complete, err := i.state(ctx, subject, r.Source, nil)
+		if err != nil {
+			return sr.SchemaReference{}, err
+		}
+		if i.versions[r.Subject], err = i.version(ctx, subject, plan.Schema, complete); err != nil {
+			return sr.SchemaReference{}, fmt.Errorf("import %s: %w", r.Name, explain(err))
+		}
+	}
+	return sr.SchemaReference{Name: r.Name, Subject: r.Subject, Version: i.versions[r.Subject]}, nil
+}
+
+// version returns the version that has an import. With Create it registers one that is new.
+func (i *importing) version(ctx context.Context, subject string, s sr.Schema, complete bool) (int, error) {
+	if complete {
+		if version, err := i.lookUp(ctx, subject, s); err != nil || version != unregisteredVersion {
+			return version, err
+		}
+	}
+	if !i.Create {
+		i.unregistered = append(i.unregistered, sr.SubjectSchema{Subject: subject, Schema: s})
+		return unregisteredVersion, nil
+	}
+
 	if _, err := i.Client.RegisterSchema(ctx, subject, s, -1, -1); err != nil {
-		return found, explain(err)
+		return 0, err
 	}
-	found, err = i.Client.LookupSchema(ctx, subject, s)
+	found, err := i.Client.LookupSchema(ctx, subject, s)
 	if err == nil && i.Created != nil {
 		i.Created(found)
 	}
-	return found, explain(err)
+	return found.Version, err
+}
+
+func (i *importing) lookUp(ctx context.Context, subject string, s sr.Schema) (version int, err error) {
+	found, err := i.Client.LookupSchema(ctx, subject, s)
+
+	// A lookup also finds a subject of another context, which the reference would not name.
+	elsewhere := strings.HasPrefix(found.Subject, ":.") && found.Subject != InContextOf(i.addressContext(), subject)
+	if elsewhere || hasStatus(err, http.StatusNotFound) {
+		return unregisteredVersion, nil
+	}
+	return found.Version, err
+}
+
+// addressContext returns :.NAME: if the registry's address ends in /contexts/NAME, or else "".
+func (i Importer) addressContext() string {
+	addresses, _ := i.Client.OptValue(sr.URLs).([]string)
+	for _, address := range addresses {
+		if _, name, found := strings.Cut(address, "/contexts/"); found {
+			return ":." + strings.Trim(name, ":./") + ":"
+		}
+	}
+	return ""
 }

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,9 +14,11 @@ import (
 // It may be used from any goroutine.
 type Schema struct {
 	*Parsed
-	id    int    // in the registry; 0 for a local file
-	index []int  // of the Protobuf message to use where a payload names none
-	file  string // that Load has read, or empty
+	id    int        // in the registry; 0 for a local file
+	index []int      // of the Protobuf message to use where a payload names none
+	path  ImportPath // from which Load has read it
+
+	lengthPrefix bool // see WithLengthPrefix
 }
 
 func newSchema(p *Parsed, id int) *Schema {
@@ -48,6 +51,20 @@ func (s *Schema) WithMessage(name string) (*Schema, error) {
 	return &selected, err
 }
 
+// WithLengthPrefix returns a schema that encodes what Decoder.LengthPrefix reads.
+func (s *Schema) WithLengthPrefix() *Schema {
+	prefixed := *s
+	prefixed.lengthPrefix = true
+	return &prefixed
+}
+
+// isAvroBytes reports whether the whole schema is Avro's bytes. Confluent's serializers write such
+// a value as it is, without the length that Avro puts before it.
+func (s *Schema) isAvroBytes() bool {
+	c, isAvro := s.codec.(*avroCodec)
+	return isAvro && c.root.kind == "bytes"
+}
+
 // Encode converts JSON to a payload, which is framed if the schema is in a registry.
 func (s *Schema) Encode(text []byte) ([]byte, error) {
 	payload, err := s.codec.encode(text, s.index)
@@ -59,17 +76,13 @@ func (s *Schema) Encode(text []byte) ([]byte, error) {
 	if s.id == 0 {
 		return payload, nil
 	}
+
+	if s.isAvroBytes() && !s.lengthPrefix {
+		_, size := binary.Varint(payload)
+		payload = payload[size:]
+	}
 	header, err := new(sr.ConfluentHeader).AppendEncode(nil, s.id, s.index)
 	return append(header, payload...), err
-}
-
-// decodeFramed decodes what follows a schema id.
-func (s *Schema) decodeFramed(data []byte) (text []byte, omitted string, err error) {
-	index, payload, err := s.splitIndex(data)
-	if err != nil {
-		return nil, "", err
-	}
-	return s.decode(payload, index)
 }
 
 // splitIndex removes the message index, which only Protobuf has.

@@ -248,3 +248,21 @@ func TestFilters(t *testing.T) {
 		}
 	}
 }
+
+func TestAServerErrorLeadsToTheNextAddress(t *testing.T) {
+	serving := func(status int, body string) string {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, status) }))
+		t.Cleanup(server.Close)
+		return server.URL
+	}
+	failing := serving(http.StatusInternalServerError, `{"message":"cut off"}`)
+	working := serving(http.StatusOK, `{"schema":"\"int\""}`)
+
+	for addresses, want := range map[string]string{failing + "," + working: "", failing: "cut off"} {
+		r, err := NewRegistry(map[string]string{URLProperty: addresses})
+		if err == nil {
+			_, err = r.ByID(t.Context(), 1, "t-value")
+		}
+		expectError(t, addresses, err, want)
+	}
+}

@@ -75,11 +75,8 @@ func (r *request) recentSchema(registry *schema.Registry, t topicMetadata, side 
 		last := records.Span{Topic: id.topic, Partition: id.partition, Leader: p.Leader, From: max(starts[id], ends[id]-window), To: ends[id]}
 		_, _ = r.fetch(r.ctx, last,
 			func(record records.Record) bool {
-				data, d := record.Value, schema.Decoder{Registry: registry}
-				if side == "key" {
-					data = record.Key
-				}
-				if decoded := d.Decode(r.ctx, data, schema.IDHeader(record.Record, side)); decoded.Err == nil && decoded.SchemaID > 0 {
+				d := schema.Decoder{Registry: registry}
+				if decoded := d.DecodeSide(r.ctx, record.Record, side); decoded.Err == nil && decoded.SchemaID > 0 {
 					found = decoded.Schema
 				}
 				return true

@@ -73,22 +73,23 @@ func (l *loader) readSchemaFile(o *object, s *Schema) {
 	}
 	defer file.Close()
 	source, err := schema.ReadSource(file, path, s.Format)
-	isListed := func(name string) bool {
-		return slices.ContainsFunc(s.References, func(r Reference) bool { return r.Name == name })
+	var listed []string
+	for _, r := range s.References {
+		listed = append(listed, r.Name)
 	}
 	if err == nil {
-		source, err = schema.ImportPath{File: path}.Resolve(source, isListed)
+		source, err = schema.ImportPath{File: path}.Resolve(source, listed...)
 	}
 	if err != nil {
 		o.failf("file", "%w", err)
 		return
 	}
-	source.References = slices.DeleteFunc(source.References, func(r schema.Reference) bool { return isListed(r.Name) })
+	source.References = slices.DeleteFunc(source.References, func(r schema.Reference) bool { return slices.Contains(listed, r.Name) })
 	l.addWithImports(s, source, s.References)
 }
 
-// addWithImports declares a schema after the local files that it imports. Each becomes a subject with
-// the name of its import, which is where Confluent's serializers look. listed replace such files.
+// addWithImports declares a schema after the local files that it imports. Each becomes the subject
+// that barnabas schemas register would give it. listed replace such files.
 func (l *loader) addWithImports(s *Schema, source schema.Source, listed []Reference) *Schema {
 	s.Text = source.Text
 	same := func(other *Schema) bool { return other.Subject == s.Subject && other.Text == s.Text }
@@ -100,9 +101,9 @@ func (l *loader) addWithImports(s *Schema, source schema.Source, listed []Refere
 			s.References = append(s.References, listed[i])
 			continue
 		}
-		imported := &Schema{Subject: contextOf(s.Subject) + r.Name, Format: s.Format, At: s.At}
+		imported := &Schema{Subject: contextOf(s.Subject) + r.Subject, Format: s.Format, At: s.At}
 		imported = l.addWithImports(imported, r.Source, listed)
-		s.References = append(s.References, Reference{Name: r.Name, Subject: r.Name, Declared: imported})
+		s.References = append(s.References, Reference{Name: r.Name, Subject: r.Subject, Declared: imported, Found: true, Alias: r.Alias})
 	}
 	l.spec.Schemas = append(l.spec.Schemas, s)
 	return s

@@ -206,6 +206,8 @@ type Reference struct {
 	Declared *Schema
 	// Listed is the declared schema that would get Version in a new registry, if there is one.
 	Listed *Schema
+	// Found is set for a local file that the schema imports, and Alias as in schema.Reference.
+	Found, Alias bool
 }
 
 // Error is a fault in what a file declares.

@@ -61,21 +61,23 @@ func (d *Decoder) Decode(ctx context.Context, r *Record) {
 	if d.Rewrite != nil {
 		d.Rewrite(r.Record)
 	}
-	r.DecodedKey = d.decodeField(ctx, &d.Key, r.Key, schema.IDHeader(r.Record, "key"))
-	r.DecodedValue = d.decodeField(ctx, &d.Value, r.Value, schema.IDHeader(r.Record, "value"))
+	r.DecodedKey = d.decodeField(ctx, &d.Key, r.Record, "key", r.Key)
+	r.DecodedValue = d.decodeField(ctx, &d.Value, r.Record, "value", r.Value)
 }
 
-func (d *Decoder) decodeField(ctx context.Context, with *schema.Decoder, data, idHeader []byte) schema.Decoded {
+func (d *Decoder) decodeField(ctx context.Context, with *schema.Decoder, r *kgo.Record, side string, data []byte) schema.Decoded {
 	if data == nil {
 		return schema.Decoded{}
 	}
-	lacksRegistry := with.Format == "" && with.Registry == nil && schema.IsFramed(data, idHeader)
+
+	lacksRegistry := with.Format == "" && with.Registry == nil && schema.IsFramed(data, schema.IDHeader(r, side))
 	if lacksRegistry && d.FindRegistry != nil && !d.searched {
 		d.searched = true
 		d.Key.Registry, d.searchErr = d.FindRegistry()
 		d.Value.Registry = d.Key.Registry
 	}
-	decoded := with.Decode(ctx, data, idHeader)
+
+	decoded := with.DecodeSide(ctx, r, side)
 	if errors.Is(decoded.Err, schema.ErrNoRegistry) && d.searchErr != nil {
 		decoded.Err = d.searchErr
 	}

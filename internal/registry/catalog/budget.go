@@ -21,7 +21,7 @@ func (v *version) bytes() int64 {
 }
 
 func (d *definition) bytes() int64 {
-	n := definitionBytes + len(d.text) + len(d.rules)
+	n := definitionBytes + len(d.text) + len(d.repaired) + len(d.rules)
 	for _, r := range d.references {
 		n += len(r.Name) + len(r.Subject)
 	}

@@ -12,6 +12,7 @@ type Catalog struct {
 	subjects  map[string][]*version // in order of number; never empty
 	ids       map[ContextID][]*version
 	guids     map[GUID][]*version
+	twins     map[GUID][]*version           // see definition.twin
 	referrers map[SubjectVersion][]*version // by the version that they import
 	versions  int
 	bytes     int64 // see Bytes
@@ -66,6 +67,7 @@ func New() *Catalog {
 		subjects: map[string][]*version{}, ids: map[ContextID][]*version{}, guids: map[GUID][]*version{},
 		referrers: map[SubjectVersion][]*version{}, highest: map[string]int{}, contexts: map[string]bool{},
 		configs: map[string]Config{}, modes: map[string]string{}, spellings: map[string][]string{},
+		twins: map[GUID][]*version{},
 	}
 }
 
@@ -145,6 +147,9 @@ func (c *Catalog) put(v *version) {
 	id := v.contextID()
 	c.ids[id] = append(c.ids[id], v)
 	c.guids[v.guid] = append(c.guids[v.guid], v)
+	if v.twin != (GUID{}) {
+		c.twins[v.twin] = append(c.twins[v.twin], v)
+	}
 	for _, r := range v.references {
 		c.referrers[r.target(v.Subject)] = append(c.referrers[r.target(v.Subject)], v)
 	}
@@ -162,6 +167,7 @@ func (c *Catalog) remove(name SubjectVersion) {
 	unlist(c.subjects, v.Subject, v)
 	unlist(c.ids, v.contextID(), v)
 	unlist(c.guids, v.guid, v)
+	unlist(c.twins, v.twin, v)
 	for _, r := range v.references {
 		unlist(c.referrers, r.target(v.Subject), v)
 	}

@@ -36,6 +36,9 @@ type candidate struct {
 	*definition // as it would be stored, but without a GUID
 	parsed      *schema.Parsed
 	meaning     schema.Meaning
+	// sent is the submitted text. That of a response need not be canonical: it may have been normalized,
+	// or printed from a descriptor.
+	sent string
 	// byMeaning is set if the sender's spelling is unknown or irrelevant.
 	byMeaning bool
 	// anyMetadata is set if the sender gave none.
@@ -97,7 +100,12 @@ func (q *Request) prepare(subject string, s Submission) (*candidate, error) {
 	if q.modeInScope(subject) != importMode {
 		q.inherit(subject, config, s, d)
 	}
-	return &candidate{definition: d, parsed: parsed, meaning: meaning,
+
+	sent := s.Text
+	if d.format == schema.Protobuf {
+		sent = schema.RepairProtobuf(sent) // an earlier release may have served it
+	}
+	return &candidate{definition: d, parsed: parsed, meaning: meaning, sent: sent,
 		byMeaning: normalize || isDescriptor(s), anyMetadata: s.Metadata == nil,
 		ownIndexes: !normalize || isDescriptor(s)}, nil
 }
@@ -247,7 +255,7 @@ const (
 
 // likeness compares a stored version with a candidate. One that does not parse has no meaning.
 func (q *Request) likeness(v *version, c *candidate) (likeness, error) {
-	if v.text == c.text {
+	if v.served() == c.text {
 		return sameText, nil
 	}
 	meaning := v.meaning.Load()

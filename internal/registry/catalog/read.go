@@ -177,6 +177,9 @@ func (q *Request) holders(id int, subject string) (versions []*version, certain 
 		contexts := q.sortedContexts()
 		if i := slices.IndexFunc(contexts, holds); i >= 0 {
 			versions = q.ids[ContextID{contexts[i], id}]
+		} else {
+			hasSubject := func(context string) bool { return q.exists(join(context, name), WithDeleted) }
+			q.Tentative = slices.ContainsFunc(contexts, hasSubject)
 		}
 	}
 	return versions, certain, q.authorizeAny(versions, id)

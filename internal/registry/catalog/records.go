@@ -219,6 +219,7 @@ func (c *Catalog) applySchema(k key, r Record) error {
 	if value.Text == "" || k.Version <= 0 {
 		return errors.New("no schema or no version")
 	}
+
 	d := &definition{format: cmp.Or(value.Format, schema.Avro), text: value.Text, references: value.References, metadata: value.Metadata}
 	if string(value.Rules) != "null" {
 		d.rules = value.Rules
@@ -228,6 +229,10 @@ func (c *Catalog) applySchema(k key, r Record) error {
 	} else {
 		d.guid = d.digest()
 	}
+	if r.Own && d.format == schema.Protobuf {
+		d.repair()
+	}
+
 	c.put(&version{SubjectVersion: name, definition: d, id: value.ID, deleted: value.Deleted, own: r.Own, unknown: unknown})
 	return nil
 }

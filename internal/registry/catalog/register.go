@@ -2,14 +2,12 @@ package catalog
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 
-	"barnabas/internal/schema"
 	"barnabas/internal/security/acl"
 )
 
@@ -101,7 +99,9 @@ func (q *Request) find(subject string, c *candidate, eligible func(*version) boo
 	}
 	for _, wanted := range []likeness{sameText, sameNormalized, sameDescriptor} {
 		for _, v := range similar {
-			worthComparing := v.text == c.text || (wanted != sameText && (c.byMeaning || !v.own))
+			sentBack := c.sent == v.served()
+			anySpelling := c.byMeaning || !v.own || sentBack
+			worthComparing := v.served() == c.text || (wanted != sameText && anySpelling)
 			if !worthComparing {
 				continue
 			}
@@ -191,11 +191,13 @@ func (q *Request) admit(v *version, s Submission, c *candidate) error {
 	if v.metadata.property(versionProperty) != "" {
 		v.metadata.Properties[versionProperty] = strconv.Itoa(v.Version)
 	}
+
 	v.guid = v.digest()
 	context := contextOf(v.Subject)
-	for _, other := range q.guids[v.guid] {
-		if id := other.contextID(); id.Context == context && q.ids[id][0].equal(v.definition) {
+	for _, other := range slices.Concat(q.guids[v.guid], q.twins[v.guid]) {
+		if id := other.contextID(); id.Context == context && q.ids[id][0].asServed().equal(v.definition) {
 			v.id = other.id
+			v.definition = q.ids[id][0].definition // an id has one stored text and one GUID
 			return nil
 		}
 	}
@@ -252,84 +254,4 @@ func (q *Request) LookUp(subject string, s Submission, f Filter, how Rendering) 
 		return Schema{}, Errorf(SchemaNotFound, "Schema not found")
 	}
 	return q.render(v, how)
-}
-
-// AllVersions, given to Check, selects the versions that a registration would be compared with.
-const AllVersions = 0
-
-// Check returns why a schema is incompatible with a version of a subject.
-func (q *Request) Check(subject string, number int, s Submission) ([]string, error) {
-	subject, err := q.open(acl.Describe, subject)
-	if err != nil {
-		return nil, err
-	}
-	earlier := Live.of(q.subjects[subject])
-	if number == Latest {
-		earlier = earlier[max(len(earlier)-1, 0):]
-	} else if number != AllVersions {
-		i, ok := search(earlier, number)
-		if !ok {
-			return nil, versionNotFound(number)
-		}
-		earlier = earlier[i : i+1]
-	}
-	c, err := q.prepare(subject, s)
-	if err == nil {
-		err = q.validate(subject, s, c)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return q.incompatibilities(q.configInScope(subject), c, earlier)
-}
-
-// incompatibilities compares a candidate with earlier versions as the config demands. It
-// reports on the last version that it is incompatible with.
-func (q *Request) incompatibilities(config Config, c *candidate, earlier []*version) ([]string, error) {
-	level := setting[string](config, levelField)
-	direction, transitive := strings.CutSuffix(level, "_TRANSITIVE")
-	if direction == "NONE" {
-		return nil, nil
-	}
-	group := setting[string](config, "compatibilityGroup")
-	for _, v := range slices.Backward(earlier) {
-		if group != "" && v.metadata.property(group) != c.metadata.property(group) {
-			continue
-		}
-		problems, err := q.compare(direction, config.policy(), c, v)
-		for i, problem := range problems {
-			problems[i] = fmt.Sprintf("%s (compatibility %s)", problem, level)
-		}
-		if len(problems) > 0 && c.format == schema.JSON && config.policy() == schema.Strict {
-			if remaining, err := q.compare(direction, schema.Lenient, c, v); err == nil && len(remaining) == 0 {
-				problems[len(problems)-1] += ". If producers write only the properties that they declare, allow this with " +
-					howToSet(v.Subject, policyField, schema.Lenient)
-			}
-		}
-		if len(problems) > 0 || err != nil || !transitive {
-			return problems, err
-		}
-	}
-	return nil, nil
-}
-
-func (q *Request) compare(direction string, policy schema.Policy, c *candidate, v *version) (problems []string, err error) {
-	if v.format != c.format {
-		return []string{fmt.Sprintf("the schema type is %s, but that of version %d is %s", c.format, v.Version, v.format)}, nil
-	}
-	old, err := q.parseStored(v)
-	if err != nil {
-		return nil, err
-	}
-	if direction != "FORWARD" {
-		for _, problem := range policy.Incompatibilities(c.parsed, old) {
-			problems = append(problems, fmt.Sprintf("the new schema cannot read data of version %d: %s", v.Version, problem))
-		}
-	}
-	if direction != "BACKWARD" {
-		for _, problem := range policy.Incompatibilities(old, c.parsed) {
-			problems = append(problems, fmt.Sprintf("version %d cannot read data of the new schema: %s", v.Version, problem))
-		}
-	}
-	return problems, nil
 }

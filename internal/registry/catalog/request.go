@@ -35,6 +35,8 @@ type Request struct {
 	Incomplete bool
 	// Settled is set if the response is right even if the catalog lacks the latest records.
 	Settled bool
+	// Tentative is set if the latest records could give the requested id another schema.
+	Tentative bool
 }
 
 // Latest is the version number that stands for a subject's last version.
@@ -114,7 +116,7 @@ type Rendering struct {
 
 func (v *version) response() Schema {
 	return Schema{Subject: v.Subject, Version: v.Version, ID: new(v.id), GUID: v.guid, Format: v.statedFormat(),
-		References: v.references, Metadata: v.metadata, Rules: v.rules, Text: v.text, Deleted: v.deleted}
+		References: v.references, Metadata: v.metadata, Rules: v.rules, Text: v.served(), Deleted: v.deleted}
 }
 
 func (q *Request) render(v *version, how Rendering) (Schema, error) {

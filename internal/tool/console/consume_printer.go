@@ -89,6 +89,9 @@ func (p *printer) decoded(r records.Record, side string, d schema.Decoded, store
 	if d.Omitted != "" {
 		warn("printed in part", d.Omitted)
 	}
+	if d.Ambiguous {
+		warn("printed as raw bytes", lengthPrefixAdvice(side))
+	}
 	return records.Readable(d, stored), d.Text != nil && !slices.Contains(schema.Formats, d.Format)
 }
 

@@ -19,10 +19,28 @@ import (
 
 // serdeHelp describes the properties that the console's producer and consumer share.
 const serdeHelp = "\nFor Avro, Protobuf and JSON Schema:\nschema.registry.url=URL\nvalue.schema.file=FILE.avsc|FILE.proto|FILE.json\n" +
-	"value.schema.message=NAME   The Protobuf message, if not the first\nvalue.format=schema   With the cluster's own registry, unless a URL is given\nvalue.format=text|integer|uuid|hex\nand the same with key. in place of value."
+	"value.schema.message=NAME   The Protobuf message, if not the first\n" +
+	"value.schema.import.path=DIR[,DIR]   Where the files are that the schema imports\n" +
+	"value.schema.bytes=raw|length-prefixed   How the Avro schema \"bytes\" follows a schema id\n" +
+	"value.format=schema   With the cluster's own registry, unless a URL is given\nvalue.format=text|integer|uuid|hex\nand the same with key. in place of value."
 
 // schemaFormat, as key.format or value.format, asks for the schemas of a registry.
 const schemaFormat = "schema"
+
+// schemaProperties may follow key.schema. and value.schema.
+var schemaProperties = []string{"file", "id", "message", "import.path", "bytes"}
+
+// The values of key.schema.bytes and value.schema.bytes.
+const (
+	rawBytes       = "raw"
+	lengthPrefixed = "length-prefixed"
+)
+
+// lengthPrefixAdvice explains schema.Decoded.Ambiguous.
+func lengthPrefixAdvice(side string) string {
+	return fmt.Sprintf("it may begin with its length, as Barnabas 0.7.0 and earlier wrote Avro bytes; "+
+		"--property %s.schema.bytes=%s reads such records", side, lengthPrefixed)
+}
 
 // newRegistry returns the registry that the properties name or ask for, or nil. It also warns
 // of misspelled properties, without which records would pass as bytes. client holds the
@@ -30,7 +48,9 @@ const schemaFormat = "schema"
 func newRegistry(c *cli.Call, props, client map[string]string) (*schema.Registry, error) {
 	known := []string{schema.URLProperty, "basic.auth.user.info", "bearer.auth.token", "auto.register.schemas", "key.format", "value.format"}
 	for _, side := range []string{"key", "value"} {
-		known = append(known, side+".schema.file", side+".schema.id", side+".schema.message")
+		for _, name := range schemaProperties {
+			known = append(known, side+".schema."+name)
+		}
 	}
 	for _, name := range cli.SortedKeys(props) {
 		if near := cli.Nearest(strings.ToLower(name), known); near != "" && near != name {
@@ -80,12 +100,22 @@ func newDecoder(props map[string]string, side string, registry *schema.Registry)
 		d.Format = ""
 	}
 	for name := range props {
-		if rest, ok := strings.CutPrefix(name, side+".schema."); ok && !slices.Contains([]string{"file", "id", "message"}, rest) {
-			return d, cli.Terse("Unknown property %s; expected %[2]s.schema.file, %[2]s.schema.id or %[2]s.schema.message", name, side)
+		if rest, ok := strings.CutPrefix(name, side+".schema."); ok && !slices.Contains(schemaProperties, rest) {
+			return d, cli.Terse("Unknown property %s; expected %s.schema.%s", name, side,
+				strings.Join(schemaProperties, ", "+side+".schema."))
 		}
 	}
+
+	framing := cmp.Or(strings.TrimSpace(props[side+".schema.bytes"]), rawBytes)
+	d.LengthPrefix = framing == lengthPrefixed
 	file := strings.TrimSpace(props[side+".schema.file"])
+	importPath := strings.FieldsFunc(props[side+".schema.import.path"], func(r rune) bool { return r == ',' })
+
 	switch {
+	case framing != rawBytes && framing != lengthPrefixed:
+		return d, cli.Terse("%s.schema.bytes=%s: expected %s or %s", side, framing, rawBytes, lengthPrefixed)
+	case len(importPath) > 0 && file == "":
+		return d, cli.Terse("%[1]s.schema.import.path needs %[1]s.schema.file", side)
 	case d.Format != "" && !slices.Contains(schema.Formats, d.Format):
 		return d, cli.Terse("%s.format=%s: expected %s, %s", side, d.Format, schemaFormat, strings.Join(schema.Formats, ", "))
 	case d.Format != "" && file != "":
@@ -93,7 +123,7 @@ func newDecoder(props map[string]string, side string, registry *schema.Registry)
 	case props[side+".schema"] != "":
 		return d, cli.Terse("%s.schema is not supported; save the schema and name it in %s.schema.file", side, side)
 	case file != "":
-		if d.Local, err = schema.Load(file); err == nil {
+		if d.Local, err = schema.Load(file, importPath...); err == nil {
 			d.Local, err = selectMessage(props, side, d.Local)
 		}
 	}
@@ -119,7 +149,7 @@ type decodingFormat struct {
 	c          *cli.Call
 	key, value schema.Decoder
 	hint       bool            // whether to suggest a registry at the next value with a schema id
-	warned     map[string]bool // the sides of which a field was omitted
+	warned     map[string]bool // see warnOnce
 	expectsID  map[string]bool // the sides of which the next record without a schema id is reported
 }
 
@@ -157,7 +187,7 @@ func (f *decodingFormat) write(w *bufio.Writer, r *kgo.Record) error {
 			return data, false
 		}
 		// After a signal, the rest of the fetch would otherwise be printed as bytes, and committed.
-		decoded := d.Decode(context.WithoutCancel(f.c.Context), data, schema.IDHeader(r, side))
+		decoded := d.DecodeSide(context.WithoutCancel(f.c.Context), r, side)
 		if decoded.Err != nil {
 			fmt.Fprintf(f.c.Err, "The %s at offset %d of %s-%d is printed as bytes: %v\n", side, r.Offset, r.Topic, r.Partition, decoded.Err)
 		} else if decoded.Format == "" && f.expectsID[side] {
@@ -166,11 +196,13 @@ func (f *decodingFormat) write(w *bufio.Writer, r *kgo.Record) error {
 				"as bytes, as later ones may be; %[1]s.schema.file decodes such records\n",
 				side, r.Offset, r.Topic, r.Partition)
 		}
-		if decoded.Omitted != "" && !f.warned[side] {
-			f.warned[side] = true
-			fmt.Fprintf(f.c.Err, "Warning: the %s at offset %d of %s-%d is printed in part, as later ones may be: %s\n",
-				side, r.Offset, r.Topic, r.Partition, decoded.Omitted)
+		if decoded.Omitted != "" {
+			f.warnOnce(r, side, "in part", decoded.Omitted)
 		}
+		if decoded.Ambiguous {
+			f.warnOnce(r, side, "as raw bytes", lengthPrefixAdvice(side))
+		}
+
 		if decoded.Text == nil {
 			return data, false
 		}
@@ -186,6 +218,15 @@ func (f *decodingFormat) write(w *bufio.Writer, r *kgo.Record) error {
 		return nested.write(w, r)
 	}
 	return f.formatter.write(w, r)
+}
+
+// warnOnce says how a side is printed, at the first such record.
+func (f *decodingFormat) warnOnce(r *kgo.Record, side, how, cause string) {
+	if !f.warned[side+how] {
+		f.warned[side+how] = true
+		fmt.Fprintf(f.c.Err, "Warning: the %s at offset %d of %s-%d is printed %s, as later ones may be: %s\n",
+			side, r.Offset, r.Topic, r.Partition, how, cause)
+	}
 }
 
 // encoder turns the text of a key or a value into its bytes.
@@ -215,13 +256,17 @@ func newEncoder(ctx context.Context, props map[string]string, side, topic string
 	case notNumber != nil || id <= 0:
 		return nil, cli.Terse("%s.schema.id=%s: expected a positive number or latest", side, idText)
 	default:
-		s, err = registry.ByID(ctx, id)
+		s, err = registry.ByID(ctx, id, subject)
 	}
 	if err == nil {
 		s, err = selectMessage(props, side, s)
 	}
 	if err != nil {
 		return nil, cli.Errorf("the %s's schema: %v", side, err) // unwrapped: the hints are about brokers
+	}
+
+	if d.LengthPrefix {
+		s = s.WithLengthPrefix()
 	}
 	return s.Encode, nil
 }

@@ -36,6 +36,7 @@ func SchemasCommand() *cli.Command {
 			"barnabas schemas list",
 			"barnabas schemas register --subject orders-value --file order.avsc",
 			"barnabas schemas check --subject orders-value --file order.proto --reference money.proto=money.proto:1",
+			"barnabas schemas check --subject orders-value --file schemas/orders/order.avsc --import-path schemas",
 			"barnabas schemas delete --bootstrap-server localhost:9092 --subject orders-value --schema-version 2",
 			"barnabas schemas copy --bootstrap-server localhost:9092 --from https://registry.example.org --from-config old.properties",
 		},
@@ -46,7 +47,7 @@ func SchemasCommand() *cli.Command {
 			{Name: "list", Text: "List the subjects, or the versions of --subject."},
 			{Name: "describe", Text: "Print a version of --subject, or the schema with --id."},
 			{Name: "register", Text: "Register --file under --subject, after the local files that it imports, unless it is there."},
-			{Name: "check", Text: "Check whether --file is compatible with --subject."},
+			{Name: "check", Text: "Check whether --file is compatible with --subject, and each changed import with its own. It registers nothing."},
 			{Name: "delete", Text: "Delete --subject, or one version of it. Its schemas are still served by id."},
 			{Name: "set-compatibility", Arg: "String: level", Text: "Set the compatibility level of --subject, or the default.",
 				Values: strings.Fields("BACKWARD BACKWARD_TRANSITIVE FORWARD FORWARD_TRANSITIVE FULL FULL_TRANSITIVE NONE")},
@@ -58,7 +59,7 @@ func SchemasCommand() *cli.Command {
 				Text: "The type of the schema. By default .avsc is AVRO, .proto PROTOBUF and .json JSON."},
 			{Name: "reference", Arg: "NAME=SUBJECT:VERSION", Text: "A registered schema that --file imports under this name. It may be repeated."},
 			{Name: "import-path", Arg: "String: directory",
-				Text: "A directory with files that --file imports, beside its own. They are registered first, each under the name of its import. It may be repeated."},
+				Text: "A directory with files that --file imports, beside its own: by path, Avro type or $id. A path with .. must stay within it. It may be repeated."},
 			{Name: "normalize", Text: "Normalize the schema first."},
 			{Name: "deleted", Text: "Include soft-deleted versions in --list and --describe."},
 			{Name: "permanent", Text: "With --delete, remove what is already soft-deleted. Records with its ids become unreadable."},
@@ -196,22 +197,6 @@ func (s *schemasCall) readSchema() error {
 	return err
 }
 
-// resolveImports adds the references to the local files that the schema imports. With create,
-// it registers those that are new.
-func (s *schemasCall) resolveImports(create bool) (err error) {
-	importer := schema.Importer{Client: s.registry, Given: s.schema.References, Create: create}
-	importer.Path.Directories = s.Args.All("import-path")
-	if file := s.Args.Text("file"); file != "-" {
-		importer.Path.File = file
-	}
-	importer.Created = func(v sr.SubjectSchema) {
-		fmt.Fprintf(s.Err, "Registered the import %s as version %d, with id %d.\n", v.Subject, v.Version, v.ID)
-	}
-	local := schema.Source{Format: schema.Format(s.schema.Type.String()), Text: s.schema.Schema}
-	s.schema, err = importer.Schema(s.ctx, s.subject, local)
-	return err
-}
-
 func (s *schemasCall) connect() error {
 	props, err := cli.ReadProperties(s.Args.Text("command-config"))
 	if err != nil {
@@ -300,40 +285,6 @@ func (s *schemasCall) describe() error {
 		return err
 	}
 	return s.print(found, "%s\n", strings.TrimSuffix(found.Schema.Schema, "\n"))
-}
-
-func (s *schemasCall) register() error {
-	if err := s.resolveImports(true); err != nil {
-		return err
-	}
-	if _, err := s.registry.RegisterSchema(s.ctx, s.subject, s.schema, -1, -1); err != nil {
-		return err
-	}
-	found, err := s.registry.LookupSchema(s.ctx, s.subject, s.schema)
-	if err != nil {
-		return err
-	}
-	return s.print(found, "Version %d of subject %s has id %d.\n", found.Version, found.Subject, found.ID)
-}
-
-func (s *schemasCall) check() error {
-	if err := s.resolveImports(false); err != nil {
-		return err
-	}
-	const asRegistration = -2 // sr's number for the versions that the level selects
-	result, err := s.registry.CheckCompatibility(s.ctx, s.subject, cmp.Or(s.version, asRegistration), s.schema)
-	switch {
-	case err != nil:
-		return err
-	case result.Is:
-		var missing *sr.ResponseError
-		if _, err := s.registry.SubjectVersions(s.ctx, s.subject); errors.As(err, &missing) && missing.StatusCode == http.StatusNotFound {
-			return s.print(result, "Subject %s has no versions, so any schema is compatible with it.\n", s.subject)
-		}
-		return s.print(result, "The schema is compatible with subject %s.\n", s.subject)
-	}
-	err = s.print(result, "The schema is incompatible with subject %s:\n  %s\n", s.subject, strings.Join(result.Messages, "\n  "))
-	return cmp.Or(err, cli.ErrReported)
 }
 
 func (s *schemasCall) delete() (err error) {

@@ -99,7 +99,7 @@ func TestCommandsRegisterLocalImportsFirst(t *testing.T) {
 	c, a := start(t)
 	url := " --registry-url " + a.url
 	const event = " --file testdata/protos/shop/event.proto"
-	schemas(t, "check --subject events-value"+event+url, false, "import shop/money.proto: it is not registered")
+	schemas(t, "check --subject events-value"+event+url, true, "The import shop/money.proto is new")
 	schemas(t, "register --subject :.eu:events-value"+event+url, true, "Registered the import :.eu:shop/money.proto as version 1")
 	schemas(t, "register --subject events-value"+event+url, true, "Version 1 of subject events-value has id 2.")
 	schemas(t, "check --subject events-value"+event+url, true, "is compatible")

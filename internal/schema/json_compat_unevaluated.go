@@ -1,0 +1,220 @@
+package schema
+
+import (
+	"slices"
+	"strconv"
+)
+
+// This file has the rules of jsonComparison for unevaluatedProperties and unevaluatedItems. Each
+// applies to the members that no other schema of the same value has evaluated, and which schemas
+// those are may depend on the value.
+
+const (
+	unevaluatedProperties = "unevaluatedProperties"
+	unevaluatedItems      = "unevaluatedItems"
+)
+
+// inPlace is a schema that may apply to the same value as another, which contains it.
+type inPlace struct {
+	*object
+	given []any // what a value satisfies if the schema applies to it, including the schema
+}
+
+// inPlaceSchemas returns a schema and all in it that may apply to the same value. Of a oneOf with
+// a branch among chosen, it takes only that branch.
+func (c *jsonComparison) inPlaceSchemas(of *jsonCodec, root any, chosen []*object) (found []inPlace) {
+	var visit func(schema any, given ...any)
+	visit = func(schema any, given ...any) {
+		s, ok := schema.(*object)
+		if !ok || !c.spend(1+len(given)/8) || slices.Contains(given, schema) {
+			return
+		}
+		given = slices.Clip(append(slices.Clip(given), s))
+		found = append(found, inPlace{s, given})
+
+		oneOf := s.list("oneOf")
+		if i := slices.IndexFunc(oneOf, func(branch any) bool { return isAmong(branch, chosen) }); i >= 0 {
+			oneOf = oneOf[i : i+1]
+		}
+		for _, child := range slices.Concat([]any{of.targets[s]}, s.list("allOf"), s.list("anyOf"), oneOf) {
+			visit(child, given...)
+		}
+		if s.has("if") {
+			visit(s.get("if"), given...)
+			visit(s.get("then"), append(given, s.get("if"))...)
+			visit(s.get("else"), given...)
+		}
+		for _, name := range s.child("dependentSchemas").names() {
+			visit(s.child("dependentSchemas").get(name), given...)
+		}
+	}
+	visit(root)
+	return found
+}
+
+func isAmong(schema any, parts []*object) bool {
+	s, ok := schema.(*object)
+	return ok && slices.Contains(parts, s)
+}
+
+// closedBy narrows the value of a member by the writer's unevaluated keyword, and returns the
+// alternatives. evaluators returns the schemas that a schema may apply to that member.
+func (c *jsonComparison) closedBy(keyword string, w, value written, evaluators func(*object) []any) []written {
+	i := slices.IndexFunc(w.parts, func(part *object) bool { return restricts(part.get(keyword)) })
+	if i < 0 {
+		return []written{value}
+	}
+
+	var alternatives []written
+	for _, s := range c.inPlaceSchemas(c.writer, w.parts[i], w.parts) {
+		for _, schema := range append(evaluators(s.object), s.get(keyword)) {
+			if schema != nil {
+				alternatives = append(alternatives, c.narrowed(value, schema))
+			}
+		}
+	}
+	return alternatives
+}
+
+// evaluation is a set of members that one of the writer's schemas evaluates.
+type evaluation struct {
+	path   string
+	schema any
+	// by reports whether a schema of the reader evaluates them too. It is nil for all remaining members.
+	by func(reader *object) bool
+}
+
+func (c *jsonComparison) propertyEvaluations(s *object) (list []evaluation) {
+	for _, name := range s.child("properties").names() {
+		list = append(list, evaluation{"/properties/" + name, s.child("properties").get(name), func(r *object) bool {
+			_, declared := c.propertySchemas(r, name)
+			return declared
+		}})
+	}
+	patterns := s.child("patternProperties")
+	for _, pattern := range patterns.names() {
+		list = append(list, evaluation{"/patternProperties/" + pattern, patterns.get(pattern), func(r *object) bool {
+			return r.child("patternProperties").has(pattern)
+		}})
+	}
+	return append(list, evaluation{path: "/additionalProperties", schema: s.get("additionalProperties")})
+}
+
+func (c *jsonComparison) itemEvaluations(s *object) (list []evaluation) {
+	tuple, rest := itemSchemas(s)
+	for i, item := range tuple {
+		list = append(list, evaluation{"/items/" + strconv.Itoa(i), item, func(r *object) bool { return itemSchema(r, i) != nil }})
+	}
+	containsThem := func(r *object) bool {
+		return r.has("contains") && len(c.compare(r.get("contains"), c.written(s.get("contains")), "#")) == 0
+	}
+	return append(list, evaluation{"/contains", s.get("contains"), containsThem}, evaluation{path: "/items", schema: rest})
+}
+
+// evaluatesRest reports whether a schema leaves nothing to an unevaluated keyword.
+func evaluatesRest(s *object, keyword string) bool {
+	if keyword == unevaluatedProperties {
+		return s.has("additionalProperties")
+	}
+	_, rest := itemSchemas(s)
+	return rest != nil
+}
+
+// unevaluated requires that the writer has the keyword too. What the writer evaluates, the reader
+// must evaluate or allow.
+func (c *jsonComparison) unevaluated(r *object, w written, path, keyword, kind string) (found findings) {
+	if !restricts(r.get(keyword)) || evaluatesRest(r, keyword) {
+		return nil
+	}
+
+	onlyDeclared := keyword == unevaluatedProperties && c.ignoresUndeclared(w)
+	if !onlyDeclared {
+		found.add(path, kind, "the reader adds %q", keyword)
+	}
+	for _, part := range w.parts {
+		if !part.has(keyword) {
+			continue
+		}
+		if c.equivalent(r, part) {
+			return nil
+		}
+
+		found = nil
+		for _, s := range c.inPlaceSchemas(c.writer, part, w.parts) {
+			found.merge(c.evaluatedAlike(r, s.object, c.narrowed(w, s.given...), path, keyword, onlyDeclared && c.mayDrop))
+		}
+		if len(found) == 0 {
+			return nil
+		}
+	}
+	return found
+}
+
+// evaluatedAlike checks the members that the writer's schema s evaluates in the values w.
+// With onlyMaps it leaves out what the lenient policy may drop.
+func (c *jsonComparison) evaluatedAlike(r, s *object, w written, path, keyword string, onlyMaps bool) (found findings) {
+	if w.types == 0 || (onlyMaps && r.get(keyword) == false) {
+		return nil
+	}
+	readers := c.certainSchemas(r, w, path)
+	takesAll := func(inner *object) bool { return inner.has(keyword) || evaluatesRest(inner, keyword) }
+	if slices.ContainsFunc(readers[1:], takesAll) {
+		return nil
+	}
+
+	evaluations := c.itemEvaluations
+	if keyword == unevaluatedProperties {
+		evaluations = c.propertyEvaluations
+	}
+	for _, e := range append(evaluations(s), evaluation{path: "/" + keyword, schema: s.get(keyword)}) {
+		if e.schema == nil || !c.spend(len(readers)) {
+			continue
+		}
+		excused := e.by != nil && (onlyMaps || slices.ContainsFunc(readers, e.by))
+		if !excused {
+			found.merge(c.compare(r.get(keyword), c.written(e.schema), path+e.path))
+		}
+	}
+	return found
+}
+
+// certainSchemas returns a reader's schema, and then those in it that apply to all values of w.
+func (c *jsonComparison) certainSchemas(r *object, w written, path string) []*object {
+	found := []*object{r}
+	add := func(schemas ...any) {
+		for _, schema := range schemas {
+			if s, ok := schema.(*object); ok && !slices.Contains(found, s) {
+				found = append(found, s)
+			}
+		}
+	}
+
+	for i := 0; i < len(found) && c.spend(1+len(w.parts)); i++ {
+		s := found[i]
+		add(c.reader.targets[s])
+		add(s.list("allOf")...)
+		for _, branch := range s.list("anyOf") {
+			if len(c.compare(branch, w, path)) == 0 {
+				add(branch)
+			}
+		}
+		if s.has("oneOf") && len(c.anyBranch(s, "oneOf", w, path)) == 0 {
+			add(s.list("oneOf")[c.matched[s]])
+		}
+
+		for _, part := range w.parts {
+			if c.sameCondition(s, part) && isAmong(part.get("if"), w.parts) {
+				add(s.get("if"), s.get("then"))
+			}
+			if c.sameCondition(s, part) && isAmong(part.get("else"), w.parts) {
+				add(s.get("else"))
+			}
+			for _, name := range s.child("dependentSchemas").names() {
+				if isAmong(part.child("dependentSchemas").get(name), w.parts) {
+					add(s.child("dependentSchemas").get(name))
+				}
+			}
+		}
+	}
+	return found
+}
