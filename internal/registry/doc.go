@@ -26,7 +26,8 @@
 //  2. Records are appended directly after those that their decision saw.
 //  3. A response reflects every change that was acknowledged before its request, unless it
 //     is a schema that was found by id, or the topic cannot be read. Then a response may
-//     be stale, but "not found" is never one.
+//     be stale, but "not found" is never one: first the other replicas, or else ZooKeeper,
+//     confirm that the leader which was read has no successor.
 //  4. Nothing is appended unless the group of other registries was empty after the last
 //     record was read. Theirs begin to lead by appending a record and reading up to it.
 //  5. No body is read, and no request reaches the topic, before the sender is authenticated.

@@ -95,6 +95,7 @@ func (r *Registry) respond(request *http.Request, acceptable bool, claim *admiss
 	op := operation{
 		decide: func(q *catalog.Request) (any, error) { return route.decide(q, c) },
 		parses: route.traits&takesSchema != 0 || c.query.Get("format") != "", byID: route.traits&byID != 0,
+		prompt: strings.HasPrefix(route.path, "schemas/"),
 	}
 	run := r.store.run
 	if route.traits&takesCopy != 0 {

@@ -114,6 +114,7 @@ func (s *store) recordOnce(ctx context.Context) error {
 		return errLoading
 	}
 	if seen.IDSum < old.IDSum || seen.end < old.EndOffset {
+		// The log of a former leader must not be taken for a loss.
 		if err := s.cluster.checkEpochCurrent(ctx, seen.epoch); err != nil {
 			return err
 		}
@@ -154,22 +155,6 @@ func (s *store) recordOnce(ctx context.Context) error {
 			"topic", wire.SchemasTopic, "highest_id", old.HighestID)
 	}
 	return nil
-}
-
-var errFormerLeader = errors.New("the topic has a new leader, which this broker has not heard of yet")
-
-// checkEpochCurrent keeps the log of a former leader from being taken for a loss. After a pause, a
-// broker leads until the controller reaches it, and lacks what its successor has committed.
-func (c *Cluster) checkEpochCurrent(ctx context.Context, epoch int32) error {
-	data, _, err := c.ZooKeeper.Get(ctx, znode.StatePath(wire.SchemasTopic, 0))
-	if err != nil {
-		return err
-	}
-	state, err := znode.DecodePartitionState(data)
-	if err == nil && state.LeaderEpoch > epoch {
-		return errFormerLeader
-	}
-	return err
 }
 
 // recordChange follows a committed change. The change stands even if ZooKeeper is down, and

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -106,6 +107,7 @@ type operation struct {
 	decide func(*catalog.Request) (any, error) // may be called repeatedly
 	parses bool
 	byID   bool // it is brief, and may be catalog.Request.Settled
+	prompt bool // it fails rather than wait for a failover, so that a deserializer tries its next address
 }
 
 // decision is the result of an operation at one point of the log.
@@ -114,6 +116,7 @@ type decision struct {
 	err      error
 	records  []catalog.Record
 	settled  bool
+	missed   bool // it rests on the absence of something, which later records may have
 
 	loaded  bool // otherwise it was made on an empty catalog
 	leader  leader
@@ -145,6 +148,8 @@ func (s *store) decide(ctx context.Context, op operation) decision {
 	if d.response, d.err = op.decide(&q); d.err == nil {
 		d.records, d.settled = q.Records, q.Settled
 	}
+	e, rejected := errors.AsType[*catalog.Error](d.err)
+	d.missed = q.Tentative || (rejected && e.Code.Status() == http.StatusNotFound)
 	return d
 }
 
@@ -190,23 +195,18 @@ func (s *store) run(ctx context.Context, op operation) (any, error) {
 			return d.response, nil
 		}
 	}
+
 	var d decision
-	var exists bool
-	err := retry(ctx, func() (err error) {
-		exists, err = s.catchUp(ctx)
-		if err == nil || d.err == nil { // a stale error is not worth deciding twice
-			d = s.decide(ctx, op)
-		}
-		switch {
-		case err != nil && d.loaded && d.err == nil:
-			return nil // stale, or write will catch up
-		case err != nil && hasCode(d.err, catalog.Forbidden):
-			return nil
-		case err == nil && exists != d.loaded:
-			return errNoTopic // it was created or deleted meanwhile
+	began := time.Now()
+	err := retry(ctx, func() error {
+		err := s.decideOnLatest(ctx, op, &d)
+		starting := !d.loaded && (errors.Is(err, errLoading) || errors.Is(err, errNoLeader) || errors.Is(err, errNoTopic))
+		if err != nil && op.prompt && !starting && time.Since(began) >= freshTimeout {
+			return catalog.Errorf(catalog.Timeout, "This broker lacks the schema, but another may have it: %v", err)
 		}
 		return err
 	})
+
 	switch {
 	case err != nil:
 		return nil, err
@@ -214,6 +214,30 @@ func (s *store) run(ctx context.Context, op operation) (any, error) {
 		return s.write(ctx, op, d)
 	}
 	return d.response, d.err
+}
+
+// decideOnLatest replaces d, the result of the previous attempt. It fails if the decision may
+// lack records, unless it is one that may be stale (invariant 3).
+func (s *store) decideOnLatest(ctx context.Context, op operation, d *decision) error {
+	l, _ := s.cluster.leader() // catchUp reports the error
+	exists, err := s.catchUp(ctx)
+	if err == nil || d.err == nil || op.prompt { // a stale error is not worth parsing twice
+		*d = s.decide(ctx, op)
+	}
+
+	switch {
+	case err != nil && d.loaded && d.err == nil && !d.missed:
+		return nil // stale, or write will catch up
+	case err != nil && hasCode(d.err, catalog.Forbidden):
+		return nil
+	case err != nil:
+		return err
+	case exists != d.loaded:
+		return errNoTopic // it was created or deleted meanwhile
+	case exists && d.missed:
+		return s.cluster.checkCurrent(ctx, l, d.offset)
+	}
+	return nil
 }
 
 // runAll is run for an operation whose records may need several batches. It returns the response

@@ -159,16 +159,20 @@ type fetched struct {
 	start, highWatermark int64
 }
 
-// fetch returns batches from offset on. lastEpoch is the leader
-// epoch of the batch before offset, or -1.
-func (c *Cluster) fetch(ctx context.Context, l leader, offset int64, lastEpoch int32, wait time.Duration) (fetched, error) {
+func fetchRequest(l leader, offset int64, lastEpoch int32, wait time.Duration) *kmsg.FetchRequest {
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.CurrentLeaderEpoch, p.FetchOffset, p.LastFetchedEpoch, p.PartitionMaxBytes = l.epoch, offset, lastEpoch, fetchBytes
 	r := kmsg.NewPtrFetchRequest()
 	r.Version, r.ReplicaID, r.SessionEpoch = 12, -1, -1
 	r.MaxWaitMillis, r.MinBytes, r.MaxBytes = int32(wait.Milliseconds()), 1, fetchBytes
 	r.Topics = []kmsg.FetchRequestTopic{{Topic: wire.SchemasTopic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	response, err := c.ask(ctx, l, r)
+	return r
+}
+
+// fetch returns batches from offset on. lastEpoch is the leader
+// epoch of the batch before offset, or -1.
+func (c *Cluster) fetch(ctx context.Context, l leader, offset int64, lastEpoch int32, wait time.Duration) (fetched, error) {
+	response, err := c.ask(ctx, l, fetchRequest(l, offset, lastEpoch, wait))
 	if err != nil {
 		return fetched{}, err
 	}

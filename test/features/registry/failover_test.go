@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"barnabas/test/support/real"
@@ -97,4 +98,41 @@ func TestConcurrentRegistrationsSurviveAKilledLeader(t *testing.T) {
 		}
 	}
 	nodes[leader].AwaitPage(t, "/metrics", "barnabas_registry_subjects 4\n")
+}
+
+func TestALeaderThatIsCutOffNeverDeniesAnID(t *testing.T) {
+	t.Parallel()
+	zookeeper := real.StartKeeper(t)
+	var brokers []*real.BarnabasBroker
+	var apis []api
+	for id := range 2 {
+		address := "127.0.0.1:" + real.FreePort(t)
+		brokers = append(brokers, real.Barnabas(t, id, "zookeeper.connect="+zookeeper.Addr,
+			"schema.registry.listen="+address, "offsets.topic.replication.factor=2", real.PatientPeers))
+		apis = append(apis, at(t, "http://"+address))
+	}
+	apis[0].eventually(`POST /subjects/people-value/versions {"schema":<age>} => {"id":1}`)
+	apis[0].run(`
+		POST /subjects/pets-value/versions {"schema":<legs>} => {"id":2}
+		POST /subjects/:.eu:payments-value/versions {"schema":<cents>} => {"id":1}`)
+	topics, err := kadm.NewClient(kafka(t, []string{brokers[0].Addr})).ListTopics(t.Context(), "_schemas")
+	must(t, err)
+	leader := topics["_schemas"].Partitions[0].Leader
+	follower := brokers[1-leader]
+
+	// Either the follower or ZooKeeper can confirm that there is no other leader.
+	zookeeper.Signal(syscall.SIGSTOP)
+	apis[leader].eventually(`GET /schemas/ids/9 => !40403`)
+	zookeeper.Signal(syscall.SIGCONT)
+	follower.Kill()
+	apis[leader].eventually(`GET /schemas/ids/9 => !40403`)
+
+	// For all that the leader knows, those two now go on without it.
+	zookeeper.Kill()
+	apis[leader].run(`
+		GET /schemas/ids/9 => !50002 another may have it
+		GET /schemas/ids/2?subject=payments-value => !50002 another may have it
+		GET /schemas/ids/1?subject=payments-value => {"schema":<cents>}
+		GET /schemas/ids/1?subject=named-after-a-topic => {"schema":<age>}
+		GET /subjects/people-value/versions/1 => {"id":1}`)
 }
