@@ -23,3 +23,11 @@ func Protoc(t testing.TB, args ...string) *exec.Cmd {
 	cmd.Env = append(cmd.Environ(), "PYTHONPATH="+directory)
 	return cmd
 }
+
+// Wire returns the class path of Square's Wire, with which Confluent's Java serializers parse Protobuf.
+func Wire(t testing.TB) string {
+	t.Helper()
+	need(t, "javac", "javac")
+	need(t, "Wire", filepath.Join(Cache(), "wire", ".complete"))
+	return filepath.Join(Cache(), "wire", "*")
+}
