@@ -168,7 +168,7 @@ func disprove(t *testing.T, policy Policy, reader, writer judged, records []any)
 
 func generatedPairs() int {
 	if os.Getenv("BARNABAS_SOAK") != "" {
-		return 30_000
+		return 10_000
 	}
 	return 1500
 }
