@@ -59,6 +59,7 @@ func handleAPIVersions(b *Broker, q *Request) {
 		}
 		if in.ClusterID != nil && in.ClientSoftwareName == wire.SoftwareName {
 			q.exemptFromQuotas() // a broker's handshake, which precedes requests that are exempt
+			q.Conn.quota.peer = true
 		}
 		in.UnknownTags.Each(func(tag uint32, value []byte) {
 			if tag == wire.PaddingTag {

@@ -16,8 +16,10 @@ type connQuota struct {
 	// Owned by the reading goroutine.
 	client *quota.Client // of the last request
 	exempt bool          // the running handler has called exemptFromQuotas
+	peer   bool          // the connection has sent a broker's handshake
 
 	mutedUntil  atomic.Pointer[time.Time] // nil if not muted
+	mutedLast   atomic.Pointer[time.Time] // the end of the last throttle, until the next request
 	fetchWaited atomic.Bool               // the last fetch was throttled
 }
 
@@ -36,10 +38,24 @@ func (c *Conn) Muted() time.Duration {
 
 func (c *Conn) mute(d time.Duration) {
 	until := time.Now().Add(d)
+	c.quota.mutedLast.Store(&until)
 	for {
 		old := c.quota.mutedUntil.Load()
 		if old != nil && old.After(until) || c.quota.mutedUntil.CompareAndSwap(old, &until) {
 			return
+		}
+	}
+}
+
+// reportWait tells the byte quotas of a client that it has waited out a throttle.
+func (c *connQuota) reportWait(now time.Time) {
+	until := c.mutedLast.Load()
+	if until == nil || until.After(now) || !c.mutedLast.CompareAndSwap(until, nil) {
+		return
+	}
+	for _, kind := range []quota.Kind{quota.Produce, quota.Fetch} {
+		if meter := c.client.Meter(kind); meter != nil {
+			meter.Waited(*until)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"math"
+	"strings"
 	"time"
 
 	"barnabas/internal/protocol/topicname"
@@ -20,7 +21,7 @@ func metered(a API) func(*Broker, *Request) {
 		c := q.Conn
 		// A throttled probe would let a client of the same principal get a broker demoted.
 		probe := a.Key == 18 && string(q.ClientID) == wire.ProbeClientID && b.MayBeBroker(c)
-		exempt := !b.Quotas.Enabled() || probe || c.local
+		exempt := !b.Quotas.Enabled() || probe || c.local || b.fromPeer(q)
 		if exempt || c.SASL != nil && !c.SASL.Authenticated() || interBroker && b.allowsClusterQuietly(q, acl.ClusterAction) {
 			a.Handle(b, q)
 			return
@@ -28,11 +29,23 @@ func metered(a API) func(*Broker, *Request) {
 		start := q.Received
 		q.quotas = b.Quotas.Client(c.quota.client, c.Principal(), q.ClientID, start)
 		c.quota.client, c.quota.exempt = q.quotas, false
+		c.quota.reportWait(start)
 		a.Handle(b, q)
 		if meter := c.quota.client.Meter(quota.Request); meter != nil && !c.quota.exempt {
 			recordTime(meter, start)
 		}
 	}
+}
+
+// fromPeer reports whether a request is another broker's own work, such as a dead letter or a repair.
+// The principal alone does not show that, because clients may share it. Nor does the handshake, which
+// another cluster's link sends too.
+func (b *Broker) fromPeer(q *Request) bool {
+	c := q.Conn
+	if !c.quota.peer || !strings.HasPrefix(q.ClientID, "broker-") {
+		return false
+	}
+	return c.Listener == b.Config.Load().InterBrokerListener() && b.MayBeBroker(c)
 }
 
 func recordTime(meter *quota.Meter, start time.Time) {

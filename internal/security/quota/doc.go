@@ -17,6 +17,8 @@
 //     Further clients share one meter per configured entity.
 //  3. A meter is evicted only when its bucket is full, so eviction forgives
 //     nothing.
+//  4. After quota.window.num idle windows, a byte rate keeps only the debt of its last
+//     request. Clients that left without waiting do not block those that come later.
 //
 // # Precedence
 //

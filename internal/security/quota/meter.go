@@ -17,10 +17,14 @@ type Window struct {
 // Meter measures the usage of one quota. It is safe for concurrent use.
 type Meter struct {
 	maxDelay time.Duration
+	memory   time.Duration // the idle time after which debt expires; 0 if it does not
 	mu       struct {
 		sync.Mutex
 		tokenbucket.Bucket
 		history
+		lastAmount  float64   // of the last request that used anything
+		lastUsed    time.Time // when that was
+		waitedUntil time.Time // see Waited
 	}
 }
 
@@ -29,6 +33,8 @@ func NewMeter(kind Kind, rate float64, w Window) *Meter {
 	m := &Meter{maxDelay: maxDelay}
 	samples := max(1, w.Samples-1) // Kafka's newest sample is incomplete
 	switch kind {
+	case Produce, Fetch:
+		m.memory = time.Duration(min(float64(w.Samples)*float64(w.Size), float64(maxDelay)))
 	case Mutation:
 		samples = w.Samples
 	case Request, Connection:
@@ -43,7 +49,29 @@ func (m *Meter) Record(amount float64, now time.Time) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.Refill(now)
+	m.expireDebtLocked(now)
 	return m.recordLocked(amount, now)
+}
+
+// Waited reports that a client is back after a throttle that ended at the given time. It was not idle
+// until then. Otherwise, steady clients whose requests are far apart would have their debt expire.
+func (m *Meter) Waited(until time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if until.After(m.mu.waitedUntil) {
+		m.mu.waitedUntil = until
+	}
+}
+
+// expireDebtLocked applies invariant 4.
+func (m *Meter) expireDebtLocked(now time.Time) {
+	s := &m.mu
+	unused := now.Sub(s.lastUsed)
+	if m.memory == 0 || unused < m.memory || now.Sub(s.waitedUntil) < m.memory {
+		return
+	}
+	ofLastRequest := s.Capacity() + s.lastAmount - s.Rate*unused.Seconds()
+	s.Used = min(s.Used, max(ofLastRequest, 0))
 }
 
 // Admit is Record, unless the quota is already exceeded or zero: then it counts
@@ -64,11 +92,17 @@ func (m *Meter) Admit(amount float64, now time.Time) (delay time.Duration, ok bo
 func (m *Meter) recordLocked(amount float64, now time.Time) time.Duration {
 	s := &m.mu
 	s.Used += amount
+	if amount > 0 {
+		s.lastAmount = amount
+		s.lastUsed = now
+	}
+
 	delay := throttleTime(&s.Bucket)
 	if delay > m.maxDelay {
 		// A capped delay does not repay the debt, which must not grow forever.
 		delay, s.Used = m.maxDelay, min(s.Used, 2*s.Capacity())
 	}
+
 	s.advance(now, s.Burst)
 	s.current.amount += amount
 	s.current.requests++
@@ -83,6 +117,7 @@ func (m *Meter) Peek(now time.Time) (delay time.Duration, allowance float64) {
 	s.Lock()
 	defer s.Unlock()
 	s.Refill(now)
+	m.expireDebtLocked(now)
 	return min(throttleTime(&s.Bucket), m.maxDelay), max(s.Capacity()-s.Used, s.Rate)
 }
 

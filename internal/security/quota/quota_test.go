@@ -3,6 +3,7 @@ package quota
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -63,6 +64,49 @@ func TestClientRunsAtItsQuotaAfterTheBurst(t *testing.T) {
 		}
 		if took := now.Sub(start).Seconds(); math.Abs(took-90) > 0.01 {
 			t.Errorf("100 MB in requests of %v bytes took %v s, want 90", size, took)
+		}
+	}
+}
+
+func TestOnlyTheLastRequestsDebtOutlastsIdleWindows(t *testing.T) {
+	for _, c := range []struct {
+		kind       Kind
+		last       float64
+		idle, want time.Duration
+	}{
+		{Produce, 900e3, 30 * time.Second, 0},
+		{Fetch, 900e3, 11 * time.Second, 0},
+		{Produce, 900e3, 10 * time.Second, 340 * time.Second},
+		{Produce, 5e6, 30 * time.Second, 20 * time.Second},
+		{Mutation, 900e3, 30 * time.Second, 319 * time.Second}, // Kafka's has a token bucket too
+	} {
+		m := NewMeter(c.kind, 100e3, window)
+		for range 39 {
+			m.Record(900e3, start)
+		}
+		m.Record(c.last, start)
+		m.Record(0, start.Add(c.idle/2)) // an empty response to a fetch
+
+		if got, _ := m.Peek(start.Add(c.idle)); got != c.want {
+			t.Errorf("%v, %v after a request of %v: delay = %v, want %v", c.kind, c.idle, c.last, got, c.want)
+		}
+	}
+}
+
+func TestSteadyClientsKeepToASharedQuota(t *testing.T) {
+	const rate, requests = 100e3, 4000
+	for _, size := range []float64{16e3, 900e3, 5e6} {
+		m := NewMeter(Produce, rate, window)
+		next := slices.Repeat([]time.Time{start}, 40)
+		for range requests {
+			now := next[0]
+			m.Waited(now)
+			next[0] = now.Add(m.Record(size, now))
+			slices.SortFunc(next, time.Time.Compare)
+		}
+
+		if got := requests * size / next[0].Sub(start).Seconds(); got > 1.05*rate {
+			t.Errorf("requests of %v bytes: rate = %.0f, want %v", size, got, rate)
 		}
 	}
 }
