@@ -102,6 +102,9 @@ func (b *Broker) checkDisks(context.Context) ([]problem.Problem, error) {
 		own.Dirs = append(own.Dirs, dir)
 		if d.Full && !d.Offline {
 			cause := fmt.Sprintf("%s on broker %d rejects writes, because its disk is full", d.Path, own.ID)
+			if vfs.LacksInodes(d.Path) {
+				cause += ": it has free bytes, but is out of inodes (df -i)"
+			}
 			remedy := problem.Remedy{
 				Text: "Grow the disk, or remove files from it that are not logs. Writes then resume. " +
 					"If neither is possible, lower a topic's retention, which deletes records and frees their space within seconds.",

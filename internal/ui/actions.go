@@ -99,9 +99,12 @@ func emptyTopic(r *request, in target) (string, error) {
 			return "", invalid("Partition %d is offline. Nothing was deleted.", p.Partition)
 		}
 	}
-	_, err = topics.Empty(r.ctx, r.kafka, in.Name)
+	emptied, err := topics.Empty(r.ctx, r.kafka, in.Name)
 	if errors.Is(err, kerr.PolicyViolation) {
 		err = invalid("Records can be deleted only if the topic's cleanup.policy includes delete.")
+	}
+	if emptied.Caveat != "" {
+		return "Deleted the committed records of " + in.Name + ". " + emptied.Caveat, err
 	}
 	return "Deleted all records of " + in.Name + ". The size drops when the brokers delete its segments.", err
 }

@@ -13,29 +13,68 @@ import (
 )
 
 // Ends returns the high watermarks of all partitions of topics, or an error if one is unknown.
+//
+// A new leader withholds its high watermark until all that it has inherited is committed (KIP-207).
+// Beside full followers that lasts until records are deleted, so such a partition's offset is Latest.
 func Ends(ctx context.Context, k *kgo.Client, names ...string) (kadm.Offsets, error) {
 	if len(names) == 0 { // kadm would list every topic
 		return nil, nil
 	}
-	ends, err := kadm.NewClient(k).ListEndOffsets(ctx, names...)
-	if err := cmp.Or(err, ends.Error()); err != nil {
+	details, err := kadm.NewClient(k).ListTopicsWithInternal(ctx, names...)
+	if err := cmp.Or(err, details.Error()); err != nil {
 		return nil, err
 	}
-	return ends.Offsets(), nil
-}
-
-// Empty deletes all records of topics, and returns the results with the first failure. It deletes
-// nothing unless the end of every partition is known.
-func Empty(ctx context.Context, k *kgo.Client, names ...string) ([]kadm.DeleteRecordsResponse, error) {
-	ends, err := Ends(ctx, k, names...)
+	ends, err := Offsets(ctx, k, details.TopicsSet(), Latest)
 	if err != nil {
 		return nil, err
 	}
+
+	var offsets kadm.Offsets
+	ends.Each(func(o kadm.ListedOffset) {
+		switch {
+		case errors.Is(o.Err, kerr.OffsetNotAvailable):
+			o.Offset = Latest
+		case o.Err != nil:
+			err = o.Err
+		}
+		offsets.AddOffset(o.Topic, o.Partition, o.Offset, o.LeaderEpoch)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return offsets, nil
+}
+
+// Emptied is the result of Empty.
+type Emptied struct {
+	Results []kadm.DeleteRecordsResponse
+	// Caveat names the partitions that are known to keep records, or is "".
+	Caveat string
+}
+
+// Empty deletes all committed records of topics, and returns the results with the first failure. It
+// deletes nothing unless the leader of every partition has responded.
+func Empty(ctx context.Context, k *kgo.Client, names ...string) (Emptied, error) {
+	ends, err := Ends(ctx, k, names...)
+	if err != nil {
+		return Emptied{}, err
+	}
+
 	results, err := DeleteRecords(ctx, k, ends)
+	var uncommitted []string
 	for _, r := range results {
 		err = cmp.Or(err, r.Err)
+		if r.Err == nil && ends[r.Topic][r.Partition].At == Latest {
+			uncommitted = append(uncommitted, fmt.Sprintf("%s-%d", r.Topic, r.Partition))
+		}
 	}
-	return results, err
+
+	emptied := Emptied{Results: results}
+	if len(uncommitted) > 0 {
+		emptied.Caveat = fmt.Sprintf("The newest records of %s remain, because the leader has not committed them yet. "+
+			"Empty the topic again once its replicas are in sync.", strings.Join(uncommitted, ", "))
+	}
+	return emptied, err
 }
 
 // DeleteRecords deletes the records below offsets, of which Latest means all. The error is set
@@ -69,6 +108,9 @@ type Range struct {
 func PlanDeletion(ctx context.Context, k *kgo.Client, below kadm.Offsets) ([]Range, error) {
 	set := below.TopicsSet()
 	starts, ends, err := bounds(ctx, k, set)
+	if errors.Is(err, kerr.OffsetNotAvailable) {
+		return nil, fmt.Errorf("a new leader does not report its end offset yet, so there is no preview; the deletion itself does not need it: %w", err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/replica"
 	"barnabas/internal/replica/delivery"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/vfs"
 	"barnabas/internal/tier"
 )
 
@@ -164,6 +165,12 @@ func (e *Explainer) whyDisks(topic string) (reasons []string) {
 	slices.Sort(led)
 	slices.Sort(followed)
 	cause := fmt.Sprintf("Broker %d: the disk of %v is almost full", e.o.BrokerID, full)
+	for _, dir := range full {
+		if vfs.LacksInodes(dir) && len(led)+len(followed) > 0 {
+			reasons = append(reasons, fmt.Sprintf("Broker %d: the disk of %s has free bytes, but is out of inodes (df -i). "+
+				"Remove other programs' files from it, or delete topics or segments.", e.o.BrokerID, dir))
+		}
+	}
 	if len(led) > 0 {
 		reasons = append(reasons, fmt.Sprintf("%s: partitions %v reject writes until disk space is freed.", cause, led))
 	}

@@ -43,6 +43,15 @@ func spaceOf(st *unix.Statfs_t) (free, total int64, err error) {
 	return min(int64(st.Bavail)*blockSize(st), inodeSpace(st)), int64(st.Blocks) * blockSize(st), nil
 }
 
+// LacksInodes reports whether a file system's free space is limited by its last inodes, and not by its bytes.
+func LacksInodes(dir string) bool {
+	var st unix.Statfs_t
+	if unix.Statfs(dir, &st) != nil {
+		return false
+	}
+	return inodeSpace(&st) < int64(st.Bavail)*blockSize(&st)
+}
+
 // Reserved returns the free bytes of a file system that only root may use, or 0 if that is unknown.
 func Reserved(dir string) int64 {
 	var st unix.Statfs_t

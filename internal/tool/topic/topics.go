@@ -455,7 +455,12 @@ func emptyTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 		}
 		return previewDeletion(c, k, ends)
 	}
-	results, err := topics.Empty(c.Context, k, names...)
+
+	emptied, err := topics.Empty(c.Context, k, names...)
+	if emptied.Caveat != "" {
+		c.Notef("%s", emptied.Caveat)
+	}
+	results := emptied.Results
 	for _, r := range results {
 		if err != nil && r.Err == nil { // the failure of another partition must not hide this
 			c.Notef("Emptied partition %s-%d.", r.Topic, r.Partition)

@@ -28,29 +28,57 @@ func smallDisk(t *testing.T) string {
 	return disk
 }
 
-func TestFollowersThatFillWithinTheFirstSegmentAreFreed(t *testing.T) {
-	t.Parallel()
-	smallFollowers := func(_ testing.TB, n *fixture.Node) {
+func smallFollowers(t *testing.T) fixture.Option {
+	return func(_ testing.TB, n *fixture.Node) {
 		if n.ID > 1 {
 			fixture.InDir(smallDisk(t))(t, n)
 		}
 	}
-	c := fixture.Start(t, 3, smallFollowers, fixture.With("min.insync.replicas=2", real.PatientPeers))
+}
+
+// fillFollowers writes to clicks until the disks of smallFollowers are full.
+func fillFollowers(c *fixture.Cluster) {
+	producer := c.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
+	defer producer.Close()
+	for range 128 { // the client retries those that do not fit until it is closed
+		producer.Produce(c.T().Context(), &kgo.Record{Topic: "clicks", Value: make([]byte, 512<<10)}, nil)
+	}
+	c.Await("why clicks", "Broker 2: the disk", "Broker 3: the disk")
+}
+
+func TestFollowersThatFillWithinTheFirstSegmentAreFreed(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 3, smallFollowers(t), fixture.With("min.insync.replicas=2", real.PatientPeers))
 	c.Run("topics create --topic orders --replica-assignment 1:2:3")
 	c.Run("topics create --topic clicks --replica-assignment 1:2:3")
 	for _, cure := range []string{"topics empty clicks", "configs alter clicks --add-config retention.ms=1000"} {
-		producer := c.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
-		for range 128 { // the client retries those that do not fit until it is closed
-			producer.Produce(t.Context(), &kgo.Record{Topic: "clicks", Value: make([]byte, 512<<10)}, nil)
-		}
-		c.Await("why clicks", "Broker 2: the disk", "Broker 3: the disk")
-		producer.Close()
+		fillFollowers(c)
 		c.Run(cure)
 		c.AwaitGone("why clicks", "is almost full")
 		c.AwaitISR("clicks", 1, 3)
 		c.Produce("orders", "order=")
 	}
 	fixture.Equal(t, c.Read("orders", 0), "0:order=", "1:order=")
+}
+
+// The new leader has inherited records that it cannot commit, so it does not report its end offset.
+func TestATopicWithFullFollowersIsEmptiedAfterARestart(t *testing.T) {
+	t.Parallel()
+	c := fixture.StartOn(t, fixture.Standalone, 3, smallFollowers(t),
+		fixture.With("min.insync.replicas=2", "log.initial.task.delay.ms=0", "zookeeper.session.timeout.ms=30000", real.PatientPeers))
+	c.AwaitLiveBrokers(3)
+	c.Run("topics create --topic clicks --replica-assignment 1:2:3")
+	fillFollowers(c)
+	for id := 3; id >= 1; id-- {
+		c.Node(id).Stop()
+	}
+	c.Start(c.Node(1))
+	c.Via(c.Node(1)).Await("topics describe clicks", "Leader: 1")
+	c.Start(c.Node(2), c.Node(3))
+
+	c.Succeeds("topics empty clicks", "The newest records of clicks-0 remain")
+	c.AwaitGone("why clicks", "is almost full")
+	c.AwaitISR("clicks", 1, 3)
 }
 
 func TestDeleteRecordsReachesAFullReplica(t *testing.T) {

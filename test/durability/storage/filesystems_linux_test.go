@@ -174,6 +174,7 @@ func TestABrokerOutlastsANeighborThatUsesUpTheInodes(t *testing.T) {
 		}
 		return err != nil
 	})
+	c.Await("why t", "out of inodes")
 	c.Try("topics create --topic late") // its log cannot be made
 	if got := c.Read("t", 0); len(got) != accepted {
 		t.Fatalf("%d of %d records", len(got), accepted)
