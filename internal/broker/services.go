@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"runtime"
 	"time"
 
 	"barnabas/internal/api"
@@ -20,6 +21,7 @@ import (
 	"barnabas/internal/service/tiering"
 	"barnabas/internal/service/transactions"
 	"barnabas/internal/service/why"
+	"barnabas/internal/sys/admission"
 )
 
 // newServices builds the services of the handlers. Each is complete once it is constructed.
@@ -51,6 +53,7 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 	configs := configstore.New(configstore.Options{
 		BrokerID: id, Config: b.config, Metadata: b.metadata, ZooKeeper: store,
 		Tiering: tierPolicy, CheckConfig: b.checkChange, Logger: log,
+		Machine: config.Machine{Cores: runtime.GOMAXPROCS(0), MemoryLimit: admission.MemoryLimit()},
 	})
 
 	verifier := transactions.NewVerifier(transactions.VerifierOptions{

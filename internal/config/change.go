@@ -40,7 +40,7 @@ func (b *Broker) With(perBroker, clusterWide map[string]string) (*Broker, error)
 
 // Alter is With for a client's request. It also rejects changes that are too large
 // relative to the current snapshot or not allowed for an open listener.
-func (b *Broker) Alter(perBroker, clusterWide map[string]string) (*Broker, error) {
+func (b *Broker) Alter(perBroker, clusterWide map[string]string, m Machine) (*Broker, error) {
 	var p problems
 	b.checkNewReferences(&p, perBroker, b.perBroker)
 	b.checkNewReferences(&p, clusterWide, b.clusterWide)
@@ -51,7 +51,7 @@ func (b *Broker) Alter(perBroker, clusterWide map[string]string) (*Broker, error
 	if err != nil {
 		return nil, err
 	}
-	b.checkThreads(&p, next)
+	b.checkThreads(&p, next, m)
 	b.checkOpenListeners(&p, next)
 	if err := p.err(); err != nil {
 		return nil, err
@@ -93,29 +93,6 @@ func needsBroker(d *Definition, key string) bool {
 		return false
 	}
 	return d.Mode == PerBroker || strings.HasPrefix(key, listenerPrefix)
-}
-
-// stepKeys may only be halved or doubled at a time (DynamicThreadPool,
-// LogCleaner).
-var stepKeys = []string{
-	"background.threads", "log.cleaner.threads", "num.io.threads", "num.network.threads",
-	"num.recovery.threads.per.data.dir", "num.replica.fetchers",
-}
-
-func (b *Broker) checkThreads(p *problems, next *Broker) {
-	for _, key := range stepKeys {
-		old, now := b.Int64(key), next.Int64(key)
-		text := fmt.Sprintf("Dynamic thread count update validation failed for %s=%d, value should ", key, now)
-		switch {
-		case now == old:
-		case now <= 0:
-			p.add(TooFarAtOnce, key, text+"be at least 1")
-		case now < old/2:
-			p.add(TooFarAtOnce, key, text+fmt.Sprintf("be at least half the current value %d", old))
-		case now > old*2:
-			p.add(TooFarAtOnce, key, text+fmt.Sprintf("not be greater than double the current value %d", old))
-		}
-	}
 }
 
 // checkOpenListeners rejects a change of an existing listener's security protocol

@@ -77,9 +77,9 @@ func TestDynamicChangesAreRejectedAsInKafka(t *testing.T) {
 	for _, test := range tests {
 		var err error
 		if test.perBroker {
-			_, err = b.Alter(pairs(test.change), nil)
+			_, err = b.Alter(pairs(test.change), nil, Machine{})
 		} else {
-			_, err = b.Alter(nil, pairs(test.change))
+			_, err = b.Alter(nil, pairs(test.change), Machine{})
 		}
 		switch e := First(err); {
 		case test.want == "" && err != nil:

@@ -18,7 +18,7 @@ func TestStaticReferencesAreResolvedOrRejected(t *testing.T) {
 	if err != nil || len(warnings) > 0 || b.Int("num.partitions") != 7 {
 		t.Fatalf("got %v, %v", warnings, err)
 	}
-	if _, err := b.Alter(pairs("ssl.protocol=${env:TEST_PARTITIONS}"), nil); err == nil {
+	if _, err := b.Alter(pairs("ssl.protocol=${env:TEST_PARTITIONS}"), nil, Machine{}); err == nil {
 		t.Error("a client may copy a secret into a visible property")
 	}
 	b, warnings = b.WithStored(nil, map[string]string{"max.connections": "${env:TEST_PARTITIONS}"})
@@ -69,7 +69,7 @@ func TestClientsCannotWidenTheUseOfProviders(t *testing.T) {
 		declare("new") + "listener.name.a.ssl.key.password=${new:TEST_OTHER}":                false,
 		"listener.name.a.oauthbearer.sasl.oauthbearer.clock.skew.seconds=${env:TEST_LISTED}": false,
 	} {
-		if _, err := b.Alter(pairs(layer), nil); (err == nil) != accepted {
+		if _, err := b.Alter(pairs(layer), nil, Machine{}); (err == nil) != accepted {
 			t.Errorf("%s: got %v", layer, err)
 		}
 	}
@@ -87,7 +87,7 @@ func TestJVMOptionLimitsTheProviderClasses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := b.Alter(pairs(layer), nil); (err == nil) != accepted {
+		if _, err := b.Alter(pairs(layer), nil, Machine{}); (err == nil) != accepted {
 			t.Errorf("%s, dynamic: got %v", list, err)
 		}
 	}

@@ -4,7 +4,7 @@ import "testing"
 
 func TestMechanismKeysHaveNoClusterDefault(t *testing.T) {
 	for _, setting := range []string{"plain.sasl.jaas.config=x", "listener.name.a.oauthbearer.sasl.oauthbearer.expected.issuer=x"} {
-		if _, err := mustBroker(t, nil).Alter(nil, pairs(setting)); err == nil || First(err).Kind != NeedsBroker {
+		if _, err := mustBroker(t, nil).Alter(nil, pairs(setting), Machine{}); err == nil || First(err).Kind != NeedsBroker {
 			t.Errorf("%s: got %v", setting, err)
 		}
 	}

@@ -5,7 +5,7 @@ import "barnabas/internal/config"
 // The parts of the memory limit that the cleaner's offset maps may take. While a map grows,
 // it needs half as much again.
 const (
-	defaultMapShare = 8
+	defaultMapShare = config.OffsetMapShare
 	largestMapShare = 3
 )
 
@@ -28,22 +28,6 @@ func (m *Manager) offsetMapBytes(b *config.Broker) int64 {
 	return min(wanted, most)
 }
 
-// Unless a property says otherwise, a cleaner thread runs for every coresPerCleaner cores.
-const (
-	coresPerCleaner = 8
-	mostCleaners    = 4
-)
-
-// cleanerThreads returns the number of cleaner threads. Those beyond log.cleaner.threads each have a
-// whole offset map, so that no log needs more passes, and run only if the maps fit their share together.
 func (m *Manager) cleanerThreads(b *config.Broker) int {
-	const threads, buffer = "log.cleaner.threads", "log.cleaner.dedupe.buffer.size"
-	if b.IsSet(threads) || b.IsSet(buffer) {
-		return b.Int(threads)
-	}
-	n := int64(min(m.o.Cores/coresPerCleaner, mostCleaners))
-	if m.o.MemoryLimit > 0 {
-		n = min(n, m.o.MemoryLimit/defaultMapShare/b.Int64(buffer))
-	}
-	return int(max(n, 1))
+	return b.CleanerThreads(config.Machine{Cores: m.o.Cores, MemoryLimit: m.o.MemoryLimit})
 }

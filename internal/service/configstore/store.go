@@ -34,6 +34,7 @@ type ZooKeeper interface {
 type Options struct {
 	BrokerID  int32
 	Config    *config.Dynamic
+	Machine   config.Machine
 	Metadata  *metadata.Cache
 	ZooKeeper ZooKeeper
 	Tiering   *tiering.Policy
@@ -167,7 +168,7 @@ func (s *Store) EncodeBroker(ctx context.Context, e znode.ConfigEntity, props ma
 	if e.Default {
 		perBroker, clusterWide = stored, props
 	}
-	next, err := s.o.Config.Load().Alter(perBroker, clusterWide)
+	next, err := s.o.Config.Load().Alter(perBroker, clusterWide, s.o.Machine)
 	if err != nil {
 		return nil, service.Reject(wire.InvalidRequest, config.First(err).Text)
 	}
