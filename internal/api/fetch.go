@@ -73,6 +73,7 @@ type fetching struct {
 	code    wire.Code // the top-level error
 
 	downloading bool // some partition waits for remote records
+	cold        coldReads
 
 	body wire.Reader // of a session's request, while it is queued
 	wait fetchWait

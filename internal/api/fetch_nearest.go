@@ -45,13 +45,9 @@ func (f *fetching) countThrottled() {
 	if f.replica < 0 {
 		return
 	}
-	bytes := 0
 	for i := range f.results {
-		if d := &f.results[i]; d.size() > 0 && d.of.part.Throttled() {
-			bytes += d.size()
+		if d := &f.results[i]; d.size() > 0 {
+			d.of.part.SentToFollower(f.replica, d.from, d.size())
 		}
-	}
-	if bytes > 0 {
-		f.b.Replicas.RecordThrottled(bytes)
 	}
 }

@@ -98,10 +98,15 @@ func (p *fetchPartition) rewind() {
 
 // readRecords reads a follower's records from d.from on.
 func (f *fetching) readRecords(d *fetched, log *storage.Log, maxBytes int, minOne bool) (slice storage.Slice, err error) {
-	if !f.mode.Pipelined() {
-		return log.ReadForFollower(d.from, maxBytes, d.bound, minOne)
+	switch {
+	case f.mode.Pipelined():
+		slice, d.next, err = log.ReadWhole(d.from, maxBytes, d.bound, minOne)
+	case d.of.part.Throttled():
+		// A partial batch is sent again. Beside many writes, those bytes could use up the whole rate.
+		slice, _, err = log.ReadWhole(d.from, maxBytes, d.bound, minOne)
+	default:
+		slice, err = log.ReadForFollower(d.from, maxBytes, d.bound, minOne)
 	}
-	slice, d.next, err = log.ReadWhole(d.from, maxBytes, d.bound, minOne)
 	return slice, err
 }
 

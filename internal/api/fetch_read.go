@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"slices"
 
 	"barnabas/internal/protocol/wire"
@@ -12,38 +13,59 @@ import (
 func (f *fetching) read() {
 	f.dropResults()
 	f.reauthorize()
-	left, minOne := f.maxBytes, f.q.Version >= 3
 	if !f.incremental { // each partition has a result
 		f.results = slices.Grow(f.results, len(f.set.list))
 	}
-	for _, p := range f.set.take(f.incremental) {
-		if f.incremental && left <= 0 && !minOne {
+
+	partitions := f.set.take(f.incremental)
+	var first fetched
+	if p := f.beginColdReads(partitions); p != nil {
+		first = f.readNext(p)
+	}
+
+	for _, p := range partitions {
+		var d fetched
+		switch {
+		case p == first.of:
+			d = first
+		case f.incremental && f.bytes >= f.maxBytes && !f.minOne():
 			f.set.mark(p) // next time
 			continue
+		default:
+			d = f.readNext(p)
 		}
-		d := newFetched(p)
-		f.readPartitionOf(&d, left, minOne)
-		if f.incremental && !d.mustRespond() {
-			if d.again() {
-				f.set.mark(p)
-			}
-			continue
+
+		if f.set.persistent && d.size() == 0 && d.again() {
+			f.set.mark(p)
 		}
-		if n := d.size() + d.slice.Spared; n > 0 {
-			left -= n
-			f.bytes += n
-			minOne = false
+		if !f.incremental || d.mustRespond() {
+			f.urgent = f.urgent || d.urgent()
+			f.results = append(f.results, d)
 		}
-		f.urgent = f.urgent || d.urgent()
-		f.results = append(f.results, d)
 	}
+	f.endColdReads()
+
+	// Partitions with records queue behind those that got none.
 	if f.set.persistent {
-		for i := range f.results { // queue them behind the partitions that were not read
-			if d := &f.results[i]; d.again() {
+		for i := range f.results {
+			if d := &f.results[i]; d.size() > 0 && d.again() {
 				f.set.mark(d.of)
 			}
 		}
 	}
+}
+
+// minOne reports whether the next batch is returned even if it exceeds the limits.
+func (f *fetching) minOne() bool { return f.q.Version >= 3 && f.bytes == 0 }
+
+// readNext reads a partition into the room that the response has left.
+func (f *fetching) readNext(p *fetchPartition) fetched {
+	d := newFetched(p)
+	f.readPartitionOf(&d, f.maxBytes-f.bytes, f.minOne())
+	if !f.incremental || d.mustRespond() {
+		f.bytes += d.size() + d.slice.Spared
+	}
+	return d
 }
 
 // dropResults releases the results of an earlier read.
@@ -185,10 +207,7 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 		if err != nil {
 			return storage.Code(err)
 		}
-		if slice.FirstIncomplete {
-			slice.Release()
-			slice = storage.Slice{}
-		} else if slice.Len == 0 && (minOne || left > 0) {
+		if slice.Len == 0 && !slice.FirstIncomplete && (minOne || left > 0) {
 			p.part.FetchedNothing(d.from)
 		}
 		d.slice = slice
@@ -229,11 +248,18 @@ func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) 
 	if d.diverging.Epoch >= 0 || p.offset == upTo {
 		return wire.None
 	}
-	slice, err := records.Read(p.offset, min(max(p.maxBytes, 0), max(left, 0)), upTo, minOne)
+
+	slice, err := f.readForConsumer(d, log, records, min(max(p.maxBytes, 0), max(left, 0)), minOne)
+	if errors.Is(err, storage.ErrOverBudget) {
+		return wire.None
+	}
 	if err != nil {
 		return f.readFailed(d, err)
 	}
-	if slice.Len == 0 && !slice.FirstIncomplete && (minOne || min(left, p.maxBytes) > 0) && f.replica == -1 && p.offset < upTo && upTo == log.EndOffset() {
+
+	hadRoom := !slice.FirstIncomplete && (minOne || min(left, p.maxBytes) > 0)
+	inGap := slice.Len == 0 && hadRoom && p.offset < upTo
+	if inGap && f.replica == -1 && upTo == log.EndOffset() {
 		p.part.ConsumerFetchedNothing(p.offset)
 	}
 	if slice.FirstIncomplete && f.q.Version >= 3 {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
@@ -15,6 +16,8 @@ type fetchSession struct {
 	set    fetchSet
 	byName map[string]map[int32]*fetchPartition
 	byID   map[wire.UUID]map[int32]*fetchPartition
+
+	coldTurn atomic.Pointer[coldTurn]
 
 	mu struct {
 		sync.Mutex // not held while the cache is called or a partition is read

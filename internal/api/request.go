@@ -3,6 +3,7 @@ package api
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"barnabas/internal/cluster/health"
@@ -56,6 +57,9 @@ type Conn struct {
 
 	// referred is when an excluded broker first responded to Metadata; owned by the reading goroutine.
 	referred time.Time
+
+	// coldTurn serves the fetches that have no session.
+	coldTurn atomic.Pointer[coldTurn]
 
 	quota connQuota
 	local bool // of Broker.Local

@@ -23,6 +23,21 @@ var balanceDefinitions = []Definition{
 // ThrottleMarkerPrefix begins the dynamic keys that mark a throttle as temporary.
 const ThrottleMarkerPrefix = "balance.owned."
 
+// ThrottleMarker returns the key that marks a value of a throttle's rate.
+func ThrottleMarker(key, rate string) string { return ThrottleMarkerPrefix + key + "." + rate }
+
+// ThrottleIsMarked reports whether the rate in effect was set by the balancer or one of its commands.
+// Such a rate limits only the backlog of a move. Any other has Kafka's meaning.
+func (b *Broker) ThrottleIsMarked(key string) bool {
+	rate, set := b.clusterWide[key]
+	_, overridden := b.perBroker[key]
+	if !set || overridden {
+		return false
+	}
+	_, marked := b.clusterWide[ThrottleMarker(key, rate)]
+	return marked
+}
+
 const cordonKey = "cordoned.log.dirs"
 
 // Cordoned reports whether cordoned.log.dirs includes a log directory.

@@ -98,4 +98,6 @@
 //     only briefly. Its position is reported once it has ended; see fetch_append.go.
 //  20. A leader's high watermark passes a record only after the fsync that it needs. Except with acks=0,
 //     that runs on a goroutine of the Manager; see leader_sync.go.
+//  21. Under a marked throttle, a replica's lag falls at any write rate: only its backlog counts
+//     against the rate, and nothing does while the high watermark waits for it.
 package replica

@@ -73,6 +73,7 @@ type fetcher struct {
 	waited  atomic.Int64 // 0 unless a response is awaited; advanced by Manager.OverdueLeaders
 
 	// Guarded by fetchers.mu.
+	assigned    partitionCounts
 	pending     map[*Partition]*View // latest view of each changed partition; nil removes it
 	interrupt   context.CancelFunc   // cancels the fetch in flight; nil if there is none
 	flight      inFlight             // the fetch that interrupt cancels
@@ -109,6 +110,8 @@ type followed struct {
 	awaitsLeader, leaderResponded bool // see prepareToFetch
 
 	postponed *postponedTruncation
+
+	move followerMove
 
 	fetchOnce bool      // although the disk is full; see followStartOffsets
 	fullSince time.Time // when it began to wait for disk space, after its last fetch
@@ -502,10 +505,7 @@ func (f *fetcher) appended(c *followed, d *partitionData, at position, err error
 		return
 	}
 	f.m.counters.ReplicationBytesIn.Add(int64(len(d.set)))
-	if len(d.set) > 0 && c.p.followerThrottled() {
-		f.m.following.record(len(d.set), f.m.o.Now())
-		f.response.throttled = f.response.throttled || d.hw > at.end
-	}
+	f.countThrottled(c, d, at)
 	if at.start < d.start && d.start <= at.end {
 		f.raiseStart(c, d.start)
 	}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -17,7 +18,7 @@ type fetchers struct {
 	mu struct {
 		sync.Mutex
 		all   map[fetcherKey]*fetcher
-		where map[*Partition]*fetcher
+		where map[*Partition]assignment
 	}
 }
 
@@ -26,10 +27,34 @@ type fetcherKey struct {
 	n      int
 }
 
+// assignment lasts while the partition's leader and the number of fetchers stay the same.
+type assignment struct {
+	*fetcher
+	among int // the number of fetchers per leader when it was chosen
+}
+
+// partitionCounts counts the partitions that are assigned to a fetcher.
+type partitionCounts struct {
+	total   int
+	byTopic map[string]int
+}
+
+func (c *partitionCounts) add(topic string, n int) {
+	c.total += n
+	c.byTopic[topic] += n
+	if c.byTopic[topic] == 0 {
+		delete(c.byTopic, topic)
+	}
+}
+
+func (c *partitionCounts) less(other *partitionCounts, topic string) bool {
+	return cmp.Or(c.byTopic[topic]-other.byTopic[topic], c.total-other.total) < 0
+}
+
 func newFetchers(m *Manager) *fetchers {
 	s := &fetchers{m: m}
 	s.mu.all = map[fetcherKey]*fetcher{}
-	s.mu.where = map[*Partition]*fetcher{}
+	s.mu.where = map[*Partition]assignment{}
 	return s
 }
 
@@ -38,56 +63,50 @@ func newFetchers(m *Manager) *fetchers {
 func (s *fetchers) update(p *Partition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	v, old := p.view.Load(), s.mu.where[p]
 	leaves := s.m.leaving.Load() && !slices.Contains(v.ISR, s.m.o.BrokerID)
-	if v.Role != Follower || v.LeaderID < 0 || leaves {
-		if old != nil {
-			delete(s.mu.where, p)
-			old.changeLocked(p, nil)
-		}
+	follows := v.Role == Follower && v.LeaderID >= 0 && !leaves
+	count := s.m.cluster.fetchersPerLeader()
+	running := old.fetcher != nil && s.mu.all[old.key] == old.fetcher
+	if follows && running && old.among == count && old.key.leader == v.LeaderID {
+		old.changeLocked(p, v)
 		return
 	}
-	key := fetcherKey{v.LeaderID, fetcherOf(p, s.count())}
-	f := s.mu.all[key]
-	if f == nil {
-		f = s.startLocked(key)
+
+	if old.fetcher != nil {
+		delete(s.mu.where, p)
+		old.assigned.add(p.Topic, -1)
+		old.changeLocked(p, nil) // which the view replaces if the same fetcher is chosen again
 	}
-	if old != nil && old != f {
-		old.changeLocked(p, nil)
+	if follows {
+		f := s.leastLoadedLocked(v.LeaderID, count, p.Topic)
+		s.mu.where[p] = assignment{f, count}
+		f.assigned.add(p.Topic, 1)
+		f.changeLocked(p, v)
 	}
-	s.mu.where[p] = f
-	f.changeLocked(p, v)
 }
 
-// A fetcher receives, checks and writes in turn, so it keeps at most one core busy. Unless
-// num.replica.fetchers is set, each leader gets one for every so many cores and bytes of memory.
-const (
-	coresPerFetcher  = 4
-	memoryPerFetcher = 512 << 20
-	mostFetchers     = 4
-)
-
-func (s *fetchers) count() int { return s.m.cluster.fetchersPerLeader() }
+// leastLoadedLocked returns the leader's fetcher with the fewest partitions of a topic, and then of all
+// topics. Kafka hashes the partition's number instead. But a leader has every nth partition, so all of
+// them can get the same fetcher.
+func (s *fetchers) leastLoadedLocked(leader int32, count int, topic string) *fetcher {
+	var best *fetcher
+	for n := range count {
+		key := fetcherKey{leader, n}
+		f := s.mu.all[key]
+		if f == nil {
+			return s.startLocked(key)
+		}
+		if best == nil || f.assigned.less(&best.assigned, topic) {
+			best = f
+		}
+	}
+	return best
+}
 
 func (c *Cluster) fetchersPerLeader() int {
-	const key = "num.replica.fetchers"
-	if b := c.Config.Load(); b.IsSet(key) {
-		return max(1, b.Int(key))
-	}
-	return int(max(1, min(int64(c.Cores/coresPerFetcher), c.MemoryLimit/memoryPerFetcher, mostFetchers)))
-}
-
-// fetcherOf spreads partitions as Kafka does (AbstractFetcherManager.getFetcherId).
-func fetcherOf(p *Partition, count int) int {
-	h := int32(0)
-	for _, c := range p.Topic { // topic names are ASCII
-		h = 31*h + c
-	}
-	h = 31*h + p.Index
-	if h == -1<<31 {
-		h = 0
-	}
-	return int(max(h, -h)) % count
+	return c.Config.Load().FetchersPerLeader(config.Machine{Cores: c.Cores, MemoryLimit: c.MemoryLimit})
 }
 
 func (s *fetchers) startLocked(key fetcherKey) *fetcher {
@@ -106,6 +125,7 @@ func (s *fetchers) startLocked(key fetcherKey) *fetcher {
 		ids:         map[[16]byte]*followedTopic{},
 	}
 	f.pending = map[*Partition]*View{}
+	f.assigned.byTopic = map[string]int{}
 	s.mu.all[key] = f
 	s.m.work.Go(func() { f.run(s.m.ctx) })
 	return f

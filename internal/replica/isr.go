@@ -22,6 +22,8 @@ type follower struct {
 	// goal is the log end offset that the leader had at goalAt; see pursue.
 	goal   int64
 	goalAt time.Time
+
+	move leaderMove
 }
 
 // FollowerSession is a follower's fetch session. An incremental fetch implies that the

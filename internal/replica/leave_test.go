@@ -46,8 +46,8 @@ func TestPartitionsAreRedistributedOverAnotherNumberOfFetchers(t *testing.T) {
 	s := newScripted(t)
 	s.reject = wire.NotLeaderOrFollower // what is copied is not of interest
 	m := following(t, s, config.LatestIBP)
-	s.lead(m, 0, 1, 2, 3, 4, 5)
-	for _, count := range []int{3, 1, 2} {
+	s.lead(m, 0, 12, 24, 36, 48, 60) // the share of one of twelve brokers
+	for _, count := range []int{3, 1, 2, 4, 6} {
 		if err := m.cluster.Config.Update(nil, map[string]string{"num.replica.fetchers": strconv.Itoa(count)}); err != nil {
 			t.Fatal(err)
 		}
@@ -55,10 +55,10 @@ func TestPartitionsAreRedistributedOverAnotherNumberOfFetchers(t *testing.T) {
 		used := map[*fetcher]bool{}
 		m.fetchers.mu.Lock()
 		for p, f := range m.fetchers.mu.where {
-			if f.key.n != fetcherOf(p, count) {
+			if f.key.n >= count {
 				t.Errorf("with %d fetchers %s is at number %d", count, p.TopicPartition, f.key.n)
 			}
-			used[f] = true
+			used[f.fetcher] = true
 		}
 		m.fetchers.mu.Unlock()
 		if len(used) != count {

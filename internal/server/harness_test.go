@@ -64,6 +64,12 @@ func start(tb testing.TB, set ...func(*Options)) *harness {
 // startWith is start with more broker properties.
 func startWith(tb testing.TB, more map[string]string, set ...func(*Options)) *harness {
 	tb.Helper()
+	return startOnStorage(tb, storage.Options{}, more, set...)
+}
+
+// startOnStorage is startWith with the FS and Manual of disk.
+func startOnStorage(tb testing.TB, disk storage.Options, more map[string]string, set ...func(*Options)) *harness {
+	tb.Helper()
 	h := &harness{tb: tb, log: &lines{}}
 	log := slog.New(slog.NewTextHandler(h.log, nil))
 	dir := tb.TempDir()
@@ -74,7 +80,9 @@ func startWith(tb testing.TB, more map[string]string, set ...func(*Options)) *ha
 		tb.Fatal(err)
 	}
 	h.config = c
-	h.storage, err = storage.Open(storage.Options{Dirs: []string{dir}, Config: c, BrokerID: 1, ClusterID: "c", Logger: log})
+	h.storage, err = storage.Open(storage.Options{
+		Dirs: []string{dir}, FS: disk.FS, Manual: disk.Manual, Config: c, BrokerID: 1, ClusterID: "c", Logger: log,
+	})
 	if err != nil {
 		tb.Fatal(err)
 	}

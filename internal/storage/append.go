@@ -359,6 +359,9 @@ func (l *Log) applyLocked(b record.Batch, m producerstate.Marker) {
 	}
 }
 
+// AppendedBytes returns how much this process has appended to the log. It never decreases.
+func (l *Log) AppendedBytes() int64 { return l.appended.Load() }
+
 // afterAppend schedules a background flush once enough is unsynced, and waits for an
 // fsync if a flush.messages above 1 is reached, which CommitEnd does not wait for.
 func (l *Log) afterAppend(info AppendInfo, bytes int) error {
@@ -366,6 +369,7 @@ func (l *Log) afterAppend(info AppendInfo, bytes int) error {
 		return nil
 	}
 	l.dir().appended(bytes)
+	l.appended.Add(int64(bytes))
 	n := l.unflushed.Add(info.LastOffset - info.FirstOffset + 1)
 	c := l.config.Load()
 	if l.unsyncedAt.Load() == 0 {

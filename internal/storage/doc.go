@@ -126,4 +126,7 @@
 //  33. Retention neither deletes a record above the high watermark nor raises that. To free the
 //     rest of its segment, it first makes a copy of those records durable; see trim.go.
 //  34. A deletion takes no lasting space: a trim removes the segment that it has copied from.
+//  35. A read verifies nothing unless it returns records or skips a gap. A SpanBudget postpones
+//     a read with its checks, and never omits a check.
+//  36. Under a marked throttle, a move between directories ends at any write rate.
 package storage

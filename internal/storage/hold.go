@@ -73,7 +73,7 @@ func (h *Hold) Read(offset int64, maxBytes int, upTo int64) (Slice, error) {
 		if first := h.FirstOffset(); offset < first {
 			return Slice{}, fmt.Errorf("%w: %d is below %d", ErrOffsetOutOfRange, offset, first)
 		}
-		s, err := h.log.read(offset, maxBytes, upTo, true, heldRead)
+		s, err := h.log.read(offset, maxBytes, upTo, true, readOptions{held: true})
 		if err != segment.ErrStale {
 			return s, err
 		}

@@ -88,6 +88,7 @@ type Log struct {
 	// A move to another log directory.
 	move        atomic.Pointer[move] // the one in progress, or nil
 	truncatedTo atomic.Int64         // lowest truncation offset since it last checked
+	appended    atomic.Int64         // see AppendedBytes
 
 	// Damage and repairs.
 	acceptedLoss []wire.Loss  // the offsets that a repair may skip; guarded by maintenance

@@ -60,6 +60,8 @@ type Manager struct {
 	movers   chan struct{}  // holds a token for each move that copies
 	pace     *throttle.Pace // of all moves together
 
+	scrubPaces []*throttle.Pace // one for each directory; complete once Open returns
+
 	cleaner *cleaner
 	visible *regexp.Regexp // topics whose records are visible only after an fsync, or nil
 
@@ -434,6 +436,9 @@ func (m *Manager) Delete(tp wire.TopicPartition) error {
 func (m *Manager) SetConfig(b *config.Broker) {
 	m.config.Store(b)
 	m.pace.Set(b.Int64("replica.alter.log.dirs.io.max.bytes.per.second"))
+	for _, pace := range m.scrubPaces {
+		pace.Set(scrubPace(b))
+	}
 	m.cleaner.configure(b)
 }
 

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/segment"
+	"barnabas/internal/storage/throttle"
 )
 
 // move transfers a log to another log directory while it is in use (KIP-113,
@@ -26,6 +27,7 @@ type move struct {
 	seen       uint64        // log.changes when the copy was last compared with the log
 	reconciled bool
 	buf        []byte
+	credit     throttle.Credit // in bytes, under a marked throttle
 }
 
 // moveChunk is how much is copied at a time.
@@ -216,10 +218,26 @@ func (m *Manager) runMove(mv *move) {
 			m.o.Logger.Info("moved partition to another log directory", "partition", tp, "dir", mv.log.dir().Path())
 			return
 		}
-		if !m.pace.Wait(n, wait, m.o.Now, m.stop, mv.stop) {
+		if !m.paceMove(mv, n, wait) {
 			return
 		}
 	}
+}
+
+// paceMove waits after a step that has copied n bytes, for least or longer. It returns false if the
+// move must stop. A marked throttle does not count what was appended meanwhile (invariant 36).
+func (m *Manager) paceMove(mv *move, n int, least time.Duration) bool {
+	stalled := least > 0
+	if stalled || !m.config.Load().ThrottleIsMarked("replica.alter.log.dirs.io.max.bytes.per.second") {
+		mv.credit = throttle.Credit{}
+	}
+	mv.credit.Earn(mv.log.AppendedBytes())
+
+	unpaid := int(mv.credit.Spend(int64(n)))
+	if n > 0 && unpaid == 0 {
+		return true // without waiting for the debt of other moves
+	}
+	return m.pace.Wait(unpaid, least, m.o.Now, m.stop, mv.stop)
 }
 
 func (m *Manager) stepMove(mv *move) (done bool, n int, err error) {

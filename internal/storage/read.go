@@ -14,49 +14,50 @@ import (
 // the log end returns an empty slice; outside the log, ErrOffsetOutOfRange. It takes
 // no lock, and reads more than a few KiB only to verify them (see recheck.go).
 func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, error) {
-	return l.readOrInspect(offset, maxBytes, upTo, minOne, plainRead)
+	return l.readOrInspect(offset, maxBytes, upTo, minOne, readOptions{})
 }
 
-// ReadForFollower is Read, but a small slice that had to be read for its verification is returned
-// in memory, so that sending it does not read the file again. No budget covers that memory, and a
-// consumer could hold any number of such slices by not reading its responses.
+// ReadForFollower is Read without a partial first batch. A small slice that had to be read for its
+// verification is returned in memory, so that sending it does not read the file again. No budget covers
+// that memory, and a consumer could hold any number of such slices by not reading its responses.
 func (l *Log) ReadForFollower(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, error) {
-	return l.readOrInspect(offset, maxBytes, upTo, minOne, followerRead)
+	return l.readOrInspect(offset, maxBytes, upTo, minOne, readOptions{wholeFirst: true, inMemory: true})
 }
 
 // largestCopy is the size of the largest slice that ReadForFollower returns in memory.
 const largestCopy = 4 << 10
 
-type readKind int8
-
-const (
-	plainRead    readKind = iota
-	followerRead          // see ReadForFollower
-	heldRead              // of a [Hold], which may read below the log start offset
-)
+// readOptions are the ways in which a read differs from Log.Read.
+type readOptions struct {
+	wholeFirst bool        // a first batch that exceeds maxBytes is omitted, unless minOne is set
+	inMemory   bool        // see ReadForFollower
+	held       bool        // of a [Hold], which may read below the log start offset
+	spans      *SpanBudget // nil: no limit
+}
 
 // readOrInspect repeats a read that found corruption, once the segment has been inspected.
-func (l *Log) readOrInspect(offset int64, maxBytes int, upTo int64, minOne bool, kind readKind) (Slice, error) {
+func (l *Log) readOrInspect(offset int64, maxBytes int, upTo int64, minOne bool, o readOptions) (Slice, error) {
 	if err := l.ready(); err != nil {
 		return Slice{}, err
 	}
-	s, err := l.readCurrent(offset, maxBytes, upTo, minOne, kind)
-	if err == nil || errors.Is(err, ErrOffsetOutOfRange) {
+	s, err := l.readCurrent(offset, maxBytes, upTo, minOne, o)
+	if err == nil || errors.Is(err, ErrOffsetOutOfRange) || errors.Is(err, ErrOverBudget) {
 		return s, err
 	}
 	if l.inspectAfter(err, offset) {
-		s, err = l.readCurrent(offset, maxBytes, upTo, minOne, kind)
+		s, err = l.readCurrent(offset, maxBytes, upTo, minOne, o)
 	}
-	if err != nil && !errors.Is(err, ErrDamaged) { // which was logged when it was found
+	expected := errors.Is(err, ErrDamaged) || errors.Is(err, ErrOverBudget) // damage was logged when it was found
+	if err != nil && !expected {
 		l.dir().logFailure(cannotRead, l.tp, err)
 	}
 	return s, err
 }
 
 // readCurrent repeats a read whose segment was replaced meanwhile.
-func (l *Log) readCurrent(offset int64, maxBytes int, upTo int64, minOne bool, kind readKind) (Slice, error) {
+func (l *Log) readCurrent(offset int64, maxBytes int, upTo int64, minOne bool, o readOptions) (Slice, error) {
 	for seen := (seglist.Version{}); ; {
-		s, err := l.read(offset, maxBytes, upTo, minOne, kind)
+		s, err := l.read(offset, maxBytes, upTo, minOne, o)
 		if err != segment.ErrStale {
 			return s, err
 		}
@@ -94,15 +95,16 @@ func (l *Log) missing(offset int64) error {
 }
 
 // read makes one attempt, on the segments that are published now.
-func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool, kind readKind) (Slice, error) {
+func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool, o readOptions) (Slice, error) {
 	view, segs := l.segments.View(offset, upTo)
 	out := Slice{Start: l.segments.Start()}
-	if (offset < out.Start && kind != heldRead) || offset > view.End {
+	if (offset < out.Start && !o.held) || offset > view.End {
 		return out, fmt.Errorf("%w: %d is not in [%d, %d]", ErrOffsetOutOfRange, offset, out.Start, view.End)
 	}
 	if offset >= view.End || offset >= upTo || maxBytes <= 0 && !minOne {
 		return out, nil
 	}
+
 	for i := segment.Floor(segs, offset); ; i++ {
 		if i < 0 {
 			return out, segment.ErrStale // deleted since the start was read
@@ -118,19 +120,27 @@ func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool, kind rea
 		if err != nil {
 			return out, err
 		}
+
+		tooLarge := ok && at.Base < upTo && at.Size > int64(maxBytes)
+		if tooLarge && o.wholeFirst && !minOne {
+			out.FirstIncomplete = true
+			return out, nil
+		}
+
 		if !ok {
 			at.Pos = seg.Readable(view)
 		}
 		stop := at.Pos + max(min(limit-at.Pos, int64(maxBytes)), 1)
 		var verified []byte
 		var kept *[]byte
-		if kind == followerRead && stop-at.Pos <= largestCopy {
+		if o.inMemory && stop-at.Pos <= largestCopy {
 			kept = &verified
 		}
-		err = l.verifyRead(view, segs, i, at.Pos, stop, !ok || at.Base > offset, kept)
-		if err != nil || ok && at.Base >= upTo {
+		err = l.verifyRead(view, segs, i, at.Pos, stop, !ok || at.Base > offset, kept, o.spans)
+		if err != nil || (ok && at.Base >= upTo) {
 			return out, err
 		}
+
 		if ok {
 			if out.Limit = upTo; seg.Base < view.Base {
 				out.Limit = min(upTo, segs[i+1].Base)

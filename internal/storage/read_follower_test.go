@@ -75,6 +75,10 @@ func TestReadForFollowerReturnsTheBytesOfRead(t *testing.T) {
 				for _, minOne := range []bool{false, true} {
 					want, err := r.l.Read(offset, maxBytes, upTo, minOne)
 					must(t, err)
+					if want.FirstIncomplete { // which is of no use to a follower
+						want.Release()
+						want = Slice{FirstIncomplete: true}
+					}
 					got, err := r.l.ReadForFollower(offset, maxBytes, upTo, minOne)
 					must(t, err)
 					if got.Bytes() != nil {

@@ -5,7 +5,8 @@ import "barnabas/internal/storage/segment"
 // ReadWhole is Read without a partial last batch. next is the offset after the slice,
 // or offset if it is empty. upTo must be a log end offset, past or present.
 func (l *Log) ReadWhole(offset int64, maxBytes int, upTo int64, minOne bool) (s Slice, next int64, err error) {
-	if s, err = l.Read(offset, maxBytes, upTo, minOne); err != nil || s.Len == 0 {
+	s, err = l.readOrInspect(offset, maxBytes, upTo, minOne, readOptions{wholeFirst: true})
+	if err != nil || s.Len == 0 {
 		return s, offset, err
 	}
 	end := s.Pos + int64(s.Len)

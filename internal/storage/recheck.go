@@ -26,13 +26,14 @@ const (
 
 // verifyRead checks the bytes [from, stop) of segs[i] if they are cold or the allowance permits.
 // With gap, the reader has skipped offsets to get there, so the preceding batches are checked too.
-// kept is as for verifyRange.
-func (l *Log) verifyRead(view segment.TailView, segs []*segment.Segment, i int, from, stop int64, gap bool, kept *[]byte) error {
+// kept is as for verifyRange, and spans may be nil.
+func (l *Log) verifyRead(view segment.TailView, segs []*segment.Segment, i int, from, stop int64, gap bool,
+	kept *[]byte, spans *SpanBudget) error {
 	s, allowance := segs[i], &l.dir().recheck
 	gap = gap && s.Damage.Load() == nil // they may be a hole
 	coolDown(s, view, allowance.Now.Load())
 	if cold := s.Cold.Load(); from < cold || (gap && from == cold) {
-		if err := l.checkColdSpans(view, segs, i, from, stop, gap); err != nil {
+		if err := l.checkColdSpans(view, segs, i, from, stop, gap, spans); err != nil {
 			return err
 		}
 	}
@@ -67,18 +68,24 @@ func coolDown(s *segment.Segment, view segment.TailView, now int64) {
 
 // checkColdSpans checks the spans of the cold part of the bytes [from, stop) of segs[i],
 // or leaves that to the scrubber.
-func (l *Log) checkColdSpans(view segment.TailView, segs []*segment.Segment, i int, from, stop int64, gap bool) error {
+func (l *Log) checkColdSpans(view segment.TailView, segs []*segment.Segment, i int, from, stop int64, gap bool, spans *SpanBudget) error {
 	s := segs[i]
 	hasLastRecord := i+1 == len(segs) || segs[i+1].Base >= view.End
 	end := s.Readable(view)
 	newest := hasLastRecord && (stop >= end || end-from <= newestBytes)
 	stop = min(stop, s.Cold.Load())
 	if gap { // the batch before may have a lowered offset, which only the hash shows
-		return s.CheckSpans(from-1, stop)
+		from--
 	}
-	if !newest || s.Spans.Unchecked(from, stop) <= stop-from+affordableSpanBytes {
+
+	budgeted := spans != nil && !newest && s.Damage.Load() == nil // an inspection has checked them all
+	if budgeted && !spans.admit(s.Spans.Unchecked(from, stop)) {
+		return ErrOverBudget
+	}
+	if gap || !newest || s.Spans.Unchecked(from, stop) <= stop-from+affordableSpanBytes {
 		return s.CheckSpans(from, stop)
 	}
+
 	// This process has hashed what it wrote itself, so that can wait for the next scrub.
 	if s.Inherited.CompareAndSwap(true, false) {
 		l.dir().deferredSpans.add(deferredSpan{l, s, from, stop})

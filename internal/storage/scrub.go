@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/checkpoint"
@@ -90,6 +91,8 @@ type scrubber struct {
 	m    *Manager
 	d    *logDir
 	pace *throttle.Pace
+	// background is set if it follows log.scrub.bytes.per.second.
+	background bool
 	// cancel is set for VerifyLog, which has no progress to save.
 	cancel <-chan struct{}
 	failed error // the last error that was reported
@@ -100,7 +103,7 @@ type scrubber struct {
 }
 
 func (m *Manager) newScrubber(d *logDir) *scrubber {
-	s := &scrubber{m: m, d: d, pace: throttle.NewPace(m.o.Config.Int64("log.scrub.bytes.per.second")), savedAt: d.now()}
+	s := &scrubber{m: m, d: d, pace: throttle.NewPace(scrubPace(m.config.Load())), savedAt: d.now()}
 	var completed int64
 	data, _ := vfs.ReadFile(d.FS(), filepath.Join(d.Path(), scrubFile), 4096)
 	if _, err := fmt.Sscanf(string(data), scrubFormat, &completed, &s.next.Topic, &s.next.Partition, &s.nextBase); err == nil {
@@ -109,29 +112,42 @@ func (m *Manager) newScrubber(d *logDir) *scrubber {
 	return s
 }
 
+func scrubs(b *config.Broker) bool { return b.Int64("log.scrub.bytes.per.second") > 0 }
+
+// scrubPace returns the rate for a scrubber's waits. One that is turned off must not wait with a file open.
+func scrubPace(b *config.Broker) int64 {
+	return cmp.Or(b.Int64("log.scrub.bytes.per.second"), math.MaxInt64)
+}
+
 func (m *Manager) startScrubbers() {
-	if m.o.Config.Int64("log.scrub.bytes.per.second") == 0 {
-		return
-	}
 	for _, d := range m.dirs {
 		d.deferredSpans.enable()
-		m.wg.Go(func() { m.newScrubber(d).run() })
+		pace := throttle.NewPace(scrubPace(m.config.Load()))
+		m.scrubPaces = append(m.scrubPaces, pace)
+		m.wg.Go(func() {
+			s := m.newScrubber(d)
+			s.pace = pace
+			s.background = true
+			s.run()
+		})
 	}
 }
 
 func (s *scrubber) run() {
-	c := s.m.o.Config
-	interval := c.Duration("log.scrub.interval.ms")
-	for wait := max(c.Duration("log.initial.task.delay.ms"), min(interval, scrubPoll)); s.d.Online(); wait = min(interval, scrubPoll) {
+	interval := func() time.Duration { return s.m.config.Load().Duration("log.scrub.interval.ms") }
+	for least := s.m.o.Config.Duration("log.initial.task.delay.ms"); s.d.Online(); least = 0 {
 		select {
 		case <-s.m.stop:
 			return
-		case <-time.After(wait):
+		case <-time.After(max(least, min(interval(), scrubPoll))):
 		}
-		if s.checkDeferredSpans() != nil {
-			return
+		if !scrubs(s.m.config.Load()) || s.checkDeferredSpans() != nil {
+			continue
 		}
-		if s.next.Topic != "" || s.d.now().Sub(time.UnixMilli(s.d.scrub.completed.Load())).Abs() >= interval {
+
+		interrupted := s.next.Topic != ""
+		sinceLast := s.d.now().Sub(time.UnixMilli(s.d.scrub.completed.Load())).Abs()
+		if interrupted || sinceLast >= interval() {
 			s.pass()
 		}
 	}
@@ -170,7 +186,8 @@ func (s *scrubber) charge(n int) error {
 	if s.cancel == nil && s.d.now().Sub(s.savedAt).Abs() >= scrubPoll {
 		s.save()
 	}
-	if !s.d.Online() || !s.pace.Wait(n, 0, s.d.now, s.m.stop, s.cancel) {
+	turnedOff := s.background && !scrubs(s.m.config.Load())
+	if turnedOff || !s.d.Online() || !s.pace.Wait(n, 0, s.d.now, s.m.stop, s.cancel) {
 		return errScrubStopped
 	}
 	return nil

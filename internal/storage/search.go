@@ -136,7 +136,7 @@ func (l *Log) searchVerified(view segment.TailView, segs []*segment.Segment, i i
 		}
 	}
 	if err == nil {
-		err = l.verifyRead(view, segs, i, previous.Pos, last.Limit, false, nil)
+		err = l.verifyRead(view, segs, i, previous.Pos, last.Limit, false, nil, nil)
 	}
 	return at, found && err == nil, err
 }

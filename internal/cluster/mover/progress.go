@@ -119,7 +119,7 @@ func (m *Mover) explain(now time.Time, c *balance.Cluster, progress *Progress) {
 		} else if slow := now.Sub(f.improved) >= stallTime; slow && f.log == nil && len(p.Adding) == 0 {
 			progress.wait("the removal of replicas of %s has not finished; barnabas why --topic %s gives the reason", p.TopicPartition, p.Topic)
 		} else if slow {
-			progress.wait("the move of %s is not catching up; raise the throttle above the rate at which its brokers' moving partitions are written", p.TopicPartition)
+			progress.wait("the move of %s is not catching up; its brokers may be overloaded, or need a throttle above the rate at which their moving partitions are written", p.TopicPartition)
 		}
 	}
 	for _, b := range m.plan.Blocked {

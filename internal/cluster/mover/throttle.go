@@ -19,13 +19,14 @@ const DefaultThrottle = 32 << 20
 // A rate is set as a cluster default, so that a broker's own rate takes precedence and a
 // dead broker keeps none. The same request sets a marker, whose name has the rate because
 // Kafka hides the values of unknown keys. A rate is ours while it equals its marker's.
+// Brokers apply such a rate only to the backlog of a move; see config.Broker.ThrottleIsMarked.
 const markerPrefix = config.ThrottleMarkerPrefix
 
 const dirRateKey = "replica.alter.log.dirs.io.max.bytes.per.second"
 
 var rateKeys = []string{"leader.replication.throttled.rate", "follower.replication.throttled.rate", dirRateKey}
 
-func marker(key, rate string) string { return markerPrefix + key + "." + rate }
+func marker(key, rate string) string { return config.ThrottleMarker(key, rate) }
 
 // A topic cannot have unknown keys, so our entries in its lists lie between two entries
 // for a partition that cannot exist.

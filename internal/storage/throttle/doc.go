@@ -1,3 +1,3 @@
 // Package throttle limits the bytes that scrubbing, verification and moves read and write.
-// Its types are safe for concurrent use, and start no goroutine.
+// Except for [Credit], its types are safe for concurrent use, and start no goroutine.
 package throttle
