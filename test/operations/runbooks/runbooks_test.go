@@ -149,15 +149,18 @@ func (r *reader) loseMetadata() {
 
 func TestLostMetadata(t *testing.T) {
 	r := newReader(t, 3)
-	const password = "a-new-password"
-	fixture.Check(t, os.WriteFile(filepath.Join(r.Node(1).Home(), "new-password"), []byte(password+"\n"), 0o600))
-	firstAdmin := r.User
+	var password string
 	r.actions["edit the admin's password"] = func() {
-		firstAdmin.Fails("topics list")
+		r.Fails("topics list")
 		r.shell(fmt.Sprintf("sed -i s/%s/%s/ cluster/admin.properties", r.Password, password))
+		r.Password = password
 	}
 	r.repeat(procedure{
-		fault:   r.loseMetadata,
+		fault: func() {
+			r.loseMetadata()
+			password = fmt.Sprint("a-new-password-", len(r.ledger))
+			fixture.Check(t, os.WriteFile(filepath.Join(r.Node(1).Home(), "new-password"), []byte(password+"\n"), 0o600))
+		},
 		abandon: func() { r.followPart("lost-metadata.md", "", "4. Write it") },
 		steps: func() {
 			r.follow("lost-metadata.md")

@@ -35,7 +35,6 @@ func TestAStandbyThroughADrillAFailoverAndAFailback(t *testing.T) {
 			r.followPart("lost-region.md", "## With a standby", "## From the backup")
 			r.write(standby.User)
 			r.checkRecords(standby.User)
-			standby.Succeeds("configs describe --topic orders", "preallocate=false")
 			r.Start(r.Node(1))
 		},
 		abandon: func() {
@@ -48,6 +47,7 @@ func TestAStandbyThroughADrillAFailoverAndAFailback(t *testing.T) {
 		abandonWarnings: []string{"set-aside-files"},
 	})
 	awaitProtection(standby.User)
+	standby.Succeeds("configs describe --topic orders", "preallocate=false")
 }
 
 // awaitProtection waits until a standby has a recovery point from after the call, and does not warn of a failover.
