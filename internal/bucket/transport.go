@@ -19,6 +19,8 @@ const (
 	dialTimeout  = 10 * time.Second
 	// attempts is low because callers retry, and report a failing store meanwhile.
 	attempts = 3
+	// idleConnections covers concurrent transfers, each of which would otherwise pay for a new handshake.
+	idleConnections = 256
 )
 
 // newTransport returns the connections to a server of any kind. With nil roots it trusts the system's CAs.
@@ -30,6 +32,8 @@ func newTransport(roots *x509.CertPool) (*http.Transport, error) {
 	if roots != nil {
 		transport.TLSClientConfig.RootCAs = roots
 	}
+
+	transport.MaxIdleConnsPerHost = idleConnections
 	transport.IdleConnTimeout = stallTimeout / 2
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)

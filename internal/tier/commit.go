@@ -24,11 +24,17 @@ func (l *Log) exclusive(ctx context.Context, f func(context.Context) error) erro
 // refresh reads the catalog, and makes a leader its owner. Everything that changes either tier
 // begins with it.
 func (l *Log) refresh(ctx context.Context, v *replica.View) (*state, error) {
-	err := l.exclusive(ctx, func(ctx context.Context) error { return l.refreshHeld(ctx, v, false) })
+	s := l.state.Load()
+	err := l.exclusive(ctx, func(ctx context.Context) error {
+		err := l.refreshHeld(ctx, v, false)
+		s = l.state.Load() // the next refresh may publish a catalog that it has yet to compare with the log
+		return err
+	})
+
 	if errors.Is(err, errUnsettled) && l.m.awaitSettled(ctx) == nil { // clients are served meanwhile
 		return l.refresh(ctx, v)
 	}
-	return l.state.Load(), err
+	return s, err
 }
 
 // refreshHeld starts a new catalog in place of a missing or corrupt one if discard is set.
@@ -172,7 +178,7 @@ func (l *Log) takeOver(ctx context.Context, s state) error {
 		return l.truncate(ctx, s, offset)
 	}
 	if end < s.End {
-		if checked, err := l.checkObjects(ctx, &s, end, l.checkSizes); checked < end {
+		if checked, err := l.checkPresent(ctx, &s, end); checked < end {
 			return errors.Join(err, errors.New("the log ends before its remote records"))
 		}
 		if err := l.p.ResumeAt(s.view, end, s.End, l.lostMarkers(s)); err != nil {

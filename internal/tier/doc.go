@@ -15,6 +15,7 @@
 // The [Manager] owns all goroutines: one that checks the store and finds tiered partitions, one that
 // deletes the objects of deleted topics while this broker is the controller, one for heartbeats
 // (heartbeat.go), one task per tiered replica (task.go), and one per pending download (cache.go).
+// A task's round owns one more for its uploads, and one for each segment in transfer (pipeline.go).
 //
 // Log.writing is a semaphore that is held while the catalog is read or replaced. No mutex is held
 // over I/O. Only Manager.mu is taken under another, that of a cache.
@@ -33,4 +34,6 @@
 //  7. Fetches never wait for the store, and no request's end cancels a download.
 //  8. Of the copies of a cluster, only one changes either tier: it is confirmed (package origin), and
 //     has recorded the store's heartbeat.
+//  9. Segments are transferred concurrently, but take effect in order. One is listed only if it continues
+//     the catalog, and its local copy is deleted only if all before it are verified too.
 package tier

@@ -37,7 +37,7 @@ type Log struct {
 	mu struct {
 		sync.Mutex
 		endRound    context.CancelFunc
-		behindSince time.Time // of the oldest round that has left a segment to upload
+		behindSince [len(transferNames)]time.Time // of the oldest round that has left a segment to transfer
 		failedRead  failedRead
 		// A follower wants to delete up to its leader's local start, and has checked up to deletable.
 		wanted, deletable int64
@@ -47,7 +47,7 @@ type Log struct {
 	// These belong to the task.
 	config *config.Topic // at the last refresh; tiering may have been off in between
 	purged *state        // the objects that it no longer lists are deleted
-	swept  time.Time     // zero if a sweep is due
+	swept  time.Time     // zero if a sweep is due; the uploads own it while they run
 	sweeps int           // that have finished
 	freed  int64         // the local start offset at the last freeCopied
 }

@@ -78,6 +78,7 @@ func (l *Log) deleteLocal(ctx context.Context, v *replica.View) error {
 	if err != nil {
 		return err
 	}
+
 	target := min(expired, s.End)
 	for segment, err := range l.waitingReader(ctx, s).segments(target, target+1, anyTime) {
 		if err != nil {
@@ -85,17 +86,26 @@ func (l *Log) deleteLocal(ctx context.Context, v *replica.View) error {
 		}
 		target = segment.Base
 	}
-	if target <= l.local.StartOffset() {
+
+	due := target > l.local.StartOffset()
+	l.setBehind(verifying, due)
+	if !due {
 		return nil
 	}
-	return l.m.copiers.do(ctx, func() error {
-		s, err := l.refresh(ctx, v)
-		if err != nil {
-			return err
-		}
-		checked, err := l.checkObjects(ctx, s, target, l.checkContent)
-		return cmp.Or(l.p.RaiseLocalStart(v, checked), err)
-	})
+
+	if s, err = l.refresh(ctx, v); err != nil {
+		return err
+	}
+	checked, err := l.checkObjects(ctx, s, target, l.m.copiers, l.checkContent)
+	if checked == target {
+		l.setBehind(verifying, false)
+	}
+
+	// The checks may have waited long for their turn.
+	if err := l.m.fenced(); err != nil {
+		return err
+	}
+	return cmp.Or(l.p.RaiseLocalStart(v, checked), err)
 }
 
 // expire applies retention.ms and retention.bytes to both tiers.

@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/yield"
 	"barnabas/internal/tier/catalog"
 )
 
@@ -19,7 +20,6 @@ type source struct {
 	slices  []storage.Slice
 	segment catalog.Entry
 	index   []byte
-	yielder yielder
 	builder *catalog.Builder
 }
 
@@ -50,7 +50,7 @@ func readSource(ctx context.Context, log *storage.Log, from, to int64) (*source,
 }
 
 func scan(ctx context.Context, slice storage.Slice, b *catalog.Builder) error {
-	batches := bufio.NewScanner(&yieldingReader{from: io.NewSectionReader(slice, 0, int64(slice.Len))})
+	batches := bufio.NewScanner(yield.Reader(io.NewSectionReader(slice, 0, int64(slice.Len))))
 	batches.Buffer(make([]byte, min(slice.Len, scanBuffer)), slice.Len+1)
 	left := slice.Len
 	batches.Split(func(data []byte, _ bool) (int, []byte, error) {
@@ -77,7 +77,6 @@ func scan(ctx context.Context, slice storage.Slice, b *catalog.Builder) error {
 
 // ReadAt implements io.ReaderAt.
 func (s *source) ReadAt(p []byte, off int64) (n int, err error) {
-	s.yielder.advance(len(p))
 	for _, slice := range s.slices {
 		if want := int(min(int64(len(p)-n), int64(slice.Len)-off)); want > 0 {
 			got, err := slice.ReadAt(p[n:n+want], off)

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	slowUpload  = 5 * time.Minute // how long a segment may wait for its upload before that is a problem
-	readProblem = 5 * time.Minute // how long a failed download is one, unless a retry succeeds
+	slowTransfer = 5 * time.Minute // how long a segment may wait for its upload or verification before that is a problem
+	readProblem  = 5 * time.Minute // how long a failed download is one, unless a retry succeeds
 )
 
 // Stats describes tiering on one broker.
@@ -75,10 +75,35 @@ func (l *Log) Problem() error {
 	if f := l.mu.failedRead; f.err != nil && f.start == s.Start && time.Since(f.at) < readProblem {
 		return f.err
 	}
-	if since := l.mu.behindSince; !since.IsZero() && time.Since(since) > slowUpload {
-		return fmt.Errorf("uploads have been behind for %v", time.Since(since).Round(time.Second))
+
+	for kind, since := range l.mu.behindSince {
+		if !since.IsZero() && time.Since(since) > slowTransfer {
+			return fmt.Errorf("%s have been behind for %v; see remote.log.manager.thread.pool.size in docs/operate/scaling/hardware.md",
+				transferNames[kind], time.Since(since).Round(time.Second))
+		}
 	}
 	return nil
+}
+
+// transfer is a kind of work that a leader can be behind with.
+type transfer int
+
+const (
+	uploading transfer = iota
+	verifying
+)
+
+var transferNames = [...]string{uploading: "uploads", verifying: "verifications of uploaded segments"}
+
+func (l *Log) setBehind(kind transfer, behind bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if !behind {
+		l.mu.behindSince[kind] = time.Time{}
+	} else if l.mu.behindSince[kind].IsZero() {
+		l.mu.behindSince[kind] = time.Now()
+	}
 }
 
 // failedRead is the last download that failed.

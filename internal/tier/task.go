@@ -29,6 +29,8 @@ func (l *Log) run() {
 		l.mu.Lock()
 		l.mu.endRound = cancel
 		l.mu.Unlock()
+
+		began := time.Now()
 		var err error
 		switch v := l.p.View(); {
 		case v.Role == replica.Gone, v.Role == replica.Offline, !l.local.Config().RemoteStorage:
@@ -45,12 +47,14 @@ func (l *Log) run() {
 		if ctx.Err() == nil && !errors.Is(err, errChanging) && !errors.Is(err, wire.NotLeaderOrFollower) {
 			l.m.report(&l.taskErr, "tiering failed; retrying", err, "partition", l.p.TopicPartition.String())
 		}
+
 		wait, due := l.m.interval, l.due
 		if err != nil && ctx.Err() == nil {
 			wait = min(wait, retry)
 			due = nil
 			retry = pacing.Double(retry, lastRetry)
 		} else {
+			wait -= min(time.Since(began), wait/2) // segments have closed during the round too
 			retry = firstRetry
 		}
 		select {
@@ -67,7 +71,7 @@ func (l *Log) interrupt() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.mu.endRound()
-	l.mu.behindSince = time.Time{}
+	clear(l.mu.behindSince[:])
 	l.mu.wanted, l.mu.deletable = 0, 0
 	l.mu.copy = copyState{}
 }
@@ -78,6 +82,7 @@ func (l *Log) lead(ctx context.Context, v *replica.View) error {
 	if err := l.followStart(ctx, v); err != nil {
 		return err
 	}
+
 	s := l.state.Load()
 	elected := s == nil || !s.owned || s.view.LeaderEpoch != v.LeaderEpoch
 	if elected {
@@ -94,13 +99,32 @@ func (l *Log) lead(ctx context.Context, v *replica.View) error {
 	if elected || l.purged == nil {
 		l.purged = l.state.Load()
 	}
+
 	// A store that rejects uploads because it is full still needs its deletions.
 	expireErr := cmp.Or(l.expire(ctx, v), l.purge(ctx))
-	moveErr := cmp.Or(l.upload(ctx, v), l.deleteLocal(ctx, v), l.freeCopied())
+	moveErr := cmp.Or(l.move(ctx, v), l.freeCopied())
 	if moveErr == nil {
 		l.noteDrained(end)
 	}
 	return cmp.Or(expireErr, moveErr, l.sweep(ctx, v))
+}
+
+// move uploads segments. Beside that, it verifies those that are stored, and deletes their local copies.
+func (l *Log) move(ctx context.Context, v *replica.View) error {
+	listed := make(signal, 1)
+	var uploadErr error
+	go func() {
+		defer close(listed)
+		uploadErr = l.upload(ctx, v, listed)
+	}()
+
+	deleteErr := l.deleteLocal(ctx, v)
+	for range listed {
+		if deleteErr == nil {
+			deleteErr = l.deleteLocal(ctx, v)
+		}
+	}
+	return cmp.Or(uploadErr, deleteErr)
 }
 
 // Deletable implements replica.TieredLog.
@@ -126,7 +150,7 @@ func (l *Log) follow(ctx context.Context, v *replica.View) error {
 	if err != nil {
 		return err
 	}
-	if checked, err = l.checkObjects(ctx, s, wanted, l.checkSizes); err == nil && s.End < wanted {
+	if checked, err = l.checkPresent(ctx, s, wanted); err == nil && s.End < wanted {
 		err = errors.New("the leader has deleted local records that the catalog lacks")
 	}
 	l.mu.Lock()

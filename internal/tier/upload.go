@@ -1,12 +1,14 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
 	"barnabas/internal/bucket"
 	"barnabas/internal/replica"
+	"barnabas/internal/sys/yield"
 	"barnabas/internal/tier/catalog"
 )
 
@@ -35,18 +37,21 @@ func (l *Log) uploadEnds() (ends []int64, err error) {
 	return ends, err
 }
 
-// upload copies the segments that are due, oldest first.
-func (l *Log) upload(ctx context.Context, v *replica.View) error {
+// upload copies the segments that are due, oldest first. It signals each one that the catalog has gained.
+func (l *Log) upload(ctx context.Context, v *replica.View, listed signal) error {
 	localStart := l.local.StartOffset()
 	if err := l.checkGap(l.state.Load(), localStart); err != nil {
 		return err
 	}
+
 	began := time.Now()
 	truncations := l.truncations.Load()
 	ends, err := l.uploadEnds()
-	if l.setBehind(len(ends) > 0); len(ends) == 0 {
+	l.setBehind(uploading, len(ends) > 0)
+	if len(ends) == 0 {
 		return err
 	}
+
 	s, err := l.refresh(ctx, v)
 	if err != nil {
 		return err
@@ -54,60 +59,121 @@ func (l *Log) upload(ctx context.Context, v *replica.View) error {
 	if s.truncations != truncations {
 		return errChanging
 	}
-	for _, end := range ends {
-		if err := l.m.copiers.do(ctx, func() error { return l.uploadSegment(ctx, s, end) }); err != nil {
-			l.swept = time.Time{}
-			return err
-		}
-		if time.Since(began) > stepTime {
-			l.due.wake()
-			return nil
-		}
+
+	if err := l.uploadSegments(ctx, s, ends, listed); err != nil {
+		l.swept = time.Time{}
+		return err
 	}
-	l.setBehind(false)
+
+	if time.Since(began) > stepTime {
+		l.due.wake()
+	} else {
+		l.setBehind(uploading, false)
+	}
 	return nil
 }
 
-func (l *Log) setBehind(behind bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !behind {
-		l.mu.behindSince = time.Time{}
-	} else if l.mu.behindSince.IsZero() {
-		l.mu.behindSince = time.Now()
+// uploadSpacing returns how long an upload runs alone before the next of so many joins it. All begin within
+// half an interval. More concurrency than that needs would only take the disk and the cores from producers.
+func (l *Log) uploadSpacing(segments int) time.Duration {
+	if l.p.WriteMode() != replica.Writable { // the link or restore waits for this round
+		return 0
 	}
+	return min(l.m.interval, stepTime) / 2 / time.Duration(segments)
 }
 
-// uploadSegment copies the records between the catalog's end and an offset.
-func (l *Log) uploadSegment(ctx context.Context, s *state, end int64) error {
-	localStart, latest := l.local.StartOffset(), l.state.Load()
-	if err := l.checkGap(latest, localStart); err != nil || end <= max(latest.End, localStart) {
-		return err
+// uploadSegments reads segments in order, stores them concurrently, and lists them in order.
+// It begins none after stepTime.
+func (l *Log) uploadSegments(ctx context.Context, s *state, ends []int64, listed signal) error {
+	began := time.Now()
+	spacing := l.uploadSpacing(len(ends))
+	p := newPipeline(ctx, l.m.copiers, l.m.window())
+
+	after := s.End
+	for i, end := range ends {
+		p.awaitIdle(began.Add(time.Duration(i) * spacing))
+		if time.Since(began) > stepTime || !p.reserve() {
+			break
+		}
+
+		u, err := l.prepareUpload(p.ctx, s, after, end)
+		if err != nil {
+			p.skip()
+			return cmp.Or(p.wait(), err)
+		}
+		if u == nil {
+			p.skip()
+			continue
+		}
+
+		after = end
+		p.start(func() error {
+			defer u.release()
+			return l.put(p.ctx, s.prefix+u.segment.Name, u.source)
+		}, func() error {
+			defer listed.wake()
+			return l.listSegment(p.ctx, s, u)
+		})
 	}
+	return p.wait()
+}
+
+// segmentUpload is a named segment that the catalog does not list yet.
+type segmentUpload struct {
+	*source
+	after int64 // the end of the catalog that it continues
+}
+
+// prepareUpload verifies the records between two offsets, and waits for the quota. It returns nil if
+// they have been deleted or listed meanwhile.
+func (l *Log) prepareUpload(ctx context.Context, s *state, after, end int64) (*segmentUpload, error) {
+	localStart := l.local.StartOffset()
+	latest := l.state.Load()
+	after = max(after, latest.End)
+	if err := l.checkGap(latest, localStart); err != nil || end <= max(after, localStart) {
+		return nil, err
+	}
+
 	if l.local.FlushedOffset() < end { // or a power loss could give their offsets to other records
 		if err := l.local.Flush(); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	source, err := readSource(ctx, l.local, max(latest.End, localStart), end)
+
+	source, err := readSource(ctx, l.local, max(after, localStart), end)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer source.release()
-	segment := source.segment
-	segment.Name, segment.Uploaded = l.m.newName(s, segment.Base), l.m.o.Now().UnixMilli()
-	if err := l.put(ctx, s.prefix+segment.Name, source); err != nil {
-		return err
+	source.segment.Name = l.m.newName(s, source.segment.Base)
+	source.segment.Uploaded = l.m.o.Now().UnixMilli()
+
+	if err := l.m.copyQuota.take(ctx, source.segment.Size); err != nil {
+		source.release()
+		return nil, err
 	}
-	err = l.update(ctx, s, func(c catalog.Catalog) catalog.Catalog {
-		if c.End >= end { // DeleteRecords has passed it
+	return &segmentUpload{source, after}, nil
+}
+
+// listSegment adds a stored segment to the catalog.
+func (l *Log) listSegment(ctx context.Context, s *state, u *segmentUpload) error {
+	var mismatch error
+	err := l.update(ctx, s, func(c catalog.Catalog) catalog.Catalog {
+		if c.End >= u.segment.End { // DeleteRecords has passed it
 			l.swept = time.Time{}
 			return c
 		}
-		c.Unmarked = source.builder.Unmarked(c.Unmarked)
-		return c.Append(segment, l.localEpochs())
+
+		// Invariant 9. A refresh during the upload may have found another catalog, as after a delayed write.
+		startsWithin := c.Start == c.End && c.End > u.after
+		if c.End != u.after && !startsWithin {
+			mismatch = errChanging
+			return c
+		}
+
+		c.Unmarked = u.builder.Unmarked(c.Unmarked)
+		return c.Append(u.segment, l.localEpochs())
 	})
-	if err != nil {
+	if err := cmp.Or(err, mismatch); err != nil {
 		return err
 	}
 	return l.writePage(ctx)
@@ -117,11 +183,9 @@ func (m *Manager) newName(s *state, base int64) string {
 	return catalog.Name(base, s.view.LeaderEpoch, m.firstName+m.names.Add(1))
 }
 
+// put stores the objects of a segment. The caller has charged the quota.
 func (l *Log) put(ctx context.Context, name string, from *source) error {
-	if err := l.m.copyQuota.take(ctx, from.segment.Size); err != nil {
-		return err
-	}
-	_, err := l.m.o.Store.Put(ctx, name+catalog.LogSuffix, from, from.segment.Size, bucket.Condition{})
+	_, err := l.m.o.Store.Put(ctx, name+catalog.LogSuffix, yield.ReaderAt(from), from.segment.Size, bucket.Condition{})
 	if err == nil {
 		_, err = bucket.Write(ctx, l.m.o.Store, name+catalog.IndexSuffix, from.index, bucket.Condition{})
 	}

@@ -1,5 +1,5 @@
 //go:build !linux
 
-package tier
+package yield
 
 func yieldThread() {}

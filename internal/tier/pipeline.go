@@ -1,0 +1,87 @@
+package tier
+
+import (
+	"context"
+	"time"
+)
+
+// pipeline transfers consecutive segments concurrently, and finishes them in order. The first failure in
+// that order cancels the later ones (invariant 9). The goroutine that creates it owns it, and must call wait.
+type pipeline struct {
+	ctx    context.Context
+	cancel context.CancelFunc
+	slots  semaphore     // held during a transfer; other partitions may share it
+	window semaphore     // held until a segment is finished
+	last   chan struct{} // closed when all segments so far are finished
+	err    error         // belongs to the oldest unfinished segment
+
+	interrupted error // why reserve failed
+}
+
+func newPipeline(ctx context.Context, slots semaphore, window int) *pipeline {
+	p := &pipeline{slots: slots, window: make(semaphore, window), last: make(chan struct{})}
+	p.ctx, p.cancel = context.WithCancel(ctx)
+	close(p.last)
+	return p
+}
+
+// reserve waits until another segment may begin. If it returns true, the caller must call start or skip.
+func (p *pipeline) reserve() bool {
+	p.interrupted = p.window.acquire(p.ctx)
+	if p.interrupted == nil {
+		p.interrupted = p.slots.acquire(p.ctx)
+	}
+	return p.interrupted == nil
+}
+
+// start runs transfer at once. It runs finish if that and all earlier segments have succeeded.
+func (p *pipeline) start(transfer, finish func() error) {
+	previous := p.last
+	done := make(chan struct{})
+	p.last = done
+
+	go func() {
+		defer close(done)
+		defer p.window.release()
+
+		err := transfer()
+		p.slots.release()
+
+		<-previous
+		if p.err != nil {
+			return
+		}
+		if err == nil {
+			err = finish()
+		}
+		if err != nil {
+			p.err = err
+			p.cancel()
+		}
+	}()
+}
+
+// skip returns a reservation that the caller does not need after all.
+func (p *pipeline) skip() {
+	p.slots.release()
+	p.window.release()
+}
+
+// awaitIdle waits until all segments so far are finished, but not beyond a deadline.
+func (p *pipeline) awaitIdle(deadline time.Time) {
+	select {
+	case <-p.last:
+	case <-time.After(time.Until(deadline)):
+	}
+}
+
+// wait ends the pipeline once its goroutines have, and returns the first failure.
+func (p *pipeline) wait() error {
+	<-p.last
+	p.cancel()
+
+	if p.err != nil {
+		return p.err
+	}
+	return p.interrupted
+}
