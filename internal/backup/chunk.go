@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"unique"
 
 	"barnabas/internal/bucket"
+	"barnabas/internal/sys/yield"
 )
 
 const topicsPrefix = "topics/"
@@ -132,7 +134,8 @@ type loaded struct {
 }
 
 func (k loaded) write(ctx context.Context, store bucket.Store) error {
-	_, err := bucket.Write(ctx, store, k.key(), k.data, bucket.Condition{})
+	body := yield.ReaderAt(bytes.NewReader(k.data)) // the store hashes it, and then encrypts it
+	_, err := store.Put(ctx, k.key(), body, int64(len(k.data)), bucket.Condition{})
 	return err
 }
 

@@ -42,11 +42,14 @@
 //  10. An object that cannot be read is not corrupt. It is reported, and neither replaced nor deleted for it.
 //  11. Once its retention is resumed, a restored topic has its original's overrides and the operator's later
 //     changes. The report names every other override (restore_configs.go, restore_paused.go).
+//  12. A leader reads and checks a request's chunks in order, and stores them concurrently. The partition's
+//     state advances only if all are stored. The others lie beyond its runs, like those of a failed round.
 //
 // # Goroutines and locks
 //
 // [Service.Run] owns the rounds, their workers and the sweep, which also rereads chunks (reread.go).
-// Service.mu guards what commands
-// read. restorer.mu serializes the restore commands, and is held across their I/O, as is
+// On a leader, each request owns the goroutines that store its chunks (upload_chunks.go).
+// Service.mu guards what commands read.
+// restorer.mu serializes the restore commands, and is held across their I/O, as is
 // locator.lock, which is a leaf.
 package backup

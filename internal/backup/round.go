@@ -13,9 +13,7 @@ import (
 )
 
 const (
-	// A broker holds at most uploadsPerBroker chunks in memory.
-	uploadsPerBroker = 4
-	chunkBytes       = 8 << 20
+	chunkBytes = 8 << 20
 	// retryBytes is the first chunk after a failure, so that a slow store still makes progress.
 	retryBytes = 256 << 10
 	// maxUploadTime bounds the work that a failed round loses.
@@ -165,62 +163,6 @@ func (r *round) uploadTopics(ctx context.Context, selects func(name string) bool
 			if t.void != "" {
 				r.cutErr = fmt.Errorf("%s: %s", t.request.TopicPartition, t.void)
 			}
-		}
-	}
-}
-
-// uploadFrom does the tasks of one leader: the quiet partitions together, and then the others.
-func (r *round) uploadFrom(ctx context.Context, leader int32, tasks []*task) {
-	slices.SortStableFunc(tasks, func(a, b *task) int { return a.state.CompleteAt.Compare(b.state.CompleteAt) })
-	tasks = r.packTasks(ctx, leader, tasks)
-	q := &queue{leader: leader, tasks: make(chan *task, len(tasks))}
-	q.deadline = time.Now().Add(min(r.interval(), maxUploadTime))
-	for _, t := range tasks {
-		q.tasks <- t
-	}
-	var workers sync.WaitGroup
-	for range uploadsPerBroker {
-		workers.Go(func() { r.work(ctx, q) })
-	}
-	workers.Wait()
-}
-
-// queue gives the partitions of one leader a chunk each in turn, so that a backlog delays no other partition.
-type queue struct {
-	leader   int32
-	tasks    chan *task
-	deadline time.Time              // after it, no partition is queued again
-	failure  atomic.Pointer[string] // set after the deadline, it spares the rest a timeout each
-}
-
-func (r *round) work(ctx context.Context, q *queue) {
-	for {
-		var t *task
-		select {
-		case t = <-q.tasks:
-		default:
-			return
-		}
-		if failure := q.failure.Load(); failure != nil {
-			t.state.Problem = *failure
-			continue
-		}
-		t.request.State = *t.state
-		var response uploadResponse
-		err := r.o.call(ctx, q.leader, uploadCommand, t.request, &response)
-		late := time.Now().After(q.deadline)
-		if err != nil {
-			failure := fmt.Sprintf("broker %d: %v", q.leader, err)
-			if t.state.Problem = failure; late {
-				q.failure.Store(&failure)
-			}
-			continue
-		}
-		more := t.apply(response)
-		if more && late {
-			r.unfinished.Store(true)
-		} else if more {
-			q.tasks <- t
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"barnabas/internal/origin"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -86,8 +88,9 @@ func (o *Options) call(ctx context.Context, broker int32, name string, in, out a
 type Service struct {
 	o                 Options
 	maxLag, retention time.Duration
-	process           string                 // tells this process from earlier ones of the broker
-	wake              chan struct{}          // asks for a round
+	process           string        // tells this process from earlier ones of the broker
+	wake              chan struct{} // asks for a round
+	uploads           uploadSlots
 	markedName        atomic.Pointer[string] // of the backup, once directoryLacksBackup has read it
 	mu                struct {
 		sync.Mutex
@@ -108,6 +111,7 @@ func New(o Options) *Service {
 		o: o, maxLag: c.Duration("backup.max.lag.ms"), retention: c.Duration("backup.retention.ms"),
 		process: rand.Text()[:runIDLength], wake: make(chan struct{}, 1),
 	}
+	s.uploads = make(uploadSlots, concurrentUploads(c.Int("backup.concurrent.uploads"), runtime.GOMAXPROCS(0), admission.MemoryLimit()))
 	s.mu.copying, s.mu.changed = map[wire.TopicPartition]time.Time{}, make(chan struct{})
 	return s
 }

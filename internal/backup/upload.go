@@ -30,13 +30,10 @@ const (
 // errDiverged means that the log does not continue a copy (invariant 3).
 var errDiverged = errors.New("the log does not continue the copy")
 
-// storeError is a failure that a broker's other partitions would have too.
-type storeError struct{ error }
-
 // voidError means that the log no longer has a partition's part of the cut.
 type voidError struct{ error }
 
-// uploadRequest asks a leader for at most one chunk.
+// uploadRequest asks a leader for the next chunks of a partition.
 type uploadRequest struct {
 	wire.TopicPartition
 	TopicID  string
@@ -45,9 +42,10 @@ type uploadRequest struct {
 	Time     time.Time
 	Previous time.Time // of the last snapshot
 	Target   int64     // the offset to reach in this round; -1 for the high watermark
-	MaxBytes int
+	MaxBytes int       // of a chunk
 	State    partition
 	Cut      *cutGoal `json:",omitzero" since:"2"` // if set, Time and Target are the cut's
+	Chunks   int      `json:",omitzero" since:"3"` // the most to upload; 0 means one
 }
 
 type uploadResponse struct {
@@ -55,9 +53,13 @@ type uploadResponse struct {
 	Target int64
 	More   bool   // another request would make progress
 	Void   string `json:",omitempty"` // why the cut cannot be reached
+
+	// Leaders that know uploadRequest.Chunks set these.
+	Bytes   int `json:",omitempty"` // stored for this request
+	Uploads int `json:",omitempty"` // how many chunks the broker uploads at once
 }
 
-// upload is a leader's work on one request.
+// upload is a leader's work on one chunk.
 type upload struct {
 	uploadRequest
 	log     *storage.Log
@@ -69,36 +71,8 @@ type upload struct {
 	end     int64         // the high watermark
 	maxAge  time.Duration // of a copy that holds records which compaction has removed
 	lost    bool          // reconcile found that the log lacks records of a copy
-	put     func(loaded) error
-}
-
-// serveUpload reports a partition's own problem in its state, and the store's as an error.
-func (s *Service) serveUpload(ctx context.Context, r uploadRequest) (uploadResponse, error) {
-	if s.o.Settings == nil {
-		return uploadResponse{}, ErrDisabled
-	}
-	response, err := s.upload(ctx, r, func(k loaded) error {
-		store := s.o.Settings.storeOf(r.Backup)
-		err := s.verify(ctx, store)
-		if err == nil {
-			err = k.write(ctx, store)
-		}
-		if err != nil {
-			return storeError{err}
-		}
-		return nil
-	})
-	if errors.As(err, new(storeError)) {
-		return response, err
-	}
-	if errors.As(err, new(voidError)) { // the partition goes on without the cut
-		response = uploadResponse{State: r.State, Target: -1, More: true, Void: err.Error()}
-	} else if err != nil {
-		response = uploadResponse{State: r.State}
-		response.State.Problem = err.Error()
-	}
-	s.noteCopying(r.TopicPartition, response.More)
-	return response, nil
+	buffer  []byte        // each read overwrites it
+	chunk   *loaded       // the result, if there were new records
 }
 
 func (s *Service) noteCopying(tp wire.TopicPartition, more bool) {
@@ -117,47 +91,64 @@ func (s *Service) Copying(tp wire.TopicPartition) bool {
 	return time.Since(s.mu.copying[tp]) < tombstoneHold
 }
 
-// upload passes at most one chunk to put. The response counts only once that is stored.
-func (s *Service) upload(ctx context.Context, r uploadRequest, put func(loaded) error) (uploadResponse, error) {
+// upload reads at most one chunk, into buffer if that is large enough. The response counts only once
+// the chunk is stored.
+func (s *Service) upload(ctx context.Context, r uploadRequest, buffer []byte) (uploadResponse, *loaded, error) {
 	p := s.o.Replicas.Partition(r.TopicPartition)
 	if p == nil {
-		return uploadResponse{}, wire.NotLeaderOrFollower
+		return uploadResponse{}, nil, wire.NotLeaderOrFollower
 	}
 	view := p.View()
+	u, err := s.newUpload(ctx, r, p, view)
+	if err != nil {
+		return uploadResponse{}, nil, err
+	}
+
+	u.buffer = buffer
+	response, err := u.step(ctx)
+	if err != nil || u.chunk == nil {
+		return response, nil, err
+	}
+
+	// A deposed leader may have truncated during the read.
+	if _, code := p.Leading(view.LeaderEpoch); code != wire.None {
+		return uploadResponse{}, nil, code
+	}
+	return response, u.chunk, nil
+}
+
+func (s *Service) newUpload(ctx context.Context, r uploadRequest, p *replica.Partition, view *replica.View) (*upload, error) {
 	log, code := p.Leading(view.LeaderEpoch)
 	if code != wire.None {
-		return uploadResponse{}, code
+		return nil, code
 	}
 	if log.TopicID().String() != r.TopicID {
-		return uploadResponse{}, wire.InconsistentTopicID
+		return nil, wire.InconsistentTopicID
 	}
+
 	start, err := p.Earliest(ctx)
 	if err != nil {
-		return uploadResponse{}, err
+		return nil, err
 	}
 	u := &upload{
 		uploadRequest: r, log: log, records: p.Records(), start: start, from: start, end: p.HighWatermark(),
 		maxAge: s.retention, writer: fmt.Sprint(s.process, ".", view.LeaderEpoch),
-		put: func(k loaded) error {
-			if _, code := p.Leading(view.LeaderEpoch); code != wire.None { // it may have truncated during the read
-				return code
-			}
-			return put(k)
-		},
 	}
 	if u.end < min(view.EpochStart, log.EndOffset()) {
-		return uploadResponse{}, errors.New("the new leader does not know the high watermark yet")
+		return nil, errors.New("the new leader does not know the high watermark yet")
 	}
+
 	if filling, ends := s.o.Mirrors.Copied(r.Topic); (filling || ends != nil) && r.State.Copy.End == 0 {
 		u.State.Copy = logCopy{} // a copied log skips to its source's start offset, which misses nothing
 	}
+
 	if r.Cut != nil {
 		u.hold = s.o.Cuts.Hold(r.Cut.ID, r.TopicPartition)
 		if err := u.resumeCut(view.LeaderEpoch); err != nil {
-			return uploadResponse{}, voidError{err}
+			return nil, voidError{err}
 		}
 	}
-	return u.step(ctx)
+	return u, nil
 }
 
 // replacing reports whether the request is for State.Next.
@@ -221,18 +212,20 @@ func (u *upload) outgrown(c *logCopy) bool {
 	return compacted && (c.Bytes > 2*u.log.Size()+recopySlack || u.Time.Sub(c.Began) > u.maxAge)
 }
 
-// extend uploads the next chunk of a copy, and reports whether that has reached the target.
+// extend reads the next chunk of a copy, and reports whether that has reached the target.
 func (u *upload) extend(ctx context.Context, c *logCopy) (done bool, err error) {
 	before := u.log.CompactionForPeer(true)
 	if !c.begun() {
 		c.Began, c.CleanedAtBegin = u.Time, before.Cleaned
 	}
+
 	copied := c.End
 	err = u.reconcile(ctx, c)
 	u.lost = c.End < copied || errors.Is(err, errDiverged)
 	if err != nil {
 		return false, err
 	}
+
 	c.Start = max(c.Start, u.from)
 	c.End = max(c.End, u.from)
 	upTo := u.end
@@ -243,6 +236,7 @@ func (u *upload) extend(ctx context.Context, c *logCopy) (done bool, err error) 
 	if err != nil {
 		return false, err
 	}
+
 	if u.hold != nil {
 		if err := u.Cut.Position.CheckCompaction(c.End, u.hold.Compacted()); err != nil {
 			return false, voidError{err}
@@ -259,15 +253,15 @@ func (u *upload) extend(ctx context.Context, c *logCopy) (done bool, err error) 
 	if last == nil {
 		return true, nil
 	}
+
 	c.Runs = slices.Clone(c.Runs)
 	if n := len(c.Runs); n == 0 || c.Writer != u.writer || c.Runs[n-1].End != c.End {
 		c.Runs = append(c.Runs, run{ID: rand.Text()[:runIDLength], First: c.End})
 	}
 	current := &c.Runs[len(c.Runs)-1]
 	k := chunk{u.TopicID, u.Partition, current.ID, c.End, last.NextOffset(), u.Seq, checksum(data)}
-	if err := u.put(loaded{k, data}); err != nil {
-		return false, err
-	}
+	u.chunk = &loaded{k, data}
+
 	current.End, c.End = k.end, k.end
 	c.Bytes += int64(len(data))
 	c.Writer, c.LastEpoch, c.LastCRC, c.Compaction = u.writer, last.LeaderEpoch(), last.CRC(), after
@@ -307,6 +301,7 @@ func (u *upload) reconcile(ctx context.Context, c *logCopy) error {
 
 // read returns about maxBytes of whole, verified, committed batches, and the last of them.
 func (u *upload) read(ctx context.Context, offset, upTo int64, maxBytes int) (data []byte, last record.Batch, err error) {
+	data = u.buffer[:0]
 	for offset < upTo && len(data) < maxBytes {
 		slice, err := u.records.Read(offset, maxBytes-len(data), upTo, true)
 		if errors.Is(err, storage.ErrOffsetOutOfRange) && u.hold != nil {
@@ -323,6 +318,7 @@ func (u *upload) read(ctx context.Context, offset, upTo int64, maxBytes int) (da
 		if err != nil || slice.Len == 0 { // the next request meets the error again
 			break
 		}
+
 		at := len(data)
 		data = slices.Grow(data, slice.Len)[:at+slice.Len]
 		_, err = io.ReadFull(io.NewSectionReader(slice, 0, int64(slice.Len)), data[at:])
@@ -330,6 +326,7 @@ func (u *upload) read(ctx context.Context, offset, upTo int64, maxBytes int) (da
 		if err != nil {
 			return nil, nil, err
 		}
+
 		batches := record.Split(data[at:])
 		intact := true
 		for intact && batches.Next() {

@@ -68,14 +68,12 @@ func (s *Service) servePack(ctx context.Context, q packRequest) (packResponse, e
 }
 
 // uploadSmall returns a nil response unless the partition is complete with at most one small chunk.
-func (s *Service) uploadSmall(ctx context.Context, r uploadRequest) (_ *uploadResponse, k *loaded) {
+func (s *Service) uploadSmall(ctx context.Context, r uploadRequest) (*uploadResponse, *loaded) {
 	ctx, cancel := context.WithTimeout(ctx, maxPackedWait)
 	defer cancel()
+
 	r.MaxBytes = maxPackedBytes
-	response, err := s.upload(ctx, r, func(read loaded) error {
-		k = &read
-		return nil
-	})
+	response, k, err := s.upload(ctx, r, nil)
 	if err != nil || response.More || (k != nil && len(k.data) >= maxPackedBytes) {
 		return nil, nil
 	}
@@ -101,7 +99,7 @@ func (r *round) packTasks(ctx context.Context, leader int32, tasks []*task) []*t
 	}
 	batches := splitTasks(tasks)
 	remaining := make([][]*task, len(batches))
-	_ = inParallel(uploadsPerBroker, len(batches), func(i int) error {
+	_ = inParallel(firstRequests, len(batches), func(i int) error {
 		remaining[i] = r.packBatch(ctx, leader, batches[i])
 		return nil
 	})

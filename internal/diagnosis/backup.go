@@ -13,7 +13,8 @@ var (
 	backupLate = problem.Define(problem.Definition{
 		Code: "backup-late", Severity: problem.Degraded,
 		Meaning: "The [backup](../operate/copies/backup.md) was last complete more than `backup.max.lag.ms` ago.",
-		Remedy:  "`barnabas backup status` names the cause. The backup catches up by itself once that is gone.",
+		Remedy: "`barnabas backup status` names the cause. The backup catches up by itself once that is gone. " +
+			"If it names none, the uploads are [too slow](../operate/scaling/hardware.md#ceilings).",
 	})
 	backupFailing = problem.Define(problem.Definition{
 		Code: "backup-failing", Severity: problem.Degraded,
@@ -24,10 +25,12 @@ var (
 
 // backupProblems also judges the status that an earlier release returns.
 func backupProblems(s *backup.Status) []problem.Problem {
-	remedy := problem.Remedy{Text: "Check the store, and the causes that barnabas backup status gives."}
+	remedy := problem.Remedy{Text: "No upload has failed, but the uploads are behind. Check the store and the network, " +
+		"or raise backup.concurrent.uploads."}
 	if len(s.Problems) > 0 {
 		remedy.Text = "Remove the cause, and the backup continues: " + strings.TrimSuffix(s.Problems[0], ".") + "."
 	}
+
 	switch {
 	case !s.Enabled:
 		return nil

@@ -1,0 +1,102 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// A round sends each leader firstRequests at a time, and up to maxRequests if its store is fast.
+	// That leaves some of the connections between two brokers to cuts.
+	firstRequests = 4
+	maxRequests   = 12
+	// requestTime is how long a request for several chunks should take. It is far below request.timeout.ms.
+	requestTime = 4 * time.Second
+	// chunksPerUpload bounds a request, as a multiple of what its leader uploads at once.
+	chunksPerUpload = 4
+)
+
+// queue gives the partitions of one leader a request each in turn, so that a backlog delays no other partition.
+type queue struct {
+	leader   int32
+	tasks    chan *task
+	deadline time.Time              // after it, no partition is queued again
+	failure  atomic.Pointer[string] // set after the deadline, it spares the rest a timeout each
+	workers  sync.WaitGroup
+	fast     atomic.Int64 // counts the responses that have asked for another worker
+}
+
+// uploadFrom does the tasks of one leader: the quiet partitions together, and then the others.
+func (r *round) uploadFrom(ctx context.Context, leader int32, tasks []*task) {
+	slices.SortStableFunc(tasks, func(a, b *task) int { return a.state.CompleteAt.Compare(b.state.CompleteAt) })
+	tasks = r.packTasks(ctx, leader, tasks)
+
+	q := &queue{leader: leader, tasks: make(chan *task, len(tasks))}
+	q.deadline = time.Now().Add(min(r.interval(), maxUploadTime))
+	for _, t := range tasks {
+		q.tasks <- t
+	}
+
+	for range firstRequests {
+		q.workers.Go(func() { r.work(ctx, q) })
+	}
+	q.workers.Wait()
+}
+
+// work takes tasks until the queue is empty.
+func (r *round) work(ctx context.Context, q *queue) {
+	for {
+		select {
+		case t := <-q.tasks:
+			r.send(ctx, q, t)
+		default:
+			return
+		}
+	}
+}
+
+// send makes one request for a task, and queues the task again if it needs another.
+func (r *round) send(ctx context.Context, q *queue, t *task) {
+	if failure := q.failure.Load(); failure != nil {
+		t.state.Problem = *failure
+		return
+	}
+
+	t.request.State = *t.state
+	var response uploadResponse
+	began := time.Now()
+	err := r.o.call(ctx, q.leader, uploadCommand, t.request, &response)
+	late := time.Now().After(q.deadline)
+	if err != nil {
+		failure := fmt.Sprintf("broker %d: %v", q.leader, err)
+		t.state.Problem = failure
+		if late {
+			q.failure.Store(&failure)
+		}
+		return
+	}
+
+	t.request.Chunks = response.nextChunks(time.Since(began))
+	storeIsFast := t.request.Chunks > 1
+	if storeIsFast && firstRequests+int(q.fast.Add(1)) <= min(response.Uploads, maxRequests) {
+		q.workers.Go(func() { r.work(ctx, q) })
+	}
+
+	more := t.apply(response)
+	if more && late {
+		r.unfinished.Store(true)
+	} else if more {
+		q.tasks <- t
+	}
+}
+
+// nextChunks returns how many chunks fit into requestTime at the rate of this response. So a request does not
+// time out where the network is the limit, and concurrency gains nothing. It is 0 for a leader that lacks the option.
+func (r *uploadResponse) nextChunks(took time.Duration) int {
+	bytesPerSecond := float64(r.Bytes) / max(took, time.Millisecond).Seconds()
+	return min(int(bytesPerSecond*requestTime.Seconds()/chunkBytes), chunksPerUpload*r.Uploads)
+}

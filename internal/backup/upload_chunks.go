@@ -1,0 +1,156 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"barnabas/internal/bucket"
+)
+
+const (
+	// By default a broker uploads uploadsPerCore chunks for each core, within 1/uploadMemoryShare of its memory.
+	uploadsPerCore    = 2
+	uploadMemoryShare = 8
+	minDefaultUploads = 4
+	maxDefaultUploads = 32
+	// maxSlotTime frees the slot of a chunk whose disk hangs, so that the logs on other disks are still copied.
+	maxSlotTime = time.Minute
+)
+
+// concurrentUploads resolves backup.concurrent.uploads.
+func concurrentUploads(configured, cores int, memoryLimit int64) int {
+	if configured > 0 {
+		return configured
+	}
+
+	fitting := int(min(memoryLimit/uploadMemoryShare/chunkBytes, maxDefaultUploads))
+	return max(min(uploadsPerCore*cores, fitting), minDefaultUploads)
+}
+
+// uploadSlots is a semaphore for the chunks that a broker has in memory. Requests get slots in turn.
+type uploadSlots chan struct{}
+
+func (s uploadSlots) acquire(ctx context.Context) (release func(), err error) {
+	select {
+	case s <- struct{}{}:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+
+	free := sync.OnceFunc(func() { <-s })
+	overdue := time.AfterFunc(maxSlotTime, free)
+	return func() {
+		overdue.Stop()
+		free()
+	}, nil
+}
+
+// chunkBuffers passes the memory of stored chunks to the next ones. Fresh pages cost more than the read.
+var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// chunkWriter stores the chunks of one request concurrently. The request's goroutine owns it.
+type chunkWriter struct {
+	store   bucket.Store
+	verify  func() error // checks the store's mark; nil once it has
+	fail    context.CancelCauseFunc
+	writing sync.WaitGroup
+}
+
+// start takes over a chunk's memory and its slot. A failure cancels the whole request.
+func (w *chunkWriter) start(ctx context.Context, k *loaded, release func()) {
+	if w.verify != nil {
+		if err := w.verify(); err != nil {
+			release()
+			w.fail(err)
+			return
+		}
+		w.verify = nil
+	}
+
+	w.writing.Go(func() {
+		defer release()
+
+		if err := k.write(ctx, w.store); err != nil { // the HTTP client may still be reading the buffer
+			w.fail(err)
+			return
+		}
+
+		chunkBuffers.Put(&k.data)
+	})
+}
+
+// serveUpload reports a partition's own problem in its state, and the store's as an error.
+func (s *Service) serveUpload(ctx context.Context, r uploadRequest) (uploadResponse, error) {
+	if s.o.Settings == nil {
+		return uploadResponse{}, ErrDisabled
+	}
+
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	w := &chunkWriter{store: s.o.Settings.storeOf(r.Backup), fail: fail}
+	w.verify = func() error { return s.verify(ctx, w.store) }
+
+	response := s.readChunks(ctx, r, w)
+
+	// Invariant 12.
+	w.writing.Wait()
+	if err := context.Cause(ctx); err != nil {
+		return uploadResponse{}, err
+	}
+
+	s.noteCopying(r.TopicPartition, response.More)
+	response.Uploads = cap(s.uploads)
+	return response, nil
+}
+
+// readChunks passes consecutive chunks to w. Each is checked as if it had a request of its own.
+func (s *Service) readChunks(ctx context.Context, r uploadRequest, w *chunkWriter) (response uploadResponse) {
+	bytes := 0
+	for range max(r.Chunks, 1) {
+		release, err := s.uploads.acquire(ctx)
+		if err != nil {
+			break
+		}
+
+		var k *loaded
+		response, k = s.readChunk(ctx, r)
+		if k == nil {
+			release()
+			break
+		}
+
+		bytes += len(k.data)
+		w.start(ctx, k, release)
+		if !response.More || ctx.Err() != nil {
+			break
+		}
+
+		r.State = response.State
+		r.Target = response.Target
+		if r.Chunks > 1 { // after a single chunk, only its success holds the cleaner back
+			s.noteCopying(r.TopicPartition, true)
+		}
+	}
+
+	response.Bytes = bytes
+	return response
+}
+
+// readChunk is Service.upload into a reused buffer, with a failure as part of the response.
+func (s *Service) readChunk(ctx context.Context, r uploadRequest) (uploadResponse, *loaded) {
+	buffer := chunkBuffers.Get().(*[]byte)
+	response, k, err := s.upload(ctx, r, *buffer)
+	if k == nil {
+		chunkBuffers.Put(buffer)
+	}
+
+	if errors.As(err, new(voidError)) { // the partition goes on without the cut
+		response = uploadResponse{State: r.State, Target: -1, More: true, Void: err.Error()}
+	} else if err != nil {
+		response = uploadResponse{State: r.State}
+		response.State.Problem = err.Error()
+	}
+	return response, k
+}
