@@ -39,6 +39,7 @@ var runbooks = []struct {
 	{"operate/copies/standby.md", []problem.Code{"mirror-failed-over"}},
 	{"operate/copies/tiered-storage.md#when-something-fails", []problem.Code{"tiered-storage-failing"}},
 	{"develop/queues.md", []problem.Code{"dead-letters-stuck", "share-records-dropped", "share-limit-reached"}},
+	{"operate/scaling/hardware.md#ceilings", []problem.Code{"mirror-falling-behind"}},
 	{"reference/commands/protect.md", []problem.Code{
 		"topic-single-copy", "topic-low-min-isr", "topic-no-spare-replica", "default-single-copy", "default-low-min-isr",
 	}},

@@ -22,6 +22,8 @@ var causedElsewhere = map[string]struct{ file, test string }{
 	"share-limit-reached":   {"internal/replica/delivery/problems_test.go", "TestAReachedLimitIsAProblemWhileMembersAreRejected"},
 	// This needs a change in ZooKeeper while no controller runs.
 	"topic-id-mismatch": {"test/upgrades/migration/topic_id_test.go", "TestALostTopicIDIsReportedAndRepaired"},
+	// This needs minutes of a growing lag.
+	"mirror-falling-behind": {"test/simulation/throughput_test.go", "TestALinkThatFallsBehindSaysSoUntilItGains"},
 	// These need a store that fails for single objects, or minutes of failures.
 	"backup-unreadable":    {"internal/backup/problems_test.go", "TestAnUnreadableObjectIsAProblemUntilItIsRead"},
 	"backup-sweep-failing": {"internal/backup/problems_test.go", "TestDeniedDeletionsAreAProblem"},

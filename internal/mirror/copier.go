@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/pacing"
 )
 
 const (
-	maxReadBytes = 8 << 20
-	maxReadWait  = 500 * time.Millisecond
+	maxReadWait = 500 * time.Millisecond
 	// idleReadWait replaces it after a read without records. A record ends either wait at once.
 	idleReadWait = time.Second
 	// shortWait replaces maxReadWait while a partition waits for its followers.
@@ -181,15 +181,20 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 	for _, c := range all {
 		c.readFrom(assigned[c])
 	}
+
+	size := newReadSize(&r.s.largeReaders, admission.MemoryLimit())
+	defer size.reset()
+
 	var reading []*partitionCopy
 	var from []Position
 	idle := false
 	for round := 0; ctx.Err() == nil; round++ {
-		maxBytes := r.awaitRate(ctx)
+		maxBytes := min(r.awaitRate(ctx), size.next())
 		wait, began := maxReadWait, time.Now()
 		if idle {
 			wait = idleReadWait
 		}
+
 		reading, from = reading[:0], from[:0]
 		_, paused := r.current(r.s.state())
 		for i := range all {
@@ -209,6 +214,7 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 			pacing.Sleep(ctx, wait)
 			continue
 		}
+
 		bytes := 0
 		err := reader.Read(ctx, from, maxBytes, wait, func(i int, chunk Chunk) {
 			bytes += len(chunk.Batches)
@@ -216,11 +222,14 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 				reading[i].backOff(err)
 			}
 		})
+		size.adapt(bytes, time.Since(began))
 		if err != nil && ctx.Err() == nil {
+			size.reset() // it may have timed out
 			for _, c := range all {
 				c.backOff(err)
 			}
 		}
+
 		idle = err == nil && bytes == 0
 		if r.charge(bytes); bytes == 0 { // a source that does not wait must not cause a busy loop
 			pacing.Sleep(ctx, shortWait-time.Since(began))
@@ -228,7 +237,7 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 	}
 }
 
-// awaitRate waits until the rate limit allows a read, and returns its size.
+// awaitRate waits until the rate limit allows a read, and returns its largest size.
 func (r *runner) awaitRate(ctx context.Context) int {
 	const readsPerSecond = 4
 	for {

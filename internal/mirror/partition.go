@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// maxUnreplicated bounds how far a leader copies ahead of its ISR: at most twice as many bytes.
+	// maxUnreplicated bounds how far a leader copies ahead of its ISR: twice as many bytes, and two reads.
 	maxUnreplicated = 16 << 20
 	// shorterGrace is how long a source may be shorter than its copy before the partition stops.
 	// A new leader may still adopt the records of a follower.
@@ -74,6 +74,7 @@ type progress struct {
 	initial   bool      // this leader began with an empty log, and has not caught up yet
 	expired   int64
 	gapEnd    int64 // the expired offsets are below it
+	trend     lagTrend
 
 	epoch       int32 // of the source's leader that is being read
 	sourceStart int64
@@ -290,6 +291,7 @@ func (c *partitionCopy) observe(sourceEnd int64, now time.Time, following bool) 
 		p.complete, p.goal, p.goalAt = p.goalAt, sourceEnd, now
 	}
 	p.observed = now
+	p.noteTrend(committed, now, following)
 }
 
 // lag returns how far a log with this high watermark is behind.

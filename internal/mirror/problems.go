@@ -151,6 +151,7 @@ func findProblems(status LinkStatus, f *findings) (list []problem.Problem) {
 		reported[failure.about] = true
 	}
 	for _, t := range status.Topics {
+		list = append(list, lagProblems(status.Name, t)...)
 		if t.Growing {
 			text := "topic " + t.Name + " keeps what is deleted at the source, and grows without limit"
 			list = append(list, historyGrows.New(problem.Topic(t.Name), cause(text), problem.Remedy{

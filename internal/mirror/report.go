@@ -108,6 +108,7 @@ func (s *Service) reportOn(p replica.Mirror, t state.TopicNode) plan.Report {
 			r.SourceEnd, r.Lag, r.LagSeconds = c.mu.sourceEnd, lag, float64(max(age.Milliseconds(), 0))/1000
 			r.Expired, r.Problem, r.Requests = c.mu.expired, c.mu.problem, c.mu.Requests
 			r.Copying = c.mu.following
+			r.FallingBehind = c.mu.trend.growing
 			r.SourceEpoch = c.mu.epoch
 			r.SourceStart = c.mu.sourceStart
 			r.SourceCleaned = c.mu.sourceCleaned

@@ -57,6 +57,8 @@ type Service struct {
 	cut         atomic.Pointer[takenCut] // the latest that this controller has taken for other clusters
 	supervision atomic.Pointer[streak]   // the failures of supervise, which writes it
 
+	largeReaders atomic.Int64 // the workers that share the budget of readSize
+
 	mu struct {
 		sync.Mutex
 		runners map[string]*runner             // by Link.ID; nil once Run has ended

@@ -99,10 +99,13 @@ func newSiteOf(ctx context.Context, brokers host, rng *random, h *history, linkP
 }
 
 // reach relays connections to the brokers of another site, and returns their addresses.
-func (s site) reach(other site) string {
+func (s site) reach(other site) string { return s.reachAs(other, clientHost) }
+
+// reachAs is reach for connections that come from a host of the other network.
+func (s site) reachAs(other site, from host) string {
 	var addresses []string
 	for _, m := range other.w.machines {
-		address, far := m.host.addr(other.linkPort).String(), other.w.net.endpoint(clientHost)
+		address, far := m.host.addr(other.linkPort).String(), other.w.net.endpoint(from)
 		addresses = append(addresses, address)
 		l, err := s.w.net.endpoint(clientHost).Listen("tcp", address)
 		s.w.must(err)

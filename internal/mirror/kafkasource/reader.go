@@ -21,7 +21,10 @@ const (
 	fetchByName = 12
 	fetchByID   = 13
 
-	maxPartitionBytes = 4 << 20
+	// One partition may fill a response except for othersBytes, so that its backlog delays no quiet partition.
+	// A session keeps a partition's limit until its position changes, so that is never below minPartitionBytes.
+	othersBytes       = 1 << 20
+	minPartitionBytes = 3 << 20
 	maxResponse       = 256 << 20
 )
 
@@ -97,7 +100,8 @@ func (r *reader) fetch(ctx context.Context, from []mirror.Position, maxBytes int
 	if version, err = versions.Best(int16(kmsg.Fetch), version); err != nil {
 		return err
 	}
-	request := r.session.next(version, from)
+
+	request := r.session.next(version, from, max(maxBytes-othersBytes, minPartitionBytes))
 	request.MinBytes, request.MaxBytes, request.MaxWaitMillis = 1, int32(maxBytes), int32(wait.Milliseconds())
 	var outside []mirror.Position
 	var rejected error
@@ -112,6 +116,7 @@ func (r *reader) fetch(ctx context.Context, from []mirror.Position, maxBytes int
 	if err = cmp.Or(err, rejected); err != nil || len(outside) == 0 {
 		return err
 	}
+
 	starts, noStart := listOffsets(ctx, negotiated{r.conn}, outside, earliest)
 	ends, noEnd := listOffsets(ctx, negotiated{r.conn}, outside, latest)
 	if r.session.redialed {
@@ -125,11 +130,12 @@ func (r *reader) fetch(ctx context.Context, from []mirror.Position, maxBytes int
 }
 
 // next returns a request with what has changed since the last.
-func (s *session) next(version int16, from []mirror.Position) *kmsg.FetchRequest {
+func (s *session) next(version int16, from []mirror.Position, partitionBytes int) *kmsg.FetchRequest {
 	if s.round++; s.epoch == 0 || s.version != version {
 		s.epoch, s.version = 0, version
 		s.partitions, s.names = map[wire.TopicPartition]*cached{}, map[wire.UUID]string{}
 	}
+
 	request, topics := kmsg.NewPtrFetchRequest(), map[string]int{}
 	request.Version, request.SessionID, request.SessionEpoch = version, s.id, s.epoch
 	for i, p := range from {
@@ -148,9 +154,10 @@ func (s *session) next(version int16, from []mirror.Position) *kmsg.FetchRequest
 		}
 		t, entry := &request.Topics[topics[p.Topic]], kmsg.NewFetchRequestTopicPartition()
 		entry.Partition, entry.CurrentLeaderEpoch = p.Partition, p.Epoch
-		entry.FetchOffset, entry.PartitionMaxBytes = p.Offset, maxPartitionBytes
+		entry.FetchOffset, entry.PartitionMaxBytes = p.Offset, int32(partitionBytes)
 		t.Partitions = append(t.Partitions, entry)
 	}
+
 	for tp, c := range s.partitions {
 		if c.asked != s.round {
 			delete(s.partitions, tp)

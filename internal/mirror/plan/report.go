@@ -18,6 +18,8 @@ type PartitionStatus struct {
 	Lag       int64 `json:"lag"`
 	// LagSeconds is the time since the copy last had all of the source's records.
 	LagSeconds float64 `json:"lag_seconds"`
+	// FallingBehind means that the lag has grown for a minute while the link was copying.
+	FallingBehind bool `json:"falling_behind,omitempty"`
 	// Expired counts the offsets that the source deleted before the current leader copied them.
 	Expired         int64  `json:"expired,omitempty"`
 	OpenTransaction bool   `json:"open_transaction,omitempty"`
