@@ -16,6 +16,7 @@
 #   make bench       compare with Kafka and other brokers, and rewrite docs/reference/performance.md
 #   make bench-secure compare the cluster of "barnabas init" with Kafka, and rewrite its section of that page
 #   make bench-sustained run Kafka's own benchmarks on that cluster, and rewrite their section and the README's table
+#   make bench-busy  moves, compaction, a backup, tiering and a link beside a steady producer; see bench/README.md
 #   make soak        long random runs, every combination, cross-compilation, and the recordings checked against Kafka
 #                    it takes many hours; CONTRIBUTING.md lists its parts
 #   make fuzz        each fuzz target for a minute; FUZZ=10s changes that

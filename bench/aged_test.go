@@ -63,7 +63,7 @@ func (r *agedRun) measure(d *deployment) time.Duration {
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MaxBufferedRecords(1000))
 	r.warmUp(d)
 	for _, dir := range d.Dirs() {
-		evict(d.T(), dir)
+		evict(d.T(), dir, "aged")
 	}
 	stopFloor := timerLateness()
 	took, idle := r.load(d, r.minutes)
@@ -153,10 +153,10 @@ func machineTicks(t testing.TB) (idle, total float64) {
 	return idle, total
 }
 
-// evict drops the segments below a directory from the page cache.
-func evict(t testing.TB, dir string) {
+// evict drops a topic's segments below a directory from the page cache.
+func evict(t testing.TB, dir, topic string) {
 	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasPrefix(filepath.Base(filepath.Dir(path)), "aged-") || filepath.Ext(path) != ".log" {
+		if err != nil || !strings.HasPrefix(filepath.Base(filepath.Dir(path)), topic+"-") || filepath.Ext(path) != ".log" {
 			return err
 		}
 		file, err := os.Open(path)

@@ -45,3 +45,11 @@ bench-dead-machine: build
 	./test/setup
 	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' BARNABAS_BENCH_CLIENTS='$(CLIENTS)' \
 		go test -tags bench -count=$(or $(COUNT),1) -timeout 3h -v ./bench -run 'TestDeadMachine/$(CASES)'
+
+# bench/README.md describes CASES, RATE, DURATION, DISK and BINARY.
+.PHONY: bench-busy
+bench-busy: $(if $(BINARY),,build)
+	$(if $(findstring /barnabas,$(CASES)),,./test/setup)
+	BARNABAS_BINARY='$(abspath $(or $(BINARY),bin/barnabas))' \
+		BARNABAS_BENCH_RATE='$(RATE)' BARNABAS_BENCH_SECONDS='$(DURATION)' BARNABAS_BENCH_DISK_GB='$(DISK)' \
+		go test -tags bench -vet=off -count=1 -timeout 4h -v ./bench -run 'TestBusy/$(CASES)'

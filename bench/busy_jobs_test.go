@@ -1,0 +1,215 @@
+//go:build bench
+
+package bench
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const busyPartitions = 6
+
+// withHistory creates the topic with the records that a move has to copy.
+func (b *busyRun) withHistory(c *fixture.Cluster) *steadyWriter {
+	b.create(c, busyTopic, busyPartitions)
+	w := newSteadyWriter(c, busyTopic, busyPartitions, 0)
+	w.fill(func(int) int { return b.scaled(1200e6) / busyPartitions })
+	return w
+}
+
+// untilMoved waits until each partition satisfies done.
+func (b *busyRun) untilMoved(c *fixture.Cluster, done func(kmsg.MetadataResponseTopicPartition) bool) (string, bool) {
+	// The controller's own delays do not shrink with a short run.
+	took, ok := b.watch(max(b.duration, fullDuration), func(time.Duration) bool { return allPartitions(c, done) })
+	if !ok {
+		return fmt.Sprintf("unfinished after %.0f s", took.Seconds()), false
+	}
+	return fmt.Sprintf("done in %.0f s", took.Seconds()), true
+}
+
+func inSyncWithoutNode4(p kmsg.MetadataResponseTopicPartition) bool {
+	return len(p.ISR) == 3 && !slices.Contains(p.Replicas, 4)
+}
+
+func (b *busyRun) decommission() {
+	c := b.start(4)
+	b.measure(b.withHistory(c), func() (string, bool) {
+		real.Start(b.t, "decommission", c.Command("decommission --broker 4 --execute"))
+		return b.untilMoved(c, inSyncWithoutNode4)
+	})
+}
+
+// lose destroys a node and waits for the failover, which has benchmarks of its own.
+func (b *busyRun) lose(c *fixture.Cluster, id int32) {
+	c.Destroy(c.Node(int(id)))
+	real.Until(b.t, 2*time.Minute, "the node has left all ISRs", func() bool {
+		return allPartitions(c, func(p kmsg.MetadataResponseTopicPartition) bool { return !slices.Contains(p.ISR, id) })
+	})
+}
+
+func (b *busyRun) rebuild() {
+	c := b.start(4, fixture.With("balance.auto.enable=true", "balance.auto.grace.ms=10000"))
+	w := b.withHistory(c)
+	b.lose(c, 4)
+	w.findLeaders()
+
+	b.measure(w, func() (string, bool) { return b.untilMoved(c, inSyncWithoutNode4) })
+}
+
+func (b *busyRun) replacement() {
+	c := b.start(3)
+	b.warmUp(c, busyPartitions, 0)
+	w := b.withHistory(c)
+	b.lose(c, 3)
+	b.format(c.Node(3))
+	w.findLeaders()
+
+	b.measure(w, func() (string, bool) {
+		c.Launch(c.Node(3))
+		return b.untilMoved(c, func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) == 3 })
+	})
+}
+
+func (b *busyRun) compaction() {
+	const policy = "cleanup.policy=compact"
+	live := b.scaled(1e9)
+	keys := max(live/steadyRecordBytes/busyPartitions, 1)
+
+	c := b.start(3, fixture.With(fmt.Sprint("log.cleaner.backoff.ms=", min(15*time.Second, b.duration/8).Milliseconds())))
+	b.warmUp(c, busyPartitions, keys, policy)
+	b.create(c, busyTopic, busyPartitions, policy)
+	w := newSteadyWriter(c, busyTopic, busyPartitions, keys)
+	w.fill(func(int) int { return live / busyPartitions })
+
+	b.measure(w, func() (string, bool) {
+		return b.backlog("a node's size", busyPartitions*b.segmentBytes(), func() (largest float64) {
+			for _, dir := range c.Dirs() {
+				largest = max(largest, fileBytes(dir, busyTopic+"-*", "*.log"))
+			}
+			return largest
+		})
+	})
+}
+
+func (b *busyRun) backup(partitions int) {
+	store := startSlowStore(b.t)
+	c := b.start(3, fixture.With(store.properties("backup.")...), fixture.With(
+		"backup.encryption.secret=0123456789abcdef",
+		"backup.verify.bytes.per.day=0", // the store does not keep the chunks
+		fmt.Sprint("backup.max.lag.ms=", min(5*time.Minute, b.duration).Milliseconds()),
+	))
+	b.create(c, busyTopic, partitions)
+	c.Run("backup now") // a round now begins with each third of the run
+
+	w := newSteadyWriter(c, busyTopic, partitions, 0)
+	b.measure(w, func() (string, bool) {
+		return b.backlog("backlog", b.segmentBytes(), func() float64 { return w.written() - float64(store.backedUp.Load()) })
+	})
+}
+
+func (b *busyRun) tiering(partitions int) {
+	store := startSlowStore(b.t)
+	c := b.start(3, fixture.With(store.properties("rsm.config.")...), fixture.With(
+		"remote.log.storage.system.enable=true",
+		fmt.Sprint("remote.log.manager.task.interval.ms=", min(30*time.Second, b.duration/4).Milliseconds()),
+	))
+	b.create(c, busyTopic, partitions, "remote.storage.enable=true", "local.retention.bytes=1")
+
+	// Partitions that all rolled at one moment would hide the trend.
+	w := newSteadyWriter(c, busyTopic, partitions, 0)
+	w.fill(func(partition int) int { return partition * b.segmentBytes() / partitions })
+
+	b.measure(w, func() (string, bool) {
+		return b.backlog("backlog", 2*b.segmentBytes(), func() float64 { return w.written() - float64(store.verified.Load()) })
+	})
+}
+
+func (b *busyRun) link() {
+	listener := "127.0.0.1:" + real.FreePort(b.t)
+	relay := startRelay(b.t, listener, 35*time.Millisecond)
+	source := b.start(1, func(_ testing.TB, n *fixture.Node) {
+		n.Properties = append(n.Properties,
+			fmt.Sprintf("listeners=PLAINTEXT://%s,CONTROLLER://%s,LINK://%s", n.Addr, n.Controller, listener),
+			fmt.Sprintf("advertised.listeners=PLAINTEXT://%s,LINK://%s", n.Addr, relay),
+			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LINK:PLAINTEXT")
+	})
+	b.create(source, busyTopic, 1)
+
+	standby := b.start(1)
+	standby.Run("mirror create --name far --topics " + busyTopic + " --source " + relay)
+	settle(standby, busyTopic, 1)
+
+	size := func(c *fixture.Cluster) float64 { return fileBytes(c.Node(1).Dir, busyTopic+"-0", "*.log") }
+	b.measure(newSteadyWriter(source, busyTopic, 1, 0), func() (string, bool) {
+		return b.backlog("backlog", 0, func() float64 { return size(source) - size(standby) })
+	})
+}
+
+// replay reads partitions that are not in the page cache, with no producer beside it.
+func (b *busyRun) replay() {
+	const partitions, readGoal = 200, 600e6
+	c := b.start(1)
+	b.create(c, busyTopic, partitions)
+	w := newSteadyWriter(c, busyTopic, partitions, 0)
+	w.fill(func(int) int { return b.scaled(4000e6) / partitions })
+
+	// Kafka gets a warm JVM. Barnabas forgets which records it has verified.
+	node := c.Node(1)
+	if node.Kafka != "" {
+		for range 3 {
+			b.consume(c, w.written())
+		}
+	} else {
+		node.Stop()
+		node.Restart(b.t)
+		settle(c, busyTopic, partitions)
+	}
+	evict(b.t, node.Dir, busyTopic)
+
+	marks := b.consume(c, w.written()/20, w.written())
+	b.printf("the first %s; all %s", marks[0], marks[1])
+	b.goal(marks[0].read < readGoal, "read for the first twentieth = %.0f MB, want under %.0f", marks[0].read/1e6, readGoal/1e6)
+}
+
+// replayMark is how far a consumer had come after some time, and what the broker had read from its disk.
+type replayMark struct {
+	consumed, read float64
+	took           time.Duration
+}
+
+func (m replayMark) String() string {
+	return fmt.Sprintf("%.0f MB in %.1f s, with %.0f MB read", m.consumed/1e6, m.took.Seconds(), m.read/1e6)
+}
+
+// consume reads the topic from its start, and returns a mark for each of the rising amounts of bytes.
+func (b *busyRun) consume(c *fixture.Cluster, amounts ...float64) (marks []replayMark) {
+	ctx, cancel := context.WithTimeout(b.t.Context(), 10*time.Minute)
+	defer cancel()
+
+	read := func() float64 { return counterIn(b.t, fmt.Sprintf("/proc/%d/io", c.Node(1).PID()), "read_bytes:") }
+	readBefore := read()
+	began := time.Now()
+	consumer, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...), kgo.ConsumeTopics(busyTopic))
+	fixture.Check(b.t, err)
+	defer consumer.Close()
+
+	consumed := 0.0
+	for _, amount := range amounts {
+		for consumed < amount {
+			fetches := consumer.PollFetches(ctx)
+			fixture.Check(b.t, fetches.Err())
+			consumed += float64(fetches.NumRecords() * steadyRecordBytes)
+		}
+		marks = append(marks, replayMark{consumed, read() - readBefore, time.Since(began)})
+	}
+	return marks
+}
