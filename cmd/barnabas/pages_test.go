@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"barnabas/internal/tool"
+	"barnabas/internal/tool/cli"
 
 	"github.com/spf13/cobra"
 )
@@ -56,6 +57,9 @@ func TestPagesHaveAnIndex(t *testing.T) {
 			fmt.Fprintf(&page, "| [%s](%[1]s.md) | %s | %s |\n", c.Name(), c.Short, script)
 		}
 	}
+
+	page.WriteString("\n## Common options\n\nEach command's page names those that it takes. Kafka's own scripts lack `--output` and `--profile`.\n\n")
+	page.WriteString(cli.SharedOptionsTable())
 	checkPage(t, "../../docs/reference/commands/README.md", page.String())
 }
 

@@ -50,7 +50,7 @@ func unknownNames(top string, files map[string]string, page string) []string {
 				need(reference, "barnabas "+name+" (?:.* )?", action, `\b`)
 			}
 			for _, flag := range longFlag.FindAllStringSubmatch(command, -1) {
-				need(reference, "^(?:\\| `| +)(?:-\\S+, )*", flag[1], "[ ,`]") // a row of a table, or of --help
+				need(reference, "^(?:\\| `|\\[Common options.* `| +)(?:-\\S+, )*", flag[1], "[ ,`]") // a row of a table or of --help, or a common option
 			}
 		}
 		if call := makeCall.FindStringSubmatch(command); call != nil {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -108,28 +107,6 @@ func paragraphs(text string) string {
 		}
 	}
 	return strings.Join(lines, "\n")
-}
-
-// Page returns the command's page in docs/reference/commands, in Markdown.
-func (c *Command) Page() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "# barnabas %s\n\n%s", c.Name, c.Purpose)
-	if c.Script != "" {
-		fmt.Fprintf(&b, " Invoked as `%s` or `%s.sh`, it behaves as that script of Kafka %s.", c.Script, c.Script, cmp.Or(c.Release, Version))
-	}
-	b.WriteString("\n\n")
-	if c.Long != "" {
-		fmt.Fprintf(&b, "%s\n\n", c.Long)
-	}
-	if len(c.Example) > 0 {
-		fmt.Fprintf(&b, "```\n%s\n```\n\n", strings.Join(c.Example, "\n"))
-	}
-	b.WriteString("| option | what it does |\n|---|---|\n")
-	cell := strings.NewReplacer("|", `\|`, "\n", " ", "<", "&lt;", ">", "&gt;")
-	for _, o := range c.sorted() {
-		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.ReplaceAll(o.head(), "|", `\|`), cell.Replace(c.describe(o)))
-	}
-	return b.String()
 }
 
 func wrap(text string, width int) (lines []string) {
