@@ -160,6 +160,10 @@ func (l *Log) useCheckpoints(f foundOffsets, highWatermark int64) {
 	l.recovery.Store(f.recovery)
 	l.flushed.Store(f.recovery)
 	l.segments.SetStart(f.start, 0) // the segments are not known yet
+
+	// A restart ends the delay of a deletion, as it does for whole segments.
+	l.trimDelay = trimDelay{waited: f.start, waiting: f.start}
+
 	if f.hasEnd() {
 		highWatermark = min(highWatermark, f.recovery)
 	}

@@ -133,6 +133,25 @@ func TestDeletingRecordsTakesNoLastingSpace(t *testing.T) {
 	}
 }
 
+func TestARestartEndsTheDelayOfATrim(t *testing.T) {
+	s := newStalledLog(t)
+	before := s.segmentBytes()
+	_, err := s.l.DeleteRecordsTo(4)
+	must(t, err)
+
+	must(t, s.m.Close())
+	s.m = open(t, options(t, s.disk, s.c))
+	s.l, _ = s.m.Log(tp0)
+	s.l.SetConfig(topicConfig(t, "retention.ms", "-1", "file.delete.delay.ms", "3600000"))
+	must(t, s.l.ready())
+
+	s.disk.free.Store(fullDiskFree)
+	s.m.Tick(s.c.advance(10 * time.Minute))
+	if got := s.segmentBytes(); got >= before {
+		t.Errorf("bytes on disk after the restart = %d, want under %d", got, before)
+	}
+}
+
 // segmentBytes includes the segments that await their removal.
 func (s *stalledLog) segmentBytes() (n int64) {
 	for name := range list(s.t, s.fs, s.l.path()) {
