@@ -130,10 +130,12 @@ func (o *sender) handOver(kafka *kgo.Client, s *inFlightRecord) {
 
 func (o *sender) drain() {
 	current := o.batches // the only client that may hold records
+	var budget largeBudget
 	use := func(next *kgo.Client) {
 		if next != current {
 			_ = current.Flush(context.Background()) // closing the client completes every record
 			current = next
+			budget.held = 0
 		}
 	}
 
@@ -148,6 +150,7 @@ func (o *sender) drain() {
 
 		for _, s := range queue {
 			alone := s.oversized && s.alone // s may be recycled once it is handed over
+			size := s.size
 			next, err := o.clientFor(s, current)
 			if err != nil {
 				o.finish(&s.kafka, err)
@@ -158,6 +161,10 @@ func (o *sender) drain() {
 			o.handOver(next, s)
 			if alone {
 				use(o.batches)
+			} else if next != o.batches && budget.add(size) {
+				began := time.Now()
+				_ = next.Flush(context.Background())
+				budget.flushed(time.Since(began))
 			}
 		}
 		_ = current.Flush(canceledCtx) // these have waited already: do not linger
