@@ -246,7 +246,9 @@ func (r *Replay) Run(ctx, draining context.Context) (Outcome, error) {
 		if failure != nil { // invariant 2
 			next = letters[finished].offset
 		}
-		return errors.Join(failure, r.commit(draining, partition, next))
+
+		// What was sent must be recorded even if the rest was given up.
+		return errors.Join(failure, r.commit(context.WithoutCancel(draining), partition, next))
 	})
 	return done, err
 }

@@ -127,11 +127,16 @@ func (s *Setup) Queue() Queue {
 	return q
 }
 
+const (
+	retentionMsKey    = "retention.ms"
+	retentionBytesKey = "retention.bytes"
+)
+
 func retention(topic configs.Values) (millis, bytes int64) {
 	if !strings.Contains(topic.Text("cleanup.policy"), "delete") {
 		return -1, -1
 	}
-	return topic.Int("retention.ms"), topic.Int("retention.bytes")
+	return topic.Int(retentionMsKey), topic.Int(retentionBytesKey)
 }
 
 func isCompacted(topic configs.Values) bool {

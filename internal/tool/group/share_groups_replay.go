@@ -92,6 +92,8 @@ func printReplay(c *cli.Call, r *queues.Replay, o queues.Outcome) {
 		c.Notef("Offset %d of %s-%d is not sent: %s", s.Offset, r.DeadLetterTopic, s.Partition, c.Escape(s.Reason))
 	}
 	if o.Skipped > 0 {
-		c.Warnf("%s cannot be sent. A replay passes over such letters, and leaves them in %s.", cli.Counted(int(o.Skipped), "dead letter"), r.DeadLetterTopic)
+		c.Warnf("%s cannot be sent. A replay passes over such letters, and leaves them in %s. "+
+			"To try one again, reset the consumer group %s to its offset.",
+			cli.Counted(int(o.Skipped), "dead letter"), r.DeadLetterTopic, c.Escape(groups.ReplayGroup(r.Group)))
 	}
 }
