@@ -13,7 +13,7 @@ func Verify(c *Cluster, g Goal) ([]Blocked, error) {
 		factor := g.Factor(p)
 		wrongFactor := factor > 0 && factor != len(p.Replicas)
 		if wrongFactor || slices.ContainsFunc(g.Remove, p.On) {
-			return nil, fmt.Errorf("%s is on brokers %v; the moves were canceled, or it is new. Run this command again",
+			return nil, fmt.Errorf("%s is on brokers %v; the moves were canceled, or it is new. If you still want them, run this command again",
 				p.TopicPartition, slices.Concat(p.Replicas, p.Removing))
 		}
 	}

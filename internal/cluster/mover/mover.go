@@ -285,8 +285,8 @@ func (m *Mover) track(now time.Time, c *balance.Cluster) {
 	})
 }
 
-// cancel stops all flights, or else those of a canceled removal and those that wait for a dead
-// broker or a failed directory that the goal gives up.
+// cancel stops all flights, or else those of a canceled removal, those that raise a replication factor
+// which was lowered again, and those that wait for a dead broker or a failed directory that the goal gives up.
 func (m *Mover) cancel(ctx context.Context, c *balance.Cluster, all bool) error {
 	var moves []balance.Move
 	for _, f := range m.ordered() {
@@ -298,7 +298,8 @@ func (m *Mover) cancel(ctx context.Context, c *balance.Cluster, all bool) error 
 			failed := slices.ContainsFunc(c.Broker(id).Dirs, func(d balance.Dir) bool { return d.Offline })
 			return failed && m.goal.Rebuilds(id) && slices.Contains(p.Offline, id)
 		}
-		unwanted := all || drains(f.Move, m.keep...) || slices.ContainsFunc(f.To, doomed)
+		undone := len(f.To) > len(f.From) && m.goal.Factor(p) == len(f.From)
+		unwanted := all || undone || drains(f.Move, m.keep...) || slices.ContainsFunc(f.To, doomed)
 
 		switch {
 		case f.rebuilds():

@@ -2,6 +2,7 @@ package rebalance
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,14 +48,34 @@ func cancelMoves(c *cli.Call, client mover.Client, brokers []int32) error {
 		return c.PrintJSON(movesResult{Canceled: true})
 	}
 
-	c.Printf("Canceled. The %s have stopped, and their throttles are removed.\n", moves)
-	if !pending.Goal.IsZero() {
-		c.Printf("The other moves continue; barnabas rebalance --cancel stops them.\n")
+	if pending.Goal.IsZero() {
+		c.Printf("Canceled. Any requested %s have stopped, and their throttles are removed.\n", moves)
+	} else {
+		printPartialCancel(c, brokers, pendingOf(status), pending)
 	}
 	if status != nil && status.Auto {
 		c.Printf("Automatic balancing may start new moves; balance.auto.enable=false turns it off.\n")
 	}
 	return r.printCordons(uncordoned)
+}
+
+// printPartialCancel reports a cancellation after which other requests are pending.
+func printPartialCancel(c *cli.Call, brokers []int32, before, after mover.Intent) {
+	for _, id := range brokers {
+		if slices.Contains(before.Goal.Remove, id) {
+			c.Printf("Canceled. The removal of broker %d has stopped.\n", id)
+		} else {
+			c.Printf("Broker %d was not being removed, so no move has stopped for it.\n", id)
+		}
+	}
+
+	c.Printf("The other moves continue; barnabas rebalance --cancel stops them.\n")
+	if len(after.Goal.Remove) > 0 {
+		c.Printf("Brokers %v are still being removed.\n", after.Goal.Remove)
+	}
+	if after.Throttle > 0 {
+		c.Printf("The throttle stays at %d bytes per second. To change it, repeat a pending command with --throttle.\n", after.Throttle)
+	}
 }
 
 // configLag is how long a broker may take to apply a change of its cordon.

@@ -66,7 +66,7 @@ func DecommissionCommand() *cli.Command {
 		Long:    "The broker stays cordoned until --cancel. The exit status is 2 if it is drained but not yet safe to turn off. " + movesHelp,
 		Example: []string{"barnabas decommission --bootstrap-server localhost:9092 --broker 3", "barnabas decommission --bootstrap-server localhost:9092 3 --execute"},
 		Options: append([]cli.Option{{Name: "broker", Arg: "String: broker ids", Required: true, Text: "The broker, or several separated by commas."}},
-			moveOptions("Stop the removal of these brokers, and restore the cordons that they had before.")...),
+			moveOptions("Stop the removal of these brokers, and restore the cordons of single directories that they had before.")...),
 		Run: func(c *cli.Call) error {
 			if err := c.Args.Require("broker"); err != nil {
 				return err
@@ -238,6 +238,7 @@ func PlanAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) 
 	}
 
 	printPlan(c, plan)
+	printRunning(c, cluster)
 	result := movesResult{Plan: plan, Executed: execute, Warnings: planWarnings(cluster, plan)}
 	cli.PrintWarnings(c, result.Warnings)
 
@@ -285,6 +286,18 @@ func printBlocked(c *cli.Call, blocked []balance.Blocked) {
 	cli.PrintSome(c, "Impossible moves, by reason", reasons, mostPlanned, func(reason string) string {
 		return diagnosis.Some(partitions[reason]) + ": " + reason
 	})
+}
+
+func printRunning(c *cli.Call, cluster *balance.Cluster) {
+	running := 0
+	for i := range cluster.Partitions {
+		if cluster.Partitions[i].Reassigning() {
+			running++
+		}
+	}
+	if running > 0 {
+		c.Printf("The plan leaves out %s already in progress.\n", cli.Counted(running, "move"))
+	}
 }
 
 func printPlan(c *cli.Call, plan *balance.Plan) {

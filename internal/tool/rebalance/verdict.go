@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
@@ -33,11 +34,18 @@ func moveAndVerify(c *cli.Call, client mover.Client, before *balance.Cluster, re
 
 	var after *balance.Cluster
 	var quorum *mover.Quorum
+	deadline := time.Now().Add(configLag)
+	uncordoned := func(id int32) bool { return after.Alive(id) && !after.Broker(id).Cordoned }
 	err = persist(c, func() (done bool, err error) {
 		if after, err = mover.Snapshot(c.Context, client); err == nil && len(goal.Remove) > 0 {
 			quorum, err = client.Quorum(c.Context, after)
 		}
-		return true, err
+		if err != nil {
+			return false, err
+		}
+
+		// A broker without replicas is drained before it has applied its cordon.
+		return !slices.ContainsFunc(goal.Remove, uncordoned) || time.Now().After(deadline), nil
 	})
 	if err != nil {
 		return v, err
@@ -76,7 +84,9 @@ func countMoves(before, after *balance.Cluster, goal balance.Goal) (moves int) {
 			continue
 		}
 
-		changed := !slices.Equal(old.Replicas, now.Replicas)
+		// Canceling a move can reorder the replicas, which only a rebalance does on purpose.
+		reordered := goal.Balance && !slices.Equal(old.Replicas, now.Replicas)
+		changed := reordered || len(old.Replicas) != len(now.Replicas) || len(balance.Without(now.Replicas, old.Replicas)) > 0
 		if old.Reassigning() {
 			changed = !slices.ContainsFunc(old.Removing, now.On) && len(balance.Without(old.Adding, now.Replicas)) == 0
 		}
@@ -122,6 +132,8 @@ func judgeRemoval(c *cli.Call, client mover.Client, cluster *balance.Cluster, qu
 	case cluster.Alive(id) && cluster.Broker(id).Unlisted > 0:
 		r.Note = fmt.Sprintf("Broker %d still has %d logs of topics that are not listed: they are being deleted, or this principal may not describe them. Check that before you turn it off.",
 			id, cluster.Broker(id).Unlisted)
+	case cluster.Alive(id) && !cluster.Broker(id).Cordoned:
+		r.Note = fmt.Sprintf("Broker %d has no replicas, but it is no longer cordoned, and can get new ones. Run this command again before you turn it off.", id)
 	case cluster.Alive(id):
 		r.Safe = true
 		r.Note = fmt.Sprintf("Broker %d has no replicas and stays cordoned. It is safe to turn off.", id)

@@ -25,10 +25,17 @@ func TestOverlappingCommandsChangeOnlyWhatTheyName(t *testing.T) {
 	run := real.Start(t, "decommission", c.Command("decommission --broker 2,3 --execute --throttle 1"))
 	untilStatus(c, "two moves", func(s *diagnose.ClusterStatus) bool { return len(s.Moves) == 2 })
 	run.Kill()
+	c.Succeeds("decommission --broker 33 --cancel", "Broker 33 was not being removed", "Brokers [2 3] are still being removed", "throttle stays at 1 ")
 	c.Succeeds("decommission --broker 3 --cancel", "The other moves continue", "Broker 3 keeps its earlier cordon of "+first+".")
 	untilStatus(c, "only the removal of broker 2", func(s *diagnose.ClusterStatus) bool {
 		return len(s.Moves) == 1 && s.Moves[0].Topic == "on2" && broker(s, 2).State == "cordoned"
 	})
+
+	// Undoing a change of the replication factor does not wait for its copy.
+	run = real.Start(t, "raise", c.Command("topics alter --topic on3 --replication-factor 2"))
+	untilStatus(c, "the copy of on3", func(s *diagnose.ClusterStatus) bool { return len(s.Moves) == 2 })
+	run.Kill()
+	c.Succeeds("topics alter --topic on3 --replication-factor 1", "2 moves already in progress")
 
 	const create = "topics create --topic orders --replication-factor 2"
 	c.Await(create, "Created")
