@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/tool/diagnose"
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 )
 
@@ -47,7 +48,11 @@ func TestARebalanceFailsUntilACordonedDirectoryIsEmpty(t *testing.T) {
 	occupy(t, disk, 96)
 	fixture.Lacks(t, c.Exits(1, "rebalance --execute", "Do not remove the directory", "disk space"), "Finished.")
 
+	// A broker that has seen the disk full would need a third of so small a disk before it writes again.
+	c.Node(1).Stop()
 	occupy(t, disk, 82)
+	c.Node(1).Restart(t)
+	load.UntilInSync(t, c.SharedAdmin(), "t", 4, 1)
 	c.Succeeds("rebalance --execute", "stays above 80% full", "Finished.")
 	wantLogs(t, old, 0)
 	wantLogs(t, disk+"/logs", 4)
