@@ -97,8 +97,17 @@ func TestClientsCannotAddSeriesWithoutBound(t *testing.T) {
 			delete(p, series)
 		}
 	}
-	if len(second) != len(first) || len(second.containing("barnabas_consumer_group_lag")) != 20 || len(second.containing(strings.Repeat("x", 300))) > 0 {
-		t.Errorf("%d series grew to %d, or the lag series are not limited", len(first), len(second))
+
+	if len(second) != len(first) {
+		t.Errorf("series = %d after more clients, want the same %d", len(second), len(first))
+	}
+	for _, metric := range []string{"lag", "lag_seconds", "lagging_records"} {
+		if n := len(second.containing("barnabas_consumer_group_" + metric + "{")); n != 20 {
+			t.Errorf("series of %s = %d, want 20", metric, n)
+		}
+	}
+	if n := len(second.containing(strings.Repeat("x", 300))); n > 0 {
+		t.Errorf("series with a whole long group id = %d, want 0", n)
 	}
 }
 
