@@ -47,7 +47,8 @@ func TestACopySharesWhatAnotherGoroutineMayWrite(t *testing.T) {
 		Items map[string]int
 	}
 	type order struct {
-		Skipped   map[string]int `json:"-"`
+		Skipped map[string]int `json:"-"`
+		//lint:ignore SA5008 encoding/json documents this tag for a field named "-", which must be copied.
 		Dash      map[string]int `json:"-,"`
 		Locked    *locked
 		List      []locked
