@@ -69,9 +69,12 @@ func TestATopicWithFullFollowersIsEmptiedAfterARestart(t *testing.T) {
 	c.AwaitLiveBrokers(3)
 	c.Run("topics create --topic clicks --replica-assignment 1:2:3")
 	fillFollowers(c)
-	for id := 3; id >= 1; id-- {
-		c.Node(id).Stop()
-	}
+	c.Node(3).Stop()
+	c.Node(2).Stop()
+
+	// A follower may have had room for the last record, which is then committed. This one cannot be.
+	c.Send(c.Via(c.Node(1)).Client(kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()), "clicks", 0, "last=")
+	c.Node(1).Stop()
 	c.Start(c.Node(1))
 	c.Via(c.Node(1)).Await("topics describe clicks", "Leader: 1")
 	c.Start(c.Node(2), c.Node(3))
