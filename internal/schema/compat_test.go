@@ -284,3 +284,24 @@ func TestCompatibleChangesThatBreakReadersHaveWarnings(t *testing.T) {
 		}
 	}
 }
+
+func TestUnevaluatedPropertiesCountOnlyWhatAWriterCanWrite(t *testing.T) {
+	union := func(more string) string {
+		return `"unevaluatedProperties":false,"anyOf":[
+			{"required":["kind"],"properties":{"kind":{"const":"paid"}` + more + `}},
+			{"required":["kind"],"properties":{"kind":{"const":"sent"},"at":{"type":"string"}}}]`
+	}
+	const (
+		at       = `,"at":{"type":"integer"}`
+		integers = `"unevaluatedProperties":{"type":"integer"}`
+	)
+	checkRules(t, JSON, func(keywords string) string { return "{" + keywords + "}" }, []rule{
+		{"property of another kind", union(""), union(at), "", "properties/at"},
+		{"narrowed elsewhere", integers + `,"properties":{"a":{}},"allOf":[{"properties":{"a":{"type":"integer"}}}]`, integers, "", ""},
+	})
+
+	open := mustParse(t, JSON, `{"unevaluatedProperties":true}`)
+	if found := Lenient.Incompatibilities(mustParse(t, JSON, "{"+integers+"}"), open); found != nil {
+		t.Errorf("restricting undeclared properties under the lenient policy: %q, want compatible", found)
+	}
+}

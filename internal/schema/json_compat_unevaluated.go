@@ -57,6 +57,64 @@ func isAmong(schema any, parts []*object) bool {
 	return ok && slices.Contains(parts, s)
 }
 
+// mayApply reports whether a schema of the writer can apply to one of the values w that a keyword
+// concerns. It cannot if it is for another type, or for another constant in a required property.
+func (c *jsonComparison) mayApply(s inPlace, w written, keyword string) bool {
+	if slices.Contains(w.parts, s.object) {
+		return true
+	}
+	w = c.narrowed(w, s.given...)
+	if keyword == unevaluatedItems {
+		return w.types&typeArray != 0
+	}
+
+	for _, part := range w.parts {
+		for _, required := range part.list("required") {
+			if name, ok := required.(string); ok && c.isEmpty(c.writtenProperty(w, name)) {
+				return false
+			}
+		}
+	}
+	return w.types&typeObject != 0
+}
+
+// writtenProperty returns what all parts of w allow in a property.
+func (c *jsonComparison) writtenProperty(w written, name string) written {
+	var schemas []any
+	for _, part := range w.parts {
+		own, _ := c.propertySchemas(part, name)
+		schemas = append(schemas, own...)
+	}
+	return c.written(schemas...)
+}
+
+// isEmpty reports whether the parts of w have no type or no constant in common.
+func (c *jsonComparison) isEmpty(w written) bool {
+	var common map[string]bool
+	for _, part := range w.parts {
+		if allowedValues(part) == nil {
+			continue
+		}
+
+		remaining := map[string]bool{}
+		for _, value := range allowedValues(part) {
+			if text := c.text(value); common == nil || common[text] {
+				remaining[text] = true
+			}
+		}
+		common = remaining
+	}
+	return w.types == 0 || (common != nil && len(common) == 0)
+}
+
+// leftTo returns a schema's unevaluated keyword, or nil if no member is left to that.
+func leftTo(s *object, keyword string) any {
+	if evaluatesRest(s, keyword) {
+		return nil
+	}
+	return s.get(keyword)
+}
+
 // closedBy narrows the value of a member by the writer's unevaluated keyword, and returns the
 // alternatives. evaluators returns the schemas that a schema may apply to that member.
 func (c *jsonComparison) closedBy(keyword string, w, value written, evaluators func(*object) []any) []written {
@@ -67,8 +125,8 @@ func (c *jsonComparison) closedBy(keyword string, w, value written, evaluators f
 
 	var alternatives []written
 	for _, s := range c.inPlaceSchemas(c.writer, w.parts[i], w.parts) {
-		for _, schema := range append(evaluators(s.object), s.get(keyword)) {
-			if schema != nil {
+		for _, schema := range append(evaluators(s.object), leftTo(s.object, keyword)) {
+			if schema != nil && c.mayApply(s, w, keyword) {
 				alternatives = append(alternatives, c.narrowed(value, schema))
 			}
 		}
@@ -79,36 +137,49 @@ func (c *jsonComparison) closedBy(keyword string, w, value written, evaluators f
 // evaluation is a set of members that one of the writer's schemas evaluates.
 type evaluation struct {
 	path   string
-	schema any
+	values func() []written // what they may hold; nil if there are none
 	// by reports whether a schema of the reader evaluates them too. It is nil for all remaining members.
 	by func(reader *object) bool
 }
 
-func (c *jsonComparison) propertyEvaluations(s *object) (list []evaluation) {
+func (c *jsonComparison) propertyEvaluations(s *object, w written) (list []evaluation) {
 	for _, name := range s.child("properties").names() {
-		list = append(list, evaluation{"/properties/" + name, s.child("properties").get(name), func(r *object) bool {
+		declaresIt := func(r *object) bool {
 			_, declared := c.propertySchemas(r, name)
 			return declared
-		}})
+		}
+		values := func() []written { return []written{c.writtenProperty(w, name)} }
+		list = append(list, evaluation{"/properties/" + name, values, declaresIt})
 	}
+
 	patterns := s.child("patternProperties")
 	for _, pattern := range patterns.names() {
-		list = append(list, evaluation{"/patternProperties/" + pattern, patterns.get(pattern), func(r *object) bool {
-			return r.child("patternProperties").has(pattern)
-		}})
+		hasIt := func(r *object) bool { return r.child("patternProperties").has(pattern) }
+		list = append(list, evaluation{"/patternProperties/" + pattern, c.valuesOf(patterns.get(pattern)), hasIt})
 	}
-	return append(list, evaluation{path: "/additionalProperties", schema: s.get("additionalProperties")})
+	return append(list, evaluation{path: "/additionalProperties", values: c.valuesOf(s.get("additionalProperties"))})
 }
 
-func (c *jsonComparison) itemEvaluations(s *object) (list []evaluation) {
+func (c *jsonComparison) itemEvaluations(s *object, w written) (list []evaluation) {
 	tuple, rest := itemSchemas(s)
-	for i, item := range tuple {
-		list = append(list, evaluation{"/items/" + strconv.Itoa(i), item, func(r *object) bool { return itemSchema(r, i) != nil }})
+	for i := range tuple {
+		hasIt := func(r *object) bool { return itemSchema(r, i) != nil }
+		values := func() []written { return c.writtenItem(w, i) }
+		list = append(list, evaluation{"/items/" + strconv.Itoa(i), values, hasIt})
 	}
+
 	containsThem := func(r *object) bool {
 		return r.has("contains") && len(c.compare(r.get("contains"), c.written(s.get("contains")), "#")) == 0
 	}
-	return append(list, evaluation{"/contains", s.get("contains"), containsThem}, evaluation{path: "/items", schema: rest})
+	return append(list, evaluation{"/contains", c.valuesOf(s.get("contains")), containsThem}, evaluation{path: "/items", values: c.valuesOf(rest)})
+}
+
+// valuesOf returns evaluation.values for the members under a keyword, which may be absent.
+func (c *jsonComparison) valuesOf(schema any) func() []written {
+	if schema == nil {
+		return nil
+	}
+	return func() []written { return []written{c.written(schema)} }
 }
 
 // evaluatesRest reports whether a schema leaves nothing to an unevaluated keyword.
@@ -141,7 +212,9 @@ func (c *jsonComparison) unevaluated(r *object, w written, path, keyword, kind s
 
 		found = nil
 		for _, s := range c.inPlaceSchemas(c.writer, part, w.parts) {
-			found.merge(c.evaluatedAlike(r, s.object, c.narrowed(w, s.given...), path, keyword, onlyDeclared && c.mayDrop))
+			if c.mayApply(s, w, keyword) {
+				found.merge(c.evaluatedAlike(r, s.object, c.narrowed(w, s.given...), path, keyword, onlyDeclared && c.mayDrop))
+			}
 		}
 		if len(found) == 0 {
 			return nil
@@ -166,13 +239,18 @@ func (c *jsonComparison) evaluatedAlike(r, s *object, w written, path, keyword s
 	if keyword == unevaluatedProperties {
 		evaluations = c.propertyEvaluations
 	}
-	for _, e := range append(evaluations(s), evaluation{path: "/" + keyword, schema: s.get(keyword)}) {
-		if e.schema == nil || !c.spend(len(readers)) {
+	for _, e := range append(evaluations(s, w), evaluation{path: "/" + keyword, values: c.valuesOf(leftTo(s, keyword))}) {
+		if e.values == nil || !c.spend(len(readers)) {
 			continue
 		}
 		excused := e.by != nil && (onlyMaps || slices.ContainsFunc(readers, e.by))
-		if !excused {
-			found.merge(c.compare(r.get(keyword), c.written(e.schema), path+e.path))
+		if excused {
+			continue
+		}
+
+		// Properties to which the writer gives no schema are no map.
+		if values := e.values(); !onlyMaps || !isOpen(values) {
+			found.merge(c.compareEach(r.get(keyword), values, path+e.path))
 		}
 	}
 	return found
