@@ -120,17 +120,24 @@ func TestALeaderThatIsCutOffNeverDeniesAnID(t *testing.T) {
 	leader := topics["_schemas"].Partitions[0].Leader
 	follower := brokers[1-leader]
 
-	// Either the follower or ZooKeeper can confirm that there is no other leader.
+	// The follower can confirm that there is no other leader.
 	zookeeper.Signal(syscall.SIGSTOP)
 	apis[leader].eventually(`GET /schemas/ids/9 => !40403`)
 	zookeeper.Signal(syscall.SIGCONT)
-	follower.Kill()
-	apis[leader].eventually(`GET /schemas/ids/9 => !40403`)
 
-	// For all that the leader knows, those two now go on without it.
+	// The follower takes over once the paused leader's session expires. Then ZooKeeper confirms.
+	brokers[leader].Signal(syscall.SIGSTOP)
+	successor := apis[1-leader]
+	successor.eventually(`GET /schemas/ids/9 => !40403`)
+	successor.eventually(`POST /subjects/cars-value/versions {"schema":<wheels>} => {"id":3}`)
+	successor.eventually(`POST /subjects/:.eu:payments-value/versions {"schema":<cents tip?>} => {"id":2}`)
+
+	// The former leader resumes with nobody to tell it of those schemas.
+	follower.Kill()
 	zookeeper.Kill()
+	brokers[leader].Signal(syscall.SIGCONT)
 	apis[leader].run(`
-		GET /schemas/ids/9 => !50002 another may have it
+		GET /schemas/ids/3 => !50002 another may have it
 		GET /schemas/ids/2?subject=payments-value => !50002 another may have it
 		GET /schemas/ids/1?subject=payments-value => {"schema":<cents>}
 		GET /schemas/ids/1?subject=named-after-a-topic => {"schema":<age>}
