@@ -112,11 +112,12 @@ type operation struct {
 
 // decision is the result of an operation at one point of the log.
 type decision struct {
-	response any
-	err      error
-	records  []catalog.Record
-	settled  bool
-	missed   bool // it rests on the absence of something, which later records may have
+	response  any
+	err       error
+	records   []catalog.Record
+	settled   bool
+	missed    bool // it rests on the absence of something, which later records may have
+	mustParse bool // see catalog.Request.Brief
 
 	loaded  bool // otherwise it was made on an empty catalog
 	leader  leader
@@ -126,6 +127,15 @@ type decision struct {
 }
 
 func (s *store) decide(ctx context.Context, op operation) decision {
+	d := s.decideOnce(ctx, op)
+	if d.mustParse {
+		op.parses = true
+		d = s.decideOnce(ctx, op)
+	}
+	return d
+}
+
+func (s *store) decideOnce(ctx context.Context, op operation) decision {
 	if op.parses {
 		s.parsers.Enter()
 		defer s.parsers.Leave()
@@ -136,7 +146,8 @@ func (s *store) decide(ctx context.Context, op operation) decision {
 	}
 	lock.Lock()
 	defer lock.Unlock()
-	q, d := catalog.Request{Access: op.access, Interrupted: ctx.Err, MaxBytes: s.budget}, decision{}
+
+	q, d := catalog.Request{Access: op.access, Interrupted: ctx.Err, MaxBytes: s.budget, Brief: !op.parses}, decision{}
 	q.IDFloor = s.mu.idFloor
 	d.idFloor = s.mu.idFloor
 	if r := s.mu.replica; r != nil {
@@ -145,9 +156,11 @@ func (s *store) decide(ctx context.Context, op operation) decision {
 	} else {
 		q.Catalog = catalog.New()
 	}
+
 	if d.response, d.err = op.decide(&q); d.err == nil {
 		d.records, d.settled = q.Records, q.Settled
 	}
+	d.mustParse = q.MustParse
 	e, rejected := errors.AsType[*catalog.Error](d.err)
 	d.missed = q.Tentative || (rejected && e.Code.Status() == http.StatusNotFound)
 	return d

@@ -47,6 +47,8 @@ type Reference struct {
 	// The rest is set by ImportPath.Resolve.
 	Subject string // under which the file is registered; empty if the user has given the reference
 	Alias   bool   // no $ref of the schema has this name, but clients look the file up by it
+	// Distinct replaces Subject for a new registration, if another file has a claim to that too.
+	Distinct string
 }
 
 // Parsed is a valid schema. It may be used from any goroutine.
@@ -246,6 +248,8 @@ func (p *Parsed) Meaning() (m Meaning, normalized string) {
 	m.Normalized = sha256.Sum256([]byte(normalized))
 	m.Compiled = m.Normalized
 	if c, ok := p.codec.(*protobufCodec); ok {
+		// An option that no import defines is printed as it was written, perhaps by RepairProtobuf.
+		m.Normalized = sha256.Sum256([]byte(RepairProtobuf(normalized)))
 		m.Compiled = sha256.Sum256(c.normalizedDescriptor())
 	}
 	return m, normalized

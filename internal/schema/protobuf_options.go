@@ -152,18 +152,32 @@ func interpretCustomOptions(file *descriptorpb.FileDescriptorProto, types *dynam
 				err = decode.Unmarshal(unknown, options.Interface())
 			}
 		}
-		extension := func(name string) string {
-			for outer := scope; outer != "" && !strings.HasPrefix(name, "."); outer = outer.Parent() {
-				full := outer + "." + protoreflect.FullName(name)
-				if _, err := types.FindExtensionByName(full); err == nil {
-					return string(full)
-				}
-			}
-			return strings.TrimPrefix(name, ".")
-		}
+
+		extension := extensionsFrom(scope, types)
 		interpret(options, func(o *option) bool { return setOption(options, o, types, extension) })
 	})
 	return err
+}
+
+// extensionsFrom returns a function that gives an extension its full name, as seen from a scope.
+func extensionsFrom(scope protoreflect.FullName, types *dynamicpb.Types) func(string) string {
+	return func(name string) string {
+		for outer := scope; outer != "" && !strings.HasPrefix(name, "."); outer = outer.Parent() {
+			full := outer + "." + protoreflect.FullName(name)
+			if _, err := types.FindExtensionByName(full); err == nil {
+				return string(full)
+			}
+		}
+		return strings.TrimPrefix(name, ".")
+	}
+}
+
+// optionName returns a field as a part of an option's name.
+func optionName(f protoreflect.FieldDescriptor) string {
+	if f.IsExtension() {
+		return "(" + string(f.FullName()) + ")"
+	}
+	return string(f.Name())
 }
 
 func writtenName(o *option) string {
@@ -279,15 +293,11 @@ func optionValue(f protoreflect.FieldDescriptor, v protoreflect.Value) string {
 func printOptions(options proto.Message) (printed []string) {
 	m := options.ProtoReflect()
 	for _, f := range setFields(m) {
-		name := string(f.Name())
-		switch {
-		case f.IsExtension():
-			name = "(" + string(f.FullName()) + ")"
-		case f == uninterpretedField(m):
+		if f == uninterpretedField(m) {
 			continue
 		}
 		for _, value := range fieldValues(f, m.Get(f)) {
-			printed = append(printed, name+" = "+value)
+			printed = append(printed, optionName(f)+" = "+value)
 		}
 	}
 	for _, o := range options.(interface{ GetUninterpretedOption() []*option }).GetUninterpretedOption() {

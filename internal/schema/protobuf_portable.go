@@ -8,19 +8,20 @@ import (
 )
 
 // Clients parse a registry's text with parsers that accept less than protoc: Java uses Square's
-// Wire, and JavaScript protobufjs. This file spells the values of options so that all three
+// Wire, and JavaScript protobufjs. This file spells options so that all three
 // read them (invariant 5):
 //
 //	- 90              -90
 //	1e+06             1000000.0
+//	0X1F, -Infinity   0x1F, -inf
+//	(a).b.(c)         (a).b .(c)
 //	[ a . b ]         [a.b]
 //	a < b : 1 >       a { b : 1 }
 //	a [ 1 ]           a : [ 1 ]
 //	a : [ { } , { } ] a : { } , a : { }
 //	a : [ ]           nothing
 //
-// It changes nothing else, because a GUID is a digest of the text. It works on the printed text,
-// so that what an earlier release stored is repaired to exactly what this one prints.
+// It works on the printed text, so that a registry need not parse what it has stored.
 
 // maxRepeatedName bounds the length of a name that is repeated for each message of a list.
 const maxRepeatedName = 100
@@ -28,30 +29,41 @@ const maxRepeatedName = 100
 // RepairProtobuf returns a stored text in the spelling that every client parses. It changes only
 // a text that has the layout in which this package prints, and so no other registry's.
 func RepairProtobuf(text string) string {
-	if !strings.Contains(text, "= { ") && !strings.Contains(text, "e+") {
+	if !strings.Contains(text, "= { ") && !strings.Contains(text, "e+") && !strings.Contains(text, ".(") {
 		return text
 	}
 
-	var r respelling
+	r := respell(text)
+	if r.foreign {
+		return text
+	}
+	return r.out.String() + "\n"
+}
+
+func respell(text string) *respelling {
+	r := &respelling{foreign: !strings.HasSuffix(text, "\n")}
 	r.scan(text)
-	if r.foreign || !strings.HasSuffix(text, "\n") {
-		return text
-	}
 
-	for len(r.in) > 0 {
+	for len(r.in) > 0 && !r.foreign {
+		if r.at(1, ")") {
+			r.inMeta = r.at(0, "file_meta", "message_meta", "field_meta", "enum_meta", "enum_value_meta")
+		}
 		token := r.copy()
 		if token == "=" {
 			r.value(0)
 		}
+
+		// Wire would take the dot for a part of the name before it.
+		if token != ")" && r.at(0, ".") && r.at(1, "(") {
+			r.in[0].space = " "
+		}
+
 		sharesLine := len(r.in) > 0 && !strings.HasPrefix(r.in[0].space, "\n")
 		if token == ";" && sharesLine {
 			r.foreign = true
 		}
 	}
-	if r.foreign {
-		return text
-	}
-	return r.out.String() + "\n"
+	return r
 }
 
 // protoToken is a token with the white space before it.
@@ -62,6 +74,9 @@ type respelling struct {
 	in      []protoToken
 	out     strings.Builder
 	foreign bool // the text has something that the printer never writes
+
+	bracketed bool // a value names an extension or expands an Any
+	inMeta    bool // the current option is one of confluent/meta.proto
 }
 
 func (r *respelling) scan(text string) {
@@ -123,9 +138,13 @@ func (r *respelling) value(depth int) {
 		}
 		r.out.WriteString(r.take().space + "]")
 	case "-":
-		r.out.WriteString("-" + withoutPlus(r.take().text))
+		number := r.take().text
+		if strings.EqualFold(number, "infinity") {
+			number = "inf"
+		}
+		r.out.WriteString("-" + portableNumber(number))
 	default:
-		r.out.WriteString(withoutPlus(token.text))
+		r.out.WriteString(portableNumber(token.text))
 		for len(r.in) > 0 && isQuoted(token.text) && isQuoted(r.in[0].text) {
 			r.copy()
 		}
@@ -136,8 +155,11 @@ func isQuoted(token string) bool {
 	return strings.HasPrefix(token, `"`) || strings.HasPrefix(token, "'")
 }
 
-// withoutPlus respells a number whose exponent has a plus sign, at which Wire's number ends.
-func withoutPlus(token string) string {
+// portableNumber avoids 0X, which protobufjs rejects, and a plus sign, at which Wire's number ends.
+func portableNumber(token string) string {
+	if digits, isHex := strings.CutPrefix(token, "0X"); isHex {
+		return "0x" + digits
+	}
 	if isQuoted(token) || !strings.Contains(token, "+") {
 		return token
 	}
@@ -177,6 +199,7 @@ func (r *respelling) message(depth int) {
 func (r *respelling) field(depth int) {
 	name := r.take()
 	if name.text == "[" {
+		r.bracketed = true
 		var extension strings.Builder
 		for r.before("]") {
 			extension.WriteString(r.take().text)
@@ -192,11 +215,13 @@ func (r *respelling) field(depth int) {
 	}
 
 	isEmptyList := r.at(0, "[") && r.at(1, "]")
+	isMessageList := r.at(0, "[") && r.at(1, "{", "<")
 	switch {
 	case isEmptyList:
 		r.in = r.in[2:]
-	case r.atMessagesToRepeat(name.text):
-		r.repeat(name.space+label, depth)
+	case isMessageList && len(name.text) <= maxRepeatedName:
+		isParams := r.inMeta && depth == 1 && name.text == "params"
+		r.repeat(name.space+label, depth, isParams)
 	default:
 		r.out.WriteString(name.space + label)
 		r.value(depth)
@@ -209,23 +234,11 @@ func (r *respelling) field(depth int) {
 	}
 }
 
-// atMessagesToRepeat reports whether a list of messages follows, which protobufjs cannot parse.
-func (r *respelling) atMessagesToRepeat(name string) bool {
-	if !r.at(0, "[") || !r.at(1, "{", "<") || len(name) > maxRepeatedName {
-		return false
-	}
-	if name != "params" {
-		return true
-	}
-
-	// Java would take a single entry of Confluent's params, outside a list, for the whole map.
-	end := slices.IndexFunc(r.in, func(t protoToken) bool { return t.text == "}" || t.text == ">" })
-	return !r.at(end+1, "]")
-}
-
-// repeat copies a list of messages as one field for each.
-func (r *respelling) repeat(label string, depth int) {
+// repeat copies a list of messages, which protobufjs cannot parse, as one field for each.
+func (r *respelling) repeat(label string, depth int, isParams bool) {
 	r.take()
+	start := r.out.Len()
+	count := 0
 	for r.before("]") {
 		token := r.take()
 		if token.text == "," {
@@ -234,6 +247,13 @@ func (r *respelling) repeat(label string, depth int) {
 		}
 		r.out.WriteString(label + " ")
 		r.message(depth + 1)
+		count++
 	}
-	r.take()
+	end := r.take()
+
+	// Java needs Confluent's params as a list, which Wire makes only of a field that occurs twice.
+	// They are a map, so a second copy of an entry changes nothing.
+	if isParams && count == 1 {
+		r.out.WriteString(end.space + "," + r.out.String()[start:])
+	}
 }

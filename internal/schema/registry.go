@@ -305,7 +305,7 @@ func (r *Registry) Register(ctx context.Context, subject string, local *Schema, 
 	if err != nil {
 		return nil, fmt.Errorf("subject %s: %w", subject, explain(err))
 	}
-	if local.format == Protobuf && found.Schema.Schema != "" && found.Schema.Schema != local.Canonical() {
+	if local.format == Protobuf && found.Schema.Schema != "" && found.Schema.Schema != RepairProtobuf(local.Canonical()) {
 		// Its message indexes may differ from the file's, and consumers go by the stored form.
 		return r.resolve(ctx, found.ID, found)
 	}

@@ -22,6 +22,9 @@ func (v *version) bytes() int64 {
 
 func (d *definition) bytes() int64 {
 	n := definitionBytes + len(d.text) + len(d.repaired) + len(d.rules)
+	if d.bracketed {
+		n += maxPortableGrowth * len(d.text)
+	}
 	for _, r := range d.references {
 		n += len(r.Name) + len(r.Subject)
 	}

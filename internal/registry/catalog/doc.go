@@ -14,7 +14,7 @@
 //     registration or lookup returns it for the second.
 //  3. Stored text is never reformatted, and is served even if it does not parse.
 //     Rewriting a record keeps the fields that this package does not know. Protobuf
-//     that an earlier release printed is served as this one would print it, with its id and GUID.
+//     that this registry printed is served in a spelling that clients parse, with its id and GUID.
 //  4. A tombstone is written for every spelling of its key that the topic has had,
 //     because compaction compares bytes.
 //  5. A request reveals and changes only subjects that its [Access] allows. Beside those,

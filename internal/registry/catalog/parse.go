@@ -103,6 +103,7 @@ func (q *Request) prepare(subject string, s Submission) (*candidate, error) {
 
 	sent := s.Text
 	if d.format == schema.Protobuf {
+		d.repair()
 		sent = schema.RepairProtobuf(sent) // an earlier release may have served it
 	}
 	return &candidate{definition: d, parsed: parsed, meaning: meaning, sent: sent,
@@ -250,14 +251,19 @@ const (
 	different likeness = iota
 	sameDescriptor
 	sameNormalized
+	sameServed
 	sameText
 )
 
 // likeness compares a stored version with a candidate. One that does not parse has no meaning.
 func (q *Request) likeness(v *version, c *candidate) (likeness, error) {
-	if v.served() == c.text {
+	if v.text == c.text {
 		return sameText, nil
 	}
+	if v.served() == c.served() {
+		return sameServed, nil
+	}
+
 	meaning := v.meaning.Load()
 	if meaning == nil {
 		parsed, err := q.parseStored(v)

@@ -36,7 +36,7 @@ func (q *Request) Schemas(prefixes []string, f Filter, latestOnly bool) []Schema
 			versions = versions[max(len(versions)-1, 0):]
 		}
 		for _, v := range versions {
-			found = append(found, v.response())
+			found = append(found, q.response(v))
 		}
 	}
 	return found

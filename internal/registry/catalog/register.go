@@ -97,14 +97,13 @@ func (q *Request) find(subject string, c *candidate, eligible func(*version) boo
 			similar = append(similar, v)
 		}
 	}
-	for _, wanted := range []likeness{sameText, sameNormalized, sameDescriptor} {
+
+	for _, wanted := range []likeness{sameText, sameServed, sameNormalized, sameDescriptor} {
 		for _, v := range similar {
-			sentBack := c.sent == v.served()
-			anySpelling := c.byMeaning || !v.own || sentBack
-			worthComparing := v.served() == c.text || (wanted != sameText && anySpelling)
-			if !worthComparing {
+			if !c.mayMatch(v, wanted) {
 				continue
 			}
+
 			found, err := q.likeness(v, c)
 			same := found == wanted
 			if same {
@@ -119,6 +118,19 @@ func (q *Request) find(subject string, c *candidate, eligible func(*version) boo
 		}
 	}
 	return nil, nil
+}
+
+// mayMatch reports whether a degree of likeness would make the candidate the same as a version.
+func (c *candidate) mayMatch(v *version, degree likeness) bool {
+	if degree >= sameServed {
+		return v.served() == c.served()
+	}
+
+	sentBack := c.sent == v.served()
+	respelled := c.bracketed || v.bracketed
+	// Java prints a descriptor with its map entries, and this registry prints it without.
+	fromDescriptor := degree == sameNormalized && strings.Contains(c.text, "option map_entry = true;")
+	return c.byMeaning || !v.own || sentBack || respelled || fromDescriptor
 }
 
 func withoutVersion(m *Metadata) *Metadata {
@@ -193,15 +205,12 @@ func (q *Request) admit(v *version, s Submission, c *candidate) error {
 	}
 
 	v.guid = v.digest()
-	context := contextOf(v.Subject)
-	for _, other := range slices.Concat(q.guids[v.guid], q.twins[v.guid]) {
-		if id := other.contextID(); id.Context == context && q.ids[id][0].asServed().equal(v.definition) {
-			v.id = other.id
-			v.definition = q.ids[id][0].definition // an id has one stored text and one GUID
-			return nil
-		}
+	if holder := q.holderOf(v, c); holder != nil {
+		v.id = holder.id
+		v.definition = holder.definition // an id has one stored text and one GUID
+		return nil
 	}
-	v.id = q.newID(context)
+	v.id = q.newID(contextOf(v.Subject))
 	return nil
 }
 

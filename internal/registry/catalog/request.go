@@ -37,6 +37,10 @@ type Request struct {
 	Settled bool
 	// Tentative is set if the latest records could give the requested id another schema.
 	Tentative bool
+
+	// Brief is set by a caller that has reserved no time or memory for parsing. If MustParse is
+	// set afterwards, the caller must discard the response and decide again without Brief.
+	Brief, MustParse bool
 }
 
 // Latest is the version number that stands for a subject's last version.
@@ -114,13 +118,13 @@ type Rendering struct {
 	Qualified bool   // references name their context
 }
 
-func (v *version) response() Schema {
+func (q *Request) response(v *version) Schema {
 	return Schema{Subject: v.Subject, Version: v.Version, ID: new(v.id), GUID: v.guid, Format: v.statedFormat(),
-		References: v.references, Metadata: v.metadata, Rules: v.rules, Text: v.served(), Deleted: v.deleted}
+		References: v.references, Metadata: v.metadata, Rules: v.rules, Text: q.servedText(v), Deleted: v.deleted}
 }
 
 func (q *Request) render(v *version, how Rendering) (Schema, error) {
-	s := v.response()
+	s := q.response(v)
 	if how.Qualified {
 		s.References = nil
 		for _, r := range v.references {

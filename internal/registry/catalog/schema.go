@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/md5"
 	"encoding/binary"
 	"encoding/hex"
@@ -45,29 +44,13 @@ type definition struct {
 	guid       GUID
 	// repaired is the text to serve, if clients cannot parse the stored one (invariant 3).
 	repaired string
-	// twin is the GUID that registering the served text would compute, if that is not guid.
+	// bracketed is set if the repair takes the schema's types. portable caches its result.
+	bracketed bool
+	portable  atomic.Pointer[string]
+	// twin is the digest of the definition with its repaired text, if that is not guid.
 	twin GUID
 	// meaning caches the digests of the parsed schema.
 	meaning atomic.Pointer[schema.Meaning]
-}
-
-// served returns the text of responses.
-func (d *definition) served() string { return cmp.Or(d.repaired, d.text) }
-
-// repair prepares a Protobuf schema from one of this registry's own records.
-func (d *definition) repair() {
-	if text := schema.RepairProtobuf(d.text); text != d.text {
-		d.repaired = text
-	}
-	// A copy of another cluster has the repaired text under the GUID of the stored one.
-	if guid := d.asServed().digest(); guid != d.guid {
-		d.twin = guid
-	}
-}
-
-// asServed returns the definition that registering a response would store.
-func (d *definition) asServed() *definition {
-	return &definition{format: d.format, text: d.served(), references: d.references, metadata: d.metadata, rules: d.rules}
 }
 
 func (d *definition) equal(o *definition) bool {

@@ -25,7 +25,7 @@ import (
 // protoGenerator spells the values of options in the ways that protoc accepts.
 type protoGenerator struct {
 	*rand.Rand
-	extensions bool // whether a value may name an extension, for which protobufjs has no syntax
+	extensions bool // whether a value may name an extension or expand an Any
 }
 
 func (g protoGenerator) pick(texts ...string) string { return texts[g.IntN(len(texts))] }
@@ -35,7 +35,7 @@ func (g protoGenerator) double() string {
 }
 
 func (g protoGenerator) integer() string {
-	return g.pick("", "-") + g.pick("1", "0x1e", "017", "9223372036854775807")
+	return g.pick("", "-") + g.pick("1", "0x1e", "0X1E", "017", "9223372036854775807")
 }
 
 func (g protoGenerator) text() string {
@@ -52,9 +52,14 @@ func (g protoGenerator) list(element func() string) string {
 
 func (g protoGenerator) rule(depth int) string {
 	inner := func() string { return fmt.Sprintf(g.pick("{%s}", "<%s>"), g.rule(depth-1)) }
+	// protobufjs has no syntax for an extension within a repeated field.
+	element := func() string { return fmt.Sprintf(g.pick("{%s}", "<%s>"), protoGenerator{Rand: g.Rand}.rule(depth-1)) }
 	fields := []string{"gte: " + g.double(), "count: " + g.integer(), "note: " + g.text(), "level: HIGH", "in: " + g.list(g.double)}
 	if depth > 0 {
-		fields = append(fields, "inner"+g.pick(": ", " ")+inner(), "all"+g.pick(": ", " ")+g.list(inner))
+		fields = append(fields, "inner"+g.pick(": ", " ")+inner(), "all"+g.pick(": ", " ")+g.list(element))
+	}
+	if g.extensions && depth > 0 {
+		fields = append(fields, "detail { [type.googleapis.com/PACKAGE.Rule] { count: "+g.integer()+" note: "+g.text()+" } }")
 	}
 	if g.extensions {
 		fields = append(fields, "[PACKAGE.extra]: "+g.integer())
@@ -65,17 +70,18 @@ func (g protoGenerator) rule(depth int) string {
 }
 
 func (g protoGenerator) file(pkg string) string {
-	text := fmt.Sprintf(`syntax = "proto2"; package PACKAGE; import "google/protobuf/descriptor.proto";
+	text := fmt.Sprintf(`syntax = "proto2"; package PACKAGE; import "google/protobuf/any.proto"; import "google/protobuf/descriptor.proto";
 		option (file_rule) = {RULE};
 		message Rule {
 			optional double gte = 1; optional int64 count = 2; optional string note = 3; optional Level level = 4;
-			repeated double in = 5; optional Rule inner = 6; repeated Rule all = 7; extensions 100 to max;
+			repeated double in = 5; optional Rule inner = 6; repeated Rule all = 7;
+			optional google.protobuf.Any detail = 8; extensions 100 to max;
 		}
 		message Place {
 			option (message_rule) = {RULE};
 			optional double latitude = 1 [(field_rule) = {RULE}, default = %s];
 			optional string name = 2 [(field_rule).gte = %s, default = %s];
-			oneof kind { option (oneof_rule) = {RULE}; int64 floor = 3 [default = %s]; }
+			oneof kind { option (oneof_rule) = {RULE}; int64 floor = 3 [default = %s, (field_rule).inner.(extra) = 1]; }
 		}
 		enum Level { option (enum_rule) = {RULE}; LOW = -1 [(enumvalue_rule) = {RULE}]; HIGH = 1; }
 		service Places { option (service_rule) = {RULE}; rpc Get (Place) returns (stream Place) { option (method_rule) = {RULE}; } }
@@ -167,10 +173,14 @@ func TestTheParsersOfClientsReadServedProtobuf(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.New(t), 0))
 	var names []string
 	sources := map[string]string{}
-	for i := range 24 {
-		g := protoGenerator{random, i%4 == 0}
+	const count = 24
+	for i := range count {
+		g := protoGenerator{random, i%2 == 0}
 		names = append(names, fmt.Sprintf("p%d.proto", i))
 		sources[names[i]] = g.file(fmt.Sprint("p", i))
+		if i >= count/2 { // the map of a descriptor that the earlier release stored keeps its text
+			sources[names[i]] += "message Tagged { map<string, Place> tags = 1; }"
+		}
 	}
 	compiled := compile(t, sources)
 
@@ -188,7 +198,7 @@ func TestTheParsersOfClientsReadServedProtobuf(t *testing.T) {
 	a, _, upgrade := startOldRegistry(t)
 	var first []served
 	for i, name := range names {
-		if i == len(names)/2 {
+		if i == count/2 {
 			upgrade()
 		}
 		first = append(first, register(a, i, name))
@@ -198,7 +208,10 @@ func TestTheParsersOfClientsReadServedProtobuf(t *testing.T) {
 	for i, name := range names {
 		texts[name] = a.version("GET", fmt.Sprint("/schemas/ids/", first[i].ID), "").Schema
 	}
-	parseAsClients(t, texts)
+	withParams := maps.Clone(texts)
+	withParams["params.proto"] = a.registerProtobuf("params", "", `syntax = "proto3"; import "confluent/meta.proto";
+		message Row { int32 age = 1 [(confluent.field_meta) = { params: [{ key: "connect.type", value: "int16" }] }]; }`).Schema
+	parseAsClients(t, withParams)
 	for name, file := range compile(t, texts) {
 		if !proto.Equal(file, compiled[name]) {
 			t.Errorf("protoc compiles another descriptor from\n%s\nthan from its source\n%s", texts[name], sources[name])
@@ -231,7 +244,6 @@ func parseAsClients(t *testing.T, texts map[string]string) {
 		t.Errorf("Wire rejects %.5000s", out)
 	}
 
-	paths = slices.DeleteFunc(paths, func(path string) bool { return strings.Contains(texts[filepath.Base(path)], ".extra]") })
 	if out := real.Run(t, patience, real.Node(t, "testdata/protobufjs-parse.js", paths...)); out != "" {
 		t.Errorf("protobufjs rejects %.5000s", out)
 	}
