@@ -23,10 +23,11 @@
 //     Protobuf field that the schema lacks is left out, and [Decoded] says so.
 //  4. Encoding stores the value that the JSON states, or fails. Only a float or a double
 //     is rounded. What decoding prints encodes to the same value, in the same branch.
-//  5. Protobuf options are printed in the spelling that protoc, Wire and protobufjs share.
-//     [RepairProtobuf] turns what an earlier release printed into what this one prints.
+//  5. Every release prints Protobuf options alike, because a GUID is a digest of the text.
+//     [RepairProtobuf] and [Parsed.Portable] give them the spelling that protoc, Wire and protobufjs share.
 //  6. An import with .. is followed only to a file within the [ImportPath]'s directories.
 //  7. An id is looked up with its subject, and a reference in the context of its schema.
+//  8. JSON Schemas of one name in neighboring directories of the [ImportPath] get different subjects.
 //
 // The package starts no goroutine, but the library of backtracking patterns runs a clock while
 // they are in use. A Registry's lock guards its cache and is not held

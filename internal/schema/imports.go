@@ -14,6 +14,9 @@ import (
 type ImportPath struct {
 	Directories []string // searched first
 	File        string   // the schema's own, or empty
+
+	subject string       // under which the schema is registered, if that is known
+	warn    func(string) // optional
 }
 
 // directories returns where a file is sought. A Protobuf import that has a directory is relative
@@ -93,6 +96,7 @@ type resolver struct {
 	memory *budget
 	files  map[string]*localFile // by subject
 	index  *fileIndex            // nil until a name is sought that is no path
+	listed []string              // the real paths of the files below Directories; nil until distinctSubject needs them
 }
 
 // location is a file with the subject under which it is registered. The root has no subject.
@@ -131,6 +135,7 @@ func (r *resolver) resolve(f *localFile) error {
 			if reference.Source, err = r.load(imported.location); err != nil {
 				return err
 			}
+			reference.Distinct = r.distinctSubject(imported.location)
 		}
 		f.References = append(f.References, reference)
 	}

@@ -74,6 +74,9 @@ func (r *resolver) avroImports(f *localFile) (imports []localImport, err error) 
 		}
 
 		imported, err := r.avroImport(names)
+		if isImport := f.subject != ""; err != nil && isImport {
+			err = fmt.Errorf("%s: %w", f.file, err)
+		}
 		if err != nil {
 			return nil, err
 		}

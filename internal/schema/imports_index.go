@@ -80,6 +80,52 @@ func (r *resolver) buildIndex() {
 	}
 }
 
+// distinctSubject returns the path of a JSON Schema below the import path, if a schema in another
+// directory could import another file under its subject (invariant 8). Otherwise it returns "".
+func (r *resolver) distinctSubject(at location) string {
+	if r.format != JSON {
+		return ""
+	}
+	distinct := r.nameWithin(at.file)
+	if !strings.HasSuffix(distinct, "/"+at.subject) {
+		return ""
+	}
+
+	// A file that is registered under its own path gets the references that it has as an import.
+	if own := r.nameWithin(r.File); own != "" && InContextOf(r.subject, own) == r.subject {
+		return distinct
+	}
+
+	if r.listed == nil {
+		r.listFiles()
+	}
+	home := strings.TrimSuffix(realPath(at.file), at.subject)
+	isNamesake := func(file string) bool {
+		return strings.HasSuffix(file, "/"+at.subject) && !strings.HasPrefix(file, home)
+	}
+	if !slices.ContainsFunc(r.listed, isNamesake) {
+		return ""
+	}
+	return distinct
+}
+
+// listFiles leaves out hidden directories, and those that it cannot read.
+func (r *resolver) listFiles() {
+	for _, directory := range r.Directories {
+		top := realPath(directory)
+		_ = filepath.WalkDir(top, func(file string, entry fs.DirEntry, err error) error {
+			switch {
+			case err != nil:
+			case !entry.IsDir():
+				r.listed = append(r.listed, file)
+			case file != top && strings.HasPrefix(entry.Name(), "."):
+				return fs.SkipDir
+			}
+			return nil
+		})
+	}
+}
+
 func (r *resolver) addToIndex(at location, directory int) {
 	extension := filepath.Ext(at.file)
 	likeRoot := extension != "" && extension == filepath.Ext(r.File)

@@ -3,9 +3,11 @@ package schema
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/url"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -85,6 +87,7 @@ func (r *resolver) jsonImport(f *localFile, ref string) (localImport, error) {
 	var outside error
 	if !uri.IsAbs() {
 		at, outside = r.locate(f, name, uri.Path)
+		r.warnOfHidden(f, uri.Path, at.file)
 	}
 	// A given reference may have the $id. Only an import path asks for more.
 	if at.file == "" && (len(r.given) == 0 || len(r.Directories) > 0) {
@@ -94,6 +97,20 @@ func (r *resolver) jsonImport(f *localFile, ref string) (localImport, error) {
 		return localImport{}, cmp.Or(err, outside)
 	}
 	return localImport{ref, at}, nil
+}
+
+// warnOfHidden reports a $ref for which the import path has supplied another file than a validator would take.
+func (r *resolver) warnOfHidden(from *localFile, ref, found string) {
+	if r.warn == nil || from.file == "" || found == "" {
+		return
+	}
+
+	directory := filepath.Dir(from.file)
+	neighbor := filepath.Join(directory, ref)
+	if exists(neighbor) && !r.sameText(neighbor, found) {
+		r.warn(fmt.Sprintf("the $ref %s in %s is taken as %s, because the import path is searched first. If it means %s, rename one of the files.",
+			ref, from.file, found, neighbor))
+	}
 }
 
 // joinURI resolves a $ref as Python's urljoin does, also against a base that is relative or empty.
@@ -123,7 +140,10 @@ func (r *resolver) addAliases(root *localFile) error {
 			uri := joinURI(base, direct.Name)
 			seen := slices.ContainsFunc(needed, func(other Reference) bool { return other.Name == uri })
 			if !seen && !direct.Alias && direct.Subject != "" && r.memory.spend(1) == nil {
-				needed = append(needed, Reference{Name: uri, Source: direct.Source, Subject: direct.Subject, Alias: true})
+				alias := direct
+				alias.Name = uri
+				alias.Alias = true
+				needed = append(needed, alias)
 				visit(r.files[direct.Subject], uri)
 			}
 		}

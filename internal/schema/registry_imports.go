@@ -20,6 +20,8 @@ type Importer struct {
 	Create bool
 	// Created, if not nil, is called for each file that was registered.
 	Created func(sr.SubjectSchema)
+	// Warn, if not nil, is called for each import that may not be the file that was meant.
+	Warn func(string)
 }
 
 // Schema returns a local schema as a request about a subject states it, with its references.
@@ -50,6 +52,9 @@ func (i Importer) Plan(ctx context.Context, subject string, local Source) (Plan,
 	for _, reference := range i.Given {
 		given = append(given, reference.Name)
 	}
+
+	i.Path.subject = subject
+	i.Path.warn = i.Warn
 	whole, err := i.Path.Resolve(local, given...)
 	if err == nil && len(whole.References) > 0 && len(i.Given) == 0 {
 		_, err = ParseStored(whole) // so that nothing is registered for an invalid schema
@@ -58,18 +63,57 @@ func (i Importer) Plan(ctx context.Context, subject string, local Source) (Plan,
 		return Plan{}, InvalidFilesError{err}
 	}
 
-	run := &importing{Importer: i, root: subject, versions: map[string]int{}}
+	// A schema keeps its version if it was registered before its imports had their distinct subjects.
+	if hasDistinct(whole, map[string]bool{}) {
+		if plan, found := i.findAsRegistered(ctx, subject, whole); found {
+			return plan, nil
+		}
+	}
+
+	run := &importing{Importer: i, root: subject, versions: map[string]int{}, distinct: func(string) bool { return true }}
 	plan, _, err := run.state(ctx, subject, whole, i.Given)
 	plan.Unregistered = run.unregistered
 	return plan, err
 }
 
-// importing is the state of one call to Importer.Plan.
+// findAsRegistered looks a schema up with the distinct subjects that the subject's latest version
+// refers to, and then with none. It leaves an error for the next request to report.
+func (i Importer) findAsRegistered(ctx context.Context, subject string, whole Source) (Plan, bool) {
+	i.Create = false
+	latest, err := i.Client.SchemaByVersion(ctx, subject, -1)
+	if err != nil {
+		return Plan{}, false
+	}
+
+	for _, references := range [][]sr.SchemaReference{latest.References, nil} {
+		run := &importing{Importer: i, root: subject, versions: map[string]int{}}
+		run.distinct = func(name string) bool {
+			return slices.ContainsFunc(references, func(r sr.SchemaReference) bool { return r.Subject == name })
+		}
+		plan, complete, err := run.state(ctx, subject, whole, i.Given)
+		if err == nil && complete && run.has(ctx, subject, plan.Schema) {
+			return plan, true
+		}
+	}
+	return Plan{}, false
+}
+
+// hasDistinct reports whether any import has a Reference.Distinct. seen has the subjects that were visited.
+func hasDistinct(s Source, seen map[string]bool) bool {
+	return slices.ContainsFunc(s.References, func(r Reference) bool {
+		visited := seen[r.Subject]
+		seen[r.Subject] = true
+		return r.Distinct != "" || (!visited && hasDistinct(r.Source, seen))
+	})
+}
+
+// importing is the state of one pass of Importer.Plan over the imports.
 type importing struct {
 	Importer
 	root         string         // the subject, whose context the imports share
 	versions     map[string]int // of each import by its subject, or unregisteredVersion
 	unregistered []sr.SubjectSchema
+	distinct     func(string) bool // whether a Reference.Distinct counts
 }
 
 // unregisteredVersion means the latest, which an import is once it is registered.
@@ -86,6 +130,9 @@ func (i *importing) state(ctx context.Context, subject string, source Source,
 	complete = true
 	var files []sr.SchemaReference
 	for _, r := range source.References {
+		if r.Distinct != "" && i.distinct(r.Distinct) {
+			r.Subject = r.Distinct
+		}
 		reference, err := i.reference(ctx, r)
 		if err != nil {
 			return Plan{}, false, err

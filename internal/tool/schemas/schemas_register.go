@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 
 	"barnabas/internal/schema"
@@ -22,6 +23,16 @@ func (s *schemasCall) plan(create bool) (schema.Plan, error) {
 	}
 	importer.Created = func(v sr.SubjectSchema) {
 		fmt.Fprintf(s.Err, "Registered the import %s as version %d, with id %d.\n", v.Subject, v.Version, v.ID)
+	}
+
+	// A plan that creates always follows one that does not, which has warned.
+	if !create {
+		importer.Warn = func(warning string) { s.Warnf("%s", warning) }
+		for _, directory := range importer.Path.Directories {
+			if _, err := os.Stat(directory); err != nil {
+				s.Warnf("--import-path: %v", err)
+			}
+		}
 	}
 
 	local := schema.Source{Format: schema.Format(s.schema.Type.String()), Text: s.schema.Schema}
@@ -72,7 +83,7 @@ func (s *schemasCall) register() error {
 	s.warn(local)
 	if plan.FormerNames {
 		s.Warnf("version %d names its imports as Barnabas 0.7.0 did, and Python may not find them. "+
-			"Any edit of the file registers a version with the right names.", found.Version)
+			"A change to the schema, such as a new description, registers a version with the right names.", found.Version)
 	}
 	return s.print(found, "Version %d of subject %s has id %d.\n", found.Version, found.Subject, found.ID)
 }

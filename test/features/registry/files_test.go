@@ -33,6 +33,7 @@ var teamFiles = map[string]string{
 	"json/orders/parts/line.json": `{"properties":{"id":{"$ref":"id.json"},"count":{"$ref":"../count.json"}}}`,
 	"json/orders/parts/id.json":   `{"type":"integer"}`,
 	"json/common/money.json":      `{"definitions":{"money":{"properties":{"unit":{"$ref":"./currency.json"}}}}}`,
+	"json/common/count.json":      `{"type":"null"}`,
 	"json/common/currency.json":   `{"enum":["EUR"]}`,
 	"json/user.json":              `{"$id":"BASE/user.json","properties":{"name":{"$ref":"BASE/name"},"unit":{"$ref":"common/currency.json"}}}`,
 	"json/common/name.json":       `{"$id":"BASE/name","type":"string"}`,
@@ -140,6 +141,33 @@ func TestCheckComparesEditedImportsAndWritesNothing(t *testing.T) {
 	m.schemas("check", ":.us:common.Money", "avro/common/money.avsc", true, "decimal(9,4) has another scale")
 	m.schemas("check", ":.us:a", "avro/orders/order.avsc", true, "decimal(9,4) has another scale")
 	m.schemas("register", ":.us:a", "avro/orders/order.avsc", true, "decimal(9,4) has another scale")
+}
+
+func TestFilesOfOneNameInNeighboringDirectoriesGetASubjectEach(t *testing.T) {
+	t.Parallel()
+	c, a := start(t)
+	m := newTeam(t, a, c.Addrs()[0])
+	m.schemas("register", "orders", "json/orders/order.json", true, "import id.json as version 1")
+
+	writeTree(t, m.root, map[string]string{
+		"json/users/user.json": `{"properties":{"id":{"$ref":"id.json"}}}`,
+		"json/users/id.json":   `{"type":"boolean"}`,
+	})
+	m.schemas("check", "users", "json/users/user.json", true, "has no versions")
+	m.schemas("register", "users", "json/users/user.json", true, "import users/id.json as version 1")
+	m.writesNothing(func() {
+		m.schemas("register", "users", "json/users/user.json", true, "Version 1 of")
+		m.schemas("register", "orders", "json/orders/order.json", true, "Version 1 of")
+		m.schemas("register", "common/money.json", "json/common/money.json", true, "Version 1 of")
+		m.edit("json/orders/id.json", "string", "null")
+		m.schemas("register", "orders", "json/orders/order.json", false, "nothing was registered")
+	})
+
+	m.edit("json/orders/id.json", `"string"`, `["string","null"]`)
+	m.schemas("register", "orders", "json/orders/order.json", true, "import orders/id.json as version 1")
+
+	writeTree(t, m.root, map[string]string{"json/id.json": `{}`})
+	m.schemas("check", "users", "json/users/user.json", true, "the import path is searched first")
 }
 
 func TestRecordsPassBetweenTheCommandsAndPython(t *testing.T) {
