@@ -17,7 +17,10 @@ import (
 )
 
 // elapse advances the fake clock of a synctest bubble.
-func elapse(d time.Duration) { <-time.After(d) }
+func elapse(d time.Duration) {
+	<-time.After(d)
+	synctest.Wait() // other timers may be due at the same instant
+}
 
 // restartedLeader makes broker 1 the leader in epoch 5 of partitions that it has stored,
 // with one record of each of the epochs. Their follower is s, which has those and one more

@@ -70,16 +70,24 @@ var appendBuffers = sync.Pool{New: func() any { return new([]byte) }}
 // appendData appends a partition's records, or begins to. awaitAppends must follow.
 func (f *fetcher) appendData(c *followed, d *partitionData) {
 	if len(d.set) == 0 {
+		// A change of flush.messages leaves earlier records for positionOf to fsync.
+		if c.p.log.CommitEnd() < c.p.log.EndOffset() {
+			f.beginAppend(c, d, storage.WaitForFsync)
+			return
+		}
+
 		at, err := c.p.appendFetched(c.epoch, d)
 		f.appended(c, d, at, err)
 		return
 	}
+
 	set, _ := wholeBatches(d.set) // the append reports an error
 	wait := c.p.log.FollowerWait(set)
 	if wait != storage.NoWait || c.slow {
 		f.beginAppend(c, d, wait)
 		return
 	}
+
 	began := time.Now()
 	f.waiting.plainAt = began
 	at, err := c.p.appendFetched(c.epoch, d)

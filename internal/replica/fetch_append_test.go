@@ -80,6 +80,7 @@ func TestAnAcknowledgementWaitsForNoCallOfAnotherPartition(t *testing.T) {
 		name, suffix string
 		hangs        vfs.Op
 		first        bool // the others have no record yet
+		idle         bool // responses without records come first
 		key, value   string
 	}{
 		{name: "the fsync of a topic id", hangs: vfs.OpSync, suffix: "partition.metadata", first: true},
@@ -87,6 +88,7 @@ func TestAnAcknowledgementWaitsForNoCallOfAnotherPartition(t *testing.T) {
 		{name: "the creation of a later segment", hangs: vfs.OpOpen, suffix: ".log", key: "segment.bytes", value: "1024"},
 		{name: "the fsync before an early roll", hangs: vfs.OpSync, suffix: ".log", key: "segment.bytes", value: "1024"},
 		{name: "the fsync of flush.messages", hangs: vfs.OpSync, suffix: ".log", key: "flush.messages", value: "1"},
+		{name: "the fsync of records that precede flush.messages", hangs: vfs.OpSync, suffix: ".log", key: "flush.messages", value: "1", idle: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -106,6 +108,9 @@ func TestAnAcknowledgementWaitsForNoCallOfAnotherPartition(t *testing.T) {
 					}
 				}
 				f.stalled.Store(true)
+				if c.idle {
+					elapse(100 * time.Millisecond)
+				}
 				for end := int64(2); end <= 3; end++ {
 					f.append()
 					f.wantReported(t, 0, end)
