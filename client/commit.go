@@ -30,8 +30,14 @@ func (c *Consumer) offsetsToCommit(parts []*ownedPartition) offsetCommit {
 	for _, o := range parts {
 		switch {
 		case o.deleted:
-			if c.config.reset != FailReset && c.config.storage != InKafka {
+			if c.config.reset == FailReset {
+				continue
+			}
+			if c.config.storage != InKafka {
 				offsets.deleted = append(offsets.deleted, o.TopicPartition)
+			}
+			if _, stale := c.history[o.Topic].staleOffsets[o.Partition]; stale && c.config.storage != InZooKeeper {
+				offsets.unchanged[o.TopicPartition] = 0
 			}
 		case c.config.storage == InBoth && !o.written && o.committed >= 0:
 			offsets.moved[o.TopicPartition] = o.position() // only one of the two may have it
@@ -69,6 +75,7 @@ func (c *Consumer) commit(ctx context.Context, parts []*ownedPartition) error {
 		case ok && err == nil:
 			o.committed = at
 			o.written = true
+			delete(c.history[o.Topic].staleOffsets, o.Partition)
 		case ok:
 			o.committed = -1 // it may have been stored, and Abandon may yet return to the old offset
 		}

@@ -201,8 +201,9 @@ func (c *Consumer) begin(ctx context.Context, parts []*ownedPartition) error {
 
 	var without, recreated []*ownedPartition
 	for _, o := range parts {
+		stale, hasStale := c.history[o.Topic].staleOffsets[o.Partition]
 		switch offset, ok := offsets[o.TopicPartition]; {
-		case ok && offset >= 0:
+		case ok && offset >= 0 && (!hasStale || offset != stale):
 			o.begin(offset)
 			o.committed = offset
 		case offset == outdatedOffset || c.history[o.Topic].recreated:

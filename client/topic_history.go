@@ -26,6 +26,10 @@ type topicHistory struct {
 	latest    topicIdentity
 	appeared  int64 // the zxid of its creation, if that was after the consumer had started
 	recreated bool  // it has replaced a topic that the consumer knew
+
+	// staleOffsets are this consumer's last commits for the earlier topic, by partition. If it has
+	// missed the deletion, they may have been stored for the new one.
+	staleOffsets map[int32]int64
 }
 
 // trackTopics notes the subscribed topics that were created, deleted or recreated since the last view.
@@ -43,7 +47,7 @@ func (c *Consumer) trackTopics(v view) {
 		case known && !identity.sameAs(history.latest):
 			c.config.logger.Warn("a topic was recreated, so its earlier offsets no longer apply", "group", c.config.group, "topic", topic)
 			replaced[topic] = true
-			history = topicHistory{appeared: identity.created, recreated: true}
+			history = topicHistory{appeared: identity.created, recreated: true, staleOffsets: map[int32]int64{}}
 		case !known && c.missing[topic]:
 			history.appeared = identity.created
 		}
@@ -60,6 +64,9 @@ func (c *Consumer) trackTopics(v view) {
 		if from, reading := o.fetchOffset(); reading && replaced[o.Topic] {
 			c.stop([]*ownedPartition{o})
 			o.stream.fail(&kgo.ErrDataLoss{Topic: o.Topic, Partition: o.Partition, ConsumedTo: from})
+		}
+		if replaced[o.Topic] {
+			c.history[o.Topic].staleOffsets[o.Partition] = o.committed
 		}
 		o.deleted = true
 	}

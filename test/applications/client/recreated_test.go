@@ -160,3 +160,37 @@ func TestAConsumerReadsAllOfARecreatedTopic(t *testing.T) {
 		})
 	}
 }
+
+func TestACommitAfterAMissedRecreationSkipsNothing(t *testing.T) {
+	for name, interval := range map[string]time.Duration{"auto-commit": time.Hour, "manual commits": 0} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := startEmbedded(t, 1, barnabastest.WithProperty("auto.create.topics.enable", "false"))
+			n := newNetwork(t)
+			c, stream := e.join(client.OffsetStorage(client.InKafka), client.AutoCommit(interval),
+				client.ZooKeeper(n.relayOf(e.ZooKeeper())), client.SessionTimeout(40*time.Second))
+			e.fill("t", 100)
+			takeSome(t, stream, 100)
+			fixture.Check(t, c.Commit(e.ctx))
+
+			// The commit gives the new topic the offset of the old one.
+			n.freeze(e.ZooKeeper())
+			e.deleteTopic()
+			e.createTopic(1)
+			e.fill("t", 300)
+			fixture.Check(t, c.Commit(e.ctx))
+			n.thaw()
+
+			ctx := within(t, time.Minute)
+			for {
+				m, err := stream.Next(ctx)
+				if _, reported := errors.AsType[*kgo.ErrDataLoss](err); !reported {
+					fixture.Check(t, err)
+				}
+				if err == nil && m.Offset == 0 {
+					return
+				}
+			}
+		})
+	}
+}
