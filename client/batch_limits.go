@@ -75,6 +75,17 @@ func (l *batchLimits) largeOf(topic string) int32 {
 	return max(settings.largeBytes, minBatchBytes)
 }
 
+// modestOf is of, but never above batch.size.
+func (l *batchLimits) modestOf(topic string) int32 {
+	if settings, loaded := l.loaded(topic); loaded {
+		return min(l.configured, settings.batchBytes)
+	}
+	return l.configured
+}
+
+// alwaysLarge reports whether the batches of a sender's first client can exceed batch.size too.
+func (l *batchLimits) alwaysLarge() bool { return l.command != nil && l.command.LargeBatches }
+
 // mayDescribeConfigs spares the broker's authorizer log a denial. A broker before 2.3 does not tell.
 func mayDescribeConfigs(t *kmsg.MetadataResponseTopic) bool {
 	return t.AuthorizedOperations <= 0 || t.AuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) != 0
@@ -134,7 +145,7 @@ func (l *batchLimits) settingsFrom(configs []kmsg.DescribeConfigsResponseResourc
 		large := int32(min(limit, maxLargeBatch))
 		settings.largeBytes = large - large/64
 	}
-	if l.command != nil && l.command.LargeBatches {
+	if l.alwaysLarge() {
 		settings.batchBytes = max(settings.batchBytes, settings.largeBytes)
 	}
 	return settings

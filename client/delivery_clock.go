@@ -17,7 +17,9 @@ type deliveryClock struct {
 // OnProduceRecordPartitioned implements kgo.HookProduceRecordPartitioned. The record's batch has
 // copied the timestamp by now, and kgo holds the lock under which it checks the timeout.
 func (c *deliveryClock) OnProduceRecordPartitioned(r *kgo.Record, _ int32) {
-	if inFlightOf(r).dated && !c.off {
+	s := inFlightOf(r)
+	s.partitioned = true
+	if s.dated && !c.off {
 		r.Timestamp = time.Now()
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/protocol/wire"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -37,6 +39,9 @@ type inFlightRecord struct {
 	oversized  bool // it exceeds its topic's usual batches
 	alone      bool // it exceeds its topic's large batches
 
+	inLargeBatch bool // it went to a client whose batches can exceed batch.size
+	partitioned  bool // kgo has set kafka.Partition
+
 	// placeholder marks an entry of callbackQueue that has no room in the queue to free.
 	placeholder bool
 
@@ -60,6 +65,23 @@ func (*inFlightRecord) Deadline() (time.Time, bool) { return time.Time{}, false 
 func (*inFlightRecord) Done() <-chan struct{}       { return nil }
 func (*inFlightRecord) Err() error                  { return nil }
 func (s *inFlightRecord) Value(key any) any         { return s.caller.Value(key) }
+
+func (s *inFlightRecord) topicPartition() wire.TopicPartition {
+	return wire.TopicPartition{Topic: s.kafka.Topic, Partition: s.kafka.Partition}
+}
+
+// batchBytes returns an upper bound of the size of a batch that has only this record.
+func (s *inFlightRecord) batchBytes() int {
+	return s.size + batchOverhead + headerOverhead*len(s.kafka.Headers)
+}
+
+// prepareResend readies a record that kgo has returned for another client.
+func (s *inFlightRecord) prepareResend() {
+	s.cancelable = false
+	if s.dated {
+		s.kafka.Timestamp = time.UnixMilli(s.createTime)
+	}
+}
 
 // serialized is a record's serialized form, computed before it is queued.
 type serialized struct {

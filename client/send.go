@@ -229,6 +229,10 @@ func translateError(err error) error {
 // finish is called when a sender no longer holds a record.
 func (p *Producer) finish(k *kgo.Record, err error) {
 	s := inFlightOf(k)
+	if s.inLargeBatch && s.via.keepsRejected(s, err) {
+		return
+	}
+
 	if err != nil {
 		if s.via != p.topics.fallback() && rejectsIdempotence(err) {
 			p.resend(s)
@@ -268,10 +272,7 @@ func (p *Producer) resend(s *inFlightRecord) {
 	topic := s.kafka.Topic
 	p.topics.fallBack(topic)
 
-	s.cancelable = false
-	if s.dated {
-		s.kafka.Timestamp = time.UnixMilli(s.createTime)
-	}
+	s.prepareResend()
 	plain := p.topics.fallback()
 	plain.produce(s, plain.sizesOf(topic))
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -33,12 +34,14 @@ type sender struct {
 	limits     *batchLimits
 	finish     func(*kgo.Record, error) // called once for each record; it does not block
 	ctx        context.Context          // canceled when Close stops sending
+	lowered    loweredLimit
 
 	mu struct {
 		sync.RWMutex
 		queue         []*inFlightRecord
 		drained       chan struct{} // closed when drain ends; nil while it does not run
 		large, single *kgo.Client   // each is nil until a record needs it
+		modest        *kgo.Client   // replaces a first client with large batches; see loweredLimit
 	}
 }
 
@@ -92,14 +95,16 @@ func (o *sender) sizesOf(topic string) batchSizes {
 
 // produce is kgo's Produce for a record of any size. It does not block.
 func (o *sender) produce(s *inFlightRecord, sizes batchSizes) {
-	size := s.size + batchOverhead + headerOverhead*len(s.kafka.Headers)
+	size := s.batchBytes()
 	s.via = o
 	s.oversized = size > sizes.usual
 	s.alone = size > sizes.large
 
 	o.mu.RLock()
-	if o.mu.drained == nil && !s.oversized {
-		o.handOver(o.batches, s)
+	large := o.limits.alwaysLarge()
+	replaced := large && o.lowered.seen.Load()
+	if o.mu.drained == nil && !s.oversized && !replaced {
+		o.handOver(o.batches, s, large)
 		o.mu.RUnlock()
 		return
 	}
@@ -108,10 +113,27 @@ func (o *sender) produce(s *inFlightRecord, sizes batchSizes) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.mu.queue = append(o.mu.queue, s)
+	o.startDrainLocked()
+}
+
+func (o *sender) startDrainLocked() {
 	if o.mu.drained == nil {
 		o.mu.drained = make(chan struct{})
 		go o.drain()
 	}
+}
+
+// keepsRejected takes the result of a record of a large batch, and reports whether it will be sent again.
+func (o *sender) keepsRejected(s *inFlightRecord, err error) bool {
+	s.inLargeBatch = false
+	if !o.lowered.keep(s, err) {
+		return false
+	}
+
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.startDrainLocked()
+	return true
 }
 
 // fail completes a record without sending it.
@@ -120,12 +142,18 @@ func (o *sender) fail(s *inFlightRecord, err error) {
 	o.finish(&s.kafka, err)
 }
 
-func (o *sender) handOver(kafka *kgo.Client, s *inFlightRecord) {
+func (o *sender) handOver(kafka *kgo.Client, s *inFlightRecord, large bool) {
 	if err := s.withdrawn(); err != nil {
 		o.finish(&s.kafka, err)
 		return
 	}
-	kafka.Produce(context.Background(), &s.kafka, o.finish)
+
+	ctx := context.Background()
+	if large {
+		s.inLargeBatch = true
+		ctx = &o.lowered
+	}
+	kafka.Produce(ctx, &s.kafka, o.finish)
 }
 
 func (o *sender) drain() {
@@ -148,7 +176,20 @@ func (o *sender) drain() {
 			use(o.batches)
 		}
 
-		for _, s := range queue {
+		for len(queue) > 0 || o.lowered.isDue() {
+			if o.lowered.isDue() {
+				use(o.batches)
+				queue = append(o.takeRejected(), queue...)
+				continue
+			}
+
+			s := queue[0]
+			queue = queue[1:]
+			if o.lowered.resent {
+				s.oversized = s.batchBytes() > int(o.limits.modestOf(s.kafka.Topic))
+				s.alone = true
+			}
+
 			alone := s.oversized && s.alone // s may be recycled once it is handed over
 			size := s.size
 			next, err := o.clientFor(s, current)
@@ -158,7 +199,13 @@ func (o *sender) drain() {
 			}
 
 			use(next)
-			o.handOver(next, s)
+			if o.lowered.isDue() { // the flush has shown it
+				queue = slices.Insert(queue, 0, s)
+				continue
+			}
+
+			large := !alone && !o.lowered.resent && (next != o.batches || o.limits.alwaysLarge())
+			o.handOver(next, s, large)
 			if alone {
 				use(o.batches)
 			} else if next != o.batches && budget.add(size) {
@@ -171,6 +218,17 @@ func (o *sender) drain() {
 	}
 }
 
+// takeRejected returns the records that go before all queued ones. The second client has been flushed.
+func (o *sender) takeRejected() []*inFlightRecord {
+	_ = o.batches.Flush(context.Background()) // closing the client completes every record
+
+	again, overtaken := o.lowered.take()
+	for _, s := range overtaken {
+		o.finish(&s.kafka, kerr.MessageTooLarge)
+	}
+	return again
+}
+
 // takeQueue empties the queue. If it is empty already and mayEnd is set, it ends the drain.
 func (o *sender) takeQueue(mayEnd bool) (queue []*inFlightRecord, ended bool) {
 	o.mu.Lock()
@@ -178,7 +236,7 @@ func (o *sender) takeQueue(mayEnd bool) (queue []*inFlightRecord, ended bool) {
 	queue = o.mu.queue
 	o.mu.queue = nil
 
-	ended = mayEnd && len(queue) == 0
+	ended = mayEnd && len(queue) == 0 && !o.lowered.isDue()
 	if ended {
 		close(o.mu.drained)
 		o.mu.drained = nil
@@ -188,7 +246,9 @@ func (o *sender) takeQueue(mayEnd bool) (queue []*inFlightRecord, ended bool) {
 
 // clientFor lets a small record follow large ones in their client, since each change costs a round trip.
 func (o *sender) clientFor(s *inFlightRecord, current *kgo.Client) (_ *kgo.Client, err error) {
+	modest := !s.oversized && o.lowered.resent && o.limits.alwaysLarge()
 	switch {
+	case modest:
 	case !s.oversized && s.alone:
 		return o.batches, nil
 	case !s.oversized:
@@ -203,7 +263,11 @@ func (o *sender) clientFor(s *inFlightRecord, current *kgo.Client) (_ *kgo.Clien
 
 	kafka := &o.mu.large
 	limit := kgo.ProducerBatchMaxBytesFn(o.limits.largeOf)
-	if s.alone {
+	switch {
+	case modest:
+		kafka = &o.mu.modest
+		limit = kgo.ProducerBatchMaxBytesFn(o.limits.modestOf)
+	case s.alone:
 		kafka = &o.mu.single
 		limit = kgo.ProducerBatchMaxBytes(min(maxRecordBytes, o.batches.OptValue(kgo.BrokerMaxWriteBytes).(int32)))
 	}
@@ -217,7 +281,7 @@ func (o *sender) clientFor(s *inFlightRecord, current *kgo.Client) (_ *kgo.Clien
 func (o *sender) clients() []*kgo.Client {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
-	all := []*kgo.Client{o.batches, o.mu.large, o.mu.single}
+	all := []*kgo.Client{o.batches, o.mu.large, o.mu.single, o.mu.modest}
 	return slices.DeleteFunc(all, func(kafka *kgo.Client) bool { return kafka == nil })
 }
 

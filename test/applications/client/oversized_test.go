@@ -16,6 +16,8 @@ import (
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -63,5 +65,41 @@ func TestLargeRecordsShareBatchesThatFitASegment(t *testing.T) {
 		if got := batches.Load(); got > 200 {
 			t.Errorf("%s: batches = %d for %d records, want at most 200", name, got, len(records))
 		}
+	}
+}
+
+func TestAProducerOutlastsALowerLimitOfItsTopic(t *testing.T) {
+	for name, option := range map[string]client.Option{"library": client.Native(), "produce": asCommand(delivery.Policy{LargeBatches: true})} {
+		t.Run(name, func(t *testing.T) {
+			e := startEmbedded(t, 1)
+			n := newNetwork(t)
+			p := e.producer(option, n.option(), client.Batches(0, 16384, time.Second))
+			fixture.Check(t, p.Send(e.ctx, record("0")))
+
+			_, err := e.admin.AlterTopicConfigs(e.ctx, []kadm.AlterConfig{{Name: "max.message.bytes", Value: new("21000")}}, "t")
+			fixture.Check(t, err)
+			probe := e.producer()
+			real.Until(t, time.Minute, "the limit applies", func() bool {
+				return errors.Is(probe.Send(e.ctx, record(make([]byte, 25_000))), kerr.MessageTooLarge)
+			})
+			before := len(e.stored())
+
+			const records = 10
+			n.freeze(e.Addrs()...)
+			for i := range records {
+				size := []int{20_000, 2_000}[i%2]
+				fixture.Check(t, p.SendAsync(e.ctx, record(slices.Repeat([]byte{byte(i)}, size)), nil))
+			}
+			n.thaw()
+			fixture.Check(t, p.Flush(e.ctx))
+
+			var order []byte
+			for _, r := range e.stored()[before:] {
+				order = append(order, r.Value[0])
+			}
+			if want := []byte{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}; !slices.Equal(order, want) {
+				t.Errorf("stored records = %v, want %v", order, want)
+			}
+		})
 	}
 }
