@@ -166,20 +166,24 @@ func TestACommitAfterAMissedRecreationSkipsNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e := startEmbedded(t, 1, barnabastest.WithProperty("auto.create.topics.enable", "false"))
-			n := newNetwork(t)
-			c, stream := e.join(client.OffsetStorage(client.InKafka), client.AutoCommit(interval),
-				client.ZooKeeper(n.relayOf(e.ZooKeeper())), client.SessionTimeout(40*time.Second))
+			brokers, zooKeeper := newNetwork(t), newNetwork(t)
+			c, stream := e.join(client.OffsetStorage(client.InKafka), client.AutoCommit(interval), brokers.option(),
+				client.ZooKeeper(zooKeeper.relayOf(e.ZooKeeper())), client.SessionTimeout(40*time.Second))
 			e.fill("t", 100)
 			takeSome(t, stream, 100)
 			fixture.Check(t, c.Commit(e.ctx))
 
 			// The commit gives the new topic the offset of the old one.
-			n.freeze(e.ZooKeeper())
+			zooKeeper.freeze(e.ZooKeeper())
+			brokers.freeze(e.Addrs()...)
 			e.deleteTopic()
 			e.createTopic(1)
 			e.fill("t", 300)
-			fixture.Check(t, c.Commit(e.ctx))
-			n.thaw()
+			brokers.thaw()
+			if err := c.Commit(within(t, 10*time.Second)); err != nil {
+				t.Log("the consumer has asked ZooKeeper first:", err)
+			}
+			zooKeeper.thaw()
 
 			ctx := within(t, time.Minute)
 			for {
