@@ -59,6 +59,8 @@ type model struct {
 	*embedded
 	random *rand.Rand
 	ledger *ledger
+
+	transactions []*modelTransaction
 }
 
 func runModel(t *testing.T, seed uint64) {

@@ -69,13 +69,17 @@ func (m *model) runTransactions() {
 		endsCleanly, endsCleanly, coordinatorHangs, coordinatorHangs, coordinatorHangs, coordinatorDies,
 		responsesAreLost, responsesAreLost, responsesAreLost, outageOutlasts, producerFenced,
 	}
-	var all []*modelTransaction
-	for _, i := range m.random.Perm(len(faults)) {
-		all = append(all, m.runTransaction(fmt.Sprint(faults[i], " ", i), faults[i])...)
-	}
 
+	// A producer that has told a false result may then fail the test by making no progress.
+	defer m.checkTransactions()
+	for _, i := range m.random.Perm(len(faults)) {
+		m.runTransaction(fmt.Sprint(faults[i], " ", i), faults[i])
+	}
+}
+
+func (m *model) checkTransactions() {
 	visible := m.readCommitted()
-	for _, x := range all {
+	for _, x := range m.transactions {
 		copies := visible[x.value]
 		switch {
 		case x.committed && copies != 1:
@@ -100,11 +104,14 @@ func (m *model) beginTransaction(p *client.Producer, value string) *modelTransac
 		}
 		return err == nil
 	})
-	return &modelTransaction{value: value, producer: p}
+
+	x := &modelTransaction{value: value, producer: p}
+	m.transactions = append(m.transactions, x)
+	return x
 }
 
-// runTransaction returns a transaction that has met a fault, and the next one of its producer.
-func (m *model) runTransaction(name string, f endFault) []*modelTransaction {
+// runTransaction runs a transaction that meets a fault, and the next one of its producer.
+func (m *model) runTransaction(name string, f endFault) {
 	timeout := 2 * time.Minute
 	if f == outageOutlasts {
 		timeout = 3 * time.Second
@@ -144,7 +151,7 @@ func (m *model) runTransaction(name string, f endFault) []*modelTransaction {
 		m.endAtRandom(m.ctx, x)
 	}
 	if f == outageOutlasts || f == producerFenced {
-		return []*modelTransaction{x}
+		return
 	}
 	if !x.committed && !x.aborted {
 		m.t.Errorf("%s: no call has told the outcome: %q", name, x.calls)
@@ -156,7 +163,6 @@ func (m *model) runTransaction(name string, f endFault) []*modelTransaction {
 	if !next.committed {
 		m.t.Errorf("%s: the next transaction got %q, want it committed", name, next.calls)
 	}
-	return []*modelTransaction{x, next}
 }
 
 func (m *model) endAtRandom(ctx context.Context, x *modelTransaction) {
