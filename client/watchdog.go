@@ -168,7 +168,8 @@ func (w *watchdog) inspect(ctx context.Context) error {
 			return fmt.Errorf("partition %d has no leader", p.Partition)
 		}
 		if len(p.ISR) < len(p.Replicas) {
-			cause = fmt.Errorf("partition %d has %d of %d replicas in sync; see min.insync.replicas", p.Partition, len(p.ISR), len(p.Replicas))
+			cause = fmt.Errorf("partition %d has %d of %d replicas in sync, so a broker may be down or min.insync.replicas unmet",
+				p.Partition, len(p.ISR), len(p.Replicas))
 		}
 	}
 	return cause
