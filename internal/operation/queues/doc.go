@@ -8,6 +8,8 @@
 //  2. A replay commits a letter's offset only after its record is acknowledged or reported as skipped.
 //  3. A replay writes only to the group's topics, and never a null value: a letter's headers may be forged.
 //  4. Nothing is deleted.
+//  5. A replay sends only as the one member of the group that holds its progress, and from the
+//     progress that it has read as that member.
 //
-// The package has no state and starts no goroutine.
+// The package has no state. [Replay.Run] owns the goroutine that sends the member's heartbeats.
 package queues

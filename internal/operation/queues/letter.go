@@ -15,6 +15,7 @@ type letter struct {
 	group    string
 	original kgo.Record
 	defect   string // why it cannot be replayed, or ""
+	sent     bool
 }
 
 // parseLetter takes the last of each header. The broker appends its own to those of the producer.

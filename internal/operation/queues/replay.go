@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,9 +26,6 @@ const (
 	maxListed = 1000
 	// maxBatchBytes leaves it to the topic to reject a large record.
 	maxBatchBytes = 96 << 20
-	// progressRetention replaces offsets.retention.minutes. Dead letters do not expire, so a replay
-	// a week after the last would send them all again.
-	progressRetention = 100 * 365 * 24 * time.Hour
 )
 
 // ClientOptions are the options that the client of a replay needs.
@@ -137,12 +135,26 @@ func (r *Replay) locate(ctx context.Context) error {
 		return reject(kerr.InvalidRequest, "The dead-letter topic %s does not exist.", r.DeadLetterTopic)
 	}
 
+	r.ranges, r.Resumed, err = r.unreplayed(ctx)
+	return err
+}
+
+func (r *Replay) unreplayed(ctx context.Context) (rest []topics.Range, resumed bool, err error) {
 	stored, err := groups.StoredLetters(ctx, r.k, r.DeadLetterTopic)
 	if err != nil {
-		return failed(err, "Cannot read topic %s", r.DeadLetterTopic)
+		return nil, false, failed(err, "Cannot read topic %s", r.DeadLetterTopic)
 	}
-	r.ranges, r.Resumed, err = groups.Unreplayed(ctx, r.k, groups.ReplayGroup(r.Group), stored)
-	return failed(err, "Cannot read the progress in group %s", groups.ReplayGroup(r.Group))
+	rest, resumed, err = groups.Unreplayed(ctx, r.k, groups.ReplayGroup(r.Group), stored)
+	return rest, resumed, failed(err, "Cannot read the progress in group %s", groups.ReplayGroup(r.Group))
+}
+
+// narrow leaves out the letters that another replay has passed since the plan (invariant 5).
+func (r *Replay) narrow(ctx context.Context) error {
+	current, _, err := r.unreplayed(ctx)
+	for i := range min(len(current), len(r.ranges)) { // both are in order of partition
+		r.ranges[i].Start = max(r.ranges[i].Start, current[i].Start)
+	}
+	return err
 }
 
 // scan visits the letters of one fetch at a time, with the offset that follows them.
@@ -231,9 +243,21 @@ func (r *Replay) count(o *Outcome, partition int32, l letter) {
 func (r *Replay) Run(ctx, draining context.Context) (Outcome, error) {
 	done := newOutcome()
 
+	m := newMember(r.k, groups.ReplayGroup(r.Group), r.DeadLetterTopic)
+	defer m.leave()
+	if err := r.step(ctx, m.join); err != nil {
+		return done, failed(err, "Cannot join group %s", m.group)
+	}
+	stopHeartbeats := m.keepAlive()
+	defer stopHeartbeats()
+
+	if err := r.step(ctx, r.narrow); err != nil {
+		return done, err
+	}
+
 	// A client that may not commit must find out before it sends.
 	for _, rest := range r.ranges {
-		if err := r.commit(ctx, rest.Partition, rest.Start); err != nil {
+		if err := r.commit(ctx, m, rest.Partition, rest.Start); err != nil {
 			return done, err
 		}
 	}
@@ -248,27 +272,53 @@ func (r *Replay) Run(ctx, draining context.Context) (Outcome, error) {
 		}
 
 		// What was sent must be recorded even if the rest was given up.
-		return errors.Join(failure, r.commit(context.WithoutCancel(draining), partition, next))
+		return errors.Join(failure, r.commit(context.WithoutCancel(draining), m, partition, next))
 	})
 	return done, err
 }
 
-// send returns the number of letters before the first failure. One that its topic rejects gets a defect instead.
+// send returns the number of letters before the first failure.
 func (r *Replay) send(ctx context.Context, letters []letter) (finished int, _ error) {
-	for i, err := range r.produce(ctx, letters) {
-		// A topic rejects a whole batch for its size, or for one of its records.
-		if isUnfit(err) {
-			err = r.produce(ctx, letters[i:i+1])[0]
-		}
-
-		topic := letters[i].original.Topic
-		if isUnfit(err) {
-			letters[i].defect = failed(err, "topic %s rejects it", topic).Error()
-		} else if err != nil {
-			return i, failed(err, "Cannot write to topic %s", topic)
+	var batch []*letter
+	for i := range letters {
+		if r.sends(letters[i]) {
+			batch = append(batch, &letters[i])
 		}
 	}
+
+	if err := sendOrSplit(batch, func(some []*letter) []error { return r.produce(ctx, some) }); err != nil {
+		return slices.IndexFunc(letters, func(l letter) bool { return r.sends(l) && !l.sent }), err
+	}
 	return len(letters), nil
+}
+
+// sendOrSplit marks each letter as sent, or gives it a defect if its topic rejects it. A topic rejects
+// a whole batch for its size or for one of its records, so rejected letters are sent again in halves.
+func sendOrSplit(batch []*letter, produce func([]*letter) []error) error {
+	var rejected []*letter
+	var failure error
+	for i, err := range produce(batch) {
+		switch l := batch[i]; {
+		case err == nil:
+			l.sent = true
+		case !isUnfit(err):
+			failure = cmp.Or(failure, failed(err, "Cannot write to topic %s", l.original.Topic))
+		case len(batch) == 1:
+			l.defect = failed(err, "topic %s rejects it", l.original.Topic).Error()
+		default:
+			rejected = append(rejected, l)
+		}
+	}
+	if failure != nil || len(rejected) == 0 {
+		return failure
+	}
+
+	for half := range slices.Chunk(rejected, (len(rejected)+1)/2) {
+		if err := sendOrSplit(half, produce); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func isUnfit(err error) bool {
@@ -276,17 +326,16 @@ func isUnfit(err error) bool {
 }
 
 // produce returns the error of each letter.
-func (r *Replay) produce(ctx context.Context, letters []letter) []error {
+func (r *Replay) produce(ctx context.Context, letters []*letter) []error {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
 
 	var batch []*kgo.Record
 	index := map[*kgo.Record]int{}
 	for i, l := range letters {
-		if r.sends(l) {
-			batch = append(batch, &l.original)
-			index[&l.original] = i
-		}
+		record := l.original // the client changes it
+		batch = append(batch, &record)
+		index[&record] = i
 	}
 
 	errs := make([]error, len(letters))
@@ -296,23 +345,7 @@ func (r *Replay) produce(ctx context.Context, letters []letter) []error {
 	return errs
 }
 
-func (r *Replay) commit(ctx context.Context, partition int32, offset int64) error {
-	request := kmsg.NewPtrOffsetCommitRequest()
-	request.Group = groups.ReplayGroup(r.Group)
-	request.RetentionTimeMillis = progressRetention.Milliseconds()
-	request.Topics = []kmsg.OffsetCommitRequestTopic{{
-		Topic: r.DeadLetterTopic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: partition, Offset: offset}},
-	}}
-
-	err := r.step(ctx, func(ctx context.Context) error {
-		response, err := request.RequestWith(ctx, r.k)
-		if err != nil {
-			return err
-		}
-		if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-			return errors.New("the coordinator's response omits the partition")
-		}
-		return kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
-	})
-	return failed(err, "Cannot commit the progress in group %s", request.Group)
+func (r *Replay) commit(ctx context.Context, m *member, partition int32, offset int64) error {
+	err := r.step(ctx, func(ctx context.Context) error { return m.commit(ctx, partition, offset) })
+	return failed(err, "Cannot commit the progress in group %s", m.group)
 }

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/groups"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -32,6 +33,17 @@ type Request struct {
 	DeadLetterTopic string
 	Lock, Backoff   *time.Duration
 	Attempts        *int64
+}
+
+// check rejects the values that no property of the brokers allows.
+func (r Request) check() error {
+	switch {
+	case r.Attempts != nil && (*r.Attempts < 2 || *r.Attempts > 25):
+		return reject(kerr.InvalidRequest, "--attempts must be from 2 to 25, as in Kafka. A worker rejects a job that must not be tried again.")
+	case r.Lock != nil && (*r.Lock < time.Second || *r.Lock > time.Hour):
+		return reject(kerr.InvalidRequest, "--lock-duration must be from 1s to 1h, as in Kafka. A worker renews the lock of a longer job.")
+	}
+	return nil
 }
 
 func overrides(group configs.Values, key string) bool {

@@ -44,6 +44,9 @@ func (s *Setup) deadLetterTopic() string { return s.group.Text(groups.DeadLetter
 
 // PlanSetup has the brokers validate every change, and makes none.
 func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
+	if err := r.check(); err != nil {
+		return nil, err
+	}
 	if err := groups.CheckShareName(ctx, k, r.Group); err != nil {
 		return nil, err
 	}

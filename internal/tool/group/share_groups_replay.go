@@ -1,6 +1,7 @@
 package group
 
 import (
+	"errors"
 	"strings"
 
 	"barnabas/internal/operation/groups"
@@ -34,6 +35,10 @@ func replayDeadLetters(c *cli.Call) error {
 	draining, release := c.Draining(c.Context, func() int64 { return 0 })
 	defer release()
 	done, err := replay.Run(c.Context, draining)
+	if errors.Is(err, queues.ErrReplayRunning) {
+		return err
+	}
+
 	printReplay(c, replay, done)
 	if err != nil {
 		c.Notef("The replay is incomplete. Repeat the command to send the rest; the last letters may then arrive twice.")

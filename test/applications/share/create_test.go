@@ -19,6 +19,8 @@ func TestCreateValidatesFirstAndARepeatChangesOnlyWhatItNames(t *testing.T) {
 	for line, cause := range map[string]string{
 		"workers --topic jobs --lock-duration 15m":      "group.share.max.record.lock.duration.ms",
 		"workers --topic jobs --attempts 11":            "group.share.max.delivery.count.limit",
+		"workers --topic jobs --attempts 1":             "from 2 to 25",
+		"workers --topic jobs --lock-duration 2h":       "from 1s to 1h",
 		"workers --topic jobs --backoff soon":           "--backoff",
 		"workers --topic jobs --partitions 0":           "Cannot create topic jobs",
 		"workers --topic jobs --dead-letter-topic dead": "errors.deadletterqueue.topic.name.prefix",

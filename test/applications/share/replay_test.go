@@ -3,12 +3,15 @@
 package share
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 
+	"barnabas/internal/operation/queues"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 	"barnabas/test/support/testseed"
@@ -186,4 +189,46 @@ func commitExpiry(u fixture.User, group string) time.Time {
 			return time.UnixMilli(value.ExpireTimestamp)
 		}
 	}
+}
+
+// onProduce is called for each record before a client sends it.
+type onProduce func()
+
+func (f onProduce) OnProduceRecordBuffered(*kgo.Record) { f() }
+
+func TestInterruptedAndConcurrentReplaysSendNoLetterTwice(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.With(quickLocks...))
+	c.CreateTopic("dlq.workers", 2)
+	c.Run("share-groups create workers --topic jobs")
+	configure(t, c.Bootstrap, "workers", longLock)
+	addLetter := func(partition int32, value string) {
+		origin := headers(".topic=jobs", ".partition=0", ".offset=0", ".group=workers")
+		c.SendRecords(c.Client(), &kgo.Record{Topic: "dlq.workers", Partition: partition, Value: []byte(value), Headers: origin})
+	}
+	plan := func(options ...kgo.Opt) *queues.Replay {
+		return must(queues.PlanReplay(c.Context(), c.Client(append(queues.ClientOptions(), options...)...), "workers", patience))(t)
+	}
+	addLetter(0, "a")
+	addLetter(1, "b")
+	outdated := plan()
+
+	// While its first letter is in flight, a replay keeps another out, and is interrupted.
+	ctx, interrupt := context.WithCancel(c.Context())
+	defer interrupt()
+	first := plan(kgo.WithHooks(onProduce(func() {
+		c.Fails("share-groups replay workers", "another replay is running")
+		interrupt()
+	})))
+	if _, err := first.Run(ctx, c.Context()); !errors.Is(err, context.Canceled) {
+		t.Errorf("error of the interrupted replay = %v, want %v", err, context.Canceled)
+	}
+	expect(t, fmt.Sprint(c.Committed("workers.replay", "dlq.workers", 0), c.Committed("workers.replay", "dlq.workers", 1)), "1 0")
+
+	// The progress is now beyond the end offsets of the outdated plan.
+	addLetter(1, "c")
+	c.Succeeds("share-groups replay workers", "Sent 2 dead letters")
+	must(outdated.Run(c.Context(), c.Context()))(t)
+	c.Succeeds("share-groups replay workers", "no dead letters to replay")
+	fixture.Equal(t, c.Read("jobs", 0), "0:=a", "1:=b", "2:=c")
 }
