@@ -32,6 +32,7 @@ type Explanation struct {
 	Reasons []Reason `json:"reasons"`
 	// LagSeconds is nil if it is unknown.
 	LagSeconds *float64 `json:"lagSeconds"`
+	IsShare    bool     `json:"-"`
 }
 
 // Reason is one cause, for the whole group or for some partitions of a topic.

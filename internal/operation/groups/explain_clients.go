@@ -56,7 +56,9 @@ func (r *Report) suffersFrom(c *clients.Client, f table.Failure) bool {
 
 	switch {
 	case f.Kind == table.Denied && f.ResourceType == command.Group:
-		return f.Resource == r.Group
+		// A consumer needs no other right. Tools ask for more, as this one does for a share group's configs.
+		isNeeded := f.Detail == acl.Read.String() || f.Detail == acl.Describe.String()
+		return isNeeded && f.Resource == r.Group
 	case f.Kind == table.Denied && f.ResourceType == command.Topic:
 		// A topic that the members may not describe is never assigned.
 		isRead := len(r.Rows) == 0 || slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Topic == f.Resource })

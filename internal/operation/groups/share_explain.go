@@ -26,6 +26,14 @@ func (e Explanation) withDeliveries(ctx context.Context, k *kgo.Client, r Report
 		return e
 	}
 
+	e.IsShare = true
+	for i, reason := range e.Reasons {
+		if reason.Cause == RetentionPassed {
+			e.Reasons[i].Text = reason.name(reason.Partitions) + ": retention or a deletion has removed records that the group had not finished. " +
+				"They count as dropped, and the group continues at the oldest record that is left."
+		}
+	}
+
 	activity, complete := shareActivity(ctx, k, r.Group)
 	_, toReplay := countLetters(ctx, k, r.Group, shareSettings(ctx, k, r.Group))
 	if complete {

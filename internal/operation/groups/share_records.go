@@ -60,7 +60,7 @@ func (r *ShareReport) CountRecords(ctx context.Context, k *kgo.Client) {
 		return
 	}
 
-	// A leader notices a deletion only at the group's next fetch. Records that it holds can still be finished.
+	// A leader notices a deletion only at the next fetch or check. Records that it holds can still be finished.
 	held := activity.Locked + activity.PendingLetters
 	unnoticed := max(0, deleted-held)
 	n.Dropped += unnoticed

@@ -107,7 +107,13 @@ func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
 
 func startHint(group, topic string) string {
 	return fmt.Sprintf("A new group starts at the end of the topic unless its share.auto.offset.reset is earliest. "+
-		"To read from the beginning: barnabas share-groups --reset-offsets --group %s --topic %s --to-earliest --execute", group, topic)
+		"To deliver every record, also those that the group has finished: barnabas share-groups --reset-offsets --group %s --topic %s --to-earliest --execute", group, topic)
+}
+
+// timeoutHint suggests no reset, which would run a drained queue's jobs again.
+func timeoutHint(group string) string {
+	return fmt.Sprintf(`"barnabas share-groups describe %s" shows whether records are waiting. `+
+		"A new group starts at the end of the topic unless its share.auto.offset.reset is earliest.", group)
 }
 
 func runShareConsumer(c *cli.Call) error {
@@ -202,7 +208,7 @@ func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
 			case errors.Is(f.Err, context.DeadlineExceeded):
 				fmt.Fprintln(c.Err, "Timeout: no record arrived within --timeout-ms.")
 				if o.count == 0 {
-					fmt.Fprintln(c.Err, "Check the topic's name. "+startHint(o.props["group.id"], c.Args.Text("topic")))
+					fmt.Fprintln(c.Err, timeoutHint(o.props["group.id"]))
 				}
 				return nil
 			case errors.Is(f.Err, kerr.UnsupportedVersion):

@@ -30,7 +30,8 @@ func ExtendWhy(why *cli.Command) *cli.Command {
 		"For a stuck partition it prints the command that shows the first uncommitted record. To skip a record, stop the consumers and run " +
 		"\"barnabas consumer-groups reset-offsets GROUP --topic TOPIC:PARTITION --to-offset NEXT --execute --bootstrap-server HOST:PORT\", " +
 		"where NEXT is its offset plus 1. " +
-		"\"barnabas produce TOPIC --partition PARTITION --key KEY\" sends a corrected one."
+		"\"barnabas produce TOPIC --partition PARTITION --key KEY\" sends a corrected one. " +
+		"A share group needs no reset: it passes a failing record after the last attempt."
 	why.Example = append(why.Example, "barnabas why --group billing")
 	why.Options = append(why.Options,
 		cli.Option{Name: "group", Arg: "String: group", Group: true, Text: "The group whose lag to explain."},
@@ -126,9 +127,11 @@ func explainLag(c *cli.Call) error {
 	c.Printf("%s\n", c.Escape(e.Summary))
 	for _, reason := range e.Reasons {
 		c.Printf("%s\n", c.Escape(reason.Text))
-		printNextRecords(c, reason)
+		printNextRecords(c, reason, e.IsShare)
 	}
-	if slices.ContainsFunc(e.Reasons, func(r groups.Reason) bool { return len(r.Records) > 0 }) {
+
+	// A share group passes a failing record by itself, after its last attempt.
+	if !e.IsShare && slices.ContainsFunc(e.Reasons, func(r groups.Reason) bool { return len(r.Records) > 0 }) {
 		c.Printf("If a consumer fails on a record, \"barnabas why --help\" shows how to skip it.\n")
 	}
 	return nil
@@ -160,9 +163,13 @@ func warnOfFullDisks(c *cli.Call, k *kgo.Client) {
 }
 
 // printNextRecords prints the commands that show what the first few partitions of a reason wait at.
-func printNextRecords(c *cli.Call, reason groups.Reason) {
+func printNextRecords(c *cli.Call, reason groups.Reason, isShare bool) {
 	const most = 10
-	if len(reason.Records) > 0 {
+	switch {
+	case len(reason.Records) == 0:
+	case isShare:
+		c.Printf("To see the oldest unfinished record:\n")
+	default:
 		c.Printf("To see the first uncommitted record (a consumer that commits in batches may be at a later one):\n")
 	}
 	for i, r := range reason.Records {
