@@ -34,6 +34,8 @@ func handleAlterShareGroupOffsets(b *Broker, q *Request) {
 	}
 	b.background(q, func(ctx context.Context) {
 		r, changes := b.checkShareOffsets(q, in)
+		b.Shares.CountDeleted(ctx, in.GroupID, changes)
+
 		w, err := b.Shares.Administer(ctx, in.GroupID, func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
 			m.AlterShareOffsets(in.GroupID, changes, c, now, out)
 		})

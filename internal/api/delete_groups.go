@@ -50,10 +50,17 @@ func handleDeleteGroups(b *Broker, q *Request) {
 
 // deleteGroup deletes a group of any type. c gets a wire.Code.
 func (b *Broker) deleteGroup(id string, c coordinator.Caller) {
+	shareDeleted := &routing.Callback{OnFailure: c.Fail, OnResponse: func(r any) {
+		if r == wire.None {
+			b.Shares.Forget(id)
+		}
+		c.Respond(r)
+	}}
+
 	first := &routing.Callback{OnFailure: c.Fail, OnResponse: func(r any) {
 		switch r := r.(type) {
 		case *groups.ShareWork:
-			b.Shares.Perform(r, c)
+			b.Shares.Perform(r, shareDeleted)
 		case groups.ShareRejection:
 			c.Respond(r.Code)
 		default:

@@ -41,6 +41,7 @@ func (b *Broker) startHandlers(ctx context.Context, c *config.Broker, memoryLimi
 	runLinks := b.attachMirrors(cuts)
 
 	b.startLosses()
+	services.Shares.StartChecks()
 	b.running.Go(runLinks)
 	b.handlers.Store(b.api)
 	b.onClose("handlers", func() error { services.Tasks.Close(); return nil })

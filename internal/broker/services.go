@@ -67,9 +67,12 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 
 	statePool := b.peers.NewPool("share-state")
 	b.onClose("share state connections", func() error { statePool.Close(); return nil })
+	checkPool := b.peers.NewPool("share-checks")
+	b.onClose("share check connections", func() error { checkPool.Close(); return nil })
 	shareService := shares.New(shares.Options{
 		BrokerID: id, Metadata: b.metadata, Replicas: b.replicas, ZooKeeper: store, Groups: b.groups, States: b.shareStates,
-		Coordinators: coordinators, Partitions: partitions, Creator: creator, Tasks: tasks, Send: statePool.Request, Logger: log,
+		Coordinators: coordinators, Partitions: partitions, Creator: creator, Tasks: tasks, Logger: log,
+		Send: statePool.Request, Tell: b.whileServing(checkPool.OrLocal(b.serveLocally)),
 	})
 	letterPool := b.peers.NewPool("dead-letters")
 	b.onClose("dead letter connections", func() error { letterPool.Close(); return nil })

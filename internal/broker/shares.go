@@ -60,10 +60,11 @@ func (b *Broker) newDelivery(c *config.Broker, memoryLimit int64, states *shares
 	return m
 }
 
-// attachShares registers the command and the problems of share groups.
+// attachShares registers the commands and the problems of share groups.
 func (b *Broker) attachShares() {
 	deliveries := b.api.Delivery
 	command.HandleWithCaller(b.api.Commands, delivery.ActivityCommand, deliveries.ServeActivity)
+	b.api.Shares.Handle(b.api.Commands, deliveries)
 	b.ReportProblems("its share groups", func(context.Context) ([]problem.Problem, error) {
 		return deliveries.Problems(b.info.ID), nil
 	})

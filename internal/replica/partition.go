@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
@@ -35,6 +36,8 @@ type View struct {
 	Eligible        []int32 // eligible leader replicas; the high watermark stands still while there are any
 	Adding          []int32
 	Removing        []int32
+
+	LeaderAt time.Time // when the epoch LeaderSince began here
 
 	inheritedEnd int64 // see InheritedEnd
 	solo         bool  // no other replicas, so the high watermark is the log end offset
@@ -353,8 +356,10 @@ func (p *Partition) become(v *View) error {
 			v.inheritedEnd = old.InheritedEnd() // no other broker has led in between
 		}
 		v.LeaderSince = v.LeaderEpoch
+		v.LeaderAt = time.Now()
 		if old.Role == Leader {
 			v.LeaderSince = old.LeaderSince
+			v.LeaderAt = old.LeaderAt
 		}
 		if err := p.log.AssignEpoch(v.LeaderEpoch); err != nil {
 			return err

@@ -6,8 +6,9 @@
 // one group's view of one partition during one period of leadership. Its goroutine loads
 // the state from the share coordinator, writes changes back and expires locks; a second
 // one runs while records wait for the dead-letter topic. Both exit when the partition
-// is unused and has nothing left to write. Each session has a goroutine that closes it
-// when its connection ends. The decisions are in window.go and isolation.go.
+// is unused, has nothing left to write and no backoff is running. Each session has a goroutine
+// that closes it when its connection ends, and the Manager has one that logs dropped records.
+// The decisions are in window.go and isolation.go.
 //
 // # Locks
 //
@@ -39,4 +40,8 @@
 //     the coordinator can rewind it for a leader whose log diverges. See epochs.go.
 //  11. A record that is finished although no member accepted or rejected it, and that has no
 //     dead letter, is counted for its group and logged. See history.go.
+//  12. A backoff is never shortened, and starts again only when a leadership begins. A partition
+//     stays loaded while one is running, so a load can count them all from that moment.
+//  13. Without a fetch, a group passes only offsets that no replica can deliver, and none in a
+//     topic whose offsets a link or a restore is copying. See check.go.
 package delivery

@@ -99,12 +99,6 @@ func (p *Partition) Available(most int) int {
 
 // next returns the offset to read from, after dropping what the log has deleted.
 func (p *Partition) next(a *acquisition, logStart int64) (int64, bool) {
-	var deleted int64
-	defer func() { // after p.mu is released
-		if deleted > 0 {
-			p.Warn("records were deleted before a share group finished them", "offsets", deleted, "log_start", logStart)
-		}
-	}()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.mu.loaded || p.mu.closed || p.mu.stalled {
@@ -112,8 +106,7 @@ func (p *Partition) next(a *acquisition, logStart int64) (int64, bool) {
 	}
 	w := &p.mu.w
 	if w.start < logStart {
-		deleted = w.skip(w.start, logStart-1)
-		p.mu.counts.Deleted += deleted
+		p.mu.deleted += w.skip(w.start, logStart-1)
 		w.tidy()
 		p.changedLocked()
 	}
@@ -133,8 +126,12 @@ func (p *Partition) takeFrom(s *storage.Slice, a *acquisition, log replica.Recor
 	headers := headerReader{slice: *s, buf: headerBuffers.Get().(*[headerChunk]byte)}
 	defer headerBuffers.Put(headers.buf)
 	aborts := abortIndex{log: log, from: from, limit: limit}
+
+	// A full response still passes the markers that follow it. A group whose last member then
+	// leaves would otherwise keep them as lag, and count them as dropped once they are deleted.
 	var begin, end int
-	for pos := 0; a.left > 0 && err == nil; {
+	var inTransaction bool
+	for pos := 0; (a.left > 0 || inTransaction) && err == nil; {
 		var b record.Batch
 		if b, err = headers.at(pos); b == nil {
 			break
@@ -142,10 +139,15 @@ func (p *Partition) takeFrom(s *storage.Slice, a *acquisition, log replica.Recor
 		first, last, hidden := from, b.LastOffset(), false
 		if b.Magic() >= 2 { // older formats have only the last offset in the header
 			first = max(from, b.BaseOffset())
+			inTransaction = b.Transactional()
 			if hidden, err = aborts.hides(b, first, a.c); err != nil {
 				break
 			}
 		}
+		if a.left <= 0 && !hidden {
+			break
+		}
+
 		if last >= from && p.takeBatch(a, from, first, last, hidden) {
 			if end == 0 {
 				begin = pos

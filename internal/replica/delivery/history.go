@@ -2,8 +2,12 @@ package delivery
 
 import (
 	"maps"
+	"slices"
 	"sync"
 	"time"
+
+	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/pacing"
 )
 
 // maxHistories bounds the groups that a history holds. Clients choose their names.
@@ -12,10 +16,13 @@ const maxHistories = 1000
 // history is what has gone wrong since the broker started. It outlasts the share partitions,
 // which close with their last session (invariant 11).
 type history struct {
+	hasUnlogged chan struct{} // of capacity 1
+
 	mu struct {
 		sync.Mutex // a leaf; guards what follows
 		groups     map[string]failures
-		limit      string // the last one that a member has reached
+		unlogged   map[string]int64 // abandoned records, by group
+		limit      string           // the last one that a member has reached
 		limitAt    time.Time
 	}
 }
@@ -50,6 +57,48 @@ func (h *history) add(group string, n Counts) {
 		f.expiredAt = time.Now()
 	}
 	h.mu.groups[group] = f
+
+	if n.Abandoned > 0 {
+		if h.mu.unlogged == nil {
+			h.mu.unlogged = map[string]int64{}
+		}
+		h.mu.unlogged[group] += n.Abandoned
+		signal(h.hasUnlogged)
+	}
+}
+
+func (h *history) forget(group string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.mu.groups, group)
+}
+
+func (h *history) takeUnlogged() map[string]int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	unlogged := h.mu.unlogged
+	h.mu.unlogged = nil
+	return unlogged
+}
+
+// logAbandoned logs the first drop at once, and those that follow as a sum for each group and interval.
+func (m *Manager) logAbandoned() {
+	for {
+		select {
+		case <-m.history.hasUnlogged:
+			m.flushAbandoned()
+			pacing.Sleep(m.ctx, logburst.Interval)
+		case <-m.ctx.Done():
+			return
+		}
+	}
+}
+
+func (m *Manager) flushAbandoned() {
+	unlogged := m.history.takeUnlogged()
+	for _, group := range slices.Sorted(maps.Keys(unlogged)) {
+		m.events.Warn("a share group dropped failed records because it has no dead-letter topic", "group", group, "records", unlogged[group])
+	}
 }
 
 // evictLocked forgets a group that has dropped nothing, or else the one whose last drop is oldest.

@@ -23,8 +23,9 @@ func (s *span) alone(c *config.Group) bool {
 }
 
 // offer makes a span available after its backoff.
-func (s *span) offer(c *config.Group, now time.Time) {
-	s.State, s.due = Available, redeliverAt(s.Deliveries, c, now)
+func (s *span) offer(c *config.Group, failedAt, now time.Time) {
+	s.State = Available
+	s.due = redeliverAt(s.Deliveries, c, failedAt)
 	if s.alone(c) {
 		s.isolated = now.Add(max(0, s.due.Sub(now)) + isolation)
 	}

@@ -28,6 +28,12 @@ func (p *Partition) leased(at Arrival) bool {
 	return at.Time.Before(p.mu.leaseEnd)
 }
 
+func (p *Partition) endLease() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.leaseEnd = time.Time{}
+}
+
 // RenewLease returns the write that a fetch must wait for with [Commit.Written] before it
 // can acquire records, or nil.
 func (p *Partition) RenewLease(at Arrival) *Commit {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
@@ -51,8 +52,7 @@ type Manager struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	history   history
-	dropLines logburst.Limiter[string] // by group
+	history history
 
 	stats struct {
 		acknowledged                                   [Renew + 1]atomic.Int64
@@ -73,6 +73,8 @@ func NewManager(o Options) *Manager {
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.mu.groups, m.mu.sessions = map[string]map[Key]*Partition{}, map[sessionKey]*Session{}
 	m.history.mu.groups = map[string]failures{}
+	m.history.hasUnlogged = make(chan struct{}, 1)
+	m.running.Go(m.logAbandoned)
 	return m
 }
 
@@ -83,6 +85,7 @@ func (m *Manager) Close() {
 	m.mu.Unlock()
 	m.cancel()
 	m.running.Wait()
+	m.flushAbandoned()
 	m.events.Flush()
 }
 
@@ -107,11 +110,18 @@ func (m *Manager) mayGrow() bool {
 // openLocked returns a share partition, which begins to load if it is new.
 func (m *Manager) openLocked(k Key, r *replica.Partition) *Partition {
 	if p := m.mu.groups[k.Group][k]; p != nil {
+		if p.users == 0 { // so the group's offsets may have been reset
+			p.endLease()
+		}
 		p.verify()
 		return p
 	}
+
 	v := r.View()
-	p := &Partition{Key: k, Replica: r, m: m, since: v.LeaderSince, leaderEpoch: v.LeaderEpoch, kick: make(chan struct{}, 1)}
+	p := &Partition{
+		Key: k, Replica: r, m: m, since: v.LeaderSince, leaderEpoch: v.LeaderEpoch,
+		kick: make(chan struct{}, 1), loadEnded: make(chan struct{}),
+	}
 	if m.mu.closed || !m.admit(&p.base, partitionCost+len(k.Group)) {
 		return nil
 	}
@@ -130,12 +140,16 @@ func (m *Manager) closeIfIdle(p *Partition) bool {
 	if p.users > 0 {
 		return false
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := &p.mu.w
-	if w.dirty || w.acquired+w.archiving > 0 || p.mu.commit != nil || p.mu.forwarding {
+	hasWrites := w.dirty || p.mu.commit != nil || p.mu.forwarding
+	held := w.acquired + w.archiving + w.delayed(time.Now()) // invariant 12
+	if hasWrites || held > 0 {
 		return false
 	}
+
 	m.removeLocked(p, wire.None)
 	return true
 }
@@ -172,6 +186,17 @@ func (m *Manager) Acknowledge(k Key, member string, acks []Ack) (*Commit, *Error
 		return nil, errNotLoaded
 	}
 	return p.acknowledge(member, acks)
+}
+
+// Forget removes what this broker has of a deleted group.
+func (m *Manager) Forget(group string) {
+	m.history.forget(group)
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, p := range m.mu.groups[group] {
+		p.verify()
+	}
 }
 
 // count moves a group's n into the totals.

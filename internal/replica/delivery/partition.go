@@ -37,9 +37,10 @@ type Partition struct {
 	stateEpoch  int32 // owned by run
 	sub         replica.Subscription
 	kick        chan struct{} // of capacity 1: run has work
-	users       int           // sessions; guarded by Manager.mu
+	users       int           // sessions and checks; guarded by Manager.mu
 	base        admission.Claim
-	abandoned   atomic.Bool // there are such records, which run has yet to log
+	loadEnded   chan struct{} // closed by run
+	deleting    int64         // deleted records whose write is not committed; owned by run
 
 	reading sync.Mutex
 	mu      struct {
@@ -55,6 +56,7 @@ type Partition struct {
 		armed      time.Time // when run wakes by itself; zero for never
 		waiters    []*Waiter
 		counts     Counts // not yet added to the Manager's
+		deleted    int64  // records that were found deleted since the last write began
 		spans      admission.Claim
 		charged    int // the capacity that spans pays for
 
@@ -131,9 +133,6 @@ func (p *Partition) changedLocked() {
 		p.mu.charged = n
 	}
 
-	if p.mu.counts.Abandoned > 0 {
-		p.abandoned.Store(true)
-	}
 	p.m.count(p.Key.Group, &p.mu.counts)
 
 	if w.dirty || p.mu.commit != nil || !w.due.IsZero() && (p.mu.armed.IsZero() || w.due.Before(p.mu.armed)) {
@@ -175,7 +174,7 @@ func (p *Partition) Release(member string) {
 }
 
 // verify forces a write, which fails if the offsets were reset or deleted while the
-// session of an expired member, or a waiting dead letter, kept the partition loaded.
+// session of an expired member, a backoff or a waiting dead letter kept the partition loaded.
 func (p *Partition) verify() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -191,6 +190,7 @@ func (p *Partition) run(ctx context.Context) {
 	var forwarders sync.WaitGroup
 	p.Replica.Subscribe(&p.sub)
 	code := p.load(ctx)
+	close(p.loadEnded)
 	if code == wire.None {
 		code = p.serve(ctx, &forwarders)
 	}
@@ -217,13 +217,13 @@ func (p *Partition) Warn(message string, args ...any) {
 	p.m.events.Warn(message, append([]any{"group", p.Key.Group, "partition", p.Replica.TopicPartition.String()}, args...)...)
 }
 
-// logAbandoned reports dropped records without holding a lock (invariant 11).
-func (p *Partition) logAbandoned() {
-	if !p.abandoned.Swap(false) {
-		return
-	}
-	if _, ok := p.m.dropLines.Allow(p.Key.Group, time.Now()); ok {
-		p.Warn("a share group dropped failed records because it has no dead-letter topic", "total_records", p.m.history.of(p.Key.Group).abandoned)
+// countDeleted follows a committed write. Until then the window may be from before a reset, or the
+// next leader may count the same records.
+func (p *Partition) countDeleted() {
+	if p.deleting > 0 {
+		p.Warn("records were deleted before a share group finished them", "offsets", p.deleting, "log_start", p.Replica.Records().StartOffset())
+		p.m.count(p.Key.Group, &Counts{Deleted: p.deleting})
+		p.deleting = 0
 	}
 }
 
@@ -240,7 +240,7 @@ func (p *Partition) load(ctx context.Context) wire.Code {
 			}
 			p.mu.Lock()
 			defer p.mu.Unlock()
-			p.mu.w = newWindow(s, p.config(), time.Now())
+			p.mu.w = newWindow(s, p.config(), p.Replica.View().LeaderAt, time.Now())
 			p.mu.w.expire(p.config(), time.Now(), &p.mu.counts)
 			if p.mu.loaded = true; p.leaderEpoch > 0 {
 				p.mu.formerLease = time.Now().Add(Lease)
@@ -318,7 +318,6 @@ func (p *Partition) serve(ctx context.Context, forwarders *sync.WaitGroup) wire.
 	defer timer.Stop()
 	for failures := 0; p.leads(); {
 		change, commit, due := p.prepare(ctx, forwarders)
-		p.logAbandoned()
 		if change == nil {
 			if p.m.closeIfIdle(p) {
 				return wire.None
@@ -337,6 +336,7 @@ func (p *Partition) serve(ctx context.Context, forwarders *sync.WaitGroup) wire.
 		switch code := p.write(ctx, *change); {
 		case code == wire.None:
 			failures = 0
+			p.countDeleted()
 			commit.end(wire.None)
 		case isFinal(code):
 			commit.end(wire.NotLeaderOrFollower)
@@ -376,6 +376,8 @@ func (p *Partition) prepare(ctx context.Context, forwarders *sync.WaitGroup) (ch
 		s := w.changes(p.mu.stalled)
 		s.StateEpoch, s.LeaderEpoch = p.stateEpoch, p.leaderEpoch
 		change, commit, p.mu.commit = &s, p.mu.commit, nil
+		p.deleting += p.mu.deleted
+		p.mu.deleted = 0
 	}
 	p.mu.armed = w.due
 	p.changedLocked()

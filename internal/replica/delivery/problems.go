@@ -16,7 +16,7 @@ var (
 		Meaning: "A [share group](../develop/queues.md#dropped-jobs) has dropped records within the last hour. " +
 			"They ran out of attempts without a dead-letter topic, or were deleted before the group finished them.",
 		Remedy: "Give the group a dead-letter topic with `barnabas share-groups create`, or raise the topic's retention. " +
-			"The warning ends an hour after the last drop, or when the broker restarts.",
+			"The warning ends an hour after the last drop, or when the group is deleted or the broker restarts.",
 	})
 	limitReached = problem.Define(problem.Definition{
 		Code: "share-limit-reached", Severity: problem.Degraded,
@@ -57,8 +57,8 @@ func DescribeDrops(abandoned, deleted int64) (causes, advice string) {
 			"The failed records are still in their topic, and a reset of the group's offsets delivers them again.")
 	}
 	if deleted > 0 {
-		clauses = append(clauses, fmt.Sprintf("%d were deleted before it finished them", deleted))
-		sentences = append(sentences, "Keep the retention of the group's topics above its longest backlog.")
+		clauses = append(clauses, fmt.Sprintf("%d were deleted before it finished them (with any transaction markers between them)", deleted))
+		sentences = append(sentences, "Keep the retention of the group's topics above its longest backlog, or delete the group if it is no longer used.")
 	}
 	return strings.Join(clauses, ", and "), strings.Join(sentences, " ")
 }

@@ -64,3 +64,36 @@ func TestTheWarningOfDropsExpiresAndTheirCountStays(t *testing.T) {
 		}
 	})
 }
+
+// lineChannel receives the lines of a log.
+type lineChannel chan string
+
+func (c lineChannel) Write(line []byte) (int, error) {
+	c <- string(line)
+	return len(line), nil
+}
+
+func TestTheLogAccountsForEveryDrop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lines := make(lineChannel, 1000)
+		m := NewManager(Options{Logger: slog.New(slog.NewTextHandler(lines, nil))})
+		expectLine := func(want string) {
+			t.Helper()
+			if got := <-lines; !strings.HasSuffix(got, want+"\n") {
+				t.Errorf("line = %q, want it to end with %q", got, want)
+			}
+		}
+
+		m.count("workers", &Counts{Abandoned: 1})
+		expectLine("group=workers records=1")
+
+		for range 499 {
+			m.count("workers", &Counts{Abandoned: 1})
+		}
+		expectLine("group=workers records=499")
+
+		m.count("workers", &Counts{Abandoned: 2})
+		m.Close()
+		expectLine("group=workers records=2")
+	})
+}

@@ -60,8 +60,8 @@ const maxWidth = 1 << 30
 const maxRuns = 23_000
 
 // newWindow restores a stored state, whose ranges are in order and disjoint. Backoffs
-// start again.
-func newWindow(s Stored, c *config.Group, now time.Time) window {
+// count from the beginning of the leadership (invariant 12).
+func newWindow(s Stored, c *config.Group, leaderAt, now time.Time) window {
 	w := window{start: s.Start, end: s.Start}
 	for _, r := range s.Ranges {
 		if r.Last < w.end {
@@ -73,7 +73,7 @@ func newWindow(s Stored, c *config.Group, now time.Time) window {
 		r.First = w.end
 		next := span{Range: r, rejected: r.State == Archiving && r.Deliveries < c.DeliveryLimit}
 		if r.State == Available || r.State == Acquired {
-			next.offer(c, now)
+			next.offer(c, leaderAt, now)
 		}
 		w.push(next)
 	}
@@ -326,7 +326,7 @@ func (s *span) unlock(released bool, c *config.Group, now time.Time, n *Counts) 
 	}
 	s.set(Available)
 	s.released = released
-	s.offer(c, now)
+	s.offer(c, now, now)
 }
 
 // Counts are numbers of records.

@@ -123,7 +123,7 @@ func TestAFailedWriteIsRepeatedAndNotRolledBack(t *testing.T) {
 	w.changes(false) // lost
 	now = now.Add(c.LockDuration)
 	w.expire(c, now, new(Counts))
-	restored := newWindow(w.changes(true), c, now)
+	restored := newWindow(w.changes(true), c, now, now)
 	for _, w := range []*window{&w, &restored} {
 		got := fetchBatches(w, &acquisition{member: "b", left: 7, grow: true, c: c, now: now}, 10)
 		if len(got) != 2 || got[0] != (Range{0, 3, Acquired, 2}) || got[1] != (Range{7, 9, Acquired, 2}) {
@@ -134,7 +134,7 @@ func TestAFailedWriteIsRepeatedAndNotRolledBack(t *testing.T) {
 
 func TestALastAttemptWaitsBrieflyForAMemberWithoutLocks(t *testing.T) {
 	c, now := testConfig(), time.Unix(0, 0)
-	w := newWindow(Stored{Ranges: []Range{{0, 1, Available, c.DeliveryLimit - 1}}}, c, now)
+	w := newWindow(Stored{Ranges: []Range{{0, 1, Available, c.DeliveryLimit - 1}}}, c, now, now)
 	fetch := func(member string, busy bool, want Range) {
 		t.Helper()
 		got := fetchBatches(&w, &acquisition{member: member, busy: busy, left: 8, grow: true, c: c, now: now}, 10)
@@ -158,5 +158,20 @@ func TestWaitingDeadLettersFitIntoASnapshot(t *testing.T) {
 	}
 	if w.letterRuns != maxRuns-2*c.MaxLocks {
 		t.Errorf("deliveries stop at %d runs of dead letters", w.letterRuns)
+	}
+}
+
+func TestALoadCountsBackoffsFromTheBeginningOfTheLeadership(t *testing.T) {
+	c := testConfig()
+	c.Backoff = time.Minute
+	leaderAt := time.Unix(0, 0)
+	stored := Stored{Ranges: []Range{{0, 0, Available, 1}, {1, 1, Available, 2}}}
+
+	for minutes, want := range []int64{2, 1, 0} {
+		now := leaderAt.Add(time.Duration(minutes) * time.Minute)
+		w := newWindow(stored, c, leaderAt, now)
+		if got := w.delayed(now); got != want {
+			t.Errorf("delayed records after %d minutes = %d, want %d", minutes, got, want)
+		}
 	}
 }

@@ -46,6 +46,8 @@ type Options struct {
 	Logger       *slog.Logger
 	// Send reaches another broker.
 	Send func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error)
+	// Tell reaches any broker, also this one. Its commands wait for requests of Send, so they share no connections.
+	Tell func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error)
 }
 
 // Service is safe for concurrent use.

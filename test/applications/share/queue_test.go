@@ -30,7 +30,7 @@ func TestQueue(t *testing.T) {
 		"lost": lostState, "last-attempt": lastAttempt, "strays": strayPartitions,
 		"deposed": deposedLeader, "delayed": delayedStateRequests, "forgotten": forgottenState,
 		"oversized": oversizedLetters, "segment": lettersBeyondASegment, "codec": lettersThatACodecEnlarges, "keyless": lettersWithoutAKey,
-		"long-job": longJob, "limit-two": releasedAtLimitTwo,
+		"long-job": longJob, "limit-two": releasedAtLimitTwo, "restarts": backoffAcrossSessions, "version-one": versionOneFetch,
 		"franz-go": franzGo, "librdkafka": librdkafka, "java": java, "tools": tools,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -105,6 +105,47 @@ func redeliveryBackoff(q queue) {
 		if expect(q.t, m.fetch(10), fmt.Sprint("0-0×", i+2)); time.Since(released) < least {
 			q.t.Errorf("delivery %d came after %v, before the backoff of %v", i+2, time.Since(released), least)
 		}
+	}
+}
+
+// The only worker restarts more often than the backoff is long.
+func backoffAcrossSessions(q queue) {
+	const backoff = time.Second
+	q.configure(longLock, fmt.Sprint("share.redelivery.backoff.ms=", backoff.Milliseconds()))
+	q.produce(0, 1)
+	m := q.member("a")
+	expect(q.t, m.fetch(1), "0-0×1")
+
+	for i, least := range []time.Duration{backoff, 2 * backoff} {
+		failedAt := time.Now()
+		var got string
+		real.Until(q.t, patience, "the job is delivered again", func() bool {
+			expect(q.t, m.acknowledgeAt(-1, false), "ok")
+			m.heartbeat(m.epoch)
+			got = m.poll()
+			return got != ""
+		})
+		expect(q.t, got, fmt.Sprint("0-0×", i+2))
+		if waited := time.Since(failedAt); waited < least {
+			q.t.Errorf("pause before delivery %d = %v, want at least %v", i+2, waited, least)
+		}
+	}
+}
+
+// Only a limit of one record is strict.
+func versionOneFetch(q queue) {
+	q.configure(longLock)
+	q.produce(0, 10)
+	m := q.member("a")
+	for i, want := range []string{"0-0×1", "1-9×1"} {
+		var got string
+		real.Until(q.t, patience, "the member gets records", func() bool {
+			r := m.request(int32(i+1), time.Second)
+			r.Version = 1
+			got = m.send(r)
+			return got != ""
+		})
+		expect(q.t, got, want)
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestDroppedJobsAreReported(t *testing.T) {
@@ -40,6 +42,11 @@ func TestDroppedJobsAreReported(t *testing.T) {
 	expect(t, newMember(t, c.Bootstrap, "workers", "a", "jobs").join().fetch(1), "13-13×1")
 	c.Await("share-groups describe workers", "Waiting: 1. In flight: 1.", "Dropped: 12.")
 	c.Node(1).AwaitPage(t, "/metrics", `barnabas_share_group_dropped_records_total{group="workers"} 12`)
+
+	// A reset does not hide a deletion that the leader has yet to notice.
+	c.DeleteRecords("jobs", 0, 15)
+	c.Run("share-groups reset-offsets safe --topic jobs --to-latest --execute")
+	c.Await("share-groups describe safe", "Waiting: 0.", "Dropped: 5.")
 }
 
 func TestWhyNamesLocksThatExpire(t *testing.T) {
@@ -52,4 +59,54 @@ func TestWhyNamesLocksThatExpire(t *testing.T) {
 	expect(t, newMember(t, c.Bootstrap, "workers", "a", "jobs").join().fetch(500), "0-149×1")
 	explanation := c.Await("why --group workers --interval 1ms", "Locks expire", "150 so far", "one record at a time")
 	fixture.Lacks(t, explanation, "hangs")
+}
+
+// Each broker leads one of the topics, so some leader is not the coordinator of the group's state.
+func TestDeletedJobsAreReportedWithoutAWorker(t *testing.T) {
+	t.Parallel()
+	c := fixture.StartOn(t, fixture.Standalone, 2, fixture.With(real.PatientPeers, "group.coordinator.rebalance.protocols=classic,share",
+		"offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1"))
+	for i, topic := range []string{"jobs", "more"} {
+		c.CreateTopicOn(topic, []int32{int32(i + 1)})
+		produce(t, c.Bootstrap, topic, 0, 0, 10)
+		c.Await("share-groups reset-offsets workers --to-earliest --execute --topic "+topic, "workers "+topic+" 0 0")
+		c.DeleteRecords(topic, 0, 3)
+	}
+	c.Await("status --output json", "dropped 3 record(s) since broker 1", "dropped 3 record(s) since broker 2")
+	c.Await("share-groups describe workers", "Waiting: 14.", "Dropped: 6.")
+	fixture.Lacks(t, c.Await("why --group workers --interval 1ms", "6 were deleted", "oldest unfinished record"), "how to skip")
+
+	// A reset keeps the count, and the jobs that it skips are not dropped.
+	c.Run("share-groups reset-offsets workers --all-topics --to-latest --execute")
+	c.Await("share-groups describe workers", "Waiting: 0.", "Dropped: 6.")
+	fixture.Lacks(t, c.Succeeds("console-share-consumer jobs --group other --timeout-ms 1", "share-groups describe other"), "--to-earliest")
+
+	c.Run("share-groups delete workers")
+	c.AwaitGone("status --output json", "share-records-dropped")
+}
+
+func TestTheMarkerOfAFinishedJobIsNoDroppedJob(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.With(quickLocks...), fixture.With("transaction.state.log.num.partitions=1"))
+	c.CreateTopic("jobs", 1)
+	finish := func(group string) {
+		configure(t, c.Bootstrap, group, longLock, earliest)
+		m := newMember(t, coordinatorOf(t, c.Bootstrap, group), group, "a", "jobs").join()
+		expect(t, m.fetch(1), "0-0×1")
+		expect(t, m.acknowledgeAt(-1, false, acks(0, 0, accept)), "ok")
+	}
+
+	producer := c.Client(kgo.TransactionalID("jobs"))
+	fixture.Check(t, producer.BeginTransaction())
+	c.Send(producer, "jobs", 0, "key=job")
+	finish("early")
+	fixture.Check(t, producer.EndTransaction(c.Context(), kgo.TryCommit))
+	c.Read("jobs", 0) // waits for the marker
+	finish("late")
+
+	// The fetch has passed the marker for one group, and the periodic check does for the other.
+	c.Succeeds("share-groups describe late", "late jobs 0 2 0")
+	real.Until(t, patience, "the early group has no lag", func() bool { return lag(t, producer, "early") == 0 })
+	c.DeleteRecords("jobs", 0, 2)
+	c.Await("share-groups describe early", "Waiting: 0.", "Dropped: 0.")
 }

@@ -79,8 +79,8 @@ func TestTheWorkersOfTheManualRunEachJobOnce(t *testing.T) {
 			fixture.Equal(t, c.Read("dlq.workers", 0), "0:=broken")
 			c.Node(1).AwaitPage(t, "/metrics", "barnabas_share_expired_locks_total 0\n")
 
-			// The kill has cost the failing job no attempt.
-			if failures := strings.Count(second.Output(), "failed: "); failures != 2 {
+			// The kill has cost the failing job no attempt. A client library logs failures of its own.
+			if failures := len(regexp.MustCompile(`failed: .*broken`).FindAllString(second.Output(), -1)); failures != 2 {
 				t.Errorf("failed attempts = %d, want 2", failures)
 			}
 		})
