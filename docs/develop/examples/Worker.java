@@ -3,6 +3,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.*;
 import org.apache.kafka.clients.consumer.*;
+import org.apache.kafka.common.errors.WakeupException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /** Takes one job at a time from a queue, and renews its lock for as long as the job runs. */
@@ -15,7 +16,7 @@ public class Worker {
         "share.acquire.mode", "record_limit", // and not the rest of the record's batch
         "fetch.max.wait.ms", 100); // the client asks one broker at a time
 
-    static volatile boolean stopping;
+    static volatile boolean idle, stopping;
 
     /** Stands for your job. Here a job is a number of seconds to wait. */
     static Void work(String job) throws Exception {
@@ -40,7 +41,10 @@ public class Worker {
         String running = null;
         Future<Void> job = null;
         while (!stopping || running != null) {
-            var records = consumer.poll(Duration.ofSeconds(1));
+            // A poll that begins just as a job arrives fetches a second one, whose lock is not renewed. So wait long.
+            idle = running == null;
+            var records = consumer.poll(Duration.ofSeconds(stopping ? 1 : 240));
+            idle = false;
             if (records.isEmpty() && stopping) {
                 return;
             }
@@ -61,17 +65,23 @@ public class Worker {
     }
 
     public static void main(String[] args) throws InterruptedException {
+        var consumer = new KafkaShareConsumer<>(CONFIG, new StringDeserializer(), new StringDeserializer());
         var closed = new CompletableFuture<Void>();
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             stopping = true;
+            if (idle) {
+                consumer.wakeup();
+            }
             closed.completeOnTimeout(null, 25, TimeUnit.SECONDS).join();
         }));
 
         // Closing the consumer hands its partitions to the other workers at once.
         var executor = Executors.newSingleThreadExecutor();
-        try (var consumer = new KafkaShareConsumer<>(CONFIG, new StringDeserializer(), new StringDeserializer())) {
+        try (consumer) {
             consumer.subscribe(List.of("jobs"));
             consume(consumer, executor);
+        } catch (WakeupException stopped) {
+            // The shutdown hook has ended the wait for a job.
         } finally {
             executor.shutdownNow();
             closed.complete(null);
