@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/replica/delivery"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/security/quota"
+	"barnabas/internal/storage"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -229,6 +230,7 @@ func (f *shareFetch) acquire(ctx context.Context, idle bool) (found bool) {
 	f.renewLeases(ctx)
 	want := f.want
 	want.Idle = idle
+	want.Spans = new(storage.SpanBudget)
 	for _, r := range f.open {
 		if want.MaxRecords <= 0 || want.MaxBytes <= 0 && !want.MinOne {
 			break
@@ -240,7 +242,9 @@ func (f *shareFetch) acquire(ctx context.Context, idle bool) (found bool) {
 			want.MinOne, want.Idle = false, false
 		}
 		want.MaxBytes -= r.fetched.Slice.Len
-		found = found || r.code != wire.None || r.fetched.Closed || len(r.fetched.Ranges) > 0
+
+		needsNextFetch := r.fetched.Closed || r.fetched.OverBudget
+		found = found || r.code != wire.None || needsNextFetch || len(r.fetched.Ranges) > 0
 		if r.fetched.Last {
 			break
 		}

@@ -22,6 +22,20 @@ type Fetch struct {
 	MinOne               bool // the response is empty, so the first batch may exceed MaxBytes
 	Idle                 bool // the member holds no locks, so it may get a last attempt
 	Arrival              Arrival
+	Spans                *storage.SpanBudget // shared by the partitions of the request
+}
+
+// largestRead bounds the read of one partition. All of it is verified, although MaxRecords may leave little of it.
+const largestRead = 8 << 20
+
+// read returns local records within the request's budget, or else remote ones.
+func (f *Fetch) read(local *storage.Log, all replica.Records, from, limit int64) (storage.Slice, error) {
+	maxBytes := min(f.MaxBytes, largestRead)
+	s, err := local.ReadForConsumer(from, maxBytes, limit, f.MinOne, storage.ConsumerRead{Spans: f.Spans})
+	if errors.Is(err, storage.ErrOffsetOutOfRange) {
+		return all.Read(from, maxBytes, limit, f.MinOne)
+	}
+	return s, err
 }
 
 // Fetched is whole batches, and the records in them that the member has locked.
@@ -30,6 +44,8 @@ type Fetched struct {
 	Ranges []Range
 	Last   bool // it is a last attempt: the member must get nothing else
 	Closed bool // the next fetch needs a new instance of the partition
+
+	OverBudget bool // it has records that the next fetch can afford to verify
 }
 
 // skipRounds bounds the reads of one Acquire that find only batches to skip.
@@ -56,7 +72,11 @@ func (p *Partition) Acquire(f Fetch) (Fetched, wire.Code) {
 			defer p.mu.Unlock()
 			return Fetched{Closed: p.mu.closed}, p.mu.code
 		}
-		s, err := log.Read(from, f.MaxBytes, limit, f.MinOne)
+
+		s, err := f.read(p.Replica.Log(), log, from, limit)
+		if errors.Is(err, storage.ErrOverBudget) {
+			return Fetched{OverBudget: true}, wire.None
+		}
 		if errors.Is(err, storage.ErrOffsetOutOfRange) {
 			continue // the log start offset has just moved
 		}
@@ -67,6 +87,7 @@ func (p *Partition) Acquire(f Fetch) (Fetched, wire.Code) {
 			s.Release()
 			return Fetched{}, wire.None
 		}
+
 		err = p.takeFrom(&s, a, log, from, s.Limit)
 		if len(a.ranges) > 0 { // an error after them recurs in the next fetch
 			return Fetched{Slice: s, Ranges: a.ranges, Last: a.last}, wire.None
