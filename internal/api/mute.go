@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"barnabas/internal/security/quota"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A client that exceeds a quota gets its response at once, with throttle_time_ms
@@ -19,7 +21,7 @@ type connQuota struct {
 	peer   bool          // the connection has sent a broker's handshake
 
 	mutedUntil  atomic.Pointer[time.Time] // nil if not muted
-	mutedLast   atomic.Pointer[time.Time] // the end of the last throttle, until the next request
+	mutedLast   atomic.Pointer[time.Time] // the end of the last throttle, until reportWait
 	fetchWaited atomic.Bool               // the last fetch was throttled
 }
 
@@ -48,7 +50,12 @@ func (c *Conn) mute(d time.Duration) {
 }
 
 // reportWait tells the byte quotas of a client that it has waited out a throttle.
-func (c *connQuota) reportWait(now time.Time) {
+func (c *connQuota) reportWait(request kmsg.Key, now time.Time) {
+	// Another request, such as for metadata, may be the last of a client that disconnected while it was muted.
+	if request != kmsg.Produce && request != kmsg.Fetch && request != kmsg.ShareFetch {
+		return
+	}
+
 	until := c.mutedLast.Load()
 	if until == nil || until.After(now) || !c.mutedLast.CompareAndSwap(until, nil) {
 		return

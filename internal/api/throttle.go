@@ -29,7 +29,7 @@ func metered(a API) func(*Broker, *Request) {
 		start := q.Received
 		q.quotas = b.Quotas.Client(c.quota.client, c.Principal(), q.ClientID, start)
 		c.quota.client, c.quota.exempt = q.quotas, false
-		c.quota.reportWait(start)
+		c.quota.reportWait(kmsg.Key(a.Key), start)
 		a.Handle(b, q)
 		if meter := c.quota.client.Meter(quota.Request); meter != nil && !c.quota.exempt {
 			recordTime(meter, start)
