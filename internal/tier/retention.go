@@ -88,7 +88,7 @@ func (l *Log) deleteLocal(ctx context.Context, v *replica.View) error {
 	}
 
 	due := target > l.local.StartOffset()
-	l.setBehind(verifying, due)
+	l.setBehind(ctx, verifying, due)
 	if !due {
 		return nil
 	}
@@ -98,7 +98,7 @@ func (l *Log) deleteLocal(ctx context.Context, v *replica.View) error {
 	}
 	checked, err := l.checkObjects(ctx, s, target, l.m.copiers, l.checkContent)
 	if checked == target {
-		l.setBehind(verifying, false)
+		l.setBehind(ctx, verifying, false)
 	}
 
 	// The checks may have waited long for their turn.

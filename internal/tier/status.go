@@ -2,6 +2,7 @@ package tier
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -78,7 +79,8 @@ func (l *Log) Problem() error {
 
 	for kind, since := range l.mu.behindSince {
 		if !since.IsZero() && time.Since(since) > slowTransfer {
-			return fmt.Errorf("%s have been behind for %v; see remote.log.manager.thread.pool.size in docs/operate/scaling/hardware.md",
+			return fmt.Errorf("%s have been behind for %v; check the store, "+
+				"remote.log.manager.copy.max.bytes.per.second and remote.log.manager.thread.pool.size",
 				transferNames[kind], time.Since(since).Round(time.Second))
 		}
 	}
@@ -95,9 +97,15 @@ const (
 
 var transferNames = [...]string{uploading: "uploads", verifying: "verifications of uploaded segments"}
 
-func (l *Log) setBehind(kind transfer, behind bool) {
+// setBehind takes the context of a leader's round.
+func (l *Log) setBehind(ctx context.Context, kind transfer, behind bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
+	// The replica may be a follower by now, whose rounds would never clear the time.
+	if ctx.Err() != nil {
+		return
+	}
 
 	if !behind {
 		l.mu.behindSince[kind] = time.Time{}

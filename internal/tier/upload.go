@@ -47,7 +47,7 @@ func (l *Log) upload(ctx context.Context, v *replica.View, listed signal) error 
 	began := time.Now()
 	truncations := l.truncations.Load()
 	ends, err := l.uploadEnds()
-	l.setBehind(uploading, len(ends) > 0)
+	l.setBehind(ctx, uploading, len(ends) > 0)
 	if len(ends) == 0 {
 		return err
 	}
@@ -68,7 +68,7 @@ func (l *Log) upload(ctx context.Context, v *replica.View, listed signal) error 
 	if time.Since(began) > stepTime {
 		l.due.wake()
 	} else {
-		l.setBehind(uploading, false)
+		l.setBehind(ctx, uploading, false)
 	}
 	return nil
 }
@@ -124,6 +124,13 @@ type segmentUpload struct {
 	after int64 // the end of the catalog that it continues
 }
 
+// continues reports whether the segment follows a catalog that ends before it does, without a gap or an
+// overlap (invariant 9).
+func (u *segmentUpload) continues(c catalog.Catalog) bool {
+	startsWithin := c.Start == c.End && c.End > u.after
+	return c.End == u.after || startsWithin
+}
+
 // prepareUpload verifies the records between two offsets, and waits for the quota. It returns nil if
 // they have been deleted or listed meanwhile.
 func (l *Log) prepareUpload(ctx context.Context, s *state, after, end int64) (*segmentUpload, error) {
@@ -163,9 +170,8 @@ func (l *Log) listSegment(ctx context.Context, s *state, u *segmentUpload) error
 			return c
 		}
 
-		// Invariant 9. A refresh during the upload may have found another catalog, as after a delayed write.
-		startsWithin := c.Start == c.End && c.End > u.after
-		if c.End != u.after && !startsWithin {
+		// A refresh during the upload may have found another catalog, as after a delayed write.
+		if !u.continues(c) {
 			mismatch = errChanging
 			return c
 		}
