@@ -57,11 +57,10 @@ type flightKey struct {
 // flight is a move that has started.
 type flight struct {
 	balance.Move
-	log      *balance.LogMove // set instead of Move, except in a rebuild
-	seen     time.Time        // when it was last known to be in progress
-	lag      int64            // bytes left
-	leastLag int64
-	improved time.Time // when leastLag fell
+	log  *balance.LogMove // set instead of Move, except in a rebuild
+	seen time.Time        // when it was last known to be in progress
+	lag  int64            // bytes left
+	lagTrend
 
 	size   int64         // of the new logs
 	copied int64         // the sum of their growth, which retention does not lower
@@ -178,7 +177,7 @@ func (m *Mover) launch(now time.Time, p *balance.Partition, f flight) {
 	if f.log != nil {
 		f.Bytes = f.log.Bytes
 	}
-	f.seen, f.improved, f.lag, f.leastLag = now, now, f.Bytes, f.Bytes
+	f.seen, f.improved, f.lag = now, now, f.Bytes
 	m.flights[f.key()] = &f
 }
 
@@ -220,9 +219,7 @@ func (f *flight) observe(now time.Time, p *balance.Partition) (active, finished 
 	if active {
 		f.seen = now
 	}
-	if f.lag < f.leastLag {
-		f.leastLag, f.improved = f.lag, now
-	}
+	f.noteLag(now, f.lag)
 	return active, finished
 }
 

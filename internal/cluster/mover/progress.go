@@ -66,7 +66,7 @@ type meter struct {
 	planned int64 // their bytes when they were planned
 	copied  int64 // includes what was written meanwhile
 	began   time.Time
-	base    int64 // what a predecessor had gained on the writes
+	base    int64 // what the moves had gained on the writes at began
 }
 
 func (m *Mover) measure(now time.Time, p *Progress) {
@@ -79,7 +79,7 @@ func (m *Mover) measure(now time.Time, p *Progress) {
 	for _, f := range m.flights {
 		p.Copied += f.copied
 		left += f.lag
-		gained += max(0, f.Bytes-f.lag)
+		gained += f.Bytes - f.lag
 	}
 	for _, move := range m.plan.Moves {
 		left += move.Bytes
@@ -89,13 +89,39 @@ func (m *Mover) measure(now time.Time, p *Progress) {
 	}
 	p.Bytes = p.Copied + left
 
-	// New writes must be copied too, so the estimate goes by how fast the lag falls.
-	if m.meter.began.IsZero() {
+	// New writes must be copied too, so the estimate goes by how fast the lag falls. It leaves out the time
+	// until the lag was largest, as during an outage.
+	if m.meter.began.IsZero() || gained < m.meter.base {
 		m.meter.began = now
 		m.meter.base = gained
 	}
 	if gained > m.meter.base {
 		p.SecondsLeft = int64(now.Sub(m.meter.began).Seconds() * float64(left) / float64(gained-m.meter.base))
+	}
+}
+
+// lagTrend records when a move last gained on its partition's writes.
+type lagTrend struct {
+	leastLag int64
+	improved time.Time // when leastLag was set
+
+	sampledLag int64
+	sampled    time.Time // zero before the first observation
+}
+
+func (t *lagTrend) noteLag(now time.Time, lag int64) {
+	gains := t.sampled.IsZero() || lag < t.leastLag
+
+	// A move that has lost ground, as under too low a throttle, gains long before its lag is the least so far.
+	if gains || now.Sub(t.sampled) >= stallTime {
+		gains = gains || lag < t.sampledLag
+		t.sampledLag = lag
+		t.sampled = now
+	}
+
+	if gains {
+		t.leastLag = lag
+		t.improved = now
 	}
 }
 

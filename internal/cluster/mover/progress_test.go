@@ -23,3 +23,31 @@ func TestProgressCountsWhatIsCopiedBesideWritesAndRetention(t *testing.T) {
 		}
 	}
 }
+
+func TestAMoveThatGainsAgainIsNoLongerReported(t *testing.T) {
+	m := newModel(t, 1)
+	mover, p := New(m), &m.cluster.Partitions[0]
+	m.steps(mover, drain, 2)
+	p.Logs = []balance.Log{{Broker: p.Adding[0]}}
+
+	const written = 100 // each second
+	for _, phase := range []struct {
+		copied      int64
+		wantWaiting int
+		wantSeconds int64
+	}{{10, 1, -1}, {120, 0, 400}, {written, 1, 800}} {
+		var progress Progress
+		for range 100 {
+			p.Size += written
+			p.Logs[0].Size += phase.copied
+			progress = m.steps(mover, drain, 1)
+		}
+
+		if len(progress.Waiting) != phase.wantWaiting {
+			t.Errorf("waiting at %d bytes a second = %q, want %d entries", phase.copied, progress.Waiting, phase.wantWaiting)
+		}
+		if progress.SecondsLeft != phase.wantSeconds {
+			t.Errorf("seconds left at %d bytes a second = %d, want %d", phase.copied, progress.SecondsLeft, phase.wantSeconds)
+		}
+	}
+}
