@@ -58,6 +58,8 @@ type partitionCopy struct {
 		plan.Requests
 		problem   string
 		following bool // the last observation came from a verified read
+
+		leaderMoved bool // problem is only that the source has a new leader or leader epoch
 	}
 }
 
@@ -115,6 +117,12 @@ func (c *partitionCopy) readFrom(sourceEpoch int32) {
 	c.sourceEpoch = sourceEpoch
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
+	// The new leader is known. Under a rate limit, the read that would end the problem may be long in coming.
+	if c.mu.leaderMoved && c.mu.epoch != sourceEpoch {
+		c.mu.problem = ""
+	}
+
 	c.mu.following = c.mu.following && c.mu.epoch == sourceEpoch
 	c.mu.epoch = sourceEpoch
 }
@@ -342,6 +350,7 @@ func (c *partitionCopy) setProblem(err error) {
 	c.mu.Lock()
 	first := c.mu.problem == ""
 	c.mu.problem = err.Error()
+	c.mu.leaderMoved = errors.Is(err, wire.FencedLeaderEpoch) || errors.Is(err, wire.NotLeaderOrFollower)
 	if !c.mu.observed.IsZero() && time.Since(c.mu.observed) > sourceTimeout {
 		c.mu.initial = false
 	}

@@ -22,8 +22,10 @@ var fallingBehind = problem.Define(problem.Definition{
 		"[ceiling](../operate/scaling/hardware.md#ceilings).",
 })
 
-// lagTrend tells a copy that falls behind from one that is catching up. The zero value is of a current copy.
+// lagTrend tells a copy that falls behind from one that is catching up. Only committed is set for a current copy.
 type lagTrend struct {
+	committed int64 // the copy's high watermark at the last observation
+
 	sampled time.Time
 	lacking int64 // records, at sampled
 	growing bool
@@ -33,28 +35,39 @@ type lagTrend struct {
 func (p *progress) noteTrend(committed int64, now time.Time, following bool) {
 	lag, age := p.lag(committed, now)
 	if !following || lag <= 0 || age < trendLag {
-		p.trend = lagTrend{}
+		p.trend = lagTrend{committed: committed}
 		return
 	}
 
-	// Once the source's retention overtakes a copy, its lag no longer grows.
-	lacking := lag + p.expired
-	if p.trend.sampled.IsZero() {
-		p.trend = lagTrend{sampled: now, lacking: lacking}
-	} else if now.Sub(p.trend.sampled) >= trendInterval {
-		p.trend = lagTrend{sampled: now, lacking: lacking, growing: lacking > p.trend.lacking}
+	// Partitions with a backlog take turns, and each one's lag grows until its next. So only turns are compared.
+	t := &p.trend
+	if committed == t.committed {
+		return
+	}
+	t.committed = committed
+
+	first := t.sampled.IsZero()
+	if first || now.Sub(t.sampled) >= trendInterval {
+		lacking := lag + p.expired // once the source's retention overtakes a copy, its lag no longer grows
+		t.growing = !first && lacking > t.lacking
+		t.sampled = now
+		t.lacking = lacking
 	}
 }
 
-// lagProblems returns one problem if partitions of a topic fall behind without failing.
+// FallsBehind reports whether partitions of the topic fall behind without failing.
+func (t TopicStatus) FallsBehind() bool {
+	slow := func(p PartitionStatus) bool { return p.FallingBehind && p.Problem == "" }
+	return t.State == Mirroring && slices.ContainsFunc(t.Partitions, slow)
+}
+
+// lagProblems returns one problem if a topic falls behind.
 func lagProblems(link string, t TopicStatus) []problem.Problem {
-	i := slices.IndexFunc(t.Partitions, func(p PartitionStatus) bool { return p.FallingBehind && p.Problem == "" })
-	if i < 0 || t.State != Mirroring {
+	if !t.FallsBehind() {
 		return nil
 	}
 
-	p := t.Partitions[i]
-	text := fmt.Sprintf("%s-%d keeps falling behind its source, and lacks %d records", t.Name, p.Partition, p.Lag)
+	text := fmt.Sprintf("topic %s keeps falling behind its source", t.Name)
 	return []problem.Problem{fallingBehind.New(problem.Topic(t.Name), causeIn(link, text), problem.Remedy{
 		Text: "Raise the link's --rate-limit or its quota at the source. docs/operate/scaling/hardware.md has the other ceilings.",
 	})}

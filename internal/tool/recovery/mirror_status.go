@@ -175,8 +175,11 @@ func (m *mirrorCall) printTopics(l mirror.LinkStatus) error {
 }
 
 func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
-	var missing, caughtUp, expired, keeping, growing []string
+	var missing, caughtUp, expired, keeping, growing, slow []string
 	for _, t := range l.Topics {
+		if t.FallsBehind() {
+			slow = append(slow, t.Name)
+		}
 		if t.Growing {
 			growing = append(growing, t.Name)
 		}
@@ -209,6 +212,7 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 			m.commandFor(l, "resume", "--follow-deletions"))
 	}
 	list("Warning: these grow without limit, since they keep what applications delete at the source", growing, cli.MostListed)
+	list("Warning: these keep falling behind; raise the link's --rate-limit or its quota at the source", slow, cli.MostListed)
 	list("Offsets that the source deleted before they were copied", expired, cli.MostListed)
 
 	if len(caughtUp) > cli.MostListed {
