@@ -21,7 +21,7 @@ func (b *Broker) attachMirrors(cuts *cut.Service) (run func()) {
 	b.mirrors.Attach(b.ctx, mirror.Options{
 		Broker: &mirror.Broker{
 			ID: b.info.ID, ClusterID: b.info.ClusterID, Config: b.config, Metadata: b.metadata, Replicas: b.replicas,
-			Authorizer: b.authorizer, ZooKeeper: b.api.ZooKeeper, Commands: b.api.Commands,
+			Storage: b.storage, FS: b.fs, Authorizer: b.authorizer, ZooKeeper: b.api.ZooKeeper, Commands: b.api.Commands,
 			Handlers: b.api, Groups: b.api.Coordinators, Transactions: b.api.Coordinators, TopicPlanner: b.api.Creator,
 		},
 		Controller: b.controller, Cuts: cuts, SchemaCopy: b.schemas.CopyState,

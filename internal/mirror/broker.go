@@ -11,6 +11,8 @@ import (
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/replica"
+	"barnabas/internal/storage"
+	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 
@@ -24,6 +26,8 @@ type Broker struct {
 	Config     *config.Dynamic
 	Metadata   *metadata.Cache
 	Replicas   *replica.Manager
+	Storage    *storage.Manager
+	FS         vfs.FS                 // of the log directories
 	Authorizer *authorizer.Authorizer // nil if none is configured
 	ZooKeeper  ZooKeeper
 	Commands   command.Handlers // Attach adds those of links

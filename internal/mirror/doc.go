@@ -14,6 +14,7 @@
 //
 // Service.Run follows ZooKeeper. On the controller, a second goroutine acts on the leaders'
 // reports (finish.go), and a third takes cuts for other clusters (cut_source.go).
+// On every broker, a fourth examines the set-aside files (setaside.go).
 // Each unfinished link has a runner on every broker. One of its goroutines
 // assigns the partitions led here to workers, one per node of the source (copier.go). The other
 // works only on the controller, and copies topics, configs, offsets and ACLs (sync.go). It then compares
@@ -62,4 +63,6 @@
 //     writable, unless that might change the value at some broker. The report names those that stay (unpin.go).
 //  13. A compacted topic that follows again counts as behind since its last link ended, and never
 //     only since it began to follow (tombstones.go).
+//  14. What a mirrored topic has set aside is reported until the log has all of it again, apart from
+//     abort markers. The files stay until they expire (setaside.go).
 package mirror

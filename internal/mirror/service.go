@@ -53,6 +53,7 @@ type Service struct {
 	running sync.WaitGroup
 	changed chan struct{} // wakes Run
 	pending chan struct{} // wakes supervise
+	review  chan struct{} // wakes reviewSetAside
 
 	cut         atomic.Pointer[takenCut] // the latest that this controller has taken for other clusters
 	supervision atomic.Pointer[streak]   // the failures of supervise, which writes it
@@ -68,11 +69,15 @@ type Service struct {
 
 // Open reads the state. It precedes the first replica (invariant 1).
 func Open(ctx context.Context, zk *zookeeper.Client, log *slog.Logger) (*Service, error) {
-	s := &Service{log: log, changed: make(chan struct{}, 1), pending: make(chan struct{}, 1)}
+	s := &Service{log: log, changed: make(chan struct{}, 1), pending: make(chan struct{}, 1), review: make(chan struct{}, 1)}
 	s.mu.runners = map[string]*runner{}
 	s.mu.points = map[string]*plan.RecoveryPoint{}
 	s.store.zk, s.store.turn = zk, make(lock, 1)
-	s.store.changed = func() { signal(s.changed); signal(s.pending) }
+	s.store.changed = func() {
+		signal(s.changed)
+		signal(s.pending)
+		signal(s.review)
+	}
 	s.store.current.Store(state.NewTree())
 	if err := s.Load(ctx); err != nil {
 		return nil, fmt.Errorf("reading %s from ZooKeeper: %w", znode.Mirror, err)
@@ -130,6 +135,7 @@ func (s *Service) Run() {
 	defer unsubscribe()
 	s.running.Go(s.supervise)
 	s.running.Go(s.takeCuts)
+	s.running.Go(s.reviewSetAside)
 	for s.ctx.Err() == nil {
 		var retry <-chan time.Time
 		if s.Load(s.ctx) != nil || s.state().Malformed != nil {

@@ -150,9 +150,16 @@ func (p *Partition) truncateTo(epoch int32, target int64, reason string) (at pos
 		truncate := log.TruncateTo
 		// No election explains that a leader lacks records of its own epoch.
 		elected := log.LatestEpoch() < epoch
-		if reason == reasonDiverged && elected && !p.view.Load().unclean {
+		clean := elected && !p.view.Load().unclean
+		switch {
+		case clean && target < p.hw.Load() && p.WriteMode() != Writable:
+			// A link truncates committed records on purpose, as in a drill. As on the leader (Mirror.truncateLocal),
+			// storage reports the files, but no loss of committed records.
+			log.SetHighWatermark(target)
+		case clean && reason == reasonDiverged:
 			truncate = log.TruncateAfterCleanElection
 		}
+
 		if err := truncate(target); err != nil { // may remove only epochs without records
 			return err
 		}

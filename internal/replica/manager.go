@@ -34,7 +34,7 @@ type Options struct {
 	// Withholds reports whether a follower must not be sent records yet. Optional.
 	Withholds func(tp wire.TopicPartition, follower int32) bool
 	Lineages  Lineages // optional
-	// WriteMode says who may append to a partition that is led here. It must not block. Optional.
+	// WriteMode says who may append to a partition at its leader. It must not block. Optional.
 	WriteMode func(p *Partition) WriteMode
 	// LagTime is replica.lag.time.max.ms; optional: 30 s.
 	LagTime func() time.Duration

@@ -24,8 +24,8 @@ type procedure struct {
 	sampled bool
 	// losesMetadata means that the page says so. Later rounds must still end as the first did.
 	losesMetadata bool
-	// warnings are the codes that the page announces, and abandonWarnings those that the mistake causes.
-	warnings, abandonWarnings []string
+	// warnings are the codes that the page announces.
+	warnings []string
 }
 
 // repeat runs a procedure twice, with writes between, and then once more after an abandoned attempt.
@@ -40,7 +40,7 @@ func (r *reader) repeat(p procedure) {
 
 	r.Run("configs alter --topic orders --add-config segment.ms=86400000,preallocate=false")
 	r.Await("configs describe --topic orders", "preallocate=false")
-	allowed := append(r.warnings(), p.warnings...)
+	allowed := append(warnings(r.User), p.warnings...)
 	for round, abandoned := range abandons {
 		r.t.Logf("round %d, abandoned at first: %v", round+1, abandoned)
 		var before []string
@@ -52,7 +52,6 @@ func (r *reader) repeat(p procedure) {
 		p.fault()
 		if abandoned {
 			p.abandon()
-			allowed = append(allowed, p.abandonWarnings...)
 		}
 		p.steps()
 
@@ -61,13 +60,18 @@ func (r *reader) repeat(p procedure) {
 		if round > 0 || !p.losesMetadata {
 			r.awaitMetadata(before)
 		}
-		r.Eventually(func() error {
-			if added := onlyIn(r.warnings(), allowed); len(added) > 0 {
-				return fmt.Errorf("status has the new problems %q, want none", added)
-			}
-			return nil
-		})
+		awaitNoNewWarning(r.User, allowed)
 	}
+}
+
+func awaitNoNewWarning(u fixture.User, allowed []string) {
+	u.T().Helper()
+	u.Eventually(func() error {
+		if added := onlyIn(warnings(u), allowed); len(added) > 0 {
+			return fmt.Errorf("status has the new problems %q, want none", added)
+		}
+		return nil
+	})
 }
 
 // write adds a record to orders, and to the ledger.
@@ -106,10 +110,10 @@ func onlyIn(list, other []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(item string) bool { return slices.Contains(other, item) })
 }
 
-func (r *reader) warnings() (codes []string) {
+func warnings(u fixture.User) (codes []string) {
 	var status struct{ Findings []struct{ Code string } }
-	r.Eventually(func() error {
-		return json.NewDecoder(strings.NewReader(r.Output("status --output json"))).Decode(&status)
+	u.Eventually(func() error {
+		return json.NewDecoder(strings.NewReader(u.Output("status --output json"))).Decode(&status)
 	})
 	for _, f := range status.Findings {
 		codes = append(codes, f.Code)

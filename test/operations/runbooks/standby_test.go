@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/load"
+	"barnabas/test/support/real"
 )
 
 func TestAStandbyThroughADrillAFailoverAndAFailback(t *testing.T) {
@@ -22,6 +24,7 @@ func TestAStandbyThroughADrillAFailoverAndAFailback(t *testing.T) {
 
 	const page = "../operate/copies/standby.md"
 	r.followPart(page, "", "## A drill")
+	allowed := warnings(standby.User)
 
 	r.repeat(procedure{
 		sampled: true,
@@ -43,11 +46,49 @@ func TestAStandbyThroughADrillAFailoverAndAFailback(t *testing.T) {
 			r.write(standby.User)
 		},
 		steps: func() { r.followPart(page, "## Fail back", "") },
-		// Deleting the link appends a marker, which the next attempt sets aside.
-		abandonWarnings: []string{"set-aside-files"},
 	})
 	awaitProtection(standby.User)
 	standby.Succeeds("configs describe --topic orders", "preallocate=false")
+
+	// Only these files have the drills' own records.
+	standby.Await("status", "set-aside-files")
+	r.shell("grep -l drill " + standby.Node(1).Dir + "/set-aside.* | xargs rm")
+	awaitNoNewWarning(standby.User, allowed)
+}
+
+func TestADrillThatWritesNothingLeavesNoWarning(t *testing.T) {
+	t.Parallel()
+	primary := fixture.Single(t)
+	standby := fixture.StartOn(t, fixture.Standalone, 2, fixture.With(real.PatientPeers, "balance.disk.limit.percent=100"))
+	setCutInterval := func(ms int) {
+		primary.Run(fmt.Sprint("configs alter --broker-defaults --add-config mirror.cut.interval.ms=", ms))
+	}
+
+	standby.Produce("own", "a=1") // a cluster that has issued a producer id ends each link with a marker
+	primary.Produce("orders", "a=1")
+	setCutInterval(500)
+	standby.Run("mirror create --name primary --topics orders --consistent --replication-factor 2 --source " + primary.Bootstrap)
+	awaitProtection(standby.User)
+	allowed := warnings(standby.User)
+
+	// A busy primary always has records after its last cut.
+	setCutInterval(3600000)
+	primary.Produce("orders", "b=2")
+	standby.Await("get-offsets --topic orders", "orders:0:2")
+	standby.Run("mirror failover --name primary")
+	setCutInterval(500)
+	standby.Run("mirror follow --name primary --truncate")
+	awaitProtection(standby.User)
+
+	awaitNoNewWarning(standby.User, allowed)
+	fixture.Equal(t, standby.Read("orders", 0), "0:a=1", "1:b=2")
+
+	// A follower that truncates before it has read the link's new state still logs this error.
+	if load.Soak() {
+		for _, n := range standby.Nodes {
+			fixture.Lacks(t, n.Output(), "committed records set aside")
+		}
+	}
 }
 
 // awaitProtection waits until a standby has a recovery point from after the call, and does not warn of a failover.
