@@ -40,9 +40,14 @@ func (r *restorer) checkVacant(ctx context.Context, q *RestoreRequest) error {
 	}
 	wanted := topicname.CollisionKey(cmp.Or(q.As, q.Topic))
 	if i := slices.IndexFunc(names, r.o.restored); i >= 0 && q.Topic == "" {
-		return fmt.Errorf("the cluster is not empty: a restore or link has finished copying topic %s; "+
-			"use a new cluster, or restore one --topic", names[i])
+		when := ""
+		if t, found := r.o.Mirrors.CopiedBy(LinkKind, names[i]); found && t.Writable != 0 {
+			when = " at " + formatTime(time.UnixMilli(t.Writable))
+		}
+		return fmt.Errorf("the cluster is not empty: a restore or link has finished copying topic %s%s; "+
+			"use a new cluster, or restore one --topic", names[i], when)
 	}
+
 	for _, name := range slices.DeleteFunc(names, topicname.IsInternal) {
 		if q.Topic == "" {
 			return fmt.Errorf("the cluster is not empty: it has topic %s; use a new cluster, or restore one --topic. "+

@@ -91,11 +91,15 @@ var (
 const plainSecretsWarning = "the link's credentials are stored in ZooKeeper in clear text; set the same " +
 	"password.encoder.secret on all brokers, then run `mirror update --source-config`"
 
-// skippedError says what to do about a topic that exists here.
-func skippedError(topic string) error {
+// skippedError says what to do about a topic that exists here. replaced says that it is a copy of
+// a topic that the source has since created again.
+func skippedError(topic string, replaced bool) error {
 	remedy := "delete it here if its records are not needed, run `mirror follow` if one topic began as a copy of the other, or"
 	if topic == wire.SchemasTopic {
 		remedy = "merge the schemas with `barnabas schemas copy`, and"
+	} else if replaced {
+		remedy = "the source has restored it or created it again, so this copy cannot follow: delete it here with " +
+			"`barnabas topics delete` if its records are not needed, and the link copies the new topic, or"
 	}
 	return fmt.Errorf("%s; %s leave it out with `mirror update --topics`", compare.ExistsHere, remedy)
 }

@@ -188,7 +188,8 @@ func (r *runner) sortTopics(ctx context.Context, topics map[string]SourceTopic, 
 		case !mirrored && r.s.o.Broker.Metadata.Topic(name) != nil:
 			f.skipped[name] = compare.ExistsHere
 			if !link.Once { // a restore reports that itself
-				f.noteTopic(name, "topic "+name+" is not mirrored", skippedError(name))
+				replaced := r.s.partitionCount(name, t) > 0 && t.Cluster == link.Cluster && t.SourceID.ReplacedBy(from.ID)
+				f.noteTopic(name, "topic "+name+" is not mirrored", skippedError(name, replaced))
 			}
 			continue
 		case mirrored && t.SourceID.ReplacedBy(from.ID): // its leaders stop

@@ -15,6 +15,7 @@ import (
 type Claims struct {
 	LackRecords  []string          // the topics without the source's oldest records
 	NotCopied    []string          // the topics that the link should have copied, and has not
+	StaleCopies  []string          // those of NotCopied that are left from an earlier failover
 	Groups       map[string]string // why each is inexact
 	Obstacles    []string          // to a promotion
 	Unknown      []string
@@ -37,6 +38,9 @@ func Claim(list []state.Omission, differing []plan.OffsetDifference, topics []st
 			claims.LackRecords = append(claims.LackRecords, name)
 		case state.NotCopied:
 			claims.NotCopied = append(claims.NotCopied, name)
+			if strings.HasPrefix(o.Reason, staleCopy) {
+				claims.StaleCopies = append(claims.StaleCopies, name)
+			}
 		case state.NeedsRecords:
 			claims.addGroup(name, o.Reason)
 			claims.Obstacles = append(claims.Obstacles,

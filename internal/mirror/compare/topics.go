@@ -1,12 +1,25 @@
 package compare
 
 import (
+	"time"
+
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 )
 
 // ExistsHere is a reason in Source.Skipped.
 const ExistsHere = "it already exists in this cluster"
+
+// staleCopy begins the reason for a skipped topic that an earlier link has left behind, as when the
+// source restored its topic during a drill.
+const staleCopy = ExistsHere + " as an old copy, which lacks all that was written at the source since "
+
+func describeStaleCopy(t state.TopicNode) string {
+	if t.Writable == 0 {
+		return staleCopy + "its link ended"
+	}
+	return staleCopy + time.UnixMilli(t.Writable).UTC().Format(time.RFC3339)
+}
 
 // copiedBySomeLink reports whether the topic here is a copy of the source's, even a finished one.
 func (c *comparison) copiedBySomeLink(name string) bool {
@@ -27,6 +40,8 @@ func (c *comparison) topics() {
 		_, awaited := c.Source.Awaited[name]
 		_, mirrored := c.Source.Mirrored[name]
 		switch {
+		case c.Source.Skipped[name] == ExistsHere && c.copiedBySomeLink(name) && c.State.Topics[name].Failover != nil:
+			addNotCopied(name, describeStaleCopy(c.State.Topics[name]))
 		case c.Source.Skipped[name] == ExistsHere:
 			addNotCopied(name, ExistsHere)
 		case c.Source.Skipped[name] != "":

@@ -105,9 +105,9 @@ func (m *mirrorCall) checkRepeat(action string, link mirror.LinkStatus) (err err
 	return cli.Errorf("%s", text)
 }
 
-// checkLeftBehind returns an error if some topics failed over long ago, and the link went on copying others
-// afterwards. A failover in stages, whose source was lost before the first, passes.
-func (e earlierEnd) checkLeftBehind(selected []mirror.TopicStatus) error {
+// leftBehind returns the topics that failed over long ago, if the link went on copying others
+// afterwards. A failover in stages, whose source was lost before the first, has none.
+func (e earlierEnd) leftBehind(selected []mirror.TopicStatus) []string {
 	var sourceSeen time.Time
 	for _, t := range selected {
 		lag := time.Duration(t.LagSeconds * float64(time.Second))
@@ -123,6 +123,17 @@ func (e earlierEnd) checkLeftBehind(selected []mirror.TopicStatus) error {
 			names = append(names, t.Name)
 		}
 	}
+	return names
+}
+
+// checkLeftBehind returns an error if a failover has found topics that are left from an earlier one.
+func (m *mirrorCall) checkLeftBehind() error {
+	link := m.links[0]
+	names := m.earlier.leftBehind(m.selected(link.Topics))
+	if !m.Args.Has("topics") {
+		names = append(names, m.claims(link, false).StaleCopies...)
+	}
+
 	if len(names) == 0 {
 		return nil
 	}
@@ -134,7 +145,7 @@ func (e earlierEnd) checkLeftBehind(selected []mirror.TopicStatus) error {
 func (m *mirrorCall) printEarlierEnd() {
 	if m.earlier.whole {
 		m.Printf("\nThis command changed nothing. It repeats the report of %s.\n"+
-			"The topics lack all that was written at the source since then.\n", describeEnd(m.earlier.last))
+			"If clients have written to the source since then, the topics lack those records.\n", describeEnd(m.earlier.last))
 		return
 	}
 	cli.PrintSome(m.Call, "Topics that were writable already", m.earlier.topics, cli.MostListed, func(t mirror.TopicStatus) string {

@@ -121,7 +121,7 @@ func (m *mirrorCall) print(action string) (err error) {
 	}
 
 	if err == nil && action == "failover" {
-		err = m.earlier.checkLeftBehind(m.selected(m.links[0].Topics))
+		err = m.checkLeftBehind()
 	}
 	wantedCut := action == "failover" && !m.Args.Has("latest")
 	if err == nil && wantedCut && len(missedCut(m.links[0].Topics...)) > 0 {

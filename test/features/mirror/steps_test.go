@@ -141,3 +141,22 @@ func TestAFailoverDoesNotClaimASkippedTopic(t *testing.T) {
 	standby.Await("mirror status", "since the link was paused have not been compared")
 	standby.Succeeds("mirror failover --name t", "unless they use a topic", "Topics that are not at this point (1): t-both")
 }
+
+func TestAFailoverFailsWithATopicThatWasReplacedDuringADrill(t *testing.T) {
+	t.Parallel()
+	primary, _ := single(t)
+	standby, _ := single(t)
+	primary.CreateTopic("t", 1)
+	primary.CreateTopic("t-replaced", 1)
+	writeBatches(primary, "t-replaced", "a")
+	createLink(standby, "t", primary)
+	awaitValues(standby, "t-replaced", "a")
+	standby.Succeeds("mirror failover --name t")
+
+	primary.Succeeds("topics delete --topic t-replaced")
+	primary.Await("topics create --topic t-replaced", "Created topic")
+	primary.Await("get-offsets --topic t-replaced", "t-replaced:0:0")
+	standby.Succeeds("mirror follow --name t --truncate")
+	standby.Await("mirror status", "this copy cannot follow", "as an old copy")
+	standby.Fails("mirror failover --name t", "written at the source since then: t-replaced")
+}
