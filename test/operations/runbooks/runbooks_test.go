@@ -112,21 +112,30 @@ func TestAnExpiredCertificate(t *testing.T) {
 	})
 }
 
-func TestAnOfflinePartition(t *testing.T) {
+// newReaderOfTwoReplicas has orders on the nodes 2 and 3 of three.
+func newReaderOfTwoReplicas(t *testing.T) *reader {
 	r := newReader(t, 3)
 	r.Run("topics delete --topic orders")
 	r.Await("topics create --topic orders --replica-assignment 2:3 --config min.insync.replicas=1", "Created topic")
 	r.Produce("orders", "a=1", "b=2")
 	r.Commit("billing", "orders", 0, 1)
+	return r
+}
+
+// strand takes orders offline, with a record that only the stopped node 2 has.
+func (r *reader) strand(record string) {
+	r.Node(3).Stop()
+	r.Produce("orders", record)
+	r.Node(2).Stop()
+	r.Launch(r.Node(3))
+	r.Await("status", "partition-offline")
+	r.Node(3).AwaitPage(r.t, "/readyz", "ok\n")
+}
+
+func TestAnOfflinePartition(t *testing.T) {
+	r := newReaderOfTwoReplicas(t)
 	r.repeat(procedure{
-		fault: func() {
-			r.Node(3).Stop()
-			r.Produce("orders", "lost=1")
-			r.Node(2).Stop()
-			r.Launch(r.Node(3))
-			r.Await("status", "partition-offline")
-			r.Node(3).AwaitPage(t, "/readyz", "ok\n")
-		},
+		fault:   func() { r.strand("lost=1") },
 		abandon: func() { r.Fails("leader-election --election-type preferred --topic orders --partition 0") },
 		steps: func() {
 			r.follow("offline-partition.md")

@@ -3,10 +3,12 @@
 package migration
 
 import (
+	"fmt"
 	"regexp"
 	"testing"
 
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 )
 
@@ -24,7 +26,7 @@ func TestALostTopicIDIsReportedAndRepaired(t *testing.T) {
 	first := s.machines[0]
 	s.use(real.StartKeeper(t), "/kafka")
 	s.start(s.machines...)
-	s.CreateTopicOn("orders", []int32{1, 2})
+	s.CreateTopicOn("orders", []int32{1, 2}, "retention.ms=-1")
 	s.Produce("orders", "a=1")
 	// File times are coarse, so a log can look older than its topic.
 	for _, m := range s.machines {
@@ -40,32 +42,55 @@ func TestALostTopicIDIsReportedAndRepaired(t *testing.T) {
 		s.start(s.machines...)
 		s.Await("status", "topic-id-mismatch", "unavailable", topicIDPage)
 	}
+
+	ledger := []string{"0:a=1"}
+	configs := s.Await("configs describe --topic orders", "retention.ms=-1")
 	isRepaired := func() {
 		t.Helper()
-		fixture.Lacks(t, s.awaitHealthy(), "topic-id-mismatch")
+		fixture.Lacks(t, s.awaitHealthy(), "topic-id-mismatch", "stray-logs", "set-aside-files")
 		s.User = s.In(t) // its shared client knows the previous id
-		fixture.Equal(t, s.Read("orders", 0), "0:a=1")
+		s.Produce("orders", "a=1")
+		ledger = append(ledger, fmt.Sprintf("%d:a=1", len(ledger)))
+		fixture.Equal(t, s.Read("orders", 0), ledger...)
+		fixture.Equal(t, []string{s.Run("configs describe --topic orders")}, configs)
 	}
-
-	dropID()
-	s.restoreTopicID(first, "has no topic_id")
-	s.start(s.machines...)
-	isRepaired()
-
-	loseID()
-	s.restoreTopicID(first, "but this broker's logs have")
-	s.follow(first, topicIDPage, "barnabas zookeeper-shell")
-	for _, m := range s.machines {
-		s.stop(m)
-		s.start(m)
-	}
-	isRepaired()
-
-	loseID()
-	for _, m := range s.machines {
+	removeID := func(m *machine) {
 		s.stop(m)
 		s.follow(m, topicIDPage, "rm")
 		s.start(m)
 	}
-	isRepaired()
+
+	abandons := []bool{false}
+	if load.Soak() {
+		abandons = []bool{false, false, true}
+	}
+	for _, abandoned := range abandons {
+		dropID()
+		s.restoreTopicID(first, "has no topic_id")
+		s.start(s.machines...)
+		isRepaired()
+
+		loseID()
+		if abandoned { // with a mistyped id
+			s.run(first, `barnabas zookeeper-shell zookeeper1:2181/kafka set /brokers/topics/orders `+
+				`'{"version":3,"topic_id":"b7KxQm2TRaWc0dXy1ZpLfA","partitions":{"0":[1,2]}}'`)
+			s.follow(first, topicIDPage, "barnabas zookeeper-shell")
+		}
+		s.restoreTopicID(first, "but this broker's logs have")
+		s.follow(first, topicIDPage, "barnabas zookeeper-shell")
+		for _, m := range s.machines {
+			s.stop(m)
+			s.start(m)
+		}
+		isRepaired()
+
+		loseID()
+		if abandoned { // after one broker
+			removeID(first)
+		}
+		for _, m := range s.machines {
+			removeID(m)
+		}
+		isRepaired()
+	}
 }
