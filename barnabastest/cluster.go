@@ -304,7 +304,7 @@ func (c *Cluster) createTopics(o *options) {
 				topic.Assignment[p] = append(topic.Assignment[p], int32((p+r)%o.brokers))
 			}
 		}
-		c.check("creating topic "+name, c.controller().Controller().CreateTopics(ctx, []controller.NewTopic{topic})[0])
+		c.check("creating topic "+name, c.controller().CreateTopic(ctx, topic))
 		c.await("topic "+name, func(m *metadata.Cache) bool {
 			t := m.Topic(name)
 			return t != nil && len(t.Partitions) == partitions && c.settled(m)

@@ -1,8 +1,13 @@
 package broker
 
 import (
+	"context"
+
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service/tiering"
 	"barnabas/internal/zk/quorum"
 )
 
@@ -11,6 +16,19 @@ func (b *Broker) Metadata() *metadata.Cache { return b.metadata }
 
 // Controller returns this broker's controller, which may not be the active one.
 func (b *Broker) Controller() *controller.Controller { return b.controller }
+
+// CreateTopic creates a topic with a valid config. This broker must be the active controller.
+func (b *Broker) CreateTopic(ctx context.Context, t controller.NewTopic) error {
+	// A tiered topic accepts no record unless its id was registered first.
+	if config.Tiered(t.Config) {
+		t.ID = wire.NewUUID()
+		if err := b.api.Tiering.Prepare(ctx, tiering.Change{Topic: t.Name, ID: t.ID, Next: t.Config}); err != nil {
+			return err
+		}
+	}
+
+	return b.controller.CreateTopics(ctx, []controller.NewTopic{t})[0]
+}
 
 // Session returns the id and the password of the broker's ZooKeeper session.
 func (b *Broker) Session() (id int64, password []byte) { return b.zk.SessionID(), b.zk.Password() }

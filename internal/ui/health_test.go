@@ -95,15 +95,17 @@ func TestAnOrdinaryUsersPagesCauseNoDenial(t *testing.T) {
 }
 
 func TestATopicsSizeCoversBothTiers(t *testing.T) {
-	c := barnabastest.Start(t,
+	c := barnabastest.Start(t, barnabastest.WithTopic("events", 1),
+		barnabastest.WithTopicConfig("events", "remote.storage.enable", "true"),
+		barnabastest.WithTopicConfig("events", "segment.bytes", "1048576"),
+		barnabastest.WithTopicConfig("events", "local.retention.bytes", "1"),
 		barnabastest.WithProperty("remote.log.storage.system.enable", "true"),
 		barnabastest.WithProperty("remote.log.manager.task.interval.ms", "100"),
+		barnabastest.WithProperty("log.initial.task.delay.ms", "0"),
+		barnabastest.WithProperty("log.retention.check.interval.ms", "100"),
 		barnabastest.WithProperty("rsm.config.storage.root", t.TempDir()))
 	s, k := serveCluster(t, c, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(50*time.Millisecond),
 		kgo.UnknownTopicRetries(-1), kgo.RecordDeliveryTimeout(time.Minute))
-	configs := map[string]*string{"remote.storage.enable": new("true"), "segment.bytes": new("1048576"), "local.retention.bytes": new("1")}
-	_, err := kadm.NewClient(k).CreateTopic(t.Context(), 1, 1, configs, "events")
-	must(t, err)
 
 	const records, size = 3, 600_000
 	for range records {
