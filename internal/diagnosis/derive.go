@@ -147,6 +147,11 @@ func (d *derivation) cluster(ctx context.Context, c *balance.Cluster) {
 		d.add(noController.New(problem.Cluster(), "the cluster has no controller", remedy))
 	}
 
+	// The web UI polls, and each request would count as a denial.
+	if d.report.clusterDenied {
+		return
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
 	q, err := mover.Client{Kafka: d.k}.Quorum(ctx, c)

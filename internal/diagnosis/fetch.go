@@ -27,7 +27,7 @@ func Fetch(ctx context.Context, k *kgo.Client) (*Report, error) {
 func FetchWithin(ctx context.Context, k *kgo.Client, timeout time.Duration) (*Report, error) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{}
-	cluster, err := request.RequestWith(ctx, k)
+	cluster, err := request.RequestWith(ctx, AnyBroker{k})
 	if err != nil {
 		return nil, err
 	}
@@ -49,6 +49,7 @@ func FetchWithin(ctx context.Context, k *kgo.Client, timeout time.Duration) (*Re
 	controllerListed := false
 	for i, list := range lists {
 		r.Findings = append(r.Findings, list.Findings...)
+		r.clusterDenied = r.clusterDenied || list.ClusterDenied
 		silenced = append(silenced, list.Silenced...)
 		if list.Controller && (!controllerListed || r.Nodes[i].ID == cluster.ControllerID) {
 			controllerListed = true

@@ -37,6 +37,8 @@ type Report struct {
 	Findings   []Finding // the worst first
 	Nodes      []Node    // by id
 	Controller int32     // negative if there is none
+
+	clusterDenied bool // as in listResponse
 }
 
 // State returns the verdict: Healthy, or the worst severity.

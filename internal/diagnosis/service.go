@@ -35,6 +35,8 @@ type listResponse struct {
 	// HidesTopics means that the caller may not describe some topic. It is nil before 0.6.0, and without
 	// Describe on the cluster, with which DescribeLogDirs shows as much.
 	HidesTopics *bool `json:"hides_topics,omitempty"`
+	// ClusterDenied means that the caller lacks Describe on the cluster. It is never set before 0.8.0.
+	ClusterDenied bool `json:"cluster_denied,omitempty"`
 }
 
 const (
@@ -137,7 +139,8 @@ func (s *Service) serve(ctx context.Context, caller command.Caller, in listReque
 	}
 	out.Findings = merge(out.Findings) // hidden ones have become equal
 	out.Silenced = view.silences(s.silenced())
-	if view.mayDescribe(problem.Cluster()) {
+	out.ClusterDenied = !view.mayDescribe(problem.Cluster())
+	if !out.ClusterDenied {
 		out.HidesTopics = new(len(view.hiddenTopics) > 0)
 	}
 	return out, nil

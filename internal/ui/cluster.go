@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"barnabas/internal/api"
+	"barnabas/internal/diagnosis"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
@@ -48,6 +49,8 @@ func lookup[K comparable](m map[K]int64, key K) int64 {
 	return unknown
 }
 
+func (r *request) anyBroker() kmsg.Requestor { return diagnosis.AnyBroker{Client: r.kafka} }
+
 // metadata describes the named topics, or all. It never creates one.
 func (r *request) metadata(topics ...string) (*kmsg.MetadataResponse, error) {
 	req := kmsg.NewPtrMetadataRequest()
@@ -55,7 +58,7 @@ func (r *request) metadata(topics ...string) (*kmsg.MetadataResponse, error) {
 	for _, name := range topics {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	resp, err := req.RequestWith(r.ctx, r.kafka)
+	resp, err := req.RequestWith(r.ctx, r.anyBroker())
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +69,7 @@ func (r *request) metadata(topics ...string) (*kmsg.MetadataResponse, error) {
 // brokerError replaces the error of a request to one broker if that broker is not
 // registered. The client library has no error value for this.
 func (r *request) brokerError(id string, err error) error {
-	meta, errMeta := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(r.ctx, r.kafka)
+	meta, errMeta := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(r.ctx, r.anyBroker())
 	if errMeta != nil || slices.ContainsFunc(meta.Brokers, func(b kmsg.MetadataResponseBroker) bool { return strconv.Itoa(int(b.NodeID)) == id }) {
 		return err
 	}

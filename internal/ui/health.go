@@ -58,17 +58,25 @@ func (h health) severity() int64 {
 
 // gatherEvidence sends its requests at once, since each may wait for a dead broker.
 func (r *request) gatherEvidence(metadata ...topicMetadata) (e evidence) {
+	optional, cancel := r.detail()
+	defer cancel()
+
 	var wg sync.WaitGroup
-	wg.Go(func() { e.moving, _ = r.reassignments() })
-	wg.Go(func() { e.minISR = r.minISR(metadata...) })
+	wg.Go(func() { e.moving, _ = optional.reassignments() })
+	wg.Go(func() { e.minISR = optional.minISR(metadata...) })
 	e.silent, e.stale = r.silentBrokers()
+
+	// The other requests would wait for a controller or a quorum, and every partition is unknown either way.
+	if e.stale {
+		cancel()
+	}
 	wg.Wait()
 	return e
 }
 
 // silentBrokers returns the registered brokers that do not respond, and whether the metadata is stale.
 func (r *request) silentBrokers() (silent []int32, stale bool) {
-	meta, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(r.ctx, r.kafka)
+	meta, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(r.ctx, r.anyBroker())
 	if err != nil {
 		return nil, true
 	}
