@@ -46,4 +46,5 @@ func TestClientsNamesWhoFailsAndKeepsSecrets(t *testing.T) {
 	billing.Client(kgo.ClientID("reader"), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.WithContext(t.Context()))
 	c.Await("why --group billing --interval 1ms", "Client reader", "throttled by a quota on Fetch")
 	c.Fails("clients --sort size", "--sort takes one of")
+	c.Fails("clients --address localhost", "--address takes an IP address")
 }

@@ -3,6 +3,7 @@ package diagnose
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -57,6 +58,8 @@ func runClients(c *cli.Call) error {
 		return cli.Usage("--limit must not be negative.")
 	case !slices.Contains(clients.Orders, a.Text("sort")):
 		return cli.Usage("--sort takes one of %s.", strings.Join(clients.Orders, ", "))
+	case a.Has("address") && net.ParseIP(a.Text("address")) == nil:
+		return cli.Usage("--address takes an IP address without a port, not %q.", a.Text("address"))
 	case len(a.Rest) > 0:
 		return cli.Usage("Unexpected argument %q. Select clients with --principal, --client-id or --address.", a.Rest[0])
 	case !hasLimit && !c.JSON:
@@ -97,7 +100,7 @@ func selectsClient(a *cli.Args, c *clients.Client) bool {
 		return false
 	case a.Has("failing") && len(c.Failures) == 0:
 		return false
-	case a.Has("address") && c.Address != a.Text("address"):
+	case a.Has("address") && !net.ParseIP(c.Address).Equal(net.ParseIP(a.Text("address"))):
 		return false
 	}
 	return strings.Contains(c.Principal, a.Text("principal")) && strings.Contains(c.ClientID, a.Text("client-id"))
