@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
@@ -99,7 +100,20 @@ func boundedID(id string) string {
 	return fmt.Sprintf("%s...%.8x", text, sha256.Sum256([]byte(id)))
 }
 
+// extendSubscriptions keeps the lag of a group without a commit for a while after its members have left.
+// Scrapes would otherwise miss a consumer that joins, crashes on its first record and is restarted.
+func extendSubscriptions(groups []group.Stats, now time.Time) {
+	const extension = 2 * time.Minute // as long as the alerts overlook any group's absent members
+	for i, g := range groups {
+		hasNoTopics := len(g.Subscribed) == 0 && len(g.Offsets) == 0
+		if hasNoTopics && now.Sub(g.Former.Until) < extension {
+			groups[i].Subscribed = g.Former.Topics
+		}
+	}
+}
+
 func (s *scrape) consumerLag(groups []group.Stats) {
+	extendSubscriptions(groups, s.now)
 	limit := s.Config.Load().Int("metrics.consumer.lag.max.entries")
 	entries, omitted := selectEntries(groups, limit, func(topic string) bool { return s.Metadata.Topic(topic) != nil })
 	ends, unknown := s.highWatermarks(entries)

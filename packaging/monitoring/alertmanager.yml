@@ -1,5 +1,5 @@
 # Alertmanager's configuration for alerts.yml, so that one cause notifies once. Give the receiver
-# on-call an integration, or copy inhibit_rules into the configuration that you have.
+# on-call an integration, or copy routes and inhibit_rules into the configuration that you have.
 route:
   receiver: on-call
   group_by: [job, alertname, group]
@@ -9,6 +9,9 @@ route:
     # Groups that lag by design, such as nightly jobs. Replace the example with their names.
     - matchers: ['alertname =~ "BarnabasConsumerGroup.*|BarnabasShareGroupLagGrowing"', 'group =~ "example-batch-.*"']
       receiver: nobody
+    # These can fire a scrape before BarnabasBrokerDown, which inhibits them.
+    - matchers: ['alertname =~ "Barnabas(OfflinePartitions|UnderMinISR)"']
+      group_wait: 90s
 
 receivers:
   - name: on-call
@@ -44,9 +47,6 @@ inhibit_rules:
   - source_matchers: ['alertname = "BarnabasQuorumVoterLagging"']
     target_matchers: ['alertname = "BarnabasQuorumVoterDown"']
     equal: [job, node_id]
-  - source_matchers: ['alertname = "BarnabasConsumerGroupStalled"']
-    target_matchers: ['alertname = "BarnabasConsumerGroupLagGrowing"']
-    equal: [job, group, topic]
   - source_matchers: ['alertname =~ "Barnabas(ClientsDenied|RecordsRejected)"']
     target_matchers: ['alertname = "BarnabasAuthorizationDenials"']
     equal: [job]

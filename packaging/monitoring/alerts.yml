@@ -1,21 +1,38 @@
 # Prometheus alerting rules for one cluster, scraped as job="barnabas" with the
 # default metric names. BarnabasNotScraped fires if the job has another name.
-# They need Prometheus 2.42 or later, which scrapes and evaluates at least once a minute.
 # alertmanager.yml keeps the consequences of a fault from notifying.
 # Each alert has a section in docs/operate/monitoring.md.
+#
+# An older Prometheus rejects the whole file for one field or function that it lacks. So an alert that
+# must outlast a pause in its condition reads its own ALERTS series, and does not use keep_firing_for.
 groups:
   - name: barnabas
     rules:
       # When an agent dies with its machine, nothing marks its series as stale, and queries return their
-      # last values for five minutes.
+      # last values for five minutes. A silence of 90 seconds counts only if the job is scraped more often.
       - record: instance:barnabas_reporting
-        expr: up{job="barnabas"} == 1 and present_over_time(up{job="barnabas"}[90s])
+        expr: >-
+          up{job="barnabas"} == 1
+          unless (time() - timestamp(up{job="barnabas"}) > 90 and on (job) count_over_time(up{job="barnabas"}[260s]) > 3)
 
       # The instance that each broker id was last scraped at. The rule reads itself, so that it outlasts an outage.
       - record: instance:barnabas_broker_last_seen
         expr: >-
           topk by (job, broker_id) (1, timestamp(barnabas_broker_info{job="barnabas"})
-          or last_over_time(instance:barnabas_broker_last_seen{job="barnabas"}[1h]))
+          or max_over_time(instance:barnabas_broker_last_seen{job="barnabas"}[1h]))
+
+      # Its scrape fails; or its peers know it, but it is silent; or they have lost it, and it has not said why.
+      - record: instance:barnabas_broker_down
+        expr: >-
+          up{job="barnabas"} == 0
+          or 0 * max without (broker_id, cluster_id) (
+            (instance:barnabas_broker_last_seen{job="barnabas"}
+              and on (job, broker_id) barnabas_peer_registered{job="barnabas"}
+              unless on (job, instance) instance:barnabas_reporting{job="barnabas"})
+            or (instance:barnabas_broker_last_seen{job="barnabas"}
+              and on (job, broker_id) max by (job, broker_id) (barnabas_peer_registered{job="barnabas"}) == 0
+              unless on (job, instance) kafka_server_kafkaserver_brokerstate{job="barnabas"} < 3
+              unless on (job, instance) barnabas_zookeeper_connected{job="barnabas"} == 0))
 
       # A group's series move with its coordinator. These stay.
       - record: group:barnabas_consumer_lag_seconds
@@ -28,10 +45,17 @@ groups:
           max by (job, group, topic) (barnabas_consumer_group_lagging_records{job="barnabas"}
           and on (job, instance) instance:barnabas_reporting{job="barnabas"})
 
-      - record: group:barnabas_consumer_committed_offsets
+      # The lag of a group that commits no progress. The last term adds the labels of the group's coordinator.
+      # It keeps those that the stall began with, because new labels would restart the alert.
+      - record: instance:barnabas_consumer_stalled_lag
         expr: >-
-          max by (job, group, topic) (barnabas_consumer_group_committed_offsets{job="barnabas"}
-          and on (job, instance) instance:barnabas_reporting{job="barnabas"})
+          (max by (job, group, topic) (max_over_time(barnabas_consumer_group_max_partition_lag{job="barnabas"}[2m])) > 1
+            and max by (job, group, topic) (max_over_time(barnabas_consumer_group_committed_offsets{job="barnabas"}[2m]))
+              == min by (job, group, topic) (min_over_time(barnabas_consumer_group_committed_offsets{job="barnabas"}[2m]))
+            unless max_over_time(group:barnabas_consumer_lag_seconds{job="barnabas"}[2m]) == 0)
+          + on (job, group, topic) group_right () 0 * topk by (job, group, topic) (1,
+            instance:barnabas_consumer_stalled_lag{job="barnabas"}
+            or on (job, group, topic) max_over_time(barnabas_consumer_group_max_partition_lag{job="barnabas"}[2m]))
 
       - record: group:barnabas_share_lag_seconds
         expr: >-
@@ -46,19 +70,36 @@ groups:
           and on (job, instance) instance:barnabas_reporting{job="barnabas"})
 
       # Lag grows if the oldest record gets older and the records that wait get no fewer. A group that
-      # works through a burst, or replays history, fails one of the two.
+      # works through a burst, or replays history, fails one of the two. A console consumer never commits
+      # in the group that it makes up.
+      #
+      # The group must have had a member in the last two minutes. One without a commit has no max_partition_lag,
+      # and has a lag in seconds only for those two minutes, even if no scrape has seen its member.
       - record: group:barnabas_consumer_growing_lag_seconds
         expr: >-
-          group:barnabas_consumer_lag_seconds{job="barnabas"} > 90
+          group:barnabas_consumer_lag_seconds{job="barnabas", group!~"console-consumer-[0-9]+"} > 90
           and delta(group:barnabas_consumer_lag_seconds{job="barnabas"}[3m]) > 0
           and delta(group:barnabas_consumer_lagging_records{job="barnabas"}[3m]) >= 0
-          and on (job, group) max_over_time(barnabas_consumer_group_members{job="barnabas"}[2m]) > 0
+          unless on (job, group, topic) (barnabas_consumer_group_max_partition_lag{job="barnabas"}
+            unless on (job, group) max_over_time(barnabas_consumer_group_members{job="barnabas"}[2m]) > 0)
+
+      # Without a commit, lag can only grow, so one sample shows it.
+      - record: group:barnabas_consumer_uncommitted_growing_lag_seconds
+        expr: >-
+          group:barnabas_consumer_lag_seconds{job="barnabas", group!~"console-consumer-[0-9]+"} > 90
+          unless on (job, group, topic) barnabas_consumer_group_max_partition_lag{job="barnabas"}
 
       - record: group:barnabas_share_growing_lag_seconds
         expr: >-
           group:barnabas_share_lag_seconds{job="barnabas"} > 90
           and delta(group:barnabas_share_lag_seconds{job="barnabas"}[3m]) > 0
           and delta(group:barnabas_share_lagging_records{job="barnabas"}[3m]) >= 0
+
+      # Denials of the requests that producers and consumers need. A denied Produce counts as rejected records.
+      - record: job:barnabas_client_denials:increase3m
+        expr: >-
+          sum by (job) (increase(kafka_network_requestmetrics_errors_total{job="barnabas", error=~".*_AUTHORIZATION_FAILED",
+          request=~"Metadata|FindCoordinator|InitProducerId|Fetch|ShareFetch|JoinGroup|.*Heartbeat|.*OffsetCommit|Add.*ToTxn"}[3m]))
 
       - alert: BarnabasNotScraped
         expr: absent(barnabas_build_info{job="barnabas"}) and absent(barnabas_broker_info{job="barnabas"})
@@ -87,21 +128,13 @@ groups:
           summary: "The cluster has the warning {{ $labels.code }}; barnabas status has the remedy"
           runbook: docs/operate/monitoring.md#barnabaswarning
 
-      # Its scrape fails; or its peers know it, but it is silent; or they have lost it, and it has not
-      # said why. The alert outlasts the broker's return, so that catching up notifies nobody.
+      # The alert outlasts the broker's return, so that catching up notifies nobody.
       - alert: BarnabasBrokerDown
         expr: >-
-          up{job="barnabas"} == 0
-          or max without (broker_id, cluster_id) (
-            (instance:barnabas_broker_last_seen{job="barnabas"}
-              and on (job, broker_id) barnabas_peer_registered{job="barnabas"}
-              unless on (job, instance) instance:barnabas_reporting{job="barnabas"})
-            or (instance:barnabas_broker_last_seen{job="barnabas"}
-              and on (job, broker_id) max by (job, broker_id) (barnabas_peer_registered{job="barnabas"}) == 0
-              unless on (job, instance) kafka_server_kafkaserver_brokerstate{job="barnabas"} < 3
-              unless on (job, instance) barnabas_zookeeper_connected{job="barnabas"} == 0))
+          instance:barnabas_broker_down{job="barnabas"}
+          or (max_over_time(instance:barnabas_broker_down{job="barnabas"}[2m])
+            and on (job, instance) ALERTS{alertname="BarnabasBrokerDown", alertstate="firing"})
         for: 1m
-        keep_firing_for: 2m
         labels:
           severity: critical
         annotations:
@@ -131,7 +164,7 @@ groups:
 
       - alert: BarnabasOfflinePartitions
         expr: sum by (job) (kafka_controller_kafkacontroller_offlinepartitionscount{job="barnabas"}) > 0
-        for: 2m
+        for: 1m
         labels:
           severity: critical
         annotations:
@@ -149,7 +182,7 @@ groups:
 
       - alert: BarnabasUnderMinISR
         expr: kafka_server_replicamanager_underminisrpartitioncount{job="barnabas"} > 0
-        for: 2m
+        for: 1m
         labels:
           severity: critical
         annotations:
@@ -288,42 +321,49 @@ groups:
           runbook: docs/operate/monitoring.md#barnabasquorumdiverged
 
       - alert: BarnabasConsumerGroupStalled
-        expr: >-
-          max by (job, group, topic) (last_over_time(barnabas_consumer_group_max_partition_lag{job="barnabas"}[2m])) > 1
-          and changes(group:barnabas_consumer_committed_offsets{job="barnabas"}[2m]) == 0
-          unless max_over_time(group:barnabas_consumer_lag_seconds{job="barnabas"}[2m]) == 0
+        expr: instance:barnabas_consumer_stalled_lag{job="barnabas"}
         for: 5m
-        keep_firing_for: 6m
         labels:
           severity: warning
         annotations:
-          summary: "Group {{ $labels.group }} lags on {{ $labels.topic }} and commits no progress; barnabas why --group has the cause"
+          summary: "Group {{ $labels.group }} lags on {{ $labels.topic }} and commits no progress; barnabas why --group {{ $labels.group }} has the cause"
           runbook: docs/operate/monitoring.md#barnabasconsumergroupstalled
 
+      # The second term bridges the pauses of a consumer that is restarted every five minutes, and never commits.
+      # A stalled group has its alert. An inhibition would not do: this alert ends later, and would then notify.
       - alert: BarnabasConsumerGroupLagGrowing
-        expr: last_over_time(group:barnabas_consumer_growing_lag_seconds{job="barnabas"}[2m])
+        expr: >-
+          (max_over_time(group:barnabas_consumer_growing_lag_seconds{job="barnabas"}[2m])
+            or (max_over_time(group:barnabas_consumer_uncommitted_growing_lag_seconds{job="barnabas"}[5m])
+              and max_over_time(group:barnabas_consumer_uncommitted_growing_lag_seconds{job="barnabas"}[6m] offset 7m))
+            or (max_over_time(group:barnabas_consumer_growing_lag_seconds{job="barnabas"}[5m])
+              and on (job, group, topic) ALERTS{alertname="BarnabasConsumerGroupLagGrowing", alertstate="firing"}))
+          unless on (job, group, topic) ALERTS{alertname="BarnabasConsumerGroupStalled", alertstate="firing"}
         for: 6m
-        keep_firing_for: 3m
         labels:
           severity: warning
         annotations:
-          summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }} and does not catch up; barnabas why --group has the cause"
+          summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }} and does not catch up; barnabas why --group {{ $labels.group }} has the cause"
           runbook: docs/operate/monitoring.md#barnabasconsumergrouplaggrowing
 
       - alert: BarnabasShareGroupLagGrowing
-        expr: last_over_time(group:barnabas_share_growing_lag_seconds{job="barnabas"}[2m])
+        expr: >-
+          max_over_time(group:barnabas_share_growing_lag_seconds{job="barnabas"}[2m])
+          or (max_over_time(group:barnabas_share_growing_lag_seconds{job="barnabas"}[5m])
+            and on (job, group, topic) ALERTS{alertname="BarnabasShareGroupLagGrowing", alertstate="firing"})
         for: 6m
-        keep_firing_for: 3m
         labels:
           severity: warning
         annotations:
-          summary: "Records in {{ $labels.topic }} have waited {{ $value | humanizeDuration }} for share group {{ $labels.group }}; barnabas why --group has the cause"
+          summary: "Records in {{ $labels.topic }} have waited {{ $value | humanizeDuration }} for share group {{ $labels.group }}; barnabas why --group {{ $labels.group }} has the cause"
           runbook: docs/operate/monitoring.md#barnabassharegrouplaggrowing
 
       - alert: BarnabasLoginsFailing
-        expr: sum by (job) (increase(barnabas_failed_logins_total{job="barnabas"}[3m])) > 0
+        expr: >-
+          sum by (job) (increase(barnabas_failed_logins_total{job="barnabas"}[3m])) > 0
+          or (sum by (job) (increase(barnabas_failed_logins_total{job="barnabas"}[6m])) > 0
+            and on (job) ALERTS{alertname="BarnabasLoginsFailing", alertstate="firing"})
         for: 6m
-        keep_firing_for: 3m
         labels:
           severity: warning
         annotations:
@@ -331,9 +371,11 @@ groups:
           runbook: docs/operate/monitoring.md#barnabasloginsfailing
 
       - alert: BarnabasRecordsRejected
-        expr: sum by (job) (increase(barnabas_rejected_records_total{job="barnabas"}[3m])) > 0
+        expr: >-
+          sum by (job) (increase(barnabas_rejected_records_total{job="barnabas"}[3m])) > 0
+          or (sum by (job) (increase(barnabas_rejected_records_total{job="barnabas"}[6m])) > 0
+            and on (job) ALERTS{alertname="BarnabasRecordsRejected", alertstate="firing"})
         for: 6m
-        keep_firing_for: 3m
         labels:
           severity: warning
         annotations:
@@ -342,10 +384,10 @@ groups:
 
       - alert: BarnabasClientsDenied
         expr: >-
-          sum by (job) (increase(kafka_network_requestmetrics_errors_total{job="barnabas", error=~".*_AUTHORIZATION_FAILED",
-          request=~"Metadata|FindCoordinator|InitProducerId|Fetch|ShareFetch|JoinGroup|.*Heartbeat|.*OffsetCommit|Add.*ToTxn"}[3m])) > 0
+          job:barnabas_client_denials:increase3m{job="barnabas"} > 0
+          or (max_over_time(job:barnabas_client_denials:increase3m{job="barnabas"}[3m]) > 0
+            and on (job) ALERTS{alertname="BarnabasClientsDenied", alertstate="firing"})
         for: 6m
-        keep_firing_for: 3m
         labels:
           severity: warning
         annotations:
@@ -401,7 +443,8 @@ groups:
         expr: >-
           sum by (job, group) (increase(barnabas_share_group_dropped_records_total{job="barnabas"}[15m]) > 0
           or (barnabas_share_group_dropped_records_total{job="barnabas"} > 0
-          unless last_over_time(barnabas_share_group_dropped_records_total{job="barnabas"}[1d] offset 15m) > 0))
+          unless (barnabas_share_group_dropped_records_total{job="barnabas"} offset 15m
+            or max_over_time(barnabas_share_group_dropped_records_total{job="barnabas"}[1d] offset 15m)) > 0))
         labels:
           severity: critical
         annotations:

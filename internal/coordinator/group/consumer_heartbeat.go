@@ -470,6 +470,10 @@ func (m *Machine) memberLeaves(g *group, id string, instance *string, epoch int3
 // only classic members are left, the group may be downgraded.
 func (m *Machine) fenceConsumers(g *group, gone []*consumerMember, reason string, now time.Time, out *coordinator.Effects) {
 	c := g.consumer
+	if len(gone) == len(c.members) {
+		g.noteEmptied(g.subscribedTopics(), now)
+	}
+
 	for _, member := range gone {
 		member.cause(reason).logRemoval(out, g)
 		m.stopConsumer(g.id, member.id, out)

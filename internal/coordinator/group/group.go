@@ -67,6 +67,8 @@ type group struct {
 	// subscribed holds the members' topics if they are consumers and all their metadata
 	// could be decoded. Otherwise it is nil.
 	subscribed map[string]struct{}
+	// former is only for metrics, and is not stored.
+	former FormerSubscription
 
 	// consumer is set while the group is of the consumer protocol (KIP-848) or the streams
 	// protocol (KIP-1071): then the fields above are those of a group without members.

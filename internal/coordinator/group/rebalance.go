@@ -1,6 +1,8 @@
 package group
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"barnabas/internal/coordinator"
@@ -86,6 +88,7 @@ func (m *Machine) completeJoin(g *group, now time.Time, out *coordinator.Effects
 	if len(g.members) == 0 {
 		g.protocol, g.leader = "", ""
 		g.setState(empty, now)
+		g.noteEmptied(slices.Sorted(maps.Keys(g.subscribed)), now)
 		out.Log("group is empty", "group", g.id, "generation", g.generation)
 		g.resubscribe()
 		out.Append(groupKey(g.id), groupValue(g, g.stateTime, nil))

@@ -3,6 +3,7 @@ package group
 import (
 	"maps"
 	"slices"
+	"time"
 )
 
 // Stats describes a group for metrics. It shares no mutable memory with the
@@ -16,6 +17,32 @@ type Stats struct {
 
 	Subscribed []string // the members' topics, sorted
 	AssignedAt int64    // ms; when the group last rebalanced, if positive
+	Former     FormerSubscription
+}
+
+// FormerSubscription is what a group read when it last lost all members without having committed. A
+// consumer that crashes on its first record leaves no other trace of its topics.
+type FormerSubscription struct {
+	Topics []string // sorted and immutable
+	Until  time.Time
+}
+
+// noteEmptied keeps some of the last members' topics. The limits on the groups' memory count only members.
+func (g *group) noteEmptied(topics []string, now time.Time) {
+	const maxBytes = 1024
+	if g.hasOffsets() || len(topics) == 0 {
+		return
+	}
+
+	g.former = FormerSubscription{Until: now}
+	size := 0
+	for _, topic := range topics {
+		size += len(topic)
+		if size > maxBytes {
+			return
+		}
+		g.former.Topics = append(g.former.Topics, topic)
+	}
 }
 
 // Committed is a group's committed offset in a partition.
@@ -30,6 +57,7 @@ func (m *Machine) Stats() []Stats {
 	for _, g := range m.groups {
 		s := Stats{ID: g.id, State: g.listed().GroupState, Members: len(g.members), Offsets: make(map[string][]Committed, len(g.offsets))}
 		s.Subscribed = g.subscribedTopics()
+		s.Former = g.former
 		s.AssignedAt = g.stateTime
 		if g.consumer != nil {
 			s.AssignedAt = g.consumer.assignedAt

@@ -82,10 +82,9 @@ func TestOnlyCausesNotify(t *testing.T) {
 		{"slow-follower", "UnderReplicatedPartitions", "UnderReplicatedPartitions"},
 		{"unrelated", "BrokerDown LoginsFailing Problem,code=possible-loss", "BrokerDown, LoginsFailing, Problem possible-loss"},
 		{
-			job: "groups",
-			firing: `ConsumerGroupStalled,group=a ConsumerGroupLagGrowing,group=a ConsumerGroupLagGrowing,group=b
-				ConsumerGroupStalled,group=example-batch-nightly`,
-			want: "ConsumerGroupLagGrowing b, ConsumerGroupStalled a",
+			job:    "groups",
+			firing: "ConsumerGroupStalled,group=a ConsumerGroupLagGrowing,group=b ConsumerGroupStalled,group=example-batch-nightly",
+			want:   "ConsumerGroupLagGrowing b, ConsumerGroupStalled a",
 		},
 	}
 	alertmanager := startAlertmanager(t, readFile(t, alertmanagerFile))

@@ -62,3 +62,20 @@ func TestOnlyRecordsThatConsumersGetCountAsLag(t *testing.T) {
 	u.Produce("orders", "behind the open transaction") // a scrape leaves an idle log closed
 	eventually(t, check)
 }
+
+func TestAGroupThatLeavesBeforeItsFirstCommitHasALag(t *testing.T) {
+	b := startBroker(t, 1, "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")
+	u := fixture.UserOf(t, b.Addr)
+	u.CreateTopic("orders", 1)
+	u.Produce("orders", "a", "b")
+
+	consumer := u.Client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+	fixture.Check(t, consumer.PollRecords(u.Context(), 1).Err())
+	consumer.Close()
+
+	awaitValues(t, b.http, page{
+		`barnabas_consumer_group_members{group="billing"}`:                        0,
+		`barnabas_consumer_group_lagging_records{group="billing",topic="orders"}`: 2,
+	})
+	fixture.Contains(t, u.Run("why --group billing"), "on their first record")
+}

@@ -138,7 +138,7 @@ func TestDashboardAndAlertsWithPrometheus(t *testing.T) {
 
 	t.Run("stalled consumer", func(t *testing.T) {
 		produce(t, second.Addr, "orders", 90)
-		p.awaitFiring(t, "BarnabasConsumerGroupStalled", `group="billing", topic="orders"`)
+		p.awaitFiring(t, "BarnabasConsumerGroupStalled", fmt.Sprintf(`group="billing", topic="orders", instance=%q`, first.http))
 		p.await(t, `sum(barnabas_consumer_group_lag) == 90`)
 		commit(t, first.Addr, "billing", "orders", 100)
 		p.await(t, `sum(barnabas_consumer_group_lag) == 0`)
@@ -166,7 +166,9 @@ func TestDashboardAndAlertsWithPrometheus(t *testing.T) {
 		selectors = append(selectors, dashboardQueries(t)...)
 		// TestEachOutageNotifiesOnceAndLeadsToItsCause has a queue, growing lag and denials.
 		// TestDroppedJobsRaiseAnAlert has a group that drops records.
-		selectors = slices.DeleteFunc(selectors, regexp.MustCompile(`barnabas_share_|growing_lag|AUTHORIZATION_FAILED`).MatchString)
+		selectors = slices.DeleteFunc(selectors, regexp.MustCompile(`barnabas_share_|growing_lag|AUTHORIZATION_FAILED|client_denials`).MatchString)
+		// These exist only during the faults of the other subtests, whose alerts read them.
+		selectors = slices.DeleteFunc(selectors, regexp.MustCompile(`_stalled_lag|_broker_down`).MatchString)
 		// The link was deleted; its series were checked above.
 		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.Contains(s, "barnabas_mirror_") })
 		// These brokers have no quorum; test/coordination/quorum looks for its series.

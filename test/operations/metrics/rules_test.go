@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -27,12 +28,15 @@ const (
 
 // story is what happens to a group that reads three partitions. Zero fields are as for a healthy group.
 type story struct {
-	produces func(second int) int            // records for each partition
-	consumes func(second, partition int) int // at most
-	absent   func(second int) bool           // the group has no member
-	replays  bool                            // at the onset, it goes back to records from before the brokers started
-	share    bool
-	alerts   []string // that fire within ten minutes, and stay
+	produces   func(second int) int            // records for each partition
+	consumes   func(second, partition int) int // at most
+	absent     func(second int) bool           // the group has no member
+	replays    bool                            // at the onset, it goes back to records from before the brokers started
+	share      bool
+	commitless bool     // it has no commit, and so no lag in records
+	visits     []int    // if set, a member joins only for a moment, so many seconds after the onset
+	alerts     []string // that fire within ten minutes, and stay
+	passing    []string // alerts that fire, and have ended by the end of the story
 }
 
 // from returns a rate that changes at the onset.
@@ -57,13 +61,31 @@ func stories() map[string]story {
 	const growing, stalled = "BarnabasConsumerGroupLagGrowing", "BarnabasConsumerGroupStalled"
 	oneStuck := func(second, partition int) int { return from(1000, 1000*partition)(second) }
 	burst := func(second int) int { return map[int]int{onset: 100_000}[second] }
+	always := func(int) bool { return true }
+	backoff := []int{0, 10, 30, 70, 150, 310, 610, 910}
+	hangsForAWhile := func(second, _ int) int {
+		if during(600)(second) {
+			return 0
+		}
+		return 45
+	}
+
 	return map[string]story{
-		"hung":                {consumes: everywhere(from(1000, 0)), alerts: []string{growing, stalled}},
+		"hung":                {consumes: everywhere(from(1000, 0)), alerts: []string{stalled}},
+		"first-record":        {consumes: everywhere(from(0, 0)), commitless: true, alerts: []string{growing}},
+		"crash-loop":          {absent: always, commitless: true, visits: backoff, alerts: []string{growing}},
 		"crashed":             {absent: during(storyEnd), alerts: []string{stalled}},
 		"one-partition-stuck": {consumes: oneStuck, alerts: []string{growing}},
 		"30-times-too-slow":   {consumes: everywhere(from(1000, 1)), alerts: []string{growing}},
 		"no-workers":          {share: true, absent: during(storyEnd), alerts: []string{"BarnabasShareGroupLagGrowing"}},
 
+		// Neither raises a second alert while it catches up.
+		"hung-for-a-while":     {consumes: hangsForAWhile, passing: []string{stalled}},
+		"between-nightly-runs": {absent: during(600), consumes: hangsForAWhile, passing: []string{stalled}},
+
+		"console-consumer-42": {consumes: everywhere(from(0, 0)), commitless: true},
+
+		"one-look":         {absent: always, commitless: true, visits: []int{0, 30}},
 		"healthy":          {},
 		"deployment":       {absent: during(180)},
 		"queue-deployment": {share: true, absent: during(180)},
@@ -87,6 +109,11 @@ func (p *modelPartition) age(second int) int {
 }
 
 func (s story) isAbsent(second int) bool { return s.absent != nil && s.absent(second) }
+
+func (s story) hasSeries(second int) bool {
+	isRecent := func(visit int) bool { return during(120)(second - visit) }
+	return s.visits == nil || slices.ContainsFunc(s.visits, isRecent)
+}
 
 func (s story) advance(p *modelPartition, second, index int, random *rand.Rand) {
 	produced, capacity := random.IntN(61), 1000
@@ -123,6 +150,9 @@ func (s story) gauges(partitions []modelPartition, second int) map[string]int {
 			g["lagging_records"] += len(p.waiting)
 		}
 	}
+	if s.commitless {
+		delete(g, "max_partition_lag")
+	}
 	return g
 }
 
@@ -154,7 +184,7 @@ func (s story) record(r recording, group string, interval int, random *rand.Rand
 		for name, value := range s.gauges(partitions, second) {
 			for node := range 3 {
 				var sample any = "stale"
-				if coordinates := second/tenure%3 == node && second%tenure >= interval; coordinates {
+				if coordinates := second/tenure%3 == node && second%tenure >= interval; coordinates && s.hasSeries(second) {
 					sample = value
 				}
 				r.add(prefix+name, node, fmt.Sprintf(`group=%q, topic="t"`, group), sample)
@@ -203,11 +233,14 @@ func TestLagAlertsFireForOutagesAndNotForRoutineWork(t *testing.T) {
 	all := stories()
 	for _, interval := range []int{15, 60} {
 		r := recording{}
-		var want []string
+		var want, passing []string
 		for _, group := range slices.Sorted(maps.Keys(all)) {
 			all[group].record(r, group, interval, random)
 			for _, alert := range all[group].alerts {
 				want = append(want, fmt.Sprintf(`{alertname=%q, group=%q}`, alert, group))
+			}
+			for _, alert := range all[group].passing {
+				passing = append(passing, fmt.Sprintf(`{alertname=%q, group=%q}`, alert, group))
 			}
 		}
 		for node := range 3 {
@@ -217,7 +250,10 @@ func TestLagAlertsFireForOutagesAndNotForRoutineWork(t *testing.T) {
 		const firing = `ALERTS{alertstate="firing", group!=""}`
 		throughout := fmt.Sprintf("group by (alertname, group) (count_over_time(%s[601s]) > %d)", firing, 600/interval)
 		checkRules(t, r, interval,
-			expectation{"group by (alertname, group) (count_over_time(" + firing + "[1h]))", storyEnd, want},
+			// Counting the series shows that no alert has changed its labels, which would notify again.
+			expectation{"count by (alertname, group) (count_over_time(" + firing + "[1h]))", storyEnd, slices.Concat(want, passing)},
+			expectation{"group by (alertname, group) (" + firing + ")", storyEnd, want},
+			expectation{`ALERTS{alertname="BarnabasConsumerGroupStalled", instance=""}`, storyEnd, nil},
 			expectation{throughout, storyEnd, want})
 	}
 }
@@ -267,4 +303,62 @@ func TestADeadMachineIsNamedAndARollingRestartIsNot(t *testing.T) {
 			checkRules(t, recordNodes(interval, agentsDie, restarts), interval, expectation{ever, storyEnd, nil})
 		}
 	}
+}
+
+func TestRareScrapesAreNoSilence(t *testing.T) {
+	const interval = 20
+	r := recordNodes(interval, false, func(int, int) bool { return false })
+	for _, values := range r {
+		for i := range values {
+			if i*interval%180 != 0 {
+				values[i] = "_"
+			}
+		}
+	}
+	checkRules(t, r, interval, expectation{"count_over_time(ALERTS[1h])", storyEnd, nil})
+}
+
+func TestUnavailablePartitionsAlertAfterAMinute(t *testing.T) {
+	r := recording{}
+	r.add("kafka_controller_kafkacontroller_offlinepartitionscount", 0, "", "1 1")
+	r.add("kafka_server_replicamanager_underminisrpartitioncount", 0, "", "1 1")
+
+	want := []string{`{alertname="BarnabasOfflinePartitions"}`, `{alertname="BarnabasUnderMinISR"}`}
+	checkRules(t, r, 60, expectation{`group by (alertname) (ALERTS{alertstate="firing"})`, 60, want})
+}
+
+// Kubernetes restarts a failing application after ever longer pauses, up to five minutes.
+func TestAClientInACrashLoopRaisesOneAlertUntilItIsRepaired(t *testing.T) {
+	const interval = 15
+	attempts := []int{20, 30, 50, 90, 170, 330, 630, 930}
+	r := recording{}
+	for second := 0; second <= storyEnd; second += interval {
+		failures, _ := slices.BinarySearch(attempts, second)
+		r.add("barnabas_build_info", 0, "", 1)
+		r.add("barnabas_failed_logins_total", 0, "", failures)
+		r.add("barnabas_rejected_records_total", 0, "", failures)
+		r.add("kafka_network_requestmetrics_errors_total", 0, `request="JoinGroup", error="GROUP_AUTHORIZATION_FAILED"`, failures)
+	}
+
+	want := []string{`{alertname="BarnabasLoginsFailing"}`, `{alertname="BarnabasRecordsRejected"}`, `{alertname="BarnabasClientsDenied"}`}
+	throughout := fmt.Sprintf(`group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[601s]) > %d)`, 600/interval)
+	checkRules(t, r, interval, expectation{throughout, 1200, want}, expectation{"ALERTS", storyEnd, nil})
+}
+
+// Prometheus rejects a whole file for one field or function that it lacks. Release 2.11 has all of these.
+func TestRulesAndDashboardUseOnlyWhatAnOldPrometheusHas(t *testing.T) {
+	fields := strings.Fields("groups name rules record alert expr for labels severity annotations summary runbook")
+	functions := strings.Fields(`absent avg avg_over_time changes clamp_max clamp_min count count_over_time delta histogram_quantile
+		increase label_replace max max_over_time min min_over_time rate resets sum sum_over_time time timestamp topk vector`)
+	check := func(pattern, text string, known []string) {
+		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+			if !slices.Contains(known, match[1]) {
+				t.Errorf("%s is used, want only %v", match[1], known)
+			}
+		}
+	}
+
+	rules := readFile(t, alertsFile)
+	check(`(?m)^[ -]*(\w+):\s`, rules, fields)
+	check(`(\w+)\(`, rules+strings.Join(dashboardQueries(t), "\n"), functions)
 }
