@@ -46,6 +46,7 @@ type shareResult struct {
 	partition *delivery.Partition
 	arrival   delivery.Arrival
 	fetched   delivery.Fetched
+	extracted []byte // a batch that is sent instead of fetched.Slice
 }
 
 // authorize identifies the member.

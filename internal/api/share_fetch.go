@@ -33,6 +33,7 @@ const recordLimit = 1
 type shareFetch struct {
 	sharing
 	want     delivery.Fetch
+	wantsOne bool // see prepare
 	minBytes int
 	maxWait  time.Duration
 	open     []*shareResult // those with a share partition, in the session's order
@@ -134,9 +135,9 @@ func (f *shareFetch) prepare(in *kmsg.ShareFetchRequest) {
 
 	// Version 1, which librdkafka sends, has no acquire mode. Its member could not otherwise take
 	// one slow job at a time, nor can it renew the locks of the rest of a batch.
-	wantsOne := in.Version < 2 && in.MaxRecords == 1
+	f.wantsOne = in.Version < 2 && in.MaxRecords == 1
 	f.want = delivery.Fetch{
-		Member: f.member, MaxRecords: int(in.MaxRecords), Strict: in.ShareAcquireMode == recordLimit || wantsOne, MinOne: true,
+		Member: f.member, MaxRecords: int(in.MaxRecords), Strict: in.ShareAcquireMode == recordLimit || f.wantsOne, MinOne: true,
 		MaxBytes: max(0, min(int(in.MaxBytes), f.b.Config.Load().Int("fetch.max.bytes"))),
 	}
 	if meter := q.quotas.Meter(quota.Fetch); meter != nil { // as in fetching.applyQuota
@@ -270,7 +271,10 @@ func (f *shareFetch) respond() {
 		return !r.named && r.code == wire.None && len(r.fetched.Ranges) == 0
 	})
 	for _, r := range results {
-		bytes += r.fetched.Slice.Len
+		if f.wantsOne {
+			f.extractLocked(r)
+		}
+		bytes += r.fetched.Slice.Len + len(r.extracted)
 	}
 	if bytes > 0 && q.quotas.Meter(quota.Fetch) != nil {
 		q.charge(quota.Fetch, bytes, time.Now())
@@ -316,11 +320,18 @@ func (f *shareFetch) encodePartition(r *shareResult, endpoints *leaderEndpoints)
 	w.Int32(leader)
 	w.Int32(epoch)
 	w.Tags(true)
+
 	records := r.fetched.Slice
-	if w.Length(true, records.Len); records.Len > 0 {
+	size := records.Len + len(r.extracted) // one of them is empty
+	w.Length(true, size)
+	w.B = append(w.B, r.extracted...)
+	if records.Len > 0 {
 		q.Inserts = append(q.Inserts, Insert{At: len(w.B), Slice: records, Disk: f.b.Limits.Disks.Reads(r.replica.Log().Dir())})
-		r.replica.Count(replica.BytesOut, int64(records.Len))
 	}
+	if size > 0 {
+		r.replica.Count(replica.BytesOut, int64(size))
+	}
+
 	w.Length(true, len(r.fetched.Ranges))
 	for _, locked := range r.fetched.Ranges {
 		w.Int64(locked.First)
