@@ -29,7 +29,7 @@ type loweredLimit struct {
 	mu struct {
 		sync.Mutex
 		records []*inFlightRecord
-		// overtaken has each partition of records, and tells whether a later record was stored there.
+		// overtaken has each partition of records, and reports whether a later record was stored there.
 		overtaken map[wire.TopicPartition]bool
 	}
 }
