@@ -21,10 +21,9 @@ type (
 // protoPrinter prints a descriptor as a .proto file, in the layout of Confluent's registry.
 // Messages keep their order, since a payload names its message by position.
 type protoPrinter struct {
-	normalize  bool
-	written    bool // whether the descriptor is as the parser left it, with names unresolved
-	mapEntries bool // whether all map entries are printed as messages
-	syntax     string
+	normalize bool
+	written   bool // whether the descriptor is as the parser left it, with names unresolved
+	syntax    string
 }
 
 // protoScope is a file or a message, with the messages in it that are printed as part of a
@@ -35,23 +34,10 @@ type protoScope struct {
 }
 
 func (c *protobufCodec) print(normalize bool) string {
+	file, p := c.resolved, protoPrinter{normalize: normalize}
 	if c.written != nil && !normalize {
-		return protoPrinter{written: true}.file(c.written)
+		file, p.written = c.written, true
 	}
-	return protoPrinter{normalize: normalize}.file(c.resolved)
-}
-
-// WithMapEntries returns the text that releases up to 0.7.0 stored for a Protobuf descriptor,
-// in which each map entry is a message. For any other schema it returns "".
-func (p *Parsed) WithMapEntries() string {
-	c, isProtobuf := p.codec.(*protobufCodec)
-	if !isProtobuf || c.written != nil {
-		return ""
-	}
-	return protoPrinter{mapEntries: true}.file(c.resolved)
-}
-
-func (p protoPrinter) file(file *descriptorpb.FileDescriptorProto) string {
 	p.syntax = cmp.Or(file.GetSyntax(), "proto2")
 	var head, imports []string
 	if p.syntax == "editions" {
@@ -63,7 +49,6 @@ func (p protoPrinter) file(file *descriptorpb.FileDescriptorProto) string {
 	if file.GetPackage() != "" {
 		head, name = append(head, "package "+file.GetPackage()+";"), "."+file.GetPackage()
 	}
-
 	var public []string
 	for i, path := range file.Dependency {
 		if slices.Contains(file.PublicDependency, int32(i)) {
@@ -72,11 +57,10 @@ func (p protoPrinter) file(file *descriptorpb.FileDescriptorProto) string {
 			imports = append(imports, "import "+protoString(path)+";")
 		}
 	}
-	if p.normalize {
+	if normalize {
 		slices.Sort(imports)
 		slices.Sort(public)
 	}
-
 	scope, messages := p.scope(name, file.MessageType, file.Extension)
 	lines := sections(head, append(imports, public...), p.statements(file.Options),
 		append(messages, p.enums(file.EnumType)...), p.extensions(scope, file.Extension), p.services(file.Service))
@@ -152,8 +136,8 @@ func (p protoPrinter) typeName(scope protoScope, m *protoMessage) string {
 	return scope.name + "." + m.GetName()
 }
 
-// scope prints the messages of a file or a message. A compiled map entry stays a message, which protoc
-// rejects, only if another message's index counts it.
+// scope prints the messages of a file or a message. A compiled map entry stays a message,
+// as in Confluent's registry; a normalized one only if another message's index counts it.
 func (p protoPrinter) scope(name string, messages []*protoMessage, fields []*protoField) (s protoScope, lines []string) {
 	s = protoScope{name, map[string]*protoMessage{}}
 	groups, repeated := map[string]bool{}, map[string]bool{}
@@ -161,8 +145,7 @@ func (p protoPrinter) scope(name string, messages []*protoMessage, fields []*pro
 		groups[f.GetTypeName()] = groups[f.GetTypeName()] || f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP
 		repeated[f.GetTypeName()] = f.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REPEATED
 	}
-
-	last := !p.mapEntries
+	last := p.written || p.normalize
 	for _, m := range slices.Backward(messages) {
 		full := p.typeName(s, m)
 		if last = last && m.Options.GetMapEntry() && repeated[full] && len(m.Field) == 2; last || groups[full] {

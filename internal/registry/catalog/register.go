@@ -128,9 +128,7 @@ func (c *candidate) mayMatch(v *version, degree likeness) bool {
 
 	sentBack := c.sent == v.served()
 	respelled := c.bracketed || v.bracketed
-	// Java prints a descriptor with its map entries, and this registry prints it without.
-	fromDescriptor := degree == sameNormalized && strings.Contains(c.text, "option map_entry = true;")
-	return c.byMeaning || !v.own || sentBack || respelled || fromDescriptor
+	return c.byMeaning || !v.own || sentBack || respelled
 }
 
 func withoutVersion(m *Metadata) *Metadata {
@@ -205,7 +203,7 @@ func (q *Request) admit(v *version, s Submission, c *candidate) error {
 	}
 
 	v.guid = v.digest()
-	if holder := q.holderOf(v, c); holder != nil {
+	if holder := q.holderOf(v); holder != nil {
 		v.id = holder.id
 		v.definition = holder.definition // an id has one stored text and one GUID
 		return nil

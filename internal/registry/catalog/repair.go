@@ -62,13 +62,9 @@ func (q *Request) servedText(v *version) string {
 }
 
 // holderOf returns the version whose id a new one shares in its context, or nil. The holder may
-// have the spelling of an earlier release, or the served one that a copy has stored.
-func (q *Request) holderOf(v *version, c *candidate) *version {
+// have the served spelling, which a copy has stored.
+func (q *Request) holderOf(v *version) *version {
 	spellings := []string{v.text, v.served(), q.servedText(v)}
-	if former := c.parsed.WithMapEntries(); former != "" && v.text == c.parsed.Canonical() {
-		spellings = append(spellings, schema.RepairProtobuf(former))
-	}
-
 	for _, text := range slices.Compact(spellings) {
 		wanted := v.withText(text)
 		guid := wanted.digest()

@@ -81,6 +81,7 @@ func TestVersionsThatAreServedAlikeKeepTheirIDs(t *testing.T) {
 	s.expect(`"id":2`, registering("s", Submission{Format: schema.Protobuf, Text: texts[1]}))
 }
 
+// As a map, the field would reach KafkaJS in another shape than from Confluent's registry.
 func TestADescriptorWithAMapSharesItsIDWithTheTextThatHasTheEntry(t *testing.T) {
 	withEntry := protobuf(`message M { repeated .M.MEntry m = 1;
 		message MEntry { option map_entry = true; string key = 1; string value = 2; } }`)
@@ -94,7 +95,7 @@ func TestADescriptorWithAMapSharesItsIDWithTheTextThatHasTheEntry(t *testing.T) 
 	}
 
 	s := sender{t: t, catalog: New()}
-	s.expect("string, string", registering("s", descriptor))
+	s.expect("option map_entry = true;", registering("s", descriptor))
 	s.expect(`"id":1`, registering("s", withEntry))
 
 	s = sender{t: t, catalog: New()}

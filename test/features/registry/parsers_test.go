@@ -178,7 +178,7 @@ func TestTheParsersOfClientsReadServedProtobuf(t *testing.T) {
 		g := protoGenerator{random, i%2 == 0}
 		names = append(names, fmt.Sprintf("p%d.proto", i))
 		sources[names[i]] = g.file(fmt.Sprint("p", i))
-		if i >= count/2 { // the map of a descriptor that the earlier release stored keeps its text
+		if i%3 != 2 { // a descriptor's map is served with its entry, which protoc rejects
 			sources[names[i]] += "message Tagged { map<string, Place> tags = 1; }"
 		}
 	}
@@ -211,6 +211,9 @@ func TestTheParsersOfClientsReadServedProtobuf(t *testing.T) {
 	withParams := maps.Clone(texts)
 	withParams["params.proto"] = a.registerProtobuf("params", "", `syntax = "proto3"; import "confluent/meta.proto";
 		message Row { int32 age = 1 [(confluent.field_meta) = { params: [{ key: "connect.type", value: "int16" }] }]; }`).Schema
+	tagged, err := proto.Marshal(compiled[names[0]])
+	must(t, err)
+	withParams["entry.proto"] = a.registerProtobuf(":.other:entry", "", base64.StdEncoding.EncodeToString(tagged)).Schema
 	parseAsClients(t, withParams)
 	for name, file := range compile(t, texts) {
 		if !proto.Equal(file, compiled[name]) {
