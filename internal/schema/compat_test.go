@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -211,13 +212,13 @@ func TestDefinitionsAreComparedWhereverTheyAreUsed(t *testing.T) {
 	const ref = `{"$ref":"#/$defs/d"}`
 	var rules []rule
 	for use, backward := range map[string]string{
-		`"if":{"minimum":1},"then":` + ref:  "",
-		`"if":{"minimum":1},"else":` + ref:  "",
-		`"contains":` + ref:                 "",
-		`"unevaluatedItems":` + ref:         "",
-		`"unevaluatedProperties":` + ref:    "",
-		`"then":false,"if":` + ref:          "CONDITION_CHANGED",
-		`"maxContains":1,"contains":` + ref: "CONTAINS_CHANGED",
+		`"if":{"minimum":1},"then":` + ref:                      "",
+		`"if":{"minimum":1},"else":` + ref:                      "",
+		`"contains":` + ref:                                     "",
+		`"unevaluatedItems":` + ref:                             "",
+		`"unevaluatedProperties":` + ref:                        "",
+		`"then":{"minimum":1},"else":{"maximum":0},"if":` + ref: "CONDITION_CHANGED",
+		`"maxContains":1,"contains":` + ref:                     "CONTAINS_CHANGED",
 	} {
 		with := func(definition string) string { return use + `,"$defs":{"d":{` + definition + `}}` }
 		rules = append(rules,
@@ -303,5 +304,49 @@ func TestUnevaluatedPropertiesCountOnlyWhatAWriterCanWrite(t *testing.T) {
 	open := mustParse(t, JSON, `{"unevaluatedProperties":true}`)
 	if found := Lenient.Incompatibilities(mustParse(t, JSON, "{"+integers+"}"), open); found != nil {
 		t.Errorf("restricting undeclared properties under the lenient policy: %q, want compatible", found)
+	}
+}
+
+func TestBranchesThatNoRecordReachesAreNotCompared(t *testing.T) {
+	const (
+		closed = `"unevaluatedProperties":false,`
+		text   = `"properties":{"b":{"type":"string"}}`
+		number = `"properties":{"b":{"type":"number"}}`
+		ifKind = `"if":{"properties":{"kind":{"const":1}}}`
+	)
+	dependent := func(keywords string) string { return closed + `"dependentSchemas":{"a":{` + keywords + `}}` }
+	union := func(keywords string) string { return closed + `"anyOf":[{` + text + `},{` + keywords + `}]` }
+	cases := func(then string) string {
+		return closed + `"properties":{"kind":{}},` + ifKind + `,"then":{` + then + `},"else":{` + text + `}`
+	}
+	taxed := func(all, some string) string {
+		return `"properties":{"country":{"enum":[` + all + `]}},"$defs":{"taxed":{"enum":[` + some + `]}},
+			"if":{"properties":{"country":{"$ref":"#/$defs/taxed"}}},"then":{"required":["tax"]}`
+	}
+
+	checkRules(t, JSON, func(keywords string) string { return "{" + keywords + "}" }, []rule{
+		{"depends on a forbidden property", dependent(text), dependent(""), "", ""},
+		{"depends on an allowed property", dependent(`"properties":{"a":{}}`), dependent(""), "properties/a", ""},
+		{"else needs a forbidden property", closed + ifKind + `,"else":{` + text + `}`, closed + ifKind, "", ""},
+		{"property of the other case", cases(""), cases(number), "", "properties/b"},
+		{"property of another branch", union(""), union(number), "", "properties/b"},
+		{"condition for fewer values", taxed("1,2", "1,2"), taxed("1,2", "1"), "", "CONDITION_CHANGED"},
+		{"condition for a new value", taxed("1,2", "1"), taxed("1,2,3", "1,3"), "", "ENUM_ARRAY_NARROWED"},
+	})
+}
+
+func TestAClosedSchemaOfManyKindsMayGainAProperty(t *testing.T) {
+	const kinds = 100
+	const kind = `{"required":["kind"],"properties":{"kind":{"const":%[1]d},"a%[1]d":{"type":"string"},"b%[1]d":{"type":"string"}}}`
+	for keyword, branch := range map[string]string{
+		"oneOf": kind,
+		"anyOf": kind,
+		"allOf": `{"if":{"properties":{"kind":{"const":%[1]d}}},"then":` + kind + `}`,
+	} {
+		writer := fmt.Sprintf(`{"type":"object","unevaluatedProperties":false,%q:[%s]}`, keyword, numbered(kinds, branch, ","))
+		reader := strings.Replace(writer, `"a7":`, `"new":{"type":"null"},"a7":`, 1)
+		if found := Incompatibilities(mustParse(t, JSON, reader), mustParse(t, JSON, writer)); found != nil {
+			t.Errorf("%s of %d kinds: %q, want compatible", keyword, kinds, found)
+		}
 	}
 }

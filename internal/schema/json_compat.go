@@ -91,9 +91,25 @@ func allowedValues(s *object) []any {
 // written describes the values that a writer may put in one place: those of some types that
 // satisfy all of some schemas, and one branch of each choice.
 type written struct {
-	types   jsonTypes
-	parts   []*object
-	choices [][]any
+	types    jsonTypes
+	parts    []*object
+	choices  [][]any
+	excluded []*object // schemas that they do not satisfy, and which so evaluate no member
+}
+
+// key identifies w together with a schema.
+func (w written) key(r *object) string {
+	key := fmt.Appendf(nil, "%p %d", r, w.types)
+	for _, part := range w.parts {
+		key = fmt.Appendf(key, " %p", part)
+	}
+	for _, choice := range w.choices {
+		key = fmt.Appendf(key, "|%p", choice)
+	}
+	for _, excluded := range w.excluded {
+		key = fmt.Appendf(key, "!%p", excluded)
+	}
+	return string(key)
 }
 
 // jsonComparison decides whether the reader accepts every value that the writer does. That
@@ -102,9 +118,12 @@ type written struct {
 type jsonComparison struct {
 	reader, writer *jsonCodec
 	// results holds each comparison. One that is in progress has none yet, which ends a recursion.
-	results  map[string]findings
-	accepted []string // the keys of the results without findings, in order
-	patterns map[string]*regexp.Regexp
+	results    map[string]findings
+	accepted   []string // the keys of the results without findings, in order
+	patterns   map[string]*regexp.Regexp
+	presence   map[string]*object   // see having
+	conditions map[[2]*object]bool  // see sameCondition
+	reached    map[string][]inPlace // see reachable
 	// matched is the branch of each anyOf or oneOf that last accepted something. Two versions
 	// mostly list their branches in the same order, so the search continues there.
 	matched map[*object]int
@@ -113,6 +132,7 @@ type jsonComparison struct {
 
 	jsonRules
 	withoutDrops *jsonComparison // the same without mayDrop, once it is needed
+	exact        *jsonComparison // see exactly
 }
 
 // jsonRules select what a comparison assumes beyond what a validator does.
@@ -135,7 +155,8 @@ func compareJSON(reader, writer *jsonCodec, rules jsonRules, steps *budget) find
 
 func newJSONComparison(reader, writer *jsonCodec, steps *budget) *jsonComparison {
 	return &jsonComparison{reader: reader, writer: writer, steps: steps,
-		results: map[string]findings{}, patterns: map[string]*regexp.Regexp{}, matched: map[*object]int{}}
+		results: map[string]findings{}, patterns: map[string]*regexp.Regexp{}, matched: map[*object]int{},
+		presence: map[string]*object{}, conditions: map[[2]*object]bool{}, reached: map[string][]inPlace{}}
 }
 
 // spend reports whether the budget allows more work.
@@ -184,25 +205,19 @@ func (c *jsonComparison) compare(reader any, w written, path string) (found find
 	if !ok || w.types == 0 || !c.spend(2+len(w.parts)+len(w.choices)) {
 		return found
 	}
-	key := fmt.Appendf(nil, "%p %d", r, w.types)
-	for _, part := range w.parts {
-		key = fmt.Appendf(key, " %p", part)
-	}
-	for _, choice := range w.choices {
-		key = fmt.Appendf(key, "|%p", choice)
-	}
-	if found, begun := c.results[string(key)]; begun {
+	key := w.key(r)
+	if found, begun := c.results[key]; begun {
 		return found
 	}
 	if c.depth++; c.depth > 5*maxJSONDepth {
 		c.spend(maxSteps)
 	}
 	before := len(c.accepted)
-	c.results[string(key)] = nil
+	c.results[key] = nil
 	found = c.alternatives(r, w, path[:min(len(path), maxName)])
-	c.results[string(key)] = found
+	c.results[key] = found
 	if c.depth--; len(found) == 0 {
-		c.accepted = append(c.accepted, string(key))
+		c.accepted = append(c.accepted, key)
 		return nil
 	}
 	// What was accepted meanwhile may have assumed that this would be.
@@ -223,13 +238,9 @@ func (c *jsonComparison) alternatives(r *object, w written, path string) (found 
 		}
 	}
 	if len(w.choices) > 0 {
-		branches := w.choices[0]
-		w.choices, found = w.choices[1:], nil
-		for _, branch := range branches {
-			found.merge(c.compare(r, c.narrowed(w, branch), path))
-		}
-		return found
+		return c.eachBranch(r, w, path)
 	}
+
 	several := w.types&(w.types-1) != 0 && w.types != typeNumber
 	if several && hasBranches {
 		all := w.types
@@ -322,19 +333,25 @@ func (c *jsonComparison) values(only []any, w written, path string) (found findi
 
 	if len(lists) == 0 {
 		found.add(path, "ENUM_ARRAY_NARROWED", "the reader allows only certain values, and the writer any")
+		return found
 	}
-	for _, values := range lists {
-		var missing []string
+
+	// The writer allows only what all of its lists have.
+	var missing []string
+	listed := map[string]int{}
+	for i, values := range lists {
+		missing = nil
 		for _, value := range values {
-			if typeOfValue(value)&w.types != 0 && !allowed[c.text(value)] {
+			if text := c.text(value); typeOfValue(value)&w.types != 0 && !allowed[text] && listed[text] == i {
+				listed[text]++
 				missing = append(missing, brief(value))
 			}
 		}
-		if len(missing) == 0 {
+		if missing == nil {
 			return nil
 		}
-		found.add(path, "ENUM_ARRAY_NARROWED", "the reader does not allow the writer's %s", strings.Join(missing, ", "))
 	}
+	found.add(path, "ENUM_ARRAY_NARROWED", "the reader does not allow the writer's %s", strings.Join(missing, ", "))
 	return found
 }
 

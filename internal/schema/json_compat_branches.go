@@ -5,7 +5,34 @@ import (
 	"strings"
 )
 
-// This file has the rules of jsonComparison for the reader's anyOf, oneOf and conditions.
+// This file has the rules of jsonComparison for anyOf and oneOf.
+
+// eachBranch compares the branches of the writer's first choice.
+func (c *jsonComparison) eachBranch(r *object, w written, path string) (found findings) {
+	branches := w.choices[0]
+	w.choices = w.choices[1:]
+
+	var accepted, rejected []any
+	for _, branch := range branches {
+		reasons := c.compare(r, c.narrowed(w, branch), path)
+		found.merge(reasons)
+		if len(reasons) == 0 {
+			accepted = append(accepted, branch)
+		} else {
+			rejected = append(rejected, branch)
+		}
+	}
+
+	closes := func(part *object) bool { return part.has(unevaluatedProperties) || part.has(unevaluatedItems) }
+	if accepted == nil || rejected == nil || !slices.ContainsFunc(w.parts, closes) {
+		return found
+	}
+
+	// A value of an accepted branch is settled, so the others lack the members that only those evaluate.
+	w = w.without(accepted...)
+	w.choices = append([][]any{rejected}, w.choices...)
+	return c.eachBranch(r, w, path)
+}
 
 // anyBranch also reports why the closest branch does not accept what is written.
 func (c *jsonComparison) anyBranch(r *object, keyword string, w written, path string) (found findings) {
@@ -118,29 +145,4 @@ func (d declarations) fitBetter(rival, writer declarations) (better bool) {
 		better = better || (inOwn && !inRival)
 	}
 	return better
-}
-
-func (c *jsonComparison) sameCondition(reader, writer *object) bool {
-	return reader.has("if") && writer.has("if") && c.equivalent(reader.get("if"), writer.get("if"))
-}
-
-// condition requires that the writer has the same "if", and allows no more in either case.
-func (c *jsonComparison) condition(r *object, w written, path string) (found findings) {
-	found.add(path, "CONDITION_CHANGED", `the reader adds or changes "if"`)
-	for _, part := range w.parts {
-		if !c.sameCondition(r, part) {
-			continue
-		}
-
-		found = nil
-		for _, keyword := range []string{"then", "else"} {
-			if !c.equivalent(r.get(keyword), part.get(keyword)) {
-				found.merge(c.compare(r.get(keyword), c.narrowed(w, part.get(keyword)), path+"/"+keyword))
-			}
-		}
-		if len(found) == 0 {
-			return nil
-		}
-	}
-	return found
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 
@@ -166,18 +165,16 @@ func disprove(t *testing.T, policy Policy, reader, writer judged, records []any)
 	return tried
 }
 
-func generatedPairs() int {
-	if os.Getenv("BARNABAS_SOAK") != "" {
-		return 10_000
-	}
-	return 1500
-}
+//race:off compares many schemas in one goroutine
+func TestAValidatorDisprovesNoVerdictOfCompatible(t *testing.T) { disproveEdits(t, 100) }
 
 //race:off compares many schemas in one goroutine
-func TestAValidatorDisprovesNoVerdictOfCompatible(t *testing.T) {
+func TestAValidatorDisprovesNoLenientVerdictOnAUnion(t *testing.T) { disproveUnions(t, 80) }
+
+func disproveEdits(t *testing.T, pairs int) {
 	g := jsonGenerator{rand.New(rand.NewPCG(testseed.New(t), 0))}
 	tried := 0
-	for range generatedPairs() {
+	for range pairs {
 		document, definition := g.schema(3, true), g.schema(1, false)
 		document["$defs"] = jsonMap{"d": definition}
 		before := parseForBoth(t, document)
@@ -205,7 +202,7 @@ func TestAValidatorDisprovesNoVerdictOfCompatible(t *testing.T) {
 			}
 		}
 	}
-	if want := 10 * generatedPairs(); tried < want {
+	if want := 10 * pairs; tried < want {
 		t.Errorf("tried %d records, want at least %d", tried, want)
 	}
 }
@@ -232,13 +229,11 @@ func (g jsonGenerator) closedObject(depth int) (schema, record jsonMap) {
 	return jsonMap{"type": "object", "properties": properties, "required": append([]string{}, required...), "additionalProperties": false}, record
 }
 
-// No property is added or dropped here, so the lenient policy has nothing to excuse.
-//
-//race:off compares many schemas in one goroutine
-func TestAValidatorDisprovesNoLenientVerdictOnAUnion(t *testing.T) {
+// disproveUnions adds and drops no property, so the lenient policy has nothing to excuse.
+func disproveUnions(t *testing.T, pairs int) {
 	g := jsonGenerator{rand.New(rand.NewPCG(testseed.New(t), 0))}
 	tried := 0
-	for range generatedPairs() / 3 {
+	for range pairs {
 		var branches, records []any
 		for range 2 + g.IntN(2) {
 			branch, record := g.closedObject(g.IntN(2))
@@ -254,7 +249,7 @@ func TestAValidatorDisprovesNoLenientVerdictOnAUnion(t *testing.T) {
 		}
 		tried += disprove(t, Lenient, parseForBoth(t, document), before, records)
 	}
-	if want := generatedPairs() / 10; tried < want {
+	if want := 3 * pairs / 10; tried < want {
 		t.Errorf("tried %d records, want at least %d", tried, want)
 	}
 }

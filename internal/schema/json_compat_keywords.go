@@ -228,5 +228,9 @@ func (c *jsonComparison) countsAlike(r, writer *object, w written, path string) 
 			counted = c.narrowed(counted, rest)
 		}
 	}
-	return !r.has("maxContains") && len(c.compare(r.get("contains"), counted, path+"/contains")) == 0
+	if r.has("maxContains") {
+		exact := c.exactly()
+		return exact.implies(counted, r.get("contains")) && exact.implies(exact.written(r.get("contains")), writer.get("contains"))
+	}
+	return len(c.compare(r.get("contains"), counted, path+"/contains")) == 0
 }

@@ -103,7 +103,11 @@ func (c *jsonComparison) declaredByConditions(w, value written, name string) (al
 			return nil // the other conditions mostly describe other kinds of records
 		}
 		for _, s := range c.written(cases...).parts {
-			if own := s.child("properties").get(name); own != nil {
+			own := s.child("properties").get(name)
+			if own == nil {
+				continue
+			}
+			if then, otherwise := c.cases(w, part); slices.Contains(then.parts, s) || !c.requiresImpossible(otherwise) {
 				alternatives = append(alternatives, c.narrowed(value, own))
 			}
 		}
@@ -226,7 +230,7 @@ func (c *jsonComparison) required(r *object, w written, path string) (found find
 		for _, name := range r.child(keyword).names() {
 			where := path + "/" + keyword + "/" + name
 			for _, needed := range r.child(keyword).list(name) {
-				if !requires(needed, name) {
+				if needed != name && !requires(needed, name) {
 					found.add(where, "DEPENDENCY_ARRAY_EXTENDED",
 						"the reader requires %s beside it, and the writer does not", brief(needed))
 				}

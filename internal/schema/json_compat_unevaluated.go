@@ -17,94 +17,45 @@ const (
 // inPlace is a schema that may apply to the same value as another, which contains it.
 type inPlace struct {
 	*object
-	given []any // what a value satisfies if the schema applies to it, including the schema
+	given  []any // what a value satisfies if the schema applies to it, including the schema
+	failed []any // the conditions that it does not satisfy
 }
 
 // inPlaceSchemas returns a schema and all in it that may apply to the same value. Of a oneOf with
 // a branch among chosen, it takes only that branch.
 func (c *jsonComparison) inPlaceSchemas(of *jsonCodec, root any, chosen []*object) (found []inPlace) {
-	var visit func(schema any, given ...any)
-	visit = func(schema any, given ...any) {
+	var visit func(schema any, given, failed []any)
+	visit = func(schema any, given, failed []any) {
 		s, ok := schema.(*object)
 		if !ok || !c.spend(1+len(given)/8) || slices.Contains(given, schema) {
 			return
 		}
 		given = slices.Clip(append(slices.Clip(given), s))
-		found = append(found, inPlace{s, given})
+		found = append(found, inPlace{s, given, failed})
 
 		oneOf := s.list("oneOf")
 		if i := slices.IndexFunc(oneOf, func(branch any) bool { return isAmong(branch, chosen) }); i >= 0 {
 			oneOf = oneOf[i : i+1]
 		}
 		for _, child := range slices.Concat([]any{of.targets[s]}, s.list("allOf"), s.list("anyOf"), oneOf) {
-			visit(child, given...)
+			visit(child, given, failed)
 		}
 		if s.has("if") {
-			visit(s.get("if"), given...)
-			visit(s.get("then"), append(given, s.get("if"))...)
-			visit(s.get("else"), given...)
+			visit(s.get("if"), given, failed)
+			visit(s.get("then"), append(given, s.get("if")), failed)
+			visit(s.get("else"), append(given, c.failing(s.child("if"))), append(slices.Clip(failed), s.get("if")))
 		}
 		for _, name := range s.child("dependentSchemas").names() {
-			visit(s.child("dependentSchemas").get(name), given...)
+			visit(s.child("dependentSchemas").get(name), append(given, c.having(name)), failed)
 		}
 	}
-	visit(root)
+	visit(root, nil, nil)
 	return found
 }
 
 func isAmong(schema any, parts []*object) bool {
 	s, ok := schema.(*object)
 	return ok && slices.Contains(parts, s)
-}
-
-// mayApply reports whether a schema of the writer can apply to one of the values w that a keyword
-// concerns. It cannot if it is for another type, or for another constant in a required property.
-func (c *jsonComparison) mayApply(s inPlace, w written, keyword string) bool {
-	if slices.Contains(w.parts, s.object) {
-		return true
-	}
-	w = c.narrowed(w, s.given...)
-	if keyword == unevaluatedItems {
-		return w.types&typeArray != 0
-	}
-
-	for _, part := range w.parts {
-		for _, required := range part.list("required") {
-			if name, ok := required.(string); ok && c.isEmpty(c.writtenProperty(w, name)) {
-				return false
-			}
-		}
-	}
-	return w.types&typeObject != 0
-}
-
-// writtenProperty returns what all parts of w allow in a property.
-func (c *jsonComparison) writtenProperty(w written, name string) written {
-	var schemas []any
-	for _, part := range w.parts {
-		own, _ := c.propertySchemas(part, name)
-		schemas = append(schemas, own...)
-	}
-	return c.written(schemas...)
-}
-
-// isEmpty reports whether the parts of w have no type or no constant in common.
-func (c *jsonComparison) isEmpty(w written) bool {
-	var common map[string]bool
-	for _, part := range w.parts {
-		if allowedValues(part) == nil {
-			continue
-		}
-
-		remaining := map[string]bool{}
-		for _, value := range allowedValues(part) {
-			if text := c.text(value); common == nil || common[text] {
-				remaining[text] = true
-			}
-		}
-		common = remaining
-	}
-	return w.types == 0 || (common != nil && len(common) == 0)
 }
 
 // leftTo returns a schema's unevaluated keyword, or nil if no member is left to that.
@@ -124,9 +75,9 @@ func (c *jsonComparison) closedBy(keyword string, w, value written, evaluators f
 	}
 
 	var alternatives []written
-	for _, s := range c.inPlaceSchemas(c.writer, w.parts[i], w.parts) {
+	for _, s := range c.reachable(w.parts[i], w, keyword) {
 		for _, schema := range append(evaluators(s.object), leftTo(s.object, keyword)) {
-			if schema != nil && c.mayApply(s, w, keyword) {
+			if schema != nil {
 				alternatives = append(alternatives, c.narrowed(value, schema))
 			}
 		}
@@ -211,10 +162,9 @@ func (c *jsonComparison) unevaluated(r *object, w written, path, keyword, kind s
 		}
 
 		found = nil
-		for _, s := range c.inPlaceSchemas(c.writer, part, w.parts) {
-			if c.mayApply(s, w, keyword) {
-				found.merge(c.evaluatedAlike(r, s.object, c.narrowed(w, s.given...), path, keyword, onlyDeclared && c.mayDrop))
-			}
+		for _, s := range c.reachable(part, w, keyword) {
+			reaching := c.narrowed(w, s.given...).without(s.failed...)
+			found.merge(c.evaluatedAlike(r, s.object, reaching, path, keyword, onlyDeclared && c.mayDrop))
 		}
 		if len(found) == 0 {
 			return nil
@@ -229,7 +179,16 @@ func (c *jsonComparison) evaluatedAlike(r, s *object, w written, path, keyword s
 	if w.types == 0 || (onlyMaps && r.get(keyword) == false) {
 		return nil
 	}
-	readers := c.certainSchemas(r, w, path)
+
+	// One branch of each anyOf mostly suffices, and a large union has too many to compare each with each.
+	if len(c.evaluatedBy(c.certainSchemas(r, w, path, false), s, w, path, keyword, onlyMaps)) == 0 {
+		return nil
+	}
+	return c.evaluatedBy(c.certainSchemas(r, w, path, true), s, w, path, keyword, onlyMaps)
+}
+
+// evaluatedBy is evaluatedAlike for a result of certainSchemas.
+func (c *jsonComparison) evaluatedBy(readers []*object, s *object, w written, path, keyword string, onlyMaps bool) (found findings) {
 	takesAll := func(inner *object) bool { return inner.has(keyword) || evaluatesRest(inner, keyword) }
 	if slices.ContainsFunc(readers[1:], takesAll) {
 		return nil
@@ -240,7 +199,7 @@ func (c *jsonComparison) evaluatedAlike(r, s *object, w written, path, keyword s
 		evaluations = c.propertyEvaluations
 	}
 	for _, e := range append(evaluations(s, w), evaluation{path: "/" + keyword, values: c.valuesOf(leftTo(s, keyword))}) {
-		if e.values == nil || !c.spend(len(readers)) {
+		if e.values == nil || !c.spend(1+len(readers)/8) {
 			continue
 		}
 		excused := e.by != nil && (onlyMaps || slices.ContainsFunc(readers, e.by))
@@ -250,14 +209,15 @@ func (c *jsonComparison) evaluatedAlike(r, s *object, w written, path, keyword s
 
 		// Properties to which the writer gives no schema are no map.
 		if values := e.values(); !onlyMaps || !isOpen(values) {
-			found.merge(c.compareEach(r.get(keyword), values, path+e.path))
+			found.merge(c.compareEach(readers[0].get(keyword), values, path+e.path))
 		}
 	}
 	return found
 }
 
 // certainSchemas returns a reader's schema, and then those in it that apply to all values of w.
-func (c *jsonComparison) certainSchemas(r *object, w written, path string) []*object {
+// Without everyBranch it takes only one branch of an anyOf.
+func (c *jsonComparison) certainSchemas(r *object, w written, path string, everyBranch bool) []*object {
 	found := []*object{r}
 	add := func(schemas ...any) {
 		for _, schema := range schemas {
@@ -267,20 +227,25 @@ func (c *jsonComparison) certainSchemas(r *object, w written, path string) []*ob
 		}
 	}
 
-	for i := 0; i < len(found) && c.spend(1+len(w.parts)); i++ {
+	decided := slices.DeleteFunc(slices.Clone(w.parts), func(part *object) bool {
+		return !isAmong(part.get("if"), w.parts) && !isAmong(part.get("else"), w.parts) && !part.has("dependentSchemas")
+	})
+	for i := 0; i < len(found) && c.spend(1+len(decided)); i++ {
 		s := found[i]
 		add(c.reader.targets[s])
 		add(s.list("allOf")...)
 		for _, branch := range s.list("anyOf") {
-			if len(c.compare(branch, w, path)) == 0 {
+			if everyBranch && len(c.compare(branch, w, path)) == 0 {
 				add(branch)
 			}
 		}
-		if s.has("oneOf") && len(c.anyBranch(s, "oneOf", w, path)) == 0 {
-			add(s.list("oneOf")[c.matched[s]])
+		for _, keyword := range []string{"anyOf", "oneOf"} {
+			if s.has(keyword) && len(c.anyBranch(s, keyword, w, path)) == 0 {
+				add(s.list(keyword)[c.matched[s]])
+			}
 		}
 
-		for _, part := range w.parts {
+		for _, part := range decided {
 			if c.sameCondition(s, part) && isAmong(part.get("if"), w.parts) {
 				add(s.get("if"), s.get("then"))
 			}

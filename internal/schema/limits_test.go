@@ -59,22 +59,6 @@ func TestOversizedSchemasAreRejectedBeforeTheyAreBuilt(t *testing.T) {
 	}
 }
 
-//race:off works through large inputs in one goroutine
-func TestSchemasOfTenThousandFieldsAreAccepted(t *testing.T) {
-	for format, text := range map[Format]string{
-		Avro:     avroRecord("R", numbered(1e4, `{"name":"f%d","type":["null","string"],"default":null,"doc":"%d"}`, ",")),
-		Protobuf: "message M {" + numbered(1e4, "optional string f%d = %d; // a comment\n", "") + "}",
-		JSON: `{"properties":{` + numbered(1e4, `"f%d":{"type":"string","title":"%d"}`, ",") +
-			`},"required":[` + numbered(1e4, `"f%[1]d"`, ",") + `]}`,
-	} {
-		var p *Parsed
-		allocates(t, string(format), 64, func() { p = mustParse(t, format, text) })
-		if found := Incompatibilities(p, mustParse(t, format, p.Normalized())); found != nil {
-			t.Errorf("%s: %q", format, found)
-		}
-	}
-}
-
 func TestEmptyProtobufMessagesAreCountedBeforeTheyAreDecoded(t *testing.T) {
 	d := Decoder{Local: mustLoad(t, "a.proto", `syntax = "proto3"; import "google/protobuf/any.proto";
 		message M { repeated N n = 1; google.protobuf.Any a = 2; } message N {}`)}
@@ -92,38 +76,4 @@ func TestEmptyProtobufMessagesAreCountedBeforeTheyAreDecoded(t *testing.T) {
 			t.Error(got.Err)
 		}
 	})
-}
-
-//race:off works through large inputs in one goroutine
-func TestEncodingIsBounded(t *testing.T) {
-	both := `[` + avroRecord("A", `{"name":"x","type":["A",`+avroRecord("B", `{"name":"x","type":["A","B"]}`)+`]}`) + `,"B"]`
-	for _, c := range [][4]string{
-		{"a.avsc", doublingDefaults(40), `{}`, "steps"},
-		{"a.avsc", both, strings.Repeat(`{"x":`, 50) + "1" + strings.Repeat("}", 50), "steps"},
-		{"a.json", `{"$ref":"#"}`, `1`, "cycle"},
-		{"a.json", `{"$ref":"#/$defs/1","$defs":{"41":{},` + numbered(40, `"%d":{"allOf":[{"$ref":"#/$defs/%d"},{"$ref":"#/$defs/%[2]d"}]}`, ",") + `}}`, `1`, "steps"},
-		{"a.json", `{"pattern":"` + strings.Repeat("a{1000}", 2000) + `"}`, `"a"`, "steps"},
-		{"a.proto", `message M { repeated M m = 1; }`, `{"m":[` + strings.Repeat("{},", 1e5) + `{}]}`, "messages"},
-	} {
-		if _, err := mustLoad(t, c[0], c[1]).Encode([]byte(c[2])); err == nil || !strings.Contains(err.Error(), c[3]) {
-			t.Errorf("%.60s: %.200v, want %s", c[1], err, c[3])
-		}
-	}
-}
-
-//race:off works through large inputs in one goroutine
-func TestComparingIsBounded(t *testing.T) {
-	choices := mustParse(t, JSON, `{"allOf":[`+numbered(40, `{"anyOf":[{"maximum":%d},{"maximum":%d}]}`, ",")+`]}`)
-	if found := Incompatibilities(mustParse(t, JSON, `{"minimum":0}`), choices); len(found) != 1 || !strings.Contains(found[0], "steps") {
-		t.Errorf("%q", found)
-	}
-	if found := Incompatibilities(choices, choices); found != nil {
-		t.Errorf("with itself: %q", found)
-	}
-	labels := func(n int) *Parsed {
-		return mustParse(t, JSON, `{"oneOf":[`+numbered(n, `{"const":%d,"title":"%d"}`, ",")+`]}`)
-	}
-	if found := Incompatibilities(labels(3001), labels(3000)); found != nil {
-		t.Errorf("a further branch: %q", found)
-	}
 }

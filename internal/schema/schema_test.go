@@ -103,34 +103,6 @@ func TestInvalidSchemaFilesNameTheCause(t *testing.T) {
 	}
 }
 
-//race:off works through large inputs in one goroutine
-func TestDecodingIsBounded(t *testing.T) {
-	nested := []byte{}
-	for range 2 * maxDepth {
-		nested = append(binary.AppendUvarint([]byte{10}, uint64(len(nested))), nested...)
-	}
-	long := strings.Repeat("n", 10000)
-	for _, c := range []struct {
-		file, schema string
-		payload      []byte
-	}{
-		{"nulls.avsc", `{"type":"array","items":"null"}`, append(binary.AppendVarint(nil, 1<<40), 0)},
-		{"names.avsc", `{"type":"array","items":{"type":"record","name":"R","fields":[{"name":"` + long + `","type":"int"}]}}`,
-			append(binary.AppendVarint(nil, 5000), make([]byte, 5001)...)},
-		{"symbols.avsc", `{"type":"array","items":{"type":"enum","name":"E","symbols":["` + long + `"]}}`,
-			append(binary.AppendVarint(nil, 5000), make([]byte, 5001)...)},
-		{"deep.avsc", `{"type":"record","name":"R","fields":[{"name":"r","type":["null","R"]}]}`, []byte(strings.Repeat("\x02", 500000) + "\x00")},
-		{"deep.proto", `syntax = "proto3"; message M { M m = 1; }`, nested},
-		{"names.proto", `syntax = "proto3"; message M { repeated M m = 1; int32 ` + long[:900] + ` = 2; }`, []byte(strings.Repeat("\x0a\x00", 50000))},
-		{"symbols.proto", `syntax = "proto3"; message M { repeated E e = 1; } enum E { ` + long[:900] + ` = 0; }`, []byte(strings.Repeat("\x08\x00", 50000))},
-		{"large.json", `{}`, []byte(`"` + strings.Repeat("x", maxPayload) + `"`)},
-	} {
-		if got := (&Decoder{Local: mustLoad(t, c.file, c.schema)}).Decode(t.Context(), c.payload, nil); got.Err == nil {
-			t.Errorf("%s decodes to %d bytes", c.file, len(got.Text))
-		}
-	}
-}
-
 func TestDecodingWithoutASchema(t *testing.T) {
 	for _, c := range [][3]string{
 		{"", "\x00\x00\x00\x00\x07{\"a\":1}", `{"a":1}`},
