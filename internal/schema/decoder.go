@@ -38,6 +38,8 @@ type Decoded struct {
 	Omitted string
 	// Ambiguous is set if the payload would also decode with Decoder.LengthPrefix.
 	Ambiguous bool
+	// Doubt is why the schema id may stand for another schema than the one that was used.
+	Doubt string
 	// Format names what it was decoded as.
 	Format   string
 	SchemaID int     // 0 if the data is not framed
@@ -124,6 +126,7 @@ func (d *Decoder) decode(ctx context.Context, subject string, data, idHeader []b
 
 	if r.Schema != nil {
 		r.Format = r.Schema.format.Title()
+		r.Doubt = r.Schema.doubt
 	} else if r.Err != nil && isDocument(payload) {
 		r.Text, r.Format, r.Err = payload, "JSON", nil
 	}

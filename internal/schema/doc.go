@@ -27,7 +27,9 @@
 //     [RepairProtobuf] and [Parsed.Portable] give them the spelling that protoc, Wire and protobufjs share.
 //  6. An import with .. is followed only to a file within the [ImportPath]'s directories.
 //  7. An id is looked up with its subject, and a reference in the context of its schema.
-//  8. JSON Schemas of one name in neighboring directories of the [ImportPath] get different subjects.
+//     If the registry shows that the id may stand for another schema, [Decoded] says so.
+//  8. An import has the subject that every release gives it, since ACLs name that. A JSON Schema
+//     gets another only after that subject has rejected it, and keeps it from then on.
 //
 // The package starts no goroutine, but the library of backtracking patterns runs a clock while
 // they are in use. A Registry's lock guards its cache and is not held

@@ -47,7 +47,7 @@ type Reference struct {
 	// The rest is set by ImportPath.Resolve.
 	Subject string // under which the file is registered; empty if the user has given the reference
 	Alias   bool   // no $ref of the schema has this name, but clients look the file up by it
-	// Distinct replaces Subject for a new registration, if another file has a claim to that too.
+	// Distinct can replace Subject, if another file has a claim to that too.
 	Distinct string
 }
 
@@ -203,7 +203,10 @@ func (p *parsing) tree(text string) (any, error) {
 	return tree, nil
 }
 
-var errNoReference = errors.New("it is not among the schema's references")
+// NoReference ends the error for an import or a $ref that leads to no schema.
+const NoReference = "it is not among the schema's references"
+
+var errNoReference = errors.New(NoReference)
 
 // readFile returns the text of a document that is not among the references.
 func (p *parsing) readFile(name string) (string, error) {

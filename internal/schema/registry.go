@@ -221,6 +221,9 @@ func (r *Registry) lookUp(ctx context.Context, key schemaKey) (*Schema, error) {
 	if l = (lookup{err: explain(err), at: time.Now()}); err == nil {
 		l.schema, l.err = r.resolve(bounded, key.id, found)
 	}
+	if l.schema != nil {
+		l.schema.doubt = r.doubt(ctx, key, found.Schema)
+	}
 	if l.err != nil && !unusable {
 		l.err = fmt.Errorf("%w (schema %s)", l.err, cmp.Or(key.guid, strconv.Itoa(key.id)))
 	}
@@ -265,15 +268,6 @@ func (r *Registry) fetch(ctx context.Context, key schemaKey) (found sr.SubjectSc
 func hasStatus(err error, status int) bool {
 	response, responded := errors.AsType[*sr.ResponseError](err)
 	return responded && response.StatusCode == status
-}
-
-// InContextOf returns the subject that a reference in a schema of the subject parent names.
-func InContextOf(parent, subject string) string {
-	if !strings.HasPrefix(parent, ":.") || strings.HasPrefix(subject, ":.") {
-		return subject
-	}
-	context, _, _ := strings.Cut(parent[1:], ":")
-	return ":" + context + ":" + subject
 }
 
 // Latest returns the newest schema of a subject.

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -16,6 +17,8 @@ type Importer struct {
 	Path   ImportPath
 	// Given are references that the user has named. They replace the files with their names.
 	Given []sr.SchemaReference
+	// Avoid has those of Plan.Shared in whose place an import gets its Reference.Distinct.
+	Avoid []string
 	// Create is whether a file that the registry lacks is registered.
 	Create bool
 	// Created, if not nil, is called for each file that was registered.
@@ -39,6 +42,8 @@ type Plan struct {
 	Schema sr.Schema
 	// Unregistered has each import after its own. A reference to one names the latest version of its subject.
 	Unregistered []sr.SubjectSchema
+	// Shared has the subjects of imports whose latest version may be another file of the same name.
+	Shared []string
 	// FormerNames is set if the schema is stored with FormerReferences, which Schema then has.
 	FormerNames bool
 }
@@ -63,48 +68,11 @@ func (i Importer) Plan(ctx context.Context, subject string, local Source) (Plan,
 		return Plan{}, InvalidFilesError{err}
 	}
 
-	// A schema keeps its version if it was registered before its imports had their distinct subjects.
-	if hasDistinct(whole, map[string]bool{}) {
-		if plan, found := i.findAsRegistered(ctx, subject, whole); found {
-			return plan, nil
-		}
-	}
-
-	run := &importing{Importer: i, root: subject, versions: map[string]int{}, distinct: func(string) bool { return true }}
+	run := &importing{Importer: i, root: subject, versions: map[string]int{}, subjects: map[string]string{}}
 	plan, _, err := run.state(ctx, subject, whole, i.Given)
 	plan.Unregistered = run.unregistered
+	plan.Shared = run.shared
 	return plan, err
-}
-
-// findAsRegistered looks a schema up with the distinct subjects that the subject's latest version
-// refers to, and then with none. It leaves an error for the next request to report.
-func (i Importer) findAsRegistered(ctx context.Context, subject string, whole Source) (Plan, bool) {
-	i.Create = false
-	latest, err := i.Client.SchemaByVersion(ctx, subject, -1)
-	if err != nil {
-		return Plan{}, false
-	}
-
-	for _, references := range [][]sr.SchemaReference{latest.References, nil} {
-		run := &importing{Importer: i, root: subject, versions: map[string]int{}}
-		run.distinct = func(name string) bool {
-			return slices.ContainsFunc(references, func(r sr.SchemaReference) bool { return r.Subject == name })
-		}
-		plan, complete, err := run.state(ctx, subject, whole, i.Given)
-		if err == nil && complete && run.has(ctx, subject, plan.Schema) {
-			return plan, true
-		}
-	}
-	return Plan{}, false
-}
-
-// hasDistinct reports whether any import has a Reference.Distinct. seen has the subjects that were visited.
-func hasDistinct(s Source, seen map[string]bool) bool {
-	return slices.ContainsFunc(s.References, func(r Reference) bool {
-		visited := seen[r.Subject]
-		seen[r.Subject] = true
-		return r.Distinct != "" || (!visited && hasDistinct(r.Source, seen))
-	})
 }
 
 // importing is the state of one pass of Importer.Plan over the imports.
@@ -113,7 +81,8 @@ type importing struct {
 	root         string         // the subject, whose context the imports share
 	versions     map[string]int // of each import by its subject, or unregisteredVersion
 	unregistered []sr.SubjectSchema
-	distinct     func(string) bool // whether a Reference.Distinct counts
+	subjects     map[string]string // the results of subjectOf, by Reference.Subject
+	shared       []string
 }
 
 // unregisteredVersion means the latest, which an import is once it is registered.
@@ -130,9 +99,13 @@ func (i *importing) state(ctx context.Context, subject string, source Source,
 	complete = true
 	var files []sr.SchemaReference
 	for _, r := range source.References {
-		if r.Distinct != "" && i.distinct(r.Distinct) {
-			r.Subject = r.Distinct
+		if r.Distinct != "" && i.subjects[r.Subject] == "" {
+			if i.subjects[r.Subject], err = i.subjectOf(ctx, subject, r); err != nil {
+				return Plan{}, false, fmt.Errorf("import %s: %w", r.Name, explain(err))
+			}
 		}
+		r.Subject = cmp.Or(i.subjects[r.Subject], r.Subject)
+
 		reference, err := i.reference(ctx, r)
 		if err != nil {
 			return Plan{}, false, err
@@ -155,6 +128,27 @@ func (i *importing) state(ctx context.Context, subject string, source Source,
 		return Plan{Schema: former, FormerNames: true}, true, nil
 	}
 	return Plan{Schema: s}, complete, nil
+}
+
+// subjectOf chooses between the usual and the distinct subject of a file that parent imports (invariant 8).
+func (i *importing) subjectOf(ctx context.Context, parent string, r Reference) (string, error) {
+	usual := InContextOf(i.root, r.Subject)
+	previous, err := i.Client.SchemaByVersion(ctx, parent, -1)
+	if unlessRejected(err) != nil {
+		return "", err
+	}
+	isDistinct := func(old sr.SchemaReference) bool { return old.Name == r.Name && old.Subject == r.Distinct }
+	if slices.ContainsFunc(previous.References, isDistinct) || slices.Contains(i.Avoid, usual) {
+		return r.Distinct, nil
+	}
+
+	// An edit must not escape the comparison with the file's own previous version.
+	latest, err := i.Client.SchemaByVersion(ctx, usual, -1)
+	isLatest := func(old sr.SchemaReference) bool { return old.Subject == r.Subject && old.Version == latest.Version }
+	if err == nil && !slices.ContainsFunc(previous.References, isLatest) {
+		i.shared = append(i.shared, usual)
+	}
+	return r.Subject, unlessRejected(err)
 }
 
 // FormerReferences returns the references of a JSON Schema as releases up to 0.7.0 registered it.
@@ -227,20 +221,9 @@ func (i *importing) lookUp(ctx context.Context, subject string, s sr.Schema) (ve
 	found, err := i.Client.LookupSchema(ctx, subject, s)
 
 	// A lookup also finds a subject of another context, which the reference would not name.
-	elsewhere := strings.HasPrefix(found.Subject, ":.") && found.Subject != InContextOf(i.addressContext(), subject)
+	elsewhere := strings.HasPrefix(found.Subject, ":.") && found.Subject != InContextOf(addressContext(i.Client), subject)
 	if elsewhere || hasStatus(err, http.StatusNotFound) {
 		return unregisteredVersion, nil
 	}
 	return found.Version, err
-}
-
-// addressContext returns :.NAME: if the registry's address ends in /contexts/NAME, or else "".
-func (i Importer) addressContext() string {
-	addresses, _ := i.Client.OptValue(sr.URLs).([]string)
-	for _, address := range addresses {
-		if _, name, found := strings.Cut(address, "/contexts/"); found {
-			return ":." + strings.Trim(name, ":./") + ":"
-		}
-	}
-	return ""
 }

@@ -66,6 +66,7 @@ func viewDecoded(d schema.Decoded, stored []byte, limit int) *blob {
 	}
 	b.Size, b.Format, b.SchemaID, b.Omitted = len(stored), d.Format, d.SchemaID, d.Omitted
 	b.Ambiguous = d.Ambiguous
+	b.Doubt = d.Doubt
 	if d.Err != nil {
 		b.Problem = viewBytes([]byte(d.Err.Error()), previewBytes).Text
 	}

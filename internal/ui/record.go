@@ -32,6 +32,7 @@ type blob struct {
 	Schema   *blob  `json:"schema,omitempty"`  // only for a single record
 	Problem  string `json:"problem,omitempty"` // why it is not decoded
 	Omitted  string `json:"omitted,omitempty"` // why it is decoded in part
+	Doubt    string `json:"doubt,omitempty"`   // why its schema may be another
 	// Ambiguous is schema.Decoded.Ambiguous.
 	Ambiguous bool `json:"ambiguous,omitempty"`
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/schema"
 	"barnabas/internal/security/acl"
 )
 
@@ -181,6 +182,10 @@ func (q *Request) holders(id int, subject string) (versions []*version, certain 
 			hasSubject := func(context string) bool { return q.exists(join(context, name), WithDeleted) }
 			q.Tentative = slices.ContainsFunc(contexts, hasSubject)
 		}
+	}
+
+	if len(versions) == 0 && id > 0 && id <= q.highest[context] {
+		return nil, certain, Errorf(SchemaNotFound, "Schema %d not found; %s", id, schema.MayBeDeleted)
 	}
 	return versions, certain, q.authorizeAny(versions, id)
 }

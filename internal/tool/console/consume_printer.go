@@ -89,6 +89,9 @@ func (p *printer) decoded(r records.Record, side string, d schema.Decoded, store
 	if d.Omitted != "" {
 		warn("printed in part", d.Omitted)
 	}
+	if d.Doubt != "" {
+		warn("printed with an uncertain schema", d.Doubt)
+	}
 	if d.Ambiguous {
 		warn("printed as raw bytes", lengthPrefixAdvice(side))
 	}

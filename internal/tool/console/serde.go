@@ -199,6 +199,9 @@ func (f *decodingFormat) write(w *bufio.Writer, r *kgo.Record) error {
 		if decoded.Omitted != "" {
 			f.warnOnce(r, side, "in part", decoded.Omitted)
 		}
+		if decoded.Doubt != "" {
+			f.warnOnce(r, side, "with an uncertain schema", decoded.Doubt)
+		}
 		if decoded.Ambiguous {
 			f.warnOnce(r, side, "as raw bytes", lengthPrefixAdvice(side))
 		}

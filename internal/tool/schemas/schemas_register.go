@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 
 	"barnabas/internal/schema"
@@ -14,29 +15,50 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
-// plan finds the local files that the schema imports. With create, it registers those that are new.
-func (s *schemasCall) plan(create bool) (schema.Plan, error) {
-	importer := schema.Importer{Client: s.registry, Given: s.schema.References, Create: create}
-	importer.Path.Directories = s.Args.All("import-path")
-	if file := s.Args.Text("file"); file != "-" {
-		importer.Path.File = file
-	}
-	importer.Created = func(v sr.SubjectSchema) {
+// proposal is a schema file that is being checked or registered.
+type proposal struct {
+	*schemasCall
+	importer schema.Importer
+	source   schema.Source
+	warnings []string // that have been printed
+}
+
+func (s *schemasCall) propose() *proposal {
+	p := &proposal{schemasCall: s, source: schema.Source{Format: schema.Format(s.schema.Type.String()), Text: s.schema.Schema}}
+	p.importer = schema.Importer{Client: s.registry, Given: s.schema.References}
+	p.importer.Warn = func(warning string) { p.warn(warning) }
+	p.importer.Created = func(v sr.SubjectSchema) {
 		fmt.Fprintf(s.Err, "Registered the import %s as version %d, with id %d.\n", v.Subject, v.Version, v.ID)
 	}
 
-	// A plan that creates always follows one that does not, which has warned.
-	if !create {
-		importer.Warn = func(warning string) { s.Warnf("%s", warning) }
-		for _, directory := range importer.Path.Directories {
-			if _, err := os.Stat(directory); err != nil {
-				s.Warnf("--import-path: %v", err)
-			}
+	if file := s.Args.Text("file"); file != "-" {
+		p.importer.Path.File = file
+	}
+	p.importer.Path.Directories = s.Args.All("import-path")
+	for _, directory := range p.importer.Path.Directories {
+		if _, err := os.Stat(directory); err != nil {
+			p.warn("--import-path: " + err.Error())
 		}
 	}
+	return p
+}
 
-	local := schema.Source{Format: schema.Format(s.schema.Type.String()), Text: s.schema.Schema}
-	return importer.Plan(s.ctx, s.subject, local)
+// plan finds the local files that the schema imports. It only reads the registry.
+func (p *proposal) plan() (schema.Plan, error) {
+	for {
+		plan, err := p.importer.Plan(p.ctx, p.subject, p.source)
+		if err != nil || len(plan.Shared) == 0 || len(plan.Unregistered) == 0 {
+			return plan, err
+		}
+
+		// An import that is incompatible with another file of its name needs a subject of its own.
+		local, _ := p.compareLocally(plan) // the caller compares again
+		i := slices.IndexFunc(plan.Shared, func(subject string) bool { return slices.Contains(local.incompatible, subject) })
+		if i < 0 {
+			return plan, nil
+		}
+		p.importer.Avoid = append(p.importer.Avoid, plan.Shared[i])
+	}
 }
 
 // compareLocally returns the verdict of this binary's rules on a plan. It only reads the registry.
@@ -48,44 +70,90 @@ func (s *schemasCall) compareLocally(plan schema.Plan) (verdict, error) {
 	return stored.try(s.subject, s.version, plan)
 }
 
-func (s *schemasCall) warn(v verdict) {
-	for _, warning := range v.warnings {
-		s.Warnf("%s", warning)
+// warn prints each warning once.
+func (p *proposal) warn(warnings ...string) {
+	for _, warning := range warnings {
+		if !slices.Contains(p.warnings, warning) {
+			p.warnings = append(p.warnings, warning)
+			p.Warnf("%s", warning)
+		}
 	}
 }
 
+// inTermsOfFiles rewords a registry's message about a missing import, since that knows only references.
+func inTermsOfFiles(message string) string {
+	if start, missing := strings.CutSuffix(message, schema.NoReference); missing {
+		return start + "no such file is beside the schema or in --import-path, and no --reference names it"
+	}
+	return message
+}
+
 func (s *schemasCall) register() error {
-	plan, err := s.plan(false)
+	p := s.propose()
+	found, err := p.store()
+	if err != nil && strings.HasSuffix(err.Error(), schema.NoReference) {
+		return errors.New(inTermsOfFiles(err.Error()))
+	}
 	if err != nil {
 		return err
 	}
-	local, _ := s.compareLocally(plan) // the registry decides, and reports its own failures
+
+	document := struct {
+		sr.SubjectSchema
+		Warnings []string `json:"warnings,omitempty"`
+	}{found, p.warnings}
+	return s.print(document, "Version %d of subject %s has id %d.\n", found.Version, found.Subject, found.ID)
+}
+
+// store registers the new imports, and then the schema.
+func (p *proposal) store() (found sr.SubjectSchema, err error) {
+	plan, err := p.plan()
+	if err != nil {
+		return found, err
+	}
+	local, _ := p.compareLocally(plan) // the registry decides, and reports its own failures
 
 	if len(plan.Unregistered) > 0 {
 		// The imports would stay behind when the schema is rejected. Another registry may have other rules.
-		if len(local.problems) > 0 && s.isBarnabas() {
-			return fmt.Errorf("nothing was registered, because the schema is invalid or incompatible with subject %s:\n  %s",
-				s.subject, strings.Join(local.problems, "\n  "))
+		if len(local.problems) > 0 && p.isBarnabas() {
+			return found, fmt.Errorf("nothing was registered, because the schema is invalid or incompatible with subject %s:\n  %s",
+				p.subject, strings.Join(local.problems, "\n  "))
 		}
-		if plan, err = s.plan(true); err != nil {
-			return err
+		creating := p.importer
+		creating.Create = true
+		if plan, err = creating.Plan(p.ctx, p.subject, p.source); err != nil {
+			return found, err
 		}
 	}
 
-	if _, err := s.registry.RegisterSchema(s.ctx, s.subject, plan.Schema, -1, -1); err != nil {
-		return err
+	if _, err := p.registry.RegisterSchema(p.ctx, p.subject, plan.Schema, -1, -1); err != nil {
+		return found, err
 	}
-	found, err := s.registry.LookupSchema(s.ctx, s.subject, plan.Schema)
-	if err != nil {
-		return err
+	if found, err = p.registry.LookupSchema(p.ctx, p.subject, plan.Schema); err != nil {
+		return found, err
 	}
 
-	s.warn(local)
+	p.warn(local.warnings...)
+	if len(local.problems) > 0 {
+		p.warnOfRevert(plan)
+	}
 	if plan.FormerNames {
-		s.Warnf("version %d names its imports as Barnabas 0.7.0 did, and Python may not find them. "+
-			"A change to the schema, such as a new description, registers a version with the right names.", found.Version)
+		p.warn(fmt.Sprintf("version %d names its imports as Barnabas 0.7.0 did, and Python may not find them. "+
+			"A change to the schema, such as a new description, registers a version with the right names.", found.Version))
 	}
-	return s.print(found, "Version %d of subject %s has id %d.\n", found.Version, found.Subject, found.ID)
+	return found, nil
+}
+
+// warnOfRevert explains why an incompatible schema can be registered, if an earlier version has it.
+func (p *proposal) warnOfRevert(plan schema.Plan) {
+	found, err := p.registry.LookupSchema(p.ctx, p.subject, plan.Schema)
+	if err != nil {
+		return
+	}
+	if latest, err := p.registry.SchemaByVersion(p.ctx, p.subject, -1); err == nil && latest.Version > found.Version {
+		p.warn(fmt.Sprintf("version %d already has this schema. Registering it returns that version without a check, "+
+			"and version %d stays the latest.", found.Version, latest.Version))
+	}
 }
 
 func (s *schemasCall) isBarnabas() bool {
@@ -95,10 +163,19 @@ func (s *schemasCall) isBarnabas() bool {
 }
 
 func (s *schemasCall) check() error {
-	result, err := s.judge()
+	p := s.propose()
+	judged, err := p.judge()
 	if err != nil {
 		return err
 	}
+
+	for i, message := range judged.Messages {
+		judged.Messages[i] = inTermsOfFiles(message)
+	}
+	result := struct {
+		sr.CheckCompatibilityResult
+		Warnings []string `json:"warnings,omitempty"`
+	}{judged, p.warnings}
 
 	if !result.Is {
 		err = s.print(result, "The schema is incompatible with subject %s:\n  %s\n", s.subject, strings.Join(result.Messages, "\n  "))
@@ -111,8 +188,8 @@ func (s *schemasCall) check() error {
 }
 
 // judge prints the warnings, and returns the registry's verdict if that has all imports.
-func (s *schemasCall) judge() (sr.CheckCompatibilityResult, error) {
-	plan, err := s.plan(false)
+func (p *proposal) judge() (sr.CheckCompatibilityResult, error) {
+	plan, err := p.plan()
 	if _, invalid := errors.AsType[schema.InvalidFilesError](err); invalid {
 		return sr.CheckCompatibilityResult{Messages: []string{"Invalid schema: " + err.Error()}}, nil
 	}
@@ -122,23 +199,27 @@ func (s *schemasCall) judge() (sr.CheckCompatibilityResult, error) {
 
 	if len(plan.Unregistered) > 0 {
 		for _, imported := range plan.Unregistered {
-			fmt.Fprintf(s.Err, "The import %s is new or has changed, and is checked too.\n", imported.Subject)
+			fmt.Fprintf(p.Err, "The import %s is new or has changed, and is checked too.\n", imported.Subject)
 		}
-		local, err := s.compareLocally(plan)
-		s.warn(local)
+		local, err := p.compareLocally(plan)
+		p.warn(local.warnings...)
 		return sr.CheckCompatibilityResult{Is: len(local.problems) == 0, Messages: append([]string{}, local.problems...)}, err
 	}
 
 	const asRegistration = -2 // sr's number for the versions that the level selects
-	result, err := s.registry.CheckCompatibility(s.ctx, s.subject, cmp.Or(s.version, asRegistration), plan.Schema)
-	if err != nil || !result.Is {
+	result, err := p.registry.CheckCompatibility(p.ctx, p.subject, cmp.Or(p.version, asRegistration), plan.Schema)
+	if err != nil {
 		return result, err
 	}
-
-	local, err := s.compareLocally(plan)
-	if err != nil {
-		s.Warnf("cannot look for changes that are compatible but unsafe: %v", err)
+	if !result.Is {
+		p.warnOfRevert(plan)
+		return result, nil
 	}
-	s.warn(local)
+
+	local, err := p.compareLocally(plan)
+	if err != nil {
+		p.warn("cannot look for changes that are compatible but unsafe: " + err.Error())
+	}
+	p.warn(local.warnings...)
 	return result, nil
 }

@@ -144,7 +144,10 @@ func (s snapshot) change(decide func(*catalog.Request) error) error {
 }
 
 // verdict is what comparing schemas has found.
-type verdict struct{ problems, warnings []string }
+type verdict struct {
+	problems, warnings []string
+	incompatible       []string // the subjects that reject their schema
+}
 
 // try checks and adds the imports of a plan, and then checks its schema.
 func (s snapshot) try(subject string, version int, plan schema.Plan) (v verdict, err error) {
@@ -179,6 +182,9 @@ func (s snapshot) check(v *verdict, prefix string, next sr.SubjectSchema) error 
 
 	var warnings []string
 	problems, err := q.Check(subject, next.Version, submission(next.Schema))
+	if len(problems) > 0 {
+		v.incompatible = append(v.incompatible, next.Subject)
+	}
 	if isInvalid(err) {
 		problems = []string{err.Error()}
 	} else if err == nil && len(problems) == 0 {
@@ -189,7 +195,11 @@ func (s snapshot) check(v *verdict, prefix string, next sr.SubjectSchema) error 
 		v.problems = append(v.problems, prefix+problem)
 	}
 	for _, warning := range warnings {
-		v.warnings = append(v.warnings, prefix+warning)
+		// A change to an import is found again in each schema that uses it.
+		_, change, _ := strings.Cut(warning, ": ")
+		if !slices.ContainsFunc(v.warnings, func(earlier string) bool { return strings.HasSuffix(earlier, change) }) {
+			v.warnings = append(v.warnings, prefix+warning)
+		}
 	}
 	return err
 }

@@ -93,7 +93,7 @@ export const keyPreview = (data) =>
 /** @type {(data: Bytes) => Content} */
 export const payload = (data) => {
   if (!data?.text) return h("pre", {}, preview(data));
-  const { binary, truncated, size, format, schemaId, schema, problem, omitted, ambiguous } = data;
+  const { binary, truncated, size, format, schemaId, schema, problem, omitted, doubt, ambiguous } = data;
   const encoding = [format, schemaId && `schema ${schemaId}`].filter(Boolean).join(", ");
   const text = inStoredOrder(data.text);
   return [
@@ -101,6 +101,7 @@ export const payload = (data) => {
     truncated && muted(`Showing the beginning of ${bytes(size)}.`),
     problem && h("p.muted", {}, `Not decoded${encoding && ` (${encoding})`}: ${inStoredOrder(problem)}.`),
     omitted && h("p.muted", {}, `Decoded in part: ${inStoredOrder(omitted)}.`),
+    doubt && h("p.muted", {}, `The schema is uncertain: ${inStoredOrder(doubt)}.`),
     ambiguous && h("p.muted", {}, "It may begin with its length, as Barnabas 0.7.0 and earlier wrote Avro bytes."),
     schema ? h("details", {}, h("summary", {}, encoding), payload(schema)) : !problem && encoding && muted(encoding),
   ];

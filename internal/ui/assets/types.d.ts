@@ -81,6 +81,7 @@ type Bytes = {
   schema?: Bytes;
   problem?: string;
   omitted?: string;
+  doubt?: string;
   ambiguous?: boolean;
 } | null;
 

@@ -94,6 +94,43 @@ func TestConsoleWarnsOnceOfRecordsWithoutASchemaID(t *testing.T) {
 	}
 }
 
+func TestConsumeWarnsIfAnIDMayStandForAnotherSchema(t *testing.T) {
+	t.Parallel()
+	c, a := start(t, barnabastest.WithTopic("t", 1))
+	client := kafka(t, c.Addrs(), kgo.DefaultProduceTopic("t"))
+	must(t, client.ProduceSync(t.Context(), kgo.StringRecord("\x00\x00\x00\x00\x01\x2a")).FirstErr())
+
+	add := func(subject, field string) string {
+		return "POST /subjects/" + subject + `/versions {"schema":<` + field + `>} => {"id":1}` + "\n"
+	}
+	purge := func(subject string) string {
+		return "DELETE /subjects/" + subject + " => [1]\nDELETE /subjects/" + subject + "?permanent=true => [1]\n"
+	}
+	for _, step := range []struct{ change, path, field, warning string }{
+		{add("shop.Person", "age"), "", "age", ""},
+		{add(":.prod:t-value", "cents") + add(":.same:t-value", "cents"), "", "cents", ""},
+		{add(":.dev:t-value", "size"), "", "size", "the context .prod has that id too"},
+		{"", "/contexts/.prod", "cents", ""},
+		{add("t-value", "age"), "", "age", "the context .dev has that id too"},
+		{"", "/contexts/:.:", "age", ""},
+		{purge("t-value") + purge(":.prod:t-value") + purge(":.same:t-value"), "", "size", ".prod it may have been permanently deleted"},
+		{purge(":.dev:t-value"), "", "age", ".dev it may have been permanently deleted"},
+		{add("people-value", "age") + purge("shop.Person"), "", "age", "belongs to people-value, and not to t-value"},
+	} {
+		a.run(step.change)
+		out, problems, err := real.Try(t, patience, exec.Command(real.Binary(t),
+			"consume", "t", "--bootstrap-server", c.Addrs()[0], "--property", "schema.registry.url="+a.url+step.path))
+		must(t, err)
+
+		if want := `{"` + step.field + `":21}` + "\n"; out != want {
+			t.Errorf("%+v: printed %q, want %q", step, out, want)
+		}
+		if strings.Contains(problems, "Warning") != (step.warning != "") || !strings.Contains(problems, step.warning) {
+			t.Errorf("%+v: standard error = %q, want the warning %q", step, problems, step.warning)
+		}
+	}
+}
+
 func TestCommandsRegisterLocalImportsFirst(t *testing.T) {
 	t.Parallel()
 	c, a := start(t)

@@ -140,10 +140,19 @@ func TestCheckComparesEditedImportsAndWritesNothing(t *testing.T) {
 	m.edit("avro/common/money.avsc", `"int"`, fmt.Sprintf(decimal, 4))
 	m.schemas("check", ":.us:common.Money", "avro/common/money.avsc", true, "decimal(9,4) has another scale")
 	m.schemas("check", ":.us:a", "avro/orders/order.avsc", true, "decimal(9,4) has another scale")
+	m.schemas("check --output json", ":.us:a", "avro/orders/order.avsc", true, `"warnings":["import`)
 	m.schemas("register", ":.us:a", "avro/orders/order.avsc", true, "decimal(9,4) has another scale")
+
+	m.edit("json/orders/parts/id.json", "number", "integer")
+	m.schemas("check", ":.eu:j", "json/orders/order.json", false, "version 2 stays the latest")
+	m.schemas("register", ":.eu:j", "json/orders/order.json", true, "version 2 stays the latest")
+
+	m.edit("protobuf/shop/order.proto", "money.proto", "misspelled.proto")
+	m.schemas("check", "p", "protobuf/shop/order.proto", false, "misspelled.proto: no such file")
+	m.schemas("register", "p", "protobuf/shop/order.proto", false, "misspelled.proto: no such file")
 }
 
-func TestFilesOfOneNameInNeighboringDirectoriesGetASubjectEach(t *testing.T) {
+func TestFilesOfOneNameInNeighboringDirectoriesGetASubjectEachIfTheyConflict(t *testing.T) {
 	t.Parallel()
 	c, a := start(t)
 	m := newTeam(t, a, c.Addrs()[0])
@@ -164,6 +173,15 @@ func TestFilesOfOneNameInNeighboringDirectoriesGetASubjectEach(t *testing.T) {
 	})
 
 	m.edit("json/orders/id.json", `"string"`, `["string","null"]`)
+	m.schemas("register", "orders", "json/orders/order.json", true, "import id.json as version 2")
+
+	// ACLs name the usual subject, so a file keeps it wherever that is possible.
+	writeTree(t, m.root, map[string]string{
+		"json/carts/cart.json": `{"items":{"$ref":"id.json"}}`,
+		"json/carts/id.json":   `{"type":["string","null","integer"]}`,
+	})
+	m.schemas("register", "carts", "json/carts/cart.json", true, "import id.json as version 3")
+	m.edit("json/orders/id.json", `"string"`, `["string","null","array"]`)
 	m.schemas("register", "orders", "json/orders/order.json", true, "import orders/id.json as version 1")
 
 	writeTree(t, m.root, map[string]string{"json/id.json": `{}`})

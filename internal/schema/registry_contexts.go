@@ -1,0 +1,160 @@
+package schema
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sr"
+)
+
+// Each context counts its own ids, and a record does not name its context. The registry chooses one
+// by the topic's subject. This file finds out whether that choice may be wrong (invariant 7).
+
+// MayBeDeleted ends the error of Barnabas's registry for an id that a context may once have had.
+const MayBeDeleted = "it may have been permanently deleted"
+
+// splitSubject returns a subject's context as :.NAME:, or "" for the default one, and the rest.
+func splitSubject(subject string) (prefix, name string) {
+	prefix = InContextOf(subject, "")
+	return prefix, strings.TrimPrefix(subject, prefix)
+}
+
+// InContextOf returns the subject that a reference in a schema of the subject parent names.
+func InContextOf(parent, subject string) string {
+	if !strings.HasPrefix(parent, ":.") || strings.HasPrefix(subject, ":.") {
+		return subject
+	}
+	context, _, _ := strings.Cut(parent[1:], ":")
+	return ":" + context + ":" + subject
+}
+
+// addressContext returns :.NAME: if the registry's address ends in /contexts/NAME, or else "".
+func addressContext(client *sr.Client) string {
+	addresses, _ := client.OptValue(sr.URLs).([]string)
+	for _, address := range addresses {
+		if _, name, found := strings.Cut(address, "/contexts/"); found {
+			return ":." + strings.Trim(name, ":./") + ":"
+		}
+	}
+	return ""
+}
+
+// doubt returns why a record may have been written with another schema than the one found for its id, or "".
+func (r *Registry) doubt(ctx context.Context, key schemaKey, found sr.Schema) string {
+	if key.subject == "" || addressContext(r.client) != "" {
+		return ""
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
+	defer cancel()
+	reason, err := idOrigin{r.client, key, found}.doubt(sr.WithParams(ctx, sr.ShowDeleted))
+
+	switch {
+	case err != nil:
+		return fmt.Sprintf("the context of schema %d could not be confirmed: %v", key.id, explain(err))
+	case reason != "":
+		return reason + ". To choose a context, end " + URLProperty + " in /contexts/.NAME, or in /contexts/:.: for the default one"
+	}
+	return ""
+}
+
+// idOrigin asks a registry where an id may come from.
+type idOrigin struct {
+	client *sr.Client
+	schemaKey
+	found sr.Schema
+}
+
+// unlessRejected drops the error of a registry that lacks a resource, or hides it from this user.
+func unlessRejected(err error) error {
+	if response, ok := errors.AsType[*sr.ResponseError](err); ok && response.StatusCode < http.StatusInternalServerError {
+		return nil
+	}
+	return err
+}
+
+// holders returns the subjects that have the id, in the context that hint selects.
+func (o idOrigin) holders(ctx context.Context, hint string) (subjects []string, err error) {
+	path := fmt.Sprintf("/schemas/ids/%d/subjects", o.id)
+	err = o.client.Do(sr.WithParams(ctx, sr.Subject(hint)), http.MethodGet, path, nil, &subjects)
+	return subjects, err
+}
+
+func (o idOrigin) doubt(ctx context.Context) (string, error) {
+	holders, err := o.holders(ctx, o.subject)
+	if len(holders) == 0 {
+		return "", unlessRejected(err)
+	}
+	chosen, _ := splitSubject(holders[0])
+	held := slices.Contains(holders, chosen+o.subject)
+
+	// A subject that is named after a record may serve any topic, unlike another topic's.
+	isShared := func(s string) bool { return !strings.HasSuffix(s, "-key") && !strings.HasSuffix(s, "-value") }
+	if !held && !slices.ContainsFunc(holders, isShared) {
+		return fmt.Sprintf("schema %d belongs to %s, and not to %s", o.id, holders[0], o.subject), nil
+	}
+
+	contexts, err := o.contexts(ctx, held && chosen == "")
+	if err != nil {
+		return "", unlessRejected(err)
+	}
+	for _, other := range contexts {
+		if other == chosen {
+			continue
+		}
+		if rival, err := o.rivalIn(ctx, other, held); rival != "" || err != nil {
+			return fmt.Sprintf("schema %d is taken from %s, but %s", o.id, contextName(chosen), rival), err
+		}
+	}
+	return "", nil
+}
+
+func contextName(prefix string) string {
+	if prefix == "" {
+		return "the default context"
+	}
+	return "the context " + strings.Trim(prefix, ":")
+}
+
+// contexts returns the prefixes of all contexts, or of those that have the subject.
+func (o idOrigin) contexts(ctx context.Context, withSubject bool) (prefixes []string, err error) {
+	if withSubject {
+		subjects, err := o.client.Subjects(sr.WithParams(ctx, sr.SubjectPrefix(":*:"+o.subject)))
+		for _, subject := range subjects {
+			if prefix, name := splitSubject(subject); name == o.subject {
+				prefixes = append(prefixes, prefix)
+			}
+		}
+		return prefixes, err
+	}
+
+	var names []string
+	err = o.client.Do(ctx, http.MethodGet, "/contexts", nil, &names)
+	for _, name := range names {
+		prefixes = append(prefixes, strings.TrimPrefix(":"+name+":", ":.:"))
+	}
+	return prefixes, err
+}
+
+// rivalIn describes another context's claim to the id, or returns "". If the chosen context has
+// the id under the topic's subject (held), the other subjects have no claim.
+func (o idOrigin) rivalIn(ctx context.Context, prefix string, held bool) (string, error) {
+	holders, err := o.holders(ctx, prefix)
+	if response, ok := errors.AsType[*sr.ResponseError](err); ok && strings.HasSuffix(response.Message, MayBeDeleted) {
+		return fmt.Sprintf("in %s %s", contextName(prefix), MayBeDeleted), nil
+	}
+	if err != nil || (held && !slices.Contains(holders, prefix+o.subject)) {
+		return "", unlessRejected(err)
+	}
+
+	// References of one name may lead to different schemas in two contexts.
+	rival, err := o.client.SchemaByID(sr.WithParams(ctx, sr.Subject(prefix)), o.id)
+	if err != nil || (rival.Schema == o.found.Schema && len(rival.References) == 0) {
+		return "", err
+	}
+	return contextName(prefix) + " has that id too", nil
+}
