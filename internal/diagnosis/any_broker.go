@@ -23,9 +23,21 @@ func (a AnyBroker) Request(ctx context.Context, request kmsg.Request) (kmsg.Resp
 	}
 
 	for _, broker := range a.Client.DiscoveredBrokers() {
-		if response, err := broker.Request(ctx, request); err == nil {
+		if response, err := requestTwice(ctx, broker, request); err == nil {
 			return response, nil
 		}
 	}
 	return nil, err
+}
+
+// requestTwice retries once, unless the broker cannot be dialed. A connection may be from before a restart,
+// and closes when another request on it is canceled. More retries would delay every report of an outage.
+func requestTwice(ctx context.Context, broker *kgo.Broker, request kmsg.Request) (kmsg.Response, error) {
+	response, err := broker.Request(ctx, request)
+	failure, isOfNetwork := errors.AsType[*net.OpError](err)
+	isUnreachable := isOfNetwork && failure.Op == "dial"
+	if err == nil || isUnreachable {
+		return response, err
+	}
+	return broker.Request(ctx, request)
 }

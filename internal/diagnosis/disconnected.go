@@ -33,6 +33,31 @@ func (b *Broker) checkWhileDisconnected(ctx context.Context) ([]problem.Problem,
 	return problems, nil
 }
 
+func (b *Broker) lacksQuorum() bool {
+	if b.Quorum == nil || b.ZooKeeper.Connected() {
+		return false
+	}
+	return b.Voters == nil || b.Voters.Waiting() != ""
+}
+
+// hiddenQuorumOutage judges the quorum for a caller that may not describe it. One broker that
+// lacks the quorum may only be cut off, so all that respond must agree.
+func hiddenQuorumOutage(nodes []Node, lists []listResponse) []Finding {
+	isDenied := false
+	for i, list := range lists {
+		if nodes[i].Responds && !list.LacksQuorum {
+			return nil
+		}
+		isDenied = isDenied || list.ClusterDenied
+	}
+	if !isDenied {
+		return nil
+	}
+
+	outage := quorumUnavailable.New(problem.Cluster(), "the metadata quorum is unavailable", askAdministrator)
+	return []Finding{{Problem: outage, Hidden: true}}
+}
+
 // silentPeers returns the brokers that were down when the metadata last changed, or do not respond now.
 func (b *Broker) silentPeers(ctx context.Context) (ids []int32) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)

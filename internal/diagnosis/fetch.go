@@ -60,6 +60,9 @@ func FetchWithin(ctx context.Context, k *kgo.Client, timeout time.Duration) (*Re
 		derived := derive(ctx, k, r, timeout, controllerListed)
 		r.Findings = append(r.Findings, newFindings(derived, silenced)...)
 	}
+	if r.QuorumOutage() == "" {
+		r.Findings = append(r.Findings, hiddenQuorumOutage(r.Nodes, lists)...)
+	}
 	r.Findings = merge(r.Findings)
 	r.attribute(ctx, k, timeout)
 	return r, ctx.Err()

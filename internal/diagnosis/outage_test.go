@@ -55,3 +55,14 @@ func TestAdviceOnFullDisksWorksWithoutTheQuorum(t *testing.T) {
 		t.Errorf("no disk is full, but the advice is %q", got)
 	}
 }
+
+func TestACallerWithoutDescribeLearnsOfAnOutageOfTheQuorum(t *testing.T) {
+	nodes := []Node{{ID: 1, Responds: true}, {ID: 2, Responds: true}, {ID: 3}}
+	for _, bothLackIt := range []bool{false, true} {
+		lists := []listResponse{{ClusterDenied: true, LacksQuorum: true}, {ClusterDenied: true, LacksQuorum: bothLackIt}, {}}
+		r := Report{Findings: hiddenQuorumOutage(nodes, lists)}
+		if got := r.State() == "unavailable"; got != bothLackIt {
+			t.Errorf("unavailable = %t, want %t, for %+v", got, bothLackIt, lists)
+		}
+	}
+}

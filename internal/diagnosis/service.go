@@ -37,6 +37,8 @@ type listResponse struct {
 	HidesTopics *bool `json:"hides_topics,omitempty"`
 	// ClusterDenied means that the caller lacks Describe on the cluster. It is never set before 0.8.0.
 	ClusterDenied bool `json:"cluster_denied,omitempty"`
+	// LacksQuorum means that this broker knows no leader of the quorum. It is for a caller that may not describe that.
+	LacksQuorum bool `json:"lacks_quorum,omitempty"`
 }
 
 const (
@@ -140,6 +142,7 @@ func (s *Service) serve(ctx context.Context, caller command.Caller, in listReque
 	out.Findings = merge(out.Findings) // hidden ones have become equal
 	out.Silenced = view.silences(s.silenced())
 	out.ClusterDenied = !view.mayDescribe(problem.Cluster())
+	out.LacksQuorum = s.b.lacksQuorum()
 	if !out.ClusterDenied {
 		out.HidesTopics = new(len(view.hiddenTopics) > 0)
 	}

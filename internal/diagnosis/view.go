@@ -49,12 +49,14 @@ func topicOfSubject(subject string) string {
 	return strings.TrimSuffix(subject, "-value")
 }
 
+var askAdministrator = problem.Remedy{Text: "Ask an administrator, who can see the cause and the remedy."}
+
 func (v view) of(f Finding) Finding {
 	if !v.mayDescribe(f.Resource) {
 		f.Hidden = true
 		f.Resource.Name = ""
 		f.Cause = fmt.Sprintf("a %s that this principal may not describe has the problem %s", f.Resource.Kind, f.Code)
-		f.Remedy = problem.Remedy{Text: "Ask an administrator, who can see the cause and the remedy."}
+		f.Remedy = askAdministrator
 		return f
 	}
 	// The text of these codes quotes no error, so a word in it that equals a topic's name is a coincidence.

@@ -46,10 +46,21 @@ func (g *groupRow) sortKey(column string) (int64, string) {
 
 // getGroups describes only the groups of one page, unless the selection depends on it.
 func getGroups(r *request) (any, error) {
-	listed, warning := r.admin.ListGroups(r.ctx)
+	// Without a quorum, the client would retry for as long as it may.
+	listing, cancel := r.detail()
+	defer cancel()
+	listed, warning := r.admin.ListGroups(listing.ctx)
 	if warning != nil && !cli.PartialFailure(warning) {
 		return nil, warning
 	}
+
+	// The broker that is missing from the list would also hold up the groups' offsets.
+	if warning != nil {
+		brief, cancel := r.detail()
+		defer cancel()
+		r = brief
+	}
+
 	var rows []*groupRow
 	add := func(kind string, names []string) {
 		for _, name := range names {
@@ -108,7 +119,9 @@ func (r *request) summarize(rows []*groupRow, topic string) error {
 			topics[p.Topic] = true
 		}
 		row.State, row.Members, row.Topics, row.Lag = g.State, len(g.Members), array(slices.Sorted(maps.Keys(topics))), groups.Backlog(g.Rows)
-		row.LagSeconds = groups.LagSeconds(r.ctx, r.kafka, g.Rows)
+		if len(g.Rows) > 0 { // a group that crashes before its first commit has none
+			row.LagSeconds = groups.LagSeconds(r.ctx, r.kafka, g.Rows)
+		}
 		if topic == "" && g.Exists() {
 			row.Lag = *g.TotalBacklog
 		}
