@@ -26,6 +26,15 @@ func (b *Broker) LooksLikeBroker(c *Conn, clientID string) bool {
 	return brokerClientID().MatchString(clientID) && b.MayBeBroker(c)
 }
 
+// allowsConsumer checks Read on a group for a join, heartbeat or commit, and notes who uses the group.
+func (b *Broker) allowsConsumer(q *Request, group string) bool {
+	if !b.allows(q, acl.Read, acl.Group, group) {
+		return false
+	}
+	q.Client.UseGroup(group, q.Received)
+	return true
+}
+
 func (q *Request) noteDenial(op acl.Operation, t acl.ResourceType, name string) {
 	kind := command.Resource(strings.ToLower(t.String()))
 	if t == acl.TransactionalID {

@@ -34,7 +34,7 @@ func handleConsumerGroupHeartbeat(b *Broker, q *Request) {
 		fail(code)
 		return
 	}
-	if !b.allows(q, acl.Read, acl.Group, in.Group) {
+	if !b.allowsConsumer(q, in.Group) {
 		fail(wire.GroupAuthorizationFailed)
 		return
 	}

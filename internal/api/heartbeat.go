@@ -30,7 +30,7 @@ func handleHeartbeat(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
-	if !b.allows(q, acl.Read, acl.Group, in.Group) {
+	if !b.allowsConsumer(q, in.Group) {
 		q.Reply(&kmsg.HeartbeatResponse{ErrorCode: int16(wire.GroupAuthorizationFailed)})
 		return
 	}

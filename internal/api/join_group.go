@@ -37,7 +37,7 @@ func handleJoinGroup(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
-	if !b.allows(q, acl.Read, acl.Group, in.Group) {
+	if !b.allowsConsumer(q, in.Group) {
 		q.Reply(groups.JoinError("", wire.GroupAuthorizationFailed))
 		return
 	}

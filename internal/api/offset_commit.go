@@ -45,7 +45,7 @@ func handleOffsetCommit(b *Broker, q *Request) {
 		return
 	}
 	denied := wire.None
-	if !b.allows(q, acl.Read, acl.Group, in.Group) {
+	if !b.allowsConsumer(q, in.Group) {
 		denied = wire.GroupAuthorizationFailed
 	}
 	if q.Version == 0 {

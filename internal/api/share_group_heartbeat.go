@@ -33,7 +33,7 @@ func handleShareGroupHeartbeat(b *Broker, q *Request) {
 		fail(code)
 		return
 	}
-	if !b.allows(q, acl.Read, acl.Group, in.GroupID) {
+	if !b.allowsConsumer(q, in.GroupID) {
 		fail(wire.GroupAuthorizationFailed)
 		return
 	}

@@ -70,7 +70,7 @@ func (b *Broker) checkStreamsHeartbeat(q *Request, in *kmsg.StreamsGroupHeartbea
 	if rejected := b.streamsProtocol(in.MemberEpoch == 0); rejected != nil {
 		return rejected
 	}
-	if !b.allows(q, acl.Read, acl.Group, in.Group) {
+	if !b.allowsConsumer(q, in.Group) {
 		return reject(wire.GroupAuthorizationFailed, "")
 	}
 	if in.Topology == nil {

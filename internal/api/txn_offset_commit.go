@@ -39,7 +39,7 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	denied := wire.None
 	if !b.allows(q, acl.Write, acl.TransactionalID, in.TransactionalID) {
 		denied = wire.TransactionalIDAuthorizationFailed
-	} else if !b.allows(q, acl.Read, acl.Group, in.Group) {
+	} else if !b.allowsConsumer(q, in.Group) {
 		denied = wire.GroupAuthorizationFailed
 	} else if b.Partitions.AwaitsTopics() {
 		denied = wire.CoordinatorLoadInProgress

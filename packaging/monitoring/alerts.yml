@@ -330,6 +330,7 @@ groups:
           runbook: docs/operate/monitoring.md#barnabasconsumergroupstalled
 
       # The second term bridges the pauses of a consumer that is restarted every five minutes, and never commits.
+      # The fourth keeps the alert until a first commit: a consumer that hangs leaves its group, which then has no series.
       # A stalled group has its alert. An inhibition would not do: this alert ends later, and would then notify.
       - alert: BarnabasConsumerGroupLagGrowing
         expr: >-
@@ -337,7 +338,11 @@ groups:
             or (max_over_time(group:barnabas_consumer_uncommitted_growing_lag_seconds{job="barnabas"}[5m])
               and max_over_time(group:barnabas_consumer_uncommitted_growing_lag_seconds{job="barnabas"}[6m] offset 7m))
             or (max_over_time(group:barnabas_consumer_growing_lag_seconds{job="barnabas"}[5m])
-              and on (job, group, topic) ALERTS{alertname="BarnabasConsumerGroupLagGrowing", alertstate="firing"}))
+              and on (job, group, topic) ALERTS{alertname="BarnabasConsumerGroupLagGrowing", alertstate="firing"})
+            or (max_over_time(group:barnabas_consumer_uncommitted_growing_lag_seconds{job="barnabas"}[3h])
+              and on (job, group, topic) ALERTS{alertname="BarnabasConsumerGroupLagGrowing", alertstate="firing"}
+              unless on (job, group, topic) barnabas_consumer_group_max_partition_lag{job="barnabas"}
+              unless group:barnabas_consumer_lag_seconds{job="barnabas"} <= 90))
           unless on (job, group, topic) ALERTS{alertname="BarnabasConsumerGroupStalled", alertstate="firing"}
         for: 6m
         labels:

@@ -33,6 +33,8 @@ type Explanation struct {
 	// LagSeconds is nil if it is unknown.
 	LagSeconds *float64 `json:"lagSeconds"`
 	IsShare    bool     `json:"-"`
+	// Consumers is empty for a group that keeps up.
+	Consumers []Consumer `json:"consumers,omitempty"`
 }
 
 // Reason is one cause, for the whole group or for some partitions of a topic.

@@ -122,7 +122,7 @@ func describeStuck(movements []movement, lag int64, elapsed time.Duration) strin
 
 func describeOwner(row Row) string {
 	if row.Consumer == "" {
-		return "The consumer assigns its own partitions, so the brokers cannot name it."
+		return "The consumer assigns its own partitions, so it is no member."
 	}
 	if row.Host == "" {
 		return fmt.Sprintf("The owner is %s.", row.Consumer)

@@ -15,6 +15,8 @@ const (
 	buckets      = 7
 	// maxFailures is how many different failures a client keeps.
 	maxFailures = 6
+	// maxGroups is how many groups a client keeps.
+	maxGroups = 32
 )
 
 // Kind is a kind of failure.
@@ -46,8 +48,8 @@ type Totals struct {
 	FailedLogins    int64 `json:"failed_logins"`
 }
 
-// Client is an entry of the Table. A nil Client ignores Deny and Reject, for the requests that a
-// broker sends to itself.
+// Client is an entry of the Table. A nil Client ignores Deny, Reject and UseGroup, for the requests
+// that a broker sends to itself.
 type Client struct {
 	table     *Table
 	id        Identity
@@ -65,7 +67,8 @@ type Client struct {
 		traffic        [buckets]bucket
 		totals         Totals
 		throttledUntil time.Time
-		failures       []failure // the latest last
+		failures       []failure  // the latest last
+		groups         []groupUse // the latest last
 	}
 }
 
@@ -77,6 +80,37 @@ type bucket struct {
 type failure struct {
 	Cause
 	last time.Time
+}
+
+type groupUse struct {
+	group string
+	last  time.Time
+}
+
+// UseGroup notes a join, heartbeat or commit. A coordinator knows no principals, and forgets a member that leaves.
+func (c *Client) UseGroup(group string, now time.Time) {
+	if c == nil || len(group) > maxText {
+		return
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	groups := slices.DeleteFunc(c.mu.groups, func(use groupUse) bool { return use.group == group })
+	if len(groups) == maxGroups {
+		groups = slices.Delete(groups, 0, 1)
+	}
+	c.mu.groups = append(groups, groupUse{group, now})
+}
+
+func (c *Client) lastUse(group string) (last time.Time, found bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, use := range c.mu.groups {
+		if use.group == group {
+			return use.last, true
+		}
+	}
+	return time.Time{}, false
 }
 
 // SetSoftware notes the library that the client has named in ApiVersions.

@@ -10,7 +10,7 @@
 // Invariants:
 //  1. Memory is bounded: an entry for each connection, and a fixed number of recent ones, each
 //     with strings of a limited length. Unauthenticated clients displace only each other.
-//  2. A report names only resources that its caller may describe.
+//  2. A report names, and is selected by, only resources that its caller may describe.
 //  3. A failed login names only a user that exists, since people type passwords there.
 //  4. Metrics get totals, and none of a client's strings.
 package clients

@@ -21,6 +21,8 @@ var _ = command.Define[Selection](command.Spec{
 type Selection struct {
 	// Failing leaves out the clients without Failures.
 	Failing bool `json:"failing,omitempty"`
+	// Group leaves out the clients that have not used this group. IdleMs then counts from their last use of it.
+	Group string `json:"group,omitempty"`
 }
 
 // Report describes a client. It has ages in place of times, so that clocks need not agree.
@@ -53,6 +55,10 @@ func (t *Table) Handle(handlers command.Handlers) {
 }
 
 func (t *Table) list(caller command.Caller, in Selection, now time.Time) []Report {
+	if in.Group != "" && !caller.MayDescribe(command.Group, in.Group) {
+		return []Report{}
+	}
+
 	t.mu.Lock()
 	t.expireLocked(now)
 	connections := make(map[*Client]int, len(t.mu.clients))
@@ -67,6 +73,14 @@ func (t *Table) list(caller command.Caller, in Selection, now time.Time) []Repor
 		if in.Failing && len(r.Failures) == 0 {
 			continue
 		}
+		if in.Group != "" {
+			last, found := c.lastUse(in.Group)
+			if !found {
+				continue
+			}
+			r.IdleMs = max(0, now.Sub(last)).Milliseconds()
+		}
+
 		r.Connections = n
 		for i, f := range r.Failures {
 			if f.Resource != "" && !caller.MayDescribe(f.ResourceType, f.Resource) {

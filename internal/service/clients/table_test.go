@@ -95,3 +95,22 @@ func BenchmarkCount(b *testing.B) {
 		c.Count(100, 50, now)
 	}
 }
+
+func TestAGroupSelectsItsRecentClientsIfTheCallerMayDescribeIt(t *testing.T) {
+	var table Table
+	table.Connect(Identity{ClientID: "bystander"}, epoch)
+	c := table.Connect(Identity{ClientID: "consumer"}, epoch)
+	c.Count(1, 1, epoch)
+	for i := range maxGroups {
+		c.UseGroup(fmt.Sprint("group-", i), epoch)
+	}
+	c.UseGroup("group-0", epoch)
+	c.UseGroup("secret", epoch)
+	table.Disconnect(c, epoch)
+
+	for group, want := range map[string]int{"group-0": 1, "group-1": 0, "group-2": 1, "secret": 0} {
+		if got := table.list(viewer, Selection{Group: group}, epoch.Add(time.Minute)); len(got) != want {
+			t.Errorf("clients of %s = %+v, want %d", group, got, want)
+		}
+	}
+}

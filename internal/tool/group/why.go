@@ -137,18 +137,23 @@ func explainLag(c *cli.Call) error {
 	return nil
 }
 
-// whyMissing explains a group that the brokers do not know. A consumer that is denied never creates its group.
+// whyMissing explains a group that the brokers do not know. A consumer that is denied never creates its
+// group, and the group of one that never commits expires within minutes of its leaving.
 func whyMissing(c *cli.Call, k *kgo.Client, name string) string {
-	denials := groups.ClientReasons(c.Context, k, groups.Report{Group: name})
-	if len(denials) == 0 {
-		return unknownGroup(c, cluster{kadm.NewClient(k), k}, name)
+	missing := groups.Report{Group: name}
+	if denials := groups.ClientReasons(c.Context, k, missing); len(denials) > 0 {
+		lines := []string{fmt.Sprintf("No consumer has joined group '%s', and the ACLs deny access to it.", name)}
+		for _, denial := range denials {
+			lines = append(lines, denial.Text)
+		}
+		return strings.Join(lines, "\n")
 	}
 
-	lines := []string{fmt.Sprintf("No consumer has joined group '%s', and the ACLs deny access to it.", name)}
-	for _, denial := range denials {
-		lines = append(lines, denial.Text)
+	if consumers := groups.Consumers(c.Context, k, missing); len(consumers) > 0 {
+		return fmt.Sprintf("Consumer group '%s' does not exist. %s\nUnless it was deleted, its consumers left without a commit. "+
+			"Read their logs: they may crash or hang on their first record.", name, groups.NameConsumers(consumers))
 	}
-	return strings.Join(lines, "\n")
+	return unknownGroup(c, cluster{kadm.NewClient(k), k}, name)
 }
 
 // warnOfFullDisks names a cause that the group's offsets cannot tell from a consumer that hangs.

@@ -69,7 +69,7 @@ func TestAGroupThatLeavesBeforeItsFirstCommitHasALag(t *testing.T) {
 	u.CreateTopic("orders", 1)
 	u.Produce("orders", "a", "b")
 
-	consumer := u.Client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+	consumer := u.Client(kgo.ClientID("invoices"), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 	fixture.Check(t, consumer.PollRecords(u.Context(), 1).Err())
 	consumer.Close()
 
@@ -77,5 +77,9 @@ func TestAGroupThatLeavesBeforeItsFirstCommitHasALag(t *testing.T) {
 		`barnabas_consumer_group_members{group="billing"}`:                        0,
 		`barnabas_consumer_group_lagging_records{group="billing",topic="orders"}`: 2,
 	})
-	fixture.Contains(t, u.Run("why --group billing"), "on their first record")
+
+	const named = "last used by User:ANONYMOUS (client invoices on "
+	fixture.Contains(t, u.Run("why --group billing"), "on their first record", named)
+	u.Run("consumer-groups --delete --group billing")
+	u.Fails("why --group billing", named)
 }

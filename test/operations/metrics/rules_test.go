@@ -33,7 +33,7 @@ type story struct {
 	absent     func(second int) bool           // the group has no member
 	replays    bool                            // at the onset, it goes back to records from before the brokers started
 	share      bool
-	commitless bool     // it has no commit, and so no lag in records
+	commitless bool     // until it consumes, it has no commit, and so no lag in records
 	visits     []int    // if set, a member joins only for a moment, so many seconds after the onset
 	alerts     []string // that fire within ten minutes, and stay
 	passing    []string // alerts that fire, and have ended by the end of the story
@@ -69,19 +69,23 @@ func stories() map[string]story {
 		}
 		return 45
 	}
+	repaired := func(second, _ int) int { return from(0, 1000)(second - 300) }
 
 	return map[string]story{
-		"hung":                {consumes: everywhere(from(1000, 0)), alerts: []string{stalled}},
-		"first-record":        {consumes: everywhere(from(0, 0)), commitless: true, alerts: []string{growing}},
-		"crash-loop":          {absent: always, commitless: true, visits: backoff, alerts: []string{growing}},
-		"crashed":             {absent: during(storyEnd), alerts: []string{stalled}},
-		"one-partition-stuck": {consumes: oneStuck, alerts: []string{growing}},
-		"30-times-too-slow":   {consumes: everywhere(from(1000, 1)), alerts: []string{growing}},
-		"no-workers":          {share: true, absent: during(storyEnd), alerts: []string{"BarnabasShareGroupLagGrowing"}},
+		"hung":                 {consumes: everywhere(from(1000, 0)), alerts: []string{stalled}},
+		"first-record":         {consumes: everywhere(from(0, 0)), commitless: true, alerts: []string{growing}},
+		"crash-loop":           {absent: always, commitless: true, visits: backoff, alerts: []string{growing}},
+		"hung-on-first-record": {absent: always, commitless: true, visits: []int{-200, -100, 0, 100, 200, 300}, alerts: []string{growing}},
+		"crashed":              {absent: during(storyEnd), alerts: []string{stalled}},
+		"one-partition-stuck":  {consumes: oneStuck, alerts: []string{growing}},
+		"30-times-too-slow":    {consumes: everywhere(from(1000, 1)), alerts: []string{growing}},
+		"no-workers":           {share: true, absent: during(storyEnd), alerts: []string{"BarnabasShareGroupLagGrowing"}},
 
 		// Neither raises a second alert while it catches up.
 		"hung-for-a-while":     {consumes: hangsForAWhile, passing: []string{stalled}},
 		"between-nightly-runs": {absent: during(600), consumes: hangsForAWhile, passing: []string{stalled}},
+
+		"repaired": {consumes: repaired, commitless: true, passing: []string{growing}},
 
 		"console-consumer-42": {consumes: everywhere(from(0, 0)), commitless: true},
 
@@ -135,6 +139,9 @@ func (s story) advance(p *modelPartition, second, index int, random *rand.Rand) 
 	}
 }
 
+// noSample is the value of a gauge that the broker leaves out.
+const noSample = -1
+
 func (s story) gauges(partitions []modelPartition, second int) map[string]int {
 	g := map[string]int{"lagging_records": 0, "members": 1}
 	if s.isAbsent(second) {
@@ -150,8 +157,8 @@ func (s story) gauges(partitions []modelPartition, second int) map[string]int {
 			g["lagging_records"] += len(p.waiting)
 		}
 	}
-	if s.commitless {
-		delete(g, "max_partition_lag")
+	if s.commitless && g["committed_offsets"] == 0 {
+		g["max_partition_lag"] = noSample
 	}
 	return g
 }
@@ -184,7 +191,7 @@ func (s story) record(r recording, group string, interval int, random *rand.Rand
 		for name, value := range s.gauges(partitions, second) {
 			for node := range 3 {
 				var sample any = "stale"
-				if coordinates := second/tenure%3 == node && second%tenure >= interval; coordinates && s.hasSeries(second) {
+				if coordinates := second/tenure%3 == node && second%tenure >= interval; coordinates && s.hasSeries(second) && value != noSample {
 					sample = value
 				}
 				r.add(prefix+name, node, fmt.Sprintf(`group=%q, topic="t"`, group), sample)
