@@ -12,6 +12,7 @@ var _ = register(API{
 	Key: 67, Name: "AllocateProducerIds", Min: 0, Max: 0, MaxFrame: 64 << 10, Expansion: 4,
 	Versions: []string{"a block of producer ids for a broker (KIP-730)"},
 	Access:   onCluster(acl.ClusterAction, denyAllocateProducerIDs),
+	Audit:    auditedUnlessRoutine(auditAllocateProducerIDs),
 	Handle:   handleAllocateProducerIDs,
 })
 

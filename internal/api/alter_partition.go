@@ -17,6 +17,7 @@ var _ = register(API{
 		"the epochs of the brokers in the ISR (KIP-903)",
 	},
 	Access: onCluster(acl.ClusterAction, denyAlterPartition),
+	Audit:  auditedUnlessRoutine(auditAlterPartition),
 	Handle: handleAlterPartition,
 })
 

@@ -79,6 +79,8 @@ const (
 	maxChanges    = 20_000
 	maxValueBytes = 2 << 20
 	valueOverhead = 32
+
+	maxBriefValueBytes = 8 << 10
 )
 
 // trail collects the changes that one request asks for, and what became of them.
@@ -91,6 +93,7 @@ type trail struct {
 	code         wire.Code // of the whole response
 	hasCode      bool      // the response has such a code, even if it is None
 	closed       wire.Code // stands in for the response, if there is none
+	sampling     sampling
 
 	changes    []*change
 	byResource map[[2]string]*change
@@ -111,7 +114,6 @@ type change struct {
 	values     []audit.Value
 	succeeded  bool      // for some part of the resource
 	code       wire.Code // the most telling error
-	suppressed int
 }
 
 // of returns the change of a resource, which is the same for each call.
@@ -145,10 +147,15 @@ func (t *trail) topic(name string) *change { return t.of("topic", name) }
 func (t *trail) group(name string) *change { return t.of("group", name) }
 
 func (c *change) set(name string, value any) {
-	if c.trail.valueBytes >= maxValueBytes {
+	limit := maxValueBytes
+	if c.trail.sampling.brief {
+		limit = maxBriefValueBytes
+	}
+	if c.trail.valueBytes >= limit {
 		c.trail.omitted++
 		return
 	}
+
 	text := fmt.Sprint(value)
 	c.trail.valueBytes += valueOverhead + len(name) + len(text)
 	c.values = append(c.values, audit.Value{Name: name, Text: text})
@@ -198,7 +205,7 @@ func (t *trail) record() {
 	for i, c := range t.changes {
 		e := audit.Event{
 			Actor: t.actor, Action: t.action, ResourceType: c.kind, Resource: c.name,
-			Values: c.values, Suppressed: c.suppressed,
+			Values: c.values,
 		}
 		code := cmp.Or(t.closed, t.code, c.code)
 		e.Outcome = outcomeOf(code)
@@ -215,6 +222,9 @@ func (t *trail) record() {
 			e.Values = append(e.Values, audit.Value{Name: "validate_only", Text: "true"})
 		case isMixed && e.Outcome != audit.Unknown:
 			e.Outcome = audit.Partial
+		}
+		if i == 0 {
+			e.Suppressed = t.sampling.suppressed
 		}
 		if i == 0 && t.omitted > 0 {
 			e.Values = append(e.Values, audit.Value{Name: "omitted", Text: fmt.Sprint(t.omitted)})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -28,13 +29,16 @@ func (b *Broker) auditCommand(q *Request, spec *command.Spec, request, response 
 		return
 	}
 
-	// Backups and links send their steps every few seconds.
-	isRoutine := spec.Access == command.ClusterAction && b.LooksLikeBroker(q.Conn, q.ClientID)
-	if isRoutine {
-		if suppressed, due := b.Audit.Repeated(fmt.Sprint(q.Conn.ID, " ", spec.Name), 1); due {
-			t.another("cluster", "").suppressed = suppressed
-			t.record()
-		}
+	due := true
+	switch {
+	case slices.Contains(RoutineCommands, spec.Name):
+		t.sampling, due = b.sampleRoutine(q, spec.Name)
+	case spec.Access == command.ClusterAction && b.LooksLikeBroker(q.Conn, q.ClientID):
+		// A broker retries a step until every other has done it. Only exact repeats are left out.
+		key := fmt.Sprintf("%d %s %d %s", q.Conn.ID, spec.Name, code, request)
+		t.sampling.suppressed, due = b.Audit.Repeated(key, repeatsPerConnection)
+	}
+	if !due {
 		return
 	}
 

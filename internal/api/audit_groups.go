@@ -36,7 +36,7 @@ func auditOffsetCommit(t *trail, in *kmsg.OffsetCommitRequest, out *kmsg.OffsetC
 		return
 	}
 	c := t.group(in.Group)
-	c.suppressed = suppressed
+	t.sampling.suppressed = suppressed
 	for _, topic := range in.Topics { // the handler has filled in the names of ids
 		for _, p := range topic.Partitions {
 			c.set("offset."+partitionName(cmp.Or(topic.Topic, wire.UUID(topic.TopicID).String()), p.Partition), p.Offset)

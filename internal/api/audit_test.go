@@ -10,7 +10,7 @@ import (
 
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/security/acl"
+	"barnabas/internal/security"
 	"barnabas/internal/service"
 	"barnabas/internal/sys/audit"
 
@@ -19,17 +19,17 @@ import (
 
 // ordinaryWork lists the APIs that change something, but not for an administrator.
 var ordinaryWork = strings.Fields(`Produce JoinGroup SyncGroup Heartbeat ConsumerGroupHeartbeat ShareGroupHeartbeat
-	ShareFetch ShareAcknowledge InitProducerId AddPartitionsToTxn AddOffsetsToTxn EndTxn TxnOffsetCommit
+	ShareFetch ShareAcknowledge AddPartitionsToTxn AddOffsetsToTxn EndTxn TxnOffsetCommit
 	StreamsGroupHeartbeat SaslHandshake SaslAuthenticate Envelope`)
 
-var otherReads = strings.Fields("Fetch Metadata OffsetFetch OffsetForLeaderEpoch FindCoordinator ApiVersions")
+var otherReads = strings.Fields(`Fetch Metadata OffsetFetch OffsetForLeaderEpoch FindCoordinator ApiVersions
+	ReadShareGroupState ReadShareGroupStateSummary`)
 
 func TestEveryAPIThatChangesAnythingIsAudited(t *testing.T) {
 	for _, a := range All() {
 		reads := strings.HasPrefix(a.Name, "Describe") || strings.HasSuffix(a.Name, "Describe") ||
 			strings.HasPrefix(a.Name, "List") || slices.Contains(otherReads, a.Name)
-		betweenBrokers := len(a.Access.checks) == 1 && a.Access.checks[0].op == acl.ClusterAction
-		if exempt := reads || betweenBrokers || slices.Contains(ordinaryWork, a.Name); exempt != (a.Audit == nil) {
+		if exempt := reads || slices.Contains(ordinaryWork, a.Name); exempt != (a.Audit == nil) {
 			t.Errorf("%s: set Audit if an administrator changes anything with it, and list it here otherwise", a.Name)
 		}
 	}
@@ -40,6 +40,7 @@ func auditOf(t *testing.T, f func(b *Broker, q *Request)) string {
 	var out strings.Builder
 	b := handlersBroker(t, nil)
 	b.Audit = audit.New(audit.Options{Logger: slog.New(slog.NewTextHandler(&out, nil)), Node: func() int32 { return 1 }})
+	b.OwnPrincipal = func() string { return security.Anonymous }
 	f(b, &Request{Conn: &Conn{RemoteAddr: "127.0.0.1:1"}, auditor: b, Finish: func(*Request) {}})
 	b.Audit.Flush(time.Hour)
 	return out.String()
@@ -54,7 +55,11 @@ func TestARequestThatEndsWithoutAResponseHasAnUnknownOutcome(t *testing.T) {
 		if leave, ok := in.(*kmsg.LeaveGroupRequest); ok {
 			leave.Members = []kmsg.LeaveGroupRequestMember{{InstanceID: new("static")}}
 		}
+		if fence, ok := in.(*kmsg.InitProducerIDRequest); ok {
+			fence.TransactionalID = new("payments")
+		}
 		got := auditOf(t, func(_ *Broker, q *Request) {
+			q.ClientID = "adminclient-1"
 			q.Key = a.Key
 			q.beginAudit(in)
 			q.Fail(ErrClosing)
@@ -175,16 +180,72 @@ func TestAForwardedChangeIsAuditedWithTheOutcomeOfEachTopic(t *testing.T) {
 
 var _ = command.Define[string](command.Spec{Name: "test.step", Access: command.ClusterAction, Changes: true})
 
-func TestOnlyABrokersRepeatedStepsAreLeftOut(t *testing.T) {
-	for clientID, want := range map[string]int{"broker-2-backup": 1, "script": 3} {
+func TestOnlyExactRepeatsOfABrokersStepAreLeftOut(t *testing.T) {
+	const requests = 2 * repeatsPerConnection
+	for clientID, want := range map[string]int{"broker-2-mirror": repeatsPerConnection, "script": requests} {
 		got := auditOf(t, func(b *Broker, q *Request) {
 			q.ClientID = clientID
-			for range 3 {
+			for range requests {
 				b.auditCommand(q, command.Lookup("test.step"), []byte(`"orders"`), nil, wire.None)
 			}
+			b.auditCommand(q, command.Lookup("test.step"), []byte(`"payments"`), nil, wire.None)
 		})
-		if n := strings.Count(got, "action=test.step"); n != want {
-			t.Errorf("lines of %s = %d, want %d:\n%s", clientID, n, want, got)
+
+		if n := strings.Count(got, "resource=orders"); n != want {
+			t.Errorf("repeated lines of %s = %d, want %d:\n%s", clientID, n, want, got)
+		}
+		if !strings.Contains(got, "resource=payments") {
+			t.Errorf("the log of %s lacks the step that differs:\n%s", clientID, got)
+		}
+	}
+}
+
+func TestOnlyTheRoutineRequestsOfBrokersAreLeftOut(t *testing.T) {
+	const requests = 2 * repeatsPerConnection
+	senders := []struct {
+		principal, clientID string
+		routineLines        int
+	}{
+		{security.Anonymous, "2", 0},
+		{security.Anonymous, "broker-2-txn-marker-sender", 0},
+		{security.Anonymous, "script", requests},
+		{"User:other", "2", repeatsPerConnection},
+	}
+	isRoutine := map[kmsg.Request]bool{&kmsg.DeleteShareGroupStateRequest{}: false}
+	for _, key := range []kmsg.Key{
+		kmsg.LeaderAndISR, kmsg.UpdateMetadata, kmsg.ControlledShutdown, kmsg.AlterPartition, kmsg.AllocateProducerIDs,
+		kmsg.WriteTxnMarkers, kmsg.InitializeShareGroupState, kmsg.WriteShareGroupState,
+	} {
+		isRoutine[key.Request()] = true
+	}
+	for version := range int16(5) {
+		for _, deletes := range []bool{false, true} {
+			topics := []kmsg.StopReplicaRequestTopic{{
+				Topic: "orders", Partitions: []int32{0}, PartitionStates: []kmsg.StopReplicaRequestTopicPartitionState{{Delete: deletes}},
+			}}
+			isRoutine[&kmsg.StopReplicaRequest{Version: version, DeletePartitions: deletes && version < 3, Topics: topics}] = !deletes
+		}
+	}
+
+	for in, routine := range isRoutine {
+		for _, sender := range senders {
+			got := auditOf(t, func(_ *Broker, q *Request) {
+				q.Key = in.Key()
+				q.ClientID = sender.clientID
+				q.Conn.CertificatePrincipal = sender.principal
+				for range requests {
+					q.beginAudit(in)
+					q.Fail(ErrClosing)
+				}
+			})
+
+			want := requests
+			if routine {
+				want = sender.routineLines
+			}
+			if n := strings.Count(got, "msg=audit"); n != want {
+				t.Errorf("lines for %T%+[1]v from %+v = %d, want %d", in, sender, n, want)
+			}
 		}
 	}
 }

@@ -154,10 +154,18 @@ func auditAlterReplicaLogDirs(t *trail, in *kmsg.AlterReplicaLogDirsRequest, out
 	}
 }
 
-// isFromOperator tells the abort of a hanging transaction from the markers of a coordinator, which
-// Kafka and Barnabas send under the same kind of client id.
-func isFromOperator(b *Broker, q *Request, _ *kmsg.WriteTxnMarkersRequest) bool {
-	return !strings.HasSuffix(q.ClientID, "-txn-marker-sender") || !b.MayBeBroker(q.Conn)
+// fencesProducer tells an admin client that terminates a transaction from a producer that starts.
+// Their requests differ only in the client id.
+func fencesProducer(_ *Broker, q *Request, in *kmsg.InitProducerIDRequest) bool {
+	return in.TransactionalID != nil && strings.HasPrefix(q.ClientID, "adminclient-")
+}
+
+func auditInitProducerID(t *trail, in *kmsg.InitProducerIDRequest, out *kmsg.InitProducerIDResponse) {
+	t.result(out.ErrorCode)
+	t.another("transactional-id", *in.TransactionalID)
+
+	// The coordinator responds so once it has begun to abort the open transaction.
+	t.unfinished = t.code == wire.ConcurrentTransactions
 }
 
 func auditWriteTxnMarkers(t *trail, in *kmsg.WriteTxnMarkersRequest, out *kmsg.WriteTxnMarkersResponse) {

@@ -161,6 +161,8 @@ type Broker struct {
 	Revocations Revocations
 	Quotas      *quota.Manager // if it is nil, nobody is throttled
 	Audit       *audit.Log     // nil if it is turned off
+	// OwnPrincipal returns the principal that this broker has at the others, or "" if that is unknown.
+	OwnPrincipal func() string
 
 	// Features beside the core.
 	Mirrors  Mirrors

@@ -18,6 +18,7 @@ var _ = register(API{
 		"flexible encoding",
 	},
 	Access: onCluster(acl.ClusterAction, denyControlledShutdown),
+	Audit:  auditedUnlessRoutine(auditControlledShutdown),
 	Handle: handleControlledShutdown,
 })
 

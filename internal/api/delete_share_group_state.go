@@ -16,6 +16,7 @@ var _ = register(API{
 	Key: 86, Name: "DeleteShareGroupState", Min: 0, Max: 0, MaxFrame: 4 << 20, Expansion: 32,
 	Versions: []string{"deletes the state of share partitions (KIP-932); a tagged field with a state epoch fences a delayed request"},
 	Access:   needs(acl.ClusterAction, acl.Cluster),
+	Audit:    audited(auditDeleteShareState),
 	Handle:   handleDeleteShareGroupState,
 })
 

@@ -33,4 +33,6 @@
 //     the checks that its registry entry declares.
 //  7. An API with an Audit decodes with Request.Decode and responds with Request.Reply,
 //     which record its events.
+//  8. Every request between brokers that changes anything has an Audit. A client id alone
+//     keeps none out of the log, and the deletion of a replica is logged whoever sends it.
 package api

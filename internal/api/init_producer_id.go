@@ -25,6 +25,7 @@ var _ = register(API{
 	Access: needs(acl.Write, acl.TransactionalID).note("transactional producers").
 		and(acl.IdempotentWrite, acl.Cluster).note("other producers").
 		and(acl.Write, acl.Topic).note("on any topic, instead of IdempotentWrite"),
+	Audit:  auditedIf(fencesProducer, auditInitProducerID),
 	Handle: handleInitProducerID,
 })
 

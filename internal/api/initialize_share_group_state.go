@@ -14,6 +14,7 @@ var _ = register(API{
 	Key: 83, Name: "InitializeShareGroupState", Min: 0, Max: 0, MaxFrame: 4 << 20, Expansion: 32,
 	Versions: []string{"sets the start offsets of share partitions (KIP-932)"},
 	Access:   needs(acl.ClusterAction, acl.Cluster),
+	Audit:    auditedUnlessRoutine(auditInitializeShareState),
 	Handle:   handleInitializeShareGroupState,
 })
 

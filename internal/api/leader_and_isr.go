@@ -19,6 +19,7 @@ var _ = register(API{
 		"whether a KRaft controller sends it (KIP-866)",
 	},
 	Access: onCluster(acl.ClusterAction, denyLeaderAndISR),
+	Audit:  auditedUnlessRoutine(auditLeaderAndISR),
 	Handle: handleLeaderAndISR,
 })
 

@@ -16,6 +16,7 @@ var _ = register(API{
 		"whether a KRaft controller sends it (KIP-866)",
 	},
 	Access: onCluster(acl.ClusterAction, denyStopReplica),
+	Audit:  auditStops,
 	Handle: handleStopReplica,
 })
 

@@ -20,6 +20,7 @@ var _ = register(API{
 		"whether a KRaft controller sends it (KIP-866)",
 	},
 	Access: onCluster(acl.ClusterAction, denyUpdateMetadata),
+	Audit:  auditedUnlessRoutine(auditUpdateMetadata),
 	Handle: handleUpdateMetadata,
 })
 

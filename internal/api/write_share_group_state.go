@@ -15,6 +15,7 @@ var _ = register(API{
 	Key: 85, Name: "WriteShareGroupState", Min: 0, Max: 1, MaxFrame: 4 << 20, Expansion: 32,
 	Versions: []string{"a leader stores acknowledgements (KIP-932)", "the count of finished records (KIP-1226)"},
 	Access:   needs(acl.ClusterAction, acl.Cluster),
+	Audit:    auditedUnlessRoutine(auditWriteShareState),
 	Handle:   handleWriteShareGroupState,
 })
 

@@ -13,7 +13,7 @@ var _ = register(API{
 	Key: 27, Name: "WriteTxnMarkers", Min: 0, Max: 2, MaxFrame: 16 << 20, Expansion: 16,
 	Versions: []string{"writes commit and abort markers (KIP-98)", "flexible encoding", "transaction version, to reject late markers (KIP-1228)"},
 	Access:   needs(acl.ClusterAction, acl.Cluster).and(acl.Alter, acl.Cluster).note("alternative"),
-	Audit:    auditedIf(isFromOperator, auditWriteTxnMarkers),
+	Audit:    auditedUnlessRoutine(auditWriteTxnMarkers),
 	Handle:   handleWriteTxnMarkers,
 })
 

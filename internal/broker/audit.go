@@ -25,3 +25,12 @@ func (b *Broker) openAudit() {
 		return nil
 	})
 }
+
+// ownPrincipal implements api.Broker.OwnPrincipal.
+func (b *Broker) ownPrincipal() string {
+	l := b.security.Listener(b.config.Load().InterBrokerListener())
+	if l == nil {
+		return ""
+	}
+	return l.OwnPrincipal()
+}

@@ -65,6 +65,7 @@ func (b *Broker) newHandlers(c *config.Broker, services api.Services, moves *bal
 		ID:            b.info.ID,
 		ClusterID:     b.info.ClusterID,
 		Config:        b.config,
+		OwnPrincipal:  b.ownPrincipal,
 		ConfigWatcher: b.configs,
 		GroupConfigs:  b.groupConfigs,
 		RackAware:     c.String("replica.selector.class") == "org.apache.kafka.common.replica.RackAwareReplicaSelector",

@@ -250,15 +250,15 @@ func (m *Manager) StopReplica(r *kmsg.StopReplicaRequest) *kmsg.StopReplicaRespo
 		resp.Partitions = append(resp.Partitions, kmsg.StopReplicaResponsePartition{
 			Topic: topic, Partition: partition, ErrorCode: int16(code)})
 	}
-	eachStop(r, stop)
+	EachStop(r, stop)
 	if len(deletedFrom) > 0 {
 		m.syncDeletions(deletedFrom, resp)
 	}
 	return resp
 }
 
-// eachStop calls stop for each partition of a request of any version.
-func eachStop(r *kmsg.StopReplicaRequest, stop func(topic string, partition, epoch int32, del bool)) {
+// EachStop calls stop for each partition of a request of any version.
+func EachStop(r *kmsg.StopReplicaRequest, stop func(topic string, partition, epoch int32, del bool)) {
 	for i := range r.Topics {
 		t := &r.Topics[i]
 		switch {

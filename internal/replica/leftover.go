@@ -42,7 +42,7 @@ func (m *Manager) leftoverLocked(tp wire.TopicPartition) (l Leftover) {
 func (m *Manager) RemovedBy(r *kmsg.StopReplicaRequest) (removed []Leftover) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	eachStop(r, func(topic string, partition, epoch int32, del bool) {
+	EachStop(r, func(topic string, partition, epoch int32, del bool) {
 		if !del || epoch == leaderEpochOfDelete {
 			return
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/api"
 	_ "barnabas/internal/broker" // it imports every package that defines a command
 	"barnabas/internal/protocol/command"
 )
@@ -67,16 +68,29 @@ func TestPagesHaveTheTableOfAdministrativeRequests(t *testing.T) {
 // A command is audited if it is marked with Changes, so one that needs the right to change must be.
 func TestEveryCommandThatChangesAnythingIsAudited(t *testing.T) {
 	privilegedReads := []string{"backup.list", "debug.collect"}
+	readsBetweenBrokers := strings.Fields(`controller.list-reassignments controller.sync cut.offsets fsync.settings mirror.bounds
+		mirror.check mirror.defaults mirror.groups mirror.report mirror.shares mirror.writes release`)
 	for _, c := range command.All() {
 		mayChange := !slices.Contains([]command.Access{command.Describe, command.DescribeAndDescribeConfigs, command.Anyone}, c.Access)
 		switch {
 		case c.Summary == "" || accessNames[c.Access] == "":
 			t.Errorf("%s has no summary, or an access without a name", c.Name)
 		case c.Access == command.ClusterAction:
+			if c.Changes == slices.Contains(readsBetweenBrokers, c.Name) {
+				t.Errorf("%s: set Changes if it changes anything, and list it here otherwise", c.Name)
+			}
 		case c.Changes != (mayChange && !slices.Contains(privilegedReads, c.Name)):
 			t.Errorf("%s needs %s, and Changes is %t", c.Name, accessNames[c.Access], c.Changes)
 		case c.Changes && c.Resource == "":
 			t.Errorf("%s does not say what kind of resource it changes", c.Name)
+		}
+	}
+}
+
+func TestOnlyCommandsBetweenBrokersAreRoutine(t *testing.T) {
+	for _, name := range api.RoutineCommands {
+		if c := command.Lookup(name); c == nil || c.Access != command.ClusterAction {
+			t.Errorf("%s = %+v, want a command that needs ClusterAction", name, c)
 		}
 	}
 }

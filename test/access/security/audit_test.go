@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
@@ -148,6 +149,16 @@ func TestEveryAdministrativeChangeIsAuditedWithoutSecrets(t *testing.T) {
 	b.askRegistry(t, "alice", "DELETE", "/subjects/orders-value/versions/latest?permanent=true", "")
 	b.expect(t, "alice", `action="DELETE /subjects/{subject}/versions/{version}"`, "outcome=success values.version=1 ")
 	fixture.Lacks(t, b.Output(), "link.id") // each command makes one up
+
+	// A broker's client id does not hide a deletion.
+	stop := kmsg.NewPtrStopReplicaRequest()
+	stop.ControllerEpoch = 1
+	stop.Topics = []kmsg.StopReplicaRequestTopic{{
+		Topic: "before", PartitionStates: []kmsg.StopReplicaRequestTopicPartitionState{{LeaderEpoch: -2, Delete: true}},
+	}}
+	_, err = stop.RequestWith(b.alice.Context(), b.alice.Client(kgo.ClientID("1"), kgo.MaxVersions(nil)).Broker(1))
+	fixture.Check(t, err)
+	b.expect(t, "alice", "action=StopReplica resource_type=topic resource=before outcome=success values.replica.0=delete")
 	run("topics --delete --topic orders", "action=DeleteTopics resource_type=topic resource=orders outcome=success")
 
 	if n := strings.Count(b.Output(), `action="POST /subjects`); n != 1 {
