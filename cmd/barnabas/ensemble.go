@@ -31,7 +31,7 @@ func (f *ensembleFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.voters, "voters", "", "id@host:port of every voter of an ensemble (server.N, with its first port)")
 	flags.StringVar(&f.listen, "peer-listen", "", "host:port to listen on for the other servers; the default is this server's address")
 	flags.StringVar(&f.observer, "observer", "", "host:port of this server, if it replicates without voting and so is not in --voters")
-	flags.StringVar(&f.logDir, "apache-log-dir", "", "dataLogDir of the Apache ZooKeeper server whose --dir is taken over; it is only read")
+	flags.StringVar(&f.logDir, "apache-log-dir", "", "dataLogDir of the Apache ZooKeeper server whose --dir is imported; it is only read")
 	cmd.MarkFlagsRequiredTogether("id", "voters")
 }
 

@@ -24,8 +24,8 @@ func importKRaftCommand() *cobra.Command {
 	var undo bool
 	cmd := &cobra.Command{
 		Use:   "import-kraft [server.properties]",
-		Short: "Take over the directories of a stopped KRaft node",
-		Long: `Take over the directories of a stopped KRaft node of Kafka 3.3 to 4.4. Run it on
+		Short: "Import the directories of a stopped KRaft node",
+		Long: `Import the directories of a stopped KRaft node of Kafka 3.3 to 4.4. Run it on
 every broker and controller, in any order, then start them from the same files.
 It deletes nothing. If it is interrupted, run it again. See docs/operate/migration/README.md.`,
 		Example: `  barnabas import-kraft server.properties --dry-run

@@ -200,8 +200,8 @@ func importCommand() *cobra.Command {
 	var o zkimport.Options
 	cmd := &cobra.Command{
 		Use:   "import",
-		Short: "Take over the data of Apache ZooKeeper",
-		Long: `Take over the data of one server of Apache ZooKeeper 3.4 to 3.9, stopped: its
+		Short: "Import the data of Apache ZooKeeper",
+		Long: `Import the data of one server of Apache ZooKeeper 3.4 to 3.9, stopped: its
 newest snapshot and its transaction logs. Standard error names each cluster that
 was found, its topics and the time of its last change.
 

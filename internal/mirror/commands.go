@@ -55,7 +55,7 @@ var (
 	})
 	_ = command.Define[[]string](command.Spec{
 		Name: abortCommand, Access: command.ClusterAction, Changes: true,
-		Summary: "Aborts the open transactions in topics that a link has taken over.",
+		Summary: "Aborts the open transactions in topics that a link has made read-only.",
 	})
 	_ = command.Define[finishRequest](command.Spec{
 		Name: finishCommand, Access: command.ClusterAction, Changes: true,

@@ -30,10 +30,12 @@ func (o Option) head() string {
 	return "--" + o.Name + " <" + o.Arg + ">"
 }
 
+const serverDefault = "Reading, creating and producing default to $" + ServerVariable + ", else " + DefaultServer
+
 func (c *Command) describe(o Option) string {
 	text := o.Text
 	if o.Name == "bootstrap-server" && c.OmitsServer != nil {
-		text += " Reading, creating and producing default to $" + ServerVariable + ", else " + DefaultServer
+		text += " " + serverDefault
 		if c.Script != "" {
 			text += ", except under the script's name"
 		}

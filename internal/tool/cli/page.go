@@ -12,7 +12,17 @@ var sharedOptions = append([]Option{CommandConfig, profileOption}, CommonOptions
 
 // SharedOptionsTable returns the options that the commands' pages only name, in Markdown.
 func SharedOptionsTable() string {
-	return new(Command).optionsTable(sharedOptions)
+	server := Option{Name: Bootstrap.Name, Arg: Bootstrap.Arg}
+	server.Text = Bootstrap.Text + " " + serverDefault + ", except under the name of one of Kafka's scripts."
+	return new(Command).optionsTable(append([]Option{server}, sharedOptions...))
+}
+
+// isShared reports whether the index describes the option as this command takes it.
+func (c *Command) isShared(o Option) bool {
+	if o.Name == Bootstrap.Name {
+		return o.Text == Bootstrap.Text && c.OmitsServer != nil && o.Short == "" && o.Default == ""
+	}
+	return !o.Required && slices.ContainsFunc(sharedOptions, func(s Option) bool { return s.Name == o.Name && s.Text == o.Text })
 }
 
 // Page returns the command's page in docs/reference/commands, in Markdown.
@@ -34,8 +44,7 @@ func (c *Command) Page() string {
 	var own []Option
 	var shared []string
 	for _, o := range c.sorted() {
-		// An option with a shared name keeps its row if it means something else here.
-		if slices.ContainsFunc(sharedOptions, func(s Option) bool { return s.Name == o.Name && s.Text == o.Text && !o.Required }) {
+		if c.isShared(o) {
 			shared = append(shared, "`--"+o.Name+"`")
 		} else {
 			own = append(own, o)

@@ -56,7 +56,7 @@ var mirrorOptions = []cli.Option{
 	{Name: "rate-limit", Arg: "Long: bytes per second", Text: "What each broker may fetch for the link; 0 is no limit."},
 	{Name: "replication-factor", Arg: "Integer: replicas",
 		Text: "For new topics. The default is this cluster's, or the source's if that is higher and fits."},
-	{Name: "reverse", Text: "Take over the topics that the source has mirrored from this cluster."},
+	{Name: "reverse", Text: "Follow the source in the topics that it has mirrored from this cluster."},
 	{Name: "truncate", Text: "Set aside what differs from the source: in stopped partitions, or with follow or --reverse."},
 	{Name: "follow-deletions",
 		Text: "Let topics that kept their history take the source's retention, and delete what the source has deleted."},
