@@ -121,7 +121,7 @@ func TestMixedClusterLosesNothing(t *testing.T) {
 					members[victim].kill()
 					l.More(2000)
 					t.Logf("broker %d killed: longest gap %v", victim, l.LongestGap().Round(time.Millisecond))
-					members[victim].restart()
+					load.Throttled(t, members[victim].restart)
 					load.UntilInSync(t, a, "t", partitions, 3)
 					l.More(500)
 				}
@@ -130,7 +130,7 @@ func TestMixedClusterLosesNothing(t *testing.T) {
 					members[id].stop()
 					l.More(500)
 					t.Logf("broker %d stopped: longest gap %v", id, l.LongestGap().Round(time.Millisecond))
-					members[id].restart()
+					load.Throttled(t, members[id].restart)
 					load.UntilInSync(t, a, "t", partitions, 3)
 					l.More(100)
 				}

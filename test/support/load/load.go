@@ -20,17 +20,6 @@ import (
 // Soak reports whether the long runs were asked for.
 func Soak() bool { return os.Getenv("BARNABAS_SOAK") != "" }
 
-// pacer returns a function that waits for the next turn of a loop, which would otherwise
-// take all the CPU time that the machine has. It does not wait in a soak run, or for a
-// load of one partition or member, whose tests need it to fill many segments.
-func pacer(width int) (wait func()) {
-	if Soak() || width == 1 {
-		return func() {}
-	}
-	turns := time.Tick(40 * time.Millisecond)
-	return func() { <-turns }
-}
-
 // Load sends numbered records with acks=all and remembers each that was
 // acknowledged.
 type Load struct {
@@ -82,15 +71,20 @@ func StartSome(t testing.TB, topic string, partitions int, seeds []string, most 
 		defer closeClient()
 		// 3,000 records a second. Bursts need fewer requests, and so less CPU time.
 		burst := 9 * min(partitions, 3)
+		// Brokers spend CPU time on each batch, so a burst goes to only a few partitions of a large topic.
+		consecutive := max(1, partitions/6)
 		if Soak() {
-			burst = 3
+			burst, consecutive = 3, 1
 		}
+
 		pace := time.NewTicker(time.Duration(burst) * time.Millisecond / 3)
 		defer pace.Stop()
 		for n := 0; n < most && ctx.Err() == nil; n++ {
-			client.Produce(context.WithoutCancel(ctx), &kgo.Record{Topic: topic, Partition: int32(n % partitions), Value: []byte(strconv.Itoa(n))}, l.onResult)
+			partition := int32(n / consecutive % partitions)
+			client.Produce(context.WithoutCancel(ctx), &kgo.Record{Topic: topic, Partition: partition, Value: []byte(strconv.Itoa(n))}, l.onResult)
 			if n%burst == 0 {
 				<-pace.C
+				pauseIfThrottled(t)
 			}
 		}
 		flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Minute)

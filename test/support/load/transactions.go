@@ -102,6 +102,7 @@ func (x *Transactions) one(ctx context.Context, client *kgo.Client, id string, n
 		return fmt.Errorf("produce: %w", err)
 	}
 	wait()
+	pauseIfThrottled(x.t)
 	if err := client.EndTransaction(ctx, kgo.TransactionEndTry(end == committed)); err != nil {
 		return fmt.Errorf("end: %w", err)
 	}

@@ -69,12 +69,14 @@ func replace(c *fixture.Cluster, w *workload, n *fixture.Node, kafka string) {
 	if code := n.Stop(); code != 0 && code != 143 { // a JVM's, for SIGTERM
 		t.Errorf("broker %d ended with code %d", n.ID, code)
 	}
+	gap := w.produced.LongestGap()
+
 	n.Kafka = kafka
-	c.Start(n)
+	load.Throttled(t, func() { c.Start(n) })
 	untilWhole(c, c.Nodes[n.ID%3]) // another
 	w.group.More(1000)
 	w.txns.More(5)
-	t.Logf("broker %d is %s now: longest gap %v", n.ID, cmp.Or(kafka, "barnabas"), w.produced.LongestGap().Round(time.Millisecond))
+	t.Logf("broker %d is %s now: longest gap %v at its stop", n.ID, cmp.Or(kafka, "barnabas"), gap.Round(time.Millisecond))
 }
 
 // untilWhole waits until nothing is under-replicated, as the runbook does, and
