@@ -26,7 +26,7 @@ func TestBrokersTakeTurnsAfterAKillAmidRolls(t *testing.T) {
 	if _, _, err := w.client(kgo.TransactionalID("txn")).ProducerID(context.Background()); err != nil { // so that the coordinator is here
 		t.Fatal(err)
 	}
-	other := real.Barnabas(t, 2, "zookeeper.connect="+w.zk.Addr, "inter.broker.protocol.version=2.8")
+	other := real.Barnabas(t, 2, "zookeeper.connect="+w.zk, "inter.broker.protocol.version=2.8")
 	admin := kadm.NewClient(w.client())
 	real.Until(t, time.Minute, "the topic is created", func() bool {
 		_, err := admin.CreateTopic(context.Background(), 1, 2, map[string]*string{"segment.bytes": new("4000")}, "rolls")

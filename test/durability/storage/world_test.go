@@ -24,7 +24,7 @@ func TestMain(m *testing.M) { real.Main(m) }
 // world is one data directory and one ZooKeeper on which brokers take turns.
 type world struct {
 	t   *testing.T
-	zk  *real.ZooKeeperServer
+	zk  string // host:port
 	dir string
 	// of the broker that runs
 	process *real.Process
@@ -33,7 +33,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	return &world{t: t, zk: real.StartZooKeeper(t, "tickTime=500"), dir: filepath.Join(t.TempDir(), "log")}
+	return &world{t: t, zk: real.ZooKeeper(t, "tickTime=500"), dir: filepath.Join(t.TempDir(), "log")}
 }
 
 // start runs a broker on the directory: "barnabas", "2.8.2" or "3.9.1".
@@ -44,20 +44,20 @@ func (w *world) start(kind string, properties ...string) {
 		"log.cleaner.backoff.ms=300", "log.cleaner.dedupe.buffer.size=2097152", "log.flush.offset.checkpoint.interval.ms=500", "log.segment.delete.delay.ms=100",
 		"log.retention.check.interval.ms=500"}, properties...)
 	if kind == "barnabas" {
-		b := real.Barnabas(w.t, 1, append([]string{"zookeeper.connect=" + w.zk.Addr, "inter.broker.protocol.version=2.8",
+		b := real.Barnabas(w.t, 1, append([]string{"zookeeper.connect=" + w.zk, "inter.broker.protocol.version=2.8",
 			"offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"}, properties...)...)
 		w.process, w.addr = b.Process, b.Addr
 		return
 	}
 	// Until its session has ended, Apache Kafka takes its own old node for another broker.
 	w.untilUnregistered()
-	k := real.Kafka(w.t, kind, 1, w.zk.Addr, properties...)
+	k := real.Kafka(w.t, kind, 1, w.zk, properties...)
 	w.process, w.addr = k.Process, k.Addr
 }
 
 func (w *world) untilUnregistered() {
 	real.Until(w.t, 30*time.Second, "the old registration goes", func() bool {
-		return !strings.Contains(real.FourLetterWord(w.zk.Addr, "dump"), "/brokers/ids/1")
+		return !strings.Contains(real.FourLetterWord(w.zk, "dump"), "/brokers/ids/1")
 	})
 }
 

@@ -21,17 +21,18 @@ var servers struct {
 }
 
 // ZooKeeper starts an Apache ZooKeeper 3.8 server with an empty tree and returns its
-// host:port. The tests of a package share its JVM.
-func ZooKeeper(t testing.TB) string {
+// host:port. The tests of a package share its JVM. Further lines of zoo.cfg replace the defaults.
+// A setting that ZooKeeper keeps in a system property would affect them all, and needs StartZooKeeper.
+func ZooKeeper(t testing.TB, lines ...string) string {
 	t.Helper()
-	return sharedZooKeeper(t, "3.9.1")
+	return sharedZooKeeper(t, "3.9.1", lines...)
 }
 
-func sharedZooKeeper(t testing.TB, kafkaVersion string) string {
+func sharedZooKeeper(t testing.TB, kafkaVersion string, lines ...string) string {
 	t.Helper()
 	port := FreePort(t)
 	startServer(t, kafkaVersion, "zookeeper", func(dir string) string {
-		return strings.Join(zooCfg(dir, "127.0.0.1", port), "\n") + "\n"
+		return strings.Join(append(zooCfg(dir, "127.0.0.1", port), lines...), "\n") + "\n"
 	})
 	addr := "127.0.0.1:" + port
 	Until(t, 3*time.Minute, "ZooKeeper serves", func() bool {
