@@ -18,11 +18,17 @@ import (
 	"barnabas/test/support/real"
 )
 
-func TestReleasedGoAPIRemains(t *testing.T) { eachRelease(t, releasedGoAPIRemains) }
+func TestReleasedGoAPIRemains(t *testing.T) {
+	current := map[string][]string{}
+	for _, pkg := range []string{"barnabastest", "client"} {
+		current[pkg] = exportedAPI(t, "../../..", pkg)
+	}
+	eachRelease(t, func(t *testing.T, r release) { releasedGoAPIRemains(t, r, current) })
+}
 
-func releasedGoAPIRemains(t *testing.T, r release) {
+func releasedGoAPIRemains(t *testing.T, r release, current map[string][]string) {
 	for _, pkg := range append(r.ifSince(real.SecondRelease, "barnabastest"), "client") {
-		old, now := exportedAPI(t, r.source, pkg), exportedAPI(t, "../../..", pkg)
+		old, now := exportedAPI(t, r.source, pkg), current[pkg]
 		t.Logf("%s: %d declarations", pkg, len(old))
 		if len(old) < map[string]int{"client": 50, "barnabastest": 15}[pkg] {
 			t.Errorf("the API of %s was not read", pkg)

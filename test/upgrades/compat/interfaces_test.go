@@ -35,17 +35,33 @@ func firstGroups(re *regexp.Regexp, text string) (found []string) {
 	return found
 }
 
-func TestReleasedCommandsAndFlagsRemain(t *testing.T) { eachRelease(t, releasedCommandsAndFlagsRemain) }
+func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
+	help := currentHelp{}
+	eachRelease(t, func(t *testing.T, r release) { releasedCommandsAndFlagsRemain(t, r, help) })
+}
 
-func releasedCommandsAndFlagsRemain(t *testing.T, r release) {
+// currentHelp caches what this tree's binary prints, by command line.
+type currentHelp map[string]string
+
+func (h currentHelp) of(t *testing.T, args []string) string {
+	line := strings.Join(args, " ")
+	if h[line] == "" {
+		h[line] = real.Run(t, time.Minute, exec.Command(real.Binary(t), args...))
+	}
+	return h[line]
+}
+
+func releasedCommandsAndFlagsRemain(t *testing.T, r release, help currentHelp) {
 	commands, flags := 0, 0
 	var compare func(path ...string)
 	compare = func(path ...string) {
 		args := slices.Concat(path, []string{"--help"})
 		old := real.Run(t, time.Minute, exec.Command(r.binary, args...))
-		now := real.Run(t, time.Minute, exec.Command(real.Binary(t), args...))
+		now := help.of(t, args)
+		flagsNow, commandsNow := firstGroups(flagLine, now), firstGroups(commandLine, now)
+
 		for _, flag := range firstGroups(flagLine, old) {
-			if flags++; !slices.Contains(firstGroups(flagLine, now), flag) {
+			if flags++; !slices.Contains(flagsNow, flag) {
 				t.Errorf("barnabas %v lost %s", path, flag)
 			}
 		}
@@ -53,7 +69,7 @@ func releasedCommandsAndFlagsRemain(t *testing.T, r release) {
 			return
 		}
 		for _, command := range firstGroups(commandLine, old) {
-			if commands++; !slices.Contains(firstGroups(commandLine, now), command) {
+			if commands++; !slices.Contains(commandsNow, command) {
 				t.Errorf("barnabas %v lost the command %s", path, command)
 			}
 			compare(slices.Concat(path, []string{command})...)
@@ -131,7 +147,8 @@ func releasedAPIVersionsAreServed(t *testing.T, r release) {
 func TestReleasedOutputIsUnchanged(t *testing.T) { eachRelease(t, releasedOutputIsUnchanged) }
 
 func releasedOutputIsUnchanged(t *testing.T, r release) {
-	b := real.Barnabas(t, 1, small...)
+	// Once a scrub has completed, "why" prints its age, which differs between two runs.
+	b := real.Barnabas(t, 1, append([]string{"log.scrub.bytes.per.second=0"}, small...)...)
 	populate(t, real.Binary(t), b)
 	for _, line := range slices.Concat(inspections, []string{
 		"topics --zookeeper {keeper} --describe",
