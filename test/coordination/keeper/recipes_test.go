@@ -29,22 +29,18 @@ func equalOutput(t *testing.T, run func(t *testing.T, addr string) string) {
 }
 
 func TestCuratorsRecipesWork(t *testing.T) {
-	jars := real.Curator(t)
-	classes := t.TempDir()
-	real.Run(t, 2*time.Minute, exec.Command("javac", "-cp", jars, "-d", classes, filepath.Join("testdata", "curator", "Recipes.java")))
+	classPath, class := real.Compiled(t, real.Curator(t), filepath.Join("testdata", "curator", "Recipes.java"))
 	equalOutput(t, func(t *testing.T, addr string) string {
-		return real.Run(t, 3*time.Minute, real.QuickJava("192m", "-cp", classes+":"+jars, "Recipes", addr))
+		return real.Run(t, 3*time.Minute, real.QuickJava("192m", "-cp", classPath, class, addr))
 	})
 }
 
 // CMAK's caches, own nodes and writes, with a broker there: Apache Kafka on each
 // server, and Barnabas on its own.
 func TestCMAKsWaysWork(t *testing.T) {
-	jars := real.Curator212(t)
-	classes := t.TempDir()
-	real.Run(t, 2*time.Minute, exec.Command("javac", "-cp", jars, "-d", classes, filepath.Join("testdata", "cmak", "Cmak.java")))
+	classPath, class := real.Compiled(t, real.Curator212(t), filepath.Join("testdata", "cmak", "Cmak.java"))
 	cmak := func(t *testing.T, addr string) string {
-		return real.Run(t, 3*time.Minute, real.QuickJava("192m", real.Log4j(t), "-cp", classes+":"+jars, "Cmak", addr, "1"))
+		return real.Run(t, 3*time.Minute, real.QuickJava("192m", real.Log4j(t), "-cp", classPath, class, addr, "1"))
 	}
 	var want string
 	equalOutput(t, func(t *testing.T, addr string) string {
