@@ -33,6 +33,8 @@ type node struct {
 	// of a file
 	data   []byte
 	synced []byte
+	// Outside this range, data equals synced, so that a sync need not copy the whole file.
+	dirtyFrom, dirtyTo int
 	// of a directory
 	names       map[string]*node
 	syncedNames map[string]*node
@@ -290,8 +292,8 @@ func (m *Mem) SyncAll(string) error {
 }
 
 func (n *node) syncLocked() {
-	n.synced = append(n.synced[:0:0], n.data...)
 	if !n.dir {
+		n.syncDataLocked()
 		return
 	}
 	n.syncedNames = make(map[string]*node, len(n.names))
@@ -502,14 +504,32 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 		return 0, fail("write", f.name, fs.ErrInvalid)
 	}
 	f.n.growLocked(off + int64(len(p)))
+	f.n.markDirtyLocked(int(off), int(off)+len(p))
 	f.n.modified = time.Now()
 	return copy(f.n.data[off:], p), nil
 }
 
 func (n *node) growLocked(size int64) {
 	if more := size - int64(len(n.data)); more > 0 {
+		n.markDirtyLocked(len(n.data), int(size))
 		n.data = append(n.data, make([]byte, more)...)
 	}
+}
+
+func (n *node) markDirtyLocked(from, to int) {
+	if wasClean := n.dirtyTo == 0; wasClean || from < n.dirtyFrom {
+		n.dirtyFrom = from
+	}
+	n.dirtyTo = max(n.dirtyTo, to)
+}
+
+func (n *node) syncDataLocked() {
+	common := min(len(n.synced), len(n.data))
+	if to := min(n.dirtyTo, common); n.dirtyFrom < to {
+		copy(n.synced[n.dirtyFrom:to], n.data[n.dirtyFrom:to])
+	}
+	n.synced = append(n.synced[:common], n.data[common:]...)
+	n.dirtyFrom, n.dirtyTo = 0, 0
 }
 
 func (f *memFile) Size() (int64, error) {
@@ -531,7 +551,7 @@ func (f *memFile) Truncate(size int64) error {
 func (f *memFile) Sync() error {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	f.n.synced = append(f.n.synced[:0:0], f.n.data...)
+	f.n.syncDataLocked()
 	return nil
 }
 
