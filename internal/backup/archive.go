@@ -54,7 +54,7 @@ func (s *Settings) storeOf(name string) bucket.Store { return bucket.Sub(s.Store
 
 // open derives the key, with the backup's unique name as the salt.
 func (s *Settings) open(name string) (*archive, error) {
-	key, err := pbkdf2.Key(sha256.New, s.Secret, []byte(name), keyIterations, keyBytes)
+	key, err := pbkdf2.Key(sha256.New, s.Secret, []byte(name), cmp.Or(s.KeyIterations, keyIterations), keyBytes)
 	if err != nil {
 		return nil, err
 	}

@@ -66,7 +66,7 @@ type testStore struct {
 
 func newStore(t *testing.T) testStore {
 	objects := memory.New()
-	return testStore{&Settings{Store: objects, Location: "memory", Secret: "0123456789abcdef"}, objects, t}
+	return testStore{&Settings{Store: objects, Location: "memory", Secret: "0123456789abcdef", KeyIterations: 1}, objects, t}
 }
 
 // add writes snapshots into the backup of a name.

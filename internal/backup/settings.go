@@ -20,6 +20,9 @@ type Settings struct {
 	Store    bucket.Store
 	Location string // for messages
 	Secret   string
+
+	// KeyIterations lets tests derive keys cheaply. No property sets it, and 0 is the count of the stored format.
+	KeyIterations int
 }
 
 // ParseSettings reads the backup properties, and returns nil if they name neither a store
@@ -37,5 +40,5 @@ func ParseSettings(get func(name string) string) (*Settings, error) {
 			"because nothing can be restored without it", secretProperty, minSecretBytes)
 	}
 	store, err := where.Open(storeName)
-	return &Settings{bucket.OptionalConditions(store), where.String(), secret}, err
+	return &Settings{Store: bucket.OptionalConditions(store), Location: where.String(), Secret: secret}, err
 }

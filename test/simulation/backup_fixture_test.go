@@ -28,7 +28,7 @@ func (b *backups) settings() *backup.Settings {
 	if b == nil {
 		return nil
 	}
-	return &backup.Settings{Store: b.Store, Location: "memory", Secret: "0123456789abcdef"}
+	return &backup.Settings{Store: b.Store, Location: "memory", Secret: "0123456789abcdef", KeyIterations: 1}
 }
 
 func (b *backups) configure(properties map[string]string) {
