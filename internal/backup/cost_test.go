@@ -133,6 +133,7 @@ func (c crowded) List(ctx context.Context, prefix string) iter.Seq2[bucket.Objec
 	}
 }
 
+//race:off measures memory, and other tests run the same sweep
 func TestSweepHoldsNoWholeListing(t *testing.T) {
 	partitions := 100
 	if soak() {

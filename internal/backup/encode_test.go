@@ -19,6 +19,7 @@ func withOffsets(groups int) *snapshot {
 	return s
 }
 
+//race:off has one goroutine
 func TestSnapshotEncodesOnlyTheOffsetsThatChanged(t *testing.T) {
 	s := withOffsets(2000)
 	a := newStore(t).add("b", s)

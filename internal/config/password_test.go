@@ -17,6 +17,7 @@ func encoding(t *testing.T, static map[string]string) *Broker {
 
 const passwordKey = "listener.name.ssl.ssl.key.password"
 
+//race:off has one goroutine
 func TestPasswordsComeBackWithTheSecretAlone(t *testing.T) {
 	for _, choice := range []map[string]string{
 		{}, {"password.encoder.cipher.algorithm": "AES/GCM/NoPadding", "password.encoder.key.length": "256"},

@@ -30,6 +30,8 @@ var keyShape = regexp.MustCompile(`^[a-z]+(\.[a-zA-Z]+)+$`)
 // A getter panics for a key that is not defined; so no key in the program may be
 // misspelt. Every call in the module that looks like a getter's is checked: a
 // method of that name with one argument, a literal that looks like a key.
+//
+//race:off has one goroutine
 func TestKeysInTheProgramAreDefined(t *testing.T) {
 	count := 0
 	files := token.NewFileSet()

@@ -10,14 +10,16 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/service/limits"
 	"barnabas/internal/sys/admission"
+	"barnabas/test/support/race"
 )
 
 func TestStreamedConversionEqualsWholeConversion(t *testing.T) {
-	for name, memory := range map[string]int64{"cached": admission.Unlimited, "partly cached": 8 << 20, "recomputed": 1} {
+	memory := map[string]int64{"cached": admission.Unlimited, "partly cached": 8 << 20, "recomputed": 1}
+	for _, name := range race.Sample([]string{"cached", "partly cached", "recomputed"}, []string{"partly cached"}) {
 		t.Run(name, func(t *testing.T) {
 			budgets := admission.New(slog.New(slog.DiscardHandler))
 			h := start(t, func(o *Options) {
-				o.Broker.Limits = limits.New(limits.Options{Admission: budgets, MemoryLimit: memory})
+				o.Broker.Limits = limits.New(limits.Options{Admission: budgets, MemoryLimit: memory[name]})
 			})
 			id, c := h.topic("t", 1), h.dial()
 			random := rand.New(rand.NewPCG(1, 2))

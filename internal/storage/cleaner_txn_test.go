@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/sys/vfs"
+	"barnabas/test/support/race"
 )
 
 // committedView is what a consumer with read_committed has at the end of a log: each
@@ -61,7 +62,7 @@ func committedView(t testing.TB, l *Log) map[string]string {
 // end, and also after restarts.
 func TestCompactionKeepsTheLastCommittedValue(t *testing.T) {
 	runs := 300
-	if raceDetector {
+	if race.Enabled {
 		runs = 50
 	}
 	if os.Getenv("BARNABAS_SOAK") != "" {

@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/sys/vfs"
+	"barnabas/test/support/race"
 )
 
 // sent is a batch of a producer, or a marker.
@@ -287,10 +288,7 @@ func (r *crashing) check() {
 // Whatever operation on its files a crash comes in place of, a start knows of
 // producers and transactions what the batches tell, also those that are deleted.
 func TestProducersAndTransactionsAfterACrashAnywhere(t *testing.T) {
-	runs := 2000
-	if raceDetector {
-		runs = 200
-	}
+	runs := race.Sample(2000, 40)
 	if os.Getenv("BARNABAS_SOAK") != "" {
 		runs = 40_000
 	}

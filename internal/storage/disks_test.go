@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/vfs"
+	"barnabas/test/support/race"
 )
 
 // disks is a partition on a broker of three log dirs, each on a disk that may fail now
@@ -41,7 +42,7 @@ var threeDirs = []string{"/a", "/b", "/c"}
 // brings none back that went, and keeps the broker from no start.
 func TestALogOnDisksThatComeAndGo(t *testing.T) {
 	rng := seed(t)
-	for range 40 {
+	for range race.Sample(40, 8) {
 		d := &disks{t: t, rng: rng, mem: vfs.NewMem(), clock: newClock(), id: wire.UUID{1}, maybe: map[string]bool{}}
 		d.start()
 		for range 150 {

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"sync"
 	"testing"
 	"time"
@@ -19,10 +20,17 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/disk"
 	"barnabas/internal/sys/vfs"
+	"barnabas/test/support/race"
 	"barnabas/test/support/testseed"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// These tests allocate much and keep little. The race detector would multiply the larger heap.
+	if !race.Enabled {
+		debug.SetGCPercent(400)
+	}
+	goleak.VerifyTestMain(m)
+}
 
 func must(t testing.TB, err error) {
 	t.Helper()
@@ -57,10 +65,15 @@ func quiet() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)
 // broker leaves transactions unsynced, so that the tests of recovery can lose their batches too.
 func broker(t testing.TB) *config.Broker {
 	t.Helper()
-	b, err := config.NewBroker(map[string]string{"broker.id": "1", "log.flush.transactions": "false"})
+	b, err := sharedBroker()
 	must(t, err)
 	return b
 }
+
+// sharedBroker is immutable. Parsing it costs more than most rounds of a fault test do.
+var sharedBroker = sync.OnceValues(func() (*config.Broker, error) {
+	return config.NewBroker(map[string]string{"broker.id": "1", "log.flush.transactions": "false"})
+})
 
 // brokerWith has the properties given, as a change while running leaves them.
 func brokerWith(t testing.TB, kv ...string) *config.Broker {

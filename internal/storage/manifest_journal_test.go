@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/storage/manifest"
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/sys/vfs"
+	"barnabas/test/support/race"
 )
 
 // journalAlways gives even the smallest manifest a journal.
@@ -48,7 +49,7 @@ func journaledReplica(t *testing.T) (r *testReplica, journal string) {
 
 func TestCrashesAndRandomOperationsWithAJournal(t *testing.T) {
 	journalAlways(t)
-	t.Setenv("BARNABAS_RUNS", "50")
+	t.Setenv("BARNABAS_RUNS", race.Sample("50", "5"))
 	t.Run("model", TestRandomOperationsEqualANaiveLog)
 	t.Run("transactions", TestProducersAndTransactionsAfterACrashAnywhere)
 	t.Run("retention", TestPowerLossDuringRetentionLeavesASuffix)

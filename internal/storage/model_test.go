@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/compact"
 	"barnabas/internal/sys/vfs"
+	"barnabas/test/support/race"
 	"barnabas/test/support/testseed"
 )
 
@@ -447,10 +448,7 @@ func (r *run) step() {
 // which the race detector gets 60; 10,000 with BARNABAS_SOAK);
 // BARNABAS_SEED repeats one of them.
 func TestRandomOperationsEqualANaiveLog(t *testing.T) {
-	runs := 500
-	if raceDetector {
-		runs = 60
-	}
+	runs := race.Sample(500, 5)
 	if os.Getenv("BARNABAS_SOAK") != "" {
 		runs = 10_000
 	}

@@ -18,6 +18,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
+	"barnabas/test/support/race"
 )
 
 // markedLog returns a replicated log of small segments, with one checkpointed record.
@@ -116,7 +117,7 @@ func TestMissingDurableSegmentIsNoTornTail(t *testing.T) {
 //race:off tries a fault at each step
 func TestPowerLossAnywhereLeavesAPrefix(t *testing.T) {
 	runs, rng := 400, seed(t)
-	if raceDetector {
+	if race.Enabled {
 		runs = 60
 	}
 	prefixAfterPowerLoss(t, 13022669943742365173) // restored a lower mark while the current one was being removed

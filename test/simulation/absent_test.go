@@ -129,6 +129,7 @@ func TestAPowerLossDoesNotAwaitAReplicaThatNeverFetched(t *testing.T) {
 	})
 }
 
+//race:both divides its variants
 func TestAReplicaIsRemovedWhileItsBrokerIsDown(t *testing.T) {
 	reportLoss := func(loss znode.Loss) func(*client, partition, []*machine) {
 		return func(c *client, p partition, _ []*machine) {
@@ -152,6 +153,9 @@ func TestAReplicaIsRemovedWhileItsBrokerIsDown(t *testing.T) {
 		"a loss is acknowledged":   {reportLoss(znode.Loss{Unclean: true, Acknowledged: true}), 1},
 		"a container restarted":    {reportLoss(znode.Loss{NewMount: true, Acknowledged: true}), 0},
 	} {
+		if !inThisRun(name == "the partition is healthy" || name == "a loss is possible") {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			onIdleCluster(t, 1, func(c *client) error {
 				w := c.w

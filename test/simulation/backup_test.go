@@ -17,6 +17,8 @@ import (
 const restorable = "restorable"
 
 // TestBackup destroys a cluster that runs the bank amid faults, and resumes the bank on its restore.
+//
+//race:both divides its variants
 func TestBackup(t *testing.T) {
 	s := readSettings(t)
 	s.simulate = simulateBackup

@@ -46,6 +46,8 @@ var bankModes = []bankMode{
 }
 
 // TestBank runs the application of package bank through power losses and other faults.
+//
+//race:both divides its variants
 func TestBank(t *testing.T) {
 	modes := slices.Concat(bankModes, transactionModes)
 	s := readSettings(t)

@@ -90,8 +90,12 @@ func TestALeaderTruncatesNoFollowerWhereItsOwnLogIsCorrupt(t *testing.T) {
 	})
 }
 
+//race:both divides its variants
 func TestALeadersWrongEpochDoesNotSpreadWithoutItsCheckpoint(t *testing.T) {
 	for name, batch := range map[string]int{"raised": 1, "last lowered": 2} {
+		if !inThisRun(batch == 1) {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			onIdleCluster(t, 1, func(c *client) error {
 				w := c.w

@@ -13,8 +13,13 @@ import (
 
 // The machine that dies also leads the transaction's partition. The transaction uses the older
 // protocol, whose markers are not abandoned once they are sent.
+//
+//race:both divides its variants
 func TestANewCoordinatorCompletesThePreparedCommitOfADeadMachine(t *testing.T) {
 	for i, role := range []string{"controller", "before the controller", "after the controller"} {
+		if !inThisRun(i == 0) {
+			continue
+		}
 		t.Run(role, func(t *testing.T) {
 			onBackedUpCluster(t, func(x backedUp) error {
 				return x.loseCoordinatorDuringCommit((x.w.tree.controller()+2-int32(i))%3 + 1)

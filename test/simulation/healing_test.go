@@ -103,6 +103,7 @@ const topicIDAt = len("version: 0\ntopic_id: ")
 
 func unrelatedID(text string) string { return text[:topicIDAt] + wire.NewUUID().String() }
 
+//race:both divides its variants
 func TestCorruptTopicIDHeals(t *testing.T) {
 	for name, edit := range map[string]func(string) string{
 		"several characters": func(text string) string { return text[:topicIDAt+2] + "-----" + text[topicIDAt+7:] },
@@ -110,6 +111,9 @@ func TestCorruptTopicIDHeals(t *testing.T) {
 		"whole file":         func(text string) string { return strings.Repeat("\x00", len(text)) },
 	} {
 		for _, role := range []string{"follower", "last in sync"} {
+			if !inThisRun(name == "whole id") {
+				continue
+			}
 			t.Run(name+"/"+role, func(t *testing.T) {
 				onIdleCluster(t, 1, func(c *client) error {
 					w := c.w

@@ -54,9 +54,13 @@ func (s site) awaitNewPoint(t *testing.T) {
 	}
 }
 
+//race:both divides its variants
 func TestTheRecoveryPointGoesOnWithoutAHungNode(t *testing.T) {
 	for side, name := range []string{"primary", "standby"} {
 		for place, role := range []string{"controller", "other"} {
+			if !inThisRun(name == "standby" && role == "controller") {
+				continue
+			}
 			t.Run(name+"/"+role, func(t *testing.T) {
 				withConsistentLink(t, func(t *testing.T, primary, standby site) {
 					began := time.Now()
@@ -75,8 +79,13 @@ func TestTheRecoveryPointGoesOnWithoutAHungNode(t *testing.T) {
 }
 
 // The client is that of `backup now`. One of the nodes is the controller, and one coordinates the groups.
+//
+//race:both divides its variants
 func TestABackupGoesOnWithoutAHungNode(t *testing.T) {
 	for place := range 3 {
+		if !inThisRun(place == 0) {
+			continue
+		}
 		onBackedUpCluster(t, func(x backedUp) error {
 			x.fetchOffset(groupPartition{"group", 0}, false)
 			if !x.eventually(x.healthy) || !x.backUpNow(nil) {

@@ -77,8 +77,13 @@ func (s site) checkWaits(t *testing.T, reason string) {
 }
 
 // A stop would be for good if retention removed the last common batch meanwhile.
+//
+//race:both divides its variants
 func TestALinkWaitsWhileTheHighWatermarkOfItsSourceIsBehind(t *testing.T) {
 	for _, behind := range []int64{1, 3} {
+		if !inThisRun(behind == 3) {
+			continue
+		}
 		t.Run(fmt.Sprint("behind=", behind), func(t *testing.T) {
 			withLink(t, func(t *testing.T, primary, standby site) {
 				p, _ := primary.w.replicasOf(eventsTopic)
@@ -94,11 +99,15 @@ func TestALinkWaitsWhileTheHighWatermarkOfItsSourceIsBehind(t *testing.T) {
 	}
 }
 
+//race:both divides its variants
 func TestAFailbackWaitsWhileTheHighWatermarkOfItsSourceIsBehind(t *testing.T) {
 	for _, c := range []struct {
 		truncate bool
 		uncopied int // batches
 	}{{false, 0}, {true, 0}, {true, 2}} {
+		if !inThisRun(c.uncopied > 0) {
+			continue
+		}
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			withLink(t, func(t *testing.T, primary, standby site) {
 				p, _ := primary.w.replicasOf(eventsTopic)

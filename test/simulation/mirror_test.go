@@ -42,6 +42,9 @@ func TestMirroring(t *testing.T) {
 func runLinkSeeds(t *testing.T, variable string, simulate func(seed uint64, histories [2]*history)) {
 	s := readSettings(t)
 	for i := range setting(t, variable, 2, strconv.Atoi) {
+		if !inThisRun(i == 0) {
+			continue
+		}
 		seed, histories := s.first+i, [2]*history{{}, {}}
 		synctest.Test(t, func(*testing.T) { simulate(uint64(seed), histories) })
 		violations := slices.Concat(histories[0].violations, histories[1].violations)

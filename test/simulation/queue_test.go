@@ -32,8 +32,13 @@ type queue struct {
 
 // More letters wait than the lock limit allows, some are too large for their topic, and the log
 // loses a tail that the group has finished.
+//
+//race:both divides its variants
 func TestAQueueKeepsDelivering(t *testing.T) {
 	for seed := range uint64(setting(t, "QUEUE_SEEDS", 2, strconv.Atoi)) {
+		if !inThisRun(seed == 0) {
+			continue
+		}
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			onIdleCluster(t, firstShareSeed+seed, func(c *client) error {
 				q := &queue{client: c, undelivered: map[string]bool{}, accepted: map[string]bool{}}

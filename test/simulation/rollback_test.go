@@ -13,8 +13,13 @@ import (
 
 // All brokers are killed under load, and the first to return has lost records without a sign.
 // Unlike the stale-disk fault, this excuses no loss: the ISRs were full.
+//
+//race:both divides its variants
 func TestUnnoticedRollbackLosesNothing(t *testing.T) {
 	for seed := range uint64(8) {
+		if !inThisRun(seed == 0) {
+			continue
+		}
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			onIdleCluster(t, seed, func(c *client) error {
 				w, rng := c.w, newRandom(seed)

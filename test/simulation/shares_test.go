@@ -28,10 +28,14 @@ var (
 	statePartition  = wire.TopicPartition{Topic: "__share_group_state"}
 )
 
+//race:both divides its variants
 func TestShareConsumers(t *testing.T) {
 	s := readSettings(t)
 	var total totals
 	for i := range setting(t, "SHARE_SEEDS", 2, strconv.Atoi) {
+		if !inThisRun(i == 0) {
+			continue
+		}
 		runSeed(t, s, firstShareSeed+1+i, &total)
 	}
 }

@@ -97,7 +97,10 @@ func runSeeds(t *testing.T, s settings) {
 				if i >= s.seeds {
 					return
 				}
-				runSeed(t, s, s.first+i, &total)
+				// Of the seeds of TestBank, the first fsyncs nothing and the fifth fsyncs transactions and their input.
+				if inThisRun(i%4 == 0) {
+					runSeed(t, s, s.first+i, &total)
+				}
 			}
 		})
 	}

@@ -17,6 +17,8 @@ import (
 
 // TestTheBankOnAStandby takes the bank through a drill, a failover and a failback, with a lagging link
 // and faults in both clusters. Odd seeds have a consistent link, on which it must stay exact.
+//
+//race:both divides its variants
 func TestTheBankOnAStandby(t *testing.T) {
 	runLinkSeeds(t, "STANDBY_SEEDS", simulateStandby)
 }

@@ -146,8 +146,13 @@ func TestABackupDoesNotPassAChunkThatFailsAfterLaterOnesAreStored(t *testing.T) 
 }
 
 // The store takes as long for each small segment as it would for one of the case's size.
+//
+//race:both divides its variants
 func TestTierKeepsUpWithOnePartition(t *testing.T) {
 	for _, segmentBytes := range []int{64 << 20, 1 << 30} {
+		if !inThisRun(segmentBytes == 64<<20) {
+			continue
+		}
 		onTieredCluster(t, func(x *tiered) {
 			x.set("segment.ms=1", "local.retention.ms=-2", "local.retention.bytes=1")
 			x.store.SetFaults(func(op memory.Op, key string) memory.Fault {

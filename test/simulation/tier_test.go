@@ -25,10 +25,14 @@ const firstTierSeed = 3_000_000_000
 
 var errStore = errors.New("injected failure")
 
+//race:both divides its variants
 func TestTieredTopics(t *testing.T) {
 	s := readSettings(t)
 	var total totals
 	for i := range setting(t, "TIER_SEEDS", 2, strconv.Atoi) {
+		if !inThisRun(i == 0) {
+			continue
+		}
 		runSeed(t, s, firstTierSeed+1+i, &total)
 	}
 }

@@ -186,6 +186,7 @@ func (m *month) interrupt(request mover.Intent) mover.Intent {
 	return request
 }
 
+//race:off has the same goroutines as TestAMonthOfOperations
 func TestASteadyMonthMovesLittle(t *testing.T) {
 	m := newMonth(t)
 	for m.now.Before(m.end) {

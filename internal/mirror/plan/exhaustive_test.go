@@ -113,6 +113,7 @@ func TestEveryACLIsRemovedOnlyByItsOwnerAndSettles(t *testing.T) {
 	})
 }
 
+//race:off has one goroutine
 func TestEveryTakeoverKeepsRecordsAndNewerConfigsAndSettles(t *testing.T) {
 	broker, err := config.NewBroker(nil)
 	if err != nil {

@@ -85,6 +85,7 @@ func TestALargeBatchIsRecompressedAndReadAsAStream(t *testing.T) {
 	}
 }
 
+//race:off has one goroutine
 func TestEachReportsAWrongCountInAStream(t *testing.T) {
 	set := largeBatch(t, Gzip, 9)
 	for count, want := range map[int32]string{8: "bytes after", 10: "past the end"} {

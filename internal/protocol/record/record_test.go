@@ -223,6 +223,7 @@ func TestValidateReturnsBatchMetadata(t *testing.T) {
 	}
 }
 
+//race:off has one goroutine
 func TestDecompressionEndsAtTheLimit(t *testing.T) {
 	zeros := make([]byte, 8<<20)
 	for codec := Gzip; codec <= Zstd; codec++ {

@@ -88,6 +88,7 @@ func TestALargeSetIsNotHeldInMemory(t *testing.T) {
 	}
 }
 
+//race:off has one goroutine
 func TestASetThatCannotBeStreamedIsBoundedByTheBufferLimit(t *testing.T) {
 	set, err := BuildMessageSet(1, Gzip, Message{Timestamp: validateNow, Value: make([]byte, 10<<20)})
 	if err != nil {

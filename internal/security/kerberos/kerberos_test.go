@@ -102,6 +102,7 @@ func TestWeakEncryptionTypesNeedPermission(t *testing.T) {
 	}
 }
 
+//race:off has one goroutine
 func TestAFullReplayCacheAdmitsNoReplay(t *testing.T) {
 	var c ReplayCache
 	start := time.Unix(1e9, 0)

@@ -53,6 +53,8 @@ func TestReadsBehindAWriteCountTheirResponses(t *testing.T) {
 }
 
 // With a quadratic search for duplicates this takes minutes.
+//
+//race:off has one goroutine
 func TestLongACLsAreDeduplicated(t *testing.T) {
 	var acl []jute.ACL
 	for i := range 200_000 {

@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/zookeeper"
+	"barnabas/test/support/race"
 )
 
 // register is the model of one znode.
@@ -363,7 +364,7 @@ func TestCrashAtEveryDiskOperation(t *testing.T) {
 			return m, []string{"/a"}
 		},
 	}
-	stride := soakOr(1, 13)
+	stride := soakOr(1, 13) * race.Sample(1, 4)
 	for name, step := range steps {
 		t.Run(name, func(t *testing.T) {
 			for i, finished := 0, false; !finished && !t.Failed(); i += stride {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/sys/vfs"
+	"barnabas/test/support/race"
 )
 
 // resynchronized waits until m has set its directory aside and is a voter again, and requires
@@ -32,7 +33,7 @@ func (c *cluster) resynchronized(m *machine) {
 }
 
 func TestNewestOfThreeRestoredCopiesStartsLastAndResynchronizes(t *testing.T) {
-	for _, elections := range []int{0, 1, 3} { // between the copies
+	for _, elections := range race.Sample([]int{0, 1, 3}, []int{1}) { // between the copies
 		for _, snapshotBytes := range []int64{1, 4 << 20} {
 			for _, writes := range []int{0, 40} { // before it starts
 				t.Run(fmt.Sprint(elections, snapshotBytes, writes), func(t *testing.T) {

@@ -84,13 +84,25 @@ func plan(packages []testPackage, o options) ([]lane, error) {
 	if o.tier == goOnly {
 		return []lane{b.all(b.plainTest(), o.jobs, others), b.seeds(1, goOnlySeeds, simulation)}, nil
 	}
+	return append(b.interopLanes(others), b.simulationLane(simulation)), nil
+}
+
+// variants divides the seeds and variants of a simulated scenario between two runs.
+const variants = "BARNABAS_SIMULATION_VARIANTS="
+
+// simulationLane runs each variant of each scenario once, and then further seeds.
+func (b builder) simulationLane(simulation []testPackage) lane {
 	// A simulated cluster is mostly sequential: a second thread costs half as much CPU time again.
-	simulating := slices.Concat(
-		b.allBut(append(b.raceTest(), "-cpu=1"), raceOff, 1, simulation),
+	const oneThread = "-cpu=1"
+	marked := func(p testPackage) []string { return slices.Concat(p.raceOff, p.raceBoth) }
+
+	return slices.Concat(
+		b.allBut(append(b.raceTest(), oneThread), marked, 1, simulation),
+		b.some(append(b.raceTest(variants+"raced"), oneThread), raceBoth, simulation),
+		b.some(append(b.plainTest(variants+"unraced"), oneThread), raceBoth, simulation),
 		b.some(b.plainTest(), raceOff, simulation),
 		b.seeds(goOnlySeeds+1, interopSeeds, simulation),
 	)
-	return append(b.interopLanes(others), simulating), nil
 }
 
 // interopLanes run the tests with real programs, then those under the race detector, then the
@@ -182,9 +194,9 @@ func (t tier) tags() string {
 const raceOptions = "atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216"
 
 // raceTest has cgo, which the race detector needs and the programs that tests build do not.
-func (b builder) raceTest() []string {
-	return []string{toolchainGC, "CGO_ENABLED=1", "go", "test", b.tier.tags(), "-json", "-vet=off", packageTimeout, "-race",
-		"-exec", timed + b.isolate + " env -u GOGC CGO_ENABLED=0 'GORACE=" + raceOptions + "'"}
+func (b builder) raceTest(env ...string) []string {
+	return append(env, toolchainGC, "CGO_ENABLED=1", "go", "test", b.tier.tags(), "-json", "-vet=off", packageTimeout, "-race",
+		"-exec", timed+b.isolate+" env -u GOGC CGO_ENABLED=0 'GORACE="+raceOptions+"'")
 }
 
 // builder makes the commands, and leaves out those that would run no test.

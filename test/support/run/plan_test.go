@@ -78,8 +78,8 @@ func TestTheRaceDetectorRunsWhereOurGoroutinesDo(t *testing.T) {
 				raceOff: []string{"TestFaultAtEachStep", "TestSameName"}},
 			{path: "internal/other", tests: []string{"TestSameName"}, concurrent: true},
 			{path: "internal/codec", tests: []string{"TestB"}},
-			{path: "test/simulation", tests: []string{"TestSimulation", "TestOneFault", "TestExtraFaults"}, concurrent: true,
-				raceOff: []string{"TestExtraFaults"}},
+			{path: "test/simulation", tests: []string{"TestSimulation", "TestOneFault", "TestExtraFaults", "TestVariants"}, concurrent: true,
+				raceOff: []string{"TestExtraFaults"}, raceBoth: []string{"TestVariants"}},
 		}
 		if tier == goOnly {
 			return append(untagged, testPackage{path: "test/mixed", tests: []string{"TestUntagged"}})
@@ -110,6 +110,7 @@ func TestTheRaceDetectorRunsWhereOurGoroutinesDo(t *testing.T) {
 		{"", "test/simulation", "TestSimulation", 1, 2},
 		{"", "test/simulation", "TestOneFault", 1, 0},
 		{"", "test/simulation", "TestExtraFaults", 0, 1},
+		{"", "test/simulation", "TestVariants", 1, 1},
 		{"Kill", inProcess[0], "TestKillAtEachStep", 0, 1},
 		{"Kill", inProcess[0], "TestAllocations", 0, 0},
 	} {

@@ -21,6 +21,7 @@ func worldOfPartitions(t *testing.T, partitions int) *world {
 	return w
 }
 
+//race:off runs one goroutine at a time
 func TestAFailoverReadsABoundedPartOfTheStatesAtATime(t *testing.T) {
 	const partitions = maxStatesAtOnce + 1
 	w := worldOfPartitions(t, partitions)

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
+	"barnabas/test/support/race"
 	"barnabas/test/support/testseed"
 )
 
@@ -20,7 +21,7 @@ import (
 // happening at any moment; now and then everything is let to settle, and then
 // ZooKeeper, the machine and the brokers must agree and nothing be stuck.
 func TestRandomOrders(t *testing.T) {
-	runs := uint64(60)
+	runs := race.Sample[uint64](60, 5)
 	if os.Getenv("BARNABAS_SOAK") != "" {
 		runs = 1000
 	}

@@ -38,6 +38,7 @@ func failoverWrites(t testing.TB, partitions int) (largest, total int) {
 	return largest, total
 }
 
+//race:off runs one goroutine at a time
 func TestAFailoverEncodesABoundedPartOfItsWritesAtATime(t *testing.T) {
 	largest, total := failoverWrites(t, 7500)
 	if largest > 700_000 {
