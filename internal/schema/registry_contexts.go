@@ -92,16 +92,18 @@ func (o idOrigin) doubt(ctx context.Context) (string, error) {
 	chosen, _ := splitSubject(holders[0])
 	held := slices.Contains(holders, chosen+o.subject)
 
-	// A subject that is named after a record may serve any topic, unlike another topic's.
-	isShared := func(s string) bool { return !strings.HasSuffix(s, "-key") && !strings.HasSuffix(s, "-value") }
-	if !held && !slices.ContainsFunc(holders, isShared) {
-		return fmt.Sprintf("schema %d belongs to %s, and not to %s", o.id, holders[0], o.subject), nil
-	}
-
 	contexts, err := o.contexts(ctx, held && chosen == "")
 	if err != nil {
 		return "", unlessRejected(err)
 	}
+
+	// A subject that is named after a record may serve any topic, unlike another topic's.
+	// With one context an id has one meaning, so dead letters and copied records raise no doubt.
+	isShared := func(s string) bool { return !strings.HasSuffix(s, "-key") && !strings.HasSuffix(s, "-value") }
+	if len(contexts) > 1 && !held && !slices.ContainsFunc(holders, isShared) {
+		return fmt.Sprintf("schema %d belongs to %s, and not to %s", o.id, holders[0], o.subject), nil
+	}
+
 	for _, other := range contexts {
 		if other == chosen {
 			continue

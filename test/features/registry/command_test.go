@@ -107,7 +107,8 @@ func TestConsumeWarnsIfAnIDMayStandForAnotherSchema(t *testing.T) {
 		return "DELETE /subjects/" + subject + " => [1]\nDELETE /subjects/" + subject + "?permanent=true => [1]\n"
 	}
 	for _, step := range []struct{ change, path, field, warning string }{
-		{add("shop.Person", "age"), "", "age", ""},
+		{add("original-value", "age"), "", "age", ""},
+		{add("shop.Person", "age") + purge("original-value"), "", "age", ""},
 		{add(":.prod:t-value", "cents") + add(":.same:t-value", "cents"), "", "cents", ""},
 		{add(":.dev:t-value", "size"), "", "size", "the context .prod has that id too"},
 		{"", "/contexts/.prod", "cents", ""},
