@@ -19,7 +19,7 @@ func (b *Broker) administersLikeKafka4(q *Request) bool { return b.Forwarder != 
 // with NOT_CONTROLLER. waiting ends the search for the controller, and the backup before a deletion.
 func (b *Broker) findController(waiting context.Context, q *Request, timeoutMillis int32) (ops forwarding.Operations, found bool) {
 	if b.administersLikeKafka4(q) {
-		ctx, cancel := context.WithTimeout(waiting, timeoutOrDefault(timeoutMillis))
+		ctx, cancel := context.WithTimeout(waiting, timeToStart(timeoutMillis))
 		defer cancel()
 		if remote := b.Forwarder.Find(ctx); remote != nil {
 			return remote, true

@@ -240,12 +240,19 @@ func timeoutOrDefault(millis int32) time.Duration {
 	return timeoutOf(millis)
 }
 
-// awaitZooKeeper returns ctx once ZooKeeper responds. If it does not within the
-// request's timeout, the result is a canceled context, with which every ZooKeeper call
+// timeToStart is how long a request may wait for the controller, and for ZooKeeper, before
+// its change starts. It is at least a second: with a shorter timeout, a client asks not
+// to wait for the result, and Kafka on ZooKeeper still makes the change.
+func timeToStart(timeoutMillis int32) time.Duration {
+	return max(timeoutOrDefault(timeoutMillis), time.Second)
+}
+
+// awaitZooKeeper returns ctx once ZooKeeper responds. If it does not within
+// timeToStart, the result is a canceled context, with which every ZooKeeper call
 // fails before it starts. The client then gets REQUEST_TIMED_OUT while it still waits,
 // and no topic is created or deleted afterwards.
 func (b *Broker) awaitZooKeeper(ctx context.Context, timeoutMillis int32) context.Context {
-	short, cancel := context.WithTimeout(ctx, timeoutOrDefault(timeoutMillis))
+	short, cancel := context.WithTimeout(ctx, timeToStart(timeoutMillis))
 	defer cancel()
 	if _, _, err := b.ZooKeeper.Exists(short, znode.Topics); err != nil {
 		return short
