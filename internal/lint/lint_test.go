@@ -120,6 +120,10 @@ func root(t *testing.T) string {
 
 func parse(t *testing.T) (*token.FileSet, []source) {
 	t.Helper()
+	if parsed.set != nil {
+		return parsed.set, parsed.sources
+	}
+
 	set := token.NewFileSet()
 	var sources []source
 	top := root(t)
@@ -148,7 +152,15 @@ func parse(t *testing.T) (*token.FileSet, []source) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
+	parsed.set, parsed.sources = set, sources
 	return set, sources
+}
+
+// parsed is the result of parse. The tests run one at a time, and only read it.
+var parsed struct {
+	set     *token.FileSet
+	sources []source
 }
 
 func directory(path string) string { return filepath.ToSlash(filepath.Dir(path)) }
