@@ -12,6 +12,7 @@ import (
 // The example of docs/develop/testing.md runs in a module of its own, with the page's
 // lines in go.mod.
 //
+//tier:interop builds another module
 //race:off only runs the go command, which builds without the detector
 func TestDocumentedExampleRunsInAnotherModule(t *testing.T) {
 	t.Parallel()

@@ -75,6 +75,8 @@ func compareEveryProperty(t *testing.T, bad func(*config.Definition) []string) {
 }
 
 // The value is no number, boolean, address, regular expression, class or existing file.
+//
+//tier:interop starts a broker for each property
 func TestCheckConfigAgreesWithStart(t *testing.T) {
 	compareEveryProperty(t, func(d *config.Definition) []string {
 		switch {

@@ -287,6 +287,8 @@ func (r *crashing) check() {
 
 // Whatever operation on its files a crash comes in place of, a start knows of
 // producers and transactions what the batches tell, also those that are deleted.
+//
+//tier:interop tries a crash at each step
 func TestProducersAndTransactionsAfterACrashAnywhere(t *testing.T) {
 	runs := race.Sample(2000, 40)
 	if os.Getenv("BARNABAS_SOAK") != "" {

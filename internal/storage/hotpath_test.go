@@ -77,6 +77,8 @@ func TestReadingAllocatesNothing(t *testing.T) {
 
 // Readers follow appends, rolls and retention without a lock, and see only whole
 // published batches.
+//
+//tier:interop has readers that keep every core busy
 func TestReadersAlongsideAppendsRollsAndRetention(t *testing.T) {
 	c := newClock()
 	o := options(t, vfs.OS, c)

@@ -445,8 +445,10 @@ func (r *run) step() {
 }
 
 // TestRandomOperationsEqualANaiveLog repeats BARNABAS_RUNS runs (default 500, of
-// which the race detector gets 60; 10,000 with BARNABAS_SOAK);
+// which the race detector gets 5; 10,000 with BARNABAS_SOAK);
 // BARNABAS_SEED repeats one of them.
+//
+//tier:interop has hundreds of seeds
 func TestRandomOperationsEqualANaiveLog(t *testing.T) {
 	runs := race.Sample(500, 5)
 	if os.Getenv("BARNABAS_SOAK") != "" {

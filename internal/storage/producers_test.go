@@ -378,6 +378,7 @@ func TestABatchWhoseTransactionEndedWhileItWasVerifiedIsRejected(t *testing.T) {
 	expectAt(t, 3, false)(verified(2, before)) // the next transaction has begun: it has the partition
 }
 
+//tier:interop works through large inputs
 //race:off writes for many producers in one goroutine
 func TestASnapshotOfManyProducers(t *testing.T) {
 	const n = 1_500_000

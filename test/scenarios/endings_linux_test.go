@@ -37,6 +37,8 @@ const (
 )
 
 // Each command must leave the cluster as it reports, so that a second run finishes its job.
+//
+//tier:interop interrupts many commands
 func TestCommandsThatEndEarlySayHowFarTheyGot(t *testing.T) {
 	t.Parallel()
 	seed := testseed.New(t)

@@ -12,6 +12,7 @@ import (
 // A batch that decompresses to far more than its size is converted within bounds,
 // however many ask for it at a time, or rejected.
 //
+//tier:interop works through large inputs
 //race:off decompresses large batches
 func TestConversionOfHighlyCompressedBatchesStaysWithinMemory(t *testing.T) {
 	zeros := func(codec Codec, megabytes int) Batch {

@@ -32,6 +32,7 @@ func largeBatch(t *testing.T, c Codec, records int) Batch {
 	return set
 }
 
+//tier:interop works through large inputs
 //race:off decompresses large batches
 func TestStreamedRecompressionKeepsTheRecords(t *testing.T) {
 	for source, target := range map[Codec]Codec{Gzip: Zstd, Zstd: LZ4, LZ4: Snappy, Snappy: Gzip, None: Gzip} {
@@ -57,6 +58,7 @@ func TestStreamedRecompressionKeepsTheRecords(t *testing.T) {
 	}
 }
 
+//tier:interop works through large inputs
 //race:off decompresses large batches
 func TestALargeBatchIsRecompressedAndReadAsAStream(t *testing.T) {
 	const records, limitMiB = 100, 90 // the first attempt, in memory, allocates up to half of that

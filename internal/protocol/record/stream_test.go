@@ -13,6 +13,7 @@ import (
 // A walk through a decompressor says what the walk through the decompressed
 // bytes says, of good records and of damaged ones.
 //
+//tier:interop works through large inputs
 //race:off decompresses large batches
 func TestAStreamedWalkAgreesWithTheWalkInMemory(t *testing.T) {
 	seed := testseed.New(t)
@@ -60,6 +61,7 @@ func TestAStreamedWalkAgreesWithTheWalkInMemory(t *testing.T) {
 	}
 }
 
+//tier:interop works through large inputs
 //race:off decompresses large batches
 func TestALargeSetIsNotHeldInMemory(t *testing.T) {
 	for _, c := range []Codec{Gzip, Zstd, LZ4, Snappy} {

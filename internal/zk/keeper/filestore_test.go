@@ -222,6 +222,8 @@ func TestCorruptSnapshotFallsBackToPrevious(t *testing.T) {
 
 // After random writes, snapshots and crashes, the store holds exactly the acknowledged
 // nodes.
+//
+//tier:interop crashes many times
 func TestCrashLosesNoAcknowledgedWrite(t *testing.T) {
 	g := rand.New(rand.NewPCG(testseed.New(t), 3))
 	for range 6 {

@@ -117,6 +117,7 @@ func costlyRequests() map[jute.Op][]jute.Record {
 // The CPU bound is process time, not wall time. It is far above a linear cost and
 // far below a quadratic one.
 //
+//tier:interop works through large inputs
 //race:off measures its own cost
 func TestEveryOperationHasABoundedCost(t *testing.T) {
 	requests := costlyRequests()

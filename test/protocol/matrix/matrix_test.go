@@ -56,6 +56,7 @@ func cross(states []state, actions ...[]action) (rows []row) {
 	return rows
 }
 
+//tier:interop plays every generated case
 func TestGroupsBehaveAsKafkas(t *testing.T) {
 	ours := newBroker(t, real.Barnabas(t, 1, append([]string{patientWrites}, properties...)...).Addr)
 	// Kafka starts only for a recording that must be written or checked.

@@ -5,7 +5,7 @@ import "os"
 
 // Sample returns some under the race detector, and all without it or in a soak run.
 //
-// It is only for tests that "make test" runs, which is where CI gets all. A test with the
+// It is only for tests without a build tag, which CI also runs with all. A test with the
 // interop tag may have no run without the detector.
 func Sample[T any](all, some T) T {
 	if Enabled && os.Getenv("BARNABAS_SOAK") == "" {

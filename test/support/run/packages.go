@@ -23,6 +23,8 @@ type testPackage struct {
 	taggedTests []string
 	// raceOff and raceBoth are the tests with those directives; see readDirectives.
 	raceOff, raceBoth []string
+	// long are the tests that need only Go, but are marked "//tier:interop".
+	long []string
 	// concurrent is false if neither its tests nor anything of ours that they import can
 	// start a goroutine. The race detector could then only slow them.
 	concurrent bool
@@ -40,10 +42,21 @@ var testFunction = regexp.MustCompile(`\nfunc ((?:Test|Fuzz|Example)\w*)\(`)
 
 var raceDirective = regexp.MustCompile(`(?m)^//race:(\S*)(.*)\n(?:func ((?:Test|Fuzz)\w*)\()?`)
 
+var tierDirective = regexp.MustCompile(`(?m)^//tier:(\S*)(.*)\n(?://race:.*\n)?(?:func (Test\w*)\()?`)
+
 // readDirectives finds the lines with which the tests of a file depart from their package's rule.
 // "//race:off REASON" runs the next test only without the race detector, and "//race:both REASON"
-// runs it with and without.
+// runs it with and without. "//tier:interop REASON", above those, moves its run without the detector
+// to the second tier. Unlike a build tag, that does not make the package's tests compile again.
 func (p *testPackage) readDirectives(source string) error {
+	for _, m := range tierDirective.FindAllStringSubmatch(source, -1) {
+		name, reason, test := m[1], m[2], m[3]
+		if name != "interop" || reason == "" || test == "" {
+			return fmt.Errorf("//tier:%s%s: write //tier:interop and a reason, above a test function", name, reason)
+		}
+		p.long = append(p.long, test)
+	}
+
 	for _, m := range raceDirective.FindAllStringSubmatch(source, -1) {
 		mode, reason, test := m[1], m[2], m[3]
 		switch {

@@ -35,7 +35,13 @@ var longest = []string{
 	"test/coordination/quorum", "test/brokers/limits", "test/durability/storage", "test/operations/tools",
 	"test/access/security", "test/upgrades/compat", "test/applications/interop", "test/upgrades/changeover",
 	"test/packaging/install", "test/operations/ui", "test/features/mirror", "test/features/tier",
-	"internal/storage", "test/coordination/keeper", "internal/zk/keeper", "internal/server", "internal/broker",
+	"test/features/backup", "test/operations/metrics", "test/operations/runbooks", "test/upgrades/migration",
+	"test/upgrades/kraft", "test/protocol/api", "test/scenarios",
+
+	"internal/storage", "test/coordination/keeper", "test/applications/client", "internal/zk/keeper",
+	"internal/server", "internal/broker", "internal/zk/quorum", "test/coordination/zkcompat",
+	"test/coordination/zookeeper", "test/coordination/controller", "internal/security/kerberos",
+	"internal/tool/provision", "internal/ui",
 }
 
 // The simulation's fixed seeds begin at 1. Those of interop follow those of goOnly.
@@ -82,9 +88,9 @@ func plan(packages []testPackage, o options) ([]lane, error) {
 	}
 	b := builder{o, wanted}
 	if o.tier == goOnly {
-		return []lane{b.all(b.plainTest(), o.jobs, others), b.seeds(1, goOnlySeeds, simulation)}, nil
+		return []lane{b.allBut(b.plainTest(), b.leftToInterop, o.jobs, others), b.seeds(1, goOnlySeeds, simulation)}, nil
 	}
-	return append(b.interopLanes(others), b.simulationLane(simulation)), nil
+	return b.interopLanes(others, simulation), nil
 }
 
 // variants divides the seeds and variants of a simulated scenario between two runs.
@@ -105,29 +111,36 @@ func (b builder) simulationLane(simulation []testPackage) lane {
 	)
 }
 
-// interopLanes run the tests with real programs, then those under the race detector, then the
-// rest. Real programs often wait, and a second lane uses that time to compile with the race detector.
-func (b builder) interopLanes(packages []testPackage) []lane {
+// interopLanes run the tests with real programs, and then those under the race detector. Real programs
+// often wait. A second lane uses that time for the simulation and the remaining tests, and a third
+// to compile with the race detector.
+func (b builder) interopLanes(packages, simulation []testPackage) []lane {
 	var real, raced, sequential []testPackage
 	for _, p := range packages {
 		drivesBinary := strings.HasPrefix(p.path, "test/") && !slices.Contains(inProcess, p.path)
 		switch {
 		case p.concurrent && !drivesBinary:
 			raced = append(raced, p)
-		case !p.tagged: // the other tier has run all of it
+		case !p.tagged && len(p.long) == 0: // the other tier has run all of it
 		case drivesBinary:
 			real = append(real, p)
 		default:
 			sequential = append(sequential, p)
 		}
 	}
-	lanes := []lane{slices.Concat(
+
+	first := slices.Concat(
 		b.allBut(b.plainTest(), b.ranInFirstTier, b.jobs, real),
 		b.allBut(b.raceTest(), raceOff, max(1, b.jobs-1), raced),
+	)
+	second := slices.Concat(
+		b.simulationLane(simulation),
 		b.some(b.raceTest(), raceBoth, real),
-		b.some(b.plainTest(), taggedAndUnraced, raced),
-		b.allBut(b.plainTest(), b.ranInFirstTier, 2, sequential),
-	)}
+		b.some(append(b.plainTest(), "-p=1"), needPlainRun, raced),
+		b.allBut(b.plainTest(), b.ranInFirstTier, 1, sequential),
+	)
+	lanes := []lane{first, second}
+
 	if len(real) > 0 && len(raced) > 0 {
 		args := []string{toolchainGC, "CGO_ENABLED=1", "nice", "-n", "19", "go", "list", b.tier.tags(), "-race", "-test", "-deps", "-export"}
 		lanes = append(lanes, lane{{args: append(args, paths(raced)...), compileOnly: true}})
@@ -142,11 +155,20 @@ func raceOff(p testPackage) []string { return p.raceOff }
 
 func raceBoth(p testPackage) []string { return p.raceBoth }
 
-// taggedAndUnraced are the tests that need a run without the race detector, and get none in the first tier.
-func taggedAndUnraced(p testPackage) []string {
-	return slices.DeleteFunc(slices.Concat(p.raceOff, p.raceBoth), func(test string) bool {
+// needPlainRun are the tests that need a run without the race detector, and get none in the first tier.
+func needPlainRun(p testPackage) []string {
+	tagged := slices.DeleteFunc(slices.Concat(p.raceOff, p.raceBoth), func(test string) bool {
 		return !slices.Contains(p.taggedTests, test)
 	})
+	return append(tagged, p.long...)
+}
+
+// leftToInterop are the tests that the first tier runs only if packages or tests were named.
+func (b builder) leftToInterop(p testPackage) []string {
+	if !b.wholeTier {
+		return nil
+	}
+	return p.long
 }
 
 // ranInFirstTier are the tests that a whole run need not repeat without the race detector.
@@ -154,7 +176,9 @@ func (b builder) ranInFirstTier(p testPackage) []string {
 	if !b.wholeTier {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.tests), func(test string) bool { return slices.Contains(p.taggedTests, test) })
+	return slices.DeleteFunc(slices.Clone(p.tests), func(test string) bool {
+		return slices.Contains(p.taggedTests, test) || slices.Contains(p.long, test)
+	})
 }
 
 // seeds runs a range of the simulation's seeds.

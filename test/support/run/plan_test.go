@@ -131,13 +131,45 @@ func TestTheFirstTierUsesNeitherTheTagNorTheRaceDetector(t *testing.T) {
 	}
 }
 
+func TestALongTestChangesItsTierAndKeepsItsRuns(t *testing.T) {
+	for _, c := range []struct {
+		path, directive string
+		concurrent      bool
+		raced           int
+	}{
+		{"internal/new", "", true, 1},
+		{"internal/new", "//race:off slow\n", true, 0},
+		{"internal/codec", "", false, 0},
+		{"test/new", "", true, 0},
+	} {
+		p := testPackage{path: c.path, tests: []string{"TestLong", "TestShort"}, concurrent: c.concurrent}
+		if err := p.readDirectives("//tier:interop slow\n" + c.directive + "func TestLong("); err != nil {
+			t.Fatal(err)
+		}
+		expect := func(o options, test string, wantRaced, wantPlain int) {
+			lanes, err := plan([]testPackage{p}, o)
+			if raced, plain := runs(lanes, p.path, test); err != nil || raced != wantRaced || plain != wantPlain {
+				t.Errorf("%+v, %+v: %s runs %d times raced and %d plain, error %v", c, o, test, raced, plain, err)
+			}
+		}
+
+		expect(options{tier: goOnly, wholeTier: true}, "TestShort", 0, 1)
+		expect(options{tier: goOnly, wholeTier: true}, "TestLong", 0, 0)
+		expect(options{tier: interop, wholeTier: true}, "TestLong", c.raced, 1)
+		expect(options{tier: goOnly}, "TestLong", 0, 1)
+	}
+}
+
 func TestADirectiveNeedsAKnownModeAReasonAndATest(t *testing.T) {
 	var p testPackage
 	err := p.readDirectives("// A comment.\n//\n//race:off slow\nfunc TestA(\n//race:both counts\nfunc TestB(\nfunc TestC(")
 	if err != nil || !slices.Equal(p.raceOff, []string{"TestA"}) || !slices.Equal(p.raceBoth, []string{"TestB"}) {
 		t.Errorf("%+v, %v", p, err)
 	}
-	for _, source := range []string{"//race:of slow\nfunc TestA(", "//race:off\nfunc TestA(", "//race:off slow\nfunc helper("} {
+	for _, source := range []string{
+		"//race:of slow\nfunc TestA(", "//race:off\nfunc TestA(", "//race:off slow\nfunc helper(",
+		"//tier:soak slow\nfunc TestA(", "//tier:interop\nfunc TestA(", "//tier:interop slow\nfunc helper(",
+	} {
 		if p.readDirectives(source) == nil {
 			t.Errorf("%q was accepted", source)
 		}
