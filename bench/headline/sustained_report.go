@@ -21,13 +21,13 @@ func (r *results) sustainedTables() string {
 		figure{"Default batches: CPU per record, µs", "default-batches", cpuPerRecord},
 		figure{"Batches of 128 KiB: records/s", "large-batches", rate},
 		figure{"Batches of 128 KiB: CPU per record, µs", "large-batches", cpuPerRecord},
-		figure{"Peak memory of a node until then, MB", "large-batches", peakResident},
 		figure{"Consume: records/s", "consume", rate},
 		figure{"Consume: CPU per record, µs", "consume", cpuPerRecord},
 		figure{halfRate + "p50, ms", "half-rate", p50},
 		figure{halfRate + "p99, ms", "half-rate", p99},
 		// A higher rate means that the client was catching up, which inflates the latencies.
-		figure{"The records/s in those rounds", "half-rate", rate})
+		figure{"The records/s in those rounds", "half-rate", rate},
+		figure{"Peak memory of a node, MB", "half-rate", peakResident})
 	return figures + "\nRatios of those medians:\n\n" + r.sustainedRatios()
 }
 
