@@ -92,6 +92,9 @@ func (r *resolver) jsonImport(f *localFile, ref string) (localImport, error) {
 	// A given reference may have the $id. Only an import path asks for more.
 	if at.file == "" && (len(r.given) == 0 || len(r.Directories) > 0) {
 		at, err = r.definedBy(id)
+		if at.file == "" && r.index.unreadable != nil && r.warn != nil {
+			r.warn(fmt.Sprintf("no file with the $id %s was found, perhaps because of %v", id, r.index.unreadable))
+		}
 	}
 	if at.file == "" {
 		return localImport{}, cmp.Or(err, outside)
@@ -107,7 +110,8 @@ func (r *resolver) warnOfHidden(from *localFile, ref, found string) {
 
 	directory := filepath.Dir(from.file)
 	neighbor := filepath.Join(directory, ref)
-	if exists(neighbor) && !r.sameText(neighbor, found) {
+	isOtherFile := exists(neighbor) && realPath(neighbor) != realPath(found)
+	if isOtherFile && !r.sameText(neighbor, found) {
 		r.warn(fmt.Sprintf("the $ref %s in %s is taken as %s, because the import path is searched first. If it means %s, rename one of the files.",
 			ref, from.file, found, neighbor))
 	}

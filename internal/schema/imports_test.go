@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -52,5 +53,25 @@ func TestImportsThatCannotBeFollowedNameTheCause(t *testing.T) {
 			_, err = path.Resolve(source)
 		}
 		expectError(t, c.file+" with "+c.importPath, err, c.want)
+	}
+}
+
+func TestASyntaxErrorInAnImportedJSONSchemaNamesItsFile(t *testing.T) {
+	root := t.TempDir()
+	if err := os.WriteFile(filepath.Join(root, "unit.json"), []byte(`{"$id":"urn:unit",}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, ref := range []string{"unit.json", "urn:unit"} {
+		var messages []string
+		path := ImportPath{File: filepath.Join(root, "order.json"), Directories: []string{root}}
+		path.warn = func(warning string) { messages = append(messages, warning) }
+		if _, err := path.Resolve(Source{Format: JSON, Text: `{"$ref":"` + ref + `"}`}); err != nil {
+			messages = append(messages, err.Error())
+		}
+
+		if len(messages) != 1 || !strings.Contains(messages[0], "unit.json: line 1") {
+			t.Errorf("$ref %s: messages = %q, want one that names line 1 of unit.json", ref, messages)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,15 +105,27 @@ func (o idOrigin) doubt(ctx context.Context) (string, error) {
 		return fmt.Sprintf("schema %d belongs to %s, and not to %s", o.id, holders[0], o.subject), nil
 	}
 
-	for _, other := range contexts {
-		if other == chosen {
-			continue
-		}
-		if rival, err := o.rivalIn(ctx, other, held); rival != "" || err != nil {
-			return fmt.Sprintf("schema %d is taken from %s, but %s", o.id, contextName(chosen), rival), err
+	others := slices.DeleteFunc(contexts, func(prefix string) bool { return prefix == chosen })
+	rival, err := o.rivalAmong(ctx, others, held)
+	if rival == "" || err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("schema %d is taken from %s, but %s", o.id, contextName(chosen), rival), nil
+}
+
+// rivalAmong prefers a context that has the id to one that may once have had it.
+func (o idOrigin) rivalAmong(ctx context.Context, prefixes []string, held bool) (string, error) {
+	var former string
+	for _, prefix := range prefixes {
+		rival, err := o.rivalIn(ctx, prefix, held)
+		switch {
+		case strings.HasSuffix(rival, MayBeDeleted):
+			former = cmp.Or(former, rival)
+		case rival != "" || err != nil:
+			return rival, err
 		}
 	}
-	return "", nil
+	return former, nil
 }
 
 func contextName(prefix string) string {

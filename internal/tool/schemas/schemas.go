@@ -167,7 +167,11 @@ func parseSchemaVersion(text string) (int, error) {
 }
 
 func (s *schemasCall) readSchema() error {
-	path, in := s.Args.Text("file"), s.In
+	path, err := s.Args.One("file")
+	if err != nil {
+		return err
+	}
+
 	format := cmp.Or(schema.Format(strings.ToUpper(s.Args.Text("type"))), schema.FormatOf(path))
 	if format == "" || s.schema.Type.UnmarshalText([]byte(format)) != nil {
 		return cli.Usage("Give --type AVRO, PROTOBUF or JSON.")
@@ -184,6 +188,8 @@ func (s *schemasCall) readSchema() error {
 		}
 		s.schema.References = append(s.schema.References, sr.SchemaReference{Name: name, Subject: target[:colon], Version: version})
 	}
+
+	in := s.In
 	if path != "-" {
 		file, err := os.Open(path)
 		if err != nil {

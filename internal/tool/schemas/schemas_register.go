@@ -134,9 +134,7 @@ func (p *proposal) store() (found sr.SubjectSchema, err error) {
 	}
 
 	p.warn(local.warnings...)
-	if len(local.problems) > 0 {
-		p.warnOfRevert(plan)
-	}
+	p.warnOfRevert(plan)
 	if plan.FormerNames {
 		p.warn(fmt.Sprintf("version %d names its imports as Barnabas 0.7.0 did, and Python may not find them. "+
 			"A change to the schema, such as a new description, registers a version with the right names.", found.Version))
@@ -144,7 +142,7 @@ func (p *proposal) store() (found sr.SubjectSchema, err error) {
 	return found, nil
 }
 
-// warnOfRevert explains why an incompatible schema can be registered, if an earlier version has it.
+// warnOfRevert reports a schema that an earlier version has, since registering it changes nothing.
 func (p *proposal) warnOfRevert(plan schema.Plan) {
 	found, err := p.registry.LookupSchema(p.ctx, p.subject, plan.Schema)
 	if err != nil {
@@ -169,6 +167,15 @@ func (s *schemasCall) check() error {
 		return err
 	}
 
+	isNew := false
+	if judged.Is {
+		_, err := s.registry.SubjectVersions(s.ctx, s.subject)
+		isNew = hasStatus(err, http.StatusNotFound)
+	}
+	if isNew {
+		p.warnOfMisspelling()
+	}
+
 	for i, message := range judged.Messages {
 		judged.Messages[i] = inTermsOfFiles(message)
 	}
@@ -181,10 +188,22 @@ func (s *schemasCall) check() error {
 		err = s.print(result, "The schema is incompatible with subject %s:\n  %s\n", s.subject, strings.Join(result.Messages, "\n  "))
 		return cmp.Or(err, cli.ErrReported)
 	}
-	if _, err := s.registry.SubjectVersions(s.ctx, s.subject); hasStatus(err, http.StatusNotFound) {
+	if isNew {
 		return s.print(result, "Subject %s has no versions, so any schema is compatible with it.\n", s.subject)
 	}
 	return s.print(result, "The schema is compatible with subject %s.\n", s.subject)
+}
+
+// warnOfMisspelling names a subject that may have been meant, since a wrong one passes every check.
+func (p *proposal) warnOfMisspelling() {
+	subjects, _ := p.registry.Subjects(p.ctx) // the verdict stands without the hint
+	hint := cli.DidYouMean(p.subject, subjects)
+	if slices.Contains(subjects, p.subject+"-value") {
+		hint = " Did you mean " + p.subject + "-value?"
+	}
+	if hint != "" {
+		p.warn("subject " + p.subject + " does not exist." + hint)
+	}
 }
 
 // judge prints the warnings, and returns the registry's verdict if that has all imports.
@@ -211,8 +230,8 @@ func (p *proposal) judge() (sr.CheckCompatibilityResult, error) {
 	if err != nil {
 		return result, err
 	}
+	p.warnOfRevert(plan)
 	if !result.Is {
-		p.warnOfRevert(plan)
 		return result, nil
 	}
 

@@ -117,6 +117,7 @@ func TestConsumeWarnsIfAnIDMayStandForAnotherSchema(t *testing.T) {
 		{purge("t-value") + purge(":.prod:t-value") + purge(":.same:t-value"), "", "size", ".prod it may have been permanently deleted"},
 		{purge(":.dev:t-value"), "", "age", ".dev it may have been permanently deleted"},
 		{add("people-value", "age") + purge("shop.Person"), "", "age", "belongs to people-value, and not to t-value"},
+		{add(":.x:t-value", "cents") + add(":.y:t-value", "size"), "", "cents", "the context .y has that id too"},
 	} {
 		a.run(step.change)
 		out, problems, err := real.Try(t, patience, exec.Command(real.Binary(t),
@@ -141,6 +142,9 @@ func TestCommandsRegisterLocalImportsFirst(t *testing.T) {
 	schemas(t, "register --subject :.eu:events-value"+event+url, true, "Registered the import :.eu:shop/money.proto as version 1")
 	schemas(t, "register --subject events-value"+event+url, true, "Version 1 of subject events-value has id 2.")
 	schemas(t, "check --subject events-value"+event+url, true, "is compatible")
+	schemas(t, "check --subject events-valeu"+event+url, true, "Did you mean events-value?")
+	schemas(t, "check --subject events"+event+url, true, "Did you mean events-value?")
+	schemas(t, "check --subject events-value --file unchecked.proto"+event+url, false, "multiple arguments for option file")
 
 	order := writeFile(t, "ORDER.PROTO", "syntax = \"proto3\";\r// a comment\rimport \"shop/money.proto\";\rmessage Order { shop.Money price = 1; }\r")
 	schemas(t, "register --subject orders-value --import-path testdata/protos --file "+order+url, true, "has id 3")

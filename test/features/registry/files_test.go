@@ -147,6 +147,10 @@ func TestCheckComparesEditedImportsAndWritesNothing(t *testing.T) {
 	m.schemas("check", ":.eu:j", "json/orders/order.json", false, "version 2 stays the latest")
 	m.schemas("register", ":.eu:j", "json/orders/order.json", true, "version 2 stays the latest")
 
+	m.edit("protobuf/common/unit.proto", "int64", "int32")
+	m.schemas("check", "p", "protobuf/shop/order.proto", true, "version 2 stays the latest")
+	m.schemas("register", "p", "protobuf/shop/order.proto", true, "version 2 stays the latest")
+
 	m.edit("protobuf/shop/order.proto", "money.proto", "misspelled.proto")
 	m.schemas("check", "p", "protobuf/shop/order.proto", false, "misspelled.proto: no such file")
 	m.schemas("register", "p", "protobuf/shop/order.proto", false, "misspelled.proto: no such file")
