@@ -18,7 +18,7 @@
 #   make bench-sustained run Kafka's own benchmarks on that cluster, and rewrite their section and the README's table
 #   make bench-busy  moves, compaction, a backup, tiering and a link beside a steady producer; see bench/README.md
 #   make soak        long random runs, every combination, cross-compilation, and the recordings checked against Kafka
-#                    it takes many hours; CONTRIBUTING.md lists its parts
+#                    it takes many hours; test/README.md lists its parts
 #   make fuzz        each fuzz target for a minute; FUZZ=10s changes that
 .PHONY: build run run-cluster install uninstall dist image-testcontainers check lint cross test test-interop test-containers test-quick cover vuln
 SHELL := /bin/bash -o pipefail

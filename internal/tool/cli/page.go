@@ -20,7 +20,7 @@ func SharedOptionsTable() string {
 // isShared reports whether the index describes the option as this command takes it.
 func (c *Command) isShared(o Option) bool {
 	if o.Name == Bootstrap.Name {
-		return o.Text == Bootstrap.Text && c.OmitsServer != nil && o.Short == "" && o.Default == ""
+		return c.OmitsServer != nil && o.Short == "" && o.Default == ""
 	}
 	return !o.Required && slices.ContainsFunc(sharedOptions, func(s Option) bool { return s.Name == o.Name && s.Text == o.Text })
 }
