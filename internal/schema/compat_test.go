@@ -335,6 +335,39 @@ func TestBranchesThatNoRecordReachesAreNotCompared(t *testing.T) {
 	})
 }
 
+func TestADefinitionThatSelectsValuesMayAcceptMore(t *testing.T) {
+	const (
+		ref      = `{"$ref":"#/$defs/d"}`
+		card     = `"type":"object","properties":{"kind":{"const":"card"}%s},"required":["kind"%s]`
+		onlyOne  = `"maxContains":1,"contains":{"$ref":"#/$defs/d","required":["main"]}`
+		cardOr   = `"if":` + ref + `,"then":{"required":["id"]},"else":`
+		bank     = `{"properties":{"kind":{"const":"bank"}},"required":["kind"]}`
+		optional = `,"note":{"type":"string"}`
+	)
+	for _, c := range []struct {
+		name, use, property string
+		policy              Policy
+		compatible          bool
+	}{
+		{"all items had the old form", onlyOne + `,"items":` + ref, "", Strict, true},
+		{"other items may now count", onlyOne, "", Strict, false},
+		{"a leading item may now count", onlyOne + `,"prefixItems":[{}],"items":` + ref, "", Strict, false},
+		{"else has another kind", cardOr + bank, "", Strict, true},
+		{"else has any kind", cardOr + `{}`, "", Strict, false},
+		{"old cards may have any note", cardOr + bank, optional, Strict, false},
+		{"old cards have no note", cardOr + bank, optional, Lenient, true},
+		{"old items have no note", onlyOne + `,"items":` + ref, optional, Lenient, true},
+		{"old cards have another note", `"properties":{"note":{"type":"null"}},` + cardOr + bank, optional, Lenient, false},
+	} {
+		with := func(property, required string) *Parsed {
+			return mustParse(t, JSON, "{"+c.use+`,"$defs":{"d":{`+fmt.Sprintf(card, property, required)+"}}}")
+		}
+		if found := c.policy.Incompatibilities(with(c.property, ""), with("", `,"number"`)); (found == nil) != c.compatible {
+			t.Errorf("%s: %q, want compatible = %t", c.name, found, c.compatible)
+		}
+	}
+}
+
 func TestAClosedSchemaOfManyKindsMayGainAProperty(t *testing.T) {
 	const kinds = 100
 	const kind = `{"required":["kind"],"properties":{"kind":{"const":%[1]d},"a%[1]d":{"type":"string"},"b%[1]d":{"type":"string"}}}`

@@ -46,7 +46,7 @@ func (c *jsonComparison) condition(r *object, w written, path string) (found fin
 		}
 	}
 
-	if found == nil && !c.exactly().meetsNewCondition(r, w) {
+	if found == nil && !c.meetsNewCondition(r, w) {
 		found.add(path, "CONDITION_CHANGED", `the reader adds or changes "if"`)
 	}
 	return found
@@ -61,17 +61,25 @@ func (c *jsonComparison) meetsNewCondition(r *object, w written) bool {
 		former = w.parts[i]
 	}
 
-	matching := c.narrowed(w, r.get("if"))
-	still, newly := c.cases(matching, former)
-	meetsThen := c.implies(still, r.get("then")) && (c.implies(matching, former.get("if")) || c.implies(newly, r.get("then")))
+	exact := c.exactly()
+	matching := exact.narrowed(w, r.get("if"))
+	still, newly := exact.cases(matching, former)
+	meetsThen := exact.implies(still, r.get("then")) && (exact.implies(matching, former.get("if")) || exact.implies(newly, r.get("then")))
 
-	meetsElse := func(w written) bool { return c.implies(w, r.get("else")) || c.implies(w, r.get("if")) }
+	meetsElse := func(w written) bool { return exact.implies(w, r.get("else")) || exact.implies(w, r.get("if")) }
 	then, otherwise := c.cases(w, former)
-	return meetsThen && meetsElse(then) && meetsElse(otherwise)
+
+	// The lenient policy also lets a definition behind the "if" gain an optional property.
+	stillMatches := c.lenient && former != nil && len(c.compare(r.get("if"), then, "#")) == 0
+	return meetsThen && (stillMatches || meetsElse(then)) && meetsElse(otherwise)
 }
 
 // implies reports whether all values of w are known to satisfy a schema.
 func (c *jsonComparison) implies(w written, schema any) bool {
+	if c.requiresImpossible(w) {
+		w.types &^= typeObject
+	}
+
 	isIt := func(part *object) bool { return c.equivalent(schema, part) }
 	return len(c.compare(schema, w, "#")) == 0 || slices.ContainsFunc(w.parts, isIt)
 }

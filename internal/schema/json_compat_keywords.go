@@ -216,21 +216,26 @@ func (c *jsonComparison) contains(r *object, w written, path string) (found find
 	return found
 }
 
-// countsAlike compares the "contains" of two schemas. The reader's may match more, unless it has a maximum.
+// countsAlike compares the "contains" of two schemas. The reader's may match more, but if it has
+// a maximum, then no further item that the writer allows.
 func (c *jsonComparison) countsAlike(r, writer *object, w written, path string) bool {
 	if c.equivalent(r.get("contains"), writer.get("contains")) {
 		return true
 	}
 
-	counted := c.written(writer.get("contains"))
+	item := c.written()
 	for _, part := range w.parts {
 		if tuple, rest := itemSchemas(part); len(tuple) == 0 {
-			counted = c.narrowed(counted, rest)
+			item = c.narrowed(item, rest)
 		}
 	}
-	if r.has("maxContains") {
-		exact := c.exactly()
-		return exact.implies(counted, r.get("contains")) && exact.implies(exact.written(r.get("contains")), writer.get("contains"))
+	if len(c.compare(r.get("contains"), c.narrowed(item, writer.get("contains")), path+"/contains")) > 0 {
+		return false
 	}
-	return len(c.compare(r.get("contains"), counted, path+"/contains")) == 0
+	if !r.has("maxContains") {
+		return true
+	}
+
+	exact := c.exactly()
+	return exact.implies(exact.narrowed(item, r.get("contains")), writer.get("contains"))
 }
