@@ -88,6 +88,9 @@ func getRecords(r *request) (any, error) {
 	if s.scanner.Filter != nil {
 		s.FilterNote = s.scanner.Filter.Note()
 	}
+	if s.scanner.Doubt != "" {
+		s.FilterNote = strings.TrimSpace(s.FilterNote + " Some records have an uncertain schema: " + s.scanner.Doubt + ".")
+	}
 	return s, nil
 }
 

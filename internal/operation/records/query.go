@@ -239,6 +239,9 @@ func (r *run) warnOfFilter() {
 	if err := r.search.DecodeErr; err != nil {
 		r.warnOnce("Matches may be missing, because some values could not be decoded: %v.", err)
 	}
+	if doubt := r.search.Doubt; doubt != "" {
+		r.warnOnce("Matches may be missing, because some records have an uncertain schema: %s.", doubt)
+	}
 }
 
 func (r *run) warnOnce(format string, args ...any) {

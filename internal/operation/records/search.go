@@ -44,6 +44,8 @@ type Search struct {
 	DecodeErr error
 	// RegistryErr is set if the filter has rejected a record for whose schema the registry failed.
 	RegistryErr error
+	// Doubt is set if the filter has rejected a record whose schema id may stand for another schema.
+	Doubt string
 }
 
 func (s *Search) expired() bool { return !s.Deadline.IsZero() && time.Now().After(s.Deadline) }
@@ -67,6 +69,7 @@ func (s *Search) selects(ctx context.Context, r *Record) bool {
 	}
 	s.DecodeErr = cmp.Or(s.DecodeErr, r.DecodedValue.Err)
 	s.RegistryErr = cmp.Or(s.RegistryErr, RegistryError(r.DecodedValue), RegistryError(r.DecodedKey))
+	s.Doubt = cmp.Or(s.Doubt, r.DecodedValue.Doubt, r.DecodedKey.Doubt)
 	return false
 }
 

@@ -120,8 +120,8 @@ func TestConsumeWarnsIfAnIDMayStandForAnotherSchema(t *testing.T) {
 		{add(":.x:t-value", "cents") + add(":.y:t-value", "size"), "", "cents", "the context .y has that id too"},
 	} {
 		a.run(step.change)
-		out, problems, err := real.Try(t, patience, exec.Command(real.Binary(t),
-			"consume", "t", "--bootstrap-server", c.Addrs()[0], "--property", "schema.registry.url="+a.url+step.path))
+		args := []string{"consume", "t", "--bootstrap-server", c.Addrs()[0], "--property", "schema.registry.url=" + a.url + step.path}
+		out, problems, err := real.Try(t, patience, exec.Command(real.Binary(t), args...))
 		must(t, err)
 
 		if want := `{"` + step.field + `":21}` + "\n"; out != want {
@@ -129,6 +129,12 @@ func TestConsumeWarnsIfAnIDMayStandForAnotherSchema(t *testing.T) {
 		}
 		if strings.Contains(problems, "Warning") != (step.warning != "") || !strings.Contains(problems, step.warning) {
 			t.Errorf("%+v: standard error = %q, want the warning %q", step, problems, step.warning)
+		}
+
+		_, problems, err = real.Try(t, patience, exec.Command(real.Binary(t), append(args, "--where", step.field+"=99")...))
+		must(t, err)
+		if strings.Contains(problems, "Matches may be missing") != (step.warning != "") {
+			t.Errorf("%+v: standard error of a search = %q, want the warning %q", step, problems, step.warning)
 		}
 	}
 }
