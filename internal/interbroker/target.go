@@ -55,6 +55,10 @@ func (r *remote) UpdateMetadata(ctx context.Context, q *kmsg.UpdateMetadataReque
 	return ask[*kmsg.UpdateMetadataResponse](ctx, r, q)
 }
 
+// StopReplica avoids version 4, which adds only a flag that is false. kmsg swaps that flag with the
+// controller's epoch. Kafka would read 256 times the epoch, and then ignore every controller.
 func (r *remote) StopReplica(ctx context.Context, q *kmsg.StopReplicaRequest) (*kmsg.StopReplicaResponse, error) {
-	return ask[*kmsg.StopReplicaResponse](ctx, r, q)
+	sent := *q
+	sent.Version = min(q.Version, 3)
+	return ask[*kmsg.StopReplicaResponse](ctx, r, &sent)
 }

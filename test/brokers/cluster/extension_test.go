@@ -70,6 +70,16 @@ func TestADeadBrokerStopsADeletionOnlyWhileKafkaIsThere(t *testing.T) {
 	real.Until(t, 20*time.Second, "deletion of ours", deleted(zk, "ours"))
 
 	kafka := real.Kafka(t, "3.9.1", 3, server, ibp)
+
+	// Kafka ignores a controller for good once it has misread the epoch of its StopReplica.
+	topicOn(t, zk, "theirs", "3")
+	wishDeleted(t, zk, "theirs")
+	real.Until(t, 20*time.Second, "deletion of theirs", deleted(zk, "theirs"))
+	topicOn(t, zk, "later", "3")
+	real.Until(t, 20*time.Second, "Kafka's log of a later topic", func() bool {
+		return strings.Contains(kafka.Output(), "Created log for partition later-0")
+	})
+
 	topicOn(t, zk, "mixed", "1,77")
 	wishDeleted(t, zk, "mixed")
 	waits := `topic=mixed brokers=[77] reason="replicas are on brokers that are not live: registered brokers [3] are not known to be Barnabas`
