@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // This file holds what the handlers add to the table of clients.
@@ -33,6 +34,15 @@ func (b *Broker) allowsConsumer(q *Request, group string) bool {
 	}
 	q.Client.UseGroup(group, q.Received)
 	return true
+}
+
+// allowsCommit is allowsConsumer, except that it does not take a tool that resets offsets for a consumer.
+func (b *Broker) allowsCommit(q *Request, in *kmsg.OffsetCommitRequest) bool {
+	isTool := strings.HasPrefix(q.ClientID, "adminclient-") || q.ClientID == "barnabas-ui"
+	if isTool && hasNoMember(b, q, in) {
+		return b.allows(q, acl.Read, acl.Group, in.Group)
+	}
+	return b.allowsConsumer(q, in.Group)
 }
 
 func (q *Request) noteDenial(op acl.Operation, t acl.ResourceType, name string) {

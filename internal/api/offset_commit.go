@@ -45,7 +45,7 @@ func handleOffsetCommit(b *Broker, q *Request) {
 		return
 	}
 	denied := wire.None
-	if !b.allowsConsumer(q, in.Group) {
+	if !b.allowsCommit(q, in) {
 		denied = wire.GroupAuthorizationFailed
 	}
 	if q.Version == 0 {

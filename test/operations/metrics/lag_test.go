@@ -80,6 +80,9 @@ func TestAGroupThatLeavesBeforeItsFirstCommitHasALag(t *testing.T) {
 
 	const named = "last used by User:ANONYMOUS (client invoices on "
 	fixture.Contains(t, u.Run("why --group billing"), "on their first record", named)
+
+	// An operator who skips the record is no consumer.
+	u.Run("consumer-groups --reset-offsets --group billing --topic orders --to-offset 1 --execute")
 	u.Run("consumer-groups --delete --group billing")
 	u.Fails("why --group billing", named)
 }
