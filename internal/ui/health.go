@@ -56,19 +56,21 @@ func (h health) severity() int64 {
 	return int64(16*min(h.Offline, 1) + 8*min(h.Unknown, 1) + 4*min(h.UnderMinISR, 1) + 2*min(h.UnderReplicated, 1) + min(h.Reassigning, 1))
 }
 
-// gatherEvidence sends its requests at once, since each may wait for a dead broker.
+// gatherEvidence overlaps its requests where it can, since each may wait for a dead broker.
 func (r *request) gatherEvidence(metadata ...topicMetadata) (e evidence) {
 	optional, cancel := r.detail()
 	defer cancel()
 
 	var wg sync.WaitGroup
 	wg.Go(func() { e.moving, _ = optional.reassignments() })
-	wg.Go(func() { e.minISR = optional.minISR(metadata...) })
 	e.silent, e.stale = r.silentBrokers()
 
 	// The other requests would wait for a controller or a quorum, and every partition is unknown either way.
+	// DescribeConfigs would also block its connection, so that the verdict would take the last broker for dead.
 	if e.stale {
 		cancel()
+	} else {
+		e.minISR = r.minISR(metadata...)
 	}
 	wg.Wait()
 	return e

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // awaitPage repeats a request that has met a dead broker, as the browser does.
@@ -26,10 +28,21 @@ func awaitPage[T any](t *testing.T, s *Server, endpoint string) (page T) {
 	return page
 }
 
+// configRequests counts the DescribeConfigs requests that a client writes.
+type configRequests struct{ atomic.Int32 }
+
+func (n *configRequests) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == int16(kmsg.DescribeConfigs) {
+		n.Add(1)
+	}
+}
+
 //race:off waits for the timeouts of an outage
 func TestAnOutageIsNeverShownAsHealthy(t *testing.T) {
 	c := barnabastest.Start(t, barnabastest.WithBrokers(3), barnabastest.WithVoters(3), barnabastest.WithTopic("orders", 3))
 	s := serve(t, Options{Bootstrap: c.Addrs()[0]})
+	var described configRequests
+	s.own.kafkaOptions = append(s.own.kafkaOptions, kgo.WithHooks(&described))
 
 	c.Stop(2)
 	var down *brokerRow
@@ -43,8 +56,12 @@ func TestAnOutageIsNeverShownAsHealthy(t *testing.T) {
 
 	c.Kill(1)
 	real.Until(t, time.Minute, "the verdict is unavailable", func() bool { return awaitPage[verdict](t, s, "verdict").State == "unavailable" })
+	described.Store(0)
 	if h := awaitPage[listing[topicRow]](t, s, "topics").Rows[0].health; h.Unknown+h.Offline != 3 {
 		t.Errorf("health of orders = %+v, want all partitions unknown or offline", h)
+	}
+	if n := described.Load(); n != 0 {
+		t.Errorf("DescribeConfigs requests = %d, want 0: they hold up the verdict on the same connection", n)
 	}
 	real.Until(t, time.Minute, "the topic's page names the quorum", func() bool {
 		_, page := call(t, s, "api/topic?name=orders", "")
