@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -89,6 +90,27 @@ func TestADeadBrokerStopsADeletionOnlyWhileKafkaIsThere(t *testing.T) {
 	}
 	kafka.Stop()
 	real.Until(t, 30*time.Second, "deletion of mixed", deleted(zk, "mixed"))
+}
+
+// Protocol 3.4 and later use the version of StopReplica that kmsg misreads.
+func TestABrokerDeletesItsReplicaForAKafkaControllerOfTheLatestProtocol(t *testing.T) {
+	server := real.ZooKeeper(t)
+	ibp := "inter.broker.protocol.version=3.9"
+	kafka := real.Kafka(t, "3.9.1", 1, server, ibp)
+	ours := real.Barnabas(t, 2, "zookeeper.connect="+server, ibp)
+
+	a := load.NewAdmin(t, []string{kafka.Addr})
+	load.CreateTopic(t, a, "doomed", 1, []int32{2}, nil)
+	hasReplica := func() bool {
+		_, err := os.Stat(filepath.Join(ours.Dir, "doomed-0"))
+		return err == nil
+	}
+	real.Until(t, 20*time.Second, "the replica's directory", hasReplica)
+
+	if _, err := a.DeleteTopics(t.Context(), "doomed"); err != nil {
+		t.Fatal(err)
+	}
+	real.Until(t, 20*time.Second, "deletion of the replica", func() bool { return !hasReplica() })
 }
 
 // A broker that was away while a topic was deleted and made again deletes its old
