@@ -125,7 +125,8 @@ func compare(before, after sample) Explanation {
 	}
 	// Consumers that assign partitions to themselves, as Flink's do, commit without being members.
 	hasMembers := len(before.report.Members)+len(after.report.Members) > 0
-	keepsCommitting := e.Backlog == 0 || slices.ContainsFunc(movements, movement.committed)
+	hasNoLag := e.Backlog == 0 && after.report.hasKnownTopics()
+	keepsCommitting := hasNoLag || slices.ContainsFunc(movements, movement.committed)
 	if hasMembers || !keepsCommitting {
 		e.Reasons = append(e.Reasons, groupReasons(before.report, after.report)...)
 	}
@@ -187,6 +188,10 @@ func compare(before, after sample) Explanation {
 	e.Summary = summarize(after.report, len(e.Reasons) > 0)
 	return e
 }
+
+// hasKnownTopics is false for a consumer group that has neither an assignment nor a commit.
+// Its backlog is zero only because nothing says what it reads.
+func (r *Report) hasKnownTopics() bool { return r.isShare || len(r.Rows) > 0 }
 
 // resumePoints returns the next record of each partition in which the group has a commit and a lag.
 func resumePoints(movements []movement) (next []NextRecord) {

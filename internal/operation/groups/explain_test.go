@@ -121,6 +121,19 @@ func TestEachMemberIsJudgedByAllItsPartitions(t *testing.T) {
 	}
 }
 
+func TestAGroupThatLeftWithoutACommitIsNotShownAsKeepingUp(t *testing.T) {
+	left := sample{report: Report{Group: "g", State: "Empty", TotalBacklog: new(int64), UncommittedBacklog: new(int64)}}
+	e := compare(left, left)
+	e.addLagSeconds(t.Context(), nil, left.report)
+
+	if len(e.Reasons) != 1 || e.Reasons[0].Cause != NoMembers {
+		t.Errorf("reasons = %+v, want only %s", e.Reasons, NoMembers)
+	}
+	if e.LagSeconds != nil {
+		t.Errorf("lag = %v s, want it unknown", *e.LagSeconds)
+	}
+}
+
 func TestASelfAssignedConsumerIsStuckAndNotUnassigned(t *testing.T) {
 	// Partition 1 keeps up, which shows that a consumer runs.
 	at := func(seconds, end int64) sample {

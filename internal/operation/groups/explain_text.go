@@ -11,9 +11,9 @@ import (
 
 func summarize(r Report, hasReasons bool) string {
 	switch {
-	case len(r.Rows) == 0 && len(r.Members) == 0 && !r.isShare:
-		return fmt.Sprintf("Group %s has no members and no committed offset. If its consumers should be running, read their logs: "+
-			"they may crash or hang on their first record.", r.Group)
+	case !r.hasKnownTopics() && len(r.Members) == 0:
+		return fmt.Sprintf("Group %s has no members and no committed offset, so its lag is unknown. "+
+			"Its consumers may crash or hang on their first record.", r.Group)
 	case len(r.Rows) == 0:
 		return fmt.Sprintf("Group %s has no assigned partition and no committed offset.", r.Group)
 	case *r.TotalBacklog == Unknown:

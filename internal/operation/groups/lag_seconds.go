@@ -58,6 +58,10 @@ func LagSeconds(ctx context.Context, k *kgo.Client, rows []Row) *float64 {
 }
 
 func (e *Explanation) addLagSeconds(ctx context.Context, k *kgo.Client, r Report) {
+	if !r.hasKnownTopics() {
+		return
+	}
+
 	e.LagSeconds = LagSeconds(ctx, k, r.Partitions())
 	isWorthSaying := e.LagSeconds != nil && *e.LagSeconds >= 1
 	if isWorthSaying && len(e.Reasons) > 0 {

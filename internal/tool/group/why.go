@@ -130,6 +130,10 @@ func explainLag(c *cli.Call) error {
 		printNextRecords(c, reason, e.IsShare)
 	}
 
+	if isStuck {
+		c.Printf("A consumer that is only slow can look stuck. A longer --interval tells them apart.\n")
+	}
+
 	// A share group passes a failing record by itself, after its last attempt.
 	if !e.IsShare && slices.ContainsFunc(e.Reasons, func(r groups.Reason) bool { return len(r.Records) > 0 }) {
 		c.Printf("If a consumer fails on a record, \"barnabas why --help\" shows how to skip it.\n")

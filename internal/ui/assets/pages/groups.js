@@ -45,7 +45,7 @@ export const groupList = (view, topic) =>
           ],
         },
         { title: "Members", sort: "members", style: "number extra", cell: (g) => count(g.members) },
-        { title: "Lag", sort: "lag", style: "number", cell: (g) => count(g.lag) },
+        { title: "Lag", sort: "lag", style: "number", cell: (g) => (g.topics.length === 0 ? "–" : count(g.lag)) },
         {
           title: "Behind",
           sort: "time",
