@@ -20,6 +20,10 @@ import (
 // Soak reports whether the long runs were asked for.
 func Soak() bool { return os.Getenv("BARNABAS_SOAK") != "" }
 
+// EveryVariant reports whether a test should try all its releases and combinations, as in
+// "make test-release" and "make soak". CI tries a few of them.
+func EveryVariant() bool { return os.Getenv("BARNABAS_EVERY_VARIANT") != "" || Soak() }
+
 // Load sends numbered records with acks=all and remembers each that was
 // acknowledged.
 type Load struct {
