@@ -21,7 +21,7 @@ func TestMirrorBesideTheLastRelease(t *testing.T) {
 	producer := mirrorClient(t, source.Bootstrap, kgo.DefaultProduceTopic("copied"), kgo.ProducerLinger(0),
 		kgo.ProducerBatchMaxBytes(mirrorBatchSize), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
-	_, release := real.ReleaseAt(t, real.FourthRelease)
+	_, release := real.ReleaseAt(t, real.Release0_4)
 	names := []string{"this tree", "0.4.0"}
 	links := []*copier{startLink(t, real.Binary(t), source.Bootstrap), startLink(t, release, source.Bootstrap)}
 	produceBacklog(t, producer, mirrorPartitions)

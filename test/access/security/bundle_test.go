@@ -88,7 +88,7 @@ func TestADebugBundleHasNoSecretOrRecord(t *testing.T) {
 func TestADebugBundleNamesTheNodesThatItLacks(t *testing.T) {
 	t.Parallel()
 	c := fixture.New(t, 3)
-	_, c.Node(2).Binary = real.ReleaseAt(t, real.FourthRelease)
+	_, c.Node(2).Binary = real.ReleaseAt(t, real.Release0_4)
 	c.Start(c.Nodes...)
 	c.Node(3).Stop()
 	path := filepath.Join(t.TempDir(), "bundle.tar.gz")

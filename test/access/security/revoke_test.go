@@ -223,7 +223,7 @@ func TestARevocationNamesAStoppedBrokerButNoDecommissionedOne(t *testing.T) {
 
 func TestAnEarlierReleaseDeletesAUserWithAWarning(t *testing.T) {
 	t.Parallel()
-	c := fixture.Start(t, 1, fixture.OfRelease(real.FifthRelease))
+	c := fixture.Start(t, 1, fixture.OfRelease(real.Release0_5))
 	c.Run("users create app")
 	c.Fails("users set-password app --revoke", "Nothing was changed")
 	c.Run("users delete app --dry-run")

@@ -148,7 +148,7 @@ func TestAGroupThatAnEarlierReleaseImportedSurvivesUpgradeAndRollback(t *testing
 	c.check()
 	app.Kill() // its member stays in Kafka's records
 	n.Stop()
-	_, released := real.ReleaseAt(t, real.FourthRelease)
+	_, released := real.ReleaseAt(t, real.Release0_4)
 	real.Run(t, patience, exec.Command(released, "import-kraft", n.File(t)))
 	n.Binary = released
 	real.StartNodes(t, n)

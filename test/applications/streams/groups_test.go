@@ -157,7 +157,7 @@ func TestNoMemberJoinsUntilEveryBrokerServesStreamsGroups(t *testing.T) {
 	t.Parallel()
 	first := real.Barnabas(t, 1, "offsets.topic.num.partitions=1")
 	raw.Coordinated(t, first.Addr, "app")
-	_, released := real.ReleaseAt(t, real.FourthRelease)
+	_, released := real.ReleaseAt(t, real.Release0_4)
 	second := real.BarnabasFrom(t, released, 2, "zookeeper.connect="+first.Keeper, "group.coordinator.rebalance.protocols=classic,streams")
 	await := func(code wire.Code) {
 		t.Helper()

@@ -22,7 +22,7 @@ import (
 // record in each partition. An operation is one transaction of each producer, so one producer gives the
 // latency, and many give the throughput. The "plain" rows write single records to another topic.
 func BenchmarkTransactions(b *testing.B) {
-	lastRelease := fixture.OfRelease(real.FifthRelease)
+	lastRelease := fixture.OfRelease(real.Release0_5)
 	off := fixture.With("log.flush.transactions=false")
 	for _, system := range []struct {
 		name   string

@@ -35,7 +35,7 @@ func TestTransactionsV2AreAnOptIn(t *testing.T) {
 	properties := []string{"zookeeper.connect=" + real.ZooKeeper(t),
 		"transaction.state.log.num.partitions=1", "transaction.state.log.replication.factor=2", "transaction.state.log.min.isr=1"}
 	one, two := real.Barnabas(t, 1, properties...), real.Barnabas(t, 2, properties...)
-	_, released := real.ReleaseAt(t, real.SecondRelease)
+	_, released := real.ReleaseAt(t, real.Release0_2)
 	old := real.BarnabasFrom(t, released, 3, properties...)
 	features := func(args ...string) (string, error) {
 		out, err := exec.Command(real.Binary(t), append([]string{"features", "--bootstrap-server", one.Addr}, args...)...).CombinedOutput()

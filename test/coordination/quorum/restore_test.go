@@ -53,7 +53,7 @@ func TestVolumesRestoredFromSnapshotsOfDifferentAgeConverge(t *testing.T) {
 
 func TestRollingUpgradeFromTheFirstQuorumReleaseAndBack(t *testing.T) {
 	t.Parallel()
-	_, released := real.ReleaseAt(t, real.ThirdRelease)
+	_, released := real.ReleaseAt(t, real.Release0_3)
 	nodes := real.NewQuorum(t, 3, quick...)
 	for _, n := range nodes {
 		n.Binary = released

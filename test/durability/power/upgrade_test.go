@@ -15,7 +15,7 @@ import (
 // A directory's record that it fsyncs transactions must not outlive a run that does not.
 func TestUpgradeRollbackPowerLossAndUpgrade(t *testing.T) {
 	for name, rollBack := range map[string]fixture.Option{
-		"0.5.0":        fixture.OfRelease(real.FifthRelease),
+		"0.5.0":        fixture.OfRelease(real.Release0_5),
 		"property off": fixture.With(unsyncedTransactions),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -70,7 +70,7 @@ func TestUpgradeRollbackPowerLossAndUpgrade(t *testing.T) {
 }
 
 func TestTheFsyncRecordOfAnEarlierReleaseSparesItsTransactions(t *testing.T) {
-	c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.OfRelease(real.SixthRelease))
+	c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.OfRelease(real.Release0_6))
 	node := c.Node(1)
 	inherited := newScript(t, c, 2, commit, leaveOpen)
 	inherited.run()
@@ -87,7 +87,7 @@ func TestAMixedClusterKeepsThePromisesOfTheEarlierRelease(t *testing.T) {
 	}
 	for _, upgraded := range counts {
 		t.Run(fmt.Sprint(upgraded, " upgraded"), func(t *testing.T) {
-			c := fixture.New(t, 3, fixture.OnDisks(diskMegabytes), fixture.OfRelease(real.FifthRelease),
+			c := fixture.New(t, 3, fixture.OnDisks(diskMegabytes), fixture.OfRelease(real.Release0_5),
 				fixture.With("min.insync.replicas=2"))
 			for _, n := range c.Nodes[:upgraded] {
 				n.Binary = ""

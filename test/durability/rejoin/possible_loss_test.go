@@ -309,7 +309,7 @@ func TestLostMarkersAreWrittenAgainOnceTheCoordinatorResponds(t *testing.T) {
 
 func TestALossDuringARollingUpgradeIsReconciledWhenItEnds(t *testing.T) {
 	t.Parallel()
-	c := fixture.New(t, 3, fixture.OnDisks(128), shortSessions, fixture.OfRelease(real.FourthRelease))
+	c := fixture.New(t, 3, fixture.OnDisks(128), shortSessions, fixture.OfRelease(real.Release0_4))
 	c.Node(1).Binary = ""
 	unsyncedTransactions(t, c.Node(1))
 	c.Start(c.Nodes...)

@@ -98,7 +98,7 @@ func TestBankIsNotExactAfterARestoreWithoutCuts(t *testing.T) {
 	if !load.Soak() {
 		return
 	}
-	release := fixture.OfRelease(real.FourthRelease)
+	release := fixture.OfRelease(real.Release0_4)
 	d := startDisaster(t, nil, release)
 	d.stallOneLeader()
 	_, faults := d.restore(release)

@@ -100,7 +100,7 @@ func TestCleanupDoesNotOvertakeAPendingCut(t *testing.T) {
 func TestBackupContinuesThroughAnUpgradeAndARollback(t *testing.T) {
 	t.Parallel()
 	store := []string{secret, "backup.storage.root=" + t.TempDir()}
-	c := fixture.Start(t, 3, fixture.OfRelease(real.FourthRelease), fixture.With(store...))
+	c := fixture.Start(t, 3, fixture.OfRelease(real.Release0_4), fixture.With(store...))
 	released := c.Node(1).Binary
 	c.Run("topics create --topic t --partitions 3 --replication-factor 3")
 	snapshot := func(value string) (at string) {

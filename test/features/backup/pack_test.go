@@ -144,7 +144,7 @@ func TestRollbackKeepsWhatPackedSnapshotsNeed(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	store := []string{secret, "backup.storage.root=" + root}
-	c := fixture.Start(t, 1, fixture.OfRelease(real.FourthRelease), fixture.With(store...))
+	c := fixture.Start(t, 1, fixture.OfRelease(real.Release0_4), fixture.With(store...))
 	released := c.Node(1).Binary
 	c.Run(fmt.Sprint("topics create --topic t --partitions ", quiet))
 	const rounds = 8 // enough chunks for a merge

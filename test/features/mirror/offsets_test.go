@@ -60,7 +60,7 @@ func TestOffsetsAndDeletionsWaitForEarlierWrites(t *testing.T) {
 func TestCopiedCommitsAreRecorded(t *testing.T) {
 	t.Parallel()
 	primary := fixture.Start(t, 1)
-	standby := fixture.Start(t, 1, fixture.OfRelease(real.FourthRelease))
+	standby := fixture.Start(t, 1, fixture.OfRelease(real.Release0_4))
 	from := connect(t, primary.Bootstrap)
 	to := connect(t, standby.Bootstrap)
 	from.CreateTopic("t", 1)
@@ -102,7 +102,7 @@ func TestCopiedCommitsAreRecorded(t *testing.T) {
 	to.AwaitCommitted("only-here", "t", 1)
 
 	// Release 0.4.0 reads the recorded commits, and continues the link.
-	_, release := real.ReleaseAt(t, real.FourthRelease)
+	_, release := real.ReleaseAt(t, real.Release0_4)
 	standby.Roll(release)
 	commit(from, "moved", "t", 4)
 	to.AwaitCommitted("moved", "t", 4)
@@ -136,7 +136,7 @@ func TestPromoteWaitsOnlyForItsOwnTopics(t *testing.T) {
 func TestALinkContinuesDuringARollingUpgrade(t *testing.T) {
 	t.Parallel()
 	from, _ := single(t)
-	standby := fixture.Start(t, 3, fixture.OfRelease(real.FourthRelease), fixture.With(real.PatientPeers))
+	standby := fixture.Start(t, 3, fixture.OfRelease(real.Release0_4), fixture.With(real.PatientPeers))
 	to := connect(t, standby.Bootstrap)
 	from.CreateTopic("t", 1)
 	createLink(to, "t", from, "--replication-factor 3")

@@ -252,7 +252,7 @@ func TestRecordsPassBetweenTheCommandsAndPython(t *testing.T) {
 func TestFilesAndRecordsOfAnEarlierReleaseAreStillFound(t *testing.T) {
 	t.Parallel()
 	a, broker, upgrade := startOldRegistry(t)
-	_, old := real.ReleaseAt(t, real.SeventhRelease)
+	_, old := real.ReleaseAt(t, real.Release0_7)
 	m := newTeam(t, a, broker)
 	writeTree(t, m.root, map[string]string{
 		"json/orders/list.json":  `{"items":{"$ref":"./entry.json"}}`,

@@ -156,7 +156,7 @@ func (a api) registerProtobuf(subject, query, text string) served {
 func startOldRegistry(t *testing.T) (a api, broker string, upgrade func()) {
 	address := "127.0.0.1:" + real.FreePort(t)
 	node := real.NewQuorum(t, 1, "schema.registry.listen="+address, "offsets.topic.replication.factor=1")[0]
-	_, node.Binary = real.ReleaseAt(t, real.SeventhRelease)
+	_, node.Binary = real.ReleaseAt(t, real.Release0_7)
 	real.StartNodes(t, node)
 
 	a = at(t, "http://"+address)

@@ -17,7 +17,7 @@ func checkConfig(t *testing.T, n *fixture.Node) *exec.Cmd {
 
 func TestProblemsOfAnEarlierReleaseAreDerived(t *testing.T) {
 	t.Parallel()
-	o := observe(t, 3, fixture.OfRelease(real.FourthRelease), fixture.With(roomyDisk, real.PatientPeers))
+	o := observe(t, 3, fixture.OfRelease(real.Release0_4), fixture.With(roomyDisk, real.PatientPeers))
 	o.Run("topics create --topic single --replica-assignment 1")
 	o.Run("topics create --topic loose --replica-assignment 1:2:3")
 	fixture.Contains(t, o.Await("status", "topic loose has min.insync.replicas=1"), "The cluster is healthy",

@@ -17,7 +17,7 @@ import (
 func TestADeniedCheckShowsInTheUIAndClears(t *testing.T) {
 	t.Parallel()
 	address := "127.0.0.1:" + real.FreePort(t)
-	c := fixture.Start(t, 1, fixture.OfRelease(real.FourthRelease), withLogin(address, "viewer"), fixture.With(roomyDisk))
+	c := fixture.Start(t, 1, fixture.OfRelease(real.Release0_4), withLogin(address, "viewer"), fixture.With(roomyDisk))
 	admin := c.User
 	c.User = c.At(address).As(loginOf("viewer"))
 	o := watch(t, c)

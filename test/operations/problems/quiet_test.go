@@ -40,7 +40,7 @@ func TestUncommittedRecordsOfAnOldLeaderAreKeptButNoProblem(t *testing.T) {
 
 	// 0.5.0 ignores the marker, so it reports the file. It must leave both for the next upgrade.
 	leader.Stop()
-	fixture.OfRelease(real.FifthRelease)(t, leader)
+	fixture.OfRelease(real.Release0_5)(t, leader)
 	c.Launch(leader)
 	fixture.Contains(t, c.Run("status --wait"), "set-aside-files")
 	leader.Stop()

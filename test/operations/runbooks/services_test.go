@@ -76,7 +76,7 @@ func TestThePageOnMirroring(t *testing.T) {
 
 // A restart with this tree's binary stands for the package and systemd.
 func TestThePageOnUpgrading(t *testing.T) {
-	r := newReader(t, 3, fixture.OfRelease(real.Releases[len(real.Releases)-1]))
+	r := newReader(t, 3, fixture.OfRelease(real.PreviousRelease))
 	r.actions["upgrade 1"] = func() {
 		r.Node(1).Stop()
 		r.Node(1).Binary = ""

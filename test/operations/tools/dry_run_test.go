@@ -138,7 +138,7 @@ func TestDryRunsChangeNothing(t *testing.T) {
 	source := fixture.Start(t, 1, fixture.WithRegistry())
 	source.Produce("copied", "k=v")
 	t.Run("this release", func(t *testing.T) { tryDryRuns(t, source) })
-	t.Run("0.5.0", func(t *testing.T) { tryDryRuns(t, source, fixture.OfRelease(real.FifthRelease)) })
+	t.Run("0.5.0", func(t *testing.T) { tryDryRuns(t, source, fixture.OfRelease(real.Release0_5)) })
 }
 
 func tryDryRuns(t *testing.T, source *fixture.Cluster, options ...fixture.Option) {

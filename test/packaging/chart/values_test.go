@@ -85,7 +85,7 @@ kafka:
 // With --reuse-values, Helm gives the new templates the defaults of the installed chart.
 func TestValuesOfTheLastReleaseRestartNoPod(t *testing.T) {
 	t.Parallel()
-	source, _ := real.ReleaseAt(t, real.FourthRelease)
+	source, _ := real.ReleaseAt(t, real.Release0_4)
 	released := filepath.Join(source, "packaging/chart")
 	defaults, err := os.ReadFile(filepath.Join(released, "values.yaml"))
 	must(t, err)

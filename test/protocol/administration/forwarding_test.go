@@ -31,7 +31,7 @@ func withController(t *testing.T, ofController, ofOther fixture.Option) (c *fixt
 }
 
 func TestNothingIsForwardedToAnEarlierRelease(t *testing.T) {
-	_, upgraded := withController(t, fixture.OfRelease(real.SixthRelease), func(_ testing.TB, n *fixture.Node) { n.Binary = "" })
+	_, upgraded := withController(t, fixture.OfRelease(real.Release0_6), func(_ testing.TB, n *fixture.Node) { n.Binary = "" })
 	at := connect(t, upgraded)
 	at.expect("CreateTopics", at.create("t", 1, timeoutMillis, 1).ErrorCode, wire.None)
 	expectNotController(at)

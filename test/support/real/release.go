@@ -12,22 +12,26 @@ import (
 
 // The commits of the releases whose interfaces and data must keep working.
 const (
-	FirstRelease   = "ccdf6f1ffe92aef61ee8d322487fc7740e4d7186" // 0.1.0
-	SecondRelease  = "5f1b6a0be1920418d2210110aa8e9325b6c45168" // 0.2.0
-	ThirdRelease   = "c7284a51deaad6ec66ca94210d60339664d03997" // 0.3.0
-	FourthRelease  = "c8a90f4de4b5154cca4c7e5513d7c468dbe68c9e" // 0.4.0
-	FifthRelease   = "5b6722a56d299d6a13f281f3d4b1aec470ec8101" // 0.5.0
-	SixthRelease   = "2f3e764b39f0e8cc043a6b1d156c479d3c6d3581" // 0.6.0
-	SeventhRelease = "9b3d52efe4b82dc5cf3eccaa78823b83041558e8" // 0.7.0
+	Release0_1 = "ccdf6f1ffe92aef61ee8d322487fc7740e4d7186"
+	Release0_2 = "5f1b6a0be1920418d2210110aa8e9325b6c45168"
+	Release0_3 = "c7284a51deaad6ec66ca94210d60339664d03997"
+	Release0_4 = "c8a90f4de4b5154cca4c7e5513d7c468dbe68c9e"
+	Release0_5 = "5b6722a56d299d6a13f281f3d4b1aec470ec8101"
+	Release0_6 = "2f3e764b39f0e8cc043a6b1d156c479d3c6d3581"
+	Release0_7 = "9b3d52efe4b82dc5cf3eccaa78823b83041558e8"
+	Release0_8 = "9436dd0cbe6dc6b78b8dcc1fc1a351eff870856b"
 )
 
 // Releases are those commits, the oldest first.
-var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease}
+var Releases = []string{Release0_1, Release0_2, Release0_3, Release0_4, Release0_5, Release0_6, Release0_7, Release0_8}
+
+// PreviousRelease is the newest of them.
+var PreviousRelease = Releases[len(Releases)-1]
 
 // Release returns the source tree and the binary of the first release.
 func Release(t testing.TB) (source, binary string) {
 	t.Helper()
-	return ReleaseAt(t, FirstRelease)
+	return ReleaseAt(t, Release0_1)
 }
 
 // ReleaseAt returns the source tree and the binary of the release at a commit. It builds

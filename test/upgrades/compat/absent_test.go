@@ -12,8 +12,8 @@ import (
 func TestABrokerThatIsDownGetsReplicasOnceTheLiveOnesAreUpgraded(t *testing.T) {
 	t.Parallel()
 	c := fixture.New(t, 3, fixture.With(real.PatientPeers))
-	fixture.OfRelease(real.FifthRelease)(t, c.Node(2))
-	fixture.OfRelease(real.FifthRelease)(t, c.Node(3))
+	fixture.OfRelease(real.Release0_5)(t, c.Node(2))
+	fixture.OfRelease(real.Release0_5)(t, c.Node(3))
 	c.Start(c.Nodes...)
 	u := c.At(c.Node(1).Addr)
 	u.AwaitLiveBrokers(3)

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) { real.Main(m) }
 // release is a release that the promises are checked against.
 type release struct{ commit, source, binary string }
 
-func eachRelease(t *testing.T, test func(*testing.T, release)) { eachSince(t, real.FirstRelease, test) }
+func eachRelease(t *testing.T, test func(*testing.T, release)) { eachSince(t, real.Release0_1, test) }
 
 // eachSince runs a test against a release and all later ones.
 func eachSince(t *testing.T, first string, test func(*testing.T, release)) {

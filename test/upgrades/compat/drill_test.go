@@ -14,7 +14,7 @@ import (
 
 func TestADrillOnAReleasedStandbyPrintsItsSteps(t *testing.T) {
 	primary := fixture.Start(t, 1)
-	standby := fixture.Start(t, 1, fixture.OfRelease(real.FifthRelease))
+	standby := fixture.Start(t, 1, fixture.OfRelease(real.Release0_5))
 	primary.CreateTopic("orders", 1)
 	primary.Produce("orders", "a=1")
 	standby.Run("mirror create --name primary --topics orders --source " + primary.Bootstrap)

@@ -16,7 +16,7 @@ import (
 
 // Format version 4 added schemas, links, tiered objects and backups.
 func TestReleasedSchemasLinksTiersAndBackupsOpenWhole(t *testing.T) {
-	eachSince(t, real.FourthRelease, releasedSchemasLinksTiersAndBackupsOpenWhole)
+	eachSince(t, real.Release0_4, releasedSchemasLinksTiersAndBackupsOpenWhole)
 }
 
 func releasedSchemasLinksTiersAndBackupsOpenWhole(t *testing.T, r release) {
@@ -64,7 +64,7 @@ func releasedSchemasLinksTiersAndBackupsOpenWhole(t *testing.T, r release) {
 }
 
 func TestReleasedRegistryRoutesAreServed(t *testing.T) {
-	eachSince(t, real.FourthRelease, releasedRegistryRoutesAreServed)
+	eachSince(t, real.Release0_4, releasedRegistryRoutesAreServed)
 }
 
 // Each route responds to an empty request with the status and error code that it had in the release.

@@ -20,7 +20,7 @@ import (
 
 // Format version 5 added init's directories, profiles, streams groups, possible losses, and backups with packs and cuts.
 func TestAReleasedInitClusterOpensWhole(t *testing.T) {
-	eachSince(t, real.FifthRelease, aReleasedInitClusterOpensWhole)
+	eachSince(t, real.Release0_5, aReleasedInitClusterOpensWhole)
 }
 
 func aReleasedInitClusterOpensWhole(t *testing.T, r release) {

@@ -46,7 +46,7 @@ func TestRollbackAfterAKillDuringCompaction(t *testing.T) {
 	}
 	node.Properties = append(node.Properties, "log.cleaner.io.max.bytes.per.second=1000000000")
 
-	_, release := real.ReleaseAt(t, real.FourthRelease)
+	_, release := real.ReleaseAt(t, real.Release0_4)
 	for _, binary := range []string{release, ""} {
 		node.Binary = binary
 		c.Start(node)

@@ -14,7 +14,7 @@ import (
 
 // Format version 6 added the znodes of removed replicas and of revocations. test/durability/power has its fsync record.
 func TestReleasedRemovalsAndRevocationsStillApply(t *testing.T) {
-	eachSince(t, real.SixthRelease, releasedRemovalsAndRevocationsStillApply)
+	eachSince(t, real.Release0_6, releasedRemovalsAndRevocationsStillApply)
 }
 
 func releasedRemovalsAndRevocationsStillApply(t *testing.T, r release) {

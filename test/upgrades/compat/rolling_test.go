@@ -34,7 +34,7 @@ func TestRollingUpgradeUnderLoad(t *testing.T) {
 
 // Each voter opens the quorum's log that the other binary wrote, and each leads or follows the other.
 func TestRollingUpgradeAndRollbackOfAQuorum(t *testing.T) {
-	eachSince(t, real.ThirdRelease, func(t *testing.T, r release) {
+	eachSince(t, real.Release0_3, func(t *testing.T, r release) {
 		nodes := real.NewQuorum(t, 3, replicated...)
 		var members []member
 		for _, n := range nodes {

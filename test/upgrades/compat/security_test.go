@@ -18,7 +18,7 @@ import (
 
 // The first release has neither ACLs nor delegation tokens.
 func TestReleasedACLsUsersAndTokensStayInForce(t *testing.T) {
-	eachSince(t, real.SecondRelease, releasedACLsUsersAndTokensStayInForce)
+	eachSince(t, real.Release0_2, releasedACLsUsersAndTokensStayInForce)
 }
 
 func releasedACLsUsersAndTokensStayInForce(t *testing.T, r release) {

@@ -20,7 +20,7 @@ import (
 // In a compacted log, only the list of segments tells a lost segment from a gap. What the
 // release listed must count after an upgrade. After a rollback, it must list the segments again.
 func TestReleasedSegmentListsStillRevealALostSegment(t *testing.T) {
-	eachSince(t, real.ThirdRelease, func(t *testing.T, r release) {
+	eachSince(t, real.Release0_3, func(t *testing.T, r release) {
 		t.Run("upgrade", func(t *testing.T) { loseSegment(t, r.binary, r.binary, real.Binary(t)) })
 		t.Run("rollback", func(t *testing.T) { loseSegment(t, real.Binary(t), r.binary, r.binary) })
 	})

@@ -17,7 +17,7 @@ import (
 
 // The first release writes no set-aside files; test/durability/safeguards starts it beside them.
 func TestReleasedSetAsideFilesCanBeRestored(t *testing.T) {
-	eachSince(t, real.SecondRelease, releasedSetAsideFilesCanBeRestored)
+	eachSince(t, real.Release0_2, releasedSetAsideFilesCanBeRestored)
 }
 
 func releasedSetAsideFilesCanBeRestored(t *testing.T, r release) {

@@ -15,7 +15,7 @@ import (
 
 // Each binary delivers the records that waited under the one before, and none that was acknowledged.
 func TestReleasedShareGroupsKeepTheirState(t *testing.T) {
-	eachSince(t, real.ThirdRelease, func(t *testing.T, r release) {
+	eachSince(t, real.Release0_3, func(t *testing.T, r release) {
 		b := real.BarnabasFrom(t, r.binary, 1, small...)
 		const group = "configs {broker} --entity-type groups --entity-name workers "
 		run(t, r.binary, b, "topics {broker} --create --topic jobs")
