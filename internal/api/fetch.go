@@ -120,6 +120,7 @@ type fetched struct {
 	aborted        []storage.AbortedTxn
 	withAborted    bool
 	remote         bool // the offset is below the local start of a tiered log
+	postponed      bool // the broker returns none of its records yet; see fetch_old.go
 	diverging      storage.EpochEnd
 	preferred      int32 // the replica that the consumer is sent to; -1: none
 }
@@ -331,6 +332,10 @@ func (f *fetching) tryComplete() {
 
 // enough reports whether the response can be sent now.
 func (f *fetching) enough() bool {
+	if f.awaitsDownload() {
+		return false
+	}
+
 	satisfied := (f.bytes >= f.minBytes || f.maxWait <= 0) && (f.bytes > 0 || !f.downloading)
 	return satisfied || f.urgent || f.code != wire.None || f.set.empty()
 }

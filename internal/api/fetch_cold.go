@@ -12,7 +12,7 @@ import (
 // A consumer's fetch checks only a few cold spans (storage.SpanBudget), and the partitions that would
 // need more return nothing. The order of a request or session cannot decide which those are: a client
 // may never change it, and writes reorder a session. So the waiting partitions take turns by name, and
-// the one whose turn it is is read before all others.
+// the one whose turn it is is read before all others. Old consumers are exempt; see fetch_old.go.
 
 // coldTurn names the partition that had the last turn, or has the next. It is immutable.
 type coldTurn struct {
@@ -89,8 +89,13 @@ func (f *fetching) endColdReads() {
 // readForConsumer reads local records within the fetch's budget, or else remote ones.
 func (f *fetching) readForConsumer(d *fetched, log *storage.Log, records replica.Records, maxBytes int, minOne bool) (storage.Slice, error) {
 	p := d.of
-	slice, err := log.ReadForConsumer(p.offset, maxBytes, d.bound, minOne,
-		storage.ConsumerRead{Spans: &f.cold.spans, PartialFirst: f.q.Version < 3})
+	read := storage.ConsumerRead{Spans: &f.cold.spans}
+	if f.expectsAll() {
+		f.cold.spans = storage.SpanBudget{} // an unused budget admits any read
+		read.PartialFirst = !f.crowdedOut(p)
+	}
+
+	slice, err := log.ReadForConsumer(p.offset, maxBytes, d.bound, minOne, read)
 	if _, tiered := records.(replica.TieredLog); tiered && errors.Is(err, storage.ErrOffsetOutOfRange) {
 		slice, err = records.Read(p.offset, maxBytes, d.bound, minOne)
 	}

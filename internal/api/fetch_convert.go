@@ -46,7 +46,8 @@ type chunk struct {
 // records were compacted away, converts to nothing, and the client would fetch the
 // same offset forever; it gets the next record instead. Before version 3, a record
 // above the client's size limit is sent truncated, which signals that it is too large.
-func (f *fetching) convert(d *fetched, log *storage.Log) wire.Code {
+// room is what the partition's limit and the response's allow.
+func (f *fetching) convert(d *fetched, log *storage.Log, room int) wire.Code {
 	v, config := f.q.Version, log.Config()
 	if v < 10 && record.Codec(config.Compression) == record.Zstd {
 		return wire.UnsupportedCompressionType
@@ -58,7 +59,7 @@ func (f *fetching) convert(d *fetched, log *storage.Log) wire.Code {
 	if v <= 1 {
 		o.Magic = 0
 	}
-	limit := d.slice.Len
+	limit := max(room, d.slice.Len) // a slice ends early at the end of its segment
 	for from, again := d.of.offset, false; ; again = true {
 		c := &Conversion{limits: &f.b.Limits, slice: d.slice, options: o, end: -1}
 		d.converted = c
@@ -69,7 +70,8 @@ func (f *fetching) convert(d *fetched, log *storage.Log) wire.Code {
 			return code
 		}
 		if again && v < 3 && c.size > limit {
-			if c.size, c.records = limit, 0; limit < record.MinEntryPrefix { // less is of no use
+			d.postponed = f.crowdedOut(d.of)
+			if c.size, c.records = limit, 0; d.postponed || limit < record.MinEntryPrefix { // less is of no use
 				d.release()
 			}
 			return wire.None
@@ -81,9 +83,9 @@ func (f *fetching) convert(d *fetched, log *storage.Log) wire.Code {
 		if from = max(from, c.end); from >= d.bound {
 			return wire.None
 		}
-		next, err := log.Read(from, limit, d.bound, true)
+		next, err := f.records(d.of, log).Read(from, limit, d.bound, true)
 		if err != nil {
-			return storage.Code(err)
+			return f.readFailed(d, err)
 		}
 		if d.slice = next; next.Len == 0 {
 			return wire.None

@@ -35,6 +35,9 @@ func (f *fetching) read() {
 			d = f.readNext(p)
 		}
 
+		if f.omits(&d) {
+			continue
+		}
 		if f.set.persistent && d.size() == 0 && d.again() {
 			f.set.mark(p)
 		}
@@ -133,7 +136,7 @@ func (f *fetching) readPartitionOf(d *fetched, left int, minOne bool) {
 		code = f.readLog(d, log, left, minOne)
 	}
 	if code == wire.None {
-		code = f.convert(d, log)
+		code = f.convert(d, log, min(p.maxBytes, left))
 	}
 	if code == wire.KafkaStorageError && f.q.Version <= 5 {
 		code = wire.NotLeaderOrFollower // old clients don't know it, and must look for another leader
@@ -262,11 +265,16 @@ func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) 
 	if inGap && f.replica == -1 && upTo == log.EndOffset() {
 		p.part.ConsumerFetchedNothing(p.offset)
 	}
-	if slice.FirstIncomplete && f.q.Version >= 3 {
-		// From version 3 on, clients do not need a partial batch.
+
+	awaitsWatermark := inGap && d.remote // a new leader's is still below the end of the chunk
+	crowdedOut := !hadRoom && p.offset < upTo && f.crowdedOut(p)
+	d.postponed = awaitsWatermark || crowdedOut
+	if slice.FirstIncomplete && (f.q.Version >= 3 || crowdedOut) {
+		// A partial batch only tells an old client that its own limit is too low.
 		slice.Release()
 		slice = storage.Slice{}
 	}
+
 	d.slice = slice
 	if d.withAborted && slice.Len > 0 {
 		d.aborted, err = records.AbortedTransactions(p.offset, log.LimitOf(slice))

@@ -57,6 +57,7 @@ func (f *fetching) records(p *fetchPartition, log *storage.Log) replica.Records 
 func (f *fetching) readFailed(d *fetched, err error) wire.Code {
 	if errors.Is(err, replica.ErrPending) {
 		d.release()
+		d.postponed = true
 		f.downloading = true
 		return wire.None
 	}
@@ -74,8 +75,16 @@ func (d *fetched) urgent() bool {
 
 // waitLimit returns how long the fetch may be parked.
 func (f *fetching) waitLimit() time.Duration {
-	if f.downloading && f.bytes == 0 {
-		return max(f.maxWait, f.b.Config.Load().Duration("remote.fetch.max.wait.ms"))
+	if !f.downloading {
+		return f.maxWait
+	}
+
+	forDownload := f.b.Config.Load().Duration("remote.fetch.max.wait.ms")
+	switch {
+	case f.bytes == 0:
+		return max(f.maxWait, forDownload)
+	case f.expectsAll(): // a slow store must not hold up the other partitions for longer
+		return forDownload
 	}
 	return f.maxWait
 }

@@ -126,6 +126,13 @@ func TestFetchesOfColdRecords(t *testing.T) {
 		})
 	}
 
+	for version := range int16(3) {
+		t.Run(fmt.Sprintf("v%d gets every partition", version), func(t *testing.T) {
+			c.coolDown()
+			equal(t, "partitions served", len(served(t, c.dial().fetch(version, c.request(0)))), coldPartitions)
+		})
+	}
+
 	t.Run("the newest batches are exempt", func(t *testing.T) {
 		c.coolDown()
 		equal(t, "partitions served", len(served(t, c.dial().fetch(12, c.request(coldBatches-2)))), coldPartitions)
