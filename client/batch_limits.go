@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/tool/console/delivery"
+	"barnabas/internal/config/delivery"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"

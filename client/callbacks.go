@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/sys/wakeup"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -40,7 +42,7 @@ type callbackQueue struct {
 	logger  *slog.Logger
 	limiter *queueLimiter
 
-	wake      chan struct{} // of capacity 1
+	wake      wakeup.Signal
 	exited    chan struct{}
 	goroutine atomic.Value // the goroutineID of run
 	returned  atomic.Int64 // counts the callbacks
@@ -54,7 +56,7 @@ type callbackQueue struct {
 }
 
 func newCallbackQueue(c *producerConfig, limiter *queueLimiter) *callbackQueue {
-	return &callbackQueue{failed: c.failed, logger: c.logger, limiter: limiter, wake: make(chan struct{}, 1), exited: make(chan struct{})}
+	return &callbackQueue{failed: c.failed, logger: c.logger, limiter: limiter, wake: wakeup.NewSignal(), exited: make(chan struct{})}
 }
 
 func (q *callbackQueue) add(s *inFlightRecord) {
@@ -74,10 +76,7 @@ func (q *callbackQueue) add(s *inFlightRecord) {
 }
 
 func (q *callbackQueue) signal() {
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
+	q.wake.Wake()
 }
 
 func (q *callbackQueue) run() {

@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/semaphore"
+	"barnabas/internal/sys/wakeup"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,11 +24,11 @@ import (
 // mu guards the partition table and the state of the current poll.
 type fetcher struct {
 	kafka   *kgo.Client
-	turn    chan struct{} // semaphore held during a poll or a removal
-	resumed chan struct{} // capacity 1: a stream is no longer full
+	turn    semaphore.Semaphore // held during a poll or a removal
+	resumed wakeup.Signal       // a stream is no longer full
 	done    chan struct{}
 	// outOfRange has capacity 1, and asks the consumer to reset partitions. It is nil under FailReset.
-	outOfRange chan struct{}
+	outOfRange wakeup.Signal
 
 	logger  *slog.Logger
 	failing map[string]bool // topics whose error is logged; owned by run
@@ -40,14 +42,13 @@ type fetcher struct {
 }
 
 func newFetcher(kafka *kgo.Client, resets bool, logger *slog.Logger) *fetcher {
-	f := &fetcher{kafka: kafka, turn: make(chan struct{}, 1), resumed: make(chan struct{}, 1), done: make(chan struct{})}
+	f := &fetcher{kafka: kafka, turn: semaphore.New(1), resumed: wakeup.NewSignal(), done: make(chan struct{})}
 	f.mu.parts = map[wire.TopicPartition]*ownedPartition{}
 	f.logger = logger
 	f.failing = map[string]bool{}
 	if resets {
-		f.outOfRange = make(chan struct{}, 1)
+		f.outOfRange = wakeup.NewSignal()
 	}
-	f.turn <- struct{}{}
 	return f
 }
 
@@ -92,7 +93,7 @@ func (f *fetcher) remove(parts []*ownedPartition) {
 		f.mu.cancel()
 	}
 	f.mu.Unlock()
-	<-f.turn
+	f.turn.Take()
 	f.kafka.RemoveConsumePartitions(byTopic(parts))
 	f.mu.Lock()
 	f.mu.waiting--
@@ -102,14 +103,11 @@ func (f *fetcher) remove(parts []*ownedPartition) {
 		}
 	}
 	f.mu.Unlock()
-	f.turn <- struct{}{}
+	f.turn.Release()
 }
 
 func (f *fetcher) signalResumed() {
-	select {
-	case f.resumed <- struct{}{}:
-	default:
-	}
+	f.resumed.Wake()
 }
 
 // streamPartsLocked returns the partitions of a stream.
@@ -155,9 +153,9 @@ func (f *fetcher) run(ctx context.Context) {
 			}
 			continue
 		}
-		<-f.turn
+		f.turn.Take()
 		f.poll(ctx)
-		f.turn <- struct{}{}
+		f.turn.Release()
 	}
 }
 
@@ -239,10 +237,7 @@ func (f *fetcher) requestReset(o *ownedPartition) {
 	f.kafka.PauseFetchPartitions(byTopic([]*ownedPartition{o})) // until add resumes it
 	o.leaderEpoch = 0
 	o.outOfRange.Store(true)
-	select {
-	case f.outOfRange <- struct{}{}:
-	default:
-	}
+	f.outOfRange.Wake()
 }
 
 // logTopicError logs an error that names no partition, such as a denied topic. kgo keeps

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/zookeeper"
 )
@@ -19,14 +20,14 @@ type sessionLease struct {
 	zk      *zookeeper.Client
 	renewed func() // wakes those who found the lease invalid
 	origin  time.Time
-	wake    chan struct{} // of capacity 1
+	wake    wakeup.Signal
 
 	session atomic.Int64 // the one that owns the partitions
 	until   atomic.Int64 // nanoseconds after origin
 }
 
 func newSessionLease(zk *zookeeper.Client, renewed func()) *sessionLease {
-	return &sessionLease{zk: zk, renewed: renewed, origin: time.Now(), wake: make(chan struct{}, 1)}
+	return &sessionLease{zk: zk, renewed: renewed, origin: time.Now(), wake: wakeup.NewSignal()}
 }
 
 // valid reads the clock, since a timer would fire too late after a pause of the process.
@@ -47,10 +48,7 @@ func (l *sessionLease) follow(session int64) {
 }
 
 func (l *sessionLease) renewSoon() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	l.wake.Wake()
 }
 
 func (l *sessionLease) run(ctx context.Context) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/tool/console/delivery"
+	"barnabas/internal/config/delivery"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

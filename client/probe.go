@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,23 +21,21 @@ const maxProbes = 4
 // Each request has a goroutine. The owner ends their context, and then waits for running.
 type brokerProbe struct {
 	kafka   *kgo.Client
-	slots   chan struct{}
+	slots   semaphore.Semaphore
 	running sync.WaitGroup
 }
 
 func newBrokerProbe(kafka *kgo.Client) *brokerProbe {
-	return &brokerProbe{kafka: kafka, slots: make(chan struct{}, maxProbes)}
+	return &brokerProbe{kafka: kafka, slots: semaphore.New(maxProbes)}
 }
 
 // start sends a request after delay, unless maxProbes are in flight. It does not block.
 func (b *brokerProbe) start(ctx context.Context, delay time.Duration) {
-	select {
-	case b.slots <- struct{}{}:
-	default:
+	if !b.slots.TryTake() {
 		return
 	}
 	b.running.Go(func() {
-		defer func() { <-b.slots }()
+		defer b.slots.Release()
 		if !pacing.Sleep(ctx, delay) {
 			return
 		}

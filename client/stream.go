@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/wakeup"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -106,18 +107,15 @@ type Stream struct {
 		handling   *ownedPartition // the partition of the record that a handler of Process has
 		returned   chan struct{}   // closed when that handler returns; nil unless a release waits
 	}
-	wake chan struct{} // of capacity 1
+	wake wakeup.Signal
 }
 
 func newStream(thread int, timeout time.Duration, limit int, onDrained func()) *Stream {
-	return &Stream{thread: thread, timeout: timeout, onDrained: onDrained, limit: limit, wake: make(chan struct{}, 1)}
+	return &Stream{thread: thread, timeout: timeout, onDrained: onDrained, limit: limit, wake: wakeup.NewSignal()}
 }
 
 func (s *Stream) signal() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	s.wake.Wake()
 }
 
 // Next returns the next record, blocking until there is one. The record then counts as

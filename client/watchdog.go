@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/config/delivery"
 	"barnabas/internal/sys/pacing"
-	"barnabas/internal/tool/console/delivery"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"

@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/mover"
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -74,7 +75,7 @@ func auditDeleteRecords(t *trail, in *kmsg.DeleteRecordsRequest, out *kmsg.Delet
 		for _, p := range topic.Partitions {
 			if request, tagged, _ := lossIn(topic.Topic, &p); tagged {
 				c.setRequest(request)
-				t.action = AcceptLossCommand
+				t.action = adminreq.AcceptLossCommand
 			} else {
 				c.set(fmt.Sprint("offset.", p.Partition), p.Offset)
 				deletes = true

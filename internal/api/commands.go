@@ -7,6 +7,7 @@ import (
 	"net"
 
 	"barnabas/internal/cluster/mover"
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
@@ -69,15 +70,6 @@ func (b *Broker) serveWhy(ctx context.Context, caller command.Caller, topic stri
 	return b.Explainer.Topic(ctx, topic), nil
 }
 
-// RightsCommand returns the caller's acl.Operations on the cluster. Kafka's request for them counts
-// as a denial without Describe, which a tool that polls must not cause.
-const RightsCommand = "rights"
-
-var _ = command.Define[struct{}](command.Spec{
-	Name: RightsCommand, Access: command.Anyone,
-	Summary: "Returns the operations that the caller may perform on the cluster.",
-})
-
 func (b *Broker) serveRights(_ context.Context, caller command.Caller, _ struct{}) (acl.Operations, error) {
 	all := acl.Cluster.Operations()
 	if b.Authorizer == nil {
@@ -92,9 +84,9 @@ func (b *Broker) serveRights(_ context.Context, caller command.Caller, _ struct{
 // HandleCommands adds the commands of this package to Commands.
 func (b *Broker) HandleCommands() {
 	command.HandleWithCaller(b.Commands, WhyCommand, b.serveWhy)
-	command.HandleWithCaller(b.Commands, RightsCommand, b.serveRights)
-	command.Handle(b.Commands, TieredSizesCommand, b.serveTieredSizes)
-	command.HandleWithCaller(b.Commands, AcceptLossCommand, b.serveAcceptLoss)
+	command.HandleWithCaller(b.Commands, adminreq.RightsCommand, b.serveRights)
+	command.Handle(b.Commands, adminreq.TieredSizesCommand, b.serveTieredSizes)
+	command.HandleWithCaller(b.Commands, adminreq.AcceptLossCommand, b.serveAcceptLoss)
 	command.Handle(b.Commands, mover.RebuildCommand, b.serveRebuild)
 	command.Handle(b.Commands, mover.StatusCommand, b.serveBalanceStatus)
 	command.Handle(b.Commands, mover.SubmitCommand, b.serveIntent)

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"barnabas/internal/cluster/mover"
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
@@ -12,67 +13,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AcceptLossCommand goes to each replica of the partition, of internal topics too.
-const AcceptLossCommand = "damage.accept-loss"
+var _ = command.Define[mover.RebuildRequest](command.Spec{
+	Name: mover.RebuildCommand, Access: command.Alter, Changes: true, Resource: "topic",
+	Summary: "Moves a replica to another log directory, where an offline one starts again empty.",
+})
 
-// LossRequest is the request of AcceptLossCommand.
-type LossRequest struct {
-	Topic     string `json:"topic" audit:"resource"`
-	Partition int32  `json:"partition"`
-	First     int64  `json:"first_offset"`
-	Last      int64  `json:"last_offset"`
-	// Transactions is "abort" or "commit" for the transactions whose outcome is lost, or empty.
-	Transactions string `json:"transactions,omitempty"`
-}
-
-// LossResponse is the response to AcceptLossCommand.
-type LossResponse struct {
-	// Damaged reports whether this broker's replica has damage in the range.
-	Damaged bool `json:"damaged"`
-	// Undecided says why nothing is dropped without LossRequest.Transactions.
-	Undecided string `json:"undecided,omitempty"`
-}
-
-var (
-	_ = command.Define[LossRequest](command.Spec{
-		Name: AcceptLossCommand, Access: command.DeleteOnTopic, Changes: true, Resource: "topic",
-		Summary:  "Drops missing or corrupt records that no replica can repair.",
-		Finished: command.When(func(r LossResponse) bool { return !r.Damaged }),
-	})
-	_ = command.Define[mover.RebuildRequest](command.Spec{
-		Name: mover.RebuildCommand, Access: command.Alter, Changes: true, Resource: "topic",
-		Summary: "Moves a replica to another log directory, where an offline one starts again empty.",
-	})
-)
-
-var lossOutcomes = map[string]wire.Outcome{"": wire.OutcomeUndecided, "abort": wire.OutcomeAbort, "commit": wire.OutcomeCommit}
-
-// NewLossRequest returns the request for a loss in a partition.
-func NewLossRequest(tp wire.TopicPartition, loss wire.Loss) LossRequest {
-	request := LossRequest{Topic: tp.Topic, Partition: tp.Partition, First: loss.First, Last: loss.End - 1}
-	for name, outcome := range lossOutcomes {
-		if outcome == loss.Outcome {
-			request.Transactions = name
-		}
-	}
-	return request
-}
-
-// loss returns the range and the decision of a request, and false if they are invalid.
-func (r LossRequest) loss() (wire.Loss, bool) {
-	outcome, known := lossOutcomes[r.Transactions]
-	loss := wire.Loss{First: r.First, End: r.Last + 1, Outcome: outcome}
-	return loss, known && loss.First >= 0 && loss.First < loss.End
-}
-
-func (b *Broker) serveAcceptLoss(ctx context.Context, caller command.Caller, in LossRequest) (LossResponse, error) {
-	loss, valid := in.loss()
+func (b *Broker) serveAcceptLoss(ctx context.Context, caller command.Caller, in adminreq.LossRequest) (adminreq.LossResponse, error) {
+	loss, valid := in.Loss()
 	if !valid {
-		return LossResponse{}, &command.Error{Code: wire.InvalidRequest, Message: "invalid offsets or decision on transactions"}
+		return adminreq.LossResponse{}, &command.Error{Code: wire.InvalidRequest, Message: "invalid offsets or decision on transactions"}
 	}
 	p := b.Replicas.Partition(wire.TopicPartition{Topic: in.Topic, Partition: in.Partition})
 	if p == nil {
-		return LossResponse{}, nil
+		return adminreq.LossResponse{}, nil
 	}
 	damaged, changed := p.AcceptLoss(loss)
 	if t := b.Tier.Log(p); t != nil && t.AcceptLoss(ctx, loss) {
@@ -80,13 +33,13 @@ func (b *Broker) serveAcceptLoss(ctx context.Context, caller command.Caller, in 
 		changed = true
 	}
 	if !damaged {
-		return LossResponse{}, nil
+		return adminreq.LossResponse{}, nil
 	}
 	if changed {
 		b.Log.Warn("loss of missing or corrupt records accepted", "partition", p.TopicPartition.String(),
 			"first_offset", in.First, "last_offset", in.Last, "principal", caller.Principal, "client", caller.Address)
 	}
-	response := LossResponse{Damaged: true}
+	response := adminreq.LossResponse{Damaged: true}
 	if err := p.RepairError(); loss.Outcome == wire.OutcomeUndecided && errors.Is(err, storage.ErrOutcomeLost) {
 		response.Undecided = err.Error()
 	}
@@ -98,9 +51,9 @@ func (b *Broker) serveRebuild(_ context.Context, in mover.RebuildRequest) (struc
 	return struct{}{}, b.moveReplica(tp, in.Dir, true).Err()
 }
 
-// lossIn reads the released encoding of AcceptLossCommand: a partition of a DeleteRecords request
+// lossIn reads the released encoding of adminreq.AcceptLossCommand: a partition of a DeleteRecords request
 // that has a wire.LossTag field.
-func lossIn(topic string, in *kmsg.DeleteRecordsRequestTopicPartition) (request LossRequest, tagged, valid bool) {
+func lossIn(topic string, in *kmsg.DeleteRecordsRequestTopicPartition) (request adminreq.LossRequest, tagged, valid bool) {
 	var loss wire.Loss
 	in.UnknownTags.Each(func(tag uint32, value []byte) {
 		if tag == wire.LossTag {
@@ -108,7 +61,7 @@ func lossIn(topic string, in *kmsg.DeleteRecordsRequestTopicPartition) (request 
 			loss, valid = wire.DecodeLoss(value)
 		}
 	})
-	return NewLossRequest(wire.TopicPartition{Topic: topic, Partition: in.Partition}, loss), tagged, valid
+	return adminreq.NewLossRequest(wire.TopicPartition{Topic: topic, Partition: in.Partition}, loss), tagged, valid
 }
 
 // acceptLoss serves the released encoding, and reports whether the partition has it.

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/security/acl"
 	"barnabas/internal/security/quota"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/wakeup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -169,7 +170,7 @@ func (f *shareFetch) fetch(ctx context.Context) {
 	if len(f.open) == 0 || f.want.MaxRecords <= 0 {
 		return
 	}
-	w, partitions := &delivery.Waiter{Wake: make(chan struct{}, 1)}, make([]*delivery.Partition, len(f.open))
+	w, partitions := &delivery.Waiter{Wake: wakeup.NewSignal()}, make([]*delivery.Partition, len(f.open))
 	w.Picky.Store(f.minBytes > 1)
 	for i, r := range f.open {
 		partitions[i] = r.partition

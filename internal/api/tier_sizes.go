@@ -4,30 +4,15 @@ import (
 	"context"
 	"time"
 
-	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/replica"
 )
-
-// TieredSizesCommand returns a []TieredSize. DescribeLogDirs has only the local part of a log.
-const TieredSizesCommand = "tier.sizes"
 
 // tieredSizesTimeout bounds the wait for the store.
 const tieredSizesTimeout = time.Second
 
-var _ = command.Define[[]string](command.Spec{
-	Name: TieredSizesCommand, Access: command.Describe,
-	Summary: "Returns the sizes, across both tiers, of the tiered partitions that a broker leads in some topics.",
-})
-
-// TieredSize is the size of a tiered partition.
-type TieredSize struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Bytes     int64  `json:"bytes"` // -1 if the store does not say
-}
-
-func (b *Broker) serveTieredSizes(ctx context.Context, topics []string) ([]TieredSize, error) {
-	sizes := []TieredSize{}
+func (b *Broker) serveTieredSizes(ctx context.Context, topics []string) ([]adminreq.TieredSize, error) {
+	sizes := []adminreq.TieredSize{}
 	if !b.Tier.Enabled() {
 		return sizes, nil
 	}
@@ -47,7 +32,7 @@ func (b *Broker) serveTieredSizes(ctx context.Context, topics []string) ([]Tiere
 			if err != nil {
 				bytes = -1
 			}
-			sizes = append(sizes, TieredSize{p.Topic, p.Index, bytes})
+			sizes = append(sizes, adminreq.TieredSize{Topic: p.Topic, Partition: p.Index, Bytes: bytes})
 		}
 	}
 	return sizes, nil

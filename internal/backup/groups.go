@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"barnabas/internal/cut"
-	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
@@ -20,8 +19,6 @@ import (
 
 // shareGroupTimeout ends the wait for a group whose state has no leader. Its coordinator may serve others.
 const shareGroupTimeout = 3 * time.Second
-
-func codeError(code int16) error { return mirror.ResponseError(code, nil) }
 
 func listedGroup(g kmsg.ListGroupsResponseGroup) group {
 	if g.ProtocolType == "share" {
@@ -159,7 +156,7 @@ func (r *round) listGroups(ctx context.Context) (groups map[group]bool, failed m
 		}
 		response, err := r.o.Send(ctx, broker, &kmsg.ListGroupsRequest{Version: 4})
 		if err == nil {
-			err = codeError(response.(*kmsg.ListGroupsResponse).ErrorCode)
+			err = wire.Code(response.(*kmsg.ListGroupsResponse).ErrorCode).Err()
 		}
 		if err != nil {
 			failed[broker] = fmt.Errorf("broker %d: %w", broker, err)
@@ -179,7 +176,7 @@ func (r *round) readGroup(ctx context.Context, g group, failed map[int32]error) 
 		return nil, err
 	}
 	coordinator := response.(*kmsg.FindCoordinatorResponse)
-	if err := cmp.Or(codeError(coordinator.ErrorCode), failed[coordinator.NodeID]); err != nil {
+	if err := cmp.Or(wire.Code(coordinator.ErrorCode).Err(), failed[coordinator.NodeID]); err != nil {
 		return nil, err
 	}
 	var request kmsg.Request = &kmsg.OffsetFetchRequest{Version: 7, Group: g.Name}
@@ -199,13 +196,13 @@ func (r *round) readGroup(ctx context.Context, g group, failed map[int32]error) 
 	}
 	offsets := map[string][]groupOffset{}
 	add := func(topic string, code int16, o groupOffset) {
-		if err = cmp.Or(err, codeError(code)); o.Offset >= 0 {
+		if err = cmp.Or(err, wire.Code(code).Err()); o.Offset >= 0 {
 			offsets[topic] = append(offsets[topic], o)
 		}
 	}
 	switch response := response.(type) {
 	case *kmsg.OffsetFetchResponse:
-		err = codeError(response.ErrorCode)
+		err = wire.Code(response.ErrorCode).Err()
 		for _, t := range response.Topics {
 			for _, p := range t.Partitions {
 				add(t.Topic, p.ErrorCode, groupOffset{g, p.Partition, p.Offset, *cmp.Or(p.Metadata, new(""))})
@@ -213,7 +210,7 @@ func (r *round) readGroup(ctx context.Context, g group, failed map[int32]error) 
 		}
 	case *kmsg.DescribeShareGroupOffsetsResponse:
 		for _, described := range response.Groups {
-			err = codeError(described.ErrorCode)
+			err = wire.Code(described.ErrorCode).Err()
 			for _, t := range described.Topics {
 				for _, p := range t.Partitions {
 					add(t.Topic, p.ErrorCode, groupOffset{g, p.Partition, p.StartOffset, ""})

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"barnabas/internal/bucket"
+	"barnabas/internal/sys/semaphore"
 )
 
 // maxMoves is how often a reader follows a chunk that sweeps move: into a merged pack, into an object
@@ -21,7 +22,7 @@ const indexRequests = 32
 // be moving them. It keeps the indexes of the packs, which all partitions need.
 type locator struct {
 	store bucket.Store
-	lock  slowLock // guards the fields below
+	lock  semaphore.Semaphore // guards the fields below
 
 	indexed map[string]bool // the keys of the packs in packed; nil before the first listing
 	packed  map[partitionID][]stored
@@ -30,7 +31,7 @@ type locator struct {
 }
 
 func newLocator(store bucket.Store) *locator {
-	return &locator{store: store, lock: make(slowLock, 1), packed: map[partitionID][]stored{}}
+	return &locator{store: store, lock: semaphore.New(1), packed: map[partitionID][]stored{}}
 }
 
 // locate returns the extents of a copy. stale means that an earlier result led to a bad object.
@@ -64,14 +65,14 @@ func (l *locator) locate(ctx context.Context, id partitionID, c *logCopy, wanted
 }
 
 func (l *locator) denial() error {
-	l.lock.Lock()
-	defer l.lock.Unlock()
+	l.lock.Take()
+	defer l.lock.Release()
 	return l.denied
 }
 
 func (l *locator) inPacks(ctx context.Context, id partitionID, stale bool) ([]stored, error) {
-	l.lock.Lock()
-	defer l.lock.Unlock()
+	l.lock.Take()
+	defer l.lock.Release()
 	if stale || l.indexed == nil {
 		if err := l.refresh(ctx); err != nil {
 			return nil, err

@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -105,17 +106,11 @@ type RestoredPartition struct {
 type restorer struct {
 	o  *Options
 	mu struct {
-		slowLock
+		semaphore.Semaphore // of one slot, because it is held across I/O
+
 		sources map[string]*source // of unfinished restores by link name; spares each poll the snapshot
 	}
 }
-
-// slowLock is a mutex that is held across I/O. It is a channel with room for one, because waiting
-// for a sync.Mutex stops the virtual time of a simulation.
-type slowLock chan struct{}
-
-func (l slowLock) Lock()   { l <- struct{}{} }
-func (l slowLock) Unlock() { <-l }
 
 func restorePath(link mirror.Request) string { return znode.Restores + "/" + link.Link.Name }
 
@@ -128,8 +123,8 @@ func (r *restorer) serveRestore(ctx context.Context, q RestoreRequest) (*Report,
 			return nil, err
 		}
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.mu.Take()
+	defer r.mu.Release()
 	link := q.link()
 	plan, status, err := r.current(ctx, link)
 	if err != nil {

@@ -75,8 +75,8 @@ func (r *restorer) resumeTopics(ctx context.Context, only string, keep bool) (*R
 	if !r.o.IsController() {
 		return nil, wire.NotController
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.mu.Take()
+	defer r.mu.Release()
 	if err := r.checkFinished(ctx, only); err != nil {
 		return nil, err
 	}

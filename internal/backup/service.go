@@ -19,6 +19,8 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -89,8 +91,8 @@ type Service struct {
 	o                 Options
 	maxLag, retention time.Duration
 	process           string        // tells this process from earlier ones of the broker
-	wake              chan struct{} // asks for a round
-	uploads           uploadSlots
+	wake              wakeup.Signal // asks for a round
+	uploads           semaphore.Semaphore
 	markedName        atomic.Pointer[string] // of the backup, once directoryLacksBackup has read it
 	mu                struct {
 		sync.Mutex
@@ -109,9 +111,9 @@ func New(o Options) *Service {
 	c := o.Config.Load()
 	s := &Service{
 		o: o, maxLag: c.Duration("backup.max.lag.ms"), retention: c.Duration("backup.retention.ms"),
-		process: rand.Text()[:runIDLength], wake: make(chan struct{}, 1),
+		process: rand.Text()[:runIDLength], wake: wakeup.NewSignal(),
 	}
-	s.uploads = make(uploadSlots, concurrentUploads(c.Int("backup.concurrent.uploads"), runtime.GOMAXPROCS(0), admission.MemoryLimit()))
+	s.uploads = semaphore.New(concurrentUploads(c.Int("backup.concurrent.uploads"), runtime.GOMAXPROCS(0), admission.MemoryLimit()))
 	s.mu.copying, s.mu.changed = map[wire.TopicPartition]time.Time{}, make(chan struct{})
 	return s
 }
@@ -119,7 +121,7 @@ func New(o Options) *Service {
 // Commands returns the handlers of the backup and restore commands.
 func (s *Service) Commands() command.Handlers {
 	r := &restorer{o: &s.o}
-	r.mu.slowLock = make(slowLock, 1)
+	r.mu.Semaphore = semaphore.New(1)
 	r.mu.sources = map[string]*source{}
 	commands := command.Handlers{}
 	command.Handle(commands, StatusCommand, s.serveStatus)
@@ -173,7 +175,7 @@ func (s *Service) lead(ctx context.Context) {
 	var again *rereader
 	sweeps := make(chan sweepResult, 1)
 	sweeping := false
-	oneSweep := make(slowLock, 1) // also held while the sources of its merges are deleted
+	oneSweep := semaphore.New(1) // also held while the sources of its merges are deleted
 	schedule := newSweepSchedule(s.interval(), s.retention)
 	epoch := s.o.Metadata.Cluster().ControllerEpoch
 	for due := time.Now(); s.o.IsController() && s.o.Metadata.Cluster().ControllerEpoch == epoch; {
@@ -207,8 +209,8 @@ func (s *Service) lead(ctx context.Context) {
 				again = newRereader(s.o.Config.Load().Int64("backup.verify.bytes.per.day"), last.Reread, time.Now())
 			}
 			sweeper.Go(func() {
-				oneSweep.Lock()
-				defer oneSweep.Unlock()
+				oneSweep.Take()
+				defer oneSweep.Release()
 				result := s.sweepOwn(ctx, a, last, again)
 				sweeps <- result
 				if result.err == nil { // otherwise the next sweep must not wait

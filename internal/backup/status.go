@@ -270,10 +270,7 @@ func (s *Service) serveNow(ctx context.Context, since time.Time) (NowResponse, e
 	if since.IsZero() {
 		since = asked
 	}
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	s.wake.Wake()
 	return NowResponse{since, s.await(ctx, func(status Status) bool {
 		failedAgain := !status.attempted.Before(asked) && len(status.Problems) > 0
 		return failedAgain || !status.CompleteAt.Before(since)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/bucket"
+	"barnabas/internal/sys/semaphore"
 )
 
 const (
@@ -29,17 +30,13 @@ func concurrentUploads(configured, cores int, memoryLimit int64) int {
 	return max(min(uploadsPerCore*cores, fitting), minDefaultUploads)
 }
 
-// uploadSlots is a semaphore for the chunks that a broker has in memory. Requests get slots in turn.
-type uploadSlots chan struct{}
-
-func (s uploadSlots) acquire(ctx context.Context) (release func(), err error) {
-	select {
-	case s <- struct{}{}:
-	case <-ctx.Done():
+// acquireSlot takes one of the slots for the chunks that a broker has in memory. Requests get slots in turn.
+func acquireSlot(ctx context.Context, slots semaphore.Semaphore) (release func(), err error) {
+	if slots.Acquire(ctx) != nil {
 		return nil, context.Cause(ctx)
 	}
 
-	free := sync.OnceFunc(func() { <-s })
+	free := sync.OnceFunc(slots.Release)
 	overdue := time.AfterFunc(maxSlotTime, free)
 	return func() {
 		overdue.Stop()
@@ -109,7 +106,7 @@ func (s *Service) serveUpload(ctx context.Context, r uploadRequest) (uploadRespo
 func (s *Service) readChunks(ctx context.Context, r uploadRequest, w *chunkWriter) (response uploadResponse) {
 	bytes := 0
 	for range max(r.Chunks, 1) {
-		release, err := s.uploads.acquire(ctx)
+		release, err := acquireSlot(ctx, s.uploads)
 		if err != nil {
 			break
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/bucket"
+	"barnabas/internal/sys/semaphore"
 )
 
 // verifyWorkers is how many partitions Verify reads at a time.
@@ -112,7 +113,7 @@ func (v *verifier) run(ctx context.Context, c *candidate, limit time.Time) error
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var workers sync.WaitGroup
-	slots := make(chan struct{}, verifyWorkers)
+	slots := semaphore.New(verifyWorkers)
 	for _, id := range slices.Sorted(maps.Keys(c.snapshot.Topics)) {
 		t := c.snapshot.Topics[id]
 		for i, p := range t.Partitions {
@@ -120,9 +121,9 @@ func (v *verifier) run(ctx context.Context, c *candidate, limit time.Time) error
 			if point != nil && point.Topics[id] != nil && i < len(point.Topics[id].Partitions) {
 				copies = append(copies, point.Topics[id].Partitions[i].Copy)
 			}
-			slots <- struct{}{}
+			slots.Take()
 			workers.Go(func() {
-				defer func() { <-slots }()
+				defer slots.Release()
 				if err := v.checkPartition(ctx, id, BadObject{Topic: t.Name, Partition: int32(i)}, copies); err != nil {
 					cancel(err)
 				}

@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/server"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/wakeup"
 )
 
 func (b *Broker) openStorage(ctx context.Context) error {
@@ -184,14 +185,6 @@ func (b *Broker) startController(context.Context) error {
 	return nil
 }
 
-// signal sends to a channel of capacity 1 without blocking.
-func signal(changed chan<- struct{}) {
-	select {
-	case changed <- struct{}{}:
-	default:
-	}
-}
-
 // firstMetadata bounds the wait for the first UpdateMetadata. A remote controller
 // sends it as a request, so the server is already running. Clients' Metadata requests
 // wait as long (package api).
@@ -234,17 +227,17 @@ func (b *Broker) serve(ctx context.Context) error {
 		b.log.Info("shutdown timeout; closed connections with requests in flight", "timeout", drainTimeout)
 		return nil
 	})
-	changed := make(chan struct{}, 1)
+	changed := wakeup.NewSignal()
 	b.running.Go(func() {
 		of.Run(b.ctx, b.config, changed, func(c *config.Broker) { s.SetLimits(b.limits(c, of)) })
 	})
 	b.config.Subscribe(func(old, now *config.Broker) {
-		signal(changed)
+		changed.Wake()
 		if now.Int("max.connections") != old.Int("max.connections") {
 			b.warnIfFewDescriptors(now)
 		}
 	})
-	signal(changed) // for changes since c was read
+	changed.Wake() // for changes since c was read
 	wait, cancel := context.WithTimeout(ctx, firstMetadata)
 	defer cancel()
 	if !b.metadata.WaitFor(func() bool { return len(b.metadata.Cluster().Brokers) > 0 }, wait.Done()) {

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/reconcile"
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
@@ -34,7 +35,7 @@ func (b *Broker) newReconciler() {
 // attachLosses registers the commands and problems of possible losses.
 func (b *Broker) attachLosses() {
 	b.reconciler.Serve(b.api.Commands)
-	command.Handle(b.api.Commands, loss.AcknowledgeCommand, b.acknowledgeLoss)
+	command.Handle(b.api.Commands, adminreq.AcknowledgeCommand, b.acknowledgeLoss)
 	b.ReportProblems("possible losses", b.lossProblems)
 	b.ReportProblems("open transactions", b.reconciler.Problems)
 	b.ReportProblems("elections", b.controller.Problems)
@@ -98,7 +99,7 @@ func (b *Broker) leaderIsComplete(l *storage.Log, offset int64) bool {
 	return !lostSince && !unrecordedLoss
 }
 
-func (b *Broker) acknowledgeLoss(ctx context.Context, r loss.AcknowledgeRequest) (done loss.Acknowledged, err error) {
+func (b *Broker) acknowledgeLoss(ctx context.Context, r adminreq.AcknowledgeRequest) (done adminreq.Acknowledged, err error) {
 	done.Partitions, err = b.member.Losses().Acknowledge(ctx, r.Topic)
 	if err != nil {
 		return done, fmt.Errorf("updating %s in ZooKeeper: %w", znode.Losses, err)

@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/share"
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/topicname"
@@ -63,7 +64,7 @@ func (b *Broker) newDelivery(c *config.Broker, memoryLimit int64, states *shares
 // attachShares registers the commands and the problems of share groups.
 func (b *Broker) attachShares() {
 	deliveries := b.api.Delivery
-	command.HandleWithCaller(b.api.Commands, delivery.ActivityCommand, deliveries.ServeActivity)
+	command.HandleWithCaller(b.api.Commands, adminreq.ShareActivityCommand, deliveries.ServeActivity)
 	b.api.Shares.Handle(b.api.Commands, deliveries)
 	b.ReportProblems("its share groups", func(context.Context) ([]problem.Problem, error) {
 		return deliveries.Problems(b.info.ID), nil

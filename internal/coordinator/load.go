@@ -49,7 +49,7 @@ func (s *shard[M]) load(run uint64) {
 		l.result.began = s.r.o.Now()
 		l.result.machine = s.r.o.New(s.partition, log.Epoch())
 		l.result.err = l.all()
-		<-s.r.loads
+		s.r.loads.Release()
 		s.enqueue(event[M]{kind: loaded, run: run, result: l.result})
 	})
 }

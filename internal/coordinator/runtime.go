@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/sys/stats"
 )
 
@@ -39,9 +40,9 @@ type Options[M Machine] struct {
 // Runtime runs the shards of one internal topic.
 type Runtime[M Machine] struct {
 	o      Options[M]
-	events *logburst.Logger // for the lines of machines
-	loads  chan struct{}    // semaphore for concurrent loads
-	stop   chan struct{}    // closed by Close
+	events *logburst.Logger    // for the lines of machines
+	loads  semaphore.Semaphore // for concurrent loads
+	stop   chan struct{}       // closed by Close
 	// running counts the goroutines of shards.
 	running sync.WaitGroup
 
@@ -74,7 +75,7 @@ func New[M Machine](o Options[M]) *Runtime[M] {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	r := &Runtime[M]{o: o, events: logburst.New(o.Logger, eventsPerSecond), loads: make(chan struct{}, maxLoads), stop: make(chan struct{})}
+	r := &Runtime[M]{o: o, events: logburst.New(o.Logger, eventsPerSecond), loads: semaphore.New(maxLoads), stop: make(chan struct{})}
 	r.mu.shards = make(map[int32]*shard[M])
 	return r
 }

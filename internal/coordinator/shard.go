@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/wakeup"
 )
 
 // phase is the lifecycle state of a shard.
@@ -66,7 +67,7 @@ type event[M Machine] struct {
 type shard[M Machine] struct {
 	r          *Runtime[M]
 	partition  int32
-	heartbeats chan struct{} // capacity 1: one has been queued
+	heartbeats wakeup.Signal // one has been queued
 
 	mu struct {
 		sync.Mutex // guards what follows
@@ -111,7 +112,7 @@ type pendingBatch struct {
 }
 
 func newShard[M Machine](r *Runtime[M], partition int32) *shard[M] {
-	s := &shard[M]{r: r, partition: partition, heartbeats: make(chan struct{}, 1), parked: make(map[Caller]struct{})}
+	s := &shard[M]{r: r, partition: partition, heartbeats: wakeup.NewSignal(), parked: make(map[Caller]struct{})}
 	s.batch = record.NewBuilder(s.batchOptions(nil))
 	return s
 }
@@ -135,10 +136,7 @@ func (s *shard[M]) enqueueLocked(e event[M]) bool {
 	}
 	s.mu.queue = append(s.mu.queue, e)
 	if e.kind == heartbeat || e.keepAlive != nil {
-		select {
-		case s.heartbeats <- struct{}{}:
-		default:
-		}
+		s.heartbeats.Wake()
 	}
 	if !s.mu.running {
 		s.mu.running = true

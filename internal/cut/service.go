@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/replica"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,7 +49,7 @@ type Options struct {
 // Service takes cuts on the controller, and takes part in them on every broker.
 type Service struct {
 	o    Options
-	turn chan struct{} // is full while a cut is being taken
+	turn semaphore.Semaphore // is full while a cut is being taken
 	mu   struct {
 		sync.Mutex
 		latest  *participant            // nil unless a cut is being taken or copied
@@ -63,7 +64,7 @@ type Service struct {
 
 // New returns a Service, which costs nothing until a cut is taken.
 func New(o Options) *Service {
-	s := &Service{o: o, turn: make(chan struct{}, 1)}
+	s := &Service{o: o, turn: semaphore.New(1)}
 	s.mu.replays = map[int32]*offsetReplay{}
 	return s
 }

@@ -52,12 +52,11 @@ func (s *Service) TakeUnheld(ctx context.Context) (*Cut, error) {
 }
 
 func (s *Service) take(ctx context.Context, excluded func(topic string) bool, unheld bool) (*Cut, error) {
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := s.turn.Acquire(ctx); err != nil {
+		return nil, err
 	}
+	defer s.turn.Release()
+
 	for attempt := 1; ; attempt++ {
 		t := &taking{Service: s, id: rand.Text(), began: time.Now(), brokers: s.o.Brokers(), excluded: excluded, unheld: unheld}
 		c, err := t.run(ctx)

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/sys/semaphore"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -25,8 +26,8 @@ type Pool struct {
 }
 
 type pooled struct {
-	slots chan struct{} // semaphore
-	idle  []*peer.Conn  // guarded by Pool.mu
+	slots semaphore.Semaphore
+	idle  []*peer.Conn // guarded by Pool.mu
 }
 
 // NewPool returns a Pool whose client id ends in purpose. Close must be called.
@@ -41,16 +42,15 @@ func (p *Pool) Request(ctx context.Context, broker int32, r kmsg.Request) (kmsg.
 	p.mu.Lock()
 	to := p.mu.brokers[broker]
 	if to == nil {
-		to = &pooled{slots: make(chan struct{}, poolSize)}
+		to = &pooled{slots: semaphore.New(poolSize)}
 		p.mu.brokers[broker] = to
 	}
 	p.mu.Unlock()
-	select {
-	case to.slots <- struct{}{}:
-		defer func() { <-to.slots }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := to.slots.Acquire(ctx); err != nil {
+		return nil, err
 	}
+	defer to.slots.Release()
+
 	conn := p.take(broker, to)
 	defer p.put(to, conn)
 	conn.Eager() // the caller's pace is the backoff

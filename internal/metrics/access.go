@@ -23,6 +23,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/java/keystore"
+	"barnabas/internal/sys/semaphore"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -157,7 +158,7 @@ type login struct {
 	// PBKDF2 is slow by design. The accepted password is remembered by its digest,
 	// and wrong ones can occupy only one CPU.
 	accepted atomic.Pointer[[sha256.Size]byte]
-	deriving chan struct{}
+	deriving semaphore.Semaphore
 }
 
 // passwordHashes are the exporter's algorithms; those with iterations are PBKDF2.
@@ -171,7 +172,7 @@ var passwordHashes = map[string]struct {
 
 func readLogin(s section) (*login, error) {
 	get := func(key string) string { return s.take("authentication.basic." + key) }
-	l := &login{user: get("username"), deriving: make(chan struct{}, 1)}
+	l := &login{user: get("username"), deriving: semaphore.New(1)}
 	algorithm, password, digits, salt, rounds := get("algorithm"), get("password"), strings.ReplaceAll(get("passwordHash"), ":", ""), get("salt"), get("iterations")
 	get("keyLength") // in bits or in bytes, depending on the exporter's version; the hash has that length
 	if algorithm == "" || strings.EqualFold(algorithm, "plaintext") {
@@ -221,12 +222,11 @@ func (l *login) accepts(ctx context.Context, user, password string) bool {
 	if accepted := l.accepted.Load(); accepted != nil && subtle.ConstantTimeCompare(digest[:], accepted[:]) == 1 {
 		return true
 	}
-	select {
-	case l.deriving <- struct{}{}:
-		defer func() { <-l.deriving }()
-	case <-ctx.Done():
+	if l.deriving.Acquire(ctx) != nil {
 		return false
 	}
+	defer l.deriving.Release()
+
 	if subtle.ConstantTimeCompare(l.derive(password), l.secret) != 1 {
 		return false
 	}

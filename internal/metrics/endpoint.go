@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/java/textfile"
 	"barnabas/internal/metrics/exposition"
 	"barnabas/internal/metrics/jmx"
+	"barnabas/internal/sys/semaphore"
 
 	"github.com/klauspost/compress/gzip"
 )
@@ -35,7 +36,7 @@ type endpoint struct {
 	service   *Service
 	access    access
 	http      http.Server
-	responses chan struct{} // holds a token for each page in memory
+	responses semaphore.Semaphore // holds a token for each page in memory
 
 	// Guarded by Service.turn.
 	rules                  *jmx.Config
@@ -46,7 +47,7 @@ type endpoint struct {
 }
 
 func newEndpoint(s *Service, set settings) (e *endpoint, err error) {
-	e = &endpoint{settings: set, service: s, responses: make(chan struct{}, maxResponses)}
+	e = &endpoint{settings: set, service: s, responses: semaphore.New(maxResponses)}
 	if e.ruleFile == "" {
 		e.rules, err = jmx.Default()
 	} else {
@@ -158,13 +159,12 @@ func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (e *endpoint) serveMetrics(w http.ResponseWriter, r *http.Request) {
-	select {
-	case e.responses <- struct{}{}:
-		defer func() { <-e.responses }()
-	case <-r.Context().Done():
+	if e.responses.Acquire(r.Context()) != nil {
 		http.Error(w, "too many concurrent scrapes", http.StatusServiceUnavailable)
 		return
 	}
+	defer e.responses.Release()
+
 	var body bytes.Buffer
 	compress := strings.Contains(r.Header.Get("Accept-Encoding"), "gzip")
 	if err := e.service.scrape(r.Context(), e, &body, compress); err != nil {

@@ -4,13 +4,13 @@ import (
 	"context"
 	"time"
 
+	"barnabas/internal/protocol/recordage"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/service/lag"
 )
 
 // backlog is the records that a group has yet to consume in a partition.
 type backlog struct {
-	from    lag.Position
+	from    recordage.Position
 	records int64
 	counted bool // records is known
 }
@@ -21,7 +21,7 @@ func (s *scrape) addBacklogs(e *lagEntry, ends, lengths map[wire.TopicPartition]
 	for _, c := range e.committed {
 		if c.Offset >= 0 {
 			end, counted := ends[wire.TopicPartition{Topic: e.topic, Partition: c.Partition}]
-			from := lag.Position{Topic: e.topic, Partition: c.Partition, Offset: c.Offset, Rough: e.members == 0}
+			from := recordage.Position{Topic: e.topic, Partition: c.Partition, Offset: c.Offset, Rough: e.members == 0}
 			e.backlogs = append(e.backlogs, backlog{from, max(0, end-c.Offset), counted})
 		}
 	}
@@ -37,13 +37,13 @@ func (s *scrape) addBacklogs(e *lagEntry, ends, lengths map[wire.TopicPartition]
 	}
 	for tp := range s.uncommitted(*e) {
 		length, counted := lengths[tp]
-		from := lag.Position{Topic: e.topic, Partition: tp.Partition, Offset: -1, UnlessIdleFor: idleFor}
+		from := recordage.Position{Topic: e.topic, Partition: tp.Partition, Offset: -1, UnlessIdleFor: idleFor}
 		e.backlogs = append(e.backlogs, backlog{from, length, counted})
 	}
 }
 
 // waiting returns the positions at which an entry may have records to consume.
-func (e *lagEntry) waiting() (positions []lag.Position) {
+func (e *lagEntry) waiting() (positions []recordage.Position) {
 	for _, b := range e.backlogs {
 		if b.records > 0 || !b.counted {
 			positions = append(positions, b.from)
@@ -81,8 +81,8 @@ func (s *scrape) lagSeconds(entries []lagEntry, secondsName, recordsName string)
 	}
 }
 
-func (s *scrape) askAges(entries []lagEntry) lag.Ages {
-	byLeader := map[int32][]lag.Position{}
+func (s *scrape) askAges(entries []lagEntry) recordage.Ages {
+	byLeader := map[int32][]recordage.Position{}
 	for _, e := range entries {
 		for _, at := range e.waiting() {
 			if p := s.Metadata.Partition(at.Topic, at.Partition); p != nil && p.Leader >= 0 {
@@ -98,5 +98,5 @@ func (s *scrape) askAges(entries []lagEntry) lag.Ages {
 
 	ctx, cancel := context.WithTimeout(context.Background(), componentTimeout/2)
 	defer cancel()
-	return lag.Ask(ctx, s.Send, byLeader)
+	return recordage.Ask(ctx, s.Send, byLeader)
 }

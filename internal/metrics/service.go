@@ -30,6 +30,7 @@ import (
 	"barnabas/internal/interbroker"
 	"barnabas/internal/metrics/exposition"
 	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/recordage"
 	"barnabas/internal/registry"
 	"barnabas/internal/replica"
 	"barnabas/internal/replica/delivery"
@@ -38,9 +39,9 @@ import (
 	"barnabas/internal/server"
 	"barnabas/internal/service/clients"
 	"barnabas/internal/service/fetchsession"
-	"barnabas/internal/service/lag"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/tier"
 	"barnabas/internal/zk/zookeeper"
 )
@@ -76,7 +77,7 @@ type Sources struct {
 
 	Server     *server.Server
 	Clients    *clients.Table
-	Send       lag.Sender // to any broker, including this one
+	Send       recordage.Sender // to any broker, including this one
 	Controller *controller.Controller
 	ZooKeeper  *zookeeper.Client
 	Configs    *dynconfig.Watcher
@@ -103,15 +104,15 @@ type Service struct {
 	state   atomic.Int32
 	sources atomic.Pointer[Sources] // nil unless attached
 
-	turn       chan struct{} // see the package comment
-	collector  *collector    // nil unless attached
+	turn       semaphore.Semaphore // see the package comment
+	collector  *collector          // nil unless attached
 	compressor compressor
 }
 
 // New reads the configuration and the rule files. It opens no port, so it also
 // serves to validate them.
 func New(c *config.Broker, log *slog.Logger) (*Service, error) {
-	s := &Service{log: log, started: time.Now(), turn: make(chan struct{}, 1)}
+	s := &Service{log: log, started: time.Now(), turn: semaphore.New(1)}
 	s.SetState(Starting)
 	settings, err := readSettings(c, log)
 	if err != nil {
@@ -174,8 +175,8 @@ func (s *Service) SetState(state State) { s.state.Store(int32(state)) }
 
 // Attach begins to read the components, and sets the state to Running.
 func (s *Service) Attach(sources *Sources) {
-	s.turn <- struct{}{}
-	defer func() { <-s.turn }()
+	s.turn.Take()
+	defer s.turn.Release()
 	s.collector = newCollector(sources, s.started)
 	s.sources.Store(sources)
 	s.SetState(Running)
@@ -186,20 +187,19 @@ func (s *Service) Attach(sources *Sources) {
 func (s *Service) Detach() {
 	s.SetState(ShuttingDown)
 	s.sources.Store(nil)
-	s.turn <- struct{}{}
-	defer func() { <-s.turn }()
+	s.turn.Take()
+	defer s.turn.Release()
 	s.collector.offsets.Close()
 	s.collector = nil
 }
 
 // scrape writes an endpoint's page to out, which must not block.
 func (s *Service) scrape(ctx context.Context, e *endpoint, out io.Writer, compress bool) error {
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := s.turn.Acquire(ctx); err != nil {
+		return err
 	}
+	defer s.turn.Release()
+
 	if !compress {
 		return s.writePage(e, out)
 	}

@@ -8,9 +8,9 @@ import (
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/share"
+	"barnabas/internal/protocol/recordage"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica/delivery"
-	"barnabas/internal/service/lag"
 )
 
 func (s *scrape) shares() {
@@ -64,7 +64,7 @@ func (s *scrape) shareLag() {
 		}
 		e := &entries[len(entries)-1]
 		e.committed = append(e.committed, group.Committed{Partition: p.Key.Partition, Offset: p.Start + int64(p.Complete)})
-		e.backlogs = append(e.backlogs, backlog{from: lag.Position{Topic: topic.Name, Partition: p.Key.Partition, Offset: p.Start}})
+		e.backlogs = append(e.backlogs, backlog{from: recordage.Position{Topic: topic.Name, Partition: p.Key.Partition, Offset: p.Start}})
 	}
 	ends, _ := s.highWatermarks(entries)
 	s.out.Gauge("barnabas_share_group_lag", "A share group's unfinished records in the partitions that this broker coordinates. Sum it over the brokers.")

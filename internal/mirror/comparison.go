@@ -235,5 +235,5 @@ func listUsers(ctx context.Context, send command.Sender) (map[string]bool, error
 	for _, result := range described.Results {
 		users[result.User] = true
 	}
-	return users, ResponseError(described.ErrorCode, nil)
+	return users, wire.Code(described.ErrorCode).Err()
 }

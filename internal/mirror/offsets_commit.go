@@ -119,7 +119,7 @@ func (s *Service) localGroups(ctx context.Context) (groups []Group, err error) {
 	for _, g := range listed.Groups {
 		groups = append(groups, Group{Name: g.Group, Share: g.ProtocolType == "share"})
 	}
-	return groups, ResponseError(listed.ErrorCode, nil)
+	return groups, wire.Code(listed.ErrorCode).Err()
 }
 
 // editOffsets changes a group's offsets in mirrored topics. A share group has no origins, and fails
@@ -173,7 +173,7 @@ func (s *Service) commitShare(ctx context.Context, name string, changes []group.
 	err = ResponseError(response.ErrorCode, response.ErrorMessage)
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
-			err = cmp.Or(err, ResponseError(p.ErrorCode, nil))
+			err = cmp.Or(err, wire.Code(p.ErrorCode).Err())
 		}
 	}
 	return err

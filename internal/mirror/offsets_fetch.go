@@ -24,7 +24,7 @@ func FetchOffsets(ctx context.Context, send command.Sender, group string,
 	offsets := map[wire.TopicPartition]plan.Committed{}
 	add := func(topic string, partition int32, offset int64, metadata *string, epoch int32, code int16) {
 		tp := wire.TopicPartition{Topic: topic, Partition: partition}
-		if err = cmp.Or(err, ResponseError(code, nil)); code == 0 && offset >= 0 {
+		if err = cmp.Or(err, wire.Code(code).Err()); code == 0 && offset >= 0 {
 			offsets[tp] = plan.Committed{Offset: Offset{TopicPartition: tp, Offset: offset, Metadata: *cmp.Or(metadata, new(""))}, LeaderEpoch: epoch}
 		}
 	}
@@ -33,7 +33,7 @@ func FetchOffsets(ctx context.Context, send command.Sender, group string,
 	}
 	switch r := response.(type) {
 	case *kmsg.OffsetFetchResponse:
-		err = ResponseError(r.ErrorCode, nil)
+		err = wire.Code(r.ErrorCode).Err()
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
 				add(t.Topic, p.Partition, p.Offset, p.Metadata, p.LeaderEpoch, p.ErrorCode)

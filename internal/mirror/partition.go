@@ -342,7 +342,7 @@ func (c *partitionCopy) backOff(err error) {
 	}
 	if err != nil {
 		c.setProblem(err)
-		signal(c.r.reassign)
+		c.r.reassign.Wake()
 	}
 }
 

@@ -58,7 +58,7 @@ func (s *Service) promote(ctx context.Context, request Request) ([]LinkStatus, e
 		return nil, fmt.Errorf("link %s is paused; resume it first, or use `mirror failover`", link.Name)
 	}
 	var f *findings
-	err = r.syncing.do(ctx, func() (err error) {
+	err = r.syncing.Do(ctx, func() (err error) {
 		waiting, err = r.promoteLocked(ctx, request)
 		f = r.findings.Load() // the next sync leaves the promoted topics out
 		return err

@@ -11,7 +11,9 @@ import (
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/sys/tokenbucket"
+	"barnabas/internal/sys/wakeup"
 )
 
 // runner is a broker's work for one link, until its source, secrets or flags change.
@@ -22,13 +24,13 @@ type runner struct {
 	events   *logburst.Logger // for what may happen to many partitions at once
 	cancel   context.CancelFunc
 	source   func() (Source, error) // opens it once
-	reassign chan struct{}          // wakes copyPartitions
+	reassign wakeup.Signal          // wakes copyPartitions
 
 	copies         atomic.Pointer[map[wire.TopicPartition]*partitionCopy]
 	findings       atomic.Pointer[findings]
 	bytes, expired atomic.Int64
 
-	syncing  lock // guards the following fields
+	syncing  semaphore.Semaphore // guards the following fields
 	sample   sample
 	upgraded bool // all brokers were seen to record the origins of commits
 
@@ -42,7 +44,7 @@ func (s *Service) startRunner(link state.LinkNode) *runner {
 	const eventsPerSecond = 10
 	ctx, cancel := context.WithCancel(s.ctx)
 	r := &runner{s: s, link: link, log: s.log.With("link", link.Name), cancel: cancel,
-		reassign: make(chan struct{}, 1), syncing: make(lock, 1)}
+		reassign: wakeup.NewSignal(), syncing: semaphore.New(1)}
 	r.events = logburst.New(r.log, eventsPerSecond)
 	r.source = sync.OnceValues(func() (Source, error) { return s.openSource(link) })
 	r.copies.Store(new(map[wire.TopicPartition]*partitionCopy))

@@ -14,6 +14,8 @@ import (
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/replica"
+	"barnabas/internal/sys/semaphore"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
 
@@ -51,9 +53,9 @@ type Service struct {
 
 	ctx     context.Context // of the runners
 	running sync.WaitGroup
-	changed chan struct{} // wakes Run
-	pending chan struct{} // wakes supervise
-	review  chan struct{} // wakes reviewSetAside
+	changed wakeup.Signal // wakes Run
+	pending wakeup.Signal // wakes supervise
+	review  wakeup.Signal // wakes reviewSetAside
 
 	cut         atomic.Pointer[takenCut] // the latest that this controller has taken for other clusters
 	supervision atomic.Pointer[streak]   // the failures of supervise, which writes it
@@ -69,14 +71,14 @@ type Service struct {
 
 // Open reads the state. It precedes the first replica (invariant 1).
 func Open(ctx context.Context, zk *zookeeper.Client, log *slog.Logger) (*Service, error) {
-	s := &Service{log: log, changed: make(chan struct{}, 1), pending: make(chan struct{}, 1), review: make(chan struct{}, 1)}
+	s := &Service{log: log, changed: wakeup.NewSignal(), pending: wakeup.NewSignal(), review: wakeup.NewSignal()}
 	s.mu.runners = map[string]*runner{}
 	s.mu.points = map[string]*plan.RecoveryPoint{}
-	s.store.zk, s.store.turn = zk, make(lock, 1)
+	s.store.zk, s.store.turn = zk, semaphore.New(1)
 	s.store.changed = func() {
-		signal(s.changed)
-		signal(s.pending)
-		signal(s.review)
+		s.changed.Wake()
+		s.pending.Wake()
+		s.review.Wake()
 	}
 	s.store.current.Store(state.NewTree())
 	if err := s.Load(ctx); err != nil {
@@ -168,7 +170,7 @@ func (s *Service) updateRunners() {
 			r.cancel()
 			delete(s.mu.runners, id)
 		}
-		signal(r.reassign)
+		r.reassign.Wake()
 	}
 	for _, link := range links {
 		wanted := link.ID != "" && !link.Finished && !link.Restored
@@ -189,7 +191,7 @@ func (s *Service) runner(linkID string) *runner {
 func (s *Service) RoleChanged(p *replica.Partition) {
 	if t, mirrored := s.state().Topics[p.Topic]; mirrored {
 		if r := s.runner(t.LinkID); r != nil {
-			signal(r.reassign)
+			r.reassign.Wake()
 		}
 	}
 }
@@ -259,11 +261,4 @@ func (s *Service) led(name string, t state.TopicNode) (led []replica.Mirror) {
 		}
 	}
 	return led
-}
-
-func signal(ch chan<- struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
 }

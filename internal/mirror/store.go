@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"barnabas/internal/mirror/state"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -19,30 +20,17 @@ import (
 // maxTransaction bounds the bytes of a write, well below jute.maxbuffer.
 const maxTransaction = 768 << 10
 
-// lock is a mutex whose wait can be canceled. Its capacity is 1.
-type lock chan struct{}
-
-func (l lock) do(ctx context.Context, f func() error) error {
-	select {
-	case l <- struct{}{}:
-		defer func() { <-l }()
-		return f()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // store keeps the state in ZooKeeper, and a copy of it.
 type store struct {
 	zk      *zookeeper.Client
 	changed func()
-	turn    lock // serializes loads and updates
+	turn    semaphore.Semaphore // serializes loads and updates
 	current atomic.Pointer[state.Tree]
 }
 
 // load reads the state if it has changed, and renews the watch.
 func (s *store) load(ctx context.Context) error {
-	return s.turn.do(ctx, func() error { return s.loadLocked(ctx) })
+	return s.turn.Do(ctx, func() error { return s.loadLocked(ctx) })
 }
 
 func (s *store) loadLocked(ctx context.Context) error {
@@ -108,7 +96,7 @@ func readChildren[T any](ctx context.Context, zk *zookeeper.Client, dir string, 
 // called again after a conflict or a lost response, so it must be idempotent. A large update
 // takes several transactions, with the links in the last.
 func (s *store) update(ctx context.Context, change func(*state.Tree) error) error {
-	return s.turn.do(ctx, func() error {
+	return s.turn.Do(ctx, func() error {
 		for {
 			old := s.current.Load()
 			if old.Malformed != nil {

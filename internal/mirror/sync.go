@@ -23,7 +23,7 @@ func (r *runner) keepInSync(ctx context.Context) {
 	var previous time.Duration
 	for interval := syncInterval; pacing.Sleep(ctx, interval); {
 		began := time.Now()
-		_ = r.syncing.do(ctx, func() error { // fails only when ctx ends
+		_ = r.syncing.Do(ctx, func() error { // fails only when ctx ends
 			if _, err := r.current(r.s.state()); !r.s.o.Controller.IsActive() {
 				r.findings.Store(&findings{})
 			} else if err == nil && r.link.Once {
@@ -42,7 +42,7 @@ func (r *runner) keepInSync(ctx context.Context) {
 
 // sync does at once what keepInSync would do next, unless ctx ends first.
 func (r *runner) sync(ctx context.Context) {
-	_ = r.syncing.do(ctx, func() error { r.syncLocked(ctx, true); return nil })
+	_ = r.syncing.Do(ctx, func() error { r.syncLocked(ctx, true); return nil })
 }
 
 // syncBriefly is sync for a command that must not wait for the source.

@@ -18,6 +18,7 @@ import (
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
 )
 
 const (
@@ -41,8 +42,8 @@ type store struct {
 	budget  int64  // see catalog.Request.MaxBytes; set before the first request
 	start   func() // starts the follower, once
 
-	turn      chan struct{} // semaphore
-	refreshed logState      // guarded by turn; see writableCopy
+	turn      semaphore.Semaphore
+	refreshed logState // guarded by turn; see writableCopy
 	deciding  sync.RWMutex
 	mu        struct {
 		sync.RWMutex                  // with deciding, guards what follows and the replica
@@ -66,7 +67,7 @@ type logState struct {
 
 // newStore returns a store whose follower runs from the first call of start until ctx ends.
 func newStore(ctx context.Context, running *sync.WaitGroup, t *Topic, parsers *admission.Gate) *store {
-	s := &store{topic: t, cluster: t.cluster, group: t.group(), log: t.log, parsers: parsers, turn: make(chan struct{}, 1)}
+	s := &store{topic: t, cluster: t.cluster, group: t.group(), log: t.log, parsers: parsers, turn: semaphore.New(1)}
 	s.budget = catalogBudget(t.config.Load(), admission.MemoryLimit())
 	s.mu.last, s.mu.changed = catalog.New(), make(chan struct{})
 	s.start = sync.OnceFunc(func() { running.Go(func() { s.follow(ctx) }) })
@@ -310,7 +311,7 @@ func (s *store) write(ctx context.Context, op operation, d decision) (any, error
 			return nil, catalog.Errorf(catalog.Timeout, "Timed out waiting for earlier changes to the topic %s", wire.SchemasTopic)
 		}
 	}
-	defer func() { <-s.turn }()
+	defer s.turn.Release()
 	sent := false // d.records may be in the log
 	err := retry(ctx, func() error {
 		exists, err := s.catchUp(ctx)

@@ -64,10 +64,7 @@ func (p *Partition) Compare(follower, epoch int32, end int64) bool {
 		c.began = p.m.o.Now()
 	}
 	if len(c.offers) > 0 {
-		select {
-		case p.m.offered <- struct{}{}:
-		default:
-		}
+		p.m.offered.Wake()
 	}
 	return waits
 }

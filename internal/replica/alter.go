@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -30,7 +31,7 @@ const (
 type isrChanges struct {
 	m     *Manager
 	apply func(ctx context.Context, list []*isrChange) (left []*isrChange, err error)
-	wake  chan struct{} // capacity one
+	wake  wakeup.Signal
 	mu    struct {
 		sync.Mutex
 		queue   []*isrChange
@@ -42,7 +43,7 @@ type isrChanges struct {
 }
 
 func newISRChanges(m *Manager) *isrChanges {
-	q := &isrChanges{m: m, wake: make(chan struct{}, 1)}
+	q := &isrChanges{m: m, wake: wakeup.NewSignal()}
 	q.mu.recheck = map[*Partition]struct{}{}
 	q.apply = q.send
 	if m.cluster.IBP < config.V2_7IV2 {
@@ -66,10 +67,7 @@ func (m *Manager) submit(c *isrChange) {
 }
 
 func (q *isrChanges) signal() {
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
+	q.wake.Wake()
 }
 
 // scheduleRecheck schedules another attempt to expand p's ISR.

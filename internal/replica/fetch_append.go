@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/semaphore"
 )
 
 // A fetcher serves many partitions, and none of them must wait for the disk on behalf of another.
@@ -42,8 +43,8 @@ type waitingAppends struct {
 // A lane bounds the threads and memory of appends. There is one for each disk and kind of wait, so
 // that a roll queues neither behind the first records of a large topic nor behind another disk.
 type lane struct {
-	slots    chan struct{} // holds a token for each append in progress
-	outBytes int           // of the appends in waitingAppends.out
+	slots    semaphore.Semaphore // holds a token for each append in progress
+	outBytes int                 // of the appends in waitingAppends.out
 }
 
 type laneKey struct {
@@ -109,11 +110,11 @@ func (f *fetcher) beginAppend(c *followed, d *partitionData, wait storage.Wait) 
 	c.appending = true
 	f.waiting.begun = append(f.waiting.begun, a)
 	f.m.work.Go(func() {
-		a.lane.slots <- struct{}{}
+		a.lane.slots.Take()
 		began := time.Now()
 		a.at, a.err = c.p.appendFetched(c.epoch, &a.data)
 		a.took = time.Since(began)
-		<-a.lane.slots
+		a.lane.slots.Release()
 		close(a.done)
 		f.wakeUp()
 	})
@@ -128,7 +129,7 @@ func (w *waitingAppends) lane(key laneKey) *lane {
 		w.lanes = map[laneKey]*lane{}
 	}
 	if w.lanes[key] == nil {
-		w.lanes[key] = &lane{slots: make(chan struct{}, maxSyncedAppends)}
+		w.lanes[key] = &lane{slots: semaphore.New(maxSyncedAppends)}
 	}
 	return w.lanes[key]
 }

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 )
 
 const (
@@ -44,7 +45,7 @@ type fetcher struct {
 	m       *Manager
 	key     fetcherKey
 	conn    *peer.Conn
-	wake    chan struct{} // capacity one; signals that pending is not empty, or an append has ended
+	wake    wakeup.Signal // signals that pending is not empty, or an append has ended
 	onFetch bool          // Fetch responses report diverging epochs (IBP 2.7-IV1)
 
 	maxInFlight int // replica.fetch.max.in.flight
@@ -158,10 +159,7 @@ func (f *fetcher) changeLocked(p *Partition, v *View) {
 
 // wakeUp ends a sleep. Any goroutine may call it.
 func (f *fetcher) wakeUp() {
-	select {
-	case f.wake <- struct{}{}:
-	default:
-	}
+	f.wake.Wake()
 }
 
 func (f *fetcher) run(ctx context.Context) {

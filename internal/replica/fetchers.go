@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/sys/wakeup"
 )
 
 // fetchers assigns followed partitions to fetchers: num.replica.fetchers per leader,
@@ -113,7 +114,7 @@ func (s *fetchers) startLocked(key fetcherKey) *fetcher {
 	o := s.m.cluster
 	c := o.Config.Load()
 	f := &fetcher{
-		all: s, m: s.m, key: key, wake: make(chan struct{}, 1),
+		all: s, m: s.m, key: key, wake: wakeup.NewSignal(),
 		conn: o.route().To(key.leader, peer.Options{
 			ClientID: o.ClientID, Timeout: c.Duration("replica.socket.timeout.ms"), MaxPause: c.Duration("replica.fetch.backoff.ms"),
 			MaxResponse: maxResponseSize(c),

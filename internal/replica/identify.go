@@ -41,10 +41,7 @@ const (
 func (m *Manager) doubtLocked(tp wire.TopicPartition, id wire.UUID, v *View) {
 	if log, ok := m.o.Storage.Log(tp); ok {
 		m.mu.doubts[tp] = &idDoubt{log, id, v}
-		select {
-		case m.idDoubted <- struct{}{}:
-		default:
-		}
+		m.idDoubted.Wake()
 	}
 }
 

@@ -3,6 +3,8 @@ package replica
 import (
 	"context"
 	"sync"
+
+	"barnabas/internal/sys/semaphore"
 )
 
 // A write with acks=all is acknowledged by the high watermark, which does not pass a record before the
@@ -20,7 +22,7 @@ type leaderSyncs struct {
 	mu struct {
 		sync.Mutex // a leaf
 		closed     bool
-		slots      map[string]chan struct{} // by log directory; a token for each fsync in progress
+		slots      map[string]semaphore.Semaphore // by log directory; a token for each fsync in progress
 	}
 }
 
@@ -35,24 +37,22 @@ func (s *leaderSyncs) request(p *Partition) {
 		return // Manager.Close fails the waiting requests
 	}
 	if s.mu.slots == nil {
-		s.mu.slots = map[string]chan struct{}{}
+		s.mu.slots = map[string]semaphore.Semaphore{}
 	}
 	dir := p.log.Dir()
 	if s.mu.slots[dir] == nil {
-		s.mu.slots[dir] = make(chan struct{}, maxLeaderSyncs)
+		s.mu.slots[dir] = semaphore.New(maxLeaderSyncs)
 	}
 	slots := s.mu.slots[dir]
 	s.running.Go(func() { s.sync(p.m.ctx, p, slots) })
 }
 
-func (s *leaderSyncs) sync(ctx context.Context, p *Partition, slots chan struct{}) {
-	select {
-	case slots <- struct{}{}:
-	case <-ctx.Done():
+func (s *leaderSyncs) sync(ctx context.Context, p *Partition, slots semaphore.Semaphore) {
+	if slots.Acquire(ctx) != nil {
 		return
 	}
 	err := p.log.Flush()
-	<-slots
+	slots.Release()
 
 	// Before the offsets are read, so that each append is either seen below or makes its own request.
 	p.syncRequested.Store(false)

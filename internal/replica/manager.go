@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/wakeup"
 )
 
 // Options configures [NewManager]. Fields are required unless marked optional.
@@ -87,11 +88,11 @@ type Manager struct {
 	ctx                context.Context // canceled by Close
 	cancel             context.CancelFunc
 	work               sync.WaitGroup // the background goroutines
-	removalHeld        chan struct{}  // wakes checkRemovals
-	idDoubted          chan struct{}  // wakes identifyLogs
-	offered            chan struct{}  // wakes adoptOffers
-	rebuildRequested   chan struct{}  // wakes announceRebuilds
-	suspected          chan struct{}  // wakes repairLogs
+	removalHeld        wakeup.Signal  // wakes checkRemovals
+	idDoubted          wakeup.Signal  // wakes identifyLogs
+	offered            wakeup.Signal  // wakes adoptOffers
+	rebuildRequested   wakeup.Signal  // wakes announceRebuilds
+	suspected          wakeup.Signal  // wakes repairLogs
 
 	unidentified atomic.Pointer[[]Unidentified]
 
@@ -125,11 +126,11 @@ func NewManager(o Options) *Manager {
 	m := &Manager{o: o, table: newTable(), events: logburst.New(o.Logger, eventsPerSecond)}
 	m.mu.reportedLost = map[wire.TopicPartition]int32{}
 	m.mu.yielded = map[*Partition]bool{}
-	m.mu.removals, m.removalHeld = map[*Partition]*removalCheck{}, make(chan struct{}, 1)
-	m.mu.doubts, m.idDoubted = map[wire.TopicPartition]*idDoubt{}, make(chan struct{}, 1)
-	m.offered = make(chan struct{}, 1)
-	m.rebuildRequested = make(chan struct{}, 1)
-	m.suspected = make(chan struct{}, 1)
+	m.mu.removals, m.removalHeld = map[*Partition]*removalCheck{}, wakeup.NewSignal()
+	m.mu.doubts, m.idDoubted = map[wire.TopicPartition]*idDoubt{}, wakeup.NewSignal()
+	m.offered = wakeup.NewSignal()
+	m.rebuildRequested = wakeup.NewSignal()
+	m.suspected = wakeup.NewSignal()
 	m.startReplication()
 	return m
 }

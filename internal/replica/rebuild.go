@@ -21,10 +21,7 @@ func (m *Manager) Rebuild(p *Partition, dir string) wire.Code {
 		return storage.Code(err)
 	}
 	p.rebuild.Store(true)
-	select {
-	case m.rebuildRequested <- struct{}{}:
-	default:
-	}
+	m.rebuildRequested.Wake()
 	return wire.None
 }
 

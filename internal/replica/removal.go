@@ -43,10 +43,7 @@ func (m *Manager) holdRemovalLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISR
 	}
 	if c.held = !c.passed(p); c.held {
 		resp.UnknownTags.Set(wire.VerifyingTag, nil)
-		select {
-		case m.removalHeld <- struct{}{}:
-		default:
-		}
+		m.removalHeld.Wake()
 	}
 }
 

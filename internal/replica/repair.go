@@ -106,10 +106,7 @@ func (p *Partition) suspectLocked(fetch *FollowerFetch) {
 		if f := &p.mu.isr.followers[i]; f.id == fetch.Replica && f.end == fetch.Offset && f.end < f.endAtFetch {
 			p.repair.suspect.Store(fetch.Offset + 1)
 			p.m.suspects.Store(true)
-			select {
-			case p.m.suspected <- struct{}{}:
-			default:
-			}
+			p.m.suspected.Wake()
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/poll"
+	"barnabas/internal/sys/wakeup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -56,8 +57,8 @@ type conn struct {
 	interrupt   func()        // closes interrupted; may be called repeatedly
 	interrupted chan struct{} // ends the reader's wait for memory
 
-	room chan struct{} // signals the reader that the queue shrank or the turn is free
-	wake chan struct{} // signals the writer that it has the turn or must exit
+	room wakeup.Signal // signals the reader that the queue shrank or the turn is free
+	wake wakeup.Signal // signals the writer that it has the turn or must exit
 
 	mu struct {
 		sync.Mutex
@@ -89,7 +90,7 @@ type task struct {
 }
 
 func newConn(s *Server, l *Listener, nc net.Conn, host string) *conn {
-	c := &conn{s: s, listener: l, nc: nc, room: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
+	c := &conn{s: s, listener: l, nc: nc, room: wakeup.NewSignal(), wake: wakeup.NewSignal()}
 	c.info = api.Conn{ID: s.lastID.Add(1), Listener: l.Name, RemoteAddr: nc.RemoteAddr().String(), RemoteHost: host, Done: make(chan struct{})}
 	c.info.SASL = l.Security.Session()
 	c.accepted, c.interrupted = time.Now(), make(chan struct{})
@@ -285,8 +286,8 @@ func (c *conn) shut() {
 	if !was {
 		c.nc.Close()
 	}
-	signal(c.wake)
-	signal(c.room)
+	c.wake.Wake()
+	c.room.Wake()
 	c.flush(nobody, false)
 }
 
@@ -301,7 +302,7 @@ func (c *conn) hangUp() {
 	c.mu.Unlock()
 	nc.Close()
 	c.interrupt()
-	signal(c.room) // the reader may be muted
+	c.room.Wake() // the reader may be muted
 }
 
 // stopReading interrupts the reader at shutdown. It does not affect a parked
@@ -312,13 +313,6 @@ func (c *conn) stopReading() {
 	c.mu.Unlock()
 	nc.SetReadDeadline(time.Unix(1, 0))
 	c.interrupt()
-}
-
-func signal(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
 }
 
 // frame is an undecoded request.

@@ -109,7 +109,7 @@ func (c *conn) passTurnLocked() {
 	if start {
 		c.s.conns.Go(c.writeLoop)
 	}
-	signal(c.wake)
+	c.wake.Wake()
 }
 
 // writeLoop is the writing goroutine. It runs when it is given the turn.
@@ -155,9 +155,9 @@ func (c *conn) flush(who turn, held bool) {
 			c.mu.turn = nobody
 			closing := c.mu.closing
 			c.mu.Unlock()
-			signal(c.room) // the reader may be waiting for queue space or for the last response
+			c.room.Wake() // the reader may be waiting for queue space or for the last response
 			if closing {
-				signal(c.wake) // the writing goroutine may have missed its signal to exit
+				c.wake.Wake() // the writing goroutine may have missed its signal to exit
 			}
 			return
 		}
@@ -172,7 +172,7 @@ func (c *conn) flush(who turn, held bool) {
 		c.mu.Unlock()
 		c.respond(r, closing)
 		if full {
-			signal(c.room)
+			c.room.Wake()
 		}
 	}
 }
@@ -216,7 +216,7 @@ func (c *conn) respond(r *request, closing bool) {
 	c.mu.closing = true
 	c.mu.Unlock()
 	c.nc.Close() // the reading goroutine notices and cleans up
-	signal(c.room)
+	c.room.Wake()
 }
 
 func (c *conn) put(r *request) error {

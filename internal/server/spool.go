@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -29,8 +30,8 @@ var (
 type spool struct {
 	open  func() (vfs.File, int64, error)
 	meter *admission.Meter
-	calls chan struct{} // a semaphore
-	used  atomic.Int64  // bytes; changed under mu
+	calls semaphore.Semaphore
+	used  atomic.Int64 // bytes; changed under mu
 
 	mu struct {
 		sync.Mutex // guards what follows
@@ -41,7 +42,7 @@ type spool struct {
 }
 
 func newSpool(o *Options) *spool {
-	s := &spool{open: o.OpenSpool, calls: make(chan struct{}, spoolCalls)}
+	s := &spool{open: o.OpenSpool, calls: semaphore.New(spoolCalls)}
 	s.meter = o.Admission.Meter("request_spool", "", maxSpool, func() (int64, int64) { return s.used.Load(), 0 })
 	return s
 }
@@ -50,7 +51,7 @@ func newSpool(o *Options) *spool {
 func (s *spool) call(f func() error) error {
 	select {
 	case s.calls <- struct{}{}:
-		defer func() { <-s.calls }()
+		defer s.calls.Release()
 		return f()
 	case <-time.After(spoolTimeout):
 		return errSpoolStalled

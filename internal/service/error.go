@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 
+	"barnabas/internal/cluster/assign"
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/jute"
@@ -35,6 +36,7 @@ func Reject(code wire.Code, message string) *Error { return &Error{code, message
 func ToError(log *slog.Logger, what string, err error) *Error {
 	var own *Error
 	var controllers *controller.Error
+	var placement *assign.Error
 	var code wire.Code
 	switch {
 	case err == nil:
@@ -43,6 +45,8 @@ func ToError(log *slog.Logger, what string, err error) *Error {
 		return own
 	case errors.As(err, &controllers):
 		return &Error{controllers.Code, controllers.Message}
+	case errors.As(err, &placement):
+		return &Error{placement.Code, placement.Message}
 	case errors.As(err, &code):
 		return &Error{code, ""}
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, jute.ErrConnectionLoss), errors.Is(err, jute.ErrSessionExpired):

@@ -12,8 +12,8 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/disk"
 	"barnabas/internal/storage/layout"
-	"barnabas/internal/storage/worklist"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/sys/wakeup"
 )
 
 // hookedVolume calls a function after each sync of the file system.
@@ -154,7 +154,7 @@ func TestRecoveryHoldsTheCommittedRecordsOfAQuietLog(t *testing.T) {
 
 func TestASlowSyncOfQuietLogsDelaysNoOtherFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		entered, release := worklist.NewSignal(), make(chan struct{})
+		entered, release := wakeup.NewSignal(), make(chan struct{})
 		slow := func() error {
 			entered.Wake()
 			<-release

@@ -26,6 +26,7 @@ import (
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/sys/stats"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/sys/wakeup"
 )
 
 // logDir is one log directory: its lock, its checkpoints, and the background work for its logs.
@@ -98,9 +99,9 @@ type logDir struct {
 	removals removal.Queue                 // removeDue
 	// removalSizes is a map[string]int64 by path, which DeletingBytes replaces and never modifies.
 	removalSizes atomic.Value
-	measure      worklist.Signal // checkSpace
-	newIDs       worklist.Signal // syncNewTopicIDs
-	idScanAt     time.Time       // when that may run again; owned by its goroutine
+	measure      wakeup.Signal // checkSpace
+	newIDs       wakeup.Signal // syncNewTopicIDs
+	idScanAt     time.Time     // when that may run again; owned by its goroutine
 
 	// checkpoints guards the files below. It is held while one is written, so
 	// that an older state never overwrites a newer one.
@@ -136,8 +137,8 @@ func (m *Manager) newLogDir(path string, volume segment.Volume, expectRepairs fu
 		unhashed:          worklist.NewQueue[*Log](),
 		grown:             worklist.NewQueue[grownSegment](),
 		begun:             worklist.NewSet[*Log](),
-		measure:           worklist.NewSignal(),
-		newIDs:            worklist.NewSignal(),
+		measure:           wakeup.NewSignal(),
+		newIDs:            wakeup.NewSignal(),
 	}
 	d.Disk = disk.New(volume.Cache.Fs, path, o.Logger, d.wakeFlusher) // the flusher calls OnDirFailure
 	d.volume.Fail = d.Fail

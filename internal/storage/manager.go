@@ -22,7 +22,7 @@ import (
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/storage/throttle"
-	"barnabas/internal/storage/worklist"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/sys/wakeup"
 )
@@ -54,11 +54,11 @@ type Manager struct {
 	changing sync.Mutex
 	placed   map[*logDir]int
 
-	found    []*Log         // future logs of the previous run; used during Open
-	canceled []string       // paths of the files with canceledPrefix; used during Open
-	hidden   []*Log         // see hideCopies
-	movers   chan struct{}  // holds a token for each move that copies
-	pace     *throttle.Pace // of all moves together
+	found    []*Log              // future logs of the previous run; used during Open
+	canceled []string            // paths of the files with canceledPrefix; used during Open
+	hidden   []*Log              // see hideCopies
+	movers   semaphore.Semaphore // holds a token for each move that copies
+	pace     *throttle.Pace      // of all moves together
 
 	scrubPaces []*throttle.Pace // one for each directory; complete once Open returns
 
@@ -129,9 +129,9 @@ func Open(o Options) (*Manager, error) {
 	if key := "num.replica.alter.log.dirs.threads"; o.Config.Has(key) {
 		movers = max(o.Config.Int(key), 1)
 	}
-	m.movers, m.pace = make(chan struct{}, movers), throttle.NewPace(o.Config.Int64("replica.alter.log.dirs.io.max.bytes.per.second"))
+	m.movers, m.pace = semaphore.New(movers), throttle.NewPace(o.Config.Int64("replica.alter.log.dirs.io.max.bytes.per.second"))
 	m.cleaner = newCleaner(m)
-	m.staleConfig.wake = worklist.NewSignal()
+	m.staleConfig.wake = wakeup.NewSignal()
 	m.visible = o.Config.FlushVisibleTopics()
 	m.repairsExpected = make(chan struct{})
 	expectRepairs := sync.OnceFunc(func() { close(m.repairsExpected) })
@@ -280,11 +280,11 @@ func (m *Manager) start() {
 	}
 	m.wg.Go(m.watchLowSpace)
 	for _, d := range m.dirs {
-		flushers := make(chan struct{}, maxFlushers)
+		flushers := semaphore.New(maxFlushers)
 		inParallel := func(flush func()) {
-			flushers <- struct{}{}
+			flushers.Take()
 			m.wg.Go(func() {
-				defer func() { <-flushers }()
+				defer flushers.Release()
 				flush()
 			})
 		}
@@ -299,7 +299,7 @@ func (m *Manager) start() {
 }
 
 // onSignal calls work after each signal, until Close.
-func (m *Manager) onSignal(signal worklist.Signal, work func()) {
+func (m *Manager) onSignal(signal wakeup.Signal, work func()) {
 	for {
 		select {
 		case <-m.stop:

@@ -243,7 +243,7 @@ func (m *Manager) paceMove(mv *move, n int, least time.Duration) bool {
 func (m *Manager) stepMove(mv *move) (done bool, n int, err error) {
 	select {
 	case m.movers <- struct{}{}:
-		defer func() { <-m.movers }()
+		defer m.movers.Release()
 	case <-m.stop:
 		return false, 0, errAborted
 	case <-mv.stop:

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"barnabas/internal/storage/layout"
-	"barnabas/internal/storage/worklist"
 	"barnabas/internal/sys/wakeup"
 )
 
@@ -18,7 +17,7 @@ const confirmGrace = time.Second
 // cannot be confirmed, and its end when disk space is low (invariant 24).
 type staleConfig struct {
 	since atomic.Pointer[time.Time] // start of the first attempt since the last success, or nil
-	wake  worklist.Signal           // signaled when a directory becomes low on space
+	wake  wakeup.Signal             // signaled when a directory becomes low on space
 	due   time.Time                 // of the next pass; owned by retainWithStaleConfig
 }
 

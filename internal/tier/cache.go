@@ -47,13 +47,13 @@ type cacheKey struct {
 }
 
 // A waiter is woken once, with no lock held, when it should ask again.
-type waiter interface{ wake() }
+type waiter interface{ Wake() }
 
 type waiters map[waiter]bool
 
-func (all waiters) wake() {
+func (all waiters) Wake() {
 	for w := range all {
-		w.wake()
+		w.Wake()
 	}
 }
 
@@ -144,7 +144,7 @@ func (c *cache) fill(e *entry, download func() (any, error)) {
 	e.waiters = nil
 	c.mu.pending--
 	c.mu.Unlock()
-	waiting.wake()
+	waiting.Wake()
 }
 
 // unpin ends a use of an entry, and of a chunk's bytes. finished says that the reader will not return to it.
@@ -223,7 +223,7 @@ func (c *cache) blockLocked(w waiter, now time.Time) {
 			blocked := c.mu.blocked
 			c.mu.blocked = nil
 			c.mu.Unlock()
-			blocked.wake()
+			blocked.Wake()
 		})
 	}
 	c.mu.blocked[w] = true

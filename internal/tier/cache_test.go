@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/replica"
+	"barnabas/internal/sys/wakeup"
 )
 
 // KAFKA-19763: parallel reads must neither exceed the bound nor keep memory.
@@ -19,7 +20,7 @@ func TestMoreReadersThanFitAllProgress(t *testing.T) {
 		var downloads atomic.Int32
 		c := newCache(capacity, 10, work.Go)
 		read := func(position, size int64) {
-			ready := make(signal, 1)
+			ready := wakeup.NewSignal()
 			q := lookup{key: cacheKey{position: position}, size: size, waiter: ready, download: func() (any, error) {
 				downloads.Add(1)
 				<-time.After(3 * reserveFor)
@@ -54,7 +55,7 @@ func TestAFailedDownloadIsReportedAndRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, failure := newCache(1<<20, 1, func(f func()) { go f() }), errors.New("down")
 		result := failure
-		q := lookup{waiter: make(signal, 1), download: func() (any, error) { return "value", result }}
+		q := lookup{waiter: wakeup.NewSignal(), download: func() (any, error) { return "value", result }}
 		expect := func(want error) {
 			t.Helper()
 			if _, err := c.get(q); err != want {
@@ -95,7 +96,7 @@ func TestAConsumerOfManyPartitionsDownloadsEachChunkOnce(t *testing.T) {
 				if chunk == chunks {
 					continue
 				}
-				if e, err := get(p, chunk, make(signal, 1)); err == nil {
+				if e, err := get(p, chunk, wakeup.NewSignal()); err == nil {
 					read[p]++
 					left--
 					c.unpin(e, read[p]%parts == 0)
@@ -121,7 +122,7 @@ func TestChunksOfAReaderThatHasLeftDelayAnotherOnlyBriefly(t *testing.T) {
 		defer work.Wait()
 		c := newCache(size+entrySize, 10, work.Go)
 		c.keepUnread = keepUnreadFor
-		ready := make(signal, 1)
+		ready := wakeup.NewSignal()
 		began := time.Now()
 		for position := range int64(2) {
 			q := lookup{key: cacheKey{position: position}, size: size, waiter: ready}

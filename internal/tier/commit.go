@@ -18,7 +18,7 @@ import (
 func (l *Log) exclusive(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
 	defer cancel()
-	return l.writing.do(ctx, func() error { return f(ctx) })
+	return l.writing.Do(ctx, func() error { return f(ctx) })
 }
 
 // refresh reads the catalog, and makes a leader its owner. Everything that changes either tier
@@ -51,7 +51,7 @@ func (l *Log) refreshHeld(ctx context.Context, v *replica.View, discard bool) er
 	if !registered && !s.continues(l.state.Load()) {
 		l.publish(s) // nothing is remote, which readers may know even if the store is down
 	}
-	return l.m.refreshes.do(ctx, func() error {
+	return l.m.refreshes.Do(ctx, func() error {
 		err := l.readCatalog(ctx, s, discard || !registered)
 		if err := cmp.Or(err, l.m.fenced()); err != nil || v.Role != replica.Leader {
 			return err
@@ -116,7 +116,7 @@ func (l *Log) readCatalog(ctx context.Context, s state, optional bool) error {
 
 func (l *Log) publish(s state) {
 	if old := l.state.Swap(&s); !old.ledSince(s.view) || old.Start != s.Start {
-		l.wake()
+		l.Wake()
 	}
 }
 

@@ -10,44 +10,8 @@ import (
 	"barnabas/internal/sys/tokenbucket"
 )
 
-// semaphore admits as many holders as its capacity.
-type semaphore chan struct{}
-
-func (s semaphore) acquire(ctx context.Context) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-
-	select {
-	case s <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (s semaphore) release() { <-s }
-
-func (s semaphore) do(ctx context.Context, f func() error) error {
-	if err := s.acquire(ctx); err != nil {
-		return err
-	}
-	defer s.release()
-	return f()
-}
-
 // window returns how many segments of one partition may be uploaded at once, and how many verified.
 func (m *Manager) window() int { return (cap(m.copiers) + 1) / 2 }
-
-// signal has a capacity of one.
-type signal chan struct{}
-
-func (s signal) wake() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
-}
 
 // quota limits a broker's transfers in one direction to the rate in a dynamic property.
 type quota struct {

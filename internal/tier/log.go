@@ -14,6 +14,8 @@ import (
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 	"barnabas/internal/storage/segment"
+	"barnabas/internal/sys/semaphore"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/tier/catalog"
 )
 
@@ -24,8 +26,8 @@ type Log struct {
 	local *storage.Log
 
 	state   atomic.Pointer[state] // nil until the catalog was read; stored under writing
-	writing semaphore
-	due     signal // starts the task's next round
+	writing semaphore.Semaphore
+	due     wakeup.Signal // starts the task's next round
 	taskErr atomic.Pointer[error]
 	// compared is set once the log has had another leader, or was found to agree with the catalog.
 	compared atomic.Bool
@@ -66,15 +68,15 @@ type state struct {
 }
 
 func newLog(m *Manager, p *replica.Partition) *Log {
-	l := &Log{m: m, p: p, local: p.Log(), writing: make(semaphore, 1), due: make(signal, 1), committedEpoch: -1}
+	l := &Log{m: m, p: p, local: p.Log(), writing: semaphore.New(1), due: wakeup.NewSignal(), committedEpoch: -1}
 	l.mu.endRound = func() {}
 	return l
 }
 
 func (l *Log) leads() bool { return l.p.View().Role == replica.Leader }
 
-// wake has waiting fetches read again.
-func (l *Log) wake() { l.p.StartMoved() }
+// Wake has waiting fetches read again.
+func (l *Log) Wake() { l.p.StartMoved() }
 
 // ledSince reports whether this broker has been the leader ever since it read s.
 func (s *state) ledSince(v *replica.View) bool {

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/zk/zookeeper"
 )
 
@@ -73,7 +74,7 @@ type Manager struct {
 	logs sync.Map // *Log by *replica.Partition
 
 	chunks, indexes               *cache
-	refreshes, copiers, downloads semaphore
+	refreshes, copiers, downloads semaphore.Semaphore
 	copyQuota, fetchQuota         quota
 
 	// Names count up from a random number, so that a sweep knows the uploads of this process.
@@ -97,9 +98,9 @@ func NewManager(ctx context.Context, o Options) *Manager {
 	m := &Manager{
 		o: o, events: logburst.New(o.Logger, 10), firstName: rand.Uint64(),
 		interval: c.Duration("remote.log.manager.task.interval.ms"), grace: c.Duration("remote.log.delete.grace.ms"),
-		refreshes:  make(semaphore, maxRefreshes),
-		copiers:    make(semaphore, c.Int("remote.log.manager.thread.pool.size")),
-		downloads:  make(semaphore, c.Int("remote.log.reader.threads")),
+		refreshes:  semaphore.New(maxRefreshes),
+		copiers:    semaphore.New(c.Int("remote.log.manager.thread.pool.size")),
+		downloads:  semaphore.New(c.Int("remote.log.reader.threads")),
 		copyQuota:  quota{config: o.Config, property: "remote.log.manager.copy.max.bytes.per.second"},
 		fetchQuota: quota{config: o.Config, property: "remote.log.manager.fetch.max.bytes.per.second"},
 	}

@@ -32,7 +32,7 @@ func (l *Log) FollowStart(offset int64) {
 	defer l.mu.Unlock()
 	if offset >= l.mu.copy.sourceStart {
 		l.mu.copy.sourceStart = offset
-		l.due.wake()
+		l.due.Wake()
 	}
 }
 
@@ -99,7 +99,7 @@ func (l *Log) Backlog() (waits bool, cause error) {
 		if begun < backlogSegments {
 			return false, nil
 		}
-		l.due.wake()
+		l.due.Wake()
 		if expired, err := l.expiredLocally(); err != nil || expired <= first {
 			return false, nil
 		}

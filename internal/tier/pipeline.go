@@ -3,6 +3,8 @@ package tier
 import (
 	"context"
 	"time"
+
+	"barnabas/internal/sys/semaphore"
 )
 
 // pipeline transfers consecutive segments concurrently, and finishes them in order. The first failure in
@@ -10,16 +12,16 @@ import (
 type pipeline struct {
 	ctx    context.Context
 	cancel context.CancelFunc
-	slots  semaphore     // held during a transfer; other partitions may share it
-	window semaphore     // held until a segment is finished
-	last   chan struct{} // closed when all segments so far are finished
-	err    error         // belongs to the oldest unfinished segment
+	slots  semaphore.Semaphore // held during a transfer; other partitions may share it
+	window semaphore.Semaphore // held until a segment is finished
+	last   chan struct{}       // closed when all segments so far are finished
+	err    error               // belongs to the oldest unfinished segment
 
 	interrupted error // why reserve failed
 }
 
-func newPipeline(ctx context.Context, slots semaphore, window int) *pipeline {
-	p := &pipeline{slots: slots, window: make(semaphore, window), last: make(chan struct{})}
+func newPipeline(ctx context.Context, slots semaphore.Semaphore, window int) *pipeline {
+	p := &pipeline{slots: slots, window: semaphore.New(window), last: make(chan struct{})}
 	p.ctx, p.cancel = context.WithCancel(ctx)
 	close(p.last)
 	return p
@@ -27,9 +29,9 @@ func newPipeline(ctx context.Context, slots semaphore, window int) *pipeline {
 
 // reserve waits until another segment may begin. If it returns true, the caller must call start or skip.
 func (p *pipeline) reserve() bool {
-	p.interrupted = p.window.acquire(p.ctx)
+	p.interrupted = p.window.Acquire(p.ctx)
 	if p.interrupted == nil {
-		p.interrupted = p.slots.acquire(p.ctx)
+		p.interrupted = p.slots.Acquire(p.ctx)
 	}
 	return p.interrupted == nil
 }
@@ -42,10 +44,10 @@ func (p *pipeline) start(transfer, finish func() error) {
 
 	go func() {
 		defer close(done)
-		defer p.window.release()
+		defer p.window.Release()
 
 		err := transfer()
-		p.slots.release()
+		p.slots.Release()
 
 		<-previous
 		if p.err != nil {
@@ -63,8 +65,8 @@ func (p *pipeline) start(transfer, finish func() error) {
 
 // skip returns a reservation that the caller does not need after all.
 func (p *pipeline) skip() {
-	p.slots.release()
-	p.window.release()
+	p.slots.Release()
+	p.window.Release()
 }
 
 // awaitIdle waits until all segments so far are finished, but not beyond a deadline.

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/bucket"
 	"barnabas/internal/replica"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/tier/catalog"
 )
 
@@ -74,7 +75,7 @@ func (r reader) get(c *cache, key cacheKey, size int64, crc uint32, parse func([
 				return nil, err
 			}
 		}
-		err = m.downloads.do(m.ctx, func() error {
+		err = m.downloads.Do(m.ctx, func() error {
 			data, err := m.download(m.ctx, key, size, crc)
 			if err == nil {
 				m.downloaded.Add(size)
@@ -88,7 +89,7 @@ func (r reader) get(c *cache, key cacheKey, size int64, crc uint32, parse func([
 	if r.ctx == nil {
 		return c.get(q)
 	}
-	ready := make(signal, 1)
+	ready := wakeup.NewSignal()
 	for q.waiter, q.patient = ready, true; ; {
 		if e, err := c.get(q); !errors.Is(err, replica.ErrPending) {
 			return e, err

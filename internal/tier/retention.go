@@ -191,7 +191,7 @@ func (l *Log) DeleteRecordsTo(ctx context.Context, offset int64) error {
 	if l.m.Enabled() && l.m.o.Origin.Await(ctx) == nil && l.m.awaitSettled(ctx) != nil {
 		return wire.NotLeaderOrFollower
 	}
-	defer l.due.wake()
+	defer l.due.Wake()
 	err := l.deleteBelow(ctx, v, offset)
 	if errors.Is(err, errChanging) {
 		return wire.NotLeaderOrFollower

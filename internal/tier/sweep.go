@@ -77,7 +77,7 @@ func (l *Log) sweep(ctx context.Context, v *replica.View) error {
 	if !l.swept.IsZero() && time.Since(l.swept) < l.m.grace {
 		return nil
 	}
-	return l.m.copiers.do(ctx, func() error {
+	return l.m.copiers.Do(ctx, func() error {
 		localStart := l.local.StartOffset()
 		s, err := l.refresh(ctx, v)
 		if err != nil {

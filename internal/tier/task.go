@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 )
 
 const (
@@ -111,7 +112,7 @@ func (l *Log) lead(ctx context.Context, v *replica.View) error {
 
 // move uploads segments. Beside that, it verifies those that are stored, and deletes their local copies.
 func (l *Log) move(ctx context.Context, v *replica.View) error {
-	listed := make(signal, 1)
+	listed := wakeup.NewSignal()
 	var uploadErr error
 	go func() {
 		defer close(listed)
@@ -133,7 +134,7 @@ func (l *Log) Deletable(offset int64) int64 {
 	defer l.mu.Unlock()
 	if offset > l.mu.wanted {
 		l.mu.wanted = offset
-		l.due.wake()
+		l.due.Wake()
 	}
 	return min(offset, l.mu.deletable)
 }

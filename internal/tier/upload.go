@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/bucket"
 	"barnabas/internal/replica"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/sys/yield"
 	"barnabas/internal/tier/catalog"
 )
@@ -38,7 +39,7 @@ func (l *Log) uploadEnds() (ends []int64, err error) {
 }
 
 // upload copies the segments that are due, oldest first. It signals each one that the catalog has gained.
-func (l *Log) upload(ctx context.Context, v *replica.View, listed signal) error {
+func (l *Log) upload(ctx context.Context, v *replica.View, listed wakeup.Signal) error {
 	localStart := l.local.StartOffset()
 	if err := l.checkGap(l.state.Load(), localStart); err != nil {
 		return err
@@ -66,7 +67,7 @@ func (l *Log) upload(ctx context.Context, v *replica.View, listed signal) error 
 	}
 
 	if time.Since(began) > stepTime {
-		l.due.wake()
+		l.due.Wake()
 	} else {
 		l.setBehind(ctx, uploading, false)
 	}
@@ -84,7 +85,7 @@ func (l *Log) uploadSpacing(segments int) time.Duration {
 
 // uploadSegments reads segments in order, stores them concurrently, and lists them in order.
 // It begins none after stepTime.
-func (l *Log) uploadSegments(ctx context.Context, s *state, ends []int64, listed signal) error {
+func (l *Log) uploadSegments(ctx context.Context, s *state, ends []int64, listed wakeup.Signal) error {
 	began := time.Now()
 	spacing := l.uploadSpacing(len(ends))
 	p := newPipeline(ctx, l.m.copiers, l.m.window())
@@ -111,7 +112,7 @@ func (l *Log) uploadSegments(ctx context.Context, s *state, ends []int64, listed
 			defer u.release()
 			return l.put(p.ctx, s.prefix+u.segment.Name, u.source)
 		}, func() error {
-			defer listed.wake()
+			defer listed.Wake()
 			return l.listSegment(p.ctx, s, u)
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/sys/yield"
 	"barnabas/internal/tier/catalog"
 )
@@ -20,7 +21,7 @@ type check func(context.Context, *state, catalog.Entry) error
 
 // checkObjects checks the remote copies of the local records below an offset, and repairs them. Each check
 // holds one of the slots. It returns how far the local records may be deleted, even with an error.
-func (l *Log) checkObjects(ctx context.Context, s *state, below int64, slots semaphore, check check) (int64, error) {
+func (l *Log) checkObjects(ctx context.Context, s *state, below int64, slots semaphore.Semaphore, check check) (int64, error) {
 	began := time.Now()
 	checked := max(l.local.StartOffset(), s.Start) // belongs to the pipeline until it has ended
 	p := newPipeline(ctx, slots, l.m.window())
@@ -45,7 +46,7 @@ func (l *Log) checkObjects(ctx context.Context, s *state, below int64, slots sem
 		})
 
 		if outOfTime = time.Since(began) > stepTime; outOfTime {
-			l.due.wake()
+			l.due.Wake()
 			break
 		}
 	}
@@ -58,7 +59,7 @@ func (l *Log) checkObjects(ctx context.Context, s *state, below int64, slots sem
 
 // checkPresent is checkObjects by size alone. That is no transfer, so it waits for none.
 func (l *Log) checkPresent(ctx context.Context, s *state, below int64) (int64, error) {
-	return l.checkObjects(ctx, s, below, make(semaphore, sizeChecks), l.checkSizes)
+	return l.checkObjects(ctx, s, below, semaphore.New(sizeChecks), l.checkSizes)
 }
 
 // objectSizes returns the size of each object of a segment.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"barnabas/internal/tool/cli"
+	"barnabas/internal/operation"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -43,7 +43,7 @@ func getACLs(r *request) (any, error) {
 	sortRows(r, rows, func(a aclRow, _ string) (int64, string) {
 		return 0, strings.Join([]string{a.Principal, a.Type, a.Resource, a.Pattern, a.Operation, a.Permission, a.Host}, " ")
 	})
-	return paginate(r, rows), cli.ResponseError(resp.ErrorCode, resp.ErrorMessage)
+	return paginate(r, rows), operation.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 }
 
 func (a aclRow) resource() string {
@@ -77,7 +77,7 @@ func createACL(r *request, in aclRow) (string, error) {
 	}
 	resp, err := (&kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{c}}).RequestWith(r.ctx, r.kafka)
 	if err == nil && len(resp.Results) > 0 {
-		err = cli.ResponseError(resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
+		err = operation.ResponseError(resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
 	}
 	return "Added the ACL.", err
 }
@@ -96,10 +96,10 @@ func deleteACL(r *request, in aclRow) (string, error) {
 	}
 	result := resp.Results[0]
 	if result.ErrorCode != 0 {
-		return "", cli.ResponseError(result.ErrorCode, result.ErrorMessage)
+		return "", operation.ResponseError(result.ErrorCode, result.ErrorMessage)
 	}
 	if len(result.MatchingACLs) == 0 {
 		return "", invalid("The ACL does not exist.")
 	}
-	return "Deleted the ACL.", cli.ResponseError(result.MatchingACLs[0].ErrorCode, result.MatchingACLs[0].ErrorMessage)
+	return "Deleted the ACL.", operation.ResponseError(result.MatchingACLs[0].ErrorCode, result.MatchingACLs[0].ErrorMessage)
 }

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"sync"
 
-	"barnabas/internal/api"
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
@@ -178,11 +178,11 @@ func (r *request) tieredSizes(topics ...topicMetadata) map[replicaID]int64 {
 		}
 	}
 	leaders := slices.Collect(maps.Keys(byLeader))
-	responses := make([][]api.TieredSize, len(leaders))
+	responses := make([][]adminreq.TieredSize, len(leaders))
 	inParallel(leaders, func(i int, id int32) {
 		for names := range slices.Chunk(slices.Compact(byLeader[id]), topicsPerCommand) {
-			var sizes []api.TieredSize
-			if command.Call(r.ctx, r.kafka.Broker(int(id)).Request, api.TieredSizesCommand, names, &sizes) == nil {
+			var sizes []adminreq.TieredSize
+			if command.Call(r.ctx, r.kafka.Broker(int(id)).Request, adminreq.TieredSizesCommand, names, &sizes) == nil {
 				responses[i] = append(responses[i], sizes...)
 			}
 		}

@@ -48,7 +48,7 @@ func (r *request) localSchema(topic, side string) (s *schema.Schema, err error) 
 			continue
 		}
 		file := filepath.Join(dir, entries[i].Name())
-		err = r.server.fetches.do(r.ctx, func() error {
+		err = r.server.fetches.Do(r.ctx, func() error {
 			if s, err = schema.Load(file); err != nil {
 				return invalid("%v", err)
 			}

@@ -30,7 +30,7 @@ func (r *request) producingSchema(t topicMetadata, side string) (*producingSchem
 	subject := *t.Topic + "-" + side
 	origin := "the latest version of " + subject
 	if registry != nil {
-		err = r.server.fetches.do(r.ctx, func() (err error) {
+		err = r.server.fetches.Do(r.ctx, func() (err error) {
 			s, err = registry.Latest(r.ctx, subject)
 			return err
 		})
@@ -113,7 +113,7 @@ func (r *request) encode(t topicMetadata, side string, text []byte, message stri
 			return nil, invalid("%v.", err)
 		}
 	}
-	err = r.server.fetches.do(r.ctx, func() error {
+	err = r.server.fetches.Do(r.ctx, func() error {
 		if data, err = s.Encode(text); err != nil {
 			return invalid("The %s %v.", side, err)
 		}

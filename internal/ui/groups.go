@@ -181,12 +181,10 @@ func getGroup(r *request) (any, error) {
 
 // getGroupLag is "barnabas why --group". It waits between its samples, so only a few run at once.
 func getGroupLag(r *request) (any, error) {
-	select {
-	case r.server.samplers <- struct{}{}:
-		defer func() { <-r.server.samplers }()
-	default: // to wait would occupy one of maxRequests
+	if !r.server.samplers.TryTake() { // to wait would occupy one of maxRequests
 		return nil, &problem{http.StatusServiceUnavailable, "Too many groups are being sampled.", "The page tries again."}
 	}
+	defer r.server.samplers.Release()
 	describe := func() (groups.Report, error) {
 		if kind := r.query.Get("kind"); kind != shareGroup {
 			return r.existingGroup(kind, r.query.Get("name"))

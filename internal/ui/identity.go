@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"barnabas/internal/schema"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -27,7 +28,7 @@ type identity struct {
 // newIdentity reads the key stores that the options name, and opens no connection.
 func newIdentity(o Options) (id *identity, err error) {
 	id = &identity{properties: o.Properties}
-	id.found.busy = make(semaphore, 1)
+	id.found.busy = semaphore.New(1)
 	if id.registry, err = o.openSchemas(); err != nil {
 		return nil, err
 	}

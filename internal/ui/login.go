@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -50,7 +51,7 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	var token string
-	err = s.loginQueue(r.RemoteAddr).do(ctx, func() (err error) {
+	err = s.loginQueue(r.RemoteAddr).Do(ctx, func() (err error) {
 		// Hanging up must not shorten the delay.
 		ctx := context.WithoutCancel(ctx)
 		token, err = s.openSession(ctx, in.User, in.Password)
@@ -70,7 +71,7 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 }
 
 // loginQueue makes the logins from one host take turns, without keeping any state for the host.
-func (s *Server) loginQueue(remote string) semaphore {
+func (s *Server) loginQueue(remote string) semaphore.Semaphore {
 	host, _, _ := net.SplitHostPort(remote)
 	hash := fnv.New32a()
 	hash.Write([]byte(host))
@@ -85,7 +86,7 @@ func (s *Server) openSession(ctx context.Context, user, password string) (token 
 	if err != nil {
 		return "", err
 	}
-	opened := &session{identity: id, user: user, verifying: make(semaphore, 1)}
+	opened := &session{identity: id, user: user, verifying: semaphore.New(1)}
 	if err := opened.verify(ctx, 0); err != nil {
 		return "", err
 	}
@@ -94,7 +95,7 @@ func (s *Server) openSession(ctx context.Context, user, password string) (token 
 
 // verify logs in on a new connection, unless that was done within maxAge.
 func (s *session) verify(ctx context.Context, maxAge time.Duration) error {
-	return s.verifying.do(ctx, func() error {
+	return s.verifying.Do(ctx, func() error {
 		if time.Since(s.verified) < maxAge {
 			return nil
 		}

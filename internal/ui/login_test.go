@@ -118,7 +118,7 @@ func TestASessionEndsWithItsPassword(t *testing.T) {
 	must(t, err)
 	session := s.sessions.find("Bearer " + opened.Token)
 	real.Until(t, time.Minute, "the session ends, although its connection is open", func() bool {
-		must(t, session.verifying.do(t.Context(), func() error {
+		must(t, session.verifying.Do(t.Context(), func() error {
 			session.verified = session.verified.Add(-reverifyAfter)
 			return nil
 		}))

@@ -1,10 +1,11 @@
 package ui
 
 import (
-	"context"
 	"net"
 	"sync"
 	"time"
+
+	"barnabas/internal/sys/semaphore"
 )
 
 // idleTimeout is several of the browser's polling intervals.
@@ -77,27 +78,14 @@ func (d *onDemand[T]) close() {
 	d.drop()
 }
 
-// semaphore limits concurrent calls to its capacity.
-type semaphore chan struct{}
-
-func (s semaphore) do(ctx context.Context, f func() error) error {
-	select {
-	case s <- struct{}{}:
-		defer func() { <-s }()
-		return f()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // inParallel calls f for every item, a bounded number at a time, and waits.
 func inParallel[T any](items []T, f func(i int, item T)) {
 	var wg sync.WaitGroup
-	running := make(semaphore, 16)
+	running := semaphore.New(16)
 	for i, item := range items {
-		running <- struct{}{}
+		running.Take()
 		wg.Go(func() {
-			defer func() { <-running }()
+			defer running.Release()
 			f(i, item)
 		})
 	}

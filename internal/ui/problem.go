@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/jute"
@@ -35,7 +36,7 @@ func invalid(format string, args ...any) error {
 // withMessage attaches the text that a broker sent with an error code.
 func withMessage(err error, message string) error {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
-		return cli.ResponseError(code.Code, &message)
+		return operation.ResponseError(code.Code, &message)
 	}
 	return err
 }

@@ -89,7 +89,7 @@ func viewRecord(r records.Record, limit int) recordView {
 // fetch is a records.Fetcher that waits for its turn (invariant 4).
 func (r *request) fetch(ctx context.Context, s records.Span, visit func(records.Record) bool) (next int64, err error) {
 	next = s.From
-	err = r.server.fetches.do(ctx, func() error {
+	err = r.server.fetches.Do(ctx, func() error {
 		next, err = records.Reader{Client: r.kafka, PastStable: true}.Fetch(ctx, s, visit)
 		return err
 	})
@@ -152,7 +152,7 @@ func getRecord(r *request) (view any, err error) {
 // getValue sends a whole value. It does so outside the fetch, so that a slow
 // download delays only other downloads.
 func getValue(r *request) (any, error) {
-	return nil, r.server.downloads.do(r.ctx, func() error {
+	return nil, r.server.downloads.Do(r.ctx, func() error {
 		var value []byte
 		if err := r.visitRecord(func(record records.Record) { value = record.Value }); err != nil {
 			return err

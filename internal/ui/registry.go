@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/schema"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -19,7 +20,7 @@ const (
 
 // foundRegistry is the cluster's own registry. Holding busy guards the other fields.
 type foundRegistry struct {
-	busy     semaphore
+	busy     semaphore.Semaphore
 	registry *schema.Registry
 	err      error
 	expires  time.Time
@@ -31,7 +32,7 @@ func (r *request) registry() (registry *schema.Registry, err error) {
 	if id.registry != nil {
 		return id.registry, nil
 	}
-	err = id.found.busy.do(r.ctx, func() error {
+	err = id.found.busy.Do(r.ctx, func() error {
 		if time.Now().After(id.found.expires) {
 			var found *schema.Registry
 			dial := r.server.options.routes.dial

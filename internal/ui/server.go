@@ -14,6 +14,7 @@ import (
 
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/semaphore"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -35,11 +36,11 @@ type Server struct {
 
 	own      *identity // nil if people can only log in
 	sessions sessions
-	logins   [loginQueues]semaphore
+	logins   [loginQueues]semaphore.Semaphore
 
 	zookeeper onDemand[*ensemble]
 
-	requests, fetches, downloads, samplers semaphore
+	requests, fetches, downloads, samplers semaphore.Semaphore
 
 	log        *slog.Logger
 	rejections *logburst.Logger
@@ -51,10 +52,10 @@ type Server struct {
 // newServer validates the options and reads the files that they name.
 func newServer(o Options) (s *Server, err error) {
 	s = &Server{options: o, done: make(chan struct{}),
-		requests: make(semaphore, maxRequests), fetches: make(semaphore, 1), downloads: make(semaphore, 1),
-		samplers: make(semaphore, maxRequests/2)}
+		requests: semaphore.New(maxRequests), fetches: semaphore.New(1), downloads: semaphore.New(1),
+		samplers: semaphore.New(maxRequests / 2)}
 	for i := range s.logins {
-		s.logins[i] = make(semaphore, 1)
+		s.logins[i] = semaphore.New(1)
 	}
 	if err = o.checkAddresses(); err != nil {
 		return nil, err
@@ -210,7 +211,7 @@ func (s *Server) api(handle handler) func(http.ResponseWriter, *http.Request, *s
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
 		var result any
-		err := s.requests.do(ctx, func() error {
+		err := s.requests.Do(ctx, func() error {
 			id := s.own
 			if session != nil {
 				id = session.identity

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"barnabas/internal/sys/semaphore"
 )
 
 const (
@@ -25,9 +27,9 @@ type session struct {
 
 	// altersCluster is whether the user had Alter on the cluster when that was last checked.
 	altersCluster atomic.Bool
-	verifying     semaphore // guards the two times
-	verified      time.Time // when a broker last accepted the password
-	authorized    time.Time // when altersCluster was set
+	verifying     semaphore.Semaphore // guards the two times
+	verified      time.Time           // when a broker last accepted the password
+	authorized    time.Time           // when altersCluster was set
 
 	expiry *time.Timer // guarded by the lock of sessions
 }

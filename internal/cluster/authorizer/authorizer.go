@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -27,14 +28,14 @@ type Authorizer struct {
 	zk        *zookeeper.Client
 	log       *slog.Logger
 	policy    atomic.Pointer[acl.Policy]
-	reading   chan struct{} // semaphore of capacity 1 (invariant 2)
+	reading   semaphore.Semaphore // of capacity 1 (invariant 2)
 	denials   *denialLog
 	followers []*dynconfig.Follower
 }
 
 // Open creates the ACL paths that are missing and loads every ACL.
 func Open(ctx context.Context, o Options) (*Authorizer, error) {
-	a := &Authorizer{denials: newDenialLog(), zk: o.ZooKeeper, log: o.Logger, reading: make(chan struct{}, 1)}
+	a := &Authorizer{denials: newDenialLog(), zk: o.ZooKeeper, log: o.Logger, reading: semaphore.New(1)}
 	a.policy.Store(acl.NewPolicy(o.SuperUsers, o.AllowIfNoACL))
 	if err := a.zk.EnsurePaths(ctx, znode.ACLBootPaths()...); err != nil {
 		return nil, fmt.Errorf("creating ACL paths in ZooKeeper: %w", err)
@@ -96,12 +97,11 @@ func (a *Authorizer) patterns(ctx context.Context) ([]acl.Pattern, error) {
 
 // refresh reads the ACLs of some patterns again and applies them atomically.
 func (a *Authorizer) refresh(ctx context.Context, patterns []acl.Pattern) error {
-	select {
-	case a.reading <- struct{}{}:
-		defer func() { <-a.reading }()
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := a.reading.Acquire(ctx); err != nil {
+		return err
 	}
+	defer a.reading.Release()
+
 	nodes, err := a.read(ctx, patterns)
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -17,8 +18,8 @@ const capacityInterval = 30 * time.Second
 // Publish keeps this broker's znodes under /barnabas_cordoned up to date until ctx ends.
 // They are persistent, so that a restart opens no window for new partitions.
 func (s *Service) Publish(ctx context.Context) {
-	changed := make(chan struct{}, 1)
-	defer s.o.Config.Subscribe(func(_, _ *config.Broker) { signal(changed) })()
+	changed := wakeup.NewSignal()
+	defer s.o.Config.Subscribe(func(_, _ *config.Broker) { changed.Wake() })()
 	published := map[string]bool{}
 	for {
 		cordoned, full := s.o.Capacity()

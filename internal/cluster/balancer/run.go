@@ -39,7 +39,7 @@ func (s *Service) Run(ctx context.Context) {
 	defer s.backend.disconnect()
 	defer s.o.Config.Subscribe(func(old, now *config.Broker) {
 		if old.Bool(autoKey) != now.Bool(autoKey) || old.Int64(graceKey) != now.Int64(graceKey) || old.Int(diskLimitKey) != now.Int(diskLimitKey) {
-			signal(s.wake)
+			s.wake.Wake()
 		}
 	})()
 	var t *term

@@ -20,6 +20,7 @@ import (
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -58,7 +59,7 @@ type Options struct {
 type Service struct {
 	o       Options
 	backend *backend
-	wake    chan struct{} // capacity 1; the intent or the configuration changed
+	wake    wakeup.Signal // the intent or the configuration changed
 	report  atomic.Pointer[report]
 
 	cancellations atomic.Int32 // of all moves, in this term
@@ -73,18 +74,11 @@ type report struct {
 
 // New returns a Service that does nothing until Run.
 func New(o Options) *Service {
-	s := &Service{o: o, wake: make(chan struct{}, 1)}
+	s := &Service{o: o, wake: wakeup.NewSignal()}
 	s.backend = &backend{o: &s.o, store: dynconfig.NewStore(o.ZooKeeper)}
 	s.backend.mu.conns = map[int32]*peer.Conn{}
 	s.report.Store(&report{})
 	return s
-}
-
-func signal(ch chan<- struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
 }
 
 // stored is the content of the intent's znode. The automatic mode stores an empty intent.
@@ -188,7 +182,7 @@ func (s *Service) Submit(ctx context.Context, request mover.Intent) (mover.Statu
 		if err = s.save(ctx, in); conflict(err) {
 			continue
 		}
-		signal(s.wake)
+		s.wake.Wake()
 		if err != nil {
 			return mover.Status{}, err
 		}

@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/cluster/controller/core"
 	"barnabas/internal/cluster/health"
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -50,7 +51,7 @@ type Controller struct {
 		waiting         map[uint64]chan<- any // calls awaiting a reply
 		lastCall        uint64
 	}
-	wake chan struct{} // capacity 1; signals that the queue is not empty
+	wake wakeup.Signal // signals that the queue is not empty
 }
 
 // Events of the loop, in addition to those of package core.
@@ -75,7 +76,7 @@ type (
 // New returns a Controller that does nothing until Start.
 func New(o Options) *Controller {
 	o.fill()
-	c := &Controller{opts: o, events: logburst.New(o.Logger, eventsPerSecond), wake: make(chan struct{}, 1)}
+	c := &Controller{opts: o, events: logburst.New(o.Logger, eventsPerSecond), wake: wakeup.NewSignal()}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.mu.waiting = map[uint64]chan<- any{}
 	c.activeID.Store(-1)
@@ -205,10 +206,7 @@ func (c *Controller) push(ev any) bool {
 	}
 	c.mu.Unlock()
 	if ok {
-		select {
-		case c.wake <- struct{}{}:
-		default:
-		}
+		c.wake.Wake()
 	}
 	return ok
 }

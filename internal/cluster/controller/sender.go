@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/cluster/controller/core"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -24,7 +25,7 @@ type sender struct {
 	target Target
 	ctx    context.Context
 	cancel context.CancelFunc
-	wake   chan struct{} // capacity 1; signals that the queue is not empty
+	wake   wakeup.Signal // signals that the queue is not empty
 
 	mu struct {
 		sync.Mutex
@@ -66,7 +67,7 @@ func (t *term) connect(e core.Connect) {
 	for i, n := range e.Endpoints {
 		endpoints[i] = Endpoint{Listener: n.Listener, SecurityProtocol: n.Protocol, Host: n.Host, Port: n.Port}
 	}
-	s := &sender{t: t, broker: e.Broker, epoch: e.Epoch, target: t.c.opts.Targets(e.Broker, endpoints), wake: make(chan struct{}, 1)}
+	s := &sender{t: t, broker: e.Broker, epoch: e.Epoch, target: t.c.opts.Targets(e.Broker, endpoints), wake: wakeup.NewSignal()}
 	s.ctx, s.cancel = context.WithCancel(t.ctx)
 	t.senders[e.Broker] = s
 	t.work.Add(1)
@@ -113,10 +114,7 @@ func (t *term) send(e core.Send) {
 	s.mu.Lock()
 	s.mu.queue = append(s.mu.queue, e.Request)
 	s.mu.Unlock()
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	s.wake.Wake()
 }
 
 func (s *sender) run() {

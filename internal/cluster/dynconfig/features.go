@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -26,13 +27,13 @@ type Features struct {
 	zk       *zookeeper.Client
 	log      *slog.Logger
 	defaults Levels
-	serial   ctxLock // makes reading and applying one step
+	serial   semaphore.Semaphore // makes reading and applying one step
 	levels   atomic.Pointer[Levels]
 }
 
 // OpenFeatures reads the stored levels. defaults apply until an operator sets others.
 func OpenFeatures(ctx context.Context, zk *zookeeper.Client, defaults Levels, log *slog.Logger) (*Features, error) {
-	f := &Features{zk: zk, log: log, defaults: defaults, serial: make(ctxLock, 1)}
+	f := &Features{zk: zk, log: log, defaults: defaults, serial: semaphore.New(1)}
 	return f, zk.Retry(ctx, func() error { return f.read(ctx) })
 }
 
@@ -41,7 +42,7 @@ func (f *Features) Load() Levels { return *f.levels.Load() }
 
 // read applies the znode and leaves a watch. If it is unreadable, every feature is off.
 func (f *Features) read(ctx context.Context) error {
-	return f.serial.do(ctx, func() error {
+	return f.serial.Do(ctx, func() error {
 		levels := f.defaults
 		_, exists, err := f.zk.ExistsW(ctx, znode.FeatureLevelsPath)
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -19,20 +20,6 @@ const (
 	// retryBackoff is the delay before a failed read is retried.
 	retryBackoff = time.Second
 )
-
-// ctxLock is a lock that may be held across network calls.
-type ctxLock chan struct{}
-
-// do runs f while holding the lock, unless ctx ends first.
-func (t ctxLock) do(ctx context.Context, f func() error) error {
-	select {
-	case t <- struct{}{}:
-		defer func() { <-t }()
-		return f()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
 
 // FollowerOptions configure a Follower. The callbacks never run concurrently,
 // and their reads are at least as recent as the notifications.
@@ -56,15 +43,15 @@ type FollowerOptions struct {
 type Follower struct {
 	o FollowerOptions
 
-	serial  ctxLock // guards the fields below
-	session int64   // of the last Reload
-	parent  int64   // czxid of Path at the last Reload
-	next    int64   // sequence number of the first notification not yet applied
+	serial  semaphore.Semaphore // guards the fields below
+	session int64               // of the last Reload
+	parent  int64               // czxid of Path at the last Reload
+	next    int64               // sequence number of the first notification not yet applied
 }
 
 // NewFollower returns a Follower that has read nothing yet.
 func NewFollower(o FollowerOptions) *Follower {
-	return &Follower{o: o, serial: make(ctxLock, 1)}
+	return &Follower{o: o, serial: semaphore.New(1)}
 }
 
 // CatchUp returns once every change announced before the call is applied. It may
@@ -108,7 +95,7 @@ func (f *Follower) Run(ctx context.Context) {
 // poll applies new notifications and leaves a watch. It returns the paths of all
 // notifications, oldest first.
 func (f *Follower) poll(ctx context.Context) (paths []string, err error) {
-	err = f.serial.do(ctx, func() error {
+	err = f.serial.Do(ctx, func() error {
 		session := f.o.ZooKeeper.SessionID()
 		names, stat, err := f.list(ctx)
 		if err != nil {

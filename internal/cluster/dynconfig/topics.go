@@ -35,7 +35,7 @@ func (w *Watcher) LoadTopics(ctx context.Context, names []string) error {
 	for i, name := range names {
 		entities[i] = znode.TopicConfig(name)
 	}
-	return w.serial.do(ctx, func() error {
+	return w.serial.Do(ctx, func() error {
 		if err := w.o.ZooKeeper.Barrier(ctx); err != nil {
 			return err
 		}

@@ -13,6 +13,8 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -34,13 +36,13 @@ type Options struct {
 type Watcher struct {
 	o        Options
 	follower *Follower
-	retry    chan struct{} // of capacity 1: failed is not empty
+	retry    wakeup.Signal // failed is not empty
 	running  chan struct{} // closed by Run
 	stale    atomic.Bool   // the last Confirm failed
 
 	unreadableGroups sync.Map // by id, the error of the last read; written under serial
 
-	serial        ctxLock // invariant 5; guards the fields below
+	serial        semaphore.Semaphore // invariant 5; guards the fields below
 	subscriptions map[znode.EntityType][]func(znode.ConfigEntity, map[string]string)
 	delivered     map[znode.ConfigEntity]map[string]string // non-empty configs that subscribers hold
 	failed        map[znode.ConfigEntity]error             // entities to read again
@@ -77,7 +79,7 @@ func (s stored) orLast(last stored) stored {
 // o.Config.
 func Open(ctx context.Context, o Options) (*Watcher, error) {
 	w := &Watcher{
-		o: o, retry: make(chan struct{}, 1), serial: make(ctxLock, 1), running: make(chan struct{}),
+		o: o, retry: wakeup.NewSignal(), serial: semaphore.New(1), running: make(chan struct{}),
 		subscriptions: map[znode.EntityType][]func(znode.ConfigEntity, map[string]string){},
 		delivered:     map[znode.ConfigEntity]map[string]string{},
 		failed:        map[znode.ConfigEntity]error{},
@@ -123,7 +125,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		if !pacing.Sleep(ctx, retryBackoff) {
 			return
 		}
-		if w.serial.do(ctx, func() error { return w.reload(ctx, slices.Collect(maps.Keys(w.failed))) }) != nil {
+		if w.serial.Do(ctx, func() error { return w.reload(ctx, slices.Collect(maps.Keys(w.failed))) }) != nil {
 			w.scheduleRetry()
 		}
 	}
@@ -169,10 +171,7 @@ func (w *Watcher) Confirm(ctx context.Context) bool {
 }
 
 func (w *Watcher) scheduleRetry() {
-	select {
-	case w.retry <- struct{}{}:
-	default:
-	}
+	w.retry.Wake()
 }
 
 func (w *Watcher) changed(ctx context.Context, notifications [][]byte) error {
@@ -185,12 +184,12 @@ func (w *Watcher) changed(ctx context.Context, notifications [][]byte) error {
 		}
 		entities = append(entities, e)
 	}
-	return w.serial.do(ctx, func() error { return w.reload(ctx, entities) })
+	return w.serial.Do(ctx, func() error { return w.reload(ctx, entities) })
 }
 
 // reloadAll reads every entity that is stored now or was stored before.
 func (w *Watcher) reloadAll(ctx context.Context) error {
-	return w.serial.do(ctx, func() error {
+	return w.serial.Do(ctx, func() error {
 		entities := []znode.ConfigEntity{znode.BrokerDefaultConfig()}
 		for _, t := range append(slices.Collect(maps.Keys(w.subscriptions)), znode.TopicEntity) {
 			listed, err := list(ctx, w.o.ZooKeeper, t)
@@ -266,7 +265,7 @@ func (w *Watcher) read(ctx context.Context, entities []znode.ConfigEntity) (map[
 // clients. Empty props mean that the entity was removed or is unreadable. Calls
 // are serialized; apply must not modify props or call the Watcher.
 func (w *Watcher) Subscribe(ctx context.Context, t znode.EntityType, apply func(e znode.ConfigEntity, props map[string]string)) error {
-	return w.serial.do(ctx, func() error {
+	return w.serial.Do(ctx, func() error {
 		if len(w.subscriptions[t]) == 0 {
 			if err := w.loadType(ctx, t); err != nil {
 				return err

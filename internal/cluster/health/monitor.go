@@ -58,11 +58,11 @@ type Options struct {
 type Monitor struct {
 	o            Options
 	interval     time.Duration
-	wake         chan struct{} // capacity 1: there is something to publish or read
-	checkDue     chan struct{} // capacity 1: another broker reports a slow disk, or this one's crawls
-	witnessDue   chan struct{} // capacity 1: the only peer is silent
+	wake         wakeup.Signal // there is something to publish or read
+	checkDue     wakeup.Signal // another broker reports a slow disk, or this one's crawls
+	witnessDue   wakeup.Signal // the only peer is silent
 	stopping     atomic.Bool   // see Leave
-	stopped      chan struct{} // capacity 1: the report says so
+	stopped      wakeup.Signal // the report says so
 	slowFor      int           // ticks for which DiskSlow stays set; owned by Run
 	connectivity atomic.Int32  // a Connectivity; written by connectivityLoop
 	unanswered   atomic.Int64  // ticks since a probe last succeeded
@@ -81,19 +81,12 @@ type Monitor struct {
 
 // New returns a Monitor that does nothing until Run.
 func New(o Options) *Monitor {
-	m := &Monitor{o: o, interval: max(o.Timeout/ticksPerTimeout, minInterval), wake: make(chan struct{}, 1), checkDue: make(chan struct{}, 1)}
-	m.witnessDue, m.stopped = make(chan struct{}, 1), make(chan struct{}, 1)
+	m := &Monitor{o: o, interval: max(o.Timeout/ticksPerTimeout, minInterval), wake: wakeup.NewSignal(), checkDue: wakeup.NewSignal()}
+	m.witnessDue, m.stopped = wakeup.NewSignal(), wakeup.NewSignal()
 	m.mu.detector = detector{timeout: o.Timeout, peers: map[peerID]*peerState{}}
 	m.mu.probes = map[peerID]*probe{}
 	m.view.Store(new(View))
 	return m
-}
-
-func signal(ch chan<- struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
 }
 
 // Event passes on an event of the ZooKeeper client. It never blocks.
@@ -104,7 +97,7 @@ func (m *Monitor) Event(e zookeeper.Event) {
 }
 
 // Refresh makes the monitor publish and read again, as it must in a new session.
-func (m *Monitor) Refresh() { signal(m.wake) }
+func (m *Monitor) Refresh() { m.wake.Wake() }
 
 // Verdict returns the current verdict, as far as this broker knows.
 func (m *Monitor) Verdict() Verdict { return m.view.Load().Judge(m.o.Controller()) }
@@ -130,7 +123,7 @@ func (m *Monitor) Leave() (wait func()) {
 // Run monitors until ctx ends. The broker must be accepting connections.
 func (m *Monitor) Run(ctx context.Context) {
 	defer m.work.Wait()
-	demoted, ticked, failing := make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
+	demoted, ticked, failing := wakeup.NewSignal(), wakeup.NewSignal(), wakeup.NewSignal()
 	m.Refresh()
 	m.work.Go(func() { m.syncLoop(ctx) })
 	m.work.Go(func() {
@@ -155,7 +148,7 @@ func (m *Monitor) Run(ctx context.Context) {
 			await(ctx, time.After(ticksPerTimeout/2*m.interval))
 		}
 	})
-	connectivityDue := make(chan struct{}, 1)
+	connectivityDue := wakeup.NewSignal()
 	m.work.Go(func() { m.connectivityLoop(ctx, connectivityDue) })
 	if m.o.Witnessed {
 		m.work.Go(func() { m.witnessLoop(ctx) })
@@ -170,13 +163,13 @@ func (m *Monitor) Run(ctx context.Context) {
 		verdict := m.Verdict()
 		suspect := verdict.Unreachable[m.o.BrokerID] != "" || m.diskFailed()
 		if suspect || isolated {
-			signal(failing)
+			failing.Wake()
 		}
 		if suspect {
-			signal(demoted)
+			demoted.Wake()
 		}
-		signal(ticked)
-		signal(connectivityDue)
+		ticked.Wake()
+		connectivityDue.Wake()
 		timer.Reset(wakeup.Toward(m.interval, m.interval/50))
 	}
 }
@@ -208,7 +201,7 @@ func (m *Monitor) tick() (isolated bool) {
 	disk.DiskSlow = m.slowFor > 0
 	m.checkDiskIfPeerIsSlow()
 	if m.o.Disk.crawling() {
-		signal(m.checkDue)
+		m.checkDue.Wake()
 	}
 	allBarnabas := m.o.AllBarnabas()
 	overdue := m.o.Replicas.OverdueLeaders(m.interval)
@@ -221,11 +214,11 @@ func (m *Monitor) tick() (isolated bool) {
 	defer m.mu.Unlock()
 	m.mu.disk = disk
 	if m.mu.detector.needsWitness() {
-		signal(m.witnessDue)
+		m.witnessDue.Wake()
 	}
 	m.mu.detector.tick(overdue)
 	for _, p := range m.mu.probes {
-		signal(p.due)
+		p.due.Wake()
 	}
 	if (allBarnabas || !m.mu.mixed) && !bytes.Equal(m.findingsLocked().Encode(), m.mu.synced) {
 		m.Refresh()
@@ -237,7 +230,7 @@ func (m *Monitor) tick() (isolated bool) {
 func (m *Monitor) checkDiskIfPeerIsSlow() {
 	for id, h := range *m.view.Load() {
 		if h.DiskSlow && id != m.o.BrokerID {
-			signal(m.checkDue)
+			m.checkDue.Wake()
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/wakeup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -17,8 +18,8 @@ import (
 // probe is the goroutine that probes one peer.
 type probe struct {
 	addresses atomic.Pointer[[]string] // by index in Options.Listeners; empty where it has none
-	due       chan struct{}            // capacity 1
-	recheck   atomic.Bool              // see Monitor.Recheck
+	due       wakeup.Signal
+	recheck   atomic.Bool // see Monitor.Recheck
 	stop      context.CancelFunc
 }
 
@@ -58,9 +59,9 @@ func (m *Monitor) setPeers(ctx context.Context, peers map[peerID][]string) {
 			continue
 		}
 		ctx, stop := context.WithCancel(ctx)
-		p := &probe{due: make(chan struct{}, 1), stop: stop}
+		p := &probe{due: wakeup.NewSignal(), stop: stop}
 		p.addresses.Store(&addresses)
-		signal(p.due)
+		p.due.Wake()
 		m.mu.probes[id], m.mu.detector.peers[id] = p, &peerState{}
 		m.work.Go(func() { m.probeLoop(ctx, id, p) })
 	}

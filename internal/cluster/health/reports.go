@@ -85,7 +85,7 @@ func (m *Monitor) sync(ctx context.Context, findings znode.Health) (complete boo
 			view[m.o.BrokerID] = findings // no takeover may rest on this broker's previous report
 		}
 		if err == nil && findings.Stopping {
-			signal(m.stopped)
+			m.stopped.Wake()
 		}
 	}
 	if err == nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -37,8 +38,8 @@ type Ledger struct {
 
 	affectsTransactions atomic.Bool // lets the transaction path skip the lock
 
-	noted   chan struct{} // capacity 1; wakes Run
-	changed chan struct{} // capacity 1; see Transactions.Changed
+	noted   wakeup.Signal // wakes Run
+	changed wakeup.Signal // see Transactions.Changed
 
 	syncing struct {
 		sync.Mutex
@@ -53,7 +54,7 @@ type Ledger struct {
 
 // New returns an empty Ledger. Sync fills it.
 func New(zk *zookeeper.Client, broker int32, log *slog.Logger) *Ledger {
-	l := &Ledger{zk: zk, broker: broker, log: log, noted: make(chan struct{}, 1), changed: make(chan struct{}, 1)}
+	l := &Ledger{zk: zk, broker: broker, log: log, noted: wakeup.NewSignal(), changed: wakeup.NewSignal()}
 	l.mu.unsaved = map[string][]znode.Loss{}
 	l.mu.index = newIndex()
 	return l
@@ -95,15 +96,8 @@ func (l *Ledger) Note(tp wire.TopicPartition, id wire.UUID, leaderEpoch int32, c
 	l.mu.index.add(entry)
 	l.affectsTransactions.Store(len(l.mu.index.transactions) > 0)
 	l.mu.Unlock()
-	signal(l.noted)
-	signal(l.changed)
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	l.noted.Wake()
+	l.changed.Wake()
 }
 
 // Sync saves what was noted, and reads and watches the list.
@@ -209,7 +203,7 @@ func (l *Ledger) publish(next index) {
 	l.mu.index = next
 	l.affectsTransactions.Store(len(next.transactions) > 0)
 	if changed {
-		signal(l.changed)
+		l.changed.Wake()
 	}
 }
 

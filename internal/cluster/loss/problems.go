@@ -7,35 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/zk/znode"
 )
-
-// AcknowledgeCommand ends the reports of possible losses. It is sent to every broker, since
-// each has its own set-aside files.
-const AcknowledgeCommand = "loss.acknowledge"
-
-// AcknowledgeRequest is the request of AcknowledgeCommand.
-type AcknowledgeRequest struct {
-	Topic string `json:"topic,omitempty" audit:"resource"` // all topics if it is empty
-}
-
-// Acknowledged is the response of AcknowledgeCommand.
-type Acknowledged struct {
-	Partitions   int `json:"partitions"`
-	Transactions int `json:"transactions"`
-	Files        int `json:"files"`
-}
-
-var _ = command.Define[AcknowledgeRequest](command.Spec{
-	Name:    AcknowledgeCommand,
-	Summary: "Ends the report of a possible loss, and lets the records that were set aside after it expire.",
-	Access:  command.Alter, Changes: true, Resource: "topic",
-})
 
 var possibleLoss = problem.Define(problem.Definition{
 	Code: "possible-loss", Severity: problem.Warning,

@@ -180,12 +180,11 @@ func (m *Member) TrackAbsentReplicas(ctx context.Context, cache *metadata.Cache,
 // updateAbsences drops the bounds that may no longer hold, and adds those of the affected
 // partitions. A stale read only makes a later update drop more.
 func (m *Member) updateAbsences(ctx context.Context, affected []*replica.Partition, replicas *replica.Manager) error {
-	select {
-	case m.absentLock <- struct{}{}:
-		defer func() { <-m.absentLock }()
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := m.absentLock.Acquire(ctx); err != nil {
+		return err
 	}
+	defer m.absentLock.Release()
+
 	next, live, err := m.readRegistrations(ctx)
 	if err != nil {
 		return err

@@ -16,10 +16,7 @@ const minISRRetry = time.Second
 
 // MinISRChanged reports that Options.MinISR or Options.UsesMinISR may have changed. It does not block.
 func (m *Member) MinISRChanged() {
-	select {
-	case m.minISRChanged <- struct{}{}:
-	default:
-	}
+	m.minISRChanged.Wake()
 }
 
 // TrackMinISR keeps znode.Broker.MinISR current until ctx ends.

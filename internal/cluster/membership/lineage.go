@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/replica"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -19,14 +20,14 @@ const minLineageBackoff = 2 * time.Millisecond
 
 // lineages is the queue of the lineages that this broker's leaders have yet to save.
 type lineages struct {
-	added chan struct{} // capacity 1
+	added wakeup.Signal
 	mu    struct {
 		sync.Mutex // a leaf, never held over I/O
 		queued     map[*replica.Partition]*replica.Inheritance
 	}
 }
 
-func newLineages() *lineages { return &lineages{added: make(chan struct{}, 1)} }
+func newLineages() *lineages { return &lineages{added: wakeup.NewSignal()} }
 
 // SaveLineage queues a lineage for SaveLineages. It does not block.
 func (m *Member) SaveLineage(in *replica.Inheritance) {
@@ -37,10 +38,7 @@ func (m *Member) SaveLineage(in *replica.Inheritance) {
 		l.mu.queued = map[*replica.Partition]*replica.Inheritance{}
 	}
 	l.mu.queued[in.Partition] = in
-	select {
-	case l.added <- struct{}{}:
-	default:
-	}
+	l.added.Wake()
 }
 
 // SaveLineages writes the queued lineages to their partitions' znodes until ctx ends.

@@ -16,7 +16,9 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -68,7 +70,7 @@ type Member struct {
 	cluster string // its id; set by Identify
 
 	absent      atomic.Pointer[absences]
-	absentLock  chan struct{}                      // serializes updateAbsences; held over I/O
+	absentLock  semaphore.Semaphore                // serializes updateAbsences; held over I/O
 	absentWrite sync.Mutex                         // serializes changes of absent; held over the write of absentFile
 	observing   atomic.Pointer[map[int32]int64]    // the live brokers, while an update may add bounds for the others
 	absentSaved string                             // the content of absentFile; guarded by absentWrite
@@ -88,7 +90,7 @@ type Member struct {
 	unverified atomic.Bool // a replica may have lost records before this run
 
 	minISR        atomic.Int32  // see znode.Broker.MinISR
-	minISRChanged chan struct{} // capacity 1; wakes TrackMinISR
+	minISRChanged wakeup.Signal // wakes TrackMinISR
 
 	// Startup owns these.
 	previousID      int64 // the session that sessionFile named, or 0
@@ -112,11 +114,11 @@ type Member struct {
 // retries until ZooKeeper responds, ctx ends or zookeeper.connection.timeout.ms,
 // if set, has passed.
 func Connect(ctx context.Context, o Options) (*Member, error) {
-	m := &Member{o: o, log: o.Logger, lost: newLostLogs(), lineages: newLineages(), absentLock: make(chan struct{}, 1)}
+	m := &Member{o: o, log: o.Logger, lost: newLostLogs(), lineages: newLineages(), absentLock: semaphore.New(1)}
 	m.absent.Store(&absences{})
 	m.keptAcknowledged = map[wire.TopicPartition]bool{}
 	m.onlyNewMount = map[wire.TopicPartition]bool{}
-	m.minISRChanged = make(chan struct{}, 1)
+	m.minISRChanged = wakeup.NewSignal()
 	if key := "zookeeper.connection.timeout.ms"; o.Config.Has(key) && !o.Config.EmbeddedKeeper() {
 		timeout := o.Config.Duration(key)
 		var cancel context.CancelFunc

@@ -76,7 +76,7 @@ func (c Client) Reassignments(ctx context.Context) (list []Ongoing, err error) {
 			list = append(list, Ongoing{wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}, p.Replicas, p.AddingReplicas, p.RemovingReplicas})
 		}
 	}
-	return list, codeError(r.ErrorCode, r.ErrorMessage)
+	return list, wire.ResponseError(r.ErrorCode, r.ErrorMessage)
 }
 
 // Reassign implements Backend.
@@ -100,10 +100,10 @@ func (c Client) Reassign(ctx context.Context, moves []balance.Move) (map[wire.To
 	rejected := map[wire.TopicPartition]error{}
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
-			rejected[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = codeError(p.ErrorCode, p.ErrorMessage)
+			rejected[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = wire.ResponseError(p.ErrorCode, p.ErrorMessage)
 		}
 	}
-	return rejected, codeError(r.ErrorCode, r.ErrorMessage)
+	return rejected, wire.ResponseError(r.ErrorCode, r.ErrorMessage)
 }
 
 // ElectPreferred implements Backend.
@@ -120,7 +120,7 @@ func (c Client) ElectPreferred(ctx context.Context, parts []wire.TopicPartition)
 	if err != nil {
 		return err
 	}
-	return codeError(r.ErrorCode, nil)
+	return wire.Code(r.ErrorCode).Err()
 }
 
 // Configs implements Backend.
@@ -141,7 +141,7 @@ func ConfigsFrom(ctx context.Context, from kmsg.Requestor, resources []Resource,
 			return nil, err
 		}
 		for _, r := range response.Resources {
-			if err := codeError(r.ErrorCode, r.ErrorMessage); err != nil && !errors.Is(err, wire.UnknownTopicOrPartition) {
+			if err := wire.ResponseError(r.ErrorCode, r.ErrorMessage); err != nil && !errors.Is(err, wire.UnknownTopicOrPartition) {
 				return nil, err
 			}
 			props := map[string]string{}
@@ -176,7 +176,7 @@ func (c Client) SetConfig(ctx context.Context, r Resource, changes map[string]st
 		return err
 	}
 	for _, r := range response.Resources {
-		if err := codeError(r.ErrorCode, r.ErrorMessage); !errors.Is(err, wire.UnknownTopicOrPartition) {
+		if err := wire.ResponseError(r.ErrorCode, r.ErrorMessage); !errors.Is(err, wire.UnknownTopicOrPartition) {
 			return err
 		}
 	}
@@ -210,7 +210,7 @@ func (c Client) Submit(ctx context.Context, in Intent) (accepted bool, err error
 }
 
 func decodeStatus(tags *kmsg.Tags, code int16, message *string) (status *Status, err error) {
-	err = codeError(code, message)
+	err = wire.ResponseError(code, message)
 	tags.Each(func(tag uint32, value []byte) {
 		if tag == Tag && err == nil {
 			err = json.Unmarshal(value, &status)
@@ -256,7 +256,7 @@ func (c Client) quorumOf(ctx context.Context, broker *kgo.Broker) (*Quorum, erro
 	ask.ClientSoftwareName, ask.ClientSoftwareVersion = wire.SoftwareName, "tool" // a broker rejects empty ones
 	versions, err := ask.RequestWith(ctx, broker)
 	if err == nil {
-		err = codeError(versions.ErrorCode, nil)
+		err = wire.Code(versions.ErrorCode).Err()
 	}
 	if err != nil || !slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == request.Key() }) {
 		return nil, err
@@ -272,10 +272,10 @@ func (c Client) quorumOf(ctx context.Context, broker *kgo.Broker) (*Quorum, erro
 // QuorumIn reads a DescribeQuorum response.
 func QuorumIn(r *kmsg.DescribeQuorumResponse) (*Quorum, error) {
 	if len(r.Topics) == 0 || len(r.Topics[0].Partitions) == 0 {
-		return nil, codeError(r.ErrorCode, r.ErrorMessage)
+		return nil, wire.ResponseError(r.ErrorCode, r.ErrorMessage)
 	}
 	p := r.Topics[0].Partitions[0]
-	if err := codeError(p.ErrorCode, p.ErrorMessage); err != nil {
+	if err := wire.ResponseError(p.ErrorCode, p.ErrorMessage); err != nil {
 		return nil, err
 	}
 	q := &Quorum{Leader: p.LeaderID, LastContact: map[int32]int64{}}

@@ -472,7 +472,7 @@ func (m *Mover) moveLog(ctx context.Context, broker int32, tp wire.TopicPartitio
 	}
 	for _, t := range response.(*kmsg.AlterReplicaLogDirsResponse).Topics {
 		for _, p := range t.Partitions {
-			return codeError(p.ErrorCode, nil)
+			return wire.Code(p.ErrorCode).Err()
 		}
 	}
 	return nil

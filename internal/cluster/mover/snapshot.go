@@ -66,16 +66,6 @@ func Denied(err error) bool {
 	return errors.Is(err, wire.ClusterAuthorizationFailed) || errors.Is(err, wire.TopicAuthorizationFailed)
 }
 
-func codeError(code int16, message *string) error {
-	switch {
-	case code == 0:
-		return nil
-	case message != nil && *message != "":
-		return fmt.Errorf("%s (%w)", *message, wire.Code(code))
-	}
-	return wire.Code(code)
-}
-
 // brokerTimeout bounds the wait for one broker, after which it counts as not alive.
 const brokerTimeout = 10 * time.Second
 
@@ -126,7 +116,7 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 		return nil, err
 	}
 	r := response.(*kmsg.DescribeLogDirsResponse)
-	if err := codeError(r.ErrorCode, nil); err != nil {
+	if err := wire.Code(r.ErrorCode).Err(); err != nil {
 		return nil, err
 	}
 	configs, err := b.Configs(ctx, []Resource{BrokerResource(broker.ID)}, []string{CordonKey})

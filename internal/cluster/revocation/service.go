@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/security"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -42,14 +43,14 @@ type Options struct {
 type Service struct {
 	o Options
 
-	serial  chan struct{} // a lock that guards applied
-	applied []string      // sorted paths
+	serial  semaphore.Semaphore // a lock that guards applied
+	applied []string            // sorted paths
 }
 
 // Open skips the revocations that exist. The caller then applies the stored passwords, before it
 // serves a client, and calls Run.
 func Open(ctx context.Context, o Options) (*Service, error) {
-	s := &Service{o: o, serial: make(chan struct{}, 1)}
+	s := &Service{o: o, serial: semaphore.New(1)}
 	var err error
 	s.applied, err = s.list(ctx)
 	return s, err
@@ -112,12 +113,11 @@ func (s *Service) list(ctx context.Context) (paths []string, err error) {
 }
 
 func (s *Service) poll(ctx context.Context) error {
-	select {
-	case s.serial <- struct{}{}:
-		defer func() { <-s.serial }()
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := s.serial.Acquire(ctx); err != nil {
+		return err
 	}
+	defer s.serial.Release()
+
 	stored, err := s.list(ctx)
 	if err != nil {
 		return err

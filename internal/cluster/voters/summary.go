@@ -1,7 +1,6 @@
 package voters
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"strconv"
@@ -52,14 +51,14 @@ func DescribeRequest() *kmsg.DescribeQuorumRequest {
 // Summarize reads the response of Barnabas or of a KRaft cluster. An error in the
 // response wraps its wire.Code.
 func Summarize(r *kmsg.DescribeQuorumResponse) (*Summary, error) {
-	if err := responseError(r.ErrorCode, r.ErrorMessage); err != nil {
+	if err := wire.ResponseError(r.ErrorCode, r.ErrorMessage); err != nil {
 		return nil, err
 	}
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
 		return nil, fmt.Errorf("the DescribeQuorum response does not describe %s-0 alone", topicname.ClusterMetadata)
 	}
 	p := r.Topics[0].Partitions[0]
-	if err := responseError(p.ErrorCode, p.ErrorMessage); err != nil {
+	if err := wire.ResponseError(p.ErrorCode, p.ErrorMessage); err != nil {
 		return nil, err
 	}
 	var leader kmsg.DescribeQuorumResponseTopicPartitionReplicaState
@@ -81,16 +80,6 @@ func Summarize(r *kmsg.DescribeQuorumResponse) (*Summary, error) {
 		s.Members = append(s.Members, m)
 	}
 	return s, nil
-}
-
-func responseError(code int16, message *string) error {
-	if code == 0 {
-		return nil
-	}
-	if text := *cmp.Or(message, new(string)); text != "" {
-		return fmt.Errorf("%s (%w)", text, wire.Code(code))
-	}
-	return wire.Code(code)
 }
 
 func endpoints(r *kmsg.DescribeQuorumResponse, id int32) []string {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/sys/wakeup"
 )
 
 const (
@@ -24,7 +25,7 @@ type watchedConn struct {
 	net.Conn
 	awaiting atomic.Bool   // nothing has arrived since the last write
 	reads    atomic.Uint64 // counts what has arrived
-	wrote    chan struct{} // capacity 1
+	wrote    wakeup.Signal
 	stop     context.CancelFunc
 	stopped  chan struct{}
 }
@@ -32,7 +33,7 @@ type watchedConn struct {
 // watch starts a goroutine that Close ends. It calls reachable while a response is overdue.
 func watch(nc net.Conn, reachable func(context.Context) bool) *watchedConn {
 	ctx, stop := context.WithCancel(context.Background())
-	c := &watchedConn{Conn: nc, wrote: make(chan struct{}, 1), stop: stop, stopped: make(chan struct{})}
+	c := &watchedConn{Conn: nc, wrote: wakeup.NewSignal(), stop: stop, stopped: make(chan struct{})}
 	go func() {
 		defer close(c.stopped)
 		c.run(ctx, reachable)
@@ -74,10 +75,7 @@ func (c *watchedConn) Read(p []byte) (int, error) {
 
 func (c *watchedConn) Write(p []byte) (int, error) {
 	c.awaiting.Store(true)
-	select {
-	case c.wrote <- struct{}{}:
-	default:
-	}
+	c.wrote.Wake()
 	return c.Conn.Write(p)
 }
 

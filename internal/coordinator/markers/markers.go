@@ -26,6 +26,7 @@ import (
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 )
 
 // Options configure a Writer. All fields are required.
@@ -79,7 +80,7 @@ type ending struct {
 type brokerQueue struct {
 	parts   map[*ending][]wire.TopicPartition
 	working bool
-	fresh   chan struct{} // of capacity one: a new transaction ends the backoff
+	fresh   wakeup.Signal // a new transaction ends the backoff
 
 	// Owned by the worker.
 	failures int // in a row
@@ -163,15 +164,12 @@ func (m *Writer) routeLocked(e *ending, parts []wire.TopicPartition, from *broke
 		}
 		q := m.mu.queues[broker]
 		if q == nil {
-			q = &brokerQueue{parts: map[*ending][]wire.TopicPartition{}, fresh: make(chan struct{}, 1)}
+			q = &brokerQueue{parts: map[*ending][]wire.TopicPartition{}, fresh: wakeup.NewSignal()}
 			m.mu.queues[broker] = q
 		}
 		q.parts[e] = append(q.parts[e], p)
 		if q != from && q.working {
-			select {
-			case q.fresh <- struct{}{}:
-			default:
-			}
+			q.fresh.Wake()
 		}
 		if !q.working && !m.mu.closed {
 			q.working = true

@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -49,7 +50,7 @@ type Options struct {
 // Reconciler reconciles the open transactions of one broker's leaders.
 type Reconciler struct {
 	o       Options
-	elected chan struct{} // capacity 1; wakes Run
+	elected wakeup.Signal // wakes Run
 
 	firstSeen map[key]time.Time // of the transactions that were open at the last sweep; owned by Run
 
@@ -77,7 +78,7 @@ type finding struct {
 func (f *finding) key() key { return key{f.Partition, f.ID, f.start} }
 
 // New returns a Reconciler. It enforces invariant 1 at once, and Run does the rest.
-func New(o Options) *Reconciler { return &Reconciler{o: o, elected: make(chan struct{}, 1)} }
+func New(o Options) *Reconciler { return &Reconciler{o: o, elected: wakeup.NewSignal()} }
 
 // lostBefore returns the leader epoch before which a leader's log may have lost records, or 0.
 func (r *Reconciler) lostBefore(p *replica.Partition) int32 {
@@ -155,10 +156,7 @@ func (r *Reconciler) RoleChanged(p *replica.Partition) {
 	if r.o.Losses.Empty() || p.View().Role != replica.Leader {
 		return
 	}
-	select {
-	case r.elected <- struct{}{}:
-	default:
-	}
+	r.elected.Wake()
 }
 
 // Run reconciles until ctx ends.

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
 )
 
 const partCommand = "debug.collect"
@@ -60,14 +61,13 @@ type Node struct {
 
 // Handle adds the command that returns a part.
 func (n Node) Handle(handlers command.Handlers) {
-	turn := make(chan struct{}, 1) // bounds the memory, and a process has only one CPU profile at a time
+	turn := semaphore.New(1) // bounds the memory, and a process has only one CPU profile at a time
 	command.Handle(handlers, partCommand, func(ctx context.Context, in partRequest) (partResponse, error) {
-		select {
-		case turn <- struct{}{}:
-			defer func() { <-turn }()
-		case <-ctx.Done():
-			return partResponse{}, ctx.Err()
+		if err := turn.Acquire(ctx); err != nil {
+			return partResponse{}, err
 		}
+		defer turn.Release()
+
 		var compressed bytes.Buffer
 		out := gzip.NewWriter(&compressed)
 		err := n.write(ctx, in, out)

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/sys/semaphore"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -83,7 +84,7 @@ func (s *source) askForGroups(ctx context.Context) []kgo.ResponseShard {
 func (s *source) Groups(ctx context.Context) ([]mirror.Group, error) {
 	listed, err := s.listGroups(ctx)
 	groups, errs := make([]mirror.Group, len(listed)), make([]error, len(listed))
-	slots := make(chan struct{}, concurrentGroups)
+	slots := semaphore.New(concurrentGroups)
 	var reads sync.WaitGroup
 	batched := s.fetchInBatches(ctx, listed)
 	for i, entry := range listed {
@@ -91,9 +92,9 @@ func (s *source) Groups(ctx context.Context) ([]mirror.Group, error) {
 			groups[i] = mirror.Group{Name: entry.Group, Offsets: offsets}
 			continue
 		}
-		slots <- struct{}{}
+		slots.Take()
 		reads.Go(func() {
-			defer func() { <-slots }()
+			defer slots.Release()
 			g := &groups[i]
 			g.Name, g.Share = entry.Group, entry.ProtocolType == "share"
 			send := s.Request

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"barnabas/internal/api"
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/security/acl"
 
@@ -17,7 +17,7 @@ import (
 // be denied. Apache Kafka and earlier releases log one denial if the client lacks Describe.
 func ClusterRights(ctx context.Context, k *kgo.Client) (acl.Operations, error) {
 	var rights acl.Operations
-	err := command.Call(ctx, k.Request, api.RightsCommand, struct{}{}, &rights)
+	err := command.Call(ctx, k.Request, adminreq.RightsCommand, struct{}{}, &rights)
 	if !errors.Is(err, command.ErrUnsupported) {
 		return rights, err
 	}

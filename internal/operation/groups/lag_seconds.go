@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"barnabas/internal/service/lag"
+	"barnabas/internal/protocol/recordage"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,9 +18,9 @@ const detailTimeout = 3 * time.Second
 // LagSeconds estimates how long the oldest unconsumed record of some partitions has waited. It
 // returns nil if their leaders do not say, as Apache Kafka's cannot.
 func LagSeconds(ctx context.Context, k *kgo.Client, rows []Row) *float64 {
-	var positions []lag.Position
+	var positions []recordage.Position
 	for _, row := range rows {
-		at := lag.Position{Topic: row.Topic, Partition: row.Partition, Offset: -1}
+		at := recordage.Position{Topic: row.Topic, Partition: row.Partition, Offset: -1}
 		if row.Current != nil {
 			at.Offset = *row.Current
 		}
@@ -40,7 +40,7 @@ func LagSeconds(ctx context.Context, k *kgo.Client, rows []Row) *float64 {
 	if err != nil {
 		return nil
 	}
-	byLeader := map[int32][]lag.Position{}
+	byLeader := map[int32][]recordage.Position{}
 	for _, at := range positions {
 		if p, found := meta.Topics[at.Topic].Partitions[at.Partition]; found && p.Leader >= 0 {
 			byLeader[p.Leader] = append(byLeader[p.Leader], at)
@@ -50,7 +50,7 @@ func LagSeconds(ctx context.Context, k *kgo.Client, rows []Row) *float64 {
 	send := func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
 		return k.Broker(int(broker)).Request(ctx, r)
 	}
-	worst, known := lag.Ask(ctx, send, byLeader).Worst(positions)
+	worst, known := recordage.Ask(ctx, send, byLeader).Worst(positions)
 	if !known {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/replica/delivery"
+	"barnabas/internal/protocol/adminreq"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -55,7 +55,7 @@ func (e Explanation) withDeliveries(ctx context.Context, k *kgo.Client, r Report
 }
 
 // explainStuck rewords the reasons that take a start offset for a commit. It stays at the oldest unfinished record.
-func (e *Explanation) explainStuck(a delivery.Activity, members int) {
+func (e *Explanation) explainStuck(a adminreq.ShareActivity, members int) {
 	if a.Limit != "" { // which keeps members from their first fetch
 		e.Reasons = slices.DeleteFunc(e.Reasons, func(r Reason) bool { return r.Cause == NoCommit })
 	}
@@ -79,13 +79,13 @@ func (e *Explanation) explainStuck(a delivery.Activity, members int) {
 	}
 }
 
-func deliveryReasons(a delivery.Activity, toReplay, backlog int64) (reasons []Reason) {
+func deliveryReasons(a adminreq.ShareActivity, toReplay, backlog int64) (reasons []Reason) {
 	add := func(cause Cause, format string, args ...any) {
 		reasons = append(reasons, Reason{Cause: cause, Text: fmt.Sprintf(format, args...)})
 	}
 
 	if dropped := a.Abandoned + a.Deleted; dropped > 0 {
-		causes, advice := delivery.DescribeDrops(a.Abandoned, a.Deleted)
+		causes, advice := adminreq.DescribeDrops(a.Abandoned, a.Deleted)
 		add(Dropped, "The group has dropped %d record(s) since the brokers started: %s. %s", dropped, causes, advice)
 	}
 	if a.Limit != "" && backlog != 0 {

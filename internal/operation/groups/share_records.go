@@ -10,8 +10,8 @@ import (
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
-	"barnabas/internal/replica/delivery"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -76,7 +76,7 @@ func shareSettings(ctx context.Context, k *kgo.Client, group string) configs.Val
 }
 
 // shareActivity adds up the brokers that respond, and reports whether all have.
-func shareActivity(ctx context.Context, k *kgo.Client, group string) (sum delivery.Activity, complete bool) {
+func shareActivity(ctx context.Context, k *kgo.Client, group string) (sum adminreq.ShareActivity, complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	cluster, err := operation.DescribeBrokers(ctx, k)
@@ -84,12 +84,12 @@ func shareActivity(ctx context.Context, k *kgo.Client, group string) (sum delive
 		return sum, false
 	}
 
-	all := make([]delivery.Activity, len(cluster.Brokers))
+	all := make([]adminreq.ShareActivity, len(cluster.Brokers))
 	errs := make([]error, len(all))
 	var calls sync.WaitGroup
 	for i, broker := range cluster.Brokers {
 		calls.Go(func() {
-			errs[i] = command.Call(ctx, k.Broker(int(broker.NodeID)).Request, delivery.ActivityCommand, group, &all[i])
+			errs[i] = command.Call(ctx, k.Broker(int(broker.NodeID)).Request, adminreq.ShareActivityCommand, group, &all[i])
 		})
 	}
 	calls.Wait()

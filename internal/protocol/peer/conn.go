@@ -15,6 +15,7 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -66,7 +67,7 @@ type Options struct {
 // calls are serialized.
 type Conn struct {
 	o   Options
-	sem chan struct{} // semaphore that guards the following fields
+	sem semaphore.Semaphore // guards the following fields
 
 	nc         net.Conn
 	used       bool // nc has delivered a response
@@ -99,9 +100,7 @@ func New(o Options) *Conn {
 	if o.Dialer == nil {
 		o.Dialer = Plaintext{}
 	}
-	c := &Conn{o: o, sem: make(chan struct{}, 1)}
-	c.sem <- struct{}{}
-	return c
+	return &Conn{o: o, sem: semaphore.New(1)}
 }
 
 // Close closes the connection permanently. A call in progress fails.
@@ -145,12 +144,11 @@ func (c *Conn) RequestFor(ctx context.Context, build func(*Versions) (kmsg.Reque
 // Versions connects if necessary and returns the broker's API versions, or nil without
 // Options.Negotiate.
 func (c *Conn) Versions(ctx context.Context) (*Versions, error) {
-	select {
-	case <-c.sem:
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := c.sem.Acquire(ctx); err != nil {
+		return nil, err
 	}
-	defer func() { c.sem <- struct{}{} }()
+	defer c.sem.Release()
+
 	if err := c.connect(ctx); err != nil {
 		return nil, err
 	}
@@ -175,12 +173,11 @@ func (c *Conn) RetainResponse() {
 type builder func(*Versions) (wire.Header, func([]byte) []byte, error)
 
 func (c *Conn) exchange(ctx context.Context, build builder, read func([]byte) error) error {
-	select {
-	case <-c.sem:
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := c.sem.Acquire(ctx); err != nil {
+		return err
 	}
-	defer func() { c.sem <- struct{}{} }()
+	defer c.sem.Release()
+
 	for {
 		stale := c.nc != nil && c.used
 		if err := c.connect(ctx); err != nil {
@@ -230,19 +227,17 @@ func (c *Conn) failed() {
 
 // Eager resets the reconnect backoff, for callers that know the broker is back.
 func (c *Conn) Eager() {
-	select {
-	case <-c.sem:
+	if c.sem.TryTake() { // otherwise a call is in flight
 		c.failures, c.notBefore = 0, time.Time{}
-		c.sem <- struct{}{}
-	default: // a call is in flight
+		c.sem.Release()
 	}
 }
 
 // Disconnect makes the next request open a new connection. It waits for a call in flight.
 func (c *Conn) Disconnect() {
-	<-c.sem
+	c.sem.Take()
 	c.drop()
-	c.sem <- struct{}{}
+	c.sem.Release()
 }
 
 // drop closes the connection.

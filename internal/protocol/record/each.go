@@ -27,8 +27,8 @@ func (b Batch) Each(limit int, f func(*Record) error) error {
 	if limit <= commonLimit || !errors.Is(err, ErrDecompressedTooLarge) {
 		return err
 	}
-	large <- struct{}{}
-	defer func() { <-large }()
+	large.Take()
+	defer large.Release()
 	if b.Magic() < 2 {
 		return b.each(limit, f)
 	}

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/semaphore"
 )
 
 // Origin is the source of an append (Kafka's AppendOrigin).
@@ -119,8 +120,8 @@ func Validate(set []byte, o ValidateOptions) (Validated, error) {
 		}
 		o.DecompressLimit = min(limit, max(held, commonLimit, 4*len(set)))
 	}
-	large <- struct{}{}
-	defer func() { <-large }()
+	large.Take()
+	defer large.Release()
 	return validate(set, o)
 }
 
@@ -128,7 +129,7 @@ func Validate(set []byte, o ValidateOptions) (Validated, error) {
 // large.
 const commonLimit = 8 << 20
 
-var large = make(chan struct{}, 2)
+var large = semaphore.New(2)
 
 func validate(set []byte, o ValidateOptions) (Validated, error) {
 	first, n, source, err := scan(set, &o)

@@ -1,6 +1,9 @@
 package wire
 
-import "strconv"
+import (
+	"fmt"
+	"strconv"
+)
 
 // Code is an error code of Kafka's protocol (org.apache.kafka.common.protocol.Errors).
 // As an error, a Code is its own sentinel: compare with errors.Is. None is not
@@ -294,6 +297,15 @@ func (c Code) Err() error {
 		return nil
 	}
 	return c
+}
+
+// ResponseError returns the error of a response's code and message, and nil for None. The error
+// wraps the Code.
+func ResponseError(code int16, message *string) error {
+	if Code(code) == None || message == nil || *message == "" {
+		return Code(code).Err()
+	}
+	return fmt.Errorf("%s (%w)", *message, Code(code))
 }
 
 // Retriable reports whether the same request may succeed if it is retried.

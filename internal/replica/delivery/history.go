@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 )
 
 // maxHistories bounds the groups that a history holds. Clients choose their names.
@@ -16,7 +17,7 @@ const maxHistories = 1000
 // history is what has gone wrong since the broker started. It outlasts the share partitions,
 // which close with their last session (invariant 11).
 type history struct {
-	hasUnlogged chan struct{} // of capacity 1
+	hasUnlogged wakeup.Signal
 
 	mu struct {
 		sync.Mutex // a leaf; guards what follows
@@ -63,7 +64,7 @@ func (h *history) add(group string, n Counts) {
 			h.mu.unlogged = map[string]int64{}
 		}
 		h.mu.unlogged[group] += n.Abandoned
-		signal(h.hasUnlogged)
+		h.hasUnlogged.Wake()
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/replica"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/wakeup"
 )
 
 // Options configure a Manager. All fields are required.
@@ -73,7 +74,7 @@ func NewManager(o Options) *Manager {
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.mu.groups, m.mu.sessions = map[string]map[Key]*Partition{}, map[sessionKey]*Session{}
 	m.history.mu.groups = map[string]failures{}
-	m.history.hasUnlogged = make(chan struct{}, 1)
+	m.history.hasUnlogged = wakeup.NewSignal()
 	m.running.Go(m.logAbandoned)
 	return m
 }
@@ -120,7 +121,7 @@ func (m *Manager) openLocked(k Key, r *replica.Partition) *Partition {
 	v := r.View()
 	p := &Partition{
 		Key: k, Replica: r, m: m, since: v.LeaderSince, leaderEpoch: v.LeaderEpoch,
-		kick: make(chan struct{}, 1), loadEnded: make(chan struct{}),
+		kick: wakeup.NewSignal(), loadEnded: make(chan struct{}),
 	}
 	if m.mu.closed || !m.admit(&p.base, partitionCost+len(k.Group)) {
 		return nil

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/replica"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 )
 
 const (
@@ -36,7 +37,7 @@ type Partition struct {
 	leaderEpoch int32 // that the coordinator has confirmed; owned by run
 	stateEpoch  int32 // owned by run
 	sub         replica.Subscription
-	kick        chan struct{} // of capacity 1: run has work
+	kick        wakeup.Signal // run has work
 	users       int           // sessions and checks; guarded by Manager.mu
 	base        admission.Claim
 	loadEnded   chan struct{} // closed by run
@@ -67,15 +68,8 @@ type Partition struct {
 
 // Waiter is a fetch that waits for records.
 type Waiter struct {
-	Wake  chan struct{} // of capacity 1
-	Picky atomic.Bool   // may decline records: it waits for more bytes, or see IsolationState.Picky
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	Wake  wakeup.Signal
+	Picky atomic.Bool // may decline records: it waits for more bytes, or see IsolationState.Picky
 }
 
 // Watch adds w to the fetches that are woken in turn when records may be available.
@@ -95,7 +89,7 @@ func (p *Partition) Unwatch(w *Waiter) {
 
 func (p *Partition) wakeLocked() {
 	for _, w := range p.mu.waiters {
-		if signal(w.Wake); !w.Picky.Load() {
+		if w.Wake.Wake(); !w.Picky.Load() {
 			return
 		}
 	}
@@ -104,7 +98,7 @@ func (p *Partition) wakeLocked() {
 // Changed is called by the replica.
 func (p *Partition) Changed(*replica.Subscription, int) {
 	if !p.leads() {
-		signal(p.kick)
+		p.kick.Wake()
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -136,7 +130,7 @@ func (p *Partition) changedLocked() {
 	p.m.count(p.Key.Group, &p.mu.counts)
 
 	if w.dirty || p.mu.commit != nil || !w.due.IsZero() && (p.mu.armed.IsZero() || w.due.Before(p.mu.armed)) {
-		signal(p.kick)
+		p.kick.Wake()
 	}
 }
 
@@ -436,7 +430,7 @@ func (p *Partition) forward(ctx context.Context) {
 		p.mu.Unlock()
 		switch {
 		case !more:
-			signal(p.kick) // the partition may be idle now
+			p.kick.Wake() // the partition may be idle now
 			return
 		case len(letters) > 0:
 			from = letters[len(letters)-1].Last + 1

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/problem"
 )
 
@@ -31,7 +31,7 @@ func (m *Manager) Problems(broker int32) (all []problem.Problem) {
 	groups := m.history.all()
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
 		if f := groups[group]; time.Since(f.droppedAt) < dropPeriod {
-			causes, advice := DescribeDrops(f.abandoned, f.deleted)
+			causes, advice := adminreq.DescribeDrops(f.abandoned, f.deleted)
 			cause := fmt.Sprintf("share group %s has dropped %d record(s) since broker %d started: %s", group, f.dropped(), broker, causes)
 			all = append(all, recordsDropped.New(problem.Resource{Kind: problem.KindGroup, Name: group}, cause, problem.Remedy{Text: advice}))
 		}
@@ -46,19 +46,4 @@ func (m *Manager) Problems(broker int32) (all []problem.Problem) {
 		all = append(all, limitReached.New(problem.Node(broker), cause, problem.Remedy{Text: advice}))
 	}
 	return all
-}
-
-// DescribeDrops returns a clause with the causes of a group's drops, and sentences on what prevents more.
-func DescribeDrops(abandoned, deleted int64) (causes, advice string) {
-	var clauses, sentences []string
-	if abandoned > 0 {
-		clauses = append(clauses, fmt.Sprintf("%d failed without a dead-letter topic", abandoned))
-		sentences = append(sentences, `"barnabas share-groups create" gives the group a backoff and a dead-letter topic. `+
-			"The failed records are still in their topic, and a reset of the group's offsets delivers them again.")
-	}
-	if deleted > 0 {
-		clauses = append(clauses, fmt.Sprintf("%d were deleted before it finished them (with any transaction markers between them)", deleted))
-		sentences = append(sentences, "Keep the retention of the group's topics above its longest backlog, or delete the group if it is no longer used.")
-	}
-	return strings.Join(clauses, ", and "), strings.Join(sentences, " ")
 }

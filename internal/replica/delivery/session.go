@@ -100,7 +100,7 @@ func (p *Partition) leaveLocked() {
 		return
 	}
 	if p.users--; p.users == 0 {
-		signal(p.kick)
+		p.kick.Wake()
 	}
 }
 

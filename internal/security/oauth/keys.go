@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
 
 	"github.com/MicahParks/jwkset"
 	"github.com/golang-jwt/jwt/v5"
@@ -27,7 +28,7 @@ type Keys struct {
 
 	current atomic.Pointer[keySet]
 
-	fetching  chan struct{} // held during a fetch; guards the fields below
+	fetching  semaphore.Semaphore // held during a fetch; guards the fields below
 	notBefore time.Time
 	backoff   time.Duration
 	failure   error // of the last fetch
@@ -41,7 +42,7 @@ type keySet struct {
 // NewKeys returns a cache whose keys are fetched again once they are older than
 // refresh, or when a token names an unknown one. A file is checked at once.
 func NewKeys(e Endpoint, refresh time.Duration, log *slog.Logger) (*Keys, error) {
-	k := &Keys{endpoint: e, refresh: refresh, log: log, fetching: make(chan struct{}, 1)}
+	k := &Keys{endpoint: e, refresh: refresh, log: log, fetching: semaphore.New(1)}
 	k.current.Store(&keySet{})
 	if e.isFile() {
 		if _, err := k.fetch(); err != nil {
@@ -126,8 +127,8 @@ func (k *Keys) find(t *jwt.Token, now time.Time) (any, error) {
 
 func (k *Keys) update(now time.Time) error {
 	called := time.Now()
-	k.fetching <- struct{}{}
-	defer func() { <-k.fetching }()
+	k.fetching.Take()
+	defer k.fetching.Release()
 	if now.Before(k.notBefore) {
 		return k.failure
 	}

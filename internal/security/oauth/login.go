@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
 
 	"github.com/golang-jwt/jwt/v5"
 )
@@ -40,26 +41,25 @@ func NewSource(e Endpoint, g Grant) (Source, error) {
 	if g.ClientID == "" || g.ClientSecret == "" {
 		return nil, errors.New("the OAuthBearerLoginModule entry needs the options clientId and clientSecret")
 	}
-	return (&tokenCache{endpoint: e, grant: g, turn: make(chan struct{}, 1)}).get, nil
+	return (&tokenCache{endpoint: e, grant: g, turn: semaphore.New(1)}).get, nil
 }
 
 type tokenCache struct {
 	endpoint Endpoint
 	grant    Grant
 
-	turn             chan struct{} // guards the fields below
+	turn             semaphore.Semaphore // guards the fields below
 	token            string
 	refresh, expires time.Time
 }
 
 // get keeps using an unexpired token while the provider is unreachable.
 func (c *tokenCache) get(ctx context.Context) (string, error) {
-	select {
-	case c.turn <- struct{}{}:
-		defer func() { <-c.turn }()
-	case <-ctx.Done():
-		return "", ctx.Err()
+	if err := c.turn.Acquire(ctx); err != nil {
+		return "", err
 	}
+	defer c.turn.Release()
+
 	if time.Now().Before(c.refresh) {
 		return c.token, nil
 	}

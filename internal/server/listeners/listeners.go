@@ -24,6 +24,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/security"
 	"barnabas/internal/server"
+	"barnabas/internal/sys/wakeup"
 )
 
 // retryInterval is the delay after a failure to bind or to advertise.
@@ -116,12 +117,9 @@ func (s *Set) CheckChange(next *config.Broker) error {
 // Run applies configuration changes until ctx ends. It calls readvertise when
 // the result of [Set.Advertised] has changed.
 func (s *Set) Run(ctx context.Context, srv *server.Server, readvertise func(context.Context) error) {
-	changed := make(chan struct{}, 1)
+	changed := wakeup.NewSignal()
 	defer s.o.Config.Subscribe(func(_, _ *config.Broker) {
-		select {
-		case changed <- struct{}{}:
-		default:
-		}
+		changed.Wake()
 	})()
 	registered := s.Advertised()
 	for {

@@ -2,16 +2,17 @@
 //
 // Each broker has a [Tracker], which notes when the last stable offset of each of its replicas
 // rose. Followers do so too, so the estimate survives a change of leader, and it does not depend on
-// the group's coordinator. Metrics and tools send a group's positions to the leaders with [Ask].
+// the group's coordinator. Metrics and tools send a group's positions to the leaders
+// with recordage.Ask.
 //
 // Tracker.mu guards the histories, and is not held across I/O. The broker owns the goroutine of
-// [Tracker.Run]. Ask starts a goroutine for each leader, which ends with its request.
+// [Tracker.Run].
 //
 // Invariants:
 //  1. Only the broker's monotonic clock counts. Producers choose their records' timestamps.
 //  2. A replica's history has at most maxSpans entries, and is never stored. Records that precede it
 //     count from its beginning, so their age is a lower bound.
 //  3. Transaction markers, aborted records and what an open transaction holds back are no lag,
-//     except as Position.Rough and fewOffsets allow.
+//     except as recordage.Position.Rough and fewOffsets allow.
 //  4. An age that cannot be determined is missing, and never zero.
 package lag

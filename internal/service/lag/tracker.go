@@ -7,9 +7,11 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/protocol/recordage"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
 )
 
 const (
@@ -27,7 +29,7 @@ var errMayBeMarker = errors.New("the last offset of an idle log may be a marker"
 type Tracker struct {
 	replicas *replica.Manager
 	started  time.Time
-	readers  chan struct{}
+	readers  semaphore.Semaphore
 
 	mu struct { // guards the map and its values
 		sync.Mutex
@@ -43,7 +45,7 @@ type tracked struct {
 
 // NewTracker returns a Tracker, whose Run the caller starts.
 func NewTracker(replicas *replica.Manager) *Tracker {
-	t := &Tracker{replicas: replicas, started: time.Now(), readers: make(chan struct{}, maxReaders)}
+	t := &Tracker{replicas: replicas, started: time.Now(), readers: semaphore.New(maxReaders)}
 	t.mu.tracked = map[*replica.Partition]*tracked{}
 	return t
 }
@@ -89,7 +91,7 @@ func (t *Tracker) sample(p *replica.Partition) (state *tracked, end int64) {
 }
 
 // age returns how long the first record from a position on has waited. Only the leader knows.
-func (t *Tracker) age(ctx context.Context, at Position) (age time.Duration, known bool) {
+func (t *Tracker) age(ctx context.Context, at recordage.Position) (age time.Duration, known bool) {
 	p := t.replicas.Partition(wire.TopicPartition{Topic: at.Topic, Partition: at.Partition})
 	if p == nil {
 		return 0, false
@@ -118,13 +120,11 @@ func (t *Tracker) age(ctx context.Context, at Position) (age time.Duration, know
 }
 
 // firstRecord looks for the first record between a position and end that a read_committed consumer gets.
-func (t *Tracker) firstRecord(ctx context.Context, p *replica.Partition, state *tracked, at Position, end int64) (search, error) {
-	select {
-	case t.readers <- struct{}{}:
-		defer func() { <-t.readers }()
-	case <-ctx.Done():
-		return search{}, ctx.Err()
+func (t *Tracker) firstRecord(ctx context.Context, p *replica.Partition, state *tracked, at recordage.Position, end int64) (search, error) {
+	if err := t.readers.Acquire(ctx); err != nil {
+		return search{}, err
 	}
+	defer t.readers.Release()
 
 	local, usable := p.Log().Stats()
 	if !usable {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/assign"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/cluster/voters"
@@ -24,12 +24,12 @@ import (
 
 // absentBrokers are the brokers of a quorum's cluster that are down.
 type absentBrokers struct {
-	known    []controller.BrokerRack
+	known    []assign.BrokerRack
 	cordoned []int32
 	outdated []int32 // the live brokers whose release does not support absent replicas
 }
 
-func (a absentBrokers) usable() []controller.BrokerRack {
+func (a absentBrokers) usable() []assign.BrokerRack {
 	if len(a.outdated) > 0 {
 		return nil
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/assign"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/service"
 	"barnabas/internal/zk/znode"
@@ -52,13 +52,13 @@ func (c Cordons) Check(assignment ...[]int32) error {
 
 // eligible returns the brokers for new partitions. It leaves out full brokers unless that
 // costs a replica or a rack.
-func (c Cordons) eligible(live []controller.BrokerRack, factor int) []controller.BrokerRack {
-	except := func(brokers []controller.BrokerRack, ids []int32) []controller.BrokerRack {
-		return slices.DeleteFunc(slices.Clone(brokers), func(r controller.BrokerRack) bool { return slices.Contains(ids, r.ID) })
+func (c Cordons) eligible(live []assign.BrokerRack, factor int) []assign.BrokerRack {
+	except := func(brokers []assign.BrokerRack, ids []int32) []assign.BrokerRack {
+		return slices.DeleteFunc(slices.Clone(brokers), func(r assign.BrokerRack) bool { return slices.Contains(ids, r.ID) })
 	}
-	racks := func(brokers []controller.BrokerRack) (n int) {
+	racks := func(brokers []assign.BrokerRack) (n int) {
 		for i, r := range brokers {
-			if r.Rack == "" || !slices.ContainsFunc(brokers[:i], func(other controller.BrokerRack) bool { return other.Rack == r.Rack }) {
+			if r.Rack == "" || !slices.ContainsFunc(brokers[:i], func(other assign.BrokerRack) bool { return other.Rack == r.Rack }) {
 				n++
 			}
 		}

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
-	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/assign"
 )
 
 func TestAFullBrokerIsLeftOutUnlessThatCostsAReplicaOrARack(t *testing.T) {
-	live := []controller.BrokerRack{{ID: 1, Rack: "a"}, {ID: 2, Rack: "a"}, {ID: 3, Rack: "b"}}
+	live := []assign.BrokerRack{{ID: 1, Rack: "a"}, {ID: 2, Rack: "a"}, {ID: 3, Rack: "b"}}
 	for name, c := range map[string]struct {
 		cordons Cordons
 		factor  int

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/assign"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/service"
 	"barnabas/internal/zk/znode"
@@ -38,11 +38,11 @@ func (pl *Placer) PlaceGrowth(ctx context.Context, t kmsg.CreatePartitionsReques
 		if err != nil {
 			return nil, err
 		}
-		start := controller.StartForGrowth(live, first.Replicas[0])
-		added, err := controller.AssignReplicas(live, controller.Placement{
+		start := assign.StartForGrowth(live, first.Replicas[0])
+		added, err := assign.Replicas(live, assign.Placement{
 			Partitions: grow, ReplicationFactor: min(factor, len(live)), FirstPartition: old, Start: start, Shift: start,
 		})
-		controller.AddAbsent(added, live, absent, factor)
+		assign.AddAbsent(added, live, absent, factor)
 		return added, err
 	}
 	cluster := pl.o.Metadata.Cluster()
@@ -62,14 +62,14 @@ func (pl *Placer) PlaceGrowth(ctx context.Context, t kmsg.CreatePartitionsReques
 	return added, cordons.Check(added...)
 }
 
-func checkGrowth(list []kmsg.CreatePartitionsRequestTopicAssignment, brokers []controller.BrokerRack, old, grow, factor int) ([][]int32, error) {
+func checkGrowth(list []kmsg.CreatePartitionsRequestTopicAssignment, brokers []assign.BrokerRack, old, grow, factor int) ([][]int32, error) {
 	bad := func(format string, args ...any) ([][]int32, error) {
 		return nil, service.Reject(wire.InvalidReplicaAssignment, fmt.Sprintf(format, args...))
 	}
 	var unknown []int32
 	for _, a := range list {
 		for _, id := range a.Replicas {
-			known := slices.ContainsFunc(brokers, func(r controller.BrokerRack) bool { return r.ID == id })
+			known := slices.ContainsFunc(brokers, func(r assign.BrokerRack) bool { return r.ID == id })
 			if !known && !slices.Contains(unknown, id) {
 				unknown = append(unknown, id)
 			}

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/cluster/assign"
 	"barnabas/internal/cluster/balance"
-	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
@@ -59,7 +59,7 @@ func New(o Options) *Placer { return &Placer{o: o} }
 
 // candidates returns enough brokers for a replication factor. Absent ones are included only
 // if the live ones are too few.
-func (pl *Placer) candidates(ctx context.Context, c Cordons, factor int) (live, absent []controller.BrokerRack, err error) {
+func (pl *Placer) candidates(ctx context.Context, c Cordons, factor int) (live, absent []assign.BrokerRack, err error) {
 	cluster := pl.o.Metadata.Cluster()
 	live = c.eligible(brokerRacks(cluster.Brokers), factor)
 	if len(live) >= factor {
@@ -127,14 +127,14 @@ func (pl *Placer) PlaceTopic(ctx context.Context, c Cordons, partitions, factor 
 		return nil, err
 	}
 	assignment, err := pl.placeOnLive(live, partitions, min(factor, len(live)))
-	controller.AddAbsent(assignment, live, absent, factor)
+	assign.AddAbsent(assignment, live, absent, factor)
 	return assignment, err
 }
 
 // placeOnLive assigns replicas to live brokers: by Kafka's pattern, and then so that
 // the brokers with the fewest replicas and leaders get the remainders.
-func (pl *Placer) placeOnLive(brokers []controller.BrokerRack, partitions, factor int) ([][]int32, error) {
-	assignment, err := controller.AssignReplicas(brokers, controller.Placement{
+func (pl *Placer) placeOnLive(brokers []assign.BrokerRack, partitions, factor int) ([][]int32, error) {
+	assignment, err := assign.Replicas(brokers, assign.Placement{
 		Partitions: partitions, ReplicationFactor: factor,
 		Start: rand.IntN(max(1, len(brokers))), Shift: rand.IntN(max(1, len(brokers))),
 	})
@@ -173,10 +173,10 @@ func (pl *Placer) placeOnLive(brokers []controller.BrokerRack, partitions, facto
 // must not be able to force a huge allocation.
 const maxPartitions = 100_000
 
-func brokerRacks(brokers []*metadata.Broker) []controller.BrokerRack {
-	var racks []controller.BrokerRack
+func brokerRacks(brokers []*metadata.Broker) []assign.BrokerRack {
+	var racks []assign.BrokerRack
 	for _, broker := range brokers {
-		r := controller.BrokerRack{ID: broker.ID}
+		r := assign.BrokerRack{ID: broker.ID}
 		if broker.Rack != nil {
 			r.Rack = *broker.Rack
 		}

@@ -9,25 +9,13 @@ package worklist
 import (
 	"slices"
 	"sync"
+
+	"barnabas/internal/sys/wakeup"
 )
-
-// Signal wakes one goroutine. It holds at most one token.
-type Signal chan struct{}
-
-// NewSignal returns a signal without a token.
-func NewSignal() Signal { return make(Signal, 1) }
-
-// Wake leaves a token, unless there is one.
-func (s Signal) Wake() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
-}
 
 // Queue holds items in the order of their addition.
 type Queue[T any] struct {
-	ready Signal
+	ready wakeup.Signal
 	mu    struct {
 		sync.Mutex
 		items []T
@@ -35,10 +23,10 @@ type Queue[T any] struct {
 }
 
 // NewQueue returns an empty queue.
-func NewQueue[T any]() *Queue[T] { return &Queue[T]{ready: NewSignal()} }
+func NewQueue[T any]() *Queue[T] { return &Queue[T]{ready: wakeup.NewSignal()} }
 
 // Ready returns the signal that follows each Add.
-func (q *Queue[T]) Ready() Signal { return q.ready }
+func (q *Queue[T]) Ready() wakeup.Signal { return q.ready }
 
 // Add appends items.
 func (q *Queue[T]) Add(items ...T) {
@@ -85,7 +73,7 @@ func (q *Queue[T]) DropFirst() {
 
 // Set holds each item once, however often it is added.
 type Set[T comparable] struct {
-	ready Signal
+	ready wakeup.Signal
 	mu    struct {
 		sync.Mutex
 		items map[T]struct{}
@@ -93,10 +81,10 @@ type Set[T comparable] struct {
 }
 
 // NewSet returns an empty set.
-func NewSet[T comparable]() *Set[T] { return &Set[T]{ready: NewSignal()} }
+func NewSet[T comparable]() *Set[T] { return &Set[T]{ready: wakeup.NewSignal()} }
 
 // Ready returns the signal that follows each Add.
-func (s *Set[T]) Ready() Signal { return s.ready }
+func (s *Set[T]) Ready() wakeup.Signal { return s.ready }
 
 // Add inserts an item.
 func (s *Set[T]) Add(item T) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -33,7 +34,7 @@ type Disks struct {
 type disk struct {
 	path          string
 	reads, writes *Gate
-	syncs         chan struct{} // a token for each fsync in progress
+	syncs         semaphore.Semaphore // a token for each fsync in progress
 }
 
 // Disks wraps fsys. Calls outside dirs are not limited.
@@ -44,7 +45,7 @@ func (c *Controller) Disks(fsys vfs.FS, dirs []string) *Disks {
 			path:   filepath.Clean(dir),
 			reads:  c.Gate("disk_reads", dir, maxDiskReads),
 			writes: c.Gate("disk_writes", dir, maxDiskWrites),
-			syncs:  make(chan struct{}, maxDiskSyncs),
+			syncs:  semaphore.New(maxDiskSyncs),
 		})
 	}
 	return d
@@ -148,7 +149,7 @@ func (d *Disks) ReadDir(name string) ([]fs.DirEntry, error) {
 type file struct {
 	vfs.File
 	reads, writes *Gate
-	syncs         chan struct{} // nil outside the log directories
+	syncs         semaphore.Semaphore // nil outside the log directories
 }
 
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
@@ -173,8 +174,8 @@ func (f *file) Truncate(size int64) error {
 
 func (f *file) Sync() error {
 	if f.syncs != nil {
-		f.syncs <- struct{}{}
-		defer func() { <-f.syncs }()
+		f.syncs.Take()
+		defer f.syncs.Release()
 	}
 	defer enter(f.writes).Leave()
 	return f.File.Sync()

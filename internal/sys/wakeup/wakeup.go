@@ -1,4 +1,5 @@
-// Package wakeup lets periodic checks share their wakeups.
+// Package wakeup wakes background goroutines: with a [Signal] when there is work, and at shared
+// instants for periodic checks.
 //
 // Waking an idle Go process takes several threads and context switches, which costs far more than a
 // check that finds nothing to do. Checks that are due at the same instant pay for that once.

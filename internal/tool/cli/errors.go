@@ -19,12 +19,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// BrokerError is an error code and message from a broker's response.
-type BrokerError = operation.BrokerError
-
-// ResponseError turns a code and message of a response into an error, nil for none.
-func ResponseError(code int16, message *string) error { return operation.ResponseError(code, message) }
-
 // javaName returns the Java client's exception class for a code.
 func javaName(e *kerr.Error) string {
 	var b strings.Builder
@@ -83,7 +77,7 @@ func (c *Call) Fail(err error) error {
 // ErrorText returns the user-facing text of an error.
 func ErrorText(err error) string {
 	var code *kerr.Error
-	var said *BrokerError
+	var said *operation.BrokerError
 	var many config.Errors
 	var whole *ScriptError
 	switch {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -91,7 +92,7 @@ func fencedBrokers(c *cli.Call, k *kgo.Client) (fenced kadm.BrokerDetails, err e
 			fenced = append(fenced, kadm.BrokerDetail{NodeID: b.NodeID, Host: b.Host, Port: b.Port, Rack: b.Rack})
 		}
 	}
-	return fenced, cli.ResponseError(r.ErrorCode, r.ErrorMessage)
+	return fenced, operation.ResponseError(r.ErrorCode, r.ErrorMessage)
 }
 
 func listEndpoints(c *cli.Call, k *kgo.Client, brokers kadm.BrokerDetails) error {
@@ -141,7 +142,7 @@ func unregisterBroker(c *cli.Call, k *kgo.Client, cluster kadm.Metadata, id int3
 	if supported {
 		response, err := request.RequestWith(c.Context, k)
 		if err == nil {
-			err = cli.ResponseError(response.ErrorCode, response.ErrorMessage)
+			err = operation.ResponseError(response.ErrorCode, response.ErrorMessage)
 		}
 		if err != nil {
 			return err

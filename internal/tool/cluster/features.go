@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -94,7 +95,7 @@ func describeFeatures(c *cli.Call, k *kgo.Client) error {
 	request.ClientSoftwareName, request.ClientSoftwareVersion = "barnabas-features", "1"
 	r, err := request.RequestWith(c.Context, k)
 	if err == nil {
-		err = cli.ResponseError(r.ErrorCode, nil)
+		err = operation.ResponseError(r.ErrorCode, nil)
 	}
 	if err != nil {
 		return err
@@ -152,7 +153,7 @@ func updateFeatures(c *cli.Call, k *kgo.Client, action string, updates []kmsg.Up
 		if action != "disable" {
 			target = fmt.Sprintf(" to %d", u.MaxVersionLevel)
 		}
-		switch err := cli.ResponseError(code, message); {
+		switch err := operation.ResponseError(code, message); {
 		case err != nil:
 			if o.Error = err.Error(); message != nil {
 				o.Error = *message

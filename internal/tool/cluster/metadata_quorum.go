@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/voters"
+	"barnabas/internal/operation"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
 
@@ -108,7 +109,7 @@ func quorumNode(c *cli.Call, k *kgo.Client) (_ *kgo.Broker, err error) {
 		request.ClientSoftwareName, request.ClientSoftwareVersion = wire.SoftwareName, "tool"
 		r, err = request.RequestWith(ctx, seed)
 		if cancel(); err == nil {
-			err = cli.ResponseError(r.ErrorCode, nil)
+			err = operation.ResponseError(r.ErrorCode, nil)
 		}
 		if err != nil {
 			continue
@@ -138,7 +139,7 @@ func (t quorumTool) clusterID() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return r.ClusterID, cli.ResponseError(r.ErrorCode, r.ErrorMessage)
+	return r.ClusterID, operation.ResponseError(r.ErrorCode, r.ErrorMessage)
 }
 
 func (t quorumTool) printStatus(q *voters.Summary) error {
@@ -284,11 +285,11 @@ func (t quorumTool) sendChange(m voters.Member, directory wire.UUID, add bool) e
 		if err != nil {
 			return err
 		}
-		return cli.ResponseError(r.ErrorCode, r.ErrorMessage)
+		return operation.ResponseError(r.ErrorCode, r.ErrorMessage)
 	}
 	r, err := (&kmsg.RemoveRaftVoterRequest{VoterID: m.ID, VoterDirectoryID: directory}).RequestWith(t.Context, t.node)
 	if err != nil {
 		return err
 	}
-	return cli.ResponseError(r.ErrorCode, r.ErrorMessage)
+	return operation.ResponseError(r.ErrorCode, r.ErrorMessage)
 }

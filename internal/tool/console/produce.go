@@ -6,8 +6,8 @@ import (
 	"os"
 	"time"
 
+	"barnabas/internal/config/delivery"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/tool/console/delivery"
 )
 
 // ProduceCommand is the console producer with safe settings. Kafka has no counterpart.

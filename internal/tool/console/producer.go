@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/config/delivery"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/tool/console/delivery"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

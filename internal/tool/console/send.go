@@ -17,11 +17,11 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/config/delivery"
 	"barnabas/internal/java/textfile"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/tool/console/delivery"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/api"
 	"barnabas/internal/operation"
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
@@ -135,9 +135,9 @@ func acceptLossOnAll(c *cli.Call, k *kgo.Client, brokers []int32, tp wire.TopicP
 	return damaged, undecided, failure
 }
 
-func acceptLossOn(c *cli.Call, broker *kgo.Broker, tp wire.TopicPartition, loss wire.Loss) (api.LossResponse, error) {
-	var response api.LossResponse
-	err := command.Call(c.Context, broker.Request, api.AcceptLossCommand, api.NewLossRequest(tp, loss), &response)
+func acceptLossOn(c *cli.Call, broker *kgo.Broker, tp wire.TopicPartition, loss wire.Loss) (adminreq.LossResponse, error) {
+	var response adminreq.LossResponse
+	err := command.Call(c.Context, broker.Request, adminreq.AcceptLossCommand, adminreq.NewLossRequest(tp, loss), &response)
 	if !errors.Is(err, command.ErrUnsupported) && !operation.LacksAPI(err) {
 		return response, err
 	}

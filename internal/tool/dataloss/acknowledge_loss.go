@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 
-	"barnabas/internal/cluster/loss"
+	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/tool/cli"
 
@@ -36,7 +36,7 @@ func runAcknowledgeLoss(c *cli.Call) error {
 	if c.Args.Count("topic", "all-topics") != 1 {
 		return cli.Usage("Specify either --topic or --all-topics.")
 	}
-	var request loss.AcknowledgeRequest
+	var request adminreq.AcknowledgeRequest
 	if c.Args.Has("topic") {
 		topic, err := c.Args.One("topic")
 		if err != nil {
@@ -62,7 +62,7 @@ func runAcknowledgeLoss(c *cli.Call) error {
 			return err
 		case c.JSON:
 			return c.PrintJSON(total)
-		case total == loss.Acknowledged{}:
+		case total == adminreq.Acknowledged{}:
 			c.Printf("There is nothing to acknowledge.\n")
 		default:
 			c.Printf("Acknowledged: %d partitions, %d aborted transactions, %d set-aside files.\n",
@@ -73,13 +73,13 @@ func runAcknowledgeLoss(c *cli.Call) error {
 }
 
 // acknowledgeOnAll skips brokers that run Kafka or an earlier release, unless all do.
-func acknowledgeOnAll(c *cli.Call, k *kgo.Client, brokers []int32, request loss.AcknowledgeRequest) (loss.Acknowledged, error) {
-	var total loss.Acknowledged
+func acknowledgeOnAll(c *cli.Call, k *kgo.Client, brokers []int32, request adminreq.AcknowledgeRequest) (adminreq.Acknowledged, error) {
+	var total adminreq.Acknowledged
 	var failures []error
 	unsupported := 0
 	for _, id := range brokers {
-		var done loss.Acknowledged
-		err := command.Call(c.Context, k.Broker(int(id)).Request, loss.AcknowledgeCommand, request, &done)
+		var done adminreq.Acknowledged
+		err := command.Call(c.Context, k.Broker(int(id)).Request, adminreq.AcknowledgeCommand, request, &done)
 		switch {
 		case errors.Is(err, command.ErrUnsupported):
 			unsupported++

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/assign"
 	"barnabas/internal/operation"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/input"
@@ -115,7 +115,7 @@ func runReassign(c *cli.Call) error {
 	if err == nil || errors.Is(err, cli.ErrReported) {
 		return err
 	}
-	var code *cli.BrokerError
+	var code *operation.BrokerError
 	var bare *bareError
 	if errors.As(err, &bare) {
 		fmt.Fprintln(c.Out, bare.Message)
@@ -213,13 +213,13 @@ func generateMoves(c *cli.Call, admin *kadm.Client) error {
 
 // proposeMoves spreads each topic over the brokers as a new topic would be.
 func proposeMoves(c *cli.Call, meta kadm.Metadata, topics []string, brokers []int32) (current, proposed []move, err error) {
-	var live []controller.BrokerRack
+	var live []assign.BrokerRack
 	racks := 0
 	for _, b := range meta.Brokers {
 		if !slices.Contains(brokers, b.NodeID) {
 			continue
 		}
-		one := controller.BrokerRack{ID: b.NodeID}
+		one := assign.BrokerRack{ID: b.NodeID}
 		if b.Rack != nil && !c.Args.Has("disable-rack-aware") {
 			one.Rack = *b.Rack
 			racks++
@@ -235,7 +235,7 @@ func proposeMoves(c *cli.Call, meta kadm.Metadata, topics []string, brokers []in
 			return nil, nil, topicNotFound(c, name)
 		}
 		parts := t.Partitions.Sorted()
-		lists, err := controller.AssignReplicas(live, controller.Placement{
+		lists, err := assign.Replicas(live, assign.Placement{
 			Partitions: len(parts), ReplicationFactor: len(parts[0].Replicas), Start: rand.IntN(max(len(live), 1)), Shift: rand.IntN(max(len(live), 1)),
 		})
 		if err != nil {

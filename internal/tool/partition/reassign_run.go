@@ -41,7 +41,7 @@ func active(c *cli.Call, k *kgo.Client, moves []move) (going []kadm.ListPartitio
 	}
 	resp, err := req.RequestWith(c.Context, k)
 	if err == nil {
-		err = cli.ResponseError(resp.ErrorCode, resp.ErrorMessage)
+		err = operation.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -193,7 +194,7 @@ func (r *tokenRun) expire(_ *kadm.Client, k *kgo.Client) error {
 }
 
 func (r *tokenRun) completed(action string, code int16, expiry int64) error {
-	if err := cli.ResponseError(code, nil); err != nil {
+	if err := operation.ResponseError(code, nil); err != nil {
 		return err
 	}
 	if r.JSON {

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/assign"
 	"barnabas/internal/config"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/topicname"
@@ -151,7 +151,7 @@ func placeOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) ([][]int32
 	case int(factor) > len(brokers):
 		return nil, cli.Errorf("Replication factor: %d larger than available brokers: %d.", factor, len(brokers))
 	}
-	return controller.AssignReplicas(brokers, controller.Placement{Partitions: int(partitions), ReplicationFactor: int(factor),
+	return assign.Replicas(brokers, assign.Placement{Partitions: int(partitions), ReplicationFactor: int(factor),
 		Start: rand.IntN(len(brokers)), Shift: rand.IntN(len(brokers))})
 }
 
@@ -235,8 +235,8 @@ func alterOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, name strin
 	if err != nil {
 		return err
 	}
-	lists, err := controller.AssignReplicas(brokers, controller.Placement{Partitions: int(count) - have, ReplicationFactor: len(first), FirstPartition: have,
-		Start: max(0, slices.IndexFunc(brokers, func(b controller.BrokerRack) bool { return len(first) > 0 && b.ID >= first[0] }))})
+	lists, err := assign.Replicas(brokers, assign.Placement{Partitions: int(count) - have, ReplicationFactor: len(first), FirstPartition: have,
+		Start: max(0, slices.IndexFunc(brokers, func(b assign.BrokerRack) bool { return len(first) > 0 && b.ID >= first[0] }))})
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -47,7 +48,7 @@ func (r *transactionsRun) producers(parts kadm.TopicsSet) ([]activeProducer, err
 	all := []activeProducer{}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if err := cli.ResponseError(p.ErrorCode, p.ErrorMessage); err != nil {
+			if err := operation.ResponseError(p.ErrorCode, p.ErrorMessage); err != nil {
 				return nil, err
 			}
 			for _, a := range p.ActiveProducers {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/assign"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/jute"
@@ -74,7 +74,7 @@ func readStates(ctx context.Context, zk *zookeeper.Client, all kadm.TopicDetails
 }
 
 // Brokers reads the brokers that are registered.
-func Brokers(ctx context.Context, zk *zookeeper.Client) (list []controller.BrokerRack, err error) {
+func Brokers(ctx context.Context, zk *zookeeper.Client) (list []assign.BrokerRack, err error) {
 	ids, _, err := zk.Children(ctx, znode.BrokerIDs)
 	if err != nil && !errors.Is(err, jute.ErrNoNode) {
 		return nil, err
@@ -84,7 +84,7 @@ func Brokers(ctx context.Context, zk *zookeeper.Client) (list []controller.Broke
 		if err != nil {
 			continue
 		}
-		b := controller.BrokerRack{ID: id}
+		b := assign.BrokerRack{ID: id}
 		if data, _, err := zk.Get(ctx, znode.BrokerPath(id)); err == nil {
 			if info, err := znode.DecodeBroker(data); err == nil && info.Rack != nil {
 				b.Rack = *info.Rack
@@ -92,7 +92,7 @@ func Brokers(ctx context.Context, zk *zookeeper.Client) (list []controller.Broke
 		}
 		list = append(list, b)
 	}
-	slices.SortFunc(list, func(a, b controller.BrokerRack) int { return int(a.ID) - int(b.ID) })
+	slices.SortFunc(list, func(a, b assign.BrokerRack) int { return int(a.ID) - int(b.ID) })
 	return list, nil
 }
 

@@ -83,7 +83,7 @@ func (s *Server) evictIdleLocked(now time.Time) bool {
 func (s *Server) evictLocked(c *conn) {
 	c.usage.evicted, c.mustClose = true, true
 	s.detachLocked(c)
-	notify(c.resume)
+	c.resume.Wake()
 	switch nc := c.nc.(type) {
 	case nil:
 		c.wakeLocked()

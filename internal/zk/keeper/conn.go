@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/java/keystore"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 )
 
@@ -36,8 +37,8 @@ type conn struct {
 	direct    *directWriter // nil: only the writer writes
 
 	// Used only with a reader and a writer goroutine.
-	wake       chan struct{} // wakes the writer; capacity 1
-	resume     chan struct{} // resumes the reader; capacity 1
+	wake       wakeup.Signal // wakes the writer
+	resume     wakeup.Signal // resumes the reader
 	readerDone chan struct{} // closed when the reader exits
 	// flushed is closed by the writer when it will send no more.
 	flushed chan struct{}
@@ -63,7 +64,7 @@ func (c *conn) begin() {
 	}
 	first := func() {
 		c.s.step(func(core *core, now time.Time) { core.connect(c.client, hello, now) })
-		notify(c.s.timer)
+		c.s.timer.Wake()
 	}
 	if len(early) == 0 && c.poll(first) {
 		return
@@ -147,9 +148,9 @@ func (c *conn) linger(nc net.Conn) {
 // startLocked starts the reader and the writer. in is input not yet handled.
 func (c *conn) startLocked(in []byte) {
 	c.direct = newDirectWriter(c.nc)
-	c.wake, c.resume, c.readerDone, c.flushed = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}), make(chan struct{})
-	notify(c.wake)
-	notify(c.resume)
+	c.wake, c.resume, c.readerDone, c.flushed = wakeup.NewSignal(), wakeup.NewSignal(), make(chan struct{}), make(chan struct{})
+	c.wake.Wake()
+	c.resume.Wake()
 	nc := c.nc
 	c.s.wg.Go(func() { c.readLoop(nc, in) })
 	c.s.wg.Go(func() { c.writeLoop(nc) })

@@ -122,14 +122,14 @@ func (c *conn) sent(out, rest []byte, failed bool) {
 	if c.p != nil && c.mustLeave || c.mustClose || len(c.client.out) > 0 || c.client.closed {
 		c.wakeLocked()
 	}
-	notify(c.resume)
+	c.resume.Wake()
 }
 
 // wakeLocked wakes the connection's poller or writer.
 func (c *conn) wakeLocked() {
 	switch {
 	case c.p == nil:
-		notify(c.wake)
+		c.wake.Wake()
 	case !c.sending && !c.pipelined:
 		c.p.Post(c.settle)
 	}
@@ -162,7 +162,7 @@ func (c *conn) writeLoop(nc net.Conn) {
 			c.s.mu.Lock()
 			c.client.closed = true // unblocks the reader
 			c.s.mu.Unlock()
-			notify(c.resume)
+			c.resume.Wake()
 			<-c.readerDone
 			return
 		}

@@ -79,7 +79,7 @@ func (r *Replica) NextEpoch() { r.step(func(c *core, _ time.Time) { c.skipEpochs
 // be committed.
 func (r *Replica) Lead() {
 	r.step((*core).lead)
-	notify(r.timer)
+	r.timer.Wake()
 }
 
 // Follow discards the uncommitted writes and closes the connections of a leader. It must

@@ -14,6 +14,7 @@ import (
 
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 )
 
@@ -107,8 +108,8 @@ type Server struct {
 	replication  Replication // nil for a single server
 	started      time.Time
 	done         chan struct{} // closed by Close
-	work         chan struct{} // there are pending writes; capacity 1
-	timer        chan struct{} // wakes expireLoop after a connect; capacity 1
+	work         wakeup.Signal // there are pending writes
+	timer        wakeup.Signal // wakes expireLoop after a connect
 	snapshotting atomic.Bool   // a snapshot is being taken
 	full         bool          // the last commit was rejected; owned by commitLoop
 	wg           sync.WaitGroup
@@ -162,7 +163,7 @@ func Open(o Options) (*Server, error) {
 }
 
 func newServer(o Options) *Server {
-	s := &Server{o: o, store: o.store, started: time.Now(), done: make(chan struct{}), work: make(chan struct{}, 1), timer: make(chan struct{}, 1)}
+	s := &Server{o: o, store: o.store, started: time.Now(), done: make(chan struct{}), work: wakeup.NewSignal(), timer: wakeup.NewSignal()}
 	s.mu.listeners, s.mu.conns, s.mu.byClient = map[net.Listener]bool{}, map[*conn]struct{}{}, map[*client]*conn{}
 	return s
 }
@@ -328,7 +329,7 @@ func (s *Server) decide(f func(*core, time.Time), out *outputs) {
 				conn.wakeLocked()
 			}
 			if cl.outstanding == 0 || cl.outstanding < maxOutstanding/2 && cl.bytes < maxOutstandingBytes/2 {
-				notify(conn.resume)
+				conn.resume.Wake()
 			}
 			s.accountLocked(conn)
 		}
@@ -343,15 +344,7 @@ func (s *Server) decide(f func(*core, time.Time), out *outputs) {
 	}
 	c.authFailures = nil
 	if len(c.pending) > 0 && c.inFlight == nil {
-		notify(s.work)
-	}
-}
-
-// notify signals a channel of capacity 1 without blocking.
-func notify(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
+		s.work.Wake()
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -37,7 +38,7 @@ type delivery struct {
 // link is the sending end.
 type link struct {
 	queue  chan frame
-	redial chan struct{} // the peer has just connected; capacity 1
+	redial wakeup.Signal // the peer has just connected
 	close  context.CancelFunc
 	moved  string // the peer's own word, while the usual address fails; owned by the member
 }
@@ -106,7 +107,7 @@ func (m *member) updateLinks() {
 		}
 		if addresses[node] = m.addressOf(node); m.outbound[node] == nil {
 			ctx, cancel := context.WithCancel(m.ctx)
-			l := &link{queue: make(chan frame, 512), redial: make(chan struct{}, 1), close: cancel}
+			l := &link{queue: make(chan frame, 512), redial: wakeup.NewSignal(), close: cancel}
 			m.outbound[node] = l
 			m.wg.Go(func() { m.runLink(ctx, node, l) })
 		}
@@ -231,7 +232,7 @@ func (m *member) accept(in *inbound) error {
 		m.n.sources.add(p.Addr, p.NodeID, ip)
 	}
 	m.updateLinks()
-	notify(m.outbound[p.NodeID].redial)
+	m.outbound[p.NodeID].redial.Wake()
 	if m.status.Lead == raft.None {
 		m.campaignSoon(0, stagger) // once the peer has dialed and been dialed
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 )
 
 const latency = 200 * time.Microsecond
@@ -55,7 +56,7 @@ func (p *process) die(delay time.Duration) {
 	for c := range p.conns {
 		c.closeLocked()
 		c.peer.inbox = append(c.peer.inbox, packet{arrives: p.net.arrivalLocked(p.host, c.peer.p.host).Add(delay)})
-		notify(c.peer.wake)
+		c.peer.wake.Wake()
 	}
 }
 
@@ -85,7 +86,7 @@ func (p *process) dial(ctx context.Context, addr string) (net.Conn, error) {
 		}
 		wait := max(time.Until(n.arrivalLocked(p.host, to.host)), time.Until(n.arrivalLocked(to.host, p.host)))
 		if !first && wait == latency {
-			near, far := &conn{p: p, wake: make(chan struct{}, 1)}, &conn{p: to, wake: make(chan struct{}, 1)}
+			near, far := &conn{p: p, wake: wakeup.NewSignal()}, &conn{p: to, wake: wakeup.NewSignal()}
 			near.peer, far.peer, p.conns[near], to.conns[far] = far, near, true, true
 			n.mu.Unlock()
 			to.accept(port, far)
@@ -105,7 +106,7 @@ type conn struct {
 	inbox    []packet
 	deadline time.Time
 	closed   bool
-	wake     chan struct{}
+	wake     wakeup.Signal
 }
 
 type packet struct {
@@ -164,7 +165,7 @@ func (c *conn) Write(b []byte) (int, error) {
 func (c *conn) sendLocked(data []byte) {
 	if !c.p.dead {
 		c.peer.inbox = append(c.peer.inbox, packet{c.p.net.arrivalLocked(c.p.host, c.peer.p.host), data})
-		notify(c.peer.wake)
+		c.peer.wake.Wake()
 	}
 }
 
@@ -180,7 +181,7 @@ func (c *conn) closeLocked() {
 		c.closed = true
 		delete(c.p.conns, c)
 		c.sendLocked(nil)
-		notify(c.wake)
+		c.wake.Wake()
 	}
 }
 
@@ -188,7 +189,7 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 	c.p.net.mu.Lock()
 	defer c.p.net.mu.Unlock()
 	c.deadline = t
-	notify(c.wake)
+	c.wake.Wake()
 	return nil
 }
 

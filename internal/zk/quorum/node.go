@@ -19,6 +19,7 @@ import (
 
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/znode"
 )
@@ -44,7 +45,7 @@ type Node struct {
 	work   context.Context // ends with Close or a fatal error, which is its cause
 	fail   context.CancelCauseFunc
 	failed chan error    // capacity 1
-	news   chan struct{} // a peer has started or joined; capacity 1
+	news   wakeup.Signal // a peer has started or joined
 	wg     sync.WaitGroup
 
 	diskFailedAt time.Time  // the first time; owned by run
@@ -79,7 +80,8 @@ func Open(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{o: o, log: o.Keeper.Logger, dir: directory{o.Keeper.FS, o.Dir}, failed: make(chan error, 1), news: make(chan struct{}, 1), closed: make(chan struct{})}
+	n := &Node{o: o, log: o.Keeper.Logger, dir: directory{o.Keeper.FS, o.Dir},
+		failed: make(chan error, 1), news: wakeup.NewSignal(), closed: make(chan struct{})}
 	n.mu.self = peer{NodeID: o.NodeID, Process: randomID(), Addr: o.Advertise, Observer: o.Learner, ClusterID: o.ClusterID}
 	n.mu.self.Protocol, n.mu.self.ConfiguredClusterID = newestProtocol, o.ConfiguredClusterID
 	n.mu.listed, n.mu.known, n.mu.route, n.mu.waiting = map[int32]string{}, map[peerState]bool{}, newRoute(NoLeader, false), "starting"
@@ -262,14 +264,6 @@ func isFatal(err error) bool {
 		func(kind error) bool { return errors.Is(err, kind) })
 }
 
-// notify signals a channel of capacity 1 without blocking.
-func notify(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
-}
-
 func (n *Node) self() peer {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -299,7 +293,7 @@ func (n *Node) met(p peer) {
 	}
 	if state := (peerState{p.Process, p.Quorum, len(p.Voters)}); !n.mu.known[state] {
 		n.mu.known[state] = true
-		notify(n.news)
+		n.news.Wake()
 	}
 }
 

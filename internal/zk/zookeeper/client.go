@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 )
 
@@ -56,7 +57,7 @@ type Client struct {
 		timeout   time.Duration // granted
 		lastZxid  int64
 
-		wake     chan struct{} // of the current connection's writer
+		wake     wakeup.Signal // of the current connection's writer
 		xid      int32
 		out      []byte    // encoded requests for the writer
 		pending  callQueue // calls without a reply, in the order of out

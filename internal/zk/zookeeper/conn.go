@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 )
 
@@ -124,7 +125,7 @@ func (c *Client) connection(host, addr string) (established bool, err error) {
 		}
 	}
 	_ = nc.SetDeadline(time.Time{})
-	wake, granted := make(chan struct{}, 1), time.Duration(response.Timeout)*time.Millisecond
+	wake, granted := wakeup.NewSignal(), time.Duration(response.Timeout)*time.Millisecond
 	silence := granted * 2 / 3
 	in.timeout = silence
 	c.attach(wake, &response)
@@ -192,7 +193,7 @@ func (c *Client) noConnection(addr string, err error) {
 
 // attach restores the identities and watches on a new connection and opens it for
 // calls, the first time only once the chroot exists.
-func (c *Client) attach(wake chan struct{}, response *jute.ConnectResponse) {
+func (c *Client) attach(wake wakeup.Signal, response *jute.ConnectResponse) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.lastErr = nil
@@ -295,10 +296,7 @@ func (c *Client) endSession(s state, event jute.KeeperState, err error) {
 }
 
 func (c *Client) wakeWriterLocked() {
-	select {
-	case c.mu.wake <- struct{}{}:
-	default:
-	}
+	c.mu.wake.Wake()
 }
 
 // write sends what is queued, and pings when nothing was sent for a while.

@@ -3,19 +3,20 @@ package zookeeper
 import (
 	"slices"
 
+	"barnabas/internal/sys/wakeup"
 	"barnabas/internal/zk/jute"
 )
 
 type subscription struct {
 	path string
-	wake chan struct{} // of capacity 1
+	wake wakeup.Signal
 }
 
 // Subscribe returns a channel that is signaled when a watch on path fires or
 // the session's state changes. Signals coalesce. It sets no watch, and the
 // events still appear in [Client.Events].
 func (c *Client) Subscribe(path string) (wake <-chan struct{}, cancel func()) {
-	q, s := c.events, &subscription{path, make(chan struct{}, 1)}
+	q, s := c.events, &subscription{path, wakeup.NewSignal()}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.mu.subscriptions = append(q.mu.subscriptions, s)
@@ -29,10 +30,7 @@ func (c *Client) Subscribe(path string) (wake <-chan struct{}, cancel func()) {
 func (q *eventQueue) signalLocked(e Event) {
 	for _, s := range q.mu.subscriptions {
 		if e.Type == jute.EventNone || e.Path == s.path {
-			select {
-			case s.wake <- struct{}{}:
-			default:
-			}
+			s.wake.Wake()
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"barnabas/barnabastest"
 	"barnabas/client"
-	"barnabas/internal/tool/console/delivery"
+	"barnabas/internal/config/delivery"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 

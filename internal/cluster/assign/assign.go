@@ -1,4 +1,6 @@
-package controller
+// Package assign chooses the brokers of new partitions, as Kafka does. It only computes, so brokers
+// and commands share it.
+package assign
 
 import (
 	"cmp"
@@ -8,6 +10,15 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
+// Error is the rejection of a Placement, with Kafka's code and message.
+type Error struct {
+	Code    wire.Code
+	Message string
+}
+
+func (e *Error) Error() string { return e.Message }
+func (e *Error) Unwrap() error { return e.Code }
+
 // BrokerRack is a broker as replica assignment sees it. An empty Rack is
 // none.
 type BrokerRack struct {
@@ -15,7 +26,7 @@ type BrokerRack struct {
 	Rack string
 }
 
-// Placement is what AssignReplicas needs besides the brokers.
+// Placement is what Replicas needs besides the brokers.
 type Placement struct {
 	Partitions        int
 	ReplicationFactor int
@@ -24,12 +35,12 @@ type Placement struct {
 	Shift             int // how far the second replica is from the first; random for a new topic
 }
 
-// AssignReplicas spreads replicas over brokers as Kafka's AdminUtils does: first
+// Replicas spreads replicas over brokers as Kafka's AdminUtils does: first
 // replicas round robin from Start, the others at a distance that grows with the
 // partition, in different racks as far as there are enough. If only some brokers
 // have a rack, which Kafka rejects, each of the others counts as a rack of its own.
 // The brokers may come in any order.
-func AssignReplicas(brokers []BrokerRack, p Placement) ([][]int32, error) {
+func Replicas(brokers []BrokerRack, p Placement) ([][]int32, error) {
 	switch {
 	case p.Partitions <= 0:
 		return nil, &Error{wire.InvalidPartitions, "Number of partitions must be larger than 0."}
@@ -98,7 +109,7 @@ func alternateRacks(brokers []BrokerRack) ([]BrokerRack, int) {
 	return ring, len(racks)
 }
 
-// StartForGrowth returns the Start and Shift with which AssignReplicas carries
+// StartForGrowth returns the Start and Shift with which Replicas carries
 // on a topic's pattern: from the broker of partition 0's first replica
 // (AdminZkClient.createNewPartitionsAssignment).
 func StartForGrowth(brokers []BrokerRack, firstReplica int32) int {

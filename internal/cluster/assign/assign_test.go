@@ -1,4 +1,4 @@
-package controller
+package assign
 
 import (
 	"errors"
@@ -13,7 +13,7 @@ import (
 // AdminUtils and outputs of its class.
 func TestReplicasAreSpreadAsKafkaSpreadsThem(t *testing.T) {
 	five := []BrokerRack{{0, ""}, {1, ""}, {2, ""}, {3, ""}, {4, ""}}
-	got, err := AssignReplicas(five, Placement{Partitions: 10, ReplicationFactor: 3})
+	got, err := Replicas(five, Placement{Partitions: 10, ReplicationFactor: 3})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +25,7 @@ func TestReplicasAreSpreadAsKafkaSpreadsThem(t *testing.T) {
 
 func TestReplicasOfAPartitionAreInDifferentRacks(t *testing.T) {
 	six := []BrokerRack{{0, "rack1"}, {1, "rack3"}, {2, "rack3"}, {3, "rack2"}, {4, "rack2"}, {5, "rack1"}}
-	got, err := AssignReplicas(six, Placement{Partitions: 7, ReplicationFactor: 3})
+	got, err := Replicas(six, Placement{Partitions: 7, ReplicationFactor: 3})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func TestMoreReplicasThanRacksUseEveryBrokerOnce(t *testing.T) {
 	brokers := []BrokerRack{{0, "a"}, {1, "a"}, {2, "b"}, {3, "b"}}
 	for start := range 4 {
 		for shift := range 4 {
-			got, err := AssignReplicas(brokers, Placement{Partitions: 9, ReplicationFactor: 4, Start: start, Shift: shift})
+			got, err := Replicas(brokers, Placement{Partitions: 9, ReplicationFactor: 4, Start: start, Shift: shift})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -59,7 +59,7 @@ func TestMoreReplicasThanRacksUseEveryBrokerOnce(t *testing.T) {
 func TestABrokerWithoutRackDoesNotDisableRackAwareness(t *testing.T) {
 	brokers := []BrokerRack{{0, "a"}, {1, "a"}, {2, "b"}, {3, ""}}
 	for start := range 4 {
-		got, err := AssignReplicas(brokers, Placement{Partitions: 24, ReplicationFactor: 2, Start: start, Shift: start})
+		got, err := Replicas(brokers, Placement{Partitions: 24, ReplicationFactor: 2, Start: start, Shift: start})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -79,7 +79,7 @@ func TestABrokerWithoutRackDoesNotDisableRackAwareness(t *testing.T) {
 func TestGrowthCarriesOnThePattern(t *testing.T) {
 	three := []BrokerRack{{10, ""}, {20, ""}, {30, ""}}
 	start := StartForGrowth(three, 20)
-	got, err := AssignReplicas(three, Placement{Partitions: 2, ReplicationFactor: 1, FirstPartition: 2, Start: start, Shift: start})
+	got, err := Replicas(three, Placement{Partitions: 2, ReplicationFactor: 1, FirstPartition: 2, Start: start, Shift: start})
 	if err != nil || fmt.Sprint(got) != "[[10] [20]]" {
 		t.Errorf("got %v, %v", got, err)
 	}
@@ -98,7 +98,7 @@ func TestImpossiblePlacementsAreRejected(t *testing.T) {
 		{Placement{Partitions: 1, ReplicationFactor: 0}, wire.InvalidReplicationFactor},
 		{Placement{Partitions: 1, ReplicationFactor: 2}, wire.InvalidReplicationFactor},
 	} {
-		if _, err := AssignReplicas(one, c.p); !errors.Is(err, c.want) {
+		if _, err := Replicas(one, c.p); !errors.Is(err, c.want) {
 			t.Errorf("%+v: %v, want %v", c.p, err, c.want)
 		}
 	}
