@@ -90,13 +90,7 @@ func (b *Broker) CheckListenerClasses(listener string) (err error) {
 // defaults. A key with the prefix of the mechanism takes precedence over one with
 // the prefix of the listener, and that over the plain key. Both names may be "".
 func (b *Broker) Scoped(listener, mechanism string) func(key string) (string, bool) {
-	prefixes := []string{""}
-	if listener != "" {
-		prefixes = []string{listenerPrefix + strings.ToLower(listener) + ".", ""}
-	}
-	if m := strings.ToLower(mechanism) + "."; mechanism != "" {
-		prefixes = append([]string{prefixes[0] + m, m}, prefixes...)
-	}
+	prefixes := scopePrefixes(listener, mechanism)
 	return func(key string) (string, bool) {
 		for _, prefix := range prefixes {
 			if text, ok := b.set[prefix+key]; ok {
@@ -105,6 +99,33 @@ func (b *Broker) Scoped(listener, mechanism string) func(key string) (string, bo
 		}
 		return "", false
 	}
+}
+
+// Miscased returns the properties, by key, that [Broker.Scoped] would read for a key if they were
+// written in lower case. Like Kafka, nothing applies them.
+func (b *Broker) Miscased(listener, mechanism, key string) map[string]string {
+	prefixes := scopePrefixes(listener, mechanism)
+	found := map[string]string{}
+	for written, text := range b.set {
+		lower := strings.ToLower(written)
+		prefix, named := strings.CutSuffix(lower, key)
+		if named && lower != written && slices.Contains(prefixes, prefix) {
+			found[written] = trim(text)
+		}
+	}
+	return found
+}
+
+// scopePrefixes returns the prefixes of a listener and a mechanism, in order of precedence.
+func scopePrefixes(listener, mechanism string) []string {
+	prefixes := []string{""}
+	if listener != "" {
+		prefixes = []string{listenerPrefix + strings.ToLower(listener) + ".", ""}
+	}
+	if m := strings.ToLower(mechanism) + "."; mechanism != "" {
+		prefixes = append([]string{prefixes[0] + m, m}, prefixes...)
+	}
+	return prefixes
 }
 
 // scopedDefinition is brokerDefinition, but also finds the keys with a mechanism

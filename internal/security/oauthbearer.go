@@ -25,7 +25,12 @@ const (
 	// decoded for an unauthenticated client.
 	maxOAuthMessage = 128 << 10
 	providerTimeout = 10 * time.Second
-	loginHandlerKey = "sasl.login.callback.handler.class"
+
+	loginHandlerKey  = "sasl.login.callback.handler.class"
+	serverHandlerKey = "sasl.server.callback.handler.class"
+	jwksURLKey       = "sasl.oauthbearer.jwks.endpoint.url"
+	issuerKey        = "sasl.oauthbearer.expected.issuer"
+	audienceKey      = "sasl.oauthbearer.expected.audience"
 )
 
 // oauthExchange is the server's side of OAUTHBEARER (RFC 7628).
@@ -140,7 +145,6 @@ func checkJWTValidator(c Client) error {
 }
 
 func (b *builder) oauthValidator(l login) (*oauth.Validator, error) {
-	const handlerKey, urlKey = "sasl.server.callback.handler.class", "sasl.oauthbearer.jwks.endpoint.url"
 	e, err := l.entry(oauthName)
 	if err != nil {
 		return nil, err
@@ -149,30 +153,28 @@ func (b *builder) oauthValidator(l login) (*oauth.Validator, error) {
 	if err := checkJWTValidator(c.Client); err != nil {
 		return nil, err
 	}
-	if handler := c.text(handlerKey); !strings.HasSuffix(handler, ".OAuthBearerValidatorCallbackHandler") {
-		restricted := cmp.Or(handler, c.text(urlKey), c.text("sasl.oauthbearer.expected.audience"), c.text("sasl.oauthbearer.expected.issuer")) != ""
-		if restricted && !strings.HasSuffix(handler, ".OAuthBearerUnsecuredValidatorCallbackHandler") {
-			_, key := b.all.MechanismProperty(b.listener.Name, oauthName, handlerKey)
-			return nil, fmt.Errorf("OAUTHBEARER would accept unsigned tokens and ignore sasl.oauthbearer.*; set %s=%s", key, config.OAuthValidatorClass)
+	if !validatesTokens(c.text(serverHandlerKey)) {
+		if err := b.checkUnsignedIsMeant(l); err != nil {
+			return nil, err
 		}
-		b.warn("OAUTHBEARER accepts unsigned tokens, so any client can claim any principal; set " + handlerKey + " and " + urlKey)
+		b.warn("OAUTHBEARER accepts unsigned tokens, so any client can claim any principal; set " + serverHandlerKey + " and " + jwksURLKey)
 		return oauth.NewUnsecuredValidator(e.Options)
 	}
-	endpoint, err := c.endpoint(e, urlKey, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms")
+	endpoint, err := c.endpoint(e, jwksURLKey, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms")
 	if err != nil {
 		return nil, err
 	}
 	v := &oauth.Validator{
-		Issuer: c.text("sasl.oauthbearer.expected.issuer"), SubjectClaim: cmp.Or(c.text("sasl.oauthbearer.sub.claim.name"), "sub"),
+		Issuer: c.text(issuerKey), SubjectClaim: cmp.Or(c.text("sasl.oauthbearer.sub.claim.name"), "sub"),
 		ClockSkew: c.duration("sasl.oauthbearer.clock.skew.seconds", time.Second, 30*time.Second),
 	}
-	for audience := range strings.SplitSeq(c.text("sasl.oauthbearer.expected.audience"), ",") {
+	for audience := range strings.SplitSeq(c.text(audienceKey), ",") {
 		if audience = strings.TrimSpace(audience); audience != "" {
 			v.Audience = append(v.Audience, audience)
 		}
 	}
 	if v.Keys, err = oauth.NewKeys(endpoint, c.duration("sasl.oauthbearer.jwks.endpoint.refresh.ms", time.Millisecond, time.Hour), b.m.o.Logger); err != nil {
-		return nil, fmt.Errorf("%s: %w", urlKey, err)
+		return nil, fmt.Errorf("%s: %w", jwksURLKey, err)
 	}
 	return v, c.err
 }
