@@ -7,7 +7,8 @@
 #   make test        unit tests, the simulation, recorded comparisons with Kafka, and a scenario for each feature; needs only Go
 #   make test-quick  a part of those, in less time
 #   make test-interop the race detector, and the tests with Kafka, ZooKeeper, other clients and earlier releases, which it installs
-#                    PKG=./internal/replica, RUN=TestName and COUNT=10 select and repeat the tests of test and test-interop
+#   make test-release the tests with real programs in every variant, and all else that CI leaves out; test/README.md lists its parts
+#                    PKG=./internal/replica, RUN=TestName and COUNT=10 select and repeat the tests of test, test-interop and test-release
 #   make image-testcontainers the image for Testcontainers, in dist/; needs apt-get
 #   make test-containers the Compose files and Testcontainers on Docker and the chart on Kubernetes; see test/packaging/containers/README.md
 #   make check       format, vet, staticcheck, lint, and types on every platform; needs npm for the web UI
@@ -17,14 +18,17 @@
 #   make bench-secure compare the cluster of "barnabas init" with Kafka, and rewrite its section of that page
 #   make bench-sustained run Kafka's own benchmarks on that cluster, and rewrite their section and the README's table
 #   make bench-busy  moves, compaction, a backup, tiering and a link beside a steady producer; see bench/README.md
-#   make soak        long random runs, every combination, cross-compilation, and the recordings checked against Kafka
+#   make soak        long random runs, fuzzing, mutations, emulation, and repeats with the race detector
 #                    it takes many hours; test/README.md lists its parts
 #   make fuzz        each fuzz target for a minute; FUZZ=10s changes that
-.PHONY: build run run-cluster install uninstall dist image-testcontainers check lint cross test test-interop test-containers test-quick cover vuln
+.PHONY: build run run-cluster install uninstall dist image-testcontainers check check-format lint cross test test-interop test-containers test-quick cover vuln
 SHELL := /bin/bash -o pipefail
-# With equal flags, all targets and all checkouts share the build cache.
+# With equal flags, all targets and all checkouts share the build cache. Every link drops the
+# debug information, so the compiler need not write it.
 export CGO_ENABLED := 0
-export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -trimpath
+export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -trimpath -gcflags=all=-dwarf=false
+# A larger heap saves the compiler, the linker and the analyzers CPU time. Brokers and tests must not inherit it.
+TOOLCHAIN_GC := GOGC=400
 
 VERSION ?= $(shell sed -n 's/^var version, commit = "\([^"]*\)".*/\1/p' cmd/barnabas/main.go)
 COMMIT ?= $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
@@ -34,7 +38,7 @@ PREFIX ?= /usr/local
 DIST ?= dist
 
 build:
-	go build -ldflags '-w -X main.version=$(VERSION) -X main.commit=$(COMMIT)' -o bin/barnabas ./cmd/barnabas
+	$(TOOLCHAIN_GC) go build -ldflags '-w -X main.version=$(VERSION) -X main.commit=$(COMMIT)' -o bin/barnabas ./cmd/barnabas
 
 UI = --override ui.listen=127.0.0.1:0 --override ui.allow.writes=true
 REGISTRY_PORT ?= 8081
@@ -71,19 +75,22 @@ dist:
 image-testcontainers: build
 	packaging/testcontainers/build bin/barnabas '$(VERSION)' '$(DIST)/barnabas-testcontainers-$(VERSION).image.tar'
 
-# A larger heap saves the compiler and the analyzers CPU time.
-check cross: export GOGC := 300
-check: lint
-	@unformatted=$$(gofmt -l barnabastest bench client cmd internal packaging test); [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
+TAGS_ALL := interop,release,record,soak,bench,containers
+check lint cross dist: export $(TOOLCHAIN_GC)
+check: check-format lint
 	go test -count=1 -vet=off -timeout 1h ./test/packaging/platforms
-	go vet -tags interop,record,soak,bench,containers ./...
-	go tool staticcheck -tags interop,record,soak,bench,containers ./...
+	go vet -tags $(TAGS_ALL) ./...
+	go tool staticcheck -tags $(TAGS_ALL) ./...
 	staticcheck=$$(go tool -n staticcheck) && cd packaging/build && go vet . && "$$staticcheck" .
 	staticcheck=$$(go tool -n staticcheck) && cd bench/headline && export GOOS=linux && go vet . && "$$staticcheck" .
 	bash -n bench/setup
 	for script in test/packaging/containers/{setup*,cluster,boot,bin/*} packaging/testcontainers/*; do bash -n $$script || exit 1; done
 	bash -n packaging/run-cluster
 	bash -n test/packaging/emulate-arm64
+
+check-format:
+	@unformatted=$$(gofmt -l barnabastest bench client cmd docs internal packaging test) || exit 1; \
+		[ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 
 lint:
 	go test -count=1 ./internal/lint
@@ -109,10 +116,11 @@ RUN :=
 COUNT := 1
 JOBS :=
 # The tests get a copy of the binary, so that a build during the run does not change it.
+RUN_TIER = binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && BARNABAS_BINARY="$$binary/barnabas" \
+	go run ./test/support/run -run '$(value RUN)' -count $(COUNT) $(JOBS:%=-p %)
 test test-interop: build
 	$(if $(filter test-interop,$@),./test/setup)
-	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && BARNABAS_BINARY="$$binary/barnabas" \
-		go run ./test/support/run -run '$(value RUN)' -count $(COUNT) $(JOBS:%=-p %) $@ $(PKG)
+	@$(RUN_TIER) $@ $(PKG)
 
 cover:
 	mkdir -p bin
@@ -133,4 +141,4 @@ test-containers: build
 	test/packaging/containers/cluster run '$(or $(IMAGE),bin/dist/barnabas-$(VERSION)-linux-$(ARCH).image.tar)' \
 		bin/containers.test -test.v -test.timeout 2h -test.run '$(value RUN)' -test.count $(COUNT)
 
-include bench/bench.mk test/soak.mk
+include bench/bench.mk test/release.mk test/soak.mk

@@ -65,12 +65,12 @@ soak-faults-all: FIRST = 3$$(date +%j)000000
 soak-faults-all:
 	$(call simulate,TestSimulation,30m)
 
-SOAK_RACED := BARNABAS_SOAK=1 $(RACE) -tags interop,soak -p 1 -timeout 10h
+SOAK_RACED := BARNABAS_SOAK=1 $(RACE) -tags interop,release,soak -p 1 -timeout 10h
 soak-unit:
-	./test/setup
+	BARNABAS_SOAK=1 ./test/setup
 	$(SOAK_RACED) ./internal/... ./cmd/... | $(TALLY)
 $(SOAK_PROCESSES): soak-test-%:
-	./test/setup
+	BARNABAS_SOAK=1 ./test/setup
 	$(SOAK_RACED) ./test/$*/... | $(TALLY)
 
 FUZZ ?= 1m

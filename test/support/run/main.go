@@ -1,6 +1,6 @@
 // Command run runs a tier of the tests for the Makefile, from the root of the repository:
 //
-//	run [-run REGEXP] [-count N] [-p N] [-n] test|test-interop [PACKAGE...]
+//	run [-run REGEXP] [-count N] [-p N] [-n] test|test-interop|test-release [PACKAGE...]
 //	go test -json ... | run count
 //
 // Packages replace the tier's list. It shows
@@ -44,7 +44,7 @@ func main() {
 	var lanes []lane
 	switch mode := flag.Arg(0); mode {
 	case "count":
-	case string(goOnly), string(interop):
+	case string(goOnly), string(interop), string(release):
 		o.tier = tier(mode)
 		o.wholeTier = flag.NArg() == 1 && o.run == ""
 		o.isolate = mountNamespace()
@@ -56,7 +56,7 @@ func main() {
 			log.Fatal(err)
 		}
 	default:
-		log.Fatalf("unknown mode %q: use test, test-interop or count", mode)
+		log.Fatalf("unknown mode %q: use test, test-interop, test-release or count", mode)
 	}
 	if *dryRun {
 		printPlan(lanes)

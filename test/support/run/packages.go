@@ -25,9 +25,13 @@ type testPackage struct {
 	raceOff, raceBoth []string
 	// long are the tests that need only Go, but are marked "//tier:interop".
 	long []string
-	// concurrent is false if neither its tests nor anything of ours that they import can
-	// start a goroutine. The race detector could then only slow them.
+	// forRelease are the tests that are marked "//tier:release".
+	forRelease []string
+	// concurrent is true if the package or its tests start a goroutine.
 	concurrent bool
+	// importsConcurrent is true if something that they import can start one. The state of such
+	// a goroutine belongs to another package, whose own tests CI runs with the race detector.
+	importsConcurrent bool
 }
 
 // listed is what go list prints of a package.
@@ -47,14 +51,21 @@ var tierDirective = regexp.MustCompile(`(?m)^//tier:(\S*)(.*)\n(?://race:.*\n)?(
 // readDirectives finds the lines with which the tests of a file depart from their package's rule.
 // "//race:off REASON" runs the next test only without the race detector, and "//race:both REASON"
 // runs it with and without. "//tier:interop REASON", above those, moves its run without the detector
-// to the second tier. Unlike a build tag, that does not make the package's tests compile again.
+// to the second tier, and "//tier:release REASON" moves it out of CI. Unlike a build tag, these do
+// not make the package's tests compile again.
 func (p *testPackage) readDirectives(source string) error {
 	for _, m := range tierDirective.FindAllStringSubmatch(source, -1) {
 		name, reason, test := m[1], m[2], m[3]
-		if name != "interop" || reason == "" || test == "" {
-			return fmt.Errorf("//tier:%s%s: write //tier:interop and a reason, above a test function", name, reason)
+		switch {
+		case test == "" || reason == "":
+			return fmt.Errorf("//tier:%s needs a reason, and a test function below it", name)
+		case name == "interop":
+			p.long = append(p.long, test)
+		case name == "release":
+			p.forRelease = append(p.forRelease, test)
+		default:
+			return fmt.Errorf("unknown directive //tier:%s; use interop or release", name)
 		}
-		p.long = append(p.long, test)
 	}
 
 	for _, m := range raceDirective.FindAllStringSubmatch(source, -1) {
@@ -73,15 +84,17 @@ func (p *testPackage) readDirectives(source string) error {
 	return nil
 }
 
-// goroutineStarts are found in formatted source that starts a goroutine, or that imports
-// a library whose goroutines call our code.
+// goroutineStarts are found in formatted source that starts a goroutine, or that serves HTTP, where
+// each request has one.
 var goroutineStarts = []string{
-	"\tgo ", "{ go ", "; go ", ".Go(", "AfterFunc(", "Parallel(", "AddCleanup(", "SetFinalizer(",
-	`"net/http`, `/kgo"`, `"go.etcd.io/`,
+	"\tgo ", "{ go ", "; go ", ".Go(", "AfterFunc(", "AddCleanup(", "SetFinalizer(", "http.ResponseWriter",
 }
 
-func startsGoroutine(source string) bool {
-	return slices.ContainsFunc(goroutineStarts, func(text string) bool { return strings.Contains(source, text) })
+// concurrentLibraries are found in source that uses a library whose goroutines can call our code.
+var concurrentLibraries = []string{"Parallel(", `"net/http`, `/kgo"`, `"go.etcd.io/`}
+
+func containsAny(source string, texts []string) bool {
+	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(source, text) })
 }
 
 // selectPackages returns the packages that have tests in a tier: those that match the patterns, or else all.
@@ -142,12 +155,18 @@ type sources struct {
 
 func (s *sources) inspect(path string, l listed) testPackage {
 	imports := slices.Concat([]string{l.ImportPath}, l.TestImports, l.XTestImports)
-	p := testPackage{path: path, concurrent: slices.ContainsFunc(imports, s.startsGoroutines)}
+	p := testPackage{
+		path:              path,
+		concurrent:        containsAny(s.read(l.Dir, l.GoFiles), goroutineStarts),
+		importsConcurrent: slices.ContainsFunc(imports, s.startsGoroutines),
+	}
+
 	for _, file := range slices.Concat(l.TestGoFiles, l.XTestGoFiles) {
 		text := s.read(l.Dir, []string{file})
 		tagged := strings.HasPrefix(text, "//go:build interop")
 		p.tagged = p.tagged || tagged
-		p.concurrent = p.concurrent || startsGoroutine(text)
+		p.concurrent = p.concurrent || containsAny(text, goroutineStarts)
+		p.importsConcurrent = p.importsConcurrent || containsAny(text, concurrentLibraries)
 		if err := p.readDirectives(text); err != nil {
 			s.err = fmt.Errorf("%s/%s: %w", path, file, err)
 		}
@@ -165,7 +184,9 @@ func (s *sources) startsGoroutines(importPath string) bool {
 	result, known := s.concurrent[importPath]
 	if l, ours := s.packages[importPath]; ours && !known {
 		s.concurrent[importPath] = false // ends an import cycle, which go test reports
-		result = startsGoroutine(s.read(l.Dir, l.GoFiles)) || slices.ContainsFunc(l.Imports, s.startsGoroutines)
+		source := s.read(l.Dir, l.GoFiles)
+		result = containsAny(source, goroutineStarts) || containsAny(source, concurrentLibraries) ||
+			slices.ContainsFunc(l.Imports, s.startsGoroutines)
 		s.concurrent[importPath] = result
 	}
 	return result

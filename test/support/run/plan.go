@@ -17,6 +17,8 @@ const (
 	goOnly tier = "test"
 	// interop has the packages with files under that build tag, and the race detector.
 	interop tier = "test-interop"
+	// release has the tests with real programs in every variant, and whatever else CI leaves out.
+	release tier = "test-release"
 )
 
 // inNoTier are run by "make bench" and "make check".
@@ -78,6 +80,11 @@ func plan(packages []testPackage, o options) ([]lane, error) {
 	rank := func(p testPackage) int { return slices.Index(append(slices.Clone(longest), p.path), p.path) }
 	slices.SortStableFunc(packages, func(a, b testPackage) int { return cmp.Compare(rank(a), rank(b)) })
 
+	b := builder{o, wanted}
+	if o.tier == release {
+		return []lane{b.releaseLane(packages)}, nil
+	}
+
 	var simulation, others []testPackage
 	for _, p := range packages {
 		if p.path == "test/simulation" {
@@ -86,7 +93,6 @@ func plan(packages []testPackage, o options) ([]lane, error) {
 			others = append(others, p)
 		}
 	}
-	b := builder{o, wanted}
 	if o.tier == goOnly {
 		return []lane{b.allBut(b.plainTest(), b.leftToInterop, o.jobs, others), b.seeds(1, goOnlySeeds, simulation)}, nil
 	}
@@ -119,7 +125,7 @@ func (b builder) interopLanes(packages, simulation []testPackage) []lane {
 	for _, p := range packages {
 		drivesBinary := strings.HasPrefix(p.path, "test/") && !slices.Contains(inProcess, p.path)
 		switch {
-		case p.concurrent && !drivesBinary:
+		case p.concurrent && !drivesBinary, slices.Contains(inProcess, p.path):
 			raced = append(raced, p)
 		case !p.tagged && len(p.long) == 0: // the other tier has run all of it
 		case drivesBinary:
@@ -148,12 +154,48 @@ func (b builder) interopLanes(packages, simulation []testPackage) []lane {
 	return lanes
 }
 
+// releaseLane runs all tests with real programs, because only a test knows whether it has further
+// variants. Of the other packages it runs what CI does not: the marked tests, and the race detector
+// where only imported code starts goroutines.
+func (b builder) releaseLane(packages []testPackage) lane {
+	var real, others, raced []testPackage
+	for _, p := range packages {
+		if strings.HasPrefix(p.path, "test/") && p.path != "test/simulation" {
+			real = append(real, p)
+			continue
+		}
+
+		others = append(others, p)
+		if p.importsConcurrent && !p.concurrent {
+			raced = append(raced, p)
+		}
+	}
+
+	const everyVariant = "BARNABAS_EVERY_VARIANT=1"
+	notRaced := func(p testPackage) []string { return slices.Concat(p.raceOff, p.forRelease) }
+	return slices.Concat(
+		b.all(b.plainTest(everyVariant), b.jobs, real),
+		b.some(b.plainTest(everyVariant), forRelease, others),
+		b.allBut(b.raceTest(), notRaced, b.jobs, raced),
+	)
+}
+
 // A selector returns some tests of a package.
 type selector func(testPackage) []string
 
 func raceOff(p testPackage) []string { return p.raceOff }
 
 func raceBoth(p testPackage) []string { return p.raceBoth }
+
+func forRelease(p testPackage) []string { return p.forRelease }
+
+// leftToRelease are the tests that the tiers of CI run only if packages or tests were named.
+func (b builder) leftToRelease(p testPackage) []string {
+	if !b.wholeTier || b.tier == release {
+		return nil
+	}
+	return p.forRelease
+}
 
 // needPlainRun are the tests that need a run without the race detector, and get none in the first tier.
 func needPlainRun(p testPackage) []string {
@@ -207,8 +249,11 @@ func (b builder) plainTest(env ...string) []string {
 
 // tags returns the go command's flag that selects the tier's files.
 func (t tier) tags() string {
-	if t == interop {
+	switch t {
+	case interop:
 		return "-tags=interop"
+	case release:
+		return "-tags=interop,release"
 	}
 	return "-tags="
 }
@@ -246,7 +291,7 @@ func (b builder) allBut(goTest []string, skipped selector, jobs int, packages []
 	var names []string
 	needed := map[string]bool{}
 	for _, p := range packages {
-		own := skipped(p)
+		own := slices.Concat(skipped(p), b.leftToRelease(p))
 		names = append(names, own...)
 		for _, test := range p.tests {
 			if !slices.Contains(own, test) {
@@ -270,7 +315,7 @@ func (b builder) some(goTest []string, selected selector, packages []testPackage
 	for _, p := range packages {
 		before := len(names)
 		for _, name := range selected(p) {
-			if b.wanted.MatchString(name) {
+			if b.wanted.MatchString(name) && !slices.Contains(b.leftToRelease(p), name) {
 				names = append(names, name)
 			}
 		}

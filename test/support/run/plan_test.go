@@ -4,6 +4,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -43,30 +44,116 @@ func planBothTiers(t *testing.T, run string, packages func(tier) []testPackage) 
 	return lanes
 }
 
-func TestEveryTestOfTheModuleRunsInATier(t *testing.T) {
+// planOfTheModule returns the lanes of CI and its packages. It changes to the root of the repository.
+func planOfTheModule(t *testing.T) (lanes []lane, packages []testPackage) {
 	t.Chdir("../../..")
-	selected := map[tier][]testPackage{}
-	lanes := planBothTiers(t, "", func(tier tier) []testPackage {
-		packages, err := selectPackages(tier, nil)
-		if err != nil {
+	lanes = planBothTiers(t, "", func(tier tier) []testPackage {
+		var err error
+		if packages, err = selectPackages(tier, nil); err != nil {
 			t.Fatal(err)
 		}
-		selected[tier] = packages
 		return packages
 	})
-	if len(selected[interop]) < 100 {
-		t.Fatalf("%d packages", len(selected[interop]))
+
+	if len(packages) < 100 {
+		t.Fatalf("%d packages, want at least 100", len(packages))
 	}
-	for _, p := range selected[interop] {
+	return lanes, packages
+}
+
+func TestEveryTestOfTheModuleRunsInATier(t *testing.T) {
+	lanes, _ := planOfTheModule(t)
+
+	// The parts name their packages, so a new directory could be in none.
+	makefile, err := os.ReadFile("test/release.mk")
+	if err != nil {
+		t.Fatal(err)
+	}
+	inParts, err := selectPackages(release, regexp.MustCompile(`\./[\w/]+/\.\.\.`).FindAllString(string(makefile), -1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	parts, err := plan(inParts, options{tier: release, count: 1, jobs: 4})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	all, err := selectPackages(release, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range all {
 		for _, test := range p.tests {
-			if raced, plain := runs(lanes, p.path, test); raced+plain == 0 || raced > 1 {
-				t.Errorf("%s %s runs %d times with the race detector and %d without", p.path, test, raced, plain)
+			if raced, plain := runs(slices.Concat(lanes, parts), p.path, test); raced+plain == 0 || raced > 1 {
+				t.Errorf("%s %s runs %d times with the race detector and %d without, want a run, and at most one with it",
+					p.path, test, raced, plain)
 			}
 		}
 	}
+
 	for _, path := range slices.Concat(inNoTier, inProcess, longest) {
 		if _, err := os.Stat(path); err != nil {
 			t.Errorf("plan.go names a package that is gone: %v", err)
+		}
+	}
+}
+
+func TestCIKeepsTheTestsThatItsPageNames(t *testing.T) {
+	lanes, packages := planOfTheModule(t)
+	page, err := os.ReadFile("test/README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "### What CI always runs")
+	section, _, _ = strings.Cut(section, "\n#")
+
+	names := regexp.MustCompile(`Test[A-Z]\w+`).FindAllString(section, -1)
+	if len(names) == 0 {
+		t.Fatal("test/README.md names no test under \"What CI always runs\"")
+	}
+	for _, name := range names {
+		runsInCI := slices.ContainsFunc(packages, func(p testPackage) bool {
+			raced, plain := runs(lanes, p.path, name)
+			return slices.Contains(p.tests, name) && raced+plain > 0
+		})
+		if !runsInCI {
+			t.Errorf("CI does not run %s; keep it there, or name another test of its kind in test/README.md", name)
+		}
+	}
+}
+
+func TestWhatLeavesCIRunsBeforeARelease(t *testing.T) {
+	for _, c := range []struct {
+		name                         string
+		p                            testPackage
+		directives                   string
+		racedInCI, plainInCI         int
+		racedReleased, plainReleased int
+	}{
+		{"a marked test with real programs", testPackage{path: "test/new", tagged: true}, "//tier:release slow\n", 0, 0, 0, 1},
+		{"one that is also raced", testPackage{path: "test/new", tagged: true}, "//tier:release slow\n//race:both counts\n", 0, 0, 0, 1},
+		{"a marked unit test", testPackage{path: "internal/new", concurrent: true}, "//tier:release slow\n", 0, 0, 0, 1},
+		{"a marked scenario", testPackage{path: "test/simulation", concurrent: true}, "//tier:release slow\n", 0, 0, 0, 1},
+		{"a package that only imports goroutines", testPackage{path: "internal/new", importsConcurrent: true}, "", 0, 1, 1, 0},
+		{"a package that starts them", testPackage{path: "internal/new", concurrent: true, importsConcurrent: true}, "", 1, 1, 0, 0},
+	} {
+		p := c.p
+		p.tests = []string{"TestA", "TestOther"}
+		if err := p.readDirectives(c.directives + "func TestA("); err != nil {
+			t.Fatal(err)
+		}
+
+		ci := planBothTiers(t, "", func(tier) []testPackage { return []testPackage{p} })
+		if raced, plain := runs(ci, p.path, "TestA"); raced != c.racedInCI || plain != c.plainInCI {
+			t.Errorf("%s: CI has %d raced and %d plain runs, want %d and %d", c.name, raced, plain, c.racedInCI, c.plainInCI)
+		}
+
+		lanes, err := plan([]testPackage{p}, options{tier: release})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if raced, plain := runs(lanes, p.path, "TestA"); raced != c.racedReleased || plain != c.plainReleased {
+			t.Errorf("%s: test-release has %d raced and %d plain runs, want %d and %d", c.name, raced, plain, c.racedReleased, c.plainReleased)
 		}
 	}
 }

@@ -257,7 +257,7 @@ func (t *tally) repeat(name string) string {
 	pkg, test, _ := strings.Cut(topLevel(name), " ")
 	command, selecting := "make "+string(t.tier)+" PKG=./", " RUN="
 	if os.Getenv("BARNABAS_SOAK") != "" { // which runs every test with the race detector
-		command, selecting = "BARNABAS_SOAK=1 go test -race -tags interop,soak -count=1 -timeout 10h ./", " -run "
+		command, selecting = "BARNABAS_SOAK=1 go test -race -tags interop,release,soak -count=1 -timeout 10h ./", " -run "
 	}
 	command = t.seeds[topLevel(name)] + command + strings.TrimPrefix(pkg, module)
 	if test != "" {

@@ -51,7 +51,7 @@ func TestLongOutputKeepsBothEnds(t *testing.T) {
 func TestASoakFailureIsRepeatedWithTheRaceDetector(t *testing.T) {
 	t.Setenv("BARNABAS_SOAK", "1")
 	got := newTally(io.Discard, true).repeat("barnabas/test/a TestA/sub")
-	if !strings.Contains(got, " -race -tags interop,soak ") || !strings.HasSuffix(got, " ./test/a -run TestA") {
+	if !strings.Contains(got, " -race -tags interop,release,soak ") || !strings.HasSuffix(got, " ./test/a -run TestA") {
 		t.Errorf("got %q", got)
 	}
 }
