@@ -82,7 +82,10 @@ func TestEveryProtocolExtensionIsDocumented(t *testing.T) {
 
 func TestTheChangelogBeginsWithThisRelease(t *testing.T) {
 	files := textFiles(t)
-	release := regexp.MustCompile(`(?m)^## (.*)$`).FindStringSubmatch(files["CHANGELOG.md"])[1]
+
+	// Between releases, the version stays that of the last one.
+	released := strings.Replace(files["CHANGELOG.md"], "\n## Unreleased\n", "\n", 1)
+	release := regexp.MustCompile(`(?m)^## (.*)$`).FindStringSubmatch(released)[1]
 	if !strings.Contains(files["cmd/barnabas/main.go"], `var version, commit = "`+release+`"`) {
 		t.Errorf("the version in cmd/barnabas/main.go is not %s", release)
 	}
