@@ -59,6 +59,16 @@ func waitFor(t *testing.T, what string, ok func() bool) {
 	}
 }
 
+func usageOf(t *testing.T, b *Broker, resource string) admission.Usage {
+	t.Helper()
+	all := b.Admission().Usage()
+	i := slices.IndexFunc(all, func(u admission.Usage) bool { return u.Resource == resource })
+	if i < 0 {
+		t.Fatalf("%s has no limit: %+v", resource, all)
+	}
+	return all[i]
+}
+
 func TestConnectionsOfAnAddressHaveItsOwnLimit(t *testing.T) {
 	for _, host := range []string{"127.0.0.1", "localhost"} {
 		t.Run(host, func(t *testing.T) {
@@ -85,7 +95,13 @@ func TestAListenersLimitChangesWhileItRuns(t *testing.T) {
 			b, dial := limited(t, map[string]string{name: "1"})
 			dial()
 			waitFor(t, "one is let in", func() bool { return b.server.Connections() == 1 })
-			dial() // waits for a place
+
+			dial()
+			waitFor(t, "the second waits for a place", func() bool { return usageOf(t, b, "connections").Waiting == 1 })
+			if open := b.server.Connections(); open != 1 {
+				t.Fatalf("connections at the limit = %d, want 1", open)
+			}
+
 			if err := b.config.Update(nil, map[string]string{name: raised}); err != nil {
 				t.Fatal(err)
 			}
@@ -96,25 +112,17 @@ func TestAListenersLimitChangesWhileItRuns(t *testing.T) {
 
 func TestEmbeddedZooKeeperIsUnderTheAdmissionBudget(t *testing.T) {
 	b, _ := limited(t, map[string]string{"keeper.listen": "127.0.0.1:0"})
-	usage := func(resource string) admission.Usage {
-		all := b.Admission().Usage()
-		i := slices.IndexFunc(all, func(u admission.Usage) bool { return u.Resource == resource })
-		if i < 0 {
-			t.Fatalf("%s has no limit: %+v", resource, all)
-		}
-		return all[i]
-	}
-	if u := usage("zookeeper_connections"); u.Limit != int64(b.descriptors.Keeper) {
+	if u := usageOf(t, b, "zookeeper_connections"); u.Limit != int64(b.descriptors.Keeper) {
 		t.Errorf("%+v, with %d descriptors", u, b.descriptors.Keeper)
 	}
-	if u := usage("zookeeper_memory"); u.Limit != int64(keeperMemory()) {
+	if u := usageOf(t, b, "zookeeper_memory"); u.Limit != int64(keeperMemory()) {
 		t.Errorf("%+v", u)
 	}
-	before := usage("zookeeper_connections").Used
+	before := usageOf(t, b, "zookeeper_connections").Used
 	nc, err := net.Dial("tcp", b.Info().Keeper)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer nc.Close()
-	waitFor(t, "a client is counted", func() bool { return usage("zookeeper_connections").Used > before })
+	waitFor(t, "a client is counted", func() bool { return usageOf(t, b, "zookeeper_connections").Used > before })
 }
