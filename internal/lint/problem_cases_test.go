@@ -31,7 +31,7 @@ var causedElsewhere = map[string]struct{ file, test string }{
 	"mirror-cuts-failing":  {"internal/mirror/background_test.go", "TestOnlyLastingFailuresOfTheControllerAreProblems"},
 }
 
-// codesWithACase reads the source text, so that it also finds the cases that only make soak builds.
+// codesWithACase reads the source text, so that it also finds the cases that only make test-release builds.
 func codesWithACase(t *testing.T) map[string]bool {
 	files, err := filepath.Glob("../../test/operations/problems/*_test.go")
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/test/support/load"
 	"barnabas/test/support/raw"
 	"barnabas/test/support/real"
 
@@ -71,7 +71,7 @@ func situations() (all []situation) {
 			add("cluster"+op.String(), describes, on(op, acl.Cluster))
 		}
 		// These are the slowest situations, so only denials with special rules run by default.
-		if slices.Contains([]acl.Operation{acl.All, acl.Write, acl.Describe, acl.DescribeConfigs}, op) || os.Getenv("BARNABAS_SOAK") != "" {
+		if slices.Contains([]acl.Operation{acl.All, acl.Write, acl.Describe, acl.DescribeConfigs}, op) || load.EveryVariant() {
 			add("deny"+op.String(), op == acl.All, on(acl.All, every...), deny(on(op, every...)))
 		}
 	}

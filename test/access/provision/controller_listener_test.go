@@ -64,7 +64,7 @@ func TestARunningQuorumMovesToASecureListener(t *testing.T) {
 		old.addresses = append(old.addresses, n.Controller)
 	}
 	changes := []controllerListener{newControllerListener(t, "SECURE", "first")}
-	if load.Soak() {
+	if load.EveryVariant() {
 		changes = append(changes, newControllerListener(t, "RENEWED", "second"))
 	}
 	for _, next := range changes {

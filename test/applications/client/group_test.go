@@ -314,6 +314,7 @@ func compareNodes(t *testing.T, zk *zookeeper.Client, group, topic, our, their s
 	}
 }
 
+//tier:release starts several JVMs
 func TestTopicFiltersOfAMixedGroupTakeInNewTopics(t *testing.T) {
 	clusters(t, func(t *testing.T, c *fixture.Cluster) {
 		createTopic(t, c.Bootstrap, "white1", 4, nil)

@@ -70,6 +70,8 @@ func (c *crowding) completed() (n int) {
 // TestMembersAndGroupsWithoutEndTakeBoundedMemory has members tell half a
 // megabyte each and clients make groups up: the broker takes so many of them,
 // and serves the others.
+//
+//tier:release sends requests until a bound is reached
 func TestMembersAndGroupsWithoutEndTakeBoundedMemory(t *testing.T) {
 	t.Parallel()
 	const size = 512 << 10

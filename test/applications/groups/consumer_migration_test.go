@@ -18,6 +18,8 @@ import (
 // TestGroupsMoveBetweenTheProtocols has classic members and one of the consumer
 // protocol share a group, in either order, until only the others are left. What
 // was stored for it Kafka's own tools can read.
+//
+//tier:release starts several JVMs
 func TestGroupsMoveBetweenTheProtocols(t *testing.T) {
 	t.Parallel()
 	const partitions = 6
@@ -118,6 +120,8 @@ func dumped(t *testing.T, dir string, kinds ...string) {
 
 // TestConsumerProtocolWaitsForEveryBrokerToBeBarnabas: its records would harm
 // Apache Kafka's coordinators.
+//
+//tier:release starts a Kafka broker
 func TestConsumerProtocolWaitsForEveryBrokerToBeBarnabas(t *testing.T) {
 	t.Parallel()
 	join := func(addr string) int16 {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"barnabas/test/support/load"
 	"barnabas/test/support/raw"
 	"barnabas/test/support/real"
 )
@@ -87,7 +88,7 @@ func TestMembersShareARecordStream(t *testing.T) {
 		"java-2.8.2-RoundRobin": assigns("2.8.2", "RoundRobin"), "java-2.8.2-Sticky": assigns("2.8.2", "Sticky"),
 		"java-3.9.1-CooperativeSticky": assigns("3.9.1", "CooperativeSticky"), "java-4.1.0-Range": assigns("4.1.0", "Range"),
 	}
-	if os.Getenv("BARNABAS_SOAK") != "" {
+	if load.EveryVariant() {
 		for _, version := range []string{"2.8.2", "3.9.1", "4.1.0"} {
 			for _, assignor := range []string{"Range", "RoundRobin", "Sticky", "CooperativeSticky"} {
 				kinds["java-"+version+"-"+assignor] = assigns(version, assignor)
@@ -145,6 +146,8 @@ func shareStream(t *testing.T, addr, name string, start startMember) {
 
 // TestAStalledMemberIsLeftOut stops one of two kcats, without its connection
 // being closed: the other one gets all until it goes on.
+//
+//tier:release waits for timeouts of Java members
 func TestAStalledMemberIsLeftOut(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, "group.initial.rebalance.delay.ms=100")

@@ -13,6 +13,8 @@ import (
 // TestMembersSubscribeByRegularExpressions has the coordinator find out which
 // topics Java's SubscriptionPattern matches, also those that come later, in a
 // group with a member that names its topic; what it stores Kafka's tool can read.
+//
+//tier:release starts several JVMs
 func TestMembersSubscribeByRegularExpressions(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, append([]string{"offsets.topic.num.partitions=1"}, consumerProtocol...)...)

@@ -87,6 +87,8 @@ func (c *crowd) change() {
 // kinds on 1 to 100 partitions whose members join, leave, die and stall at
 // random: every record is read, and each time that a group has settled, each
 // partition has one owner.
+//
+//tier:release runs many members
 func TestGroupsOfManyMembersAndPartitions(t *testing.T) {
 	t.Parallel()
 	seed := testseed.New(t)

@@ -87,6 +87,8 @@ func statics(t *testing.T, addr, group string) map[string]instance {
 // TestAStaticMemberOfTheConsumerProtocolComesBackToItsPartitions is
 // TestAStaticMemberComesBackToItsPartitions with the protocol of KIP-848: there a
 // second process with the instance id of a member is rejected.
+//
+//tier:release starts several JVMs
 func TestAStaticMemberOfTheConsumerProtocolComesBackToItsPartitions(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, append(slices.Clone(consumerProtocol), "group.consumer.max.session.timeout.ms=1800000", "group.consumer.session.timeout.ms=1800000")...)
@@ -128,6 +130,8 @@ func TestAStaticMemberOfTheConsumerProtocolComesBackToItsPartitions(t *testing.T
 
 // TestAStaticMemberMovesToTheConsumerProtocol restarts a static member with the
 // other protocol, long before the session ends that it did not leave.
+//
+//tier:release starts several JVMs
 func TestAStaticMemberMovesToTheConsumerProtocol(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, consumerProtocol...)
@@ -148,6 +152,8 @@ func TestAStaticMemberMovesToTheConsumerProtocol(t *testing.T) {
 
 // TestAStaticMemberThatStalledIsFenced has another process take the place of a
 // stalled one when its session has ended: when that goes on it hears of it.
+//
+//tier:release starts several JVMs
 func TestAStaticMemberThatStalledIsFenced(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, consumerProtocol...)

@@ -13,6 +13,8 @@ import (
 // scenario: Barnabas alone, and Barnabas beside Apache Kafka with either as the
 // controller, which is the one that starts first; on Apache ZooKeeper and on the
 // embedded one.
+//
+//tier:release starts Kafka brokers of two releases
 func TestScenarioOfTwoBrokers(t *testing.T) {
 	ours := func(t *testing.T, zk string, id int) string {
 		return real.Barnabas(t, id, "zookeeper.connect="+zk, "inter.broker.protocol.version=2.8",
@@ -26,7 +28,7 @@ func TestScenarioOfTwoBrokers(t *testing.T) {
 	for _, c := range []struct {
 		name, golden  string
 		first, second func(t *testing.T, zk string, id int) string
-		embedded      bool // a soak run uses both kinds of ZooKeeper
+		embedded      bool // make test-release uses both kinds of ZooKeeper
 	}{
 		{"barnabas", "znodes-2.8.2", ours, ours, true},
 		{"barnabas-and-kafka-2.8.2", "znodes-2.8.2", ours, apache("2.8.2"), false},
@@ -39,10 +41,10 @@ func TestScenarioOfTwoBrokers(t *testing.T) {
 			c.second(t, zk, 2)
 			runScenario(t, connect(t, zk), bootstrap, c.golden, wholeScenario(t))
 		}
-		if !c.embedded || load.Soak() {
+		if !c.embedded || load.EveryVariant() {
 			t.Run(c.name, func(t *testing.T) { scenarioOn(t, real.ZooKeeper(t)) })
 		}
-		if c.embedded || load.Soak() {
+		if c.embedded || load.EveryVariant() {
 			t.Run(c.name+"-embedded", func(t *testing.T) { scenarioOn(t, startKeeper(t)) })
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// transcriptFile holds Kafka's responses. The soak test of this package writes it.
+// transcriptFile holds Kafka's responses. The test in kafka_test.go writes it.
 const transcriptFile = "testdata/kafka-4.4.0.txt"
 
 var transcriptProperties = append([]string{"allow.everyone.if.no.acl.found=true", "auto.create.topics.enable=false", "share.coordinator.state.topic.num.partitions=2"}, quickLocks...)

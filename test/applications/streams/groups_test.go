@@ -54,6 +54,7 @@ func running(t *testing.T, options ...fixture.Option) *fixture.Cluster {
 	return c
 }
 
+//tier:release runs Kafka Streams for the output of commands
 func TestTheToolsShowAndChangeAStreamsGroup(t *testing.T) {
 	t.Parallel()
 	ui := "127.0.0.1:" + real.FreePort(t)
@@ -153,6 +154,7 @@ func TestMirrorAndBackupCarryTheOffsetsOfAStreamsGroup(t *testing.T) {
 	fixture.Contains(t, restored.Run("streams-groups --describe --group app"), "app in 0 2")
 }
 
+//tier:release upgrades from 0.4.0
 func TestNoMemberJoinsUntilEveryBrokerServesStreamsGroups(t *testing.T) {
 	t.Parallel()
 	first := real.Barnabas(t, 1, "offsets.topic.num.partitions=1")

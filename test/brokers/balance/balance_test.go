@@ -22,7 +22,7 @@ import (
 )
 
 // The throttle is so low that each kill hits moves in flight; raising it lets them finish.
-// Only the soak run kills the source and the target as well.
+// Only make test-release kills the source and the target as well.
 func TestGrowDrainAndHealUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
@@ -47,7 +47,7 @@ func TestGrowDrainAndHealUnderLoad(t *testing.T) {
 		})
 	}
 	crash(untilStatus(c, "moves", moving).Controller)
-	if load.Soak() {
+	if load.EveryVariant() {
 		m := untilStatus(c, "moves", moving).Moves[0]
 		crash(load.Describe(t, load.NewAdmin(t, c.Seeds()), m.Topic)[m.Partition].Leader)
 		crash(4)
@@ -199,12 +199,12 @@ func TestAnInternalTopicGetsAnotherReplica(t *testing.T) {
 	})
 }
 
-// The commands drive the moves themselves. The soak run has only Kafka brokers.
+// The commands drive the moves themselves. make test-release has only Kafka brokers.
 func TestCommandsUnderAKafkaController(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
 	for id := int32(1); id <= 3; id++ {
-		if id > 1 && !load.Soak() {
+		if id > 1 && !load.EveryVariant() {
 			addBroker(c, id)
 			continue
 		}

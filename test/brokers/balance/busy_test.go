@@ -45,6 +45,8 @@ func writeSteadily(c *fixture.Cluster) (stop func() int64) {
 }
 
 // The writes are four times the throttle.
+//
+//tier:release writes many megabytes
 func TestMovesEndBesideWritesAboveTheThrottle(t *testing.T) {
 	t.Parallel()
 	for name, move := range map[string]func(*fixture.Cluster) (target int){

@@ -13,6 +13,7 @@ import (
 	"barnabas/test/support/real"
 )
 
+//tier:release waits for throttled moves
 func TestOverlappingCommandsChangeOnlyWhatTheyName(t *testing.T) {
 	t.Parallel()
 	first, second := t.TempDir(), t.TempDir()
@@ -51,6 +52,7 @@ func TestOverlappingCommandsChangeOnlyWhatTheyName(t *testing.T) {
 	untilThrottles(c, "", "on2", "on3")
 }
 
+//tier:release waits for the balancer's rounds
 func TestTheAutomaticModeSpreadsAFailoverAndUndoesIt(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, real.PatientPeers, "balance.auto.enable=true", "balance.auto.grace.ms=1000")

@@ -14,6 +14,7 @@ import (
 	"barnabas/test/support/real"
 )
 
+//tier:release repeats a case of the planner's unit tests with processes
 func TestRacksStayEvenWithMoreReplicasThanRacks(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)

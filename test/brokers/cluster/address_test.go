@@ -71,7 +71,7 @@ func TestBrokerWhoseAddressLedToAnotherRejoins(t *testing.T) {
 	current := barnabas(real.Binary)
 	released := barnabas(func(t testing.TB) string { _, binary := real.Release(t); return binary })
 	cases := map[string][2]starter{"Barnabas": {nil, current}} // the controller, and the others
-	if load.Soak() {
+	if load.EveryVariant() {
 		cases["first release"], cases["Kafka"] = [2]starter{nil, released}, [2]starter{nil, kafka}
 		cases["Kafka controller"] = [2]starter{kafka, current}
 	}

@@ -70,6 +70,8 @@ func (c *counter) serve(client net.Conn, to string) {
 
 // Consumers with client.rack read from the replica in their rack, those without
 // from the leader (KIP-392): what each broker sends to clients tells.
+//
+//tier:release runs Java consumers
 func TestConsumersReadFromTheReplicaInTheirRack(t *testing.T) {
 	server := real.ZooKeeper(t)
 	var counters []*counter

@@ -20,6 +20,8 @@ import (
 // A reassignment that kafka-reassign-partitions throttles waits, once it is over
 // the rate, while one without a throttle goes through; and it goes on when the
 // throttle is raised. One window of the rate is longer than the test.
+//
+//tier:release waits for a throttled move of Kafka's tool
 func TestAThrottledReassignmentWaitsWhileOthersGoOn(t *testing.T) {
 	server := real.ZooKeeper(t)
 	var seeds []string

@@ -35,6 +35,8 @@ func why(t *testing.T, addr, topic string, wanted ...string) {
 }
 
 // What is stuck says why, to who asks and in the log.
+//
+//tier:release starts a ZooKeeper of its own for the output of a command
 func TestWhySaysWhatATopicWaitsFor(t *testing.T) {
 	server := real.StartZooKeeper(t)
 	var brokers []*real.BarnabasBroker

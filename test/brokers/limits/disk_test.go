@@ -190,6 +190,7 @@ func TestAStalledDiskLeavesRequestMemoryToTheOthers(t *testing.T) {
 	}
 }
 
+//tier:release is a variant of the stalled commit
 func TestAStalledTransactionMarkerDelaysNoHeartbeats(t *testing.T) {
 	b, disk, thaw := startFreezable(t)
 	addr := b.Info().Listeners[0].Address()
@@ -215,6 +216,8 @@ func TestAStalledTransactionMarkerDelaysNoHeartbeats(t *testing.T) {
 
 // The other group's write is a commit, which the coordinator appends in the background,
 // or a transaction marker, for which it waits.
+//
+//tier:release is a variant of the stalled commit
 func TestAStalledWriteDelaysNoHeartbeatsOfTheConsumerProtocol(t *testing.T) {
 	for _, write := range []func(topic string) kmsg.Request{
 		func(topic string) kmsg.Request {

@@ -65,6 +65,8 @@ func TestSlowProducersLeaveMemoryToTheOthers(t *testing.T) {
 }
 
 // The requests begin fast enough to exhaust request_memory.
+//
+//tier:release is a variant of the slow producers
 func TestProducersThatSlowDownMidRequestAreAllServed(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, "queued.max.request.bytes=4000000", "socket.request.max.bytes=2000000")

@@ -40,6 +40,7 @@ func TestProbesAreExemptFromQuotas(t *testing.T) {
 	}
 }
 
+//tier:release starts Kafka and 0.1.0
 func TestDetectionIsOffBesideOtherBrokers(t *testing.T) {
 	metrics := "127.0.0.1:" + real.FreePort(t)
 	first := real.Barnabas(t, 1, "http.listen="+metrics)

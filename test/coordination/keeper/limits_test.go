@@ -17,6 +17,8 @@ import (
 
 // A million nodes of 100 bytes, and then a kill: all are
 // there again, within the memory that they may take.
+//
+//tier:release writes a million znodes
 func TestAMillionNodes(t *testing.T) {
 	const parents, each, batch, window = 1000, 1000, 500, 8
 	dir := t.TempDir()

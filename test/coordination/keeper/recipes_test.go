@@ -37,6 +37,8 @@ func TestCuratorsRecipesWork(t *testing.T) {
 
 // CMAK's caches, own nodes and writes, with a broker there: Apache Kafka on each
 // server, and Barnabas on its own.
+//
+//tier:release starts a Kafka broker
 func TestCMAKsWaysWork(t *testing.T) {
 	classPath, class := real.Compiled(t, real.Curator212(t), filepath.Join("testdata", "cmak", "Cmak.java"))
 	cmak := func(t *testing.T, addr string) string {

@@ -109,6 +109,7 @@ func TestZooKeeperClientsWorkThroughAFollowerWhileLeadersAreKilled(t *testing.T)
 	}
 }
 
+//tier:release runs Kafka's tool
 func TestKafkasToolPrintsWhatOursDoes(t *testing.T) {
 	t.Parallel()
 	tools, nodes := real.StartTools(t, "3.9.1"), real.NewQuorum(t, 3)

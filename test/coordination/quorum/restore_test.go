@@ -51,6 +51,7 @@ func TestVolumesRestoredFromSnapshotsOfDifferentAgeConverge(t *testing.T) {
 	}
 }
 
+//tier:release upgrades from 0.3.0
 func TestRollingUpgradeFromTheFirstQuorumReleaseAndBack(t *testing.T) {
 	t.Parallel()
 	_, released := real.ReleaseAt(t, real.Release0_3)

@@ -82,7 +82,7 @@ func TestTheFsyncRecordOfAnEarlierReleaseSparesItsTransactions(t *testing.T) {
 
 func TestAMixedClusterKeepsThePromisesOfTheEarlierRelease(t *testing.T) {
 	counts := []int{1}
-	if load.Soak() {
+	if load.EveryVariant() {
 		counts = append(counts, 2)
 	}
 	for _, upgraded := range counts {

@@ -47,9 +47,9 @@ func on(t *testing.T, f func(t *testing.T, zk kind), kinds ...kind) {
 // onBoth is for faults that involve ZooKeeper itself.
 func onBoth(t *testing.T, f func(t *testing.T, zk kind)) { on(t, f, apaches, embedded) }
 
-// onEmbedded is for faults of brokers. A soak run repeats them on Apache ZooKeeper.
+// onEmbedded is for faults of brokers. make test-release repeats them on Apache ZooKeeper.
 func onEmbedded(t *testing.T, f func(t *testing.T, zk kind)) {
-	if load.Soak() {
+	if load.EveryVariant() {
 		onBoth(t, f)
 	} else {
 		on(t, f, embedded)
@@ -57,11 +57,11 @@ func onEmbedded(t *testing.T, f func(t *testing.T, zk kind)) {
 }
 
 // onBothAs is onBoth for inter-broker protocol versions. The embedded ZooKeeper gets
-// the first and Apache's the others; in a soak run both get all.
+// the first and Apache's the others; in make test-release both get all.
 func onBothAs(t *testing.T, ibps []string, f func(t *testing.T, zk kind, ibp string)) {
 	onBoth(t, func(t *testing.T, zk kind) {
 		for i, ibp := range ibps {
-			if load.Soak() || (i == 0) == (zk.name == embedded.name) {
+			if load.EveryVariant() || (i == 0) == (zk.name == embedded.name) {
 				t.Run("ibp-"+ibp, func(t *testing.T) { f(t, zk, ibp) })
 			}
 		}
@@ -109,7 +109,7 @@ var atLeastTwo = map[string]*string{"min.insync.replicas": load.Text("2")}
 
 func TestNothingAcknowledgedIsLostWhenLeadersAreKilled(t *testing.T) {
 	ibps := []string{"3.9", "2.4"}
-	if load.Soak() {
+	if load.EveryVariant() {
 		ibps = append(ibps, "2.8", "2.7-IV0")
 	}
 	onBothAs(t, ibps, func(t *testing.T, zk kind, ibp string) {

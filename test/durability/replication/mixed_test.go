@@ -77,17 +77,17 @@ func common(ibp string) []string {
 		"offsets.topic.replication.factor=1", "group.initial.rebalance.delay.ms=0"}
 }
 
-// The controller is killed first, so it changes hands in every case. A soak run
+// The controller is killed first, so it changes hands in every case. make test-release
 // starts each case with either broker as the controller.
 func TestMixedClusterLosesNothing(t *testing.T) {
 	t.Parallel()
 	cases := []struct{ version, ibp string }{{"3.9.1", "3.9"}, {"2.8.2", "2.8"}}
-	if load.Soak() {
+	if load.EveryVariant() {
 		cases = append(cases, []struct{ version, ibp string }{{"3.9.1", "2.8"}, {"2.8.2", "2.7-IV0"}, {"2.8.2", "2.4"}}...)
 	}
 	for i, c := range cases {
 		for j, controller := range []string{"kafka", "barnabas"} {
-			if i == j && !load.Soak() {
+			if i == j && !load.EveryVariant() {
 				continue
 			}
 			t.Run(fmt.Sprintf("%s-ibp-%s-%s-is-controller", c.version, c.ibp, controller), func(t *testing.T) {

@@ -91,7 +91,7 @@ func TestDirectoriesThatChangeAfterACleanStop(t *testing.T) {
 		}, true, 30, 0},
 	}
 	kinds := []string{"barnabas"}
-	if load.Soak() { // checks the table against Kafka
+	if load.EveryVariant() { // checks the table against Kafka
 		kinds = append(kinds, "3.9.1")
 	}
 	for _, kind := range kinds {

@@ -20,6 +20,8 @@ import (
 
 // The decoders of dump-log print the records of __consumer_offsets and
 // __transaction_state that Apache Kafka wrote as kafka-dump-log prints them.
+//
+//tier:release compares the output of a command with Kafka's
 func TestDumpLogDecodesTheCoordinatorsTopicsAsKafkasToolDoes(t *testing.T) {
 	w := newWorld(t)
 	w.start("3.9.1", "log.cleaner.enable=false", "inter.broker.protocol.version=3.9")

@@ -104,7 +104,7 @@ func TestDamagesThatEndKafkaAreRepairedOrNamed(t *testing.T) {
 	var b *real.BarnabasBroker
 	for _, d := range damages {
 		t.Log(d.name)
-		if load.Soak() { // checks only what the table says of Kafka
+		if load.EveryVariant() { // checks only what the table says of Kafka
 			damage(d.do)
 			w.untilUnregistered()
 			if d.kafkaDies {

@@ -10,7 +10,7 @@ import (
 
 // Directories go from one broker to the next and back: each serves all that the
 // others wrote, adds to it, and is stopped or killed. The cases that always run
-// cover both with each release of Kafka; a soak run has every combination.
+// cover both with each release of Kafka; make test-release has every combination.
 func TestDirectoriesMoveBetweenKafkaAndBarnabas(t *testing.T) {
 	for i, turns := range [][]string{
 		{"3.9.1", "barnabas", "3.9.1", "barnabas"},
@@ -18,7 +18,7 @@ func TestDirectoriesMoveBetweenKafkaAndBarnabas(t *testing.T) {
 		{"barnabas", "3.9.1", "barnabas", "2.8.2"},
 	} {
 		for _, killed := range []bool{false, true} {
-			if killed != (i < 2) && i != 1 && !load.Soak() {
+			if killed != (i < 2) && i != 1 && !load.EveryVariant() {
 				continue
 			}
 			name := "stopped"

@@ -95,7 +95,7 @@ func TestBankIsExactAfterOneLeaderLostTheStore(t *testing.T) {
 
 // This shows that the test above can fail.
 func TestBankIsNotExactAfterARestoreWithoutCuts(t *testing.T) {
-	if !load.Soak() {
+	if !load.EveryVariant() {
 		return
 	}
 	release := fixture.OfRelease(real.Release0_4)

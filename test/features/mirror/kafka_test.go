@@ -79,7 +79,7 @@ func survivesKills(t *testing.T, from fixture.User, killSource func(meanwhile fu
 
 func drillAndFailoverFromKafka(t *testing.T, address string, round int) {
 	nodes := 1
-	if load.Soak() {
+	if load.EveryVariant() {
 		nodes = 3
 	}
 	standby := fixture.Start(t, nodes, fixture.With(fmt.Sprint("default.replication.factor=", nodes)))

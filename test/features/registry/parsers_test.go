@@ -168,6 +168,7 @@ func startOldRegistry(t *testing.T) (a api, broker string, upgrade func()) {
 	}
 }
 
+//tier:release runs the parsers of several languages
 func TestTheParsersOfClientsReadServedProtobuf(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(testseed.New(t), 0))

@@ -28,6 +28,7 @@ func protoFiles(t *testing.T, root, directory string) (names []string) {
 	return names
 }
 
+//tier:release compiles many files with protoc
 func TestWhatProtocCompilesIsRegisteredAndFoundByItsCompiledForm(t *testing.T) {
 	t.Parallel()
 	packages, includes := real.ProtoPackages(t)

@@ -24,6 +24,8 @@ var moreRules = flag.String("rules", "", "further exporter rule files to compare
 
 // Two Kafka brokers run under the real agent, one with each major version. Two
 // Barnabas brokers get the same option, rule files and requests.
+//
+//tier:release starts Kafka brokers under the JMX exporter
 func TestSeriesEqualKafkasUnderTheExporter(t *testing.T) {
 	versions := []string{"0.20.0", "1.0.1"}
 	rules := writeFile(t, filepath.Join(t.TempDir(), "rules.yml"), "rules: []")

@@ -137,13 +137,13 @@ func (p prometheus) awaitNoAlert(t *testing.T, nodes int) {
 
 func TestRoutineWorkUnderLoadLeavesNoProblemAndNoAlert(t *testing.T) {
 	var options []fixture.Option
-	if load.Soak() {
+	if load.EveryVariant() {
 		options = append(options, fixture.OfRelease(real.Release0_5))
 	}
 	r := startRoutine(t, options...)
 	alerts := watchAlerts(t, r.Cluster)
 	standbyAlerts := watchAlerts(t, r.standby)
-	if load.Soak() {
+	if load.EveryVariant() {
 		r.upgrade()
 		r.killOne()
 		r.renew()

@@ -1,4 +1,4 @@
-//go:build interop && soak
+//go:build interop
 
 package problems
 
@@ -74,6 +74,7 @@ func TestEachProblemOfAPowerLossShowsEverywhereAndClears(t *testing.T) {
 	}})
 }
 
+//tier:release adds only the reports to a case of test/durability/power
 func TestATransactionThatItsCoordinatorForgotShowsEverywhereAndClears(t *testing.T) {
 	t.Parallel()
 	o := observe(t, 1, fixture.OnDisks(64), unsyncedTransactions,

@@ -20,7 +20,7 @@ type procedure struct {
 	fault   func()
 	abandon func() // begins the steps, and stops after a mistake
 	steps   func()
-	// sampled repeats the procedure in CI too, and not only in make soak.
+	// sampled repeats the procedure in CI too, and not only in make test-release.
 	sampled bool
 	// losesMetadata means that the page says so. Later rounds must still end as the first did.
 	losesMetadata bool
@@ -32,7 +32,7 @@ type procedure struct {
 // Each time, the cluster of r.User must end with the records and the metadata that it had.
 func (r *reader) repeat(p procedure) {
 	abandons := []bool{false}
-	if load.Soak() {
+	if load.EveryVariant() {
 		abandons = []bool{false, false, true}
 	} else if p.sampled {
 		abandons = []bool{false, true}

@@ -84,7 +84,7 @@ func TestADrillThatWritesNothingLeavesNoWarning(t *testing.T) {
 	fixture.Equal(t, standby.Read("orders", 0), "0:a=1", "1:b=2")
 
 	// A follower that truncates before it has read the link's new state still logs this error.
-	if load.Soak() {
+	if load.EveryVariant() {
 		for _, n := range standby.Nodes {
 			fixture.Lacks(t, n.Output(), "committed records set aside")
 		}

@@ -6,7 +6,7 @@
 // broker and on a barnabas broker; those named cluster-* on three brokers of
 // either, and those named 2.8.2-* are of that release. "BARNABAS_RECORD=golden go
 // test -tags record -run Record" runs Kafka's scripts and rewrites the files whose
-// names contain that value; a soak run checks them against the scripts. In a
+// names contain that value; make test-release checks them against the scripts. In a
 // session a line that begins with
 //
 //   - "#" is a comment,

@@ -19,6 +19,8 @@ import (
 )
 
 // What dump-log says of indexes alone is what Kafka's script says.
+//
+//tier:release compares the output of a command with Kafka's
 func TestDumpLogChecksIndexesAsKafkasScript(t *testing.T) {
 	var files []string
 	for _, kind := range []string{"index", "timeindex"} {
@@ -40,6 +42,8 @@ func TestDumpLogChecksIndexesAsKafkasScript(t *testing.T) {
 // What dump-log says of damaged files, of empty ones and of others is what Kafka's
 // script says, on both streams. It tells of the faults of several files in no order:
 // there is one file for each.
+//
+//tier:release compares the output of a command with Kafka's
 func TestDumpLogOfDamagedFiles(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("../../../internal/storage/testdata/kafka-3.9.1/mixed-0")); err != nil {
@@ -123,6 +127,8 @@ func TestDumpLogOfDamagedFiles(t *testing.T) {
 
 // Keys and values are read by the classes that Kafka brings along; their old names
 // do too.
+//
+//tier:release compares the output of a command with Kafka's
 func TestDumpLogHasTheDecodersOfKafkasScript(t *testing.T) {
 	b := record.NewBuilder(record.BatchOptions{})
 	for i := range int64(3) {

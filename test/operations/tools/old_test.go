@@ -15,6 +15,8 @@ import (
 )
 
 // The scripts of 0.8 beside ours, against one cluster.
+//
+//tier:release compares the output of a command with Kafka's
 func TestCommandsWithZooKeeperMatchThoseOf08(t *testing.T) {
 	b := real.Barnabas(t, 1)
 	ours := func(args ...string) *exec.Cmd { return exec.Command(real.Binary(t), args...) }

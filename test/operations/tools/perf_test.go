@@ -24,6 +24,8 @@ func shape(s string) string { return number.ReplaceAllString(strings.TrimSpace(s
 
 // The performance commands write what Kafka's write but for the numbers, and
 // send and take what they are told to.
+//
+//tier:release compares the output of a command with Kafka's
 func TestPerformanceCommandsWriteAsKafkas(t *testing.T) {
 	c := newCommands(t)
 	c.file("lines", "one\ntwo\nthree\n")

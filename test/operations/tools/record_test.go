@@ -1,4 +1,4 @@
-//go:build interop && (record || soak)
+//go:build interop && (record || release)
 
 package tools
 

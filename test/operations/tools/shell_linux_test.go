@@ -15,6 +15,8 @@ import (
 // What needs a server of its own: ZooKeeper's shell and ours do the same below
 // two chroots of one Apache ZooKeeper that knows nodes with a time to live, and
 // ours does so on the embedded server, which always knows them.
+//
+//tier:release compares the output of a command with Kafka's
 func TestTheShellMatchesZooKeepersBelowAChroot(t *testing.T) {
 	input := strings.Join([]string{
 		"ls /", "create /a one", "create -t 100000 /a/short x", "create -t 100000 -s /a/short- x", "create -c /a/box", "create -e /mine", "get -s /a/short",

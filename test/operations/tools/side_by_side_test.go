@@ -21,6 +21,8 @@ import (
 
 // These outputs hold ids, times or paths of the broker, so Kafka's class and our
 // command run against the same one.
+//
+//tier:release compares the output of a command with Kafka's
 func TestOutputEqualsKafkasOnTheSameBroker(t *testing.T) {
 	b := real.Barnabas(t, 1, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "group.initial.rebalance.delay.ms=0")
 	c := commands{t, b.Addr, b.Keeper, t.TempDir()}
@@ -67,6 +69,7 @@ func TestOutputEqualsKafkasOnTheSameBroker(t *testing.T) {
 	}
 }
 
+//tier:release compares the output of a command with Kafka's
 func TestReplicaVerificationReportsWhatKafkasDoes(t *testing.T) {
 	zk := real.StartKeeper(t).Addr
 	leader, follower := real.Barnabas(t, 1, "zookeeper.connect="+zk), real.Barnabas(t, 2, "zookeeper.connect="+zk, "log.scrub.bytes.per.second=0")

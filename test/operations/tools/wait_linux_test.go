@@ -15,6 +15,8 @@ import (
 // What waits for moves between three brokers shows how far they are, outlives the
 // stop of a broker that takes part, and leaves no throttle behind; who stops it
 // stops no move.
+//
+//tier:release waits for throttled moves
 func TestCommandsWaitForMovesBetweenThreeBrokers(t *testing.T) {
 	for name, start := range map[string]func(*testing.T, string) place{"barnabas": barnabasPlace, "kafka": kafkaPlace} {
 		t.Run(name, func(t *testing.T) {

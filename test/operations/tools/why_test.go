@@ -12,6 +12,8 @@ import (
 )
 
 // Both clients work through one partition's fetch while the others wait. Each hangs when its input ends.
+//
+//tier:release watches Java and Python consumers
 func TestWhyTellsABusyConsumerFromAStuckOne(t *testing.T) {
 	c := fixture.Single(t, "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1")
 	for _, name := range []string{"java", "librdkafka"} {

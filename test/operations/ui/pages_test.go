@@ -50,6 +50,7 @@ func roomyDir(t *testing.T) string {
 	return dir
 }
 
+//tier:release starts Kafka and a browser
 func TestReadOnlyPagesOnApacheKafka(t *testing.T) {
 	t.Parallel()
 	zookeeper := real.StartKeeper(t).Addr + "/kafka"

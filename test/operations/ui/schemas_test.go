@@ -82,6 +82,7 @@ func startRegistry(t *testing.T) string {
 	return server.URL
 }
 
+//tier:release starts a browser and Python serializers
 func TestRecordsOfRealSerializers(t *testing.T) {
 	t.Parallel()
 	addr, registry := real.Barnabas(t, 1, brokerProperties(1)...).Addr, startRegistry(t)

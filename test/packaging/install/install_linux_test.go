@@ -99,6 +99,7 @@ func needRoot(t *testing.T, programs ...string) {
 	}
 }
 
+//tier:release builds and installs every package and image
 func TestDist(t *testing.T) {
 	build := func(t *testing.T) (dir, sums string) {
 		dir = t.TempDir()

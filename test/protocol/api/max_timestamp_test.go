@@ -23,7 +23,7 @@ func TestMaxTimestampIsOfARecordThatIsLeft(t *testing.T) {
 		want int64
 	}
 	brokers := map[string]broker{"barnabas": {real.Barnabas(t, 1).Addr, 1}}
-	if load.Soak() {
+	if load.EveryVariant() {
 		brokers["kafka 3.9.1"] = broker{real.Kafka(t, "3.9.1", 1, real.ZooKeeper(t), "inter.broker.protocol.version=3.9").Addr, 0}
 	}
 	for name, b := range brokers {

@@ -1,6 +1,6 @@
 // Package cases holds behaviour that people filed bugs about, in Kafka and in
 // similar brokers. Each case runs on Barnabas, and on Apache Kafka 3.9.1 if the results
-// are compared or in a soak run. Both must give the right value. Where Kafka itself is wrong or
+// are compared or in make test-release. Both must give the right value. Where Kafka itself is wrong or
 // poor the case says so and only Barnabas is held to the better one.
 //
 // Those about groups and transactions stand beside the tests of their kind:

@@ -26,7 +26,7 @@ func runCaseWithDirs(t *testing.T, f func(t *testing.T, to target, dirs []string
 		b := real.Barnabas(t, 1, append([]string{"log.dirs=" + strings.Join(dirs, ",")}, properties...)...)
 		f(t, target{addr: b.Addr, zk: b.Keeper}, dirs)
 	})
-	if !load.Soak() {
+	if !load.EveryVariant() {
 		return
 	}
 	t.Run("kafka-3.9.1", func(t *testing.T) {

@@ -32,11 +32,11 @@ var topics atomic.Int32
 // retention check comes 30 s after a start.
 const oldRecordsStay = "log.retention.ms=-1"
 
-// runCase runs a case that states its own expectations on Barnabas. A soak run also
+// runCase runs a case that states its own expectations on Barnabas. make test-release also
 // checks the expectations against Kafka. Properties are name=value.
 func runCase(t *testing.T, f func(t *testing.T, to target), properties ...string) {
 	onBarnabas(t, f, properties)
-	if load.Soak() {
+	if load.EveryVariant() {
 		onKafka(t, f, properties)
 	}
 }

@@ -11,7 +11,7 @@
 // differences_test.go gives its reason.
 //
 // An ordinary run performs every action in every state, at one version that the seed selects.
-// A soak run uses all listed versions, and checks that another Kafka repeats the recording.
+// make test-release uses all listed versions, and checks that another Kafka repeats the recording.
 // BARNABAS_MATRIX, a regular expression, selects cases by name instead:
 //
 //	BARNABAS_MATRIX='^offsets only / OffsetCommit' go test ./test/protocol/matrix

@@ -108,7 +108,7 @@ func allCases(rows []row) (cases []testCase) {
 }
 
 func selectCases(t *testing.T, rows []row) (cases []testCase) {
-	if expression := os.Getenv("BARNABAS_MATRIX"); expression != "" || load.Soak() {
+	if expression := os.Getenv("BARNABAS_MATRIX"); expression != "" || load.EveryVariant() {
 		wanted, err := regexp.Compile(expression)
 		if err != nil {
 			t.Fatalf("BARNABAS_MATRIX: %v", err)

@@ -50,21 +50,21 @@ func Compare(t *testing.T, name string, script func(t *testing.T, addr string) (
 	}
 }
 
-// Case runs a test that states its own expectations on Barnabas. A soak run also
+// Case runs a test that states its own expectations on Barnabas. make test-release also
 // checks the expectations against Kafka, which no change to Barnabas can affect.
 func Case(t *testing.T, f func(t *testing.T, addr string), properties ...string) {
-	if load.Soak() {
+	if load.EveryVariant() {
 		OnBoth(t, f, properties...)
 		return
 	}
 	t.Run("barnabas", func(t *testing.T) { f(t, real.Barnabas(t, 1, properties...).Addr) })
 }
 
-// CurrentCase is Case for behavior that Kafka has only without ZooKeeper. A soak run
+// CurrentCase is Case for behavior that Kafka has only without ZooKeeper. make test-release
 // checks it against Kafka 4.4.0.
 func CurrentCase(t *testing.T, f func(t *testing.T, addr string), properties ...string) {
 	t.Run("barnabas", func(t *testing.T) { f(t, real.Barnabas(t, 1, properties...).Addr) })
-	if load.Soak() {
+	if load.EveryVariant() {
 		t.Run("kafka-4.4.0", func(t *testing.T) { f(t, real.KRaft(t, properties...).Addr) })
 	}
 }

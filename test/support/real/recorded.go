@@ -20,7 +20,7 @@ type recording struct {
 // JVM. ask gets them from Kafka, and must mask what differs from run to run. requests
 // describes all that they depend on: if it has changed, Recorded calls ask instead.
 //
-// BARNABAS_RECORD=1 with -tags interop writes the file, and a soak run checks that it is still true.
+// BARNABAS_RECORD=1 with -tags interop writes the file, and make test-release checks that it is still true.
 func Recorded(t testing.TB, name string, requests []string, ask func() []string) []string {
 	t.Helper()
 	file := filepath.Join("testdata", "recorded", name+".json")
@@ -43,8 +43,10 @@ func Recorded(t testing.TB, name string, requests []string, ask func() []string)
 	if err != nil {
 		t.Fatalf("%v; BARNABAS_RECORD=1 writes it", err)
 	}
-	soak, current := os.Getenv("BARNABAS_SOAK") != "", r.Requests == digest
-	if current && !soak {
+
+	verify := os.Getenv("BARNABAS_EVERY_VARIANT") != "" || os.Getenv("BARNABAS_SOAK") != ""
+	current := r.Requests == digest
+	if current && !verify {
 		return r.Responses
 	}
 	if !current && !withSetup {
@@ -53,7 +55,7 @@ func Recorded(t testing.TB, name string, requests []string, ask func() []string)
 	responses := ask()
 	switch {
 	case current && slices.Equal(responses, r.Responses):
-	case soak:
+	case verify:
 		t.Errorf("%s is not what Kafka responds; rewrite it with BARNABAS_RECORD=1 and read the diff", file)
 	default:
 		t.Logf("the requests have changed; rewrite %s with BARNABAS_RECORD=1", file)

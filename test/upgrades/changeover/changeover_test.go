@@ -130,13 +130,13 @@ func (w *workload) finish(c *fixture.Cluster) {
 	load.UntilEqual(c.T(), c.Dirs(), topic, partitions)
 }
 
-// A soak run also starts from Kafka 2.8.2, and on the embedded ZooKeeper.
+// make test-release also starts from Kafka 2.8.2, and on the embedded ZooKeeper.
 func TestRunningClusterChangesOverAndBack(t *testing.T) {
 	for _, v := range []struct {
 		version, ibp string
 		embedded     bool
 	}{{"3.9.1", "3.9", false}, {"2.8.2", "2.8", false}, {"3.9.1", "3.9", true}} {
-		if (v.version != "3.9.1" || v.embedded) && !load.Soak() {
+		if (v.version != "3.9.1" || v.embedded) && !load.EveryVariant() {
 			continue
 		}
 		name := v.version

@@ -19,7 +19,7 @@ import (
 func TestClientsContinueAcrossAnImport(t *testing.T) {
 	three := []string{combined, combined, combined}
 	scenarios := map[string]scenario{"4.4-killed": {version: "4.4.0", roles: three, kill: true}}
-	if load.Soak() {
+	if load.EveryVariant() {
 		separate := []string{"controller", "broker", "broker", "broker"}
 		mixed := []string{"controller", combined, combined, "broker"}
 		scenarios["4.4-stopped"] = scenario{version: "4.4.0", roles: separate, dynamic: true}
@@ -33,7 +33,7 @@ func TestClientsContinueAcrossAnImport(t *testing.T) {
 			c := startClients(t, s, cluster, secured)
 			c.round()
 			finishJava := func() {}
-			if load.Soak() {
+			if load.EveryVariant() {
 				c.importAndUndo()
 				finishJava = c.startJava()
 			}

@@ -61,7 +61,7 @@ func TestALostTopicIDIsReportedAndRepaired(t *testing.T) {
 	}
 
 	abandons := []bool{false}
-	if load.Soak() {
+	if load.EveryVariant() {
 		abandons = []bool{false, false, true}
 	}
 	for _, abandoned := range abandons {

@@ -1,4 +1,4 @@
-//go:build interop && soak
+//go:build interop && release
 
 package security
 
