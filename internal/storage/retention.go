@@ -24,7 +24,7 @@ func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 	if err := l.ready(); err != nil {
 		return -1, err
 	}
-	if !l.config.Load().Delete {
+	if !l.AllowsDeleteRecords() {
 		return -1, ErrPolicy
 	}
 	hw := l.hw.Load()
@@ -36,6 +36,12 @@ func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 	}
 	err := l.RaiseStartOffset(offset)
 	return l.segments.Start(), err
+}
+
+// AllowsDeleteRecords reports whether cleanup.policy has "delete", or is known to be empty.
+func (l *Log) AllowsDeleteRecords() bool {
+	c := l.config.Load()
+	return c.Delete || !c.Compact && c.CleanupSuspended == ""
 }
 
 // snapshotTopic is pruned to snapshots that replace all records before them. A start

@@ -93,6 +93,28 @@ func TestACompactedTopicKeepsItsRecords(t *testing.T) {
 	must(t, m.Close())
 }
 
+func TestOnlyDeleteRecordsDeletesUnderAnEmptyPolicy(t *testing.T) {
+	l, _, c, m := retained(t, 45, time.Hour, "retention.ms", "1000", "retention.bytes", "0", "cleanup.policy", "")
+	if got := l.StartOffset(); got != 0 {
+		t.Fatalf("start offset after retention = %d, want 0", got)
+	}
+
+	if start, err := l.DeleteRecordsTo(23); start != 23 || err != nil {
+		t.Fatalf("DeleteRecordsTo(23) = %d, %v, want 23", start, err)
+	}
+	must(t, l.retain(c.Now().UnixMilli()))
+	if got := l.segments.All()[0].Base; got != 20 {
+		t.Errorf("first segment = %d, want 20", got)
+	}
+
+	// The real policy may be compact.
+	l.config.Store(l.Config().SuspendCleanup("unreadable"))
+	if _, err := l.DeleteRecordsTo(30); !errors.Is(err, ErrPolicy) {
+		t.Errorf("DeleteRecordsTo while the policy is in doubt: %v, want %v", err, ErrPolicy)
+	}
+	must(t, m.Close())
+}
+
 func TestFilesOfDeletedSegmentsGoAfterTheDelay(t *testing.T) {
 	l, mem, c, m := retained(t, 45, 0, "retention.ms", "30000")
 	deleted := func() (n int) {

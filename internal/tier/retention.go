@@ -185,7 +185,7 @@ func (l *Log) DeleteRecordsTo(ctx context.Context, offset int64) error {
 	if hw := l.p.HighWatermark(); offset > hw {
 		return fmt.Errorf("%w: high watermark is %d", storage.ErrOffsetOutOfRange, hw)
 	}
-	if !l.local.Config().Delete {
+	if !l.local.AllowsDeleteRecords() {
 		return storage.ErrPolicy
 	}
 	if l.m.Enabled() && l.m.o.Origin.Await(ctx) == nil && l.m.awaitSettled(ctx) != nil {
