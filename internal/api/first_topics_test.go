@@ -93,6 +93,10 @@ func TestACoordinatorCallsNoTopicUnknownDuringTheFirstUpdate(t *testing.T) {
 					t.Errorf("OffsetFetch: %+v, want %v", g, want)
 				}
 			}
+			// Without the topic's id, the offset of an earlier topic would pass for its own.
+			if r := call[*kmsg.OffsetFetchResponse](t, c.Broker, 7, &kmsg.OffsetFetchRequest{Group: "g"}); wire.Code(r.ErrorCode) != want {
+				t.Errorf("OffsetFetch v7: %+v, want %v", r, want)
+			}
 			if r := call[*kmsg.OffsetDeleteResponse](t, c.Broker, 0, deletion); wire.Code(r.ErrorCode) != want {
 				t.Errorf("OffsetDelete: %+v, want %v", r, want)
 			}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -74,8 +75,8 @@ func handleOffsetCommit(b *Broker, q *Request) {
 			if p.Metadata != nil {
 				o.Metadata = *p.Metadata
 			}
-			if o.Code = code; code == wire.None && b.Metadata.Partition(t.Topic, p.Partition) == nil {
-				o.Code = wire.UnknownTopicOrPartition
+			if o.Code = code; code == wire.None {
+				o.CheckedID, o.Code = b.findCommitted(&o)
 			}
 			valid = valid || o.Code == wire.None
 			c.Offsets = append(c.Offsets, o)
@@ -107,6 +108,16 @@ func (b *Broker) committedTopic(q *Request, denied wire.Code, byID bool, name st
 		name = t.Name
 	}
 	return name, b.authorizeOffsets(q, denied, name)
+}
+
+// findCommitted checks that an offset's partition exists, and returns the id of its topic. The
+// coordinator cannot look that up: the topic may be replaced before the commit has its turn.
+func (b *Broker) findCommitted(o *groups.CommitOffset) (wire.UUID, wire.Code) {
+	t := b.Metadata.Topic(o.Topic)
+	if t == nil || t.Partition(o.Partition) == nil {
+		return wire.UUID{}, wire.UnknownTopicOrPartition
+	}
+	return cmp.Or(o.TopicID, t.ID), wire.None
 }
 
 // topicKey identifies a topic of a request, whether by name or by id.

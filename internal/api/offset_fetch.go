@@ -57,8 +57,8 @@ func handleOffsetFetch(b *Broker, q *Request) {
 		}
 	}
 	// Read before the lookups, which the topics may overtake. A topic whose id is not known yet
-	// would be called unknown, or left out of a listing.
-	lacksIDs := q.Version >= 10 && b.Partitions.AwaitsTopics()
+	// would be called unknown, left out of a listing, or given the offsets of an earlier topic.
+	lacksIDs := b.Partitions.AwaitsTopics()
 	if q.Version >= 10 {
 		b.nameOffsetTopics(asked)
 	}

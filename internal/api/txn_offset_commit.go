@@ -53,8 +53,8 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 			if p.Metadata != nil {
 				o.Metadata = *p.Metadata
 			}
-			if o.Code = code; code == wire.None && b.Metadata.Partition(t.Topic, p.Partition) == nil {
-				o.Code = wire.UnknownTopicOrPartition
+			if o.Code = code; code == wire.None {
+				o.CheckedID, o.Code = b.findCommitted(&o)
 			}
 			valid = valid || o.Code == wire.None
 			c.Offsets = append(c.Offsets, o)

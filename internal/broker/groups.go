@@ -42,6 +42,8 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 			}
 			return wire.UUID{}, 0
 		},
+		// Under a Kafka controller, a topic can get another id and keep its records (KAFKA-14190).
+		StoresTopicIDs: b.peers.AllBarnabas,
 		TopicName: func(id wire.UUID) (string, bool) {
 			if t := b.metadata.TopicByID(id); t != nil {
 				return t.Name, true

@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -22,7 +23,9 @@ func commit(position int64, group string, partition int32, offset int64) coordin
 }
 
 func TestOnlyChangedGroupsTravel(t *testing.T) {
-	leader, controller := &offsetReplay{offsets: group.NewOffsetReplay()}, &groupOffsets{}
+	id := wire.NewUUID()
+	leader := &offsetReplay{offsets: group.NewOffsetReplay(func(string) wire.UUID { return id })}
+	controller := &groupOffsets{}
 	replay := func(entries ...coordinator.Entry) {
 		for _, e := range entries {
 			if err := leader.offsets.Replay(e); err != nil {
@@ -57,4 +60,13 @@ func TestOnlyChangedGroupsTravel(t *testing.T) {
 	replay(commit(7, "c", 0, -1))
 	leader.changesSince(controller.version) // this response is lost
 	expect(1, "[{b 0 4 } {b 1 5 }]")
+
+	// The topic is created again, and the coordinator has written no tombstone. Only d recorded its id.
+	identified := commit(8, "d", 0, 100)
+	identified.Value = slices.Concat(identified.Value, []byte{'b', 'n', 0}, id[:])
+	replay(identified)
+	expect(1, "[{b 0 4 } {b 1 5 } {d 0 100 }]")
+	id = wire.NewUUID()
+	expect(2, "[{b 0 4 } {b 1 5 }]")
+	expect(0, "[{b 0 4 } {b 1 5 }]")
 }

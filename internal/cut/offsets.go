@@ -43,7 +43,7 @@ func (s *Service) serveOffsets(ctx context.Context, q offsetsRequest) (*offsetCh
 	r := s.takeReplay(q.Partition)
 	sameLog := r != nil && r.partition == led.partition && r.epoch == position.Epoch
 	if !sameLog || r.next > position.End || r.next < max(before.Expired, position.Start) {
-		r = &offsetReplay{offsets: group.NewOffsetReplay(), next: position.Start, partition: led.partition, epoch: position.Epoch}
+		r = &offsetReplay{offsets: group.NewOffsetReplay(s.topicID), next: position.Start, partition: led.partition, epoch: position.Epoch}
 	}
 	first := r.next
 	next, replayErr := coordinator.Replay(ctx, coordinator.LeaderLog(led.partition), first, position.End, r.offsets)
@@ -62,6 +62,14 @@ func (s *Service) serveOffsets(ctx context.Context, q offsetsRequest) (*offsetCh
 		return nil, replayErr
 	}
 	return r.changesSince(q.Known), nil
+}
+
+// topicID returns the id of the topic that has a name, or zero.
+func (s *Service) topicID(name string) wire.UUID {
+	if t := s.o.Metadata.Topic(name); t != nil {
+		return t.ID
+	}
+	return wire.UUID{}
 }
 
 func (s *Service) takeReplay(partition int32) *offsetReplay {

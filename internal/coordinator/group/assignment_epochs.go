@@ -1,10 +1,25 @@
 package group
 
-import "barnabas/internal/protocol/wire"
+import (
+	"maps"
+
+	"barnabas/internal/protocol/wire"
+)
 
 // assignmentEpochs holds the member epoch in which a member was given each of its partitions
 // (KIP-1251). It is immutable.
 type assignmentEpochs map[owned]int32
+
+// without returns the epochs of the partitions that are not in gone.
+func (e assignmentEpochs) without(gone assignment) assignmentEpochs {
+	if len(gone) == 0 {
+		return e
+	}
+
+	rest := maps.Clone(e)
+	gone.each(func(p owned) { delete(rest, p) })
+	return rest
+}
 
 // assignmentEpochsTag is the tagged field of a stored topic that lists them, as in Kafka 4.3.
 const assignmentEpochsTag = 0

@@ -247,6 +247,9 @@ func (m *Machine) replayConsumer(k key, e coordinator.Entry) error {
 	if g.consumer == nil {
 		g.consumer = newConsumerGroup()
 	}
+	if k.version == consumerGroupKey {
+		g.epochBegan = e.Time
+	}
 	v.time = e.Time
 	g.consumer.apply(k, &v)
 	return nil

@@ -27,6 +27,13 @@ func subscription(protocols []protocol) (s kmsg.ConsumerMemberMetadata, ok bool)
 // (classicGroupJoinToConsumerGroup).
 func (m *Machine) joinConsumers(g *group, j *joining) {
 	c := g.consumer
+	if c.streams == nil && !m.c.Upgrade && !m.c.Downgrade { // the group could stay mixed for good (KAFKA-20640)
+		j.out.Log("classic member rejected, because group.consumer.migration.policy is disabled",
+			"group", g.id, "client_id", j.clientID, "client_host", j.host)
+		j.reject(wire.InconsistentGroupProtocol)
+		return
+	}
+
 	s, ok := subscription(j.protocols)
 	if !ok || c.streams != nil || !c.supportsClassic(j.ProtocolType, j.protocols) {
 		j.reject(wire.InconsistentGroupProtocol)

@@ -24,26 +24,6 @@ const (
 // fromLink reports whether a link has committed the offset.
 func (o Origin) fromLink() bool { return o == Copied || o == Provisional }
 
-// originMark and the origin follow the fields of an offset's value, unless the origin is Own. Kafka and
-// earlier releases ignore bytes there, whereas Kafka before 3.5 rejects the version that has tagged fields.
-const originMark = 0x626e // "bn"
-
-func appendOrigin(w *wire.Writer, origin Origin) {
-	if origin != Own {
-		w.Int16(originMark)
-		w.Int8(int8(origin))
-	}
-}
-
-// readOrigin takes what follows the fields of an offset's value.
-func readOrigin(r *wire.Reader) Origin {
-	const size = 3
-	if len(r.Rest()) < size || r.Int16() != originMark {
-		return Own
-	}
-	return Origin(r.Int8())
-}
-
 // StoredOffset is a group's offset in a partition.
 type StoredOffset struct {
 	wire.TopicPartition
@@ -61,6 +41,7 @@ type StoredOffset struct {
 type OffsetEditor func(committed map[wire.TopicPartition]StoredOffset, hasMembers bool) []StoredOffset
 
 // EditOffsets changes the offsets of a consumer group, even one with members. The response is a wire.Code.
+// It records no topic ids, because a link or a restore may create the topic afterwards, or again.
 func (m *Machine) EditOffsets(id string, edit OffsetEditor, from coordinator.Caller, now time.Time,
 	out *coordinator.Effects) {
 	if m.HasShareGroup(id) {
@@ -70,8 +51,8 @@ func (m *Machine) EditOffsets(id string, edit OffsetEditor, from coordinator.Cal
 	g := m.groups[id]
 	committed := map[wire.TopicPartition]StoredOffset{}
 	if g != nil {
-		for topic, partitions := range g.offsets {
-			for index, o := range partitions {
+		for topic := range g.offsets {
+			for index, o := range g.validOffsets(topic, m.currentID(topic)) {
 				tp := wire.TopicPartition{Topic: topic, Partition: index}
 				old := now.UnixMilli()-o.commitTime > m.c.Retention.Milliseconds()/2
 				aging := old && o.origin.fromLink() && !g.hasTxnOffset(topic, index)

@@ -23,7 +23,8 @@
 //  2. Within a generation, each member gets the assignment of that generation's
 //     leader, once it is committed, or none.
 //  3. An acknowledged offset commit survives every reload, until the offset is
-//     overwritten, deleted or expired.
+//     overwritten, deleted or expired. Its retention counts from the commit, and in an
+//     empty group from when the last member left, if that was later.
 //  4. Only the coordinator generates member ids. A static member's older id is
 //     fenced as soon as there is a newer one.
 //  5. Replaying the log restores the state that wrote it, except what lives only
@@ -37,6 +38,8 @@
 //  8. Invariant 6 holds for the active tasks of a streams group. No member is assigned
 //     a task that another member of its process holds, in whatever role. A task that
 //     only changes its role stays assigned to its member throughout.
+//  9. No reader gets an offset whose recorded topic id differs from the known id of the
+//     topic that now has its name.
 //
 // # When records are written
 //

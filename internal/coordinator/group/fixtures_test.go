@@ -116,7 +116,7 @@ func TestKafkasLogIsLoaded(t *testing.T) {
 					t.Errorf("assignment %x: %+v, %v", member.assignment, a, err)
 				}
 			}
-			for _, topic := range g.topicsWithOffsets() {
+			for _, topic := range m.topicsWithOffsets(g) {
 				for _, p := range topic.Partitions {
 					o, _ := g.offset(topic.Topic, p)
 					line += fmt.Sprintf(" %s-%d=%d%q", topic.Topic, p, o.offset, o.metadata)

@@ -73,6 +73,9 @@ type group struct {
 	// consumer is set while the group is of the consumer protocol (KIP-848) or the streams
 	// protocol (KIP-1071): then the fields above are those of a group without members.
 	consumer *consumerGroup
+	// epochBegan (ms) is when consumer last began an epoch, as it does when its last member leaves.
+	// It outlives consumer, which a JoinGroup request drops even if it adds no member.
+	epochBegan int64
 	// rejoining holds the classic members of consumer that must rejoin.
 	rejoining map[string]struct{}
 

@@ -38,6 +38,8 @@ type Config struct {
 	Group func(id string) *config.Group
 	// Topic returns a topic's id and how many partitions it has, 0 for none.
 	Topic func(name string) (id wire.UUID, partitions int32)
+	// StoresTopicIDs, optional, reports whether a commit may record its topics' ids.
+	StoresTopicIDs func() bool
 	// TopicName returns the name of the topic with an id.
 	TopicName func(id wire.UUID) (name string, ok bool)
 	// Topics calls f with each topic's name, in no order, until it returns false.

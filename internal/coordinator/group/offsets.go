@@ -37,6 +37,7 @@ func (c *Commit) knowsMissingGroups(kafka4 bool) bool {
 type CommitOffset struct {
 	Topic       string
 	TopicID     wire.UUID // as the request gave it, for the response
+	CheckedID   wire.UUID // of the topic in which the caller found the partition; zero: it has none
 	Partition   int32
 	Offset      int64
 	LeaderEpoch int32
@@ -80,6 +81,8 @@ func (m *Machine) Commit(c *Commit, from coordinator.Caller, now time.Time, out 
 		out.ReplyNow(from, c)
 		return
 	}
+
+	storesIDs := m.c.StoresTopicIDs != nil && m.c.StoresTopicIDs()
 	for i := range c.Offsets {
 		o := &c.Offsets[i]
 		if o.Code != wire.None {
@@ -90,10 +93,14 @@ func (m *Machine) Commit(c *Commit, from coordinator.Caller, now time.Time, out 
 			o.Code = wire.OffsetMetadataTooLarge
 			continue
 		}
-		out.Append(offsetKey(c.Group, o.Topic, o.Partition), offsetValue(&offset{
-			offset: o.Offset, leaderEpoch: o.LeaderEpoch, metadata: o.Metadata, commitTime: o.Time, expireTime: o.Expire,
-		}))
+
+		value := offset{offset: o.Offset, leaderEpoch: o.LeaderEpoch, metadata: o.Metadata, commitTime: o.Time, expireTime: o.Expire}
+		if storesIDs {
+			value.topicID = o.CheckedID
+		}
+		out.Append(offsetKey(c.Group, o.Topic, o.Partition), offsetValue(&value))
 	}
+
 	if len(out.Records) > 0 {
 		out.Producer, out.Verified = c.Producer, c.Verified
 		m.groupOrNew(c.Group, now)
@@ -200,21 +207,22 @@ func (m *Machine) Fetch(ask *kmsg.OffsetFetchRequestGroup, requireStable bool, f
 	}
 	if topics == nil {
 		if g != nil {
-			topics = g.topicsWithOffsets()
+			topics = m.topicsWithOffsets(g)
 		}
 	}
 	r.Topics = make([]kmsg.OffsetFetchResponseGroupTopic, 0, len(topics))
 	for _, t := range topics {
 		response := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(t.Partitions))}
+		current := m.currentID(t.Topic)
 		for _, index := range t.Partitions {
-			response.Partitions = append(response.Partitions, g.fetch(t.Topic, index, requireStable))
+			response.Partitions = append(response.Partitions, g.fetch(t.Topic, current, index, requireStable))
 		}
 		r.Topics = append(r.Topics, response)
 	}
 	out.Reply(from, &r)
 }
 
-func (g *group) fetch(topic string, index int32, requireStable bool) kmsg.OffsetFetchResponseGroupTopicPartition {
+func (g *group) fetch(topic string, current wire.UUID, index int32, requireStable bool) kmsg.OffsetFetchResponseGroupTopicPartition {
 	none := ""
 	p := kmsg.OffsetFetchResponseGroupTopicPartition{Partition: index, Offset: -1, LeaderEpoch: -1, Metadata: &none}
 	if g == nil {
@@ -224,16 +232,24 @@ func (g *group) fetch(topic string, index int32, requireStable bool) kmsg.Offset
 		p.ErrorCode = int16(wire.UnstableOffsetCommit)
 		return p
 	}
-	if o, ok := g.offset(topic, index); ok {
+	if o, ok := g.offset(topic, index); ok && !o.isStale(current) {
 		p.Offset, p.LeaderEpoch, p.Metadata = o.offset, o.leaderEpoch, &o.metadata
 	}
 	return p
 }
 
-func (g *group) topicsWithOffsets() []kmsg.OffsetFetchRequestGroupTopic {
+func (m *Machine) topicsWithOffsets(g *group) []kmsg.OffsetFetchRequestGroupTopic {
 	var all []kmsg.OffsetFetchRequestGroupTopic
 	for _, topic := range slices.Sorted(maps.Keys(g.offsets)) {
-		all = append(all, kmsg.OffsetFetchRequestGroupTopic{Topic: topic, Partitions: slices.Sorted(maps.Keys(g.offsets[topic]))})
+		var partitions []int32
+		for index := range g.validOffsets(topic, m.currentID(topic)) {
+			partitions = append(partitions, index)
+		}
+
+		if len(partitions) > 0 {
+			slices.Sort(partitions)
+			all = append(all, kmsg.OffsetFetchRequestGroupTopic{Topic: topic, Partitions: partitions})
+		}
 	}
 	return all
 }
@@ -359,30 +375,25 @@ func (m *Machine) removeExpired(now time.Time, out *coordinator.Effects) {
 	}
 }
 
+// emptiedAt returns when an empty group's last member left (ms), or 0 if that is unknown.
+func (g *group) emptiedAt() int64 {
+	if g.protocolType == "" { // it has had no classic member
+		return g.epochBegan
+	}
+	return max(g.epochBegan, g.stateTime)
+}
+
 // expired returns the offsets past their retention
 // (GroupMetadata.removeExpiredOffsets).
 func (g *group) expired(now, retention int64) []partition {
 	var since func(topic string, o *offset) (int64, bool)
 	switch {
-	case g.isStreams() && !g.hasMembers():
-		// By the commit time alone, as in Kafka, a short stop would lose the offsets of idle partitions.
-		emptied := g.consumer.streams.epochBegan
+	case !g.hasMembers():
+		// By the commit alone, a short stop would lose the offsets of quiet partitions. By the
+		// last member alone, a reset or a link's copy would expire with the offsets that it replaced.
+		emptied := g.emptiedAt()
 		since = func(_ string, o *offset) (int64, bool) { return max(o.commitTime, emptied), true }
-	case g.consumer != nil:
-		since = func(topic string, o *offset) (int64, bool) { return o.commitTime, !g.isSubscribed(topic) }
-	case g.protocolType == "": // a standalone consumer's group
-		since = func(_ string, o *offset) (int64, bool) { return o.commitTime, true }
-	case g.state == empty:
-		since = func(_ string, o *offset) (int64, bool) {
-			if o.origin.fromLink() { // it may have been copied long after the last member left
-				return max(g.stateTime, o.commitTime), true
-			}
-			if g.stateTime >= 0 {
-				return g.stateTime, true
-			}
-			return o.commitTime, true
-		}
-	case g.protocolType == consumerType && g.state == stable && g.subscribed != nil:
+	case g.consumer != nil, g.protocolType == consumerType && g.state == stable && g.subscribed != nil:
 		since = func(topic string, o *offset) (int64, bool) { return o.commitTime, !g.isSubscribed(topic) }
 	default:
 		return nil

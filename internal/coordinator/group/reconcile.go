@@ -65,6 +65,7 @@ func (c *consumerGroup) next(m *consumerMember, current, epoch int32, target, ha
 	n := *m
 	n.previous = m.epoch
 	n.partitions, n.revoking = keeps, nil
+	n.since = m.since.without(m.revoking) // one that returns is assigned anew
 	switch {
 	case revoking.count() > 0 && stillHas(revoking, has, listed):
 		n.state, n.revoking = unrevoked, revoking
@@ -88,14 +89,15 @@ func (c *consumerGroup) next(m *consumerMember, current, epoch int32, target, ha
 	return n.orSame(m)
 }
 
-// isTaken reports whether a member must wait for the revocation of a partition or task.
+// isTaken reports whether a member must wait for the revocation of a partition or task. It does not
+// wait for its own, which it has just confirmed.
 func (c *consumerGroup) isTaken(p owned, by *consumerMember, replaces string) bool {
 	owner, taken := c.owners[p]
-	taken = taken && owner != replaces
+	taken = taken && owner != replaces && owner != by.id
 	if c.streams == nil {
 		return taken
 	}
-	if roleOf(p.topic) == activeRole && taken && owner != by.id {
+	if roleOf(p.topic) == activeRole && taken {
 		return true
 	}
 	return c.streams.isInProcess(p, by, replaces)

@@ -15,9 +15,11 @@ import (
 // Values begin with an int16 version of their own. Committed offset:
 //
 //	0, 2  offset int64 | metadata string | commit time int64
-//	1     the same | expire time int64
-//	3     offset int64 | leader epoch int32 | metadata string | commit time int64 | origin? (copies.go)
-//	4     the same, flexible
+//	1     the same | expire time int64 | trailer?
+//	3     offset int64 | leader epoch int32 | metadata string | commit time int64 | trailer?
+//	4     the same, flexible and without a trailer; tag 0: topic id uuid
+//
+// The trailer is our own: trailerMark int16 | origin int8 | topic id uuid?
 //
 // A group's members (the latter part once for each member):
 //
@@ -48,6 +50,7 @@ type offset struct {
 	offset      int64
 	leaderEpoch int32 // -1: none
 	origin      Origin
+	topicID     wire.UUID // zero: not recorded
 	metadata    string
 	commitTime  int64 // ms
 	expireTime  int64 // ms; -1: by the broker's retention
@@ -69,13 +72,14 @@ func offsetKey(group, topic string, index int32) []byte {
 }
 
 func offsetValue(o *offset) []byte {
-	w := wire.Writer{B: make([]byte, 0, 24+len(o.metadata))}
+	w := wire.Writer{B: make([]byte, 0, 48+len(o.metadata))}
 	if o.expireTime >= 0 {
 		w.Int16(expireValueVersion)
 		w.Int64(o.offset)
 		w.String(false, o.metadata)
 		w.Int64(o.commitTime)
 		w.Int64(o.expireTime)
+		appendTrailer(&w, o)
 		return w.B
 	}
 	w.Int16(offsetValueVersion)
@@ -83,8 +87,39 @@ func offsetValue(o *offset) []byte {
 	w.Int32(o.leaderEpoch)
 	w.String(false, o.metadata)
 	w.Int64(o.commitTime)
-	appendOrigin(&w, o.origin)
+	appendTrailer(&w, o)
 	return w.B
+}
+
+// trailerMark begins what follows Kafka's fields in an offset's value. Kafka ignores bytes there, and
+// earlier releases read at most the origin. Tagged fields need version 4, which Kafka before 3.5 rejects.
+const trailerMark = 0x626e // "bn"
+
+// topicIDTag is the tagged field in which Kafka 4 stores an offset's topic id.
+const topicIDTag = 0
+
+func appendTrailer(w *wire.Writer, o *offset) {
+	if o.origin == Own && o.topicID.IsZero() {
+		return
+	}
+
+	w.Int16(trailerMark)
+	w.Int8(int8(o.origin))
+	if !o.topicID.IsZero() {
+		w.UUID(o.topicID)
+	}
+}
+
+func readTrailer(r *wire.Reader, o *offset) {
+	const leastSize = 3
+	if len(r.Rest()) < leastSize || r.Int16() != trailerMark {
+		return
+	}
+
+	o.origin = Origin(r.Int8())
+	if len(r.Rest()) >= len(o.topicID) {
+		o.topicID = r.UUID()
+	}
 }
 
 func groupKey(group string) []byte {
@@ -194,8 +229,16 @@ func decodeOffset(b []byte) (o offset, err error) {
 	if r.Err() != nil {
 		return o, fmt.Errorf("%w: truncated offset value", errForeign)
 	}
-	if v == offsetValueVersion {
-		o.origin = readOrigin(&r)
+
+	switch v {
+	case expireValueVersion, offsetValueVersion:
+		readTrailer(&r, &o)
+	case 4:
+		r.EachTag(func(tag uint32, value []byte) {
+			if tag == topicIDTag && len(value) == len(o.topicID) {
+				o.topicID = wire.UUID(value)
+			}
+		})
 	}
 	return o, nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"barnabas/internal/coordinator"
+	"barnabas/internal/protocol/wire"
 )
 
 // OffsetReplay follows a partition of __consumer_offsets for its committed offsets alone. Unlike
@@ -12,10 +13,16 @@ import (
 type OffsetReplay struct {
 	m       *Machine
 	changed map[string]bool // the groups whose offsets may have changed since TakeChanged
+	topicID func(name string) wire.UUID
+	// ids has the topics that Each has met, with their ids as of the last TakeChanged.
+	ids map[string]wire.UUID
 }
 
-// NewOffsetReplay returns an OffsetReplay without offsets.
-func NewOffsetReplay() OffsetReplay { return OffsetReplay{New(Config{}), map[string]bool{}} }
+// NewOffsetReplay returns an OffsetReplay without offsets. topicID returns the id of the topic that
+// has a name, or zero.
+func NewOffsetReplay(topicID func(name string) wire.UUID) OffsetReplay {
+	return OffsetReplay{m: New(Config{}), changed: map[string]bool{}, topicID: topicID, ids: map[string]wire.UUID{}}
+}
 
 // Replay applies a record if it is an offset or its tombstone.
 func (r OffsetReplay) Replay(e coordinator.Entry) error {
@@ -42,6 +49,7 @@ func (r OffsetReplay) End(marker coordinator.Marker, position int64) {
 // TakeChanged returns the groups whose offsets may have changed or gone since its previous call.
 // With all, it also returns the others.
 func (r OffsetReplay) TakeChanged(all bool) []string {
+	r.noteReplacedTopics()
 	if all {
 		for id := range r.m.groups {
 			r.changed[id] = true
@@ -52,14 +60,45 @@ func (r OffsetReplay) TakeChanged(all bool) []string {
 	return ids
 }
 
-// Each calls visit for every committed offset of a group, in no order. Those of open transactions are left out.
+// noteReplacedTopics marks the groups of the topics whose ids have changed. No record tells
+// that their offsets have become stale.
+func (r OffsetReplay) noteReplacedTopics() {
+	replaced := map[string]bool{}
+	for topic, id := range r.ids {
+		if r.topicID(topic) != id {
+			replaced[topic] = true
+			delete(r.ids, topic)
+		}
+	}
+	if len(replaced) == 0 {
+		return
+	}
+
+	for id, g := range r.m.groups {
+		for topic := range g.offsets {
+			if replaced[topic] {
+				r.changed[id] = true
+			}
+		}
+	}
+}
+
+// Each calls visit for every committed offset of a group, in no order. Those of open transactions
+// and of earlier topics are left out.
 func (r OffsetReplay) Each(id string, visit func(topic string, partition int32, offset int64, metadata string)) {
 	g := r.m.groups[id]
 	if g == nil {
 		return
 	}
-	for topic, partitions := range g.offsets {
-		for index, o := range partitions {
+
+	for topic := range g.offsets {
+		current, met := r.ids[topic]
+		if !met {
+			current = r.topicID(topic)
+			r.ids[topic] = current
+		}
+
+		for index, o := range g.validOffsets(topic, current) {
 			visit(topic, index, o.offset, o.metadata)
 		}
 	}

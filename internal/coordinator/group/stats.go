@@ -66,10 +66,12 @@ func (m *Machine) Stats() []Stats {
 		}
 		for topic, partitions := range g.offsets {
 			committed := make([]Committed, 0, len(partitions))
-			for index, o := range partitions {
+			for index, o := range g.validOffsets(topic, m.currentID(topic)) {
 				committed = append(committed, Committed{index, o.offset})
 			}
-			s.Offsets[topic] = committed
+			if len(committed) > 0 {
+				s.Offsets[topic] = committed
+			}
 		}
 		all = append(all, s)
 	}

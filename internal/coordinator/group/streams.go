@@ -24,7 +24,6 @@ type streamsGroup struct {
 	// endpointSum is the sum of the members' endpointHash.
 	endpointSum uint32
 	firstJoin   int64 // ms; when the group last ceased to be empty
-	epochBegan  int64 // ms; for an empty group, that is when its last member left
 
 	// The rest lives only in memory.
 	shutdownBy string // the member that asked all to shut down, until the group is empty
@@ -150,7 +149,7 @@ func (m *Machine) replayStreams(k key, e coordinator.Entry) error {
 		return nil
 	case k.version == streamsGroupKey:
 		s.basis = v.basis
-		s.epochBegan = e.Time
+		m.groups[k.group].epochBegan = e.Time
 	case k.version == streamsMemberKey && len(c.members) == 0:
 		s.firstJoin = e.Time
 	}

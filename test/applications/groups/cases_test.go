@@ -240,9 +240,15 @@ func bytesOfCommits(t *testing.T, addr string) {
 	if r := raw.Do[*kmsg.DeleteGroupsResponse](c, d); r.Groups[0].ErrorCode != 0 {
 		t.Fatalf("delete: %d", r.Groups[0].ErrorCode)
 	}
+
+	// Kafka's fields come first. Barnabas adds the topic's id, which such tools do not read.
+	ask := &kmsg.MetadataRequest{Version: 10, Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+	id := raw.Do[*kmsg.MetadataResponse](c, ask).Topics[0].TopicID
+	trailer := append([]byte{'b', 'n', 0}, id[:]...)
+
 	var got []string
 	for _, r := range offsetsOf(t, c, 102570%50) {
-		value := fmt.Sprintf("%x", r.Value)
+		value := fmt.Sprintf("%x", bytes.TrimSuffix(r.Value, trailer))
 		if len(r.Value) > 16 {
 			value = value[:len(value)-16] // the time
 		}
