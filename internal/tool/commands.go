@@ -90,6 +90,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		c.OmitsServer, c.Actions = omitsServer[c.Name], actions[c.Name]
 		c.Operand = operands[c.Name]
 		c.IgnoresArguments = slices.Contains(ignoresArguments, c.Name)
+		c.OnlyReads = onlyReads[c.Name]
 		addUnits(c)
 		c.AddConnectionOptions()
 	}

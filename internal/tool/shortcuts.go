@@ -49,7 +49,31 @@ var ignoresArguments = []string{
 	"accept-loss", "acknowledge-loss", "broker-api-versions", "configs", "console-consumer", "console-producer",
 	"console-share-consumer", "consumer-groups", "consumer-offset-checker", "consumer-perf-test", "debug-bundle",
 	"delegation-tokens", "delete-records", "get-offsets", "groups", "leader-election", "log-dirs",
-	"preferred-replica-election", "reassign-partitions", "replica-verification", "share-groups", "streams-groups", "topics",
+	"preferred-replica-election", "reassign-partitions", "replica-verification", "server-stop", "share-groups",
+	"streams-groups", "topics", "zookeeper-server-stop",
+}
+
+// onlyReads has, for the commands that accept a surplus argument, whether a command line changes nothing.
+var onlyReads = map[string]func(*cli.Args) bool{
+	"acls":                    withOption("list"),
+	"broker-api-versions":     always,
+	"configs":                 withOption("describe"),
+	"console-consumer":        func(a *cli.Args) bool { return a.Count("group", "delete-consumer-offsets") == 0 },
+	"consumer-groups":         withOption("list", "describe"),
+	"consumer-offset-checker": always,
+	"consumer-perf-test":      func(a *cli.Args) bool { return !a.Has("group") },
+	"debug-bundle":            always,
+	"delegation-tokens":       withOption("describe"),
+	"dump-log":                always,
+	"get-offsets":             always,
+	"groups":                  always,
+	"log-dirs":                always,
+	"reassign-partitions":     withOption("list", "generate"),
+	"replica-verification":    always,
+	"share-groups":            withOption("list", "describe"),
+	"streams-groups":          withOption("list", "describe"),
+	"topics":                  withOption("list", "describe"),
+	"why":                     always,
 }
 
 // omitsServer has, by command, whether a command line only reads, creates or produces.

@@ -1,6 +1,7 @@
 package tool
 
 import (
+	"cmp"
 	"io"
 	"slices"
 	"strings"
@@ -10,8 +11,8 @@ import (
 )
 
 // parsed runs a command line up to the command's own code, and returns nil if it is rejected before.
-func parsed(t *testing.T, line string) (got *cli.Call) {
-	words := strings.Fields(line)
+func parsed(t *testing.T, line string, more ...string) (got *cli.Call) {
+	words := append(strings.Fields(line), more...)
 	c := *Find(words[0])
 	c.Run = func(call *cli.Call) error { got = call; return nil }
 	_ = c.Execute(&cli.Call{Context: t.Context(), Script: words[0] == c.Script, Out: io.Discard, Err: io.Discard}, words[1:])
@@ -105,6 +106,55 @@ func TestUnitsBelongToOptionsThatExist(t *testing.T) {
 		command, name, _ := strings.Cut(key, " --")
 		if o, _ := Find(command).Option(name); o.Unit != unit {
 			t.Errorf("%s has the unit %v", key, o.Unit)
+		}
+	}
+}
+
+func TestAChangeRejectsAnOptionWithOtherDashesOrSpaces(t *testing.T) {
+	changes := []string{
+		"topics --delete --topic t", "topics --empty --topic t", "topics delete t", "delete-records", "consumer-groups --delete --group g",
+		"consumer-groups --reset-offsets --group g --execute", "configs --alter --topic t", "share-groups --replay --group g",
+	}
+	for _, words := range [][]string{
+		{"—dry-run"}, {"–dry-run"}, {"––dry–run"}, {"−−dry‑run"}, {"－－dry-run"}, {" --dry-run"}, {"\u00a0--dry-run"}, {"\u200b--dry-run"},
+		{"--", "dry-run"}, {"--", "--dry-run"}, {"—", "dry-run"}, {"—dry", "run"}, {"dry run"}, {"dry-run"}, {"dryrun"}, {"—dry-run=true"},
+		{"stray", "—dry-run"}, {"—output json"},
+	} {
+		for _, line := range changes {
+			if parsed(t, line, words...) != nil {
+				t.Errorf("%s %q runs, want a usage error", line, words)
+			}
+		}
+		for _, line := range []string{"topics --describe --topic t", "consumer-groups --list", "kafka-topics --delete --topic t"} {
+			if parsed(t, line, words...) == nil {
+				t.Errorf("%s %q is rejected, want it to run", line, words)
+			}
+		}
+	}
+
+	for _, line := range []string{"topics delete dry-run", "topics --delete config", "topics --delete --topic t stray", "topics --delete --topic t —"} {
+		if parsed(t, line) == nil {
+			t.Errorf("%s is rejected, want it to run", line)
+		}
+	}
+}
+
+// A new command counts as one that changes something until onlyReads lists it.
+func TestEveryPastedOptionOfEveryChangeIsRejected(t *testing.T) {
+	for _, command := range Commands() {
+		if command.OwnArgs { // they parse their own command lines
+			continue
+		}
+		for _, action := range append([]string{""}, command.Actions...) {
+			line := command.Name + " " + cmp.Or(action, command.DefaultAction)
+			if command.OnlyReads != nil && command.OnlyReads(parsed(t, line).Args) {
+				continue
+			}
+			for _, option := range command.Options {
+				if parsed(t, line, "—"+option.Name) != nil {
+					t.Errorf("%s —%s runs, want a usage error", line, option.Name)
+				}
+			}
 		}
 	}
 }

@@ -63,6 +63,9 @@ func selectACLs(c *cli.Call) (aclSet, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.RejectMistypedOptions(c.Args.Rest); err != nil {
+		return nil, err
+	}
 	if rest := c.Args.Rest; len(rest) > 0 { // Kafka ignores them too, and "--cluster NAME" is common
 		fmt.Fprintf(c.Err, "Warning: ignoring arguments %q. Repeat the option for each value, and quote '*'.\n", rest)
 	}

@@ -47,6 +47,8 @@ type Command struct {
 	DefaultAction string
 	// IgnoresArguments is set if Run does not look at positional arguments, which then get a warning.
 	IgnoresArguments bool
+	// OnlyReads, if set, reports whether a command line changes nothing. See [Call.RejectMistypedOptions].
+	OnlyReads func(*Args) bool
 	// OmitsServer, if set, reports whether a command line may omit the server.
 	OmitsServer func(*Args) bool
 	Run         func(*Call) error

@@ -47,6 +47,9 @@ func TestOnlyTerminalsGetEscapedNames(t *testing.T) {
 	if err := json.Unmarshal([]byte(document), &decoded); err != nil || decoded != name {
 		t.Errorf("JSON on a terminal is %q: %v", document, err)
 	}
+	if piped, _, _ := execute(t, &Call{}, "", func(c *Call) error { return c.PrintJSON(name) }); piped != document {
+		t.Errorf("JSON in a pipe = %q, want %q", piped, document)
+	}
 }
 
 func TestAFailureAddsNoSecondDocument(t *testing.T) {

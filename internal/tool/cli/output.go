@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -10,9 +12,24 @@ import (
 // PrintJSON writes one JSON document.
 func (c *Call) PrintJSON(v any) error {
 	c.printedJSON = true
-	e := json.NewEncoder(c.Out)
+	var document bytes.Buffer
+	e := json.NewEncoder(&document)
 	e.SetEscapeHTML(false)
-	return e.Encode(v)
+	if err := e.Encode(v); err != nil {
+		return err
+	}
+
+	_, err := c.Out.Write(EscapeJSON(document.Bytes()))
+	return err
+}
+
+// EscapeJSON escapes the control characters that package json leaves in strings, such as U+009B.
+// A parser gets the same values, and a terminal at the end of a pipe gets no command.
+func EscapeJSON(document []byte) []byte {
+	if !slices.ContainsFunc(document, func(b byte) bool { return b > '~' }) {
+		return document
+	}
+	return []byte(escapeControls(string(document), "\n"))
 }
 
 // Printf writes to standard output, unless that is JSON.

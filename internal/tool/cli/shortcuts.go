@@ -31,6 +31,10 @@ func (c *Call) applyWords() error {
 	if onlyName && command.DefaultAction != "" && command.operand(a, true) != "" {
 		a.Set(command.DefaultAction)
 	}
+	if err := c.rejectPastedOptions(a.Rest); err != nil {
+		return err
+	}
+
 	if operand := command.operand(a, hasActionWord); operand != "" && len(a.Rest) > 0 {
 		a.Set(operand, a.Rest[0])
 		a.positional = operand
@@ -40,6 +44,9 @@ func (c *Call) applyWords() error {
 		return Usage("Unexpected argument %q: a value follows its option, as in the examples.", a.Rest[0])
 	}
 	if command.IgnoresArguments {
+		if err := c.RejectMistypedOptions(a.Rest); err != nil {
+			return err
+		}
 		for _, word := range a.Rest {
 			// What follows = may be a password whose option was forgotten.
 			if name, _, ok := strings.Cut(word, "="); ok {

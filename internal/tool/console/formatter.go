@@ -118,7 +118,7 @@ func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
 	if err != nil {
 		return err
 	}
-	_, err = w.Write(append(line, '\n'))
+	_, err = w.Write(append(cli.EscapeJSON(line), '\n'))
 	return err
 }
 

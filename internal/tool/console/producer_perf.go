@@ -106,9 +106,21 @@ func readPerf(c *cli.Call) (*perfRun, error) {
 	if err != nil {
 		return nil, err
 	}
-	for name := range values {
-		if _, ok := c.Command.Option(name); !ok {
+	for name, words := range values {
+		option, ok := c.Command.Option(name)
+		if !ok {
 			return nil, cli.Terse("unrecognized arguments: '--%s'", name)
+		}
+
+		// The parser gives an option all words up to the next one.
+		if option.Arg != "" {
+			words = words[min(1, len(words)):]
+		}
+		if name == "producer-props" {
+			words = slices.DeleteFunc(slices.Clone(words), func(word string) bool { return !cli.LooksPasted(word) })
+		}
+		if err := c.RejectMistypedOptions(words); err != nil {
+			return nil, err
 		}
 	}
 	one := func(name string) string {

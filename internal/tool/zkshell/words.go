@@ -57,6 +57,11 @@ func (s *shell) do(words []string) error {
 	if len(rest) < c.least {
 		return cli.Errorf("%s", c.usage)
 	}
+	if c.writes {
+		if err := s.call.RejectMistypedOptions(surplusArguments(words[0], rest[c.least:])); err != nil {
+			return err
+		}
+	}
 	if c.writes && s.call.DryRun() {
 		s.call.Would("run %s", strings.Join(append([]string{words[0]}, rest[:min(1, len(rest))]...), " "))
 		return s.call.EndDryRun(nil)
@@ -68,6 +73,15 @@ func (s *shell) do(words []string) error {
 		return s.call.Fail(cli.Errorf("Authentication failed."))
 	}
 	return named(err, strings.Join(rest[:min(1, len(rest))], ""))
+}
+
+// surplusArguments returns those of a command's further arguments that cannot be a znode's data.
+func surplusArguments(command string, further []string) []string {
+	startsWithData := command == "create" && len(further) > 0 && !cli.LooksPasted(further[0])
+	if startsWithData {
+		return further[1:]
+	}
+	return further
 }
 
 // split separates options from arguments, as Apache Commons' PosixParser does: options

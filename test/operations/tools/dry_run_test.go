@@ -137,11 +137,12 @@ func TestEveryActionHasADryRunOrKeepsData(t *testing.T) {
 func TestDryRunsChangeNothing(t *testing.T) {
 	source := fixture.Start(t, 1, fixture.WithRegistry())
 	source.Produce("copied", "k=v")
-	t.Run("this release", func(t *testing.T) { tryDryRuns(t, source) })
-	t.Run("0.5.0", func(t *testing.T) { tryDryRuns(t, source, fixture.OfRelease(real.Release0_5)) })
+	t.Run("this release", func(t *testing.T) { tryDryRuns(t, source, []string{"—dry-run", "-- dry-run"}) })
+	t.Run("0.5.0", func(t *testing.T) { tryDryRuns(t, source, nil, fixture.OfRelease(real.Release0_5)) })
 }
 
-func tryDryRuns(t *testing.T, source *fixture.Cluster, options ...fixture.Option) {
+// tryDryRuns gives each line --dry-run, and then each of some mistyped forms of it, which must fail.
+func tryDryRuns(t *testing.T, source *fixture.Cluster, mistyped []string, options ...fixture.Option) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	cluster, c := dryRunCluster(t, source, options)
 	zk, err := zookeeper.New(zookeeper.Options{Connect: c.zookeeper})
@@ -160,6 +161,13 @@ func tryDryRuns(t *testing.T, source *fixture.Cluster, options ...fixture.Option
 		stdout, stderr, err := real.Try(t, time.Minute, c.command(places.Replace(line)+" --dry-run"))
 		if (err != nil) != fails || !strings.Contains(stdout+stderr, want) {
 			t.Errorf("%s: %v; want %q in\n%s%s", line, err, want, stdout, stderr)
+		}
+
+		for _, words := range mistyped {
+			stdout, stderr, err := real.Try(t, time.Minute, c.command(places.Replace(line)+" "+words))
+			if err == nil {
+				t.Errorf("%s %s succeeds, want a usage error:\n%s%s", line, words, stdout, stderr)
+			}
 		}
 	}
 	after := stateOf(t, cluster, c, zk)
