@@ -27,7 +27,7 @@ func readResets(file string) (rows []resetRow, err error) {
 			return row.Errorf("expected topic,partition,offset or group,topic,partition,offset, found %.80q", strings.Join(row.Fields, ","))
 		}
 		if rows == nil && strings.EqualFold(row.Fields[n-3], "topic") && strings.EqualFold(row.Fields[n-2], "partition") {
-			return nil // a header
+			return checkHeader(row)
 		}
 		partition, err := row.Int(n-2, "partition", 0, math.MaxInt32)
 		if err != nil {
@@ -45,6 +45,16 @@ func readResets(file string) (rows []resetRow, err error) {
 		err = &input.Error{File: file, Cause: "the file has no rows"}
 	}
 	return rows, err
+}
+
+// checkHeader rejects a header whose last column is no offset. A lag would pass for one, and move the group.
+func checkHeader(row input.Row) error {
+	last := row.Fields[len(row.Fields)-1]
+	switch strings.NewReplacer("-", "", "_", "", " ", "").Replace(strings.ToLower(last)) {
+	case "offset", "offsets", "newoffset", "targetoffset", "currentoffset", "committedoffset", "startoffset":
+		return nil
+	}
+	return row.Errorf("the last column is %.80q, expected offset. If it holds the new offsets, rename it", last)
 }
 
 // checkResetGroups reports rows for groups that the command line does not select.

@@ -66,7 +66,7 @@ func TestSavedFilesReadLikeCleanOnes(t *testing.T) {
 	want := []reset{{"", "a", 0, 5}, {"", "b", 1, 6}}
 	for _, text := range []string{
 		"a,0,5\nb,1,6\n", "a,0,5,\n,,,\nb, 1, 6", "a;0;5\nb;1;6\n", "a\t0\t5\nb\t1\t6\n",
-		"Topic,Partition,Offset\n\"a\" ,\"0\",\"5\"\nb,1,6\n",
+		"Topic,Partition,Offset\n\"a\" ,\"0\",\"5\"\nb,1,6\n", "TOPIC,PARTITION,NEW-OFFSET\na,0,5\nb,1,6\n",
 	} {
 		saved := []string{text, "\ufeff" + text, toUTF16(binary.LittleEndian, text), toUTF16(binary.BigEndian, text)}
 		for _, end := range []string{"\r\n", "\r", " \t\n", "\n \n\n"} {
@@ -83,11 +83,14 @@ func TestSavedFilesReadLikeCleanOnes(t *testing.T) {
 
 func TestAmbiguousAndHugeFilesAreRejected(t *testing.T) {
 	for text, want := range map[string]string{
-		"a,0,5\n\na,1\n":                  `3: expected topic,partition,offset`,
-		"a,,5\n":                          `1: expected topic,partition,offset`,
-		"a,0,1.2E+11\n":                   `1: "offset" must be an integer`,
-		"topic,offset,partition\na,5,0\n": `1: "partition" must be an integer`,
-		"\n":                              ` the file has no rows`,
+		"a,0,5\n\na,1\n":                          `3: expected topic,partition,offset`,
+		"group,topic,partition,lag\ng,a,0,5\n":    `1: the last column is "lag"`,
+		"TOPIC;PARTITION;LOG-END-OFFSET\na;0;5\n": `1: the last column is "LOG-END-OFFSET"`,
+		"topic,partition,timestamp\na,0,5\n":      `1: the last column is "timestamp"`,
+		"a,,5\n":                                  `1: expected topic,partition,offset`,
+		"a,0,1.2E+11\n":                           `1: "offset" must be an integer`,
+		"topic,offset,partition\na,5,0\n":         `1: "partition" must be an integer`,
+		"\n":                                      ` the file has no rows`,
 	} {
 		file := writeInput(t, text)
 		if _, err := readResets(file); err == nil || !strings.HasPrefix(err.Error(), file+":"+want) {
