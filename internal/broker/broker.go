@@ -42,6 +42,7 @@ import (
 	"barnabas/internal/server"
 	"barnabas/internal/server/listeners"
 	"barnabas/internal/service/clients"
+	"barnabas/internal/service/lag"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/audit"
@@ -168,6 +169,7 @@ type Broker struct {
 	api        *api.Broker
 	server     *server.Server
 	metrics    *metrics.Service
+	lag        *lag.Tracker
 	registry   *registry.Registry // nil without schema.registry.listen
 	schemas    *registry.Topic
 	authorizer *authorizer.Authorizer // nil if none is configured

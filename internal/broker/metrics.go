@@ -34,9 +34,9 @@ func (b *Broker) openHTTP() error {
 
 // trackLag runs even without a metrics port, since tools and other brokers ask for its estimates.
 func (b *Broker) trackLag() {
-	tracker := lag.NewTracker(b.replicas)
-	tracker.Handle(b.api.Commands)
-	b.running.Go(func() { tracker.Run(b.ctx) })
+	b.lag = lag.NewTracker(b.replicas)
+	b.lag.Handle(b.api.Commands)
+	b.running.Go(func() { b.lag.Run(b.ctx) })
 }
 
 // attachMetrics is the last step of startup, and so the first to be undone.
@@ -46,7 +46,7 @@ func (b *Broker) attachMetrics(context.Context) error {
 
 	b.metrics.Attach(&metrics.Sources{
 		ID: b.info.ID, ClusterID: b.info.ClusterID, Config: b.config, Metadata: b.metadata,
-		Replicas: b.replicas, Storage: b.storage, Tier: b.tier, Fetches: b.api.Fetches,
+		Replicas: b.replicas, Storage: b.storage, Tier: b.tier, Fetches: b.api.Fetches, Lag: b.lag,
 		Groups: b.groups, Transactions: b.transactions, ShareStates: b.shareStates, Delivery: b.api.Delivery,
 		Quotas: b.quotas, Authorizer: b.authorizer, Clients: &b.clients, Send: pool.OrLocal(b.api.Local),
 		Server: b.server, Controller: b.controller, ZooKeeper: b.zk,

@@ -2,8 +2,10 @@ package metrics
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
@@ -68,6 +70,7 @@ func (s *scrape) replicas() {
 		}
 		s.partition(p, &total)
 	}
+	s.openTransactions(partitions)
 	s.gauge(replicaManager, "PartitionCount", len(partitions))
 	s.gauge(replicaManager, "LeaderCount", total.leaders)
 	s.gauge(replicaManager, "OfflineReplicaCount", total.offline)
@@ -84,6 +87,21 @@ func (s *scrape) replicas() {
 	}
 	s.page.Bean("kafka.server:type=ReplicaFetcherManager,name=MinFetchRate,clientId=Replica").Float("Value", slowest)
 	s.page.Bean("kafka.server:type=ReplicaFetcherManager,name=MaxLag,clientId=Replica").Gauge(total.maxLag)
+}
+
+// openTransactions reports what the lag in seconds leaves out: the wait behind an open transaction.
+func (s *scrape) openTransactions(partitions []*replica.Partition) {
+	longest := map[string]time.Duration{}
+	for _, p := range partitions {
+		if p.View().Role == replica.Leader {
+			longest[p.Topic] = max(longest[p.Topic], s.Lag.HeldFor(p))
+		}
+	}
+
+	s.out.Gauge("barnabas_open_transaction_seconds", "How long an open transaction has held back a partition of a topic that this broker leads.")
+	for _, topic := range slices.Sorted(maps.Keys(longest)) {
+		s.out.Sample(longest[topic].Seconds(), "topic", topic)
+	}
 }
 
 func (s *scrape) partition(p *replica.Partition, total *replicaTotals) {

@@ -71,6 +71,7 @@ type Sources struct {
 	Transactions *coordinator.Runtime[*txn.Machine]
 	ShareStates  *coordinator.Runtime[*share.Machine]
 	Delivery     *delivery.Manager
+	Lag          *lag.Tracker
 	Fetches      *fetchsession.Cache
 	Quotas       *quota.Manager
 	Authorizer   *authorizer.Authorizer // nil if none is configured

@@ -45,14 +45,20 @@ groups:
           max by (job, group, topic) (barnabas_consumer_group_lagging_records{job="barnabas"}
           and on (job, instance) instance:barnabas_reporting{job="barnabas"})
 
-      # The lag of a group that commits no progress. The last term adds the labels of the group's coordinator.
+      # The series moves with a topic's leaders. This one stays.
+      - record: topic:barnabas_open_transaction_seconds
+        expr: max by (job, topic) (max_over_time(barnabas_open_transaction_seconds{job="barnabas"}[2m]))
+
+      # The lag of a group that commits no progress. A lag of no seconds is only markers and aborted records,
+      # unless an open transaction holds the records back. The last term adds the labels of the group's coordinator.
       # It keeps those that the stall began with, because new labels would restart the alert.
       - record: instance:barnabas_consumer_stalled_lag
         expr: >-
           (max by (job, group, topic) (max_over_time(barnabas_consumer_group_max_partition_lag{job="barnabas"}[2m])) > 1
             and max by (job, group, topic) (max_over_time(barnabas_consumer_group_committed_offsets{job="barnabas"}[2m]))
               == min by (job, group, topic) (min_over_time(barnabas_consumer_group_committed_offsets{job="barnabas"}[2m]))
-            unless max_over_time(group:barnabas_consumer_lag_seconds{job="barnabas"}[2m]) == 0)
+            unless (max_over_time(group:barnabas_consumer_lag_seconds{job="barnabas"}[2m]) == 0
+              unless on (job, topic) topic:barnabas_open_transaction_seconds{job="barnabas"} > 30))
           + on (job, group, topic) group_right () 0 * topk by (job, group, topic) (1,
             instance:barnabas_consumer_stalled_lag{job="barnabas"}
             or on (job, group, topic) max_over_time(barnabas_consumer_group_max_partition_lag{job="barnabas"}[2m]))
@@ -362,6 +368,21 @@ groups:
         annotations:
           summary: "Records in {{ $labels.topic }} have waited {{ $value | humanizeDuration }} for share group {{ $labels.group }}; barnabas why --group {{ $labels.group }} has the cause"
           runbook: docs/operate/monitoring.md#barnabassharegrouplaggrowing
+
+      # Lag in seconds leaves out what a transaction holds back. So no other alert finds a queue behind one,
+      # or a group that still commits in its other partitions.
+      - alert: BarnabasTransactionBlocksGroups
+        expr: >-
+          topic:barnabas_open_transaction_seconds{job="barnabas"} > 360
+          and on (job, topic) (min_over_time(barnabas_consumer_group_max_partition_lag{job="barnabas"}[2m]) > 1
+            or min_over_time(barnabas_share_group_lag{job="barnabas"}[2m]) > 0)
+          unless on (job, topic) max_over_time(ALERTS{alertname="BarnabasConsumerGroupStalled", alertstate="firing"}[3m])
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A transaction has been open in {{ $labels.topic }} for {{ $value | humanizeDuration }}, and read_committed groups wait behind it"
+          runbook: docs/operate/monitoring.md#barnabastransactionblocksgroups
 
       - alert: BarnabasLoginsFailing
         expr: >-

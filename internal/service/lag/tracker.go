@@ -39,6 +39,10 @@ type Tracker struct {
 
 type tracked struct {
 	history history
+	// heldAt is the last stable offset at which an open transaction has stood since heldSince, if isHeld.
+	isHeld    bool
+	heldAt    int64
+	heldSince time.Duration
 	// searches are kept by their first offset, so that a group that stands still costs no reads.
 	searches map[int64]search
 }
@@ -73,7 +77,8 @@ func isActive(p *replica.Partition) bool {
 // sample adds a replica's last stable offset to its history, and returns both.
 func (t *Tracker) sample(p *replica.Partition) (state *tracked, end int64) {
 	end = p.HighWatermark()
-	if p.Log().UnstableRecords() > 0 { // LastStableOffset would load an idle log
+	isHeld := p.Log().UnstableRecords() > 0
+	if isHeld { // LastStableOffset would load an idle log
 		end = p.LastStableOffset()
 	}
 
@@ -84,10 +89,28 @@ func (t *Tracker) sample(p *replica.Partition) (state *tracked, end int64) {
 		state = &tracked{}
 		t.mu.tracked[p] = state
 	}
-	if truncated := state.history.observe(end, time.Since(t.started)); truncated {
+
+	now := time.Since(t.started)
+	if truncated := state.history.observe(end, now); truncated {
 		state.searches = nil
 	}
+	if !state.isHeld || state.heldAt != end {
+		state.heldSince = now
+	}
+	state.isHeld = isHeld
+	state.heldAt = end
 	return state, end
+}
+
+// HeldFor returns how long one open transaction has kept a replica's last stable offset from rising,
+// as of the last sample, or 0 if none is open.
+func (t *Tracker) HeldFor(p *replica.Partition) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if state := t.mu.tracked[p]; state != nil && state.isHeld {
+		return time.Since(t.started) - state.heldSince
+	}
+	return 0
 }
 
 // age returns how long the first record from a position on has waited. Only the leader knows.

@@ -54,13 +54,17 @@ func TestOnlyRecordsThatConsumersGetCountAsLag(t *testing.T) {
 			problems += unless(found && (seconds > 0) == lags, "lag at offset %d = %v s (present: %t), want a lag: %t\n", offset, seconds, found, lags)
 			problems += unless(seconds <= time.Since(started).Seconds(), "lag at offset %d = %v s, more than the broker has run\n", offset, seconds)
 		}
-		return problems
+		open := samples[`barnabas_open_transaction_seconds{topic="orders"}`]
+		return problems + unless(0 < open && open <= time.Since(started).Seconds(), "age of the open transaction = %v s, want above 0\n", open)
 	}
 	eventually(t, check)
 	b.Stop()
 	b.Restart(t)
 	u.Produce("orders", "behind the open transaction") // a scrape leaves an idle log closed
 	eventually(t, check)
+
+	fixture.Check(t, writer.EndTransaction(u.Context(), kgo.TryAbort))
+	awaitValues(t, b.http, page{`barnabas_open_transaction_seconds{topic="orders"}`: 0})
 }
 
 func TestAGroupThatLeavesBeforeItsFirstCommitHasALag(t *testing.T) {

@@ -265,6 +265,44 @@ func TestLagAlertsFireForOutagesAndNotForRoutineWork(t *testing.T) {
 	}
 }
 
+// Each topic has one group, whose lag in seconds is 0. The topic "markers" is idle, and ends in aborted records.
+func TestAHangingTransactionRaisesOneAlert(t *testing.T) {
+	const interval, hangsFor = 30, 15 * 60
+	r := recording{}
+	for second := 0; second <= storyEnd; second += interval {
+		var open int
+		if during(hangsFor)(second) {
+			open = second - onset
+		}
+		progress := second - open
+
+		r.add("up", 0, "", 1)
+		for topic, now := range map[string]struct{ open, lag, committed int }{
+			"whole": {open, open, progress}, "one-partition": {open, open, second}, "read-uncommitted": {open, 0, second},
+			"markers": {0, 5, 0}, "short-aborted": {5, 5, 0}, "checkpoints": {second % 300, second % 300, second / 300},
+		} {
+			labels := fmt.Sprintf(`group="g", topic=%q`, topic)
+			r.add("barnabas_open_transaction_seconds", 0, fmt.Sprintf("topic=%q", topic), now.open)
+			r.add("barnabas_consumer_group_lag_seconds", 0, labels, 0)
+			r.add("barnabas_consumer_group_max_partition_lag", 0, labels, now.lag)
+			r.add("barnabas_consumer_group_committed_offsets", 0, labels, now.committed)
+		}
+		r.add("barnabas_open_transaction_seconds", 0, `topic="jobs"`, open)
+		r.add("barnabas_share_group_lag", 0, `group="workers", topic="jobs"`, open)
+	}
+
+	want := []string{
+		`{alertname="BarnabasConsumerGroupStalled", topic="whole"}`,
+		`{alertname="BarnabasTransactionBlocksGroups", topic="one-partition"}`,
+		`{alertname="BarnabasTransactionBlocksGroups", topic="jobs"}`,
+	}
+	const firing = `ALERTS{alertstate="firing", topic!=""}`
+	checkRules(t, r, interval,
+		expectation{"group by (alertname, topic) (" + firing + ")", onset + 600, want},
+		expectation{"group by (alertname, topic) (count_over_time(" + firing + "[1h]))", storyEnd, want},
+		expectation{firing, storyEnd, nil})
+}
+
 // recordNodes plays three brokers, of which the first that runs is the controller. A broker that
 // is down fails its scrapes or, if its agent is down too, sends nothing.
 func recordNodes(interval int, agentsDie bool, isDown func(node, second int) bool) recording {
