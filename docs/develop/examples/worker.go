@@ -9,6 +9,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -26,8 +27,14 @@ func work(job string) error {
 	return nil
 }
 
-// run renews a record's lock until its job has ended.
-func run(record *kgo.Record) error {
+// lastFetched is a hook of the client. As a poll returns, the client may fetch one more job.
+// That job is locked too, and would run twice if its lock expired while it waits.
+type lastFetched struct{ atomic.Pointer[kgo.Record] }
+
+func (l *lastFetched) OnFetchRecordBuffered(record *kgo.Record) { l.Store(record) }
+
+// run renews the worker's locks until a record's job has ended.
+func run(record *kgo.Record, last *lastFetched) error {
 	result := make(chan error, 1)
 	go func() { result <- work(string(record.Value)) }()
 
@@ -37,11 +44,15 @@ func run(record *kgo.Record) error {
 			return err
 		case <-time.After(3 * time.Second):
 			record.Ack(kgo.AckRenew)
+			if next := last.Load(); next != record {
+				next.Ack(kgo.AckRenew)
+			}
 		}
 	}
 }
 
 func main() {
+	last := new(lastFetched)
 	worker, err := kgo.NewClient(
 		kgo.SeedBrokers("localhost:9092"),
 		kgo.ShareGroup("workers"),
@@ -49,6 +60,7 @@ func main() {
 		kgo.ShareMaxRecords(1),
 		kgo.ShareMaxRecordsStrict(),            // and not the rest of the record's batch
 		kgo.FetchMaxWait(100*time.Millisecond), // the client asks one broker at a time
+		kgo.WithHooks(last),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 			if err := results.Error(); err != nil {
 				log.Print("a job may run again: ", err)
@@ -69,7 +81,7 @@ func main() {
 		}
 
 		for _, record := range fetches.Records() {
-			if err := run(record); err != nil {
+			if err := run(record, last); err != nil {
 				log.Print("failed: ", err)
 				record.Ack(kgo.AckRelease) // AckReject would skip the remaining attempts
 			} else {

@@ -68,6 +68,8 @@ type Replay struct {
 	Resumed bool
 	// Compacted are the topics to write to that are compacted, or whose configs the client may not read.
 	Compacted []string
+	// IsolationRisk is a warning if the letters may be of aborted transactions, or else "".
+	IsolationRisk string
 
 	k          *kgo.Client
 	timeout    time.Duration // of each step
@@ -112,8 +114,11 @@ func (r *Replay) step(ctx context.Context, f func(context.Context) error) error 
 // locate finds the group's topics, and the offsets of the letters to replay.
 func (r *Replay) locate(ctx context.Context) error {
 	g, err := groups.DescribeShare(ctx, r.k, r.Group)
-	if err != nil {
+	if errors.Is(err, kerr.GroupIDNotFound) {
 		return err
+	}
+	if err != nil {
+		return failed(err, "Cannot describe group %s", r.Group)
 	}
 	r.partitions = map[string]int32{}
 	for _, o := range g.Offsets {
@@ -127,6 +132,7 @@ func (r *Replay) locate(ctx context.Context) error {
 	if err != nil {
 		return failed(err, "Cannot read the configs of group %s", r.Group)
 	}
+	r.IsolationRisk = isolationRisk(settings)
 	r.DeadLetterTopic = settings.Text(groups.DeadLetterTopicKey)
 	if r.DeadLetterTopic == "" {
 		return reject(kerr.InvalidRequest, `Share group %s has no dead-letter topic. "barnabas share-groups create" gives it one.`, r.Group)
@@ -330,6 +336,21 @@ func (r *Replay) produce(ctx context.Context, letters []*letter) []error {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
 
+	errs := produceWith(ctx, r.k, letters)
+	if len(letters) != 1 || !errors.Is(errs[0], kerr.MessageTooLarge) {
+		return errs
+	}
+
+	// Every consumer reads gzip. But the record may have fitted only with a codec that finds more distant repetitions.
+	k, err := newZstdClient(r.k)
+	if err != nil {
+		return []error{err}
+	}
+	defer k.Close()
+	return produceWith(ctx, k, letters)
+}
+
+func produceWith(ctx context.Context, k *kgo.Client, letters []*letter) []error {
 	var batch []*kgo.Record
 	index := map[*kgo.Record]int{}
 	for i, l := range letters {
@@ -339,7 +360,7 @@ func (r *Replay) produce(ctx context.Context, letters []*letter) []error {
 	}
 
 	errs := make([]error, len(letters))
-	for _, result := range r.k.ProduceSync(ctx, batch...) {
+	for _, result := range k.ProduceSync(ctx, batch...) {
 		errs[index[result.Record]] = result.Err
 	}
 	return errs

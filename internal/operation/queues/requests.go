@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,10 @@ const retryPause = 100 * time.Millisecond
 func retry(ctx context.Context, step func() error) error {
 	for {
 		err := step()
+		if rejection := rejectedShard(err); rejection != nil {
+			return rejection
+		}
+
 		_, unreachable := errors.AsType[net.Error](err)
 		_, partial := errors.AsType[*kadm.ShardErrors](err)
 		transient := unreachable || partial || kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err)
@@ -32,6 +37,22 @@ func retry(ctx context.Context, step func() error) error {
 	}
 }
 
+// rejectedShard returns the error of a failed shard that no retry helps, or nil. kadm reports
+// a denied lookup of a coordinator in the same way as a broker that is down.
+func rejectedShard(err error) error {
+	shards, ok := errors.AsType[*kadm.ShardErrors](err)
+	if !ok {
+		return nil
+	}
+
+	for _, shard := range shards.Errs {
+		if code, ok := errors.AsType[*kerr.Error](shard.Err); ok && !code.Retriable {
+			return shard.Err
+		}
+	}
+	return nil
+}
+
 // failed says which step an error is of, or returns nil for none. A broker's code stays attached.
 func failed(err error, format string, args ...any) error {
 	if err == nil {
@@ -39,6 +60,7 @@ func failed(err error, format string, args ...any) error {
 	}
 
 	step := fmt.Sprintf(format, args...)
+	err = cmp.Or(rejectedShard(err), err)
 	code, hasCode := errors.AsType[*kerr.Error](err)
 	if !hasCode {
 		return fmt.Errorf("%s: %w", step, err)

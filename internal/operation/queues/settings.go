@@ -21,7 +21,10 @@ const (
 	backoffKey    = "share.redelivery.backoff.ms"
 	maxBackoffKey = "share.redelivery.backoff.max.ms"
 	copyKey       = "errors.deadletterqueue.copy.record.enable"
+	isolationKey  = "share.isolation.level"
 )
+
+const readCommitted = "read_committed"
 
 // DefaultBackoff lets Kafka's five attempts outlast the restart of a database.
 const DefaultBackoff = 10 * time.Second
@@ -56,7 +59,7 @@ func isSetUp(group configs.Values) bool {
 }
 
 // changes returns the configs to set on a group that has these now (invariant 1).
-func (r Request) changes(current configs.Values) map[string]string {
+func (r Request) changes(current configs.Values, isNew bool) map[string]string {
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	maxBackoff := current.Int(maxBackoffKey)
 	set := map[string]string{}
@@ -72,6 +75,11 @@ func (r Request) changes(current configs.Values) map[string]string {
 		if supported && !isSetUp(current) && !overrides(current, key) {
 			set[key] = value
 		}
+	}
+
+	// The workers of an existing group may rely on getting records before their transaction ends.
+	if isNew && !overrides(current, isolationKey) {
+		set[isolationKey] = readCommitted
 	}
 
 	if r.DeadLetterTopic != "" {
@@ -159,6 +167,17 @@ func takesDeadLetters(topic configs.Values) bool {
 	return strings.EqualFold(topic.Text(config.DeadLetterTopicKey), "true")
 }
 
+// isolationRisk returns the warning for a group that gets the records of aborted transactions, or "".
+func isolationRisk(group configs.Values) string {
+	level := group.Text(isolationKey)
+	if level == readCommitted {
+		return ""
+	}
+	return fmt.Sprintf("the group has %s=%s, so it runs the jobs of aborted transactions, and a replay of their dead letters "+
+		`shows them to read_committed consumers. If producers use transactions, set it to %s with "barnabas configs alter --group".`,
+		isolationKey, level, readCommitted)
+}
+
 // risks names the existing configs that the setup keeps, although they can lose jobs.
 func (s *Setup) risks() []string {
 	risks := []string{}
@@ -171,6 +190,9 @@ func (s *Setup) risks() []string {
 	name := s.deadLetterTopic()
 	reset := s.group.Text(groups.ResetKey)
 	add(reset != "earliest", "the group keeps %s=%s, so it can skip the jobs from before its first worker.", groups.ResetKey, reset)
+	if risk := isolationRisk(s.group); risk != "" {
+		risks = append(risks, risk)
+	}
 	add(name == "", "the group has no dead-letter topic, so it drops a job after the last attempt.")
 	add(name != "" && s.group.Text(copyKey) != "true", "the group keeps %s=false, so its dead letters cannot be replayed.", copyKey)
 	add(isCompacted(s.topic), "topic %s is compacted, so a job can be replaced by a later one with its key.", s.request.Topic)

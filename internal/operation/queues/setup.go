@@ -55,8 +55,13 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 		return nil, failed(err, "Cannot read the configs of group %s", r.Group)
 	}
 
+	isNew, err := isNewGroup(ctx, k, r.Group)
+	if err != nil {
+		return nil, err
+	}
+
 	mayEnableLetters := !isSetUp(current) || r.DeadLetterTopic != ""
-	s := &Setup{request: r, Set: r.changes(current), group: current}
+	s := &Setup{request: r, Set: r.changes(current, isNew), group: current}
 	for key, value := range s.Set {
 		s.group[key] = configs.Value{Text: value}
 	}
@@ -87,6 +92,22 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 
 	const validateOnly = true
 	return s, cmp.Or(s.configureGroup(ctx, k, validateOnly), s.createTopic(ctx, k, validateOnly), s.prepareLetters(ctx, k, validateOnly))
+}
+
+// isNewGroup reports whether a share group is known not to exist. One that the client may not describe may exist.
+func isNewGroup(ctx context.Context, k *kgo.Client, name string) (bool, error) {
+	err := retry(ctx, func() error {
+		_, err := groups.DescribeShare(ctx, k, name)
+		return err
+	})
+
+	switch {
+	case errors.Is(err, kerr.GroupIDNotFound):
+		return true, nil
+	case errors.Is(err, kerr.GroupAuthorizationFailed):
+		return false, nil
+	}
+	return false, failed(err, "Cannot describe group %s", name)
 }
 
 // readTopic returns nil for a topic that does not exist.

@@ -73,12 +73,17 @@ type attempt struct {
 	// The sizes of a letter and of a batch of several. They shrink if the leader rejects a
 	// batch, as it does when the topic's codec enlarges it.
 	maxLetter, maxBatch int
+	// unfit has the offsets whose letter the leader has rejected although it was compressed.
+	unfit []int64
 
-	batch   *record.Builder
-	bare    int              // the letters in batch that are without the record's copy
-	inBatch []delivery.Range // the offsets that are done once batch is committed
-	written []delivery.Range
-	skipped error // why a record was left for the next attempt
+	codec        record.Codec // of the source's batch that is being read
+	batch        *record.Builder
+	packed       record.Batch     // if not nil, it is sent in place of batch, and has one compressed letter
+	packedOffset int64            // of that letter's record
+	bare         int              // the letters in batch that are without the record's copy
+	inBatch      []delivery.Range // the offsets that are done once batch is committed
+	written      []delivery.Range
+	skipped      error // why a record was left for the next attempt
 }
 
 // Write is delivery.Options.DeadLetters.
@@ -96,6 +101,7 @@ func (w *Writer) Write(ctx context.Context, p *delivery.Partition, c *config.Gro
 			err = nil
 		}
 		d.batch.Reset(batchOptions)
+		d.packed = nil
 		d.inBatch = nil
 		d.bare = 0
 	}
@@ -210,8 +216,10 @@ func (d *attempt) add(r *record.Record, omitted string) error {
 	l := d.compose(r, omitted)
 	offset := d.pending[0].First
 	switch size := l.size(); {
+	case d.packed != nil:
+		return errBatchFull
 	case size > d.maxLetter && d.copies && r != nil:
-		return d.add(nil, copyTooLarge)
+		return d.addLarge(l)
 	case size > d.maxLetter:
 		d.skipped = fmt.Errorf("max.message.bytes is too small even for the headers of a dead letter, about %d bytes", size)
 		d.advance(offset, false)
@@ -227,13 +235,43 @@ func (d *attempt) add(r *record.Record, omitted string) error {
 	return nil
 }
 
+// addLarge adds a letter that can fit only with compression, as its record did. It gets a batch of
+// its own. If that is still too large, the letter goes without the copy.
+func (d *attempt) addLarge(l letter) error {
+	offset := d.pending[0].First
+	if slices.Contains(d.unfit, offset) {
+		return d.add(nil, copyTooLarge)
+	}
+	if d.batch.Count() > 0 {
+		return errBatchFull
+	}
+
+	// Another codec may not find the repetitions that the producer's has found.
+	options := batchOptions
+	options.Codec = d.codec
+	if d.codec == record.None {
+		options.Codec = record.Gzip
+	}
+	alone := record.NewBuilder(options)
+	alone.Append(time.Now().UnixMilli(), l.key, l.value, l.headers...)
+	packed, err := alone.Build()
+	if err != nil || len(packed) > int(min(d.config.MaxMessageBytes, d.config.SegmentBytes)) {
+		return d.add(nil, copyTooLarge)
+	}
+
+	d.packed = packed
+	d.packedOffset = offset
+	d.advance(offset, true)
+	return nil
+}
+
 // collect fills the batch. It holds one batch of the source at a time, and counts as a
 // decompression for that long.
 func (d *attempt) collect() {
 	d.o.Limits.Decompressions.Enter()
 	defer d.o.Limits.Decompressions.Leave()
 	log := d.from.Replica.Records()
-	for full := error(nil); full == nil && len(d.pending) > 0; {
+	for full := error(nil); full == nil && d.packed == nil && len(d.pending) > 0; {
 		offset := d.pending[0].First
 		if offset < log.StartOffset() {
 			full = d.add(nil, copyDeleted)
@@ -270,6 +308,7 @@ func (d *attempt) readBatch(log replica.Records, offset int64) (record.Batch, er
 
 // collectBatch adds the pending records of source, from offset on. It fails only with errBatchFull.
 func (d *attempt) collectBatch(source record.Batch, offset int64) (full error) {
+	d.codec = source.Codec()
 	err := source.Each(maxSource, func(r *record.Record) error {
 		full = d.addCompacted(r.Offset - 1)
 		isNext := len(d.pending) > 0 && d.pending[0].First == r.Offset
@@ -302,12 +341,15 @@ func (d *attempt) addCompacted(last int64) (err error) {
 }
 
 // send commits the batch on all in-sync replicas.
-func (d *attempt) send(ctx context.Context) error {
+func (d *attempt) send(ctx context.Context) (err error) {
+	set := d.packed
 	if d.batch.Count() > 0 {
-		set, err := d.batch.Build()
-		if err != nil {
+		if set, err = d.batch.Build(); err != nil {
 			return err
 		}
+	}
+
+	if set != nil {
 		if leader, _ := d.o.Partitions.Leader(d.to.Topic, d.to.Partition); leader == d.o.BrokerID {
 			err = d.appendHere(ctx, set)
 		} else {
@@ -326,8 +368,15 @@ func (d *attempt) send(ctx context.Context) error {
 
 // shrink reports whether the batch was rejected for its size, and makes the next one smaller.
 func (d *attempt) shrink(err error) bool {
+	isTooLarge := errors.Is(err, wire.MessageTooLarge) || storage.Code(err) == wire.RecordListTooLarge
+
+	// A leader calls a batch invalid if it has too little memory to decompress it for the topic's codec.
+	isInvalid := errors.Is(err, wire.InvalidRecord) || errors.Is(err, wire.CorruptMessage)
+
 	switch {
-	case !errors.Is(err, wire.MessageTooLarge) && storage.Code(err) != wire.RecordListTooLarge:
+	case d.packed != nil && (isTooLarge || isInvalid):
+		d.unfit = append(d.unfit, d.packedOffset)
+	case !isTooLarge:
 		return false
 	case d.batch.Count() > 1:
 		d.maxBatch = d.batch.Size() / 2

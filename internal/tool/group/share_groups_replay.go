@@ -67,6 +67,9 @@ func confirmReplay(c *cli.Call, r *queues.Replay) error {
 	if !r.Resumed {
 		c.Notef("Group %s holds no progress of an earlier replay, so this one starts at the oldest letter.", c.Escape(groups.ReplayGroup(r.Group)))
 	}
+	if r.IsolationRisk != "" {
+		c.Warnf("%s", r.IsolationRisk)
+	}
 	if len(r.Compacted) == 0 {
 		return nil
 	}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"barnabas/test/support/fixture"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestCreateValidatesFirstAndARepeatChangesOnlyWhatItNames(t *testing.T) {
@@ -47,4 +49,33 @@ func TestCreateValidatesFirstAndARepeatChangesOnlyWhatItNames(t *testing.T) {
 
 	c.Succeeds("share-groups create workers --topic jobs --lock-duration 45s", "A worker has 45s", "10 attempts", "an outage of 0s")
 	c.Await("share-groups describe workers", "workers jobs 0 1 1")
+}
+
+func TestOnlyANewQueueBecomesReadCommitted(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.With(quickLocks...), fixture.With("transaction.state.log.num.partitions=1"))
+	const warning = "runs the jobs of aborted transactions"
+	fixture.Lacks(t, c.Succeeds("share-groups create workers --topic jobs"), warning)
+
+	producer := c.Client(kgo.TransactionalID("jobs"))
+	for job, end := range map[string]kgo.TransactionEndTry{"aborted": kgo.TryAbort, "committed": kgo.TryCommit} {
+		fixture.Check(t, producer.BeginTransaction())
+		c.Send(producer, "jobs", 0, "key="+job)
+		fixture.Check(t, producer.EndTransaction(c.Context(), end))
+	}
+	c.Produce("jobs", "key=plain")
+
+	// These groups exist, or have a level, before their setup.
+	c.Run("share-groups reset-offsets running --topic jobs --to-earliest --execute")
+	c.Run("configs alter --group chosen --add-config share.isolation.level=read_uncommitted")
+	for _, group := range []string{"running", "chosen"} {
+		fixture.Lacks(t, c.Succeeds("share-groups create "+group+" --topic jobs", warning), "Set share.isolation.level")
+	}
+	c.Run("console-share-consumer jobs --group running --reject --max-messages 3")
+	c.Await("share-groups describe running", "to replay: 3")
+	c.Succeeds("share-groups replay running --dry-run", warning)
+
+	fixture.Lacks(t, c.Run("console-share-consumer jobs --group workers --reject --max-messages 2"), "aborted")
+	c.Await("share-groups describe workers", "to replay: 2")
+	fixture.Lacks(t, c.Succeeds("share-groups replay workers", "Sent 2 dead letters"), warning)
 }

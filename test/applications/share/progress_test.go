@@ -60,21 +60,33 @@ func (q queue) rejectAll(dlq string, values ...[]byte) (letters []string) {
 	return letters
 }
 
+// noise returns bytes that no codec makes fewer.
+func noise(n int) []byte {
+	data := make([]byte, n)
+	rand.NewChaCha8([32]byte{}).Read(data)
+	return data
+}
+
 func oversizedLetters(q queue) {
-	got := q.rejectAll(q.deadLetterTopic(), make([]byte, 1_100_000), []byte("small"), make([]byte, 1_100_000))
-	expect(q.t, fmt.Sprint(got), `["" 0 true "" 5 false "" 0 true]`)
+	dlq := q.deadLetterTopic("max.message.bytes=100000")
+	got := q.rejectAll(dlq, noise(110_000), []byte("small"), make([]byte, 1_100_000), make([]byte, 110_000), noise(110_000), []byte("last"))
+	expect(q.t, fmt.Sprint(got), `["" 0 true "" 5 false "" 1100000 false "" 110000 false "" 0 true "" 4 false]`)
+}
+
+// The leader rejects the compressed letter, and that does not cost the next one its copy.
+func lettersThatATopicDecompresses(q queue) {
+	got := q.rejectAll(q.deadLetterTopic("compression.type=uncompressed"), make([]byte, 1_100_000), noise(500_000))
+	expect(q.t, fmt.Sprint(got), `["" 0 true "" 500000 false]`)
 }
 
 func lettersBeyondASegment(q queue) {
-	got := q.rejectAll(q.deadLetterTopic("segment.bytes=2000"), make([]byte, 3000), make([]byte, 1000), make([]byte, 1000))
+	got := q.rejectAll(q.deadLetterTopic("segment.bytes=2000"), noise(3000), make([]byte, 1000), make([]byte, 1000))
 	expect(q.t, fmt.Sprint(got), `["" 0 true "" 1000 false "" 1000 false]`)
 }
 
 // Snappy's framing adds 8 bytes to each block of 32 KiB that it cannot compress.
 func lettersThatACodecEnlarges(q queue) {
-	noise := make([]byte, 999_550)
-	rand.NewChaCha8([32]byte{}).Read(noise)
-	got := q.rejectAll(q.deadLetterTopic("compression.type=snappy", "max.message.bytes=1000000"), noise, bytes.Repeat([]byte("x"), 10))
+	got := q.rejectAll(q.deadLetterTopic("compression.type=snappy", "max.message.bytes=1000000"), noise(999_550), bytes.Repeat([]byte("x"), 10))
 	expect(q.t, fmt.Sprint(got), `["" 0 true "" 10 false]`)
 }
 

@@ -30,7 +30,8 @@ func TestQueue(t *testing.T) {
 		"lost": lostState, "last-attempt": lastAttempt, "strays": strayPartitions,
 		"deposed": deposedLeader, "delayed": delayedStateRequests, "forgotten": forgottenState,
 		"oversized": oversizedLetters, "segment": lettersBeyondASegment, "codec": lettersThatACodecEnlarges, "keyless": lettersWithoutAKey,
-		"long-job": longJob, "limit-two": releasedAtLimitTwo, "restarts": backoffAcrossSessions, "version-one": versionOneFetch,
+		"uncompressed": lettersThatATopicDecompresses,
+		"long-job":     longJob, "limit-two": releasedAtLimitTwo, "restarts": backoffAcrossSessions, "version-one": versionOneFetch,
 		"franz-go": franzGo, "librdkafka": librdkafka, "java": java, "tools": tools,
 	} {
 		t.Run(name, func(t *testing.T) {

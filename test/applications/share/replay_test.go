@@ -3,6 +3,7 @@
 package share
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,9 @@ import (
 	"time"
 
 	"barnabas/internal/operation/queues"
+	"barnabas/internal/protocol/record"
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/raw"
 	"barnabas/test/support/real"
 	"barnabas/test/support/testseed"
 
@@ -143,13 +146,11 @@ func TestAReplaySendsOnlyCopiesAndOnlyToTheGroupsTopics(t *testing.T) {
 		pairs := append([]string{".topic=jobs", ".partition=0", ".offset=0", ".group=workers"}, more...)
 		return &kgo.Record{Topic: "dlq.workers", Key: []byte(key), Value: value, Headers: headers(pairs...)}
 	}
-	noise := make([]byte, 3000)
-	rand.NewChaCha8([32]byte{}).Read(noise)
 	c.SendRecords(c.Client(),
 		letter("foreign", []byte("v"), ".topic=payments"),
 		letter("omitted", nil, ".copy.omitted=too large"),
 		letter("malformed", []byte("v"), ".partition=-1"),
-		letter("large", noise),
+		letter("large", noise(3000)),
 		letter("other", []byte("v"), ".group=others"),
 		letter("last", []byte("v")))
 
@@ -231,4 +232,52 @@ func TestInterruptedAndConcurrentReplaysSendNoLetterTwice(t *testing.T) {
 	must(outdated.Run(c.Context(), c.Context()))(t)
 	c.Succeeds("share-groups replay workers", "no dead letters to replay")
 	fixture.Equal(t, c.Read("jobs", 0), "0:=a", "1:=b", "2:=c")
+}
+
+func TestADeniedReplayDoesNotRetry(t *testing.T) {
+	t.Parallel()
+	c := fixture.Init(t, 1, fixture.With("offsets.topic.num.partitions=2"))
+	c.Run("share-groups create workers --topic jobs")
+	c.Run("configs alter --user ann --add-config SCRAM-SHA-512=[password=secret]")
+	ann := c.Login("ann", "secret")
+
+	// A replay that retried would outlast the test's patience.
+	for _, step := range []struct{ failure, grant string }{
+		{"Cannot describe group workers", "--operation Describe --operation DescribeConfigs --group workers --topic jobs"},
+		{"Cannot read topic dlq.workers", "--operation Read --topic dlq.workers"},
+		{"Cannot read the progress in group workers.replay", "--operation Read --group workers.replay"},
+	} {
+		ann.Await("share-groups replay workers --timeout 1h", step.failure)
+		c.Run("acls add --allow-principal User:ann " + step.grant)
+	}
+	ann.Await("share-groups replay workers", "no dead letters to replay")
+}
+
+func TestAJobThatFitsOnlyWithCompressionIsReplayed(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.With(quickLocks...))
+	c.Run("share-groups create workers --topic jobs")
+	configure(t, c.Bootstrap, "workers", longLock)
+
+	near, far := bytes.Repeat([]byte("a long job"), 140_000), bytes.Repeat(noise(200_000), 7)
+	jobs := [][]byte{near, near, near, far} // gzip does not find the repetitions of the last
+	for i, codec := range []record.Codec{record.Gzip, record.Snappy, record.LZ4, record.Zstd} {
+		batch := record.NewBuilder(record.BatchOptions{LeaderEpoch: record.NoLeaderEpoch, Codec: codec})
+		batch.Append(time.Now().UnixMilli(), nil, jobs[i])
+		response := raw.Ask[*kmsg.ProduceResponse](t, c.Bootstrap, raw.ProduceRequest(9, -1, "jobs", 0, must(batch.Build())(t)))
+		expect(t, fmt.Sprint(response.Topics[0].Partitions[0].ErrorCode), "0")
+	}
+	rejected := 0
+	workUntil(c.User, func() bool { return rejected == len(jobs) }, func(*kgo.Record) kgo.AckStatus {
+		rejected++
+		return kgo.AckReject
+	})
+	c.Await("share-groups describe workers", "(to replay: 4). Dropped: 0.")
+
+	c.Succeeds("share-groups replay workers", "Sent 4 dead letters")
+	for i, r := range (queue{t: t, addr: c.Bootstrap}).letters("jobs", 2*len(jobs))[len(jobs):] {
+		if !bytes.Equal(r.Value, jobs[i]) {
+			t.Errorf("replayed job %d has %d bytes that differ from the original, want the same %d", i, len(r.Value), len(jobs[i]))
+		}
+	}
 }

@@ -21,10 +21,12 @@ import (
 )
 
 // exampleWorker returns the command that runs a program of the manual against a broker.
-func exampleWorker(t *testing.T, name, addr string) func() *exec.Cmd {
+// edits are pairs of a text and its replacement.
+func exampleWorker(t *testing.T, name, addr string, edits ...string) func() *exec.Cmd {
 	source := must(os.ReadFile("../../../docs/develop/examples/" + name))(t)
 	file := filepath.Join(t.TempDir(), name)
-	fixture.Check(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(source), "localhost:9092", addr)), 0o644))
+	edited := strings.NewReplacer(append(edits, "localhost:9092", addr)...).Replace(string(source))
+	fixture.Check(t, os.WriteFile(file, []byte(edited), 0o644))
 
 	switch filepath.Ext(name) {
 	case ".py":
@@ -85,4 +87,22 @@ func TestTheWorkersOfTheManualRunEachJobOnce(t *testing.T) {
 			}
 		})
 	}
+}
+
+// franz-go fetches ahead only after a race. The added option makes it do so every time.
+func TestTheGoWorkerKeepsTheLockOfAJobThatWasFetchedAhead(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.With("offsets.topic.num.partitions=2"))
+	command := exampleWorker(t, "worker.go", c.Bootstrap, "kgo.ShareMaxRecords(1),", "kgo.ShareMaxRecords(1), kgo.MaxConcurrentFetches(1),")
+	c.Run("share-groups create workers --topic jobs --backoff 10ms --lock-duration 15s")
+	c.Produce("jobs", "long=17", "next=0.1")
+
+	worker := real.Start(t, "worker", command())
+	c.Node(1).AwaitPage(t, "/metrics", "barnabas_share_locked_records 2\n")
+	worker.UntilRunning(2*patience, "the jobs have run", func() bool { return strings.Contains(worker.Output(), "done 0.1") })
+	c.Await("share-groups describe workers", "Waiting: 0. In flight: 0.")
+	worker.Stop()
+
+	fixture.Equal(t, regexp.MustCompile(`done .*`).FindAllString(worker.Output(), -1), "done 17", "done 0.1")
+	c.Node(1).AwaitPage(t, "/metrics", "barnabas_share_expired_locks_total 0\n")
 }
