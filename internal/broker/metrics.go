@@ -34,7 +34,7 @@ func (b *Broker) openHTTP() error {
 
 // trackLag runs even without a metrics port, since tools and other brokers ask for its estimates.
 func (b *Broker) trackLag() {
-	b.lag = lag.NewTracker(b.replicas)
+	b.lag = lag.NewTracker(b.replicas, b.findFirstWaiting)
 	b.lag.Handle(b.api.Commands)
 	b.running.Go(func() { b.lag.Run(b.ctx) })
 }

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
+	"barnabas/internal/protocol/recordage"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/replica/delivery"
 	"barnabas/internal/service/deadletter"
@@ -59,6 +60,15 @@ func (b *Broker) newDelivery(c *config.Broker, memoryLimit int64, states *shares
 	})
 	b.onClose("share partitions", func() error { m.Close(); return nil })
 	return m
+}
+
+// findFirstWaiting moves a share group's position past the records that are in flight.
+func (b *Broker) findFirstWaiting(at recordage.Position) int64 {
+	topic := b.metadata.Topic(at.Topic)
+	if topic == nil {
+		return at.Offset
+	}
+	return b.api.Delivery.FirstWaiting(delivery.Key{Group: at.ShareGroup, Topic: topic.ID, Partition: at.Partition}, at.Offset)
 }
 
 // attachShares registers the commands and the problems of share groups.

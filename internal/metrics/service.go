@@ -39,6 +39,7 @@ import (
 	"barnabas/internal/server"
 	"barnabas/internal/service/clients"
 	"barnabas/internal/service/fetchsession"
+	"barnabas/internal/service/lag"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/semaphore"

@@ -29,7 +29,7 @@ func (s *scrape) shares() {
 	s.out.Counter("barnabas_share_expired_locks_total", "Records whose lock timed out.").Sample(float64(d.Expired))
 	s.out.Counter("barnabas_share_exhausted_records_total", "Records that reached the delivery limit.").Sample(float64(d.Exhausted))
 	s.out.Counter("barnabas_share_deleted_records_total", "Offsets that the log deleted before a share group finished them.").Sample(float64(d.Deleted))
-	s.shareDrops()
+	s.shareFailures()
 	s.out.Counter("barnabas_share_dead_letters_total", "Records written to dead-letter topics.").Sample(float64(d.DeadLetters))
 	s.out.Counter("barnabas_share_dead_letter_failures_total", "Failed attempts to write dead letters.").Sample(float64(d.DeadLetterFailures))
 	s.out.Counter("barnabas_share_state_write_failures_total", "Failed writes to a share coordinator.").Sample(float64(d.WriteFailures))
@@ -64,7 +64,8 @@ func (s *scrape) shareLag() {
 		}
 		e := &entries[len(entries)-1]
 		e.committed = append(e.committed, group.Committed{Partition: p.Key.Partition, Offset: p.Start + int64(p.Complete)})
-		e.backlogs = append(e.backlogs, backlog{from: recordage.Position{Topic: topic.Name, Partition: p.Key.Partition, Offset: p.Start}})
+		from := recordage.Position{Topic: topic.Name, Partition: p.Key.Partition, Offset: p.Start, ShareGroup: p.Key.Group}
+		e.backlogs = append(e.backlogs, backlog{from: from})
 	}
 	ends, _ := s.highWatermarks(entries)
 	s.out.Gauge("barnabas_share_group_lag", "A share group's unfinished records in the partitions that this broker coordinates. Sum it over the brokers.")

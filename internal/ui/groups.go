@@ -27,6 +27,8 @@ type groupRow struct {
 	Streams bool     `json:"streams,omitempty"`
 
 	LagSeconds *float64 `json:"lagSeconds"` // nil if unknown
+	// DeadLetters are those of a share group that wait for a replay.
+	DeadLetters int64 `json:"deadLetters,omitempty"`
 }
 
 func (g *groupRow) sortKey(column string) (int64, string) {
@@ -66,7 +68,7 @@ func getGroups(r *request) (any, error) {
 		for _, name := range names {
 			if r.matches(name) {
 				streams := kind == kafkaGroup && groups.IsStreams(listed[name])
-				rows = append(rows, &groupRow{name, kind, "Unknown", unknown, []string{}, unknown, streams, nil})
+				rows = append(rows, &groupRow{Name: name, Kind: kind, State: "Unknown", Members: unknown, Topics: []string{}, Lag: unknown, Streams: streams})
 			}
 		}
 	}
@@ -120,7 +122,7 @@ func (r *request) summarize(rows []*groupRow, topic string) error {
 		}
 		row.State, row.Members, row.Topics, row.Lag = g.State, len(g.Members), array(slices.Sorted(maps.Keys(topics))), groups.Backlog(g.Rows)
 		if len(g.Rows) > 0 { // a group that crashes before its first commit has none
-			row.LagSeconds = groups.LagSeconds(r.ctx, r.kafka, g.Rows)
+			row.LagSeconds = groups.LagSeconds(r.ctx, r.kafka, "", g.Rows)
 		}
 		if topic == "" && g.Exists() {
 			row.Lag = *g.TotalBacklog
@@ -131,7 +133,7 @@ func (r *request) summarize(rows []*groupRow, topic string) error {
 
 // shareLagSeconds is groups.LagSeconds for a share group, in one topic if given.
 func (r *request) shareLagSeconds(g groups.ShareReport, topic string) *float64 {
-	if g.TotalLag < 0 {
+	if g.TotalLag < 0 || len(g.Offsets) == 0 {
 		return nil
 	}
 	var rows []groups.Row
@@ -140,7 +142,7 @@ func (r *request) shareLagSeconds(g groups.ShareReport, topic string) *float64 {
 			rows = append(rows, groups.Row{Topic: p.Topic, Partition: p.Partition, Current: &p.Start, Lag: &p.Lag})
 		}
 	}
-	return groups.LagSeconds(r.ctx, r.kafka, rows)
+	return groups.LagSeconds(r.ctx, r.kafka, g.Group, rows)
 }
 
 // addBacklog makes the backlog the lag of a report, since the UI shows no other.
@@ -149,6 +151,11 @@ func (r *request) addBacklog(g *groups.Report) {
 	defer cancel()
 	g.AddBacklog(r.ctx, r.kafka)
 	g.Rows = g.Partitions()
+
+	// Nothing says what a group reads if it has neither an assignment nor a commit.
+	if g.Exists() && len(g.Rows) == 0 {
+		*g.TotalBacklog = groups.Unknown
+	}
 	g.TotalLag = g.TotalBacklog
 }
 

@@ -62,9 +62,13 @@ func (r *request) summarizeShare(row *groupRow, topic string) error {
 			row.Topics, row.Lag = append(row.Topics, p.Topic), row.Lag+max(0, p.Lag)
 		}
 	}
-	if row.Topics = slices.Compact(row.Topics); g.TotalLag < 0 {
+	if row.Topics = slices.Compact(row.Topics); g.TotalLag < 0 || len(g.Offsets) == 0 {
 		row.Lag = unknown
 	}
 	row.LagSeconds = r.shareLagSeconds(g, topic)
+
+	brief, cancel := r.detail()
+	defer cancel()
+	row.DeadLetters = g.WaitingLetters(brief.ctx, r.kafka)
 	return nil
 }

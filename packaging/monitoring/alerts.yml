@@ -68,6 +68,12 @@ groups:
           max by (job, group, topic) (barnabas_share_group_lag_seconds{job="barnabas"}
           and on (job, instance) instance:barnabas_reporting{job="barnabas"})
 
+      # The consumer groups that hold the progress of the queues' replays. The label queue has the share group.
+      - record: group:barnabas_share_replay
+        expr: >-
+          label_replace(label_replace(0 * max by (job, group) (max_over_time(barnabas_share_group_lag{job="barnabas"}[10m])),
+          "queue", "$1", "group", "(.+)"), "group", "${1}.replay", "group", "(.+)")
+
       # Each broker reports some of a share group's partitions. Those that keep up would add only noise.
       - record: group:barnabas_share_lagging_records
         expr: >-
@@ -326,8 +332,9 @@ groups:
           summary: "The znodes of {{ $labels.instance }} differed from the leader's"
           runbook: docs/operate/monitoring.md#barnabasquorumdiverged
 
+      # Letters that wait for a replay raise BarnabasShareGroupDeadLetters, which names the queue.
       - alert: BarnabasConsumerGroupStalled
-        expr: instance:barnabas_consumer_stalled_lag{job="barnabas"}
+        expr: instance:barnabas_consumer_stalled_lag{job="barnabas"} unless on (job, group) group:barnabas_share_replay{job="barnabas"}
         for: 5m
         labels:
           severity: warning
@@ -476,3 +483,19 @@ groups:
         annotations:
           summary: "Share group {{ $labels.group }} has dropped about {{ $value | humanize }} records"
           runbook: docs/operate/monitoring.md#barnabassharegroupdropsrecords
+
+      # The first two terms are those of the alert above. The third finds the letters that wait for a queue's next replay.
+      - alert: BarnabasShareGroupDeadLetters
+        expr: >-
+          sum by (job, group) (increase(barnabas_share_group_dead_letters_total{job="barnabas"}[15m]) > 0
+          or (barnabas_share_group_dead_letters_total{job="barnabas"} > 0
+          unless (barnabas_share_group_dead_letters_total{job="barnabas"} offset 15m
+            or max_over_time(barnabas_share_group_dead_letters_total{job="barnabas"}[1d] offset 15m)) > 0))
+          or max by (job, group) (label_replace(group:barnabas_share_replay{job="barnabas"}
+            and on (job, group) max_over_time(group:barnabas_consumer_lag_seconds{job="barnabas"}[2m]) > 0,
+            "group", "$1", "queue", "(.+)"))
+        labels:
+          severity: warning
+        annotations:
+          summary: "Jobs of share group {{ $labels.group }} have become dead letters; barnabas why --group {{ $labels.group }} counts them"
+          runbook: docs/operate/monitoring.md#barnabassharegroupdeadletters

@@ -16,11 +16,11 @@ import (
 const detailTimeout = 3 * time.Second
 
 // LagSeconds estimates how long the oldest unconsumed record of some partitions has waited. It
-// returns nil if their leaders do not say, as Apache Kafka's cannot.
-func LagSeconds(ctx context.Context, k *kgo.Client, rows []Row) *float64 {
+// returns nil if their leaders do not say, as Apache Kafka's cannot. shareGroup is "" for any other kind of group.
+func LagSeconds(ctx context.Context, k *kgo.Client, shareGroup string, rows []Row) *float64 {
 	var positions []recordage.Position
 	for _, row := range rows {
-		at := recordage.Position{Topic: row.Topic, Partition: row.Partition, Offset: -1}
+		at := recordage.Position{Topic: row.Topic, Partition: row.Partition, Offset: -1, ShareGroup: shareGroup}
 		if row.Current != nil {
 			at.Offset = *row.Current
 		}
@@ -62,7 +62,11 @@ func (e *Explanation) addLagSeconds(ctx context.Context, k *kgo.Client, r Report
 		return
 	}
 
-	e.LagSeconds = LagSeconds(ctx, k, r.Partitions())
+	var shareGroup string
+	if r.isShare {
+		shareGroup = r.Group
+	}
+	e.LagSeconds = LagSeconds(ctx, k, shareGroup, r.Partitions())
 	isWorthSaying := e.LagSeconds != nil && *e.LagSeconds >= 1
 	if isWorthSaying && len(e.Reasons) > 0 {
 		e.Summary += fmt.Sprintf(" Its oldest record has waited about %v.", time.Duration(*e.LagSeconds)*time.Second)

@@ -69,6 +69,9 @@ func Explain(
 	if err != nil {
 		return Explanation{}, err
 	}
+	if queue := ReplayedQueue(ctx, k, before.report.Group); queue != "" && !before.report.isShare {
+		return explainReplays(ctx, k, before.report, queue), nil
+	}
 	if *before.report.TotalBacklog == 0 {
 		e := compare(before, before).withDeliveries(ctx, k, before.report)
 		e.addDetails(ctx, k, before.report)

@@ -54,6 +54,25 @@ func (e Explanation) withDeliveries(ctx context.Context, k *kgo.Client, r Report
 	return e
 }
 
+// explainReplays explains the group that holds the progress of a queue's replays. It has a member
+// only during a replay, so the advice for a group without consumers would do harm.
+func explainReplays(ctx context.Context, k *kgo.Client, r Report, queue string) Explanation {
+	e := Explanation{Group: r.Group, Backlog: *r.TotalBacklog, Reasons: []Reason{}}
+	e.Summary = fmt.Sprintf("Group %s holds the progress of the replays of share group %s. "+
+		"Keep it: without it, the next replay sends the earlier dead letters again, and finished jobs run twice.", r.Group, queue)
+
+	const remedy = `Remove the cause of the failures, and then send them back with "barnabas share-groups replay %s".`
+	switch _, toReplay := countLetters(ctx, k, queue, shareSettings(ctx, k, queue)); {
+	case toReplay > 0:
+		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("%d dead letter(s) wait for a replay. "+remedy, toReplay, queue)})
+	case toReplay == Unknown && e.Backlog != 0:
+		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("Dead letters may wait for a replay. "+remedy, queue)})
+	}
+
+	e.LagSeconds = LagSeconds(ctx, k, "", r.Partitions())
+	return e
+}
+
 // explainStuck rewords the reasons that take a start offset for a commit. It stays at the oldest unfinished record.
 func (e *Explanation) explainStuck(a adminreq.ShareActivity, members int) {
 	if a.Limit != "" { // which keeps members from their first fetch
@@ -84,8 +103,8 @@ func deliveryReasons(a adminreq.ShareActivity, toReplay, backlog int64) (reasons
 		reasons = append(reasons, Reason{Cause: cause, Text: fmt.Sprintf(format, args...)})
 	}
 
-	if dropped := a.Abandoned + a.Deleted; dropped > 0 {
-		causes, advice := adminreq.DescribeDrops(a.Abandoned, a.Deleted)
+	if dropped := a.Dropped(); dropped > 0 {
+		causes, advice := adminreq.DescribeDrops(a.Abandoned, a.Deleted, a.Uncopied)
 		add(Dropped, "The group has dropped %d record(s) since the brokers started: %s. %s", dropped, causes, advice)
 	}
 	if a.Limit != "" && backlog != 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,7 +30,24 @@ const (
 const countTimeout = 4 * time.Second
 
 // ReplayGroup returns the consumer group that holds the progress of a share group's replays.
-func ReplayGroup(share string) string { return share + ".replay" }
+func ReplayGroup(share string) string { return share + replaySuffix }
+
+const replaySuffix = ".replay"
+
+// ReplayedQueue returns the share group whose ReplayGroup has a name, or "" if the client sees none.
+func ReplayedQueue(ctx context.Context, k *kgo.Client, name string) string {
+	share, hasSuffix := strings.CutSuffix(name, replaySuffix)
+	if !hasSuffix {
+		return ""
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
+	defer cancel()
+	if _, err := DescribeShare(ctx, k, share); err != nil {
+		return ""
+	}
+	return share
+}
 
 // ShareRecords counts a share group's records by what has become of them. Each number may be Unknown.
 type ShareRecords struct {
@@ -53,7 +71,7 @@ func (r *ShareReport) CountRecords(ctx context.Context, k *kgo.Client) {
 		return
 	}
 	n.InFlight = activity.Locked
-	n.Dropped = activity.Abandoned + activity.Deleted
+	n.Dropped = activity.Dropped()
 
 	unfinished, deleted := r.countUnfinished(ctx, k, settings)
 	if unfinished == Unknown {
@@ -65,6 +83,16 @@ func (r *ShareReport) CountRecords(ctx context.Context, k *kgo.Client) {
 	unnoticed := max(0, deleted-held)
 	n.Dropped += unnoticed
 	n.Waiting = max(0, unfinished-unnoticed-activity.Locked)
+}
+
+// WaitingLetters returns the group's dead letters that no replay has passed, or Unknown. If the client
+// may not see the progress of replays, it returns all of them.
+func (r *ShareReport) WaitingLetters(ctx context.Context, k *kgo.Client) int64 {
+	all, toReplay := countLetters(ctx, k, r.Group, shareSettings(ctx, k, r.Group))
+	if toReplay == Unknown {
+		return all
+	}
+	return toReplay
 }
 
 // shareSettings returns a group's configs, or nil if they cannot be read.
@@ -100,6 +128,7 @@ func shareActivity(ctx context.Context, k *kgo.Client, group string) (sum adminr
 		sum.PendingLetters += a.PendingLetters
 		sum.Abandoned += a.Abandoned
 		sum.Deleted += a.Deleted
+		sum.Uncopied += a.Uncopied
 		sum.Expired += a.Expired
 		sum.Dropping = sum.Dropping || a.Dropping
 		sum.Expiring = sum.Expiring || a.Expiring

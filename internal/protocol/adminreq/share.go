@@ -24,6 +24,7 @@ type ShareActivity struct {
 	// These are totals since the broker started.
 	Abandoned int64 `json:"abandoned"`
 	Deleted   int64 `json:"deleted"`
+	Uncopied  int64 `json:"uncopied"` // dead letters without the copy that the group asks for
 	Expired   int64 `json:"expired"`
 
 	Dropping bool   `json:"dropping"`        // within the last hour
@@ -31,8 +32,11 @@ type ShareActivity struct {
 	Limit    string `json:"limit,omitempty"` // of the broker, if a member of any group has just reached one
 }
 
+// Dropped returns the records that were lost to the group.
+func (a ShareActivity) Dropped() int64 { return a.Abandoned + a.Deleted + a.Uncopied }
+
 // DescribeDrops returns a clause with the causes of a group's drops, and sentences on what prevents more.
-func DescribeDrops(abandoned, deleted int64) (causes, advice string) {
+func DescribeDrops(abandoned, deleted, uncopied int64) (causes, advice string) {
 	var clauses, sentences []string
 	if abandoned > 0 {
 		clauses = append(clauses, fmt.Sprintf("%d failed without a dead-letter topic", abandoned))
@@ -42,6 +46,11 @@ func DescribeDrops(abandoned, deleted int64) (causes, advice string) {
 	if deleted > 0 {
 		clauses = append(clauses, fmt.Sprintf("%d were deleted before it finished them (with any transaction markers between them)", deleted))
 		sentences = append(sentences, "Keep the retention of the group's topics above its longest backlog, or delete the group if it is no longer used.")
+	}
+	if uncopied > 0 {
+		clauses = append(clauses, fmt.Sprintf("%d have a dead letter without a copy, which no replay can send", uncopied))
+		sentences = append(sentences, "Such a letter has the original's offset in its headers, and the cause in __dlq.errors.copy.omitted. "+
+			"If the original was too large, raise max.message.bytes of the dead-letter topic.")
 	}
 	return strings.Join(clauses, ", and "), strings.Join(sentences, " ")
 }

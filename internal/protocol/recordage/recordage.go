@@ -7,7 +7,6 @@ package recordage
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"barnabas/internal/protocol/command"
@@ -18,8 +17,6 @@ import (
 const (
 	// Command takes a []Position, and returns the age of each in milliseconds.
 	Command = "lag.ages"
-	// positionsPerCommand keeps a request below command.MaxRequest, also with the longest topic names.
-	positionsPerCommand = 2500
 	// Unknown stands for a missing age in a response.
 	Unknown = -1
 )
@@ -38,6 +35,32 @@ type Position struct {
 	UnlessIdleFor time.Duration `json:"unless_idle_for,omitempty"`
 	// Rough spares an idle log from being loaded. Its markers may then count as records.
 	Rough bool `json:"rough,omitempty"`
+	// ShareGroup, if set, leaves out the records that this group's members hold. Release 0.8.0
+	// ignores it, and so does any leader for a caller without Describe on the group.
+	ShareGroup string `json:"share_group,omitempty"`
+}
+
+// split divides positions into the requests of commands, each below command.MaxRequest.
+func split(positions []Position) (requests [][]Position) {
+	const (
+		fixedBytes  = 140 // of a position in JSON, without its names
+		escapeBytes = 6   // of one byte of a group's id
+	)
+
+	var first, size int
+	for i, at := range positions {
+		n := fixedBytes + len(at.Topic) + escapeBytes*len(at.ShareGroup)
+		if size+n >= command.MaxRequest && i > first {
+			requests = append(requests, positions[first:i])
+			first = i
+			size = 0
+		}
+		size += n
+	}
+	if first < len(positions) {
+		requests = append(requests, positions[first:])
+	}
+	return requests
 }
 
 // Sender sends a request to a broker.
@@ -52,12 +75,12 @@ func Ask(ctx context.Context, send Sender, byLeader map[int32][]Position) Ages {
 	// The channel has room for every response, since a late one has no receiver.
 	commands := 0
 	for _, positions := range byLeader {
-		commands += (len(positions) + positionsPerCommand - 1) / positionsPerCommand
+		commands += len(split(positions))
 	}
 	responses := make(chan response, commands)
 	for leader, positions := range byLeader {
 		go func() {
-			for some := range slices.Chunk(positions, positionsPerCommand) {
+			for _, some := range split(positions) {
 				responses <- askLeader(ctx, send, leader, some)
 			}
 		}()

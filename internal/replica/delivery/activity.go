@@ -25,7 +25,7 @@ func (m *Manager) ServeActivity(_ context.Context, caller command.Caller, group 
 	now := time.Now()
 	f := m.history.of(group)
 	a := adminreq.ShareActivity{
-		Abandoned: f.abandoned, Deleted: f.deleted, Expired: f.expired,
+		Abandoned: f.abandoned, Deleted: f.deleted, Uncopied: f.uncopied, Expired: f.expired,
 		Dropping: now.Sub(f.droppedAt) < dropPeriod,
 		Expiring: now.Sub(f.expiredAt) < max(expiryPeriod, 2*m.o.Config(group).LockDuration),
 		Limit:    m.history.reached(),
@@ -47,20 +47,43 @@ func (m *Manager) ServeActivity(_ context.Context, caller command.Caller, group 
 	return a, nil
 }
 
-// Dropped returns the records that each group has dropped here. A group that is being served
-// has an entry before its first drop, so that a monitor sees the increase.
-func (m *Manager) Dropped() map[string]int64 {
-	dropped := map[string]int64{}
+// FirstWaiting returns the first offset from a group's start offset on that is neither finished nor locked.
+func (m *Manager) FirstWaiting(k Key, start int64) int64 {
+	m.mu.Lock()
+	p := m.mu.groups[k.Group][k]
+	m.mu.Unlock()
+	if p == nil {
+		return start
+	}
+
+	// A window without locks may be from before a reset of the group's offsets.
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.w.acquired == 0 {
+		return start
+	}
+	return max(start, p.mu.w.firstWaiting())
+}
+
+// Failed counts the records of a group that no member has accepted. One whose letter lacks the copy is in both numbers.
+type Failed struct {
+	Dropped, DeadLetters int64
+}
+
+// Failures returns what has failed here, by group. A group that is being served has an entry
+// before its first failure, so that a monitor sees the increase.
+func (m *Manager) Failures() map[string]Failed {
+	failed := map[string]Failed{}
 	m.mu.Lock()
 	for group := range m.mu.groups {
-		if len(dropped) < maxHistories {
-			dropped[group] = 0
+		if len(failed) < maxHistories {
+			failed[group] = Failed{}
 		}
 	}
 	m.mu.Unlock()
 
 	for group, f := range m.history.all() {
-		dropped[group] = f.dropped()
+		failed[group] = Failed{Dropped: f.dropped(), DeadLetters: f.letters}
 	}
-	return dropped
+	return failed
 }

@@ -39,7 +39,8 @@
 //  10. The stored state names the leader epochs of all records that it refers to, so that
 //     the coordinator can rewind it for a leader whose log diverges. See epochs.go.
 //  11. A record that is finished although no member accepted or rejected it, and that has no
-//     dead letter, is counted for its group and logged. See history.go.
+//     dead letter, is counted for its group and logged. So is one whose letter lacks the copy
+//     that the group asks for. See history.go.
 //  12. A backoff is never shortened, and starts again only when a leadership begins. A partition
 //     stays loaded while one is running, so a load can count them all from that moment.
 //  13. Without a fetch, a group passes only offsets that no replica can deliver, and none in a

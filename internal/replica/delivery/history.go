@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -30,14 +31,16 @@ type history struct {
 
 // failures are those of one group, in records.
 type failures struct {
-	abandoned, deleted, expired int64
-	droppedAt, expiredAt        time.Time
+	abandoned, deleted, uncopied   int64
+	expired, letters               int64
+	droppedAt, expiredAt, letterAt time.Time
 }
 
-func (f failures) dropped() int64 { return f.abandoned + f.deleted }
+func (f failures) dropped() int64 { return f.abandoned + f.deleted + f.uncopied }
 
 func (h *history) add(group string, n Counts) {
-	if n.Abandoned+n.Deleted+n.Expired == 0 {
+	dropped := n.Abandoned + n.Deleted + n.Uncopied
+	if dropped+n.Expired+n.Letters == 0 {
 		return
 	}
 
@@ -51,8 +54,13 @@ func (h *history) add(group string, n Counts) {
 	f.abandoned += n.Abandoned
 	f.deleted += n.Deleted
 	f.expired += n.Expired
-	if n.Abandoned+n.Deleted > 0 {
+	f.uncopied += n.Uncopied
+	f.letters += n.Letters
+	if dropped > 0 {
 		f.droppedAt = time.Now()
+	}
+	if n.Letters > 0 {
+		f.letterAt = time.Now()
 	}
 	if n.Expired > 0 {
 		f.expiredAt = time.Now()
@@ -103,10 +111,12 @@ func (m *Manager) flushAbandoned() {
 }
 
 // evictLocked forgets a group that has dropped nothing, or else the one whose last drop is oldest.
+// Among equals, the same goes for dead letters.
 func (h *history) evictLocked() {
 	var oldest string
 	for group, f := range h.mu.groups {
-		if oldest == "" || f.droppedAt.Before(h.mu.groups[oldest].droppedAt) {
+		other := h.mu.groups[oldest]
+		if oldest == "" || cmp.Or(f.droppedAt.Compare(other.droppedAt), f.letterAt.Compare(other.letterAt)) < 0 {
 			oldest = group
 		}
 	}

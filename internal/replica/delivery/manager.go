@@ -213,6 +213,7 @@ func (m *Manager) count(group string, n *Counts) {
 	m.stats.expired.Add(n.Expired)
 	m.stats.exhausted.Add(n.Exhausted)
 	m.stats.deleted.Add(n.Deleted)
+	m.stats.deadLetters.Add(n.Letters)
 	*n = Counts{}
 }
 

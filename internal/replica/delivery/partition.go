@@ -211,6 +211,12 @@ func (p *Partition) Warn(message string, args ...any) {
 	p.m.events.Warn(message, append([]any{"group", p.Key.Group, "partition", p.Replica.TopicPartition.String()}, args...)...)
 }
 
+// CountLetters counts dead letters that are committed, of which some lack the copy that the group asks for.
+// No replay can send those, so they are dropped records (invariant 11).
+func (p *Partition) CountLetters(letters, uncopied int) {
+	p.m.count(p.Key.Group, &Counts{Letters: int64(letters), Uncopied: int64(uncopied)})
+}
+
 // countDeleted follows a committed write. Until then the window may be from before a reset, or the
 // next leader may count the same records.
 func (p *Partition) countDeleted() {
@@ -462,9 +468,6 @@ func (p *Partition) forwardSome(ctx context.Context, letters []Letter) (err erro
 	var abandoned int64
 	if c := p.config(); c.DeadLetterTopic != "" {
 		written, err = p.m.o.DeadLetters(ctx, p, c, letters)
-		for _, r := range written {
-			p.m.stats.deadLetters.Add(r.Last - r.First + 1)
-		}
 	} else { // the group no longer wants them
 		for _, l := range letters {
 			written = append(written, l.Range)

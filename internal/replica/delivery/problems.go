@@ -14,8 +14,9 @@ var (
 	recordsDropped = problem.Define(problem.Definition{
 		Code: "share-records-dropped", Severity: problem.Warning,
 		Meaning: "A [share group](../develop/queues.md#dropped-jobs) has dropped records within the last hour. " +
-			"They ran out of attempts without a dead-letter topic, or were deleted before the group finished them.",
-		Remedy: "Give the group a dead-letter topic with `barnabas share-groups create`, or raise the topic's retention. " +
+			"They ran out of attempts without a dead-letter topic, were deleted before the group finished them, or have a dead letter without a copy.",
+		Remedy: "Give the group a dead-letter topic with `barnabas share-groups create`, raise the topic's retention, " +
+			"or raise `max.message.bytes` of the dead-letter topic. " +
 			"The warning ends an hour after the last drop, or when the group is deleted or the broker restarts.",
 	})
 	limitReached = problem.Define(problem.Definition{
@@ -31,7 +32,7 @@ func (m *Manager) Problems(broker int32) (all []problem.Problem) {
 	groups := m.history.all()
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
 		if f := groups[group]; time.Since(f.droppedAt) < dropPeriod {
-			causes, advice := adminreq.DescribeDrops(f.abandoned, f.deleted)
+			causes, advice := adminreq.DescribeDrops(f.abandoned, f.deleted, f.uncopied)
 			cause := fmt.Sprintf("share group %s has dropped %d record(s) since broker %d started: %s", group, f.dropped(), broker, causes)
 			all = append(all, recordsDropped.New(problem.Resource{Kind: problem.KindGroup, Name: group}, cause, problem.Remedy{Text: advice}))
 		}

@@ -54,13 +54,18 @@ func TestTheWarningOfDropsExpiresAndTheirCountStays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := managerWith(t, 1<<20, 1)
 		m.count("workers", &Counts{Abandoned: 2, Deleted: 3})
+		m.count("mail", &Counts{Letters: 7})
 		for i := range maxHistories + 10 {
 			m.count(fmt.Sprint("slow-", i), &Counts{Expired: 1, Exhausted: 1})
 		}
 
 		expectProblemFor(t, m, dropPeriod, "share-records-dropped", "workers has dropped 5")
-		if got := m.Dropped(); got["workers"] != 5 || len(got) != maxHistories {
-			t.Errorf("dropped = %d among %d groups, want 5 among %d", got["workers"], len(got), maxHistories)
+		got := m.Failures()
+		if got["workers"].Dropped != 5 || len(got) != maxHistories {
+			t.Errorf("dropped = %d among %d groups, want 5 among %d", got["workers"].Dropped, len(got), maxHistories)
+		}
+		if want := (Failed{DeadLetters: 7}); got["mail"] != want {
+			t.Errorf("failures of a group with dead letters = %+v, want %+v", got["mail"], want)
 		}
 	})
 }

@@ -200,6 +200,16 @@ func (w *window) delayed(now time.Time) (n int64) {
 	return n
 }
 
+// firstWaiting returns the lowest offset that is neither finished nor locked.
+func (w *window) firstWaiting() int64 {
+	for i := range w.spans {
+		if s := &w.spans[i]; s.State != Acquired && !s.State.Finished() {
+			return s.First
+		}
+	}
+	return w.end
+}
+
 // room returns how many more records the lock limit allows.
 func (w *window) room(c *config.Group) int64 { return int64(c.MaxLocks) - (w.unfinished - w.archiving) }
 
@@ -336,6 +346,8 @@ type Counts struct {
 	Exhausted    int64            // they reached the delivery limit
 	Abandoned    int64            // they are given up without a dead letter, and not at a member's request
 	Deleted      int64            // the log deleted them before they were finished
+	Letters      int64            // their dead letter is written
+	Uncopied     int64            // that letter lacks the copy that the group asks for
 }
 
 // check rejects acknowledgements of records that the member has not locked. Those below

@@ -350,6 +350,7 @@ func (d *attempt) send(ctx context.Context) (err error) {
 	}
 
 	if set != nil {
+		letters := set.Count()
 		if leader, _ := d.o.Partitions.Leader(d.to.Topic, d.to.Partition); leader == d.o.BrokerID {
 			err = d.appendHere(ctx, set)
 		} else {
@@ -358,6 +359,7 @@ func (d *attempt) send(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
+		d.from.CountLetters(int(letters), d.bare)
 	}
 	if d.bare > 0 {
 		d.from.Warn("dead letters were written without the copy of their record", "topic", d.to.Topic, "letters", d.bare)

@@ -27,6 +27,9 @@ func (t *Tracker) serve(ctx context.Context, caller command.Caller, positions []
 		if !caller.MayDescribe(command.Topic, at.Topic) {
 			continue
 		}
+		if at.ShareGroup != "" && caller.MayDescribe(command.Group, at.ShareGroup) {
+			at.Offset = t.firstWaiting(at)
+		}
 		if age, known := t.age(ctx, at); known {
 			millis[i] = age.Milliseconds()
 		}

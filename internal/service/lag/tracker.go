@@ -27,9 +27,10 @@ var errMayBeMarker = errors.New("the last offset of an idle log may be a marker"
 
 // Tracker has the histories of one broker's replicas. It is safe for concurrent use.
 type Tracker struct {
-	replicas *replica.Manager
-	started  time.Time
-	readers  semaphore.Semaphore
+	replicas     *replica.Manager
+	firstWaiting func(recordage.Position) int64
+	started      time.Time
+	readers      semaphore.Semaphore
 
 	mu struct { // guards the map and its values
 		sync.Mutex
@@ -47,9 +48,10 @@ type tracked struct {
 	searches map[int64]search
 }
 
-// NewTracker returns a Tracker, whose Run the caller starts.
-func NewTracker(replicas *replica.Manager) *Tracker {
-	t := &Tracker{replicas: replicas, started: time.Now(), readers: semaphore.New(maxReaders)}
+// NewTracker returns a Tracker, whose Run the caller starts. firstWaiting returns the first offset
+// from a share group's position on that none of its members holds or has finished.
+func NewTracker(replicas *replica.Manager, firstWaiting func(recordage.Position) int64) *Tracker {
+	t := &Tracker{replicas: replicas, firstWaiting: firstWaiting, started: time.Now(), readers: semaphore.New(maxReaders)}
 	t.mu.tracked = map[*replica.Partition]*tracked{}
 	return t
 }

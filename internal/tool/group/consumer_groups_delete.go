@@ -18,6 +18,7 @@ func deleteGroups(c *cli.Call, admin cluster) error {
 	if err != nil {
 		return err
 	}
+	warnOfReplayGroups(c, admin, names)
 	if err := c.Confirm("This deletes " + cli.Named("group", names) + " and all offsets."); err != nil {
 		return err
 	}

@@ -17,6 +17,19 @@ func deleteOrPreview(ctx context.Context, c *cli.Call, admin cluster, names ...s
 	return groups.Delete(ctx, admin.kafka, names...)
 }
 
+// warnOfReplayGroups warns of the groups that look unused, but hold the progress of a queue's replays.
+func warnOfReplayGroups(c *cli.Call, admin cluster, names []string) {
+	if c.Script {
+		return
+	}
+	for _, name := range names {
+		if queue := groups.ReplayedQueue(c.Context, admin.kafka, name); queue != "" {
+			c.Warnf("group %s holds the progress of the replays of share group %s. Without it, the next replay sends the earlier dead letters again.",
+				c.Escape(name), c.Escape(queue))
+		}
+	}
+}
+
 // printPreview prints the dry run of a deletion.
 func printPreview(c *cli.Call, noun string, names []string, failed map[string]string) error {
 	for _, name := range names {

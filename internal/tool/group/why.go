@@ -144,6 +144,11 @@ func explainLag(c *cli.Call) error {
 // whyMissing explains a group that the brokers do not know. A consumer that is denied never creates its
 // group, and the group of one that never commits expires within minutes of its leaving.
 func whyMissing(c *cli.Call, k *kgo.Client, name string) string {
+	if queue := groups.ReplayedQueue(c.Context, k, name); queue != "" {
+		return fmt.Sprintf("Consumer group '%s' does not exist. The first replay of share group %s creates it, to hold its progress. "+
+			"For the queue itself, use --group %[2]s.", name, queue)
+	}
+
 	missing := groups.Report{Group: name}
 	if denials := groups.ClientReasons(c.Context, k, missing); len(denials) > 0 {
 		lines := []string{fmt.Sprintf("No consumer has joined group '%s', and the ACLs deny access to it.", name)}

@@ -258,6 +258,7 @@ interface Endpoints {
     lag: number;
     lagSeconds: number | null;
     streams?: boolean;
+    deadLetters?: number;
   }>;
   group: {
     state: string;

@@ -3,6 +3,8 @@
 package share
 
 import (
+	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -27,6 +29,7 @@ func TestDroppedJobsAreReported(t *testing.T) {
 	c.Await("share-groups describe safe", "Waiting: 0. In flight: 0. Dead-lettered: 10 (to replay: 10). Dropped: 0.")
 	c.Await("why --group safe", "10 record(s) that were not replayed")
 	fixture.Lacks(t, c.Output("status"), "dropped")
+	c.Node(1).AwaitPage(t, "/metrics", `barnabas_share_group_dead_letters_total{group="safe"} 10`+"\n")
 
 	c.Succeeds("console-share-consumer jobs --group workers --release --max-messages 45", "group workers drops the record")
 	c.Await("share-groups describe workers", "Waiting: 0. In flight: 0. Dead-lettered: 0 (to replay: 0). Dropped: 9.")
@@ -109,4 +112,58 @@ func TestTheMarkerOfAFinishedJobIsNoDroppedJob(t *testing.T) {
 	real.Until(t, patience, "the early group has no lag", func() bool { return lag(t, producer, "early") == 0 })
 	c.DeleteRecords("jobs", 0, 2)
 	c.Await("share-groups describe early", "Waiting: 0.", "Dropped: 0.")
+}
+
+func TestOnlyJobsThatWaitCountAsLagInSeconds(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.With(quickLocks...))
+	c.Run("share-groups create workers --topic jobs")
+	configure(t, c.Bootstrap, "workers", longLock)
+	const series = `{group="workers",topic="jobs"} `
+	awaitWaiting := func(want bool) {
+		t.Helper()
+		real.Until(t, patience, fmt.Sprint("the lag in seconds is above 0: ", want), func() bool {
+			var e struct{ LagSeconds *float64 }
+			fixture.Check(t, json.Unmarshal([]byte(c.Run("why --group workers --interval 1ms --output json")), &e))
+			return e.LagSeconds != nil && (*e.LagSeconds > 0) == want
+		})
+	}
+
+	produce(t, c.Bootstrap, "jobs", 0, 0, 3)
+	m := newMember(t, c.Bootstrap, "workers", "a", "jobs").join()
+	expect(t, m.fetch(2), "0-1×1")
+	expect(t, m.acknowledge(acks(1, 1, accept)), "ok")
+	awaitWaiting(true)
+
+	expect(t, m.fetch(1), "2-2×1")
+	awaitWaiting(false)
+	c.Node(1).AwaitPage(t, "/metrics", "barnabas_share_group_lag_seconds"+series+"0\n")
+	c.Node(1).AwaitPage(t, "/metrics", "barnabas_share_group_lag"+series+"2\n")
+
+	expect(t, m.acknowledge(acks(2, 2, release)), "ok")
+	awaitWaiting(true)
+}
+
+func TestALetterWithoutACopyIsADropAndTheGroupOfReplaysIsExplained(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.With(quickLocks...))
+	c.CreateTopic("dlq.workers", 1, "max.message.bytes=2000")
+	c.Run("share-groups create workers --topic jobs")
+	configure(t, c.Bootstrap, "workers", longLock)
+	c.Fails("why --group workers.replay", "The first replay of share group workers creates it")
+
+	c.SendRecords(c.Client(), &kgo.Record{Topic: "jobs", Value: noise(3000)}, &kgo.Record{Topic: "jobs", Value: []byte("small")})
+	m := newMember(t, c.Bootstrap, "workers", "a", "jobs").join()
+	expect(t, m.fetch(1), "0-0×1")
+	expect(t, m.acknowledge(acks(0, 0, reject)), "ok")
+	c.Await("share-groups describe workers", "(to replay: 1). Dropped: 1.")
+	c.Await("status --output json", "share-records-dropped", "1 have a dead letter without a copy")
+	c.Fails("share-groups replay workers", "it has no copy")
+
+	expect(t, m.fetch(1), "1-1×1")
+	expect(t, m.acknowledge(acks(1, 1, reject)), "ok")
+	c.Await("share-groups describe workers", "Dead-lettered: 2 (to replay: 1). Dropped: 1.")
+	explanation := c.Succeeds("why --group workers.replay", "Keep it", "1 dead letter(s) wait", "share-groups replay workers")
+	fixture.Lacks(t, explanation, "Start its consumers")
+	c.Succeeds("consumer-groups delete workers.replay --dry-run", "sends the earlier dead letters again")
 }

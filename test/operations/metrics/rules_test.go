@@ -303,6 +303,40 @@ func TestAHangingTransactionRaisesOneAlert(t *testing.T) {
 		expectation{firing, storyEnd, nil})
 }
 
+// Each queue gets 500 letters at the onset. Its consumer group of replays exists only after a first replay.
+func TestDeadLettersRaiseAnAlertThatNamesTheQueue(t *testing.T) {
+	const interval, replayAt = 30, onset + 300
+	r := recording{}
+	for second := 0; second <= storyEnd; second += interval {
+		letters := from(0, 500)(second)
+		r.add("up", 0, "", 1)
+		for queue, total := range map[string]any{"healthy": 0, "failing": letters, "replayed": letters, "waiting": letters, "new": from(-1, 500)(second)} {
+			if total == -1 {
+				total = "_"
+			}
+			r.add("barnabas_share_group_dead_letters_total", 0, fmt.Sprintf("group=%q", queue), total)
+			r.add("barnabas_share_group_lag", 0, fmt.Sprintf(`group=%q, topic="jobs"`, queue), 0)
+		}
+
+		// No queue is called "orders", so that one is an application's group.
+		for group, lag := range map[string]int{"waiting": letters, "replayed": letters - from(0, 500)(second-replayAt+onset), "orders": letters} {
+			labels := fmt.Sprintf(`group="%s.replay", topic="dlq"`, group)
+			r.add("barnabas_consumer_group_lag_seconds", 0, labels, min(lag, 1)*second)
+			r.add("barnabas_consumer_group_max_partition_lag", 0, labels, lag)
+			r.add("barnabas_consumer_group_committed_offsets", 0, labels, letters-lag)
+		}
+	}
+
+	letters := func(queue string) string {
+		return fmt.Sprintf(`{alertname="BarnabasShareGroupDeadLetters", group=%q}`, queue)
+	}
+	const stalled = `{alertname="BarnabasConsumerGroupStalled", group="orders.replay"}`
+	const firing = `group by (alertname, group) (ALERTS{alertstate="firing", group!=""})`
+	checkRules(t, r, interval,
+		expectation{firing, onset + 600, []string{letters("failing"), letters("replayed"), letters("waiting"), letters("new"), stalled}},
+		expectation{firing, storyEnd, []string{letters("waiting"), stalled}})
+}
+
 // recordNodes plays three brokers, of which the first that runs is the controller. A broker that
 // is down fails its scrapes or, if its agent is down too, sends nothing.
 func recordNodes(interval int, agentsDie bool, isDown func(node, second int) bool) recording {

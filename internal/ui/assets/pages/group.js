@@ -85,8 +85,11 @@ export const deleteForm = (name) => ({
   title: `Delete group ${name}`,
   action: "Delete group",
   confirm: name,
-  body: () =>
+  body: () => [
     h("p", {}, "Its offsets are deleted. A consumer that uses the group again starts by the offset reset policy."),
+    name.endsWith(".replay") &&
+      h("p", {}, "If it holds the progress of a queue's replays, the next replay sends the earlier letters again."),
+  ],
   submit: async (field) => {
     const result = await post("delete-group", { name, confirm: field("confirm") });
     location.hash = "#/groups";

@@ -1,5 +1,5 @@
 // The list of consumer groups, of the cluster or of one topic.
-import { count, duration } from "../format.js";
+import { count, duration, plural } from "../format.js";
 import { listParams, pagedTable } from "../table.js";
 import { badge, bar, card, heading, inline, link, loaded, muted, searchBox, toolbar } from "../widgets.js";
 
@@ -35,7 +35,11 @@ export const groupList = (view, topic) =>
               kind === "zookeeper" && badge("plain", "ZooKeeper"),
             ),
         },
-        { title: "State", cell: (g) => stateBadge(g.state) },
+        {
+          title: "State",
+          cell: ({ state, deadLetters = 0 }) =>
+            inline(stateBadge(state), deadLetters > 0 && badge("warn", plural(deadLetters, "dead letter"))),
+        },
         {
           title: "Topics",
           style: "name extra",
