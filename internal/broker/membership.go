@@ -91,6 +91,7 @@ func (b *Broker) watch() {
 	b.running.Go(func() { b.member.TrackGenerations(b.ctx, b.replicas) })
 	b.running.Go(func() { b.member.SaveLineages(b.ctx) })
 	b.running.Go(func() { b.member.TrackMinISR(b.ctx) })
+	b.running.Go(func() { b.member.TrackKafkaPeers(b.ctx) })
 	hooks := membership.Hooks{
 		Event:      func(e zookeeper.Event) { b.controller.Event(e); b.health.Event(e) },
 		Expired:    b.controller.SessionExpired,

@@ -22,9 +22,16 @@ func (b *Broker) newPeers() *interbroker.Client {
 		Cluster:  peer.Cluster{ID: b.info.ClusterID, Failed: func(id int32) { b.health.Recheck(id) }},
 		BrokerID: b.info.ID, BrokerEpoch: b.member.Epoch, Config: b.config, Metadata: b.metadata,
 		Controller: func() *controller.Controller { return b.controller },
-		Identified: func() { b.health.Refresh() }, // a new cluster's first reports wait for it
+		Identified: b.peerIdentified,
 		Dialer:     b.dialerTo, Logger: b.log,
 	})
+}
+
+func (b *Broker) peerIdentified(id int32, isBarnabas bool) {
+	b.member.NotePeer(id, isBarnabas)
+	if isBarnabas {
+		b.health.Refresh() // a new cluster's first reports wait for it
+	}
 }
 
 // serveLocally handles a request of this broker to itself. Unlike b.api.Local, it can be given

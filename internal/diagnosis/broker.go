@@ -85,6 +85,7 @@ func (b *Broker) addSources(s *Service) {
 	s.Add("its disks", b.checkDisks)
 	s.Add("its damaged logs", b.checkDamage)
 	s.Add("its topic ids", b.checkTopicIDs)
+	s.Add("the deletions that Kafka has missed", b.checkMissedDeletions)
 	s.Add("its kept files", b.checkKeptFiles)
 	s.Add("retention and compaction", b.checkCleanup)
 	s.Add("its clock", b.checkClock)

@@ -45,6 +45,7 @@ var runbooks = []struct {
 	}},
 	{"operate/durability.md#fsync-everything", []problem.Code{"fsync-differs"}},
 	{"operate/scaling/quorum.md", []problem.Code{"controller-port-open", "quorum-depends-on-rack", "quorum-two-voters"}},
+	{"operate/migration/rolling.md#deleting-a-topic-while-a-broker-is-down", []problem.Code{"deletion-missed"}},
 	{"operate/upgrade.md", []problem.Code{"mixed-releases"}},
 	{"operate/monitoring.md#problems", []problem.Code{"check-failed", "check-denied"}},
 }

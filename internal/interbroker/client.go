@@ -28,9 +28,9 @@ type Options struct {
 	// Dialer returns the transport, including TLS and SASL, to the named
 	// listener of other brokers.
 	Dialer func(listener string) peer.Dialer
-	// Identified, optional, is called whenever a broker has been identified as
-	// Barnabas. It must not block.
-	Identified func()
+	// Identified, optional, is called whenever another broker has been identified.
+	// It must not block.
+	Identified func(broker int32, isBarnabas bool)
 	Logger     *slog.Logger
 }
 

@@ -168,8 +168,8 @@ func (k *identities) probe(ctx context.Context, broker *metadata.Broker) {
 		if r := k.mu.known[broker.ID]; ctx.Err() == nil { // otherwise a newer probe has replaced this one
 			r.ours, r.versions = versions.ExtensionLevel() > 0, versions
 			k.mu.known[broker.ID] = r
-			if r.ours && k.c.o.Identified != nil {
-				k.c.o.Identified()
+			if k.c.o.Identified != nil {
+				k.c.o.Identified(broker.ID, r.ours)
 			}
 		}
 		return

@@ -22,9 +22,10 @@ var electionWaits = problem.Define(problem.Definition{
 var deletionBlocked = problem.Define(problem.Definition{
 	Code: "deletion-blocked", Severity: problem.Warning,
 	Meaning: "The deletion of a topic waits for a replica, so its name cannot be used again. The replica's log directory has " +
-		"failed, or its broker is down while the topic has no id or a broker runs Kafka. A controller that runs Kafka or an " +
-		"earlier release does not report this.",
-	Remedy: "Start the broker, on an empty disk if need be, or replace its failed disk and restart it. The deletion then completes.",
+		"failed, or its broker is down while the topic has no id, a live broker runs Kafka, or that broker was last seen as Kafka. " +
+		"A controller that runs Kafka or an earlier release does not report this.",
+	Remedy: "Start the broker, on an empty disk if need be, or replace its failed disk and restart it. The deletion then completes. " +
+		"If the broker ran Kafka and is retired, [clear its record](../operate/migration/rolling.md#deleting-a-topic-while-a-broker-is-down).",
 })
 
 var topicIDMismatch = problem.Define(problem.Definition{

@@ -1,6 +1,7 @@
 // Package membership determines this broker's identity and when it may join the
 // cluster, and reconciles its logs with ZooKeeper. It owns the broker's ZooKeeper session, its registration under
-// /brokers/ids, its child of /brokers/barnabas_generations, the lineages of the partitions that it leads, and these files:
+// /brokers/ids, its child of /brokers/barnabas_generations, the lineages of the partitions that it leads,
+// its records in /brokers/barnabas_kafka_brokers, and these files:
 //
 //	<first log dir>/.barnabas_session    the session, for the next run to close
 //	<first log dir>/.barnabas_session.ID  empty; names the session while the disk is full
@@ -13,9 +14,9 @@
 // Startup calls [Connect], [Member.Identify], [Member.Survey] and, once the logs
 // are open, [Member.Join]. From then on one goroutine, [Member.Run], receives
 // every ZooKeeper event and keeps the broker registered, and others run
-// [Member.DropDeletedTopics], [Member.ApplyMissedDeletions],
+// [Member.DropDeletedTopics], [Member.ApplyMissedDeletions], [Member.TrackKafkaPeers],
 // [Member.TrackAbsentReplicas], [Member.SaveLineages], [Member.TrackGenerations] and [Member.TrackMinISR].
-// The lock of [LostLogs] is a leaf and is never held over I/O.
+// The locks of [LostLogs] and peerKinds are leaves and are never held over I/O.
 // Member.absentLock is a channel, held over ZooKeeper reads and the write of its file.
 // Member.absentWrite is taken after it and held over that write only; a fetch may wait for it.
 //

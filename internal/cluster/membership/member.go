@@ -79,6 +79,8 @@ type Member struct {
 
 	lineages *lineages
 
+	peerKinds *peerKinds
+
 	losses *loss.Ledger // set by Identify
 	// keptAcknowledged is true for the replicas that were complete, and are unverified only for a sign that
 	// no acknowledged record can explain. Join writes it, before any partition has a role.
@@ -119,6 +121,7 @@ func Connect(ctx context.Context, o Options) (*Member, error) {
 	m.keptAcknowledged = map[wire.TopicPartition]bool{}
 	m.onlyNewMount = map[wire.TopicPartition]bool{}
 	m.minISRChanged = wakeup.NewSignal()
+	m.peerKinds = newPeerKinds()
 	if key := "zookeeper.connection.timeout.ms"; o.Config.Has(key) && !o.Config.EmbeddedKeeper() {
 		timeout := o.Config.Duration(key)
 		var cancel context.CancelFunc

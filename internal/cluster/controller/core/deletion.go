@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"barnabas/internal/protocol/wire"
@@ -117,6 +118,9 @@ func (m *Machine) startDeletions(topics []*topic) {
 		t.started = true
 	}
 	m.flush()
+	if slices.ContainsFunc(topics, m.awaitsUnregistered) {
+		m.readKafkaBrokers()
+	}
 	skipped := false
 	for _, t := range topics {
 		var dead []replica
@@ -198,13 +202,14 @@ func missedDeletions(topics []*topic) (units []Unit) {
 // must have an id, so that a new topic of the same name cannot adopt an old log. Every
 // registered broker must be one that sets such logs aside. And the replicas' brokers
 // must be unregistered: one that is shutting down, or whose log directory has failed,
-// still has the topic's state.
+// still has the topic's state. None of them may have been last seen as Kafka, which
+// would serve its old log in a new topic. The caller has called readKafkaBrokers.
 func (m *Machine) maySkip(t *topic, dead []replica) bool {
 	if t.id.IsZero() || m.bouncing || len(m.brokers) == 0 {
 		return false
 	}
 	registered := func(r replica) bool { return m.brokers[r.broker] != nil }
-	return !slices.ContainsFunc(dead, registered) && len(m.others()) == 0
+	return !slices.ContainsFunc(dead, registered) && len(m.others()) == 0 && len(m.lastKafka.among(dead)) == 0
 }
 
 // others returns the registered brokers that are not known to be Barnabas.
@@ -222,6 +227,10 @@ func (m *Machine) identified(e Identified) {
 
 // forgetDead resumes the deletions that no longer need to wait for dead brokers.
 func (m *Machine) forgetDead() {
+	blocked := func(t *topic) bool { return t.ineligible != "" && m.awaitsUnregistered(t) }
+	if slices.ContainsFunc(slices.Collect(maps.Values(m.queued)), blocked) {
+		m.readKafkaBrokers()
+	}
 	for _, t := range m.queued {
 		if t.ineligible != "" && m.maySkip(t, t.replicasIn(replicaDeletionIneligible)) {
 			t.ineligible = ""
@@ -232,11 +241,17 @@ func (m *Machine) forgetDead() {
 
 // whyNotSkip explains why a deletion cannot complete without dead brokers.
 func (m *Machine) whyNotSkip(t *topic) string {
+	kafka := m.lastKafka.among(t.replicasIn(replicaDeletionIneligible))
 	switch {
 	case t.id.IsZero():
 		return ": the topic has no id, so they could not detect their stale logs"
 	case len(m.others()) > 0:
 		return fmt.Sprintf(": registered brokers %v are not known to be Barnabas, which sets stale logs aside", m.others())
+	case m.lastKafka.err != jute.OK:
+		return fmt.Sprintf(": they may run Kafka, since %s cannot be read: %v", znode.KafkaBrokers, m.lastKafka.err)
+	case len(kafka) > 0:
+		return fmt.Sprintf(": brokers %v were last seen as Kafka, which would keep the old logs; "+
+			"if one is retired, delete its znode below %s", kafka, znode.KafkaBrokers)
 	}
 	return ""
 }
@@ -254,6 +269,9 @@ func (m *Machine) replicaDeletionFailed(replicas []replica, why string) {
 	replicas = filter(replicas, func(r replica) bool { return r.topic.deletion })
 	if len(replicas) == 0 {
 		return
+	}
+	if slices.ContainsFunc(replicas, m.unregistered) {
+		m.readKafkaBrokers()
 	}
 	for _, r := range replicas {
 		if s := r.replicaStates.of(r.broker); s == replicaDeletionStarted || s == replicaOffline {

@@ -57,6 +57,8 @@ type Machine struct {
 	health     suspicion
 	// eligibility is znode.EligibilityPath, as of the election or this term's write.
 	eligibility znode.Eligibility
+	// lastKafka is znode.KafkaBrokers, as of the last readKafkaBrokers.
+	lastKafka kafkaBrokers
 	// noIDs is why the last producer id allocation failed, if it did.
 	noIDs string
 	// bouncing is set while restarted brokers are briefly absent from brokers.
@@ -104,6 +106,7 @@ func (m *Machine) reset() {
 	m.list = topicList{}
 	m.queue = nil
 	m.eligibility = znode.Eligibility{}
+	m.lastKafka = kafkaBrokers{}
 	m.calls = map[uint64]struct{}{}
 }
 

@@ -19,6 +19,8 @@ func (m *Machine) changed(path string) {
 		m.checkTopics()
 	case znode.DeleteTopics:
 		m.deletionsChanged()
+	case znode.KafkaBrokers:
+		m.forgetDead()
 	case znode.ISRChanges:
 		m.isrNotified()
 	case znode.LogDirEvents:
