@@ -129,6 +129,9 @@ func (m *Machine) alterPartition(call uint64, req *kmsg.AlterPartitionRequest) {
 		resp.Topics = append(resp.Topics, out)
 	}
 	changed := m.writeAlterations(alterations)
+	if req.Version == 0 {
+		m.fenceIneligible(alterations)
+	}
 	for _, a := range alterations {
 		m.fillAlteration(&resp.Topics[a.topic].Partitions[a.position], a)
 	}
@@ -137,7 +140,7 @@ func (m *Machine) alterPartition(call uint64, req *kmsg.AlterPartitionRequest) {
 		m.flush()
 	}
 	if req.Version == 0 {
-		promoteRetriableError(resp, alterations)
+		promoteNotController(resp, alterations)
 	}
 	m.reply(call, resp)
 	m.announceAssignments(staleAssignments(alterations))
@@ -158,17 +161,29 @@ func staleAssignments(alterations []*alteration) (stale []*partition) {
 	return stale
 }
 
-// promoteRetriableError turns a retriable partition error into a top-level error. A
-// leader of 2.7 or 2.8 (the only ones that send v0) mishandles the former and never
-// changes that ISR again. After a top-level error it resends everything, and changes
-// that were already applied are confirmed.
-func promoteRetriableError(resp *kmsg.AlterPartitionResponse, alterations []*alteration) {
+// fenceIneligible ends the v0 proposals that name an ineligible replica, with a new leader epoch.
+//
+// Kafka 2.7 to 3.1, which send v0, have no error that withdraws a proposal. They repeat it or stop
+// changing that ISR, and meanwhile acks=all waits for the proposed replica. Only a new leader epoch
+// resets them. It is written before the response, because a later controller would not know to.
+func (m *Machine) fenceIneligible(alterations []*alteration) {
+	fenced := map[*partition]struct{}{}
 	for _, a := range alterations {
-		if a.code == wire.OperationNotAttempted || a.code == wire.NotController {
-			resp.ErrorCode = int16(a.code)
-			resp.Topics = nil
-			return
+		if a.code == wire.OperationNotAttempted {
+			a.code = wire.FencedLeaderEpoch
+			fenced[a.part] = struct{}{}
 		}
+	}
+	m.announceAssignments(inOrder(fenced))
+}
+
+// promoteNotController turns a partition's NOT_CONTROLLER into a top-level error. After the former,
+// a leader that sends v0 may never change that ISR again. After the latter it resends everything to
+// the next controller, which confirms the changes that were already applied.
+func promoteNotController(resp *kmsg.AlterPartitionResponse, alterations []*alteration) {
+	if slices.ContainsFunc(alterations, func(a *alteration) bool { return a.code == wire.NotController }) {
+		resp.ErrorCode = int16(wire.NotController)
+		resp.Topics = nil
 	}
 }
 
@@ -223,6 +238,11 @@ func (m *Machine) validateAlteration(p *partition, a *alteration, version int16,
 		brokerEpoch := int64(-1)
 		if version >= 3 {
 			brokerEpoch = r.NewEpochISR[i].BrokerEpoch
+		}
+		// A leader that is shutting down hears of no new epoch, so fenceIneligible could not reset it.
+		// The follower that it adds can then take over.
+		if version == 0 && id == p.lead.Leader {
+			continue
 		}
 		if !m.mayBeInISR(p, id, brokerEpoch) {
 			if version >= 2 {
