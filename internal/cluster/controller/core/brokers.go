@@ -40,7 +40,14 @@ func (m *Machine) readBrokers(names []string) map[int32]*broker {
 	return found
 }
 
-func (m *Machine) connect(b *broker) { m.emit(Connect{b.id, b.epoch, b.info.Endpoints}) }
+// featuresRegistration is the version of the registrations from inter-broker protocol 2.7-IV0 on.
+const featuresRegistration = 5
+
+// connect begins the controller's dealings with a registration.
+func (m *Machine) connect(b *broker) {
+	m.writesISRs[b.id] = b.info.Version < featuresRegistration
+	m.emit(Connect{b.id, b.epoch, b.info.Endpoints})
+}
 
 // brokersChanged handles a change of the list of registrations.
 func (m *Machine) brokersChanged() {

@@ -57,6 +57,9 @@ type Machine struct {
 	health     suspicion
 	// eligibility is znode.EligibilityPath, as of the election or this term's write.
 	eligibility znode.Eligibility
+	// writesISRs is true for the brokers whose latest registration shows an inter-broker protocol
+	// below 2.7. An entry outlasts the registration, since it matters most when the broker has died.
+	writesISRs map[int32]bool
 	// lastKafka is znode.KafkaBrokers, as of the last readKafkaBrokers.
 	lastKafka kafkaBrokers
 	// noIDs is why the last producer id allocation failed, if it did.
@@ -106,6 +109,7 @@ func (m *Machine) reset() {
 	m.list = topicList{}
 	m.queue = nil
 	m.eligibility = znode.Eligibility{}
+	m.writesISRs = map[int32]bool{}
 	m.lastKafka = kafkaBrokers{}
 	m.calls = map[uint64]struct{}{}
 }

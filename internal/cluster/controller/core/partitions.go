@@ -99,7 +99,7 @@ func (m *Machine) initialize(parts []*partition) (created, found []*partition) {
 
 // elect chooses and writes leaders of partitions that have a state.
 func (m *Machine) elect(parts []*partition, s strategy) (elected []*partition) {
-	m.refreshStates(parts) // or memory may lack a candidate that exists
+	m.refreshCandidates(parts) // or memory may lack a candidate that exists
 	m.readLineages(parts)
 	uncleanTopics := m.uncleanAllowed(parts, s)
 	newLeader := func(p *partition) (znode.PartitionState, string) {

@@ -130,12 +130,26 @@ func (m *Machine) raiseEpochs(parts []*partition) (raised []*partition) {
 	return m.updateStates(parts, raise)
 }
 
-// refreshStates rereads states if leaders write ISRs themselves, because those report their
-// changes seconds later.
+// refreshStates rereads the states whose leaders write ISRs themselves, because those report their
+// changes seconds later, or never if they die.
 func (m *Machine) refreshStates(parts []*partition) {
-	if m.lowISR() {
-		m.readStates(parts)
+	m.readStates(filter(parts, m.leaderWritesISR))
+}
+
+// leaderWritesISR also asks for the leader's own protocol, which differs from the controller's
+// while inter.broker.protocol.version is being raised.
+func (m *Machine) leaderWritesISR(p *partition) bool {
+	return m.lowISR() || m.writesISRs[p.lead.Leader]
+}
+
+// refreshCandidates is refreshStates before an election. No registration tells 2.7-IV0 and 2.7-IV1
+// from later protocols, so it also rereads a state by which a lost leader has no successor.
+func (m *Machine) refreshCandidates(parts []*partition) {
+	mayBeStale := func(p *partition) bool {
+		lostLeader := p.lead.Leader != znode.NoLeader && len(m.liveISR(p)) == 0
+		return m.leaderWritesISR(p) || lostLeader && len(m.onlineReplicas(p)) > 0
 	}
+	m.readStates(filter(parts, mayBeStale))
 }
 
 // logChange logs how a state differs from the one in memory.
