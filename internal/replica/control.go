@@ -98,6 +98,10 @@ func (m *Manager) applyLocked(topic string, id wire.UUID, s *kmsg.LeaderAndISRRe
 // add or drop a topic id without a new epoch, when inter.broker.protocol.version
 // crosses 2.8. Everything else has been applied already.
 func (m *Manager) sameEpochLocked(p *Partition, id wire.UUID) wire.Code {
+	if was := p.unnamedID.Swap(id.IsZero()); was != id.IsZero() {
+		m.updateFetcher(p)
+	}
+
 	has := p.log.TopicID()
 	switch {
 	case !id.IsZero() && has.IsZero():
@@ -159,6 +163,7 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 		p.doubtsEpoch = log.DoubtsLastEpoch()
 		p.mayBeStale.Store(stored && m.cluster != nil && len(s.Replicas) > 1 && !m.Lost(tp))
 	}
+	p.unnamedID.Store(id.IsZero())
 	m.noteElectionLocked(p, s)
 	if err := p.become(v); errors.Is(err, storage.ErrOffline) { // the directory failure has been logged
 		return storage.Code(err)

@@ -252,7 +252,7 @@ func (f *fetcher) applyChanges() {
 			old = t.parts[p.Index]
 		}
 		if old != nil && (old.p == p || v != nil) { // the removal of p must spare its successor of the same name
-			if v != nil && old.p == p && old.epoch == v.LeaderEpoch && old.state != parked && t.id == p.log.TopicID() {
+			if v != nil && old.p == p && old.epoch == v.LeaderEpoch && old.state != parked && t.id == p.fetchID() {
 				continue // no change that affects fetching
 			}
 			f.remove(old)
@@ -285,8 +285,18 @@ func (f *fetcher) remove(c *followed) {
 	c.state = removed // applyChanges drops it from the lists
 }
 
+// fetchID returns the topic id by which other brokers know the partition, or zero. A controller
+// below inter-broker protocol 2.8 sends no ids, and Kafka then rejects even the id that its own
+// log has (KAFKA-13394).
+func (p *Partition) fetchID() wire.UUID {
+	if p.unnamedID.Load() {
+		return wire.UUID{}
+	}
+	return p.log.TopicID()
+}
+
 func (f *fetcher) add(p *Partition, v *View) {
-	id := p.log.TopicID()
+	id := p.fetchID()
 	t := f.topics[p.Topic]
 	if t != nil && t.id != id {
 		f.changeTopicID(t, id)

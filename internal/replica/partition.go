@@ -80,6 +80,8 @@ type Partition struct {
 
 	// mayBeStale is set while only its own disk says that the log is complete; see adopt.go.
 	mayBeStale atomic.Bool
+	// unnamedID is set while the last LeaderAndIsr request has had no topic id; see fetchID.
+	unnamedID atomic.Bool
 	// matchedEpoch is written by the fetcher; see Manager.MatchedEpoch.
 	matchedEpoch atomic.Int32
 	// rebuild is set on an offline replica by Manager.Rebuild.

@@ -66,7 +66,7 @@ func (r *repairPeer) Fetch(offset int64) ([]byte, error) {
 	if r.p.m.cluster.IBP.Fetch() < 13 {
 		return r.fetch(wire.UUID{}, offset, false)
 	}
-	return r.fetch(r.p.log.TopicID(), offset, false)
+	return r.fetch(r.p.fetchID(), offset, false)
 }
 
 // fetch names the topic by an id, unless that is zero. With uncommitted, it reads beyond the peer's
