@@ -118,3 +118,15 @@ func TestADeletionWaitsForADeadKafkaBroker(t *testing.T) {
 		t.Errorf("deletion-missed = %q, want none", text)
 	}
 }
+
+func TestAProtocolThatKafkaDoesNotServeIsAProblem(t *testing.T) {
+	c := startCluster(t, 1, nil)
+	b, kafka := c.brokers[0], newKafkaPeer(c)
+
+	kafka.register()
+	awaitProblem(t, b, "protocol-too-new", "broker 1 has inter.broker.protocol.version=3.9-IV0 (the default), but broker 2")
+	awaitProblem(t, b, "protocol-too-new", "does not serve Fetch v17")
+
+	kafka.deleteZnode(znode.BrokerPath(2))
+	until(t, "the end of the problem", func() bool { return problemText(t, b, "protocol-too-new") == "" })
+}

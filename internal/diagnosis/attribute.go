@@ -27,7 +27,9 @@ const (
 )
 
 // nodeFaults keep a node's replicas out of sync. Where a node has several, the first explains the others.
-var nodeFaults = []problem.Code{brokerDown.Code, dirOffline.Code, diskFull.Code, zooKeeperDisconnected.Code, failureDetected.Code}
+var nodeFaults = []problem.Code{
+	brokerDown.Code, dirOffline.Code, diskFull.Code, zooKeeperDisconnected.Code, failureDetected.Code, protocolTooNew.Code,
+}
 
 // attribute sets CausedBy, and fits the remedies to the cluster.
 func (r *Report) attribute(ctx context.Context, k *kgo.Client, timeout time.Duration) {

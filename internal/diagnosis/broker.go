@@ -89,6 +89,7 @@ func (b *Broker) addSources(s *Service) {
 	s.Add("its kept files", b.checkKeptFiles)
 	s.Add("retention and compaction", b.checkCleanup)
 	s.Add("its clock", b.checkClock)
+	s.Add("its inter-broker protocol", b.checkProtocol)
 	s.Add("its defaults", b.checkDefaults)
 	s.Add("its security", b.checkSecurity)
 

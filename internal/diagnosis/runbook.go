@@ -46,6 +46,7 @@ var runbooks = []struct {
 	{"operate/durability.md#fsync-everything", []problem.Code{"fsync-differs"}},
 	{"operate/scaling/quorum.md", []problem.Code{"controller-port-open", "quorum-depends-on-rack", "quorum-two-voters"}},
 	{"operate/migration/rolling.md#deleting-a-topic-while-a-broker-is-down", []problem.Code{"deletion-missed"}},
+	{"operate/migration/rolling.md#if-a-step-fails", []problem.Code{"protocol-too-new"}},
 	{"operate/upgrade.md", []problem.Code{"mixed-releases"}},
 	{"operate/monitoring.md#problems", []problem.Code{"check-failed", "check-denied"}},
 }

@@ -163,16 +163,31 @@ func (k *identities) probe(ctx context.Context, broker *metadata.Broker) {
 			}
 			continue // conn backs off
 		}
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		if r := k.mu.known[broker.ID]; ctx.Err() == nil { // otherwise a newer probe has replaced this one
-			r.ours, r.versions = versions.ExtensionLevel() > 0, versions
-			k.mu.known[broker.ID] = r
-			if k.c.o.Identified != nil {
-				k.c.o.Identified(broker.ID, r.ours)
-			}
-		}
+		k.record(ctx, broker.ID, versions)
 		return
+	}
+}
+
+// record saves the result of a probe, unless a newer probe has replaced it.
+func (k *identities) record(ctx context.Context, id int32, versions *peer.Versions) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if ctx.Err() != nil {
+		return
+	}
+
+	r := k.mu.known[id]
+	r.ours = versions.ExtensionLevel() > 0
+	r.versions = versions
+	k.mu.known[id] = r
+	if k.c.o.Identified != nil {
+		k.c.o.Identified(id, r.ours) // under the lock, so that the calls are in order
+	}
+
+	ibp := k.c.o.Config.Load().IBP()
+	if unserved := r.listUnserved(ibp); len(unserved) > 0 {
+		k.c.o.Logger.Warn("inter.broker.protocol.version is too new for another broker",
+			"protocol", ibp.String(), "broker", id, "unserved_requests", unserved)
 	}
 }
 

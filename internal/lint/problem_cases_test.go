@@ -22,8 +22,9 @@ var causedElsewhere = map[string]struct{ file, test string }{
 	"share-limit-reached":   {"internal/replica/delivery/problems_test.go", "TestAReachedLimitIsAProblemWhileMembersAreRejected"},
 	// This needs a change in ZooKeeper while no controller runs.
 	"topic-id-mismatch": {"test/upgrades/migration/topic_id_test.go", "TestALostTopicIDIsReportedAndRepaired"},
-	// This needs a broker that runs Kafka.
-	"deletion-missed": {"internal/broker/kafka_peer_test.go", "TestADeletionWaitsForADeadKafkaBroker"},
+	// These need a broker that runs Kafka.
+	"protocol-too-new": {"internal/broker/kafka_peer_test.go", "TestAProtocolThatKafkaDoesNotServeIsAProblem"},
+	"deletion-missed":  {"internal/broker/kafka_peer_test.go", "TestADeletionWaitsForADeadKafkaBroker"},
 	// This needs minutes of a growing lag.
 	"mirror-falling-behind": {"test/simulation/throughput_test.go", "TestALinkThatFallsBehindSaysSoUntilItGains"},
 	// These need a store that fails for single objects, or minutes of failures.
