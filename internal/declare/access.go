@@ -13,6 +13,10 @@ import (
 	"strconv"
 
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/operation"
+	"barnabas/internal/operation/acls"
+	"barnabas/internal/operation/quotas"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -86,14 +90,14 @@ func (c Cluster) tryLogins(ctx context.Context, users []spec.User, current *stat
 func (c Cluster) credentials(ctx context.Context) (map[string]map[string]Login, error) {
 	response, err := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, c.Kafka)
 	if err == nil {
-		err = responseError(response.ErrorCode, response.ErrorMessage)
+		err = operation.ResponseError(response.ErrorCode, response.ErrorMessage)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("listing users: %w", err)
 	}
 	users := map[string]map[string]Login{}
 	for _, user := range response.Results {
-		if err := responseError(user.ErrorCode, user.ErrorMessage); err != nil && !errors.Is(err, kerr.ResourceNotFound) {
+		if err := operation.ResponseError(user.ErrorCode, user.ErrorMessage); err != nil && !errors.Is(err, kerr.ResourceNotFound) {
 			return nil, fmt.Errorf("describing user %s: %w", user.User, err)
 		}
 		users[user.User] = map[string]Login{}
@@ -109,28 +113,27 @@ func (c Cluster) credentials(ctx context.Context) (map[string]map[string]Login, 
 }
 
 func (c Cluster) acls(ctx context.Context) (map[spec.Binding]bool, error) {
-	request := kmsg.NewPtrDescribeACLsRequest()
-	request.ResourceType = kmsg.ACLResourceTypeAny
-	request.ResourcePatternType = kmsg.ACLResourcePatternTypeAny
-	request.Operation = kmsg.ACLOperationAny
-	request.PermissionType = kmsg.ACLPermissionTypeAny
-	response, err := request.RequestWith(ctx, c.Kafka)
-	if err == nil {
-		err = responseError(response.ErrorCode, response.ErrorMessage)
-	}
+	found, err := acls.Find(ctx, c.Kafka, acls.All())
 	if err != nil {
 		return nil, fmt.Errorf("listing ACLs: %w", err)
 	}
+
 	bindings := map[spec.Binding]bool{}
-	for _, r := range response.Resources {
-		for _, acl := range r.ACLs {
-			bindings[spec.Binding{
-				Principal: acl.Principal, Host: acl.Host, Operation: acl.Operation, Permission: acl.PermissionType,
-				Resource: r.ResourceType, Name: r.ResourceName, Pattern: r.ResourcePatternType,
-			}] = true
-		}
+	for _, b := range found {
+		p, e := b.Pattern, b.Entry
+		bindings[spec.Binding{
+			Resource: kmsg.ACLResourceType(p.Resource), Name: p.Name, Pattern: kmsg.ACLResourcePatternType(p.Type),
+			Principal: e.Principal, Host: e.Host, Operation: kmsg.ACLOperation(e.Operation), Permission: kmsg.ACLPermissionType(e.Permission),
+		}] = true
 	}
 	return bindings, nil
+}
+
+func toACL(b spec.Binding) acl.Binding {
+	return acl.Binding{
+		Pattern: acl.Pattern{Resource: acl.ResourceType(b.Resource), Type: acl.PatternType(b.Pattern), Name: b.Name},
+		Entry:   acl.Entry{Principal: b.Principal, Host: b.Host, Operation: acl.Operation(b.Operation), Permission: acl.Permission(b.Permission)},
+	}
 }
 
 // emptyName keeps the quota of a user's clients without an id apart from the user's own.
@@ -142,15 +145,13 @@ func entityParts(e *spec.Entity) map[string]*string {
 }
 
 func (c Cluster) quotas(ctx context.Context) (map[spec.Entity]map[string]string, error) {
-	response, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, c.Kafka)
-	if err == nil {
-		err = responseError(response.ErrorCode, response.ErrorMessage)
-	}
+	found, err := quotas.Find(ctx, c.Kafka, quotas.Filter{})
 	if err != nil {
 		return nil, fmt.Errorf("listing quotas: %w", err)
 	}
-	quotas := map[spec.Entity]map[string]string{}
-	for _, entry := range response.Entries {
+
+	limits := map[spec.Entity]map[string]string{}
+	for _, entry := range found {
 		var entity spec.Entity
 		for _, part := range entry.Entity {
 			field := entityParts(&entity)[part.Type]
@@ -162,98 +163,69 @@ func (c Cluster) quotas(ctx context.Context) (map[spec.Entity]map[string]string,
 				*field = cmp.Or(*part.Name, emptyName)
 			}
 		}
-		for _, limit := range entry.Values {
-			if quotas[entity] == nil {
-				quotas[entity] = map[string]string{}
+		for key, limit := range entry.Limits {
+			if limits[entity] == nil {
+				limits[entity] = map[string]string{}
 			}
-			quotas[entity][limit.Key] = strconv.FormatFloat(limit.Value, 'f', -1, 64)
+			limits[entity][key] = strconv.FormatFloat(limit, 'f', -1, 64)
 		}
 	}
-	return quotas, nil
+	return limits, nil
 }
 
 func (c Cluster) setQuotas(ctx context.Context, steps []Step, validateOnly bool) ([]error, error) {
 	errs := make([]error, len(steps))
-	// One entity at a time, since a response need not list the parts of entities as the request did.
 	for i, step := range steps {
-		request := kmsg.NewPtrAlterClientQuotasRequest()
-		request.ValidateOnly = validateOnly
-		request.Entries = append(request.Entries, quotaChange(step))
-		response, err := request.RequestWith(ctx, c.Kafka)
-		if err != nil {
+		err := quotas.Alter(ctx, c.Kafka, quotaChange(step), validateOnly)
+
+		// Without a response, the error is no fault of this step.
+		_, rejected := errors.AsType[*operation.BrokerError](err)
+		if err != nil && !rejected && !errors.Is(err, operation.ErrNoResult) {
 			return nil, err
 		}
-		errs[i] = errNoResult
-		for _, entry := range response.Entries {
-			errs[i] = responseError(entry.ErrorCode, entry.ErrorMessage)
-		}
+		errs[i] = err
 	}
 	return errs, nil
 }
 
-func quotaChange(step Step) (entry kmsg.AlterClientQuotasRequestEntry) {
+func quotaChange(step Step) quotas.Change {
+	change := quotas.Change{Set: map[string]float64{}, Remove: step.unset}
 	for kind, name := range entityParts(&step.entity) {
 		switch *name {
 		case "":
 		case spec.Default:
-			entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kind})
+			change.Entity = append(change.Entity, quotas.Part{Type: kind})
 		default:
-			entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kind, Name: name})
+			change.Entity = append(change.Entity, quotas.Part{Type: kind, Name: name})
 		}
 	}
+
 	for key, limit := range step.set {
-		value, _ := strconv.ParseFloat(limit.Value, 64) // package spec has checked it
-		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Value: value})
+		change.Set[key], _ = strconv.ParseFloat(limit.Value, 64) // package spec has checked it
 	}
-	for _, key := range step.unset {
-		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Remove: true})
-	}
-	return entry
+	return change
 }
 
 func (c Cluster) addACLs(ctx context.Context, steps []Step) ([]error, error) {
-	request := kmsg.NewPtrCreateACLsRequest()
+	var bindings []acl.Binding
 	for _, step := range steps {
-		b := step.binding
-		request.Creations = append(request.Creations, kmsg.CreateACLsRequestCreation{
-			Principal: b.Principal, Host: b.Host, Operation: b.Operation, PermissionType: b.Permission,
-			ResourceType: b.Resource, ResourceName: b.Name, ResourcePatternType: b.Pattern,
-		})
+		bindings = append(bindings, toACL(step.binding))
 	}
-	response, err := request.RequestWith(ctx, c.Kafka)
-	if err != nil {
-		return nil, err
-	}
-	var errs []error
-	for _, result := range response.Results {
-		errs = append(errs, responseError(result.ErrorCode, result.ErrorMessage))
-	}
-	return errs, nil
+	return acls.CreateEach(ctx, c.Kafka, bindings)
 }
 
-// removeACLs sets every field of each filter, so that it matches one binding only.
 func (c Cluster) removeACLs(ctx context.Context, steps []Step) ([]error, error) {
-	request := kmsg.NewPtrDeleteACLsRequest()
+	var filters []acl.Filter
 	for _, step := range steps {
-		b := step.binding
-		request.Filters = append(request.Filters, kmsg.DeleteACLsRequestFilter{
-			Principal: &b.Principal, Host: &b.Host, Operation: b.Operation, PermissionType: b.Permission,
-			ResourceType: b.Resource, ResourceName: &b.Name, ResourcePatternType: b.Pattern,
-		})
+		filters = append(filters, acls.Only(toACL(step.binding)))
 	}
-	response, err := request.RequestWith(ctx, c.Kafka)
-	if err != nil {
-		return nil, err
-	}
+
+	results, err := acls.DeleteEach(ctx, c.Kafka, filters)
 	var errs []error
-	for _, result := range response.Results {
-		err := responseError(result.ErrorCode, result.ErrorMessage)
-		for _, match := range result.MatchingACLs {
-			err = errors.Join(err, responseError(match.ErrorCode, match.ErrorMessage))
-		}
-		errs = append(errs, err)
+	for _, result := range results {
+		errs = append(errs, errors.Join(result.Errs...))
 	}
-	return errs, nil
+	return errs, err
 }
 
 // alterCredentials sends a request for each step, since Kafka rejects one that names a user twice.
@@ -286,9 +258,9 @@ func (c Cluster) alterCredential(ctx context.Context, step Step) error {
 		return err
 	}
 	if len(response.Results) == 0 {
-		return errNoResult
+		return operation.ErrNoResult
 	}
-	return responseError(response.Results[0].ErrorCode, response.Results[0].ErrorMessage)
+	return operation.ResponseError(response.Results[0].ErrorCode, response.Results[0].ErrorMessage)
 }
 
 func saltPassword(step Step) (kmsg.AlterUserSCRAMCredentialsRequestUpsertion, error) {

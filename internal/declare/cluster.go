@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sr"
 )
@@ -35,25 +34,3 @@ const requestTimeoutMs = 30_000
 
 // batchSize bounds the topics, ACLs or other things in one request.
 const batchSize = 250
-
-// brokerError is an error code with the broker's own explanation.
-type brokerError struct {
-	code    *kerr.Error
-	message string
-}
-
-func (e *brokerError) Error() string { return e.message }
-func (e *brokerError) Unwrap() error { return e.code }
-
-// responseError returns nil for the code 0.
-func responseError(code int16, message *string) error {
-	if code == 0 {
-		return nil
-	}
-	err := &brokerError{code: kerr.TypedErrorForCode(code)}
-	err.message = err.code.Description
-	if message != nil && *message != "" {
-		err.message = *message
-	}
-	return err
-}

@@ -125,7 +125,7 @@ func (c Cluster) exportGroups(ctx context.Context, s *spec.Spec) error {
 		return nil
 	}
 	if err == nil {
-		err = responseError(response.ErrorCode, nil)
+		err = operation.ResponseError(response.ErrorCode, nil)
 	}
 	if err != nil {
 		return err

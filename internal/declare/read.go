@@ -10,6 +10,8 @@ import (
 	"strconv"
 
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/operation"
+	"barnabas/internal/operation/topics"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -111,7 +113,7 @@ func (c Cluster) metadata(ctx context.Context, names []string) (*kmsg.MetadataRe
 		return t.Topic == nil || t.ErrorCode == kerr.UnknownTopicOrPartition.Code
 	})
 	for _, t := range response.Topics {
-		if err := responseError(t.ErrorCode, nil); err != nil {
+		if err := operation.ResponseError(t.ErrorCode, nil); err != nil {
 			return nil, fmt.Errorf("describing topic %s: %w", *t.Topic, err)
 		}
 	}
@@ -166,17 +168,13 @@ func (c Cluster) topicsAfterMoves(ctx context.Context, names []string) (map[stri
 }
 
 func (c Cluster) addMoveTargets(ctx context.Context, targets map[partition]int) error {
-	response, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, c.Kafka)
-	if err == nil {
-		err = responseError(response.ErrorCode, response.ErrorMessage)
-	}
+	moving, err := topics.ListReassignments(ctx, c.Kafka, topics.ReassignmentQuery{})
 	if err != nil {
 		return fmt.Errorf("listing reassignments: %w", err)
 	}
-	for _, t := range response.Topics {
-		for _, p := range t.Partitions {
-			targets[partition{t.Topic, p.Partition}] = len(p.Replicas) - len(p.RemovingReplicas)
-		}
+
+	for _, move := range moving {
+		targets[partition{move.Topic, move.Partition}] = len(move.Replicas) - len(move.RemovingReplicas)
 	}
 	return nil
 }
@@ -264,7 +262,7 @@ func (c Cluster) describe(ctx context.Context, kind kmsg.ConfigResourceType, nam
 			return nil, err
 		}
 		for _, r := range response.Resources {
-			if err := responseError(r.ErrorCode, r.ErrorMessage); err != nil {
+			if err := operation.ResponseError(r.ErrorCode, r.ErrorMessage); err != nil {
 				return nil, fmt.Errorf("describing the config of %q: %w", r.ResourceName, err)
 			}
 			described[r.ResourceName] = r.Configs

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/operation"
 	"barnabas/internal/sys/pacing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -63,10 +64,10 @@ func (c Cluster) trimTopic(ctx context.Context, topic spec.Topic) error {
 	if err != nil {
 		return err
 	}
-	err = responseError(response.ErrorCode, response.ErrorMessage)
+	err = operation.ResponseError(response.ErrorCode, response.ErrorMessage)
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
-			err = cmp.Or(err, responseError(p.ErrorCode, p.ErrorMessage))
+			err = cmp.Or(err, operation.ResponseError(p.ErrorCode, p.ErrorMessage))
 		}
 	}
 	return err

@@ -12,12 +12,12 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/operation"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var (
-	errNoResult = errors.New("the response has no result for it")
 	// errSkipped is the result of a step that was not tried, because an earlier one failed.
 	errSkipped = errors.New("skipped")
 )
@@ -89,7 +89,7 @@ func (c Cluster) run(ctx context.Context, steps []Step, current *state, revoke r
 	for batch := range batches(steps) {
 		errs, err := c.runBatch(ctx, batch, current)
 		if err == nil && len(errs) != len(batch) {
-			err = errNoResult
+			err = operation.ErrNoResult
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", batch[0], err)
@@ -170,7 +170,7 @@ func inOrder(steps []Step, results map[string]error) (errs []error) {
 	for _, step := range steps {
 		err, found := results[step.Name]
 		if !found {
-			err = errNoResult
+			err = operation.ErrNoResult
 		}
 		errs = append(errs, err)
 	}
@@ -199,7 +199,7 @@ func (c Cluster) createTopics(ctx context.Context, steps []Step, validateOnly bo
 	}
 	results := map[string]error{}
 	for _, t := range response.Topics {
-		results[t.Topic] = responseError(t.ErrorCode, t.ErrorMessage)
+		results[t.Topic] = operation.ResponseError(t.ErrorCode, t.ErrorMessage)
 	}
 	return inOrder(steps, results), nil
 }
@@ -217,7 +217,7 @@ func (c Cluster) addPartitions(ctx context.Context, steps []Step, validateOnly b
 	}
 	results := map[string]error{}
 	for _, t := range response.Topics {
-		results[t.Topic] = responseError(t.ErrorCode, t.ErrorMessage)
+		results[t.Topic] = operation.ResponseError(t.ErrorCode, t.ErrorMessage)
 	}
 	return inOrder(steps, results), nil
 }
@@ -244,7 +244,7 @@ func (c Cluster) configure(ctx context.Context, kind kmsg.ConfigResourceType, st
 	}
 	results := map[string]error{}
 	for _, r := range response.Resources {
-		results[r.ResourceName] = responseError(r.ErrorCode, r.ErrorMessage)
+		results[r.ResourceName] = operation.ResponseError(r.ErrorCode, r.ErrorMessage)
 	}
 	return inOrder(steps, results), nil
 }

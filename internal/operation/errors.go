@@ -7,6 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
+// ErrNoResult means that a response has no entry for something that its request named.
+var ErrNoResult = errors.New("the response has no result for it")
+
 // BrokerError is an error code and message from a broker's response.
 type BrokerError struct {
 	Code    *kerr.Error
@@ -41,6 +44,15 @@ func WithMessage(err error, message string) error {
 	var code *kerr.Error
 	if errors.As(err, &code) {
 		return &BrokerError{Code: code, Message: message}
+	}
+	return err
+}
+
+// WithoutMessage returns the code of a BrokerError, for a caller that shows Kafka's description of
+// the code in place of the broker's message. It returns any other error as it is.
+func WithoutMessage(err error) error {
+	if rejection, ok := errors.AsType[*BrokerError](err); ok {
+		return rejection.Code
 	}
 	return err
 }

@@ -1,11 +1,12 @@
 package ui
 
 import (
-	"cmp"
 	"errors"
 	"strings"
 
 	"barnabas/internal/operation"
+	"barnabas/internal/operation/acls"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,29 +22,36 @@ type aclRow struct {
 	Host       string `json:"host"`
 }
 
+// newACLRow uses the names of kmsg, which parse reads back.
+func newACLRow(b acl.Binding) aclRow {
+	return aclRow{
+		Principal: b.Entry.Principal, Host: b.Entry.Host, Resource: b.Pattern.Name,
+		Type:       kmsg.ACLResourceType(b.Pattern.Resource).String(),
+		Pattern:    kmsg.ACLResourcePatternType(b.Pattern.Type).String(),
+		Operation:  kmsg.ACLOperation(b.Entry.Operation).String(),
+		Permission: kmsg.ACLPermissionType(b.Entry.Permission).String(),
+	}
+}
+
 func getACLs(r *request) (any, error) {
-	req := kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
-		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny}
-	resp, err := req.RequestWith(r.ctx, r.kafka)
+	found, err := acls.Find(r.ctx, r.kafka, acls.All())
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		err = operation.WithMessage(err, "The UI's principal lacks Describe on the cluster.")
+	}
 	if err != nil {
 		return nil, err
 	}
-	if resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code {
-		resp.ErrorMessage = new("The UI's principal lacks Describe on the cluster.")
-	}
+
 	var rows []aclRow
-	for _, on := range resp.Resources {
-		for _, a := range on.ACLs {
-			if r.matches(a.Principal) || r.matches(on.ResourceName) {
-				rows = append(rows, aclRow{a.Principal, on.ResourceType.String(), on.ResourceName, on.ResourcePatternType.String(),
-					a.Operation.String(), a.PermissionType.String(), a.Host})
-			}
+	for _, b := range found {
+		if r.matches(b.Entry.Principal) || r.matches(b.Pattern.Name) {
+			rows = append(rows, newACLRow(b))
 		}
 	}
 	sortRows(r, rows, func(a aclRow, _ string) (int64, string) {
 		return 0, strings.Join([]string{a.Principal, a.Type, a.Resource, a.Pattern, a.Operation, a.Permission, a.Host}, " ")
 	})
-	return paginate(r, rows), operation.ResponseError(resp.ErrorCode, resp.ErrorMessage)
+	return paginate(r, rows), nil
 }
 
 func (a aclRow) resource() string {
@@ -53,53 +61,44 @@ func (a aclRow) resource() string {
 	return strings.Join([]string{a.Permission, a.Principal, "from", a.Host, a.Operation, a.Type, a.Pattern, a.Resource}, " ")
 }
 
-// creation rejects the wildcards of a filter, so that deleting an ACL deletes only that one.
-func (a aclRow) creation() (c kmsg.CreateACLsRequestCreation, err error) {
-	c.Principal, c.Host, c.ResourceName = a.Principal, a.Host, a.Resource
-	c.ResourceType, _ = kmsg.ParseACLResourceType(a.Type)
-	c.ResourcePatternType, _ = kmsg.ParseACLResourcePatternType(a.Pattern)
-	c.Operation, _ = kmsg.ParseACLOperation(a.Operation)
-	c.PermissionType, _ = kmsg.ParseACLPermissionType(a.Permission)
+// parse rejects the wildcards of a filter, so that deleting an ACL deletes only that one.
+func (a aclRow) parse() (acl.Binding, error) {
+	// A name that kmsg does not know gives 0, which is below every valid value.
+	resource, _ := kmsg.ParseACLResourceType(a.Type)
+	pattern, _ := kmsg.ParseACLResourcePatternType(a.Pattern)
+	op, _ := kmsg.ParseACLOperation(a.Operation)
+	permission, _ := kmsg.ParseACLPermissionType(a.Permission)
 	switch {
-	case c.ResourceType <= kmsg.ACLResourceTypeAny, c.ResourcePatternType < kmsg.ACLResourcePatternTypeLiteral,
-		c.Operation <= kmsg.ACLOperationAny, c.PermissionType <= kmsg.ACLPermissionTypeAny, a.Host == "":
-		return c, invalid("Name a resource type, a pattern, an operation, a permission and a host.")
+	case resource <= kmsg.ACLResourceTypeAny, pattern < kmsg.ACLResourcePatternTypeLiteral,
+		op <= kmsg.ACLOperationAny, permission <= kmsg.ACLPermissionTypeAny, a.Host == "":
+		return acl.Binding{}, invalid("Name a resource type, a pattern, an operation, a permission and a host.")
 	case !strings.Contains(a.Principal, ":"):
-		return c, invalid("A principal has the form User:NAME.")
+		return acl.Binding{}, invalid("A principal has the form User:NAME.")
 	}
-	return c, nil
+
+	return acl.Binding{
+		Pattern: acl.Pattern{Resource: acl.ResourceType(resource), Type: acl.PatternType(pattern), Name: a.Resource},
+		Entry:   acl.Entry{Principal: a.Principal, Host: a.Host, Operation: acl.Operation(op), Permission: acl.Permission(permission)},
+	}, nil
 }
 
 func createACL(r *request, in aclRow) (string, error) {
-	c, err := in.creation()
+	binding, err := in.parse()
 	if err != nil {
 		return "", err
 	}
-	resp, err := (&kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{c}}).RequestWith(r.ctx, r.kafka)
-	if err == nil && len(resp.Results) > 0 {
-		err = operation.ResponseError(resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
-	}
-	return "Added the ACL.", err
+	return "Added the ACL.", acls.Create(r.ctx, r.kafka, []acl.Binding{binding})
 }
 
 func deleteACL(r *request, in aclRow) (string, error) {
-	c, err := in.creation()
+	binding, err := in.parse()
 	if err != nil {
 		return "", err
 	}
-	resp, err := (&kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{
-		ResourceType: c.ResourceType, ResourceName: &c.ResourceName, ResourcePatternType: c.ResourcePatternType,
-		Principal: &c.Principal, Host: &c.Host, Operation: c.Operation, PermissionType: c.PermissionType,
-	}}}).RequestWith(r.ctx, r.kafka)
-	if err != nil || len(resp.Results) == 0 {
-		return "", cmp.Or(err, errors.New("the response has no result"))
-	}
-	result := resp.Results[0]
-	if result.ErrorCode != 0 {
-		return "", operation.ResponseError(result.ErrorCode, result.ErrorMessage)
-	}
-	if len(result.MatchingACLs) == 0 {
+
+	deleted, err := acls.Delete(r.ctx, r.kafka, []acl.Filter{acls.Only(binding)})
+	if err == nil && len(deleted) == 0 {
 		return "", invalid("The ACL does not exist.")
 	}
-	return "Deleted the ACL.", operation.ResponseError(result.MatchingACLs[0].ErrorCode, result.MatchingACLs[0].ErrorMessage)
+	return "Deleted the ACL.", err
 }

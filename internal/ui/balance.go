@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
+	"barnabas/internal/operation"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/diagnose"
 	"barnabas/internal/tool/rebalance"
@@ -24,7 +25,7 @@ func firstMoves[T any](list []T) []T { return list[:min(len(list), mostMoves)] }
 func balanceError(err error) error {
 	for _, code := range []wire.Code{wire.ClusterAuthorizationFailed, wire.TopicAuthorizationFailed, wire.InvalidReplicaAssignment, wire.NotController} {
 		if errors.Is(err, code) {
-			return withMessage(kerr.ErrorForCode(int16(code)), err.Error())
+			return operation.WithMessage(kerr.ErrorForCode(int16(code)), err.Error())
 		}
 	}
 	return err

@@ -204,7 +204,7 @@ func (r *request) reassignments() (reassignments, error) {
 	}
 	r, cancel := r.detail()
 	defer cancel()
-	return topics.ListReassignments(r.ctx, r.kafka)
+	return topics.ListReassignments(r.ctx, r.kafka, topics.ReassignmentQuery{})
 }
 
 // sumPartitions adds a number over a topic's partitions. It is unknown if any is.

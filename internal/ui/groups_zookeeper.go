@@ -2,14 +2,12 @@ package ui
 
 import (
 	"cmp"
-	"context"
 	"errors"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"barnabas/internal/operation/groups"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -30,7 +28,7 @@ func (r *request) describeZooKeeperGroup(name string) (groups.Report, error) {
 	}
 	var exists bool
 	var members []string
-	var owners, offsets map[partitionID][]byte
+	var positions map[wire.TopicPartition]groups.ZooKeeperPosition
 	err := r.withZooKeeper(func(zk *ensemble) (err error) {
 		root := znode.ConsumerGroupPath(name)
 		if _, exists, err = zk.Exists(r.ctx, zk.path(root)); err != nil {
@@ -39,16 +37,19 @@ func (r *request) describeZooKeeperGroup(name string) (groups.Report, error) {
 		if members, err = zk.children(r.ctx, znode.ConsumerIDsPath(name)); err != nil {
 			return err
 		}
-		if owners, err = zk.partitionNodes(r.ctx, root+"/owners"); err != nil {
+
+		group := groups.ZooKeeperGroup{Client: zk.Client, Chroot: zk.chroot, Name: name}
+		partitions, err := group.Partitions(r.ctx)
+		if err != nil {
 			return err
 		}
-		offsets, err = zk.partitionNodes(r.ctx, root+"/offsets")
+		positions, err = group.Positions(r.ctx, partitions)
 		return err
 	})
 	if err != nil || !exists {
 		return g, err
 	}
-	if g.Rows, err = r.zooKeeperLag(name, owners, offsets); err != nil {
+	if g.Rows, err = r.zooKeeperLag(name, positions); err != nil {
 		return g, err
 	}
 	g.State = "Empty"
@@ -65,17 +66,16 @@ func (r *request) describeZooKeeperGroup(name string) (groups.Report, error) {
 	return g, nil
 }
 
-// zooKeeperLag prefers offsets that are stored in Kafka (offsets.storage=kafka),
-// as consumer-offset-checker does.
-func (r *request) zooKeeperLag(group string, owners, offsets map[partitionID][]byte) (rows []groups.Row, err error) {
+// zooKeeperLag has a row for each partition with a position in ZooKeeper or an offset in Kafka.
+func (r *request) zooKeeperLag(group string, positions map[wire.TopicPartition]groups.ZooKeeperPosition) (rows []groups.Row, err error) {
 	inKafka, err := groups.OffsetsInKafka(r.ctx, r.kafka, group)
 	if err != nil {
 		return nil, err
 	}
 	consumed := kadm.TopicsSet{}
 	consumed.Merge(inKafka.Partitions())
-	for _, id := range slices.AppendSeq(slices.Collect(maps.Keys(owners)), maps.Keys(offsets)) {
-		consumed.Add(id.topic, id.partition)
+	for tp := range positions {
+		consumed.Add(tp.Topic, tp.Partition)
 	}
 	if len(consumed) == 0 {
 		return nil, nil
@@ -91,53 +91,23 @@ func (r *request) zooKeeperLag(group string, owners, offsets map[partitionID][]b
 	}
 	ends := r.offsets(latest, meta.Topics...)
 	consumed.Each(func(topic string, partition int32) {
-		id := partitionID{topic, partition}
-		row := groups.Row{Topic: topic, Partition: partition, Consumer: string(owners[id])}
-		if o, ok := inKafka.Lookup(topic, partition); ok && o.At >= 0 {
-			row.Current = &o.At
-		} else if at, err := znode.DecodeConsumerOffset(offsets[id]); err == nil && at >= 0 {
-			row.Current = &at
+		tp := wire.TopicPartition{Topic: topic, Partition: partition}
+		var end *int64
+		if offset, ok := ends[partitionID{topic, partition}]; ok {
+			end = &offset
 		}
-		if end, ok := ends[id]; ok {
-			if row.End = &end; row.Current != nil {
-				row.Lag = new(end - *row.Current)
-			}
+
+		// A negative offset is none. Only consumer-offset-checker prints it, as Kafka's does.
+		position := positions[tp]
+		if position.Offset != nil && *position.Offset < 0 {
+			position.Offset = nil
 		}
-		rows = append(rows, row)
+		rows = append(rows, position.Row(tp, inKafka, end))
 	})
 	slices.SortFunc(rows, func(a, b groups.Row) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return rows, nil
-}
-
-// partitionNodes reads every root/TOPIC/PARTITION.
-func (zk *ensemble) partitionNodes(ctx context.Context, root string) (map[partitionID][]byte, error) {
-	topics, err := zk.children(ctx, root)
-	if err != nil {
-		return nil, err
-	}
-	var ids []partitionID
-	var paths []string
-	for _, topic := range topics {
-		names, err := zk.children(ctx, root+"/"+topic)
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range names {
-			if p, err := strconv.ParseInt(name, 10, 32); err == nil {
-				ids, paths = append(ids, partitionID{topic, int32(p)}), append(paths, zk.path(root+"/"+topic+"/"+name))
-			}
-		}
-	}
-	reads, err := zk.GetMany(ctx, paths, false)
-	nodes := map[partitionID][]byte{}
-	for i, read := range reads {
-		if !errors.Is(read.Err, jute.ErrNoNode) {
-			nodes[ids[i]], err = read.Data, cmp.Or(err, read.Err)
-		}
-	}
-	return nodes, err
 }
 
 // commitToZooKeeper also updates Kafka if the group has offsets there, since a

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/barnabastest"
+	"barnabas/internal/operation"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/schema"
@@ -177,7 +178,7 @@ func TestADenialNamesTheUserAndTheRemedy(t *testing.T) {
 		err     error
 		message string
 	}{
-		{withMessage(kerr.TopicAuthorizationFailed, "The UI's principal lacks Read on this topic."), "User:alice lacks Read"},
+		{operation.WithMessage(kerr.TopicAuthorizationFailed, "The UI's principal lacks Read on this topic."), "User:alice lacks Read"},
 		{&command.Error{Code: wire.ClusterAuthorizationFailed, Message: "this needs Describe"}, "this needs Describe"},
 	} {
 		p := new(Server).explainToUser(&session{user: "alice"}, c.err)

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strings"
 
-	"barnabas/internal/operation"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/jute"
@@ -31,14 +30,6 @@ func (p *problem) send(w http.ResponseWriter) { sendJSON(w, p.status, p) }
 
 func invalid(format string, args ...any) error {
 	return &problem{status: http.StatusBadRequest, Message: fmt.Sprintf(format, args...)}
-}
-
-// withMessage attaches the text that a broker sent with an error code.
-func withMessage(err error, message string) error {
-	if code, ok := errors.AsType[*kerr.Error](err); ok {
-		return operation.ResponseError(code.Code, &message)
-	}
-	return err
 }
 
 // explain classifies an error, and returns nil for nil.

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"barnabas/internal/operation"
+	"barnabas/internal/operation/quotas"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -30,24 +32,22 @@ type quotaRow struct {
 }
 
 func getQuotas(r *request) (any, error) {
-	quotas, err := r.admin.DescribeClientQuotas(r.ctx, false, nil)
+	found, err := quotas.Find(r.ctx, r.kafka, quotas.Filter{})
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		return nil, withMessage(err, "The UI's principal lacks DescribeConfigs on the cluster.")
+		return nil, operation.WithMessage(err, "The UI's principal lacks DescribeConfigs on the cluster.")
 	}
+
 	var rows []quotaRow
-	for _, q := range quotas {
-		parts := quotaEntity{}
-		for _, e := range q.Entity {
-			parts[e.Type] = e.Name
-		}
+	for _, q := range found {
+		parts := quotaEntity(q.Entity.Names())
 		if entity := parts.String(); r.matches(entity) {
-			for _, v := range q.Values {
-				rows = append(rows, quotaRow{entity, parts, v.Key, v.Value})
+			for key, limit := range q.Limits {
+				rows = append(rows, quotaRow{entity, parts, key, limit})
 			}
 		}
 	}
 	sortRows(r, rows, func(q quotaRow, _ string) (int64, string) { return 0, q.Entity + " " + q.Key })
-	return paginate(r, rows), err
+	return paginate(r, rows), operation.WithoutMessage(err)
 }
 
 type quotaChange struct {
@@ -59,17 +59,15 @@ type quotaChange struct {
 func (q quotaChange) resource() string { return q.Parts.String() }
 
 func alterQuota(r *request, in quotaChange) (string, error) {
-	entry := kadm.AlterClientQuotaEntry{Ops: []kadm.AlterClientQuotaOp{{Key: in.Key, Remove: true}}}
-	outcome := "Removed " + in.Key + "."
-	if in.Value != nil {
-		entry.Ops[0], outcome = kadm.AlterClientQuotaOp{Key: in.Key, Value: *in.Value}, "Set "+in.Key+"."
-	}
+	var change quotas.Change
 	for kind, name := range in.Parts {
-		entry.Entity = append(entry.Entity, kadm.ClientQuotaEntityComponent{Type: kind, Name: name})
+		change.Entity = append(change.Entity, quotas.Part{Type: kind, Name: name})
 	}
-	results, err := r.admin.AlterClientQuotas(r.ctx, []kadm.AlterClientQuotaEntry{entry})
-	for _, result := range results {
-		err = cmp.Or(err, withMessage(result.Err, result.ErrMessage))
+
+	if in.Value == nil {
+		change.Remove = []string{in.Key}
+		return "Removed " + in.Key + ".", quotas.Alter(r.ctx, r.kafka, change, false)
 	}
-	return outcome, err
+	change.Set = map[string]float64{in.Key: *in.Value}
+	return "Set " + in.Key + ".", quotas.Alter(r.ctx, r.kafka, change, false)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
@@ -60,7 +61,7 @@ func getRecords(r *request) (any, error) {
 		s.scanner.Deadline = time.Now().Add(time.Until(end) / time.Duration(len(spans)-i))
 		found, err := s.scan(p)
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
-			return nil, withMessage(err, "The UI's principal lacks Read on this topic.")
+			return nil, operation.WithMessage(err, "The UI's principal lacks Read on this topic.")
 		} else if err != nil {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d: %s", p.Partition, cli.ErrorText(err)))
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/users"
 	"barnabas/internal/tool/cli"
 
@@ -22,7 +23,7 @@ type userRow struct {
 func getUsers(r *request) (any, error) {
 	all, err := users.List(r.ctx, r.kafka)
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		return nil, withMessage(err, "The UI's principal lacks Describe on the cluster.")
+		return nil, operation.WithMessage(err, "The UI's principal lacks Describe on the cluster.")
 	}
 	var rows []userRow
 	for _, u := range all {

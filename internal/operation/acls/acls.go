@@ -8,7 +8,6 @@ import (
 	"barnabas/internal/operation"
 	"barnabas/internal/security/acl"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -19,8 +18,21 @@ var Roles = map[string]map[acl.ResourceType][]acl.Operation{
 	"consumer":   {acl.Topic: {acl.Read, acl.Describe}, acl.Group: {acl.Read}},
 }
 
+// All returns the filter that matches every ACL.
+func All() acl.Filter {
+	return acl.Filter{Resource: acl.AnyResource, Type: acl.AnyPattern, Operation: acl.AnyOperation, Permission: acl.AnyPermission}
+}
+
+// Only returns the filter that matches a concrete ACL and no other.
+func Only(b acl.Binding) acl.Filter {
+	return acl.Filter{
+		Resource: b.Pattern.Resource, Type: b.Pattern.Type, Name: &b.Pattern.Name,
+		Principal: &b.Entry.Principal, Host: &b.Entry.Host, Operation: b.Entry.Operation, Permission: b.Entry.Permission,
+	}
+}
+
 // Find returns the ACLs that match a filter.
-func Find(ctx context.Context, client *kgo.Client, f acl.Filter) (found []acl.Binding, err error) {
+func Find(ctx context.Context, client kmsg.Requestor, f acl.Filter) (found []acl.Binding, err error) {
 	request := kmsg.DescribeACLsRequest{
 		ResourceType: kmsg.ACLResourceType(f.Resource), ResourceName: f.Name, ResourcePatternType: kmsg.ACLResourcePatternType(f.Type),
 		Principal: f.Principal, Host: f.Host, Operation: kmsg.ACLOperation(f.Operation), PermissionType: kmsg.ACLPermissionType(f.Permission),
@@ -41,7 +53,13 @@ func Find(ctx context.Context, client *kgo.Client, f acl.Filter) (found []acl.Bi
 }
 
 // Create adds ACLs, and returns the first error.
-func Create(ctx context.Context, client *kgo.Client, bindings []acl.Binding) error {
+func Create(ctx context.Context, client kmsg.Requestor, bindings []acl.Binding) error {
+	errs, err := CreateEach(ctx, client, bindings)
+	return cmp.Or(err, cmp.Or(errs...))
+}
+
+// CreateEach adds ACLs, and returns the broker's result for each, in order.
+func CreateEach(ctx context.Context, client kmsg.Requestor, bindings []acl.Binding) (errs []error, err error) {
 	var request kmsg.CreateACLsRequest
 	for _, binding := range bindings {
 		p, e := binding.Pattern, binding.Entry
@@ -50,18 +68,36 @@ func Create(ctx context.Context, client *kgo.Client, bindings []acl.Binding) err
 			Principal: e.Principal, Host: e.Host, Operation: kmsg.ACLOperation(e.Operation), PermissionType: kmsg.ACLPermissionType(e.Permission),
 		})
 	}
+
 	response, err := request.RequestWith(ctx, client)
 	if err != nil {
-		return err
+		return nil, err
 	}
+
 	for _, r := range response.Results {
-		err = cmp.Or(err, operation.ResponseError(r.ErrorCode, r.ErrorMessage))
+		errs = append(errs, operation.ResponseError(r.ErrorCode, r.ErrorMessage))
 	}
-	return err
+	return errs, nil
 }
 
 // Delete removes the ACLs that match any filter, and returns them with the first error.
 func Delete(ctx context.Context, client kmsg.Requestor, filters []acl.Filter) (deleted []acl.Binding, err error) {
+	results, err := DeleteEach(ctx, client, filters)
+	for _, r := range results {
+		deleted = append(deleted, r.Matches...)
+		err = cmp.Or(err, cmp.Or(r.Errs...))
+	}
+	return deleted, err
+}
+
+// Deletion is the result of one filter.
+type Deletion struct {
+	Matches []acl.Binding
+	Errs    []error // the filter's, and then each match's; nil where there is none
+}
+
+// DeleteEach removes the ACLs that match any filter, and returns the broker's result for each filter, in order.
+func DeleteEach(ctx context.Context, client kmsg.Requestor, filters []acl.Filter) (results []Deletion, err error) {
 	var request kmsg.DeleteACLsRequest
 	for _, f := range filters {
 		request.Filters = append(request.Filters, kmsg.DeleteACLsRequestFilter{
@@ -73,15 +109,17 @@ func Delete(ctx context.Context, client kmsg.Requestor, filters []acl.Filter) (d
 	if err != nil {
 		return nil, err
 	}
+
 	for _, r := range response.Results {
-		err = cmp.Or(err, operation.ResponseError(r.ErrorCode, r.ErrorMessage))
+		d := Deletion{Errs: []error{operation.ResponseError(r.ErrorCode, r.ErrorMessage)}}
 		for _, m := range r.MatchingACLs {
-			err = cmp.Or(err, operation.ResponseError(m.ErrorCode, m.ErrorMessage))
-			deleted = append(deleted, acl.Binding{
+			d.Errs = append(d.Errs, operation.ResponseError(m.ErrorCode, m.ErrorMessage))
+			d.Matches = append(d.Matches, acl.Binding{
 				Pattern: acl.Pattern{Resource: acl.ResourceType(m.ResourceType), Type: acl.PatternType(m.ResourcePatternType), Name: m.ResourceName},
 				Entry:   acl.Entry{Principal: m.Principal, Host: m.Host, Operation: acl.Operation(m.Operation), Permission: acl.Permission(m.PermissionType)},
 			})
 		}
+		results = append(results, d)
 	}
-	return deleted, err
+	return results, nil
 }

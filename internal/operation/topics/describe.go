@@ -9,7 +9,6 @@ import (
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -41,24 +40,6 @@ func (p Partition) UnderReplicated() bool { return len(p.ISR) < p.ReplicationFac
 
 // UnderMinISR includes a partition without a leader, whose ISR keeps its last member.
 func (p Partition) UnderMinISR(minISR int) bool { return p.Leader < 0 || len(p.ISR) < minISR }
-
-// Reassignments are those in progress.
-type Reassignments map[wire.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition
-
-// ListReassignments needs Describe on the cluster.
-func ListReassignments(ctx context.Context, k kmsg.Requestor) (Reassignments, error) {
-	response, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, k)
-	if err != nil {
-		return nil, err
-	}
-	found := Reassignments{}
-	for _, t := range response.Topics {
-		for _, p := range t.Partitions {
-			found[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p
-		}
-	}
-	return found, kerr.ErrorForCode(response.ErrorCode)
-}
 
 // Partitions describes the partitions of a topic's metadata.
 func Partitions(t kmsg.MetadataResponseTopic, moving Reassignments) []Partition {
@@ -117,7 +98,7 @@ func Describe(ctx context.Context, k *kgo.Client, listed kadm.TopicDetails, name
 	for _, r := range resources {
 		configs[r.Name] = r
 	}
-	moving, _ := ListReassignments(ctx, k) // as in Kafka, a user who may not list them sees none
+	moving, _ := ListReassignments(ctx, k, ReassignmentQuery{}) // as in Kafka, a user who may not list them sees none
 	var list []Description
 	for _, name := range names {
 		r, responded := configs[name]

@@ -86,8 +86,7 @@ func Grant(ctx context.Context, client *kgo.Client, user User, rights Rights) (G
 // Access returns the ACLs by the user that they name, with those for everyone under [acl.Wildcard].
 // The error is kerr.SecurityDisabled if the cluster has no authorizer.
 func Access(ctx context.Context, client *kgo.Client) (map[string][]acl.Binding, error) {
-	everything := acl.Filter{Resource: acl.AnyResource, Type: acl.AnyPattern, Operation: acl.AnyOperation, Permission: acl.AnyPermission}
-	bindings, err := acls.Find(ctx, client, everything)
+	bindings, err := acls.Find(ctx, client, acls.All())
 	byUser := map[string][]acl.Binding{}
 	for _, b := range bindings {
 		if name, ok := strings.CutPrefix(b.Entry.Principal, principalPrefix); ok {

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/configs"
+	"barnabas/internal/operation/quotas"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/operation/users"
 	"barnabas/internal/tool/cli"
@@ -43,7 +44,7 @@ func describeConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
 	admin := kadm.NewClient(client)
 	switch list[0].kind {
 	case "users", "clients", "ips":
-		return describeQuotas(c, admin, list)
+		return describeQuotas(c, client, list)
 	}
 	e := list[0]
 	var names []entity
@@ -162,7 +163,7 @@ func alterConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
 	}
 	switch list[0].kind {
 	case "users", "clients", "ips":
-		err = alterQuotas(c, kadm.NewClient(client), list, add, remove)
+		err = alterQuotas(c, client, list, add, remove)
 	default:
 		err = alterOverrides(c, client, list[0], add, remove)
 	}
@@ -215,37 +216,36 @@ var quotaTypes = []struct{ kind, quota, shown, shownDefault string }{
 	{"ips", "ip", "ip '%s'", "the default ip"},
 }
 
-func fetchQuotas(c *cli.Call, admin *kadm.Client, list []entity) ([]kadm.DescribedClientQuota, error) {
-	var filter []kadm.DescribeClientQuotaComponent
+func fetchQuotas(c *cli.Call, client *kgo.Client, list []entity) ([]quotas.Quota, error) {
+	filter := quotas.Filter{Strict: true}
 	for _, e := range list {
 		for _, q := range quotaTypes {
 			if q.kind != e.kind {
 				continue
 			}
-			part := kadm.DescribeClientQuotaComponent{Type: q.quota, MatchType: kmsg.QuotasMatchTypeAny}
+			part := kmsg.DescribeClientQuotasRequestComponent{EntityType: q.quota, MatchType: kmsg.QuotasMatchTypeAny}
 			switch {
 			case e.all:
 				part.MatchType = kmsg.QuotasMatchTypeDefault
 			case e.given:
-				part.MatchType, part.MatchName = kmsg.QuotasMatchTypeExact, kadm.StringPtr(e.name)
+				part.MatchType, part.Match = kmsg.QuotasMatchTypeExact, kadm.StringPtr(e.name)
 			}
-			filter = append(filter, part)
+			filter.Parts = append(filter.Parts, part)
 		}
 	}
-	return admin.DescribeClientQuotas(c.Context, true, filter)
+
+	found, err := quotas.Find(c.Context, client, filter)
+	return found, operation.WithoutMessage(err)
 }
 
-func describeQuotas(c *cli.Call, admin *kadm.Client, list []entity) error {
-	found, err := fetchQuotas(c, admin, list)
+func describeQuotas(c *cli.Call, client *kgo.Client, list []entity) error {
+	found, err := fetchQuotas(c, client, list)
 	if err != nil {
 		return err
 	}
 	reports := []map[string]any{}
 	for _, q := range found {
-		names := map[string]*string{}
-		for _, part := range q.Entity {
-			names[part.Type] = part.Name
-		}
+		names := q.Entity.Names()
 		var shown, values []string
 		for _, t := range quotaTypes {
 			name, ok := names[t.quota]
@@ -256,19 +256,15 @@ func describeQuotas(c *cli.Call, admin *kadm.Client, list []entity) error {
 				shown = append(shown, fmt.Sprintf(t.shown, *name))
 			}
 		}
-		numbers := map[string]float64{}
-		for _, v := range q.Values {
-			numbers[v.Key] = v.Value
+		for _, k := range slices.Sorted(maps.Keys(q.Limits)) {
+			values = append(values, k+"="+cli.JavaDouble(q.Limits[k]))
 		}
-		for _, k := range slices.Sorted(maps.Keys(numbers)) {
-			values = append(values, k+"="+cli.JavaDouble(numbers[k]))
-		}
-		reports = append(reports, map[string]any{"entity": names, "quotas": numbers})
+		reports = append(reports, map[string]any{"entity": names, "quotas": q.Limits})
 		if !c.JSON {
 			fmt.Fprintf(c.Out, "Quota configs for %s are %s\n", strings.Join(shown, ", "), strings.Join(values, ", "))
 		}
 	}
-	credentials, err := describeCredentials(c, admin, list)
+	credentials, err := describeCredentials(c, kadm.NewClient(client), list)
 	if err != nil {
 		return err
 	}
@@ -311,14 +307,14 @@ func describeCredentials(c *cli.Call, admin *kadm.Client, list []entity) ([]map[
 	return reports, nil
 }
 
-func alterQuotas(c *cli.Call, admin *kadm.Client, list []entity, add map[string]string, remove []string) error {
-	scrams, quotas := map[string]string{}, map[string]string{}
+func alterQuotas(c *cli.Call, client *kgo.Client, list []entity, add map[string]string, remove []string) error {
+	scrams, limits := map[string]string{}, map[string]string{}
 	var dropScrams, dropQuotas []string
 	for k, v := range add {
 		if strings.HasPrefix(k, "SCRAM-") {
 			scrams[k] = v
 		} else {
-			quotas[k] = v
+			limits[k] = v
 		}
 	}
 	for _, k := range remove {
@@ -332,19 +328,19 @@ func alterQuotas(c *cli.Call, admin *kadm.Client, list []entity, add map[string]
 		if len(list) != 1 || list[0].kind != "users" || list[0].all {
 			return cli.Terse("SCRAM credentials belong to one user")
 		}
-		if err := alterCredentials(c, admin, list[0].name, scrams, dropScrams); err != nil {
+		if err := alterCredentials(c, kadm.NewClient(client), list[0].name, scrams, dropScrams); err != nil {
 			return err
 		}
 	}
-	if len(quotas)+len(dropQuotas) == 0 {
+	if len(limits)+len(dropQuotas) == 0 {
 		return nil
 	}
-	var e []kadm.ClientQuotaEntityComponent
+	var e quotas.Entity
 	kind := config.Clients
 	for _, one := range list {
 		for _, q := range quotaTypes {
 			if q.kind == one.kind {
-				part := kadm.ClientQuotaEntityComponent{Type: q.quota}
+				part := quotas.Part{Type: q.quota}
 				if !one.all {
 					part.Name = kadm.StringPtr(one.name)
 				}
@@ -356,7 +352,7 @@ func alterQuotas(c *cli.Call, admin *kadm.Client, list []entity, add map[string]
 		}
 	}
 	var unknown []string
-	for k := range quotas {
+	for k := range limits {
 		if !known(kind, k) {
 			unknown = append(unknown, k)
 		}
@@ -365,49 +361,35 @@ func alterQuotas(c *cli.Call, admin *kadm.Client, list []entity, add map[string]
 		slices.Sort(unknown)
 		return cli.Terse("Only quota configs can be added for '%s' using --bootstrap-server. Unexpected config names: Set(%s)", list[0].kind, strings.Join(unknown, ", "))
 	}
-	return alterQuotasOf(c, admin, list, kadm.AlterClientQuotaEntry{Entity: e}, quotas, dropQuotas)
+	return alterQuotasOf(c, client, list, e, limits, dropQuotas)
 }
 
-func alterQuotasOf(c *cli.Call, admin *kadm.Client, list []entity, entry kadm.AlterClientQuotaEntry, quotas map[string]string, remove []string) error {
+func alterQuotasOf(c *cli.Call, client *kgo.Client, list []entity, e quotas.Entity, limits map[string]string, remove []string) error {
 	if len(remove) > 0 {
-		old, err := fetchQuotas(c, admin, list)
+		old, err := fetchQuotas(c, client, list)
 		if err != nil {
 			return err
 		}
 		set := map[string]bool{}
 		for _, q := range old {
-			for _, v := range q.Values {
-				set[v.Key] = true
+			for key := range q.Limits {
+				set[key] = true
 			}
 		}
 		if err := missing(remove, func(k string) bool { return set[k] }); err != nil {
 			return err
 		}
 	}
-	for _, k := range slices.Sorted(maps.Keys(quotas)) {
-		f, err := strconv.ParseFloat(quotas[k], 64)
+
+	change := quotas.Change{Entity: e, Set: map[string]float64{}, Remove: remove}
+	for _, k := range slices.Sorted(maps.Keys(limits)) {
+		f, err := strconv.ParseFloat(limits[k], 64)
 		if err != nil {
-			return cli.Terse("Cannot parse quota configuration value for %s: %s", k, quotas[k])
+			return cli.Terse("Cannot parse quota configuration value for %s: %s", k, limits[k])
 		}
-		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: k, Value: f})
+		change.Set[k] = f
 	}
-	for _, k := range remove {
-		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: k, Remove: true})
-	}
-	alter := admin.AlterClientQuotas
-	if c.DryRun() {
-		alter = admin.ValidateAlterClientQuotas
-	}
-	done, err := alter(c.Context, []kadm.AlterClientQuotaEntry{entry})
-	if err != nil {
-		return err
-	}
-	for _, r := range done {
-		if r.Err != nil {
-			return operation.WithMessage(r.Err, r.ErrMessage)
-		}
-	}
-	return nil
+	return quotas.Alter(c.Context, client, change, c.DryRun())
 }
 
 func alterCredentials(c *cli.Call, admin *kadm.Client, user string, set map[string]string, remove []string) error {

@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"barnabas/internal/diagnosis"
+	"barnabas/internal/operation"
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/recovery"
@@ -144,7 +146,7 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 	if meta.Controller < 0 {
 		reasons = append(reasons, "The responding broker knows of no controller. Check its connection to ZooKeeper, and the controller's log for connection or authorization errors.")
 	} else if strangers[meta.Controller] {
-		seen, err := whySeen(ctx, admin, topic, meta)
+		seen, err := whySeen(ctx, k, topic, meta)
 		if err != nil {
 			return nil, err
 		}
@@ -226,20 +228,21 @@ func whyOf(ctx context.Context, broker *kgo.Broker, topic string) (reasons []str
 }
 
 // whySeen derives reasons from the metadata alone, for a Kafka controller.
-func whySeen(ctx context.Context, admin *kadm.Client, topic string, meta kadm.Metadata) ([]string, error) {
+func whySeen(ctx context.Context, k *kgo.Client, topic string, meta kadm.Metadata) ([]string, error) {
 	t := meta.Topics[topic]
 	if t.Err != nil {
 		return []string{fmt.Sprintf("Topic %s is not known to clients (%s). The controller, broker %d, is Apache Kafka and does not say whether it is being deleted: look at /admin/delete_topics.",
 			topic, strings.TrimSuffix(t.Err.Error(), "."), meta.Controller)}, nil
 	}
 	var reasons []string
-	moving, err := admin.ListPartitionReassignments(ctx, meta.Topics.TopicsSet())
+	query := topics.ReassignmentQuery{Partitions: meta.Topics.TopicsSet(), Timeout: cli.RequestTimeout}
+	moving, err := topics.ListReassignments(ctx, k, query)
 	if err != nil {
-		return nil, err
+		return nil, operation.WithoutMessage(err)
 	}
-	moves := moving[topic]
+
 	for _, p := range t.Partitions.Sorted() {
-		if m, ok := moves[p.Partition]; ok {
+		if m, ok := moving[wire.TopicPartition{Topic: topic, Partition: p.Partition}]; ok {
 			reasons = append(reasons, fmt.Sprintf("Partition %d is being reassigned: adding replicas %v, removing %v; the ISR is %v.", p.Partition, m.AddingReplicas, m.RemovingReplicas, p.ISR))
 		}
 		if p.Leader < 0 {

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
 
 	"barnabas/internal/operation/groups"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -175,38 +177,22 @@ func checkOffsets(ctx context.Context, c *cli.Call, zk *zookeeper.Client) (repor
 		if err != nil {
 			return nil, nil, err
 		}
-		var parts []int32
-		for p := range t.Partitions {
-			parts = append(parts, p)
+
+		partitions := slices.Sorted(maps.Keys(t.Partitions))
+		var asked kadm.TopicsSet
+		asked.Add(topic, partitions...)
+		positions, err := groups.ZooKeeperGroup{Client: zk, Name: group}.Positions(ctx, asked)
+		if err != nil {
+			return nil, nil, err
 		}
-		slices.Sort(parts)
-		for _, p := range parts {
-			l := groups.Row{Topic: topic, Partition: p}
-			owner, _, err := zk.Get(ctx, znode.ConsumerOwnerPath(group, topic, p))
-			if err != nil && !errors.Is(err, jute.ErrNoNode) {
-				return nil, nil, err
-			}
-			l.Consumer = string(owner)
-			if o, ok := committed.Lookup(topic, p); ok && o.At >= 0 {
-				l.Current = &o.At
-			}
-			stored, _, err := zk.Get(ctx, znode.ConsumerOffsetPath(group, topic, p))
-			if err != nil && !errors.Is(err, jute.ErrNoNode) {
-				return nil, nil, err
-			}
-			if err == nil && l.Current == nil {
-				if n, err := znode.DecodeConsumerOffset(stored); err == nil {
-					l.Current = &n
-				}
-			}
+
+		for _, p := range partitions {
+			tp := wire.TopicPartition{Topic: topic, Partition: p}
+			var end *int64
 			if o, ok := ends.Lookup(topic, p); ok && o.Err == nil {
-				l.End = &o.Offset
+				end = &o.Offset
 			}
-			if l.Current != nil && l.End != nil {
-				lag := *l.End - *l.Current
-				l.Lag = &lag
-			}
-			report.Rows = append(report.Rows, l)
+			report.Rows = append(report.Rows, positions[tp].Row(tp, committed, end))
 		}
 	}
 	if admin.kafka != nil {

@@ -3,6 +3,7 @@ package partition
 import (
 	"slices"
 
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -41,7 +42,7 @@ func previewMoves(c *cli.Call, moves, current []move) error {
 }
 
 // previewCancellation is the dry run of --cancel.
-func previewCancellation(c *cli.Call, admin *kadm.Client, moves []move, going []kadm.ListPartitionReassignmentsResponse) error {
+func previewCancellation(c *cli.Call, admin *kadm.Client, moves []move, going []topics.Reassignment) error {
 	states, err := dirStates(c, admin, dirMoves(moves))
 	if err != nil {
 		return err

@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,12 +10,12 @@ import (
 
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/operation"
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The configs that throttle moves.
@@ -26,36 +25,15 @@ var (
 )
 
 // active returns the reassignments in progress for the partitions of moves, or all if
-// there are no moves. (kadm's call cannot list all.)
-func active(c *cli.Call, k *kgo.Client, moves []move) (going []kadm.ListPartitionReassignmentsResponse, err error) {
-	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	req.TimeoutMillis = int32(cli.RequestTimeout.Milliseconds())
-	byTopic := map[string][]int32{}
+// there are no moves.
+func active(c *cli.Call, k *kgo.Client, moves []move) ([]topics.Reassignment, error) {
+	query := topics.ReassignmentQuery{Timeout: cli.RequestTimeout}
 	for _, m := range moves {
-		byTopic[m.Topic] = append(byTopic[m.Topic], m.Partition)
+		query.Partitions.Add(m.Topic, m.Partition)
 	}
-	for _, topic := range cli.SortedKeys(byTopic) {
-		t := kmsg.NewListPartitionReassignmentsRequestTopic()
-		t.Topic, t.Partitions = topic, byTopic[topic]
-		req.Topics = append(req.Topics, t)
-	}
-	resp, err := req.RequestWith(c.Context, k)
-	if err == nil {
-		err = operation.ResponseError(resp.ErrorCode, resp.ErrorMessage)
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			going = append(going, kadm.ListPartitionReassignmentsResponse{Topic: t.Topic, Partition: p.Partition,
-				Replicas: p.Replicas, AddingReplicas: p.AddingReplicas, RemovingReplicas: p.RemovingReplicas})
-		}
-	}
-	slices.SortFunc(going, func(a, b kadm.ListPartitionReassignmentsResponse) int {
-		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
-	return going, nil
+
+	going, err := topics.ListReassignments(c.Context, k, query)
+	return going.Sorted(), err
 }
 
 func listMoves(c *cli.Call, k *kgo.Client) error {
@@ -196,7 +174,7 @@ func startMoves(c *cli.Call, admin *kadm.Client, moves []move) error {
 
 // throttle sets the leader and follower throttles for the moves and for the
 // reassignments already in progress.
-func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []kadm.ListPartitionReassignmentsResponse) error {
+func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []topics.Reassignment) error {
 	rate, _, err := c.Args.Integer("throttle", 64)
 	if err != nil {
 		return err
