@@ -2,9 +2,10 @@
 // a name, and JSON as its request and response. It travels in a tagged field of DescribeCluster,
 // which Kafka ignores, so it needs no negotiation and no API key.
 //
-// The package that serves a command adds it to the table with [Define], and gives its broker a
-// handler with [Handle]. Dispatch, authorization, the audit log and the reference follow from the
-// table, which is written only while packages are initialized.
+// The package with a command's name and types adds it to the table with [Define]. If clients send
+// the command, that is a leaf package such as adminreq. The package that serves the command gives
+// its broker a handler with [Handle]. Dispatch, authorization, the audit log and the reference follow
+// from the table, which is written only while packages are initialized.
 //
 // Fields of a request can have these struct tags:
 //
