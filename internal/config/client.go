@@ -3,7 +3,6 @@ package config
 import (
 	"encoding/base64"
 	"maps"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,10 +72,6 @@ func ValidateEntity(kind EntityKind, props map[string]string) error {
 	}
 	return p.err()
 }
-
-// ValidIPEntity reports whether name is an IP address or <default>, and so can be an
-// entity under /config/ips. Host names are not resolved.
-func ValidIPEntity(name string) bool { return name == "<default>" || net.ParseIP(name) != nil }
 
 // scramCredential is salt=<base64>,stored_key=<base64>,server_key=<base64>,iterations=<n>
 // (ScramCredentialUtils), in any order.

@@ -32,9 +32,4 @@ func TestEntityProperties(t *testing.T) {
 			t.Errorf("%s=%s of kind %d: got %v", test.key, test.text, test.kind, err)
 		}
 	}
-	for name, want := range map[string]bool{"127.0.0.1": true, "::1": true, "<default>": true, "nohost!": false} {
-		if ValidIPEntity(name) != want {
-			t.Errorf("%s: not %v", name, want)
-		}
-	}
 }

@@ -101,9 +101,6 @@ type Definition struct {
 // Sensitive reports whether the value must not be shown.
 func (d *Definition) Sensitive() bool { return d.Type == TypePassword }
 
-// NeedsRestart reports whether a change takes effect only after a restart.
-func (d *Definition) NeedsRestart() bool { return d.Mode == ReadOnly }
-
 // null, as a default, is Kafka's null: not set and no default.
 const null = "\x00"
 

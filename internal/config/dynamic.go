@@ -54,14 +54,6 @@ func (d *Dynamic) UpdateStored(perBroker, clusterWide map[string]string) []Warni
 	return warnings
 }
 
-// SetID installs a generated broker id (see [Broker.WithID]) and calls every
-// subscriber before it returns.
-func (d *Dynamic) SetID(id int32) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.replaceLocked(d.Load().WithID(id))
-}
-
 func (d *Dynamic) replaceLocked(next *Broker) {
 	old := d.current.Swap(next)
 	for _, s := range d.mu.subscribers {

@@ -28,12 +28,11 @@ func TestSubscribersSeeEveryChangeInOrder(t *testing.T) {
 	if warnings := d.UpdateStored(map[string]string{"max.connections": "-1", "num.io.threads": "9"}, nil); len(warnings) != 1 || d.Load().Int("num.io.threads") != 9 {
 		t.Errorf("got %v", warnings)
 	}
-	d.SetID(1001)
 	cancel()
 	if err := d.Update(nil, nil); err != nil {
 		t.Fatal(err)
 	}
-	if len(seen) != 4 || seen[0] != 5 || seen[1] != 6 || last.ID() != 1001 {
+	if len(seen) != 3 || seen[0] != 5 || seen[1] != 6 {
 		t.Errorf("got %v", seen)
 	}
 }

@@ -19,9 +19,6 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
-// IsLoginModule reports whether a JAAS entry is for Kerberos.
-func IsLoginModule(e jaas.Entry) bool { return e.Is(LoginModule) }
-
 // LoginModule is the class of JAAS entries for Kerberos.
 const LoginModule = "com.sun.security.auth.module.Krb5LoginModule"
 
