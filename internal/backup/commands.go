@@ -54,4 +54,8 @@ var (
 		Name: credentialsCommand, Access: command.ClusterAction, Changes: true,
 		Summary: "Gives a broker the credentials of the store that a restore reads.",
 	})
+	_ = command.Define[defaultsRequest](command.Spec{
+		Name: defaultsCommand, Access: command.ClusterAction,
+		Summary: "Returns the defaults that restored topics would inherit on a broker.",
+	})
 )

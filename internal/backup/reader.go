@@ -147,14 +147,37 @@ func (e extent) read(ctx context.Context, store bucket.Store, offset int64) ([]b
 	if err != nil {
 		return nil, err
 	}
+	return e.selectBatches(data, offset)
+}
+
+// selectBatches returns the extent's batches from the one that holds offset, ready to be appended.
+// data is the whole chunk. Any error is a rejectedError.
+func (e extent) selectBatches(data []byte, offset int64) ([]byte, error) {
 	from, to := 0, 0
 	for batches := record.Split(data); batches.Next() && batches.Batch().NextOffset() <= e.end; {
-		if to = batches.Whole(); batches.Batch().NextOffset() <= offset {
+		to = batches.Whole()
+		if batches.Batch().NextOffset() <= offset {
 			from = to
 		}
 	}
 	if from == to {
-		err = fmt.Errorf("%s has no batch between offsets %d and %d", e.chunk.object(), offset, e.end)
+		return nil, rejectedError{e.chunk.object(), fmt.Errorf("it has no batch between offsets %d and %d", offset, e.end)}
 	}
-	return data[from:to], err
+
+	set, err := mirror.PrepareBatches(data[from:to])
+	if err != nil {
+		return nil, rejectedError{e.chunk.object(), err}
+	}
+	return set, nil
 }
+
+// rejectedError means that an object is as it was uploaded, but that no log accepts its batches.
+type rejectedError struct {
+	object string
+	cause  error
+}
+
+func (e rejectedError) Error() string {
+	return fmt.Sprintf("%s: %v: %v", e.object, errCorrupt, e.cause)
+}
+func (e rejectedError) Unwrap() error { return errCorrupt }

@@ -92,7 +92,7 @@ func (r *rereader) check(ctx context.Context, store bucket.Store, t *topic, exte
 		case errors.Is(err, errCorrupt) && inLog:
 			corrupt = true
 		case errors.Is(err, errCorrupt):
-			bad := BadObject{k.key(), t.Name, k.partition, e.first, e.end}
+			bad := BadObject{Key: k.key(), Topic: t.Name, Partition: k.partition, First: e.first, End: e.end}
 			r.lost[bad.Key] = bad
 			r.lostInPass[bad.Key] = bad
 		case err != nil && !errors.Is(err, bucket.ErrNotFound): // the next listing shows a missing one

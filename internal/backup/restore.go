@@ -281,9 +281,11 @@ func (r *restorer) start(ctx context.Context, q *RestoreRequest, replace bool) (
 	plan.StartedBy = q.Run
 	plan.StartedMs = time.Now().UnixMilli()
 	r.planTiering(ctx, &plan, s)
-	if err := r.planPins(ctx, &plan, s); err != nil {
+	here, err := r.collectDefaults(ctx, plan, s)
+	if err != nil {
 		return plan, err
 	}
+	plan.Pins = differingDefaults(s.Defaults, here, s.ClusterID == r.o.ClusterID)
 
 	c, link := selectContents(s, plan), q.link()
 	if q.Topic == "" {
@@ -291,7 +293,7 @@ func (r *restorer) start(ctx context.Context, q *RestoreRequest, replace bool) (
 			return plan, err
 		}
 	}
-	plan.Warnings = slices.Concat(plan.Warnings, r.warnings(c, q.Topic == ""), r.configWarnings(c))
+	plan.Warnings = slices.Concat(plan.Warnings, r.warnings(c, q.Topic == ""), r.configWarnings(c, here))
 	plan.From = len(q.Properties) > 0
 	plan.SkipBad = q.SkipBad
 	if err := r.restoreSchemas(ctx, q, settings, &plan, s); err != nil {

@@ -2,14 +2,12 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
-	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
 	mirrorplan "barnabas/internal/mirror/plan"
 	"barnabas/internal/zk/znode"
@@ -63,53 +61,12 @@ func (r *restorer) planTiering(ctx context.Context, plan *znode.Restore, s *snap
 		fmt.Sprintf("local disks must hold all records of the tiered topics (%s), because they cannot be tiered now: %v", topics, err))
 }
 
-// planPins compares the original's defaults with this cluster's as they will be after the restore,
-// which brings the dynamic defaults of a whole cluster along.
-func (r *restorer) planPins(ctx context.Context, plan *znode.Restore, s *snapshot) error {
-	store := dynconfig.NewStore(r.o.ZooKeeper)
-	own, ownErr := store.Config(ctx, znode.BrokerConfig(r.o.BrokerID))
-	shared, sharedErr := store.Config(ctx, znode.BrokerDefaultConfig())
-	if err := errors.Join(ownErr, sharedErr); err != nil {
-		return err
-	}
-
-	clusterWide := map[string]string{}
-	if plan.TopicID == "" {
-		maps.Copy(clusterWide, s.Entities[znode.BrokerDefaultConfig().EntityPath()])
-	}
-	maps.Copy(clusterWide, shared.Props)
-	after, _ := r.o.Config.Load().WithStored(own.Props, clusterWide) // dynconfig logs the warnings
-
-	plan.Pins = differingDefaults(s.Defaults, topicDefaults(after), s.ClusterID == r.o.ClusterID)
-	return nil
-}
-
-// differingDefaults returns those of the original's defaults that a restored topic needs as overrides.
-// In its own cluster, the topic would have inherited a limit that was raised since the snapshot.
-func differingDefaults(original, here map[string]string, sameCluster bool) map[string]string {
-	pins := map[string]string{}
-	for key, now := range here {
-		then, known := original[key]
-		inherits := then == now || (sameCluster && isRaised(then, now))
-		if known && !inherits {
-			pins[key] = then
-		}
-	}
-	return pins
-}
-
-func isRaised(from, to string) bool {
-	before, fromErr := strconv.ParseUint(from, 10, 64)
-	after, toErr := strconv.ParseUint(to, 10, 64)
-	return to == unlimited || (fromErr == nil && toErr == nil && after > before)
-}
-
 // topicConfigs returns the overrides of a restored topic, and those that wait for the operator.
 // Restored records are old, so retention would remove them before anybody has looked.
 func (d Destination) topicConfigs(c *contents, t *topic) (configs, paused map[string]string) {
 	pins := c.pins
 	if pins == nil {
-		pins = differingDefaults(c.Defaults, topicDefaults(d.Config.Load()), false)
+		pins = differingDefaults(c.Defaults, brokerDefaults{answers: []map[string]string{topicDefaults(d.Config.Load())}}, false)
 	}
 
 	configs = map[string]string{}
@@ -140,10 +97,10 @@ func (d Destination) topicConfigs(c *contents, t *topic) (configs, paused map[st
 }
 
 // configWarnings names the overrides that restored topics have in addition to their originals', or lack.
-func (r *restorer) configWarnings(c *contents) (warnings []string) {
+// here is what the pins were planned by.
+func (r *restorer) configWarnings(c *contents, here brokerDefaults) (warnings []string) {
 	const (
-		added = "these topics get the override %s=%s, which was the original's default and is not this cluster's, " +
-			"so changing the default does not affect them"
+		added   = "these topics get the override %s=%s, %s, so changing the default does not affect them"
 		dropped = "these topics lose their override of %s, which does not apply to this cluster"
 	)
 
@@ -156,7 +113,7 @@ func (r *restorer) configWarnings(c *contents) (warnings []string) {
 
 		for key, value := range c.pins {
 			if _, own := original.Configs[key]; !own && configs[key] == value {
-				text := fmt.Sprintf(added, key, value)
+				text := fmt.Sprintf(added, key, value, here.explainPin(key))
 				topics[text] = append(topics[text], name)
 			}
 		}

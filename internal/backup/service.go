@@ -28,7 +28,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The names of the commands. All but uploadCommand, packCommand and credentialsCommand go to the controller.
+// The names of the commands. All but uploadCommand, packCommand and the last two go to the controller.
 const (
 	StatusCommand   = "backup.status"
 	NowCommand      = "backup.now"
@@ -41,6 +41,7 @@ const (
 	deletionCommand = "backup.deletion"
 
 	credentialsCommand = "restore.credentials"
+	defaultsCommand    = "restore.defaults"
 )
 
 const (
@@ -72,6 +73,8 @@ type Options struct {
 	CheckTiering func(context.Context) error
 	// CountBrokers includes those that are down but take new replicas, and those that new topics wait for.
 	CountBrokers func(context.Context) (int, error)
+	// CountMembers is CountBrokers without those that have never registered.
+	CountMembers func(context.Context) (int, error)
 	// CatchUp waits until Config reflects ZooKeeper.
 	CatchUp func(context.Context) error
 	// Send sends a request to a broker, which may be this one.
@@ -134,6 +137,7 @@ func (s *Service) Commands() command.Handlers {
 	command.Handle(commands, packCommand, s.servePack)
 	command.Handle(commands, deletionCommand, s.serveDeletion)
 	command.Handle(commands, credentialsCommand, s.o.Credentials.serve)
+	command.Handle(commands, defaultsCommand, r.serveDefaults)
 	return commands
 }
 

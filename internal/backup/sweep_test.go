@@ -6,17 +6,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"barnabas/internal/bucket"
 )
 
 // addChunk writes the chunk of topic t that a snapshot added, and returns it.
 func addChunk(t *testing.T, a *archive, seq int64) chunk {
-	data := fmt.Append(nil, "the batches of minute ", seq)
-	k := chunk{"t", 0, "run", 10 * (seq - 1), 10 * seq, seq, checksum(data)}
-	_, err := bucket.Write(t.Context(), a.store, k.key(), data, bucket.Condition{})
-	must(t, err)
-	return k
+	k := chunkOf(partitionID{"t", 0}, 10*(seq-1), 10*seq, seq)
+	must(t, k.write(t.Context(), a.store))
+	return k.chunk
 }
 
 func TestSweepKeepsTheOnlyCompleteCutApartFromItsDeletedTopics(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/bucket"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/sys/semaphore"
 )
 
@@ -36,6 +37,7 @@ type BadObject struct {
 	Partition int32  `json:"partition"`
 	First     int64  `json:"first_offset"`
 	End       int64  `json:"end_offset"`
+	Cause     string `json:"cause,omitempty"` // why no log accepts its batches, if its checksum is right
 }
 
 func (b BadObject) String() string {
@@ -46,12 +48,15 @@ func (b BadObject) String() string {
 	if b.Key == "" {
 		return offsets + ": the object is missing"
 	}
+	if b.Cause != "" {
+		return fmt.Sprintf("%s: %s cannot be restored: %s", offsets, b.Key, b.Cause)
+	}
 	return fmt.Sprintf("%s: %s is corrupt", offsets, b.Key)
 }
 
 // Verify reads all snapshots of the backups in the store, and every chunk that the selected
-// snapshot or its cut needs. It leaves out the backups that began after the selected time, unless
-// all did. It needs no cluster, and writes nothing.
+// snapshot or its cut needs, with the checks of a restore. It leaves out the backups that began after the
+// selected time, unless all did. It needs no cluster, and writes nothing.
 func (s *Settings) Verify(ctx context.Context, selection Selection) (results []Verification, err error) {
 	found, err := s.find(ctx, selection)
 	someReachBack := !selection.Time.IsZero() && slices.ContainsFunc(found, func(c candidate) bool { return c.err == nil })
@@ -109,6 +114,9 @@ func (v *verifier) run(ctx context.Context, c *candidate, limit time.Time) error
 	}
 	v.mu.result.Time = c.snapshot.Time
 	v.mu.result.Warnings = inexactness(point, c.snapshot)
+	if point != nil && point.completesCut() {
+		point = point.atCut(nil)
+	}
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -155,22 +163,24 @@ func inexactness(point, selected *snapshot) []string {
 	return nil
 }
 
-// checkPartition reads each chunk of the copies once. where names the partition.
+// checkPartition reads each extent of the copies once. where names the partition.
 func (v *verifier) checkPartition(ctx context.Context, topicID string, where BadObject, copies []logCopy) error {
-	id, read := partitionID{topicID, int(where.Partition)}, map[chunk]bool{}
+	id := partitionID{topicID, int(where.Partition)}
+	readUpTo := map[chunk]int64{}
 	for _, c := range copies {
 		for moves := 0; ; moves++ {
 			extents, err := v.chunks.locate(ctx, id, &c, c.Start, moves > 0)
 			if err == nil {
-				err = v.checkExtents(ctx, where, extents, read)
+				err = v.checkExtents(ctx, where, extents, c.Start, readUpTo)
 			}
 			if errors.Is(err, bucket.ErrNotFound) && moves < maxMoves { // it has moved or expired since the listing
 				continue
 			} else if err != nil {
 				return err
 			}
+
 			for _, hole := range holes(extents, c.Start, c.End) {
-				v.note(0, &BadObject{"", where.Topic, where.Partition, hole.Start, hole.End})
+				v.note(0, &BadObject{Topic: where.Topic, Partition: where.Partition, First: hole.Start, End: hole.End})
 			}
 			break
 		}
@@ -178,27 +188,67 @@ func (v *verifier) checkPartition(ctx context.Context, topicID string, where Bad
 	return nil
 }
 
-// checkExtents reads the chunks that are not in read, and adds them. It goes on after one that is gone.
-func (v *verifier) checkExtents(ctx context.Context, where BadObject, extents []extent, read map[chunk]bool) (gone error) {
-	for _, e := range extents {
-		if read[e.chunk.chunk] {
+// checkExtents reads the extents of a copy that starts at an offset, and goes on after one that is gone. readUpTo
+// has the end of the extent as which each chunk has been read. A cut can end within a chunk, which is then read again.
+func (v *verifier) checkExtents(
+	ctx context.Context, where BadObject, extents []extent, start int64, readUpTo map[chunk]int64,
+) (gone error) {
+	for i, e := range extents {
+		end, known := readUpTo[e.chunk.chunk]
+		if end == e.end || end == badChunk {
 			continue
 		}
-		data, err := e.chunk.read(ctx, v.store)
+
+		continues := i > 0 && extents[i-1].end == e.first && e.first > start
+		size, err := v.checkExtent(ctx, e, continues)
 		switch {
 		case errors.Is(err, bucket.ErrNotFound):
 			gone = err
 			continue
 		case errors.Is(err, errCorrupt):
-			v.note(0, &BadObject{e.chunk.object(), where.Topic, where.Partition, e.first, e.end})
+			bad := &BadObject{Key: e.chunk.object(), Topic: where.Topic, Partition: where.Partition, First: e.first, End: e.end}
+			if rejected, ok := errors.AsType[rejectedError](err); ok {
+				bad.Cause = rejected.cause.Error()
+			}
+			v.note(0, bad)
+			readUpTo[e.chunk.chunk] = badChunk
+			continue
 		case err != nil:
 			return err
-		default:
-			v.note(len(data), nil)
+		case !known:
+			v.note(size, nil)
 		}
-		read[e.chunk.chunk] = true
+		readUpTo[e.chunk.chunk] = e.end
 	}
 	return gone
+}
+
+// badChunk stands for an offset in checkExtents once a chunk has been reported.
+const badChunk = -1
+
+// checkExtent reads an extent as a restore does, and returns the size of its chunk. continues means that
+// the restored log would have the batches before it.
+func (v *verifier) checkExtent(ctx context.Context, e extent, continues bool) (size int, err error) {
+	data, err := e.chunk.read(ctx, v.store)
+	if err != nil {
+		return 0, err
+	}
+
+	// A restore asks for the rest of an extent until it has reached the end.
+	for offset := e.first; offset < e.end; {
+		set, err := e.selectBatches(data, offset)
+		if err != nil {
+			return 0, err
+		}
+		if base := record.Batch(set).BaseOffset(); continues && base < e.first {
+			return 0, rejectedError{e.chunk.object(), fmt.Errorf("the batch at offset %d overlaps the one before", base)}
+		}
+
+		for batches := record.Split(set); batches.Next(); {
+			offset = max(batches.Batch().NextOffset(), offset+1)
+		}
+	}
+	return len(data), nil
 }
 
 // holes returns the parts of [start, end) that no extent has.

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/bucket/memory"
+	"barnabas/internal/protocol/record"
 )
 
 // tenChunks returns a backup whose topic t has the offsets [start, 100), and ten chunks from offset 0 on.
@@ -47,6 +49,44 @@ func TestVerifyNamesEachBadObject(t *testing.T) {
 		return memory.Fault{}
 	})
 	expectText(t, verify().Error, "access denied")
+}
+
+func TestVerifyRejectsWhatARestoreCannotAppend(t *testing.T) {
+	batches := func(first, end int64) []byte { return chunkOf(partitionID{"t", 0}, first, end, 1).data }
+	flipped := batches(10, 20)
+	flipped[len(flipped)-2] ^= 1
+	wide := record.NewBuilder(record.BatchOptions{BaseOffset: 9})
+	wide.KeepLastOffset(19)
+	overlapping, err := wide.Build()
+	must(t, err)
+	undecodable, err := record.BuildMessageSet(1, record.None, record.Message{Offset: 19, Value: []byte("not gzip")})
+	must(t, err)
+	const attributesAt = 17
+	undecodable[attributesAt] = byte(record.Gzip)
+	record.Batch(undecodable).UpdateCRC()
+
+	for name, c := range map[string]struct {
+		data  []byte // of the offsets [10, 20)
+		cause string
+	}{
+		"a wrong CRC":            {flipped, "stored crc"},
+		"offsets out of order":   {slices.Concat(batches(15, 17), batches(12, 20)), "out of order"},
+		"an early end":           {batches(10, 15), "no batch between offsets 15 and 20"},
+		"no batch":               {[]byte("text"), "no batch between offsets 10 and 20"},
+		"an overlap":             {overlapping, "overlaps"},
+		"an undecodable message": {undecodable, "cannot be restored"},
+	} {
+		s := newStore(t)
+		a := s.add("b", cutSnapshot(2))
+		addChunk(t, a, 1)
+		must(t, loaded{chunk{"t", 0, "run", 10, 20, 2, checksum(c.data)}, c.data}.write(t.Context(), a.store))
+
+		results, err := s.Verify(t.Context(), Selection{})
+		must(t, err)
+		if bad := results[0].Bad; len(bad) != 1 || bad[0].First != 10 || !strings.Contains(bad[0].String(), c.cause) {
+			t.Errorf("%s: bad objects = %v, want one from offset 10 with %q", name, bad, c.cause)
+		}
+	}
 }
 
 func TestRereadingKeepsItsBudgetAndItsPlace(t *testing.T) {

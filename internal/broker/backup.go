@@ -42,6 +42,7 @@ func (b *Broker) newBackup(services api.Services, schemas *registry.Topic) (*bac
 		IsController: b.controller.IsActive, TrustsClock: b.clock.Trusted, Origin: b.origin,
 		BadTopicName: topicname.WhyInvalid, CatchUp: b.configs.CatchUp, RestoreSchemas: schemas.Restore,
 		Cuts: cuts, Send: send, CheckTiering: services.Tiering.CheckCopies, CountBrokers: services.Creator.MostReplicas,
+		CountMembers: services.Placer.CountBrokers,
 	})
 	return s, cuts
 }

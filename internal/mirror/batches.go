@@ -2,9 +2,49 @@ package mirror
 
 import (
 	"errors"
+	"iter"
+	"math"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage/segment"
 )
+
+// PrepareBatches returns the batches of a source as a link appends them, or the reason why any log would
+// reject them. It needs no log.
+func PrepareBatches(set []byte) ([]byte, error) {
+	set, err := wholeBatches(set)
+	if err != nil {
+		return nil, err
+	}
+
+	for s := record.Split(set); s.Next(); {
+		if err := s.Batch().Check(); err != nil {
+			return nil, err
+		}
+	}
+	_, err = segment.Summarize(set, false)
+	return set, err
+}
+
+// splitForSegments divides whole batches into sets whose offsets fit the 31 bits of a segment's index.
+// A log rolls only between appends, and compaction can leave neighboring batches further apart than that.
+func splitForSegments(set []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		from := 0
+		for s := record.Split(set); s.Next(); {
+			overflows := s.Batch().LastOffset()-record.Batch(set[from:]).BaseOffset() > math.MaxInt32
+			if !overflows || s.Position() == from {
+				continue
+			}
+
+			if !yield(set[from:s.Position()]) {
+				return
+			}
+			from = s.Position()
+		}
+		yield(set[from:])
+	}
+}
 
 // wholeBatches drops a partial batch at the end, and converts messages from before Kafka 0.11:
 // they have no leader epoch, without which followers cannot detect divergence.

@@ -254,10 +254,14 @@ func (c *partitionCopy) append(set []byte, end, sourceEnd int64, now time.Time) 
 		c.mu.sourceCleaned = sourceEnd
 		c.mu.Unlock()
 	}
-	if err := c.AppendBatches(set); err != nil {
-		return err
+
+	for part := range splitForSegments(set) {
+		if err := c.AppendBatches(part); err != nil {
+			return err
+		}
+		c.appended += len(part)
 	}
-	c.appended += len(set)
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.noteTimestamp(last, now)
