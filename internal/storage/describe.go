@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/producerstate"
 )
 
@@ -25,4 +26,17 @@ func (l *Log) HasTransaction(id int64, epoch int16) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.mu.producers.HasTransaction(id, epoch)
+}
+
+// AwaitVerification notes a transactional batch before its transaction is verified. If the log does not
+// know the producer, it then rejects higher sequences until that batch or a marker is appended.
+func (l *Log) AwaitVerification(b record.Batch) {
+	if l.ready() != nil {
+		return // the append reports that
+	}
+	now := l.dir().now().UnixMilli()
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.producers.Await(b, now)
 }

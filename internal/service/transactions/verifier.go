@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/coordinator/producers"
 	"barnabas/internal/coordinator/reconcile"
 	"barnabas/internal/coordinator/txn"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
@@ -78,7 +79,9 @@ var ErrNotVerified = errors.New("the coordinator does not verify transactions")
 // Verdict is the result of verifying one partition.
 type Verdict struct {
 	wire.TopicPartition
-	Code wire.Code
+	// Batch is what the producer wants to append. It is nil for offsets, which have no sequence.
+	Batch record.Batch
+	Code  wire.Code
 	// Since is the log end offset before the verification, plus one: a later marker has
 	// ended the transaction. It is 0 if nothing was verified, and storage.TransactionV2
 	// if the epoch identifies the transaction.
@@ -95,6 +98,10 @@ func (vr *Verifier) Verify(id string, p coordinator.Producer, verdicts []Verdict
 	if !add && !vr.o.Config.Load().Bool("transaction.partition.verification.enable") {
 		return
 	}
+	if !add { // such a producer must start at sequence 0 anyway
+		vr.awaitBatches(verdicts)
+	}
+
 	var ask []wire.TopicPartition
 	for i := range verdicts {
 		v := &verdicts[i]
@@ -141,6 +148,18 @@ func (vr *Verifier) Verify(id string, p coordinator.Producer, verdicts []Verdict
 		if verdicts[i].Code == wire.NotCoordinator {
 			verdicts[i].Code = codes[0]
 			codes = codes[1:]
+		}
+	}
+}
+
+// awaitBatches keeps a producer's later batches from overtaking these, whose verification may fail.
+func (vr *Verifier) awaitBatches(verdicts []Verdict) {
+	for _, v := range verdicts {
+		if v.Batch == nil {
+			continue
+		}
+		if part := vr.o.Replicas.Partition(v.TopicPartition); part != nil && part.Log() != nil {
+			part.Log().AwaitVerification(v.Batch)
 		}
 	}
 }

@@ -69,6 +69,7 @@ type State struct {
 	Snapshot     int64     // offset of the source snapshot, which has only last batches; 0 if none
 	ongoing      []openTxn // by first offset
 	unreplicated []openTxn // ended, the marker not below the high watermark yet
+	awaited      []awaited // of producers that byID lacks, the oldest first
 }
 
 // New returns an empty State.
@@ -148,7 +149,10 @@ func (p *State) Check(b record.Batch, m Marker, fromClient bool, verified int64)
 		if verified == TransactionV2 && fromClient && b.BaseSequence() != 0 { // the first batch failed and will be retried
 			return fmt.Errorf("%w: producer %d begins a transaction with sequence %d", ErrOutOfOrderSequence, id, b.BaseSequence())
 		}
-		return nil // an unknown producer may start anywhere (KIP-360)
+		if fromClient && !b.Control() {
+			return p.checkAwaited(b) // otherwise an unknown producer may start anywhere (KIP-360)
+		}
+		return nil
 	}
 	if epoch < e.epoch {
 		return fmt.Errorf("%w: producer %d has epoch %d, the batch has %d", ErrProducerFenced, id, e.epoch, epoch)
@@ -243,6 +247,7 @@ func (p *State) put(id int64, e *producer) {
 		p.byID = map[int64]*producer{}
 	}
 	p.byID[id] = e
+	p.forgetAwaited(func(a awaited) bool { return a.producer == id })
 }
 
 func (p *State) open(id, first int64) {
@@ -301,6 +306,7 @@ func (p *State) Expire(since int64) {
 			delete(p.byID, id)
 		}
 	}
+	p.forgetAwaited(func(a awaited) bool { return a.since <= since })
 }
 
 // MayRepeat reports whether b, which matches no cached batch, is out of sequence and
