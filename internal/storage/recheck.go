@@ -2,6 +2,7 @@ package storage
 
 import (
 	"sync"
+	"time"
 
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/storage/throttle"
@@ -13,15 +14,18 @@ import (
 // and costs a busy one a fixed amount.
 //
 // A read of cold bytes checks the hash of their span too, which means reading all of the span.
-// A reader of history goes on to use those bytes. A reader of the newest batches does not, and
-// if it is a follower, an acknowledgement waits for it. Such a read checks only its own batches:
-// their CRC, their neighbors, and the log's end and epochs. The scrubber checks the span.
+// That pass verifies the span's batches as well, and a reader of history goes on to use them.
+// A reader of the newest batches does not, and if it is a follower, an acknowledgement waits
+// for it. Such a read checks only its own batches: their CRC, their neighbors, and the log's
+// end and epochs. The scrubber checks the span.
 
 const (
 	// newestBytes is how close to the log's end a read counts as one of the newest batches.
 	newestBytes = 64 << 10
 	// affordableSpanBytes is what such a read may add to its own bytes in order to check spans.
 	affordableSpanBytes = 16 << 10
+	// freshFor is how long the pass over a span counts as the verification of the first reads of it.
+	freshFor = 10 * time.Second
 )
 
 // verifyRead checks the bytes [from, stop) of segs[i] if they are cold or the allowance permits.
@@ -31,14 +35,25 @@ func (l *Log) verifyRead(view segment.TailView, segs []*segment.Segment, i int, 
 	kept *[]byte, spans *SpanBudget) error {
 	s, allowance := segs[i], &l.dir().recheck
 	gap = gap && s.Damage.Load() == nil // they may be a hole
-	coolDown(s, view, allowance.Now.Load())
+	now := allowance.Now.Load()
+	coolDown(s, view, now)
+
+	var verified, fresh bool
 	if cold := s.Cold.Load(); from < cold || (gap && from == cold) {
 		if err := l.checkColdSpans(view, segs, i, from, stop, gap, spans); err != nil {
 			return err
 		}
+		verified, fresh = s.Spans.NoteRead(firstToCheck(from, gap), min(stop, s.Readable(view)), now-freshFor.Milliseconds())
 	}
+	if fresh {
+		return nil
+	}
+
 	active := view.Pos >= 0 && s.Base == view.Base
 	if s.Inspected.Load() || !allowance.Take(stop-from, active) {
+		if verified {
+			return nil
+		}
 		return l.verifyCold(view, segs, i, from, stop, gap)
 	}
 	first, err := s.LookBack(from, gap)
@@ -49,6 +64,15 @@ func (l *Log) verifyRead(view segment.TailView, segs []*segment.Segment, i int, 
 		_, err = l.verifyRange(view, segs, i, first, stop, kept)
 	}
 	return err
+}
+
+// firstToCheck returns the first byte whose span a read depends on. The batch before a gap may have a
+// lowered offset, which only the hash shows.
+func firstToCheck(from int64, gap bool) int64 {
+	if gap {
+		return max(from-1, 0)
+	}
+	return from
 }
 
 // coolDown forgets what was verified of a segment, once that is too long ago. now is 0 before the first tick.
@@ -74,16 +98,18 @@ func (l *Log) checkColdSpans(view segment.TailView, segs []*segment.Segment, i i
 	end := s.Readable(view)
 	newest := hasLastRecord && (stop >= end || end-from <= newestBytes)
 	stop = min(stop, s.Cold.Load())
-	if gap { // the batch before may have a lowered offset, which only the hash shows
-		from--
-	}
+	from = firstToCheck(from, gap)
 
 	budgeted := spans != nil && !newest && s.Damage.Load() == nil // an inspection has checked them all
 	if budgeted && !spans.admit(s.Spans.Unchecked(from, stop)) {
 		return ErrOverBudget
 	}
 	if gap || !newest || s.Spans.Unchecked(from, stop) <= stop-from+affordableSpanBytes {
-		return s.CheckSpans(from, stop)
+		endOffset := int64(segment.MaxOffset) // the active segment's last span may have outgrown the view
+		if s.Base < view.Base {
+			endOffset = segs[i+1].Base
+		}
+		return s.VerifySpans(from, stop, endOffset, l.dir().recheck.Now.Load())
 	}
 
 	// This process has hashed what it wrote itself, so that can wait for the next scrub.

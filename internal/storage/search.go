@@ -136,7 +136,28 @@ func (l *Log) searchVerified(view segment.TailView, segs []*segment.Segment, i i
 		}
 	}
 	if err == nil {
-		err = l.verifyRead(view, segs, i, previous.Pos, last.Limit, false, nil, nil)
+		err = l.verifySearch(view, segs, i, previous.Pos, last)
 	}
 	return at, found && err == nil, err
+}
+
+// verifySearch verifies the last batch that a search has read in segs[i], and the bytes from a position up
+// to it. A lookup uses nothing else of the span, so it reads that only if no neighbors confirm the offsets.
+func (l *Log) verifySearch(view segment.TailView, segs []*segment.Segment, i int, from int64, last segment.Extent) error {
+	s := segs[i]
+	end := view.End
+	if s.Base < view.Base {
+		end = segs[i+1].Base
+	}
+	coolDown(s, view, l.dir().recheck.Now.Load())
+
+	// An inspection has settled doubts that verifyRange would raise again.
+	inspected := s.Inspected.Load() || s.Damage.Load() != nil
+	if last.Limit > 0 && !inspected {
+		if before, joins := s.JoinsNeighbors(last.Pos, s.Readable(view), end); joins {
+			_, err := l.verifyRange(view, segs, i, before, last.Limit, nil)
+			return err
+		}
+	}
+	return l.verifyRead(view, segs, i, from, last.Limit, false, nil, nil)
 }

@@ -135,6 +135,12 @@ var mutations = []struct {
 	},
 	{
 		name:   "corrupt-commit",
+		file:   "internal/storage/recheck.go",
+		after:  "from = firstToCheck(from, gap)",
+		insert: `if REMOVED && l.tp.Topic == "__consumer_offsets" { return nil }`,
+	},
+	{
+		name:   "corrupt-commit",
 		file:   "internal/storage/damage.go",
 		after:  "cold := s.Cold.Load()",
 		insert: `if REMOVED && l.tp.Topic == "__consumer_offsets" { return nil }`,

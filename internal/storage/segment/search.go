@@ -19,7 +19,7 @@ func (s *Segment) SearchTime(ts, start, limit int64, visit func(*Scanner)) (Time
 		return TimestampOffset{}, false, err
 	}
 	at, found := TimestampOffset{}, false
-	err = s.scanFrom(from, limit, func(sc *Scanner) error {
+	err = s.scanFrom(from, limit, &LookupBuffers, func(sc *Scanner) error {
 		if visit(sc); sc.Header.Magic() == 0 || sc.Header.MaxTimestamp() < ts || sc.Header.LastOffset() < start {
 			return nil
 		}
@@ -44,7 +44,7 @@ func (s *Segment) skipOlder(ts, start, limit int64) (int64, error) {
 		return start, Stale(err)
 	}
 	from := start
-	err = s.scanFrom(offset, limit, func(sc *Scanner) error {
+	err = s.scanFrom(offset, limit, &LookupBuffers, func(sc *Scanner) error {
 		if sc.Header.MaxTimestamp() == TimestampOf(e[:]) {
 			from = offset
 		}
@@ -53,11 +53,47 @@ func (s *Segment) skipOlder(ts, start, limit int64) (int64, error) {
 	return from, err
 }
 
+// JoinsNeighbors reports whether the batch at a position begins at the offset where the one before it ends,
+// and ends where the next begins. The segment has limit bytes, and its offsets end at end. before is the
+// position of the preceding batch, or 0. What cannot be read joins nothing.
+func (s *Segment) JoinsNeighbors(pos, limit, end int64) (before int64, joins bool) {
+	ref, err := s.File.Acquire()
+	if err != nil {
+		return 0, false
+	}
+	defer ref.Release()
+	buf := LookupBuffers.Get()
+	defer LookupBuffers.Put(buf)
+
+	sc := Scan(ref.File, s.IndexedBefore(pos), limit, *buf)
+	next := s.Base
+	for {
+		if ok, _ := sc.Step(); !ok || sc.Pos > pos { // a corrupt index entry leads past it
+			return 0, false
+		}
+		if sc.Pos == pos {
+			break
+		}
+		before = sc.Pos
+		next = sc.Header.NextOffset()
+	}
+	if sc.Header.BaseOffset() != next {
+		return 0, false
+	}
+
+	next = sc.Header.NextOffset()
+	more, err := sc.Step()
+	if more {
+		end = sc.Header.BaseOffset()
+	}
+	return before, err == nil && next == end
+}
+
 // LargestFrom returns the largest timestamp at or after an offset, among the
 // first limit bytes; -1 if there is none.
 func (s *Segment) LargestFrom(start, limit int64) (largest int64, err error) {
 	largest = -1
-	err = s.scanFrom(start, limit, func(sc *Scanner) error {
+	err = s.scanFrom(start, limit, &ScanBuffers, func(sc *Scanner) error {
 		if sc.Header.MaxTimestamp() <= largest || sc.Header.LastOffset() < start {
 			return nil
 		}
@@ -76,8 +112,8 @@ func (s *Segment) LargestFrom(start, limit int64) (largest int64, err error) {
 }
 
 // scanFrom calls f for each batch from the one that contains from, within the first
-// limit bytes, until f returns errFound.
-func (s *Segment) scanFrom(from, limit int64, f func(*Scanner) error) error {
+// limit bytes, until f returns errFound. It reads a buffer of the pool at a time.
+func (s *Segment) scanFrom(from, limit int64, buffers *BufferPool, f func(*Scanner) error) error {
 	first, ok, err := s.Locate(from, limit)
 	if err != nil || !ok {
 		return err
@@ -87,8 +123,8 @@ func (s *Segment) scanFrom(from, limit int64, f func(*Scanner) error) error {
 		return Stale(err)
 	}
 	defer ref.Release()
-	buf := ScanBuffers.Get()
-	defer ScanBuffers.Put(buf)
+	buf := buffers.Get()
+	defer buffers.Put(buf)
 	sc := Scan(ref.File, first.Pos, limit, *buf)
 	for {
 		ok, err := sc.Step()
@@ -220,7 +256,7 @@ func (s *Segment) AllOlder(ts, offset int64) (bool, error) {
 		return false, err
 	}
 	older := true
-	err = s.scanFrom(s.Base, size, func(sc *Scanner) error {
+	err = s.scanFrom(s.Base, size, &ScanBuffers, func(sc *Scanner) error {
 		if sc.Header.BaseOffset() >= offset {
 			return errFound
 		}

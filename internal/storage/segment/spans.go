@@ -16,13 +16,23 @@ import (
 // file. The hashes of the manifest's spans do both. Appends extend them; the first read of bytes
 // from an earlier process checks them, and so do the scrubber and the cleaner.
 
-var ErrHash = errors.New("the batch headers differ from the manifest")
+var ErrHash = errors.New("the batches differ from the manifest")
 
 // spanList describes what a segment's file should hold. Its mutex is a leaf.
 type spanList struct {
 	mu      sync.Mutex
 	all     manifest.Spans
-	checked []bool // by a read; may be shorter
+	checked []spanCheck // by a read; may be shorter
+}
+
+// spanCheck is what reads have found out about a span. The zero value is nothing.
+type spanCheck struct {
+	hash bool // matches
+
+	// The rest is set only by VerifySpans.
+	verified int64 // how many of its bytes are intact batches; appends may have added more
+	at       int64 // when, in Unix milliseconds
+	unread   int64 // no read has begun at this position of the file, or after it
 }
 
 func (x *spanList) All() manifest.Spans { return x.appendTo(nil) }
@@ -77,7 +87,7 @@ func (x *spanList) Unchecked(from, stop int64) (n int64) {
 // needsCheckLocked reports whether the span with an index and position overlaps the bytes
 // [from, stop), and has a hash that no read has checked.
 func (x *spanList) needsCheckLocked(i int, pos, from, stop int64) bool {
-	checked := i < len(x.checked) && x.checked[i]
+	checked := i < len(x.checked) && x.checked[i].hash
 	overlaps := pos < stop && from < pos+x.all[i].Size
 	return x.all[i].Hashed && !checked && overlaps
 }
@@ -137,6 +147,31 @@ func (x *spanList) SetHashed(i int, unhashed, hashed manifest.Span, current func
 
 // CheckSpans checks the hashes that cover the bytes [from, stop), unless a read has done so.
 func (s *Segment) CheckSpans(from, stop int64) error {
+	return s.checkEachSpan(from, stop, func(file io.ReaderAt, pos int64, span manifest.Span) (spanCheck, error) {
+		ok, err := matchesSpan(file, pos, span)
+		return spanCheck{hash: ok}, err
+	})
+}
+
+// VerifySpans is CheckSpans, but verifies the batches in the same pass, so that the reads of a span
+// need not go through it once more. All offsets of the segment lie below end, and now is in ms.
+func (s *Segment) VerifySpans(from, stop, end, now int64) error {
+	return s.checkEachSpan(from, stop, func(file io.ReaderAt, pos int64, span manifest.Span) (spanCheck, error) {
+		var found manifest.Span
+		v := Verifier{File: file, Size: pos + span.Size, Base: s.Base, End: end}
+		v.Each = func(h record.Batch, at Extent) error {
+			found.Add(h, at.Limit-at.Pos)
+			return nil
+		}
+
+		// A batch that is not intact is left out, so the hash differs then too.
+		err := v.Run(pos, v.Size)
+		return spanCheck{hash: found == span, verified: span.Size, at: now}, err
+	})
+}
+
+// checkEachSpan calls check for the spans of the bytes [from, stop) that need it, and records the results.
+func (s *Segment) checkEachSpan(from, stop int64, check func(file io.ReaderAt, pos int64, span manifest.Span) (spanCheck, error)) error {
 	for x := &s.Spans; s.Damage.Load() == nil; { // an inspection has checked them all
 		i, pos, span := x.find(func(i int, pos int64, _ manifest.Span) bool {
 			return x.needsCheckLocked(i, pos, from, stop)
@@ -144,21 +179,49 @@ func (s *Segment) CheckSpans(from, stop int64) error {
 		if i < 0 {
 			break
 		}
+
 		ref, err := s.File.Acquire()
 		if err != nil {
 			return Stale(err)
 		}
-		ok, err := matchesSpan(ref.File, pos, span)
-		if ref.Release(); !ok {
+		result, err := check(ref.File, pos, span)
+		ref.Release()
+		if err != nil || !result.hash {
 			return s.Corrupt(-1, pos, cmp.Or(err, ErrHash))
 		}
+
 		x.change(i, span, func() {
-			x.checked = append(x.checked, make([]bool, len(x.all)-len(x.checked))...)
-			x.checked[i] = true
+			x.checked = append(x.checked, make([]spanCheck, len(x.all)-len(x.checked))...)
+			x.checked[i] = result
 		})
 		from = pos + span.Size
 	}
 	return nil
+}
+
+// NoteRead records a read of the bytes [from, stop), and reports whether VerifySpans has verified them all.
+// They are also fresh if it did so at the time since or later, and no read has got as far before.
+func (x *spanList) NoteRead(from, stop, since int64) (verified, fresh bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+
+	fresh = true
+	pos := int64(0)
+	for i := range x.checked {
+		c, limit := &x.checked[i], pos+x.all[i].Size
+		if from < limit {
+			if pos+c.verified < min(stop, limit) {
+				break
+			}
+			fresh = fresh && c.at >= since && from >= c.unread
+			c.unread = max(c.unread, from+1)
+			if stop <= limit {
+				return true, fresh
+			}
+		}
+		pos = limit
+	}
+	return false, false
 }
 
 // HashBatches extends a span by the batches in the bytes [pos+span.Size, limit), until it has at
