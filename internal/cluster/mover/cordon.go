@@ -8,8 +8,9 @@ import (
 	"barnabas/internal/config"
 )
 
-// earlierCordonPrefix begins a key of a broker that is cordoned as a whole. The rest of the key is
-// the list of directories that were cordoned before, since brokers hide the values of unknown keys.
+// earlierCordonPrefix begins a key of a broker that Cordon has cordoned as a whole. The rest of the key
+// is the list of directories that were cordoned before, since brokers hide the values of unknown keys.
+// The list may be empty. A cordon without such a key is the operator's.
 const earlierCordonPrefix = config.ThrottleMarkerPrefix + CordonKey + "."
 
 // Cordon cordons all log directories of a broker, or returns to the cordon that it had before.
@@ -31,22 +32,20 @@ func Cordon(ctx context.Context, b Backend, broker int32, on bool) error {
 		}
 	}
 
+	ours := len(changes) > 0
+
 	switch hidden := set && current == ""; {
 	case on && current == "*":
-		changes = map[string]string{CordonKey: "*"}
+		return nil
 	case on:
 		changes[CordonKey] = "*"
-		if current != "" {
-			changes[earlierCordonPrefix+url.QueryEscape(current)] = "true"
-		}
+		changes[earlierCordonPrefix+url.QueryEscape(current)] = "true"
+	case !ours:
+		return nil
 	case current == "*":
 		changes[CordonKey] = earlier
 	case hidden:
 		changes[CordonKey] = ""
-	}
-
-	if len(changes) == 0 {
-		return nil
 	}
 	return b.SetConfig(ctx, r, changes)
 }

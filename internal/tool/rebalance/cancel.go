@@ -31,7 +31,7 @@ func cancelMoves(c *cli.Call, client mover.Client, brokers []int32) error {
 	if c.DryRun() {
 		c.Would("stop any %s in progress, and remove their throttles", moves)
 		for _, id := range uncordoned {
-			c.Would("uncordon broker %d", id)
+			c.Would("uncordon broker %d, except for what was cordoned before its removal", id)
 		}
 		return c.EndDryRun(nil)
 	}
@@ -124,5 +124,6 @@ func describeCordon(c *balance.Cluster, id int32) string {
 	if len(dirs) == 0 {
 		return fmt.Sprintf("Broker %d is no longer cordoned.", id)
 	}
-	return fmt.Sprintf("Broker %d keeps its earlier cordon of %s.", id, strings.Join(dirs, ", "))
+	return fmt.Sprintf("Broker %d keeps its earlier cordon of %s. To lift it: barnabas configs alter --broker %[1]d --delete-config %[3]s",
+		id, strings.Join(dirs, ", "), mover.CordonKey)
 }

@@ -66,7 +66,7 @@ func DecommissionCommand() *cli.Command {
 		Long:    "The broker stays cordoned until --cancel. The exit status is 2 if it is drained but not yet safe to turn off. " + movesHelp,
 		Example: []string{"barnabas decommission --bootstrap-server localhost:9092 --broker 3", "barnabas decommission --bootstrap-server localhost:9092 3 --execute"},
 		Options: append([]cli.Option{{Name: "broker", Arg: "String: broker ids", Required: true, Text: "The broker, or several separated by commas."}},
-			moveOptions("Stop the removal of these brokers, and restore the cordons of single directories that they had before.")...),
+			moveOptions("Stop the removal of these brokers, and restore the cordons that they had before.")...),
 		Run: func(c *cli.Call) error {
 			if err := c.Args.Require("broker"); err != nil {
 				return err
