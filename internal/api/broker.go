@@ -175,6 +175,8 @@ type Broker struct {
 	Now      func() time.Time
 	// WallClock, optional, is the clock of retention, which other brokers compare with theirs.
 	WallClock func() time.Time
+	// Clock, optional, gives the times that are stored, or compared with stored ones.
+	Clock Clock
 
 	mixedSince   atomic.Int64             // when a broker that is not Barnabas was first seen (ms), or 0
 	advertised   sync.Map                 // listener names whose address has been logged

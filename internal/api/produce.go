@@ -65,7 +65,7 @@ type producing struct {
 // when the high watermark has passed them for acks=all. For acks=0 there is no
 // response, and an error closes the connection (KafkaApis.handleProduceRequest).
 func handleProduce(b *Broker, q *Request) {
-	p := producing{b: b, q: q, flexible: q.Flexible, start: len(q.W.B), now: q.Received.UnixMilli()}
+	p := producing{b: b, q: q, flexible: q.Flexible, start: len(q.W.B), now: b.stampRequest(q)}
 	transactional := false
 	if !walkProduce(q, func(_ []byte, _ int32, records []byte) { // before anything is appended
 		transactional = transactional || ofTransaction(records)

@@ -31,7 +31,8 @@ func handleSASLAuthenticate(b *Broker, q *Request) {
 		q.Reply(r)
 		return
 	}
-	a, err := s.Authenticate(in.SASLAuthBytes, b.Now())
+	now := b.Now()
+	a, err := s.AuthenticateAt(in.SASLAuthBytes, now, b.stamp(now))
 	if err != nil {
 		b.afterFailure(q, func() { q.Fail(err) })
 		return
@@ -52,7 +53,8 @@ func handleSASLAuthenticate(b *Broker, q *Request) {
 var SASLToken = &API{Name: "SASL token", MaxFrame: 1 << 20, Expansion: 4, Reuse: true, Handle: handleSASLToken}
 
 func handleSASLToken(b *Broker, q *Request) {
-	a, err := q.Conn.SASL.Authenticate(q.Body, b.Now())
+	now := b.Now()
+	a, err := q.Conn.SASL.AuthenticateAt(q.Body, now, b.stamp(now))
 	if err == nil {
 		err = a.Reason
 	}

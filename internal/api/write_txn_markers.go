@@ -41,6 +41,7 @@ func handleWriteTxnMarkers(b *Broker, q *Request) {
 		}
 		ends = append(ends, e)
 	}
+	b.awaitClock() // markers have a timestamp
 	b.Markers.WriteMarkers(ends, func(codes [][]wire.Code) {
 		q.Later(func(*Request) {
 			q.Reply(markersResponse(in, func(marker, partition int) wire.Code { return codes[marker][partition] }))

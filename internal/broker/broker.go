@@ -72,6 +72,8 @@ type Options struct {
 	BootID string
 	// Now is the wall clock of retention, compaction and segment rolls; nil means time.Now.
 	Now func() time.Time
+	// ClockValidFrom, optional, is the earliest time that a right clock can show. See retention.Clock.
+	ClockValidFrom time.Time
 	// TierStore, optional, replaces the store that rsm.config.* names.
 	TierStore bucket.Store
 
@@ -134,6 +136,8 @@ type Broker struct {
 	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
 	bootID string
 	now    func() time.Time
+
+	clockValidFrom time.Time
 
 	admission   *admission.Controller
 	disks       *admission.Disks // fs, with bounded calls per log directory
@@ -217,6 +221,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		built: make(chan struct{}), failed: make(chan error, 1), backupSettings: o.Backup, tierStore: o.TierStore}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.recentLog = o.RecentLog
+	b.clockValidFrom = o.ClockValidFrom
 	b.openAudit()
 	b.secure()
 	steps := []func(context.Context) error{

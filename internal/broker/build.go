@@ -30,7 +30,7 @@ func (b *Broker) openStorage(ctx context.Context) error {
 	b.metadata = metadata.New()
 	b.newRetention()
 	manager, err := storage.Open(storage.Options{
-		FS: b.disks, BootID: b.bootID, Now: b.now, Retention: b.retention,
+		FS: b.disks, BootID: b.bootID, Now: b.now, Stamp: b.stamp, Retention: b.retention,
 		Dirs: b.info.LogDirs, Config: b.config.Load(), BrokerID: b.info.ID, ClusterID: b.info.ClusterID,
 		MemoryLimit:   admission.MemoryLimit(),
 		Cores:         runtime.GOMAXPROCS(0),
@@ -180,6 +180,7 @@ func (b *Broker) startController(context.Context) error {
 	go func() { defer b.running.Done(); b.watch() }()
 	go func() { defer b.running.Done(); b.peers.Run() }()
 	go func() { defer b.running.Done(); b.configs.Run(b.ctx) }()
+	b.running.Go(func() { b.clock.Run(b.ctx) }) // before anything is served, since stamps wait for it
 	b.onClose("watchers", func() error { b.running.Wait(); return nil })
 	b.onClose("controller", b.controller.Close)
 	return nil

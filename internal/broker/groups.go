@@ -27,7 +27,7 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 		Retention:     c.Duration("offsets.retention.minutes"),
 		CheckInterval: c.Duration("offsets.retention.check.interval.ms"),
 		NewID:         randomUUID,
-		TrustsClock:   b.clock.Trusted,
+		TrustsClock:   b.clock.TrustsStamp,
 
 		Kafka4:            c.Consumers(),
 		ConsumerSession:   c.Duration("group.consumer.session.timeout.ms"),
@@ -64,6 +64,8 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 			return group.New(conf)
 		},
 		Perform:       b.performShareWork,
+		Stamp:         b.clock.Stamp,
+		AwaitStamp:    b.clock.Await,
 		CommitTimeout: func() time.Duration { return b.config.Load().Duration("offsets.commit.timeout.ms") },
 		LoadBuffer:    c.Int("offsets.load.buffer.size"),
 		Codec:         record.Codec(c.Int("offsets.topic.compression.codec")),

@@ -102,5 +102,6 @@ func (b *Broker) newHandlers(c *config.Broker, services api.Services, moves *bal
 		LogLevel:  b.level,
 		Now:       time.Now,
 		WallClock: b.now,
+		Clock:     b.clock,
 	}
 }

@@ -43,7 +43,7 @@ func (b *Broker) attachLosses() {
 
 // startLosses starts what follows from a possible loss.
 func (b *Broker) startLosses() {
-	b.running.Go(func() { b.member.Losses().Run(b.ctx, b.lossSettled) })
+	b.running.Go(func() { b.member.Losses().Run(b.ctx, b.lossSettled, b.clock.TrustsStamp) })
 	b.running.Go(func() { b.reconciler.Run(b.ctx) })
 }
 
@@ -74,7 +74,7 @@ func (b *Broker) lossSettled(entry znode.Loss) bool {
 }
 
 func (b *Broker) lossProblems(context.Context) ([]problem.Problem, error) {
-	problems := b.member.Losses().Problems(time.Now(), func(entry znode.Loss) bool { return b.lostPartition(entry) != nil })
+	problems := b.member.Losses().Problems(b.clock.Stamp(time.Now()), func(entry znode.Loss) bool { return b.lostPartition(entry) != nil })
 	for _, f := range b.storage.HeldSetAside() {
 		problems = append(problems, loss.HeldProblem(b.info.ID, f))
 	}

@@ -28,6 +28,8 @@ func (b *Broker) connect(ctx context.Context) error {
 		MinISR:       b.minISR,
 		UsesMinISR:   b.anyUsesMinISR,
 		Metadata:     func() *metadata.Cache { return b.metadata },
+		Stamp:        b.stamp,
+		Expired:      func(stored time.Time, period time.Duration) bool { return b.clock.Expired(stored, period) },
 		NewClusterID: b.bootstrap.ClusterID,
 	})
 	if err != nil {

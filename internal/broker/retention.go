@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"time"
 
 	"barnabas/internal/cluster/retention"
 	"barnabas/internal/protocol/peer"
@@ -13,7 +14,7 @@ import (
 func (b *Broker) newRetention() {
 	log := b.log.With("part", "storage")
 	b.clock = retention.NewClock(retention.ClockOptions{
-		BrokerID: b.info.ID, Metadata: b.metadata, Now: b.now, Logger: log,
+		BrokerID: b.info.ID, Metadata: b.metadata, Now: b.now, ValidFrom: b.clockValidFrom, Logger: log,
 		Replicated: func() bool {
 			select {
 			case <-b.built:
@@ -40,11 +41,13 @@ func (b *Broker) newRetention() {
 }
 
 func (b *Broker) startRetention(context.Context) error {
-	b.running.Go(func() { b.clock.Run(b.ctx) })
 	b.running.Go(func() { b.retention.Run(b.ctx, b.storage) })
 	b.tier.Start()
 	return nil
 }
+
+// stamp is b.clock.Stamp for components that are constructed before the clock.
+func (b *Broker) stamp(at time.Time) time.Time { return b.clock.Stamp(at) }
 
 // mayExpireTombstones is storage.Options.MayExpireTombstones, once the broker is built.
 func (b *Broker) mayExpireTombstones(tp wire.TopicPartition) bool {

@@ -63,6 +63,7 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 	})
 	appender := transactions.NewAppender(transactions.AppenderOptions{
 		Replicas: b.replicas, Groups: b.groups, Reconciler: b.reconciler, Partitions: partitions,
+		Now: func() time.Time { return b.clock.Stamp(time.Now()) },
 	})
 
 	statePool := b.peers.NewPool("share-state")
@@ -78,7 +79,7 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 	b.onClose("dead letter connections", func() error { letterPool.Close(); return nil })
 	letters := deadletter.New(deadletter.Options{
 		BrokerID: id, Config: b.config, Metadata: b.metadata, Replicas: b.replicas,
-		Partitions: partitions, Creator: creator, Configs: configs, Limits: budgets, Send: letterPool.Request,
+		Partitions: partitions, Creator: creator, Configs: configs, Limits: budgets, Send: letterPool.Request, Now: b.clock.Now,
 	})
 	deliveries := b.newDelivery(c, memoryLimit, shareService, letters)
 

@@ -30,6 +30,8 @@ func (b *Broker) newShareStates(c *config.Broker) *coordinator.Runtime[*share.Ma
 				h.Shares.PruneState(partition, command.(share.Prune).Below)
 			}
 		},
+		Stamp:         b.clock.Stamp,
+		AwaitStamp:    b.clock.Await,
 		CommitTimeout: func() time.Duration { return c.Duration("share.coordinator.write.timeout.ms") },
 		Logger:        b.log.With("part", "shares"),
 	})
@@ -54,7 +56,7 @@ func (b *Broker) performShareWork(_ int32, command any) {
 func (b *Broker) newDelivery(c *config.Broker, memoryLimit int64, states *shares.Service, letters *deadletter.Writer) *delivery.Manager {
 	m := delivery.NewManager(delivery.Options{
 		Config: b.groupConfigs.Of, Read: states.ReadState, Write: states.WriteState, DeadLetters: letters.Write,
-		CheckConfig: b.groupConfigs.Check, ConfirmConfig: b.groupConfigs.Confirm,
+		CheckConfig: b.groupConfigs.Check, ConfirmConfig: b.groupConfigs.Confirm, Stamp: b.clock.Stamp,
 		Memory: b.admission.Memory("share_memory", memoryLimit/8), MaxSessions: c.Int("group.share.max.share.sessions"),
 		Logger: b.log.With("part", "shares"),
 	})

@@ -26,14 +26,15 @@ func (b *Broker) openTier(ctx context.Context) error {
 	o := tier.Options{
 		Store: b.tierStore, Location: "the remote store", ClusterID: b.info.ClusterID, Config: b.config,
 		MemoryLimit: admission.MemoryLimit(), ZooKeeper: b.zk, ConfirmConfig: b.configs.Confirm,
-		Origin: b.origin, Restored: b.member.Restored, Now: b.now, Logger: b.log.With("part", "tier"),
+		Origin: b.origin, Restored: b.member.Restored, Logger: b.log.With("part", "tier"),
 		Partitions:   func() []*replica.Partition { return b.replicas.Partitions() },
 		IsController: func() bool { return b.controller.IsActive() },
-		TrustsClock:  func(now time.Time) bool { return b.clock.Trusted(now) },
+		Now:          func() time.Time { return b.stamp(b.now()) },
+		TrustsClock:  func(now time.Time) bool { return b.clock.TrustsStamp(now) },
 		UploadLimit:  func(log *storage.Log) int64 { return b.mirrors.CleanupLimit(log) },
 		Marker: func(id int64, commit bool) []byte {
 			producer := coordinator.Producer{ID: id, Epoch: record.NoProducerEpoch}
-			return coordinator.Marker{Producer: producer, Commit: commit}.Batch(b.now())
+			return coordinator.Marker{Producer: producer, Commit: commit}.Batch(b.stamp(b.now()))
 		},
 	}
 	if c := b.config.Load(); c.Bool(config.TierEnable) && o.Store == nil {

@@ -14,12 +14,12 @@ func (b *Broker) loadTokens(ctx context.Context) (err error) {
 	if c.TokenSecret() == "" {
 		return nil
 	}
-	if b.tokens, err = dynconfig.OpenTokens(ctx, b.zk, c, b.security.Tokens, b.log.With("part", "security")); err != nil {
+	if b.tokens, err = dynconfig.OpenTokens(ctx, b.zk, c, b.security.Tokens, b.clock.Now, b.log.With("part", "security")); err != nil {
 		return fmt.Errorf("reading delegation tokens from ZooKeeper: %w", err)
 	}
 	var running sync.WaitGroup
 	running.Go(func() { b.tokens.Run(b.ctx) })
-	running.Go(func() { b.tokens.Purge(b.ctx, b.controller.IsActive) })
+	running.Go(func() { b.tokens.Purge(b.ctx, b.controller.IsActive, b.clock.TrustsStamp) })
 	b.onClose("delegation tokens", func() error { running.Wait(); return nil })
 	return nil
 }

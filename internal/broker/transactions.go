@@ -26,7 +26,7 @@ func (b *Broker) newTransactions(c *config.Broker) {
 		MaxTimeout:   c.Duration("transaction.max.timeout.ms"),
 		IDExpiration: c.Duration("transactional.id.expiration.ms"),
 		IDCheck:      c.Duration("transaction.remove.expired.transaction.cleanup.interval.ms"),
-		TrustsClock:  b.clock.Trusted,
+		TrustsClock:  b.clock.TrustsStamp,
 		TakenOver:    b.mirrors.TakenOver,
 		V2:           func() bool { return b.features.Load().Transactions >= 2 },
 	}
@@ -57,6 +57,8 @@ func (b *Broker) newTransactions(c *config.Broker) {
 			b.open.Unloaded(partition)
 			b.markers.Forget(partition)
 		},
+		Stamp:         b.clock.Stamp,
+		AwaitStamp:    b.clock.Await,
 		CommitTimeout: func() time.Duration { return 10 * time.Second },
 		LoadBuffer:    c.Int("transaction.state.log.load.buffer.size"),
 		Codec:         record.None,

@@ -122,8 +122,8 @@ func (s *shard[M]) overtake(e event[M]) bool {
 	if e.keepAlive == nil || !s.current() {
 		return false
 	}
-	now := s.r.o.Now()
-	if !e.keepAlive(s.machine, now, &s.effects) {
+	now := s.r.now()
+	if !e.keepAlive(s.machine, now.stamp, &s.effects) {
 		return false
 	}
 	s.parked[e.caller] = struct{}{}

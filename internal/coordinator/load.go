@@ -50,6 +50,7 @@ func (s *shard[M]) load(run uint64) {
 		l.result.machine = s.r.o.New(s.partition, log.Epoch())
 		l.result.err = l.all()
 		s.r.loads.Release()
+		s.r.o.AwaitStamp() // the machine's first event compares stored times with the present
 		s.enqueue(event[M]{kind: loaded, run: run, result: l.result})
 	})
 }
@@ -75,7 +76,7 @@ func (s *shard[M]) loadAgain() {
 }
 
 // install begins to serve with a machine that was loaded.
-func (s *shard[M]) install(e *event[M], now time.Time) {
+func (s *shard[M]) install(e *event[M], now moment) {
 	s.mu.Lock()
 	wanted := s.mu.run == e.run
 	if wanted {
@@ -94,11 +95,11 @@ func (s *shard[M]) install(e *event[M], now time.Time) {
 		s.loadLater()
 		return
 	}
-	s.r.loadTime.Observe(now.Sub(e.result.began))
+	s.r.loadTime.Observe(now.local.Sub(e.result.began))
 	s.machine, s.run, s.position = e.result.machine, e.run, e.result.position
-	log.Debug("loaded coordinator partition", "records", e.result.records, "duration", now.Sub(e.result.began))
+	log.Debug("loaded coordinator partition", "records", e.result.records, "duration", now.local.Sub(e.result.began))
 	s.await(s.position, nil) // reads wait until all that was loaded is committed
-	s.machine.Loaded(now, &s.effects)
+	s.machine.Loaded(now.stamp, &s.effects)
 	s.absorb(now)
 }
 

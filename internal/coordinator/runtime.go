@@ -32,9 +32,14 @@ type Options[M Machine] struct {
 	// Optional: 5 MiB.
 	LoadBuffer int
 	// Codec compresses the batches.
-	Codec  record.Codec
-	Now    func() time.Time // optional
-	Logger *slog.Logger     // optional
+	Codec record.Codec
+	// Now is the clock of timers. Optional.
+	Now func() time.Time
+	// Stamp turns a reading of Now into the time that machines see and store. AwaitStamp returns
+	// once Stamp is ready. Both are optional.
+	Stamp      func(time.Time) time.Time
+	AwaitStamp func()
+	Logger     *slog.Logger // optional
 }
 
 // Runtime runs the shards of one internal topic.
@@ -71,6 +76,12 @@ func New[M Machine](o Options[M]) *Runtime[M] {
 	}
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.Stamp == nil {
+		o.Stamp = func(now time.Time) time.Time { return now }
+	}
+	if o.AwaitStamp == nil {
+		o.AwaitStamp = func() {}
 	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()

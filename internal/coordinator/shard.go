@@ -255,7 +255,7 @@ func (s *shard[M]) round() bool {
 }
 
 func (s *shard[M]) handle(e *event[M]) {
-	now := s.r.o.Now()
+	now := s.r.now()
 	switch e.kind {
 	case request, heartbeat:
 		if !s.current() {
@@ -263,7 +263,7 @@ func (s *shard[M]) handle(e *event[M]) {
 			return
 		}
 		s.parked[e.caller] = struct{}{}
-		e.decide(s.machine, now, &s.effects)
+		e.decide(s.machine, now.stamp, &s.effects)
 		s.absorb(now)
 	case forgotten:
 		delete(s.parked, e.caller)
@@ -314,30 +314,30 @@ func (s *shard[M]) current() bool {
 func hasCaller(r Reply) bool { return r.To != nil }
 
 // expire handles the timers and commit deadlines that are due.
-func (s *shard[M]) expire(now time.Time) {
+func (s *shard[M]) expire(now moment) {
 	for i := range s.pending {
-		if f := &s.pending[i]; !f.deadline.IsZero() && !f.deadline.After(now) {
+		if f := &s.pending[i]; !f.deadline.IsZero() && !f.deadline.After(now.local) {
 			s.fail(f.replies, wire.RequestTimedOut)
 			f.replies = slices.DeleteFunc(f.replies, hasCaller) // commands still wait
 			f.deadline = time.Time{}
 		}
 	}
-	if !s.reload.IsZero() && !s.reload.After(now) {
+	if !s.reload.IsZero() && !s.reload.After(now.local) {
 		s.reload = time.Time{}
 		s.loadAgain()
 	}
 	for s.current() {
-		t, ok := s.timers.next(now)
+		t, ok := s.timers.next(now.local)
 		if !ok {
 			return
 		}
-		s.machine.Expired(t, now, &s.effects)
+		s.machine.Expired(t, now.stamp, &s.effects)
 		s.absorb(now)
 	}
 }
 
 // absorb applies an event's effects.
-func (s *shard[M]) absorb(now time.Time) {
+func (s *shard[M]) absorb(now moment) {
 	e := &s.effects
 	defer e.Reset()
 	for _, line := range e.Lines {
@@ -347,10 +347,10 @@ func (s *shard[M]) absorb(now time.Time) {
 		if t.At.IsZero() {
 			s.timers.stop(t.Timer)
 		} else {
-			s.timers.set(t.Timer, t.At)
+			s.timers.set(t.Timer, now.toLocal(t.At))
 		}
 	}
-	s.replay(now.UnixMilli())
+	s.replay(now.stamp.UnixMilli())
 	for _, reply := range e.Replies {
 		if _, ok := s.parked[reply.To]; !ok && (reply.To != nil || s.run == 0) {
 			continue // forgotten, or failed with the append
@@ -366,7 +366,7 @@ func (s *shard[M]) absorb(now time.Time) {
 		default:
 			last := &s.pending[len(s.pending)-1]
 			if hasCaller(reply) && last.deadline.IsZero() {
-				last.deadline = now.Add(s.r.o.CommitTimeout())
+				last.deadline = now.local.Add(s.r.o.CommitTimeout())
 			}
 			last.replies = append(last.replies, reply)
 		}

@@ -5,6 +5,18 @@ import (
 	"time"
 )
 
+// moment is the time of an event. Machines see only its stamp, which may be the time of other
+// brokers. Their timers run on the local monotonic clock, so no step of a wall clock moves them.
+type moment struct{ local, stamp time.Time }
+
+func (r *Runtime[M]) now() moment {
+	local := r.o.Now()
+	return moment{local, r.o.Stamp(local)}
+}
+
+// toLocal converts a deadline that a machine has set at this moment.
+func (m moment) toLocal(deadline time.Time) time.Time { return m.local.Add(deadline.Sub(m.stamp)) }
+
 // timers holds the deadlines of a shard. Postponing one, as every heartbeat does,
 // leaves the heap unchanged: the entry moves when its old time is reached.
 type timers struct {

@@ -26,7 +26,7 @@ var runbooks = []struct {
 	{"operate/durability.md#after-a-possible-loss", []problem.Code{"transaction-aborted", "transaction-hanging", "producer-unreconciled"}},
 	{"operate/scaling/README.md", []problem.Code{"log-dir-offline", "moves-stalled", "partition-depends-on-rack"}},
 	{"operate/security/tls.md#change-a-ca", []problem.Code{"certificate-not-loaded"}},
-	{"operate/daily/cleanup.md", []problem.Code{"clock-ahead", "compaction-failed", "compaction-overdue", "future-timestamp"}},
+	{"operate/daily/cleanup.md", []problem.Code{"clock-ahead", "clock-behind", "compaction-failed", "compaction-overdue", "future-timestamp"}},
 	{"zookeeper/stored-configuration.md#suspended-cleanup", []problem.Code{"cleanup-suspended"}},
 	{"operate/copies/backup.md", []problem.Code{
 		"backup-failing", "backup-late", "backup-object-corrupt", "backup-unreadable", "backup-sweep-failing",

@@ -11,8 +11,9 @@ import (
 // causedElsewhere has the codes without a problemCase in test/operations/problems, each with the file
 // and the name of the test that causes it.
 var causedElsewhere = map[string]struct{ file, test string }{
-	// The processes of one machine share its clock.
-	"clock-ahead": {"internal/broker/retention_test.go", "TestABrokerWhoseClockIsAheadDeletesNothingByTime"},
+	// These need a clock for each broker.
+	"clock-behind": {"test/durability/safeguards/clock_test.go", "TestOneWrongClockLosesNothingAndBlocksNothing"},
+	"clock-ahead":  {"internal/broker/retention_test.go", "TestABrokerWhoseClockIsAheadDeletesNothingByTime"},
 	// The table needs status, which fails for such a principal.
 	"check-denied": {"test/operations/problems/derived_test.go", "TestADeniedCheckShowsInTheUIAndClears"},
 	// This needs a change of the voters.

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"time"
 
 	"barnabas/internal/cluster/authorizer"
 	"barnabas/internal/cluster/controller"
@@ -21,6 +22,9 @@ import (
 
 // Broker is what links use of the broker that runs them.
 type Broker struct {
+	// Stamp, optional, turns a reading of time.Now into the cluster's time.
+	Stamp func(time.Time) time.Time
+
 	ID         int32
 	ClusterID  string
 	Config     *config.Dynamic
@@ -64,4 +68,12 @@ type Transactions interface {
 // TopicPlanner validates and places a topic that will be a copy of one with this many replicas.
 type TopicPlanner interface {
 	PlanCopy(ctx context.Context, name string, partitions, replicas, factor int, configs map[string]string) (controller.NewTopic, error)
+}
+
+// stamp returns the time to store for a reading of time.Now.
+func (s *Service) stamp(at time.Time) time.Time {
+	if s.o.Broker.Stamp == nil {
+		return at
+	}
+	return s.o.Broker.Stamp(at)
 }

@@ -109,7 +109,7 @@ func (c *partitionCopy) historyAtRisk(ctx context.Context, reader Reader) (bool,
 	if !c.keepsHistory() {
 		return false, nil
 	}
-	expired, err := c.expiredHere(time.Now())
+	expired, err := c.expiredHere(c.r.s.stamp(time.Now()))
 	if err != nil {
 		return false, err
 	}

@@ -91,7 +91,7 @@ func (s *Service) failOverTopics(next *state.Tree, topics []string, reports plan
 				OpenTransaction: p.OpenTransaction, Expired: p.Expired, Purged: p.Purged})
 		}
 		t.State = Finishing
-		t.Ended = began.UnixMilli()
+		t.Ended = s.stamp(began).UnixMilli()
 		next.Topics[name] = t
 	}
 }

@@ -119,7 +119,7 @@ func (s *Service) serveLeaders(ctx context.Context, pending plan.Reports) error 
 		clampErr = s.checkCoordinators()
 	}
 	unsettled := errors.Join(clampErr, s.abortTruncated(ctx, limits))
-	now := time.Now().UnixMilli()
+	now := s.stamp(time.Now()).UnixMilli()
 	return errors.Join(unsettled, s.renewEpochs(ctx, renew), s.store.update(ctx, func(next *state.Tree) error {
 		for tp, r := range pending {
 			t := next.Topics[tp.Topic]
@@ -208,7 +208,7 @@ func (s *Service) finishTopics(ctx context.Context, pending plan.Reports) (err e
 		count, err := s.storedPartitions(ctx, name, t)
 		failure = errors.Join(failure, err)
 		t = t.Finish()
-		t.Writable = time.Now().UnixMilli()
+		t.Writable = s.stamp(time.Now()).UnixMilli()
 		for index := range int32(count) {
 			if r := done[wire.TopicPartition{Topic: name, Partition: index}]; r.Replicated {
 				t.Starts, t.Ends = append(t.Starts, r.Start), append(t.Ends, r.End)
@@ -282,7 +282,7 @@ func (s *Service) serveFinish(ctx context.Context, request finishRequest) (list 
 	for _, p := range led {
 		t := current.Topics[p.Topic]
 		markers := func(producers []storage.ProducerInfo) []record.Batch {
-			return finalMarkers(producers, request.Reset && p.Log().EndOffset() > 0, time.Now())
+			return finalMarkers(producers, request.Reset && p.Log().EndOffset() > 0, s.stamp(time.Now()))
 		}
 		ready := current.StateOf(t) == Finishing && !t.Rewind
 		if ready && p.Finish(markers) == nil { // storage logs its errors

@@ -270,7 +270,7 @@ func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[str
 	if truncate {
 		how = state.TruncateDiverged
 	}
-	now := time.Now().UnixMilli()
+	now := s.stamp(time.Now()).UnixMilli()
 	for name, found := range topics {
 		local := s.o.Broker.Metadata.Topic(name)
 		old, known := next.Topics[name]

@@ -285,7 +285,7 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 	if err != nil {
 		return nil, err
 	}
-	now := time.Now().UnixMilli()
+	now := s.stamp(time.Now()).UnixMilli()
 	list, err := s.change(ctx, link, func(next *state.Tree, link *state.LinkNode) {
 		link.Paused, link.Restored = false, false
 		if len(stopped) > 0 {

@@ -125,7 +125,7 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 
 		for _, name := range topics {
 			if t := next.Topics[name]; t.State == Mirroring {
-				t.Ended = began.UnixMilli()
+				t.Ended = r.s.stamp(began).UnixMilli()
 				next.Topics[name] = t
 			}
 		}

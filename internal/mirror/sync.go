@@ -273,7 +273,7 @@ func (r *runner) createTopics(ctx context.Context, before *state.Tree, planned [
 	if len(planned) == 0 {
 		return nil
 	}
-	now := time.Now().UnixMilli()
+	now := r.s.stamp(time.Now()).UnixMilli()
 	err := r.s.store.update(ctx, func(next *state.Tree) error {
 		for _, topic := range planned {
 			// forgetDeleted may just have removed the znode of an earlier topic of this name.

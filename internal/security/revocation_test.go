@@ -3,6 +3,7 @@ package security
 import (
 	"encoding/base64"
 	"testing"
+	"time"
 
 	"barnabas/internal/zk/znode"
 
@@ -89,6 +90,30 @@ func TestARevocationCoversTheDeletedTokensOfOwnerAndRequester(t *testing.T) {
 		m.Tokens.Set(token.ID, nil)
 		if s.Revoked() != want {
 			t.Errorf("%s: revoked is %t", user, !want)
+		}
+	}
+}
+
+func TestATokenExpiresByTheClustersTime(t *testing.T) {
+	for name, c := range map[string]struct {
+		own, cluster time.Time
+		accepted     bool
+	}{
+		"valid on a clock that is ahead": {at(9000), at(0), true},
+		"expired on a clock in 1970":     {time.Unix(0, 0), at(61), false},
+	} {
+		m := scramManager(t)
+		end := at(60).UnixMilli()
+		token := NewToken(znode.DelegationToken{ID: "id", Owner: "User:owner", ExpiryTimestamp: end, MaxTimestamp: end}, "secret")
+		m.Tokens.Set(token.ID, token)
+		s := m.Listener("S").Session()
+		if _, _, err := s.Handshake(1, "SCRAM-SHA-256", c.own); err != nil {
+			t.Fatal(err)
+		}
+
+		_, err := s.AuthenticateAt([]byte("n,,n=id,r=nonce,tokenauth=true"), c.own, c.cluster)
+		if got := err == nil && !s.Failed(); got != c.accepted {
+			t.Errorf("%s: accepted = %v (%v), want %v", name, got, err, c.accepted)
 		}
 	}
 }

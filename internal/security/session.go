@@ -192,6 +192,12 @@ func (s *Session) Handshake(version int16, name string, now time.Time) (wire.Cod
 // Authenticate takes the client's next token. With an error, the connection closes
 // without a response.
 func (s *Session) Authenticate(token []byte, now time.Time) (Response, error) {
+	return s.AuthenticateAt(token, now, now)
+}
+
+// AuthenticateAt is Authenticate on a broker whose clock may be wrong. Credentials expire by
+// clusterTime, and the session's lifetime counts from now.
+func (s *Session) AuthenticateAt(token []byte, now, clusterTime time.Time) (Response, error) {
 	switch s.state {
 	case tokens:
 	case wrongMechanism:
@@ -203,7 +209,7 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Response, error) {
 	if s.rejection != nil {
 		return s.reject(s.rejection), nil
 	}
-	response, id, err := s.exchange.next(token, now)
+	response, id, err := s.exchange.next(token, clusterTime)
 	if err != nil {
 		s.noteRejected(token)
 	}
@@ -222,7 +228,7 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Response, error) {
 			strings.Replace(old.principal, ":", ".", 1) + ": " + strings.Replace(id.principal, ":", ".", 1))), nil
 	}
 	lifetime := max(s.mechanism.lifetime, 0)
-	if left := id.expires.Sub(now); !id.expires.IsZero() && (lifetime == 0 || left < lifetime) {
+	if left := id.expires.Sub(clusterTime); !id.expires.IsZero() && (lifetime == 0 || left < lifetime) {
 		lifetime = min(max(left, time.Millisecond), maxLifetime)
 	}
 	outcomes := s.outcomes()

@@ -43,7 +43,7 @@ type conn struct {
 	out       sender
 	in        frameReader
 	clientID  string                   // of the last request; most clients never change it
-	active    atomic.Int64             // unix nanoseconds of the last request
+	active    atomic.Int64             // the time of the last request, as a duration since accepted
 	software  atomic.Pointer[Software] // nil until the client has named it
 	parkState parkState
 	attached  attachment
@@ -95,7 +95,6 @@ func newConn(s *Server, l *Listener, nc net.Conn, host string) *conn {
 	c.info.SASL = l.Security.Session()
 	c.accepted, c.interrupted = time.Now(), make(chan struct{})
 	c.interrupt = sync.OnceFunc(func() { close(c.interrupted) })
-	c.active.Store(c.accepted.UnixNano())
 	c.parkState.required, c.parkState.readable, c.parkState.write = minStreak, c.readRequest, c.writeResponses
 	c.in.c = c
 	bufferSizes(nc, s.o.SendBuffer, s.o.ReceiveBuffer)
@@ -330,7 +329,7 @@ func (c *conn) handle(f frame) error {
 	r := c.s.getRequest(c)
 	r.api, r.frame, r.reuse = f.api, f.buf, f.api.Reuse
 	r.Received = time.Now()
-	c.active.Store(r.Received.UnixNano())
+	c.active.Store(int64(r.Received.Sub(c.accepted)))
 	if err := c.header(r, f); err != nil {
 		f.claim.Release()
 		r.recycle()
@@ -432,3 +431,6 @@ func (c *conn) panicked(p any, what string, r *request) {
 }
 
 func isTimeout(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }
+
+// lastActive has a monotonic reading, so a step of the wall clock makes no connection seem idle.
+func (c *conn) lastActive() time.Time { return c.accepted.Add(time.Duration(c.active.Load())) }

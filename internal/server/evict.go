@@ -109,7 +109,7 @@ func (s *Server) idlest(now time.Time) *conn {
 	var idle [len(evictAfter)]time.Duration
 	conns, unknown := s.connections(), 0
 	for _, c := range conns {
-		rank, since := c.priority.Load(), time.Unix(0, c.active.Load())
+		rank, since := c.priority.Load(), c.lastActive()
 		if rank == anonymous {
 			unknown++
 			since = c.accepted // requests before authentication do not extend its time

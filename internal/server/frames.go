@@ -180,7 +180,7 @@ func (in *frameReader) classify(err error, begun bool) error {
 	in.c.mu.Lock()
 	waiting := in.c.mu.n > 0 || in.c.mu.turn != nobody
 	in.c.mu.Unlock()
-	if waiting || time.Since(time.Unix(0, in.c.active.Load())) < idle {
+	if waiting || time.Since(in.c.lastActive()) < idle {
 		in.armed = time.Time{} // not idle: renew the deadline
 		return nil
 	}

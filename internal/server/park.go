@@ -149,7 +149,7 @@ func (r *parking) closeIdle() {
 	}
 	next := idle
 	for c := range r.mu.conns {
-		if left := idle - time.Since(time.Unix(0, c.active.Load())); left > 0 {
+		if left := idle - time.Since(c.lastActive()); left > 0 {
 			next = min(next, left)
 		} else {
 			c.parkState.watcher.Post(c.idle)
@@ -349,7 +349,7 @@ func (c *conn) idle() {
 	c.mu.Lock()
 	parked, waiting := c.mu.parked, c.mu.n > 0
 	c.mu.Unlock()
-	if parked && !waiting && time.Since(time.Unix(0, c.active.Load())) >= time.Duration(c.s.maxIdle.Load()) {
+	if parked && !waiting && time.Since(c.lastActive()) >= time.Duration(c.s.maxIdle.Load()) {
 		c.unpark(nil, errIdle)
 	}
 }

@@ -99,7 +99,7 @@ func TestAConnectionThatIsBeingWrittenToIsNotIdle(t *testing.T) {
 	h := start(t)
 	h.dial()
 	c := h.only()
-	c.active.Store(0)
+	c.active.Store(int64(-24 * time.Hour))
 	judge := func(who turn) error {
 		in := frameReader{c: c}
 		c.mu.Lock()

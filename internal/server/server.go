@@ -186,7 +186,7 @@ func (s *Server) closeIdlest(not *Listener) {
 		c.mu.Lock()
 		leaving := c.mu.hungUp || c.mu.closing
 		c.mu.Unlock()
-		if !leaving && c.listener != not && (idlest == nil || c.active.Load() < idlest.active.Load()) {
+		if !leaving && c.listener != not && (idlest == nil || c.lastActive().Before(idlest.lastActive())) {
 			idlest = c
 		}
 	}

@@ -99,7 +99,7 @@ func (c *conn) waitUnmuted() error {
 			return errDone
 		}
 		if idle := time.Duration(c.s.maxIdle.Load()); idle > 0 {
-			if wait = min(wait, idle-time.Since(time.Unix(0, c.active.Load()))); wait <= 0 {
+			if wait = min(wait, idle-time.Since(c.lastActive())); wait <= 0 {
 				return errIdle
 			}
 		}

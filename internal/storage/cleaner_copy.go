@@ -95,7 +95,7 @@ func (r *cleanerRun) copySegment(c *copying, s *segment.Segment) error {
 	}
 	filter := compact.Filter{
 		Keys: r.keys, Transactions: r.txns, LastBatches: r.last, Now: r.now, DeleteRetentionMs: r.deleteMs,
-		MayExpire: r.mayExpire, Builder: &r.build,
+		MayExpire: r.mayExpire, Builder: &r.build, Stamp: r.now + r.clockError,
 	}
 	return r.each(s, func(b record.Batch) error {
 		kept, err := filter.Apply(b, legacy)

@@ -38,6 +38,8 @@ type cleanerRun struct {
 	deleteMs    int64
 	legacyMs    int64 // v0 and v1 tombstones are retained in segments modified after this
 
+	clockError int64 // what must be added to now for a time that is stored
+
 	tombstones    tombstoneVerdict
 	expiredBefore int64 // the log's Expired when the pass began
 	expired       int64 // the Expired that the removals from this group require
@@ -71,6 +73,7 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 	r.configure(r.k.m.config.Load())
 	defer r.keys.Clear()
 	*r = cleanerRun{k: r.k, cfg: r.cfg, keys: r.keys, chunk: r.chunk, batch: r.batch[:0], out: r.out[:0], build: r.build, job: job, now: now}
+	r.clockError = l.dir().stamp(began).UnixMilli() - began.UnixMilli()
 	r.deleteMs = l.config.Load().DeleteRetentionMs
 	r.expiredBefore = l.storedCompaction().Expired
 	aborted, err := l.allAborts()

@@ -39,6 +39,7 @@ type logDir struct {
 	events    *logburst.Logger         // for events that can affect many partitions at once
 	failures  logburst.Limiter[string] // by message
 	clock     func() time.Time
+	stamp     func(time.Time) time.Time
 	policy    RetentionPolicy
 	lock      io.Closer
 	cleanAt   time.Time // time of the last clean shutdown; zero if it was unclean
@@ -121,6 +122,7 @@ func (m *Manager) newLogDir(path string, volume segment.Volume, expectRepairs fu
 		log:               o.Logger,
 		events:            logburst.New(o.Logger, eventsPerSecond),
 		clock:             o.Now,
+		stamp:             o.Stamp,
 		policy:            o.Retention,
 		logs:              m.everyLog,
 		syncsTransactions: o.Config.Bool("log.flush.transactions"),

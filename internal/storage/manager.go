@@ -97,6 +97,9 @@ func (o *Options) fill() {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+	if o.Stamp == nil {
+		o.Stamp = func(now time.Time) time.Time { return now }
+	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}

@@ -50,7 +50,7 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64, cause 
 		return plan, nil
 	}
 	d := l.dir()
-	now := d.now()
+	now := d.stamp(d.now())
 	tp := wire.TopicPartition{Topic: layout.ShortenTopic(l.tp.Topic, setaside.MaxTopic), Partition: l.tp.Partition}
 	held := d.holdsSetAside != nil && d.holdsSetAside(l, max(offset, l.segments.Start()))
 	var toCopy int64

@@ -164,3 +164,26 @@ func TestAWholeLogCopyThatRemovesAMarkerIsReported(t *testing.T) {
 		t.Errorf("the log still reports %+v, although the peer may have removed other markers below that", before)
 	}
 }
+
+func TestADeleteHorizonCountsFromTheClustersTime(t *testing.T) {
+	const behind = 30 * 24 * time.Hour
+	r := newTestReplica(t, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0", "delete.retention.ms", "3600000")
+	write := func(kv ...string) string {
+		keyed(t, r.l, record.BatchOptions{}, 1, kv...)
+		roll(t, r.l)
+		cleanAll(t, r.m)
+		return contents(t, r.l)
+	}
+	r.l.dir().stamp = func(now time.Time) time.Time { return now.Add(behind) }
+	write("deleted", "1", "deleted", "-")
+
+	r.l.dir().stamp = func(now time.Time) time.Time { return now }
+	r.c.advance(behind) // the clock is corrected
+	if got := write("kept", "1"); !strings.Contains(got, "deleted=-") {
+		t.Errorf("records = %s, want the tombstone", got)
+	}
+	r.c.advance(2 * time.Hour)
+	if got := write("kept", "2"); strings.Contains(got, "deleted=-") {
+		t.Errorf("records after delete.retention.ms = %s, want no tombstone", got)
+	}
+}

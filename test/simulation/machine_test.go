@@ -127,7 +127,7 @@ func (m *machine) launchLocked() {
 		Config: m.config, Logger: slog.New(logHandler{history: m.w.history, source: m.name, net: p.net}),
 		FS: processFS{vfs.NewFaulty(m.disk, p.beforeIO), m, m.disk}, Listen: p.net.Listen, Dial: p.net.Dial,
 		BootID: fmt.Sprintf("boot-%d-%d", m.host, m.boots), Now: m.now, TierStore: m.w.remote.store(),
-		Backup: m.w.backups.settings(),
+		Backup: m.w.backups.settings(), ClockValidFrom: time.Unix(0, 0), // synctest's clock begins in 2000
 	}
 	m.w.running.Go(func() { p.run(o) })
 }

@@ -28,11 +28,13 @@ type Tokens struct {
 	log    *slog.Logger
 	config *config.Broker // the token properties need a restart
 	cache  *security.Tokens
+	now    func() time.Time // the cluster's clock
 }
 
 // OpenTokens loads all tokens into cache. The caller then runs Run and Purge.
-func OpenTokens(ctx context.Context, zk *zookeeper.Client, c *config.Broker, cache *security.Tokens, log *slog.Logger) (*Tokens, error) {
-	t := &Tokens{zk: zk, log: log, config: c, cache: cache}
+func OpenTokens(ctx context.Context, zk *zookeeper.Client, c *config.Broker, cache *security.Tokens, now func() time.Time,
+	log *slog.Logger) (*Tokens, error) {
+	t := &Tokens{zk: zk, log: log, config: c, cache: cache, now: now}
 	t.Follower = NewFollower(FollowerOptions{
 		ZooKeeper: zk, Logger: log, Path: znode.DelegationTokenChanges, Prefix: znode.DelegationTokenChangePrefix,
 		Reload: t.reload, Changed: t.changed,
@@ -128,7 +130,7 @@ func (t *Tokens) Create(ctx context.Context, owner, requester string, renewers [
 	var id [16]byte
 	rand.Read(id[:])
 	id[0] &= 0x7f // so that it does not start with a dash, like a flag
-	now := time.Now()
+	now := t.now()
 	info := znode.DelegationToken{
 		Version: 3, ID: base64.RawURLEncoding.EncodeToString(id[:]), Owner: owner, Requester: requester, Renewers: renewers,
 		IssueTimestamp: now.UnixMilli(), MaxTimestamp: millisAfter(now, lifetimeMs),
@@ -179,7 +181,7 @@ func (t *Tokens) Expire(ctx context.Context, principal string, hmac []byte, peri
 		return 0, wire.DelegationTokenOwnerMismatch
 	}
 	err = t.update(ctx, cached.ID, func(token *security.Token) ([]byte, error) {
-		now, info := time.Now(), token.DelegationToken
+		now, info := t.now(), token.DelegationToken
 		if expiry = now.UnixMilli(); periodMs < 0 {
 			return nil, nil
 		}
@@ -264,17 +266,23 @@ func (t *Tokens) DeleteOlder(ctx context.Context, principal string, zxid int64) 
 var errRenewed = errors.New("the token has been renewed")
 
 // Purge deletes expired tokens while this broker is the controller, until ctx ends.
-func (t *Tokens) Purge(ctx context.Context, isController func() bool) {
+// trustsClock reports whether anything may be deleted by a time.
+func (t *Tokens) Purge(ctx context.Context, isController func() bool, trustsClock func(time.Time) bool) {
 	for {
 		if !pacing.Sleep(ctx, t.config.Duration("delegation.token.expiry.check.interval.ms")) {
 			return
 		}
+
+		now := t.now()
+		if !trustsClock(now) {
+			continue
+		}
 		for _, cached := range t.cache.All() {
-			if cached.Expiry().After(time.Now()) || !isController() {
+			if cached.Expiry().After(now) || !isController() {
 				continue
 			}
 			err := t.update(ctx, cached.ID, func(token *security.Token) ([]byte, error) {
-				if token.Expiry().After(time.Now()) {
+				if token.Expiry().After(now) {
 					return nil, errRenewed
 				}
 				return nil, nil

@@ -8,7 +8,8 @@
 // that is elected although it was not complete.
 //
 // A [Ledger] owns this broker's copy of the list, and the entries that it has yet to save. One
-// goroutine, [Ledger.Run], saves and watches them. Ledger.syncing is held over ZooKeeper calls.
+// goroutine, [Ledger.Run], saves and watches them, and owns another that corrects the times of new
+// entries. Ledger.syncing is held over ZooKeeper calls.
 // Ledger.mu is taken after it, and is a leaf.
 //
 // Invariants:

@@ -34,11 +34,13 @@ var parents = []string{znode.Losses, znode.PlainLosses}
 type Ledger struct {
 	zk     *zookeeper.Client
 	broker int32
+	stamp  func(time.Time) time.Time
 	log    *slog.Logger
 
 	affectsTransactions atomic.Bool // lets the transaction path skip the lock
 
 	noted   wakeup.Signal // wakes Run
+	stamped wakeup.Signal // wakes checkTimes
 	changed wakeup.Signal // see Transactions.Changed
 
 	syncing struct {
@@ -49,14 +51,18 @@ type Ledger struct {
 		sync.RWMutex
 		unsaved map[string][]znode.Loss // by parent
 		index   index
+		recent  map[int64]time.Time // by timestamp, when an entry was noted; see restamp
 	}
 }
 
-// New returns an empty Ledger. Sync fills it.
-func New(zk *zookeeper.Client, broker int32, log *slog.Logger) *Ledger {
-	l := &Ledger{zk: zk, broker: broker, log: log, noted: wakeup.NewSignal(), changed: wakeup.NewSignal()}
+// New returns an empty Ledger. Sync fills it. stamp turns a reading of time.Now into the
+// cluster's time, and must not block.
+func New(zk *zookeeper.Client, broker int32, stamp func(time.Time) time.Time, log *slog.Logger) *Ledger {
+	l := &Ledger{zk: zk, broker: broker, stamp: stamp, log: log,
+		noted: wakeup.NewSignal(), stamped: wakeup.NewSignal(), changed: wakeup.NewSignal()}
 	l.mu.unsaved = map[string][]znode.Loss{}
 	l.mu.index = newIndex()
+	l.mu.recent = map[int64]time.Time{}
 	return l
 }
 
@@ -86,17 +92,20 @@ type Cause struct {
 
 // Note adds a loss that this broker has found. It does not block: Sync or Run saves it.
 func (l *Ledger) Note(tp wire.TopicPartition, id wire.UUID, leaderEpoch int32, cause Cause) {
+	now := time.Now()
 	entry := znode.Loss{
 		Topic: tp.Topic, TopicID: id.String(), Partition: tp.Partition, LeaderEpoch: leaderEpoch,
-		Broker: l.broker, Timestamp: time.Now().UnixMilli(), Reason: cause.Reason, Unclean: cause.Unclean,
+		Broker: l.broker, Timestamp: l.stamp(now).UnixMilli(), Reason: cause.Reason, Unclean: cause.Unclean,
 		NewMount: cause.NewMount, Acknowledged: cause.NewMount, SparesTransactions: cause.SparesTransactions,
 	}
 	l.mu.Lock()
 	l.mu.unsaved[entry.Parent()] = append(l.mu.unsaved[entry.Parent()], entry)
 	l.mu.index.add(entry)
+	l.mu.recent[entry.Timestamp] = now
 	l.affectsTransactions.Store(len(l.mu.index.transactions) > 0)
 	l.mu.Unlock()
 	l.noted.Wake()
+	l.stamped.Wake()
 	l.changed.Wake()
 }
 
@@ -208,8 +217,13 @@ func (l *Ledger) publish(next index) {
 }
 
 // Run keeps the ledger current until ctx ends. settled reports whether the partition of an
-// entry is deleted, or has all of its replicas in sync.
-func (l *Ledger) Run(ctx context.Context, settled func(znode.Loss) bool) {
+// entry is deleted, or has all of its replicas in sync. trustsClock reports whether anything may
+// be deleted by a time.
+func (l *Ledger) Run(ctx context.Context, settled func(znode.Loss) bool, trustsClock func(time.Time) bool) {
+	var checking sync.WaitGroup
+	defer checking.Wait()
+	checking.Go(func() { l.checkTimes(ctx) })
+
 	wake, cancel := l.zk.Subscribe(znode.Losses)
 	defer cancel()
 	wakePlain, cancelPlain := l.zk.Subscribe(znode.PlainLosses)
@@ -231,8 +245,10 @@ func (l *Ledger) Run(ctx context.Context, settled func(znode.Loss) bool) {
 		case <-wakePlain:
 		case <-l.noted:
 		case <-retry:
-		case now := <-prune.C:
-			l.prune(ctx, now, settled)
+		case <-prune.C:
+			if now := l.stamp(time.Now()); trustsClock(now) {
+				l.prune(ctx, now, settled)
+			}
 		case <-ctx.Done():
 			return
 		}
@@ -263,13 +279,7 @@ func (l *Ledger) Acknowledge(ctx context.Context, topic string) (int, error) {
 				partitions[wire.TopicPartition{Topic: entry.Topic, Partition: entry.Partition}] = true
 			}
 		}
-		if slices.Equal(entries, l.syncing.nodes[path]) {
-			continue
-		}
-		_, err := l.zk.Multi(ctx,
-			zookeeper.DeleteOp(path, zookeeper.AnyVersion),
-			zookeeper.CreateOp(znode.LossPrefix(entries[0].Parent()), znode.EncodeLosses(entries), zookeeper.PersistentSequential))
-		if err != nil {
+		if err := l.replaceLocked(ctx, path, entries); err != nil {
 			return 0, err
 		}
 	}

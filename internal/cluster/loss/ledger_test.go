@@ -14,6 +14,8 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
+func rightClock(at time.Time) time.Time { return at }
+
 func TestALossIsSharedAcknowledgedAndPruned(t *testing.T) {
 	must := func(err error) {
 		t.Helper()
@@ -31,8 +33,8 @@ func TestALossIsSharedAcknowledgedAndPruned(t *testing.T) {
 	must(zk.Start(t.Context()))
 	defer zk.Close()
 	always := func(znode.Loss) bool { return true }
-	finder := New(zk, 1, log)
-	other := New(zk, 2, log)
+	finder := New(zk, 1, rightClock, log)
+	other := New(zk, 2, rightClock, log)
 	id := wire.NewUUID()
 	small := wire.TopicPartition{Topic: "small"}
 
@@ -101,7 +103,7 @@ func TestAReportSaysWhetherTransactionsSurvived(t *testing.T) {
 		{Topic: "orders", Partition: 1}: false,
 		{Topic: "__transaction_state"}:  false,
 	} {
-		l := New(nil, 1, slog.New(slog.DiscardHandler))
+		l := New(nil, 1, rightClock, slog.New(slog.DiscardHandler))
 		l.Note(worse, wire.UUID{}, 1, Cause{Reason: "corruption"})
 		l.Note(orders, wire.UUID{}, 2, Cause{Reason: "a reboot", SparesTransactions: true})
 		cause := l.Problems(time.Now(), func(entry znode.Loss) bool { return entry.Topic == "orders" })[0].Cause

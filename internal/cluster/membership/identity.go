@@ -44,7 +44,7 @@ func (m *Member) Identify(ctx context.Context) (id storage.Identity, err error) 
 		m.log.Info("generated a broker.id", "broker_id", id.BrokerID)
 	}
 	m.id, m.cluster = id.BrokerID, id.ClusterID
-	m.losses = loss.New(m.zk, m.id, m.log)
+	m.losses = loss.New(m.zk, m.id, m.o.Stamp, m.log)
 	return id, nil
 }
 

@@ -49,6 +49,10 @@ type Options struct {
 	UsesMinISR func() bool
 	// Metadata returns the broker's cache. It is called only after Join.
 	Metadata func() *metadata.Cache
+	// Stamp turns a reading of time.Now into the cluster's time, and Expired reports whether what is
+	// kept for a period from a stored time may be deleted. Neither is called before Join.
+	Stamp   func(time.Time) time.Time
+	Expired func(stored time.Time, period time.Duration) bool
 	// NewClusterID, optional, is the id of a cluster that has none yet.
 	NewClusterID string
 	Logger       *slog.Logger

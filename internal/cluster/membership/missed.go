@@ -116,7 +116,7 @@ func (m *Member) expireMissedDeletions(ctx context.Context) {
 		dir := znode.DeletedReplicas + "/" + broker
 		names, _ := m.children(ctx, dir)
 		for _, name := range names {
-			if stat, ok, _ := m.zk.Exists(ctx, dir+"/"+name); ok && time.Since(time.UnixMilli(stat.Ctime)) > missedDeletionRetention {
+			if stat, ok, _ := m.zk.Exists(ctx, dir+"/"+name); ok && m.o.Expired(time.UnixMilli(stat.Ctime), missedDeletionRetention) {
 				_ = m.zk.Delete(ctx, dir+"/"+name, stat.Version)
 			}
 		}

@@ -86,6 +86,7 @@ func (b *loneBroker) openLogs() {
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { return b.keeper.Dial(ctx) }
 	var err error
 	b.member, err = Connect(ctx, Options{
+		Stamp: func(at time.Time) time.Time { return at }, Expired: func(time.Time, time.Duration) bool { return false },
 		Config: b.config, FS: b.disk, BootID: b.bootID, Logger: log,
 		ZooKeeper:  zookeeper.Options{Connect: "embedded", Dial: dial, Logger: log},
 		Advertised: func() []config.Listener { return nil },

@@ -1,6 +1,6 @@
 // Package retention keeps one broker's mistake about what has expired from deleting
 // records on the others. [Policy] implements storage.RetentionPolicy, and [Clock]
-// compares this broker's clock with its peers'.
+// compares this broker's clock with its peers', and gives the time to store.
 //
 // Each has one goroutine, its Run method. Clock.mu and Policy.mu are leaves and are never
 // held over I/O. Policy.saving is held while <first log dir>/.barnabas_shared_starts is
@@ -14,6 +14,9 @@
 //     Peers that are down count for the first hour, if it shares a partition with one.
 //  3. Invariants 1 and 2 yield in a log directory that is low on space. What expires then
 //     stays above the shared start offset until a leader has expired it too.
+//  4. A broker whose clock is an hour from a majority of the valid clocks stamps with their time.
+//     A clock before 2020 is invalid: it never counts, and its broker takes any valid peer's time.
+//     Peers report their own clocks, never a corrected time, so no error is passed on.
 //
 // # Expiry for lack of space
 //

@@ -106,18 +106,16 @@ func (m *Machine) write(t *transaction, s stored, out *coordinator.Effects) {
 	if t.producer != s.producer && t.producer >= 0 {
 		out.Perform(Forgotten{t.producer})
 	}
-	m.announce(t.id, s, out)
+	m.announce(s, out)
 	if s.state != Ongoing {
 		out.Stop(abortOf(t.id))
 	}
 }
 
-// announce publishes the state against which leaders verify writes, and sets the
-// transaction's timer.
-func (m *Machine) announce(id string, s stored, out *coordinator.Effects) {
+// announce publishes the state against which leaders verify writes.
+func (m *Machine) announce(s stored, out *coordinator.Effects) {
 	p := coordinator.Producer{ID: s.producer, Epoch: s.epoch}
 	if s.state == Ongoing {
-		out.Set(abortOf(id), time.UnixMilli(s.start+int64(s.timeout)))
 		out.Perform(Opened{p, s.partitions})
 	} else {
 		out.Perform(Closed{p})
@@ -166,7 +164,12 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
 		if m.applyLoss(t, lostBelow, now, out) {
 			continue
 		}
-		m.announce(id, t.stored, out)
+		m.announce(t.stored, out)
+		if t.state == Ongoing {
+			// A start in the future comes from a wrong clock, and must not prolong the transaction.
+			left := min(t.start-now.UnixMilli(), 0) + int64(t.timeout)
+			out.Set(abortOf(id), now.Add(time.Duration(left)*time.Millisecond))
+		}
 		if t.decided() {
 			m.send(t, out)
 		}

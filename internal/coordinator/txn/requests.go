@@ -139,6 +139,7 @@ func (m *Machine) add(t *transaction, s stored, partitions []wire.TopicPartition
 	} else {
 		s.start, s.partitions = now.UnixMilli(), merged(nil, partitions)
 		s.bumped, s.rotated, s.other = false, false, 0
+		out.Set(abortOf(t.id), now.Add(time.Duration(s.timeout)*time.Millisecond))
 	}
 	s.state, s.update = Ongoing, now.UnixMilli()
 	m.write(t, s, out)

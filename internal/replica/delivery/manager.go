@@ -34,6 +34,7 @@ type Options struct {
 	DeadLetters func(ctx context.Context, p *Partition, c *config.Group, letters []Letter) ([]Range, error)
 	Memory      *admission.Memory
 	MaxSessions int
+	Stamp       func(time.Time) time.Time // optional: turns a reading of time.Now into the cluster's time
 	Logger      *slog.Logger
 }
 

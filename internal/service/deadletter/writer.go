@@ -40,6 +40,7 @@ type Options struct {
 	Creator    *creation.Creator
 	Configs    *configstore.Store
 	Limits     limits.Limits
+	Now        func() time.Time // the cluster's clock
 	// Send reaches another broker. It needs connections of its own, so that a slow dead-letter
 	// topic does not delay acknowledgements.
 	Send func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error)
@@ -226,7 +227,7 @@ func (d *attempt) add(r *record.Record, omitted string) error {
 	case d.batch.Count() > 0 && d.batch.Size()+size > d.maxBatch:
 		return errBatchFull
 	default:
-		d.batch.Append(time.Now().UnixMilli(), l.key, l.value, l.headers...)
+		d.batch.Append(d.o.Now().UnixMilli(), l.key, l.value, l.headers...)
 		d.advance(offset, true)
 		if d.copies && r == nil {
 			d.bare++
@@ -253,7 +254,7 @@ func (d *attempt) addLarge(l letter) error {
 		options.Codec = record.Gzip
 	}
 	alone := record.NewBuilder(options)
-	alone.Append(time.Now().UnixMilli(), l.key, l.value, l.headers...)
+	alone.Append(d.o.Now().UnixMilli(), l.key, l.value, l.headers...)
 	packed, err := alone.Build()
 	if err != nil || len(packed) > int(min(d.config.MaxMessageBytes, d.config.SegmentBytes)) {
 		return d.add(nil, copyTooLarge)
@@ -401,7 +402,7 @@ func (d *attempt) appendHere(ctx context.Context, set []byte) error {
 	if p == nil {
 		return wire.NotLeaderOrFollower
 	}
-	checked, err := d.o.Limits.Validate(set, d.config, produceVersion, time.Now().UnixMilli())
+	checked, err := d.o.Limits.Validate(set, d.config, produceVersion, d.o.Now().UnixMilli())
 	if err != nil {
 		return err
 	}

@@ -53,12 +53,22 @@ type Session struct {
 
 // Activity is when a follower last used its session (replica.FollowerSession). It is allocated
 // separately, because partitions keep it after the session has ended.
-type Activity struct{ nano atomic.Int64 }
+type Activity struct{ sinceOrigin atomic.Int64 }
+
+// origin keeps an Activity on the monotonic clock. A step of the wall clock must neither remove
+// a follower from the ISR nor keep it there.
+var origin = time.Now()
 
 // LastFetch returns the time of the session's last request.
-func (a *Activity) LastFetch() time.Time { return time.Unix(0, a.nano.Load()) }
+func (a *Activity) LastFetch() time.Time {
+	sinceOrigin := a.sinceOrigin.Load()
+	if sinceOrigin == 0 {
+		return time.Time{} // there was none
+	}
+	return origin.Add(time.Duration(sinceOrigin))
+}
 
-func (a *Activity) record(now time.Time) { a.nano.Store(now.UnixNano()) }
+func (a *Activity) record(now time.Time) { a.sinceOrigin.Store(int64(now.Sub(origin))) }
 
 // ID returns the id by which the client names the session.
 func (s *Session) ID() int32 { return s.id }

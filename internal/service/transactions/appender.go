@@ -20,6 +20,8 @@ type AppenderOptions struct {
 	Groups     *coordinator.Runtime[*group.Machine]
 	Reconciler *reconcile.Reconciler // optional
 	Partitions *routing.Partitions
+	// Now, optional, gives the timestamps of markers. It must not block.
+	Now func() time.Time
 }
 
 // Appender appends markers. It is safe for concurrent use.
@@ -28,7 +30,12 @@ type Appender struct {
 }
 
 // NewAppender returns an Appender.
-func NewAppender(o AppenderOptions) *Appender { return &Appender{o: o} }
+func NewAppender(o AppenderOptions) *Appender {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	return &Appender{o: o}
+}
 
 // WriteMarkers appends transaction markers to partitions that this broker leads. done
 // receives a code for each partition of each marker. It is called once, from any
@@ -84,7 +91,7 @@ func (a *Appender) WriteMarker(m coordinator.Marker, p wire.TopicPartition, done
 		done(a.o.Partitions.Missing([]byte(p.Topic), p.Partition))
 		return
 	}
-	end, err := coordinator.AppendMarker(part, m, time.Now())
+	end, err := coordinator.AppendMarker(part, m, a.o.Now())
 	if err != wire.None {
 		done(err)
 		return

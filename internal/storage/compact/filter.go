@@ -13,6 +13,9 @@ type Filter struct {
 	Transactions           *Transactions
 	LastBatches            map[int64]producerstate.LastBatch // by producer id
 	Now, DeleteRetentionMs int64
+	// Stamp is the time from which new delete horizons count. It differs from Now on a broker
+	// whose clock is wrong.
+	Stamp int64
 	// MayExpire is asked before an expired tombstone or transaction marker is removed.
 	MayExpire func(offset int64, marker bool) bool
 	Builder   *record.Builder
@@ -46,7 +49,7 @@ func (f *Filter) Apply(b record.Batch, legacyTombstones bool) (record.Batch, err
 		return b, nil
 	}
 	if setHorizon {
-		horizon = f.Now + min(f.DeleteRetentionMs, math.MaxInt64-f.Now)
+		horizon = f.Stamp + min(f.DeleteRetentionMs, math.MaxInt64-f.Stamp)
 	}
 	return f.rebuild(b, horizon, legacyTombstones)
 }
