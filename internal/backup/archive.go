@@ -177,8 +177,11 @@ func (a *archive) search(ctx context.Context, all []listed, limit time.Time,
 		return nil, errNoSnapshot
 	}
 	if found == nil {
-		return nil, fmt.Errorf("%w from %s or earlier; the oldest is from %s",
-			errNoSnapshot, formatTime(limit), oldest.UTC().Format(TimeFormat))
+		return nil, noSnapshotBy(limit, oldest)
 	}
 	return found, nil
+}
+
+func noSnapshotBy(limit, oldest time.Time) error {
+	return fmt.Errorf("%w from %s or earlier; the oldest is from %s", errNoSnapshot, formatTime(limit), oldest.UTC().Format(TimeFormat))
 }

@@ -68,7 +68,7 @@ func (s *Settings) find(ctx context.Context, selection Selection) (found []candi
 			return nil, err
 		}
 		if c.all, c.err = c.list(ctx); c.err == nil {
-			c.snapshot, c.err = c.at(ctx, c.all, selection.Time)
+			c.snapshot, c.err = c.takenBy(ctx, c.all, selection.Time)
 		}
 		found = append(found, c)
 	}

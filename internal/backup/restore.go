@@ -279,7 +279,7 @@ func (r *restorer) start(ctx context.Context, q *RestoreRequest, replace bool) (
 	}
 
 	plan.StartedBy = q.Run
-	plan.StartedMs = time.Now().UnixMilli()
+	plan.StartedMs = r.o.now().UnixMilli()
 	r.planTiering(ctx, &plan, s)
 	here, err := r.collectDefaults(ctx, plan, s)
 	if err != nil {

@@ -14,9 +14,23 @@ import (
 )
 
 // pointAt returns the snapshot of the newest point up to a time, or of all if that is zero. It
-// returns nil if there is none.
-func (a *archive) pointAt(ctx context.Context, all []listed, limit time.Time) (*snapshot, error) {
-	s, err := a.search(ctx, all, limit, func(s *snapshot) time.Time { return s.point().Time })
+// returns nil if there is none. selected, optional, is the result of takenBy for that time.
+func (a *archive) pointAt(ctx context.Context, all []listed, limit time.Time, selected *snapshot) (*snapshot, error) {
+	// The numbers decide where they can, since other snapshots may be misdated.
+	timeOf := func(s *snapshot) time.Time {
+		p := s.point()
+		switch {
+		case selected == nil:
+			return p.Time
+		case p.Seq <= selected.Seq:
+			return limit
+		case selected.Time.Sub(s.Time) >= clockStep, selected.point().Time.Sub(p.Time) >= clockStep:
+			return limit.Add(clockStep)
+		}
+		return p.Time
+	}
+
+	s, err := a.search(ctx, all, limit, timeOf)
 	for err == nil && s.point().Seq != s.Seq { // more than once only if a snapshot is corrupt
 		upTo := min(s.point().Seq, s.Seq-1)
 		all = slices.DeleteFunc(slices.Clone(all), func(l listed) bool { return l.seq > upTo })
@@ -34,7 +48,7 @@ func (c *candidate) findPoint(ctx context.Context, limit time.Time) {
 	if c.err != nil && !errors.Is(c.err, errNoSnapshot) {
 		return
 	}
-	point, err := c.pointAt(ctx, c.all, limit)
+	point, err := c.pointAt(ctx, c.all, limit, c.snapshot)
 	if err != nil || point != nil {
 		c.point = point
 		c.snapshot = cmp.Or(c.snapshot, point)

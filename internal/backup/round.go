@@ -38,7 +38,7 @@ func (r *round) problemf(format string, args ...any) {
 
 func (r *round) run(ctx context.Context) (err error) {
 	r.next = &snapshot{
-		Seq: r.nextSeq, ClusterID: r.o.ClusterID, Time: r.began.UTC(), MaxLagMs: r.maxLag.Milliseconds(),
+		Seq: r.nextSeq, ClusterID: r.o.ClusterID, Time: r.o.now().UTC(), MaxLagMs: r.maxLag.Milliseconds(),
 		Topics: map[string]*topic{}, Reread: r.last.Reread,
 	}
 	if r.next.Restoring, err = r.o.unfinishedRestores(ctx); err != nil {

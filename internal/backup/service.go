@@ -57,7 +57,7 @@ const (
 var ErrDisabled = errors.New("no backup is configured: set backup.storage.root, " +
 	"backup.storage.s3.bucket.name or backup.storage.azure.container.name")
 
-// Options are the arguments of [New]. All but Settings are required.
+// Options are the arguments of [New]. All but Settings and Now are required.
 type Options struct {
 	Destination
 	ClusterID string
@@ -67,8 +67,10 @@ type Options struct {
 	Mirrors        *mirror.Service
 	Cuts           *cut.Service
 	IsController   func() bool
-	TrustsClock    func(now time.Time) bool
-	BadTopicName   func(name string) (reason string)
+	// Now is the cluster's clock, for the times that are stored.
+	Now          func() time.Time
+	TrustsClock  func(now time.Time) bool
+	BadTopicName func(name string) (reason string)
 	// CheckTiering returns why restored topics cannot be tiered while they are filled, or nil.
 	CheckTiering func(context.Context) error
 	// CountBrokers includes those that are down but take new replicas, and those that new topics wait for.
@@ -81,6 +83,13 @@ type Options struct {
 	Send     func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error)
 	BrokerID int32
 	Logger   *slog.Logger
+}
+
+func (o *Options) now() time.Time {
+	if o.Now == nil {
+		return time.Now()
+	}
+	return o.Now()
 }
 
 func (o *Options) call(ctx context.Context, broker int32, name string, in, out any) error {
@@ -329,7 +338,7 @@ func (s *Service) verify(ctx context.Context, store bucket.Store) error {
 // would take all of that one's topics for deleted.
 func (s *Service) claim(ctx context.Context) (name string, err error) {
 	zk := s.o.ZooKeeper
-	own := znode.Backup{Name: znode.EncodeName(s.o.ClusterID) + time.Now().UTC().Format(nameSuffix)}
+	own := znode.Backup{Name: znode.EncodeName(s.o.ClusterID) + s.o.now().UTC().Format(nameSuffix)}
 	_, _, err = zk.Create(ctx, znode.BackupPath, own.Encode(), zookeeper.Persistent)
 	if err != nil && !errors.Is(err, jute.ErrNodeExists) {
 		return "", err

@@ -131,15 +131,16 @@ func (s *Service) Status() (status Status, known bool) {
 	if s.o.Settings == nil {
 		return Status{}, false
 	}
+	now := s.o.now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status = s.mu.status
 	status.Enabled, status.Location = true, s.o.Settings.Location
 	status.MaxLagMs, status.RetentionMs = s.maxLag.Milliseconds(), s.retention.Milliseconds()
 	if !status.CompleteAt.IsZero() {
-		status.AgeMs = max(time.Since(status.CompleteAt).Milliseconds(), 0)
+		status.AgeMs = max(now.Sub(status.CompleteAt).Milliseconds(), 0)
 	} else if !status.since.IsZero() {
-		status.AgeMs = max(time.Since(status.since).Milliseconds(), 0)
+		status.AgeMs = max(now.Sub(status.since).Milliseconds(), 0)
 	}
 	return status, s.mu.loaded
 }
@@ -268,13 +269,20 @@ func (s *Service) serveNow(ctx context.Context, since time.Time) (NowResponse, e
 	}
 	asked := time.Now()
 	if since.IsZero() {
-		since = asked
+		since = s.o.now()
 	}
 	s.wake.Wake()
-	return NowResponse{since, s.await(ctx, func(status Status) bool {
+
+	// A time in the future is from an earlier controller's wrong clock, and proves nothing.
+	misdated := func(status Status) bool { return status.CompleteAt.After(s.o.now()) }
+	status := s.await(ctx, func(status Status) bool {
 		failedAgain := !status.attempted.Before(asked) && len(status.Problems) > 0
-		return failedAgain || !status.CompleteAt.Before(since)
-	})}, nil
+		return failedAgain || !status.CompleteAt.Before(since) && !misdated(status)
+	})
+	if misdated(status) {
+		status.CompleteAt = time.Time{}
+	}
+	return NowResponse{since, status}, nil
 }
 
 // BeforeDeletion gives the backup a moment to copy the newest records of topics that are about

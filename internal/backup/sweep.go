@@ -123,7 +123,7 @@ func (a *archive) expireSnapshots(ctx context.Context, last *snapshot,
 	expired := slices.DeleteFunc(all, func(l listed) bool { return l.seq >= oldest.Seq })
 	if seq := oldest.point().Seq; seq < oldest.Seq {
 		upToPoint := slices.DeleteFunc(slices.Clone(expired), func(l listed) bool { return l.seq > seq })
-		if point, err = a.pointAt(ctx, upToPoint, time.Time{}); err != nil {
+		if point, err = a.pointAt(ctx, upToPoint, time.Time{}, nil); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -108,7 +108,7 @@ func (v *verifier) run(ctx context.Context, c *candidate, limit time.Time) error
 	if err := bucket.Verify(ctx, v.store, c.snapshot.ClusterID); err != nil { // as a restore does
 		return err
 	}
-	point, err := v.pointAt(ctx, c.all, limit)
+	point, err := v.pointAt(ctx, c.all, limit, c.snapshot)
 	if err != nil {
 		return err
 	}

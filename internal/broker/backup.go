@@ -39,7 +39,7 @@ func (b *Broker) newBackup(services api.Services, schemas *registry.Topic) (*bac
 	s := backup.New(backup.Options{
 		Destination: b.restoreDestination(), BrokerID: b.info.ID, ClusterID: b.info.ClusterID,
 		Mirrors: b.mirrors, Logger: b.log.With("part", "backup"),
-		IsController: b.controller.IsActive, TrustsClock: b.clock.Trusted, Origin: b.origin,
+		IsController: b.controller.IsActive, Now: b.clock.Now, TrustsClock: b.clock.Trusted, Origin: b.origin,
 		BadTopicName: topicname.WhyInvalid, CatchUp: b.configs.CatchUp, RestoreSchemas: schemas.Restore,
 		Cuts: cuts, Send: send, CheckTiering: services.Tiering.CheckCopies, CountBrokers: services.Creator.MostReplicas,
 		CountMembers: services.Placer.CountBrokers,

@@ -1,0 +1,211 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"barnabas/internal/bucket"
+)
+
+// A snapshot is misdated if a controller with a wrong clock took it. The evidence is the order of
+// the snapshots' numbers, and the store's own times, which a copy of the backup may have lost.
+const (
+	// clockStep is the least difference between two times that suggests a wrong clock.
+	clockStep = time.Hour
+	// datingReads is how many snapshots are read at once to learn their times.
+	datingReads = 8
+)
+
+// dated is an intact snapshot with the time that its controller gave it.
+type dated struct {
+	listed
+	time     time.Time
+	misdated bool
+}
+
+// delay returns how much later the store's time is.
+func (d dated) delay() time.Duration { return d.modified.Sub(d.time) }
+
+func (d dated) agreesWithStore() bool { return d.delay().Abs() < clockStep }
+
+func (d dated) isAfter(limit time.Time) bool { return d.time.Truncate(time.Millisecond).After(limit) }
+
+// takenBy is at for an operator's time. It fails if the result may be a misdated snapshot.
+func (a *archive) takenBy(ctx context.Context, all []listed, limit time.Time) (*snapshot, error) {
+	found, err := a.at(ctx, all, limit)
+	if limit.IsZero() || err != nil && !errors.Is(err, errNoSnapshot) {
+		return found, err
+	}
+
+	// Only a scan finds all misdated snapshots, but it reads the whole history.
+	doubtful, readErr := a.isDoubtful(ctx, all, found)
+	if readErr != nil {
+		return nil, readErr
+	}
+	if !doubtful {
+		return found, err
+	}
+	history, readErr := a.readTimes(ctx, all)
+	if readErr != nil {
+		return nil, readErr
+	}
+	if !markMisdated(history) {
+		return found, err
+	}
+
+	chosen, err := chooseDated(history, limit)
+	if err != nil {
+		return nil, err
+	}
+	return a.read(ctx, chosen.seq)
+}
+
+// isDoubtful reports whether a wrong clock may have misled the search that found a snapshot, or
+// nil. A search that ends between two snapshots with right times has the right result.
+func (a *archive) isDoubtful(ctx context.Context, all []listed, found *snapshot) (bool, error) {
+	if len(all) == 0 {
+		return false, nil
+	}
+	next := 0
+	if found != nil {
+		next = 1 + slices.IndexFunc(all, func(l listed) bool { return l.seq == found.Seq })
+	}
+	sample := slices.Concat(all[:1], all[max(next-1, 0):min(next+1, len(all))], all[len(all)-1:])
+	times, err := a.readTimes(ctx, slices.CompactFunc(sample, func(a, b listed) bool { return a.seq == b.seq }))
+	if err != nil {
+		return false, err
+	}
+
+	for i := 1; i < len(times); i++ {
+		gap := times[i].time.Sub(times[i-1].time)
+		endsSearch := found != nil && times[i-1].seq == found.Seq
+		if gap <= -clockStep || endsSearch && gap >= clockStep || times[i].agreesWithStore() != times[i-1].agreesWithStore() {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// readTimes leaves out the snapshots that are corrupt or have expired.
+func (a *archive) readTimes(ctx context.Context, all []listed) ([]dated, error) {
+	times := make([]dated, len(all))
+	errs := make([]error, datingReads)
+	var readers sync.WaitGroup
+	for reader := range datingReads {
+		readers.Go(func() {
+			for i := reader; i < len(all) && errs[reader] == nil; i += datingReads {
+				s, err := a.read(ctx, all[i].seq)
+				if err == nil {
+					times[i] = dated{listed: all[i], time: s.Time}
+				} else if !errors.Is(err, errCorrupt) && !errors.Is(err, bucket.ErrNotFound) {
+					errs[reader] = err
+				}
+			}
+		})
+	}
+	readers.Wait()
+
+	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
+		return nil, errs[i]
+	}
+	return slices.DeleteFunc(times, func(d dated) bool { return d.time.IsZero() }), nil
+}
+
+// period is consecutive snapshots without a step in their times. They are right or wrong together.
+type period []dated
+
+func (p period) first() dated { return p[0] }
+func (p period) last() dated  { return p[len(p)-1] }
+
+func (p period) precedes(later period) bool { return p.last().time.Sub(later.first().time) < clockStep }
+
+func (p period) mark() {
+	for i := range p {
+		p[i].misdated = true
+	}
+}
+
+func splitAtSteps(history []dated) (periods []period) {
+	start := 0
+	for i := 1; i <= len(history); i++ {
+		if i == len(history) || history[i].time.Sub(history[i-1].time).Abs() >= clockStep {
+			periods = append(periods, history[start:i])
+			start = i
+		}
+	}
+	return periods
+}
+
+// markMisdated marks the snapshots whose time cannot be relied on, and reports whether there are any.
+func markMisdated(history []dated) bool {
+	periods := splitAtSteps(history)
+	isMarked := func(p period) bool { return p.first().misdated }
+
+	// A wrong clock keeps its distance from the store's, whereas a copy writes everything at once.
+	if slices.ContainsFunc(history, dated.agreesWithStore) {
+		for _, p := range periods {
+			steady := (p.first().delay() - p.last().delay()).Abs() < clockStep
+			if steady && !slices.ContainsFunc(p, dated.agreesWithStore) {
+				p.mark()
+			}
+		}
+	}
+
+	// A period is wrong if it does not fit between two that are in order.
+	periods = slices.DeleteFunc(periods, isMarked)
+	for i := 1; i < len(periods)-1; i++ {
+		before, p, after := periods[i-1], periods[i], periods[i+1]
+		if !isMarked(before) && before.precedes(after) && (!before.precedes(p) || !p.precedes(after)) {
+			p.mark()
+		}
+	}
+
+	// Nothing tells which of two others that are out of order is wrong.
+	periods = slices.DeleteFunc(periods, isMarked)
+	for i, p := range periods {
+		for _, later := range periods[i+1:] {
+			if !p.precedes(later) {
+				p.mark()
+				later.mark()
+			}
+		}
+	}
+	return slices.ContainsFunc(history, func(d dated) bool { return d.misdated })
+}
+
+// chooseDated returns the last snapshot up to a time, unless a misdated one may be nearer to it.
+func chooseDated(history []dated, limit time.Time) (dated, error) {
+	next := 0 // the one after the chosen one
+	for i, d := range history {
+		if !d.misdated && !d.isAfter(limit) {
+			next = i + 1
+		}
+	}
+	if next == 0 && !history[0].misdated {
+		return dated{}, noSnapshotBy(limit, history[0].time)
+	}
+
+	var choices string
+	if next > 0 {
+		chosen := history[next-1]
+		if next == len(history) || !history[next].misdated {
+			return chosen, nil
+		}
+		isNamed := !limit.After(chosen.time)
+		wasNewest := chosen.agreesWithStore() && limit.Before(history[next].modified) &&
+			history[next].modified.Sub(chosen.modified) < clockStep
+		if isNamed || wasNewest {
+			return chosen, nil
+		}
+		choices = fmt.Sprintf("\n  --time=%s  (the last snapshot before them)", chosen.time.UTC().Format(TimeFormat))
+	}
+	if i := slices.IndexFunc(history[next:], func(d dated) bool { return !d.misdated }); i >= 0 {
+		choices += fmt.Sprintf("\n  --time=%s  (the first snapshot after them)", history[next+i].time.UTC().Format(TimeFormat))
+	}
+	return dated{}, fmt.Errorf("cannot tell which snapshot is from %s, because a controller with a wrong clock took some "+
+		"around that time. Choose one:%s\n  no --time  (the newest snapshot)", formatTime(limit), choices)
+}

@@ -1,0 +1,112 @@
+package backup
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// misdatedBackup has a cut for each of the minutes 1 to count. Those from first to last are off.
+func misdatedBackup(t *testing.T, count, first, last int64, off time.Duration) (testStore, *archive) {
+	var snapshots []*snapshot
+	for seq := int64(1); seq <= count; seq++ {
+		s := cutSnapshot(seq)
+		if seq >= first && seq <= last {
+			s.Time = s.Time.Add(off)
+			s.Point.Time = s.Time
+		}
+		snapshots = append(snapshots, s)
+	}
+	store := newStore(t)
+	return store, store.add("b", snapshots...)
+}
+
+// Every position and length of a wrong period, and every moment, with and without the store's times.
+func TestTimeSelectsThatMomentOrFails(t *testing.T) {
+	const count = 7
+	for _, off := range []time.Duration{8 * 24 * time.Hour, -30 * 24 * time.Hour} {
+		for first := int64(1); first <= count; first++ {
+			for last := first; last <= count && last-first+1 < count; last++ {
+				_, a := misdatedBackup(t, count, first, last, off)
+				copied, err := a.list(t.Context())
+				must(t, err)
+				var original []listed
+				for _, l := range copied {
+					original = append(original, listed{l.seq, minute(l.seq).Add(time.Second)})
+				}
+
+				for moment := int64(1); moment <= count; moment++ {
+					name := fmt.Sprintf("snapshots %d to %d are off by %v, minute %d", first, last, off, moment)
+					limit := minute(moment).Add(30 * time.Second)
+					isRight := moment < first || moment > last
+					checkMoment(t, name, a, original, limit, moment, isRight)
+
+					// A copy has only the order, which shows nothing if the wrong times keep it.
+					if inOrder := off > 0 && last == count || off < 0 && first == 1; !inOrder {
+						checkMoment(t, name+" of a copy", a, copied, limit, moment, isRight && first > 1 && last < count && moment != first-1)
+					}
+				}
+			}
+		}
+	}
+}
+
+func checkMoment(t *testing.T, name string, a *archive, all []listed, limit time.Time, want int64, mustSucceed bool) {
+	t.Helper()
+	selected, err := a.takenBy(t.Context(), all, limit)
+	if err != nil {
+		if mustSucceed || !strings.Contains(err.Error(), "wrong clock") {
+			t.Errorf("%s: %v, want snapshot %d", name, err, want)
+		}
+		return
+	}
+	point, err := a.pointAt(t.Context(), all, limit, selected)
+	must(t, err)
+	if selected.Seq != want || point.Seq != want {
+		t.Errorf("%s: snapshot %d with cut %d, want %d", name, selected.Seq, point.Seq, want)
+	}
+}
+
+//race:off spends its time deriving keys
+func TestRestoreNamesTheChoicesAroundMisdatedSnapshots(t *testing.T) {
+	s, _ := misdatedBackup(t, 13, 3, 8, 8*24*time.Hour)
+	expectText(t, s.outcome(RestoreRequest{Selection: atMinute(13)}), "snapshot 13 up to 130 []")
+	expectText(t, s.outcome(RestoreRequest{Selection: atMinute(5)}),
+		"wrong clock", "--time=2026-01-01T00:02:00.000Z", "--time=2026-01-01T00:09:00.000Z")
+	expectText(t, s.outcome(RestoreRequest{Selection: atMinute(2)}), "snapshot 2 up to 20 []")
+	expectText(t, s.outcome(RestoreRequest{Selection: atMinute(9)}), "snapshot 9 up to 90 []")
+}
+
+func TestAnOutageMisdatesNothing(t *testing.T) {
+	minutes := []int64{1, 50, 100, 600, 601}
+	for name, written := range map[string]func(int64) time.Time{
+		"the original":     minute,
+		"a copy":           func(int64) time.Time { return minute(9000) },
+		"a continued copy": func(n int64) time.Time { return minute(max(n, 500)) },
+	} {
+		var history []dated
+		for _, n := range minutes {
+			history = append(history, dated{listed: listed{n, written(n)}, time: minute(n)})
+		}
+		if markMisdated(history) {
+			t.Errorf("%s: got %v, want none misdated", name, history)
+		}
+	}
+}
+
+func TestBackupNowDoesNotAcceptASnapshotFromTheFuture(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTerm().Service
+		s.o.Settings = &Settings{}
+		s.o.IsController = func() bool { return true }
+		s.mu.loaded = true
+		s.mu.status.CompleteAt = time.Now().Add(8 * 24 * time.Hour)
+
+		response, err := s.serveNow(t.Context(), time.Time{})
+		if err != nil || response.Done() {
+			t.Errorf("done = %v (%v), want false until the next snapshot", response.Done(), err)
+		}
+	})
+}
