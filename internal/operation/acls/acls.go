@@ -73,6 +73,9 @@ func CreateEach(ctx context.Context, client kmsg.Requestor, bindings []acl.Bindi
 	if err != nil {
 		return nil, err
 	}
+	if len(response.Results) < len(bindings) {
+		return nil, operation.ErrNoResult
+	}
 
 	for _, r := range response.Results {
 		errs = append(errs, operation.ResponseError(r.ErrorCode, r.ErrorMessage))
@@ -120,6 +123,11 @@ func DeleteEach(ctx context.Context, client kmsg.Requestor, filters []acl.Filter
 			})
 		}
 		results = append(results, d)
+	}
+
+	// A filter without a result must not pass for one that matched nothing.
+	if len(results) < len(filters) {
+		return results, operation.ErrNoResult
 	}
 	return results, nil
 }
