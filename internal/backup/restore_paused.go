@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"barnabas/internal/cluster/dynconfig"
-	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -214,5 +213,5 @@ func (r *restorer) alter(ctx context.Context, name string, configs map[string]st
 		return err
 	}
 	result := response.(*kmsg.IncrementalAlterConfigsResponse).Resources[0]
-	return mirror.ResponseError(result.ErrorCode, result.ErrorMessage)
+	return wire.ResponseError(result.ErrorCode, result.ErrorMessage)
 }

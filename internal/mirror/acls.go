@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -37,7 +38,7 @@ func listACLs(ctx context.Context, send command.Sender) (plan.ACLs, error) {
 				Operation: a.Operation, PermissionType: a.PermissionType}
 		}
 	}
-	return all, ResponseError(described.ErrorCode, described.ErrorMessage)
+	return all, wire.ResponseError(described.ErrorCode, described.ErrorMessage)
 }
 
 // protect copies the ACLs of topics that are about to be created, and returns the topics that
@@ -134,7 +135,7 @@ func (s *Service) changeACLs(ctx context.Context, added, removed []plan.ACL) (fa
 			return err
 		}
 		for _, r := range created.Results {
-			failure = cmp.Or(failure, ResponseError(r.ErrorCode, r.ErrorMessage))
+			failure = cmp.Or(failure, wire.ResponseError(r.ErrorCode, r.ErrorMessage))
 		}
 	}
 	if len(removed) == 0 {
@@ -151,7 +152,7 @@ func (s *Service) changeACLs(ctx context.Context, added, removed []plan.ACL) (fa
 		return err
 	}
 	for _, r := range deleted.Results {
-		failure = cmp.Or(failure, ResponseError(r.ErrorCode, r.ErrorMessage))
+		failure = cmp.Or(failure, wire.ResponseError(r.ErrorCode, r.ErrorMessage))
 	}
 	return failure
 }

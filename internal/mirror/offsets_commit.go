@@ -170,7 +170,7 @@ func (s *Service) commitShare(ctx context.Context, name string, changes []group.
 	if err != nil {
 		return err
 	}
-	err = ResponseError(response.ErrorCode, response.ErrorMessage)
+	err = wire.ResponseError(response.ErrorCode, response.ErrorMessage)
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
 			err = cmp.Or(err, wire.Code(p.ErrorCode).Err())

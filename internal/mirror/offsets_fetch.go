@@ -41,7 +41,7 @@ func FetchOffsets(ctx context.Context, send command.Sender, group string,
 		}
 	case *kmsg.DescribeShareGroupOffsetsResponse:
 		for _, g := range r.Groups {
-			err = ResponseError(g.ErrorCode, g.ErrorMessage)
+			err = wire.ResponseError(g.ErrorCode, g.ErrorMessage)
 			for _, t := range g.Topics {
 				for _, p := range t.Partitions {
 					add(t.Topic, p.Partition, p.StartOffset, nil, -1, p.ErrorCode)

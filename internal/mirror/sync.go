@@ -322,7 +322,7 @@ func (r *runner) addPartitions(ctx context.Context, name string, t state.TopicNo
 	if err != nil {
 		return err
 	}
-	return ResponseError(response.Topics[0].ErrorCode, response.Topics[0].ErrorMessage)
+	return wire.ResponseError(response.Topics[0].ErrorCode, response.Topics[0].ErrorMessage)
 }
 
 // local sends a request to this broker.
@@ -330,15 +330,4 @@ func local[R kmsg.Response](ctx context.Context, s *Service, request kmsg.Reques
 	response, err := s.o.Broker.Local(ctx, request)
 	typed, _ := response.(R)
 	return typed, err
-}
-
-// ResponseError returns the error of a Kafka response, or nil.
-func ResponseError(code int16, message *string) error {
-	switch {
-	case code == 0:
-		return nil
-	case message == nil || *message == "":
-		return wire.Code(code)
-	}
-	return fmt.Errorf("%w: %s", wire.Code(code), *message)
 }

@@ -45,7 +45,7 @@ func (m *mirrorCall) printCarryOver(l mirror.LinkStatus, action string) {
 	// printNotes lists the local ACLs.
 	omissions := slices.DeleteFunc(slices.Clone(l.Omissions), func(o state.Omission) bool { return o.Effect == state.LocalACL && o.Name != "" })
 	if len(omissions) == 0 && l.Comparison == "" {
-		omissions = omissionsOfFourthRelease(l)
+		omissions = omissionsInOldFields(l)
 	}
 	if len(omissions) > 0 {
 		m.Printf("What will not carry over (%d):\n", len(omissions))
@@ -73,8 +73,8 @@ func withDifferencesOf(l mirror.LinkStatus, topics []string) mirror.LinkStatus {
 	return l
 }
 
-// omissionsOfFourthRelease returns what a controller of 0.4.0 reports in other fields.
-func omissionsOfFourthRelease(l mirror.LinkStatus) (list []state.Omission) {
+// omissionsInOldFields returns what a controller of 0.4.0 reports in other fields.
+func omissionsInOldFields(l mirror.LinkStatus) (list []state.Omission) {
 	for _, name := range slices.Sorted(maps.Keys(l.Skipped)) {
 		list = append(list, state.Omission{Kind: state.OmittedTopic, Name: name, Reason: l.Skipped[name]})
 	}
