@@ -120,8 +120,6 @@ func dumped(t *testing.T, dir string, kinds ...string) {
 
 // TestConsumerProtocolWaitsForEveryBrokerToBeBarnabas: its records would harm
 // Apache Kafka's coordinators.
-//
-//tier:release starts a Kafka broker
 func TestConsumerProtocolWaitsForEveryBrokerToBeBarnabas(t *testing.T) {
 	t.Parallel()
 	join := func(addr string) int16 {

@@ -81,7 +81,6 @@ func TestKerberosAndCertificateIdentities(t *testing.T) {
 	wantOwner(t, anonymous, "/krb/brokers/topics/t", "sasl:kafka")
 }
 
-//tier:release starts ZooKeeper 3.4
 func TestClusterOnZooKeeper34(t *testing.T) {
 	t.Setenv("JAVA_TOOL_OPTIONS", jaas(t, serverSection, clientSection)+" -Djute.maxbuffer=0x800000")
 	server := real.StartZooKeeper34(t, saslProvider)

@@ -105,7 +105,6 @@ func exercise(t *testing.T, u fixture.User) (transcript []string) {
 	return transcript
 }
 
-//tier:release starts a Kafka broker
 func TestBarnabasAndKafkaEndAlike(t *testing.T) {
 	t.Parallel()
 	kafka := real.Recorded(t, "alike", []string{everything, changed}, func() []string {

@@ -15,7 +15,6 @@ import (
 	"barnabas/test/support/real"
 )
 
-//tier:release starts Kafka Connect for an example of the manual
 func TestConnectDeliversWithTheFilesOfUsersCreate(t *testing.T) {
 	const page = "docs/develop/clients.md"
 	r := newReader(t, 1)
