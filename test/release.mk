@@ -18,7 +18,11 @@ RELEASE_PARTS := $(addprefix test-release-,access applications brokers coordinat
 
 # The parts run in turn even with -j, and a failed part does not hide the results of the others.
 test-release: setup-release
-	@$(if $(PKG)$(value RUN),$(RUN_TIER) $@ $(PKG),$(MAKE) -j1 --keep-going --assume-old=setup-release $(RELEASE_PARTS))
+ifeq ($(PKG)$(value RUN),)
+	@$(MAKE) -j1 --keep-going --assume-old=setup-release $(RELEASE_PARTS)
+else
+	@$(RUN_TIER) $@ $(PKG)
+endif
 
 $(RELEASE_PARTS): test-release-%: setup-release
 	@$(RUN_TIER) test-release $(RELEASE_$*)

@@ -35,7 +35,7 @@ func commandsOf(page string) []string {
 // names and that do not exist. It relies on the command reference, which other tests compare with the program.
 func unknownNames(top string, files map[string]string, page string) []string {
 	var unknown []string
-	makefiles := files["Makefile"] + files["bench/bench.mk"] + files["test/soak.mk"]
+	makefiles := files["Makefile"] + files["bench/bench.mk"] + files["test/release.mk"] + files["test/soak.mk"]
 	need := func(text, before, name, after string) {
 		if !regexp.MustCompile("(?m)" + before + regexp.QuoteMeta(name) + after).MatchString(text) {
 			unknown = append(unknown, name)

@@ -46,7 +46,7 @@ func awaitMode(n *node, mode string) {
 	})
 }
 
-// Without the soak tag only kazoo runs, since the others need a JVM each.
+// In CI only kazoo runs, since the others need a JVM each.
 func TestZooKeeperClientsWorkThroughAFollowerWhileLeadersAreKilled(t *testing.T) {
 	t.Parallel()
 	pem := real.PEM(t)
@@ -65,7 +65,7 @@ func TestZooKeeperClientsWorkThroughAFollowerWhileLeadersAreKilled(t *testing.T)
 	commands := []*exec.Cmd{real.Python(t, "testdata/kazoo_writer.py", follower.Keeper), real.Python(t, "testdata/kazoo_writer.py", servers[3].Keeper+"/observed")}
 	run(t, "zookeeper-shell "+follower.Keeper+" create /observed")
 	var kafka []*node
-	if soak {
+	if everyVariant {
 		commands = append(commands, real.QuickJava("128m", "-cp", real.Curator(t), "testdata/Writer.java", follower.Keeper))
 		k := real.Kafka(t, "3.9.1", 1, follower.Keeper+"/kafka")
 		kafka = []*node{{Addr: k.Addr, Process: k.Process}}

@@ -39,7 +39,7 @@ func concatenate(t *testing.T, paths ...string) string {
 }
 
 // Nodes 2 and 3 restart, and then reject the certificate of node 1, which has led everything meanwhile.
-// In the soak it has expired. Otherwise its authority is no longer trusted, which needs no wait.
+// In make test-release it has expired. Otherwise its authority is no longer trusted, which needs no wait.
 // Without client authentication node 1 would still reach the quorum, and be an ordinary suspect.
 func TestClientsLeaveANodeWhoseCertificateTheOthersReject(t *testing.T) {
 	t.Parallel()
@@ -48,14 +48,14 @@ func TestClientsLeaveANodeWhoseCertificateTheOthersReject(t *testing.T) {
 	expiry := time.Now().Add(30 * time.Second)
 	pem, retired := real.PEMExpiring(t, expiry), real.PEM(t)
 	both := concatenate(t, pem.Authority, retired.Authority)
-	useTLS(t, victim, map[bool]string{false: retired.Server, true: pem.Expired}[soak], both)
+	useTLS(t, victim, map[bool]string{false: retired.Server, true: pem.Expired}[everyVariant], both)
 	for _, n := range others {
 		useTLS(t, n, pem.Server, both)
 	}
 	real.StartNodes(t, nodes...)
 	createTopic(t, nodes, "late", 1, 3)
 	l := startLoad(t, nodes, 3)
-	real.Until(t, timeout, "the expiry", func() bool { return !soak || time.Now().After(expiry) })
+	real.Until(t, timeout, "the expiry", func() bool { return !everyVariant || time.Now().After(expiry) })
 	for _, n := range others {
 		n.Stop()
 	}
@@ -71,7 +71,7 @@ func TestClientsLeaveANodeWhoseCertificateTheOthersReject(t *testing.T) {
 	late.Stdin = strings.NewReader("record\n")
 	real.Run(t, timeout, late)
 	l.verify()
-	if soak {
+	if everyVariant {
 		return
 	}
 	for _, n := range others {

@@ -10,12 +10,12 @@ import (
 	"barnabas/test/support/real"
 )
 
-// underLoad applies a fault to the quorum's leader, or with the soak tag to each node in
+// underLoad applies a fault to the quorum's leader, or in make test-release to each node in
 // turn. The other two must accept records and create a topic, and nothing may be lost.
 func underLoad(t *testing.T, nodes []*node, fault func(*node) (heal func())) {
 	real.StartNodes(t, nodes...)
 	l, victims := startLoad(t, nodes, 3), []*node{real.QuorumLeader(t, nodes...)}
-	if soak {
+	if everyVariant {
 		victims = append(victims, without(nodes, victims[0])...)
 	}
 	var topics []string

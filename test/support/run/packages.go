@@ -27,6 +27,8 @@ type testPackage struct {
 	long []string
 	// forRelease are the tests that are marked "//tier:release".
 	forRelease []string
+	// hasVariants is true if its tests do more in "make test-release" than in CI.
+	hasVariants bool
 	// concurrent is true if the package or its tests start a goroutine.
 	concurrent bool
 	// importsConcurrent is true if something that they import can start one. The state of such
@@ -92,6 +94,9 @@ var goroutineStarts = []string{
 
 // concurrentLibraries are found in source that uses a library whose goroutines can call our code.
 var concurrentLibraries = []string{"Parallel(", `"net/http`, `/kgo"`, `"go.etcd.io/`}
+
+// variantUses are found in a test file that does more in "make test-release" than in CI.
+var variantUses = []string{"//go:build interop && release", "EveryVariant(", "real.Recorded("}
 
 func containsAny(source string, texts []string) bool {
 	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(source, text) })
@@ -165,6 +170,7 @@ func (s *sources) inspect(path string, l listed) testPackage {
 		text := s.read(l.Dir, []string{file})
 		tagged := strings.HasPrefix(text, "//go:build interop")
 		p.tagged = p.tagged || tagged
+		p.hasVariants = p.hasVariants || containsAny(text, variantUses)
 		p.concurrent = p.concurrent || containsAny(text, goroutineStarts)
 		p.importsConcurrent = p.importsConcurrent || containsAny(text, concurrentLibraries)
 		if err := p.readDirectives(text); err != nil {

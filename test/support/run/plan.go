@@ -155,8 +155,8 @@ func (b builder) interopLanes(packages, simulation []testPackage) []lane {
 }
 
 // releaseLane runs all tests with real programs, because only a test knows whether it has further
-// variants. Of the other packages it runs what CI does not: the marked tests, and the race detector
-// where only imported code starts goroutines.
+// variants. Of the other packages it runs what CI does not: the marked tests, all tests of a package
+// with variants or recordings, and the race detector where only imported code starts goroutines.
 func (b builder) releaseLane(packages []testPackage) lane {
 	var real, others, raced []testPackage
 	for _, p := range packages {
@@ -165,7 +165,11 @@ func (b builder) releaseLane(packages []testPackage) lane {
 			continue
 		}
 
-		others = append(others, p)
+		if p.hasVariants {
+			real = append(real, p)
+		} else {
+			others = append(others, p)
+		}
 		if p.importsConcurrent && !p.concurrent {
 			raced = append(raced, p)
 		}

@@ -134,6 +134,7 @@ func TestWhatLeavesCIRunsBeforeARelease(t *testing.T) {
 		{"one that is also raced", testPackage{path: "test/new", tagged: true}, "//tier:release slow\n//race:both counts\n", 0, 0, 0, 1},
 		{"a marked unit test", testPackage{path: "internal/new", concurrent: true}, "//tier:release slow\n", 0, 0, 0, 1},
 		{"a marked scenario", testPackage{path: "test/simulation", concurrent: true}, "//tier:release slow\n", 0, 0, 0, 1},
+		{"unit tests with a recording", testPackage{path: "internal/new", concurrent: true, hasVariants: true}, "", 1, 1, 0, 1},
 		{"a package that only imports goroutines", testPackage{path: "internal/new", importsConcurrent: true}, "", 0, 1, 1, 0},
 		{"a package that starts them", testPackage{path: "internal/new", concurrent: true, importsConcurrent: true}, "", 1, 1, 0, 0},
 	} {

@@ -1,5 +1,0 @@
-//go:build interop && soak
-
-package quorum
-
-const soak = true
