@@ -62,6 +62,9 @@ func dumpTree(t *testing.T, zk *zookeeper.Client, path string) []string {
 		if path == "/" && (c == "zookeeper" || c == "barnabas_health") { // the server's own, and our documented addition
 			continue
 		}
+		if path == "/brokers" && c == "barnabas_kafka_brokers" { // our addition to a mixed cluster
+			continue
+		}
 		out = append(out, dumpTree(t, zk, strings.TrimRight(path, "/")+"/"+c)...)
 	}
 	return out
