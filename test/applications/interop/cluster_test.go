@@ -22,7 +22,7 @@ func TestScenarioOfTwoBrokers(t *testing.T) {
 	}
 	apache := func(version string) func(t *testing.T, zk string, id int) string {
 		return func(t *testing.T, zk string, id int) string {
-			return real.Kafka(t, version, id, zk, manualElections).Addr
+			return real.Kafka(t, version, id, zk, "inter.broker.protocol.version=2.8", manualElections).Addr
 		}
 	}
 	for _, c := range []struct {

@@ -130,8 +130,8 @@ func TestApacheKafkaRunsOnTheEmbeddedZooKeeper(t *testing.T) {
 	for _, version := range []string{"2.8.2", "3.9.1"} {
 		t.Run(version, func(t *testing.T) {
 			addr := startKeeper(t)
-			first := real.Kafka(t, version, 1, addr, manualElections)
-			real.Kafka(t, version, 2, addr, manualElections)
+			first := real.Kafka(t, version, 1, addr, "inter.broker.protocol.version=2.8", manualElections)
+			real.Kafka(t, version, 2, addr, "inter.broker.protocol.version=2.8", manualElections)
 			runScenario(t, connect(t, addr), first.Addr, "znodes-"+version, wholeScenario(t))
 		})
 	}

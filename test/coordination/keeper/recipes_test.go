@@ -46,7 +46,7 @@ func TestCMAKsWaysWork(t *testing.T) {
 	}
 	var want string
 	equalOutput(t, func(t *testing.T, addr string) string {
-		real.Kafka(t, "3.9.1", 1, addr)
+		real.Kafka(t, "3.9.1", 1, addr, "inter.broker.protocol.version=2.8")
 		want = cmak(t, addr)
 		return want
 	})

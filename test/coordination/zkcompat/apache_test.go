@@ -24,7 +24,7 @@ func TestSecureACLsEqualKafkas(t *testing.T) {
 
 	t.Setenv("JAVA_TOOL_OPTIONS", login) // for both kinds of broker
 	properties := []string{"zookeeper.set.acl=true", authorizer, "super.users=User:ANONYMOUS", "delegation.token.secret.key=k", "zookeeper.session.timeout.ms=40000"}
-	kafka := real.Kafka(t, "3.9.1", 1, zk.Addr+"/kafka", properties...)
+	kafka := real.Kafka(t, "3.9.1", 1, zk.Addr+"/kafka", append([]string{"inter.broker.protocol.version=2.8"}, properties...)...)
 	ours := real.Barnabas(t, 1, append(properties, "zookeeper.connect="+zk.Addr+"/ours")...)
 	for _, addr := range []string{kafka.Addr, ours.Addr} {
 		administer(t, addr)

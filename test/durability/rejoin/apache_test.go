@@ -50,7 +50,7 @@ func TestKafkaAsTheNextController(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, fixture.Standalone)
 	c.Add(1)
-	c.AddKafka(2, "3.9.1", fixture.With("auto.leader.rebalance.enable=false", "zookeeper.session.timeout.ms=30000"))
+	c.AddKafka(2, "3.9.1", fixture.With("inter.broker.protocol.version=2.8", "auto.leader.rebalance.enable=false", "zookeeper.session.timeout.ms=30000"))
 	createTopic(c, 1, 2)
 	l := startLoad(c)
 

@@ -110,7 +110,7 @@ func TestFullLeaderHandsOverUnderAKafkaController(t *testing.T) {
 	t.Parallel()
 	disk := smallDisk(t)
 	c := newCluster(t, fixture.Standalone)
-	c.AddKafka(2, "3.9.1", fixture.With("auto.leader.rebalance.enable=false", "zookeeper.session.timeout.ms=30000"))
+	c.AddKafka(2, "3.9.1", fixture.With("inter.broker.protocol.version=2.8", "auto.leader.rebalance.enable=false", "zookeeper.session.timeout.ms=30000"))
 	controllerOf(c)
 	c.Add(1, fixture.InDir(disk), fixture.With("zookeeper.session.timeout.ms=30000"))
 	c.Add(3, fixture.With("zookeeper.session.timeout.ms=30000"))

@@ -14,7 +14,7 @@ func TestTheOnlyCompleteLogSurvivesItsRemovalUnderAKafkaLeader(t *testing.T) {
 	controller := c.Add(3, fixture.With("zookeeper.session.timeout.ms=30000"))
 	controllerOf(c)
 	complete := c.Add(1)
-	behind := c.AddKafka(2, "3.9.1", fixture.With("zookeeper.session.timeout.ms=30000"))
+	behind := c.AddKafka(2, "3.9.1", fixture.With("inter.broker.protocol.version=2.8", "zookeeper.session.timeout.ms=30000"))
 	operator := c.Via(controller)
 	operator.Run("topics create --topic t --replica-assignment 1:2 --config min.insync.replicas=1")
 	behind.Stop()

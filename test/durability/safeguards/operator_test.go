@@ -131,7 +131,7 @@ func TestALogIsServedWithoutTheSegmentsThatWereRemovedOnEveryReplica(t *testing.
 func TestOffsetsAreServedFromALogWhoseOldSegmentsWereRemovedUnderKafka(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, "inter.broker.protocol.version=3.9")
-	kafka := c.AddKafka(2, "3.9.1", fixture.With("log.cleaner.backoff.ms=100", "offsets.topic.num.partitions=1"))
+	kafka := c.AddKafka(2, "3.9.1", fixture.With("inter.broker.protocol.version=2.8", "log.cleaner.backoff.ms=100", "offsets.topic.num.partitions=1"))
 	c.CreateTopicOn("orders", []int32{1})
 	c.CreateTopicOn("__consumer_offsets", []int32{2}, "cleanup.policy=compact", "segment.bytes=1024", "min.cleanable.dirty.ratio=0", "min.compaction.lag.ms=3600000")
 	admin, dir := c.Admin(), filepath.Join(kafka.Dir, "__consumer_offsets-0")

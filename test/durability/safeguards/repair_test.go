@@ -274,7 +274,7 @@ func TestRemovingAReplicaDoesNotDeleteTheLastIntactCopy(t *testing.T) {
 func TestKafkaSuppliesARepairAndOpensTheRepairedDirectory(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, "log.scrub.interval.ms=100", "inter.broker.protocol.version=3.9")
-	kafka := c.AddKafka(3, "3.9.1")
+	kafka := c.AddKafka(3, "3.9.1", fixture.With("inter.broker.protocol.version=2.8"))
 	topics, want := []string{"delete", "compact"}, map[string][]byte{}
 	for _, policy := range topics {
 		fill(c, policy, []int32{2, 3}, "cleanup.policy="+policy, "min.cleanable.dirty.ratio=0")
@@ -297,7 +297,7 @@ func TestKafkaSuppliesARepairAndOpensTheRepairedDirectory(t *testing.T) {
 	kafka.Stop()
 	c.AwaitISR("delete", 2, 1)
 	c.Node(2).Stop()
-	c.AddKafka(2, "3.9.1", fixture.InDir(c.Node(2).Dir))
+	c.AddKafka(2, "3.9.1", fixture.InDir(c.Node(2).Dir), fixture.With("inter.broker.protocol.version=2.8"))
 	for topic, n := range map[string]int{"delete": filled - 3, "compact": filled} {
 		if got := len(readCommitted(c, topic)); got != n {
 			t.Errorf("Kafka serves %d records of %s, want %d", got, topic, n)

@@ -109,7 +109,7 @@ func TestOtherBrokersStartBesideSetAsideFiles(t *testing.T) {
 			b.RestartAs(t, release)
 			running = b.Process
 		} else {
-			running = c.AddKafka(2, version, fixture.InDir(b.Dir)).Process
+			running = c.AddKafka(2, version, fixture.InDir(b.Dir), fixture.With("inter.broker.protocol.version=2.8")).Process
 		}
 		c.AwaitISR("orders", 3, 2)
 		for _, file := range files {

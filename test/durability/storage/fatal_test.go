@@ -69,7 +69,8 @@ func TestDamagesThatEndKafkaAreRepairedOrNamed(t *testing.T) {
 		{name: "another cluster.id", kafkaDies: true, wedie: true, do: edit("meta.properties", line("cluster.id", "AAAAAAAAAAAAAAAAAAAAAA"))},
 	}
 	w := newWorld(t)
-	k := real.Kafka(t, "3.9.1", 1, w.zk, "log.dirs="+w.dir, "zookeeper.session.timeout.ms=10000") // it exits if its session expires during startup
+	k := real.Kafka(t, "3.9.1", 1, w.zk, "log.dirs="+w.dir, "inter.broker.protocol.version=2.8",
+		"zookeeper.session.timeout.ms=10000") // it exits if its session expires during startup
 	w.process, w.addr = k.Process, k.Addr
 	w.create(topic, "segment.bytes", "1500", "index.interval.bytes", "100")
 	c := w.client(kgo.DefaultProduceTopic(topic))

@@ -42,9 +42,9 @@ func (w *world) start(kind string, properties ...string) {
 	// A log.segment.delete.delay.ms of 0 hangs the stop of Kafka 2.8 (LogManager.deleteLogs).
 	properties = append([]string{"log.dirs=" + w.dir, "zookeeper.session.timeout.ms=6000", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
 		"log.cleaner.backoff.ms=300", "log.cleaner.dedupe.buffer.size=2097152", "log.flush.offset.checkpoint.interval.ms=500", "log.segment.delete.delay.ms=100",
-		"log.retention.check.interval.ms=500"}, properties...)
+		"log.retention.check.interval.ms=500", "inter.broker.protocol.version=2.8"}, properties...)
 	if kind == "barnabas" {
-		b := real.Barnabas(w.t, 1, append([]string{"zookeeper.connect=" + w.zk, "inter.broker.protocol.version=2.8",
+		b := real.Barnabas(w.t, 1, append([]string{"zookeeper.connect=" + w.zk,
 			"offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"}, properties...)...)
 		w.process, w.addr = b.Process, b.Addr
 		return

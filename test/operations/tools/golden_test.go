@@ -248,16 +248,17 @@ func sessions(t *testing.T) []string {
 }
 
 func kafkaPlace(t *testing.T, file string) place {
+	const protocol = "inter.broker.protocol.version=2.8" // that of the recordings
 	brokers := brokersOf(file)
 	if brokers == 1 {
-		broker, zk := real.SharedKafka(t, releaseOf(file))
+		broker, zk := real.SharedKafka(t, releaseOf(file), protocol)
 		return place{broker: broker, zookeeper: zk}
 	}
 	zk := real.ZooKeeper(t)
 	p := place{zookeeper: zk}
 	var addrs []string
 	for id := 1; id <= brokers; id++ {
-		k := real.Kafka(t, "3.9.1", id, zk, clusterProperties...)
+		k := real.Kafka(t, "3.9.1", id, zk, append([]string{protocol}, clusterProperties...)...)
 		p.brokers, addrs = append(p.brokers, k), append(addrs, k.Addr)
 	}
 	p.broker = strings.Join(addrs, ",")

@@ -32,7 +32,7 @@ func TestPasswordsOfABrokerAreReadByTheOne(t *testing.T) {
 			})
 		}
 	}
-	kafka := real.Kafka(t, "3.9.1", 1, zk, "password.encoder.secret=one")
+	kafka := real.Kafka(t, "3.9.1", 1, zk, "inter.broker.protocol.version=2.8", "password.encoder.secret=one")
 	run(kafka.Addr, "--alter", "--broker", "1", "--add-config", first+"="+password)
 	shows("Kafka", kafka.Addr, first)
 	kafka.Stop()
@@ -44,14 +44,14 @@ func TestPasswordsOfABrokerAreReadByTheOne(t *testing.T) {
 	shows("Barnabas", ours.Addr, first, second)
 	ours.Stop()
 
-	kafka = real.Kafka(t, "3.9.1", 1, zk, "password.encoder.secret=two", "password.encoder.old.secret=one")
+	kafka = real.Kafka(t, "3.9.1", 1, zk, "inter.broker.protocol.version=2.8", "password.encoder.secret=two", "password.encoder.old.secret=one")
 	shows("Kafka after Barnabas, with a new secret", kafka.Addr, first, second)
 	kafka.Stop()
 
 	ours = real.Barnabas(t, 1, "zookeeper.connect="+zk, "inter.broker.protocol.version=2.8", "log.dirs="+filepath.Join(dir, "b"), "password.encoder.secret=three", "password.encoder.old.secret=two")
 	shows("Barnabas with a third secret", ours.Addr, first, second)
 	ours.Stop()
-	kafka = real.Kafka(t, "3.9.1", 1, zk, "password.encoder.secret=three")
+	kafka = real.Kafka(t, "3.9.1", 1, zk, "inter.broker.protocol.version=2.8", "password.encoder.secret=three")
 	shows("Kafka after that", kafka.Addr, first, second)
 	stored := real.Run(t, time.Minute, exec.Command(real.Binary(t), "zookeeper-shell", zk, "get", "/config/brokers/1"))
 	if strings.Contains(stored, password) || strings.Contains(stored, "username") {

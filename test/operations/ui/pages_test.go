@@ -54,7 +54,7 @@ func roomyDir(t *testing.T) string {
 func TestReadOnlyPagesOnApacheKafka(t *testing.T) {
 	t.Parallel()
 	zookeeper := real.StartKeeper(t).Addr + "/kafka"
-	kafka := real.Kafka(t, "3.9.1", 1, zookeeper, brokerProperties(1, "log.dirs="+roomyDir(t))...)
+	kafka := real.Kafka(t, "3.9.1", 1, zookeeper, brokerProperties(1, "log.dirs="+roomyDir(t), "inter.broker.protocol.version=2.8")...)
 	fill(t, kafka.Addr, zookeeper, 1)
 	// Joins last, so Kafka is the controller and leads everything.
 	real.Barnabas(t, 2, brokerProperties(1, "zookeeper.connect="+zookeeper, "balance.disk.limit.percent=100")...)

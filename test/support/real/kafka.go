@@ -12,7 +12,8 @@ import (
 )
 
 // Jars returns the directory with the jars of a Kafka release: 0.8.2.2, 2.8.2,
-// 3.9.1 (with ZooKeeper 3.8.4), 4.1.0 or 4.4.0.
+// 3.9.1 (with ZooKeeper 3.8.4), 4.1.0 or 4.4.0. Only a test under load.EveryVariant
+// may ask for 2.6.3, 3.1.2 or 3.5.2.
 func Jars(t testing.TB, version string) string {
 	t.Helper()
 	need(t, "Java", "java")
@@ -160,8 +161,9 @@ func serverProperties(id int, addr, dir, zookeeper string, properties []string) 
 }
 
 // KafkaProperties returns the defaults of a test's Kafka broker in ZooKeeper mode, followed by properties.
+// They set no inter.broker.protocol.version, so the broker uses that of its release.
 func KafkaProperties(properties ...string) []string {
-	defaults := []string{"inter.broker.protocol.version=2.8", "offsets.topic.replication.factor=1",
+	defaults := []string{"offsets.topic.replication.factor=1",
 		"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
 		"group.initial.rebalance.delay.ms=0"}
 	if slices.ContainsFunc(properties, func(p string) bool { return strings.HasPrefix(p, "zookeeper.session.timeout.ms=") }) {
