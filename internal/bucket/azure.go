@@ -78,10 +78,16 @@ func (a *azure) Put(ctx context.Context, key string, body io.ReaderAt, size int6
 	if err := checkKey(key); err != nil {
 		return "", err
 	}
-	sum, err := contentMD5(body, size)
-	if err != nil {
-		return "", a.wrap("put", key, err)
+
+	var validation blob.TransferValidationType
+	if !willBeReadBack(body) {
+		sum, err := contentMD5(body, size)
+		if err != nil {
+			return "", a.wrap("put", key, err)
+		}
+		validation = blob.TransferValidationTypeMD5(sum)
 	}
+
 	var conditions blob.ModifiedAccessConditions
 	if c.Absent {
 		conditions.IfNoneMatch = new(azcore.ETagAny)
@@ -90,7 +96,7 @@ func (a *azure) Put(ctx context.Context, key string, body io.ReaderAt, size int6
 	}
 	content := streaming.NopCloser(io.NewSectionReader(body, 0, size))
 	response, err := a.client.NewBlockBlobClient(key).Upload(ctx, content, &blockblob.UploadOptions{
-		TransactionalValidation: blob.TransferValidationTypeMD5(sum),
+		TransactionalValidation: validation,
 		AccessConditions:        &blob.AccessConditions{ModifiedAccessConditions: &conditions},
 	})
 	if c.Version != "" && bloberror.HasCode(err, bloberror.BlobNotFound) {

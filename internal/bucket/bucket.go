@@ -14,6 +14,8 @@
 //  4. [ErrNotFound] comes from a store that works. A missing bucket or root directory is another error.
 //  5. Credentials come from the environment or an instance role only if the settings ask for that.
 //  6. The page of a proxy or web server is an error, never an object, a listing, a denial or an acknowledgement.
+//  7. A server has verified each upload that succeeds, by its MD5 or by a CRC-32C that the response returns,
+//     unless the writer has promised to read it back ([WithCheck]).
 package bucket
 
 import (

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"encoding/base64"
 	"fmt"
 	"io"
 	"iter"
@@ -33,7 +32,8 @@ type s3 struct {
 	s3Settings
 	core *minio.Core
 	// unquoted is set once the server has shown that it wants If-Match without quotes.
-	unquoted atomic.Bool
+	unquoted  atomic.Bool
+	checksums checksums
 }
 
 func openS3(s s3Settings, roots *x509.CertPool) (*s3, error) {
@@ -99,27 +99,7 @@ func (s *s3) Put(ctx context.Context, key string, body io.ReaderAt, size int64, 
 	if err := checkKey(key); err != nil {
 		return "", err
 	}
-	sum, err := contentMD5(body, size)
-	if err != nil {
-		return "", s.wrap("put", key, err)
-	}
-	digest := base64.StdEncoding.EncodeToString(sum)
-	put := func(unquoted bool) (info minio.UploadInfo, err error) {
-		options := s.putOptions(size, c, unquoted)
-		err = paced(ctx, func() (err error) {
-			info, err = s.core.PutObject(ctx, s.bucket, key, io.NewSectionReader(body, 0, size), size, digest, "", options)
-			return err
-		})
-		return info, err
-	}
-	unquoted := s.unquoted.Load()
-	info, err := put(unquoted)
-	if !unquoted && s.rejectedCurrentVersion(ctx, key, c, err) {
-		info, err = put(true)
-		if err == nil {
-			s.unquoted.Store(true)
-		}
-	}
+	info, err := upload{s, key, body, size, c}.sendChecked(ctx)
 	switch response := minio.ToErrorResponse(err); {
 	case c.Version != "" && response.Code == minio.NoSuchKey:
 		err = ErrConflict
@@ -127,6 +107,31 @@ func (s *s3) Put(ctx context.Context, key string, body io.ReaderAt, size int64, 
 		err = fmt.Errorf("%w: %v", ErrNoConditions, err)
 	}
 	return info.ETag, s.wrap("put", key, err)
+}
+
+// send makes one request, apart from retries.
+func (u upload) send(ctx context.Context, sums digests) (minio.UploadInfo, error) {
+	put := func(unquoted bool) (info minio.UploadInfo, err error) {
+		options := u.putOptions(u.size, u.condition, unquoted)
+		if sums.crc != "" { // the library passes such names on as they are
+			options.UserMetadata = map[string]string{minio.ChecksumCRC32C.Key(): sums.crc}
+		}
+		err = paced(ctx, func() (err error) {
+			info, err = u.core.PutObject(ctx, u.bucket, u.key, io.NewSectionReader(u.body, 0, u.size), u.size, sums.md5, "", options)
+			return err
+		})
+		return info, err
+	}
+
+	unquoted := u.unquoted.Load()
+	info, err := put(unquoted)
+	if !unquoted && u.rejectedCurrentVersion(ctx, u.key, u.condition, err) {
+		info, err = put(true)
+		if err == nil {
+			u.unquoted.Store(true)
+		}
+	}
+	return info, err
 }
 
 func (s *s3) putOptions(size int64, c Condition, unquoted bool) minio.PutObjectOptions {

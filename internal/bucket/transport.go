@@ -2,9 +2,7 @@ package bucket
 
 import (
 	"context"
-	"crypto/md5"
 	"crypto/x509"
-	"io"
 	"net"
 	"net/http"
 	"time"
@@ -57,11 +55,4 @@ func (c deadlineConn) Read(p []byte) (int, error) {
 func (c deadlineConn) Write(p []byte) (int, error) {
 	_ = c.SetDeadline(time.Now().Add(stallTimeout)) // fails only if Write does
 	return c.Conn.Write(p)
-}
-
-// contentMD5 returns the one checksum of an upload that all servers verify.
-func contentMD5(body io.ReaderAt, size int64) ([]byte, error) {
-	sum := md5.New()
-	_, err := io.CopyN(sum, io.NewSectionReader(body, 0, size), size)
-	return sum.Sum(nil), err
 }
