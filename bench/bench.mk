@@ -52,4 +52,5 @@ bench-busy: $(if $(BINARY),,build)
 	$(if $(findstring /barnabas,$(CASES)),,./test/setup)
 	BARNABAS_BINARY='$(abspath $(or $(BINARY),bin/barnabas))' \
 		BARNABAS_BENCH_RATE='$(RATE)' BARNABAS_BENCH_SECONDS='$(DURATION)' BARNABAS_BENCH_DISK_GB='$(DISK)' \
+		BARNABAS_BENCH_PROFILE='$(abspath $(PROFILE))' \
 		go test -tags bench -vet=off -count=1 -timeout 4h -v ./bench -run 'TestBusy/$(CASES)'

@@ -5,6 +5,7 @@ package bench
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -116,6 +117,41 @@ func (b *busyRun) backup(partitions int) {
 	})
 }
 
+// restore brings back one partition with three replicas, with no producer beside it.
+func (b *busyRun) restore() {
+	const restored, rateGoal = "restored", 100e6
+	store := startSlowStore(b.t)
+	store.keepsChunks.Store(true)
+	c := b.start(3, fixture.With(store.properties("backup.")...), fixture.With(
+		"backup.encryption.secret=0123456789abcdef", "backup.verify.bytes.per.day=0",
+		"backup.exclude.topics="+restored,
+	))
+	b.create(c, busyTopic, 1)
+	w := newSteadyWriter(c, busyTopic, 1, 0)
+	w.fill(func(int) int { return b.scaled(1500e6) })
+	c.Run("backup now")
+
+	smallestReplica := func() float64 {
+		smallest := math.Inf(1)
+		for _, dir := range c.Dirs() {
+			smallest = min(smallest, fileBytes(dir, restored+"-0", "*.log"))
+		}
+		return smallest
+	}
+
+	// The delay before the first record does not grow with the topic, so the rate leaves it out.
+	real.Start(b.t, "restore", c.Command("restore --topic "+busyTopic+" --as "+restored))
+	delay, _ := b.watch(fullDuration, func(time.Duration) bool { return smallestReplica() > 0 })
+	b.profile(10 * time.Second)
+	before := smallestReplica()
+	began := time.Now()
+	_, done := b.watch(fullDuration, func(time.Duration) bool { return smallestReplica() >= w.written() })
+	rate := (smallestReplica() - before) / time.Since(began).Seconds()
+
+	b.printf("%.0f MB at %.0f MB/s, beginning after %.1f s", smallestReplica()/1e6, rate/1e6, delay.Seconds())
+	b.goal(done && rate >= rateGoal, "restore = %.0f MB/s, want at least %.0f", rate/1e6, rateGoal/1e6)
+}
+
 func (b *busyRun) tiering(partitions int) {
 	store := startSlowStore(b.t)
 	c := b.start(3, fixture.With(store.properties("rsm.config.")...), fixture.With(
@@ -175,6 +211,7 @@ func (b *busyRun) replay() {
 	}
 	evict(b.t, node.Dir, busyTopic)
 
+	b.profile(10 * time.Second)
 	marks := b.consume(c, w.written()/20, w.written())
 	b.printf("the first %s; all %s", marks[0], marks[1])
 	b.goal(marks[0].read < readGoal, "read for the first twentieth = %.0f MB, want under %.0f", marks[0].read/1e6, readGoal/1e6)

@@ -26,11 +26,12 @@ const (
 )
 
 // slowStore is an S3 server with the speed of Amazon's. A real one would take the disk and the cores from the
-// brokers. It keeps no large chunk of a backup, and keeps a tiered segment only until that has been read.
+// brokers. It keeps large chunks of a backup only on request, and a tiered segment only until that has been read.
 type slowStore struct {
 	url                string
 	backedUp, verified atomic.Int64 // bytes of chunks that were stored, and of segments that were read
-	segmentBuffers     sync.Pool    // of *[]byte
+	keepsChunks        atomic.Bool
+	segmentBuffers     sync.Pool // of *[]byte
 	mu                 struct {
 		sync.Mutex
 		objects map[string]storedObject
@@ -104,7 +105,7 @@ func (p *pacedResponse) Write(data []byte) (int, error) { return p.body.Write(da
 
 // receive returns a request's body, or nil if the store does not keep it.
 func (s *slowStore) receive(r *http.Request, isChunk bool) ([]byte, error) {
-	if isChunk && r.ContentLength > largestMerged {
+	if isChunk && r.ContentLength > largestMerged && !s.keepsChunks.Load() {
 		_, err := io.CopyBuffer(&pacedWriter{io.Discard, time.Now()}, r.Body, make([]byte, 128<<10))
 		return nil, err
 	}

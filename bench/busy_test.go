@@ -42,6 +42,7 @@ func TestBusy(t *testing.T) {
 		{"compaction", true, (*busyRun).compaction},
 		{"backup-01", false, func(b *busyRun) { b.backup(1) }},
 		{"backup-12", false, func(b *busyRun) { b.backup(12) }},
+		{"restore", false, (*busyRun).restore},
 		{"tiering-01", false, func(b *busyRun) { b.tiering(1) }},
 		{"tiering-12", false, func(b *busyRun) { b.tiering(12) }},
 		{"link", false, (*busyRun).link},
@@ -76,6 +77,7 @@ type busyRun struct {
 	diskLimit float64 // bytes
 	nodes     []*fixture.Node
 	missed    []string // goals
+	profiled  []string // the addresses at which nodes serve profiles
 }
 
 func newBusyRun(t *testing.T, system string) *busyRun {
@@ -109,7 +111,7 @@ func (b *busyRun) segmentBytes() int { return max(b.scaled(64<<20), 1<<20) }
 func (b *busyRun) start(nodes int, options ...fixture.Option) *fixture.Cluster {
 	common := fixture.With(fmt.Sprint("log.segment.bytes=", b.segmentBytes()),
 		"log.retention.check.interval.ms=5000", "log.segment.delete.delay.ms=1000")
-	c := fixture.New(b.t, nodes, append([]fixture.Option{b.system.withDefaults, common}, options...)...)
+	c := fixture.New(b.t, nodes, append([]fixture.Option{b.system.withDefaults, common, b.serveProfiles}, options...)...)
 	b.nodes = append(b.nodes, c.Nodes...)
 
 	if nodes > 3 {
@@ -213,6 +215,7 @@ func (b *busyRun) measure(w *steadyWriter, job func() (result string, keptUp boo
 	writtenBefore := w.written()
 	began := time.Now()
 
+	b.profile(b.duration * 3 / 4)
 	w.start(b.rate)
 	result, keptUp := job()
 

@@ -102,13 +102,20 @@ func (k stored) object() string {
 	return k.key()
 }
 
-func (k stored) read(ctx context.Context, store bucket.Store) (data []byte, err error) {
+func (k stored) read(ctx context.Context, store bucket.Store) ([]byte, error) {
+	return k.readInto(ctx, store, nil)
+}
+
+// readInto uses the memory of buffer if that is large enough.
+func (k stored) readInto(ctx context.Context, store bucket.Store, buffer []byte) (data []byte, err error) {
+	length := int64(bucket.ToEnd)
 	if k.pack != nil {
-		data, err = readRange(ctx, store, k.pack.key, k.at, k.size)
-	} else {
-		data, _, err = bucket.Read(ctx, store, k.key())
-		err = asReadError(err)
+		length = k.size
 	}
+
+	// Growing while it reads would allocate twice the size. The listing's size may be wrong, so it is only a hint.
+	buffer = slices.Grow(buffer[:0], int(min(max(k.size, 0), 2*chunkBytes))+bytes.MinRead)
+	data, err = readRange(ctx, store, k.object(), k.at, length, buffer)
 	if err == nil && checksum(data) != k.crc {
 		return data, fmt.Errorf("%s: %w", k.object(), errCorrupt) // the rereader counts these bytes
 	}

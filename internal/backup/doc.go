@@ -44,11 +44,14 @@
 //     changes. The report names every other override (restore_configs.go, restore_paused.go).
 //  12. A leader reads and checks a request's chunks in order, and stores them concurrently. The partition's
 //     state advances only if all are stored. The others lie beyond its runs, like those of a failed round.
+//  13. Pacing delays an upload only while the last complete cut is younger than two intervals, nothing has
+//     failed, and nobody waits for the round (round_pace.go).
 //
 // # Goroutines and locks
 //
 // [Service.Run] owns the rounds, their workers and the sweep, which also rereads chunks (reread.go).
 // On a leader, each request owns the goroutines that store its chunks (upload_chunks.go).
+// Each reader of a restore owns the goroutines that download ahead of it (read_ahead.go).
 // Service.mu guards what commands read.
 // restorer.mu serializes the restore commands, and is held across their I/O, as is
 // locator.lock, which is a leaf.

@@ -101,7 +101,7 @@ func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, of
 	}
 	if end := p.Log().EndOffset(); offset < end && end < l.end {
 		// The link wants to compare a batch that it has copied, and accepts later ones instead.
-		batches, err := l.read(ctx, end)
+		batches, _, err := l.read(ctx, end)
 		if !isBadObject(err) {
 			return batches, err
 		}
@@ -147,7 +147,7 @@ func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, of
 func (l *layout) planGap(ctx context.Context, first int64, open []znode.OpenTransaction) (znode.Gap, error) {
 	gap := znode.Gap{First: first, End: l.objectEnd(first), Aborted: open}
 	for gap.End-gap.First < int64(len(open)) && gap.End < l.end {
-		batches, err := l.read(ctx, gap.End)
+		batches, _, err := l.read(ctx, gap.End)
 		switch {
 		case isBadObject(err):
 			gap.End = l.objectEnd(gap.End)

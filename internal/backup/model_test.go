@@ -148,7 +148,7 @@ func (m *model) restoring(topicID string) func() (done bool) {
 	s, err := a.read(m.t.Context(), m.last.Seq)
 	must(m.t, err)
 	c := &contents{snapshot: s, ids: map[string]string{"t": topicID}, archive: a}
-	r := &reader{&source{}, map[wire.TopicPartition]*layout{}}
+	r := (&source{}).NewReader(0).(*reader)
 	at := mirror.Position{TopicPartition: wire.TopicPartition{Topic: "t"}, Offset: s.Topics[topicID].Partitions[0].Copy.Start}
 	return func() bool {
 		found := r.read(m.t.Context(), c, at)

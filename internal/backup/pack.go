@@ -1,11 +1,11 @@
 package backup
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -97,7 +97,7 @@ func writePack(ctx context.Context, store bucket.Store, p *pack, chunks []loaded
 
 // readIndex returns the pack's chunks, or errCorrupt.
 func (p *pack) readIndex(ctx context.Context, store bucket.Store) (chunks []stored, err error) {
-	index, err := readRange(ctx, store, p.key, 0, p.indexSize)
+	index, err := readRange(ctx, store, p.key, 0, p.indexSize, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -119,16 +119,17 @@ func (p *pack) readIndex(ctx context.Context, store bucket.Store) (chunks []stor
 	return chunks, nil
 }
 
-// readRange returns fewer bytes if the object has been truncated.
-func readRange(ctx context.Context, store bucket.Store, key string, offset, length int64) ([]byte, error) {
+// readRange appends to buffer. It returns fewer bytes if the object has been truncated.
+func readRange(ctx context.Context, store bucket.Store, key string, offset, length int64, buffer []byte) ([]byte, error) {
 	body, _, err := store.Get(ctx, key, offset, length)
 	if err != nil {
 		return nil, asReadError(err)
 	}
 	defer body.Close()
-	data, err := io.ReadAll(body)
-	if err != nil {
+
+	data := bytes.NewBuffer(buffer)
+	if _, err := data.ReadFrom(body); err != nil {
 		return nil, asReadError(fmt.Errorf("read %s: %w", key, err))
 	}
-	return data, nil
+	return data.Bytes(), nil
 }

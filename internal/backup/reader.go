@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sort"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 type reader struct {
 	*source
 	layouts map[wire.TopicPartition]*layout
+	lent    []byte // the chunk of the latest result, which is valid until the next read
 }
 
 // layout is what a listing showed of a partition.
@@ -28,8 +30,9 @@ type layout struct {
 	start, end int64
 	gaps       []znode.Gap
 	extents    []extent
-	denied     error // why offsets without an extent may exist nevertheless
-	err        error // of a read at failedAt, which is not repeated at once
+	ahead      map[int]*download // by their index in extents
+	denied     error             // why offsets without an extent may exist nevertheless
+	err        error             // of a read at failedAt, which is not repeated at once
 	failedAt   time.Time
 }
 
@@ -40,6 +43,9 @@ func (r *reader) Read(
 	if err != nil {
 		return err
 	}
+
+	r.readAhead(ctx, from)
+
 	total := 0
 	for i, at := range from {
 		found := r.read(ctx, c, at)
@@ -57,7 +63,17 @@ func (r *reader) Read(
 	return nil
 }
 
+// Close ends the reader's downloads.
+func (r *reader) Close() {
+	for _, l := range r.layouts {
+		l.dropDownloads(math.MaxInt)
+	}
+}
+
 func (r *reader) read(ctx context.Context, c *contents, at mirror.Position) mirror.Chunk {
+	recycle(r.lent)
+	r.lent = nil
+
 	l := r.layouts[at.TopicPartition]
 	if l != nil && time.Since(l.failedAt) < retryBackoff {
 		return mirror.Chunk{Err: l.err}
@@ -65,6 +81,7 @@ func (r *reader) read(ctx context.Context, c *contents, at mirror.Position) mirr
 	var found mirror.Chunk
 	for moves := 0; moves <= maxMoves; moves++ {
 		if l == nil || l.err != nil { // an object may have moved, expired, or been put back
+			l.dropDownloads(math.MaxInt)
 			var err error
 			if l, err = r.list(ctx, c, at.TopicPartition, l != nil); err != nil {
 				return mirror.Chunk{Err: err}
@@ -73,9 +90,10 @@ func (r *reader) read(ctx context.Context, c *contents, at mirror.Position) mirr
 		}
 		found = mirror.Chunk{Start: l.start, End: l.end}
 		if at.Offset < l.start || at.Offset >= l.end {
+			l.dropDownloads(math.MaxInt)
 			return found
 		}
-		found.Batches, found.Err = l.read(ctx, at.Offset)
+		found.Batches, r.lent, found.Err = l.read(ctx, at.Offset)
 		if !errors.Is(found.Err, bucket.ErrNotFound) {
 			break
 		}
@@ -94,6 +112,7 @@ func (r *reader) read(ctx context.Context, c *contents, at mirror.Position) mirr
 	}
 	if found.Err != nil && ctx.Err() == nil {
 		l.err, l.failedAt = found.Err, time.Now()
+		l.dropDownloads(math.MaxInt) // it may wait long for an operator, and other partitions can use the memory
 	}
 	return found
 }
@@ -101,6 +120,7 @@ func (r *reader) read(ctx context.Context, c *contents, at mirror.Position) mirr
 func (r *reader) list(ctx context.Context, c *contents, tp wire.TopicPartition, stale bool) (l *layout, err error) {
 	saved := &c.partition(tp).Copy
 	l = &layout{archive: c.archive, prefix: partitionPrefix(c.ids[tp.Topic], tp.Partition), start: saved.Start, end: saved.End}
+	l.ahead = map[int]*download{}
 	wanted := saved.Start
 	if r.plan.Removed {
 		wanted = min(wanted, saved.first())
@@ -124,30 +144,33 @@ func (r *reader) list(ctx context.Context, c *contents, tp wire.TopicPartition, 
 	return l, err
 }
 
-// read returns batches from the one that holds an offset, which is within the layout.
-func (l *layout) read(ctx context.Context, offset int64) ([]byte, error) {
-	for _, gap := range l.gaps {
-		if gap.First <= offset && offset < gap.End {
-			return gapBatches(gap, offset), nil
-		}
-	}
-	i := sort.Search(len(l.extents), func(i int) bool { return l.extents[i].end > offset })
-	if i == len(l.extents) || l.extents[i].first > offset {
-		if l.denied != nil {
-			return nil, l.denied
-		}
-		return nil, fmt.Errorf("the object with offset %d %w from %s/%s", offset, errMissing, l.archive.name, l.prefix)
-	}
-	return l.extents[i].read(ctx, l.archive.store, offset)
+// extentAt returns the index of the first extent that ends after an offset.
+func (l *layout) extentAt(offset int64) int {
+	return sort.Search(len(l.extents), func(i int) bool { return l.extents[i].end > offset })
 }
 
-// read returns the extent's batches from the one that holds offset.
-func (e extent) read(ctx context.Context, store bucket.Store, offset int64) ([]byte, error) {
-	data, err := e.chunk.read(ctx, store)
-	if err != nil {
-		return nil, err
+// read returns batches from the one that holds an offset, which is within the layout. They may be a part of
+// chunk, which the caller may recycle after them.
+func (l *layout) read(ctx context.Context, offset int64) (batches, chunk []byte, err error) {
+	for _, gap := range l.gaps {
+		if gap.First <= offset && offset < gap.End {
+			return gapBatches(gap, offset), nil, nil
+		}
 	}
-	return e.selectBatches(data, offset)
+
+	i := l.extentAt(offset)
+	if i == len(l.extents) || l.extents[i].first > offset {
+		if l.denied != nil {
+			return nil, nil, l.denied
+		}
+		return nil, nil, fmt.Errorf("the object with offset %d %w from %s/%s", offset, errMissing, l.archive.name, l.prefix)
+	}
+
+	if chunk, err = l.fetch(ctx, i); err != nil {
+		return nil, nil, err
+	}
+	batches, err = l.extents[i].selectBatches(chunk, offset)
+	return batches, chunk, err
 }
 
 // selectBatches returns the extent's batches from the one that holds offset, ready to be appended.

@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/spread"
 )
 
 const (
 	chunkBytes = 8 << 20
 	// retryBytes is the first chunk after a failure, so that a slow store still makes progress.
 	retryBytes = 256 << 10
-	// maxUploadTime bounds the work that a failed round loses.
+	// maxUploadTime bounds the work that a failed round loses, unless the round is paced.
 	maxUploadTime = 30 * time.Second
 )
 
@@ -30,6 +31,7 @@ type round struct {
 	// withoutCuts means that some broker does not support cuts, so each partition ends where its upload does.
 	withoutCuts bool
 	cutErr      error // why no cut could be taken, or why the pending one is void
+	pace        roundPace
 }
 
 func (r *round) problemf(format string, args ...any) {
@@ -45,6 +47,7 @@ func (r *round) run(ctx context.Context) (err error) {
 		return fmt.Errorf("cannot read the restores: %w", err)
 	}
 	r.beginCut(ctx)
+	r.planPace()
 	if err := r.readMetadata(ctx, r.readGroups(ctx)); err != nil {
 		return fmt.Errorf("cannot read the metadata: %w", err)
 	}
@@ -92,6 +95,10 @@ type task struct {
 	// one chunk, which keeps it recent and leaves the store to those that have not.
 	beyondCut bool
 	void      string // why its leader found the cut void
+
+	job         *spread.Job
+	offsetBytes float64       // the bytes for each offset in its latest chunks; 0 if unknown
+	took        time.Duration // by its latest request
 }
 
 // aim directs a partition's task at the pending cut.
@@ -146,7 +153,7 @@ func (r *round) uploadTopics(ctx context.Context, selects func(name string) bool
 			if state.Problem != "" {
 				request.MaxBytes = retryBytes
 			}
-			next := &task{request: request, state: state}
+			next := &task{request: request, state: state, offsetBytes: r.offsetBytes[partitionID{id, i}]}
 			if i < len(goals) {
 				next.aim(r.pending, goals[i])
 			}
@@ -158,8 +165,13 @@ func (r *round) uploadTopics(ctx context.Context, selects func(name string) bool
 		workers.Go(func() { r.uploadFrom(ctx, leader, tasks) })
 	}
 	workers.Wait()
+
+	maps.DeleteFunc(r.offsetBytes, func(id partitionID, _ float64) bool { return r.next.Topics[id.topicID] == nil })
 	for _, tasks := range byLeader {
 		for _, t := range tasks {
+			if t.offsetBytes > 0 {
+				r.offsetBytes[partitionID{t.request.TopicID, int(t.request.Partition)}] = t.offsetBytes
+			}
 			if t.void != "" {
 				r.cutErr = fmt.Errorf("%s: %s", t.request.TopicPartition, t.void)
 			}

@@ -68,6 +68,7 @@ func (r *round) beginCut(ctx context.Context) {
 	for name, lists := range taken.Offsets {
 		offsets[name] = joinOffsets(lists, offsets[name], previous[name])
 	}
+	r.cutBegan = r.began
 	r.pending = &pendingCut{
 		id: taken.ID, time: r.next.Time, topics: taken.Topics, offsets: offsets, staleGroups: read.staleNames(),
 		filling: filling, restoring: r.next.Restoring, reached: map[partitionID]span{},
@@ -101,6 +102,7 @@ func (r *round) settleCut(ctx context.Context) {
 		r.cutErr = cmp.Or(r.cutErr, err)
 		if complete && r.cutErr == nil {
 			c.record(r.next)
+			r.pointBegan = r.cutBegan
 			restoring = c.restoring
 		}
 		if complete || r.cutErr != nil {

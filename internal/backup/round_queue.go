@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"barnabas/internal/sys/spread"
 )
 
 const (
@@ -24,7 +26,7 @@ const (
 type queue struct {
 	leader   int32
 	tasks    chan *task
-	deadline time.Time              // after it, no partition is queued again
+	deadline time.Time              // after it, no partition is queued again, unless the round is paced
 	failure  atomic.Pointer[string] // set after the deadline, it spares the rest a timeout each
 	workers  sync.WaitGroup
 	fast     atomic.Int64 // counts the responses that have asked for another worker
@@ -37,7 +39,9 @@ func (r *round) uploadFrom(ctx context.Context, leader int32, tasks []*task) {
 
 	q := &queue{leader: leader, tasks: make(chan *task, len(tasks))}
 	q.deadline = time.Now().Add(min(r.interval(), maxUploadTime))
+	pacer := spread.New()
 	for _, t := range tasks {
+		t.job = pacer.Add(t.backlog(), r.pace.deadline, r.pace.urgent)
 		q.tasks <- t
 	}
 
@@ -66,11 +70,18 @@ func (r *round) send(ctx context.Context, q *queue, t *task) {
 		return
 	}
 
-	t.request.State = *t.state
+	request := t.awaitStart(ctx)
 	var response uploadResponse
 	began := time.Now()
-	err := r.o.call(ctx, q.leader, uploadCommand, t.request, &response)
-	late := time.Now().After(q.deadline)
+	err := r.o.call(ctx, q.leader, uploadCommand, request, &response)
+	took := time.Since(began)
+	if err != nil {
+		r.pace.hurried.Store(true)
+	} else {
+		r.pace.observe(response)
+	}
+
+	late := time.Now().After(q.deadline) && !r.pace.active()
 	if err != nil {
 		failure := fmt.Sprintf("broker %d: %v", q.leader, err)
 		t.state.Problem = failure
@@ -80,16 +91,20 @@ func (r *round) send(ctx context.Context, q *queue, t *task) {
 		return
 	}
 
-	t.request.Chunks = response.nextChunks(time.Since(began))
+	t.request.Chunks = response.nextChunks(took)
 	storeIsFast := t.request.Chunks > 1
 	if storeIsFast && firstRequests+int(q.fast.Add(1)) <= min(response.Uploads, maxRequests) {
 		q.workers.Go(func() { r.work(ctx, q) })
 	}
 
-	more := t.apply(response)
-	if more && late {
+	t.measure(response, took)
+	switch more := t.apply(response); {
+	case !more:
+		t.job.Close()
+	case late:
 		r.unfinished.Store(true)
-	} else if more {
+	default:
+		t.job.SetBacklog(t.backlog())
 		q.tasks <- t
 	}
 }

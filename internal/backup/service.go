@@ -105,7 +105,8 @@ type Service struct {
 	process           string        // tells this process from earlier ones of the broker
 	wake              wakeup.Signal // asks for a round
 	uploads           semaphore.Semaphore
-	markedName        atomic.Pointer[string] // of the backup, once directoryLacksBackup has read it
+	askedAt           atomic.Pointer[time.Time] // when a command or a deletion last waited for a round
+	markedName        atomic.Pointer[string]    // of the backup, once directoryLacksBackup has read it
 	mu                struct {
 		sync.Mutex
 		copying   map[wire.TopicPartition]time.Time // see Copying
@@ -176,6 +177,10 @@ type term struct {
 	// groupsFailing has, by name, since when a group has been all that cuts could not read.
 	groupsFailing map[string]time.Time
 	sweepsFailing time.Time // since when; zero after a sweep that succeeded
+
+	// These are for pacing (round_pace.go).
+	cutBegan, pointBegan time.Time               // the rounds that took the latest cut, and the latest complete one
+	offsetBytes          map[partitionID]float64 // see task
 }
 
 func (s *Service) lead(ctx context.Context) {
@@ -184,7 +189,7 @@ func (s *Service) lead(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer s.forgetStatus()
-	t := &term{Service: s}
+	t := &term{Service: s, offsetBytes: map[partitionID]float64{}}
 	var again *rereader
 	sweeps := make(chan sweepResult, 1)
 	sweeping := false

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -34,6 +34,7 @@ type Destination struct {
 	Credentials *Credentials
 	ZooKeeper   *zookeeper.Client
 	Replicas    *replica.Manager
+	ReadAhead   *ReadAhead // nil for none
 }
 
 // settingsFor returns the store that a request's properties name, or else the broker's.
@@ -144,20 +145,33 @@ func (s *source) Topics(ctx context.Context, names []string) (string, map[string
 	if err != nil {
 		return "", nil, err
 	}
+
+	// Each broker's partitions go to its readers in turn. A number that followed from the partition's index
+	// would follow its leader too, and leave the broker a single reader.
+	assigned := map[int32]int32{} // by leader
 	topics := map[string]mirror.SourceTopic{}
-	for name, id := range c.ids {
+	for _, name := range slices.Sorted(maps.Keys(c.ids)) {
+		id := c.ids[name]
 		if names != nil && !slices.Contains(names, name) {
 			continue
 		}
 		described := mirror.SourceTopic{Replicas: c.Topics[id].Replicas}
 		described.ID, described.Err = wire.ParseUUID(id)
 		for i := range c.Topics[id].Partitions {
-			node := (crc32.ChecksumIEEE([]byte(id)) + uint32(i)) % readersPerBroker
-			described.Partitions = append(described.Partitions, mirror.Location{Node: int32(node)})
+			leader := s.leaderOf(name, int32(i))
+			described.Partitions = append(described.Partitions, mirror.Location{Node: assigned[leader] % readersPerBroker})
+			assigned[leader]++
 		}
 		topics[name] = described
 	}
 	return s.plan.Backup, topics, nil // not the cluster id, which may be the destination's
+}
+
+func (s *source) leaderOf(topic string, partition int32) int32 {
+	if p := s.destination.Metadata.Partition(topic, partition); p != nil {
+		return p.Leader
+	}
+	return metadata.NoLeader
 }
 
 func (s *source) Configs(ctx context.Context, names []string) (map[string]mirror.SourceConfigs, error) {
@@ -222,7 +236,7 @@ func (s *source) Groups(ctx context.Context) (groups []mirror.Group, err error) 
 }
 
 func (s *source) NewReader(int32) mirror.Reader {
-	return &reader{s, map[wire.TopicPartition]*layout{}}
+	return &reader{source: s, layouts: map[wire.TopicPartition]*layout{}}
 }
 
 func (s *source) Close() {}

@@ -271,6 +271,7 @@ func (s *Service) serveNow(ctx context.Context, since time.Time) (NowResponse, e
 	if since.IsZero() {
 		since = s.o.now()
 	}
+	s.askedAt.Store(&asked)
 	s.wake.Wake()
 
 	// A time in the future is from an earlier controller's wrong clock, and proves nothing.

@@ -180,7 +180,7 @@ func loadPacked(ctx context.Context, store bucket.Store, chunks []stored) ([]loa
 			from = min(from, chunks[i].at)
 			to = max(to, chunks[i].at+chunks[i].size)
 		}
-		data, err := readRange(ctx, store, packs[n].key, from, to-from)
+		data, err := readRange(ctx, store, packs[n].key, from, to-from, nil)
 		for _, i := range members {
 			rest := data[min(chunks[i].at-from, int64(len(data))):]
 			parts[i] = loaded{chunks[i].chunk, rest[:min(chunks[i].size, int64(len(rest)))]}

@@ -54,6 +54,8 @@ type uploadResponse struct {
 	More   bool   // another request would make progress
 	Void   string `json:",omitempty"` // why the cut cannot be reached
 
+	LowOnSpace bool `json:",omitempty"` // the partition's disk is filling
+
 	// Leaders that know uploadRequest.Chunks set these.
 	Bytes   int `json:",omitempty"` // stored for this request
 	Uploads int `json:",omitempty"` // how many chunks the broker uploads at once
@@ -106,6 +108,7 @@ func (s *Service) upload(ctx context.Context, r uploadRequest, buffer []byte) (u
 
 	u.buffer = buffer
 	response, err := u.step(ctx)
+	response.LowOnSpace = u.log.LowOnSpace()
 	if err != nil || u.chunk == nil {
 		return response, nil, err
 	}

@@ -138,6 +138,7 @@ func (r *round) packBatch(ctx context.Context, leader int32, tasks []*task) (rem
 			err = fmt.Errorf("it responded for %d of %d partitions", len(responses), len(tasks))
 		}
 		if err != nil {
+			r.pace.hurried.Store(true)
 			for _, t := range tasks {
 				t.state.Problem = fmt.Sprintf("broker %d: %v", leader, err)
 			}
@@ -147,6 +148,7 @@ func (r *round) packBatch(ctx context.Context, leader int32, tasks []*task) (rem
 			if response == nil {
 				remaining = append(remaining, tasks[i])
 			} else {
+				r.pace.observe(*response)
 				tasks[i].apply(*response)
 			}
 		}

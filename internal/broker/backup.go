@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/cut"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/registry"
+	"barnabas/internal/sys/admission"
 )
 
 // loadBackupSettings runs early, so that a mistake stops startup before anything has changed.
@@ -22,7 +23,7 @@ func (b *Broker) loadBackupSettings(context.Context) (err error) {
 func (b *Broker) restoreDestination() backup.Destination {
 	return backup.Destination{
 		Settings: b.backupSettings, Config: b.config, Metadata: b.metadata, Credentials: &b.restoreKeys,
-		ZooKeeper: b.zk, Replicas: b.replicas,
+		ZooKeeper: b.zk, Replicas: b.replicas, ReadAhead: backup.NewReadAhead(admission.MemoryLimit()),
 	}
 }
 

@@ -14,7 +14,8 @@
 //
 // The [Manager] owns all goroutines: one that checks the store and finds tiered partitions, one that
 // deletes the objects of deleted topics while this broker is the controller, one for heartbeats
-// (heartbeat.go), one task per tiered replica (task.go), and one per pending download (cache.go).
+// (heartbeat.go), one that finds closed segments (schedule.go), one task per tiered replica (task.go), and
+// one per pending download (cache.go).
 // A task's round owns one more for its uploads, and one for each segment in transfer (pipeline.go).
 //
 // Log.writing is a semaphore that is held while the catalog is read or replaced. No mutex is held
@@ -26,8 +27,9 @@
 //     there before it uploads or deletes, and never over a later epoch.
 //  2. It lists only complete uploads of fsynced, verified records below the last stable offset.
 //  3. A replica deletes local records only after it has seen the cluster's mark, the catalog that
-//     covers them, and their objects. The leader reads those back in full. For records below the
-//     log start, an entry in ZooKeeper stands in for a catalog that cannot be written (start.go).
+//     covers them, and their objects. The leader reads those back in full, which is why its upload
+//     needs no checksum of the store. For records below the log start,
+//     an entry in ZooKeeper stands in for a catalog that cannot be written (start.go).
 //  4. An object is deleted only after a catalog without it was written. Names are never reused.
 //  5. Where a leader's log contradicts the catalog, the log wins and the objects are set aside.
 //  6. What is missing from the store is an error. Only DeleteRecords and retention pass over it.

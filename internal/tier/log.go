@@ -28,6 +28,7 @@ type Log struct {
 	state   atomic.Pointer[state] // nil until the catalog was read; stored under writing
 	writing semaphore.Semaphore
 	due     wakeup.Signal // starts the task's next round
+	closed  wakeup.Signal // has a round that is uploading look for further segments
 	taskErr atomic.Pointer[error]
 	// compared is set once the log has had another leader, or was found to agree with the catalog.
 	compared atomic.Bool
@@ -52,6 +53,14 @@ type Log struct {
 	swept  time.Time     // zero if a sweep is due; the uploads own it while they run
 	sweeps int           // that have finished
 	freed  int64         // the local start offset at the last freeCopied
+
+	// These belong to the task's uploads.
+	found  time.Time     // when segments were last found to be due
+	filled time.Duration // since the time before
+
+	// These belong to Manager.watchClosed.
+	checked   progress
+	announced int64 // the end of the last segment for which it has woken the task
 }
 
 // state is an immutable version of the catalog.
@@ -69,6 +78,7 @@ type state struct {
 
 func newLog(m *Manager, p *replica.Partition) *Log {
 	l := &Log{m: m, p: p, local: p.Log(), writing: semaphore.New(1), due: wakeup.NewSignal(), committedEpoch: -1}
+	l.closed = wakeup.NewSignal()
 	l.mu.endRound = func() {}
 	return l
 }

@@ -18,6 +18,7 @@ import (
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/sys/semaphore"
+	"barnabas/internal/sys/spread"
 	"barnabas/internal/zk/zookeeper"
 )
 
@@ -76,6 +77,7 @@ type Manager struct {
 	chunks, indexes               *cache
 	refreshes, copiers, downloads semaphore.Semaphore
 	copyQuota, fetchQuota         quota
+	pacer                         *spread.Pacer
 
 	// Names count up from a random number, so that a sweep knows the uploads of this process.
 	firstName uint64
@@ -101,6 +103,7 @@ func NewManager(ctx context.Context, o Options) *Manager {
 		refreshes:  semaphore.New(maxRefreshes),
 		copiers:    semaphore.New(c.Int("remote.log.manager.thread.pool.size")),
 		downloads:  semaphore.New(c.Int("remote.log.reader.threads")),
+		pacer:      spread.New(),
 		copyQuota:  quota{config: o.Config, property: "remote.log.manager.copy.max.bytes.per.second"},
 		fetchQuota: quota{config: o.Config, property: "remote.log.manager.fetch.max.bytes.per.second"},
 	}
@@ -122,6 +125,7 @@ func (m *Manager) Enabled() bool { return m != nil && m.o.Store != nil }
 func (m *Manager) Start() {
 	if m.Enabled() {
 		m.spawn(m.watch)
+		m.spawn(m.watchClosed)
 		m.spawn(m.deleteTopics)
 		m.spawn(m.sendHeartbeats)
 		m.spawn(func() { m.started.Store(pacing.Sleep(m.ctx, startupWait)) })

@@ -2,9 +2,9 @@ package tier
 
 import (
 	"context"
-	"time"
 
 	"barnabas/internal/sys/semaphore"
+	"barnabas/internal/sys/wakeup"
 )
 
 // pipeline transfers consecutive segments concurrently, and finishes them in order. The first failure in
@@ -69,11 +69,13 @@ func (p *pipeline) skip() {
 	p.window.Release()
 }
 
-// awaitIdle waits until all segments so far are finished, but not beyond a deadline.
-func (p *pipeline) awaitIdle(deadline time.Time) {
+// awaitWhileBusy waits for a signal, and returns false if all segments so far are finished first.
+func (p *pipeline) awaitWhileBusy(signal wakeup.Signal) bool {
 	select {
 	case <-p.last:
-	case <-time.After(time.Until(deadline)):
+		return false
+	case <-signal:
+		return true
 	}
 }
 

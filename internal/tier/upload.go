@@ -13,29 +13,44 @@ import (
 	"barnabas/internal/tier/catalog"
 )
 
-// uploadEnds returns the offsets at which the next remote segments end. Those are the ends of closed
-// segments, and that of the active one if local retention has expired it. The first may be the rest of a
-// segment, since the previous leader rolled elsewhere.
-func (l *Log) uploadEnds() (ends []int64, err error) {
-	if l.local.Config().RemoteCopyDisable {
-		return nil, nil
-	}
-	expired, err := l.expiredLocally()
-	last := max(l.state.Load().End, l.local.StartOffset())
+// dueSegment is a remote segment that can be uploaded.
+type dueSegment struct {
+	end   int64
+	bytes int64 // of the local segment that has its last records
+}
+
+// uploadLimit returns the offset up to which records may be uploaded.
+func (l *Log) uploadLimit() int64 {
 	stable := l.p.LastStableOffset()
-	if !l.local.LowOnSpace() { // a full disk is worse than a failover that cannot go back
-		stable = min(stable, l.m.o.UploadLimit(l.local))
+	if l.local.LowOnSpace() { // a full disk is worse than a failover that cannot go back
+		return stable
 	}
+	return min(stable, l.m.o.UploadLimit(l.local))
+}
+
+// dueSegments returns the remote segments after an offset. They end where closed segments do, and where the
+// active one does if it is below expired. The first may be the rest of a segment, since the previous leader
+// rolled elsewhere.
+func (l *Log) dueSegments(after, expired int64) (due []dueSegment) {
+	if l.local.Config().RemoteCopyDisable {
+		return nil
+	}
+
+	last := max(after, l.local.StartOffset())
+	limit := l.uploadLimit()
+	var previousSize int64
 	add := func(end int64) {
-		if end > last && end <= stable {
-			last, ends = end, append(ends, end)
+		if end > last && end <= limit {
+			last = end
+			due = append(due, dueSegment{end, previousSize})
 		}
 	}
-	for base := range l.local.SegmentSizes {
+	for base, size := range l.local.SegmentSizes {
 		add(base)
+		previousSize = size
 	}
 	add(expired)
-	return ends, err
+	return due
 }
 
 // upload copies the segments that are due, oldest first. It signals each one that the catalog has gained.
@@ -47,9 +62,10 @@ func (l *Log) upload(ctx context.Context, v *replica.View, listed wakeup.Signal)
 
 	began := time.Now()
 	truncations := l.truncations.Load()
-	ends, err := l.uploadEnds()
-	l.setBehind(ctx, uploading, len(ends) > 0)
-	if len(ends) == 0 {
+	expired, err := l.expiredLocally()
+	due := l.dueSegments(l.state.Load().End, expired)
+	l.setBehind(ctx, uploading, len(due) > 0)
+	if len(due) == 0 {
 		return err
 	}
 
@@ -61,12 +77,22 @@ func (l *Log) upload(ctx context.Context, v *replica.View, listed wakeup.Signal)
 		return errChanging
 	}
 
-	if err := l.uploadSegments(ctx, s, ends, listed); err != nil {
+	// Segments that close meanwhile join the pipeline, or the uploads would pause until the end of each round.
+	u := &uploader{l: l, s: s, pipeline: newPipeline(ctx, l.m.copiers, l.m.window()), after: s.End, listed: listed}
+	for found := began; len(due) > 0; found = time.Now() {
+		l.noteFound(found)
+		all, startErr := u.start(due)
+		if err = startErr; !all {
+			break
+		}
+		due = u.awaitClosed(began.Add(l.m.pacedInterval()))
+	}
+	if err := cmp.Or(u.pipeline.wait(), err); err != nil {
 		l.swept = time.Time{}
 		return err
 	}
 
-	if time.Since(began) > stepTime {
+	if time.Since(l.found) > stepTime {
 		l.due.Wake()
 	} else {
 		l.setBehind(ctx, uploading, false)
@@ -74,49 +100,60 @@ func (l *Log) upload(ctx context.Context, v *replica.View, listed wakeup.Signal)
 	return nil
 }
 
-// uploadSpacing returns how long an upload runs alone before the next of so many joins it. All begin within
-// half an interval. More concurrency than that needs would only take the disk and the cores from producers.
-func (l *Log) uploadSpacing(segments int) time.Duration {
-	if l.p.WriteMode() != replica.Writable { // the link or restore waits for this round
-		return 0
-	}
-	return min(l.m.interval, stepTime) / 2 / time.Duration(segments)
+// uploader reads the segments of one round in order, stores them concurrently, and lists them in order.
+// The round's goroutine for uploads owns it.
+type uploader struct {
+	l        *Log
+	s        *state
+	pipeline *pipeline
+	after    int64 // the end of the last segment that has begun
+	listed   wakeup.Signal
 }
 
-// uploadSegments reads segments in order, stores them concurrently, and lists them in order.
-// It begins none after stepTime.
-func (l *Log) uploadSegments(ctx context.Context, s *state, ends []int64, listed wakeup.Signal) error {
-	began := time.Now()
-	spacing := l.uploadSpacing(len(ends))
-	p := newPipeline(ctx, l.m.copiers, l.m.window())
+// start begins segments at the broker's pace, and reports whether it has begun all. It begins none after stepTime.
+func (u *uploader) start(due []dueSegment) (all bool, err error) {
+	l, p := u.l, u.pipeline
+	job := l.paceSegments(due)
+	defer job.Close()
 
-	after := s.End
-	for i, end := range ends {
-		p.awaitIdle(began.Add(time.Duration(i) * spacing))
-		if time.Since(began) > stepTime || !p.reserve() {
-			break
+	for _, segment := range due {
+		job.Wait(p.ctx, segment.bytes)
+		if time.Since(l.found) > stepTime || !p.reserve() {
+			return false, nil
 		}
 
-		u, err := l.prepareUpload(p.ctx, s, after, end)
+		prepared, err := l.prepareUpload(p.ctx, u.s, u.after, segment.end)
 		if err != nil {
 			p.skip()
-			return cmp.Or(p.wait(), err)
+			return false, err
 		}
-		if u == nil {
+		if prepared == nil {
 			p.skip()
 			continue
 		}
 
-		after = end
+		u.after = segment.end
 		p.start(func() error {
-			defer u.release()
-			return l.put(p.ctx, s.prefix+u.segment.Name, u.source)
+			defer prepared.release()
+			return l.put(p.ctx, u.s.prefix+prepared.segment.Name, prepared.source, bucket.WillBeReadBack)
 		}, func() error {
-			defer listed.Wake()
-			return l.listSegment(p.ctx, s, u)
+			defer u.listed.Wake()
+			return l.listSegment(p.ctx, u.s, prepared)
 		})
 	}
-	return p.wait()
+	return true, nil
+}
+
+// awaitClosed returns the segments that have become due while the pipeline is busy. It returns none after a
+// deadline, so that the round ends and retention gets its turn.
+func (u *uploader) awaitClosed(deadline time.Time) []dueSegment {
+	l := u.l
+	for u.pipeline.awaitWhileBusy(l.closed) && time.Now().Before(deadline) {
+		if due := l.dueSegments(max(u.after, l.state.Load().End), 0); len(due) > 0 {
+			return due
+		}
+	}
+	return nil
 }
 
 // segmentUpload is a named segment that the catalog does not list yet.
@@ -191,8 +228,9 @@ func (m *Manager) newName(s *state, base int64) string {
 }
 
 // put stores the objects of a segment. The caller has charged the quota.
-func (l *Log) put(ctx context.Context, name string, from *source) error {
-	_, err := l.m.o.Store.Put(ctx, name+catalog.LogSuffix, yield.ReaderAt(from), from.segment.Size, bucket.Condition{})
+func (l *Log) put(ctx context.Context, name string, from *source, check bucket.Check) error {
+	body := bucket.WithCheck(yield.ReaderAt(from), check)
+	_, err := l.m.o.Store.Put(ctx, name+catalog.LogSuffix, body, from.segment.Size, bucket.Condition{})
 	if err == nil {
 		_, err = bucket.Write(ctx, l.m.o.Store, name+catalog.IndexSuffix, from.index, bucket.Condition{})
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/bucket"
 	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/sys/yield"
 	"barnabas/internal/tier/catalog"
@@ -126,7 +127,9 @@ func (l *Log) repair(ctx context.Context, s *state, segment catalog.Entry, cause
 	if !same || l.m.checkMark(ctx) != nil {
 		return false
 	}
-	if l.m.copyQuota.take(ctx, segment.Size) != nil || l.put(ctx, s.prefix+segment.Name, source) != nil {
+
+	// A follower compares only the sizes before it deletes what may be the last local copy.
+	if l.m.copyQuota.take(ctx, segment.Size) != nil || l.put(ctx, s.prefix+segment.Name, source, bucket.CheckedByStore) != nil {
 		return false
 	}
 

@@ -28,11 +28,17 @@ var errReported = errors.New("see above")
 // onBackedUpCluster runs a script on a cluster that takes snapshots only on request, with round trips
 // of up to 2 ms. Topic t has a partition on each broker.
 func onBackedUpCluster(t *testing.T, script func(backedUp) error) {
+	onClusterWithMaxLag(t, time.Hour, script)
+}
+
+// onClusterWithMaxLag is onBackedUpCluster with a backup.max.lag.ms.
+func onClusterWithMaxLag(t *testing.T, maxLag time.Duration, script func(backedUp) error) {
 	simulate := func(seed uint64, _ []fault, h *history, totals *totals) {
 		h.start = time.Now()
 		store := &backups{memory.New(), map[string]string{
-			"backup.max.lag.ms": "3600000", "backup.exclude.topics": "scratch.*", "transaction.state.log.num.partitions": "1",
-			"auto.leader.rebalance.enable": "false", "share.coordinator.state.topic.min.isr": "1",
+			"backup.max.lag.ms": fmt.Sprint(maxLag.Milliseconds()), "backup.exclude.topics": "scratch.*",
+			"transaction.state.log.num.partitions": "1",
+			"auto.leader.rebalance.enable":         "false", "share.coordinator.state.topic.min.isr": "1",
 		}}
 		x := startBackedUp(newRandom(seed), h, totals, store, time.Millisecond, false)
 		defer x.destroy()

@@ -115,6 +115,57 @@ func TestABackupCopiesOnePartitionOverSeveralConnections(t *testing.T) {
 	})
 }
 
+//race:off copies many bytes
+func TestABackupSpreadsItsUploadsUntilSomebodyWaits(t *testing.T) {
+	const maxLag = 30 * time.Second
+	onClusterWithMaxLag(t, maxLag, func(x backedUp) error {
+		// The first upload shows the size of the records.
+		if err := x.withBacklog(1); err != nil {
+			return err
+		}
+		if !x.backUpNow(nil) {
+			return errReported
+		}
+
+		const megabytes, chunks = 45, 5
+		starts := make(chan time.Time, chunks)
+		x.w.backups.SetFaults(func(op memory.Op, key string) memory.Fault {
+			if isChunkUpload(op, key) && len(starts) < chunks {
+				starts <- time.Now()
+			}
+			return memory.Fault{}
+		})
+		if err := x.writeBulk(megabytes, megabyte); err != nil {
+			return err
+		}
+
+		previous := <-starts
+		for range 2 {
+			next := <-starts
+			if gap := next.Sub(previous); gap < 900*time.Millisecond {
+				return fmt.Errorf("time between two uploads = %v, want about 1s", gap)
+			}
+			previous = next
+		}
+
+		var status backup.Status
+		if err := x.ask(x.w.tree.controller(), backup.StatusCommand, struct{}{}, &status); err != nil {
+			return err
+		}
+		if status.Degraded() || len(status.Problems) > 0 {
+			return fmt.Errorf("status of a paced backup = %+v, want no problem", status)
+		}
+
+		if !x.backUpNow(nil) {
+			return errReported
+		}
+		if took := time.Since(previous); took > time.Second || len(starts) != 2 {
+			return fmt.Errorf("backup now took %v for %d chunks, want at most 1s for 2", took, len(starts))
+		}
+		return nil
+	})
+}
+
 func TestABackupDoesNotPassAChunkThatFailsAfterLaterOnesAreStored(t *testing.T) {
 	onBackedUpCluster(t, func(x backedUp) error {
 		const megabytes = 20 // chunks begin at the offsets 0, 9 and 18

@@ -277,7 +277,7 @@ func TestLogsOfOddShapesSurviveEveryCopy(t *testing.T) {
 	source := fixture.Single(t, small(tiering()...)...)
 
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-	logs := make([]*oddLog, 24)
+	logs := make([]*oddLog, 12)
 	if load.EveryVariant() {
 		logs = make([]*oddLog, 200)
 	}

@@ -1,0 +1,102 @@
+package backup
+
+import (
+	"context"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/sys/spread"
+)
+
+// The controller spreads a round's requests over the interval, with a spread.Pacer for each leader. Leaders
+// serve each request at once, so pacing times out none, and works with leaders and controllers of any release.
+
+const (
+	// maxPacedTime is half of the ten minutes for which brokers keep the records of a cut.
+	maxPacedTime = 5 * time.Minute
+	// pacedRequestTime is how much of a partition's rate one request covers, if the store is that fast.
+	pacedRequestTime = 500 * time.Millisecond
+)
+
+// roundPace says how long a round spreads its uploads. Its workers share it.
+type roundPace struct {
+	deadline time.Time
+	wanted   func() bool // somebody waits for the round's end
+	hurried  atomic.Bool // an upload has failed, or a disk is filling
+}
+
+// paceDeadline returns when a round should have started its last upload. pointBegan is when the round began that
+// took the last complete cut, or zero. A backup that is older than its schedule has that much less time, so more than
+// an interval of backup.max.lag.ms remains for failures.
+func paceDeadline(began, pointBegan time.Time, interval time.Duration) time.Time {
+	scheduled := pointBegan.Add(interval)
+	if began.Before(scheduled) {
+		scheduled = began
+	}
+	return scheduled.Add(min(spread.Window(interval), maxPacedTime))
+}
+
+// planPace follows beginCut. Without a cut, the round has no target from which to know its backlog.
+func (r *round) planPace() {
+	if r.pending != nil {
+		r.pace.deadline = paceDeadline(r.began, r.pointBegan, r.interval())
+	}
+
+	pointBegan := r.pointBegan
+	r.pace.wanted = func() bool {
+		asked := r.askedAt.Load()
+		return (asked != nil && asked.After(pointBegan)) || !r.o.IsController()
+	}
+}
+
+func (p *roundPace) urgent() bool { return p.hurried.Load() || p.wanted() }
+
+// active reports whether uploads may still be held back.
+func (p *roundPace) active() bool { return time.Now().Before(p.deadline) && !p.urgent() }
+
+// observe ends the pacing after a response that shows a problem. The next round then comes soon, and brokers
+// can delete what they keep for the cut.
+func (p *roundPace) observe(response uploadResponse) {
+	if response.LowOnSpace || response.State.Problem != "" || response.Void != "" {
+		p.hurried.Store(true)
+	}
+}
+
+// copiedEnd returns the offset from which the partition's next chunk is read.
+func (p *partition) copiedEnd() int64 {
+	if p.Next.begun() {
+		return p.Next.End
+	}
+	return p.Copy.End
+}
+
+// backlog estimates the bytes that the task has yet to upload. An error only makes the starts less even.
+func (t *task) backlog() int64 {
+	const most = 1 << 50 // the offsets of a compacted log can be far more than its records
+	offsets := max(t.request.Target-t.state.copiedEnd(), 0)
+	return int64(min(float64(offsets)*t.offsetBytes, most))
+}
+
+// awaitStart returns the task's next request once that may be sent.
+func (t *task) awaitStart(ctx context.Context) uploadRequest {
+	request := t.request
+	request.State = *t.state
+
+	// A partition has one request at a time, so that must bring its rate's worth of the time that it takes.
+	if t.job.Paced() {
+		needed := t.job.Rate() * max(t.took, pacedRequestTime).Seconds() / chunkBytes
+		request.Chunks = int(min(float64(request.Chunks), math.Ceil(needed)))
+	}
+
+	t.job.Wait(ctx, min(t.backlog(), int64(max(request.Chunks, 1)*request.MaxBytes)))
+	return request
+}
+
+// measure learns from a response, before that is applied.
+func (t *task) measure(response uploadResponse, took time.Duration) {
+	t.took = took
+	if offsets := response.State.copiedEnd() - t.state.copiedEnd(); offsets > 0 && response.Bytes > 0 {
+		t.offsetBytes = float64(response.Bytes) / float64(offsets)
+	}
+}
