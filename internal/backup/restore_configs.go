@@ -66,7 +66,7 @@ func (r *restorer) planTiering(ctx context.Context, plan *znode.Restore, s *snap
 func (d Destination) topicConfigs(c *contents, t *topic) (configs, paused map[string]string) {
 	pins := c.pins
 	if pins == nil {
-		pins = differingDefaults(c.Defaults, brokerDefaults{answers: []map[string]string{topicDefaults(d.Config.Load())}}, false)
+		pins = differingDefaults(c.Defaults, brokerDefaults{responses: []map[string]string{topicDefaults(d.Config.Load())}}, false)
 	}
 
 	configs = map[string]string{}

@@ -37,10 +37,10 @@ func (r *restorer) serveDefaults(ctx context.Context, q defaultsRequest) (map[st
 	return topicDefaults(after), nil
 }
 
-// brokerDefaults is what the brokers of this cluster have answered to a defaultsRequest.
+// brokerDefaults is what the brokers of this cluster have responded to a defaultsRequest.
 type brokerDefaults struct {
-	answers []map[string]string // the first is this broker's
-	silent  int                 // brokers that are down, slow, or of a release without the request
+	responses []map[string]string // the first is this broker's
+	silent    int                 // brokers that are down, slow, or of a release without the request
 }
 
 func (r *restorer) collectDefaults(ctx context.Context, plan znode.Restore, s *snapshot) (brokerDefaults, error) {
@@ -67,21 +67,21 @@ func (r *restorer) collectDefaults(ctx context.Context, plan znode.Restore, s *s
 	}
 	asking.Wait()
 
-	others = slices.DeleteFunc(others, func(answer map[string]string) bool { return answer == nil })
-	answers := append([]map[string]string{own}, others...)
-	return brokerDefaults{answers, max(members, len(brokers), len(answers)) - len(answers)}, nil
+	others = slices.DeleteFunc(others, func(response map[string]string) bool { return response == nil })
+	responses := append([]map[string]string{own}, others...)
+	return brokerDefaults{responses, max(members, len(brokers), len(responses)) - len(responses)}, nil
 }
 
 // differingDefaults returns the overrides that a restored topic needs, unless it has its own. In its own cluster,
 // the topic would have inherited a limit that was raised since the snapshot, so no override lowers that.
 func differingDefaults(original map[string]string, here brokerDefaults, sameCluster bool) map[string]string {
 	pins := map[string]string{}
-	for key := range here.answers[0] {
+	for key := range here.responses[0] {
 		then, known := original[key]
 		inherits := here.silent == 0
 		highest := then
-		for _, answer := range here.answers {
-			now := answer[key]
+		for _, response := range here.responses {
+			now := response[key]
 			inherits = inherits && (then == now || (sameCluster && isRaised(then, now)))
 			if sameCluster && isRaised(highest, now) {
 				highest = now
@@ -106,7 +106,7 @@ func (d brokerDefaults) explainPin(key string) string {
 	switch {
 	case d.silent > 0:
 		return fmt.Sprintf("because %d of the brokers did not report their defaults", d.silent)
-	case slices.ContainsFunc(d.answers, func(answer map[string]string) bool { return answer[key] != d.answers[0][key] }):
+	case slices.ContainsFunc(d.responses, func(response map[string]string) bool { return response[key] != d.responses[0][key] }):
 		return "because the brokers here have different defaults"
 	}
 	return "which was the original's default and is not this cluster's"

@@ -21,7 +21,7 @@ func TestEveryBrokersDefaultDecidesOnAnOverride(t *testing.T) {
 	} {
 		here := brokerDefaults{silent: c.silent}
 		for _, value := range c.brokers {
-			here.answers = append(here.answers, map[string]string{key: value})
+			here.responses = append(here.responses, map[string]string{key: value})
 		}
 
 		if got := differingDefaults(map[string]string{key: "90"}, here, c.sameCluster)[key]; got != c.want {
