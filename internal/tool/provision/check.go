@@ -26,19 +26,29 @@ const (
 	checkPause     = 250 * time.Millisecond
 )
 
+// requirement is how much of the directory a node must have loaded. Each includes those before it.
+type requirement int
+
+const (
+	// currentIssuer is a certificate of the current CA. That is enough to abandon the next one, which
+	// nobody should have to copy to the nodes first.
+	currentIssuer requirement = iota
+	trustedCAs
+	exactFiles // also the certificates in the node's directory
+)
+
 // checker asks the running nodes which certificates they have loaded. It logs in as a node, so
 // that it depends on no password. It only reads the directory.
 type checker struct {
 	dir     *directory
 	cluster *cluster
-	// exact also compares each node's certificates with those in its directory.
-	exact  bool
-	dialer peer.Dialer
+	want    requirement
+	dialer  peer.Dialer
 }
 
 // checkLoaded reports the nodes that do not respond, or do not have the state of the directory.
-func checkLoaded(ctx context.Context, path string, c *cluster, exact bool) error {
-	k := checker{dir: &directory{path: path}, cluster: c, exact: exact}
+func checkLoaded(ctx context.Context, path string, c *cluster, want requirement) error {
+	k := checker{dir: &directory{path: path}, cluster: c, want: want}
 	nodes := c.roles()[0]
 	trusted, err := k.dir.caCertificates(nodes.name, nodes.authority.trusted()...)
 	if err != nil {
@@ -92,7 +102,7 @@ func (k *checker) compare(n node, stores security.Stores) error {
 		for _, listener := range r.listeners {
 			loaded, reported := stores[listener]
 			switch {
-			case loaded.Rejected != "":
+			case loaded.Rejected != "" && k.want >= trustedCAs:
 				return fmt.Errorf("has rejected its files: %s", strings.ReplaceAll(loaded.Rejected, "\n", "; "))
 			case listener == "CONTROLLER" && !n.Voter:
 				continue
@@ -113,7 +123,7 @@ func (k *checker) compareListener(n node, r role, loaded security.LoadedStores) 
 	if err != nil {
 		return err
 	}
-	if !sameCertificates(raw(trusted), loaded.Trusted) {
+	if k.want >= trustedCAs && !sameCertificates(raw(trusted), loaded.Trusted) {
 		return fmt.Errorf("has not loaded %s", path(r.trustFile))
 	}
 	ca, err := k.dir.caCertificates(r.name, r.authority.Current)
@@ -121,7 +131,7 @@ func (k *checker) compareListener(n node, r role, loaded security.LoadedStores) 
 		return err
 	}
 	current := verify(loaded.Chain, ca, n.Host, time.Now()) == nil
-	if current && k.exact {
+	if current && k.want == exactFiles {
 		pair, err := keystore.LoadPEM(path(r.keyFile), path(r.keyFile))
 		if err != nil {
 			return fmt.Errorf("cannot be compared with its files: %w", err)

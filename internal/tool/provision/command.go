@@ -31,9 +31,11 @@ func Command() *cli.Command {
 			{Name: "replace", Arg: "old=new", Text: "Give a node another address. It keeps its id."},
 			{Name: "remove", Arg: "host", Text: "Forget a node, after barnabas decommission. At least three voters must remain."},
 			{Name: "promote", Arg: "host", Text: "Make a node a voter, such as to take the place of one that is to be removed."},
+			{Name: "demote", Arg: "host", Text: "Undo --promote: make a voter only a broker. At least three voters must remain."},
 			{Name: "renew", Text: "Give every node new keys and certificates of the same CAs."},
-			{Name: "rotate-ca", Arg: "step", Values: []string{stepTrust, stepReissue, stepDrop},
-				Text: "Change the CAs in three runs: trust, reissue, drop. Each checks that every node has loaded the one before."},
+			{Name: "rotate-ca", Arg: "step", Values: []string{stepTrust, stepReissue, stepDrop, stepAbandon},
+				Text: "Change the CAs in three runs: trust, reissue, drop. Each checks that every node has loaded the one before. " +
+					"Before reissue, abandon undoes trust."},
 			{Name: "ca", Arg: "nodes or clients", Values: []string{nodesCA, clientsCA}, Text: "With --rotate-ca: change only this CA."},
 			{Name: "skip-check", Text: "With --rotate-ca: do not ask the nodes. Only for a cluster that is stopped."},
 			{Name: "check", Text: "Change nothing, and check that every node has loaded its certificates, and that none has expired."},
@@ -69,7 +71,11 @@ func run(c *cli.Call) error {
 		return err
 	}
 	if p.stepTaken && !c.Args.Has("skip-check") {
-		if err := checkLoaded(c.Context, r.out, p.before, false); err != nil {
+		want := trustedCAs
+		if p.abandonsCA() {
+			want = currentIssuer
+		}
+		if err := checkLoaded(c.Context, r.out, p.before, want); err != nil {
 			return fmt.Errorf("nothing was changed, because this step could cut off a node:\n%w\n"+
 				"Copy each node's .pem files to its machine, start any node that is down, and try again", err)
 		}
@@ -106,7 +112,7 @@ func runCheck(c *cli.Call, out string) error {
 	for _, warning := range warnings {
 		fmt.Fprintf(c.Err, "Warning: %s.\n", warning)
 	}
-	if err := checkLoaded(c.Context, out, existing, true); err != nil {
+	if err := checkLoaded(c.Context, out, existing, exactFiles); err != nil {
 		return fmt.Errorf("not every node runs with the certificates in %s:\n%w", out, err)
 	}
 	if c.JSON {

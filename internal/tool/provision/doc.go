@@ -19,7 +19,8 @@
 //     together with its certificate, in one file.
 //  3. Everything but ca.pem is readable only by its owner.
 //  4. In an existing properties file, only a line that is still as it was generated is changed.
-//  5. A step of a CA change is taken only when every node has loaded the step before.
+//  5. A step of a CA change is taken only when every node has loaded the step before. A next CA is
+//     abandoned only while every node has a certificate of the current one.
 //  6. A node's files are written only after they have passed the checks of barnabas start.
 //  7. A new server.properties gets the edits that all others share. The rest are named.
 package provision

@@ -18,7 +18,7 @@ import (
 )
 
 const ownCASteps = "to move clients to another CA, run --rotate-ca trust --client-ca FILE, " +
-	"then --rotate-ca reissue --client-cert FILE, and then --rotate-ca drop"
+	"then --rotate-ca reissue --client-cert FILE, and then --rotate-ca drop; before reissue, another trust corrects the first"
 
 // plan is one run: the cluster before and after it, and the files that follow.
 type plan struct {
@@ -91,10 +91,42 @@ func (p *plan) changeCluster() (err error) {
 			return err
 		}
 	}
-	if p.step != "" {
-		p.stepTaken, err = p.after.rotate(p.step, p.onlyCA, len(p.ownCA) > 0)
+	for _, a := range p.demotions {
+		if err := p.after.demote(a); err != nil {
+			return err
+		}
+	}
+	if p.step == "" {
+		return nil
+	}
+
+	if err := p.abandonOtherClientCA(); err != nil {
+		return err
+	}
+	p.stepTaken, err = p.after.rotate(p.step, p.onlyCA, len(p.ownCA) > 0)
+	return err
+}
+
+// abandonOtherClientCA lets a second trust with another --client-ca correct the first.
+func (p *plan) abandonOtherClientCA() error {
+	pending := p.after.ClientCA.Next
+	if p.step != stepTrust || p.onlyCA == nodesCA || len(p.ownCA) == 0 || pending == nil {
+		return nil
+	}
+
+	trusted, err := p.dir.caCertificates(clientsCA, *pending)
+	if err == nil && !sameCertificates(raw(trusted), raw(p.ownCA)) {
+		p.after.ClientCA.abandon()
 	}
 	return err
+}
+
+// abandonsCA reports whether this run ends the trust in a CA that has issued no certificate yet.
+func (p *plan) abandonsCA() bool {
+	if p.before == nil {
+		return false
+	}
+	return p.after.NodeCA.Abandoned > p.before.NodeCA.Abandoned || p.after.ClientCA.Abandoned > p.before.ClientCA.Abandoned
 }
 
 // putAuthorities adds the generations that this run has introduced, and the file that clients trust.

@@ -207,6 +207,7 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 				old.ID, old.address)
 		}
 	}
+	p.reportDemotions(w)
 	if len(fresh) > 0 {
 		p.reportStart(w, fresh)
 	}
@@ -214,7 +215,7 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 		fmt.Fprintf(w, "To check that they have loaded them:\n  barnabas init --out %s --check\n", quote(p.out))
 	}
 	change := "The other nodes have a new list of voters."
-	if slices.Equal(p.before.voters(), p.after.voters()) || len(p.promotions) > 0 {
+	if slices.Equal(p.before.voters(), p.after.voters()) || len(p.promotions)+len(p.demotions) > 0 {
 		change = "Nodes have a new server.properties."
 	}
 	change += " Restart them with it, one at a time."
@@ -260,6 +261,10 @@ func (p *plan) reportAuthorities(w io.Writer) {
 	next := func(step string) { fmt.Fprintf(w, "  barnabas init --out %s --rotate-ca %s\n", quote(p.out), step) }
 	nodes := p.after.NodeCA
 	clients := p.after.ClientCA
+	if p.abandonsCA() {
+		fmt.Fprintf(w, "\nThe CA that the last --rotate-ca trust added is abandoned. Whoever has the files of that run\n")
+		fmt.Fprintf(w, "still trusts it, so replace them on the nodes, and in the applications that were given them.\n")
+	}
 	switch {
 	case clients.Next != nil:
 		fmt.Fprintf(w, "\nGive every application the new %s, which has both CAs. An application with the old file\n", p.dir.join(clientTrustFile))
@@ -279,7 +284,7 @@ func (p *plan) reportAuthorities(w io.Writer) {
 	case nodes.changing() || clients.changing():
 		fmt.Fprintf(w, "\nThe old CA is still trusted. The last step of the change is:\n")
 		next(stepDrop)
-	case p.stepTaken && !p.dropsNodeCA():
+	case p.stepTaken && !p.dropsNodeCA() && !p.abandonsCA():
 		fmt.Fprintf(w, "\nThe CA change is complete once the nodes have these files.\n")
 	}
 	if p.dropsNodeCA() {

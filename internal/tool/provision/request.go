@@ -19,6 +19,7 @@ type request struct {
 	replacements []replacement
 	removals     []address
 	promotions   []address
+	demotions    []address
 	renew        bool
 	fsync        bool
 	step, onlyCA string
@@ -36,7 +37,7 @@ type ownCertificate struct {
 }
 
 func (r request) changesExisting() bool {
-	return len(r.replacements)+len(r.removals)+len(r.promotions) > 0 || r.renew || r.step != ""
+	return len(r.replacements)+len(r.removals)+len(r.promotions)+len(r.demotions) > 0 || r.renew || r.step != ""
 }
 
 func parseRequest(a *cli.Args) (r request, err error) {
@@ -55,6 +56,10 @@ func parseRequest(a *cli.Args) (r request, err error) {
 	r.promotions, err = parseAddresses(a.All("promote"))
 	if err != nil {
 		return r, cli.Terse("--promote: %v", err)
+	}
+	r.demotions, err = parseAddresses(a.All("demote"))
+	if err != nil {
+		return r, cli.Terse("--demote: %v", err)
 	}
 	for _, text := range a.All("replace") {
 		pair, err := parseAddresses(strings.Split(text, "="))
@@ -97,6 +102,9 @@ func checkOptions(a *cli.Args) error {
 	}
 	// The quorum must have its new voter before it loses or moves another.
 	if err := a.Exclude("promote", "remove", "replace", "rotate-ca", "check"); err != nil {
+		return err
+	}
+	if err := a.Exclude("demote", "promote", "remove", "replace", "rotate-ca", "check"); err != nil {
 		return err
 	}
 	return a.Exclude("check", "nodes", "replace", "remove", "renew", "fsync", "rotate-ca", "client-cert", "client-ca")

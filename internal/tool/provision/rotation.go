@@ -7,6 +7,8 @@ const (
 	stepTrust   = "trust"
 	stepReissue = "reissue"
 	stepDrop    = "drop"
+	// stepAbandon undoes stepTrust.
+	stepAbandon = "abandon"
 )
 
 // The names of the two CAs, in --ca and in file names.
@@ -27,6 +29,8 @@ type authority struct {
 	Current  generation  `json:"current"`           // has issued the certificates
 	Next     *generation `json:"next,omitzero"`     // trusted, between trust and reissue
 	Previous *generation `json:"previous,omitzero"` // trusted, between reissue and drop
+	// Abandoned is the number of the last Next that was given up. Its files remain, so no later one may have it.
+	Abandoned int `json:"abandoned,omitzero"`
 }
 
 func (a authority) changing() bool { return a.Next != nil || a.Previous != nil }
@@ -50,8 +54,13 @@ func (a *authority) advance(name, step string, external bool) (changed bool, err
 		return false, fmt.Errorf("the certificates are still those of the %s' old CA: run --rotate-ca reissue first", name)
 	case step == stepReissue && !a.changing():
 		return false, fmt.Errorf("the %s have no new CA: run --rotate-ca trust first", name)
+	case step == stepAbandon && a.Previous != nil:
+		return false, fmt.Errorf("the certificates are already those of the %s' new CA, so the change cannot be abandoned: "+
+			"finish it with --rotate-ca drop, and then change the CA again", name)
+	case step == stepAbandon && a.Next != nil:
+		a.abandon()
 	case step == stepTrust && a.Next == nil:
-		a.Next = &generation{Number: a.Current.Number + 1, External: external}
+		a.Next = &generation{Number: max(a.Current.Number, a.Abandoned) + 1, External: external}
 	case step == stepReissue && a.Next != nil:
 		*a = authority{Current: *a.Next, Previous: new(a.Current)}
 	case step == stepDrop && a.Previous != nil:
@@ -60,6 +69,11 @@ func (a *authority) advance(name, step string, external bool) (changed bool, err
 		return false, nil
 	}
 	return true, nil
+}
+
+func (a *authority) abandon() {
+	a.Abandoned = a.Next.Number
+	a.Next = nil
 }
 
 // rotate takes a step for the CA that only names, or else for those that the step is meant for.
@@ -72,6 +86,9 @@ func (c *cluster) rotate(step, only string, external bool) (changed bool, err er
 	case step == stepTrust:
 		nodes = !external
 		clients = external || !c.ClientCA.Current.External
+	case step == stepAbandon && (c.NodeCA.Next != nil || c.ClientCA.Next != nil):
+		nodes = c.NodeCA.Next != nil
+		clients = c.ClientCA.Next != nil
 	default:
 		clients = c.ClientCA.changing()
 		nodes = c.NodeCA.changing() || !clients

@@ -22,6 +22,19 @@ func (c *cluster) promote(a address) error {
 	return nil
 }
 
+// demote undoes promote. It can be repeated.
+func (c *cluster) demote(a address) error {
+	i := c.find(a)
+	if i < 0 {
+		return c.unknown(a)
+	}
+	if c.Nodes[i].Voter && len(c.voters()) <= leastVoters {
+		return fmt.Errorf("node %d is a voter, which the quorum needs: first make another node a voter with --promote", c.Nodes[i].ID)
+	}
+	c.Nodes[i].Voter = false
+	return nil
+}
+
 // putControllerAuth adds controllerAuthKey to the properties of a promoted node that lack it.
 func (p *plan) putControllerAuth(name string) error {
 	var t text
@@ -39,7 +52,16 @@ func (p *plan) reportPromotions(w io.Writer) {
 	}
 }
 
-// reportVoterRemoval precedes the advice to erase a voter that init has forgotten.
+// reportDemotions precedes the advice to restart the nodes, since a voter must leave the quorum first.
+func (p *plan) reportDemotions(w io.Writer) {
+	for _, n := range p.after.Nodes {
+		if old, _ := p.previous(n); old.Voter && !n.Voter {
+			p.reportVoterRemoval(w, n)
+		}
+	}
+}
+
+// reportVoterRemoval is for a voter that init has forgotten, or made a broker.
 func (p *plan) reportVoterRemoval(w io.Writer, n node) {
 	fmt.Fprintf(w, "\nNode %d was a voter. Check that the quorum has three others, and remove it if it is still listed:\n", n.ID)
 	fmt.Fprintf(w, "  barnabas metadata-quorum describe --status %s\n", p.connection())

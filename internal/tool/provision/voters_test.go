@@ -22,3 +22,20 @@ func TestAVoterIsForgottenOnceAnotherIsPromoted(t *testing.T) {
 	s.has("node-1/server.properties", "controller.quorum.voters=1@a:9093,2@b:9093,4@d:9093")
 	s.rejects("--remove a", "is a voter")
 }
+
+func TestAPromotionCanBeUndone(t *testing.T) {
+	s := newSite(t, "--nodes a,b,c,d")
+	want := s.inUse()
+	s.rejects("--demote c", "which the quorum needs")
+
+	s.run("--promote d")
+	if out := s.run("--demote d"); !strings.Contains(out, "remove-controller --controller-id 4") {
+		t.Errorf("got %s, want the command that removes the voter", out)
+	}
+	s.changes("--demote d")
+	for name, got := range s.inUse() {
+		if got != want[name] {
+			t.Errorf("%s = %s, want %s", name, got, want[name])
+		}
+	}
+}

@@ -135,6 +135,11 @@ func awaitHealthy(t *testing.T, admin fixture.User) {
 func TestAStepOfACAChangeCannotBeSkipped(t *testing.T) {
 	t.Parallel()
 	c := fixture.Init(t, 3, quick)
+	t.Log("a change can be abandoned before every node has its files")
+	c.Init("--rotate-ca", "trust")
+	c.Copy("*.pem", c.Node(1))
+	deploy(t, c, "--rotate-ca", "abandon")
+
 	c.Init("--rotate-ca", "trust", "--ca", "nodes")
 	c.Copy("*.pem", c.Node(1), c.Node(2))
 	state := string(read(t, c.Out, "cluster.json"))

@@ -15,12 +15,25 @@ func TestABrokerTakesThePlaceOfAVoter(t *testing.T) {
 	admin := c.At(c.Node(1).Addr)
 	admin.Exits(2, "decommission --broker 3 --execute --disk-limit 100", "it is a voter", "--promote")
 
-	fixture.Contains(t, c.Init("--promote", c.Address(4, fixture.ClientPort)), "add-controller --controller-id 4")
-	c.Node(4).Stop()
-	c.Copy("server.properties", c.Node(4))
-	c.Launch(c.Node(4))
-	admin.Await("metadata-quorum add-controller --controller-id 4", "Added controller 4")
+	restart := func() {
+		c.Node(4).Stop()
+		c.Copy("server.properties", c.Node(4))
+		c.Launch(c.Node(4))
+	}
+	promote := func() {
+		fixture.Contains(t, c.Init("--promote", c.Address(4, fixture.ClientPort)), "add-controller --controller-id 4")
+		restart()
+		admin.Await("metadata-quorum add-controller --controller-id 4", "Added controller 4")
+		c.Node(4).AwaitInSync(t)
+	}
+
+	t.Log("a promotion can be undone, and repeated")
+	promote()
+	fixture.Contains(t, c.Init("--demote", c.Address(4, fixture.ClientPort)), "remove-controller --controller-id 4")
+	admin.Await("metadata-quorum remove-controller --controller-id 4", "Removed")
+	restart()
 	c.Node(4).AwaitInSync(t)
+	promote()
 
 	fixture.Lacks(t, admin.Await("metadata-quorum remove-controller --controller-id 3", "Removed"), "two voters")
 	admin.Await("decommission --broker 3 --execute", "It is safe to turn off")
