@@ -65,6 +65,9 @@ data:
     {{- if .Values.tls.secret }}
     ssl.truststore.type=PEM
     ssl.truststore.location=/etc/barnabas/tls/ca.crt
+    {{- /* Sent only if the listener asks for it, which config, configFrom, extraEnv or a dynamic config may cause. */}}
+    ssl.keystore.type=PEM
+    ssl.keystore.location=/etc/barnabas/tls/tls-combined.pem
     {{- end }}
     {{- if .Values.sasl.secret }}
     config.providers=env

@@ -269,6 +269,19 @@ func TestSingleNodeServes(t *testing.T) {
 	m.expectRecord()
 }
 
+func TestJobsConnectToAListenerThatRequiresCertificates(t *testing.T) {
+	t.Parallel()
+	const required = `tls.secret=tls,config.ssl\.client\.auth=required`
+	r := render(t, "--set", required+",replicas=1")
+	m := newMachine(t, r)
+	m.apply(r)
+
+	// Only a larger cluster has this Job. Its first address is that of the single node.
+	if failure := m.hook(render(t, "--set", required)["Job/kafka-status"]); failure != "" {
+		t.Errorf("got %s, want a healthy cluster", failure)
+	}
+}
+
 func TestOutsideClientProducesWithSCRAM(t *testing.T) {
 	t.Parallel()
 	r := render(t, "--set", everything+",replicas=1")
