@@ -72,6 +72,7 @@ func run(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	o.Bootstrap = c.Servers(o.Bootstrap, o.Properties)
 	if o.TokenFile == "" && o.needsToken() && !o.Login {
 		// A private file, because standard output often ends up in a log.
 		file, err := os.CreateTemp("", "barnabas-ui-token-")

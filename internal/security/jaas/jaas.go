@@ -164,3 +164,25 @@ func expand(value string, property func(string) string) (string, bool) {
 		value = after
 	}
 }
+
+// ReplaceOptions returns the text of an entry with each option's value replaced by the result of
+// replace. The rest of the text stays as it is written.
+func ReplaceOptions(text string, replace func(option, value string) string) string {
+	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`)
+	s := newScanner(text, ";=")
+	var out strings.Builder
+	copied := 0
+	for option, t := s.next(), s.next(); t.kind != endOfText; option, t = t, s.next() {
+		if !t.is("=") {
+			continue
+		}
+
+		start := len(text) - len(s.rest)
+		t = s.next()
+		if value := replace(option.text, t.text); t.kind == word && value != t.text {
+			out.WriteString(text[copied:start] + `"` + quote.Replace(value) + `"`)
+			copied = len(text) - len(s.rest)
+		}
+	}
+	return out.String() + text[copied:]
+}

@@ -7,13 +7,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"barnabas/internal/config"
-	"barnabas/internal/java/properties"
 	"barnabas/internal/tool/cli"
 )
 
@@ -115,29 +113,15 @@ func saveProfile(c *cli.Call, name string) error {
 		return err
 	}
 	p.Properties["bootstrap.servers"] = servers
-	if err := makeLocationsAbsolute(p.Properties); err != nil {
+	dir, err := os.Getwd()
+	if err != nil {
 		return err
 	}
+	makePathsAbsolute(p.Properties, dir)
 	if err := p.Save(); err != nil {
 		return err
 	}
 	c.Printf("Saved profile %s in %s. Use it with --profile %[1]s.\n", name, p.File)
-	return nil
-}
-
-// makeLocationsAbsolute lets a profile find its key stores from any working directory.
-func makeLocationsAbsolute(props map[string]string) error {
-	for name, value := range props {
-		value = strings.TrimSpace(value)
-		if !strings.HasSuffix(name, "store.location") || value == "" || properties.HasReference(value) {
-			continue
-		}
-		absolute, err := filepath.Abs(value)
-		if err != nil {
-			return err
-		}
-		props[name] = absolute
-	}
 	return nil
 }
 
