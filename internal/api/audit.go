@@ -34,14 +34,13 @@ func auditedIf[Q kmsg.Request, R kmsg.Response](applies func(*Broker, *Request, 
 	}
 }
 
-// withAudit makes Request.Decode begin the audit, and Request.Reply or Fail end it. What a broker
-// asks of itself is no administrator's change.
+// withAudit makes Request.Decode begin the audit, and Request.Reply or Fail end it.
 func withAudit(a API) func(*Broker, *Request) {
 	if a.Audit == nil {
 		return a.Handle
 	}
 	return func(b *Broker, q *Request) {
-		if b.Audit != nil && !q.Conn.local {
+		if b.Audit != nil && !q.Conn.unaudited {
 			q.auditor = b
 		}
 		a.Handle(b, q)
@@ -70,6 +69,9 @@ func (q *Request) endAudit(out kmsg.Response) {
 
 func (q *Request) actor() audit.Actor {
 	c := q.Conn
+	if c.local {
+		return audit.Actor{Principal: audit.LocalPrincipal, ClientID: q.ClientID}
+	}
 	return audit.Actor{Principal: c.Principal(), Address: c.RemoteAddr, Listener: c.Listener, ClientID: q.ClientID}
 }
 

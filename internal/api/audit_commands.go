@@ -20,7 +20,7 @@ import (
 // auditCommand records a command that changes something. That includes those between brokers,
 // which anybody with ClusterAction can send.
 func (b *Broker) auditCommand(q *Request, spec *command.Spec, request, response []byte, code wire.Code) {
-	if b.Audit == nil || !spec.Changes || q.Conn.local {
+	if b.Audit == nil || !spec.Changes || q.Conn.unaudited {
 		return
 	}
 	t := &trail{log: b.Audit, actor: q.actor(), action: spec.Name, code: code, hasCode: true}

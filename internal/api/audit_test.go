@@ -249,3 +249,29 @@ func TestOnlyTheRoutineRequestsOfBrokersAreLeftOut(t *testing.T) {
 		}
 	}
 }
+
+func TestABrokersOwnChangesOfACLsAreAudited(t *testing.T) {
+	got := auditOf(t, func(b *Broker, _ *Request) {
+		b.Now = time.Now
+		creation := kmsg.CreateACLsRequestCreation{
+			ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "orders", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+			Principal: "User:a", Host: "*", Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionTypeAllow,
+		}
+		for _, r := range []kmsg.Request{
+			&kmsg.CreateACLsRequest{Version: 2, Creations: []kmsg.CreateACLsRequestCreation{creation}},
+			&kmsg.DeleteACLsRequest{Version: 2, Filters: []kmsg.DeleteACLsRequestFilter{{
+				ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+				Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+			}}},
+		} {
+			if _, err := b.Local(t.Context(), r); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+	for _, action := range []string{"CreateAcls", "DeleteAcls"} {
+		if want := `principal=Broker:local address="" listener="" client_id="" action=` + action; !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

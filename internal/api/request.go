@@ -63,6 +63,8 @@ type Conn struct {
 
 	quota connQuota
 	local bool // of Broker.Local
+	// unaudited marks a local request that is the broker's routine work.
+	unaudited bool
 }
 
 // Insert is a run of file bytes that is sent in the middle of a response. The

@@ -9,6 +9,26 @@ import (
 // auditFlushTimeout bounds the wait of a shutdown for a log that is stalled.
 const auditFlushTimeout = 2 * time.Second
 
+// startupClientID marks the changes that a broker makes as it starts, for its files and variables.
+const startupClientID = "barnabas-start"
+
+// auditStartup records such a change that no request has carried. action is the API that would have.
+func (b *Broker) auditStartup(action, resourceType, resource string, values ...audit.Value) {
+	b.audit.Record(audit.Event{
+		Actor:  audit.Actor{Principal: audit.LocalPrincipal, ClientID: startupClientID},
+		Action: action, ResourceType: resourceType, Resource: resource, Values: values, Outcome: audit.Success,
+	})
+}
+
+// auditPassword records that startup has stored a user's credentials.
+func (b *Broker) auditPassword(user string, mechanisms []string) {
+	var values []audit.Value
+	for _, name := range mechanisms {
+		values = append(values, audit.Value{Name: name, Text: audit.Hidden})
+	}
+	b.auditStartup("AlterUserScramCredentials", "user", user, values...)
+}
+
 // openAudit precedes all that serves requests, so the log is flushed after those have ended.
 func (b *Broker) openAudit() {
 	if !b.config.Load().Bool("audit.log.enable") {

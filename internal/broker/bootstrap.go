@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"barnabas/internal/cluster/bootstrap"
@@ -14,6 +16,7 @@ import (
 	"barnabas/internal/service/creation"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // Bootstrap is cluster state that a broker creates at startup, as container
@@ -33,7 +36,7 @@ func (b *Broker) applyCredentials(ctx context.Context) error {
 		return nil
 	}
 	if !b.config.Load().ControllerOnly() {
-		return b.bootstrap.Credentials.Apply(ctx, b.zk, b.log)
+		return b.storeFirstUsers(ctx, b.zk)
 	}
 	zk, err := b.voters.LocalClient()
 	if err != nil {
@@ -43,12 +46,30 @@ func (b *Broker) applyCredentials(ctx context.Context) error {
 	if err := zk.Start(ctx); err != nil {
 		return err
 	}
-	return b.bootstrap.Credentials.Apply(ctx, zk, b.log)
+	return b.storeFirstUsers(ctx, zk)
+}
+
+func (b *Broker) storeFirstUsers(ctx context.Context, zk *zookeeper.Client) error {
+	users := b.bootstrap.Credentials
+	stored, err := users.Apply(ctx, zk, b.log)
+	if !stored {
+		return err
+	}
+
+	for _, user := range slices.Sorted(maps.Keys(users)) {
+		b.auditPassword(user, slices.Sorted(maps.Keys(users[user])))
+	}
+	return nil
 }
 
 // createUsers runs before the server starts, because clients do not retry a
 // failed authentication.
 func (b *Broker) createUsers(ctx context.Context) error {
+	var mechanisms []string
+	for _, m := range security.SCRAMs {
+		mechanisms = append(mechanisms, m.Name)
+	}
+
 	for name, password := range b.bootstrap.Users {
 		user := znode.UserConfig(znode.EntityName{Name: name})
 		setPassword := func(stored dynconfig.Config) (map[string]string, error) {
@@ -73,6 +94,7 @@ func (b *Broker) createUsers(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("creating SCRAM user %s: %w", name, err)
 		}
+		b.auditPassword(name, mechanisms)
 	}
 	return nil
 }
@@ -82,8 +104,12 @@ func (b *Broker) createUsers(ctx context.Context) error {
 func (b *Broker) createTopics(ctx context.Context) error {
 	for _, topic := range b.bootstrap.Topics {
 		create := func(ctx context.Context) {
-			if err := b.api.Creator.EnsureTopic(ctx, topic); err != nil && ctx.Err() == nil {
+			created, err := b.api.Creator.EnsureTopic(ctx, topic)
+			if err != nil && ctx.Err() == nil {
 				b.log.Error("topic creation at startup failed", "topic", topic.Name, "err", err)
+			}
+			if created {
+				b.auditStartup("CreateTopics", "topic", topic.Name)
 			}
 		}
 		replicas := int(topic.Replicas)

@@ -121,7 +121,7 @@ func (o ownRequests) Request(ctx context.Context, r kmsg.Request) (kmsg.Response
 	case controller < 0:
 		return nil, kerr.NotController
 	case !forController || controller == o.b.info.ID:
-		return o.b.api.Local(ctx, r)
+		return o.b.api.LocalAudited(ctx, r, startupClientID)
 	}
 	response, err := o.pool.Request(ctx, controller, r)
 	if err != nil {

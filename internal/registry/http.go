@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/audit"
 )
 
 const (
@@ -118,7 +119,7 @@ func (r *Registry) respond(request *http.Request, acceptable bool, claim *admiss
 // identify returns the principal of a request that may be served.
 func (r *Registry) identify(p *policy, request *http.Request) (string, error) {
 	if isLocal(request) {
-		return localPrincipal, nil
+		return audit.LocalPrincipal, nil
 	}
 	if err := errors.Join(request.Context().Err(), r.checkOrigin(p, request)); err != nil {
 		return "", err

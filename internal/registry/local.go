@@ -7,9 +7,6 @@ import (
 	"net/http"
 )
 
-// localPrincipal stands for the broker itself in the audit log.
-const localPrincipal = "Broker:local"
-
 // localKey marks the context of a request from Local. No request from a connection can have it.
 type localKey struct{}
 

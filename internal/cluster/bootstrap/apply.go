@@ -16,59 +16,62 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// Apply stores the users, unless the cluster has had SCRAM users before. Nodes may call it
-// concurrently.
-func (c Credentials) Apply(ctx context.Context, zk *zookeeper.Client, log *slog.Logger) error {
+// Apply stores the users, unless the cluster has had SCRAM users before, and reports whether
+// it did. Nodes may call it concurrently.
+func (c Credentials) Apply(ctx context.Context, zk *zookeeper.Client, log *slog.Logger) (stored bool, err error) {
 	for {
 		// An attempt whose response was lost has either created the record or changed nothing.
-		err := zk.Retry(ctx, func() error { return c.attempt(ctx, zk, log) })
+		err := zk.Retry(ctx, func() (err error) {
+			stored, err = c.attempt(ctx, zk, log)
+			return err
+		})
 		if errors.Is(err, jute.ErrNodeExists) || errors.Is(err, jute.ErrBadVersion) {
 			continue // another node wrote first
 		}
 		if err != nil {
-			return fmt.Errorf("creating the first SCRAM users: %w", err)
+			return false, fmt.Errorf("creating the first SCRAM users: %w", err)
 		}
-		return nil
+		return stored, nil
 	}
 }
 
-func (c Credentials) attempt(ctx context.Context, zk *zookeeper.Client, log *slog.Logger) error {
+func (c Credentials) attempt(ctx context.Context, zk *zookeeper.Client, log *slog.Logger) (stored bool, err error) {
 	store := dynconfig.NewStore(zk)
 	_, applied, err := store.Exists(ctx, znode.BootstrapPath)
 	if err != nil || applied {
-		return err
+		return false, err
 	}
 	usersPath := path.Dir(userEntity("any").Path())
 	if err := zk.EnsurePaths(ctx, usersPath, znode.ConfigChanges); err != nil {
-		return err
+		return false, err
 	}
 	existing, err := store.Configs(ctx, userEntity("any").Type)
 	if err != nil {
-		return err
+		return false, err
 	}
 	users := slices.Sorted(maps.Keys(c))
 	ops := []zookeeper.Op{zookeeper.CreateOp(znode.BootstrapPath, nil, zookeeper.Persistent)}
 	if slices.ContainsFunc(existing, hasCredential) {
 		if _, err := zk.Multi(ctx, ops...); err != nil {
-			return err
+			return false, err
 		}
 		log.Warn("the first SCRAM users were not created, because the cluster has users already", "users", users)
-		return nil
+		return false, nil
 	}
 	for _, user := range users {
 		write, err := c.writeUser(ctx, store, user)
 		if err != nil {
-			return err
+			return false, err
 		}
 		notice := znode.EncodeConfigChange(userEntity(user))
 		notify := zookeeper.CreateOp(znode.ConfigChanges+"/"+znode.ConfigChangePrefix, notice, zookeeper.PersistentSequential)
 		ops = append(ops, write, notify)
 	}
 	if _, err := zk.Multi(ctx, ops...); err != nil {
-		return err
+		return false, err
 	}
 	log.Info("created the first SCRAM users", "users", users)
-	return nil
+	return true, nil
 }
 
 // writeUser returns the operation that stores a user's credentials beside any quotas.

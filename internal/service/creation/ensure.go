@@ -18,9 +18,9 @@ type TopicSpec struct {
 
 // EnsureTopic creates a topic unless it exists, and waits briefly for its
 // leaders. It works on any broker and is not subject to ACLs or quotas.
-func (cr *Creator) EnsureTopic(ctx context.Context, spec TopicSpec) error {
+func (cr *Creator) EnsureTopic(ctx context.Context, spec TopicSpec) (created bool, err error) {
 	if cr.o.Metadata.Topic(spec.Name) != nil {
-		return nil
+		return false, nil
 	}
 	w := Request{Name: spec.Name, Partitions: spec.Partitions, Factor: int32(spec.Replicas), Configs: map[string]string{}}
 	if spec.CleanupPolicy != "" {
@@ -31,15 +31,16 @@ func (cr *Creator) EnsureTopic(ctx context.Context, spec TopicSpec) error {
 
 // EnsureSchemasTopic is EnsureTopic for the schema registry's.
 func (cr *Creator) EnsureSchemasTopic(ctx context.Context) error {
-	return cr.ensureTopic(ctx, schemasTopic(cr.o.Config.Load()))
+	_, err := cr.ensureTopic(ctx, schemasTopic(cr.o.Config.Load()))
+	return err
 }
 
-func (cr *Creator) ensureTopic(ctx context.Context, w Request) error {
-	err := cr.CreateAndWait(ctx, w)
+func (cr *Creator) ensureTopic(ctx context.Context, w Request) (created bool, err error) {
+	err = cr.CreateAndWait(ctx, w)
 	if err != nil && service.ToError(cr.o.Logger, "creating topic "+w.Name, err).Code == wire.TopicAlreadyExists {
-		return nil
+		return false, nil
 	}
-	return err
+	return err == nil, err
 }
 
 // CreateAndWait plans and creates one topic, and waits briefly for its leaders.

@@ -44,6 +44,9 @@ const (
 // Hidden replaces a secret value.
 const Hidden = "[hidden]"
 
+// LocalPrincipal stands for the broker itself.
+const LocalPrincipal = "Broker:local"
+
 // Actor is who asked for a change.
 type Actor struct {
 	Principal string

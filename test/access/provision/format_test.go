@@ -64,6 +64,10 @@ func TestFormattedUsersAreCreatedOncePerCluster(t *testing.T) {
 	fixture.Contains(t, admin.Run("cluster cluster-id"), id)
 	admin.Run("topics create --topic orders --replication-factor 3 --config min.insync.replicas=3")
 	admin.Produce("orders", "a=1")
+	real.Until(t, timeout, "the audit line of a first user", func() bool {
+		output := c.Node(1).Output() + c.Node(2).Output() + c.Node(3).Output()
+		return strings.Contains(output, "client_id=barnabas-start action=AlterUserScramCredentials resource_type=user resource=guest")
+	})
 
 	admin.Run("configs alter --user guest --delete-config SCRAM-SHA-512")
 	setPassword(t, admin, "admin", "changed")

@@ -39,6 +39,7 @@ func plainUser(name, password string) kgo.Opt {
 var kinds = map[string]struct {
 	file, env string
 	output    []string
+	audited   []string // at the first start
 	more      func(*site)
 }{
 	"Kafka 2 with host.name and port": {
@@ -100,6 +101,7 @@ var kinds = map[string]struct {
 			KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=0@{addr2}
 			KAFKA_CLIENT_USERS=alice,bob
 			KAFKA_CLIENT_PASSWORDS=a"\1,b2`,
+		audited: []string{"client_id=barnabas-start action=AlterUserScramCredentials resource_type=user resource=bob outcome=success"},
 		more: func(s *site) {
 			if !s.admits("{addr3}", plainUser("alice", `a"\1`)) || !s.admits("{addr3}", kgo.SASL(scram.Auth{User: "bob", Pass: "b2"}.AsSha512Mechanism())) {
 				s.t.Error("a configured user was rejected")
@@ -116,7 +118,8 @@ var kinds = map[string]struct {
 			KAFKA_ADVERTISED_HOST_NAME=localhost
 			KAFKA_CREATE_TOPICS=one:3:1,two:1:1:compact,later:1:2
 			RACK_COMMAND=touch {dir}/executed`,
-		output: []string{"broker 1001 of", "PLAINTEXT://localhost:{1}", "RACK_COMMAND: commands from the environment are not run"},
+		audited: []string{"client_id=barnabas-start action=CreateTopics resource_type=topic resource=two outcome=success"},
+		output:  []string{"broker 1001 of", "PLAINTEXT://localhost:{1}", "RACK_COMMAND: commands from the environment are not run"},
 		more: func(s *site) {
 			const describe = "topics --bootstrap-server {addr1} --describe"
 			s.contains(s.run(describe), "PartitionCount: 3", "cleanup.policy=compact")
@@ -147,6 +150,7 @@ func TestEachKindOfConfigurationStartsServesAndRestarts(t *testing.T) {
 			broker := s.start(args)
 			s.roundTrip("{addr1}")
 			broker.Stop()
+			s.contains(broker.Output(), kind.audited...)
 			output := s.start(args).Output()
 			s.roundTrip("{addr1}")
 			s.contains(output, kind.output...)

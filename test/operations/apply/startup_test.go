@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -56,6 +58,15 @@ users:
 	c.Roll("")
 	fixture.Contains(t, admin.Run(edited), noChanges)
 	fixture.Contains(t, admin.Run("topics list"), "added")
+
+	t.Log("a declared ACL that was removed returns, and the audit log says so")
+	admin.Run("acls --remove --force --topic orders")
+	c.Roll("")
+	loggedIn(c.User, "billing", "second").Await("topics list", "orders")
+	real.Until(t, time.Minute, "the grant as the last audit line of the ACL", func() bool {
+		lines := regexp.MustCompile(`msg=audit .* resource_type=acl resource=orders .*`).FindAllString(c.Node(1).Output(), -1)
+		return len(lines) > 0 && strings.Contains(lines[len(lines)-1], "client_id=barnabas-start action=CreateAcls")
+	})
 
 	admin.Run("apply --prune " + file(t,
 		"{apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, metadata: {name: billing}, spec: {authentication: {type: tls}}}"))
