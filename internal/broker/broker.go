@@ -226,7 +226,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.secure()
 	steps := []func(context.Context) error{
 		b.loadBackupSettings,
-		b.loadMetricsRules, b.shareResources, b.openKeeper, b.awaitQuorum, b.connect, b.identify, b.applyCredentials,
+		b.loadMetricsRules, b.shareResources, b.openKeeper, b.refreshKeys, b.awaitQuorum, b.connect, b.identify, b.applyCredentials,
 		b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
 		b.bindRegistry, b.loadMirrors,
 		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.loadRevocations, b.loadFeatures,

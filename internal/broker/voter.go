@@ -10,7 +10,8 @@ import (
 // voterSteps start a node with process.roles=controller, which runs the embedded
 // ZooKeeper and nothing else.
 func (b *Broker) voterSteps() []func(context.Context) error {
-	return []func(context.Context) error{b.loadMetricsRules, b.shareResources, b.openKeeper, b.awaitQuorum, b.applyCredentials,
+	return []func(context.Context) error{b.loadMetricsRules, b.shareResources, b.openKeeper, b.refreshKeys, b.awaitQuorum,
+		b.applyCredentials,
 		func(context.Context) error {
 			b.info.ID = b.config.Load().ID()
 			b.metrics.SetState(metrics.Running)

@@ -26,6 +26,7 @@ var runbooks = []struct {
 	{"operate/durability.md#after-a-possible-loss", []problem.Code{"transaction-aborted", "transaction-hanging", "producer-unreconciled"}},
 	{"operate/scaling/README.md", []problem.Code{"log-dir-offline", "moves-stalled", "partition-depends-on-rack"}},
 	{"operate/security/tls.md#change-a-ca", []problem.Code{"certificate-not-loaded"}},
+	{"operate/security/oauth.md#if-a-listener-has-no-keys", []problem.Code{"oauth-keys-missing"}},
 	{"operate/daily/cleanup.md", []problem.Code{"clock-ahead", "clock-behind", "compaction-failed", "compaction-overdue", "future-timestamp"}},
 	{"zookeeper/stored-configuration.md#suspended-cleanup", []problem.Code{"cleanup-suspended"}},
 	{"operate/copies/backup.md", []problem.Code{

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -32,7 +33,9 @@ func (s *Service) ready(inSync bool) error {
 		return err
 	}
 	switch {
-	case state == Running && src == nil: // process.roles=controller
+	case state == Running && src == nil && inSync: // process.roles=controller
+		return s.voters.Security().CheckKeys()
+	case state == Running && src == nil:
 		return nil
 	case state == Starting:
 		return errors.New("starting")
@@ -50,6 +53,10 @@ func (s *Service) ready(inSync bool) error {
 		return nil
 	case src.ZooKeeper.StateName() != "CONNECTED": // the controller may have stopped sending metadata
 		return errors.New("disconnected from ZooKeeper, so the ISRs are unknown")
+	}
+	// The next node of a rolling restart may be the last one that admits OAuth clients.
+	if err := cmp.Or(src.Security.CheckKeys(), s.voters.Security().CheckKeys()); err != nil {
+		return err
 	}
 	const listed = 10
 	if lagging := outOfSync(src); len(lagging) > 0 {

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/java/keystore"
 	"barnabas/internal/security/jaas"
 	"barnabas/internal/security/kerberos"
+	"barnabas/internal/security/oauth"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -28,6 +29,8 @@ type Client struct {
 	JVM        config.JVMOptions
 
 	dial func(ctx context.Context, network, address string) (net.Conn, error) // to identity providers
+	// logins has the OAuth tokens that a broker has obtained with its previous settings. It may be nil.
+	logins *oauth.Logins
 	// direct ignores the proxy variables of the environment.
 	direct bool
 }

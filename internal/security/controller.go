@@ -16,7 +16,7 @@ import (
 // ControllerDialer connects to the controller listener of the voters, with the
 // TLS and SASL settings that c has for that listener. The principal is that of a
 // PLAIN or SCRAM login, and otherwise "".
-func ControllerDialer(c *config.Broker, base peer.Dialer, clientID string) (d peer.Dialer, principal string, err error) {
+func (m *Manager) ControllerDialer(c *config.Broker, base peer.Dialer, clientID string) (d peer.Dialer, principal string, err error) {
 	q := c.Quorum()
 	if d = base; usesTLS(q.Protocol) {
 		settings, err := Client{Properties: c.Scoped(q.ListenerName, ""), JVM: c.JVM()}.TLS()
@@ -31,7 +31,8 @@ func ControllerDialer(c *config.Broker, base peer.Dialer, clientID string) (d pe
 	l, err := controllerLogin(c)
 	if err == nil {
 		secured := peer.SASL{Dialer: d, ClientID: clientID}
-		secured.Mechanism, err = Client{Properties: c.Scoped(q.ListenerName, q.Mechanism), JVM: c.JVM()}.mechanism(q.Mechanism, l)
+		client := Client{Properties: c.Scoped(q.ListenerName, q.Mechanism), JVM: c.JVM(), logins: &m.logins}
+		secured.Mechanism, err = client.mechanism(q.Mechanism, l)
 		d = secured
 	}
 	if err != nil {

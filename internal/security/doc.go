@@ -6,8 +6,9 @@
 // and holds the SCRAM [Credentials] and delegation [Tokens]. A [Session] is the
 // SASL state of one connection: package server asks it whether a frame may be
 // read, and package api passes it the content. [Client] is the other side, for
-// commands and inter-broker connections. The package starts no goroutine, and
-// loading a configuration never touches the network.
+// commands and inter-broker connections. Loading a configuration never touches
+// the network. The owner of a Manager runs [Manager.RefreshKeys], and package oauth
+// renews tokens in a goroutine of its own.
 //
 // It rejects login modules, callback handlers and principal builders that are not
 // Kafka's own, since it cannot run them.
@@ -23,7 +24,7 @@
 //  1. Only ApiVersions, SaslHandshake and SaslAuthenticate are admitted before a
 //     session is authenticated, and nothing is after it has failed.
 //  2. A session never changes its principal or mechanism, and ends when its OAuth
-//     or delegation token expires.
+//     or delegation token expires, also if a delegation token is expired early.
 //  3. No password, key or token appears in an error or a log line.
 //  4. Passwords and proofs are compared in constant time.
 //  5. An authentication takes a bounded number of messages, and keeps a bounded

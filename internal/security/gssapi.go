@@ -1,6 +1,7 @@
 package security
 
 import (
+	"strings"
 	"time"
 
 	"barnabas/internal/security/kerberos"
@@ -19,8 +20,28 @@ func (b *builder) gssapi(l login) func() exchange {
 	a, err := kerberos.NewAcceptor(e, kerberos.Options{Property: b.all.JVM().Property}, &b.m.replays)
 	if err != nil {
 		b.fail("%s: %w", l.source, err)
+	} else if b.nodesLogInWith(gssapiName) {
+		b.checkOwnKerberosName(rules, e.Options["principal"], a.DefaultRealm)
 	}
 	return func() exchange { return gssapiExchange{a.Start(), rules, a.DefaultRealm} }
+}
+
+// nodesLogInWith reports whether the other nodes use a mechanism on this listener.
+func (b *builder) nodesLogInWith(mechanism string) bool {
+	if b.interBroker() {
+		return mechanism == b.all.String("sasl.mechanism.inter.broker.protocol")
+	}
+	return b.admitsNodes() && mechanism == b.all.Quorum().Mechanism
+}
+
+// checkOwnKerberosName warns if the rules give no user name to the principal that this node logs in with.
+func (b *builder) checkOwnKerberosName(rules kerberosRules, principal, defaultRealm string) {
+	if !strings.Contains(principal, "@") {
+		principal += "@" + defaultRealm
+	}
+	if _, err := rules.user(principal, defaultRealm); err != nil {
+		b.warn("nodes with these settings will reject this node: " + err.Error())
+	}
 }
 
 type gssapiExchange struct {

@@ -87,6 +87,9 @@ func (c Client) Inline() (map[string]string, error) {
 	entry, _ := l.entry(name) // mechanism has found an entry
 	if name != oauthName {
 		entry = l.entries[slices.IndexFunc(l.entries, hasPassword)]
+	} else {
+		// As options, which the brokers of earlier releases read too.
+		entry.Options = c.withGrantProperties(entry.Options)
 	}
 	for key, value := range entry.Options {
 		if !strings.HasPrefix(key, "ssl.") {

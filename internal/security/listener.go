@@ -154,3 +154,9 @@ func (b *builder) warn(text string) {
 func (b *builder) interBroker() bool {
 	return b.listener.Name == b.all.InterBrokerListener() || b.listener.Name == b.all.ControlPlaneListener()
 }
+
+// admitsNodes reports whether this is an inter-broker listener, or the one that nodes reach the quorum on.
+func (b *builder) admitsNodes() bool {
+	q := b.all.Quorum()
+	return b.interBroker() || q != nil && b.listener.Name == q.ListenerName
+}

@@ -13,6 +13,8 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/security/kerberos"
+	"barnabas/internal/security/oauth"
+	"barnabas/internal/sys/wakeup"
 )
 
 // Options are the arguments of [NewManager]. All are optional.
@@ -32,7 +34,9 @@ type Manager struct {
 
 	o         Options
 	replays   kerberos.ReplayCache
+	logins    oauth.Logins
 	listeners atomic.Pointer[map[string]*Listener] // by name; replaced by Update
+	updated   wakeup.Signal                        // tells RefreshKeys that the listeners have changed
 
 	mu struct {
 		sync.Mutex                 // serializes Update, which reads files
@@ -45,7 +49,7 @@ func NewManager(o Options) *Manager {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	m := &Manager{Users: NewCredentials(), Tokens: new(Tokens), o: o}
+	m := &Manager{Users: NewCredentials(), Tokens: new(Tokens), o: o, updated: wakeup.NewSignal()}
 	m.listeners.Store(&map[string]*Listener{})
 	return m
 }
@@ -87,6 +91,7 @@ func (m *Manager) Update(c *config.Broker) error {
 	defer m.mu.Unlock()
 	var r report
 	m.load(c, &r)
+	m.updated.Wake()
 	warned := map[string]bool{}
 	for _, w := range r.warnings {
 		if warned[w.Text] = true; !m.mu.warned[w.Text] {

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -240,6 +241,57 @@ func TestASessionEndsWithItsDelegationToken(t *testing.T) {
 	}
 	if !errors.Is(s.Admit(3, at(6)), ErrExpired) || authenticate(t, s, client, at(6)).Reason == nil {
 		t.Error("an expired token still works")
+	}
+}
+
+func TestASessionEndsWhenItsDelegationTokenIsExpiredEarly(t *testing.T) {
+	expiring := func(second time.Time) *Token {
+		return NewToken(znode.DelegationToken{ID: "id", Owner: "User:a", ExpiryTimestamp: second.UnixMilli(), MaxTimestamp: at(99).UnixMilli()}, "key")
+	}
+	for name, c := range map[string]struct {
+		changed   *Token
+		wantEnded [2]bool // after one second, and after three
+	}{
+		"deleted":   {nil, [2]bool{true, true}},
+		"shortened": {expiring(at(2)), [2]bool{false, true}},
+		"renewed":   {expiring(at(9)), [2]bool{false, false}},
+	} {
+		m := loaded(t, broker(t, "sasl.enabled.mechanisms=SCRAM-SHA-256"))
+		token := expiring(at(5))
+		m.Tokens.Set("id", token)
+		s := m.Listener("S").Session()
+		authenticate(t, s, scram.Auth{User: "id", Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}.AsSha256Mechanism(), at(0))
+
+		m.Tokens.Set("id", c.changed)
+		if got := [2]bool{errors.Is(s.Admit(3, at(1)), ErrExpired), errors.Is(s.Admit(3, at(3)), ErrExpired)}; got != c.wantEnded {
+			t.Errorf("%s: ended = %v, want %v", name, got, c.wantEnded)
+		}
+	}
+}
+
+func TestMappingRulesThatMatchNoNodeGetAWarning(t *testing.T) {
+	pem := real.PEM(t)
+	const strangers = "ssl.principal.mapping.rules=RULE:CN=stranger/x/"
+	for settings, want := range map[string]bool{
+		"inter.broker.listener.name=S|" + strangers:                      true,
+		"inter.broker.listener.name=S|" + strangers + ",DEFAULT":         false,
+		"inter.broker.listener.name=S|ssl.client.auth=none|" + strangers: false,
+		"inter.broker.listener.name=PLAINTEXT|" + strangers:              false,
+	} {
+		warnings, err := Check(broker(t, append([]string{"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SSL", "ssl.client.auth=required",
+			"ssl.keystore.location=" + pem.Server, "ssl.truststore.location=" + pem.Authority}, strings.Split(settings, "|")...)...))
+		if got := strings.Contains(fmt.Sprint(warnings), "no rule of ssl.principal.mapping.rules applies to CN=server"); got != want || err != nil {
+			t.Errorf("%s: got %v and %v, want the warning: %t", settings, warnings, err, want)
+		}
+	}
+
+	for rule, want := range map[string]int{"DEFAULT": 0, "RULE:[1:$1]": 1} {
+		rules, err := parseKerberosRules([]string{rule})
+		b := builder{report: new(report)}
+		b.checkOwnKerberosName(rules, "kafka/host", "EXAMPLE.COM")
+		if len(b.warnings) != want || err != nil {
+			t.Errorf("%s: got %v and %v, want %d warnings", rule, b.warnings, err, want)
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -218,7 +219,8 @@ func (c Client) tokenSource(e jaas.Entry) (oauth.Source, error) {
 	if err := errors.Join(err, n.err); err != nil {
 		return nil, err
 	}
-	g := oauth.Grant{ClientID: e.Options["clientId"], ClientSecret: e.Options["clientSecret"], Scope: e.Options["scope"]}
+	options := c.withGrantProperties(e.Options)
+	g := oauth.Grant{ClientID: options["clientId"], ClientSecret: options["clientSecret"], Scope: options["scope"]}
 	g.RefreshFactor, err = strconv.ParseFloat(cmp.Or(c.text("sasl.login.refresh.window.factor"), "0.8"), 64)
 	if err != nil || g.RefreshFactor < 0 || g.RefreshFactor > 1 {
 		return nil, errors.New("sasl.login.refresh.window.factor: expected a number from 0 to 1")
@@ -226,5 +228,22 @@ func (c Client) tokenSource(e jaas.Entry) (oauth.Source, error) {
 	if strings.EqualFold(c.text("sasl.oauthbearer.header.urlencode"), "true") {
 		g.ClientID, g.ClientSecret = url.QueryEscape(g.ClientID), url.QueryEscape(g.ClientSecret)
 	}
-	return oauth.NewSource(endpoint, g)
+	return c.logins.Source(endpoint, g)
+}
+
+// withGrantProperties returns the options of a JAAS entry, overridden by the properties that
+// Kafka 4.1 has for the same purpose (KIP-1139).
+func (c Client) withGrantProperties(options map[string]string) map[string]string {
+	merged := map[string]string{}
+	maps.Copy(merged, options)
+	for option, value := range map[string]string{
+		"clientId":     c.text("sasl.oauthbearer.client.credentials.client.id"),
+		"clientSecret": c.text("sasl.oauthbearer.client.credentials.client.secret"),
+		"scope":        c.text("sasl.oauthbearer.scope"),
+	} {
+		if value != "" {
+			merged[option] = value
+		}
+	}
+	return merged
 }

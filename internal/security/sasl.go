@@ -35,6 +35,9 @@ type identity struct {
 	expires   time.Time   // of the credential; zero if it does not
 	delegated bool        // by a delegation token
 	revoked   func() bool // nil unless the mechanism is SCRAM
+	// shortened returns how much earlier than at the login a delegation token now expires, and
+	// whether it still exists. It is nil for other credentials.
+	shortened func() (by time.Duration, exists bool)
 }
 
 func userIdentity(name string) *identity { return &identity{principal: userPrefix + name} }
@@ -97,7 +100,7 @@ func (b *builder) outgoing(mechanism string, l login) sasl.Mechanism {
 
 // client returns the properties as they apply to a mechanism of the listener.
 func (b *builder) client(mechanism string) Client {
-	return Client{Properties: b.all.Scoped(b.listener.Name, mechanism), JVM: b.all.JVM(), dial: b.m.o.Dial}
+	return Client{Properties: b.all.Scoped(b.listener.Name, mechanism), JVM: b.all.JVM(), dial: b.m.o.Dial, logins: &b.m.logins}
 }
 
 func (b *builder) login(mechanism string) (l login, ok bool) {

@@ -211,6 +211,7 @@ func (x *scramExchange) findToken(id string, began uint64, now time.Time) (err e
 	}
 	x.id = &identity{principal: t.Owner, expires: t.Expiry(), delegated: true}
 	x.id.revoked = x.credentials.tokenRevoked(x.tokens, t, began)
+	x.id.shortened = x.tokens.shortened(t)
 	x.found, err = t.credentials[x.m]()
 	return err
 }

@@ -59,6 +59,8 @@ type Session struct {
 	failure   loginFailure
 	ends      time.Time
 	began     time.Time // of the last authentication after the first
+
+	credentialEnds time.Time // identity.expires, by the same clock as ends
 }
 
 // Response is the result of one authentication step.
@@ -118,7 +120,7 @@ func (s *Session) Admit(key int16, now time.Time) error {
 	ok := false
 	switch s.state {
 	case complete:
-		if !s.ends.IsZero() && now.After(s.ends) && !(handshake && s.mayReauthenticate(now)) {
+		if s.expired(now) && !(handshake && s.mayReauthenticate(now)) {
 			return ErrExpired
 		}
 		return nil
@@ -136,6 +138,24 @@ func (s *Session) Admit(key int16, now time.Time) error {
 		s.outcomes().failed.Add(1)
 	}
 	return fmt.Errorf("%w: %s; is the client's security.protocol SASL_PLAINTEXT or SASL_SSL, as the listener's?", ErrUnauthenticated, kmsg.NameForKey(key))
+}
+
+// expired reports whether an authenticated session has outlived its lifetime, or a delegation
+// token that has been deleted or given an earlier expiry since the login.
+func (s *Session) expired(now time.Time) bool {
+	if s.ends.IsZero() {
+		return false
+	}
+	if now.After(s.ends) {
+		return true
+	}
+
+	id := s.identity.Load()
+	if id.shortened == nil {
+		return false
+	}
+	by, exists := id.shortened()
+	return !exists || by > 0 && now.After(s.credentialEnds.Add(-by))
 }
 
 func (s *Session) mayReauthenticate(now time.Time) bool {
@@ -228,7 +248,8 @@ func (s *Session) AuthenticateAt(token []byte, now, clusterTime time.Time) (Resp
 			strings.Replace(old.principal, ":", ".", 1) + ": " + strings.Replace(id.principal, ":", ".", 1))), nil
 	}
 	lifetime := max(s.mechanism.lifetime, 0)
-	if left := id.expires.Sub(clusterTime); !id.expires.IsZero() && (lifetime == 0 || left < lifetime) {
+	left := id.expires.Sub(clusterTime)
+	if !id.expires.IsZero() && (lifetime == 0 || left < lifetime) {
 		lifetime = min(max(left, time.Millisecond), maxLifetime)
 	}
 	outcomes := s.outcomes()
@@ -243,6 +264,7 @@ func (s *Session) AuthenticateAt(token []byte, now, clusterTime time.Time) (Resp
 	s.exchange, s.state, s.ends = nil, complete, time.Time{}
 	if lifetime > 0 {
 		s.ends = now.Add(lifetime)
+		s.credentialEnds = now.Add(left)
 	}
 	return Response{Token: response, Lifetime: lifetime}, nil
 }

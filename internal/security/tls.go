@@ -82,7 +82,21 @@ func (b *builder) tls() *tlsSettings {
 	for _, problem := range t.problems {
 		b.warn(problem)
 	}
+	if auth != tls.NoClientCert && !usesSASL(b.listener.Protocol) && b.admitsNodes() {
+		b.checkOwnSubject(t)
+	}
 	return t
+}
+
+// checkOwnSubject warns if the mapping rules give no principal to nodes with this node's certificate.
+func (b *builder) checkOwnSubject(t *tlsSettings) {
+	var err error
+	for _, pair := range t.client.Certificates {
+		if _, err = t.rules.user(keystore.SubjectName(pair.Leaf)); err == nil {
+			return
+		}
+	}
+	b.warn("nodes with these settings will reject this node: " + err.Error() + "; add a rule for it, or end the list with DEFAULT")
 }
 
 // trusts reports why t's trust store accepts none of other's certificates.

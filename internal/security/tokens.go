@@ -89,6 +89,17 @@ func (c *Tokens) find(id string) *Token {
 	return c.byID[id]
 }
 
+// shortened returns identity.shortened for a login with a token.
+func (c *Tokens) shortened(used *Token) func() (by time.Duration, exists bool) {
+	return func() (time.Duration, bool) {
+		current := c.find(used.ID)
+		if current == nil {
+			return 0, false
+		}
+		return used.Expiry().Sub(current.Expiry()), true
+	}
+}
+
 // ByHMAC returns the token with this secret, or nil.
 func (c *Tokens) ByHMAC(mac []byte) *Token {
 	c.mu.RLock()

@@ -45,7 +45,7 @@ func loadCredentials(c *config.Broker, base peer.Dialer, log *slog.Logger) (*cre
 
 func (k *credentials) loadLocked() error {
 	k.mu.loaded = time.Now()
-	dialer, principal, err := security.ControllerDialer(k.config, k.base, clientID(k.config))
+	dialer, principal, err := k.servers.ControllerDialer(k.config, k.base, clientID(k.config))
 	serverErr := k.servers.UpdateControllerListeners(k.config)
 	// A certificate that this node's listener rejects, as for its subject, would be rejected by its peers too.
 	if err == nil && (serverErr == nil || k.mu.dialer == nil) {

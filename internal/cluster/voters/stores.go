@@ -25,6 +25,14 @@ func (s *Service) Stores() security.Stores {
 	return stores
 }
 
+// Security returns the settings of the controller listeners, or nil if the node has none.
+func (s *Service) Security() *security.Manager {
+	if s == nil || s.credentials == nil {
+		return nil
+	}
+	return s.credentials.servers
+}
+
 // AdmitsPeers reports why a voter with this configuration would reject the other nodes,
 // which are taken to have the same credentials.
 func (s *Service) AdmitsPeers() error { return s.credentials.admitsPeers() }

@@ -25,13 +25,15 @@ type Keys struct {
 	endpoint Endpoint
 	refresh  time.Duration
 	log      *slog.Logger
+	// now measures the ages and backoffs. The time that a token is checked against may be another clock's.
+	now func() time.Time
 
 	current atomic.Pointer[keySet]
+	failure atomic.Pointer[error] // of the last fetch; nil if it succeeded, or before the first
 
 	fetching  semaphore.Semaphore // held during a fetch; guards the fields below
 	notBefore time.Time
 	backoff   time.Duration
-	failure   error // of the last fetch
 }
 
 type keySet struct {
@@ -39,13 +41,13 @@ type keySet struct {
 	stale time.Time
 }
 
-// NewKeys returns a cache whose keys are fetched again once they are older than
-// refresh, or when a token names an unknown one. A file is checked at once.
+// NewKeys returns an empty cache. [Keys.Refresh] fetches its keys, and again once they are older
+// than refresh. A token that names an unknown key causes a fetch too. A file is checked at once.
 func NewKeys(e Endpoint, refresh time.Duration, log *slog.Logger) (*Keys, error) {
-	k := &Keys{endpoint: e, refresh: refresh, log: log, fetching: semaphore.New(1)}
+	k := &Keys{endpoint: e, refresh: refresh, log: log, now: time.Now, fetching: semaphore.New(1)}
 	k.current.Store(&keySet{})
 	if e.isFile() {
-		if _, err := k.fetch(); err != nil {
+		if _, err := k.fetch(context.Background()); err != nil {
 			return nil, err
 		}
 	}
@@ -57,11 +59,39 @@ func NewKeys(e Endpoint, refresh time.Duration, log *slog.Logger) (*Keys, error)
 func (k *Keys) Inherit(old *Keys) {
 	if old != nil && old.endpoint.URL.String() == k.endpoint.URL.String() {
 		k.current.Store(old.current.Load())
+		k.failure.Store(old.failure.Load())
 	}
 }
 
-func (k *Keys) fetch() (keys []jwkset.JWK, err error) {
-	data, err := k.endpoint.read(context.Background(), nil, "", "")
+// Missing reports whether there is no key, so that every token is rejected. Old keys count. The
+// error is that of the last fetch, and nil until one has failed.
+func (k *Keys) Missing() (missing bool, cause error) {
+	if len(k.current.Load().keys) > 0 {
+		return false, nil
+	}
+	return true, k.lastFailure()
+}
+
+func (k *Keys) lastFailure() error {
+	if err := k.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Refresh fetches the keys if they are missing or stale, and no backoff is in force. It returns
+// when it should be called next.
+func (k *Keys) Refresh(ctx context.Context) (next time.Time) {
+	if set := k.current.Load(); k.now().Before(set.stale) {
+		return set.stale
+	}
+
+	next, _ = k.update(ctx) // update has logged a failure, and Missing reports it
+	return next
+}
+
+func (k *Keys) fetch(ctx context.Context) (keys []jwkset.JWK, err error) {
+	data, err := k.endpoint.read(ctx, nil, "", "")
 	if err != nil {
 		return nil, err
 	}
@@ -109,13 +139,13 @@ func (s *keySet) matching(id, algorithm string) (found jwt.VerificationKeySet) {
 
 // find returns the keys that may have signed a token. While the provider is
 // unreachable, the last keys stay in use.
-func (k *Keys) find(t *jwt.Token, now time.Time) (any, error) {
+func (k *Keys) find(t *jwt.Token) (any, error) {
 	id, _ := t.Header["kid"].(string)
-	set := k.current.Load()
-	if found := set.matching(id, t.Method.Alg()); found.Keys != nil && (now.Before(set.stale) || len(k.fetching) > 0) {
+	if found := k.current.Load().matching(id, t.Method.Alg()); found.Keys != nil {
 		return found, nil
 	}
-	err := k.update(now)
+
+	_, err := k.update(context.Background())
 	if found := k.current.Load().matching(id, t.Method.Alg()); found.Keys != nil {
 		return found, nil
 	}
@@ -125,22 +155,39 @@ func (k *Keys) find(t *jwt.Token, now time.Time) (any, error) {
 	return nil, err
 }
 
-func (k *Keys) update(now time.Time) error {
-	called := time.Now()
-	k.fetching.Take()
-	defer k.fetching.Release()
-	if now.Before(k.notBefore) {
-		return k.failure
+// update fetches the keys unless it is too early, and returns when the next fetch is allowed.
+func (k *Keys) update(ctx context.Context) (notBefore time.Time, err error) {
+	select {
+	case k.fetching <- struct{}{}:
+		defer func() { <-k.fetching }()
+	case <-ctx.Done():
+		return k.now(), ctx.Err()
 	}
-	keys, err := k.fetch()
-	now, k.failure = now.Add(time.Since(called)), err
+	if k.now().Before(k.notBefore) {
+		return k.notBefore, k.lastFailure()
+	}
+
+	keys, err := k.fetch(ctx)
+	now := k.now()
+	if ctx.Err() != nil {
+		return now, ctx.Err()
+	}
+	if err == nil && len(keys) == 0 {
+		// The provider has withdrawn the old keys, so they must go although nothing replaces them.
+		k.current.Store(&keySet{})
+		err = fmt.Errorf("%s has no usable signature key", k.endpoint)
+	}
 	if err != nil {
+		k.failure.Store(&err)
 		k.backoff = pacing.DoubleFrom(k.backoff, k.endpoint.Backoff, k.endpoint.MaxBackoff)
 		k.notBefore = now.Add(k.backoff)
 		k.log.Warn("JWKS refresh failed", "err", err)
-		return err
+		return k.notBefore, err
 	}
-	k.backoff, k.notBefore = 0, now.Add(min(k.endpoint.MaxBackoff, k.refresh))
+
 	k.current.Store(&keySet{keys, now.Add(k.refresh)})
-	return nil
+	k.failure.Store(nil)
+	k.backoff = 0
+	k.notBefore = now.Add(min(k.endpoint.MaxBackoff, k.refresh))
+	return k.notBefore, nil
 }

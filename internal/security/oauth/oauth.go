@@ -1,19 +1,25 @@
 // Package oauth validates and obtains the JSON Web Tokens of the SASL mechanism
 // OAUTHBEARER, as Kafka's callback handlers do (KIP-255, KIP-768).
 //
-// Keys and tokens are fetched on demand and cached, so nothing runs in the
-// background. A channel, not a mutex, serializes each fetch.
+// Keys and tokens are cached, so that logins go on while the provider is down or hangs.
+// The owner of [Keys] calls [Keys.Refresh] in the background; a channel, not a mutex,
+// serializes the fetches. A login that finds its token due starts the one goroutine that
+// renews it. That goroutine ends by itself, within sasl.login.retry.backoff.max.ms and the
+// timeout of one request. The mutexes are leaves, and are not held during a request.
 //
 // # Invariants
 //
 //  1. A validator with keys accepts only asymmetric signatures by those keys.
 //  2. Clients cannot make the broker fetch keys more often than the retry backoff.
 //  3. No token and no client secret appears in an error.
+//  4. No login waits for the provider while a cached key or token can serve it.
 package oauth
 
 import (
 	"context"
 	"crypto/tls"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -65,9 +71,10 @@ func (e Endpoint) read(ctx context.Context, form url.Values, user, password stri
 	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Accept", "application/json")
+	request.Header.Set("Accept", "application/jwk-set+json, application/json") // Kubernetes serves only the first
 	if form != nil {
 		request.Method = http.MethodPost
+		request.Header.Set("Accept", "application/json")
 		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		request.SetBasicAuth(user, password)
 	}
@@ -88,9 +95,32 @@ func (e Endpoint) read(ctx context.Context, form url.Values, user, password stri
 	defer response.Body.Close()
 	switch code := response.StatusCode; {
 	case code >= 500 || code == http.StatusTooManyRequests:
-		return nil, fmt.Errorf("%s: HTTP %s", e, response.Status)
+		return nil, fmt.Errorf("%s: HTTP %s%s", e, response.Status, readReason(response.Body, user, password))
 	case code >= 300:
-		return nil, fmt.Errorf("%s: %w: HTTP %s", e, errRejected, response.Status)
+		return nil, fmt.Errorf("%s: %w: HTTP %s%s", e, errRejected, response.Status, readReason(response.Body, user, password))
 	}
 	return io.ReadAll(http.MaxBytesReader(nil, response.Body, maxResponseSize))
+}
+
+// readReason returns the error in a provider's response (RFC 6749, section 5.2) as the end of a
+// message, or "" if there is none.
+func readReason(body io.Reader, user, password string) string {
+	var failure struct {
+		Code        string `json:"error"`
+		Description string `json:"error_description"`
+	}
+	if json.NewDecoder(io.LimitReader(body, maxResponseSize)).Decode(&failure) != nil || failure.Code == "" {
+		return ""
+	}
+	reason := strings.TrimSuffix(failure.Code+": "+failure.Description, ": ")
+
+	// A provider may quote the credentials that it has rejected, as sent or decoded.
+	decoded, _ := url.QueryUnescape(password) // empty if the secret was not encoded
+	header := base64.StdEncoding.EncodeToString([]byte(user + ":" + password))
+	for _, secret := range []string{header, password, decoded} {
+		if password != "" && secret != "" {
+			reason = strings.ReplaceAll(reason, secret, "[hidden]")
+		}
+	}
+	return fmt.Sprintf(": %.300q", reason)
 }

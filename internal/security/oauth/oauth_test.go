@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -36,7 +35,9 @@ func TestKeysRotateAndOutliveTheProvider(t *testing.T) {
 	}
 	v, start := &Validator{Keys: keys, Audience: []string{"kafka"}, SubjectClaim: "sub"}, time.Now()
 	check := func(what, token string, minute time.Duration, valid bool, requests int64) {
+		keys.now = func() time.Time { return start.Add(minute * time.Minute) }
 		var clients sync.WaitGroup
+		clients.Go(func() { keys.Refresh(t.Context()) })
 		for range 8 {
 			clients.Go(func() {
 				if _, _, err := v.Validate(token, start.Add(minute*time.Minute)); (err == nil) != valid {
@@ -76,33 +77,9 @@ func TestOnlyStrongSignatureKeysAreUsed(t *testing.T) {
 			t.Fatal(err)
 		}
 		k := Keys{endpoint: endpoint(t, "file:"+path), log: slog.New(slog.DiscardHandler)}
-		if keys, err := k.fetch(); err != nil || len(keys) != c.want {
+		if keys, err := k.fetch(t.Context()); err != nil || len(keys) != c.want {
 			t.Errorf("%+v: %d keys, %v", c, len(keys), err)
 		}
-	}
-}
-
-func TestClientCredentials(t *testing.T) {
-	p := real.StartOAuthProvider(t)
-	source := func(secret string, factor float64) Source {
-		s, err := NewSource(endpoint(t, p.URL+"/token"), Grant{ClientID: "a", ClientSecret: secret, RefreshFactor: factor})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return s
-	}
-	if _, err := source("hidden", 0)(t.Context()); err == nil || !strings.Contains(err.Error(), "401") || strings.Contains(err.Error(), "hidden") {
-		t.Errorf("wrong secret: %v", err)
-	}
-	cached, eager := source("secret-of-a", 0.8), source("secret-of-a", 0)
-	for _, s := range []Source{cached, cached, eager, eager} {
-		if _, err := s(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	p.Close()
-	if token, err := eager(t.Context()); token == "" || p.Requests.Load() != 4 {
-		t.Errorf("provider down: %v after %d requests", err, p.Requests.Load())
 	}
 }
 

@@ -58,7 +58,7 @@ func (v *Validator) Validate(token string, now time.Time) (subject string, expir
 	if v.unsecured {
 		err = v.parseUnsigned(token, claims, options)
 	} else {
-		err = v.parseSigned(token, claims, options, now)
+		err = v.parseSigned(token, claims, options)
 	}
 	if err = cmp.Or(err, checkDates(claims)); err != nil {
 		return "", expires, err
@@ -94,9 +94,9 @@ func checkDates(claims jwt.MapClaims) error {
 	return nil
 }
 
-func (v *Validator) parseSigned(token string, claims jwt.MapClaims, options []jwt.ParserOption, now time.Time) error {
+func (v *Validator) parseSigned(token string, claims jwt.MapClaims, options []jwt.ParserOption) error {
 	options = append(options, jwt.WithValidMethods(asymmetric), jwt.WithIssuer(v.Issuer), jwt.WithAudience(v.Audience...))
-	t, err := jwt.ParseWithClaims(token, claims, func(t *jwt.Token) (any, error) { return v.Keys.find(t, now) }, options...)
+	t, err := jwt.ParseWithClaims(token, claims, v.Keys.find, options...)
 	switch {
 	case err != nil:
 		return err

@@ -13,6 +13,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/operation"
+	"barnabas/internal/security/oauth"
 	"barnabas/internal/zk/jute"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -81,7 +82,7 @@ func ErrorText(err error) string {
 	var many config.Errors
 	var whole *ScriptError
 	switch {
-	case errors.As(err, &whole):
+	case errors.As(err, &whole), errors.Is(err, oauth.ErrTokenRequest):
 		return err.Error()
 	case errors.As(err, &said):
 		return said.Error()
@@ -145,6 +146,8 @@ func (c *Call) Hint(err error) {
 	var next string
 	_, brokers := c.Command.Option("bootstrap-server")
 	switch {
+	case errors.Is(err, oauth.ErrTokenRequest):
+		next = "The identity provider has issued no token. Check sasl.oauthbearer.token.endpoint.url, and the client's id, secret and scope."
 	case isUnreachable(err) && !brokers, errors.Is(err, jute.ErrConnectionLoss):
 		next = "Is ZooKeeper running there? \"barnabas zookeeper\" or \"barnabas start\" starts one."
 	case (isUnreachable(err) || isOtherServer(err)) && c.reach.hint() != "":
@@ -199,6 +202,7 @@ func (c *Call) Hint(err error) {
 func (c *Call) runbookFor(err error) string {
 	var invalid x509.CertificateInvalidError
 	switch {
+	case errors.Is(err, oauth.ErrTokenRequest): // it says nothing about the cluster
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return "Check this machine's clock. If it is right, follow docs/recover/expired-certificate.md."
 	case c.Command.Name == "status" && isUnreachable(err):

@@ -21,6 +21,8 @@ import (
 type OAuthProvider struct {
 	*httptest.Server
 	Requests atomic.Int64
+	// Unavailable makes it respond with 503.
+	Unavailable atomic.Bool
 
 	t   testing.TB
 	key atomic.Pointer[rsa.PrivateKey]
@@ -53,6 +55,8 @@ func (p *OAuthProvider) serve(w http.ResponseWriter, r *http.Request) {
 	p.Requests.Add(1)
 	w.Header().Set("Content-Type", "application/json")
 	switch id, secret, _ := r.BasicAuth(); {
+	case p.Unavailable.Load():
+		http.Error(w, "unavailable", http.StatusServiceUnavailable)
 	case r.URL.Path == "/keys":
 		fmt.Fprintf(w, `{"keys":[{"kty":"future"},{"kty":"RSA","use":"sig","kid":%.8q,"n":%[1]q,"e":"AQAB"}]}`, p.modulus())
 	case r.FormValue("grant_type") == "client_credentials" && secret == "secret-of-"+id:
