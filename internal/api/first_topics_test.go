@@ -57,6 +57,8 @@ func TestAStartingBrokerRespondsWithCodesThatClientsRetry(t *testing.T) {
 		const loading = wire.CoordinatorLoadInProgress
 		fetch := &kmsg.OffsetFetchRequest{Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
 		want("OffsetFetch v0", call[*kmsg.OffsetFetchResponse](t, b, 0, fetch).Topics[0].Partitions[0].ErrorCode, loading)
+		// The topics may never come, so the client must look for the coordinator elsewhere.
+		want("OffsetFetch v7", call[*kmsg.OffsetFetchResponse](t, b, 7, fetch).ErrorCode, wire.NotCoordinator)
 		commit := &kmsg.OffsetCommitRequest{Group: "g", Topics: []kmsg.OffsetCommitRequestTopic{
 			{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{}}},
 		}}

@@ -82,11 +82,12 @@ func handleOffsetFetch(b *Broker, q *Request) {
 			c.Fail(wire.GroupAuthorizationFailed)
 			continue
 		}
-		if lacksIDs {
-			c.Fail(wire.CoordinatorLoadInProgress)
-			continue
-		}
 		b.Coordinators.AtGroup(g.Group, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) {
+			// Only the coordinator may say this, because the client then asks the same broker again.
+			if lacksIDs {
+				out.ReplyNow(c, &kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: int16(wire.CoordinatorLoadInProgress)})
+				return
+			}
 			m.Fetch(g, in.RequireStable, c, out)
 		})
 	}
