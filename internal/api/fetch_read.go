@@ -35,7 +35,8 @@ func (f *fetching) read() {
 			d = f.readNext(p)
 		}
 
-		if f.omits(&d) {
+		if d.postponed && f.expectsAll() {
+			f.results = append(f.results, askToRetry(p)) // unlike other errors, it does not end the wait
 			continue
 		}
 		if f.set.persistent && d.size() == 0 && d.again() {

@@ -9,9 +9,11 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestAnOldFetchOmitsThePartitionsThatItHasNoRoomFor(t *testing.T) {
+func TestAnOldFetchMustRetryThePartitionsThatItHasNoRoomFor(t *testing.T) {
 	const partitions = 4
 	h := startWith(t, map[string]string{"fetch.max.bytes": "2048"})
 	c := h.dial()
@@ -31,12 +33,18 @@ func TestAnOldFetchOmitsThePartitionsThatItHasNoRoomFor(t *testing.T) {
 
 		for version := range int16(3) {
 			response := c.fetch(version, r)
+			results := &response.Topics[0].Partitions
+			equal(t, "partitions in the response", len(*results), partitions)
+			*results = slices.DeleteFunc(*results, func(p kmsg.FetchResponseTopicPartition) bool {
+				return wire.Code(p.ErrorCode) == wire.NotLeaderOrFollower
+			})
+
 			var listed []int32
-			for _, p := range response.Topics[0].Partitions {
+			for _, p := range *results {
 				listed = append(listed, p.Partition)
 			}
 			if want := append(served(t, response), 3); !slices.Equal(listed, want) || len(want) < 2 {
-				t.Errorf("v%d, %d bytes: partitions in the response = %v, want those with a message and the one at its end, %v",
+				t.Errorf("v%d, %d bytes: partitions without an error = %v, want those with a message and the one at its end, %v",
 					version, size, listed, want)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/test/support/raw"
 	"barnabas/test/support/real"
 
@@ -51,8 +52,16 @@ func TestAnOldConsumerGetsNoEmptyPartitionOfRemoteRecords(t *testing.T) {
 			r.Topics = append(r.Topics, kmsg.FetchRequestTopic{Topic: topic, Partitions: partitions})
 		}
 
-		for _, topic := range raw.Do[*kmsg.FetchResponse](c, r).Topics {
+		topics := raw.Do[*kmsg.FetchResponse](c, r).Topics
+		if len(topics) != len(r.Topics) {
+			t.Fatalf("got %d topics, want %d", len(topics), len(r.Topics))
+		}
+		for _, topic := range topics {
 			p, offset := topic.Partitions[0], next[topic.Topic]
+			if wire.Code(p.ErrorCode) == wire.NotLeaderOrFollower { // its download is slow
+				continue
+			}
+
 			at := fmt.Sprintf("%s at offset %d", topic.Topic, offset)
 			messages := record.Split(p.RecordBatches)
 			if p.ErrorCode != 0 || !messages.Next() {
