@@ -30,6 +30,7 @@ func handleStopReplica(b *Broker, q *Request) {
 
 	if q.Version == 4 {
 		in.ControllerEpoch = stopReplicaEpoch(q.Body, b.Replicas.ControllerEpoch())
+		in.IsKRaftController = q.Body[4] != 0 // in kmsg's order, that is the epoch's high byte
 	}
 	serveControl(b, q, in, b.Controlled.StopReplica)
 }
