@@ -28,8 +28,7 @@ func subscription(protocols []protocol) (s kmsg.ConsumerMemberMetadata, ok bool)
 func (m *Machine) joinConsumers(g *group, j *joining) {
 	c := g.consumer
 	if c.streams == nil && !m.c.Upgrade && !m.c.Downgrade { // the group could stay mixed for good (KAFKA-20640)
-		j.out.Log("classic member rejected, because group.consumer.migration.policy is disabled",
-			"group", g.id, "client_id", j.clientID, "client_host", j.host)
+		cause{reason: reasonNoMigration}.log(j.out, "classic member rejected", g, "client_id", j.clientID, "client_host", j.host)
 		j.reject(wire.InconsistentGroupProtocol)
 		return
 	}

@@ -2,7 +2,7 @@ package group
 
 import "barnabas/internal/coordinator"
 
-// Reasons for a rebalance or for the removal of a member, as they are logged.
+// Reasons for a rebalance or for the removal or rejection of a member, as they are logged.
 const (
 	reasonJoined           = "member joined"
 	reasonLeft             = "member left"
@@ -19,6 +19,7 @@ const (
 	reasonConfig           = "group config changed"
 	reasonTooLarge         = "assignment exceeds max.message.bytes of __consumer_offsets"
 	reasonMaxSize          = "group exceeds group.max.size"
+	reasonNoMigration      = "group.consumer.migration.policy is disabled"
 	reasonDowngraded       = "group converted to the classic protocol"
 )
 

@@ -65,7 +65,7 @@ func (c *consumerGroup) next(m *consumerMember, current, epoch int32, target, ha
 	n := *m
 	n.previous = m.epoch
 	n.partitions, n.revoking = keeps, nil
-	n.since = m.since.without(m.revoking) // one that returns is assigned anew
+	n.since = m.since.without(m.revoking) // one that returns gets the new epoch
 	switch {
 	case revoking.count() > 0 && stillHas(revoking, has, listed):
 		n.state, n.revoking = unrevoked, revoking
