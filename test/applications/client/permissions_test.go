@@ -60,8 +60,8 @@ func TestQuickFailoverDoesWithoutIdempotenceThatIsDenied(t *testing.T) {
 // Only Kafka stores a topic in an old format.
 func TestQuickFailoverWritesToAnOldMessageFormat(t *testing.T) {
 	t.Parallel()
-	broker := real.Kafka(t, "2.8.2", 1, real.ZooKeeper(t),
-		"log.message.format.version=0.10.2", "authorizer.class.name="+aclAuthorizer, "allow.everyone.if.no.acl.found=true").Addr
+	broker, _ := real.SharedKafka(t, "2.8.2",
+		"log.message.format.version=0.10.2", "authorizer.class.name="+aclAuthorizer, "allow.everyone.if.no.acl.found=true")
 	createTopic(t, broker, "described", 1, nil)
 	createTopic(t, broker, "t", 1, nil)
 	allowAllBut(t, admin(t, broker), kadm.NewACLs().Topics("t").Operations(kadm.OpDescribeConfigs))

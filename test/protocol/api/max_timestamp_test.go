@@ -24,7 +24,8 @@ func TestMaxTimestampIsOfARecordThatIsLeft(t *testing.T) {
 	}
 	brokers := map[string]broker{"barnabas": {real.Barnabas(t, 1).Addr, 1}}
 	if load.EveryVariant() {
-		brokers["kafka 3.9.1"] = broker{real.Kafka(t, "3.9.1", 1, real.ZooKeeper(t), "inter.broker.protocol.version=3.9").Addr, 0}
+		addr, _ := real.SharedKafka(t, "3.9.1")
+		brokers["kafka 3.9.1"] = broker{addr, 0}
 	}
 	for name, b := range brokers {
 		t.Run(name, func(t *testing.T) {

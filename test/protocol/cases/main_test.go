@@ -56,9 +56,8 @@ func onBarnabas(t *testing.T, f func(t *testing.T, to target), properties []stri
 
 func onKafka(t *testing.T, f func(t *testing.T, to target), properties []string) {
 	t.Run("kafka-3.9.1", func(t *testing.T) {
-		zk := real.ZooKeeper(t)
-		k := real.Kafka(t, "3.9.1", 1, zk, append([]string{"inter.broker.protocol.version=3.9", oldRecordsStay}, properties...)...)
-		f(t, target{addr: k.Addr, zk: zk, apache: true})
+		addr, zk := real.SharedKafka(t, "3.9.1", append([]string{oldRecordsStay}, properties...)...)
+		f(t, target{addr: addr, zk: zk, apache: true})
 	})
 }
 

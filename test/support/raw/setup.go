@@ -24,7 +24,8 @@ func likeKafka3(t *testing.T, properties []string) string {
 func OnBoth(t *testing.T, f func(t *testing.T, addr string), properties ...string) {
 	t.Run("barnabas", func(t *testing.T) { f(t, likeKafka3(t, properties)) })
 	t.Run("kafka-3.9.1", func(t *testing.T) {
-		f(t, real.Kafka(t, "3.9.1", 1, real.ZooKeeper(t), append([]string{"inter.broker.protocol.version=3.9"}, properties...)...).Addr)
+		addr, _ := real.SharedKafka(t, "3.9.1", properties...)
+		f(t, addr)
 	})
 }
 
