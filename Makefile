@@ -28,7 +28,7 @@ SHELL := /bin/bash -o pipefail
 export CGO_ENABLED := 0
 export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -trimpath -gcflags=all=-dwarf=false
 # A larger heap saves the compiler, the linker and the analyzers CPU time. Brokers and tests must not inherit it.
-TOOLCHAIN_GC := GOGC=400
+TOOLCHAIN_GOGC := 400
 
 VERSION ?= $(shell sed -n 's/^var version, commit = "\([^"]*\)".*/\1/p' cmd/barnabas/main.go)
 COMMIT ?= $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
@@ -38,7 +38,7 @@ PREFIX ?= /usr/local
 DIST ?= dist
 
 build:
-	$(TOOLCHAIN_GC) go build -ldflags '-w -X main.version=$(VERSION) -X main.commit=$(COMMIT)' -o bin/barnabas ./cmd/barnabas
+	GOGC=$(TOOLCHAIN_GOGC) go build -ldflags '-w -X main.version=$(VERSION) -X main.commit=$(COMMIT)' -o bin/barnabas ./cmd/barnabas
 
 UI = --override ui.listen=127.0.0.1:0 --override ui.allow.writes=true
 REGISTRY_PORT ?= 8081
@@ -76,7 +76,7 @@ image-testcontainers: build
 	packaging/testcontainers/build bin/barnabas '$(VERSION)' '$(DIST)/barnabas-testcontainers-$(VERSION).image.tar'
 
 TAGS_ALL := interop,release,record,soak,bench,containers
-check lint cross dist: export $(TOOLCHAIN_GC)
+check lint cross dist: export GOGC := $(TOOLCHAIN_GOGC)
 check: check-format lint
 	go test -count=1 -vet=off -timeout 1h ./test/packaging/platforms
 	go vet -tags $(TAGS_ALL) ./...
