@@ -123,6 +123,23 @@ func (p period) last() dated  { return p[len(p)-1] }
 
 func (p period) precedes(later period) bool { return p.last().time.Sub(later.first().time) < clockStep }
 
+// contradictsStore reports whether a period's times differ from the store's in a way that copying
+// the backup does not explain.
+func (p period) contradictsStore(history []dated) bool {
+	drift := (p.first().delay() - p.last().delay()).Abs()
+	if drift >= clockStep || slices.ContainsFunc(p, dated.agreesWithStore) {
+		return false
+	}
+
+	// A wrong clock keeps its distance from the store's. A copy writes everything at once, and later.
+	keepsDistance := drift < p.last().time.Sub(p.first().time)/2
+	isAhead := p.first().delay() < 0
+	fallsBack := slices.ContainsFunc(history, func(d dated) bool {
+		return d.seq < p.first().seq && d.agreesWithStore() && d.time.Sub(p.first().time) >= clockStep
+	})
+	return keepsDistance || isAhead || fallsBack
+}
+
 func (p period) mark() {
 	for i := range p {
 		p[i].misdated = true
@@ -145,11 +162,9 @@ func markMisdated(history []dated) bool {
 	periods := splitAtSteps(history)
 	isMarked := func(p period) bool { return p.first().misdated }
 
-	// A wrong clock keeps its distance from the store's, whereas a copy writes everything at once.
 	if slices.ContainsFunc(history, dated.agreesWithStore) {
 		for _, p := range periods {
-			steady := (p.first().delay() - p.last().delay()).Abs() < clockStep
-			if steady && !slices.ContainsFunc(p, dated.agreesWithStore) {
+			if p.contradictsStore(history) {
 				p.mark()
 			}
 		}

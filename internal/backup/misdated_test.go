@@ -96,6 +96,25 @@ func TestAnOutageMisdatesNothing(t *testing.T) {
 	}
 }
 
+// The newest snapshot of a fresh copy agrees with the store, and no other does.
+func TestACopyOfShortPeriodsMisdatesNothing(t *testing.T) {
+	for name, minutes := range map[string][]int64{
+		"a snapshot every two hours":   {0, 120, 240, 360, 480},
+		"a short run before an outage": {1, 3, 5, 478, 480},
+	} {
+		for _, copyInterval := range []int64{250, 500} {
+			var history []dated
+			for _, n := range minutes {
+				copied := minute((n/copyInterval + 1) * copyInterval)
+				history = append(history, dated{listed: listed{n, copied}, time: minute(n)})
+			}
+			if markMisdated(history) {
+				t.Errorf("%s, copied every %d minutes: got %v, want none misdated", name, copyInterval, history)
+			}
+		}
+	}
+}
+
 func TestBackupNowDoesNotAcceptASnapshotFromTheFuture(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newTerm().Service
