@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"barnabas/internal/protocol/wire"
+)
 
 // Clock is the clock that the cluster agrees on. See retention.Clock.
 type Clock interface {
@@ -14,6 +18,15 @@ type Clock interface {
 func (b *Broker) stampRequest(q *Request) int64 {
 	b.awaitClock()
 	return b.stamp(q.Received).UnixMilli()
+}
+
+// stampCommit is stampRequest, except that a commit that is denied does not wait. A broker without
+// metadata denies them all, and cannot ask for the time until it has some.
+func (b *Broker) stampCommit(q *Request, denied wire.Code) int64 {
+	if denied != wire.None {
+		return q.Received.UnixMilli()
+	}
+	return b.stampRequest(q)
 }
 
 func (b *Broker) awaitClock() {

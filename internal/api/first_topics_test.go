@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/metadata"
@@ -72,6 +73,30 @@ func TestAStartingBrokerRespondsWithCodesThatClientsRetry(t *testing.T) {
 		want("Metadata afterwards", call[*kmsg.MetadataResponse](t, b, 12, byID).Topics[0].ErrorCode, wire.UnknownTopicID)
 		want("AlterPartitionReassignments afterwards", reassign(), wire.UnknownTopicOrPartition)
 		want("DeleteTopics afterwards", call[*kmsg.DeleteTopicsResponse](t, b, 6, deletion).Topics[0].ErrorCode, wire.UnknownTopicID)
+	})
+}
+
+// countingClock counts the calls that would wait for other brokers.
+type countingClock struct{ waits int }
+
+func (c *countingClock) Await() { c.waits++ }
+
+func (*countingClock) Stamp(at time.Time) time.Time { return at }
+
+// The goroutine that handles a commit may serve many connections.
+func TestACommitToAStartingBrokerDoesNotWaitForTheClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := brokerOn(t, storedTopics{n: 1}, nil)
+		clock := &countingClock{}
+		b.Clock = clock
+		commit := &kmsg.OffsetCommitRequest{Group: "g", Topics: []kmsg.OffsetCommitRequestTopic{
+			{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{}}},
+		}}
+
+		code := wire.Code(call[*kmsg.OffsetCommitResponse](t, b, 8, commit).Topics[0].Partitions[0].ErrorCode)
+		if code != wire.CoordinatorLoadInProgress || clock.waits != 0 {
+			t.Errorf("got %v after %d waits, want %v at once", code, clock.waits, wire.CoordinatorLoadInProgress)
+		}
 	})
 }
 

@@ -57,7 +57,7 @@ func handleOffsetCommit(b *Broker, q *Request) {
 		denied = wire.CoordinatorLoadInProgress // consumers do not retry a commit to an unknown topic
 	}
 	c := &groups.Commit{Group: in.Group, Member: in.MemberID, Instance: in.InstanceID, Generation: in.Generation, Version: q.Version}
-	now := b.stampRequest(q)
+	now := b.stampCommit(q, denied)
 	valid := false
 	for i := range in.Topics {
 		t := &in.Topics[i]

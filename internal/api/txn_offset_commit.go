@@ -44,12 +44,13 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	} else if b.Partitions.AwaitsTopics() {
 		denied = wire.CoordinatorLoadInProgress
 	}
+	now := b.stampCommit(q, denied)
 	valid := false
 	for _, t := range in.Topics {
 		var code wire.Code
 		t.Topic, code = b.committedTopic(q, denied, q.Version >= 6, t.Topic, t.TopicID)
 		for _, p := range t.Partitions {
-			o := groups.CommitOffset{Topic: t.Topic, TopicID: t.TopicID, Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Time: b.stampRequest(q), Expire: -1}
+			o := groups.CommitOffset{Topic: t.Topic, TopicID: t.TopicID, Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Time: now, Expire: -1}
 			if p.Metadata != nil {
 				o.Metadata = *p.Metadata
 			}
