@@ -269,6 +269,9 @@ func (l *Log) writeLocked(set []byte, sum segment.Summary) error {
 		l.indexLocked(seg, at, s.Batch())
 		at += int64(len(s.Batch()))
 	}
+	if seg.MaxTimestamp.Load() < 0 {
+		l.dir().correctModTime(seg)
+	}
 	seg.Size.Store(pos + int64(len(set)))
 
 	l.segments.Append(set, pos, sum.Last+1)

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"io/fs"
 	"time"
+
+	"barnabas/internal/storage/segment"
 )
 
 // keepModTime gives a segment's file its earlier modification time, by which retention expires
@@ -16,4 +18,18 @@ func (d *logDir) keepModTime(name string, t time.Time) error {
 		return nil
 	}
 	return err
+}
+
+// correctModTime follows a write to a segment without timestamps. If the machine's clock is behind,
+// the segment would otherwise expire as soon as that is corrected.
+func (d *logDir) correctModTime(s *segment.Segment) {
+	now := d.now()
+	stamp := d.stamp(now)
+	if !stamp.After(now) {
+		return
+	}
+
+	if err := d.keepModTime(s.Path(), stamp); err != nil { // the write itself has succeeded
+		d.events.Warn("failed to correct the modification time", "file", s.Path(), "err", err)
+	}
 }

@@ -72,7 +72,8 @@ type Options struct {
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 	// Stamp, optional, turns a reading of Now into the time to store where a later deletion
-	// counts from it: for delete horizons and set-aside files. It must not block.
+	// counts from it: for delete horizons, set-aside files and segments without timestamps. It
+	// must not block.
 	Stamp func(time.Time) time.Time
 	// Logger defaults to slog.Default().
 	Logger *slog.Logger

@@ -242,6 +242,19 @@ func TestAFollowersGapBeyondTheIndexBeginsASegment(t *testing.T) {
 	must(t, m.Close())
 }
 
+func TestRecordsWithoutTimestampsExpireByTheClustersTime(t *testing.T) {
+	const behind = 30 * 24 * time.Hour
+	r := newTestReplica(t, "retention.ms", "3600000")
+	r.c.advance(time.Since(r.c.Now())) // to the clock of the file system
+	r.l.dir().stamp = func(now time.Time) time.Time { return now.Add(behind) }
+	appendPlain(t, r.l, 1, -1, "v")
+	r.l.SetHighWatermark(1)
+
+	r.l.dir().stamp = func(now time.Time) time.Time { return now }
+	r.wantRetained(behind, 0) // the clock is corrected
+	r.wantRetained(2*time.Hour, 1)
+}
+
 // After a clean shutdown, logs that nobody uses are not loaded for retention or
 // compaction as long as their files show that there is nothing to do.
 func TestIdleLogsAreNotLoadedInTheBackground(t *testing.T) {
