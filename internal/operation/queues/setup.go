@@ -8,6 +8,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/operation"
@@ -55,13 +56,14 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 		return nil, failed(err, "Cannot read the configs of group %s", r.Group)
 	}
 
-	isNew, err := isNewGroup(ctx, k, r.Group)
+	s := &Setup{request: r, group: current}
+	isNew, err := s.isNewGroup(ctx, k)
 	if err != nil {
 		return nil, err
 	}
 
 	mayEnableLetters := !isSetUp(current) || r.DeadLetterTopic != ""
-	s := &Setup{request: r, Set: r.changes(current, isNew), group: current}
+	s.Set = r.changes(current, isNew)
 	for key, value := range s.Set {
 		s.group[key] = configs.Value{Text: value}
 	}
@@ -94,20 +96,37 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 	return s, cmp.Or(s.configureGroup(ctx, k, validateOnly), s.createTopic(ctx, k, validateOnly), s.prepareLetters(ctx, k, validateOnly))
 }
 
-// isNewGroup reports whether a share group is known not to exist. One that the client may not describe may exist.
-func isNewGroup(ctx context.Context, k *kgo.Client, name string) (bool, error) {
-	err := retry(ctx, func() error {
-		_, err := groups.DescribeShare(ctx, k, name)
+// isNewGroup reports whether the share group is known not to exist. It may exist if the client may
+// not describe it, or if its coordinator is unavailable.
+func (s *Setup) isNewGroup(ctx context.Context, k *kgo.Client) (bool, error) {
+	// The rest of the setup needs no coordinator, and keeps half of the time.
+	asking := ctx
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		asking, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+
+	name := s.request.Group
+	err := retry(asking, func() error {
+		_, err := groups.DescribeShare(asking, k, name)
 		return err
 	})
 
 	switch {
 	case errors.Is(err, kerr.GroupIDNotFound):
 		return true, nil
-	case errors.Is(err, kerr.GroupAuthorizationFailed):
+	case err == nil, errors.Is(err, kerr.GroupAuthorizationFailed):
 		return false, nil
+	case asking.Err() == nil || ctx.Err() != nil:
+		return false, failed(err, "Cannot describe group %s", name)
 	}
-	return false, failed(err, "Cannot describe group %s", name)
+
+	if !overrides(s.group, isolationKey) {
+		s.warnings = append(s.warnings, "the group's coordinator has not said whether the group is new, so it keeps its "+isolationKey+
+			". Repeat the command before the first worker starts.")
+	}
+	return false, nil
 }
 
 // readTopic returns nil for a topic that does not exist.

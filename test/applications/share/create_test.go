@@ -79,3 +79,11 @@ func TestOnlyANewQueueBecomesReadCommitted(t *testing.T) {
 	c.Await("share-groups describe workers", "to replay: 2")
 	fixture.Lacks(t, c.Succeeds("share-groups replay workers", "Sent 2 dead letters"), warning)
 }
+
+// One broker is too few for the topic of the groups, as while a cluster starts for the first time.
+func TestCreateNeedsNoCoordinator(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.With("offsets.topic.replication.factor=3"))
+	output := c.Await("share-groups create workers --topic jobs --timeout 4s", "A job gets 5 attempts", "Repeat the command before the first worker")
+	fixture.Lacks(t, output, "Set share.isolation.level")
+}
