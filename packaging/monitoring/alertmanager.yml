@@ -29,7 +29,7 @@ inhibit_rules:
     target_matchers: ['alertname = "BarnabasNotScraped"']
     equal: [job]
 
-  # Without a quorum, brokers lose their sessions. Then, and on a full disk, consumers cannot commit.
+  # Without a quorum, brokers lose their sessions. Then, and on a full disk, neither consumers nor transactions can commit.
   - source_matchers: ['alertname = "BarnabasQuorumNoLeader"']
     target_matchers: ['alertname =~ "Barnabas(ZooKeeperDisconnected|TopicConfigInDoubt|BrokerNotRunning)"']
     equal: [job]
@@ -37,7 +37,7 @@ inhibit_rules:
     target_matchers: ['code =~ "quorum-unavailable|zookeeper-disconnected|cleanup-suspended"']
     equal: [job]
   - source_matchers: ['alertname =~ "Barnabas(QuorumNoLeader|DiskFull)"']
-    target_matchers: ['alertname =~ "BarnabasConsumerGroup.*|BarnabasShareGroupLagGrowing"']
+    target_matchers: ['alertname =~ "BarnabasConsumerGroup.*|BarnabasShareGroupLagGrowing|BarnabasTransactionBlocksGroups"']
     equal: [job]
 
   # Two alerts about one fault: the more specific notifies.

@@ -78,7 +78,7 @@ func TestOnlyCausesNotify(t *testing.T) {
 			want: "BrokerDown",
 		},
 		{"no-quorum", "QuorumNoLeader ZooKeeperDisconnected ControllerCount Problem,code=quorum-unavailable", "QuorumNoLeader"},
-		{"full-disk", "DiskFull DiskSpaceLow Problem,code=disk-full ConsumerGroupStalled,group=a", "DiskFull"},
+		{"full-disk", "DiskFull DiskSpaceLow Problem,code=disk-full ConsumerGroupStalled,group=a TransactionBlocksGroups", "DiskFull"},
 		{"slow-follower", "UnderReplicatedPartitions", "UnderReplicatedPartitions"},
 		{"unrelated", "BrokerDown LoginsFailing Problem,code=possible-loss", "BrokerDown, LoginsFailing, Problem possible-loss"},
 		{
