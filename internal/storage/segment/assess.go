@@ -36,10 +36,14 @@ func Assess(fsys vfs.FS, path string, d manifest.Directory) (a Assessment, err e
 	return AssessFiles(fsys, path, entries, d)
 }
 
+// AssessFiles is Assess for a caller that has already listed the directory.
 func AssessFiles(fsys vfs.FS, path string, entries []fs.DirEntry, d manifest.Directory) (a Assessment, err error) {
 	exists := func(name string) bool {
 		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name && !e.IsDir() })
 	}
+
+	// Beside a corrupt manifest, the plan imports the files as they are. A read error is not corruption, and
+	// must not have that effect (invariant 16).
 	if exists(manifest.FileName) {
 		a.StoredManifest, err = readStoredManifest(fsys, path, func(name string) (bool, error) { return exists(name), nil })
 		if errors.Is(err, manifest.ErrCorrupt) {
@@ -48,6 +52,7 @@ func AssessFiles(fsys vfs.FS, path string, entries []fs.DirEntry, d manifest.Dir
 			return a, err
 		}
 	}
+
 	ownership := a.OwnershipFile()
 	for _, e := range entries {
 		name := e.Name()
@@ -64,6 +69,9 @@ func AssessFiles(fsys vfs.FS, path string, entries []fs.DirEntry, d manifest.Dir
 			a.Outdated = append(a.Outdated, name)
 		}
 	}
+
+	// Format version 3 lists segments and known damage in files of its own. Without them, the import would
+	// not notice a missing segment.
 	if !a.Owned && slices.Contains(a.Outdated, manifest.LegacySegments) {
 		segments, err := layout.ReadIfPresent(fsys, filepath.Join(path, manifest.LegacySegments), layout.MaxSmallFile)
 		checksums, checksumsErr := layout.ReadIfPresent(fsys, filepath.Join(path, manifest.LegacyChecksums), layout.MaxSmallFile)
@@ -72,6 +80,9 @@ func AssessFiles(fsys vfs.FS, path string, entries []fs.DirEntry, d manifest.Dir
 		}
 		a.Manifest = manifest.FromLegacy(segments, checksums, a.Manifest)
 	}
+
+	// The plan reads files through content, which keeps the first failure. A plan that rests on a failed read
+	// must not be carried out.
 	a.content = &segmentFiles{fs: fsys, path: path}
 	d.Owned, d.Content = a.Owned, a.content
 	a.Plan = manifest.NewPlan(a.Manifest, d)

@@ -44,14 +44,18 @@ func (a *AbortAudit) ReadAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
+// Add takes the header of the next batch. It follows the open transactions, and notes each abort marker with
+// the range in which its transaction began. It returns only I/O errors.
 func (a *AbortAudit) Add(h record.Batch, at Extent) error {
-	if at.First != a.next || a.open == nil { // a marker may have been in the gap
+	// A marker may have been in a gap, so no transaction is known to stay open across one.
+	if at.First != a.next || a.open == nil {
 		a.open = map[int64]int64{}
 	}
 	a.spanned += at.End - at.First
 	if a.next = at.End; !h.Transactional() {
 		return nil
 	}
+
 	id := h.ProducerID()
 	first, open := a.open[id]
 	if !open && !h.Control() && h.Count() > 0 {
@@ -60,10 +64,13 @@ func (a *AbortAudit) Add(h record.Batch, at Extent) error {
 	if !h.Control() {
 		return nil
 	}
+
 	if !open {
 		first = -1
 	}
 	delete(a.open, id)
+
+	// The header does not show whether a marker commits or aborts, so the whole batch is needed.
 	var b []byte
 	if at.Pos >= a.lastAt && at.Limit <= a.lastAt+int64(len(a.last)) {
 		b = a.last[at.Pos-a.lastAt : at.Limit-a.lastAt]
@@ -76,12 +83,16 @@ func (a *AbortAudit) Add(h record.Batch, at Extent) error {
 	if record.Batch(b).Check() != nil { // the file has changed
 		return nil
 	}
+
 	switch m, err := producerstate.ReadMarker(b); {
-	case err != nil: // emptied by compaction
+	case err != nil:
+		// Compaction has emptied the marker, so its outcome is unknown. Its offset counts as a gap, for which
+		// Confirms tolerates an entry.
 		a.spanned--
 	case m.Kind == producerstate.Abort:
 		a.aborts = append(a.aborts, abortMarker{id, at.First, a.committed[id], first})
 	case open:
+		// An entry for the producer's next abort that began before this commit would hide committed records.
 		if a.committed == nil {
 			a.committed = map[int64]int64{}
 		}

@@ -22,7 +22,8 @@ type Summary struct {
 	OverGap       bool // the set may leave a gap, see appendOverGap
 }
 
-// Summarize scans a record set. A leader's set must be v2 throughout.
+// Summarize scans the batch headers of a record set, and returns ErrInvalidBatch unless a log can append it.
+// A leader's set must be v2 throughout, and its offsets are counted from 0. A follower's keeps its offsets.
 func Summarize(set []byte, leader bool) (Summary, error) {
 	sum := Summary{MaxTs: -1, MaxTsLast: -1, Epoch: -1}
 	next := int64(0)
@@ -39,6 +40,8 @@ func Summarize(set []byte, leader bool) (Summary, error) {
 			next += int64(b.LastOffsetDelta()) + 1
 			sum.Last = next - 1
 		} else {
+			// Offsets must increase (invariant 1), but compaction leaves gaps. Only v2 shows a gap, because a
+			// compressed message of an older format has the offset of its last record.
 			if sum.batches == 0 {
 				sum.First, sum.Old = b.BaseOffset(), b.Magic() < 2
 			} else if b.BaseOffset() <= sum.Last {
@@ -51,6 +54,7 @@ func Summarize(set []byte, leader bool) (Summary, error) {
 				return sum, fmt.Errorf("%w: %w", ErrInvalidBatch, ErrOrder)
 			}
 		}
+
 		if ts := b.MaxTimestamp(); ts > sum.MaxTs {
 			sum.MaxTs, sum.MaxTsLast = ts, sum.Last
 		}
@@ -63,6 +67,9 @@ func Summarize(set []byte, leader bool) (Summary, error) {
 	if err := s.Err(); err != nil {
 		return sum, fmt.Errorf("%w: %w", ErrInvalidBatch, err)
 	}
+
+	// A leader checks and records the producer state of a set's first batch only. So a batch with a producer id,
+	// or a marker, must be alone in its set.
 	if sum.batches == 0 || leader && sum.batches > 1 && (sum.Producer || sum.Control) {
 		return sum, fmt.Errorf("%w: %d batches", ErrInvalidBatch, sum.batches)
 	}

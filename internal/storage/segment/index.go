@@ -244,9 +244,11 @@ func (x *index) Keep(i int) {
 func (x *index) Flush(sync func(vfs.File) error, swap func(func())) (written bool, err error) {
 	st := x.State.Load()
 	n := int(st.N.Load())
+	// The number of entries in a file that was never read is unknown, so a write could destroy them.
 	if !st.known || n == 0 && !st.trim {
 		return false, nil
 	}
+
 	ref, err := x.File.AcquireFlag(os.O_RDWR | os.O_CREATE)
 	if err != nil {
 		return false, err
@@ -258,15 +260,19 @@ func (x *index) Flush(sync func(vfs.File) error, swap func(func())) (written boo
 		}
 	}
 	inFile := st.inFile + n
+	// Beyond its entries the file may have those of truncated records, or Kafka's preallocated zeros.
 	if st.trim {
 		if err := ref.File.Truncate(int64(inFile * x.width)); err != nil {
 			return false, err
 		}
 	}
+
 	// A time entry lost in a power loss could not be detected later.
 	if err := sync(ref.File); err != nil {
 		return false, err
 	}
+
+	// The written entries leave memory. Those that appends have added meanwhile stay for the next flush.
 	swap(func() {
 		now := x.State.Load()
 		if now.gen != st.gen {
