@@ -108,22 +108,29 @@ func (l *Log) Append(req AppendRequest) (AppendInfo, error) {
 	return info, l.syncForCommit(info.LastOffset + 1)
 }
 
+// appendLocked checks a leader's record set, gives it the next offsets and writes it. A batch that its producer
+// has sent before gets its original offsets, and is not written again. m is the marker of a control batch.
 func (l *Log) appendLocked(req AppendRequest, sum segment.Summary, m producerstate.Marker) (AppendInfo, error) {
 	info := AppendInfo{MaxTimestamp: sum.MaxTs, LogAppendTime: req.LogAppendTime, LogStartOffset: l.segments.Start()}
 	if l.state.Load() != loaded {
 		return info, ErrClosed
 	}
+	// Appends stop before the disk is completely full, so that indexes and checkpoints still fit.
 	if l.dir().space.Full() {
 		return info, fmt.Errorf("%w: %s", ErrDiskFull, l.dir().Path())
 	}
+
 	if sum.Producer {
 		b := record.Batch(req.Records)
+		// A retry is out of sequence, so the log looks for its original before Check can reject it.
 		if req.Origin == Client && !b.Control() {
 			if old, ok := l.mu.producers.Duplicate(b); ok {
 				info.FirstOffset, info.LastOffset = old.FirstOffset(), old.LastOffset
 				info.LogAppendTime, info.Duplicate = old.Timestamp, true
 				return info, nil
 			}
+			// A snapshot holds only the last batch of each producer. So after a restart the original may
+			// have to be read from the log before the search can find it.
 			if l.mu.producers.MayRepeat(b) {
 				l.backfillLocked()
 				return l.appendLocked(req, sum, m)
@@ -133,22 +140,28 @@ func (l *Log) appendLocked(req AppendRequest, sum segment.Summary, m producersta
 			return info, err
 		}
 	}
+
 	base := l.segments.End()
 	if req.EndOffset != nil && *req.EndOffset != base {
 		return info, wire.OffsetOutOfRange
 	}
 	sum.First, sum.Last, sum.MaxTsLast = base, base+sum.Last, base+sum.MaxTsLast
 	sum.Epoch = req.LeaderEpoch
+
 	if size, most := len(req.Records), int(l.config.Load().SegmentBytes); size > most {
 		return info, fmt.Errorf("%w: %d bytes, segment.bytes is %d", ErrBatchTooLarge, size, most)
 	}
 	if err := l.rollIfNeededLocked(len(req.Records), sum); err != nil {
 		return info, err
 	}
+
 	record.AssignOffsets(req.Records, base, req.LeaderEpoch)
 	if err := l.writeLocked(req.Records, sum); err != nil {
 		return info, err
 	}
+
+	// The epochs and the producer state change only after the write. If a failed write had changed them,
+	// the producer's retry would pass for a duplicate of records that the log lacks.
 	if req.LeaderEpoch >= 0 {
 		l.epochs.Assign(req.LeaderEpoch, base)
 		l.noteEpochLocked(req.LeaderEpoch)
@@ -156,6 +169,7 @@ func (l *Log) appendLocked(req AppendRequest, sum segment.Summary, m producersta
 	if sum.Producer {
 		l.applyLocked(record.Batch(req.Records), m)
 	}
+
 	info.FirstOffset, info.LastOffset = sum.First, sum.Last
 	return info, nil
 }
@@ -192,6 +206,8 @@ func (l *Log) AppendFollower(set []byte) (AppendInfo, error) {
 	return info, l.syncForCommit(info.LastOffset + 1)
 }
 
+// appendFollowerLocked writes a set with the offsets that the leader gave it, and takes the leader epochs and
+// the producer state from its batches.
 func (l *Log) appendFollowerLocked(set []byte, sum segment.Summary) (AppendInfo, error) {
 	info := AppendInfo{FirstOffset: sum.First, LastOffset: sum.Last, MaxTimestamp: sum.MaxTs, LogAppendTime: -1, LogStartOffset: l.segments.Start()}
 	if l.state.Load() != loaded {
@@ -200,18 +216,23 @@ func (l *Log) appendFollowerLocked(set []byte, sum segment.Summary) (AppendInfo,
 	if l.dir().space.Full() {
 		return info, fmt.Errorf("%w: %s", ErrDiskFull, l.dir().Path())
 	}
+
 	if end := l.segments.End(); sum.First < end {
 		return info, fmt.Errorf("%w: first offset is %d, log end offset is %d", ErrUnexpectedOffset, sum.First, end)
 	}
+	// While the log has its mark, recovery can take a gap for a torn tail or a corrupt offset. So
+	// appendOverGap removes the mark first, and then repeats this call.
 	if l.leavesGap(sum) && !sum.OverGap && !l.copying {
 		return info, errOverGap
 	}
+
 	if err := l.rollIfNeededLocked(len(set), sum); err != nil {
 		return info, err
 	}
 	if err := l.writeLocked(set, sum); err != nil {
 		return info, err
 	}
+
 	for s := record.Split(set); s.Next(); {
 		b := s.Batch()
 		if b.LeaderEpoch() >= 0 {
@@ -220,11 +241,13 @@ func (l *Log) appendFollowerLocked(set []byte, sum segment.Summary) (AppendInfo,
 		} else if b.Magic() < 2 {
 			l.epochs.Clear() // as in Kafka: the latest epoch must not claim these records
 		}
+
 		if b.HasProducerID() {
 			m, err := producerstate.Marker{}, error(nil)
 			if b.Control() {
 				m, err = producerstate.ReadMarker(b)
 			}
+			// A marker that compaction has emptied cannot be read, and ends no transaction.
 			if err == nil {
 				l.applyLocked(b, m)
 			}

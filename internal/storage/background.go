@@ -34,6 +34,8 @@ func due(at *time.Time, now time.Time, every time.Duration) bool {
 	return true
 }
 
+// tick checks the free space of each directory, schedules fsyncs, and runs the checkpoints and the expiry of
+// producers if they are due. Removals and retention can be slow, and are left to cleanup.
 func (m *Manager) tick(now time.Time) {
 	b := m.config.Load()
 	for _, d := range m.dirs {
@@ -41,6 +43,8 @@ func (m *Manager) tick(now time.Time) {
 			d.probeSpace()
 			d.checkSpace()
 			d.recheck.Refill(now, b.Int64("log.scrub.bytes.per.second"))
+
+			// Space that is allocated ahead of active segments is released once each time the disk becomes tight.
 			if tight := d.space.Tight(); !tight {
 				d.released = false
 			} else if !d.released {
@@ -50,12 +54,15 @@ func (m *Manager) tick(now time.Time) {
 					continue
 				}
 			}
+
+			// These steps write files, which would fail on an exhausted disk. Their work waits for a later tick.
 			if !d.space.Exhausted() {
 				d.flushTouched(now.UnixMilli())
 				d.saveSynced()
 			}
 		}
 	}
+
 	each := func(refresh func(*logDir) error) {
 		for _, d := range m.dirs {
 			if d.Online() && !d.space.Exhausted() { // otherwise retried at the next interval
@@ -76,6 +83,8 @@ func (m *Manager) tick(now time.Time) {
 	if due(&m.due.starts, now, b.Duration("log.flush.start.offset.checkpoint.interval.ms")) {
 		each(func(d *logDir) error { return d.refresh(&d.starts, true, raisedStartOf) })
 	}
+
+	// A clock that is wrongly ahead would expire producers that are still active.
 	if due(&m.due.producers, now, b.Duration("producer.id.expiration.check.interval.ms")) && m.o.Retention.TrustsClock(now) {
 		m.expireProducers(now.Add(-b.Duration("producer.id.expiration.ms")))
 	}

@@ -250,18 +250,25 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 	if l.ready() != nil || l.Damaged() {
 		return cleaning{}, false
 	}
+
 	c := l.config.Load()
 	job := cleaning{log: l, config: c, changes: l.changes.Load()}
 	segs := l.segments.All()
 	job.segments, job.next = segs[:len(segs)-1], segs[len(segs)-1].Base
+
+	// If the log was never compacted, or the cleaner's checkpoint lies outside it, all of it is dirty.
 	job.firstDirty = l.cleaned.Load()
 	if start := l.segments.Start(); job.firstDirty < start || job.firstDirty > l.segments.End() {
 		job.firstDirty = start
 	}
+
+	// A record at or above the last stable offset may still be aborted or truncated, so it must not cause
+	// the removal of an earlier one.
 	job.limit = job.next
 	if stable := l.heldStable(l.LastStableOffset()); stable < job.next { // exclude the whole segment that contains it
 		job.limit = segs[max(segment.Floor(segs, stable), 0)].Base
 	}
+
 	dirty := job.segments[min(max(segment.Floor(job.segments, job.firstDirty), 0), len(job.segments)):]
 	if c.MinCompactionLagMs > 0 {
 		for _, s := range dirty {
@@ -271,6 +278,7 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 			}
 		}
 	}
+
 	var clean, cleanable int64
 	for _, s := range job.segments {
 		if s.Base < job.firstDirty {
@@ -290,10 +298,14 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 			unfinished = job.firstDirty == l.cleaned.Load()
 		}
 	}
+
+	// Expired tombstones that an earlier pass had to keep get a pass even if no record is dirty. They would
+	// otherwise stay for as long as nothing is appended.
 	if job.expiry = l.expiryDue.Load() && clean+cleanable > 0 && job.firstDirty <= job.limit; job.expiry {
 		job.ratio = 1 // or busy logs would always come first
 		return job, true
 	}
+
 	if cleanable == 0 {
 		return job, false
 	}

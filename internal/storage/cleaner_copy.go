@@ -26,7 +26,8 @@ type copying struct {
 	modified time.Time
 }
 
-// copyGroup writes the .cleaned files of a group of segments, synced.
+// copyGroup writes what a group of segments retains to .cleaned files, and returns their segment for install.
+// The files and their names are durable on return, because the swap removes the sources (invariant 12).
 func (r *cleanerRun) copyGroup(group []*segment.Segment) (*segment.Segment, error) {
 	l := r.job.log
 	base := group[0].Base
@@ -38,6 +39,7 @@ func (r *cleanerRun) copyGroup(group []*segment.Segment) (*segment.Segment, erro
 		return nil, err
 	}
 	defer file.Close()
+
 	c := &copying{file: file, base: base, index: segment.NewIndexer(int(l.config.Load().IndexIntervalBytes))}
 	r.txns.Retained = nil
 	for _, s := range group {
@@ -51,10 +53,12 @@ func (r *cleanerRun) copyGroup(group []*segment.Segment) (*segment.Segment, erro
 	if err := l.dir().SyncFile(file); err != nil {
 		return nil, err
 	}
+
 	c.index.Finish(base)
 	for suffix, data := range map[string][]byte{
 		layout.IndexSuffix: c.index.Offsets, layout.TimeIndexSuffix: c.index.Times, layout.TxnIndexSuffix: txnindex.Append(nil, r.txns.Retained),
 	} {
+		// A segment without aborts has no transaction index file.
 		if suffix == layout.TxnIndexSuffix && len(data) == 0 {
 			continue
 		}
@@ -62,9 +66,13 @@ func (r *cleanerRun) copyGroup(group []*segment.Segment) (*segment.Segment, erro
 			return nil, err
 		}
 	}
+
+	// Records without timestamps and tombstones of old formats expire by the file's modification time, so a
+	// new time would postpone their expiry with each pass.
 	if err := l.dir().keepModTime(l.files().Join(name(layout.LogSuffix)), c.modified); err != nil {
 		return nil, err
 	}
+
 	s := l.files().NewSegment(base, l.dir().now().UnixMilli())
 	s.Size.Store(c.size)
 	s.Spans.Set(c.spans)
@@ -74,6 +82,7 @@ func (r *cleanerRun) copyGroup(group []*segment.Segment) (*segment.Segment, erro
 	s.KnownMax.Store(true)
 	s.Txns.Reset()
 	s.Txns.SetSaved(slices.Clone(r.txns.Retained))
+
 	err = l.files().TrySync()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, segment.ErrStale // the partition was deleted

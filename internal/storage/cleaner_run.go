@@ -65,17 +65,20 @@ func (r *cleanerRun) configure(b *config.Broker) {
 	r.chunk = int(b.Int64("log.cleaner.io.buffer.size") / threads / 2) // the other half is for reading
 }
 
-// clean does one pass over a log.
+// clean does one pass over a log. It reads the keys of the dirty records, and then rewrites the segments from
+// the start of the log, group by group, without the records that those keys supersede.
 func (r *cleanerRun) clean(job cleaning, now int64) error {
 	l := job.log
 	began := l.dir().now()
 	l.noteCleaning(job.limit)
+
 	r.configure(r.k.m.config.Load())
 	defer r.keys.Clear()
 	*r = cleanerRun{k: r.k, cfg: r.cfg, keys: r.keys, chunk: r.chunk, batch: r.batch[:0], out: r.out[:0], build: r.build, job: job, now: now}
 	r.clockError = l.dir().stamp(began).UnixMilli() - began.UnixMilli()
 	r.deleteMs = l.config.Load().DeleteRetentionMs
 	r.expiredBefore = l.storedCompaction().Expired
+
 	aborted, err := l.allAborts()
 	if err != nil {
 		return segment.Stale(err)
@@ -84,28 +87,37 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 	if err := r.readKeys(); err != nil {
 		return err
 	}
+
+	// The pass reaches only as far as the keys were read, which is below job.limit if the map has filled up.
 	r.keys.Latest = max(r.keys.Latest, job.firstDirty-1)
 	end := r.keys.Latest + 1
 	if end == job.firstDirty && !job.expiry {
 		return r.done(job.limit)
 	}
+
 	r.legacyMs = r.legacyHorizon()
 	r.txns = compact.NewTransactions()
+
+	// A client may still retry batches that this pass removes, and the log must recognize them as duplicates.
 	if err := l.backfillBeforeRemoval(); err != nil {
 		return segment.Stale(err)
 	}
 	if err := r.syncBeforeCleaning(); err != nil {
 		return segment.Stale(err)
 	}
+
+	// The last batch of an active producer stays, if only as an empty one, so that the log keeps its sequence.
 	r.last = l.lastRecords()
 	for _, batch := range r.last {
 		r.lastOffsets = append(r.lastOffsets, batch.Offset)
 	}
 	slices.Sort(r.lastOffsets)
+
 	r.aborts.Rewind()
 	before, after := int64(0), int64(0)
 	for _, group := range r.groups(end) {
 		made, err := r.copyGroup(group)
+		// Expiry is recorded before the swap, or a replica could miss a tombstone unnoticed (invariant 21).
 		if err == nil {
 			err = r.publishExpiry()
 		}
@@ -118,11 +130,13 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 			}
 			return errors.Join(err, l.files().DropCleaned())
 		}
+
 		for _, s := range group {
 			before += s.Size.Load()
 		}
 		after += made.Size.Load()
 	}
+
 	l.dir().events.Info("compacted log", "partition", l.tp.String(), "end_offset", end, "keys", r.keys.Len(),
 		"bytes_before", before, "bytes_after", after, "duration", l.dir().now().Sub(began).Round(time.Millisecond))
 	return r.done(end)
@@ -184,20 +198,24 @@ func (r *cleanerRun) aborted() error {
 }
 
 // readKeys fills the offset map with the last offset of each key in the dirty section,
-// until the map is full.
+// until the map is full. It leaves the last offset that it has covered in r.keys.Latest.
 func (r *cleanerRun) readKeys() error {
 	segs := r.job.segments
 	txns := compact.NewTransactions()
 	txns.Add(r.aborts.Overlapping(r.job.firstDirty, r.job.limit))
 	r.withTxns = map[*segment.Segment]bool{}
 	full := errors.New("full")
+
 	for i := max(segment.Floor(segs, r.job.firstDirty), 0); i < len(segs) && segs[i].Base < r.job.limit; i++ {
 		transactional := false
 		err := r.each(segs[i], func(b record.Batch) error {
+			// copySegment must not skip such a segment, because its batches decide which markers stay.
 			if b.Transactional() && !transactional {
 				transactional = true
 				r.withTxns[segs[i]] = true
 			}
+
+			// The keys of aborted records stay out of the map, or they would supersede committed records.
 			if b.Control() {
 				txns.Control(b)
 			} else if !txns.Data(b) {
@@ -214,6 +232,7 @@ func (r *cleanerRun) readKeys() error {
 					return err
 				}
 			}
+
 			if b.LastOffset() >= r.job.firstDirty {
 				r.keys.Latest = b.LastOffset()
 			}
@@ -228,6 +247,7 @@ func (r *cleanerRun) readKeys() error {
 		if err != nil {
 			return err
 		}
+
 		next := r.job.next
 		if i+1 < len(segs) {
 			next = segs[i+1].Base
@@ -239,10 +259,12 @@ func (r *cleanerRun) readKeys() error {
 
 // each calls f for every batch of a segment, after verifying its checksum and the order of its
 // offsets. It fails at the end of a span whose hash differs.
+// The cleaner's output gets new checksums and hashes, so damage that passed here could not be found later.
 func (r *cleanerRun) each(s *segment.Segment, f func(record.Batch) error) error {
 	if s.Size.Load() == 0 {
 		return nil
 	}
+
 	ref, err := s.File.Acquire()
 	if err != nil {
 		return segment.Stale(err)
@@ -250,6 +272,7 @@ func (r *cleanerRun) each(s *segment.Segment, f func(record.Batch) error) error 
 	defer ref.Release()
 	window := segment.ScanBuffers.Get()
 	defer segment.ScanBuffers.Put(window)
+
 	sc := segment.Scan(ref.File, 0, s.Size.Load(), *window)
 	spans, found := s.Spans.All(), manifest.Span{}
 	for floor, end := s.Base, r.endOf(s); ; {
@@ -257,6 +280,8 @@ func (r *cleanerRun) each(s *segment.Segment, f func(record.Batch) error) error 
 		if err != nil {
 			return s.Corrupt(-1, sc.Next, err)
 		}
+
+		// The batches and the spans must end together, or the file is not the one that the spans describe.
 		if ok != (len(spans) > 0) {
 			return s.Corrupt(-1, sc.Next, segment.ErrHash)
 		} else if !ok {
@@ -268,6 +293,7 @@ func (r *cleanerRun) each(s *segment.Segment, f func(record.Batch) error) error 
 			}
 			spans, found = spans[1:], manifest.Span{}
 		}
+
 		b, err := r.batchOf(&sc)
 		if err != nil {
 			return err
@@ -275,10 +301,12 @@ func (r *cleanerRun) each(s *segment.Segment, f func(record.Batch) error) error 
 		if err := b.Check(); err != nil {
 			return s.Corrupt(b.BaseOffset(), sc.Pos, err)
 		}
+		// A batch's checksum does not cover its base offset, and a span may have no hash yet.
 		if b.BaseOffset() < floor || b.BaseOffset() >= end || b.LastOffset() >= end {
 			return s.Corrupt(b.BaseOffset(), sc.Pos, segment.ErrOrder)
 		}
 		floor = b.NextOffset()
+
 		if err := f(b); err != nil {
 			return err
 		}

@@ -46,10 +46,16 @@ func (l *Log) flushTo(offset int64) error {
 // syncHeld fsyncs the records and new directory entries, and returns the offset up to
 // which records are durable. rest, if not nil, writes more files before the directory
 // fsync. The caller holds maintenance.
+//
+// If rest finds no disk space, syncHeld returns both the offset and that error. Any other failure takes the
+// directory offline, and is never retried (invariant 3).
 func (l *Log) syncHeld(rest func() error) (int64, error) {
 	if !l.dir().Online() {
 		return 0, ErrOffline
 	}
+
+	// The end offset is read and the dirty flags are cleared under one hold of the append lock. An append that
+	// overlaps the fsync then marks its segment again, and does not count as flushed.
 	l.mu.Lock()
 	segs := l.segments.All()
 	end := l.segments.End()
@@ -61,6 +67,7 @@ func (l *Log) syncHeld(rest func() error) (int64, error) {
 		}
 	}
 	l.mu.Unlock()
+
 	if len(dirty) > 0 {
 		defer l.dir().observeFlush(time.Now())
 	}
@@ -68,6 +75,7 @@ func (l *Log) syncHeld(rest func() error) (int64, error) {
 	if err == nil {
 		err = l.topicID.SyncContent(l.files())
 	}
+
 	var noSpace error // the records are durable without the rest
 	if err == nil && rest != nil {
 		err = rest()
@@ -76,6 +84,8 @@ func (l *Log) syncHeld(rest func() error) (int64, error) {
 			err = nil
 		}
 	}
+
+	// The directory comes last, so that its fsync also covers the names of the files that rest has created.
 	if err == nil {
 		err = l.files().Flush()
 	}
@@ -83,6 +93,7 @@ func (l *Log) syncHeld(rest func() error) (int64, error) {
 		l.dir().Fail(err)
 		return 0, err
 	}
+
 	l.flushed.Store(max(l.flushed.Load(), end))
 	return end, noSpace
 }

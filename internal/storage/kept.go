@@ -89,12 +89,16 @@ func (m *Manager) KeptFiles() []KeptFiles {
 	return all
 }
 
+// keptFiles counts the kept files at the top of the log directory, and the held ones that are known inside its
+// partition directories. Held can be too low until enough calls have listed all of those.
 func (d *logDir) keptFiles(deadline time.Time) KeptFiles {
 	kept := KeptFiles{Dir: d.Path()}
 	entries, err := d.FS().ReadDir(d.Path())
 	if err != nil {
 		return kept // whatever uses the directory reports its failure
 	}
+
+	// The marker of an uncommitted set-aside file is a separate entry, so all names are collected first.
 	present := map[string]bool{}
 	for _, e := range entries {
 		present[e.Name()] = true
@@ -118,6 +122,8 @@ func (d *logDir) keptFiles(deadline time.Time) KeptFiles {
 			}
 		}
 	}
+
+	// Each partition directory is listed once in a run. Files that are quarantined later are added as they appear.
 	for time.Now().Before(deadline) {
 		name := d.held.nextUnlisted(partitionDirs)
 		if name == "" {
@@ -125,6 +131,8 @@ func (d *logDir) keptFiles(deadline time.Time) KeptFiles {
 		}
 		d.findHeld(filepath.Join(d.Path(), name))
 	}
+
+	// An operator may have removed a file since it was found.
 	for _, path := range d.held.all() {
 		if _, err := d.FS().Stat(path); errors.Is(err, fs.ErrNotExist) {
 			d.held.remove(path)

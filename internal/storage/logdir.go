@@ -324,12 +324,15 @@ type found struct {
 	complete   bool // the recovery points could be read
 }
 
-// list reads the checkpoints and the names of the partitions.
+// list reads the checkpoints and the names of the partitions, and schedules the removal of what the previous
+// run has left behind. A corrupt checkpoint is no error, because the logs can replace it.
 func (d *logDir) list(deleteDelay int64) (found, error) {
 	var f found
 	read := func(c *checkpoint.OffsetFile, name string) (map[wire.TopicPartition]int64, bool, error) {
 		*c = checkpoint.NewOffsetFile(d.FS(), filepath.Join(d.Path(), name))
-		if name == layout.LogStartFile || name == layout.CleanerFile { // the others are compared with the logs
+		// A wrong log start offset would delete records, and a wrong cleaner offset would revive deleted keys.
+		// So these two files have a checksum. The others are compared with the logs.
+		if name == layout.LogStartFile || name == layout.CleanerFile {
 			*c = checkpoint.NewChecksummedFile(d.FS(), filepath.Join(d.Path(), name))
 		}
 		offsets, err := c.Read()
@@ -339,6 +342,7 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 		}
 		return offsets, true, err
 	}
+
 	var err error
 	if f.recovery, f.complete, err = read(&d.recoveryPoints, layout.RecoveryPointFile); err != nil {
 		return f, err
@@ -359,12 +363,14 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 		d.log.Warn("corrupt checkpoint file; compacting all logs from their start", "dir", d.Path(), "file", layout.CleanerFile)
 		clear(f.cleaned)
 	}
+
 	entries, err := d.FS().ReadDir(d.Path())
 	if err != nil {
 		return f, err
 	}
 	d.removeLater(d.setAside.Load(d.Path(), entries), 0)
 	d.openSynced(entries)
+
 	here := map[wire.TopicPartition]bool{}
 	for _, e := range entries {
 		name := e.Name()
@@ -387,6 +393,9 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 			d.log.Warn("ignoring directory: name is not TOPIC-PARTITION", "dir", d.Path(), "path", name)
 		}
 	}
+
+	// A checkpoint may still list a partition whose directory is gone. Unless forget removes that entry, it
+	// would be applied to a new log of the same name after a crash.
 	for _, offsets := range []map[wire.TopicPartition]int64{f.recovery, f.starts, f.hws, f.cleaned} {
 		for tp := range offsets {
 			if !here[tp] {
@@ -487,6 +496,7 @@ func (d *logDir) mayContain(tp wire.TopicPartition) bool {
 // saveAll durably removes all departed partitions from the checkpoints and the
 // directory. The caller holds Manager.changing, so that none departs meanwhile.
 func (d *logDir) saveAll() error {
+	// The checkpoints are independent. A failure takes the directory offline, so the later ones write nothing.
 	err := errors.Join(d.saveRecoveryPoints(true), d.saveStarts(true), d.saveHighWatermarks(true), d.saveCleaned(true))
 	if err == nil {
 		err = d.SyncDir(d.Path())

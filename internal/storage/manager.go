@@ -124,19 +124,23 @@ func Open(o Options) (*Manager, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	m := &Manager{o: o, defaults: defaults, stop: make(chan struct{})}
 	m.config.Store(o.Config)
 	m.mu.logs, m.mu.moves, m.mu.preferred = map[wire.TopicPartition]*Log{}, map[wire.TopicPartition]*move{}, map[wire.TopicPartition]*logDir{}
 	m.mu.stranded = map[wire.TopicPartition]*Log{}
+
 	movers := len(o.Dirs)
 	if key := "num.replica.alter.log.dirs.threads"; o.Config.Has(key) {
 		movers = max(o.Config.Int(key), 1)
 	}
 	m.movers, m.pace = semaphore.New(movers), throttle.NewPace(o.Config.Int64("replica.alter.log.dirs.io.max.bytes.per.second"))
+
 	m.cleaner = newCleaner(m)
 	m.staleConfig.wake = wakeup.NewSignal()
 	m.visible = o.Config.FlushVisibleTopics()
 	m.repairsExpected = make(chan struct{})
+
 	expectRepairs := sync.OnceFunc(func() { close(m.repairsExpected) })
 	cache := segment.NewFileCache(o.FS, o.MaxOpenFiles)
 	for _, path := range o.Dirs {
@@ -150,8 +154,11 @@ func Open(o Options) (*Manager, error) {
 		m.unlock()
 		return nil, err
 	}
+
 	m.recoverAll()
 	m.good = true
+	// The boot id lets the next startup skip most checksums. It is written only after recovery, so that an
+	// interrupted recovery is repeated with the same checks (invariant 19).
 	for _, d := range m.dirs {
 		d.saveBootID(o.BootID)
 		d.recordSyncedTransactions()
@@ -160,6 +167,7 @@ func Open(o Options) (*Manager, error) {
 		}
 	}
 	m.resumeMoves()
+
 	now := o.Now()
 	firstRetention := now.Add(o.Config.Duration("log.initial.task.delay.ms"))
 	m.due = schedule{
@@ -355,6 +363,7 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 	if !layout.ValidDirName(tp) {
 		return nil, fmt.Errorf("%w: %.300q is not a valid directory name", wire.InvalidTopicException, tp.String())
 	}
+
 	m.mu.RLock()
 	d := m.mu.preferred[tp]
 	m.mu.RUnlock()
@@ -367,11 +376,15 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 	if c == nil {
 		c = m.topic(tp.Topic)
 	}
+
+	// If the partition has just left another log directory, that removal must be durable first. A power loss
+	// could otherwise bring its old directory back, and startup would find the partition twice.
 	for _, other := range m.dirs {
-		if other != d && other.left[tp] { // its old directory must not reappear after a power loss
+		if other != d && other.left[tp] {
 			_ = other.saveAll() // a failure takes that directory offline
 		}
 	}
+
 	l, err := newEmptyLog(tp, newHome(d, tp.String()), id, c)
 	if errors.Is(err, fs.ErrExist) { // created externally since startup
 		return nil, fmt.Errorf("%w; the directory appeared after startup: move it away, or restart the broker to load it", err)
@@ -383,6 +396,7 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 		d.creationFailed(filepath.Join(d.Path(), tp.String()), err)
 		return nil, err
 	}
+
 	l.visible = m.flushedFirst(tp)
 	m.mu.Lock()
 	m.mu.logs[tp] = l

@@ -24,6 +24,9 @@ func (ld *loader) applyPlan(a *segment.Assessment) (segs []*segment.Segment, err
 	l := ld.log
 	d, now := l.dir(), l.dir().now().UnixMilli()
 	ld.adoptListing(a)
+
+	// The steps run from the last segment to the first. Files then leave the log from its end (invariant 19),
+	// and a placeholder can take the modification time of the segment after it.
 	var skipped []manifest.Segment
 	for _, step := range slices.Backward(a.Steps) {
 		s := l.files().NewSegment(step.Base, now)
@@ -45,16 +48,21 @@ func (ld *loader) applyPlan(a *segment.Assessment) (segs []*segment.Segment, err
 		if err != nil {
 			return nil, err
 		}
+
 		if step.InLog() {
 			segs = append(segs, s)
 		}
 	}
 	slices.Reverse(segs)
+
 	if len(segs) > 0 {
 		l.listing().SetSkipped(skipped)
 		return segs, nil
 	}
-	if a.Deleted > 0 { // only its name shows other brokers the log start offset
+
+	// No file is left, so the log starts empty. It needs a segment file at once if records were deleted,
+	// because only that file's name shows other brokers the log start offset.
+	if a.Deleted > 0 {
 		s, err := l.createSegment(a.Deleted, now)
 		return []*segment.Segment{s}, err
 	}

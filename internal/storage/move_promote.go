@@ -52,6 +52,8 @@ func (m *Manager) promote(mv *move) error {
 	if l.state.Load() != loaded {
 		return ErrClosed
 	}
+
+	// Appends stay blocked until the log has switched to the copy, which would otherwise lack their records.
 	l.blockAppends()
 	defer l.unblockAppends()
 	for {
@@ -60,10 +62,13 @@ func (m *Manager) promote(mv *move) error {
 			return err
 		}
 		if n == 0 {
+			// The log may end in a gap, and the copy must have the same end offset.
 			c.skipTo(l.segments.End())
 			break
 		}
 	}
+
+	// The copy is durable, with all of the log's state, before it takes the partition's name (invariant 13).
 	c.maintenance.Lock()
 	defer c.maintenance.Unlock()
 	if err := c.inheritState(l); err != nil {
@@ -73,6 +78,8 @@ func (m *Manager) promote(mv *move) error {
 		c.dir().Fail(err)
 		return err
 	}
+
+	// This is the commit point.
 	aside, err := l.moveAside()
 	if err == nil {
 		err = l.dir().FS().SyncDir(l.dir().Path())
@@ -82,6 +89,9 @@ func (m *Manager) promote(mv *move) error {
 		return err
 	}
 	l.dir().removeLater([]string{aside}, l.config.Load().FileDeleteDelayMs)
+
+	// The original is gone, so the log adopts the copy even if the marker cannot be removed. Its new directory
+	// then goes offline, because nothing may be appended beside the marker.
 	err = c.files().BeforeSync().Remove(CopyFile)
 	if err == nil {
 		err = c.files().TrySync()

@@ -35,7 +35,7 @@ func (d *logDir) probeSpace() {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
 	written := vfs.WriteFile(d.FS(), name, []byte{'\n'}, 0o644)
-	err := errors.Join(written, d.FS().RemoveAll(name))
+	err := errors.Join(written, d.FS().RemoveAll(name)) // a failed write can leave the file too
 	switch {
 	case err == nil:
 		d.space.ProbeSucceeded()

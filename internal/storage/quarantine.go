@@ -61,17 +61,20 @@ func (ld *loader) quarantineSegment(files partdir.Entries, s *segment.Segment, h
 }
 
 // quarantineBytes copies the bytes [from, to) of a segment, and returns the path of the copy. That
-// is empty if they are all zeros, or cannot be written.
+// is empty if they are all zeros, or cannot be written: a failed write is logged, and does not stop the recovery
+// or repair. A held copy never expires.
 func (l *Log) quarantineBytes(s *segment.Segment, from, to int64, held bool) (string, error) {
 	d := l.dir()
 	name, err := l.quarantineName(s, from, held)
 	if err != nil {
 		return "", err
 	}
+	// The copy must not use up the reserve, which indexes and checkpoints need.
 	if free, total, err := d.FS().Free(d.Path()); err == nil && free-(to-from) < space.Reserve(total) {
 		d.log.Error("no disk space to quarantine corrupt bytes", "file", name, "bytes", to-from)
 		return "", nil
 	}
+
 	ref, err := s.File.Acquire()
 	if err != nil {
 		return "", err
@@ -82,6 +85,7 @@ func (l *Log) quarantineBytes(s *segment.Segment, from, to int64, held bool) (st
 		d.log.Error("failed to quarantine corrupt bytes", "file", name, "bytes", to-from, "err", err)
 		return "", nil
 	}
+
 	buf := segment.ScanBuffers.Get()
 	defer segment.ScanBuffers.Put(buf)
 	some := false
@@ -95,6 +99,8 @@ func (l *Log) quarantineBytes(s *segment.Segment, from, to int64, held bool) (st
 		_, unwritten = out.WriteAt(b, at-from)
 		at += int64(len(b))
 	}
+
+	// The caller goes on to remove the original bytes, so the copy and its name must be durable.
 	if unwritten == nil && some {
 		unwritten = errors.Join(d.SyncFile(out), l.files().Sync())
 	}
@@ -104,6 +110,7 @@ func (l *Log) quarantineBytes(s *segment.Segment, from, to int64, held bool) (st
 	if unwritten != nil || !some {
 		return "", l.files().Lazily().Remove(filepath.Base(name))
 	}
+
 	d.expireQuarantined(name, d.now())
 	return name, nil
 }

@@ -97,19 +97,24 @@ func (m *Manager) logProgress(todo []*Log, done *atomic.Int64, over <-chan struc
 }
 
 // recover validates the log and rebuilds its indexes from the recovery point on, and
-// truncates it at the first corrupt batch (invariant 5).
+// truncates it at the first corrupt batch (invariant 5). It returns the segments that remain, and the log end
+// offset.
 func (ld *loader) recover(segs []*segment.Segment, point int64) ([]*segment.Segment, int64, error) {
 	l := ld.log
 	i := max(segment.Floor(segs, point), 0)
 	for _, s := range segs[i:] {
 		l.toCheck.Add(s.Size.Load())
 	}
+
 	end, done := int64(-1), int64(0)
 	for ; i < len(segs); i++ {
 		s := segs[i]
+
+		// A segment that overlaps its predecessor is quarantined. If that would leave a gap, the later ones go
+		// too: the leader has the missing records, but a follower fetches only from its log end.
 		if s.Base < end {
 			cause := fmt.Errorf("base offset is below the previous segment's end offset %d", end)
-			if i+1 == len(segs) || segs[i+1].Base > end { // leave no gap: the leader has the missing records
+			if i+1 == len(segs) || segs[i+1].Base > end {
 				return ld.quarantineFrom(segs, i, end, true, cause)
 			}
 			if err := ld.quarantineSegment(l.files().Lazily(), s, true, cause); err != nil { // or the next recovery repeats it
@@ -118,6 +123,9 @@ func (ld *loader) recover(segs []*segment.Segment, point int64) ([]*segment.Segm
 			segs, i = slices.Delete(segs, i, i+1), i-1
 			continue
 		}
+
+		// If a power loss explains a gap, the log ends before it, so that a follower fetches the missing records
+		// again (invariant 20). Any other gap stays, because compaction leaves gaps too.
 		if end >= 0 && end < s.Base {
 			if ld.followsTornTail(s) {
 				return ld.endAtTornTail(segs, i, end)
@@ -127,21 +135,28 @@ func (ld *loader) recover(segs []*segment.Segment, point int64) ([]*segment.Segm
 				// as its log end, a follower would never fetch those.
 				return ld.dropEmpty(segs, i, end)
 			}
+
 			l.warnGap(s, end)
 			if s.Base > point {
 				if err := ld.dropStateOfGap(segs[:i], segs[i:], end); err != nil {
 					return nil, 0, err
 				}
-				if l.listing().Owned() && s.Base > l.deleted.Load() { // a backup may have been copied over the log
+				// A backup may have been copied over the log, so the peers are asked for the missing offsets.
+				// No repair looks below the deleted offset, where such damage would stay and stop the cleaner.
+				if l.listing().Owned() && s.Base > l.deleted.Load() {
 					segs[i-1].ExpectOptional(end, s.Base)
 				}
 			}
 		}
-		if s.Suspect && i+1 < len(segs) && s.Size.Load() <= s.Spans.Size() { // it is inspected instead
+
+		// An inactive segment that is suspect, and has only listed bytes, is inspected instead. Those bytes were
+		// durable, so a fault in them is damage to repair, and no reason to truncate.
+		if s.Suspect && i+1 < len(segs) && s.Size.Load() <= s.Spans.Size() {
 			end = segs[i+1].Base
 			ld.unreadTo = end
 			continue
 		}
+
 		next, good, cause, err := ld.recoverSegment(s, max(point, s.Base))
 		if err != nil {
 			return nil, 0, err
@@ -149,14 +164,19 @@ func (ld *loader) recover(segs []*segment.Segment, point int64) ([]*segment.Segm
 		end = max(next, s.Base)
 		done += s.Size.Load()
 		l.checked.Store(done)
+		// The previous run may not have fsynced these bytes, so the next flush must.
 		s.Dirty.Store(s.Size.Load() > 0)
 		if cause == nil {
+			// As after a roll, the last time entry of an inactive segment has its largest timestamp.
 			if ts := s.MaxTimestamp.Load(); i+1 < len(segs) && ts > s.LastTimeEntry {
 				s.Times.AppendTime(ts, int32(s.MaxOffset.Load()-s.Base))
 			}
 			continue
 		}
-		if i+1 < len(segs) { // first, while the corrupt batch still marks the place
+
+		// The later segments go first, while the corrupt batch still marks the place. In the other order, an
+		// interrupted recovery would leave a gap (invariant 19).
+		if i+1 < len(segs) {
 			if segs, _, err = ld.quarantineFrom(segs, i+1, end, ld.keptWrites(), errors.New("it follows a corrupt batch")); err != nil {
 				return nil, 0, err
 			}
@@ -230,6 +250,8 @@ func (w *walk) run() error {
 	return w.upTo(s.Size.Load(), func(h segment.HeaderEpoch) { w.log.epochs.Recovered(h.Epoch, h.Base) })
 }
 
+// upTo validates and indexes the batches from w.pos to the position size, and reports their leader epochs to
+// emit. It stops at the first corrupt batch, and leaves that batch's fault in w.cause. It returns only I/O errors.
 func (w *walk) upTo(size int64, emit func(segment.HeaderEpoch)) error {
 	l, s := w.log, w.s
 	ref, err := s.File.Acquire()
@@ -241,10 +263,13 @@ func (w *walk) upTo(size int64, emit func(segment.HeaderEpoch)) error {
 	defer segment.ScanBuffers.Put(window)
 	defer segment.ScanBuffers.Put(scratch)
 	s.ReadFirstTimestamp(ref, *window)
+
+	// If the page cache has survived, only the last write can be torn, so earlier batches need no checksum.
 	checkFrom := w.pos
 	if l.dir().sameCache {
 		checkFrom = max(w.pos, s.Size.Load()-sameCacheCheck)
 	}
+
 	ix := segment.NewIndexer(int(l.config.Load().IndexIntervalBytes))
 	if ix.After, err = s.LastIndexed(); err != nil {
 		return err
@@ -254,22 +279,27 @@ func (w *walk) upTo(size int64, emit func(segment.HeaderEpoch)) error {
 	if !w.indexed {
 		batches.Previous = l.epochs.ForOffset(w.end - 1)
 	}
+
 	w.gapless = segment.MaxOffset
 	for sc, start := segment.Scan(ref.File, w.pos, size, *window), w.pos; ; w.pos = sc.Next {
 		ok, cause := sc.Step()
-		if ok && w.indexed && sc.Pos == start && sc.Header.BaseOffset() > ix.After { // the index or the batch is wrong
+		// The batch that the last index entry points to cannot begin after that entry's offset. If it does,
+		// the index or the batch is wrong.
+		if ok && w.indexed && sc.Pos == start && sc.Header.BaseOffset() > ix.After {
 			cause = segment.ErrOrder
 		} else if ok {
 			if cause = segment.CheckBatch(&sc, w.end, checkFrom, *scratch); cause == segment.ErrOrder && w.passMisplaced(&sc, *scratch) {
 				continue
 			}
 		}
+		// A read error is not corruption, and must not truncate the log (invariant 16).
 		if segment.IsIOError(cause) {
 			return cause
 		}
 		if w.cause = cause; !ok || cause != nil {
 			break
 		}
+
 		l.checked.Add(sc.Size)
 		if w.gapless = w.end + sc.Header.NextOffset() - sc.Header.BaseOffset(); w.indexed && sc.Pos == start {
 			w.gapless = segment.MaxOffset // the preceding batches were not scanned
@@ -281,6 +311,7 @@ func (w *walk) upTo(size int64, emit func(segment.HeaderEpoch)) error {
 		batches.Add(segment.HeaderEpochOf(sc.Header))
 		ix.Add(s.Base, sc.Header, sc.Pos, sc.Size)
 	}
+
 	batches.Finish()
 	s.Offsets.Extend(ix.Offsets)
 	s.Times.Extend(ix.Times)

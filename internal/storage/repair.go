@@ -66,7 +66,8 @@ type repairer struct {
 }
 
 // Repair repairs as many of the log's damaged ranges as it can, and returns the error
-// of the first that remains.
+// of the first that remains. If none remains, it still fails while a peer that may have the log's
+// skipped segments has not responded.
 func (m *Manager) Repair(l *Log, peers []Peer) error {
 	if l.directoryRemoved() {
 		_ = m.VerifyLog(l, m.stop) // restores it, or logs why not
@@ -76,11 +77,16 @@ func (m *Manager) Repair(l *Log, peers []Peer) error {
 		return err
 	}
 	defer release()
+
+	// A sector that is readable again needs no copy. Skipped segments count as damage again if a peer has them.
 	rp := &repairer{log: l, peers: peers}
 	rp.retryUnreadable()
 	absent := rp.restoreSkipped()
+
+	// A range may have to wait for a later one, in which one of its transactions ends (checkOutcomes). So the
+	// rounds are repeated for as long as they make progress.
 	var first error
-	for again := true; again; { // a range may have waited for a later one
+	for again := true; again; {
 		damage := l.Damage()
 		first = nil
 		for _, d := range damage {
@@ -88,6 +94,8 @@ func (m *Manager) Repair(l *Log, peers []Peer) error {
 			first = cmp.Or(first, err)
 			l.inspectAfter(err, d.First) // the segment may have more damage by now
 		}
+
+		// Missing oldest segments and optional gaps that no peer has are no loss, and the log is served without them.
 		start := l.segments.Start()
 		if again, err = rp.skipUnavailable(); err != nil {
 			return err
@@ -95,9 +103,12 @@ func (m *Manager) Repair(l *Log, peers []Peer) error {
 		if l.segments.Start() != start && m.o.OnStartMoved != nil {
 			m.o.OnStartMoved(l.tp)
 		}
+
+		// A round has also made progress if fewer ranges are left, or if it had no error and others have appeared.
 		left := l.Damage()
 		again = again || len(left) > 0 && (len(left) < len(damage) || first == nil && !slices.Equal(left, damage))
 	}
+
 	if !l.Damaged() {
 		m.cleaner.forget(l) // it may have failed on the damage
 		l.maintenance.Lock()

@@ -109,7 +109,8 @@ func (r *rewrite) current() ([]*segment.Segment, int, error) {
 	return segs, at, nil
 }
 
-// index verifies the new file, applies its batches to p and writes its indexes.
+// index verifies the new file, applies its batches to p, writes its indexes and returns its segment. listed has
+// the aborts of the old segment, which replay cannot find if their markers are in another hole.
 func (r *rewrite) index(p *producerstate.State, listed []txnindex.Entry) (*segment.Segment, error) {
 	l, base := r.log, r.group[0].Base
 	ix := segment.NewIndexer(int(l.config.Load().IndexIntervalBytes))
@@ -120,6 +121,7 @@ func (r *rewrite) index(p *producerstate.State, listed []txnindex.Entry) (*segme
 	if err != nil {
 		return nil, err
 	}
+
 	v := segment.Verifier{File: r.file, Size: r.size, Base: base, End: r.end, Each: func(h record.Batch, at segment.Extent) error {
 		ix.Add(base, h, at.Pos, at.Limit-at.Pos)
 		done, err := r.apply(p, h, at)
@@ -137,24 +139,33 @@ func (r *rewrite) index(p *producerstate.State, listed []txnindex.Entry) (*segme
 	}
 	ix.Finish(base)
 	s.Size.Store(r.size)
+
+	// A listed abort that ended in the hole is dropped if the peer has removed its marker (invariant 22).
 	s.Txns.Reset()
-	s.Txns.SetSaved(slices.DeleteFunc(listed, func(t txnindex.Entry) bool { // the peer has removed its marker
+	s.Txns.SetSaved(slices.DeleteFunc(listed, func(t txnindex.Entry) bool {
 		_, marked := slices.BinarySearch(r.markers[t.ProducerID], t.Last)
 		return t.Last >= r.hole.First && t.Last < r.hole.End && !marked
 	}))
 	if err := r.checkOutcomes(&s.Txns, found); err != nil {
 		return nil, err
 	}
+	// An entry that began before a restored marker of its producer would hide the records of an earlier transaction.
 	s.Txns.Separate(r.markers)
+	// Replay adds the aborts that are not listed. It lowers no listed first offset, because across a hole it
+	// may take two transactions for one.
 	s.Txns.Merge(found, func(txnindex.Entry) bool { return false })
 	aborted := s.Txns.With(nil)
 	s.Txns.SetSaved(aborted)
+
+	// The segment's other holes stay for later repairs. But a file that does not have fewer holes than the old one
+	// has repaired nothing, and must not replace it.
 	if s.Spans.Set(spans); len(holes) > 0 {
 		if r.damage == nil || len(holes) >= len(r.damage.Holes) {
 			return nil, r.group[0].Corrupt(-1, holes[0].Pos, errors.New("the rewritten segment failed verification"))
 		}
 		s.Damage.Store(&segment.Damage{Intact: v.Intact, Holes: holes})
 	}
+
 	files := l.files().BeforeSync() // prepare syncs
 	err = errors.Join(files.WriteSynced(r.tempName(layout.IndexSuffix), ix.Offsets), files.WriteSynced(r.tempName(layout.TimeIndexSuffix), ix.Times))
 	if err == nil && len(aborted) > 0 {

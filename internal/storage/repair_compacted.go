@@ -134,6 +134,7 @@ func (s *splice) record(l *Log) error {
 	err := l.updateCompaction(func(c *wire.Compaction) {
 		c.Expired, c.Cleaned = max(c.Expired, s.result.Expired), min(c.Cleaned, s.result.Cleaned)
 	})
+	// l.cleaned has been lowered already, so it is checkpointed even if the other file could not be written.
 	return errors.Join(err, l.dir().saveCleaned(true))
 }
 
@@ -150,7 +151,8 @@ func (r *rewrite) split() (parts []*rewrite) {
 	return parts
 }
 
-// replace copies and swaps in the parts of the group.
+// replace copies the parts of the group from a peer, and swaps them in. It swaps none before all are durable,
+// so a peer that cannot supply one leaves the old segments in place.
 func (r *rewrite) replace(parts []*rewrite) error {
 	var intact, damaged []*rewrite
 	for _, part := range parts {
@@ -160,12 +162,16 @@ func (r *rewrite) replace(parts []*rewrite) error {
 			damaged = slices.Insert(damaged, 0, part)
 		}
 	}
-	for _, part := range slices.Concat(damaged, intact) { // the damaged ranges are the likeliest to be missing
+
+	// The damaged ranges are the likeliest to be missing on the peer too, so a hopeless copy fails early.
+	for _, part := range slices.Concat(damaged, intact) {
 		if err := part.copy(); err != nil {
 			return err
 		}
 		r.copied += part.copied
 	}
+
+	// The parts are indexed in offset order, because each continues the producer state of the one before.
 	p, err := r.producersBefore()
 	if err != nil {
 		return err
@@ -177,9 +183,13 @@ func (r *rewrite) replace(parts []*rewrite) error {
 		}
 		after[part] = p.Encode()
 	}
+
+	// If the peer has expired something meanwhile, the copy may have a record without its tombstone or marker.
 	if err := r.splice.verify(r.hole.First); err != nil {
 		return err
 	}
+
+	// A replica that copies this log must not read its Compaction between two swaps; see CompactionForPeer.
 	l, result := r.log, &r.splice.result
 	l.replacing.Lock()
 	defer l.replacing.Unlock()
@@ -189,6 +199,9 @@ func (r *rewrite) replace(parts []*rewrite) error {
 	if err := r.splice.record(l); err != nil {
 		return err
 	}
+
+	// The oldest damaged segment is swapped last. Until then nobody reads past it into a mix of the two
+	// replicas' records, and an interrupted copy is repeated in full.
 	for i, part := range slices.Concat(intact, damaged) {
 		part.changes += uint64(i) // each swap counts as a change
 		err := part.install(made[part], func() error {
@@ -205,6 +218,7 @@ func (r *rewrite) replace(parts []*rewrite) error {
 			return err
 		}
 	}
+
 	return l.updateCompaction(func(c *wire.Compaction) { c.Cleaned = max(c.Cleaned, result.Cleaned) })
 }
 

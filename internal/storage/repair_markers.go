@@ -57,10 +57,14 @@ func (r *rewrite) replaceLostMarkers(p *producerstate.State, aborted []txnindex.
 // too, as it is with a missing segment: then the operator decides, unless a peer that
 // knows drops the range first and supplies its markers.
 func (r *rewrite) unlistedMarkers(start *producerstate.State, lost wire.Loss) (markers []lostMarker, err error) {
+	// The replay works on a copy, because the caller still needs the state at the start of the segment.
 	p, err := producerstate.Decode(start.Encode())
 	if err != nil {
 		return nil, err
 	}
+
+	// A transaction that is open after the range may have lost its marker there. It has not if the producer's next
+	// batch is a marker. A data batch proves nothing, because it may begin the producer's next transaction.
 	var open map[int64]int64 // after the range
 	taken, continued := map[int64]bool{}, map[int64]bool{}
 	v := segment.Verifier{File: r.file, Size: r.size, Base: r.group[0].Base, End: r.end, Each: func(h record.Batch, at segment.Extent) error {
@@ -71,6 +75,7 @@ func (r *rewrite) unlistedMarkers(start *producerstate.State, lost wire.Loss) (m
 			_, err := r.apply(p, h, at)
 			return err
 		}
+
 		if open == nil {
 			open = p.OpenTransactions()
 		}
@@ -87,9 +92,13 @@ func (r *rewrite) unlistedMarkers(start *producerstate.State, lost wire.Loss) (m
 	if open == nil {
 		open = p.OpenTransactions()
 	}
+
+	// A transaction that is known to have ended later must not be ended early by a marker in the range.
 	if err := r.dropOutlasting(open); err != nil {
 		return nil, err
 	}
+
+	// An unlisted transaction was committed only if the index has survived. A guess could expose aborted records.
 	kind := uint16(producerstate.Commit)
 	if len(open) > 0 && (r.hole.Pos == r.hole.Limit || r.group[0].Txns.WasLost()) {
 		switch lost.Outcome {
@@ -99,8 +108,11 @@ func (r *rewrite) unlistedMarkers(start *producerstate.State, lost wire.Loss) (m
 			kind = producerstate.Abort
 		}
 	}
+
+	// The markers take the last free offsets of the range. They go by producer id, so that every replica picks
+	// the same offsets.
 	offset := lost.End - 1
-	for _, id := range slices.Sorted(maps.Keys(open)) { // every replica picks the same offsets
+	for _, id := range slices.Sorted(maps.Keys(open)) {
 		for taken[offset] {
 			offset--
 		}

@@ -118,11 +118,16 @@ func (rp *repairer) skipPrefix(segs []*segment.Segment, offset int64, all bool) 
 	l := rp.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
+
+	// A peer that has not responded may have the records, so the log waits for it, but only for absentPeerWait.
+	// The peers were asked without the lock, so the log may have changed since.
 	d, start := l.dir(), l.segments.Start()
 	waited := d.now().Sub(time.UnixMilli(segs[0].DamagedAt)).Abs() >= absentPeerWait
 	if err := l.readyLoaded(); err != nil || !(all || waited) || l.segments.First() != segs[0] || offset <= start {
 		return false, err
 	}
+
+	// The segments stay in the manifest as skipped, so that their records are served again if they return.
 	n := segment.Floor(segs, offset-1) + 1
 	if err := l.checkpointThrough(segs[n].Base); err != nil {
 		return false, err
@@ -130,10 +135,13 @@ func (rp *repairer) skipPrefix(segs []*segment.Segment, offset int64, all bool) 
 	for i, s := range segs[:n] {
 		entry := s.Describe(min(segs[i+1].Base, offset), nil)
 		if entry.State = manifest.Skipped; entry.End < segs[i+1].Base {
+			// The entry is cut at offset, so the hashes and the checksum of the whole segment no longer apply.
 			entry.Spans, entry.Aborts = manifest.Spans{}.Expect(offset), manifest.Checksum{}
 		}
 		l.listing().SetSkipped(append(l.listing().Skipped(), entry))
 	}
+
+	// If offset is inside a missing segment, a peer has the rest of it. That part stays damage, for a repair to copy.
 	var rest []manifest.Segment
 	if end := segs[n].Base; offset < end {
 		rest = []manifest.Segment{{Base: offset, End: end, Spans: manifest.Spans{}.Expect(end)}}
@@ -141,12 +149,15 @@ func (rp *repairer) skipPrefix(segs []*segment.Segment, offset int64, all bool) 
 	if err := rp.replacePrefix(n, rest, manifest.Damaged, offset); err != nil {
 		return false, err
 	}
+	// Later repairs go on asking until every peer has responded.
 	l.awaitsPrefix.Store(!all)
 	d.log.Warn("no replica has the oldest segments of a partition; serving it without them until they return", "partition", l.tp.String(),
 		"first_offset", start, "log_start_offset", offset)
+
+	// Only empty placeholders are removed. A file with content was put back by an operator, and must stay.
 	for _, s := range segs[:n] {
 		s.Close()
-		if info, err := d.FS().Stat(s.Path()); errors.Is(err, fs.ErrNotExist) || (err == nil && info.Size() == 0) { // not one that was put back
+		if info, err := d.FS().Stat(s.Path()); errors.Is(err, fs.ErrNotExist) || (err == nil && info.Size() == 0) {
 			if err := l.files().Lazily().RemoveAt(s.Base, layout.LogSuffix, layout.IndexSuffix, layout.TimeIndexSuffix); err != nil {
 				return true, err
 			}

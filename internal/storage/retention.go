@@ -75,6 +75,7 @@ func (l *Log) RaiseStartOffset(offset int64) error {
 	if vfs.NoSpace(err) { // the deletion frees space, and the periodic checkpoint follows
 		err = nil
 	}
+	// The start offset has risen already, so the manifest records it even if the checkpoint has failed.
 	return errors.Join(err, l.saveDeleted(offset))
 }
 
@@ -115,7 +116,8 @@ func (l *Log) retainWithin(limit expiry, now int64) error {
 	return l.trimFirst(limit, now)
 }
 
-// deleteExpired deletes whole segments. The caller holds maintenance.
+// deleteExpired deletes the oldest segments, as far as expired allows. What must outlast their records is made
+// durable first. The caller holds maintenance.
 func (l *Log) deleteExpired(limit expiry, now int64) error {
 	segs := l.segments.All()
 	end := l.segments.End()
@@ -124,7 +126,10 @@ func (l *Log) deleteExpired(limit expiry, now int64) error {
 	if err != nil || n == 0 {
 		return err
 	}
-	if n == len(segs) { // the active segment too: it is rolled first
+
+	// A log always has an active segment, so one that has expired is rolled first. It stays if records were
+	// appended since the check.
+	if n == len(segs) {
 		switch rolled, err := l.rollForRetention(now, end); {
 		case err != nil:
 			return err
@@ -134,37 +139,49 @@ func (l *Log) deleteExpired(limit expiry, now int64) error {
 			n--
 		}
 	}
+
+	// Other replicas delete up to the shared start. A deletion that only this disk's lack of space permits must
+	// not raise it, or they would delete their copies too.
 	first := l.segments.All()[n].Base
 	if start := l.segments.Start(); first > start && limit.local {
 		l.dir().policy.KeepSharedStart(l, start)
 	} else if first > start {
 		defer l.dir().policy.RaiseSharedStart(l, first)
 	}
+
+	// Producers must be remembered without these records, for their retries and after a restart (invariant 15).
+	// But the lack of space for a snapshot must not stop the deletion, which frees space.
 	if err := l.backfillBeforeRemoval(); err != nil {
 		return err
 	}
 	if err := l.syncBeforeDeletion(l.segments.All()[n].Base); err != nil {
 		return err
 	}
-	if err := l.keepProducers(l.segments.All()[n].Base); vfs.NoSpace(err) && l.dir().Online() { // the deletion frees space
+	if err := l.keepProducers(l.segments.All()[n].Base); vfs.NoSpace(err) && l.dir().Online() {
 		l.dir().log.Warn("no disk space for a producer snapshot; deleting segments without it", "partition", l.tp.String(), "err", err)
 	} else if err != nil {
 		l.dir().Fail(err)
 		return err
 	}
+
+	// The manifest records the deletion first. After a crash, loading would otherwise take the segments for
+	// missing (invariant 25).
 	if err := l.listDeletion(l.segments.All()[n].Base); err != nil {
 		return err
 	}
+
 	l.lockIdle()
 	segs = l.segments.All()
 	l.segments.DropFirst(n)
 	l.mu.Unlock()
 	l.epochs.TruncateFromStart(l.segments.Start())
 	l.logDeletion(l.config.Load(), segs, reasons[:n])
+
 	if err := l.discard(segs[:n]); err != nil {
 		l.dir().Fail(err)
 		return err
 	}
+	// The segments are gone, so their snapshots are removed even if the manifest cannot be saved.
 	return errors.Join(l.updateManifest(), l.snapshots().Remove(func(offset int64) bool { return offset < first }))
 }
 
@@ -202,22 +219,28 @@ func (l *Log) mayExpire(limit expiry, now int64) (bool, error) {
 	if l.swept && !l.segments.StartRaised() && limit.ms < 0 && limit.bytes < 0 {
 		return false, nil
 	}
+
 	entries, err := l.files().List()
 	if err != nil {
 		return false, err
 	}
 	swept := l.swept
 	l.swept = true
+
 	var bases []int64
 	var total, first, written int64
 	for _, e := range entries { // by name, so by offset
+		// An idle log may never be loaded, so its deleted files are removed here. The manifest's ownership marker
+		// has the same suffix, and must stay.
 		if !swept && strings.HasSuffix(e.Name(), layout.DeletedSuffix) && !manifest.IsMarker(e.Name()) {
 			l.dir().removeLater([]string{filepath.Join(l.path(), e.Name())}, 0)
 		}
+
 		base, ok := layout.ParseOffsetName(e.Name(), layout.LogSuffix)
 		if !ok {
 			continue
 		}
+		// Retention begins with the first segment, so only retention.bytes needs the sizes of the others.
 		if len(bases) == 0 || limit.bytes >= 0 {
 			info, err := e.Info()
 			if errors.Is(err, fs.ErrNotExist) {
@@ -232,14 +255,15 @@ func (l *Log) mayExpire(limit expiry, now int64) (bool, error) {
 		}
 		bases = append(bases, base)
 	}
+
 	switch {
 	case len(bases) == 0:
 		return false, nil
-	case len(bases) > 1 && bases[1] <= l.segments.Start():
+	case len(bases) > 1 && bases[1] <= l.segments.Start(): // the first segment is below the log start offset
 		return true, nil
-	case limit.trims && bases[0] < l.segments.Start():
+	case limit.trims && bases[0] < l.segments.Start(): // a part of it is, which a trim can free
 		return true, nil
-	case first == 0 && len(bases) == 1:
+	case first == 0 && len(bases) == 1: // the last, empty segment stays
 		return false, nil
 	}
 	return (limit.ms >= 0 && now-written > limit.ms) || (limit.bytes >= 0 && total-limit.bytes >= first), nil
@@ -256,6 +280,7 @@ func (l *Log) expired(limit expiry, now int64, segs []*segment.Segment, logEnd i
 			spare += s.Size.Load()
 		}
 	}
+
 	for i, s := range segs {
 		end := logEnd
 		if i+1 < len(segs) {
@@ -263,9 +288,13 @@ func (l *Log) expired(limit expiry, now int64, segs []*segment.Segment, logEnd i
 		} else if s.Size.Load() == 0 {
 			break // the last, empty segment stays
 		}
+		// Records above the high watermark are not replicated yet, and no limit deletes them (invariant 33).
 		if end > hw {
 			break
 		}
+
+		// An active segment below the log start offset is deleted only with limit.follows or limit.trims.
+		// retention.bytes deletes a segment only if the rest of the log still has that size.
 		below := end <= start && (i+1 < len(segs) || limit.follows || limit.trims)
 		big := spare >= 0 && spare >= s.Size.Load()
 		old := false
@@ -274,6 +303,7 @@ func (l *Log) expired(limit expiry, now int64, segs []*segment.Segment, logEnd i
 				return nil, err
 			}
 		}
+
 		switch {
 		case below:
 			reasons = append(reasons, "below log start offset")
@@ -282,6 +312,7 @@ func (l *Log) expired(limit expiry, now int64, segs []*segment.Segment, logEnd i
 		case old:
 			reasons = append(reasons, "retention.ms exceeded")
 		default:
+			// A later segment may have expired, but deleting it would leave a gap.
 			return reasons, nil
 		}
 		spare -= s.Size.Load()

@@ -203,38 +203,48 @@ type logScrub struct {
 	aborts segment.AbortAudit // follows the transactions from segment to segment
 }
 
+// run verifies the log's segments from nextBase on, and then its topic id, manifest, transaction indexes and
+// snapshots. It reports a failure and goes on, so that one bad file does not hide the others.
 func (ls *logScrub) run() error {
 	l := ls.log
 	files, err := ls.filesToScrub()
 	ls.report(err)
+
 	for _, f := range files {
 		if f.End <= ls.nextBase || f.Size == 0 {
 			continue
 		}
-		if ls.cancel == nil { // a pass can take days
+		// A pass can take days, and the checks that reads have deferred must not wait for its end.
+		if ls.cancel == nil {
 			if err := ls.checkDeferredSpans(); err != nil {
 				return err
 			}
 		}
+
 		ls.nextBase = f.Base
 		changes := l.changes.Load()
 		intact, err := ls.verify(f)
 		if errors.Is(err, errScrubStopped) {
 			return err
 		}
+		// An unreadable sector is damage, like a corrupt batch (invariant 16).
 		if errors.Is(err, syscall.EIO) {
 			ls.d.scrub.errors.Add(1) // even if the repair succeeds, the disk is failing
 			intact, err = false, nil
 		}
+
+		// If the whole directory was removed, the segments that have passed are gone too, so the visit starts over.
 		if err == nil && !intact && l.restoreDirectory() {
 			ls.nextBase = 0
 			return ls.scrubLog(l)
 		}
+		// A concurrent deletion or truncation also fails the scrub, so only an inspection can declare damage.
 		if err == nil && !intact {
 			err = ls.m.recheck(l, f, changes)
 		}
 		ls.report(err)
 	}
+
 	if len(files) > 0 {
 		ls.report(ls.scrubTopicID())
 		ls.report(ls.scrubManifest())

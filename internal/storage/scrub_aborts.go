@@ -18,6 +18,7 @@ func (ls *logScrub) checkAborts(f segment.ScrubTarget, a *segment.AbortAudit, ch
 	if index, _ := txnindex.Parse(data); err != nil || a.Confirms(index, f) { // a malformed one lists nothing
 		return err
 	}
+
 	if err := l.ready(); err != nil {
 		return err
 	}
@@ -25,9 +26,13 @@ func (ls *logScrub) checkAborts(f segment.ScrubTarget, a *segment.AbortAudit, ch
 	defer l.maintenance.Unlock()
 	segs := l.segments.All()
 	i := segment.Floor(segs, f.Base)
+	// The audit ran without a lock, and says nothing about a log that has changed since. In a damaged log, replay
+	// can miss markers. On an exhausted disk, the new index could not be written.
 	if l.readyLoaded() != nil || l.changes.Load() != changes || i < 0 || segs[i].Base != f.Base || l.Damaged() || l.dir().space.Exhausted() {
 		return nil
 	}
+
+	// The file can lag behind the index in memory, so the audit must contradict that too.
 	s := segs[i]
 	if err := l.loadTxnsHeld(segs, s); err != nil {
 		return err
@@ -37,6 +42,7 @@ func (ls *logScrub) checkAborts(f segment.ScrubTarget, a *segment.AbortAudit, ch
 	if l.mu.Unlock(); a.Confirms(index, f) {
 		return nil
 	}
+
 	if err := l.seal(s); err != nil {
 		return err
 	}
@@ -44,11 +50,13 @@ func (ls *logScrub) checkAborts(f segment.ScrubTarget, a *segment.AbortAudit, ch
 	if err != nil || !a.Confirms(all, f) { // the segment was replaced since the audit
 		return err
 	}
+
 	l.dir().log.Warn("transaction index disagrees with the log; rebuilding it", "file", s.Txns.Path())
 	s.Txns.Replace(all)
 	if err := l.files().SyncTxnIndexes(s); err != nil {
 		l.dir().Fail(err)
 		return err
 	}
+	// The manifest has the index's checksum, and with the old one loading would take the new file for corrupt.
 	return l.updateManifest()
 }

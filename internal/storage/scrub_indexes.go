@@ -76,6 +76,7 @@ func (ls *logScrub) scrubSnapshots() error {
 		}
 		return false, state.Len() * producerstate.SnapshotEntrySize
 	}
+
 	offsets, err := l.snapshots().Offsets()
 	if errors.Is(err, fs.ErrNotExist) { // the log has moved or was deleted
 		return nil
@@ -91,6 +92,7 @@ func (ls *logScrub) scrubSnapshots() error {
 	if err != nil || len(found) == 0 {
 		return err
 	}
+
 	if err := l.ready(); err != nil {
 		return err
 	}
@@ -99,11 +101,14 @@ func (ls *logScrub) scrubSnapshots() error {
 	if l.readyLoaded() != nil {
 		return nil
 	}
+
+	// The first read took no lock, so a snapshot that was being written can have looked corrupt. Each is read
+	// again under maintenance before it is removed.
 	return l.snapshots().Purge(func(offset int64) bool {
 		if !slices.Contains(found, offset) {
 			return false
 		}
-		if bad, _ := corrupt(offset); !bad { // it was being written
+		if bad, _ := corrupt(offset); !bad {
 			return false
 		}
 		l.dir().log.Warn("corrupt producer snapshot; removing it", "partition", l.tp.String(), "offset", offset)

@@ -49,10 +49,14 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64, cause 
 	if l.copying { // the original has the records
 		return plan, nil
 	}
+
 	d := l.dir()
 	now := d.stamp(d.now())
 	tp := wire.TopicPartition{Topic: layout.ShortenTopic(l.tp.Topic, setaside.MaxTopic), Partition: l.tp.Partition}
 	held := d.holdsSetAside != nil && d.holdsSetAside(l, max(offset, l.segments.Start()))
+
+	// Each segment gets a file of its own. Records below the log start offset were deleted on purpose, so a
+	// segment that has no others gets none (invariant 17).
 	var toCopy int64
 	for i, s := range segs {
 		p := setAsidePart{segment: s, rename: !d.HasLinks()} // a rename cannot cross file systems
@@ -67,6 +71,7 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64, cause 
 		if p.Size == 0 || p.First > p.Last {
 			continue
 		}
+
 		if err := setaside.Name(d.FS(), d.Path(), &p.SetAsideFile); err != nil {
 			return plan, fmt.Errorf("%w: %w", errSetAside, err)
 		}
@@ -75,9 +80,13 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64, cause 
 		}
 		plan.parts = append(plan.parts, p)
 	}
+
+	// Unlike appends, the copies may use half of the reserve. If they do not fit, the truncation is postponed,
+	// because it must not destroy the records.
 	if free, total, err := d.FS().Free(d.Path()); err == nil && toCopy > 0 && free-toCopy < space.Reserve(total)/2 {
 		return plan, fmt.Errorf("%w: %s has %d bytes free, needs %d: %w", errSetAside, d.Path(), free, toCopy+space.Reserve(total)/2, syscall.ENOSPC)
 	}
+
 	for i, p := range plan.parts {
 		if err := d.persistSetAside(p); err != nil {
 			for _, done := range plan.parts[:i] {
@@ -89,6 +98,8 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64, cause 
 	if cause == cleanElection && !held {
 		l.markUncommitted(plan)
 	}
+
+	// The names of the copies must be durable too before the records leave the log.
 	if toCopy > 0 {
 		return plan, d.SyncDir(d.Path())
 	}
@@ -163,6 +174,7 @@ func (l *Log) commitSetAside(plan setAsidePlan) error {
 	if len(plan.parts) == 0 {
 		return nil
 	}
+
 	d := l.dir()
 	rest := plan.segments
 	for _, p := range slices.Backward(plan.parts) {
@@ -174,6 +186,8 @@ func (l *Log) commitSetAside(plan setAsidePlan) error {
 			return err
 		}
 		rest = rest[:i]
+
+		// The new name is synced before the removal of the old one, so that a power loss cannot take both.
 		if err := l.moveSetAside(p); err != nil {
 			return err
 		}
@@ -184,12 +198,14 @@ func (l *Log) commitSetAside(plan setAsidePlan) error {
 			return err
 		}
 	}
+
 	var records, committed, size int64
 	for _, p := range plan.parts {
 		committed += d.setAside.Add(p.SetAsideFile, plan.highWatermark)
 		records += p.Records()
 		size += p.Size
 	}
+
 	attrs := []any{"partition", l.tp.String(), "first_offset", plan.parts[0].First, "records", records, "committed_records", committed,
 		"bytes", size, "files", len(plan.parts), "first_file", plan.parts[0].Path}
 	if committed > 0 {

@@ -84,7 +84,7 @@ func (m *Manager) SyncDeletions() (err error) {
 	defer m.changing.Unlock()
 	for _, d := range m.dirs {
 		if len(d.left) > 0 && d.Online() {
-			err = errors.Join(err, d.SyncDir(d.Path()))
+			err = errors.Join(err, d.SyncDir(d.Path())) // one failed disk must not keep the others unsynced
 		}
 	}
 	return err

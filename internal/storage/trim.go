@@ -182,6 +182,7 @@ func (t *trim) run(limit expiry, now int64) error {
 
 	l.dir().events.Info("trimmed a segment to free disk space", "partition", l.tp.String(), "segment", t.old.Base,
 		"freed_bytes", t.pos, "copied_bytes", made.Size.Load(), "log_start_offset", l.segments.Start())
+	// The old segment is gone, so its snapshots are removed even if the manifest cannot be saved.
 	return errors.Join(l.updateManifest(), l.snapshots().Remove(func(offset int64) bool { return offset < t.base }))
 }
 

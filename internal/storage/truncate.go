@@ -201,7 +201,8 @@ func backward(segs []*segment.Segment) []*segment.Segment {
 	return segs
 }
 
-// truncateSegment truncates a segment and its indexes.
+// truncateSegment truncates a segment to size bytes, whose batches end at offset, and prepares it for appends.
+// It fsyncs the offset and time indexes, and leaves the records and the transaction index to the caller.
 func (l *Log) truncateSegment(s *segment.Segment, size, offset int64) error {
 	flag := os.O_RDWR
 	if size == 0 { // it may have had no record yet, and so no file
@@ -219,6 +220,7 @@ func (l *Log) truncateSegment(s *segment.Segment, size, offset int64) error {
 	s.ReservedTo.Store(0)
 	s.WritebackAt = 0
 	s.Dirty.Store(true)
+
 	if err := s.CheckIndexes(); err != nil {
 		return err
 	}
@@ -230,6 +232,9 @@ func (l *Log) truncateSegment(s *segment.Segment, size, offset int64) error {
 		return err
 	}
 	s.Offsets.Keep(n)
+
+	// Time entries stay only up to the last offset entry. FindEnd scans the batches after that one, and so finds
+	// the largest timestamp of what is left.
 	var e [segment.TimeEntry]byte
 	if has, err := s.Offsets.Last(e[:]); err != nil {
 		return err
@@ -242,11 +247,13 @@ func (l *Log) truncateSegment(s *segment.Segment, size, offset int64) error {
 	}
 	s.Times.Keep(n)
 	s.Txns.Truncate(offset)
+
 	// Entries for truncated records must not survive a crash.
 	swap := func(f func()) { f() }                                  // busy blocks appends
 	if err := l.files().Lazily().SyncIndexes(s, swap); err != nil { // missing ones are rebuilt
 		return err
 	}
+
 	if _, err = s.FindEnd(); err != nil {
 		return err
 	}
@@ -324,11 +331,16 @@ func (l *Log) restartHeld(offset, shared int64) error {
 	return err
 }
 
+// restartAt deletes all segments, and starts an empty log at offset. The offsets from shared up to there are
+// listed as skipped, so that no other replica is told to delete them.
 func (l *Log) restartAt(offset, shared int64) error {
+	// The mark, the manifest and a higher log start offset describe the old segments, and change before those go.
+	// After a crash, loading would otherwise report the segments as missing, or drop the next records.
 	if err := errors.Join(l.dropMark(), l.unlistFrom(-1, -1), l.lowerStart(offset)); err != nil {
 		return err
 	}
 	l.noteSkipped()
+
 	old, oldEnd := l.segments.All(), l.segments.End()
 	for _, s := range old {
 		s.Close()
@@ -338,6 +350,7 @@ func (l *Log) restartAt(offset, shared int64) error {
 		return err
 	}
 	l.epochs.Clear()
+
 	if err := l.listSkipped(shared, offset); err != nil {
 		return err
 	}
@@ -345,6 +358,7 @@ func (l *Log) restartAt(offset, shared int64) error {
 	if err != nil {
 		return err
 	}
+
 	l.mu.Lock()
 	l.segments.Reset([]*segment.Segment{seg}, 0, offset)
 	l.mu.producers = producerstate.New()
@@ -361,9 +375,11 @@ func (l *Log) restartAt(offset, shared int64) error {
 	l.truncatedTo.Store(0)
 	l.changes.Add(1)
 	l.mu.Unlock()
+
 	l.snapshots().LogEmptied()
 	l.dir().removeLater(names, l.config.Load().FileDeleteDelayMs)
-	if err := l.snapshots().Remove(func(at int64) bool { return at != offset || at <= oldEnd }); err != nil { // see skipHeld
+	// The snapshots describe the old records. Only the one that skipHeld may have written for the new start stays.
+	if err := l.snapshots().Remove(func(at int64) bool { return at != offset || at <= oldEnd }); err != nil {
 		return err
 	}
 	return l.files().TrySync()
