@@ -124,21 +124,28 @@ func (m *Manager) adoptOffers(ctx context.Context) {
 	}
 }
 
-// adoptBest makes one attempt at the best offer, and reports whether there was any offer.
+// adoptBest makes one attempt to copy the records of the follower with the best offer. It withdraws the
+// offer unless another attempt is to follow. It reports whether there was any offer, in which case the
+// caller must call it again. failing holds the time since which each partition's attempts have failed.
 func (p *Partition) adoptBest(ctx context.Context, peers map[int32]*repairPeer, failing map[*Partition]time.Time) bool {
 	p.mu.Lock()
 	v := p.view.Load()
 	o, due := p.mu.comparison.best(&p.mu.isr, p.m.o.Now())
 	offered := v.Role == Leader && len(p.mu.comparison.offers) > 0
 	p.mu.Unlock()
+
+	// No offer is due while the report of a live follower is expected, because its log may be more complete.
 	if !offered || !due {
 		return offered
 	}
+
 	if peers[o.follower] == nil {
 		peers[o.follower] = p.newRepairPeer(ctx, o.follower)
 	}
 	from, first := peers[o.follower], p.log.EndOffset()
 	err := p.adopt(ctx, from, v.LeaderEpoch, o.end)
+
+	// An attempt can adopt some records before it fails. That is progress, so adoptTimeout starts again.
 	if end := p.log.EndOffset(); p.view.Load().Adoptions != v.Adoptions {
 		delete(failing, p)
 		p.m.events.Warn("leader restarted with a shorter log than a follower; adopted its records", "partition", p.TopicPartition.String(),
@@ -148,6 +155,10 @@ func (p *Partition) adoptBest(ctx context.Context, peers map[int32]*repairPeer, 
 	if errors.Is(err, errMoreToAdopt) {
 		return true
 	}
+
+	// A follower whose records are not adopted truncates them, although they may be committed. So a failed
+	// attempt is repeated while the follower is alive. But the offer holds up appends, so the attempts end
+	// after adoptTimeout, which a single fetch that timed out has used up.
 	final := err == nil || errors.Is(err, errNothingToAdopt)
 	if !final && p.m.isAlive(o.follower) {
 		if failing[p].IsZero() {
@@ -158,6 +169,9 @@ func (p *Partition) adoptBest(ctx context.Context, peers map[int32]*repairPeer, 
 		}
 		p.m.events.Warn("failed to adopt a follower's records; it will set them aside", "partition", p.TopicPartition.String(), "follower", o.follower, "err", err)
 	}
+
+	// The withdrawal is not final for a follower that is down, so it can repeat its offer when it returns.
+	// A later period of leadership has a comparison of its own, which this result must not change.
 	delete(failing, p)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -259,6 +273,7 @@ func (p *Partition) changeHistory(epoch int32, change func() (bool, error)) erro
 	p.mu.Lock()
 	p.hw.Store(min(p.hw.Load(), p.log.EndOffset()))
 	p.mu.Unlock()
+	// The log has changed even if err is set, so the epoch must restart in either case.
 	return errors.Join(err, p.restartEpoch(epoch))
 }
 
@@ -325,6 +340,7 @@ func (p *Partition) appendAdopted(set []byte, epoch int32, compaction *wire.Comp
 	if p.log.EndOffset() == first {
 		return err
 	}
+	// The log has grown even if err is set, so the epoch must restart in either case.
 	return errors.Join(err, p.restartEpoch(epoch))
 }
 

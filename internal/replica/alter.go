@@ -96,6 +96,9 @@ func (q *isrChanges) take() (list []*isrChange, recheck []*Partition) {
 	return list, recheck
 }
 
+// run submits the queued ISR changes, many in one request, until ctx ends. A change whose outcome is
+// unknown may have been committed, so run never reverts it (invariant 7). It repeats the change with
+// backoff until there is a result, or until the controller has assigned a new state.
 func (q *isrChanges) run(ctx context.Context) {
 	defer func() {
 		q.mu.Lock()
@@ -104,6 +107,7 @@ func (q *isrChanges) run(ctx context.Context) {
 			q.mu.timer.Stop()
 		}
 	}()
+
 	var list []*isrChange
 	backoff := alterBackoff
 	for {
@@ -115,6 +119,9 @@ func (q *isrChanges) run(ctx context.Context) {
 				return
 			}
 		}
+
+		// A change is no longer current once the controller has assigned a new state to its partition.
+		// It is based on the old state, so it is not sent.
 		more, recheck := q.take()
 		list = slices.DeleteFunc(append(list, more...), func(c *isrChange) bool { return !c.current() })
 		for _, p := range recheck {
@@ -123,11 +130,13 @@ func (q *isrChanges) run(ctx context.Context) {
 		if len(list) == 0 {
 			continue
 		}
+
 		left, err := q.apply(ctx, list)
 		if ctx.Err() != nil {
 			return
 		}
 		q.logResult(err)
+
 		if list = left; err != nil || len(left) > 0 {
 			if !pacing.Sleep(ctx, backoff) {
 				return
@@ -150,7 +159,8 @@ func (q *isrChanges) logResult(err error) {
 // maxAlterVersion is the newest AlterPartition version this broker sends.
 const maxAlterVersion = 3
 
-// send sends one AlterPartition request (KIP-497) and returns the changes to retry.
+// send sends one AlterPartition request (KIP-497) and returns the changes to retry. Those are all of them
+// if the request fails as a whole, and otherwise the ones without a conclusive result.
 func (q *isrChanges) send(ctx context.Context, list []*isrChange) ([]*isrChange, error) {
 	maxVersion := int16(maxAlterVersion)
 	for _, c := range list {
@@ -158,6 +168,7 @@ func (q *isrChanges) send(ctx context.Context, list []*isrChange) ([]*isrChange,
 			maxVersion = 1 // later versions name topics by id
 		}
 	}
+
 	resp, err := q.m.cluster.AlterPartition(ctx, maxVersion, func(version int16) *kmsg.AlterPartitionRequest {
 		return alterRequest(q.m.o.BrokerID, q.m.brokerEpoch(), version, list)
 	})
@@ -167,6 +178,8 @@ func (q *isrChanges) send(ctx context.Context, list []*isrChange) ([]*isrChange,
 	if code := wire.Code(resp.ErrorCode); code != wire.None {
 		return list, fmt.Errorf("controller rejected AlterPartition: %w", code)
 	}
+
+	// From version 2 on, the response names a topic only by its id.
 	type key struct {
 		topic string
 		id    wire.UUID
@@ -183,6 +196,8 @@ func (q *isrChanges) send(ctx context.Context, list []*isrChange) ([]*isrChange,
 			found[k] = &t.Partitions[j]
 		}
 	}
+
+	// A change that the response omits has an unknown outcome, so it stays pending (invariant 7).
 	var left []*isrChange
 	for _, c := range list {
 		k := key{topic: c.p.Topic, index: c.p.Index}

@@ -15,34 +15,42 @@ import (
 )
 
 // ApplyLeaderAndISR handles a LeaderAndIsr request of any version (Kafka's
-// ReplicaManager.becomeLeaderOrFollower).
+// ReplicaManager.becomeLeaderOrFollower). A request from a stale controller, or for another registration
+// of this broker, changes nothing. Otherwise each partition is applied by itself and has its own result.
 func (m *Manager) ApplyLeaderAndISR(r *kmsg.LeaderAndISRRequest) *kmsg.LeaderAndISRResponse {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	rejected := m.CheckController(r.ControllerEpoch, r.BrokerEpoch)
 	resp := r.ResponseKind().(*kmsg.LeaderAndISRResponse)
 	resp.SetVersion(r.Version)
 	resp.ErrorCode = int16(rejected)
+
 	apply := func(topic string, id wire.UUID, s *kmsg.LeaderAndISRRequestTopicPartition) kmsg.LeaderAndISRResponseTopicPartition {
 		out := kmsg.LeaderAndISRResponseTopicPartition{Topic: topic, Partition: s.Partition, ErrorCode: int16(rejected)}
 		switch tp := (wire.TopicPartition{Topic: topic, Partition: s.Partition}); {
 		case rejected != wire.None:
 		case m.declinesLocked(tp, s):
-			// The one error that makes a Kafka controller take the replica offline.
+			// The log has lost records, and the followers would truncate to it if this broker led.
+			// This is the one error that makes a Kafka controller take the replica offline.
 			out.ErrorCode = int16(wire.KafkaStorageError)
 			out.UnknownTags.Set(wire.ExtensionTag, wire.LogEnd{Epoch: -1, Lost: true}.Encode())
 		default:
 			out.ErrorCode = int16(m.applyLocked(topic, id, s))
+			// The response also carries what the controller needs from this replica: its log end for an
+			// election, a request to hand over leadership, and a request to delay the removal of replicas.
 			m.reportLocked(tp, s, &out)
 			m.yieldLocked(tp, &out)
 			m.holdRemovalLocked(tp, s, &out)
 		}
 		return out
 	}
+
 	for i := range r.PartitionStates { // v0 and v1
 		s := &r.PartitionStates[i]
 		resp.Partitions = append(resp.Partitions, apply(s.Topic, wire.UUID{}, s))
 	}
+
 	for i := range r.TopicStates {
 		t := &r.TopicStates[i]
 		of := kmsg.LeaderAndISRResponseTopic{TopicID: t.TopicID}
@@ -50,6 +58,8 @@ func (m *Manager) ApplyLeaderAndISR(r *kmsg.LeaderAndISRRequest) *kmsg.LeaderAnd
 		for j := range t.PartitionStates {
 			of.Partitions = append(of.Partitions, apply(t.Topic, t.TopicID, &t.PartitionStates[j]))
 		}
+
+		// Only version 5 and later group the results by topic.
 		if r.Version >= 5 {
 			resp.Topics = append(resp.Topics, of)
 		} else {
@@ -118,6 +128,9 @@ func (m *Manager) sameEpochLocked(p *Partition, id wire.UUID) wire.Code {
 	}
 }
 
+// changeRoleLocked makes this broker the leader or a follower of a partition in a new leader epoch.
+// p is nil if the partition is not in the table yet. Its log is then opened or created, and the partition
+// enters the table only once it has a role, which is Offline if the log may be in an offline directory.
 func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire.UUID, s *kmsg.LeaderAndISRRequestTopicPartition) wire.Code {
 	v := &View{
 		Role: Follower, LeaderID: s.Leader, LeaderEpoch: s.LeaderEpoch, PartitionEpoch: s.ZKVersion,
@@ -130,8 +143,11 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 	if s.Leader == m.o.BrokerID {
 		v.Role = Leader
 	}
+
 	known := p != nil
 	if !known {
+		// An empty log that is created in another directory would be mistaken for the offline one. So only a
+		// replica that the controller calls new gets a log, and the broker notes that it may now have two.
 		if err := m.offlineLocked(tp); err != nil && s.IsNew {
 			m.replacedOffline.Store(true)
 		} else if err != nil {
@@ -144,14 +160,18 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 			m.roleChanged(p)
 			return wire.KafkaStorageError
 		}
+
 		var c *config.Topic
 		if m.o.Topic != nil {
 			if c = m.o.Topic(tp.Topic); c == nil { // the cause has been logged
 				return wire.UnknownServerError
 			}
 		}
+
 		_, stored := m.o.Storage.Log(tp)
 		log, err := m.openLocked(tp, id, c)
+		// A log with another topic id may be the only copy of this topic's records. It stays as it is
+		// until it has been compared with the other replicas; see identify.go.
 		if errors.Is(err, storage.ErrInconsistentTopicID) {
 			m.doubtLocked(tp, id, v)
 		}
@@ -159,11 +179,16 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 			m.o.Logger.Error("failed to open partition log", "partition", tp.String(), "err", err)
 			return storage.Code(err)
 		}
+
 		p = newPartition(m, tp, log)
 		p.doubtsEpoch = log.DoubtsLastEpoch()
+		// A log that was already on disk may have lost its newest records without any sign. If it is elected,
+		// it must adopt them from its followers rather than have them truncated (invariant 17).
 		p.mayBeStale.Store(stored && m.cluster != nil && len(s.Replicas) > 1 && !m.Lost(tp))
 	}
+
 	p.unnamedID.Store(id.IsZero())
+	// The election of a replica that may lack records is reported before become lets it serve.
 	m.noteElectionLocked(p, s)
 	if err := p.become(v); errors.Is(err, storage.ErrOffline) { // the directory failure has been logged
 		return storage.Code(err)
@@ -171,6 +196,7 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 		m.o.Logger.Error("failed to change partition role", "partition", tp.String(), "err", err)
 		return storage.Code(err)
 	}
+
 	if !known {
 		m.table.put(p)
 	}

@@ -59,6 +59,8 @@ type epochEnd struct {
 // flexibleEpochVersion is the first version of OffsetForLeaderEpoch with tagged fields.
 const flexibleEpochVersion = 4
 
+// epochEnds asks the leader, in one OffsetForLeaderEpoch request, where the latest epoch of each local log
+// ends in the leader's log. It returns one result for each element of list, in the same order.
 func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, error) {
 	request := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	request.ReplicaID = f.m.o.BrokerID
@@ -72,14 +74,19 @@ func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, 
 			t.Topic = c.p.Topic
 			request.Topics = append(request.Topics, t)
 		}
+
 		p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 		p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = c.p.Index, c.epoch, c.at.epoch
+		// The first tag asks for the leader's compaction state. The second reports this log's end offset, so
+		// that a restarted leader can adopt the records that it lacks before they are truncated (invariant 17).
 		p.UnknownTags.Set(wire.ExtensionTag, nil)
 		p.UnknownTags.Set(wire.UncommittedTag, binary.BigEndian.AppendUint64(nil, uint64(c.at.end)))
 		request.Topics[i].Partitions = append(request.Topics[i].Partitions, p)
 	}
+
 	resp, err := f.conn.RequestFor(ctx, func(leader *peer.Versions) (kmsg.Request, error) {
 		request.SetVersion(f.m.cluster.IBP.OffsetsForLeaderEpoch())
+		// An older version would drop the tags, so a Barnabas leader gets this one under any inter-broker protocol.
 		if leader != nil && leader.ExtensionLevel() > 0 {
 			request.SetVersion(flexibleEpochVersion)
 		}
@@ -88,6 +95,7 @@ func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, 
 	if err != nil {
 		return nil, err
 	}
+
 	found := map[wire.TopicPartition]epochEnd{}
 	for _, t := range resp.(*kmsg.OffsetForLeaderEpochResponse).Topics {
 		for _, p := range t.Partitions {
@@ -101,6 +109,9 @@ func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, 
 			found[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = e
 		}
 	}
+
+	// A partition that the response omits must get an error. Its zero value would be a success with
+	// end offset 0, to which the caller would truncate the log.
 	ends := make([]epochEnd, len(list))
 	for i, c := range list {
 		e, ok := found[c.p.TopicPartition]

@@ -176,10 +176,14 @@ func (f *fetcher) collectGone(full bool) []forgotten {
 	return left
 }
 
+// appendFetch appends the body of a Fetch request to b. The request lists the partitions that collect
+// has chosen, each with the position of its local log, and then those that leave the session.
 func (f *fetcher) appendFetch(b []byte, request fetchRequest) []byte {
 	c, v, gone := f.m.cluster.Config.Load(), request.version, request.gone
 	flexible := v >= 12
 	w := wire.Writer{B: b}
+
+	// From version 15 on, the replica id is in a tagged field; see appendTags.
 	if v < 15 {
 		w.Int32(f.m.o.BrokerID)
 	}
@@ -189,6 +193,7 @@ func (f *fetcher) appendFetch(b []byte, request fetchRequest) []byte {
 	w.Int8(0) // read_uncommitted
 	w.Int32(f.s.id)
 	w.Int32(f.s.epoch)
+
 	maxBytes := c.Int32("replica.fetch.max.bytes")
 	w.Length(flexible, len(f.s.topics))
 	for _, t := range f.s.topics {
@@ -211,6 +216,7 @@ func (f *fetcher) appendFetch(b []byte, request fetchRequest) []byte {
 		}
 		w.Tags(flexible)
 	}
+
 	w.Length(flexible, len(gone))
 	for _, g := range gone {
 		if v >= 13 {
@@ -222,6 +228,7 @@ func (f *fetcher) appendFetch(b []byte, request fetchRequest) []byte {
 		w.Int32(g.index)
 		w.Tags(flexible)
 	}
+
 	w.String(flexible, "") // rack id, for consumers only
 	if flexible {
 		f.appendTags(&w, request)
@@ -252,11 +259,15 @@ func (f *fetcher) appendTags(w *wire.Writer, request fetchRequest) {
 	}
 }
 
-// readFetch handles the response to a request sent at the given time. Records alias body.
+// readFetch handles the response to a request sent at the given time. It updates the fetch session, and
+// handles the result of each partition, which includes appending its records. Records alias body.
+// full is set if the request was a full fetch, which creates a new session.
 func (f *fetcher) readFetch(body []byte, v int16, full bool, sent time.Time) error {
+	// Even an error shows that the leader responds, so it is not overdue; see OverdueLeaders.
 	f.waited.Store(0)
 	received := time.Now()
 	f.response = responseSummary{}
+
 	flexible := v >= 12
 	r := wire.NewReader(body)
 	r.Int32() // throttle time
@@ -268,6 +279,7 @@ func (f *fetcher) readFetch(body []byte, v int16, full bool, sent time.Time) err
 	if code != wire.None {
 		return f.handleSessionError(code)
 	}
+
 	switch {
 	case id == 0: // the leader created no session
 		f.s.id, f.s.epoch = 0, 0
@@ -276,7 +288,9 @@ func (f *fetcher) readFetch(body []byte, v int16, full bool, sent time.Time) err
 	case f.pipe.conn == nil: // a pipeline advances when it sends
 		f.s.advance()
 	}
+
 	for topics := r.Array(flexible, 3); topics > 0 && r.Err() == nil; topics-- {
+		// t is nil for a topic that is not followed. Its partitions must still be read, to reach the next topic.
 		var t *followedTopic
 		if v >= 13 {
 			t = f.ids[r.UUID()]
@@ -289,6 +303,9 @@ func (f *fetcher) readFetch(body []byte, v int16, full bool, sent time.Time) err
 		r.Tags(flexible)
 	}
 	f.awaitAppends()
+
+	// A leader that accepts pipelined fetches reports how long it held the request. Without that, its wait
+	// for records would count toward the round trip, from which the depth of the pipeline is computed.
 	held := time.Duration(-1)
 	if flexible {
 		r.EachTag(func(tag uint32, value []byte) {

@@ -539,8 +539,9 @@ func (c *followed) repeatsTruncation(target int64) bool {
 		time.Since(c.truncatedAt) < pacing.Backoff(repeatedTruncationWait, maxRepeatedTruncationWait, repeats)
 }
 
-// diverged truncates to the end of the last epoch that both logs share. It returns
-// false if the leader must be asked about an earlier epoch.
+// diverged truncates to the end of the last epoch that both logs share. leader is the end, in the leader's log,
+// of the follower's latest epoch or the last one before it. diverged returns false if the caller must
+// ask the leader about an earlier epoch. Otherwise the partition fetches again, backs off or is parked.
 func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 	var target int64
 	var compacted bool
@@ -554,10 +555,16 @@ func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 		f.handleLogError(c, err)
 		return true
 	}
+
+	// A leader that keeps reporting the same divergence would make the follower fetch the same records and
+	// set them aside without end, so the repetitions are spaced out.
 	if target < c.at.end && c.repeatsTruncation(target) {
 		f.retry(c, fmt.Errorf("leader reports divergence from its own records at offset %d: %s", target, olderZooKeeper))
 		return true
 	}
+
+	// The cleaner may have removed earlier records in favor of the truncated ones. The leader still has
+	// those, so a log that diverges within its compacted range is copied again (invariant 16).
 	at, err := c.p.truncateTo(c.epoch, target, reasonDiverged)
 	if err == nil && compacted {
 		at, err = c.p.dropCompacted(c.epoch)
@@ -566,16 +573,21 @@ func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 		f.handleLogError(c, err)
 		return true
 	}
+
+	// Only truncations that removed records count for repeatsTruncation.
 	if at.end < c.at.end {
 		if target != c.truncatedTo {
 			c.truncatedTo, c.truncations = target, 0
 		}
 		c.truncations, c.truncatedAt = c.truncations+1, time.Now()
 	}
+
 	if at == c.at && (f.onFetch || !done) { // the same request would get the same response
 		f.retry(c, fmt.Errorf("leader reports divergence at epoch %d, offset %d, but there is nothing to truncate", leader.Epoch, leader.EndOffset))
 		return true
 	}
+
+	// The caller need not ask again if Fetch responses report divergence, or if the log has no epoch left.
 	c.at = at
 	if !done && f.onFetch || done || at.epoch < 0 {
 		f.ready(c) // the next response shows whether the logs still diverge

@@ -206,6 +206,7 @@ func (m Mirror) truncateLocal(mode WriteMode, offset int64) error {
 		m.hw.Store(min(m.hw.Load(), v.EpochStart))
 		m.view.Store(&v)
 		m.mu.Unlock()
+		// The log is truncated by now. Its epoch and its compaction state each follow, even if the other fails.
 		return errors.Join(m.log.AssignEpoch(m.Epoch), m.log.OwnCompaction())
 	})
 }

@@ -219,22 +219,36 @@ func (p *Partition) appendAndAdvance(req storage.AppendRequest, all bool, since 
 	return info, nil
 }
 
+// append writes a record set in the current leader epoch, unless this broker must not extend the log now.
+// It holds p.role, so that the epoch cannot end during the write (invariant 3). all means acks=all, and
+// since is nil or the view of AppendSince. The caller advances the high watermark.
 func (p *Partition) append(req storage.AppendRequest, all bool, since *View) (storage.AppendInfo, error) {
 	if p.isDeposed(p.view.Load()) { // before the lock, which a hung write may keep from a role change
 		return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, wire.NotLeaderOrFollower
 	}
+
 	p.role.RLock()
 	defer p.role.RUnlock()
 	v := p.view.Load()
+	// Records that were derived from the log may be out of date once this broker has stopped leading in
+	// between, or has adopted records.
 	if v.Role != Leader || since != nil && (v.LeaderSince != since.LeaderSince || v.Adoptions != since.Adoptions) {
 		return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, v.notLeaderCode()
 	}
+
+	// A tiered log may have to resume after its remote records. An append, even of a transaction marker,
+	// would take their offsets, and they would be set aside.
 	if t := p.tiered(); t != nil && t.MayResume() {
 		return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, wire.NotLeaderOrFollower
 	}
+
+	// Only its link or restore may write to a partition that is being copied.
 	if p.WriteMode() != Writable {
 		return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, ErrReadOnly
 	}
+
+	// A restarted leader holds appends while it compares its log with its followers'. An append could take
+	// offsets at which a follower has committed records, which could then not be adopted (invariant 17).
 	if !v.solo {
 		end := p.log.EndOffset()
 		p.mu.Lock()
@@ -252,13 +266,18 @@ func (p *Partition) append(req storage.AppendRequest, all bool, since *View) (st
 			return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, rejected
 		}
 	}
+
 	req.LeaderEpoch = v.LeaderEpoch
+	// With acks=all, Await waits for the fsync, so that the leader and its followers fsync at the same time.
 	req.DeferSync = req.DeferSync || all
 	hw := p.hw.Load()
 	info, err := p.log.Append(req)
+
+	// Once this epoch has a record, no follower's records continue the log, so there is nothing to adopt.
 	if p.mayBeStale.Load() && p.log.EndOffset() > v.EpochStart {
 		p.mayBeStale.Store(false)
 	}
+
 	if err == nil && hw > info.FirstOffset && !info.Duplicate { // the end offset recorded at shutdown was wrong; see correctEnd
 		p.mu.Lock()
 		p.hw.CompareAndSwap(hw, p.log.HighWatermark())
@@ -331,7 +350,8 @@ func (p *Partition) raised() {
 }
 
 // become applies the role assigned by the controller. The log and its epoch cache are
-// updated before the role is visible. Callers hold Manager.mu.
+// updated before the role is visible. For a leader, become fills in the fields of v that depend on the
+// log or on the previous view. Callers hold Manager.mu.
 func (p *Partition) become(v *View) error {
 	p.role.Lock()
 	defer p.role.Unlock()
@@ -339,47 +359,64 @@ func (p *Partition) become(v *View) error {
 	if v.LeaderEpoch != old.LeaderEpoch {
 		defer p.deposed.Store(nil) // epochs can repeat after ZooKeeper is restored
 	}
+
+	// Only a replica that can be elected as it is may have to adopt records (invariant 17). That includes one
+	// outside the ISR while there is no leader, if a corrupt last epoch could make it win the election.
 	electable := slices.Contains(v.ISR, p.m.o.BrokerID) || slices.Contains(v.Eligible, p.m.o.BrokerID)
 	if v.Adoptions = old.Adoptions; !electable && (v.LeaderID >= 0 || !p.doubtsEpoch) {
 		p.mayBeStale.Store(false) // it has to catch up before it can lead
 	}
+
 	p.log.SetReplicated(len(v.Replicas) > 1)
 	if len(v.Replicas) > 1 {
 		p.m.replicated.Store(true)
 	}
+
 	end := p.log.EndOffset()
 	if v.Role == Leader {
+		// A follower must reach the start of the epoch before it joins the ISR (invariant 8).
 		v.EpochStart = end
 		if old.Role == Leader && old.LeaderEpoch == v.LeaderEpoch {
 			v.EpochStart = old.EpochStart
 		}
+
 		v.inheritedEnd = end
 		if old.Role == Leader && (v.LeaderEpoch == old.LeaderEpoch || v.LeaderEpoch == old.LeaderEpoch+1) {
 			v.inheritedEnd = old.InheritedEnd() // no other broker has led in between
 		}
+
+		// The same leader also gets a new epoch when the controller shrinks the ISR. Its period of leadership
+		// continues, so what was derived from the log in that period stays valid; see AppendSince.
 		v.LeaderSince = v.LeaderEpoch
 		v.LeaderAt = time.Now()
 		if old.Role == Leader {
 			v.LeaderSince = old.LeaderSince
 			v.LeaderAt = old.LeaderAt
 		}
+
+		// The epoch is recorded now, even if no append follows (invariant 5).
 		if err := p.log.AssignEpoch(v.LeaderEpoch); err != nil {
 			return err
 		}
 	}
+
 	if old.Role == Idle {
 		p.hw.Store(p.log.HighWatermark())
 	}
 	if v.Role == Leader && p.hw.Load() < end { // otherwise a cleanly closed log need not be loaded
 		p.raise(p.log.StartOffset()) // the start offset may still be advancing
 	}
+
 	inherited := p.inherit(old, v)
 	minISR := p.log.Config().MinInsyncReplicas
 	defer p.logTransition(old, v, end) // after p.mu is released
+
 	// One critical section, so that no ISR change is proposed from the old view.
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
+	// A leader that continues keeps its followers' offsets, so that the high watermark need not wait for each
+	// to fetch again. Any other leader knows nothing about their logs, and begins a new comparison.
 	case v.Role == Leader && old.Role == Leader && v.LeaderEpoch <= old.LeaderEpoch+1: // else followers may have truncated for another leader
 		p.mu.isr.renew(p.m.o.BrokerID, v.Replicas, v.ISR, minISR, end, p.m.o.Now())
 		v.solo = p.mu.isr.solo()
@@ -388,6 +425,8 @@ func (p *Partition) become(v *View) error {
 		p.mu.comparison = comparison{began: p.m.o.Now(), until: p.m.o.Now().Add(comparisonWait)}
 		v.solo = p.mu.isr.solo()
 	}
+
+	// A pending ISR change is based on the state that the controller has just replaced (invariant 9).
 	p.mu.change = nil
 	p.setInheritedLocked(inherited)
 	p.view.Store(v)

@@ -92,27 +92,36 @@ func (f *fetcher) openPipeline() bool {
 	return p.conn != nil
 }
 
-// fetchAhead sends the requests that are due and handles at most one response.
+// fetchAhead sends the requests that are due and handles at most one response. When the fetcher needs a
+// plain Fetch again, it drains the pipeline over several calls, and closes it after the last response.
+// An error closes the pipeline at once.
 func (f *fetcher) fetchAhead(ctx context.Context) error {
 	p := &f.pipe
 	if f.s.epoch == 0 { // the session is void
 		f.closePipeline()
 		return nil
 	}
+
+	// Closing the pipeline with requests in flight would cost the connection. FetchDrain instead makes the
+	// leader respond to all of them now. A connection whose SASL session must be renewed is drained too.
 	if !p.draining && (!f.steady() || p.conn.Expiring()) {
 		p.draining = true
 		f.sendAhead(wire.FetchDrain, max(f.responseBudget()-p.bytes, 0))
 	}
+
 	until, flight := time.Now().Add(time.Hour), inFlight{due: time.Now(), partitions: f.s.members}
 	if !p.draining {
 		f.fillWindow()
 		until, flight.retry = time.Now().Add(f.untilNext(time.Hour)), true // an interruption costs nothing
 	}
+
 	ctx, ok := f.all.begin(ctx, f, flight)
 	if !ok {
+		// The fetcher applies its pending changes first.
 		return nil
 	}
 	defer f.all.end(f)
+
 	f.awaitResponse()
 	body, err := p.conn.Receive(ctx, until)
 	if errors.Is(err, peer.ErrNotYet) {
@@ -121,12 +130,16 @@ func (f *fetcher) fetchAhead(ctx context.Context) error {
 		}
 		err = context.Canceled // changes have waited too long for the drain
 	}
+
 	if err == nil {
 		first := p.sent[0]
 		p.sent, p.bytes = p.sent[1:], p.bytes-first.maxBytes
 		err = f.readFetch(body, p.version, false, first.at)
 		f.fetches.Add(1)
 	}
+
+	// After an error, the follower does not know which requests the leader has handled, so the next one is a
+	// full fetch. The round trip is measured again, because the next connection may have another.
 	if err != nil {
 		f.s.restart()
 		p.link = link{}
