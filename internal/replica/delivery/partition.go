@@ -316,16 +316,20 @@ func (p *Partition) limit(c *config.Group) int64 {
 	return p.Replica.HighWatermark()
 }
 
-// serve expires locks and writes changes, one write at a time.
+// serve expires locks and writes changes, one write at a time, until the partition has to close.
+// It returns None if a new instance may follow at once, because this one is idle or its state is obsolete.
+// It returns NotLeaderOrFollower if the leadership or ctx has ended.
 func (p *Partition) serve(ctx context.Context, forwarders *sync.WaitGroup) wire.Code {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
+
 	for failures := 0; p.leads(); {
 		change, commit, due := p.prepare(ctx, forwarders)
 		if change == nil {
 			if p.m.closeIfIdle(p) {
 				return wire.None
 			}
+
 			if timer.Stop(); !due.IsZero() {
 				timer.Reset(time.Until(due))
 			}
@@ -337,18 +341,24 @@ func (p *Partition) serve(ctx context.Context, forwarders *sync.WaitGroup) wire.
 			}
 			continue
 		}
+
+		// The acknowledgements that wait on commit succeed only if this write does (invariant 1).
 		switch code := p.write(ctx, *change); {
 		case code == wire.None:
 			failures = 0
 			p.countDeleted()
 			commit.end(wire.None)
 		case isFinal(code):
+			// Either a later leader has fenced this one, or the group's offsets were reset or deleted.
+			// In the second case this broker still leads, and a new instance can load the state again.
 			commit.end(wire.NotLeaderOrFollower)
 			if code == wire.FencedLeaderEpoch {
 				return wire.NotLeaderOrFollower
 			}
 			return wire.None
 		default:
+			// The change is not rolled back, or a finished record would be available again (invariant 2).
+			// write has marked the partition as stalled, so the next attempt writes the whole state.
 			commit.end(wire.CoordinatorNotAvailable)
 			if ctx.Err() == nil {
 				p.warn("failed to write share partition state; retrying", code)
@@ -421,6 +431,8 @@ func (p *Partition) write(ctx context.Context, change Stored) wire.Code {
 func (p *Partition) forward(ctx context.Context) {
 	var failed error
 	var end int64
+
+	// from is the offset at which the sweep continues, or 0 at its start. failed is its last error.
 	for from, attempt := int64(0), 0; ctx.Err() == nil; {
 		p.mu.Lock()
 		if from == 0 {
@@ -430,6 +442,9 @@ func (p *Partition) forward(ctx context.Context) {
 		if from < end {
 			letters = p.mu.w.letters(from, lettersAtOnce)
 		}
+
+		// forwarding is cleared in the same critical section that finds no letter left, so that prepare starts
+		// another forwarder for the next one. The end of a sweep publishes its error for Manager.Stuck.
 		more := p.mu.w.archiving > 0
 		if p.mu.forwarding = more; len(letters) == 0 {
 			p.mu.letterErr = failed
@@ -438,6 +453,7 @@ func (p *Partition) forward(ctx context.Context) {
 			p.mu.letterErr = nil
 		}
 		p.mu.Unlock()
+
 		switch {
 		case !more:
 			p.kick.Wake() // the partition may be idle now
@@ -452,6 +468,8 @@ func (p *Partition) forward(ctx context.Context) {
 		default:
 			p.m.stats.deadLetterFailures.Add(1)
 			p.warn("failed to write to the dead-letter topic; keeping the records and retrying", failed)
+			// Waiting letters keep the partition loaded. Without a write, it would not notice that the group's
+			// offsets were reset or deleted, and would keep retrying.
 			p.verify()
 			if !p.pause(ctx, attempt) {
 				return
