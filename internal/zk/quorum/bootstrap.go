@@ -305,11 +305,16 @@ func compareLists(self peer, others []probe) verdict {
 	return v
 }
 
-// chooseSeed decides once every voter has responded and none belongs to a quorum.
+// chooseSeed decides once every voter has responded and none belongs to a quorum. It chooses the seed, the
+// one voter that creates the quorum, and whose znodes all others copy. Every voter decides for itself from
+// the same facts, and all but the seed wait. Nobody is chosen while a new quorum could hide earlier metadata.
 func chooseSeed(self peer, others []probe) verdict {
 	if !slices.Contains(self.Voters, self.NodeID) || self.Observer {
 		return waitFor("waiting for the voters to form the quorum")
 	}
+
+	// A node without a voter list has not confirmed its bootstrap addresses yet, so nothing shows that it
+	// lists the same ids as this one (invariant 9).
 	all := []peer{self}
 	for _, p := range others {
 		if p.from.Voters == nil {
@@ -320,12 +325,17 @@ func chooseSeed(self peer, others []probe) verdict {
 		}
 		all = append(all, p.from)
 	}
+
+	// A former member shows that a quorum has existed. A new one would start without its znodes (invariant 9).
 	if i := slices.IndexFunc(all, func(p peer) bool { return p.Former }); i >= 0 {
 		return waitFor("node %d was a member of a quorum of which no voter has an intact directory; restore one, or recover the quorum offline", all[i].NodeID)
 	}
 	if v := compareClusters(all); v != (verdict{}) {
 		return v
 	}
+
+	// The seed is the voter with the newest store, since the writes that only another store has would be lost.
+	// The lowest node id breaks a tie, so that all voters choose the same one.
 	zxid := func(p peer) int64 {
 		if p.Store == nil {
 			return -1
@@ -333,6 +343,9 @@ func chooseSeed(self peer, others []probe) verdict {
 		return p.Store.Zxid
 	}
 	seed := slices.MinFunc(all, func(a, b peer) int { return cmp.Or(cmp.Compare(zxid(b), zxid(a)), cmp.Compare(a.NodeID, b.NodeID)) })
+
+	// If no voter has a store although a broker's logs name a cluster, that cluster's metadata is missing, and
+	// an empty quorum must not take its place. This node, all[0], stops only if its own logs show that.
 	named := slices.IndexFunc(all, func(p peer) bool { return p.ClusterID != "" })
 	const lost = "the logs of node %d belong to cluster %s, but the ZooKeeper directories of all voters are empty; " +
 		"check keeper.dir, whose default depends on process.roles. If they are lost, see docs/recover/lost-metadata.md"
@@ -342,6 +355,7 @@ func chooseSeed(self peer, others []probe) verdict {
 	case seed.Store == nil && named > 0:
 		return waitFor(lost, all[named].NodeID, all[named].ClusterID)
 	case seed.imported() != nil:
+		// Stores converted from KRaft all have the same zxid, so it does not show the newest (invariant 13).
 		return chooseImportedSeed(all, excludedVoters(self, others))
 	case seed.NodeID != self.NodeID:
 		return waitFor("waiting for node %d to create the quorum", seed.NodeID)

@@ -256,6 +256,7 @@ func (d directory) mark() error {
 // resume prepares a quorum directory for writing. It rewrites the log, which removes a
 // torn frame and makes durable whatever was read from the page cache.
 func (d directory) resume(c *contents) (*logWriter, error) {
+	// The two fsyncs are independent, and a failure of either is an error.
 	if err := errors.Join(d.fs.SyncDir(d.root), d.fs.SyncDir(d.quorum())); err != nil {
 		return nil, err
 	}

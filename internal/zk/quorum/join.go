@@ -53,7 +53,8 @@ func (s *search) wait(ctx context.Context, reason string) bool {
 	return ctx.Err() == nil
 }
 
-// survey probes the configured addresses and decides on the results.
+// survey probes the configured addresses, all at once, and returns the next step that decide chooses from
+// the results: to join a leader, to create the quorum, to wait or to stop.
 func (n *Node) survey(ctx context.Context) verdict {
 	probes := make([]probe, 0, len(n.o.Voters)+len(n.o.Bootstrap))
 	for _, v := range n.o.Voters {
@@ -62,13 +63,20 @@ func (n *Node) survey(ctx context.Context) verdict {
 	for _, addr := range n.o.Bootstrap {
 		probes = append(probes, probe{Voter: Voter{anyID, addr}})
 	}
+
+	// Voters may have been added to a list of one. If that node then loses its directory, it would create a
+	// second quorum, so it also probes the last member that it has met.
 	listed, voters := len(probes), 0
 	n.mu.Lock()
-	if listed == 1 && n.mu.self.Quorum == "" && n.mu.caller.Addr != "" { // voters may have been added to a list of one
+	if listed == 1 && n.mu.self.Quorum == "" && n.mu.caller.Addr != "" {
 		probes = append(probes, probe{Voter: n.mu.caller})
 	}
 	n.mu.Unlock()
+
+	// The quorum may have more voters than this node lists. The majority that can stop a member (invariant 11)
+	// is counted against the larger number. A node that is not a running member knows only its list.
 	_ = n.call(func(m *member) error { voters = len(m.roster.Wanted); return nil })
+
 	var wg sync.WaitGroup
 	for i := range probes {
 		wg.Go(func() {
@@ -77,17 +85,21 @@ func (n *Node) survey(ctx context.Context) verdict {
 				timeout = ownProbeTimeout
 			}
 			resp, err := n.ask(ctx, timeout, p.Addr, request{Kind: kindProbe})
+			// A leader reports no address for itself. It is at the address at which the probe reached it.
 			if p.from, p.leaderAddr, p.err = resp.From, resp.LeaderAddr, err; resp.Leads {
 				p.leaderAddr = p.Addr
 			}
 		})
 	}
 	wg.Wait()
+
+	// A new quorum does not wait for the voters that the operator has excluded (invariant 13).
 	configured, absent := withoutExcluded(n.self(), probes[:listed])
 	var problem string
 	if len(n.o.Bootstrap) > 0 {
 		problem = n.resolve(configured, absent)
 	}
+
 	v := decide(n.self(), append(configured, probes[listed:]...), max(listed, voters))
 	if v.wait != "" && problem != "" {
 		v.wait += "; " + problem

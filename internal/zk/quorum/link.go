@@ -170,9 +170,12 @@ func (m *member) tryOtherAddress(node int32, l *link, failed string) {
 	m.updateLinks()
 }
 
-// pump writes frames until the connection fails, and closes it. first is nil if the peer
-// does not know reports.
+// pump writes queued frames and pings until the connection fails, the peer falls silent or ctx ends, and
+// closes the connection. first is the report that opens the link. It is nil if the peer does not know
+// reports, and none is sent then.
 func (l *link) pump(ctx context.Context, nc net.Conn, first *report) error {
+	// The peer sends only pings on this connection, and the reader discards them. Writes alone would not
+	// show that the peer is gone, because they succeed for as long as the socket's buffer has room.
 	silent := make(chan struct{})
 	go func() {
 		defer close(silent)
@@ -181,13 +184,17 @@ func (l *link) pump(ctx context.Context, nc net.Conn, first *report) error {
 	}()
 	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
 	defer func() { _ = nc.Close(); <-silent }()
+
 	ticker := time.NewTicker(pingInterval)
 	defer ticker.Stop()
+
+	// The peer accepts no Raft message until it has a report to compare with its own state (invariant 8).
 	if first != nil {
 		if _, err := nc.Write(frame{report: first}.appendTo(nil)); err != nil {
 			return err
 		}
 	}
+
 	const flushAt = 64 << 10
 	for buf := []byte(nil); ; {
 		select {
@@ -200,6 +207,8 @@ func (l *link) pump(ctx context.Context, nc net.Conn, first *report) error {
 				buf = f.appendTo(buf)
 			}
 		}
+
+		// Frames that are already queued share one write, up to flushAt bytes.
 		if len(buf) == 0 || len(l.queue) > 0 && len(buf) < flushAt {
 			continue
 		}
@@ -207,6 +216,8 @@ func (l *link) pump(ctx context.Context, nc net.Conn, first *report) error {
 			return err
 		}
 		ticker.Reset(pingInterval)
+
+		// A link lasts long, so it does not keep a buffer that one large message has grown.
 		if buf = buf[:0]; cap(buf) > 2*flushAt {
 			buf = nil
 		}

@@ -124,8 +124,11 @@ func (n *Node) runMember(c *contents) error {
 	}
 }
 
-// run is the member's event loop. It never waits for the disk or the network.
+// run starts Raft and is the member's event loop, until m.ctx ends. It never waits for the disk or the
+// network. After each event, advance does the work that the event has made ready.
 func (m *member) run() {
+	// Raft reports a broken invariant by a panic, after which the member must not continue. It becomes a fatal
+	// error of the node. Any other panic is passed on.
 	defer func() {
 		switch p := recover().(type) {
 		case nil:
@@ -135,6 +138,7 @@ func (m *member) run() {
 			panic(p)
 		}
 	}()
+
 	var err error
 	m.raft, err = raft.NewRawNode(&raft.Config{
 		ID: m.id, ElectionTick: electionTicks, HeartbeatTick: 1, Storage: m.entries, Applied: m.applied.Index,
@@ -145,14 +149,19 @@ func (m *member) run() {
 		m.stop(fmt.Errorf("%w: %w", errInternal, err))
 		return
 	}
+
+	// The entries that the log shows to be committed are applied before other goroutines can call the member.
 	m.advance()
 	m.n.mu.Lock()
 	m.n.mu.member = m
 	m.n.mu.Unlock()
 	m.wg.Go(func() { m.n.watch(m.ctx) })
+
+	// A sole voter has no other leader to hear from, so it need not wait for the election timeout.
 	if len(m.conf.Voters) == 1 {
 		m.campaignSoon(0, 0)
 	}
+
 	m.ticks = newTickSchedule()
 	defer m.ticks.timer.Stop()
 	for ; m.ctx.Err() == nil; m.advance() {
@@ -170,6 +179,7 @@ func (m *member) run() {
 			m.finishWrite(job)
 		case <-m.n.replica.Work():
 		case <-m.hurry.C:
+			// The campaign is obsolete if a leader has appeared or an election has begun since it was scheduled.
 			if m.status.Lead == raft.None && m.status.GetTerm() == m.hurryIn && m.status.RaftState != raft.StateCandidate {
 				_ = m.raft.Campaign() // a pre-vote, which disturbs no leader
 			}
@@ -440,12 +450,14 @@ func (m *member) setRoster(r roster) {
 	m.updateLinks()
 }
 
-// describe fills in the member's part of a Status.
+// describe fills in the member's part of a Status. s.Waiting arrives with the reason that the node last
+// published, such as the result of a survey. describe replaces it where the member knows a better one.
 func (m *member) describe(s *Status) {
 	own, _ := m.roster.entry(m.id)
 	lead := m.status.Lead
 	s.Voters = slices.Clone(m.roster.Wanted)
 	s.DirectoryID, s.Term, s.Commit, s.Applied = m.id, m.status.GetTerm(), m.status.GetCommit(), m.applied.Index
+
 	switch {
 	case lead == m.id:
 		s.Role = Leader
@@ -456,9 +468,12 @@ func (m *member) describe(s *Status) {
 	default:
 		s.Role = Candidate
 	}
+
 	for _, e := range m.roster.Members {
 		s.Members = append(s.Members, Member{NodeID: e.NodeID, DirectoryID: e.Dir, Addr: m.addressOf(e.NodeID), Voter: e.Voter})
 	}
+
+	// Members that differ exchange no Raft message (invariant 8), so that can be why no election succeeds.
 	if ids := m.differing(); lead == raft.None && len(ids) > 0 {
 		s.Waiting = fmt.Sprintf("no leader: this node's znodes differ from those of %s; "+
 			"it needs a majority that agrees with it, or one to copy from", nodes(ids))
@@ -466,12 +481,15 @@ func (m *member) describe(s *Status) {
 	if lead == raft.None {
 		return
 	}
+
+	// Only the leader knows whether it has begun to serve. Another member assumes so once the quorum has formed.
 	surveyed := s.Waiting
 	s.Leader, s.Serving, s.Waiting = m.nodeOf[lead], m.serving || lead != m.id && m.roster.Formed, ""
 	switch {
 	case m.hung:
 		s.Serving, s.Waiting = false, "a write to this node's disk does not return"
 	case m.recovering() && strings.HasPrefix(surveyed, awaitingMajority):
+		// The survey's reason also names the nodes that the recovered quorum waits for; see awaitRecovery.
 		s.Waiting = surveyed
 	case !s.Serving && !m.roster.Formed && len(m.roster.Supersedes) > 0:
 		s.Waiting = "the recovered quorum serves once a majority of the listed voters has joined it"
@@ -482,6 +500,7 @@ func (m *member) describe(s *Status) {
 	case !slices.Contains(m.roster.Wanted, s.NodeID) && slices.Contains(m.n.self().Voters, s.NodeID):
 		s.Waiting = fmt.Sprintf("this node is listed as a voter, but the quorum's voters are %s; it is a learner until it is added with metadata-quorum", idList(m.roster.Wanted))
 	}
+
 	if lead == m.id {
 		m.describeProgress(s.Members)
 	}

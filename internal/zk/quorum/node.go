@@ -124,10 +124,16 @@ type holdings struct {
 	store  *keeper.State // of a single server or Apache ZooKeeper
 }
 
-// load reads the directory, changes nothing, and publishes the node's identity.
+// load reads the directory, changes nothing, and publishes the node's identity. The node is a member only if
+// it has an intact quorum directory of its own. Otherwise h.quorum is nil, and the node must join or bootstrap.
+// A node that has lost its state is marked as Former, so that it helps to create no new quorum (invariant 9).
 func (n *Node) load() (h holdings, err error) {
+	// The node has a new directory id unless an intact quorum directory supplies one below. Under its old id,
+	// a node that has forgotten its votes could elect a leader that lacks a committed write (invariant 6).
 	d, self := n.dir, n.self()
 	self.Dir, self.Quorum, self.Supersedes, self.Store, self.Former = randomID(), "", nil, nil, IsDir(d.fs, d.root)
+
+	// The voters compare their stores to choose the seed, and to check that they are of one cluster.
 	if info, err := d.fs.Stat(d.store()); err == nil && info.IsDir() {
 		var own bool
 		if h.store, own, err = keeper.ReadStore(d.fs, d.root, n.o.LogDir, n.log); err != nil {
@@ -136,12 +142,16 @@ func (n *Node) load() (h holdings, err error) {
 		if h.store != nil {
 			self.Store = &store{Zxid: h.store.Header().Zxid}
 		}
+		// Apache ZooKeeper's files have no secret, and the one that ReadStore makes up identifies nothing.
+		// The position of a KRaft import describes a store only until a server has written to it.
 		if own {
 			self.Store.Secret = hashSecret(h.store.Header().Secret)
 		} else if h.store != nil && self.Store.Zxid == keeper.FirstZxid {
 			self.Store.KRaft = znode.DecodeKRaftImport(h.store.Data(znode.KRaftImportPath))
 		}
 	}
+
+	// Lost or corrupt data can be copied from the other voters. A sole voter has none, so it fails instead.
 	sole := slices.Equal(self.Voters, []int32{self.NodeID})
 	if h.store == nil && !self.Former {
 		if err := keeper.CheckUnused(d.fs, d.root); errors.Is(err, keeper.ErrCorrupt) && !sole {
@@ -151,6 +161,7 @@ func (n *Node) load() (h holdings, err error) {
 			return h, err
 		}
 	}
+
 	member, err := vfs.Exists(d.fs, d.quorum())
 	if member {
 		h.quorum, err = readContents(d.fs, d.quorum())
@@ -167,14 +178,17 @@ func (n *Node) load() (h holdings, err error) {
 	case c.log.NodeID != self.NodeID:
 		return h, fmt.Errorf("%w: %s belongs to node %d, but this node has id %d", ErrVoterList, d.root, c.log.NodeID, self.NodeID)
 	case self.Store != nil && self.Store.Zxid > c.snapshot.Roster.Origin:
+		// The quorum started from an older state of the store, so it lacks the writes that the store has had since.
 		return h, fmt.Errorf("%w: a single server has written to %s since %s was created; remove the one that is obsolete", ErrOtherCluster, d.store(), d.quorum())
 	default:
+		// The quorum directory supersedes any store beside it.
 		h.store, self.Store, self.Former = nil, nil, false
 		self.Dir, self.Quorum, self.Supersedes = c.log.Dir, c.log.Quorum, c.snapshot.Roster.Supersedes
 		if s, ok := c.snapshot.Roster.entry(self.Dir); ok && self.Addr == "" {
 			self.Addr = s.Addr
 		}
 	}
+
 	n.mu.Lock()
 	n.mu.self = self
 	n.mu.Unlock()
@@ -383,5 +397,6 @@ func (n *Node) Close() error {
 	n.mu.Unlock()
 	n.cancel()
 	n.wg.Wait()
+	// The directory's lock is released even if the replica fails to close.
 	return errors.Join(n.replica.Close(), n.lock.Close())
 }
