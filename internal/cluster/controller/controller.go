@@ -211,6 +211,8 @@ func (c *Controller) push(ev any) bool {
 	return ok
 }
 
+// run is the event loop. It handles timers, election checks and queued events, one at a time,
+// until Close. It then ends the term.
 func (c *Controller) run() {
 	defer func() {
 		c.endTerm("shutdown")
@@ -220,6 +222,7 @@ func (c *Controller) run() {
 			}
 		}
 	}()
+
 	for {
 		var alarm, later <-chan time.Time
 		if c.alarm != nil {
@@ -228,6 +231,7 @@ func (c *Controller) run() {
 		if c.later != nil {
 			later = c.later.C
 		}
+
 		select {
 		case <-c.ctx.Done():
 			return
@@ -245,34 +249,45 @@ func (c *Controller) run() {
 			queue := c.mu.queue
 			c.mu.queue = nil
 			c.mu.Unlock()
+
 			for i, ev := range queue {
 				if c.ctx.Err() != nil {
 					return
 				}
-				queue[i] = nil // it may list every partition, and the rest may take long
+				// An event may list every partition. The queue would keep it in memory until
+				// all later events are handled, which may take long.
+				queue[i] = nil
 				c.handle(ev)
 			}
 		}
 	}
 }
 
+// handle dispatches one queued event on the event loop.
 func (c *Controller) handle(ev any) {
 	switch ev := ev.(type) {
 	case zkEvent:
 		c.zooKeeperEvent(ev.event)
+
 	case elect:
 		c.suspended = false
 		c.startCheck()
+
 	case expired:
+		// The broker renews its session once done is closed. A term or a check that outlived
+		// this event could write in the new session (invariant 4).
 		c.endTerm("the ZooKeeper session expired")
 		c.endCheck()
 		c.healthChanged(nil)
 		c.suspended = true // a check could win the election before the broker is registered
 		c.activeID.Store(-1)
 		close(ev.done)
+
 	case health.View:
 		c.healthChanged(ev)
+
 	case delivery:
+		// The caller waits on the channels, so that a slow broker does not block the event loop.
 		var all []<-chan struct{}
 		if c.term != nil {
 			for _, s := range c.term.senders {
@@ -282,20 +297,26 @@ func (c *Controller) handle(ev any) {
 			}
 		}
 		ev.all <- all
+
 	case statsRequest:
 		ev <- Stats{c.machine.Stats(), c.electionTime.times.Snapshot()}
+
 	case waitsRequest:
 		ev <- waits{c.machine.ElectionWaits(), c.machine.BlockedDeletions(), c.machine.RejectedIDs()}
+
 	case fromTerm:
+		// An ended term may have left results in the queue. They do not concern its successor.
 		if ev.term == c.term {
 			c.step(ev.ev)
 		}
+
 	case termFailed:
 		if ev.term == c.term {
 			c.opts.Logger.Warn("controller request to ZooKeeper failed", "err", ev.err)
 			c.endTerm("ZooKeeper: " + ev.err.Error())
 			c.checkLater() // an immediate new term would hit the same error
 		}
+
 	case core.Event:
 		c.step(ev)
 	}

@@ -280,8 +280,11 @@ func (e *election) logTakeover(from int32, evidence string) {
 
 // create creates /controller and increments the epoch in one transaction, which
 // also deletes the /controller of n, if any. Every election increments the epoch, so
-// the transaction cannot delete a later one.
+// the transaction cannot delete a later one. If done is false and err is nil, the
+// caller reads the znodes again.
 func (e *election) create(ctx context.Context, n controllerNode) (s checkResult, done bool, err error) {
+	// A malformed epoch cannot be incremented. No timer retries after errNoEpoch, so this
+	// watch has to start the next election, once the znode is repaired.
 	if n.badEpoch != nil {
 		data, _, err := e.zk.GetW(ctx, znode.ControllerEpochPath)
 		if err != nil {
@@ -292,6 +295,7 @@ func (e *election) create(ctx context.Context, n controllerNode) (s checkResult,
 		}
 		return s, false, errors.Join(errNoEpoch, n.badEpoch)
 	}
+
 	var ops []zookeeper.Op
 	if n.exists {
 		ops = append(ops, zookeeper.DeleteOp(znode.ControllerPath, n.version))
@@ -300,6 +304,10 @@ func (e *election) create(ctx context.Context, n controllerNode) (s checkResult,
 		n.epoch, n.epochVersion = znode.InitialControllerEpoch, 0
 		ops = append(ops, zookeeper.CreateOp(znode.ControllerEpochPath, znode.EncodeControllerEpoch(n.epoch), zookeeper.Persistent))
 	}
+
+	// The lists of eligible leader replicas count only during an unbroken run of controller epochs
+	// whose controllers have maintained them. Unless this transaction extends the run, the new
+	// epoch voids every list.
 	extends := n.eligibility.Reaches(n.epoch) && !e.denied
 	if run := n.eligibility; extends {
 		if run.LastEpoch++; run.LastEpoch != n.epoch+1 || !e.eligibility {
@@ -307,10 +315,13 @@ func (e *election) create(ctx context.Context, n controllerNode) (s checkResult,
 		}
 		ops = append(ops, zookeeper.SetOp(znode.EligibilityPath, run.Encode(), n.eligibilityVersion))
 	}
+
 	data := znode.Controller{Version: 2, BrokerID: e.brokerID, Timestamp: e.now(), KRaftEpoch: znode.NoKRaftEpoch}
 	ops = append(ops,
 		zookeeper.CreateOp(znode.ControllerPath, data.Encode(), zookeeper.Ephemeral),
 		zookeeper.SetOp(znode.ControllerEpochPath, znode.EncodeControllerEpoch(n.epoch+1), n.epochVersion))
+
+	// If the response is lost, the next attempt recognizes by this epoch that it has won.
 	e.tried = n.epoch + 1
 	results, err := e.zk.Multi(ctx, ops...)
 	switch {
@@ -318,8 +329,11 @@ func (e *election) create(ctx context.Context, n controllerNode) (s checkResult,
 		return checkResult{id: e.brokerID, mine: true, won: true, epoch: e.tried,
 			epochVersion: results[len(results)-1].Stat.Version}, true, nil
 	case errors.Is(err, jute.ErrNodeExists), errors.Is(err, jute.ErrBadVersion), errors.Is(err, jute.ErrNoNode):
+		// The znodes have changed since the read, as when another broker wins the race.
 		return s, false, nil
 	case errors.Is(err, jute.ErrNoAuth) && extends:
+		// Kafka's ACL migration skips the eligibility znode. The next attempt leaves that znode
+		// out, because its ACL would otherwise fail every election.
 		e.denied = true
 		return s, false, nil
 	}

@@ -45,9 +45,12 @@ func (w *writer) write(ctx context.Context, units []core.Unit) (results []core.U
 	for i := range all {
 		all[i] = i
 	}
+
 	maxOps, losses := w.maxOps, 0
 	todo := w.split(units, all, maxOps)
 	for round := 0; len(todo) > 0; round++ {
+		// A unit that may be breaking the connection is sent alone. Otherwise it could be
+		// given up for the connection losses that other units have caused.
 		now, later := todo, []*batch(nil)
 		if losses > 0 {
 			now, later = todo[:1], todo[1:]
@@ -56,10 +59,15 @@ func (w *writer) write(ctx context.Context, units []core.Unit) (results []core.U
 		if moved || err != nil {
 			return nil, moved, err
 		}
+
 		switch {
 		case lost && maxOps > 1:
+			// A server closes the connection on a request above its jute.maxbuffer, so a
+			// transaction of the same size might never succeed.
 			maxOps = max(1, maxOps/2)
 		case lost:
+			// A unit cannot be divided. If it keeps breaking the connection, it has to fail,
+			// or it would block the units behind it forever.
 			if losses++; losses >= maxLosses {
 				results[left[0]] = core.UnitResult{Err: jute.ErrConnectionLoss}
 				left, losses = left[1:], 0
@@ -70,6 +78,7 @@ func (w *writer) write(ctx context.Context, units []core.Unit) (results []core.U
 				maxOps = 1
 			}
 		}
+
 		for _, b := range later {
 			left = append(left, b.units...)
 		}
@@ -128,7 +137,9 @@ func (w *writer) sendWindow(units []core.Unit, todo []*batch) []*zookeeper.Call 
 }
 
 // send sends the transactions and collects their results. left holds the units to resend, in
-// order. A window follows only once the previous one has all its responses: otherwise it could
+// order. lost reports a connection loss, and moved that the epoch check failed.
+//
+// A window follows only once the previous one has all its responses: otherwise it could
 // travel on a new connection, and overtake transactions that were lost.
 func (w *writer) send(ctx context.Context, units []core.Unit, todo []*batch, results []core.UnitResult) (left []int, lost, moved bool, err error) {
 	var calls []*zookeeper.Call // in flight
@@ -144,15 +155,20 @@ func (w *writer) send(ctx context.Context, units []core.Unit, todo []*batch, res
 			}
 			calls = w.sendWindow(units, todo[i:])
 		}
+
 		r, err := calls[0].Wait(ctx)
 		calls = calls[1:]
+
 		var multi *zookeeper.MultiError
 		switch {
 		case err == nil:
 			w.succeeded(units, b, r.Multi, results)
 		case errors.As(err, &multi) && multi.Index == 0:
+			// The first operation is the epoch check, whose failure ends the term (invariant 1).
 			return nil, false, true, nil
 		case errors.As(err, &multi):
+			// After a rollback, a unit may fail only because it depends on one that was rolled
+			// back. So its error does not count, and its whole transaction is resent.
 			if failed {
 				left = append(left, b.units...)
 				continue
@@ -160,6 +176,7 @@ func (w *writer) send(ctx context.Context, units []core.Unit, todo []*batch, res
 			left = append(left, w.failed(units, b, multi, results)...)
 			failed = len(b.units) > 1
 		case errors.Is(err, zookeeper.ErrRequestTooLarge) && len(b.units) == 1:
+			// A unit cannot be divided, so no retry would fit.
 			results[b.units[0]] = core.UnitResult{Err: jute.ErrBadArguments}
 		case errors.Is(err, zookeeper.ErrRequestTooLarge):
 			left, failed = append(left, b.units...), true
