@@ -183,8 +183,11 @@ func (m *Machine) partitionCreated(p *partition, s znode.PartitionState, ok bool
 	m.addLeaderAndISR(s.ISR, p, true)
 }
 
-// createPartitions handles CreatePartitions.
+// createPartitions handles CreatePartitions. One transaction writes the topic znode and, if they
+// fit, the states of the new partitions. After a version conflict, the call is queued again.
 func (m *Machine) createPartitions(call uint64, r CreatePartitions) {
+	// A write whose response was lost is resent, and then conflicts with itself. mayGrow would
+	// reject that call although it has succeeded.
 	t := m.topics[r.Topic]
 	if r.retried && alreadyGrown(t, r) {
 		m.reply(call, Rejection{})
@@ -194,6 +197,7 @@ func (m *Machine) createPartitions(call uint64, r CreatePartitions) {
 		m.reply(call, rejection)
 		return
 	}
+
 	node := t.node()
 	states := map[int32]znode.PartitionState{}
 	for i, replicas := range r.Added {
@@ -204,6 +208,9 @@ func (m *Machine) createPartitions(call uint64, r CreatePartitions) {
 			states[id] = m.firstState(replicas, live)
 		}
 	}
+
+	// If the states are too many for one transaction, or their parent znode is missing,
+	// grown creates them afterwards.
 	unit := Unit{{Kind: OpSet, Path: znode.TopicPath(t.name), Data: node.Encode(), Version: t.version}}
 	whole := t.hasParts && 2*len(states)+1 <= maxOpsAtOnce
 	if whole {
@@ -213,6 +220,7 @@ func (m *Machine) createPartitions(call uint64, r CreatePartitions) {
 				Op{Kind: OpCreate, Path: znode.StatePath(t.name, id), Data: states[id].Encode()})
 		}
 	}
+
 	result := m.writeOne(unit...)
 	switch {
 	case result.Err == jute.OK:
@@ -220,7 +228,8 @@ func (m *Machine) createPartitions(call uint64, r CreatePartitions) {
 		m.grown(t, r, states, whole)
 		m.reply(call, Rejection{})
 	case result.Err == jute.ErrBadVersion:
-		// The znode was modified externally: process that change first.
+		// The znode was modified externally, or by this very write. The change is processed
+		// first, so that the retry is checked against the current partitions.
 		r.retried = true
 		m.queue = append([]Event{Changed{znode.TopicPath(t.name)}, Call{call, r}}, m.queue...)
 	default:

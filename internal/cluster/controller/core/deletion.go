@@ -107,6 +107,7 @@ func (m *Machine) startDeletions(topics []*topic) {
 	if len(topics) == 0 {
 		return
 	}
+
 	var alive []replica
 	for _, t := range topics {
 		for _, p := range t.ordered() {
@@ -118,9 +119,13 @@ func (m *Machine) startDeletions(topics []*topic) {
 		t.started = true
 	}
 	m.flush()
+
+	// maySkip must know which unregistered brokers were last seen as Kafka. Such a broker
+	// would serve its old log in a new topic of the same name.
 	if slices.ContainsFunc(topics, m.awaitsUnregistered) {
 		m.readKafkaBrokers()
 	}
+
 	skipped := false
 	for _, t := range topics {
 		var dead []replica
@@ -139,8 +144,10 @@ func (m *Machine) startDeletions(topics []*topic) {
 			skipped = true
 		}
 	}
+
 	m.replicasOffline(alive)
 	m.replicasDeletionStarted(alive)
+
 	// No response will continue a deletion that had no live replica to ask.
 	complete := func(t *topic) bool { return t.allReplicas(replicaDeleted) }
 	if skipped || slices.ContainsFunc(topics, complete) {

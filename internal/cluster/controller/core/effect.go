@@ -191,7 +191,7 @@ func (l Log) String() string {
 	return s
 }
 
-// requestString formats a request, one line per partition.
+// requestString formats a request for traces, one line per partition.
 func requestString(r kmsg.Request) string {
 	var b strings.Builder
 	switch r := r.(type) {
@@ -214,6 +214,7 @@ func requestString(r kmsg.Request) string {
 				}
 			}
 		}
+
 	case *kmsg.UpdateMetadataRequest:
 		fmt.Fprintf(&b, "UpdateMetadata v%d epoch %d brokers", r.Version, r.BrokerEpoch)
 		for _, l := range r.LiveBrokers {
@@ -224,12 +225,14 @@ func requestString(r kmsg.Request) string {
 				fmt.Fprintf(&b, "\n  %s-%d leader %d epoch %d isr %v version %d replicas %v offline %v", t.Topic, p.Partition, p.Leader, p.LeaderEpoch, p.ISR, p.ZKVersion, p.Replicas, p.OfflineReplicas)
 			}
 		}
+
 	case *kmsg.StopReplicaRequest:
 		fmt.Fprintf(&b, "StopReplica v%d epoch %d", r.Version, r.BrokerEpoch)
 		for _, t := range r.Topics {
 			for _, p := range t.PartitionStates {
 				fmt.Fprintf(&b, "\n  %s-%d epoch %d delete %t", t.Topic, p.Partition, p.LeaderEpoch, p.Delete)
 			}
+			// Below v3, the request has one delete flag for all its partitions.
 			for _, p := range t.Partitions {
 				fmt.Fprintf(&b, "\n  %s-%d delete %t", t.Topic, p, r.DeletePartitions)
 			}

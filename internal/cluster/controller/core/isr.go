@@ -97,7 +97,9 @@ type alteration struct {
 	position int // and of the partition in it
 }
 
-// alterPartition handles a leader's request to change ISRs (KIP-497).
+// alterPartition handles a leader's request to change ISRs (KIP-497). It rejects the whole request
+// unless that comes from the broker's current registration. Otherwise it checks each partition by
+// itself, writes the accepted changes together, and responds with the states that result.
 func (m *Machine) alterPartition(call uint64, req *kmsg.AlterPartitionRequest) {
 	resp := req.ResponseKind().(*kmsg.AlterPartitionResponse)
 	b := m.brokers[req.BrokerID]
@@ -106,17 +108,20 @@ func (m *Machine) alterPartition(call uint64, req *kmsg.AlterPartitionRequest) {
 		m.reply(call, resp)
 		return
 	}
+
 	var alterations []*alteration
 	for i, t := range req.Topics {
 		out := kmsg.NewAlterPartitionResponseTopic()
 		out.Topic = t.Topic
 		out.TopidID = t.TopicID
+
 		top := m.topics[t.Topic]
 		missing := wire.UnknownTopicOrPartition
 		if req.Version >= 2 {
 			top = m.byID[t.TopicID]
 			missing = wire.UnknownTopicID
 		}
+
 		for j := range t.Partitions {
 			out.Partitions = append(out.Partitions, kmsg.NewAlterPartitionResponseTopicPartition())
 			out.Partitions[j].Partition = t.Partitions[j].Partition
@@ -128,10 +133,15 @@ func (m *Machine) alterPartition(call uint64, req *kmsg.AlterPartitionRequest) {
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
+
 	changed := m.writeAlterations(alterations)
+
+	// No error makes a leader that sends v0 withdraw its proposal of an ineligible replica.
+	// Without a new leader epoch, acks=all would keep waiting for that replica.
 	if req.Version == 0 {
 		m.fenceIneligible(alterations)
 	}
+
 	for _, a := range alterations {
 		m.fillAlteration(&resp.Topics[a.topic].Partitions[a.position], a)
 	}
@@ -139,10 +149,14 @@ func (m *Machine) alterPartition(call uint64, req *kmsg.AlterPartitionRequest) {
 		m.broadcastMetadata(changed...)
 		m.flush()
 	}
+
+	// After a partition's NOT_CONTROLLER, a leader that sends v0 may never change that ISR again.
 	if req.Version == 0 {
 		promoteNotController(resp, alterations)
 	}
 	m.reply(call, resp)
+
+	// A leader with an outdated replica list would have each later proposal rejected too.
 	m.announceAssignments(staleAssignments(alterations))
 }
 
@@ -269,7 +283,8 @@ func (m *Machine) mayBeInISR(p *partition, id int32, brokerEpoch int64) bool {
 
 // writeAlterations writes the accepted changes, each conditional on the version that
 // the leader knows. It never retries: a leader with a stale version must get the
-// error.
+// error. It replaces each alterNeeded with the code for the response, and returns the
+// partitions that have changed.
 func (m *Machine) writeAlterations(list []*alteration) (changed []*partition) {
 	var units []Unit
 	var needed []*alteration
@@ -281,6 +296,7 @@ func (m *Machine) writeAlterations(list []*alteration) (changed []*partition) {
 		}
 	}
 	results := m.write(units)
+
 	var stale []*partition
 	for i, r := range results {
 		a := needed[i]
@@ -301,10 +317,13 @@ func (m *Machine) writeAlterations(list []*alteration) (changed []*partition) {
 			a.code = wire.UnknownServerError
 		}
 	}
+
+	// After a conflict, memory is behind the znode. A write whose response was lost is resent and
+	// conflicts with itself, so a znode that already has the wanted state counts as a success.
 	m.readStates(stale)
 	for _, a := range needed {
 		if a.code == wire.InvalidUpdateVersion && sameState(a.part.lead, a.want) {
-			a.code = wire.None // our own write, whose response was lost
+			a.code = wire.None
 			changed = append(changed, a.part)
 		}
 	}

@@ -220,11 +220,17 @@ func (m *Machine) choose(p *partition, s strategy, unclean bool) (next znode.Par
 	return next, why
 }
 
+// chooseOffline is the election for a partition that has lost its leader. It tries the choices that
+// keep every committed record before those that may not. It returns next with the leader and the
+// cause, or without a leader and with the obstacle.
 func (m *Machine) chooseOffline(p *partition, next znode.PartitionState, s strategy, unclean bool) (znode.PartitionState, string) {
 	live := m.suspectsLast(m.onlineReplicas(p), p)
 	if len(live) == 0 {
 		return next, "no replica is on a live broker"
 	}
+
+	// An unverified member of the ISR does not count. It may have lost acknowledged records,
+	// and the followers would truncate their logs to match it (invariant 8).
 	if i := slices.IndexFunc(live, func(id int32) bool { return slices.Contains(p.completeISR(), id) }); i >= 0 {
 		next.Leader = live[i]
 		next.ISR = m.liveISR(p)
@@ -233,11 +239,16 @@ func (m *Machine) chooseOffline(p *partition, next znode.PartitionState, s strat
 		}
 		return next, m.whyOffline(p.lead.Leader, p)
 	}
+
+	// An eligible replica has left the ISR, but still holds every committed record (invariant 11).
 	next.Leader = m.firstEligible(p, live)
 	if next.Leader != znode.NoLeader {
 		next.ISR = []int32{next.Leader}
 		return next, "an eligible leader replica is available"
 	}
+
+	// If the whole ISR is unverified, even a replica outside it may hold the best copy. So
+	// chooseRecovered compares the logs, once every replica that may hold more has reported.
 	why := "no replica that is in sync is on a live broker (unclean.leader.election.enable is false)"
 	if len(p.completeISR()) == 0 {
 		next.Leader, why = m.chooseRecovered(p)
@@ -246,6 +257,10 @@ func (m *Machine) chooseOffline(p *partition, next znode.PartitionState, s strat
 			return next, why
 		}
 	}
+
+	// A replica that never returns would keep the partition offline (invariant 12). A majority that
+	// fsynced before it acknowledged has lost nothing, so it need not wait. Any other majority may lack
+	// acknowledged records, so one of it is elected only after the wait that the operator has set.
 	if m.fsyncedMajorityIsBack(p) {
 		next.Leader = m.mostComplete(p)
 		next.ISR = []int32{next.Leader}
@@ -256,12 +271,17 @@ func (m *Machine) chooseOffline(p *partition, next znode.PartitionState, s strat
 		next.ISR = []int32{next.Leader}
 		return next, causeMajority
 	}
+
+	// Only an unclean election is left. After a replica has returned unverified, an automatic one waits
+	// for the reports of the live replicas, or it could pass over the most complete log. One that an
+	// operator has requested does not wait.
 	switch {
 	case !unclean:
 		return next, why
 	case s == electOffline && p.recovering() && len(without(live, m.withStatus(p, reportPending))) < len(live):
 		return next, "an unclean election is waiting for the live replicas to report"
 	}
+
 	next.Leader = m.mostComplete(p)
 	next.ISR = []int32{next.Leader}
 	if m.hasRecovery() {

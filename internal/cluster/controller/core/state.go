@@ -255,6 +255,8 @@ func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.P
 	var units []Unit
 	var of []*partition // nil: the unit of a partitions node
 	for _, p := range parts {
+		// The partitions znode may exist already. In a unit of its own, its creation can fail
+		// without undoing a state.
 		if !p.topic.hasParts {
 			p.topic.hasParts = true
 			units = append(units, Unit{{Kind: OpCreate, Path: znode.PartitionsPath(p.topic.name)}})
@@ -263,6 +265,7 @@ func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.P
 		units = append(units, stateUnit(p, wanted[p]))
 		of = append(of, p)
 	}
+
 	var stateExists, parentExists []*partition
 	results := m.write(units)
 	for i, r := range results {
@@ -276,6 +279,7 @@ func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.P
 			m.setState(p, wanted[p], 0)
 			created = append(created, p)
 		case r.Err == jute.ErrNodeExists && !p.hasNode && r.Op == 0:
+			// The unit failed at the partition's own znode, so its state may still be missing.
 			p.hasNode = true
 			parentExists = append(parentExists, p)
 		case r.Err == jute.ErrNodeExists:
@@ -284,12 +288,14 @@ func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.P
 			m.warn("partition state write failed", "partition", p.String(), "err", r.Err)
 		}
 	}
+
 	if len(parentExists) > 0 {
 		// hasNode is set now, so this creates only the states, and recurses no further.
 		moreCreated, moreFound := m.createStates(parentExists, wanted)
 		created = append(created, moreCreated...)
 		found = moreFound
 	}
+
 	usable := m.readStates(stateExists)
 	for i, p := range stateExists {
 		switch {
@@ -301,6 +307,7 @@ func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.P
 			found = append(found, p)
 		}
 	}
+
 	slices.SortFunc(created, comparePartitions)
 	return created, found
 }

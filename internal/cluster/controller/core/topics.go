@@ -119,15 +119,20 @@ func (m *Machine) topicConfigChanged(name string) {
 	m.electLeaderless(leaderless)
 }
 
-// compareTopic applies external changes to a topic znode.
+// compareTopic applies external changes to a topic znode, whose content is n. It starts the new
+// partitions, or removes them from the znode if the topic may not grow. It restores a dropped topic
+// id, and ignores a changed id or a changed replica list. It modifies n.Partitions.
 func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 	clear(t.pending) // n has those that still exist
+
+	// From here on, n has only the partitions that are new to the controller.
 	for id := range t.partitions {
 		delete(n.Partitions, id)
 	}
 	for id := range t.skipped {
 		delete(n.Partitions, id)
 	}
+
 	if t.deletion {
 		if len(n.Partitions) == 0 {
 			return
@@ -136,17 +141,23 @@ func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 		m.writeTopic(t)
 		return
 	}
+
+	// Coordinators find an id's state by its hash modulo the partition count of their topic.
+	// With more partitions, they would lose that state.
 	if reason := wire.FixedPartitionsReason(t.name); reason != "" && len(n.Partitions) > 0 && len(t.partitions) > 0 {
 		m.warn("reverting new partitions in ZooKeeper", "topic", t.name, "partitions", sortedKeys(n.Partitions), "reason", reason)
 		m.writeTopic(t)
 		return
 	}
+
+	// writeTopic writes the znode from memory, so it would drop any partition that is not recorded first.
 	maps.Copy(t.skipped, m.splitPartitions(t.name, n.Partitions))
 	var fresh []*partition
 	for _, id := range slices.Sorted(maps.Keys(n.Partitions)) {
 		a := n.Partitions[id]
 		fresh = append(fresh, m.addPartition(t, id, znode.Assignment{Replicas: a.Replicas}))
 	}
+
 	switch {
 	case m.hasTopicIDs() && n.ID.IsZero() && !t.id.IsZero():
 		// Tools from before 2.8 write the znode without the id. Brokers have it in
@@ -155,6 +166,7 @@ func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 	case n.ID != t.id && !n.ID.IsZero() && !t.id.IsZero():
 		m.warn("ignoring a changed topic id in ZooKeeper", "topic", t.name, "topic_id", t.id.String(), "znode_topic_id", n.ID.String())
 	}
+
 	if len(fresh) == 0 {
 		return
 	}
