@@ -46,7 +46,8 @@ type generations struct {
 }
 
 // checkGenerations distrusts the online log directories that are older than ZooKeeper
-// remembers. It relies on the barrier of awaitFreeID.
+// remembers. Such a directory is consistent in itself, so its replicas could otherwise lead
+// without their newest records. It relies on the barrier of awaitFreeID.
 func (m *Member) checkGenerations(ctx context.Context) error {
 	path := znode.GenerationsPath(m.id)
 	reads, err := m.zk.GetMany(ctx, []string{path}, false)
@@ -56,6 +57,7 @@ func (m *Member) checkGenerations(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("ZooKeeper: reading %s: %w", path, err)
 	}
+
 	g := &m.generations
 	g.dirs, g.created = map[string]int64{}, reads[0].Err == nil
 	stored, err := znode.DecodeGenerations(reads[0].Data)
@@ -66,8 +68,11 @@ func (m *Member) checkGenerations(ctx context.Context) error {
 	if all := slices.Sorted(maps.Values(stored)); len(all) > 0 {
 		lowest, g.latest = all[0], all[len(all)-1]
 	}
-	// The ISRs of a recovered quorum may be stale. Rewriting the znode ends this condition.
+
+	// The high bits of a zxid count the quorum's recoveries. After one, the ISRs may be stale, so
+	// every directory is made to fall short of its generation. Rewriting the znode ends this condition.
 	recovered := reads[0].Stat.Mzxid>>jute.RecoveryShift < m.zk.LastZxid()>>jute.RecoveryShift
+
 	for _, d := range m.logs.Dirs() {
 		want, known := stored[d.Path]
 		if !known { // it may have been restored to another path
@@ -79,10 +84,12 @@ func (m *Member) checkGenerations(ctx context.Context) error {
 		if g.dirs[d.Path] = want; d.Err != nil {
 			continue // judged when it is back
 		}
+
 		found, err := m.readGeneration(d.Path)
 		if g.latest = max(g.latest, found); found >= want {
 			continue
 		}
+
 		reason := "the log directory is older than ZooKeeper remembers, as after a restore from backup"
 		if recovered {
 			reason = quorumRecovered
@@ -93,13 +100,19 @@ func (m *Member) checkGenerations(ctx context.Context) error {
 		if !errors.Is(err, fs.ErrNotExist) { // which is normal for a new disk
 			m.log.Warn("distrusting a log directory", "dir", d.Path, "reason", reason, "generation", found, "expected", want)
 		}
+
+		// If only the recovery makes the directory fall short, its logs are current, and just the ISRs
+		// are in doubt. Distrusting the directory could report a loss and abort healthy transactions.
 		g.behind = true
-		if recovered && found >= want-generationsPerRecovery { // the directory itself is current
+		if recovered && found >= want-generationsPerRecovery {
 			m.distrust = cmp.Or(m.distrust, reason)
 		} else {
 			m.survey.Distrust(d.Path, reason)
 		}
-		if first, _ := filepath.Abs(m.sessionDir()); first == d.Path { // its fetch fences may have been withdrawn since
+
+		// The first directory holds absentFile. An old copy may list fetch fences that were withdrawn
+		// since, and an election would then not wait for a replica that holds more (invariant 10).
+		if first, _ := filepath.Abs(m.sessionDir()); first == d.Path {
 			m.saveAbsences("")
 			m.absent.Store(&absences{})
 		}

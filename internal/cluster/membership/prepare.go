@@ -26,6 +26,7 @@ type TopicConfigs interface {
 // verifies which replicas are still absent if the request asks for log ends, and
 // loads the overrides of topics that get a new replica here.
 func (m *Member) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRRequest, replicas *replica.Manager, configs TopicConfigs) error {
+	// A request with a stale epoch is about to be rejected, so it must not delete or move a log.
 	if replicas.CheckController(r.ControllerEpoch, r.BrokerEpoch) == wire.None {
 		if err := m.deleteUnidentifiedLogs(ctx, r, replicas); err != nil {
 			return err
@@ -36,10 +37,11 @@ func (m *Member) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRReques
 			}
 		}
 	}
+
 	var topics []string
 	reports := false
 	consider := func(topic string, p *kmsg.LeaderAndISRRequestTopicPartition) {
-		reports = reports || p.UnknownTags.Len() > 0
+		reports = reports || p.UnknownTags.Len() > 0 // the controller asks for a log end with a tag
 		if len(topics) > 0 && topics[len(topics)-1] == topic {
 			return
 		}
@@ -55,6 +57,9 @@ func (m *Member) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRReques
 	for i := range r.PartitionStates { // v0 and v1
 		consider(r.PartitionStates[i].Topic, &r.PartitionStates[i])
 	}
+
+	// The election does not wait for an absent replica that a report covers. If that replica's broker
+	// has registered since, it may hold more records, and a stale read would hide that (invariant 9).
 	if reports && len(m.absent.Load().bounds) > 0 {
 		if err := m.zk.Barrier(ctx); err != nil {
 			return err
@@ -63,6 +68,8 @@ func (m *Member) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRReques
 			return err
 		}
 	}
+
+	// The creation of a topic sends no config notification, so a new log would miss its overrides.
 	return configs.LoadTopics(ctx, topics)
 }
 

@@ -45,11 +45,16 @@ func (m *Member) Survey() (err error) {
 	return nil
 }
 
-// Join registers the broker once that is safe (invariant 2).
+// Join registers the broker once that is safe (invariant 2). It collects the signs that replicas
+// may have lost records, has those replicas leave their ISRs or marks them unverified, and only
+// then discards the signs.
 func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 	m.logs = logs
 	m.updateStartupMarkers()
 	m.loadAbsences()
+
+	// If this broker id was registered by a session that the directories do not name, it has run on
+	// other directories. These logs may lack the records that it acknowledged there.
 	holder, err := m.awaitFreeID(ctx)
 	if err != nil {
 		return err
@@ -57,12 +62,16 @@ func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 	if holder != 0 && holder != m.previousID && !m.hasSessionMarker(holder) {
 		m.distrust = "the previous run did not use these log directories"
 	}
+
+	// These find a ZooKeeper or a log directory that was restored from a backup. They precede
+	// leaveISRs, which would otherwise take the replicas for complete.
 	if err := m.restoreProducerIDs(ctx); err != nil {
 		return fmt.Errorf("ZooKeeper: checking %s: %w", znode.ProducerIDBlock, err)
 	}
 	if err := m.checkGenerations(ctx); err != nil {
 		return err
 	}
+
 	var online []string
 	for _, d := range logs.Dirs() {
 		if d.Err == nil {
@@ -76,18 +85,25 @@ func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 	if err := r.leaveISRs(ctx); err != nil {
 		return fmt.Errorf("ZooKeeper: checking this broker's ISRs: %w", err)
 	}
+
+	// A possible loss must outlast a crash or a change of leader, so it goes to ZooKeeper (invariant 13).
+	// The lost logs are listed on disk, because a Kafka controller erases the mark in the state znode.
 	if err := m.losses.Sync(ctx); err != nil {
 		return fmt.Errorf("ZooKeeper: updating %s: %w", znode.Losses, err)
 	}
 	if err := m.lost.save(); err != nil {
 		return err
 	}
+
+	// The old session file, the old generations and the startup markers are evidence of loss. If they
+	// were discarded earlier, the startup after a crash could trust the logs (invariants 3 and 11).
 	m.survey = storage.Survey{}
 	m.saveSession()
 	m.catchUpGenerations()
 	for _, dir := range online {
 		m.removeStartupMarker(dir)
 	}
+
 	return m.register(ctx)
 }
 

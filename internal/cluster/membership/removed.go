@@ -161,12 +161,16 @@ func (m *Member) readRemovals(ctx context.Context, names []string, replicas *rep
 	return removals, nil
 }
 
+// readRemovalFacts returns, for each removal in order, the facts that decide whether its log may be
+// deleted (invariant 8). It decides nothing itself, and leaves matchedEpoch to the caller.
 func (m *Member) readRemovalFacts(ctx context.Context, removals []removal) ([]removalFacts, error) {
-	// This begins with the barrier.
+	// readStates begins with the barrier, on which the later reads rely too. A stale read could hide
+	// a new assignment or a possible loss, and the caller would delete a log that is still needed.
 	states, err := m.readStates(ctx, len(removals), func(i int) wire.TopicPartition { return removals[i].TopicPartition })
 	if err != nil {
 		return nil, err
 	}
+
 	paths := map[string]bool{}
 	for i, r := range removals {
 		paths[znode.TopicPath(r.Topic)] = true
@@ -179,10 +183,12 @@ func (m *Member) readRemovalFacts(ctx context.Context, removals []removal) ([]re
 	if err != nil {
 		return nil, err
 	}
+
 	lost, err := m.readPossibleLosses(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	topics := map[string]znode.Topic{}
 	facts := make([]removalFacts, len(removals))
 	for i, r := range removals {
@@ -192,6 +198,9 @@ func (m *Member) readRemovalFacts(ctx context.Context, removals []removal) ([]re
 			topic, _ = znode.DecodeTopic(data) // an unreadable one has no id and no partitions
 			topics[r.Topic] = topic
 		}
+
+		// A znode with another topic id belongs to a new topic of the same name. The log's own topic
+		// is then gone, and the new assignment says nothing about this log.
 		_, queued := nodes[znode.DeleteTopicPath(r.Topic)]
 		replaced := !topic.ID.IsZero() && topic.ID != r.topicID
 		f := removalFacts{broker: m.id, state: states[i], hasLog: r.local.Log != nil}
@@ -200,6 +209,7 @@ func (m *Member) readRemovalFacts(ctx context.Context, removals []removal) ([]re
 		if a, ok := topic.Partitions[r.Partition]; ok && !replaced {
 			f.assignment = &a
 		}
+
 		if f.state != nil {
 			_, f.leaderLive = nodes[znode.BrokerPath(f.state.Leader)]
 		}

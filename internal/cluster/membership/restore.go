@@ -109,40 +109,57 @@ func (r *rejoin) restoreStates(ctx context.Context, replicas []assignment) error
 	return nil
 }
 
+// restoreState replaces a partition's state if the local log has a later leader epoch, or creates it
+// if stored is nil. The new state has no leader, an epoch beyond the log's, and only this broker in
+// its ISR (invariant 6).
 func (r *rejoin) restoreState(ctx context.Context, rep assignment, stored *versionedState) (err error) {
 	log, ok := r.logs.Log(rep.TopicPartition)
 	if !ok {
 		return nil
 	}
+
+	// StoredEpoch rules out most logs without loading them. The epochs of a log with another
+	// topic id say nothing about this topic.
 	newer := func(epoch int32) bool { return epoch >= 0 && (stored == nil || epoch > stored.LeaderEpoch) }
 	if !newer(log.StoredEpoch()) || log.TopicID() != rep.topicID {
 		return nil
 	}
-	end, err := log.LogEnd() // loading verifies the checkpoint against the batches
+
+	// Loading the log verifies the epoch checkpoint against the batches. Otherwise one flipped bit
+	// in that file could make a stale replica replace the ISR, and be elected.
+	end, err := log.LogEnd()
 	epoch := end.Epoch
 	if err != nil || !newer(epoch) {
 		return nil
 	}
+
+	// A replica outside the ISR needs more evidence. If it won the election by mistake, the other
+	// replicas would set committed records aside.
 	if stored != nil && !slices.Contains(stored.ISR, r.id) {
 		if rep.topicID.IsZero() {
 			return nil // the log may be that of a deleted topic of the same name
 		}
-		if !newer(log.ConfirmedEpoch()) { // invariant 7
+		if !newer(log.ConfirmedEpoch()) { // no checksum covers a batch's epoch (invariant 7)
 			r.log.Warn("only the last batch has a leader epoch beyond ZooKeeper's; keeping the ISR", "partition", rep.String(),
 				"batch_epoch", epoch, "leader_epoch", stored.LeaderEpoch)
 			return nil
 		}
 	}
-	// The ISR is as old as the epoch, so the most complete log is to be elected.
+
+	// The stored ISR is as old as its epoch, so any other replica may hold more than this one.
+	// Marking this replica unverified makes the controller elect the most complete log.
 	s := znode.PartitionState{Leader: znode.NoLeader, LeaderEpoch: epoch + 1, ISR: []int32{r.id}}
 	if rep.replicated {
 		s.Unverified = s.ISR
 	}
+
 	path := znode.StatePath(rep.Topic, rep.Partition)
 	if stored != nil {
 		s.ControllerEpoch = stored.ControllerEpoch
 		_, err = r.zk.Set(ctx, path, s.Encode(), stored.version)
-	} else { // not recursively, which could bring a deleted topic back
+	} else {
+		// A recursive creation could bring a deleted topic back. The two parents may exist
+		// already, so only the last result counts.
 		_, err = r.zk.GoAll([]zookeeper.Op{
 			zookeeper.CreateOp(znode.PartitionsPath(rep.Topic), nil, zookeeper.Persistent),
 			zookeeper.CreateOp(znode.PartitionPath(rep.Topic, rep.Partition), nil, zookeeper.Persistent),

@@ -91,6 +91,7 @@ func (m *Member) saveSession() {
 		return
 	}
 	if vfs.NoSpace(err) {
+		// The marker stands in for the file that failed: an empty file still fits on a full disk.
 		err = errors.Join(err, m.writeSessionMarker())
 		m.saveAgain = time.After(retryBackoff)
 	}

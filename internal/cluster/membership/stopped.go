@@ -31,6 +31,7 @@ func (m *Member) PrepareStop(ctx context.Context, r *kmsg.StopReplicaRequest, re
 	}
 	for i, removed := range removals {
 		if facts[i].mayHoldLostRecords(replicas.MatchedEpoch(removed.TopicPartition)) {
+			// The logs are independent, so each is set aside even after another has failed.
 			err = errors.Join(err, replicas.SetAsideLeftover(removed.local))
 		}
 	}
