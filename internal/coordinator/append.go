@@ -55,10 +55,14 @@ func (s *shard[M]) apply(e Entry) {
 // applied only after the append, and a rejection fails only this event.
 func (s *shard[M]) appendApart(now int64) {
 	e := &s.effects
+
+	// The records of earlier events must reach the log first (invariant 1). If their append
+	// fails, the machine is dropped, and nothing that it decided may follow (invariant 3).
 	s.flush()
 	if s.run == 0 {
 		return
 	}
+
 	if e.Marker != nil {
 		e.Verified = e.Marker.verified()
 		s.batch.Reset(markerOptions(*e.Marker))
@@ -70,6 +74,7 @@ func (s *shard[M]) appendApart(now int64) {
 			s.batch.Append(now, r.Key, r.Value)
 		}
 	}
+
 	end, err := s.appendBatch(e.Verified)
 	if err != nil {
 		for _, r := range e.Replies {
@@ -79,11 +84,15 @@ func (s *shard[M]) appendApart(now int64) {
 			}
 		}
 		e.Replies = e.Replies[:0]
+
+		// The machine has not seen the rejected records, so it still matches the log.
+		// The shard drops it only if this broker no longer leads (invariant 4).
 		if storage.Code(err) == wire.NotLeaderOrFollower {
 			s.appendFailed(err)
 		}
 		return
 	}
+
 	if e.Marker != nil {
 		s.machine.End(*e.Marker, s.position)
 		s.position++
@@ -92,6 +101,7 @@ func (s *shard[M]) appendApart(now int64) {
 			s.apply(Entry{Time: now, Record: r, Transactional: true, Producer: *e.Producer})
 		}
 	}
+
 	s.await(end, nil) // the replies wait for this batch
 }
 

@@ -254,41 +254,61 @@ func (s *shard[M]) round() bool {
 	return true
 }
 
+// handle processes one event. Only the goroutine that drains the queue calls it.
 func (s *shard[M]) handle(e *event[M]) {
 	now := s.r.now()
 	switch e.kind {
 	case request, heartbeat:
+		// The machine may have been dropped, or leadership lost, while the request was queued.
 		if !s.current() {
 			e.caller.Fail(wire.NotCoordinator)
 			return
 		}
+
+		// The machine may reply in a later event. Until then the caller stays parked, so
+		// that the shard can fail it if the machine is dropped (invariant 5).
 		s.parked[e.caller] = struct{}{}
 		e.decide(s.machine, now.stamp, &s.effects)
 		s.absorb(now)
+
 	case forgotten:
 		delete(s.parked, e.caller)
+
 	case elected:
+		// The result of an append in flight belongs to the old machine and the old log,
+		// so the shard handles it before it replaces them.
 		s.finishAppend()
 		s.drop(wire.NotCoordinator)
 		s.log, s.pause = e.log, 0
 		s.load(e.run)
+
 	case resigned:
 		s.finishAppend()
 		s.drop(wire.NotCoordinator)
+
 	case loaded:
 		s.install(e, now)
+
 	case appended:
+		// An earlier event may have finished this append already. Waiting for a later
+		// append in its place would block the shard (invariant 7).
 		if e.append == s.appending {
 			s.finishAppend()
 		}
+
 	case committed:
 		s.settle(e.seq, e.code)
+
 	case tick:
 		s.armed = time.Time{}
 		s.expire(now)
+
 	case ended:
 		s.finishAppend()
 		s.drop(wire.NotCoordinator)
+
+		// A closed shard accepts no more events, so it would never learn that a pending
+		// batch is committed, and the batch's callers would wait forever.
 		for _, f := range s.pending {
 			s.fail(f.replies, wire.NotCoordinator)
 		}
