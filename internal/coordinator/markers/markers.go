@@ -178,7 +178,8 @@ func (m *Writer) routeLocked(e *ending, parts []wire.TopicPartition, from *broke
 	}
 }
 
-// work empties a broker's queue.
+// work sends all markers in a broker's queue as one request, and repeats that until the
+// queue is empty or the Writer is closed. It backs off after a request in which any marker failed.
 func (m *Writer) work(broker int32, q *brokerQueue) {
 	for {
 		m.mu.Lock()
@@ -189,6 +190,9 @@ func (m *Writer) work(broker int32, q *brokerQueue) {
 				m.routeLocked(e, parts, q)
 			}
 		}
+
+		// A transaction that was forgotten or fenced since it was queued is left to the
+		// next coordinator.
 		var all []*ending
 		var ends []End
 		for e, parts := range q.parts {
@@ -197,10 +201,16 @@ func (m *Writer) work(broker int32, q *brokerQueue) {
 			}
 		}
 		clear(q.parts)
+
+		// The markers that raised this signal are part of this request. If the signal
+		// stayed, it would end the next backoff although nothing new has arrived.
 		select {
-		case <-q.fresh: // is part of this request
+		case <-q.fresh:
 		default:
 		}
+
+		// The worker gives up the queue under the same lock under which it found nothing
+		// to send. Otherwise a marker could be queued for a worker that is about to exit.
 		if len(all) == 0 || m.mu.closed {
 			q.working = false
 			delete(m.mu.queues, broker)
@@ -208,17 +218,22 @@ func (m *Writer) work(broker int32, q *brokerQueue) {
 			return
 		}
 		m.mu.Unlock()
+
 		if broker == noLeader {
 			m.waitForLeaders(q, all, ends)
 			continue
 		}
+
 		codes, err := m.o.Write(m.ctx, broker, ends)
 		if err != nil {
 			codes = nil
 		} else {
 			err = firstError(ends, codes)
 		}
-		m.settle(q, all, ends, codes) // first: what succeeded does not wait
+
+		// The worker settles before it backs off, so that one failing partition does not
+		// delay the transactions whose markers were written.
+		m.settle(q, all, ends, codes)
 		if err != nil {
 			m.backOff(broker, q, err)
 		} else {
@@ -281,14 +296,18 @@ func firstError(ends []End, codes [][]wire.Code) error {
 }
 
 // settle records the written markers, requeues the rest, and calls Done for completed
-// transactions.
+// transactions. all, ends and codes have one entry for each transaction of a request. A
+// partition without a code counts as timed out, so its marker is sent again (invariant 1).
 func (m *Writer) settle(from *brokerQueue, all []*ending, ends []End, codes [][]wire.Code) {
 	var over []*ending
 	m.mu.Lock()
 	for i, e := range all {
+		// The transaction may have been forgotten or fenced while the request was in flight.
+		// Done must not be called for it then (invariant 3).
 		if m.mu.pending[e.TransactionalID] != e {
 			continue
 		}
+
 		var rest []wire.TopicPartition
 		for j, p := range ends[i].Partitions {
 			code := wire.RequestTimedOut
@@ -304,12 +323,14 @@ func (m *Writer) settle(from *brokerQueue, all []*ending, ends []End, codes [][]
 				m.o.Logger.Warn("transaction marker fenced by a newer producer epoch", "transactional_id", e.TransactionalID, "partition", p.String())
 				delete(e.left, p)
 			case wire.TransactionCoordinatorFenced:
+				// The later coordinator sends the markers again and completes the transaction.
 				m.o.Logger.Warn("transaction marker fenced by a newer coordinator", "transactional_id", e.TransactionalID, "partition", p.String(), "code", code.String())
 				delete(m.mu.pending, e.TransactionalID)
 			default:
 				rest = append(rest, p)
 			}
 		}
+
 		if m.mu.pending[e.TransactionalID] != e {
 			continue
 		}
@@ -321,6 +342,8 @@ func (m *Writer) settle(from *brokerQueue, all []*ending, ends []End, codes [][]
 		m.routeLocked(e, rest, from)
 	}
 	m.mu.Unlock()
+
+	// Done calls into the coordinator, so it must not run under Writer.mu, which is a leaf.
 	for _, e := range over {
 		m.o.Done(e.statePartition, e.TransactionalID, e.Marker.Producer)
 	}
