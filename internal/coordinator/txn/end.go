@@ -28,6 +28,10 @@ func (m *Machine) EndAndBump(r End, from coordinator.Caller, now time.Time, out 
 	reject := func(code wire.Code) {
 		out.Reply(from, Initialized{Code: code, Producer: coordinator.Producer{ID: noProducer, Epoch: noEpoch}})
 	}
+
+	// The sender's transaction has already ended under a bumped epoch: either the response was
+	// lost, or the coordinator aborted it. check would fence the sender for its old epoch. Instead
+	// it learns its next epoch, if it asks for the same outcome and the markers are written.
 	if t := m.ids[r.TransactionalID]; t != nil && t.ended(r.Producer) {
 		switch committed := t.state == PrepareCommit || t.state == CompleteCommit; {
 		case committed != r.Commit:
@@ -36,7 +40,8 @@ func (m *Machine) EndAndBump(r End, from coordinator.Caller, now time.Time, out 
 			reject(wire.ConcurrentTransactions)
 		case t.epoch > lastUsableEpoch && r.Fresh < 0:
 			out.ReplyNow(from, Initialized{NeedsID: true})
-		case t.epoch > lastUsableEpoch: // a timeout took the last epoch
+		case t.epoch > lastUsableEpoch:
+			// A timeout took the last epoch, which no client may use, so the producer gets a new id.
 			s := t.stored
 			s.producer, s.epoch, s.rotated, s.other, s.update = r.Fresh, 0, true, s.producer, now.UnixMilli()
 			m.write(t, s, out)
@@ -46,22 +51,27 @@ func (m *Machine) EndAndBump(r End, from coordinator.Caller, now time.Time, out 
 		}
 		return
 	}
+
 	t, code := m.check(r.TransactionalID, r.Producer)
 	if code == wire.None && r.Commit {
 		code = m.abortIfTakenOver(t, now, out)
 	}
+
 	switch {
 	case code != wire.None:
 		reject(code)
 	case t.decided():
+		// The previous transaction is not complete yet (invariant 3).
 		reject(wire.ConcurrentTransactions)
 	case t.epoch == math.MaxInt16: // no client is given this epoch
 		reject(wire.ProducerFenced)
 	case t.state != Ongoing && r.Commit:
 		reject(wire.InvalidTxnState)
 	case t.epoch == lastUsableEpoch && r.Fresh < 0:
+		// The markers will take the last epoch, so the next transaction needs a new producer id.
 		out.ReplyNow(from, Initialized{NeedsID: true})
 	case m.mustWait(r.TransactionalID, r.Commit):
+		// The request is handled again when the lease ends (invariant 6).
 		m.deferEndAndBump(r, from, out)
 	default:
 		out.Reply(from, Initialized{Producer: m.bump(t, r, now, out)})

@@ -26,7 +26,9 @@ type Initialized struct {
 }
 
 // Init assigns a producer id and epoch to a transactional id, and fences all earlier
-// ones (TransactionCoordinator.handleInitProducerId).
+// ones (TransactionCoordinator.handleInitProducerId). It aborts an open transaction first, and
+// the client retries until that is complete. A producer that names its current id and epoch
+// gets the next epoch only if no successor has fenced it.
 func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	t := m.ids[r.TransactionalID]
 	if t == nil {
@@ -37,18 +39,30 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 			return
 		}
 	}
+
 	reject := func(code wire.Code) {
 		out.Reply(from, Initialized{Code: code, Producer: coordinator.Producer{ID: noProducer, Epoch: noEpoch}})
 	}
-	known := r.Known.ID >= 0 && !t.retired() // the records that could confirm it may be lost
+
+	// Once a producer id is retired, the sender counts as a new producer: the records that could
+	// confirm its id and epoch may be lost.
+	known := r.Known.ID >= 0 && !t.retired()
+
+	// A sender that names another producer id is fenced (invariant 1), with three exceptions:
+	//   - The transactional id is new here, so there is nothing to compare with.
+	//   - The sender names the next id, which takes effect when the markers are written.
+	//   - The sender names the previous id at its last epoch, so it may have missed the new one.
 	if known && t.epoch != noEpoch && r.Known.ID != t.producer && !t.awaits(r.Known) && !(r.Known.ID == t.lastProducer && r.Known.Epoch >= lastUsableEpoch) {
 		reject(wire.ProducerFenced)
 		return
 	}
+
 	s := stored{producer: t.producer, timeout: r.Timeout, state: Empty, update: now.UnixMilli(), start: -1}
 	lastEpoch, lastProducer := int16(noEpoch), t.lastProducer
 	switch {
 	case t.decided():
+		// A new record would replace the decision, which a later coordinator needs in order to
+		// send the markers again (invariant 2).
 		reject(wire.ConcurrentTransactions)
 		return
 	case t.state == Ongoing: // the client retries and gets the next epoch
@@ -56,6 +70,8 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 		reject(wire.ConcurrentTransactions)
 		return
 	case t.epoch >= lastUsableEpoch && (!known || r.Known.Epoch == t.epoch), t.epoch > lastUsableEpoch && r.Known.Epoch == t.lastEpoch:
+		// The epochs are exhausted, so the producer gets a new id. In the second condition, the end of
+		// the sender's transaction took the last epoch, and the sender still has the one before.
 		if r.Fresh < 0 {
 			out.ReplyNow(from, Initialized{NeedsID: true})
 			return
@@ -65,6 +81,7 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 			lastEpoch = r.Known.Epoch
 		}
 	case !known:
+		// lastEpoch stays unset, so that the fenced producer cannot pass for a retry.
 		s.epoch = t.epoch + 1
 	case t.epoch == noEpoch || r.Known.Epoch == t.epoch:
 		s.epoch, lastEpoch = t.epoch+1, t.epoch
@@ -74,13 +91,17 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 		reject(wire.ProducerFenced)
 		return
 	}
+
+	// The record keeps the replaced epoch, so that the next coordinator also recognizes a retry
+	// (invariant 4). That takes tags, which Kafka 2.8 cannot read, so only transactions v2 allow it.
 	t.lastEpoch, t.lastProducer = lastEpoch, lastProducer
-	if lastEpoch != noEpoch && m.usesV2() { // only then may the record have tags
+	if lastEpoch != noEpoch && m.usesV2() {
 		s.renewed = true
 		s.renewedFrom = lastEpoch
 		s.rotated = lastEpoch > s.epoch
 		s.other = lastProducer
 	}
+
 	m.ids[t.id] = t
 	m.write(t, s, out)
 	out.Reply(from, Initialized{Producer: coordinator.Producer{ID: s.producer, Epoch: s.epoch}})
@@ -224,14 +245,15 @@ func (m *Machine) EndTxn(id string, p coordinator.Producer, commit bool, from co
 	out.Reply(from, code)
 }
 
-// Complete notes that all markers of a transaction are written. The response is a
-// wire.Code.
+// Complete records that all markers of a transaction are written, and then serves the Adds
+// that waited to begin the next one (invariant 3). The response is a wire.Code.
 func (m *Machine) Complete(id string, p coordinator.Producer, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	t, code := m.check(id, p)
 	if code != wire.None {
 		out.Reply(from, code)
 		return
 	}
+
 	s := t.stored
 	switch s.state {
 	case PrepareCommit:
@@ -244,6 +266,9 @@ func (m *Machine) Complete(id string, p coordinator.Producer, from coordinator.C
 		return
 	}
 	s.partitions, s.update = nil, now.UnixMilli()
+
+	// The markers needed the transaction's own producer id. Only now can the next id replace an
+	// exhausted one, or the id be retired after a possible loss (invariant 7).
 	if s.rotated {
 		s.producer, s.epoch, s.other = s.other, 0, s.producer
 	}
@@ -251,19 +276,25 @@ func (m *Machine) Complete(id string, p coordinator.Producer, from coordinator.C
 		t.retiring = false
 		s = s.asRetired()
 	}
+
 	m.write(t, s, out)
 	out.Reply(from, wire.None)
 	if len(t.waiting) == 0 {
 		return
 	}
+
 	out.Stop(waitOf(id))
 	waiting := t.waiting
 	t.waiting = nil
 	for _, w := range waiting {
+		// The producer may have been retired since its Add was checked.
 		if w.Producer != (coordinator.Producer{ID: s.producer, Epoch: s.epoch}) {
 			out.Reply(w.from, wire.ProducerFenced)
 			continue
 		}
+
+		// t changes only when this event's records are replayed. Each Add therefore builds on s,
+		// or its record would drop the partitions of the Add before it.
 		s = m.add(t, s, w.partitions, w.from, now, out)
 	}
 }
