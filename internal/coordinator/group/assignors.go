@@ -187,6 +187,7 @@ func assignUniformly(topics map[string]topicShape, members []subscriber) map[str
 			subscribers[topic] += len(c.shares)
 		}
 	}
+
 	partitions := 0
 	var all []topicShape
 	for _, t := range topics {
@@ -198,6 +199,9 @@ func assignUniformly(topics map[string]topicShape, members []subscriber) map[str
 	slices.SortFunc(all, func(a, b topicShape) int {
 		return cmp.Or(cmp.Compare(subscribers[a.id], subscribers[b.id]), compareShapes(a, b))
 	})
+
+	// Members start from their previous target, because each partition that moves must first
+	// be revoked by its owner (invariant 6).
 	taken := keep(members, shares, all)
 	for _, t := range all { // topics with the fewest subscribers first
 		for p := range t.partitions {
@@ -206,10 +210,13 @@ func assignUniformly(topics map[string]topicShape, members []subscriber) map[str
 			}
 		}
 	}
-	// When many have joined, the first members must not give away what they would have to get back.
+
+	// The first pass takes no member below the average, rounded up. Otherwise, when many have
+	// joined, the first members would give away partitions that they would have to get back.
 	level(shares, cohorts, (partitions+len(shares)-1)/len(shares))
 	for level(shares, cohorts, 0) {
 	}
+
 	target := make(map[string]assignment, len(members))
 	for i, s := range shares {
 		var b assignmentBuilder

@@ -80,6 +80,8 @@ func (m *Machine) tooLarge(out *coordinator.Effects) bool {
 	return slices.ContainsFunc(out.Records, func(r coordinator.Record) bool { return len(r.Key)+len(r.Value) > m.c.MaxRecord() })
 }
 
+// consumerHeartbeat lets a member join, stay or leave. One that joins or stays moves a step towards
+// its target and renews its session. After a rejection, the caller must discard what is in out.
 func (m *Machine) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clientID, host string, view TopicView, now time.Time, out *coordinator.Effects) (*kmsg.ConsumerGroupHeartbeatResponse, *rejection) {
 	if rejected := checkHeartbeat(r); rejected != nil {
 		return nil, rejected
@@ -87,6 +89,7 @@ func (m *Machine) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clien
 	if r.MemberEpoch < 0 {
 		return m.consumerLeave(r, now, out)
 	}
+
 	h := &heartbeat{
 		group: r.Group, member: r.MemberID, epoch: r.MemberEpoch, instance: r.InstanceID, rack: r.RackID, rebalanceTimeout: r.RebalanceTimeoutMillis,
 		regex: r.SubscribedTopicRegex, assignor: r.ServerAssignor, listed: r.Topics != nil, clientID: clientID, host: host, view: view, now: now, out: out, create: r.MemberEpoch == joinEpoch,
@@ -101,6 +104,7 @@ func (m *Machine) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clien
 		}
 	}
 	h.has = has.done()
+
 	g, c, rejected := m.consumersFor(h)
 	if rejected != nil {
 		return nil, rejected
@@ -109,11 +113,14 @@ func (m *Machine) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clien
 	if rejected != nil {
 		return nil, rejected
 	}
+
 	after = m.assignMember(g, c, before, after, h)
 	session, interval := m.consumerTimeouts(g.id)
 	out.Set(consumerSessionOf(g.id, after.id), now.Add(session))
+
 	response := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 	response.MemberID, response.MemberEpoch, response.HeartbeatIntervalMillis = &after.id, after.epoch, int32(interval.Milliseconds())
+
 	// A full request gets the full assignment; others get it only if it changed.
 	full := h.create || r.RebalanceTimeoutMillis != -1 && (r.SubscribedTopicNames != nil || r.SubscribedTopicRegex != nil) && r.Topics != nil
 	if full || !after.partitions.equal(before.partitions) {
@@ -192,9 +199,12 @@ func (g *group) dropClassic(out *coordinator.Effects) {
 }
 
 // consumerMember returns the sender of a heartbeat, before and after applying the
-// request's fields. A new member has an epoch below 0.
+// request's fields. A new member has joinEpoch. The sender is rejected if the group has no room
+// for it, if it is unknown and not joining, or if its epoch or instance id is fenced.
 func (m *Machine) consumerMember(g *group, c *consumerGroup, h *heartbeat) (before, after *consumerMember, rejected *rejection) {
 	known := c.members[h.member]
+
+	// A static member that returns takes the place of its predecessor, so a full group admits it.
 	maxSize := m.c.ConsumerMaxSize
 	if c.streams != nil {
 		maxSize = m.c.StreamsMaxSize
@@ -203,6 +213,7 @@ func (m *Machine) consumerMember(g *group, c *consumerGroup, h *heartbeat) (befo
 	if needsRoom && len(c.members) >= maxSize && c.staticMember(h.instance) == nil {
 		return nil, nil, reject(wire.GroupMaxSizeReached, "The %s group has reached its maximum capacity of %d members.", c.kind(), maxSize)
 	}
+
 	if h.member == "" {
 		h.member = m.c.NewID()
 	}
@@ -220,6 +231,9 @@ func (m *Machine) consumerMember(g *group, c *consumerGroup, h *heartbeat) (befo
 	if known == nil {
 		known = &consumerMember{id: h.member, rebalanceTimeout: -1}
 	}
+
+	// A heartbeat may omit the fields that have not changed. The others go into a copy, because
+	// the stored member must change only when its record is replayed.
 	changed := *known
 	changed.clientID, changed.host, changed.classic = h.clientID, h.host, h.classic
 	if h.instance != nil {
@@ -240,6 +254,9 @@ func (m *Machine) consumerMember(g *group, c *consumerGroup, h *heartbeat) (befo
 	if h.regex != nil {
 		changed.regex = h.regex
 	}
+
+	// JoinGroup cannot name a regular expression, so a classic member would otherwise keep
+	// that of the KIP-848 member that it replaces.
 	if h.classic != nil {
 		changed.regex = nil
 	}

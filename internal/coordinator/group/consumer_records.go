@@ -178,11 +178,13 @@ type consumerValue struct {
 	matches []string
 }
 
+// decodeConsumer decodes the value of a consumer group's record. version is that of its key.
 func decodeConsumer(version int16, b []byte) (v consumerValue, err error) {
 	r := wire.NewReader(b)
 	if got := r.Int16(); r.Err() == nil && got != 0 {
 		return v, fmt.Errorf("%w: value version %d of a key of version %d", errForeign, got, version)
 	}
+
 	m := &v.member
 	switch version {
 	case consumerGroupKey, targetEpochKey:
@@ -190,6 +192,7 @@ func decodeConsumer(version int16, b []byte) (v consumerValue, err error) {
 	case subscriptionKey:
 		for n := r.Array(true, 19); n > 0 && r.Err() == nil; n-- {
 			t := topicShape{id: r.UUID(), name: string(r.String(true)), partitions: r.Int32()}
+			// The partitions' racks are skipped, because no assignor uses them.
 			for n := r.Array(true, 6); n > 0 && r.Err() == nil; n-- {
 				r.Int32()
 				for n := r.Array(true, 1); n > 0 && r.Err() == nil; n-- {
@@ -200,6 +203,9 @@ func decodeConsumer(version int16, b []byte) (v consumerValue, err error) {
 			r.Tags(true)
 			v.topics = append(v.topics, t)
 		}
+
+		// A heartbeat compares this list with a sorted one. Another order would look like a
+		// change of the topics, and begin a new epoch.
 		slices.SortFunc(v.topics, compareShapes)
 	case memberKey:
 		readMember(&r, m)
@@ -218,6 +224,7 @@ func decodeConsumer(version int16, b []byte) (v consumerValue, err error) {
 		r.Int64()
 		v.matches = sortedNames(v.matches)
 	}
+
 	if r.Err() != nil {
 		return v, fmt.Errorf("%w: truncated value", errForeign)
 	}

@@ -48,24 +48,34 @@ func (m *Machine) EditOffsets(id string, edit OffsetEditor, from coordinator.Cal
 		out.ReplyNow(from, wire.GroupIDNotFound)
 		return
 	}
+
+	// The editor does not see the offsets of an earlier topic of the same name (invariant 9).
 	g := m.groups[id]
 	committed := map[wire.TopicPartition]StoredOffset{}
 	if g != nil {
 		for topic := range g.offsets {
 			for index, o := range g.validOffsets(topic, m.currentID(topic)) {
 				tp := wire.TopicPartition{Topic: topic, Partition: index}
+
+				// A link commits an aging offset again. That commit would supersede the offset
+				// of an open transaction, so such a partition does not count as aging.
 				old := now.UnixMilli()-o.commitTime > m.c.Retention.Milliseconds()/2
 				aging := old && o.origin.fromLink() && !g.hasTxnOffset(topic, index)
 				committed[tp] = StoredOffset{tp, o.offset, o.leaderEpoch, o.metadata, o.origin, aging}
 			}
 		}
 	}
+
 	changes := edit(committed, g != nil && g.hasMembers())
+
+	// The limit is in UTF-16 units, as Kafka counts characters. An offset that exceeds it
+	// is skipped and reported, and the other changes still apply.
 	tooLarge := func(c StoredOffset) bool { return len(utf16.Encode([]rune(c.Metadata))) > m.c.MaxMetadata }
 	code := wire.None
 	if slices.ContainsFunc(changes, tooLarge) {
 		code = wire.OffsetMetadataTooLarge
 	}
+
 	deleted := 0
 	for _, c := range slices.DeleteFunc(changes, tooLarge) {
 		key := offsetKey(id, c.Topic, c.Partition)
@@ -78,6 +88,9 @@ func (m *Machine) EditOffsets(id string, edit OffsetEditor, from coordinator.Cal
 			deleted++
 		}
 	}
+
+	// removeIfUnused cannot see the offsets that this edit stores, since they are not replayed
+	// yet. It would delete a group that is about to have some, so it runs only after pure deletions.
 	if deleted > 0 && deleted == len(out.Records) {
 		m.removeIfUnused(g, deleted, out)
 	}

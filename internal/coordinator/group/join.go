@@ -21,17 +21,22 @@ type joining struct {
 }
 
 // Join handles a JoinGroup request (GroupCoordinator.handleJoinGroup). The
-// response is a *kmsg.JoinGroupResponse.
+// response is a *kmsg.JoinGroupResponse. If the member takes part in a join phase, the
+// response is sent when that phase ends.
 func (m *Machine) Join(r *kmsg.JoinGroupRequest, clientID, host string, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	j := &joining{JoinGroupRequest: r, from: from, clientID: clientID, host: host, now: now, out: out, rebalanceTimeout: int64(r.RebalanceTimeoutMillis)}
-	if r.Version == 0 {
+	if r.Version == 0 { // that version has no rebalance timeout
 		j.rebalanceTimeout = int64(r.SessionTimeoutMillis)
 	}
+
+	// The group counts the members that support each protocol. A repeated name would count
+	// one member twice.
 	for _, p := range r.Protocols {
 		if !hasProtocol(j.protocols, p.Name) {
 			j.protocols = append(j.protocols, protocol{p.Name, append([]byte{}, p.Metadata...)})
 		}
 	}
+
 	session := time.Duration(r.SessionTimeoutMillis) * time.Millisecond
 	if r.Group == "" {
 		j.reject(wire.InvalidGroupID)
@@ -45,6 +50,9 @@ func (m *Machine) Join(r *kmsg.JoinGroupRequest, clientID, host string, from coo
 		j.reject(wire.InconsistentGroupProtocol)
 		return
 	}
+
+	// Only the coordinator generates member ids (invariant 4), so a sender that has one
+	// cannot be the first member of a new group.
 	g := m.groups[r.Group]
 	if g == nil {
 		if r.MemberID != "" {
@@ -53,6 +61,7 @@ func (m *Machine) Join(r *kmsg.JoinGroupRequest, clientID, host string, from coo
 		}
 		g = m.groupOrNew(r.Group, now)
 	}
+
 	if c := g.consumer; c != nil {
 		if len(c.members) > 0 {
 			m.joinConsumers(g, j)
@@ -61,13 +70,18 @@ func (m *Machine) Join(r *kmsg.JoinGroupRequest, clientID, host string, from coo
 		g.dropConsumers(out) // it is empty: a classic one takes its place
 		g.consumer = nil
 	}
+
+	// The group may have been created just for this request. Here and at the end, dropBare
+	// removes such a group if it stays unused, or rejected requests would fill the memory.
 	if code := m.checkMemory(g, j); code != wire.None {
 		j.reject(code)
 		m.dropBare(g)
 		return
 	}
+
 	switch {
 	case !m.hasRoom(g, r.MemberID):
+		// If the rejected member or its pending id stayed, the join phase would wait for it.
 		g.remove(r.MemberID)
 		out.Stop(pendingOf(g, r.MemberID))
 		j.reject(wire.GroupMaxSizeReached)
@@ -76,6 +90,7 @@ func (m *Machine) Join(r *kmsg.JoinGroupRequest, clientID, host string, from coo
 	default:
 		m.joinKnown(g, j)
 	}
+
 	m.maybeCompleteJoin(g, now, out)
 	m.dropBare(g)
 }
@@ -225,6 +240,8 @@ func (m *Machine) updateMember(g *group, member *member, j *joining) {
 // not rebalance, which is the purpose of static membership (KIP-345).
 func (m *Machine) replaceStatic(g *group, member *member, id string, j *joining) {
 	old, oldLeader := member.id, g.leader
+
+	// The old id is fenced from now on (invariant 4), and so are its requests that still wait.
 	if member.join != nil {
 		j.out.ReplyNow(member.join, JoinError(old, wire.FencedInstanceID))
 		g.await(member, nil)
@@ -233,6 +250,8 @@ func (m *Machine) replaceStatic(g *group, member *member, id string, j *joining)
 		j.out.ReplyNow(member.sync, SyncError(wire.FencedInstanceID))
 		member.sync = nil
 	}
+
+	// The member is renamed in place, so it keeps its assignment and its position in the group.
 	delete(g.members, old)
 	member.id = id
 	g.members[id] = member
@@ -244,15 +263,21 @@ func (m *Machine) replaceStatic(g *group, member *member, id string, j *joining)
 		delete(g.toSync, old)
 		g.toSync[id] = struct{}{}
 	}
+
 	j.out.Stop(sessionOf(g, old))
 	m.updateMember(g, member, j)
 	member.clientID, member.host = j.clientID, j.host
 	m.renewSession(g, member, j.now, j.out)
+
+	// If a join phase is in progress, neither case applies: the member waits for its end.
 	switch {
 	case g.state == stable && g.choose() == g.protocol:
+		// No rebalance will store the new id, so the group is written now, and the response waits for
+		// that record. Otherwise the next coordinator would load the old id and fence the new one.
 		g.await(member, nil)
 		g.resubscribe()
 		j.out.Append(groupKey(g.id), groupValue(g, g.stateTime, nil))
+
 		r := g.joined(member, false)
 		if j.Version >= 9 {
 			// KIP-814: a leader learns that it is one, and that it has nothing to assign.
@@ -261,12 +286,13 @@ func (m *Machine) replaceStatic(g *group, member *member, id string, j *joining)
 				r.Members = g.memberMetadata()
 			}
 		} else {
-			// Older leaders would assign again.
+			// An older client would assign again if it saw its own id as the leader's.
 			r.LeaderID = oldLeader
 		}
 		j.out.Reply(j.from, r)
 	case g.state != preparing:
-		// The leader may have seen the old member id already.
+		// Either the group's protocol changes, or the leader is assigning. The leader may have seen
+		// the old member id already, and would then assign nothing to the new one.
 		m.rebalance(g, member.cause(reasonReplaced, j.Reason), j.now, j.out)
 	}
 }

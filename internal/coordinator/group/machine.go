@@ -138,15 +138,21 @@ func (m *Machine) groupOrNew(id string, now time.Time) *group {
 
 var errInTransaction = errors.New("group metadata record in a transaction")
 
-// Replay applies a record.
+// Replay applies a record, during a load or right after the event that generated it. The key's
+// version selects the kind of record, and a nil value is a tombstone. Only offsets may be part of
+// a transaction.
 func (m *Machine) Replay(e coordinator.Entry) error {
 	k, err := decodeKey(e.Key)
 	if err != nil {
 		return err
 	}
+
+	// A record of another kind of group ends a streams group of the same id, whose tombstones the
+	// log may lack. An offset does not, because streams groups commit offsets too.
 	if !k.offset && !isStreamsKey(k.version) && !isUnusedKey(k.version) {
 		m.supersedeStreams(k.group)
 	}
+
 	switch {
 	case isUnusedKey(k.version):
 	case isStreamsKey(k.version) && !e.Transactional:
@@ -165,6 +171,8 @@ func (m *Machine) Replay(e coordinator.Entry) error {
 		if err != nil {
 			return err
 		}
+
+		// End compares positions, so that a transaction does not overwrite a later commit.
 		o.position = e.Position
 		m.replayOffset(k, e, &o)
 	case e.Transactional:
@@ -249,13 +257,17 @@ func (m *Machine) forget(g *group) {
 }
 
 // replayGroup sets a group's members from a record. Existing members keep the fields
-// that the record lacks.
+// that the record lacks: the record is also replayed right after it is generated, and
+// rebuilding the members then would lose their waiting requests and their other protocols.
 func (m *Machine) replayGroup(id string, s *stored) {
 	g := m.groups[id]
 	if g == nil {
 		g = newGroup(id, -1)
 		m.groups[id] = g
 	}
+
+	// A downgrade has already built the classic group and begun its rebalance. The record has no
+	// join phase, so a group that was built from it would be stable.
 	if classic := m.downgraded; classic != nil && classic.id == id {
 		classic.offsets, classic.txnOffsets = g.offsets, g.txnOffsets
 		classic.stored = true
@@ -264,6 +276,7 @@ func (m *Machine) replayGroup(id string, s *stored) {
 		m.downgraded = nil
 		return
 	}
+
 	g.consumer, g.stored = nil, true
 	kept := map[string]struct{}{}
 	for i := range s.members {
@@ -274,6 +287,7 @@ func (m *Machine) replayGroup(id string, s *stored) {
 			g.remove(gone.id)
 		}
 	}
+
 	g.protocolType, g.protocol, g.generation = s.protocolType, s.protocol, s.generation
 	for i := range s.members {
 		r := &s.members[i]
@@ -285,11 +299,16 @@ func (m *Machine) replayGroup(id string, s *stored) {
 			}
 			g.add(known)
 		}
+
+		// The record has only the chosen protocol. A member that agrees with it keeps its
+		// full list, from which the next generation's protocol is chosen.
 		if !slices.Equal(known.metadata(s.protocol), r.subscription) || len(known.protocols) == 0 {
 			g.setProtocols(known, []protocol{{s.protocol, r.subscription}})
 		}
 		known.assignment = r.assignment
 	}
+
+	// The record does not store the group's state: a group with members is restored as stable.
 	g.leader, g.stateTime = s.leader, s.stateTime
 	g.state = empty
 	if len(g.members) > 0 {

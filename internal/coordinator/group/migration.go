@@ -13,6 +13,8 @@ import (
 
 // upgrade converts a classic group that a KIP-848 consumer joins into a consumer
 // group, if the policy allows (convertToConsumerGroup). Waiting members must rejoin.
+// g changes only when the records are replayed, so the caller can still reject the heartbeat
+// by discarding out.
 func (m *Machine) upgrade(g *group, out *coordinator.Effects, now time.Time) (*consumerGroup, *rejection) {
 	cannot := func(reason string) *rejection {
 		return reject(wire.GroupIDNotFound, "Cannot upgrade classic group %s to consumer group because %s.", g.id, reason)
@@ -25,6 +27,9 @@ func (m *Machine) upgrade(g *group, out *coordinator.Effects, now time.Time) (*c
 	case len(g.members) > m.c.ConsumerMaxSize:
 		return nil, cannot("it has more members than group.consumer.max.size")
 	}
+
+	// The classic members go on using their generation and their partitions. So the generation
+	// becomes their epoch, and each one's partitions become both its assignment and its target.
 	c := newConsumerGroup()
 	c.epoch = max(g.generation, initialEpoch) // the generation is 0 until the first join phase ends
 	c.assigned = g.generation
@@ -34,6 +39,7 @@ func (m *Machine) upgrade(g *group, out *coordinator.Effects, now time.Time) (*c
 		if !ok {
 			return nil, cannot("the subscription of a member is malformed")
 		}
+
 		var a kmsg.ConsumerMemberAssignment
 		var has []kmsg.ConsumerMemberMetadataOwnedPartition
 		if len(old.assignment) > 0 && a.ReadFrom(old.assignment) == nil {
@@ -45,6 +51,7 @@ func (m *Machine) upgrade(g *group, out *coordinator.Effects, now time.Time) (*c
 				has = append(has, kmsg.ConsumerMemberMetadataOwnedPartition(t))
 			}
 		}
+
 		member := &consumerMember{
 			id: old.id, clientID: old.clientID, host: old.host, instance: old.instance, rack: s.Rack, topics: sortedNames(s.Topics),
 			rebalanceTimeout: int32(old.rebalanceTimeout), classic: &classicMember{int32(old.sessionTimeout), protocols},
@@ -53,6 +60,9 @@ func (m *Machine) upgrade(g *group, out *coordinator.Effects, now time.Time) (*c
 		c.put(member)
 		c.target[member.id] = member.partitions
 	}
+
+	// The classic group's join and sync phases will never end, so the requests that wait for
+	// them would get no response. REBALANCE_IN_PROGRESS makes their senders rejoin.
 	for _, old := range g.order {
 		if old.join != nil {
 			out.ReplyNow(old.join, JoinError(old.id, wire.RebalanceInProgress))
@@ -67,10 +77,12 @@ func (m *Machine) upgrade(g *group, out *coordinator.Effects, now time.Time) (*c
 	}
 	out.Stop(joinOf(g))
 	out.Stop(syncOf(g))
+
 	out.Append(groupKey(g.id), nil)
 	for _, id := range c.order {
 		g.putMember(c.members[id], out)
 	}
+
 	// Without its topics, the group begins a new epoch at once. A static member that only changes its
 	// protocol needs none, unless the classic group had yet to assign something.
 	topics := m.shapes(slices.Sorted(maps.Keys(c.subscribers)))
@@ -78,6 +90,7 @@ func (m *Machine) upgrade(g *group, out *coordinator.Effects, now time.Time) (*c
 		c.topics = topics
 		out.Append(consumerKey(subscriptionKey, g.id, ""), subscriptionValue(topics))
 	}
+
 	g.putEpoch(c.epoch, out)
 	for _, id := range c.order {
 		g.putTarget(id, c.target[id], out)

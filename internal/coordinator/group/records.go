@@ -258,6 +258,7 @@ type storedMember struct {
 	subscription, assignment         []byte
 }
 
+// decodeGroup decodes the value of a classic group's record, in any version that Kafka writes.
 func decodeGroup(b []byte) (s stored, err error) {
 	r := wire.NewReader(b)
 	v := r.Int16()
@@ -265,6 +266,7 @@ func decodeGroup(b []byte) (s stored, err error) {
 		return s, fmt.Errorf("%w: group value version %d", errForeign, v)
 	}
 	flexible := v == 4
+
 	s.protocolType = string(r.String(flexible))
 	s.generation = r.Int32()
 	s.protocol = string(r.NullableString(flexible))
@@ -273,6 +275,7 @@ func decodeGroup(b []byte) (s stored, err error) {
 	if v >= 2 {
 		s.stateTime = r.Int64()
 	}
+
 	for n := r.Array(flexible, 8); n > 0 && r.Err() == nil; n-- {
 		m := storedMember{id: string(r.String(flexible))}
 		if v >= 3 {
@@ -282,6 +285,7 @@ func decodeGroup(b []byte) (s stored, err error) {
 			}
 		}
 		m.clientID, m.host = string(r.String(flexible)), string(r.String(flexible))
+
 		if v >= 1 {
 			m.rebalanceTimeout = r.Int32()
 		}
@@ -289,11 +293,14 @@ func decodeGroup(b []byte) (s stored, err error) {
 		if v == 0 {
 			m.rebalanceTimeout = m.sessionTimeout
 		}
+
+		// The member needs copies, because a load reuses the buffer that b is part of.
 		m.subscription = append([]byte{}, r.NullableBytes(flexible)...)
 		m.assignment = append([]byte{}, r.NullableBytes(flexible)...)
 		r.Tags(flexible)
 		s.members = append(s.members, m)
 	}
+
 	if r.Err() != nil {
 		return s, fmt.Errorf("%w: truncated group value", errForeign)
 	}

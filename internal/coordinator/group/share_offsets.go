@@ -158,15 +158,20 @@ func (m *Machine) planShareWork(g *shareGroup, names []string, now time.Time) (*
 	return w, topics
 }
 
-// ShareWorkDone records the changes that succeeded. Heartbeats repeat the others. The
-// response is a wire.Code.
+// ShareWorkDone records the changes that succeeded. Heartbeats repeat the others. If the work
+// was to delete the group, the group goes only once all of its offsets are gone and it has no
+// members. The response is a wire.Code.
 func (m *Machine) ShareWorkDone(w *ShareWork, from coordinator.Caller, out *coordinator.Effects) {
+	// The machine may have been reloaded since w began, or later work may have replaced w after
+	// it expired. The results of w may then no longer describe the group's offsets.
 	g := m.shares[w.Group]
 	if g == nil || g.work != w {
 		out.Reply(from, wire.CoordinatorNotAvailable)
 		return
 	}
 	g.work = nil
+
+	// Each round takes the adjacent changes of one kind to one topic.
 	topics, failed, epoch := g.topics, wire.None, g.epoch
 	for rest := w.Changes; len(rest) > 0; {
 		t, done := rest[0], []int32(nil)
@@ -177,6 +182,7 @@ func (m *Machine) ShareWorkDone(w *ShareWork, from coordinator.Caller, out *coor
 				failed, epoch = rest[0].Code, max(epoch, rest[0].Fence)
 			}
 		}
+
 		slices.Sort(done)
 		without := func(l topicList) topicList {
 			return l.with(t.ID, t.Name, slices.DeleteFunc(slices.Clone(l.of(t.ID)), func(p int32) bool { return holds(done, p) }))
@@ -184,6 +190,7 @@ func (m *Machine) ShareWorkDone(w *ShareWork, from coordinator.Caller, out *coor
 		if t.Delete {
 			topics.deleting = without(topics.deleting)
 		} else if topics.deleting.of(t.ID) == nil {
+			// The condition keeps a topic that was discarded while the work ran from being assigned.
 			topics.initializing = without(topics.initializing)
 			topics.initialized = topics.initialized.with(t.ID, t.Name, slices.Concat(topics.initialized.of(t.ID), done))
 		}
@@ -191,6 +198,7 @@ func (m *Machine) ShareWorkDone(w *ShareWork, from coordinator.Caller, out *coor
 	if failed == wire.None {
 		g.waitingSince = time.Time{}
 	}
+
 	switch {
 	case w.deleteGroup && failed == wire.None && len(g.members) == 0:
 		out.Append(shareKey(shareTopicsKey, g.id, ""), nil)
@@ -202,6 +210,9 @@ func (m *Machine) ShareWorkDone(w *ShareWork, from coordinator.Caller, out *coor
 	case failed == wire.None:
 		failed = wire.NonEmptyGroup
 	}
+
+	// A new epoch makes the next heartbeat assign the initialized partitions. It also exceeds
+	// every state epoch that fenced a change, or the retry would be fenced again.
 	g.putEpoch(epoch+1, out)
 	g.putTopics(topics, out)
 	out.Reply(from, failed)

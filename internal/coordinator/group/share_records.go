@@ -136,6 +136,8 @@ func (m *Machine) replayShare(k key, e coordinator.Entry) error {
 		switch {
 		case g == nil:
 		case k.version == shareGroupKey:
+			// A new group of this id continues from this epoch, so that the share coordinators
+			// fence delayed requests for the deleted one.
 			m.deletedShareEpoch = max(m.deletedShareEpoch, g.epoch)
 			delete(m.shares, k.group)
 		case k.version == shareMemberKey:
@@ -145,6 +147,7 @@ func (m *Machine) replayShare(k key, e coordinator.Entry) error {
 		}
 		return nil
 	}
+
 	if g == nil {
 		g = &shareGroup{id: k.group, members: map[string]*shareMember{}}
 	}
@@ -152,6 +155,9 @@ func (m *Machine) replayShare(k key, e coordinator.Entry) error {
 	if v := r.Int16(); v != 0 {
 		return fmt.Errorf("%w: value version %d of a key of version %d", errForeign, v, k.version)
 	}
+
+	// The value is read into copies, so that a truncated record changes nothing. A member's fields
+	// come from two records, and each must keep those of the other.
 	epoch, topics, member := g.epoch, g.topics, shareMember{}
 	if known := g.members[k.member]; known != nil {
 		member = *known
@@ -174,6 +180,7 @@ func (m *Machine) replayShare(k key, e coordinator.Entry) error {
 	if r.Err() != nil {
 		return fmt.Errorf("%w: truncated value", errForeign)
 	}
+
 	m.shares[k.group], g.epoch, g.topics = g, epoch, topics
 	if ofShareMember(k.version) {
 		g.members[k.member] = &member

@@ -114,7 +114,10 @@ func (s *streamsGroup) isInProcess(task owned, m *consumerMember, replaces strin
 // replayStreams applies a record of a streams group. Compaction keeps only the last record of
 // each key, so any of them may come first, and so may the group's offsets.
 func (m *Machine) replayStreams(k key, e coordinator.Entry) error {
+	// This record replaces the superseded one of its key. If the key stayed listed,
+	// dropSuperseded would delete the new record after the load.
 	delete(m.superseded, string(e.Key))
+
 	g := m.groups[k.group]
 	if e.Value == nil {
 		if g.isStreams() {
@@ -122,6 +125,9 @@ func (m *Machine) replayStreams(k key, e coordinator.Entry) error {
 		}
 		return nil
 	}
+
+	// Decoding needs a streams group, which numbers the subtopologies. A new one is installed
+	// only afterwards, so that a malformed record does not replace the group that has the id.
 	var c *consumerGroup
 	if g.isStreams() {
 		c = g.consumer
@@ -133,6 +139,8 @@ func (m *Machine) replayStreams(k key, e coordinator.Entry) error {
 	if err != nil {
 		return err
 	}
+
+	// The streams group takes over the id, and the offsets that were replayed under it.
 	if !g.isStreams() {
 		if g != nil {
 			m.forget(g)
@@ -142,8 +150,10 @@ func (m *Machine) replayStreams(k key, e coordinator.Entry) error {
 		}
 		m.groups[k.group].consumer = c
 	}
+
 	switch {
 	case k.version == topologyKey:
+		// layoutOf reuses a layout while the topics stay the same, so the old topology's must go.
 		s.topology = v.topology
 		s.layout = nil
 		return nil
@@ -153,6 +163,8 @@ func (m *Machine) replayStreams(k key, e coordinator.Entry) error {
 	case k.version == streamsMemberKey && len(c.members) == 0:
 		s.firstJoin = e.Time
 	}
+
+	// The rest of the record means the same as in a consumer group.
 	k.version = consumerKeyOf[k.version]
 	c.apply(k, &v.consumerValue)
 	return nil

@@ -93,6 +93,7 @@ func checkStreamsHeartbeat(r *kmsg.StreamsGroupHeartbeatRequest) *rejection {
 	isEmpty := func(tasks []kmsg.TaskIDs) bool { return tasks != nil && len(tasks) == 0 }
 	joins := r.MemberEpoch == joinEpoch
 	listed := r.ActiveTasks != nil
+
 	switch {
 	case isBlank(&r.MemberID):
 		return invalid("MemberId can't be empty.")
@@ -107,6 +108,8 @@ func checkStreamsHeartbeat(r *kmsg.StreamsGroupHeartbeatRequest) *rejection {
 		return invalid("InstanceId can't be empty.")
 	case isBlank(r.RackID):
 		return invalid("RackId can't be empty.")
+
+	// A member that joins owns no tasks, and brings what later heartbeats omit.
 	case joins && r.RebalanceTimeoutMillis == -1:
 		return invalid("RebalanceTimeoutMs must be provided in first request.")
 	case joins && !isEmpty(r.ActiveTasks):
@@ -117,11 +120,13 @@ func checkStreamsHeartbeat(r *kmsg.StreamsGroupHeartbeatRequest) *rejection {
 		return invalid("WarmupTasks must be empty when (re-)joining.")
 	case joins && r.Topology == nil:
 		return invalid("Topology must be non-null when (re-)joining.")
+
 	case r.MemberEpoch == staticLeaveEpoch && r.InstanceID == nil:
 		return invalid("InstanceId can't be null.")
 	case r.MemberEpoch < staticLeaveEpoch:
 		return invalid("MemberEpoch is %d, but must be greater than or equal to -2.", r.MemberEpoch)
 	case listed != (r.StandbyTasks != nil), listed != (r.WarmupTasks != nil):
+		// The three lists are read as one assignment, so an omitted list would count as revoked.
 		return invalid("If one task-type is non-null, all must be non-null.")
 	case !joins && r.Topology != nil:
 		return invalid("Topology can only be provided when (re-)joining.")
@@ -406,11 +411,16 @@ func (b *streamsBeat) members(sender *consumerMember) []*consumerMember {
 // retarget computes and stores the members' targets, and returns the sender's.
 func (b *streamsBeat) retarget(sender *consumerMember, epoch int32) (own assignment) {
 	s := b.c.streams
+
+	// The assignor keeps a task where it was, or else moves it to where its state is. For that it
+	// needs each member's previous target and the offsets of the state on its disk.
 	var threads []*thread
 	for _, member := range b.members(sender) {
 		t := &thread{id: member.id, processID: member.process.id, had: b.c.target[member.id]}
 		offsets := s.reports.byMember[member.id].offsets
 		if member == sender {
+			// The group does not reflect this heartbeat yet: a returning static member's target is
+			// still under its old id, and the reported offsets are kept only once the request succeeds.
 			t.had = b.c.target[cmp.Or(b.replaces, sender.id)]
 			if b.request.TaskOffsets != nil {
 				offsets = b.topology.knownOffsets(b.request.TaskOffsets)
@@ -422,6 +432,9 @@ func (b *streamsBeat) retarget(sender *consumerMember, epoch int32) (own assignm
 		}
 		threads = append(threads, t)
 	}
+
+	// No task can run until the topics are as the topology needs them, so until then every
+	// member gets an empty target.
 	var tasks []*assignedTask
 	if b.layout.isReady() {
 		for _, sub := range b.topology.Subtopologies {
@@ -431,7 +444,9 @@ func (b *streamsBeat) retarget(sender *consumerMember, epoch int32) (own assignm
 			}
 		}
 	}
+
 	assignTasks(threads, tasks, b.settings.Standbys)
+
 	for _, t := range threads {
 		target := t.tasks.done()
 		if known, ok := b.c.target[t.id]; !ok || !known.equal(target) {

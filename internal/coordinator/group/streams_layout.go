@@ -74,8 +74,11 @@ func (m *Machine) layoutOf(t *topology, known *layout) *layout {
 	return l
 }
 
-// fill decides the partition counts (InternalTopicManager.configureTopics).
+// fill decides the partition counts of the internal topics and the number of tasks of each
+// subtopology (InternalTopicManager.configureTopics). It returns why no task can run yet, or nil.
+// For a topology that is too large, it sets l.rejected and returns nil.
 func (l *layout) fill(t *topology, existing map[string]int32) *streamsStatus {
+	// The other counts derive from those of the source topics, so all of these must exist.
 	l.partitions = map[string]int32{}
 	var absent []string
 	for _, name := range t.sources {
@@ -87,9 +90,13 @@ func (l *layout) fill(t *topology, existing map[string]int32) *streamsStatus {
 	if len(absent) > 0 {
 		return newStatus(missingSourceTopics, "Source topics %s are missing.", summarize(absent))
 	}
+
 	if status := l.addRepartitionTopics(t, existing); status != nil {
 		return status
 	}
+
+	// A task reads the partition with its number from each input, so the largest input
+	// decides how many tasks a subtopology has.
 	l.tasks = map[string]int32{}
 	total := 0
 	inputs := 0
@@ -100,6 +107,9 @@ func (l *layout) fill(t *topology, existing map[string]int32) *streamsStatus {
 			inputs += int(l.partitions[name])
 		}
 	}
+
+	// A small topology can read large topics many times. Without these limits, it could make
+	// the members' records and the list of endpoints arbitrarily large.
 	if total > maxTasks {
 		l.rejected = invalidTopology("The topology has %d tasks, and at most %d are supported.", total, maxTasks)
 		return nil
@@ -109,11 +119,14 @@ func (l *layout) fill(t *topology, existing map[string]int32) *streamsStatus {
 			inputs, maxInputPartitions)
 		return nil
 	}
+
+	// A changelog needs a partition for each task that writes to it.
 	for id, sub := range t.byID {
 		for _, info := range sub.StateChangelogTopics {
 			l.partitions[info.Topic] = max(l.partitions[info.Topic], l.tasks[id])
 		}
 	}
+
 	return l.findMissing(t, existing)
 }
 

@@ -333,12 +333,15 @@ type streamsValue struct {
 	topology *topology
 }
 
+// decode decodes the value of a streams group's record. version is that of its key. The
+// subtopologies that its tasks name are added to s.names.
 func (s *streamsGroup) decode(version int16, b []byte) (*streamsValue, error) {
 	reader := wire.NewReader(b)
 	r := &reader
 	if got := r.Int16(); r.Err() == nil && got != 0 {
 		return nil, fmt.Errorf("%w: value version %d of a key of version %d", errForeign, got, version)
 	}
+
 	v := new(streamsValue)
 	m := &v.member
 	switch version {
@@ -367,13 +370,14 @@ func (s *streamsGroup) decode(version int16, b []byte) (*streamsValue, error) {
 	case streamsCurrentKey:
 		m.epoch = r.Int32()
 		m.previous = r.Int32()
-		m.state = memberState(r.Int8() - 1)
+		m.state = memberState(r.Int8() - 1) // streams groups number the states from 1
 		m.since = assignmentEpochs{}
 		m.partitions = s.readTasks(r, m)
 		m.revoking = s.readTasks(r, m)
 	case topologyKey:
 		v.topology = readTopology(r)
 	}
+
 	if r.Err() != nil {
 		return nil, fmt.Errorf("%w: truncated value", errForeign)
 	}

@@ -64,6 +64,7 @@ func (t *topology) inKafkaOrder() []*subtopology {
 //
 // A queue yields just those visits, because the passes over a long chain would take quadratic time.
 func (t *topology) sizeRepartitionTopics(counts map[string]int32) {
+	// A count that the topology specifies takes precedence over one derived from the inputs.
 	for _, sub := range t.Subtopologies {
 		for _, info := range sub.RepartitionSourceTopics {
 			if info.NumPartitions > 0 {
@@ -71,6 +72,8 @@ func (t *topology) sizeRepartitionTopics(counts map[string]int32) {
 			}
 		}
 	}
+
+	// The first pass visits the subtopologies that already have an input with a count.
 	order := t.inKafkaOrder()
 	var visits loadHeap[*load]          // count is the pass, and rank the index in order
 	waiting := map[*subtopology]*load{} // those without an input that has a count
@@ -82,6 +85,7 @@ func (t *topology) sizeRepartitionTopics(counts map[string]int32) {
 			waiting[sub] = visit
 		}
 	}
+
 	for len(visits) > 0 {
 		visit := visits.removeLeast()
 		largest := largestInput(order[visit.rank], counts)
@@ -90,6 +94,9 @@ func (t *topology) sizeRepartitionTopics(counts map[string]int32) {
 				continue
 			}
 			counts[name] = largest
+
+			// The topic's readers now have an input with a count. Kafka reaches a reader in this
+			// pass if it comes later in the order, and otherwise in the next pass.
 			for _, reader := range t.readers[name] {
 				next := waiting[reader]
 				if next == nil {
