@@ -336,7 +336,13 @@ func (l *Log) restartHeld(offset, shared int64) error {
 func (l *Log) restartAt(offset, shared int64) error {
 	// The mark, the manifest and a higher log start offset describe the old segments, and change before those go.
 	// After a crash, loading would otherwise report the segments as missing, or drop the next records.
-	if err := errors.Join(l.dropMark(), l.unlistFrom(-1, -1), l.lowerStart(offset)); err != nil {
+	if err := l.dropMark(); err != nil {
+		return err
+	}
+	if err := l.unlistFrom(-1, -1); err != nil {
+		return err
+	}
+	if err := l.lowerStart(offset); err != nil {
 		return err
 	}
 	l.noteSkipped()

@@ -175,3 +175,41 @@ func TestAFollowerTakesMoreThanASegmentAtOnce(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// The old segments remain, so the manifest and the log start offset must still describe them.
+func TestARestartThatFailsEarlyLeavesTheManifestUnchanged(t *testing.T) {
+	for step, failing := range map[string]vfs.Op{"drop the mark": vfs.OpRemove, "save the manifest": vfs.OpWrite} {
+		t.Run(step, func(t *testing.T) {
+			mem, armed := vfs.NewMem(), false
+			fsys := vfs.NewFaulty(mem, func(op vfs.Op, _ string, _ int) error {
+				if armed && op == failing {
+					armed = false
+					return syscall.EIO
+				}
+				return nil
+			})
+			m := open(t, options(t, fsys, newClock()))
+			l := markedLog(t, m)
+			appendPlain(t, l, 9, 1000, "v")
+			must(t, l.checkpoint())
+			l.SetHighWatermark(10)
+			_, err := l.DeleteRecordsTo(7)
+			must(t, err)
+			before := readFile(t, mem, part+"/barnabas.manifest")
+
+			armed = true
+			if err := l.TruncateFullyAndStartAt(3); !errors.Is(err, syscall.EIO) {
+				t.Fatalf("error = %v, want EIO", err)
+			}
+			after := mem.CrashClone(vfs.KillProcess, nil)
+			_ = m.Close() // the directory is offline
+
+			if got := readFile(t, after, part+"/barnabas.manifest"); !bytes.Equal(got, before) {
+				t.Errorf("manifest = %q, want %q", got, before)
+			}
+			if l = reopenAfter(t, after, l.Config()); l.StartOffset() != 7 || l.EndOffset() != 10 {
+				t.Errorf("log = [%d, %d), want [7, 10)", l.StartOffset(), l.EndOffset())
+			}
+		})
+	}
+}
