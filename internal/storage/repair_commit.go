@@ -296,7 +296,10 @@ func (r *rewrite) restoreTransactions(p *producerstate.State, until int64) error
 			blocked, segs = true, l.segments.All()
 		}
 		if next == len(segs) {
-			return errors.Join(l.files().SyncTxnIndexes(segs...), r.reopen(p, ended, func(first int64) bool { return exact(txnindex.Entry{First: first, Last: segment.MaxOffset}) }))
+			if err := l.files().SyncTxnIndexes(segs...); err != nil {
+				return err
+			}
+			return r.reopen(p, ended, func(first int64) bool { return exact(txnindex.Entry{First: first, Last: segment.MaxOffset}) })
 		}
 		s := segs[next]
 		var found []txnindex.Entry

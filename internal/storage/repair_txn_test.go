@@ -3,6 +3,8 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"strings"
+	"syscall"
 	"testing"
 
 	"barnabas/internal/protocol/record"
@@ -304,4 +306,50 @@ func TestMissingOffsetsHideOnlyTheTransactionsThatMayEndInThem(t *testing.T) {
 	if got, err := r.l.AbortedTransactions(0, 3); !errors.Is(err, ErrDamaged) {
 		t.Errorf("with the open transaction: %v, %v", got, err)
 	}
+}
+
+func TestARepairThatCannotIndexAnAbortLeavesTheProducerState(t *testing.T) {
+	peer := newTestReplica(t)
+	keyed(t, peer.l, record.BatchOptions{}, 1, "a", "v")
+	roll(t, peer.l)
+	peer.produceTxn(1, 0, "open")
+	peer.produceTxn(2, 0, "aborted")
+	roll(t, peer.l)
+	mark(t, peer.l, 2, false)
+	keyed(t, peer.l, record.BatchOptions{}, 1, "b", "v")
+	peer.l.SetHighWatermark(5)
+
+	// Without these files, only the repair can find the two transactions.
+	r, full := peer.killedWithout(1), false
+	must(t, r.m.Close())
+	removeMatching(t, r.fs, "*"+layout.SnapshotSuffix)
+	removeMatching(t, r.fs, "*"+layout.TxnIndexSuffix)
+	r = r.reopenedOn(r.fs, vfs.NewFaulty(r.fs, func(op vfs.Op, name string, _ int) error {
+		if full && op == vfs.OpWrite && strings.Contains(name, layout.OffsetName(3, layout.TxnIndexSuffix)) {
+			return syscall.ENOSPC
+		}
+		return nil
+	}))
+	r.l.SetHighWatermark(5)
+	must(t, r.l.checkpoint())
+	stable, files := r.l.LastStableOffset(), list(t, r.fs, part)
+
+	full = true
+	if err := r.repairFrom(peer); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("error = %v, want ENOSPC", err)
+	}
+	if got := r.l.LastStableOffset(); got != stable {
+		t.Errorf("last stable offset = %d, want %d", got, stable)
+	}
+	for name := range files {
+		if left := list(t, r.fs, part); !left[name] {
+			t.Errorf("files = %v, want %s among them", left, name)
+		}
+	}
+
+	full = false
+	must(t, r.repairFrom(peer))
+	r.wantCommitted("map[a:0 v]")
+	mark(t, r.l, 1, true)
+	r.wantCommitted("map[a:0 v b:4 v open:1 v]")
 }
