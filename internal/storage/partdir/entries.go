@@ -133,14 +133,16 @@ func (e Entries) SyncIndexes(s *segment.Segment, exclusively func(func())) error
 }
 
 // MarkDeleted renames the files of closed segments to *.deleted, which loading removes. It
-// returns the new paths, even after an error.
+// stops at the first segment that fails, since going on would leave a gap. It returns the new paths, even
+// after an error.
 func (e Entries) MarkDeleted(segs ...*segment.Segment) ([]string, error) {
 	var paths []string
-	var errs []error
 	for _, s := range segs {
 		more, err := s.MarkDeleted(e.fs())
 		paths = append(paths, more...)
-		errs = append(errs, e.changed(err))
+		if err := e.changed(err); err != nil {
+			return paths, err
+		}
 	}
-	return paths, errors.Join(errs...)
+	return paths, nil
 }

@@ -326,9 +326,14 @@ func (s *Segment) MarkDeleted(fsys vfs.FS) ([]string, error) {
 	for _, suffix := range []string{layout.LogSuffix, layout.IndexSuffix, layout.TimeIndexSuffix, layout.TxnIndexSuffix} {
 		name := s.Name(suffix)
 		err := fsys.Rename(name, name+layout.DeletedSuffix)
-		if err == nil {
+		switch {
+		case err == nil:
 			names = append(names, name+layout.DeletedSuffix)
-		} else if !errors.Is(err, fs.ErrNotExist) {
+		case errors.Is(err, fs.ErrNotExist):
+		case suffix == layout.LogSuffix:
+			// The records stay, and without their transaction index the aborted ones would pass for committed.
+			return nil, err
+		default:
 			errs = append(errs, err)
 		}
 	}
