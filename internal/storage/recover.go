@@ -345,7 +345,12 @@ func (ld *loader) truncateCorrupt(s *segment.Segment, good, end int64, cause err
 	if err != nil {
 		return err
 	}
-	zeros := aside == ""
+	zeros := false
+	if aside == "" { // a full disk leaves no copy either
+		if zeros, err = endsInZeros(s, good); err != nil {
+			return err
+		}
+	}
 	garbled := cause != segment.ErrTorn && !zeros && !ld.halfWritten(s, good, end)
 	if held || garbled {
 		l.lostTail.raise(tailCorrupt)
@@ -368,6 +373,29 @@ func (ld *loader) truncateCorrupt(s *segment.Segment, good, end int64, cause err
 	}
 	s.Size.Store(good)
 	return nil
+}
+
+// endsInZeros reports whether a segment has only zeros from a position on.
+func endsInZeros(s *segment.Segment, pos int64) (bool, error) {
+	ref, err := s.File.Acquire()
+	if err != nil {
+		return false, err
+	}
+	defer ref.Release()
+	buf := segment.ScanBuffers.Get()
+	defer segment.ScanBuffers.Put(buf)
+
+	for size := s.Size.Load(); pos < size; {
+		b := (*buf)[:min(int64(len(*buf)), size-pos)]
+		if _, err := s.KnownSectors(ref.File).ReadAt(b, pos); err != nil {
+			return false, err
+		}
+		if slices.Max(b) != 0 {
+			return false, nil
+		}
+		pos += int64(len(b))
+	}
+	return true, nil
 }
 
 // halfWritten reports whether a power loss during its write explains the corrupt batch at a position
