@@ -70,7 +70,8 @@
 //     again. Nothing that a crash can restore (a removed snapshot, a renamed segment,
 //     a truncated tail) is below it.
 //  5. Recovery truncates nothing that is listed or below the recovery point. From there on
-//     it truncates at the first corrupt batch and quarantines the removed bytes.
+//     it truncates at the first corrupt batch and quarantines the removed bytes. Only on a
+//     full disk does it remove held bytes without a copy.
 //  6. .kafka_cleanshutdown is removed before any log is loaded, and written only by a
 //     clean shutdown after a successful startup.
 //  7. Indexes are hints: a lookup that does not land on a batch rebuilds them. The

@@ -62,7 +62,7 @@ func (ld *loader) quarantineSegment(files partdir.Entries, s *segment.Segment, h
 
 // quarantineBytes copies the bytes [from, to) of a segment, and returns the path of the copy. That
 // is empty if they are all zeros, or cannot be written: a failed write is logged, and does not stop the recovery
-// or repair. A held copy never expires.
+// or repair. A held copy never expires, and only a lack of space excuses its absence.
 func (l *Log) quarantineBytes(s *segment.Segment, from, to int64, held bool) (string, error) {
 	d := l.dir()
 	name, err := l.quarantineName(s, from, held)
@@ -83,7 +83,7 @@ func (l *Log) quarantineBytes(s *segment.Segment, from, to int64, held bool) (st
 	out, err := l.files().BeforeSync().OpenFile(filepath.Base(name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		d.log.Error("failed to quarantine corrupt bytes", "file", name, "bytes", to-from, "err", err)
-		return "", nil
+		return "", requireHeldCopy(held, err)
 	}
 
 	buf := segment.ScanBuffers.Get()
@@ -108,11 +108,20 @@ func (l *Log) quarantineBytes(s *segment.Segment, from, to int64, held bool) (st
 		d.log.Error("failed to quarantine corrupt bytes", "file", name, "bytes", to-from, "err", unwritten)
 	}
 	if unwritten != nil || !some {
-		return "", l.files().Lazily().Remove(filepath.Base(name))
+		return "", errors.Join(requireHeldCopy(held, unwritten), l.files().Lazily().Remove(filepath.Base(name)))
 	}
 
 	d.expireQuarantined(name, d.now())
 	return name, nil
+}
+
+// requireHeldCopy returns the error of a failed copy if the original bytes must stay, because they may be the
+// last copy of records. A full disk is exempt: the log must load before retention can free any space.
+func requireHeldCopy(held bool, err error) error {
+	if !held || vfs.NoSpace(err) {
+		return nil
+	}
+	return err
 }
 
 // rescueHeld moves the held files of a partition directory that is about to be removed to the top

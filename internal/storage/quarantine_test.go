@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"strings"
 	"syscall"
 	"testing"
@@ -52,6 +53,26 @@ func TestATailIsJudgedByItsBytesEvenWithoutACopy(t *testing.T) {
 					t.Errorf("tail loss = %d at offset %d, want %d at 4", got, l.EndOffset(), want)
 				}
 				must(t, m.Close())
+			}
+		})
+	}
+}
+
+func TestHeldBytesStayInTheLogIfAnIOErrorPreventsTheirCopy(t *testing.T) {
+	for _, failing := range []vfs.Op{vfs.OpOpen, vfs.OpWrite, vfs.OpSync} {
+		t.Run(string(failing), func(t *testing.T) {
+			mem := crashedWithTail(t, garble)
+			want := readFile(t, mem, segmentFile(0))
+			if m, err := Open(options(t, failingQuarantine(mem, failing, syscall.EIO), newClock())); err == nil {
+				_ = m.Close() // the directory is offline
+			}
+			if got := readFile(t, mem, segmentFile(0)); !bytes.Equal(got, want) {
+				t.Fatalf("segment has %d bytes, want %d", len(got), len(want))
+			}
+
+			r := (&testReplica{t: t, c: newClock()}).reopenedOn(mem, mem)
+			if got := append(r.bytes(), r.cutFiles()...); !bytes.Equal(got, want) || r.l.EndOffset() != 4 {
+				t.Errorf("the next start keeps %d bytes and ends at %d, want %d and 4", len(got), r.l.EndOffset(), len(want))
 			}
 		})
 	}
