@@ -93,7 +93,7 @@ func (l *Log) quarantineBytes(s *segment.Segment, from, to int64, held bool) (st
 	for at := from; at < to && unwritten == nil; {
 		b := (*buf)[:min(int64(len(*buf)), to-at)]
 		if _, err := s.KnownSectors(ref.File).ReadAt(b, at); err != nil {
-			return "", errors.Join(err, out.Close())
+			return "", errors.Join(err, out.Close(), l.files().Lazily().RemoveIfExists(filepath.Base(name)))
 		}
 		some = some || slices.Max(b) != 0
 		_, unwritten = out.WriteAt(b, at-from)

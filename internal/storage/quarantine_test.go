@@ -77,3 +77,26 @@ func TestHeldBytesStayInTheLogIfAnIOErrorPreventsTheirCopy(t *testing.T) {
 		})
 	}
 }
+
+func TestAReadErrorLeavesNoPartialCopyInQuarantine(t *testing.T) {
+	mem, copying := crashedWithTail(t, garble), false
+	fsys := vfs.NewFaulty(mem, func(op vfs.Op, name string, _ int) error {
+		copying = copying || (op == vfs.OpOpen && strings.HasSuffix(name, layout.CutSuffix))
+		if copying && op == vfs.OpRead {
+			return syscall.EIO
+		}
+		return nil
+	})
+	if m, err := Open(options(t, fsys, newClock())); err == nil {
+		_ = m.Close() // the directory is offline
+	}
+	if !copying {
+		t.Fatal("recovery began no copy, want one")
+	}
+
+	for name := range list(t, mem, part) {
+		if strings.HasSuffix(name, layout.CutSuffix) {
+			t.Errorf("found %s, want no quarantined file", name)
+		}
+	}
+}
