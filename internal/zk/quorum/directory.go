@@ -197,7 +197,10 @@ func (d directory) create(node int32, dir uint64, fill func(name string) (snapsh
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(w.f.Close(), d.setAside()); err != nil {
+	if err := w.f.Close(); err != nil {
+		return err
+	}
+	if err := d.setAside(); err != nil {
 		return err
 	}
 	return publish(d.fs, next, d.quorum())
