@@ -1,6 +1,9 @@
 package group
 
 import (
+	"math"
+	"slices"
+
 	"barnabas/internal/protocol/wire"
 )
 
@@ -66,4 +69,17 @@ func (m *Machine) checkMemory(g *group, j *joining) wire.Code {
 	}
 	m.unstored[g.id] = struct{}{}
 	return wire.None
+}
+
+// maxIDPrefix is the longest client id or instance id from which a member id can be generated.
+const maxIDPrefix = math.MaxInt16 - len("-00000000-0000-0000-0000-000000000000")
+
+func isLonger(s *string, limit int) bool { return s != nil && len(*s) > limit }
+
+// hasOverlongString reports whether a JoinGroup request would put a string into the group's record that
+// its int16 length cannot describe. Flexible versions can carry such strings.
+func (j *joining) hasOverlongString() bool {
+	longPrefix := len(j.clientID) > maxIDPrefix || isLonger(j.InstanceID, maxIDPrefix)
+	longProtocol := slices.ContainsFunc(j.protocols, func(p protocol) bool { return len(p.name) > math.MaxInt16 })
+	return longPrefix || longProtocol || max(len(j.MemberID), len(j.ProtocolType)) > math.MaxInt16
 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"math"
 	"time"
 
 	"barnabas/internal/coordinator"
@@ -38,8 +39,12 @@ func (m *Machine) Join(r *kmsg.JoinGroupRequest, clientID, host string, from coo
 	}
 
 	session := time.Duration(r.SessionTimeoutMillis) * time.Millisecond
-	if r.Group == "" {
+	if r.Group == "" || len(r.Group) > math.MaxInt16 {
 		j.reject(wire.InvalidGroupID)
+		return
+	}
+	if j.hasOverlongString() {
+		j.rejectAs("", wire.InvalidRequest)
 		return
 	}
 	if session < m.c.MinSession || session > m.c.MaxSession {

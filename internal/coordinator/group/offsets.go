@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"time"
 	"unicode/utf16"
@@ -62,6 +63,8 @@ func (m *Machine) Commit(c *Commit, from coordinator.Caller, now time.Time, out 
 	g := m.groups[c.Group]
 	var code wire.Code
 	switch {
+	case len(c.Group) > math.MaxInt16: // the limit of a record's key
+		code = wire.InvalidGroupID
 	case m.HasShareGroup(c.Group):
 		code = wire.GroupIDNotFound
 	case g != nil:
@@ -88,8 +91,9 @@ func (m *Machine) Commit(c *Commit, from coordinator.Caller, now time.Time, out 
 		if o.Code != wire.None {
 			continue
 		}
-		// Characters, as Kafka counts them.
-		if len(o.Metadata) > m.c.MaxMetadata && len(utf16.Encode([]rune(o.Metadata))) > m.c.MaxMetadata {
+		// The configured limit is in characters, as Kafka counts them. That of the record is in bytes.
+		overLimit := len(o.Metadata) > m.c.MaxMetadata && len(utf16.Encode([]rune(o.Metadata))) > m.c.MaxMetadata
+		if overLimit || len(o.Metadata) > math.MaxInt16 {
 			o.Code = wire.OffsetMetadataTooLarge
 			continue
 		}

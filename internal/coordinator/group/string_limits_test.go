@@ -1,0 +1,105 @@
+package group
+
+import (
+	"math"
+	"strings"
+	"testing"
+
+	"barnabas/internal/coordinator"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// staticJoin returns the first JoinGroup request of a static member.
+func staticJoin() *kmsg.JoinGroupRequest {
+	r := kmsg.NewPtrJoinGroupRequest()
+	r.Version, r.Group, r.InstanceID, r.ProtocolType = 9, "g", new("i"), "consumer"
+	r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = 10000, 60000
+	r.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
+	return r
+}
+
+// sendJoin returns the response to a JoinGroup request, once the initial delay has passed.
+func (w *world) sendJoin(r *kmsg.JoinGroupRequest, clientID string) *kmsg.JoinGroupResponse {
+	w.Step(func() { w.M.Join(r, clientID, "/h", client("c"), w.Now, &w.Out) })
+	if len(w.Out.Replies) == 0 {
+		w.Pass(w.c.InitialDelay)
+	}
+	return w.Out.Replies[0].Response.(*kmsg.JoinGroupResponse)
+}
+
+// Flexible requests can carry longer strings than the int16 lengths of the records can describe.
+func TestStringsThatNoRecordCanHoldAreRejected(t *testing.T) {
+	type beat = kmsg.ConsumerGroupHeartbeatRequest
+	heartbeatWith := func(set func(*beat, string)) func(*world, string) wire.Code {
+		return func(w *world, s string) wire.Code {
+			r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+			r.Group, r.MemberID, r.RebalanceTimeoutMillis, r.SubscribedTopicNames = "g", "a", 1000, []string{"t"}
+			r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+			set(r, s)
+			w.Step(func() { w.M.ConsumerHeartbeat(r, "c", "/h", TopicView{}, client("c"), w.Now, &w.Out) })
+			return wire.Code(w.Out.Replies[0].Response.(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode)
+		}
+	}
+	type join = kmsg.JoinGroupRequest
+	joinWith := func(set func(*join, string)) func(*world, string) wire.Code {
+		return func(w *world, s string) wire.Code {
+			r := staticJoin()
+			set(r, s)
+			return wire.Code(w.sendJoin(r, "c").ErrorCode)
+		}
+	}
+	joinAsClient := func(w *world, s string) wire.Code {
+		r := staticJoin()
+		r.Version, r.InstanceID = 3, nil
+		return wire.Code(w.sendJoin(r, s).ErrorCode)
+	}
+	commit := func(w *world, group, metadata string) wire.Code {
+		w.M.c.MaxMetadata = 1 << 20
+		c := &Commit{Group: group, Generation: -1, Offsets: []CommitOffset{{Topic: "t", Metadata: metadata, Expire: -1}}}
+		w.Step(func() { w.M.Commit(c, client("c"), w.Now, &w.Out) })
+		return c.Offsets[0].Code
+	}
+
+	const longest = math.MaxInt16
+	const longestPrefix = longest - len("-00000000-0000-0000-0000-000000000000") // of a generated member id
+	for _, c := range []struct {
+		name    string
+		longest int
+		want    wire.Code
+		send    func(*world, string) wire.Code
+	}{
+		{"heartbeat group", longest, wire.InvalidRequest, heartbeatWith(func(r *beat, s string) { r.Group = s })},
+		{"heartbeat member", longest, wire.InvalidRequest, heartbeatWith(func(r *beat, s string) { r.MemberID = s })},
+		{"heartbeat instance", longest, wire.InvalidRequest, heartbeatWith(func(r *beat, s string) { r.InstanceID = &s })},
+		{"heartbeat rack", longest, wire.InvalidRequest, heartbeatWith(func(r *beat, s string) { r.RackID = &s })},
+		{"join group", longest, wire.InvalidGroupID, joinWith(func(r *join, s string) { r.Group = s })},
+		{"join instance", longestPrefix, wire.InvalidRequest, joinWith(func(r *join, s string) { r.InstanceID = &s })},
+		{"join protocol type", longest, wire.InvalidRequest, joinWith(func(r *join, s string) { r.ProtocolType = s })},
+		{"join protocol", longest, wire.InvalidRequest, joinWith(func(r *join, s string) { r.Protocols[0].Name = s })},
+		{"join client", longestPrefix, wire.InvalidRequest, joinAsClient},
+		{"commit group", longest, wire.InvalidGroupID, func(w *world, s string) wire.Code { return commit(w, s, "") }},
+		{"commit metadata", longest, wire.OffsetMetadataTooLarge, func(w *world, s string) wire.Code { return commit(w, "g", s) }},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := newWorld()
+			if got := c.send(w, strings.Repeat("x", c.longest)); got != wire.None {
+				t.Errorf("code at the limit = %v, want none", got)
+			}
+			for _, r := range w.Out.Records {
+				if err := New(w.c).Replay(coordinator.Entry{Record: r}); err != nil {
+					t.Errorf("replay at the limit = %v, want no error", err)
+				}
+			}
+
+			w = newWorld()
+			if got := c.send(w, strings.Repeat("x", c.longest+1)); got != c.want {
+				t.Errorf("code above the limit = %v, want %v", got, c.want)
+			}
+			if len(w.Out.Records) != 0 || len(w.M.groups) != 0 {
+				t.Errorf("got %d records and %d groups, want none", len(w.Out.Records), len(w.M.groups))
+			}
+		})
+	}
+}
