@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -30,6 +31,11 @@ type Initialized struct {
 // the client retries until that is complete. A producer that names its current id and epoch
 // gets the next epoch only if no successor has fenced it.
 func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+	if len(r.TransactionalID) > math.MaxInt16 { // the limit of a record's key
+		out.ReplyNow(from, Initialized{Code: wire.InvalidRequest, Producer: coordinator.Producer{ID: noProducer, Epoch: noEpoch}})
+		return
+	}
+
 	t := m.ids[r.TransactionalID]
 	if t == nil {
 		t = &transaction{id: r.TransactionalID, lastEpoch: noEpoch, lastProducer: noProducer}
