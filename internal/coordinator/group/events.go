@@ -18,6 +18,7 @@ const (
 	reasonTopics           = "subscribed topics or their partitions changed"
 	reasonConfig           = "group config changed"
 	reasonTooLarge         = "assignment exceeds max.message.bytes of __consumer_offsets"
+	reasonMetadataTooLarge = "group metadata exceeds max.message.bytes of __consumer_offsets"
 	reasonMaxSize          = "group exceeds group.max.size"
 	reasonNoMigration      = "group.consumer.migration.policy is disabled"
 	reasonDowngraded       = "group converted to the classic protocol"

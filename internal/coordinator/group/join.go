@@ -246,6 +246,13 @@ func (m *Machine) updateMember(g *group, member *member, j *joining) {
 func (m *Machine) replaceStatic(g *group, member *member, id string, j *joining) {
 	old, oldLeader := member.id, g.leader
 
+	// A failed append would reload the partition, and fail the requests of all its groups.
+	if g.state == stable && !m.canStoreReplacement(g, member, id, j) {
+		cause{reason: reasonMetadataTooLarge}.log(j.out, "static member rejected", g, "client_id", j.clientID, "client_host", j.host)
+		j.reject(wire.UnknownServerError)
+		return
+	}
+
 	// The old id is fenced from now on (invariant 4), and so are its requests that still wait.
 	if member.join != nil {
 		j.out.ReplyNow(member.join, JoinError(old, wire.FencedInstanceID))
@@ -300,6 +307,27 @@ func (m *Machine) replaceStatic(g *group, member *member, id string, j *joining)
 		// the old member id already, and would then assign nothing to the new one.
 		m.rebalance(g, member.cause(reasonReplaced, j.Reason), j.now, j.out)
 	}
+}
+
+// canStoreReplacement reports whether the record that replaceStatic writes for a stable group fits
+// into the log. It tries the change and undoes it.
+func (m *Machine) canStoreReplacement(g *group, member *member, id string, j *joining) bool {
+	before, leader := *member, g.leader
+	defer func() {
+		g.setProtocols(member, before.protocols)
+		*member, g.leader = before, leader
+	}()
+
+	g.setProtocols(member, j.protocols)
+	if g.choose() != g.protocol {
+		return true // the group rebalances, and SyncGroup checks its record
+	}
+
+	if g.leader == member.id {
+		g.leader = id
+	}
+	member.id, member.clientID, member.host = id, j.clientID, j.host
+	return len(groupKey(g.id))+len(groupValue(g, g.stateTime, nil)) <= m.c.MaxRecord()
 }
 
 // joined is the response to a JoinGroup request that succeeded.
