@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -82,4 +83,12 @@ func (j *joining) hasOverlongString() bool {
 	longPrefix := len(j.clientID) > maxIDPrefix || isLonger(j.InstanceID, maxIDPrefix)
 	longProtocol := slices.ContainsFunc(j.protocols, func(p protocol) bool { return len(p.name) > math.MaxInt16 })
 	return longPrefix || longProtocol || max(len(j.MemberID), len(j.ProtocolType)) > math.MaxInt16
+}
+
+// batchOverhead bounds what a batch of one record takes beside the key and value.
+const batchOverhead = record.BatchHeaderSize + 32
+
+// fitsLog reports whether the log accepts a record. Its limit applies to the whole batch.
+func (m *Machine) fitsLog(key, value []byte) bool {
+	return batchOverhead+len(key)+len(value) <= m.c.MaxRecord()
 }

@@ -78,7 +78,7 @@ func (m *Machine) ConsumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clien
 
 // tooLarge reports whether a record exceeds the log's size limit.
 func (m *Machine) tooLarge(out *coordinator.Effects) bool {
-	return slices.ContainsFunc(out.Records, func(r coordinator.Record) bool { return len(r.Key)+len(r.Value) > m.c.MaxRecord() })
+	return slices.ContainsFunc(out.Records, func(r coordinator.Record) bool { return !m.fitsLog(r.Key, r.Value) })
 }
 
 // consumerHeartbeat lets a member join, stay or leave. One that joins or stays moves a step towards

@@ -327,7 +327,7 @@ func (m *Machine) canStoreReplacement(g *group, member *member, id string, j *jo
 		g.leader = id
 	}
 	member.id, member.clientID, member.host = id, j.clientID, j.host
-	return len(groupKey(g.id))+len(groupValue(g, g.stateTime, nil)) <= m.c.MaxRecord()
+	return m.fitsLog(groupKey(g.id), groupValue(g, g.stateTime, nil))
 }
 
 // joined is the response to a JoinGroup request that succeeded.

@@ -94,7 +94,7 @@ func (m *Machine) assign(g *group, given []kmsg.SyncGroupRequestGroupAssignment,
 	}
 	value := groupValue(g, now.UnixMilli(), assignment)
 	key := groupKey(g.id)
-	if len(key)+len(value) > m.c.MaxRecord() {
+	if !m.fitsLog(key, value) {
 		for _, member := range g.order {
 			if member.sync != nil {
 				out.ReplyNow(member.sync, SyncError(wire.UnknownServerError))

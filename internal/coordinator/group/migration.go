@@ -177,7 +177,7 @@ func (m *Machine) downgrade(g *group, members []*consumerMember, now time.Time, 
 	classic.protocol = classic.choose()
 	key := groupKey(g.id)
 	value := groupValue(classic, classic.stateTime, nil)
-	if len(key)+len(value) > m.c.MaxRecord() {
+	if !m.fitsLog(key, value) {
 		return nil // a consumer group has a record for each member, so it still fits
 	}
 	g.dropConsumers(out)

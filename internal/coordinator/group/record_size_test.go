@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -51,4 +52,22 @@ func TestAStaticMemberWhoseRestartExceedsTheRecordSizeIsRejected(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The log limits the size of a batch, which is more than its key and value.
+func TestTheLargestAcceptedRecordFitsIntoABatch(t *testing.T) {
+	for size := smallMaxRecord; size > 0; size-- {
+		w, code := stableStaticGroup(size)
+		if code != wire.None {
+			continue
+		}
+
+		b := record.NewBuilder(record.BatchOptions{})
+		b.Append(0, w.Out.Records[0].Key, w.Out.Records[0].Value)
+		if b.Size() > smallMaxRecord {
+			t.Errorf("batch size = %d, want at most %d", b.Size(), smallMaxRecord)
+		}
+		return
+	}
+	t.Error("got no accepted assignment, want one")
 }
