@@ -406,8 +406,12 @@ func (p *Partition) write(ctx context.Context, change Stored) wire.Code {
 			return wire.FencedLeaderEpoch
 		}
 	}
+
 	began := time.Now()
-	code := p.m.o.Write(ctx, p.Key, change)
+	code := p.checkSkippedEpochs(ctx, change.LeaderEpoch)
+	if code == wire.None {
+		code = p.m.o.Write(ctx, p.Key, change)
+	}
 	if code == wire.None {
 		p.leaderEpoch = change.LeaderEpoch
 	} else {
@@ -423,6 +427,17 @@ func (p *Partition) write(ctx context.Context, change Stored) wire.Code {
 		p.wakeLocked()
 	}
 	return code
+}
+
+// checkSkippedEpochs returns FencedLeaderEpoch if another leader has read the state between the confirmed
+// epoch and next. This broker may have missed that leadership, and a write in next would then confirm a window
+// that lacks its acknowledgements (invariants 2 and 9). The epochs alone do not tell, since changes of the ISR
+// raise them too. So it writes an empty change in the confirmed epoch, which such a read has fenced.
+func (p *Partition) checkSkippedEpochs(ctx context.Context, next int32) wire.Code {
+	if next <= p.leaderEpoch+1 {
+		return wire.None
+	}
+	return p.m.o.Write(ctx, p.Key, Stored{StateEpoch: p.stateEpoch, LeaderEpoch: p.leaderEpoch, Start: -1, Complete: -1})
 }
 
 // forward writes dead letters until none is left (invariant 4). It sweeps the window,
