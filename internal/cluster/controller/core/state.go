@@ -274,6 +274,7 @@ func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.P
 		case p == nil:
 			if createFailed(r) {
 				m.warn("znode write failed", "path", units[i][0].Path, "err", r.Err)
+				of[i+1].topic.hasParts = false // the next unit is of the same topic
 			}
 		case r.Err == jute.OK:
 			m.setState(p, wanted[p], 0)

@@ -57,6 +57,7 @@ type node struct {
 	czxid    int64
 	cversion int32
 	hidden   bool // may not be read
+	sealed   bool // may not get children
 }
 
 func newWorld(t testing.TB, cfg Config) *world {
@@ -103,6 +104,9 @@ func (w *world) apply(op Op) (jute.Error, int32) {
 		}
 		if p := parent(op.Path); p != "" && w.tree[p] == nil {
 			return jute.ErrNoNode, 0
+		}
+		if p := w.tree[parent(op.Path)]; p != nil && p.sealed {
+			return jute.ErrNoAuth, 0
 		}
 		w.tree[op.Path] = &node{data: string(op.Data), czxid: w.zxid}
 	case OpSet:
