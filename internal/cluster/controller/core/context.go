@@ -233,8 +233,8 @@ func (t *topic) ordered() []*partition {
 // node returns the topic znode's data for the state in memory.
 func (t *topic) node() znode.Topic {
 	n := znode.Topic{Version: 3, ID: t.id, Partitions: make(map[int32]znode.Assignment, len(t.partitions))}
-	maps.Copy(n.Partitions, t.pending)
 	maps.Copy(n.Partitions, t.skipped)
+	maps.Copy(n.Partitions, t.pending) // read later, so it may have a repair of a skipped partition
 	for id, p := range t.partitions {
 		n.Partitions[id] = znode.Assignment{Replicas: p.replicas, Adding: p.adding, Removing: p.removing}
 	}

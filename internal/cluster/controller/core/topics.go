@@ -121,15 +121,21 @@ func (m *Machine) topicConfigChanged(name string) {
 
 // compareTopic applies external changes to a topic znode, whose content is n. It starts the new
 // partitions, or removes them from the znode if the topic may not grow. It restores a dropped topic
-// id, and ignores a changed id or a changed replica list. It modifies n.Partitions.
+// id, and ignores a changed id or a change of a valid replica list. It modifies n.Partitions.
 func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 	clear(t.pending) // n has those that still exist
 
-	// From here on, n has only the partitions that are new to the controller.
+	// From here on, n has only the partitions that are new to the controller. The skipped ones
+	// follow the znode, or writeTopic would undo an operator's repair.
 	for id := range t.partitions {
 		delete(n.Partitions, id)
 	}
 	for id := range t.skipped {
+		if a, exists := n.Partitions[id]; exists {
+			t.skipped[id] = a
+		} else {
+			delete(t.skipped, id)
+		}
 		delete(n.Partitions, id)
 	}
 
@@ -148,6 +154,14 @@ func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 		m.warn("reverting new partitions in ZooKeeper", "topic", t.name, "partitions", sortedKeys(n.Partitions), "reason", reason)
 		m.writeTopic(t)
 		return
+	}
+
+	// A repaired partition starts like a new one, but does not count as growth above.
+	for id, a := range t.skipped {
+		if validReplicas(a.Replicas) && validReassignment(a) {
+			n.Partitions[id] = a
+			delete(t.skipped, id)
+		}
 	}
 
 	// writeTopic writes the znode from memory, so it would drop any partition that is not recorded first.
