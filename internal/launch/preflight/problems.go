@@ -3,6 +3,7 @@ package preflight
 import (
 	"context"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 const problemsTimeout = 5 * time.Second
 
 // listProblems shows what barnabas status would, through the inter-broker listener of the brokers
-// that were reachable. It blocks nothing: a late backup, say, does not make a restart unsafe.
+// that were reachable. Most problems block nothing: a late backup, say, does not make a restart unsafe.
 func (in *inspection) listProblems(ctx context.Context, dialer peer.Dialer, reachable []int32) {
 	var seeds []string
 	for _, id := range reachable {
@@ -47,6 +48,26 @@ func (in *inspection) listProblems(ctx context.Context, dialer peer.Dialer, reac
 	in.Cluster.State = report.State()
 	in.Cluster.Findings = report.Active()
 	in.Cluster.Connection = in.remedyConnection(seeds[0])
+	in.checkOAuthKeys()
+}
+
+// checkOAuthKeys blocks the restart of a broker that has its OAuth keys while another cannot fetch them.
+// It would lose its own, and may be the last one that admits OAuth clients.
+func (in *inspection) checkOAuthKeys() {
+	var keyless []problem.Resource
+	for _, f := range in.Cluster.Findings {
+		if f.Code == "oauth-keys-missing" && !slices.Contains(keyless, f.Resource) {
+			keyless = append(keyless, f.Resource)
+		}
+	}
+
+	// A broker without keys has none to lose, and may need the restart for a corrected URL.
+	if slices.Contains(keyless, problem.Node(in.Cluster.BrokerID)) {
+		return
+	}
+	for _, node := range keyless {
+		in.Cluster.Blockers.addf(node.String(), "cannot fetch the keys of its OAuth provider, and a restart would drop this broker's keys too")
+	}
 }
 
 // ProfilePlaceholder stands in a remedy's command for credentials that only the operator has.
