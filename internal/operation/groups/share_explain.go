@@ -40,7 +40,7 @@ func (e Explanation) withDeliveries(ctx context.Context, k *kgo.Client, r Report
 		e.explainStuck(activity, len(r.Members))
 	}
 
-	reasons := deliveryReasons(activity, toReplay, e.Backlog)
+	reasons := deliveryReasons(e.Group, activity, toReplay, e.Backlog)
 	if len(reasons) > 0 {
 		e.Reasons = append(reasons, e.Reasons...)
 		e.Summary = summarize(r, true)
@@ -54,6 +54,8 @@ func (e Explanation) withDeliveries(ctx context.Context, k *kgo.Client, r Report
 	return e
 }
 
+const replayRemedy = `Remove the cause of the failures, and then send them back with "barnabas share-groups replay %s".`
+
 // explainReplays explains the group that holds the progress of a queue's replays. It has a member
 // only during a replay, so the advice for a group without consumers would do harm.
 func explainReplays(ctx context.Context, k *kgo.Client, r Report, queue string) Explanation {
@@ -61,12 +63,11 @@ func explainReplays(ctx context.Context, k *kgo.Client, r Report, queue string) 
 	e.Summary = fmt.Sprintf("Group %s holds the progress of the replays of share group %s. "+
 		"Keep it: without it, the next replay sends the earlier dead letters again, and finished jobs run twice.", r.Group, queue)
 
-	const remedy = `Remove the cause of the failures, and then send them back with "barnabas share-groups replay %s".`
 	switch _, toReplay := countLetters(ctx, k, queue, shareSettings(ctx, k, queue)); {
 	case toReplay > 0:
-		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("%d dead letter(s) wait for a replay. "+remedy, toReplay, queue)})
+		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("%d dead letter(s) wait for a replay. "+replayRemedy, toReplay, queue)})
 	case toReplay == Unknown && e.Backlog != 0:
-		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("Dead letters may wait for a replay. "+remedy, queue)})
+		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("Dead letters may wait for a replay. "+replayRemedy, queue)})
 	}
 
 	e.LagSeconds = LagSeconds(ctx, k, "", r.Partitions())
@@ -98,7 +99,7 @@ func (e *Explanation) explainStuck(a adminreq.ShareActivity, members int) {
 	}
 }
 
-func deliveryReasons(a adminreq.ShareActivity, toReplay, backlog int64) (reasons []Reason) {
+func deliveryReasons(group string, a adminreq.ShareActivity, toReplay, backlog int64) (reasons []Reason) {
 	add := func(cause Cause, format string, args ...any) {
 		reasons = append(reasons, Reason{Cause: cause, Text: fmt.Sprintf(format, args...)})
 	}
@@ -122,7 +123,7 @@ func deliveryReasons(a adminreq.ShareActivity, toReplay, backlog int64) (reasons
 		add(DeadLetters, `%d record(s) wait to be written to the dead-letter topic. If that lasts, "barnabas why TOPIC" has the error.`, a.PendingLetters)
 	}
 	if toReplay > 0 {
-		add(DeadLetters, `The dead-letter topic has %d record(s) that were not replayed. "barnabas share-groups replay" sends them back.`, toReplay)
+		add(DeadLetters, "The dead-letter topic has %d record(s) that were not replayed. "+replayRemedy, toReplay, group)
 	}
 	return reasons
 }

@@ -181,7 +181,11 @@ func (p *plan) checkOwnCertificates() error {
 			return fmt.Errorf("%s expired on %s", own.file, own.Leaf.NotAfter.Format(time.DateOnly))
 		}
 		if err := verify(own.Certificate.Certificate, ca, p.after.Nodes[i].Host, p.now); err != nil {
-			return fmt.Errorf("clients would reject %s: %w; it needs the whole chain up to the CA that they trust", own.file, err)
+			advice := "it needs the whole chain up to the CA that they trust"
+			if p.step == stepReissue {
+				advice += "; if that is the wrong CA, repeat --rotate-ca trust with the right --client-ca, or run --rotate-ca abandon"
+			}
+			return fmt.Errorf("clients would reject %s: %w; %s", own.file, err, advice)
 		}
 	}
 	return nil
