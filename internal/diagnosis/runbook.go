@@ -27,7 +27,8 @@ var runbooks = []struct {
 	{"operate/scaling/README.md", []problem.Code{"log-dir-offline", "moves-stalled", "partition-depends-on-rack"}},
 	{"operate/security/tls.md#change-a-ca", []problem.Code{"certificate-not-loaded"}},
 	{"operate/security/oauth.md#if-a-listener-has-no-keys", []problem.Code{"oauth-keys-missing"}},
-	{"operate/daily/cleanup.md", []problem.Code{"clock-ahead", "clock-behind", "compaction-failed", "compaction-overdue", "future-timestamp"}},
+	{"operate/daily/cleanup.md#a-wrong-clock", []problem.Code{"clock-ahead", "clock-behind"}},
+	{"operate/daily/cleanup.md", []problem.Code{"compaction-failed", "compaction-overdue", "future-timestamp"}},
 	{"zookeeper/stored-configuration.md#suspended-cleanup", []problem.Code{"cleanup-suspended"}},
 	{"operate/copies/backup.md", []problem.Code{
 		"backup-failing", "backup-late", "backup-object-corrupt", "backup-unreadable", "backup-sweep-failing",
