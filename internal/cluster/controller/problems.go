@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/cluster/controller/core"
 	"barnabas/internal/protocol/problem"
+	"barnabas/internal/zk/znode"
 )
 
 var electionWaits = problem.Define(problem.Definition{
@@ -122,6 +123,7 @@ func deletionProblem(d core.BlockedDeletion) problem.Problem {
 	cause := fmt.Sprintf("the deletion of %s waits for brokers %v: %s", d.Topic, d.Brokers, d.Reason)
 	return deletionBlocked.New(problem.Topic(d.Topic), cause, problem.Remedy{
 		Text: "Start those brokers, on an empty disk if need be. If one runs, replace its failed disk and restart it. " +
-			"The deletion then completes.",
+			"The deletion then completes. If a retired one ran Kafka, clear its record with " +
+			"barnabas zookeeper-shell HOST:PORT delete " + znode.KafkaBrokers + "/ID.",
 	})
 }

@@ -23,7 +23,12 @@ func (in *inspection) checkTopicID(ctx context.Context, name string, topic znode
 	if in.Config.IBP() < config.V2_8IV0 {
 		return nil
 	}
-	stored := in.storedTopicIDs(name, topic)
+
+	stored, err := in.dropDeletedIDs(ctx, in.storedTopicIDs(name, topic), topic.ID)
+	if err != nil {
+		return err
+	}
+
 	var cause string
 	switch {
 	case topic.ID.IsZero():
@@ -61,6 +66,24 @@ func (in *inspection) storedTopicIDs(name string, topic znode.Topic) (ids []wire
 		}
 	}
 	return ids
+}
+
+// dropDeletedIDs leaves out the ids of earlier topics whose deletion this broker has missed. Barnabas
+// removes those logs when it starts, and restoring such an id would revive the deleted records.
+func (in *inspection) dropDeletedIDs(ctx context.Context, ids []wire.UUID, current wire.UUID) (kept []wire.UUID, err error) {
+	for _, id := range ids {
+		deleted := false
+		if id != current {
+			record := znode.DeletedReplicasPath(in.Cluster.BrokerID) + "/" + id.String()
+			if _, deleted, err = in.zk.Exists(ctx, in.chroot+record); err != nil {
+				return nil, fmt.Errorf("reading %s from ZooKeeper: %w", record, err)
+			}
+		}
+		if !deleted {
+			kept = append(kept, id)
+		}
+	}
+	return kept, nil
 }
 
 // restoreIDCommand names the znode's version, so that the command cannot undo a later reassignment.

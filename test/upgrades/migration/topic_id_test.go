@@ -4,6 +4,7 @@ package migration
 
 import (
 	"fmt"
+	"os/exec"
 	"regexp"
 	"testing"
 
@@ -93,4 +94,23 @@ func TestALostTopicIDIsReportedAndRepaired(t *testing.T) {
 		}
 		isRepaired()
 	}
+}
+
+func TestTheCheckDoesNotAdviseRestoringTheIDOfADeletedTopic(t *testing.T) {
+	t.Parallel()
+	c := fixture.StartOn(t, fixture.Standalone, 2)
+	absent := c.Node(2)
+	c.CreateTopicOn("orders", []int32{2})
+	c.Produce("orders", "deleted=1")
+
+	absent.Stop()
+	u := c.Via(c.Node(1))
+	u.AwaitLiveBrokers(1)
+	u.Run("topics delete --topic orders")
+	u.Await("topics create --topic orders --replica-assignment 1:2", "Created topic orders")
+
+	// The new topic is under-replicated, so the check may fail for that.
+	output, _ := exec.Command(real.Binary(t), "check-config", "--cluster", absent.File(t)).CombinedOutput()
+	fixture.Contains(t, string(output), "brokers [1], controller 1")
+	fixture.Lacks(t, string(output), "topic_id", "restore it with")
 }
