@@ -25,7 +25,7 @@ else
 endif
 
 $(RELEASE_PARTS): test-release-%: setup-release
-	@$(RUN_TIER) test-release $(RELEASE_$*)
+	@$(RUN_TIER) test-release $(or $(PKG),$(RELEASE_$*))
 
 setup-release: build
 	BARNABAS_EVERY_VARIANT=1 ./test/setup

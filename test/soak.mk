@@ -68,7 +68,7 @@ soak-faults-all:
 SOAK_RACED := BARNABAS_SOAK=1 $(RACE) -tags interop,release,soak -p 1 -timeout 10h
 soak-unit:
 	BARNABAS_SOAK=1 ./test/setup
-	$(SOAK_RACED) ./internal/... ./cmd/... | $(TALLY)
+	$(SOAK_RACED) ./internal/... ./cmd/... ./client/... ./barnabastest/... | $(TALLY)
 $(SOAK_PROCESSES): soak-test-%:
 	BARNABAS_SOAK=1 ./test/setup
 	$(SOAK_RACED) ./test/$*/... | $(TALLY)
