@@ -90,7 +90,8 @@ func TestOnlyANodeWithoutOAuthKeysMayRestartWhileTheProviderIsDown(t *testing.T)
 
 	provider.Unavailable.Store(true)
 	c.Node(1).Stop()
-	c.Start(c.Node(1))
+	c.Node(1).Launch(t)
+	c.Node(1).AwaitPage(t, "/readyz", "ok\n")
 	c.Await("status", "listener OAUTH of broker 1 rejects every OAuth token")
 	awaitCheck(c.Node(1), "Broker 1 can be replaced now.")
 
