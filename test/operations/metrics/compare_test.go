@@ -132,7 +132,13 @@ var (
 	incomparable = regexp.MustCompile(`(?i)rate|percent|quantile|_(mean|min|max|stddev)\b|_time\b|_time_|time-since|starttime|disk|latency|connection_|` +
 		`purgatorysize|delayedOperation="Fetch"|totalfetchrequests\w*($|\{topic="replicated")|request="(Fetch|FetchFollower)"\}|version="17"|` +
 		`request="(ApiVersions|Metadata|FindCoordinator|Heartbeat|LeaderAndIsr|UpdateMetadata|AllocateProducerIds|DescribeCluster)"`)
+	// These series can count the bytes of __consumer_offsets.
+	logBytes = regexp.MustCompile(`(?i)log_?size|log_log|bytes_?in`)
 )
+
+// topicIDBytes is what the workload's two commits take beyond Kafka's, because ours store their topic's
+// id: 19 bytes each, and one more for the record's length.
+const topicIDBytes = 2 * (19 + 1)
 
 // differences lists the kafka_* series that only one side has, or with another value.
 func differences(t *testing.T, kafka, ours page, hasFollower bool) (text string) {
@@ -153,6 +159,7 @@ func differences(t *testing.T, kafka, ours page, hasFollower bool) (text string)
 			text += fmt.Sprintf("\nonly Kafka: %s %v", series, kafka[series])
 		case incomparable.MatchString(series):
 		case hasFollower && strings.Contains(strings.ToLower(series), "numincremental"): // a follower that retries abandons sessions
+		case !hasFollower && logBytes.MatchString(series) && value == kafka[series]+topicIDBytes:
 		case value != kafka[series]:
 			text += fmt.Sprintf("\n%s is %v, on Kafka %v", series, value, kafka[series])
 		default:
