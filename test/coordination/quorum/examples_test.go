@@ -166,6 +166,39 @@ func TestRunClusterOpensNoZooKeeperPortBesideAnAuthorizer(t *testing.T) {
 	}
 }
 
+// The program "true" stands in for the broker, so nothing listens on these fixed ports.
+func TestRunClusterNeverOpensZooKeepersUsualPort(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	cmd := exec.Command("../../../packaging/run-cluster", "true")
+	cmd.Env = append(os.Environ(), fmt.Sprint("PORT=", 2181-10002), "DATA="+data)
+
+	contains(t, real.Run(t, timeout, cmd), "node 1 gets no ZooKeeper port: 2181 is left to")
+
+	file, err := os.ReadFile(filepath.Join(data, "node-1.properties"))
+	must(t, err)
+	if bytes.Contains(file, []byte("keeper.listen")) {
+		t.Errorf("node 1 has a ZooKeeper port:\n%s", file)
+	}
+}
+
+func TestRunClusterSaysWhenItFindsOldData(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	runCluster := func() string {
+		cmd := exec.Command("../../../packaging/run-cluster", "true")
+		cmd.Env = append(os.Environ(), fmt.Sprint("PORT=", freeClusterPort()), "DATA="+data)
+		return real.Run(t, timeout, cmd)
+	}
+
+	if printed := runCluster(); strings.Contains(printed, "continuing") {
+		t.Errorf("a first run speaks of old data:\n%s", printed)
+	}
+
+	must(t, os.Mkdir(filepath.Join(data, "node-1"), 0o700))
+	contains(t, runCluster(), "continuing with the topics in "+data)
+}
+
 func TestStatusAndDecommissionKnowTheVoters(t *testing.T) {
 	t.Parallel()
 	nodes := real.NewQuorum(t, 3)
