@@ -20,6 +20,7 @@ const (
 	Release0_6 = "2f3e764b39f0e8cc043a6b1d156c479d3c6d3581"
 	Release0_7 = "9b3d52efe4b82dc5cf3eccaa78823b83041558e8"
 	Release0_8 = "9436dd0cbe6dc6b78b8dcc1fc1a351eff870856b"
+	Release0_9 = "9804e7c41e3b2e095f66a5270147235bccaa3a04"
 )
 
 // Releases are those commits, the oldest first.
