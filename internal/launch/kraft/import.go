@@ -36,6 +36,9 @@ func Import(o Options) (r Report, err error) {
 		return r, err
 	}
 	r.fact("node %d of cluster %s", n.Config.ID(), clusterID)
+	if err := n.checkKeeperDir(); err != nil {
+		return r, err
+	}
 	if _, err := n.readStore(clusterID); err != nil {
 		return r, err
 	}

@@ -257,3 +257,31 @@ func TestAnImportNamesTheTimestampLimitOfKafka4(t *testing.T) {
 		t.Error("the warning ignores the property")
 	}
 }
+
+func TestNothingOfKafkasIsDeletedFromKeeperDir(t *testing.T) {
+	s := newSite(t, "4.4")
+	s.properties["keeper.dir"] = "/"
+	s.properties["log.dirs"] = "/a,/b,/spare"
+	s.write("/spare/meta.properties", "version=1\nnode.id=1\ncluster.id=c\ndirectory.id=spare\n")
+	kept := []string{"/spare/t-1" + firstSegment, "/snapshot.orders-0" + firstSegment, "/quorum.votes-1" + firstSegment,
+		"/version-2.events-0" + firstSegment, "/version-2.before-quorum-0" + firstSegment, "/secret.txt", "/lock.sh"}
+	for _, path := range kept {
+		s.write(path, s.read(dataSegment))
+	}
+	original := s.files("/")
+
+	s.succeeds(Import, s.options())
+	s.isImported()
+	s.succeeds(Undo, s.options())
+	s.isKafkas(original)
+}
+
+func TestALogDirectoryIsRejectedAsKeeperDir(t *testing.T) {
+	for _, dir := range []string{"/a", "/b/", "/b/t-0", logDir} {
+		s := newSite(t, "4.4")
+		s.properties["keeper.dir"] = dir
+		s.write("/b/snapshot.orders-0"+firstSegment, s.read(dataSegment))
+		s.write("/b/version-2"+firstSegment, s.read(dataSegment))
+		s.rejects(Import, s.options(), "choose another keeper.dir")
+	}
+}
