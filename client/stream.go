@@ -101,7 +101,10 @@ type Stream struct {
 		full   bool // over limit, and not yet below half of it
 		closed bool
 		last   *ownedPartition // the partition of the last record taken
-		err    error           // for the next call
+
+		// The next calls return these in order, before any record.
+		losses []*kgo.ErrDataLoss // at most one for each partition
+		err    error              // the latest other error
 
 		lastOffset int64           // of the last record taken
 		handling   *ownedPartition // the partition of the record that a handler of Process has
@@ -121,7 +124,8 @@ func (s *Stream) signal() {
 // Next returns the next record, blocking until there is one. The record then counts as
 // consumed, and may be committed before the caller has processed it; see Process. The error is
 // ErrClosed, ErrTimeout, that of ctx, a rejected login, or a partition's error. After a
-// *kgo.ErrDataLoss, which reports a truncated or recreated log, the stream continues.
+// *kgo.ErrDataLoss, which reports a truncated or recreated log, the stream continues. Each
+// partition's loss is returned by a call of its own.
 //
 // Next returns no record once ctx has ended, and waits while the ZooKeeper session may have expired.
 func (s *Stream) Next(ctx context.Context) (m Message, err error) {
@@ -204,8 +208,8 @@ func (s *Stream) take(ctx context.Context, hold bool) (r *kgo.Record, err error)
 		return nil, err
 	}
 	s.mu.Lock()
-	if s.mu.err != nil {
-		err, s.mu.err = s.mu.err, nil
+	if len(s.mu.losses) > 0 || s.mu.err != nil {
+		err = s.takeErrorLocked()
 		s.mu.Unlock()
 		s.signal()
 		return nil, err
@@ -297,12 +301,48 @@ func (s *Stream) put(c chunk) (full bool) {
 	return full
 }
 
-// fail hands an error to the next call of Next.
+// fail hands an error to a later call of Next. A data loss happens once, so it is kept until it
+// is taken. Any other error recurs while its cause lasts, and replaces the one before it.
 func (s *Stream) fail(err error) {
 	s.mu.Lock()
-	s.mu.err = err
+	if loss, ok := errors.AsType[*kgo.ErrDataLoss](err); ok {
+		s.addLossLocked(*loss)
+	} else {
+		s.mu.err = err
+	}
 	s.mu.Unlock()
 	s.signal()
+}
+
+// addLossLocked merges the losses of one partition into a range that covers them all. That bounds
+// the list while nobody reads.
+func (s *Stream) addLossLocked(loss kgo.ErrDataLoss) {
+	i := slices.IndexFunc(s.mu.losses, func(earlier *kgo.ErrDataLoss) bool {
+		return earlier.Topic == loss.Topic && earlier.Partition == loss.Partition
+	})
+	if i < 0 {
+		s.mu.losses = append(s.mu.losses, &loss)
+		return
+	}
+
+	merged := s.mu.losses[i]
+	if loss.ConsumedTo > merged.ConsumedTo {
+		merged.ConsumedTo, merged.ConsumedToEpoch = loss.ConsumedTo, loss.ConsumedToEpoch
+	}
+	if loss.ResetTo < merged.ResetTo {
+		merged.ResetTo, merged.ResetToEpoch = loss.ResetTo, loss.ResetToEpoch
+	}
+}
+
+// takeErrorLocked returns losses first, since an application may stop at another error.
+func (s *Stream) takeErrorLocked() (err error) {
+	if len(s.mu.losses) > 0 {
+		err, s.mu.losses = s.mu.losses[0], s.mu.losses[1:]
+		return err
+	}
+
+	err, s.mu.err = s.mu.err, nil
+	return err
 }
 
 // revoke stops the delivery of a partition and discards its queued records.

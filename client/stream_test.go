@@ -1,8 +1,10 @@
 package client
 
 import (
+	"errors"
 	"fmt"
 	"math"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -81,6 +83,29 @@ func TestSlabsAreReusedBySize(t *testing.T) {
 		pool.PutRecords(r)
 		if again := pool.GetRecords(n); cap(again) != cap(r) {
 			t.Errorf("%d records get room for %d, then for %d", n, cap(r), cap(again))
+		}
+	}
+}
+
+func TestEachPartitionsDataLossIsReportedBesideOtherErrors(t *testing.T) {
+	s := newStream(0, 0, 2000, nil)
+	loss := func(topic string, partition int32, consumedTo, resetTo int64) error {
+		return &kgo.ErrDataLoss{Topic: topic, Partition: partition, ConsumedTo: consumedTo, ResetTo: resetTo}
+	}
+	denied := errors.New("denied")
+
+	s.fail(errors.New("an earlier failure"))
+	s.fail(loss("a", 0, 50, 10))
+	s.fail(loss("a", 1, 60, 20))
+	s.fail(loss("b", 0, 70, 30))
+	s.fail(loss("a", 0, 12, 5))
+	s.fail(loss("a", 1, 90, 80))
+	s.fail(denied)
+	s.close()
+
+	for i, want := range []error{loss("a", 0, 50, 5), loss("a", 1, 90, 20), loss("b", 0, 70, 30), denied, ErrClosed} {
+		if _, err := s.Next(t.Context()); !reflect.DeepEqual(err, want) {
+			t.Errorf("error %d = %v, want %v", i, err, want)
 		}
 	}
 }
