@@ -38,3 +38,13 @@ func TestCruiseControlsReporterGetsAWarning(t *testing.T) {
 		t.Errorf("warnings %v, error %v", r.Warnings, r.Err())
 	}
 }
+
+func TestALogDirectoryAsKeeperDirGetsAWarning(t *testing.T) {
+	dir := t.TempDir()
+	for keeperDir, want := range map[string]bool{dir + "/": true, filepath.Join(dir, config.KeeperSubdirectory): false} {
+		r := Load(Input{Overrides: []string{"log.dirs=" + dir, "keeper.dir=" + keeperDir}})
+		if got := strings.Contains(fmt.Sprint(r.Warnings), "also a log directory"); got != want || r.Err() != nil {
+			t.Errorf("keeper.dir=%s: warnings %v, error %v; want a warning: %v", keeperDir, r.Warnings, r.Err(), want)
+		}
+	}
+}

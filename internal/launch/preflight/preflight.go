@@ -137,6 +137,7 @@ func Load(in Input) *Report {
 			Message: "Cruise Control's reporter is not loaded, and Cruise Control does not start without its samples; use its Prometheus sampler (docs/operate/migration/ecosystem.md#cruise-control)"})
 	}
 	if r.Config != nil {
+		r.warnOfKeeperAmongPartitions()
 		if _, err := backup.ParseSettings(r.Config.String); err != nil {
 			r.Errors.addError("", err)
 		}
@@ -151,6 +152,23 @@ func Load(in Input) *Report {
 		r.addFirstAdmin(env.AdminPassword)
 	}
 	return r
+}
+
+// warnOfKeeperAmongPartitions is no error, because such a node works until the topic is created.
+func (r *Report) warnOfKeeperAmongPartitions() {
+	c := r.Config
+	keeperDir, _ := filepath.Abs(c.String("keeper.dir")) // a failure matches no other directory
+	isKeeperDir := func(dir string) bool {
+		absolute, err := filepath.Abs(dir)
+		return err == nil && absolute == keeperDir
+	}
+	if !c.EmbeddedKeeper() || c.BrokerOnly() || !slices.ContainsFunc(c.LogDirs(), isKeeperDir) {
+		return
+	}
+
+	r.Warnings = append(r.Warnings, Finding{Key: "keeper.dir", Message: "keeper.dir is also a log directory, where a topic named " +
+		`"version" would take the directory version-2 for its partition, and delete all metadata with it. ` +
+		"Stop the node, move version-2, secret and quorum into another directory, and set keeper.dir to that"})
 }
 
 // Err returns all errors as one, or nil.
