@@ -4,6 +4,8 @@
 // Lag is Kafka's measure, which only a partition with a commit has. The backlog adds all records
 // of the partitions without one.
 //
+// An [Impact] has what a reset or a deletion replaces, so that it can be undone.
+//
 // # Invariants
 //
 //  1. An offset that could not be looked up is an error or [Unknown], and so is every sum of it.

@@ -27,13 +27,21 @@ func FetchCommitted(ctx context.Context, k *kgo.Client, group string) (kadm.Offs
 	if err != nil {
 		return nil, err
 	}
+	if err := checkCommitted(group, committed); err != nil {
+		return nil, err
+	}
+	return committed, nil
+}
+
+// checkCommitted returns the error of the first partition whose offset is unknown.
+func checkCommitted(group string, committed kadm.OffsetResponses) error {
 	for _, o := range committed.Sorted() {
 		isDeleted := errors.Is(o.Err, kerr.UnknownTopicOrPartition) || errors.Is(o.Err, kerr.UnknownTopicID)
 		if o.Err != nil && !isDeleted {
-			return nil, unknownOffset(group, o.Topic, o.Partition, o.Err)
+			return unknownOffset(group, o.Topic, o.Partition, o.Err)
 		}
 	}
-	return committed, nil
+	return nil
 }
 
 // OffsetsInKafka is FetchCommitted for a group that may keep its offsets in ZooKeeper. It avoids

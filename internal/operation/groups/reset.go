@@ -99,42 +99,6 @@ func CommittedPartitions(committed kadm.OffsetResponses) kadm.TopicsSet {
 	return set
 }
 
-// Bounds are the start and end offsets of some logs.
-type Bounds struct{ starts, ends kadm.ListedOffsets }
-
-// FetchBounds looks up the bounds of a set that is not empty.
-func FetchBounds(ctx context.Context, k *kgo.Client, set kadm.TopicsSet) (b Bounds, err error) {
-	admin := kadm.NewClient(k)
-	b.starts, err = admin.ListStartOffsets(ctx, set.Topics()...)
-	if err != nil && !covers(b.starts, set) {
-		return b, err
-	}
-	b.ends, err = admin.ListEndOffsets(ctx, set.Topics()...)
-	if err != nil && !covers(b.ends, set) {
-		return b, err
-	}
-	return b, nil
-}
-
-// covers reports whether a list has all of a set. kadm lists whole topics, whose other partitions may be offline.
-func covers(list kadm.ListedOffsets, set kadm.TopicsSet) bool {
-	all := true
-	set.Each(func(topic string, p int32) {
-		_, listed := list.Lookup(topic, p)
-		all = all && listed
-	})
-	return all
-}
-
-// Clamp returns the change to the offset within the log that is nearest to the wanted one.
-func (b Bounds) Clamp(topic string, partition int32, wanted int64) (Change, error) {
-	if err := boundsError(topic, partition, b.starts, b.ends); err != nil {
-		return Change{}, err
-	}
-	offset := max(b.starts[topic][partition].Offset, min(wanted, b.ends[topic][partition].Offset))
-	return Change{Topic: topic, Partition: partition, Offset: offset, Wanted: wanted}, nil
-}
-
 // PlanReset returns the new offsets of a set, in order, for a group that has committed these.
 // It fails unless it finds all of them.
 func PlanReset(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, committed kadm.OffsetResponses, to Target) ([]Change, error) {
