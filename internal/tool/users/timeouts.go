@@ -9,6 +9,9 @@ const (
 	requestTimeoutMs = "10000"
 	// connectionTimeoutMs covers the round trips of TCP, TLS and SCRAM between continents.
 	connectionTimeoutMs = "5000"
+	// reconnectBackoffMs is Java's default. librdkafka's equals requestTimeoutMs: a request that waited for
+	// the next attempt would then expire during its login, which closes the connection, again and again.
+	reconnectBackoffMs = "1000"
 )
 
 // javaTimeouts have no enable.idempotence. It is the default, and to set it would make acks=1 an error.
@@ -25,12 +28,14 @@ Keep acks=all, and set enable.idempotence=true for a Java client older than 3.2.
 // rejects acks=1, which is why librdkafka.properties has none of these.
 var librdkafkaProducer = map[string]string{
 	"enable.idempotence":                 "true",
+	"reconnect.backoff.max.ms":           reconnectBackoffMs,
 	"request.timeout.ms":                 requestTimeoutMs,
 	"socket.timeout.ms":                  requestTimeoutMs,
 	"socket.connection.setup.timeout.ms": connectionTimeoutMs,
 }
 
 var librdkafkaConsumer = map[string]string{
+	"reconnect.backoff.max.ms":           reconnectBackoffMs,
 	"socket.timeout.ms":                  requestTimeoutMs,
 	"socket.connection.setup.timeout.ms": connectionTimeoutMs,
 }
