@@ -24,7 +24,7 @@ const (
 )
 
 // Releases are those commits, the oldest first.
-var Releases = []string{Release0_1, Release0_2, Release0_3, Release0_4, Release0_5, Release0_6, Release0_7, Release0_8}
+var Releases = []string{Release0_1, Release0_2, Release0_3, Release0_4, Release0_5, Release0_6, Release0_7, Release0_8, Release0_9}
 
 // PreviousRelease is the newest of them.
 var PreviousRelease = Releases[len(Releases)-1]

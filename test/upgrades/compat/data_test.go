@@ -36,9 +36,14 @@ func eachSince(t *testing.T, first string, test func(*testing.T, release)) {
 	}
 }
 
+// isSince reports whether r is the release at a commit, or a later one.
+func (r release) isSince(commit string) bool {
+	return slices.Index(real.Releases, r.commit) >= slices.Index(real.Releases, commit)
+}
+
 // ifSince returns items that came with a release, unless r is older.
 func (r release) ifSince(commit string, items ...string) []string {
-	if slices.Index(real.Releases, r.commit) < slices.Index(real.Releases, commit) {
+	if !r.isSince(commit) {
 		return nil
 	}
 	return items

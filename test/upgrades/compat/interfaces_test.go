@@ -26,6 +26,11 @@ import (
 var (
 	flagLine    = regexp.MustCompile(`(?m)^ {0,6}(?:-\w, )?(--\w(?:[\w.-]*\w)?)`)
 	commandLine = regexp.MustCompile(`(?m)^  ([a-z][a-z-]+) +[A-Z]`)
+
+	// The help has these since 0.9.0.
+	shortFlagLine = regexp.MustCompile(`(?m)^  (-\w), --`)
+	aliasSentence = regexp.MustCompile(` Also (--[\w.-]*\w(?: or --[\w.-]*\w)*)\.`)
+	actionLine    = regexp.MustCompile(`(?m)^  barnabas ([a-z-]+ [a-z][a-z-]*) .*\[options\]$`)
 )
 
 func firstGroups(re *regexp.Regexp, text string) (found []string) {
@@ -51,35 +56,65 @@ func (h currentHelp) of(t *testing.T, args []string) string {
 	return h[line]
 }
 
+// ownHelp cuts the help of the whole program after its list of commands. The options of each
+// command follow there, and must not count as the program's own.
+func ownHelp(all string) string {
+	own, _, _ := strings.Cut(all, "\n== barnabas ")
+	return own
+}
+
+// help returns all that a release says about a command. Since 0.9.0, --help leaves out what is rare.
+func (r release) help(t *testing.T, path []string) string {
+	args := slices.Concat(path, []string{"--help"})
+	if r.isSince(real.Release0_9) {
+		args = slices.Concat([]string{"help", "--all"}, path)
+	}
+	return ownHelp(real.Run(t, time.Minute, exec.Command(r.binary, args...)))
+}
+
+// optionNames returns the long and short names that a help lists, and the aliases that it mentions.
+func optionNames(help string) []string {
+	names := slices.Concat(firstGroups(flagLine, help), firstGroups(shortFlagLine, help))
+	for _, aliases := range firstGroups(aliasSentence, strings.Join(strings.Fields(help), " ")) {
+		names = append(names, strings.Split(aliases, " or ")...)
+	}
+	return names
+}
+
 func releasedCommandsAndFlagsRemain(t *testing.T, r release, help currentHelp) {
-	commands, flags := 0, 0
+	var commands, actions, flags int
 	var compare func(path ...string)
 	compare = func(path ...string) {
-		old := real.Run(t, time.Minute, exec.Command(r.binary, slices.Concat(path, []string{"--help"})...))
-		now := help.of(t, slices.Concat([]string{"help", "--all"}, path))
-
-		// After the list of commands come the options of each, which must not count as the program's own.
-		now, _, _ = strings.Cut(now, "\n== barnabas ")
-		flagsNow, commandsNow := firstGroups(flagLine, now), firstGroups(commandLine, now)
-
-		for _, flag := range firstGroups(flagLine, old) {
-			if flags++; !slices.Contains(flagsNow, flag) {
-				t.Errorf("barnabas %v lost %s", path, flag)
+		old, now := r.help(t, path), ownHelp(help.of(t, slices.Concat([]string{"help", "--all"}, path)))
+		remain := func(kind string, before, after []string) int {
+			for _, name := range before {
+				if !slices.Contains(after, name) {
+					t.Errorf("barnabas %v lost the %s %s", path, kind, name)
+				}
 			}
+			return len(before)
 		}
-		if !strings.Contains(old, "[command]") {
+
+		if r.isSince(real.Release0_9) {
+			flags += remain("flag", optionNames(old), optionNames(now))
+			actions += remain("action", firstGroups(actionLine, old), firstGroups(actionLine, now))
+		} else {
+			flags += remain("flag", firstGroups(flagLine, old), firstGroups(flagLine, now))
+		}
+
+		if hasCommands := len(path) == 0 || strings.Contains(old, "[command]"); !hasCommands {
 			return
 		}
-		for _, command := range firstGroups(commandLine, old) {
-			if commands++; !slices.Contains(commandsNow, command) {
-				t.Errorf("barnabas %v lost the command %s", path, command)
-			}
+		listed := firstGroups(commandLine, old)
+		commands += remain("command", listed, firstGroups(commandLine, now))
+		for _, command := range listed {
 			compare(slices.Concat(path, []string{command})...)
 		}
 	}
 	compare()
-	t.Logf("%d commands, %d flags", commands, flags)
-	if commands < 20 || flags < 250 {
+
+	t.Logf("%d commands, %d actions, %d flags", commands, actions, flags)
+	if commands < 20 || flags < 250 || r.isSince(real.Release0_9) && actions < 50 {
 		t.Error("the help was not parsed")
 	}
 }
