@@ -3,8 +3,6 @@ package mirror
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -31,11 +29,10 @@ func listACLs(ctx context.Context, send command.Sender) (plan.ACLs, error) {
 	described, all := response.(*kmsg.DescribeACLsResponse), plan.ACLs{}
 	for _, r := range described.Resources {
 		for _, a := range r.ACLs {
-			sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %d %q %q %d %d", r.ResourceType, r.ResourceName,
-				r.ResourcePatternType, a.Principal, a.Host, a.Operation, a.PermissionType))
-			all[binary.BigEndian.Uint64(sum[:])] = plan.ACL{ResourceType: r.ResourceType, ResourceName: r.ResourceName,
+			b := plan.ACL{ResourceType: r.ResourceType, ResourceName: r.ResourceName,
 				ResourcePatternType: r.ResourcePatternType, Principal: a.Principal, Host: a.Host,
 				Operation: a.Operation, PermissionType: a.PermissionType}
+			all[plan.HashACL(b)] = b
 		}
 	}
 	return all, wire.ResponseError(described.ErrorCode, described.ErrorMessage)
@@ -53,26 +50,30 @@ func (r *runner) protect(ctx context.Context, source Source, planned []controlle
 	for _, topic := range planned {
 		names = append(names, topic.Name)
 	}
+
 	failure := r.syncACLs(ctx, source, names, &findings{}) // it may concern only some topics
-	missing, here, err := r.listBothACLs(ctx, cluster)
+	there, here, err := r.listBothACLs(ctx, cluster)
 	if f.note("new topics wait for their ACLs", err); err != nil {
 		return nil
 	}
-	for hash := range here {
-		delete(missing, hash)
-	}
-	for _, hash := range missing.Allows(r.s.state().Links[r.link.Name].RevokedACLs) {
-		delete(missing, hash)
-	}
+
+	pending := plan.PendingACLs(r.s.state().Links[r.link.Name], there, here)
 	return slices.DeleteFunc(planned, func(topic controller.NewTopic) bool {
-		for _, b := range missing {
-			if plan.Covers(b, []string{topic.Name}) {
-				f.noteTopic(topic.Name, "topic "+topic.Name+" waits for its ACLs", cmp.Or(failure, errors.New("they have just changed")))
-				return true
-			}
+		var reason error
+		switch {
+		case pending.Cover(topic.Name):
+			reason = cmp.Or(failure, errors.New("they have just changed"))
+		case r.s.allowsEveryone() && there.Cover(topic.Name) && !here.Cover(topic.Name):
+			reason = errors.New("all that the source has for it were removed here, so it would be open to everyone; " +
+				"add one with `barnabas acls add`")
 		}
-		return false
+		f.noteTopic(topic.Name, "topic "+topic.Name+" waits for its ACLs", reason)
+		return reason != nil
 	})
+}
+
+func (s *Service) allowsEveryone() bool {
+	return s.o.Broker.Config.Load().Bool("allow.everyone.if.no.acl.found")
 }
 
 func (r *runner) listBothACLs(ctx context.Context, source Cluster) (there, here plan.ACLs, err error) {
@@ -91,56 +92,156 @@ func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, 
 	if err != nil || !ok || !link.ACLs {
 		return nil
 	}
+
 	there, here, err := r.listBothACLs(ctx, cluster)
 	f.read.source.ACLs = compare.Read(there, err)
 	f.read.here.ACLs = compare.Read(here, err)
 	if err != nil {
 		return err
 	}
-	mirrored := append(current.TopicsOf(link.ID, Mirroring), planned...)
-	slices.Sort(mirrored)
-	decided := plan.DecideACLs(link, there, here, mirrored, current.WritableFrom(link.Cluster))
-	added, removed := decided.Add, decided.Remove
-	err = r.s.store.update(ctx, func(next *state.Tree) error { // first, or a crash would leave an ACL forever
+
+	scope := plan.ACLScope{Writable: current.WritableFrom(link.Cluster), AllowEveryone: r.s.allowsEveryone()}
+	scope.Mirrored = append(current.TopicsOf(link.ID, Mirroring), planned...)
+	slices.Sort(scope.Mirrored)
+	decided := plan.DecideACLs(link, there, here, scope)
+
+	// The question follows the reading of the ACLs. Only a topic that outlasts it is the one that they were meant for.
+	copies, deleted := r.affectedCopies(ctx, current, decided)
+	orphans, failure := r.findOrphans(ctx, current, copies)
+	if len(orphans)+len(deleted) > 0 {
+		scope.Orphans = orphans
+		scope.Mirrored = without(scope.Mirrored, without(deleted, planned))
+		decided = plan.DecideACLs(link, there, here, scope)
+	}
+
+	// Ownership is stored first, or a crash would leave an ACL forever.
+	switch err := r.storeACLs(ctx, link, decided); {
+	case errors.Is(err, errLinkChanged):
+		return err
+	case err != nil:
+		failure = cmp.Or(failure, err)
+		decided.Add = nil
+	}
+
+	if err := r.s.applyACLs(ctx, decided, here, failure); err != nil {
+		return err
+	}
+	f.read.here.ACLs.Value = decided.Apply(here)
+	return nil
+}
+
+// affectedCopies returns the sorted copies whose ACLs a plan would change, and apart from them those
+// that were deleted here and have left only their znodes.
+func (r *runner) affectedCopies(ctx context.Context, current *state.Tree, decided plan.ACLPlan) (copies, deleted []string) {
+	if len(decided.Add)+len(decided.Remove) == 0 {
+		return nil, nil
+	}
+
+	// A link's ACLs also cover the topics of other links, and those that have become writable.
+	for _, name := range decided.Affected(slices.Sorted(maps.Keys(current.Topics))) {
+		switch t := current.Topics[name]; {
+		case t.Cluster != r.link.Cluster:
+		case r.s.isDeletedHere(ctx, name, t):
+			deleted = append(deleted, name)
+		default:
+			copies = append(copies, name)
+		}
+	}
+	return copies, deleted
+}
+
+// findOrphans asks the source for the originals of some copies, and returns the copies that have none.
+func (r *runner) findOrphans(ctx context.Context, current *state.Tree, copies []string) (orphans []string, err error) {
+	if len(copies) == 0 {
+		return nil, nil
+	}
+
+	_, topics, err := r.describe(ctx, copies)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range copies {
+		if plan.IsOrphan(name, current.Topics[name], topics) {
+			orphans = append(orphans, name)
+		}
+	}
+	return orphans, nil
+}
+
+// isDeletedHere reports whether a copy certainly does not exist. The cache alone does not show that, since
+// it is empty for a moment after a start.
+func (s *Service) isDeletedHere(ctx context.Context, name string, t state.TopicNode) bool {
+	if s.partitionCount(name, t) > 0 {
+		return false
+	}
+	count, err := s.storedPartitions(ctx, name, t)
+	return count == 0 && err == nil
+}
+
+// storeACLs records what the link owns after a plan that was made for before.
+func (r *runner) storeACLs(ctx context.Context, before state.LinkNode, decided plan.ACLPlan) error {
+	return r.s.store.update(ctx, func(next *state.Tree) error {
 		link, err := r.current(next)
-		if !slices.Equal(link.RevokedACLs, current.Links[link.Name].RevokedACLs) {
+		if err != nil {
+			return err
+		}
+		if !slices.Equal(link.RevokedACLs, before.RevokedACLs) {
 			return errors.New("topics have just begun to follow again") // the next sync knows their revocations
 		}
+
 		link.CopiedACLs = decided.Copied
 		link.RevokedACLs = decided.Revoked
-		next.Links[r.link.Name] = link
-		return err
+		next.Links[link.Name] = link
+		return nil
 	})
-	// In this order, no intermediate state allows what neither the old nor the new one does.
-	if err == nil {
-		err = r.s.changeACLs(ctx, only(added, kmsg.ACLPermissionTypeDeny), only(removed, kmsg.ACLPermissionTypeAllow))
+}
+
+// applyACLs changes this cluster's ACLs, which are here, in an order in which no state allows what neither
+// the old nor the new one does. After a failure, which may precede the call, it takes only the steps that
+// grant no access (invariant 15). It returns the first failure.
+func (s *Service) applyACLs(ctx context.Context, decided plan.ACLPlan, here plan.ACLs, failure error) error {
+	const allow, deny = kmsg.ACLPermissionTypeAllow, kmsg.ACLPermissionTypeDeny
+	failure = cmp.Or(failure, s.createACLs(ctx, only(decided.Add, deny)))
+	if failure == nil {
+		failure = s.createACLs(ctx, only(decided.Add, allow))
 	}
-	if err == nil {
-		err = r.s.changeACLs(ctx, only(added, kmsg.ACLPermissionTypeAllow), only(removed, kmsg.ACLPermissionTypeDeny))
+
+	// Removing a resource's last ACL opens it to everyone, and the ACL that replaces it may be missing.
+	revoked := only(decided.Remove, allow)
+	if failure != nil && s.allowsEveryone() {
+		revoked = plan.RemovableWithoutOpening(revoked, here)
 	}
-	if err == nil {
-		f.read.here.ACLs.Value = decided.Apply(here)
+	if failure = cmp.Or(failure, s.deleteACLs(ctx, revoked)); failure != nil {
+		return failure
 	}
-	return err
+
+	return s.deleteACLs(ctx, only(decided.Remove, deny))
 }
 
 func only(all plan.ACLs, permission kmsg.ACLPermissionType) []plan.ACL {
 	return slices.DeleteFunc(slices.Collect(maps.Values(all)), func(b plan.ACL) bool { return b.PermissionType != permission })
 }
 
-func (s *Service) changeACLs(ctx context.Context, added, removed []plan.ACL) (failure error) {
-	if len(added) > 0 {
-		created, err := local[*kmsg.CreateACLsResponse](ctx, s, &kmsg.CreateACLsRequest{Version: 2, Creations: added})
-		if err != nil {
-			return err
-		}
-		for _, r := range created.Results {
-			failure = cmp.Or(failure, wire.ResponseError(r.ErrorCode, r.ErrorMessage))
-		}
+func (s *Service) createACLs(ctx context.Context, added []plan.ACL) (failure error) {
+	if len(added) == 0 {
+		return nil
 	}
+
+	created, err := local[*kmsg.CreateACLsResponse](ctx, s, &kmsg.CreateACLsRequest{Version: 2, Creations: added})
+	if err != nil {
+		return err
+	}
+	for _, r := range created.Results {
+		failure = cmp.Or(failure, wire.ResponseError(r.ErrorCode, r.ErrorMessage))
+	}
+	return failure
+}
+
+func (s *Service) deleteACLs(ctx context.Context, removed []plan.ACL) (failure error) {
 	if len(removed) == 0 {
-		return failure
+		return nil
 	}
+
 	request := &kmsg.DeleteACLsRequest{Version: 2}
 	for _, b := range removed {
 		request.Filters = append(request.Filters, kmsg.DeleteACLsRequestFilter{ResourceType: b.ResourceType,

@@ -65,4 +65,7 @@
 //     only since it began to follow (tombstones.go).
 //  14. What a mirrored topic has set aside is reported until the log has all of it again, apart from
 //     abort markers. The files stay until they expire (setaside.go).
+//  15. A link that copies ACLs lets nobody read a copy who could not read its original: not between two
+//     changes of ACLs, after a failed one, or once the source has lost the original (plan.IsOrphan). The
+//     exception is a wildcard or prefixed Allow that other topics need, which the comparison names.
 package mirror

@@ -19,6 +19,8 @@ func (c *comparison) acls() {
 		return
 	}
 	there, here := c.Source.ACLs.Value, c.Here.ACLs.Value
+	withOriginals, orphans := c.splitOffOrphans()
+
 	for hash, b := range there {
 		if _, exists := here[hash]; exists {
 			continue
@@ -31,6 +33,8 @@ func (c *comparison) acls() {
 		case slices.Contains(c.Link.RevokedACLs, hash):
 			o.Reason = "both clusters had it, and it was removed here, so it is not copied back; if it was revoked, remove it at the source too"
 			o.Steps = aclSteps("add-acl", "If this ACL was removed here only for a while, as in a drill, add it again:", b, "--add")
+		case plan.IsAllow(b) && plan.Covers(b, orphans) && !plan.Covers(b, withOriginals):
+			o.Reason = "it is not copied, since it would open the copy of a topic that the source has deleted or replaced"
 		case plan.InScope(b, c.following):
 			o.Reason = "it has not been copied yet"
 			if c.Failover != nil { // and now never will be
@@ -44,24 +48,68 @@ func (c *comparison) acls() {
 		}
 		c.add(o)
 	}
+
 	if c.Link.ACLs {
-		c.localACLs(there, here)
+		c.localACLs(there, here, orphans)
+		c.allowsOnOrphans(here, orphans)
+	}
+}
+
+// splitOffOrphans returns the following topics that have their originals, and the orphans among all
+// copies from the source. Both are sorted.
+func (c *comparison) splitOffOrphans() (withOriginals, orphans []string) {
+	for name, t := range c.State.Topics {
+		if c.copiedBySomeLink(name) && plan.IsOrphan(name, t, c.Source.Topics) {
+			orphans = append(orphans, name)
+		}
+	}
+	slices.Sort(orphans)
+
+	withOriginals = slices.DeleteFunc(slices.Clone(c.following), func(name string) bool {
+		_, orphaned := slices.BinarySearch(orphans, name)
+		return orphaned
+	})
+	return withOriginals, orphans
+}
+
+// allowsOnOrphans lists the wildcard and prefixed Allows through which someone reads an orphan of the link.
+// Nothing records whether they are older than the loss of the original, so it lists them all.
+func (c *comparison) allowsOnOrphans(here plan.ACLs, orphans []string) {
+	following := slices.DeleteFunc(slices.Clone(orphans), func(name string) bool {
+		_, found := slices.BinarySearch(c.following, name)
+		return !found
+	})
+
+	for hash, topics := range plan.BroadReaders(here, following) {
+		c.add(state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(here[hash]), Topics: topics,
+			Reason: "it opens the copy of a topic that the source has deleted or replaced, " +
+				"even if it was granted after that; to close the copy, add a Deny on it here, or delete it"})
 	}
 }
 
 // localACLs lists the ACLs that only this cluster has.
-func (c *comparison) localACLs(there, here plan.ACLs) {
+func (c *comparison) localACLs(there, here plan.ACLs, orphans []string) {
 	matches, err := state.Matcher(c.Link.Topics)
 	if err != nil { // the sync fails with that error
 		return
 	}
 	for hash, b := range here {
-		_, shared := there[hash]
+		if _, shared := there[hash]; shared {
+			continue
+		}
+
+		// No step removes it, since even an Allow may be all that keeps the copy closed.
+		if _, owned := slices.BinarySearch(c.Link.CopiedACLs, hash); owned && c.isKept(b, orphans) {
+			c.add(state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(b), Topics: []string{b.ResourceName},
+				Reason: "the source has deleted or replaced the topic, and the link keeps this ACL until the copy here is deleted"})
+			continue
+		}
+
 		// The destination of a migration has clients of its own. A standby should grant only what its source
 		// does, also on the cluster, and on topics that the source has deleted or has yet to create.
 		ofOtherTopics := b.ResourceType == kmsg.ACLResourceTypeTopic && !matches(b.ResourceName)
 		compared := plan.InScope(b, c.following) || (c.Link.IsStandby() && !ofOtherTopics)
-		if shared || !compared {
+		if !compared {
 			continue
 		}
 		o := state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(b), Effect: state.LocalACL, Reason: "it exists only here"}
@@ -71,6 +119,12 @@ func (c *comparison) localACLs(there, here plan.ACLs) {
 		}
 		c.add(o)
 	}
+}
+
+// isKept reports whether the link keeps an ACL that it owns, although the source lacks it.
+func (c *comparison) isKept(b plan.ACL, orphans []string) bool {
+	restricts := !plan.IsAllow(b) || c.Broker.Bool("allow.everyone.if.no.acl.found")
+	return restricts && !plan.IsBroad(b) && plan.Covers(b, orphans)
 }
 
 // resourceOptions has the option of the acls command for each type of resource that has a name.

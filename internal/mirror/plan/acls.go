@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,10 +16,29 @@ import (
 // ACL is one entry: a principal, a host, an operation and a resource pattern.
 type ACL = kmsg.CreateACLsRequestCreation
 
+// anyone is the principal that matches all principals.
+const anyone = "User:*"
+
 // DescribeACL returns the name of an ACL in reports.
 func DescribeACL(b ACL) string {
 	return fmt.Sprintf("%v %s from %s to %v %v:%v:%s", b.PermissionType, b.Principal, b.Host, b.Operation,
 		b.ResourceType, b.ResourcePatternType, b.ResourceName)
+}
+
+// HashACL returns the key of an ACL in [ACLs]. Links store it, so it must never change.
+func HashACL(b ACL) uint64 {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %d %q %q %d %d", b.ResourceType, b.ResourceName,
+		b.ResourcePatternType, b.Principal, b.Host, b.Operation, b.PermissionType))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// IsAllow reports whether an ACL is an Allow.
+func IsAllow(b ACL) bool { return b.PermissionType == kmsg.ACLPermissionTypeAllow }
+
+// IsBroad reports whether an ACL is for a prefix or for the wildcard.
+func IsBroad(b ACL) bool {
+	_, many := prefixOf(b)
+	return many
 }
 
 // Covers reports whether an ACL applies to one of the sorted topics.
@@ -49,7 +70,6 @@ func prefixOf(b ACL) (prefix string, many bool) {
 
 // restricts reports whether a Deny may apply to a request that a wildcard or prefixed Allow matches.
 func restricts(deny, allow ACL) bool {
-	const anyone = "User:*"
 	allowed, _ := prefixOf(allow)
 	denied, many := prefixOf(deny)
 	sameName := strings.HasPrefix(denied, allowed) || (many && strings.HasPrefix(allowed, denied))
@@ -88,17 +108,26 @@ func (p ACLPlan) Apply(here ACLs) ACLs {
 	return next
 }
 
+// ACLScope says which topics a link's ACLs concern. All lists are sorted.
+type ACLScope struct {
+	Mirrored []string // the link's present and planned topics
+	Writable []string // those that were once copied from its source
+	Orphans  []string // the copies from that source, of any link, for which [IsOrphan] holds
+	// AllowEveryone is this cluster's allow.everyone.if.no.acl.found.
+	AllowEveryone bool
+}
+
 // DecideACLs copies the ACLs of the mirrored topics, and of all groups and transactional ids. It removes
 // only those that the link owns: it or an earlier link has created them or, if it is reversed, it has seen them
-// in both clusters. writable are the topics that were once copied from this source. Both lists are sorted.
-func DecideACLs(link state.LinkNode, there, here ACLs, mirrored, writable []string) ACLPlan {
+// in both clusters. An orphan gets no Allow for its own sake, and keeps the ACLs that protect it.
+func DecideACLs(link state.LinkNode, there, here ACLs, scope ACLScope) ACLPlan {
 	p := ACLPlan{Add: ACLs{}, Remove: ACLs{}}
 	owned := map[uint64]bool{}
 	for _, hash := range link.CopiedACLs {
 		b, exists := here[hash]
 		_, kept := there[hash]
-		dormant := Covers(b, writable) && !Covers(b, mirrored)
-		if !exists || (dormant && b.PermissionType == kmsg.ACLPermissionTypeDeny) {
+		dormant := Covers(b, scope.Writable) && !Covers(b, scope.Mirrored)
+		if !exists || (dormant && !IsAllow(b)) {
 			continue // a Deny may come to protect records that only this cluster has
 		}
 		owned[hash] = true // also while it is being removed, which may fail
@@ -106,39 +135,65 @@ func DecideACLs(link state.LinkNode, there, here ACLs, mirrored, writable []stri
 			p.Remove[hash] = b
 		}
 	}
+
 	// A revocation needs no record once the source has made it too, or an operator has granted it again here.
 	for _, hash := range there.Allows(link.RevokedACLs) {
 		if _, exists := here[hash]; !exists {
 			p.Revoked = append(p.Revoked, hash)
 		}
 	}
+
+	// The source's Allows on an orphan's name are meant for another topic.
+	withOriginals := slices.DeleteFunc(slices.Clone(scope.Mirrored), func(name string) bool {
+		_, orphaned := slices.BinarySearch(scope.Orphans, name)
+		return orphaned
+	})
 	var broad []ACL // owned Allows, which also reach topics that are not mirrored
 	for hash, b := range there {
-		_, many := prefixOf(b)
 		_, exists := here[hash]
-		allows := b.PermissionType == kmsg.ACLPermissionTypeAllow
 		switch {
-		case !InScope(b, mirrored), slices.Contains(p.Revoked, hash):
+		case !InScope(b, scope.Mirrored), slices.Contains(p.Revoked, hash):
+			continue
+		case !exists && IsAllow(b) && !InScope(b, withOriginals):
 			continue
 		case !exists:
-			owned[hash] = true
 			p.Add[hash] = b
-		case link.Reversed && (allows || !many): // a broad Deny may protect what only this cluster has
+		case link.Reversed && (IsAllow(b) || !IsBroad(b)): // a broad Deny may protect what only this cluster has
 			owned[hash] = true
 		}
-		if owned[hash] && allows && many {
+		if (owned[hash] || !exists) && IsAllow(b) && IsBroad(b) {
 			broad = append(broad, b)
 		}
 	}
+
 	for hash, b := range there {
 		if _, exists := here[hash]; exists || b.PermissionType != kmsg.ACLPermissionTypeDeny {
 			continue
 		}
 		if slices.ContainsFunc(broad, func(allow ACL) bool { return restricts(b, allow) }) {
-			owned[hash] = true
 			p.Add[hash] = b
 		}
 	}
+
+	p.protectOrphans(here, scope)
+	for hash := range p.Add {
+		owned[hash] = true
+	}
 	p.Copied = slices.Sorted(maps.Keys(owned))
 	return p
+}
+
+// PendingACLs returns the ACLs that a link has yet to add, and the Allows that it has yet to remove.
+func PendingACLs(link state.LinkNode, there, here ACLs) ACLs {
+	pending := maps.Clone(there)
+	for _, hash := range slices.Concat(slices.Collect(maps.Keys(here)), there.Allows(link.RevokedACLs)) {
+		delete(pending, hash)
+	}
+
+	for _, hash := range here.Allows(link.CopiedACLs) {
+		if _, kept := there[hash]; !kept {
+			pending[hash] = here[hash]
+		}
+	}
+	return pending
 }

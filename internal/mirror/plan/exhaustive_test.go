@@ -91,7 +91,7 @@ func TestEveryACLIsRemovedOnlyByItsOwnerAndSettles(t *testing.T) {
 		there, here := sets[choose(2)], sets[choose(2)]
 		link := state.LinkNode{Reversed: choose(2) == 1, CopiedACLs: hashes[choose(2)], RevokedACLs: hashes[choose(2)]}
 		decide := func(link state.LinkNode, here ACLs) ACLPlan {
-			return DecideACLs(link, there, here, []string{"mirrored"}, []string{"writable"})
+			return DecideACLs(link, there, here, ACLScope{Mirrored: []string{"mirrored"}, Writable: []string{"writable"}})
 		}
 		p := decide(link, here)
 		again := decide(state.LinkNode{Reversed: link.Reversed, CopiedACLs: p.Copied, RevokedACLs: p.Revoked}, p.Apply(here))

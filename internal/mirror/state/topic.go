@@ -2,6 +2,7 @@ package state
 
 import (
 	"maps"
+	"math"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
@@ -59,6 +60,17 @@ func (t TopicNode) WasTakenOver() bool { return t.Created == 0 }
 // KeepsHistory reports whether the topic keeps records that its source has deleted (invariant 8 of package
 // mirror). A topic that was taken over may have their only copy, so it keeps them until an operator consents.
 func (t TopicNode) KeepsHistory() bool { return t.WasTakenOver() && !t.FollowsDeletions }
+
+// MayHaveReplacedRecords reports whether `mirror resume --truncate` has yet to set aside records, which may be
+// those of an earlier topic than SourceID. The truncation that begins a takeover does not count.
+func (t TopicNode) MayHaveReplacedRecords() bool {
+	for index, c := range t.Partitions {
+		if c.Truncate != "" && (!t.WasTakenOver() || t.GapsBelow[index] == math.MaxInt64) {
+			return true
+		}
+	}
+	return false
+}
 
 // WithGapsBelow returns a copy that has a partition's entry in GapsBelow.
 func (t TopicNode) WithGapsBelow(partition int32, end int64) TopicNode {

@@ -176,3 +176,30 @@ func TestRateLimit(t *testing.T) {
 	to.Succeeds("mirror update --name t --rate-limit 0")
 	awaitEqual(to, from, "t", 1)
 }
+
+func TestTheCopyOfADeletedTopicKeepsItsDenies(t *testing.T) {
+	t.Parallel()
+	from, _ := single(t, authorizer...)
+	to, _ := single(t, authorizer...)
+	const (
+		prefixed = " --resource-pattern-type prefixed"
+		deny     = " --operation Read --deny-principal User:eve --topic t" + prefixed
+		revoked  = " --operation Read --allow-principal User:bob --topic t"
+	)
+	from.CreateTopic("t", 1)
+	from.Succeeds("acls --add --operation Read --allow-principal User:eve --allow-principal User:ann --topic t" + prefixed)
+	from.Succeeds("acls --add" + deny)
+	from.Succeeds("acls --add" + revoked)
+	createLink(to, "t", from, "--acls")
+
+	from.Succeeds("topics --delete --topic t")
+	from.Succeeds("acls --remove --force" + deny)
+	from.Succeeds("acls --remove --force" + revoked)
+	to.AwaitGone("acls --list", "User:bob")
+	to.Succeeds("acls --list --topic t", "User:eve", "DENY")
+	to.Await("mirror status", "DENY User:eve from * to READ TOPIC:LITERAL:t: the source has deleted",
+		"ALLOW User:ann from * to READ TOPIC:PREFIXED:t: it opens the copy")
+
+	to.Succeeds("topics --delete --topic t")
+	to.AwaitGone("acls --list", "DENY")
+}

@@ -1,0 +1,110 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"barnabas/internal/mirror/state"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// An orphan is a copy whose original the source no longer has. The source's ACLs no longer say who may read
+// its records, so this file keeps it as closed as it was (invariant 15 of package mirror).
+
+// IsOrphan reports whether the source's topics fail to show the original of a copy. That includes a topic
+// that the link may not describe, since the link's own ACLs are often removed with the topic.
+func IsOrphan(name string, t state.TopicNode, source map[string]SourceTopic) bool {
+	from, listed := source[name]
+	hidden := from.Err != nil && from.ID.IsZero()
+	return !listed || hidden || t.SourceID.ReplacedBy(from.ID) || t.MayHaveReplacedRecords()
+}
+
+// Affected returns those of the sorted topics whose ACLs the plan changes.
+func (p ACLPlan) Affected(topics []string) []string {
+	changed := patternsOf(p.Add, p.Remove)
+	return slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return !changed.include(topicPattern(name)) })
+}
+
+// protectOrphans amends a plan so that its removals open no orphan.
+func (p ACLPlan) protectOrphans(here ACLs, scope ACLScope) {
+	if len(scope.Orphans) == 0 {
+		return
+	}
+
+	removed := map[string][]ACL{} // by orphan
+	for _, b := range p.Remove {
+		for _, name := range covered(b, scope.Orphans) {
+			removed[name] = append(removed[name], b)
+		}
+	}
+
+	remaining := patternsOf(p.Apply(here))
+	for name, acls := range removed {
+		kept := slices.DeleteFunc(slices.Clone(acls), IsAllow)
+		if len(kept) == 0 && scope.AllowEveryone && !remaining.include(topicPattern(name)) {
+			kept = []ACL{slices.MinFunc(acls, compareGrants)}
+		}
+		for _, b := range kept {
+			p.keepFor(name, b, here)
+		}
+	}
+}
+
+// keepFor keeps an ACL for one topic only. A wildcard or a prefix would also bind the topics that live on.
+func (p ACLPlan) keepFor(topic string, b ACL, here ACLs) {
+	b.ResourceName = topic
+	b.ResourcePatternType = kmsg.ACLResourcePatternTypeLiteral
+
+	hash := HashACL(b)
+	delete(p.Remove, hash)
+	if _, exists := here[hash]; !exists {
+		p.Add[hash] = b
+	}
+}
+
+// compareGrants orders Allows by how much harm it does to keep them. The hash makes each sync choose the same one.
+func compareGrants(a, b ACL) int {
+	harm := func(b ACL) (rank int) {
+		if isAboutReading(b) {
+			rank += 2
+		}
+		if IsBroad(b) {
+			rank++
+		}
+		return rank
+	}
+	return cmp.Or(cmp.Compare(harm(a), harm(b)), cmp.Compare(HashACL(a), HashACL(b)))
+}
+
+func isAboutReading(b ACL) bool {
+	return b.Operation == kmsg.ACLOperationRead || b.Operation == kmsg.ACLOperationAll
+}
+
+// BroadReaders returns, for each wildcard or prefixed Allow, those of the sorted topics that it lets someone read.
+func BroadReaders(here ACLs, topics []string) map[uint64][]string {
+	denies := map[string][]ACL{} // by topic
+	for _, b := range here {
+		if !IsAllow(b) && isAboutReading(b) {
+			for _, name := range covered(b, topics) {
+				denies[name] = append(denies[name], b)
+			}
+		}
+	}
+
+	opened := map[uint64][]string{}
+	for hash, allow := range here {
+		if !IsAllow(allow) || !IsBroad(allow) || !isAboutReading(allow) {
+			continue
+		}
+		cancels := func(deny ACL) bool {
+			return (deny.Principal == allow.Principal || deny.Principal == anyone) && (deny.Host == allow.Host || deny.Host == "*")
+		}
+		for _, name := range covered(allow, topics) {
+			if !slices.ContainsFunc(denies[name], cancels) {
+				opened[hash] = append(opened[hash], name)
+			}
+		}
+	}
+	return opened
+}
