@@ -141,6 +141,7 @@ func (s *Service) Commands() command.Handlers {
 	command.Handle(commands, NowCommand, s.serveNow)
 	command.Handle(commands, ListCommand, s.serveList)
 	command.Handle(commands, RestoreCommand, r.serveRestore)
+	command.Handle(commands, AccessCommand, r.serveAccess)
 	command.Handle(commands, ResumeCommand, r.serveResume)
 	command.Handle(commands, KeepCommand, r.serveKeep)
 	command.Handle(commands, uploadCommand, s.serveUpload)

@@ -32,9 +32,10 @@ func RestoreCommand() *cli.Command {
 		Actions: []cli.Action{{
 			Details: "Records keep their offsets. A cluster is restored to its last consistent cut, or to the last before --time. " +
 				"It only reads the backup, and overwrites no topic. The brokers do the work; after an interruption, repeat the command. " +
+				"If the ACLs make --topic more open than its original, it warns and asks first. " +
 				"It needs Alter on the cluster. --dry-run reads the store of --from on this machine.",
 			Options: []string{"from", "time", "topic", "as", "dry-run"},
-			Rare:    []string{"backup", "topic-id", "latest", "removed-records", "skip-bad-objects", "ignore-schema-conflicts", "give-up"},
+			Rare:    []string{"backup", "topic-id", "latest", "removed-records", "skip-bad-objects", "ignore-schema-conflicts", "give-up", "yes"},
 			Examples: []string{
 				"barnabas restore --from backup.properties --profile prod",
 				"barnabas restore --topic orders --as orders-before --time 2h --profile prod",
@@ -47,7 +48,7 @@ func RestoreCommand() *cli.Command {
 			Examples: []string{"barnabas restore resume-retention --profile prod"},
 		}},
 		Options: append([]cli.Option{
-			cli.Bootstrap, cli.CommandConfig, cli.DryRun,
+			cli.Bootstrap, cli.CommandConfig, cli.DryRun, cli.Yes,
 			{Name: "topic", Arg: "topic", Topic: true, Text: "Restore only this topic, which may have been deleted."},
 			{Name: "topic-id", Arg: "id", Text: "The id of the topic, if several have had its name."},
 			{Name: "as", Arg: "topic", Text: "A new name for the topic."},
@@ -129,10 +130,17 @@ func runRestore(c *cli.Call) error {
 		if c.Args.Has("resume-retention") {
 			return resumeRetention(c, k, q.Topic)
 		}
+
+		accessWarnings, err := confirmAccess(c, k, q)
+		if err != nil {
+			return err
+		}
 		r, err := followRestore(c, k, q)
 		if err != nil {
 			return err
 		}
+
+		r.Warnings = append(r.Warnings, accessWarnings...)
 		report := restoreReport(c, k, q, r)
 		if c.JSON {
 			err = printRestoreJSON(c, *r, report)

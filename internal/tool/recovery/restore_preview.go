@@ -94,7 +94,14 @@ func previewContents(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) error 
 		c.Would("restore %s as %s, with %s and about %d offsets", t.Name, cmp.Or(q.As, t.Name), cli.Counted(t.Partitions, "partition"), offsets)
 	}
 	c.Notef("This is backup %s at %s. Only the restore itself chooses the exact cut, and checks groups and schemas.", l.Name, snapshotTime(l.Time))
-	return nil
+
+	// A dry run does not send the credentials of --from to the brokers.
+	if q.Topic != "" && len(q.Properties) > 0 {
+		c.Notef("With --from, only the restore itself compares the topic's ACLs with the original's.")
+		return nil
+	}
+	_, err = confirmAccess(c, k, q)
+	return err
 }
 
 // checkVacant rejects a restore whose target exists, as the controller does.

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"golang.org/x/sys/unix"
@@ -243,6 +244,29 @@ func TestNothingIsDestroyedUnasked(t *testing.T) {
 	p.sees("Emptied topic a.")
 	p.ends(0)
 	p = sit(t, c.args("topics --bootstrap-server @B --delete --topic a --yes")...)
+	p.ends(0)
+}
+
+func TestARestoreAsksBeforeItOpensATopic(t *testing.T) {
+	t.Parallel()
+	c := fixture.Single(t, "backup.encryption.secret=0123456789abcdef", "backup.storage.root="+t.TempDir(),
+		"authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS")
+	c.Produce("payroll", "a=1")
+	c.Run("acls add --operation Read --deny-principal User:eve --topic payroll")
+	c.Run("backup now")
+	restore := []string{"restore", "--bootstrap-server", c.Bootstrap, "--topic", "payroll", "--as", "copy"}
+
+	p := sit(t, restore...)
+	p.sees("copy lacks a Deny")
+	p.sees("Are you sure? Type yes: ")
+	p.types("n\r")
+	p.ends(1)
+	if topics := c.Run("topics list"); strings.Contains(topics, "copy") {
+		t.Fatalf("topics after a refusal = %q, want no copy", topics)
+	}
+
+	p = sit(t, append(restore, "--yes")...)
+	p.sees("Restored from backup")
 	p.ends(0)
 }
 

@@ -1,0 +1,108 @@
+package backup
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"barnabas/internal/security/acl"
+	"barnabas/internal/zk/znode"
+)
+
+// AccessChange says how a restored topic would be more open than its original. It is zero if it would not.
+type AccessChange struct {
+	// Time is that of the last snapshot in which the original existed.
+	Time time.Time `json:"time,omitzero"`
+	// LostDenies covered the original, and GainedAllows cover the new name.
+	LostDenies   []string `json:"lost_denies,omitempty"`
+	GainedAllows []string `json:"gained_allows,omitempty"`
+	// Open says why the new name is open to everyone, and Unknown why the ACLs could not be compared.
+	Open    string `json:"open,omitempty"`
+	Unknown string `json:"unknown,omitempty"`
+}
+
+// clusterAccess is what decides who may use the topics of the cluster that restores.
+type clusterAccess struct {
+	id             string
+	acls           map[string][]byte // znodes by path
+	hasAuthorizer  bool
+	allowsEveryone bool // allow.everyone.if.no.acl.found
+}
+
+// compareAccess compares the ACLs of a topic in a snapshot with those of a name today.
+func compareAccess(last *snapshot, original string, today clusterAccess, name string) (AccessChange, error) {
+	before, err := aclsOn(original, last.ACLs)
+	if err != nil {
+		return AccessChange{}, fmt.Errorf("in the backup, %w", err)
+	}
+	after, err := aclsOn(name, today.acls)
+	if err != nil {
+		return AccessChange{}, fmt.Errorf("in this cluster, %w", err)
+	}
+
+	change := AccessChange{Time: last.Time}
+	switch {
+	case !today.hasAuthorizer:
+		change.Open = "this cluster has no authorizer"
+	case today.allowsEveryone && len(after) == 0:
+		change.Open = "no ACL covers it, and allow.everyone.if.no.acl.found is true"
+	default:
+		change.LostDenies = notImplied(acl.Deny, before, after)
+		change.GainedAllows = notImplied(acl.Allow, after, before)
+		return change, nil
+	}
+
+	// A snapshot does not record the authorizer's settings. An original without ACLs counts as open too
+	// if it had this cluster's settings, or if neither cluster shows any sign of using ACLs.
+	sameSettings := last.ClusterID == today.id
+	unsecured := !today.hasAuthorizer && len(last.ACLs) == 0
+	if len(before) == 0 && (sameSettings || unsecured) {
+		return AccessChange{}, nil
+	}
+	return change, nil
+}
+
+// aclsOn returns the ACLs that cover a topic.
+func aclsOn(topic string, znodes map[string][]byte) (found []acl.Binding, err error) {
+	covering := acl.Filter{Resource: acl.Topic, Type: acl.Match, Name: &topic}
+	for at, data := range znodes {
+		resource, err := znode.ParseACLPath(at)
+		if err != nil {
+			return nil, err
+		}
+		pattern := acl.PatternOf(resource)
+		if !covering.MatchesPattern(pattern) {
+			continue
+		}
+
+		list := acl.Decode(data)
+		if list.Err != nil {
+			return nil, fmt.Errorf("the ACLs of %s are unreadable: %w", pattern, list.Err)
+		}
+		for _, entry := range list.Entries {
+			found = append(found, acl.Binding{Pattern: pattern, Entry: entry})
+		}
+	}
+	return found, nil
+}
+
+// notImplied describes those ACLs with a permission whose effect none of the others has. Patterns do not
+// matter, since each list is for one topic.
+func notImplied(permission acl.Permission, acls, others []acl.Binding) (names []string) {
+	for _, b := range acls {
+		e := b.Entry
+		implies := func(other acl.Binding) bool {
+			o := other.Entry
+			return o.Permission == e.Permission &&
+				(o.Principal == e.Principal || o.Principal == acl.AnyUser) &&
+				(o.Host == e.Host || o.Host == acl.Wildcard) &&
+				(o.Operation == e.Operation || o.Operation == acl.All)
+		}
+		if e.Permission == permission && !slices.ContainsFunc(others, implies) {
+			names = append(names, fmt.Sprintf("%s %s from %s to %s %s", e.Permission, e.Principal, e.Host, e.Operation, b.Pattern))
+		}
+	}
+
+	slices.Sort(names)
+	return names
+}

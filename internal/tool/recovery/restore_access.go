@@ -1,0 +1,72 @@
+package recovery
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"barnabas/internal/backup"
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// confirmAccess warns if the restore of a topic may let others use it than could use the original, and
+// then asks on a terminal. It returns the warnings, which the report repeats.
+func confirmAccess(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) ([]string, error) {
+	if q.Topic == "" || q.GiveUp { // the restore of a cluster brings its ACLs
+		return nil, nil
+	}
+
+	var change backup.AccessChange
+	err := command.CallController(c.Context, k, backup.AccessCommand, q, &change)
+	if errors.Is(err, command.ErrUnsupported) {
+		change, err = accessOnEarlierRelease(c, k, q)
+	}
+	warnings := describeAccess(change, q)
+	if err != nil || len(warnings) == 0 {
+		return nil, err
+	}
+
+	for _, warning := range warnings {
+		c.Warnf("%s.", warning)
+	}
+	name := cmp.Or(q.As, q.Topic)
+	c.Notef("A restore of one topic changes no ACL. To restrict %s, run `barnabas acls add` for that name first.", name)
+	return warnings, c.Confirm(fmt.Sprintf("Users who could not read the original may be able to read %s.", name))
+}
+
+// accessOnEarlierRelease stands in for a controller that cannot compare ACLs.
+func accessOnEarlierRelease(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) (backup.AccessChange, error) {
+	links, err := DescribeLinks(c.Context, k)
+	started := slices.ContainsFunc(links, func(l mirror.LinkStatus) bool {
+		return l.Name == q.LinkName() && (l.State != mirror.Finished || len(l.Topics) > 0)
+	})
+	if err != nil || started {
+		return backup.AccessChange{}, err
+	}
+	return backup.AccessChange{Unknown: "the controller's release cannot compare their ACLs"}, nil
+}
+
+// describeAccess returns a warning for each part of a change.
+func describeAccess(change backup.AccessChange, q backup.RestoreRequest) (warnings []string) {
+	name := cmp.Or(q.As, q.Topic)
+	original := fmt.Sprintf("%s at %s", q.Topic, snapshotTime(change.Time))
+
+	if change.Unknown != "" {
+		warnings = append(warnings, fmt.Sprintf("cannot tell whether %s is as private as its original: %s", name, change.Unknown))
+	}
+	if change.Open != "" {
+		warnings = append(warnings, fmt.Sprintf("%s is open to everyone, because %s", name, change.Open))
+	}
+	for _, acl := range change.LostDenies {
+		warnings = append(warnings, fmt.Sprintf("%s lacks a Deny that covered %s: %s", name, original, acl))
+	}
+	for _, acl := range change.GainedAllows {
+		warnings = append(warnings, fmt.Sprintf("%s has an Allow that did not cover %s: %s", name, original, acl))
+	}
+	return warnings
+}
