@@ -83,6 +83,8 @@ func (c *countingClock) Await() { c.waits++ }
 
 func (*countingClock) Stamp(at time.Time) time.Time { return at }
 
+func (*countingClock) IsValid(time.Time) bool { return true }
+
 // The goroutine that handles a commit may serve many connections.
 func TestACommitToAStartingBrokerDoesNotWaitForTheClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -43,7 +43,7 @@ type producing struct {
 	start      int // of the response's body in q.W
 	acks       int16
 	timeout    int32
-	now        int64 // ms
+	arrived    arrival
 	rejection  requestError
 	topicError wire.Code // of all partitions of the current topic
 	failed     wire.Code
@@ -59,7 +59,7 @@ type producing struct {
 // when the high watermark has passed them for acks=all. For acks=0 there is no
 // response, and an error closes the connection (KafkaApis.handleProduceRequest).
 func handleProduce(b *Broker, q *Request) {
-	p := producing{b: b, q: q, flexible: q.Flexible, start: len(q.W.B), now: b.stampRequest(q)}
+	p := producing{b: b, q: q, flexible: q.Flexible, start: len(q.W.B), arrived: b.stampRequest(q)}
 	transactional := false
 	if !walkProduce(q, func(_ []byte, _ int32, records []byte) { // before anything is appended
 		transactional = transactional || ofTransaction(records)

@@ -3,6 +3,7 @@ package api
 import (
 	"errors"
 
+	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
@@ -54,7 +55,7 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 		}
 	}
 
-	checked, err := p.b.Limits.Validate(records, log.Config(), p.q.Version, p.now)
+	checked, err := p.validateRecords(records, log.Config())
 	if err != nil {
 		p.rejectInvalid(d, log, records, err)
 		return
@@ -80,6 +81,21 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 	}
 
 	p.writeRecords(d, log, request)
+}
+
+// validateRecords checks a partition's records, and gives them their LogAppendTime if the topic has that.
+func (p *producing) validateRecords(records []byte, c *config.Topic) (record.Validated, error) {
+	if c.LogAppendTime {
+		return p.b.Limits.Validate(records, c, p.q.Version, p.arrived.latest())
+	}
+
+	// A rejection is final for the producer, and either clock may be the right one. After all clocks
+	// have stepped, for example, the readings of the other brokers are out of date.
+	checked, err := p.b.Limits.Validate(records, c, p.q.Version, p.arrived.cluster)
+	if err != nil && p.arrived.own != p.arrived.cluster && record.CodeOf(err) == wire.InvalidTimestamp {
+		return p.b.Limits.Validate(records, c, p.q.Version, p.arrived.own)
+	}
+	return checked, err
 }
 
 // checkProduceFields decides whether the request's own fields rule out an append to a partition of a topic.

@@ -96,10 +96,28 @@ func (c *Clock) Trusted(now time.Time) bool {
 }
 
 // Ahead reports whether the other brokers have shown this broker's clock to be wrong. Unlike
-// Trusted, it does not wait for them.
+// Trusted, it does not wait for them, and needs a live one among them (invariant 5).
 func (c *Clock) Ahead(now time.Time) bool {
-	skew, known := c.skew(now)
-	return known && skew >= maxSkew
+	skew, _ := c.skew(now)
+	return isAhead(skew) && slices.ContainsFunc(c.liveSkews(now), isAhead)
+}
+
+func isAhead(skew time.Duration) bool { return skew >= maxSkew }
+
+func isBehind(skew time.Duration) bool { return skew <= -maxSkew }
+
+// liveSkews returns how far a time is ahead of each live peer that has reported its own.
+func (c *Clock) liveSkews(now time.Time) (skews []time.Duration) {
+	peers := c.peers()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, id := range peers {
+		if r := c.mu.readings[id]; !r.time.IsZero() {
+			skews = append(skews, now.Sub(r.timeAt(time.Now())))
+		}
+	}
+	return skews
 }
 
 // skew returns how far a time is ahead of a majority of the peers that report theirs,
@@ -135,7 +153,10 @@ func (c *Clock) Run(ctx context.Context) {
 	var ahead, behind warning
 	for ctx.Err() == nil {
 		now := c.o.Now()
-		if skew, _ := c.skew(now); ahead.update(skew >= maxSkew) {
+
+		// A warning outlasts the peers that caused it, because their readings still suspend deletion.
+		skew, _ := c.skew(now)
+		if ahead.update(c.Ahead(now) || ahead.isActive() && isAhead(skew)) {
 			c.o.Logger.Warn("clock is ahead of most other brokers; deleting nothing by time unless disk space is low",
 				"ahead_by", skew.Round(time.Second))
 		} else if ahead.ended {
@@ -188,7 +209,7 @@ func (c *Clock) askFirst(ctx context.Context) []int32 {
 		c.askAll(ctx, peers)
 
 		// After a power loss, the peer that knows the time may register a moment later.
-		hasTime := c.isValid(c.o.Now()) || c.peerTimes.Load() != nil
+		hasTime := c.IsValid(c.o.Now()) || c.peerTimes.Load() != nil
 		if hasTime || !pacing.Sleep(ctx, firstRoundPause) {
 			return peers
 		}
@@ -242,7 +263,7 @@ func (c *Clock) store(peers []int32, readings []reading) {
 }
 
 func (c *Clock) noteLocked(id int32, r reading) {
-	if !c.isValid(r.time) {
+	if !c.IsValid(r.time) {
 		r.time = time.Time{}
 	}
 

@@ -17,6 +17,9 @@
 //  4. A broker whose clock is an hour from a majority of the valid clocks stamps with their time.
 //     A clock before 2020 is invalid: it never counts, and its broker takes any valid peer's time.
 //     Peers report their own clocks, never a corrected time, so no error is passed on.
+//     Package api keeps LogAppendTime and commit times from being corrected backwards.
+//  5. The reading of a peer that has left counts for invariants 2 and 4 for an hour. Such readings
+//     alone never make a clock a problem: they miss a step that all clocks have taken since.
 //
 // # Expiry for lack of space
 //

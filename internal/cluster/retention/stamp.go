@@ -48,14 +48,14 @@ func (c *Clock) Stamp(at time.Time) time.Time {
 // correct returns the peers' time if wall, which this broker's clock showed at a moment, is wrong.
 func (c *Clock) correct(wall, at time.Time) (corrected time.Time, wrong bool) {
 	peers := c.peerTimes.Load()
-	if peers == nil || !peers.isMajority && c.isValid(wall) {
+	if peers == nil || !peers.isMajority && c.IsValid(wall) {
 		return time.Time{}, false
 	}
 
 	elapsed := at.Sub(peers.at)
 	then := wall.UnixMilli() - elapsed.Milliseconds()
 	switch {
-	case peers.earliest.UnixMilli()-then >= maxSkew.Milliseconds(), !c.isValid(wall):
+	case peers.earliest.UnixMilli()-then >= maxSkew.Milliseconds(), !c.IsValid(wall):
 		return peers.earliest.Add(elapsed), true
 	case then-peers.latest.UnixMilli() >= maxSkew.Milliseconds():
 		return peers.latest.Add(elapsed), true
@@ -63,7 +63,8 @@ func (c *Clock) correct(wall, at time.Time) (corrected time.Time, wrong bool) {
 	return time.Time{}, false
 }
 
-func (c *Clock) isValid(t time.Time) bool { return !t.Before(c.o.ValidFrom) }
+// IsValid reports whether a right clock can show a time.
+func (c *Clock) IsValid(t time.Time) bool { return !t.Before(c.o.ValidFrom) }
 
 // Await returns once the peers have been asked for the first time, or after askTimeout. It must
 // not be called with a lock, or by what responds to or authenticates a peer.
@@ -86,17 +87,22 @@ func (c *Clock) Now() time.Time {
 	return c.Stamp(time.Now())
 }
 
-// Behind reports whether a time from this broker's clock is invalid, or an hour behind a majority.
+// Behind reports whether a time from this broker's clock is invalid, or an hour behind a majority
+// that includes a live broker (invariant 5).
 func (c *Clock) Behind(now time.Time) bool {
+	if !c.IsValid(now) {
+		return true
+	}
+
 	corrected, wrong := c.correct(now, time.Now())
-	return !c.isValid(now) || wrong && corrected.After(now)
+	return wrong && corrected.After(now) && slices.ContainsFunc(c.liveSkews(now), isBehind)
 }
 
 // TrustsStamp is Trusted for a result of Stamp. A single peer's time is good enough to stamp
 // with, but nothing is deleted by it. It does not block.
 func (c *Clock) TrustsStamp(stamp time.Time) bool {
 	own := c.o.Now()
-	if peers := c.peerTimes.Load(); peers != nil && !peers.isMajority && !c.isValid(own) {
+	if peers := c.peerTimes.Load(); peers != nil && !peers.isMajority && !c.IsValid(own) {
 		return false
 	}
 	return c.Trusted(own) && c.Trusted(stamp)
@@ -106,5 +112,5 @@ func (c *Clock) TrustsStamp(stamp time.Time) bool {
 // An invalid time never expires, since its age is unknown. It calls Await.
 func (c *Clock) Expired(stored time.Time, period time.Duration) bool {
 	now := c.Now()
-	return c.isValid(stored) && now.Sub(stored) > period && c.TrustsStamp(now)
+	return c.IsValid(stored) && now.Sub(stored) > period && c.TrustsStamp(now)
 }

@@ -15,16 +15,58 @@ const (
 	in1970 = -30 * 365 * day // from synctest's 2000
 )
 
-// clockAmong returns a clock that is off by own, and has heard from peers that are off by these.
+// clockAmong returns a clock that is off by own, and has heard from live peers that are off by these.
 func clockAmong(own time.Duration, peers ...time.Duration) *Clock {
 	c := NewClock(ClockOptions{
 		Metadata: metadata.New(), Replicated: func() bool { return false },
 		Now: func() time.Time { return time.Now().Add(own) }, ValidFrom: time.Now().AddDate(-5, 0, 0),
 	})
-	for id, offset := range peers {
-		c.store([]int32{int32(id)}, []reading{{time: time.Now().Add(offset), received: time.Now()}})
+	for i, offset := range peers {
+		c.store([]int32{int32(i + 1)}, []reading{{time: time.Now().Add(offset), received: time.Now()}})
+	}
+	if len(peers) > 0 {
+		setLivePeers(c, len(peers))
 	}
 	return c
+}
+
+// setLivePeers leaves the clock's own broker, which is 0, and the first n peers in the metadata.
+func setLivePeers(c *Clock, n int) {
+	update := &kmsg.UpdateMetadataRequest{Version: 7}
+	for id := range int32(n + 1) {
+		update.LiveBrokers = append(update.LiveBrokers, kmsg.UpdateMetadataRequestLiveBroker{ID: id})
+	}
+	c.o.Metadata.Update(update)
+}
+
+func TestPeersThatHaveLeftSuspendDeletionButRaiseNoProblem(t *testing.T) {
+	const step = 8 * time.Hour
+	type offsets = []time.Duration
+	for name, c := range map[string]struct {
+		own                    time.Duration
+		peers                  offsets
+		live                   int
+		ahead, behind, deletes bool
+	}{
+		"ahead of two that left":          {own: step, peers: offsets{0, 0}},
+		"behind two that left":            {own: -step, peers: offsets{0, 0}, deletes: true},
+		"the live peer has stepped too":   {own: step, peers: offsets{step, 0, 0, 0}, live: 1},
+		"ahead of a live peer as well":    {own: step, peers: offsets{0, 0}, live: 1, ahead: true},
+		"behind a live peer as well":      {own: -step, peers: offsets{0, 0}, live: 1, behind: true, deletes: true},
+		"only the live peer is different": {peers: offsets{-step, 0}, live: 1, deletes: true},
+		"in 1970 after the others left":   {own: in1970, peers: offsets{0, 0}, behind: true, deletes: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			clock := clockAmong(c.own, c.peers...)
+			setLivePeers(clock, c.live)
+
+			own := clock.o.Now()
+			got := [...]bool{clock.Ahead(own), clock.Behind(own), clock.Trusted(own)}
+			if want := [...]bool{c.ahead, c.behind, c.deletes}; got != want {
+				t.Errorf("%s: ahead, behind and deletes = %v, want %v", name, got, want)
+			}
+		})
+	}
 }
 
 func TestStampsFollowTheMajority(t *testing.T) {
@@ -77,7 +119,7 @@ func TestASlowResponseDoesNotSetStampsBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := clockAmong(0, day, day)
 		want := clock.Stamp(time.Now())
-		clock.store([]int32{0}, []reading{{time: want.Add(-time.Second), received: time.Now()}})
+		clock.store([]int32{1}, []reading{{time: want.Add(-time.Second), received: time.Now()}})
 		if got := clock.Stamp(time.Now()); !got.Equal(want) {
 			t.Errorf("stamp = %v, want %v", got, want)
 		}

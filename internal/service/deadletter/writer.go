@@ -402,7 +402,13 @@ func (d *attempt) appendHere(ctx context.Context, set []byte) error {
 	if p == nil {
 		return wire.NotLeaderOrFollower
 	}
-	checked, err := d.o.Limits.Validate(set, d.config, produceVersion, d.o.Now().UnixMilli())
+
+	// As for a produced batch, a LogAppendTime is never earlier than this broker's own clock.
+	now := d.o.Now().UnixMilli()
+	if d.config.LogAppendTime {
+		now = max(now, time.Now().UnixMilli())
+	}
+	checked, err := d.o.Limits.Validate(set, d.config, produceVersion, now)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@
 package safeguards
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
@@ -218,6 +220,73 @@ func checkAJumpAbortsNoTransaction(t *testing.T, c *clockCluster) {
 	checkTransactionTimesOut(t, c, func() {})
 	if err := open.EndTransaction(u.Context(), kgo.TryCommit); err != nil {
 		t.Errorf("commit after the jump: %v, want success", err)
+	}
+}
+
+// Broker 1 has the right time throughout, which begins eight days after the test's own.
+func TestARightClockOutlastsAWrongMajorityAndOutdatedReadings(t *testing.T) {
+	t.Parallel()
+	clock := real.NewWallClock(t, real.Binary(t))
+	shiftable := func(_ testing.TB, n *fixture.Node) { n.Binary = clock.Binary }
+	c := fixture.StartOn(t, fixture.Embedded, 1, shiftable, fixture.With(real.PatientPeers,
+		"log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0", "offsets.retention.check.interval.ms=100",
+		"offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1"))
+	c.CreateTopic("stamped", 1, "message.timestamp.type=LogAppendTime")
+	c.CreateTopic("checked", 1, "message.timestamp.after.max.ms=3600000", "message.timestamp.before.max.ms=3600000")
+	c.CreateTopic("canary", 1, "retention.ms=1")
+	c.Commit("first", "stamped", 0, 0)
+	others := []*fixture.Node{c.Add(2, shiftable), c.Add(3, shiftable)}
+	c.AwaitLiveBrokers(3)
+	u := c.Via(c.Node(1))
+
+	// Only a majority makes a clock behind, so this shows that broker 1 has both readings.
+	clock.Step(t, c.Node(1).Process, -eightDays)
+	u.Await("status", "clock of broker 1 is an hour or more behind")
+
+	clock.Step(t, c.Node(1).Process, eightDays)
+	u.Produce("stamped", "k=v")
+	u.Commit("billing", "stamped", 0, 1)
+	checkAcceptedTimestamps(u, 0, eightDays)
+
+	for _, n := range others {
+		clock.Step(t, n.Process, eightDays)
+	}
+	awaitCleanup(u)
+	if start, end, err := u.Bounds("stamped", 0); start != 0 || end != 1 || err != nil {
+		t.Errorf("after the correction, the log is %d to %d (%v), want 0 to 1", start, end, err)
+	}
+	if got := u.Committed("billing", "stamped", 0); got != 1 {
+		t.Errorf("after the correction, committed offset = %d, want 1", got)
+	}
+
+	// The machine sleeps for eight hours after two brokers have stopped.
+	for _, n := range others {
+		n.Stop()
+	}
+	u.AwaitLiveBrokers(1)
+	const awake = eightDays + 8*time.Hour
+	clock.Step(t, c.Node(1).Process, awake)
+	checkAcceptedTimestamps(u, eightDays, awake)
+
+	earliest := time.Now().Add(awake - time.Second)
+	u.Produce("stamped", "k=v")
+	from := map[string]map[int32]kgo.Offset{"stamped": {0: kgo.NewOffset().At(1)}}
+	fetched := u.Client(kgo.ConsumePartitions(from)).PollRecords(u.Context(), 1)
+	fixture.Check(t, fetched.Err())
+	if got := fetched.Records()[0].Timestamp; got.Before(earliest) {
+		t.Errorf("after the sleep, append time = %v, want at least %v", got, earliest)
+	}
+	fixture.Lacks(t, u.Output("status --output json"), "clock-")
+}
+
+// checkAcceptedTimestamps expects a topic to accept the times of two clocks, which have these
+// shifts, and not the time midway between them.
+func checkAcceptedTimestamps(u fixture.User, cluster, own time.Duration) {
+	for shift, want := range map[time.Duration]error{cluster: nil, own: nil, (cluster + own) / 2: kerr.InvalidTimestamp} {
+		record := &kgo.Record{Topic: "checked", Timestamp: time.Now().Add(shift)}
+		if err := u.Client().ProduceSync(u.Context(), record).FirstErr(); !errors.Is(err, want) {
+			u.T().Errorf("a timestamp shifted by %v: %v, want %v", shift, err, want)
+		}
 	}
 }
 
