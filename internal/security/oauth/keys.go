@@ -18,7 +18,11 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-const minRSABits = 2048 // RFC 7518, section 3.3
+const (
+	minRSABits = 2048 // RFC 7518, section 3.3
+	// loginFetchInterval is the least time between the fetches that logins cause while there is no key.
+	loginFetchInterval = time.Second
+)
 
 // Keys caches a provider's JSON Web Key Set. It is safe for concurrent use.
 type Keys struct {
@@ -30,10 +34,14 @@ type Keys struct {
 
 	current atomic.Pointer[keySet]
 	failure atomic.Pointer[error] // of the last fetch; nil if it succeeded, or before the first
+	fetches atomic.Uint64         // how many have ended
 
 	fetching  semaphore.Semaphore // held during a fetch; guards the fields below
 	notBefore time.Time
 	backoff   time.Duration
+	// Only a login's own fetch holds back other logins, since the background fetches unasked.
+	lastLoginFetch  time.Time
+	loginsNotBefore time.Time
 }
 
 type keySet struct {
@@ -141,11 +149,12 @@ func (s *keySet) matching(id, algorithm string) (found jwt.VerificationKeySet) {
 // unreachable, the last keys stay in use.
 func (k *Keys) find(t *jwt.Token) (any, error) {
 	id, _ := t.Header["kid"].(string)
+	fetches := k.fetches.Load()
 	if found := k.current.Load().matching(id, t.Method.Alg()); found.Keys != nil {
 		return found, nil
 	}
 
-	_, err := k.update(context.Background())
+	err := k.updateForLogin(fetches)
 	if found := k.current.Load().matching(id, t.Method.Alg()); found.Keys != nil {
 		return found, nil
 	}
@@ -153,6 +162,30 @@ func (k *Keys) find(t *jwt.Token) (any, error) {
 		err = fmt.Errorf("%s has no %s key with id %.100q", k.endpoint, t.Method.Alg(), id)
 	}
 	return nil, err
+}
+
+// updateForLogin fetches the keys for a login that found no match after this many fetches.
+func (k *Keys) updateForLogin(fetches uint64) error {
+	k.fetching <- struct{}{}
+	defer func() { <-k.fetching }()
+
+	// The logins that have waited for a fetch share its result.
+	if k.fetches.Load() != fetches {
+		return k.lastFailure()
+	}
+
+	// Without a key every login fails, which most clients take as final. So a login does not
+	// accept an earlier failure: the provider may have started since.
+	if missing, _ := k.Missing(); missing {
+		time.Sleep(k.lastLoginFetch.Add(loginFetchInterval).Sub(k.now()))
+	} else if k.now().Before(k.loginsNotBefore) {
+		return k.lastFailure()
+	}
+
+	k.lastLoginFetch = k.now()
+	err := k.replaceLocked(context.Background())
+	k.loginsNotBefore = k.notBefore
+	return err
 }
 
 // update fetches the keys unless it is too early, and returns when the next fetch is allowed.
@@ -167,11 +200,19 @@ func (k *Keys) update(ctx context.Context) (notBefore time.Time, err error) {
 		return k.notBefore, k.lastFailure()
 	}
 
+	err = k.replaceLocked(ctx)
+	return k.notBefore, err
+}
+
+// replaceLocked fetches the keys, and records the result. The caller holds k.fetching.
+func (k *Keys) replaceLocked(ctx context.Context) error {
 	keys, err := k.fetch(ctx)
-	now := k.now()
 	if ctx.Err() != nil {
-		return now, ctx.Err()
+		return ctx.Err()
 	}
+	defer k.fetches.Add(1)
+
+	now := k.now()
 	if err == nil && len(keys) == 0 {
 		// The provider has withdrawn the old keys, so they must go although nothing replaces them.
 		k.current.Store(&keySet{})
@@ -179,15 +220,19 @@ func (k *Keys) update(ctx context.Context) (notBefore time.Time, err error) {
 	}
 	if err != nil {
 		k.failure.Store(&err)
-		k.backoff = pacing.DoubleFrom(k.backoff, k.endpoint.Backoff, k.endpoint.MaxBackoff)
-		k.notBefore = now.Add(k.backoff)
-		k.log.Warn("JWKS refresh failed", "err", err)
-		return k.notBefore, err
+
+		// A login's fetch within the backoff neither extends it nor repeats the warning.
+		if !now.Before(k.notBefore) {
+			k.backoff = pacing.DoubleFrom(k.backoff, k.endpoint.Backoff, k.endpoint.MaxBackoff)
+			k.notBefore = now.Add(k.backoff)
+			k.log.Warn("JWKS refresh failed", "err", err)
+		}
+		return err
 	}
 
 	k.current.Store(&keySet{keys, now.Add(k.refresh)})
 	k.failure.Store(nil)
 	k.backoff = 0
 	k.notBefore = now.Add(min(k.endpoint.MaxBackoff, k.refresh))
-	return k.notBefore, nil
+	return nil
 }

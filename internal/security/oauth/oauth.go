@@ -10,7 +10,8 @@
 // # Invariants
 //
 //  1. A validator with keys accepts only asymmetric signatures by those keys.
-//  2. Clients cannot make the broker fetch keys more often than the retry backoff.
+//  2. Clients cannot make the broker fetch keys more often than the retry backoff, or than once
+//     a second while it has no key.
 //  3. No token and no client secret appears in an error.
 //  4. No login waits for the provider while a cached key or token can serve it.
 package oauth

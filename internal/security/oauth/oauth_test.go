@@ -49,18 +49,23 @@ func TestKeysRotateAndOutliveTheProvider(t *testing.T) {
 			t.Errorf("%s: %d requests, want %d", what, p.Requests.Load(), requests)
 		}
 	}
+	keys.Refresh(t.Context())
+	check("first key", p.Token(jwt.SigningMethodRS256, nil), 0, true, 1)
+	p.RotateKey()
 	old := p.Token(jwt.SigningMethodRS256, nil)
-	check("first key", old, 0, true, 1)
+	check("unknown key right after the background's fetch", old, 0, true, 2)
+
 	p.RotateKey()
 	fresh := p.Token(jwt.SigningMethodRS256, nil)
-	check("unknown key within the backoff", fresh, 0, false, 1)
-	check("unknown key after the backoff", fresh, 3, true, 2)
-	check("withdrawn key", old, 3, false, 2)
-	check("refresh", fresh, 15, true, 3)
+	check("unknown key within the backoff", fresh, 0, false, 2)
+	check("unknown key after the backoff", fresh, 3, true, 3)
+	check("withdrawn key", old, 3, false, 3)
+	check("refresh", fresh, 15, true, 4)
+
 	p.Close()
-	check("provider down", fresh, 30, true, 3)
+	check("provider down", fresh, 30, true, 4)
 	v.Audience = nil
-	check("unexpected audience", fresh, 30, false, 3)
+	check("unexpected audience", fresh, 30, false, 4)
 }
 
 func TestOnlyStrongSignatureKeysAreUsed(t *testing.T) {
