@@ -65,3 +65,34 @@ func TestLostMetadataIsRebuiltFromTheLogs(t *testing.T) {
 		t.Errorf("the group resumes at %d", offset)
 	}
 }
+
+func TestARebuildSaysHowToKeepTheOffsetsOfATopicWithoutAnID(t *testing.T) {
+	t.Parallel()
+	keeperDir := filepath.Join(t.TempDir(), "keeper")
+	c := fixture.Single(t, "keeper.dir="+keeperDir, "offsets.topic.num.partitions=1")
+	n := c.Node(1)
+	c.CreateTopic("orders", 1)
+	c.Produce("orders", "a=1", "b=2", "c=3")
+	c.Commit("billing", "orders", 0, 2)
+	n.Stop()
+	fixture.Check(t, os.RemoveAll(keeperDir))
+	fixture.Check(t, os.Remove(filepath.Join(n.Dir, "orders-0", "partition.metadata")))
+
+	run := func(args ...string) string {
+		stdout, stderr, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), args...))
+		if err != nil {
+			t.Fatalf("%v: %v: %s%s", args, err, stdout, stderr)
+		}
+		return stdout
+	}
+	fixture.Contains(t, run("rebuild-metadata", n.File(t), "--execute"), "warning: these topics get a new id", "partition.metadata: orders.",
+		"dump-log --offsets-decoder --files", "groups reset-offsets GROUP --topic TOPIC:PARTITION --to-offset OFFSET --execute")
+
+	segment := filepath.Join(n.Dir, "__consumer_offsets-0", "00000000000000000000.log")
+	fixture.Contains(t, run("dump-log", "--offsets-decoder", "--files", segment), "billing", "orders", `"offset":2`)
+	c.Start(n)
+	c.Await("groups reset-offsets billing --topic orders:0 --to-offset 2 --execute", "orders 0 2")
+	if got := c.Committed("billing", "orders", 0); got != 2 {
+		t.Errorf("committed offset = %d, want 2", got)
+	}
+}

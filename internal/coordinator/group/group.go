@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator"
+	"barnabas/internal/protocol/wire"
 )
 
 // state is the state of a classic group. A group that is not in the machine's table is
@@ -82,6 +83,8 @@ type group struct {
 	offsets map[string]map[int32]offset // by topic
 	// txnOffsets are the offsets of open transactions, by producer id.
 	txnOffsets map[int64]map[partition]offset
+	// reportedStale holds the topic ids for which reportStale has logged. It is not stored.
+	reportedStale map[wire.UUID]bool
 }
 
 // member is a member of a group.

@@ -223,6 +223,7 @@ func (m *Machine) Fetch(ask *kmsg.OffsetFetchRequestGroup, requireStable bool, f
 	for _, t := range topics {
 		response := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(t.Partitions))}
 		current := m.currentID(t.Topic)
+		g.reportStale(t.Topic, current, t.Partitions, out)
 		for _, index := range t.Partitions {
 			response.Partitions = append(response.Partitions, g.fetch(t.Topic, current, index, requireStable))
 		}

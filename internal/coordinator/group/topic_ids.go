@@ -3,6 +3,7 @@ package group
 import (
 	"iter"
 
+	"barnabas/internal/coordinator"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -36,5 +37,28 @@ func (g *group) validOffsets(topic string, current wire.UUID) iter.Seq2[int32, o
 				return
 			}
 		}
+	}
+}
+
+// reportStale logs that a group's offsets in a topic are hidden, since its consumers then reset
+// their positions. It does so once for each topic id and load: monitoring tools fetch all the time.
+func (g *group) reportStale(topic string, current wire.UUID, partitions []int32, out *coordinator.Effects) {
+	if g == nil || g.reportedStale[current] {
+		return
+	}
+
+	for _, index := range partitions {
+		o, ok := g.offset(topic, index)
+		if !ok || !o.isStale(current) {
+			continue
+		}
+
+		if g.reportedStale == nil {
+			g.reportedStale = map[wire.UUID]bool{}
+		}
+		g.reportedStale[current] = true
+		out.Log("ignoring committed offsets, because their topic now has another id",
+			"group", g.id, "topic", topic, "topic_id", current.String(), "committed_topic_id", o.topicID.String())
+		return
 	}
 }

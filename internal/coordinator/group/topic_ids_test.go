@@ -115,3 +115,22 @@ func TestNobodyReadsTheOffsetOfAnEarlierTopic(t *testing.T) {
 		})
 	}
 }
+
+func TestAHiddenOffsetIsLoggedOnce(t *testing.T) {
+	b := newBench(t, nil)
+	b.m.c.StoresTopicIDs = func() bool { return true }
+	commit := &Commit{Group: "g", Generation: -1, Offsets: []CommitOffset{{Topic: "in", CheckedID: topicID("first"), Offset: 170, Expire: -1}}}
+	b.do(func(out *coordinator.Effects) { b.m.Commit(commit, client("c"), b.now, out) })
+
+	var lines []int
+	ask := &kmsg.OffsetFetchRequestGroup{Group: "g", MemberEpoch: -1, Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "in", Partitions: []int32{0}}}}
+	for _, current := range []string{"first", "second", "second"} {
+		b.m.c.Topic = func(string) (wire.UUID, int32) { return topicID(current), 1 }
+		var out coordinator.Effects
+		b.m.Fetch(ask, true, client("c"), &out)
+		lines = append(lines, len(out.Lines))
+	}
+	if want := []int{0, 1, 0}; !slices.Equal(lines, want) {
+		t.Errorf("log lines of each fetch = %v, want %v", lines, want)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/service/creation"
 	"barnabas/internal/zk/znode"
@@ -99,7 +100,32 @@ func NewPlan(inventories []Inventory, o Options) *Plan {
 			p.addTopic(name, byTopic[name], o)
 		}
 	}
+
+	hasGroups := len(byTopic[topicname.Offsets]) > 0
+	if hasGroups && o.Config.IBP() >= config.V2_8IV0 {
+		p.warnOfNewIDs()
+	}
 	return p
+}
+
+// warnOfNewIDs names the topics to which the controller will give a new id. A committed offset
+// may have the former one, and a coordinator then takes it for the offset of a deleted topic.
+func (p *Plan) warnOfNewIDs() {
+	var names []string
+	for _, t := range p.Topics {
+		if t.ID.IsZero() && !t.Internal {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) == 0 {
+		return
+	}
+
+	p.warn("these topics get a new id, because none of their logs has one in partition.metadata: %s. "+
+		"Groups may then have no offsets in them. To keep the offsets, print them with barnabas dump-log --offsets-decoder "+
+		"--files on the .log files of %s. Once the nodes run, and before the consumers do, set the last one of each "+
+		"partition with barnabas groups reset-offsets GROUP --topic TOPIC:PARTITION --to-offset OFFSET --execute",
+		strings.Join(names, ", "), topicname.Offsets)
 }
 
 // nodeIsAWayIn reports whether a node's certificate can create a user, as in a cluster from

@@ -93,6 +93,21 @@ func TestMissingNodesAndPartitionsAreNamedWhenAllowed(t *testing.T) {
 	}
 }
 
+func TestATopicThatGetsANewIDIsNamedIfThereAreGroups(t *testing.T) {
+	in := threeNodes()
+	in[0].Logs[0].TopicID = "" // the other replicas have it
+	in[0].Logs = append(in[0].Logs, Log{Topic: "payments"})
+	p := NewPlan(in, Options{Config: threeVoters(t)})
+	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "partition.metadata: payments. ") {
+		t.Errorf("warnings = %q, want one that names only payments", p.Warnings)
+	}
+
+	in[1].Logs = in[1].Logs[:2]
+	if p := NewPlan(in, Options{Config: threeVoters(t)}); len(p.Warnings) > 0 {
+		t.Errorf("warnings without __consumer_offsets = %q, want none", p.Warnings)
+	}
+}
+
 func TestAnInventoryIsReadBackOrRejected(t *testing.T) {
 	in := threeNodes()[0]
 	in.Version = inventoryVersion
