@@ -17,15 +17,21 @@ import (
 // reads ZooKeeper, which may hold topics that no broker knows yet.
 func (cr *Creator) checkUnused(ctx context.Context, name string, names func() ([]string, error)) error {
 	_, there, err := cr.o.ZooKeeper.Exists(ctx, znode.TopicPath(name))
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case there:
+	}
+
+	// The controller removes a topic's znode before its config and the deletion request, which would
+	// then apply to a new topic of that name. On the embedded ZooKeeper, that gap is checked too.
+	if there || cr.o.Config.Load().EmbeddedKeeper() {
+		if err := cr.checkNotDeleting(ctx, name); err != nil {
+			return err
+		}
+	}
+	if there {
 		return AlreadyExists(name)
 	}
-	if err := cr.checkNotDeleting(ctx, name); err != nil {
-		return err
-	}
+
 	if !mayCollide(name) {
 		return nil
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/znode"
 )
@@ -41,15 +43,12 @@ func (cr *Creator) AwaitDeletions(ctx, waiting context.Context, names []string) 
 	return pending
 }
 
-// checkNotDeleting covers the last step of a deletion. The controller removes the topic's znode
-// before its config and the request, which would then apply to a new topic of that name.
+// checkNotDeleting rejects the name of a topic that is being deleted. The message is Kafka's, and
+// commands recognize it.
 func (cr *Creator) checkNotDeleting(ctx context.Context, name string) error {
-	if !cr.o.Config.Load().EmbeddedKeeper() {
-		return nil
-	}
 	_, deleting, err := cr.o.ZooKeeper.Exists(ctx, znode.DeleteTopicPath(name))
 	if deleting {
-		return AlreadyExists(name)
+		return service.Reject(wire.TopicAlreadyExists, "Topic '"+name+"' is marked for deletion.")
 	}
 	return err
 }

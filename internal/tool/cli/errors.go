@@ -170,6 +170,8 @@ func (c *Call) Hint(err error) {
 		next = c.suggest("status") + " shows the brokers that are down."
 	case errors.Is(err, kerr.InvalidReplicationFactor):
 		next = "A topic has at most as many replicas as there are brokers; --replication-factor sets how many."
+	case IsBeingDeleted(err):
+		next = "The topic is still being deleted, and its name is free once that has finished. " + c.suggest("status") + " shows what a deletion waits for."
 	case errors.Is(err, kerr.TopicAlreadyExists):
 		next = "--if-not-exists suppresses this error."
 	case errors.Is(err, kerr.GroupIDNotFound) && c.Command.Name == "share-groups":
@@ -244,3 +246,9 @@ type ExitError struct{ Code int }
 
 // Error names the status.
 func (e *ExitError) Error() string { return fmt.Sprintf("exit status %d", e.Code) }
+
+// IsBeingDeleted reports whether a topic was not created because the deletion of an earlier one has
+// not finished. Kafka has no error code for that, so only the message tells.
+func IsBeingDeleted(err error) bool {
+	return errors.Is(err, kerr.TopicAlreadyExists) && strings.Contains(err.Error(), "is marked for deletion")
+}

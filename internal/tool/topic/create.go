@@ -32,7 +32,7 @@ func createTopics(c *cli.Call, k *kgo.Client) error {
 		switch {
 		case err == nil && len(spec.Assignment) > 0:
 			rebalance.WarnOfAutomaticMode(c, k)
-		case errors.Is(err, kerr.TopicAlreadyExists) && c.Args.Has("if-not-exists"):
+		case errors.Is(err, kerr.TopicAlreadyExists) && c.Args.Has("if-not-exists") && !cli.IsBeingDeleted(err):
 			return false, nil
 		case errors.Is(err, kerr.RequestTimedOut):
 			if down := c.DownBrokers(k, slices.Concat(spec.Assignment...)...); len(down) > 0 {

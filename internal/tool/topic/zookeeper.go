@@ -99,10 +99,10 @@ func createOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 		if err != nil {
 			return false, err
 		}
-		if _, exists, err := zk.Exists(ctx, znode.TopicPath(name)); err != nil || exists && c.Args.Has("if-not-exists") {
+		if _, exists, err := zk.Exists(ctx, znode.TopicPath(name)); err != nil {
 			return false, err
 		} else if exists {
-			return false, cli.Errorf("Topic '%s' already exists.", name)
+			return false, explainExisting(ctx, c, zk, name)
 		}
 
 		if err := checkNameOld(name); err != nil {
@@ -114,6 +114,20 @@ func createOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 		}
 		return err == nil, err
 	})
+}
+
+// explainExisting returns why a topic that has a znode cannot be created, or nil if --if-not-exists accepts it.
+func explainExisting(ctx context.Context, c *cli.Call, zk *zookeeper.Client, name string) error {
+	_, deleting, err := zk.Exists(ctx, znode.DeleteTopicPath(name))
+	switch {
+	case err != nil:
+		return err
+	case deleting:
+		return cli.Errorf("Topic '%s' is marked for deletion.", name)
+	case c.Args.Has("if-not-exists"):
+		return nil
+	}
+	return cli.Errorf("Topic '%s' already exists.", name)
 }
 
 func checkNameOld(name string) error {
