@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/diagnosis/bundle"
+	"barnabas/internal/sys/journal"
 	"barnabas/internal/sys/logburst"
 
 	"github.com/spf13/cobra"
@@ -35,9 +36,10 @@ func (f *logFlags) logger() (*slog.Logger, *slog.LevelVar, error) {
 	var logger *slog.Logger
 	out := logburst.NewWriter(os.Stderr, func(lines int) { logger.Warn("log output was stalled; lines were dropped", "lines", lines) })
 	flushLog = func() { out.Flush(10 * time.Second) }
+	lines := io.MultiWriter(&recentLog, journal.ForLog(out, os.Stderr))
 	switch f.format {
 	case "text":
-		logger = slog.New(slog.NewTextHandler(io.MultiWriter(&recentLog, out), options))
+		logger = slog.New(slog.NewTextHandler(lines, options))
 	case "json":
 		options.ReplaceAttr = func(_ []string, a slog.Attr) slog.Attr {
 			if a.Value.Kind() == slog.KindDuration { // as in text, not a number of nanoseconds
@@ -45,7 +47,7 @@ func (f *logFlags) logger() (*slog.Logger, *slog.LevelVar, error) {
 			}
 			return bounded(a)
 		}
-		logger = slog.New(slog.NewJSONHandler(io.MultiWriter(&recentLog, out), options))
+		logger = slog.New(slog.NewJSONHandler(lines, options))
 	default:
 		return nil, nil, fmt.Errorf("invalid --log-format %q: expected text or json", f.format)
 	}

@@ -11,6 +11,8 @@ import (
 	"os"
 	"runtime/debug"
 
+	"barnabas/internal/sys/journal"
+
 	"github.com/spf13/cobra"
 )
 
@@ -40,7 +42,7 @@ func main() {
 	flushLog()
 	if err != nil {
 		if !errors.Is(err, errReported) {
-			fmt.Fprintln(os.Stderr, "barnabas:", err)
+			journal.PrintError(os.Stderr, "barnabas: "+err.Error())
 		}
 		os.Exit(1)
 	}

@@ -26,6 +26,15 @@ func notifySystemd(logger *slog.Logger, state string) {
 	}
 }
 
+// notifyFailure leaves the cause of the exit in "systemctl status".
+func notifyFailure(logger *slog.Logger, err error) {
+	// systemd drops a message that exceeds 4 KiB, and a status that is not UTF-8.
+	const longestStatus = 2048
+	cause := strings.Join(strings.Fields(err.Error()), " ")
+	cause = strings.ToValidUTF8(cause[:min(len(cause), longestStatus)], "")
+	notifySystemd(logger, "STATUS=failed: "+cause)
+}
+
 // startupStatus shows the warnings of a starting broker in "systemctl status", since
 // "systemctl start" waits without a word.
 type startupStatus struct {

@@ -50,7 +50,12 @@ SIGINT exits at once.`,
 			if err != nil {
 				return err
 			}
-			return start(in, logger, level, os.Stdout, untilSignal)
+
+			err = start(in, logger, level, os.Stdout, untilSignal)
+			if err != nil {
+				notifyFailure(logger, err)
+			}
+			return err
 		},
 	}
 	addInputFlags(cmd, &in)

@@ -26,6 +26,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/java/properties"
+	"barnabas/internal/sys/journal"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
@@ -158,7 +159,7 @@ func (s server) serve(c *cli.Call, id identity, args []string) error {
 		defer remove()
 	}
 	if err := c.Main(args); err != nil {
-		fmt.Fprintln(c.Err, "barnabas:", err)
+		journal.PrintError(c.Err, "barnabas: "+err.Error())
 		return cli.ErrReported
 	}
 	return nil
