@@ -218,6 +218,7 @@ func (r *Report) CheckResources() {
 	}
 	r.checkStoreDirectories()
 	r.checkMessageFormat()
+	r.checkStoresAsOwner()
 	warnings, err := security.Check(c)
 	r.Warnings.addWarnings(warnings)
 	r.Errors.addError("", err)

@@ -49,6 +49,19 @@ func (in *inspection) listProblems(ctx context.Context, dialer peer.Dialer, reac
 	in.Cluster.Findings = report.Active()
 	in.Cluster.Connection = in.remedyConnection(seeds[0])
 	in.checkOAuthKeys()
+	in.checkLoadedStores()
+}
+
+// checkLoadedStores blocks every restart while a node has rejected its TLS files, as that problem's remedy
+// does. That node may not start again, or may be cut off from those that load the same change.
+func (in *inspection) checkLoadedStores() {
+	var nodes []problem.Resource
+	for _, f := range in.Cluster.Findings {
+		if f.Code == "certificate-not-loaded" && !slices.Contains(nodes, f.Resource) {
+			nodes = append(nodes, f.Resource)
+			in.Cluster.Blockers.addf(f.Resource.String(), "has not loaded its TLS files, and a restart could stop a node or cut it off: correct the files first")
+		}
+	}
 }
 
 // checkOAuthKeys blocks the restart of a broker that has its OAuth keys while another cannot fetch them.

@@ -4,6 +4,7 @@ package provision
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -170,11 +171,16 @@ func TestAStepOfACAChangeCannotBeSkipped(t *testing.T) {
 		}
 	}
 	c.Produce("orders", "a=1")
+	checkConfig := func() *exec.Cmd {
+		return barnabas(t, c.Node(1).Home(), "check-config", "--cluster", "server.properties")
+	}
+	fails(t, checkConfig(), "has not loaded its TLS files", "should not be replaced now")
 
 	t.Log("the remedy clears the warning")
 	fixture.Check(t, os.WriteFile(filepath.Join(n.Home(), "node-ca.pem"), trustBoth, 0o600))
 	fixture.Check(t, os.WriteFile(filepath.Join(n.Home(), "node.pem"), oldPair, 0o600))
 	awaitHealthy(t, c.User)
+	real.Until(t, timeout, "a node that can be replaced", func() bool { return checkConfig().Run() == nil })
 }
 
 func TestOneNodeTakesAnOwnCertificateAndGrowsToThree(t *testing.T) {
