@@ -102,9 +102,11 @@ tls:
 sasl:
   secret: "" # has password, that of the user admin
 
-# A LoadBalancer Service for each pod, advertised as POD.DOMAIN:9094.
+# A Service for each pod, POD-external, advertised as POD.DOMAIN:PORT.
 external:
   domain: ""
+  type: LoadBalancer # or ClusterIP, behind a gateway with TLS passthrough
+  port: 9094 # that clients connect to, and that of the Services
   annotations: {}
   allowUnauthenticated: false
   tlsSecret: "" # has tls-combined.pem, a certificate for *.DOMAIN that only outside clients see

@@ -14,9 +14,17 @@ protocol: {{ with include "barnabas.secure" . }}certificates from {{ . }}{{ else
 storage: {{ toJson .Values.storage | quote }}
 {{- end }}
 
-{{- /* In a secure cluster 9094 is the nodes' own port, as with barnabas init. Outside clients still see 9094. */}}
+{{- /* In a secure cluster 9094 is the nodes' own port, as with barnabas init. Outside clients see advertisedPort. */}}
 {{- define "barnabas.externalPort" -}}
 {{ if include "barnabas.secure" . }}9095{{ else }}9094{{ end }}
+{{- end }}
+
+{{- define "barnabas.advertisedPort" -}}
+{{ .Values.external.port | default 9094 | int }}
+{{- end }}
+
+{{- define "barnabas.externalType" -}}
+{{ .Values.external.type | default "LoadBalancer" }}
 {{- end }}
 
 {{- /* The ports that any pod may reach. */}}
@@ -55,7 +63,7 @@ so that scaling restarts no pod.
 {{- end }}
 {{- with .Values.external.domain }}
 {{- $listeners = print $listeners ",EXTERNAL://:" (include "barnabas.externalPort" $) }}
-{{- $advertised = printf "%s,EXTERNAL://%s-$(KAFKA_NODE_ID).%s:9094" $advertised $name . }}
+{{- $advertised = printf "%s,EXTERNAL://%s-$(KAFKA_NODE_ID).%s:%s" $advertised $name . (include "barnabas.advertisedPort" $) }}
 {{- $protocols = print $protocols ",EXTERNAL:" $protocol }}
 {{- end -}}
 - name: NAMESPACE

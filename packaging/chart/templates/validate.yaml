@@ -35,6 +35,9 @@
 {{- if and $v.external.domain ($v.security).secret (not $v.external.tlsSecret) }}
 {{- fail "external.domain: the certificates of barnabas init do not cover it; set external.tlsSecret" }}
 {{- end }}
+{{- if and (ne (include "barnabas.externalType" .) "LoadBalancer") (or $v.external.sourceRanges $v.external.loadBalancerClass) }}
+{{- fail "external.type: sourceRanges and loadBalancerClass apply only to a LoadBalancer; restrict access at the gateway" }}
+{{- end }}
 {{- if eq (int $v.replicas) 2 }}
 {{- fail "replicas: two nodes survive no failure; use 1, or at least 3" }}
 {{- end }}

@@ -211,6 +211,26 @@ func TestScalingRestartsNoPod(t *testing.T) {
 	contains(t, five["PrometheusRule/kafka"].text("spec/groups"), `up{job=\"ns/kafka\"} == 0`)
 }
 
+func TestAGatewayGetsAServiceForEachPodAndItsPortIsAdvertised(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string]struct{ kind, port string }{
+		"":                                       {"LoadBalancer", "9094"},
+		",external.type=null,external.port=null": {"LoadBalancer", "9094"}, // as after --reuse-values
+		",external.port=443":                     {"LoadBalancer", "443"},
+		",external.type=ClusterIP,external.port=443": {"ClusterIP", "443"},
+	} {
+		r := render(t, "--set", everything+values)
+		service := r["Service/kafka-1-external"]
+		contains(t, service.text("spec/type"), want.kind)
+		service.expect(t, "spec/ports", `[{"name":"external","port":`+want.port+`,"targetPort":9094}]`)
+		contains(t, r["StatefulSet/kafka"].containers()[0].text("env"), "EXTERNAL://kafka-$(KAFKA_NODE_ID).example.test:"+want.port)
+
+		if named := strings.Contains(service.text("metadata"), "external-dns"); named != (want.kind == "LoadBalancer") {
+			t.Errorf("%s: the Service asks for a DNS name = %v, want that only of a LoadBalancer", values, named)
+		}
+	}
+}
+
 func TestPropertiesKeepTheirText(t *testing.T) {
 	t.Parallel()
 	r := render(t, "--set-json", `config={"a":604800000,"b":false,"c":"$(X): \"y\""}`)
@@ -246,6 +266,10 @@ func TestWrongValuesAreNamed(t *testing.T) {
 		`config.log\.dirs=/tmp`:                 "config.log.dirs",
 		`config.min\.insync\.replicas=3`:        "config.min.insync.replicas",
 		`config.default\.replication\.factor=4`: "config.default.replication.factor",
+
+		"external.type=NodePort": "/external/type",
+		"external.port=0":        "/external/port",
+		"external.type=ClusterIP,external.sourceRanges[0]=10.0.0.0/8": "external.type:",
 
 		"enabled=false":                                   "condition: barnabas.enabled",
 		"podLabels.app=other":                             "podLabels.app",
