@@ -25,7 +25,7 @@ type output struct {
 	cancel  context.CancelCauseFunc
 	failure atomic.Pointer[error]
 
-	// After WatchReader only one goroutine writes, and it owns these.
+	// After WatchReader only one goroutine writes at a time, and it owns these.
 	watched bool
 	buffer  []byte // a write that was given up keeps it
 }

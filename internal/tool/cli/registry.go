@@ -106,7 +106,7 @@ func registryOf(ctx context.Context, cl *kgo.Client, broker kmsg.MetadataRespons
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.UnknownTags.Set(wire.RegistryTag, nil)
 	response, err := request.RequestWith(ctx, cl.Broker(int(broker.NodeID)))
-	if _, unreachable := errors.AsType[net.Error](err); unreachable {
+	if _, unreachable := errors.AsType[net.Error](err); unreachable || err != nil && Retriable(err) {
 		return "", fmt.Errorf("asking broker %d for its schema registry: %w", broker.NodeID, err)
 	} else if err != nil {
 		return "", nil // older than Kafka 2.8

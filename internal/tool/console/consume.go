@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"barnabas/internal/operation/records"
 	"barnabas/internal/operation/timespec"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/coordinatorlog"
@@ -26,19 +28,21 @@ func ConsumeCommand() *cli.Command {
 		Name: "consume", Short: "Print or search the records of a topic, or consume them in a group",
 		Long: "With --last the partitions are merged by time; otherwise one partition follows another.\n" +
 			"A time is an age (90m, 7d), now, today, yesterday, a date, or 2026-01-02T12:00:00Z. Without a zone it is in UTC.\n" +
-			"With --group it reads the partitions that the group assigns to it, and commits a record only after writing it. " +
-			"If the reader of a pipe exits early, as head does, the last records stay uncommitted. What a slow reader leaves in its pipe " +
-			"counts as written. If the registry fails, it stops before the record that needs the schema.\n" + formatterHelp + "\n" + serdeHelp,
+			"With --group it reads the partitions that the group assigns to it. On Linux it commits a record only after that has left its pipe, " +
+			"and waits up to five minutes for a reader that takes nothing. Then --follow leaves the group until the reader resumes, " +
+			"and otherwise the exit status is 1. On other systems, what is in the pipe counts as read. " +
+			"If the registry fails, it stops before the record that needs the schema.\n" + formatterHelp + "\n" + serdeHelp,
 		Actions: []cli.Action{{
 			Summary: "Print a topic's records from the beginning to the end, decoded by their schemas.",
 			Details: "It leaves out aborted and open transactions, and creates no topic. " +
-				"Only with --group does it keep its place; it then takes no filter and no position.",
+				"With --group it commits what it prints, so the group's application never gets those records; --dry-run only looks. " +
+				"A buffering reader, or kubectl exec, can still lose committed records.",
 			Operands: "TOPIC", Operand: "topic", EffectOf: consumeEffect,
-			Options: []string{"group", "count", "follow", "last", "since", "until", "where", "partition", "offset", "verbose"},
+			Options: []string{"group", "dry-run", "count", "follow", "last", "since", "until", "where", "partition", "offset", "verbose"},
 			Rare:    []string{"raw", "isolation-level", "match-case", "property", "yes"},
 			Examples: []string{
 				"barnabas consume orders --last 10",
-				"barnabas consume orders -g billing -n 2",
+				"barnabas consume orders -g billing -n 2 --dry-run",
 				"barnabas consume orders --since yesterday --where 'status = failed'",
 				"barnabas consume orders -p 0 --offset 0-1 -o json",
 			},
@@ -58,7 +62,8 @@ func ConsumeCommand() *cli.Command {
 		},
 		Options: []cli.Option{
 			cli.Bootstrap, cli.CommandConfig,
-			yesOption,
+			{Name: cli.Yes.Name, Text: "Do not ask about a group that has running members, or a name that looks mistyped."},
+			{Name: cli.DryRun.Name, Text: "Print the next records of --group without joining it or committing."},
 			{Name: "group", Arg: "name", Group: true, Text: "Go on where this consumer group has stopped, and commit what is printed. A new group starts at the beginning."},
 			{Name: "count", Aliases: []string{"n", "num", "max-messages"}, Arg: "count", Text: "Stop after this many records."},
 			{Name: "follow", Short: "f", Text: "Wait for new records at the end."},
@@ -82,7 +87,7 @@ func ConsumeCommand() *cli.Command {
 }
 
 func consumeEffect(a *cli.Args) cli.Effect {
-	if a.Has("group") {
+	if a.Has("group") && !a.Has(cli.DryRun.Name) {
 		return cli.Adds
 	}
 	return cli.Reads
@@ -197,7 +202,7 @@ func runConsume(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	inGroup, err := newMember(c, out)
+	group, err := groupOption(a)
 	if err != nil {
 		return err
 	}
@@ -206,11 +211,19 @@ func runConsume(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	clientOptions := append(records.ClientOptions(), cli.ConsumerTimeouts(connection)...)
-	if inGroup != nil {
-		clientOptions = append(clientOptions, inGroup.options(query.Topic, connection)...)
+	connect := func(more ...kgo.Opt) (*kgo.Client, error) {
+		options := slices.Concat(records.ClientOptions(), cli.ConsumerTimeouts(connection), more)
+		return c.Connect(a.Text("bootstrap-server"), connection, options...)
 	}
-	k, err := c.Connect(a.Text("bootstrap-server"), connection, clientOptions...)
+
+	var inGroup *member
+	var k *kgo.Client
+	if group != "" && !c.DryRun() {
+		inGroup = newMember(c, group, out, connection, connect)
+		k, err = inGroup.newClient(query.Topic)
+	} else {
+		k, err = connect()
+	}
 	if err != nil {
 		return err
 	}
@@ -221,12 +234,21 @@ func runConsume(c *cli.Call) error {
 		if query.Decoder, err = topicDecoder(c, k, props, connection); err != nil {
 			return err
 		}
+		if inGroup != nil && !a.Has("raw") {
+			failOnRegistryOutage(c.Context, k, query.Decoder)
+		}
 	}
 
 	c.EndWithReader()
-	if inGroup != nil {
-		err = inGroup.run(k, query)
-	} else if err = query.Run(c.Context, k, out); errors.Is(err, errEnough) {
+	switch {
+	case inGroup != nil:
+		err = inGroup.run(query)
+	case group != "":
+		err = previewGroup(c, k, group, query, out)
+	default:
+		err = query.Run(c.Context, k, out)
+	}
+	if errors.Is(err, errEnough) {
 		err = nil
 	}
 	return endConsume(c, k, query, out, cmp.Or(out.close(), err))
@@ -241,13 +263,19 @@ func endConsume(c *cli.Call, k *kgo.Client, query records.Query, out *printer, e
 		return err
 	case errors.Is(err, records.ErrBeyondEnd):
 		return cli.Errorf("Group %s cannot go on, because %v. \"barnabas groups reset-offsets\" moves it.", a.Text("group"), err)
+	case errors.Is(err, errStalled):
+		return cli.Errorf("Stopped, because %v. Group %s gets the remaining records again.", err, a.Text("group"))
+	case errors.Is(err, kerr.GroupAuthorizationFailed):
+		grant := problem.Remedy{Command: []string{"users", "grant", "USER", "--group", a.Text("group")}}
+		return cli.Errorf("The principal is not authorized to read group %s. Without --group, consume needs access only to the topic.\n"+
+			"An administrator allows the group with \"%s\", and the administrator's credentials.", a.Text("group"), grant.CommandLine(c.Connection()))
 	case errors.Is(err, records.ErrSeveralPartitions):
 		return cli.Usage("--offset needs one --partition, because %v.", err)
 	case errors.Is(err, records.ErrNoTopic):
 		listed, _ := kadm.NewClient(k).ListTopics(c.Context) // a suggestion is optional
 		return cli.Wrapf(kerr.UnknownTopicOrPartition, "Topic '%s' does not exist.%s", query.Topic, cli.DidYouMean(query.Topic, listed.Names()))
 	case err != nil:
-		return cli.Wrapf(err, "Consuming %s failed: %v", query.Topic, err)
+		return cli.Wrapf(err, "Consuming %s failed: %v", query.Topic, firstFailure(err))
 	case out.withoutSchema > 0:
 		return cli.Errorf("A schema was unavailable, so the output has %s as stored. --raw needs no registry.", cli.Counted(out.withoutSchema, "value"))
 	case out.count == 0 && a.Has("offset") && a.Count("where", "since", "until", "last") == 0:
@@ -259,6 +287,14 @@ func endConsume(c *cli.Call, k *kgo.Client, query records.Query, out *printer, e
 		c.Notef("No record was found.")
 	}
 	return nil
+}
+
+// firstFailure returns the cause of a request that kadm has split among brokers. kadm's own text counts "shards".
+func firstFailure(err error) error {
+	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
+		return shards.Errs[0].Err
+	}
+	return err
 }
 
 // topicDecoder decodes as the properties say, and otherwise with the registry of the profile or the cluster.

@@ -4,26 +4,28 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
-	"barnabas/internal/operation/groups"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const (
-	// commitDelay is how old a write is before its records are committed. A pipe accepts a write although
-	// its reader wants only the first line, and such a reader exits within that time.
+	// commitDelay is how long the reader must outlive taking a record before that is committed. A reader
+	// that wants only the first line takes many, and exits within that time.
 	commitDelay = 300 * time.Millisecond
+	// commitInterval is the pause between two commits.
+	commitInterval = 2 * commitDelay
+	// observeInterval is the pause between two looks at the reader's progress.
+	observeInterval = 50 * time.Millisecond
+	// readerPatience is how long a member keeps its partitions for a reader that takes nothing.
+	// It is the default of Java's max.poll.interval.ms.
+	readerPatience = 5 * time.Minute
 	// handoverPatience is how long a member without partitions waits for some. The cooperative
 	// protocols hand them over only in a later rebalance.
 	handoverPatience = 7 * time.Second
@@ -31,179 +33,173 @@ const (
 	joinPatience = time.Minute
 )
 
-// member is one run of consume --group. The client only keeps the membership. A records.Query does the
-// reading, because it knows how far it has read also where a log ends with offsets that yield no record.
+// errStalled ends a membership after readerPatience.
+var errStalled = errors.New("the reader of the output has taken nothing for five minutes")
+
+// connector returns a client for the command's cluster.
+type connector func(more ...kgo.Opt) (*kgo.Client, error)
+
+// member is one run of consume --group. The membership's client only joins and commits. A records.Query
+// does the reading, because it knows how far it has read also where a log ends with offsets that yield no record.
 //
-// The command's goroutine owns the member. The client's callbacks send to the channels.
+// The command's goroutine owns the member. It changes nothing that the reading goroutine uses while that runs.
 type member struct {
 	c       *cli.Call
-	client  *kgo.Client
 	group   string
 	query   records.Query
+	props   map[string]string // of the clients
+	connect connector
 	sink    *groupSink
+	ledger  *ledger
 	commits *commits
 
-	rebalances chan *rebalance
-	failures   chan error    // of the attempts to join
-	ended      chan struct{} // closed after the last commit
+	reader     *kgo.Client // that of the first membership, which the command closes
+	membership *membership
 
-	partitions   int             // of the topic, at the start
-	owned        []int32         // by this member
-	committed    map[int32]int64 // since the last rebalance
-	failingSince time.Time       // zero unless the last attempt to join has failed
+	partitions   int       // of the topic, at the start
+	owned        []int32   // by this member
+	failingSince time.Time // zero unless the last attempt to join has failed
+
+	// Once the query has finished, with result, the member stays only to commit what the reader takes.
+	finished bool
+	result   error
 }
 
-// rebalance is a callback of the client, which waits until handled is closed. The client cannot join
-// again meanwhile, so no commit can carry a generation in which its partition belongs to another member.
-type rebalance struct {
-	assigns    bool // else it revokes
-	partitions []int32
-	handled    chan struct{}
-}
-
-// groupConflicts are the options that would skip records, or print them in place of the group's own.
-var groupConflicts = []string{"where", "match-case", "since", "until", "last", "offset", "partition"}
-
-// newMember returns nil without --group.
-func newMember(c *cli.Call, out *printer) (*member, error) {
-	a := c.Args
-	group, err := a.One("group")
-	switch {
-	case err != nil || !a.Has("group"):
-		return nil, err
-	case group == "":
-		return nil, cli.Usage("--group is empty.")
-	}
-
-	if i := slices.IndexFunc(groupConflicts, a.Has); i >= 0 {
-		return nil, cli.Terse("--%s does not go together with --group, which reads every record from where the group has stopped. "+
-			"Leave out --group, or move the group with \"barnabas groups reset-offsets\".", groupConflicts[i])
-	}
+func newMember(c *cli.Call, group string, out *printer, props map[string]string, connect connector) *member {
+	l := newLedger()
 	return &member{
-		c: c, group: group, sink: &groupSink{printer: out}, commits: newCommits(group),
-		rebalances: make(chan *rebalance), failures: make(chan error, 1), ended: make(chan struct{}),
-	}, nil
-}
-
-// options name no topic, so that the client joins only once run has checked the topic and the group.
-func (m *member) options(topic string, props map[string]string) []kgo.Opt {
-	report := func(assigns bool) func(context.Context, *kgo.Client, map[string][]int32) {
-		return func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
-			m.await(&rebalance{assigns, partitions[topic], make(chan struct{})})
-		}
-	}
-	fetchNothing := func(context.Context, assignment) (assignment, error) { return assignment{}, nil }
-
-	return append(cli.MemberRetries(props),
-		kgo.ClientID(cmp.Or(props["client.id"], "barnabas-consume")),
-		kgo.ConsumerGroup(m.group), kgo.DisableAutoCommit(), kgo.AdjustFetchOffsetsFn(fetchNothing),
-		kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer(), kgo.StickyBalancer(), kgo.CooperativeStickyBalancer()),
-		kgo.OnPartitionsAssigned(report(true)), kgo.OnPartitionsRevoked(report(false)), kgo.OnPartitionsLost(report(false)),
-		kgo.WithHooks(m), kgo.HeartbeatInterval(time.Second),
-		kgo.MetadataMaxAge(10*time.Second), // to find new partitions
-	)
-}
-
-func (m *member) await(r *rebalance) {
-	select {
-	case m.rebalances <- r:
-	case <-m.ended:
-	}
-	select {
-	case <-r.handled:
-	case <-m.ended:
+		c: c, group: group, props: props, connect: connect,
+		sink: newGroupSink(out, l), ledger: l, commits: newCommits(group),
 	}
 }
 
-// OnGroupManageError implements kgo.HookGroupManageError.
-func (m *member) OnGroupManageError(err error) {
-	select {
-	case m.failures <- err:
-	default: // the client tries again, and a lasting error recurs
+// newClient prepares a membership, and returns its client. That has not joined yet.
+func (m *member) newClient(topic string) (*kgo.Client, error) {
+	next := newMembership()
+	k, err := m.connect(next.options(m.group, topic, m.props)...)
+	if err != nil {
+		return nil, err
 	}
+
+	next.client = k
+	m.membership = next
+	return k, nil
 }
 
-// run prints the group's share of a query, and commits it.
-func (m *member) run(k *kgo.Client, query records.Query) error {
-	defer close(m.ended)
-	m.client = k
+// run prints the group's share of a query, and commits it. It follows a call of newClient.
+func (m *member) run(query records.Query) error {
+	m.reader = m.membership.client
 	m.query = query
+	defer m.close()
 	if err := m.check(); err != nil {
 		return err
 	}
 
-	k.AddConsumeTopics(query.Topic)
 	err := m.participate()
-	if m.sink.isFull() {
-		err = nil // it only failed to look past the last record
+	for errors.Is(err, errStalled) && m.outlastsStall() {
+		if err = m.leaveUntilReaderResumes(); err == nil {
+			err = m.participate()
+		}
 	}
-	m.sink.bar.End()
+	return m.finish(cmp.Or(err, m.result))
+}
 
-	unconfirmed := m.commits.finishAt(m.c, k, m.unsent(m.settledPositions()))
+func (m *member) check() (err error) {
+	if m.partitions, err = countPartitions(m.c.Context, m.reader, m.query.Topic); err != nil {
+		return err
+	}
+	g, err := checkGroup(m.c, m.reader, m.group)
+	if err != nil {
+		return err
+	}
+	return cautionOfApplications(m.c, m.reader, m.group, g)
+}
+
+// close ends the present membership.
+func (m *member) close() {
+	m.membership.end()
+	if k := m.membership.client; k != m.reader {
+		leave(k)
+	}
+}
+
+func (m *member) follows() bool { return m.query.Follow && !m.finished }
+
+// outlastsStall reports whether the command waits for a reader that has stalled. Where the bytes in the
+// output cannot be counted, a slow reader looks like a stalled one, and must not fail the command.
+func (m *member) outlastsStall() bool { return m.follows() || !m.sink.output.isMeasured }
+
+// leaveUntilReaderResumes gives the partitions to the other members, and prepares the next membership.
+func (m *member) leaveUntilReaderResumes() error {
+	m.commitAndRelease()
+	m.owned = nil
+	m.membership.leaveGroup()
+	m.close()
+
+	// Standard error may be the same pipe and block, so the note follows the leaving.
+	m.c.Notef("Left group %s, because %v. The command joins again when the reader resumes.", m.group, errStalled)
+	for m.ledger.isStalled(time.Now()) {
+		if !pacing.Sleep(m.c.Context, observeInterval) {
+			return m.c.Context.Err()
+		}
+		m.observe()
+	}
+
+	_, err := m.newClient(m.query.Topic)
+	return err
+}
+
+// finish makes the last commit, completes the output, and returns the result of the command.
+func (m *member) finish(err error) error {
+	m.sink.bar.End()
+	m.awaitSettled()
+	unconfirmed := m.commits.finishAt(m.c, m.membership.client, m.expect(m.ledger.due()))
+
+	// A rebalance may have taken the partitions while a write was blocked. The group must not wait for it.
+	if !m.sink.output.isFlushed() && !errors.Is(err, errStalled) {
+		m.membership.leaveGroup()
+		err = cmp.Or(m.flush(), err)
+	}
+
 	switch {
+	case errors.Is(err, errStalled):
 	case m.hasLostReader():
 		m.c.Notef("The reader of the output has exited, so group %s gets the last records again. To take only some, use -n.", m.group)
+	case !m.ledger.isSettled() && m.sink.output.isMeasured:
+		m.c.Notef("The reader of the output has yet to take the last records, so group %s gets them again.", m.group)
 	case err == nil && len(m.owned) > 0 && len(m.owned) < m.partitions:
 		m.c.Notef("Other members of group %s have %d of the %d partitions.", m.group, m.partitions-len(m.owned), m.partitions)
 	}
 	return cmp.Or(err, unconfirmed)
 }
 
-// check rejects a missing topic, for which the client would wait, and a group that is not for consumers.
-// The coordinator would turn such a group into a consumer group while it has no members.
-func (m *member) check() error {
-	ctx := m.c.Context
-	meta, err := kadm.NewClient(m.client).Metadata(ctx, m.query.Topic)
-	topic := meta.Topics[m.query.Topic]
-	if errors.Is(topic.Err, kerr.UnknownTopicOrPartition) {
-		return records.ErrNoTopic
-	}
-	if err = cmp.Or(err, topic.Err); err != nil {
-		return err
-	}
-	m.partitions = len(topic.Partitions)
-
-	var g groups.Identity
-	err = retry(ctx, func() error {
-		g, err = groups.Identify(ctx, m.client, m.group)
-		return err
-	})
-	switch {
-	case errors.Is(err, kerr.GroupIDNotFound):
-		return nil
-	case errors.Is(err, kerr.CoordinatorNotAvailable):
-		m.c.Notef("%s", offsetsTopicNeeds)
-		return err
-	case err != nil:
-		return err
-	case g.Type == groups.ShareType:
-		return cli.Terse("Group '%s' is a share group. Choose another name, or take its jobs with \"barnabas console-share-consumer\".", m.group)
-	case !g.Consumes():
-		return cli.Terse("Group '%s' is a %s group, which a consumer cannot join. Choose another name.", m.group, strings.ToLower(g.Protocol))
+// flush waits for the writes that go on in the background. After a signal, the output limits that wait itself.
+func (m *member) flush() error {
+	for !m.sink.output.isFlushed() {
+		m.observe()
+		if m.ledger.isStalled(time.Now()) && m.sink.output.isMeasured {
+			return errStalled
+		}
+		time.Sleep(observeInterval)
 	}
 	return nil
 }
 
-// retry repeats a request while a coordinator is starting or moving, or a transaction is committing offsets.
-func retry(ctx context.Context, request func() error) error {
-	for start := time.Now(); ; {
-		err := request()
-		if !kerr.IsRetriable(err) || time.Since(start) > coordinatorPatience || !pacing.Sleep(ctx, 100*time.Millisecond) {
-			return err
-		}
-	}
-}
-
-// participate reads one assignment after another, until one has been read to its end.
+// participate joins, and reads one assignment after another until one has been read to its end and taken.
 func (m *member) participate() error {
+	m.membership.client.AddConsumeTopics(m.query.Topic)
 	next, err := m.awaitRebalance(nil)
 	for next != nil {
 		m.apply(next)
 		switch {
+		case m.finished && m.ledger.isCommitted():
+			return nil
 		case !next.assigns:
 			next, err = m.awaitRebalance(nil)
 		case len(m.owned) > 0:
 			next, err = m.read()
+		case m.finished:
+			next, err = m.awaitRebalance(time.After(handoverPatience))
 		case m.query.Follow:
 			m.c.Notef("Other members of group %s have all partitions. Waiting for one.", m.group)
 			next, err = m.awaitRebalance(make(chan time.Time))
@@ -226,7 +222,7 @@ func (m *member) awaitRebalance(limit <-chan time.Time) (*rebalance, error) {
 
 	for {
 		select {
-		case r := <-m.rebalances:
+		case r := <-m.membership.rebalances:
 			return r, nil
 		case <-limit:
 			return nil, nil
@@ -234,27 +230,22 @@ func (m *member) awaitRebalance(limit <-chan time.Time) (*rebalance, error) {
 			return nil, m.c.Context.Err()
 		case <-slow:
 			m.c.Notef("Waiting to join group %s. A member that was killed holds that up until its session expires.", m.group)
-		case err := <-m.failures:
+		case err := <-m.membership.failures:
 			if m.failingSince.IsZero() {
 				m.failingSince = time.Now()
 			}
-			if !cli.Retriable(err) || !m.query.Follow && time.Since(m.failingSince) > joinPatience {
+			if !cli.Retriable(err) || !m.follows() && time.Since(m.failingSince) > joinPatience {
 				return nil, err
 			}
 		}
 	}
 }
 
-// apply commits what has been written, and lets the client go on.
+// apply commits what the reader has taken, and lets the client go on.
 func (m *member) apply(r *rebalance) {
 	defer close(r.handled)
-	if err := m.commit(m.settledPositions()); err != nil {
-		m.c.Warnf("the commit before a rebalance failed, so the last records may be read again: %s", cli.ErrorText(err))
-	}
+	m.commitAndRelease()
 
-	// The next reading starts at the group's offsets, which another member may move meanwhile.
-	m.sink.reset()
-	m.committed = map[int32]int64{}
 	m.owned = slices.DeleteFunc(m.owned, func(p int32) bool { return slices.Contains(r.partitions, p) })
 	if r.assigns {
 		m.owned = append(m.owned, r.partitions...)
@@ -262,33 +253,70 @@ func (m *member) apply(r *rebalance) {
 	}
 }
 
-// read prints the member's partitions and commits meanwhile. It returns the rebalance that interrupted it, if any.
+// commitAndRelease is the last commit before other members may move the group's offsets.
+func (m *member) commitAndRelease() {
+	m.awaitSettled()
+	if err := m.commit(); err != nil {
+		m.c.Warnf("the commit before a rebalance failed, so the last records may be read again: %s", cli.ErrorText(err))
+	}
+	m.ledger.release()
+}
+
+// read prints the member's partitions, waits until the reader has taken them, and commits meanwhile.
+// It returns the rebalance that interrupted it, if any.
 func (m *member) read() (next *rebalance, err error) {
 	ctx, cancel := context.WithCancel(m.c.Context)
-	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- m.printOwned(ctx) }() // read waits for it
+	var result error
+	done := make(chan struct{})
+	go func() { // read waits for it
+		defer close(done)
+		result = m.printOwned(ctx)
+	}()
 
-	ticker := time.NewTicker(2 * commitDelay)
+	next, err = m.commitUntil(func() bool { return isClosed(done) })
+	cancel()
+	<-done
+
+	isInterrupted := next != nil || err != nil
+	switch {
+	case m.sink.isFull() && !m.finished: // an error is only that of looking past the last record
+		m.finished = true
+	case !isInterrupted || !errors.Is(result, context.Canceled):
+		m.finished = true
+		m.result = cmp.Or(m.result, result)
+	}
+
+	if isInterrupted {
+		return next, err
+	}
+	m.sink.bar.End()
+	return m.commitUntil(m.ledger.isSettled)
+}
+
+// commitUntil commits what the reader takes until a condition holds, or something interrupts the member.
+func (m *member) commitUntil(condition func() bool) (*rebalance, error) {
+	ticker := time.NewTicker(observeInterval)
 	defer ticker.Stop()
-	var aged map[int32]int64
-	for {
+
+	for lastCommit := time.Now(); !condition(); {
 		select {
-		case next = <-m.rebalances:
-			cancel()
+		case r := <-m.membership.rebalances:
+			return r, nil
+		case <-m.c.Context.Done():
+			return nil, m.c.Context.Err()
 		case <-ticker.C:
-			if m.c.Context.Err() == nil {
-				_ = m.commit(aged) // the next commit has these offsets too, and the last one reports its failure
-			}
-			aged = m.sink.positions()
-			ticker.Reset(2 * commitDelay) // after a slow commit, the next tick would be due at once
-		case err := <-done:
-			if next != nil && errors.Is(err, context.Canceled) && m.c.Context.Err() == nil && !m.sink.isFull() {
-				return next, nil
-			}
-			return nil, err
+		}
+
+		m.observe()
+		if m.ledger.isStalled(time.Now()) {
+			return nil, errStalled
+		}
+		if time.Since(lastCommit) >= commitInterval && m.c.Context.Err() == nil {
+			_ = m.commit() // the next commit has these offsets too, and the last one reports its failure
+			lastCommit = time.Now()
 		}
 	}
+	return nil, nil
 }
 
 // printOwned runs the query on the member's partitions. If that follows, it outlasts an outage.
@@ -298,7 +326,7 @@ func (m *member) printOwned(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case !m.query.Follow || !cli.Retriable(err):
+		case !m.follows() || !cli.Retriable(err):
 			return err
 		case !warned:
 			m.sink.Warning("waiting for the cluster: " + cli.ErrorText(err))
@@ -308,11 +336,7 @@ func (m *member) printOwned(ctx context.Context) error {
 }
 
 func (m *member) printFromOffsets(ctx context.Context) error {
-	var committed kadm.OffsetResponses
-	err := retry(ctx, func() (err error) {
-		committed, err = groups.FetchCommitted(kadm.RequireStable(ctx), m.client, m.group)
-		return err
-	})
+	committed, err := committedOffsets(ctx, m.reader, m.group, m.query.Topic)
 	if err != nil {
 		return err
 	}
@@ -321,57 +345,72 @@ func (m *member) printFromOffsets(ctx context.Context) error {
 	query.Partitions = m.owned
 	query.Passed = m.sink.passed
 	query.Resume = map[int32]int64{}
-	for p, o := range committed[query.Topic] {
-		if o.At >= 0 {
-			query.Resume[p] = o.At
+	for _, p := range m.owned {
+		offset, ok := committed[p]
+		if !ok {
+			offset = noOffset
+		}
+		if next := m.ledger.claim(p, offset); next != noOffset {
+			query.Resume[p] = next
 		}
 	}
-	maps.Copy(query.Resume, m.sink.positions())
+	if m.finished {
+		return nil
+	}
 
-	m.sink.ctx = ctx
-	return query.Run(ctx, m.client, m.sink)
+	m.sink.begin(ctx)
+	return query.Run(ctx, m.reader, m.sink)
 }
 
 func (m *member) hasLostReader() bool { return errors.Is(context.Cause(m.c.Context), syscall.EPIPE) }
 
-// settledPositions returns how far the records have been written, or nil if their reader has dropped the last ones.
-func (m *member) settledPositions() map[int32]int64 {
-	written := m.sink.positions()
-	if len(written) > 0 {
-		pacing.Sleep(m.c.Context, commitDelay)
+// observe looks at the reader, and settles the records that it took long enough ago.
+func (m *member) observe() {
+	before := time.Now() // the reader was running then, unless the observation finds that it has exited
+	m.sink.observe()
+
+	switch cause := context.Cause(m.c.Context); {
+	case cause == nil:
+		m.ledger.settle(before.Add(-commitDelay))
+	case !errors.Is(cause, syscall.EPIPE):
+		// Ctrl-C ends the reader too, so its exit says nothing about the records that it took.
+		m.ledger.settle(time.Now())
 	}
-	if m.hasLostReader() {
-		return nil
-	}
-	return written
 }
 
-// unsent returns the positions that no commit has confirmed, and from now on expects a commit of them.
-func (m *member) unsent(positions map[int32]int64) groupOffsets {
-	offsets := map[int32]kgo.EpochOffset{}
-	for p, next := range positions {
-		if committed, ok := m.committed[p]; !ok || committed != next {
-			offsets[p] = kgo.EpochOffset{Epoch: -1, Offset: next}
-			m.commits.expect(m.query.Topic, p, next)
-		}
+// awaitSettled waits as long as a reader that keeps up needs for the last records to settle.
+func (m *member) awaitSettled() {
+	deadline := time.Now().Add(commitDelay + 2*observeInterval)
+	for m.observe(); !m.ledger.isSettled() && !m.hasLostReader() && time.Now().Before(deadline); m.observe() {
+		time.Sleep(observeInterval)
 	}
-	if len(offsets) == 0 {
+}
+
+// expect returns some offsets as those of a commit, which the command from now on has to get confirmed.
+func (m *member) expect(due map[int32]int64) groupOffsets {
+	if len(due) == 0 {
 		return nil
+	}
+
+	offsets := map[int32]kgo.EpochOffset{}
+	for p, next := range due {
+		offsets[p] = kgo.EpochOffset{Epoch: -1, Offset: next}
+		m.commits.expect(m.query.Topic, p, next)
 	}
 	return groupOffsets{m.query.Topic: offsets}
 }
 
-func (m *member) commit(positions map[int32]int64) error {
-	offsets := m.unsent(positions)
-	if offsets == nil {
+func (m *member) commit() error {
+	due := m.ledger.due()
+	if len(due) == 0 {
 		return nil
 	}
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(m.c.Context), cli.ShutdownTimeout)
 	defer cancel()
-	err := m.commits.commit(ctx, m.client, offsets)
+	err := m.commits.commit(ctx, m.membership.client, m.expect(due))
 	if err == nil {
-		maps.Copy(m.committed, positions)
+		m.ledger.confirm(due)
 	}
 	return err
 }

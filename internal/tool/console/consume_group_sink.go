@@ -4,26 +4,35 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"sync"
+	"time"
 
 	"barnabas/internal/operation/records"
 )
 
-// groupSink is a printer that knows up to which offsets it has written. The reading goroutine owns
-// it, and shares only what mu guards.
+// groupSink is a printer that tells a ledger where in the output each record ends. The reading
+// goroutine owns it, but any goroutine may call observe.
 type groupSink struct {
 	*printer
-	ctx context.Context // of the reading
+	output *groupOutput
+	ledger *ledger
 
 	// rejection is why a record was not printed, and rejectedAt its offset. The query ends there.
 	rejection  error
 	rejectedAt int64
+}
 
-	mu struct {
-		sync.Mutex
-		written map[int32]int64 // the offset after the last one that is written, or that has nothing to write
-	}
+func newGroupSink(p *printer, l *ledger) *groupSink {
+	output := newGroupOutput(p.c)
+	p.out.Reset(output)
+	return &groupSink{printer: p, output: output, ledger: l}
+}
+
+// begin prepares for a query. It waits for the bytes that an earlier one has left behind, so that
+// they do not pile up with each rebalance.
+func (s *groupSink) begin(ctx context.Context) {
+	s.rejection = nil
+	s.output.ctx = ctx
+	s.output.flush()
 }
 
 // Record implements records.Sink.
@@ -33,8 +42,8 @@ func (s *groupSink) Record(r records.Record) error {
 		return s.rejection
 	case s.isFull():
 		s.rejection = errEnough
-	case s.ctx.Err() != nil: // which may have cut the decoding short
-		s.rejection = s.ctx.Err()
+	case s.output.ctx.Err() != nil: // which may have cut the decoding short
+		s.rejection = s.output.ctx.Err()
 	case cause != nil && !s.c.Args.Has("raw"):
 		// Once it is committed, the group would never get the decoded form. Unwrapped: no broker has failed.
 		s.rejection = fmt.Errorf("the group stays at offset %d of %s-%d, whose schema is unavailable (--raw needs none): %v",
@@ -47,6 +56,9 @@ func (s *groupSink) Record(r records.Record) error {
 	}
 
 	s.rejectedAt = r.Offset
+	if s.rejection == nil {
+		s.mark(r.Partition, r.Offset+1)
+	}
 	return s.rejection
 }
 
@@ -59,9 +71,9 @@ func (s *groupSink) passed(partition int32, next int64, atEnd bool) error {
 		next = s.rejectedAt
 	}
 
-	s.mu.Lock()
-	s.mu.written[partition] = next
-	s.mu.Unlock()
+	// Observing here too keeps the marks few while the command's goroutine waits for a commit.
+	s.mark(partition, next)
+	s.observe()
 
 	if atEnd && s.isFull() {
 		return errEnough
@@ -69,16 +81,12 @@ func (s *groupSink) passed(partition int32, next int64, atEnd bool) error {
 	return nil
 }
 
-func (s *groupSink) positions() map[int32]int64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return maps.Clone(s.mu.written)
+func (s *groupSink) mark(partition int32, next int64) {
+	s.ledger.print(partition, next, s.output.sent.Load()+int64(s.out.Buffered()))
 }
 
-// reset prepares for the next assignment. No query may be running.
-func (s *groupSink) reset() {
-	s.rejection = nil
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.mu.written = map[int32]int64{}
+// observe tells the ledger how far the reader has come.
+func (s *groupSink) observe() {
+	taken := s.output.taken()
+	s.ledger.observe(time.Now(), s.output.sent.Load(), taken)
 }

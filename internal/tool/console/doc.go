@@ -4,7 +4,8 @@
 // # Invariants
 //
 //  1. Input that a signal or a read error has cut short is never sent.
-//  2. A consumer commits or acknowledges a record only after it has written it.
+//  2. A consumer commits or acknowledges a record only after it has written it. Where it can tell,
+//     consume --group also waits until the record has left the pipe.
 //  3. A producer stops at its first failure. It calls a line stored only if a broker acknowledged it,
 //     and not stored only if the line was never sent or a broker rejected it.
 //  4. A commit that no coordinator has confirmed is an error.

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -28,6 +29,9 @@ func TestConsumeInAGroup(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, fixture.User){
 		"any ending commits only what is written": consumeWithRandomEndings,
 		"a reader that wants one line":            consumeIntoHead,
+		"a loop that ends early":                  consumeIntoALoop,
+		"rebalances while the pipe is full":       consumeIntoAFullPipe,
+		"beside an application":                   consumeBesideAnApplication,
 		"transactions at the end":                 consumeAroundTransactions,
 		"a compacted end":                         consumeACompactedEnd,
 		"several members":                         consumeWithSeveralMembers,
@@ -290,6 +294,65 @@ func consumeWithSeveralMembers(t *testing.T, u fixture.User) {
 	joinAndCommit(u, "single", "single", kgo.ClientID("a"), kgo.Balancers(kgo.RangeBalancer()), kgo.HeartbeatInterval(200*time.Millisecond))
 	u.Succeeds("consume single -g single", "Other members of group single have all partitions")
 	checkCommitted(t, u, "single", 1)
+}
+
+func consumeBesideAnApplication(t *testing.T, u fixture.User) {
+	for name, options := range map[string][]kgo.Opt{
+		"beside-classic": {kgo.HeartbeatInterval(200 * time.Millisecond)},
+		"beside-modern":  {kgo.ServerSideBalancer()},
+	} {
+		line := "consume " + name + " -g " + name
+		u.CreateTopic(name, 1)
+		u.Produce(name, "k=one", "k=two", "k=three")
+		joinAndCommit(u, name, name, append(options, kgo.ClientID("invoicer"))...)
+
+		// A dry run gets the records of a partition that the application holds.
+		fixture.Equal(t, strings.Fields(u.Run(line+" --dry-run")), "two", "three")
+		fixture.Lacks(t, u.Succeeds(line+" --dry-run -n 1", "two"), "three", "Warning")
+		checkCommitted(t, u, name, 1)
+
+		p := real.Start(t, "consume", u.Command(line+" -f"))
+		p.UntilRunning(time.Minute, "the warning", func() bool { return strings.Contains(p.Output(), "add --dry-run") })
+		fixture.Contains(t, p.Output(), `Warning: group `+name+` has running members: client "invoicer"`)
+		p.Stop()
+	}
+
+	fixture.Equal(t, strings.Fields(u.Run("consume beside-classic -g previewed --dry-run")), "one", "two", "three")
+	fixture.Lacks(t, u.Run("groups list"), "previewed")
+}
+
+func TestConsumeInAGroupStopsWhileTheRegistrysBrokerIsDown(t *testing.T) {
+	t.Parallel()
+	const name = "encoded"
+	const line = "consume " + name + " -g " + name
+	c := fixture.StartOn(t, fixture.Standalone, 1, fixture.With("offsets.topic.replication.factor=1"))
+	u := c.Via(c.Node(1))
+	u.CreateTopic(name, 1)
+	u.Produce(name, "k=first", "k=\x00\x00\x00\x00\x01\x0cframed")
+	u.Commit("plain", name, 0, 0) // so that broker 1 coordinates all groups
+
+	// Without a registry, a value that only resembles a schema's is printed, even while a broker is down.
+	other := c.Add(2)
+	u.AwaitLiveBrokers(2)
+	u.CreateTopicOn("elsewhere", []int32{2})
+	other.Stop()
+	u.AwaitLiveBrokers(1)
+	u.Succeeds("consume "+name+" -g plain", "first", "framed")
+
+	fixture.WithRegistry()(t, other)
+	c.Start(other)
+	schema := filepath.Join(t.TempDir(), "s.avsc")
+	fixture.Check(t, os.WriteFile(schema, []byte(`"string"`), 0o600))
+	u.Await("schemas register "+name+"-value -f "+schema, "has id 1")
+	other.Stop()
+	u.AwaitLiveBrokers(1)
+
+	fixture.Lacks(t, u.Exits(1, line, "first", "stays at offset 1", "a broker that is down: 2"), "framed")
+	checkCommitted(t, u, name, 1)
+
+	c.Start(other)
+	u.Await(line, `"framed"`)
+	checkCommitted(t, u, name, 2)
 }
 
 func consumeWithoutRegistry(t *testing.T, u fixture.User) {

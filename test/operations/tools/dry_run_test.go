@@ -22,7 +22,7 @@ import (
 
 // keepsData has the commands, or else their actions, that neither delete nor move data.
 var keepsData = []string{
-	"backup", "broker-api-versions", "check-log", "clients", "cluster", "console-producer", "console-share-consumer", "consume",
+	"backup", "broker-api-versions", "check-log", "clients", "cluster", "console-producer", "console-share-consumer",
 	"consumer-offset-checker", "consumer-perf-test", "debug-bundle", "delegation-tokens", "dump-log", "export",
 	"get-offsets", "init", "log-dirs", "preferred-replica-election", "produce", "producer-perf-test",
 	"replica-verification", "server-start", "server-stop", "status", "storage", "why",
@@ -46,6 +46,7 @@ var dryRuns = map[string]string{
 	"configs alter --user alice --add-config producer_byte_rate=5":                   "would set",
 	"configs alter --user alice --add-config SCRAM-SHA-256=[password=x]":             "SCRAM-SHA-256=[hidden]",
 	"console-consumer t --group old --delete-consumer-offsets --zookeeper @Z":        "would delete",
+	"consume t --group g":                                                            "next records of group g",
 	"consumer-groups delete g":                                                       "would delete",
 	"consumer-groups delete-offsets g --topic t":                                     "would delete",
 	"consumer-groups reset-offsets g --topic t --to-earliest":                        "NEW-OFFSET",

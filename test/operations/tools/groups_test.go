@@ -129,6 +129,9 @@ func TestGroupsTakesAGroupOfAnyType(t *testing.T) {
 
 	// This user may describe one group, and nothing else.
 	c.Commit("only", "t", 0, 1)
+	c.Run("acls add --deny-principal User:ANONYMOUS --group denied")
+	c.Await("consume t -g denied --dry-run", "not authorized")
+	fixture.Lacks(t, c.Exits(1, "consume t -g denied", "to read group denied", "users grant USER --group denied"), "shard")
 	c.Run("acls add --allow-principal User:ANONYMOUS --group only --operation Describe")
 	c.Run("acls add --allow-principal User:other --group * --topic *")
 	c.Try("acls add --allow-principal User:other --cluster") // it can no longer list what it has added

@@ -47,6 +47,8 @@ func TestExamplesOfRecordsAndGroups(t *testing.T) {
 	fixture.Equal(t, strings.Fields(c.Run("consume greetings")), "hello", "hello")
 	c.Succeeds("consume copy", "paid", "corrected", "seven")
 	prints("consume", "corrected", "paid", "failed", `"offset":1`)
+	checkOffset("billing", -1) // the example is a dry run
+	c.Run("consume orders -g billing -n 2")
 	checkOffset("billing", 2)
 	prints("console-consumer", "total of 2", `2 {"status":"failed"}`, "total of 1")
 	prints("producer-perf-test", "10000 records sent")

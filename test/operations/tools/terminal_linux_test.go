@@ -215,7 +215,9 @@ func TestNothingIsDestroyedUnasked(t *testing.T) {
 			c.run("zookeeper-shell @Z ls -R /consumers/old/offsets", "")
 	}
 	before := state()
+	joinAndCommit(fixture.UserOf(t, c.args("@B")[0]), "running", "a")
 	for _, line := range []string{
+		"consume a --bootstrap-server @B --group running",
 		"delete-records --bootstrap-server @B --offset-json-file @D/one.json",
 		"topics --bootstrap-server @B --empty --topic a",
 		"topics --bootstrap-server @B --delete --topic a", "topics --zookeeper @Z --delete --topic a",

@@ -1,0 +1,86 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// consumeClientID tells the members of consume --group from those of applications.
+const consumeClientID = "barnabas-consume"
+
+// membership is the time from joining a group to leaving it. A client cannot join twice, so each
+// membership has its own. The client's callbacks send to the channels.
+type membership struct {
+	client *kgo.Client
+
+	rebalances chan *rebalance
+	failures   chan error    // of the attempts to join
+	ended      chan struct{} // closed after the last commit
+	end        func()        // closes ended
+}
+
+// rebalance is a callback of the client, which waits until handled is closed. The client cannot join
+// again meanwhile, so no commit can carry a generation in which its partition belongs to another member.
+type rebalance struct {
+	assigns    bool // else it revokes
+	partitions []int32
+	handled    chan struct{}
+}
+
+func newMembership() *membership {
+	s := &membership{rebalances: make(chan *rebalance), failures: make(chan error, 1), ended: make(chan struct{})}
+	s.end = sync.OnceFunc(func() { close(s.ended) })
+	return s
+}
+
+// options name no topic, so that the client joins only once the topic and the group have been checked.
+func (s *membership) options(group, topic string, props map[string]string) []kgo.Opt {
+	report := func(assigns bool) func(context.Context, *kgo.Client, map[string][]int32) {
+		return func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+			s.await(&rebalance{assigns, partitions[topic], make(chan struct{})})
+		}
+	}
+	fetchNothing := func(context.Context, assignment) (assignment, error) { return assignment{}, nil }
+
+	return append(cli.MemberRetries(props),
+		kgo.ClientID(cmp.Or(props["client.id"], consumeClientID)),
+		kgo.ConsumerGroup(group), kgo.DisableAutoCommit(), kgo.AdjustFetchOffsetsFn(fetchNothing),
+		kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer(), kgo.StickyBalancer(), kgo.CooperativeStickyBalancer()),
+		kgo.OnPartitionsAssigned(report(true)), kgo.OnPartitionsRevoked(report(false)), kgo.OnPartitionsLost(report(false)),
+		kgo.WithHooks(s), kgo.HeartbeatInterval(time.Second),
+		kgo.MetadataMaxAge(10*time.Second), // to find new partitions
+	)
+}
+
+func (s *membership) await(r *rebalance) {
+	select {
+	case s.rebalances <- r:
+	case <-s.ended:
+	}
+	select {
+	case <-r.handled:
+	case <-s.ended:
+	}
+}
+
+// OnGroupManageError implements kgo.HookGroupManageError.
+func (s *membership) OnGroupManageError(err error) {
+	select {
+	case s.failures <- err:
+	default: // the client tries again, and a lasting error recurs
+	}
+}
+
+// leaveGroup gives up the partitions. The client can still send other requests.
+func (s *membership) leaveGroup() {
+	s.end()
+	ctx, cancel := context.WithTimeout(context.Background(), cli.ShutdownTimeout)
+	defer cancel()
+	_ = s.client.LeaveGroupContext(ctx) // without heartbeats, the session expires anyway
+}

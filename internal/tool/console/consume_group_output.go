@@ -1,0 +1,108 @@
+package console
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"sync/atomic"
+
+	"barnabas/internal/tool/cli"
+)
+
+// atomicWrite is PIPE_BUF of Linux. A pipe takes a write of up to that size whole, or blocks.
+const atomicWrite = 4096
+
+// groupOutput is the standard output of a member. It knows how many bytes the reader has taken, and
+// a rebalance need not wait for a write that is blocked: that write goes on in the background.
+//
+// The reading goroutine calls Write. Each write has a goroutine, which waits for that of the write
+// before it, so the output keeps its order and has no hole.
+type groupOutput struct {
+	c   *cli.Call
+	ctx context.Context // of the reading
+	// isMeasured is set if the bytes in the pipe can be counted. Otherwise a written byte counts as taken.
+	isMeasured bool
+
+	flushed chan struct{} // closed when the last write has ended
+	sent    atomic.Int64  // the bytes that Write has accepted
+	written atomic.Int64  // those of them that the file or pipe has accepted
+	failure atomic.Pointer[error]
+}
+
+func newGroupOutput(c *cli.Call) *groupOutput {
+	o := &groupOutput{c: c, ctx: c.Context, flushed: make(chan struct{})}
+	_, o.isMeasured = c.UnreadOutput()
+	close(o.flushed)
+	return o
+}
+
+// Write implements io.Writer. It returns when the bytes are written, or when the reading is canceled.
+func (o *groupOutput) Write(p []byte) (int, error) {
+	data := bytes.Clone(p)
+	previous, flushed := o.flushed, make(chan struct{})
+	o.flushed = flushed
+	o.sent.Add(int64(len(data)))
+
+	go func() { // ends with the process at the latest
+		defer close(flushed)
+		<-previous
+		o.writeInPieces(o.c.Out, data)
+	}()
+
+	o.flush()
+	if err := o.failure.Load(); err != nil {
+		return 0, *err
+	}
+	return len(p), nil
+}
+
+// writeInPieces keeps the count of written bytes exact while the pipe is full. A larger write would
+// block when the pipe has an unknown part of it.
+func (o *groupOutput) writeInPieces(w io.Writer, data []byte) {
+	for len(data) > 0 && o.failure.Load() == nil {
+		piece := data
+		if o.isMeasured && len(piece) > atomicWrite {
+			// Another writer's bytes may come between two pieces, and should not split a line.
+			piece = data[:atomicWrite]
+			if end := bytes.LastIndexByte(piece, '\n'); end >= 0 {
+				piece = piece[:end+1]
+			}
+		}
+
+		n, err := w.Write(piece)
+		o.written.Add(int64(n))
+		data = data[n:]
+		if err != nil {
+			o.failure.Store(&err)
+		}
+	}
+}
+
+// flush waits until all bytes are written, or the reading is canceled.
+func (o *groupOutput) flush() {
+	select {
+	case <-o.flushed:
+	case <-o.ctx.Done():
+	}
+}
+
+// isFlushed reports whether all writes have ended. No reading may be running.
+func (o *groupOutput) isFlushed() bool { return isClosed(o.flushed) }
+
+// taken returns a lower bound of the bytes that the reader has taken. It is negative if the pipe
+// still has bytes that another writer put there before ours.
+func (o *groupOutput) taken() int64 {
+	// In this order, a write between the two steps only lowers the result.
+	written := o.written.Load()
+	unread, _ := o.c.UnreadOutput()
+	return written - int64(unread)
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

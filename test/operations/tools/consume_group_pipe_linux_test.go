@@ -1,0 +1,135 @@
+//go:build interop
+
+package tools
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// jobPipe is a run of consume --group whose reader is the test.
+type jobPipe struct {
+	*real.Process
+	t      *testing.T
+	reader *os.File
+	next   int // the job that the reader expects
+}
+
+func job(n int) string { return fmt.Sprintf("job%036d", n) }
+
+// startJobPipe fills a topic with numbered jobs, and consumes it in the group of the same name.
+func startJobPipe(t *testing.T, u fixture.User, name string, jobs int, options string) *jobPipe {
+	u.CreateTopic(name, 1)
+	var records []*kgo.Record
+	for n := range jobs {
+		records = append(records, &kgo.Record{Topic: name, Value: []byte(job(n))})
+	}
+	u.SendRecords(u.Client(), records...)
+
+	reader, writer, err := os.Pipe()
+	fixture.Check(t, err)
+	defer writer.Close()
+	t.Cleanup(func() { _ = reader.Close() }) // a test may have closed it
+
+	cmd := u.Command("consume " + name + " -g " + name + options)
+	cmd.Stdout = writer
+	return &jobPipe{Process: real.Start(t, "consume", cmd), t: t, reader: reader}
+}
+
+// takeUpTo reads the jobs before a number. Like a shell's read, it takes no byte beyond them.
+func (p *jobPipe) takeUpTo(end int) {
+	p.t.Helper()
+	fixture.Check(p.t, p.reader.SetReadDeadline(time.Now().Add(time.Minute)))
+	line := make([]byte, len(job(0))+1)
+	for ; p.next < end; p.next++ {
+		_, err := io.ReadFull(p.reader, line)
+		if want := job(p.next) + "\n"; err != nil || string(line) != want {
+			p.t.Fatalf("read %q (%v), want %q", line, err, want)
+		}
+	}
+}
+
+func (p *jobPipe) checkExit(want int) {
+	p.t.Helper()
+	if status := p.Wait(time.Minute); status != want {
+		p.t.Fatalf("exit status = %d, want %d:\n%s", status, want, p.Output())
+	}
+}
+
+func awaitOffset(t *testing.T, u fixture.User, name string, want int64) {
+	t.Helper()
+	real.Until(t, time.Minute, "a commit", func() bool { return u.Committed(name, name, 0) >= want })
+	checkCommitted(t, u, name, want)
+}
+
+// consumeIntoALoop ends at job 5 of 1,000, all of which fit into the pipe.
+func consumeIntoALoop(t *testing.T, u fixture.User) {
+	const name = "loop"
+	p := startJobPipe(t, u, name, 1000, "")
+	p.takeUpTo(5)
+	awaitOffset(t, u, name, 5)
+
+	fixture.Check(t, p.reader.Close())
+	p.checkExit(0)
+	fixture.Equal(t, strings.Fields(u.Run("consume "+name+" -g "+name+" -n 1")), job(5))
+
+	// A signal leaves the pipe's records to the group too.
+	p = startJobPipe(t, u, "signaled", 1000, " -f")
+	p.takeUpTo(7)
+	p.Stop()
+	checkCommitted(t, u, "signaled", 7)
+}
+
+// consumeIntoAFullPipe lets members of another topic come and go, so that the partition always returns.
+func consumeIntoAFullPipe(t *testing.T, u fixture.User) {
+	const name, jobs = "full", 10_000
+	p := startJobPipe(t, u, name, jobs, "")
+	u.CreateTopic("visited", 1)
+	u.Produce("visited", "k=1", "k=2")
+
+	for _, balancer := range []kgo.GroupBalancer{kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()} {
+		p.takeUpTo(p.next + 150)
+		joinAndCommit(u, name, "visited", kgo.Balancers(balancer)).Close()
+		awaitOffset(t, u, name, int64(p.next))
+	}
+
+	p.takeUpTo(jobs)
+	p.checkExit(0)
+	checkCommitted(t, u, name, jobs)
+	if rest, _ := io.ReadAll(p.reader); len(rest) > 0 {
+		t.Errorf("%d bytes follow the last job, want none", len(rest))
+	}
+}
+
+//tier:release waits for five minutes
+func TestConsumeInAGroupGivesUpOnAStalledReader(t *testing.T) {
+	t.Parallel()
+	const jobs = 10_000
+	c := fixture.Start(t, 1)
+	once := startJobPipe(t, c.User, "once", jobs, "")
+	follower := startJobPipe(t, c.User, "follower", jobs, " -f")
+	once.takeUpTo(3)
+	follower.takeUpTo(3)
+
+	if status := once.Wait(7 * time.Minute); status != 1 {
+		t.Fatalf("exit status without --follow = %d, want 1", status)
+	}
+	fixture.Contains(t, once.Output(), "taken nothing for five minutes")
+	checkCommitted(t, c.User, "once", 3)
+
+	follower.UntilRunning(time.Minute, "the note", func() bool { return strings.Contains(follower.Output(), "Left group follower") })
+	c.Succeeds("groups describe follower --state", "Empty")
+	checkCommitted(t, c.User, "follower", 3)
+
+	follower.takeUpTo(jobs)
+	awaitOffset(t, c.User, "follower", jobs)
+}
