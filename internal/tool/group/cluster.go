@@ -35,9 +35,14 @@ func nearestGroup(c *cli.Call, admin cluster, name string) string {
 
 // unknownGroup describes a group that no coordinator knows. It may still have members in ZooKeeper.
 func unknownGroup(c *cli.Call, admin cluster, name string) string {
+	const format = "Consumer group '%s' does not exist on the brokers.%s\nThey do not see a group that ZooKeeper coordinates. %s"
+	return fmt.Sprintf(format, name, nearestGroup(c, admin, name), zookeeperAdvice(name))
+}
+
+// zookeeperAdvice ends a message that has mentioned the groups that ZooKeeper coordinates.
+func zookeeperAdvice(name string) string {
 	checker := problem.Remedy{Command: []string{"consumer-offset-checker", "--group", name, "--zookeeper", "HOST:PORT"}, Offline: true}
-	const format = "Consumer group '%s' does not exist on the brokers.%s\nThey do not see a group that ZooKeeper coordinates. For one of those, run: %s"
-	return fmt.Sprintf(format, name, nearestGroup(c, admin, name), checker.CommandLine(problem.Connection{}))
+	return "For one of those, run: " + checker.CommandLine(problem.Connection{})
 }
 
 // withNearestGroup adds a suggestion to the error for a group that does not exist.

@@ -19,6 +19,7 @@ func deleteGroups(c *cli.Call, admin cluster) error {
 		return err
 	}
 	warnOfReplayGroups(c, admin, names)
+	noteGroupDeletion(c, admin, names)
 	if err := c.Confirm("This deletes " + cli.Named("group", names) + " and all offsets."); err != nil {
 		return err
 	}
@@ -95,6 +96,8 @@ func deleteOffsets(c *cli.Call, admin cluster) error {
 		}
 		set.Merge(named)
 	}
+
+	noteOffsetsDeletion(c, admin, group, set)
 	if c.DryRun() {
 		committed, err := groups.FetchCommitted(c.Context, admin.kafka, group)
 		if err != nil {

@@ -54,6 +54,10 @@ func resetOffsets(c *cli.Call, admin cluster, rows []resetRow) error {
 	if failure != nil && len(resets) == 0 {
 		return failure
 	}
+
+	if err := confirmReset(c, admin, resets, false); err != nil {
+		return err
+	}
 	if c.Args.Has("execute") {
 		if err := executeReset(c, admin, resets); err != nil {
 			return err

@@ -2,6 +2,7 @@ package group
 
 import (
 	"context"
+	"slices"
 
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
@@ -15,6 +16,14 @@ func deleteOrPreview(ctx context.Context, c *cli.Call, admin cluster, names ...s
 		return groups.PreviewDelete(ctx, admin.kafka, names...)
 	}
 	return groups.Delete(ctx, admin.kafka, names...)
+}
+
+// listedAmong returns those of some names that a listing has.
+func listedAmong(names []string, listed kadm.ListedGroups) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		_, isListed := listed[name]
+		return !isListed
+	})
 }
 
 // warnOfReplayGroups warns of the groups that look unused, but hold the progress of a queue's replays.

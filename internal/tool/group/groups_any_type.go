@@ -30,6 +30,9 @@ func missingGroup(c *cli.Call, admin cluster, name string) error {
 	if advice == "" && strings.Contains(name, ",") {
 		advice = " A group's name may have commas, so for several groups repeat -g."
 	}
+	if c.Args.Has("describe") {
+		advice += "\nThe brokers do not see a group that ZooKeeper coordinates. " + zookeeperAdvice(name)
+	}
 	return cli.Wrapf(kerr.GroupIDNotFound, "Group '%s' does not exist.%s", c.Escape(name), advice)
 }
 
@@ -118,6 +121,10 @@ func resetAnyGroup(c *cli.Call, admin cluster) error {
 	if err != nil {
 		return err
 	}
+	if err := confirmReset(c, admin, resets, g.Type == groups.ShareType); err != nil {
+		return err
+	}
+
 	switch {
 	case !c.Args.Has("execute"):
 		defer notePreview(c)
@@ -188,6 +195,7 @@ func deleteAnyGroups(c *cli.Call, admin cluster) error {
 	done := []string{}
 	if len(names) > 0 {
 		warnOfReplayGroups(c, admin, names)
+		noteGroupDeletion(c, admin, names)
 		if err := c.Confirm("This deletes " + cli.Named("group", names) + " and all offsets."); err != nil {
 			return err
 		}

@@ -52,7 +52,8 @@ var (
 // previewText is the text of --dry-run in the help of a deletion, which only the name barnabas shows.
 var previewText = map[string]string{"dry-run": cli.DryRun.Text}
 
-const resetDetails = "Stop the group's members first. Without --execute it only shows the new offsets; with it, the cluster must be named."
+const resetDetails = "Stop the group's members first. Without --execute it only shows the new offsets; with it, the cluster must be named. " +
+	"It then prints the old offsets first, and asks on a terminal."
 
 func timeoutOption(millis, text string) cli.Option {
 	return cli.Option{Name: "timeout", Arg: "ms", Unit: time.Millisecond, Default: millis, Text: text}

@@ -35,10 +35,7 @@ func printResets(c *cli.Call, resets []reset, severalGroups bool) error {
 	case c.Args.Has("export"):
 		for _, r := range resets {
 			if severalGroups {
-				if strings.ContainsAny(r.Group, ",\"\n") {
-					r.Group = `"` + strings.ReplaceAll(r.Group, `"`, `""`) + `"`
-				}
-				fmt.Fprintf(c.Out, "%s,", r.Group)
+				fmt.Fprintf(c.Out, "%s,", groups.QuoteField(r.Group))
 			}
 			fmt.Fprintf(c.Out, "%s,%d,%d\n", r.Topic, r.Partition, r.Offset)
 		}
@@ -83,9 +80,10 @@ func checkNewGroup(c *cli.Call, admin cluster, name string) error {
 	case c.Args.Has("all-topics") && !c.Args.Has("from-file"):
 		return cli.Wrapf(kerr.GroupIDNotFound, "Group '%s' does not exist, so it has no offsets to reset.%s", name, suggestion)
 	case c.Args.Has("execute"):
-		return c.Caution("group %q does not exist. The reset creates it.%s", name, suggestion)
+		c.Warnf("group %q does not exist. The reset creates it.%s", name, suggestion)
+	default:
+		c.Warnf("group %q does not exist. The reset would create it.%s", name, suggestion)
 	}
-	c.Warnf("group %q does not exist. The reset would create it.%s", name, suggestion)
 	return nil
 }
 
@@ -136,7 +134,7 @@ func planPartitions(c *cli.Call, admin cluster, group string, set kadm.TopicsSet
 	}
 	changes, err := groups.PlanReset(c.Context, admin.kafka, set, committed, to)
 	if err != nil {
-		return nil, err
+		return nil, withOfflineAdvice(c, err)
 	}
 	var resets []reset
 	for _, change := range changes {
@@ -151,11 +149,30 @@ func planPartitions(c *cli.Call, admin cluster, group string, set kadm.TopicsSet
 	if named > len(resets) {
 		c.Warnf("group %q has no commit in %s, where auto.offset.reset still decides.", group, cli.Counted(named-len(resets), "partition"))
 	}
-	return resets, checkDirection(c, group, changes, committed)
+	warnOfDirection(c, group, changes, committed)
+	return resets, nil
 }
 
-// checkDirection reports a reset that is meant to go back in time, and does not.
-func checkDirection(c *cli.Call, group string, changes []groups.Change, committed kadm.OffsetResponses) error {
+// withOfflineAdvice adds what to type to the error of a reset that includes an offline partition.
+func withOfflineAdvice(c *cli.Call, err error) error {
+	offline, ok := errors.AsType[*groups.OfflineError](err)
+	if !ok || c.Script {
+		return err
+	}
+
+	others := "name only them, as in --topic TOPIC:0,2"
+	switch {
+	case c.Args.Has("from-file"):
+		others = "leave only their rows in the file"
+	case c.Command.Name == "streams-groups":
+		others = "name only them, as in --input-topic TOPIC:0,2"
+	}
+	why := c.Suggest("why", "--topic", offline.Partitions[0].Topic)
+	return cli.Wrapf(err, "%v To reset the other partitions now, %s.\nFor the cause, run: %s", err, others, why)
+}
+
+// warnOfDirection reports a reset that is meant to go back in time, and does not.
+func warnOfDirection(c *cli.Call, group string, changes []groups.Change, committed kadm.OffsetResponses) {
 	var skipped, repeated int64
 	var passed []string
 	for _, change := range changes {
@@ -169,19 +186,14 @@ func checkDirection(c *cli.Call, group string, changes []groups.Change, committe
 			repeated += current.At - change.Offset
 		}
 	}
+
 	if repeated == 0 && c.Args.Has("rewind") {
 		c.Warnf("group %q has committed no record that recent, so there is nothing to rewind.", group)
 	}
-	if skipped == 0 || !c.Args.Has("by-duration") {
-		return nil
+	if skipped > 0 && c.Args.Has("by-duration") {
+		const format = "group %q is further behind than that, so the reset moves it forward and skips %s, from offset %s. --rewind only moves back."
+		c.Warnf(format, group, cli.Counted(int(skipped), "record"), strings.Join(passed, ", "))
 	}
-	const format = "group %q is further behind than that, so the reset moves it forward and skips %s, from offset %s. --rewind only moves back."
-	warning := fmt.Sprintf(format, group, cli.Counted(int(skipped), "record"), strings.Join(passed, ", "))
-	if c.Args.Has("execute") {
-		return c.Caution("%s", warning)
-	}
-	c.Warnf("%s", warning)
-	return nil
 }
 
 // asReset returns the row of a change, and warns if that is not what was asked for.
@@ -215,14 +227,19 @@ func executeReset(c *cli.Call, admin cluster, resets []reset) error {
 	})
 }
 
-// commitEach commits one group after another, and stops at the first error.
-func commitEach(c *cli.Call, resets []reset, commit func(group string, offsets kadm.Offsets) error) error {
+func offsetsByGroup(resets []reset) map[string]kadm.Offsets {
 	byGroup := map[string]kadm.Offsets{}
 	for _, r := range resets {
 		offsets := byGroup[r.Group]
 		offsets.AddOffset(r.Topic, r.Partition, r.Offset, -1)
 		byGroup[r.Group] = offsets
 	}
+	return byGroup
+}
+
+// commitEach commits one group after another, and stops at the first error.
+func commitEach(c *cli.Call, resets []reset, commit func(group string, offsets kadm.Offsets) error) error {
+	byGroup := offsetsByGroup(resets)
 	names := cli.SortedKeys(byGroup)
 	for i, group := range names {
 		err := commit(group, byGroup[group])

@@ -96,7 +96,7 @@ func resetsFromFile(c *cli.Call, admin cluster, group string, rows []resetRow) (
 	}
 	bounds, err := groups.FetchBounds(c.Context, admin.kafka, offsets.TopicsSet())
 	if err != nil {
-		return nil, err
+		return nil, withOfflineAdvice(c, err)
 	}
 	var resets []reset
 	for _, r := range selected {

@@ -33,6 +33,7 @@ func deleteShareGroups(c *cli.Call, admin cluster, names []string) error {
 	if err != nil {
 		return err
 	}
+	noteGroupDeletion(c, admin, listedAmong(names, shares))
 	if err := c.Confirm("This deletes " + cli.Named("share group", names) + " and all offsets."); err != nil {
 		return err
 	}
@@ -81,6 +82,7 @@ func previewShareOffsets(c *cli.Call, admin cluster, group string, topics []stri
 
 func deleteShareOffsets(c *cli.Call, admin cluster, group string) error {
 	topics := c.Args.All("topic")
+	noteTopicsDeletion(c, admin, group, topics)
 	if c.DryRun() {
 		return previewShareOffsets(c, admin, group, topics)
 	}
@@ -128,6 +130,10 @@ func resetShareOffsets(c *cli.Call, admin cluster, names []string) (err error) {
 			return err
 		}
 		resets = append(resets, list...)
+	}
+
+	if err := confirmReset(c, admin, resets, true); err != nil {
+		return err
 	}
 	if !c.Args.Has("execute") {
 		notePreview(c)

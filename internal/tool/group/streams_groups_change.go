@@ -100,6 +100,7 @@ func (t streamsTool) delete(names []string) error {
 	if t.Args.Has("delete-all-internal-topics") {
 		what = " with all offsets and internal topics."
 	}
+	noteGroupDeletion(t.Call, t.admin, names)
 	if err := t.Confirm("This deletes " + cli.Named("streams group", names) + what); err != nil {
 		return err
 	}
@@ -184,6 +185,8 @@ func (t streamsTool) deleteOffsets(name string) error {
 	if err != nil {
 		return err
 	}
+
+	noteOffsetsDeletion(t.Call, t.admin, name, set)
 	if t.DryRun() {
 		return printOffsetsPreview(t.Call, name, set, committed)
 	}
@@ -241,6 +244,10 @@ func (t streamsTool) resetOffsets(names []string) (err error) {
 		}
 		resets = append(resets, planned...)
 		topics = append(topics, internal...)
+	}
+
+	if err := confirmReset(t.Call, t.admin, resets, false); err != nil {
+		return err
 	}
 	if len(topics) > 0 {
 		if err := t.Confirm("This deletes " + cli.Named("topic", topics) + "."); err != nil {

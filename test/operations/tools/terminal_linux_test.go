@@ -224,6 +224,7 @@ func TestNothingIsDestroyedUnasked(t *testing.T) {
 		"consumer-groups --bootstrap-server @B --delete-offsets --group g --topic a",
 		"consumer-groups --bootstrap-server @B --delete --group g",
 		"consumer-groups --bootstrap-server @B --reset-offsets --group gg --topic a --to-latest --execute",
+		"groups --bootstrap-server @B reset-offsets g --to-offset 0 --execute",
 		"console-consumer --bootstrap-server @B --topic aa",
 		"console-producer --bootstrap-server @B --topic a --property parse.keys=true",
 		"leader-election --bootstrap-server @B --election-type unclean --topic a --partition 0",
