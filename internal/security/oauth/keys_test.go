@@ -20,7 +20,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// lateProvider serves a key set in memory, once it is up. It takes dialTime to accept or refuse.
+// lateProvider serves a key set in memory, once it is up. It takes dialTime to accept or reject a connection.
 type lateProvider struct {
 	keySet []byte
 	up     atomic.Bool
