@@ -347,16 +347,19 @@ const (
 	// LoseSome drops or keeps each unsynced file, name and page by chance; a
 	// page that is lost inside a file reads as zeros or as it was before.
 	LoseSome
+	// ReorderRenames is LoseSome on a file system whose renames are atomic: a file that was
+	// renamed has either its old name or its new one, by chance.
+	ReorderRenames
 )
 
 const page = 4096
 
 // CrashClone returns a possible state of the tree after a crash, and leaves m
-// unchanged. rng is used for LoseSome only.
+// unchanged. rng is used for LoseSome and ReorderRenames only.
 func (m *Mem) CrashClone(how Crash, rng *rand.Rand) *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	c := &cloner{how: how, rng: rng}
+	c := &cloner{how: how, rng: rng, persisted: map[*node]bool{}}
 	clone := &Mem{mount: m.mount}
 	if how != KillProcess {
 		clone.mount++
@@ -369,6 +372,8 @@ func (m *Mem) CrashClone(how Crash, rng *rand.Rand) *Mem {
 type cloner struct {
 	how Crash
 	rng *rand.Rand
+
+	persisted map[*node]bool // see survivorsOfRenames
 }
 
 // clone copies a node; a file that a half-done rename left with two names
@@ -412,11 +417,45 @@ func (c *cloner) survivors(n *node) []survivor {
 		parts = append(parts, part)
 	}
 	sort.Strings(parts)
+	if c.how == ReorderRenames {
+		return c.survivorsOfRenames(n, parts)
+	}
+
 	var list []survivor
 	for _, part := range parts {
 		old := c.how == LoseUnsynced || c.how == LoseSome && n.names[part] != n.syncedNames[part] && c.rng.IntN(2) == 0
 		if old && n.syncedNames[part] != nil || !old && n.names[part] != nil {
 			list = append(list, survivor{part, old})
+		}
+	}
+	return list
+}
+
+// survivorsOfRenames decides once for each file whether the change of its name has persisted.
+func (c *cloner) survivorsOfRenames(dir *node, parts []string) []survivor {
+	persisted := c.persisted
+	for _, part := range parts {
+		for _, file := range []*node{dir.names[part], dir.syncedNames[part]} {
+			if _, decided := persisted[file]; file != nil && !decided {
+				persisted[file] = c.rng.IntN(2) == 0
+			}
+		}
+	}
+	named := map[*node]bool{}
+	for _, file := range dir.names {
+		named[file] = true
+	}
+
+	var list []survivor
+	for _, part := range parts {
+		current, synced := dir.names[part], dir.syncedNames[part]
+		// A file that a rename has replaced goes only with that rename.
+		replaced := current != nil && !named[synced]
+		switch {
+		case current != nil && (current == synced || persisted[current]):
+			list = append(list, survivor{part, false})
+		case synced != nil && (replaced || !persisted[synced]):
+			list = append(list, survivor{part, true})
 		}
 	}
 	return list
