@@ -21,6 +21,7 @@ const hashedSize = 4 << 20
 // directory keeps each object in a file. Several machines can share it if the
 // file system has working locks.
 type directory struct {
+	files fileSystem
 	root  string       // the operator's; never created, so that a missing mount is an error
 	base  string       // below root; keys are relative to it
 	swept atomic.Int64 // when abandoned uploads were last removed, in Unix seconds
@@ -34,7 +35,7 @@ func (d *directory) path(ctx context.Context, key string) (string, error) {
 // existing root, and otherwise an error (invariant 4).
 func (d *directory) unlessAbsent(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		_, err = os.Stat(d.root)
+		_, err = d.files.Stat(d.root)
 	}
 	return err
 }
@@ -46,7 +47,7 @@ func (d *directory) readError(path string, err error) error {
 	return fmt.Errorf("%s: %w", path, ErrNotFound)
 }
 
-func fileVersion(f *os.File) (string, error) {
+func fileVersion(f file) (string, error) {
 	info, err := f.Stat()
 	if err != nil {
 		return "", err
@@ -64,7 +65,7 @@ func (d *directory) Get(ctx context.Context, key string, offset, length int64) (
 	if err != nil {
 		return nil, "", err
 	}
-	f, err := os.Open(path)
+	f, err := d.files.OpenFile(path, os.O_RDONLY)
 	if errors.Is(err, os.ErrPermission) {
 		return nil, "", fmt.Errorf("%w: %w", ErrDenied, err)
 	}
@@ -95,7 +96,7 @@ func (d *directory) Stat(ctx context.Context, key string) (Object, error) {
 	if err != nil {
 		return Object{}, err
 	}
-	info, err := os.Stat(path)
+	info, err := d.files.Stat(path)
 	if err != nil {
 		return Object{}, d.readError(path, err)
 	}
@@ -106,7 +107,7 @@ func (d *directory) entries(ctx context.Context, prefix string) ([]fs.DirEntry, 
 	if err := errors.Join(ctx.Err(), checkPrefix(prefix)); err != nil {
 		return nil, err
 	}
-	entries, err := os.ReadDir(filepath.Join(d.base, prefix))
+	entries, err := d.files.ReadDir(filepath.Join(d.base, prefix))
 	return entries, d.unlessAbsent(err)
 }
 

@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -40,26 +41,39 @@ func (d *directory) Put(ctx context.Context, key string, body io.ReaderAt, size 
 	}
 	d.removeAbandoned()
 	upload := filepath.Join(d.base, workDir, uploadPrefix+rand.Text())
-	defer os.Remove(upload)
-	version, err := writeFile(ctx, upload, body, size)
+	defer d.files.Remove(upload)
+	version, err := d.writeFile(ctx, upload, body, size)
 	if err != nil {
 		return "", err
 	}
-	if err := d.locked(ctx, key, func() error { return d.replace(ctx, key, upload, c) }); err != nil {
+
+	err = d.locked(ctx, key, func() error { return d.replace(ctx, key, upload, c) })
+	if errors.Is(err, ErrConflict) {
+		// The object may be that of an attempt that failed at its fsync. Write then takes it for stored.
+		return "", cmp.Or(d.unlessAbsent(d.syncParents(path)), err)
+	}
+	if err != nil {
 		return "", err
 	}
-	// Another writer may have created a parent and not synced it yet.
-	for path != d.root {
-		path = filepath.Dir(path)
-		if err := syncDir(path); err != nil {
-			return "", err
-		}
+	if err := d.syncParents(path); err != nil {
+		return "", err
 	}
 	return version, nil
 }
 
-func writeFile(ctx context.Context, path string, body io.ReaderAt, size int64) (version string, err error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o666)
+// syncParents makes a path durable up to the root. Another writer may have created a parent and not synced it yet.
+func (d *directory) syncParents(path string) error {
+	for path != d.root {
+		path = filepath.Dir(path)
+		if err := d.files.SyncDir(path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *directory) writeFile(ctx context.Context, path string, body io.ReaderAt, size int64) (version string, err error) {
+	f, err := d.files.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL)
 	if err != nil {
 		return "", err
 	}
@@ -95,7 +109,7 @@ func (d *directory) replace(ctx context.Context, key, upload string, c Condition
 	var err error
 	for range 10 {
 		if err = d.mkdirs(filepath.Dir(path)); err == nil {
-			err = os.Rename(upload, path)
+			err = d.files.Rename(upload, path)
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
 			break
@@ -105,29 +119,40 @@ func (d *directory) replace(ctx context.Context, key, upload string, c Condition
 }
 
 func (d *directory) Delete(ctx context.Context, key string) error {
+	path := filepath.Join(d.base, key)
 	if _, err := d.Stat(ctx, key); errors.Is(err, ErrNotFound) {
-		return nil
+		return d.syncRemoval(path) // an earlier attempt may have failed at that
 	} else if err != nil {
 		return err
 	}
+
 	if err := d.mkdirs(filepath.Join(d.base, workDir)); err != nil {
 		return err
 	}
-	path := filepath.Join(d.base, key)
-	if err := d.locked(ctx, key, func() error { return d.unlessAbsent(os.Remove(path)) }); err != nil {
+	if err := d.locked(ctx, key, func() error { return d.unlessAbsent(d.files.Remove(path)) }); err != nil {
 		return err
 	}
-	dir := filepath.Dir(path)
-	for dir != d.base && syscall.Rmdir(dir) == nil {
-		dir = filepath.Dir(dir)
+
+	for dir := filepath.Dir(path); dir != d.base && d.files.RemoveDir(dir) == nil; {
+		path, dir = dir, filepath.Dir(dir)
 	}
-	return d.unlessAbsent(syncDir(dir))
+	return d.syncRemoval(path)
+}
+
+// syncRemoval makes the absence of a path durable, in the nearest of its parents that is left.
+func (d *directory) syncRemoval(path string) error {
+	for {
+		path = filepath.Dir(path)
+		if err := d.files.SyncDir(path); !errors.Is(err, fs.ErrNotExist) || path == d.root {
+			return err
+		}
+	}
 }
 
 // locked calls f while it holds the lock of a key against all processes.
 func (d *directory) locked(ctx context.Context, key string, f func() error) error {
 	path := filepath.Join(d.base, workDir, fmt.Sprint("lock-", crc32.ChecksumIEEE([]byte(key))%lockFiles))
-	lock, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o666)
+	lock, err := d.files.OpenFile(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return err
 	}
@@ -135,7 +160,7 @@ func (d *directory) locked(ctx context.Context, key string, f func() error) erro
 	ctx, cancel := context.WithTimeout(ctx, stallTimeout)
 	defer cancel()
 	for {
-		err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		err := lock.TryLock()
 		if err == nil {
 			return f()
 		}
@@ -150,19 +175,10 @@ func (d *directory) locked(ctx context.Context, key string, f func() error) erro
 
 // mkdirs creates a directory and its parents below the root.
 func (d *directory) mkdirs(dir string) error {
-	if _, err := os.Stat(d.root); err != nil {
+	if _, err := d.files.Stat(d.root); err != nil {
 		return err
 	}
-	return os.MkdirAll(dir, 0o777)
-}
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return f.Sync()
+	return d.files.MkdirAll(dir)
 }
 
 // removeAbandoned removes the uploads of crashed processes. What fails is tried again later.
@@ -171,11 +187,11 @@ func (d *directory) removeAbandoned() {
 		return
 	}
 	d.swept.Store(time.Now().Unix())
-	entries, _ := os.ReadDir(filepath.Join(d.base, workDir))
+	entries, _ := d.files.ReadDir(filepath.Join(d.base, workDir))
 	for _, entry := range entries {
 		info, err := entry.Info()
 		if err == nil && strings.HasPrefix(entry.Name(), uploadPrefix) && time.Since(info.ModTime()) > abandonedAfter {
-			_ = os.Remove(filepath.Join(d.base, workDir, entry.Name()))
+			_ = d.files.Remove(filepath.Join(d.base, workDir, entry.Name()))
 		}
 	}
 }

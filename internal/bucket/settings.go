@@ -94,7 +94,7 @@ func (s Settings) Open(name string) (Store, error) {
 	case s.azure != nil:
 		whole, err = openAzure(*s.azure, s.roots)
 	default:
-		return &directory{root: filepath.Clean(s.root), base: filepath.Join(s.root, s.prefix+name)}, nil
+		return &directory{files: hostFiles{}, root: filepath.Clean(s.root), base: filepath.Join(s.root, s.prefix+name)}, nil
 	}
 	if err != nil {
 		return nil, err
