@@ -25,8 +25,12 @@ func (d *Dir) SwapIn(base int64, old []*segment.Segment) (deleted []string, err 
 	if err := d.TrySync(); err != nil {
 		return nil, err
 	}
+
 	for _, s := range old {
 		s.Close()
+	}
+	if err := d.dropReplacedAborts(base); err != nil {
+		return nil, err
 	}
 	deleted, err = d.BeforeSync().MarkDeleted(old...)
 	if err != nil {
@@ -36,6 +40,22 @@ func (d *Dir) SwapIn(base int64, old []*segment.Segment) (deleted []string, err 
 		return nil, err
 	}
 	return deleted, d.TrySync()
+}
+
+// dropReplacedAborts durably removes the transaction index of the segment that a .swap file replaces. A
+// power loss may keep any of the renames that follow, and could leave that index beside the new segment. Its
+// aborts would then outlive their markers, and hide their producers' next transactions.
+//
+// The opposite, a new segment without its index, needs no fsync: the manifest has that index's checksum.
+func (d *Dir) dropReplacedAborts(base int64) error {
+	err := d.BeforeSync().Remove(layout.OffsetName(base, layout.TxnIndexSuffix))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return d.TrySync()
 }
 
 func (d *Dir) renameSegment(base int64, from, to string) error {
@@ -104,7 +124,11 @@ func (s *scan) finishSwap(base, end int64) error {
 	indexSwap := layout.OffsetName(base, layout.IndexSuffix+layout.SwapSuffix)
 	txnIndexIsOld := slices.Contains(s.bases, base) || slices.Contains(s.swaps, indexSwap)
 	if txnIndexIsOld {
+		// The files that show whose it is are removed next. A killed process may have removed it without an fsync.
 		if err := entries.RemoveAt(base, layout.TxnIndexSuffix); err != nil {
+			return err
+		}
+		if err := s.dir.TrySync(); err != nil {
 			return err
 		}
 	}
