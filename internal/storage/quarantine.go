@@ -3,9 +3,11 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"barnabas/internal/storage/layout"
@@ -134,7 +136,12 @@ func (d *logDir) rescueHeld(path string) error {
 	if !layout.IsDeleteDir(name) {
 		return nil
 	}
-	entries, _ := d.FS().ReadDir(path) // the removal reports an error
+
+	// The removal may succeed where this listing has failed, and would take the held files along.
+	entries, err := d.FS().ReadDir(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
+		return err
+	}
 	for _, e := range entries {
 		if is, expires := layout.IsQuarantined(e.Name()); !is || expires {
 			continue
