@@ -239,7 +239,7 @@ func (l *Log) inspectHeld(offset int64) error {
 	}
 	if segs[i].Base == view.Base {
 		s := segs[i]
-		if d, err := l.findDamage(s, view.End); err != nil || d == nil && !s.LacksIndexFile(l.dir().FS()) {
+		if d, err := l.findDamage(s, view.End); err != nil || d == nil && !s.LacksIndexFile(l.dir().FS()) && !s.MissedByReplay.Load() {
 			return err
 		}
 		if err := l.seal(s); err != nil {
@@ -272,6 +272,12 @@ func (l *Log) inspectInactive(s *segment.Segment, end int64) error {
 			return err
 		}
 	}
+	if d == nil && s.MissedByReplay.Load() { // before its records are served again
+		if err := l.replayMissed(s, end); err != nil {
+			return err
+		}
+	}
+
 	old := s.Damage.Swap(d)
 	if d == nil {
 		if spans := s.Spans.All(); spans.Size() > s.Size.Load() { // no offset is missing

@@ -131,4 +131,6 @@
 //  35. A read verifies nothing unless it returns records or skips a gap. A SpanBudget postpones
 //     a read with its checks, and never omits a check.
 //  36. Under a marked throttle, a move between directories ends at any write rate.
+//  37. A replay misses only batches that are Damage, and those are replayed before they are served
+//     again; see replay_missed.go.
 package storage

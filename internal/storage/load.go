@@ -30,6 +30,9 @@ func (l *Log) load() error {
 	if err := l.completeListing(); err != nil {
 		return l.loadFailed(err)
 	}
+	if err := l.inspectMissed(); err != nil {
+		return l.loadFailed(err)
+	}
 	if err := l.dropStateBeyondEnd(); err != nil {
 		return l.loadFailed(err)
 	}

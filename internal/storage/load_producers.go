@@ -61,7 +61,10 @@ func (l *Log) loadTxns(s *segment.Segment) error {
 	if !slices.Contains(segs, s) {
 		return segment.ErrStale
 	}
-	if err := l.loadTxnsHeld(segs, s); err != nil || s == segs[len(segs)-1] {
+	if err := l.loadTxnsHeld(segs, s); err != nil {
+		return err
+	}
+	if err := l.inspectMissed(); err != nil || s == segs[len(segs)-1] {
 		return err
 	}
 	return l.inspectInactive(s, segs[slices.Index(segs, s)+1].Base) // the rebuild has skipped corrupt markers
@@ -161,17 +164,18 @@ func (l *Log) replayBelow(end int64, p *producerstate.State, segs []*segment.Seg
 	})
 }
 
-// eachBatch calls f for the batches that reach from or beyond.
+// eachBatch calls f for the intact batches that reach from or beyond. It marks the segments that have
+// others; see replay_missed.go.
 func (l *Log) eachBatch(segs []*segment.Segment, from int64, f func(*segment.Segment, *segment.Scanner) error) error {
 	buf := segment.ScanBuffers.Get()
 	defer segment.ScanBuffers.Put(buf)
 	for _, s := range segs[max(segment.Floor(segs, from), 0):] {
-		err := s.EachBatch(from, *buf, f)
-		var damage *CorruptionError
-		if errors.As(err, &damage) || segment.IsIOError(err) { // a bad segment does not affect the others
-			l.dir().log.Error("corrupt or unreadable segment below the recovery point; reads of it will fail", "partition", l.tp.String(), "err", err)
-		} else if err != nil {
+		complete, err := s.EachIntactBatch(from, *buf, f)
+		if err != nil {
 			return err
+		}
+		if !complete {
+			s.MissedByReplay.Store(true)
 		}
 	}
 	return nil

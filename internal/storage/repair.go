@@ -110,6 +110,9 @@ func (m *Manager) Repair(l *Log, peers []Peer) error {
 	}
 
 	if !l.Damaged() {
+		if err := l.readyLoaded(); err != nil { // a log that has gone offline reports no damage
+			return cmp.Or(first, err)
+		}
 		m.cleaner.forget(l) // it may have failed on the damage
 		l.maintenance.Lock()
 		defer l.maintenance.Unlock()

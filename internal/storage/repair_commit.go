@@ -132,9 +132,7 @@ func (r *rewrite) index(p *producerstate.State, listed []txnindex.Entry) (*segme
 		if done.Aborted {
 			found = append(found, done.Txn)
 		}
-		if h.Control() && h.Count() > 0 && at.First >= r.hole.First && at.First < r.hole.End {
-			r.markers[h.ProducerID()] = append(r.markers[h.ProducerID()], at.First)
-		}
+		r.noteMarker(h, at)
 		return err
 	}}
 	holes, err := v.Whole(spans)
@@ -176,6 +174,13 @@ func (r *rewrite) index(p *producerstate.State, listed []txnindex.Entry) (*segme
 		err = files.WriteSynced(r.tempName(layout.TxnIndexSuffix), txnindex.Append(nil, aborted))
 	}
 	return s, err
+}
+
+// noteMarker adds a batch to r.markers if it is a marker in the hole.
+func (r *rewrite) noteMarker(h record.Batch, at segment.Extent) {
+	if h.Control() && h.Count() > 0 && at.First >= r.hole.First && at.First < r.hole.End {
+		r.markers[h.ProducerID()] = append(r.markers[h.ProducerID()], at.First)
+	}
 }
 
 // newSpans describes the new segment. The spans that the hole does not touch keep their hashes. So
@@ -260,6 +265,9 @@ func (r *rewrite) install(made *segment.Segment, restore func() error) error {
 		return err
 	}
 	if err := restore(); err != nil {
+		return err
+	}
+	if err := l.checkNothingMissed(); err != nil { // it may have been the abort of restored records
 		return err
 	}
 	if err := r.quarantineReplaced(); err != nil {

@@ -2,7 +2,9 @@ package storage
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -148,8 +150,11 @@ func (r *rewrite) dropOutlasting(open map[int64]int64) error {
 	l.mu.Lock()
 	later := []map[int64]int64{l.mu.producers.OpenTransactions()}
 	l.mu.Unlock()
-	if p, err := l.snapshots().Read(r.end); err == nil {
+	switch p, err := l.snapshots().Read(r.end); {
+	case err == nil:
 		later = append(later, p.OpenTransactions())
+	case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, producerstate.ErrSnapshot):
+		return err
 	}
 	for _, s := range segs[at:] {
 		if err := l.loadTxnsHeld(segs, s); err != nil {

@@ -77,8 +77,12 @@ func (l *Log) ProducersAt(offset int64) ([]byte, error) {
 	if offset < segs[0].Base {
 		return nil, ErrOffsetOutOfRange
 	}
-	p, _, err := l.producersAt(segs, offset)
+
+	p, from, err := l.producersAt(segs, offset)
 	if err != nil {
+		return nil, err
+	}
+	if err := l.checkReplayed(from, offset); err != nil {
 		return nil, err
 	}
 	return p.Encode(), nil

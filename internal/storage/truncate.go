@@ -44,6 +44,9 @@ func (l *Log) truncateFor(cause truncationCause, offset int64) error {
 	l.truncateCopy(offset)
 	cleaned := l.cleaned.Load()
 	err := l.exclusive(func() error { return l.truncate(offset, cause) })
+	if err == nil {
+		err = l.checkReloadedProducers()
+	}
 	if err == nil && l.cleaned.Load() != cleaned {
 		err = l.dir().saveCleaned(true) // a stale offset would hide a torn tail
 	}
@@ -78,6 +81,18 @@ func (l *Log) exclusive(f func() error) error {
 		return ErrClosed
 	}
 	return f()
+}
+
+// checkReloadedProducers follows a truncation, which has replayed the log. If that has missed batches and
+// they cannot be recorded as damage, the log must not be served.
+func (l *Log) checkReloadedProducers() error {
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	err := l.inspectMissed()
+	if err != nil && l.readyLoaded() == nil {
+		l.dir().Fail(err)
+	}
+	return err
 }
 
 // truncate truncates the log at an offset; it runs under exclusive.
@@ -369,12 +384,8 @@ func (l *Log) restartAt(offset, shared int64) error {
 	}
 	l.noteSkipped()
 
-	old, oldEnd := l.segments.All(), l.segments.End()
-	for _, s := range old {
-		s.Close()
-	}
-	names, err := l.files().MarkDeleted(backward(old)...)
-	if err != nil {
+	oldEnd := l.segments.End()
+	if err := l.discard(backward(l.segments.All())); err != nil {
 		return err
 	}
 	l.epochs.Clear()
@@ -405,7 +416,6 @@ func (l *Log) restartAt(offset, shared int64) error {
 	l.mu.Unlock()
 
 	l.snapshots().LogEmptied()
-	l.dir().removeLater(names, l.config.Load().FileDeleteDelayMs)
 	// The snapshots describe the old records. Only the one that skipHeld may have written for the new start stays.
 	if err := l.snapshots().Remove(func(at int64) bool { return at != offset || at <= oldEnd }); err != nil {
 		return err

@@ -43,6 +43,8 @@ type segmentHealth struct {
 	WarmSince      atomic.Int64 // Unix milliseconds; see recheck.go
 	Inherited      atomic.Bool  // was loaded, and no read has left a span to the scrubber yet
 	Inspected      atomic.Bool  // a failed verification since then has proved a false alarm
+	// MissedByReplay is set while the log's producer state and transaction indexes may lack some of its batches.
+	MissedByReplay atomic.Bool
 }
 
 // LookBack returns where to begin the verification of a read: with gap, two index entries earlier.
@@ -133,6 +135,7 @@ func (h *segmentHealth) Truncated(spans manifest.Spans) {
 	h.Damage.Store(nil)
 	h.Spans.Set(spans)
 	h.State = manifest.Intact
+	h.MissedByReplay.Store(false)
 	h.Cold.Store(min(h.Cold.Load(), size))
 	h.Verified.Store(0)
 }

@@ -186,28 +186,36 @@ func (s *Segment) ReadFirstTimestamp(ref *FileRef, buf []byte) {
 	}
 }
 
+// EachBatch calls f for the batches that reach from or beyond. It ends without an error at a corrupt
+// header, which a read reports.
 func (s *Segment) EachBatch(from int64, buf []byte, f func(*Segment, *Scanner) error) error {
 	first, ok, err := s.Locate(from, s.Size.Load())
 	if err != nil || !ok {
 		return err
 	}
+	if err := s.scanHeaders(first.Pos, buf, f); !endsAtBadHeader(err) {
+		return err
+	}
+	return nil
+}
+
+// scanHeaders calls f for the batches from a position on, until f fails or a header is corrupt.
+func (s *Segment) scanHeaders(pos int64, buf []byte, f func(*Segment, *Scanner) error) error {
 	ref, err := s.File.Acquire()
 	if err != nil {
 		return err
 	}
 	defer ref.Release()
-	sc := Scan(ref.File, first.Pos, s.Size.Load(), buf)
-	for err == nil {
-		if ok, err = sc.Step(); !ok {
-			break // corruption below the recovery point is reported when it is read
+
+	sc := Scan(ref.File, pos, s.Size.Load(), buf)
+	for {
+		if ok, err := sc.Step(); !ok {
+			return err
 		}
-		err = f(s, &sc)
+		if err := f(s, &sc); err != nil {
+			return err
+		}
 	}
-	var corrupt *record.Error
-	if errors.Is(err, ErrTorn) || errors.As(err, &corrupt) {
-		return nil
-	}
-	return err
 }
 
 // TimestampOffset is the result of a search by timestamp.

@@ -324,6 +324,7 @@ func (s *Segment) Describe(end int64, buffer manifest.Spans) manifest.Segment {
 func (s *Segment) Expect(entry manifest.Segment) {
 	s.Spans.Set(entry.Spans)
 	s.State, s.imported, s.Txns.mu.listed = entry.State, len(entry.Spans) == 0, entry.Aborts
+	s.MissedByReplay.Store(entry.State == manifest.Damaged) // an earlier run may have saved the result
 }
 
 // ExpectOptional has the peers asked for the offsets between the end of the segment's batches and the

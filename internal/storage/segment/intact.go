@@ -1,0 +1,79 @@
+package segment
+
+import (
+	"errors"
+	"io/fs"
+	"slices"
+	"syscall"
+
+	"barnabas/internal/protocol/record"
+)
+
+// EachIntactBatch is EachBatch for a caller that derives state from the batches, and so must not miss one
+// unawares. It passes corrupt bytes and bad sectors, and continues with the batches after them. complete is
+// false if it has passed any, or if the file is missing. An EIO that does not recur costs no batch.
+func (s *Segment) EachIntactBatch(from int64, buf []byte, f func(*Segment, *Scanner) error) (complete bool, err error) {
+	lastPos := int64(-1) // of the last batch that f has taken
+	first, found, err := s.Locate(from, s.Size.Load())
+	if err == nil && found {
+		err = s.scanHeaders(first.Pos, buf, func(s *Segment, sc *Scanner) error {
+			err := f(s, sc)
+			if err == nil {
+				lastPos = sc.Pos
+			}
+			return err
+		})
+	}
+
+	_, misplaced := errors.AsType[*CorruptionError](err)
+	if misplaced || endsAtBadHeader(err) || errors.Is(err, syscall.EIO) {
+		complete, err = s.eachVerifiedAfter(lastPos, from, f)
+	} else {
+		complete = err == nil
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return complete, err
+}
+
+// endsAtBadHeader reports whether a scan has stopped because no batch begins where the next one should.
+func endsAtBadHeader(err error) bool {
+	_, corrupt := errors.AsType[*record.Error](err)
+	return corrupt || errors.Is(err, ErrTorn)
+}
+
+// eachVerifiedAfter calls f for the intact batches that follow the one at lastPos and reach the offset from.
+// It reports whether all of those bytes were intact.
+func (s *Segment) eachVerifiedAfter(lastPos, from int64, f func(*Segment, *Scanner) error) (bool, error) {
+	ref, err := s.File.Acquire()
+	if err != nil {
+		return false, err
+	}
+	defer ref.Release()
+
+	file := &SectorReader{File: ref.File, Discover: true}
+	if d := s.Damage.Load(); d != nil { // a failing read can take seconds
+		file.Unreadable = slices.Clone(d.Unreadable)
+	}
+
+	complete := true
+	v := Verifier{File: file, Size: s.Size.Load(), Base: s.Base, End: MaxOffset}
+	v.Each = func(h record.Batch, at Extent) error {
+		if at.Pos <= lastPos || at.End <= from {
+			return nil
+		}
+		// f reads a marker again. Through file, a sector that fails only now would give it zeros.
+		err := f(s, &Scanner{File: ref.File, Pos: at.Pos, Size: at.Limit - at.Pos, Next: at.Limit, Header: h})
+		if errors.Is(err, syscall.EIO) {
+			complete = false
+			return nil
+		}
+		return err
+	}
+
+	// The scan may have gone astray by the length of its last batch, so that one is verified too.
+	start := max(lastPos, 0)
+	err = v.Run(start, v.Size)
+	return complete && v.Covers(start, v.Size), err
+}
