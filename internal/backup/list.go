@@ -76,6 +76,8 @@ func (s *Settings) find(ctx context.Context, selection Selection) (found []candi
 		return nil, fmt.Errorf("there is no backup %s in %s, only %s",
 			selection.Backup, s.Location, strings.Join(names, ", "))
 	}
+
+	findNamed(ctx, found, selection.Time)
 	return found, nil
 }
 

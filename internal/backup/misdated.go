@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,8 @@ const (
 	clockStep = time.Hour
 	// datingReads is how many snapshots are read at once to learn their times.
 	datingReads = 8
+	// maxCasualScan is how many snapshots may be read without any sign of a wrong clock.
+	maxCasualScan = 1000
 )
 
 // dated is an intact snapshot with the time that its controller gave it.
@@ -34,11 +37,20 @@ func (d dated) agreesWithStore() bool { return d.delay().Abs() < clockStep }
 
 func (d dated) isAfter(limit time.Time) bool { return d.time.Truncate(time.Millisecond).After(limit) }
 
-// takenBy is at for an operator's time. It fails if the result may be a misdated snapshot.
+// namesTime reports whether an operator's time is a snapshot's own, as commands print it.
+func namesTime(limit, own time.Time) bool {
+	return limit.Equal(own) || limit.Equal(own.Truncate(time.Millisecond))
+}
+
+// takenBy is at for an operator's time. It fails if the result may be a misdated snapshot, unless the time is
+// that snapshot's own.
 func (a *archive) takenBy(ctx context.Context, all []listed, limit time.Time) (*snapshot, error) {
 	found, err := a.at(ctx, all, limit)
 	if limit.IsZero() || err != nil && !errors.Is(err, errNoSnapshot) {
 		return found, err
+	}
+	if found != nil && namesTime(limit, found.Time) {
+		return found, nil
 	}
 
 	// Only a scan finds all misdated snapshots, but it reads the whole history.
@@ -53,6 +65,9 @@ func (a *archive) takenBy(ctx context.Context, all []listed, limit time.Time) (*
 	if readErr != nil {
 		return nil, readErr
 	}
+	if seq := namedIn(history, limit); seq > 0 {
+		return a.read(ctx, seq)
+	}
 	if !markMisdated(history) {
 		return found, err
 	}
@@ -62,6 +77,46 @@ func (a *archive) takenBy(ctx context.Context, all []listed, limit time.Time) (*
 		return nil, err
 	}
 	return a.read(ctx, chosen.seq)
+}
+
+// namedIn returns the number of the last snapshot whose own time is limit, or 0.
+func namedIn(history []dated, limit time.Time) int64 {
+	for _, d := range slices.Backward(history) {
+		if namesTime(limit, d.time) {
+			return d.seq
+		}
+	}
+	return 0
+}
+
+// findNamed looks for a snapshot with exactly this time among those that are out of order, which a search passes over.
+// That reads whole histories, so it is only for a time with milliseconds that no search has found.
+func findNamed(ctx context.Context, found []candidate, limit time.Time) {
+	looksPrinted := limit.Nanosecond() != 0 && limit.Equal(limit.Truncate(time.Millisecond))
+	isNamed := func(c candidate) bool { return c.snapshot != nil && namesTime(limit, c.snapshot.Time) }
+	if !looksPrinted || slices.ContainsFunc(found, isNamed) {
+		return
+	}
+
+	for i := range found {
+		c := &found[i]
+		if c.err != nil && !errors.Is(c.err, errNoSnapshot) {
+			continue
+		}
+
+		// A log's timestamps have milliseconds too, and must not make a restore read a long history that covers them.
+		covered := c.snapshot != nil && limit.Sub(c.snapshot.Time) < clockStep
+		if covered && len(c.all) > maxCasualScan {
+			continue
+		}
+
+		history, err := c.readTimes(ctx, c.all)
+		if err != nil {
+			c.snapshot, c.err = nil, err
+		} else if seq := namedIn(history, limit); seq > 0 {
+			c.snapshot, c.err = c.read(ctx, seq)
+		}
+	}
 }
 
 // isDoubtful reports whether a wrong clock may have misled the search that found a snapshot, or
@@ -210,17 +265,23 @@ func chooseDated(history []dated, limit time.Time) (dated, error) {
 		if next == len(history) || !history[next].misdated {
 			return chosen, nil
 		}
-		isNamed := !limit.After(chosen.time)
 		wasNewest := chosen.agreesWithStore() && limit.Before(history[next].modified) &&
 			history[next].modified.Sub(chosen.modified) < clockStep
-		if isNamed || wasNewest {
+		if wasNewest {
 			return chosen, nil
 		}
 		choices = fmt.Sprintf("\n  --time=%s  (the last snapshot before them)", chosen.time.UTC().Format(TimeFormat))
 	}
-	if i := slices.IndexFunc(history[next:], func(d dated) bool { return !d.misdated }); i >= 0 {
-		choices += fmt.Sprintf("\n  --time=%s  (the first snapshot after them)", history[next+i].time.UTC().Format(TimeFormat))
+
+	doubtful := history[next:]
+	end := slices.IndexFunc(doubtful, func(d dated) bool { return !d.misdated })
+	if end >= 0 {
+		choices += fmt.Sprintf("\n  --time=%s  (the first snapshot after them)", doubtful[end].time.UTC().Format(TimeFormat))
+		doubtful = doubtful[:end]
 	}
-	return dated{}, fmt.Errorf("cannot tell which snapshot is from %s, because a controller with a wrong clock took some "+
-		"around that time. Choose one:%s\n  no --time  (the newest snapshot)", formatTime(limit), choices)
+
+	nearest := slices.MinFunc(doubtful, func(a, b dated) int { return cmp.Compare(a.time.Sub(limit).Abs(), b.time.Sub(limit).Abs()) })
+	choices += fmt.Sprintf("\n  --time=%s  (the nearest of them, if its time is right)", nearest.time.UTC().Format(TimeFormat))
+	return dated{}, fmt.Errorf("cannot tell which snapshot is from %s, because the controller or the store had a wrong clock "+
+		"for some around that time. Choose one:%s\n  no --time  (the newest snapshot)", formatTime(limit), choices)
 }

@@ -129,3 +129,37 @@ func TestBackupNowDoesNotAcceptASnapshotFromTheFuture(t *testing.T) {
 		}
 	})
 }
+
+// The store's times were two hours behind for the third and fourth snapshots, which outages separate from the others.
+func TestSnapshotsThatTheStoreMisdatedCanBeSelected(t *testing.T) {
+	minutes := []int64{1, 2, 200, 201, 400, 401}
+	var snapshots []*snapshot
+	var all []listed
+	for _, n := range minutes {
+		snapshots = append(snapshots, cutSnapshot(n))
+		written := minute(n)
+		if n/100 == 2 {
+			written = written.Add(-2 * time.Hour)
+		}
+		all = append(all, listed{n, written})
+	}
+	a := newStore(t).add("b", snapshots...)
+
+	for _, n := range minutes {
+		checkMoment(t, fmt.Sprint("minute ", n), a, all, minute(n), n, true)
+	}
+	_, err := a.takenBy(t.Context(), all, minute(210))
+	expectText(t, fmt.Sprint(err), "--time="+minute(201).Format(TimeFormat))
+}
+
+//race:off spends its time deriving keys
+func TestASnapshotsOwnTimeSelectsItWhateverTheClockWas(t *testing.T) {
+	const fraction = 123456 * time.Microsecond
+	for _, off := range []time.Duration{8 * 24 * time.Hour, -30 * 24 * time.Hour, 2 * time.Hour, 3 * time.Minute} {
+		s, _ := misdatedBackup(t, 13, 3, 4, off+fraction)
+		for seq := int64(3); seq <= 4; seq++ {
+			own := minute(seq).Add(off + fraction).Truncate(time.Millisecond)
+			expectText(t, s.outcome(RestoreRequest{Selection: Selection{Time: own}}), fmt.Sprintf("snapshot %d up to %d []", seq, 10*seq))
+		}
+	}
+}

@@ -16,6 +16,11 @@ import (
 // pointAt returns the snapshot of the newest point up to a time, or of all if that is zero. It
 // returns nil if there is none. selected, optional, is the result of takenBy for that time.
 func (a *archive) pointAt(ctx context.Context, all []listed, limit time.Time, selected *snapshot) (*snapshot, error) {
+	// A later snapshot may have an earlier time, but no better cut for the selected one's own time.
+	if selected != nil && namesTime(limit, selected.Time) && selected.completesCut() && selected.Point.Time.Equal(selected.Time) {
+		return selected, nil
+	}
+
 	// The numbers decide where they can, since other snapshots may be misdated.
 	timeOf := func(s *snapshot) time.Time {
 		p := s.point()
