@@ -46,7 +46,7 @@ var (
 		Name: packCommand, Access: command.ClusterAction, Changes: true,
 		Summary: "Uploads the new records of many quiet partitions as one object.",
 	})
-	_ = command.Define[struct{}](command.Spec{
+	_ = command.Define[deletionRequest](command.Spec{
 		Name: deletionCommand, Access: command.ClusterAction, Changes: true,
 		Summary: "Takes a snapshot before records are deleted.",
 	})

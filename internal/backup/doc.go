@@ -46,13 +46,16 @@
 //     state advances only if all are stored. The others lie beyond its runs, like those of a failed round.
 //  13. Pacing delays an upload only while the last complete cut is younger than two intervals, nothing has
 //     failed, and nobody waits for the round (round_pace.go).
+//  14. Pacing delays no partition whose records may expire within an interval (round_expiry.go).
+//  15. A deletion waits only for the requests in flight, and for its own topics and the schemas, unless the
+//     last complete cut is two intervals old (round_deletion.go).
 //
 // # Goroutines and locks
 //
 // [Service.Run] owns the rounds, their workers and the sweep, which also rereads chunks (reread.go).
 // On a leader, each request owns the goroutines that store its chunks (upload_chunks.go).
 // Each reader of a restore owns the goroutines that download ahead of it (read_ahead.go).
-// Service.mu guards what commands read.
+// Service.mu guards what commands read, and the deletions that wait.
 // restorer.mu serializes the restore commands, and is held across their I/O, as is
 // locator.lock, which is a leaf.
 package backup

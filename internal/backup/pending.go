@@ -58,7 +58,8 @@ func (c *pendingCut) goals(topicID string) []cutGoal {
 
 // advance notes the partitions that a round has brought up to the cut, and reports whether all are.
 // An error means that the cut must be given up. A topic that is deleted before it has reached the cut leaves it.
-func (c *pendingCut) advance(last, next *snapshot) (complete bool, err error) {
+// Unless the round has tried all partitions, a problem may be from an earlier one, and does not end the cut.
+func (c *pendingCut) advance(last, next *snapshot, triedAll bool) (complete bool, err error) {
 	complete = true
 	for _, id := range slices.Sorted(maps.Keys(c.topics)) {
 		wanted, t := c.topics[id], next.Topics[id]
@@ -79,10 +80,9 @@ func (c *pendingCut) advance(last, next *snapshot) (complete bool, err error) {
 			case reachedBefore && p.Copy.Stale:
 				return false, fmt.Errorf("an object of %s-%d is missing or corrupt", t.Name, i)
 			case reachedBefore:
-			case p.CompleteAt.Equal(c.time) && !p.Copy.Stale:
-				end := min(position.End, p.Copy.End)
-				c.reached[key] = span{Start: min(max(position.Start, p.Copy.Start), end), End: end}
-			case p.Problem != "" && !p.progressedSince(last.Topics[id], i):
+			case p.isWholeAt(c.time):
+				c.reached[key] = p.spanOf(position)
+			case triedAll && p.Problem != "" && !p.progressedSince(last.Topics[id], i):
 				// Waiting for it would keep the other partitions from catching up.
 				return false, fmt.Errorf("%s-%d cannot be copied", t.Name, i)
 			default:
@@ -91,6 +91,15 @@ func (c *pendingCut) advance(last, next *snapshot) (complete bool, err error) {
 		}
 	}
 	return complete, nil
+}
+
+// isWholeAt reports whether the latest upload has completed the copy, for the round or the cut of that time.
+func (p *partition) isWholeAt(at time.Time) bool { return p.CompleteAt.Equal(at) && !p.Copy.Stale }
+
+// spanOf returns the part of a cut that is in a copy which has just reached it.
+func (p *partition) spanOf(position cut.Partition) span {
+	end := min(position.End, p.Copy.End)
+	return span{Start: min(max(position.Start, p.Copy.Start), end), End: end}
 }
 
 func (c *pendingCut) hasReached(topicID string) bool {

@@ -53,18 +53,18 @@ func TestPendingCutAdvances(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			next := legacySnapshot(2)
 			c.change(next.Topics["t"], &next.Topics["t"].Partitions[0])
-			expectText(t, fmt.Sprint(pendingAt().advance(legacySnapshot(1), next)), c.want)
+			expectText(t, fmt.Sprint(pendingAt().advance(legacySnapshot(1), next, true)), c.want)
 		})
 	}
 }
 
 func TestCutThatTookSeveralRoundsEndsWhereItWasTaken(t *testing.T) {
 	pending, next := pendingAt(), legacySnapshot(4)
-	_, err := pending.advance(legacySnapshot(1), legacySnapshot(2))
+	_, err := pending.advance(legacySnapshot(1), legacySnapshot(2), true)
 	must(t, err)
 	next.Topics["t"].Partitions = append(next.Topics["t"].Partitions, copied(0, 7, minute(4)))
 	next.Topics["new"] = &topic{Name: "new", Partitions: []partition{copied(0, 7, minute(4))}}
-	if complete, err := pending.advance(legacySnapshot(3), next); !complete || err != nil {
+	if complete, err := pending.advance(legacySnapshot(3), next, true); !complete || err != nil {
 		t.Fatal(complete, err)
 	}
 	pending.record(next)
@@ -80,7 +80,7 @@ func TestCutThatTookSeveralRoundsEndsWhereItWasTaken(t *testing.T) {
 	}
 
 	next.Topics["t"].Partitions[0].Copy.Stale = true
-	expectText(t, fmt.Sprint(pending.advance(legacySnapshot(3), next)), "missing or corrupt")
+	expectText(t, fmt.Sprint(pending.advance(legacySnapshot(3), next, true)), "missing or corrupt")
 }
 
 func TestExtensionBeyondAPendingCutKeepsIt(t *testing.T) {

@@ -203,9 +203,12 @@ func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // warnings names what the original had, and this restore does not bring back.
 func (r *restorer) warnings(c *contents, whole bool) (warnings []string) {
-	var givenUp []string
+	var givenUp, deleted []string
 	for name, id := range c.ids {
 		warnings = append(warnings, c.Topics[id].losses()...)
+		if r.wasDeleted(c.snapshot, id) {
+			deleted = append(deleted, c.Topics[id].Name)
+		}
 		if c.Topics[id].GivenUp {
 			givenUp = append(givenUp, name)
 		}
@@ -216,6 +219,7 @@ func (r *restorer) warnings(c *contents, whole bool) (warnings []string) {
 	}
 
 	warnings = appendNamed(warnings, "these topics were left by a restore that was given up, so they may lack older records", givenUp)
+	warnings = appendNamed(warnings, "these topics were deleted, so their records after COMPLETE-UP-TO may be missing", deleted)
 	warnings = append(warnings, c.consistencyWarnings(whole)...)
 	if whole && len(c.ACLs) > 0 && !r.o.Config.Load().HasAuthorizer() {
 		warnings = append(warnings, "the ACLs are restored, but not enforced until you set authorizer.class.name")
@@ -224,6 +228,17 @@ func (r *restorer) warnings(c *contents, whole bool) (warnings []string) {
 		warnings = append(warnings, "deleted topics are left out; see barnabas backup list, and restore them with --topic")
 	}
 	return warnings
+}
+
+// wasDeleted also knows of a deletion in this cluster that no snapshot shows yet.
+func (r *restorer) wasDeleted(s *snapshot, id string) bool {
+	t := s.Topics[id]
+	if t.deleted() || s.ClusterID != r.o.ClusterID {
+		return t.deleted()
+	}
+
+	current := r.o.Metadata.Topic(t.Name)
+	return current == nil || current.ID.String() != id
 }
 
 // replicationWarnings names the topics that are less safe than their originals. It needs them to

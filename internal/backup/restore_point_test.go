@@ -66,11 +66,11 @@ func TestTimeSelectsACutThatTookSeveralRounds(t *testing.T) {
 
 func TestTopicThatIsDeletedAfterReachingACutStaysInIt(t *testing.T) {
 	pending, next := pendingAt(), legacySnapshot(4)
-	_, err := pending.advance(legacySnapshot(1), legacySnapshot(2))
+	_, err := pending.advance(legacySnapshot(1), legacySnapshot(2), true)
 	must(t, err)
 	next.Topics["t"].DeletedAt = minute(4)
 	next.Topics["late"] = &topic{Name: "late", DeletedAt: minute(4)}
-	_, err = pending.advance(legacySnapshot(3), next)
+	_, err = pending.advance(legacySnapshot(3), next, true)
 	must(t, err)
 	pending.record(next)
 	s := newStore(t)

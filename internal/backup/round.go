@@ -27,11 +27,16 @@ type round struct {
 	began      time.Time
 	next       *snapshot
 	problems   []string
-	unfinished atomic.Bool // some partition ran out of time
+	unfinished atomic.Bool // some partition ran out of time, or was postponed
 	// withoutCuts means that some broker does not support cuts, so each partition ends where its upload does.
 	withoutCuts bool
 	cutErr      error // why no cut could be taken, or why the pending one is void
 	pace        roundPace
+
+	// These are for deletions (round_deletion.go).
+	deletions []*deletion     // for which the round is; none for a regular one
+	awaited   map[string]bool // their topics
+	ended     atomic.Bool     // see hasEnded
 }
 
 func (r *round) problemf(format string, args ...any) {
@@ -92,18 +97,26 @@ type task struct {
 	request uploadRequest
 	state   *partition
 	// beyondCut means that the partition has reached the pending cut in an earlier round. It gets
-	// one chunk, which keeps it recent and leaves the store to those that have not.
+	// one chunk, which keeps it recent and leaves the store to those that have not, unless a deletion awaits it.
 	beyondCut bool
 	void      string // why its leader found the cut void
+
+	wholeAt time.Time // the snapshot's time if a deletion awaits the partition, and otherwise zero
+	reached *span     // its part of the cut, if it has gone beyond that in this round
 
 	job         *spread.Job
 	offsetBytes float64       // the bytes for each offset in its latest chunks; 0 if unknown
 	took        time.Duration // by its latest request
+	expiring    bool          // it goes first, and is not paced
+	uploaded    bool          // its leader has read a chunk in this round
+	warned      bool          // its leader has found that records may expire
 }
+
+func (t *task) id() partitionID { return partitionID{t.request.TopicID, int(t.request.Partition)} }
 
 // aim directs a partition's task at the pending cut.
 func (t *task) aim(c *pendingCut, goal cutGoal) {
-	_, t.beyondCut = c.reached[partitionID{t.request.TopicID, int(t.request.Partition)}]
+	_, t.beyondCut = c.reached[t.id()]
 	if !t.beyondCut {
 		t.request.Cut = &goal
 		t.request.Time = c.time
@@ -113,16 +126,23 @@ func (t *task) aim(c *pendingCut, goal cutGoal) {
 
 // apply notes a leader's response, and reports whether the partition needs another request.
 func (t *task) apply(response uploadResponse) (more bool) {
-	if t.beyondCut {
-		*t.state = keepingCut(*t.state, response.State)
-		return false
-	}
-	*t.state = response.State
 	t.request.Target = response.Target
 	t.request.MaxBytes = min(2*t.request.MaxBytes, chunkBytes)
+	awaited := !t.wholeAt.IsZero()
+
+	if t.beyondCut {
+		copied := t.state.Copy.End
+		*t.state = keepingCut(*t.state, response.State)
+		return awaited && response.More && t.state.Copy.End > copied && !t.state.isWholeAt(t.wholeAt)
+	}
+
+	*t.state = response.State
 	if response.Void != "" {
 		t.void = response.Void
 		t.request.Cut = nil
+	}
+	if awaited {
+		return t.pursueEnd(response.More)
 	}
 	return response.More
 }
@@ -130,36 +150,11 @@ func (t *task) apply(response uploadResponse) (more bool) {
 func (r *round) uploadTopics(ctx context.Context, selects func(name string) bool) {
 	byLeader := map[int32][]*task{}
 	for _, id := range slices.Sorted(maps.Keys(r.next.Topics)) {
-		t := r.next.Topics[id]
-		if t.deleted() || !selects(t.Name) {
-			continue
-		}
-		var goals []cutGoal
-		if r.pending != nil {
-			goals = r.pending.goals(id)
-		}
-		for i := range t.Partitions {
-			state := &t.Partitions[i]
-			p := r.o.Metadata.Partition(t.Name, int32(i))
-			if p == nil || p.Leader < 0 {
-				state.Problem = "the partition has no leader"
-				continue
-			}
-			request := uploadRequest{
-				TopicPartition: wire.TopicPartition{Topic: t.Name, Partition: int32(i)}, TopicID: id,
-				Backup: r.archive.name, Seq: r.next.Seq, Time: r.next.Time, Target: -1, MaxBytes: chunkBytes,
-				Previous: r.last.Time,
-			}
-			if state.Problem != "" {
-				request.MaxBytes = retryBytes
-			}
-			next := &task{request: request, state: state, offsetBytes: r.offsetBytes[partitionID{id, i}]}
-			if i < len(goals) {
-				next.aim(r.pending, goals[i])
-			}
-			byLeader[p.Leader] = append(byLeader[p.Leader], next)
+		if t := r.next.Topics[id]; !t.deleted() && selects(t.Name) && !r.leavesOut(t.Name) {
+			r.addTasks(byLeader, id, t)
 		}
 	}
+
 	var workers sync.WaitGroup
 	for leader, tasks := range byLeader {
 		workers.Go(func() { r.uploadFrom(ctx, leader, tasks) })
@@ -167,14 +162,77 @@ func (r *round) uploadTopics(ctx context.Context, selects func(name string) bool
 	workers.Wait()
 
 	maps.DeleteFunc(r.offsetBytes, func(id partitionID, _ float64) bool { return r.next.Topics[id.topicID] == nil })
+	maps.DeleteFunc(r.expiring, func(id partitionID, _ bool) bool { return r.next.Topics[id.topicID] == nil })
 	for _, tasks := range byLeader {
 		for _, t := range tasks {
-			if t.offsetBytes > 0 {
-				r.offsetBytes[partitionID{t.request.TopicID, int(t.request.Partition)}] = t.offsetBytes
-			}
-			if t.void != "" {
-				r.cutErr = fmt.Errorf("%s: %s", t.request.TopicPartition, t.void)
-			}
+			r.noteResult(t)
 		}
+	}
+}
+
+// addTasks adds those of a topic's partitions.
+func (r *round) addTasks(byLeader map[int32][]*task, id string, t *topic) {
+	var goals []cutGoal
+	if r.pending != nil {
+		goals = r.pending.goals(id)
+	}
+	limits := r.next.retentionOf(t)
+
+	for i := range t.Partitions {
+		next := r.newTask(id, t, i)
+		if i < len(goals) {
+			next.aim(r.pending, goals[i])
+		}
+		next.expiring = r.mayExpire(next, limits)
+
+		// It has just been copied, and a request that met its deletion would show as a problem.
+		cutCanSpareIt := r.pending != nil && next.request.Cut == nil
+		if cutCanSpareIt && next.wholeAt.IsZero() && r.copiedForDeletion[t.Name] {
+			continue
+		}
+
+		p := r.o.Metadata.Partition(t.Name, int32(i))
+		if p == nil || p.Leader < 0 {
+			next.state.Problem = "the partition has no leader"
+			continue
+		}
+		byLeader[p.Leader] = append(byLeader[p.Leader], next)
+	}
+}
+
+// newTask returns a task that copies a partition to its end.
+func (r *round) newTask(id string, t *topic, index int) *task {
+	next := &task{state: &t.Partitions[index], offsetBytes: r.offsetBytes[partitionID{id, index}]}
+	next.request = uploadRequest{
+		TopicPartition: wire.TopicPartition{Topic: t.Name, Partition: int32(index)}, TopicID: id,
+		Backup: r.archive.name, Seq: r.next.Seq, Time: r.next.Time, Target: -1, MaxBytes: chunkBytes,
+		Previous: r.last.Time,
+	}
+	if next.state.Problem != "" {
+		next.request.MaxBytes = retryBytes
+	}
+
+	if r.awaited[t.Name] || (r.isForDeletions() && t.Name == wire.SchemasTopic) {
+		next.wholeAt = r.next.Time
+	}
+	return next
+}
+
+// noteResult keeps what a finished task has found, for the cut and for later rounds.
+func (r *round) noteResult(t *task) {
+	if t.offsetBytes > 0 {
+		r.offsetBytes[t.id()] = t.offsetBytes
+	}
+	if t.warned {
+		r.expiring[t.id()] = true
+	} else if t.uploaded {
+		delete(r.expiring, t.id())
+	}
+
+	if t.reached != nil {
+		r.pending.reached[t.id()] = *t.reached
+	}
+	if t.void != "" {
+		r.cutErr = fmt.Errorf("%s: %s", t.request.TopicPartition, t.void)
 	}
 }

@@ -98,7 +98,7 @@ func (r *round) settleCut(ctx context.Context) {
 	r.next.StaleGroups = r.last.StaleGroups
 	restoring := r.last.Restoring // until a cut from after the restore is complete
 	if c := r.pending; c != nil {
-		complete, err := c.advance(r.last, r.next)
+		complete, err := c.advance(r.last, r.next, r.triedAll())
 		r.cutErr = cmp.Or(r.cutErr, err)
 		if complete && r.cutErr == nil {
 			c.record(r.next)

@@ -27,12 +27,12 @@ const (
 type roundPace struct {
 	deadline time.Time
 	wanted   func() bool // somebody waits for the round's end
-	hurried  atomic.Bool // an upload has failed, or a disk is filling
+	hurried  atomic.Bool // an upload has failed, a disk is filling, or a paced partition may expire
 }
 
-// paceDeadline returns when a round should have started its last upload. pointBegan is when the round began that
-// took the last complete cut, or zero. A backup that is older than its schedule has that much less time, so more than
-// an interval of backup.max.lag.ms remains for failures.
+// paceDeadline returns when the last upload should have started, for the cut of a round that began at a time.
+// pointBegan is that time for the last complete cut, or zero. A backup that is older than its schedule has that much
+// less time, so more than an interval of backup.max.lag.ms remains for failures.
 func paceDeadline(began, pointBegan time.Time, interval time.Duration) time.Time {
 	scheduled := pointBegan.Add(interval)
 	if began.Before(scheduled) {
@@ -43,14 +43,14 @@ func paceDeadline(began, pointBegan time.Time, interval time.Duration) time.Time
 
 // planPace follows beginCut. Without a cut, the round has no target from which to know its backlog.
 func (r *round) planPace() {
-	if r.pending != nil {
-		r.pace.deadline = paceDeadline(r.began, r.pointBegan, r.interval())
+	if r.pending != nil && !r.isForDeletions() {
+		r.pace.deadline = paceDeadline(r.cutBegan, r.pointBegan, r.interval())
 	}
 
 	pointBegan := r.pointBegan
 	r.pace.wanted = func() bool {
 		asked := r.askedAt.Load()
-		return (asked != nil && asked.After(pointBegan)) || !r.o.IsController()
+		return (asked != nil && asked.After(pointBegan)) || r.hasEnded() || !r.o.IsController()
 	}
 }
 
@@ -100,6 +100,8 @@ func (t *task) awaitStart(ctx context.Context) uploadRequest {
 // measure learns from a response, before that is applied.
 func (t *task) measure(response uploadResponse, took time.Duration) {
 	t.took = took
+	t.uploaded = t.uploaded || response.Bytes > 0
+	t.warned = t.warned || response.Expiring
 	if offsets := response.State.copiedEnd() - t.state.copiedEnd(); offsets > 0 && response.Bytes > 0 {
 		t.offsetBytes = float64(response.Bytes) / float64(offsets)
 	}

@@ -32,16 +32,27 @@ type queue struct {
 	fast     atomic.Int64 // counts the responses that have asked for another worker
 }
 
-// uploadFrom does the tasks of one leader: the quiet partitions together, and then the others.
+// uploadFrom does the tasks of one leader: the quiet partitions together, then those that may expire, and then the others.
 func (r *round) uploadFrom(ctx context.Context, leader int32, tasks []*task) {
 	slices.SortStableFunc(tasks, func(a, b *task) int { return a.state.CompleteAt.Compare(b.state.CompleteAt) })
 	tasks = r.packTasks(ctx, leader, tasks)
 
+	// They need a queue of their own, since paced tasks occupy its workers while they wait.
+	if r.pace.active() {
+		var expiring []*task
+		expiring, tasks = splitExpiring(tasks)
+		r.runQueue(ctx, leader, expiring, time.Time{})
+	}
+	r.runQueue(ctx, leader, tasks, r.pace.deadline)
+}
+
+// runQueue spreads the tasks' requests until a time, which may have passed.
+func (r *round) runQueue(ctx context.Context, leader int32, tasks []*task, pacedUntil time.Time) {
 	q := &queue{leader: leader, tasks: make(chan *task, len(tasks))}
 	q.deadline = time.Now().Add(min(r.interval(), maxUploadTime))
 	pacer := spread.New()
 	for _, t := range tasks {
-		t.job = pacer.Add(t.backlog(), r.pace.deadline, r.pace.urgent)
+		t.job = pacer.Add(t.backlog(), pacedUntil, r.pace.urgent)
 		q.tasks <- t
 	}
 
@@ -71,11 +82,16 @@ func (r *round) send(ctx context.Context, q *queue, t *task) {
 	}
 
 	request := t.awaitStart(ctx)
+	if r.postpones(t) {
+		r.unfinished.Store(true)
+		return
+	}
+
 	var response uploadResponse
 	began := time.Now()
 	err := r.o.call(ctx, q.leader, uploadCommand, request, &response)
 	took := time.Since(began)
-	if err != nil {
+	if expiresInPacedQueue := response.Expiring && response.More && !t.expiring; err != nil || expiresInPacedQueue {
 		r.pace.hurried.Store(true)
 	} else {
 		r.pace.observe(response)
@@ -101,7 +117,7 @@ func (r *round) send(ctx context.Context, q *queue, t *task) {
 	switch more := t.apply(response); {
 	case !more:
 		t.job.Close()
-	case late:
+	case late || r.hasEnded():
 		r.unfinished.Store(true)
 	default:
 		t.job.SetBacklog(t.backlog())

@@ -53,9 +53,12 @@ const (
 	firstCutBackoff = time.Second
 )
 
-// ErrDisabled means that the properties name no store.
-var ErrDisabled = errors.New("no backup is configured: set backup.storage.root, " +
-	"backup.storage.s3.bucket.name or backup.storage.azure.container.name")
+// ErrDisabled means that a broker's properties name no store.
+var ErrDisabled = errors.New("no backup is configured. Add these properties to the server.properties of every broker, " +
+	"and restart the brokers:\n" +
+	"  backup.storage.root=/mnt/backup  (a directory that exists, and that all brokers share)\n" +
+	"  " + secretProperty + "=SECRET  (" + secretAdvice + ")\n" +
+	"For a bucket, set backup.storage.s3.bucket.name or backup.storage.azure.container.name in place of the directory")
 
 // Options are the arguments of [New]. All but Settings and Now are required.
 type Options struct {
@@ -104,8 +107,9 @@ type Service struct {
 	maxLag, retention time.Duration
 	process           string        // tells this process from earlier ones of the broker
 	wake              wakeup.Signal // asks for a round
+	deleting          wakeup.Signal // asks for a round if term.owesRound
 	uploads           semaphore.Semaphore
-	askedAt           atomic.Pointer[time.Time] // when a command or a deletion last waited for a round
+	askedAt           atomic.Pointer[time.Time] // somebody waits for a cut from after this time
 	markedName        atomic.Pointer[string]    // of the backup, once directoryLacksBackup has read it
 	mu                struct {
 		sync.Mutex
@@ -113,9 +117,9 @@ type Service struct {
 		status    Status
 		loaded    bool          // status describes this term as the controller
 		changed   chan struct{} // closed and replaced with each status
-		deletions int           // the rounds that deletions have asked for since deletionsSince
+		deletions []*deletion   // those that wait
 
-		deletionsSince time.Time
+		deletionLimit deletionLimit
 	}
 }
 
@@ -124,7 +128,7 @@ func New(o Options) *Service {
 	c := o.Config.Load()
 	s := &Service{
 		o: o, maxLag: c.Duration("backup.max.lag.ms"), retention: c.Duration("backup.retention.ms"),
-		process: rand.Text()[:runIDLength], wake: wakeup.NewSignal(),
+		process: rand.Text()[:runIDLength], wake: wakeup.NewSignal(), deleting: wakeup.NewSignal(),
 	}
 	s.uploads = semaphore.New(concurrentUploads(c.Int("backup.concurrent.uploads"), runtime.GOMAXPROCS(0), admission.MemoryLimit()))
 	s.mu.copying, s.mu.changed = map[wire.TopicPartition]time.Time{}, make(chan struct{})
@@ -182,6 +186,10 @@ type term struct {
 	// These are for pacing (round_pace.go).
 	cutBegan, pointBegan time.Time               // the rounds that took the latest cut, and the latest complete one
 	offsetBytes          map[partitionID]float64 // see task
+	expiring             map[partitionID]bool    // as their leaders found when they last uploaded
+
+	// copiedForDeletion has the topics that deletions' rounds were for, since a regular round last tried all partitions.
+	copiedForDeletion map[string]bool
 }
 
 func (s *Service) lead(ctx context.Context) {
@@ -190,7 +198,10 @@ func (s *Service) lead(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer s.forgetStatus()
-	t := &term{Service: s, offsetBytes: map[partitionID]float64{}}
+	t := &term{
+		Service: s, offsetBytes: map[partitionID]float64{}, expiring: map[partitionID]bool{},
+		copiedForDeletion: map[string]bool{},
+	}
 	var again *rereader
 	sweeps := make(chan sweepResult, 1)
 	sweeping := false
@@ -214,6 +225,10 @@ func (s *Service) lead(ctx context.Context) {
 		case <-s.wake:
 			if t.swept.err != nil { // the operator may have removed the cause
 				schedule.due = time.Now()
+			}
+		case <-s.deleting:
+			if !t.owesRound() {
+				continue
 			}
 		case <-time.After(time.Until(due)):
 		}
@@ -243,6 +258,7 @@ func (s *Service) lead(ctx context.Context) {
 // takeSnapshot runs a round, and returns when the next is due.
 func (t *term) takeSnapshot(ctx context.Context) time.Time {
 	r := &round{term: t, began: time.Now()}
+	r.takeDeletions()
 	err := t.load(ctx)
 	if err == nil {
 		err = r.run(ctx)
@@ -250,15 +266,19 @@ func (t *term) takeSnapshot(ctx context.Context) time.Time {
 	if ctx.Err() != nil {
 		return r.began
 	}
+
 	if err != nil {
 		t.last = nil // the write may have been applied
 		t.dropCut(ctx)
 		t.publishRound(r.began, nil, []string{err.Error()})
+		r.answerDeletions(true)
 		return time.Now().Add(min(t.interval(), retryBackoff))
 	}
+
 	t.last, t.nextSeq = r.next, r.next.Seq+1
 	t.publishStaleGroups(r.began)
 	t.publishRound(r.began, r.next, r.problems)
+	r.answerDeletions(false)
 	return r.nextDue()
 }
 
@@ -269,8 +289,10 @@ func (r *round) nextDue() time.Time {
 	} else {
 		r.backoff = pacing.DoubleFrom(r.backoff, firstCutBackoff, r.interval())
 	}
+
+	leftTopicsOut := r.isForDeletions() && !r.withoutCuts && !r.next.completesCut()
 	switch {
-	case r.unfinished.Load() || r.pending != nil:
+	case r.unfinished.Load() || r.pending != nil || leftTopicsOut || len(r.waitingDeletions()) > 0:
 		return r.began
 	case r.cutErr != nil:
 		return time.Now().Add(r.backoff)

@@ -12,6 +12,7 @@ const (
 	PropertyPrefix = "backup."
 	secretProperty = "backup.encryption.secret"
 	minSecretBytes = 16
+	secretAdvice   = "such as the output of openssl rand -hex 32; keep a copy outside the cluster, because nothing can be restored without it"
 	storeName      = "barnabas-backup"
 )
 
@@ -36,8 +37,7 @@ func ParseSettings(get func(name string) string) (*Settings, error) {
 	case err != nil:
 		return nil, err
 	case len(secret) < minSecretBytes:
-		return nil, fmt.Errorf("%s must have at least %d characters; keep a copy outside the cluster, "+
-			"because nothing can be restored without it", secretProperty, minSecretBytes)
+		return nil, fmt.Errorf("%s must have at least %d characters, %s", secretProperty, minSecretBytes, secretAdvice)
 	}
 	store, err := where.Open(storeName)
 	return &Settings{Store: bucket.OptionalConditions(store), Location: where.String(), Secret: secret}, err

@@ -17,9 +17,7 @@ import (
 const (
 	// commandWait bounds how long a command, or a deletion, waits for a round.
 	commandWait = 5 * time.Second
-	// deletionRounds bounds the extra rounds per interval, for applications that delete all the time.
-	deletionRounds = 10
-	maxProblems    = 10
+	maxProblems = 10
 )
 
 // Status describes a cluster's backup.
@@ -284,35 +282,4 @@ func (s *Service) serveNow(ctx context.Context, since time.Time) (NowResponse, e
 		status.CompleteAt = time.Time{}
 	}
 	return NowResponse{since, status}, nil
-}
-
-// BeforeDeletion gives the backup a moment to copy the newest records of topics that are about
-// to lose records. A backup that is failing or slow does not prevent the deletion.
-func (s *Service) BeforeDeletion(ctx context.Context, topics []string) {
-	// Kafka Streams purges these after every commit.
-	worthKeeping := func(topic string) bool { return !strings.HasSuffix(topic, "-repartition") && !s.o.excludes(topic) }
-	if !slices.ContainsFunc(topics, worthKeeping) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, commandWait)
-	defer cancel()
-	var done bool
-	if err := s.o.call(ctx, s.o.Metadata.Cluster().ControllerID, deletionCommand, struct{}{}, &done); !done {
-		s.o.Logger.Info("deleting without a fresh backup", "topics", topics, "err", err)
-	}
-}
-
-func (s *Service) serveDeletion(ctx context.Context, _ struct{}) (done bool, err error) {
-	s.mu.Lock()
-	if time.Since(s.mu.deletionsSince) > s.interval() {
-		s.mu.deletions, s.mu.deletionsSince = 0, time.Now()
-	}
-	s.mu.deletions++
-	skip := s.mu.deletions > deletionRounds || s.mu.status.failed
-	s.mu.Unlock()
-	if skip {
-		return false, nil
-	}
-	response, err := s.serveNow(ctx, time.Time{})
-	return response.Done(), err
 }

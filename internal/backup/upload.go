@@ -55,6 +55,7 @@ type uploadResponse struct {
 	Void   string `json:",omitempty"` // why the cut cannot be reached
 
 	LowOnSpace bool `json:",omitempty"` // the partition's disk is filling
+	Expiring   bool `json:",omitempty"` // retention may soon delete records that are not copied
 
 	// Leaders that know uploadRequest.Chunks set these.
 	Bytes   int `json:",omitempty"` // stored for this request
@@ -117,6 +118,8 @@ func (s *Service) upload(ctx context.Context, r uploadRequest, buffer []byte) (u
 	if _, code := p.Leading(view.LeaderEpoch); code != wire.None {
 		return uploadResponse{}, nil, code
 	}
+
+	response.Expiring = u.mayExpire(s.o.now(), s.interval())
 	return response, u.chunk, nil
 }
 

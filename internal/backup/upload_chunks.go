@@ -105,6 +105,7 @@ func (s *Service) serveUpload(ctx context.Context, r uploadRequest) (uploadRespo
 // readChunks passes consecutive chunks to w. Each is checked as if it had a request of its own.
 func (s *Service) readChunks(ctx context.Context, r uploadRequest, w *chunkWriter) (response uploadResponse) {
 	bytes := 0
+	expiring := false
 	for range max(r.Chunks, 1) {
 		release, err := acquireSlot(ctx, s.uploads)
 		if err != nil {
@@ -119,6 +120,7 @@ func (s *Service) readChunks(ctx context.Context, r uploadRequest, w *chunkWrite
 		}
 
 		bytes += len(k.data)
+		expiring = expiring || response.Expiring
 		w.start(ctx, k, release)
 		if !response.More || ctx.Err() != nil {
 			break
@@ -132,6 +134,7 @@ func (s *Service) readChunks(ctx context.Context, r uploadRequest, w *chunkWrite
 	}
 
 	response.Bytes = bytes
+	response.Expiring = expiring
 	return response
 }
 

@@ -129,6 +129,11 @@ func (r *round) packBatch(ctx context.Context, leader int32, tasks []*task) (rem
 		q.MaxBytes = min(q.MaxBytes, t.request.MaxBytes)
 	}
 	for len(tasks) > 0 {
+		if !slices.ContainsFunc(tasks, func(t *task) bool { return !r.postpones(t) }) {
+			r.unfinished.Store(true)
+			break
+		}
+
 		var responses packResponse
 		err := r.o.call(ctx, leader, packCommand, q, &responses)
 		if errors.Is(err, command.ErrUnsupported) {
@@ -147,9 +152,11 @@ func (r *round) packBatch(ctx context.Context, leader int32, tasks []*task) (rem
 		for i, response := range responses {
 			if response == nil {
 				remaining = append(remaining, tasks[i])
-			} else {
-				r.pace.observe(*response)
-				tasks[i].apply(*response)
+				continue
+			}
+			r.pace.observe(*response)
+			if tasks[i].apply(*response) { // a deletion awaits it, and it has reached only the cut
+				remaining = append(remaining, tasks[i])
 			}
 		}
 		tasks = tasks[len(responses):]

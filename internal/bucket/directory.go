@@ -18,6 +18,9 @@ import (
 // replaced faster than the file system's clock ticks.
 const hashedSize = 4 << 20
 
+// MissingRootAdvice ends the error of a store whose directory does not exist.
+const MissingRootAdvice = "create or mount the store's directory"
+
 // directory keeps each object in a file. Several machines can share it if the
 // file system has working locks.
 type directory struct {
@@ -35,7 +38,15 @@ func (d *directory) path(ctx context.Context, key string) (string, error) {
 // existing root, and otherwise an error (invariant 4).
 func (d *directory) unlessAbsent(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		_, err = d.files.Stat(d.root)
+		return d.checkRoot()
+	}
+	return err
+}
+
+func (d *directory) checkRoot() error {
+	_, err := d.files.Stat(d.root)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w; %s", err, MissingRootAdvice)
 	}
 	return err
 }

@@ -175,7 +175,7 @@ func (d *directory) locked(ctx context.Context, key string, f func() error) erro
 
 // mkdirs creates a directory and its parents below the root.
 func (d *directory) mkdirs(dir string) error {
-	if _, err := d.files.Stat(d.root); err != nil {
+	if err := d.checkRoot(); err != nil {
 		return err
 	}
 	return d.files.MkdirAll(dir)

@@ -34,8 +34,11 @@ func storeTime(bytes int) time.Duration {
 	return 50*time.Millisecond + time.Duration(bytes)*time.Second/(50*megabyte)
 }
 
-// writeBulk appends records of one size to bulk. The ledger does not know them.
-func (c *client) writeBulk(records, size int) error {
+// writeBulk is writeFiller for bulk.
+func (c *client) writeBulk(records, size int) error { return c.writeFiller(bulk.Topic, records, size) }
+
+// writeFiller appends records of one size to the first partition of a topic. The ledger does not know them.
+func (c *client) writeFiller(topic string, records, size int) error {
 	b := record.NewBuilder(record.BatchOptions{LeaderEpoch: -1})
 	b.Append(time.Now().UnixMilli(), nil, make([]byte, size))
 	batch, err := b.Build()
@@ -44,10 +47,10 @@ func (c *client) writeBulk(records, size int) error {
 	}
 
 	request := &kmsg.ProduceRequest{Version: 9, Acks: -1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{
-		{Topic: bulk.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}},
+		{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}},
 	}}
 	for range records {
-		r := call[*kmsg.ProduceResponse](c, c.leader(bulk), request)
+		r := call[*kmsg.ProduceResponse](c, c.leader(wire.TopicPartition{Topic: topic}), request)
 		if r == nil || r.Topics[0].Partitions[0].ErrorCode != 0 {
 			return fmt.Errorf("response to a write = %+v, want no error", r)
 		}

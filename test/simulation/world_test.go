@@ -54,6 +54,8 @@ type world struct {
 	ctx     context.Context
 	running sync.WaitGroup
 
+	deleting sync.Map // the names of the topics that a scenario has asked to delete
+
 	history  *history
 	totals   *totals
 	ledger   *ledger
@@ -249,7 +251,7 @@ func (w *world) znodeChanged(name string, n *jute.GetDataResponse) {
 	switch {
 	case n == nil:
 		w.history.add("zookeeper", "%s deleted", name)
-		if parent == znode.Topics && base != scratchTopic {
+		if _, requested := w.deleting.Load(base); parent == znode.Topics && base != scratchTopic && !requested {
 			w.history.violate(retention, "topic %s was deleted without a request", base)
 		}
 	case parent == znode.BrokerIDs:

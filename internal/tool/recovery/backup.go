@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -133,15 +134,21 @@ func backUpNow(c *cli.Call, k *kgo.Client) (backup.Status, error) {
 		if restorable := r.Done() && r.Status.Unreadable == ""; err != nil || restorable {
 			return r.Status, err
 		}
+
+		// Brokers never create the directory, so waiting would not help.
+		lacksDirectory := slices.ContainsFunc(r.Status.Problems, func(text string) bool {
+			return strings.Contains(text, bucket.MissingRootAdvice)
+		})
 		if since = r.Since; len(r.Status.Problems) == 0 {
 			healthy = time.Now()
-		} else if time.Since(healthy) > backupPatience {
+		} else if lacksDirectory || time.Since(healthy) > backupPatience {
 			problems := CompleteTakeover(strings.Join(r.Status.Problems, "\n  "), c.Connection())
 			return r.Status, cli.Errorf("the backup is incomplete:\n  %s", problems)
 		} else if shown != r.Status.Problems[0] {
 			shown = r.Status.Problems[0]
 			fmt.Fprintln(c.Err, "Retrying:", CompleteTakeover(shown, c.Connection()))
 		}
+
 		if !pacing.Sleep(ctx, max(backupPoll, time.Since(healthy)/4)) {
 			return r.Status, ctx.Err()
 		}
@@ -244,7 +251,8 @@ func readStore(c *cli.Call) (map[string]string, *backup.Settings, error) {
 	}
 	settings, err := backup.ParseSettings(func(name string) string { return properties[name] })
 	if err == nil && settings == nil {
-		err = backup.ErrDisabled
+		err = errors.New("no backup is configured in this file; it needs backup.encryption.secret, and backup.storage.root, " +
+			"backup.storage.s3.bucket.name or backup.storage.azure.container.name, as the backup's brokers had them")
 	}
 	if err != nil {
 		return nil, nil, cli.Errorf("%s: %v", file, err)

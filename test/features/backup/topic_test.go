@@ -122,6 +122,23 @@ func TestBackupThatNeverWorkedIsNotHealthy(t *testing.T) {
 	c.Fails("backup status", "typo")
 }
 
+func TestAFirstBackupSucceedsWithWhatTheMessagesSay(t *testing.T) {
+	t.Parallel()
+	c := fixture.Single(t, small()...)
+	advice := c.Fails("backup now", "server.properties", "restart", "backup.storage.root=", "backup.encryption.secret=", "openssl rand")
+	fixture.Contains(t, advice, "a directory that exists")
+
+	root := filepath.Join(t.TempDir(), "backup")
+	b := c.Node(1)
+	b.Stop()
+	b.Properties = append(b.Properties, secret, "backup.storage.root="+root)
+	b.Restart(t)
+	fixture.Lacks(t, c.Fails("backup now", root, "create or mount"), "Retrying")
+
+	fixture.Check(t, os.Mkdir(root, 0o700))
+	c.Succeeds("backup now", "complete up to")
+}
+
 func TestKeyStaysDeletedIfItsTombstoneWasNeverCopied(t *testing.T) {
 	c, _, _ := single(t)
 	c.Run("topics create --topic t --config cleanup.policy=compact --config delete.retention.ms=0 " +

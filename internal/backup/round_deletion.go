@@ -1,0 +1,134 @@
+package backup
+
+import (
+	"slices"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+)
+
+// A deletion cannot wait for the backlog of a busy cluster. So it ends the running round, and the next round
+// uploads only its topics and the schemas, to their ends. The cut stays pending meanwhile, and a regular round
+// then goes on with it.
+
+// yieldsToDeletions reports whether deletions go before regular work. Once the last complete cut is two intervals old,
+// a whole regular round comes between any two of their rounds, so that they cannot make the backup late.
+func (t *term) yieldsToDeletions() bool {
+	return len(t.copiedForDeletion) == 0 || time.Since(t.pointBegan) < 2*t.interval()
+}
+
+// owesRound reports whether a deletion waits for a round of its own, or for a cut that has not been taken yet.
+func (t *term) owesRound() bool {
+	asked := t.askedAt.Load()
+	return len(t.waitingDeletions()) > 0 || (asked != nil && asked.After(t.cutBegan))
+}
+
+// takeDeletions makes this the round of the deletions that wait. It precedes the choice of the snapshot's time.
+func (r *round) takeDeletions() {
+	if !r.yieldsToDeletions() {
+		return
+	}
+
+	r.deletions = r.waitingDeletions()
+	r.awaited = map[string]bool{}
+	for _, d := range r.deletions {
+		for _, name := range d.topics {
+			r.awaited[name] = true
+			r.copiedForDeletion[name] = true
+		}
+	}
+}
+
+func (r *round) isForDeletions() bool { return len(r.deletions) > 0 }
+
+// leavesOut reports whether the round is for the deletion of other topics. Without cuts, a snapshot has the groups'
+// newest offsets, and so needs the records of all topics.
+func (r *round) leavesOut(topic string) bool {
+	return r.isForDeletions() && !r.withoutCuts && !r.awaited[topic] && topic != wire.SchemasTopic
+}
+
+// hasEnded reports whether a deletion waits for the next round, or all of this round's own have stopped waiting.
+func (r *round) hasEnded() bool {
+	if r.ended.Load() {
+		return true
+	}
+
+	waiting := r.waitingDeletions()
+	isNew := func(d *deletion) bool { return !slices.Contains(r.deletions, d) }
+	abandoned := r.isForDeletions() && len(waiting) == 0
+	if abandoned || (slices.ContainsFunc(waiting, isNew) && r.yieldsToDeletions()) {
+		r.ended.Store(true)
+	}
+	return r.ended.Load()
+}
+
+// postpones reports whether a task's request is left to a later round. An ended round still sends one for the
+// schemas, which its snapshot's records need. It does so for awaited topics too, or a series of deletions would copy nothing.
+func (r *round) postpones(t *task) bool {
+	return t.wholeAt.IsZero() && t.request.Topic != wire.SchemasTopic && r.hasEnded()
+}
+
+// triedAll reports whether each partition has had a request.
+func (r *round) triedAll() bool { return !r.isForDeletions() && !r.ended.Load() }
+
+// answerDeletions follows the round, which has written its snapshot unless it has failed.
+func (r *round) answerDeletions(failed bool) {
+	if r.triedAll() {
+		clear(r.copiedForDeletion)
+	}
+
+	for _, d := range r.waitingDeletions() {
+		switch {
+		case failed:
+			r.endWait(d, false)
+		case !slices.Contains(r.deletions, d):
+		case r.next.hasWhole(d.topics):
+			r.endWait(d, true)
+		case !r.unfinished.Load(): // another round would get no further
+			r.endWait(d, false)
+		}
+	}
+}
+
+// hasWhole reports whether a snapshot has all records that some topics had at its time.
+func (s *snapshot) hasWhole(names []string) bool {
+	unseen := map[string]bool{}
+	for _, name := range names {
+		unseen[name] = true
+	}
+
+	for _, t := range s.Topics {
+		if t.deleted() || !unseen[t.Name] {
+			continue
+		}
+		delete(unseen, t.Name)
+		if slices.ContainsFunc(t.Partitions, func(p partition) bool { return !p.isWholeAt(s.Time) }) {
+			return false
+		}
+	}
+
+	// The others have nothing to copy, unless their metadata could not be read.
+	return len(unseen) == 0 || s.MetadataAt.Equal(s.Time)
+}
+
+// pursueEnd follows a response for an awaited partition that had not reached the cut, and reports whether it needs
+// another request. Once the partition has reached an older cut, it goes on to its present end.
+func (t *task) pursueEnd(more bool) bool {
+	if t.state.isWholeAt(t.wholeAt) {
+		return false
+	}
+
+	if goal := t.request.Cut; goal != nil {
+		if !t.state.isWholeAt(t.request.Time) {
+			return more
+		}
+		t.reached = new(t.state.spanOf(goal.Position))
+		t.beyondCut = true
+		t.request.Cut = nil
+		t.request.Target = -1
+		more = true
+	}
+
+	t.request.Time = t.wholeAt
+	return more
+}

@@ -1,0 +1,264 @@
+package simulation
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/backup"
+	"barnabas/internal/bucket/memory"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// These tests delete records, by request or by retention, while the backup of a busy cluster spreads its uploads.
+
+// slowChunksOf has the store take one chunk of a topic at a time, each in the given time.
+func (x backedUp) slowChunksOf(topic string, each time.Duration) {
+	prefix := fmt.Sprint("/topics/", x.w.tree.id(wire.TopicPartition{Topic: topic}).topicID, "/")
+	turn := make(chan struct{}, 1)
+	x.w.backups.SetFaults(func(op memory.Op, key string) memory.Fault {
+		if op == memory.Put && strings.Contains(key, prefix) {
+			turn <- struct{}{}
+			wait(x.ctx, each)
+			<-turn
+		}
+		return memory.Fault{}
+	})
+}
+
+// sendDeletion waits for the response for longer than a deletion waits for the backup.
+func (x backedUp) sendDeletion(broker int32, request kmsg.Request) error {
+	conn := peer.New(peer.Options{
+		Address:  func() (string, bool) { return brokerAddress(broker), true },
+		ClientID: x.name, Timeout: time.Minute, MaxPause: time.Millisecond, Dialer: peer.Plaintext{Connect: x.net.Dial},
+	})
+	defer conn.Close()
+
+	response, err := conn.Request(x.ctx, request)
+	switch r := response.(type) {
+	case *kmsg.DeleteTopicsResponse:
+		return wire.Code(r.Topics[0].ErrorCode).Err()
+	case *kmsg.DeleteRecordsResponse:
+		return wire.Code(r.Topics[0].Partitions[0].ErrorCode).Err()
+	}
+	return err
+}
+
+func (x backedUp) deleteTopics(names ...string) error {
+	for _, name := range names {
+		x.w.deleting.Store(name, true)
+	}
+	return x.sendDeletion(x.w.tree.controller(), &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 30_000, TopicNames: names})
+}
+
+func (x backedUp) deleteRecordsBelow(topic string, offset int64) error {
+	request := &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: 30_000, Topics: []kmsg.DeleteRecordsRequestTopic{
+		{Topic: topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: offset}}},
+	}}
+	return x.sendDeletion(x.leader(wire.TopicPartition{Topic: topic}), request)
+}
+
+func (x backedUp) backupStatus() (status backup.Status, err error) {
+	err = x.ask(x.w.tree.controller(), backup.StatusCommand, struct{}{}, &status)
+	return status, err
+}
+
+// expectBackedUp checks how many records of each topic the backup has, with those that were deleted.
+func (x backedUp) expectBackedUp(want int64, topics ...string) error {
+	if !x.backUpNow(nil) {
+		return errReported
+	}
+	listings, err := x.w.backups.settings().List(x.ctx, backup.Selection{})
+	if err != nil {
+		return err
+	}
+
+	records := map[string]int64{}
+	for _, listed := range listings[0].Topics {
+		records[listed.Name] = listed.Offsets + listed.Removed
+	}
+	for _, topic := range topics {
+		if records[topic] != want {
+			return fmt.Errorf("records of %s in the backup = %d, want %d", topic, records[topic], want)
+		}
+	}
+	return nil
+}
+
+//race:off moves many megabytes
+func TestDeletionOnABusyClusterFindsItsRecordsInTheBackup(t *testing.T) {
+	const interval = time.Minute
+	topic := func(x backedUp) error { return x.deleteTopics("quiet") }
+	for name, c := range map[string]struct {
+		after  time.Duration // the last snapshot
+		delete func(backedUp) error
+	}{
+		"a topic during a round":  {interval + 3*time.Second, topic},
+		"a topic between rounds":  {interval / 2, topic},
+		"records during a round":  {interval + 3*time.Second, func(x backedUp) error { return x.deleteRecordsBelow("quiet", -1) }},
+		"together with a backlog": {interval + 3*time.Second, func(x backedUp) error { return x.deleteTopics("bulk", "quiet") }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onClusterWithMaxLag(t, 3*interval, func(x backedUp) error {
+				leader, _ := x.others()
+				if !x.create("quiet", 1, leader) {
+					return errReported
+				}
+				if err := x.withBacklog(60); err != nil {
+					return err
+				}
+				x.slowChunksOf(bulk.Topic, 2500*time.Millisecond)
+				wait(x.ctx, c.after)
+
+				if err := x.writeFiller("quiet", 100, 10); err != nil {
+					return err
+				}
+				if err := c.delete(x); err != nil {
+					return err
+				}
+				return x.expectBackedUp(100, "quiet")
+			})
+		})
+	}
+}
+
+// The round that a deletion has ended goes on beside that deletion.
+//
+//race:off moves many megabytes
+func TestDeletionsLeaveNoProblemAndARestoreWarnsOfThem(t *testing.T) {
+	const interval = time.Minute
+	onClusterWithMaxLag(t, 3*interval, func(x backedUp) error {
+		leader, _ := x.others()
+		if !x.create("quiet", 1, leader) {
+			return errReported
+		}
+		if err := x.withBacklog(40); err != nil {
+			return err
+		}
+
+		wait(x.ctx, interval+time.Second)
+		if !x.create("newer-than-the-cut", 1, leader) {
+			return errReported
+		}
+		if err := x.writeFiller("quiet", 100, 10); err != nil {
+			return err
+		}
+		if err := x.deleteTopics("quiet", "newer-than-the-cut"); err != nil {
+			return err
+		}
+
+		wait(x.ctx, interval/4)
+		if status, err := x.backupStatus(); err != nil || len(status.Problems) > 0 || status.AgeMs > interval.Milliseconds() {
+			return fmt.Errorf("status = %+v (%v), want a new cut and no problem", status, err)
+		}
+
+		var report backup.Report
+		err := x.ask(x.w.tree.controller(), backup.RestoreCommand, backup.RestoreRequest{Topic: "quiet", Run: "run"}, &report)
+		if want := "records after COMPLETE-UP-TO may be missing"; err != nil || !strings.Contains(fmt.Sprint(report.Warnings), want) {
+			return fmt.Errorf("warnings of the restore = %q (%v), want %q", report.Warnings, err, want)
+		}
+		return nil
+	})
+}
+
+// Only the first ten deletions get a round of their own.
+//
+//race:off moves many megabytes
+func TestAScriptThatDeletesManyTopicsFindsThemInTheBackup(t *testing.T) {
+	const interval = time.Minute
+	onClusterWithMaxLag(t, 3*interval, func(x backedUp) error {
+		leader, _ := x.others()
+		var topics []string
+		for i := range 24 {
+			topics = append(topics, fmt.Sprint("quiet-", i))
+			if !x.create(topics[i], 1, leader) {
+				return errReported
+			}
+		}
+		if err := x.withBacklog(40); err != nil {
+			return err
+		}
+		wait(x.ctx, interval+time.Second)
+
+		for _, topic := range topics {
+			if err := x.writeFiller(topic, 3, 10); err != nil {
+				return err
+			}
+		}
+		for _, topic := range topics {
+			if err := x.deleteTopics(topic); err != nil {
+				return err
+			}
+		}
+		return x.expectBackedUp(3, topics...)
+	})
+}
+
+func TestEndlessDeletionsKeepTheCutWithinTheLag(t *testing.T) {
+	const interval = 15 * time.Second
+	onClusterWithMaxLag(t, 3*interval, func(x backedUp) error {
+		if err := x.withBacklog(0); err != nil {
+			return err
+		}
+		x.slowChunksOf(bulk.Topic, 2*time.Second)
+
+		for began := time.Now(); time.Since(began) < 10*interval; {
+			for _, topic := range []string{bulk.Topic, "t"} {
+				if err := x.writeFiller(topic, 1, 10); err != nil {
+					return err
+				}
+			}
+			if err := x.deleteRecordsBelow(bulk.Topic, -1); err != nil {
+				return err
+			}
+			if status, err := x.backupStatus(); err != nil || status.Late() {
+				return fmt.Errorf("status = %+v (%v), want a backup within its lag", status, err)
+			}
+		}
+		return nil
+	})
+}
+
+//race:off moves many megabytes
+func TestPacingLetsNoRecordExpire(t *testing.T) {
+	const interval, megabytes = 15 * time.Second, 48
+	for name, c := range map[string]struct {
+		key, value string
+		later      int // the megabytes that are written during the round
+	}{
+		"by time": {"retention.ms", "16000", 0},
+		"by size": {"retention.bytes", "50000000", megabytes},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onClusterWithMaxLag(t, 3*interval, func(x backedUp) error {
+				if err := x.withBacklog(0); err != nil {
+					return err
+				}
+				x.setConfig(bulk.Topic, "segment.bytes", "4000000")
+				x.setConfig(bulk.Topic, c.key, c.value)
+				if !x.backUpNow(nil) {
+					return errReported
+				}
+
+				began := time.Now()
+				if err := x.writeBulk(megabytes, megabyte); err != nil {
+					return err
+				}
+				wait(x.ctx, time.Until(began.Add(interval+time.Second)))
+				if err := x.writeBulk(c.later, megabyte); err != nil {
+					return err
+				}
+
+				wait(x.ctx, 2*interval)
+				if status, err := x.backupStatus(); err != nil || status.Missed > 0 {
+					return fmt.Errorf("missed records = %d (%v), want 0", status.Missed, err)
+				}
+				return nil
+			})
+		})
+	}
+}
