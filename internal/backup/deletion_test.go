@@ -51,7 +51,7 @@ func TestDeletionsTakeTurnsWithRegularRoundsOnceTheCutIsOld(t *testing.T) {
 			} else if !r.hasEnded() {
 				got += "regular "
 			}
-			r.answerDeletions(false)
+			r.settleDeletions(false)
 		}
 		if got != c.want {
 			t.Errorf("rounds after %d intervals = %q, want %q", c.intervals, got, c.want)

@@ -71,8 +71,8 @@ func (r *round) postpones(t *task) bool {
 // triedAll reports whether each partition has had a request.
 func (r *round) triedAll() bool { return !r.isForDeletions() && !r.ended.Load() }
 
-// answerDeletions follows the round, which has written its snapshot unless it has failed.
-func (r *round) answerDeletions(failed bool) {
+// settleDeletions follows the round, which has written its snapshot unless it has failed.
+func (r *round) settleDeletions(failed bool) {
 	if r.triedAll() {
 		clear(r.copiedForDeletion)
 	}
