@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"barnabas/internal/protocol/topicname"
@@ -116,7 +117,8 @@ func (b *Broker) deleteBelow(ctx context.Context, q *Request, topic string, inde
 	} else {
 		_, err = log.DeleteRecordsTo(offset)
 	}
-	if err != nil {
+	// On a full disk the start has risen, which frees space. The response waits until that has let it be saved.
+	if err != nil && !(errors.Is(err, storage.ErrDiskFull) && log.StartOffset() >= offset) {
 		return nil, -1, storage.Code(err)
 	}
 	if offset > previous {
@@ -138,13 +140,16 @@ func (b *Broker) waitForLowWatermarks(ctx context.Context, timeout time.Duration
 		left := waits[:0]
 		for _, w := range waits {
 			low, known := w.part.LowWatermark(b.brokerAlive)
-			switch _, code := w.part.Leading(-1); {
+			switch log, code := w.part.Leading(-1); {
 			case code != wire.None:
 				w.result.ErrorCode = int16(code)
 			case known && low >= w.target:
 				w.result.LowWatermark = min(low, w.part.Records().StartOffset())
 			default:
 				w.result.ErrorCode = int16(wire.RequestTimedOut)
+				if log.SavedStart() < log.StartOffset() {
+					w.result.ErrorCode = int16(wire.KafkaStorageError)
+				}
 				left = append(left, w)
 				continue
 			}

@@ -39,6 +39,7 @@ func (b *Broker) attachLosses() {
 	b.ReportProblems("possible losses", b.lossProblems)
 	b.ReportProblems("open transactions", b.reconciler.Problems)
 	b.ReportProblems("elections", b.controller.Problems)
+	b.ReportProblems("its log start offsets", b.retention.Problems)
 }
 
 // startLosses starts what follows from a possible loss.

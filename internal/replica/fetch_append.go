@@ -70,6 +70,11 @@ var appendBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // appendData appends a partition's records, or begins to. awaitAppends must follow.
 func (f *fetcher) appendData(c *followed, d *partitionData) {
+	if d.mayHaveMissed = c.at.mayHaveMissed(c.p.log, d.start); d.mayHaveMissed {
+		f.beginAppend(c, d, storage.WaitForFsync)
+		return
+	}
+
 	if len(d.set) == 0 {
 		// A change of flush.messages leaves earlier records for positionOf to fsync.
 		if c.p.log.CommitEnd() < c.p.log.EndOffset() {

@@ -62,7 +62,7 @@ func (f *fetcher) raiseStarts() {
 	}
 	for c := range r.running {
 		_, c.raising = r.waiting[c]
-		c.at.start = c.p.log.SharedStart()
+		c.at.start = savedSharedStart(c.p.log)
 		if c.savedStart = c.at.start; c.member {
 			f.s.report(c)
 		}

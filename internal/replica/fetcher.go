@@ -115,6 +115,7 @@ type followed struct {
 	move followerMove
 
 	fetchOnce bool      // although the disk is full; see followStartOffsets
+	owesStart bool      // it has raised its start offset without a fetch, and has yet to report that
 	fullSince time.Time // when it began to wait for disk space, after its last fetch
 
 	raising    bool  // see startRaises
@@ -546,7 +547,7 @@ func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 	var target int64
 	var compacted bool
 	err := c.p.following(c.epoch, func(log *storage.Log) error {
-		target, done = truncation(leader, log.EndOffsetForEpoch, log.EndOffset(), c.p.hw.Load())
+		target, done = truncation(leader, log.OwnEndOfEpoch, log.EndOffset(), c.p.hw.Load())
 		// Without an end offset, nothing shows that the leader lacks the truncated records.
 		compacted = leader.EndOffset >= 0 && target < min(log.EndOffset(), log.Compaction().Cleaned)
 		return log.Err()

@@ -52,6 +52,7 @@ type partitionData struct {
 	hw, start          int64 // the leader's
 	divergingEpoch     int32 // -1: not diverging
 	divergingEndOffset int64
+	mayHaveMissed      bool // set by the fetcher; see position.mayHaveMissed
 }
 
 // position describes a follower's log, as reported to the leader.
@@ -67,7 +68,18 @@ func positionOf(log *storage.Log) position {
 	if log.CommitEnd() < log.EndOffset() {
 		_ = log.Flush() // a failure takes the directory offline, which Err reports
 	}
-	return position{log.SharedStart(), log.EndOffset(), log.LatestEpoch()}
+	return position{savedSharedStart(log), log.EndOffset(), log.LatestEpoch()}
+}
+
+// savedSharedStart is the log start offset that a follower reports. Its leader confirms a deletion by that.
+func savedSharedStart(log *storage.Log) int64 { return min(log.SharedStart(), log.SavedStart()) }
+
+// mayHaveMissed reports whether an empty log at this position starts above its leader's, and has no epoch that
+// would show a divergence. The leader may then have written other records at the offsets that this log has
+// deleted (invariant 22). A replica of a tiered topic deletes nothing that is not in the remote store.
+func (at position) mayHaveMissed(log *storage.Log, leaderStart int64) bool {
+	startsAbove := at.epoch < 0 && 0 <= leaderStart && leaderStart < at.start
+	return startsAbove && log.StartOffset() == at.end && !log.Config().RemoteStorage
 }
 
 // appendFetched appends the leader's records, and adopts its high watermark
@@ -83,6 +95,10 @@ func (p *Partition) appendFetched(epoch int32, d *partitionData) (at position, e
 			return fmt.Errorf("%w: %d, not %d", errEndMoved, end, d.offset)
 		}
 		p.matchedEpoch.Store(epoch)
+		if d.mayHaveMissed {
+			log.KeepLeadersStart(d.start)
+		}
+
 		if len(set) > 0 {
 			err := appendSet(log, set)
 			if errors.Is(err, storage.ErrDiskFull) { // retention frees nothing above the high watermark
@@ -146,6 +162,8 @@ const reasonDiverged = "log diverged from the leader"
 // truncateTo truncates the log; storage sets the records aside.
 func (p *Partition) truncateTo(epoch int32, target int64, reason string) (at position, err error) {
 	err = p.following(epoch, func(log *storage.Log) error {
+		log.ForgetDeletedAfter(epoch)
+
 		end := log.EndOffset()
 		truncate := log.TruncateTo
 		// No election explains that a leader lacks records of its own epoch.

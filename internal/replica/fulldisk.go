@@ -131,10 +131,16 @@ func (f *fetcher) followStartOffsets(ctx context.Context) {
 		}
 		_ = c.p.following(c.epoch, func(log *storage.Log) error {
 			start := c.p.deletable(min(sharedStart(leader), c.p.hw.Load())) // later records may diverge
-			mustReport := start > log.SharedStart()                         // only a fetch tells the leader
+			c.owesStart = c.owesStart || start > log.SharedStart()
 			c.fullSince = cmp.Or(c.fullSince, time.Now())
-			c.fetchOnce = c.fetchOnce || mustReport || c.needsHighWatermark(log, sharedStart(leader))
-			return log.RaiseStartOffset(start)
+			c.fetchOnce = c.fetchOnce || c.needsHighWatermark(log, sharedStart(leader))
+			err := log.RaiseStartOffset(start)
+
+			// Only a fetch tells the leader, and it reports only a start offset that is saved.
+			if c.owesStart && log.SavedStart() >= start {
+				c.owesStart, c.fetchOnce = false, true
+			}
+			return err
 		})
 	}
 }

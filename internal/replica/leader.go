@@ -104,7 +104,7 @@ func (p *Partition) Nearest(offset int64, near func(broker int32) bool) (int32, 
 // followers, for DeleteRecords. It returns false until every member of the ISR has
 // reported one.
 func (p *Partition) LowWatermark(alive func(int32) bool) (int64, bool) {
-	low := p.log.StartOffset()
+	low := p.log.SavedStart()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i := range p.mu.isr.followers {
@@ -121,6 +121,24 @@ func (p *Partition) LowWatermark(alive func(int32) bool) (int64, bool) {
 		low = min(low, f.start)
 	}
 	return low, true
+}
+
+// FollowersBelow returns the in-sync followers of a leader whose logs start below an offset, and the lowest of those starts.
+func (p *Partition) FollowersBelow(offset int64) (ids []int32, lowest int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.view.Load().Role != Leader {
+		return nil, offset
+	}
+
+	lowest = offset
+	for _, f := range p.mu.isr.followers {
+		if 0 <= f.start && f.start < offset && p.mu.isr.inMaximal(f.id) {
+			ids = append(ids, f.id)
+			lowest = min(lowest, f.start)
+		}
+	}
+	return ids, lowest
 }
 
 // Inactive reports whether a follower has stopped replicating from this leader: it is

@@ -3,7 +3,7 @@ package replica
 import "barnabas/internal/storage"
 
 // epochEnds returns the end offset of a leader epoch in the follower's own log
-// (storage.Log.EndOffsetForEpoch).
+// (storage.Log.OwnEndOfEpoch).
 type epochEnds func(epoch int32) storage.EpochEnd
 
 // truncation returns a follower's truncation offset, given the leader's end offset for

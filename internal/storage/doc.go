@@ -84,12 +84,12 @@
 //     waits for it), RecoveryPoint also their indexes and epochs (recovery trusts it).
 //  11. Nothing is written for an unchanged log. After a clean shutdown, a directory
 //     without a producer snapshot had no producers. Epochs without records are not
-//     stored.
+//     stored, except by invariant 38.
 //  12. The cleaner's output and its directory entries are durable before the first
 //     source segment is renamed. No crash loses a record that compaction retains.
 //  13. A log that moves between directories is always complete in one of them, also
 //     after a crash. The copy is durable before it replaces the original.
-//  14. After a truncation no epoch starts at or beyond the log end, even if no record
+//  14. After a truncation no entry of the epochs starts at or beyond the log end, even if no record
 //     was removed. A leader would consider such a follower divergent forever.
 //  15. Before segments are deleted, a producer snapshot at the base of the first
 //     remaining one is durable, unless there is no disk space for it.
@@ -133,4 +133,7 @@
 //  36. Under a marked throttle, a move between directories ends at any write rate.
 //  37. A replay misses only batches that are Damage, and those are replayed before they are served
 //     again; see replay_missed.go.
+//  38. A deletion that empties a log saves the epoch of its last record, in the same write of the
+//     manifest. Loading takes that epoch from nowhere else.
+//  39. A deletion of records is confirmed only as far as SavedStart.
 package storage

@@ -38,11 +38,31 @@ func (ld *loader) useListedEpochs(m *manifest.Manifest) {
 	l := ld.log
 	later := l.epochs.All()
 	l.epochs.Set(m.Epochs)
+	if _, emptied := m.LastDeleted(); emptied { // that entry covers no listed record; see restoreLastDeleted
+		l.epochs.Clear()
+	}
+
 	for _, e := range later {
 		if e.Start >= m.End() && e.Epoch > l.epochs.Latest() {
 			l.epochs.Assign(e.Epoch, e.Start)
 		}
 	}
+}
+
+// restoreLastDeleted takes the epoch of an emptied log's last record from its manifest. The checkpoint has it
+// too, but without a checksum, and an epoch that is too high would win an election.
+func (ld *loader) restoreLastDeleted(m *manifest.Manifest, end int64) {
+	l := ld.log
+	last, ok := m.LastDeleted()
+	if !ok || last.Start != l.segments.Start()-1 {
+		return
+	}
+
+	// Recovery may have found only the older records of the deleted ones, and left their epoch.
+	if last.Start == end-1 {
+		l.epochs.Clear()
+	}
+	l.epochs.SetLastDeleted(last)
 }
 
 // epochsContradicted reports whether a batch beside one of the newest entries or before the first,
@@ -99,6 +119,10 @@ func (l *Log) dropSavedEpochs() error {
 	if len(saved) == 0 || saved[len(saved)-1].Start < l.segments.End() {
 		return nil
 	}
+	if data, _ := l.epochs.Unsaved(true, l.segments.End()); data == nil { // the entry of an emptied log stays
+		return nil
+	}
+
 	if err := l.saveEpochs(true); err != nil {
 		return err
 	}

@@ -121,8 +121,8 @@ func TestAnEmptiedLogIsNotReadForItsEpochs(t *testing.T) {
 		t.Error(got)
 	}
 	again(500, 10)
-	if l.LatestEpoch() != -1 {
-		t.Error(l.LatestEpoch())
+	if l.LatestEpoch() != 4 {
+		t.Errorf("latest epoch = %d, want 4 from the manifest", l.LatestEpoch())
 	}
 	must(t, m.Close())
 }

@@ -78,6 +78,7 @@ func (l *Log) dropStateBeyondEnd() error {
 func (l *Log) beginServing() {
 	l.epochs.Assign(l.assigned, l.segments.End()) // see assignUnloaded
 	if l.assigned >= 0 {
+		l.ForgetDeletedAfter(l.assigned)
 		l.unvalidated.Store(nil) // a leader keeps its last batch
 	}
 	l.state.Store(loaded)

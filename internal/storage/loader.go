@@ -130,6 +130,9 @@ func (ld *loader) settleEpochs(plan *segment.Assessment, segs []*segment.Segment
 	if err := ld.verifyEpochs(segs, verifyFrom, end); err != nil {
 		return err
 	}
+	if plan.Owned {
+		ld.restoreLastDeleted(plan.Manifest, end)
+	}
 
 	stillUnvalidated := plan.Owned && plan.Manifest.Unvalidated && end == plan.ListedEnd()
 	if stillUnvalidated || end > firstUnlisted {

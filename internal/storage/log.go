@@ -75,6 +75,7 @@ type Log struct {
 	// Retention and compaction.
 	expiryDue atomic.Bool          // asks for a pass that removes the expired tombstones that the last one has kept
 	deleted   atomic.Int64         // retention or DeleteRecords has removed the records below it
+	unsaved   atomic.Int64         // a log start offset that a full disk has kept out of every file, or 0
 	cleaned   atomic.Int64         // compacted up to here; -1 if never
 	changes   atomic.Uint64        // counts truncations, for the cleaner
 	hold      atomic.Pointer[Hold] // the latest, or nil
@@ -384,10 +385,14 @@ func (l *Log) SegmentTimes() ([]SegmentTime, error) {
 	return times, nil
 }
 
-// LatestEpoch returns the newest leader epoch known, or -1.
+// LatestEpoch returns the newest leader epoch known, or -1. An emptied log knows that of its last record.
 func (l *Log) LatestEpoch() int32 {
 	_ = l.ready()
-	return l.epochs.Latest()
+	latest := l.epochs.Latest()
+	if last, ok := l.epochs.LastDeleted(); ok && latest < 0 {
+		return last.Epoch
+	}
+	return latest
 }
 
 // EpochForOffset returns the leader epoch of an offset, or -1.
@@ -405,6 +410,8 @@ func (l *Log) AssignEpoch(epoch int32) error {
 	if err := l.ready(); err != nil {
 		return err
 	}
+	l.ForgetDeletedAfter(epoch)
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.epochs.Assign(epoch, l.segments.End())

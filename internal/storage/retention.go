@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/listing"
 	"barnabas/internal/storage/manifest"
 	"barnabas/internal/storage/segment"
 	"barnabas/internal/sys/vfs"
@@ -19,7 +20,7 @@ import (
 // DeleteRecordsTo advances the log start offset to offset and returns the start
 // offset, which never decreases. -1 means the high watermark; an offset above that is
 // ErrOffsetOutOfRange. A compact-only topic returns ErrPolicy. On return, the new
-// start survives a process crash.
+// start survives a crash. After ErrDiskFull it has risen, but lasts only once SavedStart reaches it.
 func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 	if err := l.ready(); err != nil {
 		return -1, err
@@ -34,7 +35,11 @@ func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 	if offset < 0 || offset > hw {
 		return -1, fmt.Errorf("%w: high watermark is %d, cannot delete records up to %d", ErrOffsetOutOfRange, hw, offset)
 	}
+
 	err := l.RaiseStartOffset(offset)
+	if err == nil && l.SavedStart() < offset {
+		err = ErrDiskFull
+	}
 	return l.segments.Start(), err
 }
 
@@ -49,7 +54,7 @@ func (l *Log) AllowsDeleteRecords() bool {
 const snapshotTopic = topicname.ShareState
 
 // RaiseStartOffset is DeleteRecordsTo for a follower that applies its leader's start
-// offset, regardless of cleanup.policy.
+// offset, regardless of cleanup.policy. A full disk is no error here, but shows in SavedStart.
 func (l *Log) RaiseStartOffset(offset int64) error {
 	if err := l.ready(); err != nil {
 		return err
@@ -60,26 +65,64 @@ func (l *Log) RaiseStartOffset(offset int64) error {
 		}
 	}
 	l.lockIdle() // not during the last step of a move
-	raised := l.segments.RaiseStart(offset)
+	raised := l.raiseStartLocked(offset)
 	l.mu.Unlock()
 	l.dir().policy.RaiseSharedStart(l, min(offset, l.segments.Start()))
-	if !raised {
-		if offset > l.skippedFrom.Load() {
-			return l.saveDeleted(offset)
+
+	switch {
+	case raised:
+		return l.saveStart(offset)
+	case l.SavedStart() < l.segments.Start():
+		return l.saveStart(l.segments.Start())
+	case offset > l.skippedFrom.Load():
+		if err := l.saveDeleted(offset); err != ErrDiskFull {
+			return err
 		}
-		return nil
 	}
-	l.epochs.TruncateFromStart(offset)
-	d := l.dir()
-	err := d.refresh(&d.starts, false, raisedStartOf)
-	if vfs.NoSpace(err) { // the deletion frees space, and the periodic checkpoint follows
-		err = nil
-	}
-	// The start offset has risen already, so the manifest records it even if the checkpoint has failed.
-	return errors.Join(err, l.saveDeleted(offset))
+	return nil
 }
 
-// saveDeleted records in the manifest that the records below an offset were deleted.
+// saveStart records a raised log start offset in the manifest and in Kafka's checkpoint. On a full disk, one of
+// them is enough. If neither fits, the offset stays raised so that retention frees space, and SavedStart lags.
+func (l *Log) saveStart(offset int64) error {
+	// The manifest comes first, since only it has the epoch of an emptied log.
+	err := l.saveDeleted(offset)
+	if err != nil && err != ErrDiskFull {
+		return err
+	}
+	listed := err == nil
+
+	d := l.dir()
+	switch err := d.refresh(&d.starts, !listed, raisedStartOf); {
+	case err == nil:
+		l.noteStartSaved(offset)
+	case !vfs.NoSpace(err):
+		return err
+	case !listed:
+		l.unsaved.Store(max(l.unsaved.Load(), offset))
+	}
+	return nil
+}
+
+// noteStartSaved records that a file has a log start offset.
+func (l *Log) noteStartSaved(offset int64) {
+	if unsaved := l.unsaved.Load(); unsaved <= offset {
+		l.unsaved.CompareAndSwap(unsaved, 0)
+	}
+}
+
+// SavedStart returns an offset below which no record returns after a restart. That is the log start offset,
+// unless a full disk has kept it from being saved. The names of the segments then show at least a part of it.
+func (l *Log) SavedStart() int64 {
+	start := l.StartOffset()
+	if l.unsaved.Load() > 0 {
+		return min(start, l.segments.First().Base)
+	}
+	return start
+}
+
+// saveDeleted records in the manifest that the records below an offset were deleted. After ErrDiskFull, that
+// follows once there is space.
 func (l *Log) saveDeleted(offset int64) error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
@@ -88,7 +131,7 @@ func (l *Log) saveDeleted(offset int64) error {
 	}
 	l.deleted.Store(max(l.deleted.Load(), offset))
 	l.noteSkipped()
-	return l.updateManifest() // the checkpoint drops the offset once a segment begins there
+	return l.writeManifest(nil, listing.AfterChange) // the checkpoint drops the offset once a segment begins there
 }
 
 // retain deletes, oldest first, the segments that exceed retention or are below the
@@ -187,6 +230,7 @@ func (l *Log) deleteExpired(limit expiry, now int64) error {
 
 // listDeletion precedes the deletion of the segments below base, whose directory entry is durable.
 func (l *Log) listDeletion(base int64) error {
+	l.noteDeletion(base)
 	l.listing().Deleting(base)
 	l.deleted.Store(max(l.deleted.Load(), base))
 	l.noteSkipped()

@@ -3,7 +3,7 @@ package storage
 import "time"
 
 // RetentionPolicy limits retention by what is known of the cluster. Its limits yield in a
-// directory that is low on space. Only KeepSharedStart may block.
+// directory that is low on space. Only KeepSharedStart and KeepLeadersStart may block.
 type RetentionPolicy interface {
 	// Follows reports whether the log expires only what its leader has expired.
 	Follows(*Log) bool
@@ -15,6 +15,8 @@ type RetentionPolicy interface {
 	KeepSharedStart(l *Log, start int64)
 	// RaiseSharedStart follows any other.
 	RaiseSharedStart(l *Log, offset int64)
+	// KeepLeadersStart is KeepSharedStart for an empty follower that may never have had the records from start on.
+	KeepLeadersStart(l *Log, start int64)
 }
 
 // unlimited is the policy of logs that have no other replicas.
@@ -25,12 +27,16 @@ func (unlimited) TrustsClock(time.Time) bool            { return true }
 func (unlimited) SharedStart(_ *Log, start int64) int64 { return start }
 func (unlimited) KeepSharedStart(*Log, int64)           {}
 func (unlimited) RaiseSharedStart(*Log, int64)          {}
+func (unlimited) KeepLeadersStart(*Log, int64)          {}
 
 // SharedStart returns the log start offset to tell other replicas, which delete up to it.
 // Skipped segments do not raise it.
 func (l *Log) SharedStart() int64 {
 	return l.dir().policy.SharedStart(l, min(l.StartOffset(), l.skippedFrom.Load()))
 }
+
+// KeepLeadersStart lowers SharedStart to the leader's, so that no replica deletes the records in between.
+func (l *Log) KeepLeadersStart(start int64) { l.dir().policy.KeepLeadersStart(l, start) }
 
 // LowOnSpace reports whether the log's disk is running out.
 func (l *Log) LowOnSpace() bool { return l.dir().space.Low() }

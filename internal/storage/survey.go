@@ -252,7 +252,7 @@ func (s Survey) signsIn(l *Log) Loss {
 }
 
 // LogEnd loads the log and returns its end offset with the epoch of its last
-// record. An epoch without records says nothing about completeness.
+// record, even if that is deleted. An epoch without records says nothing about completeness.
 func (l *Log) LogEnd() (wire.LogEnd, error) {
 	if err := l.ready(); err != nil {
 		return wire.LogEnd{}, err
@@ -260,6 +260,8 @@ func (l *Log) LogEnd() (wire.LogEnd, error) {
 	end := wire.LogEnd{Epoch: -1, Offset: l.EndOffset()}
 	if end.Offset > l.StartOffset() {
 		end.Epoch = l.EpochForOffset(end.Offset - 1)
+	} else if last, ok := l.epochs.LastDeleted(); ok && last.Start == end.Offset-1 {
+		end.Epoch = last.Epoch
 	}
 	if b := l.unvalidatedBatch(); b != nil {
 		end.Offset -= b.Base - b.before

@@ -219,9 +219,8 @@ func (t *trim) raiseStart(limit expiry) error {
 		defer d.policy.RaiseSharedStart(l, t.start)
 	}
 	l.lockIdle()
-	l.segments.RaiseStart(t.start)
+	l.raiseStartLocked(t.start)
 	l.mu.Unlock()
-	l.epochs.TruncateFromStart(t.start)
 	if err := d.refresh(&d.starts, true, raisedStartOf); err != nil {
 		return err
 	}

@@ -129,8 +129,8 @@ func (r *rejoin) restoreState(ctx context.Context, rep assignment, stored *versi
 		return nil
 	}
 
-	// Loading the log verifies the epoch checkpoint against the batches. Otherwise one flipped bit
-	// in that file could make a stale replica replace the ISR, and be elected.
+	// Loading the log verifies the epoch checkpoint against the batches, or for an emptied log against the
+	// manifest. Otherwise one flipped bit in that file could make a stale replica replace the ISR, and be elected.
 	end, err := log.LogEnd()
 	epoch := end.Epoch
 	if err != nil || !newer(epoch) {
@@ -142,6 +142,9 @@ func (r *rejoin) restoreState(ctx context.Context, rep assignment, stored *versi
 	if stored != nil && !slices.Contains(stored.ISR, r.id) {
 		if rep.topicID.IsZero() {
 			return nil // the log may be that of a deleted topic of the same name
+		}
+		if end.Offset == log.StartOffset() {
+			return nil // it has no record to lose, and drops its epoch as a follower
 		}
 		if !newer(log.ConfirmedEpoch()) { // no checksum covers a batch's epoch (invariant 7)
 			r.log.Warn("only the last batch has a leader epoch beyond ZooKeeper's; keeping the ISR", "partition", rep.String(),

@@ -26,4 +26,7 @@
 // The other replicas are not told of the log start offset that results, even if this one
 // leads later. They keep those records until a leader deletes later ones, retention.bytes
 // is reached, or retention.ms has passed again.
+//
+// The same holds for a follower that may have missed the records below its start (invariant 22 of
+// package replica). While it leads and a follower holds them, [Policy.Problems] says so.
 package retention

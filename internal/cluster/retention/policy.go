@@ -52,13 +52,16 @@ type Policy struct {
 	}
 }
 
-// sharedStart describes a log that has expired records for lack of space (invariant 3).
+// sharedStart describes a log that has expired records for lack of space (invariant 3), or that may never
+// have had them.
 type sharedStart struct {
 	Topic     string `json:"topic"`
 	TopicID   string `json:"topic_id"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
 	ExpiredAt int64  `json:"expired_at"` // of the latest such deletion, in ms
+	// Missed is set if the log has not expired the records, but started above them when it began to follow.
+	Missed bool `json:"missed,omitempty"`
 }
 
 // NewPolicy reads the shared start offsets of the previous run.
@@ -120,13 +123,26 @@ func (p *Policy) SharedStart(l *storage.Log, start int64) int64 {
 
 // KeepSharedStart implements storage.RetentionPolicy. If the file cannot be written the
 // deletion goes ahead, since it frees space, and Run tries again.
-func (p *Policy) KeepSharedStart(l *storage.Log, start int64) {
+func (p *Policy) KeepSharedStart(l *storage.Log, start int64) { p.keep(l, sharedStart{Offset: start}) }
+
+// KeepLeadersStart implements storage.RetentionPolicy.
+func (p *Policy) KeepLeadersStart(l *storage.Log, start int64) {
+	p.keep(l, sharedStart{Offset: start, Missed: true})
+}
+
+// keep adds an entry for a log, or merges s into the one that it has, and saves the file.
+func (p *Policy) keep(l *storage.Log, s sharedStart) {
 	tp := l.Partition()
-	s := sharedStart{Topic: tp.Topic, TopicID: l.TopicID().String(), Partition: tp.Partition,
-		Offset: p.SharedStart(l, start), ExpiredAt: p.o.Clock.o.Now().UnixMilli()}
+	s.Topic, s.TopicID, s.Partition = tp.Topic, l.TopicID().String(), tp.Partition
+	s.ExpiredAt = p.o.Clock.o.Now().UnixMilli()
+
 	p.mu.Lock()
+	if old, ok := p.mu.starts[tp]; ok && old.TopicID == s.TopicID {
+		s.Offset, s.Missed = min(s.Offset, old.Offset), s.Missed || old.Missed
+	}
 	p.setLocked(tp, &s)
 	p.mu.Unlock()
+
 	if err := p.save(); err != nil {
 		p.o.Logger.Warn("saving shared start offsets failed; retrying", "file", p.path(), "err", err)
 	}

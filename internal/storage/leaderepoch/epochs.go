@@ -20,6 +20,7 @@ type Cache struct {
 		entries []manifest.Epoch
 		saved   []manifest.Epoch // the file's content; empty if there is no file
 		synced  bool             // saved is durable
+		deleted *manifest.Epoch  // see LastDeleted
 	}
 }
 
@@ -103,10 +104,13 @@ func (e *Cache) ForOffset(offset int64) int32 {
 
 // EndFor implements OffsetForLeaderEpoch; end is the log end offset.
 func (e *Cache) EndFor(epoch int32, end int64) EpochEnd {
-	undefined := EpochEnd{-1, -1}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	entries := e.mu.entries
+	return endFor(e.mu.entries, epoch, end)
+}
+
+func endFor(entries []manifest.Epoch, epoch int32, end int64) EpochEnd {
+	undefined := EpochEnd{-1, -1}
 	n := len(entries)
 	if epoch < 0 || n == 0 || epoch > entries[n-1].Epoch {
 		return undefined
@@ -125,6 +129,10 @@ func (e *Cache) EndFor(epoch int32, end int64) EpochEnd {
 func (e *Cache) TruncateFromEnd(end int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if e.mu.deleted != nil && e.mu.deleted.Start >= end {
+		e.mu.deleted = nil
+	}
+
 	n := len(e.mu.entries)
 	for n > 0 && e.mu.entries[n-1].Start >= end {
 		n--
@@ -139,6 +147,10 @@ func (e *Cache) TruncateFromEnd(end int64) {
 func (e *Cache) TruncateFromStart(start int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if e.mu.deleted != nil && e.mu.deleted.Start < start-1 {
+		e.mu.deleted = nil
+	}
+
 	entries := e.mu.entries
 	i := sort.Search(len(entries), func(i int) bool { return entries[i].Start > start })
 	if i == 0 || i == 1 && entries[0].Start == start {
@@ -155,6 +167,7 @@ func (e *Cache) Clear() {
 	if len(e.mu.entries) > 0 {
 		e.mu.entries = nil
 	}
+	e.mu.deleted = nil
 }
 
 // Parse reads the file's content; an error leaves e empty.
@@ -192,6 +205,9 @@ func (e *Cache) Parse(data []byte) error {
 // records at the log end are omitted: loading drops them anyway, as Kafka's LogLoader
 // does, and the next leader assigns its own. So a leader of many idle partitions
 // writes nothing.
+//
+// An emptied log has one entry, at its end: the epoch of its last record, as Kafka writes it.
+// No entry may begin earlier, because brokers take the first one for the log start offset.
 func (e *Cache) Unsaved(durable bool, end int64) (data []byte, entries []manifest.Epoch) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -201,10 +217,14 @@ func (e *Cache) Unsaved(durable bool, end int64) (data []byte, entries []manifes
 		n--
 	}
 	entries = entries[:n:n]
+	if last := e.mu.deleted; last != nil && last.Start == end-1 {
+		entries = []manifest.Epoch{{Epoch: last.Epoch, Start: end}}
+	}
+
 	if slices.Equal(entries, e.mu.saved) && (!durable || e.mu.synced) {
 		return nil, nil
 	}
-	b := append([]byte(checkpoint.Version+"\n"), strconv.Itoa(n)...)
+	b := append([]byte(checkpoint.Version+"\n"), strconv.Itoa(len(entries))...)
 	b = append(b, '\n')
 	for _, entry := range entries {
 		b = append(strconv.AppendInt(b, int64(entry.Epoch), 10), ' ')
@@ -226,7 +246,15 @@ func (e *Cache) Set(entries []manifest.Epoch) {
 }
 
 // CopyFrom replaces the entries with those of another log.
-func (e *Cache) CopyFrom(from *Cache) { e.Set(from.All()) }
+func (e *Cache) CopyFrom(from *Cache) {
+	from.mu.Lock()
+	entries, deleted := slices.Clone(from.mu.entries), from.mu.deleted
+	from.mu.Unlock()
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.mu.entries, e.mu.deleted = entries, deleted
+}
 
 // FirstOffset returns where the oldest epoch starts, or -1.
 func (e *Cache) FirstOffset() int64 {

@@ -40,6 +40,9 @@ func (w *Writer) describe(src Source) *manifest.Manifest {
 	m := w.head(src)
 	end := w.entriesEnd(src.Segments.All())
 	m.Epochs = slices.DeleteFunc(src.Epochs.All(), func(e manifest.Epoch) bool { return e.Start >= end })
+	if last, ok := src.Epochs.LastDeleted(); ok && last.Start == m.Deleted-1 && end <= m.Deleted {
+		m.Epochs = []manifest.Epoch{last} // also if that record was never durable: its deletion now is
+	}
 	m.Unvalidated = src.Unvalidated && end == src.Segments.End()
 	return m
 }

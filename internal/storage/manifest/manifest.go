@@ -54,6 +54,15 @@ func (m *Manifest) End() int64 {
 	return m.Segments[len(m.Segments)-1].End
 }
 
+// LastDeleted returns the epoch and offset of an emptied log's last record. A manifest that lists no
+// later record has it as its only epoch.
+func (m *Manifest) LastDeleted() (last Epoch, ok bool) {
+	if len(m.Epochs) != 1 || m.Epochs[0].Start != m.Deleted-1 || m.End() > m.Deleted {
+		return last, false
+	}
+	return m.Epochs[0], true
+}
+
 // Epoch is the first offset of a leader epoch.
 type Epoch struct {
 	Epoch int32
