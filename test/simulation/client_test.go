@@ -145,8 +145,19 @@ func (c *client) fetch(p partitionID, offset int64, isolation int8) *kmsg.FetchR
 
 // earliest returns a partition's log start offset, or -1.
 func (c *client) earliest(tp wire.TopicPartition) int64 {
-	r := call[*kmsg.ListOffsetsResponse](c, c.leader(tp), &kmsg.ListOffsetsRequest{Version: 3, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{
-		{Topic: tp.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: tp.Partition, Timestamp: -2}}}}})
+	return c.listOffset(c.leader(tp), asConsumer, tp, earliestOffset)
+}
+
+// The arguments of listOffset.
+const (
+	asConsumer, asDebugger       = -1, -2
+	latestOffset, earliestOffset = -1, -2
+)
+
+// listOffset returns an offset of a broker's log, or -1. Only asDebugger works with a follower.
+func (c *client) listOffset(broker, as int32, tp wire.TopicPartition, which int64) int64 {
+	r := call[*kmsg.ListOffsetsResponse](c, broker, &kmsg.ListOffsetsRequest{Version: 3, ReplicaID: as, Topics: []kmsg.ListOffsetsRequestTopic{
+		{Topic: tp.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: tp.Partition, Timestamp: which}}}}})
 	if r == nil || r.Topics[0].Partitions[0].ErrorCode != 0 {
 		delete(c.leaders, tp)
 		return -1

@@ -19,7 +19,11 @@ var (
 func (l *ledger) owedLocked(p partitionID) []placement {
 	a := l.accountLocked(p)
 	owed := slices.DeleteFunc(slices.Collect(maps.Keys(a.promised)), func(at placement) bool {
-		return at.id == 0 || a.excused(at) && !l.isDurable(l.messages[at.id-1].txn)
+		if at.id == 0 {
+			return true
+		}
+		m := l.messages[at.id-1]
+		return a.mayHaveDeleted(at.offset, m) || a.excused(at) && !l.isDurable(m.txn)
 	})
 	slices.SortFunc(owed, func(a, b placement) int { return cmp.Compare(a.offset, b.offset) })
 	return owed
@@ -97,7 +101,7 @@ func (a audit) checkOrder(v view) {
 		if m.to != v.TopicPartition || !m.only.IsZero() && m.only != v.topicID {
 			a.violate(ordering, "%v has %v of another or a deleted topic at offset %d", v, m, e.offset)
 		}
-		if e.offset < v.start && a.expiredLocked(m) {
+		if e.offset < v.start && (a.expiredLocked(m) || a.accountLocked(v.partitionID).mayHaveDeleted(e.offset, m)) {
 			continue
 		}
 		if m.id <= last[m.session] && (m.id == last[m.session] || !a.damaged(m.to)) {
@@ -186,7 +190,9 @@ func (a audit) checkTombstones(v view) {
 func (a audit) checkAgreement(leader, replica view) {
 	complete := topicConfigs[leader.Topic]["retention.ms"] == "-1" // others are cleaned at each replica's own pace
 	for _, e := range leader.log {
-		if other, ok := replica.log.at(e.offset); ok && other != e || !ok && complete {
+		// A leader that was down may have missed a deletion that the replica has applied.
+		deleted := e.id > 0 && a.accountLocked(leader.partitionID).mayHaveDeleted(e.offset, a.messages[e.id-1])
+		if other, ok := replica.log.at(e.offset); ok && other != e || !ok && complete && !deleted {
 			a.violate(agreement, "%v has %+v, but the leader has %+v", replica, other, e)
 			return
 		}

@@ -68,7 +68,8 @@ type account struct {
 	// shorter log may set those aside.
 	onlyRemote bool
 	// inDoubt belongs to a transaction that was open when a possible loss was reported.
-	inDoubt map[placement]bool
+	inDoubt   map[placement]bool
+	deletions []*deletion
 }
 
 // damaged reports whether faults may have removed committed entries.

@@ -202,7 +202,7 @@ func (c *client) verify() {
 // verifyPartition checks what the leader serves and what each replica stores. It
 // returns an error if the partition is not ready for that.
 func (c *client) verifyPartition(id partitionID) error {
-	w, user := c.w, slices.Contains(userTopics, id.Topic)
+	w, user := c.w, slices.Contains(userTopics, id.Topic) || slices.Contains(emptiedTopics, id.Topic)
 	if w.tree.id(id.TopicPartition) != id {
 		return nil // a delayed request has deleted scratchTopic
 	}
@@ -228,6 +228,7 @@ func (c *client) verifyPartition(id partitionID) error {
 	if len(replicas) < replicationFactor {
 		return fmt.Errorf("%v has only %d replicas in sync", id, len(replicas))
 	}
+	c.checkStarts(id)
 	w.audit(func(a audit) {
 		for _, v := range append([]view{served}, replicas...) {
 			if user {

@@ -1,0 +1,66 @@
+//go:build interop
+
+package safeguards
+
+import (
+	"fmt"
+	"testing"
+
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+)
+
+// reuseExpiredOffsets lets broker 2 expire six records and stop. Broker 3, which has only the first, is elected
+// uncleanly and writes others at those offsets. Broker 2 returns as this build, and then leads.
+func reuseExpiredOffsets(t *testing.T, options ...fixture.Option) (c *fixture.Cluster, written []string) {
+	c = startCluster(t, 1)
+	emptied, behind := c.Add(2, options...), c.Add(3)
+	c.CreateTopicOn("orders", []int32{2, 3}, "unclean.leader.election.enable=true", "min.insync.replicas=1")
+	c.Produce("orders", "first=1")
+	behind.Stop()
+	c.AwaitISR("orders", 2, 1)
+
+	c.Produce("orders", "old=1", "old=2", "old=3", "old=4", "old=5")
+	setConfig(c, "orders", "retention.ms", "1")
+	untilLogIsEmpty(c, "orders", 2)
+	emptied.Stop()
+	setConfig(c, "orders", "retention.ms", "-1")
+
+	behind.Restart(t)
+	c.AwaitISR("orders", 3, 1)
+	for i := range 8 {
+		c.Produce("orders", fmt.Sprint("new=", i))
+		written = append(written, fmt.Sprint(i+1, ":new=", i))
+	}
+
+	emptied.RestartAs(t, "")
+	c.AwaitISR("orders", 3, 2)
+	behind.Stop()
+	c.AwaitISR("orders", 2, 1)
+	behind.Restart(t)
+	c.AwaitISR("orders", 2, 2)
+	return c, written
+}
+
+func TestAnEmptiedReplicaCopiesTheRecordsThatReuseItsOffsets(t *testing.T) {
+	t.Parallel()
+	c, written := reuseExpiredOffsets(t)
+	fixture.Equal(t, c.Read("orders", 0), written...)
+}
+
+// Release 0.9.0 saved no epoch for an emptied log.
+//
+//problem:causes leader-lacks-older-records needs a log that an earlier release has emptied
+func TestAnEmptiedReplicaWithoutAnEpochMakesNoOtherDelete(t *testing.T) {
+	t.Parallel()
+	c, written := reuseExpiredOffsets(t, fixture.OfRelease(real.Release0_9))
+	c.Await("status", "leader-lacks-older-records", "broker 2 leads partition 0 from offset 6 on, but brokers [3] start at offset 0")
+	untilRetentionHasRun(c, 3, "witness")
+
+	c.Reassign("orders", 3)
+	c.AwaitISR("orders", 3, 1)
+	c.AwaitGone("status", "leader-lacks-older-records")
+	c.Reassign("orders", 2)
+	c.AwaitISR("orders", 2, 1)
+	fixture.Equal(t, c.Read("orders", 0), append([]string{"0:first=1"}, written...)...)
+}
