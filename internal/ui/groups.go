@@ -86,49 +86,58 @@ func getGroups(r *request) (any, error) {
 			return err
 		}))
 	}
+
 	topic := r.query.Get("topic")
 	column, _ := r.sortColumn()
 	all := topic != "" || column == "members" || column == "lag" || column == "time"
-	if all {
-		warning = cmp.Or(warning, r.summarize(rows, topic))
-		rows = slices.DeleteFunc(rows, func(g *groupRow) bool { return topic != "" && len(g.Topics) == 0 })
+	var err error
+	if topic != "" {
+		rows, err = r.readersOf(topic, rows, listed)
+	} else if all {
+		err = r.summarize(rows)
 	}
+
 	sortRows(r, rows, (*groupRow).sortKey)
 	page := paginate(r, rows)
 	if !all {
-		warning = cmp.Or(warning, r.summarize(page.Rows, ""))
+		err = r.summarize(page.Rows)
 	}
-	page.Warning = explain(warning)
+	page.Warning = explain(cmp.Or(warning, err))
 	return page, nil
 }
 
-// summarize fills in rows, for one topic if given, and returns the first error.
-func (r *request) summarize(rows []*groupRow, topic string) error {
+// summarize fills in rows, and returns the first error.
+func (r *request) summarize(rows []*groupRow) error {
 	errs := make([]error, len(rows))
-	inParallel(rows, func(i int, row *groupRow) {
-		if row.Kind == shareGroup {
-			errs[i] = r.summarizeShare(row, topic)
-			return
-		}
-		var g groups.Report
-		if g, errs[i] = r.describeGroup(row.Kind, row.Name); errs[i] != nil {
-			return
-		}
-		r.addBacklog(&g)
-		g.Rows = slices.DeleteFunc(g.Rows, func(p groups.Row) bool { return topic != "" && p.Topic != topic })
-		topics := map[string]bool{}
-		for _, p := range g.Rows {
-			topics[p.Topic] = true
-		}
-		row.State, row.Members, row.Topics, row.Lag = g.State, len(g.Members), array(slices.Sorted(maps.Keys(topics))), groups.Backlog(g.Rows)
-		if len(g.Rows) > 0 { // a group that crashes before its first commit has none
-			row.LagSeconds = groups.LagSeconds(r.ctx, r.kafka, "", g.Rows)
-		}
-		if topic == "" && g.Exists() {
-			row.Lag = *g.TotalBacklog
-		}
-	})
+	inParallel(rows, func(i int, row *groupRow) { errs[i] = r.summarizeGroup(row, "") })
 	return cmp.Or(errs...)
+}
+
+// summarizeGroup fills in a row, for one topic if given.
+func (r *request) summarizeGroup(row *groupRow, topic string) error {
+	if row.Kind == shareGroup {
+		return r.summarizeShare(row, topic)
+	}
+	g, err := r.describeGroup(row.Kind, row.Name)
+	if err != nil {
+		return err
+	}
+
+	r.addBacklog(&g)
+	g.Rows = slices.DeleteFunc(g.Rows, func(p groups.Row) bool { return topic != "" && p.Topic != topic })
+	topics := map[string]bool{}
+	for _, p := range g.Rows {
+		topics[p.Topic] = true
+	}
+
+	row.State, row.Members, row.Topics, row.Lag = g.State, len(g.Members), array(slices.Sorted(maps.Keys(topics))), groups.Backlog(g.Rows)
+	if len(g.Rows) > 0 { // a group that crashes before its first commit has none
+		row.LagSeconds = groups.LagSeconds(r.ctx, r.kafka, "", g.Rows)
+	}
+	if topic == "" && g.Exists() {
+		row.Lag = *g.TotalBacklog
+	}
+	return nil
 }
 
 // shareLagSeconds is groups.LagSeconds for a share group, in one topic if given.

@@ -3,6 +3,7 @@ package groups
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"barnabas/internal/protocol/recordage"
@@ -18,7 +19,27 @@ const detailTimeout = 3 * time.Second
 // LagSeconds estimates how long the oldest unconsumed record of some partitions has waited. It
 // returns nil if their leaders do not say, as Apache Kafka's cannot. shareGroup is "" for any other kind of group.
 func LagSeconds(ctx context.Context, k *kgo.Client, shareGroup string, rows []Row) *float64 {
-	var positions []recordage.Position
+	positions := unconsumed(shareGroup, rows)
+	return worstSeconds(askAges(ctx, k, positions), positions)
+}
+
+// LagSecondsOfEach is LagSeconds for the rows of many consumer groups, with the requests of one.
+func LagSecondsOfEach(ctx context.Context, k *kgo.Client, rowsByGroup [][]Row) []*float64 {
+	positions := make([][]recordage.Position, len(rowsByGroup))
+	for i, rows := range rowsByGroup {
+		positions[i] = unconsumed("", rows)
+	}
+	ages := askAges(ctx, k, slices.Concat(positions...))
+
+	seconds := make([]*float64, len(positions))
+	for i := range positions {
+		seconds[i] = worstSeconds(ages, positions[i])
+	}
+	return seconds
+}
+
+// unconsumed returns the positions at which records may be waiting for a group.
+func unconsumed(shareGroup string, rows []Row) (positions []recordage.Position) {
 	for _, row := range rows {
 		at := recordage.Position{Topic: row.Topic, Partition: row.Partition, Offset: -1, ShareGroup: shareGroup}
 		if row.Current != nil {
@@ -30,13 +51,22 @@ func LagSeconds(ctx context.Context, k *kgo.Client, shareGroup string, rows []Ro
 			positions = append(positions, at)
 		}
 	}
-	if len(positions) == 0 {
-		return new(0.0)
-	}
+	return positions
+}
 
+// askAges returns the ages that the leaders report within detailTimeout.
+func askAges(ctx context.Context, k *kgo.Client, positions []recordage.Position) recordage.Ages {
+	if len(positions) == 0 { // kadm would describe all topics
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	meta, err := kadm.NewClient(k).Metadata(ctx, partitionsOf(rows).Topics()...)
+
+	var set kadm.TopicsSet
+	for _, at := range positions {
+		set.Add(at.Topic, at.Partition)
+	}
+	meta, err := kadm.NewClient(k).Metadata(ctx, set.Topics()...)
 	if err != nil {
 		return nil
 	}
@@ -50,7 +80,11 @@ func LagSeconds(ctx context.Context, k *kgo.Client, shareGroup string, rows []Ro
 	send := func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
 		return k.Broker(int(broker)).Request(ctx, r)
 	}
-	worst, known := recordage.Ask(ctx, send, byLeader).Worst(positions)
+	return recordage.Ask(ctx, send, byLeader)
+}
+
+func worstSeconds(ages recordage.Ages, positions []recordage.Position) *float64 {
+	worst, known := ages.Worst(positions)
 	if !known {
 		return nil
 	}

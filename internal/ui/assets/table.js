@@ -58,10 +58,11 @@ export const pagedTable = (view, { rows, total, items, page, pages, warning }, {
   const none = view.param("q")
     ? empty(`No matching ${noun}s`, "Change or clear the search.")
     : empty(`No ${noun}s`, hint);
+  const footer = h("footer", {}, muted([warning && "At least ", plural(items ?? total, noun)]), pager);
   return h(
     "div",
     {},
     warning && notice("warn", `This list is incomplete. ${warning.message}`, warning.hint),
-    total === 0 ? none : [table(rows, columns, { view }), h("footer", {}, muted(plural(items ?? total, noun)), pager)],
+    total === 0 ? !warning && none : [table(rows, columns, { view }), footer],
   );
 };
