@@ -67,6 +67,17 @@ func (in movesRequest) intent(r *request) (mover.Intent, error) {
 	return mover.Intent{}, invalid("Unknown action %q.", in.Action)
 }
 
+// arguments returns those of the command that makes the same moves.
+func (in movesRequest) arguments() []string {
+	switch in.Action {
+	case "decommission":
+		return []string{"decommission", in.Name, "--execute"}
+	case "replication-factor":
+		return []string{"topics", "alter", "--topic=" + in.Name, "--replication-factor", strconv.Itoa(in.Factor)}
+	}
+	return []string{"rebalance", "--execute"}
+}
+
 // plan returns the intent with its plan, or why it is rejected.
 func (in movesRequest) plan(r *request) (mover.Intent, *balance.Plan, error) {
 	intent, err := in.intent(r)
@@ -92,20 +103,20 @@ func startMoves(r *request, in movesRequest) (string, error) {
 	if err := cmp.Or(in.confirmed(), err); err != nil {
 		return "", err
 	}
-	return "The controller has started the moves.", r.submit(intent)
+	return "The controller has started the moves.", r.submit(intent, in.arguments()...)
 }
 
 func cancelMoves(r *request, _ target) (string, error) {
-	return "The controller is canceling the moves.", r.submit(mover.Intent{Cancel: true})
+	return "The controller is canceling the moves.", r.submit(mover.Intent{Cancel: true}, "rebalance", "cancel")
 }
 
 // submit hands an intent to the controller. The UI never drives moves itself, because it
-// may be closed at any time.
-func (r *request) submit(intent mover.Intent) error {
+// may be closed at any time. The command with these arguments does.
+func (r *request) submit(intent mover.Intent, arguments ...string) error {
 	accepted, err := mover.Client{Kafka: r.kafka}.Submit(r.ctx, intent)
 	if err == nil && !accepted {
 		return &problem{http.StatusNotImplemented, "The UI moves replicas only if every broker is Barnabas.",
-			`Use "barnabas rebalance", "barnabas decommission" or "barnabas topics --alter".`}
+			"Run this in a shell: " + r.commandLine(arguments...)}
 	}
 	return balanceError(err)
 }

@@ -57,10 +57,7 @@ func (r *request) verdict() (verdict, *diagnosis.Report, error) {
 		State: report.State(), Problems: []findingGroup{},
 		Silenced: len(report.Findings) - len(active),
 	}
-	connection := reported.Connection{BootstrapServer: r.server.options.Bootstrap, CommandConfig: r.server.options.CommandConfig}
-	if r.session != nil {
-		connection = reported.Connection{Profile: "YOUR_PROFILE"} // the UI's own file does not log the person in
-	}
+	connection := r.connection()
 	for i, cause := range causes {
 		v.ProblemsTotal += 1 + len(cause.Consequences)
 		if i >= mostRemedies {

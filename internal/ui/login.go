@@ -139,7 +139,7 @@ func (s *Server) explainToUser(of *session, err error) *problem {
 	p := *explain(err)
 	if p.status == http.StatusForbidden && strings.Contains(p.Hint, credentialsOption) {
 		p.Message = strings.Replace(p.Message, "The UI's principal", "User:"+of.user, 1)
-		p.Hint = "An administrator grants User:" + of.user + ` access with "barnabas acls --add".`
+		p.Hint = "Ask an administrator to grant User:" + of.user + " access. " + aclHelp
 	}
 	return &p
 }

@@ -17,6 +17,9 @@ import (
 // credentialsOption names where the UI's own credentials are set.
 const credentialsOption = "--command-config or ui.command.config"
 
+// aclHelp is no whole command, since that needs an administrator's credentials, which the UI does not know.
+const aclHelp = `"barnabas acls add --help" shows how to grant access.`
+
 // problem is an error as the browser shows it.
 type problem struct {
 	status  int
@@ -46,7 +49,7 @@ func explain(err error) *problem {
 	_, script := errors.AsType[*cli.ScriptError](err)
 	switch {
 	case fromBroker && strings.HasSuffix(code.Message, "AUTHORIZATION_FAILED"), errors.Is(err, wire.ClusterAuthorizationFailed):
-		return &problem{http.StatusForbidden, text, `Grant the UI's principal access with "barnabas acls --add", or set other credentials with ` + credentialsOption + "."}
+		return &problem{http.StatusForbidden, text, "Grant the UI's principal access, or set other credentials with " + credentialsOption + ". " + aclHelp}
 	case fromBroker && strings.Contains(code.Message, "SASL"):
 		return &problem{http.StatusForbidden, text, "Check the mechanism and credentials in " + credentialsOption + "."}
 	case code == kerr.UnknownTopicOrPartition:

@@ -271,7 +271,7 @@ func getSession(r *request) (any, error) {
 	s := r.server
 	return map[string]any{
 		"bootstrap": s.options.Bootstrap, "writes": s.options.AllowWrites, "token": s.token != "",
-		"zookeeper": r.showsZooKeeper(), "user": r.user(),
+		"zookeeper": r.showsZooKeeper(), "user": r.user(), "connection": r.connection().Options(),
 	}, nil
 }
 

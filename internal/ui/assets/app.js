@@ -1,5 +1,6 @@
 // The frame around the pages: sign-in, navigation and theme.
 import { forgetToken, get, post, problemOf } from "./api.js";
+import { setConnection } from "./commands.js";
 import { h, render } from "./dom.js";
 import { aclsPage } from "./pages/acls.js";
 import { balancePage } from "./pages/balance.js";
@@ -137,6 +138,7 @@ const frame = new View(false, redraw);
 const start = async (rejection) => {
   try {
     session = await get("session");
+    setConnection(session.connection);
   } catch (error) {
     const problem = problemOf(error);
     render(root, problem.status === 401 ? signInPage(brand, problem, rejection, start) : failure(problem));

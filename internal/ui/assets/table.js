@@ -48,7 +48,7 @@ export const paginate = (view, rows) => {
   return { rows: rows.slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE), total: rows.length, page, pages, warning: null };
 };
 
-/** @type {<T>(view: View, listing: Listing<T>, text: { noun: string, hint?: string }, columns: Column<T>[]) => Tag} */
+/** @type {<T>(view: View, listing: Listing<T>, text: { noun: string, hint?: Content }, columns: Column<T>[]) => Tag} */
 export const pagedTable = (view, { rows, total, items, page, pages, warning }, { noun, hint }, columns) => {
   /** @type {(text: string, to: number) => Tag} */
   const turn = (text, to) => h("a.button", { href: to >= 1 && to <= pages && view.href({ page: to }) }, text);

@@ -183,7 +183,7 @@ interface Endpoints {
     total: number;
     bytes: number;
   };
-  session: { bootstrap: string; writes: boolean; token: boolean; zookeeper: boolean; user: string };
+  session: { bootstrap: string; writes: boolean; token: boolean; zookeeper: boolean; user: string; connection: string };
   overview: Health & {
     state: string;
     problems: {

@@ -85,9 +85,10 @@ func TestSignInAndDeniedEmptyAndUnreachableStates(t *testing.T) {
 	must(t, err)
 	generated := strings.TrimSpace(string(data))
 
-	browse(t, "access.js", "UI="+securedURL, "TOKEN="+token, "FRESH="+urlOf(fresh.Process), "UNREACHABLE="+urlOf(unreachable), "GENERATED="+generated)
+	browse(t, "access.js", "UI="+securedURL, "TOKEN="+token, "FRESH="+urlOf(fresh.Process), "UNREACHABLE="+urlOf(unreachable), "GENERATED="+generated,
+		"BARNABAS="+real.Binary(t), "FRESH_BOOTSTRAP="+fresh.Addr)
 
-	if topics := barnabas(t, "topics --bootstrap-server %s --list", fresh.Addr); strings.TrimSpace(topics) != "" {
+	if topics := barnabas(t, "topics --bootstrap-server %s --list", fresh.Addr); !slices.Equal(strings.Fields(topics), []string{"__consumer_offsets", "pasted"}) {
 		t.Errorf("browsing or a cross-site request created topics: %s", topics)
 	}
 	if strings.Contains(secured.Output(), token) || strings.Contains(unreachable.Output(), generated) {

@@ -1,5 +1,6 @@
 // The cluster's ACLs.
 import { post } from "../api.js";
+import { onCluster } from "../commands.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { words } from "../format.js";
@@ -67,6 +68,11 @@ const deleteForm = (acl) => ({
   submit: () => post("delete-acl", acl),
 });
 
+const text = () => ({
+  noun: "ACL",
+  hint: ["To let a user produce:", onCluster("barnabas acls add --allow-principal User:NAME --producer --topic TOPIC")],
+});
+
 /** @type {Page} */
 export const aclsPage = (view) => () => [
   heading("ACLs", "Cluster", view.writes && button("Add ACL", () => openDialog(view, addForm))),
@@ -77,7 +83,7 @@ export const aclsPage = (view) => () => [
       h(
         "div.entries",
         {},
-        pagedTable(view, listing, { noun: "ACL", hint: 'Add one with "barnabas acls --add".' }, [
+        pagedTable(view, listing, text(), [
           { title: "Principal", style: "name", cell: (a) => code(a.principal) },
           { title: "Permission", cell: (a) => badge(a.permission === "ALLOW" ? "good" : "bad", words(a.permission)) },
           { title: "Operation", cell: (a) => words(a.operation) },

@@ -1,5 +1,6 @@
 // Skew between brokers, the progress of moves, and the actions that start them.
 import { get, post } from "../api.js";
+import { onCluster } from "../commands.js";
 import { openDialog } from "../dialog.js";
 import { bytes, count, duration, plural } from "../format.js";
 import { table } from "../table.js";
@@ -81,13 +82,16 @@ const decommission = (view, brokers) =>
   openDialog(view, {
     title: "Decommission a broker",
     action: "Preview",
-    body: () => [
+    body: (field) => [
       select(
         "Broker",
         { name: "broker" },
         brokers.map(({ id }) => [String(id), `Broker ${id}`]),
       ),
-      muted('The broker is cordoned and drained. "barnabas decommission" says when it is safe to turn off.'),
+      muted([
+        "The broker is cordoned and drained. This says when it is safe to turn off:",
+        onCluster(`barnabas decommission ${field("broker") || brokers[0]?.id}`),
+      ]),
     ],
     submit: (field) =>
       preview(`Decommission broker ${field("broker")}`, { action: "decommission", name: field("broker") }),

@@ -1,13 +1,18 @@
 // The list of consumer groups, of the cluster or of one topic.
+import { onCluster } from "../commands.js";
 import { count, duration, plural } from "../format.js";
 import { listParams, pagedTable } from "../table.js";
 import { badge, bar, card, heading, inline, link, loaded, muted, searchBox, toolbar } from "../widgets.js";
 
 const TOPICS_SHOWN = 3;
-const TEXT = {
+
+const text = () => ({
   noun: "group",
-  hint: 'Start a consumer, such as "barnabas console-consumer --group NAME". Groups that the UI\'s principal may not describe are not listed.',
-};
+  hint: [
+    "Groups that the UI's principal may not describe are not listed. Start a consumer in a new group:",
+    onCluster("barnabas consume TOPIC --group NAME"),
+  ],
+});
 
 /** @type {Record<string, Tone>} */
 const TONES = { Stable: "good", Active: "good", Empty: "plain", Dead: "plain" };
@@ -22,7 +27,7 @@ export const groupList = (view, topic) =>
     toolbar(searchBox(view, "Search groups")),
     loaded(view.use("groups", { ...listParams(view), topic }), (listing) => {
       const highest = Math.max(...listing.rows.map((g) => g.lag));
-      return pagedTable(view, listing, TEXT, [
+      return pagedTable(view, listing, text(), [
         {
           title: "Group",
           sort: "name",

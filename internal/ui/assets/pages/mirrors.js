@@ -1,4 +1,5 @@
 // The links to other clusters, and the lag of their topics.
+import { onCluster } from "../commands.js";
 import { count, duration, words } from "../format.js";
 import { listParams, pagedTable } from "../table.js";
 import {
@@ -16,7 +17,10 @@ import {
   toolbar,
 } from "../widgets.js";
 
-const TEXT = { noun: "mirrored topic", hint: 'Create a link with "barnabas mirror create".' };
+const text = () => ({
+  noun: "mirrored topic",
+  hint: ["To create a link:", onCluster("barnabas mirror create NAME --source HOST:PORT --topics TOPIC")],
+});
 
 /** @type {Record<string, Tone>} */
 const TONES = { mirroring: "good", finished: "plain", stopped: "bad" };
@@ -33,7 +37,7 @@ export const mirrorsPage = (view) => () => [
     card(
       "",
       toolbar(searchBox(view, "Search topics")),
-      pagedTable(view, topics, TEXT, [
+      pagedTable(view, topics, text(), [
         { title: "Topic", sort: "name", style: "name", cell: (t) => link(t.topic, "topic", { name: t.topic }) },
         { title: "Link", style: "name extra", cell: (t) => t.link },
         { title: "State", cell: (t) => stateBadge(t.state) },

@@ -1,4 +1,5 @@
 // The cluster's verdict and its problems, as barnabas status shows them.
+import { onCluster } from "../commands.js";
 import { h } from "../dom.js";
 import { count, plural } from "../format.js";
 import { badge, bullets, card, code, inline, link, muted, notice } from "../widgets.js";
@@ -106,11 +107,14 @@ const causeRows = (problems) => {
 /** @param {Endpoints["overview"]} cluster */
 export const problemList = ({ problems, problemsTotal, silenced }) => {
   const notes = [
-    problemsTotal > problems.length && `barnabas status lists ${count(problemsTotal - problems.length)} more.`,
-    silenced > 0 && `${plural(silenced, "warning")} silenced.`,
+    silenced > 0 && `${plural(silenced, "warning")} silenced. `,
+    problemsTotal > problems.length && [
+      `This lists ${count(problemsTotal - problems.length)} more:`,
+      onCluster("barnabas status"),
+    ],
   ].filter(Boolean);
   return (
     problems.length + silenced > 0 &&
-    card("Problems", causeRows(problems), notes.length > 0 && h("footer", {}, muted(notes.join(" "))))
+    card("Problems", causeRows(problems), notes.length > 0 && h("footer", {}, muted(notes)))
   );
 };

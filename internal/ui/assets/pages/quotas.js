@@ -1,15 +1,16 @@
 // The quotas of users, client ids and IP addresses.
 import { post } from "../api.js";
+import { onCluster } from "../commands.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { bytes } from "../format.js";
 import { listParams, pagedTable } from "../table.js";
 import { button, card, checkbox, code, heading, input, loaded, muted, searchBox, select, toolbar } from "../widgets.js";
 
-const TEXT = {
+const text = () => ({
   noun: "quota",
-  hint: 'Set one with "barnabas configs --alter --user NAME --add-config producer_byte_rate=1048576".',
-};
+  hint: ["To set one:", onCluster("barnabas configs set --user NAME producer_byte_rate=1MiB")],
+});
 
 /** @type {(quota: { key: string, value: number }) => string} */
 const limit = ({ key, value }) => {
@@ -83,7 +84,7 @@ export const quotasPage = (view) => () => [
       h(
         "div.entries",
         {},
-        pagedTable(view, listing, TEXT, [
+        pagedTable(view, listing, text(), [
           { title: "Entity", style: "name", cell: (q) => code(q.entity) },
           { title: "Quota", style: "name", cell: (q) => code(q.key) },
           { title: "Limit", style: "number", cell: limit },

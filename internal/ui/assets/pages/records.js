@@ -1,5 +1,6 @@
 // Browsing, searching and tailing a topic's records.
 import { downloadValue, problemOf } from "../api.js";
+import { onCluster } from "../commands.js";
 import { toast } from "../dialog.js";
 import { h, withFields, withValue } from "../dom.js";
 import { bytes, count, plural, time } from "../format.js";
@@ -191,7 +192,10 @@ const recordTable = (view, rows) => {
 const noRecords = (view, topic, conditions) => {
   if (view.param("live")) return empty("Waiting for records", "They appear here as they are produced.");
   if (topic.records === 0)
-    return empty("This topic is empty", 'Produce a record, for example with "barnabas console-producer".');
+    return empty(
+      "This topic is empty",
+      !topic.internal && ["To produce each line that you type:", onCluster(`barnabas produce --topic=${topic.name}`)],
+    );
   if (conditions)
     return empty("No records found", "None meets the conditions. To compare a binary key, choose its format.");
   if (view.param("filter"))

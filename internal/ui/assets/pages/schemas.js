@@ -1,5 +1,6 @@
 // The subjects of the schema registry, their versions, and the compatibility check.
 import { checkSchema, problemOf } from "../api.js";
+import { onCluster } from "../commands.js";
 import { diff } from "../diff.js";
 import { h, withFields, withValue } from "../dom.js";
 import { count, words } from "../format.js";
@@ -23,7 +24,14 @@ import {
 
 // Schemas change rarely, and a list costs a request for each row.
 const POLLING = { interval: 10_000 };
-const TEXT = { noun: "subject", hint: 'A serializer registers its schema, as does "barnabas schemas".' };
+
+const listText = () => ({
+  noun: "subject",
+  hint: [
+    "A serializer registers its schema. To do that yourself:",
+    onCluster("barnabas schemas register TOPIC-value -f FILE"),
+  ],
+});
 
 /** @type {(format: string) => string} */
 const formatName = (format) => (format === "JSON" ? "JSON Schema" : words(format) || "–");
@@ -38,7 +46,7 @@ export const subjectsPage = (view) => () => [
     "",
     toolbar(searchBox(view, "Search subjects")),
     loaded(view.use("subjects", listParams(view), POLLING), (listing) =>
-      pagedTable(view, listing, TEXT, [
+      pagedTable(view, listing, listText(), [
         { title: "Subject", sort: "name", style: "name", cell: ({ name }) => link(name, "subject", { name }) },
         { title: "Format", cell: (s) => formatName(s.format) },
         { title: "Latest version", style: "number extra", cell: (s) => count(s.version) },

@@ -1,4 +1,5 @@
 // The list of topics.
+import { onCluster } from "../commands.js";
 import { bytes, count } from "../format.js";
 import { listParams, pagedTable } from "../table.js";
 import {
@@ -16,10 +17,13 @@ import {
 } from "../widgets.js";
 import { createTopic } from "./topic-actions.js";
 
-const TEXT = {
+const text = () => ({
   noun: "topic",
-  hint: 'Create one with "barnabas topics --create". Topics that the UI\'s principal may not describe are not listed.',
-};
+  hint: [
+    "Topics that the UI's principal may not describe are not listed. To create one:",
+    onCluster("barnabas topics create NAME"),
+  ],
+});
 
 /** @type {Page} */
 export const topicsPage = (view) => () => {
@@ -36,7 +40,7 @@ export const topicsPage = (view) => () => {
         }),
       ),
       loaded(view.use("topics", { ...listParams(view), internal }), (listing) =>
-        pagedTable(view, listing, TEXT, [
+        pagedTable(view, listing, text(), [
           {
             title: "Name",
             sort: "name",

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { browser, checkLayout, field, follow, open, page, press, see, setting, step, text } from "./harness.js";
+import { browser, checkLayout, field, follow, open, page, paste, press, see, setting, step, text } from "./harness.js";
 
 /** @param {string} token */
 const signIn = async (token) => {
@@ -22,7 +22,7 @@ await step("signing in over TLS leads to the requested view", async () => {
 
 await step("inside a broker the UI has only its own principal's rights", async () => {
   await follow("salaries");
-  await see(".empty", "lacks Read", "barnabas acls --add");
+  await see(".empty", "lacks Read", "barnabas acls add --help");
   assert.doesNotMatch(await text(), /confidential/);
   await checkLayout("denied");
   for (const endpoint of ["records", "record", "value"]) {
@@ -33,10 +33,10 @@ await step("inside a broker the UI has only its own principal's rights", async (
   }
   await press("Produce record");
   await press("Produce");
-  await see("dialog", "barnabas acls --add");
+  await see("dialog", "barnabas acls add --help");
   await press("Cancel");
   await follow("ACLs");
-  await see("main", /^ClusterACLs/, "barnabas acls --add", "other credentials");
+  await see("main", /^ClusterACLs/, "barnabas acls add --help", "other credentials");
   assert.equal(await page.getByRole("link", { name: "ZooKeeper", exact: true }).count(), 0);
   await open("zookeeper");
   await see(".empty", "ui.zookeeper.connect");
@@ -54,13 +54,32 @@ await step("an empty cluster says what to do", async () => {
     quotas: "barnabas configs",
     "topic?name=absent": "The Topics page lists",
     absent: "Go to the overview",
-    topics: "barnabas topics --create",
+    topics: "barnabas topics create",
   };
   for (const [route, advice] of Object.entries(states)) {
     await open(route, "FRESH");
     await see("main", advice);
   }
   await checkLayout("empty");
+});
+
+await step("the commands of its pages work as pasted", async () => {
+  const cluster = `--bootstrap-server ${setting("FRESH_BOOTSTRAP")}`;
+  /** @type {(route: string, start: string, input?: string) => Promise<string>} */
+  const pasteFrom = async (route, start, input) => {
+    await open(route, "FRESH");
+    await see("code.command", start, cluster);
+    const line = await page.locator("main code.command").last().innerText();
+    return paste(line.replace("NAME", "pasted").replace("TOPIC", "pasted"), input);
+  };
+
+  await pasteFrom("quotas", "barnabas configs");
+  await see("tr", "user=pasted", "1 MiB/s");
+  await pasteFrom("topics", "barnabas topics");
+  await see("tr", "pasted");
+  await pasteFrom("topic?name=pasted", "barnabas produce", "typed\n");
+  assert.equal(await pasteFrom("groups", "barnabas consume"), "typed\n");
+  await see("tr", "pasted", "Empty");
 });
 
 await step("the theme is remembered", async () => {

@@ -79,6 +79,13 @@ export const barnabas = (line, input) =>
 export const command = (line, input) => barnabas(`${line} --bootstrap-server ${setting("BOOTSTRAP")}`, input);
 
 /**
+ * Runs what a page prints in a shell.
+ * @type {(lines: string, input?: string) => string}
+ */
+export const paste = (lines, input) =>
+  execFileSync("sh", ["-ec", `barnabas() { "$BARNABAS" "$@"; }\n${lines}`], { input, encoding: "utf8" });
+
+/**
  * Checks that the page fits a narrow and a wide screen, and saves screenshots if asked to.
  * With `wholeRows`, its table must not scroll sideways either.
  * @param {string} name
