@@ -142,25 +142,35 @@ func produce(r *request, in newRecord) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	record := &kgo.Record{Topic: in.Name, Key: in.Key, Value: in.Value, Headers: in.Headers}
-	// A client of its own: a shared one would remember topics that were since
-	// recreated. Idempotence would need a cluster ACL on older brokers.
-	opts := append(slices.Clone(r.identity.kafkaOptions), kgo.DisableIdempotentWrite(), kgo.RecordRetries(1),
-		kgo.ProducerBatchMaxBytes(maxBodyBytes), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	var opts []kgo.Opt
 	if p := in.Partition; p != nil {
 		if *p < 0 || int(*p) >= len(t.Partitions) {
 			return "", invalid("%s has partitions 0 to %d.", in.Name, len(t.Partitions)-1)
 		}
 		record.Partition, opts = *p, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
-	producer, err := kgo.NewClient(opts...)
+
+	err = r.send(record, opts...)
+	return fmt.Sprintf("Produced to partition %d at offset %d.", record.Partition, record.Offset), err
+}
+
+// send produces a record and sets its partition and offset. The options override the defaults.
+func (r *request) send(record *kgo.Record, opts ...kgo.Opt) error {
+	// A client of its own: a shared one would remember topics that were since
+	// recreated. Idempotence would need a cluster ACL on older brokers.
+	defaults := []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.RecordRetries(1),
+		kgo.ProducerBatchMaxBytes(maxBodyBytes), kgo.ProducerBatchCompression(kgo.NoCompression())}
+	producer, err := kgo.NewClient(slices.Concat(r.identity.kafkaOptions, defaults, opts)...)
 	if err != nil {
-		return "", err
+		return err
 	}
 	defer producer.Close()
+
 	err = producer.ProduceSync(r.ctx, record).FirstErr()
-	if errors.Is(err, kerr.InvalidRecord) && in.Key == nil {
-		err = invalid("The broker rejected the record. On a compacted topic it needs a key.")
+	if errors.Is(err, kerr.InvalidRecord) && record.Key == nil {
+		return invalid("The broker rejected the record. On a compacted topic it needs a key.")
 	}
-	return fmt.Sprintf("Produced to partition %d at offset %d.", record.Partition, record.Offset), err
+	return err
 }

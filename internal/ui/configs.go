@@ -68,12 +68,13 @@ func getConfigs(r *request) (any, error) {
 func (r *request) minISR(metadata ...topicMetadata) map[string]int {
 	r, cancel := r.detail()
 	defer cancel()
+	return topics.MinISR(r.ctx, r.kafka, slices.DeleteFunc(slices.Clone(metadata), deniesConfigs))
+}
 
-	isDenied := func(t topicMetadata) bool {
-		isReported := t.AuthorizedOperations > 0
-		return isReported && !acl.Operations(t.AuthorizedOperations).Has(acl.DescribeConfigs)
-	}
-	return topics.MinISR(r.ctx, r.kafka, slices.DeleteFunc(slices.Clone(metadata), isDenied))
+// deniesConfigs reports whether a topic's configs are known to be denied. Brokers log and count each denial.
+func deniesConfigs(t topicMetadata) bool {
+	isReported := t.AuthorizedOperations > 0
+	return isReported && !acl.Operations(t.AuthorizedOperations).Has(acl.DescribeConfigs)
 }
 
 type configChange struct {

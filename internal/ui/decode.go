@@ -31,32 +31,41 @@ func (r *request) decoder(topic string) (d *records.Decoder, err error) {
 
 // localSchema reads a topic's file in the schema directory, or returns nil.
 func (r *request) localSchema(topic, side string) (s *schema.Schema, err error) {
+	file, err := r.schemaFile(topic, side)
+	if file == "" {
+		return nil, err
+	}
+
+	err = r.server.fetches.Do(r.ctx, func() error {
+		if s, err = schema.Load(file); err != nil {
+			return invalid("%v", err)
+		}
+		return nil
+	})
+	return s, err
+}
+
+// schemaFile returns the path of a topic's file in the schema directory, or "".
+func (r *request) schemaFile(topic, side string) (string, error) {
 	dir := r.server.options.SchemaDir
 	if dir == "" || filepath.Base(topic) != topic {
-		return nil, nil
+		return "", nil
 	}
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return "", nil
 	}
+
 	for _, format := range []schema.Format{schema.Avro, schema.Protobuf, schema.JSON} {
 		i := slices.IndexFunc(entries, func(entry fs.DirEntry) bool {
 			name := entry.Name()
 			return schema.FormatOf(name) == format && strings.TrimSuffix(name, filepath.Ext(name)) == topic+"-"+side
 		})
-		if i < 0 {
-			continue
+		if i >= 0 {
+			return filepath.Join(dir, entries[i].Name()), nil
 		}
-		file := filepath.Join(dir, entries[i].Name())
-		err = r.server.fetches.Do(r.ctx, func() error {
-			if s, err = schema.Load(file); err != nil {
-				return invalid("%v", err)
-			}
-			return nil
-		})
-		break
 	}
-	return s, err
+	return "", err
 }
 
 func viewDecoded(d schema.Decoded, stored []byte, limit int) *blob {

@@ -13,8 +13,8 @@
 //  3. Requests to the cluster are made only for an HTTP request. The clients are
 //     closed when idle, which also ends metadata refreshes and ZooKeeper pings.
 //  4. One fetch response is decoded at a time, and only bounded copies of its
-//     records outlive it. The exception is a single download in progress. Parsing a
-//     schema and encoding a record take the same turn.
+//     records outlive it. The exception is a single record that is being downloaded
+//     or sent again. Parsing a schema and encoding a record take the same turn.
 //  5. Secrets in znodes are removed here, never in the browser.
 //  6. A session's requests use only its own identity, and ZooKeeper only if its user
 //     has Alter on the cluster. A broker accepted its password within the last five

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"maps"
 	"net/http"
@@ -10,8 +11,6 @@ import (
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/znode"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // A Kafka group and a ZooKeeper group may have the same name.
@@ -110,7 +109,17 @@ func getGroups(r *request) (any, error) {
 func (r *request) summarize(rows []*groupRow) error {
 	errs := make([]error, len(rows))
 	inParallel(rows, func(i int, row *groupRow) { errs[i] = r.summarizeGroup(row, "") })
-	return cmp.Or(errs...)
+	return blameLoad(cmp.Or(errs...))
+}
+
+// blameLoad replaces a timeout about groups that the brokers have just listed. That says nothing
+// against their listeners, which explain would suspect.
+func blameLoad(err error) error {
+	if !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	return &problem{http.StatusGatewayTimeout, "The cluster did not respond in time.",
+		"The Overview page shows whether a broker is down. A search by name asks about fewer groups."}
 }
 
 // summarizeGroup fills in a row, for one topic if given.
@@ -212,15 +221,4 @@ func getGroupLag(r *request) (any, error) {
 		return g.Report(r.ctx, r.kafka)
 	}
 	return groups.Explain(r.ctx, r.kafka, r.fetch, describe, groups.SampleInterval)
-}
-
-func deleteGroup(r *request, in target) (string, error) {
-	if err := in.confirmed(); err != nil {
-		return "", err
-	}
-	failed, err := groups.Delete(r.ctx, r.kafka, in.Name)
-	if err = cmp.Or(err, failed[in.Name]); errors.Is(err, kerr.NonEmptyGroup) {
-		err = invalid("%s has active members. Stop them first.", in.Name)
-	}
-	return "Deleted group " + in.Name + " and its offsets.", err
 }

@@ -3,10 +3,8 @@ package ui
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 
 	"barnabas/internal/operation/groups"
@@ -248,12 +246,7 @@ func unreadGroups(all []*candidate) error {
 		return nil
 	}
 
-	// The brokers have just listed these groups, so a timeout says nothing against their listeners.
-	p := *explain(first)
-	if errors.Is(first, context.DeadlineExceeded) {
-		p = problem{http.StatusGatewayTimeout, "The cluster did not respond in time.",
-			"The Overview page shows whether a broker is down. A search by name asks about fewer groups."}
-	}
+	p := *explain(blameLoad(first))
 	p.Message = fmt.Sprintf("It is unknown whether %d of %d groups read this topic. %s", unread, len(all), p.Message)
 	return &p
 }

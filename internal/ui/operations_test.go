@@ -22,19 +22,13 @@ func TestPagesOfACLsQuotasAndZooKeeperGroups(t *testing.T) {
 		barnabastest.WithProperty("authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"),
 		barnabastest.WithProperty("super.users", "User:ANONYMOUS"))
 	s, k := serveCluster(t, c)
-	post := func(t *testing.T, action, body string, status int, text string) {
-		t.Helper()
-		if resp, got := call(t, s, "api/"+action, body); resp.StatusCode != status || !strings.Contains(got, text) {
-			t.Fatalf("%s = %s %s, want %d with %q", action, resp.Status, got, status, text)
-		}
-	}
 
 	t.Run("deleting an ACL keeps its neighbor", func(t *testing.T) {
 		const literal = `{"principal":"User:a","type":"TOPIC","resource":"t","pattern":"LITERAL","operation":"READ","permission":"ALLOW","host":"*"}`
-		post(t, "create-acl", literal, http.StatusOK, "Added")
-		post(t, "create-acl", strings.Replace(literal, "LITERAL", "PREFIXED", 1), http.StatusOK, "Added")
-		post(t, "delete-acl", literal, http.StatusOK, "Deleted")
-		post(t, "delete-acl", literal, http.StatusBadRequest, "does not exist")
+		post(t, s, "create-acl", literal, http.StatusOK, "Added")
+		post(t, s, "create-acl", strings.Replace(literal, "LITERAL", "PREFIXED", 1), http.StatusOK, "Added")
+		post(t, s, "delete-acl", literal, http.StatusOK, "Deleted")
+		post(t, s, "delete-acl", literal, http.StatusBadRequest, "does not exist")
 
 		want := []aclRow{{"User:a", "TOPIC", "t", "PREFIXED", "READ", "ALLOW", "*"}}
 		if got := get[listing[aclRow]](t, s, "acls").Rows; !slices.Equal(got, want) {
@@ -44,14 +38,14 @@ func TestPagesOfACLsQuotasAndZooKeeperGroups(t *testing.T) {
 
 	t.Run("a quota is set and removed", func(t *testing.T) {
 		const entity = `{"parts":{"user":"a","client-id":null},"key":`
-		post(t, "alter-quota", entity+`"speed","value":1}`, http.StatusBadRequest, "speed")
-		post(t, "alter-quota", entity+`"producer_byte_rate","value":1000}`, http.StatusOK, "Set")
+		post(t, s, "alter-quota", entity+`"speed","value":1}`, http.StatusBadRequest, "speed")
+		post(t, s, "alter-quota", entity+`"producer_byte_rate","value":1000}`, http.StatusOK, "Set")
 		real.Until(t, time.Minute, "the quota is listed", func() bool {
 			rows := get[listing[quotaRow]](t, s, "quotas").Rows
 			return len(rows) == 1 && rows[0].Entity == "client-id=<default>, user=a" && rows[0].Value == 1000
 		})
 
-		post(t, "alter-quota", entity+`"producer_byte_rate"}`, http.StatusOK, "Removed")
+		post(t, s, "alter-quota", entity+`"producer_byte_rate"}`, http.StatusOK, "Removed")
 		real.Until(t, time.Minute, "the quota is gone", func() bool { return get[listing[quotaRow]](t, s, "quotas").Total == 0 })
 	})
 
@@ -70,6 +64,11 @@ func TestPagesOfACLsQuotasAndZooKeeperGroups(t *testing.T) {
 		var inKafka kadm.Offsets
 		inKafka.AddOffset("t", 1, 2, -1)
 		must(t, kadm.NewClient(k).CommitAllOffsets(t.Context(), "g", inKafka))
+
+		consumers := get[listing[groupRow]](t, s, "groups?topic=t").Rows
+		if !slices.ContainsFunc(consumers, func(g groupRow) bool { return g.Kind == zookeeperGroup && g.Lag == 3 }) {
+			t.Errorf("consumers of t = %+v, want the ZooKeeper group with a lag of 3", consumers)
+		}
 
 		format := func(n *int64) string {
 			if n == nil {

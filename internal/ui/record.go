@@ -120,8 +120,12 @@ func (r *request) visitRecord(visit func(records.Record)) error {
 	if offset < 0 || len(t.Partitions) != 1 {
 		return invalid("Name a partition and an offset.")
 	}
-	p := t.Partitions[0]
-	span := records.Span{Topic: *t.Topic, Partition: p.Partition, Leader: p.Leader, From: offset, To: offset + 1}
+	return r.visitRecordAt(*t.Topic, t.Partitions[0], offset, visit)
+}
+
+// visitRecordAt visits one record, or says that there is none.
+func (r *request) visitRecordAt(topic string, p partitionMetadata, offset int64, visit func(records.Record)) (err error) {
+	span := records.Span{Topic: topic, Partition: p.Partition, Leader: p.Leader, From: offset, To: offset + 1}
 	found := false
 	for next := offset; next == offset && err == nil; {
 		next, err = r.fetch(r.ctx, span, func(record records.Record) bool {
@@ -130,6 +134,7 @@ func (r *request) visitRecord(visit func(records.Record)) error {
 			return false
 		})
 	}
+
 	isOutside := err == kerr.OffsetOutOfRange || err == kerr.OffsetNotAvailable
 	if !found && (err == nil || isOutside) {
 		return &problem{http.StatusNotFound, "There is no record at this offset.", "Retention or compaction may have removed it."}

@@ -21,6 +21,11 @@ type offsetChange struct {
 	Offset    int64  `json:"offset"`
 }
 
+type resetPlan struct {
+	Changes []offsetChange `json:"changes"`
+	Impact  impactView     `json:"impact"`
+}
+
 var errActiveMembers = &problem{http.StatusConflict, "The group has active members.", "Stop its consumers, then reset the offsets."}
 
 // resettable returns the committed offsets of a group that has no members.
@@ -107,7 +112,9 @@ func getResetPlan(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	current, err := r.resettable(r.query.Get("kind"), r.query.Get("name"))
+
+	kind, name := r.query.Get("kind"), r.query.Get("name")
+	current, err := r.resettable(kind, name)
 	if err != nil {
 		return nil, err
 	}
@@ -115,6 +122,7 @@ func getResetPlan(r *request) (any, error) {
 	for id, at := range current {
 		committed.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: id.topic, Partition: id.partition, At: at}})
 	}
+
 	set, err := r.resetScope(committed)
 	if err != nil {
 		return nil, err
@@ -122,12 +130,19 @@ func getResetPlan(r *request) (any, error) {
 	planned, err := groups.PlanReset(r.ctx, r.kafka, set, committed, to)
 	if errors.Is(err, groups.ErrNoCommit) {
 		return nil, invalid("%v", err)
+	} else if err != nil {
+		return nil, err
 	}
-	changes := []offsetChange{}
+
+	plan := resetPlan{Changes: []offsetChange{}}
+	var after kadm.Offsets
 	for _, o := range planned {
-		changes = append(changes, offsetChange{o.Topic, o.Partition, lookup(current, partitionID{o.Topic, o.Partition}), o.Offset})
+		plan.Changes = append(plan.Changes, offsetChange{o.Topic, o.Partition, lookup(current, partitionID{o.Topic, o.Partition}), o.Offset})
+		after.AddOffset(o.Topic, o.Partition, o.Offset, -1)
 	}
-	return changes, err
+	before := groups.Progress{Group: name, Offsets: committed, IsShare: kind == shareGroup}
+	plan.Impact = r.viewImpact(kind, groups.ResetImpact(before, after, r.knownBounds(set.Topics()...)))
+	return plan, nil
 }
 
 type offsetReset struct {
@@ -160,7 +175,7 @@ func resetOffsets(r *request, in offsetReset) (string, error) {
 	for _, c := range in.Changes {
 		switch id := (partitionID{c.Topic, c.Partition}); {
 		case c.Current != lookup(current, id):
-			return "", &problem{http.StatusConflict, "The group has committed offsets since the preview.", "Preview the reset again."}
+			return "", errCommittedSincePreview
 		case c.Offset < 0 || c.Offset > lookup(ends, id):
 			return "", invalid("%s-%d is unavailable or has no offset %d.", c.Topic, c.Partition, c.Offset)
 		}

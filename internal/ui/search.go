@@ -18,6 +18,8 @@ import (
 // searchTime is shared by the partitions of one filtered request. The cursor continues it.
 const searchTime = 2 * time.Second
 
+var errNoStart = invalid("Start from newest or oldest, or give an offset or a time.")
+
 // search finds one page of records across partitions.
 type search struct {
 	*request
@@ -104,7 +106,7 @@ func (s *search) spans(from string) ([]*records.Span, error) {
 	case err != nil:
 		return nil, err
 	case !s.backward && from != "oldest" && (from != "offset" && from != "time" || at < 0):
-		return nil, invalid("Start from newest or oldest, or give an offset or a time.")
+		return nil, errNoStart
 	}
 	t, err := s.selectedPartitions()
 	if err != nil {

@@ -80,13 +80,21 @@ func call(t *testing.T, s *Server, path, body string, headers ...string) (*http.
 	return resp, string(data)
 }
 
-func get[T any](t *testing.T, s *Server, endpoint string) (v T) {
+func get[T any](t *testing.T, s *Server, endpoint string, headers ...string) (v T) {
 	t.Helper()
-	resp, body := call(t, s, "api/"+endpoint, "")
+	resp, body := call(t, s, "api/"+endpoint, "", headers...)
 	if err := json.Unmarshal([]byte(body), &v); err != nil || resp.StatusCode != http.StatusOK {
 		t.Fatalf("%s: %s %s: %v", endpoint, resp.Status, body, err)
 	}
 	return v
+}
+
+// post sends an action, and expects a status and a text in the response.
+func post(t *testing.T, s *Server, action, body string, status int, text string) {
+	t.Helper()
+	if resp, got := call(t, s, "api/"+action, body); resp.StatusCode != status || !strings.Contains(got, text) {
+		t.Fatalf("%s %s = %s %s, want %d with %q", action, body, resp.Status, got, status, text)
+	}
 }
 
 type countedConn struct {

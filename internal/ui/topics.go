@@ -17,6 +17,8 @@ type topicRow struct {
 	Records  int64  `json:"records"` // end minus start offsets
 	Size     int64  `json:"size"`    // of the leaders' logs, in both tiers
 
+	Retention *retention `json:"retention"` // nil if it is denied or unavailable
+
 	meta topicMetadata
 }
 
@@ -41,17 +43,24 @@ func (t *topicRow) sortKey(column string) (int64, string) {
 		return t.Records, t.Name
 	case "size":
 		return t.Size, t.Name
+	case "retention":
+		return t.Retention.sortKey(), t.Name
 	}
 	return 0, t.Name
 }
 
-// measure sets Records and Size, and returns what it summed.
-func (r *request) measure(rows ...*topicRow) (starts, ends map[partitionID]int64, sizes map[replicaID]int64) {
+// measure sets Records, Size and Retention, and returns what it summed.
+func (r *request) measure(e evidence, rows ...*topicRow) (starts, ends map[partitionID]int64, sizes map[replicaID]int64) {
 	topics := make([]topicMetadata, len(rows))
 	for i, row := range rows {
 		topics[i] = row.meta
 	}
+
+	// Without a quorum, DescribeConfigs would block its connection, and the verdict with it.
 	var wg sync.WaitGroup
+	if !e.stale {
+		wg.Go(func() { r.addRetention(rows...) })
+	}
 	wg.Go(func() { starts, ends = r.bounds(earliest, topics...) })
 	var tiered map[replicaID]int64
 	wg.Go(func() { tiered = r.tieredSizes(topics...) })
@@ -85,14 +94,14 @@ func getTopics(r *request) (any, error) {
 		}
 	}
 	column, _ := r.sortColumn()
-	all := column == "records" || column == "size"
+	all := column == "records" || column == "size" || column == "retention"
 	if all {
-		r.measure(rows...)
+		r.measure(e, rows...)
 	}
 	sortRows(r, rows, (*topicRow).sortKey)
 	page := paginate(r, rows)
 	if !all {
-		r.measure(page.Rows...)
+		r.measure(e, page.Rows...)
 	}
 	return page, nil
 }
@@ -127,7 +136,7 @@ func getTopic(r *request) (any, error) {
 	if r.may(acl.Describe) {
 		wg.Go(func() { result.Reasons = r.why(*t.Topic) })
 	}
-	starts, ends, sizes := r.measure(result.topicRow)
+	starts, ends, sizes := r.measure(e, result.topicRow)
 	wg.Wait()
 	for _, p := range topics.Partitions(t, e.moving) {
 		id := partitionID{*t.Topic, p.ID}

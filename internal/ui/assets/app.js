@@ -8,6 +8,7 @@ import { brokerPage } from "./pages/broker.js";
 import { clientsPage } from "./pages/clients.js";
 import { groupPage } from "./pages/group.js";
 import { groupsPage } from "./pages/groups.js";
+import { wayBackBanner } from "./pages/impact.js";
 import { mirrorsPage } from "./pages/mirrors.js";
 import { overviewPage } from "./pages/overview.js";
 import { verdictBanner } from "./pages/problems.js";
@@ -119,7 +120,7 @@ const redraw = () => {
   render(root, [
     button("Skip to content", focusContent, "skip"),
     sidebar(session, section?.name),
-    h("main.stack", { key, tabindex: -1 }, banner, visit.draw()),
+    h("main.stack", { key, tabindex: -1 }, banner, wayBackBanner(redraw), visit.draw()),
   ]);
   frame.sweep();
   visit.view.sweep();

@@ -25,6 +25,19 @@ export const duration = (ms) => {
 };
 
 /**
+ * As in "7 d or 1 GiB per partition, compacted".
+ * @type {(kept: Retention | null) => string}
+ */
+export const retention = (kept) => {
+  if (!kept) return "–";
+  const limits = [kept.ms >= 0 && duration(kept.ms), kept.bytes >= 0 && `${bytes(kept.bytes)} per partition`]
+    .filter(Boolean)
+    .join(" or ");
+  if (!limits) return kept.compacts ? "Compacted" : "Forever";
+  return kept.compacts ? `${limits}, compacted` : limits;
+};
+
+/**
  * Local time as "2024-01-31 09:30:00.000+01:00", which the commands accept. Without the zone they would read it as UTC.
  * A producer can set a timestamp that is no date.
  * @type {(ms: number) => string}

@@ -47,6 +47,14 @@ interface Topic extends Health {
   replicas: number;
   records: number;
   size: number;
+  retention: Retention | null;
+}
+
+/** A negative limit is none. */
+interface Retention {
+  compacts: boolean;
+  ms: number;
+  bytes: number;
 }
 
 interface Partition {
@@ -105,6 +113,17 @@ interface GroupOffset {
   lag: number | null;
   consumerId?: string;
   clientId?: string;
+}
+
+/** What a reset or a deletion does to a group, and how to undo it. */
+interface Impact {
+  group: string;
+  summary: string;
+  old: string;
+  restore: string;
+  withoutOffset: string[];
+  clear: string;
+  warning: string;
 }
 
 interface Member {
@@ -250,6 +269,7 @@ interface Endpoints {
     warnings: string[];
   };
   record: KafkaRecord;
+  export: string[];
   groups: Listing<{
     name: string;
     kind: string;
@@ -278,7 +298,8 @@ interface Endpoints {
     totalLag: number;
     records: { waiting: number; inFlight: number; deadLettered: number; toReplay: number; dropped: number };
   };
-  "reset-plan": { topic: string; partition: number; current: number; offset: number }[];
+  "reset-plan": { changes: { topic: string; partition: number; current: number; offset: number }[]; impact: Impact };
+  "deletion-plan": Impact;
   znode: {
     path: string;
     levels: { children: { name: string; children: number; ephemeral: boolean }[]; omitted: number }[];

@@ -89,8 +89,8 @@ const decommission = (view, brokers) =>
         brokers.map(({ id }) => [String(id), `Broker ${id}`]),
       ),
       muted([
-        "The broker is cordoned and drained. This says when it is safe to turn off:",
-        onCluster(`barnabas decommission ${field("broker") || brokers[0]?.id}`),
+        "The broker is cordoned and drained. This does the same, and says when it is safe to turn off:",
+        onCluster(`barnabas decommission ${field("broker") || brokers[0]?.id} --execute`),
       ]),
     ],
     submit: (field) =>

@@ -1,7 +1,7 @@
 // One consumer group: lag, members and the offset reset.
-import { get, post } from "../api.js";
+import { get, post, problemOf } from "../api.js";
 import { Chart } from "../chart.js";
-import { openDialog } from "../dialog.js";
+import { openDialog, toast } from "../dialog.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";
 import { pagedTable, paginate, table } from "../table.js";
@@ -21,6 +21,7 @@ import {
   stats,
 } from "../widgets.js";
 import { stateBadge } from "./groups.js";
+import { impactDetails, withWayBack } from "./impact.js";
 
 const TARGETS = {
   "to-earliest": "Earliest",
@@ -38,19 +39,21 @@ const effect = ({ current, offset }) => {
   return offset === current ? "None" : `${offset < current ? "Rereads" : "Skips"} ${count(Math.abs(offset - current))}`;
 };
 
-/** @type {(id: GroupID, changes: Endpoints["reset-plan"]) => import("../dialog.js").Form} */
-const previewForm = (id, changes) => ({
+/** @type {(id: GroupID, plan: Endpoints["reset-plan"]) => import("../dialog.js").Form} */
+const previewForm = (id, { changes, impact }) => ({
   title: "Preview of the reset",
   action: "Reset offsets",
   confirm: id.name,
-  body: () =>
+  body: () => [
     table(changes, [
       { title: "Partition", style: "name", cell: (c) => `${c.topic}-${c.partition}` },
       { title: "Current", style: "number", cell: (c) => count(c.current) },
       { title: "New", style: "number", cell: (c) => count(c.offset) },
       { title: "Effect", cell: effect },
     ]),
-  submit: (field) => post("reset-offsets", { ...id, changes, confirm: field("confirm") }),
+    impactDetails(impact),
+  ],
+  submit: (field) => withWayBack(impact, post("reset-offsets", { ...id, changes, confirm: field("confirm") })),
 });
 
 /**
@@ -80,8 +83,8 @@ export const resetForm = (id, offsets, only) => ({
   },
 });
 
-/** @type {(name: string) => import("../dialog.js").Form} */
-export const deleteForm = (name) => ({
+/** @type {(name: string, impact: Impact) => import("../dialog.js").Form} */
+const deleteForm = (name, impact) => ({
   title: `Delete group ${name}`,
   action: "Delete group",
   confirm: name,
@@ -89,12 +92,43 @@ export const deleteForm = (name) => ({
     h("p", {}, "Its offsets are deleted. A consumer that uses the group again starts by the offset reset policy."),
     name.endsWith(".replay") &&
       h("p", {}, "If it holds the progress of a queue's replays, the next replay sends the earlier letters again."),
+    impactDetails(impact),
   ],
   submit: async (field) => {
-    const result = await post("delete-group", { name, confirm: field("confirm") });
+    const deletion = post("delete-group", { name, previewed: impact.old, confirm: field("confirm") });
+    const result = await withWayBack(impact, deletion);
     location.hash = "#/groups";
     return result;
   },
+});
+
+/** @type {(view: View, name: string) => void} */
+export const deleteGroup = (view, name) =>
+  void get("deletion-plan", { name }).then(
+    (impact) => openDialog(view, deleteForm(name, impact)),
+    (error) => toast(problemOf(error).message),
+  );
+
+/** @type {(name: string, topic: string, impact: Impact) => import("../dialog.js").Form} */
+const deletionPreviewForm = (name, topic, impact) => ({
+  title: `Delete the offsets of ${name} in ${topic}`,
+  action: "Delete offsets",
+  confirm: name,
+  body: () => impactDetails(impact),
+  submit: (field) =>
+    withWayBack(impact, post("delete-offsets", { name, topic, previewed: impact.old, confirm: field("confirm") })),
+});
+
+/** @type {(name: string, offsets: { topic: string }[]) => import("../dialog.js").Form} */
+export const deleteOffsetsForm = (name, offsets) => ({
+  title: `Delete offsets of ${name}`,
+  action: "Preview",
+  body: () => [
+    select("Topic", { name: "topic" }, [...new Map(offsets.map(({ topic }) => [topic, topic]))]),
+    muted("This is for a topic that the group no longer reads. Its offsets in other topics stay."),
+  ],
+  submit: async (field) =>
+    deletionPreviewForm(name, field("topic"), await get("deletion-plan", { name, topic: field("topic") })),
 });
 
 /** @type {(view: View, id: GroupID, offsets: GroupOffset[]) => Tag} */
@@ -170,6 +204,7 @@ export const groupPage = (view) => {
   return () => {
     const resource = view.use("group", id, { onData: (group) => lag.add(group.totalLag) });
     const offsets = resource.data?.offsets ?? [];
+    const committed = offsets.filter((p) => p.currentOffset !== null);
     return [
       heading(
         id.name,
@@ -177,8 +212,11 @@ export const groupPage = (view) => {
         view.writes && offsets.length > 0 && button("Reset offsets", () => openDialog(view, resetForm(id, offsets))),
         view.writes &&
           id.kind === "kafka" &&
-          resource.data &&
-          button("Delete", () => openDialog(view, deleteForm(id.name))),
+          resource.data && [
+            committed.length > 0 &&
+              button("Delete offsets", () => openDialog(view, deleteOffsetsForm(id.name, committed))),
+            button("Delete", () => deleteGroup(view, id.name)),
+          ],
       ),
       loaded(resource, ({ state, members, assignmentStrategy, coordinator }) => [
         stats({

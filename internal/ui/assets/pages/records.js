@@ -21,6 +21,7 @@ import {
   pairs,
   select,
 } from "../widgets.js";
+import { exportCommands, sendAgainButton } from "./record-actions.js";
 
 const TAIL_ROWS = 200;
 const PAGE_ROWS = 50;
@@ -99,6 +100,15 @@ const controls = (view, partitions) => {
       },
       "Live tail",
     ),
+    h(
+      "button",
+      {
+        type: "button",
+        "aria-expanded": String(Boolean(view.param("export"))),
+        onclick: () => view.set({ export: view.param("export") ? "" : 1 }),
+      },
+      "Export",
+    ),
   );
 };
 
@@ -113,8 +123,8 @@ const copyButton = (value) => {
   );
 };
 
-/** @param {View} view */
-const detail = (view) => {
+/** @type {(view: View, topic: Topic) => Content} */
+const detail = (view, topic) => {
   const [partition, offset] = view.param("record").split(".");
   const params = { name: view.param("name"), partition, offset };
   const download = () =>
@@ -150,6 +160,7 @@ const detail = (view) => {
         inline(
           copyButton(record.value),
           record.value && button("Download value", download),
+          sendAgainButton(view, topic, record),
           button("Close", () => view.set({ record: "" })),
         ),
       ),
@@ -157,8 +168,8 @@ const detail = (view) => {
   );
 };
 
-/** @type {(view: View, rows: KafkaRecord[]) => Tag} */
-const recordTable = (view, rows) => {
+/** @type {(view: View, topic: Topic, rows: KafkaRecord[]) => Tag} */
+const recordTable = (view, topic, rows) => {
   const open = view.param("record");
   /** @type {(record: KafkaRecord) => Tag} */
   const toggle = (record) => {
@@ -184,7 +195,7 @@ const recordTable = (view, rows) => {
       { title: "Value", style: "clip value", cell: (r) => [transactionBadge(r), " ", preview(r.value)] },
       { title: "Size", style: "number extra muted", cell: (r) => bytes(r.value?.size) },
     ],
-    { expand: (r) => idOf(r) === open && detail(view) },
+    { expand: (r) => idOf(r) === open && detail(view, topic) },
   );
 };
 
@@ -276,6 +287,7 @@ export const recordsTab = (view) => {
     return card(
       "",
       controls(view, topic.partitions),
+      view.param("export") && exportCommands(view, { ...params, cursor: "", live: "" }),
       loaded(view.use("records", params, params.live ? tail : search), (page) =>
         h(
           "div",
@@ -283,8 +295,8 @@ export const recordsTab = (view) => {
           page.warnings.length > 0 && notice("warn", "Some partitions could not be read", bullets(page.warnings)),
           filterNote && notice("warn", "A condition could not be applied", filterNote),
           h("footer", {}, progress(page)),
-          open && !rows.some((r) => idOf(r) === open) && h("div.padded", {}, detail(view)),
-          rows.length > 0 ? recordTable(view, rows) : !searching && noRecords(view, topic, page.conditions),
+          open && !rows.some((r) => idOf(r) === open) && h("div.padded", {}, detail(view, topic)),
+          rows.length > 0 ? recordTable(view, topic, rows) : !searching && noRecords(view, topic, page.conditions),
         ),
       ),
     );

@@ -4,7 +4,7 @@ import { count } from "../format.js";
 import { pagedTable, paginate, table } from "../table.js";
 import { button, card, empty, heading, link, loaded, stats } from "../widgets.js";
 import { configs } from "./configs.js";
-import { deleteForm, lagReasons, resetForm } from "./group.js";
+import { deleteGroup, deleteOffsetsForm, lagReasons, resetForm } from "./group.js";
 import { stateBadge } from "./groups.js";
 
 /** @type {Page} */
@@ -22,7 +22,10 @@ export const shareGroupPage = (view) => () => {
       view.writes &&
         offsets.length > 0 &&
         button("Reset offsets", () => openDialog(view, resetForm({ kind: "share", name }, offsets))),
-      view.writes && resource.data && button("Delete", () => openDialog(view, deleteForm(name))),
+      view.writes &&
+        offsets.length > 0 &&
+        button("Delete offsets", () => openDialog(view, deleteOffsetsForm(name, offsets))),
+      view.writes && resource.data && button("Delete", () => deleteGroup(view, name)),
     ),
     loaded(resource, (g) => [
       stats({

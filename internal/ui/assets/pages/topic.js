@@ -1,8 +1,8 @@
 // One topic: its summary, and tabs for the rest.
 import { h } from "../dom.js";
-import { byCause, bytes, count } from "../format.js";
+import { byCause, bytes, count, retention } from "../format.js";
 import { href } from "../view.js";
-import { bullets, button, heading, healthBadges, link, loaded, notice, stats } from "../widgets.js";
+import { bullets, button, code, heading, healthBadges, link, loaded, notice, stats } from "../widgets.js";
 import { configs } from "./configs.js";
 import { groupList } from "./groups.js";
 import { partitions } from "./partitions.js";
@@ -45,6 +45,7 @@ export const topicPage = (view) => {
           Replicas: count(topic.replicas),
           Records: count(topic.records),
           Size: bytes(topic.size),
+          Retention: code(retention(topic.retention)),
         }),
         topic.reasons.length > 0 && notice("warn", "Needs attention", bullets(byCause(topic.reasons))),
         h(

@@ -1,6 +1,6 @@
 // The list of topics.
 import { onCluster } from "../commands.js";
-import { bytes, count } from "../format.js";
+import { bytes, count, retention } from "../format.js";
 import { listParams, pagedTable } from "../table.js";
 import {
   badge,
@@ -50,6 +50,7 @@ export const topicsPage = (view) => () => {
           { title: "Status", sort: "status", cell: healthBadges },
           { title: "Partitions", sort: "partitions", style: "number extra", cell: (t) => count(t.partitions) },
           { title: "Replicas", sort: "replicas", style: "number extra", cell: (t) => count(t.replicas) },
+          { title: "Retention", sort: "retention", style: "number extra", cell: (t) => retention(t.retention) },
           { title: "Records", sort: "records", style: "number extra", cell: (t) => count(t.records) },
           { title: "Size", sort: "size", style: "number", cell: (t) => bytes(t.size) },
         ]),

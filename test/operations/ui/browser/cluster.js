@@ -1,5 +1,6 @@
 // Every page and action on three Barnabas brokers. The commands verify the writes.
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import {
   barnabas,
   browser,
@@ -9,6 +10,7 @@ import {
   follow,
   open,
   page,
+  paste,
   press,
   see,
   setting,
@@ -25,6 +27,28 @@ const confirm = async (name) => {
   await input.press("Enter");
   await page.locator("dialog").waitFor({ state: "detached" });
 };
+
+/** Runs the commands of the notice that follows a change of offsets. */
+const goBack = async () => {
+  const notice = page.locator("main .notice", { hasText: "You changed the offsets" });
+  const file = `${setting("SCRATCH")}/offsets.csv`;
+  writeFileSync(file, await notice.locator("pre").innerText());
+  for (const line of await notice.locator("code.command").allInnerTexts()) paste(line.replace("FILE", file));
+  await press("Dismiss");
+  await notice.waitFor({ state: "detached" });
+};
+
+const drafts = () =>
+  command("consume drafts --partition 1 --raw -o json")
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+
+const offsetsOfMixed = () =>
+  [...command("consumer-groups --describe --group mixed").matchAll(/^mixed +(\S+) +(\d+) +(\d+)/gm)]
+    .map(([, topic, partition, offset]) => `${topic}-${partition}@${offset}`)
+    .toSorted()
+    .join(" ");
 
 await readCluster("Barnabas");
 await readRecords();
@@ -67,6 +91,26 @@ await step("produce", async () => {
   assert.equal(command(`${consume} --property print.key=true --property print.headers=true`), "a:b=c\tключ\thi\n");
 });
 
+await step("send a record again", async () => {
+  await follow("Offset 0 of partition 1");
+  await press("Send again");
+  await see("dialog", "again?", "ключ", "new timestamp");
+  assert.doesNotMatch(await page.locator("dialog").innerText(), /compacted/);
+  await press("Cancel");
+  assert.equal(drafts().length, 1);
+
+  command("configs set drafts cleanup.policy=[compact,delete] retention.bytes=1GiB");
+  await see(".stats", "Retention7 d or 1 GiB per partition, compacted");
+  await press("Send again");
+  await see("dialog", "This topic is compacted", "becomes its key's value");
+  await checkLayout("send-again");
+  await press("Send again");
+  await see("#toast p", "Sent again to partition 1 at offset 1");
+  const [original, copy] = drafts();
+  assert.deepEqual({ ...copy, offset: 0, timestamp: original.timestamp }, original);
+  assert.ok(copy.timestamp > original.timestamp);
+});
+
 await step("edit configs", async () => {
   await open("broker?name=2&q=log.cleaner.backoff");
   await press("Edit log.cleaner.backoff.ms");
@@ -89,7 +133,7 @@ await step("edit configs", async () => {
 await step("empty and delete a topic", async () => {
   await press("Empty");
   await confirm("drafts");
-  assert.match(command("get-offsets --topic drafts --time earliest"), /drafts:1:1/);
+  assert.match(command("get-offsets --topic drafts --time earliest"), /drafts:1:2/);
   await press("Delete");
   await confirm("drafts");
   await see("footer", "4 topics");
@@ -104,6 +148,7 @@ await step("reset offsets in Kafka and in ZooKeeper", async () => {
   await field("Local time").fill("2024-01-31T03:00");
   await press("Preview");
   await see("dialog tr", "orders-5", "Rereads 15");
+  await see("dialog", "skips 15 records and repeats 30 records", "orders,0,10", "orders,5,35", "--from-file FILE");
   await checkLayout("reset");
   assert.match(command(describe), /"totalLag":165/);
   await confirm("billing");
@@ -136,6 +181,41 @@ await step("reset offsets in Kafka and in ZooKeeper", async () => {
     await see("dialog", "Stop its consumers");
     await page.keyboard.press("Escape");
   }
+});
+
+await step("a reset and a deletion of offsets can be undone", async () => {
+  command("consumer-groups reset-offsets --group mixed --topic orders:1 --topic samples --to-offset 2 --execute");
+  const before = "orders-1@2 samples-0@2";
+  await open("group?name=mixed");
+  await see("tr", "samples");
+
+  await press("Reset offsets");
+  await field("Topic").selectOption("orders");
+  await field("Reset to").selectOption("Latest");
+  await press("Preview");
+  await see("dialog", "skips 48 records", "no offset in orders:0,2,3,4,5");
+  await confirm("mixed");
+  assert.match(offsetsOfMixed(), /^orders-0@50 orders-1@50/);
+  await checkLayout("way-back");
+  await goBack();
+  assert.equal(offsetsOfMixed(), before);
+
+  await press("Delete offsets");
+  await field("Topic").selectOption("samples");
+  await press("Preview");
+  await see("dialog", "samples,0,2", "skips 1 record if", "repeats 2 records");
+  await checkLayout("delete-offsets");
+  await confirm("mixed");
+  assert.equal(offsetsOfMixed(), "orders-1@2");
+  await goBack();
+  assert.equal(offsetsOfMixed(), before);
+
+  await press("Delete");
+  await see("dialog", "orders,1,2", "samples,0,2");
+  await confirm("mixed");
+  await see("h1", "Groups");
+  await goBack();
+  assert.equal(offsetsOfMixed(), before);
 });
 
 await step("preview and start moves", async () => {

@@ -2,9 +2,30 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
-import { checkLayout, command, field, follow, MARKUP, open, page, press, see, setting, step, text } from "./harness.js";
+import {
+  checkLayout,
+  command,
+  field,
+  follow,
+  MARKUP,
+  open,
+  page,
+  paste,
+  press,
+  see,
+  setting,
+  step,
+  text,
+} from "./harness.js";
 
 const FIRST_ROW = "tbody tr:first-child";
+
+/** @param {string} option which only the present search has */
+const exportedKeys = async (option) => {
+  await see("[aria-busy=false] pre.export", option);
+  const lines = paste(await page.locator("pre.export").innerText()).trim();
+  return lines.split("\n").map((line) => /order-\d+/.exec(line)?.[0]);
+};
 
 /** @param {string} software of broker 1 */
 export const readCluster = async (software) => {
@@ -27,7 +48,7 @@ export const readCluster = async (software) => {
 
   await step("topics sort, and are searched and opened by keyboard", async () => {
     await follow("Topics");
-    await see(FIRST_ROW, "orders", "Healthy", "300", "KiB");
+    await see(FIRST_ROW, "orders", "Healthy", "Forever", "300", "KiB");
     await follow("Size");
     await see("th[aria-sort=descending]", "Size");
     await follow("Size");
@@ -40,7 +61,7 @@ export const readCluster = async (software) => {
     await page.keyboard.press("Shift+Tab");
     await page.keyboard.type("ORD");
     await see("footer", "1 topic");
-    for (let i = 0; i < 8; i++) await page.keyboard.press("Tab"); // the checkbox and six headers come first
+    for (let i = 0; i < 9; i++) await page.keyboard.press("Tab"); // the checkbox and seven headers come first
     await page.keyboard.press("Enter");
     await see("h1", "orders");
   });
@@ -124,6 +145,19 @@ export const readRecords = async () => {
     await press("Search");
     await page.reload();
     await see("footer", "1 record of 40 searched");
+  });
+
+  await step("the export command prints the records of the search", async () => {
+    await press("Export");
+    assert.deepEqual(await exportedKeys("--offset 10-"), ["order-200"]);
+    await checkLayout("export");
+
+    await open("topic?name=orders&export=1&from=offset&at=49&filter=status = paid and items.quantity > 2");
+    await see("footer", "2 records of 6 searched");
+    assert.deepEqual(await exportedKeys("--offset 49-"), ["order-296", "order-299"]);
+    await open(`topic?name=orders&export=1&from=time&at=${Date.UTC(2024, 0, 31, 4, 58)}`);
+    await see("footer", "2 records");
+    assert.deepEqual(await exportedKeys("--since"), ["order-298", "order-299"]);
   });
 
   await step("markup stays text, ids stay exact, and binary is hex", async () => {

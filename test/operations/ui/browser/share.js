@@ -29,8 +29,14 @@ await step("reset and delete", async () => {
   await field("Reset to").selectOption("Earliest");
   await press("Preview");
   await see("dialog tr", "jobs-0", "Rereads 2");
+  await see("dialog", "jobs,0,2", "barnabas share-groups reset-offsets");
   await confirm("idle");
   assert.match(command("share-groups --describe --group idle --output json"), /"totalLag":3/);
+  await press("Delete offsets");
+  await press("Preview");
+  await see("dialog", "jobs,0,0");
+  await confirm("idle");
+  await see(".empty", "No partitions");
   await press("Delete");
   await confirm("idle");
   await open("share-group?name=idle");

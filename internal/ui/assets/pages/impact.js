@@ -1,0 +1,55 @@
+// What a reset or a deletion of offsets does to a group, and the way back.
+import { h } from "../dom.js";
+import { button, code, muted, notice } from "../widgets.js";
+
+/**
+ * That of the last change, which stays on every page until it is dismissed. A mistake is seldom noticed at once.
+ * @type {Impact | undefined}
+ */
+let lastChange;
+
+/** @type {(impact: Impact) => Content} */
+export const impactDetails = ({ summary, old, restore, withoutOffset, clear, warning }) => [
+  summary && h("p", {}, summary),
+  old && [
+    h("p", {}, "The old offsets, as topic, partition and offset:"),
+    h("pre.offsets", {}, old),
+    restore
+      ? h("p", {}, "To go back, save those rows as FILE and run:", h("code.command", {}, restore))
+      : h("p", {}, "To go back, reset each partition to its old offset."),
+  ],
+  withoutOffset.length > 0 &&
+    h(
+      "p",
+      {},
+      "The group had no offset in ",
+      code(withoutOffset.join(" ")),
+      ".",
+      clear && [" To go back there, run:", h("code.command", {}, clear)],
+    ),
+  warning && muted(warning),
+];
+
+/**
+ * Keeps the impact on display once the change is made.
+ * @type {<T>(impact: Impact, change: Promise<T>) => Promise<T>}
+ */
+export const withWayBack = async (impact, change) => {
+  const result = await change;
+  lastChange = impact;
+  return result;
+};
+
+/** @type {(redraw: () => void) => Content} */
+export const wayBackBanner = (redraw) => {
+  if (!lastChange || (!lastChange.old && !lastChange.clear)) return false;
+  const dismiss = () => {
+    lastChange = undefined;
+    redraw();
+  };
+  return notice(
+    "info",
+    `You changed the offsets of ${lastChange.group}. This is shown until you dismiss it or reload the page.`,
+    h("div.stack", {}, impactDetails(lastChange), h("div", {}, button("Dismiss", dismiss))),
+  );
+};
