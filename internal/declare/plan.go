@@ -61,6 +61,7 @@ type Step struct {
 	// The fields below are the step's arguments. Each action uses some of them.
 	at        spec.Position
 	topic     spec.Topic
+	had       int // the topic's partitions before the step
 	set       spec.Config
 	unset     []string
 	entity    spec.Entity
@@ -71,6 +72,9 @@ type Step struct {
 	password  string
 	revokes   bool // the step removes the last password of a user who is to have none
 }
+
+// Partitions returns how many partitions a topic has before and after a step of [AddPartitions].
+func (s Step) Partitions() (before, after int32) { return int32(s.had), int32(s.topic.Partitions) }
 
 // String describes the step, without a password.
 func (s Step) String() string {

@@ -70,7 +70,7 @@ func (p *planner) planPartitions(topic spec.Topic, current *topicState) {
 		p.faults.Addf(topic.At, "topic %s: going from %d to %d partitions sends keys to other partitions; "+
 			"--allow-more-partitions allows it", topic.Name, current.partitions, topic.Partitions)
 	}
-	p.Steps = append(p.Steps, Step{Action: AddPartitions, Name: topic.Name, Detail: detail, at: topic.At, topic: topic})
+	p.Steps = append(p.Steps, Step{Action: AddPartitions, Name: topic.Name, Detail: detail, at: topic.At, topic: topic, had: current.partitions})
 }
 
 func (p *planner) planFactor(topic spec.Topic, current *topicState) {

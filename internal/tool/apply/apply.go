@@ -8,7 +8,9 @@ import (
 
 	"barnabas/internal/declare"
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/topic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -126,7 +128,19 @@ func runApply(c *cli.Call) error {
 			options.Done(step)
 		}
 	}
+
+	topic.WarnOfReaders(c, target.kafka, growthsOf(result.Steps))
 	return result.print(c, err)
+}
+
+func growthsOf(steps []declare.Step) (growths []groups.Growth) {
+	for _, step := range steps {
+		if step.Action == declare.AddPartitions {
+			from, to := step.Partitions()
+			growths = append(growths, groups.Growth{Topic: step.Name, From: from, To: to})
+		}
+	}
+	return growths
 }
 
 func (a applied) print(c *cli.Call, failure error) error {

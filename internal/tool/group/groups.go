@@ -3,7 +3,6 @@ package group
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"barnabas/internal/tool/cli"
 )
@@ -26,6 +25,7 @@ func GroupsCommand() *cli.Command {
 		{Name: "describe", Text: "Show the lag, members or state of groups."},
 		{Name: "reset-offsets", Text: "Move a group's offsets."},
 		{Name: "delete", Text: "Delete groups with their offsets."},
+		{Name: "long", Aliases: []string{"l"}, Text: "Add each group's state and lag. A dash stands for no offsets, or for what is denied or unavailable."},
 		groupOption,
 		{Name: "all-groups", Text: "Describe every group."},
 		{Name: "offsets", Text: "Show the offset and the lag of each partition. This is the default."},
@@ -63,9 +63,9 @@ func GroupsCommand() *cli.Command {
 
 func groupsActions() []cli.Action {
 	return []cli.Action{{
-		Word: "list", Summary: "List the groups with their types.", Effect: cli.Reads,
-		Options:  []string{"consumer", "share", "streams", "group-type", "protocol"},
-		Examples: []string{"barnabas groups list", "barnabas groups list --consumer -o json"},
+		Word: "list", Summary: "List the groups with their types, and with -l their state and lag.", Effect: cli.Reads,
+		Options:  []string{"long", "consumer", "share", "streams", "group-type", "protocol"},
+		Examples: []string{"barnabas groups list -l", "barnabas groups list --consumer -o json"},
 	}, {
 		Word: "describe", Aliases: []string{"lag"}, Summary: "Show a group's lag in each partition, or its members.", Effect: cli.Reads,
 		Operands: "GROUP...", Operand: "group", Several: true,
@@ -144,41 +144,4 @@ func checkGroupsLine(c *cli.Call) error {
 		err = cmp.Or(err, repeated, checkTarget(c), a.Exclude("dry-run", "execute"), checkAtMostOne(a, "topic", "all-topics", "from-file"))
 	}
 	return cmp.Or(err, a.Require("bootstrap-server"))
-}
-
-func listAllGroups(c *cli.Call) error {
-	a := c.Args
-	if err := a.Require("list", "bootstrap-server"); err != nil {
-		return err
-	}
-	for _, filter := range []string{"consumer", "share", "streams"} {
-		if err := a.Exclude(filter, "consumer", "share", "streams", "group-type", "protocol"); err != nil {
-			return err
-		}
-	}
-	if a.Has("group-type") && !slices.Contains(groupTypes, strings.ToLower(a.Text("group-type"))) {
-		return cli.Terse("--group-type takes %s, not %q.", cli.JoinOr(groupTypes), a.Text("group-type"))
-	}
-	return withCluster(c, func(admin cluster) error {
-		listed, err := admin.ListGroups(c.Context)
-		if err != nil {
-			return err
-		}
-		groups, rows := []map[string]string{}, [][]string{{"GROUP", "TYPE", "PROTOCOL"}}
-		for _, g := range listed.Sorted() {
-			kind := strings.ToLower(cmp.Or(g.GroupType, "classic"))
-			if a.Has("group-type") && !strings.EqualFold(a.Text("group-type"), kind) || a.Has("protocol") && a.Text("protocol") != g.ProtocolType ||
-				a.Has("consumer") && g.ProtocolType != "consumer" && g.ProtocolType != "" || a.Has("share") && kind != "share" || a.Has("streams") && kind != "streams" {
-				continue
-			}
-			kind = strings.ToUpper(kind[:1]) + kind[1:]
-			groups = append(groups, map[string]string{"group": g.Group, "type": kind, "protocol": g.ProtocolType})
-			rows = append(rows, []string{g.Group, kind, g.ProtocolType})
-		}
-		if c.JSON {
-			return c.PrintJSON(map[string]any{"groups": groups})
-		}
-		c.PrintColumns(24, rows)
-		return nil
-	})
 }

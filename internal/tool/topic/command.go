@@ -59,8 +59,8 @@ var topicActions = []cli.Action{
 		},
 	},
 	{
-		Word: "list", Summary: "Print the names of the topics.", Effect: cli.Reads,
-		Options:  []string{"topic", "exclude-internal"},
+		Word: "list", Summary: "Print the names of the topics, and with -l their partitions, retention and size.", Effect: cli.Reads,
+		Options:  []string{"long", "topic", "exclude-internal"},
 		Rare:     []string{"zookeeper"},
 		Texts:    map[string]string{"topic": "Print only the names that this regular expression matches."},
 		Examples: []string{"barnabas topics list", "barnabas topics list --topic 'ord.*' -o json"},
@@ -81,7 +81,8 @@ var topicActions = []cli.Action{
 		Options: []string{"config", "delete-config", "partitions", "replication-factor", "dry-run", "yes"},
 		Rare:    []string{"replica-assignment", "throttle", "if-exists", "zookeeper"},
 		Texts: map[string]string{
-			"partitions":         "The new total of partitions, which can only grow. Keys then go to other partitions than before.",
+			"partitions": "The new total of partitions, which can only grow. Keys then go to other partitions than before. " +
+				"It names the groups that may skip the first records of the new ones.",
 			"replication-factor": "The new number of replicas. The command waits until they are in place.",
 		},
 		Examples: []string{
@@ -129,6 +130,8 @@ var topicOptions = []cli.Option{
 		Text: "The name of the new topic. For the other actions it is a regular expression, in which a comma separates alternatives."},
 	{Name: "topic-id", Arg: "id", Text: "Describe the topic that has this id."},
 	{Name: "exclude-internal", Text: "Leave out the brokers' own topics, such as __consumer_offsets."},
+	cli.Option{Name: "long", Aliases: []string{"l"},
+		Text: "Add the partitions, the replicas, the retention and the size of one copy. A dash stands for what is denied or unavailable."}.OutsideScript(),
 	{Name: "if-exists", Text: "Succeed even if there is no such topic."},
 	{Name: "if-not-exists", Text: "Succeed even if the topic is there already, and leave it as it is."},
 
@@ -265,6 +268,8 @@ func checkOptionsOfAction(a *cli.Args, action string) error {
 		a.Exclude("topics-with-overrides", partitionFilters...),
 		a.OnlyWith(action, []string{"describe", "alter", "empty", "delete"}, "if-exists"),
 		a.OnlyWith(action, []string{"create"}, "if-not-exists"),
+		a.OnlyWith(action, []string{"list"}, "long"),
+		a.Exclude("long", "zookeeper"),
 		a.OnlyWith(action, []string{"list", "describe"}, "exclude-internal"),
 	)
 }

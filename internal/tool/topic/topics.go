@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/tool/cli"
@@ -36,7 +37,7 @@ func runTopics(c *cli.Call) error {
 		case a.Has("create"):
 			return createTopics(c, k)
 		case a.Has("list"):
-			return listTopics(c, admin)
+			return listTopics(c, admin, k)
 		case a.Has("describe"):
 			return describeTopics(c, admin, k)
 		case a.Has("alter") && a.Count("config", "delete-config") > 0:
@@ -123,7 +124,7 @@ func topicsNamed(c *cli.Call, admin *kadm.Client) ([]string, kadm.TopicDetails, 
 	return names, all, nil
 }
 
-func listTopics(c *cli.Call, admin *kadm.Client) error {
+func listTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	all, err := admin.ListTopicsWithInternal(c.Context)
 	if err != nil {
 		return err
@@ -131,6 +132,10 @@ func listTopics(c *cli.Call, admin *kadm.Client) error {
 	names, err := c.SelectedTopics(all)
 	if err != nil {
 		return err
+	}
+
+	if c.Args.Has("long") {
+		return printLongList(c, k, all, names)
 	}
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"topics": append([]string{}, names...)})
@@ -195,10 +200,13 @@ func growTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if count < 1 {
 		return errPartitionCount
 	}
+
 	var growths []topics.Growth
+	var grown []groups.Growth
 	for _, name := range names {
 		existing := min(len(all[name].Partitions), len(lists))
 		growths = append(growths, topics.Growth{Name: name, Partitions: int32(count), Assignment: lists[existing:]})
+		grown = append(grown, groups.Growth{Topic: name, From: int32(len(all[name].Partitions)), To: int32(count)})
 	}
 	if err := topics.Grow(c.Context, k, growths, c.DryRun()); err != nil {
 		return err
@@ -206,6 +214,7 @@ func growTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if len(lists) > 0 {
 		rebalance.WarnOfAutomaticMode(c, k)
 	}
+	WarnOfReaders(c, k, grown)
 
 	if c.DryRun() {
 		for _, name := range names {

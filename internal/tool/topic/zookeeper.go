@@ -13,7 +13,9 @@ import (
 
 	"barnabas/internal/cluster/assign"
 	"barnabas/internal/config"
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
@@ -274,6 +276,9 @@ func alterOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, name strin
 		}
 		lists = lists[min(have, len(lists)):]
 	}
+
+	growth := groups.Growth{Topic: name, From: int32(have), To: int32(count)}
+	warnOfUnlistedReaders(c, growth, "--zookeeper asks no broker", problem.Connection{BootstrapServer: "HOST:PORT"})
 	if c.DryRun() {
 		c.Would("grow topic %s from %d to %d partitions", name, have, count)
 		return nil

@@ -1,0 +1,52 @@
+package groups
+
+import (
+	"context"
+
+	"barnabas/internal/operation/topics"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// TotalLags returns the lag of each named group of any type, as [Report.TotalLag] counts it. It omits
+// a group that has no offsets, or whose lag is denied or unavailable. The number of its requests
+// follows that of the brokers, not that of the groups.
+func TotalLags(ctx context.Context, k *kgo.Client, names ...string) map[string]int64 {
+	all := FetchProgress(ctx, k, names...)
+	var read []string
+	for _, progress := range all {
+		if !progress.IsShare {
+			read = append(read, progress.Topics()...)
+		}
+	}
+	ends := knownOffsets(ctx, k, knownTopics(ctx, k, read), topics.Latest)
+
+	lags := map[string]int64{}
+	for name, progress := range all {
+		if lag, known := progress.totalLag(ends); known {
+			lags[name] = lag
+		}
+	}
+	return lags
+}
+
+func (p Progress) totalLag(ends kadm.ListedOffsets) (lag int64, known bool) {
+	committed := CommittedPartitions(p.Offsets)
+	switch {
+	case len(committed) == 0:
+		return 0, false
+	case p.IsShare:
+		return p.shareLag, p.shareLag != Unknown
+	}
+
+	for topic, partitions := range committed {
+		for partition := range partitions {
+			if boundsError(topic, partition, ends) != nil {
+				return 0, false
+			}
+			lag += ends[topic][partition].Offset - p.Offsets[topic][partition].At
+		}
+	}
+	return lag, true
+}
