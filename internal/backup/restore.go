@@ -391,7 +391,7 @@ func report(plan znode.Restore, c *contents, status *mirror.LinkStatus) *Report 
 		Partitions: []RestoredPartition{}, Schemas: plan.Schemas,
 	}
 	if status.State == mirror.Paused {
-		r.Problems = []string{"it is paused until barnabas mirror resume --name " + status.Name}
+		r.Problems = []string{"it is paused until barnabas mirror resume --name " + status.Name + " --bootstrap-server HOST:PORT"}
 	} else if !r.Finished {
 		r.Problems = slices.Clone(status.Problems)
 	}

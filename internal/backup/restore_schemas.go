@@ -41,7 +41,7 @@ func (r *restorer) restoreSchemas(ctx context.Context, q *RestoreRequest, from *
 	if len(ids) == 0 {
 		if s.ClusterID != r.o.ClusterID && r.o.Metadata.Topic(wire.SchemasTopic) != nil {
 			plan.Warnings = append(plan.Warnings, "the backup has no schemas, so if the records use a schema registry, "+
-				"their ids may name other schemas here; barnabas schemas copy --from URL copies that registry")
+				"their ids may name other schemas here; barnabas schemas copy --from URL --bootstrap-server HOST:PORT copies that registry")
 		}
 		return nil
 	}
@@ -52,7 +52,7 @@ func (r *restorer) restoreSchemas(ctx context.Context, q *RestoreRequest, from *
 	for _, other := range ids {
 		if other != id {
 			plan.Warnings = append(plan.Warnings, fmt.Sprintf("the backup also has a deleted %s topic, whose schemas were "+
-				"neither compared nor restored; barnabas restore --topic %[1]s --topic-id=%s adds them", wire.SchemasTopic, other))
+				"neither compared nor restored; barnabas restore --topic %[1]s --topic-id=%s --bootstrap-server HOST:PORT adds them", wire.SchemasTopic, other))
 		}
 	}
 	report, err := r.o.RestoreSchemas(ctx, SchemaRequest{

@@ -127,7 +127,7 @@ func (s *source) load(ctx context.Context) (*contents, error) {
 		}
 		read, err := a.read(ctx, s.plan.Snapshot)
 		if errors.Is(err, bucket.ErrNotFound) {
-			return nil, fmt.Errorf("%w; if the snapshot has expired, end this restore with barnabas mirror delete --name %s, "+
+			return nil, fmt.Errorf("%w; if the snapshot has expired, end this restore with barnabas mirror delete --name %s --bootstrap-server HOST:PORT, "+
 				"delete its topics, and restore a later snapshot", err, s.link)
 		}
 		if err != nil {

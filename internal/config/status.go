@@ -55,7 +55,7 @@ var foreignKeys = []struct {
 	{"Tunes a part of Kafka 4 that works differently here.", []string{
 		"add.partitions.to.txn.", "controller.quorum.fetch.", "group.coordinator.background.", "group.coordinator.cached.",
 	}},
-	{"Voters are added with barnabas metadata-quorum add-controller.", []string{"controller.quorum.auto.join.enable"}},
+	{"Voters are added with barnabas metadata-quorum add-controller --bootstrap-server HOST:PORT.", []string{"controller.quorum.auto.join.enable"}},
 	{"The memory limit bounds what a batch may decompress to.", []string{"max.decompressed.message.bytes"}},
 	{"Two-phase commit is not supported.", []string{"transaction.two.phase.commit.enable"}},
 	{builtInTier, []string{"follower.fetch.last.tiered.", "log.remote.", "remote.list.offsets.", "remote.log.manager.follower.",

@@ -114,7 +114,7 @@ func (p *planner) planTopicConfig(topic spec.Topic, current *topicState) {
 		own = maps.Clone(own)
 		maps.DeleteFunc(own, func(key, _ string) bool { return pausedByRestore(key) })
 		p.notef("%s keeps its retention and tiering, which a restore has paused; "+
-			"apply again after barnabas restore resume-retention", owner)
+			"apply again after barnabas restore resume-retention --bootstrap-server HOST:PORT", owner)
 	}
 	step := p.compare(Step{Action: ConfigureTopic, Name: topic.Name, at: topic.At}, owner, declared, own)
 	compacted := strings.Contains(current.effective[cleanupPolicy], "compact")

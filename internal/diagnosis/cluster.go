@@ -95,7 +95,7 @@ func controllerProblems(suspicions, waiting []string) []problem.Problem {
 	}
 	for _, cause := range waiting {
 		problems = append(problems, movesStalled.New(problem.Cluster(), cause, problem.Remedy{
-			Text: "Remove the cause, and the moves continue. To give them up, use barnabas rebalance --cancel.",
+			Text: "Remove the cause, and the moves continue. To give them up, use barnabas rebalance --cancel --bootstrap-server HOST:PORT.",
 		}))
 	}
 	return problems

@@ -20,7 +20,7 @@ import (
 // cut's group offsets and deletions applied.
 
 var errNoCuts = errors.New("the source takes no cuts; run this there: " +
-	"`barnabas configs --alter --entity-type brokers --entity-default --add-config " + cutIntervalKey + "=2000`")
+	"`barnabas configs --alter --entity-type brokers --entity-default --add-config " + cutIntervalKey + "=2000 --bootstrap-server SOURCE:PORT`")
 
 // cutState is what the controller carries from one sync of a consistent link to the next.
 type cutState struct {

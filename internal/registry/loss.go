@@ -34,7 +34,7 @@ func (r *Registry) Problems(context.Context) ([]problem.Problem, error) {
 		return nil, nil
 	}
 	remedy := problem.Remedy{
-		Text:    "Restore the schemas from a backup. If none has them, barnabas schemas accept-loss ends this report.",
+		Text:    "Restore the schemas from a backup. If none has them, barnabas schemas accept-loss --bootstrap-server HOST:PORT ends this report.",
 		Command: []string{"restore", "--topic", wire.SchemasTopic},
 	}
 	return []problem.Problem{schemasLost.New(problem.Topic(wire.SchemasTopic), cause, remedy)}, nil

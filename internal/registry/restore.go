@@ -104,7 +104,7 @@ func (t *Topic) endLoss(ctx context.Context, saved catalog.Usage, result catalog
 	})
 	if remains {
 		report.Warnings = append(report.Warnings, "this snapshot lacks some of the lost schemas; try another --time "+
-			"or --topic-id, or end the report of the loss with barnabas schemas accept-loss")
+			"or --topic-id, or end the report of the loss with barnabas schemas accept-loss --bootstrap-server HOST:PORT")
 	}
 	return err
 }

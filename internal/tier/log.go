@@ -195,7 +195,7 @@ func (l *Log) checkGap(s *state, localStart int64) error {
 		return nil
 	}
 	return fmt.Errorf("offsets %d-%d are %w %s; restore the newest catalog and its objects, "+
-		"or give them up: barnabas accept-loss --topic %s --partition %d --offsets %[1]d-%[2]d",
+		"or give them up: barnabas accept-loss --topic %s --partition %d --offsets %[1]d-%[2]d --bootstrap-server HOST:PORT",
 		s.End, localStart-1, errGap, s.prefix+catalog.Key, l.p.Topic, l.p.Index)
 }
 

@@ -1,6 +1,8 @@
 package ui
 
 import (
+	"strings"
+
 	"barnabas/internal/backup"
 	"barnabas/internal/diagnosis"
 	reported "barnabas/internal/protocol/problem"
@@ -77,7 +79,8 @@ func newFindingGroup(group diagnosis.Group, connection reported.Connection) find
 	first := group[0]
 	row := findingGroup{
 		Code: first.Code, Severity: first.Severity, Count: len(group),
-		Advice: first.Remedy.Advice(), Command: first.Remedy.CommandLine(connection), Runbook: diagnosis.Runbook(first.Code),
+		Advice:  strings.ReplaceAll(first.Remedy.Advice(), "--bootstrap-server HOST:PORT", connection.Options()),
+		Command: first.Remedy.CommandLine(connection), Runbook: diagnosis.Runbook(first.Code),
 	}
 	for _, f := range group[:min(len(group), mostCauses)] {
 		row.Causes = append(row.Causes, f.Cause)

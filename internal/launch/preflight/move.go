@@ -126,7 +126,7 @@ func (in *inspection) noteTransactionVersion(ctx context.Context) error {
 		}
 	}
 	if _, stored := levels[feature]; !stored {
-		in.Warnings.addf("", "transactions v2 turn on; to keep them off, run barnabas features disable --feature %s before the stop", feature)
+		in.Warnings.addf("", "transactions v2 turn on; to keep them off, run barnabas features disable --feature %s --bootstrap-server HOST:PORT before the stop", feature)
 	}
 	return nil
 }

@@ -141,8 +141,8 @@ func (p *Plan) findGeneration(ctx context.Context, store bucket.Store, t *Topic)
 		p.warn("%s has been tiered more than once. The objects below %s are served, and the earlier ones are kept", t.Name, prefix)
 	}
 	if last := slices.Max(partitions); int(last) >= len(t.Partitions) {
-		p.warn("the remote store has partition %d of %s, which no node has. Add it with barnabas topics --alter --partitions %d",
-			last, t.Name, last+1)
+		p.warn("the remote store has partition %d of %s, which no node has. Add it with barnabas topics alter %s --partitions %d --bootstrap-server HOST:PORT",
+			last, t.Name, t.Name, last+1)
 	}
 	t.Tiered = &znode.TieredTopic{Name: t.Name, Generation: latest, Catalogs: partitions, Ended: []int32{noGeneration}}
 	t.Configs["remote.storage.enable"] = "true"

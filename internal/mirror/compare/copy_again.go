@@ -68,7 +68,7 @@ func IsTiered(overrides map[string]string) bool {
 func (a CopyAgain) save() (steps []state.Step) {
 	for _, tail := range a.Unshared {
 		text := fmt.Sprintf("Save the records of %s-%d that the source may lack, and go on only if that succeeds. "+
-			"`barnabas produce --input json` reads the file:", a.Topic, tail.Partition)
+			"`barnabas produce` reads the file with --input json:", a.Topic, tail.Partition)
 		s := step("save-records", a.Topic, text,
 			"consume", "--topic", a.Topic, "--partition", fmt.Sprint(tail.Partition), "--raw", "--output", "json")
 		s.SaveTo = fmt.Sprintf("%s-%d.jsonl", a.Topic, tail.Partition)

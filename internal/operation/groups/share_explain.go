@@ -54,7 +54,7 @@ func (e Explanation) withDeliveries(ctx context.Context, k *kgo.Client, r Report
 	return e
 }
 
-const replayRemedy = `Remove the cause of the failures, and then send them back with "barnabas share-groups replay %s".`
+const replayRemedy = `Remove the cause of the failures, and then send them back with "barnabas share-groups replay %s --bootstrap-server HOST:PORT".`
 
 // explainReplays explains the group that holds the progress of a queue's replays. It has a member
 // only during a replay, so the advice for a group without consumers would do harm.

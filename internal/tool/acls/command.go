@@ -16,8 +16,8 @@ func ACLsCommand() *cli.Command {
 		Actions: aclActions,
 		Options: aclOptions,
 		Instead: map[string]string{
-			"grant":      "To allow something: barnabas acls add --allow-principal User:NAME --producer --topic TOPIC",
-			"revoke":     "To take a right away: barnabas acls remove --allow-principal User:NAME --producer --topic TOPIC",
+			"grant":      "To allow something: barnabas acls add --allow-principal User:NAME --producer --topic TOPIC --bootstrap-server HOST:PORT",
+			"revoke":     "To take a right away: barnabas acls remove --allow-principal User:NAME --producer --topic TOPIC --bootstrap-server HOST:PORT",
 			"--user":     "Use --allow-principal User:NAME, or --principal User:NAME with list.",
 			"--prefix":   "Use --resource-pattern-type prefixed.",
 			"--prefixed": "Use --resource-pattern-type prefixed.",

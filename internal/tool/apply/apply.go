@@ -145,7 +145,7 @@ func growthsOf(steps []declare.Step) (growths []groups.Growth) {
 
 func (a applied) print(c *cli.Call, failure error) error {
 	for _, note := range a.Notes {
-		fmt.Fprintf(c.Err, "Note: %s\n", note)
+		fmt.Fprintf(c.Err, "Note: %s\n", c.NameCluster(note))
 	}
 	changes := cli.Counted(len(a.Steps), "change")
 	_, rejected := errors.AsType[*spec.Error](failure)

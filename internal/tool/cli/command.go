@@ -208,10 +208,10 @@ func (c *Call) report(err error) error {
 	case errors.As(err, &exit):
 		return exit
 	case errors.As(err, &bad):
-		fmt.Fprintln(c.Err, c.usageLine(bad))
+		fmt.Fprintln(c.Err, c.NameCluster(c.usageLine(bad)))
 	case errors.Is(err, ErrReported):
 	default:
-		fmt.Fprintln(c.Err, ErrorText(err))
+		fmt.Fprintln(c.Err, c.NameCluster(ErrorText(err)))
 		c.Hint(err)
 	}
 	return ErrReported

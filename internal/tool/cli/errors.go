@@ -70,7 +70,7 @@ func (c *Call) Fail(err error) error {
 		return err
 	}
 	// Execute would add a second JSON document.
-	fmt.Fprintln(c.Err, ErrorText(err))
+	fmt.Fprintln(c.Err, c.NameCluster(ErrorText(err)))
 	c.Hint(err)
 	return ErrReported
 }
@@ -190,7 +190,7 @@ func (c *Call) Hint(err error) {
 		next = "Stop the group's consumers first; \"barnabas consumer-groups describe GROUP --members\" shows them."
 	case errors.Is(err, kerr.ClusterAuthorizationFailed) && slices.Contains(producers, c.Command.Name):
 		// That is how a broker denies a producer id to a principal that may write to no topic.
-		next = "The principal may not write to any topic. An administrator allows that with \"barnabas users grant USER --produce TOPIC\"."
+		next = "The principal may not write to any topic. An administrator allows that with \"barnabas users grant USER --produce TOPIC --bootstrap-server HOST:PORT\"."
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed):
 		next = "The principal is not authorized. --command-config sets the credentials; an administrator grants access with \"barnabas users grant\" or \"barnabas acls add\"."
 	case errors.Is(err, fs.ErrPermission):
@@ -199,7 +199,7 @@ func (c *Call) Hint(err error) {
 		next = "Check the file's name."
 	}
 	if next != "" {
-		fmt.Fprintln(c.Err, next)
+		fmt.Fprintln(c.Err, c.NameCluster(next))
 	}
 	if note := c.describeDefaultCluster(isConnectionError(err)); note != "" && (isConnectionError(err) || errors.As(err, new(*kerr.Error))) {
 		fmt.Fprintln(c.Err, note)

@@ -42,7 +42,7 @@ func (c *Call) Printf(format string, args ...any) {
 // Notef writes a line to standard error, except under the name of Kafka's script.
 func (c *Call) Notef(format string, args ...any) {
 	if !c.Script {
-		fmt.Fprintln(c.Err, fmt.Sprintf(format, args...))
+		fmt.Fprintln(c.Err, c.NameCluster(fmt.Sprintf(format, args...)))
 	}
 }
 

@@ -47,7 +47,7 @@ func (c *Call) usageLine(bad *UsageError) string {
 		return fmt.Sprintf("%s See %s --help.", message, cmp.Or(command.Script, command.Name))
 	}
 	if example := c.nearestExample(message); example != "" {
-		return message + " For example: " + example
+		return message + " For example: " + c.adaptExample(example)
 	}
 	return fmt.Sprintf("%s See barnabas %s --help.", message, command.Name)
 }
@@ -63,8 +63,9 @@ func (c *Call) askForCluster() string {
 		properties, _ := ReadProperties(file)
 		return fmt.Sprintf(sentence, path, "--bootstrap-server "+cmp.Or(properties["bootstrap.servers"], "HOST:PORT"))
 	}
-	profile, _ := DefaultProfile()
-	return fmt.Sprintf(sentence, path, "--profile "+cmp.Or(profile, "NAME")+" or --bootstrap-server "+FallbackServer())
+
+	// The default cluster may not be the one that the user means, so it is named as what it is.
+	return fmt.Sprintf(sentence, path, "--profile NAME or --bootstrap-server HOST:PORT") + " The default one is " + c.clusterInUse().Options() + "."
 }
 
 // action returns the one action of the command line, or nil.

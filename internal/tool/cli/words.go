@@ -100,6 +100,9 @@ func (c *Command) takeOperands(a *Args, action *Action, hasWord bool) error {
 		return Usage("Unexpected argument %q: write NAME=VALUE.", withoutValue(rest[0]))
 	}
 	if hasWord && words == 0 && len(rest) > 0 {
+		if err := c.suggestCommas(a, action, rest); err != nil {
+			return err
+		}
 		return Usage("Unexpected argument %q.", withoutValue(rest[0]))
 	}
 	return nil

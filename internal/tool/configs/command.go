@@ -4,7 +4,7 @@ import "barnabas/internal/tool/cli"
 
 // ConfigsCommand is kafka-configs (kafka.admin.ConfigCommand).
 func ConfigsCommand() *cli.Command {
-	const howToRemove = "To return a config to its default: barnabas configs alter TOPIC --delete-config NAME"
+	const howToRemove = "To return a config to its default: barnabas configs alter TOPIC --delete-config NAME --bootstrap-server HOST:PORT"
 	return &cli.Command{
 		Name: "configs", Script: "kafka-configs", Short: "Show and change the configs of topics, brokers and groups, and quotas",
 		Long: "A name after the action is that of a topic, or of an entity of the one --entity-type. \"barnabas configs orders\" describes that topic. " +

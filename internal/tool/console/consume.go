@@ -74,7 +74,7 @@ func ConsumeCommand() *cli.Command {
 			{Name: "offset", Arg: "range", Text: "Print only these offsets of one --partition: 21 is one record, 21-30 is ten, and 21- is all from there on."},
 			{Name: "partition", Aliases: []string{"p"}, Arg: "numbers", Text: "Read only these partitions, as in 0,2."},
 			{Name: "property", Arg: "name=value", Text: "A formatter property of console-consumer, such as print.key=true."},
-			{Name: "raw", Text: "Do not decode. With --output json, \"barnabas produce --input json\" reads the result."},
+			{Name: "raw", Text: "Do not decode. With --output json, \"barnabas produce\" reads the result with --input json."},
 			{Name: "since", Arg: "time", Text: "Print only records of this time or later."},
 			{Name: "topic", Arg: "topic", Topic: true, Text: "The topic. It may also be a positional argument."},
 			{Name: "until", Arg: "time", Text: "Print only records from before this time."},

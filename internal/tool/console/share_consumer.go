@@ -111,7 +111,8 @@ func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
 
 func startHint(group, topic string) string {
 	return fmt.Sprintf("A new group starts at the end of the topic unless its share.auto.offset.reset is earliest. "+
-		"To deliver every record, also those that the group has finished: barnabas share-groups --reset-offsets --group %s --topic %s --to-earliest --execute", group, topic)
+		"To deliver every record, also those that the group has finished: "+
+		"barnabas share-groups --reset-offsets --group %s --topic %s --to-earliest --execute --bootstrap-server HOST:PORT", group, topic)
 }
 
 // timeoutHint suggests no reset, which would run a drained queue's jobs again.

@@ -144,7 +144,7 @@ func printRemedies(c *cli.Call, findings []diagnosis.Finding) {
 		}
 		c.Printf("  %s (%s)\n", first.Code, resourcesOf(cause.Group))
 		if advice := first.Remedy.Advice(); advice != "" {
-			c.Printf("    %s\n", recovery.CompleteTakeover(advice, connection))
+			c.Printf("    %s\n", c.NameCluster(recovery.CompleteTakeover(advice, connection)))
 		}
 		if line := first.Remedy.CommandLine(connection); line != "" {
 			c.Printf("    %s\n", line)

@@ -9,6 +9,10 @@ import (
 
 var groupTypes = []string{"classic", "consumer", "share", "streams"}
 
+const howToRewind = "The targets are --to-earliest, --rewind 90m, --to-latest, --to-offset OFFSET and --to-datetime TIME, " +
+	"for all of the group's topics or for each --topic. To read everything again: " +
+	"barnabas groups reset-offsets GROUP --to-earliest --execute --bootstrap-server HOST:PORT"
+
 // GroupsCommand is kafka-groups (org.apache.kafka.tools.GroupsCommand), which only lists. Under the
 // name barnabas it also does what the commands for the single types have in common.
 func GroupsCommand() *cli.Command {
@@ -49,12 +53,13 @@ func GroupsCommand() *cli.Command {
 		Actions: groupsActions(),
 		Options: slices.Concat(listing, ours),
 		Instead: map[string]string{
-			"create":           "A group exists once it has a member, as after \"barnabas consume TOPIC -g GROUP\". For a queue, see \"barnabas share-groups create --help\".",
+			"create": "A group exists once it has a member, as after \"barnabas consume TOPIC -g GROUP --bootstrap-server HOST:PORT\". " +
+				"For a queue, see \"barnabas share-groups create --help\".",
 			"delete-offsets":   "consumer-groups, share-groups and streams-groups each have it.",
-			"rewind":           "Use \"barnabas groups reset-offsets GROUP --to-earliest\", or --rewind 90m in place of --to-earliest.",
-			"--to":             "Use --to-earliest, --to-latest, --to-offset OFFSET or --to-datetime TIME.",
-			"--topics":         "Repeat --topic.",
-			"--from-beginning": "Use \"barnabas groups reset-offsets GROUP --to-earliest\".",
+			"rewind":           howToRewind,
+			"--to":             howToRewind,
+			"--topics":         "Use --topic, once for each topic. " + howToRewind,
+			"--from-beginning": howToRewind,
 		},
 		IgnoresArguments: true,
 		Run:              runGroups,

@@ -125,6 +125,10 @@ func explainLag(c *cli.Call) error {
 	if len(e.Reasons) > 0 {
 		warnOfFullDisks(c, k)
 	}
+
+	for i := range e.Reasons {
+		e.Reasons[i].Text = c.NameCluster(e.Reasons[i].Text)
+	}
 	if c.JSON {
 		return c.PrintJSON(e)
 	}

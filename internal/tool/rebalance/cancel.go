@@ -21,7 +21,7 @@ func cancelMoves(c *cli.Call, client mover.Client, brokers []int32) error {
 	others, uncordoned := pendingOf(status).With(request)
 	if !others.Goal.IsZero() && status.Totals == nil {
 		return cli.Errorf("the controller runs an earlier release, which would cancel the other moves too; nothing was changed. " +
-			"barnabas rebalance --cancel stops all of them")
+			"barnabas rebalance --cancel --bootstrap-server HOST:PORT stops all of them")
 	}
 
 	moves := "moves"
@@ -69,7 +69,7 @@ func printPartialCancel(c *cli.Call, brokers []int32, before, after mover.Intent
 		}
 	}
 
-	c.Printf("The other moves continue; barnabas rebalance --cancel stops them.\n")
+	c.Printf("The other moves continue; %s stops them.\n", c.Suggest("rebalance", "--cancel"))
 	if len(after.Goal.Remove) > 0 {
 		c.Printf("Brokers %v are still being removed.\n", after.Goal.Remove)
 	}
@@ -105,7 +105,7 @@ func (r *run) printCordons(brokers []int32) error {
 	}
 
 	for _, id := range brokers {
-		r.Printf("%s\n", describeCordon(cluster, id))
+		r.Printf("%s\n", r.NameCluster(describeCordon(cluster, id)))
 	}
 	return nil
 }
@@ -124,6 +124,6 @@ func describeCordon(c *balance.Cluster, id int32) string {
 	if len(dirs) == 0 {
 		return fmt.Sprintf("Broker %d is no longer cordoned.", id)
 	}
-	return fmt.Sprintf("Broker %d keeps its earlier cordon of %s. To lift it: barnabas configs alter --broker %[1]d --delete-config %[3]s",
+	return fmt.Sprintf("Broker %d keeps its earlier cordon of %s. To lift it: barnabas configs alter --broker %[1]d --delete-config %[3]s --bootstrap-server HOST:PORT",
 		id, strings.Join(dirs, ", "), mover.CordonKey)
 }

@@ -36,7 +36,7 @@ func ProtectCommand() *cli.Command {
 		}, {
 			Word: "execute", Summary: "Run the plan to the end.",
 			Details: "The exit status is 2 if a topic could not be protected. " +
-				"If this command is interrupted, run it again; barnabas rebalance --cancel stops its moves.",
+				"If this command is interrupted, run it again; barnabas rebalance --cancel --profile NAME stops its moves.",
 			Options:  []string{"throttle", "disk-limit", "dry-run"},
 			Examples: []string{"barnabas protect execute --throttle 50000000 --profile prod"},
 		}},

@@ -234,7 +234,7 @@ func checkSeesAllTopics(ctx context.Context, client mover.Client, c *balance.Clu
 	hidden, err := diagnosis.HidesTopics(ctx, client.Kafka, c)
 	if err == nil && hidden {
 		return cli.Errorf("this principal may not describe some topics, so the plan would leave them out; nothing was changed. " +
-			"It needs Describe on all topics: grant that with barnabas acls --add --operation Describe --topic '*'")
+			"It needs Describe on all topics: grant that with barnabas acls add --allow-principal User:NAME --operation Describe --topic '*' --bootstrap-server HOST:PORT")
 	}
 	return err
 }

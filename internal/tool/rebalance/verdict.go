@@ -126,7 +126,7 @@ func judgeRemoval(c *cli.Call, client mover.Client, cluster *balance.Cluster, qu
 	r.Broker = id
 	switch {
 	case quorum != nil && slices.Contains(quorum.Voters, id):
-		r.Note = fmt.Sprintf("Broker %d has no replicas, but it is a voter. %s", id, voterAdvice(quorum, cluster, id))
+		r.Note = fmt.Sprintf("Broker %d has no replicas, but it is a voter. %s", id, c.NameCluster(voterAdvice(quorum, cluster, id)))
 	case embedded:
 		r.Note = fmt.Sprintf("Broker %d has no replicas, but it runs the cluster's embedded ZooKeeper. Do not turn it off.", id)
 	case cluster.Alive(id) && cluster.Broker(id).Unlisted > 0:
@@ -158,13 +158,13 @@ func voterAdvice(quorum *mover.Quorum, cluster *balance.Cluster, id int32) strin
 		}
 	}
 
-	remove := fmt.Sprintf("barnabas metadata-quorum remove-controller --controller-id %d", id)
+	remove := fmt.Sprintf("barnabas metadata-quorum remove-controller --controller-id %d --bootstrap-server HOST:PORT", id)
 	if staying >= diagnosis.SafeVoters {
 		return fmt.Sprintf("Remove it from the quorum (%s) before you turn it off.", remove)
 	}
 	return "The quorum needs three others to survive a failure, so before you turn it off:\n" +
 		"  1. Make another node a voter. In a cluster from init, barnabas init --out DIRECTORY --promote HOST prints the steps.\n" +
-		"     Otherwise start the node with the role controller, and run barnabas metadata-quorum add-controller.\n" +
+		"     Otherwise start the node with the role controller, and run barnabas metadata-quorum add-controller --controller-id ID --bootstrap-server HOST:PORT.\n" +
 		"  2. Run " + remove + ".\n" +
 		"See docs/operate/scaling/README.md#remove-a-voter."
 }

@@ -189,8 +189,8 @@ func PrintBackup(c *cli.Call, s *backup.Status) {
 	cli.PrintSome(c, "Corrupt, and no longer in the logs", s.Corrupt, cli.MostListed, backup.BadObject.String)
 	cli.PrintSome(c, "Only in earlier snapshots", s.Losses, cli.MostListed, func(loss string) string { return loss })
 	if s.Paused > 0 {
-		c.Printf("Retention is paused on %s until barnabas restore resume-retention.\n",
-			cli.Counted(s.Paused, "restored topic"))
+		c.Printf("Retention is paused on %s until %s.\n",
+			cli.Counted(s.Paused, "restored topic"), c.Suggest("restore", "resume-retention"))
 	}
 }
 

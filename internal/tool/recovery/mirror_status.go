@@ -201,7 +201,7 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 		}
 	}
 	list := func(title string, lines []string, most int) {
-		cli.PrintSome(m.Call, title, lines, most, func(line string) string { return line })
+		cli.PrintSome(m.Call, title, lines, most, m.Call.NameCluster)
 	}
 	cli.PrintSome(m.Call, "Offsets that differ", l.DifferingOffsets, cli.MostListed, mirror.OffsetDifference.String)
 	list("ACLs that exist only here; remove those that were revoked at the source", l.LocalACLs, cli.MostListed)

@@ -151,7 +151,7 @@ func runRestore(c *cli.Call) error {
 			report.print(c)
 		}
 		if len(r.Problems) > 0 {
-			fmt.Fprintf(c.Err, "The restore is incomplete:\n  %s\n", strings.Join(r.Problems, "\n  "))
+			fmt.Fprintf(c.Err, "The restore is incomplete:\n  %s\n", c.NameCluster(strings.Join(r.Problems, "\n  ")))
 			return errors.Join(err, cli.ErrReported)
 		}
 		return err
@@ -230,7 +230,7 @@ func followRestore(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) (*backup
 		}
 		problems := ""
 		for _, problem := range r.Problems[:min(len(r.Problems), cli.MostListed)] {
-			problems += "\n  " + problem
+			problems += "\n  " + c.NameCluster(problem)
 		}
 		if done > most || problems == "" || advanced.IsZero() {
 			most, advanced = max(most, done), time.Now()
@@ -285,7 +285,7 @@ func printRestore(c *cli.Call, r *backup.Report, topic string) error {
 	}
 	if topic == wire.SchemasTopic && len(r.Partitions) == 0 { // the schemas were added to the existing topic
 		for _, warning := range r.Warnings {
-			fmt.Fprintf(w, "Warning: %s.\n", warning)
+			fmt.Fprintf(w, "Warning: %s.\n", c.NameCluster(warning))
 		}
 		return w.Flush()
 	}
@@ -302,7 +302,7 @@ func printRestore(c *cli.Call, r *backup.Report, topic string) error {
 	}
 	fmt.Fprintln(w)
 	for _, warning := range r.Warnings {
-		fmt.Fprintf(w, "Warning: %s.\n", warning)
+		fmt.Fprintf(w, "Warning: %s.\n", c.NameCluster(warning))
 	}
 	connection := " " + c.Connection().Options()
 	if topic != "" {
@@ -332,7 +332,7 @@ func resumeRetention(c *cli.Call, k *kgo.Client, topic string) error {
 
 	var failure error
 	for _, problem := range r.Problems {
-		fmt.Fprintln(c.Err, problem)
+		fmt.Fprintln(c.Err, c.NameCluster(problem))
 		failure = cli.ErrReported
 	}
 	if c.JSON {

@@ -15,7 +15,7 @@ func SchemasCommand() *cli.Command {
 		Actions: schemaActions,
 		Options: schemaOptions,
 		Instead: map[string]string{
-			"compatibility": "To set a level: barnabas schemas set-compatibility SUBJECT --level FULL",
+			"compatibility": "To set a level: barnabas schemas set-compatibility SUBJECT --level FULL --bootstrap-server HOST:PORT",
 			"--schema":      "Use -f FILE.",
 		},
 		Run: runSchemas,

@@ -13,33 +13,46 @@ import (
 func TopicsCommand() *cli.Command {
 	return &cli.Command{
 		Name: "topics", Script: "kafka-topics", Short: "Create, list, describe, change, empty and delete topics",
-		Long: "In \"barnabas topics delete orders.v1\", a legal topic name after the action means exactly that topic, also in a " +
+		Long: "In \"barnabas topics delete orders.v1 --profile NAME\", a legal topic name after the action means exactly that topic, also in a " +
 			"comma-separated list. Anything else is a regular expression, as is the value of --topic. Only create never takes a pattern.\n\n" +
 			"alter --config changes every selected topic, but an internal topic only if it is named in full. The brokers check the change " +
 			"for all topics before the first one gets it. Under the name of Kafka's script, changing configs needs --zookeeper.\n\n" +
 			"alter --replication-factor adds or removes replicas, of internal topics too, and waits until that is done. " +
-			"\"barnabas rebalance cancel\" stops it.",
-		Actions: topicActions,
-		Options: topicOptions,
-		Instead: map[string]string{
-			"config":       "To change a config: barnabas topics alter TOPIC -c NAME=VALUE",
-			"consume":      "To read records: barnabas consume TOPIC",
-			"produce":      "To write records: barnabas produce TOPIC",
-			"purge":        "To delete the records and keep the topic: barnabas topics empty TOPIC",
-			"truncate":     "To delete the records and keep the topic: barnabas topics empty TOPIC",
-			"remove":       "To delete a topic: barnabas topics delete TOPIC",
-			"--add-config": "Use -c NAME=VALUE, once for each config.",
-			"--set":        "Use -c NAME=VALUE, once for each config.",
-			"--retention":  "Use -c retention.ms=7d.",
-			"--replicas":   "Use -r COUNT.",
-			"--force":      "To skip the question, use -y.",
-
-			"add-partitions": "To add partitions, give the new total: barnabas topics alter TOPIC -p COUNT",
-			"alter-config":   "To change a config: barnabas topics alter TOPIC -c NAME=VALUE",
-		},
+			"\"barnabas rebalance cancel --profile NAME\" stops it.",
+		Actions:          topicActions,
+		Options:          topicOptions,
+		Instead:          topicAdvice,
 		IgnoresArguments: true,
 		Run:              runTopics,
 	}
+}
+
+const (
+	howToConfigure = "To change a config: barnabas topics alter TOPIC -c NAME=VALUE --bootstrap-server HOST:PORT"
+	howToGrow      = "To add partitions, give the new total: barnabas topics alter TOPIC -p COUNT --bootstrap-server HOST:PORT"
+	howToEmpty     = "To delete the records and keep the topic: barnabas topics empty TOPIC --bootstrap-server HOST:PORT"
+	repeatConfig   = "Use -c, once for each config. " + howToConfigure
+	usePartitions  = "Use -p. " + howToGrow
+)
+
+// topicAdvice is for what the users of other tools type.
+var topicAdvice = map[string]string{
+	"config":         howToConfigure,
+	"alter-config":   howToConfigure,
+	"add-partitions": howToGrow,
+	"purge":          howToEmpty,
+	"truncate":       howToEmpty,
+	"consume":        "To read records: barnabas consume TOPIC --bootstrap-server HOST:PORT",
+	"produce":        "To write records: barnabas produce TOPIC --bootstrap-server HOST:PORT",
+	"remove":         "To delete a topic: barnabas topics delete TOPIC --bootstrap-server HOST:PORT",
+
+	"--add-config": repeatConfig,
+	"--set":        repeatConfig,
+	"--retention":  "Use -c retention.ms=7d. For an existing topic: barnabas topics alter TOPIC -c retention.ms=7d --bootstrap-server HOST:PORT",
+	"--num":        usePartitions,
+	"-n":           usePartitions,
+	"--replicas":   "Use -r COUNT.",
+	"--force":      "To skip the question, use -y.",
 }
 
 var topicActions = []cli.Action{

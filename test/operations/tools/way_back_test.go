@@ -79,7 +79,7 @@ func TestAnOfflinePartitionIsNamedAndBlocksNoDeletion(t *testing.T) {
 	c.Run("topics create orders --replica-assignment 1,3")
 	c.Commit("billing", "orders", 0, 0)
 	c.Commit("billing", "orders", 1, 0)
-	c.Kill(c.Node(3))
+	c.Node(3).Stop()
 	u := c.Via(c.Node(1))
 	u.Await("topics describe orders --unavailable-partitions", "Partition: 1")
 
