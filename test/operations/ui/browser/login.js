@@ -45,7 +45,7 @@ for (const { user, own, other } of [
     await follow(own);
     await see("main", `ripe ${own}`);
     await open(`topic?name=${other}`);
-    await see("main", `grants User:${user} access`);
+    await see("main", `grant User:${user} access`);
     assert.equal(await page.getByRole("link", { name: "ZooKeeper", exact: true }).count(), 0);
 
     const token = await storedToken();
