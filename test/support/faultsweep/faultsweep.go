@@ -82,6 +82,9 @@ func (in *Injector) Reached() bool {
 	return in.mu.failed != ""
 }
 
+// FillsDisk reports whether nothing can be written once the fault has begun.
+func (in *Injector) FillsDisk() bool { return in.fault.lasting && in.fault.cause == syscall.ENOSPC }
+
 // String names the fault and the call that has failed first.
 func (in *Injector) String() string {
 	in.mu.Lock()
