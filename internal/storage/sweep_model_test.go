@@ -97,7 +97,7 @@ func newSweptReplica(t *testing.T) *testReplica {
 type sweepOutcome struct {
 	succeeded   bool // the operation has returned no error
 	running     bool // the broker has not been restarted since
-	lostPower   bool
+	powerLoss   bool
 	diskWasFull bool // from the fault until the restart
 
 	gone       bool // there is no log

@@ -63,7 +63,7 @@ func sweptStartsAndStops() []sweptOperation {
 		prepare: grow,
 		run:     func(r *sweepRun) error { return r.m.Close() },
 		allows: func(o sweepOutcome) bool {
-			mayLoseTail := o.lostPower && !o.succeeded
+			mayLoseTail := o.powerLoss && !o.succeeded
 			return o.start == 0 && (o.end == sweptGrown || o.end >= sweptEnd && mayLoseTail)
 		},
 	}}

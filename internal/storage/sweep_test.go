@@ -60,7 +60,7 @@ func TestRenamesOfEachOperationPersistInAnyOrder(t *testing.T) {
 
 		for i, disk := range crashes {
 			when := fmt.Sprintf("power loss before directory fsync %d", 1+i/ordersPerSync)
-			s.checkRestart(t, when, disk, sweepOutcome{lostPower: true})
+			s.checkRestart(t, when, disk, sweepOutcome{powerLoss: true})
 		}
 	})
 }
@@ -168,7 +168,7 @@ func (s *sweep) failAndCheck(t *testing.T, injector *faultsweep.Injector, rng *r
 	}
 	s.checkRestart(t, injector.String()+", kill", killed, outcome)
 
-	outcome.lostPower = true
+	outcome.powerLoss = true
 	s.checkRestart(t, injector.String()+", power loss", unsyncedLost, outcome)
 	s.checkRestart(t, injector.String()+", partial power loss", someLost, outcome)
 	return reached
@@ -178,7 +178,7 @@ func (s *sweep) failAndCheck(t *testing.T, injector *faultsweep.Injector, rng *r
 func (s *sweep) checkRestart(t *testing.T, when string, disk *vfs.Mem, outcome sweepOutcome) {
 	t.Run(when, func(t *testing.T) {
 		o := s.options(t, disk, newClock())
-		if outcome.lostPower {
+		if outcome.powerLoss {
 			o.BootID = "another"
 		}
 		m := open(t, o)
