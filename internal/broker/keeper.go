@@ -56,7 +56,7 @@ func (b *Broker) openKeeper(context.Context) error {
 
 func (b *Broker) openVoters(c *config.Broker, k keeper.Options) (err error) {
 	o := voters.Options{Config: c, Keeper: k, NewClusterID: b.bootstrap.ClusterID, MaxConnections: b.descriptors.Keeper + peerConnections,
-		Listen: b.listen, Dial: b.dial, Logger: b.log.With("part", "quorum"), Audit: b.audit}
+		Listen: b.listen, Dial: b.dial, Logger: b.log.With("part", "quorum"), Audit: b.audit, Tickets: b.security.Tickets()}
 	o.CheckStores = func() error { return b.security.CheckInterBrokerStores(b.config.Load()) }
 	if c.KRaft() {
 		stored, err := metafile.ResolveIdentity(b.fs, c.LogDirs(), c.ID())

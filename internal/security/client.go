@@ -31,6 +31,8 @@ type Client struct {
 	dial func(ctx context.Context, network, address string) (net.Conn, error) // to identity providers
 	// logins has the OAuth tokens that a broker has obtained with its previous settings. It may be nil.
 	logins *oauth.Logins
+	// tickets has its Kerberos tickets likewise. It may be nil.
+	tickets *kerberos.Tickets
 	// direct ignores the proxy variables of the environment.
 	direct bool
 }
@@ -123,7 +125,7 @@ func (c Client) gssapi(l login) (sasl.Mechanism, error) {
 	case option != "" && property != "" && option != property:
 		return nil, fmt.Errorf("%s: the option serviceName differs from sasl.kerberos.service.name=%s", l.source, property)
 	}
-	client, err := kerberos.NewClient(e, kerberos.Options{Property: c.JVM.Property})
+	client, err := kerberos.NewClient(e, kerberos.Options{Property: c.JVM.Property, Tickets: c.tickets})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", l.source, err)
 	}

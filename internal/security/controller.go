@@ -31,7 +31,7 @@ func (m *Manager) ControllerDialer(c *config.Broker, base peer.Dialer, clientID 
 	l, err := controllerLogin(c)
 	if err == nil {
 		secured := peer.SASL{Dialer: d, ClientID: clientID}
-		client := Client{Properties: c.Scoped(q.ListenerName, q.Mechanism), JVM: c.JVM(), logins: &m.logins}
+		client := Client{Properties: c.Scoped(q.ListenerName, q.Mechanism), JVM: c.JVM(), logins: &m.logins, tickets: m.o.Tickets}
 		secured.Mechanism, err = client.mechanism(q.Mechanism, l)
 		d = secured
 	}

@@ -22,6 +22,8 @@ type Options struct {
 	Logger *slog.Logger
 	// Dial connects to identity providers.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Tickets are those of another Manager of this node; see [Manager.Tickets].
+	Tickets *kerberos.Tickets
 }
 
 // Manager holds the security of all listeners of a broker. Its methods are safe
@@ -49,10 +51,17 @@ func NewManager(o Options) *Manager {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
+	if o.Tickets == nil {
+		o.Tickets = kerberos.NewTickets(o.Logger)
+	}
+
 	m := &Manager{Users: NewCredentials(), Tokens: new(Tokens), o: o, updated: wakeup.NewSignal()}
 	m.listeners.Store(&map[string]*Listener{})
 	return m
 }
+
+// Tickets returns the Kerberos tickets of the node's own logins, which outlive each Update.
+func (m *Manager) Tickets() *kerberos.Tickets { return m.o.Tickets }
 
 // Check reports every problem with the security settings of c. It reads the
 // files they name, and has no side effects and no network access.

@@ -100,7 +100,8 @@ func (b *builder) outgoing(mechanism string, l login) sasl.Mechanism {
 
 // client returns the properties as they apply to a mechanism of the listener.
 func (b *builder) client(mechanism string) Client {
-	return Client{Properties: b.all.Scoped(b.listener.Name, mechanism), JVM: b.all.JVM(), dial: b.m.o.Dial, logins: &b.m.logins}
+	return Client{Properties: b.all.Scoped(b.listener.Name, mechanism), JVM: b.all.JVM(),
+		dial: b.m.o.Dial, logins: &b.m.logins, tickets: b.m.o.Tickets}
 }
 
 func (b *builder) login(mechanism string) (l login, ok bool) {

@@ -20,7 +20,7 @@ func CheckAdmission(c *config.Broker) error {
 		return errors.New("the controller listener is not opened: " + q.Closed)
 	}
 
-	k, err := loadCredentials(c, peer.Plaintext{}, slog.New(slog.DiscardHandler))
+	k, err := loadCredentials(c, peer.Plaintext{}, security.Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}

@@ -38,8 +38,8 @@ type credentials struct {
 	}
 }
 
-func loadCredentials(c *config.Broker, base peer.Dialer, log *slog.Logger) (*credentials, error) {
-	k := &credentials{config: c, log: log, base: base, servers: security.NewManager(security.Options{Logger: log})}
+func loadCredentials(c *config.Broker, base peer.Dialer, o security.Options) (*credentials, error) {
+	k := &credentials{config: c, log: o.Logger, base: base, servers: security.NewManager(o)}
 	return k, k.loadLocked()
 }
 
@@ -126,7 +126,7 @@ func Check(c *config.Broker) (warnings []string, err error) {
 	if q == nil || q.Closed != "" {
 		return nil, nil
 	}
-	k, err := loadCredentials(c, peer.Plaintext{}, slog.New(slog.DiscardHandler))
+	k, err := loadCredentials(c, peer.Plaintext{}, security.Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil && c.OwnsKeeper() {
 		return []string{"the controller listener is not opened: " + err.Error()}, nil
 	} else if err != nil {

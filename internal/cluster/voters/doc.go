@@ -23,10 +23,10 @@
 // # Goroutines and locks
 //
 // Each socket and each connection has a goroutine, and one publishes a voter's defaults
-// for new topics at startup. Close waits for them. A broker-only node's ZooKeeper
-// connection has one until it is closed.
+// for new topics at startup. With Kerberos, one keeps a ticket for every voter. Close waits
+// for them. A broker-only node's ZooKeeper connection has one until it is closed.
 // listener.mu and strangers.mu are leaves. credentials.mu is held while key
-// stores are read.
+// stores are read, but never during a request to the KDC.
 //
 // # Invariants
 //

@@ -10,11 +10,14 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/security"
+	"barnabas/internal/security/kerberos"
 	"barnabas/internal/sys/audit"
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/sys/loopback"
@@ -44,6 +47,8 @@ type Options struct {
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
 	Logger *slog.Logger
 	Audit  *audit.Log // optional
+	// Tickets, optional, are the broker's, which then also has a Kerberos ticket for the host of each voter.
+	Tickets *kerberos.Tickets
 }
 
 // Server is a ZooKeeper server in this process: standalone, or a member of a quorum.
@@ -68,7 +73,8 @@ type Service struct {
 	credentials *credentials // nil unless the node has a controller listener or uses one
 	listener    *listener    // nil unless it has one
 
-	stopPublishing func() // nil unless publishDefaults was started
+	stopPublishing func()         // nil unless publishDefaults was started
+	prefetching    sync.WaitGroup // keepTickets
 
 	clusterID atomic.Pointer[string] // once it is known
 
@@ -89,6 +95,10 @@ func Open(o Options) (*Service, error) {
 	}
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.Close())
+	}
+
+	if s.credentials != nil && !s.Standalone() && prefetcherOf(s.credentials.current()) != nil {
+		s.prefetching.Go(s.keepTickets)
 	}
 	return s, nil
 }
@@ -192,7 +202,9 @@ func (s *Service) openListener() (err error) {
 	if c.OwnsKeeper() && anonymous && len(s.o.Keeper.Auth.RequiredSchemes) > 0 && !c.Bool(config.AllowUnauthenticated) {
 		return errors.New("the controller listener has no authentication, which ZooKeeper's clients need; secure it, or set " + config.AllowUnauthenticated + "=true")
 	}
-	if s.credentials, err = loadCredentials(c, peer.Plaintext{Connect: s.connectTCP}, s.log); err != nil {
+
+	shared := security.Options{Logger: s.log, Tickets: s.o.Tickets}
+	if s.credentials, err = loadCredentials(c, peer.Plaintext{Connect: s.connectTCP}, shared); err != nil {
 		return err
 	}
 	s.credentials.checkStores = s.o.CheckStores
@@ -233,6 +245,7 @@ func (s *Service) Close() (err error) {
 		err = s.node.Close() // needs its peers' connections
 	}
 	s.cancel()
+	s.prefetching.Wait()
 	if s.listener != nil {
 		s.listener.close()
 	}
@@ -339,7 +352,7 @@ func (s *Service) DialAsOwner(ctx context.Context, address, owner string) (net.C
 func Connect(c *config.Broker) (s *Service, err error) {
 	s = &Service{o: Options{Config: c}, log: slog.New(slog.DiscardHandler)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	if s.credentials, err = loadCredentials(c, peer.Plaintext{}, s.log); err != nil {
+	if s.credentials, err = loadCredentials(c, peer.Plaintext{}, security.Options{Logger: s.log}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil

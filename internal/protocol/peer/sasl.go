@@ -85,10 +85,7 @@ func (s SASL) authenticate(ctx context.Context, nc net.Conn, address string) (li
 			return 0, err
 		}
 		if code := wire.Code(resp.ErrorCode); code != wire.None {
-			if resp.ErrorMessage != nil {
-				return 0, fmt.Errorf("%w: %s", code, *resp.ErrorMessage)
-			}
-			return 0, code
+			return 0, s.rejected(address, code, resp.ErrorMessage)
 		}
 		if token = nil; !done {
 			if done, token, err = session.Challenge(resp.SASLAuthBytes); err != nil {
@@ -100,6 +97,20 @@ func (s SASL) authenticate(ctx context.Context, nc net.Conn, address string) (li
 		}
 	}
 	return 0, fmt.Errorf("%w: too many SASL round trips", ErrBadResponse)
+}
+
+// rejected returns the error for a rejected login. It also tells a mechanism that keeps a credential
+// for each address, such as a Kerberos ticket, so that the next attempt has a new one.
+func (s SASL) rejected(address string, code wire.Code, message *string) error {
+	var err error = code
+	if message != nil {
+		err = fmt.Errorf("%w: %s", code, *message)
+	}
+
+	if m, ok := s.Mechanism.(interface{ Rejected(string, error) }); ok {
+		m.Rejected(address, err)
+	}
+	return err
 }
 
 // authenticateVersion chooses the version of SaslAuthenticate. Version 1 adds the session's lifetime.

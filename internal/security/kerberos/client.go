@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"barnabas/internal/security/jaas"
@@ -24,10 +24,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 )
 
-// ticketRefresh is how long a ticket is reused before the KDC is asked again. It
-// bounds the outage after a service's key changes. If the KDC is unreachable, a
-// ticket is used until it expires.
-const ticketRefresh = 5 * time.Minute
+// lookupTimeout bounds the search for a service's host name.
+const lookupTimeout = 10 * time.Second
 
 // Client obtains service tickets with a keytab or from a ticket cache. It is safe
 // for concurrent use.
@@ -36,17 +34,15 @@ type Client struct {
 	user   identity // zero if the ticket cache decides
 	ccache string   // path of the ticket cache; "" with a keytab
 
-	mu struct {
-		sync.Mutex
-		tickets map[string]ticket // by service/host
-	}
+	principal string // of user or of the ticket cache
+	tickets   *Tickets
 }
 
 type ticket struct {
 	messages.Ticket
-	client           identity
-	key              types.EncryptionKey
-	refresh, expires time.Time
+	client  identity
+	key     types.EncryptionKey
+	expires time.Time
 }
 
 // NewClient checks a Krb5LoginModule entry and its files, without network access.
@@ -55,20 +51,27 @@ func NewClient(e jaas.Entry, o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{o: o}
-	c.mu.tickets = map[string]ticket{}
+
+	c := &Client{o: o, tickets: o.Tickets}
+	if c.tickets == nil {
+		c.tickets = NewTickets(slog.New(slog.DiscardHandler))
+	}
 	if e.Options["principal"] != "" || !e.Bool("useTicketCache") {
 		if c.user, err = newIdentity(e, conf); err != nil {
 			return nil, err
 		}
 	}
+
+	c.principal = c.user.String()
 	err = errors.New("the Krb5LoginModule entry needs useKeyTab=true or useTicketCache=true")
 	if e.Bool("useKeyTab") {
 		_, _, err = c.user.keys()
 	}
 	if err != nil && e.Bool("useTicketCache") {
 		c.ccache = filePath(cmp.Or(e.Options["ticketCache"], os.Getenv("KRB5CCNAME"), fmt.Sprint("/tmp/krb5cc_", os.Getuid())))
-		_, _, err = c.loginFromCache(conf)
+		var tgt ticket
+		_, tgt, err = c.loginFromCache(conf)
+		c.principal = tgt.client.String()
 	}
 	if err != nil {
 		return nil, err
@@ -201,38 +204,6 @@ func requestTicket(kdc *client.Client, t ticket, name types.PrincipalName, realm
 	return r, err
 }
 
-func (c *Client) ticket(ctx context.Context, service, host string) (ticket, error) {
-	key := service + "/" + host
-	c.mu.Lock()
-	t := c.mu.tickets[key]
-	c.mu.Unlock()
-	if time.Now().Before(t.refresh) {
-		return t, nil
-	}
-	// gokrb5 takes no context. After a cancellation this goroutine ends with the
-	// library's timeouts, and still caches its result.
-	done := make(chan error, 1)
-	go func() {
-		if fresh, err := c.fetch(service, canonicalHost(ctx, host)); err == nil {
-			t = fresh
-		} else if time.Now().After(t.expires) {
-			done <- err
-			return
-		}
-		t.refresh = time.Now().Add(min(ticketRefresh, time.Until(t.expires)/2))
-		c.mu.Lock()
-		c.mu.tickets[key] = t
-		c.mu.Unlock()
-		done <- nil
-	}()
-	select {
-	case err := <-done:
-		return t, err
-	case <-ctx.Done():
-		return ticket{}, ctx.Err()
-	}
-}
-
 // canonicalHost returns the host of a service principal as Java finds it: an
 // address is resolved to a name, and a short name is completed.
 func canonicalHost(ctx context.Context, host string) string {
@@ -259,15 +230,36 @@ type mechanism struct {
 
 func (mechanism) Name() string { return "GSSAPI" }
 
-func (m mechanism) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
-	if h, _, err := net.SplitHostPort(host); err == nil {
-		host = h
-	}
-	t, err := m.c.ticket(ctx, m.service, host)
+func (m mechanism) Authenticate(ctx context.Context, address string) (sasl.Session, []byte, error) {
+	key, fetch := m.ticketFor(address)
+	t, err := m.c.tickets.get(ctx, key, fetch)
 	if err != nil {
 		return nil, nil, fmt.Errorf("kerberos: %w", err)
 	}
 	return t.initiate()
+}
+
+// Prefetch gets or refreshes the ticket for an address, and does not wait for it.
+func (m mechanism) Prefetch(address string) { m.c.tickets.prefetch(m.ticketFor(address)) }
+
+// Rejected replaces the ticket for an address whose server has rejected a login.
+func (m mechanism) Rejected(address string, cause error) {
+	key, fetch := m.ticketFor(address)
+	m.c.tickets.rejected(key, fetch, cause)
+}
+
+// ticketFor returns the key of the ticket for a host, which may have a port, and the function that gets one.
+func (m mechanism) ticketFor(host string) (ticketKey, fetchFunc) {
+	if h, _, err := net.SplitHostPort(host); err == nil {
+		host = h
+	}
+
+	return ticketKey{m.c.principal, m.service, host}, func() (ticket, error) {
+		// Several connections share the request, so none of their contexts may end it.
+		ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+		defer cancel()
+		return m.c.fetch(m.service, canonicalHost(ctx, host))
+	}
 }
 
 func (t ticket) initiate() (sasl.Session, []byte, error) {

@@ -27,6 +27,8 @@ type Options struct {
 	// Property looks up the system properties java.security.krb5.conf,
 	// java.security.krb5.realm and java.security.krb5.kdc.
 	Property func(name string) string
+	// Tickets, optional, is where a client keeps its tickets.
+	Tickets *Tickets
 }
 
 // contain turns a panic into an error: gokrb5 panics on some malformed input.

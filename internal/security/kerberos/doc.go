@@ -3,12 +3,17 @@
 // cryptography and talks to the KDC.
 //
 // It negotiates no security layer, as Kafka and ZooKeeper do, and rejects session
-// keys other than AES. Tickets are fetched on demand, so nothing runs in the
-// background and nothing needs closing.
+// keys other than AES.
+//
+// # Goroutines and locks
+//
+// Each request for a ticket has a goroutine, which [Tickets] starts on demand and gokrb5's
+// timeouts end, so nothing needs closing. Tickets.mu is a leaf.
 //
 // # Invariants
 //
 //  1. A client's name comes from its ticket, never from what the client wrote.
 //  2. An authenticator is accepted once per [ReplayCache], whose size is bounded.
 //  3. No key appears in an error.
+//  4. A valid ticket is dropped only for its successor, and a KDC that hangs holds up its use for at most a second.
 package kerberos

@@ -3,6 +3,7 @@
 package kerberos
 
 import (
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -98,7 +99,7 @@ func TestTicketsOfARealKDC(t *testing.T) {
 		wantError(t, err, "wrong checksum")
 	})
 	t.Run("another name in the authenticator", func(t *testing.T) {
-		ticket := must(alice.ticket(t.Context(), "kafka", "localhost"))
+		ticket := must(alice.fetch("kafka", "localhost"))
 		ticket.client.realm = "OTHER.TEST"
 		_, token, _ := ticket.initiate()
 		_, _, err := a.Start().Next(token, time.Now())
@@ -121,13 +122,17 @@ func TestTicketsOfARealKDC(t *testing.T) {
 		if err := os.Rename(kdc.Keytab(t, "kafka/localhost"), server.Options["keyTab"]); err != nil {
 			t.Fatal(err)
 		}
-		c := must(NewClient(user, o))
-		accepted(t, c)
+		shared := o
+		shared.Tickets = NewTickets(slog.New(slog.DiscardHandler))
+		accepted(t, must(NewClient(user, shared)))
 		kdc.Kill()
-		due := c.mu.tickets["kafka/localhost"]
-		due.refresh = time.Time{}
-		c.mu.tickets["kafka/localhost"] = due
-		accepted(t, c)
+		for _, e := range shared.Tickets.mu.entries {
+			e.due = time.Time{}
+		}
+		accepted(t, must(NewClient(user, shared)))
+
+		_, err := authenticate(t, must(NewClient(server, shared)), "kafka", a, time.Now())
+		wantError(t, err, "login as kafka/localhost")
 	})
 	t.Run("bad keytab", func(t *testing.T) {
 		server.Options["keyTab"] = user.Options["keyTab"]
