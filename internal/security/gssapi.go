@@ -23,6 +23,10 @@ func (b *builder) gssapi(l login) func() exchange {
 	} else if b.nodesLogInWith(gssapiName) {
 		b.checkOwnKerberosName(rules, e.Options["principal"], a.DefaultRealm)
 	}
+
+	for i := range rules {
+		rules[i].renames = &b.m.renames
+	}
 	return func() exchange { return gssapiExchange{a.Start(), rules, a.DefaultRealm} }
 }
 

@@ -63,6 +63,10 @@ func (l *Listener) loadTLS(b *builder) {
 		l.rejected.Store(new(errors.Join(b.errs[start:]...)))
 		return
 	}
+
+	for i := range t.rules {
+		t.rules[i].renames = &b.m.renames
+	}
 	l.tls.Store(t)
 	l.rejected.Store(nil)
 }

@@ -3,6 +3,7 @@ package security
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"strconv"
 	"strings"
@@ -23,6 +24,8 @@ type rewrite struct {
 	replacer   *javaregex.Replacer
 	count      int    // of replacements; -1 is all
 	letterCase string // "L", "U" or ""
+
+	renames *renameLog // nil until the rule serves logins
 }
 
 func (r rewrite) apply(name string) (result string, matched bool, err error) {
@@ -36,13 +39,54 @@ func (r rewrite) apply(name string) (result string, matched bool, err error) {
 			return "", false, err
 		}
 	}
+	return r.changeCase(name), true, nil
+}
+
+func (r rewrite) changeCase(name string) string {
+	var changed, previous string
 	switch r.letterCase {
 	case "L":
-		name = strings.ToLower(name)
+		changed, previous = javaLower(name), strings.ToLower(name)
 	case "U":
-		name = strings.ToUpper(name)
+		changed, previous = javaUpper(name), strings.ToUpper(name)
+	default:
+		return name
 	}
-	return name, true, nil
+
+	if changed != previous && r.renames != nil {
+		r.renames.note(previous, changed)
+	}
+	return changed
+}
+
+// renameLog tells the operator of users whose names differ from those that releases up to 0.9.0 gave
+// them, since their ACLs and quotas no longer apply. It is safe for concurrent use.
+type renameLog struct {
+	log *slog.Logger
+
+	mu struct {
+		sync.Mutex
+		logged map[[2]string]bool
+	}
+}
+
+// note logs a pair of names once. After very many pairs it forgets them, and so logs some again.
+func (l *renameLog) note(previous, name string) {
+	const maxPairs = 4096
+	pair := [2]string{previous, name}
+
+	l.mu.Lock()
+	known := l.mu.logged[pair]
+	if l.mu.logged == nil || len(l.mu.logged) > maxPairs {
+		l.mu.logged = map[[2]string]bool{}
+	}
+	l.mu.logged[pair] = true
+	l.mu.Unlock()
+
+	if !known {
+		l.log.Warn("a mapping rule gives this user another name than releases up to 0.9.0 did; check its ACLs, quotas and super.users",
+			"principal", userPrefix+name, "previous_principal", userPrefix+previous)
+	}
 }
 
 // certificateRules are ssl.principal.mapping.rules (KIP-371):

@@ -61,6 +61,25 @@ func TestKerberosRules(t *testing.T) {
 	}
 }
 
+// The expected names are those of Java's toLowerCase and toUpperCase.
+func TestRulesChangeCaseAsJavaDoes(t *testing.T) {
+	for _, c := range []struct{ letterCase, name, want string }{
+		{"L", "İpek", "i\u0307pek"}, {"L", "Ipek", "ipek"},
+		{"L", "ΟΔΟΣ", "οδος"}, {"L", "Σ", "σ"}, {"L", "ΟΔΟΣ Α", "οδος α"}, {"L", "ΟΔΟΣ1", "οδος1"},
+		{"L", "ΟΔΟΣ-Α", "οδοσ-α"}, {"L", "ΟΔΟΣ.Α", "οδοσ.α"}, {"L", "ΟΔΟΣ1Α", "οδοσ1α"}, {"L", "Α1Σ", "α1ς"},
+		{"U", "Strauß", "STRAUSS"}, {"U", "ﬁn", "FIN"}, {"U", "ᾳ", "ΑΙ"}, {"U", "ıé", "IÉ"},
+	} {
+		certificate, err := parseCertificateRules("RULE:^CN=(.*)$/$1/" + c.letterCase)
+		if got, _ := certificate.user("CN=" + c.name); got != c.want {
+			t.Errorf("/%s of the subject %s = %q (%v), want %q", c.letterCase, c.name, got, err, c.want)
+		}
+		kerberos, err := parseKerberosRules([]string{"RULE:[1:$1]/" + c.letterCase})
+		if got, _ := kerberos.user(c.name+"@A", "A"); got != c.want {
+			t.Errorf("/%s of the principal %s = %q (%v), want %q", c.letterCase, c.name, got, err, c.want)
+		}
+	}
+}
+
 func FuzzRules(f *testing.F) {
 	f.Add("RULE:^CN=(.*)$/$1/L,DEFAULT", "CN=a")
 	f.Add("RULE:[2:$1@$0](.*)s/@.*//g/L", "a/b@A")
