@@ -95,6 +95,7 @@ func (b *Broker) addSources(s *Service) {
 
 	s.Add("the cluster", b.onController(b.checkCluster))
 	s.Add("the quorum", b.onController(b.checkQuorum))
+	s.Add("the advertised addresses", b.onController(b.checkAddresses))
 	s.Add("the releases", b.onController(b.releaseSource()))
 	s.Add("what the brokers fsync", b.onController(b.fsyncSource()))
 	s.Add("the backup", b.onController(b.checkBackup))

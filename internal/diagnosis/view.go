@@ -65,7 +65,7 @@ func (v view) of(f Finding) Finding {
 		f.Cause = v.redactList(f.Cause)
 		return f
 	case dirOffline.Code, diskFull.Code, diskAboveLimit.Code, compactionFailed.Code, clockAhead.Code,
-		brokerDown.Code, voterDown.Code, zooKeeperDisconnected.Code, mixedReleases.Code,
+		brokerDown.Code, voterDown.Code, zooKeeperDisconnected.Code, mixedReleases.Code, addressShared.Code,
 		controllerPortOpen.Code, defaultLowMinISR.Code, defaultSingleCopy.Code:
 		return f
 	}

@@ -16,10 +16,23 @@ type role struct {
 }
 
 func (c *cluster) roles() []role {
+	clientListeners := []string{"CLIENT"}
+	if c.hasExternal() {
+		clientListeners = append(clientListeners, externalListener)
+	}
+
 	return []role{
 		{nodesCA, c.NodeCA, nodeKeyFile, nodeTrustFile, []string{"INTERNAL", "CONTROLLER"}},
-		{clientsCA, c.ClientCA, clientKeyFile, clientTrustFile, []string{"CLIENT"}},
+		{clientsCA, c.ClientCA, clientKeyFile, clientTrustFile, clientListeners},
 	}
+}
+
+// hosts returns the names that a node's certificate for this role must have.
+func (r role) hosts(n node) []string {
+	if r.name == clientsCA && n.hasExternal() && n.External.Host != n.Host {
+		return []string{n.Host, n.External.Host}
+	}
+	return []string{n.Host}
 }
 
 func caFile(name string, g generation, extension string) string {
@@ -62,7 +75,7 @@ func (d *directory) caCertificates(name string, generations ...generation) (all 
 }
 
 // issue returns a new certificate of a role's current CA.
-func (d *directory) issue(r role, host string, now time.Time) (tls.Certificate, error) {
+func (d *directory) issue(r role, now time.Time, hosts ...string) (tls.Certificate, error) {
 	certificate, err := d.read(caFile(r.name, r.authority.Current, "crt"))
 	if err != nil {
 		return tls.Certificate{}, err
@@ -76,5 +89,5 @@ func (d *directory) issue(r role, host string, now time.Time) (tls.Certificate, 
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("%s: %w", d.join(keyFile), err)
 	}
-	return issue(r.name, ca, host, now)
+	return issue(r.name, ca, now, hosts...)
 }

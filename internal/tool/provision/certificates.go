@@ -37,8 +37,8 @@ func newCA(name string, now time.Time) (tls.Certificate, error) {
 	}, nil)
 }
 
-// issue returns a new key with a certificate for a host. Only one of the nodes' CA can log in.
-func issue(name string, ca tls.Certificate, host string, now time.Time) (tls.Certificate, error) {
+// issue returns a new key with a certificate for the hosts. Only one of the nodes' CA can log in.
+func issue(name string, ca tls.Certificate, now time.Time, hosts ...string) (tls.Certificate, error) {
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: "barnabas-server"},
 		NotBefore:             now.Add(-backdating),
@@ -57,10 +57,13 @@ func issue(name string, ca tls.Certificate, host string, now time.Time) (tls.Cer
 	if ca.Leaf.NotAfter.Before(template.NotAfter) {
 		template.NotAfter = ca.Leaf.NotAfter
 	}
-	if ip := net.ParseIP(host); ip != nil {
-		template.IPAddresses = []net.IP{ip}
-	} else {
-		template.DNSNames = []string{host}
+
+	for _, host := range hosts {
+		if ip := net.ParseIP(host); ip != nil {
+			template.IPAddresses = append(template.IPAddresses, ip)
+		} else {
+			template.DNSNames = append(template.DNSNames, host)
+		}
 	}
 	return sign(template, &ca)
 }
@@ -82,9 +85,9 @@ func sign(template *x509.Certificate, ca *tls.Certificate) (tls.Certificate, err
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, err
 }
 
-// verify reports why a client that trusts these CAs would not accept a chain for a host. It judges
+// verify reports why a client that trusts these CAs would not accept a chain for each host. It judges
 // the chain as of its own last day if it has expired, since renewal is a separate step.
-func verify(chain [][]byte, trusted []*x509.Certificate, host string, now time.Time) error {
+func verify(chain [][]byte, trusted []*x509.Certificate, now time.Time, hosts ...string) error {
 	if len(chain) == 0 {
 		return errors.New("there is no certificate")
 	}
@@ -106,7 +109,16 @@ func verify(chain [][]byte, trusted []*x509.Certificate, host string, now time.T
 	if _, err := leaf.Verify(options); err != nil {
 		return err
 	}
-	return keystore.VerifyHost(leaf, host)
+	return verifyHosts(leaf, hosts)
+}
+
+func verifyHosts(leaf *x509.Certificate, hosts []string) error {
+	for _, host := range hosts {
+		if err := keystore.VerifyHost(leaf, host); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkRoots rejects trusted CAs whose chain ends at an intermediate. Go and Java accept that, but OpenSSL does not.

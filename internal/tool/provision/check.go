@@ -54,7 +54,7 @@ func checkLoaded(ctx context.Context, path string, c *cluster, want requirement)
 	if err != nil {
 		return err
 	}
-	login, err := k.dir.issue(nodes, "init.invalid", time.Now())
+	login, err := k.dir.issue(nodes, time.Now(), "init.invalid")
 	if err != nil {
 		return err
 	}
@@ -106,6 +106,8 @@ func (k *checker) compare(n node, stores security.Stores) error {
 				return fmt.Errorf("has rejected its files: %s", strings.ReplaceAll(loaded.Rejected, "\n", "; "))
 			case listener == "CONTROLLER" && !n.Voter:
 				continue
+			case !reported && listener == externalListener:
+				return fmt.Errorf("has no listener for outside clients yet: restart it with %s", k.dir.join(filepath.Join(n.directory(), serverFile)))
 			case !reported:
 				return fmt.Errorf("has no TLS listener %s", listener)
 			}
@@ -130,7 +132,11 @@ func (k *checker) compareListener(n node, r role, loaded security.LoadedStores) 
 	if err != nil {
 		return err
 	}
-	current := verify(loaded.Chain, ca, n.Host, time.Now()) == nil
+
+	current := verify(loaded.Chain, ca, time.Now(), n.Host) == nil
+	if current && verify(loaded.Chain, ca, time.Now(), r.hosts(n)...) != nil {
+		return fmt.Errorf("has a certificate without its outside name %s", n.External.Host)
+	}
 	if current && k.want == exactFiles {
 		pair, err := keystore.LoadPEM(path(r.keyFile), path(r.keyFile))
 		if err != nil {

@@ -25,7 +25,11 @@ type cluster struct {
 
 const (
 	stateVersion = 1
-	replicas     = 3
+	// externalStateVersion is only for a cluster with outside addresses. Releases before 0.10.0
+	// reject it, as they must: they would issue certificates without those names.
+	externalStateVersion = 2
+
+	replicas = 3
 )
 
 func newCluster(addresses []address) (cluster, error) {
@@ -109,11 +113,22 @@ func (c *cluster) remove(a address) error {
 }
 
 func (c *cluster) unknown(a address) error {
-	var known []string
+	return fmt.Errorf("%s is not a node of this cluster, which has %s", a, joinAddresses(c.addresses()))
+}
+
+func (c *cluster) addresses() (all []address) {
 	for _, n := range c.Nodes {
-		known = append(known, n.address.String())
+		all = append(all, n.address)
 	}
-	return fmt.Errorf("%s is not a node of this cluster, which has %s", a, strings.Join(known, ", "))
+	return all
+}
+
+func joinAddresses(addresses []address) string {
+	var texts []string
+	for _, a := range addresses {
+		texts = append(texts, a.String())
+	}
+	return strings.Join(texts, ", ")
 }
 
 func (c *cluster) checkNodes() error {
@@ -125,7 +140,7 @@ func (c *cluster) checkNodes() error {
 		if first := c.Nodes[0]; n.isLoopback() != first.isLoopback() {
 			return fmt.Errorf("%s and %s cannot reach each other, because only one is a loopback address", first.address, n.address)
 		}
-		for _, port := range allPorts {
+		for _, port := range n.ports() {
 			socket := strings.Replace(n.at(port), "localhost:", "127.0.0.1:", 1)
 			if other, taken := owners[socket]; taken {
 				return fmt.Errorf("%s and %s would both listen on %s", other.address, n.address, socket)

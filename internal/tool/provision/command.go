@@ -15,7 +15,7 @@ func Command() *cli.Command {
 			Details: "It writes a directory for each node of a cluster with TLS, passwords and ACLs, and prints the next steps. " +
 				"Run it again with the same --out to add or replace a node, renew the certificates or change a CA. " +
 				"It changes only files there, and says which to copy. See docs/start/cluster.md.",
-			Options: []string{"out", "nodes", "fsync", "replace", "remove", "renew", "rotate-ca", "check"},
+			Options: []string{"out", "nodes", "external", "fsync", "replace", "remove", "renew", "rotate-ca", "check"},
 			Rare:    []string{"client-cert", "client-key", "client-ca", "promote", "demote", "ca", "skip-check"},
 			Examples: []string{
 				"barnabas init --nodes kafka1,kafka2,kafka3 --out cluster",
@@ -29,6 +29,9 @@ func Command() *cli.Command {
 			{Name: "nodes", Arg: "hosts",
 				Text: "All nodes, separated by commas, as clients and other nodes reach them. New ones are added. " +
 					"HOST:PORT moves the client port from 9092, and the node's other ports by the same amount."},
+			{Name: "external", Arg: "addresses",
+				Text: "A HOST:PORT for each node, in the order of --nodes, at which clients outside the network reach its port 9095. " +
+					"See " + externalPage + "."},
 			{Name: "fsync", Text: "Fsync every record before it is acknowledged, also on nodes that are added later. It lowers throughput. " +
 				"Transactions are fsynced without it."},
 			{Name: "replace", Arg: "old=new", Text: "Give a node another address. It keeps its id."},

@@ -110,7 +110,9 @@ func (d *directory) load() (*cluster, error) {
 	if err := json.Unmarshal(data, &c); err != nil {
 		return nil, fmt.Errorf("%s is corrupt: %w", d.join(stateFile), err)
 	}
-	if c.Version != stateVersion || len(c.voters()) == 0 {
+
+	isKnown := c.Version == stateVersion || c.Version == externalStateVersion
+	if !isKnown || len(c.voters()) == 0 {
 		return nil, fmt.Errorf("%s was not written by this release of barnabas init", d.join(stateFile))
 	}
 	return &c, nil

@@ -23,4 +23,5 @@
 //     abandoned only while every node has a certificate of the current one.
 //  6. A node's files are written only after they have passed the checks of barnabas start.
 //  7. A new server.properties gets the edits that all others share. The rest are named.
+//  8. Every node has an outside address, or none has. Its name is in the certificate that clients see.
 package provision

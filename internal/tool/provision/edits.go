@@ -71,22 +71,31 @@ func describesMachine(n node, key, value string) bool {
 	return isPlace || namesHost
 }
 
-// editsOf compares a node's file with the one that was generated.
-func (p *plan) editsOf(n node) (map[string]edit, error) {
-	name := filepath.Join(n.directory(), serverFile)
+func (p *plan) readProperties(name string) (map[string]string, error) {
 	data, err := p.dir.read(name)
 	if err != nil {
 		return nil, err
 	}
-	actual, err := properties.Read(bytes.NewReader(data))
+
+	values, err := properties.Read(bytes.NewReader(data))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", p.dir.join(name), err)
 	}
+	return values, nil
+}
+
+// editsOf compares a node's file with the one that was generated.
+func (p *plan) editsOf(n node) (map[string]edit, error) {
+	actual, err := p.readProperties(filepath.Join(n.directory(), serverFile))
+	if err != nil {
+		return nil, err
+	}
+
 	found := map[string]edit{}
 	for key, value := range actual {
 		found[key] = edit{value: strings.TrimSpace(value)}
 	}
-	generated, _ := properties.Parse(p.before.serverProperties(n))
+	generated, _ := properties.Parse(p.before.newServerProperties(n))
 	for _, entry := range generated {
 		e, present := found[entry.Key]
 		if !present {
@@ -134,7 +143,7 @@ func (e edits) apply(generated string) string {
 // putNewProperties gives a node its first server.properties. It reports only keys, since values may be secrets.
 func (p *plan) putNewProperties(n node, e edits) {
 	name := filepath.Join(n.directory(), serverFile)
-	p.dir.put(name, []byte(e.apply(p.after.serverProperties(n))))
+	p.dir.put(name, []byte(e.apply(p.after.newServerProperties(n))))
 	if len(e.shared) > 0 {
 		const format = "%s has these settings as you edited them for the other nodes.\n" +
 			"Give its machine any file or directory that they name:\n  %s"

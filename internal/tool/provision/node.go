@@ -18,10 +18,9 @@ const (
 	clientPort     = 9092
 	controllerPort = 9093
 	internalPort   = 9094
+	externalPort   = 9095
 	metricsPort    = 9404
 )
-
-var allPorts = []int{uiPort, registryPort, clientPort, controllerPort, internalPort, metricsPort}
 
 // address is where clients reach a node.
 type address struct {
@@ -34,6 +33,17 @@ type node struct {
 	ID int `json:"id"`
 	address
 	Voter bool `json:"voter"`
+	// External is where clients outside the cluster's network reach externalPort.
+	External address `json:"external,omitzero"`
+}
+
+// ports returns the standard ports that the node listens on, or would as a voter.
+func (n node) ports() []int {
+	ports := []int{uiPort, registryPort, clientPort, controllerPort, internalPort, metricsPort}
+	if n.hasExternal() {
+		ports = append(ports, externalPort)
+	}
+	return ports
 }
 
 func (n node) directory() string { return fmt.Sprint("node-", n.ID) }
@@ -77,8 +87,10 @@ func (a address) String() string {
 	if a.Port == clientPort {
 		return a.Host
 	}
-	return a.at(clientPort)
+	return a.hostPort()
 }
+
+func (a address) hostPort() string { return net.JoinHostPort(a.Host, strconv.Itoa(a.Port)) }
 
 func (a address) isLoopback() bool {
 	return loopback.IsHost(a.Host)

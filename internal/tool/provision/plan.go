@@ -62,9 +62,13 @@ func (p *plan) createCluster() (err error) {
 		return errors.New("--client-cert needs --client-ca, the CA that clients and the web UI are to trust")
 	}
 	p.after, err = newCluster(p.nodes)
+	if err != nil {
+		return err
+	}
+
 	p.after.Fsync = p.fsync
 	p.after.ClientCA.Current.External = len(p.ownCA) > 0
-	return err
+	return p.after.setExternal(p.nodes, p.external)
 }
 
 func (p *plan) changeCluster() (err error) {
@@ -85,6 +89,9 @@ func (p *plan) changeCluster() (err error) {
 		if err := p.after.add(p.nodes); err != nil {
 			return err
 		}
+	}
+	if err := p.after.setExternal(p.nodes, p.external); err != nil {
+		return err
 	}
 	for _, a := range p.promotions {
 		if err := p.after.promote(a); err != nil {
@@ -180,7 +187,7 @@ func (p *plan) checkOwnCertificates() error {
 		if own.Leaf.NotAfter.Before(p.now) {
 			return fmt.Errorf("%s expired on %s", own.file, own.Leaf.NotAfter.Format(time.DateOnly))
 		}
-		if err := verify(own.Certificate.Certificate, ca, p.after.Nodes[i].Host, p.now); err != nil {
+		if err := verify(own.Certificate.Certificate, ca, p.now, p.after.Nodes[i].Host); err != nil {
 			advice := "it needs the whole chain up to the CA that they trust"
 			if p.step == stepReissue {
 				advice += "; if that is the wrong CA, repeat --rotate-ca trust with the right --client-ca, or run --rotate-ca abandon"
@@ -253,6 +260,9 @@ func (p *plan) putNodes() error {
 			p.putProperties(in(nodeClientFile), nodeClientProperties(oldNode), nodeClientProperties(n)),
 			p.putProperties(in(uiFile), uiProperties(), uiProperties()),
 		)
+		if err == nil && !isNewFile && n.External != oldNode.External {
+			err = p.putExternal(n)
+		}
 		if err == nil && n.Voter && !oldNode.Voter {
 			err = p.putControllerAuth(in(serverFile))
 		}
@@ -329,30 +339,49 @@ func (p *plan) putStores(n node, r role) error {
 // newKeyPair returns nil if the node keeps the one that it has.
 func (p *plan) newKeyPair(n node, r role, ca []*x509.Certificate) (*tls.Certificate, error) {
 	external := r.authority.Current.External
-	for _, own := range p.ownCertificates {
-		if external && keystore.VerifyHost(own.Leaf, n.Host) == nil {
-			return &own.Certificate, nil
+	hosts := r.hosts(n)
+	if external {
+		own, err := p.ownKeyPair(n, hosts)
+		if own != nil || err != nil {
+			return own, err
 		}
 	}
+
 	if external || !p.renew {
 		path := p.dir.join(filepath.Join(n.directory(), r.keyFile))
 		old, err := keystore.LoadPEM(path, path)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("%s: %w; remove it to get a new one", path, err)
 		}
-		if verify(old.Certificate, ca, n.Host, p.now) == nil {
+		if verify(old.Certificate, ca, p.now, hosts...) == nil {
 			return nil, nil
 		}
+
 		// Nothing but a change of CA or address explains a file of ours that does not fit.
 		previous, _ := p.previous(n)
-		if err == nil && !external && p.step == "" && previous.Host == n.Host {
-			return nil, fmt.Errorf("%s is not of this cluster's CA: move it away, or replace it with --renew; "+
-				"give a certificate of your own with --client-cert", path)
+		if err == nil && !external && p.step == "" && slices.Equal(r.hosts(previous), hosts) {
+			return nil, fmt.Errorf("%s is not of this cluster's CA, or not for %s: move it away, or replace it with --renew; "+
+				"give a certificate of your own with --client-cert", path, strings.Join(hosts, " and "))
 		}
 	}
+
 	if external {
-		return nil, fmt.Errorf("node %d needs a certificate of your CA for %s: give it with --client-cert", n.ID, n.Host)
+		return nil, fmt.Errorf("node %d needs a certificate of your CA for %s: give it with --client-cert", n.ID, strings.Join(hosts, " and "))
 	}
-	pair, err := p.dir.issue(r, n.Host, p.now)
+	pair, err := p.dir.issue(r, p.now, hosts...)
 	return &pair, err
+}
+
+// ownKeyPair returns the first --client-cert with all names of a node, or nil if none is meant for that node.
+func (p *plan) ownKeyPair(n node, hosts []string) (*tls.Certificate, error) {
+	var incomplete error
+	for _, own := range p.ownCertificates {
+		switch {
+		case verifyHosts(own.Leaf, hosts) == nil:
+			return &own.Certificate, nil
+		case keystore.VerifyHost(own.Leaf, n.Host) == nil:
+			incomplete = fmt.Errorf("%s is for %s, but lacks %s, which is that node's outside name", own.file, n.Host, n.External.Host)
+		}
+	}
+	return nil, incomplete
 }

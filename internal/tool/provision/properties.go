@@ -36,6 +36,16 @@ func (c *cluster) serverProperties(n node) string {
 		roles += ",controller"
 		listeners += ",CONTROLLER://" + n.bind(controllerPort)
 	}
+
+	// EXTERNAL comes last, because the registry and the web UI take the first listener for clients.
+	advertised := "CLIENT://" + n.at(clientPort) + ",INTERNAL://" + n.at(internalPort)
+	protocols := "CLIENT:SASL_SSL,INTERNAL:SSL,CONTROLLER:SSL"
+	if n.hasExternal() {
+		listeners += ",EXTERNAL://" + n.bind(externalPort)
+		advertised += ",EXTERNAL://" + n.External.hostPort()
+		protocols += ",EXTERNAL:SASL_SSL"
+	}
+
 	var voters []string
 	for _, v := range c.voters() {
 		voters = append(voters, fmt.Sprintf("%d@%s", v.ID, v.at(controllerPort)))
@@ -50,8 +60,8 @@ func (c *cluster) serverProperties(n node) string {
 
 	t.section("Applications use CLIENT. Only nodes use INTERNAL and CONTROLLER.")
 	t.set("listeners", listeners)
-	t.set("advertised.listeners", "CLIENT://"+n.at(clientPort)+",INTERNAL://"+n.at(internalPort))
-	t.set("listener.security.protocol.map", "CLIENT:SASL_SSL,INTERNAL:SSL,CONTROLLER:SSL")
+	t.set("advertised.listeners", advertised)
+	t.set("listener.security.protocol.map", protocols)
 	t.set("inter.broker.listener.name", "INTERNAL")
 	t.set("controller.listener.names", "CONTROLLER")
 
@@ -65,10 +75,7 @@ func (c *cluster) serverProperties(n node) string {
 	t.set("certificate.reload.interval.ms", 5000)
 
 	t.section("Clients see another certificate, which may be replaced by your own, and log in with a password.")
-	t.set("listener.name.client.ssl.keystore.location", clientKeyFile)
-	t.set("listener.name.client.ssl.truststore.location", clientTrustFile)
-	t.set("listener.name.client.ssl.allow.dn.changes", true)
-	t.set("listener.name.client.ssl.allow.san.changes", true)
+	t.setClientStores(clientPrefix)
 	t.set("sasl.enabled.mechanisms", mechanism)
 	t.set("bootstrap.credentials.file", credentialsFile)
 
@@ -100,6 +107,14 @@ func (c *cluster) serverProperties(n node) string {
 	t.section("Metrics name topics and groups, and need no login, so only this machine gets them.")
 	t.set("http.listen", n.local(metricsPort))
 	return t.String()
+}
+
+// setClientStores gives the listener with that prefix the certificate that clients see.
+func (t *text) setClientStores(prefix string) {
+	t.set(prefix+keyStoreKey, clientKeyFile)
+	t.set(prefix+"ssl.truststore.location", clientTrustFile)
+	t.set(prefix+"ssl.allow.dn.changes", true)
+	t.set(prefix+"ssl.allow.san.changes", true)
 }
 
 func (t *text) setClient(trustFile string) {

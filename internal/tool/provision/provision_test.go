@@ -254,7 +254,7 @@ func TestOwnCertificatesGoToTheNodesThatTheyName(t *testing.T) {
 	ca, err := newCA("own", now.AddDate(-1, 0, 0))
 	check(t, err)
 	flags := func(host string, issuer tls.Certificate, name string) string {
-		pair, err := issue(clientsCA, issuer, host, now)
+		pair, err := issue(clientsCA, issuer, now, host)
 		check(t, err)
 		key, err := encodeKey(pair)
 		check(t, err)

@@ -63,6 +63,7 @@ func (p *plan) report(w io.Writer) {
 	} else {
 		p.reportNodeChanges(w)
 	}
+	p.reportExternal(w)
 	if p.after.Fsync && !p.before.Fsync {
 		fmt.Fprint(w, fsyncNotice)
 	}
@@ -76,6 +77,11 @@ func (p *plan) hostsThatJavaRejects() (hosts []string) {
 		isNew := !existed || old.Host != n.Host
 		if isNew && strings.Contains(n.Host, "_") {
 			hosts = append(hosts, n.Host)
+		}
+
+		isNewOutside := !existed || old.External.Host != n.External.Host
+		if isNewOutside && strings.Contains(n.External.Host, "_") && !slices.Contains(hosts, n.External.Host) {
+			hosts = append(hosts, n.External.Host)
 		}
 	}
 	return hosts
@@ -112,6 +118,7 @@ func (p *plan) reportCreation(w io.Writer) {
 	fmt.Fprintf(w, "and the admin's password. Applications need only %s.\n", p.dir.join(clientTrustFile))
 	fmt.Fprintf(w, "If these nodes already run and their directory was lost, skip the steps below, and follow\n%s.\n", lostDirectoryPage)
 	p.reportStart(w, p.after.Nodes)
+	p.reportExternal(w)
 	fmt.Fprintf(w, "\nOnce every node runs, check the cluster and create a user for an application:\n")
 	fmt.Fprintf(w, "  barnabas status %s\n", p.connection())
 	fmt.Fprintf(w, "  barnabas users create app --produce orders --consume orders --group app --out app %s\n", p.connection())
@@ -211,11 +218,17 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 	if len(fresh) > 0 {
 		p.reportStart(w, fresh)
 	}
-	if p.reportCopies(w, staying, "*.pem", "The nodes load new certificates within seconds, without a restart.", installData("*.pem")) {
+
+	// The check asks for the outside listener too, which only the restart opens.
+	addsListener := p.after.hasExternal() && !p.before.hasExternal()
+	newCertificates := p.reportCopies(w, staying, "*.pem", "The nodes load new certificates within seconds, without a restart.", installData("*.pem"))
+	if newCertificates && !addsListener {
 		fmt.Fprintf(w, "To check that they have loaded them:\n  barnabas init --out %s --check\n", quote(p.out))
 	}
+
 	change := "The other nodes have a new list of voters."
-	if slices.Equal(p.before.voters(), p.after.voters()) || len(p.promotions)+len(p.demotions) > 0 {
+	sameVoter := func(a, b node) bool { return a.ID == b.ID && a.address == b.address }
+	if slices.EqualFunc(p.before.voters(), p.after.voters(), sameVoter) || len(p.promotions)+len(p.demotions) > 0 {
 		change = "Nodes have a new server.properties."
 	}
 	change += " Restart them with it, one at a time."
@@ -223,6 +236,10 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 		change += "\nBefore each restart, wait until all replicas are in sync: barnabas status --wait=10m"
 	}
 	p.reportCopies(w, staying, serverFile, change, installProperties)
+	if addsListener {
+		fmt.Fprintf(w, "After the last restart, check the nodes:\n  barnabas init --out %s --check\n", quote(p.out))
+	}
+
 	p.reportPromotions(w)
 	if len(p.before.Nodes) == 1 && len(p.after.Nodes) > 1 {
 		fmt.Fprintf(w, "\nThe new nodes wait for that restart. Existing topics still have one replica, so then run:\n")

@@ -16,6 +16,7 @@ import (
 type request struct {
 	out          string
 	nodes        []address
+	external     []address // of all nodes, or of none
 	replacements []replacement
 	removals     []address
 	promotions   []address
@@ -48,6 +49,10 @@ func parseRequest(a *cli.Args) (r request, err error) {
 	r.nodes, err = parseAddresses(a.All("nodes"))
 	if err != nil {
 		return r, cli.Terse("--nodes: %v", err)
+	}
+	r.external, err = parseList(a.All("external"), parseExternal)
+	if err != nil {
+		return r, cli.Terse("--external: %v", err)
 	}
 	r.removals, err = parseAddresses(a.All("remove"))
 	if err != nil {
@@ -107,13 +112,15 @@ func checkOptions(a *cli.Args) error {
 	if err := a.Exclude("demote", "promote", "remove", "replace", "rotate-ca", "check"); err != nil {
 		return err
 	}
-	return a.Exclude("check", "nodes", "replace", "remove", "renew", "fsync", "rotate-ca", "client-cert", "client-ca")
+	return a.Exclude("check", "nodes", "external", "replace", "remove", "renew", "fsync", "rotate-ca", "client-cert", "client-ca")
 }
 
-func parseAddresses(lists []string) (addresses []address, err error) {
+func parseAddresses(lists []string) ([]address, error) { return parseList(lists, parseAddress) }
+
+func parseList(lists []string, parse func(string) (address, error)) (addresses []address, err error) {
 	for _, list := range lists {
 		for text := range strings.SplitSeq(list, ",") {
-			a, err := parseAddress(text)
+			a, err := parse(text)
 			if err != nil {
 				return nil, err
 			}

@@ -12,7 +12,7 @@ func ownRoot(t *testing.T) (trust, certificate, root string) {
 	given := newSite(t, "")
 	ca, err := newCA("own", time.Now())
 	check(t, err)
-	pair, err := issue(clientsCA, ca, "a", time.Now())
+	pair, err := issue(clientsCA, ca, time.Now(), "a")
 	check(t, err)
 	key, err := encodeKey(pair)
 	check(t, err)

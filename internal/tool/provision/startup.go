@@ -46,7 +46,7 @@ func (p *plan) checkStartup(checkUI func(*config.Broker) error) error {
 
 // stage writes a node's files to dir, with paths that do not need it as the working directory.
 func (p *plan) stage(n node, dir string) error {
-	server := p.after.serverProperties(n)
+	server := p.after.newServerProperties(n)
 	if p.after.Fsync {
 		server += fsyncProperties()
 	}

@@ -64,7 +64,7 @@ func TestClientsMustTrustTheRoot(t *testing.T) {
 	check(t, err)
 	intermediate, err := sign(template("intermediate"), &root)
 	check(t, err)
-	leaf, err := issue(clientsCA, intermediate, "a", now)
+	leaf, err := issue(clientsCA, intermediate, now, "a")
 	check(t, err)
 	key, err := encodeKey(leaf)
 	check(t, err)

@@ -28,6 +28,7 @@ func Command() *cli.Command {
 				Text: "SCRAM-SHA-256 or SCRAM-SHA-512. The default is the one that you log in with, else SCRAM-SHA-512."},
 			{Name: "revoke", Text: "Close the connections that used an earlier password, and delete the user's delegation tokens."},
 			{Name: "password-file", Arg: "file", Text: "Read the password from this file, or from standard input for -, in place of generating one."},
+			{Name: "external", Text: "Give the settings the addresses of \"barnabas init --external\", and no schema registry."},
 			{Name: "out", Arg: "directory", Text: "Write the settings to files in this directory in place of printing them."},
 		},
 		Instead: map[string]string{
@@ -51,7 +52,7 @@ var userActions = []cli.Action{
 		Word: "create", Aliases: []string{"add"}, Summary: "Give an application a login and access to topics.",
 		Details:  "It generates a password, and prints the settings for Java, librdkafka and the schema registry. " + accessDetails,
 		Operands: "NAME", Effect: cli.Adds,
-		Options: slices.Concat(rightOptions, []string{"out", "password-file", "mechanism", "dry-run"}),
+		Options: slices.Concat(rightOptions, []string{"out", "external", "password-file", "mechanism", "dry-run"}),
 		Examples: []string{
 			"barnabas users create billing --produce invoices --consume orders --group billing",
 			"barnabas users create reports --consume 'sales.*' --group reports --out reports --profile prod",
@@ -76,7 +77,7 @@ var userActions = []cli.Action{
 		Word: "set-password", Summary: "Replace a user's password, and print the new settings.",
 		Details:  "Open connections stay, unless you add --revoke.",
 		Operands: "NAME",
-		Options:  []string{"revoke", "out", "password-file", "dry-run", "yes"},
+		Options:  []string{"revoke", "out", "external", "password-file", "dry-run", "yes"},
 		Examples: []string{"barnabas users set-password billing --revoke --profile prod"},
 	},
 	{
@@ -116,7 +117,7 @@ func runUsers(c *cli.Call) error {
 		a.Require("bootstrap-server"),
 		a.OnlyWith(action, []string{"create"}, "mechanism"),
 		a.OnlyWith(action, []string{"create", "grant"}, rightOptions...),
-		a.OnlyWith(action, []string{"create", "set-password"}, "password-file", "out"),
+		a.OnlyWith(action, []string{"create", "set-password"}, "password-file", "out", "external"),
 		a.OnlyWith(action, []string{"set-password"}, "revoke"),
 		a.OnlyWith(action, []string{"create", "grant", "set-password", "delete"}, "dry-run"),
 	)

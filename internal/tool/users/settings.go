@@ -61,6 +61,8 @@ type clientSettings struct {
 
 	dir   string // of --out, absolute
 	brief bool   // the text has only the password
+	// reachable are the command's own bootstrap servers. It may not reach those of --external.
+	reachable string
 }
 
 // prepareSettings chooses the password and writes the files of --out. It precedes any change to
@@ -75,6 +77,9 @@ func (u *usersCall) prepareSettings(mechanism string) (*clientSettings, error) {
 		if u.Args.Has("out") {
 			return nil, cli.Errorf("--out needs a connection to the SASL listener that the user will connect to.")
 		}
+		if u.Args.Has("external") {
+			return nil, cli.Errorf("--external needs a connection to a SASL listener, whose protocol and CA the settings get.")
+		}
 		return s, nil
 	}
 	if u.Args.Has("out") {
@@ -85,14 +90,27 @@ func (u *usersCall) prepareSettings(mechanism string) (*clientSettings, error) {
 			return nil, err
 		}
 	}
-	if err := s.addBrokers(u.Servers(u.Args.Text("bootstrap-server"), u.props), u.props); err != nil {
+
+	s.reachable = u.Servers(u.Args.Text("bootstrap-server"), u.props)
+	servers := s.reachable
+	if u.Args.Has("external") {
+		if servers, err = u.externalServers(); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.addBrokers(servers, u.props); err != nil {
 		return nil, err
 	}
 	s.addGroup(u.Args.Trimmed("group"))
 	s.deriveRoles()
-	if err := s.addRegistry(u.findRegistry()); err != nil {
-		return nil, err
+
+	// The registry has no outside address.
+	if !u.Args.Has("external") {
+		if err := s.addRegistry(u.findRegistry()); err != nil {
+			return nil, err
+		}
 	}
+
 	if err := s.writeFiles(); err != nil {
 		s.removeFiles()
 		return nil, err
@@ -367,7 +385,7 @@ func (u *usersCall) awaitLogin(s *clientSettings) {
 	defer cancel()
 	var failure error
 	for {
-		err := logInEverywhere(ctx, s.Java)
+		err := logInEverywhere(ctx, s.reachable, s.Java)
 		if err == nil {
 			return
 		}
@@ -382,8 +400,8 @@ func (u *usersCall) awaitLogin(s *clientSettings) {
 	}
 }
 
-func logInEverywhere(ctx context.Context, props map[string]string) error {
-	options, err := cli.ClientOptions(props["bootstrap.servers"], props, config.JVMOptions{})
+func logInEverywhere(ctx context.Context, servers string, props map[string]string) error {
+	options, err := cli.ClientOptions(servers, props, config.JVMOptions{})
 	if err != nil {
 		return err
 	}

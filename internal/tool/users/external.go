@@ -1,0 +1,110 @@
+package users
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"barnabas/internal/operation"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// externalListener is the one that barnabas init and the chart add for outside clients.
+	externalListener = "EXTERNAL"
+	// describeTimeout bounds the wait for a broker that hangs.
+	describeTimeout = 10 * time.Second
+
+	advertisedKey = "advertised.listeners"
+	protocolsKey  = "listener.security.protocol.map"
+)
+
+// externalServers returns the outside addresses of the brokers that respond, as bootstrap.servers.
+func (u *usersCall) externalServers() (string, error) {
+	cluster, err := operation.DescribeBrokers(u.Context, u.kafka)
+	if err != nil {
+		return "", err
+	}
+
+	addresses := make([]string, len(cluster.Brokers))
+	failures := make([]error, len(cluster.Brokers))
+	var asking sync.WaitGroup
+	for i, broker := range cluster.Brokers {
+		asking.Go(func() { addresses[i], failures[i] = u.externalAddress(broker.NodeID) })
+	}
+	asking.Wait()
+
+	var found, missing []string
+	for i, broker := range cluster.Brokers {
+		if failures[i] == nil {
+			found = append(found, addresses[i])
+		} else {
+			missing = append(missing, fmt.Sprintf("broker %d: %s", broker.NodeID, cli.ErrorText(failures[i])))
+		}
+	}
+	if len(found) == 0 {
+		return "", cli.Errorf("--external found no outside address. See docs/operate/outside.md.\n  %s", strings.Join(missing, "\n  "))
+	}
+	for _, reason := range missing {
+		u.Warnf("the settings lack the outside address of %s", reason)
+	}
+	return strings.Join(found, ","), nil
+}
+
+func (u *usersCall) externalAddress(broker int32) (string, error) {
+	ctx, cancel := context.WithTimeout(u.Context, describeTimeout)
+	defer cancel()
+
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	request.Resources = []kmsg.DescribeConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker,
+		ResourceName: fmt.Sprint(broker),
+		ConfigNames:  []string{advertisedKey, protocolsKey},
+	}}
+	response, err := request.RequestWith(ctx, u.kafka.Broker(int(broker)))
+	if err != nil {
+		return "", err
+	}
+
+	configs := map[string]string{}
+	for _, resource := range response.Resources {
+		if err := kerr.ErrorForCode(resource.ErrorCode); err != nil {
+			return "", fmt.Errorf("reading its %s, which needs DescribeConfigs on the cluster: %v", advertisedKey, err)
+		}
+		for _, entry := range resource.Configs {
+			if entry.Value != nil {
+				configs[entry.Name] = *entry.Value
+			}
+		}
+	}
+	return externalAddressIn(configs, u.props["security.protocol"])
+}
+
+// externalAddressIn takes a broker's configuration, and the protocol that the settings will have.
+func externalAddressIn(configs map[string]string, protocol string) (string, error) {
+	address := externalEntry(configs[advertisedKey], "://")
+	if address == "" || strings.HasPrefix(address, ":") {
+		return "", fmt.Errorf("it advertises no host for a listener %s", externalListener)
+	}
+
+	if actual := externalEntry(configs[protocolsKey], ":"); !strings.EqualFold(actual, protocol) {
+		return "", fmt.Errorf("its listener %s uses %s, but this command connects with %s", externalListener, actual, protocol)
+	}
+	return address, nil
+}
+
+// externalEntry returns what follows the listener's name and the separator in a list, or "".
+func externalEntry(list, separator string) string {
+	for entry := range strings.SplitSeq(list, ",") {
+		name, value, _ := strings.Cut(entry, separator)
+		if strings.EqualFold(strings.TrimSpace(name), externalListener) {
+			return strings.TrimSpace(value)
+		}
+	}
+	return ""
+}
