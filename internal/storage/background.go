@@ -71,6 +71,7 @@ func (m *Manager) tick(now time.Time) {
 			}
 		}
 	}
+	each((*logDir).savePostponedStarts)
 	if due(&m.due.highWatermarks, now, b.Duration("replica.high.watermark.checkpoint.interval.ms")) {
 		each((*logDir).saveChangedHighWatermarks)
 		m.savePostponedManifests()

@@ -170,7 +170,7 @@ func TestAnEmptiedLogDropsItsEpoch(t *testing.T) {
 func TestDeleteRecordsOnAFullDiskFailsUntilItIsSaved(t *testing.T) {
 	var full atomic.Bool
 	mem := vfs.NewMem()
-	_, l, _ := twoEpochs(t, vfs.NewFaulty(mem, func(op vfs.Op, _ string, _ int) error {
+	m, l, _ := twoEpochs(t, vfs.NewFaulty(mem, func(op vfs.Op, _ string, _ int) error {
 		if op == vfs.OpWrite && full.Load() {
 			return syscall.ENOSPC
 		}
@@ -185,7 +185,7 @@ func TestDeleteRecordsOnAFullDiskFailsUntilItIsSaved(t *testing.T) {
 	}
 
 	full.Store(false)
-	if _, err := l.DeleteRecordsTo(6); err != nil || l.SavedStart() != 6 {
+	if err := m.dirs[0].savePostponedStarts(); err != nil || l.SavedStart() != 6 {
 		t.Fatalf("with space: saved start = %d, error = %v; want 6 and none", l.SavedStart(), err)
 	}
 	if _, l = reopen(t, mem.CrashClone(vfs.LoseUnsynced, nil), "another"); l.StartOffset() != 6 {

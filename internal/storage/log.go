@@ -75,7 +75,7 @@ type Log struct {
 	// Retention and compaction.
 	expiryDue atomic.Bool          // asks for a pass that removes the expired tombstones that the last one has kept
 	deleted   atomic.Int64         // retention or DeleteRecords has removed the records below it
-	unsaved   atomic.Int64         // a log start offset that a full disk has kept out of every file, or 0
+	unsaved   atomic.Int64         // a log start offset that a full disk has kept out of the checkpoint, or 0
 	cleaned   atomic.Int64         // compacted up to here; -1 if never
 	changes   atomic.Uint64        // counts truncations, for the cleaner
 	hold      atomic.Pointer[Hold] // the latest, or nil

@@ -55,6 +55,7 @@ type logDir struct {
 	notified           atomic.Bool // OnDirFailure was called
 	unfinished         atomic.Bool // the shutdown has found no space, see closeFailed
 	manifestsPostponed atomic.Bool // see postponeManifest
+	startsPostponed    atomic.Bool // some log has an unsaved start offset
 	released           bool        // reserved space was released since space became tight; owned by the manager's tick
 
 	// left holds the partitions removed since all checkpoints were last durable, which may

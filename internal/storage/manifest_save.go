@@ -89,9 +89,6 @@ func (l *Log) writeManifest(replacement *manifest.Segment, why listing.Reason) e
 	if err == listing.ErrNoSpace {
 		return l.postponeManifest()
 	}
-	if err == nil {
-		l.noteStartSaved(l.deleted.Load())
-	}
 	return err
 }
 

@@ -82,45 +82,6 @@ func (l *Log) RaiseStartOffset(offset int64) error {
 	return nil
 }
 
-// saveStart records a raised log start offset in the manifest and in Kafka's checkpoint. On a full disk, one of
-// them is enough. If neither fits, the offset stays raised so that retention frees space, and SavedStart lags.
-func (l *Log) saveStart(offset int64) error {
-	// The manifest comes first, since only it has the epoch of an emptied log.
-	err := l.saveDeleted(offset)
-	if err != nil && err != ErrDiskFull {
-		return err
-	}
-	listed := err == nil
-
-	d := l.dir()
-	switch err := d.refresh(&d.starts, !listed, raisedStartOf); {
-	case err == nil:
-		l.noteStartSaved(offset)
-	case !vfs.NoSpace(err):
-		return err
-	case !listed:
-		l.unsaved.Store(max(l.unsaved.Load(), offset))
-	}
-	return nil
-}
-
-// noteStartSaved records that a file has a log start offset.
-func (l *Log) noteStartSaved(offset int64) {
-	if unsaved := l.unsaved.Load(); unsaved <= offset {
-		l.unsaved.CompareAndSwap(unsaved, 0)
-	}
-}
-
-// SavedStart returns an offset below which no record returns after a restart. That is the log start offset,
-// unless a full disk has kept it from being saved. The names of the segments then show at least a part of it.
-func (l *Log) SavedStart() int64 {
-	start := l.StartOffset()
-	if l.unsaved.Load() > 0 {
-		return min(start, l.segments.First().Base)
-	}
-	return start
-}
-
 // saveDeleted records in the manifest that the records below an offset were deleted. After ErrDiskFull, that
 // follows once there is space.
 func (l *Log) saveDeleted(offset int64) error {
@@ -240,8 +201,8 @@ func (l *Log) listDeletion(base int64) error {
 		return err
 	}
 
-	// As in saveManifest, a manifest that cannot be saved is given up. But it may be the only file that has
-	// the offset of a confirmed DeleteRecords, so it stays if it needs no change.
+	// As in saveManifest, a manifest that cannot be saved is given up. But it may be the only fsynced file
+	// with the offset of a confirmed DeleteRecords, so it stays if it needs no change.
 	if l.listing().ShowsDeleted(base) {
 		return nil
 	}
