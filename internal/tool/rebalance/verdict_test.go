@@ -5,6 +5,7 @@ import (
 
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
+	"barnabas/internal/tool/cli"
 )
 
 func TestADrainedBrokerIsSafeToTurnOffOnlyIfNothingCanNeedIt(t *testing.T) {
@@ -21,7 +22,7 @@ func TestADrainedBrokerIsSafeToTurnOffOnlyIfNothingCanNeedIt(t *testing.T) {
 	} {
 		var unused mover.Client // only a cluster without a quorum takes a request
 		cluster := &balance.Cluster{Brokers: []balance.Broker{c.broker}}
-		got, err := judgeRemoval(nil, unused, cluster, quorum, c.broker.ID)
+		got, err := judgeRemoval(&cli.Call{}, unused, cluster, quorum, c.broker.ID)
 		if err != nil || got.Safe != c.safe {
 			t.Errorf("%s: safe = %t (%q, %v), want %t", name, got.Safe, got.Note, err, c.safe)
 		}
