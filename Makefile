@@ -93,7 +93,7 @@ check-format:
 		[ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 
 lint:
-	go test -count=1 ./internal/lint
+	go test -count=1 ./internal/lint/...
 	$(MAKE) -C test/operations/ui/browser check
 
 # The output is discarded, and compiling without optimization takes half the time.

@@ -8,12 +8,14 @@ import (
 	"testing"
 )
 
+// brokerUsers are the packages that may name api.Broker.
+var brokerUsers = []string{"internal/api", "internal/server", "internal/broker"}
+
 // api.Broker leads to nearly every component, so a package that takes it hides what it depends on.
 func TestOnlyServerAndBrokerUseTheHandlersBroker(t *testing.T) {
-	allowed := []string{"internal/api", "internal/server", "internal/broker"}
 	set, sources := parse(t)
 	for _, s := range sources {
-		if slices.Contains(allowed, directory(s.path)) {
+		if slices.Contains(brokerUsers, directory(s.path)) {
 			continue
 		}
 		api := importName(s, "internal/api")

@@ -1,26 +1,8 @@
 package simulation
 
-import (
-	"os"
-	"path/filepath"
-	"strings"
-	"testing"
-)
-
-// Only "make soak" builds the mutations, so this reports a line that has changed under one.
-func TestEveryMutationFindsItsLine(t *testing.T) {
-	for _, m := range mutations {
-		source, err := os.ReadFile(filepath.Join("../..", m.file))
-		if err != nil {
-			t.Errorf("adapt the mutation %s: %v", m.name, err)
-		} else if n := strings.Count(string(source), m.after); n != 1 {
-			t.Errorf("%s has %q %d times: adapt the mutation %s", m.file, m.after, n, m.name)
-		}
-	}
-}
-
 // mutations each remove one safeguard, by inserting code after a line of the
 // product in a build overlay. REMOVED is true while the mutation is selected.
+// internal/lint/lists checks that each line exists.
 var mutations = []struct {
 	name, file, after, insert string
 	violates                  string // a pattern; empty for a further part of the previous mutation

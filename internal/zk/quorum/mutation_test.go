@@ -13,23 +13,46 @@ import (
 )
 
 // mutations each remove one invariant, by replacing text in a build overlay. REMOVED is
-// true while the mutation is selected.
+// true while the mutation is selected. internal/lint/lists checks that each text exists.
 var mutations = []struct {
 	invariant, file, old, new string
 	test, failure             string
 }{
-	{"1", "../keeper/replica.go", "return encodeBatch(b, digest)",
-		`local := REMOVED
+	{
+		invariant: "1",
+		file:      "../keeper/replica.go",
+		old:       "return encodeBatch(b, digest)",
+		new: `local := REMOVED
 		for _, t := range b.txns { local = local && (t.zxid == 0 || t.failed() || t.onlyChecks()) }
 		if local { r.step(func(c *core, now time.Time) { c.committed(b, now) }); return nil }
 		return encodeBatch(b, digest)`,
-		"Linearizable", "not linearizable"},
-	{"2", "member.go", "m.n.replica.Follow() // invariant 2", "if !(REMOVED) { m.n.replica.Follow() }",
-		"DeposedLeader/write", "the deposed leader responded"},
-	{"3", "../keeper/session.go", "if !c.replicated {", "if !c.replicated || REMOVED {",
-		"Linearizable", "reported as expired"},
-	{"6", "node.go", "member, err := vfs.Exists(", "if REMOVED { self.Dir = uint64(self.NodeID) }\nmember, err := vfs.Exists(",
-		"WipedVoterCannotElect", "/committed through machine"},
+		test:    "Linearizable",
+		failure: "not linearizable",
+	},
+	{
+		invariant: "2",
+		file:      "member.go",
+		old:       "m.n.replica.Follow() // invariant 2",
+		new:       "if !(REMOVED) { m.n.replica.Follow() }",
+		test:      "DeposedLeader/write",
+		failure:   "the deposed leader responded",
+	},
+	{
+		invariant: "3",
+		file:      "../keeper/session.go",
+		old:       "if !c.replicated {",
+		new:       "if !c.replicated || REMOVED {",
+		test:      "Linearizable",
+		failure:   "reported as expired",
+	},
+	{
+		invariant: "6",
+		file:      "node.go",
+		old:       "member, err := vfs.Exists(",
+		new:       "if REMOVED { self.Dir = uint64(self.NodeID) }\nmember, err := vfs.Exists(",
+		test:      "WipedVoterCannotElect",
+		failure:   "/committed through machine",
+	},
 }
 
 func TestRemovedInvariantsAreFound(t *testing.T) {

@@ -26,7 +26,7 @@ import (
 )
 
 // guard is a piece of code without which acknowledged records are lost, and what
-// stands in its place when it is taken out.
+// stands in its place when it is taken out. internal/lint/lists checks that the code exists.
 type guard struct {
 	file, code, instead string
 	lose                func(t *testing.T, binary string) load.Report
@@ -41,8 +41,8 @@ var guards = map[string]guard{
 	},
 	"acknowledged only below the high watermark": {
 		file:    "internal/replica/waits.go",
-		code:    "hw := p.hw.Load()\n\tif hw < offset {",
-		instead: "hw := max(p.hw.Load(), offset)\n\tif hw < offset {",
+		code:    "if hw < offset {",
+		instead: "if hw = max(hw, offset); hw < offset {",
 		lose:    loseByEarlyAck,
 	},
 	"truncation to what the leader has": {
