@@ -49,7 +49,7 @@
 // and deleting logs) and logDir.checkpoints (checkpoint files) serialize slow work and
 // are held over its I/O. Appends to and reads of a loaded log do not take them, except
 // for the fsyncs of flush.messages, of transactions and of a new topic id. A roll waits for an fsync only in
-// a replicated log that has no mark yet, or over a gap (unsynced.go). Manager.mu guards
+// a replicated log that has no mark yet, or over a gap (roll_without_fsync.go). Manager.mu guards
 // the table of logs and is never held over I/O.
 //
 // Order: Manager.changing, Log.flusher, Log.maintenance (of a log, then of its copy),
@@ -126,7 +126,7 @@
 //  32. A directory has the record of that setting only while invariant 31 holds for all that it
 //     has served or inherited.
 //  33. Retention neither deletes a record above the high watermark nor raises that. To free the
-//     rest of its segment, it first makes a copy of those records durable; see trim.go.
+//     rest of its segment, it first makes a copy of those records durable; see retention_trim.go.
 //  34. A deletion takes no lasting space: a trim removes the segment that it has copied from.
 //  35. A read verifies nothing unless it returns records or skips a gap. A SpanBudget postpones
 //     a read with its checks, and never omits a check.

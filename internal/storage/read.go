@@ -12,7 +12,7 @@ import (
 // below upTo. As in Kafka the last may be partial, unless that would waste many bytes.
 // With minOne the first batch is whole even if it exceeds maxBytes. Reading at upTo or
 // the log end returns an empty slice; outside the log, ErrOffsetOutOfRange. It takes
-// no lock, and reads more than a few KiB only to verify them (see recheck.go).
+// no lock, and reads more than a few KiB only to verify them (see read_verify.go).
 func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, error) {
 	return l.readOrInspect(offset, maxBytes, upTo, minOne, readOptions{})
 }

@@ -117,7 +117,7 @@ var mutations = []struct {
 	},
 	{
 		name:   "corrupt-commit",
-		file:   "internal/storage/recheck.go",
+		file:   "internal/storage/read_verify.go",
 		after:  "from = firstToCheck(from, gap)",
 		insert: `if REMOVED && l.tp.Topic == "__consumer_offsets" { return nil }`,
 	},
