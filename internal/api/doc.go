@@ -17,11 +17,36 @@
 // It writes the znodes that Kafka's brokers write: /config with /config/changes, and
 // /consumers for the offsets of version 0. The controller writes topics.
 //
-// Work that needs no Request belongs in a package below internal/service. The files that
-// register no API are the parts of a long handler, or what handlers share: decoding,
-// authorization, quotas and auditing.
+// Work that needs no Request belongs in a package below internal/service.
 //
-// Invariants:
+// # Files
+//
+// The file of an API key has the API's name, as in list_offsets.go. The others are the parts of a long
+// handler, or what handlers share. internal/lint/lists keeps this list of them complete.
+//
+//	the registry        registry.go page.go
+//	a request           request.go decode.go errors.go stats.go local.go
+//	the broker          broker.go clock.go excluded.go features.go first_topics.go
+//	authorization       access.go access_denied.go principal.go schemas_guard.go
+//	clients and quotas  clients.go throttle.go mute.go
+//	auditing            audit.go audit_access.go audit_brokers.go audit_commands.go audit_groups.go
+//	                    audit_routine.go audit_settings.go audit_topics.go
+//	Produce             produce_append.go produce_conditional.go produce_verify.go produce_wait.go
+//	Fetch               fetch_access.go fetch_cold.go fetch_convert.go fetch_encode.go fetch_nearest.go
+//	                    fetch_old.go fetch_pipeline.go fetch_read.go fetch_session.go fetch_set.go
+//	                    fetch_wait.go
+//	tiered topics       tier.go tier_sizes.go list_offsets_tiered.go
+//	groups              group_calls.go streams_topics.go
+//	share groups        share_fetch_single.go share_protocol.go share_state.go
+//	transactions        txn_calls.go
+//	administration      administration.go backup.go client_quotas.go delegation_tokens.go
+//	                    scram_credentials.go
+//	configs             configs.go alter_resources.go group_configs.go
+//	the cluster         control.go quorum.go
+//	our own requests    commands.go balance.go damage_commands.go
+//
+// # Invariants
+//
 //  1. Each request ends in exactly one of Request.Done, Skip or Fail.
 //  2. A malformed body closes the connection and never panics. A panic in
 //     background work closes only that request's connection.

@@ -37,6 +37,39 @@
 // The package does not validate or convert records (package record does), knows
 // nothing of replicas, and does not compute the high watermark.
 //
+// # Files
+//
+// The source files, by job. internal/lint/lists keeps this list complete.
+//
+//	main types         manager.go logdir.go log.go partition_files.go sorted_logs.go options.go errors.go
+//	                   stats.go
+//	appending          append.go append_wait.go append_duplicate.go roll_without_fsync.go
+//	reading            read.go read_budget.go read_limit.go read_whole.go read_verify.go search.go
+//	flushing           flush.go flush_quiet.go flush_stagger.go fsync_before_ack.go writeback.go
+//	                   first_indexes.go
+//	periodic work      background.go
+//	loading            load.go loader.go recover.go lastbatch.go spans_import.go
+//	restarts and loss  shutdown.go previous_run.go pagecache.go lost_tail.go lost_since_shutdown.go
+//	the manifest       manifest_load.go manifest_save.go
+//	leader epochs      epochs.go epochs_begun.go epochs_load.go
+//	producers          load_producers.go producers_backfill.go producers_query.go replay_missed.go
+//	transactions       open_transactions.go transactions_sync.go
+//	topic ids          topicid.go topicid_bulk.go
+//	truncation         truncate.go setaside.go setaside_held.go
+//	retention          retention.go retention_policy.go retention_trim.go retention_urgent.go
+//	                   retention_verify.go start_save.go tiered.go
+//	compaction         cleaner.go cleaner_run.go cleaner_copy.go cleaner_memory.go cleaner_overdue.go
+//	                   cleaner_stats.go compaction_offsets.go tombstones.go
+//	limits on cleanup  cleanup_hold.go stale_config.go future_timestamp.go modtime.go
+//	finding damage     damage.go removed_dir.go removed_segment.go scrub.go scrub_aborts.go scrub_indexes.go
+//	                   scrub_txnindex.go
+//	repair             repair.go repair_aborts.go repair_commit.go repair_compacted.go
+//	                   repair_lost_offsets.go repair_markers.go repair_skip.go repair_unreadable.go
+//	kept files         quarantine.go stray.go kept_file_counts.go
+//	disk space         space.go nospace.go transient_bytes.go
+//	several disks      placement.go move.go move_promote.go move_stranded.go duplicate_dirs.go
+//	                   recreate_offline_log.go
+//
 // # Locks
 //
 // Log.mu is the append lock. It is held over one write to the page cache, and never
