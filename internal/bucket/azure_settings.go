@@ -32,6 +32,7 @@ func parseAzure(prefix string, get func(string) string) (*azureSettings, error) 
 	if !regexp.MustCompile(`^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$`).MatchString(name) {
 		return nil, fmt.Errorf("%s must have 3 to 63 lower-case letters, digits and hyphens", prefix+keyContainer)
 	}
+
 	account := get(prefix + keyAccount)
 	key := get(prefix + keyAccountKey)
 	token := strings.TrimPrefix(get(prefix+keySASToken), "?")
@@ -47,6 +48,7 @@ func parseAzure(prefix string, get func(string) string) (*azureSettings, error) 
 		}
 		return s, nil
 	}
+
 	if (key == "") == (token == "") {
 		return nil, fmt.Errorf("set one of %s, %s and %s", prefix+keyAccountKey, prefix+keySASToken, prefix+keyConnectionString)
 	}
@@ -54,11 +56,13 @@ func parseAzure(prefix string, get func(string) string) (*azureSettings, error) 
 	if needsAccount && !regexp.MustCompile(`^[a-z0-9]{3,24}$`).MatchString(account) {
 		return nil, fmt.Errorf("%s must have 3 to 24 lower-case letters and digits", prefix+keyAccount)
 	}
+
 	service, err := url.Parse(cmp.Or(endpoint, "https://"+account+".blob.core.windows.net"))
 	if err != nil || !isServiceURL(service) {
 		return nil, fmt.Errorf("%s must be http://HOST[:PORT][/ACCOUNT] or https://HOST[:PORT][/ACCOUNT]",
 			prefix+keyAzureEndpoint)
 	}
+
 	s := &azureSettings{location: service.JoinPath(name).String()}
 	if token != "" {
 		if query, err := url.ParseQuery(token); err != nil || !query.Has("sig") {
@@ -69,6 +73,7 @@ func parseAzure(prefix string, get func(string) string) (*azureSettings, error) 
 		}
 		return s, nil
 	}
+
 	credential, err := container.NewSharedKeyCredential(account, key)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", prefix+keyAccountKey, err)

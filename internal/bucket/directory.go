@@ -76,6 +76,7 @@ func (d *directory) Get(ctx context.Context, key string, offset, length int64) (
 	if err != nil {
 		return nil, "", err
 	}
+
 	f, err := d.files.OpenFile(path, os.O_RDONLY)
 	if errors.Is(err, os.ErrPermission) {
 		return nil, "", fmt.Errorf("%w: %w", ErrDenied, err)
@@ -83,12 +84,14 @@ func (d *directory) Get(ctx context.Context, key string, offset, length int64) (
 	if err != nil {
 		return nil, "", d.readError(path, err)
 	}
+
 	if length != ToEnd {
 		return struct {
 			io.Reader
 			io.Closer
 		}{io.NewSectionReader(f, offset, length), f}, "", nil
 	}
+
 	var version string
 	if offset == 0 {
 		version, err = fileVersion(f)

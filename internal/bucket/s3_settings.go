@@ -52,6 +52,7 @@ func parseS3(prefix string, get func(string) string) (*s3Settings, error) {
 		return nil, fmt.Errorf("%s: objects in %s cannot be read at once; use GLACIER_IR or STANDARD_IA",
 			prefix+keyStorageClass, s.storageClass)
 	}
+
 	endpoint := get(prefix + keyEndpoint)
 	if endpoint == "" && s.region == "" {
 		return nil, fmt.Errorf("set %s for Amazon S3, or %s for another server", prefix+keyRegion, prefix+keyEndpoint)
@@ -62,12 +63,14 @@ func parseS3(prefix string, get func(string) string) (*s3Settings, error) {
 		return nil, fmt.Errorf("%s must be http://HOST[:PORT] or https://HOST[:PORT]", prefix+keyEndpoint)
 	}
 	s.dualStack = endpoint == "" || strings.Contains(s.endpoint.Host, ".dualstack.")
+
 	if key := get(prefix + keyKMSKey); key != "" {
 		s.encryption, err = encrypt.NewSSEKMS(key, nil)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", prefix+keyKMSKey, err)
 		}
 	}
+
 	s.credentials, err = parseCredentials(prefix, get)
 	return s, err
 }

@@ -48,6 +48,7 @@ func ParseSettings(prefix string, get func(name string) string) (Settings, error
 	case kinds[0] == keyRoot:
 		return s, nil
 	}
+
 	var err error
 	if kinds[0] == keyBucket {
 		s.s3, err = parseS3(prefix, get)
@@ -57,6 +58,7 @@ func ParseSettings(prefix string, get func(name string) string) (Settings, error
 	if err != nil {
 		return s, err
 	}
+
 	s.roots, err = parseCertificates(prefix, get)
 	return s, err
 }
