@@ -96,12 +96,14 @@ func (s *Store) serve(ctx context.Context, op Op, key string, applyLocked func()
 	if faults != nil {
 		fault = faults(op, key)
 	}
+
 	if fault.Delay > 0 {
 		pacing.Sleep(ctx, fault.Delay)
 	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+
 	apply := func() error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -113,6 +115,7 @@ func (s *Store) serve(ctx context.Context, op Op, key string, applyLocked func()
 	if fault.Repeat || (fault.Err != nil && fault.Applied) {
 		_ = apply() // the response is lost
 	}
+
 	err := fault.Err
 	if err == nil {
 		err = apply()
