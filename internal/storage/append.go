@@ -76,6 +76,7 @@ func (l *Log) Append(req AppendRequest) (AppendInfo, error) {
 	if err := l.readyToAppend(); err != nil {
 		return AppendInfo{}, err
 	}
+
 	sum, err := segment.Summarize(req.Records, true)
 	if err != nil {
 		return AppendInfo{}, err
@@ -86,21 +87,26 @@ func (l *Log) Append(req AppendRequest) (AppendInfo, error) {
 			return AppendInfo{}, fmt.Errorf("%w: %w", ErrInvalidBatch, err)
 		}
 	}
+
 	if err := l.OwnCompaction(); err != nil {
 		return AppendInfo{}, err
 	}
 	l.lockIdle()
 	info, err := l.appendLocked(req, sum, m)
 	l.mu.Unlock()
+
+	// The comparison may read the stored batch, and the append lock is never held over a read.
 	if info.Duplicate {
 		err = l.confirmDuplicate(record.Batch(req.Records), info)
 	}
 	if err != nil {
 		return info, err
 	}
+
 	if err := l.afterAppend(info, len(req.Records)); err != nil {
 		return info, err
 	}
+
 	if req.DeferSync {
 		info.SyncDeferred = l.CommitEnd() <= info.LastOffset
 		return info, nil

@@ -30,6 +30,7 @@ func (l *Log) FollowerWait(set []byte) Wait {
 	case l.topicID.Unsynced():
 		return WaitForTopicID
 	}
+
 	c := l.config.Load()
 	if l.visible || l.unflushed.Load()+sum.Last-sum.First+1 >= c.FlushMessages {
 		return WaitForFsync
@@ -37,11 +38,13 @@ func (l *Log) FollowerWait(set []byte) Wait {
 	if l.syncsBatch(sum.Transactional) {
 		return WaitForTransaction
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.mu.busy || l.leavesGap(sum) {
 		return WaitForFsync
 	}
+
 	active := l.segments.Active()
 	if l.shouldRollLocked(active, c, int64(len(set)), sum, l.dir().now().UnixMilli()) {
 		if l.rollNeedsSync() {
@@ -49,6 +52,7 @@ func (l *Log) FollowerWait(set []byte) Wait {
 		}
 		return WaitForFile
 	}
+
 	ref := active.File.Cached()
 	if ref == nil {
 		return WaitForFile

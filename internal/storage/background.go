@@ -164,6 +164,7 @@ func (l *Log) flushWait() int64 { return min(syncAfter.Milliseconds(), l.config.
 func (d *logDir) flushDue(now int64) {
 	logs := d.unsynced
 	d.unsynced, d.flushAt = map[*Log]struct{}{}, now+syncAfter.Milliseconds()
+
 	var quiet, quietDue []*Log
 	for l := range logs {
 		since, wait := l.unsyncedAt.Load(), l.flushWait()
@@ -183,6 +184,7 @@ func (d *logDir) flushDue(now int64) {
 			d.enqueueSoon(l)
 		}
 	}
+
 	if len(quietDue) > 0 && len(quietDue)+len(quiet) > disk.FewLogs { // the sync covers the others too
 		quietDue, quiet = append(quietDue, quiet...), nil
 	}

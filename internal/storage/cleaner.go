@@ -114,14 +114,18 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	if !ok {
 		return false
 	}
+
 	l, err := job.log, errAborted
 	if (k.m.mayUseStaleConfig(l.dir(), now) || k.m.confirmConfig()) && l.config.Load() == job.config && job.config.Compact {
 		err = run.clean(job, now.UnixMilli())
 		l.inspectAfter(err, -1)
 	}
+
 	k.mu.Lock()
 	delete(k.mu.busy, l)
 	bad := err != nil && !errors.Is(err, errAborted) && !errors.Is(err, ErrClosed) && !errors.Is(err, segment.ErrStale)
+
+	// A system error may be transient, so the log is tried again later. Other errors have no deadline.
 	var errno syscall.Errno
 	var until time.Time
 	if errors.As(err, &errno) {
@@ -131,6 +135,7 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 		k.mu.uncleanable[l] = until
 	}
 	k.mu.Unlock()
+
 	switch {
 	case errors.Is(err, segment.ErrStale): // or it would stay the dirtiest log, and no other would be compacted
 		k.m.recheckRemoved(l)
@@ -192,6 +197,7 @@ func (k *cleaner) dirtiest(now time.Time) (best cleaning, found bool) {
 		if l.state.Load() == unloaded && !l.mayBeCleaned() {
 			continue
 		}
+
 		k.releaseTombstones(l, now)
 		job, ok := l.cleanable(now.UnixMilli())
 		if job.stale {
@@ -202,6 +208,7 @@ func (k *cleaner) dirtiest(now time.Time) (best cleaning, found bool) {
 			best, found = job, true
 		}
 	}
+
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.mu.lastRun, k.mu.maxDirty = now, maxDirty

@@ -149,11 +149,13 @@ func (l *Log) verifyRange(view segment.TailView, segs []*segment.Segment, i int,
 	if stop = min(stop, size); from >= stop {
 		return from, nil
 	}
+
 	ref, err := s.File.Acquire()
 	if err != nil {
 		return 0, segment.Stale(err)
 	}
 	defer ref.Release()
+
 	v := segment.Verifier{File: ref.File, Size: size, Base: s.Base, End: view.End, Keep: kept != nil}
 	if s.Base < view.Base {
 		v.End = segs[i+1].Base
@@ -166,6 +168,7 @@ func (l *Log) verifyRange(view segment.TailView, segs []*segment.Segment, i int,
 		}
 		return nil
 	}
+
 	inspected := s.Damage.Load() != nil // as a whole, which has settled its doubts
 	if err := v.Run(from, stop); err != nil {
 		return 0, err
@@ -173,6 +176,7 @@ func (l *Log) verifyRange(view segment.TailView, segs []*segment.Segment, i int,
 	if v.Doubt && !inspected || !v.Covers(from, stop) {
 		return 0, s.Corrupt(-1, from, errors.New("a batch failed verification"))
 	}
+
 	if kept != nil {
 		*kept = v.Kept
 	}

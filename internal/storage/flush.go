@@ -148,6 +148,7 @@ func (l *Log) checkpointHeld(last bool) error {
 	snapshots := l.takeSnapshotsLocked(last)
 	l.unsyncedAt.Store(0)
 	l.mu.Unlock()
+
 	for _, s := range segs {
 		if last || !s.Active.Load() {
 			if err := l.dir().unreserve(s); err != nil {
@@ -156,6 +157,8 @@ func (l *Log) checkpointHeld(last bool) error {
 			}
 		}
 	}
+
+	// The recovery point moves only after the records and their metadata are durable (invariant 4).
 	if _, err := l.syncHeld(func() error { return l.writeMetadata(segs, snapshots, last) }); err != nil {
 		return err
 	}
@@ -163,6 +166,7 @@ func (l *Log) checkpointHeld(last bool) error {
 	if err := l.updateMark(segs[len(segs)-1].Base, end, last); err != nil {
 		return err
 	}
+
 	l.listing().Checkpointed(durable)
 	if !l.listing().Lags(l.segments.Active(), last) {
 		return nil

@@ -23,6 +23,8 @@ func (d *logDir) flushQuiet() {
 	if len(logs) == 0 || !d.Online() {
 		return
 	}
+
+	// The ends are noted first, because the sync covers only what was written before it began.
 	ends, changes := make([]int64, len(logs)), make([]uint64, len(logs))
 	for i, l := range logs {
 		l.maintenance.Lock()
@@ -30,11 +32,13 @@ func (d *logDir) flushQuiet() {
 		ends[i], changes[i] = l.segments.End(), l.changes.Load()
 		l.maintenance.Unlock()
 	}
+
 	began := time.Now()
 	synced := d.SyncWhole(len(logs))
 	if synced {
 		d.observeFlush(began)
 	}
+
 	device := vfs.Device(d.FS(), d.Path())
 	for i, l := range logs {
 		covered := synced && l.isOn(device)

@@ -36,6 +36,7 @@ func (d *logDir) saveSynced() {
 	if !d.syncedDue.Swap(false) {
 		return
 	}
+
 	var entries []checkpoint.Entry
 	for _, l := range d.logs() {
 		if l.dir() != d {
@@ -52,6 +53,7 @@ func (d *logDir) saveSynced() {
 		}
 	}
 	d.wasSynced = nil
+
 	if d.hasSynced = d.hasSynced || len(entries) > 0; !d.hasSynced {
 		return
 	}
@@ -60,6 +62,7 @@ func (d *logDir) saveSynced() {
 		d.syncedDue.Store(true)
 		return
 	}
+
 	d.checkpoints.Lock()
 	changed := d.highWatermarks.SetChecksummed(len(entries) > 0)
 	d.checkpoints.Unlock()

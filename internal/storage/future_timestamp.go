@@ -45,6 +45,7 @@ func (l *Log) checkFutureTimestamp(now int64) {
 		}
 		return found
 	}
+
 	var found *FutureTimestamp
 	if c.Delete && c.RetentionMs >= 0 {
 		found = inspect(0, "retention.ms")
@@ -54,6 +55,7 @@ func (l *Log) checkFutureTimestamp(now int64) {
 			found = inspect(i, "min.compaction.lag.ms")
 		}
 	}
+
 	if old := l.future.Swap(found); found != nil && (old == nil || old.Segment != found.Segment) {
 		l.dir().events.Warn("log cleanup blocked by a record timestamp in the future", "partition", l.tp.String(),
 			"segment", found.Segment, "max_timestamp", found.Timestamp, "blocked_setting", found.Setting)

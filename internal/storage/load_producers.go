@@ -20,6 +20,7 @@ func (l *Log) loadProducers(snapshots []int64, segs []*segment.Segment, end int6
 	if err != nil {
 		return nil, err
 	}
+
 	for _, s := range segs[max(segment.Floor(segs, from), 0):] {
 		if err := l.loadTxnsHeld(segs, s); err != nil {
 			return nil, err
@@ -31,10 +32,12 @@ func (l *Log) loadProducers(snapshots []int64, segs []*segment.Segment, end int6
 			return nil, err
 		}
 	}
+
 	neverHadProducers := intact && len(snapshots) == 0
 	if neverHadProducers || from >= end {
 		return p, nil
 	}
+
 	for _, s := range segs[max(segment.Floor(segs, from), 0):] {
 		l.snapshots().LogGrew(s.Size.Load())
 	}

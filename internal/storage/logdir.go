@@ -145,6 +145,7 @@ func (m *Manager) newLogDir(path string, volume segment.Volume, expectRepairs fu
 		measure:           wakeup.NewSignal(),
 		newIDs:            wakeup.NewSignal(),
 	}
+
 	d.Disk = disk.New(volume.Cache.Fs, path, o.Logger, d.wakeFlusher) // the flusher calls OnDirFailure
 	d.volume.Fail = d.Fail
 	d.logsChanged()

@@ -91,6 +91,7 @@ func (o *Options) fill() {
 	if o.Retention == nil {
 		o.Retention = unlimited{}
 	}
+
 	if o.FS == nil {
 		o.FS = vfs.OS
 	}
@@ -274,6 +275,7 @@ func (m *Manager) topic(name string) *config.Topic {
 func (m *Manager) start() {
 	m.cleaner.configure(m.config.Load())
 	m.startScrubbers()
+
 	for _, work := range []func(time.Time){m.tick, m.cleanup} {
 		m.wg.Go(func() {
 			t := time.NewTicker(time.Second)
@@ -290,6 +292,7 @@ func (m *Manager) start() {
 		})
 	}
 	m.wg.Go(m.watchLowSpace)
+
 	for _, d := range m.dirs {
 		flushers := semaphore.New(maxFlushers)
 		inParallel := func(flush func()) {
@@ -299,6 +302,7 @@ func (m *Manager) start() {
 				flush()
 			})
 		}
+
 		m.wg.Go(func() { m.onSignal(d.flushes.Ready(), func() { d.dispatch(&m.o, inParallel) }) })
 		m.wg.Go(func() { m.onSignal(d.grown.Ready(), d.writeBack) })
 		m.wg.Go(func() { m.onSignal(d.begun.Ready(), d.saveBegunEpochs) })
@@ -480,12 +484,16 @@ func (m *Manager) Close() error {
 	if again {
 		return nil
 	}
+
+	// The wait is outside of changing, which a move's goroutine takes in order to finish.
 	close(m.stop)
 	m.wg.Wait()
+
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	logs := m.everyLog()
 	m.syncAtOnce(logs)
+
 	workers := max(2*runtime.GOMAXPROCS(0), m.config.Load().Int("num.recovery.threads.per.data.dir")*len(m.dirs))
 	var next atomic.Int64
 	var wg sync.WaitGroup
@@ -499,6 +507,7 @@ func (m *Manager) Close() error {
 		})
 	}
 	wg.Wait()
+
 	var errs []error
 	for _, d := range m.dirs {
 		errs = append(errs, m.closeDir(d))

@@ -116,6 +116,7 @@ func (l *Log) completeListing() error {
 	for hashed := true; hashed && unhashed > 0 && unhashed <= hashAtLoadBytes; {
 		hashed = l.hashNext(nil) > 0
 	}
+
 	for _, s := range segs {
 		if s.Suspect {
 			if err := l.inspectHeld(s.Base); err != nil {
@@ -123,6 +124,7 @@ func (l *Log) completeListing() error {
 			}
 		}
 	}
+
 	mustSave := l.listing().Recovered(segs, l.recovery.Load(), l.segments.End())
 	l.noteSkipped()
 	if mustSave {

@@ -73,11 +73,13 @@ func (m *Manager) Move(tp wire.TopicPartition, dir string) error {
 	if err != nil {
 		return err
 	}
+
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	if m.closed.Load() {
 		return ErrClosed
 	}
+
 	l, ok := m.Log(tp)
 	if !ok {
 		return ErrNotFound
@@ -85,6 +87,7 @@ func (m *Manager) Move(tp wire.TopicPartition, dir string) error {
 	if err := l.ready(); err != nil {
 		return err
 	}
+
 	if mv := m.moveOf(tp); mv != nil {
 		if mv.copy.dir() == d && !mv.stuck.Load() {
 			return nil
@@ -94,6 +97,7 @@ func (m *Manager) Move(tp wire.TopicPartition, dir string) error {
 	if m.cancelStranded(l); l.dir() == d {
 		return nil
 	}
+
 	at := newHome(d, layout.FutureDirName(tp))
 	c, err := newEmptyLog(tp, at, l.TopicID(), l.config.Load())
 	if err == nil {
@@ -103,6 +107,7 @@ func (m *Manager) Move(tp wire.TopicPartition, dir string) error {
 		d.creationFailed(at.files.Path(), err)
 		return err
 	}
+
 	m.o.Logger.Info("moving partition to another log directory", "partition", tp.String(), "from", l.dir().Path(), "to", d.Path())
 	m.beginMove(l, c)
 	return nil
@@ -298,12 +303,14 @@ func (mv *move) step() (n int, last bool, err error) {
 	if l.Damaged() { // the copy would hide it
 		return 0, false, ErrDamaged
 	}
+
 	if changes := l.changes.Load(); !mv.reconciled || changes != mv.seen {
 		if err := mv.reconcile(); err != nil {
 			return 0, false, err
 		}
 		mv.reconciled, mv.seen = true, changes
 	}
+
 	c.SetConfig(l.config.Load())
 	// Retention has overtaken the copy, nothing is copied yet, or a power loss undid
 	// retention.
@@ -316,6 +323,7 @@ func (mv *move) step() (n int, last bool, err error) {
 			return 0, false, err
 		}
 	}
+
 	end := l.segments.End()
 	n, err = mv.copyPiece()
 	c.SetHighWatermark(min(l.hw.Load(), c.segments.End()))
@@ -352,6 +360,7 @@ func (mv *move) copyPiece() (int, error) {
 		return 0, err
 	}
 	defer s.Release()
+
 	if base > from || base == from && s.Len > 0 {
 		if err := mv.copy.rollTo(base); err != nil {
 			return 0, err
@@ -360,6 +369,7 @@ func (mv *move) copyPiece() (int, error) {
 	if s.Len == 0 {
 		return 0, nil
 	}
+
 	if cap(mv.buf) < s.Len {
 		mv.buf = make([]byte, s.Len)
 	}
@@ -367,6 +377,8 @@ func (mv *move) copyPiece() (int, error) {
 	if n, err := s.ReadAt(b, 0); n < len(b) {
 		return 0, err
 	}
+
+	// A piece may end inside a batch. That batch is left to the next call, which starts at the copy's end.
 	whole := 0
 	for sp := record.Split(b); sp.Next(); {
 		whole += len(sp.Batch())
@@ -374,6 +386,7 @@ func (mv *move) copyPiece() (int, error) {
 	if whole == 0 {
 		return 0, mv.log.missing(from)
 	}
+
 	if _, err := mv.copy.AppendFollower(b[:whole]); err != nil {
 		return 0, err
 	}
@@ -441,17 +454,20 @@ func (mv *move) reconcile() error {
 	if err := c.TruncateTo(min(l.truncatedTo.Swap(math.MaxInt64), c.segments.End())); err != nil || mv.reconciled {
 		return err
 	}
+
 	// Its disk may have been offline while tombstones were removed, or while the topic was
 	// re-created, which only a topic id reveals.
 	if c.Size() > 0 && (l.config.Load().Compact || l.cleaned.Load() >= 0 || l.TopicID().IsZero()) {
 		return c.TruncateFullyAndStartAt(l.segments.First().Base)
 	}
+
 	for {
 		if end := l.segments.End(); c.segments.End() > end {
 			if err := c.TruncateTo(end); err != nil {
 				return err
 			}
 		}
+
 		epoch := c.epochs.Latest()
 		if epoch < 0 { // records of old formats have none
 			return c.TruncateTo(l.hw.Load())
@@ -463,6 +479,7 @@ func (mv *move) reconcile() error {
 		if has.Epoch == epoch {
 			return c.TruncateTo(has.EndOffset)
 		}
+
 		own := c.epochs.EndFor(has.Epoch, c.segments.End())
 		if err := c.TruncateTo(max(min(has.EndOffset, own.EndOffset), 0)); err != nil {
 			return err

@@ -45,6 +45,7 @@ func (m *Manager) cancelStranded(l *Log) {
 func (m *Manager) resumeMoves() {
 	m.changing.Lock() // the first may finish before the last has started
 	defer m.changing.Unlock()
+
 	for _, c := range m.found {
 		l, ok := m.mu.logs[c.tp]
 		switch id := c.TopicID(); {
@@ -68,6 +69,8 @@ func (m *Manager) resumeMoves() {
 			m.beginMove(l, c)
 		}
 	}
+
+	// An offline directory may hold the future log of a canceled move, which would resume without its record.
 	for _, path := range m.canceled {
 		if m.anyOffline() {
 			break

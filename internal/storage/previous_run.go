@@ -225,12 +225,14 @@ func (s Survey) signsIn(l *Log) Loss {
 	_, listed := syncedLogs[tp]
 	onlyTransactions := tp.Topic == topicname.Transactions && s.syncedTransactions[l.Dir()]
 	synced := listed || onlyTransactions
+
 	if end := l.EndOffset(); end < s.ends[tp] {
 		// The high watermark's checkpoint usually reaches the disk before the records below it.
 		onlyUnsynced := rebooted && !synced && end >= s.fsynced[tp] && !l.lostTail.atLeast(tailCorrupt)
 		reason := fmt.Sprintf("the log ends at offset %d but had reached %d", end, s.ends[tp])
 		return Loss{Certain: true, Reason: reason, Reboot: onlyUnsynced}
 	}
+
 	stillListed := listed && l.flushFirst(l.config.Load())
 	keptAcknowledged := s.distrusted[l.Dir()] == "" || stillListed || onlyTransactions
 	if l.lostTail.atLeast(tailDropped) { // the checkpoints lag
@@ -242,6 +244,7 @@ func (s Survey) signsIn(l *Log) Loss {
 			Fsynced:        torn && rebooted && s.hasBootID[l.Dir()] && (stillListed || onlyTransactions),
 		}
 	}
+
 	if b := l.unvalidatedBatch(); b != nil && b.implausible {
 		return Loss{Reason: "the last batch has an implausible offset or leader epoch"}
 	}

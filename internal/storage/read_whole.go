@@ -9,6 +9,7 @@ func (l *Log) ReadWhole(offset int64, maxBytes int, upTo int64, minOne bool) (s 
 	if err != nil || s.Len == 0 {
 		return s, offset, err
 	}
+
 	end := s.Pos + int64(s.Len)
 	view, segs := l.segments.View(offset, upTo)
 	var seg *segment.Segment
@@ -18,6 +19,9 @@ func (l *Log) ReadWhole(offset int64, maxBytes int, upTo int64, minOne bool) (s 
 	if seg != nil && seg.Base == view.Base && view.BoundPos == end {
 		return s, upTo, nil
 	}
+
+	// The scan for the last complete batch starts at the index entry before the slice's end, and goes
+	// back by one entry whenever it finds none.
 	buf := segment.LookupBuffers.Get()
 	defer segment.LookupBuffers.Put(buf)
 	for from := end; from > s.Pos; {
@@ -37,6 +41,7 @@ func (l *Log) ReadWhole(offset int64, maxBytes int, upTo int64, minOne bool) (s 
 			return s, next, nil
 		}
 	}
+
 	s.Release()
 	return Slice{Start: s.Start, FirstIncomplete: true}, offset, nil
 }

@@ -30,6 +30,7 @@ func (m *Manager) recoverAll() {
 	if len(todo) == 0 {
 		return
 	}
+
 	began := m.o.Now()
 	m.o.Logger.Info("recovering logs after unclean shutdown or external changes", "logs", len(todo))
 	workers := max(runtime.GOMAXPROCS(0), m.o.Config.Int("num.recovery.threads.per.data.dir")*len(m.dirs))
@@ -37,6 +38,7 @@ func (m *Manager) recoverAll() {
 	var wg, reporter sync.WaitGroup
 	over := make(chan struct{})
 	reporter.Go(func() { m.logProgress(todo, &done, over) })
+
 	for range min(workers, len(todo)) {
 		wg.Go(func() {
 			for i := int(next.Add(1)) - 1; i < len(todo); i = int(next.Add(1)) - 1 {
@@ -50,6 +52,7 @@ func (m *Manager) recoverAll() {
 	wg.Wait()
 	close(over)
 	reporter.Wait()
+
 	syncRecovered(todo)
 	m.o.Logger.Info("log recovery completed", "logs", len(todo), "duration", m.o.Now().Sub(began).Round(time.Millisecond))
 }
@@ -347,6 +350,7 @@ func (ld *loader) truncateCorrupt(s *segment.Segment, good, end int64, cause err
 	if err != nil {
 		return err
 	}
+
 	zeros := false
 	if aside == "" { // a full disk leaves no copy either
 		if zeros, err = endsInZeros(s, good); err != nil {
@@ -361,8 +365,10 @@ func (ld *loader) truncateCorrupt(s *segment.Segment, good, end int64, cause err
 	if garbled || end < l.found.recovery {
 		l.lostTail.raise(tailDamaged)
 	}
+
 	l.dir().log.Warn("truncated log at first corrupt batch", "partition", l.tp.String(), "segment", s.Base,
 		"position", good, "bytes", size-good, "log_end_offset", end, "below_recovery_point", end < l.found.recovery, "saved_to", aside, "cause", cause)
+
 	ref, err := s.File.Acquire()
 	if err != nil {
 		return err

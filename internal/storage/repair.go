@@ -371,6 +371,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 	if offset >= r.hole.End {
 		return nil, offset, nil
 	}
+
 	reasons := ""
 	for _, p := range r.peers {
 		if set, err = r.fetchFrom(p, offset); errors.Is(err, errPeerCompacted) {
@@ -382,6 +383,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 		}
 		reasons += fmt.Sprintf("; %s: %v", p, err)
 	}
+
 	for _, a := range r.accepted {
 		if a.First <= offset && offset < a.End {
 			next = min(a.End, r.hole.End)
@@ -392,6 +394,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 			return nil, next, nil
 		}
 	}
+
 	if r.optional { // if no peer has any of it, skipOptional needs no rewrite
 		next, all := firstServed(r.peers, offset, r.hole.End)
 		if all && next > offset && (offset > r.hole.First || next < r.hole.End) {
@@ -399,6 +402,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 			return nil, next, nil
 		}
 	}
+
 	return nil, offset, fmt.Errorf("%w of offset %d%s", ErrNoIntactCopy, offset, reasons)
 }
 

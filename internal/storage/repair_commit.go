@@ -191,6 +191,7 @@ func (r *rewrite) newSpans() (manifest.Spans, error) {
 	for ; len(rest) > 0 && from+rest[0].Size <= hole.Pos; rest = rest[1:] {
 		spans, from = append(spans, rest[0]), from+rest[0].Size
 	}
+
 	reachesEnd, limit, end := hole.Limit >= r.oldSize(), from, r.end
 	for ; len(rest) > 0 && (limit < hole.Limit || reachesEnd); rest = rest[1:] {
 		limit, end = limit+rest[0].Size, rest[0].End
@@ -199,10 +200,12 @@ func (r *rewrite) newSpans() (manifest.Spans, error) {
 	if reachesEnd {
 		to = r.size
 	}
+
 	partly := hole.Pos > from || (hole.Limit < limit && !reachesEnd)
 	if partly && to == limit && !r.sparse && r.lost == 0 {
 		return r.spans, nil
 	}
+
 	otherDamage := r.damage != nil && slices.ContainsFunc(r.damage.Holes, func(h segment.Extent) bool {
 		return h != hole && h.Pos < limit && h.Limit >= from
 	})
@@ -257,10 +260,12 @@ func (r *rewrite) install(made *segment.Segment, restore func() error) error {
 	l := r.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
+
 	before, at, err := r.current()
 	if err != nil {
 		return err
 	}
+
 	if err := l.allowGapsBelow(before[at+len(r.group)].Base); err != nil {
 		return err
 	}
@@ -270,6 +275,7 @@ func (r *rewrite) install(made *segment.Segment, restore func() error) error {
 	if err := l.checkNothingMissed(); err != nil { // it may have been the abort of restored records
 		return err
 	}
+
 	if err := r.quarantineReplaced(); err != nil {
 		return err
 	}
@@ -279,6 +285,7 @@ func (r *rewrite) install(made *segment.Segment, restore func() error) error {
 	if err := l.replaceSegments(at, len(r.group), made, l.saveManifest); err != nil {
 		return err
 	}
+
 	l.changes.Add(1) // a move or scrub in progress has read the old files
 	if made.Spans.Unhashed() > 0 {
 		l.dir().unhashed.Add(l)

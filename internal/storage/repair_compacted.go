@@ -31,6 +31,7 @@ func (r *rewrite) runCompacted() error {
 			others = append(others, p)
 		}
 	}
+
 	fill := func(accepted []wire.Loss) error {
 		attempt := *r
 		attempt.peers, attempt.accepted, attempt.splice = mixable, accepted, newSplice(states, own)
@@ -41,6 +42,7 @@ func (r *rewrite) runCompacted() error {
 			return err
 		}
 	}
+
 	for _, p := range others {
 		err := r.copyPrefix(p, newSplice(states, own), max(own.Expired, r.hole.End, min(states[p].Expired, r.log.hw.Load())))
 		if err == nil {
@@ -48,6 +50,7 @@ func (r *rewrite) runCompacted() error {
 		}
 		failures = append(failures, err)
 	}
+
 	err := fill(r.accepted)
 	if errors.Is(err, ErrNoIntactCopy) && len(failures) > 0 {
 		return failures[0]

@@ -147,6 +147,7 @@ func (r *rewrite) dropOutlasting(open map[int64]int64) error {
 	if err != nil || len(open) == 0 {
 		return err
 	}
+
 	l.mu.Lock()
 	later := []map[int64]int64{l.mu.producers.OpenTransactions()}
 	l.mu.Unlock()
@@ -156,6 +157,7 @@ func (r *rewrite) dropOutlasting(open map[int64]int64) error {
 	case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, producerstate.ErrSnapshot):
 		return err
 	}
+
 	for _, s := range segs[at:] {
 		if err := l.loadTxnsHeld(segs, s); err != nil {
 			return err
@@ -166,6 +168,7 @@ func (r *rewrite) dropOutlasting(open map[int64]int64) error {
 			}
 		}
 	}
+
 	maps.DeleteFunc(open, func(id, first int64) bool {
 		return slices.ContainsFunc(later, func(then map[int64]int64) bool { was, ok := then[id]; return ok && was == first })
 	})
@@ -177,10 +180,12 @@ func (r *rewrite) insertMarkers(p *producerstate.State, pending []lostMarker) er
 	if len(pending) == 0 {
 		return nil
 	}
+
 	producerEpochs := map[int64]int16{}
 	for _, info := range p.Describe() {
 		producerEpochs[info.ID] = info.Epoch
 	}
+
 	var markers []insertion
 	pos, timestamp := int64(0), int64(record.NoTimestamp) // of the preceding batch's end
 	// advance passes the entries below end. Those below first have no batch.
@@ -196,6 +201,7 @@ func (r *rewrite) insertMarkers(p *producerstate.State, pending []lostMarker) er
 		}
 		return nil
 	}
+
 	v := segment.Verifier{File: r.file, Size: r.size, Base: r.group[0].Base, End: r.end, Each: func(h record.Batch, at segment.Extent) error {
 		err := advance(at.First, at.End)
 		pos, timestamp = at.Limit, h.MaxTimestamp()

@@ -89,9 +89,12 @@ func (rp *repairer) skipOptional(s *segment.Segment, hole segment.Extent) bool {
 	if !optional || rp.wasPutBack(s) {
 		return false
 	}
+
+	// The peers are asked without maintenance, so the segment is checked again afterwards.
 	if first, all := firstServed(rp.peers, max(hole.First, l.segments.Start()), hole.End); !all || first < hole.End {
 		return false
 	}
+
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	if s.Damage.Load() != damage || s.Active.Load() { // it was truncated or inspected meanwhile
@@ -103,6 +106,7 @@ func (rp *repairer) skipOptional(s *segment.Segment, hole segment.Extent) bool {
 		}
 		s.KnownMax.Store(false)
 	}
+
 	l.dir().log.Warn("no replica has the offsets between two segments; serving the log with a gap", "partition", l.tp.String(),
 		"first_offset", hole.First, "end_offset", hole.End)
 	s.Spans.Set(s.Spans.All().Resize(hole.Pos, hole.First))

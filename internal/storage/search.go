@@ -50,6 +50,7 @@ func (l *Log) MaxTimestamp() (at TimestampOffset, found bool, err error) {
 				largest[i] = seg.MaxTimestamp.Load()
 			}
 		}
+
 		for {
 			best, most := -1, int64(-2) // records without a timestamp have -1
 			for i, ts := range largest {
@@ -60,11 +61,13 @@ func (l *Log) MaxTimestamp() (at TimestampOffset, found bool, err error) {
 			if best < 0 {
 				return TimestampOffset{}, false, nil
 			}
+
 			seg := segs[best]
 			at, found, err := l.searchVerified(view, segs, best, most, start)
 			if found || err != nil {
 				return at, found, err
 			}
+
 			left, err := seg.LargestFrom(start, seg.Readable(view))
 			if err != nil {
 				return TimestampOffset{}, false, err
