@@ -30,15 +30,18 @@ func (f *Filter) Apply(b record.Batch, legacyTombstones bool) (record.Batch, err
 	} else {
 		idle = f.Transactions.Data(b)
 	}
+
 	horizon, has := b.DeleteHorizon()
 	drop := idle
 	if b.Control() {
 		drop = idle && has && horizon <= f.Now && f.MayExpire(b.LastOffset(), true)
 	}
+
 	kept, all, tombstones, err := f.survivors(b, drop, legacyTombstones)
 	if err != nil {
 		return nil, err
 	}
+
 	setHorizon := b.Magic() >= 2 && !has && (tombstones || idle && b.Control())
 	switch {
 	case kept == 0 && b.HasProducerID() && f.lastOfProducer(b):
@@ -48,6 +51,7 @@ func (f *Filter) Apply(b record.Batch, legacyTombstones bool) (record.Batch, err
 	case all && !setHorizon:
 		return b, nil
 	}
+
 	if setHorizon {
 		horizon = f.Stamp + min(f.DeleteRetentionMs, math.MaxInt64-f.Stamp)
 	}
@@ -131,6 +135,7 @@ func (f *Filter) rebuild(b record.Batch, horizon int64, legacyTombstones bool) (
 	if b.TimestampType() == record.LogAppendTime {
 		o.AppendTime = b.MaxTimestamp()
 	}
+
 	first := true
 	err := b.Each(0, func(x *record.Record) error {
 		if !f.keep(b, x, legacyTombstones) {
@@ -149,10 +154,12 @@ func (f *Filter) rebuild(b record.Batch, horizon int64, legacyTombstones bool) (
 	if err != nil {
 		return nil, err
 	}
+
 	if b.Magic() >= 2 {
 		f.Builder.KeepLastOffset(b.LastOffset())
 		return f.Builder.Build()
 	}
+
 	modern, err := f.Builder.Build()
 	if err != nil {
 		return nil, err
