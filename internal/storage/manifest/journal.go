@@ -73,10 +73,12 @@ func (m *Manifest) Replay(first Commit, journal []byte) (Commit, error) {
 	if err != nil || claimed.Length < first.Length || claimed.Length > int64(len(journal)) {
 		return Commit{}, fmt.Errorf("%w: its journal is truncated, malformed or of an unknown version", ErrCorrupt)
 	}
+
 	changes := journal[first.Length:claimed.Length]
 	if !bytes.Equal(first.After(changes).Header(), header) {
 		return Commit{}, fmt.Errorf("%w: its journal fails its checksum", ErrCorrupt)
 	}
+
 	var change Change
 	for text := range strings.Lines(string(changes)) {
 		l := parseLine(text)
@@ -91,6 +93,7 @@ func (m *Manifest) Replay(first Commit, journal []byte) (Commit, error) {
 			return Commit{}, fmt.Errorf("%w: line %.100q of its journal", ErrCorrupt, text)
 		}
 	}
+
 	for i := 1; i < len(m.Segments); i++ {
 		if m.Segments[i].Base != m.Segments[i-1].End {
 			return Commit{}, fmt.Errorf("%w: its journal leaves a gap at offset %d", ErrCorrupt, m.Segments[i].Base)

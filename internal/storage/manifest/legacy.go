@@ -32,6 +32,7 @@ func FromLegacy(segments, checksums []byte, earlier *Manifest) *Manifest {
 		return earlier
 	}
 	checksums, _ = vfs.VerifyChecksum(checksums) // nothing, if it is corrupt
+
 	m := &Manifest{}
 	for text := range strings.Lines(string(segments[:n])) {
 		switch l := parseLine(text); l.key {
@@ -49,6 +50,7 @@ func FromLegacy(segments, checksums []byte, earlier *Manifest) *Manifest {
 			m.Segments = append(m.Segments, s)
 		}
 	}
+
 	if earlier != nil {
 		for _, s := range earlier.Segments {
 			overlaps := func(listed Segment) bool { return listed.Base < s.End && s.Base < listed.End }
