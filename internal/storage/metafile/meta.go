@@ -44,6 +44,7 @@ func Read(fsys vfs.FS, dir string) (metaProperties, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	m := metaProperties{}
 	entries, malformed := properties.Parse(properties.Latin1(strings.TrimPrefix(string(data), "\ufeff")))
 	if len(malformed) > 0 {
@@ -57,6 +58,7 @@ func Read(fsys vfs.FS, dir string) (metaProperties, error) {
 		}
 		m[e.Key] = strings.TrimSpace(e.Value)
 	}
+
 	switch v, ok := m[metaVersion]; {
 	case !ok:
 		return nil, fmt.Errorf("%w: %s has no version: the file is corrupt. %s", ErrInvalid, path, restoreMeta)
@@ -65,6 +67,7 @@ func Read(fsys vfs.FS, dir string) (metaProperties, error) {
 	case v != "0":
 		return nil, fmt.Errorf("%w: %s has the unknown version %.20q. %s", ErrInvalid, path, v, restoreMeta)
 	}
+
 	if id, ok := m[metaBrokerID]; ok {
 		if n, err := strconv.ParseInt(id, 10, 32); err != nil || n < 0 {
 			return nil, fmt.Errorf("%w: %s: broker.id is %.40q: the file is corrupt. %s", ErrInvalid, path, id, restoreMeta)
@@ -115,6 +118,7 @@ func Write(fsys vfs.FS, dir string, found metaProperties, o Identity, now time.T
 	if o.BrokerID < 0 {
 		delete(want, metaBrokerID)
 	}
+
 	missing := found == nil
 	for k := range want {
 		if _, ok := found[k]; !ok {
@@ -125,6 +129,8 @@ func Write(fsys vfs.FS, dir string, found metaProperties, o Identity, now time.T
 		addIdentityComment(fsys, dir, found.Identity())
 		return nil
 	}
+
+	// The file's own values take precedence, so only the missing keys are added.
 	for k, v := range found {
 		want[k] = v
 	}
@@ -133,6 +139,7 @@ func Write(fsys vfs.FS, dir string, found metaProperties, o Identity, now time.T
 		keys = append(keys, k)
 	}
 	sort.Strings(keys)
+
 	var b strings.Builder
 	fmt.Fprintf(&b, "#\n#%s\n", now.UTC().Format("Mon Jan 02 15:04:05 MST 2006"))
 	for _, k := range keys {
