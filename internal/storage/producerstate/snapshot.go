@@ -77,6 +77,7 @@ func Decode(b []byte) (*State, error) {
 	if n*SnapshotEntrySize != int64(len(b)-SnapshotHeaderSize) {
 		return nil, fmt.Errorf("%w: %d producers in %d bytes", ErrSnapshot, n, len(b))
 	}
+
 	p := New()
 	for b = b[SnapshotHeaderSize:]; len(b) > 0; b = b[SnapshotEntrySize:] {
 		u64 := func(i int) int64 { return int64(binary.BigEndian.Uint64(b[i:])) }
@@ -88,6 +89,7 @@ func Decode(b []byte) (*State, error) {
 		if last := (Batch{lastSeq: u32(10), LastOffset: u64(14), delta: u32(22), Timestamp: u64(26)}); last.LastOffset >= 0 {
 			e.batches[0], e.n = last, 1
 		}
+
 		id := u64(0)
 		p.put(id, e)
 		if e.txnFirst >= 0 {

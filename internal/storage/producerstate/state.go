@@ -154,9 +154,11 @@ func (p *State) Check(b record.Batch, m Marker, fromClient bool, verified int64)
 		}
 		return nil
 	}
+
 	if epoch < e.epoch {
 		return fmt.Errorf("%w: producer %d has epoch %d, the batch has %d", ErrProducerFenced, id, e.epoch, epoch)
 	}
+
 	if b.Control() {
 		if m.Kind >= 0 && m.CoordinatorEpoch < e.coordinatorEpoch {
 			return fmt.Errorf("%w: producer %d: current epoch is %d, the marker has %d", ErrCoordinatorFenced, id, e.coordinatorEpoch, m.CoordinatorEpoch)
@@ -166,6 +168,7 @@ func (p *State) Check(b record.Batch, m Marker, fromClient bool, verified int64)
 		}
 		return nil
 	}
+
 	if verified > 0 && e.txnFirst < 0 && e.markedUpTo >= verified {
 		return fmt.Errorf("%w: the transaction of producer %d has already ended", ErrInvalidTxnState, id)
 	}
@@ -212,6 +215,7 @@ func (p *State) Apply(b record.Batch, m Marker) (done Ended, ok bool) {
 	if id == ResetID && b.Control() {
 		p.Expire(math.MaxInt64)
 	}
+
 	e := p.byID[id]
 	if e == nil {
 		e = &producer{epoch: record.NoProducerEpoch, coordinatorEpoch: -1, txnFirst: -1}
@@ -220,6 +224,7 @@ func (p *State) Apply(b record.Batch, m Marker) (done Ended, ok bool) {
 	if epoch := b.ProducerEpoch(); epoch != e.epoch {
 		e.epoch, e.n = epoch, 0
 	}
+
 	if b.Control() {
 		if m.Kind < 0 {
 			return Ended{}, false
@@ -227,6 +232,7 @@ func (p *State) Apply(b record.Batch, m Marker) (done Ended, ok bool) {
 		e.lastTimestamp, e.coordinatorEpoch, e.markedUpTo = b.MaxTimestamp(), m.CoordinatorEpoch, b.NextOffset()
 		return p.end(id, e, b.BaseOffset(), m.Kind == Abort)
 	}
+
 	batch := Batch{b.LastSequence(), b.LastOffset(), b.LastOffsetDelta(), b.MaxTimestamp()}
 	if e.n == CachedBatches {
 		copy(e.batches[:], e.batches[1:])
@@ -235,6 +241,7 @@ func (p *State) Apply(b record.Batch, m Marker) (done Ended, ok bool) {
 	e.batches[e.n] = batch
 	e.n++
 	e.lastTimestamp = batch.Timestamp
+
 	if b.Transactional() && e.txnFirst < 0 {
 		e.txnFirst = b.BaseOffset()
 		p.open(id, e.txnFirst)
