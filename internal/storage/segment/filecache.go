@@ -97,6 +97,7 @@ func (h *Handle) AcquireFlag(flag int) (*FileRef, error) {
 	if r := h.Cached(); r != nil {
 		return r, nil
 	}
+
 	for {
 		if h.closed.Load() {
 			return nil, ErrClosed
@@ -105,6 +106,7 @@ func (h *Handle) AcquireFlag(flag int) (*FileRef, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		r := &FileRef{File: f, Handle: h}
 		r.refs.Store(2) // the cache's and the caller's
 		h.used.Store(true)
@@ -117,6 +119,8 @@ func (h *Handle) AcquireFlag(flag int) (*FileRef, error) {
 			}
 			return r, nil
 		}
+
+		// Another goroutine has opened the file first, so its descriptor is shared.
 		_ = f.Close()
 		if r := h.Cached(); r != nil {
 			return r, nil

@@ -159,6 +159,7 @@ func (x *index) floorInFile(ref *FileRef, n int, field func([]byte) int64, k int
 	buf := LookupBuffers.Get()
 	defer LookupBuffers.Put(buf)
 	page := len(*buf) / x.width
+
 	lo, hi := 0, n // the result's index + 1 is in [lo, hi]
 	for hi-lo > page {
 		mid := int(uint(lo+hi) >> 1)
@@ -174,6 +175,7 @@ func (x *index) floorInFile(ref *FileRef, n int, field func([]byte) int64, k int
 	if hi == lo {
 		return false, nil
 	}
+
 	b := (*buf)[:(hi-lo)*x.width]
 	if _, err := ref.File.ReadAt(b, int64(lo*x.width)); err != nil {
 		return false, err
@@ -207,10 +209,12 @@ func (x *index) adopt() (bool, error) {
 		return false, err
 	}
 	defer ref.Release()
+
 	size, err := ref.File.Size()
 	if err != nil {
 		return false, err
 	}
+
 	n := int(size / int64(x.width))
 	var e [TimeEntry]byte
 	zero := func(i int) bool {
@@ -225,6 +229,7 @@ func (x *index) adopt() (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
 	x.State.Store(&indexState{inFile: n, known: true, trim: size != int64(n*x.width), gen: x.State.Load().gen + 1})
 	return size%int64(x.width) == 0, nil
 }

@@ -54,12 +54,13 @@ func Scan(file io.ReaderAt, pos, end int64, window []byte) Scanner {
 }
 
 // Step advances to the next batch. It returns false and nil at the end. If no complete
-// batch follows, it returns ErrTorn or the error of record.EntrySize, and s.next is
+// batch follows, it returns ErrTorn or the error of record.EntrySize, and s.Next is
 // the position.
 func (s *Scanner) Step() (bool, error) {
 	if s.Next >= s.end {
 		return false, nil
 	}
+
 	left := s.end - s.Next
 	need := int64(record.BatchHeaderSize)
 	if left < need {
@@ -68,6 +69,7 @@ func (s *Scanner) Step() (bool, error) {
 	if need < record.MinEntryPrefix {
 		return false, ErrTorn
 	}
+
 	off := s.Next - s.At
 	if s.Have == 0 || off < 0 || off+need > int64(s.Have) {
 		n := min(int64(len(s.Window)), left)
@@ -81,6 +83,7 @@ func (s *Scanner) Step() (bool, error) {
 		}
 		s.At, s.Have, off = s.Next, got, 0
 	}
+
 	head := s.Window[off : off+need]
 	size, err := record.EntrySize(head)
 	if err != nil {
@@ -89,6 +92,7 @@ func (s *Scanner) Step() (bool, error) {
 	if int64(size) > left {
 		return false, ErrTorn
 	}
+
 	s.Pos, s.Size, s.Next = s.Next, int64(size), s.Next+int64(size)
 	s.Header = record.Batch(head[:min(need, int64(size))])
 	s.hops++

@@ -118,6 +118,7 @@ func (s *Segment) scanFrom(from, limit int64, buffers *BufferPool, f func(*Scann
 	if err != nil || !ok {
 		return err
 	}
+
 	ref, err := s.File.Acquire()
 	if err != nil {
 		return Stale(err)
@@ -126,6 +127,7 @@ func (s *Segment) scanFrom(from, limit int64, buffers *BufferPool, f func(*Scann
 	buf := buffers.Get()
 	defer buffers.Put(buf)
 	sc := Scan(ref.File, first.Pos, limit, *buf)
+
 	for {
 		ok, err := sc.Step()
 		if err != nil {

@@ -76,10 +76,12 @@ func (t *Tail) Find(v *TailView, offset, bound int64) {
 	if offset >= v.End {
 		offset = -1 // nothing to look for
 	}
+
 	n, ring := t.count.Load(), t.ring.Load()
 	if ring == nil {
 		return
 	}
+
 	size := uint64(len(*ring))
 	pos, next := int64(-1), v.Size // of the batch after the one looked at
 	for i := uint64(1); i <= min(n, size); i++ {
@@ -101,6 +103,8 @@ func (t *Tail) Find(v *TailView, offset, bound int64) {
 			return
 		}
 	}
+
+	// The batch has already left the small ring, so the next Put enlarges the ring for such readers.
 	if offset >= 0 && size < tailRing && n > size {
 		t.missed.Store(true)
 	}

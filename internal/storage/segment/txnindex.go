@@ -43,6 +43,7 @@ func (x *TxnIndex) Load(fsys vfs.FS) error {
 	if loaded {
 		return nil
 	}
+
 	data, err := vfs.ReadFile(fsys, x.Path(), txnindex.MaxSize)
 	if errors.Is(err, fs.ErrNotExist) { // no aborts, or the directory is gone
 		_, err = fsys.Stat(filepath.Dir(x.Path()))
@@ -53,6 +54,7 @@ func (x *TxnIndex) Load(fsys vfs.FS) error {
 	if err != nil {
 		return err
 	}
+
 	all, err := txnindex.Parse(data)
 	if err == nil && !HasChecksum(data, listed) {
 		err = fmt.Errorf("%w: it is missing or fails its checksum", txnindex.ErrMalformed)
@@ -60,6 +62,8 @@ func (x *TxnIndex) Load(fsys vfs.FS) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", x.Path(), err)
 	}
+
+	// The file was read without the lock. Another call may have loaded it since, and Add may have appended entries.
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if !x.mu.loaded {
@@ -157,6 +161,7 @@ func (x *TxnIndex) Flush(fsync func(vfs.File) error) (made bool, err error) {
 	if !dirty {
 		return false, nil
 	}
+
 	f, err := x.at.Home.Load().Volume.Cache.Fs.OpenFile(x.Path(), os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {
 		return false, err
@@ -172,6 +177,7 @@ func (x *TxnIndex) Flush(fsync func(vfs.File) error) (made bool, err error) {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return false, err
 	}
+
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.mu.saved = len(all); saved < 0 {

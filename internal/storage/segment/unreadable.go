@@ -33,6 +33,7 @@ func (r *SectorReader) ReadAt(p []byte, off int64) (n int, err error) {
 			n += len(zeros)
 			continue
 		}
+
 		if step == SectorSize {
 			to = min(to, from-from%SectorSize+SectorSize)
 		}
@@ -41,11 +42,14 @@ func (r *SectorReader) ReadAt(p []byte, off int64) (n int, err error) {
 				to = min(to, e.Pos)
 			}
 		}
+
 		var got int
 		got, err = r.File.ReadAt(p[n:to-off], from)
 		if n += got; !r.Discover || !errors.Is(err, syscall.EIO) || len(r.Unreadable) >= maxFailures {
 			continue
 		}
+
+		// A failed read is repeated sector by sector, so that only the bad sectors are given up.
 		if err = nil; step == SectorSize || len(r.Unreadable) >= preciseFailures {
 			r.Unreadable = append(r.Unreadable, Extent{Pos: off + int64(n), Limit: to})
 		} else {
