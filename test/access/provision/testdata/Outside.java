@@ -12,6 +12,11 @@ public class Outside {
         settings.load(new FileReader(args[0]));
         settings.put("auto.offset.reset", "earliest");
 
+        // On a busy machine, a cold JVM can need longer for TLS and SCRAM than the file allows.
+        settings.put("socket.connection.setup.timeout.ms", "60000");
+        settings.put("socket.connection.setup.timeout.max.ms", "60000");
+        settings.put("max.block.ms", "180000");
+
         var unread = new HashSet<String>();
         try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
             for (var info : producer.partitionsFor("orders")) {
