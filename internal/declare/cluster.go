@@ -27,7 +27,7 @@ type Cluster struct {
 }
 
 // ErrNoRegistry means that the cluster has no schema registry.
-var ErrNoRegistry = errors.New("no broker serves a schema registry; set schema.registry.listen on the brokers")
+var ErrNoRegistry = errors.New("no broker serves a schema registry; restart one with schema.registry.listen=127.0.0.1:8081, or another address")
 
 // requestTimeoutMs is how long a broker may wait for new partitions.
 const requestTimeoutMs = 30_000

@@ -112,6 +112,50 @@ func TestOneNameMayFollowAnAction(t *testing.T) {
 	}
 }
 
+func TestTheRestOfAValueIsNotTakenForAName(t *testing.T) {
+	for _, line := range []string{
+		"topics create t -c retention.ms=30 days", "topics create -c retention.ms=30 days t", "topics create t --config=retention.bytes=10 GB",
+		"topics create t -c retention.ms=7 d", "topics create -c cleanup.policy=compact, delete t", "topics create t -c cleanup.policy=compact delete",
+		"topics create t -p 3 partitions", "topics create a b -p3 -c segment.ms=1 Hour -r 1",
+	} {
+		if parsed(t, line) != nil {
+			t.Errorf("%s runs, want a usage error", line)
+		}
+	}
+
+	for _, line := range []string{
+		"topics create a days -c k=1", "topics create -c k=1 a b", "topics create a -p 3 b", "topics create a --if-not-exists days",
+		"topics create -p 3 days", "topics create a -c k=1 -- days", "kafka-topics --create --topic t --config k=30 days",
+	} {
+		if parsed(t, line) == nil {
+			t.Errorf("%s is rejected, want it to run", line)
+		}
+	}
+}
+
+func TestVersionWithAValueIsNoSuccess(t *testing.T) {
+	for line, want := range map[string]string{
+		"schemas check s -f s.avsc --version 1":    "--schema-version",
+		"schemas delete s --version=2":             "--schema-version",
+		"schemas describe --version latest s":      "--schema-version",
+		"schemas --delete --subject s --version":   "--schema-version",
+		"features upgrade --feature x --version 2": "takes no value",
+		"storage format --version=3.9":             "takes no value",
+
+		"schemas --version": "", "topics list --version": "", "topics --version list": "", "kafka-topics --version 1": "",
+	} {
+		var out, said strings.Builder
+		words := strings.Fields(line)
+		command := Find(words[0])
+		err := command.Execute(&cli.Call{Context: t.Context(), Script: words[0] == command.Script, Out: &out, Err: &said}, words[1:])
+
+		printsVersion := err == nil && out.String() == cli.Version+"\n"
+		if printsVersion != (want == "") || !strings.Contains(said.String(), want) {
+			t.Errorf("%s prints %q and %q (%v), want the version, or else an error with %q", line, out.String(), said.String(), err, want)
+		}
+	}
+}
+
 func TestAChangeRejectsAnOptionWithOtherDashesOrSpaces(t *testing.T) {
 	changes := []string{
 		"topics --delete --topic t", "topics --empty --topic t", "topics delete t", "delete-records", "consumer-groups --delete --group g",
@@ -214,6 +258,7 @@ func TestShortFormsMeanTheirLongOnes(t *testing.T) {
 		"topics create a b -p3 -r 2 -c k=v": "topics --create --topic a --topic b --partitions 3 --replication-factor 2 --config k=v",
 		"consume t -g g":                    "consume --topic t --group g",
 		"consume t -p 1 -f":                 "consume --topic t --partition 1 --follow",
+		"produce t -k 1 -H a=b -H c=d -K :": "produce --topic t --key 1 --header a=b --header c=d --key-separator :",
 		"groups describe g":                 "groups --describe --group g",
 		"configs set":                       "configs --describe --topic set",
 	} {

@@ -140,6 +140,8 @@ func (c *Command) Execute(call *Call, args []string) error {
 	case call.Args.Has("help"):
 		c.printHelpFor(call.Out, call.Args)
 		return nil
+	case call.Args.Has("version") && c.mistakesVersion(call.Args):
+		err = c.versionError()
 	case call.Args.Has("version"):
 		fmt.Fprintln(call.Out, Version)
 		call.Notef("barnabas version %s", call.Release)

@@ -46,6 +46,8 @@ type Args struct {
 	Rest    []string            // the positional arguments
 
 	positional string // the option whose value was given as a positional argument, or ""
+	// trailing has the words that no option has taken, although they directly follow one.
+	trailing []trailingWord
 }
 
 // Option returns the option of a name or of another name for it.
@@ -62,6 +64,7 @@ func (c *Command) Option(name string) (Option, bool) {
 // a *UsageError, and comes with the arguments before the mistake.
 func (c *Command) Parse(args []string) (*Args, error) {
 	a := &Args{Options: slices.Concat(c.Options, c.commonOptions()), values: map[string][]string{}}
+	var previous string // the option that ends just before args[i], or ""
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
 		if arg == "--" {
@@ -70,6 +73,10 @@ func (c *Command) Parse(args []string) (*Args, error) {
 		}
 		if !strings.HasPrefix(arg, "-") || arg == "-" {
 			a.Rest = append(a.Rest, arg)
+			if previous != "" {
+				a.trailing = append(a.trailing, trailingWord{arg, previous, a.Text(previous)})
+			}
+			previous = ""
 			continue
 		}
 
@@ -88,6 +95,7 @@ func (c *Command) Parse(args []string) (*Args, error) {
 		}
 		isAlias := name != o.Name && name != o.Short
 		name = o.Name
+		previous = name
 		if _, ok := a.values[name]; !ok {
 			a.values[name] = nil
 		}
@@ -95,6 +103,9 @@ func (c *Command) Parse(args []string) (*Args, error) {
 		case o.Arg == "" && !c.isScript && slices.Contains([]string{"false", "no", "0"}, strings.ToLower(value)):
 			// Kafka's scripts ignore the value, so that --execute=false executes.
 			return a, Terse("--%s takes no value. To turn it off, leave it out.", name)
+		case o.Arg == "" && given:
+			a.trailing = append(a.trailing, trailingWord{word: value, option: name})
+			continue
 		case o.Arg == "":
 			continue
 		case given:

@@ -32,6 +32,14 @@ const (
 	probeTimeout = 5 * time.Second
 )
 
+// NoRegistry is the error for a cluster in which FindRegistry has found none. It ends with the
+// sentence that tells the command's way to name another registry.
+func NoRegistry(otherwise string) error {
+	return Errorf("No running broker serves a schema registry. To get one, stop a broker, and start it again as before with one more option:\n"+
+		"  barnabas start --override schema.registry.listen=127.0.0.1:8081\n"+
+		"That property may also go into its server.properties. %s", otherwise)
+}
+
 // FindRegistry returns a client's properties with the address of the cluster's own schema
 // registry, and with the client's TLS settings and password for it. It returns props itself
 // if they name a registry or no broker serves one.

@@ -24,37 +24,38 @@ func ProduceCommand() *cli.Command {
 			Summary:  "Send each line of standard input to a topic, as one record.",
 			Details:  "On a terminal, end the input with Ctrl-D. The exit status is 1 unless every record was acknowledged.",
 			Operands: "TOPIC", Operand: "topic", Effect: cli.Adds,
-			Options: []string{"key", "header", "partition", "file", "input", "property"},
+			Options: []string{"key", "key-separator", "header", "partition", "file", "input", "property"},
 			Rare:    []string{"keep-partitions", "keep-timestamps", "lines", "yes"},
 			Examples: []string{
 				"echo hello | barnabas produce greetings",
-				"echo corrected | barnabas produce orders --key 42 -p 0 --header source=repair",
-				"barnabas produce orders --property parse.key=true --property key.separator=: < orders.txt",
+				"echo corrected | barnabas produce orders -k 42 -p 0 -H source=repair",
+				"barnabas produce orders --key-separator : < orders.txt",
 				"barnabas consume orders --raw -o json | barnabas produce copy --input json",
 			},
 		}},
 		Instead: map[string]string{
-			"-n":        "It sends every line. For only some, use --lines 1-10.",
-			"-t":        "Write the topic after the command, as in \"echo hello | barnabas produce greetings\".",
-			"-k":        "Use --key TEXT.",
-			"-K":        "To split a key off each line, use --property parse.key=true --property key.separator=:",
-			"-H":        "Use --header NAME=VALUE.",
-			"--value":   pipeAdvice,
-			"--message": pipeAdvice,
-			"-m":        pipeAdvice,
+			"-n":          "It sends every line. For only some, use --lines 1-10.",
+			"-t":          "Write the topic after the command, as in \"echo hello | barnabas produce greetings\".",
+			"-K:":         "Put a space before the separator: -K :",
+			"--schema":    "To encode with the topic's schema, use --property value.format=schema.",
+			"--schema-id": "Use --property value.schema.id=ID, or value.format=schema for the topic's latest.",
+			"--value":     pipeAdvice,
+			"--message":   pipeAdvice,
+			"-m":          pipeAdvice,
 		},
 		Options: []cli.Option{
 			cli.Bootstrap, cli.CommandConfig,
 			{Name: "file", Aliases: []string{"f"}, Arg: "file", Text: "Send this whole file as one record, with its newlines. - is standard input."},
-			{Name: "header", Arg: "name=value", Text: "Add this header to each record. It may be repeated."},
+			{Name: "header", Aliases: []string{"H"}, Arg: "name=value", Text: "Add this header to each record. It may be repeated."},
 			{Name: "input", Arg: "format", Default: "text", Values: []string{"text", "json"},
 				Text: "With text a line is a value. With json it is a whole record, as consume --raw -o json prints it."},
 			{Name: "keep-partitions", Text: "With --input json, use each line's partition. Otherwise the key decides."},
 			{Name: "keep-timestamps", Text: "With --input json, use each line's timestamp. Retention counts from it."},
-			{Name: "key", Arg: "text", Text: "The key of each record."},
+			{Name: "key", Aliases: []string{"k"}, Arg: "text", Text: "The key of each record."},
+			{Name: "key-separator", Aliases: []string{"K"}, Arg: "text", Text: `Split each line at the first such text into its key and value. \t is a tab.`},
 			linesOption,
 			{Name: "partition", Aliases: []string{"p"}, Arg: "number", Text: "Send each record to this partition, whatever its key."},
-			{Name: "property", Arg: "name=value", Text: "A reader property of console-producer, such as parse.key=true, or value.format=schema to encode with the topic's schema."},
+			{Name: "property", Arg: "name=value", Text: "A reader property of console-producer, such as parse.headers=true, or value.format=schema to encode with the topic's schema."},
 			{Name: "topic", Arg: "topic", Topic: true, Text: "The topic. It may also be a positional argument."},
 			yesOption,
 		},
@@ -82,7 +83,7 @@ func runProduce(c *cli.Call) error {
 		return cli.Usage("--keep-partitions and --keep-timestamps need --input json.")
 	}
 	_, err = a.One("file")
-	err = cmp.Or(err, a.Exclude("file", "lines"), a.Exclude("partition", "keep-partitions"))
+	err = cmp.Or(err, a.Exclude("file", "lines"), a.Exclude("partition", "keep-partitions"), checkKeySeparator(a))
 	if err != nil {
 		return err
 	}

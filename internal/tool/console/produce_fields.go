@@ -14,6 +14,36 @@ type fixedFields struct {
 	headers   []client.Header
 }
 
+// checkKeySeparator rejects --key-separator beside the options with which a line is not split.
+func checkKeySeparator(a *cli.Args) error {
+	separator, err := a.One("key-separator")
+	switch {
+	case err != nil || !a.Has("key-separator"):
+		return err
+	case separator == "":
+		return cli.Usage("--key-separator is empty.")
+	case a.Text("input") == "json":
+		return cli.Usage("--key-separator does not go together with --input json, where each line has its own key.")
+	}
+	return a.Exclude("key-separator", "key", "file")
+}
+
+// applyKeySeparator sets the reader properties for which --key-separator stands.
+func applyKeySeparator(a *cli.Args, props map[string]string) error {
+	if !a.Has("key-separator") {
+		return nil
+	}
+
+	implied := map[string]string{"parse.key": "true", "key.separator": strings.ReplaceAll(a.Text("key-separator"), `\t`, "\t")}
+	for name, value := range implied {
+		if given, ok := props[name]; ok && given != value {
+			return cli.Terse("--key-separator sets the property %s. Leave out one of them.", name)
+		}
+		props[name] = value
+	}
+	return nil
+}
+
 func readFixedFields(a *cli.Args, reader *lineReader) (f fixedFields, err error) {
 	if a.Has("file") && (reader.parseKey || reader.parseHeaders) {
 		return f, cli.Usage("--file is not split into fields. Use --key and --header.")

@@ -236,6 +236,10 @@ func newLineReader(c *cli.Call, client map[string]string) (*lineReader, error) {
 	if err := checkProperties(c, props, readerProperties); err != nil {
 		return nil, err
 	}
+	if err := applyKeySeparator(a, props); err != nil {
+		return nil, err
+	}
+
 	get := func(name, otherwise string) string {
 		if v, ok := props[name]; ok {
 			return v

@@ -55,15 +55,17 @@ func lookUpDestination(ctx context.Context, props map[string]string, topic strin
 		listed, _ := kadm.NewClient(k).ListTopics(ctx) // a suggestion is optional
 		d.others = listed.Names()
 	}
-	if described.ErrorCode != 0 {
+	if described.ErrorCode == kerr.TopicAuthorizationFailed.Code {
 		return d, nil
 	}
 
 	// A request that is bound to be denied would only add to the broker's audit log.
 	var describing sync.WaitGroup
-	if described.AuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) != 0 {
+	if described.ErrorCode == 0 && described.AuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) != 0 {
 		describing.Go(func() { d.maxMessageBytes = maxMessageBytes(ctx, k, topic) })
 	}
+
+	// A schema is often registered before the first record creates its topic.
 	d.hasSchema = sidesWithSchemas(ctx, k, props, topic)
 	describing.Wait()
 	return d, nil

@@ -88,7 +88,7 @@ func findRegistry(c *cli.Call, props, client map[string]string) (*schema.Registr
 		return nil, err
 	}
 	if all[schema.URLProperty] == "" {
-		return nil, cli.Terse("No broker serves a schema registry; set schema.registry.listen on one, or give --property %s=URL", schema.URLProperty)
+		return nil, cli.NoRegistry("For another registry, give --property " + schema.URLProperty + "=URL.")
 	}
 	return schema.NewRegistry(all)
 }

@@ -17,6 +17,7 @@ func SchemasCommand() *cli.Command {
 		Instead: map[string]string{
 			"compatibility": "To set a level: barnabas schemas set-compatibility SUBJECT --level FULL --bootstrap-server HOST:PORT",
 			"--schema":      "Use -f FILE.",
+			"--version":     "For a version of a subject, use --schema-version VERSION.",
 		},
 		Run: runSchemas,
 	}
@@ -27,7 +28,8 @@ const subjectNames = "Serializers use the subjects TOPIC-key and TOPIC-value."
 var schemaActions = []cli.Action{
 	{
 		Word: "register", Aliases: []string{"create", "add"}, Summary: "Add a schema to a subject, unless it is there.",
-		Details:  subjectNames + " Local files that the schema imports are registered first.",
+		Details: subjectNames + " Local files that the schema imports are registered first. " +
+			"The cluster has a registry if a broker was started with schema.registry.listen, such as 127.0.0.1:8081.",
 		Operands: "SUBJECT", Operand: "subject", Effect: cli.Adds,
 		Options:  []string{"file", "type", "import-path", "reference", "normalize", "registry-url"},
 		Examples: []string{"barnabas schemas register orders-value -f order.avsc"},

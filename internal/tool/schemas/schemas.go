@@ -201,7 +201,7 @@ func (s *schemasCall) connect() error {
 		return err
 	}
 	if registry == nil {
-		return errors.New("no broker serves a schema registry; set schema.registry.listen on the brokers, or give --registry-url")
+		return cli.NoRegistry("For another registry, give --registry-url URL.")
 	}
 	s.registry = registry.Client()
 	return nil

@@ -1,0 +1,74 @@
+//go:build interop
+
+package tools
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+)
+
+func TestAFirstSchemaTakesTwoAttempts(t *testing.T) {
+	t.Parallel()
+	c := fixture.Single(t)
+	file := filepath.Join(t.TempDir(), "payment.avsc")
+	fixture.Check(t, os.WriteFile(file, []byte(`{"type":"record","name":"P","fields":[{"name":"id","type":"int"}]}`), 0o600))
+	register := "schemas register payments-value -f " + file
+
+	// The advice is followed as printed, but for the port.
+	advice := c.Exits(1, register, "stop a broker, and start it again")
+	property := regexp.MustCompile(`--override (\S+):8081`).FindStringSubmatch(advice)
+	if property == nil {
+		t.Fatalf("the error is %q, want a property with its value", advice)
+	}
+	node := c.Node(1)
+	node.Stop()
+	node.Properties = append(node.Properties, property[1]+":"+real.FreePort(t))
+	c.Start(node)
+	c.Succeeds(register, "has id 1")
+
+	// This record creates the topic.
+	fixture.Contains(t, produceLines(t, c.User, 0, "produce payments", `{"id":1}`), "has a schema for its values")
+	fixture.Lacks(t, produceLines(t, c.User, 0, "produce payments --property value.format=schema", `{"id":2}`), "Warning")
+	c.Succeeds("consume payments --offset 1 -p 0 -o json", `"value":{"id":2}`)
+}
+
+func TestProduceTakesKeysAndHeaders(t *testing.T) {
+	t.Parallel()
+	c := fixture.Single(t)
+	c.CreateTopic("t", 1)
+
+	produceLines(t, c.User, 0, "produce t -k a -H x=1 -H y=2", "one")
+	produceLines(t, c.User, 0, "produce t --key-separator :", "b:two:2")
+	produceLines(t, c.User, 0, `produce t -K \t`, "c\tthree")
+	fixture.Equal(t, c.Read("t", 0), "0:a=one", "1:b=two:2", "2:c=three")
+	c.Succeeds("consume t -n 1 -v", "x:1,y:2")
+
+	for options, want := range map[string]string{
+		"-K :": "separator", "-K : -k a": "does not go together", "-K : --input json": "does not go together",
+		"--key-separator=": "is empty", "-K : --property key.separator=;": "Leave out one", "-H x:1": "name=value",
+	} {
+		fixture.Contains(t, produceLines(t, c.User, 1, "produce t "+options, "keyless"), want)
+	}
+	if got := len(c.Read("t", 0)); got != 3 {
+		t.Errorf("the topic has %d records after the mistakes, want 3", got)
+	}
+}
+
+// produceLines runs a command with some input, checks its exit status, and returns what it prints.
+func produceLines(t *testing.T, u fixture.User, status int, line string, input ...string) string {
+	t.Helper()
+	cmd := u.Command(line)
+	cmd.Stdin = strings.NewReader(strings.Join(input, "\n") + "\n")
+	p := real.Start(t, "produce", cmd)
+	if got := p.Wait(time.Minute); got != status {
+		t.Fatalf("%s exits with %d, want %d:\n%s", line, got, status, p.Output())
+	}
+	return p.Output()
+}
