@@ -35,7 +35,7 @@ The exit status is 1 if the broker would not start or, with --cluster, if it
 should not be replaced now.`,
 		Example: `  barnabas check-config server.properties
   barnabas check-config server.properties --cluster --output json`,
-		Args: cobra.MaximumNArgs(1),
+		Args: atMost(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case output != "text" && output != "json":
@@ -68,7 +68,7 @@ should not be replaced now.`,
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "also read the live cluster and report whether this broker can be replaced now")
 	cmd.Flags().StringVar(&replaces, "replaces", "", "the broker's current file, with zookeeper.connect; compare with it, and use it for --cluster")
 	cmd.Flags().BoolVar(&rejectUnknown, "reject-unknown", false, "treat an unknown property as an error")
-	cmd.Flags().StringVarP(&output, "output", "o", "text", "text or json")
+	cmd.Flags().StringVarP(&output, "output", "o", "text", "print text or json")
 	return cmd
 }
 

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/security/zkauth"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/keeper"
 
 	"github.com/spf13/cobra"
@@ -28,11 +29,17 @@ type ensembleFlags struct {
 func (f *ensembleFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.IntVar(&f.id, "id", -1, "this server's id in an ensemble (myid)")
-	flags.StringVar(&f.voters, "voters", "", "id@host:port of every voter of an ensemble (server.N, with its first port)")
-	flags.StringVar(&f.listen, "peer-listen", "", "host:port to listen on for the other servers; the default is this server's address")
-	flags.StringVar(&f.observer, "observer", "", "host:port of this server, if it replicates without voting and so is not in --voters")
-	flags.StringVar(&f.logDir, "apache-log-dir", "", "dataLogDir of the Apache ZooKeeper server whose --dir is imported; it is only read")
-	cmd.MarkFlagsRequiredTogether("id", "voters")
+	flags.StringVar(&f.voters, "voters", "", "every voter of an ensemble, as id@host:port with commas (server.N, with its first port)")
+	flags.StringVar(&f.listen, "peer-listen", "", "the address to listen on for the other servers; the default is this server's address")
+	flags.StringVar(&f.observer, "observer", "", "the address of this server, if it replicates without voting and so is not in --voters")
+	flags.StringVar(&f.logDir, "apache-log-dir", "", "the dataLogDir of the Apache ZooKeeper server whose --dir is imported; it is only read")
+
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if flags.Changed("id") != flags.Changed("voters") {
+			return cli.Terse("A member of an ensemble needs both --id and --voters. See %s --help.", cmd.CommandPath())
+		}
+		return nil
+	}
 }
 
 // open starts a standalone server or a member. failed may be nil.

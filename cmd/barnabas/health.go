@@ -26,7 +26,8 @@ func healthCommand() *cobra.Command {
 		Long: `Check that the broker with this configuration responds on its listener. The exit
 status is 1 if it does not. It needs no credentials, so it suits a container's
 health check. For readiness and in-sync state use /readyz of http.listen.`,
-		Args: cobra.MaximumNArgs(1),
+		Example: "  barnabas health server.properties",
+		Args:    atMost(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				in.File = args[0]

@@ -34,20 +34,19 @@ func (t task) all() []string { return strings.Fields(t.common + " " + t.others) 
 
 // setHelp replaces cobra's help, which lists every command and every flag.
 func setHelp(root *cobra.Command) {
-	flagsHelp := root.HelpFunc()
-	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
 		if cmd == root {
 			printOverview(cmd.OutOrStdout(), root)
 			return
 		}
-		withoutRareFlags(cmd, func() { flagsHelp(cmd, args) })
+		printFlagsHelp(cmd, false)
 	})
 
 	printAll := func(cmd *cobra.Command) {
 		if definition := definitionOf(cmd); definition != nil {
 			definition.PrintAll(cmd.OutOrStdout())
 		} else {
-			flagsHelp(cmd, nil)
+			printFlagsHelp(cmd, true)
 		}
 	}
 	root.SetHelpCommand(helpCommand(root, printAll))
@@ -155,24 +154,4 @@ func commandsNamed(root *cobra.Command, names []string) (found []*cobra.Command)
 		}
 	}
 	return found
-}
-
-// rareFlags is the annotation that lists the flags of a command which only "help --all" describes.
-const rareFlags = "rare flags"
-
-// withoutRareFlags hides those flags while help is printed. Hiding them for good would end their completion too.
-func withoutRareFlags(cmd *cobra.Command, printHelp func()) {
-	rare := strings.Fields(cmd.Annotations[rareFlags])
-	hide := func(hidden bool) {
-		for _, name := range rare {
-			cmd.Flags().Lookup(name).Hidden = hidden
-		}
-	}
-
-	hide(true)
-	defer hide(false)
-	printHelp()
-	if len(rare) > 0 {
-		fmt.Fprintf(cmd.OutOrStdout(), "\"barnabas help --all %s\" describes %d more flags.\n", cmd.Name(), len(rare))
-	}
 }

@@ -96,6 +96,42 @@ func TestHelpAllListsEveryCommandAndOption(t *testing.T) {
 	}
 }
 
+func TestCommandsWithFlagsHaveTheHelpOfTheOthers(t *testing.T) {
+	help, err := run("start", "--help")
+	for _, want := range []string{"Usage: barnabas start [server.properties] [options]\n", "\nOptions:\n", "--override NAME=VALUE", "Default: info."} {
+		if err != nil || !strings.Contains(help, want) {
+			t.Errorf("start --help (%v) = %s\nwant %q", err, help, want)
+		}
+	}
+
+	all, _ := run("help", "--all")
+	if found := regexp.MustCompile(`(?m)^Flags:|--\S+ (string|stringArray|strings|int|int32Slice|duration|VALUE)  `).FindAllString(all, -1); len(found) > 0 {
+		t.Errorf("help --all has %q, want options whose values are named in valueNames", found)
+	}
+}
+
+func TestAMistakeInFlagsGetsAFormThatWorks(t *testing.T) {
+	for line, want := range map[string]string{
+		"start --overide a=b":                    "There is no option --overide. Did you mean --override?",
+		"start --config x":                       "There is no option --config. For example: barnabas start",
+		"start -z":                               "There is no option -z. For example: barnabas start",
+		"start --listeners=x":                    "There is no option --listeners. To set a property, use --override listeners=VALUE.",
+		"health --override":                      "--override needs a value. For example: barnabas health ",
+		"zookeeper --tick-time soon":             `--tick-time takes a duration such as 2s, not "soon".`,
+		"zookeeper --id x":                       `--id takes a whole number, not "x".`,
+		"check-config a b":                       `Unexpected argument "b". For example: barnabas check-config `,
+		"start a password=secret":                `Unexpected argument "password=...". To set a property, use --override password=VALUE.`,
+		"zookeeper import":                       "--from is missing. For example: barnabas zookeeper import ",
+		"zookeeper --id 1":                       "A member of an ensemble needs both --id and --voters.",
+		"rebuild-metadata --inventory --execute": "--inventory does not go together with --execute.",
+		"zookeeper exprot":                       `Unexpected argument "exprot". Did you mean export?`,
+	} {
+		if _, err := run(strings.Fields(line)...); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%s: %v, want %s", line, err, want)
+		}
+	}
+}
+
 func TestVersionIsACommandAndAFlag(t *testing.T) {
 	got, _ := run("version")
 	if want, _ := run("--version"); got != want || want == "" {

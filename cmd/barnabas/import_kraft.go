@@ -31,7 +31,7 @@ It deletes nothing. If it is interrupted, run it again. See docs/operate/migrati
 		Example: `  barnabas import-kraft server.properties --dry-run
   barnabas import-kraft server.properties
   barnabas import-kraft server.properties --undo`,
-		Args: cobra.MaximumNArgs(1),
+		Args: atMost(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case o.BrokersUndone && !undo:

@@ -19,8 +19,8 @@ import (
 type logFlags struct{ format, level string }
 
 func (f *logFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.format, "log-format", "text", "text or json; log lines go to stderr")
-	cmd.Flags().StringVar(&f.level, "log-level", "info", "debug, info, warn or error")
+	cmd.Flags().StringVar(&f.format, "log-format", "text", "log as text or json, to standard error")
+	cmd.Flags().StringVar(&f.level, "log-level", "info", "log from this level on: debug, info, warn or error")
 }
 
 // logger returns the logger, and its level, which may change while it is used.

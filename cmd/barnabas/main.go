@@ -12,6 +12,7 @@ import (
 	"runtime/debug"
 
 	"barnabas/internal/sys/journal"
+	"barnabas/internal/tool/cli"
 
 	"github.com/spf13/cobra"
 )
@@ -41,7 +42,9 @@ func main() {
 	err := root().Execute()
 	flushLog()
 	if err != nil {
-		if !errors.Is(err, errReported) {
+		if errors.As(err, new(*cli.UsageError)) {
+			journal.PrintError(os.Stderr, err.Error())
+		} else if !errors.Is(err, errReported) {
 			journal.PrintError(os.Stderr, "barnabas: "+err.Error())
 		}
 		os.Exit(1)
@@ -70,7 +73,7 @@ func root() *cobra.Command {
 		if args := on.Flags().Args(); on == cmd && len(args) > 0 { // the flag is of a command that is misspelt
 			return unknownCommand(cmd, args)
 		}
-		return err
+		return flagError(on, err)
 	})
 	cmd.AddCommand(startCommand(), healthCommand(), checkConfigCommand(), zookeeperCommand(), versionCommand())
 	cmd.AddCommand(importKRaftCommand(), chartHookCommand(), rebuildMetadataCommand())
@@ -83,7 +86,7 @@ func versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
-		Args:  cobra.NoArgs,
+		Args:  atMost(0),
 		Run: func(cmd *cobra.Command, _ []string) {
 			fmt.Fprintf(cmd.OutOrStdout(), "%s version %s\n", cmd.Root().Name(), cmd.Root().Version)
 		},

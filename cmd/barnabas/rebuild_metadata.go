@@ -44,7 +44,7 @@ result unless --execute is given, and changes no log. See docs/recover/lost-meta
 		Example: `  barnabas rebuild-metadata server.properties --inventory > node-2.json
   barnabas rebuild-metadata server.properties --with node-2.json --with node-3.json
   barnabas rebuild-metadata server.properties --with node-2.json --with node-3.json --execute`,
-		Args: cobra.MaximumNArgs(1),
+		Args: atMost(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				in.File = args[0]
@@ -68,10 +68,8 @@ result unless --execute is given, and changes no log. See docs/recover/lost-meta
 	flags.BoolVar(&f.allowMissing, "allow-missing", false, "go on without nodes or a remote store that are gone; partitions that only they had start empty")
 	flags.BoolVar(&f.addMissingTopics, "add-missing-topics", false, "keep restored metadata, and add the topics that it lacks")
 	flags.BoolVar(&f.updateTopics, "update-topics", false, "with --add-missing-topics: also correct the topics that were since recreated, moved, grown or tiered")
-	flags.StringVar(&f.zookeeper, "zookeeper", "", "HOST:PORT of a running \"barnabas zookeeper\" to write to, instead of keeper.dir")
-	for _, name := range []string{"with", "execute", "allow-missing", "add-missing-topics", "zookeeper"} {
-		cmd.MarkFlagsMutuallyExclusive("inventory", name)
-	}
+	flags.StringVar(&f.zookeeper, "zookeeper", "", "the address of a running \"barnabas zookeeper\" to write to, instead of keeper.dir")
+	cmd.PreRunE = excludeFlags("inventory", "with", "execute", "allow-missing", "add-missing-topics", "zookeeper")
 	return cmd
 }
 

@@ -40,7 +40,7 @@ SIGINT exits at once.`,
 		Example: `  barnabas start
   barnabas start --from-env
   barnabas start server.properties --override listeners=PLAINTEXT://0.0.0.0:9092 --override advertised.listeners=PLAINTEXT://kafka.example.org:9092`,
-		Args: cobra.MaximumNArgs(1),
+		Args: atMost(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			prepareServer()
 			if len(args) == 1 {
@@ -65,7 +65,7 @@ SIGINT exits at once.`,
 }
 
 func addInputFlags(cmd *cobra.Command, in *preflight.Input) {
-	cmd.Flags().StringArrayVar(&in.Overrides, "override", nil, "name=value of a property, overriding the file and the environment; may be repeated")
+	cmd.Flags().StringArrayVar(&in.Overrides, "override", nil, "a property, which overrides the file and the environment; may be repeated")
 	cmd.Flags().BoolVar(&in.FromEnv, "from-env", false, "read KAFKA_* variables as the Confluent, Apache, Bitnami and wurstmeister images do")
 }
 

@@ -42,7 +42,7 @@ func zookeeperCommand() *cobra.Command {
 write is fsynced before it is acknowledged. A standalone server's files have Apache
 ZooKeeper's format: see "export" and "import". SASL users come from the
 section Server of the JAAS file named in KAFKA_OPTS.`,
-		Args: cobra.NoArgs,
+		Args: atMost(0),
 		RunE: func(*cobra.Command, []string) error { return f.run() },
 
 		Example: "  barnabas zookeeper --listen 127.0.0.1:2181 --dir zookeeper-data",
@@ -51,24 +51,24 @@ section Server of the JAAS file named in KAFKA_OPTS.`,
 			"ssl-keystore-location ssl-truststore-location super-digest tick-time ttl-nodes words"},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.listen, "listen", "127.0.0.1:2181", "host:port to listen on (clientPort, clientPortAddress); empty for none")
+	flags.StringVar(&f.listen, "listen", "127.0.0.1:2181", "the address to listen on (clientPort, clientPortAddress); empty for none")
 	flags.StringVar(&f.dir, "dir", "barnabas-data/keeper", "data directory (dataDir)")
 	flags.IntVar(&f.options.MaxClientConnections, "max-client-connections", 0, "maximum connections per client address; 0 is no limit (maxClientCnxns)")
 	flags.DurationVar(&f.options.TickTime, "tick-time", 2*time.Second, "base unit of session timeouts (tickTime)")
-	flags.DurationVar(&f.options.MinSessionTimeout, "min-session-timeout", 0, "0 is 2 ticks (minSessionTimeout)")
-	flags.DurationVar(&f.options.MaxSessionTimeout, "max-session-timeout", 0, "0 is 20 ticks (maxSessionTimeout)")
+	flags.DurationVar(&f.options.MinSessionTimeout, "min-session-timeout", 0, "the shortest session timeout; 0 is 2 ticks (minSessionTimeout)")
+	flags.DurationVar(&f.options.MaxSessionTimeout, "max-session-timeout", 0, "the longest session timeout; 0 is 20 ticks (maxSessionTimeout)")
 	flags.IntVar(&f.options.MaxBuffer, "max-buffer", 0, "maximum request size in bytes; 0 is -Djute.maxbuffer of KAFKA_OPTS, or 4 MiB")
 	flags.StringSliceVar(&f.options.Words, "words", []string{"ruok", "srvr", "mntr", "isro"}, "four-letter words to allow, * for all (4lw.commands.whitelist)")
-	flags.StringVar(&f.options.SuperDigest, "super-digest", "", "user:hash of the superuser (DigestAuthenticationProvider.superDigest)")
+	flags.StringVar(&f.options.SuperDigest, "super-digest", "", "the superuser (DigestAuthenticationProvider.superDigest)")
 	flags.BoolVar(&f.options.EnforceQuota, "enforce-quota", false, "reject writes that exceed a quota's hard limit (enforceQuota)")
 	flags.BoolVar(&f.ttl, "ttl-nodes", true, "allow TTL nodes (extendedTypesEnabled)")
 	flags.DurationVar(&f.options.ContainerInterval, "container-interval", time.Minute, "interval between checks for empty containers (znode.container.checkIntervalMs)")
 	flags.IntVar(&f.options.ContainersPerMinute, "containers-per-minute", 10_000, "maximum container deletions per minute (znode.container.maxPerMinute)")
 	flags.DurationVar(&f.options.ContainerNeverUsed, "container-never-used", 0, "delete a container that never had a child after this time; 0 is never (znode.container.maxNeverUsedIntervalMs)")
-	flags.StringVar(&f.sslListen, "ssl-listen", "", "host:port to listen on for TLS (secureClientPort)")
+	flags.StringVar(&f.sslListen, "ssl-listen", "", "the address to listen on for TLS (secureClientPort)")
 	flags.StringVar(&f.sslKeyStore, "ssl-keystore-location", "", "key store: JKS, PKCS12 or PEM (ssl.keyStore.location)")
 	flags.StringVar(&f.sslTrustStore, "ssl-truststore-location", "", "trust store; if set, clients must present a certificate (ssl.trustStore.location)")
-	flags.StringVar(&f.securityConfig, "security-config", "", "zookeeper.properties to read store passwords and authentication settings from")
+	flags.StringVar(&f.securityConfig, "security-config", "", "a zookeeper.properties file to read store passwords and authentication settings from")
 	f.ensemble.add(cmd)
 	f.logs.add(cmd)
 	cmd.AddCommand(exportCommand(), importCommand())
@@ -166,7 +166,8 @@ server of an ensemble before starting any of them. Of a quorum, stop all voters
 and export the one that "metadata-quorum inspect" shows to be the newest.
 
 ` + consumerProtocolNote,
-		Args: cobra.NoArgs,
+		Example: "  barnabas zookeeper export --dir data/barnabas.keeper --to zk-data",
+		Args:    atMost(0),
 		RunE: func(*cobra.Command, []string) error {
 			export := keeper.Export
 			if quorum.IsDir(vfs.OS, dir) {
@@ -181,8 +182,8 @@ and export the one that "metadata-quorum inspect" shows to be the newest.
 		},
 	}
 	cmd.Flags().StringVar(&dir, "dir", "barnabas-data/keeper", "directory of the embedded ZooKeeper's data (keeper.dir)")
-	cmd.Flags().StringVar(&to, "to", "", "dataDir of Apache ZooKeeper; must hold no data")
-	_ = cmd.MarkFlagRequired("to")
+	cmd.Flags().StringVar(&to, "to", "", "the dataDir of Apache ZooKeeper; must hold no data")
+	requireFlag(cmd, "to")
 	return cmd
 }
 
@@ -217,7 +218,7 @@ started on the result no longer starts on the former ZooKeeper.
 Without --chroot, the whole tree is copied for "barnabas zookeeper". Clients keep
 their sessions if they reconnect in time.`,
 		Example: `  barnabas zookeeper import --from zk-data --from-logs zk-logs --chroot /kafka --dir data/barnabas.keeper`,
-		Args:    cobra.NoArgs,
+		Args:    atMost(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("chroot") && o.Chroot == "" {
 				return errors.New("--chroot is empty: pass / if zookeeper.connect has no chroot")
@@ -233,7 +234,7 @@ their sessions if they reconnect in time.`,
 	flags.StringVar(&o.Chroot, "chroot", "", "move only the cluster at this path of zookeeper.connect, or at /; its brokers must be stopped")
 	flags.StringVar(&o.Dir, "dir", "barnabas-data/keeper", "directory for the embedded ZooKeeper's data (keeper.dir); must hold no data")
 	flags.StringVar(&o.LogDir, "log-dir", "", "a log directory of this node, if --dir is not in one; files from before its last move are rejected")
-	_ = cmd.MarkFlagRequired("from")
+	requireFlag(cmd, "from")
 	return cmd
 }
 
