@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"go/types"
 	"slices"
+	"testing"
 )
 
 // flow traces strings and functions back to where they are written. It errs toward too many values:
@@ -17,6 +18,27 @@ type flow struct {
 	assigned map[types.Object][]ast.Expr
 	calls    []*ast.CallExpr
 	callees  map[*ast.CallExpr][]*types.Signature
+}
+
+// The files with mistakes that the rules must find.
+const (
+	misreadProperties = "testdata/misread.go"
+	misreadOptions    = "testdata/misread_options.go"
+)
+
+// sharedFlow is loaded once, because that takes most of the package's time. Its tests are not parallel.
+var sharedFlow *flow
+
+// loadFlow returns the flow of the product and of the files with mistakes.
+func loadFlow(t *testing.T) *flow {
+	t.Helper()
+	if sharedFlow == nil {
+		p := loadProgram(t)
+		p.add(t, listedPackage{ImportPath: "misread", GoFiles: []string{misreadProperties}})
+		p.add(t, listedPackage{ImportPath: module + "/internal/tool/misread", GoFiles: []string{misreadOptions}})
+		sharedFlow = newFlow(p)
+	}
+	return sharedFlow
 }
 
 func newFlow(p *program) *flow {

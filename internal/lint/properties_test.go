@@ -58,14 +58,12 @@ var computedNames = map[string]string{
 
 // A getter panics if the property does not exist or has another type, and some are rarely called.
 func TestBrokerPropertiesAreReadByTheirNameAndType(t *testing.T) {
-	p := loadProgram(t)
-	const examples = "testdata/misread.go"
-	p.add(t, listedPackage{ImportPath: "misread", GoFiles: []string{examples}})
-	f := newFlow(p)
+	const examples = misreadProperties
+	f := loadFlow(t)
 	unusedExemptions := maps.Clone(computedNames)
 	inExamples := map[int]string{}
 	for _, read := range propertyReads(f) {
-		at := p.set.Position(read.name.Pos())
+		at := f.set.Position(read.name.Pos())
 		call := fmt.Sprintf("%s/%s: %s(%s)", filepath.Base(filepath.Dir(at.Filename)), filepath.Base(at.Filename), read.getter, types.ExprString(read.name))
 		if computedNames[call] != "" {
 			delete(unusedExemptions, call)
