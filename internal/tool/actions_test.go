@@ -1,8 +1,10 @@
 package tool
 
 import (
+	"context"
 	"io"
 	"maps"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -234,6 +236,42 @@ func TestEveryActionIsDefinedInFull(t *testing.T) {
 			if !strings.HasSuffix(option.Text, ".") || strings.Contains(option.Arg, " ") {
 				t.Errorf("%s --%s has the text %q and the value %q, want sentences and one word", command.Name, option.Name, option.Text, option.Arg)
 			}
+		}
+	}
+}
+
+func TestAnActionWithoutCodeSendsNoRequest(t *testing.T) {
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+
+	// A connection ends the command that has made it.
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	go func() { // ends with the listener
+		if conn, err := listener.Accept(); err == nil {
+			cancel()
+			conn.Close()
+		}
+	}()
+
+	for _, line := range []string{
+		"topics --topic t", "consumer-groups --group g", "share-groups --group g", "streams-groups --group g", "configs --topic t",
+		"features --feature x=1", "restore --topic t",
+	} {
+		words := append(strings.Fields(line), "unwritten", "-b", listener.Addr().String())
+		c := *Find(words[0])
+		if _, isOption := c.Option(c.ActionWords()[0]); isOption {
+			c.Options = append(slices.Clone(c.Options), cli.Option{Name: "unwritten"})
+		}
+		c.Actions = append(slices.Clone(c.Actions), cli.Action{Word: "unwritten"})
+
+		err := c.Execute(&cli.Call{Context: ctx, Out: io.Discard, Err: io.Discard}, words[1:])
+		if err == nil || ctx.Err() != nil {
+			t.Fatalf("%s unwritten: error %v and connected = %t, want an error without a connection", line, err, ctx.Err() != nil)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"slices"
 	"strings"
 )
@@ -61,6 +62,10 @@ type Action struct {
 	// NoDefaultCluster is set if the action can do without a cluster, so that none must be supplied.
 	NoDefaultCluster bool
 }
+
+// ErrUnhandledAction ends a dispatch that has no case for the action. Its last case must not stand
+// in: an action that is added to a command would then delete, or reset, until someone notices.
+var ErrUnhandledAction = errors.New("the command has no code for this action, which is a bug; nothing was changed")
 
 // commonAliases are what people type for the same action in every command.
 var commonAliases = map[string][]string{"list": {"ls"}, "delete": {"rm"}, "remove": {"rm"}}

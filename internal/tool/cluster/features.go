@@ -72,10 +72,13 @@ func runFeatures(c *cli.Call) error {
 		return err
 	}
 	return c.WithAdmin(func(_ *kadm.Client, k *kgo.Client) error {
-		if action == "describe" {
+		switch action {
+		case "describe":
 			return describeFeatures(c, k)
+		case "upgrade", "downgrade", "disable":
+			return updateFeatures(c, k, action, updates)
 		}
-		return updateFeatures(c, k, action, updates)
+		return cli.ErrUnhandledAction
 	})
 }
 

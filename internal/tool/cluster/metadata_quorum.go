@@ -127,8 +127,10 @@ func runMetadataQuorum(c *cli.Call) error {
 	switch {
 	case err != nil:
 		return err
-	case action != "describe":
+	case action == "add-controller" || action == "remove-controller":
 		return t.change(quorum, action == "add-controller")
+	case action != "describe":
+		return cli.ErrUnhandledAction
 	case a.Has("status"):
 		return t.printStatus(quorum)
 	}

@@ -213,10 +213,13 @@ func runConfigs(c *cli.Call) error {
 		return zkadmin.WithSession(c, func(ctx context.Context, zk *zookeeper.Client) error { return configsOld(ctx, c, zk, list) })
 	}
 	return c.WithAdmin(func(_ *kadm.Client, client *kgo.Client) error {
-		if c.Args.Has("describe") {
+		switch {
+		case c.Args.Has("describe"):
 			return describeConfigs(c, client, list)
+		case c.Args.Has("alter"):
+			return alterConfigs(c, client, list)
 		}
-		return alterConfigs(c, client, list)
+		return cli.ErrUnhandledAction
 	})
 }
 

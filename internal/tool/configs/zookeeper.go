@@ -36,6 +36,10 @@ func configsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, list []e
 	if c.Args.Has("describe") {
 		return describeConfigsOld(ctx, c, zk, list)
 	}
+	if !c.Args.Has("alter") {
+		return cli.ErrUnhandledAction
+	}
+
 	change, err := readChange(c, list[0].kind)
 	if err != nil {
 		return err

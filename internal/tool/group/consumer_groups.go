@@ -127,6 +127,8 @@ func runConsumerGroups(c *cli.Call) error {
 			return deleteGroups(c, admin)
 		case c.Args.Has("delete-offsets"):
 			return onCoordinator(c, func() error { return deleteOffsets(c, admin) })
+		case !c.Args.Has("reset-offsets"):
+			return cli.ErrUnhandledAction
 		}
 		var rows []resetRow
 		if c.Args.Has("from-file") {

@@ -183,8 +183,10 @@ func runShareGroups(c *cli.Call) error {
 				return deleteShareGroups(c, admin, names)
 			case c.Args.Has("delete-offsets"):
 				return deleteShareOffsets(c, admin, names[0])
+			case c.Args.Has("reset-offsets"):
+				return resetShareOffsets(c, admin, names)
 			}
-			return resetShareOffsets(c, admin, names)
+			return cli.ErrUnhandledAction
 		})
 	})
 }

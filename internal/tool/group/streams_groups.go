@@ -166,8 +166,10 @@ func runStreamsGroups(c *cli.Call) error {
 			return t.delete(names)
 		case c.Args.Has("delete-offsets"):
 			return t.deleteOffsets(names[0])
+		case c.Args.Has("reset-offsets"):
+			return t.resetOffsets(names)
 		}
-		return t.resetOffsets(names)
+		return cli.ErrUnhandledAction
 	})
 }
 

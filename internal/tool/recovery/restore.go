@@ -130,6 +130,9 @@ func runRestore(c *cli.Call) error {
 		if c.Args.Has("resume-retention") {
 			return resumeRetention(c, k, q.Topic)
 		}
+		if c.Args.Count(c.Command.ActionWords()...) > 0 { // restoring is the action without a word
+			return cli.ErrUnhandledAction
+		}
 
 		accessWarnings, err := confirmAccess(c, k, q)
 		if err != nil {

@@ -66,7 +66,7 @@ func runSchemas(c *cli.Call) error {
 			return explainRegistry(action())
 		}
 	}
-	return nil
+	return cli.ErrUnhandledAction
 }
 
 func (s *schemasCall) parse() (err error) {

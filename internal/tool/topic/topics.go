@@ -48,8 +48,10 @@ func runTopics(c *cli.Call) error {
 			return growTopics(c, admin, k)
 		case a.Has("empty"):
 			return emptyTopics(c, admin, k)
+		case a.Has("delete"):
+			return deleteTopics(c, admin, k)
 		}
-		return deleteTopics(c, admin, k)
+		return cli.ErrUnhandledAction
 	}))
 }
 

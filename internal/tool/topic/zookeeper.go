@@ -80,6 +80,8 @@ func topicsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 		return describeOld(ctx, c, zk, all, names)
 	case c.Args.Has("delete"):
 		return deleteOld(ctx, c, zk, names)
+	case !c.Args.Has("alter"):
+		return cli.ErrUnhandledAction
 	}
 	for _, name := range names {
 		if err := alterOld(ctx, c, zk, name, all[name]); err != nil {
