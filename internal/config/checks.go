@@ -54,6 +54,7 @@ func (b *Broker) deriveListeners(p *problems) {
 	if b.ControllerOnly() {
 		return
 	}
+
 	b.listeners = parseListeners(p, "listeners", b.String("listeners"), b.protocols, true)
 	advertisedKey := "listeners"
 	b.advertised = b.listeners
@@ -61,12 +62,14 @@ func (b *Broker) deriveListeners(p *problems) {
 		advertisedKey = "advertised.listeners"
 		b.advertised = parseListeners(p, advertisedKey, b.String(advertisedKey), b.protocols, false)
 	}
+
 	b.deriveInterBroker(p)
 	if len(b.advertised) == 0 || len(b.listeners) == 0 {
 		p.conflict(anyOf(p, advertisedKey, "listeners", "listener.security.protocol.map"), advertisedKey,
 			"There must be at least one broker advertised listener.")
 		return
 	}
+
 	names, bound := listenerNames(b.advertised), listenerNames(b.listeners)
 	for _, l := range b.advertised {
 		p.conflict(slices.Contains(bound, l.Name), "advertised.listeners",
@@ -74,6 +77,7 @@ func (b *Broker) deriveListeners(p *problems) {
 		p.conflict(l.Host != "0.0.0.0" && strings.Trim(l.Host, "0:") != "" || l.Host == "", advertisedKey,
 			wildcardText(advertisedKey, l))
 	}
+
 	instead := ""
 	if b.Has("security.inter.broker.protocol") { // the two are mutually exclusive
 		instead = ", in place of security.inter.broker.protocol"
@@ -81,6 +85,7 @@ func (b *Broker) deriveListeners(p *problems) {
 	p.conflict(slices.Contains(names, b.interBroker), "inter.broker.listener.name",
 		fmt.Sprintf("inter.broker.listener.name must be a listener name defined in advertised.listeners: %s is not one of %s; set inter.broker.listener.name=%s%s",
 			b.interBroker, strings.Join(names, ","), names[0], instead))
+
 	if b.controlPlane != "" {
 		p.conflict(slices.Contains(names, b.controlPlane), "control.plane.listener.name",
 			fmt.Sprintf("control.plane.listener.name must be a listener name defined in advertised.listeners: %s is not one of %s",

@@ -42,6 +42,7 @@ func (b *Broker) Describe(keys []string) []Entry {
 			names[key] = true
 		}
 	}
+
 	// Kafka lists this property of its authorizer too. The safe order of barnabas apply depends on it.
 	const allowEveryone = "allow.everyone.if.no.acl.found"
 	if b.Bool(allowEveryone) {
@@ -54,6 +55,7 @@ func (b *Broker) Describe(keys []string) []Entry {
 	if b.String("log.flush.visible.topics") != "" {
 		names["log.flush.visible.topics"] = true
 	}
+
 	var entries []Entry
 	for _, name := range wanted(names, keys) {
 		entries = append(entries, b.brokerEntry(name, b.brokerValue(name)))
@@ -130,6 +132,7 @@ func (b *Broker) synonyms(name string, sensitive bool) []Synonym {
 			}
 		}
 	}
+
 	first := slices.IndexFunc(all, func(s Synonym) bool { return s.Name == name })
 	if first < 0 {
 		return nil

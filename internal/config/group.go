@@ -98,6 +98,7 @@ func (b *Broker) Group(overrides map[string]string) (*Group, error) {
 	g.ConsumerAssignmentInterval = millis("consumer.assignment.interval.ms")
 	g.Streams = streamsGroup(v)
 	g.Reset, _ = parseOffsetReset(v["share.auto.offset.reset"].(string))
+
 	for _, kind := range []string{"consumer", "share", "streams"} {
 		session, heartbeat := kind+".session.timeout.ms", kind+".heartbeat.interval.ms"
 		if overrides[session] != "" || overrides[heartbeat] != "" {
@@ -106,6 +107,7 @@ func (b *Broker) Group(overrides map[string]string) (*Group, error) {
 	}
 	p.conflict(g.Backoff <= g.MaxBackoff, "share.redelivery.backoff.ms",
 		"share.redelivery.backoff.ms must be less than or equal to share.redelivery.backoff.max.ms")
+
 	// An invalid name stays in effect, so that records wait for a valid one.
 	if err := b.CheckDeadLetterTopic(g.DeadLetterTopic); err != nil {
 		p.add(Conflict, "errors.deadletterqueue.topic.name", err.Error())

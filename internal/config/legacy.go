@@ -45,15 +45,18 @@ func (b *Broker) applyLegacyListeners(p *problems) {
 		}
 		return ""
 	}
+
 	// plaintext replaces the parts of a matched endpoint that are given.
 	plaintext := func(match []string, host, port string) string {
 		return "PLAINTEXT://" + net.JoinHostPort(cmp.Or(host, match[2]), cmp.Or(port, match[3]))
 	}
+
 	listeners, set := b.set["listeners"]
 	if !set {
 		listeners = plaintext(endPoint.FindStringSubmatch(b.defaults["listeners"]), first("host.name"), first("port"))
 		b.defaults["listeners"] = listeners
 	}
+
 	if _, set := b.set["advertised.listeners"]; set || trim(b.set["advertised.host.name"]+b.set["advertised.port"]) == "" {
 		return
 	}
@@ -68,6 +71,7 @@ func (b *Broker) applyLegacyListeners(p *problems) {
 			advertised = append(advertised, item)
 		}
 	}
+
 	if len(b.legacyUsed) > 0 {
 		b.defaults["advertised.listeners"] = strings.Join(advertised, ",")
 	}

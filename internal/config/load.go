@@ -91,11 +91,13 @@ func (l *Loader) ReadFile(path string) error {
 	if err != nil {
 		return err
 	}
+
 	text, repaired := properties.Repair(string(data))
 	for _, line := range repaired {
 		l.warnings = append(l.warnings, Warning{File: path, Line: line,
 			Text: "ignored invisible whitespace that makes Apache Kafka read this line differently"})
 	}
+
 	entries, malformed := properties.Parse(properties.Latin1(text))
 	if len(entries)+len(malformed) > maxProperties {
 		return fmt.Errorf("%s: too many properties: the limit is %d", path, maxProperties)
@@ -103,6 +105,7 @@ func (l *Loader) ReadFile(path string) error {
 	if len(entries) == 0 {
 		l.Warn(path, "the file sets no properties")
 	}
+
 	for _, e := range malformed {
 		l.origins[e.Key] = origin{path, e.Line}
 		l.problems.add(BadValue, e.Key, properties.ErrEscape.Error())
@@ -115,6 +118,7 @@ func (l *Loader) ReadFile(path string) error {
 		}
 		l.static[e.Key] = e.Value
 	}
+
 	if line := firstUTF8Line(text); line > 0 {
 		l.warnings = append(l.warnings, Warning{File: path, Line: line,
 			Text: `the file is read as ISO 8859-1, as Kafka reads it; write other characters as \uXXXX`})
@@ -178,6 +182,7 @@ func (l *Loader) Reject(source, text string) {
 func (l *Loader) Check(jvm JVMOptions) *Report {
 	b := build(resolveStatic(l.static, jvm, &l.problems), nil, nil, jvm, &l.problems)
 	r := &Report{Config: b, Warnings: l.warnings}
+
 	for _, key := range slices.Sorted(maps.Keys(l.static)) {
 		if anyOf(&l.problems, key) {
 			continue
@@ -189,6 +194,7 @@ func (l *Loader) Check(jvm JVMOptions) *Report {
 				continue
 			}
 		}
+
 		if warning := l.fileMistake(key); warning != "" {
 			r.Warnings = append(r.Warnings, l.finding(key, warning))
 		}
@@ -200,6 +206,7 @@ func (l *Loader) Check(jvm JVMOptions) *Report {
 			r.Warnings = append(r.Warnings, l.finding(key, warning))
 		}
 	}
+
 	slices.SortStableFunc(r.Warnings, func(a, b Warning) int { return a.Line - b.Line })
 	r.Errors, _ = l.problems.err().(Errors)
 	for _, e := range r.Errors {

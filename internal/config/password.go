@@ -89,9 +89,11 @@ func (e *passwordEncoder) encode(password string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	b64 := base64.StdEncoding.EncodeToString
 	fields := map[string]string{"keyFactoryAlgorithm": e.keyFactory, "cipherAlgorithm": e.cipher, "keyLength": strconv.Itoa(e.keyLength),
 		"iterations": strconv.Itoa(e.iterations), "salt": b64(salt), "passwordLength": strconv.Itoa(javaLength(password))}
+
 	if e.isGCM() {
 		seal, err := cipher.NewGCM(block)
 		if err != nil {
@@ -109,6 +111,7 @@ func (e *passwordEncoder) encode(password string) (string, error) {
 		cipher.NewCBCEncrypter(block, iv).CryptBlocks(text, text)
 		fields["initializationVector"], fields["encryptedPassword"] = b64(iv), b64(text)
 	}
+
 	var pairs []string
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		pairs = append(pairs, name+":"+fields[name])
@@ -132,6 +135,7 @@ func (e *passwordEncoder) decode(stored string) (string, error) {
 			fields[trim(pair[:i])] = trim(pair[i+1:])
 		}
 	}
+
 	number := func(name string) int {
 		n, _ := strconv.Atoi(fields[name]) // 0 is rejected
 		return n
@@ -140,12 +144,14 @@ func (e *passwordEncoder) decode(stored string) (string, error) {
 		b, _ := base64.StdEncoding.DecodeString(fields[name]) // invalid base64 fails to decrypt later
 		return b
 	}
+
 	as := passwordEncoder{e.secret, fields["keyFactoryAlgorithm"], fields["cipherAlgorithm"], number("keyLength"), number("iterations")}
 	iv, text := raw("initializationVector"), raw("encryptedPassword")
 	block, err := as.block(raw("salt"))
 	if err != nil {
 		return "", err
 	}
+
 	if as.isGCM() {
 		if len(iv) == 0 || number("authenticationTagLength") != 128 {
 			return "", errPassword
@@ -168,6 +174,7 @@ func (e *passwordEncoder) decode(stored string) (string, error) {
 		}
 		text = text[:len(text)-pad]
 	}
+
 	if n, err := strconv.Atoi(fields["passwordLength"]); err != nil || n != javaLength(string(text)) {
 		return "", errPassword
 	}

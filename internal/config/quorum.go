@@ -166,6 +166,7 @@ func (b *Broker) deriveQuorum(p *problems) *Quorum {
 	names := splitList(strings.ToUpper(b.String(controllerListeners)))
 	q := &Quorum{ListenerName: names[0], Mechanism: b.String(controllerMechanism)}
 	b.parseVoters(p, q)
+
 	protocols := map[string]Protocol{}
 	for _, name := range names {
 		// As in Kafka, an unmapped name is plaintext only where nothing else is secured.
@@ -178,9 +179,11 @@ func (b *Broker) deriveQuorum(p *problems) *Quorum {
 	q.Protocol = protocols[q.ListenerName]
 	p.conflict(b.ControllerOnly() || !slices.Contains(names, b.interBroker), controllerListeners,
 		"controller.listener.names must not contain the inter-broker listener "+b.interBroker)
+
 	if !b.hasRole("controller") {
 		return q
 	}
+
 	controllers := func(key string, bind bool) []Listener {
 		items := slices.DeleteFunc(splitList(b.static[key]), func(item string) bool { return !b.isControllerListener(item) })
 		return parseListeners(p, key, strings.Join(items, ","), protocols, bind)
@@ -191,12 +194,15 @@ func (b *Broker) deriveQuorum(p *problems) *Quorum {
 			q.Advertised = l.Address()
 		}
 	}
+
+	// The voter list overrides the listeners, because it holds the address that the other nodes dial.
 	if i := slices.IndexFunc(q.Voters, func(v Voter) bool { return v.ID == b.id }); i >= 0 {
 		q.Advertised = q.Voters[i].Addr
 	} else if q.Advertised == "" && len(q.Voters) > 0 && !anyOf(p, quorumVoters) {
 		p.add(Conflict, quorumVoters, fmt.Sprintf("%s does not list node.id %d, although process.roles has controller: "+
 			"list this node, or give its controller listener in advertised.listeners to join as a learner", quorumVoters, b.id))
 	}
+
 	if !b.OwnsKeeper() {
 		b.checkControllerListeners(p, q)
 	}

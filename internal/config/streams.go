@@ -70,6 +70,7 @@ func dropStreamsConflicts(set map[string]string) map[string]string {
 		standbys    = "group.streams.num.standby.replicas"
 		maxStandbys = "group.streams.max.standby.replicas"
 	)
+
 	number := func(key string) int64 {
 		d := brokerTable.get(key)
 		text, ok := set[key]
@@ -80,11 +81,13 @@ func dropStreamsConflicts(set map[string]string) map[string]string {
 		n, _ := v.(int64)
 		return n
 	}
+
 	reasons := map[string]string{}
 	drop := func(key, reason string) {
 		delete(set, key)
 		reasons[key] = reason
 	}
+
 	if number(heartbeat) >= number(session) {
 		drop(heartbeat, "it must be less than "+session)
 	}

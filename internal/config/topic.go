@@ -139,10 +139,12 @@ func (b *Broker) deriveTopic(p *problems) {
 			m[d.Name], _ = d.parse(d.Default)
 		}
 	}
+
 	m["retention.ms"] = b.retentionMs()
 	m["segment.ms"] = b.rollMs()
 	m["segment.jitter.ms"] = b.rollJitterMs()
 	m["flush.ms"] = b.firstOf("log.flush.interval.ms", "log.flush.scheduler.interval.ms")
+
 	difference := m["message.timestamp.difference.max.ms"]
 	for _, key := range []string{"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"} {
 		if m[key] == int64(math.MaxInt64) {
@@ -153,6 +155,7 @@ func (b *Broker) deriveTopic(p *problems) {
 		// Ignored since then (KIP-724).
 		m["message.format.version"] = topicTable.get("message.format.version").Default
 	}
+
 	b.topicValues = m
 	b.topicDefault = resolveTopic(m)
 	checkTopic(p, m, map[string]string{
@@ -255,10 +258,12 @@ func resolveTopic(v map[string]value) *Topic {
 		DeleteRetentionMs:           i64("delete.retention.ms"),
 		MessageDownconversionEnable: yes("message.downconversion.enable"),
 	}
+
 	switch t.Compression {
 	case Gzip, LZ4, Zstd:
 		t.CompressionLevel = int(i64("compression." + v["compression.type"].(string) + ".level"))
 	}
+
 	difference := i64("message.timestamp.difference.max.ms")
 	if t.TimestampBeforeMaxMs == math.MaxInt64 {
 		t.TimestampBeforeMaxMs = difference
@@ -266,6 +271,7 @@ func resolveTopic(v map[string]value) *Topic {
 	if t.TimestampAfterMaxMs == math.MaxInt64 {
 		t.TimestampAfterMaxMs = difference
 	}
+
 	t.LeaderThrottledReplicas, _ = parseThrottled(v["leader.replication.throttled.replicas"].([]string))
 	t.FollowerThrottledReplicas, _ = parseThrottled(v["follower.replication.throttled.replicas"].([]string))
 	return t
