@@ -41,6 +41,7 @@ func assemble(stored []storedTopic, readings map[int32][]reading) (map[string]To
 			read[source{broker, r.TopicID, r.Name.Partition}] = r.Position
 		}
 	}
+
 	topics := map[string]Topic{}
 	for _, t := range stored {
 		partitions := make([]Partition, len(t.leaders))

@@ -38,6 +38,7 @@ func (s *Service) serveOffsets(ctx context.Context, q offsetsRequest) (*offsetCh
 	if !led.complete {
 		return nil, errUnknownCut
 	}
+
 	position, log := led.reading.Position, led.partition.Log()
 	before := log.CompactionForPeer(true)
 	r := s.takeReplay(q.Partition)
@@ -45,9 +46,12 @@ func (s *Service) serveOffsets(ctx context.Context, q offsetsRequest) (*offsetCh
 	if !sameLog || r.next > position.End || r.next < max(before.Expired, position.Start) {
 		r = &offsetReplay{offsets: group.NewOffsetReplay(s.topicID), next: position.Start, partition: led.partition, epoch: position.Epoch}
 	}
+
 	first := r.next
 	next, replayErr := coordinator.Replay(ctx, coordinator.LeaderLog(led.partition), first, position.End, r.offsets)
 	r.next = next
+
+	// The log is checked after the replay, because the leader can change and the cleaner can run while it is read.
 	if _, code := led.partition.Leading(position.Epoch); code != wire.None {
 		return nil, ErrLeaderChanged
 	}
@@ -57,6 +61,7 @@ func (s *Service) serveOffsets(ctx context.Context, q offsetsRequest) (*offsetCh
 	if after := log.CompactionForPeer(true); after.Expired > first && after.MayHaveExpiredSince(before) {
 		return nil, ErrCompacted // it may have read an offset, and missed its tombstone or marker
 	}
+
 	defer s.keepReplay(q.Partition, r) // after a timeout too, so that the next cut gets further
 	if replayErr != nil {
 		return nil, replayErr

@@ -190,6 +190,7 @@ func (s *Service) readEnds(p *participant, current step) error {
 		if readIn(partition.Topic) != current {
 			continue
 		}
+
 		view := partition.View()
 		led := p.find(partition.TopicPartition)
 		if led.partition != partition && view.LeaderEpoch == 0 { // created since prepareStep, so it starts at 0
@@ -200,6 +201,7 @@ func (s *Service) readEnds(p *participant, current step) error {
 		if led.partition != partition {
 			continue
 		}
+
 		position := &led.reading.Position
 		position.Stable = partition.LastStableOffset()
 		position.End = partition.HighWatermark()
@@ -209,6 +211,7 @@ func (s *Service) readEnds(p *participant, current step) error {
 		if !led.complete {
 			continue
 		}
+
 		// The previous leader may have acknowledged more (KIP-207).
 		if position.End < min(view.EpochStart, log.EndOffset()) || partition.Comparing() {
 			return fmt.Errorf("%s: %w", partition.TopicPartition, errNoWatermark)

@@ -116,15 +116,20 @@ func (t *taking) run(ctx context.Context) (*Cut, error) {
 			}
 		}
 	}
+
 	// Even without a leader the brokers are asked, so that ErrUnsupported takes precedence.
 	_, err := t.step(ctx, prepareStep, stepTimeout)
 	if err = cmp.Or(err, leaderless); err != nil {
 		return nil, err
 	}
+
 	readings, err := t.readUnderLease(ctx)
 	if err != nil {
 		return nil, err
 	}
+
+	// The leaders are read after the readings, so an unchanged epoch shows that a partition kept its leader throughout
+	// (invariant 4).
 	stored, err := t.readStored(ctx, known)
 	if err != nil {
 		return nil, fmt.Errorf("reading the leaders from ZooKeeper: %w", err)
@@ -133,6 +138,7 @@ func (t *taking) run(ctx context.Context) (*Cut, error) {
 	if c.Topics, err = assemble(stored, readings); err != nil {
 		return nil, err
 	}
+
 	for _, topic := range stored {
 		if topic.name == topicname.Offsets {
 			if c.Offsets, err = t.readOffsets(ctx, topic.leaders, c.Topics[topic.id].Partitions); err != nil {
@@ -197,6 +203,7 @@ func (t *taking) readStored(ctx context.Context, known map[string]int) ([]stored
 	if err != nil {
 		return nil, err
 	}
+
 	var paths []string
 	for _, name := range names {
 		paths = append(paths, znode.TopicPath(name), znode.DeleteTopicPath(name))
@@ -205,6 +212,7 @@ func (t *taking) readStored(ctx context.Context, known map[string]int) ([]stored
 	if err != nil {
 		return nil, err
 	}
+
 	var stored []storedTopic
 	paths = nil
 	for _, name := range names {
@@ -226,6 +234,7 @@ func (t *taking) readStored(ctx context.Context, known map[string]int) ([]stored
 			paths = append(paths, znode.StatePath(name, int32(i)))
 		}
 	}
+
 	states, err := t.readAll(ctx, paths)
 	if err != nil {
 		return nil, err
