@@ -43,6 +43,7 @@ func (c *Client) WriteMarkers(ctx context.Context, broker int32, ends []markers.
 		}
 		request.Markers = append(request.Markers, m)
 	}
+
 	ctx, stop := c.markerContext(ctx, broker, ends)
 	defer stop()
 	response, err := c.markerConn(broker).RequestFor(ctx, func(versions *peer.Versions) (_ kmsg.Request, err error) {
@@ -54,6 +55,7 @@ func (c *Client) WriteMarkers(ctx context.Context, broker int32, ends []markers.
 	if err != nil {
 		return nil, err
 	}
+
 	// Kafka returns markers and partitions in any order.
 	type place struct {
 		producer int64
@@ -67,6 +69,7 @@ func (c *Client) WriteMarkers(ctx context.Context, broker int32, ends []markers.
 			}
 		}
 	}
+
 	codes := make([][]wire.Code, len(ends))
 	for i, e := range ends {
 		for _, p := range e.Partitions {

@@ -54,6 +54,7 @@ func newVerifier(c *Client) *verifier {
 func (c *Client) VerifyTransaction(ctx context.Context, broker int32, question transactions.Verification) ([]wire.Code, error) {
 	v := c.verifier
 	q := &verification{Verification: question, done: make(chan struct{})}
+
 	v.mu.Lock()
 	if v.mu.closed {
 		v.mu.Unlock()
@@ -72,6 +73,7 @@ func (c *Client) VerifyTransaction(ctx context.Context, broker int32, question t
 		v.running.Go(func() { v.work(to) })
 	}
 	v.mu.Unlock()
+
 	select {
 	case <-q.done:
 		return q.codes, q.err
@@ -114,6 +116,7 @@ func (v *verifier) send(conn *peer.Conn, all []*verification) {
 		}
 		return verificationRequest(version, all), err
 	})
+
 	found := map[string]map[wire.TopicPartition]wire.Code{}
 	failed := wire.None
 	if err == nil {
@@ -131,6 +134,8 @@ func (v *verifier) send(conn *peer.Conn, all []*verification) {
 			found[t.TransactionalID] = codes
 		}
 	}
+
+	// A caller reads q.codes and q.err only after q.done is closed, so they need no lock.
 	for _, q := range all {
 		q.err = err
 		for _, p := range q.Partitions {
