@@ -39,6 +39,7 @@ func readBER(ber []byte, depth int) (tag byte, content, rest []byte, err error) 
 	if len(ber) < 2 || ber[0]&0x1f == 0x1f || depth > maxBERDepth {
 		return 0, nil, nil, errBER
 	}
+
 	tag, length, body := ber[0], int(ber[1]), ber[2:]
 	indefinite := length == 0x80 && tag&constructed != 0
 	if !indefinite {
@@ -57,9 +58,11 @@ func readBER(ber []byte, depth int) (tag byte, content, rest []byte, err error) 
 		}
 		body, rest = body[:length], body[length:]
 	}
+
 	if tag&constructed == 0 {
 		return tag, body, rest, nil
 	}
+
 	chunked := tag == tagOctetString|constructed
 	for indefinite || len(body) > 0 {
 		if indefinite && len(body) >= 2 && body[0] == 0 && body[1] == 0 {

@@ -74,6 +74,7 @@ func (limits nameConstraints) check(c *x509.Certificate, critical bool) error {
 			}
 		}
 	}
+
 	directories := [][]byte{c.RawSubject}
 	if len(c.Subject.Names) == 0 && len(alternatives) > 0 {
 		directories = nil
@@ -89,6 +90,7 @@ func (limits nameConstraints) check(c *x509.Certificate, critical bool) error {
 			}
 		}
 	}
+
 	for _, name := range directories {
 		rdns, ok := canonicalName(name)
 		if !limits.admit(formDirectory, func(base []byte) (bool, bool) {
@@ -98,6 +100,7 @@ func (limits nameConstraints) check(c *x509.Certificate, critical bool) error {
 			return errors.New("its distinguished name is not permitted")
 		}
 	}
+
 	for _, a := range c.Subject.Names {
 		if address, _ := a.Value.(string); a.Type.Equal(oidEmailAddress) && len(alternatives) == 0 &&
 			!limits.admit(formEmail, func(base []byte) (bool, bool) { return inMailDomain(address, string(base)), true }) {

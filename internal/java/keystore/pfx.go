@@ -69,6 +69,7 @@ func loadPKCS12(data []byte, password string) (c pkcs12Content, err error) {
 	if unmarshalBER(data, &store) != nil || store.Version != 3 || store.AuthSafe.Type.String() != oidData {
 		return c, ErrFormat
 	}
+
 	var content []byte
 	var sections []typed
 	if _, err := asn1.Unmarshal(store.AuthSafe.Value.Bytes, &content); err != nil || unmarshalBER(content, &sections) != nil {
@@ -79,6 +80,7 @@ func loadPKCS12(data []byte, password string) (c pkcs12Content, err error) {
 			return c, err
 		}
 	}
+
 	for _, section := range sections {
 		bags, err := openSection(section, password)
 		if err != nil {

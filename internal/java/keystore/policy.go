@@ -39,6 +39,7 @@ func newPolicy(protocols, suites []string) (p policy, warnings []string, err err
 	if len(retired) > 0 {
 		warnings = append(warnings, "ssl.enabled.protocols: retired versions are not offered: "+strings.Join(retired, ", "))
 	}
+
 	for _, name := range suites {
 		if id, ok := suiteID(name); ok {
 			p.suites = append(p.suites, id)
@@ -59,6 +60,7 @@ func newPolicy(protocols, suites []string) (p policy, warnings []string, err err
 	if tls13 && slices.ContainsFunc(tls13Suites, p.excludes) {
 		warnings = append(warnings, "ssl.cipher.suites lists only some TLS 1.3 suites: outgoing connections offer all three, and fail if the server picks one that is not listed")
 	}
+
 	p.min, p.max = tls.VersionTLS12, tls.VersionTLS13
 	if !tls12 {
 		p.min = tls.VersionTLS13

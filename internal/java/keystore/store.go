@@ -147,6 +147,7 @@ func (s Store) pool() (pool *x509.CertPool, trusted []*x509.Certificate, warning
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("trust store %s: %w", s, err)
 	}
+
 	pool = x509.NewCertPool()
 	current := map[string]bool{}
 	for i, der := range ders {
@@ -160,6 +161,7 @@ func (s Store) pool() (pool *x509.CertPool, trusted []*x509.Certificate, warning
 		name := SubjectName(c)
 		current[name] = current[name] || time.Now().Before(c.NotAfter)
 	}
+
 	if len(current) == 0 {
 		return nil, nil, nil, fmt.Errorf("trust store %s: it contains no usable certificate", s)
 	}
