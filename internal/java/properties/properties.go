@@ -51,6 +51,7 @@ func Parse(text string) (entries, malformed []Entry) {
 			}
 			continue
 		}
+
 		var joined strings.Builder
 		for continues(line) {
 			joined.WriteString(line[:len(line)-1])
@@ -58,6 +59,7 @@ func Parse(text string) (entries, malformed []Entry) {
 				line = strings.TrimLeft(lines[i], blanks)
 			}
 		}
+
 		key, value := splitProperty(joined.String() + line)
 		key, okKey := unescape(key)
 		value, okValue := unescape(value)
@@ -117,6 +119,7 @@ func unescape(s string) (string, bool) {
 	if !strings.Contains(s, `\`) {
 		return s, true
 	}
+
 	var units []uint16
 	for i := 0; i < len(s); {
 		r, n := utf8.DecodeRuneInString(s[i:])
