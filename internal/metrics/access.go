@@ -175,6 +175,7 @@ func readLogin(s section) (*login, error) {
 	l := &login{user: get("username"), deriving: semaphore.New(1)}
 	algorithm, password, digits, salt, rounds := get("algorithm"), get("password"), strings.ReplaceAll(get("passwordHash"), ":", ""), get("salt"), get("iterations")
 	get("keyLength") // in bits or in bytes, depending on the exporter's version; the hash has that length
+
 	if algorithm == "" || strings.EqualFold(algorithm, "plaintext") {
 		if l.user == "" || password == "" {
 			return nil, errors.New("username and password are required")
@@ -183,6 +184,7 @@ func readLogin(s section) (*login, error) {
 		l.secret = l.derive(password)
 		return l, nil
 	}
+
 	h, known := passwordHashes[algorithm]
 	if !known {
 		return nil, fmt.Errorf("unsupported algorithm %q", algorithm)
@@ -190,6 +192,7 @@ func readLogin(s section) (*login, error) {
 	if l.user == "" || digits == "" || salt == "" {
 		return nil, errors.New("username, passwordHash and salt are required")
 	}
+
 	if h.iterations == "" {
 		digits = strings.Repeat("0", max(0, 2*h.new().Size()-len(digits))) + digits // old exporters need it without leading zeros
 		l.derive = func(password string) []byte {
@@ -207,6 +210,7 @@ func readLogin(s section) (*login, error) {
 			return key
 		}
 	}
+
 	var err error
 	if l.secret, err = hex.DecodeString(digits); err != nil || len(l.secret) < 8 {
 		return nil, errors.New("passwordHash is not a hexadecimal hash")

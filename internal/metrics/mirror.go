@@ -10,6 +10,7 @@ func (s *scrape) mirrors() {
 	if len(links) == 0 {
 		return
 	}
+
 	perTopic := func(value func(mirror.TopicStatus) float64) {
 		for _, l := range links {
 			for _, t := range l.Topics {
@@ -17,6 +18,7 @@ func (s *scrape) mirrors() {
 			}
 		}
 	}
+
 	s.out.Gauge("barnabas_mirror_lag_records", "Offsets by which the partitions led here are behind their source.")
 	perTopic(func(t mirror.TopicStatus) float64 { return float64(t.Lag) })
 	s.out.Gauge("barnabas_mirror_lag_seconds", "Time since they were last known to be complete.")
@@ -30,6 +32,7 @@ func (s *scrape) mirrors() {
 		}
 		return stopped
 	})
+
 	s.out.Gauge("barnabas_mirror_problems", "Failures to copy topics, configs, offsets or ACLs; on the controller.")
 	for _, l := range links {
 		s.out.Sample(float64(l.Problems), "link", l.Name)

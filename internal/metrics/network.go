@@ -120,6 +120,7 @@ func (s *scrape) connections() {
 	all := s.Server.Stats()
 	s.gauge(channel, "RequestQueueSize", all.WaitingForMemory)
 	s.gauge(channel, "ResponseQueueSize", all.QueuedResponses)
+
 	for _, p := range purgatories {
 		size := 0
 		for _, key := range p.apis {
@@ -127,6 +128,7 @@ func (s *scrape) connections() {
 		}
 		s.purgatory(p.name, size)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(all.Listeners)) {
 		l, open := all.Listeners[name], 0
 		for software, count := range l.Software {
@@ -134,9 +136,11 @@ func (s *scrape) connections() {
 			s.page.Bean(sockets, "clientSoftwareName", software.Name, "clientSoftwareVersion", software.Version,
 				"listener", name, "networkProcessor", "0").Int("connections", int64(count))
 		}
+
 		b := s.page.Bean(sockets, "listener", name, "networkProcessor", "0").Float("connection-count", float64(open))
 		b.Float("connection-creation-total", float64(l.Accepted)).Float("connection-creation-rate", s.rate("accepted "+name, l.Accepted))
 		b.Float("connection-close-total", float64(l.Closed)).Float("connection-close-rate", s.rate("closed "+name, l.Closed))
+
 		count := func(metric string, n int64) {
 			b.Float(metric+"-total", float64(n)).Float(metric+"-rate", s.rate(metric+" "+name, n))
 		}

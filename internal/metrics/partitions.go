@@ -110,9 +110,11 @@ func (s *scrape) partition(p *replica.Partition, total *replicaTotals) {
 		total.offline += oneIf(v.Role != replica.Gone)
 		return
 	}
+
 	gauge := func(prefix string, value int64) {
 		s.page.Bean(prefix, "topic", p.Topic, "partition", index).Gauge(value)
 	}
+
 	var replicas, inSync, underMin, atMin int // zero on a follower, so that sums over the cluster are right
 	if v.Role == replica.Leader {
 		replicas, inSync = len(v.Replicas)-len(v.Adding), len(v.ISR)
@@ -125,12 +127,14 @@ func (s *scrape) partition(p *replica.Partition, total *replicaTotals) {
 	total.underMinISR += underMin
 	total.atMinISR += atMin
 	total.maxLag = max(total.maxLag, p.FetchLag())
+
 	gauge("kafka.cluster:type=Partition,name=ReplicasCount", int64(replicas))
 	gauge("kafka.cluster:type=Partition,name=InSyncReplicasCount", int64(inSync))
 	gauge("kafka.cluster:type=Partition,name=UnderReplicated", int64(oneIf(inSync < replicas)))
 	gauge("kafka.cluster:type=Partition,name=UnderMinIsr", int64(underMin))
 	gauge("kafka.cluster:type=Partition,name=AtMinIsr", int64(atMin))
 	gauge("kafka.cluster:type=Partition,name=LastStableOffsetLag", log.UnstableRecords())
+
 	if l, ok := log.Stats(); ok {
 		if log.Config().RemoteStorage {
 			l.StartOffset = p.Records().StartOffset()

@@ -23,10 +23,12 @@ func (s *scrape) process() {
 	s.out.Counter("go_gc_cycles_total_gc_cycles_total", "Completed garbage collections.").Sample(float64(samples[1].Value.Uint64()))
 	s.out.Gauge("go_goroutines", "Number of goroutines.").Sample(float64(runtime.NumGoroutine()))
 	s.out.Counter("process_cpu_seconds_total", "User and system CPU time.").Sample(cpuTime().Seconds())
+
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil {
 		s.out.Gauge("process_max_fds", "Limit of open file descriptors.").Sample(float64(limit.Cur))
 	}
+
 	self, err := procfs.Self()
 	if err != nil {
 		return // not Linux

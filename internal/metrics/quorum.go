@@ -48,6 +48,7 @@ func (s *scrape) embedded(v *voters.Service) {
 func (s *scrape) quorum(q quorum.Status) {
 	s.page.Bean("kafka.server:type=raft-metrics").Text("current-state", string(q.Role)).
 		Int("current-leader", int64(q.Leader)).Int("current-epoch", int64(q.Term)).Int("high-watermark", int64(q.Commit))
+
 	count := 0
 	for _, m := range q.Members {
 		count += oneIf(m.Voter)
@@ -61,9 +62,11 @@ func (s *scrape) quorum(q quorum.Status) {
 	s.out.Gauge("barnabas_quorum_applied_index", "Last entry that this node has applied.").Sample(float64(q.Applied))
 	s.out.Counter("barnabas_quorum_leader_changes_total", "Changes of leader that this node has seen.").Sample(float64(q.LeaderChanges))
 	s.out.Counter("barnabas_quorum_digest_mismatches_total", "Times that this node's znodes differed from the leader's.").Sample(float64(q.DigestMismatches))
+
 	if q.Role != quorum.Leader {
 		return
 	}
+
 	each := func(name, help string, value func(quorum.Member) float64) {
 		s.out.Gauge(name, help)
 		for _, m := range q.Members {

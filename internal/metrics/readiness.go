@@ -32,6 +32,7 @@ func (s *Service) ready(inSync bool) error {
 	if err := s.quorumReady(inSync); err != nil && (src == nil || inSync) {
 		return err
 	}
+
 	switch {
 	case state == Running && src == nil && inSync: // process.roles=controller
 		return s.voters.Security().CheckKeys()
@@ -54,10 +55,12 @@ func (s *Service) ready(inSync bool) error {
 	case src.ZooKeeper.StateName() != "CONNECTED": // the controller may have stopped sending metadata
 		return errors.New("disconnected from ZooKeeper, so the ISRs are unknown")
 	}
+
 	// The next node of a rolling restart may be the last one that admits OAuth clients.
 	if err := cmp.Or(src.Security.CheckKeys(), s.voters.Security().CheckKeys()); err != nil {
 		return err
 	}
+
 	const listed = 10
 	if lagging := outOfSync(src); len(lagging) > 0 {
 		return fmt.Errorf("out of the ISR of, or repairing, %d partitions, including %s", len(lagging), strings.Join(lagging[:min(len(lagging), listed)], ", "))

@@ -31,6 +31,7 @@ func readSettings(c *config.Broker, log *slog.Logger) (all []settings, err error
 	if port := c.JVM().Property("com.sun.management.jmxremote.port"); port != "" {
 		log.Warn("JMX over RMI is not served; use http.listen for Prometheus metrics", "jmx_port", port)
 	}
+
 	for _, agent := range c.JVM().Agents() {
 		s, isExporter, err := parseAgent(agent)
 		if err != nil {
@@ -43,6 +44,7 @@ func readSettings(c *config.Broker, log *slog.Logger) (all []settings, err error
 			all = append(all, s)
 		}
 	}
+
 	own := settings{origin: "http.listen", address: c.String("http.listen"), ruleFile: c.String("metrics.rules.file"), pprof: c.Bool("http.pprof.enable")}
 	if own.address != "" {
 		if all, err = addListener(all, own); err != nil {
@@ -51,6 +53,7 @@ func readSettings(c *config.Broker, log *slog.Logger) (all []settings, err error
 	} else if own.ruleFile != "" || own.pprof {
 		log.Warn("metrics.rules.file and http.pprof.enable have no effect without http.listen")
 	}
+
 	if naming, forced := map[string]jmx.Naming{"0.x": jmx.Naming0, "1.x": jmx.Naming1}[c.String("metrics.rules.naming")]; forced {
 		for i := range all {
 			all[i].naming = naming

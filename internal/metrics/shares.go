@@ -46,6 +46,7 @@ func (s *scrape) shareLag() {
 		positions = append(positions, share.Position{Key: delivery.Key(added)})
 	}
 	s.incomplete = s.incomplete || ctx.Err() != nil
+
 	slices.SortFunc(positions, func(a, b share.Position) int {
 		return cmp.Or(cmp.Compare(a.Key.Group, b.Key.Group), slices.Compare(a.Key.Topic[:], b.Key.Topic[:]))
 	})
@@ -67,6 +68,7 @@ func (s *scrape) shareLag() {
 		from := recordage.Position{Topic: topic.Name, Partition: p.Key.Partition, Offset: p.Start, ShareGroup: p.Key.Group}
 		e.backlogs = append(e.backlogs, backlog{from: from})
 	}
+
 	ends, _ := s.highWatermarks(entries)
 	s.out.Gauge("barnabas_share_group_lag", "A share group's unfinished records in the partitions that this broker coordinates. Sum it over the brokers.")
 	for _, e := range entries {
