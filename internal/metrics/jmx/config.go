@@ -60,6 +60,7 @@ func Parse(data []byte) (*Config, error) {
 		return nil, yamlError(err)
 	}
 	dropRepeatedKeys(&root)
+
 	var f configFile
 	if len(root.Content) > 0 {
 		if top := root.Content[0]; top.Kind != yaml.MappingNode && top.Tag != "!!null" {
@@ -69,6 +70,7 @@ func Parse(data []byte) (*Config, error) {
 			return nil, yamlError(err)
 		}
 	}
+
 	if f.Include == nil {
 		f.Include = f.Whitelist
 	}
@@ -78,6 +80,7 @@ func Parse(data []byte) (*Config, error) {
 	if f.Rules == nil {
 		f.Rules = []rule{{kind: untyped, factor: 1}}
 	}
+
 	c := &Config{HTTPServer: f.HTTPServer, file: f}
 	if f.Kind.Value == "ConfigMap" {
 		clear(f.Unknown) // one warning below covers them all
@@ -88,6 +91,7 @@ func Parse(data []byte) (*Config, error) {
 	for _, top := range root.Content {
 		c.reportUnknown(entries(top, f.Unknown))
 	}
+
 	for i := range f.Rules {
 		c.reportUnknown(f.Rules[i].unknown)
 		if err := f.Rules[i].badFactor; err != nil {
@@ -97,6 +101,7 @@ func Parse(data []byte) (*Config, error) {
 			c.Warnings = append(c.Warnings, err.Error()+"; attributes that match this rule are dropped")
 		}
 	}
+
 	if f.Kind.Value == "ConfigMap" {
 		c.Warnings = append(c.Warnings, fmt.Sprintf("line %d: this is a Kubernetes ConfigMap; use the rule file that its data holds", f.Kind.Line))
 	}

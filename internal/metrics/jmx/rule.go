@@ -61,6 +61,7 @@ func (r *rule) UnmarshalYAML(n *yaml.Node) error {
 	if n.Kind != yaml.MappingNode {
 		return fmt.Errorf("line %d: a rule must be a mapping with keys such as pattern and name", n.Line)
 	}
+
 	var e ruleEntry
 	var pattern, kind string
 	if err := n.Decode(&e); err != nil {
@@ -69,6 +70,7 @@ func (r *rule) UnmarshalYAML(n *yaml.Node) error {
 	if err := cmp.Or(e.Pattern.Decode(&pattern), e.Type.Decode(&kind)); err != nil {
 		return err
 	}
+
 	r.kind = map[string]string{"GAUGE": gauge, "COUNTER": counter, "UNTYPED": untyped, "UNKNOWN": untyped, "": untyped,
 		"SUMMARY": untyped, "HISTOGRAM": untyped, "INFO": untyped}[strings.ToUpper(kind)]
 	switch {
@@ -79,6 +81,7 @@ func (r *rule) UnmarshalYAML(n *yaml.Node) error {
 	case e.Name != "" && e.Pattern.IsZero():
 		return fmt.Errorf("line %d: a rule with a name needs a pattern", n.Line)
 	}
+
 	groups, err := r.compile(pattern)
 	if err != nil {
 		return fmt.Errorf("line %d: %w", e.Pattern.Line, err)
@@ -90,6 +93,7 @@ func (r *rule) UnmarshalYAML(n *yaml.Node) error {
 		}
 	}
 	r.unknown = entries(n, e.Unknown)
+
 	parse := func(text string) template {
 		t, err := parseTemplate(text, groups)
 		if err != nil {
