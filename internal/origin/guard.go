@@ -126,6 +126,7 @@ func (g *Guard) update(ctx context.Context, ids []string) (token string, _ error
 	if err != nil {
 		return "", err
 	}
+
 	all := znode.DecodeOrigins(data)
 	own := all[g.o.BrokerID]
 	recorded := slices.ContainsFunc(ids, func(id string) bool { return slices.Contains(own.Confirmed, id) })
@@ -144,6 +145,7 @@ func (g *Guard) update(ctx context.Context, ids []string) (token string, _ error
 	case !requested: // a new token, since the property is copied with the disks
 		all[g.o.BrokerID] = znode.Origin{Confirmed: own.Confirmed, Pending: ids, Token: rand.Text()}
 	}
+
 	if next := all.Encode(); !bytes.Equal(next, data) {
 		_, err = zk.Set(ctx, znode.OriginsPath, next, stat.Version)
 	}
