@@ -56,6 +56,7 @@ func Check(fsys vfs.FS, c *config.Broker, read func() ([]byte, error)) error {
 	if c.EmbeddedKeeper() {
 		return nil
 	}
+
 	for _, dir := range c.LogDirs() {
 		id := Recorded(fsys, dir)
 		store := filepath.Join(dir, config.KeeperSubdirectory)
@@ -63,6 +64,7 @@ func Check(fsys vfs.FS, c *config.Broker, read func() ([]byte, error)) error {
 		if id == "" && pending == "" {
 			continue
 		}
+
 		data, err := read()
 		if err != nil {
 			return err
@@ -71,6 +73,7 @@ func Check(fsys vfs.FS, c *config.Broker, read func() ([]byte, error)) error {
 		if err != nil {
 			return err
 		}
+
 		if id != "" && !slices.Contains(ids, id) {
 			return fmt.Errorf("this broker's metadata has moved with barnabas zookeeper import, and ZooKeeper (%s) has no record of that move (%s). "+
 				"On its former ZooKeeper, the broker would lead a second cluster and lose writes. Start it with its new configuration, "+
