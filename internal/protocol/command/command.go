@@ -65,6 +65,7 @@ func Call(ctx context.Context, send Sender, name string, in, out any) error {
 	if len(body) > MaxRequest { // the broker would close the connection
 		return fmt.Errorf("the request for %s has %d bytes; the limit is %d", name, len(body), MaxRequest)
 	}
+
 	needed := newestOption(name, in)
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.UnknownTags.Set(Tag, append([]byte(formatLabel(name, needed.Since)+" "), body...))
@@ -72,6 +73,7 @@ func Call(ctx context.Context, send Sender, name string, in, out any) error {
 	if err != nil {
 		return err
 	}
+
 	r := response.(*kmsg.DescribeClusterResponse)
 	if code := wire.Code(r.ErrorCode); code != wire.None {
 		if r.ErrorMessage == nil {
@@ -79,6 +81,7 @@ func Call(ctx context.Context, send Sender, name string, in, out any) error {
 		}
 		return &Error{code, *r.ErrorMessage}
 	}
+
 	body = field(&r.UnknownTags)
 	switch {
 	case body != nil:
