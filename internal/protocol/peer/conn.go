@@ -261,12 +261,14 @@ func (c *Conn) connect(ctx context.Context) error {
 		c.drop()
 		return ErrClosed
 	}
+
 	if l, ok := c.nc.(expiringConn); ok && time.Now().After(l.renew) || c.unanswered > 0 {
 		c.drop()
 	}
 	if c.nc != nil {
 		return nil
 	}
+
 	if pause := time.Until(c.notBefore); pause > 0 {
 		if !pacing.Sleep(ctx, pause) {
 			return ctx.Err()
@@ -277,6 +279,7 @@ func (c *Conn) connect(ctx context.Context) error {
 		c.failed()
 		return ErrNoAddress
 	}
+
 	within, cancel := context.WithTimeout(ctx, c.o.Timeout)
 	defer cancel()
 	nc, err := c.o.Dialer.Dial(within, address)
@@ -287,6 +290,8 @@ func (c *Conn) connect(ctx context.Context) error {
 		c.failed()
 		return err
 	}
+
+	// Close may have run during the dial. It cannot have seen this socket, so the socket is closed here in that case.
 	c.mu.Lock()
 	if closed = c.mu.closed; !closed {
 		c.mu.nc = nc
@@ -296,6 +301,7 @@ func (c *Conn) connect(ctx context.Context) error {
 		nc.Close()
 		return ErrClosed
 	}
+
 	c.nc, c.used = nc, false
 	if err := c.handshake(ctx, address); err != nil {
 		c.drop()
@@ -371,6 +377,7 @@ func (c *Conn) readFrame() ([]byte, error) {
 		c.in = make([]byte, 0, 4096)
 	}
 	c.in = c.in[:0]
+
 	size := 4
 	for len(c.in) < size {
 		if len(c.in) == cap(c.in) {
@@ -378,6 +385,7 @@ func (c *Conn) readFrame() ([]byte, error) {
 			copy(grown, c.in)
 			c.in = grown
 		}
+
 		n, err := c.nc.Read(c.in[len(c.in):cap(c.in)])
 		c.in = c.in[:len(c.in)+n]
 		if err != nil && len(c.in) < size {
@@ -392,6 +400,7 @@ func (c *Conn) readFrame() ([]byte, error) {
 			}
 		}
 	}
+
 	if len(c.in) > size {
 		return nil, fmt.Errorf("%w: unexpected bytes after the response", ErrBadResponse)
 	}

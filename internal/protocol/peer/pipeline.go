@@ -121,6 +121,9 @@ func (p *Pipeline) await(ctx context.Context, until time.Time) ([]byte, error) {
 	if err := p.nc.SetReadDeadline(until); err != nil {
 		return nil, err
 	}
+
+	// A cancellation interrupts the read with a past deadline and leaves the socket open, because a Pipeline
+	// survives it.
 	interrupted := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(interrupted)
@@ -131,6 +134,7 @@ func (p *Pipeline) await(ctx context.Context, until time.Time) ([]byte, error) {
 			<-interrupted // or it could override the next deadline
 		}
 	}()
+
 	for {
 		readErr := p.fill()
 		if frame, err := p.buffered(); frame != nil || err != nil {

@@ -63,6 +63,7 @@ func (s SASL) authenticate(ctx context.Context, nc net.Conn, address string) (li
 	if err != nil {
 		return 0, err
 	}
+
 	hello := kmsg.NewPtrSASLHandshakeRequest()
 	hello.Version, hello.Mechanism = 1, s.Mechanism.Name()
 	resp := hello.ResponseKind().(*kmsg.SASLHandshakeResponse)
@@ -72,6 +73,7 @@ func (s SASL) authenticate(ctx context.Context, nc net.Conn, address string) (li
 	if code := wire.Code(resp.ErrorCode); code != wire.None {
 		return 0, fmt.Errorf("%w; enabled mechanisms: %v", code, resp.SupportedMechanisms)
 	}
+
 	session, token, err := s.Mechanism.Authenticate(ctx, address)
 	if err != nil {
 		return 0, err
@@ -87,6 +89,7 @@ func (s SASL) authenticate(ctx context.Context, nc net.Conn, address string) (li
 		if code := wire.Code(resp.ErrorCode); code != wire.None {
 			return 0, s.rejected(address, code, resp.ErrorMessage)
 		}
+
 		if token = nil; !done {
 			if done, token, err = session.Challenge(resp.SASLAuthBytes); err != nil {
 				return 0, err

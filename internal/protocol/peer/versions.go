@@ -56,6 +56,8 @@ func (c *Conn) negotiate(ctx context.Context, attempts []int16) (*Versions, int1
 		if err != nil {
 			return nil, 0, err
 		}
+
+		// A broker that does not know the version responds in version 0, whose first field is also the error code.
 		response := kmsg.NewPtrApiVersionsResponse()
 		if len(body) >= 2 && int16(uint16(body[0])<<8|uint16(body[1])) == int16(wire.UnsupportedVersion) {
 			version = 0
@@ -64,6 +66,7 @@ func (c *Conn) negotiate(ctx context.Context, attempts []int16) (*Versions, int1
 		if err := response.ReadFrom(body); err != nil {
 			return nil, 0, fmt.Errorf("%w: ApiVersions: %w", ErrBadResponse, err)
 		}
+
 		switch code := wire.Code(response.ErrorCode); code {
 		case wire.None:
 			v := &Versions{ranges: make(map[int16][2]int16, len(response.ApiKeys))}
