@@ -168,6 +168,7 @@ func (b *Builder) writeHeader(out Batch) {
 	if b.o.Control {
 		attributes |= controlBit
 	}
+
 	baseTimestamp := b.baseTimestamp
 	if b.o.DeleteHorizon != 0 {
 		attributes |= deleteHorizonBit
@@ -175,10 +176,12 @@ func (b *Builder) writeHeader(out Batch) {
 	} else if b.count == 0 {
 		baseTimestamp = NoTimestamp
 	}
+
 	p := Producer{NoProducerID, NoProducerEpoch, NoSequence}
 	if b.o.Producer != nil {
 		p = *b.o.Producer
 	}
+
 	out.putI64(offsetAt, b.o.BaseOffset)
 	out.putI32(lengthAt, int32(len(out)-entryOverhead))
 	out.putI32(leaderEpochAt, b.o.LeaderEpoch)

@@ -53,6 +53,7 @@ func (b Batch) eachStreamed(in *stream, f func(*Record) error) error {
 	if count < 0 {
 		return invalid("record count %d is negative", count)
 	}
+
 	var p []byte
 	r := new(Record)
 	for i := range count {
@@ -61,6 +62,7 @@ func (b Batch) eachStreamed(in *stream, f func(*Record) error) error {
 		if at < 0 || n < 0 {
 			return badRecord(head, 0, i)
 		}
+
 		p = p[:0]
 		for size := at + int(n); len(p) < size; { // the declared size is untrusted
 			have, more := len(p), min(size-len(p), max(len(p), 64<<10))
@@ -69,6 +71,7 @@ func (b Batch) eachStreamed(in *stream, f func(*Record) error) error {
 				return invalid("record %d extends past the end of its batch", i)
 			}
 		}
+
 		timestampDelta, offsetDelta, next := parseV2(p, 0, r)
 		if next < 0 {
 			return badRecord(p, 0, i)
@@ -78,6 +81,7 @@ func (b Batch) eachStreamed(in *stream, f func(*Record) error) error {
 			return err
 		}
 	}
+
 	if n, err := io.Copy(io.Discard, in.buf); err == nil && n > 0 {
 		return invalid("batch has %d bytes after its %d records", n, count)
 	}
@@ -139,10 +143,12 @@ func (b Batch) eachV2(limit int, f func(*Record) error) error {
 			return err
 		}
 	}
+
 	count := b.Count()
 	if count < 0 {
 		return invalid("record count %d is negative", count)
 	}
+
 	r := new(Record)
 	at := 0
 	for i := int32(0); i < count; i++ {
@@ -156,6 +162,7 @@ func (b Batch) eachV2(limit int, f func(*Record) error) error {
 			return err
 		}
 	}
+
 	if at != len(p) {
 		return invalid("batch has %d bytes after its %d records", len(p)-at, count)
 	}

@@ -90,6 +90,7 @@ func (h *huffman) build(lengths []uint8, symbols []symbol, tableBits int) bool {
 	if h.endCode[maxCodeLength] != 1<<maxCodeLength {
 		return false
 	}
+
 	next := h.endIndex
 	for i, l := range lengths {
 		if l != 0 {
@@ -97,6 +98,7 @@ func (h *huffman) build(lengths []uint8, symbols []symbol, tableBits int) bool {
 			next[l-1]++
 		}
 	}
+
 	h.table[0] = isLong
 	for l := 1; l <= tableBits; l++ {
 		copy(h.table[1<<(l-1):], h.table[:1<<(l-1)]) // shorter codes ignore the new bit

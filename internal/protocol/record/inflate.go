@@ -106,6 +106,7 @@ func (f *inflater) readCodes() bool {
 	if literals > maxLiterals || distances > maxDistances {
 		return false
 	}
+
 	order := [...]uint8{16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15}
 	var headerLengths [len(order)]uint8
 	for _, s := range order[:present] {
@@ -115,6 +116,7 @@ func (f *inflater) readCodes() bool {
 	if !header.build(headerLengths[:], literalSymbols, headerBits) {
 		return false
 	}
+
 	lengths := make([]uint8, 0, maxLiterals+maxDistances)
 	for len(lengths) < literals+distances {
 		b, ok := peek(f.in, f.pos)
@@ -134,6 +136,7 @@ func (f *inflater) readCodes() bool {
 		default:
 			length = uint8(s.base())
 		}
+
 		if !ok || len(lengths)+repeat > literals+distances {
 			return false
 		}
@@ -141,6 +144,7 @@ func (f *inflater) readCodes() bool {
 			lengths = append(lengths, length)
 		}
 	}
+
 	return f.codes.literals.build(lengths[:literals], literalSymbols, literalBits) &&
 		f.codes.distances.buildDistances(lengths[literals:])
 }
@@ -156,6 +160,7 @@ func (f *inflater) compressed(c *blockCodes) bool {
 		if !ok || n > len(out)-inflateSlack {
 			return false
 		}
+
 		if s&isLiteral != 0 {
 			for left := 3; ; { // at most 15+2*literalBits bits
 				out[n] = byte(s.base())
@@ -169,6 +174,7 @@ func (f *inflater) compressed(c *blockCodes) bool {
 			}
 			continue
 		}
+
 		if s&isMatch == 0 {
 			if s == isLong {
 				s = c.literals.long(b, literalBits)
@@ -177,6 +183,7 @@ func (f *inflater) compressed(c *blockCodes) bool {
 			f.pos, f.n = pos+s.width(), n
 			return s&isEnd != 0
 		}
+
 		end := n + s.value(b) // at most 20 bits
 		pos += s.width()
 		b >>= s.width()
@@ -192,6 +199,7 @@ func (f *inflater) compressed(c *blockCodes) bool {
 		from := n - s.value(b) // at most distanceBits+13 bits, unless b was reloaded
 		pos += s.width()
 		s = c.literals.table[b>>s.width()%(1<<literalBits)]
+
 		switch {
 		case from < 0:
 			return false

@@ -74,6 +74,7 @@ func (b Batch) eachLegacy(limit int, f func(*Record) error) error {
 	if !b.Compressed() {
 		return f(r)
 	}
+
 	if r.Value == nil {
 		return invalid("compressed message at offset %d has no value", b.BaseOffset())
 	}
@@ -87,6 +88,7 @@ func (b Batch) eachLegacy(limit int, f func(*Record) error) error {
 	if err != nil {
 		return err
 	}
+
 	inner := Split(set)
 	for inner.Next() {
 		m := inner.Batch()
@@ -96,6 +98,7 @@ func (b Batch) eachLegacy(limit int, f func(*Record) error) error {
 		if err := parseLegacy(m, r); err != nil {
 			return err
 		}
+
 		r.Offset = base + m.BaseOffset()
 		r.Timestamp = m.MaxTimestamp()
 		if b.TimestampType() == LogAppendTime {
@@ -131,6 +134,9 @@ func (b Batch) innerBase(set []byte) (int64, error) {
 	if n == 0 {
 		return 0, invalid("compressed message without messages inside")
 	}
+
+	// Format v0 has absolute inner offsets. In v1 they are relative and the wrapper has the offset of the last
+	// message, unless a producer has left it at 0.
 	wrapper := b.BaseOffset()
 	if b.Magic() == 0 || wrapper == 0 {
 		return 0, nil

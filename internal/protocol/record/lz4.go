@@ -49,6 +49,7 @@ func decodeLZ4Blocks(dst, src []byte, limit int, magic int8, yield func([]byte) 
 		return dst, errLZ4
 	}
 	maxBlock := 1 << (2*uint(bd>>4) + 8)
+
 	at := 6
 	if flags&0x08 != 0 {
 		at += 8
@@ -59,6 +60,7 @@ func decodeLZ4Blocks(dst, src []byte, limit int, magic int8, yield func([]byte) 
 	if magic > 0 && src[at] != byte(xxh32(src[4:at])>>8) {
 		return dst, errLZ4
 	}
+
 	src = src[at+1:]
 	for {
 		if len(src) < 4 {
@@ -74,6 +76,7 @@ func decodeLZ4Blocks(dst, src []byte, limit int, magic int8, yield func([]byte) 
 			}
 			return dst, nil
 		}
+
 		if n > uint32(maxBlock) || int(n) > len(src) {
 			return dst, errLZ4
 		}
@@ -85,6 +88,7 @@ func decodeLZ4Blocks(dst, src []byte, limit int, magic int8, yield func([]byte) 
 			}
 			src = src[4:]
 		}
+
 		var err error
 		if dst, err = appendLZ4Block(dst, block, stored, maxBlock, limit); err != nil {
 			return dst, err

@@ -43,6 +43,7 @@ func decodeSnappyBlocks(dst, src []byte, limit int, yield func([]byte) bool) ([]
 	if !hasSnappyMagic(src) {
 		return appendSnappyBlock(dst, src, limit)
 	}
+
 	src = src[snappyHeaderSize:]
 	for len(src) > 0 {
 		if hasSnappyMagic(src) {
@@ -52,6 +53,7 @@ func decodeSnappyBlocks(dst, src []byte, limit int, yield func([]byte) bool) ([]
 		if len(src) < 4 {
 			break // as the Java library
 		}
+
 		n := binary.BigEndian.Uint32(src)
 		src = src[4:]
 		if uint64(n) > uint64(len(src)) {
@@ -62,6 +64,7 @@ func decodeSnappyBlocks(dst, src []byte, limit int, yield func([]byte) bool) ([]
 			return dst, err
 		}
 		src = src[n:]
+
 		if yield != nil {
 			if !yield(dst) {
 				break

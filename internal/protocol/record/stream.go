@@ -57,6 +57,7 @@ func readStream(c Codec, src []byte, limit int, read func(*stream) error) error 
 	default:
 		return errNoStream
 	}
+
 	in.buf = bufio.NewReaderSize(in, 64<<10)
 	err := read(in)
 	switch {
@@ -160,15 +161,18 @@ func (w *walk) runStream(in *stream, count int32) error {
 			return invalid("record %d has inconsistent field lengths", i)
 		}
 		f.left = int(n)
+
 		f.skip(1) // attributes
 		delta, offset := f.varlong(), f.varint()
 		if f.left >= 0 && offset != i {
 			return invalid("record %d has unexpected offset delta %d", i, offset)
 		}
+
 		key := f.varint()
 		w.nullKey = w.nullKey || key < 0
 		f.skip(key)
 		f.skip(f.varint()) // value
+
 		headers := f.varint()
 		for ; headers > 0 && f.left >= 0; headers-- {
 			k := f.varint()
@@ -185,6 +189,7 @@ func (w *walk) runStream(in *stream, count int32) error {
 			}
 			return invalid("record %d has inconsistent field lengths", i)
 		}
+
 		timestamp := w.baseTimestamp + delta
 		if timestamp > w.maxTimestamp {
 			w.maxTimestamp, w.maxDelta = timestamp, i
@@ -193,6 +198,7 @@ func (w *walk) runStream(in *stream, count int32) error {
 			w.outOfBounds = true
 		}
 	}
+
 	// The stream may still turn out corrupt or too large after its last record.
 	if n, err := io.Copy(io.Discard, in.buf); err == nil && n > 0 {
 		return invalid("batch has %d bytes after its %d records", n, count)

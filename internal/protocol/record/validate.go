@@ -479,6 +479,7 @@ func validateLegacy(set []byte, source Codec, o ValidateOptions) (Validated, err
 	if o.stream {
 		return Validated{}, errNoStream
 	}
+
 	options := BatchOptions{LeaderEpoch: NoLeaderEpoch, Codec: o.Codec, Level: o.Level}
 	if o.Codec == ProducerCodec {
 		options.Codec = source
@@ -486,6 +487,7 @@ func validateLegacy(set []byte, source Codec, o ValidateOptions) (Validated, err
 	if o.TimestampType == LogAppendTime {
 		options.AppendTime = o.Now
 	}
+
 	builder := NewBuilder(options)
 	s := Split(set)
 	for s.Next() {
@@ -510,6 +512,7 @@ func validateLegacy(set []byte, source Codec, o ValidateOptions) (Validated, err
 			return Validated{}, err
 		}
 	}
+
 	batch, err := builder.Build()
 	if err != nil {
 		return Validated{}, err
@@ -517,6 +520,7 @@ func validateLegacy(set []byte, source Codec, o ValidateOptions) (Validated, err
 	if o.MaxBatchBytes > 0 && len(batch) > o.MaxBatchBytes {
 		return Validated{}, tooLarge(len(batch), &o)
 	}
+
 	v := o.result(batch, builder.maxTimestamp, builder.maxDelta)
 	v.Converted = v.Records
 	return v, nil

@@ -116,6 +116,7 @@ func parseSlow(p []byte, at int, i int32) (delta int64, keyed bool, next int, er
 		return 0, false, 0, badRecord(p, at, i)
 	}
 	next = q + int(n)
+
 	q++ // attributes
 	delta, q = varlong(p, q)
 	if q < 0 {
@@ -128,6 +129,7 @@ func parseSlow(p []byte, at int, i int32) (delta int64, keyed bool, next int, er
 	if offset != i {
 		return 0, false, 0, invalid("record %d has unexpected offset delta %d", i, offset)
 	}
+
 	if n, q = varint(p, q); q < 0 || int(n) > len(p)-q {
 		return 0, false, 0, badRecord(p, at, i)
 	}
@@ -135,6 +137,7 @@ func parseSlow(p []byte, at int, i int32) (delta int64, keyed bool, next int, er
 	if n, q = varint(p, q+int(max(n, 0))); q < 0 || int(n) > len(p)-q {
 		return 0, false, 0, badRecord(p, at, i)
 	}
+
 	if n, q = varint(p, q+int(max(n, 0))); q < 0 || n < 0 {
 		return 0, false, 0, badRecord(p, at, i)
 	}

@@ -14,6 +14,7 @@ func xxh32(p []byte) uint32 {
 		p4 uint32 = 668265263
 		p5 uint32 = 374761393
 	)
+
 	var h uint32
 	n := uint32(len(p))
 	if len(p) >= 16 {
@@ -31,6 +32,7 @@ func xxh32(p []byte) uint32 {
 		h = p5
 	}
 	h += n
+
 	for len(p) >= 4 {
 		h = bits.RotateLeft32(h+binary.LittleEndian.Uint32(p)*p3, 17) * p4
 		p = p[4:]
@@ -38,6 +40,7 @@ func xxh32(p []byte) uint32 {
 	for _, c := range p {
 		h = bits.RotateLeft32(h+uint32(c)*p5, 11) * p1
 	}
+
 	h ^= h >> 15
 	h *= p2
 	h ^= h >> 13
