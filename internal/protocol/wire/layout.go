@@ -67,6 +67,7 @@ func (p prober) field(v reflect.Value) (field, bool) {
 	saved.Set(v)
 	defer v.Set(saved)
 	growth := func() int { return len(p.encode()) - len(before) }
+
 	switch t := v.Type(); {
 	case t.Kind() == reflect.Struct:
 		fields := p.fields(v, false)
