@@ -92,6 +92,7 @@ func (c *call) auditValues(route *route, response any) (values []audit.Value) {
 			values = append(values, audit.Value{Name: name, Text: "true"})
 		}
 	}
+
 	if route.traits&takesCopy != 0 {
 		source := c.copy.Source
 		if strings.Contains(source, "@") { // a URL with credentials
@@ -102,6 +103,7 @@ func (c *call) auditValues(route *route, response any) (values []audit.Value) {
 			audit.Value{Name: "versions", Text: fmt.Sprint(len(c.copy.Versions))},
 			audit.Value{Name: "cutover", Text: fmt.Sprint(c.copy.Cutover)})
 	}
+
 	if route.traits&takesSettings == 0 {
 		return values
 	}

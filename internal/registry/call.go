@@ -49,6 +49,7 @@ func (c *call) parse(route *route, segments []string) error {
 		}
 		i++
 	}
+
 	c.limit = -1
 	for name, into := range map[string]*int{"offset": &c.offset, "limit": &c.limit} {
 		if text := c.query.Get(name); text != "" {

@@ -58,6 +58,7 @@ func (s *store) follow(ctx context.Context) {
 			s.log.Warn("the schema registry's topic has lost records; loading it again", "topic", wire.SchemasTopic)
 			f.replica = nil
 		}
+
 		retry := time.After(retryPause)
 		switch {
 		case ctx.Err() != nil:
@@ -74,6 +75,7 @@ func (s *store) follow(ctx context.Context) {
 			f.collectGarbage()
 			continue
 		}
+
 		select {
 		case <-ctx.Done():
 		case <-changed:
@@ -97,6 +99,7 @@ func (f *follower) step(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	copied := f.cluster.copyState()
 	sameLog := f.replica != nil && f.replica.leader.topic == l.topic && f.replica.copy == copied
 	if !sameLog || time.Since(f.fetched) > maxOutage {
@@ -107,6 +110,7 @@ func (f *follower) step(ctx context.Context) error {
 		f.replica = &replica{catalog: catalog.New(), leader: l, start: start, offset: start, lastEpoch: -1, copy: copied}
 		f.published, f.began, f.fetched = false, time.Now(), time.Now()
 	}
+
 	r, wait := f.replica, fetchWait
 	if !f.published || r.leader != l || f.stats().Failing {
 		wait = 0 // requests wait for the result
@@ -120,12 +124,15 @@ func (f *follower) step(ctx context.Context) error {
 	if got.start > r.start && f.topic.last.Load().owned {
 		return errDiverged // or the deleted records would be missed only after a restart
 	}
+
 	f.fetched = time.Now()
 	apply := func() { r.leader, err = l, f.apply(got.set) }
 	if f.published {
 		f.change(func() { apply(); f.mu.failure = err })
 		return err
 	}
+
+	// No request reads a replica before it is published, so its records are applied without the locks.
 	before := r.offset
 	apply()
 	switch {

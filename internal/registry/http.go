@@ -34,6 +34,7 @@ func (r *Registry) handle(w http.ResponseWriter, request *http.Request) {
 		return
 	}
 	defer r.running.Done()
+
 	var claim admission.Claim
 	defer claim.Release()
 	defer func() {
@@ -43,18 +44,21 @@ func (r *Registry) handle(w http.ResponseWriter, request *http.Request) {
 			panic(http.ErrAbortHandler)
 		}
 	}()
+
 	mediaType, acceptable := negotiate(request.Header.Get("Accept"))
 	h := w.Header()
 	h.Set("Content-Type", mediaType)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set(wire.RegistryClusterHeader, r.o.ClusterID)
+
 	response, err := r.respond(request, acceptable, &claim)
 	if err == nil {
 		r.successes.Add(1)
 		send(w, response)
 		return
 	}
+
 	e, ok := errors.AsType[*catalog.Error](err)
 	if !ok { // only the end of the context interrupts a decision
 		e = &catalog.Error{Code: catalog.Timeout, Message: "The request was not completed: " + err.Error()}
@@ -64,6 +68,7 @@ func (r *Registry) handle(w http.ResponseWriter, request *http.Request) {
 	} else {
 		r.clientErrors.Add(1)
 	}
+
 	if e.Code == http.StatusUnauthorized {
 		h.Set("WWW-Authenticate", `Basic realm="schema registry", charset="UTF-8"`)
 	}
@@ -84,6 +89,7 @@ func (r *Registry) respond(request *http.Request, acceptable bool, claim *admiss
 	if !acceptable {
 		return nil, statusError(http.StatusNotAcceptable)
 	}
+
 	ctx, cancel := context.WithTimeout(request.Context(), requestTimeout)
 	defer cancel()
 	c.clusterID = r.o.ClusterID
@@ -93,6 +99,7 @@ func (r *Registry) respond(request *http.Request, acceptable bool, claim *admiss
 	if err := r.admit(ctx, request, route, c, claim); err != nil {
 		return nil, err
 	}
+
 	op := operation{
 		decide: func(q *catalog.Request) (any, error) { return route.decide(q, c) },
 		parses: route.traits&takesSchema != 0 || c.query.Get("format") != "", byID: route.traits&byID != 0,
@@ -106,6 +113,7 @@ func (r *Registry) respond(request *http.Request, acceptable bool, claim *admiss
 	if route.changes() {
 		run = r.audited(run, actorOf(request, principal), route, c)
 	}
+
 	if r.o.Authorizer == nil || isLocal(request) {
 		return run(ctx, op)
 	}
@@ -137,6 +145,7 @@ func (r *Registry) admit(ctx context.Context, request *http.Request, route *rout
 	if route.traits&listsAll != 0 && !r.memory.Take(claim, int64(r.store.stats().Versions)*listEntryBytes, ctx.Done()) {
 		return ctx.Err()
 	}
+
 	var into any
 	switch {
 	case route.traits&takesSchema != 0:
@@ -148,10 +157,12 @@ func (r *Registry) admit(ctx context.Context, request *http.Request, route *rout
 	default:
 		return nil
 	}
+
 	mediaType, _, _ := strings.Cut(strings.ToLower(request.Header.Get("Content-Type")), ";")
 	if t := strings.TrimSpace(mediaType); t != "" && t != "application/octet-stream" && !slices.Contains(mediaTypes, t) {
 		return catalog.Errorf(http.StatusUnsupportedMediaType, "HTTP 415 Unsupported Media Type")
 	}
+
 	var body bytes.Buffer
 	for { // memory is taken as bytes arrive, so that a declared length costs nothing
 		n, err := io.CopyN(&body, request.Body, 32<<10)

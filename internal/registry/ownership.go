@@ -96,6 +96,7 @@ func (s *store) recordOnce(ctx context.Context) error {
 	if err := s.cluster.RefreshCopied(ctx); err != nil { // also the barrier for the znode
 		return err
 	}
+
 	// The znode is read before the log, so the log has all that the znode's writer saw.
 	old, err := s.topic.read(ctx)
 	if err != nil || old.malformed != nil {
@@ -105,6 +106,7 @@ func (s *store) recordOnce(ctx context.Context) error {
 	if copied.filling {
 		return nil // the copy is incomplete, which is no loss
 	}
+
 	exists, err := s.catchUp(ctx)
 	if err != nil || !exists {
 		return err
@@ -119,6 +121,7 @@ func (s *store) recordOnce(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if !old.owned {
 		if !seen.LastOwn {
 			return nil
@@ -132,6 +135,7 @@ func (s *store) recordOnce(ctx context.Context) error {
 		}
 		old.Group = s.group
 	}
+
 	next := afterObserving(old.Registry, seen)
 	if s.topic.serving.Load() == s {
 		next.Group = s.group // a broker without a registry has only the default
@@ -139,6 +143,7 @@ func (s *store) recordOnce(ctx context.Context) error {
 	if next.IDFloor > s.idFloor() {
 		s.change(func() { s.mu.idFloor = max(s.mu.idFloor, next.IDFloor) })
 	}
+
 	if old.owned && next == old.Registry {
 		return nil
 	}
@@ -150,6 +155,7 @@ func (s *store) recordOnce(ctx context.Context) error {
 	if err := s.topic.write(ctx, old, next); err != nil {
 		return err
 	}
+
 	if next.LostIDSum > old.LostIDSum {
 		s.log.Error("the schema registry's topic has lost schemas; see barnabas status",
 			"topic", wire.SchemasTopic, "highest_id", old.HighestID)

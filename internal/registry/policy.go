@@ -58,6 +58,7 @@ func chooseListener(c *config.Broker) (config.Listener, error) {
 		}
 	}
 	candidates = append(candidates, interBroker...)
+
 	strict := slices.IndexFunc(candidates, c.Authenticates)
 	suits := func(l config.Listener) bool { return strict < 0 || (c.Authenticates(l) && !onlyKerberos(c, l)) }
 	chosen := slices.IndexFunc(candidates, suits)
@@ -66,6 +67,7 @@ func chooseListener(c *config.Broker) (config.Listener, error) {
 			return config.Listener{}, fmt.Errorf("%s: the broker has no client listener %s", key, name)
 		}
 	}
+
 	switch {
 	case chosen >= 0 && suits(candidates[chosen]):
 		return candidates[chosen], nil

@@ -32,6 +32,7 @@ func (t *Topic) Restore(ctx context.Context, q backup.SchemaRequest) (backup.Sch
 	if from.Usage().HighestID == 0 {
 		return backup.SchemaReport{}, nil
 	}
+
 	s, release := t.openStore(ctx)
 	defer release()
 	what := catalog.Restore{From: from, Topic: q.Topic, As: q.As, IgnoreConflicts: q.IgnoreConflicts}
@@ -48,6 +49,7 @@ func (t *Topic) Restore(ctx context.Context, q backup.SchemaRequest) (backup.Sch
 	if err != nil {
 		return failed(q, conflicts, err)
 	}
+
 	result := response.(catalog.Restored)
 	if len(result.Conflicts) > 0 && !q.IgnoreConflicts {
 		return backup.SchemaReport{}, fmt.Errorf("nothing was restored, because schema ids conflict:\n  %s\n%s",

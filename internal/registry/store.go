@@ -171,6 +171,7 @@ func (s *store) decideOnce(ctx context.Context, op operation) decision {
 func (s *store) catchUp(ctx context.Context) (exists bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, freshTimeout)
 	defer cancel()
+
 	l, err := s.cluster.leader()
 	if errors.Is(err, errNoTopic) {
 		if exists, err = s.cluster.TopicExists(ctx); exists {
@@ -178,10 +179,12 @@ func (s *store) catchUp(ctx context.Context) (exists bool, err error) {
 		}
 		return exists, err
 	}
+
 	var end int64
 	if err == nil {
 		end, err = s.cluster.offset(ctx, l, latestOffset)
 	}
+
 	for err == nil {
 		s.mu.RLock()
 		r, failure, changed := s.mu.replica, s.mu.failure, s.mu.changed
@@ -312,6 +315,7 @@ func (s *store) write(ctx context.Context, op operation, d decision) (any, error
 		}
 	}
 	defer s.turn.Release()
+
 	sent := false // d.records may be in the log
 	err := retry(ctx, func() error {
 		exists, err := s.catchUp(ctx)
@@ -326,6 +330,7 @@ func (s *store) write(ctx context.Context, op operation, d decision) (any, error
 		if !exists {
 			return s.createTopic(ctx)
 		}
+
 		moved := l != d.leader || offset != d.offset
 		outdated := copied != d.copy || s.idFloor() != d.idFloor
 		if !d.loaded || moved || outdated {
@@ -339,12 +344,16 @@ func (s *store) write(ctx context.Context, op operation, d decision) (any, error
 				return errNoTopic
 			}
 		}
+
 		if copied != d.copy || l != d.leader {
 			return errLoading
 		}
 		if len(d.records) == 0 {
 			return nil
 		}
+
+		// The group is checked after the last record was read, as invariant 4 requires. After any error but a conflict,
+		// the append may have been committed, so the next attempt looks for its records before it decides again.
 		if err := s.cluster.checkGroupEmpty(ctx, s.group); err != nil {
 			return err
 		}
@@ -355,6 +364,7 @@ func (s *store) write(ctx context.Context, op operation, d decision) (any, error
 	if err != nil {
 		return nil, err
 	}
+
 	if len(d.records) > 0 {
 		s.changes.Add(1)
 		_, _ = s.catchUp(ctx) // so that a lookup by id here sees a deletion
