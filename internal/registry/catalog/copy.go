@@ -183,6 +183,7 @@ func (q *Request) copyVersions(versions []CopiedVersion, result *Copied) error {
 			}
 			v.definition = holder.definition // other registries reject two texts for one id
 		}
+
 		switch old := q.at(v.SubjectVersion); {
 		case old == nil:
 			added[v.contextID()] = v
@@ -217,6 +218,7 @@ func (q *Request) copySettings(s CopiedSettings, result *Copied) {
 	if name == "" {
 		q.reserve(context, s.HighestID)
 	}
+
 	config := maps.Clone(s.Config)
 	maps.DeleteFunc(config, func(field string, value json.RawMessage) bool {
 		return configFields[field] == nil || string(value) == "null"
@@ -225,6 +227,7 @@ func (q *Request) copySettings(s CopiedSettings, result *Copied) {
 		result.Warnings = append(result.Warnings, fmt.Sprintf("the config of %s must be changed after the cutover, "+
 			"before it takes new versions: %v", cmp.Or(s.Scope, "the registry"), err))
 	}
+
 	_, configured := q.configs[s.Scope]
 	switch {
 	case len(config) == 0 && configured:
@@ -237,6 +240,7 @@ func (q *Request) copySettings(s CopiedSettings, result *Copied) {
 	if !isTopLevel(s.Scope) { // operators make the source read-only for the cutover
 		q.copyMode(s, result)
 	}
+
 	for _, v := range Live.of(q.subjects[s.Scope]) {
 		listed := func(r [2]int) bool { return r[0] <= v.Version && v.Version <= r[1] }
 		if !slices.ContainsFunc(s.Numbers, listed) {

@@ -13,6 +13,7 @@ func (q *Request) DeleteVersion(subject string, number int, permanent bool) (int
 	if err != nil {
 		return 0, err
 	}
+
 	among := WithDeleted
 	if number == Latest && !permanent && q.exists(subject, Live) {
 		among = Live
@@ -31,6 +32,7 @@ func (q *Request) DeleteVersion(subject string, number int, permanent bool) (int
 	if err := q.checkUnreferenced([]*version{v}, permanent); err != nil {
 		return 0, err
 	}
+
 	remaining := Live.of(q.subjects[subject])
 	if permanent {
 		remaining = q.subjects[subject]
@@ -41,6 +43,7 @@ func (q *Request) DeleteVersion(subject string, number int, permanent bool) (int
 		deleted.deleted = true
 		q.write(v.key(), deleted.encode())
 	}
+
 	if len(remaining) == 1 {
 		q.deleteSettings(subject)
 	}
@@ -54,6 +57,7 @@ func (q *Request) DeleteSubject(subject string, permanent bool) ([]int, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	versions := Live.of(q.subjects[subject])
 	switch {
 	case len(versions) == 0 && !permanent:
@@ -66,6 +70,7 @@ func (q *Request) DeleteSubject(subject string, permanent bool) ([]int, error) {
 	if err := q.checkUnreferenced(versions, permanent); err != nil {
 		return nil, err
 	}
+
 	if permanent {
 		q.keepHighestID(subject)
 		for _, v := range slices.Backward(versions) {

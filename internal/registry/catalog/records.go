@@ -161,11 +161,13 @@ func (c *Catalog) Apply(r Record) error {
 	if string(r.Value) == "null" {
 		r.Value = nil
 	}
+
 	k, usual := scanSchemaKey(r.Key)
 	if usual {
 		c.noteWriter(r)
 		return c.applySchema(k, r)
 	}
+
 	if err := json.Unmarshal(r.Key, &k); err != nil {
 		return fmt.Errorf("key: %w", err)
 	}
@@ -177,6 +179,7 @@ func (c *Catalog) Apply(r Record) error {
 	if slices.Contains([]string{schemaKey, configKey, modeKey, contextKey}, k.Type) {
 		c.noteSpelling(k, r)
 	}
+
 	switch k.Type {
 	case schemaKey:
 		return c.applySchema(k, r)
@@ -266,6 +269,7 @@ func (c *Catalog) applyMark(k key, text []byte, offset int64) error {
 		}
 		return nil
 	}
+
 	context, name := split(k.Subject)
 	hasState := name == highestIDSubject || k.Subject == idFloorSubject || k.Subject == copySubject
 	if k.Type == noopKey && !hasState {
@@ -275,6 +279,7 @@ func (c *Catalog) applyMark(k key, text []byte, offset int64) error {
 	if err := json.Unmarshal(text, &value); err != nil {
 		return fmt.Errorf("value: %w", err)
 	}
+
 	switch k.Type {
 	case noopKey:
 		switch k.Subject {

@@ -19,6 +19,7 @@ func (q *Request) Register(subject string, s Submission, how Rendering) (Schema,
 	if s.ID != nil && (*s.ID < 0 || (*s.ID == 0 && !importing)) { // what some clients send for none
 		s.ID = nil
 	}
+
 	subject, err := q.open(acl.Write, subject)
 	if isForbidden(err) {
 		response, err := q.findReadable(target, s, s.asRequested, how, err)
@@ -28,10 +29,12 @@ func (q *Request) Register(subject string, s Submission, how Rendering) (Schema,
 	if err != nil {
 		return Schema{}, err
 	}
+
 	onlyMetadata := s.Text == "" && s.Metadata != nil && !importing
 	if last := q.latest(subject, Live); onlyMetadata && last != nil {
 		s.Text, s.Format, s.References = last.text, last.format, last.references
 	}
+
 	c, err := q.prepare(subject, s)
 	if err != nil {
 		return Schema{}, err
@@ -40,6 +43,7 @@ func (q *Request) Register(subject string, s Submission, how Rendering) (Schema,
 	if err != nil {
 		return Schema{}, err
 	}
+
 	response, err := q.render(v, how)
 	response.Subject = ""
 	return response, err
@@ -146,6 +150,7 @@ func (q *Request) add(subject string, s Submission, c *candidate) (*version, err
 	if err := cmp.Or(q.checkNotCopying(), q.checkMode(subject, s), checkSubject(subject)); err != nil {
 		return nil, err
 	}
+
 	v := &version{SubjectVersion: SubjectVersion{subject, 1}, definition: c.definition}
 	if last := q.latest(subject, WithDeleted); last != nil {
 		v.Version = last.Version + 1
@@ -159,12 +164,14 @@ func (q *Request) add(subject string, s Submission, c *candidate) (*version, err
 	if err != nil {
 		return nil, err
 	}
+
 	if v.id > math.MaxInt32 || v.Version > math.MaxInt32 {
 		return nil, Errorf(NotPermitted, "Subject %s has run out of ids or version numbers", subject)
 	}
 	if err := q.checkBudget(q.growth(v)); err != nil {
 		return nil, err
 	}
+
 	if context := contextOf(subject); context != defaultContext && !q.contexts[context] {
 		q.write(key{Type: contextKey, Context: context}, marshal(markValue{Tenant: tenant, Context: context}))
 	}

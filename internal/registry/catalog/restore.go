@@ -149,6 +149,7 @@ func (r *restoring) placeAll() error {
 			}
 		}
 	}
+
 	for _, subject := range slices.SortedFunc(maps.Keys(r.opened), compareSubjects) {
 		if err := r.keepLatest(subject); err != nil {
 			return err
@@ -157,6 +158,7 @@ func (r *restoring) placeAll() error {
 	if r.Topic == "" {
 		r.restoreSettings()
 	}
+
 	r.result.Subjects = slices.SortedFunc(maps.Keys(r.opened), compareSubjects)
 	for _, subject := range subjects {
 		missing := func(v *version) bool { return r.conflicts[v.contextID()] || len(r.ids[v.contextID()]) == 0 }
@@ -191,6 +193,7 @@ func (r *restoring) place(from *version, subject string) (number int, err error)
 	}
 	r.placed[placement{from, subject}] = from.Version // ends a cycle of imports
 	r.openSubject(from.Subject, subject)
+
 	references := slices.Clone(from.references)
 	for i, reference := range references {
 		if imported := r.From.at(reference.target(from.Subject)); imported != nil {
@@ -199,6 +202,7 @@ func (r *restoring) place(from *version, subject string) (number int, err error)
 			}
 		}
 	}
+
 	v, err := r.existing(from, subject)
 	switch {
 	case err != nil:
@@ -211,6 +215,7 @@ func (r *restoring) place(from *version, subject string) (number int, err error)
 		revived.deleted = false
 		err = r.store(&revived)
 	}
+
 	r.placed[placement{from, subject}] = v.Version
 	r.standIns[subject] = append(r.standIns[subject], v)
 	return v.Version, err
@@ -289,6 +294,7 @@ func (r *restoring) newVersion(from *version, subject string, references []Refer
 	} else if held := r.ids[from.contextID()]; len(held) > 0 {
 		v.definition = held[0].definition // other registries reject two texts for one id
 	}
+
 	if !r.taken(v.SubjectVersion) {
 		return v
 	}
@@ -299,6 +305,7 @@ func (r *restoring) newVersion(from *version, subject string, references []Refer
 	for v.Version++; r.taken(v.SubjectVersion); {
 		v.Version++
 	}
+
 	// An old schema must not become the latest. A soft-deleted one is still served by its id.
 	superseded := r.Topic == "" || r.From.latest(from.Subject, Live) != from
 	imported := len(r.From.referrers[from.SubjectVersion]) > 0

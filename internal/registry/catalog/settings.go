@@ -147,6 +147,7 @@ func (q *Request) SetConfig(scope string, sent Config) (Config, error) {
 			return nil, err
 		}
 	}
+
 	next := Config{}
 	maps.Copy(next, q.configs[scope])
 	maps.Copy(next, change)
@@ -155,10 +156,12 @@ func (q *Request) SetConfig(scope string, sent Config) (Config, error) {
 	if err := q.checkSettingsBudget(scope, configBytes(scope, q.configs[scope]), configBytes(scope, next)); err != nil {
 		return nil, err
 	}
+
 	if scope != "" {
 		next["subject"] = marshal(scope)
 	}
 	q.write(key{Type: configKey, Subject: scope}, marshal(next))
+
 	maps.DeleteFunc(change, isNull)
 	if level, ok := change[levelField]; ok {
 		change[levelUpdateField] = level
