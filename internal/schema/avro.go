@@ -107,6 +107,7 @@ func withoutComments(text string) string {
 	if !strings.Contains(text, "/") {
 		return text
 	}
+
 	out, quoted := []byte(text), false
 	for i := 0; i < len(text); i++ {
 		end := i
@@ -127,6 +128,7 @@ func withoutComments(text string) string {
 			}
 			end += len(comment) + 4
 		}
+
 		for j := i; j < end; j++ {
 			if i = j; out[j] != '\n' && out[j] != '\r' {
 				out[j] = ' '
@@ -219,6 +221,7 @@ func (a *avroParser) definition(o *object, namespace string) (*avroType, error) 
 	default:
 		return a.parse(o.get("type"), namespace)
 	}
+
 	t.setLogical()
 	return t, nil
 }
@@ -238,6 +241,7 @@ func (a *avroParser) named(t *avroType, namespace string) error {
 	if own, ok := o.get("namespace").(string); ok {
 		namespace = own
 	}
+
 	if o.text("name") == "" {
 		return fmt.Errorf(`the type %s needs a "name"`, t.kind)
 	}
@@ -252,16 +256,19 @@ func (a *avroParser) named(t *avroType, namespace string) error {
 	if isAvroPrimitive(t.name) {
 		return fmt.Errorf("%s is the name of a primitive type", t.name)
 	}
+
 	// A schema may replace a definition of its references, as clients that inline them do.
 	if first := a.names[t.name]; first == nil || first.imported {
 		a.names[t.name] = t
 	}
 	t.imported, t.position = a.importing, map[string]int{}
 	namespace, _ = splitName(t.name)
+
 	aliases, err := stringList(o, "aliases")
 	for _, alias := range aliases {
 		t.aliases = append(t.aliases, fullName(alias, namespace))
 	}
+
 	switch {
 	case err != nil:
 	case t.kind == "record":
@@ -346,18 +353,21 @@ func (a *avroParser) fields(t *avroType, namespace string) error {
 	if !ok {
 		return fmt.Errorf(`record %s needs an array of "fields"`, t.name)
 	}
+
 	if !a.importing {
 		a.records = append(a.records, t)
 	}
 	t.outer = a.record
 	a.record = t
 	defer func() { a.record = t.outer }()
+
 	for _, node := range list {
 		o, _ := node.(*object)
 		f := avroField{name: o.text("name"), source: o}
 		if f.name == "" || !o.has("type") {
 			return fmt.Errorf(`record %s: each field needs a "name" and a "type"`, t.name)
 		}
+
 		err := a.member(t, f.name)
 		if err == nil {
 			f.aliases, err = stringList(o, "aliases")

@@ -60,6 +60,7 @@ func (c *defaultCheck) allows(t *avroType, value any, depth int) bool {
 	if c.steps.spend(cost) != nil {
 		return false
 	}
+
 	allows := func(t *avroType, value any) bool { return c.allows(t, value, depth+1) }
 	text, isText := value.(string)
 	number, isNumber := value.(json.Number)

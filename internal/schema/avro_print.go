@@ -42,10 +42,12 @@ func (p avroPrinter) tree(t *avroType, namespace string) any {
 		}
 		return branches
 	}
+
 	elsewhere := t.imported || (p.outlined != nil && t != p.outlined && t.isNamed())
 	if elsewhere || p.defined[t] {
 		return relativeName(t.name, namespace)
 	}
+
 	o := new(object)
 	o.set("type", t.kind)
 	switch {
@@ -54,11 +56,13 @@ func (p avroPrinter) tree(t *avroType, namespace string) any {
 	case len(t.children) > 0:
 		o.set(elementsKey(t.kind), p.tree(t.children[0], namespace))
 	}
+
 	reserved := []string{"type", "name", "namespace", "doc", "fields", "items", "values", "size", "symbols", "aliases"}
 	if t.kind == "enum" {
 		reserved = append(reserved, "default")
 	}
 	p.properties(o, t.source, reserved)
+
 	var aliases []string
 	for _, alias := range t.aliases {
 		if namespace != "" && !strings.Contains(alias, ".") {

@@ -102,6 +102,7 @@ func (r *avroReader) value(t *avroType) {
 	default:
 		r.record(t)
 	}
+
 	if len(r.out) > maxOutput {
 		r.fail(errTooLarge)
 	}

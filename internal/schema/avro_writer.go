@@ -57,6 +57,7 @@ func (w *avroWriter) value(t *avroType, value any) error {
 	if before > maxOutput {
 		return fmt.Errorf("it would encode to more than %d MiB", maxOutput>>20)
 	}
+
 	list, isList := value.([]any)
 	o, isObject := value.(*object)
 	switch {
@@ -107,6 +108,7 @@ func (w *avroWriter) record(t *avroType, o *object) error {
 	if w.depth > maxDepth {
 		return errTooDeep
 	}
+
 	if err := w.steps.spend(len(o.keys)); err != nil {
 		return err
 	}
@@ -115,6 +117,7 @@ func (w *avroWriter) record(t *avroType, o *object) error {
 			return inField(key, fmt.Errorf("%s has no such field", t))
 		}
 	}
+
 	for _, f := range t.fields {
 		value, ok := f.valueIn(o)
 		if !ok {
@@ -188,6 +191,8 @@ func (w *avroWriter) unionObject(t *avroType, o *object) error {
 			problems = append(problems, err)
 		}
 	}
+
+	// The search goes on after a record fits, because an object that fits two records is ambiguous and is rejected.
 	start, fitting := len(w.out), -1
 	for i, branch := range t.children {
 		rival := fitting >= 0 && !w.inDefault && branch.kind == "record" && t.children[fitting].kind == "record"
@@ -204,6 +209,7 @@ func (w *avroWriter) unionObject(t *avroType, o *object) error {
 			fitting = i
 		}
 	}
+
 	switch {
 	case fitting >= 0:
 		return nil
@@ -285,6 +291,7 @@ func (t *avroType) appendNumber(out []byte, text string) ([]byte, fit, error) {
 	if !isFloat && !t.isDecimal() && t.kind != "int" && t.kind != "long" {
 		return nil, 0, errWrongType
 	}
+
 	d, ok := parseDecimal(text)
 	switch {
 	case !ok:
@@ -302,6 +309,7 @@ func (t *avroType) appendNumber(out []byte, text string) ([]byte, fit, error) {
 		}
 		return t.appendFloat(out, f), exactFit, nil
 	}
+
 	if d.reduced().scale > 0 {
 		return nil, 0, errors.New("it is not a whole number")
 	}
@@ -325,6 +333,7 @@ func (t *avroType) appendText(out []byte, text string, inDefault bool) ([]byte, 
 		out, err := t.appendLogical(out, text)
 		return out, parsedFit, err
 	}
+
 	switch t.kind {
 	case "string":
 		return appendSized(out, text), exactFit, nil

@@ -137,6 +137,7 @@ func (f *Filter) holds(c condition, v any, path []string) bool {
 	if len(path) == 0 {
 		delete(f.unseen, c.field)
 	}
+
 	switch v := v.(type) {
 	case []any:
 		return slices.ContainsFunc(v, func(element any) bool { return f.holds(c, element, path) })
@@ -157,6 +158,7 @@ func (f *Filter) holds(c condition, v any, path []string) bool {
 		}
 		return false
 	}
+
 	if len(path) > 0 {
 		return false
 	}
@@ -190,6 +192,7 @@ func (f *Filter) compare(v any, c condition) (order int, ordered bool) {
 	case string:
 		text = v
 	}
+
 	field, fieldIsNumber := number(text)
 	literal, literalIsNumber := number(c.literal)
 	_, typed := v.(json.Number)
@@ -207,11 +210,13 @@ func (f *Filter) compare(v any, c condition) (order int, ordered bool) {
 		}
 		return 0, false
 	}
+
 	if at, ok := timestamp(c.literal); ok {
 		if other, ok := timestamp(text); ok {
 			return other.Compare(at), true
 		}
 	}
+
 	// A date stands for its whole day. With ">" it remains the day's first moment.
 	if len(c.literal) == len(time.DateOnly) && c.operator != ">" {
 		if _, ok := timestamp(text); ok {

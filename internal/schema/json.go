@@ -118,6 +118,7 @@ func (j *jsonParser) identify(s *object, base *url.URL) (*url.URL, error) {
 		}
 		return uri, err
 	}
+
 	if id := cmp.Or(s.text("$id"), s.text("id")); id != "" {
 		if uri, err := within(id); err == nil {
 			if base = withoutFragment(uri); j.resources[uri.String()] == nil {
@@ -125,6 +126,7 @@ func (j *jsonParser) identify(s *object, base *url.URL) (*url.URL, error) {
 			}
 		}
 	}
+
 	for _, keyword := range []string{"$anchor", "$dynamicAnchor"} {
 		if anchor := s.text(keyword); anchor != "" {
 			j.resources[base.String()+"#"+anchor] = s
@@ -133,6 +135,7 @@ func (j *jsonParser) identify(s *object, base *url.URL) (*url.URL, error) {
 	if anchor := s.text("$dynamicAnchor"); anchor != "" {
 		j.dynamic[anchor] = append(j.dynamic[anchor], s)
 	}
+
 	if ref := refOf(s); ref != "" {
 		uri, err := within(ref)
 		if err != nil {
@@ -153,15 +156,18 @@ func (j *jsonParser) walk(node any, base *url.URL, path string, strict bool) err
 		return nil
 	}
 	j.visited[s] = true
+
 	// The validator keeps the path of each schema, and decodes a schema once for each level above it.
 	if err := j.tokens.spend(len(path)/200 + strings.Count(path, "/")/32); err != nil {
 		return err
 	}
+
 	base, err := j.identify(s, base)
 	if pattern := s.text("pattern"); pattern != "" {
 		j.patterns = append(j.patterns, pattern)
 	}
 	j.patterns = append(j.patterns, s.child("patternProperties").names()...)
+
 	visit := func(child any, step string) {
 		if err == nil {
 			err = j.walk(child, base, path+"/"+step, strict)
@@ -204,6 +210,7 @@ func checkKeyword(keyword string, value any) (expected string) {
 	list, isList := value.([]any)
 	number, isNumber := value.(json.Number)
 	n, _ := number.Float64()
+
 	valid := true
 	switch keyword {
 	case "type":
@@ -233,6 +240,7 @@ func checkKeyword(keyword string, value any) (expected string) {
 	case "uniqueItems":
 		valid, expected = isFlag, "true or false"
 	}
+
 	if valid {
 		return ""
 	}

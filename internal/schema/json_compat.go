@@ -205,13 +205,18 @@ func (c *jsonComparison) compare(reader any, w written, path string) (found find
 	if !ok || w.types == 0 || !c.spend(2+len(w.parts)+len(w.choices)) {
 		return found
 	}
+
 	key := w.key(r)
 	if found, begun := c.results[key]; begun {
 		return found
 	}
+
 	if c.depth++; c.depth > 5*maxJSONDepth {
 		c.spend(maxSteps)
 	}
+
+	// The pair counts as accepted while it is being compared, which ends the recursion of a schema that refers to
+	// itself.
 	before := len(c.accepted)
 	c.results[key] = nil
 	found = c.alternatives(r, w, path[:min(len(path), maxName)])
@@ -220,6 +225,7 @@ func (c *jsonComparison) compare(reader any, w written, path string) (found find
 		c.accepted = append(c.accepted, key)
 		return nil
 	}
+
 	// What was accepted meanwhile may have assumed that this would be.
 	for _, key := range c.accepted[before:] {
 		delete(c.results, key)
@@ -262,6 +268,7 @@ func (c *jsonComparison) keywords(r *object, w written, path string) (found find
 		found.add(path, kind, "the reader allows %s, and the writer %s", types, w.types)
 		return found
 	}
+
 	if target, resolved := c.reader.targets[r]; resolved {
 		found.merge(c.compare(target, w, path))
 	} else if r.has("$ref") {
@@ -275,6 +282,7 @@ func (c *jsonComparison) keywords(r *object, w written, path string) (found find
 			found.merge(c.anyBranch(r, keyword, w, path))
 		}
 	}
+
 	found.merge(c.values(r.list("enum"), w, path))
 	if r.has("const") {
 		found.merge(c.values([]any{r.get("const")}, w, path))
@@ -283,6 +291,7 @@ func (c *jsonComparison) keywords(r *object, w written, path string) (found find
 	if r.has("if") {
 		found.merge(c.condition(r, w, path))
 	}
+
 	if w.types&typeString != 0 {
 		found.merge(c.strings(r, w, path))
 	}

@@ -127,6 +127,7 @@ func (c *jsonCodec) weigh(schema, value any, depth int, steps *budget, own *ownK
 	if err = own.evaluate(s, value, steps); err != nil {
 		return err
 	}
+
 	visit := func(value any, schemas ...any) {
 		for _, schema := range schemas {
 			if err == nil && schema != nil {
@@ -134,11 +135,13 @@ func (c *jsonCodec) weigh(schema, value any, depth int, steps *budget, own *ownK
 			}
 		}
 	}
+
 	visit(value, c.targets[s], s.get("not"), s.get("if"), s.get("then"), s.get("else"))
 	visit(value, c.dynamic[dynamicAnchor(s)]...)
 	for _, keyword := range []string{"allOf", "anyOf", "oneOf"} {
 		visit(value, s.list(keyword)...)
 	}
+
 	elements, _ := value.([]any)
 	tuple, rest := itemSchemas(s)
 	for i := 0; i < len(elements) && err == nil; i++ {
@@ -148,6 +151,7 @@ func (c *jsonCodec) weigh(schema, value any, depth int, steps *budget, own *ownK
 			visit(elements[i], rest)
 		}
 	}
+
 	o, _ := value.(*object)
 	patterns := s.child("patternProperties")
 	for i := 0; i < len(o.names()) && err == nil; i++ {

@@ -58,6 +58,7 @@ func (c *protobufComparison) message(reader, writer protoreflect.MessageDescript
 		return
 	}
 	c.seen[pair] = true
+
 	for i := range writer.Fields().Len() {
 		w := writer.Fields().Get(i)
 		r := reader.Fields().ByNumber(w.Number())
@@ -72,6 +73,7 @@ func (c *protobufComparison) message(reader, writer protoreflect.MessageDescript
 			c.oneofRemovals(reader, o)
 		}
 	}
+
 	for i := range reader.Fields().Len() {
 		r := reader.Fields().Get(i)
 		w := writer.Fields().ByNumber(r.Number())

@@ -66,6 +66,7 @@ func (f *protoFiles) link(name string) (protoreflect.FileDescriptor, error) {
 		}
 		return f.register(known)
 	}
+
 	if f.begun[name] {
 		return nil, fmt.Errorf("the imports of %.200s form a cycle", name)
 	}
@@ -77,11 +78,13 @@ func (f *protoFiles) link(name string) (protoreflect.FileDescriptor, error) {
 	if !namesFit(source.ProtoReflect(), len(source.GetPackage())) {
 		return nil, errLongName
 	}
+
 	for _, imported := range source.Dependency {
 		if _, err := f.link(imported); err != nil {
 			return nil, err
 		}
 	}
+
 	if hideMessageSets(source.MessageType) {
 		f.messageSets = true
 	}
@@ -175,14 +178,17 @@ func (f *protoFiles) read(name string) (_ *descriptorpb.FileDescriptorProto, err
 	} else if text, err = f.readFile(name); err != nil {
 		return nil, fmt.Errorf("import %.200s: %w", name, err)
 	}
+
 	// Some clients register a compiled descriptor, in base64, instead of the source.
 	if data, err := base64.StdEncoding.DecodeString(text); err == nil && len(data) > 0 {
 		return f.compiled(name, data)
 	}
+
 	text = withLineFeeds(text)
 	if err := countTokens(text, f.tokens); err != nil {
 		return nil, err
 	}
+
 	// A registry prints the map entries of a compiled schema as messages, which protoc rejects.
 	// protoc only warns of a reserved name that no field could have.
 	problems := reporter.NewHandler(reporter.NewReporter(func(err reporter.ErrorWithPos) error {
@@ -201,6 +207,7 @@ func (f *protoFiles) read(name string) (_ *descriptorpb.FileDescriptorProto, err
 	if err != nil && !errors.Is(err, reporter.ErrInvalidSource) {
 		return nil, err
 	}
+
 	source := result.FileDescriptorProto()
 	if source.Syntax == nil && tree.Syntax != nil {
 		source.Syntax = new("proto2")
@@ -245,6 +252,7 @@ func countTokens(text string, left *budget) error {
 			begun = true
 			inEdition = s.TokenText() == "edition"
 		}
+
 		switch token {
 		case scanner.String, scanner.Char:
 			// The parser would stop at the first keyword of a later edition, without naming it.
@@ -262,6 +270,7 @@ func countTokens(text string, left *budget) error {
 				return errLongName
 			}
 		}
+
 		if depth > 2*maxProtoDepth { // messages, and the values of options
 			return fmt.Errorf("line %d is nested deeper than %d levels", s.Line, 2*maxProtoDepth)
 		}

@@ -39,6 +39,7 @@ func (c *protobufCodec) print(normalize bool) string {
 		file, p.written = c.written, true
 	}
 	p.syntax = cmp.Or(file.GetSyntax(), "proto2")
+
 	var head, imports []string
 	if p.syntax == "editions" {
 		head = append(head, fmt.Sprintf("edition = %q;", strings.TrimPrefix(file.GetEdition().String(), "EDITION_")))
@@ -49,6 +50,7 @@ func (c *protobufCodec) print(normalize bool) string {
 	if file.GetPackage() != "" {
 		head, name = append(head, "package "+file.GetPackage()+";"), "."+file.GetPackage()
 	}
+
 	var public []string
 	for i, path := range file.Dependency {
 		if slices.Contains(file.PublicDependency, int32(i)) {
@@ -61,6 +63,7 @@ func (c *protobufCodec) print(normalize bool) string {
 		slices.Sort(imports)
 		slices.Sort(public)
 	}
+
 	scope, messages := p.scope(name, file.MessageType, file.Extension)
 	lines := sections(head, append(imports, public...), p.statements(file.Options),
 		append(messages, p.enums(file.EnumType)...), p.extensions(scope, file.Extension), p.services(file.Service))
@@ -175,10 +178,12 @@ func (p protoPrinter) message(outer protoScope, m *protoMessage) []string {
 		}
 		members[*f.OneofIndex] = append(members[*f.OneofIndex], p.field(scope, f)...)
 	}
+
 	for _, i := range order {
 		o := m.OneofDecl[i]
 		oneofs = append(oneofs, block("oneof "+o.GetName(), sections(p.statements(o.Options), members[i]))...)
 	}
+
 	var reserved [][2]int32
 	for _, r := range m.ReservedRange {
 		reserved = append(reserved, [2]int32{r.GetStart(), r.GetEnd() - 1})
@@ -188,6 +193,7 @@ func (p protoPrinter) message(outer protoScope, m *protoMessage) []string {
 		declaration := "extensions " + numberRange(r.GetStart(), r.GetEnd()-1, last)
 		extensionRanges = append(extensionRanges, withOptions(declaration, p.options(r.Options), ";")...)
 	}
+
 	return sections(p.reserved(reserved, last, m.ReservedName), p.statements(m.Options), plain, oneofs,
 		extensionRanges, p.extensions(scope, m.Extension), append(nested, p.enums(m.EnumType)...))
 }
@@ -245,12 +251,14 @@ func (p protoPrinter) field(scope protoScope, f *protoField) []string {
 	if f.JsonName != nil && f.Extendee == nil && f.GetJsonName() != jsonName(f.GetName()) {
 		pseudo = append(pseudo, "json_name = "+protoString(f.GetJsonName()))
 	}
+
 	options := p.options(f.Options, pseudo...)
 	label := strings.ToLower(strings.TrimPrefix(f.GetLabel().String(), "LABEL_")) + " "
 	explicit := f.GetProto3Optional() || (p.syntax == "proto2" && f.OneofIndex == nil)
 	if label == "optional " && !explicit {
 		label = ""
 	}
+
 	kind, inlined := label+fieldType(f), scope.inlined[f.GetTypeName()]
 	if inlined != nil && f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP {
 		lines := withOptions(fmt.Sprintf("%sgroup %s = %d", label, inlined.GetName(), f.GetNumber()), options, "")

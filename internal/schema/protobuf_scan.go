@@ -51,6 +51,7 @@ func (s *wireScan) message(data []byte, m protoreflect.MessageDescriptor, depth 
 	if depth > maxDepth {
 		return errTooDeep
 	}
+
 	cost := s.messageCost
 	for i := 0; s.printing && i < m.Fields().Len(); i++ {
 		f := m.Fields().Get(i)
@@ -59,6 +60,7 @@ func (s *wireScan) message(data []byte, m protoreflect.MessageDescriptor, depth 
 		}
 	}
 	err := s.left.spend(cost)
+
 	isAny := s.printing && m == anypb.File_google_protobuf_any_proto.Messages().Get(0)
 	var parts [3][]byte // of an Any, by field number
 	for len(data) > 0 && err == nil {
@@ -70,6 +72,7 @@ func (s *wireScan) message(data []byte, m protoreflect.MessageDescriptor, depth 
 		if size < 0 {
 			return protowire.ParseError(size)
 		}
+
 		value, f := data[n:n+size], s.field(m, number)
 		if data = data[n+size:]; f == nil {
 			if s.unknown++; s.unknown == 1 {
@@ -82,6 +85,8 @@ func (s *wireScan) message(data []byte, m protoreflect.MessageDescriptor, depth 
 			parts[number], _ = protowire.ConsumeBytes(value)
 		}
 	}
+
+	// Printing expands the content of an Any, so that content is measured too.
 	if isAny && err == nil {
 		if content, unknown := s.types.FindMessageByURL(string(parts[1])); unknown == nil {
 			return s.message(parts[2], content.Descriptor(), depth+1)
@@ -113,6 +118,7 @@ func (s *wireScan) value(value []byte, wire protowire.Type, f protoreflect.Field
 	default:
 		return fmt.Errorf("field %d is not encoded as the %s %s", f.Number(), f.Kind(), f.FullName())
 	}
+
 	switch {
 	case !s.printing:
 	case f.Enum() != nil:
@@ -129,6 +135,7 @@ func (s *wireScan) value(value []byte, wire protowire.Type, f protoreflect.Field
 	if err := s.left.spend(cost); err != nil || f.Message() == nil {
 		return err
 	}
+
 	content, _ := protowire.ConsumeBytes(value)
 	if wire == protowire.StartGroupType {
 		content, _ = protowire.ConsumeGroup(f.Number(), value)

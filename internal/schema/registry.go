@@ -91,6 +91,7 @@ func NewRegistryVia(props map[string]string, connect dialFunc) (*Registry, error
 	if len(addresses) == 0 {
 		return nil, nil
 	}
+
 	userInfo, token := get("basic.auth.user.info"), get("bearer.auth.token")
 	for i, address := range addresses {
 		u, err := url.Parse(address)
@@ -103,12 +104,14 @@ func NewRegistryVia(props map[string]string, connect dialFunc) (*Registry, error
 		u.User = nil
 		addresses[i] = strings.TrimSuffix(u.String(), "/")
 	}
+
 	for name, supported := range map[string][]string{"basic.auth.credentials.source": {"", "URL", "USER_INFO"}, "bearer.auth.credentials.source": {"", "STATIC_TOKEN"}} {
 		if !slices.Contains(supported, get(name)) {
 			return nil, fmt.Errorf("%s=%s is not supported; use %s", name, get(name), strings.Join(supported[1:],
 				" or "))
 		}
 	}
+
 	settings := keystore.FromProperties(func(name string) (string, bool) {
 		value, ok := props["schema.registry."+name]
 		return value, ok
@@ -117,6 +120,7 @@ func NewRegistryVia(props map[string]string, connect dialFunc) (*Registry, error
 	if err != nil {
 		return nil, fmt.Errorf("schema.registry.ssl: %w", err)
 	}
+
 	dialer := registryDialer{connect, current}
 	transport := registryTransport{
 		RoundTripper: &http.Transport{DialContext: dialer.dial, DialTLSContext: dialer.dialTLS, DisableKeepAlives: true},
@@ -126,6 +130,7 @@ func NewRegistryVia(props map[string]string, connect dialFunc) (*Registry, error
 		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("redirects are not followed") },
 	})}
+
 	if user, password, ok := strings.Cut(userInfo, ":"); ok {
 		options = append(options, sr.BasicAuth(user, password))
 	} else if userInfo != "" {
@@ -133,6 +138,7 @@ func NewRegistryVia(props map[string]string, connect dialFunc) (*Registry, error
 	} else if token != "" {
 		options = append(options, sr.BearerToken(token))
 	}
+
 	r := &Registry{Credentials: userInfo != "" || token != "" || len(current().Certificates) > 0}
 	r.mu.byID = map[schemaKey]lookup{}
 	r.client, err = sr.NewClient(options...)

@@ -112,6 +112,7 @@ func (p *treeParser) value(depth int) any {
 	if p.err != nil {
 		return nil
 	}
+
 	switch p.peek() {
 	case '"':
 		return p.text()
@@ -129,6 +130,7 @@ func (p *treeParser) value(depth int) any {
 		}
 		return o
 	}
+
 	end := strings.IndexAny(p.rest, " \t\r\n,]}")
 	if end < 0 {
 		end = len(p.rest)
