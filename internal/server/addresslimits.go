@@ -46,6 +46,7 @@ func (a *AddressLimits) Refresh(ctx context.Context, c *config.Broker) {
 	if same && len(a.failed) == 0 {
 		return
 	}
+
 	known, failed := map[string]string{}, map[string]bool{}
 	limit := map[string]int{} // not nil, so that a default limit of 0 rejects all other addresses
 	for host, n := range c.ConnectionOverrides() {
@@ -69,6 +70,7 @@ func (a *AddressLimits) Refresh(ctx context.Context, c *config.Broker) {
 			known[host], limit[address] = address, n
 		}
 	}
+
 	a.text, a.known, a.failed, a.limit = text, known, failed, limit
 }
 

@@ -178,6 +178,7 @@ func (b *bodyReader) read(p []byte) error {
 		in.r, b.have = in.r+n, b.have+n
 		return nil
 	}
+
 	interval := stall / stallChecks
 	if b.maySpool {
 		interval = min(interval, spoolCheck)
@@ -187,10 +188,12 @@ func (b *bodyReader) read(p []byte) error {
 		b.c.nc.SetReadDeadline(b.progress.Add(interval))
 		in.stalled = true
 	}
+
 	n, err := in.receive(p)
 	if b.have += n; !isTimeout(err) {
 		return err
 	}
+
 	paused := time.Since(b.progress)
 	keepsMemory := b.budget != nil && b.buf != nil && !b.maySpool
 	switch {

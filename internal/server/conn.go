@@ -335,12 +335,14 @@ func (c *conn) handle(f frame) error {
 		r.recycle()
 		return err
 	}
+
 	r.Client = c.identify(r.Received)
 	r.size = f.size
 	if !c.admit(r, &f) {
 		r.recycle()
 		return errShutdown
 	}
+
 	r.W.B = append(r.W.B[:0], 0, 0, 0, 0)
 	if f.api != api.SASLToken {
 		r.W.B = wire.AppendResponseHeader(r.W.B, r.Header)
@@ -349,6 +351,7 @@ func (c *conn) handle(f frame) error {
 	if f.budget != nil {
 		c.receiving.Store(false)
 	}
+
 	c.run(f.api, r)
 	r.mark(Local)
 	c.noteSoftware()

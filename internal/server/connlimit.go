@@ -61,6 +61,7 @@ func (q *connLimit) enter(l *Listener, host string, stop <-chan struct{}, evict 
 		return errTooManyFromAddress
 	}
 	q.mu.byHost[host]++
+
 	for {
 		full := q.mu.limits.MaxConnections > 0 && q.mu.total >= q.mu.limits.MaxConnections
 		most := q.mu.limits.MaxOfListener[l.Name]

@@ -37,11 +37,13 @@ func (in *frameReader) next() (err error) {
 	if err = in.c.waitUnmuted(); err != nil {
 		return err
 	}
+
 	size := int(int32(binary.BigEndian.Uint32(in.buf[in.r:])))
 	limit, bare := in.limit()
 	if size < 0 || size == 0 && !bare || int64(size) > limit {
 		return fmt.Errorf("%w: %d%s", errFrameSize, size, hint(uint32(size)))
 	}
+
 	if bare {
 		f.api = api.SASLToken
 	} else if err = in.begin(f, size); err != nil {
@@ -51,6 +53,7 @@ func (in *frameReader) next() (err error) {
 		f.budget = in.c.budgetForLarge(f)
 		in.c.receiving.Store(true)
 	}
+
 	if err = in.body(f); err != nil {
 		putBuffer(f.buf)
 		f.claim.Release()

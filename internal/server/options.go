@@ -109,6 +109,7 @@ func (o *Options) fill() error {
 	if o.brief == nil {
 		o.brief = func(a *api.API) bool { return a.Brief }
 	}
+
 	for _, l := range o.Listeners {
 		if l.Protocol != l.Security.Protocol().String() {
 			return fmt.Errorf("listener %s: %w: %s", l.Name, ErrProtocol, l.Protocol)

@@ -176,12 +176,14 @@ func (c *conn) park() bool {
 	if !ok || len(r.watchers) == 0 || c.in.r != c.in.w {
 		return false
 	}
+
 	c.mu.Lock()
 	quiet := c.mu.n == 0 && c.mu.turn == nobody && !c.mu.closing && !c.s.stopping()
 	c.mu.Unlock()
 	if !quiet {
 		return false
 	}
+
 	fd, err := poll.Take(tcp)
 	if err != nil {
 		return false
@@ -193,6 +195,7 @@ func (c *conn) park() bool {
 	c.parkState.fd, c.parkState.served = fd, 0
 	c.in.buf = nil
 	c.out.park(fd)
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// A concurrent hangUp or Close either sees it parked or is seen here.
@@ -201,6 +204,7 @@ func (c *conn) park() bool {
 		r.add(c)
 		return true
 	}
+
 	nc, err := poll.Give(fd)
 	c.reattach(nc, err)
 	if c.mu.hungUp {
@@ -229,11 +233,13 @@ func (c *conn) unpark(b []byte, err error) {
 	c.mu.Unlock()
 	c.s.parking.remove(c)
 	c.parkState.watcher.Remove(c.parkState.fd)
+
 	unsent := c.out.unsent
 	nc, failed := poll.Give(c.parkState.fd)
 	if failed != nil {
 		err = fmt.Errorf("%w: %w", errUnpark, failed)
 	}
+
 	c.mu.Lock()
 	c.reattach(nc, failed)
 	end := c.mu.hungUp || c.mu.closing
@@ -241,14 +247,17 @@ func (c *conn) unpark(b []byte, err error) {
 	if end {
 		c.nc.Close()
 	}
+
 	if len(b) > 0 {
 		c.in.buf = make([]byte, readAhead)
 		c.in.r, c.in.w = 0, copy(c.in.buf, b)
 	}
+
 	c.parkState.streak = 0
 	if c.parkState.required = min(2*c.parkState.required, maxStreak); c.parkState.served >= worthParking {
 		c.parkState.required = minStreak
 	}
+
 	c.s.conns.Go(func() {
 		c.runReader(func() error {
 			if err == nil && len(unsent) > 0 {

@@ -138,6 +138,7 @@ func (c *conn) flush(who turn, held bool) {
 		c.mu.turn = max(who, reader)
 		c.mu.Unlock()
 	}
+
 	for {
 		c.mu.Lock()
 		if len(c.mu.tasks) > 0 {
@@ -150,6 +151,7 @@ func (c *conn) flush(who turn, held bool) {
 			c.runTask(t)
 			continue
 		}
+
 		r := c.mu.first
 		if r == nil || !r.done || r.inHandler {
 			c.mu.turn = nobody
@@ -161,6 +163,7 @@ func (c *conn) flush(who turn, held bool) {
 			}
 			return
 		}
+
 		if c.mu.first = r.next; c.mu.first == nil {
 			c.mu.last = nil
 		}
@@ -170,6 +173,7 @@ func (c *conn) flush(who turn, held bool) {
 		r.counted = 0
 		closing := c.mu.closing
 		c.mu.Unlock()
+
 		c.respond(r, closing)
 		if full {
 			c.room.Wake()
@@ -194,12 +198,14 @@ func (c *conn) respond(r *request, closing bool) {
 		r.mark(ResponseQueue)
 	}
 	r.claim.Release() // a client that reads slowly must not hold request memory
+
 	if r.Stats.FromFollower && c.priority.Load() != interBroker && c.mayBeBroker() {
 		c.priority.Store(interBroker)
 	}
 	if !r.panicked {
 		r.countForClient()
 	}
+
 	if !closing {
 		err = c.put(r)
 	}
@@ -209,6 +215,7 @@ func (c *conn) respond(r *request, closing bool) {
 	} else {
 		r.responseClaim.Release()
 	}
+
 	if err == nil {
 		return
 	}

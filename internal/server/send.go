@@ -122,6 +122,7 @@ func (s *sender) send(b []byte, inserts []api.Insert) error {
 	if len(inserts) == 0 {
 		return s.write(b)
 	}
+
 	total, large := len(b), false
 	for i := range inserts {
 		total += inserts[i].Len()
@@ -135,6 +136,7 @@ func (s *sender) send(b []byte, inserts []api.Insert) error {
 		s.cork(true)
 		defer s.cork(false)
 	}
+
 	g := gather{s: s, buf: getBuffer(min(total, most))}
 	defer func() { putBuffer(g.buf) }()
 	at := 0
@@ -192,6 +194,7 @@ func (g *gather) addInsert(ins *api.Insert) error {
 		}
 		return g.s.write(data)
 	}
+
 	if g.s.isLarge(ins) {
 		err := g.flush()
 		if err == nil {
@@ -201,6 +204,7 @@ func (g *gather) addInsert(ins *api.Insert) error {
 			return err
 		}
 	}
+
 	for off < size {
 		if g.n == len(g.buf.b) {
 			if err := g.flush(); err != nil {

@@ -106,6 +106,7 @@ func (s *Server) accept(l *Listener) {
 			}
 			continue
 		}
+
 		host, accepted := hostOf(nc.RemoteAddr()), time.Now()
 		if !s.admitRate(l, nc, host) {
 			continue
@@ -118,6 +119,7 @@ func (s *Server) accept(l *Listener) {
 			continue
 		}
 		counters.blockedNanos.Add(int64(time.Since(accepted)))
+
 		c := newConn(s, l, nc, host)
 		if !s.enter(c) {
 			s.connLimit.leave(l, host)
@@ -223,12 +225,14 @@ func (s *Server) Close(ctx context.Context) error {
 		conns = append(conns, c)
 	}
 	s.mu.Unlock()
+
 	close(s.stop)
 	s.removeAllListeners()
 	for _, c := range conns {
 		c.stopReading() // the reading goroutine sees s.stop
 	}
 	s.parking.end()
+
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -241,6 +245,7 @@ func (s *Server) Close(ctx context.Context) error {
 		return nil
 	case <-ctx.Done():
 	}
+
 	close(s.deadline)
 	for _, c := range conns {
 		c.hangUp()

@@ -79,6 +79,7 @@ func (c *counters) countRequest(r *request, d *[phases]time.Duration, software *
 	if slot.Load() == nil {
 		slot.CompareAndSwap(nil, newAPICounters(r.api))
 	}
+
 	a, version := slot.Load(), r.Version
 	if version > r.api.Max { // ApiVersions, which gets a response in version 0
 		version = 0
@@ -90,6 +91,7 @@ func (c *counters) countRequest(r *request, d *[phases]time.Duration, software *
 	}
 	a.versions[version].Add(1)
 	a.noErrors.Add(int64(r.Stats.NoErrors))
+
 	if deprecated := version < firstCurrent[r.Key]; deprecated || r.Stats.Errors != nil {
 		a.mu.Lock()
 		defer a.mu.Unlock()
