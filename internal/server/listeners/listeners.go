@@ -121,6 +121,7 @@ func (s *Set) Run(ctx context.Context, srv *server.Server, readvertise func(cont
 	defer s.o.Config.Subscribe(func(_, _ *config.Broker) {
 		changed.Wake()
 	})()
+
 	registered := s.Advertised()
 	for {
 		err := s.update(ctx, s.o.Config.Load(), srv)
@@ -133,6 +134,7 @@ func (s *Set) Run(ctx context.Context, srv *server.Server, readvertise func(cont
 				s.o.Logger.Info("updated advertised listeners", "advertised_listeners", fmt.Sprint(now))
 			}
 		}
+
 		var retry <-chan time.Time
 		if err != nil && ctx.Err() == nil {
 			s.o.Logger.Error("listener reconfiguration failed; retrying", "err", err, "backoff", retryInterval)
