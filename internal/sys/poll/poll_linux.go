@@ -139,6 +139,7 @@ func (p *Poller) run() {
 		if err := p.raw.Read(p.once); err != nil {
 			panic("poll: cannot wait on the epoll descriptor: " + err.Error())
 		}
+
 		p.mu.Lock()
 		n, posted, closed := 0, p.mu.posted, p.mu.closed
 		for i := range p.ready[:p.n] {
@@ -153,6 +154,7 @@ func (p *Poller) run() {
 		}
 		p.mu.posted = nil
 		p.mu.Unlock()
+
 		for i := range n {
 			p.called[i]()
 			p.called[i] = nil
