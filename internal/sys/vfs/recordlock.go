@@ -25,6 +25,9 @@ type recordLock struct{ file *os.File }
 func lockRecord(name string) (io.Closer, error) {
 	recordLocks.Lock()
 	defer recordLocks.Unlock()
+
+	// Closing any descriptor of a file releases the process's record lock on it, so a lock that this process holds
+	// must be found without opening the file.
 	if info, err := os.Stat(name); err == nil {
 		for _, held := range recordLocks.held {
 			if os.SameFile(info, held) {
@@ -32,6 +35,7 @@ func lockRecord(name string) (io.Closer, error) {
 			}
 		}
 	}
+
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		return nil, err
@@ -47,6 +51,7 @@ func lockRecord(name string) (io.Closer, error) {
 		}
 		return nil, &fs.PathError{Op: "lock", Path: name, Err: err}
 	}
+
 	if recordLocks.held == nil {
 		recordLocks.held = map[*recordLock]fs.FileInfo{}
 	}
