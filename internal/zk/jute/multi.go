@@ -105,6 +105,7 @@ func (r *MultiResponse) Decode(d *Decoder) {
 		if d.err != nil || h.Done {
 			return
 		}
+
 		m := MultiResult{Op: h.Op}
 		switch h.Op {
 		case OpError:
