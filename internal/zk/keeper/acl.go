@@ -29,6 +29,7 @@ func fixACL(acl []jute.ACL, auth []jute.ID, expanded *int) ([]jute.ACL, jute.Err
 			continue
 		}
 		seen[a] = struct{}{}
+
 		switch a.ID.Scheme {
 		case "world":
 			if a.ID.ID != "anyone" {
@@ -65,9 +66,12 @@ func fixACL(acl []jute.ACL, auth []jute.ID, expanded *int) ([]jute.ACL, jute.Err
 			return nil, jute.ErrInvalidACL
 		}
 	}
+
 	if len(fixed) == 0 {
 		return nil, jute.ErrInvalidACL
 	}
+
+	// A nil ACL stands for the open one.
 	if slices.Equal(fixed, jute.WorldACL()) {
 		return nil, jute.OK
 	}

@@ -53,6 +53,7 @@ func (s *Server) evictIdleLocked(now time.Time) bool {
 	if meter == nil {
 		return false
 	}
+
 	var victim *conn
 	var lowest int
 	for c := range s.mu.conns {
@@ -70,6 +71,7 @@ func (s *Server) evictIdleLocked(now time.Time) bool {
 			victim, lowest = c, rank
 		}
 	}
+
 	if victim == nil {
 		meter.Reached("rejecting new connections")
 		return false

@@ -20,10 +20,12 @@ func (c *core) apply(t *txn, now time.Time) {
 		}
 		results = append(results, res)
 	}
+
 	if t.err != jute.OK {
 		c.reply(r, t.err, nil, now)
 		return
 	}
+
 	switch t.op {
 	case opRejectSession:
 		c.sendExpired(t.client)
@@ -46,6 +48,7 @@ func (c *core) apply(t *txn, now time.Time) {
 		}
 		return
 	}
+
 	var body jute.Record
 	switch t.op {
 	case jute.OpMulti:
@@ -69,17 +72,21 @@ func (c *core) applyStep(st *step, zxid int64) jute.MultiResult {
 	if st.op == jute.OpError {
 		return res
 	}
+
 	parentPath, _, _ := parentOf(st.path)
 	var gone []jute.ACL
 	if st.op == jute.OpDelete {
 		gone = c.tree.get(st.path).acl
 	}
 	c.tree.apply(st)
+
+	// An overlay entry with another zxid belongs to a later write that is still pending, so it stays.
 	for _, w := range st.writes {
 		if p, ok := c.overlay[w.path]; ok && p.zxid == zxid {
 			delete(c.overlay, w.path)
 		}
 	}
+
 	switch st.op {
 	case jute.OpCreate, jute.OpCreate2, jute.OpCreateContainer, jute.OpCreateTTL:
 		n := c.tree.get(st.path)
@@ -251,6 +258,7 @@ func (c *core) readNode(cl *client, op jute.Op, q *jute.PathWatchRequest) (jute.
 	if op == jute.OpExists && strings.Contains(q.Path, "\x00") {
 		return nil, jute.ErrBadArguments
 	}
+
 	n := c.tree.get(q.Path)
 	if n == nil {
 		if op == jute.OpExists && q.Watch {
@@ -261,6 +269,7 @@ func (c *core) readNode(cl *client, op jute.Op, q *jute.PathWatchRequest) (jute.
 	if !cl.may(n.acl, jute.PermRead) {
 		return nil, jute.ErrNoAuth
 	}
+
 	if q.Watch {
 		kind := dataWatch
 		if op == jute.OpGetChildren || op == jute.OpGetChildren2 {
@@ -268,6 +277,7 @@ func (c *core) readNode(cl *client, op jute.Op, q *jute.PathWatchRequest) (jute.
 		}
 		c.watch(kind, q.Path, cl, once)
 	}
+
 	stat := n.stat(n.children())
 	switch op {
 	case jute.OpGetData:

@@ -108,6 +108,7 @@ func (c *core) sasl(r *request) {
 		c.close(cl)
 		return
 	}
+
 	var out jute.SASLToken
 	var user string
 	var err error
@@ -127,6 +128,7 @@ func (c *core) sasl(r *request) {
 			c.identify(cl, jute.ID{Scheme: "sasl", ID: user})
 		}
 	}
+
 	switch {
 	case err == nil:
 		c.send(cl, &jute.ReplyHeader{Xid: r.xid}, &out)

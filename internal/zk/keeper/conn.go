@@ -83,6 +83,7 @@ func (c *conn) hello(nc net.Conn) (*jute.ConnectRequest, error) {
 		return nil, err
 	}
 	length := binary.BigEndian.Uint32(head[:])
+
 	if word := wordOf(length); word != "" {
 		_ = nc.SetWriteDeadline(time.Now().Add(c.s.o.HandshakeTimeout))
 		var argument [8]byte
@@ -97,6 +98,7 @@ func (c *conn) hello(nc net.Conn) (*jute.ConnectRequest, error) {
 		}
 		return nil, err
 	}
+
 	frame, err := c.readBody(nc, nil, length)
 	if err != nil {
 		return nil, err
@@ -105,6 +107,7 @@ func (c *conn) hello(nc net.Conn) (*jute.ConnectRequest, error) {
 	if err := jute.Unmarshal(frame, r); err != nil {
 		return nil, fmt.Errorf("%w: connect request of %d bytes", errMalformed, length)
 	}
+
 	_ = nc.SetReadDeadline(time.Time{})
 	return r, nil
 }

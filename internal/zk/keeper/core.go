@@ -132,6 +132,7 @@ func newCore(img image, seed []byte, o Options, now time.Time) *core {
 	for kind := range watchKinds {
 		c.watches[kind].byPath = map[string]map[*client]watchMode{}
 	}
+
 	if c.secret == nil {
 		c.secret, c.fresh = seed, true
 	}
@@ -145,6 +146,7 @@ func newCore(img image, seed []byte, o Options, now time.Time) *core {
 	c.lastZxid = c.zxid
 	c.tree.addFirstRecords()
 	c.tree.loadQuotas()
+
 	c.lastSession = firstSession(now) - 1
 	for id, timeout := range img.sessions {
 		s := &session{id: id, timeout: time.Duration(timeout) * time.Millisecond}

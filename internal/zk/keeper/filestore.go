@@ -207,10 +207,12 @@ func (s *fileStore) commit(b *batch) error {
 	if secret != nil {
 		defer func() { _ = secret.Close() }() // fsynced or discarded
 	}
+
 	first := slices.IndexFunc(b.txns, func(t *txn) bool { return t.zxid != 0 })
 	if err := s.roll(b.txns[first].zxid); err != nil {
 		return fmt.Errorf("%w: %w", errNotWritten, err)
 	}
+
 	buf, last := s.scratch[:0], s.lastZxid
 	var mark []byte
 	if s.end == headerSize && last != 0 {
@@ -227,6 +229,7 @@ func (s *fileStore) commit(b *batch) error {
 	if _, err := s.log.WriteAt(buf, s.end); err != nil {
 		return s.rollback(err)
 	}
+
 	syncs := []func() error{s.log.Sync}
 	if secret != nil {
 		syncs = append(syncs, secret.Sync)
@@ -237,12 +240,15 @@ func (s *fileStore) commit(b *batch) error {
 	if err := syncConcurrently(syncs); err != nil {
 		return fmt.Errorf("keeper: %w", err)
 	}
+
+	// The secret gets its name only once the log is durable, so a secret without a log shows that the log was lost.
 	if secret != nil {
 		err := s.fs.Rename(filepath.Join(s.dir, newSecretFile), filepath.Join(s.dir, secretFile))
 		if err = errors.Join(err, s.fs.SyncDir(s.dir)); err != nil {
 			return fmt.Errorf("keeper: %w", err)
 		}
 	}
+
 	s.unsynced, s.lastZxid = nil, last
 	s.end += int64(len(buf))
 	s.logged.Add(int64(len(buf)))
@@ -302,6 +308,7 @@ func (s *fileStore) roll(zxid int64) (err error) {
 	if s.log != nil && s.end < s.allocated-spareSize/16 {
 		return nil
 	}
+
 	s.spare.Lock()
 	next := s.spare.file
 	s.spare.file = nil
@@ -309,6 +316,7 @@ func (s *fileStore) roll(zxid int64) (err error) {
 	if s.log != nil && next == nil {
 		return nil // keep extending the current log
 	}
+
 	name, allocated := s.path(logName(zxid)), int64(spareSize)
 	if s.first {
 		name = s.path(logName(1))
@@ -319,6 +327,7 @@ func (s *fileStore) roll(zxid int64) (err error) {
 		}
 		allocated = 0
 	}
+
 	_, err = next.WriteAt(fileHeader(logMagic, 0), 0)
 	if err == nil && allocated > 0 {
 		err = s.fs.Rename(filepath.Join(s.dir, spareFile), name)
@@ -330,6 +339,7 @@ func (s *fileStore) roll(zxid int64) (err error) {
 		}
 		return err
 	}
+
 	if s.log != nil {
 		if err := s.log.Close(); err != nil {
 			s.logger.Warn("failed to close a transaction log", "err", err)
@@ -399,6 +409,7 @@ func (s *fileStore) recover() (image, error) {
 	if len(secret) == secretSize {
 		img.secret = secret
 	}
+
 	logs, err := s.files("log.")
 	if err != nil {
 		return img, fmt.Errorf("keeper: %w", err)
@@ -410,6 +421,7 @@ func (s *fileStore) recover() (image, error) {
 	if secret != nil && img.secret == nil && (img.tree != nil || len(logs) > 1) {
 		return img, fmt.Errorf("%w: %s has %d bytes; remove the file to start, which expires all sessions", ErrCorrupt, secretFile, len(secret))
 	}
+
 	if img.tree == nil {
 		if len(logs) == 0 {
 			return img, CheckUnused(s.fs, s.dir)
@@ -419,6 +431,7 @@ func (s *fileStore) recover() (image, error) {
 		}
 		img.tree = firstTree()
 	}
+
 	logsMayBeElsewhere := len(logs) == 0 && img.secret == nil && s.logDir == ""
 	if logsMayBeElsewhere && !s.importing {
 		if err := s.checkTakeover(img.zxid); err != nil {
@@ -428,11 +441,13 @@ func (s *fileStore) recover() (image, error) {
 	if len(logs) == 0 && img.secret != nil {
 		s.logger.Warn("there is no transaction log; any changes since the snapshot are lost", "dir", s.dir, "snapshot", snapshotName(img.zxid))
 	}
+
 	// A log of a later epoch starts at an unrelated zxid, so only a gap within
 	// the snapshot's epoch shows that a log is missing.
 	if len(logs) > 0 && logs[0] > img.zxid+1 && logs[0]>>32 == img.zxid>>32 {
 		return img, fmt.Errorf("%w: %s: the transactions between %s and %s are missing", ErrCorrupt, s.logs(), snapshotName(img.zxid), logName(logs[0]))
 	}
+
 	from := 0
 	for i, zxid := range logs {
 		if zxid <= img.zxid+1 {
@@ -473,6 +488,7 @@ func (s *fileStore) loadLog(img *image, zxid int64, last bool) error {
 	if err != nil {
 		return fmt.Errorf("keeper: %w", err)
 	}
+
 	tail, size, err := s.replayLog(f, img)
 	end, whole := tail.pos, tail.empty()
 	if err == nil && last && end == 0 && img.zxid == 0 && s.snapSize.Load() == 0 {
@@ -480,6 +496,7 @@ func (s *fileStore) loadLog(img *image, zxid int64, last bool) error {
 			return errors.Join(err, f.Close())
 		}
 	}
+
 	switch {
 	case err != nil:
 		return errors.Join(fmt.Errorf("%s: %w", s.logPath(zxid), err), f.Close())
@@ -494,12 +511,14 @@ func (s *fileStore) loadLog(img *image, zxid int64, last bool) error {
 		s.first = zxid <= 1
 		return nil
 	}
+
 	s.log, s.end, s.allocated = f, end, size
 	if !whole {
 		s.logger.Warn("truncating incomplete transaction log tail", "file", name, "position", end, "bytes", size-end)
 		s.allocated = 0
 		err = f.Truncate(end)
 	}
+
 	// The process may have been killed before it fsynced the log or the directory.
 	if err = errors.Join(err, f.Sync(), s.fs.SyncDir(filepath.Join(s.dir, dataSubdir))); err != nil {
 		return fmt.Errorf("keeper: %w", err)
@@ -518,6 +537,7 @@ func (s *fileStore) replayLog(f vfs.File, img *image) (tail logTail, size int64,
 	if err != nil {
 		return tail, size, err
 	}
+
 	var lastZxid int64
 	switch head = head[:min(len(head), headerSize)]; {
 	case allZero(head):
@@ -528,6 +548,9 @@ func (s *fileStore) replayLog(f vfs.File, img *image) (tail logTail, size int64,
 		if err := s.checkFollows(in, img); err != nil {
 			return tail, size, err
 		}
+
+		// The goroutine sets err and advances the window before it closes entries, so both are safe to use once the
+		// loop has ended.
 		entries := make(chan []entry, 8)
 		go func() {
 			defer close(entries)
@@ -542,6 +565,7 @@ func (s *fileStore) replayLog(f vfs.File, img *image) (tail logTail, size int64,
 			}
 		}
 	}
+
 	s.lastZxid = max(s.lastZxid, lastZxid)
 	if err == nil {
 		tail, err = in.tail()

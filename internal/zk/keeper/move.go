@@ -50,12 +50,14 @@ func writeStore(fsys vfs.FS, dir string, img *image) (Moved, error) {
 		return Moved{}, err
 	}
 	defer func() { _ = s.close() }() // the snapshot is already fsynced
+
 	for _, prefix := range []string{"log.", "snapshot."} {
 		zxids, err := s.files(prefix)
 		if err != nil || len(zxids) > 0 {
 			return Moved{}, errors.Join(fmt.Errorf("%w: %s", ErrNotEmpty, filepath.Join(dir, dataSubdir)), err)
 		}
 	}
+
 	snap := img.tree.begin(img.zxid, img.sessions)
 	snap.exported = true
 	defer img.tree.endSnapshot()
@@ -70,6 +72,7 @@ func writeStore(fsys vfs.FS, dir string, img *image) (Moved, error) {
 	if err := w.finish(); err != nil {
 		return Moved{}, err
 	}
+
 	for _, parent := range s.unsynced {
 		if err := s.fs.SyncDir(parent); err != nil {
 			return Moved{}, err

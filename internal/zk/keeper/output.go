@@ -144,6 +144,7 @@ func (c *conn) writeLoop(nc net.Conn) {
 		case <-c.readerDone:
 			return
 		}
+
 		c.s.mu.Lock()
 		if c.sending { // sent wakes the writer again
 			c.s.mu.Unlock()
@@ -151,11 +152,13 @@ func (c *conn) writeLoop(nc net.Conn) {
 		}
 		out, closed := c.takeLocked(), c.client.closed
 		c.s.mu.Unlock()
+
 		if len(out) > 0 {
 			if _, err := nc.Write(out); err != nil {
 				closed = true
 			}
 		}
+
 		if closed {
 			_ = nc.Close()
 			close(c.flushed)
@@ -166,6 +169,7 @@ func (c *conn) writeLoop(nc net.Conn) {
 			<-c.readerDone
 			return
 		}
+
 		c.sent(out, nil, false)
 	}
 }

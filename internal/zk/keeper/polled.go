@@ -72,10 +72,12 @@ func (c *conn) poll(first func()) bool {
 	if err != nil {
 		return false
 	}
+
 	c.s.wg.Add(1) // until it closes or leaves the poller
 	c.s.mu.Lock()
 	c.p, c.fd, c.nc, c.mustClose = p, fd, nil, c.s.mu.closed || c.usage.evicted
 	c.s.mu.Unlock()
+
 	p.Post(func() {
 		c.s.mu.Lock()
 		_, on := c.s.mu.conns[c] // if Close has closed it, the descriptor may have been reused
@@ -84,6 +86,7 @@ func (c *conn) poll(first func()) bool {
 			c.settle() // closes it if it was evicted
 			return
 		}
+
 		first()
 		c.watched = p.Add(fd, c.ready) == nil
 		if !c.watched {
@@ -127,6 +130,7 @@ func (c *conn) requests(in []byte) error {
 		c.part = append(c.part, in...)
 		in = c.part
 	}
+
 	all, pipelined := len(in), false
 	for {
 		frame, rest, err := c.splitFrame(in)
@@ -149,6 +153,7 @@ func (c *conn) requests(in []byte) error {
 			return errFull
 		}
 	}
+
 	switch {
 	case len(in) == 0:
 		c.part = nil

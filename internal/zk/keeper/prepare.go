@@ -79,15 +79,18 @@ func (c *core) request(cl *client, in incoming, now time.Time) {
 	if cl.closed || cl.gone || cl.session == nil {
 		return
 	}
+
 	cl.verdicts = nil
 	s := cl.session
 	if !s.closing {
 		c.expiry.touch(s, now, cl.timeout)
 	}
+
 	r := &request{client: cl, session: s, xid: in.Xid, op: in.Op, body: in.body, bad: in.bad, late: s.closing, at: now, size: in.size}
 	if !c.admit(r) {
 		return
 	}
+
 	switch in.Op {
 	case jute.OpAuth:
 		c.authenticate(r)
@@ -141,6 +144,7 @@ func (c *core) prepare(r *request, now time.Time) {
 		c.enqueue(r, t)
 		return
 	}
+
 	switch r.op {
 	case jute.OpSync:
 		if t.err = checkSession(r); r.bad {
@@ -158,6 +162,7 @@ func (c *core) prepare(r *request, now time.Time) {
 			return
 		}
 	}
+
 	c.zxid++
 	t.zxid = c.zxid
 	if r.bad {
@@ -165,6 +170,7 @@ func (c *core) prepare(r *request, now time.Time) {
 		c.enqueue(r, t)
 		return
 	}
+
 	c.undo = c.undo[:0]
 	if m, ok := r.body.(*jute.MultiRequest); ok {
 		c.prepareMulti(t, r, m, now)
@@ -174,6 +180,8 @@ func (c *core) prepare(r *request, now time.Time) {
 			t.steps = []step{st}
 		}
 	}
+
+	// A replicated write must fit into one batch, so a larger one fails and its pending changes are undone.
 	if c.replicated && t.encodedSize() > MaxBatch-entryOverhead {
 		c.rollback(0)
 		t.err, t.steps = jute.ErrBadArguments, nil
@@ -197,6 +205,7 @@ func (c *core) prepareMulti(t *txn, r *request, m *jute.MultiRequest, now time.T
 	if t.err != jute.OK {
 		return
 	}
+
 	t.steps = make([]step, 0, len(m.Ops))
 	for i, op := range m.Ops {
 		kind := op.Op
@@ -212,11 +221,13 @@ func (c *core) prepareMulti(t *txn, r *request, m *jute.MultiRequest, now time.T
 				kind = jute.OpCreate
 			}
 		}
+
 		st, err := c.prepareStep(r, kind, op.Request, now)
 		if err == jute.OK {
 			t.steps = append(t.steps, st)
 			continue
 		}
+
 		c.rollback(0)
 		t.steps = t.steps[:0]
 		for j := range m.Ops {
@@ -280,6 +291,7 @@ func (c *core) prepareCreate(r *request, op jute.Op, q *jute.CreateRequest, ttl 
 	case r.late:
 		return step{}, jute.ErrSessionExpired
 	}
+
 	path := q.Path
 	parentPath, _, ok := parentOf(path)
 	if !ok || strings.Contains(path, "\x00") {
@@ -289,6 +301,7 @@ func (c *core) prepareCreate(r *request, op jute.Op, q *jute.CreateRequest, ttl 
 	if err != jute.OK {
 		return step{}, err
 	}
+
 	parent, ok := c.node(parentPath)
 	if !ok {
 		return step{}, jute.ErrNoNode
@@ -296,6 +309,7 @@ func (c *core) prepareCreate(r *request, op jute.Op, q *jute.CreateRequest, ttl 
 	if !r.client.may(parent.r.acl, jute.PermCreate) {
 		return step{}, jute.ErrNoAuth
 	}
+
 	if q.Mode.Sequential() {
 		path = fmt.Sprintf("%s%010d", path, parent.r.cversion)
 	}
@@ -311,6 +325,7 @@ func (c *core) prepareCreate(r *request, op jute.Op, q *jute.CreateRequest, ttl 
 	if err := c.checkQuota(path, int64(len(q.Data)), 1); err != jute.OK {
 		return step{}, err
 	}
+
 	child := &record{
 		path: path, data: cloneBytes(q.Data), acl: acl,
 		czxid: c.zxid, mzxid: c.zxid, pzxid: c.zxid, ctime: now.UnixMilli(), mtime: now.UnixMilli(),
@@ -323,6 +338,7 @@ func (c *core) prepareCreate(r *request, op jute.Op, q *jute.CreateRequest, ttl 
 	case q.Mode.Ephemeral():
 		child.owner = r.session.id
 	}
+
 	p := *parent.r
 	if p.cversion+1 > p.cversion { // the counter saturates, as in DataTree.createNode
 		p.cversion++

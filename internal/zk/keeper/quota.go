@@ -109,6 +109,7 @@ func (c *core) checkQuota(path string, bytes, nodes int64) jute.Error {
 	if !c.hardQuotas {
 		return jute.OK
 	}
+
 	q := c.tree.quotaOf(path)
 	if q == "" {
 		return jute.OK
@@ -122,6 +123,7 @@ func (c *core) checkQuota(path string, bytes, nodes int64) jute.Error {
 	if !ok || !ok2 {
 		return jute.OK
 	}
+
 	for _, l := range []struct {
 		name, soft, hard string
 		by               int64

@@ -78,6 +78,7 @@ func (o Options) withDefaults() (Options, error) {
 	set(&o.MaxSessionTimeout, 20*o.TickTime)
 	set(&o.HandshakeTimeout, 10*time.Second)
 	set(&o.ContainerInterval, time.Minute)
+
 	if o.ContainersPerMinute == 0 {
 		o.ContainersPerMinute = 10_000
 	}
@@ -93,6 +94,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
+
 	if o.TickTime < time.Millisecond || o.MinSessionTimeout < time.Millisecond || o.MinSessionTimeout > o.MaxSessionTimeout || o.MaxBuffer < 64 || o.MaxClientConnections < 0 || o.MaxConnections < 0 {
 		return o, fmt.Errorf("keeper: invalid options: tick %v, session timeouts %v to %v, buffer %d, connections %d and %d",
 			o.TickTime, o.MinSessionTimeout, o.MaxSessionTimeout, o.MaxBuffer, o.MaxClientConnections, o.MaxConnections)
@@ -190,6 +192,7 @@ func (s *Server) serve(l net.Listener, secure bool) error {
 		delete(s.mu.listeners, l)
 		s.mu.Unlock()
 	}()
+
 	for {
 		nc, err := l.Accept()
 		if err != nil {
@@ -209,6 +212,7 @@ func (s *Server) serve(l net.Listener, secure bool) error {
 			}
 			continue
 		}
+
 		if err := s.attach(nc, ""); err != nil {
 			s.o.Logger.Warn("ZooKeeper client connection rejected", "client", nc.RemoteAddr(), "err", err)
 			_ = nc.Close()
@@ -257,11 +261,13 @@ func (s *Server) attach(nc net.Conn, owner string) error {
 func (s *Server) attachFrom(nc net.Conn, from Origin) error {
 	addr := from.Addr
 	c := &conn{s: s, nc: nc, addr: addr, origin: from, usage: usage{outside: from.Outside, active: time.Now()}}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.closed {
 		return ErrClosed
 	}
+
 	if n := len(s.mu.conns); from.Outside && s.o.MaxConnections > 0 && n >= s.o.MaxConnections && !s.evictIdleLocked(time.Now()) {
 		s.mu.core.stats.rejected++
 		return fmt.Errorf("keeper: too many connections: %d", n)
@@ -278,6 +284,7 @@ func (s *Server) attachFrom(nc net.Conn, from Origin) error {
 			return fmt.Errorf("keeper: too many connections from %s: %d", addr, n)
 		}
 	}
+
 	c.client = s.mu.core.connected(addr, from.Peer, time.Now())
 	if from.Rules != nil {
 		c.client.rules = from.Rules
@@ -286,6 +293,7 @@ func (s *Server) attachFrom(nc net.Conn, from Origin) error {
 	if c.client.owner = from.Owner != ""; c.client.owner {
 		c.client.auth = append(c.client.auth, superID, jute.ID{Scheme: "sasl", ID: from.Owner})
 	}
+
 	s.mu.conns[c] = struct{}{}
 	s.mu.byClient[c.client] = c
 	s.wg.Go(c.begin)
@@ -319,6 +327,7 @@ func (s *Server) decide(f func(*core, time.Time), out *outputs) {
 	defer s.mu.Unlock()
 	c := s.mu.core
 	f(c, time.Now()) // read under the lock, so that time is monotonic for the core
+
 	for _, cl := range c.dirty {
 		cl.dirty = false
 		if conn := s.mu.byClient[cl]; conn != nil {
@@ -335,6 +344,7 @@ func (s *Server) decide(f func(*core, time.Time), out *outputs) {
 		}
 	}
 	c.dirty = c.dirty[:0]
+
 	for _, n := range c.violations {
 		s.o.Logger.Warn("ZooKeeper quota exceeded", "path", n.path, "quota", n.what, "usage", n.have, "limit", n.limit, "rejected", n.hard)
 	}
@@ -343,6 +353,7 @@ func (s *Server) decide(f func(*core, time.Time), out *outputs) {
 		s.o.Logger.Warn("ZooKeeper client failed to authenticate", "client", f.client, "user", f.user, "err", f.err)
 	}
 	c.authFailures = nil
+
 	if len(c.pending) > 0 && c.inFlight == nil {
 		s.work.Wake()
 	}
@@ -369,6 +380,7 @@ func (s *Server) commitOnce() bool {
 	if b == nil {
 		return false
 	}
+
 	var err error
 	if b.durable {
 		err = s.store.commit(b)
@@ -383,6 +395,7 @@ func (s *Server) commitOnce() bool {
 			c.commitFailed(b, now)
 		}
 	})
+
 	switch rejected := errors.Is(err, errNotWritten); {
 	case err == nil && s.full && b.durable:
 		s.full = false
@@ -393,6 +406,7 @@ func (s *Server) commitOnce() bool {
 	case err != nil && !rejected:
 		s.o.Logger.Error("transaction log failed; rejecting writes until restart", "err", err, "unacknowledged", len(b.txns))
 	}
+
 	if err == nil && b.durable && s.store.due() {
 		s.startSnapshot()
 	}
@@ -415,10 +429,13 @@ func (s *Server) startSnapshot() {
 // takeSnapshot writes a snapshot concurrently with requests.
 func (s *Server) takeSnapshot() {
 	defer s.snapshotting.Store(false)
+
 	s.mu.Lock()
 	snap := s.mu.core.beginSnapshot()
 	tree := s.mu.core.tree
 	s.mu.Unlock()
+
+	// Records are immutable (invariant 7), so only taking them needs the lock, and they are written without it.
 	w, err := s.store.snapshot(snap)
 	records := make([]*record, 0, recordsAtOnce)
 	for err == nil {
@@ -436,6 +453,7 @@ func (s *Server) takeSnapshot() {
 		}
 		err = w.write(records)
 	}
+
 	s.mu.Lock()
 	tree.endSnapshot()
 	s.mu.Unlock()
@@ -494,6 +512,7 @@ func (s *Server) Close() error {
 		s.wg.Wait()
 		return nil
 	}
+
 	s.mu.closed = true
 	close(s.done)
 	for l := range s.mu.listeners {
@@ -509,6 +528,7 @@ func (s *Server) Close() error {
 		}
 	}
 	s.mu.Unlock()
+
 	for _, nc := range conns {
 		_ = nc.Close()
 	}
@@ -516,6 +536,8 @@ func (s *Server) Close() error {
 	for _, p := range s.pollers {
 		p.Close()
 	}
+
+	// The commit goroutine has exited, so the writes that are still prepared are committed here.
 	for s.commitOnce() {
 	}
 	return s.store.close()

@@ -132,11 +132,13 @@ func (c *core) connect(cl *client, r *jute.ConnectRequest, now time.Time) {
 		c.close(cl)
 		return
 	}
+
 	if r.SessionID == 0 {
 		if c.failed {
 			c.close(cl)
 			return
 		}
+
 		c.lastSession++
 		s := &session{id: c.lastSession, timeout: cl.timeout, client: cl, fresh: true}
 		c.sessions[s.id] = s
@@ -147,11 +149,13 @@ func (c *core) connect(cl *client, r *jute.ConnectRequest, now time.Time) {
 			&txn{zxid: c.zxid, session: s, client: cl, op: jute.OpCreateSession, at: now.UnixMilli()})
 		return
 	}
+
 	s := c.sessions[r.SessionID]
 	if s == nil || s.closing || !c.validPassword(s, r.Password) {
 		c.rejectSession(cl, now)
 		return
 	}
+
 	if s.client != nil {
 		s.client.session = nil
 		c.close(s.client)
@@ -159,6 +163,7 @@ func (c *core) connect(cl *client, r *jute.ConnectRequest, now time.Time) {
 	s.client, cl.session = cl, s
 	c.expiry.touch(s, now, cl.timeout)
 	c.sendConnected(cl)
+
 	if s.imported { // logging its creation again retires Apache's guessable password
 		c.zxid++
 		c.enqueue(&request{session: s, op: jute.OpCreateSession, at: now},

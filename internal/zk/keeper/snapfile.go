@@ -393,6 +393,7 @@ func (p *snapshotReader) node() (*record, error) {
 	if err != nil || string(b) == rootPath {
 		return nil, err
 	}
+
 	if len(p.records) == 0 {
 		p.records = make([]record, 64)
 	}
@@ -401,6 +402,7 @@ func (p *snapshotReader) node() (*record, error) {
 	if r.path = p.text(b); len(b) == 0 {
 		r.path = rootPath
 	}
+
 	if n, err = p.int(); err != nil {
 		return nil, err
 	}
@@ -410,6 +412,7 @@ func (p *snapshotReader) node() (*record, error) {
 		}
 		r.data = p.hold(b)
 	}
+
 	if b, err = p.take(8 + statPersisted); err != nil {
 		return nil, err
 	}
@@ -418,6 +421,7 @@ func (p *snapshotReader) node() (*record, error) {
 	r.czxid, r.mzxid, r.ctime, r.mtime = d.Long(), d.Long(), d.Long(), d.Long()
 	r.version, r.cversion, r.aversion = d.Int(), d.Int(), d.Int()
 	r.owner, r.pzxid = d.Long(), d.Long()
+
 	if acl != -1 {
 		list, ok := p.acls[acl]
 		if !ok {
@@ -481,6 +485,7 @@ func (p *snapshotReader) build(t *tree) error {
 					return fmt.Errorf("%w: %q: no parent", ErrCorrupt, r.path)
 				}
 			}
+
 			if len(nodes) == 0 {
 				nodes = make([]node, 64)
 			}

@@ -40,6 +40,7 @@ func (t logTail) checkTorn(lastZxid int64) error {
 		}
 		i += len(body) + entryFixed - 1
 	}
+
 	if len(t.b) < entryFixed {
 		return nil
 	}
@@ -47,6 +48,7 @@ func (t logTail) checkTorn(lastZxid int64) error {
 	if n := t.lengthWithChecksum(sum); n > 0 && int64(n) != length && !t.hasZeroSector(entryPrefix) {
 		return fmt.Errorf("its length is %d, expected %d", length, n)
 	}
+
 	if length == 0 || length > int64(len(t.b)-entryFixed) {
 		return nil
 	}

@@ -83,11 +83,13 @@ func appendEntry(b []byte, t *txn, mark []byte) []byte {
 	if t.failed() && op != jute.OpMulti || t.err != jute.OK {
 		op = jute.OpError
 	}
+
 	e.Long(t.session.id)
 	e.Int(t.xid)
 	e.Long(t.zxid)
 	e.Long(t.at)
 	e.Int(int32(op))
+
 	switch op {
 	case jute.OpError:
 		e.Int(int32(t.err))
@@ -109,6 +111,7 @@ func appendEntry(b []byte, t *txn, mark []byte) []byte {
 	default:
 		appendStep(&e, &t.steps[0])
 	}
+
 	e.B = append(e.B, mark...)
 	e.EndFrame(start)
 	binary.BigEndian.PutUint64(e.B[sum:], uint64(adler32.Checksum(e.B[start:])))
@@ -125,6 +128,7 @@ func appendStep(e *jute.Encoder, st *step) {
 		e.Int(0)
 		return
 	}
+
 	r := st.writes[0].r
 	e.String(st.path)
 	switch st.op {

@@ -100,6 +100,7 @@ func (c *core) trigger(kind watchKind, path string, event jute.EventType, acl []
 	if t.total == 0 {
 		return nil
 	}
+
 	var watchers map[*client]struct{}
 	add := func(cl *client) {
 		if watchers == nil {
@@ -116,6 +117,7 @@ func (c *core) trigger(kind watchKind, path string, event jute.EventType, acl []
 		}
 		add(cl)
 	}
+
 	if t.recursive > 0 && event != jute.EventNodeChildrenChanged {
 		for p := path; p != rootPath && p != ""; {
 			if p, _, _ = parentOf(p); p == "" {
@@ -128,6 +130,7 @@ func (c *core) trigger(kind watchKind, path string, event jute.EventType, acl []
 			}
 		}
 	}
+
 	for cl := range watchers {
 		if _, ok := notified[cl]; !ok && cl.may(acl, jute.PermRead) {
 			c.notify(cl, event, path)
@@ -198,6 +201,7 @@ func (c *core) setWatches(cl *client, r *jute.SetWatchesRequest) {
 			c.watch(dataWatch, path, cl, once)
 		}
 	}
+
 	for _, path := range r.Exist {
 		if n := c.tree.get(path); n != nil && readable(n) {
 			c.notify(cl, jute.EventNodeCreated, path)
@@ -205,6 +209,7 @@ func (c *core) setWatches(cl *client, r *jute.SetWatchesRequest) {
 			c.watch(dataWatch, path, cl, once)
 		}
 	}
+
 	for _, path := range r.Child {
 		switch n := c.tree.get(path); {
 		case n == nil:

@@ -59,6 +59,7 @@ func (s *Server) word(word string, argument int64) string {
 	if !slices.Contains(s.o.Words, word) && !slices.Contains(s.o.Words, "*") && word != "srvr" {
 		return word + " is not executed because it is not in the whitelist.\n"
 	}
+
 	in := wordInput{o: s.o, mask: argument, secure: -1, report: Report{Mode: "standalone"}}
 	if s.replication != nil {
 		in.report = s.replication.Report()
@@ -70,12 +71,15 @@ func (s *Server) word(word string, argument int64) string {
 	default:
 		return "This ZooKeeper instance is not currently serving requests\n"
 	}
+
+	// These figures need system calls, so they are collected before the lock is taken.
 	if word == "mntr" {
 		in.openFiles, in.maxFiles = fileDescriptors()
 	}
 	if word == "conf" || word == "dirs" {
 		in.snapshots, in.logs = s.store.size()
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	in.c, in.now = s.mu.core, time.Now()
@@ -89,6 +93,7 @@ func (s *Server) word(word string, argument int64) string {
 			*port = a.Port
 		}
 	}
+
 	in.c.stats.received++
 	return words[word](in)
 }
@@ -225,6 +230,7 @@ func dumpWord(in wordInput) string {
 			fmt.Fprintf(&b, "\t0x%x\n", uint64(s.id))
 		}
 	}
+
 	fmt.Fprintf(&b, "ephemeral nodes dump:\nSessions with Ephemerals (%d):\n", len(in.c.tree.ephemerals))
 	for _, id := range slices.Sorted(maps.Keys(in.c.tree.ephemerals)) {
 		fmt.Fprintf(&b, "0x%x:\n", uint64(id))
@@ -232,6 +238,7 @@ func dumpWord(in wordInput) string {
 			b.WriteString("\t" + path + "\n")
 		}
 	}
+
 	fmt.Fprintf(&b, "Connections dump:\nConnections Sets (%d)/(%d):\n", min(1, len(in.c.clients)), len(in.c.clients))
 	if len(in.c.clients) > 0 {
 		fmt.Fprintf(&b, "%d expire at %s:\n", len(in.c.clients), in.now.Add(in.o.MaxSessionTimeout).Format(javaDate))
@@ -296,6 +303,7 @@ func mntr(in wordInput) string {
 	for _, paths := range c.tree.ephemerals {
 		ephemerals += len(paths)
 	}
+
 	var b strings.Builder
 	for _, v := range []struct {
 		name  string
