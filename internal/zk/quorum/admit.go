@@ -25,12 +25,14 @@ func (n *Node) admit(req request) error {
 	if err != nil {
 		return err
 	}
+
 	there, err := n.probeByName(n.work, addr)
 	gone := err != nil || there.NodeID != p.NodeID
 	if gone && vacant && p.Addr != addr && slices.Contains(p.Voters, p.NodeID) {
 		addr = p.Addr // a replacement, which only its own list has yet
 		there, err = n.probeByName(n.work, addr)
 	}
+
 	switch {
 	case err != nil:
 		return fmt.Errorf("the leader cannot reach node %d at %q: %v", p.NodeID, addr, err)
@@ -43,6 +45,7 @@ func (n *Node) admit(req request) error {
 	case addr != listed && unidentified != nil:
 		return unidentified
 	}
+
 	return n.commit(n.work, func(m *member) error { return m.admit(p) })
 }
 

@@ -78,6 +78,7 @@ func (known occupants) record(probes []probe) (voters []int32, problem string) {
 		if p.err != nil {
 			continue
 		}
+
 		id := p.from.NodeID
 		o, seen := known[p.Addr]
 		switch {
@@ -91,6 +92,7 @@ func (known occupants) record(probes []probe) (voters []int32, problem string) {
 			o = occupant{id, id, 0}
 		}
 		known[p.Addr] = o
+
 		switch j := slices.IndexFunc(probes[:i], func(q probe) bool { return q.err == nil && q.from.Process == p.from.Process }); {
 		case j >= 0:
 			problem = fmt.Sprintf("wrong voter list: both %s and %s lead to node %d"+remedy, probes[j].Addr, p.Addr, id)
@@ -100,6 +102,7 @@ func (known occupants) record(probes []probe) (voters []int32, problem string) {
 			voters = append(voters, id)
 		}
 	}
+
 	if len(voters) < len(probes) {
 		return nil, problem
 	}
@@ -163,9 +166,11 @@ func decide(self peer, probes []probe, voters int) verdict {
 			others = append(others, p)
 		}
 	}
+
 	if self.Quorum != "" || slices.ContainsFunc(others, func(p probe) bool { return p.from.Quorum != "" }) {
 		return findLeader(self, others, problems, voters)
 	}
+
 	if v := compareLists(self, others); v != (verdict{}) {
 		return v
 	}

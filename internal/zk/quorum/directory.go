@@ -115,10 +115,12 @@ func readSnapshot(fsys vfs.FS, name string) (_ *contents, err error) {
 			err = fmt.Errorf("%s: %w", name, err)
 		}
 	}()
+
 	c := &contents{}
 	if c.size, err = f.Size(); err != nil {
 		return nil, err
 	}
+
 	head := make([]byte, frameHead)
 	if _, err = f.ReadAt(head, 0); err == nil {
 		head = make([]byte, min(frameSize(head, 0), maxHeader))
@@ -131,6 +133,7 @@ func readSnapshot(fsys vfs.FS, name string) (_ *contents, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	body := io.NewSectionReader(f, int64(n), c.size-int64(n))
 	if c.state, err = keeper.ReadState(c.snapshot.Keeper, body, body.Size()); err != nil {
 		return nil, err

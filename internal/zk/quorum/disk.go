@@ -59,6 +59,7 @@ func (m *member) startDisk(c *contents, log *logWriter) {
 	_ = m.entries.ApplySnapshot(&pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: &at.Index, Term: &at.Term, ConfState: c.snapshot.Raft.proto()}})
 	_ = m.entries.SetHardState(&pb.HardState{Term: &state.term, Vote: &state.vote, Commit: &state.commit})
 	_ = m.entries.Append(c.log.entries)
+
 	w := &writer{dir: m.n.dir, log: log, entries: m.entries, header: c.log.logHeader, state: state, wg: &m.wg, replaced: make(chan error, 1)}
 	m.wg.Go(func() {
 		defer w.close()
@@ -126,6 +127,7 @@ func (w *writer) write(job writeJob) error {
 			w.state = hardState{msg.GetTerm(), msg.GetVote(), msg.GetCommit()}
 		}
 	}
+
 	// A new commit index alone is not worth an fsync; the next frame carries it.
 	if job.commit || len(entries) > 0 || w.state.term != was.term || w.state.vote != was.vote {
 		if err := w.append(entries); err != nil {
@@ -135,6 +137,7 @@ func (w *writer) write(job writeJob) error {
 	for _, msg := range job.appends {
 		_ = w.entries.Append(msg.Entries) // never fails
 	}
+
 	if job.rebase.Index == 0 || w.next != nil { // the log may start before the snapshot until the next one
 		return nil
 	}
@@ -146,10 +149,14 @@ func (w *writer) write(job writeJob) error {
 			return err
 		}
 	}
+
 	next, commit, err := prepareLog(w.dir.fs, w.dir.quorum(), c)
 	if err != nil {
 		return err
 	}
+
+	// Until the goroutine reports that the new log has durably replaced the old one, each frame goes to both, so
+	// no write waits for the replacement.
 	w.next = next
 	w.wg.Go(func() { w.replaced <- commit() })
 	return nil

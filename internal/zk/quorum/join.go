@@ -196,6 +196,7 @@ func (n *Node) fetchSnapshot(ctx context.Context, addr, quorum, name string) (sn
 	}
 	defer nc.Close()
 	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
+
 	err = writeFile(n.dir.fs, name, func(f vfs.File) error {
 		const syncInterval = 1 << 20 // bounds the dirty pages that other fsyncs wait for
 		for at := int64(0); at < resp.Size; at += syncInterval {
@@ -211,6 +212,7 @@ func (n *Node) fetchSnapshot(ctx context.Context, addr, quorum, name string) (sn
 	if err != nil {
 		return snapshotHeader{}, err
 	}
+
 	c, err := readSnapshot(n.dir.fs, name)
 	if err != nil {
 		return snapshotHeader{}, err
@@ -239,9 +241,11 @@ func (n *Node) watch(ctx context.Context) {
 			}
 			continue
 		}
+
 		if !pacing.SleepOrWake(ctx, 3*tickInterval, r.done) { // most elections end sooner
 			return
 		}
+
 		for s := (search{n: n}); n.route().leader == NoLeader; {
 			v := n.survey(ctx)
 			if v.join != nil {
@@ -252,6 +256,7 @@ func (n *Node) watch(ctx context.Context) {
 					v.wait += ": " + err.Error()
 				}
 			}
+
 			if v.fatal != nil {
 				n.fail(v.fatal)
 			}

@@ -94,12 +94,14 @@ func (m *member) updateLinks() {
 	for node := range m.inbound {
 		peers = append(peers, node)
 	}
+
 	for node, l := range m.outbound {
 		if !slices.Contains(peers, node) {
 			l.close()
 			delete(m.outbound, node)
 		}
 	}
+
 	addresses := map[int32]string{}
 	for _, node := range peers {
 		if node == m.n.o.NodeID {
@@ -112,6 +114,7 @@ func (m *member) updateLinks() {
 			m.wg.Go(func() { m.runLink(ctx, node, l) })
 		}
 	}
+
 	m.n.mu.Lock()
 	m.n.mu.members = addresses
 	m.n.mu.Unlock()

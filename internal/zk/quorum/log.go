@@ -297,6 +297,7 @@ func prepareLog(fsys vfs.FS, dir string, c logContent) (w *logWriter, commit fun
 		}
 		return err
 	}
+
 	f, err := fsys.OpenFile(name+tmpSuffix, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return nil, nil, err
@@ -308,12 +309,14 @@ func prepareLog(fsys vfs.FS, dir string, c logContent) (w *logWriter, commit fun
 	if err != nil {
 		return nil, nil, discard(errors.Join(err, f.Close()))
 	}
+
 	if _, err = f.WriteAt(head, 0); err == nil {
 		err = w.write(c.state, c.entries)
 	}
 	if err != nil {
 		return nil, nil, discard(errors.Join(err, f.Close(), own.Close()))
 	}
+
 	return w, func() error {
 		err := errors.Join(own.Sync(), own.Close())
 		if err == nil {

@@ -80,12 +80,14 @@ func Open(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	n := &Node{o: o, log: o.Keeper.Logger, dir: directory{o.Keeper.FS, o.Dir},
 		failed: make(chan error, 1), news: wakeup.NewSignal(), closed: make(chan struct{})}
 	n.mu.self = peer{NodeID: o.NodeID, Process: randomID(), Addr: o.Advertise, Observer: o.Learner, ClusterID: o.ClusterID}
 	n.mu.self.Protocol, n.mu.self.ConfiguredClusterID = newestProtocol, o.ConfiguredClusterID
 	n.mu.listed, n.mu.known, n.mu.route, n.mu.waiting = map[int32]string{}, map[peerState]bool{}, newRoute(NoLeader, false), "starting"
 	n.diskless, n.mu.occupants = make(chan error, 1), occupants{}
+
 	for _, v := range o.Voters {
 		n.mu.listed[v.ID] = v.Addr
 		n.mu.self.Voters = append(n.mu.self.Voters, v.ID)
@@ -93,6 +95,7 @@ func Open(o Options) (*Node, error) {
 	slices.Sort(n.mu.self.Voters)
 	n.mu.members = maps.Clone(n.mu.listed) // for relays, should the disk fail at once
 	delete(n.mu.members, o.NodeID)
+
 	if n.lock, err = keeper.Lock(o.Keeper.FS, o.Dir); err != nil {
 		return nil, err
 	}
@@ -103,6 +106,7 @@ func Open(o Options) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, n.lock.Close())
 	}
+
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.work, n.fail = context.WithCancelCause(n.ctx)
 	n.wg.Go(func() { n.run(found) })

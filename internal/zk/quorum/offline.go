@@ -59,11 +59,13 @@ func readOffline(d directory) (*offline, error) {
 	if err != nil && (c == nil || c.log.Dir == 0 || !errors.Is(err, keeper.ErrCorrupt)) {
 		return nil, err
 	}
+
 	o := &offline{roster: c.snapshot.Roster, state: c.state}
 	if err != nil {
 		o.Corrupt = err.Error()
 	}
 	o.NodeID, o.QuorumID, o.Term, o.Index = c.log.NodeID, o.roster.Quorum, c.log.Base.Term, c.log.last()
+
 	for _, e := range c.log.entries {
 		cmd, err := decodeEntry(e)
 		switch {
@@ -80,6 +82,7 @@ func readOffline(d directory) (*offline, error) {
 		}
 		o.Term = e.GetTerm()
 	}
+
 	o.Zxid, o.Znodes, o.Voters = o.state.Header().Zxid, o.state.Znodes(), o.roster.Wanted
 	return o, nil
 }

@@ -80,6 +80,7 @@ func (o Options) withDefaults() (Options, error) {
 	if len(o.Voters) > 0 {
 		o.Bootstrap = nil
 	}
+
 	for i, v := range o.Voters {
 		switch {
 		case v.ID < 0 || v.Addr == "":
@@ -92,6 +93,7 @@ func (o Options) withDefaults() (Options, error) {
 			o.Advertise = v.Addr
 		}
 	}
+
 	switch {
 	case o.Dir == "" || o.Dial == nil || o.NodeID < 0:
 		return o, errors.New("quorum: a directory, a dialer and a node id of at least 0 are required")

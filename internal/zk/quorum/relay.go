@@ -110,6 +110,7 @@ func (n *Node) openRelay(ctx context.Context, r *route, from keeper.Origin) net.
 	if r.leader == n.o.NodeID || from.Hops >= maxHops {
 		return nil
 	}
+
 	members := n.memberAddresses()
 	var targets []int32
 	if r.leader != NoLeader {
@@ -118,6 +119,7 @@ func (n *Node) openRelay(ctx context.Context, r *route, from keeper.Origin) net.
 	if from.Hops == 0 && time.Since(r.since) >= detourAfter {
 		targets = append(targets, slices.DeleteFunc(slices.Sorted(maps.Keys(members)), func(id int32) bool { return id == r.leader })...)
 	}
+
 	ctx, cancel := r.bound(ctx)
 	defer cancel()
 	from.Hops++
@@ -126,6 +128,8 @@ func (n *Node) openRelay(ctx context.Context, r *route, from keeper.Origin) net.
 		if err != nil {
 			continue
 		}
+
+		// Protocol 1 does not carry Origin.Rules, so a node that speaks only that would not require authentication.
 		restricted := from.Outside && from.Rules != nil && len(from.Rules.RequiredSchemes) > 0
 		if !restricted || resp.From.speaks(2) {
 			return far
@@ -191,6 +195,7 @@ func (n replication) Report() keeper.Report {
 	default:
 		r.Mode = string(s.Role)
 	}
+
 	var voters, followers, observers, connected int
 	for _, m := range s.Members {
 		if m.Voter {
@@ -207,6 +212,7 @@ func (n replication) Report() keeper.Report {
 			observers++
 		}
 	}
+
 	var b strings.Builder
 	fmt.Fprintf(&b, "zk_quorum_size\t%d\nzk_leader_id\t%d\nzk_digest_mismatches_count\t%d\n", voters, s.Leader, s.DigestMismatches)
 	if s.Role == Leader {

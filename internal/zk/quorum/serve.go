@@ -68,6 +68,7 @@ func (c peerConn) check() error {
 	if p.NodeID < 0 || p.Dir == raft.None || raft.IsLocalMsgTarget(p.Dir) {
 		return fmt.Errorf("%w: node id %d, directory id %d", errMalformed, p.NodeID, p.Dir)
 	}
+
 	c.n.met(p)
 	own := c.n.self().Quorum
 	joining := p.Quorum == "" && (kind == kindSnapshot || kind == kindRelay && p.DiskFailed)
@@ -150,6 +151,8 @@ func (c peerConn) sendSnapshot() error {
 		c.respond(response{}, err)
 		return err
 	}
+
+	// The pings keep the requester's read from timing out while the new snapshot is being written.
 	for waiting := true; waiting; {
 		select {
 		case <-taken:
@@ -162,6 +165,7 @@ func (c peerConn) sendSnapshot() error {
 			}
 		}
 	}
+
 	f, err := c.n.dir.fs.OpenFile(c.n.dir.file(snapshotFile), os.O_RDONLY, 0)
 	var size int64
 	if err == nil {

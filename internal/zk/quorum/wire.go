@@ -215,6 +215,7 @@ func (n *Node) openAt(ctx context.Context, addr, ip string, req request) (net.Co
 	if addr == "" { // as when the member that knows it has stopped
 		return nil, resp, errors.New("the node's address is unknown")
 	}
+
 	dialing, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var nc net.Conn
@@ -227,12 +228,14 @@ func (n *Node) openAt(ctx context.Context, addr, ip string, req request) (net.Co
 	if err != nil {
 		return nil, resp, err
 	}
+
 	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
 	req.Version, req.From = oldestProtocol, n.self()
 	if _, err = nc.Write(appendJSONFrame([]byte(Magic), req)); err == nil {
 		err = readJSON(patientConn{nc, requestTimeout}, &resp)
 		_ = nc.SetReadDeadline(time.Time{})
 	}
+
 	switch {
 	case !stop():
 		err = fmt.Errorf("no response: %w", ctx.Err())
