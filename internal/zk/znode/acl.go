@@ -112,6 +112,7 @@ func DecodeACLs(data []byte) ([]ACLEntry, error) {
 	if len(data) == 0 {
 		return nil, nil
 	}
+
 	const kind = "ACLs"
 	p := parse(kind, data)
 	var entries, newer []ACLEntry
@@ -134,6 +135,7 @@ func DecodeACLs(data []byte) ([]ACLEntry, error) {
 			p.skip()
 		}
 	}
+
 	p.require(hasVersion, "version")
 	if p.err == nil && version != 1 {
 		return nil, badVersion(kind, version)
@@ -226,6 +228,7 @@ func DecodeExtendedACLChange(data []byte) (ACLResource, error) {
 			p.skip()
 		}
 	}
+
 	p.require(hasVersion, "version")
 	if p.err == nil && version != 1 {
 		return ACLResource{}, badVersion(kind, version)
@@ -294,6 +297,7 @@ func ParseSCRAMCredential(text string) (SCRAMCredential, error) {
 	bad := func(detail string) (SCRAMCredential, error) {
 		return SCRAMCredential{}, &DecodeError{Kind: "SCRAM credential", Cause: ErrFormat, Detail: detail}
 	}
+
 	var c SCRAMCredential
 	fields := strings.Split(text, ",")
 	if len(fields) != 4 {
@@ -318,6 +322,7 @@ func ParseSCRAMCredential(text string) (SCRAMCredential, error) {
 			return bad("unknown field")
 		}
 	}
+
 	if c.Salt == "" || c.StoredKey == "" || c.ServerKey == "" {
 		return bad("a field is missing")
 	}

@@ -116,6 +116,7 @@ func (b Broker) Encode() []byte {
 		dst = appendString(append(dst, `"rack":`...), *b.Rack)
 		dst = append(dst, ',')
 	}
+
 	dst = appendInt(append(dst, `"jmx_port":`...), int64(b.JMXPort))
 	dst = appendInt(append(dst, `,"port":`...), int64(b.Port))
 	dst = append(dst, `,"host":`...)
@@ -126,6 +127,7 @@ func (b Broker) Encode() []byte {
 	}
 	dst = appendInt(append(dst, `,"version":`...), int64(version))
 	dst = appendDecimal(append(dst, `,"timestamp":`...), b.Timestamp)
+
 	if b.MinISR > 0 {
 		dst = appendInt(append(dst, `,"min_isr":`...), int64(b.MinISR))
 	}
@@ -218,6 +220,7 @@ func DecodeBroker(data []byte) (Broker, error) {
 			p.skip()
 		}
 	}
+
 	p.require(version, "version")
 	p.require(jmx, "jmx_port")
 	switch {
@@ -240,6 +243,7 @@ func DecodeBroker(data []byte) (Broker, error) {
 			b.Endpoints = append(b.Endpoints, e)
 		}
 	}
+
 	if p.err != nil {
 		return Broker{}, p.err
 	}

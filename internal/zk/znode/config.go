@@ -291,10 +291,12 @@ func DecodeConfigChange(data []byte) (ConfigEntity, error) {
 			p.skip()
 		}
 	}
+
 	p.require(hasVersion, "version")
 	if p.err != nil {
 		return ConfigEntity{}, p.err
 	}
+
 	switch version {
 	case 1:
 		p.key = []byte("entity_type")
@@ -307,6 +309,7 @@ func DecodeConfigChange(data []byte) (ConfigEntity, error) {
 	default:
 		return ConfigEntity{}, badVersion(kind, version)
 	}
+
 	e, err := ParseEntityPath(path)
 	if err != nil {
 		p.fail(strconv.Quote(path) + " is not a config entity")

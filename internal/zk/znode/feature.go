@@ -86,6 +86,7 @@ func DecodeFeatures(data []byte) (Features, error) {
 			p.skip()
 		}
 	}
+
 	p.require(version, "version")
 	if p.err == nil && f.Version != 1 && f.Version != 2 {
 		return Features{}, badVersion(kind, f.Version)

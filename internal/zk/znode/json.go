@@ -162,6 +162,7 @@ func (p *parser) number() (text []byte, integer bool) {
 	if p.err != nil {
 		return nil, false
 	}
+
 	p.peek()
 	start, at := p.pos, p.pos
 	digits := func() bool {
@@ -174,6 +175,7 @@ func (p *parser) number() (text []byte, integer bool) {
 	is := func(set string) bool {
 		return at < len(p.data) && bytes.IndexByte([]byte(set), p.data[at]) >= 0
 	}
+
 	if is("-") {
 		at++
 	}
@@ -183,6 +185,7 @@ func (p *parser) number() (text []byte, integer bool) {
 		p.fail("expected a number")
 		return nil, false
 	}
+
 	integer = true
 	if is(".") {
 		integer = false
@@ -203,6 +206,7 @@ func (p *parser) number() (text []byte, integer bool) {
 			return nil, false
 		}
 	}
+
 	p.pos = at
 	return p.data[start:at], integer
 }
@@ -279,6 +283,7 @@ func (p *parser) rawString() []byte {
 		p.fail("expected a string")
 		return nil
 	}
+
 	p.pos++
 	start := p.pos
 	for p.pos < len(p.data) {
@@ -299,6 +304,7 @@ func (p *parser) rawString() []byte {
 		}
 		p.pos++
 	}
+
 	p.fail("unterminated string")
 	return nil
 }
@@ -323,6 +329,7 @@ func (p *parser) escapedString(start int) []byte {
 			out = append(out, c)
 			continue
 		}
+
 		if p.pos == len(p.data) {
 			break
 		}
@@ -356,6 +363,7 @@ func (p *parser) escapedString(start int) []byte {
 			return nil
 		}
 	}
+
 	p.fail("unterminated string")
 	return nil
 }

@@ -18,6 +18,7 @@ func DecodeLineage(data []byte, topicID wire.UUID) (wire.Lineage, error) {
 	if len(data) == 0 {
 		return wire.Lineage{}, nil
 	}
+
 	p := parse("lineage", data)
 	var l wire.Lineage
 	foreign := false
@@ -39,6 +40,7 @@ func DecodeLineage(data []byte, topicID wire.UUID) (wire.Lineage, error) {
 			p.skip()
 		}
 	}
+
 	if p.err != nil || foreign {
 		return wire.Lineage{}, p.err
 	}

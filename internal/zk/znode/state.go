@@ -60,6 +60,7 @@ func (s PartitionState) AppendTo(dst []byte) []byte {
 	if s.RecoveryState != Recovered {
 		dst = appendInt(append(dst, `,"leader_recovery_state":`...), int64(s.RecoveryState))
 	}
+
 	if len(s.Unverified) > 0 {
 		dst = appendInt32s(append(dst, `,"unverified_replicas":`...), s.Unverified)
 	}
@@ -129,6 +130,7 @@ func DecodePartitionState(data []byte) (PartitionState, error) {
 			p.skip()
 		}
 	}
+
 	p.require(leader, "leader")
 	p.require(epoch, "leader_epoch")
 	p.require(controller, "controller_epoch")

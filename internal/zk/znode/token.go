@@ -89,6 +89,7 @@ func DecodeDelegationToken(data []byte) (DelegationToken, error) {
 			p.skip()
 		}
 	}
+
 	p.require(version, "version")
 	if p.err == nil && (t.Version < 1 || t.Version > 3) {
 		return DelegationToken{}, badVersion(kind, t.Version)
@@ -103,6 +104,7 @@ func DecodeDelegationToken(data []byte) (DelegationToken, error) {
 	if p.err != nil {
 		return DelegationToken{}, p.err
 	}
+
 	if t.Version < 3 {
 		t.Requester = t.Owner
 	}

@@ -127,6 +127,7 @@ func DecodeTopic(data []byte) (Topic, error) {
 	if p.err != nil {
 		return Topic{}, p.err
 	}
+
 	for partition, list := range adding {
 		if a, ok := t.Partitions[partition]; ok && len(list) > 0 {
 			a.Adding = list
