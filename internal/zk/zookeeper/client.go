@@ -182,6 +182,7 @@ func (c *Client) shut(session bool) {
 		}
 		c.setStateLocked(c.mu.state)
 		c.mu.Unlock()
+
 		if last != nil {
 			timer := time.NewTimer(closeTimeout)
 			select {
@@ -191,6 +192,7 @@ func (c *Client) shut(session bool) {
 			}
 			timer.Stop()
 		}
+
 		c.cancel()
 		<-c.ended
 		c.mu.Lock()

@@ -157,6 +157,7 @@ func (c *Client) handshake(nc net.Conn, in *reader) (jute.ConnectResponse, error
 	if len(request.Password) == 0 {
 		request.Password = make([]byte, jute.PasswordSize)
 	}
+
 	var e jute.Encoder
 	start := e.BeginFrame()
 	request.Encode(&e)
@@ -165,6 +166,7 @@ func (c *Client) handshake(nc net.Conn, in *reader) (jute.ConnectResponse, error
 	if _, err := nc.Write(e.B); err != nil {
 		return response, err
 	}
+
 	frame, err := in.frame(c.options.MaxFrame)
 	if err != nil {
 		return response, err
@@ -304,11 +306,14 @@ func (c *Client) write(nc net.Conn, wake, quit <-chan struct{}, idle time.Durati
 	idle = min(idle, 10*time.Second)
 	timer := time.NewTimer(idle)
 	defer timer.Stop()
+
 	var e jute.Encoder
 	start := e.BeginFrame()
 	(&jute.RequestHeader{Xid: jute.XidPing, Op: jute.OpPing}).Encode(&e)
 	e.EndFrame(start)
 	ping := e.B
+
+	// The callers and this goroutine swap two buffers, so a batch is written without the lock.
 	var spare []byte
 	for {
 		batch := ping
@@ -329,6 +334,7 @@ func (c *Client) write(nc net.Conn, wake, quit <-chan struct{}, idle time.Durati
 				spare = nil
 			}
 		}
+
 		if len(batch) > 0 {
 			// The reader's timeout closes the connection, which unblocks a stuck write.
 			if _, err := nc.Write(batch); err != nil {
@@ -353,6 +359,7 @@ func (c *Client) read(in *reader) error {
 		if d.Err() != nil {
 			return fmt.Errorf("%w: malformed response header", errProtocol)
 		}
+
 		switch h.Xid {
 		case jute.XidPing:
 		case jute.XidSetWatches:
@@ -396,6 +403,7 @@ func (c *Client) reply(h *jute.ReplyHeader, d *jute.Decoder) error {
 	if call == nil || call.xid != h.Xid {
 		return fmt.Errorf("%w: out-of-order response to request %d", errProtocol, h.Xid)
 	}
+
 	switch h.Err {
 	case jute.OK:
 		c.decode(call, d)
@@ -408,6 +416,8 @@ func (c *Client) reply(h *jute.ReplyHeader, d *jute.Decoder) error {
 	case jute.ErrSessionMoved: // not executed; the session has moved to another server
 		return jute.ErrSessionMoved
 	}
+
+	// The watch is registered before the call finishes, so it is active when the caller sees the reply (invariant 2).
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.pending.pop()
@@ -418,6 +428,7 @@ func (c *Client) reply(h *jute.ReplyHeader, d *jute.Decoder) error {
 	if c.mu.waiting > 0 && c.mu.pending.len() < maxPending/2 {
 		c.capacity.Broadcast()
 	}
+
 	if call.chroot {
 		return c.chrootReplyLocked(call, h.Err)
 	}

@@ -154,10 +154,12 @@ func (c *Client) encode(e *jute.Encoder, op *Op) (path string, err error) {
 	case op.code == jute.OpMulti, op.code == jute.OpMultiRead:
 		return "", c.encodeMulti(e, op)
 	}
+
 	sequential := op.code == jute.OpCreate && op.mode.Sequential()
 	if path, err = c.serverPath(op.path, sequential); err != nil {
 		return "", err
 	}
+
 	switch op.code {
 	case jute.OpCreate:
 		(&jute.CreateRequest{Path: path, Data: op.data, ACL: c.aclOf(op), Mode: op.mode}).Encode(e)
@@ -225,6 +227,7 @@ func (c *Client) decode(call *Call, d *jute.Decoder) {
 		}
 		return
 	}
+
 	r := &call.result
 	switch call.code {
 	case jute.OpCreate:

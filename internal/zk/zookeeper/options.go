@@ -121,6 +121,7 @@ func parseConnect(connect string) (servers []string, chroot string, err error) {
 			return nil, "", fmt.Errorf("%w: %q is not a valid path", ErrConnect, chroot)
 		}
 	}
+
 	for host := range strings.SplitSeq(hosts, ",") {
 		if host = strings.TrimSpace(host); host == "" {
 			continue
@@ -140,6 +141,7 @@ func parseConnect(connect string) (servers []string, chroot string, err error) {
 	if len(servers) == 0 {
 		return nil, "", fmt.Errorf("%w: no server in %q", ErrConnect, connect)
 	}
+
 	rand.Shuffle(len(servers), func(i, j int) { servers[i], servers[j] = servers[j], servers[i] })
 	return servers, chroot, nil
 }
