@@ -33,11 +33,13 @@ func handleAddOffsetsToTxn(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	reply := func(code wire.Code) {
 		r := kmsg.NewPtrAddOffsetsToTxnResponse()
 		r.ErrorCode = transactionCode(code, q.Version >= 2)
 		q.Reply(r)
 	}
+
 	if !b.allows(q, acl.Write, acl.TransactionalID, in.TransactionalID) {
 		reply(wire.TransactionalIDAuthorizationFailed)
 		return
@@ -46,6 +48,7 @@ func handleAddOffsetsToTxn(b *Broker, q *Request) {
 		reply(wire.GroupAuthorizationFailed)
 		return
 	}
+
 	partition, ok := b.Coordinators.GroupPartition(in.Group)
 	if !ok {
 		// A producer looks up the group's coordinator only after this request, so nothing else may create the topic.
@@ -55,6 +58,7 @@ func handleAddOffsetsToTxn(b *Broker, q *Request) {
 		})
 		return
 	}
+
 	c := laterCall(q, func(result any) { reply(result.(wire.Code)) }, reply)
 	b.Coordinators.AtTransaction(in.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
 		m.Add(in.TransactionalID, coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch},

@@ -48,6 +48,7 @@ func handleAddPartitionsToTxn(b *Broker, q *Request) {
 		q.Reply(&kmsg.AddPartitionsToTxnResponse{ErrorCode: clusterDenied})
 		return
 	}
+
 	var all []*txnAddition
 	if q.Version < 4 {
 		a := &txnAddition{id: in.TransactionalID, producer: coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}}
@@ -64,6 +65,7 @@ func handleAddPartitionsToTxn(b *Broker, q *Request) {
 		}
 		all = append(all, a)
 	}
+
 	g := gatherOf(q, len(all), func() { replyAdded(q, all) })
 	for _, a := range all {
 		b.addPartitions(g, a, q.Version)
@@ -92,21 +94,26 @@ func (b *Broker) addPartitions(g *gather, a *txnAddition, version int16) {
 			a.codes = result
 		}
 	}, setAll)
+
 	if a.verify {
 		b.Coordinators.AtTransaction(a.id, c, func(m *txn.Machine, _ time.Time, out *coordinator.Effects) {
 			m.Verify(a.id, a.producer, a.partitions, c, out)
 		})
 		return
 	}
+
 	fromClient := version < 4
 	if fromClient && !b.allows(g.q, acl.Write, acl.TransactionalID, a.id) {
 		c.Respond(wire.TransactionalIDAuthorizationFailed)
 		return
 	}
+
+	// Until the controller has sent the topics, every partition would be reported as unknown.
 	if b.Partitions.AwaitsTopics() {
 		c.Respond(wire.CoordinatorLoadInProgress)
 		return
 	}
+
 	codes, valid := make([]wire.Code, len(a.partitions)), 0
 	for i, p := range a.partitions {
 		switch {
@@ -123,6 +130,7 @@ func (b *Broker) addPartitions(g *gather, a *txnAddition, version int16) {
 		c.Respond(codes)
 		return
 	}
+
 	wait := transactions.BrokerAddWait
 	if fromClient {
 		wait = transactions.ClientAddWait

@@ -51,6 +51,7 @@ func (b *Broker) reassign(ctx context.Context, active forwarding.Operations,
 	r := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	r.ErrorMessage = new(string) // Kafka's is empty, not null
 	r.Topics = []kmsg.AlterPartitionAssignmentsResponseTopic{}
+
 	start := b.reassignUncordoned
 	if !mayChangeFactor {
 		start = b.reassignKeepingFactor
@@ -67,6 +68,7 @@ func (b *Broker) reassign(ctx context.Context, active forwarding.Operations,
 			outcomes = append(outcomes, controller.PartitionError{TopicPartition: w.TopicPartition, Err: reject(rejected.Code, message)})
 		}
 	}
+
 	var by byTopic[kmsg.AlterPartitionAssignmentsResponseTopicPartition]
 	for _, o := range outcomes {
 		p := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
@@ -76,6 +78,7 @@ func (b *Broker) reassign(ctx context.Context, active forwarding.Operations,
 		}
 		by.add(o.Topic, p)
 	}
+
 	for i, name := range by.names {
 		t := kmsg.NewAlterPartitionAssignmentsResponseTopic()
 		t.Topic, t.Partitions = name, by.topics[i]
@@ -91,6 +94,7 @@ func (b *Broker) reassignKeepingFactor(ctx context.Context, active forwarding.Op
 	if b.Partitions.AwaitsTopics() { // the metadata has no factors yet
 		return nil, reject(wire.NotController, "") // clients retry this, but take an unknown topic for a deleted one
 	}
+
 	ongoing, err := active.ListReassignments(ctx, nil)
 	if err != nil {
 		return nil, err
@@ -99,6 +103,7 @@ func (b *Broker) reassignKeepingFactor(ctx context.Context, active forwarding.Op
 	for _, o := range ongoing {
 		targets[o.TopicPartition] = len(o.Replicas) - len(o.Removing)
 	}
+
 	var kept []controller.Reassignment
 	var rejected []controller.PartitionError
 	for _, w := range requested {
@@ -111,6 +116,7 @@ func (b *Broker) reassignKeepingFactor(ctx context.Context, active forwarding.Op
 			kept = append(kept, w)
 			continue
 		}
+
 		e := reject(wire.InvalidReplicationFactor, fmt.Sprintf("The replication factor is changed from %d to %d", factor, len(w.Replicas)))
 		if p == nil {
 			e = reject(wire.UnknownTopicOrPartition, "The partition does not exist.")
@@ -119,6 +125,7 @@ func (b *Broker) reassignKeepingFactor(ctx context.Context, active forwarding.Op
 		}
 		rejected = append(rejected, controller.PartitionError{TopicPartition: w.TopicPartition, Err: e})
 	}
+
 	outcomes, err := b.reassignUncordoned(ctx, active, kept)
 	return append(outcomes, rejected...), err
 }

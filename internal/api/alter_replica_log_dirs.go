@@ -63,9 +63,11 @@ func (b *Broker) moveReplica(tp wire.TopicPartition, dir string, rebuild bool) w
 	if b.Storage.Cordoned(dir) && (p == nil || p.Log() == nil || p.Log().Dir() != dir) {
 		return wire.InvalidReplicaAssignment
 	}
+
 	if rebuild && p != nil && p.View().Role == replica.Offline {
 		return b.Replicas.Rebuild(p, dir)
 	}
+
 	if p == nil || p.Log() == nil {
 		if err := b.Storage.Prefer(tp, dir); err != nil {
 			return storage.Code(err)
@@ -78,6 +80,7 @@ func (b *Broker) moveReplica(tp wire.TopicPartition, dir string, rebuild bool) w
 		}
 		return wire.ReplicaNotAvailable // kept for compatibility, as in Kafka
 	}
+
 	if p.View().Role == replica.Offline {
 		return wire.KafkaStorageError
 	}

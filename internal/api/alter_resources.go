@@ -109,6 +109,7 @@ func (b *Broker) alterBrokerConfig(ctx context.Context, name string, validateOnl
 	if err != nil {
 		return err
 	}
+
 	return b.Configs.Update(ctx, e, validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
 		c, valid := b.Config.Load(), stored
 		valid.Props, _ = c.Stored(stored.Props, !e.Default)
@@ -118,6 +119,7 @@ func (b *Broker) alterBrokerConfig(ctx context.Context, name string, validateOnl
 				return nil, reject(wire.InvalidRequest, "The stored value of "+key+" controls access but is invalid; set or delete it in the same request.")
 			}
 		}
+
 		props, err := a.apply(valid, config.BrokerDefinitions())
 		if err != nil {
 			return nil, err
@@ -125,6 +127,7 @@ func (b *Broker) alterBrokerConfig(ctx context.Context, name string, validateOnl
 		if props, err = b.Configs.EncodeBroker(ctx, e, props, validateOnly); err != nil {
 			return nil, err
 		}
+
 		// An invalid cleanup default suspends cleanup until it is corrected. An
 		// unrelated change must not end that by dropping the key.
 		for key, value := range stored.Props {

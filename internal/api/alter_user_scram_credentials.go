@@ -36,6 +36,7 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
 	addResult := func(user string, e *Error) {
 		result := kmsg.AlterUserSCRAMCredentialsResponseResult{User: user}
@@ -46,6 +47,7 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 		result.ErrorMessage = &message
 		r.Results = append(r.Results, result)
 	}
+
 	changes, failed := scramChanges(in)
 	b.backgroundWait(q, func(ctx, waiting context.Context) {
 		// This broker writes the znodes itself, but only where it would forward other requests.
@@ -57,6 +59,7 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 			q.Reply(r)
 			return
 		}
+
 		for _, user := range alteredUsers(in) {
 			e := failed[user]
 			if e == nil {
@@ -64,6 +67,7 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 			}
 			addResult(user, e)
 		}
+
 		b.awaitConfigs(ctx, q)
 		q.Reply(r)
 	})
@@ -99,6 +103,7 @@ func scramChanges(in *kmsg.AlterUserSCRAMCredentialsRequest) (map[string][]crede
 		}
 		return nil
 	}
+
 	for _, u := range in.Upsertions {
 		m := check(u.Name, u.Mechanism)
 		switch {
@@ -117,6 +122,7 @@ func scramChanges(in *kmsg.AlterUserSCRAMCredentialsRequest) (map[string][]crede
 			changes[u.Name] = append(changes[u.Name], credentialChange{m, &c})
 		}
 	}
+
 	for _, d := range in.Deletions {
 		if m := check(d.Name, d.Mechanism); m != nil {
 			changes[d.Name] = append(changes[d.Name], credentialChange{m, nil})

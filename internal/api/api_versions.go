@@ -34,6 +34,7 @@ func handleAPIVersions(b *Broker, q *Request) {
 		q.Done()
 		return
 	}
+
 	r := kmsg.NewPtrApiVersionsResponse()
 	if s := q.Conn.SASL; s != nil && s.Exchanging() {
 		r.ErrorCode = int16(wire.IllegalSASLState)
@@ -41,6 +42,7 @@ func handleAPIVersions(b *Broker, q *Request) {
 		q.last(s.Unexpected(q.Key))
 		return
 	}
+
 	if q.Version >= 3 {
 		var in kmsg.ApiVersionsRequest
 		in.Default()
@@ -57,6 +59,7 @@ func handleAPIVersions(b *Broker, q *Request) {
 			q.Reply(r)
 			return
 		}
+
 		if in.ClusterID != nil && in.ClientSoftwareName == wire.SoftwareName {
 			q.exemptFromQuotas() // a broker's handshake, which precedes requests that are exempt
 			q.Conn.quota.peer = true
@@ -71,9 +74,11 @@ func handleAPIVersions(b *Broker, q *Request) {
 		}
 		q.Conn.SoftwareName, q.Conn.SoftwareVersion = in.ClientSoftwareName, in.ClientSoftwareVersion
 	}
+
 	if q.Conn.SASL != nil {
 		q.Conn.SASL.VersionsAsked()
 	}
+
 	r.ApiKeys = make([]kmsg.ApiVersionsResponseApiKey, 0, len(registry))
 	hasTopicIDs := b.Config.Load().IBP() >= config.V2_8IV0
 	for _, a := range registry {
@@ -92,12 +97,14 @@ func handleAPIVersions(b *Broker, q *Request) {
 		}
 		r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: a.Key, MinVersion: a.Min, MaxVersion: newest})
 	}
+
 	if r.FinalizedFeaturesEpoch = 0; q.Version >= 3 {
 		b.describeFeatures(r)
 	}
 	if q.Version < 4 { // the first version that allows a minimum of 0, which all features have
 		r.SupportedFeatures = nil
 	}
+
 	if q.Conn.SoftwareName == wire.SoftwareName {
 		r.UnknownTags.Set(wire.ExtensionTag, []byte{wire.ExtensionLevel})
 		if b.Tier.Enabled() {

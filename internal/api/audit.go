@@ -204,6 +204,7 @@ func (t *trail) record() {
 	if !t.hasCode && t.closed == wire.None {
 		t.changes = slices.DeleteFunc(t.changes, func(c *change) bool { return !c.succeeded && c.code == wire.None })
 	}
+
 	for i, c := range t.changes {
 		e := audit.Event{
 			Actor: t.actor, Action: t.action, ResourceType: c.kind, Resource: c.name,
@@ -214,6 +215,7 @@ func (t *trail) record() {
 		if code != wire.None {
 			e.Error = code.String()
 		}
+
 		isMixed := c.succeeded && code == c.code && code != wire.None
 		switch {
 		case t.unfinished:
@@ -225,6 +227,7 @@ func (t *trail) record() {
 		case isMixed && e.Outcome != audit.Unknown:
 			e.Outcome = audit.Partial
 		}
+
 		if i == 0 {
 			e.Suppressed = t.sampling.suppressed
 		}

@@ -107,6 +107,7 @@ func (c *change) setField(path string, v reflect.Value) {
 		c.setElements(cmp.Or(path, "request"), v)
 		return
 	}
+
 	for i := range v.NumField() {
 		field, value := v.Type().Field(i), v.Field(i)
 		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
@@ -115,6 +116,7 @@ func (c *change) setField(path string, v reflect.Value) {
 		if !field.IsExported() || name == "-" || !isMeant {
 			continue
 		}
+
 		inner := path
 		if !field.Anonymous {
 			inner = strings.TrimPrefix(path+"."+strings.ToLower(cmp.Or(name, field.Name)), ".")

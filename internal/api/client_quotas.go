@@ -108,6 +108,7 @@ func javaDouble(v float64) string {
 	case v == 0:
 		return "0.0"
 	}
+
 	if a := math.Abs(v); a >= 1e-3 && a < 1e7 {
 		s := strconv.FormatFloat(v, 'f', -1, 64)
 		if whole := math.Trunc(v) == v; whole {
@@ -115,6 +116,7 @@ func javaDouble(v float64) string {
 		}
 		return s
 	}
+
 	exponent := int(math.Floor(math.Log10(math.Abs(v))))
 	s := strconv.FormatFloat(v, 'e', -1, 64)
 	mantissa, e := s, strconv.Itoa(exponent)

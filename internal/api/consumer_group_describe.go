@@ -26,10 +26,12 @@ func handleConsumerGroupDescribe(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrConsumerGroupDescribeResponse()
 	in.Groups = limitRepeats(in.Groups)
 	r.Groups = make([]kmsg.ConsumerGroupDescribeResponseGroup, len(in.Groups))
 	on := b.Config.Load().Consumers()
+
 	all := gatherOf(q, len(in.Groups), func() { q.Reply(r) })
 	for i, id := range in.Groups {
 		at := &r.Groups[i]
@@ -50,6 +52,7 @@ func handleConsumerGroupDescribe(b *Broker, q *Request) {
 				*at = kmsg.NewConsumerGroupDescribeResponseGroup()
 				at.Group, at.ErrorCode = id, int16(code)
 			})
+
 		if !on {
 			c.Fail(wire.UnsupportedVersion)
 			continue

@@ -27,6 +27,7 @@ func handleConsumerGroupHeartbeat(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	fail := func(code wire.Code) {
 		q.Reply(groups.ConsumerHeartbeatError(routing.TimeoutAs(code, wire.CoordinatorNotAvailable), ""))
 	}
@@ -34,6 +35,7 @@ func handleConsumerGroupHeartbeat(b *Broker, q *Request) {
 		fail(code)
 		return
 	}
+
 	if !b.allowsConsumer(q, in.Group) {
 		fail(wire.GroupAuthorizationFailed)
 		return
@@ -44,12 +46,14 @@ func handleConsumerGroupHeartbeat(b *Broker, q *Request) {
 			return
 		}
 	}
+
 	clientID, host, view := q.ClientID, clientHost(q), b.topicView(q)
 	partition, ok := b.Coordinators.GroupPartition(in.Group)
 	if !ok {
 		fail(wire.NotCoordinator)
 		return
 	}
+
 	c := b.groupCaller(q, in.Group, func(r any) { q.Reply(r.(*kmsg.ConsumerGroupHeartbeatResponse)) }, fail)
 	b.Groups.DoOrKeepAlive(partition, c,
 		func(m *groups.Machine, now time.Time, out *coordinator.Effects) {

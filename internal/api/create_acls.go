@@ -29,6 +29,7 @@ func handleCreateACLs(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	bindings := make([]acl.Binding, len(in.Creations))
 	for i, c := range in.Creations {
 		p := acl.Pattern{Resource: acl.ResourceType(c.ResourceType), Type: patternType(q, c.ResourcePatternType), Name: c.ResourceName}
@@ -39,6 +40,7 @@ func handleCreateACLs(b *Broker, q *Request) {
 		}
 		bindings[i] = acl.Binding{Pattern: p, Entry: e}
 	}
+
 	r := &kmsg.CreateACLsResponse{Results: make([]kmsg.CreateACLsResponseResult, len(bindings))}
 	if b.Authorizer == nil {
 		for i := range r.Results {
@@ -47,6 +49,7 @@ func handleCreateACLs(b *Broker, q *Request) {
 		q.Reply(r)
 		return
 	}
+
 	b.background(q, func(ctx context.Context) {
 		for i, err := range b.Authorizer.Create(ctx, bindings) {
 			if err != nil {

@@ -31,6 +31,7 @@ func handleCreateDelegationToken(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrCreateDelegationTokenResponse()
 	r.IssueTimestamp, r.ExpiryTimestamp, r.MaxTimestamp, r.HMAC = noTokenTime, noTokenTime, noTokenTime, []byte{}
 	requester := q.Conn.Principal()
@@ -40,10 +41,12 @@ func handleCreateDelegationToken(b *Broker, q *Request) {
 	}
 	r.PrincipalType, r.PrincipalName = splitPrincipal(owner)
 	r.TokenRequesterPrincipalType, r.TokenRequesterPrincipalName = splitPrincipal(requester)
+
 	var renewers []string
 	for _, p := range in.Renewers {
 		renewers = append(renewers, p.PrincipalType+":"+p.PrincipalName)
 	}
+
 	reply := func(code wire.Code) {
 		r.ErrorCode = int16(code)
 		q.Reply(r)

@@ -64,6 +64,7 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, active for
 	for _, t := range in.Topics {
 		times[t.Topic]++
 	}
+
 	failed := map[string]*Error{}
 	grown := map[string]int{}
 	for _, t := range in.Topics {
@@ -80,10 +81,12 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, active for
 			grown[t.Topic] = int(t.Count)
 		}
 	}
+
 	done := map[string]bool{}
 	if in.TimeoutMillis > 0 {
 		done = b.Creator.WaitForLeaders(waiting, time.Duration(in.TimeoutMillis)*time.Millisecond, grown)
 	}
+
 	r := kmsg.NewPtrCreatePartitionsResponse()
 	var twice []kmsg.CreatePartitionsResponseTopic
 	for _, t := range in.Topics {
@@ -111,6 +114,7 @@ func (b *Broker) growTopic(ctx context.Context, q *Request, active forwarding.Op
 	if err := b.guardGrowth(ctx, t.Topic, q.Conn.local); err != nil {
 		return err
 	}
+
 	if _, deleting, err := b.ZooKeeper.Exists(ctx, znode.DeleteTopicPath(t.Topic)); err != nil {
 		return err
 	} else if deleting {
@@ -130,11 +134,13 @@ func (b *Broker) growTopic(ctx context.Context, q *Request, active forwarding.Op
 	if len(topic.Partitions) == 0 {
 		return unknown
 	}
+
 	for _, a := range topic.Partitions {
 		if len(a.Adding)+len(a.Removing) > 0 {
 			return reject(wire.ReassignmentInProgress, "A partition reassignment is in progress for the topic '"+t.Topic+"'.")
 		}
 	}
+
 	added, err := b.Placer.PlaceGrowth(ctx, t, topic)
 	if err != nil || validateOnly {
 		return err
@@ -142,6 +148,7 @@ func (b *Broker) growTopic(ctx context.Context, q *Request, active forwarding.Op
 	if !q.admitMutation(len(added), 3) {
 		return errThrottled
 	}
+
 	if err := active.CreatePartitions(ctx, t.Topic, len(topic.Partitions), added); err != nil {
 		return err
 	}

@@ -45,6 +45,7 @@ func handleCreateTopics(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrCreateTopicsResponse()
 	r.Topics = make([]kmsg.CreateTopicsResponseTopic, len(in.Topics))
 	times := map[string]int{}
@@ -55,6 +56,7 @@ func handleCreateTopics(b *Broker, q *Request) {
 		t.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
 		times[t.Topic]++
 	}
+
 	// A KRaft broker forwards the request. Here any broker can write the znodes itself.
 	if b.Quorum == nil && !b.Controller.IsActive() {
 		for i := range r.Topics {
@@ -63,6 +65,7 @@ func handleCreateTopics(b *Broker, q *Request) {
 		q.Reply(r)
 		return
 	}
+
 	b.backgroundWait(q, func(ctx, waiting context.Context) {
 		ctx = b.awaitZooKeeper(ctx, in.TimeoutMillis)
 		var deleting []string
@@ -139,14 +142,17 @@ func (b *Broker) createRequested(ctx, waiting context.Context, q *Request, in *k
 			b.failTopic(result, err)
 			continue
 		}
+
 		result.NumPartitions = int32(len(t.Assignment))
 		result.ReplicationFactor = int16(len(t.Assignment[0]))
 		result.Configs = createdConfigs(b.Config.Load().DescribeTopic(t.Config, nil))
 		topics, at = append(topics, t), append(at, i)
 	}
+
 	if in.ValidateOnly {
 		return
 	}
+
 	made := map[string]int{}
 	for i, err := range b.Creator.Create(ctx, topics) {
 		result := &r.Topics[at[i]]
@@ -157,6 +163,7 @@ func (b *Broker) createRequested(ctx, waiting context.Context, q *Request, in *k
 		result.TopicID = topics[i].ID
 		made[topics[i].Name] = len(topics[i].Assignment)
 	}
+
 	done := map[string]bool{}
 	if in.TimeoutMillis > 0 {
 		done = b.Creator.WaitForLeaders(waiting, time.Duration(in.TimeoutMillis)*time.Millisecond, made)
@@ -203,6 +210,7 @@ func (b *Broker) planRequested(ctx context.Context, q *Request, t *kmsg.CreateTo
 	case b.Metadata.Topic(t.Topic) != nil:
 		return none, creation.AlreadyExists(t.Topic)
 	}
+
 	w := creation.Request{Name: t.Topic, Partitions: t.NumPartitions, Factor: int32(t.ReplicationFactor), Configs: map[string]string{}}
 	var nulls []string
 	for _, c := range t.Configs {
@@ -215,6 +223,7 @@ func (b *Broker) planRequested(ctx context.Context, q *Request, t *kmsg.CreateTo
 	if len(nulls) > 0 {
 		return none, reject(wire.InvalidConfig, "Null value not supported for topic configs: "+strings.Join(nulls, ","))
 	}
+
 	if len(t.ReplicaAssignment) > 0 {
 		if t.NumPartitions != -1 || t.ReplicationFactor != -1 {
 			return none, reject(wire.InvalidRequest, "Both numPartitions or replicationFactor and replicasAssignments were set. Both cannot be used at the same time.")
@@ -224,6 +233,7 @@ func (b *Broker) planRequested(ctx context.Context, q *Request, t *kmsg.CreateTo
 			w.Assignment[a.Partition] = a.Replicas
 		}
 	}
+
 	return b.Creator.Plan(ctx, w, names)
 }
 

@@ -27,6 +27,7 @@ func handleDeleteACLs(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	filters := make([]acl.Filter, len(in.Filters))
 	for i, f := range in.Filters {
 		filters[i] = acl.Filter{
@@ -38,6 +39,7 @@ func handleDeleteACLs(b *Broker, q *Request) {
 			return
 		}
 	}
+
 	r := &kmsg.DeleteACLsResponse{Results: make([]kmsg.DeleteACLsResponseResult, len(filters))}
 	if b.Authorizer == nil {
 		for i := range r.Results {
@@ -46,6 +48,7 @@ func handleDeleteACLs(b *Broker, q *Request) {
 		q.Reply(r)
 		return
 	}
+
 	b.background(q, func(ctx context.Context) {
 		for i, d := range b.Authorizer.Delete(ctx, filters) {
 			result := &r.Results[i]

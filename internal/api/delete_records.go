@@ -47,6 +47,7 @@ type deletion struct {
 
 func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.DeleteRecordsRequest) *kmsg.DeleteRecordsResponse {
 	b.backUpBeforeDeleteRecords(waiting, q, in)
+
 	r := kmsg.NewPtrDeleteRecordsResponse()
 	r.Topics = make([]kmsg.DeleteRecordsResponseTopic, len(in.Topics))
 	var waits []deletion
@@ -64,6 +65,7 @@ func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.Del
 				result.ErrorCode = int16(wire.TopicAuthorizationFailed)
 				continue
 			}
+
 			if b.acceptLoss(remote, q, t.Topic, &p, result) {
 				continue
 			}
@@ -75,6 +77,7 @@ func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.Del
 			waits = append(waits, deletion{part, target, result})
 		}
 	}
+
 	b.waitForLowWatermarks(waiting, timeoutOf(in.TimeoutMillis), waits)
 	return r
 }
@@ -92,6 +95,7 @@ func (b *Broker) deleteBelow(ctx context.Context, q *Request, topic string, inde
 	if e := b.guardSchemasRemoval(ctx, topic); e != nil {
 		return nil, -1, e.Code // the response has no field for the message
 	}
+
 	tp := wire.TopicPartition{Topic: topic, Partition: index}
 	p := b.Replicas.Partition(tp)
 	if p == nil {
@@ -104,12 +108,14 @@ func (b *Broker) deleteBelow(ctx context.Context, q *Request, topic string, inde
 	if p.WriteMode() != replica.Writable {
 		return nil, -1, wire.PolicyViolation
 	}
+
 	if offset == -1 {
 		offset = p.HighWatermark()
 	}
 	if offset < 0 {
 		return nil, -1, wire.OffsetOutOfRange
 	}
+
 	previous := p.Records().StartOffset()
 	var err error
 	if t := b.Tier.Log(p); t != nil {
@@ -121,6 +127,7 @@ func (b *Broker) deleteBelow(ctx context.Context, q *Request, topic string, inde
 	if err != nil && !(errors.Is(err, storage.ErrDiskFull) && log.StartOffset() >= offset) {
 		return nil, -1, storage.Code(err)
 	}
+
 	if offset > previous {
 		b.Log.Info("DeleteRecords raised the log start offset", "partition", tp.String(), "from", previous, "to", offset,
 			"principal", q.Conn.Principal(), "client", q.Conn.RemoteAddr, "client_id", q.ClientID)
@@ -136,6 +143,7 @@ func (b *Broker) waitForLowWatermarks(ctx context.Context, timeout time.Duration
 	defer cancel()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
+
 	for {
 		left := waits[:0]
 		for _, w := range waits {
@@ -157,6 +165,7 @@ func (b *Broker) waitForLowWatermarks(ctx context.Context, timeout time.Duration
 				w.result.ErrorCode = 0
 			}
 		}
+
 		if waits = left; len(waits) == 0 {
 			return
 		}

@@ -29,6 +29,7 @@ func handleDeleteShareGroupOffsets(b *Broker, q *Request) {
 		q.Reply(&kmsg.DeleteShareGroupOffsetsResponse{ErrorCode: int16(code)})
 		return
 	}
+
 	b.background(q, func(ctx context.Context) {
 		allowed := map[string]bool{}
 		for _, t := range in.Topics {
@@ -41,12 +42,14 @@ func handleDeleteShareGroupOffsets(b *Broker, q *Request) {
 			q.Reply(&kmsg.DeleteShareGroupOffsetsResponse{ErrorCode: int16(err.Code), ErrorMessage: text(err.Message)})
 			return
 		}
+
 		outcomes := map[string]groups.ShareChange{}
 		for _, c := range w.Changes {
 			if outcomes[c.Name].Code == wire.None {
 				outcomes[c.Name] = c
 			}
 		}
+
 		r := kmsg.NewPtrDeleteShareGroupOffsetsResponse()
 		for _, t := range in.Topics {
 			out := kmsg.DeleteShareGroupOffsetsResponseTopic{Topic: t.Topic}

@@ -37,6 +37,7 @@ func handleDeleteTopics(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrDeleteTopicsResponse()
 	for _, name := range in.TopicNames {
 		r.Topics = append(r.Topics, kmsg.DeleteTopicsResponseTopic{Topic: &name})
@@ -49,12 +50,14 @@ func handleDeleteTopics(b *Broker, q *Request) {
 		r.Topics = append(r.Topics, kmsg.DeleteTopicsResponseTopic{Topic: t.Topic, TopicID: t.TopicID})
 		both = both || (t.Topic != nil) == (t.TopicID != wire.UUID{})
 	}
+
 	failAll := func(c wire.Code) {
 		for i := range r.Topics {
 			r.Topics[i].ErrorCode = int16(c)
 		}
 		q.Reply(r)
 	}
+
 	b.backgroundWait(q, func(ctx, waiting context.Context) {
 		active, found := b.findController(waiting, q, in.TimeoutMillis)
 		switch {
@@ -68,6 +71,7 @@ func handleDeleteTopics(b *Broker, q *Request) {
 			failAll(wire.InvalidRequest)
 			return
 		}
+
 		ctx = b.awaitZooKeeper(ctx, in.TimeoutMillis)
 		switch forbidden, err := b.voterForbidsDeletion(ctx); {
 		case err != nil:
@@ -108,6 +112,7 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, active f
 	if b.Partitions.AwaitsTopics() {
 		unknownID = wire.NotController // clients retry this, but take an unknown topic for a deleted one
 	}
+
 	for i := range topics {
 		t := &topics[i]
 		if t.Topic == nil {
@@ -126,6 +131,7 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, active f
 			t.ErrorCode = int16(wire.TopicAuthorizationFailed)
 			continue
 		}
+
 		if _, seen := codes[*t.Topic]; seen {
 			continue
 		}
@@ -135,6 +141,7 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, active f
 			t.ErrorMessage = text(e.Message)
 			continue
 		}
+
 		id := wire.UUID(t.TopicID)
 		if forwarded && id.IsZero() && code == wire.None {
 			id, code = b.storedTopicID(ctx, *t.Topic)
@@ -142,11 +149,14 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, active f
 		if known := b.Metadata.Topic(*t.Topic); known != nil && code == wire.None && !q.admitMutation(len(known.Partitions), 5) {
 			code = wire.ThrottlingQuotaExceeded
 		}
+
 		codes[*t.Topic] = code
 		if code == wire.None {
 			doomed = append(doomed, forwarding.Topic{Name: *t.Topic, ID: id})
 		}
 	}
+
+	// The ids are read first, because the deletion removes them from the metadata.
 	before := b.topicIDs(doomed)
 	errs := active.DeleteTopics(ctx, doomed, timeout)
 	if forwarded {
@@ -154,6 +164,7 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, active f
 			return b.findController(waiting, q, int32(timeout.Milliseconds()))
 		})
 	}
+
 	for i, err := range errs {
 		name := doomed[i].Name
 		switch {
@@ -163,6 +174,7 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, active f
 			codes[name] = b.toError("deleting topic "+name, err).Code
 		}
 	}
+
 	b.waitForDeletion(waiting, timeout, codes, before)
 	for i := range topics {
 		if t := &topics[i]; t.ErrorCode == 0 {

@@ -28,6 +28,7 @@ func handleDescribeACLs(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	filter := acl.Filter{
 		Resource: acl.ResourceType(in.ResourceType), Type: patternType(q, in.ResourcePatternType), Name: in.ResourceName,
 		Principal: in.Principal, Host: in.Host, Operation: acl.Operation(in.Operation), Permission: acl.Permission(in.PermissionType),
@@ -36,12 +37,14 @@ func handleDescribeACLs(b *Broker, q *Request) {
 		q.malformed()
 		return
 	}
+
 	r := kmsg.NewPtrDescribeACLsResponse()
 	if b.Authorizer == nil {
 		r.ErrorCode, r.ErrorMessage = int16(wire.SecurityDisabled), text(noAuthorizer)
 		q.Reply(r)
 		return
 	}
+
 	r.ErrorMessage = new("")
 	var previous acl.Pattern
 	for _, found := range b.Authorizer.Policy().Find(filter) {

@@ -36,6 +36,7 @@ func handleDescribeCluster(b *Broker, q *Request) {
 	if !q.Decode(&in) || b.servesCommand(q, &in.UnknownTags) {
 		return
 	}
+
 	r := kmsg.NewPtrDescribeClusterResponse()
 	reject := func(c wire.Code, message string) {
 		r.ErrorCode, r.ErrorMessage, r.ControllerID = int16(c), &message, -1
@@ -50,12 +51,14 @@ func handleDescribeCluster(b *Broker, q *Request) {
 		reject(wire.UnsupportedEndpointType, fmt.Sprintf("Unsupported endpoint type %d", in.EndpointType))
 		return
 	}
+
 	c := b.Metadata.Cluster()
 	r.ClusterID, r.ControllerID = b.ClusterID, c.ControllerID
 	r.ClusterAuthorizedOperations = noOperations
 	if in.IncludeClusterAuthorizedOperations {
 		r.ClusterAuthorizedOperations = b.clusterOperations(q)
 	}
+
 	for _, broker := range c.Brokers {
 		if e := broker.Endpoint(q.Conn.Listener); e != nil {
 			r.Brokers = append(r.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: broker.ID, Host: e.Host, Port: e.Port, Rack: broker.Rack})
@@ -70,11 +73,13 @@ func handleDescribeCluster(b *Broker, q *Request) {
 			r.Brokers = append(r.Brokers, fenced)
 		}
 	}
+
 	in.UnknownTags.Each(func(tag uint32, _ []byte) {
 		if tag == wire.RegistryTag && b.Registry != nil {
 			r.UnknownTags.Set(tag, []byte(b.Registry.URL()))
 		}
 	})
+
 	if topic, asked := asksWhy(&in.UnknownTags); asked {
 		// The reasons name log directories, which DescribeLogDirs protects.
 		if !b.allowsCluster(q, acl.Describe) {

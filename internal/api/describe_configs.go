@@ -104,6 +104,7 @@ func (b *Broker) describe(ctx context.Context, res kmsg.DescribeConfigsRequestRe
 			return nil, err
 		}
 		return c.DescribeTopic(overrides, keys), nil
+
 	case brokerResource:
 		if name == "" {
 			return c.DescribeDefault(keys), nil
@@ -116,8 +117,10 @@ func (b *Broker) describe(ctx context.Context, res kmsg.DescribeConfigsRequestRe
 			return nil, reject(wire.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", b.ID, name))
 		}
 		return c.Describe(keys), nil
+
 	case groupResource:
 		return b.describeGroupConfig(ctx, name, keys)
+
 	case loggerResource:
 		if err := b.loggerBroker(name); err != nil {
 			return nil, err
@@ -127,6 +130,7 @@ func (b *Broker) describe(ctx context.Context, res kmsg.DescribeConfigsRequestRe
 		}
 		level := levelName(b.logLevel())
 		return []config.Entry{{Name: rootLogger, Value: &level, Source: sourceLogger}}, nil
+
 	default:
 		if name == "" {
 			return nil, reject(wire.InvalidRequest, "Client metrics subscription name must not be empty")

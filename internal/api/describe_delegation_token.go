@@ -30,11 +30,13 @@ func handleDescribeDelegationToken(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrDescribeDelegationTokenResponse()
 	var owners []string
 	for _, p := range in.Owners {
 		owners = append(owners, p.PrincipalType+":"+p.PrincipalName)
 	}
+
 	b.withTokens(q, func(ctx context.Context, tokens *dynconfig.Tokens) error {
 		all, err := tokens.All(ctx)
 		if err != nil {

@@ -32,9 +32,11 @@ func handleDescribeGroups(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrDescribeGroupsResponse()
 	in.Groups = limitRepeats(in.Groups)
 	r.Groups = make([]kmsg.DescribeGroupsResponseGroup, len(in.Groups))
+
 	all := gatherOf(q, len(in.Groups), func() { q.Reply(r) })
 	for i, id := range in.Groups {
 		at := &r.Groups[i]
@@ -53,6 +55,7 @@ func handleDescribeGroups(b *Broker, q *Request) {
 				*at = kmsg.NewDescribeGroupsResponseGroup()
 				at.Group, at.ErrorCode = id, int16(code)
 			})
+
 		if !b.allows(q, acl.Describe, acl.Group, id) {
 			c.Fail(wire.GroupAuthorizationFailed)
 			continue

@@ -30,6 +30,7 @@ func describeTopicPartitions(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrDescribeTopicPartitionsResponse()
 	fail := func(name string, code wire.Code) {
 		r.Topics = append(r.Topics, kmsg.DescribeTopicPartitionsResponseTopic{
@@ -37,6 +38,7 @@ func describeTopicPartitions(b *Broker, q *Request) {
 			IsInternal: code == wire.UnknownTopicOrPartition && topicname.IsInternal(name),
 		})
 	}
+
 	all := len(in.Topics) == 0
 	var names []string
 	for _, t := range in.Topics {
@@ -53,11 +55,13 @@ func describeTopicPartitions(b *Broker, q *Request) {
 		q.Reply(r)
 		return
 	}
+
 	if all {
 		b.Metadata.Names(func(name string) bool { names = append(names, name); return true })
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return name < from.Topic })
 	slices.Sort(names)
+
 	left := max(1, min(int(in.ResponsePartitionLimit), b.Config.Load().Int("max.request.partition.size.limit")))
 	for _, name := range slices.Compact(names) {
 		switch t := b.Metadata.Topic(name); {
@@ -87,6 +91,7 @@ func describeTopicPartitions(b *Broker, q *Request) {
 			break
 		}
 	}
+
 	q.Reply(r)
 }
 

@@ -25,9 +25,11 @@ func handleDescribeTransactions(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrDescribeTransactionsResponse()
 	in.TransactionalIDs = limitRepeats(in.TransactionalIDs)
 	r.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, len(in.TransactionalIDs))
+
 	all := gatherOf(q, len(in.TransactionalIDs), func() { q.Reply(r) })
 	for i, id := range in.TransactionalIDs {
 		at := &r.TransactionStates[i]
@@ -42,6 +44,7 @@ func handleDescribeTransactions(b *Broker, q *Request) {
 				*at = kmsg.NewDescribeTransactionsResponseTransactionState()
 				at.TransactionalID, at.ErrorCode = id, int16(code)
 			})
+
 		if !b.allows(q, acl.Describe, acl.TransactionalID, id) {
 			c.Fail(wire.TransactionalIDAuthorizationFailed)
 			continue

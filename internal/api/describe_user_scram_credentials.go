@@ -53,6 +53,7 @@ func (b *Broker) describeCredentials(ctx context.Context, in *kmsg.DescribeUserS
 			return err
 		}
 	}
+
 	for _, user := range users {
 		result := kmsg.NewDescribeUserSCRAMCredentialsResponseResult()
 		infos, err := b.describeUser(ctx, user, times[user])
@@ -64,6 +65,7 @@ func (b *Broker) describeCredentials(ctx context.Context, in *kmsg.DescribeUserS
 		default:
 			result.ErrorCode = int16(e.Code)
 		}
+
 		message := ""
 		if e != nil {
 			message = e.Message

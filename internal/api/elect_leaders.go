@@ -43,6 +43,7 @@ func (b *Broker) electLeaders(ctx, waiting context.Context, q *Request, in *kmsg
 	if kind != controller.ElectPreferred && kind != controller.ElectUnclean {
 		return unknownElection(in)
 	}
+
 	active, _ := b.findController(waiting, q, in.TimeoutMillis)
 	parts := []wire.TopicPartition{} // not nil, which the controller takes for all partitions
 	if all {
@@ -58,6 +59,7 @@ func (b *Broker) electLeaders(ctx, waiting context.Context, q *Request, in *kmsg
 			parts = append(parts, wire.TopicPartition{Topic: t.Topic, Partition: p})
 		}
 	}
+
 	outcomes, err := active.ElectLeaders(ctx, kind, parts)
 	if err != nil {
 		outcomes = outcomes[:0]
@@ -68,6 +70,7 @@ func (b *Broker) electLeaders(ctx, waiting context.Context, q *Request, in *kmsg
 		b.awaitMetadata(waiting, q)
 	}
 	b.waitForElected(ctx, in.TimeoutMillis, outcomes)
+
 	var by byTopic[kmsg.ElectLeadersResponseTopicPartition]
 	for _, o := range outcomes {
 		if all && errors.Is(o.Err, wire.ElectionNotNeeded) {
@@ -80,6 +83,7 @@ func (b *Broker) electLeaders(ctx, waiting context.Context, q *Request, in *kmsg
 		}
 		by.add(o.Topic, p)
 	}
+
 	for i, name := range by.names {
 		t := kmsg.NewElectLeadersResponseTopic()
 		t.Topic, t.Partitions = name, by.topics[i]

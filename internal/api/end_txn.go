@@ -32,6 +32,7 @@ func handleEndTxn(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	reply := func(a txn.Initialized) {
 		r := kmsg.NewPtrEndTxnResponse()
 		r.ErrorCode, r.ProducerID, r.ProducerEpoch = transactionCode(a.Code, q.Version >= 2), a.ID, a.Epoch
@@ -40,10 +41,12 @@ func handleEndTxn(b *Broker, q *Request) {
 	onlyCode := func(code wire.Code) {
 		reply(txn.Initialized{Code: code, Producer: coordinator.Producer{ID: -1, Epoch: -1}})
 	}
+
 	if !b.allows(q, acl.Write, acl.TransactionalID, in.TransactionalID) {
 		onlyCode(wire.TransactionalIDAuthorizationFailed)
 		return
 	}
+
 	producer := coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}
 	if q.Version >= 5 {
 		levels := b.Features.Load()
@@ -53,6 +56,7 @@ func handleEndTxn(b *Broker, q *Request) {
 		})
 		return
 	}
+
 	c := laterCall(q, func(result any) { onlyCode(result.(wire.Code)) }, onlyCode)
 	b.Coordinators.AtTransaction(in.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
 		m.EndTxn(in.TransactionalID, producer, in.Commit, c, now, out)

@@ -195,6 +195,7 @@ func (f *fetching) wellFormed(r wire.Reader) bool {
 		}
 		r.Tags(flexible)
 	}
+
 	if v >= 7 {
 		for topics := r.Array(flexible, 3); topics > 0 && r.Err() == nil; topics-- {
 			f.readTopic(&r)
@@ -202,11 +203,13 @@ func (f *fetching) wellFormed(r wire.Reader) bool {
 			r.Tags(flexible)
 		}
 	}
+
 	if v >= 11 {
 		if rack := r.String(flexible); f.b.RackAware {
 			f.rack = string(rack)
 		}
 	}
+
 	if flexible {
 		r.EachTag(func(tag uint32, value []byte) {
 			if tag == 1 && v >= 15 {

@@ -55,6 +55,7 @@ func (f *fetching) convert(d *fetched, log *storage.Log, room int) wire.Code {
 	if v > 3 || d.slice.Len == 0 {
 		return wire.None
 	}
+
 	o := record.ConvertOptions{Magic: 1, FirstOffset: d.of.offset}
 	if v <= 1 {
 		o.Magic = 0
@@ -69,6 +70,7 @@ func (f *fetching) convert(d *fetched, log *storage.Log, room int) wire.Code {
 			}
 			return code
 		}
+
 		if again && v < 3 && c.size > limit {
 			d.postponed = f.crowdedOut(d.of)
 			if c.size, c.records = limit, 0; d.postponed || limit < record.MinEntryPrefix { // less is of no use
@@ -79,6 +81,7 @@ func (f *fetching) convert(d *fetched, log *storage.Log, room int) wire.Code {
 		if c.size > 0 {
 			return wire.None
 		}
+
 		d.release()
 		if from = max(from, c.end); from >= d.bound {
 			return wire.None
@@ -98,6 +101,7 @@ func (f *fetching) convert(d *fetched, log *storage.Log, room int) wire.Code {
 func (c *Conversion) measure(enabled bool) wire.Code {
 	c.limits.Conversions.Enter()
 	defer c.limits.Conversions.Leave()
+
 	var set []byte
 	for pos := 0; pos < c.slice.Len; pos += len(set) {
 		var err error
@@ -109,6 +113,7 @@ func (c *Conversion) measure(enabled bool) wire.Code {
 				return wire.UnsupportedVersion
 			}
 		}
+
 		converted, err := record.ConvertDown(set, c.options)
 		if len(converted) > 0 {
 			c.chunks = append(c.chunks, chunk{pos: pos, length: len(set), size: len(converted)})

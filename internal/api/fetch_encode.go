@@ -8,6 +8,7 @@ func (f *fetching) encode() {
 	w, v, flexible := &q.W, q.Version, q.Flexible
 	q.Stats.FromFollower = f.replica >= 0
 	q.Stats.count(f.code)
+
 	if throttle := q.throttleMillis(); v >= 1 {
 		w.Int32(throttle)
 	}
@@ -15,6 +16,7 @@ func (f *fetching) encode() {
 		w.Int16(int16(f.code))
 		w.Int32(f.sessionID)
 	}
+
 	w.Length(flexible, f.countTopics())
 	var endpoints leaderEndpoints
 	for i := 0; i < len(f.results); {
@@ -34,6 +36,7 @@ func (f *fetching) encode() {
 		}
 		w.Tags(flexible)
 	}
+
 	if flexible {
 		f.encodeTags(&endpoints)
 	}
@@ -56,6 +59,7 @@ func (f *fetching) encodePartition(d *fetched, endpoints *leaderEndpoints) {
 	q := f.q
 	w, v, flexible := &q.W, q.Version, q.Flexible
 	f.countTraffic(d)
+
 	w.Int32(d.of.index)
 	w.Int16(q.Stats.count(d.code))
 	w.Int64(d.hw)
@@ -71,10 +75,12 @@ func (f *fetching) encodePartition(d *fetched, endpoints *leaderEndpoints) {
 	if v >= 11 {
 		w.Int32(d.preferred) // -1 with records: anything else makes clients drop them
 	}
+
 	w.Length(flexible, d.size())
 	if d.size() > 0 {
 		q.Inserts = append(q.Inserts, Insert{At: len(w.B), Slice: d.slice, Converted: d.converted, Disk: d.disk})
 	}
+
 	if !flexible {
 		return
 	}

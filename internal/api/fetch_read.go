@@ -128,6 +128,7 @@ func (f *fetching) readPartitionOf(d *fetched, left int, minOne bool) {
 		d.withAborted = d.code != wire.NotLeaderOrFollower // Kafka's response has an empty list here, and null elsewhere
 		return
 	}
+
 	log, code := f.serving(p)
 	switch {
 	case code != wire.None:
@@ -139,12 +140,14 @@ func (f *fetching) readPartitionOf(d *fetched, left int, minOne bool) {
 	if code == wire.None {
 		code = f.convert(d, log, min(p.maxBytes, left))
 	}
+
 	if code == wire.KafkaStorageError && f.q.Version <= 5 {
 		code = wire.NotLeaderOrFollower // old clients don't know it, and must look for another leader
 	}
 	if code == wire.None && d.slice.Len > 0 {
 		d.disk = f.b.Limits.Disks.Reads(log.Dir())
 	}
+
 	if d.code = code; code != wire.None {
 		d.release()
 		remote := d.remote
@@ -187,9 +190,13 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 	if code := p.part.Follows(&at); code != wire.None {
 		return code
 	}
+
+	// A restarted leader may have to adopt this follower's records, so it compares the logs before the follower
+	// can be told to truncate them. The error makes the follower ask again.
 	if p.part.Compare(f.replica, p.fetchEpoch, p.offset) {
 		return wire.NotLeaderOrFollower
 	}
+
 	if d.from = p.offset; f.mode.Pipelined() && p.next > p.offset {
 		d.from, d.next = p.next, p.next // what lies between was sent in this leader epoch
 	} else if f.awaitsCatalog(p, log) {
@@ -197,8 +204,12 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 	} else if code := d.diverges(log); code != wire.None {
 		return code
 	}
+
 	d.hw, d.lso, d.start = p.part.HighWatermark(), p.part.LastStableOffset(), log.SharedStart()
 	leo := log.EndOffset()
+
+	// A fetch fence must be withdrawn before its follower is sent a record. The check follows the read of the log
+	// end offset, and nothing beyond that offset is sent.
 	if p.part.Withholds(f.replica) {
 		return wire.NotLeaderOrFollower
 	}
@@ -206,6 +217,7 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 	if d.diverging.Epoch >= 0 {
 		return wire.None
 	}
+
 	if d.from != leo && !p.part.ShouldThrottle(f.replica) {
 		slice, err := f.readRecords(d, log, min(max(p.maxBytes, 0), max(left, 0)), minOne)
 		if err != nil {
@@ -216,6 +228,7 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 		}
 		d.slice = slice
 	}
+
 	if f.reportsAtTurn(d) {
 		p.reported = true
 		p.part.Fetched(&at, leo)

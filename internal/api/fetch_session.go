@@ -140,6 +140,7 @@ func (s *fetchSession) update(f *fetching) {
 				}
 				s.index(p)
 			}
+
 			if f.replica >= 0 && p.leaderEpoch != now.leaderEpoch {
 				p.told = false // the follower may have dropped a response of the old epoch
 			}
@@ -148,6 +149,7 @@ func (s *fetchSession) update(f *fetching) {
 			if !f.mode.Pipelined() {
 				p.rewind()
 			}
+
 			if p.part != nil && !p.sub.Subscribed() {
 				p.sub.Follower = f.replica >= 0 // read by the partition from then on
 				p.part.Subscribe(&p.sub)
@@ -156,6 +158,7 @@ func (s *fetchSession) update(f *fetching) {
 		}
 		r.Tags(flexible)
 	}
+
 	size := len(s.set.list)
 	for range r.Array(flexible, 3) {
 		name, id := f.readTopic(r)
@@ -166,6 +169,7 @@ func (s *fetchSession) update(f *fetching) {
 		}
 		r.Tags(flexible)
 	}
+
 	if len(s.set.list) < size {
 		s.set.dropRemoved()
 	}

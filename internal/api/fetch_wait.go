@@ -35,11 +35,13 @@ func (f *fetching) park() {
 			f.read() // changes from before the subscription are not signaled
 		}
 	}
+
 	for {
 		if f.enough() {
 			f.respond()
 			return
 		}
+
 		if f.incremental {
 			for i := range f.results { // the next read must return these again
 				f.set.mark(f.results[i].of)
@@ -50,6 +52,7 @@ func (f *fetching) park() {
 		if f.set.park(f, found) {
 			return
 		}
+
 		f.read()
 		if f.over() {
 			f.respond()

@@ -108,6 +108,7 @@ func (b *Broker) findCoordinator(q *Request, kind int8, key string) (a coordinat
 	default:
 		return noCoordinator(wire.InvalidRequest, explain(wire.InvalidRequest)), false
 	}
+
 	topic := b.Metadata.Topic(name)
 	if topic == nil {
 		return noCoordinator(wire.CoordinatorNotAvailable, ""), true

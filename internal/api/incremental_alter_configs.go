@@ -90,6 +90,7 @@ func applyChanges(props map[string]string, changes []configChange, definitions [
 			if definitions[i].Type != config.TypeList {
 				return reject(wire.InvalidConfig, "Config value "+verb+" is not allowed for config key: "+c.Name)
 			}
+
 			old, set := props[c.Name]
 			if !set {
 				old = definitions[i].Default

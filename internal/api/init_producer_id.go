@@ -37,11 +37,13 @@ func handleInitProducerID(b *Broker, q *Request) {
 	if !q.Decode(&in) {
 		return
 	}
+
 	fail := func(c wire.Code) {
 		r := kmsg.NewPtrInitProducerIDResponse()
 		r.ErrorCode, r.ProducerID, r.ProducerEpoch = int16(c), -1, -1
 		q.Reply(r)
 	}
+
 	if code := b.authorizeProducer(q, in.TransactionalID); code != wire.None {
 		fail(code)
 		return
@@ -50,6 +52,7 @@ func handleInitProducerID(b *Broker, q *Request) {
 		fail(wire.InvalidRequest)
 		return
 	}
+
 	if in.TransactionalID != nil {
 		max := b.Config.Load().Int32("transaction.max.timeout.ms")
 		switch {
@@ -62,6 +65,7 @@ func handleInitProducerID(b *Broker, q *Request) {
 		}
 		return
 	}
+
 	succeed := func(id int64) {
 		r := kmsg.NewPtrInitProducerIDResponse()
 		r.ProducerID, r.ProducerEpoch = id, 0
@@ -71,6 +75,7 @@ func handleInitProducerID(b *Broker, q *Request) {
 		succeed(id)
 		return
 	}
+
 	b.background(q, func(ctx context.Context) {
 		id, err := b.ProducerIDs.Wait(ctx)
 		if err != nil {

@@ -35,6 +35,7 @@ func handleListGroups(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrListGroupsResponse()
 	partitions, loading := b.Groups.Led()
 	if loading {
@@ -42,6 +43,8 @@ func handleListGroups(b *Broker, q *Request) {
 		q.Reply(r)
 		return
 	}
+
+	// The shards may respond concurrently. Each fills its own element of found, which is read after the last one.
 	found := make([][]kmsg.ListGroupsResponseGroup, len(partitions))
 	var failed atomic.Int32 // an error code, if the list is incomplete
 	all := gatherOf(q, len(partitions), func() {
@@ -56,6 +59,7 @@ func handleListGroups(b *Broker, q *Request) {
 		}
 		q.Reply(r)
 	})
+
 	for i, partition := range partitions {
 		c := all.call(
 			func(result any) { found[i] = result.([]kmsg.ListGroupsResponseGroup) },

@@ -69,6 +69,7 @@ func handleListOffsets(b *Broker, q *Request) {
 		l.isolation = r.Int8()
 		q.W.Int32(throttle)
 	}
+
 	twice := l.repeated(r)
 	topics := r.Array(flexible, 3)
 	q.W.Length(flexible, topics)
@@ -85,6 +86,7 @@ func handleListOffsets(b *Broker, q *Request) {
 		r.Tags(flexible)
 		q.W.Tags(flexible)
 	}
+
 	var timeoutMillis int32
 	if q.Version >= 10 {
 		timeoutMillis = r.Int32()
@@ -95,6 +97,7 @@ func handleListOffsets(b *Broker, q *Request) {
 		q.malformed()
 		return
 	}
+
 	l.finishTiered(timeoutMillis)
 	q.Done()
 }
@@ -145,6 +148,7 @@ func (l *listing) partition(r *wire.Reader, name []byte, t *replica.Topic, twice
 	if r.Err() != nil {
 		return
 	}
+
 	var p *replica.Partition
 	if t != nil {
 		p = t.Partition(index)
@@ -154,6 +158,7 @@ func (l *listing) partition(r *wire.Reader, name []byte, t *replica.Topic, twice
 		l.old(p, name, index, timestamp, most)
 		return
 	}
+
 	var result listed
 	var tags kmsg.Tags
 	postponed := false
@@ -171,6 +176,7 @@ func (l *listing) partition(r *wire.Reader, name []byte, t *replica.Topic, twice
 			result.code = l.describeStart(p.Log(), result.at.Offset, &tags)
 		}
 	}
+
 	if !postponed {
 		l.q.Stats.count(result.code)
 	}
@@ -257,12 +263,14 @@ func (l *listing) find(ctx context.Context, p *replica.Partition, name []byte, i
 	if code != wire.None {
 		return none, code
 	}
+
 	view, last := p.View(), log.EndOffset()
 	if l.replica == consumerReplica {
 		if last = p.HighWatermark(); l.isolation == readCommitted {
 			last = p.LastStableOffset()
 		}
 	}
+
 	// After an election the high watermark may be below an offset that the previous leader
 	// returned. Return an error rather than go backwards (KIP-207).
 	lagging := wire.None
@@ -271,6 +279,7 @@ func (l *listing) find(ctx context.Context, p *replica.Partition, name []byte, i
 			lagging = wire.OffsetNotAvailable
 		}
 	}
+
 	var at storage.TimestampOffset
 	var found bool
 	var err error
@@ -292,6 +301,7 @@ func (l *listing) find(ctx context.Context, p *replica.Partition, name []byte, i
 	case byTime:
 		at, found, err = log.OffsetForTimestamp(timestamp)
 	}
+
 	switch {
 	case err != nil:
 		return none, storage.Code(err)
@@ -329,11 +339,13 @@ func (l *listing) findOld(p *replica.Partition, name []byte, index int32, timest
 	if code != wire.None {
 		return nil, code
 	}
+
 	end := log.EndOffset()
 	segments, err := log.SegmentTimes()
 	if err != nil {
 		return nil, storage.Code(err)
 	}
+
 	if tiered := l.b.Tier.Log(p); tiered != nil && timestamp != latestOffset { // the remote records count as one segment
 		ctx, cancel := l.waitForStore()
 		defer cancel()
@@ -345,6 +357,7 @@ func (l *listing) findOld(p *replica.Partition, name []byte, index int32, timest
 			segments = slices.Insert(segments, 0, storage.SegmentTime{Start: start.Offset})
 		}
 	}
+
 	offsets := offsetsBefore(segments, end, timestamp, l.q.Received.UnixMilli(), most)
 	if l.replica == consumerReplica {
 		offsets = belowWatermark(offsets, p.HighWatermark())

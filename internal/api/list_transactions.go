@@ -31,6 +31,7 @@ func handleListTransactions(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrListTransactionsResponse()
 	var states []txn.State
 	for _, name := range in.StateFilters {
@@ -40,6 +41,7 @@ func handleListTransactions(b *Broker, q *Request) {
 			r.UnknownStateFilters = append(r.UnknownStateFilters, name)
 		}
 	}
+
 	matches := func(string) bool { return true }
 	if in.TransactionalIDPattern != nil && *in.TransactionalIDPattern != "" {
 		var err error
@@ -49,6 +51,7 @@ func handleListTransactions(b *Broker, q *Request) {
 			return
 		}
 	}
+
 	partitions, loading := b.Transactions.Led()
 	if loading {
 		r.ErrorCode = int16(wire.CoordinatorLoadInProgress)
@@ -57,10 +60,13 @@ func handleListTransactions(b *Broker, q *Request) {
 		q.Reply(r)
 		return
 	}
+
 	age := int64(-1)
 	if q.Version >= 1 {
 		age = in.DurationFilterMillis
 	}
+
+	// The shards may respond concurrently. Each fills its own element of found, which is read after the last one.
 	found := make([][]kmsg.ListTransactionsResponseTransactionState, len(partitions))
 	var failed atomic.Int32 // an error code, if the list is incomplete
 	all := gatherOf(q, len(partitions), func() {
@@ -73,6 +79,7 @@ func handleListTransactions(b *Broker, q *Request) {
 		})
 		q.Reply(r)
 	})
+
 	for i, partition := range partitions {
 		c := all.call(
 			func(result any) { found[i] = result.([]kmsg.ListTransactionsResponseTransactionState) },

@@ -30,6 +30,7 @@ func (b *Broker) handleLocal(ctx context.Context, r kmsg.Request, clientID strin
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+
 	// A wait is resumed here, because whatever ends it may hold the partition's locks.
 	finished, resumed := make(chan struct{}), make(chan func(*Request), 1)
 	q := &Request{
@@ -41,6 +42,7 @@ func (b *Broker) handleLocal(ctx context.Context, r kmsg.Request, clientID strin
 	}
 	q.Conn.unaudited = !audited
 	defer close(q.Conn.Done)
+
 	Lookup(q.Key).Handle(b, q)
 	for waiting, canceled := true, ctx.Done(); waiting; {
 		select {
@@ -54,6 +56,7 @@ func (b *Broker) handleLocal(ctx context.Context, r kmsg.Request, clientID strin
 			}
 		}
 	}
+
 	body, err := q.assemble()
 	if err = errors.Join(err, q.Reason); err != nil {
 		return nil, err

@@ -64,6 +64,7 @@ func readMetadataRequest(body []byte, version int16) (in metadataRequest, err er
 		n = r.NullableArray(flexible, 1)
 		in.all = n < 0
 	}
+
 	if n > 0 {
 		in.topics = make([]metadataTopic, 0, min(n, 1<<16))
 	}
@@ -82,6 +83,7 @@ func readMetadataRequest(body []byte, version int16) (in metadataRequest, err er
 		}
 		in.topics = append(in.topics, t)
 	}
+
 	in.allowCreate = version < 4 || r.Bool()
 	if version >= 8 && version <= 10 {
 		in.clusterOps = r.Bool()
@@ -116,12 +118,14 @@ func serveMetadata(b *Broker, q *Request) {
 		b.rejectMetadata(q, &in)
 		return
 	}
+
 	loaded := b.Partitions.TopicsLoaded() // before the lookups, which the topics may overtake
 	unknownID := wire.UnknownTopicID
 	if !loaded || q.connectivity == health.Excluded {
 		unknownID = wire.LeaderNotAvailable
 	}
 	results, missing := b.metadataResults(q, &in, unknownID)
+
 	create := in.allowCreate && b.Config.Load().Bool("auto.create.topics.enable")
 	var wanted []string
 	for _, name := range missing {
@@ -141,6 +145,7 @@ func serveMetadata(b *Broker, q *Request) {
 		}
 		results = append(results, metadataResult{code: code, name: &name})
 	}
+
 	if len(wanted) == 0 {
 		b.replyMetadata(q, &in, results)
 		return
@@ -185,10 +190,12 @@ func (b *Broker) metadataResults(q *Request, in *metadataRequest, unknownID wire
 		}
 		return results, nil
 	}
+
 	byID := false
 	for _, t := range in.topics {
 		byID = byID || !t.id.IsZero()
 	}
+
 	seenNames, seenIDs := map[string]bool{}, map[wire.UUID]bool{}
 	for _, want := range in.topics {
 		var t *metadata.Topic
@@ -346,6 +353,7 @@ func (w *metadataWriter) topic(a *metadataResult) {
 	if w.version >= 1 {
 		w.Bool(a.name != nil && !a.hidden && topicname.IsInternal(*a.name))
 	}
+
 	if a.topic == nil {
 		w.Length(w.flexible, 0)
 	} else {
@@ -354,6 +362,7 @@ func (w *metadataWriter) topic(a *metadataResult) {
 			w.partition(p)
 		}
 	}
+
 	if w.version >= 8 {
 		ops := int32(noOperations)
 		if w.operations != nil && a.name != nil && a.code != wire.TopicAuthorizationFailed {

@@ -45,6 +45,7 @@ func handleOffsetCommit(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	denied := wire.None
 	if !b.allowsCommit(q, in) {
 		denied = wire.GroupAuthorizationFailed
@@ -56,6 +57,7 @@ func handleOffsetCommit(b *Broker, q *Request) {
 	if denied == wire.None && !b.Partitions.TopicsLoaded() {
 		denied = wire.CoordinatorLoadInProgress // consumers do not retry a commit to an unknown topic
 	}
+
 	c := &groups.Commit{Group: in.Group, Member: in.MemberID, Instance: in.InstanceID, Generation: in.Generation, Version: q.Version}
 	now := b.stampCommit(q, denied)
 	valid := false
@@ -82,6 +84,7 @@ func handleOffsetCommit(b *Broker, q *Request) {
 			c.Offsets = append(c.Offsets, o)
 		}
 	}
+
 	if !valid {
 		replyCommit(q, c)
 		return

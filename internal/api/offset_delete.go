@@ -26,14 +26,18 @@ func handleOffsetDelete(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	if !b.allows(q, acl.Delete, acl.Group, in.Group) {
 		q.Reply(&kmsg.OffsetDeleteResponse{ErrorCode: int16(wire.GroupAuthorizationFailed)})
 		return
 	}
+
+	// Until the controller has sent the topics, every partition would be reported as unknown.
 	if b.Partitions.AwaitsTopics() {
 		q.Reply(&kmsg.OffsetDeleteResponse{ErrorCode: int16(wire.CoordinatorLoadInProgress)})
 		return
 	}
+
 	rejected := map[wire.TopicPartition]wire.Code{}
 	for _, t := range in.Topics {
 		allowed := b.allows(q, acl.Read, acl.Topic, t.Topic)
@@ -49,6 +53,7 @@ func handleOffsetDelete(b *Broker, q *Request) {
 	skip := func(topic string, index int32) wire.Code {
 		return rejected[wire.TopicPartition{Topic: topic, Partition: index}]
 	}
+
 	b.askGroup(q, in.Group,
 		func(r any) { q.Reply(r.(*kmsg.OffsetDeleteResponse)) },
 		func(code wire.Code) {

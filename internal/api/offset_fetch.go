@@ -46,6 +46,7 @@ func handleOffsetFetch(b *Broker, q *Request) {
 		b.fetchFromZooKeeper(q, in)
 		return
 	}
+
 	asked := in.Groups
 	if q.Version < 8 {
 		asked = []kmsg.OffsetFetchRequestGroup{{Group: in.Group, MemberEpoch: -1}}
@@ -56,6 +57,7 @@ func handleOffsetFetch(b *Broker, q *Request) {
 			asked[0].Topics = append(asked[0].Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: in.Topics[i].Topic, Partitions: in.Topics[i].Partitions})
 		}
 	}
+
 	// Read before the lookups, which the topics may overtake. A topic whose id is not known yet
 	// would be called unknown, left out of a listing, or given the offsets of an earlier topic.
 	lacksIDs := b.Partitions.AwaitsTopics()
@@ -63,6 +65,7 @@ func handleOffsetFetch(b *Broker, q *Request) {
 		b.nameOffsetTopics(asked)
 	}
 	asked = limitOffsetRepeats(asked)
+
 	results := make([]*kmsg.OffsetFetchResponseGroup, len(asked))
 	all := gatherOf(q, len(asked), func() { replyOffsets(q, asked, results) })
 	for i := range asked {
@@ -78,6 +81,7 @@ func handleOffsetFetch(b *Broker, q *Request) {
 			func(code wire.Code) {
 				results[i] = &kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: int16(code)}
 			})
+
 		if !b.allows(q, acl.Describe, acl.Group, g.Group) {
 			c.Fail(wire.GroupAuthorizationFailed)
 			continue
@@ -148,6 +152,7 @@ func replyOffsets(q *Request, asked []kmsg.OffsetFetchRequestGroup, results []*k
 		q.Reply(r)
 		return
 	}
+
 	g := results[0]
 	r.ErrorCode = g.ErrorCode
 	// Version 1 has errors only on partitions. Kafka omits them for a denied group.
@@ -162,6 +167,7 @@ func replyOffsets(q *Request, asked []kmsg.OffsetFetchRequestGroup, results []*k
 			g.Topics = append(g.Topics, topic)
 		}
 	}
+
 	for _, t := range g.Topics {
 		topic := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {

@@ -37,6 +37,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 	if throttle := q.throttleMillis(); v >= 2 {
 		w.Int32(throttle)
 	}
+
 	fromBroker := b.allowsClusterQuietly(q, acl.ClusterAction)
 	topics := r.Array(flexible, 3)
 	w.Length(flexible, topics)
@@ -47,6 +48,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 		w.Length(flexible, parts)
 		t := b.Replicas.Topic(name)
 		allowed := fromBroker || b.allowsTopic(q, acl.Describe, name)
+
 		for ; parts > 0 && r.Err() == nil; parts-- {
 			index, current := r.Int32(), int32(-1)
 			if v >= 2 {
@@ -62,11 +64,14 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 					}
 				})
 			}
+
 			var log *storage.Log
 			end, code := storage.EpochEnd{Epoch: -1, EndOffset: -1}, wire.TopicAuthorizationFailed
 			if allowed {
 				log, code = leaderLog(b, name, t, index, current)
 			}
+
+			// The end of the epoch may still move while the leader adopts records, so the sender must ask again.
 			if code == wire.None && mayAdopt(t.Partition(index), sender, epoch, followerEnd) {
 				code = wire.NotLeaderOrFollower
 			}
@@ -75,6 +80,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 					log, code = p.Serving(current)
 				}
 			}
+
 			if code == wire.None {
 				end = log.EndOffsetForEpoch(epoch)
 				if p := t.Partition(index); p != nil && p.Log() == log {
@@ -84,6 +90,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 					end, code = storage.EpochEnd{Epoch: -1, EndOffset: -1}, wire.UnknownLeaderEpoch // the follower retries
 				}
 			}
+
 			w.Int16(q.Stats.count(code))
 			w.Int32(index)
 			if v >= 1 {
@@ -102,6 +109,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 		r.Tags(flexible)
 		w.Tags(flexible)
 	}
+
 	r.Tags(flexible)
 	w.Tags(flexible)
 	if r.Err() != nil {

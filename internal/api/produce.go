@@ -67,6 +67,7 @@ func handleProduce(b *Broker, q *Request) {
 		q.malformed()
 		return
 	}
+
 	r := wire.NewReader(q.Body)
 	if q.Version >= 3 {
 		p.transactionalID = r.NullableString(p.flexible)
@@ -75,6 +76,7 @@ func handleProduce(b *Broker, q *Request) {
 	if p.acks == wire.ConditionalAcks {
 		p.acks, p.conditional = -1, true
 	}
+
 	switch {
 	case transactional && p.transactionalID != nil && !b.allows(q, acl.Write, acl.TransactionalID, string(p.transactionalID)):
 		p.rejection.code = wire.TransactionalIDAuthorizationFailed
@@ -83,12 +85,14 @@ func handleProduce(b *Broker, q *Request) {
 	case transactional:
 		p.rejection.code = wire.TransactionalIDAuthorizationFailed // nothing would end the transaction
 	}
+
 	topics := r.Array(p.flexible, 1)
 	q.W.Length(p.flexible, topics)
 	for range topics {
 		p.topic(&r)
 	}
 	q.charge(quota.Produce, len(q.Body), q.Received)
+
 	if p.acks == 0 {
 		if p.failed != wire.None {
 			q.Fail(errProduceWithoutAcks{p.failed})
@@ -97,12 +101,14 @@ func handleProduce(b *Broker, q *Request) {
 		q.Skip()
 		return
 	}
+
 	if throttle := q.throttleMillis(); q.Version >= 1 {
 		q.W.Int32(throttle)
 	}
 	if p.flexible {
 		p.endpoints.append(&q.W, 0)
 	}
+
 	if len(p.waits) > 0 {
 		p.awaitAcks()
 		return
@@ -220,6 +226,8 @@ func (p *producing) partition(name []byte, t *replica.Topic, index int32, record
 		p.append(&d, name, t, index, records)
 		d.countTraffic(len(records))
 	}
+
+	// With acks=all the high watermark alone decides, because it passes a record only after any fsync that it needs.
 	wait := d.info.SyncDeferred
 	if p.acks == -1 && d.code == wire.None && d.info.LastOffset >= 0 {
 		code, done := d.part.Acked(d.info.LastOffset + 1)
@@ -227,11 +235,13 @@ func (p *producing) partition(name []byte, t *replica.Topic, index int32, record
 			d.code = code // before the response is written, which then names the new leader
 		}
 	}
+
 	d.code = codeFor(p.q.Version, d.code)
 	p.q.Stats.count(d.code)
 	if d.code != wire.None && !p.conditional {
 		p.q.noteRejection(d.code, name, records)
 	}
+
 	if p.acks == 0 {
 		if d.code != wire.None {
 			p.failed = d.code

@@ -22,6 +22,7 @@ func handleSASLAuthenticate(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrSASLAuthenticateResponse()
 	r.SASLAuthBytes = []byte{}
 	s := q.Conn.SASL
@@ -31,12 +32,14 @@ func handleSASLAuthenticate(b *Broker, q *Request) {
 		q.Reply(r)
 		return
 	}
+
 	now := b.Now()
 	a, err := s.AuthenticateAt(in.SASLAuthBytes, now, b.stamp(now))
 	if err != nil {
 		b.afterFailure(q, func() { q.Fail(err) })
 		return
 	}
+
 	r.ErrorCode, r.ErrorMessage, r.SessionLifetimeMillis = int16(a.Code), &a.Message, a.Lifetime.Milliseconds()
 	r.SASLAuthBytes = append(r.SASLAuthBytes, a.Token...)
 	q.write(r)
@@ -44,6 +47,7 @@ func handleSASLAuthenticate(b *Broker, q *Request) {
 		b.afterFailure(q, func() { q.last(a.Reason) })
 		return
 	}
+
 	b.authenticated(q)
 	q.Done()
 }

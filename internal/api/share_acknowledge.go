@@ -71,17 +71,20 @@ func (s *sharing) result(id wire.UUID, index int32) *shareResult {
 	if r := s.byKey[k]; r != nil {
 		return r
 	}
+
 	if s.byKey == nil {
 		s.byKey = map[delivery.Key]*shareResult{}
 	}
 	r := &shareResult{key: k, code: wire.UnknownTopicID}
 	s.byKey[k], s.results = r, append(s.results, r)
+
 	topic := s.b.Metadata.TopicByID(id)
 	if topic == nil {
 		r.code = s.b.Partitions.MissingID(id)
 		return r
 	}
 	r.topic = topic.Name
+
 	var p *replica.Partition
 	if t := s.b.Replicas.TopicByID(id); t != nil {
 		p = t.Partition(index)
@@ -191,6 +194,7 @@ func handleShareAcknowledge(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	s := &sharing{b: b, q: q, renews: in.IsRenewAck}
 	code := s.authorize(in.GroupID, in.MemberID)
 	if code == wire.None && in.ShareSessionEpoch == delivery.OpenEpoch {
@@ -202,6 +206,7 @@ func handleShareAcknowledge(b *Broker, q *Request) {
 		q.Reply(&kmsg.ShareAcknowledgeResponse{ErrorCode: int16(code)})
 		return
 	}
+
 	for _, t := range in.Topics {
 		for _, p := range t.Partitions {
 			r := s.result(t.TopicID, p.Partition)
@@ -210,6 +215,7 @@ func handleShareAcknowledge(b *Broker, q *Request) {
 			}
 		}
 	}
+
 	if s.acknowledge(); in.ShareSessionEpoch == delivery.CloseEpoch {
 		s.session.Close()
 	}

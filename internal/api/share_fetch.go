@@ -72,6 +72,7 @@ func (f *shareFetch) begin(in *kmsg.ShareFetchRequest) (code wire.Code) {
 	if in.ShareAcquireMode < 0 || in.ShareAcquireMode > recordLimit || f.renews && in.MaxBytes|in.MinBytes|in.MaxRecords|in.MaxWaitMillis != 0 {
 		return wire.InvalidRequest
 	}
+
 	var add, forget []delivery.Key
 	strays := false
 	for _, t := range in.Topics {
@@ -91,6 +92,7 @@ func (f *shareFetch) begin(in *kmsg.ShareFetchRequest) (code wire.Code) {
 			forget = append(forget, delivery.Key{Group: f.group, Topic: t.TopicID, Partition: p})
 		}
 	}
+
 	if in.ShareSessionEpoch == delivery.OpenEpoch {
 		f.session, code = f.b.Delivery.Open(f.group, f.member, f.q.Conn.Done)
 	} else {
@@ -99,6 +101,7 @@ func (f *shareFetch) begin(in *kmsg.ShareFetchRequest) (code wire.Code) {
 	if code != wire.None || in.ShareSessionEpoch == delivery.CloseEpoch {
 		return code
 	}
+
 	if strays && f.tooManyStrays(add, forget) || !f.session.Update(add, forget) {
 		f.session.Close()
 		return wire.ShareSessionLimitReached
@@ -170,6 +173,8 @@ func (f *shareFetch) fetch(ctx context.Context) {
 	if len(f.open) == 0 || f.want.MaxRecords <= 0 {
 		return
 	}
+
+	// The waiter is registered before the first look at the partitions, so that no change in between is missed.
 	w, partitions := &delivery.Waiter{Wake: wakeup.NewSignal()}, make([]*delivery.Partition, len(f.open))
 	w.Picky.Store(f.minBytes > 1)
 	for i, r := range f.open {
@@ -177,6 +182,7 @@ func (f *shareFetch) fetch(ctx context.Context) {
 		r.partition.Watch(w)
 		defer r.partition.Unwatch(w)
 	}
+
 	deadline := f.q.Received.Add(f.maxWait)
 	var expired <-chan time.Time
 	for ctx.Err() == nil {
@@ -190,6 +196,7 @@ func (f *shareFetch) fetch(ctx context.Context) {
 				p.Changed(nil, 0) // passes the turn on
 			}
 		}
+
 		if expired == nil {
 			timer := time.NewTimer(time.Until(deadline))
 			defer timer.Stop()
@@ -277,16 +284,19 @@ func (f *shareFetch) respond() {
 		}
 		bytes += r.fetched.Slice.Len + len(r.extracted)
 	}
+
 	if bytes > 0 && q.quotas.Meter(quota.Fetch) != nil {
 		q.charge(quota.Fetch, bytes, time.Now())
 	}
 	if q.Throttle > 0 {
 		q.Conn.quota.fetchWaited.Store(true)
 	}
+
 	w.Int32(q.throttleMillis())
 	w.Int16(q.Stats.count(wire.None))
 	w.NullableString(true, nil)
 	w.Int32(f.lockMillis())
+
 	var endpoints leaderEndpoints
 	topics := resultsByTopic(results)
 	w.Length(true, len(topics))
@@ -298,6 +308,7 @@ func (f *shareFetch) respond() {
 		}
 		w.Tags(true)
 	}
+
 	w.Length(true, len(endpoints.nodes))
 	for _, n := range endpoints.nodes {
 		w.Int32(n.id)

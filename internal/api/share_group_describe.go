@@ -23,8 +23,10 @@ func handleShareGroupDescribe(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r, ids := kmsg.NewPtrShareGroupDescribeResponse(), limitRepeats(in.GroupIDs)
 	r.Groups = make([]kmsg.ShareGroupDescribeResponseGroup, len(ids))
+
 	all := gatherOf(q, len(ids), func() { q.Reply(r) })
 	for i, id := range ids {
 		at := &r.Groups[i]
@@ -42,6 +44,7 @@ func handleShareGroupDescribe(b *Broker, q *Request) {
 				at.ErrorMessage = text("The group is assigned topics that the client is not authorized to describe.")
 			}
 		}, fail)
+
 		if code := b.checkShareGroup(q, acl.Describe, id); code != wire.None {
 			c.Fail(code)
 			continue

@@ -26,6 +26,7 @@ func handleShareGroupHeartbeat(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	fail := func(code wire.Code) {
 		q.Reply(groups.ShareHeartbeatError(routing.TimeoutAs(code, wire.CoordinatorNotAvailable), ""))
 	}
@@ -33,6 +34,7 @@ func handleShareGroupHeartbeat(b *Broker, q *Request) {
 		fail(code)
 		return
 	}
+
 	if !b.allowsConsumer(q, in.GroupID) {
 		fail(wire.GroupAuthorizationFailed)
 		return
@@ -43,10 +45,12 @@ func handleShareGroupHeartbeat(b *Broker, q *Request) {
 			return
 		}
 	}
+
 	if in.MemberEpoch == 0 {
 		b.joinShareGroup(q, *in, fail)
 		return
 	}
+
 	clientID, host := q.ClientID, clientHost(q)
 	b.askGroup(q, in.GroupID,
 		func(r any) { q.Reply(r.(*kmsg.ShareGroupHeartbeatResponse)) }, fail,
@@ -71,6 +75,7 @@ func (b *Broker) joinShareGroup(q *Request, in kmsg.ShareGroupHeartbeatRequest, 
 			})
 		})
 	}
+
 	outcome := heartbeat(0) // in the order of the connection's requests
 	b.backgroundWait(q, func(_, ctx context.Context) {
 		for {
@@ -79,12 +84,14 @@ func (b *Broker) joinShareGroup(q *Request, in kmsg.ShareGroupHeartbeatRequest, 
 				fail(code)
 				return
 			}
+
 			r := result.(*kmsg.ShareGroupHeartbeatResponse)
 			interval := time.Duration(r.HeartbeatIntervalMillis) * time.Millisecond
 			if r.ErrorCode != 0 || len(r.Assignment.TopicPartitions) > 0 || time.Since(q.Received)+interval >= shareJoinWait {
 				q.Reply(r)
 				return
 			}
+
 			if !pacing.Sleep(ctx, interval) {
 				q.Reply(r)
 				return

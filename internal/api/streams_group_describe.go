@@ -30,9 +30,11 @@ func handleStreamsGroupDescribe(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	ids := limitRepeats(in.Groups)
 	r := kmsg.NewPtrStreamsGroupDescribeResponse()
 	r.Groups = make([]kmsg.StreamsGroupDescribeResponseGroup, len(ids))
+
 	all := gatherOf(q, len(ids), func() { q.Reply(r) })
 	for i, id := range ids {
 		at := &r.Groups[i]
@@ -58,6 +60,7 @@ func handleStreamsGroupDescribe(b *Broker, q *Request) {
 				at.TopologyDescriptionStatus = descriptionNotStored
 			}
 		}, fail)
+
 		switch {
 		case !b.Config.Load().Streams():
 			c.Fail(wire.UnsupportedVersion)

@@ -42,6 +42,7 @@ func handleStreamsGroupHeartbeat(b *Broker, q *Request) {
 		q.Reply(groups.StreamsHeartbeatError(rejected.Code, rejected.Message))
 		return
 	}
+
 	fail := func(code wire.Code) {
 		q.Reply(groups.StreamsHeartbeatError(routing.TimeoutAs(code, wire.CoordinatorNotAvailable), ""))
 	}
@@ -54,6 +55,7 @@ func handleStreamsGroupHeartbeat(b *Broker, q *Request) {
 		fail(wire.CoordinatorLoadInProgress)
 		return
 	}
+
 	clientID, host := q.ClientID, clientHost(q)
 	c := b.groupCaller(q, in.Group, func(r any) { b.replyToStreamsMember(q, r.(*groups.StreamsResult)) }, fail)
 	b.Groups.DoOrKeepAlive(partition, c,

@@ -50,14 +50,17 @@ func (b *Broker) createStreamsTopics(ctx context.Context, q *Request, result *gr
 		in.Topics = append(in.Topics, requestedTopic(info))
 		out.Topics = append(out.Topics, kmsg.CreateTopicsResponseTopic{Topic: info.Topic})
 	}
+
 	if len(denied) > 0 {
 		result.ExplainMissing("Unauthorized to CREATE on topics " + firstFew(denied) + ".")
 	}
 	if len(in.Topics) == 0 {
 		return
 	}
+
 	const strictSince = 0 // the quota rejects in every version, since the next heartbeat tries again
 	b.createRequested(ctx, ctx, q, in, out, nil, strictSince)
+
 	var failures []string
 	for _, t := range out.Topics {
 		// After a timeout the topic may well exist, and the next heartbeat will tell.
@@ -72,6 +75,7 @@ func (b *Broker) createStreamsTopics(ctx context.Context, q *Request, result *gr
 	if len(failures) > 0 {
 		result.ExplainMissing("Creation failed: " + firstFew(failures) + ".")
 	}
+
 	b.auditStreamsTopics(q, in, out)
 }
 

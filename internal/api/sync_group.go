@@ -32,6 +32,7 @@ func handleSyncGroup(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	if q.Version >= 5 && (in.ProtocolType == nil || in.Protocol == nil) {
 		q.Reply(groups.SyncError(wire.InconsistentGroupProtocol))
 		return
@@ -40,10 +41,13 @@ func handleSyncGroup(b *Broker, q *Request) {
 		q.Reply(groups.SyncError(wire.GroupAuthorizationFailed))
 		return
 	}
+
+	// The assignments alias the request's frame. They are copied so that it can be released during the wait.
 	for i := range in.GroupAssignment {
 		in.GroupAssignment[i].MemberAssignment = cloneBytes(in.GroupAssignment[i].MemberAssignment)
 	}
 	q.ReleaseFrame()
+
 	b.askGroup(q, in.Group,
 		func(r any) { q.Reply(r.(*kmsg.SyncGroupResponse)) },
 		func(code wire.Code) {

@@ -22,15 +22,18 @@ func (b *Broker) withProducerID(q *Request, reply func(txn.Initialized), fail fu
 		c := laterCall(q, func(result any) { then(result.(txn.Initialized)) }, fail)
 		b.Coordinators.AtTransaction(id, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) { decide(m, fresh, c, now, out) })
 	}
+
 	ask(-1, func(a txn.Initialized) {
 		if !a.NeedsID {
 			reply(a)
 			return
 		}
+
 		if id, ok, _ := b.ProducerIDs.Next(); ok {
 			ask(id, reply)
 			return
 		}
+
 		ok := b.Tasks.Go(func(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, zooKeeperTimeout)
 			defer cancel()

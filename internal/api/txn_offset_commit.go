@@ -34,6 +34,7 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	c := &groups.Commit{Group: in.Group, Member: in.MemberID, Instance: in.InstanceID, Generation: in.Generation, Version: q.Version}
 	c.Producer = &coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}
 	denied := wire.None
@@ -44,6 +45,7 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	} else if b.Partitions.AwaitsTopics() {
 		denied = wire.CoordinatorLoadInProgress
 	}
+
 	now := b.stampCommit(q, denied)
 	valid := false
 	for _, t := range in.Topics {
@@ -61,6 +63,7 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 			c.Offsets = append(c.Offsets, o)
 		}
 	}
+
 	reply := func() {
 		r := kmsg.NewPtrTxnOffsetCommitResponse()
 		index := map[topicKey]int{}
@@ -75,10 +78,12 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 		})
 		q.Reply(r)
 	}
+
 	if !valid {
 		reply()
 		return
 	}
+
 	from := laterCall(q, func(any) { reply() }, func(code wire.Code) {
 		if code == wire.CoordinatorLoadInProgress && q.Version < 2 { // which older clients do not expect
 			code = wire.CoordinatorNotAvailable
@@ -86,6 +91,7 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 		c.Fail(code)
 		reply()
 	})
+
 	if partition, ok := b.Coordinators.GroupPartition(in.Group); ok {
 		v := []transactions.Verdict{{TopicPartition: wire.TopicPartition{Topic: topicname.Offsets, Partition: partition}}}
 		b.Verifier.Verify(in.TransactionalID, *c.Producer, v, q.Version >= 5)
@@ -95,6 +101,7 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 		}
 		c.Verified = v[0].Since
 	}
+
 	b.Coordinators.AtGroup(in.Group, from, func(m *groups.Machine, now time.Time, out *coordinator.Effects) { m.Commit(c, from, now, out) })
 }
 

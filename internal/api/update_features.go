@@ -32,11 +32,13 @@ func handleUpdateFeatures(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+
 	r := kmsg.NewPtrUpdateFeaturesResponse()
 	fail := func(code wire.Code, message string) {
 		r.ErrorCode, r.ErrorMessage, r.Results = int16(code), text(message), nil
 		q.Reply(r)
 	}
+
 	b.backgroundWait(q, func(ctx, waiting context.Context) {
 		// This broker writes the znode itself, but only where it would forward other requests.
 		_, found := b.findController(waiting, q, in.TimeoutMillis)
@@ -48,6 +50,7 @@ func handleUpdateFeatures(b *Broker, q *Request) {
 			fail(wire.InvalidRequest, "Feature versioning system is disabled.")
 			return
 		}
+
 		known := b.features(b.Features.Load())
 		level := int16(-1)
 		at := map[string]int{} // a repeated feature gets one result, for its last entry
@@ -63,6 +66,7 @@ func handleUpdateFeatures(b *Broker, q *Request) {
 			case u.Feature == dynconfig.TransactionVersion:
 				level = u.MaxVersionLevel
 			}
+
 			if i, twice := at[u.Feature]; twice {
 				r.Results[i] = result
 				continue
@@ -70,6 +74,7 @@ func handleUpdateFeatures(b *Broker, q *Request) {
 			at[u.Feature] = len(r.Results)
 			r.Results = append(r.Results, result)
 		}
+
 		if level >= 0 && !in.ValidateOnly {
 			if e := b.toError("updating features", b.Features.SetTransactions(ctx, level)); e != nil {
 				fail(e.Code, e.Message)
@@ -95,10 +100,12 @@ func (b *Broker) checkFeatureUpdate(version int16, known []feature, u *kmsg.Upda
 			kind = safeDowngradeFeature
 		}
 	}
+
 	i := slices.IndexFunc(known, func(f feature) bool { return f.name == u.Feature })
 	if i < 0 && version < 2 {
 		return reject(wire.InvalidRequest, unknownFeature(kind, u))
 	}
+
 	var reason string
 	switch level := u.MaxVersionLevel; {
 	case kind < upgradeFeature || kind > unsafeDowngradeFeature:
@@ -118,6 +125,7 @@ func (b *Broker) checkFeatureUpdate(version int16, known []feature, u *kmsg.Upda
 	case level >= 2 && !b.Peers.AllServeTransactionsV2():
 		reason = "A live broker is Kafka or an older Barnabas, or has not responded yet."
 	}
+
 	if reason == "" {
 		return nil
 	}

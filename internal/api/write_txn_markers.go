@@ -27,6 +27,7 @@ func handleWriteTxnMarkers(b *Broker, q *Request) {
 		q.Reply(markersResponse(in, func(int, int) wire.Code { return wire.ClusterAuthorizationFailed }))
 		return
 	}
+
 	var ends []markers.End
 	for i := range in.Markers {
 		m := &in.Markers[i]
@@ -41,6 +42,7 @@ func handleWriteTxnMarkers(b *Broker, q *Request) {
 		}
 		ends = append(ends, e)
 	}
+
 	b.awaitClock() // markers have a timestamp
 	b.Markers.WriteMarkers(ends, func(codes [][]wire.Code) {
 		q.Later(func(*Request) {
