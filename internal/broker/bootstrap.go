@@ -112,6 +112,7 @@ func (b *Broker) createTopics(ctx context.Context) error {
 				b.auditStartup("CreateTopics", "topic", topic.Name)
 			}
 		}
+
 		replicas := int(topic.Replicas)
 		if replicas < 0 {
 			replicas = b.config.Load().Int("default.replication.factor")
@@ -122,10 +123,12 @@ func (b *Broker) createTopics(ctx context.Context) error {
 			}
 			return b.api.Placer.CanPlace(ctx, replicas)
 		}
+
 		if ready(ctx) {
 			create(ctx)
 			continue
 		}
+
 		b.log.Warn("topic creation is waiting for more brokers", "topic", topic.Name, "replication_factor", replicas)
 		b.running.Go(func() {
 			if b.metadata.WaitFor(func() bool { return ready(b.ctx) }, b.ctx.Done()) {

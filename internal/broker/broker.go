@@ -224,6 +224,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.clockValidFrom = o.ClockValidFrom
 	b.openAudit()
 	b.secure()
+
 	steps := []func(context.Context) error{
 		b.loadBackupSettings,
 		b.loadMetricsRules, b.shareResources, b.openKeeper, b.refreshKeys, b.awaitQuorum, b.connect, b.identify, b.applyCredentials,
@@ -237,6 +238,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	if o.Config.ControllerOnly() {
 		steps = b.voterSteps()
 	}
+
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	b.abortStart = abort

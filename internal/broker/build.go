@@ -200,6 +200,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	if err := b.startHandlers(ctx, c, memoryLimit); err != nil {
 		return err
 	}
+
 	b.warnIfFewDescriptors(c)
 	of := server.NewAddressLimits(b.log)
 	of.Refresh(ctx, c)
@@ -213,11 +214,13 @@ func (b *Broker) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	b.server = s
 	s.Start()
 	b.startMonitor()
 	b.running.Go(func() { b.revocations.Run(b.ctx) })
 	b.running.Go(func() { b.listeners.Run(b.ctx, s, b.member.Readvertise) })
+
 	b.onClose("server", func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 		defer cancel()
@@ -228,6 +231,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		b.log.Info("shutdown timeout; closed connections with requests in flight", "timeout", drainTimeout)
 		return nil
 	})
+
 	changed := wakeup.NewSignal()
 	b.running.Go(func() {
 		of.Run(b.ctx, b.config, changed, func(c *config.Broker) { s.SetLimits(b.limits(c, of)) })
@@ -239,11 +243,13 @@ func (b *Broker) serve(ctx context.Context) error {
 		}
 	})
 	changed.Wake() // for changes since c was read
+
 	wait, cancel := context.WithTimeout(ctx, firstMetadata)
 	defer cancel()
 	if !b.metadata.WaitFor(func() bool { return len(b.metadata.Cluster().Brokers) > 0 }, wait.Done()) {
 		b.log.Warn("timed out waiting for the controller; serving without cluster metadata")
 	}
+
 	if c.IBP() < config.V3_0IV0 { // below, each broker takes a block when it starts (KIP-730)
 		b.api.ProducerIDs.Prefetch()
 	}

@@ -28,6 +28,7 @@ func (b *Broker) createDeclared(ctx context.Context) error {
 	if b.bootstrap.Declared == nil {
 		return nil
 	}
+
 	released := make(chan struct{})
 	release := sync.OnceFunc(func() { close(released) })
 	began := time.Now()
@@ -42,6 +43,7 @@ func (b *Broker) createDeclared(ctx context.Context) error {
 		}
 		release()
 	}
+
 	creating, cancel := context.WithCancel(b.ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -51,12 +53,14 @@ func (b *Broker) createDeclared(ctx context.Context) error {
 			b.log.Error("creation of declared resources failed", "err", err)
 		}
 	})
+
 	// It calls the handlers and the registry, so it ends before they close.
 	b.onClose("declared resources", func() error {
 		cancel()
 		running.Wait()
 		return nil
 	})
+
 	select {
 	case <-released:
 	case <-ctx.Done():

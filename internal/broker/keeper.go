@@ -22,6 +22,7 @@ func (b *Broker) openKeeper(context.Context) error {
 	if !c.EmbeddedKeeper() {
 		return nil
 	}
+
 	o, secure, err := zkauth.Embedded(c)
 	if err != nil {
 		return err
@@ -29,10 +30,12 @@ func (b *Broker) openKeeper(context.Context) error {
 	o.Dir, o.FS, o.Logger = c.String("keeper.dir"), b.fs, b.log.With("part", "keeper")
 	o.MaxConnections, o.MaxSessionTimeout = b.descriptors.Keeper, max(40*time.Second, sessionTimeout(c))
 	o.Admission, o.MaxMemory = b.admission, keeperMemory()
+
 	if err := b.openVoters(c, o); err != nil || c.BrokerOnly() {
 		return err
 	}
 	b.warnOfFullKeeperDisk()
+
 	if listen := c.String("keeper.listen"); listen != "" {
 		socket, err := b.listen("tcp", listen)
 		if err != nil {
@@ -44,6 +47,7 @@ func (b *Broker) openKeeper(context.Context) error {
 		}
 		b.serveKeeper(socket, nil)
 	}
+
 	if listen := c.String("keeper.ssl.listen"); listen != "" {
 		socket, err := b.listen("tcp", listen)
 		if err != nil {

@@ -29,6 +29,7 @@ func (b *Broker) loadQuotas(ctx context.Context) error {
 		}
 	}
 	b.quotas = quota.NewManager(o)
+
 	addresses := quotaAddresses{} // owned by apply, whose calls are serialized
 	apply := func(e znode.ConfigEntity, properties map[string]string) {
 		var err error
@@ -43,6 +44,7 @@ func (b *Broker) loadQuotas(ctx context.Context) error {
 			b.log.Warn("ignored invalid quota", "path", path, "err", err)
 		}
 	}
+
 	for _, t := range []znode.EntityType{znode.UserEntity, znode.ClientEntity, znode.IPEntity} {
 		if err := b.configs.Subscribe(ctx, t, apply); err != nil {
 			return fmt.Errorf("loading quotas from ZooKeeper: %w", err)

@@ -67,6 +67,7 @@ func (b *Broker) checkTieredLogs(ctx context.Context) error {
 	if len(tiered) == 0 {
 		return nil
 	}
+
 	found := map[string]bool{}
 	for _, dir := range b.info.LogDirs {
 		partitions, _ := layout.ListPartitions(b.fs, dir) // an unreadable directory goes offline
@@ -76,6 +77,7 @@ func (b *Broker) checkTieredLogs(ctx context.Context) error {
 			}
 		}
 	}
+
 	var foreign []string
 	topics := slices.Sorted(maps.Keys(found))
 	for _, topic := range topics {
@@ -90,6 +92,7 @@ func (b *Broker) checkTieredLogs(ctx context.Context) error {
 			return fmt.Errorf("reading the tiered topic %s from ZooKeeper: %w", topic, err)
 		}
 	}
+
 	if len(foreign) > 0 {
 		return fmt.Errorf("the format of Kafka's tiered storage is not supported, but log.dirs holds topics that it gave "+
 			"remote.storage.enable=true: %s. No log was changed. Start Apache Kafka on this broker again, and first "+

@@ -30,11 +30,13 @@ func (b *Broker) newTransactions(c *config.Broker) {
 		TakenOver:    b.mirrors.TakenOver,
 		V2:           func() bool { return b.features.Load().Transactions >= 2 },
 	}
+
 	b.open = new(producers.OpenTransactions)
 	b.markers = markers.New(markers.Options{
 		BrokerID: b.info.ID, Leader: b.leaderOf, Write: b.writeMarkers, Done: b.markersWritten,
 		Pause: interbroker.MarkerBackoff, Logger: b.log.With("part", "transactions"),
 	})
+
 	b.transactions = coordinator.New(coordinator.Options[*txn.Machine]{
 		Topic:         topicname.Transactions,
 		FencedByEpoch: true,
