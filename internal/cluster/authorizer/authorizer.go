@@ -63,6 +63,7 @@ func (a *Authorizer) patterns(ctx context.Context) ([]acl.Pattern, error) {
 	if err := a.zk.Barrier(ctx); err != nil {
 		return nil, err
 	}
+
 	var parents []znode.ACLResource
 	var paths []string
 	for _, resource := range znode.ResourceTypes() {
@@ -75,6 +76,7 @@ func (a *Authorizer) patterns(ctx context.Context) ([]acl.Pattern, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var patterns []acl.Pattern
 	stored := map[acl.Pattern]bool{}
 	for i, r := range reads {
@@ -87,6 +89,7 @@ func (a *Authorizer) patterns(ctx context.Context) ([]acl.Pattern, error) {
 			patterns = append(patterns, p)
 		}
 	}
+
 	for p := range a.Policy().Lists() {
 		if !stored[p] {
 			patterns = append(patterns, p)

@@ -79,6 +79,7 @@ func (a *Authorizer) Delete(ctx context.Context, filters []acl.Filter) []Deletio
 		}
 		return results
 	}
+
 	first := func(p acl.Pattern, e acl.Entry) int {
 		return slices.IndexFunc(filters, func(f acl.Filter) bool { return f.MatchesPattern(p) && f.MatchesEntry(e) })
 	}
@@ -97,6 +98,7 @@ func (a *Authorizer) Delete(ctx context.Context, filters []acl.Filter) []Deletio
 		}
 		return kept
 	})
+
 	for _, p := range patterns {
 		if err := failed[p]; err != nil {
 			for i, f := range filters {
@@ -167,6 +169,7 @@ func (a *Authorizer) write(ctx context.Context, patterns []acl.Pattern, change e
 	for _, p := range patterns {
 		failed[p] = err
 	}
+
 	calls := make([]*zookeeper.Call, len(nodes))
 	for i, n := range nodes {
 		p := patterns[i]
@@ -177,6 +180,7 @@ func (a *Authorizer) write(ctx context.Context, patterns []acl.Pattern, change e
 			calls[i] = a.zk.Go(transaction(p.Node(), n, next.Entries))
 		}
 	}
+
 	for i, call := range calls {
 		if call == nil {
 			continue
