@@ -56,11 +56,13 @@ func (a *Autopilot) Decide(now time.Time, c *Cluster, grace time.Duration) Decis
 	if a.missing == nil {
 		a.missing, a.failed = map[int32]time.Time{}, map[int32]time.Time{}
 	}
+
 	if len(missing) > mostMissing || len(missing)*100 > len(c.Brokers)*mostMissingPercent {
 		clear(a.failed)
 		clear(a.missing) // brokers that return last get a whole grace period
 		return Decision{Waiting: fmt.Sprintf("%d of %d brokers are missing", len(missing), len(c.Brokers))}
 	}
+
 	var d Decision
 	overdue := func(since map[int32]time.Time, ids []int32, describe func(id int32) string) (due []int32) {
 		maps.DeleteFunc(since, func(id int32, _ time.Time) bool { return !slices.Contains(ids, id) })
@@ -79,6 +81,7 @@ func (a *Autopilot) Decide(now time.Time, c *Cluster, grace time.Duration) Decis
 	}
 	d.Goal.Remove = overdue(a.missing, missing, func(id int32) string { return describeMissing(c, id, grace) })
 	d.Goal.Rebuild = overdue(a.failed, withFailedReplicas(c), func(id int32) string { return describeFailed(c, id, grace) })
+
 	settling := min(grace, longestSettling)
 	if left := a.changed.Add(settling).Sub(now); d.Waiting == "" && left > 0 {
 		d.Recheck = left

@@ -96,6 +96,7 @@ func (s *state) swap(heavy, light int, lists [][]*part, uneven func(heavy, light
 			small[q.Topic], others = append(small[q.Topic], q), append(others, q)
 		}
 	}
+
 	changed := false
 	for _, p := range lists[heavy] {
 		if !uneven(heavy, light) {
@@ -104,6 +105,7 @@ func (s *state) swap(heavy, light int, lists [][]*part, uneven func(heavy, light
 		if !s.canMove(p, heavy, light) {
 			continue
 		}
+
 		q := firstOf(small, p.Topic, func(q *part) bool { return s.canMove(q, light, heavy) })
 		for surplus[p.Topic] > 0 && len(others) > 0 && (surplus[others[0].Topic] >= 0 || !s.canMove(others[0], light, heavy)) {
 			others = others[1:]
@@ -111,6 +113,7 @@ func (s *state) swap(heavy, light int, lists [][]*part, uneven func(heavy, light
 		if surplus[p.Topic] > 0 && len(others) > 0 && (q == nil || others[0].Size < q.Size) {
 			q = others[0]
 		}
+
 		// The gain must be worth the two copies, and must not reverse the imbalance.
 		gap := s.nodes[heavy].lasting - s.nodes[light].bytes
 		if q == nil || p.lasting() <= 2*(q.Size+q.Rise) || p.Size-q.lasting() > gap/2 {
@@ -119,12 +122,14 @@ func (s *state) swap(heavy, light int, lists [][]*part, uneven func(heavy, light
 		if !s.fitTogether(p, light, q, heavy) {
 			continue
 		}
+
 		s.move(p, heavy, s.slotOn(p, light), ForBytes)
 		s.move(q, light, s.slotOn(q, heavy), ForBytes)
 		surplus[p.Topic] -= 2
 		surplus[q.Topic] += 2
 		changed = true
 	}
+
 	if changed {
 		both := slices.Concat(lists[heavy], lists[light])
 		slices.SortFunc(both, largestFirst)

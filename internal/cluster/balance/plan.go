@@ -147,6 +147,7 @@ func (s *state) plan() Plan {
 		if p.reason == "" {
 			continue
 		}
+
 		m := Move{Topic: p.Topic, Partition: p.Partition.Partition, From: p.Replicas, Reason: p.reason, TopicID: p.TopicID}
 		copies := 0
 		for _, r := range p.slots {
@@ -167,6 +168,7 @@ func (s *state) plan() Plan {
 				plan.Bytes += p.Size
 			}
 		}
+
 		if !slices.Equal(m.From, m.To) {
 			if m.Bytes = int64(copies) * p.Size; copies == 0 && len(m.From) == len(m.To) {
 				m.Reason = ForLeaders
@@ -179,6 +181,7 @@ func (s *state) plan() Plan {
 			plan.Bytes += m.Bytes
 		}
 	}
+
 	slices.SortStableFunc(plan.Blocked, func(a, b Blocked) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})

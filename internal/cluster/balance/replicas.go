@@ -77,6 +77,7 @@ func (s *state) evenTopic(parts []part, most int) {
 	if len(parts) < 2 {
 		return
 	}
+
 	count, order := s.topic.count, slices.Clone(s.open)
 	shiftOne := func(most int) bool {
 		for _, from := range slices.Backward(order) {
@@ -91,6 +92,7 @@ func (s *state) evenTopic(parts []part, most int) {
 		}
 		return false
 	}
+
 	for {
 		low, high := count[order[0]], 0
 		for _, n := range order {
@@ -99,6 +101,7 @@ func (s *state) evenTopic(parts []part, most int) {
 		if high-low < 2 {
 			return
 		}
+
 		insertionSort(order, s.byLoad)
 		if !shiftOne(min(most, oneCopy)) && (most < detour || !shiftOne(detour)) {
 			return
@@ -155,6 +158,7 @@ func (s *state) shiftTotals(group []int, above, below, most int) {
 		racks = append(racks, s.nodes[n].rack)
 	}
 	racks = slices.Compact(slices.Sorted(slices.Values(racks)))
+
 	// A topic with one replica of each partition in each rack moves only within racks.
 	pinned := func() bool {
 		return len(racks) > 1 && !slices.ContainsFunc(racks, func(rack int) bool { return s.topic.inRack[rack] != s.topic.partitions })
@@ -164,6 +168,7 @@ func (s *state) shiftTotals(group []int, above, below, most int) {
 		insertionSort(order, func(a, b int) int { return total(a) - total(b) })
 		return useful(order[len(order)-1], order[0])
 	}
+
 	shiftOne := func() bool {
 		for _, from := range slices.Backward(order) {
 			if !useful(from, order[0]) {
@@ -180,6 +185,7 @@ func (s *state) shiftTotals(group []int, above, below, most int) {
 		}
 		return false
 	}
+
 	uneven := sort()
 	if !uneven {
 		return
@@ -215,6 +221,7 @@ func (s *state) tryShift(from, to, most int) bool {
 		s.moveIndexed(p, from, to, ForReplicas)
 		return true
 	}
+
 	// A replica that left to can return, if from supplies its destination instead.
 	for _, p := range t.left[to] {
 		for _, r := range p.slots {
@@ -223,6 +230,7 @@ func (s *state) tryShift(from, to, most int) bool {
 			}
 		}
 	}
+
 	if most == free {
 		return false
 	}
@@ -230,6 +238,7 @@ func (s *state) tryShift(from, to, most int) bool {
 		s.moveIndexed(p, from, to, ForReplicas)
 		return true
 	}
+
 	if most < detour {
 		return false
 	}

@@ -24,12 +24,14 @@ func (s *state) moveRequired(parts []part) {
 		default:
 			continue
 		}
+
 		if p.Reassigning() && p.Leader >= 0 {
 			continue // planned once its reassignment has finished
 		}
 		if why == ForFailure && s.rebuildInPlace(p) {
 			continue
 		}
+
 		reason := cmp.Or(p.frozen, s.whyTooFew(p, want))
 		if reason == "" && !s.resize(p, want, why) {
 			reason = s.whyNoSpace(p)
@@ -102,6 +104,7 @@ func (s *state) whyTooFew(p *part, want int) string {
 			}
 		}
 	}
+
 	for _, n := range s.open {
 		if brokers >= want {
 			break
@@ -110,6 +113,7 @@ func (s *state) whyTooFew(p *part, want int) string {
 			brokers++
 		}
 	}
+
 	if brokers < want {
 		for _, n := range s.nodes {
 			if !n.Alive && !n.leaving {

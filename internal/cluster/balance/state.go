@@ -64,6 +64,7 @@ func (p *part) had(node int) bool { return indexOf(p.origin, node) >= 0 }
 func newState(c *Cluster, g Goal) *state {
 	g.DiskLimit = cmp.Or(g.DiskLimit, DefaultDiskLimit)
 	s := &state{goal: g, parts: make([]part, len(c.Partitions))}
+
 	index, racks := map[int32]int{}, map[string]int{}
 	for i, b := range c.Brokers {
 		n := node{Broker: b, rack: i, leaving: slices.Contains(g.Remove, b.ID)}
@@ -79,6 +80,7 @@ func newState(c *Cluster, g Goal) *state {
 		}
 		index[b.ID], s.nodes = i, append(s.nodes, n)
 	}
+
 	first := 0
 	for i := range c.Partitions {
 		p := &s.parts[i]
@@ -88,6 +90,7 @@ func newState(c *Cluster, g Goal) *state {
 			s.topics, first = append(s.topics, s.parts[first:i+1]), i+1
 		}
 	}
+
 	s.topic = newTopicIndex(s.nodes)
 	s.failed = make([]int, len(s.nodes)*len(s.nodes))
 	return s
@@ -107,6 +110,7 @@ func (s *state) load(p *part, index map[int32]int) {
 			n.disks[n.diskOf(current)].final -= p.Size
 			p.frozen = "a log is moving between directories"
 		}
+
 		d := &n.disks[r.disk]
 		catchingUp := current != nil && !slices.Contains(p.ISR, id)
 		if future != nil || catchingUp || slices.Contains(p.Adding, id) {
@@ -117,16 +121,20 @@ func (s *state) load(p *part, index map[int32]int) {
 			d.final += rest
 			d.peak += rest + d.footprint(p.Partition) - p.Size
 		}
+
 		s.count(p, r, 1)
 		p.origin[i], p.slots[i] = r, r
 	}
+
 	if i := slices.IndexFunc(p.slots, func(r slot) bool { return !s.leaves(p, r.node) && s.offline(p, r.node) }); i >= 0 && !s.shedsOffline(p) {
 		p.frozen = fmt.Sprintf("its replica on broker %d is offline", p.Replicas[i])
 	}
+
 	for _, id := range p.Removing {
 		n := &s.nodes[index[id]]
 		n.disks[n.diskOf(p.Log(id, false))].final -= p.Size
 	}
+
 	switch {
 	case p.Leader < 0 || count == 0 || !s.nodes[index[p.Leader]].Alive:
 		p.frozen = fmt.Sprintf("it is offline, and only brokers %v may have all of its records", p.ISR)
