@@ -20,6 +20,7 @@ const capacityInterval = 30 * time.Second
 func (s *Service) Publish(ctx context.Context) {
 	changed := wakeup.NewSignal()
 	defer s.o.Config.Subscribe(func(_, _ *config.Broker) { changed.Wake() })()
+
 	published := map[string]bool{}
 	for {
 		cordoned, full := s.o.Capacity()
@@ -31,6 +32,8 @@ func (s *Service) Publish(ctx context.Context) {
 			if was, known := published[mark.path]; known && was == mark.set {
 				continue
 			}
+
+			// A write that fails may still have taken effect, so the mark is unknown until one succeeds.
 			delete(published, mark.path)
 			if err := s.mark(ctx, mark.path, mark.set); err != nil {
 				s.o.Logger.Debug("failed to publish cordon; retrying", "path", mark.path, "err", err)
@@ -39,6 +42,7 @@ func (s *Service) Publish(ctx context.Context) {
 			}
 			published[mark.path] = mark.set
 		}
+
 		select {
 		case <-changed:
 		case <-time.After(pause):
