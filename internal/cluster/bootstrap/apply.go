@@ -41,6 +41,7 @@ func (c Credentials) attempt(ctx context.Context, zk *zookeeper.Client, log *slo
 	if err != nil || applied {
 		return false, err
 	}
+
 	usersPath := path.Dir(userEntity("any").Path())
 	if err := zk.EnsurePaths(ctx, usersPath, znode.ConfigChanges); err != nil {
 		return false, err
@@ -49,6 +50,7 @@ func (c Credentials) attempt(ctx context.Context, zk *zookeeper.Client, log *slo
 	if err != nil {
 		return false, err
 	}
+
 	users := slices.Sorted(maps.Keys(c))
 	ops := []zookeeper.Op{zookeeper.CreateOp(znode.BootstrapPath, nil, zookeeper.Persistent)}
 	if slices.ContainsFunc(existing, hasCredential) {
@@ -58,6 +60,9 @@ func (c Credentials) attempt(ctx context.Context, zk *zookeeper.Client, log *slo
 		log.Warn("the first SCRAM users were not created, because the cluster has users already", "users", users)
 		return false, nil
 	}
+
+	// The users are written in one transaction with the bootstrap znode. So they are created at most once, even if
+	// several brokers start together.
 	for _, user := range users {
 		write, err := c.writeUser(ctx, store, user)
 		if err != nil {
@@ -67,6 +72,7 @@ func (c Credentials) attempt(ctx context.Context, zk *zookeeper.Client, log *slo
 		notify := zookeeper.CreateOp(znode.ConfigChanges+"/"+znode.ConfigChangePrefix, notice, zookeeper.PersistentSequential)
 		ops = append(ops, write, notify)
 	}
+
 	if _, err := zk.Multi(ctx, ops...); err != nil {
 		return false, err
 	}
