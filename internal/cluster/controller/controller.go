@@ -369,6 +369,7 @@ func (c *Controller) perform(effects []core.Effect) {
 			c.startCheck()
 		}
 	}
+
 	// Last, so that a line for each partition does not delay a failover's requests.
 	for _, e := range effects {
 		if e, ok := e.(core.Log); ok {

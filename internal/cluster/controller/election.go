@@ -195,6 +195,7 @@ func (e *election) read(ctx context.Context) (n controllerNode, err error) {
 		zookeeper.GetOp(znode.ControllerEpochPath, false),
 		zookeeper.GetOp(znode.EligibilityPath, false),
 	})
+
 	n.id = -1
 	if _, err := calls[0].Wait(ctx); err != nil && !errors.Is(err, jute.ErrNoNode) {
 		return n, err
@@ -211,6 +212,7 @@ func (e *election) read(ctx context.Context) (n controllerNode, err error) {
 	case !errors.Is(err, jute.ErrNoNode):
 		return n, err
 	}
+
 	switch r, err := calls[2].Wait(ctx); {
 	case err == nil:
 		n.hasEpoch, n.epochVersion = true, r.Stat.Version
@@ -218,6 +220,7 @@ func (e *election) read(ctx context.Context) (n controllerNode, err error) {
 	case !errors.Is(err, jute.ErrNoNode):
 		return n, err
 	}
+
 	switch r, err := calls[3].Wait(ctx); {
 	case err == nil:
 		n.eligibility, n.eligibilityVersion = znode.DecodeEligibility(r.Data), r.Stat.Version
@@ -233,6 +236,7 @@ func (e *election) try(ctx context.Context) (s checkResult, done bool, err error
 	if err != nil {
 		return s, false, err
 	}
+
 	s = checkResult{id: n.id, mine: n.mine}
 	switch {
 	case !n.exists && !e.active:
@@ -257,6 +261,7 @@ func (e *election) try(ctx context.Context) (s checkResult, done bool, err error
 		}
 		return s, false, err
 	}
+
 	if evidence := e.health.MayReplace(e.brokerID, n.id); evidence != "" && n.created > e.health[n.id].Epoch && n.badEpoch == nil {
 		// An older /controller would belong to another registration than the evidence.
 		if s, done, err = e.create(ctx, n); s.won {

@@ -49,6 +49,9 @@ func call[T any](ctx context.Context, c *Controller, request any) (value T, err 
 	if err := ctx.Err(); err != nil {
 		return value, err
 	}
+
+	// The channel has room for the one result, so the controller never waits for a caller that has given up. It is
+	// registered before the call is queued, because the result may follow at once.
 	ch := make(chan any, 1)
 	c.mu.Lock()
 	c.mu.lastCall++
@@ -60,6 +63,7 @@ func call[T any](ctx context.Context, c *Controller, request any) (value T, err 
 		delete(c.mu.waiting, id)
 		c.mu.Unlock()
 	}()
+
 	if !c.push(core.Call{ID: id, Request: request}) {
 		return value, errNotController
 	}
