@@ -234,6 +234,7 @@ func (m *Machine) metadataTopics(parts map[*partition]struct{}) []kmsg.UpdateMet
 			t.PartitionStates = slices.Grow(t.PartitionStates, countFirstTopic(list[i:]))
 			topics = append(topics, t)
 		}
+
 		s := kmsg.NewUpdateMetadataRequestTopicPartition()
 		s.Topic, s.Partition = p.topic.name, p.id
 		s.ControllerEpoch = p.lead.ControllerEpoch
@@ -244,6 +245,7 @@ func (m *Machine) metadataTopics(parts map[*partition]struct{}) []kmsg.UpdateMet
 		s.Replicas = p.replicas
 		wire.SetInt32s(&s.UnknownTags, wire.EligibleTag, m.eligible(p)...)
 		s.OfflineReplicas = m.offlineReplicas(p)
+
 		t := &topics[len(topics)-1]
 		t.PartitionStates = append(t.PartitionStates, s)
 	}
@@ -304,6 +306,7 @@ func (m *Machine) stopRequest(b *broker, version int16, parts map[*partition]boo
 	r.Version = version
 	r.ControllerID, r.ControllerEpoch, r.BrokerEpoch = m.cfg.BrokerID, m.epoch, b.epoch
 	r.DeletePartitions = remove
+
 	var last *topic
 	for _, p := range inOrder(parts) {
 		if p.topic != last {
@@ -317,6 +320,7 @@ func (m *Machine) stopRequest(b *broker, version int16, parts map[*partition]boo
 			t.Partitions = append(t.Partitions, p.id)
 			continue
 		}
+
 		s := kmsg.NewStopReplicaRequestTopicPartitionState()
 		s.Partition, s.LeaderEpoch, s.Delete = p.id, noEpoch, parts[p]
 		switch {

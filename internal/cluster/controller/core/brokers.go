@@ -18,10 +18,12 @@ func (m *Machine) readBrokers(names []string) map[int32]*broker {
 		}
 	}
 	slices.Sort(ids)
+
 	reads := make([]Read, len(ids))
 	for i, id := range ids {
 		reads[i] = Read{Kind: ReadData, Path: znode.BrokerPath(id), Watch: true}
 	}
+
 	found := map[int32]*broker{}
 	results := m.read(reads)
 	for i, r := range results {

@@ -306,6 +306,7 @@ func (m *Machine) deleteTopics(call uint64, topics []string, ids map[string]wire
 		names = append(names, name)
 		units = append(units, Unit{{Kind: OpCreate, Path: znode.DeleteTopicPath(name)}})
 	}
+
 	results := m.write(units)
 	queued := names[:0]
 	for i, r := range results {
@@ -315,6 +316,7 @@ func (m *Machine) deleteTopics(call uint64, topics []string, ids map[string]wire
 		}
 		queued = append(queued, names[i])
 	}
+
 	// The requests are in ZooKeeper, so the next controller would carry them out too.
 	m.reply(call, rejections)
 	m.queueDeletions(queued)

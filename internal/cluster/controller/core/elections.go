@@ -104,6 +104,7 @@ func (m *Machine) rebalance() {
 	if len(m.reassigning) > 0 {
 		return
 	}
+
 	total := map[int32]int{}
 	misplaced := map[int32][]*partition{}
 	for _, p := range m.allPartitions() {
@@ -116,6 +117,7 @@ func (m *Machine) rebalance() {
 			misplaced[preferred] = append(misplaced[preferred], p)
 		}
 	}
+
 	var parts []*partition
 	for _, id := range sortedKeys(misplaced) {
 		if len(misplaced[id])*100 <= m.cfg.ImbalancePercentage*total[id] {
@@ -127,6 +129,7 @@ func (m *Machine) rebalance() {
 			return inSync && healthy
 		})...)
 	}
+
 	if len(parts) > 0 {
 		m.info("rebalancing leaders to preferred replicas", "partitions", len(parts))
 	}

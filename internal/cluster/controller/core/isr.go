@@ -18,6 +18,7 @@ func (m *Machine) isrNotified() {
 	if len(notes) == 0 {
 		return // deleting the previous ones has fired the watch
 	}
+
 	epochsBefore := map[*partition]int32{}
 	for _, note := range notes {
 		if note.Err != jute.OK {
@@ -33,6 +34,7 @@ func (m *Machine) isrNotified() {
 			}
 		}
 	}
+
 	parts := inOrder(epochsBefore)
 	m.readStates(parts)
 	for _, p := range parts {
@@ -42,6 +44,7 @@ func (m *Machine) isrNotified() {
 			m.addLeaderAndISRForOnline(p)
 		}
 	}
+
 	m.broadcastMetadata(parts...)
 	m.flush()
 	m.write(drop)
@@ -251,6 +254,7 @@ func (m *Machine) validateAlteration(p *partition, a *alteration, version int16,
 		!validReplicas(a.want.ISR), !subset(a.want.ISR, p.replicas), !slices.Contains(a.want.ISR, p.lead.Leader):
 		return wire.InvalidRequest
 	}
+
 	for i, id := range a.want.ISR {
 		brokerEpoch := int64(-1)
 		if version >= 3 {

@@ -209,12 +209,14 @@ func (m *Machine) handle(ev Event) {
 		m.setUnclean(e.Enable)
 		return
 	}
+
 	if !m.active {
 		if c, ok := ev.(Call); ok {
 			m.reply(c.ID, nil)
 		}
 		return
 	}
+
 	switch e := ev.(type) {
 	case Changed:
 		m.changed(e.Path)

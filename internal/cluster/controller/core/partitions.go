@@ -145,6 +145,7 @@ func (m *Machine) uncleanAllowed(parts []*partition, s strategy) map[string]bool
 	if s != electOffline {
 		return nil
 	}
+
 	var topics []string
 	var reads []Read
 	seen := map[*topic]bool{}
@@ -155,6 +156,7 @@ func (m *Machine) uncleanAllowed(parts []*partition, s strategy) map[string]bool
 			reads = append(reads, Read{Kind: ReadData, Path: znode.TopicConfig(p.topic.name).Path()})
 		}
 	}
+
 	allowed := map[string]bool{}
 	results := m.read(reads)
 	for i, r := range results {
@@ -169,6 +171,7 @@ func (m *Machine) uncleanAllowed(parts []*partition, s strategy) map[string]bool
 			m.warn("topic configuration is unreadable; unclean leader election is suspended", "topic", topics[i], "err", err)
 			continue
 		}
+
 		allowed[topics[i]] = m.cfg.UncleanElection
 		if v, ok := overrides["unclean.leader.election.enable"]; ok {
 			allowed[topics[i]] = strings.EqualFold(strings.TrimSpace(v), "true")
@@ -190,6 +193,7 @@ func (m *Machine) choose(p *partition, s strategy, unclean bool) (next znode.Par
 	next = p.lead
 	next.Leader = znode.NoLeader
 	next.LeaderEpoch++
+
 	candidates := p.replicas
 	cause := ""
 	switch s {
@@ -211,6 +215,7 @@ func (m *Machine) choose(p *partition, s strategy, unclean bool) (next znode.Par
 		cause = "controlled shutdown"
 		why = "no other replica is live and in sync"
 	}
+
 	for _, id := range m.suspectsLast(candidates, p) {
 		if m.online(id, p) && slices.Contains(p.completeISR(), id) {
 			next.Leader = id

@@ -15,6 +15,7 @@ func (m *Machine) allocateProducerIDs(r AllocateProducerIDs) ProducerIDs {
 	case b.epoch != r.Epoch:
 		return ProducerIDs{Rejection: Rejection{wire.StaleBrokerEpoch, wire.StaleBrokerEpoch.Error()}}
 	}
+
 	for round := 0; ; round++ {
 		last := m.readOne(Read{Kind: ReadData, Path: znode.ProducerIDBlock})
 		next, claim, why := nextBlock(r.Broker, last)
@@ -25,6 +26,7 @@ func (m *Machine) allocateProducerIDs(r AllocateProducerIDs) ProducerIDs {
 			m.noIDs = why
 			return ProducerIDs{Rejection: Rejection{wire.UnknownServerError, why}}
 		}
+
 		result := m.writeOne(claim)
 		if result.Err == jute.OK {
 			m.noIDs = ""

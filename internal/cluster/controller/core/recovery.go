@@ -299,10 +299,12 @@ func (m *Machine) readLineages(parts []*partition) {
 			return r.Epoch != p.reports[reported[0]].Epoch || len(r.covered)+len(r.fences) > 0
 		})
 	})
+
 	reads := make([]Read, len(parts))
 	for i, p := range parts {
 		reads[i] = Read{Kind: ReadData, Path: znode.PartitionPath(p.topic.name, p.id)}
 	}
+
 	results := m.read(reads)
 	for i, r := range results {
 		p := parts[i]

@@ -55,6 +55,7 @@ func (m *Machine) replicasOffline(replicas []replica) {
 	for p := range told {
 		m.broadcastMetadata(p)
 	}
+
 	shrink := func(p *partition) (znode.PartitionState, string) {
 		if p.recovering() && len(m.liveISR(p)) == 0 && subset(gone[p], p.replicas) {
 			return p.lead, "" // whichever member returns intact first can lead
@@ -67,6 +68,7 @@ func (m *Machine) replicasOffline(replicas []replica) {
 	parts := inOrder(gone)
 	m.refreshStates(parts) // or a replica that has just joined an ISR would stay in it
 	shrunk := m.updateStates(parts, shrink)
+
 	for _, p := range shrunk {
 		if p.lead.Leader == znode.NoLeader && p.state == partitionOnline {
 			m.setPartitionState(p, partitionOffline)

@@ -92,6 +92,7 @@ func (m *Machine) addReplicaResult(results *replicaResults, b *broker, p *partit
 	if p == nil {
 		return // deleted since the request
 	}
+
 	if len(p.removing) > 0 {
 		results.shrinking[p] = r
 	}
@@ -99,6 +100,7 @@ func (m *Machine) addReplicaResult(results *replicaResults, b *broker, p *partit
 		m.takeReport(p, b, r)
 	}
 	p.noteIDRejection(b, wire.Code(r.ErrorCode) == wire.InconsistentTopicID)
+
 	end, _ := logEndIn(r)
 	switch code := wire.Code(r.ErrorCode); {
 	case code == wire.None:

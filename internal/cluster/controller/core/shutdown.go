@@ -18,6 +18,8 @@ func (m *Machine) controlledShutdown(r ControlledShutdown) ShutdownResult {
 		message := fmt.Sprintf("Stale broker epoch %d: the broker is registered with %d.", r.Epoch, b.epoch)
 		return ShutdownResult{Rejection: Rejection{wire.StaleBrokerEpoch, message}}
 	}
+
+	// The mark comes first, so that the elections below do not count this broker as online.
 	b.shuttingDown = true
 	var led []*partition
 	var followed []replica
@@ -30,9 +32,11 @@ func (m *Machine) controlledShutdown(r ControlledShutdown) ShutdownResult {
 			followed = append(followed, replica{p, b.id})
 		}
 	}
+
 	m.info("controlled shutdown requested", "broker", b.id, "leaders", len(led), "followers", len(followed))
 	m.partitionsOnline(led, electShutdown)
 	m.replicasOffline(followed)
+
 	result := ShutdownResult{Remaining: []wire.TopicPartition{}}
 	for _, p := range led {
 		if p.lead.Leader == b.id {

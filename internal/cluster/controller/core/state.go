@@ -225,6 +225,7 @@ func (m *Machine) loadState(p *partition, node ReadResult) (usable bool) {
 		m.warn("partition state read failed", "partition", p.String(), "err", node.Err)
 		return false
 	}
+
 	s, err := znode.DecodePartitionState(node.Data)
 	if err != nil {
 		m.warn("ignoring a malformed partition state", "path", znode.StatePath(p.topic.name, p.id), "err", err)
@@ -237,6 +238,7 @@ func (m *Machine) loadState(p *partition, node ReadResult) (usable bool) {
 		m.warn("ignoring a partition state with an empty ISR", "path", znode.StatePath(p.topic.name, p.id))
 		return false
 	}
+
 	cause := "found in ZooKeeper"
 	changedExternally := p.led && node.Stat.Version != p.version
 	if changedExternally && len(s.Unverified) > 0 {

@@ -174,6 +174,7 @@ func (m *Machine) withoutSuspects(p *partition) (next znode.PartitionState, caus
 		if successor == znode.NoLeader || m.health.verdict.SharedStall(next.Leader) {
 			return next, ""
 		}
+
 		// It leaves the ISR too, since it may never hear that it has to follow.
 		out = append(out, next.Leader)
 		next.Leader = successor
@@ -182,6 +183,7 @@ func (m *Machine) withoutSuspects(p *partition) (next znode.PartitionState, caus
 			next.ISR = []int32{successor}
 		}
 	}
+
 	if !m.dependable(next.Leader, p) {
 		return next, ""
 	}
@@ -193,6 +195,7 @@ func (m *Machine) withoutSuspects(p *partition) (next znode.PartitionState, caus
 	if len(out) == 0 {
 		return next, ""
 	}
+
 	next.ISR = without(next.ISR, out)
 	next.LeaderEpoch++
 	return next, fmt.Sprintf("broker %d is suspect: %s", out[0], m.suspected(out[0], p))
