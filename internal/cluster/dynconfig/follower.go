@@ -101,6 +101,7 @@ func (f *Follower) poll(ctx context.Context) (paths []string, err error) {
 		if err != nil {
 			return fmt.Errorf("%s: %w", f.o.Path, err)
 		}
+
 		var fresh []string
 		for _, name := range names {
 			if number, err := znode.Sequence(name, f.o.Prefix); err == nil {
@@ -110,6 +111,7 @@ func (f *Follower) poll(ctx context.Context) (paths []string, err error) {
 				}
 			}
 		}
+
 		// Cversion counts creations and deletions; sequence numbers count creations.
 		next := (int64(stat.Cversion) + int64(stat.NumChildren)) / 2
 		if session == f.session && stat.Czxid == f.parent && next == f.next+int64(len(fresh)) {
@@ -117,6 +119,8 @@ func (f *Follower) poll(ctx context.Context) (paths []string, err error) {
 		} else {
 			err = f.reload(ctx)
 		}
+
+		// The position advances only on success, so that the next poll repeats what could not be applied.
 		if err == nil {
 			f.session, f.parent, f.next = session, stat.Czxid, next
 		}

@@ -85,18 +85,21 @@ func Open(ctx context.Context, o Options) (*Watcher, error) {
 		failed:        map[znode.ConfigEntity]error{},
 	}
 	w.mu.topics = map[string]*topic{}
+
 	w.setDefaults(o.Config.Load())
 	o.Config.Subscribe(func(_, now *config.Broker) { w.setDefaults(now) })
 	w.follower = NewFollower(FollowerOptions{
 		ZooKeeper: o.ZooKeeper, Logger: o.Logger, Path: znode.ConfigChanges, Prefix: znode.ConfigChangePrefix,
 		Reload: w.reloadAll, Changed: w.changed,
 	})
+
 	if err := w.reencodePasswords(ctx); err != nil {
 		return nil, fmt.Errorf("re-encoding passwords: %w", err)
 	}
 	if err := w.follower.CatchUp(ctx); err != nil {
 		return nil, err
 	}
+
 	for _, err := range w.failed {
 		if errors.Is(err, jute.ErrNoAuth) {
 			return nil, err
@@ -106,6 +109,7 @@ func Open(ctx context.Context, o Options) (*Watcher, error) {
 	if err := w.failed[znode.BrokerConfig(o.BrokerID)]; err != nil && secured(o.Config.Load()) {
 		return nil, fmt.Errorf("%w; the znode may restrict access, so repair or delete it", err)
 	}
+
 	w.opened = true
 	return w, nil
 }
@@ -220,10 +224,12 @@ func (w *Watcher) reload(ctx context.Context, entities []znode.ConfigEntity) err
 			wanted = append(wanted, e)
 		}
 	}
+
 	found, err := w.read(ctx, wanted)
 	if err != nil {
 		return err
 	}
+
 	for e, s := range found {
 		switch e.Type {
 		case znode.BrokerEntity:
@@ -236,6 +242,7 @@ func (w *Watcher) reload(ctx context.Context, entities []znode.ConfigEntity) err
 			w.deliver(e, s.props)
 		}
 	}
+
 	if _, ok := found[own]; ok {
 		w.applyBroker(found[own], found[all])
 	}
