@@ -99,6 +99,7 @@ func (d *detector) tick(overdue map[int32]bool) {
 	if d.isolated++; heard {
 		d.isolated = 0
 	}
+
 	for id, p := range d.peers {
 		if !p.responded && (heard || d.witnessed || p.rejection != "") {
 			p.missed++
@@ -107,12 +108,14 @@ func (d *detector) tick(overdue map[int32]bool) {
 			// The quorum could not respond while it replaced the silent peer as its leader.
 			p.missed = max(p.missed, min(d.isolated, electionTicks))
 		}
+
 		switch {
 		case p.rejection != "" && p.missed >= rejectedTicks:
 			p.reason = p.rejection
 		case p.reason == "" && p.missed >= ticksPerTimeout:
 			p.reason = fmt.Sprintf("no response for %v", d.timeout)
 		}
+
 		if p.reason != "" || !overdue[id.broker] {
 			p.overdue = 0
 		} else if p.responded {
@@ -120,6 +123,7 @@ func (d *detector) tick(overdue map[int32]bool) {
 		}
 		p.responded = false
 	}
+
 	d.witnessed = false
 }
 

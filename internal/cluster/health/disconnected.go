@@ -52,6 +52,7 @@ func (m *Monitor) askPeersUntilConnected(ctx context.Context) {
 		defer conn.Close()
 		conns = append(conns, conn)
 	}
+
 	disconnected := func() bool { return ctx.Err() == nil && !m.o.ZooKeeper.Connected() }
 	for disconnected() {
 		replies := make([]reply, len(conns))
@@ -60,6 +61,7 @@ func (m *Monitor) askPeersUntilConnected(ctx context.Context) {
 			asking.Go(func() { replies[i] = m.ask(ctx, conn) })
 		}
 		asking.Wait()
+
 		before := Connectivity(m.connectivity.Load())
 		now := before.next(replies, m.o.Witnessed && m.unanswered.Load() >= ticksPerTimeout)
 		if now != before && disconnected() {

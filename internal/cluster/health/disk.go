@@ -89,6 +89,7 @@ func (d *Disk) tick(interval time.Duration, h *znode.Health) {
 	if d.checkHold = max(d.checkHold-1, 0); check >= 2*checkTicks {
 		d.checkHold = checkTicks + 1
 	}
+
 	h.DiskCheckSlow = check >= checkTicks || d.checkHold > 0
 	h.DiskSlow = transfer >= slowTicks || fsync >= syncTicks/2
 	switch {
@@ -97,6 +98,7 @@ func (d *Disk) tick(interval time.Duration, h *znode.Health) {
 	case fsync >= syncTicks:
 		h.DiskFault = fmt.Sprintf("an fsync has hung for over %v", syncTicks*interval)
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := d.ticks.Add(1)
@@ -106,6 +108,7 @@ func (d *Disk) tick(interval time.Duration, h *znode.Health) {
 			h.DiskFault = fmt.Sprintf("every write takes over %v", (slowWriteTicks-1)*interval)
 		}
 	}
+
 	if len(d.mu.failed) > 0 {
 		h.Failed = map[string]string{}
 	}

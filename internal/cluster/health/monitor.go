@@ -125,6 +125,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	defer m.work.Wait()
 	demoted, ticked, failing := wakeup.NewSignal(), wakeup.NewSignal(), wakeup.NewSignal()
 	m.Refresh()
+
 	m.work.Go(func() { m.syncLoop(ctx) })
 	m.work.Go(func() {
 		for n := 0; await(ctx, demoted); n++ {
@@ -148,12 +149,14 @@ func (m *Monitor) Run(ctx context.Context) {
 			await(ctx, time.After(ticksPerTimeout/2*m.interval))
 		}
 	})
+
 	connectivityDue := wakeup.NewSignal()
 	m.work.Go(func() { m.connectivityLoop(ctx, connectivityDue) })
 	if m.o.Witnessed {
 		m.work.Go(func() { m.witnessLoop(ctx) })
 		m.work.Go(func() { m.yieldLoop(ctx, failing) })
 	}
+
 	// A timer and not a ticker, so that no ticks are made up for after a pause. Each
 	// probe gets nearly a whole interval, even after a tick that was late.
 	timer := time.NewTimer(wakeup.Until(m.interval))
@@ -194,15 +197,18 @@ func (m *Monitor) tick() (isolated bool) {
 		disk.Full = m.fullReplicas()
 	}
 	m.o.Disk.tick(m.interval, &disk)
+
 	// When shared storage recovers, the faults must be withdrawn before the warnings.
 	if m.slowFor = max(m.slowFor-1, 0); disk.DiskSlow {
 		m.slowFor = ticksPerTimeout
 	}
 	disk.DiskSlow = m.slowFor > 0
+
 	m.checkDiskIfPeerIsSlow()
 	if m.o.Disk.crawling() {
 		m.checkDue.Wake()
 	}
+
 	allBarnabas := m.o.AllBarnabas()
 	overdue := m.o.Replicas.OverdueLeaders(m.interval)
 	for id, h := range *m.view.Load() {
@@ -210,6 +216,7 @@ func (m *Monitor) tick() (isolated bool) {
 			delete(overdue, id) // its own report decides, since the storage may be shared
 		}
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.disk = disk
@@ -220,6 +227,7 @@ func (m *Monitor) tick() (isolated bool) {
 	for _, p := range m.mu.probes {
 		p.due.Wake()
 	}
+
 	if (allBarnabas || !m.mu.mixed) && !bytes.Equal(m.findingsLocked().Encode(), m.mu.synced) {
 		m.Refresh()
 	}

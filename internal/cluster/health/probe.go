@@ -83,6 +83,7 @@ func (m *Monitor) probeLoop(ctx context.Context, id peerID, p *probe) {
 		})
 		defer conns[i].Close()
 	}
+
 	var err error
 	for n := 1; await(ctx, p.due); n++ {
 		previous, recheck := err, p.recheck.Swap(false)
@@ -91,6 +92,7 @@ func (m *Monitor) probeLoop(ctx context.Context, id peerID, p *probe) {
 			request.Version, request.ClientSoftwareName, request.ClientSoftwareVersion = 3, wire.SoftwareName, "dev"
 			request.UnknownTags.Set(wire.PaddingTag, padding)
 		}
+
 		err = nil
 		for i, conn := range conns {
 			if recheck {
@@ -100,6 +102,7 @@ func (m *Monitor) probeLoop(ctx context.Context, id peerID, p *probe) {
 				err = conn.RoundTrip(ctx, request.Key(), request.Version, request.AppendTo, func([]byte) error { return nil })
 			}
 		}
+
 		if errors.Is(err, peer.ErrUnsafe) && !errors.Is(previous, peer.ErrUnsafe) {
 			m.recheck(func(int32) bool { return true }) // the cause may be here, or everywhere
 		}

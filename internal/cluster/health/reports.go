@@ -57,6 +57,7 @@ func (m *Monitor) sync(ctx context.Context, findings znode.Health) (complete boo
 	if err != nil {
 		return false, err
 	}
+
 	view, peers := View{}, map[peerID][]string{}
 	for id, b := range members {
 		if b.report == nil {
@@ -72,6 +73,7 @@ func (m *Monitor) sync(ctx context.Context, findings znode.Health) (complete boo
 		view = nil // invariant 1
 	}
 	m.setPeers(ctx, peers)
+
 	// Publishing comes before logging, which may need the disk (invariant 5).
 	if self := members[m.o.BrokerID]; self != nil && self.session == m.o.ZooKeeper.SessionID() {
 		if !inUse && !m.o.AllBarnabas() {
@@ -88,6 +90,7 @@ func (m *Monitor) sync(ctx context.Context, findings znode.Health) (complete boo
 			m.stopped.Wake()
 		}
 	}
+
 	if err == nil {
 		m.setView(view)
 	}
@@ -107,6 +110,7 @@ func (m *Monitor) readMembers(ctx context.Context) (map[int32]*member, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var ids []int32
 	var paths []string
 	for _, name := range lists[0].Children {
@@ -118,6 +122,7 @@ func (m *Monitor) readMembers(ctx context.Context) (map[int32]*member, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	members := map[int32]*member{}
 	for i, id := range ids {
 		registration, report := nodes[2*i], nodes[2*i+1]
@@ -125,6 +130,7 @@ func (m *Monitor) readMembers(ctx context.Context) (map[int32]*member, error) {
 		if err != nil {
 			continue // gone or malformed: the controller ignores it too
 		}
+
 		b := &member{epoch: registration.Stat.Czxid, session: registration.Stat.EphemeralOwner}
 		b.addresses = make([]string, len(m.o.Listeners))
 		for _, e := range info.Endpoints {
@@ -132,6 +138,7 @@ func (m *Monitor) readMembers(ctx context.Context) (map[int32]*member, error) {
 				b.addresses[n] = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 			}
 		}
+
 		if h, err := znode.DecodeHealth(report.Data); err == nil && report.Stat.EphemeralOwner == b.session {
 			if b.outdated = h.Epoch != b.epoch; b.outdated {
 				h = znode.Health{Epoch: b.epoch, Witnessed: h.Witnessed}

@@ -64,6 +64,7 @@ func (v View) Judge(controller int32) Verdict {
 		}
 		return verdict
 	}
+
 	for {
 		var suspect int32
 		var accusers []int32
@@ -81,6 +82,7 @@ func (v View) Judge(controller int32) Verdict {
 		if best == 0 {
 			return verdict
 		}
+
 		evidence := make([]string, len(accusers))
 		for i, by := range accusers {
 			evidence[i] = fmt.Sprintf("broker %d: %s", by, v.evidence(by, suspect).Reason)
