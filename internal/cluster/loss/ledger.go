@@ -178,6 +178,7 @@ func (l *Ledger) readLocked(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	nodes := map[string][]znode.Loss{}
 	next := newIndex()
 	for i, read := range reads {
@@ -195,6 +196,7 @@ func (l *Ledger) readLocked(ctx context.Context) error {
 			next.add(entries[j])
 		}
 	}
+
 	l.syncing.nodes = nodes
 	l.publish(next)
 	return nil
