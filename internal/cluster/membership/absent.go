@@ -151,6 +151,7 @@ func (m *Member) TrackAbsentReplicas(ctx context.Context, cache *metadata.Cache,
 		return !slices.EqualFunc(seen, cache.Cluster().Brokers, func(a, b *metadata.Broker) bool { return a.ID == b.ID && a.Since == b.Since }) ||
 			!maps.EqualFunc(unreachable, m.o.Unreachable(), func(_, _ string) bool { return true })
 	}
+
 	for cache.WaitFor(changed, ctx.Done()) && ctx.Err() == nil {
 		seen, unreachable = cache.Cluster().Brokers, m.o.Unreachable()
 		for interval := minAbsenceInterval; ctx.Err() == nil && !changed(); interval = pacing.Double(interval, maxAbsenceInterval) {
@@ -164,11 +165,13 @@ func (m *Member) TrackAbsentReplicas(ctx context.Context, cache *metadata.Cache,
 					affected = append(affected, p)
 				}
 			}
+
 			if len(affected) > 0 || len(m.absent.Load().bounds) > 0 {
 				_ = m.updateAbsences(ctx, affected, replicas) // retried; Run logs ZooKeeper's state
 			} else if interval == maxAbsenceInterval {
 				break
 			}
+
 			waiting, cancel := context.WithTimeout(ctx, interval)
 			m.wakeAbsent.Store(&cancel)
 			cache.WaitFor(changed, waiting.Done())

@@ -62,6 +62,7 @@ func (m *Member) clusterID(ctx context.Context, stored string) (string, error) {
 	case err != nil && !absent:
 		return "", fmt.Errorf("ZooKeeper: reading %s: %w", znode.ClusterIDPath, err)
 	}
+
 	paths := znode.BootPaths()
 	if absent {
 		paths = append(paths, path.Dir(znode.ClusterIDPath)) // with the others, which saves an fsync
@@ -74,6 +75,7 @@ func (m *Member) clusterID(ctx context.Context, stored string) (string, error) {
 			return "", fmt.Errorf("ZooKeeper: creating %s: %w", znode.ClusterIDPath, err)
 		}
 	}
+
 	id, err := znode.DecodeClusterID(node.Data)
 	if err != nil {
 		return "", fmt.Errorf("ZooKeeper: %s holds %q: %w", znode.ClusterIDPath, node.Data, err)

@@ -89,6 +89,7 @@ func (m *Member) markStartup(dirs []string) {
 	for _, tp := range m.survey.Synced() {
 		synced = append(synced, tp.String())
 	}
+
 	for _, dir := range dirs {
 		path := filepath.Join(dir, rejoiningFile)
 		var marker startupMarker
@@ -99,6 +100,7 @@ func (m *Member) markStartup(dirs []string) {
 			absolute, _ := filepath.Abs(dir) // if that fails, so does opening the logs
 			m.interrupted[absolute] = marker
 		}
+
 		switch {
 		case m.survey.Distrusted():
 			lost := func(partition string) bool { return !marker.vouchesFor(partition) }

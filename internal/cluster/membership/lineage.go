@@ -73,6 +73,7 @@ func (m *Member) writeLineages(ctx context.Context, list []*replica.Inheritance)
 	if len(list) == 0 {
 		return nil
 	}
+
 	paths := make([]string, len(list))
 	for i, in := range list {
 		paths[i] = znode.StatePath(in.Partition.Topic, in.Partition.Index)
@@ -82,6 +83,7 @@ func (m *Member) writeLineages(ctx context.Context, list []*replica.Inheritance)
 	if err != nil || barrier(ctx) != nil {
 		return list // Run logs ZooKeeper's state
 	}
+
 	calls := make([]*zookeeper.Call, len(list))
 	for i, in := range list {
 		if s, err := znode.DecodePartitionState(states[i].Data); err != nil || s.LeaderEpoch != in.LeaderEpoch || s.Leader != m.id {
@@ -92,6 +94,7 @@ func (m *Member) writeLineages(ctx context.Context, list []*replica.Inheritance)
 			zookeeper.CheckOp(paths[i], states[i].Stat.Version),
 			zookeeper.SetOp(znode.PartitionPath(p.Topic, p.Index), znode.EncodeLineage(p.Log().TopicID(), in.Lineage), zookeeper.AnyVersion)))
 	}
+
 	for i, call := range calls {
 		if call == nil {
 			continue

@@ -32,11 +32,13 @@ func (r *rejoin) beginSoleEpochs(ctx context.Context, replicas []assignment) err
 			pending = append(pending, rep)
 		}
 	}
+
 	for len(pending) > 0 {
 		states, err := r.readStates(ctx, len(pending), func(i int) wire.TopicPartition { return pending[i].TopicPartition })
 		if err != nil {
 			return err
 		}
+
 		var fences []fence
 		for i, s := range states {
 			if s == nil { // it never had a log
@@ -46,6 +48,7 @@ func (r *rejoin) beginSoleEpochs(ctx context.Context, replicas []assignment) err
 			rep := pending[i]
 			fences = append(fences, fence{assignment: rep, loss: r.loss(rep), state: s.PartitionState, version: s.version, last: true})
 		}
+
 		pending, err = r.write(ctx, fences)
 		if err != nil {
 			return err
@@ -85,6 +88,7 @@ func (m *Member) ElectedIncomplete(p *replica.Partition, e replica.IncompleteLea
 	if e.Restarted && !e.Unclean && m.keptAcknowledged[p.TopicPartition] {
 		return
 	}
+
 	id := p.Log().TopicID()
 	if known, ok := m.losses.Of(p.TopicPartition, id); e.Repeated && ok && m.notedUnclean(known) {
 		return
@@ -93,6 +97,7 @@ func (m *Member) ElectedIncomplete(p *replica.Partition, e replica.IncompleteLea
 	if known, ok := m.losses.Transactions().Of(p.TopicPartition, id); e.Repeated && ok && m.notedUnclean(known) {
 		return
 	}
+
 	cause := loss.Cause{
 		Reason:             "the most complete log was elected, since no complete replica was available",
 		Unclean:            e.Unclean,
@@ -106,6 +111,7 @@ func (m *Member) ElectedIncomplete(p *replica.Partition, e replica.IncompleteLea
 		ownMount := e.Restarted && m.onlyNewMount[p.TopicPartition]
 		cause.NewMount = ownMount || sameOutage && known.NewMount
 	}
+
 	if sameOutage && covers(known, cause) {
 		return
 	}

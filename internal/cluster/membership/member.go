@@ -244,10 +244,12 @@ func (m *Member) renewSession(ctx context.Context, h Hooks) error {
 	if err := h.Expired(ctx); err != nil {
 		return err
 	}
+
 	for {
 		if err := m.untilConnected(ctx, m.zk.Renew); err != nil {
 			return err
 		}
+
 		// A session also expires when ZooKeeper is wiped, and may now be another cluster's.
 		_, err := m.clusterID(ctx, m.cluster)
 		if err == nil {
@@ -260,6 +262,7 @@ func (m *Member) renewSession(ctx context.Context, h Hooks) error {
 		if err == nil {
 			break
 		}
+
 		if !errors.Is(err, jute.ErrSessionExpired) && ctx.Err() == nil {
 			m.log.Error("registration after session expiry failed; retrying", "err", err)
 			pacing.Sleep(ctx, retryBackoff)
@@ -268,6 +271,7 @@ func (m *Member) renewSession(ctx context.Context, h Hooks) error {
 			return ctx.Err()
 		}
 	}
+
 	h.Registered()
 	m.watchRegistration(ctx, h)
 	return nil

@@ -24,6 +24,7 @@ func (m *Member) ApplyMissedDeletions(ctx context.Context, replicas *replica.Man
 	dir := znode.DeletedReplicasPath(m.id)
 	wake, cancel := m.zk.Subscribe(dir)
 	defer cancel()
+
 	for first, failing := true, false; ; first = false {
 		_, exists, err := m.zk.ExistsW(ctx, dir)
 		waiting := false
@@ -35,6 +36,7 @@ func (m *Member) ApplyMissedDeletions(ctx context.Context, replicas *replica.Man
 		if first {
 			m.expireMissedDeletions(ctx)
 		}
+
 		var retry <-chan time.Time
 		if err != nil || waiting {
 			retry = time.After(retryBackoff)
@@ -44,6 +46,7 @@ func (m *Member) ApplyMissedDeletions(ctx context.Context, replicas *replica.Man
 			m.log.Warn("applying missed deletions failed; retrying", "err", err)
 		}
 		failing = err != nil
+
 		select {
 		case <-wake:
 		case <-retry:
@@ -83,6 +86,7 @@ func (m *Member) applyMissedDeletion(ctx context.Context, path string, id wire.U
 		return err
 	}
 	name := string(node.Data)
+
 	// In this order, because the controller deletes the request after the topic.
 	reads, err := m.zk.GetMany(ctx, []string{znode.DeleteTopicPath(name), znode.TopicPath(name)}, false)
 	if err != nil {
@@ -91,12 +95,14 @@ func (m *Member) applyMissedDeletion(ctx context.Context, path string, id wire.U
 	if err := reads[1].Err; err != nil && !errors.Is(err, jute.ErrNoNode) {
 		return err
 	}
+
 	t, err := znode.DecodeTopic(reads[1].Data)
 	same := err == nil && t.ID == id
 	var reused time.Time // since when another topic has the name
 	if reads[1].Err == nil && !same {
 		reused = time.UnixMilli(reads[1].Stat.Ctime)
 	}
+
 	if same && reads[0].Err != nil {
 		m.log.Warn("a deleted topic was rebuilt with its old id; keeping its logs", "topic", name)
 	} else if err := replicas.DeleteTopic(name, id, reused); err != nil {

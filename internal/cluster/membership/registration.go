@@ -91,6 +91,7 @@ func (m *Member) register(ctx context.Context) (err error) {
 	if err := m.refreshMinISR(ctx); err != nil {
 		return fmt.Errorf("ZooKeeper: reading %s: %w", znode.EligibilityPath, err)
 	}
+
 	path := znode.BrokerPath(m.id)
 	for {
 		results, err := m.zk.Multi(ctx, zookeeper.CreateOp(path, nil, zookeeper.Ephemeral), zookeeper.SetOp(path, m.registration(), 0))
@@ -130,6 +131,7 @@ func (m *Member) CheckAddressee(ctx context.Context, brokerEpoch int64) error {
 	if brokerEpoch == -1 || brokerEpoch == known {
 		return nil
 	}
+
 	if err := m.zk.Barrier(ctx); err != nil {
 		return err
 	}
@@ -145,6 +147,7 @@ func (m *Member) CheckAddressee(ctx context.Context, brokerEpoch int64) error {
 	if err != nil {
 		return err
 	}
+
 	for i, node := range nodes {
 		if node.Err != nil || node.Stat.Czxid != brokerEpoch {
 			continue

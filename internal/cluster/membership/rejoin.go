@@ -149,6 +149,7 @@ func (r *rejoin) assignedReplicas(ctx context.Context) ([]assignment, error) {
 		return nil, err
 	}
 	r.foundTopics = len(names) > 0
+
 	paths := make([]string, len(names))
 	for i, name := range names {
 		paths[i] = znode.TopicPath(name)
@@ -157,6 +158,7 @@ func (r *rejoin) assignedReplicas(ctx context.Context) ([]assignment, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var replicas []assignment
 	all := r.distrust != "" || r.survey.Distrusted() || len(r.interrupted) > 0
 	for i, node := range nodes {
@@ -365,10 +367,12 @@ func (r *rejoin) write(ctx context.Context, fences []fence) (conflicts []assignm
 	if err != nil {
 		return nil, err
 	}
+
 	calls := make([]*zookeeper.Call, len(fences))
 	for i, f := range fences {
 		calls[i] = r.zk.Go(zookeeper.SetOp(znode.StatePath(f.Topic, f.Partition), f.state.Encode(), f.version))
 	}
+
 	for i, f := range fences {
 		switch _, err := calls[i].Wait(ctx); {
 		case errors.Is(err, jute.ErrBadVersion), errors.Is(err, jute.ErrConnectionLoss), errors.Is(err, jute.ErrNoNode):

@@ -95,6 +95,7 @@ func (m *Member) applyRemovals(ctx context.Context, names []string, replicas *re
 	if err != nil {
 		return false, err
 	}
+
 	var done []zookeeper.Op
 	for i, r := range removals {
 		// On a running broker, the record can overtake the StopReplica request.
@@ -108,11 +109,15 @@ func (m *Member) applyRemovals(ctx context.Context, names []string, replicas *re
 			m.log.Error("failed to delete the log of a removed replica", "partition", r.String(), "err", err)
 		}
 	}
+
+	// The deletions are fsynced before their records go. Otherwise a power loss could bring back a log that nothing
+	// would delete again.
 	_ = m.logs.SyncDeletions() // a failure takes the directory offline
 	// An offline directory may hold further logs, so the records stay for the next startup.
 	if len(done) == 0 || slices.ContainsFunc(m.logs.Dirs(), func(d storage.DirInfo) bool { return d.Err != nil }) {
 		return waiting, nil
 	}
+
 	for _, call := range m.zk.GoAll(done) {
 		if _, err := call.Wait(ctx); err != nil && !errors.Is(err, jute.ErrNoNode) {
 			return waiting, err
@@ -242,6 +247,7 @@ func (m *Member) readPossibleLosses(ctx context.Context) (map[lostPartition]int3
 			paths = append(paths, parent+"/"+name)
 		}
 	}
+
 	nodes, err := m.readExisting(ctx, paths)
 	if err != nil {
 		return nil, err
@@ -249,6 +255,7 @@ func (m *Member) readPossibleLosses(ctx context.Context) (map[lostPartition]int3
 	if len(nodes) < len(paths) { // acknowledging some entries moves all of them to a new znode
 		return m.readPossibleLosses(ctx)
 	}
+
 	lost := map[lostPartition]int32{}
 	for _, data := range nodes {
 		entries, _ := znode.DecodeLosses(data) // the ledger logs and ignores an unreadable list

@@ -92,6 +92,7 @@ func (r *rejoin) restoreStates(ctx context.Context, replicas []assignment) error
 		if err != nil {
 			return err
 		}
+
 		var conflicts []assignment
 		for i, s := range states {
 			// A live leader may have acknowledged new records, which this log would replace.

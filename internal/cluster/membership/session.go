@@ -138,6 +138,7 @@ func (m *Member) closePreviousSession(ctx context.Context) error {
 	if err := layout.CheckUnused(m.o.FS, m.sessionDir()); err != nil {
 		return err
 	}
+
 	m.previousID = int64(previous.id)
 	if previous.origin != m.origin() && !previous.abandoned {
 		if previous.wasCopied(m.o.BootID, m.volume()) {
@@ -147,6 +148,8 @@ func (m *Member) closePreviousSession(ctx context.Context) error {
 			return nil
 		}
 	}
+
+	// ZooKeeper lets only a session's own client close it, so this resumes the session with its saved password.
 	o := m.o.ZooKeeper
 	o.SessionID, o.Password = m.previousID, previous.password
 	zk, err := zookeeper.New(o)
