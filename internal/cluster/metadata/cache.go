@@ -271,6 +271,7 @@ func (c *Cache) updateTopicLocked(name string, id wire.UUID, states []*kmsg.Upda
 	if old.ID != id && !old.ID.IsZero() && !id.IsZero() { // recreated, perhaps with fewer partitions
 		now.Partitions = now.Partitions[:0]
 	}
+
 	for _, s := range states {
 		i, known := now.find(s.Partition)
 		switch {
@@ -285,6 +286,7 @@ func (c *Cache) updateTopicLocked(name string, id wire.UUID, states []*kmsg.Upda
 			now.Partitions = slices.Insert(now.Partitions, i, partitionOf(s))
 		}
 	}
+
 	if old.ID != id && !old.ID.IsZero() {
 		c.ids.Delete(old.ID)
 	}
@@ -293,10 +295,12 @@ func (c *Cache) updateTopicLocked(name string, id wire.UUID, states []*kmsg.Upda
 		c.ids.Delete(id)
 		return removed
 	}
+
 	now.FirstCount = len(now.Partitions)
 	if sameTopic := old.ID == id || old.ID.IsZero() || id.IsZero(); sameTopic && old.FirstCount > 0 {
 		now.FirstCount = min(old.FirstCount, now.FirstCount)
 	}
+
 	c.topics.Store(name, now)
 	if len(old.Partitions) == 0 || old.ID != id {
 		c.added.Add(1) // after the store, so that a reader of the count also sees the topic
