@@ -271,6 +271,7 @@ func (m *Mover) track(now time.Time, c *balance.Cluster) {
 			delete(m.flights, f.key())
 		}
 	}
+
 	for i := range c.Partitions {
 		if p := &c.Partitions[i]; p.Reassigning() && m.flights[flightKey{p.TopicPartition, -1}] == nil {
 			m.foreign[p.TopicPartition] = &flight{Move: balance.Move{To: p.Replicas}, seen: now}
@@ -392,6 +393,7 @@ func (m *Mover) admitLogs(now time.Time, c *balance.Cluster) (moves []balance.Lo
 	for key := range m.flights {
 		busy[key.broker]++
 	}
+
 	m.plan.LogMoves = slices.DeleteFunc(m.plan.LogMoves, func(move balance.LogMove) bool {
 		p := c.Partition(move.TopicPartition())
 		f, most := flight{log: &move}, logMovesPerBroker
@@ -408,6 +410,7 @@ func (m *Mover) admitLogs(now time.Time, c *balance.Cluster) (moves []balance.Lo
 		case p.Log(move.Broker, false) == nil || p.Log(move.Broker, false).Dir != move.From:
 			return true
 		}
+
 		if busy[move.Broker] >= most {
 			return false
 		}
@@ -426,6 +429,8 @@ func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, ra
 	for _, f := range m.ordered() {
 		throttled = append(throttled, f.Move)
 	}
+
+	// The throttles are set before any move starts, or it would copy at full speed meanwhile (invariant 4).
 	if len(m.flights) > 0 {
 		if err := m.throttles.setRate(ctx, rate); err != nil {
 			return fmt.Errorf("setting the throttle: %w", err)
@@ -434,11 +439,13 @@ func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, ra
 	if err := m.throttles.setLists(ctx, c, throttled); err != nil {
 		return fmt.Errorf("setting the throttled replicas: %w", err)
 	}
+
 	for _, move := range logMoves {
 		if err := m.moveLog(ctx, move.Broker, move.TopicPartition(), move.To); err != nil {
 			p.wait("broker %d did not move %s to %s: %v", move.Broker, move.TopicPartition(), move.To, err)
 		}
 	}
+
 	if len(moves) == 0 {
 		return nil
 	}
@@ -449,6 +456,7 @@ func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, ra
 			_ = m.moveLog(ctx, broker, move.TopicPartition(), move.Dirs[broker])
 		}
 	}
+
 	rejected, err := m.backend.Reassign(ctx, moves)
 	if err != nil {
 		return fmt.Errorf("starting moves: %w", err)

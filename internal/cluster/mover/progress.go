@@ -148,11 +148,13 @@ func (m *Mover) explain(now time.Time, c *balance.Cluster, progress *Progress) {
 			progress.wait("the move of %s is not catching up; its brokers may be overloaded, or need a throttle above the rate at which their moving partitions are written", p.TopicPartition)
 		}
 	}
+
 	for _, b := range m.plan.Blocked {
 		if b.Required() || b.Goal == balance.ForFailure && len(m.goal.Rebuild) > 0 {
 			progress.wait("cannot move %s", b)
 		}
 	}
+
 	if !progress.Idle || m.goal.IsZero() {
 		return
 	}

@@ -79,18 +79,21 @@ func Snapshot(ctx context.Context, b Backend) (*balance.Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading metadata: %w", err)
 	}
+
 	slices.SortFunc(c.Partitions, func(a, b balance.Partition) int { return balance.ComparePartitions(a.TopicPartition, b.TopicPartition) })
 	for _, o := range ongoing {
 		if p := c.Partition(o.TopicPartition); p != nil {
 			p.Replicas, p.Adding, p.Removing = balance.Without(o.Replicas, o.Removing), o.Adding, o.Removing
 		}
 	}
+
 	dirs, errs := make([][]kmsg.DescribeLogDirsResponseDir, len(c.Brokers)), make([]error, len(c.Brokers))
 	var asked sync.WaitGroup
 	for i := range c.Brokers {
 		asked.Go(func() { dirs[i], errs[i] = describeBroker(ctx, b, &c.Brokers[i]) })
 	}
 	asked.Wait()
+
 	for i := range c.Brokers {
 		if Denied(errs[i]) {
 			return nil, fmt.Errorf("describing broker %d: %w", c.Brokers[i].ID, errs[i])
@@ -98,6 +101,7 @@ func Snapshot(ctx context.Context, b Backend) (*balance.Cluster, error) {
 		c.Brokers[i].Alive = errs[i] == nil
 		addLogs(c, &c.Brokers[i], dirs[i])
 	}
+
 	Complete(c)
 	return c, ctx.Err()
 }
@@ -106,6 +110,7 @@ func Snapshot(ctx context.Context, b Backend) (*balance.Cluster, error) {
 func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]kmsg.DescribeLogDirsResponseDir, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
+
 	request := kmsg.NewPtrDescribeLogDirsRequest()
 	request.UnknownTags.Set(wire.IntegrityTag, nil)
 	request.UnknownTags.Set(wire.ReservedTag, nil)
@@ -119,6 +124,7 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 	if err := wire.Code(r.ErrorCode).Err(); err != nil {
 		return nil, err
 	}
+
 	configs, err := b.Configs(ctx, []Resource{BrokerResource(broker.ID)}, []string{CordonKey})
 	if err != nil {
 		return nil, err
@@ -127,6 +133,7 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 	value, set := configs[BrokerResource(broker.ID)][CordonKey]
 	cordoned := strings.Split(strings.ReplaceAll(value, ", ", ","), ",")
 	all := value == "*" || set && value == "" && r.Version < 5
+
 	broker.Cordoned = len(r.Dirs) > 0
 	for _, d := range r.Dirs {
 		dir := balance.Dir{Path: d.Dir, Offline: d.ErrorCode != 0, Cordoned: all || d.IsCordoned || slices.Contains(cordoned, d.Dir)}
@@ -146,6 +153,7 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 		broker.Cordoned = broker.Cordoned && dir.Cordoned
 		broker.Dirs = append(broker.Dirs, dir)
 	}
+
 	slices.SortFunc(broker.Dirs, func(a, b balance.Dir) int { return cmp.Compare(a.Path, b.Path) })
 	return r.Dirs, nil
 }

@@ -85,6 +85,7 @@ func (t *throttles) load(ctx context.Context, c *balance.Cluster) (map[wire.Topi
 	if err != nil {
 		return nil, err
 	}
+
 	t.topics, t.written = map[string]lists{}, map[string]string{}
 	named := map[wire.TopicPartition]bool{}
 	for r, props := range configs {
@@ -102,6 +103,7 @@ func (t *throttles) load(ctx context.Context, c *balance.Cluster) (map[wire.Topi
 			t.topics[r.Name] = l
 		}
 	}
+
 	if configs, err = t.backend.Configs(ctx, []Resource{clusterDefault}, nil); err != nil {
 		return nil, err
 	}
@@ -122,6 +124,7 @@ func (t *throttles) setRate(ctx context.Context, rate int64) error {
 	if err != nil {
 		return err
 	}
+
 	props, changes, text := configs[clusterDefault], map[string]string{}, strconv.FormatInt(rate, 10)
 	for _, key := range rateKeys {
 		value, set := props[key]
@@ -140,6 +143,9 @@ func (t *throttles) setRate(ctx context.Context, rate int64) error {
 			changes[key], changes[marker(key, text)], t.written[key] = text, "true", text
 		}
 	}
+
+	// A write that fails may still have taken effect. The rate is unknown until it succeeds, so that the next call
+	// does not skip its own.
 	t.rate = -1
 	if len(changes) > 0 {
 		if err := t.backend.SetConfig(ctx, clusterDefault, changes); err != nil {
@@ -171,12 +177,14 @@ func (t *throttles) setLists(ctx context.Context, c *balance.Cluster, moves []ba
 		}
 		want[m.Topic] = l
 	}
+
 	all := maps.Clone(t.topics)
 	maps.Copy(all, want)
 	for _, topic := range slices.Sorted(maps.Keys(all)) {
 		if want[topic].equal(t.topics[topic]) {
 			continue
 		}
+
 		r := TopicResource(topic)
 		configs, err := t.backend.Configs(ctx, []Resource{r}, listKeys)
 		if err != nil {
@@ -186,6 +194,7 @@ func (t *throttles) setLists(ctx context.Context, c *balance.Cluster, moves []ba
 		for i, key := range listKeys {
 			changes[key] = joinList(configs[r][key], want[topic][i])
 		}
+
 		t.topics[topic] = lists{{listBegin}} // unknown until the write succeeds
 		if err := t.backend.SetConfig(ctx, r, changes); err != nil {
 			return err
