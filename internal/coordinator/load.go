@@ -123,6 +123,7 @@ func (l *loader[M]) all() error {
 		if err != nil {
 			return err
 		}
+
 		next := at
 		split := record.Split(read)
 		for split.Next() {
@@ -136,11 +137,13 @@ func (l *loader[M]) all() error {
 		if err := split.Err(); err != nil && !errors.Is(err, record.ErrTorn) {
 			return err
 		}
+
 		if next == at {
 			break // a gap up to the end
 		}
 		at = next
 	}
+
 	l.result.position = end
 	if l.complaints > maxComplaints {
 		l.s.r.o.Logger.Warn("skipped corrupt or unknown records in coordinator partition",

@@ -25,6 +25,7 @@ func Replay(ctx context.Context, log Log, from, upTo int64, state Replayer) (nex
 		if err := ctx.Err(); err != nil {
 			return next, err
 		}
+
 		if buffer == nil {
 			buffer = make([]byte, replayBuffer)
 		}
@@ -32,6 +33,7 @@ func Replay(ctx context.Context, log Log, from, upTo int64, state Replayer) (nex
 		if err != nil {
 			return next, err
 		}
+
 		before := next
 		batches := record.Split(read)
 		for batches.Next() {
@@ -45,6 +47,7 @@ func Replay(ctx context.Context, log Log, from, upTo int64, state Replayer) (nex
 		if err := batches.Err(); err != nil && !errors.Is(err, record.ErrTorn) {
 			return next, err
 		}
+
 		if next == before { // compaction has left a gap up to the end
 			return upTo, nil
 		}

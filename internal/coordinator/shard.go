@@ -368,6 +368,7 @@ func (s *shard[M]) expire(now moment) {
 func (s *shard[M]) absorb(now moment) {
 	e := &s.effects
 	defer e.Reset()
+
 	for _, line := range e.Lines {
 		s.r.events.Info(line.Message, line.Args...)
 	}
@@ -378,12 +379,16 @@ func (s *shard[M]) absorb(now moment) {
 			s.timers.set(t.Timer, now.toLocal(t.At))
 		}
 	}
+
+	// The records come before the replies. Unless a reply is immediate, it joins the newest batch that is not
+	// committed, because its decision may have seen any record up to there (invariant 2).
 	s.replay(now.stamp.UnixMilli())
 	for _, reply := range e.Replies {
 		if _, ok := s.parked[reply.To]; !ok && (reply.To != nil || s.run == 0) {
 			continue // forgotten, or failed with the append
 		}
 		delete(s.parked, reply.To)
+
 		switch {
 		case reply.Now, s.batch.Count() == 0 && s.appending == nil && len(s.pending) == 0:
 			s.send(reply)
