@@ -26,10 +26,12 @@ func (m *Machine) Describe(id string, from coordinator.Caller, out *coordinator.
 		out.Reply(from, &r)
 		return
 	}
+
 	r.State, r.ProtocolType = g.state.String(), g.protocolType
 	if g.state == stable {
 		r.Protocol = g.protocol
 	}
+
 	for _, member := range g.order {
 		d := kmsg.DescribeGroupsResponseGroupMember{
 			MemberID: member.id, InstanceID: member.instance, ClientID: member.clientID, ClientHost: member.host,
@@ -43,6 +45,7 @@ func (m *Machine) Describe(id string, from coordinator.Caller, out *coordinator.
 		}
 		r.Members = append(r.Members, d)
 	}
+
 	out.Reply(from, &r)
 }
 
@@ -124,6 +127,7 @@ func (m *Machine) ConsumerDescribe(id string, from coordinator.Caller, out *coor
 		out.Reply(from, &r)
 		return
 	}
+
 	c := g.consumer
 	r.State, r.Epoch, r.AssignmentEpoch, r.AssignorName = c.state(), c.epoch, c.assigned, c.assignor(nil, "")
 	for _, id := range c.order {
@@ -139,6 +143,7 @@ func (m *Machine) ConsumerDescribe(id string, from coordinator.Caller, out *coor
 		}
 		r.Members = append(r.Members, d)
 	}
+
 	out.Reply(from, &r)
 }
 

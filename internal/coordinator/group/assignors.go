@@ -35,6 +35,7 @@ func (m *Machine) retarget(g *group, c *consumerGroup, changed *consumerMember, 
 			members = append(members, c.members[id])
 		}
 	}
+
 	// Static members keep their position when their member ids change.
 	place := func(m *consumerMember) string {
 		if m.instance != nil {
@@ -43,6 +44,7 @@ func (m *Machine) retarget(g *group, c *consumerGroup, changed *consumerMember, 
 		return m.id
 	}
 	slices.SortFunc(members, func(a, b *consumerMember) int { return cmp.Compare(place(a), place(b)) })
+
 	var all []subscriber
 	for _, member := range members {
 		had := c.target[member.id]
@@ -51,11 +53,13 @@ func (m *Machine) retarget(g *group, c *consumerGroup, changed *consumerMember, 
 		}
 		all = append(all, subscriber{member.id, member.wants(patterns), had})
 	}
+
 	shapes := make(map[string]topicShape, len(topics))
 	for _, t := range topics {
 		shapes[t.name] = t
 	}
 	target := assignors[c.assignor(changed, replaces)](shapes, all)
+
 	for _, s := range all {
 		if known, ok := c.target[s.id]; !ok || !known.equal(target[s.id]) {
 			g.putTarget(s.id, target[s.id], out)
@@ -106,6 +110,7 @@ func assignRanges(topics map[string]topicShape, members []subscriber) map[string
 			bySubscriber[t.name] = append(bySubscriber[t.name], m.id)
 		}
 	}
+
 	builders := map[string]*assignmentBuilder{}
 	for _, m := range members {
 		builders[m.id] = &assignmentBuilder{}
@@ -125,6 +130,7 @@ func assignRanges(topics map[string]topicShape, members []subscriber) map[string
 			}
 		}
 	}
+
 	target := make(map[string]assignment, len(members))
 	for id, b := range builders {
 		target[id] = b.done()

@@ -262,6 +262,7 @@ func (c *consumerGroup) apply(k key, v *consumerValue) {
 		known = &consumerMember{id: k.member, epoch: leaveEpoch, previous: leaveEpoch}
 	}
 	changed := *known
+
 	switch k.version {
 	case consumerGroupKey:
 		c.epoch = v.epoch

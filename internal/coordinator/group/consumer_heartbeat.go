@@ -293,6 +293,7 @@ func (m *Machine) staticConsumer(g *group, c *consumerGroup, h *heartbeat) (*con
 	case h.classic == nil && known.classic == nil && known.epoch != staticLeaveEpoch:
 		return nil, reject(wire.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", h.member, *h.instance, known.id)
 	}
+
 	replaced := *known
 	replaced.id, replaced.epoch, replaced.previous = h.member, joinEpoch, joinEpoch
 	log := c.log(g)
@@ -329,6 +330,7 @@ func (m *Machine) assignMember(g *group, c *consumerGroup, before, after *consum
 	if !sameMember(before, after) {
 		g.putMember(after, h.out)
 	}
+
 	patterns, matchesChanged := m.match(g, c, before, after, h)
 	topics := m.shapes(c.subscribedWith(after, h.replaces, patterns))
 	isNew := h.replaces == "" && c.members[after.id] == nil
@@ -339,6 +341,7 @@ func (m *Machine) assignMember(g *group, c *consumerGroup, before, after *consum
 		h.out.Append(consumerKey(subscriptionKey, g.id, ""), subscriptionValue(topics))
 		grown = true
 	}
+
 	epoch, target, targetEpoch := c.epoch, c.target[after.id], c.assigned
 	if h.replaces != "" {
 		target = c.target[h.replaces]
@@ -354,9 +357,11 @@ func (m *Machine) assignMember(g *group, c *consumerGroup, before, after *consum
 		why.logRebalance(h.out, g, epoch)
 		g.putEpoch(epoch, h.out)
 	}
+
 	if epoch > c.assigned && !isWithin(m.assignmentInterval(g, c, h), c.assignedAt, h.now) {
 		target, targetEpoch = m.retarget(g, c, after, h.replaces, topics, patterns, epoch, h.out), epoch
 	}
+
 	after = c.advance(g, after, targetEpoch, target, h)
 	if resubscribed && after.state == unrevoked {
 		return g.revokeUnsubscribed(after, m.shapes(after.wants(patterns)), h.out)

@@ -101,6 +101,7 @@ func memberValue(m *consumerMember) []byte {
 		w.Tags(true)
 		return w.B
 	}
+
 	var c wire.Writer
 	c.Int32(m.classic.sessionTimeout)
 	c.Length(true, len(m.classic.protocols))
@@ -111,6 +112,7 @@ func memberValue(m *consumerMember) []byte {
 		c.Tags(true)
 	}
 	c.Tags(true)
+
 	w.Uvarint(1)
 	w.Uvarint(0)
 	w.Uvarint(uint32(len(c.B) + 1)) // a nullable structure begins with a byte

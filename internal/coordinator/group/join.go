@@ -166,15 +166,18 @@ func (m *Machine) joinKnown(g *group, j *joining) {
 		j.reject(wire.InconsistentGroupProtocol)
 		return
 	}
+
 	if _, ok := g.pending[j.MemberID]; ok {
 		j.out.Stop(pendingOf(g, j.MemberID))
 		m.addMember(g, j.MemberID, j)
 		return
 	}
+
 	if code := g.checkMember(j.MemberID, j.InstanceID); code != wire.None {
 		j.reject(code)
 		return
 	}
+
 	member := g.members[j.MemberID]
 	same := member.matches(j.protocols)
 	switch {

@@ -200,6 +200,7 @@ func (m *Machine) replayOffset(k key, e coordinator.Entry, o *offset) {
 		g = newGroup(k.group, -1)
 		m.groups[k.group] = g
 	}
+
 	switch {
 	case e.Transactional && o != nil:
 		id := e.Producer.ID
@@ -338,10 +339,12 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
 			}
 			continue
 		}
+
 		if g.generation == 0 && len(g.members) == 0 && !g.hasOffsets() {
 			delete(m.groups, id) // its offsets were deleted
 			continue
 		}
+
 		for _, member := range g.order {
 			m.renewSession(g, member, now, out)
 		}
@@ -349,6 +352,7 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
 			m.rebalance(g, cause{reason: reasonMaxSize}, now, out)
 		}
 	}
+
 	m.sharesLoaded(now, out)
 	m.dropSuperseded(out)
 	out.Set(coordinator.Timer{Kind: expiryTimer}, now.Add(m.c.CheckInterval))
@@ -367,6 +371,7 @@ func (m *Machine) Expired(t coordinator.Timer, now time.Time, out *coordinator.E
 		m.shareExpired(t, out)
 		return
 	}
+
 	g := m.groups[t.A]
 	if g == nil {
 		return

@@ -24,10 +24,12 @@ func (m *Machine) Sync(r *kmsg.SyncGroupRequest, from coordinator.Caller, now ti
 		m.syncConsumers(g, r, from, now, out)
 		return
 	}
+
 	if code := g.checkSync(r); code != wire.None {
 		out.ReplyNow(from, SyncError(code))
 		return
 	}
+
 	member := g.members[r.MemberID]
 	switch g.state {
 	case empty:
@@ -92,6 +94,7 @@ func (m *Machine) assign(g *group, given []kmsg.SyncGroupRequestGroupAssignment,
 			assignment[given[i].MemberID] = given[i].MemberAssignment
 		}
 	}
+
 	value := groupValue(g, now.UnixMilli(), assignment)
 	key := groupKey(g.id)
 	if !m.fitsLog(key, value) {
@@ -105,6 +108,9 @@ func (m *Machine) assign(g *group, given []kmsg.SyncGroupRequestGroupAssignment,
 		m.rebalance(g, cause{reason: reasonTooLarge}, now, out)
 		return
 	}
+
+	// The responses wait for the commit of this record, so that no member acts on an assignment that a new
+	// coordinator would not know (invariant 2).
 	out.Append(key, value)
 	out.Log("group rebalance completed", "group", g.id, "generation", g.generation, "members", len(g.members), "leader", g.leader, "protocol", g.protocol)
 	for _, member := range g.order {
@@ -161,11 +167,13 @@ func (m *Machine) Leave(r *kmsg.LeaveGroupRequest, from coordinator.Caller, now 
 	if r.Version < 3 {
 		members = []kmsg.LeaveGroupRequestMember{{MemberID: r.MemberID}}
 	}
+
 	g := m.groups[r.Group]
 	if r.Group == "" {
 		response.ErrorCode = int16(wire.InvalidGroupID)
 		members = nil
 	}
+
 	var codes []wire.Code
 	if g != nil && g.consumer != nil {
 		codes = m.leaveConsumers(g, members, now, out)
@@ -181,6 +189,7 @@ func (m *Machine) Leave(r *kmsg.LeaveGroupRequest, from coordinator.Caller, now 
 		}
 		response.Members = append(response.Members, kmsg.LeaveGroupResponseMember{MemberID: l.MemberID, InstanceID: l.InstanceID, ErrorCode: int16(code)})
 	}
+
 	if r.Version < 3 && len(response.Members) > 0 {
 		response.ErrorCode = response.Members[0].ErrorCode
 	}

@@ -164,6 +164,7 @@ func (m *Machine) downgrade(g *group, members []*consumerMember, now time.Time, 
 	if !m.c.Downgrade || len(members) == 0 || len(members) > m.c.MaxSize {
 		return nil
 	}
+
 	classic := newGroup(g.id, now.UnixMilli())
 	classic.protocolType = consumerType
 	classic.generation = g.consumer.epoch
@@ -175,11 +176,13 @@ func (m *Machine) downgrade(g *group, members []*consumerMember, now time.Time, 
 		})
 	}
 	classic.protocol = classic.choose()
+
 	key := groupKey(g.id)
 	value := groupValue(classic, classic.stateTime, nil)
 	if !m.fitsLog(key, value) {
 		return nil // a consumer group has a record for each member, so it still fits
 	}
+
 	g.dropConsumers(out)
 	out.Append(key, value)
 	for _, id := range g.consumer.order {
@@ -188,6 +191,7 @@ func (m *Machine) downgrade(g *group, members []*consumerMember, now time.Time, 
 	for _, member := range classic.order {
 		m.renewSession(classic, member, now, out)
 	}
+
 	// Only a rebalance brings the members' own assignor into effect.
 	classic.state = stable
 	m.rebalance(classic, cause{reason: reasonDowngraded}, now, out)

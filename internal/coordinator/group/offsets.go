@@ -282,6 +282,7 @@ func (m *Machine) DeleteOffsets(r *kmsg.OffsetDeleteRequest, skip func(topic str
 		out.ReplyNow(from, response)
 		return
 	}
+
 	deleted := map[partition]bool{} // a request may name one twice
 	for _, t := range r.Topics {
 		topic := kmsg.OffsetDeleteResponseTopic{Topic: t.Topic}
@@ -303,6 +304,7 @@ func (m *Machine) DeleteOffsets(r *kmsg.OffsetDeleteRequest, skip func(topic str
 		topic.Partitions = append(topic.Partitions, rest...)
 		response.Topics = append(response.Topics, topic)
 	}
+
 	m.offsetsDeleted(g, len(out.Records), out)
 	out.Reply(from, response)
 }

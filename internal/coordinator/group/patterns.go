@@ -139,12 +139,14 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 	if len(c.patterns) == 0 && mine == "" {
 		return nil, false
 	}
+
 	version := m.c.TopicsAdded() + h.view.Version
 	// A classic member's JoinGroup has no view, so it must not resolve expressions.
 	all := h.classic == nil && version != c.resolved.version && h.now.Sub(c.resolved.at) >= resolveInterval
 	if _, known := c.patterns[mine]; !all && mine == before.pattern() && h.replaces == "" && (known || mine == "") {
 		return c.patterns, false
 	}
+
 	patterns = map[string][]string{}
 	if mine != "" {
 		patterns[mine] = nil
@@ -153,6 +155,7 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 		patterns[p] = nil
 	}
 	c.dropUnused(g.id, patterns, h.out)
+
 	for _, p := range slices.Sorted(maps.Keys(patterns)) {
 		known, ok := c.patterns[p]
 		patterns[p] = known
@@ -165,6 +168,7 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 			changed = true
 		}
 	}
+
 	if all {
 		c.resolved = resolution{version, h.now}
 	}

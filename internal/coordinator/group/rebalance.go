@@ -79,10 +79,12 @@ func (m *Machine) completeJoin(g *group, now time.Time, out *coordinator.Effects
 			g.remove(member.id)
 		}
 	}
+
 	if !g.electJoined() && len(g.members) > 0 {
 		out.Set(joinOf(g), now.Add(g.rebalanceTimeout())) // no joined member could be the leader
 		return
 	}
+
 	g.generation++
 	clear(g.toSync)
 	if len(g.members) == 0 {
@@ -94,9 +96,11 @@ func (m *Machine) completeJoin(g *group, now time.Time, out *coordinator.Effects
 		out.Append(groupKey(g.id), groupValue(g, g.stateTime, nil))
 		return
 	}
+
 	g.protocol = g.choose()
 	g.setState(completing, now)
 	g.resubscribe()
+
 	for _, member := range g.order {
 		if member.join != nil {
 			out.ReplyNow(member.join, g.joined(member, true))

@@ -62,6 +62,7 @@ func (c *consumerGroup) next(m *consumerMember, current, epoch int32, target, ha
 		waits = waits || taken
 		return !taken
 	})
+
 	n := *m
 	n.previous = m.epoch
 	n.partitions, n.revoking = keeps, nil
@@ -78,6 +79,7 @@ func (c *consumerGroup) next(m *consumerMember, current, epoch int32, target, ha
 	case free.count() > 0:
 		n.partitions = keeps.with(free)
 	}
+
 	n.partitions = c.withInterimStandbys(n.partitions, m.partitions, target)
 	n.state, n.epoch = reconciled, epoch
 	if waits {

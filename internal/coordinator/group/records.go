@@ -138,6 +138,7 @@ func groupValue(g *group, stateTime int64, assignment map[string][]byte) []byte 
 		}
 		return &s
 	}
+
 	var w wire.Writer
 	w.Int16(groupValueVersion)
 	w.String(false, g.protocolType)
@@ -145,6 +146,7 @@ func groupValue(g *group, stateTime int64, assignment map[string][]byte) []byte 
 	w.NullableString(false, nullable(g.protocol))
 	w.NullableString(false, nullable(g.leader))
 	w.Int64(stateTime)
+
 	w.Int32(int32(len(g.order)))
 	for _, m := range g.order {
 		w.String(false, m.id)

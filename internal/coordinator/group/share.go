@@ -291,6 +291,7 @@ func sharePartitions(partitions []int32, held [][]int32) [][]int32 {
 	for _, p := range partitions {
 		free[p] = sharing
 	}
+
 	for i := range held {
 		for _, p := range held[i] {
 			if len(out[i]) < least && free[p] > 0 {
@@ -299,6 +300,7 @@ func sharePartitions(partitions []int32, held [][]int32) [][]int32 {
 			}
 		}
 	}
+
 	for _, p := range partitions {
 		for range free[p] {
 			best := -1
@@ -311,6 +313,7 @@ func sharePartitions(partitions []int32, held [][]int32) [][]int32 {
 			out[best] = append(out[best], p)
 		}
 	}
+
 	for i := range out {
 		slices.Sort(out[i])
 	}

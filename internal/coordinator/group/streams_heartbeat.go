@@ -285,10 +285,12 @@ func (b *streamsBeat) updateMember(before, after *consumerMember) {
 		}
 		sortByKey(p.tags)
 	}
+
 	s := b.c.streams
 	if b.isNew() || !bytes.Equal(streamsMemberValue(before), streamsMemberValue(after)) {
 		s.putMember(after, b.out)
 	}
+
 	if b.create && p.id != before.process.id {
 		// It returns in another process and owns nothing yet, so it need not revoke what that process holds.
 		after.partitions = after.partitions.where(func(task owned) bool { return !s.isInProcess(task, after, b.replaces) })
@@ -318,6 +320,7 @@ func (m *Machine) resolveTopology(b *streamsBeat) *rejection {
 		if rejected := t.check(); rejected != nil {
 			return rejected
 		}
+
 		switch {
 		case s.topology == nil:
 			b.topology = t
@@ -327,9 +330,11 @@ func (m *Machine) resolveTopology(b *streamsBeat) *rejection {
 			return reject(wire.InvalidRequest, "Topology updates are not supported yet.")
 		}
 	}
+
 	if b.topology == nil {
 		return reject(wire.FencedMemberEpoch, "The group has no topology. The member must abandon all its tasks and rejoin.")
 	}
+
 	b.layout = m.layoutOf(b.topology, s.layout)
 	if b.topology == s.topology {
 		s.layout = b.layout
@@ -350,6 +355,7 @@ func (b *streamsBeat) updateEpoch(before, after *consumerMember) int32 {
 	if len(b.settings.RackAwareTags) > 0 {
 		next.configs = append(next.configs, keyValue{"rack.aware.assignment.tags", strings.Join(b.settings.RackAwareTags, ",")})
 	}
+
 	s := b.c.streams
 	sameProcess := before.process.id == after.process.id &&
 		before.process.topologyEpoch == after.process.topologyEpoch &&
@@ -368,6 +374,7 @@ func (b *streamsBeat) updateEpoch(before, after *consumerMember) int32 {
 	default:
 		return b.c.epoch
 	}
+
 	why.logRebalance(b.out, b.g, b.c.epoch+1)
 	if status := b.layout.status; status != nil {
 		cause{reason: status.StatusDetail}.log(b.out, "streams group is not ready", b.g)

@@ -314,6 +314,7 @@ func readTopology(r *wire.Reader) *topology {
 		r.Tags(true)
 		return info
 	}
+
 	group := func() copartitionGroup {
 		defer r.Tags(true)
 		return copartitionGroup{
@@ -322,6 +323,7 @@ func readTopology(r *wire.Reader) *topology {
 			RepartitionSourceTopics: readArray(r, r.Int16),
 		}
 	}
+
 	sub := func() subtopology {
 		defer r.Tags(true)
 		return subtopology{
@@ -334,6 +336,7 @@ func readTopology(r *wire.Reader) *topology {
 			CopartitionGroups:       readArray(r, group),
 		}
 	}
+
 	return newTopology(kmsg.StreamsGroupHeartbeatRequestTopology{Epoch: r.Int32(), Subtopologies: readArray(r, sub)})
 }
 

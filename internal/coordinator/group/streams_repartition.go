@@ -139,6 +139,7 @@ func (l *layout) copartition(sub *subtopology, group copartitionGroup, existing 
 			fixed[info.Topic] = info.NumPartitions
 		}
 	}
+
 	count := cmp.Or(largestExisting, commonSize, largest)
 	switch counts := sortedIndexes(slices.Collect(maps.Values(fixed))); {
 	case len(counts) == 1:
@@ -151,6 +152,7 @@ func (l *layout) copartition(sub *subtopology, group copartitionGroup, existing 
 		return newStatus(incorrectlyPartitioned, "Following topics do not have the same number of partitions: [{%s}]",
 			strings.Join(each, ", "))
 	}
+
 	for _, i := range group.RepartitionSourceTopics {
 		info := &sub.RepartitionSourceTopics[i]
 		if info.NumPartitions > 0 && info.NumPartitions != count {

@@ -94,6 +94,7 @@ func (t *topology) check() *rejection {
 	if t.Epoch < 0 {
 		return invalidTopology("Topology epoch must be non-negative.")
 	}
+
 	written := map[string]bool{}
 	for i := range t.Subtopologies {
 		sub := &t.Subtopologies[i]
@@ -107,6 +108,9 @@ func (t *topology) check() *rejection {
 			written[name] = true
 		}
 	}
+
+	// Real partition counts are not needed here. With any count for the source topics, a repartition topic stays
+	// without one only if the topology gives no way to derive it.
 	counts := map[string]int32{}
 	for _, name := range t.sources {
 		counts[name] = 1
