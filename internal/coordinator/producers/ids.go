@@ -165,6 +165,7 @@ func (p *IDs) claimBlock(ctx context.Context) (znode.ProducerIDs, error) {
 		if err != nil {
 			return znode.ProducerIDs{}, err
 		}
+
 		next := znode.FirstProducerIDs(p.o.BrokerID)
 		if len(data) > 0 {
 			last, err := znode.DecodeProducerIDs(data)
@@ -176,6 +177,7 @@ func (p *IDs) claimBlock(ctx context.Context) (znode.ProducerIDs, error) {
 				return znode.ProducerIDs{}, errProducerIDsUsedUp
 			}
 		}
+
 		_, err = p.o.ZooKeeper.Set(ctx, znode.ProducerIDBlock, next.Encode(), stat.Version)
 		if !errors.Is(err, jute.ErrBadVersion) {
 			return next, err
