@@ -59,6 +59,7 @@ func (c result) Fail(wire.Code)    { c <- nil }
 func (r *Reconciler) respond(ctx context.Context, q question) []response {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout/2)
 	defer cancel()
+
 	led, _ := r.o.Coordinators.Led()
 	results := map[int32]result{}
 	epochs := map[int32]int32{}
@@ -74,6 +75,7 @@ func (r *Reconciler) respond(ctx context.Context, q question) []response {
 			m.Reconcile(q.Transactions, c, now, out)
 		})
 	}
+
 	responses := []response{}
 	for partition, c := range results {
 		verdicts, ok := await(ctx, c).([]txn.Verdict)
@@ -157,6 +159,7 @@ func (r *Reconciler) readLeaders(ctx context.Context) []leadership {
 	if zk.Barrier(ctx) != nil {
 		return nil
 	}
+
 	data, _, err := zk.Get(ctx, znode.TopicPath(topicname.Transactions))
 	if err != nil {
 		return nil
@@ -165,6 +168,7 @@ func (r *Reconciler) readLeaders(ctx context.Context) []leadership {
 	if err != nil {
 		return nil
 	}
+
 	paths := make([]string, len(topic.Partitions))
 	for i := range paths {
 		paths[i] = znode.StatePath(topicname.Transactions, int32(i))
@@ -173,6 +177,7 @@ func (r *Reconciler) readLeaders(ctx context.Context) []leadership {
 	if err != nil {
 		return nil
 	}
+
 	leaders := make([]leadership, len(paths))
 	for i, read := range states {
 		leaders[i].broker = znode.NoLeader

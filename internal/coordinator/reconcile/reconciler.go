@@ -230,6 +230,7 @@ func (r *Reconciler) findOpen(coordinatorLost bool) (found []finding) {
 	if r.o.Losses.Empty() && r.o.Metadata.Topic(topicname.Transactions) == nil {
 		return nil // the cluster has never had a transaction
 	}
+
 	now := time.Now()
 	firstSeen := map[key]time.Time{}
 	for _, p := range r.o.Replicas.Partitions() {
@@ -243,6 +244,7 @@ func (r *Reconciler) findOpen(coordinatorLost bool) (found []finding) {
 				Partition: p.TopicPartition,
 				Suspect:   beganBefore(p, open, lostBefore),
 			}}
+
 			since, seen := r.firstSeen[f.key()]
 			if !seen {
 				since = now
@@ -253,6 +255,7 @@ func (r *Reconciler) findOpen(coordinatorLost bool) (found []finding) {
 			}
 		}
 	}
+
 	r.firstSeen = firstSeen
 	return found
 }
@@ -272,10 +275,13 @@ func (r *Reconciler) writeMarkers(ctx context.Context, found []finding) {
 	var results []result
 	for _, f := range found {
 		commit := f.verdict.Outcome == txn.Commit
+
+		// The transaction may have ended while its coordinator was asked. A marker could then end the next one.
 		open, ok := r.stillOpen(f)
 		if !ok || !commit && f.verdict.Outcome != txn.Abort {
 			continue
 		}
+
 		marker := coordinator.Marker{
 			Producer: coordinator.Producer{ID: f.ID, Epoch: f.verdict.Epoch},
 			Commit:   commit,
@@ -283,6 +289,7 @@ func (r *Reconciler) writeMarkers(ctx context.Context, found []finding) {
 			CoordinatorEpoch: max(open.CoordinatorEpoch, 0),
 			Bumped:           f.verdict.Epoch > f.Epoch,
 		}
+
 		c := make(result, 1)
 		results = append(results, c)
 		r.o.WriteMarker(marker, f.Partition, func(code wire.Code) {
@@ -292,6 +299,7 @@ func (r *Reconciler) writeMarkers(ctx context.Context, found []finding) {
 			c.Respond(code)
 		})
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	for _, c := range results {
