@@ -80,6 +80,7 @@ func (m *Machine) Replay(e coordinator.Entry) error {
 	if err != nil {
 		return err
 	}
+
 	if e.Value == nil {
 		delete(m.partitions, k)
 		return nil
@@ -88,6 +89,7 @@ func (m *Machine) Replay(e coordinator.Entry) error {
 	if err != nil {
 		return err
 	}
+
 	s := m.partitions[k]
 	switch {
 	case kind == snapshotKey:

@@ -58,6 +58,7 @@ func encodeValue(kind int16, s *stored, now int64) []byte {
 		w.Int64(s.created)
 		w.Int64(now)
 	}
+
 	w.Length(true, len(s.Ranges))
 	for _, r := range s.Ranges {
 		w.Int64(r.First)
@@ -66,6 +67,7 @@ func encodeValue(kind int16, s *stored, now int64) []byte {
 		w.Int16(r.Deliveries)
 		w.Tags(true)
 	}
+
 	w.Uvarint(uint32(1 + min(1, len(s.Epochs)))) // tagged fields
 	w.B = append(w.B, 0, 4)                      // field 0, of 4 bytes
 	w.Int32(s.Complete)
