@@ -326,11 +326,16 @@ func (p *Partition) appendAdopted(set []byte, epoch int32, compaction *wire.Comp
 	if err := p.mayAdopt(epoch); err != nil {
 		return err
 	}
+
+	// The log must know of the follower's compaction before it takes records with the gaps that it left.
 	if compaction != nil {
 		if err := p.log.InheritCompaction(*compaction); err != nil {
 			return err
 		}
 	}
+
+	// The high watermark stands still from here until restartEpoch has run. The adopted records are of earlier
+	// epochs, and the leader may have to save its lineage before it commits them (invariant 18).
 	first := p.log.EndOffset()
 	p.mu.Lock()
 	p.mu.isr.appending(first)
@@ -341,6 +346,7 @@ func (p *Partition) appendAdopted(set []byte, epoch int32, compaction *wire.Comp
 		defer p.mu.Unlock()
 		p.mu.adopting = false
 	}()
+
 	_, err := p.log.AppendFollower(set) // a failed fsync leaves the records in the log
 	if p.log.EndOffset() == first {
 		return err
@@ -363,6 +369,7 @@ func (r *repairPeer) fetchAfter(at wire.LogEnd, epoch int32) ([]byte, error) {
 	request.UnknownTags.Set(wire.UncommittedTag, nil)
 	r.identify(request)
 	request.SetVersion(divergenceVersion)
+
 	response, err := r.request(func(v *peer.Versions) (kmsg.Request, error) {
 		if version, err := v.Best(request.Key(), divergenceVersion); err != nil || version < divergenceVersion {
 			return nil, fmt.Errorf("%w: it cannot compare logs", errNothingToAdopt)
@@ -372,6 +379,7 @@ func (r *repairPeer) fetchAfter(at wire.LogEnd, epoch int32) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, t := range response.(*kmsg.FetchResponse).Topics {
 		for _, p := range t.Partitions {
 			switch code := wire.Code(p.ErrorCode); code {

@@ -244,6 +244,7 @@ func alterRequest(broker int32, epoch int64, version int16, list []*isrChange) *
 	r := kmsg.NewPtrAlterPartitionRequest()
 	r.SetVersion(version)
 	r.BrokerID, r.BrokerEpoch = broker, epoch
+
 	topics := map[string]int{}
 	for _, c := range list {
 		i, ok := topics[c.p.Topic]
@@ -254,6 +255,7 @@ func alterRequest(broker int32, epoch int64, version int16, list []*isrChange) *
 			t.Topic, t.TopicID = c.p.Topic, c.topicID
 			r.Topics = append(r.Topics, t)
 		}
+
 		p := kmsg.NewAlterPartitionRequestTopicPartition()
 		p.Partition, p.LeaderEpoch, p.PartitionEpoch = c.p.Index, c.leaderEpoch, c.version
 		if c.minISR > 1 {

@@ -76,6 +76,7 @@ func (m *Manager) applyLocked(topic string, id wire.UUID, s *kmsg.LeaderAndISRRe
 		m.o.Logger.Warn("ignoring LeaderAndIsr request with an invalid partition index", "partition", tp.String())
 		return wire.UnknownTopicOrPartition
 	}
+
 	p := m.Partition(tp)
 	epoch := int32(-1)
 	if p != nil {
@@ -90,6 +91,7 @@ func (m *Manager) applyLocked(topic string, id wire.UUID, s *kmsg.LeaderAndISRRe
 		}
 		epoch = v.LeaderEpoch
 	}
+
 	switch {
 	case s.LeaderEpoch < epoch:
 		m.o.Logger.Info("ignoring LeaderAndIsr request with a stale leader epoch",
@@ -102,6 +104,7 @@ func (m *Manager) applyLocked(topic string, id wire.UUID, s *kmsg.LeaderAndISRRe
 			"partition", tp.String(), "replicas", s.Replicas)
 		return wire.UnknownTopicOrPartition
 	}
+
 	return m.changeRoleLocked(p, tp, id, s)
 }
 
@@ -338,6 +341,7 @@ func (m *Manager) stopLocked(tp wire.TopicPartition, epoch int32, del bool) wire
 		m.table.remove(p)
 		p.end(Gone)
 	}
+
 	if !del {
 		return wire.None
 	}
@@ -346,6 +350,7 @@ func (m *Manager) stopLocked(tp wire.TopicPartition, epoch int32, del bool) wire
 		m.events.Warn("cannot delete a partition while a log directory is offline", "partition", tp.String(), "err", err)
 		return wire.KafkaStorageError
 	}
+
 	// Even without a partition, a log may be left from before a restart.
 	if err := m.o.Storage.Delete(tp); err != nil && storage.Code(err) != wire.NotLeaderOrFollower {
 		m.o.Logger.Error("failed to delete partition log", "partition", tp.String(), "err", err)

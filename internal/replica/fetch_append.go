@@ -145,6 +145,7 @@ func (f *fetcher) awaitAppends() {
 	if len(w.begun) == 0 {
 		return
 	}
+
 	grace := time.NewTimer(f.grace())
 	defer grace.Stop()
 	expired := false
@@ -159,16 +160,21 @@ func (f *fetcher) awaitAppends() {
 				expired = true
 			}
 		}
+
 		if a.finished() {
 			f.completeAppend(a)
 			continue
 		}
+
+		// The partition steps out of the session, so that the others need not wait for its disk (invariant 19).
 		f.s.forget(a.c)
 		responseInUse = responseInUse || a.buffer == nil
 		a.lane.outBytes += len(a.data.set)
 		w.out = append(w.out, a)
 		w.changed = time.Now()
 	}
+
+	// An append without a buffer of its own still reads from the response, which the next one would overwrite.
 	if responseInUse {
 		f.conn.RetainResponse()
 	}

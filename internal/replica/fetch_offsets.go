@@ -160,6 +160,7 @@ func (f *fetcher) resetOffset(ctx context.Context, c *followed) error {
 		f.truncateTo(c, end.Offset, "leader's log is shorter")
 		return nil
 	}
+
 	start, err := f.listOffset(ctx, c, earliestOffset)
 	if err != nil {
 		return err
@@ -167,13 +168,17 @@ func (f *fetcher) resetOffset(ctx context.Context, c *followed) error {
 	if start.Offset <= c.at.end {
 		return f.checkLeaderKeepsEpochs(ctx, c)
 	}
+
 	if kept := max(sharedStart(start), c.p.log.StartOffset()); kept < c.at.end { // this sets them aside
 		f.truncateTo(c, kept, "leader has lost its oldest segments")
 		return nil
 	}
+
+	// Restarting the log deletes its records. A tiered replica may do that only once it has seen them in the store.
 	if c.p.log.StartOffset() < c.at.end && c.p.deletable(c.at.end) < c.at.end {
 		return errNotUploaded
 	}
+
 	at, err := c.p.restartAt(c.epoch, start.Offset, sharedStart(start), producersIn(start))
 	if err != nil {
 		return err

@@ -98,17 +98,22 @@ func (f *fetcher) fetch(ctx context.Context) error {
 		return nil // pending changes come first
 	}
 	defer f.all.end(f)
+
 	version := f.version()
+
+	// A session names its topics either by name or by id (KIP-516), so a change between the two needs a new one.
 	if f.s.usesIDs != (version >= 13) {
 		f.s.restart()
 		f.s.usesIDs = version >= 13
 	}
+
 	full := f.s.epoch == 0
 	f.collect(full)
 	request := fetchRequest{version: version, wait: wait, maxBytes: f.responseBudget(), gone: f.collectGone(full)}
 	if f.maxInFlight > 1 && version >= 12 {
 		request.mode = wire.FetchPlain
 	}
+
 	f.s.moved = false
 	f.awaitResponse()
 	err := f.conn.RoundTrip(ctx, int16(kmsg.Fetch), version,
@@ -120,6 +125,7 @@ func (f *fetcher) fetch(ctx context.Context) error {
 		f.pipe.link = link{}
 		return err
 	}
+
 	f.fetches.Add(1)
 	if f.failures > 0 {
 		f.m.o.Logger.Info("fetch from leader resumed", "leader", f.key.leader, "attempts", f.failures)
@@ -332,6 +338,7 @@ func (f *fetcher) readPartition(r *wire.Reader, t *followedTopic, v int16) {
 	}
 	r.Int32() // preferred read replica
 	d.set = r.NullableBytes(flexible)
+
 	if flexible {
 		r.EachTag(func(tag uint32, value []byte) {
 			if tag == 0 {
@@ -343,6 +350,7 @@ func (f *fetcher) readPartition(r *wire.Reader, t *followedTopic, v int16) {
 			}
 		})
 	}
+
 	if r.Err() != nil || t == nil {
 		return
 	}

@@ -166,6 +166,7 @@ func (f *fetcher) wakeUp() {
 func (f *fetcher) run(ctx context.Context) {
 	defer f.conn.Close()
 	defer f.closePipeline()
+
 	for ctx.Err() == nil {
 		f.applyChanges()
 		if f.count == 0 {
@@ -174,6 +175,7 @@ func (f *fetcher) run(ctx context.Context) {
 			}
 			continue
 		}
+
 		f.resumeAppended()
 		f.resumeDelayed(time.Now())
 		f.raiseStarts()
@@ -182,6 +184,7 @@ func (f *fetcher) run(ctx context.Context) {
 			f.followStartOffsets(ctx)
 		}
 		f.applyThrottle(f.m.o.Now())
+
 		var err error
 		switch {
 		case f.openPipeline():
@@ -195,6 +198,7 @@ func (f *fetcher) run(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			f.failed(err) // the connection applies the backoff
 		}
+
 		if f.pipe.conn == nil {
 			f.resetOffsets(ctx)
 			f.checkCompaction(ctx)
@@ -311,15 +315,18 @@ func (f *fetcher) add(p *Partition, v *View) {
 			f.ids[id] = t
 		}
 	}
+
 	c := &followed{p: p, topic: t, epoch: v.LeaderEpoch, inSync: slices.Contains(v.ISR, f.m.o.BrokerID)}
 	t.parts[p.Index] = c
 	f.count++
+
 	var hw int64
 	err := p.following(c.epoch, func(log *storage.Log) error {
 		err := c.prepareToFetch(log)
 		c.at, hw = positionOf(log), p.hw.Load()
 		return err
 	})
+
 	switch {
 	case err != nil:
 		f.handleLogError(c, err)

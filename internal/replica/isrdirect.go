@@ -40,6 +40,7 @@ func (d *directISR) write(ctx context.Context, list []*isrChange) (left []*isrCh
 	for i, c := range list {
 		ops[i] = zookeeper.SetOp(znode.StatePath(c.p.Topic, c.p.Index), d.state(c).Encode(), c.version)
 	}
+
 	for i, call := range zk.GoAll(ops) {
 		c := list[i]
 		result, callErr := call.Wait(ctx)
@@ -59,6 +60,7 @@ func (d *directISR) write(ctx context.Context, list []*isrChange) (left []*isrCh
 			left, err = append(left, c), callErr
 		}
 	}
+
 	if err != nil && errors.Is(err, jute.ErrConnectionLoss) {
 		_ = zk.WaitConnected(ctx) // the next attempt reports any failure
 	}
@@ -124,6 +126,7 @@ func (d *directISR) notifyController(ctx context.Context) {
 	if !due {
 		return
 	}
+
 	var list []wire.TopicPartition
 	for tp := range changed {
 		list = append(list, tp)
@@ -136,6 +139,8 @@ func (d *directISR) notifyController(ctx context.Context) {
 	if err == nil || ctx.Err() != nil {
 		return
 	}
+
+	// The partitions are merged with any that changed during the attempt, so the next notification has both.
 	d.m.o.Logger.Warn("ISR change notification failed; retrying", "err", err)
 	d.mu.Lock()
 	defer d.mu.Unlock()

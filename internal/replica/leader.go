@@ -46,6 +46,7 @@ func (p *Partition) Fetched(f *FollowerFetch, leo int64) {
 	if old.Role != Leader || f.LeaderEpoch >= 0 && f.LeaderEpoch != old.LeaderEpoch {
 		return
 	}
+
 	now, end := p.m.o.Now(), p.log.CommitEnd()
 	p.mu.Lock()
 	v := p.view.Load() // under the lock, so that a proposal uses the current partition epoch
@@ -54,6 +55,7 @@ func (p *Partition) Fetched(f *FollowerFetch, leo int64) {
 		p.mu.Unlock()
 		return
 	}
+
 	if f.Pipelined {
 		p.mu.isr.pursue(f.Replica, f.Offset, leo, now)
 	}
@@ -61,6 +63,7 @@ func (p *Partition) Fetched(f *FollowerFetch, leo int64) {
 	moved := p.commitLocked(end, now)
 	change := p.expandLocked(v, p.hw.Load())
 	p.mu.Unlock()
+
 	if !p.m.fetched.Load() { // spares the shared cache line
 		p.m.fetched.Store(true)
 	}
@@ -69,6 +72,7 @@ func (p *Partition) Fetched(f *FollowerFetch, leo int64) {
 		p.notifyCommitted()
 	}
 	p.m.submit(change)
+
 	if end < f.Offset { // end was read during an fsync that the follower did not wait for
 		p.advance(p.log.CommitEnd(), 0)
 	}

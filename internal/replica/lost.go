@@ -77,6 +77,7 @@ func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReque
 	if code := wire.Code(resp.ErrorCode); !requested || code != wire.None && code != wire.StaleControllerEpoch {
 		return
 	}
+
 	p := m.Partition(tp)
 	if p == nil {
 		return
@@ -86,11 +87,16 @@ func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReque
 		resp.ErrorCode = int16(wire.KafkaStorageError)
 		return
 	}
+
 	p.addLineage(&end)
 	resp.UnknownTags.Set(wire.CommittedTag, p.committed().Encode())
+
+	// The report is remembered, so that declinesLocked can tell whether this controller elected the replica
+	// knowing of its loss.
 	if end.Lost = m.Lost(tp); end.Lost || p.log.Shortened() {
 		m.mu.reportedLost[tp] = m.ControllerEpoch()
 	}
+
 	if !end.Lost && m.o.Covered != nil {
 		covered, fences := m.o.Covered(tp, end.Offset)
 		if len(covered) > 0 {
@@ -100,6 +106,7 @@ func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReque
 			resp.UnknownTags.Set(wire.FetchFenceTag, wire.EncodeFetchFences(fences))
 		}
 	}
+
 	resp.UnknownTags.Set(wire.ExtensionTag, end.Encode())
 }
 

@@ -115,10 +115,12 @@ func (m Mirror) RaiseStart(offset int64) error {
 	if offset <= m.Records().StartOffset() {
 		return nil
 	}
+
 	t := m.tiered()
 	if t != nil && t.MayResume() {
 		return errMayResume
 	}
+
 	defer m.StartMoved()
 	return m.exclusively(Mirrored, func() error {
 		restarts := offset > m.log.EndOffset()
@@ -131,6 +133,7 @@ func (m Mirror) RaiseStart(offset int64) error {
 				return err
 			}
 		}
+
 		if t != nil {
 			t.FollowStart(offset)
 		}
@@ -187,17 +190,24 @@ func (m Mirror) truncateLocal(mode WriteMode, offset int64) error {
 		if offset >= end {
 			return nil
 		}
+
+		// Followers find a divergence by leader epoch. They could not tell records of this epoch from their replacements.
 		if end > v.EpochStart {
 			return ErrEpochInUse
 		}
 		if offset < m.log.Compaction().Cleaned { // invariant 16
 			offset = 0
 		}
+
+		// The high watermark is lowered first, or storage would report a loss of committed records.
 		m.mayBeStale.Store(false)
 		m.log.SetHighWatermark(min(m.hw.Load(), offset)) // first, as in rewind
 		if err := m.log.TruncateTo(offset); err != nil {
 			return err
 		}
+
+		// The epoch has no records, so it now starts at the new log end. The log end offsets that were noted at the
+		// followers' last fetches are from before the truncation, and must not be compared with their next ones.
 		v.EpochStart = m.log.EndOffset()
 		m.mu.Lock()
 		for i := range m.mu.isr.followers {
@@ -206,6 +216,7 @@ func (m Mirror) truncateLocal(mode WriteMode, offset int64) error {
 		m.hw.Store(min(m.hw.Load(), v.EpochStart))
 		m.view.Store(&v)
 		m.mu.Unlock()
+
 		// The log is truncated by now. Its epoch and its compaction state each follow, even if the other fails.
 		return errors.Join(m.log.AssignEpoch(m.Epoch), m.log.OwnCompaction())
 	})

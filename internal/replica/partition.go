@@ -30,7 +30,7 @@ type View struct {
 	PartitionEpoch  int32 // the version of the state znode
 	ControllerEpoch int32 // of the controller that last changed it
 	EpochStart      int64 // the log end offset when this leader epoch began
-	LeaderSince     int32 // the first epoch of this broker's uninterrupted leadership
+	LeaderSince     int32 // the first epoch of this broker's unbroken Leader role; others may have led since
 	Adoptions       int32 // how often records of earlier epochs were appended as the leader; see adopt.go
 	Replicas, ISR   []int32
 	Eligible        []int32 // eligible leader replicas; the high watermark stands still while there are any
@@ -197,7 +197,7 @@ func (p *Partition) Append(req storage.AppendRequest, all bool) (storage.AppendI
 
 // AppendSince is Append with acks=all, for records derived from the log's contents
 // during one period of leadership. It fails with NOT_LEADER_OR_FOLLOWER unless this
-// broker has led the partition continuously, and adopted no records, since that view.
+// broker has kept the Leader role, and adopted no records, since that view.
 func (p *Partition) AppendSince(since *View, req storage.AppendRequest) (storage.AppendInfo, error) {
 	return p.appendAndAdvance(req, true, since)
 }
@@ -388,8 +388,10 @@ func (p *Partition) become(v *View) error {
 			v.inheritedEnd = old.InheritedEnd() // no other broker has led in between
 		}
 
-		// The same leader also gets a new epoch when the controller shrinks the ISR. Its period of leadership
-		// continues, so what was derived from the log in that period stays valid; see AppendSince.
+		// LeaderSince stays as long as the role does, since the same leader also gets a new epoch when the controller
+		// shrinks the ISR. It stays across skipped epochs too, in which another broker may have led. This replica
+		// has not followed that broker, so what was derived from its own log stays valid; see AppendSince. State
+		// that leaders share outside the log, such as a tiered catalog, may have changed.
 		v.LeaderSince = v.LeaderEpoch
 		v.LeaderAt = time.Now()
 		if old.Role == Leader {

@@ -128,6 +128,7 @@ func (m *Manager) repairLogs(ctx context.Context) {
 	tick := time.NewTicker(repairInterval)
 	defer tick.Stop()
 	var failed []*Partition
+
 	for {
 		m.awaitRepairWork(ctx, tick)
 		select {
@@ -135,6 +136,7 @@ func (m *Manager) repairLogs(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+
 		m.verifySuspects()
 		var due []*Partition
 		for _, log := range m.o.Storage.LogsToRepair() {
@@ -144,6 +146,7 @@ func (m *Manager) repairLogs(ctx context.Context) {
 				}
 			}
 		}
+
 		if m.cluster.NotifyLogDirEvent != nil && slices.ContainsFunc(due, (*Partition).yieldsForDamage) {
 			m.cluster.NotifyLogDirEvent(ctx)
 		}
@@ -152,6 +155,7 @@ func (m *Manager) repairLogs(ctx context.Context) {
 				failed = append(failed, p)
 			}
 		}
+
 		failed = slices.DeleteFunc(failed, func(p *Partition) bool {
 			if p.log.NeedsRepair() { // retention and truncation can end it too
 				return false

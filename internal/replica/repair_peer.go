@@ -84,6 +84,7 @@ func (r *repairPeer) fetch(id wire.UUID, offset int64, uncommitted bool) ([]byte
 	if uncommitted {
 		request.UnknownTags.Set(wire.UncommittedTag, nil)
 	}
+
 	response, err := r.request(func(v *peer.Versions) (kmsg.Request, error) {
 		r.identify(request)
 		if version, err := v.Best(request.Key(), divergenceVersion); err == nil { // the first with tags
@@ -94,6 +95,7 @@ func (r *repairPeer) fetch(id wire.UUID, offset int64, uncommitted bool) ([]byte
 	if err != nil {
 		return nil, err
 	}
+
 	for _, t := range response.(*kmsg.FetchResponse).Topics {
 		for _, p := range t.Partitions {
 			switch code := wire.Code(p.ErrorCode); code {

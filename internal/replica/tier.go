@@ -96,6 +96,8 @@ func (p *Partition) RaiseLocalStart(v *View, offset int64) error {
 // record, with these markers. It fails unless this broker still leads as in v, and the log still ends at end.
 func (p *Partition) ResumeAt(v *View, end, offset int64, markers [][]byte) error {
 	defer p.StartMoved()
+
+	// This is deferred before the lock is taken, so that the high watermark advances after p.role is released.
 	var last storage.AppendInfo
 	var bytes int
 	defer func() {
@@ -103,11 +105,13 @@ func (p *Partition) ResumeAt(v *View, end, offset int64, markers [][]byte) error
 			p.advance(last.LastOffset+1, bytes)
 		}
 	}()
+
 	p.role.Lock()
 	defer p.role.Unlock()
 	if _, code := p.Leading(v.LeaderEpoch); code != wire.None || p.Comparing() || p.log.EndOffset() != end {
 		return wire.NotLeaderOrFollower
 	}
+
 	p.mayBeStale.Store(false) // as after an append
 	if err := p.log.TruncateFullyAndStartAt(offset); err != nil {
 		return err
@@ -115,6 +119,7 @@ func (p *Partition) ResumeAt(v *View, end, offset int64, markers [][]byte) error
 	if err := p.log.AssignEpoch(v.LeaderEpoch); err != nil || len(markers) == 0 {
 		return err
 	}
+
 	for _, marker := range markers {
 		info, err := p.log.Append(storage.AppendRequest{
 			Records: marker, LeaderEpoch: v.LeaderEpoch, LogAppendTime: -1, Origin: storage.Coordinator,
