@@ -238,10 +238,13 @@ func (p *Partition) load(ctx context.Context) wire.Code {
 				p.Warn("a share group's start offset is beyond the log end; it skips the records below",
 					"start_offset", s.Start, "log_end", end)
 			}
+
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			p.mu.w = newWindow(s, p.config(), p.Replica.View().LeaderAt, time.Now())
 			p.mu.w.expire(p.config(), time.Now(), &p.mu.counts)
+
+			// A former leader's lease may still be running, so Commit.Wait waits until the latest time at which it can end.
 			if p.mu.loaded = true; p.leaderEpoch > 0 {
 				p.mu.formerLease = time.Now().Add(Lease)
 			}
@@ -253,6 +256,7 @@ func (p *Partition) load(ctx context.Context) wire.Code {
 		case errors.Is(err, wire.FencedLeaderEpoch), ctx.Err() != nil, p.m.closeIfIdle(p):
 			return wire.NotLeaderOrFollower
 		}
+
 		p.warn("failed to load share partition; retrying", err)
 		if !p.pause(ctx, attempt) {
 			return wire.NotLeaderOrFollower

@@ -127,6 +127,7 @@ func (s *Session) Update(add, forget []Key) bool {
 	if s.endedLocked() {
 		return true
 	}
+
 	for _, k := range add {
 		if _, ok := s.partitions[k]; ok {
 			continue
@@ -140,6 +141,7 @@ func (s *Session) Update(add, forget []Key) bool {
 		k.Group = s.key.group // so that the request's copy is not kept
 		s.partitions[k], s.order = nil, append(s.order, k)
 	}
+
 	for _, k := range forget {
 		s.partitions[k].leaveLocked()
 		delete(s.partitions, k)
@@ -147,6 +149,7 @@ func (s *Session) Update(add, forget []Key) bool {
 	if len(forget) > 0 {
 		s.order = slices.DeleteFunc(s.order, func(k Key) bool { _, ok := s.partitions[k]; return !ok })
 	}
+
 	if len(s.order) < s.charged/2 {
 		s.shrinkLocked()
 	}

@@ -142,6 +142,7 @@ func (w *window) tidy() {
 	kept := w.spans[:0]
 	w.unfinished, w.acquired, w.archiving, w.letterRuns = 0, 0, 0, 0
 	w.isolating, w.due = false, time.Time{}
+
 	for i := range w.spans {
 		s := &w.spans[i]
 		w.dirty, w.isolating = w.dirty || s.dirty, w.isolating || !s.isolated.IsZero()
@@ -154,6 +155,7 @@ func (w *window) tidy() {
 		case s.State == Archiving:
 			w.archiving += s.size()
 		}
+
 		if !s.State.Finished() {
 			w.unfinished += s.size()
 		}
@@ -165,6 +167,7 @@ func (w *window) tidy() {
 			kept = append(kept, *s)
 		}
 	}
+
 	clear(w.spans[len(kept):])
 	if w.spans = kept; cap(kept) > 256 && cap(kept) > 8*len(kept) {
 		w.spans = append([]span(nil), kept...)
@@ -283,6 +286,7 @@ func (w *window) take(a *acquisition, first, last int64) (took bool) {
 		if !a.wants(&s) {
 			continue
 		}
+
 		n, alone := a.limit(min(s.Last, last)-s.First+1), suspects(&s, a.c)
 		if n <= 0 || alone > 0 && len(a.ranges) > 0 {
 			a.left = 0
@@ -291,6 +295,7 @@ func (w *window) take(a *acquisition, first, last int64) (took bool) {
 		if alone > 0 {
 			n = min(n, alone)
 		}
+
 		w.split(s.First + n)
 		a.lock(&w.spans[i])
 		if took = true; alone > 0 {
@@ -298,6 +303,7 @@ func (w *window) take(a *acquisition, first, last int64) (took bool) {
 			return true
 		}
 	}
+
 	if last < w.end || !a.grow || !w.mayGrow(a.c) {
 		return took
 	}
@@ -309,6 +315,7 @@ func (w *window) take(a *acquisition, first, last int64) (took bool) {
 	if n <= 0 {
 		return took
 	}
+
 	s := span{Range: Range{First: w.end, Last: w.end + n - 1}}
 	a.lock(&s)
 	if w.push(s); w.end <= last {
