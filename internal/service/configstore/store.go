@@ -164,6 +164,7 @@ func (s *Store) EncodeBroker(ctx context.Context, e znode.ConfigEntity, props ma
 	if err != nil {
 		return nil, err
 	}
+
 	perBroker, clusterWide := props, stored
 	if e.Default {
 		perBroker, clusterWide = stored, props
@@ -172,6 +173,7 @@ func (s *Store) EncodeBroker(ctx context.Context, e znode.ConfigEntity, props ma
 	if err != nil {
 		return nil, service.Reject(wire.InvalidRequest, config.First(err).Text)
 	}
+
 	if err := s.o.Tiering.CheckDefaults(ctx, next); err != nil {
 		return nil, err
 	}
@@ -184,6 +186,7 @@ func (s *Store) EncodeBroker(ctx context.Context, e znode.ConfigEntity, props ma
 			return nil, service.Reject(wire.InvalidRequest, err.Error())
 		}
 	}
+
 	if validateOnly {
 		return props, nil
 	}
