@@ -22,6 +22,7 @@ const AutomaticTimeout = 5 * time.Second
 func (cr *Creator) CreateAutomatically(ctx context.Context, names []string) []wire.Code {
 	ctx, cancel := context.WithTimeout(ctx, AutomaticTimeout)
 	defer cancel()
+
 	codes := make([]wire.Code, len(names))
 	var topics []controller.NewTopic
 	var at []int
@@ -35,6 +36,7 @@ func (cr *Creator) CreateAutomatically(ctx context.Context, names []string) []wi
 			continue // another request is creating it
 		}
 		defer cr.Release(name)
+
 		t, err := cr.Plan(ctx, cr.automaticTopic(name), all)
 		if err != nil {
 			codes[i] = cr.automaticCode(name, err)
@@ -46,6 +48,7 @@ func (cr *Creator) CreateAutomatically(ctx context.Context, names []string) []wi
 		topics = append(topics, t)
 		at = append(at, i)
 	}
+
 	for i, err := range cr.Create(ctx, topics) {
 		if err != nil {
 			codes[at[i]] = cr.automaticCode(topics[i].Name, err)

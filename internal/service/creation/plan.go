@@ -35,6 +35,7 @@ func (cr *Creator) Plan(ctx context.Context, w Request, names func() ([]string, 
 	if cr.o.Metadata.Topic(w.Name) != nil {
 		return none, AlreadyExists(w.Name)
 	}
+
 	if err := cr.applyVoterDefaults(ctx, c, &w); err != nil {
 		return none, err
 	}
@@ -43,12 +44,14 @@ func (cr *Creator) Plan(ctx context.Context, w Request, names func() ([]string, 
 	if err != nil {
 		return none, err
 	}
+
 	if bad := topicname.WhyInvalid(w.Name); bad != "" {
 		return none, service.Reject(wire.InvalidTopicException, bad)
 	}
 	if err := cr.checkUnused(ctx, w.Name, names); err != nil {
 		return none, err
 	}
+
 	if w.Assignment != nil {
 		assignment, err = placement.CheckAssignment(w.Assignment)
 		if err != nil {
@@ -58,6 +61,7 @@ func (cr *Creator) Plan(ctx context.Context, w Request, names func() ([]string, 
 			return none, err
 		}
 	}
+
 	if err := c.ValidateTopic(w.Configs); err != nil {
 		return none, service.Reject(wire.InvalidConfig, config.First(err).Text)
 	}
