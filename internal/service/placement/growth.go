@@ -28,11 +28,13 @@ func (pl *Placer) PlaceGrowth(ctx context.Context, t kmsg.CreatePartitionsReques
 	case t.Count > maxPartitions:
 		return nil, service.Reject(wire.InvalidPartitions, fmt.Sprintf("Number of partitions must not be larger than %d.", maxPartitions))
 	}
+
 	first, ok := topic.Partitions[0]
 	if !ok || len(first.Replicas) == 0 {
 		return nil, service.Reject(wire.UnknownServerError, "Unexpected existing replica assignment for topic '"+t.Topic+"', partition id 0 is missing.")
 	}
 	factor := len(first.Replicas)
+
 	if t.Assignment == nil {
 		live, absent, err := pl.candidates(ctx, cordons, factor)
 		if err != nil {
@@ -45,6 +47,7 @@ func (pl *Placer) PlaceGrowth(ctx context.Context, t kmsg.CreatePartitionsReques
 		assign.AddAbsent(added, live, absent, factor)
 		return added, err
 	}
+
 	cluster := pl.o.Metadata.Cluster()
 	down, err := pl.readAbsentBrokers(ctx, cluster)
 	if err != nil {
@@ -54,6 +57,7 @@ func (pl *Placer) PlaceGrowth(ctx context.Context, t kmsg.CreatePartitionsReques
 	if err != nil {
 		return nil, err
 	}
+
 	for i, replicas := range added {
 		if !slices.ContainsFunc(replicas, func(id int32) bool { return cluster.Broker(id) != nil }) {
 			return nil, service.Reject(wire.InvalidReplicaAssignment, fmt.Sprintf("All brokers of partition %d are down: %s.", old+i, joinIDs(replicas)))
@@ -66,6 +70,7 @@ func checkGrowth(list []kmsg.CreatePartitionsRequestTopicAssignment, brokers []a
 	bad := func(format string, args ...any) ([][]int32, error) {
 		return nil, service.Reject(wire.InvalidReplicaAssignment, fmt.Sprintf(format, args...))
 	}
+
 	var unknown []int32
 	for _, a := range list {
 		for _, id := range a.Replicas {
@@ -78,6 +83,7 @@ func checkGrowth(list []kmsg.CreatePartitionsRequestTopicAssignment, brokers []a
 	if len(unknown) > 0 {
 		return bad("Unknown broker(s) in replica assignment: %s.", joinIDs(unknown))
 	}
+
 	if len(list) != grow {
 		return bad("Increasing the number of partitions by %d but %d assignments provided.", grow, len(list))
 	}
@@ -91,6 +97,7 @@ func checkGrowth(list []kmsg.CreatePartitionsRequestTopicAssignment, brokers []a
 		}
 		added[i] = a.Replicas
 	}
+
 	for i, replicas := range added {
 		if len(replicas) != factor {
 			return bad("Inconsistent replication factor between partitions, partition 0 has %d while partition %d has %d.", factor, old+i, len(replicas))

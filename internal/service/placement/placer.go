@@ -141,6 +141,7 @@ func (pl *Placer) placeOnLive(brokers []assign.BrokerRack, partitions, factor in
 	if err != nil || len(brokers) < 2 {
 		return assignment, err
 	}
+
 	l := &pl.loads
 	l.Lock()
 	defer l.Unlock()
@@ -155,6 +156,7 @@ func (pl *Placer) placeOnLive(brokers []assign.BrokerRack, partitions, factor in
 			}
 		}
 	}
+
 	loads := make([]balance.Load, len(brokers))
 	for i, broker := range brokers {
 		loads[i] = balance.Load{
@@ -163,6 +165,8 @@ func (pl *Placer) placeOnLive(brokers []assign.BrokerRack, partitions, factor in
 		}
 	}
 	assignment = balance.Place(loads, assignment)
+
+	// The new replicas count at once, so that the next topic sees them before the metadata has them.
 	for _, replicas := range assignment {
 		l.addLocked(replicas)
 	}
