@@ -31,6 +31,7 @@ func stateRequest(op *share.Op) kmsg.Request {
 		return &kmsg.ReadShareGroupStateSummaryRequest{Version: 1, GroupID: k.Group, Topics: []kmsg.ReadShareGroupStateSummaryRequestTopic{{TopicID: k.Topic,
 			Partitions: []kmsg.ReadShareGroupStateSummaryRequestTopicPartition{{Partition: k.Partition}}}}}
 	}
+
 	p := kmsg.WriteShareGroupStateRequestTopicPartition{
 		Partition: k.Partition, StateEpoch: op.StateEpoch, LeaderEpoch: op.LeaderEpoch, StartOffset: op.Start, DeliveryCompleteCount: op.Complete,
 	}

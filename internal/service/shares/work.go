@@ -68,6 +68,7 @@ func (s *Service) execute(ctx context.Context, w *group.ShareWork) {
 		_, loaded := s.o.Groups.Leads(partition)
 		return ok && loaded
 	}
+
 	service.InParallel(len(w.Changes), func(i int) {
 		c := &w.Changes[i]
 		op := &share.Op{Kind: share.Initialize, Key: delivery.Key{Group: w.Group, Topic: c.ID, Partition: c.Partition}}
@@ -76,10 +77,12 @@ func (s *Service) execute(ctx context.Context, w *group.ShareWork) {
 		if c.Delete {
 			op.Kind = share.Delete
 		}
+
 		c.Code = wire.CoordinatorNotAvailable
 		if !unavailable && ctx.Err() == nil {
 			c.Code = s.applyWhile(ctx, op, coordinating).Code
 		}
+
 		switch restores := !c.Delete && w.Epoch == group.RestoreEpoch; {
 		case restores && c.Code == wire.FencedStateEpoch: // the offsets exist after all
 			c.Code = wire.None
@@ -90,6 +93,7 @@ func (s *Service) execute(ctx context.Context, w *group.ShareWork) {
 			s.o.Logger.Warn("the state of a share partition was lost; delivering from the log start offset", "group", w.Group, "topic", c.Name, "partition", c.Partition)
 		}
 	})
+
 	var failed error
 	for _, c := range w.Changes {
 		if c.Code != wire.None && !errors.Is(ctx.Err(), context.Canceled) {
