@@ -67,11 +67,13 @@ func (p *Policy) Prepare(ctx context.Context, c Change) error {
 		return service.Reject(wire.InvalidConfig, "Turning off remote.storage.enable deletes the remote records: confirm it with "+
 			"remote.log.delete.on.disable=true. To keep them and stop uploading, set remote.log.copy.disable=true instead.")
 	}
+
 	if config.DeletesRemote(c.Stored) && p.o.Tier != nil && !c.ValidateOnly {
 		if err := p.o.Tier.EndGeneration(ctx, c.Topic); err != nil {
 			return err
 		}
 	}
+
 	if was || !will {
 		return nil
 	}
@@ -84,6 +86,7 @@ func (p *Policy) Prepare(ctx context.Context, c Change) error {
 	if filling, _ := p.o.Mirrors.Copied(c.Topic); filling && !p.o.Peers.AllTierCopies() {
 		return service.Reject(wire.InvalidConfig, errCannotTierCopies.Error())
 	}
+
 	if c.ValidateOnly {
 		return nil
 	}
