@@ -63,6 +63,7 @@ func (e *Explainer) Topic(ctx context.Context, topic string) []string {
 		reasons = append(reasons, fmt.Sprintf("Broker %d is not connected to ZooKeeper: its metadata may be stale. "+
 			"Check that the ensemble is reachable and has a quorum; without one, leaders and ISRs cannot change.", e.o.BrokerID))
 	}
+
 	// These come early, so that the many partitions which they explain do not crowd them out.
 	reasons = append(reasons, e.whyDisks(topic)...)
 	reasons = append(reasons, e.whyNoSpaceIsFreed(topic)...)
@@ -73,6 +74,7 @@ func (e *Explainer) Topic(ctx context.Context, topic string) []string {
 		}
 		reasons = append(reasons, said...)
 	}
+
 	if t := e.o.Replicas.Topic([]byte(topic)); t != nil {
 		suspended := ""
 		for index := range t.Len() {
@@ -90,8 +92,10 @@ func (e *Explainer) Topic(ctx context.Context, topic string) []string {
 			reasons = append(reasons, fmt.Sprintf("Broker %d: retention and compaction are suspended: %s.", e.o.BrokerID, strings.TrimSuffix(suspended, ".")))
 		}
 	}
+
 	reasons = append(reasons, e.whyTopicID(topic)...)
 	reasons = append(reasons, e.whyDeadLetters(topic)...)
+
 	if len(reasons) > mostReasons {
 		reasons = append(reasons[:mostReasons], fmt.Sprintf("And %d more.", len(reasons)-mostReasons))
 	}
@@ -146,10 +150,12 @@ func (e *Explainer) whyDisks(topic string) (reasons []string) {
 			reasons = append(reasons, fmt.Sprintf("Broker %d: log directory %s is offline: %v.", e.o.BrokerID, d.Path, d.Err))
 		}
 	}
+
 	full := e.o.Storage.FullDirs()
 	if len(full) == 0 {
 		return reasons
 	}
+
 	var led, followed []int32
 	for _, l := range e.o.Storage.Logs() {
 		tp := l.Partition()
@@ -164,6 +170,7 @@ func (e *Explainer) whyDisks(topic string) (reasons []string) {
 	}
 	slices.Sort(led)
 	slices.Sort(followed)
+
 	cause := fmt.Sprintf("Broker %d: the disk of %v is almost full", e.o.BrokerID, full)
 	for _, dir := range full {
 		if vfs.LacksInodes(dir) && len(led)+len(followed) > 0 {
