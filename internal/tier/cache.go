@@ -95,6 +95,7 @@ func (c *cache) size() int64 {
 func (c *cache) get(q lookup) (*entry, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	now, e := time.Now(), c.mu.entries[q.key]
 	if e == nil {
 		if !c.makeRoomLocked(q.size+entrySize, q.waiter == nil, now) {
@@ -107,6 +108,7 @@ func (c *cache) get(q lookup) (*entry, error) {
 		c.mu.used += e.size
 	}
 	c.mu.order.MoveToBack(e.element)
+
 	if e.value != nil {
 		e.pins++
 		if q.waiter != nil {
@@ -114,6 +116,9 @@ func (c *cache) get(q lookup) (*entry, error) {
 		}
 		return e, nil
 	}
+
+	// Only the first reader starts a download. It runs on a goroutine of the Manager, so the end of that
+	// reader's request does not cancel it for the others (invariant 7).
 	if e.waiters == nil {
 		if e.err != nil && (now.Sub(e.failed) < retryAfter || c.mu.pending >= c.maxPending) {
 			return nil, e.err
@@ -122,6 +127,7 @@ func (c *cache) get(q lookup) (*entry, error) {
 		c.mu.pending++
 		c.spawn(func() { c.fill(e, q.download) })
 	}
+
 	if q.waiter != nil {
 		e.waiters[q.waiter] = true
 	}

@@ -43,6 +43,7 @@ func (l *Log) refreshHeld(ctx context.Context, v *replica.View, discard bool) er
 	if err != nil {
 		return err
 	}
+
 	localStart, start := l.local.StartOffset(), l.local.SharedStart()
 	s := state{view: v, topic: r, prefix: fmt.Sprintf("%s/%d/%d/", l.local.TopicID(), r.Generation, l.p.Index),
 		Catalog: catalog.Catalog{Topic: l.p.Topic, LeaderEpoch: v.LeaderEpoch, Start: start, End: start}}
@@ -51,11 +52,13 @@ func (l *Log) refreshHeld(ctx context.Context, v *replica.View, discard bool) er
 	if !registered && !s.continues(l.state.Load()) {
 		l.publish(s) // nothing is remote, which readers may know even if the store is down
 	}
+
 	return l.m.refreshes.Do(ctx, func() error {
 		err := l.readCatalog(ctx, s, discard || !registered)
 		if err := cmp.Or(err, l.m.fenced()); err != nil || v.Role != replica.Leader {
 			return err
 		}
+
 		// An old copy of the catalog stays unchanged, so that the newest can still be told from it.
 		if err := l.checkGap(l.state.Load(), localStart); err != nil && !discard {
 			return err
@@ -65,6 +68,7 @@ func (l *Log) refreshHeld(ctx context.Context, v *replica.View, discard bool) er
 		} else if err != nil {
 			return err
 		}
+
 		if l.state.Load().Bytes > 0 { // ZooKeeper may have been restored from before the first upload
 			if err := l.registerCatalog(ctx, r); err != nil {
 				return err
@@ -84,12 +88,14 @@ func (l *Log) readCatalog(ctx context.Context, s state, optional bool) error {
 	if err := l.m.checkStore(ctx); err != nil {
 		return err
 	}
+
 	key, epoch := s.prefix+catalog.Key, s.view.LeaderEpoch
 	data, version, err := bucket.Read(ctx, l.m.o.Store, key)
 	var stored catalog.Catalog
 	if s.version, s.read = version, true; err == nil {
 		stored, err = catalog.Decode(data)
 	}
+
 	known := l.state.Load()
 	ours := s.continues(known) && known.owned && stored.LeaderEpoch <= epoch
 	allLocal := l.local.StartOffset() == 0 && l.local.EndOffset() > 0
@@ -110,6 +116,7 @@ func (l *Log) readCatalog(ctx context.Context, s state, optional bool) error {
 	default:
 		return fmt.Errorf("%s: %w", key, err)
 	}
+
 	l.publish(s.withRecordedStart(l.p.Index))
 	return nil
 }

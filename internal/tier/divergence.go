@@ -21,6 +21,7 @@ func (l *Log) divergence(ctx context.Context, s *state, start, end int64) (offse
 	if l.committedEpoch != s.view.LeaderEpoch { // so nothing that this leader has appended can be remote
 		offset = min(offset, max(s.view.EpochStart, start))
 	}
+
 	r := l.waitingReader(ctx, s)
 	var shared []catalog.Entry
 	for segment, err := range r.segments(start, offset, anyTime) {
@@ -29,6 +30,7 @@ func (l *Log) divergence(ctx context.Context, s *state, start, end int64) (offse
 		}
 		shared = append(shared, segment)
 	}
+
 	for _, segment := range slices.Backward(shared) {
 		last, crc, err := r.lastBatch(segment, min(offset, segment.End))
 		if err != nil {

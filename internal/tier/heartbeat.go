@@ -153,13 +153,17 @@ func (m *Manager) sendHeartbeat(seen *sighting, confirmed bool) error {
 	if m.checkMark(ctx) != nil {
 		return nil // watch reports it
 	}
+
 	h, err := m.readHeartbeats(ctx)
 	if err != nil {
 		return err
 	}
+
+	// A heartbeat's age counts from when this broker first saw it, so no other machine's clock is involved.
 	if seen.id != h.stored.ID {
 		*seen = sighting{h.stored.ID, time.Now()}
 	}
+
 	switch stopped := began.Sub(seen.since) >= m.heartbeatTimeout(); {
 	case h.outdated && !stopped: // another copy of the cluster may be using it
 	case h.foreign():
@@ -178,6 +182,7 @@ func (m *Manager) sendHeartbeat(seen *sighting, confirmed bool) error {
 			err = m.advance(ctx, h)
 		}
 	}
+
 	if errors.Is(err, bucket.ErrConflict) || errors.Is(err, jute.ErrBadVersion) || errors.Is(err, jute.ErrNoNode) {
 		return nil // another broker was first, or Claim has not finished
 	}

@@ -89,13 +89,15 @@ func (l *Log) leads() bool { return l.p.View().Role == replica.Leader }
 // Wake has waiting fetches read again.
 func (l *Log) Wake() { l.p.StartMoved() }
 
-// ledSince reports whether this broker has been the leader ever since it read s.
+// ledSince reports whether this broker has kept the Leader role ever since it read s. Another broker may
+// still have led, and changed the catalog, in an epoch that this one never heard of.
 func (s *state) ledSince(v *replica.View) bool {
 	leads := s != nil && v.Role == replica.Leader
 	return leads && s.view.Role == replica.Leader && s.view.LeaderSince == v.LeaderSince
 }
 
-// current returns a catalog to which no other leader has added.
+// current returns a catalog that this broker has read since it took the Leader role. After a skipped epoch,
+// it may lack another leader's changes until the task has read it again, which it does in each new epoch.
 func (l *Log) current() (*state, error) {
 	if s := l.state.Load(); s.ledSince(l.p.View()) {
 		return s, nil
@@ -133,6 +135,7 @@ func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (storage
 	if !errors.Is(err, storage.ErrOffsetOutOfRange) {
 		return slice, err
 	}
+
 	localStart := l.local.StartOffset()
 	if offset >= localStart {
 		if l.MayResume() {
@@ -140,10 +143,12 @@ func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (storage
 		}
 		return storage.Slice{}, err
 	}
+
 	r, err := l.remote(offset)
 	if err != nil || offset >= upTo || (maxBytes <= 0 && !minOne) {
 		return storage.Slice{}, err
 	}
+
 	for c, err := range r.chunks(offset, localStart, anyTime) {
 		if err != nil {
 			return storage.Slice{}, err
@@ -152,6 +157,7 @@ func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (storage
 		if r.readAhead(min(c.End, c.segment.End), localStart); err != nil {
 			return storage.Slice{}, err
 		}
+
 		slice := cut(e.value.([]byte), offset, min(localStart, c.segment.End), maxBytes, minOne)
 		if slice.Len > 0 && slice.Limit <= upTo {
 			finished := slice.Limit >= min(c.End, c.segment.End, localStart)
@@ -163,6 +169,7 @@ func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (storage
 			return storage.Slice{}, nil // a new leader's high watermark is about to rise
 		}
 	}
+
 	if err := l.checkGap(r.state, localStart); err != nil {
 		return storage.Slice{}, err
 	}
@@ -209,16 +216,20 @@ func (l *Log) AbortedTransactions(from, upTo int64) ([]storage.AbortedTxn, error
 	if upTo > localStart || from >= localStart {
 		var err error
 		local, err = l.local.AbortedTransactions(max(from, localStart), upTo)
+
+		// The local start may have risen since it was read. The range is then divided between the tiers again.
 		if err != nil && l.local.StartOffset() > localStart {
 			return l.AbortedTransactions(from, upTo)
 		} else if err != nil || from >= localStart {
 			return local, err
 		}
 	}
+
 	r, err := l.remote(from)
 	if err != nil {
 		return nil, err
 	}
+
 	listed := map[storage.AbortedTxn]bool{}
 	add := func(t storage.AbortedTxn) {
 		if !listed[t] {
@@ -239,6 +250,7 @@ func (l *Log) AbortedTransactions(from, upTo int64) ([]storage.AbortedTxn, error
 			}
 		}
 	}
+
 	for _, t := range local {
 		add(t)
 	}

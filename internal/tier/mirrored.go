@@ -133,6 +133,7 @@ func (l *Log) TruncateCopy(offset int64, truncateLocal func() error) error {
 		if err := l.refreshHeld(ctx, v, false); err != nil {
 			return err
 		}
+
 		s := *l.state.Load()
 		localStart := l.local.StartOffset()
 		if offset < localStart && s.Start < localStart {
@@ -141,6 +142,7 @@ func (l *Log) TruncateCopy(offset int64, truncateLocal func() error) error {
 		if recorded := s.topic.Starts[l.p.Index]; recorded.LeaderEpoch == v.LeaderEpoch && recorded.Offset > offset {
 			return replica.ErrEpochInUse // it would be applied to the new records
 		}
+
 		defer l.truncations.Add(1)
 		var err error
 		if offset < s.End {
@@ -151,6 +153,7 @@ func (l *Log) TruncateCopy(offset int64, truncateLocal func() error) error {
 		if err != nil {
 			return err
 		}
+
 		l.mu.Lock()
 		l.mu.copy = copyState{}
 		l.mu.Unlock()

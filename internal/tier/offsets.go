@@ -156,6 +156,7 @@ func (l *Log) eachSince(ctx context.Context, ts int64, visit func(storage.Timest
 	if err != nil {
 		return err
 	}
+
 	r := l.waitingReader(ctx, s)
 	for c, err := range r.chunks(s.Start, localStart, ts) {
 		if err != nil {
@@ -165,6 +166,7 @@ func (l *Log) eachSince(ctx context.Context, ts int64, visit func(storage.Timest
 		if err != nil {
 			return err
 		}
+
 		for batches := record.Split(e.value.([]byte)); err == nil && batches.Next(); {
 			b := batches.Batch()
 			if b.MaxTimestamp() < ts || b.LastOffset() >= min(localStart, c.segment.End) {
@@ -178,11 +180,13 @@ func (l *Log) eachSince(ctx context.Context, ts int64, visit func(storage.Timest
 				return nil
 			})
 		}
+
 		if l.m.chunks.unpin(e, true); errors.Is(err, errStop) {
 			return nil
 		} else if err != nil {
 			return err
 		}
 	}
+
 	return l.checkGap(s, localStart)
 }

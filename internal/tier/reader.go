@@ -86,9 +86,11 @@ func (r reader) get(c *cache, key cacheKey, size int64, crc uint32, parse func([
 		r.l.noteRead(key, r.Start, err)
 		return value, err
 	}}
+
 	if r.ctx == nil {
 		return c.get(q)
 	}
+
 	ready := wakeup.NewSignal()
 	for q.waiter, q.patient = ready, true; ; {
 		if e, err := c.get(q); !errors.Is(err, replica.ErrPending) {

@@ -65,6 +65,7 @@ func (l *Log) recordStart(ctx context.Context, s *state, offset int64) error {
 		if err != nil {
 			return err
 		}
+
 		next := *l.state.Load()
 		if !s.continues(&next) || r.Generation != s.topic.Generation || l.truncations.Load() != s.truncations {
 			return errChanging
@@ -72,6 +73,7 @@ func (l *Log) recordStart(ctx context.Context, s *state, offset int64) error {
 		if offset <= next.Start { // a concurrent call went further
 			return nil
 		}
+
 		if r.Starts == nil {
 			r.Starts = map[int32]znode.TieredStart{}
 		}
@@ -81,6 +83,7 @@ func (l *Log) recordStart(ctx context.Context, s *state, offset int64) error {
 		if errors.Is(err, jute.ErrBadVersion) {
 			continue
 		}
+
 		if err == nil {
 			next.topic = r
 			l.publish(next.withRecordedStart(l.p.Index))

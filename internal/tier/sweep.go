@@ -77,6 +77,7 @@ func (l *Log) sweep(ctx context.Context, v *replica.View) error {
 	if !l.swept.IsZero() && time.Since(l.swept) < l.m.grace {
 		return nil
 	}
+
 	return l.m.copiers.Do(ctx, func() error {
 		localStart := l.local.StartOffset()
 		s, err := l.refresh(ctx, v)
@@ -86,6 +87,7 @@ func (l *Log) sweep(ctx context.Context, v *replica.View) error {
 		if err := l.checkGap(s, localStart); err != nil { // the catalog may be an old copy
 			return err
 		}
+
 		unlisted, err := l.listObjects(ctx, s)
 		if err != nil {
 			return err
@@ -99,10 +101,12 @@ func (l *Log) sweep(ctx context.Context, v *replica.View) error {
 				damage = cmp.Or(damage, fmt.Errorf("offsets %d-%d: %w", segment.Base, segment.End-1, err))
 			}
 		}
+
 		for _, page := range s.Pages {
 			expected := map[string]int64{page.Name + catalog.PageSuffix: page.IndexSize}
 			damage = cmp.Or(damage, tickOff(s, unlisted, expected))
 		}
+
 		if err = cmp.Or(damage, l.deleteAbandoned(ctx, s, slices.Collect(maps.Keys(unlisted)))); err == nil {
 			l.swept, l.sweeps = time.Now(), l.sweeps+1
 		}
@@ -139,11 +143,15 @@ func (l *Log) deleteAbandoned(ctx context.Context, s *state, keys []string) erro
 	next.SetAside = slices.DeleteFunc(slices.Clone(s.SetAside), func(a catalog.SetAside) bool {
 		return keep >= 0 && l.m.o.Now().UnixMilli()-a.At > keep
 	})
+
+	// If the log has gone back in time, an unlisted object may be the only copy of its records. Such objects are
+	// set aside instead of deleted.
 	newer, err := l.findNewer(ctx, s, keys)
 	if err != nil {
 		return err
 	}
 	next.SetAside = append(next.SetAside, newer...)
+
 	keys = slices.DeleteFunc(keys, func(key string) bool {
 		name, _ := catalog.NameOf(key)
 		return next.IsSetAside(name)
@@ -151,6 +159,7 @@ func (l *Log) deleteAbandoned(ctx context.Context, s *state, keys []string) erro
 	if len(keys) == 0 && len(newer) == 0 {
 		return nil
 	}
+
 	err = l.exclusive(ctx, func(ctx context.Context) error {
 		if !s.owned || l.state.Load().version != s.version {
 			return errChanging
@@ -160,6 +169,7 @@ func (l *Log) deleteAbandoned(ctx context.Context, s *state, keys []string) erro
 	if err != nil {
 		return err
 	}
+
 	if len(newer) > 0 {
 		l.m.events.Warn("the store has records that the log and its catalog may lack; setting them aside",
 			"partition", l.p.TopicPartition.String(), "first_offset", newer[0].From, "prefix", s.prefix)
