@@ -66,15 +66,18 @@ func (b *Builder) Add(batch record.Batch) error {
 	if last < b.next || last >= b.segment.End {
 		return fmt.Errorf("a batch ends at offset %d, outside [%d, %d)", last, b.next, b.segment.End)
 	}
+
 	if n := len(b.index.Chunks); n == 0 || b.index.Chunks[n-1].Size+size > ChunkSize {
 		b.index.Chunks = append(b.index.Chunks, Chunk{Position: b.segment.Size, MaxTimestamp: -1})
 	}
 	c := &b.index.Chunks[len(b.index.Chunks)-1]
 	c.End, c.Size, c.CRC = last+1, c.Size+size, extendChecksum(c.CRC, batch)
 	c.MaxTimestamp = max(c.MaxTimestamp, batch.MaxTimestamp())
+
 	b.next, b.segment.Size = c.End, b.segment.Size+size
 	b.segment.MaxTimestamp = max(b.segment.MaxTimestamp, c.MaxTimestamp)
 	b.segment.Last, b.segment.LastCRC = last, batch.CRC()
+
 	if !batch.Control() && !batch.Transactional() {
 		return nil
 	}
