@@ -131,6 +131,7 @@ func readStarts(ctx context.Context, source Cluster, f *findings) map[wire.Topic
 			starts[tp] = earlier
 		}
 	}
+
 	var doubtful []wire.TopicPartition
 	for tp, r := range f.reports {
 		switch {
@@ -141,6 +142,7 @@ func readStarts(ctx context.Context, source Cluster, f *findings) map[wire.Topic
 			doubtful = append(doubtful, tp)
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	read, _ := source.Starts(ctx, doubtful)

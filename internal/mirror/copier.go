@@ -127,10 +127,12 @@ func (r *runner) updateCopies(ctx context.Context) (topics []string, err error) 
 func (r *runner) locate(ctx context.Context) (next map[int32]assignment, complete bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
+
 	names, err := r.updateCopies(ctx)
 	if len(names) == 0 {
 		return nil, err == nil, err
 	}
+
 	copies := *r.copies.Load()
 	source, topics, err := r.describe(ctx, names)
 	if _, paused := r.current(r.s.state()); paused != nil {
@@ -139,6 +141,7 @@ func (r *runner) locate(ctx context.Context) (next map[int32]assignment, complet
 		}
 		return nil, false, nil
 	}
+
 	next, complete = map[int32]assignment{}, true
 	for tp, c := range copies {
 		switch t, exists := topics[tp.Topic]; {

@@ -123,11 +123,14 @@ func (f *findings) queueCut(q plan.OffsetQueue, now time.Time) plan.OffsetQueue 
 		return q
 	}
 	cuts.queued = from.ID
+
+	// Share groups get the offsets that were read before this cut was taken. Later ones could skip records.
 	if cuts.nextShares.At.Before(from.At) {
 		cuts.shares = cuts.nextShares
 		cuts.nextShares = plan.Snapshot{Offsets: maps.Clone(q.Latest), At: now}
 		maps.DeleteFunc(cuts.nextShares.Offsets, func(_ plan.GroupPartition, o plan.GroupOffset) bool { return !o.Share })
 	}
+
 	next := plan.Snapshot{Cut: from, At: from.At, Offsets: plan.GroupOffsets{}}
 	next.Starts = map[wire.TopicPartition]int64{}
 	next.Ends = map[wire.TopicPartition]int64{}
@@ -143,6 +146,7 @@ func (f *findings) queueCut(q plan.OffsetQueue, now time.Time) plan.OffsetQueue 
 			next.Ends[tp] = p.End
 		}
 	}
+
 	next.Offsets = next.Offsets.AtMost(q.Latest)
 	return q.Add(next)
 }
@@ -155,6 +159,7 @@ func (r *runner) completeCut(ctx context.Context, q plan.OffsetQueue, f *finding
 		cuts.obstacle = err
 		return q
 	}
+
 	current := r.s.state()
 	link, err := r.current(current)
 	if err != nil || len(current.Rewinding(link.ID)) > 0 { // those topics need the point as it is
@@ -163,6 +168,7 @@ func (r *runner) completeCut(ctx context.Context, q plan.OffsetQueue, f *finding
 	if last != nil && time.Since(cuts.saved) < last.SaveInterval() {
 		return q
 	}
+
 	progress := plan.CutProgress{Link: link, Topics: current.Topics, Awaited: f.awaited, Reports: f.reports, Last: last}
 	var waiting []plan.Snapshot
 	for _, s := range slices.Backward(q.Waiting) {
@@ -175,6 +181,7 @@ func (r *runner) completeCut(ctx context.Context, q plan.OffsetQueue, f *finding
 			}
 			continue
 		}
+
 		if err := r.s.savePoint(ctx, current, link.ID, point); err != nil {
 			cuts.obstacle = fmt.Errorf("storing the cut: %w", err)
 			return q
@@ -185,6 +192,7 @@ func (r *runner) completeCut(ctx context.Context, q plan.OffsetQueue, f *finding
 		q.Since = s.At
 		break
 	}
+
 	q.Waiting = waiting
 	return q
 }

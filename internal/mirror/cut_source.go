@@ -59,6 +59,7 @@ func (s *Service) takeCut() {
 	ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
 	defer cancel()
 	last := *cmp.Or(s.cut.Load(), &takenCut{})
+
 	var filling []string
 	for name := range s.state().Topics {
 		if incomplete, _ := s.Copied(name); incomplete {
@@ -66,6 +67,7 @@ func (s *Service) takeCut() {
 		}
 	}
 	slices.Sort(filling)
+
 	taken, err := s.o.Cuts.TakeUnheld(ctx)
 	if err != nil {
 		if last.failures == nil && s.ctx.Err() == nil {
@@ -75,6 +77,7 @@ func (s *Service) takeCut() {
 		s.cut.Store(&last)
 		return
 	}
+
 	next := plan.SourceCut{ID: taken.ID, Content: taken.ID, Topics: taken.Topics, Filling: filling, At: taken.Time}
 	next.Offsets = map[string][]cut.Offset{}
 	for name, offsets := range taken.Offsets {
@@ -82,6 +85,8 @@ func (s *Service) takeCut() {
 			return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
 		})
 	}
+
+	// An unchanged cut keeps its Content, so that serveCut does not send the same positions again.
 	samePositions := reflect.DeepEqual(next.Topics, last.Topics) && reflect.DeepEqual(next.Offsets, last.Offsets)
 	if samePositions && slices.Equal(next.Filling, last.Filling) {
 		next.Content = cmp.Or(last.Content, next.Content)
@@ -94,6 +99,7 @@ func (s *Service) serveCut(_ context.Context, caller command.Caller, known strin
 	if !s.o.Controller.IsActive() {
 		return plan.SourceCut{}, wire.NotController
 	}
+
 	latest := cmp.Or(s.cut.Load(), &takenCut{})
 	response := plan.SourceCut{ID: latest.ID, Content: latest.Content, Interval: s.cutInterval()}
 	if f := latest.failures; f != nil {
@@ -106,12 +112,16 @@ func (s *Service) serveCut(_ context.Context, caller command.Caller, known strin
 	if latest.ID == "" {
 		return response, nil
 	}
+
 	response.Age = time.Since(latest.At)
+
+	// Content also covers the names that the caller may see, so a change of its ACLs makes it read the cut again.
 	topics, groups := visibleTo(caller, &latest.SourceCut)
 	response.Content += "/" + hashNames(topics, groups)
 	if known == response.Content {
 		return response, nil
 	}
+
 	response.Filling = omit(latest.Filling, func(topic string) bool { return !caller.MayDescribe(command.Topic, topic) })
 	response.Topics = map[string]cut.Topic{}
 	response.Offsets = map[string][]cut.Offset{}

@@ -70,6 +70,7 @@ func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error)
 			c.common = end
 		}
 	}
+
 	if c.control.Truncate == state.TruncateAll {
 		c.common = 0
 	} else if c.common < 0 {
@@ -77,6 +78,7 @@ func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error)
 			return err
 		}
 	}
+
 	atRisk, err := c.historyAtRisk(ctx, reader)
 	if err != nil {
 		return err
@@ -85,6 +87,7 @@ func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error)
 		c.stopTruncating(plan.HistoryAtRisk)
 		return nil
 	}
+
 	end := c.Log().EndOffset()
 	err = c.Truncate(c.common)
 	if errors.Is(err, replica.ErrOnlyRemote) {
@@ -95,6 +98,7 @@ func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error)
 		c.r.events.Warn("set records aside to follow the source", "partition", c.String(),
 			"old_log_end_offset", end, "log_end_offset", now)
 	}
+
 	done := err == nil && c.Replicated()
 	c.mu.Lock()
 	defer c.mu.Unlock()

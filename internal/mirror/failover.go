@@ -18,10 +18,12 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	if err != nil {
 		return nil, err
 	}
+
 	began := time.Now()
 	if !link.Paused {
 		s.syncBriefly(ctx, link.ID) // the source may still have newer offsets
 	}
+
 	topics, err := s.state().SelectTopics(link, request.Link.Topics)
 	if err != nil {
 		return nil, err
@@ -32,6 +34,7 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 			return nil, err
 		}
 	}
+
 	f := s.findingsOf(link)
 	point, err := s.choosePoint(ctx, link, request, topics, reports)
 	if errors.Is(err, plan.ErrNotReached) {
@@ -41,6 +44,7 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	} else if err != nil {
 		return nil, err
 	}
+
 	compares := len(topics) > 0 && !link.Once
 	if compares {
 		offsets := s.failOverOffsets(ctx, link, topics, reports, point)
@@ -49,6 +53,7 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 		s.compareAtFailover(ctx, link.Name, f, reports, compare.Failover{Topics: topics, AtPoint: offsets.AtPoint, SourceRead: sourceRead})
 		f.omissions = state.SortOmissions(slices.Concat(f.omissions, offsets.named))
 	}
+
 	err = s.store.update(ctx, func(next *state.Tree) error {
 		link, err := next.Link(link.Name)
 		if err != nil {
@@ -72,6 +77,7 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	if err != nil {
 		return nil, err
 	}
+
 	if !link.Finished {
 		s.log.Info("failed over mirrored topics", "link", link.Name, "pattern", request.Link.Topics)
 	}

@@ -34,6 +34,7 @@ func (s *Service) supervise() {
 				interval = min(interval, syncInterval)
 			}
 		}
+
 		if current.Zxid > 0 && time.Since(pointsRead) >= pointInterval {
 			pointsRead = time.Now()
 			s.refreshPoints(current)
@@ -42,10 +43,12 @@ func (s *Service) supervise() {
 		if unswept && s.o.Controller.IsActive() && s.forgetPoints(s.ctx, current) == nil {
 			pointsSwept = current.Zxid
 		}
+
 		if len(current.Topics) == 0 || !s.o.Controller.IsActive() {
 			s.supervision.Store(nil)
 			continue
 		}
+
 		err := current.Malformed
 		if err == nil {
 			ctx, cancel := context.WithTimeout(s.ctx, sourceTimeout)
@@ -54,6 +57,7 @@ func (s *Service) supervise() {
 				s.forgetDeleted(ctx))
 			cancel()
 		}
+
 		failures := s.supervision.Load()
 		if err != nil && failures == nil && s.ctx.Err() == nil {
 			s.log.Warn("failed to update mirrored topics; retrying", "err", err)
@@ -103,6 +107,7 @@ func (s *Service) serveLeaders(ctx context.Context, pending plan.Reports) error 
 	if len(pending) == 0 {
 		return nil
 	}
+
 	var renew []wire.TopicPartition
 	var limits []Offset
 	for tp, r := range pending {
@@ -114,11 +119,15 @@ func (s *Service) serveLeaders(ctx context.Context, pending plan.Reports) error 
 			limits = append(limits, Offset{TopicPartition: tp, Offset: *r.Truncated})
 		}
 	}
+
 	_, clampErr := askAll[struct{}](ctx, s, clampCommand, split(limits)...)
 	if clampErr == nil && len(limits) > 0 {
 		clampErr = s.checkCoordinators()
 	}
 	unsettled := errors.Join(clampErr, s.abortTruncated(ctx, limits))
+
+	// A truncation ends only if the groups' offsets were lowered and the transactions aborted. Otherwise its
+	// leader keeps reporting it, and the next pass tries again.
 	now := s.stamp(time.Now()).UnixMilli()
 	return errors.Join(unsettled, s.renewEpochs(ctx, renew), s.store.update(ctx, func(next *state.Tree) error {
 		for tp, r := range pending {
@@ -241,12 +250,14 @@ func (s *Service) recordCopied(ctx context.Context, pending plan.Reports) error 
 			if t.ID != r.TopicID || next.StateOf(t) != Finishing || t.Rewind {
 				continue
 			}
+
 			t.Aborted = t.Aborted.With(r.Open)
 			if r.OpenTransaction && r.Stable != nil { // a leader of 0.5.0 names only the first
 				t.Aborted = t.Aborted.With([]Transaction{{Topic: tp.Topic, Partition: tp.Partition, ProducerID: -1,
 					FirstOffset: *r.Stable, LastOffset: r.End - 1}})
 			}
 			next.Topics[tp.Topic] = t
+
 			if copied[tp.Topic] == nil {
 				copied[tp.Topic] = map[int32]int64{}
 			}
@@ -258,6 +269,8 @@ func (s *Service) recordCopied(ctx context.Context, pending plan.Reports) error 
 			}
 			copied[tp.Topic][tp.Partition] = r.End
 		}
+
+		// Recorded offsets take precedence, because a later report may already count the final markers.
 		for name, offsets := range copied {
 			t := next.Topics[name]
 			maps.Copy(offsets, t.Copied)

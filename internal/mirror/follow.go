@@ -42,6 +42,7 @@ func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, er
 	if err := s.ready(ctx); err != nil {
 		return nil, err
 	}
+
 	link := &request.Link
 	old, exists := s.state().Links[link.Name]
 	switch {
@@ -54,6 +55,7 @@ func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, er
 	case exists && !old.Finished:
 		return s.rejoin(ctx, old, request)
 	}
+
 	link.Kind = KafkaKind
 	link.Once = false
 	link.Source = cmp.Or(link.Source, old.Source)
@@ -62,6 +64,7 @@ func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, er
 	link.Consistent = link.Consistent || old.Consistent
 	link.RateLimit = cmp.Or(link.RateLimit, old.RateLimit)
 	link.ReplicationFactor = cmp.Or(link.ReplicationFactor, old.ReplicationFactor)
+
 	if request.Secrets == nil && link.Source == old.Source { // stored credentials go to no other address
 		secrets, err := old.DecodeSecrets(s.o.Broker.Config.Load())
 		if err != nil {
@@ -69,6 +72,7 @@ func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, er
 		}
 		request.Secrets = secrets
 	}
+
 	request.Reverse = true
 	return s.create(ctx, request, eitherDirection)
 }
@@ -81,10 +85,12 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 		return nil, fmt.Errorf("link %s has not finished, so follow takes only --topics and --truncate; "+
 			"change its settings with `mirror update`", link.Name)
 	}
+
 	mirrored, err := s.state().SelectTopics(link, asked.Topics)
 	if err != nil {
 		return nil, err
 	}
+
 	selection := link
 	selection.Topics = cmp.Or(asked.Topics, link.Topics)
 	var found takeovers
@@ -95,6 +101,7 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 	if errors.Is(err, errNothingShared) && len(mirrored) > 0 { // they follow already
 		return s.repeatTakeover(ctx, link.ID, request)
 	}
+
 	var warnings []string
 	if err == nil {
 		warnings, err = s.checkTakeover(ctx, link.Link, found.topics, request.Truncate, eitherDirection)
@@ -102,12 +109,15 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 	if err != nil {
 		return nil, err
 	}
+
+	// The leaders are asked before the takeover, because its truncation removes all traces of open transactions.
 	open := s.openBeforeTakeover(ctx, found.topics)
 	err = s.store.update(ctx, func(next *state.Tree) error {
 		current := next.Links[link.Name]
 		if current.ID != link.ID || current.Finished {
 			return errLinkChanged
 		}
+
 		current.Truncated = current.Truncated || request.Truncate
 		current.Ended = state.About(current.Ended, func(topic string) bool {
 			_, follows := found.topics[topic]
@@ -115,6 +125,7 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 		})
 		current.RevokedACLs = selection.RevokedACLs
 		next.Links[link.Name] = current
+
 		for _, name := range found.missing {
 			// The znode of a promoted topic keeps the link from copying it again after a deletion.
 			if t := next.Topics[name]; t.LinkID == link.ID && t.State == Finished {
@@ -126,6 +137,7 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 	if err != nil {
 		return nil, err
 	}
+
 	s.log.Info("topics follow their link again", "link", link.Name, "topics", len(found.topics))
 	warnings = slices.Concat(warnings, found.warnings, s.abortLocalTransactions(ctx, link.ID))
 	if r := s.runner(link.ID); r != nil && !link.Paused {
@@ -271,6 +283,7 @@ func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[str
 		how = state.TruncateDiverged
 	}
 	now := s.stamp(time.Now()).UnixMilli()
+
 	for name, found := range topics {
 		local := s.o.Broker.Metadata.Topic(name)
 		old, known := next.Topics[name]
@@ -281,6 +294,7 @@ func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[str
 		if local == nil || unfinished {
 			continue
 		}
+
 		t := state.TopicNode{ID: state.TopicID(local.ID), Link: link.Name, LinkID: link.ID, State: Mirroring,
 			Origin: state.Origin{Cluster: link.Cluster, SourceID: found.sourceID}, Partitions: map[int32]state.Control{}}
 		t.ConfigHistory = found.history
@@ -293,6 +307,7 @@ func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[str
 		for _, p := range local.Partitions {
 			t.Partitions[p.Index] = state.Control{Agreed: found.agreed[p.Index]}.WithTruncation(how, now)
 		}
+
 		next.Topics[name] = t
 		if truncate || link.Truncated {
 			s.markShares(next, []string{name})

@@ -63,16 +63,19 @@ func (s *Service) warnOfConfigs(ctx context.Context, source Source, topics map[s
 	if len(topics) == 0 {
 		return nil
 	}
+
 	broker := s.o.Broker.Config.Load()
 	read, err := source.Configs(ctx, slices.Sorted(maps.Keys(topics)))
 	if err != nil {
 		warnings = append(warnings, "the source's configs may replace those of some topics, and could not be compared: "+err.Error())
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(read)) {
 		t := topics[name]
 		next, pins := t.nextOverrides(broker, read[name])
 		before := plan.EffectiveConfigs(broker, t.overrides)
 		after := plan.EffectiveConfigs(broker, next)
+
 		var changes []string
 		for _, key := range slices.Sorted(maps.Keys(next)) {
 			_, wasSet := t.overrides[key]
@@ -86,6 +89,7 @@ func (s *Service) warnOfConfigs(ctx context.Context, source Source, topics map[s
 		if len(changes) > 0 {
 			warnings = append(warnings, fmt.Sprintf("to follow the source, topic %s changes %s", name, strings.Join(changes, ", ")))
 		}
+
 		unlimited := func(configs map[string]string) bool { return configs["retention.ms"] == "-1" }
 		if unlimited(after) && !unlimited(before) && !unlimited(read[name].Values) {
 			warnings = append(warnings, fmt.Sprintf("the cleanup policies of topic %s differ, so it gets unlimited retention here "+

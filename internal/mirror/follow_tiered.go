@@ -23,6 +23,7 @@ func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, sour
 			tiered = append(tiered, namedTopic{name, state.TopicID(local.ID)})
 		}
 	}
+
 	leaders := s.bounds(ctx, tiered)
 	var rejected []compare.CopyAgain
 	var partitions []wire.TopicPartition
@@ -42,6 +43,7 @@ func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, sour
 				again.Unshared = append(again.Unshared, compare.Tail{Partition: tp.Partition, From: max(agreed, r.Oldest)})
 			}
 		}
+
 		if isRemote {
 			rejected = append(rejected, again)
 			partitions = append(partitions, all...)
@@ -51,10 +53,12 @@ func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, sour
 	if len(rejected) == 0 {
 		return nil
 	}
+
 	// The steps would not save what is written after this, and this may be the wrong cluster.
 	if err := s.checkNoWrites(ctx, tiered); err != nil {
 		return err
 	}
+
 	text := fmt.Sprintf("the command changed nothing: records that the source lacks are only in tiered storage here, "+
 		"where they cannot be set aside (%s). To keep such a topic as it is, leave it out of --topics", joinSome(names))
 	if err := checkDeletable(ctx, source, partitions, leaders); err != nil {
@@ -64,10 +68,12 @@ func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, sour
 	if err != nil {
 		return fmt.Errorf("%s. It cannot be copied again now, because the source's configs cannot be read: %v", text, err)
 	}
+
 	for i, again := range rejected {
 		// Restoring the present overrides would undo a retention that was extended at the source.
 		rejected[i].Configs, _ = topics[again.Topic].nextOverrides(s.o.Broker.Config.Load(), configs[again.Topic])
 	}
+
 	text += ". If the clients use the source, copy it again:"
 	running := s.state().Links[link.Name].ID == link.ID
 	for i, step := range compare.StepsToFollow(rejected, running) {

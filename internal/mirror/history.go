@@ -65,10 +65,12 @@ func (c *partitionCopy) crossGap(chunk Chunk, set []byte, now time.Time) error {
 		empty.KeepLastOffset(chunk.Start - 1)
 		set, _ = empty.Build() // fails only to compress
 	}
+
 	producers, err := c.Log().Producers()
 	if err != nil {
 		return err
 	}
+
 	// The markers of open transactions may have been in the gap. Readers would wait for them forever.
 	end := c.Log().EndOffset()
 	var aborts []byte
@@ -78,6 +80,7 @@ func (c *partitionCopy) crossGap(chunk Chunk, set []byte, now time.Time) error {
 			aborts = append(aborts, marker...)
 		}
 	}
+
 	if err := c.append(slices.Concat(aborts, set), end, chunk.End, now); err != nil {
 		return err
 	}

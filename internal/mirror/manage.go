@@ -50,11 +50,13 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 	if old, exists := s.state().Links[request.Link.Name]; exists && old.ID == request.Link.ID && request.Reverse {
 		return s.repeatTakeover(ctx, old.ID, request) // the response was lost
 	}
+
 	link := state.LinkNode{Link: request.Link, Reversed: request.Reverse}
 	link.ID, link.RateLimit = cmp.Or(link.ID, wire.NewUUID().String()), max(link.RateLimit, 0)
 	if err := link.SetSecrets(s.o.Broker.Config.Load(), request.Secrets); err != nil {
 		return nil, err
 	}
+
 	var found takeovers
 	err := s.verify(ctx, &link, func(source Source, topics map[string]SourceTopic) (err error) {
 		if link.Consistent {
@@ -72,10 +74,12 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 	if request.Secrets == nil && errors.Is(err, errUnreadable) {
 		return nil, fmt.Errorf("%w (if the source needs TLS or a login, give --source-config)", err)
 	}
+
 	var warnings []string
 	if err == nil && request.Reverse {
 		warnings, err = s.checkTakeover(ctx, link.Link, found.topics, request.Truncate, allowed)
 	}
+
 	var open map[string]Aborted
 	if err == nil {
 		open = s.openBeforeTakeover(ctx, found.topics)
@@ -84,6 +88,7 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 	if err != nil {
 		return nil, err
 	}
+
 	s.log.Info("created link", "link", link.Name, "source", link.Source, "topics", link.Topics, "reverse", request.Reverse)
 	warnings = slices.Concat(warnings, found.warnings, s.abortLocalTransactions(ctx, link.ID))
 	s.updateRunners()
@@ -141,6 +146,7 @@ func (s *Service) verify(ctx context.Context, link *state.LinkNode, then func(So
 	if err := s.validate(link.Link); err != nil {
 		return err
 	}
+
 	source, err := s.openSource(*link)
 	if err != nil {
 		return err
@@ -148,6 +154,7 @@ func (s *Service) verify(ctx context.Context, link *state.LinkNode, then func(So
 	defer source.Close()
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
+
 	var probe checkRequest
 	if link.Encrypted {
 		probe.Secrets, probe.Encrypted = link.Secrets, true
@@ -155,6 +162,7 @@ func (s *Service) verify(ctx context.Context, link *state.LinkNode, then func(So
 	if _, err := askAll[struct{}](ctx, s, checkCommand, probe); err != nil {
 		return err
 	}
+
 	id, topics, err := source.Topics(ctx, nil)
 	if err != nil {
 		return fmt.Errorf("broker %d %w %s: %w", s.o.Broker.ID, errUnreadable, link.Source, err)
@@ -167,6 +175,7 @@ func (s *Service) verify(ctx context.Context, link *state.LinkNode, then func(So
 			return fmt.Errorf("cannot read the source's ACLs: %w", err)
 		}
 	}
+
 	link.Cluster = cmp.Or(link.Cluster, id)
 	if err := link.CheckCluster(id); err != nil || then == nil {
 		return err
@@ -220,6 +229,7 @@ func (s *Service) update(ctx context.Context, request Request) ([]LinkStatus, er
 	if err != nil {
 		return nil, err
 	}
+
 	to := request.Link
 	reconnect := to.Source != "" || request.Secrets != nil
 	switch {
@@ -230,6 +240,7 @@ func (s *Service) update(ctx context.Context, request Request) ([]LinkStatus, er
 	case reconnect && link.Secrets != "":
 		return nil, errors.New("--source needs --source-config: stored credentials are not sent to another address")
 	}
+
 	link.Source, link.Topics = cmp.Or(to.Source, link.Source), cmp.Or(to.Topics, link.Topics)
 	link.RateLimit = max(cmp.Or(to.RateLimit, link.RateLimit), 0)
 	link.ReplicationFactor = cmp.Or(to.ReplicationFactor, link.ReplicationFactor)
@@ -242,6 +253,7 @@ func (s *Service) update(ctx context.Context, request Request) ([]LinkStatus, er
 	if err != nil {
 		return nil, err
 	}
+
 	return s.change(ctx, link, func(_ *state.Tree, next *state.LinkNode) {
 		next.Link, next.Secrets, next.Encrypted = link.Link, link.Secrets, link.Encrypted
 		next.Converted = link.Converted
@@ -285,6 +297,7 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 	if err != nil {
 		return nil, err
 	}
+
 	now := s.stamp(time.Now()).UnixMilli()
 	list, err := s.change(ctx, link, func(next *state.Tree, link *state.LinkNode) {
 		link.Paused, link.Restored = false, false
@@ -312,6 +325,7 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 			}
 		}
 	})
+
 	if err != nil || link.Once {
 		return list, err
 	}

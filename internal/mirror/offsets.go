@@ -35,11 +35,13 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 			f.offsets.swept = false
 		}
 	}
+
 	q := f.offsets.queue.Read(offsets, f.allGroups, now)
 	next := plan.Snapshot{Offsets: q.Latest, At: now}
 	if f.allGroups {
 		next.Starts = before.reports.Deletable()
 	}
+
 	if r.link.Consistent {
 		q = f.queueCut(q, now)
 	} else if r.link.Once || q.Current() || len(q.Latest) == 0 { // a backup has chosen its own point
@@ -49,6 +51,7 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 		next.Ends = ends
 		q = q.Add(next)
 	}
+
 	f.reports = r.s.reports(ctx, reportRequest{LinkID: r.link.ID})
 	check := plan.ProgressCheck{Awaited: f.awaited, Reports: f.reports}
 	if r.link.Consistent {
@@ -60,6 +63,7 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 		}
 	}
 	f.offsets.queue = q
+
 	outcome, err := r.copyOffsets(ctx, f.offsets, check, false)
 	f.offsets.copied = outcome.copied
 	f.noteCopies(outcome)
@@ -67,10 +71,13 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 	if err != nil || r.link.Once {
 		return err
 	}
+
 	f.safeShares = outcome.shares
 	if !r.sweep(ctx, source, f) {
 		return nil // the problems are noted, and deletions keep waiting
 	}
+
+	// Deletions come after the offsets, so that records stay while a group has an older offset here (invariant 9).
 	starts := maps.Clone(q.Safe.Starts)
 	for key := range q.Latest {
 		if outcome.failed[key.Group] != nil { // the group still has an older offset here
@@ -78,6 +85,7 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 		}
 	}
 	r.s.releaseStarts(ctx, starts, f.reports)
+
 	if f.allGroups && len(outcome.skipped) == 0 && len(outcome.failed) == 0 {
 		return r.beginRecording(ctx)
 	}
@@ -158,6 +166,7 @@ func (r *runner) copyOffsets(ctx context.Context, offsets offsetState, check pla
 			outcome.copied[key] = offset
 		}
 	}
+
 	recorded := r.s.state().Links[r.link.Name].RecordsOrigins
 	results, err := r.s.sendCopies(ctx, copies, commitRequest{Recorded: recorded, Failover: failover})
 	if errors.Is(err, command.ErrUnsupported) { // a coordinator runs an earlier release
@@ -166,6 +175,7 @@ func (r *runner) copyOffsets(ctx context.Context, offsets offsetState, check pla
 		}
 		results, err = r.s.sendCopies(ctx, copies, commitRequest{})
 	}
+
 	for _, result := range results {
 		c := copies[result.Group]
 		if result.First < 0 || result.First > result.End || result.End > len(c.Offsets) {
@@ -173,6 +183,7 @@ func (r *runner) copyOffsets(ctx context.Context, offsets offsetState, check pla
 		}
 		outcome.add(c, result)
 	}
+
 	outcome.active = slices.Compact(slices.Sorted(slices.Values(outcome.active)))
 	slices.SortFunc(outcome.differing, func(a, b OffsetDifference) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))

@@ -71,6 +71,7 @@ func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, fa
 		result.Error = err.Error()
 		return result
 	}
+
 	var decided plan.CopyPlan
 	active := false
 	err := s.editOffsets(ctx, g.Group, func(committed plan.LocalOffsets, hasMembers bool) []group.StoredOffset {
@@ -81,6 +82,7 @@ func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, fa
 		}
 		return slices.Concat(decided.Changes, s.missingShareOffsets(g.Group, committed))
 	})
+
 	switch {
 	case err != nil && !errors.Is(err, wire.NonEmptyGroup):
 		result.Error = err.Error()

@@ -82,6 +82,7 @@ func (x *offsetFailover) copyLast(ctx context.Context, r *runner, all plan.Repor
 		offsets.queue = offsets.queue.Advance(check)
 	}
 	maps.Copy(x.SourceGroups, offsets.queue.Latest.Groups())
+
 	check.Reports = x.Reports
 	copies, _ := plan.Copies(offsets.queue, offsets.copied, check)
 	for name, g := range copies {
@@ -91,6 +92,7 @@ func (x *offsetFailover) copyLast(ctx context.Context, r *runner, all plan.Repor
 			}
 		}
 	}
+
 	outcome, err := r.copyOffsets(ctx, offsets, check, slices.ContainsFunc(x.topics, r.s.state().HasReplaceableShares))
 	for _, name := range outcome.atStart {
 		x.name(name, restartedAtStart, x.topics...)
@@ -104,6 +106,7 @@ func (x *offsetFailover) copyLast(ctx context.Context, r *runner, all plan.Repor
 	if err != nil {
 		return err
 	}
+
 	comparedAgain := func(d OffsetDifference) bool {
 		r, reported := x.Reports[d.TopicPartition()]
 		return reported && !r.Truncating && !r.Stopped
@@ -122,6 +125,7 @@ func (x *offsetFailover) apply(ctx context.Context, s *Service, groups []plan.Lo
 			if _, selected := slices.BinarySearch(x.topics, here.Topic); !selected {
 				continue
 			}
+
 			next, action := x.Decide(g.Name, here)
 			switch action {
 			case plan.Keep:
@@ -132,6 +136,7 @@ func (x *offsetFailover) apply(ctx context.Context, s *Service, groups []plan.Lo
 			case plan.Restart:
 				x.name(g.Name, restartedAtStart, here.Topic)
 			}
+
 			if action != plan.TakePoint {
 				edits[g.Coordinator] = append(edits[g.Coordinator], offsetEdit{g.Name, here, next})
 			}
@@ -143,9 +148,11 @@ func (x *offsetFailover) apply(ctx context.Context, s *Service, groups []plan.Lo
 			}
 		}
 	}
+
 	if err := s.sendEdits(ctx, edits); err != nil {
 		return err
 	}
+
 	x.after.differing = omit(x.after.differing, func(d OffsetDifference) bool {
 		return replaced[plan.GroupPartition{Group: d.Group, TopicPartition: d.TopicPartition()}]
 	})

@@ -21,6 +21,7 @@ func FetchOffsets(ctx context.Context, send command.Sender, group string,
 			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
 	}
 	response, err := send(ctx, request)
+
 	offsets := map[wire.TopicPartition]plan.Committed{}
 	add := func(topic string, partition int32, offset int64, metadata *string, epoch int32, code int16) {
 		tp := wire.TopicPartition{Topic: topic, Partition: partition}
@@ -31,6 +32,7 @@ func FetchOffsets(ctx context.Context, send command.Sender, group string,
 	if err != nil {
 		return nil, err
 	}
+
 	switch r := response.(type) {
 	case *kmsg.OffsetFetchResponse:
 		err = wire.Code(r.ErrorCode).Err()
@@ -49,6 +51,7 @@ func FetchOffsets(ctx context.Context, send command.Sender, group string,
 			}
 		}
 	}
+
 	if errors.Is(err, wire.GroupIDNotFound) {
 		return nil, nil
 	}

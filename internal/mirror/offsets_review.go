@@ -35,6 +35,7 @@ func (s *Service) serveLinkedGroups(ctx context.Context, linkID string) (list []
 	if err != nil {
 		return nil, err
 	}
+
 	current := s.state()
 	for _, g := range slices.DeleteFunc(groups, func(g Group) bool { return g.Share }) {
 		linked := plan.LocalGroup{Name: g.Name, Coordinator: s.o.Broker.ID}
@@ -53,6 +54,7 @@ func (s *Service) serveLinkedGroups(ctx context.Context, linkID string) (list []
 			}
 			return nil
 		})
+
 		if err != nil {
 			return nil, err
 		}
@@ -113,10 +115,12 @@ func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 	if f.offsets.swept || !live || !f.allGroups {
 		return f.offsets.swept
 	}
+
 	groups, err := r.s.linkedGroups(ctx, r.link.ID)
 	if errors.Is(err, command.ErrUnsupported) { // deletions must not wait for the end of an upgrade
 		return true
 	}
+
 	complete := err == nil
 	listed := true
 	edits := map[int32][]offsetEdit{}
@@ -129,6 +133,7 @@ func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 		if g.InUse || len(unlisted) == 0 {
 			continue
 		}
+
 		// The source's list also lacks groups that have no coordinator, or that the link may not describe.
 		there, err := FetchOffsets(ctx, cluster.Request, g.Name, false)
 		if err != nil {
@@ -136,6 +141,7 @@ func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 			listed = false
 			continue
 		}
+
 		for _, c := range unlisted {
 			if _, remains := there[c.TopicPartition]; remains {
 				listed = false
@@ -145,6 +151,7 @@ func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 			edits[g.Coordinator] = append(edits[g.Coordinator], offsetEdit{g.Name, c, deleted})
 		}
 	}
+
 	f.offsets.swept = r.s.sendEdits(ctx, edits) == nil && complete && listed
 	return listed
 }

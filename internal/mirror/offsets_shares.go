@@ -78,6 +78,7 @@ func (r *runner) unmarkShares(ctx context.Context, f *findings) error {
 			done[name] = true
 		}
 	}
+
 	for key, o := range f.offsets.queue.Latest {
 		if o.Share && !f.safeShares[key] {
 			delete(done, key.Topic)
@@ -88,6 +89,7 @@ func (r *runner) unmarkShares(ctx context.Context, f *findings) error {
 			delete(done, tp.Topic)
 		}
 	}
+
 	if len(done) == 0 || !f.allGroups || !f.read.here.Shares.Known {
 		return nil
 	}

@@ -172,6 +172,7 @@ func (c *partitionCopy) receive(offset int64, chunk Chunk) error {
 	if err != nil || offset != c.nextOffset() { // the leader may have adopted records
 		return err
 	}
+
 	end, now := c.Log().EndOffset(), time.Now()
 	if chunk.End < end {
 		return c.sourceIsShorter(chunk, now)
@@ -180,6 +181,8 @@ func (c *partitionCopy) receive(offset int64, chunk Chunk) error {
 		c.shorterSince, c.verified = time.Time{}, false
 		return nil
 	}
+
+	// The source's log may have changed, so nothing is appended or deleted before the comparison (invariant 3).
 	if !c.verified {
 		if err := c.verify(offset, chunk.Start, set); err != nil || !c.verified {
 			return err
@@ -188,17 +191,20 @@ func (c *partitionCopy) receive(offset int64, chunk Chunk) error {
 			set = set[record.Batch(set).Size():]
 		}
 	}
+
 	c.resumeAt = 0
 	c.mu.Lock()
 	c.mu.sourceStart = chunk.Start
 	c.mu.limitCleaned(chunk)
 	c.mu.Unlock()
+
 	if chunk.Start > end && c.keepsHistory() {
 		return c.crossGap(chunk, set, now)
 	}
 	if offset > end { // it was read for crossGap, but the source now begins earlier
 		return nil
 	}
+
 	if len(set) > 0 {
 		if err := c.append(set, end, chunk.End, now); err != nil {
 			return err
@@ -210,6 +216,7 @@ func (c *partitionCopy) receive(offset int64, chunk Chunk) error {
 	if chunk.Start > end && end > 0 && len(set) == 0 {
 		c.noteGap(end, chunk.Start)
 	}
+
 	c.observe(chunk.End, now, true)
 	return nil
 }

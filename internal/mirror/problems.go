@@ -139,6 +139,7 @@ func findProblems(status LinkStatus, f *findings) (list []problem.Problem) {
 			"Otherwise remove the causes that this command lists, and the link continues."
 	}
 	cause := func(text string) string { return causeIn(status.Name, text) }
+
 	reported := map[problem.Resource]bool{}
 	for _, failure := range f.failures {
 		switch {
@@ -164,6 +165,7 @@ func findProblems(status LinkStatus, f *findings) (list []problem.Problem) {
 		}
 		reported[failure.about] = true
 	}
+
 	for _, t := range status.Topics {
 		list = append(list, lagProblems(status.Name, t)...)
 		if t.Growing {
@@ -174,6 +176,7 @@ func findProblems(status LinkStatus, f *findings) (list []problem.Problem) {
 				Command: []string{"mirror", "resume", "--name", status.Name, "--follow-deletions", "--topics", regexp.QuoteMeta(t.Name)},
 			}))
 		}
+
 		i := slices.IndexFunc(t.Partitions, func(p PartitionStatus) bool { return p.Problem != "" })
 		if i >= 0 && !f.sourceLost && !reported[problem.Topic(t.Name)] {
 			text := fmt.Sprintf("%s-%d: %s", t.Name, t.Partitions[i].Partition, t.Partitions[i].Problem)
@@ -184,6 +187,7 @@ func findProblems(status LinkStatus, f *findings) (list []problem.Problem) {
 			list = append(list, topicFails.New(problem.Topic(t.Name), cause(text), remedy))
 		}
 	}
+
 	if w := status.OffsetsWait; w != nil && w.Seconds >= offsetsLate.Seconds() && !f.sourceLost {
 		list = append(list, offsetsBehind.New(problem.Topic(w.Topic), cause(w.String()), showStatus))
 	}

@@ -252,6 +252,7 @@ func (r *runner) findIncomplete(ctx context.Context, f *findings, topics []strin
 	add := func(format string, args ...any) { reasons = append(reasons, fmt.Sprintf(format, args...)) }
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
+
 	var partitions []wire.TopicPartition
 	for _, name := range topics {
 		from, exists := f.topics[name]
@@ -262,11 +263,13 @@ func (r *runner) findIncomplete(ctx context.Context, f *findings, topics []strin
 			partitions = append(partitions, wire.TopicPartition{Topic: name, Partition: index})
 		}
 	}
+
 	source, _ := r.source() // syncLocked has opened it
 	ends, err := source.Ends(ctx, partitions)
 	if err != nil {
 		return append(reasons, "reading the source's end offsets: "+err.Error())
 	}
+
 	next := sample{topics: pattern, ends: ends, offsets: map[plan.GroupPartition]int64{}}
 	for _, g := range f.groups {
 		for _, o := range g.Offsets {
@@ -275,12 +278,14 @@ func (r *runner) findIncomplete(ctx context.Context, f *findings, topics []strin
 			}
 		}
 	}
+
 	next.since = time.Now()
 	r.sample = r.sample.after(next)
 	busy := r.sample.change != "" && r.sample.since.Equal(next.since)
 	if busy {
 		add("%s", r.sample.change)
 	}
+
 	for _, tp := range partitions {
 		switch report := f.reports[tp]; {
 		case report.Problem != "":
@@ -294,6 +299,7 @@ func (r *runner) findIncomplete(ctx context.Context, f *findings, topics []strin
 			add("%s has an open transaction at the source", tp)
 		}
 	}
+
 	cluster, live := source.(Cluster)
 	if !live {
 		return reasons

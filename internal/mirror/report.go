@@ -62,6 +62,7 @@ func (s *Service) serveReport(ctx context.Context, request reportRequest) (list 
 	if err := s.catchUp(ctx, request.Zxid); err != nil {
 		return nil, err
 	}
+
 	current := s.state()
 	for name, t := range current.Topics {
 		if t.State == Finished || (request.LinkID != "" && request.LinkID != t.LinkID) {
@@ -73,6 +74,7 @@ func (s *Service) serveReport(ctx context.Context, request reportRequest) (list 
 			if r.Start = p.Records().StartOffset(); p.Log().Err() != nil {
 				continue
 			}
+
 			if _, r.OpenTransaction = p.Log().FirstOpenTransaction(); finishing {
 				producers, _ := p.Log().Producers() // Mirror.Finish reports the error
 				r.MaxProducer = maxProducerID(producers)
@@ -83,6 +85,7 @@ func (s *Service) serveReport(ctx context.Context, request reportRequest) (list 
 			}
 			r.Stable = new(p.LastStableOffset())
 			r.Cleaned = p.Log().CompactionForPeer(true).Cleaned
+
 			recorded := plan.Requests{StopReason: t.Partitions[p.Index].Stopped}
 			if !request.Pending || finishing || r.Requests != recorded {
 				list = append(list, r)
@@ -101,6 +104,7 @@ func (s *Service) reportOn(p replica.Mirror, t state.TopicNode) plan.Report {
 	r := plan.Report{Topic: p.Topic, TopicID: t.ID, Epoch: p.Epoch, Changed: control.Changed, Replicated: p.Replicated()}
 	r.PartitionStatus = unknownPartition(p.Index)
 	r.End, r.StopReason = p.HighWatermark(), control.Stopped
+
 	if runner := s.runner(t.LinkID); runner != nil {
 		if c := (*runner.copies.Load())[p.TopicPartition]; c != nil && c.serves(p, t) {
 			c.mu.Lock()
@@ -120,6 +124,7 @@ func (s *Service) reportOn(p replica.Mirror, t state.TopicNode) plan.Report {
 			c.mu.Unlock()
 		}
 	}
+
 	if r.Stopped = r.StopReason != ""; r.Stopped {
 		r.Problem = r.StopReason
 	} else if control.Truncate != "" && r.Problem == "" {
@@ -130,6 +135,7 @@ func (s *Service) reportOn(p replica.Mirror, t state.TopicNode) plan.Report {
 			r.Problem = text.(string)
 		}
 	}
+
 	r.Truncating = control.Truncate != ""
 	r.Copying = r.Copying && r.Problem == ""
 	return r

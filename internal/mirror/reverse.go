@@ -83,11 +83,13 @@ func (s *Service) checkTakeover(ctx context.Context, link Link, topics map[strin
 		}
 		wasConsistent = wasConsistent || topics[name].wasConsistent
 	}
+
 	if wasConsistent && !link.Consistent {
 		warnings = append(warnings, "the source's link from this cluster was consistent, but this link is not, "+
 			"so exactly-once processing would end at its failover; a promotion stays exact, and "+
 			"`mirror update --consistent` changes the link")
 	}
+
 	excess, unreported := s.findExcess(ctx, ids, topics)
 	switch {
 	case !truncate && unreported != nil:

@@ -40,6 +40,7 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 	case request.MaxAge <= 0: // an earlier tool sends this for delete too, which must not go back
 		return nil, fmt.Errorf("link %s is consistent; use the mirror command of release 0.5.0 or later", link.Name)
 	}
+
 	point, err := s.loadPoint(ctx, link.ID)
 	if err != nil {
 		return nil, fmt.Errorf("reading the recovery point: %w", err)
@@ -47,6 +48,7 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 	if point == nil {
 		return nil, errors.New("the failover changed nothing: the link has not copied a whole cut yet. " + orLatest)
 	}
+
 	current := s.state()
 	var partitions []wire.TopicPartition
 	for _, name := range topics {
@@ -55,6 +57,7 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 		}
 	}
 	err = point.CheckFailover(partitions, current.Topics, all)
+
 	age := time.Since(point.Time)
 	behind := age
 	why := ""
@@ -66,6 +69,7 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 			behind = contact.Sub(point.Time)
 		}
 	}
+
 	switch {
 	case errors.Is(err, plan.ErrNotReached):
 		return nil, err
@@ -76,6 +80,7 @@ func (s *Service) choosePoint(ctx context.Context, link state.LinkNode, request 
 			"`--max-age %v` goes back to it, and sets later records aside. %s", point.Time.UTC().Format(time.RFC3339),
 			age.Round(time.Second), request.MaxAge, why, SufficientMaxAge(age), orLatest)
 	}
+
 	if err := s.checkCoordinators(); err != nil { // the groups could not get the cut's offsets
 		return nil, fmt.Errorf("%w, so %w", err, plan.ErrNotReached)
 	}
@@ -217,6 +222,7 @@ func (s *Service) serveRewind(ctx context.Context, linkID string) (list []plan.R
 	for _, name := range s.state().TopicsOf(linkID, Mirroring, Paused, Finishing) {
 		led = append(led, s.led(name, s.state().Topics[name])...)
 	}
+
 	if err := s.Refresh(ctx); err != nil { // invariant 2
 		return nil, err
 	}
@@ -225,11 +231,13 @@ func (s *Service) serveRewind(ctx context.Context, linkID string) (list []plan.R
 	if point == nil || s.state().Zxid != current.Zxid { // the controller asks again
 		return nil, err
 	}
+
 	for _, p := range led {
 		t := current.Topics[p.Topic]
 		if !t.Rewind || t.LinkID != linkID {
 			continue
 		}
+
 		at, void := point.Position(p.TopicPartition, t)
 		// A replica that was low on space may have compacted further than the leader that was checked.
 		tooLate := void != nil || (at.End > 0 && p.Log().Compaction().Cleaned > at.Stable)
@@ -242,6 +250,7 @@ func (s *Service) serveRewind(ctx context.Context, linkID string) (list []plan.R
 			tooLate = true
 			failure = nil
 		}
+
 		if now := p.Log().EndOffset(); now < end {
 			s.log.Info("set records aside to go back to the recovery point", "partition", p.String(),
 				"old_log_end_offset", end, "log_end_offset", now)
@@ -251,6 +260,7 @@ func (s *Service) serveRewind(ctx context.Context, linkID string) (list []plan.R
 		} else {
 			s.rewindFailures.Store(p.TopicPartition, fmt.Sprintf("it cannot go back to the cut yet (%v); %s", failure, orGiveUp))
 		}
+
 		r := s.reportOn(p, t)
 		r.NewEpoch = errors.Is(failure, replica.ErrEpochInUse)
 		r.Replicated = r.Replicated && failure == nil

@@ -24,6 +24,7 @@ func (s *Service) abandonRewind(ctx context.Context, link state.LinkNode, patter
 	if len(names) == 0 {
 		return nil
 	}
+
 	// These failures may be the very reason for giving up, so they must not prevent it.
 	unlowered := s.lowerOffsets(ctx, current, names, all)
 	point, _ := s.loadPoint(ctx, link.ID)
@@ -42,6 +43,7 @@ func (s *Service) abandonRewind(ctx context.Context, link state.LinkNode, patter
 			return err
 		}
 	}
+
 	return s.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
 		return plan.AbandonCut(t, name, point, all)
 	})

@@ -85,6 +85,7 @@ func (l *LinkStatus) addComparison(current *state.Tree, link state.LinkNode, f *
 		list = append(slices.Clip(list), compare.WhilePaused)
 	}
 	list = state.SortOmissions(slices.Concat(list, link.Ended, compare.ActiveGroups(f.activeGroups, f.differing)))
+
 	running := l.State == Mirroring && !f.sourceLost && !link.Once
 	l.Comparison = comparisonDone
 	interrupted := map[string]bool{}
@@ -102,10 +103,12 @@ func (l *LinkStatus) addComparison(current *state.Tree, link state.LinkNode, f *
 			l.Comparison = comparisonPending
 		}
 	}
+
 	// A step that deletes a topic must not outlast what made it safe.
 	l.Omissions = state.WithoutSteps(list, func(step state.Step) bool {
 		return step.NeedsSource && (!running || !current.Follows(step.Topic) || interrupted[step.Topic])
 	})
+
 	for _, o := range l.Omissions {
 		if o.Effect == state.LocalACL && o.Name != "" {
 			l.LocalACLs = append(l.LocalACLs, o.Name)
@@ -125,6 +128,7 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 	case link.Paused:
 		status.State = Paused
 	}
+
 	if link.Consistent && !link.Finished {
 		point, _ := s.loadPoint(ctx, link.ID) // a sync reports the error
 		if point = cmp.Or(point, s.point(link.ID)); point != nil {
@@ -135,11 +139,13 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 			f = f.whilePaused(link.Name, status.RecoveryPoint)
 		}
 	}
+
 	status.Truncated = link.Truncated
 	status.Standby = link.IsStandby()
 	status.Failback = link.Failback
 	status.addFindings(link, f)
 	status.addComparison(current, link, f, reports)
+
 	for _, name := range current.TopicsOf(link.ID, Mirroring, Paused, Finishing, Finished) {
 		t := current.Topics[name]
 		topic, count := TopicStatus{Name: name, State: current.StateOf(t)}, s.partitionCount(name, t)
@@ -156,6 +162,7 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 			count, topic.Promoted = min(count, int32(len(t.Ends)), int32(len(t.Starts))), t.Failover == nil
 			topic.Pins = t.Pins
 		}
+
 		for index := range count {
 			p := describePartition(t, wire.TopicPartition{Topic: name, Partition: index}, reports)
 			if topic.State == Paused && p.Problem == comparing { // it waits for the resume, as after a restore
@@ -166,6 +173,7 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 			}
 			topic.add(p)
 		}
+
 		if slices.ContainsFunc(topic.Partitions, func(p PartitionStatus) bool { return p.Lag < 0 }) {
 			topic.Lag = -1
 		}
@@ -176,6 +184,7 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 			status.Topics = append(status.Topics, topic)
 		}
 	}
+
 	if link.Finished { // its runner may not have ended yet
 		status.from = &findings{}
 	}

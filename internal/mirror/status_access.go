@@ -30,6 +30,8 @@ func (l *LinkStatus) hide(caller command.Caller) {
 	resource := func(r problem.Resource) bool {
 		return (r.Kind == problem.KindTopic && topic(r.Name)) || (r.Kind == problem.KindGroup && group(r.Name))
 	}
+
+	// A hidden problem leaves a placeholder, so that the link does not look healthy to this caller.
 	hidesProblem := slices.ContainsFunc(l.Findings, func(p problem.Problem) bool {
 		return p.Severity != problem.Warning && resource(p.Resource)
 	})
@@ -37,6 +39,7 @@ func (l *LinkStatus) hide(caller command.Caller) {
 	if hidesProblem {
 		l.Problems = append(l.Problems, hiddenProblem)
 	}
+
 	l.Findings = omit(l.Findings, func(p problem.Problem) bool { return resource(p.Resource) })
 	l.Topics = omit(l.Topics, func(t TopicStatus) bool { return topic(t.Name) })
 	l.Groups = omit(l.Groups, group)
@@ -46,11 +49,13 @@ func (l *LinkStatus) hide(caller command.Caller) {
 		name, _, _ := strings.Cut(line, ":")
 		return topic(name)
 	})
+
 	l.Omissions = state.About(l.Omissions, func(name string) bool { return !topic(name) })
 	l.Omissions = omit(l.Omissions, func(o state.Omission) bool {
 		ofGroup := o.Kind == state.OmittedGroup || o.Kind == state.OmittedGroupConfig
 		return o.Name != "" && ((ofGroup && group(o.Name)) || (o.Kind == state.OmittedTopic && topic(o.Name)))
 	})
+
 	l.Skipped = maps.Clone(l.Skipped)
 	maps.DeleteFunc(l.Skipped, func(name, _ string) bool { return topic(name) })
 	if l.OffsetsWait != nil && topic(l.OffsetsWait.Topic) {

@@ -81,6 +81,7 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 		f.read.expire()
 		f.offsets.cuts.saved = time.Time{} // a failover needs the newest cut
 	}
+
 	if r.link.Consistent {
 		r.readCut(bounded, f)
 	}
@@ -93,6 +94,7 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 		// An operator has paused the link meanwhile. If this were published, the source would pass for lost.
 		return before.withoutSource(err)
 	}
+
 	if err != nil {
 		f = before.withoutSource(err)
 	} else {
@@ -112,12 +114,15 @@ func (r *runner) syncLocked(ctx context.Context, thorough bool) *findings {
 			f.note("recording the offsets of share groups", r.unmarkShares(bounded, f))
 		}
 	}
+
 	if r.link.Consistent {
 		r.noteLatePoint(f)
 	}
+
 	if ctx.Err() != nil {
 		return f
 	}
+
 	if f.idleAfter(before) {
 		f.idleUntil = time.Now().Add(idleInterval(len(f.reports), len(f.offsets.queue.Latest)))
 	}
@@ -169,6 +174,7 @@ func (r *runner) sortTopics(ctx context.Context, topics map[string]SourceTopic, 
 	if err := r.findDeleted(ctx, current, topics, f); err != nil {
 		return err
 	}
+
 	f.topics = map[string]SourceTopic{}
 	f.awaited = map[string]SourceTopic{}
 	f.skipped = map[string]string{}
@@ -198,6 +204,7 @@ func (r *runner) sortTopics(ctx context.Context, topics map[string]SourceTopic, 
 		default:
 			f.topics[name] = from
 		}
+
 		if matches(name) {
 			f.awaited[name] = from
 		}
@@ -233,6 +240,7 @@ func (r *runner) syncTopics(ctx context.Context, source Source, f *findings) err
 	if len(f.topics) == 0 {
 		return nil
 	}
+
 	unread := r.readConfigs(ctx, source, f)
 	var planned []controller.NewTopic
 	for _, name := range slices.Sorted(maps.Keys(f.topics)) {
@@ -242,6 +250,7 @@ func (r *runner) syncTopics(ctx context.Context, source Source, f *findings) err
 			f.noteTopic(name, "reading the configs of "+name, unread)
 			continue
 		}
+
 		if link.Kind == KafkaKind {
 			var notes []string
 			wanted.Values, notes = plan.TranslateConfigs(wanted.Values)
@@ -254,17 +263,21 @@ func (r *runner) syncTopics(ctx context.Context, source Source, f *findings) err
 		if rejected != nil {
 			f.rejected = append(f.rejected, fmt.Sprintf("%s: %v", name, rejected))
 		}
+
 		if r.s.partitionCount(name, t) > 0 {
 			f.noteTopic(name, "adding partitions to "+name, r.addPartitions(ctx, name, t, len(from.Partitions)))
 			f.noteTopic(name, "configuring "+name, r.configure(ctx, name, t, wanted))
 			continue
 		}
+
 		topic, err := b.PlanCopy(ctx, name, len(from.Partitions), from.Replicas, link.ReplicationFactor, wanted.Values)
 		f.noteTopic(name, "creating "+name, err)
 		if err == nil {
 			planned = append(planned, topic)
 		}
 	}
+
+	// A link that copies ACLs does so first, so that no new topic is readable without them (invariant 7).
 	return r.createTopics(ctx, current, r.protect(ctx, source, planned, f), f)
 }
 

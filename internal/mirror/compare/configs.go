@@ -41,6 +41,7 @@ func (c *comparison) configsOf(name string, t state.TopicNode, overrides map[str
 	if maps.Equal(t.Configs, overrides) { // the usual case needs no parsing
 		return
 	}
+
 	here := plan.EffectiveConfigs(c.Broker, overrides)
 	source := plan.EffectiveConfigs(c.Broker, t.Configs)
 	var differing []string
@@ -53,11 +54,13 @@ func (c *comparison) configsOf(name string, t state.TopicNode, overrides map[str
 		_, outdated := t.Outdated[key]
 		chosenHere = chosenHere || (outdated && slices.Contains(state.CleanupKeys, key))
 	}
+
 	// The link may have raised this value although the source's has not changed.
 	bothUnlimited := here["retention.ms"] == "-1" && source["retention.ms"] == "-1"
 	if t.KeepsHistory() && bothUnlimited && here["cleanup.policy"] != source["cleanup.policy"] {
 		differing = append(differing, "retention.ms is -1 here, to keep what either policy would")
 	}
+
 	var onlyHere []string
 	for _, key := range plan.OverrideKeys {
 		// While no link ran, the source has removed this override, or a drill has set it. A link from here would copy it.
@@ -68,9 +71,11 @@ func (c *comparison) configsOf(name string, t state.TopicNode, overrides map[str
 			differing = append(differing, fmt.Sprintf("%s is %s here, and not set at the source", key, here[key]))
 		}
 	}
+
 	if len(differing) == 0 {
 		return
 	}
+
 	o.Reason = strings.Join(differing, "; ")
 	if raised := plan.RaisedOverrides(c.Broker, overrides, t.Configs); len(raised) > 0 {
 		o.Effect = state.KeepsLess
@@ -79,6 +84,7 @@ func (c *comparison) configsOf(name string, t state.TopicNode, overrides map[str
 				"configs", "--alter", "--topic", name, "--add-config", configList(raised))}
 		}
 	}
+
 	if len(onlyHere) > 0 {
 		o.Steps = append(o.Steps, step("unconfigure-topic", name, "If these configs of topic "+name+ifUnwanted,
 			"configs", "--alter", "--topic", name, "--delete-config", strings.Join(onlyHere, ",")))
@@ -95,10 +101,12 @@ func (c *comparison) groupConfigs() {
 		}
 		c.add(state.Omission{Kind: state.OmittedGroupConfig, Unknown: true, Reason: reason})
 	}
+
 	everRead := c.Source.GroupConfigs.Known || c.Source.GroupConfigs.Value != nil
 	if !everRead || !c.Here.GroupConfigs.Known {
 		return
 	}
+
 	compared := map[string]bool{}
 	for name := range c.Source.GroupConfigs.Value {
 		compared[name] = true
@@ -111,6 +119,7 @@ func (c *comparison) groupConfigs() {
 			compared[name] = true
 		}
 	}
+
 	for name := range compared {
 		here, source := c.Here.GroupConfigs.Value[name], c.Source.GroupConfigs.Value[name]
 		if !maps.Equal(here, source) {
@@ -140,6 +149,7 @@ func (c *comparison) configsOfGroup(name string, here, source map[string]string)
 			o.Effect = state.InexactGroup
 		}
 	}
+
 	if len(add) > 0 {
 		o.Steps = append(o.Steps, step("configure-group", "", "Give group "+name+" the configs that it has at the source:",
 			"configs", "--alter", "--group", name, "--add-config", configList(add)))
@@ -148,6 +158,7 @@ func (c *comparison) configsOfGroup(name string, here, source map[string]string)
 		o.Steps = append(o.Steps, step("unconfigure-group", "", "If these configs of group "+name+ifUnwanted,
 			"configs", "--alter", "--group", name, "--delete-config", strings.Join(remove, ",")))
 	}
+
 	if len(differing) > 0 {
 		o.Reason = strings.Join(differing, "; ")
 		c.add(o)

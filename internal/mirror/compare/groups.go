@@ -86,6 +86,7 @@ func (c *comparison) leftoverOffsets() {
 	if err := cmp.Or(c.Here.Groups.failure(), c.Here.Shares.failure()); err != nil {
 		c.addUnknownGroups("some may keep offsets from before the topics followed again, since not all could be read here: " + err.Error())
 	}
+
 	for _, g := range c.Here.Groups.Value {
 		leftover := map[string][]int32{}
 		for _, o := range slices.Concat(g.Offsets, g.Own) {
@@ -95,6 +96,7 @@ func (c *comparison) leftoverOffsets() {
 		}
 		c.addLeftover("consumer-groups", g.Name, leftover)
 	}
+
 	for _, g := range c.Here.Shares.Value {
 		leftover := map[string][]int32{}
 		for _, o := range g.Offsets {
@@ -104,6 +106,7 @@ func (c *comparison) leftoverOffsets() {
 		}
 		c.addLeftover("share-groups", g.Name, leftover)
 	}
+
 	for _, name := range c.following {
 		if c.failsOver(name) && c.State.HasReplaceableShares(name) && !c.knowsGroups() {
 			c.addUnknownGroups("share groups may keep offsets from before the topics followed again, "+

@@ -39,6 +39,7 @@ func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]int6
 	again := CopyAgain{Link: c.Link.Link, Topic: name, Configs: c.ownOverrides(name)}
 	_, awaited := c.Source.Awaited[name] // otherwise the link would not create it again
 	deletable := awaited && c.Here.TopicConfigs.Known
+
 	var missing int64
 	var unknown, remoteTail, hasOlder, mayHaveGap bool
 	for index := range c.Here.Topics[name].Partitions {
@@ -53,6 +54,7 @@ func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]int6
 		case !known || !r.Copying: // it may have records of its own
 			deletable = false
 		}
+
 		switch {
 		case !known:
 			unknown = unknown || !reported || r.Start != 0 // no log begins before offset 0
@@ -63,11 +65,13 @@ func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]int6
 			lacking[tp] = starts.Here
 			missing += starts.Here - starts.Source
 		}
+
 		if below := t.GapsBelow[index]; below > max(r.Start, starts.Source) {
 			lacking[tp] = max(lacking[tp], below)
 			mayHaveGap = true
 		}
 	}
+
 	o := state.Omission{Kind: state.OmittedTopic, Name: name, Topics: []string{name}}
 	switch {
 	case missing > 0:
@@ -95,6 +99,7 @@ func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]int6
 	default:
 		return
 	}
+
 	if hasOlder && !o.Unknown {
 		o.Reason += "; it cannot be copied again, because the source lacks older records that it has here"
 	} else if deletable {

@@ -33,6 +33,7 @@ func (c *comparison) topics() {
 	addNotCopied := func(name, reason string) {
 		c.add(state.Omission{Kind: state.OmittedTopic, Name: name, Reason: reason, Effect: state.NotCopied})
 	}
+
 	for _, name := range c.Source.Deleted {
 		add(name, "the source has deleted it; the copy stays, and nothing waits for it")
 	}
@@ -55,6 +56,7 @@ func (c *comparison) topics() {
 			add(name, "the link's pattern does not match it")
 		}
 	}
+
 	matches, err := state.Matcher(c.Link.Topics)
 	if err != nil { // the sync fails with that error
 		return

@@ -60,6 +60,7 @@ func (s *source) askForGroups(ctx context.Context) []kgo.ResponseShard {
 	if len(failed) == 0 || len(failed) == len(all) {
 		return all
 	}
+
 	_, topics, _ := s.Topics(ctx, []string{topicname.Offsets}) // after an error, the first one stands
 	var coordinators []int32
 	for _, at := range topics[topicname.Offsets].Partitions {
@@ -71,6 +72,7 @@ func (s *source) askForGroups(ctx context.Context) []kgo.ResponseShard {
 	if len(coordinators) == 0 {
 		return all
 	}
+
 	// The first responses may be from before the groups moved.
 	var again []kgo.ResponseShard
 	slices.Sort(coordinators)
@@ -87,11 +89,14 @@ func (s *source) Groups(ctx context.Context) ([]mirror.Group, error) {
 	slots := semaphore.New(concurrentGroups)
 	var reads sync.WaitGroup
 	batched := s.fetchInBatches(ctx, listed)
+
 	for i, entry := range listed {
 		if offsets, found := batched[entry.Group]; found {
 			groups[i] = mirror.Group{Name: entry.Group, Offsets: offsets}
 			continue
 		}
+
+		// Each goroutine writes only its own elements of groups and errs, which are read after Wait.
 		slots.Take()
 		reads.Go(func() {
 			defer slots.Release()
@@ -101,6 +106,7 @@ func (s *source) Groups(ctx context.Context) ([]mirror.Group, error) {
 			if g.Share { // kgo would keep to a crashed coordinator for as long as the source lists it
 				send = s.Broker(int(entry.coordinator)).Request
 			}
+
 			offsets, err := mirror.FetchOffsets(ctx, send, g.Name, g.Share)
 			if err != nil {
 				errs[i] = fmt.Errorf("group %s: %w", g.Name, err)
@@ -110,6 +116,7 @@ func (s *source) Groups(ctx context.Context) ([]mirror.Group, error) {
 			}
 		})
 	}
+
 	reads.Wait()
 	return groups, cmp.Or(err, cmp.Or(errs...))
 }
@@ -193,6 +200,7 @@ func (s *source) consumedBy(ctx context.Context, g listedGroup) (topics []string
 		}
 		return topics, sourceError(response.Groups[0].ErrorCode)
 	}
+
 	offsets, err := mirror.FetchOffsets(ctx, s.Request, g.Group, kind == "share")
 	for tp := range offsets {
 		topics = append(topics, tp.Topic)

@@ -183,6 +183,7 @@ func (s *session) receive(response *kmsg.FetchResponse,
 	default:
 		s.epoch = 0
 	}
+
 	for _, t := range response.Topics {
 		name := cmp.Or(t.Topic, s.names[t.TopicID])
 		for _, p := range t.Partitions {
@@ -190,11 +191,13 @@ func (s *session) receive(response *kmsg.FetchResponse,
 			if c == nil || c.received == s.round {
 				continue
 			}
+
 			c.received, c.start, c.end, c.known = s.round, p.LogStartOffset, p.HighWatermark, p.ErrorCode == 0
 			c.unstable = 0
 			if p.LastStableOffset >= 0 {
 				c.unstable = max(c.end-p.LastStableOffset, 0)
 			}
+
 			if wire.Code(p.ErrorCode) == wire.OffsetOutOfRange {
 				outside = append(outside, c.Position)
 				continue
@@ -203,6 +206,9 @@ func (s *session) receive(response *kmsg.FetchResponse,
 				Uncommitted: c.known && c.Offset > c.end, Err: sourceError(p.ErrorCode)})
 		}
 	}
+
+	// Within a fetch session, the source leaves out unchanged partitions. A throttled response is empty
+	// whatever has changed, so it shows nothing about them.
 	for _, c := range s.partitions {
 		if c.received != s.round && c.known && response.ThrottleMillis == 0 { // it is unchanged
 			deliver(c.index, mirror.Chunk{Start: c.start, End: c.end, Unstable: c.unstable, Uncommitted: c.Offset > c.end})

@@ -64,9 +64,11 @@ func Opener(dial func(ctx context.Context, network, address string) (net.Conn, e
 		if err != nil {
 			return nil, fmt.Errorf("--source-config: %w", err)
 		}
+
 		s := &source{clientID: cmp.Or(secrets["client.id"], "barnabas-mirror-"+link.Name)}
 		s.silent = newSilentBrokers(transport, func(node int32) kmsg.Requestor { return s.Broker(int(node)) })
 		s.dialer = s.silent
+
 		versions := kversion.Stable()
 		versions.SetMaxKeyVersion(int16(kmsg.OffsetFetch), offsetsByName)
 		bootstrap := strings.Split(link.Source, ",")
@@ -85,6 +87,7 @@ func Opener(dial func(ctx context.Context, network, address string) (net.Conn, e
 			options = append(options, kgo.SASL(mechanism))
 			s.dialer = peer.SASL{Dialer: s.silent, Mechanism: mechanism, ClientID: s.clientID, Negotiate: true}
 		}
+
 		if s.Client, err = kgo.NewClient(options...); err != nil {
 			return nil, fmt.Errorf("--source: %w", err)
 		}
@@ -99,6 +102,7 @@ func (s *source) Topics(ctx context.Context, names []string) (string, map[string
 	for _, name := range names {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
+
 	response, err := request.RequestWith(ctx, s)
 	switch {
 	case err != nil:
@@ -110,6 +114,7 @@ func (s *source) Topics(ctx context.Context, names []string) (string, map[string
 		s.seeds.follow(nil)
 		return "", nil, errors.New("it has no metadata yet")
 	}
+
 	cluster := cmp.Or(response.ClusterID, new(""))
 	s.cluster.Store(cluster)
 	s.controller.Store(new(response.ControllerID))
@@ -121,6 +126,7 @@ func (s *source) Topics(ctx context.Context, names []string) (string, map[string
 	}
 	s.seeds.follow(live)
 	s.silent.follow(response)
+
 	topics := map[string]mirror.SourceTopic{}
 	for _, t := range response.Topics {
 		if t.Topic == nil || wire.Code(t.ErrorCode) == wire.UnknownTopicOrPartition {
@@ -245,6 +251,7 @@ func listOffsets(ctx context.Context, to kmsg.Requestor, from []mirror.Position,
 	if len(from) == 0 {
 		return offsets, nil
 	}
+
 	request, topics := kmsg.NewPtrListOffsetsRequest(), map[string][]kmsg.ListOffsetsRequestTopicPartition{}
 	request.Version = 5
 	for _, p := range from {
@@ -254,10 +261,12 @@ func listOffsets(ctx context.Context, to kmsg.Requestor, from []mirror.Position,
 	for name, partitions := range topics {
 		request.Topics = append(request.Topics, kmsg.ListOffsetsRequestTopic{Topic: name, Partitions: partitions})
 	}
+
 	response, err := request.RequestWith(ctx, to)
 	if response == nil { // with an error, it may have the partitions of some brokers
 		return nil, err
 	}
+
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
 			if err = cmp.Or(err, sourceError(p.ErrorCode)); p.ErrorCode == 0 && p.Offset >= 0 {
@@ -265,6 +274,7 @@ func listOffsets(ctx context.Context, to kmsg.Requestor, from []mirror.Position,
 			}
 		}
 	}
+
 	if err == nil && len(offsets) < len(from) {
 		err = errors.New("the source did not list all offsets")
 	}

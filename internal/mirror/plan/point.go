@@ -120,6 +120,7 @@ func (c CutProgress) Complete(from *SourceCut) (*RecoveryPoint, wire.TopicPartit
 	if err != nil {
 		return nil, wire.TopicPartition{}, err
 	}
+
 	point := &RecoveryPoint{Time: from.At, Topics: map[string]PointTopic{}, Pattern: c.Link.Topics, matches: matches}
 	without := map[string]bool{}
 	for name, t := range c.Topics {
@@ -127,12 +128,14 @@ func (c CutProgress) Complete(from *SourceCut) (*RecoveryPoint, wire.TopicPartit
 			without[name] = true
 		}
 	}
+
 	var behind []wire.TopicPartition
 	for name, now := range c.Awaited {
 		if now.Err != nil { // the cut may lack it for the same reason
 			behind = append(behind, wire.TopicPartition{Topic: name})
 		}
 	}
+
 	for id, topic := range from.Topics {
 		name := topic.Name
 		now, awaited := c.Awaited[name]
@@ -147,6 +150,7 @@ func (c CutProgress) Complete(from *SourceCut) (*RecoveryPoint, wire.TopicPartit
 		case slices.Contains(from.Filling, name):
 			return nil, wire.TopicPartition{Topic: name}, errSourceFills
 		}
+
 		copied := PointTopic{ID: c.Topics[name].ID, Offsets: from.Offsets[name]}
 		for index, position := range topic.Partitions {
 			tp := wire.TopicPartition{Topic: name, Partition: int32(index)}
@@ -160,6 +164,7 @@ func (c CutProgress) Complete(from *SourceCut) (*RecoveryPoint, wire.TopicPartit
 		}
 		point.Topics[name] = copied
 	}
+
 	if len(behind) > 0 {
 		return nil, slices.MinFunc(behind, ComparePartitions), ErrNotReached
 	}

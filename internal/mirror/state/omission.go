@@ -165,6 +165,7 @@ func Abridge(list []Omission) (short []Omission) {
 		kind   OmissionKind
 		effect Effect
 	}
+
 	sizes := map[Effect]int{}
 	seen := map[string]int{}
 	dropped := map[class]int{}
@@ -179,12 +180,14 @@ func Abridge(list []Omission) (short []Omission) {
 				continue
 			}
 		}
+
 		c := class{o.Kind, o.Effect}
 		if dropped[c] == 0 {
 			classes = append(classes, c)
 		}
 		dropped[c]++
 	}
+
 	for _, c := range classes {
 		reason := fmt.Sprintf("%d more are not recorded here (%s)", dropped[c], cmp.Or(c.effect, Notice))
 		short = append(short, Omission{Kind: c.kind, Reason: reason, Effect: c.effect})
