@@ -110,6 +110,7 @@ func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, of
 	} else if offset < end {
 		return gapBatches(znode.Gap{First: offset, End: end}, offset), nil
 	}
+
 	producers, err := p.Log().Producers()
 	if err != nil {
 		return nil, err
@@ -123,10 +124,12 @@ func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, of
 			})
 		}
 	}
+
 	gap, err := l.planGap(ctx, offset, open)
 	if err != nil {
 		return nil, err
 	}
+
 	// Only the first has the whole error, which keeps the znode small when a whole partition is archived.
 	if isDenied(cause) {
 		gap.Denied = cause.Error()
@@ -134,6 +137,8 @@ func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, of
 			gap.Denied = bucket.ErrDenied.Error()
 		}
 	}
+
+	// The gap is stored before its batches are returned, so that the restore's report names every skipped offset.
 	gaps := append(slices.Clone(l.gaps), gap)
 	if err := putZnode(ctx, s.destination.ZooKeeper, gapsPath(s.link, tp), znode.EncodeGaps(gaps)); err != nil {
 		return nil, err
@@ -183,6 +188,7 @@ func (r *restorer) describeGaps(ctx context.Context, link string) (problems []st
 	if err != nil || len(stored) == 0 {
 		return nil, err
 	}
+
 	for _, at := range slices.Sorted(maps.Keys(stored)) {
 		gaps, err := znode.DecodeGaps(stored[at])
 		if err != nil {
@@ -194,6 +200,7 @@ func (r *restorer) describeGaps(ctx context.Context, link string) (problems []st
 				cause = "cannot be read (" + g.Denied + ")"
 			}
 			text := fmt.Sprintf("%s lacks offsets %d to %d, whose object %s", path.Base(at), g.First, g.End-1, cause)
+
 			var open []string
 			for _, t := range g.Aborted[:min(len(g.Aborted), mostTransactions)] {
 				open = append(open, fmt.Sprintf("producer %d from offset %d", t.ProducerID, t.FirstOffset))
@@ -207,6 +214,7 @@ func (r *restorer) describeGaps(ctx context.Context, link string) (problems []st
 			problems = append(problems, text)
 		}
 	}
+
 	if more := len(problems) - mostGaps; more > 0 {
 		problems = append(problems[:mostGaps], fmt.Sprintf("%d more gaps are in %s/%s", more, znode.RestoreGaps, link))
 	}

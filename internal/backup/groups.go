@@ -98,10 +98,12 @@ func (g *groupReading) staleNames() (names []string) {
 func (r *round) collectGroups(ctx context.Context, wanted func(groupKind) bool) *groupReading {
 	read := &groupReading{offsets: map[string][]groupOffset{}, stale: map[group]bool{}}
 	r.readZooKeeperGroups(ctx, read)
+
 	groups, failedBrokers := r.listGroups(ctx)
 	for _, err := range failedBrokers {
 		read.listErr = err
 	}
+
 	// No broker lists a group while its coordinator moves.
 	for _, t := range r.last.Topics {
 		for _, o := range t.Offsets {
@@ -110,6 +112,7 @@ func (r *round) collectGroups(ctx context.Context, wanted func(groupKind) bool) 
 			}
 		}
 	}
+
 	// Those that have been failing come last, so that they do not use up the time of the others.
 	failingLast := func(a, b group) int { return r.groupsFailing[a.Name].Compare(r.groupsFailing[b.Name]) }
 	for _, g := range slices.SortedFunc(maps.Keys(groups), failingLast) {
@@ -125,6 +128,7 @@ func (r *round) collectGroups(ctx context.Context, wanted func(groupKind) bool) 
 			read.offsets[name] = append(read.offsets[name], list...)
 		}
 	}
+
 	if len(read.stale) == 0 {
 		return read
 	}
@@ -179,6 +183,7 @@ func (r *round) readGroup(ctx context.Context, g group, failed map[int32]error) 
 	if err := cmp.Or(wire.Code(coordinator.ErrorCode).Err(), failed[coordinator.NodeID]); err != nil {
 		return nil, err
 	}
+
 	var request kmsg.Request = &kmsg.OffsetFetchRequest{Version: 7, Group: g.Name}
 	if g.Kind == shareGroup {
 		var cancel context.CancelFunc
@@ -188,12 +193,14 @@ func (r *round) readGroup(ctx context.Context, g group, failed map[int32]error) 
 			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: g.Name}},
 		}
 	}
+
 	if response, err = r.o.Send(ctx, coordinator.NodeID, request); err != nil {
 		if ctx.Err() == nil {
 			failed[coordinator.NodeID] = err
 		}
 		return nil, err
 	}
+
 	offsets := map[string][]groupOffset{}
 	add := func(topic string, code int16, o groupOffset) {
 		if err = cmp.Or(err, wire.Code(code).Err()); o.Offset >= 0 {

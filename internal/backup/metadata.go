@@ -66,6 +66,7 @@ func globReadable(ctx context.Context, zk *zookeeper.Client,
 		}
 		all = append(all, paths...)
 	}
+
 	reads, err := zk.GetMany(ctx, all, false)
 	found = map[string][]byte{}
 	for i, read := range reads {
@@ -84,6 +85,7 @@ func (r *round) readMetadata(ctx context.Context, offsets map[string][]groupOffs
 	if err := zk.Barrier(ctx); err != nil {
 		return err
 	}
+
 	r.next.Defaults, r.next.Entities = topicDefaults(r.o.Config.Load()), map[string]map[string]string{}
 	kinds := []znode.EntityType{
 		znode.UserEntity, znode.ClientEntity, znode.IPEntity, znode.GroupEntity, znode.BrokerEntity,
@@ -99,10 +101,12 @@ func (r *round) readMetadata(ctx context.Context, offsets map[string][]groupOffs
 			}
 		}
 	}
+
 	literal, prefixed := znode.ACLTypePath("*", znode.Literal), znode.ACLTypePath("*", znode.Prefixed)
 	if r.next.ACLs, err = glob(ctx, zk, literal+"/*", prefixed+"/*"); err != nil {
 		return err
 	}
+
 	if r.next.Links, err = r.o.Mirrors.Export(); err != nil {
 		r.problemf("cannot read the mirror links: %v", err)
 		r.next.Links, r.next.MetadataAt = r.last.Links, r.last.MetadataAt
@@ -116,6 +120,7 @@ func (r *round) readTopics(ctx context.Context, offsets map[string][]groupOffset
 	if err != nil {
 		return err
 	}
+
 	unreadable := map[string]bool{}
 	for at, data := range znodes {
 		name := path.Base(at)
@@ -128,6 +133,7 @@ func (r *round) readTopics(ctx context.Context, offsets map[string][]groupOffset
 			r.next.Excluded = append(r.next.Excluded, name)
 			continue
 		}
+
 		stored, err := znode.DecodeTopic(data)
 		if err == nil && stored.ID.IsZero() {
 			err = errors.New("it has no topic id, which needs inter.broker.protocol.version 2.8 or later")
@@ -142,6 +148,7 @@ func (r *round) readTopics(ctx context.Context, offsets map[string][]groupOffset
 			unreadable[name], r.next.MetadataAt = true, r.last.MetadataAt
 			continue
 		}
+
 		first := stored.Partitions[0]
 		t := &topic{Name: name, Configs: configs, Offsets: offsets[name], Filling: filling}
 		t.TopicOrigin = r.originOf(name, stored.ID)
@@ -156,7 +163,11 @@ func (r *round) readTopics(ctx context.Context, offsets map[string][]groupOffset
 		}
 		r.next.Topics[stored.ID.String()] = t
 	}
+
 	slices.Sort(r.next.Excluded)
+
+	// A topic that is missing from this snapshot keeps its copy. It counts as deleted only if it was not merely
+	// unreadable (invariant 4).
 	for id, previous := range r.last.Topics {
 		if r.next.Topics[id] == nil {
 			t := *previous

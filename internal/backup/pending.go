@@ -73,6 +73,7 @@ func (c *pendingCut) advance(last, next *snapshot, triedAll bool) (complete bool
 		if t == nil || len(t.Partitions) < len(wanted.Partitions) {
 			return false, fmt.Errorf("the metadata of topic %s cannot be read", wanted.Name)
 		}
+
 		for i, position := range wanted.Partitions {
 			p, key := &t.Partitions[i], partitionID{id, i}
 			_, reachedBefore := c.reached[key]
@@ -90,6 +91,7 @@ func (c *pendingCut) advance(last, next *snapshot, triedAll bool) (complete bool
 			}
 		}
 	}
+
 	return complete, nil
 }
 

@@ -45,6 +45,7 @@ func (s *snapshot) atCut(omit []string) *snapshot {
 		if slices.Contains(omit, id) {
 			t.DeletedAt = s.Time
 		}
+
 		if t.deleted() {
 			view.Topics[id] = &t
 			continue
@@ -52,6 +53,7 @@ func (s *snapshot) atCut(omit []string) *snapshot {
 		if t.Cut == nil { // created after the cut
 			continue
 		}
+
 		t.Partitions = slices.Clone(t.Partitions[:len(t.Cut)])
 		for i, offsets := range t.Cut {
 			p := &t.Partitions[i]

@@ -80,11 +80,13 @@ func (r *rereader) check(ctx context.Context, store bucket.Store, t *topic, exte
 		if r.stopped || at.before(r.next) {
 			continue
 		}
+
 		r.next = at
 		if r.credit <= 0 {
 			r.stopped = true
 			break
 		}
+
 		data, err := k.read(ctx, store)
 		r.credit -= float64(max(len(data), minRereadCost))
 		inLog := !t.deleted() && e.end > t.Partitions[k.partition].Copy.Start

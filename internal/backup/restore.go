@@ -395,6 +395,7 @@ func report(plan znode.Restore, c *contents, status *mirror.LinkStatus) *Report 
 	} else if !r.Finished {
 		r.Problems = slices.Clone(status.Problems)
 	}
+
 	copied := map[wire.TopicPartition]mirror.PartitionStatus{}
 	for _, t := range status.Topics {
 		for _, p := range t.Partitions {
@@ -404,6 +405,7 @@ func report(plan znode.Restore, c *contents, status *mirror.LinkStatus) *Report 
 			copied[wire.TopicPartition{Topic: t.Name, Partition: p.Partition}] = p
 		}
 	}
+
 	var absent []string
 	givenUp := false
 	for _, name := range slices.Sorted(maps.Keys(c.ids)) {
@@ -425,6 +427,7 @@ func report(plan znode.Restore, c *contents, status *mirror.LinkStatus) *Report 
 			}
 		}
 	}
+
 	if len(absent) > 0 {
 		r.Problems = append(r.Problems, "these topics were not restored, or were created or deleted here meanwhile: "+
 			strings.Join(absent, ", "))
@@ -433,6 +436,7 @@ func report(plan znode.Restore, c *contents, status *mirror.LinkStatus) *Report 
 		r.Problems = append(r.Problems, "the result is not exact: transactions may be torn, and groups may skip work")
 	}
 	r.Problems = append(r.Problems, plan.Gaps...)
+
 	if r.Finished {
 		wholeCut := plan.TopicID == "" && c.exact() && !c.hasPartialCopies()
 		r.Consistent = wholeCut && len(r.Problems) == 0

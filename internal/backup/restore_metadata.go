@@ -38,6 +38,7 @@ func (r *restorer) addEntity(ctx context.Context, at string, saved map[string]st
 	if err != nil {
 		return err
 	}
+
 	merge := func(current dynconfig.Config) (map[string]string, error) {
 		merged := maps.Clone(saved)
 		if entity.Type == znode.BrokerEntity {
@@ -48,14 +49,17 @@ func (r *restorer) addEntity(ctx context.Context, at string, saved map[string]st
 			limitMinISR(merged, brokers)
 			maps.DeleteFunc(merged, func(key, _ string) bool { return r.o.Config.Load().ControlsAccess(key) })
 		}
+
 		// A user who has a password here must not get the old one back under another mechanism.
 		isPassword := func(key string) bool { return strings.HasPrefix(key, "SCRAM-") }
 		if slices.ContainsFunc(slices.Collect(maps.Keys(current.Props)), isPassword) {
 			maps.DeleteFunc(merged, func(key, _ string) bool { return isPassword(key) })
 		}
+
 		maps.Copy(merged, current.Props)
 		return merged, current.Malformed
 	}
+
 	// Skipping what is there lets a request that timed out get further when it is repeated.
 	store := dynconfig.NewStore(r.o.ZooKeeper)
 	current, err := store.Config(ctx, entity)

@@ -86,6 +86,7 @@ func (c *candidate) choosePoint(ctx context.Context, q *RestoreRequest, plan *zn
 			return nil, err
 		}
 	}
+
 	chosen := c.snapshot
 	switch {
 	case q.Latest:
@@ -101,6 +102,7 @@ func (c *candidate) choosePoint(ctx context.Context, q *RestoreRequest, plan *zn
 		chosen = c.point
 		plan.Cut = chosen.completesCut()
 	}
+
 	plan.Snapshot = chosen.Seq
 	for id, t := range chosen.Topics {
 		wanted := !t.deleted() || t.Cut != nil
@@ -109,6 +111,7 @@ func (c *candidate) choosePoint(ctx context.Context, q *RestoreRequest, plan *zn
 		}
 	}
 	slices.Sort(plan.Omit)
+
 	cutIsCorrupt := q.Topic == "" && chosen.Seq < newest.point().Seq
 	if q.Time.IsZero() && (cutIsCorrupt || newest.Seq < c.all[len(c.all)-1].seq) {
 		plan.Warnings = append(plan.Warnings, "the newest snapshot is corrupt, so this is an earlier one")
@@ -157,6 +160,7 @@ func (c *contents) consistencyWarnings(whole bool) (warnings []string) {
 		return append(warnings, "this snapshot is no consistent cut, because not all brokers supported cuts when it "+
 			"was taken: transactions may be torn, and groups may skip records")
 	}
+
 	var filling, behind, overtaken, dropped []string
 	for _, t := range c.Topics {
 		if whole && c.cut && t.DeletedAt.After(c.Time) {
@@ -164,6 +168,7 @@ func (c *contents) consistencyWarnings(whole bool) (warnings []string) {
 		}
 	}
 	warnings = appendNamed(warnings, "these topics were deleted after the cut, and are left out of it", dropped)
+
 	for name, id := range c.ids {
 		t := c.Topics[id]
 		if t.Filling {
@@ -178,6 +183,7 @@ func (c *contents) consistencyWarnings(whole bool) (warnings []string) {
 	for group, tp := range c.overtaken {
 		overtaken = append(overtaken, fmt.Sprintf("%s in %s", group, tp))
 	}
+
 	if whole && !c.exact() {
 		since := "there is no complete cut"
 		if c.Point.Seq > 0 {
@@ -188,6 +194,7 @@ func (c *contents) consistencyWarnings(whole bool) (warnings []string) {
 		warnings = appendNamed(warnings,
 			"these partitions were last copied earlier than the others, so they may lack records", behind)
 	}
+
 	warnings = appendNamed(warnings,
 		"these topics were being mirrored or restored, so their transactions may be torn", filling)
 	warnings = appendNamed(warnings, "these groups could not be read for the cut, so they repeat work from older "+

@@ -36,6 +36,7 @@ func (r *restorer) restoreSchemas(ctx context.Context, q *RestoreRequest, from *
 	if q.Topic == "" || q.Topic == wire.SchemasTopic {
 		return nil
 	}
+
 	ids := (&RestoreRequest{Topic: wire.SchemasTopic}).matches(s)
 	ids = slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(plan.Omit, id) })
 	if len(ids) == 0 {
@@ -45,6 +46,7 @@ func (r *restorer) restoreSchemas(ctx context.Context, q *RestoreRequest, from *
 		}
 		return nil
 	}
+
 	id := ids[0] // the current topic, or else the one that was deleted last
 	if s.Topics[id].deleted() {
 		id = ids[len(ids)-1]
@@ -55,6 +57,7 @@ func (r *restorer) restoreSchemas(ctx context.Context, q *RestoreRequest, from *
 				"neither compared nor restored; barnabas restore --topic %[1]s --topic-id=%s --bootstrap-server HOST:PORT adds them", wire.SchemasTopic, other))
 		}
 	}
+
 	report, err := r.o.RestoreSchemas(ctx, SchemaRequest{
 		Topic: q.Topic, As: cmp.Or(q.As, q.Topic), IgnoreConflicts: q.IgnoreSchemaConflicts,
 		Read: func(f func(*record.Record) error) error { return readSchemas(ctx, from, *plan, s, id, f) },
@@ -109,10 +112,12 @@ func readSchemas(ctx context.Context, from *Settings, plan znode.Restore, s *sna
 	if c.archive, err = from.open(plan.Backup); err != nil {
 		return err
 	}
+
 	saved := &source{plan: only}
 	saved.loaded.Store(c)
 	chunks := saved.NewReader(0)
 	defer chunks.Close()
+
 	at := mirror.Position{TopicPartition: wire.TopicPartition{Topic: wire.SchemasTopic}}
 	for {
 		var chunk mirror.Chunk
@@ -120,6 +125,7 @@ func readSchemas(ctx context.Context, from *Settings, plan znode.Restore, s *sna
 		if err = cmp.Or(err, chunk.Err); err != nil {
 			return err
 		}
+
 		next := max(at.Offset, chunk.Start)
 		for batches := record.Split(chunk.Batches); batches.Next(); {
 			b := batches.Batch()
@@ -130,6 +136,7 @@ func readSchemas(ctx context.Context, from *Settings, plan znode.Restore, s *sna
 			}
 			next = b.NextOffset()
 		}
+
 		if next >= chunk.End {
 			return nil
 		}

@@ -29,10 +29,12 @@ func (r *round) beginCut(ctx context.Context) {
 	if r.pending != nil {
 		return
 	}
+
 	filling := map[string]bool{}
 	for _, t := range r.o.Metadata.Topics() {
 		filling[t.Name], _ = r.o.Mirrors.Copied(t.Name)
 	}
+
 	// No transaction commits these offsets, so any that are older than the cut skip nothing. That is
 	// why a group that cannot be read, or not in time, only delays the cut.
 	reading, cancel := context.WithTimeout(ctx, max(r.interval()/2, minGroupTime))
@@ -43,6 +45,7 @@ func (r *round) beginCut(ctx context.Context) {
 		r.cutErr = read.listErr
 		return
 	}
+
 	taken, err := r.o.Cuts.TakeWithout(ctx, r.o.excludes)
 	if err != nil {
 		r.withoutCuts = errors.Is(err, cut.ErrUnsupported)
@@ -50,6 +53,7 @@ func (r *round) beginCut(ctx context.Context) {
 		r.groupsFailing = nil // the groups may have failed for the same reason
 		return
 	}
+
 	if r.waitsForGroups(read.staleNames()) {
 		r.o.Cuts.Finish(ctx, taken.ID)
 		r.cutErr = read.groupErr
@@ -58,6 +62,7 @@ func (r *round) beginCut(ctx context.Context) {
 	if read.groupErr != nil {
 		r.problemf("the cut has older offsets, or none, for %d of the groups: %v", len(read.stale), read.groupErr)
 	}
+
 	offsets := read.offsets
 	previous := map[string][]groupOffset{}
 	for _, t := range r.last.Topics {
@@ -68,6 +73,7 @@ func (r *round) beginCut(ctx context.Context) {
 	for name, lists := range taken.Offsets {
 		offsets[name] = joinOffsets(lists, offsets[name], previous[name])
 	}
+
 	r.cutBegan = r.began
 	r.pending = &pendingCut{
 		id: taken.ID, time: r.next.Time, topics: taken.Topics, offsets: offsets, staleGroups: read.staleNames(),
@@ -93,6 +99,7 @@ func (r *round) settleCut(ctx context.Context) {
 		r.cutErr = nil
 		return
 	}
+
 	previous := r.last.point()
 	r.next.Point = &previous
 	r.next.StaleGroups = r.last.StaleGroups
@@ -109,15 +116,18 @@ func (r *round) settleCut(ctx context.Context) {
 			r.dropCut(ctx)
 		}
 	}
+
 	r.next.Restoring = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.next.Restoring, restoring))))
 	if r.cutErr != nil {
 		r.problemf("no consistent cut: %v", r.cutErr)
 	}
+
 	for id, t := range r.next.Topics {
 		if t.Cut == nil && !t.deleted() {
 			t.Offsets = t.safeOffsets(r.last.Topics[id])
 		}
 	}
+
 	if copied := r.next.copiedUpTo(); copied.Before(r.next.Point.CompleteAt) {
 		r.next.Point.CompleteAt = copied
 	}

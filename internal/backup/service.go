@@ -198,15 +198,18 @@ func (s *Service) lead(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer s.forgetStatus()
+
 	t := &term{
 		Service: s, offsetBytes: map[partitionID]float64{}, expiring: map[partitionID]bool{},
 		copiedForDeletion: map[string]bool{},
 	}
+
 	var again *rereader
 	sweeps := make(chan sweepResult, 1)
 	sweeping := false
 	oneSweep := semaphore.New(1) // also held while the sources of its merges are deleted
 	schedule := newSweepSchedule(s.interval(), s.retention)
+
 	epoch := s.o.Metadata.Cluster().ControllerEpoch
 	for due := time.Now(); s.o.IsController() && s.o.Metadata.Cluster().ControllerEpoch == epoch; {
 		select {
@@ -232,16 +235,21 @@ func (s *Service) lead(ctx context.Context) {
 			}
 		case <-time.After(time.Until(due)):
 		}
+
 		due = t.takeSnapshot(ctx)
 		if ctx.Err() != nil { // an interrupted round may have left the term without its archive
 			return
 		}
+
 		sweepDue := !time.Now().Before(schedule.due)
 		if a, last := t.archive, t.last; sweepDue && !sweeping && last != nil {
 			sweeping = true
 			if again == nil {
 				again = newRereader(s.o.Config.Load().Int64("backup.verify.bytes.per.day"), last.Reread, time.Now())
 			}
+
+			// The sweep runs beside the rounds. The next one starts only after this loop has received the result, so
+			// the send never blocks, even after the term has ended.
 			sweeper.Go(func() {
 				oneSweep.Take()
 				defer oneSweep.Release()
@@ -314,12 +322,14 @@ func (t *term) load(ctx context.Context) error {
 		}
 		t.archive.grace = newSweepSchedule(t.interval(), t.retention).grace()
 	}
+
 	if err := t.o.Origin.Await(ctx); err != nil {
 		return fmt.Errorf("the backup is paused: %w", err)
 	}
 	if err := t.verify(ctx, t.archive.store); err != nil || t.last != nil {
 		return err
 	}
+
 	// This comes before the listing. If another controller takes a number after it, this one's is rejected.
 	announced, _, err := t.readZnode(ctx)
 	if err != nil {
@@ -329,6 +339,7 @@ func (t *term) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	last, err := t.archive.newest(ctx, all)
 	switch {
 	case errors.Is(err, errNoSnapshot):
@@ -341,6 +352,7 @@ func (t *term) load(ctx context.Context) error {
 	if err := t.checkAnnounced(ctx, last); err != nil {
 		return err
 	}
+
 	t.last = last
 	t.nextSeq = announced.Seq + 1 // numbers never fall, even in a new or restored store
 	if len(all) > 0 {

@@ -59,11 +59,13 @@ func (a *archive) sweep(ctx context.Context, last *snapshot, retention time.Dura
 	s := &sweep{store: a.store, last: last, again: again, packed: map[partitionID][]stored{}, listed: map[partitionID]bool{}}
 	s.incomplete = map[string]time.Time{}
 	s.replaced = map[string]bool{}
+
 	if expire {
 		s.oldest, s.point, s.err = a.expireSnapshots(ctx, last, retention)
 		s.note(a.deleteReplaced(ctx))
 		s.note(a.deleteListed(ctx))
 	}
+
 	// Nothing more is merged after a failure, or while sources are left. That would only add copies.
 	mayChange := expire && s.err == nil && len(a.replaced.keys) == 0
 	if mayChange {
@@ -73,6 +75,7 @@ func (a *archive) sweep(ctx context.Context, last *snapshot, retention time.Dura
 	if mayChange {
 		s.mergeUntil = time.Now().Add(maxMergeTime)
 	}
+
 	err := s.readPacks(ctx)
 	if err == nil {
 		err = s.sweepChunks(ctx)
@@ -81,12 +84,14 @@ func (a *archive) sweep(ctx context.Context, last *snapshot, retention time.Dura
 		again.endSweep()
 	}
 	s.note(err)
+
 	if mayChange && err == nil {
 		s.note(s.expirePacks(ctx, min(maxPackAge, retention/4)))
 	}
 	if len(s.replaced) > 0 {
 		s.note(a.setReplaced(ctx, slices.Sorted(maps.Keys(s.replaced)), s.lastResult))
 	}
+
 	s.note(again.retryFailed(ctx, s.store))
 	s.reread = new(again.handover())
 	s.corrupt = again.lostObjects()
@@ -109,6 +114,7 @@ func (a *archive) expireSnapshots(ctx context.Context, last *snapshot,
 	if err != nil || len(all) == 0 {
 		return nil, nil, err
 	}
+
 	now := all[len(all)-1].modified
 	old := slices.DeleteFunc(slices.Clone(all), func(l listed) bool { return now.Sub(l.modified) < retention })
 	oldest, err = a.at(ctx, old, last.Time.Add(-retention))
@@ -117,9 +123,12 @@ func (a *archive) expireSnapshots(ctx context.Context, last *snapshot,
 	} else if err != nil {
 		return nil, nil, err
 	}
+
 	if continued, err := a.isContinued(ctx, all, oldest); !continued {
 		return nil, nil, err
 	}
+
+	// The oldest snapshot's cut may have been completed by an earlier snapshot, which must then stay (invariant 2).
 	expired := slices.DeleteFunc(all, func(l listed) bool { return l.seq >= oldest.Seq })
 	if seq := oldest.point().Seq; seq < oldest.Seq {
 		upToPoint := slices.DeleteFunc(slices.Clone(expired), func(l listed) bool { return l.seq > seq })
@@ -127,6 +136,7 @@ func (a *archive) expireSnapshots(ctx context.Context, last *snapshot,
 			return nil, nil, err
 		}
 	}
+
 	for _, l := range expired {
 		if point != nil && l.seq == point.Seq {
 			continue

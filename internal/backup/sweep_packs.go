@@ -41,6 +41,7 @@ func (s *sweep) readPacks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	// The listing may not have the packs that were just written. Their partitions would be copied again.
 	for _, p := range s.written {
 		if !slices.ContainsFunc(packs, func(listed *pack) bool { return listed.key == p.key }) {
@@ -49,6 +50,7 @@ func (s *sweep) readPacks(ctx context.Context) error {
 	}
 	packs = slices.DeleteFunc(packs, func(p *pack) bool { return s.replaced[p.key] })
 	sortPacks(packs)
+
 	for _, p := range packs {
 		chunks, err := p.readIndex(ctx, s.store)
 		switch {
@@ -60,6 +62,7 @@ func (s *sweep) readPacks(ctx context.Context) error {
 		default:
 			s.packs = append(s.packs, p)
 		}
+
 		for _, k := range chunks {
 			ranges := s.packed[k.partitionID()]
 			if n := len(ranges); n > 0 && ranges[n-1].sameRun(k.chunk) && ranges[n-1].end == k.first {
@@ -106,6 +109,7 @@ func (s *sweep) repack(ctx context.Context, packs []*pack, unpack bool) error {
 			read = append(read, packs[0])
 			chunks = append(chunks, index...)
 		}
+
 		sortChunks(chunks)
 		for len(chunks) > 0 {
 			n := 0
@@ -117,6 +121,8 @@ func (s *sweep) repack(ctx context.Context, packs []*pack, unpack bool) error {
 			}
 			chunks = chunks[n:]
 		}
+
+		// A pack counts as replaced only after all of its chunks are stored elsewhere (invariant 9).
 		for _, p := range read {
 			s.replaced[p.key] = true
 		}
@@ -130,6 +136,7 @@ func (s *sweep) move(ctx context.Context, chunks []stored, to pack, unpack bool)
 	if err != nil {
 		return err
 	}
+
 	var intact, alone, packed []loaded
 	for _, k := range parts {
 		if checksum(k.data) == k.crc {
@@ -142,6 +149,7 @@ func (s *sweep) move(ctx context.Context, chunks []stored, to pack, unpack bool)
 			s.copyAgain(k.partitionID())
 		}
 	}
+
 	for _, k := range join(intact) {
 		if unpack || len(k.data) >= maxPackedBytes {
 			alone = append(alone, k)
@@ -149,10 +157,12 @@ func (s *sweep) move(ctx context.Context, chunks []stored, to pack, unpack bool)
 			packed = append(packed, k)
 		}
 	}
+
 	err = inParallel(sweepRequests, len(alone), func(i int) error { return alone[i].write(ctx, s.store) })
 	if err != nil {
 		return err
 	}
+
 	if len(packed) == 0 {
 		s.lastResult = alone[len(alone)-1].key()
 		return nil

@@ -182,6 +182,7 @@ func (u *upload) step(ctx context.Context) (uploadResponse, error) {
 	if u.Target < 0 {
 		u.Target = u.end
 	}
+
 	p := u.State
 	p.Problem = ""
 	if !u.replacing() {
@@ -196,12 +197,14 @@ func (u *upload) step(ctx context.Context) (uploadResponse, error) {
 			p.Copy, err = u.State.Copy, nil
 			p.Copy.Stale = true
 		}
+
 		if done {
 			p.CompleteAt = u.Time
 		}
 		more := !done || p.Next.begun() || u.outgrown(&p.Copy)
 		return uploadResponse{State: p, Target: u.Target, More: more}, err
 	}
+
 	done, err := u.extend(ctx, &p.Next)
 	if errors.Is(err, errDiverged) {
 		p.Next, err = logCopy{}, nil

@@ -40,6 +40,9 @@ func (s *Service) servePack(ctx context.Context, q packRequest) (packResponse, e
 	if s.o.Settings == nil {
 		return nil, ErrDisabled
 	}
+
+	// The response may cover only the first partitions, which bounds the memory and time of one request. The
+	// controller asks again for the rest.
 	var responses packResponse
 	var chunks []loaded
 	size, deadline := 0, time.Now().Add(maxPackTime)
@@ -54,11 +57,15 @@ func (s *Service) servePack(ctx context.Context, q packRequest) (packResponse, e
 			break
 		}
 	}
+
+	// A response counts only once its chunk is stored, so a failed write fails the whole request.
 	if len(chunks) > 0 {
 		if err := s.writeChunks(ctx, q, chunks); err != nil {
 			return nil, err
 		}
 	}
+
+	// These partitions are complete, so the cleaner need not keep their tombstones and markers any longer.
 	for i, response := range responses {
 		if response != nil {
 			s.noteCopying(q.Partitions[i].TopicPartition, false)
@@ -68,6 +75,7 @@ func (s *Service) servePack(ctx context.Context, q packRequest) (packResponse, e
 }
 
 // uploadSmall returns a nil response unless the partition is complete with at most one small chunk.
+// It drops errors, because a partition without a response gets a request of its own, which reports them.
 func (s *Service) uploadSmall(ctx context.Context, r uploadRequest) (*uploadResponse, *loaded) {
 	ctx, cancel := context.WithTimeout(ctx, maxPackedWait)
 	defer cancel()
@@ -85,6 +93,7 @@ func (s *Service) writeChunks(ctx context.Context, q packRequest, chunks []loade
 	if err := s.verify(ctx, store); err != nil {
 		return err
 	}
+
 	if len(chunks) == 1 {
 		return chunks[0].write(ctx, store)
 	}
@@ -93,10 +102,14 @@ func (s *Service) writeChunks(ctx context.Context, q packRequest, chunks []loade
 
 // packTasks has a leader pack its small chunks, and returns the tasks that remain.
 func (r *round) packTasks(ctx context.Context, leader int32, tasks []*task) []*task {
+	// A cut needs the support of all brokers, so it shows that none runs a release that cannot read packs.
 	allSupportPacks := r.pending != nil || (r.last.Point != nil && !r.withoutCuts)
 	if !allSupportPacks || len(tasks) < minPackedPartitions {
 		return tasks
 	}
+
+	// The batches share no task, and each worker writes only its own element of remaining, so they need no lock.
+	// inParallel returns after all workers have ended. A failure is recorded in the state of its tasks.
 	batches := splitTasks(tasks)
 	remaining := make([][]*task, len(batches))
 	_ = inParallel(firstRequests, len(batches), func(i int) error {
@@ -128,6 +141,7 @@ func (r *round) packBatch(ctx context.Context, leader int32, tasks []*task) (rem
 		q.Partitions = append(q.Partitions, t.request)
 		q.MaxBytes = min(q.MaxBytes, t.request.MaxBytes)
 	}
+
 	for len(tasks) > 0 {
 		if !slices.ContainsFunc(tasks, func(t *task) bool { return !r.postpones(t) }) {
 			r.unfinished.Store(true)
@@ -142,6 +156,9 @@ func (r *round) packBatch(ctx context.Context, leader int32, tasks []*task) (rem
 		if err == nil && (len(responses) == 0 || len(responses) > len(tasks)) {
 			err = fmt.Errorf("it responded for %d of %d partitions", len(responses), len(tasks))
 		}
+
+		// These tasks are not returned for requests of their own. They keep their previous copy (invariant 4), and
+		// the pacing ends, so that the next round comes soon.
 		if err != nil {
 			r.pace.hurried.Store(true)
 			for _, t := range tasks {
@@ -149,6 +166,7 @@ func (r *round) packBatch(ctx context.Context, leader int32, tasks []*task) (rem
 			}
 			break
 		}
+
 		for i, response := range responses {
 			if response == nil {
 				remaining = append(remaining, tasks[i])
@@ -159,6 +177,9 @@ func (r *round) packBatch(ctx context.Context, leader int32, tasks []*task) (rem
 				remaining = append(remaining, tasks[i])
 			}
 		}
+
+		// The leader has responded for the first tasks only. MaxBytes starts small if a partition had a problem in
+		// the last round, and grows with each success.
 		tasks = tasks[len(responses):]
 		q.Partitions = q.Partitions[len(responses):]
 		q.MaxBytes = min(2*q.MaxBytes, chunkBytes)
