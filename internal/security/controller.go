@@ -58,6 +58,7 @@ func (m *Manager) UpdateControllerListeners(c *config.Broker) error {
 	if err := m.Update(c.ForQuorum()); err != nil {
 		return err
 	}
+
 	q := c.Quorum()
 	users := scramUsers{}
 	for _, l := range q.Listeners {
@@ -77,6 +78,7 @@ func (m *Manager) UpdateControllerListeners(c *config.Broker) error {
 	if err := users.addOwnLogin(c); err != nil {
 		return err
 	}
+
 	for user, credentials := range users {
 		if err := m.Users.Set(user, credentials); err != nil {
 			return err

@@ -73,6 +73,7 @@ func (c Client) Inline() (map[string]string, error) {
 	if err != nil || !useSASL {
 		return values, err
 	}
+
 	name, l, err := c.login()
 	if name == gssapiName {
 		return nil, errInlineKerberos
@@ -83,6 +84,7 @@ func (c Client) Inline() (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	values["sasl.mechanism"] = name
 	entry, _ := l.entry(name) // mechanism has found an entry
 	if name != oauthName {
@@ -91,6 +93,7 @@ func (c Client) Inline() (map[string]string, error) {
 		// As options, which the brokers of earlier releases read too.
 		entry.Options = c.withGrantProperties(entry.Options)
 	}
+
 	for key, value := range entry.Options {
 		if !strings.HasPrefix(key, "ssl.") {
 			values[optionPrefix+key] = value
@@ -115,10 +118,12 @@ func FromInline(values map[string]string,
 			options[option] = value
 		}
 	}
+
 	c := Client{Properties: FromMap(values), dial: dial, direct: true}
 	if u, err := oauth.ParseURL(c.text(tokenURLKey)); err == nil && u.Scheme == "file" {
 		return nil, nil, fmt.Errorf("%s: brokers do not read files for a link", tokenURLKey)
 	}
+
 	var transport peer.Dialer = peer.Plaintext{Connect: dial}
 	useTLS, useSASL, err := c.protocol()
 	if err == nil && useTLS {
@@ -129,6 +134,7 @@ func FromInline(values map[string]string,
 	if err != nil || !useSASL {
 		return transport, nil, err
 	}
+
 	name := c.text("sasl.mechanism")
 	if name == gssapiName || loginModule(name) == "" {
 		return nil, nil, errInlineKerberos

@@ -108,6 +108,7 @@ func (n *numbers) endpoint(e jaas.Entry, urlKey, backoffKey, maxBackoffKey strin
 	if allowed, set := n.JVM.Lookup(allowedURLsProperty); set && !slices.Contains(commaList(allowed), n.text(urlKey)) {
 		return oauth.Endpoint{}, fmt.Errorf("%s: %s is not listed in -D%s", urlKey, oauth.Endpoint{URL: u}, allowedURLsProperty)
 	}
+
 	t, err := Client{Properties: FromMap(e.Options), JVM: n.JVM}.TLS()
 	if err != nil {
 		text := err.Error()
@@ -118,6 +119,7 @@ func (n *numbers) endpoint(e jaas.Entry, urlKey, backoffKey, maxBackoffKey strin
 		}
 		return oauth.Endpoint{}, fmt.Errorf("TLS for %s: %s", urlKey, text)
 	}
+
 	proxy, err := oauth.JavaProxy(n.JVM.Lookup)
 	if err != nil {
 		return oauth.Endpoint{}, err
@@ -125,6 +127,7 @@ func (n *numbers) endpoint(e jaas.Entry, urlKey, backoffKey, maxBackoffKey strin
 	if n.direct {
 		proxy = nil
 	}
+
 	return oauth.Endpoint{
 		URL: u, Proxy: proxy, TLS: keystore.ForHost(t, u.Hostname()), Dial: n.dial, Timeout: providerTimeout,
 		Backoff:    n.duration(backoffKey, time.Millisecond, 100*time.Millisecond),
@@ -154,6 +157,7 @@ func (b *builder) oauthValidator(l login) (*oauth.Validator, error) {
 	if err := checkJWTValidator(c.Client); err != nil {
 		return nil, err
 	}
+
 	if !validatesTokens(c.text(serverHandlerKey)) {
 		if err := b.checkUnsignedIsMeant(l); err != nil {
 			return nil, err
@@ -161,10 +165,12 @@ func (b *builder) oauthValidator(l login) (*oauth.Validator, error) {
 		b.warn("OAUTHBEARER accepts unsigned tokens, so any client can claim any principal; set " + serverHandlerKey + " and " + jwksURLKey)
 		return oauth.NewUnsecuredValidator(e.Options)
 	}
+
 	endpoint, err := c.endpoint(e, jwksURLKey, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms")
 	if err != nil {
 		return nil, err
 	}
+
 	v := &oauth.Validator{
 		Issuer: c.text(issuerKey), SubjectClaim: cmp.Or(c.text("sasl.oauthbearer.sub.claim.name"), "sub"),
 		ClockSkew: c.duration("sasl.oauthbearer.clock.skew.seconds", time.Second, 30*time.Second),
@@ -174,6 +180,7 @@ func (b *builder) oauthValidator(l login) (*oauth.Validator, error) {
 			v.Audience = append(v.Audience, audience)
 		}
 	}
+
 	if v.Keys, err = oauth.NewKeys(endpoint, c.duration("sasl.oauthbearer.jwks.endpoint.refresh.ms", time.Millisecond, time.Hour), b.m.o.Logger); err != nil {
 		return nil, fmt.Errorf("%s: %w", jwksURLKey, err)
 	}
@@ -188,6 +195,7 @@ func (c Client) oauthBearer(l login) (sasl.Mechanism, error) {
 	if err := config.CheckClass(loginHandlerKey, c.text(loginHandlerKey)); err != nil {
 		return nil, err
 	}
+
 	var source oauth.Source
 	prefix := "extension_"
 	if strings.HasSuffix(c.text(loginHandlerKey), ".OAuthBearerLoginCallbackHandler") {
@@ -199,12 +207,14 @@ func (c Client) oauthBearer(l login) (sasl.Mechanism, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	extensions := map[string]string{}
 	for key, value := range e.Options {
 		if name, ok := strings.CutPrefix(key, prefix); ok {
 			extensions[name] = value
 		}
 	}
+
 	return saslOAuth.Oauth(func(ctx context.Context) (saslOAuth.Auth, error) {
 		token, err := source(ctx)
 		return saslOAuth.Auth{Token: token, Extensions: extensions}, err

@@ -68,6 +68,7 @@ func (b *builder) sasl(old *saslSettings) *saslSettings {
 		if !ok {
 			continue
 		}
+
 		s.mechanisms = append(s.mechanisms, &mechanism{name, b.all.MaxReauth(b.listener.Name, name), b.exchange(name, l, s)})
 		if err := config.CheckClass(loginHandlerKey, b.client(name).text(loginHandlerKey)); err != nil {
 			b.warn(name + ": " + err.Error())
@@ -76,6 +77,7 @@ func (b *builder) sasl(old *saslSettings) *saslSettings {
 			s.login, s.principal = b.outgoing(name, l), passwordPrincipal(name, l)
 		}
 	}
+
 	if len(s.names) == 0 {
 		b.fail("sasl.enabled.mechanisms is empty")
 	} else if b.interBroker() && !slices.Contains(s.names, own) {
@@ -85,6 +87,7 @@ func (b *builder) sasl(old *saslSettings) *saslSettings {
 			s.login = b.outgoing(own, l)
 		}
 	}
+
 	if old != nil && s.jwks != nil {
 		s.jwks.Inherit(old.jwks)
 	}

@@ -229,6 +229,7 @@ func (s *Session) AuthenticateAt(token []byte, now, clusterTime time.Time) (Resp
 	if s.rejection != nil {
 		return s.reject(s.rejection), nil
 	}
+
 	response, id, err := s.exchange.next(token, clusterTime)
 	if err != nil {
 		s.noteRejected(token)
@@ -247,11 +248,14 @@ func (s *Session) AuthenticateAt(token []byte, now, clusterTime time.Time) (Resp
 		return s.reject(publicError("Cannot change principals during re-authentication from " +
 			strings.Replace(old.principal, ":", ".", 1) + ": " + strings.Replace(id.principal, ":", ".", 1))), nil
 	}
+
+	// A session lasts no longer than its credentials. It gets at least a millisecond, because zero means no limit.
 	lifetime := max(s.mechanism.lifetime, 0)
 	left := id.expires.Sub(clusterTime)
 	if !id.expires.IsZero() && (lifetime == 0 || left < lifetime) {
 		lifetime = min(max(left, time.Millisecond), maxLifetime)
 	}
+
 	outcomes := s.outcomes()
 	// In this order, a concurrent revocation either finds the identity or is seen here.
 	previous := s.identity.Swap(id)
@@ -260,6 +264,7 @@ func (s *Session) AuthenticateAt(token []byte, now, clusterTime time.Time) (Resp
 		s.failure = loginFailure{id.principal, "the credentials are revoked"}
 		return s.reject(errRevoked), nil
 	}
+
 	outcomes.successful.Add(1)
 	s.exchange, s.state, s.ends = nil, complete, time.Time{}
 	if lifetime > 0 {

@@ -35,10 +35,12 @@ func (b *builder) tls() *tlsSettings {
 		b.warn("as in Kafka 2.8, ssl.principal.mapping.rules has no effect with DefaultPrincipalBuilder")
 		t.rules, _ = parseCertificateRules("DEFAULT")
 	}
+
 	b.checkJavaTLS()
 	if b.own.String("ssl.keystore.location") == "" && b.own.String("ssl.keystore.key") == "" {
 		b.fail("ssl.keystore.location is not set; it names a JKS, PKCS12 or PEM file with the private key")
 	}
+
 	settings := keystore.FromProperties(b.all.Scoped(b.listener.Name, ""))
 	if len(settings.CipherSuites) == 0 {
 		settings.CipherSuites = commaList(b.all.JVM().Property("jdk.tls.server.cipherSuites"))
@@ -53,6 +55,7 @@ func (b *builder) tls() *tlsSettings {
 			b.warn("inline PEM has no effect, because " + store.String() + " is configured too")
 		}
 	}
+
 	loaded, err := settings.WithJVMDefaults(b.all.JVM().Property).Load()
 	if !b.ok(err) || len(loaded.KeyPairs) == 0 {
 		return nil
@@ -60,6 +63,7 @@ func (b *builder) tls() *tlsSettings {
 	for _, w := range loaded.Warnings {
 		b.warn(w)
 	}
+
 	auth := tls.NoClientCert
 	if !usesSASL(b.listener.Protocol) || b.all.SetForListener(b.listener.Name, "ssl.client.auth") { // KIP-684
 		auth = map[string]tls.ClientAuthType{"requested": tls.VerifyClientCertIfGiven, "required": tls.RequireAndVerifyClientCert}[b.own.String("ssl.client.auth")]
@@ -69,6 +73,7 @@ func (b *builder) tls() *tlsSettings {
 	if t.server, err = loaded.Server(auth); err != nil {
 		b.fail("ssl.client.auth: %w; set ssl.truststore.location", err)
 	}
+
 	t.client = loaded.Client()
 	t.trusted = loaded.Trusted
 	t.needed = NeededCertificates(loaded.KeyPairs, loaded.Trusted, auth != tls.NoClientCert)
@@ -76,6 +81,7 @@ func (b *builder) tls() *tlsSettings {
 	if t.expiry.Before(time.Now()) {
 		b.warn("the certificate expired at " + t.expiry.Format(time.RFC3339))
 	}
+
 	if b.interBroker() {
 		t.problems = b.certificateProblems(t, !settings.SkipHostname)
 	}
@@ -124,21 +130,25 @@ func (b *builder) checkRenewal(old, next *tlsSettings) {
 			b.warn(problem)
 		}
 	}
+
 	oldSubjects, oldHosts := old.names()
 	subjects, hosts := next.names()
 	if !slices.EqualFunc(oldSubjects, subjects, strings.EqualFold) && !b.own.Bool("ssl.allow.dn.changes") {
 		report(strict || dnSet, fmt.Sprintf("the new certificate has the distinguished name %q instead of %q", subjects, oldSubjects),
 			"that needs ssl.allow.dn.changes=true")
 	}
+
 	dropped := slices.DeleteFunc(oldHosts, func(host string) bool { return slices.Contains(hosts, host) })
 	if len(dropped) > 0 && !b.own.Bool("ssl.allow.san.changes") {
 		report(strict || sanSet, fmt.Sprintf("the new certificate lacks the alternative names %q", dropped), "that needs ssl.allow.san.changes=true")
 	}
+
 	mutual := b.interBroker() && next.server != nil && next.server.ClientAuth != tls.NoClientCert
 	if mutual && old.usableAsClient() && !next.usableAsClient() {
 		report(!b.all.OwnsKeeper(), "the new certificate lacks the extended key usage clientAuth",
 			"brokers need it to connect to each other under ssl.client.auth")
 	}
+
 	if now := time.Now(); b.interBroker() && old.trusts(old, now) == nil {
 		if b.all.OwnsKeeper() && next.trusts(next, now) == nil {
 			strict = false // such a broker is usually alone, and may replace both stores at once

@@ -77,6 +77,8 @@ func (p *Policy) With(lists map[Pattern]List) *Policy {
 		if old := p.List(pattern); slices.Equal(old.Entries, list.Entries) && (old.Err == nil) == (list.Err == nil) {
 			continue
 		}
+
+		// Readers may still use p, so each of its tables is cloned before the first change.
 		table := next.table(pattern)
 		if !copied[table] {
 			copied[table] = true
@@ -84,6 +86,7 @@ func (p *Policy) With(lists map[Pattern]List) *Policy {
 				*table = map[string]*rules{}
 			}
 		}
+
 		if len(list.Entries) == 0 && list.Err == nil {
 			delete(*table, pattern.Name)
 		} else {
@@ -93,6 +96,7 @@ func (p *Policy) With(lists map[Pattern]List) *Policy {
 	if len(copied) == 0 {
 		return p
 	}
+
 	for t := range next.types {
 		x := &next.types[t]
 		x.wildcard = x.literal[Wildcard]
@@ -104,6 +108,7 @@ func (p *Policy) With(lists map[Pattern]List) *Policy {
 			x.prefixLengths = slices.Sorted(maps.Keys(lengths))
 		}
 	}
+
 	next.version++
 	return &next
 }

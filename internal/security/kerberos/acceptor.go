@@ -116,6 +116,7 @@ func (a *Acceptor) verify(token []byte, now time.Time) (r messages.APReq, client
 	if r.Unmarshal(message) != nil {
 		return r, "", errors.New("malformed Kerberos AP-REQ")
 	}
+
 	for _, etype := range []int32{r.Ticket.EncPart.EType, r.EncryptedAuthenticator.EType} {
 		if !slices.Contains(a.etypes, etype) {
 			return r, "", fmt.Errorf("krb5.conf does not permit encryption type %d; see permitted_enctypes and allow_weak_crypto", etype)
@@ -124,6 +125,7 @@ func (a *Acceptor) verify(token []byte, now time.Time) (r messages.APReq, client
 	if err := a.decrypt(&r); err != nil {
 		return r, "", err
 	}
+
 	ticket, auth := &r.Ticket.DecryptedEncPart, &r.Authenticator
 	client = identity{name: ticket.CName, realm: ticket.CRealm}.String()
 	switch {

@@ -108,6 +108,7 @@ func (c *Client) login(conf settings) (*client.Client, ticket, error) {
 	if c.ccache != "" {
 		return c.loginFromCache(conf)
 	}
+
 	keys, etypes, err := c.user.keys()
 	if err != nil {
 		return nil, ticket{}, err
@@ -117,11 +118,13 @@ func (c *Client) login(conf settings) (*client.Client, ticket, error) {
 	if len(*wanted) == 0 {
 		return nil, ticket{}, fmt.Errorf("login as %s: the keytab has no key of an encryption type in default_tkt_enctypes or permitted_enctypes", c.user)
 	}
+
 	kdc := client.NewWithKeytab(c.user.name.PrincipalNameString(), c.user.realm, keys, conf.Config, client.DisablePAFXFAST(true))
 	request, err := messages.NewASReqForTGT(c.user.realm, conf.Config, c.user.name)
 	if err != nil {
 		return nil, ticket{}, err
 	}
+
 	for i, e := range keys.Entries { // gokrb5 takes the latest key, Java the highest version
 		keys.Entries[i].Timestamp = time.Unix(int64(e.KVNO), 0)
 	}
@@ -162,6 +165,7 @@ func (c *Client) fetch(service, host string) (t ticket, err error) {
 		return t, err
 	}
 	defer kdc.Destroy()
+
 	exchange := func(name types.PrincipalName, realm string) error {
 		r, err := requestTicket(kdc, t, name, realm)
 		if err != nil {
@@ -170,6 +174,7 @@ func (c *Client) fetch(service, host string) (t ticket, err error) {
 		t.Ticket, t.key, t.expires = r.Ticket, r.DecryptedEncPart.Key, r.DecryptedEncPart.EndTime
 		return nil
 	}
+
 	realm := cmp.Or(conf.ResolveRealm(host), conf.LibDefaults.DefaultRealm, t.client.realm)
 	issuer := t.client.realm
 	for _, next := range conf.path(issuer, realm) {

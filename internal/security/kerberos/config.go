@@ -57,6 +57,7 @@ func (o Options) loadConfig() (c settings, err error) {
 			return c, fmt.Errorf("krb5.conf: %w", err)
 		}
 	}
+
 	defaults := file.block("libdefaults")
 	lines := []string{"[libdefaults]"}
 	for _, name := range usedDefaults {
@@ -67,11 +68,13 @@ func (o Options) loadConfig() (c settings, err error) {
 	if c.Config, err = config.NewFromString(strings.Join(lines, "\n")); err != nil {
 		return c, fmt.Errorf("%s: %w", path, err)
 	}
+
 	setClientDefaults(&c.LibDefaults, defaults)
 	c.permitted, c.paths = permittedTypes(defaults), file.block("capaths")
 	for domain, realms := range file.block("domain_realm").values {
 		c.DomainRealm[strings.ToLower(domain)] = realms[0]
 	}
+
 	kdcs := map[string][]string{}
 	for realm, block := range file.block("realms").blocks {
 		kdcs[realm] = strings.Fields(strings.ReplaceAll(strings.Join(block.values["kdc"], " "), ",", " "))
@@ -79,6 +82,7 @@ func (o Options) loadConfig() (c settings, err error) {
 	if realm, hosts := o.Property("java.security.krb5.realm"), o.Property("java.security.krb5.kdc"); realm != "" && hosts != "" {
 		c.LibDefaults.DefaultRealm, kdcs[realm] = realm, strings.Split(hosts, ":")
 	}
+
 	for realm, hosts := range kdcs {
 		r := config.Realm{Realm: realm}
 		for _, host := range hosts {

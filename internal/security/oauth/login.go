@@ -194,6 +194,7 @@ func NewUnsecuredSource(options map[string]string) (Source, error) {
 	if err != nil {
 		return nil, errors.New("unsecuredLoginLifetimeSeconds: expected an integer")
 	}
+
 	claims := jwt.MapClaims{}
 	for key, value := range options {
 		switch kind, name, _ := strings.Cut(key, "Claim_"); kind {
@@ -213,6 +214,7 @@ func NewUnsecuredSource(options map[string]string) (Source, error) {
 		return nil, errors.New("OAUTHBEARER needs sasl.login.callback.handler.class or, for unsigned tokens, " +
 			"a JAAS option with the principal claim, by default unsecuredLoginStringClaim_sub")
 	}
+
 	return func(context.Context) (string, error) {
 		all, now := maps.Clone(claims), time.Now().Unix()
 		all["iat"], all["exp"] = now, now+lifetime

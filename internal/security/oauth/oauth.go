@@ -68,6 +68,7 @@ func (e Endpoint) read(ctx context.Context, form url.Values, user, password stri
 	if e.isFile() {
 		return textfile.Read(e.URL.Path+e.URL.Opaque, maxResponseSize)
 	}
+
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, e.URL.String(), strings.NewReader(form.Encode()))
 	if err != nil {
 		return nil, err
@@ -79,6 +80,7 @@ func (e Endpoint) read(ctx context.Context, form url.Values, user, password stri
 		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		request.SetBasicAuth(user, password)
 	}
+
 	client := http.Client{
 		Timeout:   e.Timeout,
 		Transport: &http.Transport{Proxy: e.Proxy, DialContext: e.Dial, TLSClientConfig: e.TLS, DisableKeepAlives: true},
@@ -89,11 +91,13 @@ func (e Endpoint) read(ctx context.Context, form url.Values, user, password stri
 			return nil
 		},
 	}
+
 	response, err := client.Do(request)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", e, errors.Unwrap(err))
 	}
 	defer response.Body.Close()
+
 	switch code := response.StatusCode; {
 	case code >= 500 || code == http.StatusTooManyRequests:
 		return nil, fmt.Errorf("%s: HTTP %s%s", e, response.Status, readReason(response.Body, user, password))

@@ -34,10 +34,12 @@ func JavaProxy(lookup func(name string) (string, bool)) (func(*http.Request) (*u
 		}
 		proxies[p.scheme] = &url.URL{Scheme: p.protocol, Host: net.JoinHostPort(strings.Trim(host, "[]"), cmp.Or(port, p.port))}
 	}
+
 	direct, set := lookup("http.nonProxyHosts")
 	if direct != "" || !set {
 		direct += "|" + loopbackHosts
 	}
+
 	return func(r *http.Request) (*url.URL, error) {
 		if proxies[r.URL.Scheme] == nil {
 			return http.ProxyFromEnvironment(r)

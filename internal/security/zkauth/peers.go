@@ -16,6 +16,7 @@ func PeerProperties(zk Properties) (protocol string, properties map[string]strin
 			return "", nil, fmt.Errorf("%s: SASL between servers is not supported; use sslQuorum with certificates, or run Apache ZooKeeper", key)
 		}
 	}
+
 	properties = map[string]string{}
 	if !isTrue(setting("sslQuorum")) {
 		return "PLAINTEXT", properties, nil
@@ -25,6 +26,7 @@ func PeerProperties(zk Properties) (protocol string, properties map[string]strin
 			return "", nil, fmt.Errorf("%s restricts access and is not supported; remove it or run Apache ZooKeeper", key)
 		}
 	}
+
 	for _, store := range []string{"keyStore", "trustStore"} {
 		from, to := "ssl.quorum."+store, "ssl."+strings.ToLower(store)
 		location := setting(from + ".location")
@@ -34,6 +36,7 @@ func PeerProperties(zk Properties) (protocol string, properties map[string]strin
 		if setting(from+".passwordPath") != "" {
 			return "", nil, fmt.Errorf("%s.passwordPath is not supported; set %[1]s.password", from)
 		}
+
 		properties[to+".location"] = location
 		if password := setting(from + ".password"); password != "" {
 			properties[to+".password"] = password
@@ -44,6 +47,7 @@ func PeerProperties(zk Properties) (protocol string, properties map[string]strin
 			properties[to+".type"] = "PEM"
 		}
 	}
+
 	auth := strings.ToLower(cmp.Or(setting("ssl.quorum.clientAuth"), "need"))
 	if properties["ssl.client.auth"] = map[string]string{"need": "required", "want": "requested", "none": "none"}[auth]; properties["ssl.client.auth"] == "" {
 		return "", nil, fmt.Errorf("ssl.quorum.clientAuth=%s: expected need, want or none", auth)
@@ -56,5 +60,6 @@ func PeerProperties(zk Properties) (protocol string, properties map[string]strin
 			properties[to] = value
 		}
 	}
+
 	return "SSL", properties, nil
 }
