@@ -23,6 +23,7 @@ func (c *conn) record(h wire.Header, in kmsg.Request, out kmsg.Response) {
 	default:
 		return
 	}
+
 	e := audit.Event{
 		Actor: audit.Actor{
 			Principal: c.principal(), Address: c.RemoteAddr().String(), Listener: c.listener, ClientID: string(h.ClientID),
@@ -39,5 +40,6 @@ func (c *conn) record(h wire.Header, in kmsg.Request, out kmsg.Response) {
 	case wire.RequestTimedOut, wire.UnknownServerError:
 		e.Outcome = audit.Unknown
 	}
+
 	c.s.o.Audit.Record(e)
 }

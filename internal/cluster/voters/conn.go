@@ -74,6 +74,7 @@ func (c *conn) serve(settings *security.Listener) (handedOver bool, err error) {
 		}
 		c.Conn = secure
 	}
+
 	for {
 		if c.sasl == nil || c.sasl.Authenticated() {
 			_ = c.SetDeadline(time.Now().Add(idleTimeout))
@@ -82,11 +83,13 @@ func (c *conn) serve(settings *security.Listener) (handedOver bool, err error) {
 		if err != nil {
 			return false, err
 		}
+
 		r := wire.NewReader(frame)
 		h := wire.ReadHeader(&r)
 		if r.Err() != nil {
 			return false, fmt.Errorf("request header: %w", r.Err())
 		}
+
 		if h.Key == streamKey {
 			return c.serveStream(h, r.Rest())
 		}

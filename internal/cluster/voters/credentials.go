@@ -141,10 +141,12 @@ func (k *credentials) warnings() (warnings []string) {
 	if c.OwnsKeeper() {
 		return soleVoterWarnings(c)
 	}
+
 	if c.BrokerOnly() && slices.Contains(c.List("process.roles"), "controller") {
 		warnings = append(warnings, fmt.Sprintf("controller.quorum.voters does not list node.id %d, so this node is only a broker; "+
 			"to add it as a voter, give its controller listener in advertised.listeners", c.ID()))
 	}
+
 	listeners := q.Listeners
 	if c.BrokerOnly() && q.Protocol != config.SSL { // only a voter knows whether it requires certificates
 		listeners = []config.Listener{{Name: q.ListenerName, Protocol: q.Protocol}}
@@ -158,6 +160,7 @@ func (k *credentials) warnings() (warnings []string) {
 				"whoever reaches its port can change all metadata, ACLs and credentials included; give it SASL or ssl.client.auth=required")
 		}
 	}
+
 	if err := k.admitsPeers(); err != nil {
 		warnings = append(warnings, err.Error())
 	}

@@ -70,6 +70,7 @@ func (s *Service) writeDefaults(ctx context.Context, own znode.TopicDefaults) er
 	if stored := s.local.Data(znode.TopicDefaultsPath); bytes.Equal(mergeDefaults(stored, own, allowsDeletion), stored) {
 		return nil
 	}
+
 	zk, err := s.LocalClient()
 	if err != nil {
 		return err
@@ -78,12 +79,14 @@ func (s *Service) writeDefaults(ctx context.Context, own znode.TopicDefaults) er
 	if err := zk.Start(ctx); err != nil {
 		return err
 	}
+
 	for { // until no other voter has written in between
 		stored, stat, err := zk.Get(ctx, znode.TopicDefaultsPath)
 		exists := err == nil
 		if !exists && !errors.Is(err, jute.ErrNoNode) {
 			return err
 		}
+
 		switch data := mergeDefaults(stored, own, allowsDeletion); {
 		case bytes.Equal(data, stored):
 			return nil

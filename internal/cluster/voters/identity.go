@@ -57,6 +57,7 @@ func (s *Service) checkVoter(address string, there identity) error {
 		err = fmt.Errorf("%w: its CLUSTER_ID is %s, but the voter at %s belongs to cluster %s",
 			quorum.ErrOtherCluster, configured, address, other)
 	}
+
 	st := &s.strangers
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -67,6 +68,7 @@ func (s *Service) checkVoter(address string, there identity) error {
 		}
 		return nil
 	}
+
 	if st.mu.addresses == nil {
 		st.mu.addresses = map[string]bool{}
 	}

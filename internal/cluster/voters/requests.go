@@ -131,6 +131,7 @@ func (s *Service) describeQuorum(ctx context.Context, in *kmsg.DescribeQuorumReq
 	if err != nil {
 		return Reject(in, wire.LeaderNotAvailable, err.Error())
 	}
+
 	out := &kmsg.DescribeQuorumResponse{}
 	p := kmsg.DescribeQuorumResponseTopicPartition{LeaderID: status.Leader, LeaderEpoch: int32(min(status.Term, math.MaxInt32)), HighWatermark: int64(status.Commit)}
 	for _, m := range status.Members {
@@ -144,12 +145,14 @@ func (s *Service) describeQuorum(ctx context.Context, in *kmsg.DescribeQuorumReq
 		} else {
 			p.Observers = append(p.Observers, replica)
 		}
+
 		host, port, ok := splitAddress(m.Addr)
 		if ok && !slices.ContainsFunc(out.Nodes, func(n kmsg.DescribeQuorumResponseNode) bool { return n.NodeID == m.NodeID }) {
 			out.Nodes = append(out.Nodes, kmsg.DescribeQuorumResponseNode{NodeID: m.NodeID,
 				Listeners: []kmsg.DescribeQuorumResponseNodeListener{{Name: s.o.Config.Quorum().ListenerName, Host: host, Port: port}}})
 		}
 	}
+
 	out.Topics = []kmsg.DescribeQuorumResponseTopic{{Topic: topicname.ClusterMetadata, Partitions: []kmsg.DescribeQuorumResponseTopicPartition{p}}}
 	return out
 }

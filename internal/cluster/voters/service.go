@@ -112,11 +112,13 @@ func (s *Service) open() error {
 	if !standalone && !c.KRaft() { // invariant 4
 		return fmt.Errorf("keeper.dir %s belongs to a quorum: set process.roles and controller.quorum.voters as on its other nodes (see docs/operate/scaling/quorum.md)", dir)
 	}
+
 	if err := s.openListener(); err != nil && standalone {
 		s.log.Warn("controller listener is not opened, so no other node can join", "reason", err)
 	} else if err != nil {
 		return err
 	}
+
 	var err error
 	switch {
 	case c.BrokerOnly():
@@ -137,10 +139,12 @@ func (s *Service) open() error {
 	if err != nil {
 		return fmt.Errorf("keeper.dir %s: %w", dir, err)
 	}
+
 	if s.listener == nil {
 		return nil
 	}
 	s.listener.start()
+
 	publishing, cancel := context.WithCancel(s.ctx)
 	published := make(chan struct{})
 	s.stopPublishing = func() { cancel(); <-published }
@@ -148,6 +152,7 @@ func (s *Service) open() error {
 		defer close(published)
 		s.publishDefaults(publishing)
 	}()
+
 	if standalone && s.o.StoredClusterID == "" {
 		return s.checkOwnAddress()
 	}

@@ -37,13 +37,17 @@ func (c *conn) serveStream(h wire.Header, body []byte) (handedOver bool, err err
 	if err == nil && kind == peerStream && c.s.node == nil {
 		err = fmt.Errorf("node %d runs as a sole voter; restart it with the new controller.quorum.voters", c.s.o.Config.ID())
 	}
+
 	var own identity
 	if err == nil && kind == zooKeeperStream {
 		own, err = c.s.identity()
 	}
+
+	// Only a connection that has passed every check is exempt from eviction (invariant 3).
 	if err == nil {
 		err = c.tracked.l.trust(c.tracked)
 	}
+
 	var reason wire.Writer
 	if err != nil {
 		reason.String(false, err.Error())
@@ -56,9 +60,12 @@ func (c *conn) serveStream(h wire.Header, body []byte) (handedOver bool, err err
 	if err != nil {
 		return false, fmt.Errorf("%.100s: %w", h.ClientID, err)
 	}
+
+	// A stream is long-lived, so the deadline that conn.serve has set must not apply to it.
 	if err = errors.Join(sent, c.SetDeadline(time.Time{})); err != nil {
 		return false, err
 	}
+
 	if kind == peerStream {
 		c.s.node.ServePeer(c.Conn)
 		return true, nil

@@ -61,12 +61,14 @@ func Summarize(r *kmsg.DescribeQuorumResponse) (*Summary, error) {
 	if err := wire.ResponseError(p.ErrorCode, p.ErrorMessage); err != nil {
 		return nil, err
 	}
+
 	var leader kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 	for _, v := range p.CurrentVoters {
 		if v.ReplicaID == p.LeaderID {
 			leader = v
 		}
 	}
+
 	s := &Summary{Leader: p.LeaderID, Epoch: p.LeaderEpoch, HighWatermark: p.HighWatermark}
 	for i, v := range append(p.CurrentVoters, p.Observers...) {
 		m := Member{ID: v.ReplicaID, DirectoryID: wire.UUID(v.ReplicaDirectoryID).String(), Role: Follower, Endpoints: endpoints(r, v.ReplicaID),
