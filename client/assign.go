@@ -125,6 +125,7 @@ func assignRoundRobin(threads map[string][]thread, partitions map[string][]int32
 			return nil, fmt.Errorf("%w: roundrobin needs the same streams for every topic, but those of %q and %q differ", ErrAssignment, first, topic)
 		}
 	}
+
 	type placed struct {
 		wire.TopicPartition
 		hash int32
@@ -136,6 +137,7 @@ func assignRoundRobin(threads map[string][]thread, partitions map[string][]int32
 		}
 	}
 	slices.SortStableFunc(all, func(a, b placed) int { return cmp.Compare(a.hash, b.hash) })
+
 	mine := map[wire.TopicPartition]int{}
 	for i, p := range all {
 		if t := ring[i%len(ring)]; t.consumer == me {

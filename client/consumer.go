@@ -95,6 +95,7 @@ func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error)
 	if config.clientID == "" {
 		config.clientID = config.group
 	}
+
 	c := &Consumer{
 		config: config, commits: make(chan commitRequest), done: make(chan struct{}), first: make(chan error, 1),
 		owned: map[wire.TopicPartition]*ownedPartition{}, stale: map[wire.TopicPartition]string{},
@@ -108,6 +109,7 @@ func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error)
 		}
 		c.id = znode.ConsumerID(config.group, host, time.Now().UnixMilli(), rand.Uint32())
 	}
+
 	zk, err := zookeeper.New(zookeeper.Options{
 		Connect: config.zookeeper, SessionTimeout: config.sessionTimeout, ConnectTimeout: config.connectTimeout,
 		TLS: config.zookeeperTLS, SASL: config.zookeeperSASL,
@@ -117,6 +119,7 @@ func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error)
 	}
 	c.zk = zk
 	c.lease = newSessionLease(zk, c.wakeStreams)
+
 	connect, stop := context.WithTimeout(ctx, config.connectTimeout)
 	defer stop()
 	if err := zk.Start(connect); err != nil {
@@ -126,6 +129,7 @@ func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error)
 		}
 		return nil, fmt.Errorf("client: ZooKeeper at %s: %w", config.zookeeper, err)
 	}
+
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c, nil
 }

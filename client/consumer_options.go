@@ -205,6 +205,7 @@ func (c *consumerConfig) applyProperties() {
 	}
 	r := newPropertyReader(c.props)
 	r.leniently(func() { c.readCurrentNames(r) }) // first, so that the names of 0.8 take precedence
+
 	r.string(&c.zookeeper, "zookeeper.connect")
 	r.string(&c.group, "group.id")
 	r.string(&c.id, "consumer.id")
@@ -225,15 +226,18 @@ func (c *consumerConfig) applyProperties() {
 	r.int(&c.chunks, 1, "queued.max.message.chunks")
 	r.ms(&c.leaderPause, 1, "refresh.leader.backoff.ms")
 	r.ms(&c.timeout, -1, "consumer.timeout.ms")
+
 	c.readChoices(r)
 	c.dialTimeout = r.dialTimeout()
 	c.secure = r.security(c.native, c.dialTimeout)
+
 	for name := range c.props {
 		describesTLS := strings.HasPrefix(name, "zookeeper.ssl.") || name == "zookeeper.clientCnxnSocket"
 		if describesTLS && c.zookeeperTLS != nil {
 			r.known[name] = true // the caller has applied it with ZooKeeperTLS
 		}
 	}
+
 	r.logIgnored(c.logger, "socket.timeout.ms", "socket.receive.buffer.bytes", "num.consumer.fetchers",
 		"offsets.channel.backoff.ms", "offsets.channel.socket.timeout.ms", "bootstrap.servers")
 	c.errs = append(c.errs, r.errs...)
@@ -270,6 +274,7 @@ func (c *consumerConfig) readChoices(r *propertyReader) {
 			r.bad(name, v, "largest, smallest or none")
 		}
 	}
+
 	if name, v, ok := r.text("partition.assignment.strategy"); ok {
 		switch strings.ToLower(v) {
 		case "range", "org.apache.kafka.clients.consumer.rangeassignor":
@@ -280,6 +285,7 @@ func (c *consumerConfig) readChoices(r *propertyReader) {
 			r.bad(name, v, "range or roundrobin")
 		}
 	}
+
 	if name, v, ok := r.text("offsets.storage"); ok {
 		switch strings.ToLower(v) {
 		case "zookeeper":

@@ -40,6 +40,7 @@ func (c *Consumer) run() {
 	var renewals sync.WaitGroup
 	defer renewals.Wait()
 	renewals.Go(func() { c.lease.run(c.ctx) })
+
 	var resetAgain <-chan time.Time
 	l := &loopState{need: true, register: true, first: true}
 	var commits <-chan time.Time
@@ -48,6 +49,7 @@ func (c *Consumer) run() {
 		defer ticker.Stop()
 		commits = ticker.C
 	}
+
 	for c.ctx.Err() == nil {
 		if l.need {
 			c.try(l)
@@ -84,6 +86,7 @@ func (c *Consumer) run() {
 			c.lose()
 		}
 	}
+
 	c.leave()
 }
 
@@ -167,6 +170,7 @@ func (c *Consumer) attempt(l *loopState) error {
 		}
 		l.register = false
 	}
+
 	ctx, cancel := context.WithTimeout(c.ctx, c.zk.SessionTimeout())
 	defer cancel()
 	view, err := c.read(ctx)
@@ -179,10 +183,12 @@ func (c *Consumer) attempt(l *loopState) error {
 		l.need = true
 		return nil
 	}
+
 	c.trackTopics(view)
 	if len(view.brokers) == 0 {
 		return nil // as in 0.8: keep the assignment until the watch reports a broker
 	}
+
 	if err := c.kafka.UpdateSeedBrokers(view.brokers...); err != nil {
 		c.config.logger.Warn("cannot use the brokers registered in ZooKeeper", "err", err)
 	}
@@ -194,6 +200,7 @@ func (c *Consumer) attempt(l *loopState) error {
 		}
 	}
 	l.brokers = view.brokers
+
 	want, err := assignPartitions(c.config.strategy, view.group, view.partitions, c.id)
 	if err != nil {
 		return err
@@ -256,6 +263,7 @@ func (c *Consumer) read(ctx context.Context) (view, error) {
 		return v, err
 	}
 	slices.Sort(ids)
+
 	paths := make([]string, len(ids))
 	for i, id := range ids {
 		paths[i] = znode.ConsumerIDPath(c.config.group, id)
@@ -264,6 +272,7 @@ func (c *Consumer) read(ctx context.Context) (view, error) {
 	if err != nil {
 		return v, err
 	}
+
 	registrations := map[string]znode.ConsumerRegistration{}
 	wild := false
 	for i, r := range reads {
@@ -280,6 +289,7 @@ func (c *Consumer) read(ctx context.Context) (view, error) {
 		registrations[ids[i]] = registration
 		wild = wild || isWild(registration)
 	}
+
 	var topics []string
 	if wild {
 		if topics, _, err = c.zk.ChildrenW(ctx, znode.Topics); err != nil && !errors.Is(err, jute.ErrNoNode) {
@@ -287,6 +297,7 @@ func (c *Consumer) read(ctx context.Context) (view, error) {
 		}
 		slices.Sort(topics)
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(registrations)) {
 		m, err := expand(id, registrations[id], topics, c.config.hideInternal)
 		if err != nil {
@@ -294,6 +305,7 @@ func (c *Consumer) read(ctx context.Context) (view, error) {
 		}
 		v.group = append(v.group, m)
 	}
+
 	if err := c.readTopics(ctx, &v); err != nil {
 		return v, err
 	}
@@ -308,6 +320,7 @@ func (c *Consumer) readTopics(ctx context.Context, v *view) error {
 			set[topic] = true
 		}
 	}
+
 	topics := slices.Sorted(maps.Keys(set))
 	paths := make([]string, len(topics))
 	for i, topic := range topics {
@@ -317,6 +330,7 @@ func (c *Consumer) readTopics(ctx context.Context, v *view) error {
 	if err != nil {
 		return err
 	}
+
 	for i, r := range reads {
 		if errors.Is(r.Err, jute.ErrNoNode) {
 			if _, exists, err := c.zk.ExistsW(ctx, paths[i]); err != nil {
@@ -329,6 +343,7 @@ func (c *Consumer) readTopics(ctx context.Context, v *view) error {
 		if r.Err != nil {
 			return r.Err
 		}
+
 		topic, err := znode.DecodeTopic(r.Data)
 		if err != nil {
 			return fmt.Errorf("%s: %w", paths[i], err)
@@ -347,6 +362,7 @@ func (c *Consumer) readBrokers(ctx context.Context, v *view) error {
 	if err != nil {
 		return err
 	}
+
 	paths := make([]string, len(ids))
 	for i, id := range ids {
 		paths[i] = znode.BrokerIDs + "/" + id
@@ -355,6 +371,7 @@ func (c *Consumer) readBrokers(ctx context.Context, v *view) error {
 	if err != nil {
 		return err
 	}
+
 	for i, r := range reads {
 		if errors.Is(r.Err, jute.ErrNoNode) {
 			continue

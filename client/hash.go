@@ -50,6 +50,7 @@ func JavaHash(value any) (int32, error) {
 	case JavaHasher:
 		return v.JavaHash(), nil
 	}
+
 	if plain, ok := underlyingText(value); ok {
 		return JavaHash(plain)
 	}

@@ -17,6 +17,16 @@ import (
 // It is also the kgo record's context, through which the partitioner finds it. That context
 // has the caller's values and never ends, because kgo applies one record's cancellation to its
 // whole request and partition.
+//
+// A record has one holder at a time: the sending goroutine, topicGate, a sender, kgo, and, unless
+// SendSync sent it, callbackQueue. Each passes it on under a lock or through kgo, so the holder
+// needs no lock for the fields that name none. callbackQueue recycles a record that has succeeded,
+// so a holder must not touch one that it has passed on.
+//
+// A timeout, or the end of a SendSync, can report a record while another goroutine still holds it.
+// That is safe because the report is an error, whose result reads nothing that kgo writes; kgo
+// has its own copy of the bytes (startClock, detach); and callbackQueue gets at most a placeholder
+// for the record. The holder's later result is dropped, because reported is set.
 type inFlightRecord struct {
 	kafka      kgo.Record
 	caller     context.Context
@@ -30,6 +40,8 @@ type inFlightRecord struct {
 	via        *sender
 	createTime int64 // in milliseconds, if dated; deliveryClock overwrites the one in kafka
 
+	// These choose the partition and the client. fill sets the first five, SendAsync sets cancelable,
+	// and the sender sets the last two.
 	hash       int32 // of the key, for ScalaHash
 	partition  int32 // if explicit
 	explicit   bool
@@ -39,6 +51,8 @@ type inFlightRecord struct {
 	oversized  bool // it exceeds its topic's usual batches
 	alone      bool // it exceeds its topic's large batches
 
+	// These are set on the way into kgo, and read when it returns the record, to decide whether and
+	// where the record is sent again.
 	inLargeBatch bool // it went to a client whose batches can exceed batch.size
 	partitioned  bool // kgo has set kafka.Partition
 
@@ -52,7 +66,9 @@ type inFlightRecord struct {
 	prev, next *inFlightRecord
 	err        error
 
-	expired atomic.Pointer[error] // set once a timeout has passed
+	// expired is set once a timeout has passed. It is atomic because pendingRecords sets it while
+	// another goroutine holds the record. That holder reads it in withdrawn and causeOf.
+	expired atomic.Pointer[error]
 
 	// view is what a custom partitioner reads, with viewMu held: record, or a copy after detach.
 	viewMu sync.Mutex
@@ -102,12 +118,14 @@ func (p *Producer) serialize(r *Record) (b serialized, err error) {
 			return b, err
 		}
 	}
+
 	if key := partitionKey(r); p.scala && r.Partition == nil && key != nil {
 		b.keyed = true
 		if b.hash, err = JavaHash(key); err != nil {
 			return b, err
 		}
 	}
+
 	b.size = len(b.key) + len(b.value)
 	for _, h := range r.Headers {
 		b.size += len(h.Key) + len(h.Value)
@@ -122,6 +140,7 @@ func (s *inFlightRecord) fill(ctx context.Context, r *Record, b *serialized) {
 	s.record, s.view = r, r
 	s.size = b.size
 	s.hash, s.keyed = b.hash, b.keyed
+
 	if !r.Timestamp.IsZero() {
 		s.dated = true
 		s.createTime = r.Timestamp.UnixMilli()
@@ -129,6 +148,7 @@ func (s *inFlightRecord) fill(ctx context.Context, r *Record, b *serialized) {
 	if r.Partition != nil {
 		s.partition, s.explicit = *r.Partition, true
 	}
+
 	s.kafka.Context = s
 	s.kafka.Topic = r.Topic
 	s.kafka.Timestamp = r.Timestamp
@@ -149,6 +169,7 @@ func (s *inFlightRecord) startClock(now time.Time) {
 	if !s.dated {
 		s.kafka.Timestamp = now
 	}
+
 	s.buffer = slices.Grow(s.buffer, s.size)
 	s.kafka.Key = s.copyBytes(s.kafka.Key)
 	s.kafka.Value = s.copyBytes(s.kafka.Value)

@@ -39,6 +39,7 @@ func (s *offsetStore) load(ctx context.Context, parts []wire.TopicPartition, his
 		if err != nil {
 			return nil, err
 		}
+
 		for i, r := range reads {
 			if errors.Is(r.Err, jute.ErrNoNode) {
 				continue
@@ -59,10 +60,12 @@ func (s *offsetStore) load(ctx context.Context, parts []wire.TopicPartition, his
 	if s.where == InZooKeeper {
 		return found, nil
 	}
+
 	all, err := s.admin.FetchOffsets(ctx, s.group)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, tp := range parts {
 		o, ok := all.Lookup(tp.Topic, tp.Partition)
 		// Kafka 0.8 reports a partition without an offset as unknown.

@@ -106,12 +106,15 @@ func (c *Consumer) deleteStale(ctx context.Context) error {
 	if len(c.stale) == 0 {
 		return nil
 	}
+
 	var parts []wire.TopicPartition
 	var ops []zookeeper.Op
 	for tp := range c.stale {
 		parts = append(parts, tp)
 		ops = append(ops, zookeeper.GetOp(c.ownerPath(tp), false))
 	}
+
+	// Another member may have claimed a partition since it was released, so only this session's znodes are deleted.
 	var deletes []zookeeper.Op
 	for i, call := range c.zk.GoAll(ops) {
 		r, err := call.Wait(ctx)
@@ -124,6 +127,7 @@ func (c *Consumer) deleteStale(ctx context.Context) error {
 			deletes = append(deletes, zookeeper.DeleteOp(c.ownerPath(parts[i]), r.Stat.Version))
 		}
 	}
+
 	for _, call := range c.zk.GoAll(deletes) {
 		if _, err := call.Wait(ctx); err != nil && !errors.Is(err, jute.ErrNoNode) {
 			return err
@@ -139,6 +143,7 @@ func (c *Consumer) claim(ctx context.Context, parts []*ownedPartition) (got []*o
 	if len(parts) == 0 {
 		return nil, 0, nil
 	}
+
 	var parents []string
 	var ops []zookeeper.Op
 	for _, o := range parts {
@@ -151,6 +156,7 @@ func (c *Consumer) claim(ctx context.Context, parts []*ownedPartition) (got []*o
 	if err := c.zk.EnsurePaths(ctx, parents...); err != nil {
 		return nil, 0, err
 	}
+
 	for i, call := range c.zk.GoAll(ops) {
 		o := parts[i]
 		_, err := call.Wait(ctx)

@@ -42,6 +42,7 @@ func (c *producerConfig) kafkaOptions(idempotent bool) []kgo.Opt {
 	if inFlight <= 0 {
 		inFlight = 1 // preserves order across retries
 	}
+
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(BootstrapAddresses(c.brokers...)...), kgo.ClientID(c.clientID), kgo.AllowAutoTopicCreation(),
 		kgo.RecordPartitioner(nativePartitioner(c.partitioner)),
@@ -53,6 +54,7 @@ func (c *producerConfig) kafkaOptions(idempotent bool) []kgo.Opt {
 		kgo.MaxBufferedRecords(1 << 30),
 		kgo.ProducerLinger(c.batchTime), kgo.DisableClientMetrics(),
 	}
+
 	if len(c.compression) > 0 {
 		opts = append(opts, kgo.ProducerBatchCompression(c.compression...))
 	} else {
@@ -66,6 +68,7 @@ func (c *producerConfig) kafkaOptions(idempotent bool) []kgo.Opt {
 	default:
 		opts = append(opts, kgo.RequiredAcks(kgo.AllISRAcks()))
 	}
+
 	if c.transactionalID == "" { // a transaction must not commit what the old topic has lost
 		opts = append(opts, byTopicName())
 	}
@@ -73,6 +76,7 @@ func (c *producerConfig) kafkaOptions(idempotent bool) []kgo.Opt {
 	if c.dialTimeout > 0 {
 		opts = append(opts, kgo.DialTimeout(c.dialTimeout))
 	}
+
 	if idempotent {
 		opts = append(opts, c.failoverOptions()...)
 	} else {

@@ -19,23 +19,27 @@ func (c *producerConfig) applyProperties() {
 	if old {
 		c.partitioner = ScalaHash() // the default partitioner.class of 0.8
 	}
+
 	r.list(&c.brokers, "bootstrap.servers", "metadata.broker.list")
 	r.string(&c.clientID, "client.id")
 	c.readModes(r)
 	c.readClasses(r)
 	c.dialTimeout = r.dialTimeout()
 	c.secure = r.security(c.native, c.dialTimeout)
+
 	r.int(&c.retries, 0, "retries", "message.send.max.retries")
 	r.ms(&c.backoff, 0, "retry.backoff.ms")
 	c.retriesSet = c.retriesSet || r.has("retries", "message.send.max.retries")
 	c.readRequestTimeout(r)
 	r.ms(&c.delivery, 0, "delivery.timeout.ms")
+
 	r.bool(&c.idempotent, "enable.idempotence")
 	c.idempotenceSet = r.has("enable.idempotence")
 	if r.string(&c.transactionalID, "transactional.id"); c.transactionalID != "" {
 		c.idempotent = true
 	}
 	r.ms(&c.transactionTimeout, 1, "transaction.timeout.ms")
+
 	r.int(&c.batchRecords, 0, "batch.num.messages")
 	r.int(&c.batchBytes, 0, "batch.size")
 	r.ms(&c.batchTime, 0, "linger.ms", "queue.buffering.max.ms")
@@ -43,11 +47,13 @@ func (c *producerConfig) applyProperties() {
 	r.int(&c.queueBytes, 1, "buffer.memory")
 	r.ms(&c.queueWait, -1, "queue.enqueue.timeout.ms", "max.block.ms")
 	r.int(&c.inFlight, 1, "max.in.flight.requests.per.connection")
+
 	r.ms(&c.metadataAge, math.MinInt32, "metadata.max.age.ms", "topic.metadata.refresh.interval.ms")
 	if c.metadataAge < 0 { // in 0.8: only after a failure
 		c.metadataAge = maxMetadataAge
 	}
 	c.metadataAge = min(max(c.metadataAge, minMetadataAge), maxMetadataAge)
+
 	if name, v, ok := r.text("compressed.topics"); ok && v != "" {
 		r.bad(name, v, "an empty value: compression applies to all topics; use a separate producer without compression.codec for the others")
 	}
@@ -72,6 +78,7 @@ func (c *producerConfig) readModes(r *propertyReader) {
 			r.bad(name, v, "sync or async")
 		}
 	}
+
 	if name, v, ok := r.text("acks", "request.required.acks"); ok {
 		switch strings.ToLower(v) {
 		case "0":
@@ -84,6 +91,7 @@ func (c *producerConfig) readModes(r *propertyReader) {
 			r.bad(name, v, "0, 1, -1 or all")
 		}
 	}
+
 	if _, v, ok := r.text("compression.type", "compression.codec"); ok {
 		c.setCompression(v)
 	}

@@ -50,6 +50,7 @@ func newBrokerSecurity(props map[string]string, native []kgo.Opt, dialTimeout ti
 		return s, err
 	}
 	s.protocol = asked.Protocol
+
 	if asked.TLS && !slices.ContainsFunc(native, setsTLSConfig) {
 		dial, err := encryptingDialer(props, native)
 		if err != nil {
@@ -60,6 +61,7 @@ func newBrokerSecurity(props map[string]string, native []kgo.Opt, dialTimeout ti
 	if !asked.TLS && dialTimeout > 0 && !slices.ContainsFunc(native, setsDialing) {
 		s.dial = new(net.Dialer).DialContext
 	}
+
 	if !asked.SASL {
 		return s, nil
 	}

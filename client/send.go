@@ -165,6 +165,7 @@ func (p *Producer) SendSync(ctx context.Context, records ...*Record) ([]Result, 
 	if len(records) == 0 {
 		return []Result{}, nil
 	}
+
 	call := &syncCall{began: time.Now(), results: make([]Result, len(records)), done: make(chan struct{})}
 	call.missing.Store(int64(len(records)))
 	accepted := make([]*inFlightRecord, 0, len(records))
@@ -178,9 +179,13 @@ func (p *Producer) SendSync(ctx context.Context, records ...*Record) ([]Result, 
 		}
 		accepted = append(accepted, s)
 	}
+
 	if err := p.sendUntil(ctx, call.done); err != nil {
 		p.pending.abandon(accepted, unconfirmedRecord(err))
 	}
+
+	// Every result is set by now: abandon has reported the records that had none, and a record is reported only
+	// once. So kgo's later completions do not write to call.results.
 	var failed []Result
 	for _, r := range call.results {
 		if r.Err != nil {

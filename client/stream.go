@@ -207,6 +207,7 @@ func (s *Stream) take(ctx context.Context, hold bool) (r *kgo.Record, err error)
 		s.signal() // this reader may have received another's wakeup
 		return nil, err
 	}
+
 	s.mu.Lock()
 	if len(s.mu.losses) > 0 || s.mu.err != nil {
 		err = s.takeErrorLocked()
@@ -223,6 +224,7 @@ func (s *Stream) take(ctx context.Context, hold bool) (r *kgo.Record, err error)
 		s.mu.Unlock()
 		return nil, nil
 	}
+
 	c := &s.mu.chunks[0]
 	r = c.records[c.taken]
 	if hold {
@@ -230,10 +232,12 @@ func (s *Stream) take(ctx context.Context, hold bool) (r *kgo.Record, err error)
 		s.mu.Unlock()
 		return r, nil
 	}
+
 	s.mu.last, s.mu.lastOffset = c.of, r.Offset
 	drained := s.advanceLocked(r)
 	more := len(s.mu.chunks) > 0
 	s.mu.Unlock()
+
 	if more && len(s.wake) == 0 {
 		s.signal()
 	}

@@ -238,6 +238,7 @@ func (n *topicGate) find(ctx context.Context, topic string, wasMissing bool) (fo
 		if err != nil || len(resp.Topics) != 1 {
 			return nil, missing, err
 		}
+
 		t := &resp.Topics[0]
 		switch kerr.ErrorForCode(t.ErrorCode) {
 		case nil:
@@ -259,6 +260,7 @@ func (n *topicGate) find(ctx context.Context, topic string, wasMissing bool) (fo
 		default:
 			return nil, false, nil
 		}
+
 		if !pacing.Sleep(ctx, 50*time.Millisecond) {
 			return nil, missing, nil
 		}
