@@ -73,10 +73,12 @@ func Start(tb testing.TB, options ...Option) *Cluster {
 	if c.logger = o.logger; c.logger == nil {
 		c.logger = slog.New(slog.NewTextHandler(tb.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	}
+
 	// Not tb.TempDir: it keeps a comma in the test's name, which would split log.dirs.
 	dir, err := os.MkdirTemp("", "barnabastest")
 	c.check("creating the data directory", err)
 	tb.Cleanup(func() { c.check("removing the data directory", os.RemoveAll(dir)) })
+
 	for range o.brokers {
 		c.nodes = append(c.nodes, &node{})
 	}
@@ -84,6 +86,7 @@ func Start(tb testing.TB, options ...Option) *Cluster {
 		c.check("starting ZooKeeper", c.startZooKeeper())
 	}
 	tb.Cleanup(c.close)
+
 	quorum := make([]map[string]string, o.brokers)
 	if c.voters > 0 {
 		quorum = c.reserveVoterPorts(cmp.Or(o.properties["listeners"], defaultListeners))
@@ -91,6 +94,7 @@ func Start(tb testing.TB, options ...Option) *Cluster {
 	for _, w := range o.warnings() {
 		c.logger.Warn("configuration warning", "warning", w.String())
 	}
+
 	for id, n := range c.nodes {
 		n.config, err = o.brokerConfig(id, filepath.Join(dir, strconv.Itoa(id)), c.zookeeper, quorum[id])
 		c.check("invalid property", err)
@@ -98,12 +102,14 @@ func Start(tb testing.TB, options ...Option) *Cluster {
 			c.awaitStarts()
 		}
 	}
+
 	for _, n := range c.nodes {
 		c.addrs = append(c.addrs, n.process.broker.Info().Advertised[0].Address())
 		if url := n.process.broker.Info().Registry; url != "" {
 			c.registry = append(c.registry, url)
 		}
 	}
+
 	c.settle()
 	c.createTopics(o)
 	c.createDeclared(o.declared)

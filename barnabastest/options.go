@@ -88,6 +88,7 @@ func newOptions(list []Option) (*options, error) {
 	for _, apply := range list {
 		apply(o)
 	}
+
 	if o.brokers < 1 {
 		return nil, fmt.Errorf("WithBrokers(%d): a cluster needs at least one broker", o.brokers)
 	}
@@ -95,6 +96,7 @@ func newOptions(list []Option) (*options, error) {
 		return nil, fmt.Errorf("WithVoters(%d): the number must not be negative", o.voters)
 	}
 	o.brokers = max(o.brokers, o.voters)
+
 	for name, partitions := range o.topics {
 		if !topicname.IsLegal(name) {
 			return nil, fmt.Errorf("WithTopic(%q): a name has up to 249 ASCII letters, digits, '.', '_' and '-'", name)
@@ -108,11 +110,13 @@ func newOptions(list []Option) (*options, error) {
 			return nil, fmt.Errorf("WithTopicConfig(%q): there is no WithTopic of that name", name)
 		}
 	}
+
 	for key := range o.properties {
 		if slices.Contains(reservedProperties, key) {
 			return nil, fmt.Errorf("WithProperty(%q): the cluster sets this property itself", key)
 		}
 	}
+
 	if path := o.properties[credentialsProperty]; path != "" {
 		file, err := bootstrap.Read(path)
 		if err != nil {
