@@ -43,10 +43,12 @@ func (c Cluster) readAbsence(ctx context.Context, s *spec.Spec, _ Policy, curren
 	if !tooFew {
 		return nil
 	}
+
 	current.absent.brokers = c.fencedBrokers(ctx)
 	if len(trial.Topics) == 0 {
 		return nil
 	}
+
 	response, err := trial.RequestWith(ctx, c.Kafka)
 	if err != nil {
 		return err

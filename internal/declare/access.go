@@ -34,6 +34,7 @@ func (c Cluster) readAccess(ctx context.Context, s *spec.Spec, policy Policy, cu
 			return err
 		}
 	}
+
 	if len(s.ACLs)+len(s.Users) > 0 {
 		current.acls, err = c.acls(ctx)
 		if errors.Is(err, kerr.SecurityDisabled) && len(s.ACLs) > 0 {
@@ -43,6 +44,7 @@ func (c Cluster) readAccess(ctx context.Context, s *spec.Spec, policy Policy, cu
 			return err
 		}
 	}
+
 	if len(s.Users) == 0 {
 		return nil
 	}
@@ -50,6 +52,7 @@ func (c Cluster) readAccess(ctx context.Context, s *spec.Spec, policy Policy, cu
 	if err != nil || policy.CreateOnly || c.TryLogin == nil {
 		return err
 	}
+
 	if len(current.credentials) > 0 && len(current.acls)+len(s.ACLs) > 0 {
 		current.mayAllowEveryone = c.mayAllowEveryone(ctx, current.anyBroker)
 	}

@@ -79,10 +79,12 @@ func (c Cluster) exportTopics(ctx context.Context, s *spec.Spec) error {
 	if err != nil {
 		return err
 	}
+
 	maps.DeleteFunc(topics, func(name string, _ *topicState) bool { return spec.IsInternal(name) })
 	if err := c.readTopicConfigs(ctx, topics); err != nil {
 		return err
 	}
+
 	current := &state{topics: topics}
 	if !onlyTopics && slices.ContainsFunc(slices.Collect(maps.Values(topics)), (*topicState).keepsEverything) {
 		if err := c.readRestorePaused(ctx, current); err != nil {
@@ -92,6 +94,7 @@ func (c Cluster) exportTopics(ctx context.Context, s *spec.Spec) error {
 	if current.restorePaused {
 		s.Notes = append(s.Notes, "a restore has paused retention, so its topics are exported as keeping everything")
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		t := topics[name]
 		topic := spec.Topic{Name: name, Partitions: t.partitions, Config: configOf(t.own)}
@@ -118,6 +121,7 @@ func (c Cluster) exportGroups(ctx context.Context, s *spec.Spec) error {
 	if err != nil || !slices.ContainsFunc(versions.ApiKeys, canList) {
 		return err
 	}
+
 	request.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeGroupConfig)}
 	response, err := request.RequestWith(ctx, c.Kafka)
 	if operation.LacksAPI(err) { // another broker has got this request, as during a migration
@@ -130,6 +134,7 @@ func (c Cluster) exportGroups(ctx context.Context, s *spec.Spec) error {
 	if err != nil {
 		return err
 	}
+
 	var names []string
 	for _, resource := range response.ConfigResources {
 		names = append(names, resource.Name)

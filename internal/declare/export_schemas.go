@@ -29,11 +29,13 @@ func (c Cluster) exportSchemas(ctx context.Context, s *spec.Spec) error {
 	if err != nil {
 		return err
 	}
+
 	subjects, err := client.Subjects(sr.WithParams(ctx, allContexts))
 	if err != nil {
 		return err
 	}
 	slices.Sort(subjects)
+
 	levels := map[string]string{}
 	for _, subject := range append([]string{""}, subjects...) {
 		level, err := levelOf(ctx, client, subject)
@@ -46,6 +48,7 @@ func (c Cluster) exportSchemas(ctx context.Context, s *spec.Spec) error {
 			s.Levels = append(s.Levels, spec.Level{Subject: subject, Level: level})
 		}
 	}
+
 	histories := map[string]history{}
 	for _, subject := range subjects {
 		versions, err := client.Schemas(ctx, subject)
@@ -55,6 +58,7 @@ func (c Cluster) exportSchemas(ctx context.Context, s *spec.Spec) error {
 		histories[subject] = exportVersions(s, subject, versions)
 	}
 	renumberReferences(s, histories)
+
 	for _, subject := range subjects {
 		level := levels[subject]
 		if !strings.HasPrefix(subject, ":.") { // the registry's level is that of the default context

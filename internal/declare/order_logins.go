@@ -17,6 +17,7 @@ func (p *planner) orderLogins() {
 	if !slices.ContainsFunc(p.Steps, changesACL) || !slices.ContainsFunc(p.Steps, endsPassword) {
 		return
 	}
+
 	change := newACLChange(p.state, p.Steps)
 	var creations []Step
 	for i, step := range p.Steps {
@@ -27,6 +28,7 @@ func (p *planner) orderLogins() {
 		if !gains {
 			continue
 		}
+
 		p.Steps[i].phase = loginsBeforeACLs
 		switch {
 		case step.Action == RemoveLogin:
@@ -41,6 +43,7 @@ func (p *planner) orderLogins() {
 			creations = append(creations, step)
 		}
 	}
+
 	p.Steps = append(p.Steps, creations...)
 }
 

@@ -40,6 +40,7 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User) {
 	for _, user := range users {
 		named["User:"+user.Name] = user.At
 	}
+
 	declared := map[spec.Binding]bool{}
 	var denials, ofAdmins, ofOthers []Step
 	for _, acl := range acls {
@@ -58,10 +59,12 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User) {
 			ofOthers = append(ofOthers, step)
 		}
 	}
+
 	// With allow.everyone.if.no.acl.found, the cluster's first ACL locks out all others. If this
 	// client's own came in a later request, neither this run nor the next could add it. The cluster's
 	// denials therefore share that request; brokers store the ACLs of one resource in one write.
 	p.Steps = slices.Concat(p.Steps, denials, ofAdmins, ofOthers)
+
 	if p.policy.CreateOnly {
 		return
 	}

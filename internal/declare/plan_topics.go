@@ -83,6 +83,7 @@ func (p *planner) planFactor(topic spec.Topic, current *topicState) {
 	if topic.Factor == 0 || current.hasFactor(topic.Factor) {
 		return
 	}
+
 	was := strconv.Itoa(current.most)
 	if current.fewest != current.most {
 		was = fmt.Sprintf("%d to %d", current.fewest, current.most)
@@ -90,6 +91,7 @@ func (p *planner) planFactor(topic spec.Topic, current *topicState) {
 	step := Step{Action: AddReplicas, Name: topic.Name, at: topic.At, topic: topic}
 	step.Detail = fmt.Sprintf("replicationFactor=%d (was %s)", topic.Factor, was)
 	p.checkBrokers(topic)
+
 	if topic.Factor < current.most {
 		step.Action = RemoveReplicas
 		p.needsRecordLoss(topic.At, "topic "+topic.Name, step.Detail+" deletes copies of records")
@@ -101,6 +103,7 @@ func (p *planner) planFactor(topic spec.Topic, current *topicState) {
 			p.faults.Addf(topic.At, "topic %s: with %s=%d, %d replicas would reject writes", topic.Name, minISR, n, topic.Factor)
 		}
 	}
+
 	p.Steps = append(p.Steps, step)
 }
 

@@ -41,11 +41,13 @@ func (c Cluster) readTopics(ctx context.Context, s *spec.Spec, policy Policy, cu
 	if err != nil {
 		return err
 	}
+
 	current.brokers = len(metadata.Brokers)
 	if current.brokers > 0 {
 		current.anyBroker = strconv.Itoa(int(metadata.Brokers[0].NodeID))
 	}
 	current.topics = topicsOf(metadata, nil)
+
 	if policy.CreateOnly {
 		return nil
 	}
@@ -55,6 +57,7 @@ func (c Cluster) readTopics(ctx context.Context, s *spec.Spec, policy Policy, cu
 	if err := c.readTopicConfigs(ctx, current.topics); err != nil {
 		return err
 	}
+
 	// The question needs Describe on the cluster, which the owner of a topic may lack.
 	mayResume := func(topic spec.Topic) bool { return wouldResume(topic, current.topics[topic.Name], policy) }
 	if !slices.ContainsFunc(s.Topics, mayResume) {

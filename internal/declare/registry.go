@@ -40,6 +40,7 @@ func (c Cluster) readRegistry(ctx context.Context, s *spec.Spec, _ Policy, curre
 	if err != nil {
 		return &spec.Error{At: s.FirstUseOfRegistry(), Err: err}
 	}
+
 	subjects, err := client.Subjects(sr.WithParams(ctx, allContexts))
 	if err != nil {
 		return fmt.Errorf("listing subjects: %w", err)
@@ -48,6 +49,7 @@ func (c Cluster) readRegistry(ctx context.Context, s *spec.Spec, _ Policy, curre
 	for _, subject := range subjects {
 		current.subjects[subject] = true
 	}
+
 	current.levels = map[string]string{}
 	for _, level := range declaredLevels(s) {
 		current.levels[level.Subject], err = levelOf(ctx, client, level.Subject)
@@ -55,6 +57,7 @@ func (c Cluster) readRegistry(ctx context.Context, s *spec.Spec, _ Policy, curre
 			return err
 		}
 	}
+
 	current.versions = map[*spec.Schema]int{}
 	current.latest = map[string]int{}
 	r := registry{client, current.versions}
@@ -64,6 +67,7 @@ func (c Cluster) readRegistry(ctx context.Context, s *spec.Spec, _ Policy, curre
 		if !current.subjects[declared.Subject] {
 			continue
 		}
+
 		existing, isRead := stored[declared.Subject]
 		if !isRead {
 			existing, err = client.Schemas(ctx, declared.Subject)
@@ -75,6 +79,7 @@ func (c Cluster) readRegistry(ctx context.Context, s *spec.Spec, _ Policy, curre
 				current.latest[declared.Subject] = max(current.latest[declared.Subject], version.Version)
 			}
 		}
+
 		if err := r.lookUp(ctx, declared, existing); err != nil {
 			return &spec.Error{At: declared.At, Err: fmt.Errorf("subject %s: %w", declared.Subject, err)}
 		}
@@ -97,10 +102,12 @@ func (r registry) lookUp(ctx context.Context, declared *spec.Schema, existing []
 		r.versions[declared] = existing[i].Version
 		return nil
 	}
+
 	request, complete, err := r.resolve(ctx, declared)
 	if err != nil || !complete {
 		return err
 	}
+
 	// An exact copy is sought first: a lookup rejects a text that was accepted under older rules,
 	// and does not find a version that has metadata.
 	for _, version := range existing {
@@ -110,6 +117,7 @@ func (r registry) lookUp(ctx context.Context, declared *spec.Schema, existing []
 			return nil
 		}
 	}
+
 	found, err := r.client.LookupSchema(ctx, declared.Subject, request)
 	if isNotFound(err) && declared.Format == schema.JSON {
 		request.References = formerReferences(declared, request.References)
@@ -118,6 +126,7 @@ func (r registry) lookUp(ctx context.Context, declared *spec.Schema, existing []
 			found, err = r.client.LookupSchema(ctx, declared.Subject, request)
 		}
 	}
+
 	if isNotFound(err) {
 		return nil
 	}
@@ -204,6 +213,7 @@ func (c Cluster) checkSchema(ctx context.Context, declared *spec.Schema, current
 			return fmt.Errorf("invalid schema: %w", err)
 		}
 	}
+
 	client, err := c.Registry(ctx)
 	if err != nil {
 		return err
@@ -218,6 +228,7 @@ func (c Cluster) checkSchema(ctx context.Context, declared *spec.Schema, current
 		}
 		return errMissingReference
 	}
+
 	if !sameRules || newVersion[declared.Subject] || !current.subjects[declared.Subject] {
 		return nil
 	}

@@ -46,6 +46,7 @@ func (c Cluster) trimTopic(ctx context.Context, topic spec.Topic) error {
 	if len(metadata.Topics) == 0 || len(metadata.Topics[0].Partitions) != len(topic.ReplicaCounts) {
 		return kerr.UnknownTopicOrPartition // this broker has yet to learn of the topic
 	}
+
 	moves := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic.Name}
 	for _, p := range metadata.Topics[0].Partitions {
 		count := topic.ReplicaCounts[p.Partition]
@@ -58,12 +59,14 @@ func (c Cluster) trimTopic(ctx context.Context, topic spec.Topic) error {
 		moves.Partitions = append(moves.Partitions,
 			kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: p.Partition, Replicas: kept})
 	}
+
 	request := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	request.Topics = append(request.Topics, moves)
 	response, err := request.RequestWith(ctx, c.Kafka)
 	if err != nil {
 		return err
 	}
+
 	err = operation.ResponseError(response.ErrorCode, response.ErrorMessage)
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
