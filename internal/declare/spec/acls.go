@@ -55,16 +55,19 @@ func (l *loader) readACL(o *object, principal string) {
 			l.notef(o.position("principal"), "%s matches no user; Kafka spells it User:%s", principal, name)
 		}
 	}
+
 	binding := readResource(o)
 	binding.Principal = principal
 	binding.Host = cmp.Or(o.text("host"), anyHost)
 	if _, err := netip.ParseAddr(binding.Host); err != nil && binding.Host != anyHost {
 		l.notef(o.position("host"), "the host %s is not one IP address, so Barnabas matches no client with it", binding.Host)
 	}
+
 	binding.Permission = kmsg.ACLPermissionTypeAllow
 	if o.choice("type", "allow", "deny") == "deny" {
 		binding.Permission = kmsg.ACLPermissionTypeDeny
 	}
+
 	names := slices.Concat(o.texts("operations"), o.texts("operation"))
 	if len(names) == 0 && !o.invalid {
 		o.failf("operations", "an ACL needs operations, such as [read, describe]")

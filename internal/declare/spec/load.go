@@ -163,21 +163,25 @@ func (l *loader) readFile(path string) {
 		l.errs.Addf(Position{File: l.file}, "%w", withoutPath(err))
 		return
 	}
+
 	if isKustomization(path) {
 		l.notef(Position{File: path}, "the kustomization is skipped; to use its patches, apply the output of kubectl kustomize")
 		return
 	}
+
 	l.nodes += estimateNodes(data)
 	if l.nodes > maxNodes {
 		l.errs.Addf(Position{File: l.file}, "the files have more than %d keys and values; split them among several runs", maxNodes)
 		return
 	}
+
 	documents, err := parse(data)
 	if err != nil {
 		line, cause := locateSyntaxError(data, err)
 		l.errs.Addf(Position{l.file, line}, "invalid YAML: %s", cause)
 		return
 	}
+
 	if len(documents) == 0 {
 		l.notef(Position{File: l.file}, "the file is empty")
 	}
@@ -237,10 +241,12 @@ func (l *loader) readDocument(node *yaml.Node) {
 		l.readKubernetes(document)
 		return
 	}
+
 	document.allow("cluster", "topics", "groups", "users", "acls", "quotas", "schemas")
 	if document.has("cluster") {
 		l.readCluster(document.child("cluster"))
 	}
+
 	for _, topic := range document.objects("topics", "a topic") {
 		topic.allow("name", "partitions", "replicationFactor", "replicaCounts", "config")
 		l.readTopic(topic, topic.required("name"), "replicationFactor")

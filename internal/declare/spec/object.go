@@ -71,6 +71,7 @@ func (o *object) add(node *yaml.Node, depth int) {
 		o.reject(o.l.position(node), "<< is nested too deeply")
 		return
 	}
+
 	var merged []*yaml.Node
 	own := map[string]bool{}
 	for pair := range slices.Chunk(node.Content, 2) {
@@ -91,6 +92,8 @@ func (o *object) add(node *yaml.Node, depth int) {
 		}
 		own[key.Value] = true
 	}
+
+	// Merged mappings come last, because the first value of a key wins and a mapping's own keys must override them.
 	for _, other := range merged {
 		o.add(other, depth+1)
 	}

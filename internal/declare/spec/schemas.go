@@ -29,6 +29,7 @@ func (l *loader) readSchema(o *object) {
 	if s.Subject == "" {
 		return
 	}
+
 	l.readLevel(o, s.Subject)
 	for _, reference := range o.objects("references", "a reference") {
 		reference.allow("name", "subject", "version")
@@ -38,6 +39,7 @@ func (l *loader) readSchema(o *object) {
 			Version: reference.count("version", math.MaxInt32),
 		})
 	}
+
 	s.Format = schema.Format(o.choice("type", "AVRO", "PROTOBUF", "JSON"))
 	s.Unchecked = o.choice("unchecked", "true", "false") == "true"
 	onlyLevel := o.has("compatibility") && !o.has("type") && !o.has("references")
@@ -65,6 +67,7 @@ func (l *loader) readSchemaFile(o *object, s *Schema) {
 		o.failf("file", "give a type, or a file that ends in .avsc, .proto or .json")
 		return
 	}
+
 	path := l.beside(name)
 	file, err := os.Open(path)
 	if err != nil {
@@ -72,6 +75,7 @@ func (l *loader) readSchemaFile(o *object, s *Schema) {
 		return
 	}
 	defer file.Close()
+
 	source, err := schema.ReadSource(file, path, s.Format)
 	var listed []string
 	for _, r := range s.References {
@@ -84,6 +88,7 @@ func (l *loader) readSchemaFile(o *object, s *Schema) {
 		o.failf("file", "%w", err)
 		return
 	}
+
 	source.References = slices.DeleteFunc(source.References, func(r schema.Reference) bool { return slices.Contains(listed, r.Name) })
 	l.addWithImports(s, source, s.References)
 }
@@ -150,11 +155,14 @@ func (o *schemaOrder) place(s *Schema) {
 	if _, seen := o.placed[s]; seen {
 		return
 	}
+
+	// The entry stays false until the schema is sorted, which ends the recursion and reveals a cycle below.
 	o.placed[s] = false
 	own := o.bySubject[s.Subject]
 	if i := slices.Index(own, s); i > 0 {
 		o.place(own[i-1])
 	}
+
 	for i := range s.References {
 		r := &s.References[i]
 		versions := o.bySubject[s.SubjectOf(*r)]
@@ -168,12 +176,14 @@ func (o *schemaOrder) place(s *Schema) {
 			}
 			continue
 		}
+
 		r.Declared = cmp.Or(r.Declared, versions[len(versions)-1])
 		o.place(r.Declared)
 		if !o.placed[r.Declared] {
 			o.errs.Addf(s.At, "subject %s refers to itself through %s", s.Subject, r.Subject)
 		}
 	}
+
 	o.placed[s] = true
 	o.sorted = append(o.sorted, s)
 }

@@ -12,6 +12,7 @@ func (l *loader) readStrimzi(o *object, kind string) {
 	if version := o.required("apiVersion"); version != "" && !strings.HasPrefix(version, strimziGroup) {
 		o.failf("apiVersion", "unsupported apiVersion %.60q; expected kafka.strimzi.io/v1 or v1beta2", version)
 	}
+
 	o.need("metadata")
 	metadata := o.child("metadata")
 	name := metadata.required("name")
@@ -19,6 +20,7 @@ func (l *loader) readStrimzi(o *object, kind string) {
 	if !l.selects(ownedKind{of, kind, o.at}) {
 		return
 	}
+
 	annotations := metadata.child("annotations")
 	unmanaged := annotations.text("strimzi.io/managed") == "false"
 	if unmanaged || annotations.text("strimzi.io/pause-reconciliation") == "true" {
@@ -29,6 +31,7 @@ func (l *loader) readStrimzi(o *object, kind string) {
 		}
 		return
 	}
+
 	spec := o.child("spec")
 	if kind == "KafkaUser" {
 		l.readKafkaUser(spec, name, of)
