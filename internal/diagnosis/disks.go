@@ -66,6 +66,7 @@ func storageProblems(b *balance.Broker, diskLimit int) []problem.Problem {
 	add := func(d problem.Definition, cause, advice string) {
 		problems = append(problems, d.New(problem.Node(b.ID), cause, problem.Remedy{Text: advice}))
 	}
+
 	if b.TierProblem != "" {
 		add(tierFailing, fmt.Sprintf("tiered storage on broker %d: %s", b.ID, b.TierProblem),
 			"Remove the cause before the disks fill. Transfers then resume by themselves.")
@@ -75,6 +76,7 @@ func storageProblems(b *balance.Broker, diskLimit int) []problem.Problem {
 			fmt.Sprintf("broker %d cannot write dead letters; see barnabas why TOPIC for %s", b.ID, Some(b.StuckLetters)),
 			"Create the group's dead-letter topic, or bring it online. The letters are then written by themselves.")
 	}
+
 	for _, d := range b.Dirs {
 		where := fmt.Sprintf("%s on broker %d", d.Path, b.ID)
 		if d.Offline {
@@ -136,6 +138,7 @@ func (b *Broker) checkDamage(context.Context) ([]problem.Problem, error) {
 		if failure == nil {
 			continue
 		}
+
 		ranges := log.Damage()
 		for _, d := range ranges[:min(len(ranges), mostNamed)] {
 			if d.First == d.End {

@@ -21,6 +21,7 @@ func deferToQuorum(findings []Finding) []Finding {
 	if !has(quorumUnavailable.Code) {
 		return findings
 	}
+
 	for i, f := range findings {
 		if slices.Contains(followFromQuorum, f.Code) {
 			findings[i].CausedBy = quorumUnavailable.Code
@@ -45,5 +46,6 @@ func deferToQuorum(findings []Finding) []Finding {
 			}
 		}
 	}
+
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Code == movesStalled.Code })
 }

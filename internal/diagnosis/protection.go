@@ -118,11 +118,13 @@ func minISRProblems(partitions []balance.Partition, minISR map[string]int) []pro
 			noSpare[p.Topic] = true
 		}
 	}
+
 	var problems []problem.Problem
 	for _, topic := range slices.Sorted(maps.Keys(low)) {
 		cause := fmt.Sprintf("topic %s has min.insync.replicas=1, so acks=all may keep a single copy", topic)
 		problems = append(problems, lowMinISR.New(problem.Topic(topic), cause, protectRemedy))
 	}
+
 	for _, topic := range slices.Sorted(maps.Keys(noSpare)) {
 		cause := fmt.Sprintf("topic %s has two replicas and min.insync.replicas=%d, so acks=all fails while either is down",
 			topic, minISR[topic])
