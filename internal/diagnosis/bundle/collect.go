@@ -83,6 +83,7 @@ func (b *Bundle) addNode(ctx context.Context, broker *kgo.Broker, n diagnosis.No
 		b.lackNode(n.ID, "it did not respond")
 		return nil
 	}
+
 	b.mu.Lock()
 	b.Releases[n.ID] = n.Release
 	b.mu.Unlock()
@@ -90,10 +91,12 @@ func (b *Bundle) addNode(ctx context.Context, broker *kgo.Broker, n diagnosis.No
 		b.lackNode(n.ID, "it runs Apache Kafka")
 		return nil
 	}
+
 	parts := []string{processPart, propertiesPart, logPart, goroutinePart, heapPart, metricsPart}
 	if profile > 0 {
 		parts = append(parts, cpuPart)
 	}
+
 	for _, part := range parts {
 		data, err := fetchPart(ctx, broker, part, profile)
 		switch {
