@@ -111,6 +111,7 @@ func (t *translator) applyBitnamiTLS(listeners []string) {
 func (t *translator) applyBitnamiSASL(listeners []string) {
 	const source = "KAFKA_CLIENT_USERS"
 	t.setDefault(fromEnv, "sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512")
+
 	names, passwords := list(cmp.Or(t.secret(source), "user")), list(t.secret("KAFKA_CLIENT_PASSWORDS"))
 	brokerName, brokerPassword := cmp.Or(t.secret("KAFKA_INTER_BROKER_USER"), "user"), t.secret("KAFKA_INTER_BROKER_PASSWORD")
 	switch {
@@ -124,16 +125,19 @@ func (t *translator) applyBitnamiSASL(listeners []string) {
 	case brokerPassword == "":
 		brokerName, brokerPassword = names[0], passwords[0]
 	}
+
 	clients := map[string]string{}
 	for i, password := range passwords {
 		clients[names[i]] = password
 	}
+
 	t.result.Users = map[string]string{}
 	for _, listener := range listeners {
 		prefix, users, login := listenerPrefix+strings.ToLower(listener)+".", maps.Clone(clients), ""
 		if listener == t.interBrokerListener() {
 			users[brokerName], login = brokerPassword, jaasOption("username", brokerName)+jaasOption("password", brokerPassword)
 		}
+
 		for _, mechanism := range list(strings.ToLower(cmp.Or(t.value(prefix+"sasl.enabled.mechanisms"), t.value("sasl.enabled.mechanisms")))) {
 			module, options := "scram.ScramLoginModule", login
 			switch {

@@ -150,12 +150,14 @@ func (t *translator) defaultInternalTopics() {
 	onLoopback := regexp.MustCompile(`(?i)\b` + regexp.QuoteMeta(t.interBrokerListener()) + `://(localhost:|127\.)`).MatchString(t.value("advertised.listeners"))
 	alone := !replicated && (t.value(offsets) == "1" || t.value("broker.id") == "" || onLoopback)
 	stock := t.isBitnami() || t.isWurstmeister()
+
 	if !stock && !alone {
 		if !replicated {
 			t.Warn(fromEnv, "consumer groups need three brokers by default; with fewer, set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR")
 		}
 		return
 	}
+
 	var unset []string
 	for _, key := range []string{offsets, transactions} {
 		if t.value(key) == "" {
@@ -166,6 +168,7 @@ func (t *translator) defaultInternalTopics() {
 		t.Warn(fromEnv, "new internal topics default to one replica, as in Kafka's stock server.properties; "+
 			"in a cluster, set "+strings.Join(unset, " and "))
 	}
+
 	for _, key := range []string{offsets, transactions, "transaction.state.log.min.isr"} {
 		t.setDefault(fromEnv, key, "1")
 	}

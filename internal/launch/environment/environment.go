@@ -59,6 +59,7 @@ func Load(l *config.Loader, o Options) (Result, error) {
 		name, value, _ := strings.Cut(variable, "=")
 		t.vars[name] = value
 	}
+
 	exclusive := t.find("/bitnami/kafka/config/server.properties")
 	file := cmp.Or(o.File, exclusive, t.find("/mnt/shared/config/server.properties", "/opt/bitnami/kafka/config/server.properties"))
 	if t.hasFile = file != ""; t.hasFile {
@@ -66,17 +67,20 @@ func Load(l *config.Loader, o Options) (Result, error) {
 			return Result{}, err
 		}
 	}
+
 	if o.File == "" && exclusive != "" {
 		t.Warn(exclusive, "this file disables the mapping of variables to properties, as in the Bitnami image")
 	} else {
 		t.mapVariables()
 	}
 	l.Override(o.Overrides)
+
 	t.applyDefaults()
 	t.applySecretFiles()
 	if t.isBitnami() {
 		t.applyBitnami()
 	}
+
 	t.readClusterID()
 	t.readTopics()
 	t.readApply()
@@ -99,12 +103,14 @@ func (t *translator) mapVariables() {
 			`(CLIENT|INTER_BROKER|CONTROLLER|ZOOKEEPER|CERTIFICATE)_(USER|PASSWORD)S?(_FILE)?`)
 		unused = oneOf(`\w+_OPTS|DEBUG|LOG|(TOOLS_)?LOG4J_\w+|JMX_\w+|CLIENT_(LISTENER_NAME|SASL_MECHANISM)`)
 	)
+
 	names := slices.Sorted(maps.Keys(t.vars))
 	for _, name := range []string{"HOSTNAME_COMMAND", "PORT_COMMAND", "BROKER_ID_COMMAND", "RACK_COMMAND", "CUSTOM_INIT_SCRIPT"} {
 		if t.vars[name] != "" {
 			t.Warn(name, "commands from the environment are not run; pass the result in a KAFKA_ variable instead")
 		}
 	}
+
 	var mapped []string
 	for _, name := range names {
 		switch rest, ok := strings.CutPrefix(name, "KAFKA_"); {
@@ -118,6 +124,7 @@ func (t *translator) mapVariables() {
 			mapped = append(mapped, name)
 		}
 	}
+
 	// Keys with a listener prefix need the listeners' names, so they go last.
 	for _, prefixed := range []bool{false, true} {
 		for _, name := range mapped {
