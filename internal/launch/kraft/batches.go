@@ -61,6 +61,7 @@ func eachBatch(fsys vfs.FS, path string, f func(record.Batch) error) error {
 	if err != nil {
 		return err
 	}
+
 	in := bufio.NewReaderSize(io.NewSectionReader(file, 0, size), 64<<10)
 	var b record.Batch
 	for at := int64(0); at < size; at += int64(len(b)) {
@@ -72,6 +73,7 @@ func eachBatch(fsys vfs.FS, path string, f func(record.Batch) error) error {
 		if err != nil || int64(n) > size-at {
 			return &invalidBatch{path, at}
 		}
+
 		b = slices.Grow(b[:0], n)[:n]
 		if _, err := io.ReadFull(in, b); err != nil {
 			return err
@@ -79,6 +81,7 @@ func eachBatch(fsys vfs.FS, path string, f func(record.Batch) error) error {
 		if b.Check() != nil {
 			return &invalidBatch{path, at}
 		}
+
 		if err := f(b); err != nil {
 			return err
 		}

@@ -67,9 +67,11 @@ func (im *image) check(c *config.Broker, r *Report) {
 	if im.migrating {
 		r.reject("the cluster is migrating from ZooKeeper: finalize the migration, or roll it back")
 	}
+
 	for e, props := range im.configs {
 		checkConfig(c, e, props, r)
 	}
+
 	for _, b := range im.acls {
 		im.checkACL(c, b, r)
 	}
@@ -80,15 +82,18 @@ func (im *image) check(c *config.Broker, r *Report) {
 	case len(im.acls) == 0 && c.ControllerOnly() && c.HasAuthorizer():
 		r.warn("only brokers authorize clients' requests: make sure that they set authorizer.class.name too")
 	}
+
 	for _, key := range controllerKeys {
 		if c.ControllerOnly() && c.IsSet(key) {
 			r.warn("%s has no effect on a node that is only a controller: set it on the brokers", key)
 		}
 	}
+
 	im.checkTimestampLimit(c, r)
 	if im.features["streams.version"] > 0 && !c.Streams() && !c.ControllerOnly() {
 		r.warn("streams groups will keep only their offsets: add streams to group.coordinator.rebalance.protocols, or remove that key")
 	}
+
 	for _, t := range im.topics {
 		switch {
 		case t.name != topicname.ShareState:
@@ -178,6 +183,7 @@ func (log *replay) checkVoters(c *config.Broker, excluded []int32, r *Report) {
 	listed := func(id int32) bool {
 		return slices.ContainsFunc(q.Voters, func(v config.Voter) bool { return v.ID == id })
 	}
+
 	for _, id := range excluded {
 		// A static list that was shortened may have been the only record of a voter.
 		if _, ok := log.voters[id]; !ok && !listed(id) && len(log.voters) > 0 {
@@ -185,6 +191,7 @@ func (log *replay) checkVoters(c *config.Broker, excluded []int32, r *Report) {
 			return
 		}
 	}
+
 	var remaining []string
 	complete := true
 	for _, id := range log.voterIDs(c) {
@@ -198,6 +205,7 @@ func (log *replay) checkVoters(c *config.Broker, excluded []int32, r *Report) {
 		remaining = append(remaining, fmt.Sprintf("%d@%s", id, address))
 		complete = complete && (listed(id) || len(remaining) <= len(q.Bootstrap))
 	}
+
 	setting := "controller.quorum.voters=" + strings.Join(remaining, ",")
 	switch {
 	case c.BrokerOnly():

@@ -150,6 +150,7 @@ func (im *image) applyQuota(m *message) error {
 		kind, name := m.text(), m.NullableString(true)
 		names[kind] = znode.EntityName{Name: string(name), Default: name == nil}
 	})
+
 	user, hasUser := names["user"]
 	client, hasClient := names["client-id"]
 	ip, hasIP := names["ip"]
@@ -166,6 +167,7 @@ func (im *image) applyQuota(m *message) error {
 	default:
 		return fmt.Errorf("quota entity %v is unknown; %w", names, errUnknown)
 	}
+
 	key, value, remove := m.text(), math.Float64frombits(uint64(m.Int64())), m.Bool()
 	text := strconv.FormatFloat(value, 'f', -1, 64)
 	if value >= math.MaxInt64 { // a usual way to lift a default, which a float rounds up

@@ -28,6 +28,7 @@ func Import(o Options) (r Report, err error) {
 		return r, err
 	}
 	defer n.close()
+
 	if r.Done, err = n.isComplete(); r.Done || err != nil {
 		return r, err
 	}
@@ -36,6 +37,7 @@ func Import(o Options) (r Report, err error) {
 		return r, err
 	}
 	r.fact("node %d of cluster %s", n.Config.ID(), clusterID)
+
 	if err := n.checkKeeperDir(); err != nil {
 		return r, err
 	}
@@ -45,6 +47,7 @@ func Import(o Options) (r Report, err error) {
 	if err := n.checkKafkas(); err != nil {
 		return r, err
 	}
+
 	r.Obstacles = slices.Clone(n.Obstacles)
 	st, err := n.convert(clusterID, &r)
 	switch {
@@ -55,12 +58,14 @@ func Import(o Options) (r Report, err error) {
 		r.warn("this broker has not shut down cleanly: a partition whose in-sync replicas all crashed " +
 			"gets a leader only when all its replicas run again")
 	}
+
 	slices.Sort(r.Warnings)
 	slices.Sort(r.Obstacles)
 	r.Warnings, r.Obstacles = slices.Compact(r.Warnings), slices.Compact(r.Obstacles)
 	if err != nil || len(r.Obstacles) > 0 || n.DryRun {
 		return r, err
 	}
+
 	if err := n.takeOver(originals, clusterID, st); err != nil {
 		return r, fmt.Errorf("the import is incomplete; run it again, or with --undo: %w", err)
 	}
@@ -131,6 +136,7 @@ func (n *node) convert(clusterID string, r *Report) (*keeper.State, error) {
 	if selfExcluded && len(c.Quorum().Addresses()) == 1 {
 		return nil, fmt.Errorf("--exclude-voter %d: no other voter is listed", c.ID())
 	}
+
 	needsStore := !c.BrokerOnly() && !selfExcluded
 	log, err := readLog(n.FS, dir)
 	remedy := fmt.Sprintf("If other voters have the metadata, import every voter with --exclude-voter %d", c.ID())
@@ -150,6 +156,7 @@ func (n *node) convert(clusterID string, r *Report) (*keeper.State, error) {
 	if log == nil {
 		return nil, nil
 	}
+
 	log.summarize(r)
 	log.check(c, r)
 	log.checkVoters(c, n.Excluded, r)
@@ -159,11 +166,15 @@ func (n *node) convert(clusterID string, r *Report) (*keeper.State, error) {
 	if !needsStore || len(r.Obstacles) > 0 {
 		return nil, nil
 	}
+
 	source := znode.KRaftImport{Epoch: log.epoch, End: log.end, Voters: log.voterIDs(c), Excluded: n.Excluded}
+
+	// An excluded voter may have had metadata that this log lacks, including producer ids that were already issued.
 	if len(n.Excluded) > 0 {
 		r.fact("excluded voters: %v", n.Excluded)
 		log.nextProducerID += skippedProducerIDs
 	}
+
 	nodes, err := log.znodes(c, clusterID)
 	if err != nil {
 		return nil, err
@@ -179,15 +190,22 @@ func (n *node) takeOver(originals []*original, clusterID string, st *keeper.Stat
 			return err
 		}
 	}
+
+	// Neither Kafka nor Barnabas starts with this version, so a crash cannot leave a half-converted node running
+	// (invariant 3).
 	if err := n.write(n.home, layout.MetaFile, []byte(interruptedMeta)); err != nil {
 		return err
 	}
+
+	// A regular file takes the place of the log, because Kafka would otherwise start with empty metadata and remove
+	// the partitions as strays (invariant 4).
 	if err := n.rename(metadataLog, layout.KRaftDir); err != nil {
 		return err
 	}
 	if err := n.write(n.home, metadataLog, []byte(importedText)); err != nil {
 		return err
 	}
+
 	if err := n.removeStore(); err != nil {
 		return err
 	}
@@ -196,6 +214,8 @@ func (n *node) takeOver(originals []*original, clusterID string, st *keeper.Stat
 			return err
 		}
 	}
+
+	// The metadata directory is the last of n.dirs, so the node can start only after all others are converted.
 	meta := fmt.Appendf(nil, "version=0\nbroker.id=%d\n%s", n.Config.ID(), properties.Format("cluster.id", clusterID))
 	for _, dir := range n.dirs {
 		if err := n.write(dir, layout.MetaFile, meta); err != nil {

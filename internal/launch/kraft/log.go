@@ -54,6 +54,7 @@ func readLog(fsys vfs.FS, dir string) (*replay, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	snapshots := []snapshot{{}}
 	for _, e := range entries {
 		s := snapshot{path: filepath.Join(dir, e.Name())}
@@ -63,10 +64,12 @@ func readLog(fsys vfs.FS, dir string) (*replay, error) {
 			snapshots = append(snapshots, s)
 		}
 	}
+
 	segments, err := listSegments(fsys, dir)
 	if err != nil {
 		return nil, err
 	}
+
 	newest := snapshots[len(snapshots)-1]
 	var failure error
 	for _, s := range slices.Backward(snapshots) {
@@ -77,6 +80,7 @@ func readLog(fsys vfs.FS, dir string) (*replay, error) {
 			failure = cmp.Or(failure, err)
 			continue
 		}
+
 		if err := r.readSegments(fsys, segments, s); err != nil || r.end < newest.end || r.epoch < newest.epoch {
 			return nil, cmp.Or(failure, err)
 		}
@@ -105,6 +109,7 @@ func (r *replay) readSegments(fsys vfs.FS, segments []segmentFile, after snapsho
 		if !last && segments[i+1].base <= after.end {
 			continue
 		}
+
 		err := eachBatch(fsys, s.path, func(b record.Batch) error {
 			if b.Magic() != 2 {
 				return fmt.Errorf("%s is not a metadata log", s.path)
@@ -114,6 +119,7 @@ func (r *replay) readSegments(fsys vfs.FS, segments []segmentFile, after snapsho
 			if covered && r.end == after.end {
 				return nil
 			}
+
 			// Neither value has a checksum. Each epoch begins with a control batch.
 			begins := b.LeaderEpoch() > r.epoch && b.Control()
 			if b.BaseOffset() != r.end || (b.LeaderEpoch() != r.epoch && !begins) {
@@ -123,6 +129,7 @@ func (r *replay) readSegments(fsys vfs.FS, segments []segmentFile, after snapsho
 			r.epoch, r.end = b.LeaderEpoch(), b.NextOffset()
 			return r.applyBatch(b)
 		})
+
 		if last && s.isTorn(fsys, err) {
 			r.torn = err
 		} else if err != nil {
@@ -178,6 +185,7 @@ func (r *replay) applyControl(rec *record.Record) error {
 	key, m := wire.NewReader(rec.Key), message{Reader: wire.NewReader(rec.Value)}
 	key.Int16()
 	kind, version := key.Int16(), m.Int16()
+
 	switch {
 	case kind == snapshotFooter:
 		r.sealed = true

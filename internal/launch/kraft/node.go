@@ -122,6 +122,7 @@ func openNode(o Options) (n *node, err error) {
 	if _, err := n.FS.Stat(filepath.Join(n.home, layout.MetaFile)); err != nil {
 		return nil, fmt.Errorf("%s is not the directory of a KRaft node; check log.dirs and metadata.log.dir: %w", n.home, err)
 	}
+
 	home, _ := filepath.Abs(n.home) // if that fails, so does locking it twice
 	for _, dir := range c.LogDirs() {
 		unused := c.ControllerOnly() && !exists(n.FS, dir, layout.MetaFile)
@@ -129,7 +130,10 @@ func openNode(o Options) (n *node, err error) {
 			n.dirs = append(n.dirs, dir)
 		}
 	}
+
+	// The metadata directory goes last, because its meta.properties must be the last to change (invariant 3).
 	n.dirs = append(n.dirs, n.home)
+
 	if !o.DryRun {
 		err = n.lock()
 	}

@@ -29,6 +29,7 @@ func Undo(o Options) (r Report, err error) {
 		err := n.checkNothingToUndo()
 		return Report{Done: err == nil}, err
 	}
+
 	originals, clusterID, err := n.originals()
 	if err != nil {
 		return r, err
@@ -38,6 +39,7 @@ func Undo(o Options) (r Report, err error) {
 	if err != nil {
 		return r, err
 	}
+
 	current := make([]*original, len(n.dirs))
 	for i, dir := range n.dirs {
 		if current[i], err = n.describeDir(dir); err != nil {
@@ -47,6 +49,7 @@ func Undo(o Options) (r Report, err error) {
 			return r, err
 		}
 	}
+
 	if n.stage == imported && !exists(n.FS, n.home, layout.KRaftDir) && !n.Config.BrokerOnly() {
 		r.reject("%s, which was Kafka's metadata log, is missing", filepath.Join(n.home, layout.KRaftDir))
 	}
@@ -58,6 +61,7 @@ func Undo(o Options) (r Report, err error) {
 	if len(r.Obstacles) > 0 {
 		return r, nil
 	}
+
 	if served {
 		r.warn("Kafka will not know of topics, configs, ACLs or users that were changed since the import")
 		r.warn("restart any client that has connected to Barnabas: it may ignore Kafka's lower leader epochs")
@@ -65,6 +69,7 @@ func Undo(o Options) (r Report, err error) {
 	if n.DryRun {
 		return r, nil
 	}
+
 	if served {
 		err = n.keepStore(st, &r)
 	}
@@ -99,6 +104,7 @@ func (n *node) checkUnchanged(dir string, was, is *original, r *Report) error {
 			truncated[file.Partition.String()] = true
 		}
 	}
+
 	all := maps.Clone(is.Logs)
 	maps.Copy(all, was.Logs)
 	var changed []string
@@ -107,6 +113,7 @@ func (n *node) checkUnchanged(dir string, was, is *original, r *Report) error {
 		if now.End == before.End {
 			continue
 		}
+
 		// Kafka too would have let a follower catch up, and truncated a torn end.
 		grown := cmp.Or(cmp.Compare(now.End.Base, before.End.Base), cmp.Compare(now.End.Size, before.End.Size)) > 0
 		explained := (grown || was.CleanShutdown == nil) && !truncated[name]
@@ -114,6 +121,7 @@ func (n *node) checkUnchanged(dir string, was, is *original, r *Report) error {
 		if explained && sameTopic && before.endsWithKafkasBatch(n.FS, filepath.Join(dir, name), now.End) {
 			continue
 		}
+
 		const examples = 5
 		if len(changed) == examples {
 			changed = append(changed, "and others")
@@ -121,6 +129,7 @@ func (n *node) checkUnchanged(dir string, was, is *original, r *Report) error {
 		}
 		changed = append(changed, name)
 	}
+
 	if len(changed) > 0 {
 		r.reject("Barnabas has changed logs in %s, so Kafka's metadata no longer describes them: %s. "+
 			"The way back now leads to Kafka 3.9 on ZooKeeper, and copies no records: see docs/operate/migration/back-to-kafka.md", dir, strings.Join(changed, ", "))

@@ -27,6 +27,7 @@ func (im *image) znodes(c *config.Broker, clusterID string) (map[string][]byte, 
 		block := znode.ProducerIDs{Start: max(0, next-znode.ProducerIDBlockSize), End: next - 1}
 		nodes[znode.ProducerIDBlock] = block.Encode()
 	}
+
 	im.addTopics(nodes)
 	for e, props := range im.configs {
 		switch e.Type {
@@ -41,6 +42,7 @@ func (im *image) znodes(c *config.Broker, clusterID string) (map[string][]byte, 
 			nodes[e.Path()] = znode.EncodeConfig(props)
 		}
 	}
+
 	entries := map[acl.Pattern][]acl.Entry{}
 	for _, b := range im.acls {
 		entries[b.Pattern] = append(entries[b.Pattern], b.Entry)
@@ -48,6 +50,7 @@ func (im *image) znodes(c *config.Broker, clusterID string) (map[string][]byte, 
 	for pattern, list := range entries {
 		nodes[pattern.Node().Path()] = acl.Encode(acl.Unique(list))
 	}
+
 	for id, token := range im.tokens {
 		nodes[znode.DelegationTokenPath(id)] = token.Encode()
 	}
