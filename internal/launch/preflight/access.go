@@ -16,10 +16,12 @@ func (in *inspection) checkClusterAction(ctx context.Context, principal string) 
 	if !c.HasAuthorizer() || principal == "" {
 		return nil
 	}
+
 	patterns := []acl.Pattern{{Resource: acl.Cluster, Type: acl.Literal, Name: acl.ClusterName}, {Resource: acl.Cluster, Type: acl.Literal, Name: acl.Wildcard}}
 	for i := range acl.ClusterName {
 		patterns = append(patterns, acl.Pattern{Resource: acl.Cluster, Type: acl.Prefixed, Name: acl.ClusterName[:i+1]})
 	}
+
 	var paths []string
 	for _, p := range patterns {
 		paths = append(paths, p.Node().Path())
@@ -28,6 +30,7 @@ func (in *inspection) checkClusterAction(ctx context.Context, principal string) 
 	if err != nil {
 		return err
 	}
+
 	lists, hosts := map[acl.Pattern]acl.List{}, []string{acl.Wildcard}
 	for i, data := range nodes {
 		if data != nil {
@@ -39,6 +42,7 @@ func (in *inspection) checkClusterAction(ctx context.Context, principal string) 
 			}
 		}
 	}
+
 	policy := acl.NewPolicy(c.SuperUsers(), c.Bool("allow.everyone.if.no.acl.found")).With(lists)
 	if !slices.ContainsFunc(hosts, func(host string) bool { // the source addresses of brokers are unknown
 		return policy.Permitted(acl.Subject{Principal: principal, Host: host}, acl.Cluster, acl.ClusterName).Has(acl.ClusterAction)

@@ -84,6 +84,7 @@ func (r *Report) inspect(ctx context.Context) error {
 		return errors.New("--cluster needs a valid zookeeper.connect, or a quorum of several nodes; " +
 			"check a single node without it, since no other can serve during its restart")
 	}
+
 	o, err := broker.ZooKeeperOptions(c)
 	if err != nil {
 		return err
@@ -94,6 +95,7 @@ func (r *Report) inspect(ctx context.Context) error {
 		return err
 	}
 	defer zk.Close()
+
 	timeout := connectTimeout
 	if c.Has("zookeeper.connection.timeout.ms") {
 		timeout = min(timeout, c.Duration("zookeeper.connection.timeout.ms"))
@@ -103,6 +105,7 @@ func (r *Report) inspect(ctx context.Context) error {
 	if err := zk.Start(connecting); err != nil {
 		return fmt.Errorf("cannot connect to ZooKeeper at %s: %w", o.Connect, err)
 	}
+
 	for _, server := range c.ZooKeeper().Servers {
 		if version, err := zooKeeperVersion(ctx, o, server); err != nil {
 			r.Warnings.addf(server, "ZooKeeper server is unreachable: %v", err)
@@ -110,6 +113,7 @@ func (r *Report) inspect(ctx context.Context) error {
 			r.Cluster.ZooKeeperVersion = version
 		}
 	}
+
 	return r.inspectZnodes(ctx, zk)
 }
 

@@ -15,6 +15,7 @@ func (r *Report) LoadDeclared() {
 	if len(paths) == 0 || r.Config == nil {
 		return
 	}
+
 	declared, err := spec.Load(spec.Sources{Paths: paths})
 	if faults, ok := errors.AsType[spec.Errors](err); ok {
 		r.addFaults(faults)
@@ -24,11 +25,13 @@ func (r *Report) LoadDeclared() {
 	for _, note := range declared.Notes {
 		r.Warnings.addf("", "%s", note)
 	}
+
 	c := r.Config
 	if c.ControllerOnly() {
 		r.Warnings.addf(paths[0], "a node that is only a controller creates nothing; give the file to the brokers")
 		return
 	}
+
 	var faults spec.Errors
 	for _, key := range declare.UnknownDefaults(declared.Defaults) {
 		faults.Addf(declared.Defaults[key].At, "unknown broker property %s", key)
@@ -44,6 +47,7 @@ func (r *Report) LoadDeclared() {
 	if declared.UsesRegistry() && c.String("schema.registry.listen") == "" {
 		faults.Addf(declared.FirstUseOfRegistry(), "schemas need schema.registry.listen on this broker")
 	}
+
 	r.addFaults(faults)
 }
 

@@ -43,6 +43,7 @@ func (in *inspection) checkPeers(ctx context.Context) {
 	if manager.Update(in.Config) != nil {
 		return // CheckResources reports it
 	}
+
 	if len(in.brokers) > 1 || len(in.brokers) == 1 && in.Cluster.Brokers[0] != in.Cluster.BrokerID {
 		for _, name := range []string{in.Config.InterBrokerListener(), in.Config.ControlPlaneListener()} {
 			if l := manager.Listener(name); l != nil {
@@ -53,6 +54,7 @@ func (in *inspection) checkPeers(ctx context.Context) {
 			}
 		}
 	}
+
 	dialer := manager.Dialer(in.Config.InterBrokerListener(), peer.Plaintext{}, "check-config")
 	ids := in.Cluster.Brokers
 	versions, errs := make([]string, len(ids)), make([]error, len(ids))
@@ -61,6 +63,7 @@ func (in *inspection) checkPeers(ctx context.Context) {
 		running.Go(func() { versions[i], errs[i] = in.protocolVersion(ctx, dialer, id) })
 	}
 	running.Wait()
+
 	var reachable []int32
 	for i, id := range ids {
 		if errs[i] == nil {
@@ -78,6 +81,7 @@ func (in *inspection) checkPeers(ctx context.Context) {
 			in.Cluster.Blockers.addf(source, "uses protocol version %s, but this configuration uses %s; set %s=%[1]s", theirs, in.Config.IBP(), protocolKey)
 		}
 	}
+
 	in.listProblems(ctx, dialer, reachable)
 }
 

@@ -119,11 +119,13 @@ func Load(in Input) *Report {
 		r.Errors.addError("", err)
 		return r
 	}
+
 	checked := l.Check(env.JVM)
 	r.Config, r.Bootstrap = checked.Config, broker.Bootstrap{ClusterID: env.ClusterID, Users: env.Users}
 	for _, topic := range env.Topics {
 		r.Bootstrap.Topics = append(r.Bootstrap.Topics, creation.TopicSpec(topic))
 	}
+
 	for _, e := range checked.Errors {
 		r.Errors = append(r.Errors, Finding{e.File, e.Line, e.Key, e.Text})
 	}
@@ -132,10 +134,12 @@ func Load(in Input) *Report {
 	for _, name := range env.NoEffect {
 		r.NoEffect = append(r.NoEffect, Finding{Key: name, Message: "Only Kafka's JVM or the image's scripts use this variable."})
 	}
+
 	if c := r.Config; c != nil && slices.ContainsFunc(c.List("metric.reporters"), func(class string) bool { return strings.HasSuffix(class, "CruiseControlMetricsReporter") }) {
 		r.Warnings = append(r.Warnings, Finding{Key: "metric.reporters",
 			Message: "Cruise Control's reporter is not loaded, and Cruise Control does not start without its samples; use its Prometheus sampler (docs/operate/migration/ecosystem.md#cruise-control)"})
 	}
+
 	if r.Config != nil {
 		r.warnOfKeeperAmongPartitions()
 		if _, err := backup.ParseSettings(r.Config.String); err != nil {
@@ -145,6 +149,7 @@ func Load(in Input) *Report {
 			r.Errors.addError(config.TierEnable, err)
 		}
 	}
+
 	r.declaredIn = slices.Concat(in.Apply, env.Apply)
 	if !in.AnyData {
 		r.checkIdentity(in.BeforeImport)
@@ -216,15 +221,18 @@ func (r *Report) CheckResources() {
 	if c == nil {
 		return
 	}
+
 	r.checkStoreDirectories()
 	r.checkMessageFormat()
 	r.checkStoresAsOwner()
+
 	warnings, err := security.Check(c)
 	r.Warnings.addWarnings(warnings)
 	r.Errors.addError("", err)
 	if err != nil && r.Cluster == nil && c.Has("password.encoder.secret") {
 		r.Warnings.addf("", "passwords that are stored in ZooKeeper were not considered; check-config --cluster reads them")
 	}
+
 	if _, failure := broker.ZooKeeperOptions(c); failure != nil && !strings.Contains(fmt.Sprint(err), failure.Error()) {
 		r.Errors.addError("", failure)
 	}
@@ -235,8 +243,10 @@ func (r *Report) CheckResources() {
 			client.Close()
 		}
 	}
+
 	endpoints, err := metrics.New(c, slog.New(loggedFindings{&r.Warnings}))
 	r.Errors.addError("", err)
+
 	listeners := c.Listeners()
 	if q := c.Quorum(); q != nil && !c.OwnsKeeper() {
 		listeners = slices.Concat(listeners, q.Listeners)
@@ -246,6 +256,7 @@ func (r *Report) CheckResources() {
 	for _, remark := range remarks {
 		r.Warnings.addf("", "%s", remark)
 	}
+
 	for _, l := range listeners {
 		if err := probeHost(l.Host); err != nil {
 			r.Errors.addf("", "listeners: cannot bind %s on this machine: %v", l, err)
@@ -258,12 +269,15 @@ func (r *Report) CheckResources() {
 	if endpoints != nil {
 		r.checkAddress("http.listen")
 	}
+
 	if !c.ControllerOnly() {
 		r.checkAddress("schema.registry.listen")
 		warnings, err := registry.Check(c)
 		r.Warnings.addWarnings(warnings)
 		r.Errors.addError("", err)
 	}
+
+	// A broker runs with some of its log directories offline, so only the failure of all of them is an error.
 	var offline Findings
 	for _, dir := range c.LogDirs() {
 		offline.addError("log.dirs", checkWritable(dir))
@@ -273,6 +287,7 @@ func (r *Report) CheckResources() {
 	} else {
 		r.Warnings = append(r.Warnings, offline...)
 	}
+
 	if c.EmbeddedKeeper() && !c.BrokerOnly() {
 		r.Errors.addError("keeper.dir", checkWritable(c.String("keeper.dir")))
 	}

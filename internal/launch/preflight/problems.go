@@ -33,6 +33,7 @@ func (in *inspection) listProblems(ctx context.Context, dialer peer.Dialer, reac
 	if len(seeds) == 0 {
 		return
 	}
+
 	dial := func(ctx context.Context, _, address string) (net.Conn, error) { return dialer.Dial(ctx, address) }
 	k, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.Dialer(dial), kgo.ClientID("check-config"), kgo.DisableClientMetrics())
 	if err != nil {
@@ -40,11 +41,13 @@ func (in *inspection) listProblems(ctx context.Context, dialer peer.Dialer, reac
 		return
 	}
 	defer k.Close()
+
 	report, err := diagnosis.FetchWithin(ctx, k, problemsTimeout)
 	if err != nil {
 		in.Warnings.addf("", "the cluster's problems could not be listed: %v", err)
 		return
 	}
+
 	in.Cluster.State = report.State()
 	in.Cluster.Findings = report.Active()
 	in.Cluster.Connection = in.remedyConnection(seeds[0])

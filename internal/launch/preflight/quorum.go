@@ -20,6 +20,7 @@ func (r *Report) inspectQuorum(ctx context.Context) error {
 		return err
 	}
 	defer client.Close()
+
 	r.Cluster.Blockers.addError("super.users", client.AdmitsPeers())
 	quorum, err := voters.Summarize(client.Respond(ctx, voters.DescribeRequest()).(*kmsg.DescribeQuorumResponse))
 	if err != nil {
@@ -29,6 +30,7 @@ func (r *Report) inspectQuorum(ctx context.Context) error {
 	if !quorum.SurvivesWithout(c.ID()) {
 		r.Cluster.Blockers.addf("", "the quorum would have no majority without node %d", c.ID())
 	}
+
 	if c.ControllerOnly() {
 		return nil
 	}
@@ -41,10 +43,12 @@ func (r *Report) inspectQuorum(ctx context.Context) error {
 		return err
 	}
 	defer zk.Close()
+
 	connecting, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	if err := zk.Start(connecting); err != nil {
 		return fmt.Errorf("cannot connect to the voters at %s: %w", o.Connect, err)
 	}
+
 	return r.inspectZnodes(ctx, zk)
 }

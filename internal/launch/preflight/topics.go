@@ -51,6 +51,7 @@ func (in *inspection) checkTopics(ctx context.Context) error {
 	if err != nil && !errors.Is(err, jute.ErrNoNode) {
 		return err
 	}
+
 	blockers, warnings := tally{}, tally{}
 	var partitions []partition
 	var paths []string
@@ -63,18 +64,21 @@ func (in *inspection) checkTopics(ctx context.Context) error {
 		if err := in.checkTopicID(ctx, name, topic); err != nil {
 			return err
 		}
+
 		c := in.topicConfig(name, configs[name], blockers, warnings)
 		if _, ours := tiered[topic.ID.String()]; c.RemoteStorage && !ours {
 			blockers.add(foreignTier, name)
 		} else if c.RemoteStorage && !in.Config.Bool(config.TierEnable) {
 			blockers.add("tiered topics, which need "+config.TierEnable, name)
 		}
+
 		minISR := int(c.MinInsyncReplicas)
 		for index, assignment := range topic.Partitions {
 			partitions = append(partitions, partition{assignment, fmt.Sprintf("%s-%d", name, index), minISR})
 			paths = append(paths, znode.StatePath(name, index))
 		}
 	}
+
 	states, err := in.read(ctx, paths...)
 	if err != nil {
 		return err
@@ -82,6 +86,7 @@ func (in *inspection) checkTopics(ctx context.Context) error {
 	for i, p := range partitions {
 		in.checkPartition(p, states[i], blockers, warnings)
 	}
+
 	in.Cluster.Topics, in.Cluster.Partitions = len(topics), len(partitions)
 	blockers.report(&in.Cluster.Blockers)
 	warnings.report(&in.Warnings)
@@ -93,6 +98,7 @@ func (in *inspection) topicConfig(name string, data []byte, blockers, warnings t
 	if err != nil {
 		blockers.add("topics with a malformed config", name)
 	}
+
 	topic, _ := in.Config.StoredTopic(overrides, nil)
 	if topic.CleanupSuspended != "" {
 		blockers.add("topics whose cleanup would be suspended because of an invalid config", name)
@@ -100,6 +106,7 @@ func (in *inspection) topicConfig(name string, data []byte, blockers, warnings t
 	if isOldFormat(in.Config, overrides[topicFormatKey]) {
 		warnings.add("topics whose "+topicFormatKey+" must be deleted, for consumers from before 0.11, "+oldFormatRemedy, name)
 	}
+
 	problems, _ := in.Config.ValidateTopic(overrides).(config.Errors)
 	for _, e := range problems {
 		switch {
@@ -112,6 +119,7 @@ func (in *inspection) topicConfig(name string, data []byte, blockers, warnings t
 			warnings.add("topics with an invalid config ("+e.Text+")", name)
 		}
 	}
+
 	for _, d := range config.TopicDefinitions() {
 		if _, set := overrides[d.Name]; set && d.Status() == config.NoEffect {
 			warnings.add("topics whose "+d.Name+" would have no effect", name)
