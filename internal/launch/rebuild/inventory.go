@@ -93,6 +93,7 @@ func OfDirs(fsys vfs.FS, dirs []string) (Inventory, error) {
 		if layout.CheckUnused(fsys, dir) != nil {
 			return in, fmt.Errorf("%s is in use: stop all nodes first", dir)
 		}
+
 		logs, err := logsIn(fsys, dir)
 		if err != nil {
 			return in, err
@@ -103,6 +104,7 @@ func OfDirs(fsys vfs.FS, dirs []string) (Inventory, error) {
 			in.Moves = append(in.Moves, id)
 		}
 	}
+
 	identity, err := metafile.ReadIdentity(fsys, dirs)
 	if err != nil {
 		return in, err
@@ -110,6 +112,7 @@ func OfDirs(fsys vfs.FS, dirs []string) (Inventory, error) {
 	if identity.BrokerID < 0 {
 		return in, fmt.Errorf("%s names no broker", filepath.Join(dirs[0], layout.MetaFile))
 	}
+
 	in.ClusterID = identity.ClusterID
 	in.Node = identity.BrokerID
 	return in, nil

@@ -84,6 +84,7 @@ func (p *Plan) unrecovered(c *config.Broker) []string {
 	if p.addsOnly {
 		return lines
 	}
+
 	lines = append(lines,
 		"Users, ACLs, quotas, delegation tokens, dynamic broker and group configs, and feature levels.",
 		"Mirror links and unfinished restores. Their topics become ordinary ones, with the records that had arrived.",
@@ -91,6 +92,7 @@ func (p *Plan) unrecovered(c *config.Broker) []string {
 		"Whether open transactions would have committed. They are aborted.",
 		"The offsets of consumer groups that keep them in ZooKeeper. Other offsets, and schemas, are in the topics above.",
 	)
+
 	if c.HasAuthorizer() {
 		lines = append(lines, "Who had access. Until the ACLs are back, only super.users are admitted.")
 	}

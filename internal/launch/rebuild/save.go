@@ -123,6 +123,7 @@ func (s *Stored) Check(p *Plan) {
 	if len(s.brokers) > 0 {
 		p.reject("brokers %v are registered in ZooKeeper: stop them, or wait until the sessions of stopped ones have expired", s.brokers)
 	}
+
 	for _, t := range p.Topics {
 		assignment, assigned := s.assignments[t.Name]
 		config, configured := s.configs[t.Name]
@@ -133,6 +134,7 @@ func (s *Stored) Check(p *Plan) {
 				t.Name, znode.TopicConfig(t.Name).Path())
 		}
 	}
+
 	for name := range s.assignments {
 		planned := slices.ContainsFunc(p.Topics, func(t Topic) bool { return t.Name == name })
 		if !planned && !p.addsOnly {
