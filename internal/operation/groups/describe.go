@@ -192,6 +192,7 @@ func consumerProtocolGroups(ctx context.Context, k *kgo.Client, described kadm.D
 	if len(dead) == 0 {
 		return nil, nil
 	}
+
 	found, err := kadm.NewClient(k).DescribeConsumerGroups(ctx, dead...)
 	failures := []error{err}
 	var shards *kadm.ShardErrors
@@ -204,12 +205,14 @@ func consumerProtocolGroups(ctx context.Context, k *kgo.Client, described kadm.D
 	for _, g := range found {
 		failures = append(failures, g.Err)
 	}
+
 	for _, err := range failures {
 		// A broker without that request has no such groups.
 		if err != nil && !operation.LacksAPI(err) && !errors.Is(err, kerr.GroupIDNotFound) {
 			return nil, err
 		}
 	}
+
 	maps.DeleteFunc(found, func(_ string, g kadm.DescribedConsumerGroup) bool { return g.Err != nil })
 	return found, nil
 }
@@ -290,6 +293,7 @@ func reportOffsets(ctx context.Context, k *kgo.Client, group string, owners map[
 	if err != nil {
 		return err
 	}
+
 	set := CommittedPartitions(committed)
 	for t, parts := range owners {
 		for p := range parts {
@@ -299,10 +303,12 @@ func reportOffsets(ctx context.Context, k *kgo.Client, group string, owners map[
 	if len(set) == 0 {
 		return nil
 	}
+
 	ends, err := kadm.NewClient(k).ListEndOffsets(ctx, set.Topics()...)
 	if err != nil && !isPartial(err) {
 		return err
 	}
+
 	for _, t := range set.Sorted() {
 		slices.Sort(t.Partitions)
 		for _, p := range t.Partitions {

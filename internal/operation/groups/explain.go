@@ -90,6 +90,7 @@ func (m movement) causes(isSettled, hasMembers bool, owner workload) (causes []C
 	if now.next() > *now.End {
 		return []Cause{BeyondEnd}
 	}
+
 	if now.next() < now.start {
 		causes = append(causes, RetentionPassed)
 	}
@@ -97,6 +98,7 @@ func (m movement) causes(isSettled, hasMembers bool, owner workload) (causes []C
 	if stayedOpen && now.next() <= now.stable {
 		causes = append(causes, OpenTransaction)
 	}
+
 	switch {
 	case !m.isBehind(), now.start == *now.End:
 	case owner.isBusy && owner.consumed > owner.produced:

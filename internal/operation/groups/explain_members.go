@@ -14,21 +14,26 @@ type workload struct {
 func workloads(movements []movement) map[string]workload {
 	all := map[string]workload{}
 	surplus := finishedSurplus(movements)
+
 	for _, m := range movements {
 		if !m.before.available || !m.after.available {
 			continue
 		}
+
 		// The member may have finished one partition's backlog just before the second sample.
 		// A lag below what arrives meanwhile is only that between two commits.
 		hasFinishedBacklog := m.committed() && m.before.lag() > m.produced() && surplus[m.after.Consumer] > 0
 		if !m.isBehind() && !hasFinishedBacklog {
 			continue
 		}
+
 		w := all[m.after.Consumer]
 		w.isBusy = w.isBusy || m.committed()
 		w.hasMoreToDo = w.hasMoreToDo || m.committed() && m.isBehind()
 		w.lag += m.after.lag()
 		w.produced += m.produced()
+
+		// Without a commit, retention can also advance the position, and that is not the member's work.
 		if m.committed() {
 			w.consumed += m.consumed()
 		}

@@ -67,6 +67,7 @@ func (r *Report) findUncommitted(ctx context.Context, k *kgo.Client) (rows []Row
 	if err != nil {
 		return nil, err
 	}
+
 	known := byPartition(r.Rows)
 	led := kadm.TopicsSet{}
 	for _, topic := range meta.Topics.Sorted() {
@@ -83,11 +84,13 @@ func (r *Report) findUncommitted(ctx context.Context, k *kgo.Client) (rows []Row
 			}
 		}
 	}
+
 	starts, err := topics.Offsets(ctx, k, led, topics.Earliest)
 	if err != nil {
 		return rows, err
 	}
 	ends, err := topics.Offsets(ctx, k, led, topics.Latest)
+
 	for i, row := range rows {
 		if boundsError(row.Topic, row.Partition, starts, ends) == nil {
 			end := ends[row.Topic][row.Partition].Offset

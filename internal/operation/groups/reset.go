@@ -105,6 +105,7 @@ func PlanReset(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, committed
 	if len(set) == 0 {
 		return nil, nil
 	}
+
 	bounds, err := FetchBounds(ctx, k, set)
 	if err != nil {
 		return nil, err
@@ -115,6 +116,7 @@ func PlanReset(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, committed
 			return nil, err
 		}
 	}
+
 	var changes []Change
 	for _, t := range set.Sorted() {
 		for _, p := range slices.Sorted(slices.Values(t.Partitions)) {
@@ -137,6 +139,7 @@ func (to Target) apply(topic string, p int32, b Bounds, committed kadm.OffsetRes
 	if err != nil {
 		return Change{}, err
 	}
+
 	current, listed := committed.Lookup(topic, p)
 	hasCommit := listed && current.At >= 0
 	switch to.Kind {

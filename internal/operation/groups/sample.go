@@ -69,6 +69,7 @@ func Explain(
 	if err != nil {
 		return Explanation{}, err
 	}
+
 	if queue := ReplayedQueue(ctx, k, before.report.Group); queue != "" && !before.report.isShare {
 		return explainReplays(ctx, k, before.report, queue), nil
 	}
@@ -77,6 +78,7 @@ func Explain(
 		e.addDetails(ctx, k, before.report)
 		return e, nil
 	}
+
 	if !pacing.Sleep(ctx, interval) {
 		return Explanation{}, ctx.Err()
 	}
@@ -84,11 +86,13 @@ func Explain(
 	if err != nil {
 		return Explanation{}, err
 	}
+
 	// The search for markers comes first: it decides which partitions are stuck.
 	earlier := before.byPartition()
 	after.findRecords(ctx, k, fetch, func(p position) bool {
 		return earlier[p.id()].next() == p.next() && p.stable-p.next() <= markerOffsets
 	})
+
 	var stuck kadm.TopicsSet
 	for _, reason := range compare(before, after).Reasons {
 		for _, record := range reason.Records {
@@ -98,12 +102,14 @@ func Explain(
 	after.findRecords(ctx, k, fetch, func(p position) bool {
 		return stuck.Lookup(p.Topic, p.Partition) && p.stable-p.next() > markerOffsets
 	})
+
 	e := compare(before, after)
 	for i, reason := range e.Reasons {
 		if reason.Cause == OpenTransaction {
 			e.Reasons[i].Text += nameTransactions(ctx, k, reason)
 		}
 	}
+
 	e = e.withDeliveries(ctx, k, after.report)
 	e.addDetails(ctx, k, after.report)
 	return e, nil

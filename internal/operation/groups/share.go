@@ -75,6 +75,7 @@ func DescribeShare(ctx context.Context, k *kgo.Client, name string) (ShareReport
 	} else if err != nil {
 		return ShareReport{}, err
 	}
+
 	r := ShareReport{Group: name, State: g.GroupState, Coordinator: fmt.Sprintf("%s:%d", g.Coordinator.Host, g.Coordinator.Port),
 		Offsets: []ShareRow{}, Members: []Member{}, Described: g}
 	for _, m := range g.Members {
@@ -84,10 +85,12 @@ func DescribeShare(ctx context.Context, k *kgo.Client, name string) (ShareReport
 		}
 		r.Members = append(r.Members, member)
 	}
+
 	offsets, err := kadm.NewClient(k).DescribeShareGroupOffsets(ctx, name)
 	if err = cmp.Or(err, offsets[name].Err); err != nil {
 		return r, err
 	}
+
 	for _, o := range offsets[name].Offsets.Sorted() {
 		r.Offsets = append(r.Offsets, ShareRow{o.Topic, o.Partition, o.LeaderEpoch, o.StartOffset, o.Lag})
 		if o.Err != nil && o.StartOffset < 0 && !errors.Is(o.Err, kerr.UnknownTopicOrPartition) {

@@ -115,6 +115,7 @@ func (g *StreamsGroup) Subtopologies() []Subtopology {
 func (g *StreamsGroup) Report(ctx context.Context, k *kgo.Client) (Report, error) {
 	r := newReport(g.State, g.Assignor(), g.Coordinator)
 	r.Group = g.Group
+
 	inputs := map[string][]string{}
 	var topics []string
 	for _, sub := range g.Subtopologies() {
@@ -125,6 +126,7 @@ func (g *StreamsGroup) Report(ctx context.Context, k *kgo.Client) (Report, error
 	if err != nil {
 		return r, err
 	}
+
 	for _, m := range g.Members {
 		one := Member{ID: m.MemberID, Host: m.ClientHost, Client: m.ClientID, Assigned: map[string][]int32{}}
 		if m.InstanceID != nil {
@@ -139,6 +141,7 @@ func (g *StreamsGroup) Report(ctx context.Context, k *kgo.Client) (Report, error
 		}
 		r.Members = append(r.Members, one)
 	}
+
 	err = reportLag(ctx, k, &r)
 	return r, err
 }
