@@ -36,6 +36,7 @@ func parseDuration(text string) (total time.Duration, ok bool) {
 	if text == "" || strings.ContainsAny(text, "+-") {
 		return 0, false
 	}
+
 	for _, unit := range []struct {
 		suffix string
 		length time.Duration
@@ -44,6 +45,7 @@ func parseDuration(text string) (total time.Duration, ok bool) {
 		if !found {
 			continue
 		}
+
 		// Reading the number as hours keeps a fraction exact.
 		hours, err := time.ParseDuration(number + "h")
 		if err != nil || strings.Trim(number, "0123456789.") != "" {
@@ -56,6 +58,7 @@ func parseDuration(text string) (total time.Duration, ok bool) {
 		total += hours * factor
 		text = rest
 	}
+
 	rest, err := time.ParseDuration(cmp.Or(text, "0"))
 	if err != nil || rest > math.MaxInt64-total {
 		return 0, false
