@@ -22,6 +22,8 @@ func KnownOffsets(ctx context.Context, k *kgo.Client, metadata []kmsg.MetadataRe
 			}
 		}
 	}
+
+	// The channel has room for every response, because nothing receives until all requests have ended.
 	responses := make(chan *kmsg.ListOffsetsResponse, len(byLeader))
 	var requests sync.WaitGroup
 	for leader, set := range byLeader {
@@ -33,6 +35,7 @@ func KnownOffsets(ctx context.Context, k *kgo.Client, metadata []kmsg.MetadataRe
 	}
 	requests.Wait()
 	close(responses)
+
 	var found []kadm.Offset
 	for response := range responses {
 		for _, t := range response.Topics {

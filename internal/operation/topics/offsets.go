@@ -46,6 +46,7 @@ func Offsets(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, millis int6
 		if err := lookUp(ctx, k, set, millis, found); err != nil {
 			return nil, err
 		}
+
 		set = nil
 		pending := 0
 		found.Each(func(o kadm.ListedOffset) {
@@ -54,6 +55,7 @@ func Offsets(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, millis int6
 				pending++
 			}
 		})
+
 		stalls++
 		if pending < fewest {
 			fewest = pending
@@ -62,6 +64,7 @@ func Offsets(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, millis int6
 		if pending == 0 || stalls == maxStalls {
 			break
 		}
+
 		if !pacing.Sleep(ctx, lookupBackoff) {
 			return nil, ctx.Err()
 		}

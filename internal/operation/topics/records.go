@@ -114,6 +114,7 @@ func PlanDeletion(ctx context.Context, k *kgo.Client, below kadm.Offsets) ([]Ran
 	if err != nil {
 		return nil, err
 	}
+
 	// Deleting records does not need the permission to describe configs.
 	configs, _ := kadm.NewClient(k).DescribeTopicConfigs(ctx, set.Topics()...)
 	for _, topic := range configs {
@@ -122,6 +123,7 @@ func PlanDeletion(ctx context.Context, k *kgo.Client, below kadm.Offsets) ([]Ran
 			return nil, fmt.Errorf("records cannot be deleted from %s, whose cleanup.policy is %s", topic.Name, policy)
 		}
 	}
+
 	ranges := []Range{}
 	for _, o := range below.Sorted() {
 		start := starts[o.Topic][o.Partition].Offset
