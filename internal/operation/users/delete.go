@@ -69,6 +69,7 @@ func (d *Deletion) Apply(ctx context.Context, client *kgo.Client) (revoked Revok
 	if err != nil {
 		return revoked, err
 	}
+
 	if len(d.ACLs) > 0 {
 		// Any broker would do, but this one is known not to hang.
 		d.ACLs, err = acls.Delete(ctx, controller, []acl.Filter{aclsOf(d.Name, acl.Allow)})
@@ -76,6 +77,7 @@ func (d *Deletion) Apply(ctx context.Context, client *kgo.Client) (revoked Revok
 			return revoked, err
 		}
 	}
+
 	for _, name := range d.Mechanisms {
 		deletion := kadm.DeleteSCRAM{User: d.Name, Mechanism: mechanisms[name]}
 		results, err := kadm.NewClient(client).AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{deletion}, nil)
@@ -85,6 +87,7 @@ func (d *Deletion) Apply(ctx context.Context, client *kgo.Client) (revoked Revok
 			return revoked, err
 		}
 	}
+
 	if d.revocation == nil {
 		return revoked, nil
 	}
