@@ -147,6 +147,7 @@ func (a applied) print(c *cli.Call, failure error) error {
 	for _, note := range a.Notes {
 		fmt.Fprintf(c.Err, "Note: %s\n", c.NameCluster(note))
 	}
+
 	changes := cli.Counted(len(a.Steps), "change")
 	_, rejected := errors.AsType[*spec.Error](failure)
 	if failure != nil {
@@ -154,6 +155,7 @@ func (a applied) print(c *cli.Call, failure error) error {
 		fmt.Fprintln(c.Err, a.Error)
 		c.Hint(failure)
 	}
+
 	switch {
 	case failure == nil && len(a.Steps) == 0:
 		c.Printf("No changes.\n")
@@ -166,6 +168,7 @@ func (a applied) print(c *cli.Call, failure error) error {
 	case rejected && !errors.Is(failure, kerr.RequestTimedOut): // a step that timed out may still take effect
 		fmt.Fprintln(c.Err, "Nothing was changed.")
 	}
+
 	if c.JSON {
 		if err := c.PrintJSON(a); err != nil {
 			return err

@@ -43,6 +43,7 @@ func runExport(c *cli.Call) error {
 			return cli.Terse("Unknown section %q: expected %s.", section, strings.Join(declare.Sections, ", "))
 		}
 	}
+
 	if err := c.Args.Require("bootstrap-server"); err != nil {
 		return err
 	}
@@ -51,16 +52,19 @@ func runExport(c *cli.Call) error {
 		return err
 	}
 	defer target.kafka.Close()
+
 	exported, err := declare.Export(c.Context, target.cluster(), sections)
 	if err != nil {
 		return cli.Wrapf(err, "%v", err)
 	}
+
 	if slices.Contains(sections, "topics") || slices.Contains(sections, "schemas") { // a subject has its topic's ACLs
 		warnOfHiddenTopics(c, target)
 	}
 	for _, note := range exported.Notes {
 		fmt.Fprintf(c.Err, "Note: %s\n", note)
 	}
+
 	if c.JSON {
 		return c.PrintJSON(spec.Document(exported))
 	}
