@@ -71,6 +71,7 @@ func entitiesOf(c *cli.Call) (list []entity) {
 	if a.Positional("entity-name") {
 		names = append(names, entity{name: a.Text("entity-name"), given: true})
 	}
+
 	for i, kind := range kinds {
 		e := entity{kind: kind}
 		if i < len(names) {
@@ -79,6 +80,7 @@ func entitiesOf(c *cli.Call) (list []entity) {
 		}
 		list = append(list, e)
 	}
+
 	for _, f := range entityFlags {
 		if a.Has(f[0]) {
 			list = append(list, entity{f[1], a.Text(f[0]), true, false})

@@ -44,6 +44,7 @@ func describeConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
 	case "users", "clients", "ips":
 		return describeQuotas(c, client, list)
 	}
+
 	e := list[0]
 	var names []entity
 	switch {
@@ -75,6 +76,7 @@ func describeConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
 		}
 		names = append(names, entity{e.kind, "", true, true})
 	}
+
 	reports := []configReport{}
 	for _, n := range names {
 		if !c.JSON {
@@ -87,6 +89,7 @@ func describeConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
 				fmt.Fprintf(c.Out, "Dynamic configs for %s %s are:\n", strings.TrimSuffix(n.kind, "s"), n.name)
 			}
 		}
+
 		entries, err := configEntries(c, client, n, c.Args.Has("all"))
 		if err != nil {
 			return err
@@ -98,6 +101,7 @@ func describeConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
 			}
 		}
 	}
+
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"configs": reports})
 	}
@@ -232,6 +236,7 @@ func describeQuotas(c *cli.Call, client *kgo.Client, list []entity) error {
 	if err != nil {
 		return err
 	}
+
 	reports := []map[string]any{}
 	for _, q := range found {
 		names := q.Entity.Names()
@@ -245,6 +250,7 @@ func describeQuotas(c *cli.Call, client *kgo.Client, list []entity) error {
 				shown = append(shown, fmt.Sprintf(t.shown, *name))
 			}
 		}
+
 		for _, k := range slices.Sorted(maps.Keys(q.Limits)) {
 			values = append(values, k+"="+cli.JavaDouble(q.Limits[k]))
 		}
@@ -253,6 +259,7 @@ func describeQuotas(c *cli.Call, client *kgo.Client, list []entity) error {
 			fmt.Fprintf(c.Out, "Quota configs for %s are %s\n", strings.Join(shown, ", "), strings.Join(values, ", "))
 		}
 	}
+
 	credentials, err := describeCredentials(c, kadm.NewClient(client), list)
 	if err != nil {
 		return err
@@ -269,6 +276,7 @@ func describeCredentials(c *cli.Call, admin *kadm.Client, list []entity) ([]map[
 	if len(list) != 1 || list[0].kind != "users" || list[0].all {
 		return reports, nil
 	}
+
 	var names []string
 	if list[0].given {
 		names = append(names, list[0].name)
@@ -277,6 +285,7 @@ func describeCredentials(c *cli.Call, admin *kadm.Client, list []entity) ([]map[
 	if err != nil {
 		return nil, err
 	}
+
 	for _, u := range users.Sorted() {
 		if errors.Is(u.Err, kerr.ResourceNotFound) {
 			continue
@@ -284,6 +293,7 @@ func describeCredentials(c *cli.Call, admin *kadm.Client, list []entity) ([]map[
 		if u.Err != nil {
 			return nil, operation.WithMessage(u.Err, u.ErrMessage)
 		}
+
 		var shown []string
 		for _, i := range u.CredInfos {
 			shown = append(shown, fmt.Sprintf("%s=iterations=%d", i.Mechanism, i.Iterations))
@@ -313,6 +323,7 @@ func alterQuotas(c *cli.Call, client *kgo.Client, list []entity, add map[string]
 			dropQuotas = append(dropQuotas, k)
 		}
 	}
+
 	if len(scrams)+len(dropScrams) > 0 {
 		if len(list) != 1 || list[0].kind != "users" || list[0].all {
 			return cli.Terse("SCRAM credentials belong to one user. Select it with --user NAME alone.")
@@ -321,6 +332,7 @@ func alterQuotas(c *cli.Call, client *kgo.Client, list []entity, add map[string]
 			return err
 		}
 	}
+
 	if len(limits)+len(dropQuotas) == 0 {
 		return nil
 	}
@@ -340,6 +352,7 @@ func alterQuotas(c *cli.Call, client *kgo.Client, list []entity, add map[string]
 			kind = config.IPs
 		}
 	}
+
 	var unknown []string
 	for k := range limits {
 		if !slices.Contains(quotaNames(kind), k) {
@@ -350,6 +363,7 @@ func alterQuotas(c *cli.Call, client *kgo.Client, list []entity, add map[string]
 		slices.Sort(unknown)
 		return cli.Terse("There is no quota %s for %s. Choose %s.", cli.JoinOr(unknown), list[0].kind, cli.JoinOr(quotaNames(kind)))
 	}
+
 	return alterQuotasOf(c, client, list, e, limits, dropQuotas)
 }
 
@@ -400,9 +414,11 @@ func alterCredentials(c *cli.Call, admin *kadm.Client, user string, set map[stri
 		}
 		upsert = append(upsert, u)
 	}
+
 	for _, name := range remove {
 		drop = append(drop, kadm.DeleteSCRAM{User: user, Mechanism: mechanisms[name]})
 	}
+
 	if c.DryRun() { // this request has no form that only validates
 		return nil
 	}

@@ -45,6 +45,7 @@ func configsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, list []e
 		return err
 	}
 	add, remove := change.set, change.remove
+
 	e := oldEntity(list)
 	props, err := zkadmin.ReadConfig(ctx, zk, e)
 	if err != nil {
@@ -55,6 +56,7 @@ func configsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, list []e
 			return errors.Join(err, cli.Errorf("Topic %q does not exist.", e.Name))
 		}
 	}
+
 	switch e.Type {
 	case znode.UserEntity:
 		err = encodeCredentials(add)
@@ -64,12 +66,14 @@ func configsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, list []e
 	if err != nil {
 		return err
 	}
+
 	if err := missing(remove, func(key string) bool { _, ok := props[key]; return ok }); err != nil {
 		return err
 	}
 	if err := Caution(c, change.warnings); err != nil {
 		return err
 	}
+
 	maps.Copy(props, add)
 	for _, key := range remove {
 		delete(props, key)
@@ -81,6 +85,7 @@ func configsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, list []e
 		}
 		return err
 	}
+
 	if c.DryRun() {
 		PreviewChanges(c, oldName(e), add, remove)
 		return c.EndDryRun(nil)
@@ -132,6 +137,7 @@ func describeConfigsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, 
 	if err != nil {
 		return err
 	}
+
 	reports := []map[string]any{}
 	everyUser := len(list) == 1 && list[0].kind == "users" && !list[0].given
 	for _, e := range entities {
@@ -142,10 +148,12 @@ func describeConfigsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, 
 		if everyUser && len(props) == 0 {
 			continue // only its clients have something
 		}
+
 		reports = append(reports, map[string]any{"entity": e.EntityPath(), "configs": props})
 		if c.JSON {
 			continue
 		}
+
 		keys := cli.SortedKeys(props)
 		cli.HashOrder(keys, len(keys))
 		for i, key := range keys {
@@ -153,6 +161,7 @@ func describeConfigsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, 
 		}
 		fmt.Fprintf(c.Out, "Configs for %s are %s\n", oldName(e), strings.Join(keys, ","))
 	}
+
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"configs": reports})
 	}
@@ -168,11 +177,13 @@ func oldEntities(ctx context.Context, zk *zookeeper.Client, list []entity) (foun
 	if e.HasClient && root.kind != "users" {
 		root = list[1]
 	}
+
 	if !root.given {
 		if users, err = namesIn(ctx, zk, znode.ConfigPath(e.Type), e.Type); err != nil {
 			return nil, err
 		}
 	}
+
 	for _, user := range users {
 		one := e
 		one.EntityName = user
@@ -180,6 +191,7 @@ func oldEntities(ctx context.Context, zk *zookeeper.Client, list []entity) (foun
 			found = append(found, one)
 			continue
 		}
+
 		clients := []znode.EntityName{e.Client}
 		if slices.ContainsFunc(list, func(e entity) bool { return e.kind == "clients" && !e.given }) {
 			if clients, err = namesIn(ctx, zk, znode.UserClientsPath(user), znode.ClientEntity); err != nil {
@@ -240,6 +252,7 @@ func prepareBroker(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEnti
 	if err != nil || len(add) == 0 {
 		return err
 	}
+
 	encoder := map[string]string{}
 	var passwords []string
 	for _, key := range cli.SortedKeys(add) {
@@ -251,12 +264,14 @@ func prepareBroker(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEnti
 			passwords = append(passwords, key)
 		}
 	}
+
 	for _, b := range brokers {
 		if e.Default || cli.Itoa(b.ID) == e.Name {
 			return cli.Terse("Broker %d is running, and --zookeeper is only for brokers that are stopped. Use --bootstrap-server to change %s.",
 				b.ID, strings.Join(cli.SortedKeys(add), ", "))
 		}
 	}
+
 	broker, err := config.NewBroker(encoder)
 	if err != nil {
 		return err
