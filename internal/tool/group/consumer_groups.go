@@ -191,6 +191,7 @@ func listGroups(c *cli.Call, admin cluster, states, types []string) error {
 	if incomplete != nil && (c.JSON || !cli.PartialFailure(incomplete)) {
 		return incomplete
 	}
+
 	type group struct {
 		Group string `json:"group"`
 		State string `json:"state"`
@@ -212,9 +213,11 @@ func listGroups(c *cli.Call, admin cluster, states, types []string) error {
 		groups = append(groups, group{g.Group, g.State, kind})
 		width = max(width, len(g.Group))
 	}
+
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"groups": groups})
 	}
+
 	state, kind := c.Args.Has("state"), c.Args.Has("type")
 	row := func(g, t, s string) {
 		switch {
@@ -228,6 +231,7 @@ func listGroups(c *cli.Call, admin cluster, states, types []string) error {
 			fmt.Fprintln(c.Out, g)
 		}
 	}
+
 	if state || kind {
 		row("GROUP", "TYPE", "STATE")
 	}

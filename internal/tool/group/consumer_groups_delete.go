@@ -18,15 +18,18 @@ func deleteGroups(c *cli.Call, admin cluster) error {
 	if err != nil {
 		return err
 	}
+
 	warnOfReplayGroups(c, admin, names)
 	noteGroupDeletion(c, admin, names)
 	if err := c.Confirm("This deletes " + cli.Named("group", names) + " and all offsets."); err != nil {
 		return err
 	}
+
 	errs, err := deleteOrPreview(c.Context, c, admin, names...)
 	if err != nil {
 		return err
 	}
+
 	var done, quoted []string
 	var failure error // an absent group is none
 	failed := map[string]string{}
@@ -42,6 +45,7 @@ func deleteGroups(c *cli.Call, admin cluster) error {
 			failure = err
 		}
 	}
+
 	printFailures(c, "consumer group", executionException, failed)
 	switch {
 	case c.DryRun():
@@ -53,6 +57,7 @@ func deleteGroups(c *cli.Call, admin cluster) error {
 	case done != nil:
 		c.Printf("\nThese consumer groups were deleted successfully: %s\n", strings.Join(quoted, ", "))
 	}
+
 	if failure == nil || c.Script {
 		return err
 	}

@@ -60,6 +60,7 @@ func runOffsetChecker(c *cli.Call) error {
 	if err := c.Args.Require("group"); err != nil {
 		return err
 	}
+
 	zk, err := cli.NewZooKeeper(c.Args.Text("zookeeper"))
 	if err != nil {
 		return err
@@ -70,6 +71,7 @@ func runOffsetChecker(c *cli.Call) error {
 	if err := zk.Start(ctx); err != nil {
 		return err
 	}
+
 	report, brokers, err := checkOffsets(ctx, c, zk)
 	isAbsent := errors.Is(err, jute.ErrNoNode)
 	switch {
@@ -83,11 +85,13 @@ func runOffsetChecker(c *cli.Call) error {
 		c.Notef("%v", err)
 		return nil
 	}
+
 	lines := []checkedOffset{}
 	for _, r := range report.Rows {
 		lines = append(lines, checkedOffset{report.Group, r.Topic, r.Partition, r.Current, r.End, r.Lag, r.Consumer})
 	}
 	totals := report.Totals()
+
 	if c.JSON {
 		document := map[string]any{"offsets": lines, "lagByTopic": totals.ByTopic, "totalLag": totals.All}
 		if report.TotalBacklog != nil {
@@ -96,6 +100,7 @@ func runOffsetChecker(c *cli.Call) error {
 		}
 		return c.PrintJSON(document)
 	}
+
 	fmt.Fprintf(c.Out, "%-15s %-30s %-3s %-15s %-15s %-15s %s\n", "Group", "Topic", "Pid", "Offset", "logSize", "Lag", "Owner")
 	number := func(n *int64) string {
 		if n == nil {
@@ -110,6 +115,7 @@ func runOffsetChecker(c *cli.Call) error {
 		}
 		fmt.Fprintf(c.Out, "%-15s %-30s %-3d %-15s %-15s %-15s %s\n", l.Group, l.Topic, l.Partition, number(l.Offset), number(l.LogSize), number(l.Lag), owner)
 	}
+
 	if c.Args.Has("broker-info") {
 		fmt.Fprintln(c.Out, "BROKER INFO")
 		for _, b := range brokers {

@@ -94,10 +94,12 @@ func resetsFromFile(c *cli.Call, admin cluster, group string, rows []resetRow) (
 	if len(selected) == 0 {
 		return nil, nil
 	}
+
 	bounds, err := groups.FetchBounds(c.Context, admin.kafka, offsets.TopicsSet())
 	if err != nil {
 		return nil, withOfflineAdvice(c, err)
 	}
+
 	var resets []reset
 	for _, r := range selected {
 		change, err := bounds.Clamp(r.Topic, r.Partition, r.Offset)

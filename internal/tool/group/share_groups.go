@@ -317,6 +317,7 @@ func shareTable(r groups.ShareReport, a *cli.Args) (rows [][]string) {
 		}
 		return fmt.Sprint(n)
 	}
+
 	switch g := &r.Described; {
 	case a.Has("state"):
 		rows = [][]string{{"GROUP", "COORDINATOR (ID)", "STATE", "GROUP-EPOCH", "ASSIGNMENT-EPOCH", "#MEMBERS"},
@@ -336,6 +337,7 @@ func shareTable(r groups.ShareReport, a *cli.Args) (rows [][]string) {
 			rows = append(rows, []string{r.Group, o.Topic, cli.Itoa(o.Partition), number(int64(o.LeaderEpoch)), number(o.Start), number(o.Lag)})
 		}
 	}
+
 	for column := len(rows[0]) - 1; column >= 0 && !a.Has("verbose"); column-- {
 		if strings.HasSuffix(rows[0][column], "-EPOCH") {
 			for i := range rows {

@@ -33,10 +33,12 @@ func deleteShareGroups(c *cli.Call, admin cluster, names []string) error {
 	if err != nil {
 		return err
 	}
+
 	noteGroupDeletion(c, admin, listedAmong(names, shares))
 	if err := c.Confirm("This deletes " + cli.Named("share group", names) + " and all offsets."); err != nil {
 		return err
 	}
+
 	done, failed := []string{}, map[string]string{}
 	for _, name := range names {
 		if _, ok := shares[name]; !ok {
@@ -52,6 +54,7 @@ func deleteShareGroups(c *cli.Call, admin cluster, names []string) error {
 			done = append(done, name)
 		}
 	}
+
 	quoted := "'" + strings.Join(done, "', '") + "'"
 	printFailures(c, "share group", "", failed)
 	switch {
@@ -64,6 +67,7 @@ func deleteShareGroups(c *cli.Call, admin cluster, names []string) error {
 	case len(done) > 0:
 		fmt.Fprintf(c.Out, "\nThese share groups were deleted successfully: %s\n", quoted)
 	}
+
 	if len(failed) > 0 {
 		return cli.ErrReported
 	}
@@ -89,12 +93,14 @@ func deleteShareOffsets(c *cli.Call, admin cluster, group string) error {
 	if err := c.Confirm("This deletes the offsets that share group " + group + " has of " + cli.Named("topic", topics) + "."); err != nil {
 		return err
 	}
+
 	ctx, cancel := shareTimeout(c)
 	defer cancel()
 	results, err := groups.DeleteShareOffsets(ctx, admin.kafka, group, topics)
 	if err != nil {
 		return err
 	}
+
 	statuses, rows := map[string]string{}, [][]string{{"TOPIC", "STATUS"}}
 	for _, topic := range topics {
 		statuses[topic] = "Successful"
@@ -104,6 +110,7 @@ func deleteShareOffsets(c *cli.Call, admin cluster, group string) error {
 		}
 		rows = append(rows, []string{topic, statuses[topic]})
 	}
+
 	if c.JSON {
 		return cmp.Or(c.PrintJSON(map[string]any{"topics": statuses}), err)
 	}

@@ -149,6 +149,7 @@ func runStreamsGroups(c *cli.Call) error {
 		if c.Args.Has("list") {
 			return t.list()
 		}
+
 		names := c.Args.All("group")
 		if c.Args.Has("all-groups") {
 			listed, err := t.listed()
@@ -157,6 +158,7 @@ func runStreamsGroups(c *cli.Call) error {
 			}
 			names = listed.Groups()
 		}
+
 		switch {
 		case c.Args.Has("describe") && namesSeveral(c.Args):
 			return describeEach(c, admin, names, describeStreams)

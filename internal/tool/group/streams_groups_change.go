@@ -104,6 +104,7 @@ func (t streamsTool) delete(names []string) error {
 	if err := t.Confirm("This deletes " + cli.Named("streams group", names) + what); err != nil {
 		return err
 	}
+
 	done := []string{}
 	failed := map[string]string{}
 	var withTopics []string
@@ -121,6 +122,7 @@ func (t streamsTool) delete(names []string) error {
 			withTopics = append(withTopics, name)
 		}
 	}
+
 	printFailures(t.Call, "streams group", "", failed)
 	switch {
 	case t.DryRun():
@@ -130,6 +132,7 @@ func (t streamsTool) delete(names []string) error {
 	default:
 		t.printDeleted(done, withTopics, failed)
 	}
+
 	if err := errors.Join(topicErrors...); err != nil || len(failed) == 0 {
 		return err
 	}
@@ -291,16 +294,19 @@ func (t streamsTool) planReset(name string, rows []resetRow) (resets []reset, to
 	if err != nil {
 		return nil, nil, err
 	}
+
 	if len(g.Members) > 0 {
 		return nil, nil, activeGroupError(name, g.State)
 	}
 	if topics, err = t.topicsToDelete(g); err != nil {
 		return nil, nil, err
 	}
+
 	if t.Args.Has("from-file") {
 		resets, err = resetsFromFile(t.Call, t.admin, name, rows)
 		return resets, topics, err
 	}
+
 	committed, err := groups.FetchCommitted(t.Context, t.admin.kafka, name)
 	if err != nil {
 		return nil, nil, err

@@ -199,11 +199,13 @@ func (t streamsTool) printOffsets(g *groups.StreamsGroup) error {
 	if err != nil {
 		return err
 	}
+
 	shown := kadm.TopicsSet{}
 	for _, row := range r.Rows {
 		shown.Add(row.Topic, row.Partition)
 	}
 	r.AddBacklog(t.Context, t.admin.kafka)
+
 	var rows [][]any
 	for _, row := range r.Partitions() {
 		if !shown.Lookup(row.Topic, row.Partition) {
@@ -215,6 +217,7 @@ func (t streamsTool) printOffsets(g *groups.StreamsGroup) error {
 		}
 		rows = append(rows, []any{g.Group, row.Topic, row.Partition, dashNumber(row.Current), epoch, dashNumber(row.End), dashNumber(row.Lag)})
 	}
+
 	t.printTable(g, []streamsColumn{
 		{"GROUP", 15, false}, {"TOPIC", 15, false}, {"PARTITION", 10, false}, {"CURRENT-OFFSET", 15, true},
 		{"LEADER-EPOCH", 15, true}, {"LOG-END-OFFSET", 15, true}, {"OFFSET-LAG", 0, false},
