@@ -46,6 +46,7 @@ func (k *checker) segmentsOf(dir string) ([]checkedSegment, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var segments, swaps []checkedSegment
 	cleaned := int64(-1)
 	for _, e := range entries {
@@ -58,6 +59,7 @@ func (k *checker) segmentsOf(dir string) ([]checkedSegment, error) {
 			}
 			continue
 		}
+
 		if len(number) != 20 && suffix == "log" {
 			k.bad(s.name, "ignored by the broker: its name does not have 20 digits%s", k.repair.says("; the copy has the right name"))
 		}
@@ -72,6 +74,7 @@ func (k *checker) segmentsOf(dir string) ([]checkedSegment, error) {
 			}
 		}
 	}
+
 	for _, s := range swaps {
 		if cleaned >= 0 && s.base >= cleaned {
 			k.note(s.name, "output of an interrupted compaction; the original segments still exist")
@@ -88,12 +91,14 @@ func (k *checker) segmentsOf(dir string) ([]checkedSegment, error) {
 				continue // its source segment still exists
 			}
 		}
+
 		segments = slices.DeleteFunc(segments, func(x checkedSegment) bool {
 			return x.base == s.base || x.base >= s.base && x.base < end
 		})
 		segments = append(segments, s)
 		k.note(s.name, "complete compaction output: at startup it replaces the segments from %d up to %d", s.base, end)
 	}
+
 	for i := range segments {
 		_ = segments[i].begin() // the scan reports an unreadable file
 	}
@@ -281,6 +286,7 @@ func (k *checker) ofPartition(dir string) {
 		k.unreadable(dir, err)
 		return
 	}
+
 	k.lostSegments(dir, entries)
 	for _, e := range entries {
 		name := filepath.Join(dir, e.Name())

@@ -69,6 +69,7 @@ func runCheckLog(c *cli.Call) error {
 	if len(c.Args.Rest) > 0 {
 		return cli.Usage("%s: separate log directories with commas, not spaces", c.Args.Rest[0])
 	}
+
 	k := &checker{c: c, found: map[string]string{}, checkpoints: map[string]map[string]int64{}}
 	dirs, err := c.Args.Files("log-dirs")
 	if err != nil {
@@ -79,6 +80,7 @@ func runCheckLog(c *cli.Call) error {
 			return err
 		}
 	}
+
 	k.bar = c.Progress("bytes checked", segmentBytes(dirs))
 	defer k.bar.End()
 	done := 0
@@ -90,6 +92,7 @@ func runCheckLog(c *cli.Call) error {
 		done += n
 	}
 	k.bar.End()
+
 	if done == 0 {
 		k.note(c.Args.Text("log-dirs"), "no partition was found there")
 	}
@@ -173,10 +176,12 @@ func (k *checker) logDir(dir string, i, of int) (partitions int, err error) {
 	if err != nil {
 		return 0, err
 	}
+
 	target := ""
 	if k.repair != nil {
 		target = k.repair.dir(dir, i, of)
 	}
+
 	if len(own) > 0 {
 		partitionDirs = slices.Insert(partitionDirs, 0, dir)
 	} else {
@@ -193,6 +198,7 @@ func (k *checker) logDir(dir string, i, of int) (partitions int, err error) {
 			}
 		}
 	}
+
 	for j, partitionDir := range partitionDirs {
 		name := filepath.Base(partitionDir)
 		if partitionDir == dir {
@@ -202,6 +208,7 @@ func (k *checker) logDir(dir string, i, of int) (partitions int, err error) {
 			k.bad(partitionDir, "the partition is in %s too: a broker does not start until one of the directories is moved away", other)
 		}
 		k.found[name] = partitionDir
+
 		if err := k.partition(partitionDir, filepath.Join(target, name)); err != nil {
 			return 0, err
 		}
@@ -266,11 +273,13 @@ func (k *checker) partition(dir, target string) error {
 			return err
 		}
 	}
+
 	segments, err := k.segmentsOf(dir)
 	if err != nil {
 		k.unreadable(dir, err)
 		return nil
 	}
+
 	next, gaps := int64(-1), 0
 	named := map[int64]bool{} // in the copy
 	for i, s := range segments {
@@ -290,10 +299,12 @@ func (k *checker) partition(dir, target string) error {
 				k.note(s.name, "there are no records from offset %d up to %d: the log was compacted, or a segment is missing", next, base)
 			}
 		}
+
 		for named[base] { // another file has this base offset
 			base = max(next, base+1)
 		}
 		named[base] = true
+
 		until := int64(math.MaxInt64)
 		for _, later := range segments[i+1:] {
 			if later.start() > s.start() && !later.empty && !later.doubt { // else both have the same records, or only the name is known
@@ -301,6 +312,7 @@ func (k *checker) partition(dir, target string) error {
 				break
 			}
 		}
+
 		out, err := k.repair.open(filepath.Join(target, fmt.Sprintf("%020d.log", base)))
 		if err != nil {
 			return err
@@ -310,6 +322,7 @@ func (k *checker) partition(dir, target string) error {
 		if err = errors.Join(err, out.close()); err != nil {
 			return err
 		}
+
 		if repeats && k.batches == before { // the next one may need the name
 			delete(named, base)
 			if err := out.remove(); err != nil {
@@ -319,6 +332,7 @@ func (k *checker) partition(dir, target string) error {
 		}
 		next = max(at, base)
 	}
+
 	k.ofPartition(dir)
 	k.plan(dir)
 	k.quarantine(dir)
@@ -343,16 +357,19 @@ func (k *checker) segment(name string, next, base, until int64, out *segmentCopy
 		k.unreadable(name, err)
 		return next, nil
 	}
+
 	index := k.index(strings.TrimSuffix(strings.TrimSuffix(name, ".swap"), ".log")+".index", base)
 	if strings.HasSuffix(name, ".swap") {
 		index.left = nil // it is of the segment that was replaced, or made again
 	}
+
 	var b record.Batch
 	head := make([]byte, record.BatchHeaderSize)
 	for pos := int64(0); pos < info.Size(); {
 		if err := k.c.Context.Err(); err != nil {
 			return 0, err
 		}
+
 		n, err := f.ReadAt(head, pos)
 		if err != nil && err != io.EOF {
 			k.unreadable(name, err)
@@ -374,6 +391,7 @@ func (k *checker) segment(name string, next, base, until int64, out *segmentCopy
 				return next, nil
 			}
 		}
+
 		if good {
 			index.passes(pos, b.LastOffset())
 			next = max(next, b.NextOffset())
@@ -386,6 +404,7 @@ func (k *checker) segment(name string, next, base, until int64, out *segmentCopy
 			k.advance(name, int64(size))
 			continue
 		}
+
 		to, err := nextBatch(f, pos, info.Size(), next, maxBatchBytes)
 		if err != nil {
 			k.unreadable(name, err)
@@ -398,12 +417,14 @@ func (k *checker) segment(name string, next, base, until int64, out *segmentCopy
 			return next, nil
 		}
 		k.apart += apart
+
 		if err := out.setAside(f, pos, to); err != nil {
 			return 0, err
 		}
 		k.advance(name, to-pos)
 		pos = to
 	}
+
 	index.passes(math.MaxInt64, 0)
 	return next, nil
 }

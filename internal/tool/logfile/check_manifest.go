@@ -33,6 +33,7 @@ func (k *checker) plan(dir string) {
 	if lines, err := checkpoint.Lines(data); err == nil && len(lines) > 0 {
 		_, _ = fmt.Sscanf(lines[0], "%d %d", new(int32), &firstEpoch)
 	}
+
 	a, err := segment.Assess(vfs.OS, dir, manifest.Directory{
 		Start:      max(k.checkpointed(dir, "log-start-offset-checkpoint"), 0),
 		Cleaned:    k.checkpointed(dir, "cleaner-offset-checkpoint"),
@@ -47,6 +48,7 @@ func (k *checker) plan(dir string) {
 	case a.Manifest != nil && !a.Owned:
 		k.note(dir, "another broker or release has loaded the log last; a broker imports it")
 	}
+
 	for _, s := range a.Steps {
 		report := k.bad
 		harmless := s.Action == manifest.Remove || s.Action == manifest.Skip || s.State == manifest.Optional

@@ -189,6 +189,7 @@ func nextBatch(f io.ReaderAt, pos, end, next int64, most int) (int64, error) {
 		if err != nil && err != io.EOF {
 			return end, err
 		}
+
 		for i := 0; i < min(n, window); i++ {
 			head := buf[i:n]
 			if len(head) < record.MinEntryPrefix || head[16] > 2 {
@@ -198,11 +199,13 @@ func nextBatch(f io.ReaderAt, pos, end, next int64, most int) (int64, error) {
 			if offset := int64(binary.BigEndian.Uint64(head)); offset < next || offset > next+1<<31 {
 				continue
 			}
+
 			size, err := record.EntrySize(head[:min(len(head), record.BatchHeaderSize)])
 			at := pos + int64(i)
 			if err != nil || size == 0 || size > most || at+int64(size) > end {
 				continue
 			}
+
 			b := record.Batch(make([]byte, size))
 			if _, err := f.ReadAt(b, at); err != nil {
 				return end, err

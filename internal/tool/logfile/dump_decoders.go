@@ -44,6 +44,7 @@ func newDecoder(a *cli.Args) (decoder, error) {
 	case a.Has("transaction-log-decoder"):
 		return coordinatorlog.DumpTransactions, nil
 	}
+
 	var read [2]func([]byte) string
 	for i, option := range []string{"key-decoder-class", "value-decoder-class"} {
 		class := a.Text(option)
@@ -52,6 +53,7 @@ func newDecoder(a *cli.Args) (decoder, error) {
 			return nil, cli.Terse("--%s %s: there is no JVM to load a custom class; use one of: %s", option, class, strings.Join(decoderNames(), ", "))
 		}
 	}
+
 	text := func(b []byte, read func([]byte) string) *string {
 		if b == nil {
 			return nil

@@ -78,6 +78,7 @@ func runDumpLog(c *cli.Call) error {
 	if err := c.Args.Require("files"); err != nil {
 		return err
 	}
+
 	d := &dump{c: c, data: c.Args.Has("print-data-log"), metadata: !c.Args.Has("skip-record-metadata"), verify: c.Args.Has("verify-index-only"), sanity: c.Args.Has("index-sanity-check"),
 		maxBytes: 1<<31 - 1, notInOrder: map[string][][2]int64{}, mismatches: map[string][][2]int64{}, times: map[string]*timeErrors{}}
 	var err error
@@ -86,6 +87,7 @@ func runDumpLog(c *cli.Call) error {
 	}
 	d.data = d.data || c.Args.Count("offsets-decoder", "transaction-log-decoder", "key-decoder-class", "value-decoder-class") > 0
 	d.deep = d.data || c.Args.Has("deep-iteration")
+
 	if v := c.Args.Text("max-bytes"); v != "" {
 		n, err := strconv.ParseInt(v, 10, 32)
 		if err != nil || n < 0 {
@@ -98,6 +100,7 @@ func runDumpLog(c *cli.Call) error {
 			return cli.Usage("--max-message-size takes a number of bytes, not %q.", v)
 		}
 	}
+
 	files, err := c.Args.Files("files")
 	if err != nil {
 		return err
@@ -105,6 +108,7 @@ func runDumpLog(c *cli.Call) error {
 	if len(c.Args.Rest) > 0 {
 		fmt.Fprintln(c.Err, "Not read, since there is no comma before it:", strings.Join(c.Args.Rest, " "))
 	}
+
 	d.bar = c.Progress("bytes read", d.toRead(files))
 	defer d.bar.End()
 	for _, name := range files {
@@ -137,6 +141,7 @@ func (d *dump) report() error {
 	if d.c.JSON {
 		return d.documents()
 	}
+
 	none := &timeErrors{}
 	of := func(name string) *timeErrors {
 		if t := d.times[name]; t != nil {
@@ -144,6 +149,7 @@ func (d *dump) report() error {
 		}
 		return none
 	}
+
 	// Kafka's script reports by kind, the latest finding first.
 	for _, kind := range []struct {
 		what, line string
@@ -202,6 +208,7 @@ func (d *dump) file(name string) error {
 	if f, ok := layout.ParseSetAsideName(name); ok {
 		return d.log(name, f.First)
 	}
+
 	kind := filepath.Ext(name)
 	base, err := strconv.ParseInt(strings.SplitN(filepath.Base(name), ".", 2)[0], 10, 64)
 	if err != nil && (kind == ".log" || kind == ".index" || kind == ".timeindex") {
@@ -210,6 +217,7 @@ func (d *dump) file(name string) error {
 	if missing := d.explainUnwrittenIndex(name); missing {
 		return nil
 	}
+
 	switch kind {
 	case ".log":
 		return d.log(name, base)
@@ -335,9 +343,11 @@ func (d *dump) log(name string, base int64) error {
 	if err != nil {
 		return err
 	}
+
 	if !d.c.JSON {
 		fmt.Fprintf(d.c.Out, "Log starting offset: %d\n", base)
 	}
+
 	d.lastOfRecords = -1
 	size := min(info.Size(), d.maxBytes)
 	pos := int64(0)
@@ -351,6 +361,7 @@ func (d *dump) log(name string, base int64) error {
 		if err != nil || entry == 0 || pos+int64(entry) > size {
 			break
 		}
+
 		b := make(record.Batch, entry)
 		if _, err := f.ReadAt(b, pos); err != nil {
 			return err
@@ -360,6 +371,7 @@ func (d *dump) log(name string, base int64) error {
 		d.done += int64(entry)
 		d.bar.Show(min(d.done, d.bar.Total))
 	}
+
 	switch whole := d.maxBytes == 1<<31-1; {
 	case pos == size || !whole:
 	case d.c.JSON:
@@ -414,6 +426,7 @@ func (d *dump) record(name string, b record.Batch, r *record.Record) error {
 		d.notInOrder[name] = append(d.notInOrder[name], [2]int64{d.lastOfRecords, r.Offset})
 	}
 	d.lastOfRecords = r.Offset
+
 	var f fields
 	if d.metadata {
 		f = d.recordFields(b, r)
@@ -423,6 +436,7 @@ func (d *dump) record(name string, b record.Batch, r *record.Record) error {
 	if d.data && !b.Control() {
 		key, value, err = d.decode(r)
 	}
+
 	prefix := "| "
 	if key != nil {
 		f = append(f, field{"key", *key})
@@ -432,6 +446,7 @@ func (d *dump) record(name string, b record.Batch, r *record.Record) error {
 	if value != nil {
 		f = append(f, field{"payload", *value})
 	}
+
 	switch {
 	case d.c.JSON:
 		d.records = append(d.records, f)

@@ -31,6 +31,7 @@ func (d *dump) timeIndex(name string, base int64) error {
 	if err != nil && !os.IsNotExist(err) { // without one the segment is read from its beginning
 		return err
 	}
+
 	wrong := &timeErrors{}
 	before := int64(-1)
 	var failed error
@@ -41,6 +42,7 @@ func (d *dump) timeIndex(name string, base int64) error {
 			return false // zeros that a crash left
 		}
 		first = false
+
 		last, largest, err := findBatch(log, positionBefore(offsets, base, offset), offset)
 		switch {
 		case err != nil:
@@ -56,12 +58,14 @@ func (d *dump) timeIndex(name string, base int64) error {
 				wrong.notInOrder = append(wrong.notInOrder, [2]int64{ts, before})
 			}
 		}
+
 		if !d.verify {
 			d.line("", fields{{"timestamp", ts}, {"offset", offset}})
 		}
 		before = ts
 		return true
 	})
+
 	if len(wrong.mismatches)+len(wrong.notInOrder)+len(wrong.notFound) > 0 {
 		d.times[name] = wrong
 	}

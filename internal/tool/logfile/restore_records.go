@@ -72,15 +72,18 @@ func runRestoreRecords(c *cli.Call) (err error) {
 		return err
 	}
 	r.from = max(r.from, r.files[0].First)
+
 	if !c.Args.Has("dry-run") {
 		if err := r.connect(); err != nil {
 			return err
 		}
 		defer r.writer.close()
 	}
+
 	if err := r.eachBatch(r.collectMarker); err != nil { // also verifies everything first
 		return err
 	}
+
 	err = r.eachBatch(r.restoreBatch)
 	if err == nil {
 		err = r.flush()
@@ -91,6 +94,7 @@ func runRestoreRecords(c *cli.Call) (err error) {
 		}
 		return err
 	}
+
 	defer func() {
 		if err != nil && r.writer != nil { // a second run would append the records again
 			c.Notef("All %d records were restored. Only the summary could not be written.", r.restored)
@@ -177,6 +181,7 @@ func (r *restore) eachBatchOf(path string, f func(record.Batch) error) error {
 		return err
 	}
 	defer file.Close()
+
 	in := bufio.NewReaderSize(file, 64<<10)
 	var buf bytes.Buffer
 	for pos := 0; r.c.Context.Err() == nil; pos += buf.Len() {
@@ -184,6 +189,7 @@ func (r *restore) eachBatchOf(path string, f func(record.Batch) error) error {
 		if len(head) == 0 && err == io.EOF {
 			return nil
 		}
+
 		size := 0
 		if buf.Reset(); err == nil {
 			size, err = record.EntrySize(head)
@@ -197,6 +203,7 @@ func (r *restore) eachBatchOf(path string, f func(record.Batch) error) error {
 		if err != nil {
 			return fmt.Errorf("%s: corrupt or incomplete batch at position %d: %w", path, pos, err)
 		}
+
 		if err := f(buf.Bytes()); err != nil {
 			return err
 		}
