@@ -85,6 +85,7 @@ func runBackup(c *cli.Call) error {
 	case c.Args.Count("from", "backup", "time") > 0:
 		return cli.Usage("--from, --backup and --time are options of list and verify.")
 	}
+
 	return WithPatientClient(c, func(k *kgo.Client) (err error) {
 		var s backup.Status
 		if c.Args.Has("now") {
@@ -92,6 +93,7 @@ func runBackup(c *cli.Call) error {
 		} else {
 			err = command.PollController(c.Context, k, backup.StatusCommand, struct{}{}, &s)
 		}
+
 		switch {
 		case err != nil:
 		case !s.Enabled:
@@ -105,6 +107,7 @@ func runBackup(c *cli.Call) error {
 			c.Printf("%s in %s holds %s, and %d deleted within %v.\n",
 				s.Name, s.Location, cli.Counted(s.Topics, "topic"), s.Deleted, formatAge(roundedMillis(s.RetentionMs)))
 		}
+
 		if err == nil && s.Degraded() && !c.Args.Has("now") {
 			return &cli.ExitError{Code: cli.ExitDegraded}
 		}
@@ -237,10 +240,12 @@ func readStore(c *cli.Call) (map[string]string, *backup.Settings, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+
 	maps.DeleteFunc(properties, func(key, _ string) bool { return !strings.HasPrefix(key, backup.PropertyPrefix) })
 	for key, value := range properties {
 		properties[key] = strings.TrimSpace(value) // as a broker does
 	}
+
 	if root := backup.PropertyPrefix + "storage.root"; properties[root] != "" {
 		if properties[root], err = filepath.Abs(properties[root]); err != nil {
 			return nil, nil, err
@@ -249,6 +254,7 @@ func readStore(c *cli.Call) (map[string]string, *backup.Settings, error) {
 	if err := bucket.InlineCertificates(backup.PropertyPrefix, properties); err != nil {
 		return nil, nil, cli.Errorf("%s: %v", file, err)
 	}
+
 	settings, err := backup.ParseSettings(func(name string) string { return properties[name] })
 	if err == nil && settings == nil {
 		err = errors.New("no backup is configured in this file; it needs backup.encryption.secret, and backup.storage.root, " +
@@ -288,6 +294,7 @@ func listBackups(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	unreadable := cli.ErrReported // unless one backup is readable
 	for _, l := range listings {
 		if l.Error == "" {
@@ -296,9 +303,11 @@ func listBackups(c *cli.Call) error {
 			fmt.Fprintf(c.Err, "Backup %s: %s\n", l.Name, l.Error)
 		}
 	}
+
 	if c.JSON {
 		return errors.Join(c.PrintJSON(listings), unreadable)
 	}
+
 	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
 	for _, l := range listings {
 		if l.Error != "" {

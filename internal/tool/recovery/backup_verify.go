@@ -20,10 +20,12 @@ func verifyBackups(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	results, err := settings.Verify(c.Context, selection)
 	if err != nil {
 		return cli.Errorf("reading the store that %s names: %v", c.Args.Text("from"), err)
 	}
+
 	var failure error
 	for _, v := range results {
 		if v.Error != "" {
@@ -33,9 +35,11 @@ func verifyBackups(c *cli.Call) error {
 			failure = cli.ErrReported
 		}
 	}
+
 	if c.JSON {
 		return errors.Join(c.PrintJSON(results), failure)
 	}
+
 	for _, v := range results {
 		switch {
 		case v.Error != "":

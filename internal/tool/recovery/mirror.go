@@ -206,6 +206,7 @@ func parseMirrorRequest(c *cli.Call) (r mirror.Request, err error) {
 	r.Reverse, r.Truncate, r.KeepOffsets = a.Has("reverse"), a.Has("truncate"), a.Has("keep-offsets")
 	r.Link.Consistent = a.Has("consistent")
 	r.FollowDeletions = a.Has("follow-deletions")
+
 	if a.Has("source") && !cli.ValidServers(a.Text("source")) {
 		return r, cli.Usage("--source takes HOST:PORT, or several separated by commas.")
 	}
@@ -219,10 +220,12 @@ func parseMirrorRequest(c *cli.Call) (r mirror.Request, err error) {
 	default:
 		r.Link.RateLimit = limit
 	}
+
 	factor, given, err := a.Integer("replication-factor", 16)
 	if r.Link.ReplicationFactor = int(factor); err != nil || (given && factor < 1) {
 		return r, cli.Usage("--replication-factor takes a number of brokers.")
 	}
+
 	if r.Quiet, err = durationOption(a, "quiet-period"); err != nil || !a.Has("source-config") {
 		return r, err
 	}
@@ -261,6 +264,7 @@ func runMirror(c *cli.Call) error {
 	if m.timeout, err = durationOption(c.Args, "timeout"); err != nil {
 		return err
 	}
+
 	props, err := cli.ReadProperties(c.Args.Text("command-config"))
 	if err != nil {
 		return err
@@ -274,9 +278,11 @@ func runMirror(c *cli.Call) error {
 		return err
 	}
 	defer m.kafka.Close()
+
 	if c.DryRun() && action.Word != "status" {
 		return m.preview(action.Word)
 	}
+
 	if m.request.Truncate {
 		err = c.Confirm("Records in this cluster that the source does not have will be set aside.")
 	} else if m.request.Reverse || action.Word == "follow" {
@@ -288,6 +294,7 @@ func runMirror(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	switch action.Word {
 	case "promote":
 		err = m.promote()
@@ -301,6 +308,7 @@ func runMirror(c *cli.Call) error {
 			err = m.completeSteps(err)
 		}
 	}
+
 	if errors.Is(err, command.ErrUnsupported) && m.request.AddFlags {
 		return fmt.Errorf("%w; update takes --consistent and --acls once all brokers run 0.6.0 or later", err)
 	}

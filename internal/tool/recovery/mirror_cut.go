@@ -84,6 +84,7 @@ func (m *mirrorCall) printCut(l mirror.LinkStatus, action string) {
 	if !l.Consistent {
 		return
 	}
+
 	switch point := l.RecoveryPoint; {
 	case l.State != mirror.Mirroring && l.State != mirror.Paused:
 	case point == nil:
@@ -91,6 +92,7 @@ func (m *mirrorCall) printCut(l mirror.LinkStatus, action string) {
 	default:
 		m.Printf("The recovery point is %.1f s old (the cut of %s).\n", point.AgeSeconds, point.Time.UTC().Format(time.RFC3339))
 	}
+
 	var cut time.Time
 	var setAside, kept []string
 	for _, t := range l.Topics {
@@ -110,12 +112,14 @@ func (m *mirrorCall) printCut(l mirror.LinkStatus, action string) {
 			}
 		}
 	}
+
 	missed := missedCut(l.Topics...)
 	if len(missed) > 0 {
 		m.Printf("The failover did not reach the cut in all partitions.\n")
 	} else if !cut.IsZero() {
 		m.Printf("The failover went back to the cut of %s.\n", cut.UTC().Format(time.RFC3339))
 	}
+
 	most := cli.MostListed
 	if action == "failover" {
 		most = mostReported

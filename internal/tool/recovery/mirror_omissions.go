@@ -21,6 +21,7 @@ func (m *mirrorCall) printCarryOver(l mirror.LinkStatus, action string) {
 	if action == "status" {
 		most = cli.MostListed
 	}
+
 	for _, warning := range l.Warnings {
 		m.Printf("Warning: %s.\n", warning)
 	}
@@ -29,6 +30,7 @@ func (m *mirrorCall) printCarryOver(l mirror.LinkStatus, action string) {
 			m.Printf("Warning: %s. %s\n  %s\n", p.Cause, p.Remedy.Text, p.Remedy.CommandLine(m.Call.Connection()))
 		}
 	}
+
 	if action == "pause" || action == "resume" || action == "update" { // the list predates the change
 		return
 	}
@@ -42,6 +44,7 @@ func (m *mirrorCall) printCarryOver(l mirror.LinkStatus, action string) {
 			m.Printf("Warning: once it is writable, topic %s deletes records that the source would keep.\n", cmp.Or(o.Name, "*"))
 		}
 	}
+
 	// printNotes lists the local ACLs.
 	omissions := slices.DeleteFunc(slices.Clone(l.Omissions), func(o state.Omission) bool { return o.Effect == state.LocalACL && o.Name != "" })
 	if len(omissions) == 0 && l.Comparison == "" {
@@ -50,6 +53,7 @@ func (m *mirrorCall) printCarryOver(l mirror.LinkStatus, action string) {
 	if len(omissions) > 0 {
 		m.Printf("What will not carry over (%d):\n", len(omissions))
 	}
+
 	for len(omissions) > 0 {
 		same := 1 // a long run of one reason must not hide the others
 		for same < len(omissions) && omissions[same].Reason == omissions[0].Reason {

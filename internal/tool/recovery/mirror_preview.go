@@ -16,6 +16,7 @@ func (m *mirrorCall) preview(action string) error {
 	if err := command.CallController(m.Context, m.kafka, mirror.StatusCommand, mirror.Request{}, &links); err != nil {
 		return err
 	}
+
 	wanted := m.request.Link
 	var names []string
 	for _, l := range links {
@@ -26,6 +27,7 @@ func (m *mirrorCall) preview(action string) error {
 	if err != nil {
 		return cli.Terse("--topics is not a valid regular expression: %v", err)
 	}
+
 	switch {
 	case action == "create" && i >= 0:
 		return cli.Errorf("Link %s exists.", wanted.Name)
@@ -50,6 +52,7 @@ func (m *mirrorCall) preview(action string) error {
 	default:
 		m.Would("%s link %s from %s, which is %s", action, wanted.Name, links[i].Source, links[i].State)
 	}
+
 	if m.request.Reverse || action == "follow" {
 		m.Would("make the topics read-only in this cluster")
 	}

@@ -84,6 +84,7 @@ func parseRestore(c *cli.Call) (q backup.RestoreRequest, err error) {
 	case removed != "" && removed != "include" && removed != "exclude":
 		return q, cli.Usage("--removed-records must be include or exclude, not %q.", removed)
 	}
+
 	q.IgnoreSchemaConflicts = a.Has("ignore-schema-conflicts")
 	q.Removed = removed == "include" || (removed == "" && q.Topic != "")
 	err = a.Exclude("resume-retention", "from", "backup", "time", "topic-id", "as", "removed-records", "give-up", "latest",
@@ -91,6 +92,7 @@ func parseRestore(c *cli.Call) (q backup.RestoreRequest, err error) {
 	if err != nil {
 		return q, err
 	}
+
 	if q.Selection, err = parseSelection(c); err != nil {
 		return q, err
 	}
@@ -100,6 +102,7 @@ func parseRestore(c *cli.Call) (q backup.RestoreRequest, err error) {
 	if q.Latest {
 		q.Options += " --latest"
 	}
+
 	q.Properties, _, err = readStore(c)
 	return q, err
 }
@@ -166,6 +169,7 @@ func restoreReport(c *cli.Call, k *kgo.Client, q backup.RestoreRequest, restored
 	if len(restored.Partitions) == 0 {
 		return nil
 	}
+
 	r := newRecoveryReport(restored.Aborted)
 	r.Point = pointAt(atSnapshot, restored.Time)
 	r.Exact = restored.Consistent
@@ -173,6 +177,7 @@ func restoreReport(c *cli.Call, k *kgo.Client, q backup.RestoreRequest, restored
 	if r.Exact {
 		r.Point.Kind = atCut
 	}
+
 	var topics []string
 	for _, p := range restored.Partitions {
 		topics = append(topics, p.Topic)
@@ -184,11 +189,13 @@ func restoreReport(c *cli.Call, k *kgo.Client, q backup.RestoreRequest, restored
 		instances += " that has a table of an earlier topic named " + topics[0]
 	}
 	r.addStateStep(c.Context, k, slices.Compact(topics), instances)
+
 	r.addReviewSteps(c.Connection().Options())
 	for _, g := range restored.Offsets {
 		r.addStep("reset-offsets", "Once its members have stopped, give group "+g.Group+" this point's offsets "+
 			"(topic,partition,offset). It then repeats whatever it has read since the restore:", resetCommand(g, c.Connection()))
 	}
+
 	if q.Topic == "" {
 		r.addCheckpointStep()
 	} else {
@@ -227,6 +234,7 @@ func followRestore(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) (*backup
 		if r.Finished {
 			return r, nil
 		}
+
 		var done, total int64
 		for _, p := range r.Partitions {
 			done, total = done+p.End-p.Start, total+p.BackupEnd-p.Start
@@ -235,6 +243,8 @@ func followRestore(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) (*backup
 		for _, problem := range r.Problems[:min(len(r.Problems), cli.MostListed)] {
 			problems += "\n  " + c.NameCluster(problem)
 		}
+
+		// A restore counts as stuck only while it reports problems and also makes no progress.
 		if done > most || problems == "" || advanced.IsZero() {
 			most, advanced = max(most, done), time.Now()
 		} else if time.Since(advanced) > backupPatience {
@@ -242,6 +252,7 @@ func followRestore(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) (*backup
 				"Repeat the command to wait again. Add --skip-bad-objects to go on without the records of missing, "+
 				"corrupt or archived objects, or --give-up to keep what has arrived.", problems)
 		}
+
 		if time.Since(shown) >= restoreProgressInterval {
 			shown = time.Now()
 			fmt.Fprintf(c.Err, "Restoring %s: %d of %d offsets.%s\n",
@@ -283,6 +294,7 @@ func printRestore(c *cli.Call, r *backup.Report, topic string) error {
 		fmt.Fprintln(w, "It is a consistent cut: transactions are whole, and groups skip no work.")
 	}
 	fmt.Fprintln(w)
+
 	for _, note := range r.Schemas {
 		fmt.Fprintf(w, "%s.\n", note)
 	}
@@ -292,6 +304,7 @@ func printRestore(c *cli.Call, r *backup.Report, topic string) error {
 		}
 		return w.Flush()
 	}
+
 	if len(r.Schemas) > 0 {
 		fmt.Fprintln(w)
 	}
@@ -303,10 +316,12 @@ func printRestore(c *cli.Call, r *backup.Report, topic string) error {
 		}
 		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\n", p.Topic, p.Partition, p.Start, p.End, complete)
 	}
+
 	fmt.Fprintln(w)
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(w, "Warning: %s.\n", c.NameCluster(warning))
 	}
+
 	connection := " " + c.Connection().Options()
 	if topic != "" {
 		topic = " --topic=" + topic
@@ -314,6 +329,7 @@ func printRestore(c *cli.Call, r *backup.Report, topic string) error {
 	fmt.Fprintf(w, "Retention is paused, and can stay so until applications have read the old records.\n"+
 		"To resume it, which deletes the records that have expired:\n"+
 		"  barnabas restore resume-retention%s%s\n", connection, topic)
+
 	if len(r.Links) > 0 {
 		fmt.Fprintln(w, "Mirror links are paused. Unless this is a drill, resume them:")
 	}

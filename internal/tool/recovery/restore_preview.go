@@ -134,6 +134,7 @@ func chooseListing(listings []backup.Listing, q backup.RestoreRequest, clusterID
 		}
 		return t.Name != q.Topic || (q.TopicID != "" && t.ID != q.TopicID)
 	}
+
 	var usable, own []backup.Listing
 	for _, l := range listings {
 		l.Topics = slices.DeleteFunc(l.Topics, unwanted)
@@ -150,6 +151,7 @@ func chooseListing(listings []backup.Listing, q backup.RestoreRequest, clusterID
 	if q.Topic != "" && len(own) > 0 {
 		usable = own
 	}
+
 	var reason string
 	switch {
 	case len(usable) == 0:
