@@ -47,15 +47,18 @@ func runDeleteRecords(c *cli.Call) error {
 	if err := c.Confirm("This deletes records."); err != nil {
 		return err
 	}
+
 	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
 		if c.DryRun() {
 			return previewDeletion(c, k, offsets)
 		}
+
 		c.Printf("Executing records delete operation\n")
 		results, err := topics.DeleteRecords(c.Context, k, offsets)
 		if err != nil {
 			return err
 		}
+
 		for _, r := range results {
 			if hint := schemasGuardHint(r); hint != "" {
 				fmt.Fprintln(c.Err, hint)

@@ -64,10 +64,12 @@ func describeTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if err != nil {
 		return err
 	}
+
 	described, err := topics.Describe(c.Context, k, all, names)
 	if err != nil {
 		return err
 	}
+
 	brokers, err := admin.ListBrokers(c.Context)
 	if err != nil {
 		return err
@@ -76,6 +78,7 @@ func describeTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	for _, b := range brokers {
 		live[b.NodeID] = true
 	}
+
 	reports := []topicReport{}
 	for _, t := range described {
 		if r, ok := reportTopic(c, t, live); ok {
@@ -83,6 +86,7 @@ func describeTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 		}
 	}
 	addEligible(c.Context, k, reports)
+
 	if c.JSON {
 		err = c.PrintJSON(map[string]any{"topics": reports})
 	} else {
@@ -138,11 +142,13 @@ func reportTopic(c *cli.Call, t topics.Description, live map[int32]bool) (topicR
 		}
 	}
 	cli.HashOrder(r.order, len(t.Configs))
+
 	report := a.Count(partitionFilters...) > 0
 	r.showTop = !report
 	if a.Has("topics-with-overrides") && len(r.Configs) == 0 {
 		return r, false
 	}
+
 	for i, p := range t.Partitions {
 		one := partitionReport{Partition: p.ID, Replicas: p.Replicas, ISR: p.ISR, Offline: p.Offline, Adding: p.Adding, Removing: p.Removing}
 		if p.Leader >= 0 {
@@ -151,6 +157,7 @@ func reportTopic(c *cli.Call, t topics.Description, live map[int32]bool) (topicR
 		if i == 0 {
 			r.Replicas = p.ReplicationFactor()
 		}
+
 		show := !report ||
 			a.Has("under-replicated-partitions") && p.UnderReplicated() ||
 			a.Has("under-min-isr-partitions") && p.UnderMinISR(t.MinISR()) ||
@@ -175,6 +182,7 @@ func (r topicReport) print(c *cli.Call) {
 		}
 		fmt.Fprintf(c.Out, "\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n", r.Count, r.Replicas, strings.Join(configs, ","))
 	}
+
 	for _, p := range r.Partitions {
 		leader := "none"
 		if p.Leader != nil {

@@ -27,11 +27,13 @@ func addEligible(ctx context.Context, k kmsg.Requestor, reports []topicReport) {
 	if len(wanted) == 0 {
 		return
 	}
+
 	for {
 		page, err := request.RequestWith(ctx, k)
 		if err != nil {
 			return
 		}
+
 		for _, t := range page.Topics {
 			if t.Topic == nil {
 				continue
@@ -42,6 +44,7 @@ func addEligible(ctx context.Context, k kmsg.Requestor, reports []topicReport) {
 				}
 			}
 		}
+
 		next := page.NextCursor
 		if next == nil {
 			return

@@ -63,6 +63,7 @@ func runGetOffsets(c *cli.Call) error {
 	if !cli.ValidServers(a.Text("bootstrap-server")) {
 		return cli.Terse("Each address needs a host and a port, as in %s.", cli.DefaultServer)
 	}
+
 	c.WarnOfRepeats("topic")
 	at, err := offsetTime(a.Text("time"))
 	if err != nil {
@@ -72,11 +73,13 @@ func runGetOffsets(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
 		all, err := admin.ListTopicsWithInternal(c.Context)
 		if err != nil {
 			return err
 		}
+
 		var set kadm.TopicsSet
 		for _, t := range all {
 			if a.Has("exclude-internal-topics") && topicname.IsInternal(t.Topic) {
@@ -90,6 +93,7 @@ func runGetOffsets(c *cli.Call) error {
 				}
 			}
 		}
+
 		c.WarnOfMissingTopics(all)
 		if len(set) == 0 {
 			return cli.Terse("No partition matches. Check the topics and partitions that you named.")
@@ -125,6 +129,7 @@ func offsetFilter(a *cli.Args) (partitionFilter, error) {
 		}
 		return patternFilter(a.Text("topic-partitions"))
 	}
+
 	allows := func(string, bool) (bool, error) { return true, nil }
 	if a.Has("topic") {
 		var err error
@@ -132,6 +137,7 @@ func offsetFilter(a *cli.Args) (partitionFilter, error) {
 			return nil, err
 		}
 	}
+
 	var ids []int32
 	if s := a.Text("partitions"); s != "" {
 		for part := range strings.SplitSeq(s, ",") {
@@ -145,6 +151,7 @@ func offsetFilter(a *cli.Args) (partitionFilter, error) {
 			ids = append(ids, id)
 		}
 	}
+
 	return func(topic string, partition int32) (bool, error) {
 		ok, err := allows(topic, false)
 		return ok && (len(ids) == 0 || slices.Contains(ids, partition)), err
@@ -165,6 +172,7 @@ func patternFilter(patterns string) (partitionFilter, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		number := func(s string, otherwise int64) int64 {
 			if n, err := strconv.ParseInt(s, 10, 32); err == nil {
 				return n
@@ -179,11 +187,13 @@ func patternFilter(patterns string) (partitionFilter, error) {
 		case m[3] != "" || m[4] != "":
 			first, end = number(m[3], 0), number(m[4], 1<<31)
 		}
+
 		any = append(any, func(topic string, p int32) (bool, error) {
 			ok, err := allows(topic, false)
 			return ok && int64(p) >= first && int64(p) < end, err
 		})
 	}
+
 	return func(topic string, p int32) (bool, error) {
 		for _, f := range any {
 			if ok, err := f(topic, p); ok || err != nil {
@@ -214,6 +224,7 @@ func printOffsets(c *cli.Call, k *kgo.Client, all kadm.TopicDetails, set kadm.To
 			asked.Add(topic, p)
 		}
 	})
+
 	listed, err := topics.Offsets(c.Context, k, asked, at)
 	if err != nil {
 		return err
@@ -222,6 +233,7 @@ func printOffsets(c *cli.Call, k *kgo.Client, all kadm.TopicDetails, set kadm.To
 		found = append(found, listedOffset{o.Topic, o.Partition, o.Offset, fmt.Sprintf("%s-%d", o.Topic, o.Partition), o.Err})
 	})
 	slices.SortFunc(found, func(a, b listedOffset) int { return strings.Compare(a.name, b.name) })
+
 	shown := []listedOffset{}
 	skipped := map[string]string{}
 	var total int64
@@ -242,6 +254,7 @@ func printOffsets(c *cli.Call, k *kgo.Client, all kadm.TopicDetails, set kadm.To
 			}
 		}
 	}
+
 	switch {
 	case c.JSON && len(skipped) > 0:
 		err = c.PrintJSON(map[string]any{"offsets": shown, "total": -1, "skipped": skipped})

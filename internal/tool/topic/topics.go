@@ -154,6 +154,7 @@ func deleteTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if len(names) == 0 {
 		return nothingToDo(c)
 	}
+
 	for _, name := range names {
 		if topicname.IsInternal(name) {
 			c.Warnf("%s is an internal topic, with the state of all groups or transactions.", name)
@@ -162,12 +163,14 @@ func deleteTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if err := c.Confirm(fmt.Sprintf("This deletes %s and all records.", cli.Named("topic", names))); err != nil {
 		return err
 	}
+
 	if c.DryRun() {
 		for _, name := range names {
 			c.Would("delete topic %s", name)
 		}
 		return c.EndDryRun(map[string]any{"wouldDelete": names})
 	}
+
 	deleted, err := topics.Delete(c.Context, k, names...)
 	for _, name := range deleted {
 		c.Notef("Deleted topic %s.", name)
@@ -175,6 +178,7 @@ func deleteTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if err != nil {
 		return err
 	}
+
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"deleted": names})
 	}

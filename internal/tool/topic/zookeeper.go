@@ -55,6 +55,7 @@ func topicsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 	if c.Args.Has("create") {
 		return createOld(ctx, c, zk)
 	}
+
 	all, err := zkadmin.Topics(ctx, zk)
 	if err != nil {
 		return err
@@ -66,6 +67,7 @@ func topicsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 		}
 		return cmp.Or(err, c.Fail(absence))
 	}
+
 	names, err := c.SelectedTopics(all)
 	if err != nil {
 		return err
@@ -73,6 +75,7 @@ func topicsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 	if len(names) == 0 && c.Args.Text("topic") != "" && !c.Args.Has("if-exists") && !c.Args.Has("list") {
 		return cli.Wrapf(kerr.UnknownTopicOrPartition, "Topic '%s' does not exist as expected", c.Args.Text("topic"))
 	}
+
 	switch {
 	case c.Args.Has("list"):
 		return listOld(ctx, c, zk, names)
@@ -83,6 +86,7 @@ func topicsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 	case !c.Args.Has("alter"):
 		return cli.ErrUnhandledAction
 	}
+
 	for _, name := range names {
 		if err := alterOld(ctx, c, zk, name, all[name]); err != nil {
 			return err
@@ -212,6 +216,7 @@ func describeOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, all kad
 	for _, b := range brokers {
 		live[b.ID] = true
 	}
+
 	reports := []topicReport{}
 	for _, name := range names {
 		props, err := zkadmin.ReadConfig(ctx, zk, znode.TopicConfig(name))
@@ -226,6 +231,7 @@ func describeOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, all kad
 			reports = append(reports, r)
 		}
 	}
+
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"topics": reports})
 	}
@@ -339,6 +345,7 @@ func deleteOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, names []s
 	if err := c.Confirm(fmt.Sprintf("This deletes %s and all records.", cli.Named("topic", names))); err != nil {
 		return err
 	}
+
 	for _, name := range names {
 		if topicname.IsInternal(name) {
 			return &scriptError{cli.Errorf("The internal topic %s cannot be deleted with --zookeeper.", name),
@@ -347,10 +354,12 @@ func deleteOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, names []s
 		if err := zkadmin.CheckSchemasNotOwned(ctx, zk, name); err != nil {
 			return err
 		}
+
 		if c.DryRun() {
 			c.Would("delete topic %s", name)
 			continue
 		}
+
 		_, _, err := zk.CreateRecursive(ctx, znode.DeleteTopicPath(name), nil, zookeeper.Persistent)
 		switch {
 		case errors.Is(err, jute.ErrNodeExists):
@@ -365,6 +374,7 @@ func deleteOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, names []s
 			return err
 		}
 	}
+
 	if c.DryRun() {
 		return c.EndDryRun(map[string]any{"wouldDelete": append([]string{}, names...)})
 	}
