@@ -128,6 +128,7 @@ func (r *request) logDirs(broker int32, topics []kmsg.DescribeLogDirsRequestTopi
 func (r *request) sizes(topics ...topicMetadata) map[replicaID]int64 {
 	r, cancel := r.detail()
 	defer cancel()
+
 	byBroker := map[int32][]kmsg.DescribeLogDirsRequestTopic{}
 	for _, t := range topics {
 		hosted := map[int32][]int32{}
@@ -142,9 +143,11 @@ func (r *request) sizes(topics ...topicMetadata) map[replicaID]int64 {
 			byBroker[id] = append(byBroker[id], kmsg.DescribeLogDirsRequestTopic{Topic: *t.Topic, Partitions: partitions})
 		}
 	}
+
 	brokers := slices.Collect(maps.Keys(byBroker))
 	dirs := make([][]kmsg.DescribeLogDirsResponseDir, len(brokers))
 	inParallel(brokers, func(i int, id int32) { dirs[i], _ = r.logDirs(id, byBroker[id]) })
+
 	found := map[replicaID]int64{}
 	for i, id := range brokers {
 		for _, dir := range dirs[i] {

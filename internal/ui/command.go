@@ -77,6 +77,7 @@ func run(c *cli.Call) error {
 		return err
 	}
 	o.Bootstrap = c.Servers(o.Bootstrap, o.Properties)
+
 	if o.TokenFile == "" && o.needsToken() && !o.Login {
 		// A private file, because standard output often ends up in a log.
 		file, err := os.CreateTemp("", "barnabas-ui-token-")
@@ -90,11 +91,13 @@ func run(c *cli.Call) error {
 			return err
 		}
 	}
+
 	s, err := Start(o, slog.New(slog.NewTextHandler(c.Err, nil)))
 	if err != nil {
 		return cli.Errorf("%v", err) // unwrapped: the hints are about connecting to brokers
 	}
 	defer s.Close()
+
 	if o.Unencrypted() {
 		fmt.Fprintln(c.Err, "Warning: without --tls-cert-file the access token and records are sent unencrypted.")
 	}
@@ -107,6 +110,7 @@ func run(c *cli.Call) error {
 			return err
 		}
 	}
+
 	select {
 	case <-c.Context.Done():
 		return nil

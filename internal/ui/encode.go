@@ -26,6 +26,7 @@ func (r *request) producingSchema(t topicMetadata, side string) (*producingSchem
 	if err != nil {
 		return nil, unknownSchema(side, err)
 	}
+
 	var s *schema.Schema
 	subject := *t.Topic + "-" + side
 	origin := "the latest version of " + subject
@@ -38,6 +39,7 @@ func (r *request) producingSchema(t topicMetadata, side string) (*producingSchem
 			return nil, unknownSchema(side, err)
 		}
 	}
+
 	if s == nil {
 		origin = "the file " + subject
 		if s, err = r.localSchema(*t.Topic, side); err != nil {
@@ -47,6 +49,7 @@ func (r *request) producingSchema(t topicMetadata, side string) (*producingSchem
 	if s == nil && registry != nil {
 		origin, s = "a recent record", r.recentSchema(registry, t, side)
 	}
+
 	if s == nil {
 		return nil, nil
 	}

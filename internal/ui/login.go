@@ -48,6 +48,7 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 		explain(err).send(w)
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	var token string
@@ -66,6 +67,7 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 		explain(err).send(w)
 		return
 	}
+
 	s.log.Info("web UI login", "user", in.User, "remote", r.RemoteAddr)
 	sendJSON(w, http.StatusOK, map[string]string{"token": token})
 }

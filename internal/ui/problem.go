@@ -43,6 +43,7 @@ func explain(err error) *problem {
 	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
 		err = shards.Errs[0].Err
 	}
+
 	text := cli.ErrorText(err)
 	code, fromBroker := errors.AsType[*kerr.Error](err)
 	_, usage := errors.AsType[*cli.UsageError](err)

@@ -33,6 +33,7 @@ func (r *request) resettable(kind, name string) (map[partitionID]int64, error) {
 	if kind == shareGroup {
 		return r.resettableShare(name)
 	}
+
 	var registered []string
 	// Kafka reports a group as Empty while ZooKeeper consumers commit to it. That is checked for every user.
 	if r.server.options.ZooKeeper.Connect != "" && validZooKeeperGroup(name) {
@@ -46,6 +47,7 @@ func (r *request) resettable(kind, name string) (map[partitionID]int64, error) {
 			return nil, err
 		}
 	}
+
 	g, err := r.existingGroup(kind, name)
 	if err != nil {
 		return nil, err
@@ -53,6 +55,7 @@ func (r *request) resettable(kind, name string) (map[partitionID]int64, error) {
 	if g.State != "Empty" || len(registered) > 0 {
 		return nil, errActiveMembers
 	}
+
 	committed := map[partitionID]int64{}
 	for _, p := range g.Rows {
 		if p.Current != nil {
@@ -159,10 +162,12 @@ func resetOffsets(r *request, in offsetReset) (string, error) {
 	if len(in.Changes) == 0 {
 		return "", invalid("There are no offsets to reset.")
 	}
+
 	current, err := r.resettable(in.Kind, in.Name)
 	if err != nil {
 		return "", err
 	}
+
 	var offsets kadm.Offsets
 	for _, c := range in.Changes {
 		offsets.AddOffset(c.Topic, c.Partition, c.Offset, -1)
@@ -172,6 +177,7 @@ func resetOffsets(r *request, in offsetReset) (string, error) {
 		return "", err
 	}
 	ends := r.offsets(latest, meta.Topics...)
+
 	for _, c := range in.Changes {
 		switch id := (partitionID{c.Topic, c.Partition}); {
 		case c.Current != lookup(current, id):
@@ -180,6 +186,7 @@ func resetOffsets(r *request, in offsetReset) (string, error) {
 			return "", invalid("%s-%d is unavailable or has no offset %d.", c.Topic, c.Partition, c.Offset)
 		}
 	}
+
 	switch in.Kind {
 	case zookeeperGroup:
 		err = r.commitToZooKeeper(in.Name, offsets)

@@ -74,11 +74,13 @@ func getSubject(r *request) (any, error) {
 	if name == "" {
 		return nil, invalid("The name is missing.")
 	}
+
 	read := func(version int) (*versionView, error) {
 		s, err := client.SchemaByVersion(r.ctx, name, version)
 		return &versionView{s.Version, s.ID, s.Type.String(), s.Schema.Schema,
 			array(s.References)}, registryProblem(err)
 	}
+
 	var v subjectView
 	if v.Schema, err = read(int(version)); err != nil {
 		return nil, err
@@ -86,10 +88,12 @@ func getSubject(r *request) (any, error) {
 	if v.Versions, err = client.SubjectVersions(r.ctx, name); err != nil {
 		return nil, registryProblem(err)
 	}
+
 	slices.Sort(v.Versions)
 	if i := slices.Index(v.Versions, v.Schema.Version); against < 0 && i > 0 {
 		against = int64(v.Versions[i-1])
 	}
+
 	if level := client.Compatibility(sr.WithParams(r.ctx, sr.DefaultToGlobal), name)[0]; level.Err == nil {
 		v.Compatibility = level.Level.String()
 	}

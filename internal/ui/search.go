@@ -46,20 +46,25 @@ func getRecords(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	s.scanner.Fetch = r.fetch
 	if s.scanner.Decoder, err = r.decoder(r.query.Get("name")); err != nil {
 		return nil, err
 	}
+
 	budget := requestTimeout / 2
 	if text := r.query.Get("filter"); text != "" {
 		budget = searchTime
 		s.scanner.Filter = schema.NewFilter(text, r.query.Get("case") != "")
 		s.Conditions = s.scanner.Filter.HasConditions()
 	}
+
 	end := time.Now().Add(budget)
 	byPartition := map[int32]*records.Span{}
 	for i, p := range spans {
 		byPartition[p.Partition] = p
+
+		// Each partition gets an equal share of the time that is left, so a slow one cannot starve those after it.
 		s.scanner.Deadline = time.Now().Add(time.Until(end) / time.Duration(len(spans)-i))
 		found, err := s.scan(p)
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
@@ -67,6 +72,7 @@ func getRecords(r *request) (any, error) {
 		} else if err != nil {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d: %s", p.Partition, cli.ErrorText(err)))
 		}
+
 		s.setSortTimes(found)
 		merged := records.Merge(s.Records, found, s.precedes)
 		s.Records = merged[:min(len(merged), pageSize)]
@@ -78,6 +84,7 @@ func getRecords(r *request) (any, error) {
 			}
 		}
 	}
+
 	for _, p := range spans {
 		if p.From < p.To {
 			s.Remaining += p.To - p.From
@@ -86,6 +93,7 @@ func getRecords(r *request) (any, error) {
 			}
 		}
 	}
+
 	s.Scanned = s.scanner.Scanned
 	s.Cursor = s.next.String()
 	if s.scanner.Filter != nil {
@@ -108,6 +116,7 @@ func (s *search) spans(from string) ([]*records.Span, error) {
 	case !s.backward && from != "oldest" && (from != "offset" && from != "time" || at < 0):
 		return nil, errNoStart
 	}
+
 	t, err := s.selectedPartitions()
 	if err != nil {
 		return nil, err
@@ -117,6 +126,7 @@ func (s *search) spans(from string) ([]*records.Span, error) {
 		first = at
 	}
 	starts, ends := s.bounds(first, t)
+
 	var spans []*records.Span
 	for _, partition := range t.Partitions {
 		id := partitionID{*t.Topic, partition.Partition}
@@ -125,6 +135,7 @@ func (s *search) spans(from string) ([]*records.Span, error) {
 			Topic: id.topic, Partition: id.partition, Leader: partition.Leader,
 			From: max(start, after[id.partition]), To: lookup(ends, id),
 		}
+
 		position, resumed := cursor[id.partition]
 		if !ok || p.To == unknown {
 			if resumed { // a later page continues it
@@ -133,6 +144,7 @@ func (s *search) spans(from string) ([]*records.Span, error) {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d was not searched: its leader or remote store did not respond.", id.partition))
 			continue
 		}
+
 		after[id.partition] = p.To
 		switch {
 		case start < 0, len(cursor) > 0 && !resumed: // nothing since that time, or finished
@@ -148,6 +160,7 @@ func (s *search) spans(from string) ([]*records.Span, error) {
 			spans = append(spans, p)
 		}
 	}
+
 	s.Ends = after.String()
 	return spans, nil
 }

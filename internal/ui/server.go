@@ -57,6 +57,7 @@ func newServer(o Options) (s *Server, err error) {
 	for i := range s.logins {
 		s.logins[i] = semaphore.New(1)
 	}
+
 	if err = o.checkAddresses(); err != nil {
 		return nil, err
 	}
@@ -69,6 +70,7 @@ func newServer(o Options) (s *Server, err error) {
 	if s.tls, err = o.tlsConfig(); err != nil {
 		return nil, err
 	}
+
 	if o.Login {
 		if err = o.checkLogin(); err != nil {
 			return nil, err
@@ -79,6 +81,7 @@ func newServer(o Options) (s *Server, err error) {
 			return nil, err
 		}
 	}
+
 	s.zookeeper.open = func() (*ensemble, error) { return newEnsemble(o.ZooKeeper) }
 	return s, nil
 }
@@ -89,6 +92,7 @@ func Start(o Options, logger *slog.Logger) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	listener, err := net.Listen("tcp", o.Listen)
 	if err != nil {
 		return nil, err
@@ -97,6 +101,7 @@ func Start(o Options, logger *slog.Logger) (*Server, error) {
 	if s.tls != nil {
 		scheme, listener = "https://", tls.NewListener(listener, s.tls)
 	}
+
 	_, port, _ := net.SplitHostPort(listener.Addr().String())
 	s.log, s.url = logger, scheme+o.browserAddress(port)+"/"
 	s.rejections = logburst.New(logger, 1)
@@ -106,6 +111,7 @@ func Start(o Options, logger *slog.Logger) (*Server, error) {
 		MaxHeaderBytes: 256 << 10,
 	}
 	cmp.Or(o.Admission, admission.New(logger)).LimitHTTP(s.http, listener.Addr().String())
+
 	go func() {
 		defer close(s.done)
 		if err := s.http.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
@@ -214,6 +220,7 @@ func (s *Server) api(handle handler) func(http.ResponseWriter, *http.Request, *s
 	return func(w http.ResponseWriter, r *http.Request, session *session) {
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
+
 		var result any
 		err := s.requests.Do(ctx, func() error {
 			id := s.own
@@ -227,6 +234,7 @@ func (s *Server) api(handle handler) func(http.ResponseWriter, *http.Request, *s
 					return err
 				}
 			}
+
 			return id.kafka.use(func(k *kgo.Client) (err error) {
 				result, err = handle(&request{
 					server: s, identity: id, session: session,
@@ -235,6 +243,7 @@ func (s *Server) api(handle handler) func(http.ResponseWriter, *http.Request, *s
 				return err
 			})
 		})
+
 		switch {
 		case err != nil && session != nil:
 			s.explainToUser(session, err).send(w)

@@ -52,6 +52,7 @@ func getZnode(r *request) (any, error) {
 			"The Overview page shows the quorum. To browse znodes, open a port with keeper.listen=127.0.0.1:2181 on a voter " +
 				"and name it with --zookeeper or ui.zookeeper.connect. Whoever reaches that port can change the cluster."}
 	}
+
 	return &v, r.withZooKeeper(func(zk *ensemble) error {
 		at := zk.path("/")
 		for _, next := range append(strings.FieldsFunc(v.Path, func(r rune) bool { return r == '/' }), "") {
@@ -61,6 +62,7 @@ func getZnode(r *request) (any, error) {
 			}
 			v.Levels, at = append(v.Levels, level), path.Join(at, next)
 		}
+
 		data, stat, err := zk.Get(r.ctx, at)
 		if err != nil && !zookeeper.IsNodeError(err) {
 			return err
@@ -68,6 +70,7 @@ func getZnode(r *request) (any, error) {
 		if v.Problem = explain(err); err != nil {
 			return nil
 		}
+
 		data, v.Redacted = redactData(at, data)
 		v.Data, v.Created, v.Modified, v.Stat = viewBytes(data, detailBytes), stat.Ctime, stat.Mtime, statFields(stat)
 		acl, _, err := zk.GetACL(r.ctx, at)
