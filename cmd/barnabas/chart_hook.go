@@ -26,6 +26,7 @@ Argo CD also runs the hooks of an upgrade at installation.`,
 			if installed == "" {
 				return errors.New("--installed is required")
 			}
+
 			_, err := os.Stat(filepath.Join(installed, "voters"))
 			if errors.Is(err, fs.ErrNotExist) {
 				fmt.Fprintln(cmd.OutOrStdout(), "This is a new installation, so there is nothing to check.")
@@ -34,6 +35,7 @@ Argo CD also runs the hooks of an upgrade at installation.`,
 			if err := errors.Join(err, checkFixed(installed, fixed)); err != nil || len(args) == 0 {
 				return err
 			}
+
 			self, err := os.Executable()
 			if err != nil {
 				return err
@@ -41,6 +43,7 @@ Argo CD also runs the hooks of an upgrade at installation.`,
 			return syscall.Exec(self, append([]string{"barnabas"}, args...), os.Environ())
 		},
 	}
+
 	cmd.Flags().StringVar(&installed, "installed", "", "where the installed revision's state ConfigMap is mounted")
 	cmd.Flags().StringArrayVar(&fixed, "fixed", nil, "a key of that ConfigMap and the value that it must have; may be repeated")
 	return cmd

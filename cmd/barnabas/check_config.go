@@ -103,6 +103,7 @@ func (v verdict) printText(out io.Writer) {
 			row(label, f)
 		}
 	}
+
 	if c := v.Config; v.WouldStart {
 		for _, l := range c.Listeners() {
 			row("listener", l)
@@ -130,6 +131,7 @@ func (v verdict) printText(out io.Writer) {
 			row("ZooKeeper", c.ZooKeeper())
 		}
 	}
+
 	if c := v.Cluster; c != nil && c.ID != "" {
 		row("cluster", fmt.Sprintf("%s, brokers %v, controller %d, %s, %s, ZooKeeper version %s",
 			c.ID, c.Brokers, c.Controller, cli.Counted(c.Topics, "topic"), cli.Counted(c.Partitions, "partition"), c.ZooKeeperVersion))
@@ -141,6 +143,7 @@ func (v verdict) printText(out io.Writer) {
 		row("status", c.State)
 		printProblems(c, row)
 	}
+
 	for _, f := range v.NoEffect {
 		f.Message = f.Key + ": " + f.Message
 		row("no effect", f)
@@ -150,6 +153,7 @@ func (v verdict) printText(out io.Writer) {
 	if v.Cluster != nil {
 		rows("blocker", v.Cluster.Blockers)
 	}
+
 	switch {
 	case !v.WouldStart:
 		fmt.Fprintln(out, "The broker would not start.")

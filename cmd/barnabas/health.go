@@ -36,6 +36,7 @@ health check. For readiness and in-sync state use /readyz of http.listen.`,
 			if err := report.Err(); err != nil {
 				return err
 			}
+
 			listeners := report.Config.Listeners()
 			if report.Config.ControllerOnly() {
 				listeners = report.Config.Quorum().Listeners
@@ -47,6 +48,7 @@ health check. For readiness and in-sync state use /readyz of http.listen.`,
 			return nil
 		},
 	}
+
 	addInputFlags(cmd, &in)
 	return cmd
 }

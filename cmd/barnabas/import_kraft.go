@@ -43,10 +43,12 @@ It deletes nothing. If it is interrupted, run it again. See docs/operate/migrati
 			case !in.FromEnv && len(in.Overrides) == 0:
 				return errors.New("name the node's server.properties file, or pass --from-env")
 			}
+
 			o.Excluded = slices.Compact(slices.Sorted(slices.Values(o.Excluded)))
 			return importKRaft(cmd.OutOrStdout(), in, o, undo)
 		},
 	}
+
 	addInputFlags(cmd, &in)
 	flags := cmd.Flags()
 	flags.BoolVar(&o.DryRun, "dry-run", false, "only check and report; Kafka may be running")
@@ -62,6 +64,7 @@ func importKRaft(out io.Writer, in preflight.Input, o kraft.Options, undo bool) 
 	if o.Config = checked.Config; o.Config == nil || (len(checked.Errors) > 0 && !undo) {
 		return checked.Err()
 	}
+
 	var warnings preflight.Findings // those that start would log
 	run, state, next := kraft.Undo, "Kafka's", "Start Kafka once this has succeeded on every node"
 	if !undo {
@@ -77,9 +80,12 @@ func importKRaft(out io.Writer, in preflight.Input, o kraft.Options, undo bool) 
 		o.RejectsNodes = voters.CheckAdmission(checked.Config)
 		warnings = checked.Warnings
 	}
+
+	// Root switches to the node's owner before it writes, because that user must be able to use the new files.
 	if err := becomeOwner(o.Config); err != nil {
 		return err
 	}
+
 	r, err := run(o)
 	for _, line := range r.Facts {
 		fmt.Fprintln(out, line)
@@ -96,6 +102,7 @@ func importKRaft(out io.Writer, in preflight.Input, o kraft.Options, undo bool) 
 	for _, line := range r.Obstacles {
 		fmt.Fprintln(out, "error:", line)
 	}
+
 	switch {
 	case err != nil:
 		return err

@@ -79,10 +79,12 @@ func rebuildMetadata(ctx context.Context, out io.Writer, in preflight.Input, f r
 	if c == nil || len(checked.Errors) > 0 {
 		return checked.Err()
 	}
+
 	inventories, err := readInventories(f.with)
 	if err != nil {
 		return err
 	}
+
 	if err := becomeOwner(c); err != nil {
 		return err
 	}
@@ -94,6 +96,7 @@ func rebuildMetadata(ctx context.Context, out io.Writer, in preflight.Input, f r
 		_, err := out.Write(own.Encode())
 		return err
 	}
+
 	inventories = append(inventories, own)
 	o := rebuild.Options{Config: c, AllowMissing: f.allowMissing}
 	switch {
@@ -104,6 +107,7 @@ func rebuildMetadata(ctx context.Context, out io.Writer, in preflight.Input, f r
 	case f.addMissingTopics:
 		return errors.New("--add-missing-topics needs the restored metadata in a running \"barnabas zookeeper\", named with --zookeeper")
 	}
+
 	plan, err := planRebuild(ctx, inventories, o)
 	if err != nil {
 		return err

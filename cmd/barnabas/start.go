@@ -109,6 +109,7 @@ func start(in preflight.Input, logger *slog.Logger, level *slog.LevelVar, out io
 	if err := probeUIPort(report.Config); err != nil {
 		return err
 	}
+
 	ctx, cancel := lifetime()
 	defer cancel()
 	status := startupStatus{logger.Handler(), new(atomic.Bool)}
@@ -125,10 +126,12 @@ func start(in preflight.Input, logger *slog.Logger, level *slog.LevelVar, out io
 	if err != nil {
 		return err
 	}
+
 	uiURL, stopUI, err := startUI(report.Config, b, logger)
 	if err != nil {
 		return errors.Join(err, b.Stop())
 	}
+
 	info := b.Info()
 	if in.FromEnv {
 		info.Advertised = insideContainer(info.Advertised, report.Config.InterBrokerListener())
@@ -136,6 +139,7 @@ func start(in preflight.Input, logger *slog.Logger, level *slog.LevelVar, out io
 	greet(out, info, uiURL)
 	notifySystemd(logger, "STATUS=serving")
 	notifySystemd(logger, "READY=1")
+
 	var failure error
 	select {
 	case <-ctx.Done():
@@ -144,6 +148,7 @@ func start(in preflight.Input, logger *slog.Logger, level *slog.LevelVar, out io
 	case failure = <-b.Failed():
 		logger.Error("shutting down after a fatal error", "err", failure)
 	}
+
 	notifySystemd(logger, "STOPPING=1")
 	stopUI()
 	if err := b.Stop(); err != nil && failure == nil {
@@ -160,6 +165,7 @@ func greet(out io.Writer, info broker.Info, uiURL string) {
 	} else {
 		fmt.Fprintf(out, "barnabas: broker %d of cluster %s is ready\n", info.ID, info.ClusterID)
 	}
+
 	for _, l := range info.Listeners {
 		fmt.Fprintf(out, "  listens on        %s\n", l)
 		for _, advertised := range info.Advertised {
@@ -171,6 +177,7 @@ func greet(out io.Writer, info broker.Info, uiURL string) {
 	for _, l := range info.Controllers {
 		fmt.Fprintf(out, "  other nodes use   %s\n", l)
 	}
+
 	if info.Keeper != "" {
 		fmt.Fprintf(out, "  ZooKeeper inside  %s\n", info.Keeper)
 	}
@@ -183,6 +190,7 @@ func greet(out io.Writer, info broker.Info, uiURL string) {
 	for _, dir := range info.LogDirs {
 		fmt.Fprintf(out, "  keeps its data in %s\n", dir)
 	}
+
 	if len(info.Advertised) > 0 {
 		address, login := whereToTry(info.Advertised)
 		fmt.Fprintf(out, "try:\n  echo hello | %[1]s produce greetings --bootstrap-server %[2]s%[3]s\n"+

@@ -102,11 +102,13 @@ func runTool(c *cli.Command, args []string, script bool) error {
 	if c.Server {
 		return runServer(c, args, script)
 	}
+
 	signal.Ignore(syscall.SIGPIPE) // a consumer has a group to leave
 	signaled, stop := watchSignals(signalError.status)
 	defer stop()
 	ctx, cancel := context.WithCancelCause(signaled)
 	defer cancel(nil)
+
 	stdout := &output{file: os.Stdout, ctx: ctx, cancel: cancel}
 	call := &cli.Call{
 		Context: ctx, Script: script, Release: version,
@@ -122,6 +124,7 @@ func runTool(c *cli.Command, args []string, script bool) error {
 	if term.IsTerminal(int(os.Stdin.Fd())) {
 		call.Keyboard = os.Stdin
 	}
+
 	err := c.Execute(call, args)
 	// A reader such as head closes the pipe on purpose. Kafka's scripts ignore every failed write.
 	isOutputLost := stdout.err() != nil && !errors.Is(stdout.err(), syscall.EPIPE)
@@ -129,6 +132,7 @@ func runTool(c *cli.Command, args []string, script bool) error {
 		fmt.Fprintf(os.Stderr, "The output is incomplete: %v\n", stdout.err())
 		err = cli.ErrReported
 	}
+
 	if received, ok := errors.AsType[signalError](context.Cause(signaled)); ok {
 		os.Exit(received.status())
 	}

@@ -82,6 +82,7 @@ func (f *zookeeperFlags) run() error {
 		return err
 	}
 	slog.SetDefault(logger)
+
 	system := zkauth.ServerProperties{JVM: config.JVMOptionsFromEnv()}
 	if f.securityConfig != "" {
 		if system.File, err = properties.Load(f.securityConfig); err != nil {
@@ -91,12 +92,14 @@ func (f *zookeeperFlags) run() error {
 	if err := zkauth.ConfigureServer(system, &f.options); err != nil {
 		return err
 	}
+
 	var secure *tls.Config
 	if f.sslListen != "" {
 		if secure, err = zkauth.ServerTLS(system, f.sslKeyStore, f.sslTrustStore); err != nil {
 			return fmt.Errorf("--ssl-listen: %w", err)
 		}
 	}
+
 	f.options.Dir, f.options.NoTTLNodes, f.options.Logger = f.dir, !f.ttl, logger
 	gcPercent := debug.SetGCPercent(-1) // nearly all that is loaded stays live
 	if os.Getenv("GOGC") != "" {
@@ -108,6 +111,7 @@ func (f *zookeeperFlags) run() error {
 		return err
 	}
 	go debug.FreeOSMemory() // replaying a long log leaves garbage; ends by itself
+
 	var serve []func() error
 	for _, l := range []struct {
 		flag, addr string
@@ -130,18 +134,22 @@ func (f *zookeeperFlags) run() error {
 	if len(serve) == 0 {
 		return errors.Join(errors.New("--listen and --ssl-listen are both empty"), server.Close())
 	}
+
 	ctx, cancel := untilSignal()
 	defer cancel()
 	served := make(chan error, len(serve))
 	for _, f := range serve {
 		go func() { served <- f() }()
 	}
+
 	select {
 	case <-ctx.Done():
 	case err = <-failed:
 	case err = <-served:
 		serve = serve[1:]
 	}
+
+	// Closing the server ends the remaining listeners. The result that the select received is not awaited again.
 	err = errors.Join(err, server.Close())
 	for range serve {
 		err = errors.Join(err, <-served)
