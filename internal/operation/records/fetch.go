@@ -122,6 +122,7 @@ func (r Reader) fetchPartition(ctx context.Context, s Span, isolation int8, wait
 	if s.Leader < 0 {
 		return nil, kerr.LeaderNotAvailable
 	}
+
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.Partition = s.Partition
 	partition.FetchOffset = s.From
@@ -133,10 +134,12 @@ func (r Reader) fetchPartition(ctx context.Context, s Span, isolation int8, wait
 	req.MaxWaitMillis = int32(wait.Milliseconds())
 	req.IsolationLevel = isolation
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: s.Topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+
 	raw, err := r.Client.Broker(int(s.Leader)).RetriableRequest(ctx, req)
 	if err != nil {
 		return nil, connectionError{err}
 	}
+
 	resp := raw.(*kmsg.FetchResponse)
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return nil, err
@@ -147,6 +150,7 @@ func (r Reader) fetchPartition(ctx context.Context, s Span, isolation int8, wait
 		}
 		return nil, errors.New("the fetch response has no partition")
 	}
+
 	p := &resp.Topics[0].Partitions[0]
 	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 		return nil, err

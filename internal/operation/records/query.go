@@ -75,6 +75,7 @@ func (q Query) Run(ctx context.Context, client *kgo.Client, sink Sink) error {
 		leaders: map[int32]int32{}, next: map[int32]int64{}, warned: map[string]bool{},
 	}
 	r.search = Search{Selection: q.Selection, Fetch: r.fetch}
+
 	logs, err := r.awaitLogs(ctx)
 	if err != nil {
 		return err
@@ -87,18 +88,21 @@ func (q Query) Run(ctx context.Context, client *kgo.Client, sink Sink) error {
 	if err := r.resume(logs); err != nil {
 		return err
 	}
+
 	spans := r.spans(logs)
 	if q.Last != nil {
 		err = r.sendLast(ctx, spans)
 	} else {
 		err = r.sendAll(ctx, spans)
 	}
+
 	r.warnOfFilter()
 	if q.Filter != nil {
 		for _, field := range q.Filter.UnknownFields() {
 			r.warnOnce("None of the searched records has the field %q.", field)
 		}
 	}
+
 	err = cmp.Or(err, unavailable(logs), r.unsearched())
 	if err != nil || !q.Follow {
 		return err

@@ -41,6 +41,7 @@ func (r *run) describe(ctx context.Context) ([]int32, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	topic := meta.Topics[r.Topic]
 	isFirst := r.topicID == kadm.TopicID{}
 	switch {
@@ -53,11 +54,13 @@ func (r *run) describe(ctx context.Context) ([]int32, error) {
 		return nil, fmt.Errorf("topic %s was deleted and created again while it was being read", r.Topic)
 	}
 	r.topicID = topic.ID
+
 	for _, p := range r.Partitions {
 		if _, exists := topic.Partitions[p]; !exists {
 			return nil, fmt.Errorf("topic %s has partitions 0 to %d, and no partition %d", r.Topic, len(topic.Partitions)-1, p)
 		}
 	}
+
 	var selected []int32
 	for _, p := range topic.Partitions.Sorted() {
 		if r.Partitions == nil || slices.Contains(r.Partitions, p.Partition) {
@@ -137,6 +140,7 @@ func (r *run) list(ctx context.Context, logs []partitionLog, timestamp int64, is
 			byLeader[leader] = append(byLeader[leader], lookup)
 		}
 	}
+
 	for leader, lookups := range byLeader {
 		request := kmsg.NewPtrListOffsetsRequest()
 		request.IsolationLevel = isolation
@@ -145,6 +149,7 @@ func (r *run) list(ctx context.Context, logs []partitionLog, timestamp int64, is
 			request.TimeoutMillis = 0
 		}
 		request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: r.Topic, Partitions: lookups}}
+
 		response, err := request.RequestWith(ctx, r.client.Broker(int(leader)))
 		if err != nil {
 			for _, p := range lookups {
@@ -152,6 +157,7 @@ func (r *run) list(ctx context.Context, logs []partitionLog, timestamp int64, is
 			}
 			continue
 		}
+
 		for _, t := range response.Topics {
 			for _, p := range t.Partitions {
 				l := asked[p.Partition]

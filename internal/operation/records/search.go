@@ -118,6 +118,7 @@ func Backward[T any](ctx context.Context, s *Search, span *Span, limit int, keep
 		window := *span
 		window.From = max(span.From, span.To-width)
 		unreadBelow := window.From
+
 		var kept []T
 		var offsets []int64 // of kept
 		size := 0
@@ -139,9 +140,11 @@ func Backward[T any](ctx context.Context, s *Search, span *Span, limit int, keep
 				return found, err
 			}
 		}
+
 		slices.Reverse(kept)
 		found = append(found, kept...)
 		span.To = unreadBelow
+
 		if s.expired() {
 			break
 		}
