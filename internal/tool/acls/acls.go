@@ -98,6 +98,7 @@ func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 	if c.JSON {
 		prompt = c.Err
 	}
+
 	for _, p := range selection.patterns() {
 		what, filters := "delete all ACLs for", []acl.Filter{aclFilter(p)}
 		if len(selection[p]) > 0 {
@@ -108,6 +109,7 @@ func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 			f.Principal, f.Host, f.Operation, f.Permission = &e.Principal, &e.Host, e.Operation, e.Permission
 			filters = append(filters, f)
 		}
+
 		if c.DryRun() {
 			for _, f := range filters {
 				matching, err := store.find(c.Context, f)
@@ -118,6 +120,7 @@ func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 			}
 			continue
 		}
+
 		if c.Args.Count("force", "yes") == 0 {
 			fmt.Fprintf(prompt, "Are you sure you want to %s resource filter `%s`? (y/n)\n", what, formatPattern(p))
 			if !input.Scan() {
@@ -127,6 +130,7 @@ func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 				continue
 			}
 		}
+
 		deleted, err := store.delete(c.Context, filters)
 		if err != nil {
 			return nil, err
@@ -146,10 +150,12 @@ func listACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 	if filters == nil {
 		filters = []acl.Filter{{Resource: acl.AnyResource, Type: acl.AnyPattern, Operation: acl.AnyOperation, Permission: acl.AnyPermission}}
 	}
+
 	principals := c.Args.Trimmed("principal")
 	if principals == nil {
 		principals = []string{""}
 	}
+
 	all := aclSet{}
 	for _, principal := range principals {
 		found := aclSet{}
@@ -164,6 +170,7 @@ func listACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 			found.add(bindings...)
 			all.add(bindings...)
 		}
+
 		if c.JSON {
 			continue
 		}

@@ -35,6 +35,7 @@ func checkACLOptions(a *cli.Args) error {
 	case a.Has("add") && a.Count("allow-principal", "deny-principal") == 0:
 		return cli.Usage("Say whom the ACLs are for, with --allow-principal or --deny-principal.")
 	}
+
 	for _, option := range []string{"allow-principal", "deny-principal", "principal"} {
 		for _, principal := range a.All(option) {
 			if !acl.ValidPrincipal(principal) {
@@ -42,6 +43,7 @@ func checkACLOptions(a *cli.Args) error {
 			}
 		}
 	}
+
 	return cmp.Or(a.Exclude("list", "producer", "consumer", "allow-host", "allow-principal", "deny-host", "deny-principal"),
 		a.Exclude("producer", "operation", "deny-principal", "deny-host"), a.Exclude("consumer", "operation", "deny-principal", "deny-host"))
 }
@@ -99,6 +101,7 @@ func selectPatterns(c *cli.Call) (patterns []acl.Pattern, err error) {
 	case a.Has("add") && t != acl.Literal && t != acl.Prefixed:
 		return nil, cli.Terse("--resource-pattern-type %s only selects existing ACLs. A new one is literal or prefixed.", name)
 	}
+
 	for resource, names := range map[acl.ResourceType][]string{
 		acl.Topic: a.Trimmed("topic"), acl.Group: a.Trimmed("group"), acl.TransactionalID: a.All("transactional-id"),
 		acl.DelegationToken: a.Trimmed("delegation-token"), acl.User: a.Trimmed("user-principal"),
@@ -112,6 +115,7 @@ func selectPatterns(c *cli.Call) (patterns []acl.Pattern, err error) {
 	} else if a.Has("cluster") {
 		fmt.Fprintln(c.Err, "Warning: --cluster is ignored unless --resource-pattern-type is literal.")
 	}
+
 	if len(patterns) == 0 && !a.Has("list") {
 		return nil, cli.Usage("Name a resource, for instance with --topic, --group or --cluster.")
 	}
