@@ -24,12 +24,15 @@ func dropDownSeeds(ctx context.Context, k *kgo.Client, addresses []string) error
 	if len(seeds) < 2 {
 		return nil
 	}
+
 	timeout := seedTimeout
 	if deadline, ok := ctx.Deadline(); ok { // shell completion has little time in all
 		timeout = min(timeout, time.Until(deadline)/2)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
+	// Each probe writes only its own element, and the slice is read after all have ended, so it needs no lock.
 	responded := make([]bool, len(seeds))
 	var probes sync.WaitGroup
 	for i, seed := range seeds {
@@ -42,6 +45,7 @@ func dropDownSeeds(ctx context.Context, k *kgo.Client, addresses []string) error
 		})
 	}
 	probes.Wait()
+
 	if !slices.Contains(responded, true) || !slices.Contains(responded, false) {
 		return nil
 	}

@@ -198,6 +198,7 @@ func (c *Call) Hint(err error) {
 	case errors.Is(err, fs.ErrNotExist):
 		next = "Check the file's name."
 	}
+
 	if next != "" {
 		fmt.Fprintln(c.Err, c.NameCluster(next))
 	}

@@ -111,6 +111,7 @@ func AddRegistryLogin(props map[string]string, urls []string) {
 func registryOf(ctx context.Context, cl *kgo.Client, broker kmsg.MetadataResponseBroker, cluster string, props map[string]string, dial secure.DialFunc) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.UnknownTags.Set(wire.RegistryTag, nil)
 	response, err := request.RequestWith(ctx, cl.Broker(int(broker.NodeID)))
@@ -119,6 +120,7 @@ func registryOf(ctx context.Context, cl *kgo.Client, broker kmsg.MetadataRespons
 	} else if err != nil {
 		return "", nil // older than Kafka 2.8
 	}
+
 	var bound *url.URL
 	response.UnknownTags.Each(func(tag uint32, value []byte) {
 		if tag == wire.RegistryTag {
@@ -128,12 +130,14 @@ func registryOf(ctx context.Context, cl *kgo.Client, broker kmsg.MetadataRespons
 	if bound == nil {
 		return "", nil
 	}
+
 	hosts := []string{bound.Hostname()}
 	if ip, _ := netip.ParseAddr(bound.Hostname()); ip.IsUnspecified() {
 		hosts = []string{broker.Host}
 	} else if bound.Scheme == "https" {
 		hosts = append(hosts, broker.Host) // the certificate may have only that name
 	}
+
 	for _, host := range hosts {
 		address := bound.Scheme + "://" + net.JoinHostPort(host, bound.Port())
 		if err = probeRegistry(ctx, address, host, cluster, props, dial); err == nil {

@@ -28,6 +28,7 @@ func security(props map[string]string, jvm config.JVMOptions) (opts []kgo.Opt, e
 	if err != nil {
 		return nil, err
 	}
+
 	dial := new(net.Dialer).DialContext
 	if asked.TLS {
 		dial, err = client.TLSDialer(nil)
@@ -40,6 +41,7 @@ func security(props map[string]string, jvm config.JVMOptions) (opts []kgo.Opt, e
 	} else if asked.TLS {
 		opts = append(opts, kgo.Dialer(dial))
 	}
+
 	if asked.SASL {
 		m, err := saslMechanism(client, props)
 		if err != nil {
