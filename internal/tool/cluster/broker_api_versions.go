@@ -51,6 +51,7 @@ func listAPIVersions(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if len(brokers) == 0 {
 		return cli.Errorf("The cluster reports no live broker.")
 	}
+
 	var silent []string
 	var report []map[string]any
 	for _, b := range brokers {
@@ -68,6 +69,7 @@ func listAPIVersions(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 		one["apis"] = ranges
 		c.Printf("(\n\t%s\n)\n", strings.Join(apiLines(ranges), ",\n\t"))
 	}
+
 	if c.JSON {
 		err = c.PrintJSON(map[string]any{"brokers": report})
 	}

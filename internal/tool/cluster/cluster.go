@@ -124,6 +124,7 @@ func listEndpoints(c *cli.Call, k *kgo.Client, brokers kadm.BrokerDetails) error
 	if len(brokers) == 0 {
 		return cli.Errorf("The cluster reports no live broker.")
 	}
+
 	states := slices.Repeat([]string{"unfenced"}, len(brokers))
 	if c.Args.Has("include-fenced-brokers") {
 		fenced, err := fencedBrokers(c, k)
@@ -132,6 +133,7 @@ func listEndpoints(c *cli.Call, k *kgo.Client, brokers kadm.BrokerDetails) error
 		}
 		brokers, states = append(brokers, fenced...), append(states, slices.Repeat([]string{"fenced"}, len(fenced))...)
 	}
+
 	var report []map[string]any
 	hostWidth, rackWidth := 0, 0
 	for i, b := range brokers {
@@ -147,6 +149,7 @@ func listEndpoints(c *cli.Call, k *kgo.Client, brokers kadm.BrokerDetails) error
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"brokers": report})
 	}
+
 	row := func(id any, host string, port any, rack, state, kind string) {
 		c.Printf("%-10v %-*s %-10v %-*s %-10s %-15s\n", id, hostWidth, host, port, cmp.Or(rackWidth, 10), rack, state, kind)
 	}

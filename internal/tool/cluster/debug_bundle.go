@@ -50,6 +50,7 @@ func runDebugBundle(c *cli.Call) error {
 	if profile < 0 || profile > bundle.MaxProfile {
 		return cli.Usage("--profile-seconds must be from 0 to %d.", bundle.MaxProfile/time.Second)
 	}
+
 	name := "barnabas-debug-" + time.Now().UTC().Format("20060102T150405Z")
 	path := name + ".tar.gz"
 	if c.Args.Has("file") {
@@ -57,6 +58,7 @@ func runDebugBundle(c *cli.Call) error {
 			return err
 		}
 	}
+
 	// The file is created first, so that a wrong path costs no wait.
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
@@ -65,6 +67,7 @@ func runDebugBundle(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	collected, err := collectBundle(c, profile)
 	if err == nil {
 		err = collected.Write(file, name)

@@ -118,6 +118,7 @@ func describeFeatures(c *cli.Call, k *kgo.Client) error {
 	if err != nil {
 		return err
 	}
+
 	type described struct {
 		Feature string `json:"feature"`
 		Min     int16  `json:"supportedMinVersion"`
@@ -136,6 +137,7 @@ func describeFeatures(c *cli.Call, k *kgo.Client) error {
 		all = append(all, d)
 	}
 	slices.SortFunc(all, func(a, b described) int { return cmp.Compare(a.Feature, b.Feature) })
+
 	if c.JSON {
 		return c.PrintJSON(all)
 	}
@@ -153,6 +155,7 @@ func updateFeatures(c *cli.Call, k *kgo.Client, action string, updates []kmsg.Up
 	if err != nil {
 		return err
 	}
+
 	type outcome struct {
 		Feature string `json:"feature"`
 		Level   int16  `json:"level"`
@@ -167,6 +170,7 @@ func updateFeatures(c *cli.Call, k *kgo.Client, action string, updates []kmsg.Up
 				code, message = result.ErrorCode, result.ErrorMessage
 			}
 		}
+
 		o, target := outcome{Feature: u.Feature, Level: u.MaxVersionLevel}, ""
 		if action != "disable" {
 			target = fmt.Sprintf(" to %d", u.MaxVersionLevel)
@@ -192,6 +196,7 @@ func updateFeatures(c *cli.Call, k *kgo.Client, action string, updates []kmsg.Up
 		}
 		outcomes = append(outcomes, o)
 	}
+
 	if c.JSON {
 		err = c.PrintJSON(outcomes)
 	}

@@ -190,6 +190,7 @@ func (t quorumTool) printStatus(q *voters.Summary) error {
 			*voters.Summary
 		}{id, q})
 	}
+
 	var leader voters.Member
 	var lag, lagMillis int64
 	var members [2][]string // voters, observers
@@ -210,6 +211,7 @@ func (t quorumTool) printStatus(q *voters.Summary) error {
 			}
 		}
 	}
+
 	row := func(label string, value any) { t.Printf("%-24s%v\n", label+":", value) }
 	row("ClusterId", id)
 	row("LeaderId", q.Leader)
@@ -238,6 +240,7 @@ func (t quorumTool) printReplication(q *voters.Summary) error {
 	if t.JSON {
 		return t.PrintJSON(q)
 	}
+
 	when := func(millis int64) string {
 		if millis >= 0 && t.Args.Has("human-readable") {
 			return fmt.Sprintf("%d ms ago", max(0, time.Now().UnixMilli()-millis))
@@ -252,12 +255,14 @@ func (t quorumTool) printReplication(q *voters.Summary) error {
 			}
 		}
 	}
+
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
 			widths[i] = max(widths[i], len(cell))
 		}
 	}
+
 	for _, row := range rows {
 		for i, cell := range row {
 			t.Printf("%-*s\t", widths[i], cell)

@@ -23,6 +23,7 @@ func runOfflineQuorum(c *cli.Call, action string) error {
 	} else if !quorum.IsDir(vfs.OS, dir) {
 		return fmt.Errorf("%s holds no voter's data: it is empty, or not the keeper.dir that check-config prints", dir)
 	}
+
 	stored, err := quorum.Inspect(vfs.OS, dir)
 	if errors.Is(err, keeper.ErrLocked) {
 		return fmt.Errorf("%w; stop the node first", err)
@@ -33,12 +34,14 @@ func runOfflineQuorum(c *cli.Call, action string) error {
 	if !recovering {
 		return printStored(c, stored, false)
 	}
+
 	if c.Keyboard == nil && !c.Args.Has("yes") {
 		return errors.New("recover discards the other voters and may lose committed changes; add --yes to confirm")
 	}
 	if err := c.Confirm(fmt.Sprintf("Node %d will be the sole voter of a new quorum. Changes that only the other voters have are lost.", stored.NodeID)); err != nil {
 		return err
 	}
+
 	if stored, err = quorum.Recover(vfs.OS, dir); err != nil {
 		return err
 	}
