@@ -214,6 +214,7 @@ func invalidOffsets(ctx context.Context, k *kgo.Client, offsets assignment) (inv
 	}
 	starts := lazily((*kadm.Client).ListStartOffsets)
 	ends := lazily((*kadm.Client).ListEndOffsets)
+
 	isInvalid := func(topic string, partition int32, at kgo.EpochOffset) bool {
 		if at.Offset < 0 {
 			return true
@@ -228,6 +229,7 @@ func invalidOffsets(ctx context.Context, k *kgo.Client, offsets assignment) (inv
 		end, ok := ends().Lookup(topic, partition)
 		return ok && end.Err == nil && end.Offset >= 0 && at.Offset > end.Offset
 	}
+
 	for topic, partitions := range offsets {
 		for partition, at := range partitions {
 			if isInvalid(topic, partition, at.EpochOffset()) {

@@ -110,6 +110,7 @@ func parseQuery(a *cli.Args, now time.Time) (q records.Query, err error) {
 	default:
 		return q, cli.Usage("--isolation-level %s: expected read_committed or read_uncommitted.", level)
 	}
+
 	if q.Offsets, err = offsetOption(a); err != nil {
 		return q, err
 	}
@@ -118,6 +119,7 @@ func parseQuery(a *cli.Args, now time.Time) (q records.Query, err error) {
 	if q.Topic, err = oneTopic(a); err != nil {
 		return q, err
 	}
+
 	last, hasLast, err := a.Integer("last", 32)
 	if err != nil || last < 0 {
 		return q, cli.Usage("--last %s: expected one number of records.", a.Text("last"))
@@ -125,6 +127,7 @@ func parseQuery(a *cli.Args, now time.Time) (q records.Query, err error) {
 	if hasLast {
 		q.Last = new(int(last))
 	}
+
 	if q.Since, err = timeOption(a, "since", now); err != nil {
 		return q, err
 	}
@@ -134,6 +137,7 @@ func parseQuery(a *cli.Args, now time.Time) (q records.Query, err error) {
 	if a.Has("until") && !q.Since.Before(q.Until) {
 		return q, cli.Usage("--since (%s) must be before --until (%s).", q.Since.Format(time.RFC3339), q.Until.Format(time.RFC3339))
 	}
+
 	for _, list := range a.All("partition") {
 		for number := range strings.SplitSeq(list, ",") {
 			p, err := cli.Atoi(strings.TrimSpace(number))
@@ -143,6 +147,7 @@ func parseQuery(a *cli.Args, now time.Time) (q records.Query, err error) {
 			q.Partitions = append(q.Partitions, p)
 		}
 	}
+
 	where, err := a.One("where")
 	if err != nil || a.Has("where") && where == "" {
 		return q, cli.Usage(`--where takes one filter. Join conditions with "and" or "or".`)

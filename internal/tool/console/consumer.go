@@ -155,6 +155,7 @@ func checkConsumer(c *cli.Call) (*consoleConsumer, error) {
 	if err := a.Require("bootstrap-server"); err != nil {
 		return nil, err
 	}
+
 	include := a.Text("include")
 	if include == "" {
 		include = a.Text("whitelist")
@@ -169,6 +170,7 @@ func checkConsumer(c *cli.Call) (*consoleConsumer, error) {
 	if err := o.readOffset(a); err != nil {
 		return nil, err
 	}
+
 	var err error
 	if o.props, err = cli.ReadProperties(a.Text("consumer.config")); err != nil {
 		return nil, err
@@ -183,6 +185,7 @@ func checkConsumer(c *cli.Call) (*consoleConsumer, error) {
 	if o.hasPartition && a.Has("group") {
 		return nil, a.Exclude("group", "partition")
 	}
+
 	if a.Has("isolation-level") || o.props["isolation.level"] == "" {
 		o.props["isolation.level"] = a.Text("isolation-level")
 	}
@@ -192,6 +195,7 @@ func checkConsumer(c *cli.Call) (*consoleConsumer, error) {
 	if o.format, err = newFormatter(c, o.props); err != nil {
 		return nil, err
 	}
+
 	if n, ok, err := a.Integer("max-messages", 32); err != nil {
 		return nil, before(c, "Processed a total of 0 messages", err)
 	} else if ok {
@@ -225,6 +229,7 @@ func (o *consoleConsumer) readOffset(a *cli.Args) error {
 	if ok && o.include {
 		return cli.Usage("--partition needs one topic, and no pattern.")
 	}
+
 	if !a.Has("offset") {
 		o.at = kgo.NewOffset().AtEnd()
 		if a.Has("from-beginning") {
@@ -232,12 +237,14 @@ func (o *consoleConsumer) readOffset(a *cli.Args) error {
 		}
 		return nil
 	}
+
 	if !ok {
 		return cli.Usage("--offset needs --partition.")
 	}
 	if a.Has("from-beginning") {
 		return a.Exclude("from-beginning", "offset")
 	}
+
 	switch s := strings.ToLower(a.Text("offset")); s {
 	case "earliest":
 		o.at = kgo.NewOffset().AtStart()
@@ -261,6 +268,7 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 	if o.props["allow.auto.create.topics"] != "false" {
 		opts = append(opts, kgo.AllowAutoTopicCreation())
 	}
+
 	reset := kgo.NewOffset().AtEnd()
 	switch policy := o.props["auto.offset.reset"]; {
 	case o.at == kgo.NewOffset().AtStart(), policy == "earliest":
@@ -272,9 +280,11 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 	case policy == "none":
 		reset = kgo.NewOffset().AtCommitted()
 	}
+
 	if o.hasPartition {
 		return append(opts, kgo.ConsumeResetOffset(reset), kgo.ConsumePartitions(assignment{o.topic: {o.partition: o.at}})), nil
 	}
+
 	if o.include {
 		var err error
 		if o.matches, err = cli.TopicFilter(o.topic); err != nil {
@@ -283,12 +293,14 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 	} else {
 		opts = append(opts, kgo.ConsumeTopics(o.topic))
 	}
+
 	if group := o.props["group.id"]; group != "" {
 		opts = append(opts, kgo.ConsumerGroup(group), kgo.ConsumeResetOffset(reset), kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()))
 		opts = append(opts, cli.MemberRetries(o.props)...)
 		if o.props["enable.auto.commit"] == "false" {
 			return append(opts, kgo.DisableAutoCommit()), nil
 		}
+
 		o.commits = newCommits(group)
 		opts = append(opts, o.commits.options()...)
 		list := (*kadm.Client).ListEndOffsets
@@ -322,6 +334,7 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 	topics := newSubscription(k, o)
 	warned := map[string]bool{}
 	last := time.Now() // when records came
+
 	for bad == nil && (o.most < 0 || count < o.most) && c.Context.Err() == nil {
 		poll, cancel := c.Context, context.CancelFunc(func() {})
 		if o.timeout >= 0 {
@@ -332,6 +345,7 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 		if fetches.NumRecords() == 0 && errors.Is(poll.Err(), context.DeadlineExceeded) {
 			bad = context.DeadlineExceeded
 		}
+
 		fetches.EachError(func(topic string, partition int32, err error) {
 			if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 				return
@@ -347,6 +361,7 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 				}
 				return
 			}
+
 			name := topic
 			if partition >= 0 { // else it is about all
 				name = fmt.Sprintf("%s-%d", topic, partition)
@@ -361,6 +376,7 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 				c.Hint(err)
 			}
 		})
+
 		printed, reached, err := o.print(c, out, fetches, o.most-count)
 		bad = cmp.Or(err, bad)
 		// After a failed write the whole fetch is left to the group: the reader
@@ -375,15 +391,18 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 		} else if o.commits != nil {
 			o.commits.mark(k, reached...)
 		}
+
 		count += printed
 		if printed > 0 {
 			last = time.Now()
 		}
 	}
+
 	var uncommitted error
 	if o.commits != nil {
 		uncommitted = o.commits.finish(c, k)
 	}
+
 	if errors.Is(bad, context.DeadlineExceeded) {
 		fmt.Fprintln(c.Err, "Timeout: no record arrived within --timeout-ms.")
 		bad = nil

@@ -104,6 +104,7 @@ func runConsumerPerf(c *cli.Call) error {
 	if err := a.Require("topic", "messages"); err != nil {
 		return err
 	}
+
 	perfHeader(c)
 	most, _, err := a.Integer("messages", 64)
 	if err != nil {
@@ -121,6 +122,7 @@ func runConsumerPerf(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	props, err := cli.ReadProperties(a.Text("consumer.config"))
 	if err != nil {
 		return err
@@ -132,6 +134,7 @@ func runConsumerPerf(c *cli.Call) error {
 	if err := checkConsumedTopic(c, props, "The consumer waits for it."); err != nil {
 		return err
 	}
+
 	group := a.Text("group")
 	if group == "" {
 		group = "perf-consumer-" + strconv.Itoa(rand.IntN(100000))
@@ -140,6 +143,7 @@ func runConsumerPerf(c *cli.Call) error {
 	if a.Has("from-latest") {
 		at = kgo.NewOffset().AtEnd()
 	}
+
 	start := time.Now()
 	join := &joins{since: start}
 	progress := newCommits(group)
@@ -150,6 +154,7 @@ func runConsumerPerf(c *cli.Call) error {
 			k.CommitOffsetsSync(ctx, k.MarkedOffsets(), progress.onCommit)
 			join.revoked(ctx, k, parts)
 		})}
+
 	k, err := c.Connect(servers, props, slices.Concat(opts, progress.options(), fetching)...)
 	if err != nil {
 		return err
@@ -182,11 +187,13 @@ func measure(c *cli.Call, k *kgo.Client, progress *commits, join *joins, start t
 	bar := c.Progress("records consumed", most)
 	defer bar.End()
 	last := start // when records came
+
 	for run.records < most && c.Context.Err() == nil {
 		bar.Show(run.records)
 		poll, cancel := context.WithDeadline(c.Context, last.Add(wait))
 		fetches := k.PollFetches(poll)
 		cancel()
+
 		for _, f := range fetches.Errors() {
 			if !cli.Retriable(f.Err) {
 				return f.Err
@@ -202,6 +209,7 @@ func measure(c *cli.Call, k *kgo.Client, progress *commits, join *joins, start t
 			fmt.Fprintf(to, "WARNING: Exiting before consuming the expected number of messages: timeout (%d ms) exceeded. You can use the --timeout option to increase the timeout.\n", wait.Milliseconds())
 			break
 		}
+
 		fetches.EachRecord(func(r *kgo.Record) {
 			if !r.Attrs.IsControl() {
 				run.records++
@@ -213,6 +221,7 @@ func measure(c *cli.Call, k *kgo.Client, progress *commits, join *joins, start t
 				progress.mark(k, p.Records[n-1])
 			}
 		})
+
 		if detailed && time.Since(window) >= interval {
 			run.joined = join.total()
 			now := time.Now()
@@ -220,6 +229,7 @@ func measure(c *cli.Call, k *kgo.Client, progress *commits, join *joins, start t
 			window, before = now, run
 		}
 	}
+
 	bar.End()
 	if detailed && !c.JSON {
 		return nil

@@ -33,6 +33,7 @@ func newFormatter(c *cli.Call, client map[string]string) (formatter, error) {
 	if f, ok := coordinatorlog.Formatters[class]; ok {
 		return coordinatorFormat(f), nil
 	}
+
 	switch class[strings.LastIndexByte(class, '.')+1:] {
 	case "NoOpMessageFormatter":
 		return noFormat{}, nil
@@ -45,6 +46,7 @@ func newFormatter(c *cli.Call, client map[string]string) (formatter, error) {
 		if err := checkProperties(c, props, formatterProperties); err != nil {
 			return nil, err
 		}
+
 		var f formatter = jsonFormat{}
 		if !strings.HasSuffix(class, "json") {
 			if f, err = newDefaultFormat(a, props); err != nil {
@@ -87,6 +89,7 @@ func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
 	if r.Attrs.TimestampType() >= 0 {
 		doc["timestamp"] = r.Timestamp.UnixMilli()
 	}
+
 	put := func(doc map[string]any, name string, b []byte, nested bool) {
 		switch {
 		case b == nil:
@@ -104,6 +107,7 @@ func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
 	if len(f.decoded) > 0 {
 		doc["decoded"] = f.decoded
 	}
+
 	if len(r.Headers) > 0 {
 		var list []map[string]any
 		for _, h := range r.Headers {
@@ -119,6 +123,7 @@ func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
 		}
 		doc["headers"] = list
 	}
+
 	line, err := json.Marshal(doc)
 	if err != nil {
 		return err
@@ -144,6 +149,7 @@ func newDefaultFormat(a *cli.Args, props map[string]string) (formatter, error) {
 			*to = strings.EqualFold(strings.TrimSpace(v), "true")
 		}
 	}
+
 	for name, to := range map[string]*string{
 		"key.separator": &f.keySeparator, "line.separator": &f.lineSeparator, "headers.separator": &f.headersSeparator, "null.literal": &f.null,
 	} {
@@ -151,6 +157,7 @@ func newDefaultFormat(a *cli.Args, props map[string]string) (formatter, error) {
 			*to = v
 		}
 	}
+
 	for name, to := range map[string]*func([]byte) string{"key.deserializer": &f.readKey, "value.deserializer": &f.readValue, "headers.deserializer": &f.readHeader} {
 		class := props[name]
 		if option := strings.Replace(name, ".", "-", 1); a.Text(option) != "" {
@@ -187,6 +194,7 @@ func (f *defaultFormat) write(w *bufio.Writer, r *kgo.Record) error {
 		}
 		return read(b)
 	}
+
 	part(f.timestamp, func() string {
 		name, ok := timestampTypes[r.Attrs.TimestampType()]
 		if !ok {
@@ -214,6 +222,7 @@ func (f *defaultFormat) write(w *bufio.Writer, r *kgo.Record) error {
 	})
 	part(f.key, func() string { return orNull(r.Key, f.readKey) })
 	part(f.value, func() string { return orNull(r.Value, f.readValue) })
+
 	_, err := w.WriteString(f.lineSeparator)
 	return err
 }

@@ -18,6 +18,7 @@ func scanLines(c *cli.Call, in io.Reader) *bufio.Scanner {
 	afterCR, searched := false, 0
 	lines := bufio.NewScanner(in)
 	lines.Buffer(make([]byte, 64<<10), maxLine)
+
 	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) {
 		start := 0
 		if afterCR && len(data) > 0 && data[0] == '\n' {
@@ -29,6 +30,7 @@ func scanLines(c *cli.Call, in io.Reader) *bufio.Scanner {
 			afterCR, searched = data[end] == '\r', 0
 			return end + 1, data[start:end], nil
 		}
+
 		if atEOF && len(data) > start {
 			// The scanner also sets atEOF after a read error.
 			if err := lines.Err(); err != nil {
@@ -40,6 +42,8 @@ func scanLines(c *cli.Call, in io.Reader) *bufio.Scanner {
 			searched = 0
 			return len(data), data[start:], nil
 		}
+
+		// The scanner passes these bytes again with more input, so a long line would otherwise be searched repeatedly.
 		searched = len(data)
 		return 0, nil, nil
 	})

@@ -309,6 +309,7 @@ func (l *lineReader) record(topic, line string, n int) (*client.Record, error) {
 	if l.whole != nil {
 		return l.whole.record(topic, line, n)
 	}
+
 	r := &client.Record{Topic: topic, Timestamp: time.Now()}
 	headers, rest, found, err := l.cut(l.parseHeaders, line, l.headersDelimiter, "headers delimiter", n)
 	if err != nil {
@@ -331,6 +332,7 @@ func (l *lineReader) record(topic, line string, n int) (*client.Record, error) {
 			}
 		}
 	}
+
 	key, rest, found, err := l.cut(l.parseKey, rest, l.keySeparator, "key separator", n)
 	if err != nil {
 		return nil, err
@@ -340,6 +342,7 @@ func (l *lineReader) record(topic, line string, n int) (*client.Record, error) {
 			return nil, err
 		}
 	}
+
 	r.Value, err = l.value.apply(l.null(rest), "value", n)
 	return r, err
 }

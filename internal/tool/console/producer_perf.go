@@ -185,6 +185,7 @@ func payloads(c *cli.Call, values map[string][]string, one func(string) string) 
 	if given != 1 {
 		return nil, cli.Usage("Choose the values with one of --record-size, --payload-file and --payload-monotonic.")
 	}
+
 	switch {
 	case monotonic:
 		return func(n int64) []byte { return strconv.AppendInt(nil, n, 10) }, nil
@@ -208,6 +209,7 @@ func payloads(c *cli.Call, values map[string][]string, one func(string) string) 
 		}
 		return func(int64) []byte { return list[rand.IntN(len(list))] }, nil
 	}
+
 	size, err := strconv.Atoi(one("record-size"))
 	if err != nil || size <= 0 {
 		return nil, cli.Errorf("--record-size takes a number of bytes from 1 on, not %q.", one("record-size"))
@@ -279,6 +281,7 @@ func (l *latencies) fail(c *cli.Call, err error) {
 func (l *latencies) report(c *cli.Call) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	passed := time.Since(l.start).Seconds()
 	n := len(l.mu.all)
 	if l.mu.failed > 0 && !records.IsRejection(l.mu.failure, int64(n)) {
@@ -287,6 +290,7 @@ func (l *latencies) report(c *cli.Call) error {
 	if n == 0 {
 		return l.mu.failure
 	}
+
 	slices.Sort(l.mu.all)
 	var sum int64
 	for _, ms := range l.mu.all {
@@ -294,6 +298,7 @@ func (l *latencies) report(c *cli.Call) error {
 	}
 	at := func(q float64) int32 { return l.mu.all[min(int(q*float64(n)), n-1)] }
 	rate, mb := float64(n)/passed, float64(l.mu.bytes)/passed/(1<<20)
+
 	if c.JSON {
 		err := c.PrintJSON(map[string]any{"records": n, "failed": l.mu.failed, "recordsPerSec": rate, "mbPerSec": mb, "avgLatencyMs": float64(sum) / float64(n),
 			"maxLatencyMs": l.mu.all[n-1], "p50": at(0.5), "p95": at(0.95), "p99": at(0.99), "p999": at(0.999)})
@@ -301,6 +306,7 @@ func (l *latencies) report(c *cli.Call) error {
 	}
 	fmt.Fprintf(c.Out, "%d records sent, %f records/sec (%.2f MB/sec), %.2f ms avg latency, %.2f ms max latency, %d ms 50th, %d ms 95th, %d ms 99th, %d ms 99.9th.\n",
 		n, rate, mb, float64(sum)/float64(n), float64(l.mu.all[n-1]), at(0.5), at(0.95), at(0.99), at(0.999))
+
 	if l.mu.failed > 0 {
 		fmt.Fprintf(c.Err, "%d records were not acknowledged: %s\n", l.mu.failed, cli.ErrorText(l.mu.failure))
 		return cli.ErrReported
@@ -338,6 +344,7 @@ func runProducerPerf(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	if r.transaction > 0 {
 		r.props["transactional.id"] = r.id
 	}
@@ -345,6 +352,7 @@ func runProducerPerf(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	l := &latencies{start: time.Now()}
 	l.mu.windowStart = l.start
 	// After a signal, the queued records are still sent, and an open transaction is committed.
@@ -352,6 +360,7 @@ func runProducerPerf(c *cli.Call) error {
 	defer release()
 	err = perfSend(ctx, c, r, p, l)
 	_ = p.Close(ctx) // each record that this fails has its callback
+
 	if err != nil {
 		c.Notef("Stopped after %s. The commit of the last transaction was not confirmed.", cli.Counted(int(l.acknowledged()), "record"))
 		return err
@@ -369,6 +378,7 @@ func perfSend(ctx context.Context, c *cli.Call, r *perfRun, p *client.Producer, 
 		if c.Context.Err() != nil || l.hopeless.Load() {
 			break
 		}
+
 		value := r.payload(n)
 		sent := time.Now()
 		if r.transaction > 0 && began.IsZero() {
@@ -377,6 +387,7 @@ func perfSend(ctx context.Context, c *cli.Call, r *perfRun, p *client.Producer, 
 			}
 			began = sent
 		}
+
 		err := p.SendAsync(ctx, &client.Record{Topic: r.topic, Value: value, Timestamp: sent}, func(result client.Result) {
 			if result.Err != nil {
 				l.fail(c, result.Err)
@@ -387,12 +398,14 @@ func perfSend(ctx context.Context, c *cli.Call, r *perfRun, p *client.Producer, 
 		if err != nil {
 			l.fail(c, err)
 		}
+
 		if r.transaction > 0 && sent.Sub(began) >= r.transaction {
 			if err := p.Commit(ctx); err != nil {
 				return err
 			}
 			began = time.Time{}
 		}
+
 		bar.Show(n + 1)
 		if r.throughput > 0 {
 			due := l.start.Add(time.Duration(float64(n+1) / r.throughput * float64(time.Second)))
@@ -401,6 +414,7 @@ func perfSend(ctx context.Context, c *cli.Call, r *perfRun, p *client.Producer, 
 			}
 		}
 	}
+
 	if !began.IsZero() {
 		return p.Commit(ctx)
 	}

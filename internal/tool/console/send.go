@@ -155,10 +155,12 @@ func (s *sender) sendLines() error {
 		in = textfile.NewReader(in)
 	}
 	lines := scanLines(c, in)
+
 	for s.reading.Err() == nil {
 		if c.Keyboard != nil && (c.Script || !c.JSON) {
 			fmt.Fprint(c.Out, ">")
 		}
+
 		n := s.handled + 1
 		if !lines.Scan() {
 			if errors.Is(lines.Err(), bufio.ErrTooLong) {
@@ -171,6 +173,7 @@ func (s *sender) sendLines() error {
 			s.complete = !c.Piped
 			return s.checkInputLength()
 		}
+
 		if s.selected.contains(n) {
 			if err := s.sendLine(lines.Bytes(), n); err != nil {
 				return err
@@ -231,6 +234,7 @@ func (s *sender) sendFile(path string) error {
 		s.c.Piped = err != nil || !info.Mode().IsRegular() // as with a shell's <(command)
 		in = cli.Interruptible(s.reading, file)
 	}
+
 	data, err := io.ReadAll(io.LimitReader(in, maxLine+1))
 	if err != nil {
 		return err
@@ -241,6 +245,7 @@ func (s *sender) sendFile(path string) error {
 	if err := s.c.ConfirmEndOfInput(); err != nil {
 		return err
 	}
+
 	if s.reader.isJSON {
 		if data, err = textfile.Decode(data); err != nil {
 			return fmt.Errorf("--file %s: %w", path, err)

@@ -89,16 +89,19 @@ func (s *sender) report(inputErr error) error {
 		// The Kafka client drops the broker's message.
 		fmt.Fprintln(c.Err, wire.SchemasGuardReason("writing to it needs ClusterAction on the cluster, and no mirror may be filling it"))
 	}
+
 	if c.Script { // Kafka's script exits with 0 after failed sends
 		if first.err != nil && inputErr == nil {
 			c.Hint(first.err)
 		}
 		return inputErr
 	}
+
 	err := cmp.Or(s.explain(first), inputErr, c.Context.Err())
 	if err == nil {
 		return nil
 	}
+
 	count := int(s.results.stored.Load())
 	c.Notef("Stopped after producing %s.", cli.Counted(count, "record"))
 	document := map[string]any{"error": cli.ErrorText(err), "topic": s.topic, "produced": count}
@@ -110,6 +113,7 @@ func (s *sender) report(inputErr error) error {
 	default:
 		s.reportLines(document)
 	}
+
 	if c.JSON {
 		_ = c.PrintJSON(document) // the command fails anyway
 	}

@@ -70,12 +70,14 @@ func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
 		a.Exclude("consumer-property", "command-property"), a.Exclude("property", "formatter-property")); err != nil {
 		return nil, err
 	}
+
 	o = &shareConsumer{status: kgo.AckAccept, most: -1, timeout: -1}
 	if a.Has("reject") {
 		o.status = kgo.AckReject
 	} else if a.Has("release") {
 		o.status = kgo.AckRelease
 	}
+
 	if o.props, err = cli.ReadProperties(cmp.Or(a.Text("command-config"), a.Text("consumer-config"))); err != nil {
 		return nil, err
 	}
@@ -84,6 +86,7 @@ func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
 		return nil, twoGroups(a, group)
 	}
 	o.props["group.id"] = cmp.Or(a.Text("group"), o.props["group.id"], "console-share-consumer")
+
 	if a.Has("from-beginning") {
 		return nil, cli.Terse("A share consumer cannot choose where it starts. %s", startHint(o.props["group.id"], a.Text("topic")))
 	}
@@ -92,12 +95,14 @@ func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
 			return nil, cli.Terse("%s cannot be set for a share consumer; set share.%s with configs --group", key, key)
 		}
 	}
+
 	if a.Has("formatter-property") {
 		a.Set("property", a.All("formatter-property")...)
 	}
 	if o.format, err = newFormatter(c, o.props); err != nil {
 		return nil, err
 	}
+
 	most, limited, err := a.Integer("max-messages", 32)
 	if limited {
 		o.most = most
@@ -202,12 +207,14 @@ func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
 		}
 		fetches := k.PollRecords(poll, int(max(0, o.most-o.count)))
 		cancel()
+
 		if records := fetches.Records(); len(records) > 0 {
 			if err := o.print(c, out, records); err != nil {
 				return err
 			}
 			last = time.Now()
 		}
+
 		for _, f := range fetches.Errors() {
 			switch {
 			case errors.Is(f.Err, context.DeadlineExceeded):

@@ -71,6 +71,7 @@ func (s *subscription) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	for _, t := range response.Topics {
 		if t.Topic == nil {
 			continue
@@ -88,6 +89,7 @@ func (s *subscription) refresh(ctx context.Context) error {
 		}
 		s.follow(*t.Topic, t.TopicID, len(t.Partitions))
 	}
+
 	if s.include || len(s.assigned) > 0 {
 		s.refreshWithin(patternInterval)
 	}

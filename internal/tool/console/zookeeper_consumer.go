@@ -25,6 +25,7 @@ func consumeOld(c *cli.Call) error {
 	if a.Count("topic", "whitelist", "blacklist") != 1 {
 		return cli.Usage("With --zookeeper, give one of --topic, --whitelist and --blacklist.")
 	}
+
 	props, err := cli.ReadProperties(a.Text("consumer.config"))
 	if err != nil {
 		return err
@@ -37,6 +38,7 @@ func consumeOld(c *cli.Call) error {
 	if props["group.id"] == "" {
 		props["group.id"] = anyGroup()
 	}
+
 	if _, set := props["auto.offset.reset"]; !set || a.Has("from-beginning") {
 		props["auto.offset.reset"] = "largest"
 		if a.Has("from-beginning") {
@@ -46,6 +48,7 @@ func consumeOld(c *cli.Call) error {
 	if a.Has("timeout-ms") {
 		props["consumer.timeout.ms"] = a.Text("timeout-ms")
 	}
+
 	most := int64(-1)
 	if n, ok, err := a.Integer("max-messages", 64); err != nil {
 		return err
@@ -60,6 +63,7 @@ func consumeOld(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	if c.DryRun() {
 		c.Would("delete group %s and its offsets from ZooKeeper, and then consume", c.Escape(props["group.id"]))
 		if c.JSON {
@@ -67,9 +71,11 @@ func consumeOld(c *cli.Call) error {
 		}
 		return nil
 	}
+
 	if err := oldOffsets(c, zk, props); err != nil {
 		return err
 	}
+
 	options := []client.ConsumerOption{client.ConsumerProperties(props), client.ZooKeeperTLS(zk.TLS)}
 	if zk.SASL != nil {
 		options = append(options, client.ZooKeeperSASL(func(ctx context.Context, host, addr string) (sasl.Session, []byte, error) {
@@ -81,10 +87,12 @@ func consumeOld(c *cli.Call) error {
 		return err
 	}
 	defer consumer.Close()
+
 	stream, err := oldStream(c, consumer)
 	if err != nil {
 		return err
 	}
+
 	c.EndWithReader()
 	err = writeOld(c, stream, format, most)
 	return cmp.Or(err, commitOld(c, consumer, props))
@@ -183,10 +191,12 @@ func writeOld(c *cli.Call, stream *client.Stream, format formatter, most int64) 
 			bad = err
 			break
 		}
+
 		r := &kgo.Record{Topic: m.Topic, Partition: m.Partition, Offset: m.Offset, Key: m.Key, Value: m.Value, Timestamp: m.Timestamp}
 		for _, h := range m.Headers {
 			r.Headers = append(r.Headers, kgo.RecordHeader(h))
 		}
+
 		if err := format.write(out, r); err != nil && !c.Args.Has("skip-message-on-error") {
 			stream.Abandon()
 			bad = err
@@ -199,6 +209,7 @@ func writeOld(c *cli.Call, stream *client.Stream, format formatter, most int64) 
 		}
 		count++
 	}
+
 	fmt.Fprintf(c.Err, "Consumed %d messages\n", count)
 	if bad != nil && !errors.Is(bad, client.ErrTimeout) && c.Context.Err() == nil {
 		return bad
