@@ -72,6 +72,7 @@ func runAcceptLoss(c *cli.Call) error {
 	if err := errors.Join(topicErr, textErr, partitionErr); err != nil {
 		return err
 	}
+
 	from, to, _ := strings.Cut(text, "-")
 	first, firstErr := strconv.ParseInt(from, 10, 64)
 	last, lastErr := strconv.ParseInt(to, 10, 64)
@@ -88,6 +89,7 @@ func runAcceptLoss(c *cli.Call) error {
 			return cli.Usage("--transactions must be abort or commit, not %q.", outcome)
 		}
 	}
+
 	tp := wire.TopicPartition{Topic: topic, Partition: int32(partition)}
 	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
 		meta, err := admin.Metadata(c.Context, topic)
@@ -101,11 +103,15 @@ func runAcceptLoss(c *cli.Call) error {
 		if !ok {
 			return cli.Errorf("topic %s has no partition %d", topic, partition)
 		}
+
 		if c.DryRun() {
 			c.Would("let brokers %v drop whichever records in offsets %s of %s are damaged", p.Replicas, text, tp)
 			return c.EndDryRun(nil)
 		}
+
 		accepted, undecided, failure := acceptLossOnAll(c, k, p.Replicas, tp, loss)
+
+		// The request is repeated as a poll: a broker reports damage in the range until it has dropped the records.
 		dropping := accepted
 		for n := 0; n < lossPolls && len(dropping) > 0 && c.Context.Err() == nil; n++ {
 			time.Sleep(lossPollInterval)
@@ -114,6 +120,7 @@ func runAcceptLoss(c *cli.Call) error {
 		if undecided != nil {
 			return errors.Join(undecided, failure)
 		}
+
 		switch {
 		case len(accepted) == 0 && failure == nil:
 			return cli.Errorf("no replica of %s has known damage in offsets %s; nothing was changed", tp, text)

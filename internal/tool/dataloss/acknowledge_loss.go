@@ -40,6 +40,7 @@ func runAcknowledgeLoss(c *cli.Call) error {
 	if c.Args.Count("topic", "all-topics") != 1 {
 		return cli.Usage("Specify either --topic or --all-topics.")
 	}
+
 	var request adminreq.AcknowledgeRequest
 	if c.Args.Has("topic") {
 		topic, err := c.Args.One("topic")
@@ -51,6 +52,7 @@ func runAcknowledgeLoss(c *cli.Call) error {
 		}
 		request.Topic = topic
 	}
+
 	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
 		cluster, err := admin.BrokerMetadata(c.Context)
 		if err != nil {
@@ -60,6 +62,7 @@ func runAcknowledgeLoss(c *cli.Call) error {
 			c.Would("end any reports of a possible loss in %s, and let the records that are set aside expire", cmp.Or(request.Topic, "all topics"))
 			return c.EndDryRun(nil)
 		}
+
 		total, err := acknowledgeOnAll(c, k, cluster.Brokers.NodeIDs(), request)
 		switch {
 		case err != nil:
