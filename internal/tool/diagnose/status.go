@@ -205,6 +205,7 @@ func (s *ClusterStatus) addBrokers(c *balance.Cluster) {
 	for _, p := range c.Partitions {
 		described[p.Topic] = true
 	}
+
 	for i, b := range c.Brokers {
 		s.Brokers[i] = BrokerStatus{ID: b.ID, Address: b.Address, Rack: b.Rack, State: "up", Dirs: append([]balance.Dir{}, b.Dirs...)}
 		s.Brokers[i].Release = s.Report.Node(b.ID).Release
@@ -219,6 +220,7 @@ func (s *ClusterStatus) addBrokers(c *balance.Cluster) {
 			s.Brokers[i].State = "cordoned"
 		}
 	}
+
 	for _, p := range c.Partitions {
 		for _, id := range slices.Concat(p.Replicas, p.Removing) {
 			byID[id].Replicas++
@@ -230,6 +232,7 @@ func (s *ClusterStatus) addBrokers(c *balance.Cluster) {
 			byID[l.Broker].Bytes += l.Size
 		}
 	}
+
 	for _, a := range s.Brokers {
 		for _, b := range s.Brokers {
 			if a.State == "up" && b.State == "up" {
@@ -364,6 +367,7 @@ func (s *ClusterStatus) print(c *cli.Call) error {
 	c.Printf("The cluster is %s: %s, %s, %s.\n",
 		s.State, cli.Counted(len(s.Brokers), "broker"), cli.Counted(s.Partitions, "partition"), controller)
 	s.printCauses(c)
+
 	if s.Quorum != nil {
 		c.Printf("Quorum: leader %d, voters %v.\n", s.Quorum.Leader, s.Quorum.Voters)
 	}
@@ -372,6 +376,7 @@ func (s *ClusterStatus) print(c *cli.Call) error {
 		c.Printf("Release: %s.\n", strings.Join(releases, ", "))
 	}
 	printRisks(c, s.Report.Findings)
+
 	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "\nBROKER\tADDRESS\tRACK\tSTATE\tREPLICAS\tLEADERS\tSIZE\tDISKS")
 	for _, b := range s.Brokers {
@@ -390,6 +395,7 @@ func (s *ClusterStatus) print(c *cli.Call) error {
 	}
 	c.Printf("\nSkew: %s, %s, %s.\n",
 		cli.Counted(s.Skew.Replicas, "replica"), cli.Counted(s.Skew.Leaders, "leader"), balance.FormatBytes(s.Skew.Bytes))
+
 	cli.PrintSome(c, "Unhealthy partitions", s.Unhealthy, cli.MostListed, func(p UnhealthyPartition) string {
 		return fmt.Sprintf("%s-%d is %s: replicas %v, in sync %v", p.Topic, p.Partition, p.Problem, p.Replicas, p.ISR)
 	})
@@ -404,6 +410,7 @@ func (s *ClusterStatus) print(c *cli.Call) error {
 		}
 		return fmt.Sprintf("%s-%d: %s, %s of %s copied", m.Topic, m.Partition, what, balance.FormatBytes(m.Copied), balance.FormatBytes(m.Bytes))
 	})
+
 	if b := s.Balancer; b != nil {
 		if b.Progress.Moves > b.Progress.Finished {
 			c.Printf("Balancing: %v.\n", b.Progress)
@@ -417,6 +424,7 @@ func (s *ClusterStatus) print(c *cli.Call) error {
 			c.Printf("Automatic balancing is off.\n")
 		}
 	}
+
 	printRemedies(c, s.Report.Active())
 	return nil
 }

@@ -130,6 +130,7 @@ func printRemedies(c *cli.Call, findings []diagnosis.Finding) {
 	if len(findings) == 0 {
 		return
 	}
+
 	connection := c.Connection()
 	c.Printf("\nWhat to do:\n")
 	printed := map[problem.Code]int{}
@@ -142,6 +143,7 @@ func printRemedies(c *cli.Call, findings []diagnosis.Finding) {
 		if printed[first.Code] > cli.MostListed {
 			continue
 		}
+
 		c.Printf("  %s (%s)\n", first.Code, resourcesOf(cause.Group))
 		if advice := first.Remedy.Advice(); advice != "" {
 			c.Printf("    %s\n", c.NameCluster(recovery.CompleteTakeover(advice, connection)))
@@ -149,6 +151,7 @@ func printRemedies(c *cli.Call, findings []diagnosis.Finding) {
 		if line := first.Remedy.CommandLine(connection); line != "" {
 			c.Printf("    %s\n", line)
 		}
+
 		var ended []problem.Code
 		for _, group := range cause.Consequences {
 			ended = append(ended, group[0].Code)

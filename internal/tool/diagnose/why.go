@@ -62,7 +62,9 @@ func runWhy(c *cli.Call) error {
 	case topic == "" || len(rest) > 0:
 		return cli.Usage("Name one topic.")
 	}
+
 	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
+		// The three lookups overlap. Each goroutine writes only its own results, which are read after the wait.
 		var disks []diskIntegrity
 		var wg sync.WaitGroup
 		wg.Go(func() { disks = integrityOf(c.Context, admin, k, topic) })
@@ -76,6 +78,7 @@ func runWhy(c *cli.Call) error {
 		if err != nil {
 			return err
 		}
+
 		meta, metaErr := admin.Metadata(ctx, topic)
 		detail := meta.Topics[topic]
 		detail.Topic = topic // also after an error
@@ -87,6 +90,7 @@ func runWhy(c *cli.Call) error {
 		for i, r := range reasons { // brokers do not know which of their addresses the user reaches
 			reasons[i] = strings.ReplaceAll(r, "--bootstrap-server HOST:PORT", c.Connection().Options())
 		}
+
 		if c.JSON {
 			return recovery.PrintJSONWithTakeover(c, struct {
 				Topic    string          `json:"topic"`
@@ -95,6 +99,7 @@ func runWhy(c *cli.Call) error {
 				Findings []Finding       `json:"findings,omitempty"`
 			}{topic, reasons, disks, WithCommandLines(findings, c.Connection())})
 		}
+
 		for _, r := range reasons {
 			fmt.Fprintln(c.Out, recovery.CompleteTakeover(r, c.Connection()))
 		}
@@ -104,6 +109,7 @@ func runWhy(c *cli.Call) error {
 		for _, d := range disks {
 			fmt.Fprintln(c.Out, d)
 		}
+
 		var causes []diagnosis.Finding // the remedies name their consequences
 		for _, cause := range diagnosis.Causes(others) {
 			causes = append(causes, cause.Group...)
@@ -125,6 +131,7 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 	if err := meta.Topics[topic].Err; errors.Is(err, kerr.InvalidTopicException) {
 		return nil, cli.Wrapf(err, "%q is not a valid topic name", topic)
 	}
+
 	brokers := meta.Brokers.NodeIDs()
 	slices.SortStableFunc(brokers, func(a, b int32) int {
 		switch meta.Controller {
@@ -135,6 +142,7 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 		}
 		return 0
 	})
+
 	reasons, strangers := []string{}, map[int32]bool{}
 	var silent []int32
 	for i, response := range askBrokers(ctx, k, brokers, topic) {
@@ -152,6 +160,7 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 	}
 	blameSilent(reasons, silent)
 	slices.SortStableFunc(reasons, func(a, b string) int { return cmp.Compare(laggingPartition(a), laggingPartition(b)) })
+
 	if meta.Controller < 0 {
 		reasons = append(reasons, "The responding broker knows of no controller. Check its connection to ZooKeeper, and the controller's log for connection or authorization errors.")
 	} else if strangers[meta.Controller] {
@@ -163,6 +172,7 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 	} else if !slices.Contains(silent, meta.Controller) {
 		reasons = append(reasons, recovery.WhyMirrored(ctx, k.Broker(int(meta.Controller)), topic)...)
 	}
+
 	for _, p := range meta.Topics[topic].Partitions.Sorted() {
 		if out := outOf(p.Replicas, p.ISR); strangers[p.Leader] && len(out) > 0 {
 			reasons = append(reasons, fmt.Sprintf("Partition %d: replicas %v are not in sync; the leader, broker %d, is Apache Kafka and reports no reason.", p.Partition, out, p.Leader))
