@@ -89,6 +89,7 @@ func formatDirectories(c *cli.Call) error {
 	if err := a.Require("config", "cluster-id"); err != nil {
 		return err
 	}
+
 	f := bootstrap.File{ClusterID: a.Text("cluster-id"), Credentials: bootstrap.Credentials{}}
 	if !regexp.MustCompile(`^[!-~]{1,255}$`).MatchString(f.ClusterID) {
 		return cli.Terse("A cluster id must be 1 to 255 printable ASCII characters without spaces; barnabas storage random-uuid prints one.")
@@ -98,6 +99,7 @@ func formatDirectories(c *cli.Call) error {
 			return err
 		}
 	}
+
 	node, err := readConfig(a.Text("config"))
 	if err != nil {
 		return err
@@ -106,11 +108,13 @@ func formatDirectories(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	for _, o := range withoutEffect {
 		if a.Has(o.Name) {
 			fmt.Fprintf(c.Err, "Warning: --%s has no effect. %s\n", o.Name, o.Text)
 		}
 	}
+
 	if len(fresh) == 0 && !c.JSON {
 		c.Printf("All of the log directories are already formatted.\n")
 	}
@@ -125,6 +129,7 @@ func formatDirectories(c *cli.Call) error {
 			return err
 		}
 	}
+
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"formatted": append([]string{}, fresh...)})
 	}

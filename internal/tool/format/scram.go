@@ -81,6 +81,7 @@ func derive(m *security.SCRAM, fields map[string]string) (credential znode.SCRAM
 	case iterations > security.MaxSCRAMIterations:
 		return credential, cli.Terse("%s allows at most %d iterations.", m.Name, security.MaxSCRAMIterations)
 	}
+
 	salt := []byte(rand.Text())
 	if text, given := fields["salt"]; given {
 		salt, err = base64.StdEncoding.DecodeString(text)
@@ -88,6 +89,7 @@ func derive(m *security.SCRAM, fields map[string]string) (credential znode.SCRAM
 	if err != nil || len(salt) == 0 {
 		return credential, cli.Terse("The salt of --add-scram is empty or not in base64.")
 	}
+
 	switch {
 	case fields["password"] != "":
 		return m.Derive(fields["password"], salt, int32(iterations))
@@ -96,6 +98,7 @@ func derive(m *security.SCRAM, fields map[string]string) (credential znode.SCRAM
 	case fields["salt"] == "":
 		return credential, cli.Terse("The saltedpassword of --add-scram needs its salt.")
 	}
+
 	salted, err := base64.StdEncoding.DecodeString(fields["saltedpassword"])
 	if err != nil {
 		return credential, cli.Terse("The saltedpassword of --add-scram is not in base64.")
