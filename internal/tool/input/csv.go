@@ -41,9 +41,11 @@ func ReadCSV(file string, visit func(Row) error) error {
 	if bytes.IndexByte(data, '"') >= 0 { // package csv rejects blanks after a closing quote
 		data = regexp.MustCompile(`(?m)"[ \t]+([,;]|$)`).ReplaceAll(data, []byte(`"$1`))
 	}
+
 	reader := csv.NewReader(bytes.NewReader(data))
 	reader.Comma, reader.FieldsPerRecord = delimiter(data), -1
 	reader.TrimLeadingSpace = reader.Comma != '\t'
+
 	for {
 		fields, err := reader.Read()
 		if syntax, ok := errors.AsType[*csv.ParseError](err); ok {
@@ -53,6 +55,7 @@ func ReadCSV(file string, visit func(Row) error) error {
 		} else if err != nil {
 			return err
 		}
+
 		used := 0
 		for i := range fields {
 			if fields[i] = trim(fields[i]); fields[i] != "" {
@@ -62,6 +65,7 @@ func ReadCSV(file string, visit func(Row) error) error {
 		if used == 0 {
 			continue
 		}
+
 		line, _ := reader.FieldPos(0)
 		if err := visit(Row{fields[:used], file, line}); err != nil {
 			return err
