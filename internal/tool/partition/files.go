@@ -45,6 +45,7 @@ func readPlan(c *cli.Call, file string) (moves []move, err error) {
 		if len(m.Replicas) == 0 {
 			replicas.Fail("%s", byName(c, "Partition replica list cannot be empty", "a partition needs at least one replica"))
 		}
+
 		if dirs.Present() {
 			for dir := range dirs.Items() {
 				name := dir.Text()
@@ -58,8 +59,10 @@ func readPlan(c *cli.Call, file string) (moves []move, err error) {
 			dirs.Fail(byName(c, "Size of replicas list [%s] is different from size of log dirs list [%s] for partition %s",
 				"the replicas [%s] and the log_dirs [%s] of %s differ in number"), cli.JoinInts(m.Replicas, ", "), strings.Join(m.LogDirs, ", "), m)
 		}
+
 		moves = append(moves, m)
 	})
+
 	if err == nil && len(moves) == 0 {
 		err = &input.Error{File: file, Cause: byName(c, "Partition reassignment list cannot be empty", "it lists no partition")}
 	}

@@ -55,6 +55,7 @@ func runLeaderElection(c *cli.Call) error {
 	if err := a.Require("bootstrap-server", "election-type"); err != nil {
 		return err
 	}
+
 	var how kadm.ElectLeadersHow
 	switch strings.ToLower(a.Text("election-type")) {
 	case "preferred":
@@ -64,6 +65,7 @@ func runLeaderElection(c *cli.Call) error {
 	default:
 		return cli.Terse("--election-type takes preferred or unclean, not %q.", a.Text("election-type"))
 	}
+
 	if a.Count("topic", "all-topic-partitions", "path-to-json-file") != 1 {
 		return cli.Usage("Select the partitions in one way: with --all-topic-partitions, --topic or --path-to-json-file.")
 	}
@@ -77,6 +79,7 @@ func runLeaderElection(c *cli.Call) error {
 	if !a.Has("topic") && ok {
 		return cli.Usage("--partition needs --topic.")
 	}
+
 	var set kadm.TopicsSet
 	switch {
 	case a.Has("topic"):
@@ -87,11 +90,13 @@ func runLeaderElection(c *cli.Call) error {
 			return err
 		}
 	}
+
 	if how == kadm.ElectLiveReplica {
 		if err := c.Confirm("An unclean election loses the records that only the lost replicas have."); err != nil {
 			return err
 		}
 	}
+
 	a.Set("command-config", a.All("admin.config")...)
 	return c.WithAdmin(func(admin *kadm.Client, _ *kgo.Client) error {
 		if c.DryRun() {
@@ -143,6 +148,7 @@ func elect(c *cli.Call, admin *kadm.Client, how kadm.ElectLeadersHow, set kadm.T
 	if err != nil {
 		return e, err
 	}
+
 	for _, partitions := range results {
 		for _, r := range partitions {
 			tp := fmt.Sprint(r.Topic, "-", r.Partition)
@@ -157,11 +163,13 @@ func elect(c *cli.Call, admin *kadm.Client, how kadm.ElectLeadersHow, set kadm.T
 			}
 		}
 	}
+
 	if c.JSON || !c.Merged { // otherwise the caller's lines show the causes in the same place
 		for _, tp := range cli.SortedKeys(messages) {
 			c.Notef("%s: %s", tp, messages[tp])
 		}
 	}
+
 	slices.Sort(e.elected)
 	slices.Sort(e.notNeeded)
 	if c.JSON {

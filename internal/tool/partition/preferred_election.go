@@ -50,22 +50,26 @@ func runPreferredElection(c *cli.Call) (err error) {
 	if err := a.Exclude("zookeeper", "bootstrap-server", "admin.config"); err != nil {
 		return err
 	}
+
 	var set kadm.TopicsSet
 	if a.Has("path-to-json-file") {
 		if set, err = readElection(c, a.Text("path-to-json-file")); err != nil {
 			return err
 		}
 	}
+
 	if a.Has("zookeeper") {
 		c.Printf("Warning: --zookeeper is deprecated and will be removed in a future version of Kafka.\nUse --bootstrap-server instead to specify a broker to connect to.\n")
 		return zkadmin.WithSession(c, func(ctx context.Context, zk *zookeeper.Client) error { return electByZnode(ctx, c, zk, set) })
 	}
+
 	a.Set("command-config", a.All("admin.config")...)
 	return c.WithAdmin(func(admin *kadm.Client, _ *kgo.Client) error {
 		e, err := elect(c, admin, kadm.ElectPreferredReplica, set)
 		if err != nil {
 			return err
 		}
+
 		elected := strings.Join(e.elected, ", ")
 		if elected != "" {
 			c.Printf("Successfully completed preferred leader election for partitions %s\n", elected)
@@ -76,6 +80,7 @@ func runPreferredElection(c *cli.Call) (err error) {
 		for _, tp := range cli.SortedKeys(e.failed) {
 			c.Printf("Error completing preferred leader election for partition: %s: %s\n", tp, c.Cause(e.failed[tp]))
 		}
+
 		if err := e.failure(); err != nil {
 			fmt.Fprintln(c.Err, err) // as an error it would add a second JSON document
 			return cli.ErrReported
@@ -93,6 +98,7 @@ func electByZnode(ctx context.Context, c *cli.Call, zk *zookeeper.Client, set ka
 	if set == nil {
 		set = existing
 	}
+
 	var list []wire.TopicPartition
 	started, skipped := []string{}, []string{}
 	set.Sorted().Each(func(topic string, p int32) {
@@ -102,12 +108,14 @@ func electByZnode(ctx context.Context, c *cli.Call, zk *zookeeper.Client, set ka
 			skipped = append(skipped, name)
 		}
 	})
+
 	_, _, err = zk.CreateRecursive(ctx, znode.PreferredElection, znode.EncodePreferredElection(list), zookeeper.Persistent)
 	if errors.Is(err, jute.ErrNodeExists) {
 		return cli.Errorf("Admin command failed: a preferred replica leader election is in progress")
 	} else if err != nil {
 		return err
 	}
+
 	var failure error
 	if len(skipped) > 0 {
 		failure = cli.Errorf("There is no %s.", cli.Named("partition", skipped))
@@ -117,6 +125,7 @@ func electByZnode(ctx context.Context, c *cli.Call, zk *zookeeper.Client, set ka
 			return err
 		}
 	}
+
 	class := "Set"
 	if len(started)+len(skipped) > 4 { // Scala has special classes for smaller sets
 		class = "HashSet"

@@ -119,6 +119,7 @@ func runReassign(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	err = c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
 		switch action {
 		case "generate":
@@ -132,12 +133,14 @@ func runReassign(c *cli.Call) error {
 		}
 		return listMoves(c, k)
 	})
+
 	if !c.Script || c.JSON {
 		return err
 	}
 	if err == nil || errors.Is(err, cli.ErrReported) {
 		return err
 	}
+
 	var code *operation.BrokerError
 	var bare *bareError
 	if errors.As(err, &bare) {
@@ -224,10 +227,12 @@ func generateMoves(c *cli.Call, admin *kadm.Client) error {
 		}
 		brokers = append(brokers, id)
 	}
+
 	topics, err := readTopicsToMove(c, c.Args.Text("topics-to-move-json-file"))
 	if err != nil {
 		return err
 	}
+
 	meta, err := admin.Metadata(c.Context, topics...)
 	if err != nil {
 		return err
@@ -236,6 +241,7 @@ func generateMoves(c *cli.Call, admin *kadm.Client) error {
 	if err != nil {
 		return err
 	}
+
 	sortMoves(current)
 	sortMoves(proposed)
 	if c.JSON {
@@ -260,11 +266,13 @@ func proposeMoves(c *cli.Call, meta kadm.Metadata, topics []string, brokers []in
 		}
 		live = append(live, one)
 	}
+
 	if racks > 0 && racks < len(live) {
 		return nil, nil, byName(c,
 			cli.Errorf("Not all brokers have rack information. Add --disable-rack-aware in command line to make replica assignment without rack information."),
 			cli.Errorf("Only some of the brokers have a rack. Set broker.rack on the others, or plan with --disable-rack-aware."))
 	}
+
 	for _, name := range topics {
 		t := meta.Topics[name]
 		if t.Err != nil || len(t.Partitions) == 0 {

@@ -46,6 +46,7 @@ func moveDirs(c *cli.Call, admin *kadm.Client, list []dirMove) error {
 	if err != nil {
 		return err
 	}
+
 	end := time.Now().Add(time.Duration(timeout) * time.Millisecond)
 	for len(list) > 0 {
 		var failed error
@@ -61,6 +62,7 @@ func moveDirs(c *cli.Call, admin *kadm.Client, list []dirMove) error {
 			}
 			return true
 		})
+
 		switch {
 		case failed != nil || len(list) == 0:
 			return failed
@@ -138,12 +140,14 @@ func dirStates(c *cli.Call, admin *kadm.Client, list []dirMove) (states []dirSta
 		set := brokers[d.broker]
 		set.Add(d.Topic, d.Partition)
 	}
+
 	found := map[int32]kadm.DescribedLogDirs{}
 	for id, set := range brokers {
 		if found[id], err = admin.DescribeBrokerLogDirs(c.Context, id, set); err != nil {
 			return nil, err
 		}
 	}
+
 	for _, d := range list {
 		s := dirState{dirMove: d}
 		future := ""
@@ -154,6 +158,7 @@ func dirStates(c *cli.Call, admin *kadm.Client, list []dirMove) (states []dirSta
 				s.now = dir.Dir
 			}
 		}
+
 		switch {
 		case s.now == "":
 			s.state, s.line = dirMissing, fmt.Sprintf("Partition %s is not found in any live log dir on broker %d. There is likely an offline log directory on the broker.", d.move, d.broker)

@@ -96,6 +96,7 @@ func executeMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if err != nil {
 		return err
 	}
+
 	going, err := active(c, k, nil)
 	if err != nil {
 		return err
@@ -105,6 +106,7 @@ func executeMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 			bare("Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new partition assignment in addition to the existing one. The --additional flag can also be used to change the throttle by resubmitting the current reassignment."),
 			cli.Errorf("A reassignment of %s is in progress. Wait for it, or add --additional to start this plan beside it.", cli.Counted(len(going), "partition")))
 	}
+
 	for _, m := range moves {
 		for _, r := range m.Replicas {
 			if !slices.Contains(brokers, r) {
@@ -112,6 +114,7 @@ func executeMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 			}
 		}
 	}
+
 	found := map[string]bool{}
 	for _, m := range current {
 		found[m.Topic] = true
@@ -121,19 +124,24 @@ func executeMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 			return topicNotFound(c, m.Topic)
 		}
 	}
+
 	if c.DryRun() {
 		return previewMoves(c, moves, current)
 	}
+
 	sortMoves(current)
 	if !c.JSON {
 		fmt.Fprintf(c.Out, "Current partition replica assignment\n\n%s\n\nSave this to use as the --reassignment-json-file option during rollback\n", planText(current))
 	}
+
+	// The throttles are set first, because a move that started before them would copy at full speed.
 	if err := throttle(c, admin, moves, current, going); err != nil {
 		return err
 	}
 	if err := startMoves(c, admin, moves); err != nil {
 		return err
 	}
+
 	if s, _ := (mover.Client{Kafka: k}).Status(c.Context); s != nil && s.Auto { // the moves have started either way
 		fmt.Fprintln(c.Err, "Warning: automatic balancing is on, and undoes moves that leave the cluster uneven. "+
 			"To empty a broker, use barnabas decommission. balance.auto.enable=false turns it off.")
@@ -185,6 +193,7 @@ func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []to
 	if err != nil || rate < 0 && dirs < 0 {
 		return err
 	}
+
 	involved := map[int32]bool{}
 	leaders, followers := map[string][]string{}, map[string][]string{}
 	before := map[string][]int32{}
@@ -195,6 +204,7 @@ func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []to
 	for _, m := range moves {
 		planned[m.String()] = true
 	}
+
 	all := slices.Clone(moves)
 	for _, r := range going { // what it sets replaces their throttled replicas
 		m := move{Topic: r.Topic, Partition: r.Partition, Replicas: r.AddingReplicas}
@@ -203,6 +213,7 @@ func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []to
 			all = append(all, m)
 		}
 	}
+
 	for _, m := range all {
 		for _, r := range before[m.String()] {
 			involved[r] = true
@@ -220,6 +231,7 @@ func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []to
 			slices.Sort(lists[topic])
 		}
 	}
+
 	if rate >= 0 {
 		for _, topic := range cli.SortedKeys(leaders) {
 			configs := []kadm.AlterConfig{
@@ -231,6 +243,7 @@ func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []to
 			}
 		}
 	}
+
 	copying := map[int32]bool{}
 	for _, d := range dirMoves(moves) {
 		copying[d.broker] = true
@@ -242,6 +255,7 @@ func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []to
 	if err != nil || c.JSON {
 		return err
 	}
+
 	if !c.Args.Has("wait") { // which removes the throttle itself
 		fmt.Fprintln(c.Out, "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.")
 	}
@@ -329,6 +343,7 @@ func reportMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client, moves []move) (
 	for _, r := range going {
 		moving[fmt.Sprintf("%s-%d", r.Topic, r.Partition)] = true
 	}
+
 	current, brokers, err := checkMoves(c, admin, moves)
 	if err != nil {
 		return 0, err
@@ -337,6 +352,7 @@ func reportMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client, moves []move) (
 	for _, m := range current {
 		now[m.String()] = m.Replicas
 	}
+
 	sortMoves(moves)
 	states := map[string]string{}
 	if !c.JSON {
@@ -358,6 +374,7 @@ func reportMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client, moves []move) (
 			fmt.Fprintln(c.Out, line)
 		}
 	}
+
 	over, aside, err := reportDirs(c, admin, moves, states)
 	elsewhere += aside
 	if err == nil && over && len(going) == 0 && !c.Args.Has("preserve-throttles") {
@@ -405,9 +422,11 @@ func cancelMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if err != nil {
 		return err
 	}
+
 	if c.DryRun() {
 		return previewCancellation(c, admin, moves, going)
 	}
+
 	var names []string
 	if len(going) > 0 {
 		var req kadm.AlterPartitionAssignmentsReq
@@ -423,6 +442,7 @@ func cancelMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 			return err
 		}
 	}
+
 	switch {
 	case c.JSON:
 	case names == nil:
@@ -430,6 +450,7 @@ func cancelMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	default:
 		fmt.Fprintf(c.Out, "Successfully cancelled partition reassignment%s for: %s\n", map[bool]string{true: "s"}[len(names) > 1], strings.Join(names, ","))
 	}
+
 	back, err := cancelDirs(c, admin, dirMoves(moves))
 	if err == nil && c.JSON {
 		err = c.PrintJSON(map[string]any{"cancelled": append(append([]string{}, names...), back...)})
@@ -437,6 +458,7 @@ func cancelMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if err != nil || c.Args.Has("preserve-throttles") {
 		return err
 	}
+
 	_, brokers, err := checkMoves(c, admin, moves)
 	if err != nil {
 		return err
@@ -469,6 +491,7 @@ func awaitMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client, moves []move) er
 			return c.Context.Err()
 		}
 	}
+
 	bar.End()
 	elsewhere, err := reportMoves(c, admin, k, moves)
 	switch {

@@ -75,6 +75,7 @@ func runReplicaVerification(c *cli.Call) (err error) {
 	if !cli.ValidServers(a.Text("broker-list")) {
 		return cli.Terse("--broker-list takes addresses, as in kafka1:9092,kafka2:9092.")
 	}
+
 	for _, o := range []struct {
 		name string
 		bits int
@@ -84,6 +85,7 @@ func runReplicaVerification(c *cli.Call) (err error) {
 			return err
 		}
 	}
+
 	props, err := cli.ReadProperties(a.Text("command-config"))
 	if err != nil {
 		return err
@@ -94,6 +96,7 @@ func runReplicaVerification(c *cli.Call) (err error) {
 		return err
 	}
 	defer v.kafka.Close()
+
 	if err := v.findPartitions(cmp.Or(a.Text("topic-white-list"), a.Text("topics-include"))); err != nil {
 		return err
 	}
@@ -110,12 +113,14 @@ func (v *verification) findPartitions(pattern string) error {
 	if err != nil {
 		return err
 	}
+
 	var starts kadm.ListedOffsets
 	if len(names) > 0 {
 		if starts, err = admin.ListOffsetsAfterMilli(v.Context, v.start, names...); err != nil {
 			return err
 		}
 	}
+
 	for _, name := range names {
 		for _, p := range all[name].Partitions.Sorted() {
 			start, listed := starts.Lookup(name, p.Partition)
@@ -129,6 +134,7 @@ func (v *verification) findPartitions(pattern string) error {
 				replicas: slices.Sorted(slices.Values(p.Replicas)), offset: starts[name][p.Partition].Offset})
 		}
 	}
+
 	if len(v.partitions) == 0 {
 		return cli.Errorf("No topic matches %q, so there is nothing to compare.", pattern)
 	}
@@ -195,6 +201,8 @@ func (v *verification) fetchAll() map[int32]*brokerFetch {
 			r.Topics = append(r.Topics, kmsg.FetchRequestTopic{Topic: p.Topic, Partitions: []kmsg.FetchRequestTopicPartition{part}})
 		}
 	}
+
+	// Each goroutine writes only its own brokerFetch, which the caller reads after the wait, so none needs a lock.
 	var running sync.WaitGroup
 	for id, f := range fetches {
 		running.Go(func() {
