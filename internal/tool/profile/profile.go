@@ -75,6 +75,7 @@ func runProfile(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	nameless := action == "list" || a.Has("none")
 	switch {
 	case nameless && len(names) > 0:
@@ -90,6 +91,7 @@ func runProfile(c *cli.Call) error {
 	case action == "use":
 		err = useProfile(c, names[0])
 	}
+
 	if err == nil && c.DryRun() {
 		return c.EndDryRun(nil)
 	}
@@ -107,6 +109,7 @@ func saveProfile(c *cli.Call, name string) error {
 	if _, err := os.Stat(p.File); err == nil && !c.Args.Has("replace") {
 		return cli.Errorf("Profile %s exists. --replace replaces it, with its credentials.", name)
 	}
+
 	file := c.Args.Text("command-config")
 	resolved, err := cli.ReadProperties(file)
 	if err != nil {
@@ -116,10 +119,12 @@ func saveProfile(c *cli.Call, name string) error {
 	if !cli.ValidServers(servers) {
 		return cli.Usage("A profile needs HOST:PORT in --bootstrap-server, or in bootstrap.servers of --command-config.")
 	}
+
 	c.WarnMisspelled(resolved)
 	if _, err := cli.ClientOptions(servers, resolved, config.JVMOptionsFromEnv()); err != nil {
 		return err
 	}
+
 	// As written, so that a secret which a config provider supplies is not copied.
 	if p.Properties, err = cli.ReadLiteralProperties(file); err != nil {
 		return err
@@ -130,6 +135,7 @@ func saveProfile(c *cli.Call, name string) error {
 		return err
 	}
 	makePathsAbsolute(p.Properties, dir)
+
 	if err := p.Save(); err != nil {
 		return err
 	}
@@ -205,6 +211,7 @@ func listProfiles(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	rows := []profileRow{}
 	for _, name := range names {
 		p, err := cli.LoadProfile(name)
@@ -214,6 +221,7 @@ func listProfiles(c *cli.Call) error {
 		}
 		rows = append(rows, profileRow{name, name == current, p.Servers(), cli.UserOf(p.Properties), p.File})
 	}
+
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"profiles": rows})
 	}
@@ -221,6 +229,7 @@ func listProfiles(c *cli.Call) error {
 		c.Printf("There are no profiles. \"barnabas profile save\" adds one.\n")
 		return nil
 	}
+
 	table := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "PROFILE\tUSER\tBOOTSTRAP SERVERS")
 	for _, row := range rows {
