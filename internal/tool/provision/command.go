@@ -62,20 +62,25 @@ func run(c *cli.Call) error {
 	if c.Args.Has("check") {
 		return runCheck(c, r.out)
 	}
+
 	// The lock creates the directory, which a request that is rejected must not leave behind.
 	p, err := newPlan(r, time.Now())
 	if err != nil {
 		return err
 	}
+
 	unlock, err := p.dir.lock()
 	if err != nil {
 		return err
 	}
 	defer unlock()
+
+	// The plan is made again under the lock, because another run may have changed the files since the first.
 	p, err = newPlan(r, time.Now())
 	if err != nil {
 		return err
 	}
+
 	if p.stepTaken && !c.Args.Has("skip-check") {
 		want := trustedCAs
 		if p.abandonsCA() {
@@ -89,9 +94,11 @@ func run(c *cli.Call) error {
 	if err := p.checkStartup(c.CheckUI); err != nil {
 		return err
 	}
+
 	if err := p.dir.write(); err != nil {
 		return err
 	}
+
 	for _, host := range p.hostsThatJavaRejects() {
 		c.Warnf("Java clients cannot connect to %s, because their TLS rejects a host name with an underscore. "+
 			"Use another name or an IP address.", host)

@@ -34,6 +34,7 @@ func (p *plan) readEdits() (edits, error) {
 	if p.before == nil || !slices.ContainsFunc(p.after.Nodes, p.lacksProperties) {
 		return edits{}, nil
 	}
+
 	nodes := slices.DeleteFunc(slices.Clone(p.before.Nodes), p.lacksProperties)
 	byKey := map[string][]edit{}
 	for _, n := range nodes {
@@ -45,6 +46,7 @@ func (p *plan) readEdits() (edits, error) {
 			byKey[key] = append(byKey[key], e)
 		}
 	}
+
 	found := edits{shared: map[string]edit{}}
 	for _, key := range slices.Sorted(maps.Keys(byKey)) {
 		list := byKey[key]

@@ -230,16 +230,19 @@ func (p *plan) putNodes() error {
 	if err != nil {
 		return err
 	}
+
 	for _, n := range p.after.Nodes {
 		for _, r := range p.after.roles() {
 			if err := p.putStores(n, r); err != nil {
 				return err
 			}
 		}
+
 		in := func(name string) string { return filepath.Join(n.directory(), name) }
 		if p.dir.lacks(in(credentialsFile)) {
 			p.dir.put(in(credentialsFile), credentials)
 		}
+
 		oldCluster := &p.after
 		oldNode, existed := p.previous(n)
 		if existed {
@@ -249,6 +252,7 @@ func (p *plan) putNodes() error {
 		if existed && isNewFile {
 			p.rewritten++
 		}
+
 		var err error
 		if isNewFile {
 			p.putNewProperties(n, edited)
@@ -260,6 +264,7 @@ func (p *plan) putNodes() error {
 			p.putProperties(in(nodeClientFile), nodeClientProperties(oldNode), nodeClientProperties(n)),
 			p.putProperties(in(uiFile), uiProperties(), uiProperties()),
 		)
+
 		if err == nil && !isNewFile && n.External != oldNode.External {
 			err = p.putExternal(n)
 		}
@@ -275,6 +280,7 @@ func (p *plan) putNodes() error {
 			return err
 		}
 	}
+
 	p.remindOfMachines()
 	return nil
 }

@@ -117,15 +117,19 @@ func (p *plan) reportCreation(w io.Writer) {
 	fmt.Fprintf(w, "Wrote a new cluster to %s. Keep that directory private, and back it up: it has the CA keys\n", p.out)
 	fmt.Fprintf(w, "and the admin's password. Applications need only %s.\n", p.dir.join(clientTrustFile))
 	fmt.Fprintf(w, "If these nodes already run and their directory was lost, skip the steps below, and follow\n%s.\n", lostDirectoryPage)
+
 	p.reportStart(w, p.after.Nodes)
 	p.reportExternal(w)
+
 	fmt.Fprintf(w, "\nOnce every node runs, check the cluster and create a user for an application:\n")
 	fmt.Fprintf(w, "  barnabas status %s\n", p.connection())
 	fmt.Fprintf(w, "  barnabas users create app --produce orders --consume orders --group app --out app %s\n", p.connection())
 	fmt.Fprintf(w, "To shorten those options to --profile NAME:\n")
 	fmt.Fprintf(w, "  barnabas profile save NAME --command-config %s\n", quote(p.dir.join(adminFile)))
+
 	fmt.Fprintf(w, "\nThe schema registry is at https://%s and the web UI at https://%s.\n", first.at(registryPort), first.at(uiPort))
 	fmt.Fprintf(w, "Log in there as %s, with the password in %s.\n", adminUser, p.dir.join(adminFile))
+
 	if p.after.Fsync {
 		fmt.Fprint(w, fsyncNotice)
 	} else {
@@ -282,6 +286,7 @@ func (p *plan) reportAuthorities(w io.Writer) {
 		fmt.Fprintf(w, "\nThe CA that the last --rotate-ca trust added is abandoned. Whoever has the files of that run\n")
 		fmt.Fprintf(w, "still trusts it, so replace them on the nodes, and in the applications that were given them.\n")
 	}
+
 	switch {
 	case clients.Next != nil:
 		fmt.Fprintf(w, "\nGive every application the new %s, which has both CAs. An application with the old file\n", p.dir.join(clientTrustFile))
@@ -307,6 +312,7 @@ func (p *plan) reportAuthorities(w io.Writer) {
 	if p.dropsNodeCA() {
 		fmt.Fprintf(w, "\n%s\n", restartNotice)
 	}
+
 	if !p.renew {
 		return
 	}

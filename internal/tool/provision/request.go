@@ -45,6 +45,7 @@ func parseRequest(a *cli.Args) (r request, err error) {
 	if err := checkOptions(a); err != nil {
 		return r, err
 	}
+
 	r = request{out: a.Text("out"), renew: a.Has("renew"), fsync: a.Has("fsync"), step: a.Text("rotate-ca"), onlyCA: a.Text("ca")}
 	r.nodes, err = parseAddresses(a.All("nodes"))
 	if err != nil {
@@ -54,6 +55,7 @@ func parseRequest(a *cli.Args) (r request, err error) {
 	if err != nil {
 		return r, cli.Terse("--external: %v", err)
 	}
+
 	r.removals, err = parseAddresses(a.All("remove"))
 	if err != nil {
 		return r, cli.Terse("--remove: %v", err)
@@ -66,6 +68,7 @@ func parseRequest(a *cli.Args) (r request, err error) {
 	if err != nil {
 		return r, cli.Terse("--demote: %v", err)
 	}
+
 	for _, text := range a.All("replace") {
 		pair, err := parseAddresses(strings.Split(text, "="))
 		if err != nil {
@@ -76,6 +79,7 @@ func parseRequest(a *cli.Args) (r request, err error) {
 		}
 		r.replacements = append(r.replacements, replacement{pair[0], pair[1]})
 	}
+
 	err = r.readOwnCertificates(a)
 	return r, err
 }
@@ -91,6 +95,7 @@ func checkOptions(a *cli.Args) error {
 			return cli.Usage("--%s %q: expected one of %s", name, value, strings.Join(option.Values, ", "))
 		}
 	}
+
 	keys := len(a.All("client-key"))
 	switch {
 	case len(a.Rest) > 0:
@@ -102,6 +107,7 @@ func checkOptions(a *cli.Args) error {
 	case keys > 0 && keys != len(a.All("client-cert")):
 		return cli.Usage("Give one --client-key for each --client-cert, in the same order")
 	}
+
 	if err := a.Exclude("rotate-ca", "replace", "remove"); err != nil {
 		return err
 	}
