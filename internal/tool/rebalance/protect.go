@@ -153,6 +153,7 @@ func planReplicas(c *balance.Cluster, pending balance.Goal, accepted map[string]
 		}
 	}
 	target := min(usable, diagnosis.SafeReplicas)
+
 	result := protection{Factors: map[string]int{}, Skipped: map[string]string{}}
 	for topic, t := range replicationOf(c) {
 		if t.fewest < target && !accepted[topic] {
@@ -160,6 +161,8 @@ func planReplicas(c *balance.Cluster, pending balance.Goal, accepted map[string]
 			result.Factors[topic] = max(target, t.most, pending.Factors[topic])
 		}
 	}
+
+	// A blocked topic is dropped and the rest are planned again, so that the final plan has no move of a skipped topic.
 	for {
 		// Moves that an operator requests may exceed the disk limit, so plan as if nobody had.
 		goal := balance.Goal{Factors: result.Factors, DiskLimit: pending.DiskLimit, Requested: &balance.Goal{}}
@@ -217,6 +220,7 @@ func (p *protector) planMinISR(c *balance.Cluster, factors map[string]int) error
 	if err != nil {
 		return err
 	}
+
 	accepted := p.report.Accepted().LowMinISR
 	p.result.MinISR = []string{}
 	allSafe := len(accepted) == 0
@@ -225,10 +229,12 @@ func (p *protector) planMinISR(c *balance.Cluster, factors map[string]int) error
 		safe := t.inSync >= diagnosis.SafeReplicas || factors[name] >= diagnosis.SafeReplicas
 		allSafe = allSafe && safe
 		least, known := minISR[name]
+
 		if factors[name] > 0 && least > t.fewest {
 			warning := fmt.Sprintf("%s has %s=%d, so it rejects acks=all until its new replicas are in sync", name, MinISRKey, least)
 			p.result.Warnings = append(p.result.Warnings, warning)
 		}
+
 		switch {
 		case !known || least >= diagnosis.SafeMinISR || accepted[name]:
 		case safe:
@@ -237,6 +243,7 @@ func (p *protector) planMinISR(c *balance.Cluster, factors map[string]int) error
 			p.result.Skipped[name] = "fewer than three of its replicas are in sync"
 		}
 	}
+
 	p.result.DefaultMinISR = false
 	if allSafe && slices.ContainsFunc(p.report.Active(), diagnosis.Finding.IsLowDefaultMinISR) {
 		p.result.DefaultMinISR, err = p.defaultLowersNothing(c)

@@ -104,6 +104,7 @@ func DecommissionCommand() *cli.Command {
 			if err := c.Args.Require("broker"); err != nil {
 				return err
 			}
+
 			var goal balance.Goal
 			for text := range strings.SplitSeq(strings.Join(c.Args.All("broker"), ","), ",") {
 				id, err := strconv.ParseUint(strings.TrimSpace(text), 10, 31)
@@ -112,6 +113,7 @@ func DecommissionCommand() *cli.Command {
 				}
 				goal = goal.Merge(balance.Goal{Remove: []int32{int32(id)}})
 			}
+
 			return runMoves(c, mover.Intent{Goal: goal})
 		},
 	}
