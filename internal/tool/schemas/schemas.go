@@ -37,6 +37,7 @@ func runSchemas(c *cli.Call) error {
 	if err := s.parse(); err != nil {
 		return err
 	}
+
 	if c.Args.Has("accept-loss") {
 		return acceptSchemaLoss(c)
 	}
@@ -45,12 +46,14 @@ func runSchemas(c *cli.Call) error {
 			return err
 		}
 	}
+
 	if err := s.connect(); err != nil {
 		return err
 	}
 	if c.Args.Has("copy") {
 		return s.copy() // it bounds each of its requests
 	}
+
 	ctx, cancel := context.WithTimeout(c.Context, registryTimeout)
 	defer cancel()
 	params := []sr.Param{sr.Verbose}
@@ -60,6 +63,7 @@ func runSchemas(c *cli.Call) error {
 		}
 	}
 	s.ctx = sr.WithParams(ctx, params...)
+
 	for name, action := range map[string]func() error{"list": s.list, "describe": s.describe, "register": s.register,
 		"check": s.check, "delete": s.delete, "set-compatibility": s.setCompatibility} {
 		if c.Args.Has(name) {
@@ -77,6 +81,7 @@ func (s *schemasCall) parse() (err error) {
 	if len(a.Rest) > 0 {
 		return cli.Usage("Unexpected argument %q.", a.Rest[0])
 	}
+
 	for _, o := range []struct {
 		name string
 		with []string
@@ -94,12 +99,14 @@ func (s *schemasCall) parse() (err error) {
 	if err := checkCopyOptions(a); err != nil {
 		return err
 	}
+
 	if s.subject, err = a.One("subject"); err != nil {
 		return err
 	}
 	if s.subject == "" && (a.Has("subject") || a.Count("list", "id", "set-compatibility", "copy", "accept-loss") == 0) {
 		return cli.Usage("Name a subject.")
 	}
+
 	if a.Has("set-compatibility") {
 		if s.level, err = parseLevel(a); err != nil {
 			return err
@@ -110,6 +117,7 @@ func (s *schemasCall) parse() (err error) {
 			return err
 		}
 	}
+
 	if a.Count("register", "check") > 0 {
 		return cmp.Or(a.Require("file"), s.readSchema())
 	}

@@ -64,6 +64,7 @@ func (s *schemasCall) copy() error {
 		report.Warnings = source.warnings
 		parts = splitCopy(source)
 	}
+
 	// All parts are checked before the first is applied, so that a conflict changes nothing.
 	result, err := s.sendParts(parts, true)
 	if err == nil && len(result.Conflicts) == 0 && result.Interrupts && !report.Cutover {
@@ -72,6 +73,7 @@ func (s *schemasCall) copy() error {
 			err = s.Confirm("This registry is in use, and will reject new schemas until a --cutover.")
 		}
 	}
+
 	if err == nil && len(result.Conflicts) == 0 && !report.DryRun {
 		result, err = s.sendParts(parts, false)
 		if len(result.Conflicts) > 0 {
@@ -79,6 +81,7 @@ func (s *schemasCall) copy() error {
 				strings.Join(result.Conflicts, "\n  "))
 		}
 	}
+
 	if err == nil && len(result.Conflicts) == 0 && report.Cutover {
 		var last catalog.Copied
 		last, err = s.sendParts([]catalog.Copy{{Source: report.Source, Cutover: true}}, report.DryRun)
@@ -89,6 +92,7 @@ func (s *schemasCall) copy() error {
 	if err != nil {
 		return err
 	}
+
 	result.Warnings = append(report.Warnings, result.Warnings...)
 	report.Copied = result
 	return s.printCopy(report)
@@ -103,6 +107,7 @@ func (s *schemasCall) readSource() (*schemaSource, error) {
 	if id := kafkaClusterOf(s.Context, s.registry); id != "" && id == kafkaClusterOf(s.Context, source.client) {
 		return nil, cli.Errorf("%s keeps its schemas in this Kafka cluster, so there is nothing to copy", source.name)
 	}
+
 	if err := source.read(s.Context); err != nil {
 		return nil, fmt.Errorf("nothing was copied: %w", err)
 	}
@@ -110,12 +115,14 @@ func (s *schemasCall) readSource() (*schemaSource, error) {
 		return nil, fmt.Errorf("nothing was copied: %w", err)
 	}
 	source.warnOfKeys()
+
 	ctx, cancel := context.WithTimeout(s.Context, registryTimeout)
 	defer cancel()
 	here, err := s.registry.Subjects(ctx)
 	if err != nil {
 		return nil, explainRegistry(err)
 	}
+
 	here = slices.DeleteFunc(here, func(subject string) bool {
 		_, found := slices.BinarySearch(source.subjects, subject)
 		return found
@@ -184,6 +191,7 @@ func (s *schemasCall) sendParts(parts []catalog.Copy, dryRun bool) (sum catalog.
 		if err != nil {
 			return sum, explainRegistry(err)
 		}
+
 		if i == 0 {
 			sum.Open = result.Open
 			sum.Interrupts = result.Interrupts
@@ -193,6 +201,7 @@ func (s *schemasCall) sendParts(parts []catalog.Copy, dryRun bool) (sum catalog.
 		sum.Settings += result.Settings
 		sum.Conflicts = append(sum.Conflicts, result.Conflicts...)
 		sum.Warnings = append(sum.Warnings, result.Warnings...)
+
 		if len(sum.Conflicts) > 0 && !dryRun {
 			break
 		}
@@ -209,6 +218,7 @@ func (s *schemasCall) printCopy(r copyReport) error {
 		nothing.Conflicts = r.Conflicts
 		return cmp.Or(s.print(nothing, "%s", ""), cli.ErrReported)
 	}
+
 	var text strings.Builder
 	if r.Source != "" {
 		fmt.Fprintf(&text, "%s has %s with %s.\n", r.Source, cli.Counted(r.Subjects, "subject"), cli.Counted(r.Versions, "version"))
@@ -221,6 +231,7 @@ func (s *schemasCall) printCopy(r copyReport) error {
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&text, "Warning: %s.\n", warning)
 	}
+
 	switch {
 	case r.DryRun:
 		text.WriteString("This was a dry run, so nothing was changed.\n")

@@ -287,6 +287,7 @@ func (s *schemaSource) readContexts(ctx context.Context) error {
 	if len(scopes) > 1 {
 		scopes = append(scopes, ":.__GLOBAL:") // the defaults of all contexts
 	}
+
 	for _, scope := range scopes {
 		settings, err := s.readSettings(ctx, scope)
 		if err != nil {
@@ -312,6 +313,7 @@ func (s *schemaSource) readImports(ctx context.Context) error {
 	for _, v := range s.versions {
 		known[catalog.SubjectVersion{Subject: v.Subject, Version: v.Version}] = true
 	}
+
 	for i := 0; i < len(s.versions); i++ { // the list grows
 		v := s.versions[i]
 		for _, r := range v.References {
@@ -320,6 +322,7 @@ func (s *schemaSource) readImports(ctx context.Context) error {
 				continue
 			}
 			known[target] = true
+
 			imports := fmt.Sprintf("version %d of subject %s imports version %d of %s",
 				v.Version, v.Subject, target.Version, target.Subject)
 			imported, err := s.readVersion(ctx, target.Subject, target.Version)
@@ -334,6 +337,7 @@ func (s *schemaSource) readImports(ctx context.Context) error {
 			}
 		}
 	}
+
 	slices.Sort(s.subjects)
 	s.subjects = slices.Compact(s.subjects)
 	return nil

@@ -19,6 +19,7 @@ func (s *schemasCall) previewDelete() error {
 	if err != nil && !hasStatus(err, http.StatusNotFound) {
 		return err
 	}
+
 	versions := live
 	verb := "soft-delete"
 	if permanent {
@@ -35,6 +36,7 @@ func (s *schemasCall) previewDelete() error {
 	case s.version > 0:
 		return fmt.Errorf("subject %s has no version %d to %s", s.subject, s.version, verb)
 	}
+
 	for _, version := range versions {
 		if permanent && slices.Contains(live, version) {
 			return fmt.Errorf("version %d of subject %s must be soft-deleted first", version, s.subject)
@@ -43,6 +45,7 @@ func (s *schemasCall) previewDelete() error {
 			return err
 		}
 	}
+
 	s.Would("%s versions %v of subject %s", verb, versions, s.subject)
 	return s.EndDryRun(map[string]any{"subject": s.subject, "wouldDelete": versions})
 }
