@@ -43,9 +43,11 @@ func takeEnsemble(props map[string]string) (flags []string, err error) {
 	if len(members) == 1 && !quorum.IsDir(vfs.OS, dir) {
 		return nil, members[0].applyClientAddress(props)
 	}
+
 	if err := checkEnsemble(props); err != nil {
 		return nil, err
 	}
+
 	text, err := textfile.Read(filepath.Join(dir, "myid"), 1<<10)
 	if err != nil {
 		return nil, fmt.Errorf("a server of an ensemble needs its id, the N of its server.N line, in the file myid of dataDir: %w", err)
@@ -54,6 +56,7 @@ func takeEnsemble(props map[string]string) (flags []string, err error) {
 	if n, err := strconv.ParseUint(id, 10, 31); err == nil {
 		id = strconv.FormatUint(n, 10)
 	}
+
 	var own *member
 	var voters []string
 	for i, m := range members {
@@ -67,6 +70,7 @@ func takeEnsemble(props map[string]string) (flags []string, err error) {
 	if own == nil {
 		return nil, fmt.Errorf("%s has the id %.20q, but there is no server.N line for it", filepath.Join(dir, "myid"), id)
 	}
+
 	listen := own.host
 	if strings.EqualFold(props["quorumListenOnAllIPs"], "true") {
 		listen = ""
@@ -78,6 +82,7 @@ func takeEnsemble(props map[string]string) (flags []string, err error) {
 	if logs := props["dataLogDir"]; logs != "" {
 		flags = append(flags, "--apache-log-dir="+logs)
 	}
+
 	applied := []string{"dataLogDir", "quorumListenOnAllIPs", "peerType", "sslQuorum"}
 	if strings.EqualFold(props["sslQuorum"], "true") { // read through --security-config
 		for _, key := range []string{"keyStore.location", "keyStore.password", "keyStore.type", "trustStore.location", "trustStore.password",
@@ -126,6 +131,7 @@ func takeMembers(props map[string]string) (members []member, err error) {
 		delete(props, "dynamicConfigFile")
 		maps.Copy(props, dynamic)
 	}
+
 	syntax := regexp.MustCompile(serverLine)
 	var keys []string
 	for _, key := range cli.SortedKeys(props) {
@@ -133,6 +139,7 @@ func takeMembers(props map[string]string) (members []member, err error) {
 			keys = append(keys, key)
 		}
 	}
+
 	for _, key := range keys {
 		id, err := strconv.ParseUint(strings.TrimPrefix(key, "server."), 10, 31)
 		m := syntax.FindStringSubmatch(strings.TrimSpace(props[key]))

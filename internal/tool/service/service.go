@@ -178,6 +178,7 @@ func (s server) detach(c *cli.Call, args []string) error {
 		return fmt.Errorf("%w; set LOG_DIR to a writable directory", err)
 	}
 	defer out.Close()
+
 	program, err := os.Executable()
 	if err != nil {
 		return err
@@ -186,6 +187,8 @@ func (s server) detach(c *cli.Call, args []string) error {
 	if err := child.Start(); err != nil {
 		return err
 	}
+
+	// The child's exit cancels the sleep below, so a failed start is reported at once and not after the deadline.
 	running, exited := context.WithCancel(c.Context)
 	go func() { // ends with the child or with this process
 		_ = child.Wait()
@@ -210,6 +213,7 @@ func (s server) stop(c *cli.Call) error {
 	} else if sig == 0 {
 		return fmt.Errorf("SIGNAL=%s: unknown signal", name)
 	}
+
 	a := c.Args
 	var signaled []int
 	for pid, id := range findInstallation().running(s) {
@@ -221,6 +225,7 @@ func (s server) stop(c *cli.Call) error {
 		}
 		signaled = append(signaled, pid)
 	}
+
 	if c.JSON {
 		if err := c.PrintJSON(map[string]any{"signaled": append([]int{}, signaled...)}); err != nil {
 			return err

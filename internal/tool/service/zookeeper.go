@@ -45,6 +45,7 @@ func zookeeperFlags(file map[string]string, jvm config.JVMOptions) (flags, ignor
 		}
 	}
 	maps.Copy(props, file)
+
 	ensemble, err := takeEnsemble(props)
 	if err != nil {
 		return nil, nil, err
@@ -52,10 +53,12 @@ func zookeeperFlags(file map[string]string, jvm config.JVMOptions) (flags, ignor
 	if err := checkZooKeeper(props); err != nil {
 		return nil, nil, err
 	}
+
 	if strings.EqualFold(props["ssl.clientAuth"], "none") {
 		delete(props, "ssl.trustStore.location")
 	}
 	delete(props, "ssl.clientAuth")
+
 	flags = []string{"--listen=" + takeAddress(props, "clientPort"), "--ssl-listen=" + takeAddress(props, "secureClientPort")}
 	for _, key := range cli.SortedKeys(props) {
 		value := props[key]
@@ -98,6 +101,7 @@ func checkZooKeeper(props map[string]string) error {
 			reject("%s=%s: expected an integer", key, value)
 		}
 	}
+
 	if props["dataDir"] == "" {
 		reject("dataDir is not set")
 	}
@@ -107,6 +111,7 @@ func checkZooKeeper(props map[string]string) error {
 	if auth := strings.ToLower(props["ssl.clientAuth"]); props["secureClientPort"] != "" && auth != "none" && (auth == "want" || props["ssl.trustStore.location"] == "") {
 		reject("secureClientPort needs ssl.clientAuth=none, or ssl.clientAuth=need with ssl.trustStore.location")
 	}
+
 	if dir := props["dataLogDir"]; dir != "" && filepath.Clean(dir) != filepath.Clean(props["dataDir"]) {
 		// Starting from the snapshots alone would lose the latest transactions.
 		if logs, err := os.ReadDir(filepath.Join(dir, "version-2")); len(logs) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) {
