@@ -34,6 +34,7 @@ func (r *transactionsRun) producers(parts kadm.TopicsSet) ([]activeProducer, err
 	for _, t := range parts.Sorted() {
 		ask.Topics = append(ask.Topics, kmsg.DescribeProducersRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
 	}
+
 	var requestor kmsg.Requestor = r.kafka
 	id, ofOneBroker := r.numbers["broker-id"]
 	if ofOneBroker {
@@ -46,6 +47,7 @@ func (r *transactionsRun) producers(parts kadm.TopicsSet) ([]activeProducer, err
 	if err != nil {
 		return nil, err
 	}
+
 	all := []activeProducer{}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
@@ -119,6 +121,7 @@ func (r *transactionsRun) abort() error {
 	default:
 		return cli.Usage("Name the transaction with --start-offset, or with --producer-id and both epochs.")
 	}
+
 	if r.DryRun() {
 		r.Would("abort the transaction of producer %d in %s-%d", marker.ProducerID, topic, index)
 		return r.EndDryRun(nil)
@@ -126,6 +129,7 @@ func (r *transactionsRun) abort() error {
 	if err := r.Confirm(fmt.Sprintf("This aborts the transaction of producer %d in %s-%d: read_committed consumers will never see its records there.", marker.ProducerID, topic, index)); err != nil {
 		return err
 	}
+
 	// A producer whose first transaction hangs has not met a coordinator: no
 	// leader epoch is below 0.
 	marker.CoordinatorEpoch = max(marker.CoordinatorEpoch, 0)
@@ -138,6 +142,7 @@ func (r *transactionsRun) abort() error {
 		return failed(err, "abort the transaction of producer %d (epoch %d, coordinator epoch %d) in %s-%d",
 			marker.ProducerID, marker.ProducerEpoch, marker.CoordinatorEpoch, topic, index)
 	}
+
 	if r.JSON {
 		return r.PrintJSON(map[string]any{"topic": topic, "partition": index, "producerId": marker.ProducerID, "aborted": true})
 	}
@@ -153,6 +158,7 @@ func (r *transactionsRun) findHanging() error {
 	case byPartition && !r.Args.Has("topic"):
 		return cli.Usage("--partition needs --topic.")
 	}
+
 	parts, err := r.searched()
 	if err != nil {
 		return err
@@ -161,6 +167,7 @@ func (r *transactionsRun) findHanging() error {
 	if err != nil {
 		return failed(err, "get the producers of the partitions to search")
 	}
+
 	longest, ok := r.numbers["max-transaction-timeout"]
 	if !ok {
 		longest = 15
@@ -169,10 +176,12 @@ func (r *transactionsRun) findHanging() error {
 	open = slices.DeleteFunc(open, func(p activeProducer) bool {
 		return p.Start < 0 || now-p.LastTimestamp <= longest*time.Minute.Milliseconds()
 	})
+
 	hanging, err := r.unknownToCoordinators(open)
 	if err != nil {
 		return err
 	}
+
 	if r.JSON {
 		return r.PrintJSON(map[string]any{"hanging": hanging})
 	}
@@ -220,6 +229,7 @@ func (r *transactionsRun) unknownToCoordinators(open []activeProducer) ([]active
 	if len(open) == 0 {
 		return hanging, nil
 	}
+
 	var ids []int64
 	for _, p := range open {
 		ids = append(ids, p.ID)
@@ -230,6 +240,7 @@ func (r *transactionsRun) unknownToCoordinators(open []activeProducer) ([]active
 	if err != nil {
 		return nil, failed(err, "look up the transactional ids of %s", cli.Counted(len(ids), "producer"))
 	}
+
 	expected := map[int64]kadm.TopicsSet{}
 	for _, t := range listed {
 		d, known, err := r.described(t.ID)
@@ -240,6 +251,7 @@ func (r *transactionsRun) unknownToCoordinators(open []activeProducer) ([]active
 			expected[t.Producer] = d.Topics
 		}
 	}
+
 	for _, p := range open {
 		if !expected[p.ID].Lookup(p.Topic, p.Partition) {
 			hanging = append(hanging, p)

@@ -216,6 +216,7 @@ func (r *transactionsRun) describe() error {
 	if err != nil {
 		return failed(err, "describe the transactional id %q", id)
 	}
+
 	duration := int64(-1)
 	if t.StartTimestamp >= 0 {
 		duration = time.Now().UnixMilli() - t.StartTimestamp
@@ -226,6 +227,7 @@ func (r *transactionsRun) describe() error {
 			parts = append(parts, fmt.Sprintf("%s-%d", topic.Topic, p))
 		}
 	}
+
 	if r.JSON {
 		return r.PrintJSON(map[string]any{
 			"coordinatorId": t.Coordinator, "transactionalId": id, "producerId": t.ProducerID, "producerEpoch": t.ProducerEpoch,
