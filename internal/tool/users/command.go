@@ -124,6 +124,7 @@ func runUsers(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+
 	u := &usersCall{Call: c, name: strings.Join(names, "")}
 	u.registry = sync.OnceValues(u.lookUpRegistry)
 	if u.props, err = cli.ReadProperties(a.Text("command-config")); err != nil {
@@ -134,6 +135,7 @@ func runUsers(c *cli.Call) error {
 	}
 	defer u.kafka.Close()
 	u.caller = users.Caller{User: cli.UserOf(u.props), Mechanism: cli.Mechanism(u.props)}
+
 	switch action {
 	case "create":
 		return u.create()

@@ -11,15 +11,18 @@ func (u *usersCall) create() error {
 	if err != nil {
 		return err
 	}
+
 	wanted := users.NewUser{Name: u.name, Mechanism: strings.ToUpper(u.Args.Text("mechanism")), Rights: rights}
 	creation, err := users.PlanCreation(u.Context, u.kafka, u.caller, wanted)
 	if err != nil {
 		return err
 	}
+
 	if u.DryRun() {
 		u.Would("create user %s", u.name)
 		return u.previewRights(rights)
 	}
+
 	settings, err := u.prepareSettings(creation.User.Mechanisms()[0])
 	if err != nil {
 		return err
@@ -29,6 +32,7 @@ func (u *usersCall) create() error {
 		settings.removeFiles()
 		return err
 	}
+
 	if len(granted.Others) > 0 {
 		u.Warnf("User:%s already has ACLs, which apply too: %s.", u.name, strings.Join(users.Summarize(granted.Others), "; "))
 	}

@@ -14,6 +14,7 @@ func (u *usersCall) setPassword() error {
 	if err != nil {
 		return err
 	}
+
 	var revocation *users.Revocation
 	consequence := "Clients of " + u.name + " cannot connect again until they have the new password."
 	if u.Args.Has("revoke") {
@@ -26,6 +27,7 @@ func (u *usersCall) setPassword() error {
 			return err
 		}
 	}
+
 	// The cluster does not record which users are declared. This precedes the question, while the operator can still stop.
 	u.Notef(`If a file of "barnabas apply" declares the password of %s, change the declared secret first, and pass it with --password-file. `+
 		"Otherwise the next apply brings back the old password.", u.name)
@@ -35,10 +37,13 @@ func (u *usersCall) setPassword() error {
 	if err := u.Confirm(consequence); err != nil {
 		return err
 	}
+
 	settings, err := u.prepareSettings(u.caller.Prefer(user.Mechanisms()))
 	if err != nil {
 		return err
 	}
+
+	// If the outcome is unknown, the settings are kept and reported, because theirs may be the password that works now.
 	err = users.SetPassword(u.Context, u.kafka, user, settings.Password)
 	if errors.Is(err, users.ErrMayHaveChanged) {
 		return errors.Join(err, settings.print(u.Call, "The password of "+u.name+" may have changed. Run the command again."))
@@ -47,16 +52,19 @@ func (u *usersCall) setPassword() error {
 		settings.removeFiles()
 		return err
 	}
+
 	if u.caller.Is(u.name) {
 		u.followOwnPassword(settings.Password)
 		settings.brief = true // whoever runs the command has working settings
 	}
+
 	var incomplete error
 	if revocation == nil {
 		u.Notef("%s If the old password has leaked, run this with --revoke.", users.ConnectionsRemain)
 	} else {
 		incomplete = u.revoke(revocation, settings)
 	}
+
 	// An unreachable broker has been named, and the others have confirmed the password.
 	if settings.Revoked == nil || len(settings.Revoked.Unreachable) == 0 {
 		u.awaitLogin(settings)

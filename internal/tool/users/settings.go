@@ -341,17 +341,20 @@ func (s *clientSettings) print(c *cli.Call, outcome string) error {
 	if s.Java != nil && !s.brief {
 		defer c.Notef("%s", idempotenceNotice) // follows the settings
 	}
+
 	if c.JSON && s.dir != "" {
 		return c.PrintJSON(clientSettings{User: s.User, Mechanism: s.Mechanism, Access: s.Access, Files: s.Files, Revoked: s.Revoked})
 	}
 	if c.JSON {
 		return c.PrintJSON(s)
 	}
+
 	var text strings.Builder
 	fmt.Fprintln(&text, outcome)
 	for _, line := range s.Access {
 		fmt.Fprintf(&text, "  %s\n", line)
 	}
+
 	if s.dir != "" {
 		fmt.Fprintf(&text, "The settings, with the password, are in %s:\n", s.dir)
 		for _, f := range s.files() {
@@ -364,6 +367,7 @@ func (s *clientSettings) print(c *cli.Call, outcome string) error {
 			fmt.Fprintf(&text, "The %s password is shown only now: %s\n", s.Mechanism, s.Password)
 		}
 	}
+
 	if s.dir == "" && !s.brief {
 		for _, f := range s.files() {
 			fmt.Fprintf(&text, "\n# %s: %s\n%s", f.name, f.purpose, f.text)
@@ -372,6 +376,7 @@ func (s *clientSettings) print(c *cli.Call, outcome string) error {
 	if s.Java == nil {
 		fmt.Fprintln(&text, "There are no client settings, because this command did not connect to a SASL listener.")
 	}
+
 	_, err := io.WriteString(c.Out, text.String())
 	return err
 }
