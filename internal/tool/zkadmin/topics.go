@@ -23,6 +23,7 @@ func Topics(ctx context.Context, zk *zookeeper.Client) (kadm.TopicDetails, error
 	if err != nil && !errors.Is(err, jute.ErrNoNode) {
 		return nil, err
 	}
+
 	paths := make([]string, len(names))
 	for i, name := range names {
 		paths[i] = znode.TopicPath(name)
@@ -31,6 +32,7 @@ func Topics(ctx context.Context, zk *zookeeper.Client) (kadm.TopicDetails, error
 	if err != nil {
 		return nil, err
 	}
+
 	for i, r := range reads {
 		if r.Err != nil {
 			continue // deleted just now
@@ -45,6 +47,7 @@ func Topics(ctx context.Context, zk *zookeeper.Client) (kadm.TopicDetails, error
 		}
 		all[names[i]] = d
 	}
+
 	return all, readStates(ctx, zk, all)
 }
 
