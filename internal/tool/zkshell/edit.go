@@ -38,6 +38,7 @@ func (s *shell) editedLines() lines {
 	fd := int(s.call.Keyboard.Fd())
 	t := term.NewTerminal(keyboard{s.call.In, s.call.RawOut()}, "")
 	s.screen = t
+
 	t.AutoCompleteCallback = func(line string, pos int, key rune) (string, int, bool) {
 		if key != '\t' {
 			return "", 0, false
@@ -46,17 +47,20 @@ func (s *shell) editedLines() lines {
 		if len(choices) == 0 {
 			return line, pos, true
 		}
+
 		common := commonPrefix(choices)
 		if len(choices) > 1 && common == word {
 			_, _ = t.Write([]byte(strings.Join(choices, "  ") + "\n")) // a screen that is gone ends ReadLine too
 			return line, pos, true
 		}
+
 		if len(choices) == 1 && !strings.HasPrefix(common, "/") {
 			common += " "
 		}
 		start := pos - len(word)
 		return line[:start] + common + line[pos:], start + len(common), true
 	}
+
 	return func(prompt string) (string, error) {
 		before, err := term.MakeRaw(fd)
 		if err != nil {

@@ -160,6 +160,7 @@ func createMode(flags map[string]string) (mode zookeeper.CreateMode, ttl int64, 
 	_, ephemeral := flags["e"]
 	_, container := flags["c"]
 	life, short := flags["t"]
+
 	if container && (sequential || ephemeral) {
 		return 0, 0, cli.Errorf("A container (-c) can be neither sequential (-s) nor ephemeral (-e).")
 	}
@@ -176,6 +177,7 @@ func createMode(flags map[string]string) (mode zookeeper.CreateMode, ttl int64, 
 			return 0, 0, cli.Errorf("-t takes from 1 to %d milliseconds.", maxTTL)
 		}
 	}
+
 	switch {
 	case container:
 		mode = jute.Container

@@ -85,12 +85,14 @@ func (s *shell) setQuota(flags map[string]string, args []string) error {
 			return s.warn("A limit of bytes must not be negative.")
 		}
 	}
+
 	switch {
 	case name == "":
 		return misuse("setquota", "The limit is missing.")
 	case strings.HasPrefix(of, quotaRoot):
 		return s.warn(quotaRoot + " holds the quotas, and cannot have one.")
 	}
+
 	if _, exists, err := s.zk.Exists(s.call.Context, of); err != nil {
 		return err
 	} else if !exists {
@@ -99,6 +101,7 @@ func (s *shell) setQuota(flags map[string]string, args []string) error {
 	if of == "/" {
 		return cli.Errorf("The root cannot have a quota.")
 	}
+
 	limit, has, err := s.readLimits(of)
 	if err != nil {
 		return err
@@ -106,6 +109,7 @@ func (s *shell) setQuota(flags map[string]string, args []string) error {
 	if limit == nil {
 		return s.newQuota(of, name, value)
 	}
+
 	limit[name] = value
 	if _, err := s.zk.Set(s.call.Context, quotaRoot+of+limitsNode, []byte(limit.String()), zookeeper.AnyVersion); err != nil {
 		return err
@@ -130,6 +134,7 @@ func (s *shell) newQuota(of, name string, value int64) error {
 			return cli.Errorf("Quotas cannot nest: %s is below %s, which has one.", of, above)
 		}
 	}
+
 	below := ""
 	err := s.walk(quotaRoot+of, func(node string) error {
 		if at, ok := strings.CutSuffix(node, limitsNode); ok && below == "" {
@@ -143,6 +148,7 @@ func (s *shell) newQuota(of, name string, value int64) error {
 	case below != "":
 		return cli.Errorf("Quotas cannot nest: %s is above %s, which has one.", of, below)
 	}
+
 	if err := s.zk.EnsurePaths(ctx, quotaRoot+of); err != nil {
 		return err
 	}
@@ -155,6 +161,7 @@ func (s *shell) newQuota(of, name string, value int64) error {
 	if _, _, err := s.zk.Create(ctx, quotaRoot+of+statsNode, []byte(none.String()), zookeeper.Persistent); err != nil {
 		return err
 	}
+
 	_, has, err := s.readLimits(of)
 	s.warnOfQuota(limit, has)
 	return err

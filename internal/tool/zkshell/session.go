@@ -152,6 +152,7 @@ func (s *shell) removeWatches(flags map[string]string, args []string) error {
 	if err := zookeeper.ValidatePath(args[0]); err != nil {
 		return err
 	}
+
 	kinds, which := []watchKind{watchChildren, watchData, watchPersistent, watchRecursive}, jute.WatchTypeAny
 	if _, ok := flags["c"]; ok {
 		kinds, which = []watchKind{watchChildren}, jute.WatchTypeChildren
@@ -163,10 +164,12 @@ func (s *shell) removeWatches(flags map[string]string, args []string) error {
 	if len(there) == 0 {
 		return jute.ErrNoWatcher
 	}
+
 	_, err := s.zk.Do(s.call.Context, zookeeper.RemoveWatchesOp(args[0], which))
 	if _, local := flags["l"]; err != nil && !(local && err == jute.ErrConnectionLoss) {
 		return err
 	}
+
 	said := map[string]bool{}
 	for _, w := range there {
 		s.watches.note(w, false)
@@ -278,6 +281,7 @@ func (s *shell) reconfig(flags map[string]string, _ []string) error {
 	case !file && !members && !add && !remove:
 		return cli.Errorf("reconfig needs -add, -remove, -members or -file.")
 	}
+
 	if v, ok := flags["v"]; ok {
 		n, err := strconv.ParseInt(v, 16, 64)
 		if err != nil {
@@ -285,6 +289,7 @@ func (s *shell) reconfig(flags map[string]string, _ []string) error {
 		}
 		r.Config = n
 	}
+
 	if file {
 		text, err := os.ReadFile(flags["file"])
 		if err != nil {
@@ -292,6 +297,7 @@ func (s *shell) reconfig(flags map[string]string, _ []string) error {
 		}
 		r.Members = serversOf(string(text))
 	}
+
 	var response jute.GetDataResponse
 	if err := s.ask(jute.OpReconfig, &r, &response); err != nil {
 		return err

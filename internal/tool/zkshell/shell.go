@@ -195,6 +195,7 @@ func runZooKeeperShell(c *cli.Call) error {
 	case options["output"] == "json":
 		c.JSON = true
 	}
+
 	s := &shell{call: c, screen: c.Out, options: options}
 	if !c.JSON {
 		fmt.Fprintln(c.Out, "Connecting to "+server)
@@ -205,14 +206,17 @@ func runZooKeeperShell(c *cli.Call) error {
 			fmt.Fprintln(c.Out, "JLine support is disabled")
 		}
 	}
+
 	read := plainLines(c.In)
 	if len(command) == 0 && c.Keyboard != nil {
 		read = s.editedLines()
 	}
+
 	if err := s.open(server); err != nil {
 		return err
 	}
 	defer s.end()
+
 	if len(command) == 0 {
 		return s.loop(read)
 	}
@@ -235,12 +239,14 @@ func (s *shell) open(server string) error {
 	if timeout < 1 {
 		timeout = 30000
 	}
+
 	to, err := cli.ZooKeeperOptions(server, s.options["zk-tls-config-file"])
 	if err != nil {
 		return err
 	}
 	to.ACL, to.RequireSASL = nil, false // create takes its ACL as an argument
 	to.SessionTimeout = time.Duration(timeout) * time.Millisecond
+
 	zk, err := zookeeper.New(to)
 	if err != nil {
 		return err
@@ -251,6 +257,7 @@ func (s *shell) open(server string) error {
 		zk.Close()
 		return err
 	}
+
 	s.chroot = ""
 	if at := strings.IndexByte(server, '/'); at >= 0 {
 		s.chroot = strings.TrimSuffix(server[at:], "/")
@@ -258,6 +265,7 @@ func (s *shell) open(server string) error {
 	watches := newShellWatches()
 	s.server, s.zk, s.watches, s.closed = server, zk, watches, false
 	s.show("SyncConnected", "None", "")
+
 	flush, chroot := make(chan chan struct{}), s.chroot
 	s.flush = flush
 	s.events.Go(func() { s.showEvents(zk, watches, chroot, flush) })
@@ -347,6 +355,7 @@ func (s *shell) showEvents(zk *zookeeper.Client, watches *shellWatches, chroot s
 		}
 		first = false
 	}
+
 	for {
 		select {
 		case e, ok := <-zk.Events():

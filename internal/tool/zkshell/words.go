@@ -43,11 +43,13 @@ func (s *shell) do(words []string) error {
 		}
 		return &cli.ExitError{Code: 127}
 	}
+
 	s.flushEvents()
 	if s.closed && !c.alone {
 		s.print("Not connected")
 		return s.call.Fail(cli.Errorf("The session is closed; connect opens another."))
 	}
+
 	var flags map[string]string
 	rest, err := words[1:], error(nil)
 	if !c.alone {
@@ -58,6 +60,7 @@ func (s *shell) do(words []string) error {
 	if len(rest) < c.least {
 		return misuse(words[0], "An argument is missing.")
 	}
+
 	if c.writes {
 		if err := s.call.RejectMistypedOptions(surplusArguments(words[0], rest[c.least:])); err != nil {
 			return err
@@ -67,6 +70,7 @@ func (s *shell) do(words []string) error {
 		s.call.Would("run %s", strings.Join(append([]string{words[0]}, rest[:min(1, len(rest))]...), " "))
 		return s.call.EndDryRun(nil)
 	}
+
 	err = c.run(s, flags, rest)
 	if errors.Is(err, jute.ErrAuthFailed) { // an identity was rejected, which ends the session
 		_ = s.end()
@@ -101,6 +105,7 @@ func (c shellCommand) split(words []string) (flags map[string]string, rest []str
 		first, flags[name] = name, value
 		return nil
 	}
+
 	for i := 0; i < len(words); i++ {
 		w := words[i]
 		if w == "--" {
@@ -110,6 +115,7 @@ func (c shellCommand) split(words []string) (flags map[string]string, rest []str
 			rest = append(rest, w)
 			continue
 		}
+
 		for name := w[1:]; name != ""; {
 			whole := name
 			if !slices.Contains(known, whole) && !slices.Contains(known, whole+":") {
