@@ -249,6 +249,7 @@ func (h *hintChecker) fill(definition *cli.Command, words []string) (args []stri
 			word = "http://" + h.address
 		case word == "FILE":
 			word = "file.avsc" // only the commands for schemas look at the extension
+		case len(word) == 2 && word[0] == '-': // a letter such as -H is no placeholder
 		case slices.Contains(option.Values, word):
 		case len(option.Values) > 0 && placeholder.MatchString(word):
 			word = option.Values[0]
