@@ -109,13 +109,15 @@ func runAcceptLoss(c *cli.Call) error {
 			return c.EndDryRun(nil)
 		}
 
-		accepted, undecided, failure := acceptLossOnAll(c, k, p.Replicas, tp, loss)
+		accepted, undecided, failure := acceptLossOnAll(c, k, p.Replicas, tp, loss, notAcceptedError)
 
 		// The request is repeated as a poll: a broker reports damage in the range until it has dropped the records.
 		dropping := accepted
 		for n := 0; n < lossPolls && len(dropping) > 0 && c.Context.Err() == nil; n++ {
 			time.Sleep(lossPollInterval)
-			dropping, undecided, _ = acceptLossOnAll(c, k, dropping, tp, loss)
+			var pollFailure error
+			dropping, undecided, pollFailure = acceptLossOnAll(c, k, dropping, tp, loss, unconfirmedError)
+			failure = errors.Join(failure, pollFailure)
 		}
 		if undecided != nil {
 			return errors.Join(undecided, failure)
@@ -137,15 +139,36 @@ func runAcceptLoss(c *cli.Call) error {
 	})
 }
 
-// acceptLossOnAll returns the brokers whose replicas have damage in the range.
-func acceptLossOnAll(c *cli.Call, k *kgo.Client, brokers []int32, tp wire.TopicPartition, loss wire.Loss) (damaged []int32, undecided, failure error) {
+// explainFunc returns the error to report for a broker whose request has failed.
+type explainFunc func(c *cli.Call, k *kgo.Client, id int32, topic string, err error) error
+
+// notAcceptedError explains the failure of the first request.
+func notAcceptedError(c *cli.Call, k *kgo.Client, id int32, topic string, err error) error {
+	if c.IsDown(k, id) {
+		return cli.Errorf("broker %d is down, so its replica is unchanged. Once it runs, barnabas why %s shows any damage there", id, topic)
+	}
+	return cli.Wrapf(err, "broker %d did not accept the loss: %v", id, cli.ErrorText(err))
+}
+
+// unconfirmedError explains the failure of a poll. The broker may have dropped the records or not,
+// and it forgets an accepted loss when it stops.
+func unconfirmedError(c *cli.Call, k *kgo.Client, id int32, topic string, err error) error {
+	cause := cli.ErrorText(err)
+	if c.IsDown(k, id) {
+		cause = "it is down"
+	}
+	return cli.Wrapf(err, "broker %d accepted the loss, but did not confirm that it has dropped the records (%s). "+
+		"Once it responds, barnabas why %s shows any damage that remains", id, cause, topic)
+}
+
+// acceptLossOnAll returns the brokers whose replicas have damage in the range, and the failures of all brokers.
+func acceptLossOnAll(c *cli.Call, k *kgo.Client, brokers []int32, tp wire.TopicPartition, loss wire.Loss,
+	explain explainFunc) (damaged []int32, undecided, failure error) {
 	for _, id := range brokers {
 		response, err := acceptLossOn(c, k.Broker(int(id)), tp, loss)
 		switch message := response.Undecided; {
-		case err != nil && c.IsDown(k, id):
-			failure = cli.Errorf("broker %d is down, so its replica is unchanged. Once it runs, barnabas why %s shows any damage there", id, tp.Topic)
 		case err != nil:
-			failure = cli.Wrapf(err, "broker %d did not accept the loss: %v", id, cli.ErrorText(err))
+			failure = errors.Join(failure, explain(c, k, id, tp.Topic, err))
 		case response.Damaged:
 			if damaged = append(damaged, id); message != "" {
 				undecided = cli.Errorf("broker %d has dropped nothing: %s. Repeat the command with --transactions abort, which hides their records from "+
