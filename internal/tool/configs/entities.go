@@ -396,13 +396,12 @@ func alterQuotasOf(c *cli.Call, client *kgo.Client, list []entity, e quotas.Enti
 }
 
 func alterCredentials(c *cli.Call, admin *kadm.Client, user string, set map[string]string, remove []string) error {
-	mechanisms := map[string]kadm.ScramMechanism{"SCRAM-SHA-256": kadm.ScramSha256, "SCRAM-SHA-512": kadm.ScramSha512}
 	var upsert []kadm.UpsertSCRAM
 	var drop []kadm.DeleteSCRAM
 	for name, value := range set {
-		m, ok := mechanisms[name]
-		if !ok {
-			return cli.Terse("There is no mechanism %s. Choose SCRAM-SHA-256 or SCRAM-SHA-512.", name)
+		m, err := parseMechanism(name)
+		if err != nil {
+			return err
 		}
 		password, iterations, err := parseCredential(name, value)
 		if err != nil {
@@ -416,7 +415,11 @@ func alterCredentials(c *cli.Call, admin *kadm.Client, user string, set map[stri
 	}
 
 	for _, name := range remove {
-		drop = append(drop, kadm.DeleteSCRAM{User: user, Mechanism: mechanisms[name]})
+		m, err := parseMechanism(name)
+		if err != nil {
+			return err
+		}
+		drop = append(drop, kadm.DeleteSCRAM{User: user, Mechanism: m})
 	}
 
 	if c.DryRun() { // this request has no form that only validates
@@ -432,6 +435,16 @@ func alterCredentials(c *cli.Call, admin *kadm.Client, user string, set map[stri
 		}
 	}
 	return nil
+}
+
+func parseMechanism(name string) (kadm.ScramMechanism, error) {
+	switch name {
+	case "SCRAM-SHA-256":
+		return kadm.ScramSha256, nil
+	case "SCRAM-SHA-512":
+		return kadm.ScramSha512, nil
+	}
+	return 0, cli.Terse("There is no mechanism %s. Choose SCRAM-SHA-256 or SCRAM-SHA-512.", name)
 }
 
 // parseCredential reads "iterations=8192,password=secret".

@@ -41,6 +41,10 @@ func TestConventionsOfDailyCommands(t *testing.T) {
 		}
 	}
 
+	const alterAlice = "configs alter --user alice "
+	cluster.Fails(alterAlice+"--delete-config SCRAM-SHA-1 --dry-run", "There is no mechanism SCRAM-SHA-1")
+	cluster.Fails(alterAlice+"--delete-config SCRAM-SHA-1", "There is no mechanism SCRAM-SHA-1")
+
 	p := sit(t, c.args("groups list"+at)...)
 	p.sees(`red\x1b[31m`)
 	p.ends(0)
