@@ -324,18 +324,41 @@ func alterQuotas(c *cli.Call, client *kgo.Client, list []entity, add map[string]
 		}
 	}
 
-	if len(scrams)+len(dropScrams) > 0 {
-		if len(list) != 1 || list[0].kind != "users" || list[0].all {
-			return cli.Terse("SCRAM credentials belong to one user. Select it with --user NAME alone.")
+	hasCredentials := len(scrams)+len(dropScrams) > 0
+	if hasCredentials && (len(list) != 1 || list[0].kind != "users" || list[0].all) {
+		return cli.Terse("SCRAM credentials belong to one user. Select it with --user NAME alone.")
+	}
+
+	// Credentials and quotas take a request each. The quotas are validated first, because a command
+	// that fails on them must not have changed a password.
+	hasQuotas := len(limits)+len(dropQuotas) > 0
+	var change quotas.Change
+	if hasQuotas {
+		var err error
+		if change, err = planQuotas(c, client, list, limits, dropQuotas); err != nil {
+			return err
 		}
-		if err := alterCredentials(c, kadm.NewClient(client), list[0].name, scrams, dropScrams); err != nil {
+	}
+	if hasQuotas && hasCredentials {
+		const validateOnly = true
+		if err := quotas.Alter(c.Context, client, change, validateOnly); err != nil {
 			return err
 		}
 	}
 
-	if len(limits)+len(dropQuotas) == 0 {
+	if hasCredentials {
+		if err := alterCredentials(c, kadm.NewClient(client), list[0].name, scrams, dropScrams); err != nil {
+			return err
+		}
+	}
+	if !hasQuotas {
 		return nil
 	}
+	return quotas.Alter(c.Context, client, change, c.DryRun())
+}
+
+// planQuotas checks the names and values of quotas, and returns the change without sending it.
+func planQuotas(c *cli.Call, client *kgo.Client, list []entity, limits map[string]string, remove []string) (quotas.Change, error) {
 	var e quotas.Entity
 	kind := config.Clients
 	for _, one := range list {
@@ -361,17 +384,13 @@ func alterQuotas(c *cli.Call, client *kgo.Client, list []entity, add map[string]
 	}
 	if unknown != nil {
 		slices.Sort(unknown)
-		return cli.Terse("There is no quota %s for %s. Choose %s.", cli.JoinOr(unknown), list[0].kind, cli.JoinOr(quotaNames(kind)))
+		return quotas.Change{}, cli.Terse("There is no quota %s for %s. Choose %s.", cli.JoinOr(unknown), list[0].kind, cli.JoinOr(quotaNames(kind)))
 	}
 
-	return alterQuotasOf(c, client, list, e, limits, dropQuotas)
-}
-
-func alterQuotasOf(c *cli.Call, client *kgo.Client, list []entity, e quotas.Entity, limits map[string]string, remove []string) error {
 	if len(remove) > 0 {
 		old, err := fetchQuotas(c, client, list)
 		if err != nil {
-			return err
+			return quotas.Change{}, err
 		}
 		set := map[string]bool{}
 		for _, q := range old {
@@ -380,7 +399,7 @@ func alterQuotasOf(c *cli.Call, client *kgo.Client, list []entity, e quotas.Enti
 			}
 		}
 		if err := missing(remove, func(k string) bool { return set[k] }); err != nil {
-			return err
+			return quotas.Change{}, err
 		}
 	}
 
@@ -388,11 +407,11 @@ func alterQuotasOf(c *cli.Call, client *kgo.Client, list []entity, e quotas.Enti
 	for _, k := range slices.Sorted(maps.Keys(limits)) {
 		f, err := strconv.ParseFloat(limits[k], 64)
 		if err != nil {
-			return cli.Terse("The quota %s takes a number, not %q.", k, limits[k])
+			return quotas.Change{}, cli.Terse("The quota %s takes a number, not %q.", k, limits[k])
 		}
 		change.Set[k] = f
 	}
-	return quotas.Alter(c.Context, client, change, c.DryRun())
+	return change, nil
 }
 
 func alterCredentials(c *cli.Call, admin *kadm.Client, user string, set map[string]string, remove []string) error {

@@ -45,6 +45,16 @@ func TestConventionsOfDailyCommands(t *testing.T) {
 	cluster.Fails(alterAlice+"--delete-config SCRAM-SHA-1 --dry-run", "There is no mechanism SCRAM-SHA-1")
 	cluster.Fails(alterAlice+"--delete-config SCRAM-SHA-1", "There is no mechanism SCRAM-SHA-1")
 
+	// A command with an invalid quota stores no password. The last quota is one that only the broker rejects.
+	const withPassword = alterAlice + "--add-config SCRAM-SHA-512=[password=other]"
+	cluster.Fails(withPassword+",bogus=1", "There is no quota bogus")
+	cluster.Fails(withPassword+",producer_byte_rate=fast", "takes a number")
+	cluster.Fails(withPassword+" --delete-config producer_byte_rate", "Not set: producer_byte_rate")
+	cluster.Fails(withPassword+",producer_byte_rate=1.5", "producer_byte_rate")
+	fixture.Lacks(t, cluster.Run("configs describe --user alice"), "SCRAM-SHA-512")
+	cluster.Run(withPassword + ",producer_byte_rate=1024")
+	cluster.Await("configs describe --user alice", "SCRAM-SHA-512", "producer_byte_rate=1024")
+
 	p := sit(t, c.args("groups list"+at)...)
 	p.sees(`red\x1b[31m`)
 	p.ends(0)
