@@ -41,6 +41,10 @@ func TestLagIsExplainedAndOffsetsAreReset(t *testing.T) {
 		fixture.Contains(t, stderr, "Did you mean billing?")
 	}
 
+	c.Commit("retired", "orders", 0, 1)
+	fixture.Contains(t, c.Run("consumer-groups delete retired --output json"), `"deleted":["retired"]`)
+	fixture.Contains(t, c.Run("consumer-groups delete biling --output json"), `"deleted":[]`)
+
 	const reset = "consumer-groups reset-offsets billing --topic orders "
 	c.Fails(reset+"--to-datetime noon", `"noon"`)
 	fixture.Equal(t, strings.Fields(c.Run(reset+"--to-datetime 2200-01-02T12:00:00Z --export")), "orders,0,3", "orders,1,2")

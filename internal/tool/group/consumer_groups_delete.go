@@ -30,7 +30,8 @@ func deleteGroups(c *cli.Call, admin cluster) error {
 		return err
 	}
 
-	var done, quoted []string
+	done := []string{}
+	var quoted []string
 	var failure error // an absent group is none
 	failed := map[string]string{}
 	for _, name := range names {
@@ -51,10 +52,10 @@ func deleteGroups(c *cli.Call, admin cluster) error {
 	case c.DryRun():
 		err = printPreview(c, "group", done, failed)
 	case c.JSON:
-		err = c.PrintJSON(map[string]any{"deleted": quoted, "failed": failed})
+		err = c.PrintJSON(map[string]any{"deleted": done, "failed": failed})
 	case len(failed) == 0:
 		c.Printf("Deletion of requested consumer groups (%s) was successful.\n", strings.Join(quoted, ", "))
-	case done != nil:
+	case len(done) > 0:
 		c.Printf("\nThese consumer groups were deleted successfully: %s\n", strings.Join(quoted, ", "))
 	}
 
