@@ -76,6 +76,7 @@ func (k *checker) segmentsOf(dir string) ([]checkedSegment, error) {
 	}
 
 	for _, s := range swaps {
+		hasSource := slices.ContainsFunc(segments, func(x checkedSegment) bool { return x.base == s.base })
 		if cleaned >= 0 && s.base >= cleaned {
 			k.note(s.name, "output of an interrupted compaction; the original segments still exist")
 			continue
@@ -85,18 +86,21 @@ func (k *checker) segmentsOf(dir string) ([]checkedSegment, error) {
 			k.unreadable(s.name, err)
 			continue
 		}
-		if !whole {
+
+		switch {
+		case whole:
+			k.note(s.name, "complete compaction output: at startup it replaces the segments from %d up to %d", s.base, end)
+		case hasSource:
 			k.bad(s.name, "incomplete compaction output")
-			if slices.ContainsFunc(segments, func(x checkedSegment) bool { return x.base == s.base }) {
-				continue // its source segment still exists
-			}
+			continue
+		default:
+			k.bad(s.name, "incomplete compaction output, and its source segment is gone: at startup it takes that segment's place")
 		}
 
 		segments = slices.DeleteFunc(segments, func(x checkedSegment) bool {
 			return x.base == s.base || x.base >= s.base && x.base < end
 		})
 		segments = append(segments, s)
-		k.note(s.name, "complete compaction output: at startup it replaces the segments from %d up to %d", s.base, end)
 	}
 
 	for i := range segments {

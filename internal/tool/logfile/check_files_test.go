@@ -118,6 +118,32 @@ func TestCheckLogTakesTheCleanersSwapFiles(t *testing.T) {
 	}
 }
 
+// replaceBySwap leaves the segment at 40 only as a .swap file, which lacks its last torn bytes.
+func replaceBySwap(t *testing.T, dir string, torn int) {
+	t.Helper()
+	name := filepath.Join(dir, "mixed-0", forty+".log")
+	data, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	write(t, data[:len(data)-torn], name+".swap")
+	if err := os.Remove(name); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestCheckLogDoesNotCallATornSwapFileComplete(t *testing.T) {
+	_, _, all := checked(t, "d", func(string) {})
+	out, problems, got := checked(t, "d", func(dir string) { replaceBySwap(t, dir, 1) })
+
+	if !problems || !strings.Contains(out, "incomplete compaction output") || strings.Contains(out, " complete compaction output") {
+		t.Errorf("problems = %t, want a problem that calls the file only incomplete:\n%s", problems, out)
+	}
+	if len(got) != len(all)-1 {
+		t.Errorf("the copy has %d batches, want %d", len(got), len(all)-1)
+	}
+}
+
 // A segment of a wrong name costs no batch, and the copy is named by its batches.
 func TestCheckLogRepairsAWrongBaseOffset(t *testing.T) {
 	_, _, all := checked(t, "d", func(string) {})
