@@ -39,8 +39,8 @@ func (s checkedSegment) begins() int64 { return max(s.base, s.first) }
 
 // segmentsOf lists a partition's segments in offset order, as broker startup would
 // find them. A complete .swap file from an interrupted compaction replaces its source
-// segments, unless a .cleaned file at or below it shows that the originals are all
-// there.
+// segments, unless the first of them exists and a .cleaned file at or below it shows
+// that the swap had not begun.
 func (k *checker) segmentsOf(dir string) ([]checkedSegment, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -77,7 +77,7 @@ func (k *checker) segmentsOf(dir string) ([]checkedSegment, error) {
 
 	for _, s := range swaps {
 		hasSource := slices.ContainsFunc(segments, func(x checkedSegment) bool { return x.base == s.base })
-		if cleaned >= 0 && s.base >= cleaned {
+		if hasSource && cleaned >= 0 && s.base >= cleaned {
 			k.note(s.name, "output of an interrupted compaction; the original segments still exist")
 			continue
 		}

@@ -144,6 +144,19 @@ func TestCheckLogDoesNotCallATornSwapFileComplete(t *testing.T) {
 	}
 }
 
+// A broker ignores a .swap file for a .cleaned file only if the source segment exists.
+func TestCheckLogCopiesASwapFileWhoseSourceIsGone(t *testing.T) {
+	_, _, all := checked(t, "d", func(string) {})
+	out, _, got := checked(t, "d", func(dir string) {
+		replaceBySwap(t, dir, 0)
+		write(t, []byte("half"), dir, "mixed-0", zero+".log.cleaned")
+	})
+
+	if len(got) != len(all) {
+		t.Errorf("the copy has %d batches, want %d:\n%s", len(got), len(all), out)
+	}
+}
+
 // A segment of a wrong name costs no batch, and the copy is named by its batches.
 func TestCheckLogRepairsAWrongBaseOffset(t *testing.T) {
 	_, _, all := checked(t, "d", func(string) {})
