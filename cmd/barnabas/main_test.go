@@ -2,10 +2,13 @@ package main
 
 import (
 	"bytes"
+	"context"
+	"net"
 	"strings"
 	"testing"
 
 	"barnabas/internal/config"
+	"barnabas/internal/zk/keeper"
 )
 
 func run(args ...string) (string, error) {
@@ -57,5 +60,32 @@ func TestAWrongCommandIsAnError(t *testing.T) {
 	}
 	if out, err := run(); err != nil || !strings.Contains(out, "start") {
 		t.Error(out, err)
+	}
+}
+
+func TestZooKeeperStopsCleanlyBeforeItServes(t *testing.T) {
+	server, err := keeper.Open(keeper.Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	socket, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	closed := make(chan struct{})
+	closeServer := func() error {
+		defer close(closed)
+		return server.Close()
+	}
+	serveLate := func() error {
+		<-closed
+		return server.Serve(socket)
+	}
+
+	signaled, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := serveUntilStopped(signaled, []func() error{serveLate}, nil, closeServer); err != nil {
+		t.Errorf("error = %v, want none", err)
 	}
 }

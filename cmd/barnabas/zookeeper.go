@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -112,6 +113,10 @@ func (f *zookeeperFlags) run() error {
 	}
 	go debug.FreeOSMemory() // replaying a long log leaves garbage; ends by itself
 
+	// Whoever has read that the server listens may stop it, so signals are handled before that is printed.
+	ctx, cancel := untilSignal()
+	defer cancel()
+
 	var serve []func() error
 	for _, l := range []struct {
 		flag, addr string
@@ -135,8 +140,12 @@ func (f *zookeeperFlags) run() error {
 		return errors.Join(errors.New("--listen and --ssl-listen are both empty"), server.Close())
 	}
 
-	ctx, cancel := untilSignal()
-	defer cancel()
+	return serveUntilStopped(ctx, serve, failed, server.Close)
+}
+
+// serveUntilStopped runs each listener's function until ctx ends, the server fails or one of them returns.
+// It then closes the server, and waits for their goroutines.
+func serveUntilStopped(ctx context.Context, serve []func() error, failed <-chan error, closeServer func() error) (err error) {
 	served := make(chan error, len(serve))
 	for _, f := range serve {
 		go func() { served <- f() }()
@@ -150,9 +159,12 @@ func (f *zookeeperFlags) run() error {
 	}
 
 	// Closing the server ends the remaining listeners. The result that the select received is not awaited again.
-	err = errors.Join(err, server.Close())
+	err = errors.Join(err, closeServer())
 	for range serve {
-		err = errors.Join(err, <-served)
+		// A listener that had not begun to serve finds the server closed, which is no failure.
+		if serveErr := <-served; !errors.Is(serveErr, keeper.ErrClosed) {
+			err = errors.Join(err, serveErr)
+		}
 	}
 	return err
 }
