@@ -32,7 +32,10 @@ func createTopics(c *cli.Call, k *kgo.Client) error {
 		switch {
 		case err == nil && len(spec.Assignment) > 0:
 			rebalance.WarnOfAutomaticMode(c, k)
-		case errors.Is(err, kerr.TopicAlreadyExists) && c.Args.Has("if-not-exists") && !cli.IsBeingDeleted(err):
+		case errors.Is(err, kerr.TopicAlreadyExists) && c.Args.Has("if-not-exists"):
+			if cli.IsBeingDeleted(err) {
+				warnOfDeletion(c, name)
+			}
 			return false, nil
 		case errors.Is(err, kerr.RequestTimedOut):
 			if down := c.DownBrokers(k, slices.Concat(spec.Assignment...)...); len(down) > 0 {
@@ -41,6 +44,11 @@ func createTopics(c *cli.Call, k *kgo.Client) error {
 		}
 		return err == nil, err
 	})
+}
+
+// warnOfDeletion is for --if-not-exists, which succeeds for a topic that is marked for deletion, as Kafka's script does.
+func warnOfDeletion(c *cli.Call, name string) {
+	c.Warnf("topic %s is being deleted, and was not created. Repeat the command when the deletion has finished.", name)
 }
 
 // readSpec returns what the options say about a new topic, without its name.

@@ -130,10 +130,13 @@ func explainExisting(ctx context.Context, c *cli.Call, zk *zookeeper.Client, nam
 	switch {
 	case err != nil:
 		return err
+	case c.Args.Has("if-not-exists"):
+		if deleting {
+			warnOfDeletion(c, name)
+		}
+		return nil
 	case deleting:
 		return cli.Errorf("Topic '%s' is marked for deletion.", name)
-	case c.Args.Has("if-not-exists"):
-		return nil
 	}
 	return cli.Errorf("Topic '%s' already exists.", name)
 }

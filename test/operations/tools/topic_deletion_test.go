@@ -31,18 +31,27 @@ func TestCreatingATopicSaysThatItsNameIsStillBeingDeleted(t *testing.T) {
 	u.Await("status --output json", "deletion-blocked")
 	u.AwaitGone("topics list", "orders")
 
-	for _, line := range []string{"topics create orders", "topics create orders --if-not-exists"} {
-		output := u.Fails(line, "Topic 'orders' is marked for deletion.", "still being deleted")
-		fixture.Lacks(t, output, "already exists", "--if-not-exists")
-	}
+	output := u.Fails("topics create orders", "Topic 'orders' is marked for deletion.", "still being deleted")
+	fixture.Lacks(t, output, "already exists", "--if-not-exists")
 
-	direct := exec.Command(real.Binary(t), "topics", "create", "orders", "--if-not-exists",
-		"--partitions", "1", "--replication-factor", "1", "--zookeeper", c.ZooKeeper)
-	stdout, stderr, err := real.Try(t, time.Minute, direct)
+	direct := func(options ...string) *exec.Cmd {
+		args := []string{"topics", "create", "orders", "--partitions", "1", "--replication-factor", "1", "--zookeeper", c.ZooKeeper}
+		return exec.Command(real.Binary(t), append(args, options...)...)
+	}
+	stdout, stderr, err := real.Try(t, time.Minute, direct())
 	if err == nil {
 		t.Errorf("with --zookeeper, the command succeeded, want a failure")
 	}
 	fixture.Contains(t, stdout+stderr, "Topic 'orders' is marked for deletion.")
+
+	// Kafka's script succeeds too.
+	for _, command := range []*exec.Cmd{u.Command("topics create orders --if-not-exists"), direct("--if-not-exists")} {
+		stdout, stderr, err := real.Try(t, time.Minute, command)
+		if err != nil || stdout != "" {
+			t.Errorf("%v printed %q (%v), want success and no output", command.Args, stdout, err)
+		}
+		fixture.Contains(t, stderr, "Warning: topic orders is being deleted, and was not created.")
+	}
 
 	fixture.Check(t, zk.Delete(c.Context(), znode.KafkaBrokerPath(2), -1))
 	u.Await("topics create orders", "Created topic orders.")
