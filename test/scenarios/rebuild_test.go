@@ -69,7 +69,7 @@ func TestLostMetadataIsRebuiltFromTheLogs(t *testing.T) {
 func TestARebuildSaysHowToKeepTheOffsetsOfATopicWithoutAnID(t *testing.T) {
 	t.Parallel()
 	keeperDir := filepath.Join(t.TempDir(), "keeper")
-	c := fixture.Single(t, "keeper.dir="+keeperDir, "offsets.topic.num.partitions=1")
+	c := fixture.Single(t, "keeper.dir="+keeperDir, "offsets.topic.num.partitions=3")
 	n := c.Node(1)
 	c.CreateTopic("orders", 1)
 	c.Produce("orders", "a=1", "b=2", "c=3")
@@ -86,10 +86,14 @@ func TestARebuildSaysHowToKeepTheOffsetsOfATopicWithoutAnID(t *testing.T) {
 		return stdout
 	}
 	fixture.Contains(t, run("rebuild-metadata", n.File(t), "--execute"), "warning: these topics get a new id", "partition.metadata: orders.",
-		"dump-log --offsets-decoder --files", "groups reset-offsets GROUP --topic TOPIC:PARTITION --to-offset OFFSET --execute")
+		"docs/recover/topic-id.md#set-the-offsets-again")
 
-	segment := filepath.Join(n.Dir, "__consumer_offsets-0", "00000000000000000000.log")
-	fixture.Contains(t, run("dump-log", "--offsets-decoder", "--files", segment), "billing", "orders", `"offset":2`)
+	// These are the steps of that section.
+	const script = `"$0" dump-log --offsets-decoder --files "$(ls "$1"/__consumer_offsets-*/*.log | paste -sd, -)" | grep '"topic":"orders"'`
+	commits, _, err := real.Try(t, time.Minute, exec.Command("sh", "-c", script, real.Binary(t), n.Dir))
+	fixture.Check(t, err)
+	fixture.Contains(t, commits, "billing", `"offset":2`)
+
 	c.Start(n)
 	c.Await("groups reset-offsets billing --topic orders:0 --to-offset 2 --execute", "orders 0 2")
 	if got := c.Committed("billing", "orders", 0); got != 2 {

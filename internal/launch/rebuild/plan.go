@@ -122,10 +122,7 @@ func (p *Plan) warnOfNewIDs() {
 	}
 
 	p.warn("these topics get a new id, because none of their logs has one in partition.metadata: %s. "+
-		"Groups may then have no offsets in them. To keep the offsets, print them with barnabas dump-log --offsets-decoder "+
-		"--files on the .log files of %s. Once the nodes run, and before the consumers do, set the last one of each "+
-		"partition with barnabas groups reset-offsets GROUP --topic TOPIC:PARTITION --to-offset OFFSET --execute --bootstrap-server HOST:PORT",
-		strings.Join(names, ", "), topicname.Offsets)
+		"Their groups may lose their offsets; see docs/recover/topic-id.md#set-the-offsets-again", strings.Join(names, ", "))
 }
 
 // nodeIsAWayIn reports whether a node's certificate can create a user, as in a cluster from
