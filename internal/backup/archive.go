@@ -183,5 +183,6 @@ func (a *archive) search(ctx context.Context, all []listed, limit time.Time,
 }
 
 func noSnapshotBy(limit, oldest time.Time) error {
-	return fmt.Errorf("%w from %s or earlier; the oldest is from %s", errNoSnapshot, formatTime(limit), oldest.UTC().Format(TimeFormat))
+	return fmt.Errorf("%w from %s or earlier; the oldest is from %s", errNoSnapshot,
+		limit.UTC().Format(TimeFormat), oldest.UTC().Format(TimeFormat))
 }

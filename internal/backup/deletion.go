@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,15 @@ const (
 	maxNamedTopics = 3000
 )
 
+// These are causes of a deletion without a fresh backup.
+var (
+	errFailing = errors.New("the backup is failing")
+	errTooSlow = errors.New("the backup has not copied the topics in time; run barnabas backup now first")
+	errLimit   = fmt.Errorf("only %d deletions in a third of backup.max.lag.ms get a snapshot of their own; "+
+		"run barnabas backup now first", deletionRounds)
+	errNoCause = errors.New("the controller, which runs an earlier release, gave no cause")
+)
+
 // deletionRequest asks the controller for a snapshot that has all present records of some topics.
 type deletionRequest struct {
 	Topics []string `json:",omitzero" since:"2"` // none stands for all
@@ -28,7 +38,7 @@ type deletionRequest struct {
 // deletion is a deletionRequest that waits. Its request's goroutine owns it.
 type deletion struct {
 	topics []string
-	whole  chan bool // has room for the one result
+	result chan error // has room for the one result, which is nil if a snapshot has the topics whole
 }
 
 // deletionLimit counts the deletions of one interval.
@@ -62,11 +72,19 @@ func (s *Service) BeforeDeletion(ctx context.Context, topics []string) {
 	if errors.Is(err, command.ErrUnsupported) { // release 0.9.0 or earlier
 		err = s.o.call(ctx, controller, deletionCommand, deletionRequest{}, &whole)
 	}
-	if !whole {
-		s.o.Logger.Warn("deleting without a fresh backup, which may lack the newest records", "topics", topics, "err", err)
+
+	switch {
+	case whole:
+		return
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		err = errTooSlow
+	case err == nil:
+		err = errNoCause
 	}
+	s.o.Logger.Warn("deleting without a fresh backup, which may lack the newest records", "topics", topics, "err", err)
 }
 
+// serveDeletion gives the cause of a failed wait as its error, which brokers of every release log.
 func (s *Service) serveDeletion(ctx context.Context, q deletionRequest) (whole bool, err error) {
 	if !s.o.IsController() {
 		return false, wire.NotController
@@ -75,22 +93,23 @@ func (s *Service) serveDeletion(ctx context.Context, q deletionRequest) (whole b
 		return false, ErrDisabled
 	}
 
-	limit, failing := s.countDeletion()
+	limit, err := s.countDeletion()
 	switch {
-	case failing || limit.count > 2*deletionRounds:
-		return false, nil
+	case err != nil:
+	case limit.count > 2*deletionRounds:
+		err = errLimit
 	case limit.count > deletionRounds:
-		s.catchUp(ctx, limit)
-		return false, nil
+		err = s.catchUp(ctx, limit)
 	case len(q.Topics) == 0:
-		response, err := s.serveNow(ctx, time.Time{})
-		return response.Done(), err
+		err = s.awaitCut(ctx)
+	default:
+		err = s.awaitTopics(ctx, q.Topics)
 	}
-	return s.awaitTopics(ctx, q.Topics), nil
+	return err == nil, err
 }
 
-// countDeletion also reports whether the latest round wrote no snapshot.
-func (s *Service) countDeletion() (limit deletionLimit, failing bool) {
+// countDeletion returns an error if the latest round wrote no snapshot.
+func (s *Service) countDeletion() (deletionLimit, error) {
 	now := s.o.now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,26 +123,54 @@ func (s *Service) countDeletion() (limit deletionLimit, failing bool) {
 		l.lastAsked = time.Now()
 		l.lastTime = now
 	}
-	return *l, s.mu.status.failed
+
+	if s.mu.status.failed {
+		return *l, failingWith(s.mu.status.Problems)
+	}
+	return *l, nil
+}
+
+func failingWith(problems []string) error {
+	return fmt.Errorf("%w: %s", errFailing, strings.Join(problems, "; "))
 }
 
 // catchUp waits for a complete cut from after the last deletion that got a round. Those rounds have copied only
 // their own topics, so a script that deletes many would otherwise find the rest as old as the last regular round.
-func (s *Service) catchUp(ctx context.Context, limit deletionLimit) {
+// It returns nil if that cut is even newer than this deletion's request.
+func (s *Service) catchUp(ctx context.Context, limit deletionLimit) error {
+	requested := s.o.now()
 	if asked := s.askedAt.Load(); asked == nil || asked.Before(limit.lastAsked) {
 		s.askedAt.Store(&limit.lastAsked)
 	}
 	s.deleting.Wake()
 
-	s.await(ctx, func(status Status) bool {
+	status := s.await(ctx, func(status Status) bool {
 		failedAgain := !status.attempted.Before(limit.lastAsked) && len(status.Problems) > 0
 		return failedAgain || !status.CompleteAt.Before(limit.lastTime)
 	})
+
+	// A time in the future is from an earlier controller's wrong clock, and proves nothing.
+	if status.CompleteAt.Before(requested) || status.CompleteAt.After(s.o.now()) {
+		return errLimit
+	}
+	return nil
 }
 
-// awaitTopics reports whether a snapshot has got all present records of the topics within commandWait.
-func (s *Service) awaitTopics(ctx context.Context, topics []string) bool {
-	d := &deletion{topics: topics, whole: make(chan bool, 1)}
+// awaitCut is awaitTopics for all topics.
+func (s *Service) awaitCut(ctx context.Context) error {
+	response, err := s.serveNow(ctx, time.Time{})
+	switch {
+	case err != nil || response.Done():
+		return err
+	case len(response.Status.Problems) > 0:
+		return failingWith(response.Status.Problems)
+	}
+	return errTooSlow
+}
+
+// awaitTopics returns nil if a snapshot has got all present records of the topics within commandWait.
+func (s *Service) awaitTopics(ctx context.Context, topics []string) error {
+	d := &deletion{topics: topics, result: make(chan error, 1)}
 	s.mu.Lock()
 	s.mu.deletions = append(s.mu.deletions, d)
 	s.mu.Unlock()
@@ -132,21 +179,21 @@ func (s *Service) awaitTopics(ctx context.Context, topics []string) bool {
 	ctx, cancel := context.WithTimeout(ctx, commandWait)
 	defer cancel()
 	select {
-	case whole := <-d.whole:
-		return whole
+	case err := <-d.result:
+		return err
 	case <-ctx.Done():
-		s.endWait(d, false)
-		return false
+		s.endWait(d, errTooSlow)
+		return errTooSlow
 	}
 }
 
 // endWait gives a deletion its result, unless it has one.
-func (s *Service) endWait(d *deletion, whole bool) {
+func (s *Service) endWait(d *deletion, result error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if i := slices.Index(s.mu.deletions, d); i >= 0 {
 		s.mu.deletions = slices.Delete(s.mu.deletions, i, i+1)
-		d.whole <- whole
+		d.result <- result
 	}
 }
 

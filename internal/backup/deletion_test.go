@@ -23,7 +23,7 @@ func TestOnlyASnapshotWithEveryPartitionsEndHasATopicWhole(t *testing.T) {
 	} {
 		s := legacySnapshot(2)
 		c.change(s)
-		if got := s.hasWhole([]string{c.topic}); got != c.want {
+		if got := s.checkWhole([]string{c.topic}) == nil; got != c.want {
 			t.Errorf("%s: whole = %t, want %t", name, got, c.want)
 		}
 	}
@@ -43,7 +43,7 @@ func TestDeletionsTakeTurnsWithRegularRoundsOnceTheCutIsOld(t *testing.T) {
 
 		got := ""
 		for range 4 {
-			controller.mu.deletions = []*deletion{{topics: []string{"t"}, whole: make(chan bool, 1)}}
+			controller.mu.deletions = []*deletion{{topics: []string{"t"}, result: make(chan error, 1)}}
 			r := &round{term: controller, next: legacySnapshot(1)}
 			r.takeDeletions()
 			if r.isForDeletions() {
@@ -51,7 +51,7 @@ func TestDeletionsTakeTurnsWithRegularRoundsOnceTheCutIsOld(t *testing.T) {
 			} else if !r.hasEnded() {
 				got += "regular "
 			}
-			r.settleDeletions(false)
+			r.settleDeletions(nil)
 		}
 		if got != c.want {
 			t.Errorf("rounds after %d intervals = %q, want %q", c.intervals, got, c.want)

@@ -49,6 +49,8 @@
 //  14. Pacing delays no partition whose records may expire within an interval (round_expiry.go).
 //  15. A deletion waits only for the requests in flight, and for its own topics and the schemas, unless the
 //     last complete cut is two intervals old (round_deletion.go).
+//  16. A deletion's snapshot also has its topics' current group offsets, and later snapshots keep them until a
+//     newer cut is complete. Only a restore of one topic uses them, so invariant 8 holds (round_offsets.go).
 //
 // # Goroutines and locks
 //

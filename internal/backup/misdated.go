@@ -283,5 +283,5 @@ func chooseDated(history []dated, limit time.Time) (dated, error) {
 	nearest := slices.MinFunc(doubtful, func(a, b dated) int { return cmp.Compare(a.time.Sub(limit).Abs(), b.time.Sub(limit).Abs()) })
 	choices += fmt.Sprintf("\n  --time=%s  (the nearest of them, if its time is right)", nearest.time.UTC().Format(TimeFormat))
 	return dated{}, fmt.Errorf("cannot tell which snapshot is from %s, because the controller or the store had a wrong clock "+
-		"for some around that time. Choose one:%s\n  no --time  (the newest snapshot)", formatTime(limit), choices)
+		"for some around that time. Choose one:%s\n  no --time  (the newest snapshot)", limit.UTC().Format(TimeFormat), choices)
 }

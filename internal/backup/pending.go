@@ -13,6 +13,7 @@ import (
 // controller's memory, and decides without I/O.
 type pendingCut struct {
 	id      string
+	seq     int64 // of the snapshot whose round took it
 	time    time.Time
 	topics  map[string]cut.Topic     // by id
 	offsets map[string][]groupOffset // by topic name
@@ -140,12 +141,15 @@ func (c *pendingCut) record(next *snapshot) {
 // keepingCut returns the state of a partition that was extended beyond a pending cut. The extension
 // is dropped if the copy would no longer hold the cut (invariant 7).
 func keepingCut(before, after partition) partition {
-	sameCopy := after.Copy.Began.Equal(before.Copy.Began) && !after.Copy.Stale
+	// The leader of a mirrored or restored partition begins an empty copy again with each request.
+	wasEmpty := before.Copy.End == 0
+	sameCopy := (wasEmpty || after.Copy.Began.Equal(before.Copy.Began)) && !after.Copy.Stale
 	truncated := len(after.Losses) > len(before.Losses)
 	gap := after.Copy.Start > before.Copy.End
 	if !sameCopy || truncated || gap {
 		return before
 	}
+
 	after.Copy.Start = before.Copy.Start
 	return after
 }

@@ -115,3 +115,13 @@ func TestOffsetsOutsideACutSkipNothing(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestARestoredPartitionThatWasEmptyGoesBeyondAPendingCut(t *testing.T) {
+	for _, end := range []int64{0, 10} {
+		after := copied(0, end, minute(3))
+		after.Copy.Began = minute(3) // as newUpload has it
+		if got := keepingCut(copied(0, 0, minute(2)), after); got.Copy.End != end || !got.isWholeAt(minute(3)) {
+			t.Errorf("state = %+v, want a whole one that ends at %d", got, end)
+		}
+	}
+}

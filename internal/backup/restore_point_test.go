@@ -3,6 +3,7 @@ package backup
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
@@ -139,4 +140,9 @@ func TestExcludedTopicIsNotTakenForATypo(t *testing.T) {
 	listings, err := s.List(t.Context(), Selection{})
 	must(t, err)
 	expectText(t, fmt.Sprint(listings[0].Excluded), "scratch")
+}
+
+func TestATimeWithoutASnapshotKeepsItsMilliseconds(t *testing.T) {
+	err := noSnapshotBy(minute(1).Add(631*time.Millisecond), minute(2))
+	expectText(t, err.Error(), ":00.631Z or earlier")
 }

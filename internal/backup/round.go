@@ -37,6 +37,7 @@ type round struct {
 	deletions []*deletion     // for which the round is; none for a regular one
 	awaited   map[string]bool // their topics
 	ended     atomic.Bool     // see hasEnded
+	groupErr  error           // why readGroupsForDeletions has not read all groups
 }
 
 func (r *round) problemf(format string, args ...any) {
@@ -51,19 +52,25 @@ func (r *round) run(ctx context.Context) (err error) {
 	if r.next.Restoring, err = r.o.unfinishedRestores(ctx); err != nil {
 		return fmt.Errorf("cannot read the restores: %w", err)
 	}
+
 	r.beginCut(ctx)
 	r.planPace()
+	current := r.readGroupsForDeletions(ctx)
 	if err := r.readMetadata(ctx, r.readGroups(ctx)); err != nil {
 		return fmt.Errorf("cannot read the metadata: %w", err)
 	}
+	r.noteNewerOffsets(current)
+
 	r.swept.apply(r.next, r.o.Logger)
 	if r.swept.err != nil {
 		r.problemf("cannot check and expire objects: %v", r.swept.err)
 	}
+
 	r.uploadTopics(ctx, func(name string) bool { return name != wire.SchemasTopic })
 	r.uploadTopics(ctx, func(name string) bool { return name == wire.SchemasTopic })
 	r.settleCut(ctx)
 	r.reportPartitions()
+
 	if !r.o.IsController() {
 		return wire.NotController
 	}

@@ -76,8 +76,8 @@ func (r *round) beginCut(ctx context.Context) {
 
 	r.cutBegan = r.began
 	r.pending = &pendingCut{
-		id: taken.ID, time: r.next.Time, topics: taken.Topics, offsets: offsets, staleGroups: read.staleNames(),
-		filling: filling, restoring: r.next.Restoring, reached: map[partitionID]span{},
+		id: taken.ID, seq: r.next.Seq, time: r.next.Time, topics: taken.Topics, offsets: offsets,
+		staleGroups: read.staleNames(), filling: filling, restoring: r.next.Restoring, reached: map[partitionID]span{},
 	}
 }
 
@@ -122,12 +122,7 @@ func (r *round) settleCut(ctx context.Context) {
 		r.problemf("no consistent cut: %v", r.cutErr)
 	}
 
-	for id, t := range r.next.Topics {
-		if t.Cut == nil && !t.deleted() {
-			t.Offsets = t.safeOffsets(r.last.Topics[id])
-		}
-	}
-
+	r.settleOffsets()
 	if copied := r.next.copiedUpTo(); copied.Before(r.next.Point.CompleteAt) {
 		r.next.Point.CompleteAt = copied
 	}

@@ -1,6 +1,9 @@
 package backup
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -71,27 +74,30 @@ func (r *round) postpones(t *task) bool {
 // triedAll reports whether each partition has had a request.
 func (r *round) triedAll() bool { return !r.isForDeletions() && !r.ended.Load() }
 
-// settleDeletions follows the round, which has written its snapshot unless it has failed.
-func (r *round) settleDeletions(failed bool) {
+// settleDeletions follows the round, which has written its snapshot unless there is a failure.
+func (r *round) settleDeletions(failure error) {
 	if r.triedAll() {
 		clear(r.copiedForDeletion)
 	}
 
 	for _, d := range r.waitingDeletions() {
-		switch {
-		case failed:
-			r.endWait(d, false)
-		case !slices.Contains(r.deletions, d):
-		case r.next.hasWhole(d.topics):
-			r.endWait(d, true)
-		case !r.unfinished.Load(): // another round would get no further
-			r.endWait(d, false)
+		if failure != nil {
+			r.endWait(d, fmt.Errorf("%w: %v", errFailing, failure))
+			continue
+		}
+		if !slices.Contains(r.deletions, d) {
+			continue
+		}
+
+		// After a round that has finished, another would get no further.
+		if err := r.next.checkWhole(d.topics); err == nil || !r.unfinished.Load() {
+			r.endWait(d, cmp.Or(err, r.groupErr))
 		}
 	}
 }
 
-// hasWhole reports whether a snapshot has all records that some topics had at its time.
-func (s *snapshot) hasWhole(names []string) bool {
+// checkWhole returns why a snapshot lacks records that some topics had at its time, or nil.
+func (s *snapshot) checkWhole(names []string) error {
 	unseen := map[string]bool{}
 	for _, name := range names {
 		unseen[name] = true
@@ -102,13 +108,18 @@ func (s *snapshot) hasWhole(names []string) bool {
 			continue
 		}
 		delete(unseen, t.Name)
-		if slices.ContainsFunc(t.Partitions, func(p partition) bool { return !p.isWholeAt(s.Time) }) {
-			return false
+		for i, p := range t.Partitions {
+			if !p.isWholeAt(s.Time) {
+				return fmt.Errorf("%s-%d: %s", t.Name, i, cmp.Or(p.Problem, "its copy has not reached the end of its log"))
+			}
 		}
 	}
 
 	// The others have nothing to copy, unless their metadata could not be read.
-	return len(unseen) == 0 || s.MetadataAt.Equal(s.Time)
+	if len(unseen) > 0 && !s.MetadataAt.Equal(s.Time) {
+		return errors.New("the backup cannot read all metadata; see barnabas backup status")
+	}
+	return nil
 }
 
 // pursueEnd follows a response for an awaited partition that had not reached the cut, and reports whether it needs

@@ -279,14 +279,14 @@ func (t *term) takeSnapshot(ctx context.Context) time.Time {
 		t.last = nil // the write may have been applied
 		t.dropCut(ctx)
 		t.publishRound(r.began, nil, []string{err.Error()})
-		r.settleDeletions(true)
+		r.settleDeletions(err)
 		return time.Now().Add(min(t.interval(), retryBackoff))
 	}
 
 	t.last, t.nextSeq = r.next, r.next.Seq+1
 	t.publishStaleGroups(r.began)
 	t.publishRound(r.began, r.next, r.problems)
-	r.settleDeletions(false)
+	r.settleDeletions(nil)
 	return r.nextDue()
 }
 

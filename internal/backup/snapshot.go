@@ -49,6 +49,9 @@ type topic struct {
 	// Cut has the offsets of each partition in the cut that this snapshot completes, if the topic is in one.
 	Cut     []span `json:"cut,omitempty"`
 	Filling bool   `json:"filling,omitempty"` // it was being mirrored or restored
+	// NewerOffsets, unless nil, go with the records that a deletion had copied beyond the last complete cut.
+	// A restore of only this topic uses them. Release 0.9.0 ignores them.
+	NewerOffsets []groupOffset `json:"newer_offsets,omitzero"`
 	TopicOrigin
 }
 

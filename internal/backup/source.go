@@ -95,7 +95,10 @@ type contents struct {
 func selectContents(s *snapshot, plan znode.Restore) *contents {
 	if plan.Cut {
 		s = s.atCut(plan.Omit)
+	} else {
+		s = s.withNewerOffsets(plan.TopicID)
 	}
+
 	c := &contents{snapshot: s, ids: map[string]string{}, brokers: plan.Brokers, cut: plan.Cut, removed: plan.Removed}
 	c.tiered = plan.Tiered
 	c.pins = plan.Pins

@@ -1,7 +1,10 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -163,6 +166,132 @@ func TestDeletionsLeaveNoProblemAndARestoreWarnsOfThem(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+func (x backedUp) commitOffsets(topic string, offsets map[string]int64) bool {
+	return x.eventually(func() error {
+		for group, offset := range offsets {
+			request := &kmsg.OffsetCommitRequest{Version: 8, Group: group, Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
+				{Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}},
+			}}
+			_, code := coordinate(x.client, groupCoordinator, group, request,
+				func(r *kmsg.OffsetCommitResponse) int16 { return r.Topics[0].Partitions[0].ErrorCode })
+			if code != wire.None {
+				return code
+			}
+		}
+		return nil
+	})
+}
+
+func (x backedUp) expectOffsets(topic string, offsets map[string]int64) error {
+	for group, want := range offsets {
+		request := &kmsg.OffsetFetchRequest{Version: 7, Group: group, Topics: []kmsg.OffsetFetchRequestTopic{
+			{Topic: topic, Partitions: []int32{0}},
+		}}
+		response, code := coordinate(x.client, groupCoordinator, group, request,
+			func(r *kmsg.OffsetFetchResponse) int16 { return r.ErrorCode })
+		if code != wire.None {
+			return code
+		}
+		if got := response.Topics[0].Partitions[0].Offset; got != want {
+			return fmt.Errorf("offset of %s in %s = %d, want %d", group, topic, got, want)
+		}
+	}
+	return nil
+}
+
+func (x backedUp) restoreTopic(topic string) bool {
+	return x.eventually(func() error {
+		var report backup.Report
+		err := x.ask(x.w.tree.controller(), backup.RestoreCommand, backup.RestoreRequest{Topic: topic, Run: topic}, &report)
+		if err == nil && !report.Finished {
+			err = fmt.Errorf("the restore is unfinished: %v", report.Problems)
+		}
+		return err
+	})
+}
+
+//race:off moves many megabytes
+func TestATopicThatIsDeletedDuringARoundKeepsItsGroupsOffsets(t *testing.T) {
+	const interval = time.Minute
+	onClusterWithMaxLag(t, 3*interval, func(x backedUp) error {
+		leader, _ := x.others()
+		createFilled := func(topic string) bool { return x.create(topic, 1, leader) && x.writeFiller(topic, 100, 10) == nil }
+		if !createFilled("quiet") || !x.commitOffsets("quiet", map[string]int64{"rewound": 100, "advanced": 20}) {
+			return errReported
+		}
+		if err := x.withBacklog(40); err != nil {
+			return err
+		}
+
+		wait(x.ctx, interval+time.Second)
+		current := map[string]int64{"rewound": 10, "advanced": 60, "fresh": 40}
+		topics := []string{"quiet", "newer-than-the-cut"}
+		if !createFilled(topics[1]) || !x.commitOffsets(topics[0], current) || !x.commitOffsets(topics[1], current) {
+			return errReported
+		}
+		if err := x.deleteTopics(topics...); err != nil {
+			return err
+		}
+
+		if !x.backUpNow(nil) {
+			return errReported
+		}
+		for _, topic := range topics {
+			if !x.restoreTopic(topic) {
+				return errReported
+			}
+			if err := x.expectOffsets(topic, current); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func TestADeletionWithoutAFreshBackupLogsTheCause(t *testing.T) {
+	failPuts := func(x backedUp, part string) {
+		x.w.backups.SetFaults(func(op memory.Op, key string) memory.Fault {
+			if op == memory.Put && strings.Contains(key, part) {
+				return memory.Fault{Err: errors.New("the store is full")}
+			}
+			return memory.Fault{}
+		})
+	}
+	for name, c := range map[string]struct {
+		prepare   func(backedUp)
+		deletions int
+		want      string
+	}{
+		"the limit":   {func(backedUp) {}, 21, "only 10 deletions"},
+		"the timeout": {func(x backedUp) { x.slowChunksOf("quiet", 8*time.Second) }, 1, "the backup has not copied the topics in time"},
+		"a failure":   {func(x backedUp) { failPuts(x, "/snapshots/") }, 2, "the backup is failing: .*the store is full"},
+		"a partition": {func(x backedUp) { failPuts(x, "/topics/") }, 1, "quiet-0: .*the store is full"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onBackedUpCluster(t, func(x backedUp) error {
+				leader, _ := x.others()
+				if !x.create("quiet", 1, leader) || !x.backUpNow(nil) {
+					return errReported
+				}
+
+				c.prepare(x)
+				for range c.deletions {
+					if err := errors.Join(x.writeFiller("quiet", 1, 10), x.deleteRecordsBelow("quiet", -1)); err != nil {
+						return err
+					}
+				}
+
+				warnings := regexp.MustCompile(`deleting without a fresh backup.*`).FindAllString(x.w.history.text(true), -1)
+				want := regexp.MustCompile(`topics=\[quiet\] err=` + c.want)
+				if len(warnings) == 0 || slices.ContainsFunc(warnings, func(w string) bool { return !want.MatchString(w) }) {
+					return fmt.Errorf("warnings = %q, want each to match %q", warnings, want)
+				}
+				return nil
+			})
+		})
+	}
 }
 
 // Only the first ten deletions get a round of their own.

@@ -1,0 +1,107 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// A deletion takes a topic's records beyond the pending cut, and the cut's group offsets do not fit those: a group
+// that has been reset or created since would skip records. The cut still needs its own, so such a topic has both,
+// until a later cut has caught up (invariant 16).
+
+// deletionGroupTime bounds the reading of groups, which leaves most of a deletion's wait to its records.
+const deletionGroupTime = commandWait / 3
+
+// continuesCut reports whether the pending cut was taken in an earlier round.
+func (r *round) continuesCut() bool { return r.pending != nil && r.pending.seq != r.next.Seq }
+
+// readGroupsForDeletions returns nil unless the round's offsets are too old for its deletions. It precedes the
+// uploads, so that the copies reach the offsets, and the metadata, which shows whose offsets have just been deleted.
+func (r *round) readGroupsForDeletions(ctx context.Context) *groupReading {
+	if !r.isForDeletions() || !r.continuesCut() {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, deletionGroupTime)
+	defer cancel()
+	read := r.collectGroups(ctx, func(groupKind) bool { return true })
+	if err := cmp.Or(read.listErr, read.groupErr); err != nil {
+		r.groupErr = fmt.Errorf("cannot read all group offsets: %w", err)
+	}
+	return read
+}
+
+// noteNewerOffsets sets topic.NewerOffsets. read is the result of readGroupsForDeletions.
+func (r *round) noteNewerOffsets(read *groupReading) {
+	if r.withoutCuts {
+		return
+	}
+
+	for id, t := range r.next.Topics {
+		earlier := cmp.Or(r.last.Topics[id], &topic{}).NewerOffsets
+		if t.deleted() || (earlier == nil && !r.awaited[t.Name]) {
+			continue
+		}
+
+		offsets := t.Offsets
+		if r.continuesCut() && earlier != nil {
+			offsets = earlier
+		}
+		switch {
+		case read == nil || !r.awaited[t.Name]:
+		case r.groupErr != nil:
+			offsets = addMissingGroups(read.offsets[t.Name], offsets)
+		default:
+			offsets = read.offsets[t.Name]
+		}
+
+		t.NewerOffsets = append([]groupOffset{}, offsets...) // not nil, even if no group is left
+		t.Offsets = t.NewerOffsets
+	}
+}
+
+// addMissingGroups completes an incomplete reading with the older offsets of the groups that it lacks.
+func addMissingGroups(offsets, older []groupOffset) []groupOffset {
+	found := map[group]bool{}
+	for _, o := range offsets {
+		found[o.group] = true
+	}
+
+	missing := slices.DeleteFunc(slices.Clone(older), func(o groupOffset) bool { return found[o.group] })
+	return slices.Concat(offsets, missing)
+}
+
+// settleOffsets gives the topics their final offsets, once a complete cut has been recorded and dropped.
+func (r *round) settleOffsets() {
+	for id, t := range r.next.Topics {
+		switch {
+		case t.Cut != nil:
+			if slices.Equal(t.NewerOffsets, t.Offsets) {
+				t.NewerOffsets = nil
+			}
+		case !t.deleted():
+			t.Offsets = t.safeOffsets(r.last.Topics[id])
+		case t.NewerOffsets != nil && r.pending == nil:
+			// No cut will have the topic again, and earlier releases restore only Offsets.
+			t.Offsets = t.NewerOffsets
+			t.NewerOffsets = nil
+		}
+	}
+}
+
+// withNewerOffsets returns the snapshot as a restore of only that topic uses it.
+func (s *snapshot) withNewerOffsets(id string) *snapshot {
+	if s.Topics[id] == nil || s.Topics[id].NewerOffsets == nil {
+		return s
+	}
+
+	t := *s.Topics[id]
+	t.Offsets = t.NewerOffsets
+	view := *s
+	view.Topics = maps.Clone(s.Topics)
+	view.Topics[id] = &t
+	return &view
+}
