@@ -91,7 +91,7 @@ func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReque
 	p.addLineage(&end)
 	resp.UnknownTags.Set(wire.CommittedTag, p.committed().Encode())
 
-	// The report is remembered, so that declinesLocked can tell whether this controller elected the replica
+	// The report is remembered, so that declinesLocked knows if this controller elected the replica
 	// knowing of its loss.
 	if end.Lost = m.Lost(tp); end.Lost || p.log.Shortened() {
 		m.mu.reportedLost[tp] = m.ControllerEpoch()
