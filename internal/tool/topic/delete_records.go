@@ -59,11 +59,7 @@ func runDeleteRecords(c *cli.Call) error {
 			return err
 		}
 
-		for _, r := range results {
-			if hint := schemasGuardHint(r); hint != "" {
-				fmt.Fprintln(c.Err, hint)
-			}
-		}
+		printDeletionHints(c, results)
 		if err := printDeleted(c, results); err != nil || c.Script {
 			return err
 		}
@@ -129,11 +125,29 @@ func printDeleted(c *cli.Call, results []kadm.DeleteRecordsResponse) error {
 	return c.PrintJSON(map[string]any{"partitions": list})
 }
 
-// schemasGuardHint supplies the message that a DeleteRecords response cannot carry, or returns "".
-func schemasGuardHint(r kadm.DeleteRecordsResponse) string {
-	if r.Topic != wire.SchemasTopic || !errors.Is(r.Err, kerr.PolicyViolation) {
-		return ""
+// printDeletionHints prints each hint once, however many partitions it concerns.
+func printDeletionHints(c *cli.Call, results []kadm.DeleteRecordsResponse) {
+	printed := map[string]bool{}
+	for _, r := range results {
+		if hint := deletionHint(r); hint != "" && !printed[hint] {
+			printed[hint] = true
+			fmt.Fprintln(c.Err, hint)
+		}
 	}
-	return "Records cannot be deleted from " + wire.SchemasTopic + " while it is compacted, mirrored, or owned by the " +
-		"schema registry. The broker setting " + wire.SchemasGuardProperty + "=false lifts the registry's guard."
+}
+
+// deletionHint supplies the message that a DeleteRecords response cannot carry, or returns "".
+func deletionHint(r kadm.DeleteRecordsResponse) string {
+	switch {
+	case r.Topic == wire.SchemasTopic && errors.Is(r.Err, kerr.PolicyViolation):
+		return "Records cannot be deleted from " + wire.SchemasTopic + " while it is compacted, mirrored, or owned by the " +
+			"schema registry. The broker setting " + wire.SchemasGuardProperty + "=false lifts the registry's guard."
+	case errors.Is(r.Err, kerr.KafkaStorageError):
+		return "The leader could not save the deletion, because its disk is full or has failed. The records may be hidden now, " +
+			"but can return at a restart. Free some space or repair the disk, and repeat the command."
+	case errors.Is(r.Err, kerr.RequestTimedOut):
+		return "The request timed out, but the leaders may have deleted the records: a follower that is slow, " +
+			"or whose disk is full, confirms that late. \"barnabas get-offsets --time earliest\" shows where the logs begin."
+	}
+	return ""
 }

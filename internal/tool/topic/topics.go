@@ -2,7 +2,6 @@ package topic
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -268,13 +267,9 @@ func emptyTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 		}
 	}
 	for _, r := range results {
-		if hint := schemasGuardHint(r); hint != "" {
-			return cli.Errorf("%s", hint)
+		if hint := deletionHint(r); hint != "" {
+			return cli.Wrapf(r.Err, "%s", hint)
 		}
-	}
-	if errors.Is(err, kerr.RequestTimedOut) {
-		return cli.Wrapf(err, "The request timed out, but the leaders may have deleted the records: a follower that is slow, "+
-			"or whose disk is full, confirms that late. \"barnabas get-offsets --time earliest\" shows where the logs begin.")
 	}
 	if err != nil {
 		return err
