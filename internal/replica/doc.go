@@ -100,6 +100,6 @@
 //     that runs on a goroutine of the Manager; see leader_sync.go.
 //  21. Under a marked throttle, a replica's lag falls at any write rate: only its backlog counts
 //     against the rate, and nothing does while the high watermark waits for it.
-//  22. An empty follower without a leader epoch never has a higher shared start offset than its leader.
-//     If it led, the others would otherwise delete records that it may never have had.
+//  22. An empty follower keeps a higher shared start offset than its leader's only if their epochs show that
+//     it has had the records in between; see fetch_missed.go.
 package replica

@@ -70,7 +70,7 @@ var appendBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // appendData appends a partition's records, or begins to. awaitAppends must follow.
 func (f *fetcher) appendData(c *followed, d *partitionData) {
-	if d.mayHaveMissed = c.at.mayHaveMissed(c.p.log, d.start); d.mayHaveMissed {
+	if d.mayHaveMissed = c.mayHaveMissed(d.start); d.mayHaveMissed {
 		f.beginAppend(c, d, storage.WaitForFsync)
 		return
 	}

@@ -57,6 +57,7 @@ type fetcher struct {
 	toTruncate   []*followed // need truncation before they are fetched
 	full         []*followed // failed for lack of disk space
 	outOfRange   []*followed // got OFFSET_OUT_OF_RANGE
+	aboveLeader  []*followed // wait for checkReach
 	delayedParts []*followed // in backoff or throttled
 	unchecked    []*followed // wait for checkCompaction, which follows each fetch
 	s            fetchSession
@@ -111,6 +112,7 @@ type followed struct {
 	awaitsLeader, leaderResponded bool // see prepareToFetch
 
 	postponed *postponedTruncation
+	reach     leaderReach
 
 	move followerMove
 
@@ -201,6 +203,7 @@ func (f *fetcher) run(ctx context.Context) {
 
 		if f.pipe.conn == nil {
 			f.resetOffsets(ctx)
+			f.checkReach(ctx)
 			f.checkCompaction(ctx)
 		}
 	}
@@ -270,6 +273,7 @@ func (f *fetcher) applyChanges() {
 	isRemoved := func(c *followed) bool { return c.state == removed }
 	f.toTruncate = slices.DeleteFunc(f.toTruncate, isRemoved)
 	f.outOfRange = slices.DeleteFunc(f.outOfRange, isRemoved)
+	f.aboveLeader = slices.DeleteFunc(f.aboveLeader, isRemoved)
 	f.unchecked = slices.DeleteFunc(f.unchecked, isRemoved)
 	f.delayedParts = slices.DeleteFunc(f.delayedParts, isRemoved)
 }
@@ -504,7 +508,7 @@ func (f *fetcher) handleData(c *followed, d *partitionData) {
 		f.diverged(c, storage.EpochEnd{Epoch: d.divergingEpoch, EndOffset: d.divergingEndOffset})
 		return
 	}
-	if f.holdForCheck(c, d) {
+	if f.holdForReach(c, d) || f.holdForCheck(c, d) {
 		return
 	}
 	f.appendData(c, d)

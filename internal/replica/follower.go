@@ -52,7 +52,7 @@ type partitionData struct {
 	hw, start          int64 // the leader's
 	divergingEpoch     int32 // -1: not diverging
 	divergingEndOffset int64
-	mayHaveMissed      bool // set by the fetcher; see position.mayHaveMissed
+	mayHaveMissed      bool // set by the fetcher; see fetch_missed.go
 }
 
 // position describes a follower's log, as reported to the leader.
@@ -73,14 +73,6 @@ func positionOf(log *storage.Log) position {
 
 // savedSharedStart is the log start offset that a follower reports. Its leader confirms a deletion by that.
 func savedSharedStart(log *storage.Log) int64 { return min(log.SharedStart(), log.SavedStart()) }
-
-// mayHaveMissed reports whether an empty log at this position starts above its leader's, and has no epoch that
-// would show a divergence. The leader may then have written other records at the offsets that this log has
-// deleted (invariant 22). A replica of a tiered topic deletes nothing that is not in the remote store.
-func (at position) mayHaveMissed(log *storage.Log, leaderStart int64) bool {
-	startsAbove := at.epoch < 0 && 0 <= leaderStart && leaderStart < at.start
-	return startsAbove && log.StartOffset() == at.end && !log.Config().RemoteStorage
-}
 
 // appendFetched appends the leader's records, and adopts its high watermark
 // (ReplicaFetcherThread.processPartitionData).

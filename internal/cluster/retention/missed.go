@@ -33,10 +33,11 @@ func (p *Policy) Problems(context.Context) ([]problem.Problem, error) {
 			continue
 		}
 
-		cause := fmt.Sprintf("broker %d leads partition %d from offset %d on, but brokers %v start at offset %d",
-			p.o.BrokerID, tp.Partition, start, holders, lowest)
-		advice := fmt.Sprintf("Move the leadership, by reassigning the partition without broker %d. Once you add that broker again, "+
-			"it copies the whole log. If the records below offset %d were deleted on purpose, delete them again instead.", p.o.BrokerID, start)
+		cause := fmt.Sprintf("broker %d leads %s from offset %d on, but some of brokers %v hold records from offset %d on",
+			p.o.BrokerID, tp, start, holders, lowest)
+		advice := fmt.Sprintf("Move the leadership, by reassigning the partition to those brokers and another in place of broker %d. "+
+			"Remove none of them while this warning shows for any leader, since one may have the only copy. "+
+			"If the records below offset %d were deleted on purpose, delete them again instead.", p.o.BrokerID, start)
 		problems = append(problems, leaderStartsLate.New(problem.Topic(tp.Topic), cause, problem.Remedy{Text: advice}))
 	}
 	return problems, nil

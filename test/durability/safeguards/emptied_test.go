@@ -54,7 +54,7 @@ func TestAnEmptiedReplicaCopiesTheRecordsThatReuseItsOffsets(t *testing.T) {
 func TestAnEmptiedReplicaWithoutAnEpochMakesNoOtherDelete(t *testing.T) {
 	t.Parallel()
 	c, written := reuseExpiredOffsets(t, fixture.OfRelease(real.Release0_9))
-	c.Await("status", "leader-lacks-older-records", "broker 2 leads partition 0 from offset 6 on, but brokers [3] start at offset 0")
+	c.Await("status", "leader-lacks-older-records", "broker 2 leads orders-0 from offset 6 on, but some of brokers [3] hold records from offset 0 on")
 	untilRetentionHasRun(c, 3, "witness")
 
 	c.Reassign("orders", 3)
@@ -63,4 +63,43 @@ func TestAnEmptiedReplicaWithoutAnEpochMakesNoOtherDelete(t *testing.T) {
 	c.Reassign("orders", 2)
 	c.AwaitISR("orders", 2, 1)
 	fixture.Equal(t, c.Read("orders", 0), append([]string{"0:first=1"}, written...)...)
+}
+
+// Broker 2 has an epoch, but follows broker 3, which lacks the older records too and so cannot compare it.
+func TestAnEmptiedReplicaBehindALeaderThatHasMissedRecordsMakesNoOtherDelete(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 4)
+	first, restarted, holder := c.Node(2), c.Node(3), c.Node(4)
+	c.CreateTopicOn("orders", []int32{2, 3, 4}, "unclean.leader.election.enable=true", "min.insync.replicas=1")
+	restarted.Stop()
+	holder.Stop()
+	c.AwaitISR("orders", 2, 1)
+	c.Produce("orders", "old=1", "old=2")
+	c.DeleteRecords("orders", 0, 2)
+
+	restarted.Restart(t) // at the leader's start, without an epoch
+	c.AwaitISR("orders", 2, 2)
+	restarted.Stop()
+	first.Stop()
+	holder.Restart(t)
+	c.AwaitISR("orders", 4, 1)
+	for _, pair := range []string{"new=0", "new=1", "new=2"} {
+		c.Produce("orders", pair)
+	}
+
+	restarted.Restart(t)
+	c.AwaitISR("orders", 4, 2)
+	holder.Stop()
+	c.AwaitISR("orders", 3, 1)
+	holder.Restart(t)
+	first.Restart(t)
+	c.AwaitISR("orders", 3, 3)
+	c.Produce("orders", "new=3") // which all three have fetched
+
+	restarted.Stop()
+	c.AwaitISR("orders", 2, 2)
+	c.Await("status", "leader-lacks-older-records", "broker 2 leads orders-0 from offset 2 on")
+	first.Stop()
+	c.AwaitISR("orders", 4, 1)
+	fixture.Equal(t, c.Read("orders", 0), "0:new=0", "1:new=1", "2:new=2", "3:new=3")
 }
