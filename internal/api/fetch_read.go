@@ -237,6 +237,8 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 	return wire.None
 }
 
+// readLog reads a partition into d for a consumer or a repair; followers use readForFollower. It reads up to
+// the high watermark, the last stable offset for read_committed, or the log end for a leader that adopts records.
 func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) wire.Code {
 	p := d.of
 	records := f.records(p, log)
@@ -274,12 +276,14 @@ func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) 
 		return f.readFailed(d, err)
 	}
 
+	// Only a later batch takes a consumer across a gap at the end of the log, so the leader may append an empty one.
 	hadRoom := !slice.FirstIncomplete && (minOne || min(left, p.maxBytes) > 0)
 	inGap := slice.Len == 0 && hadRoom && p.offset < upTo
 	if inGap && f.replica == -1 && upTo == log.EndOffset() {
 		p.part.ConsumerFetchedNothing(p.offset)
 	}
 
+	// An old consumer may take an empty partition for a gap and skip an offset, so it is told to retry (fetch_old.go).
 	awaitsWatermark := inGap && d.remote // a new leader's is still below the end of the chunk
 	crowdedOut := !hadRoom && p.offset < upTo && f.crowdedOut(p)
 	d.postponed = awaitsWatermark || crowdedOut

@@ -87,7 +87,9 @@ func (r *restorer) choose(ctx context.Context, from *Settings, q *RestoreRequest
 	return plan, s, err
 }
 
-// chooseBackup takes a topic from the cluster's own backup if that has it, and a whole cluster never.
+// chooseBackup returns the one backup that suits the request, or an error that lists the choices or reasons.
+// A topic comes from the cluster's own backup if that has it. A whole cluster never does, because a
+// restored cluster needs a new id.
 func chooseBackup(ctx context.Context, from *Settings, q *RestoreRequest, clusterID string) (*candidate, error) {
 	found, err := from.find(ctx, q.Selection)
 	if err != nil {

@@ -76,6 +76,7 @@ func (s *Service) warnOfConfigs(ctx context.Context, source Source, topics map[s
 		before := plan.EffectiveConfigs(broker, t.overrides)
 		after := plan.EffectiveConfigs(broker, next)
 
+		// A pin is an override that only stands for a default, so one that changes no value needs no warning.
 		var changes []string
 		for _, key := range slices.Sorted(maps.Keys(next)) {
 			_, wasSet := t.overrides[key]

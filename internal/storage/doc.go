@@ -167,6 +167,6 @@
 //  37. A replay misses only batches that are Damage, and those are replayed before they are served
 //     again; see replay_missed.go.
 //  38. A deletion that empties a log saves the epoch of its last record, in the same write of the
-//     manifest. Loading takes that epoch from nowhere else.
+//     manifest. Loading takes that epoch from nowhere else; see epochs.go and epochs_load.go.
 //  39. A deletion of records is confirmed only as far as SavedStart.
 package storage

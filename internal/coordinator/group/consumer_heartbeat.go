@@ -209,6 +209,9 @@ func (g *group) dropClassic(out *coordinator.Effects) {
 // consumerMember returns the sender of a heartbeat, before and after applying the
 // request's fields. A new member has joinEpoch. The sender is rejected if the group has no room
 // for it, if it is unknown and not joining, or if its epoch or instance id is fenced.
+//
+// It gives a sender without an id a new one, in h.member. If a static member replaces its predecessor,
+// the records of that go to h.out, and before is the predecessor's state under the new id.
 func (m *Machine) consumerMember(g *group, c *consumerGroup, h *heartbeat) (before, after *consumerMember, rejected *rejection) {
 	known := c.members[h.member]
 

@@ -65,6 +65,7 @@ func legacyBytes(b Batch, at int) ([]byte, int, bool) {
 	return b[at : at+n : at+n], at + n, true
 }
 
+// eachLegacy is Each for a message of format v0 or v1. The records of a compressed one get absolute offsets.
 func (b Batch) eachLegacy(limit int, f func(*Record) error) error {
 	r := new(Record)
 	if err := parseLegacy(b, r); err != nil {

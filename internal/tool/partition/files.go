@@ -27,7 +27,8 @@ func readElection(c *cli.Call, file string) (kadm.TopicsSet, error) {
 	return set, err
 }
 
-// readPlan reads --reassignment-json-file.
+// readPlan returns the moves in a --reassignment-json-file, or its first fault. Value.Fail only records a
+// fault, so parsing continues after it.
 func readPlan(c *cli.Call, file string) (moves []move, err error) {
 	duplicate := byName(c, "Partition reassignment contains duplicate topic partitions", "a partition is listed twice")
 	err = input.ReadPartitionList(c, file, duplicate, []string{"replicas", "log_dirs"}, func(tp wire.TopicPartition, more []input.Value) {

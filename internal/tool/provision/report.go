@@ -195,6 +195,7 @@ func (p *plan) changedFiles(n node, pattern string) (paths []string) {
 	return paths
 }
 
+// reportNodeChanges prints the operator's steps after init has changed the nodes of an existing cluster.
 func (p *plan) reportNodeChanges(w io.Writer) {
 	var fresh, staying []node
 	for _, n := range p.after.Nodes {

@@ -100,6 +100,8 @@ func (c *core) request(cl *client, in incoming, now time.Time) {
 		jute.OpMulti, jute.OpCloseSession, jute.OpSync, jute.OpCreateContainer, jute.OpCreateTTL, jute.OpReconfig:
 		c.take(r)
 		c.prepare(r, now)
+
+		// prepare may have replaced "auth" in an ACL with the connection's identities, which take memory too.
 		r.size += r.expanded
 		cl.bytes += r.expanded
 		c.bytes += r.expanded
