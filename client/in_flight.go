@@ -40,8 +40,7 @@ type inFlightRecord struct {
 	via        *sender
 	createTime int64 // in milliseconds, if dated; deliveryClock overwrites the one in kafka
 
-	// These choose the partition and the client. fill sets the first five, SendAsync sets cancelable,
-	// and the sender sets the last two.
+	// fill sets the first five of these, SendAsync sets cancelable, and the sender sets the last two.
 	hash       int32 // of the key, for ScalaHash
 	partition  int32 // if explicit
 	explicit   bool

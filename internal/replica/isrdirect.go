@@ -140,7 +140,6 @@ func (d *directISR) notifyController(ctx context.Context) {
 		return
 	}
 
-	// The partitions are merged with any that changed during the attempt, so the next notification has both.
 	d.m.o.Logger.Warn("ISR change notification failed; retrying", "err", err)
 	d.mu.Lock()
 	defer d.mu.Unlock()

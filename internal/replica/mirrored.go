@@ -199,7 +199,6 @@ func (m Mirror) truncateLocal(mode WriteMode, offset int64) error {
 			offset = 0
 		}
 
-		// The high watermark is lowered first, or storage would report a loss of committed records.
 		m.mayBeStale.Store(false)
 		m.log.SetHighWatermark(min(m.hw.Load(), offset)) // first, as in rewind
 		if err := m.log.TruncateTo(offset); err != nil {

@@ -125,7 +125,8 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	delete(k.mu.busy, l)
 	bad := err != nil && !errors.Is(err, errAborted) && !errors.Is(err, ErrClosed) && !errors.Is(err, segment.ErrStale)
 
-	// A system error may be transient, so the log is tried again later. Other errors have no deadline.
+	// A system error may be transient, so the log is tried again later. After any other failure it is skipped
+	// until it is repaired or the broker restarts.
 	var errno syscall.Errno
 	var until time.Time
 	if errors.As(err, &errno) {

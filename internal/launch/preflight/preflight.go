@@ -277,7 +277,7 @@ func (r *Report) CheckResources() {
 		r.Errors.addError("", err)
 	}
 
-	// A broker runs with some of its log directories offline, so only the failure of all of them is an error.
+	// A broker can run with some of its log directories offline, so only the failure of all of them is an error.
 	var offline Findings
 	for _, dir := range c.LogDirs() {
 		offline.addError("log.dirs", checkWritable(dir))

@@ -54,8 +54,8 @@ func Scan(file io.ReaderAt, pos, end int64, window []byte) Scanner {
 }
 
 // Step advances to the next batch. It returns false and nil at the end. If no complete
-// batch follows, it returns ErrTorn or the error of record.EntrySize, and s.Next is
-// the position.
+// batch follows, it returns ErrTorn, or the error of the read or of record.EntrySize,
+// and s.Next is the position.
 func (s *Scanner) Step() (bool, error) {
 	if s.Next >= s.end {
 		return false, nil

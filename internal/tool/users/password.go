@@ -43,7 +43,7 @@ func (u *usersCall) setPassword() error {
 		return err
 	}
 
-	// If the outcome is unknown, the settings are kept and reported, because theirs may be the password that works now.
+	// If the outcome is unknown, the settings are kept and reported, because their password may be in effect.
 	err = users.SetPassword(u.Context, u.kafka, user, settings.Password)
 	if errors.Is(err, users.ErrMayHaveChanged) {
 		return errors.Join(err, settings.print(u.Call, "The password of "+u.name+" may have changed. Run the command again."))
