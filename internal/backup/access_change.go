@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -16,9 +17,20 @@ type AccessChange struct {
 	// LostDenies covered the original, and GainedAllows cover the new name.
 	LostDenies   []string `json:"lost_denies,omitempty"`
 	GainedAllows []string `json:"gained_allows,omitempty"`
+	// NewerDenies cover the original's name today, but neither the new name nor the original in that snapshot.
+	NewerDenies []string `json:"newer_denies,omitempty"`
+	// DeniesToAdd would give the new name the effect of LostDenies and NewerDenies.
+	DeniesToAdd []Deny `json:"denies_to_add,omitempty"`
 	// Open says why the new name is open to everyone, and Unknown why the ACLs could not be compared.
 	Open    string `json:"open,omitempty"`
 	Unknown string `json:"unknown,omitempty"`
+}
+
+// Deny is an ACL without its resource, in the words of the acls command.
+type Deny struct {
+	Principal string `json:"principal"`
+	Host      string `json:"host"`
+	Operation string `json:"operation"`
 }
 
 // clusterAccess is what decides who may use the topics of the cluster that restores.
@@ -29,13 +41,17 @@ type clusterAccess struct {
 	allowsEveryone bool // allow.everyone.if.no.acl.found
 }
 
-// compareAccess compares the ACLs of a topic in a snapshot with those of a name today.
+// compareAccess compares the ACLs of a topic in a snapshot, and its Denies of today, with those of a name today.
 func compareAccess(last *snapshot, original string, today clusterAccess, name string) (AccessChange, error) {
 	before, err := aclsOn(original, last.ACLs)
 	if err != nil {
 		return AccessChange{}, fmt.Errorf("in the backup, %w", err)
 	}
 	after, err := aclsOn(name, today.acls)
+	if err != nil {
+		return AccessChange{}, fmt.Errorf("in this cluster, %w", err)
+	}
+	current, err := aclsOn(original, today.acls)
 	if err != nil {
 		return AccessChange{}, fmt.Errorf("in this cluster, %w", err)
 	}
@@ -47,8 +63,11 @@ func compareAccess(last *snapshot, original string, today clusterAccess, name st
 	case today.allowsEveryone && len(after) == 0:
 		change.Open = "no ACL covers it, and allow.everyone.if.no.acl.found is true"
 	default:
-		change.LostDenies = notImplied(acl.Deny, before, after)
-		change.GainedAllows = notImplied(acl.Allow, after, before)
+		lost := notImplied(acl.Deny, before, after)
+		newer := notImplied(acl.Deny, current, slices.Concat(before, after))
+		change.LostDenies, change.NewerDenies = describeACLs(lost), describeACLs(newer)
+		change.DeniesToAdd = distinctDenies(slices.Concat(lost, newer))
+		change.GainedAllows = describeACLs(notImplied(acl.Allow, after, before))
 		return change, nil
 	}
 
@@ -56,7 +75,8 @@ func compareAccess(last *snapshot, original string, today clusterAccess, name st
 	// if it had this cluster's settings, or if neither cluster shows any sign of using ACLs.
 	sameSettings := last.ClusterID == today.id
 	unsecured := !today.hasAuthorizer && len(last.ACLs) == 0
-	if len(before) == 0 && (sameSettings || unsecured) {
+	closedSince := today.hasAuthorizer && len(current) > 0
+	if len(before) == 0 && !closedSince && (sameSettings || unsecured) {
 		return AccessChange{}, nil
 	}
 	return change, nil
@@ -86,9 +106,9 @@ func aclsOn(topic string, znodes map[string][]byte) (found []acl.Binding, err er
 	return found, nil
 }
 
-// notImplied describes those ACLs with a permission whose effect none of the others has. Patterns do not
+// notImplied returns those ACLs with a permission whose effect none of the others has. Patterns do not
 // matter, since each list is for one topic.
-func notImplied(permission acl.Permission, acls, others []acl.Binding) (names []string) {
+func notImplied(permission acl.Permission, acls, others []acl.Binding) (found []acl.Binding) {
 	for _, b := range acls {
 		e := b.Entry
 		implies := func(other acl.Binding) bool {
@@ -99,10 +119,33 @@ func notImplied(permission acl.Permission, acls, others []acl.Binding) (names []
 				(o.Operation == e.Operation || o.Operation == acl.All)
 		}
 		if e.Permission == permission && !slices.ContainsFunc(others, implies) {
-			names = append(names, fmt.Sprintf("%s %s from %s to %s %s", e.Permission, e.Principal, e.Host, e.Operation, b.Pattern))
+			found = append(found, b)
 		}
 	}
 
-	slices.Sort(names)
+	slices.SortFunc(found, func(a, b acl.Binding) int { return cmp.Compare(describeACL(a), describeACL(b)) })
+	return found
+}
+
+func describeACL(b acl.Binding) string {
+	e := b.Entry
+	return fmt.Sprintf("%s %s from %s to %s %s", e.Permission, e.Principal, e.Host, e.Operation, b.Pattern)
+}
+
+func describeACLs(acls []acl.Binding) (names []string) {
+	for _, b := range acls {
+		names = append(names, describeACL(b))
+	}
 	return names
+}
+
+// distinctDenies drops the patterns of Denies, and the duplicates that this leaves.
+func distinctDenies(acls []acl.Binding) (denies []Deny) {
+	for _, b := range acls {
+		deny := Deny{Principal: b.Entry.Principal, Host: b.Entry.Host, Operation: b.Entry.Operation.String()}
+		if !slices.Contains(denies, deny) {
+			denies = append(denies, deny)
+		}
+	}
+	return denies
 }

@@ -60,16 +60,25 @@ func TestARestoreNamesEveryoneWhoCouldNotReadTheOriginal(t *testing.T) {
 
 		change, err := compareAccess(last, "app.a", clusterAccess{"c", table.znodes(), true, allowEveryone}, name)
 		must(t, err)
-		named := strings.Join(slices.Concat(change.LostDenies, change.GainedAllows), "\n")
+		named := strings.Join(slices.Concat(change.LostDenies, change.NewerDenies, change.GainedAllows), "\n")
 		report := fmt.Sprintf("%+v for %s, from %s to %s", change, name, last.ACLs, table.znodes())
 
 		if changes == 0 && name == "app.a" && named+change.Open != "" {
 			t.Fatalf("a false alarm: %s", report)
 		}
+		if slices.ContainsFunc(change.NewerDenies, func(deny string) bool { return slices.Contains(change.LostDenies, deny) }) {
+			t.Fatalf("a Deny is named twice: %s", report)
+		}
+
+		// Under this policy, only a Deny of today keeps a user from the original.
+		everyone := acl.Entry{Principal: acl.AnyUser, Host: "*", Operation: acl.All, Permission: acl.Allow}
+		onlyDenies := after.With(aclTable{{Resource: acl.Topic, Type: acl.Prefixed, Name: "a"}: {Entries: []acl.Entry{everyone}}})
+
 		for _, user := range []string{"User:ann", "User:bob", "User:stranger"} {
 			for _, host := range []string{"127.0.0.1", "127.0.0.2"} {
 				s := acl.Subject{Principal: user, Host: host}
-				gains := after.Permitted(s, acl.Topic, name).Has(acl.Read) && !before.Permitted(s, acl.Topic, "app.a").Has(acl.Read)
+				keptOut := !before.Permitted(s, acl.Topic, "app.a").Has(acl.Read) || !onlyDenies.Permitted(s, acl.Topic, "app.a").Has(acl.Read)
+				gains := keptOut && after.Permitted(s, acl.Topic, name).Has(acl.Read)
 				if gains && change.Open == "" && !strings.Contains(named, user) && !strings.Contains(named, acl.AnyUser) {
 					t.Fatalf("%v gains access, and is not named: %s", s, report)
 				}

@@ -32,7 +32,7 @@ func RestoreCommand() *cli.Command {
 		Actions: []cli.Action{{
 			Details: "Records keep their offsets. A cluster is restored to its last consistent cut, or to the last before --time. " +
 				"It only reads the backup, and overwrites no topic. The brokers do the work; after an interruption, repeat the command. " +
-				"If the ACLs make --topic more open than its original, it warns and asks first. " +
+				"If the ACLs make --topic more open than its original, it warns, and asks first only on a terminal. " +
 				"It needs Alter on the cluster. --dry-run reads the store of --from on this machine.",
 			Options: []string{"from", "time", "topic", "as", "dry-run"},
 			Rare:    []string{"backup", "topic-id", "latest", "removed-records", "skip-bad-objects", "ignore-schema-conflicts", "give-up", "yes"},

@@ -35,7 +35,16 @@ func confirmAccess(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) ([]strin
 		c.Warnf("%s.", warning)
 	}
 	name := cmp.Or(q.As, q.Topic)
-	c.Notef("A restore of one topic changes no ACL. To restrict %s, run `barnabas acls add` for that name first.", name)
+	if len(change.DeniesToAdd) == 0 {
+		c.Notef("A restore of one topic changes no ACL. To restrict %s, run `barnabas acls add` for that name first.", name)
+	} else {
+		c.Notef("A restore of one topic changes no ACL. To give %s the Denies that it lacks, run:", name)
+	}
+	for _, deny := range change.DeniesToAdd {
+		c.Notef("  %s", c.Suggest("acls", "add", "--deny-principal", deny.Principal, "--deny-host", deny.Host,
+			"--operation", deny.Operation, "--topic", name))
+	}
+
 	return warnings, c.Confirm(fmt.Sprintf("Users who could not read the original may be able to read %s.", name))
 }
 
@@ -64,6 +73,9 @@ func describeAccess(change backup.AccessChange, q backup.RestoreRequest) (warnin
 	}
 	for _, acl := range change.LostDenies {
 		warnings = append(warnings, fmt.Sprintf("%s lacks a Deny that covered %s: %s", name, original, acl))
+	}
+	for _, acl := range change.NewerDenies {
+		warnings = append(warnings, fmt.Sprintf("%s lacks a Deny that covers %s today: %s", name, q.Topic, acl))
 	}
 	for _, acl := range change.GainedAllows {
 		warnings = append(warnings, fmt.Sprintf("%s has an Allow that did not cover %s: %s", name, original, acl))

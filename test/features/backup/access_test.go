@@ -26,6 +26,11 @@ func TestARestoreSaysWhoCouldNotReadTheOriginal(t *testing.T) {
 		t.Errorf("a warning for a name that is as private as the original:\n%s", out)
 	}
 
+	// No snapshot has this Deny yet. The printed command gives it to the new name.
+	c.Run("acls add --operation Read --deny-principal User:mallory --topic app.payroll")
+	c.Succeeds(restore+" --as app.late --dry-run", "Deny User:mallory from * to Read Topic:LITERAL:app.payroll",
+		"barnabas acls add --deny-principal User:mallory --deny-host '*' --operation Read --topic app.late")
+
 	// The newest snapshot has neither the topic nor its Deny.
 	c.Run("topics delete --topic app.payroll")
 	takeSnapshot(c.User)
