@@ -13,8 +13,16 @@ import (
 
 // The examples of these pages need another server, or another release, beside the cluster.
 
+// addOutsideListener gives the node a second SASL listener at its next start, which a page's settings must not break.
+func (r *reader) addOutsideListener() {
+	r.Init("--nodes", r.Addresses(1), "--external", r.Address(1, fixture.ExternalPort))
+	r.Copy("*.pem", r.Nodes...)
+	r.Copy("server.properties", r.Nodes...)
+}
+
 func TestThePageOnKerberos(t *testing.T) {
 	r := newReader(t, 1)
+	r.addOutsideListener()
 	kdc := real.StartKDC(t)
 	r.env = append(r.env, "KRB5_CONFIG="+kdc.Config)
 	inHome := r.Node(1).In
@@ -35,6 +43,7 @@ func TestThePageOnKerberos(t *testing.T) {
 
 func TestThePageOnOAuth(t *testing.T) {
 	r := newReader(t, 1)
+	r.addOutsideListener()
 	r.addresses = strings.NewReplacer(
 		"kafka1:9092", r.Bootstrap,
 		"https://idp.example.com", real.StartOAuthProvider(t).URL,
