@@ -115,10 +115,21 @@ func (c *comparison) localACLs(there, here plan.ACLs, orphans []string) {
 		o := state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(b), Effect: state.LocalACL, Reason: "it exists only here"}
 		// Removing a Deny grants access, perhaps to records that only this cluster has, so no step suggests it.
 		if b.PermissionType == kmsg.ACLPermissionTypeAllow {
-			o.Steps = aclSteps("remove-acl", "If this ACL was revoked at the source, or granted only for a drill, remove it here:", b, "--remove", "--force")
+			o.Steps = aclSteps("remove-acl", adviceOnLocalAllow(b), b, "--remove", "--force")
 		}
 		c.add(o)
 	}
+}
+
+// adviceOnLocalAllow says when to remove an Allow that only this cluster has. One that was granted for this
+// cluster's own topic of a name also opens the source's records, once the link has copied them there.
+func adviceOnLocalAllow(b plan.ACL) string {
+	reads := b.Operation == kmsg.ACLOperationRead || b.Operation == kmsg.ACLOperationAll
+	if b.ResourceType != kmsg.ACLResourceTypeTopic || !reads {
+		return "If this ACL was revoked at the source, or granted only for a drill, remove it here:"
+	}
+	return "This ACL lets " + b.Principal + " read the records that are copied here, even if the source does not allow that. " +
+		"Unless that principal may read all of the source's records, remove it here:"
 }
 
 // isKept reports whether the link keeps an ACL that it owns, although the source lacks it.

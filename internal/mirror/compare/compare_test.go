@@ -61,6 +61,23 @@ func codesOf(claims Claims) string {
 	return strings.Join(codes, " ")
 }
 
+func TestALocalAllowToReadIsSaidToOpenTheCopiedRecords(t *testing.T) {
+	for operation, want := range map[kmsg.ACLOperation]string{
+		kmsg.ACLOperationRead:  "lets User:eve read the records that are copied here, even if the source does not allow that",
+		kmsg.ACLOperationAll:   "lets User:eve read the records",
+		kmsg.ACLOperationWrite: "revoked at the source",
+	} {
+		in := equalClusters(t)
+		in.Here.ACLs.Value[1] = plan.ACL{
+			ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "t", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+			Principal: "User:eve", Host: "*", Operation: operation, PermissionType: kmsg.ACLPermissionTypeAllow,
+		}
+		if steps := claimsOf(Compare(in)).Steps; len(steps) != 1 || !strings.Contains(steps[0].Text, want) {
+			t.Errorf("steps for an Allow to %s = %v, want one with %q", operation, steps, want)
+		}
+	}
+}
+
 func TestWhatWasNotReadIsUnknownAndStopsNothing(t *testing.T) {
 	if list := Compare(equalClusters(t)); len(list) > 0 {
 		t.Fatalf("equal clusters differ in %v", list)

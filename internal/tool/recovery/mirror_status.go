@@ -204,7 +204,7 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 		cli.PrintSome(m.Call, title, lines, most, m.Call.NameCluster)
 	}
 	cli.PrintSome(m.Call, "Offsets that differ", l.DifferingOffsets, cli.MostListed, mirror.OffsetDifference.String)
-	list("ACLs that exist only here; remove those that were revoked at the source", l.LocalACLs, cli.MostListed)
+	list("ACLs that exist only here; an Allow can open the copied records to a user whom the source does not allow", l.LocalACLs, cli.MostListed)
 	list("Configs that are translated or skipped; an invalid one turns off the cleanup that it governs", l.RejectedConfigs, cli.MostListed)
 	list("Topics that keep their own history and retention", keeping, cli.MostListed)
 	if len(keeping) > 0 {
