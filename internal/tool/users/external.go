@@ -2,6 +2,7 @@ package users
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -25,22 +26,29 @@ const (
 )
 
 // externalServers returns the outside addresses of the brokers that respond, as bootstrap.servers.
+// It warns of each other broker, including one that is stopped and has replicas.
 func (u *usersCall) externalServers() (string, error) {
-	cluster, err := operation.DescribeBrokers(u.Context, u.kafka)
+	brokers, err := operation.Hedge(u.Context, func(ctx context.Context) ([]kmsg.DescribeClusterResponseBroker, error) {
+		return operation.AllBrokers(ctx, u.kafka)
+	})
 	if err != nil {
 		return "", err
 	}
 
-	addresses := make([]string, len(cluster.Brokers))
-	failures := make([]error, len(cluster.Brokers))
+	addresses := make([]string, len(brokers))
+	failures := make([]error, len(brokers))
 	var asking sync.WaitGroup
-	for i, broker := range cluster.Brokers {
+	for i, broker := range brokers {
+		if broker.IsFenced {
+			failures[i] = errors.New("it is not running")
+			continue
+		}
 		asking.Go(func() { addresses[i], failures[i] = u.externalAddress(broker.NodeID) })
 	}
 	asking.Wait()
 
 	var found, missing []string
-	for i, broker := range cluster.Brokers {
+	for i, broker := range brokers {
 		if failures[i] == nil {
 			found = append(found, addresses[i])
 		} else {
@@ -89,7 +97,7 @@ func (u *usersCall) externalAddress(broker int32) (string, error) {
 func externalAddressIn(configs map[string]string, protocol string) (string, error) {
 	address := externalEntry(configs[advertisedKey], "://")
 	if address == "" || strings.HasPrefix(address, ":") {
-		return "", fmt.Errorf("it advertises no host for a listener %s", externalListener)
+		return "", fmt.Errorf("it advertises no host for a listener %s; after `barnabas init --external`, restart it with its new server.properties", externalListener)
 	}
 
 	if actual := externalEntry(configs[protocolsKey], ":"); !strings.EqualFold(actual, protocol) {

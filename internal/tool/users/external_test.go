@@ -8,7 +8,7 @@ import (
 func TestOnlyAnOutsideListenerWithTheSameProtocolIsHandedOut(t *testing.T) {
 	for _, c := range []struct{ advertised, protocols, want string }{
 		{"CLIENT://a:9092, external://[::1]:443", "CLIENT:SASL_SSL, EXTERNAL:SASL_SSL", "[::1]:443"},
-		{"CLIENT://a:9092", "CLIENT:SASL_SSL", "advertises no host"},
+		{"CLIENT://a:9092", "CLIENT:SASL_SSL", "restart it"},
 		{"CLIENT://a:9092,EXTERNAL://:9095", "CLIENT:SASL_SSL,EXTERNAL:SASL_SSL", "advertises no host"},
 		{"CLIENT://a:9092,EXTERNAL://x:443", "CLIENT:SASL_SSL,EXTERNAL:SSL", "uses SSL, but"},
 	} {

@@ -157,6 +157,7 @@ func TestOutsideClientsKeepWritingThroughARollingRestartAndAChangeOfCA(t *testin
 	n.Properties = append(n.Properties,
 		fmt.Sprintf("advertised.listeners=CLIENT://%s,INTERNAL://%s,EXTERNAL://%s", n.Addr, o.Address(3, fixture.InternalPort), seeds[0]))
 	n.Stop()
+	o.Succeeds("users create late --external", "the settings lack the outside address of broker 3")
 	o.Start(n)
 	o.Await("status", "The cluster is healthy", "brokers [1 3] all advertise "+seeds[0])
 	fixture.Contains(t, o.Output("status --output json"), "advertised-address-shared")
@@ -186,7 +187,11 @@ func TestKcatAndJavaGetIntoARunningClusterThroughOnePort(t *testing.T) {
 	fixture.Contains(t, o.runClient(java.Args...), "java read 3")
 
 	kcat := real.Kcat(t).Path
+	commands := manual.Arguments(t, outsidePage, "kcat")
+	listed := o.runClient("sh", "-c", kcat+" "+commands[0])
+	fixture.Contains(t, listed, strings.Split(o.adapt.Replace("1 at k1.example.com:443,2 at k2.example.com:443,3 at k3.example.com:443"), ",")...)
+
 	o.runClient("sh", "-c", "echo "+manual.Arguments(t, outsidePage, "echo")[0])
-	consumed := o.runClient("sh", "-c", kcat+" "+manual.Arguments(t, outsidePage, "kcat")[0])
+	consumed := o.runClient("sh", "-c", kcat+" "+commands[1])
 	fixture.Contains(t, consumed, "hello", "java-0", "java-1", "java-2")
 }
