@@ -24,9 +24,9 @@ const (
 // These are causes of a deletion without a fresh backup.
 var (
 	errFailing = errors.New("the backup is failing")
-	errTooSlow = errors.New("the backup has not copied the topics in time; run barnabas backup now first")
+	errTooSlow = errors.New("the backup has not copied the topics in time; take a snapshot before such a deletion")
 	errLimit   = fmt.Errorf("only %d deletions in a third of backup.max.lag.ms get a snapshot of their own; "+
-		"run barnabas backup now first", deletionRounds)
+		"take one before you delete more", deletionRounds)
 	errNoCause = errors.New("the controller, which runs an earlier release, gave no cause")
 )
 
