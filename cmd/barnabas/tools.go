@@ -37,6 +37,9 @@ func addTools(root *cobra.Command, called []string) {
 	}
 	root.AddCommand(installLinksCommand(), toolCommand(ui.Command(), false))
 	if script == nil {
+		if args := translateForeign(called[1:]); args != nil {
+			root.SetArgs(args)
+		}
 		return
 	}
 	args := called[1:]

@@ -117,8 +117,8 @@ func TestOneNameMayFollowAnAction(t *testing.T) {
 func TestTheRestOfAValueIsNotTakenForAName(t *testing.T) {
 	for _, line := range []string{
 		"topics create t -c retention.ms=30 days", "topics create -c retention.ms=30 days t", "topics create t --config=retention.bytes=10 GB",
-		"topics create t -c retention.ms=7 d", "topics create -c cleanup.policy=compact, delete t", "topics create t -c cleanup.policy=compact delete",
-		"topics create t -p 3 partitions", "topics create a b -p3 -c segment.ms=1 Hour -r 1",
+		"topics create t -c retention.ms=7 d", "topics create -c cleanup.policy=compact, delete t",
+		"topics create -c retention.ms=30 hours", "topics create -c cleanup.policy=compact, delete", "topics create a b -p3 -c segment.ms=1 Hour -r 1",
 	} {
 		if parsed(t, line) != nil {
 			t.Errorf("%s runs, want a usage error", line)
@@ -128,6 +128,9 @@ func TestTheRestOfAValueIsNotTakenForAName(t *testing.T) {
 	for _, line := range []string{
 		"topics create a days -c k=1", "topics create -c k=1 a b", "topics create a -p 3 b", "topics create a --if-not-exists days",
 		"topics create -p 3 days", "topics create a -c k=1 -- days", "kafka-topics --create --topic t --config k=30 days",
+		"topics create --replication-factor 1 min yn", "topics create zn --partitions 1 weeks", "topics create a -c retention.ms=1000 b",
+		"topics create hours -c retention.ms=30", "topics create a -c retention.ms=30d hours", "topics create a -c min.insync.replicas=1 days",
+		"topics alter -c retention.ms=30 hours", "topics create -b h:1, a",
 	} {
 		if parsed(t, line) == nil {
 			t.Errorf("%s is rejected, want it to run", line)
@@ -297,6 +300,10 @@ func TestShortFormsMeanTheirLongOnes(t *testing.T) {
 		"consume t -g g":                    "consume --topic t --group g",
 		"consume t -p 1 -f":                 "consume --topic t --partition 1 --follow",
 		"produce t -k 1 -H a=b -H c=d -K :": "produce --topic t --key 1 --header a=b --header c=d --key-separator :",
+		"produce -t t -K: -H h=v":           "produce --topic t --key-separator : --header h=v",
+		`produce t -K\t`:                    `produce --topic t --key-separator \t`,
+		"consume -t t":                      "consume --topic t",
+		"schemas create s --schema o.avsc":  "schemas register s --file o.avsc",
 		"groups describe g":                 "groups --describe --group g",
 		"configs set":                       "configs --describe --topic set",
 	} {
@@ -337,6 +344,7 @@ func TestAMistakeGetsOneLineWithAFormThatWorks(t *testing.T) {
 		"groups delete g":                          "--profile NAME",
 		"topics list --brokers 1,2":                "localhost:9092",
 		"topics list --json":                       "-o json",
+		"topics create -c retention.ms=30 hours":   "such as 30h or 30d. If it is a name, put it before the options: topics create hours",
 		"topics consume a -n 1":                    "barnabas consume TOPIC",
 		"configs set a retention.ms 7d":            "NAME=VALUE",
 		"topics delete a --command-config " + file: "--bootstrap-server secure:9093.",

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // Option is one of a command's options.
@@ -24,6 +25,8 @@ type Option struct {
 	Property bool     // the value begins with the name of a property of topics or brokers, for completion
 	Ours     bool     // Kafka's script does not have it
 
+	// Separator is set if the value is punctuation, which may be attached to the option's letter, as in -K:.
+	Separator bool
 	// Unit is set if the value is a number of these, for which a duration such as 90s may be given.
 	Unit time.Duration
 	// Timestamp is set if the value is in milliseconds since the epoch, for which a time or an age may be given.
@@ -139,7 +142,8 @@ func (c *Command) joinedOption(arg string) (o Option, value string, ok bool) {
 	}
 	o, ok = c.Option(arg[1:2])
 	value = arg[2:]
-	return o, value, ok && o.Arg != "" && (isNumber(value) || slices.Contains(o.Values, value))
+	isSeparator := o.Separator && strings.IndexFunc(value, unicode.IsLetter) != 0
+	return o, value, ok && o.Arg != "" && (isNumber(value) || isSeparator || slices.Contains(o.Values, value))
 }
 
 func areIDs(list string) bool { return list != "" && strings.Trim(list, "0123456789, ") == "" }

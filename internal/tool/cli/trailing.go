@@ -13,34 +13,58 @@ type trailingWord struct {
 	value  string // that the option has taken, or ""
 }
 
-// unitWords are what people write after a number. Single letters are more likely names.
-var unitWords = strings.Fields("ms millis millisecond sec second min minute hr hour day week month year " +
-	"byte kb mb gb tb kib mib gib tib kilobyte megabyte gigabyte terabyte partition replica")
+// What people write after a number, in the singular. The letters b and t are more likely names.
+var (
+	timeUnits = strings.Fields("ms milli millisecond s sec second m min minute h hr hour d day w week month year")
+	sizeUnits = strings.Fields("byte k kb kib kilobyte m mb mib megabyte g gb gib gigabyte tb tib terabyte")
+)
 
-// rejectSplitValue returns a usage error if one of several names seems to be the rest of an option's value.
+// rejectSplitValue returns a usage error if a name seems to be the rest of an option's value.
 // "-c retention.ms=30 days" would otherwise set 30 ms, and create a topic "days".
-func (a *Args) rejectSplitValue(names []string) error {
-	if len(names) < 2 {
-		return nil
-	}
-
+func (c *Command) rejectSplitValue(a *Args, action *Action, names []string) error {
+	creates := action.Several && action.Effect == Adds
 	for _, t := range a.trailing {
-		i := slices.Index(names, t.word)
-		if i < 0 || t.value == "" {
+		// An only name is what its user meant, unless a config may have left it over to be created.
+		isMeant := len(names) == 1 && !(creates && strings.Contains(t.value, "="))
+		example := c.joinedExample(t)
+		if isMeant || example == "" || !slices.Contains(names, t.word) {
 			continue
 		}
 
-		word := strings.ToLower(t.word)
-		isUnit := slices.Contains(unitWords, word) || slices.Contains(unitWords, strings.TrimSuffix(word, "s"))
-		endsNumber := isUnit && isNumber(t.value[len(t.value)-1:])
-		pairAmongNames := i > 0 && strings.Contains(t.value, "=")
-		if endsNumber || pairAmongNames || strings.HasSuffix(t.value, ",") {
-			// The value may be a password, so the message leaves it out.
-			return Terse("%q follows the value of --%s, and would count as another name. Nothing was changed. "+
-				"Write a value without spaces, such as 30d, and put all names before the options.", withoutValue(t.word), t.option)
-		}
+		// The value may be a password, so the message leaves it out.
+		word := withoutValue(t.word)
+		return Terse("%q follows the value of --%s, and would count as a name. Nothing was changed. "+
+			"Write a value without spaces, such as %s. If it is a name, put it before the options: %s %s ...",
+			word, t.option, example, c.path(action), word)
 	}
 	return nil
+}
+
+// joinedExample returns a well-formed value of the kind that a word plausibly continues, or "" if it continues none.
+func (c *Command) joinedExample(t trailingWord) string {
+	if strings.HasSuffix(t.value, ",") {
+		return "a,b"
+	}
+
+	property, number, isPair := strings.Cut(t.value, "=")
+	if !isPair {
+		number = t.value
+	}
+	option, _ := c.Option(t.option)
+	word := strings.ToLower(t.word)
+	isAmong := func(units []string) bool {
+		return slices.Contains(units, word) || len(word) > 2 && slices.Contains(units, strings.TrimSuffix(word, "s"))
+	}
+
+	switch {
+	case !isNumber(number):
+		return ""
+	case (option.Unit > 0 || strings.HasSuffix(property, ".ms")) && isAmong(timeUnits):
+		return "30h or 30d"
+	case strings.HasSuffix(property, ".bytes") && isAmong(sizeUnits):
+		return "10GiB"
+	}
+	return ""
 }
 
 // mistakesVersion reports whether --version is meant as an option of the action. Printing the version

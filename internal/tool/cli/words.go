@@ -86,7 +86,7 @@ func (c *Command) takeOperands(a *Args, action *Action, hasWord bool) error {
 		if i := slices.IndexFunc(rest[:count], isNumber); count > 1 && i >= 0 {
 			return Usage("The number %s stands among the names. A count needs its option, and a name that is a number must stand alone.", rest[i])
 		}
-		if err := a.rejectSplitValue(rest[:count]); err != nil {
+		if err := c.rejectSplitValue(a, action, rest[:count]); err != nil {
 			return err
 		}
 		a.Set(operand, slices.Clone(rest[:count])...)

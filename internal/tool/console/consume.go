@@ -55,7 +55,6 @@ func ConsumeCommand() *cli.Command {
 			"-c":               "To stop after some records, use -n COUNT.",
 			"-e":               "Leave it out: consume stops at the end unless you give --follow.",
 			"--timeout-ms":     "Leave it out: consume stops at the end unless you give --follow.",
-			"-t":               "Write the topic after the command, as in \"barnabas consume orders\".",
 			"-G":               "Use -g GROUP.",
 			"--group-id":       "Use -g GROUP.",
 			"--format":         "Use -o json, or --verbose.",
@@ -76,7 +75,7 @@ func ConsumeCommand() *cli.Command {
 			{Name: "property", Arg: "name=value", Text: "A formatter property of console-consumer, such as print.key=true."},
 			{Name: "raw", Text: "Do not decode. With --output json, \"barnabas produce\" reads the result with --input json."},
 			{Name: "since", Arg: "time", Text: "Print only records of this time or later."},
-			{Name: "topic", Arg: "topic", Topic: true, Text: "The topic. It may also be a positional argument."},
+			{Name: "topic", Aliases: []string{"t"}, Arg: "topic", Topic: true, Text: "The topic. It may also be a positional argument."},
 			{Name: "until", Arg: "time", Text: "Print only records from before this time."},
 			{Name: "verbose", Short: "v", Text: "Also print each record's time, partition, offset, headers and key."},
 			{Name: "where", Arg: "filter", Text: "Print only records that contain a text, or whose fields meet conditions " +
@@ -259,6 +258,14 @@ func runConsume(c *cli.Call) error {
 	return endConsume(c, k, query, out, cmp.Or(out.close(), err))
 }
 
+// administratorsConnection names the command's cluster without the credentials that it has denied.
+func administratorsConnection(c *cli.Call) problem.Connection {
+	if server := c.Args.Text(cli.Bootstrap.Name); server != "" {
+		return problem.Connection{BootstrapServer: server, CommandConfig: "ADMIN_FILE"}
+	}
+	return problem.Connection{Profile: "ADMIN_PROFILE"}
+}
+
 // endConsume turns the result of a query into that of the command.
 func endConsume(c *cli.Call, k *kgo.Client, query records.Query, out *printer, err error) error {
 	a := c.Args
@@ -269,11 +276,13 @@ func endConsume(c *cli.Call, k *kgo.Client, query records.Query, out *printer, e
 	case errors.Is(err, records.ErrBeyondEnd):
 		return cli.Errorf("Group %s cannot go on, because %v. \"barnabas groups reset-offsets\" moves it.", a.Text("group"), err)
 	case errors.Is(err, errStalled):
-		return cli.Errorf("Stopped, because %v. Group %s gets the remaining records again.", err, a.Text("group"))
+		return cli.Errorf("Stopped, because %v. Group %s gets the remaining records again.\n"+
+			"A slow reader that buffers, such as Python's \"for line in sys.stdin\", can work that long on one read. "+
+			"Add -f to wait for it, and then for new records.", err, a.Text("group"))
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
 		grant := problem.Remedy{Command: []string{"users", "grant", "USER", "--group", a.Text("group")}}
 		return cli.Errorf("The principal is not authorized to read group %s. Without --group, consume needs access only to the topic.\n"+
-			"An administrator allows the group with \"%s\", and the administrator's credentials.", a.Text("group"), grant.CommandLine(c.Connection()))
+			"An administrator must run this, with their own credentials: %s", a.Text("group"), grant.CommandLine(administratorsConnection(c)))
 	case errors.Is(err, records.ErrSeveralPartitions):
 		return cli.Usage("--offset needs one --partition, because %v.", err)
 	case errors.Is(err, records.ErrNoTopic):

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -164,13 +167,43 @@ func (m *member) finish(err error) error {
 	switch {
 	case errors.Is(err, errStalled):
 	case m.hasLostReader():
-		m.c.Notef("The reader of the output has exited, so group %s gets the last records again. To take only some, use -n.", m.group)
+		m.noteLostReader(unconfirmed == nil)
 	case !m.ledger.isSettled() && m.sink.output.isMeasured:
 		m.c.Notef("The reader of the output has yet to take the last records, so group %s gets them again.", m.group)
 	case err == nil && len(m.owned) > 0 && len(m.owned) < m.partitions:
 		m.c.Notef("Other members of group %s have %d of the %d partitions.", m.group, m.partitions-len(m.owned), m.partitions)
 	}
 	return cmp.Or(err, unconfirmed)
+}
+
+// noteLostReader says where the group resumes. The record on which the reader has failed may lie before that.
+func (m *member) noteLostReader(isConfirmed bool) {
+	note := "The reader of the output has exited."
+	if offsets := m.ledger.settledOffsets(); isConfirmed && len(offsets) > 0 {
+		note += fmt.Sprintf(" Group %s resumes %s, whether or not the reader has finished any earlier records.",
+			m.group, describeOffsets(m.query.Topic, offsets))
+	}
+
+	switch {
+	case !m.c.Args.Has("count"):
+		note += " To take only some, use -n."
+	case !m.ledger.isSettled():
+		note += " To commit all records of -n, let the reader run until its input ends."
+	}
+	m.c.Notef("%s", note)
+}
+
+// describeOffsets returns a list as in "jobs-0 at offset 5, jobs-1 at its beginning".
+func describeOffsets(topic string, offsets map[int32]int64) string {
+	var places []string
+	for _, p := range slices.Sorted(maps.Keys(offsets)) {
+		place := "its beginning"
+		if offsets[p] != noOffset {
+			place = fmt.Sprint("offset ", offsets[p])
+		}
+		places = append(places, fmt.Sprintf("%s-%d at %s", topic, p, place))
+	}
+	return strings.Join(places, ", ")
 }
 
 // flush waits for the writes that go on in the background. After a signal, the output limits that wait itself.

@@ -138,6 +138,19 @@ func (l *ledger) due() map[int32]int64 {
 	return offsets
 }
 
+// settledOffsets returns the group's offsets for the held partitions, once those from due are committed.
+func (l *ledger) settledOffsets() map[int32]int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	offsets := map[int32]int64{}
+	for partition, p := range l.mu.partitions {
+		if p.held {
+			offsets[partition] = p.settled
+		}
+	}
+	return offsets
+}
+
 // confirm notes that offsets from due have been committed.
 func (l *ledger) confirm(offsets map[int32]int64) {
 	l.mu.Lock()

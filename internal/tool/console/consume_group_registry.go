@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // failOnRegistryOutage makes a decoder's search for a registry fail, in place of finding none, while
@@ -54,18 +55,22 @@ func registryOutage(ctx context.Context, k *kgo.Client) error {
 
 // downBrokers returns the brokers that have replicas and are not running.
 func downBrokers(ctx context.Context, k *kgo.Client) (down []int32, err error) {
-	meta, err := kadm.NewClient(k).Metadata(ctx)
+	// kadm would read the client's cache, and fail on a topic that an earlier request was denied.
+	meta, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, k)
 	if err != nil {
 		return nil, err
 	}
-	live := meta.Brokers.NodeIDs()
-	meta.Topics.EachPartition(func(p kadm.PartitionDetail) {
-		for _, id := range p.Replicas {
-			if !slices.Contains(live, id) && !slices.Contains(down, id) {
-				down = append(down, id)
+
+	for _, topic := range meta.Topics {
+		for _, p := range topic.Partitions {
+			for _, id := range p.Replicas {
+				isLive := slices.ContainsFunc(meta.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == id })
+				if !isLive && !slices.Contains(down, id) {
+					down = append(down, id)
+				}
 			}
 		}
-	})
+	}
 
 	// Newer brokers also name those whose topics this principal may not see. Older ones add nothing.
 	all, _ := operation.AllBrokers(ctx, k)

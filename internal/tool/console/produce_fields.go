@@ -62,6 +62,9 @@ func readFixedFields(a *cli.Args, reader *lineReader) (f fixedFields, err error)
 	}
 	for _, pair := range a.All("header") {
 		name, value, ok := strings.Cut(pair, "=")
+		if !ok {
+			name, value, ok = strings.Cut(pair, ":")
+		}
 		if !ok || name == "" {
 			return f, cli.Usage("--header %s: expected name=value.", pair)
 		}

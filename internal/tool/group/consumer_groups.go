@@ -132,7 +132,7 @@ func runConsumerGroups(c *cli.Call) error {
 		}
 		var rows []resetRow
 		if c.Args.Has("from-file") {
-			if rows, err = readResets(c.Args.Text("from-file")); err != nil {
+			if rows, err = readFromFile(c); err != nil {
 				return err
 			}
 		}

@@ -96,7 +96,7 @@ func resetAnyGroup(c *cli.Call, admin cluster) error {
 	var rows []resetRow
 	if c.Args.Has("from-file") {
 		var err error
-		if rows, err = readResets(c.Args.Text("from-file")); err != nil {
+		if rows, err = readFromFile(c); err != nil {
 			return err
 		}
 		if err := checkResetGroups(c, rows, []string{name}); err != nil {

@@ -34,7 +34,7 @@ var (
 		{Name: "to-datetime", Arg: "time", Text: "Move to the first record since a time, such as 2026-01-02T12:00:00.000, which is in UTC. " +
 			"Under the name barnabas, a date or an age such as 90m works too."},
 		{Name: "to-current", Text: "Keep the offsets. With --export, that saves them."},
-		{Name: "from-file", Arg: "file", Text: "Take the new offsets from rows of topic,partition,offset. A first column may name the group."},
+		{Name: "from-file", Arg: "file", Text: "Take the new offsets from rows of topic,partition,offset. A first column may name the group. - is standard input."},
 	}
 )
 

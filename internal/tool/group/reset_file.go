@@ -19,9 +19,20 @@ type resetRow struct {
 	row input.Row
 }
 
+// readFromFile reads the rows of --from-file. For Kafka's scripts, - is the name of a file.
+func readFromFile(c *cli.Call) ([]resetRow, error) {
+	file := c.Args.Text("from-file")
+	if file != "-" || c.Script {
+		return readResets(file, input.ReadCSV)
+	}
+	return readResets("standard input", func(name string, visit func(input.Row) error) error {
+		return input.ReadCSVFrom(c.In, name, visit)
+	})
+}
+
 // readResets reads rows of topic,partition,offset or group,topic,partition,offset.
-func readResets(file string) (rows []resetRow, err error) {
-	err = input.ReadCSV(file, func(row input.Row) error {
+func readResets(file string, readCSV func(string, func(input.Row) error) error) (rows []resetRow, err error) {
+	err = readCSV(file, func(row input.Row) error {
 		n := len(row.Fields)
 		if n != 3 && n != 4 || slices.Contains(row.Fields, "") {
 			return row.Errorf("expected topic,partition,offset or group,topic,partition,offset, found %.80q", strings.Join(row.Fields, ","))

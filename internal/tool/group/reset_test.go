@@ -13,6 +13,7 @@ import (
 
 	"barnabas/internal/java/textfile"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/input"
 	"barnabas/test/support/fixture"
 )
 
@@ -73,7 +74,7 @@ func TestSavedFilesReadLikeCleanOnes(t *testing.T) {
 			saved = append(saved, strings.ReplaceAll(text, "\n", end))
 		}
 		for _, variant := range saved {
-			rows, err := readResets(writeInput(t, variant))
+			rows, err := readResets(writeInput(t, variant), input.ReadCSV)
 			if err != nil || !slices.EqualFunc(rows, want, func(row resetRow, r reset) bool { return row.reset == r }) {
 				t.Errorf("%q: %v, %v", variant, rows, err)
 			}
@@ -93,13 +94,13 @@ func TestAmbiguousAndHugeFilesAreRejected(t *testing.T) {
 		"\n":                                      ` the file has no rows`,
 	} {
 		file := writeInput(t, text)
-		if _, err := readResets(file); err == nil || !strings.HasPrefix(err.Error(), file+":"+want) {
+		if _, err := readResets(file, input.ReadCSV); err == nil || !strings.HasPrefix(err.Error(), file+":"+want) {
 			t.Errorf("%q: %v; want %s", text, err, want)
 		}
 	}
 	file := writeInput(t, "")
 	fixture.Check(t, os.Truncate(file, 1<<30))
-	if _, err := readResets(file); !errors.Is(err, textfile.ErrTooLarge) {
+	if _, err := readResets(file, input.ReadCSV); !errors.Is(err, textfile.ErrTooLarge) {
 		t.Error(err)
 	}
 }

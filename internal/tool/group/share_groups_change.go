@@ -123,7 +123,7 @@ func deleteShareOffsets(c *cli.Call, admin cluster, group string) error {
 func resetShareOffsets(c *cli.Call, admin cluster, names []string) (err error) {
 	var rows []resetRow
 	if c.Args.Has("from-file") {
-		if rows, err = readResets(c.Args.Text("from-file")); err != nil {
+		if rows, err = readFromFile(c); err != nil {
 			return err
 		}
 		if err := checkResetGroups(c, rows, names); err != nil {

@@ -231,7 +231,7 @@ func (t streamsTool) deleteOffsets(name string) error {
 func (t streamsTool) resetOffsets(names []string) (err error) {
 	var rows []resetRow
 	if t.Args.Has("from-file") {
-		if rows, err = readResets(t.Args.Text("from-file")); err != nil {
+		if rows, err = readFromFile(t.Call); err != nil {
 			return err
 		}
 		if err := checkResetGroups(t.Call, rows, names); err != nil {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+
+	"barnabas/internal/java/textfile"
 )
 
 // Row is a non-blank row of a CSV file. Its fields are trimmed, and empty ones at
@@ -38,6 +40,19 @@ func ReadCSV(file string, visit func(Row) error) error {
 	if err != nil {
 		return err
 	}
+	return parseCSV(file, data, visit)
+}
+
+// ReadCSVFrom is ReadCSV for a stream, which has a name in errors.
+func ReadCSVFrom(r io.Reader, name string, visit func(Row) error) error {
+	data, err := textfile.ReadAll(r, MaxSize)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return parseCSV(name, data, visit)
+}
+
+func parseCSV(file string, data []byte, visit func(Row) error) error {
 	if bytes.IndexByte(data, '"') >= 0 { // package csv rejects blanks after a closing quote
 		data = regexp.MustCompile(`(?m)"[ \t]+([,;]|$)`).ReplaceAll(data, []byte(`"$1`))
 	}

@@ -16,7 +16,6 @@ func SchemasCommand() *cli.Command {
 		Options: schemaOptions,
 		Instead: map[string]string{
 			"compatibility": "To set a level: barnabas schemas set-compatibility SUBJECT --level FULL --bootstrap-server HOST:PORT",
-			"--schema":      "Use -f FILE.",
 			"--version":     "For a version of a subject, use --schema-version VERSION.",
 		},
 		Run: runSchemas,
@@ -113,7 +112,7 @@ var schemaOptions = []cli.Option{
 	{Name: "permanent", Text: "Remove what is already soft-deleted. Records with its ids become unreadable."},
 	{Name: "level", Arg: "level", Values: levels, Text: "NONE, or BACKWARD, FORWARD or FULL with or without _TRANSITIVE."},
 
-	{Name: "file", Aliases: []string{"f"}, Arg: "file", Text: "The schema; - is standard input."},
+	{Name: "file", Aliases: []string{"f", "schema"}, Arg: "file", Text: "The schema; - is standard input."},
 	{Name: "type", Arg: "type", Values: []string{"AVRO", "PROTOBUF", "JSON"},
 		Text: "The type of the schema. By default .avsc is AVRO, .proto PROTOBUF and .json JSON."},
 	{Name: "reference", Arg: "name=subject:version", Text: "A registered schema that the file imports under this name. It may be repeated."},

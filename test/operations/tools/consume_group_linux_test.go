@@ -176,7 +176,7 @@ func consumeIntoHead(t *testing.T, u fixture.User) {
 		reader, writer, err := os.Pipe()
 		fixture.Check(t, err)
 		defer writer.Close()
-		cmd := u.Command(line)
+		cmd := u.Command(line + " -n 1")
 		cmd.Stdout = writer
 
 		p := real.Start(t, "consume", cmd)
@@ -184,9 +184,10 @@ func consumeIntoHead(t *testing.T, u fixture.User) {
 		fixture.Check(t, err)
 		fixture.Check(t, reader.Close())
 		status := p.Wait(time.Minute)
-		if rest := u.Run(line); status != 0 || rest != "1\n2\n3\n" || !strings.Contains(p.Output(), "gets the last records again") {
+		if rest := u.Run(line); status != 0 || rest != "1\n2\n3\n" || !strings.Contains(p.Output(), "resumes head-0 at ") {
 			return fmt.Errorf("exit status %d, %q and then %q, want 0, a note and all records", status, p.Output(), rest)
 		}
+		fixture.Lacks(t, p.Output(), "use -n")
 		return nil
 	})
 }

@@ -80,6 +80,7 @@ func consumeIntoALoop(t *testing.T, u fixture.User) {
 
 	fixture.Check(t, p.reader.Close())
 	p.checkExit(0)
+	fixture.Contains(t, p.Output(), "Group loop resumes loop-0 at offset 5,", "use -n")
 	fixture.Equal(t, strings.Fields(u.Run("consume "+name+" -g "+name+" -n 1")), job(5))
 
 	// A signal leaves the pipe's records to the group too.

@@ -4,6 +4,8 @@ package tools
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -118,6 +120,7 @@ func TestGroupsTakesAGroupOfAnyType(t *testing.T) {
 		c.Succeeds(reset+"--shift-by 1 --execute", "t,0,2")
 		c.Succeeds(reset+"--to-current", "t,0,2")
 		fixture.Equal(t, strings.Fields(c.Run(reset+"--to-latest --execute")), "t,0,3", "t,1,0")
+		fixture.Contains(t, produceLines(t, c.User, 0, reset+"--from-file - --execute", "t,0,1"), "t,0,1")
 		fixture.Equal(t, strings.Fields(c.Run(reset+"--rewind 1h --topic t:0 --execute")), "t,0,0")
 	}
 	c.Succeeds("groups list", "modern Consumer", "share Share", "streams Streams")
@@ -131,7 +134,18 @@ func TestGroupsTakesAGroupOfAnyType(t *testing.T) {
 	c.Commit("only", "t", 0, 1)
 	c.Run("acls add --deny-principal User:ANONYMOUS --group denied")
 	c.Await("consume t -g denied --dry-run", "not authorized")
-	fixture.Lacks(t, c.Exits(1, "consume t -g denied", "to read group denied", "users grant USER --group denied"), "shard")
+	own := filepath.Join(t.TempDir(), "own.properties")
+	fixture.Check(t, os.WriteFile(own, []byte("client.id=own\n"), 0o600))
+	denial := c.Exits(1, "consume t -g denied --command-config "+own, "to read group denied", "An administrator must run", "users grant USER --group denied")
+	fixture.Lacks(t, denial, "shard", own)
+
+	// That _schemas is hidden is no sign of a registry that is down.
+	c.CreateTopic("framed", 1)
+	c.Produce("framed", "k=\x00\x00\x00\x00\x01abc")
+	c.Run("acls add --deny-principal User:ANONYMOUS --topic _schemas")
+	c.Await("consume _schemas", "not authorized")
+	c.Succeeds("consume framed -g framed", "abc")
+
 	c.Run("acls add --allow-principal User:ANONYMOUS --group only --operation Describe")
 	c.Run("acls add --allow-principal User:other --group * --topic *")
 	c.Try("acls add --allow-principal User:other --cluster") // it can no longer list what it has added

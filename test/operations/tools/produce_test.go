@@ -44,15 +44,15 @@ func TestProduceTakesKeysAndHeaders(t *testing.T) {
 	c := fixture.Single(t)
 	c.CreateTopic("t", 1)
 
-	produceLines(t, c.User, 0, "produce t -k a -H x=1 -H y=2", "one")
-	produceLines(t, c.User, 0, "produce t --key-separator :", "b:two:2")
+	produceLines(t, c.User, 0, "produce t -k a -H x=1 -H y:2", "one")
+	produceLines(t, c.User, 0, "topic produce -t t -K:", "b:two:2")
 	produceLines(t, c.User, 0, `produce t -K \t`, "c\tthree")
 	fixture.Equal(t, c.Read("t", 0), "0:a=one", "1:b=two:2", "2:c=three")
 	c.Succeeds("consume t -n 1 -v", "x:1,y:2")
 
 	for options, want := range map[string]string{
 		"-K :": "separator", "-K : -k a": "does not go together", "-K : --input json": "does not go together",
-		"--key-separator=": "is empty", "-K : --property key.separator=;": "Leave out one", "-H x:1": "name=value",
+		"--key-separator=": "is empty", "-K : --property key.separator=;": "Leave out one", "-H x": "name=value",
 	} {
 		fixture.Contains(t, produceLines(t, c.User, 1, "produce t "+options, "keyless"), want)
 	}
