@@ -43,7 +43,6 @@ func (w *Writer) Save(src Source, why Reason) error {
 	}
 	if err == nil {
 		w.saved = w.durable
-		w.deleted = src.Deleted
 		err = w.removeOutdated()
 	}
 	return w.dir.Disk().FailOn(err)

@@ -25,7 +25,6 @@ type Writer struct {
 	topicID wire.UUID // outlasts a corrupt partition.metadata
 	durable Prefix    // how far the last checkpoint has reached
 	saved   Prefix    // how far the manifest does
-	deleted int64     // the offset below which it shows the records as deleted
 	journal *journal  // nil for a small manifest, and while there is no owner
 
 	// skipped are the missing segments before the first, without which the log is served.
@@ -74,7 +73,6 @@ func (w *Writer) Found(a *segment.Assessment) {
 	}
 
 	w.owner = m.Owner
-	w.deleted = m.Deleted
 	if w.topicID.IsZero() {
 		w.topicID = m.TopicID
 	}
@@ -160,12 +158,6 @@ func (w *Writer) Deleting(base int64) {
 	if !w.CanListBelow(base) {
 		w.durable = Prefix{base: base}
 	}
-}
-
-// ShowsDeleted reports whether the saved manifest already permits the deletion of the segments below base.
-// The file beside a journal may list them still, for a release that reads only that file.
-func (w *Writer) ShowsDeleted(base int64) bool {
-	return w.Owned() && !w.journal.started() && w.deleted >= base && w.saved.base >= base
 }
 
 // Truncating precedes a truncation at an offset in the segment at base, or of all segments if that
