@@ -31,6 +31,9 @@ type Log struct {
 	replicated atomic.Bool // the partition has other replicas
 	visible    bool        // consumers see only fsynced records
 	copying    bool        // a future log, see move; rolls where the original did
+	// swept is set once the previous run's .deleted files are scheduled for removal. Guarded by
+	// maintenance.
+	swept bool
 
 	// What readers see; read without a lock.
 	segments seglist.List
@@ -39,29 +42,25 @@ type Log struct {
 	unstable atomic.Int64 // first unstable offset, or -1
 
 	// What is durable, and when the rest will be; see flush.go.
-	recovery   atomic.Int64           // recovery point
-	flushed    atomic.Int64           // records are durable up to here
-	syncDue    atomic.Int64           // and must be up to here to count as replicated; see transactions_sync.go
-	unsynced   atomic.Int64           // bytes appended since the last checkpoint
-	unsyncedAt atomic.Int64           // ms of the first append since the last background flush, 0: none
-	unflushed  atomic.Int64           // records appended since the last sync
+	recovery   atomic.Int64 // recovery point
+	flushed    atomic.Int64 // records are durable up to here
+	syncDue    atomic.Int64 // and must be up to here to count as replicated; see transactions_sync.go
+	unsynced   atomic.Int64 // bytes appended since the last checkpoint
+	unsyncedAt atomic.Int64 // ms of the first append since the last background flush, 0: none
+	unflushed  atomic.Int64 // records appended since the last sync
+	// syncedFrom is one more than the log end offset at which appends were first seen to
+	// wait for their fsync, or 0; see syncedFile.
+	syncedFrom atomic.Int64
 	touchedIn  atomic.Pointer[logDir] // whose next tick visits it
 	queued     atomic.Bool            // waits for the directory's flusher
 	staggered  atomic.Bool            // waits to be queued; see stagger
 	// awaitsIndexes is set while it is in a directory's queue for writeFirstIndexes.
 	awaitsIndexes atomic.Bool
-	// syncedFrom is one more than the log end offset at which appends were first seen to
-	// wait for their fsync, or 0; see syncedFile.
-	syncedFrom atomic.Int64
 
 	// Before the log is loaded.
-	found  foundOffsets
-	listed atomic.Pointer[LogStats] // caches Stats
-	// assigned is the newest epoch given to AssignEpoch, or -1. Guarded by maintenance.
-	assigned int32
-	// swept is set once the previous run's .deleted files are scheduled for removal. Guarded by
-	// maintenance.
-	swept bool
+	assigned int32 // the newest epoch given to AssignEpoch, or -1; guarded by maintenance
+	found    foundOffsets
+	listed   atomic.Pointer[LogStats] // caches Stats
 
 	// Loading, and what it has found; see load.go.
 	state            atomic.Int32
@@ -75,7 +74,6 @@ type Log struct {
 	// Retention and compaction.
 	expiryDue atomic.Bool          // asks for a pass that removes the expired tombstones that the last one has kept
 	deleted   atomic.Int64         // retention or DeleteRecords has removed the records below it
-	unsaved   atomic.Int64         // a log start offset that a full disk has kept out of the checkpoint, or 0
 	cleaned   atomic.Int64         // compacted up to here; -1 if never
 	changes   atomic.Uint64        // counts truncations, for the cleaner
 	hold      atomic.Pointer[Hold] // the latest, or nil

@@ -55,8 +55,10 @@ type logDir struct {
 	notified           atomic.Bool // OnDirFailure was called
 	unfinished         atomic.Bool // the shutdown has found no space, see closeFailed
 	manifestsPostponed atomic.Bool // see postponeManifest
-	startsPostponed    atomic.Bool // some log has an unsaved start offset
 	released           bool        // reserved space was released since space became tight; owned by the manager's tick
+
+	// unsavedStarts maps each *Log to its start offset that a full disk has kept out of the checkpoint.
+	unsavedStarts sync.Map
 
 	// left holds the partitions removed since all checkpoints were last durable, which may
 	// still list them. Guarded by Manager.changing.

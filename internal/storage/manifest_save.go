@@ -51,6 +51,9 @@ func (l *Log) saveManifest(replacement *manifest.Segment) error {
 	if err != ErrDiskFull {
 		return err
 	}
+	if err := l.syncRaisedStart(); err != nil {
+		return err
+	}
 	return l.listing().Invalidate()
 }
 

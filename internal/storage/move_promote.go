@@ -169,7 +169,6 @@ func (l *Log) adopt(c *Log) {
 	l.changes.Add(1)
 	l.mu.Unlock()
 	l.epochs.SavedAs(&c.epochs)
-	l.unsaved.Store(0) // inheritState has saved the start offset
 
 	oldDir.logsChanged()
 	l.dir().logsChanged()

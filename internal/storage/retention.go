@@ -195,18 +195,7 @@ func (l *Log) listDeletion(base int64) error {
 	l.listing().Deleting(base)
 	l.deleted.Store(max(l.deleted.Load(), base))
 	l.noteSkipped()
-
-	err := l.writeManifest(nil, listing.BeforeRemoval)
-	if err != ErrDiskFull {
-		return err
-	}
-
-	// As in saveManifest, a manifest that cannot be saved is given up. But it may be the only fsynced file
-	// with the offset of a confirmed DeleteRecords, so it stays if it needs no change.
-	if l.listing().ShowsDeleted(base) {
-		return nil
-	}
-	return l.listing().Invalidate()
+	return l.saveManifest(nil)
 }
 
 // logDeletion logs one line for each run of segments deleted for the same reason.

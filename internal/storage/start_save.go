@@ -1,6 +1,10 @@
 package storage
 
-import "barnabas/internal/sys/vfs"
+import (
+	"maps"
+
+	"barnabas/internal/sys/vfs"
+)
 
 // A raised log start offset is saved in the manifest and in Kafka's checkpoint. Only the checkpoint makes it
 // last on a full disk, where the log may have to give its manifest up (invariant 39).
@@ -19,43 +23,48 @@ func (l *Log) saveStart(offset int64) error {
 	durable := err == ErrDiskFull
 	switch err := d.refresh(&d.starts, durable, raisedStartOf); {
 	case vfs.NoSpace(err):
-		l.unsaved.Store(max(l.unsaved.Load(), offset))
-		d.startsPostponed.Store(true)
+		d.unsavedStarts.Store(l, max(offset, l.segments.Start()))
 	case err != nil:
 		return err
 	default:
-		l.noteStartSaved(offset)
+		d.noteStartSaved(l, offset)
 	}
 	return nil
 }
 
-// noteStartSaved records that the checkpoint has a log start offset. A higher one that has failed since stays unsaved.
-func (l *Log) noteStartSaved(offset int64) {
-	if unsaved := l.unsaved.Load(); unsaved <= offset {
-		l.unsaved.CompareAndSwap(unsaved, 0)
+// syncRaisedStart precedes giving up the manifest, which may be the only fsynced file with a confirmed start
+// offset. A checkpoint that is up to date needs no space for its fsync.
+func (l *Log) syncRaisedStart() error {
+	if l.state.Load() != loaded || !l.segments.StartRaised() {
+		return nil
+	}
+	d := l.dir()
+	if err := d.refresh(&d.starts, true, raisedStartOf); !vfs.NoSpace(err) {
+		return err
+	}
+	return nil
+}
+
+// noteStartSaved records that the checkpoint has a log's start offset. A higher one that has failed since stays unsaved.
+func (d *logDir) noteStartSaved(l *Log, offset int64) {
+	if unsaved, ok := d.unsavedStarts.Load(l); ok && unsaved.(int64) <= offset {
+		d.unsavedStarts.CompareAndDelete(l, unsaved)
 	}
 }
 
 // savePostponedStarts writes the checkpoint again if it has not fit.
 func (d *logDir) savePostponedStarts() error {
-	if !d.startsPostponed.Swap(false) {
+	// The offsets are taken before the write, which then has at least those.
+	unsaved := maps.Collect(d.unsavedStarts.Range)
+	if len(unsaved) == 0 {
 		return nil
 	}
-
-	// The offsets are taken before the write, which then has at least those.
-	unsaved := map[*Log]int64{}
-	for _, l := range d.logs() {
-		if offset := l.unsaved.Load(); offset > 0 {
-			unsaved[l] = offset
-		}
-	}
 	if err := d.refresh(&d.starts, true, raisedStartOf); err != nil {
-		d.startsPostponed.Store(true)
 		return err
 	}
 
 	for l, offset := range unsaved {
-		l.noteStartSaved(offset)
+		d.unsavedStarts.CompareAndDelete(l, offset)
 	}
 	return nil
 }
@@ -64,7 +73,7 @@ func (d *logDir) savePostponedStarts() error {
 // unless a full disk has kept it from being saved. The names of the segments then show at least a part of it.
 func (l *Log) SavedStart() int64 {
 	start := l.StartOffset()
-	if l.unsaved.Load() > 0 {
+	if _, unsaved := l.dir().unsavedStarts.Load(l); unsaved {
 		return min(start, l.segments.First().Base)
 	}
 	return start

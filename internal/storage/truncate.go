@@ -219,7 +219,7 @@ func (l *Log) lowerStart(end int64) error {
 	if !lowered {
 		return nil
 	}
-	l.unsaved.Store(0) // the new start is saved here, or the directory goes offline
+	l.dir().unsavedStarts.Delete(l) // the new start is saved here, or the directory goes offline
 	if l.deleted.Load() > end {
 		l.deleted.Store(end)
 		if err := l.saveManifest(nil); err != nil {

@@ -37,14 +37,14 @@ type segmentHealth struct {
 	// TimeUnverified is set while the largest timestamp rests on the time index of an
 	// earlier process. Guarded by Log.maintenance.
 	TimeUnverified bool
+	// MissedByReplay is set while the log's producer state and transaction indexes may lack some of its batches.
+	MissedByReplay atomic.Bool
 	// Cold is how many bytes were written by an earlier process, or before WarmSince. They are
 	// verified before they are served; verified is a range of them that has been, as from<<32 | to.
 	Cold, Verified atomic.Int64
 	WarmSince      atomic.Int64 // Unix milliseconds; see read_verify.go
 	Inherited      atomic.Bool  // was loaded, and no read has left a span to the scrubber yet
 	Inspected      atomic.Bool  // a failed verification since then has proved a false alarm
-	// MissedByReplay is set while the log's producer state and transaction indexes may lack some of its batches.
-	MissedByReplay atomic.Bool
 }
 
 // LookBack returns where to begin the verification of a read: with gap, two index entries earlier.
