@@ -191,7 +191,7 @@ func (a audit) checkAgreement(leader, replica view) {
 	complete := topicConfigs[leader.Topic]["retention.ms"] == "-1" // others are cleaned at each replica's own pace
 	for _, e := range leader.log {
 		// A leader that was down may have missed a deletion that the replica has applied.
-		deleted := e.id > 0 && a.accountLocked(leader.partitionID).mayHaveDeleted(e.offset, a.messages[e.id-1])
+		deleted := leader.Topic == purgedTopic && e.id > 0 && a.accountLocked(leader.partitionID).mayHaveDeleted(e.offset, a.messages[e.id-1])
 		if other, ok := replica.log.at(e.offset); ok && other != e || !ok && complete && !deleted {
 			a.violate(agreement, "%v has %+v, but the leader has %+v", replica, other, e)
 			return
