@@ -262,7 +262,7 @@ func (s *shard[M]) round() bool {
 	return true
 }
 
-// handle processes one event. Only the goroutine that drains the queue calls it.
+// handle processes one event. Only the goroutine with the worker role (s.mu.running) calls it.
 func (s *shard[M]) handle(e *event[M]) {
 	now := s.r.now()
 	switch e.kind {

@@ -164,6 +164,7 @@ func (r *request) sizes(topics ...topicMetadata) map[replicaID]int64 {
 }
 
 // tieredSizes returns, for the leader of each tiered partition, its bytes in both tiers, or unknown.
+// It omits a partition whose leader is missing or does not respond.
 func (r *request) tieredSizes(topics ...topicMetadata) map[replicaID]int64 {
 	const topicsPerCommand = 2000
 	if !r.may(acl.Describe) {

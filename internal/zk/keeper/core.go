@@ -118,7 +118,7 @@ type undoEntry struct {
 }
 
 // newCore creates a core from the content of a store. seed is 32 random bytes, used
-// for SASL nonces and, if the store is empty, as the secret.
+// for SASL nonces and, if the store has no secret, as the secret.
 func newCore(img image, seed []byte, o Options, now time.Time) *core {
 	c := &core{
 		tick: o.TickTime, extended: !o.NoTTLNodes, hardQuotas: o.EnforceQuota, containers: o.containers(),

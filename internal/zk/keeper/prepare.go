@@ -193,6 +193,7 @@ func (c *core) prepare(r *request, now time.Time) {
 
 // prepareMulti prepares all operations of a multi, or none: then each result
 // is an error, OK before the one that failed and RuntimeInconsistency after it.
+// A read or an invalid create mode instead sets t.err, with no results.
 func (c *core) prepareMulti(t *txn, r *request, m *jute.MultiRequest, now time.Time) {
 	for _, op := range m.Ops {
 		switch body := op.Request.(type) {

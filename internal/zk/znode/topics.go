@@ -95,8 +95,8 @@ func (t Topic) appendLists(dst []byte, order []int32, list func(Assignment) []in
 	return append(dst, '}')
 }
 
-// DecodeTopic reads every version. It does not look at "version" (nor does
-// kafka.zk.TopicZNode); no "partitions" means none yet.
+// DecodeTopic reads every version. It decodes the fields whatever "version" says, as
+// kafka.zk.TopicZNode does; no "partitions" means none yet.
 func DecodeTopic(data []byte) (Topic, error) {
 	p := parse("topic", data)
 	t := Topic{Partitions: map[int32]Assignment{}}
