@@ -119,7 +119,7 @@ func (h *aclHistory) changeSource() {
 		}
 
 	case "create":
-		h.logf("create %s anew", topic)
+		h.logf("create %s again", topic)
 		h.createOriginal(topic)
 
 	case "rename": // as by a restore under another name
