@@ -82,7 +82,8 @@ func TestStartAndDevelopNameOnlyWhatExists(t *testing.T) {
 		t.Fatalf("a page with mistakes gives %q, want %q", got, want)
 	}
 	for name, page := range files {
-		inScope := strings.HasPrefix(name, "docs/start/") || strings.HasPrefix(name, "docs/develop/")
+		inScope := strings.HasPrefix(name, "docs/start/") || strings.HasPrefix(name, "docs/develop/") ||
+			slices.Contains([]string{"docs/reference/clients.md", "docs/reference/queues.md", "docs/reference/records.md"}, name)
 		if inScope && filepath.Ext(name) == ".md" {
 			for _, unknown := range unknownNames(top, files, page) {
 				t.Errorf("%s names %s, which does not exist", name, unknown)

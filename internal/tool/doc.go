@@ -17,6 +17,7 @@
 //  3. With --output json, standard output is one JSON document, or one per line
 //     for streaming commands.
 //  4. A command prompts only if standard input is a terminal; --yes skips that.
+//     The exception is acls remove, which prompts whatever its input is, as in Kafka.
 //  5. A profile's credentials go only to its own addresses. The default profile applies
 //     only to a command line that reads, creates, produces or is a dry run, and never to Kafka's scripts.
 //  6. Under the name barnabas, a command that failed to do its work exits with a nonzero status,

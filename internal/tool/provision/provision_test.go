@@ -299,7 +299,7 @@ func TestTheReportNamesWhatAChangeLeavesOutsideTheCluster(t *testing.T) {
 func TestTheStepsForThePackageRestartARunningService(t *testing.T) {
 	steps := regexp.MustCompile(`sudo (install|systemctl) .*`)
 	printed := steps.FindAllString(newSite(t, "").run("--nodes a,b,c"), -1)
-	page, err := os.ReadFile("../../../docs/start/cluster.md")
+	page, err := os.ReadFile("../../../docs/start/installation.md")
 	check(t, err)
 	if !strings.Contains(string(page), strings.Join(printed, "\n")) {
 		t.Errorf("the manual lacks the steps %q", printed)

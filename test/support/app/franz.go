@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// franzTimeouts are those of docs/develop/clients.md.
+// franzTimeouts are those of docs/reference/clients.md.
 var franzTimeouts = []kgo.Opt{
 	kgo.RequestTimeoutOverhead(3 * time.Second),
 	kgo.ProduceRequestTimeout(7 * time.Second),
