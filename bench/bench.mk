@@ -21,7 +21,7 @@ bench-tier: build
 	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags interop -run '^$$' -bench . -benchtime 3x -timeout 1h ./test/features/tier
 
 # Each longer set runs the tests of these files in bench/.
-bench-scale: FILES = scale partitions
+bench-scale: FILES = scale scale_steps scale_brokers partitions
 bench-failover: FILES = failover links rebalance
 bench-groups: FILES = groups
 bench-zookeeper: FILES = keeper quorum

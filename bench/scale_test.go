@@ -4,9 +4,7 @@ package bench
 
 import (
 	"fmt"
-	"os"
 	"slices"
-	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -58,12 +56,18 @@ func requestAt(c *fixture.Cluster, id int32, r kmsg.Request) (kmsg.Response, err
 	return conn.do(r)
 }
 
+// createTopics creates topics with a replica on every broker.
 func createTopics(c *fixture.Cluster, controller int32, names []string, partitions int32) {
+	c.T().Helper()
+	createReplicated(c, controller, names, partitions, int16(len(c.Nodes)))
+}
+
+func createReplicated(c *fixture.Cluster, controller int32, names []string, partitions int32, replicas int16) {
 	c.T().Helper()
 	for chunk := range slices.Chunk(names, topicsPerRequest) {
 		r := &kmsg.CreateTopicsRequest{Version: 4, TimeoutMillis: int32(scaleTimeout.Milliseconds())}
 		for _, name := range chunk {
-			r.Topics = append(r.Topics, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: int16(len(c.Nodes))})
+			r.Topics = append(r.Topics, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: replicas})
 		}
 		response, err := requestAt(c, controller, r)
 		if err != nil {
@@ -160,13 +164,8 @@ type phaseCost struct {
 // at 10,000 and 100,000 partitions, with RF 3 and ten partitions per topic.
 // BARNABAS_BENCH_SCALE changes the larger size.
 func TestScalePartitions(t *testing.T) {
-	large := 100_000
-	if s := os.Getenv("BARNABAS_BENCH_SCALE"); s != "" {
-		var err error
-		if large, err = strconv.Atoi(s); err != nil || large < 100 {
-			t.Fatalf("BARNABAS_BENCH_SCALE=%s: expected a number of at least 100", s)
-		}
-	}
+	large := sizeFrom(t, "BARNABAS_BENCH_SCALE", 100_000)
+
 	// No subtests: ext4 creates files slowly after many were deleted.
 	before, after := partitionCosts(t, large/10), partitionCosts(t, large)
 	for i, cost := range after {

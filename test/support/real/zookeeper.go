@@ -22,7 +22,7 @@ type ZooKeeperServer struct {
 
 // StartZooKeeper is ZooKeeper in a JVM of its own, for a test that stops and restarts it. tickTime
 // is 2 s, so sessions may be 4 to 40 s long; further lines of zoo.cfg replace
-// the defaults. A line that begins with -D is a flag for the JVM.
+// the defaults. A line that begins with a hyphen is a flag for the JVM.
 func StartZooKeeper(t testing.TB, lines ...string) *ZooKeeperServer {
 	t.Helper()
 	port := FreePort(t)
@@ -39,7 +39,7 @@ func StartZooKeeperAt(t testing.TB, host, port string, in func(*exec.Cmd) *exec.
 	conf := zooCfg(dir, host, port)
 	var flags []string
 	for _, line := range lines {
-		if strings.HasPrefix(line, "-D") {
+		if strings.HasPrefix(line, "-") {
 			flags = append(flags, line)
 		} else {
 			conf = append(conf, line)
