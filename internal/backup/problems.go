@@ -35,17 +35,17 @@ var (
 	})
 	groupStale = problem.Define(problem.Definition{
 		Code: "backup-group-stale", Severity: problem.Warning,
-		Meaning: "The [backup](../operate/copies/backup.md#consistent-cuts) has not read a share group or a ZooKeeper consumer group " +
+		Meaning: "The [backup](../reference/backup.md#cuts) has not read a share group or a ZooKeeper consumer group " +
 			"for `backup.max.lag.ms`. After a restore, the group has older offsets or none.",
 		Remedy:  "`barnabas backup status` names the cause.",
 		Runbook: "docs/operate/copies/backup.md",
 	})
 	retentionPaused = problem.Define(problem.Definition{
 		Code: "restore-retention-paused", Severity: problem.Warning,
-		Meaning: "A [restore](../operate/copies/backup.md#restore-a-cluster) has paused the retention and tiering of its topics, " +
+		Meaning: "A [restore](../recover/restore.md#restore-a-cluster) has paused the retention and tiering of its topics, " +
 			"so they grow without limit.",
 		Remedy:  "Once you have checked the data, run `barnabas restore resume-retention`.",
-		Runbook: "docs/operate/copies/backup.md",
+		Runbook: "docs/recover/restore.md#resume-retention",
 	})
 )
 

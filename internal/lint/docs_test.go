@@ -137,8 +137,8 @@ func TestReleasedPathsLeadToTheirPages(t *testing.T) {
 		}
 		if !strings.HasPrefix(files[path], "# ") {
 			t.Errorf("%s leads to no page; leave a file there that matches %s", released, forwarding)
-		} else if anchor != "" && !hasAnchor(files[path], anchor) {
-			t.Errorf("%s leads to %s, which has no such heading", released, path)
+		} else if left := `<a id="` + anchor + `"></a>`; anchor != "" && !hasAnchor(files[path], anchor) && !strings.Contains(files[path], left) {
+			t.Errorf("%s leads to %s, which has no such heading; if it has moved, leave %s beside a link to it", released, path, left)
 		}
 	}
 }

@@ -24,16 +24,16 @@ var (
 		Meaning: "A [link](../operate/copies/mirroring.md) cannot copy records or metadata from its source, or cannot end. " +
 			"While it cannot read all groups, it does not follow the deletion of records either.",
 		Remedy:  "`barnabas mirror status` lists all causes. The link continues by itself once they are gone.",
-		Runbook: "docs/operate/copies/mirroring.md",
+		Runbook: "docs/recover/mirror.md",
 	})
 	topicFails = problem.Define(problem.Definition{
 		Code: "mirror-topic", Severity: problem.Degraded,
 		Meaning: "A [link](../operate/copies/mirroring.md) cannot copy a topic or some of its partitions. " +
 			"The offsets of all groups wait for it, and so does the deletion of records in all of the link's topics.",
 		Remedy: "`barnabas mirror status` lists the causes, and the choices for a " +
-			"[stopped partition](../operate/copies/mirroring.md#a-stopped-partition). To go on without the topic, " +
+			"[stopped partition](../recover/mirror.md#a-stopped-partition). To go on without the topic, " +
 			"leave it out with `barnabas mirror update --topics`.",
-		Runbook: "docs/operate/copies/mirroring.md",
+		Runbook: "docs/recover/mirror.md",
 	})
 	topicSkipped = problem.Define(problem.Definition{
 		Code: "mirror-topic-skipped", Severity: problem.Degraded,
@@ -41,14 +41,14 @@ var (
 			"A client that ran before the source had the topic may have created it automatically.",
 		Remedy: "Delete the topic here if its records are not needed, and the link copies it. If the two topics were once " +
 			"mirrored, run `barnabas mirror follow`. To keep them apart, leave it out with `barnabas mirror update --topics`.",
-		Runbook: "docs/operate/copies/mirroring.md",
+		Runbook: "docs/recover/mirror.md",
 	})
 	groupFails = problem.Define(problem.Definition{
 		Code: "mirror-group", Severity: problem.Degraded,
 		Meaning: "A [link](../operate/copies/mirroring.md) cannot copy the offsets of a group. " +
 			"Records that the group may need are not deleted meanwhile.",
 		Remedy:  "Remove the cause, and the link continues. Its user needs Describe on the group at the source.",
-		Runbook: "docs/operate/copies/mirroring.md",
+		Runbook: "docs/recover/mirror.md",
 	})
 	offsetsBehind = problem.Define(problem.Definition{
 		Code: "mirror-offsets-behind", Severity: problem.Warning,
@@ -57,27 +57,27 @@ var (
 			"The deletion of records waits too.",
 		Remedy: "Let the link catch up, for example with a higher `--rate-limit`, or end the transaction. " +
 			"To go on without the topic, leave it out with `barnabas mirror update --topics`.",
-		Runbook: "docs/operate/copies/mirroring.md",
+		Runbook: "docs/recover/mirror.md",
 	})
 	pointBehind = problem.Define(problem.Definition{
 		Code: "mirror-recovery-point", Severity: problem.Degraded,
 		Meaning: "A [consistent link](../operate/copies/mirroring.md#a-consistent-standby) has copied no whole cut for over a minute, " +
-			"or has a [stopped partition](../operate/copies/mirroring.md#a-stopped-partition). " +
+			"or has a [stopped partition](../recover/mirror.md#a-stopped-partition). " +
 			"A failover would set aside all that is newer. Group offsets, deletions and compaction wait too.",
 		Remedy: "`barnabas mirror status` names the cause. The source needs `mirror.cut.interval.ms` and a leader for " +
 			"every partition, and the link must keep up with all of its topics.",
-		Runbook: "docs/operate/copies/mirroring.md",
+		Runbook: "docs/recover/mirror.md",
 	})
 	cutsFail = problem.Define(problem.Definition{
 		Code: "mirror-cuts-failing", Severity: problem.Warning,
 		Meaning: "This cluster has failed for over a minute to take the cuts that a " +
 			"[consistent standby](../operate/copies/mirroring.md#a-consistent-standby) follows.",
 		Remedy:  "Remove the cause. A cut needs a leader for every partition, and Barnabas 0.5.0 or later on every broker.",
-		Runbook: "docs/operate/copies/mirroring.md",
+		Runbook: "docs/recover/mirror.md",
 	})
 	historyGrows = problem.Define(problem.Definition{
 		Code: "mirror-history-grows", Severity: problem.Warning,
-		Meaning: "A topic that [follows again](../operate/copies/mirroring.md#follow-again) keeps the records that an application " +
+		Meaning: "A topic that [follows again](../reference/mirroring.md#topics-that-keep-their-history) keeps the records that an application " +
 			"deletes at the source, and has no retention. It grows without limit, as a repartition topic of Kafka Streams would.",
 		Remedy:  "If those records are not needed, run `barnabas mirror resume --follow-deletions --topics`.",
 		Runbook: "docs/operate/copies/mirroring.md",

@@ -39,6 +39,7 @@ var pagesWithExamples = []string{
 	"docs/operate/scaling/README.md",
 	"docs/operate/copies/tiered-storage.md",
 	"docs/operate/scaling/hardware.md",
+	"docs/operate/upgrade-older.md",
 	"docs/operate/failover.md",
 }
 
