@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +35,7 @@ const (
 
 func (b *Broker) releaseName() string { return strings.TrimSpace("Barnabas " + b.Release) }
 
-// DescribeReleases returns the known releases with their brokers: "Barnabas 0.5.0 on brokers [1 2]".
+// DescribeReleases returns the known releases with their brokers, the oldest first: "Barnabas 0.5.0 on brokers [1 2]".
 func DescribeReleases(nodes []Node) []string {
 	brokers := map[string][]int32{}
 	for _, n := range nodes {
@@ -42,11 +43,27 @@ func DescribeReleases(nodes []Node) []string {
 			brokers[n.Release] = append(brokers[n.Release], n.ID)
 		}
 	}
+
 	var parts []string
-	for _, release := range slices.Sorted(maps.Keys(brokers)) {
+	for _, release := range slices.SortedFunc(maps.Keys(brokers), compareReleases) {
 		parts = append(parts, fmt.Sprintf("%s on brokers %v", release, brokers[release]))
 	}
 	return parts
+}
+
+// compareReleases orders releases by their numbers, since 0.10.0 would precede 0.9.0 as text.
+// Those without a number come first.
+func compareReleases(a, b string) int {
+	return cmp.Or(slices.Compare(releaseNumbers(a), releaseNumbers(b)), strings.Compare(a, b))
+}
+
+// releaseNumbers returns the three numbers of a name such as "Barnabas 0.10.0", or nil if it has another form.
+func releaseNumbers(release string) []int {
+	var major, minor, patch int
+	if _, err := fmt.Sscanf(release, "Barnabas %d.%d.%d", &major, &minor, &patch); err != nil {
+		return nil
+	}
+	return []int{major, minor, patch}
 }
 
 func releaseProblems(nodes []Node) []problem.Problem {
