@@ -1,27 +1,41 @@
-# Needs Go 1.26 and make; the targets fetch everything else.
-#   make run         build and start a broker on its embedded ZooKeeper; ARGS='...' adds arguments, UI= omits the web UI,
-#                    REGISTRY_PORT= the schema registry
-#   make run-cluster build and start three nodes that replicate topics and metadata
-#   make install     install under PREFIX (/usr/local), staged in DESTDIR if set
-#   make dist        tarballs, packages and images in dist/; PLATFORMS=linux/amd64 limits them
-#   make test        unit tests, the simulation, recorded comparisons with Kafka, and a scenario for each feature; needs only Go
-#   make test-quick  a part of those, in less time
-#   make test-interop the race detector, and the tests with Kafka, ZooKeeper, other clients and earlier releases, which it installs
-#   make test-release the tests with real programs in every variant, and all else that CI leaves out; test/README.md lists its parts
-#                    PKG=./internal/replica, RUN=TestName and COUNT=10 select and repeat the tests of test, test-interop and test-release
-#   make image-testcontainers the image for Testcontainers, in dist/; needs apt-get
-#   make test-containers the Compose files and Testcontainers on Docker and the chart on Kubernetes; see test/packaging/containers/README.md
-#   make check       format, vet, staticcheck, lint, and types on every platform; needs npm for the web UI
-#   make cover       the statement coverage of each package by its unit tests, and bin/cover.html; PKG= selects packages
-#   make vuln        known vulnerabilities in Go and the dependencies; needs the internet
-#   make bench       compare with Kafka and other brokers, and rewrite docs/reference/performance.md
-#   make bench-secure compare the cluster of "barnabas init" with Kafka, and rewrite its section of that page
-#   make bench-sustained run Kafka's own benchmarks on that cluster, and rewrite their section and the README's table
-#   make bench-busy  moves, compaction, a backup, tiering and a link beside a steady producer; see bench/README.md
-#   make soak        long random runs, fuzzing, mutations, emulation, and repeats with the race detector
-#                    it takes many hours; test/README.md lists its parts
-#   make fuzz        each fuzz target for a minute; FUZZ=10s changes that
-.PHONY: build run run-cluster install uninstall dist image-testcontainers check check-format lint cross test test-interop test-containers test-quick cover vuln
+# Needs Go 1.26 and make; the targets fetch everything else. "make help" prints this comment.
+#
+# Build and run
+#   make                  build bin/barnabas
+#   make run              build and start a broker on its embedded ZooKeeper; ARGS='...' adds arguments,
+#                         UI= omits the web UI, and REGISTRY_PORT= the schema registry
+#   make run-cluster      build and start three nodes that replicate topics and metadata
+#   make install          install under PREFIX (/usr/local), staged in DESTDIR if set
+#   make uninstall        remove that again
+#   make dist             tarballs, packages and images in dist/; PLATFORMS=linux/amd64 limits them
+#   make image-testcontainers   the image for Testcontainers, in dist/; needs apt-get
+#
+# Check
+#   make check            format, vet, staticcheck, lint, and types on every platform; needs npm for the web UI
+#   make check-format     only gofmt
+#   make lint             only the lint test and the web UI's checks
+#   make cross            compile for each of PLATFORMS
+#   make vuln             known vulnerabilities in Go and the dependencies; needs the internet
+#
+# Test. PKG=./internal/replica, RUN=TestName and COUNT=10 select and repeat the tests of the first three.
+#   make test             unit tests, the simulation, recorded comparisons with Kafka, and a scenario for
+#                         each feature; needs only Go
+#   make test-interop     the race detector, and the tests with Kafka, ZooKeeper, other clients and earlier
+#                         releases; installs those, and system packages with sudo (see CONTRIBUTING.md)
+#   make test-release     the same in every variant, and all else that CI leaves out; test/README.md lists its parts
+#   make test-quick       a part of "make test", in less time
+#   make test-containers  the Compose files and Testcontainers on Docker, and the chart on Kubernetes
+#   make cover            each package's statement coverage by its unit tests, and bin/cover.html; PKG= selects packages
+#   make fuzz             each fuzz target for a minute; FUZZ=10s changes that
+#   make soak             long random runs, fuzzing, mutations and emulation; takes many hours
+#
+# Measure. bench/README.md describes these and the other bench-NAME targets.
+#   make bench            compare with Kafka and other brokers, and rewrite docs/reference/performance.md
+#   make bench-secure     compare the cluster of "barnabas init" with Kafka, and rewrite its section of that page
+#   make bench-sustained  run Kafka's own benchmarks on that cluster, and rewrite their section and the README's table
+#   make bench-busy       moves, compaction, a backup, tiering and a link beside a steady producer
+#   make bench-scale      many partitions beside Kafka, and a rolling restart of 30 brokers
+.PHONY: build help run run-cluster install uninstall dist image-testcontainers check check-format lint cross test test-interop test-containers test-quick cover vuln
 SHELL := /bin/bash -o pipefail
 # With equal flags, all targets and all checkouts share the build cache. Every link drops the
 # debug information, so the compiler need not write it.
@@ -39,6 +53,9 @@ DIST ?= dist
 
 build:
 	GOGC=$(TOOLCHAIN_GOGC) go build -ldflags '-w -X main.version=$(VERSION) -X main.commit=$(COMMIT)' -o bin/barnabas ./cmd/barnabas
+
+help:
+	@sed -n '/^[^#]/q; s/^# \{0,1\}//p' Makefile
 
 UI = --override ui.listen=127.0.0.1:0 --override ui.allow.writes=true
 REGISTRY_PORT ?= 8081
