@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"time"
 
 	"barnabas/internal/protocol/wire"
@@ -96,16 +97,22 @@ func (p *fetchPartition) rewind() {
 	p.next, p.toldAhead, p.reported = noCursor, false, false
 }
 
-// readRecords reads a follower's records from d.from on.
+// readRecords reads a follower's records from d.from on. The sender is authorized as a follower.
 func (f *fetching) readRecords(d *fetched, log *storage.Log, maxBytes int, minOne bool) (slice storage.Slice, err error) {
+	// Acknowledgements wait for a member of the ISR. Any other follower may be reading history.
+	slots := storage.OrdinarySlots
+	if slices.Contains(d.of.part.View().ISR, f.replica) {
+		slots = storage.ReservedSlots
+	}
+
 	switch {
 	case f.mode.Pipelined():
-		slice, d.next, err = log.ReadWhole(d.from, maxBytes, d.bound, minOne)
+		slice, d.next, err = log.ReadWhole(d.from, maxBytes, d.bound, minOne, slots)
 	case d.of.part.Throttled():
 		// A partial batch is sent again. Beside many writes, those bytes could use up the whole rate.
-		slice, _, err = log.ReadWhole(d.from, maxBytes, d.bound, minOne)
+		slice, _, err = log.ReadWhole(d.from, maxBytes, d.bound, minOne, slots)
 	default:
-		slice, err = log.ReadForFollower(d.from, maxBytes, d.bound, minOne)
+		slice, err = log.ReadForFollower(d.from, maxBytes, d.bound, minOne, slots)
 	}
 	return slice, err
 }

@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/admission"
 )
 
 // read looks at the partitions that may have something and fills results.
@@ -145,7 +146,7 @@ func (f *fetching) readPartitionOf(d *fetched, left int, minOne bool) {
 		code = wire.NotLeaderOrFollower // old clients don't know it, and must look for another leader
 	}
 	if code == wire.None && d.slice.Len > 0 {
-		d.disk = f.b.Limits.Disks.Reads(log.Dir())
+		d.disk = f.gateToSend(d.slice, log)
 	}
 
 	if d.code = code; code != wire.None {
@@ -154,6 +155,14 @@ func (f *fetching) readPartitionOf(d *fetched, left int, minOne bool) {
 		*d = newFetched(p)
 		d.code, d.remote = code, remote
 	}
+}
+
+// gateToSend returns the gate that bounds the server's reads of a slice.
+func (f *fetching) gateToSend(slice storage.Slice, log *storage.Log) *admission.Gate {
+	if slice.Slots == storage.ReservedSlots {
+		return f.b.Limits.Disks.ReservedReads(log.Dir())
+	}
+	return f.b.Limits.Disks.Reads(log.Dir())
 }
 
 // diverges checks whether the fetcher's log diverges from this one at its last fetched

@@ -67,12 +67,15 @@ func startWith(tb testing.TB, more map[string]string, set ...func(*Options)) *ha
 	return startOnStorage(tb, storage.Options{}, more, set...)
 }
 
-// startOnStorage is startWith with the FS and Manual of disk.
+// startOnStorage is startWith with the FS, Manual and MaxOpenFiles of disk, and its first directory if it has one.
 func startOnStorage(tb testing.TB, disk storage.Options, more map[string]string, set ...func(*Options)) *harness {
 	tb.Helper()
 	h := &harness{tb: tb, log: &lines{}}
 	log := slog.New(slog.NewTextHandler(h.log, nil))
 	dir := tb.TempDir()
+	if len(disk.Dirs) > 0 {
+		dir = disk.Dirs[0]
+	}
 	properties := map[string]string{"broker.id": "1", "log.dirs": dir, "zookeeper.connect": "unused:1"}
 	maps.Copy(properties, more)
 	c, err := config.NewBroker(properties)
@@ -81,7 +84,8 @@ func startOnStorage(tb testing.TB, disk storage.Options, more map[string]string,
 	}
 	h.config = c
 	h.storage, err = storage.Open(storage.Options{
-		Dirs: []string{dir}, FS: disk.FS, Manual: disk.Manual, Config: c, BrokerID: 1, ClusterID: "c", Logger: log,
+		Dirs: []string{dir}, FS: disk.FS, Manual: disk.Manual, MaxOpenFiles: disk.MaxOpenFiles,
+		Config: c, BrokerID: 1, ClusterID: "c", Logger: log,
 	})
 	if err != nil {
 		tb.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -131,7 +132,7 @@ func (l *Log) Verify(offset int64, n int) {
 	}
 	at, ok, err := segs[i].Locate(offset, segs[i].Readable(view))
 	if ok {
-		_, err = l.verifyRange(view, segs, i, at.Pos, at.Pos+int64(n), nil)
+		_, err = l.verifyRange(view, segs, i, at.Pos, at.Pos+int64(n), nil, OrdinarySlots)
 	}
 	if ok && err == nil {
 		err = segs[i].CheckSpans(at.Pos, at.Pos+int64(n))
@@ -143,20 +144,20 @@ func (l *Log) Verify(offset int64, n int) {
 
 // verifyRange checks the batches of segs[i] that start in [from, stop), and returns
 // where they end. If kept is not nil, it may receive a copy of the verified bytes that begins at from.
-func (l *Log) verifyRange(view segment.TailView, segs []*segment.Segment, i int, from, stop int64, kept *[]byte) (int64, error) {
+func (l *Log) verifyRange(view segment.TailView, segs []*segment.Segment, i int, from, stop int64, kept *[]byte, slots Slots) (int64, error) {
 	s := segs[i]
 	size := s.Verifiable(view, from)
 	if stop = min(stop, size); from >= stop {
 		return from, nil
 	}
 
-	ref, err := s.File.Acquire()
+	ref, err := s.File.AcquireIn(slots, os.O_RDWR)
 	if err != nil {
 		return 0, segment.Stale(err)
 	}
 	defer ref.Release()
 
-	v := segment.Verifier{File: ref.File, Size: size, Base: s.Base, End: view.End, Keep: kept != nil}
+	v := segment.Verifier{File: ref.Reader(slots), Size: size, Base: s.Base, End: view.End, Keep: kept != nil}
 	if s.Base < view.Base {
 		v.End = segs[i+1].Base
 	}
@@ -184,13 +185,13 @@ func (l *Log) verifyRange(view segment.TailView, segs []*segment.Segment, i int,
 }
 
 // verifyCold checks the bytes [from, stop) of segs[i] that are cold and not yet verified.
-func (l *Log) verifyCold(view segment.TailView, segs []*segment.Segment, i int, from, stop int64, gap bool) error {
+func (l *Log) verifyCold(view segment.TailView, segs []*segment.Segment, i int, from, stop int64, gap bool, slots Slots) error {
 	s := segs[i]
 	cold := s.Cold.Load()
 	if cold == 0 || from > cold {
 		return nil
 	}
-	from, err := s.LookBack(from, gap)
+	from, err := s.LookBack(from, gap, slots)
 	if err != nil {
 		return err
 	}
@@ -202,7 +203,7 @@ func (l *Log) verifyCold(view segment.TailView, segs []*segment.Segment, i int, 
 	if from >= stop {
 		return nil
 	}
-	end, err := l.verifyRange(view, segs, i, from, stop, nil)
+	end, err := l.verifyRange(view, segs, i, from, stop, nil, slots)
 	if err == nil {
 		s.Verified.Store(first<<32 | end)
 	}

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"barnabas/internal/storage/seglist"
 	"barnabas/internal/storage/segment"
@@ -20,9 +21,18 @@ func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 // ReadForFollower is Read without a partial first batch. A small slice that had to be read for its
 // verification is returned in memory, so that sending it does not read the file again. No budget covers
 // that memory, and a consumer could hold any number of such slices by not reading its responses.
-func (l *Log) ReadForFollower(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, error) {
-	return l.readOrInspect(offset, maxBytes, upTo, minOne, readOptions{wholeFirst: true, inMemory: true})
+func (l *Log) ReadForFollower(offset int64, maxBytes int, upTo int64, minOne bool, slots Slots) (Slice, error) {
+	return l.readOrInspect(offset, maxBytes, upTo, minOne, readOptions{wholeFirst: true, inMemory: true, slots: slots})
 }
+
+// Slots says which of a log directory's slots for concurrent reads a read and its slice take.
+type Slots = segment.Slots
+
+// ReservedSlots are for in-sync followers, and OrdinarySlots for all other readers.
+const (
+	OrdinarySlots = segment.Ordinary
+	ReservedSlots = segment.Reserved
+)
 
 // largestCopy is the size of the largest slice that ReadForFollower returns in memory.
 const largestCopy = 4 << 10
@@ -33,6 +43,7 @@ type readOptions struct {
 	inMemory   bool        // see ReadForFollower
 	held       bool        // of a [Hold], which may read below the log start offset
 	spans      *SpanBudget // nil: no limit
+	slots      Slots
 }
 
 // readOrInspect repeats a read that found corruption, once the segment has been inspected.
@@ -97,7 +108,7 @@ func (l *Log) missing(offset int64) error {
 // read makes one attempt, on the segments that are published now.
 func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool, o readOptions) (Slice, error) {
 	view, segs := l.segments.View(offset, upTo)
-	out := Slice{Start: l.segments.Start()}
+	out := Slice{Start: l.segments.Start(), Slots: o.slots}
 	if (offset < out.Start && !o.held) || offset > view.End {
 		return out, fmt.Errorf("%w: %d is not in [%d, %d]", ErrOffsetOutOfRange, offset, out.Start, view.End)
 	}
@@ -116,7 +127,7 @@ func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool, o readOp
 		if seg.File.Failed.Load() && seg.File.Failed.Swap(false) {
 			return out, seg.Corrupt(offset, 0, errors.New("the file was short or unreadable when it was sent"))
 		}
-		at, limit, ok, err := seg.ReadPosition(view, offset, upTo)
+		at, limit, ok, err := seg.ReadPosition(view, offset, upTo, o.slots)
 		if err != nil {
 			return out, err
 		}
@@ -136,7 +147,7 @@ func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool, o readOp
 		if o.inMemory && stop-at.Pos <= largestCopy {
 			kept = &verified
 		}
-		err = l.verifyRead(view, segs, i, at.Pos, stop, !ok || at.Base > offset, kept, o.spans)
+		err = l.verifyRead(view, segs, i, at.Pos, stop, !ok || at.Base > offset, kept, o)
 		if err != nil || (ok && at.Base >= upTo) {
 			return out, err
 		}
@@ -181,12 +192,12 @@ func (l *Log) slice(out Slice, seg *segment.Segment, pos, size, limit int64, max
 	if n <= 0 {
 		return out, nil
 	}
-	ref, err := seg.File.Acquire()
+	ref, err := seg.File.AcquireIn(out.Slots, os.O_RDWR)
 	if err != nil {
 		return out, segment.Stale(err)
 	}
 	if size >= largeBatch && size < n && n < limit-pos {
-		if whole := seg.Whole(ref, pos, pos+n, limit) - pos; whole >= size { // otherwise the index is corrupt
+		if whole := seg.Whole(ref, pos, pos+n, limit, out.Slots) - pos; whole >= size { // otherwise the index is corrupt
 			n, out.Spared = whole, int(n-whole)
 		}
 	}

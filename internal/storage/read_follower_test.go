@@ -25,7 +25,7 @@ func TestAFollowersRecordIsReadOnceToVerifyAndSendIt(t *testing.T) {
 	a := newAgedLog(t, 10)
 	a.l.dir().recheck.Refill(a.clock.Now(), 8<<20)
 	before := a.disk.read.Load()
-	s, err := a.l.ReadForFollower(9, 1<<20, 10, true)
+	s, err := a.l.ReadForFollower(9, 1<<20, 10, true, OrdinarySlots)
 	must(t, err)
 	sent := sentBytes(t, s)
 	if read := a.disk.read.Load() - before; len(sent) == 0 || read != int64(len(sent)) {
@@ -36,7 +36,7 @@ func TestAFollowersRecordIsReadOnceToVerifyAndSendIt(t *testing.T) {
 		data[len(data)-10] ^= 1
 		return data
 	})
-	if _, err := a.l.ReadForFollower(9, 1<<20, 10, true); !errors.Is(err, ErrDamaged) {
+	if _, err := a.l.ReadForFollower(9, 1<<20, 10, true, OrdinarySlots); !errors.Is(err, ErrDamaged) {
 		t.Errorf("the next read of the record, which is corrupt by now, returned %v", err)
 	}
 }
@@ -44,7 +44,7 @@ func TestAFollowersRecordIsReadOnceToVerifyAndSendIt(t *testing.T) {
 func TestOnlySmallSlicesForFollowersAreInMemory(t *testing.T) {
 	a := newAgedLog(t, 10)
 	a.l.dir().recheck.Refill(a.clock.Now(), 8<<20)
-	large, err := a.l.ReadForFollower(0, 1<<20, 10, true)
+	large, err := a.l.ReadForFollower(0, 1<<20, 10, true, OrdinarySlots)
 	must(t, err)
 	defer large.Release()
 	consumers, err := a.l.Read(9, 1<<20, 10, true)
@@ -79,7 +79,7 @@ func TestReadForFollowerReturnsTheBytesOfRead(t *testing.T) {
 						want.Release()
 						want = Slice{FirstIncomplete: true}
 					}
-					got, err := r.l.ReadForFollower(offset, maxBytes, upTo, minOne)
+					got, err := r.l.ReadForFollower(offset, maxBytes, upTo, minOne, OrdinarySlots)
 					must(t, err)
 					if got.Bytes() != nil {
 						inMemory++

@@ -30,9 +30,9 @@ const (
 
 // verifyRead checks the bytes [from, stop) of segs[i] if they are cold or the allowance permits.
 // With gap, the reader has skipped offsets to get there, so the preceding batches are checked too.
-// kept is as for verifyRange, and spans may be nil.
+// kept is as for verifyRange.
 func (l *Log) verifyRead(view segment.TailView, segs []*segment.Segment, i int, from, stop int64, gap bool,
-	kept *[]byte, spans *SpanBudget) error {
+	kept *[]byte, o readOptions) error {
 	s, allowance := segs[i], &l.dir().recheck
 	gap = gap && s.Damage.Load() == nil // they may be a hole
 	now := allowance.Now.Load()
@@ -40,7 +40,7 @@ func (l *Log) verifyRead(view segment.TailView, segs []*segment.Segment, i int, 
 
 	var verified, fresh bool
 	if cold := s.Cold.Load(); from < cold || (gap && from == cold) {
-		if err := l.checkColdSpans(view, segs, i, from, stop, gap, spans); err != nil {
+		if err := l.checkColdSpans(view, segs, i, from, stop, gap, o); err != nil {
 			return err
 		}
 		verified, fresh = s.Spans.NoteRead(firstToCheck(from, gap), min(stop, s.Readable(view)), now-freshFor.Milliseconds())
@@ -54,14 +54,14 @@ func (l *Log) verifyRead(view segment.TailView, segs []*segment.Segment, i int, 
 		if verified {
 			return nil
 		}
-		return l.verifyCold(view, segs, i, from, stop, gap)
+		return l.verifyCold(view, segs, i, from, stop, gap, o.slots)
 	}
-	first, err := s.LookBack(from, gap)
+	first, err := s.LookBack(from, gap, o.slots)
 	if first != from {
 		kept = nil // the copy would begin with other batches
 	}
 	if err == nil {
-		_, err = l.verifyRange(view, segs, i, first, stop, kept)
+		_, err = l.verifyRange(view, segs, i, first, stop, kept, o.slots)
 	}
 	return err
 }
@@ -92,7 +92,7 @@ func coolDown(s *segment.Segment, view segment.TailView, now int64) {
 
 // checkColdSpans checks the spans of the cold part of the bytes [from, stop) of segs[i],
 // or leaves that to the scrubber.
-func (l *Log) checkColdSpans(view segment.TailView, segs []*segment.Segment, i int, from, stop int64, gap bool, spans *SpanBudget) error {
+func (l *Log) checkColdSpans(view segment.TailView, segs []*segment.Segment, i int, from, stop int64, gap bool, o readOptions) error {
 	s := segs[i]
 	hasLastRecord := i+1 == len(segs) || segs[i+1].Base >= view.End
 	end := s.Readable(view)
@@ -100,8 +100,8 @@ func (l *Log) checkColdSpans(view segment.TailView, segs []*segment.Segment, i i
 	stop = min(stop, s.Cold.Load())
 	from = firstToCheck(from, gap)
 
-	budgeted := spans != nil && !newest && s.Damage.Load() == nil // an inspection has checked them all
-	if budgeted && !spans.admit(s.Spans.Unchecked(from, stop)) {
+	budgeted := o.spans != nil && !newest && s.Damage.Load() == nil // an inspection has checked them all
+	if budgeted && !o.spans.admit(s.Spans.Unchecked(from, stop)) {
 		return ErrOverBudget
 	}
 	if gap || !newest || s.Spans.Unchecked(from, stop) <= stop-from+affordableSpanBytes {
@@ -109,7 +109,7 @@ func (l *Log) checkColdSpans(view segment.TailView, segs []*segment.Segment, i i
 		if s.Base < view.Base {
 			endOffset = segs[i+1].Base
 		}
-		return s.VerifySpans(from, stop, endOffset, l.dir().recheck.Now.Load())
+		return s.VerifySpans(from, stop, endOffset, l.dir().recheck.Now.Load(), o.slots)
 	}
 
 	// This process has hashed what it wrote itself, so that can wait for the next scrub.

@@ -4,8 +4,8 @@ import "barnabas/internal/storage/segment"
 
 // ReadWhole is Read without a partial last batch. next is the offset after the slice,
 // or offset if it is empty. upTo must be a log end offset, past or present.
-func (l *Log) ReadWhole(offset int64, maxBytes int, upTo int64, minOne bool) (s Slice, next int64, err error) {
-	s, err = l.readOrInspect(offset, maxBytes, upTo, minOne, readOptions{wholeFirst: true})
+func (l *Log) ReadWhole(offset int64, maxBytes int, upTo int64, minOne bool, slots Slots) (s Slice, next int64, err error) {
+	s, err = l.readOrInspect(offset, maxBytes, upTo, minOne, readOptions{wholeFirst: true, slots: slots})
 	if err != nil || s.Len == 0 {
 		return s, offset, err
 	}
@@ -25,8 +25,8 @@ func (l *Log) ReadWhole(offset int64, maxBytes int, upTo int64, minOne bool) (s 
 	buf := segment.LookupBuffers.Get()
 	defer segment.LookupBuffers.Put(buf)
 	for from := end; from > s.Pos; {
-		from = max(seg.IndexedBefore(from), s.Pos)
-		sc := segment.Scan(s.File.File, from, end, *buf)
+		from = max(seg.IndexedBefore(from, slots), s.Pos)
+		sc := segment.Scan(s.File.Reader(slots), from, end, *buf)
 		for ok := true; ok; {
 			if ok, err = sc.Step(); ok {
 				next = sc.Header.LastOffset() + 1

@@ -19,7 +19,7 @@ func TestReadWholeEndsAtABatch(t *testing.T) {
 	for range 20 {
 		for offset, end := int64(0), l.EndOffset(); offset < end; {
 			limit, minOne := 1<<rng.IntN(18), rng.IntN(2) == 0
-			s, next, err := l.ReadWhole(offset, limit, end, minOne)
+			s, next, err := l.ReadWhole(offset, limit, end, minOne, OrdinarySlots)
 			must(t, err)
 			data := make([]byte, s.Len)
 			s.ReadAt(data, 0)

@@ -158,9 +158,9 @@ func (l *Log) verifySearch(view segment.TailView, segs []*segment.Segment, i int
 	inspected := s.Inspected.Load() || s.Damage.Load() != nil
 	if last.Limit > 0 && !inspected {
 		if before, joins := s.JoinsNeighbors(last.Pos, s.Readable(view), end); joins {
-			_, err := l.verifyRange(view, segs, i, before, last.Limit, nil)
+			_, err := l.verifyRange(view, segs, i, before, last.Limit, nil, OrdinarySlots)
 			return err
 		}
 	}
-	return l.verifyRead(view, segs, i, from, last.Limit, false, nil, nil)
+	return l.verifyRead(view, segs, i, from, last.Limit, false, nil, readOptions{})
 }

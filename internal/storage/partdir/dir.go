@@ -147,7 +147,11 @@ func (d *Dir) WriteDurably(name string, data []byte) error {
 // SyncSegment fsyncs a segment. The kernel reports a failed write to one caller only, so
 // a roll and a flush take turns, and each fails if the other or a writeback has.
 func (d *Dir) SyncSegment(s *segment.Segment) error {
-	ref, err := s.File.Acquire()
+	slots := segment.Ordinary
+	if s.Active.Load() { // an acknowledgement may wait for this
+		slots = segment.Reserved
+	}
+	ref, err := s.File.AcquireIn(slots, os.O_RDWR)
 	if err != nil {
 		return err
 	}

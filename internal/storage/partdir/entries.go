@@ -108,9 +108,10 @@ func (e Entries) RemoveSegment(base int64) error {
 	return e.RemoveAt(base, layout.LogSuffix, layout.IndexSuffix, layout.TimeIndexSuffix, layout.TxnIndexSuffix)
 }
 
-// OpenSegment opens a segment's file through the file cache.
+// OpenSegment opens a segment's file through the file cache, in order to change it. Appends wait for
+// that, so it takes a reserved slot.
 func (e Entries) OpenSegment(s *segment.Segment, flag int) (*segment.FileRef, error) {
-	ref, err := s.File.AcquireFlag(flag)
+	ref, err := s.File.AcquireIn(segment.Reserved, flag)
 	if flag&os.O_CREATE == 0 {
 		return ref, err
 	}

@@ -48,10 +48,10 @@ type segmentHealth struct {
 }
 
 // LookBack returns where to begin the verification of a read: with gap, two index entries earlier.
-func (s *Segment) LookBack(from int64, gap bool) (int64, error) {
+func (s *Segment) LookBack(from int64, gap bool, slots Slots) (int64, error) {
 	for n := 0; gap && n < 2 && from > 0; n++ {
 		var e [OffsetEntry]byte // stays zero without an entry
-		if _, err := s.Offsets.floor(positionOf, from-1, e[:]); err != nil {
+		if _, err := s.Offsets.floor(positionOf, from-1, e[:], slots); err != nil {
 			return 0, Stale(err)
 		}
 		from = min(positionOf(e[:]), from)
@@ -85,12 +85,12 @@ func (d *Damage) locate(s *Segment, offset, upTo int64) (at place, limit int64, 
 	}
 	e := d.Intact[i]
 	find := func(offset int64) (place, bool, error) {
-		if start, err := s.floor(offset); err == nil && start > e.Pos && start < e.Limit {
-			if at, ok, _, err := s.find(start, offset, e.Limit); err == nil && ok && at.Base <= offset {
+		if start, err := s.floor(offset, Ordinary); err == nil && start > e.Pos && start < e.Limit {
+			if at, ok, _, err := s.find(start, offset, e.Limit, Ordinary); err == nil && ok && at.Base <= offset {
 				return at, true, nil
 			}
 		}
-		at, ok, _, err := s.find(e.Pos, offset, e.Limit)
+		at, ok, _, err := s.find(e.Pos, offset, e.Limit, Ordinary)
 		return at, ok, err
 	}
 	if limit = e.Limit; upTo < e.End {

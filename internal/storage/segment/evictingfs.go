@@ -32,8 +32,12 @@ func (t *evictingFS) retry(call func() error) error {
 	return err
 }
 
-func (t *evictingFS) OpenFile(name string, flag int, perm fs.FileMode) (f vfs.File, err error) {
-	err = t.retry(func() (err error) { f, err = t.FS.OpenFile(name, flag, perm); return err })
+func (t *evictingFS) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
+	return t.openIn(Ordinary, name, flag, perm)
+}
+
+func (t *evictingFS) openIn(slots Slots, name string, flag int, perm fs.FileMode) (f vfs.File, err error) {
+	err = t.retry(func() (err error) { f, err = slots.open(t.FS, name, flag, perm); return err })
 	return f, err
 }
 

@@ -13,7 +13,7 @@ import (
 // fileCache bounds the number of open files. It evicts with the clock (second chance)
 // algorithm, an approximation of LRU that takes no lock on a hit.
 type fileCache struct {
-	Fs    vfs.FS
+	Fs    *evictingFS
 	limit int
 	mu    struct {
 		sync.Mutex
@@ -91,9 +91,13 @@ func (r *FileRef) Release() {
 
 // Acquire returns a reference to the file, opening it if necessary. It returns
 // ErrClosed after close.
-func (h *Handle) Acquire() (*FileRef, error) { return h.AcquireFlag(os.O_RDWR) }
+func (h *Handle) Acquire() (*FileRef, error) { return h.AcquireIn(Ordinary, os.O_RDWR) }
 
-func (h *Handle) AcquireFlag(flag int) (*FileRef, error) {
+// AcquireFlag is Acquire with the flags for opening the file.
+func (h *Handle) AcquireFlag(flag int) (*FileRef, error) { return h.AcquireIn(Ordinary, flag) }
+
+// AcquireIn is AcquireFlag with the slots for opening the file.
+func (h *Handle) AcquireIn(slots Slots, flag int) (*FileRef, error) {
 	if r := h.Cached(); r != nil {
 		return r, nil
 	}
@@ -102,7 +106,7 @@ func (h *Handle) AcquireFlag(flag int) (*FileRef, error) {
 		if h.closed.Load() {
 			return nil, ErrClosed
 		}
-		f, err := h.cache().Fs.OpenFile(h.path(), flag, 0o644)
+		f, err := h.cache().Fs.openIn(slots, h.path(), flag, 0o644)
 		if err != nil {
 			return nil, err
 		}

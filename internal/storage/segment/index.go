@@ -3,6 +3,7 @@ package segment
 import (
 	"encoding/binary"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"sort"
@@ -135,7 +136,7 @@ func positionOf(e []byte) int64 { return int64(binary.BigEndian.Uint32(e[4:])) }
 func TimestampOf(e []byte) int64 { return int64(binary.BigEndian.Uint64(e)) }
 
 // floor copies to e the last entry whose field is at most k, or returns false.
-func (x *index) floor(field func([]byte) int64, k int64, e []byte) (bool, error) {
+func (x *index) floor(field func([]byte) int64, k int64, e []byte, slots Slots) (bool, error) {
 	st := x.State.Load()
 	n := int(st.N.Load())
 	if n > 0 && field(st.buf) <= k {
@@ -146,16 +147,16 @@ func (x *index) floor(field func([]byte) int64, k int64, e []byte) (bool, error)
 	if st.inFile == 0 {
 		return false, nil
 	}
-	ref, err := x.File.Acquire()
+	ref, err := x.File.AcquireIn(slots, os.O_RDWR)
 	if err != nil {
 		return false, err
 	}
 	defer ref.Release()
-	return x.floorInFile(ref, st.inFile, field, k, e)
+	return x.floorInFile(ref.Reader(slots), st.inFile, field, k, e)
 }
 
 // floorInFile does a binary search with single reads until the range fits one buffer.
-func (x *index) floorInFile(ref *FileRef, n int, field func([]byte) int64, k int64, e []byte) (bool, error) {
+func (x *index) floorInFile(file io.ReaderAt, n int, field func([]byte) int64, k int64, e []byte) (bool, error) {
 	buf := LookupBuffers.Get()
 	defer LookupBuffers.Put(buf)
 	page := len(*buf) / x.width
@@ -163,7 +164,7 @@ func (x *index) floorInFile(ref *FileRef, n int, field func([]byte) int64, k int
 	lo, hi := 0, n // the result's index + 1 is in [lo, hi]
 	for hi-lo > page {
 		mid := int(uint(lo+hi) >> 1)
-		if _, err := ref.File.ReadAt((*buf)[:x.width], int64(mid*x.width)); err != nil {
+		if _, err := file.ReadAt((*buf)[:x.width], int64(mid*x.width)); err != nil {
 			return false, err
 		}
 		if field(*buf) <= k {
@@ -177,7 +178,7 @@ func (x *index) floorInFile(ref *FileRef, n int, field func([]byte) int64, k int
 	}
 
 	b := (*buf)[:(hi-lo)*x.width]
-	if _, err := ref.File.ReadAt(b, int64(lo*x.width)); err != nil {
+	if _, err := file.ReadAt(b, int64(lo*x.width)); err != nil {
 		return false, err
 	}
 	i := sort.Search(hi-lo, func(i int) bool { return field(b[i*x.width:]) > k })

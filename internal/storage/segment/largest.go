@@ -17,7 +17,7 @@ func (s *Segment) CorrectLargest(timestamp, offset int64) int64 {
 // LargestNear raises a timestamp to the largest of the batches from an offset's index entry up to
 // that offset. What is corrupt or unreadable shows nothing; the reads that need it report it.
 func (s *Segment) LargestNear(offset, largest int64) int64 {
-	start, err := s.floor(offset)
+	start, err := s.floor(offset, Ordinary)
 	if err != nil {
 		return largest
 	}

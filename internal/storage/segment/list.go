@@ -77,7 +77,7 @@ func EndBefore(segs []*Segment, offset int64) int64 {
 	defer ref.Release()
 	buf := LookupBuffers.Get()
 	defer LookupBuffers.Put(buf)
-	for sc, end := Scan(ref.File, s.IndexedBefore(at.Pos), at.Pos, *buf), s.Base; ; end = sc.Header.NextOffset() {
+	for sc, end := Scan(ref.File, s.IndexedBefore(at.Pos, Ordinary), at.Pos, *buf), s.Base; ; end = sc.Header.NextOffset() {
 		if ok, err := sc.Step(); err != nil {
 			return offset
 		} else if !ok {

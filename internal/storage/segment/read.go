@@ -42,6 +42,8 @@ type Slice struct {
 	// FirstIncomplete is set if the first batch exceeds maxBytes and is partial or omitted
 	// because minOne was not set.
 	FirstIncomplete bool
+	// Slots are those that reads of the slice take.
+	Slots Slots
 	// Spared is the size of a partial last batch that fit maxBytes but was omitted.
 	// Callers count it against the fetch limits as if it had been returned.
 	Spared int
@@ -61,7 +63,7 @@ func (s Slice) ReadAt(p []byte, off int64) (int, error) {
 	if short {
 		p = p[:int64(s.Len)-off]
 	}
-	n, err := s.File.File.ReadAt(p, s.Pos+off)
+	n, err := s.File.Reader(s.Slots).ReadAt(p, s.Pos+off)
 	if n < len(p) {
 		s.File.ReadFailed(err)
 	}
@@ -80,17 +82,17 @@ func (s Slice) Release() {
 
 // ReadPosition finds the first batch that reaches an offset, and the position at which
 // a read of the offsets below upTo ends.
-func (s *Segment) ReadPosition(view TailView, offset, upTo int64) (at place, limit int64, ok bool, err error) {
+func (s *Segment) ReadPosition(view TailView, offset, upTo int64, slots Slots) (at place, limit int64, ok bool, err error) {
 	if d := s.Damage.Load(); d != nil {
 		return d.locate(s, offset, upTo)
 	}
-	if limit, err = s.bound(view, upTo); err != nil {
+	if limit, err = s.bound(view, upTo, slots); err != nil {
 		return at, 0, false, err
 	}
 	if view.Pos >= 0 && s.Base == view.Base {
 		return place{Pos: view.Pos, Size: view.next - view.Pos}, limit, true, nil
 	}
-	at, ok, err = s.Locate(offset, s.Readable(view))
+	at, ok, err = s.locateIn(slots, offset, s.Readable(view))
 	return at, limit, ok, err
 }
 
@@ -103,7 +105,7 @@ func (s *Segment) Readable(view TailView) int64 {
 }
 
 // bound returns the position of the first batch that reaches upTo or beyond.
-func (s *Segment) bound(view TailView, upTo int64) (int64, error) {
+func (s *Segment) bound(view TailView, upTo int64, slots Slots) (int64, error) {
 	size := s.Readable(view)
 	if s.Base < view.Base {
 		if upTo >= view.Base {
@@ -112,7 +114,7 @@ func (s *Segment) bound(view TailView, upTo int64) (int64, error) {
 	} else if view.BoundPos >= 0 {
 		return view.BoundPos, nil
 	}
-	at, ok, err := s.Locate(upTo, size)
+	at, ok, err := s.locateIn(slots, upTo, size)
 	if err != nil || !ok {
 		return size, err
 	}
@@ -121,16 +123,16 @@ func (s *Segment) bound(view TailView, upTo int64) (int64, error) {
 
 // Whole returns the end of the last complete batch between pos and cutoff, or cutoff
 // if that is unknown.
-func (s *Segment) Whole(ref *FileRef, pos, cutoff, limit int64) int64 {
+func (s *Segment) Whole(ref *FileRef, pos, cutoff, limit int64, slots Slots) int64 {
 	var e [OffsetEntry]byte
-	if ok, err := s.Offsets.floor(positionOf, cutoff-1, e[:]); err != nil {
+	if ok, err := s.Offsets.floor(positionOf, cutoff-1, e[:], slots); err != nil {
 		return cutoff
 	} else if ok {
 		pos = max(pos, positionOf(e[:]))
 	}
 	buf := LookupBuffers.Get()
 	defer LookupBuffers.Put(buf)
-	sc := Scan(ref.File, pos, limit, *buf)
+	sc := Scan(ref.Reader(slots), pos, limit, *buf)
 	for sc.Next < cutoff {
 		if ok, err := sc.Step(); !ok || err != nil {
 			return cutoff
@@ -143,12 +145,12 @@ func (s *Segment) Whole(ref *FileRef, pos, cutoff, limit int64) int64 {
 }
 
 // IndexedBefore returns the position of the last index entry below pos, or 0. s may be nil.
-func (s *Segment) IndexedBefore(pos int64) int64 {
+func (s *Segment) IndexedBefore(pos int64, slots Slots) int64 {
 	if s == nil {
 		return 0
 	}
 	var e [OffsetEntry]byte
-	if ok, err := s.Offsets.floor(positionOf, pos-1, e[:]); err != nil || !ok || positionOf(e[:]) >= pos {
+	if ok, err := s.Offsets.floor(positionOf, pos-1, e[:], slots); err != nil || !ok || positionOf(e[:]) >= pos {
 		return 0
 	}
 	return positionOf(e[:])
@@ -158,7 +160,7 @@ func (s *Segment) IndexedBefore(pos int64) int64 {
 // if that is unknown. pos is that of a batch. An index entry counts only if its batch confirms it.
 func (s *Segment) OffsetAfter(ref *FileRef, pos, end int64) int64 {
 	var e [OffsetEntry]byte
-	indexed, err := s.Offsets.floor(positionOf, end-1, e[:])
+	indexed, err := s.Offsets.floor(positionOf, end-1, e[:], Ordinary)
 	if err != nil || (indexed && positionOf(e[:]) >= end) {
 		return MaxOffset
 	}

@@ -38,7 +38,7 @@ func (s *Segment) skipOlder(ts, start, limit int64) (int64, error) {
 		return 0, err
 	}
 	var e [TimeEntry]byte
-	ok, err := s.Times.floor(TimestampOf, ts-1, e[:])
+	ok, err := s.Times.floor(TimestampOf, ts-1, e[:], Ordinary)
 	offset := s.Base + int64(binary.BigEndian.Uint32(e[8:]))
 	if err != nil || !ok || offset <= start {
 		return start, Stale(err)
@@ -65,7 +65,7 @@ func (s *Segment) JoinsNeighbors(pos, limit, end int64) (before int64, joins boo
 	buf := LookupBuffers.Get()
 	defer LookupBuffers.Put(buf)
 
-	sc := Scan(ref.File, s.IndexedBefore(pos), limit, *buf)
+	sc := Scan(ref.File, s.IndexedBefore(pos, Ordinary), limit, *buf)
 	next := s.Base
 	for {
 		if ok, _ := sc.Step(); !ok || sc.Pos > pos { // a corrupt index entry leads past it

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io/fs"
+	"os"
 	"sync/atomic"
 
 	"barnabas/internal/protocol/record"
@@ -100,14 +101,18 @@ type place struct {
 // Locate finds the first batch that reaches offset, among the first limit bytes;
 // false when all end below it.
 func (s *Segment) Locate(offset, limit int64) (place, bool, error) {
+	return s.locateIn(Ordinary, offset, limit)
+}
+
+func (s *Segment) locateIn(slots Slots, offset, limit int64) (place, bool, error) {
 	if limit == 0 {
 		return place{}, false, nil // the file may not exist yet
 	}
-	start, err := s.floor(offset)
+	start, err := s.floor(offset, slots)
 	if err != nil {
 		return place{}, false, err
 	}
-	at, ok, hops, err := s.find(start, offset, limit)
+	at, ok, hops, err := s.find(start, offset, limit, slots)
 	lost := start > 0 && (start >= limit || err != nil && !errors.Is(err, ErrStale) || ok && at.Pos == start && at.Base > offset)
 	far := hops > 4096 && s.rebuilt.CompareAndSwap(false, true)
 	if !lost && !far {
@@ -119,36 +124,36 @@ func (s *Segment) Locate(offset, limit int64) (place, bool, error) {
 		if err := s.RebuildIndexes(); err != nil {
 			return place{}, false, err
 		}
-		if start, err = s.floor(offset); err != nil {
+		if start, err = s.floor(offset, slots); err != nil {
 			return place{}, false, err
 		}
 	}
-	at, ok, _, err = s.find(start, offset, limit)
+	at, ok, _, err = s.find(start, offset, limit, slots)
 	return at, ok, err
 }
 
 // floor returns the position of the index entry for offset, or 0.
-func (s *Segment) floor(offset int64) (int64, error) {
+func (s *Segment) floor(offset int64, slots Slots) (int64, error) {
 	if err := s.CheckIndexes(); err != nil {
 		return 0, err
 	}
 	var e [OffsetEntry]byte
-	ok, err := s.Offsets.floor(relativeOf, min(offset-s.Base, 1<<31-1), e[:])
+	ok, err := s.Offsets.floor(relativeOf, min(offset-s.Base, 1<<31-1), e[:], slots)
 	if err != nil || !ok {
 		return 0, Stale(err)
 	}
 	return positionOf(e[:]), nil
 }
 
-func (s *Segment) find(start, offset, limit int64) (place, bool, int, error) {
-	ref, err := s.File.Acquire()
+func (s *Segment) find(start, offset, limit int64, slots Slots) (place, bool, int, error) {
+	ref, err := s.File.AcquireIn(slots, os.O_RDWR)
 	if err != nil {
 		return place{}, false, 0, Stale(err)
 	}
 	defer ref.Release()
 	buf := LookupBuffers.Get()
 	defer LookupBuffers.Put(buf)
-	sc := Scan(ref.File, start, limit, *buf)
+	sc := Scan(ref.Reader(slots), start, limit, *buf)
 	for {
 		ok, err := sc.Step()
 		if err != nil {

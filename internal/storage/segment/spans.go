@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"os"
 	"slices"
 	"sync"
 
@@ -147,7 +148,7 @@ func (x *spanList) SetHashed(i int, unhashed, hashed manifest.Span, current func
 
 // CheckSpans checks the hashes that cover the bytes [from, stop), unless a read has done so.
 func (s *Segment) CheckSpans(from, stop int64) error {
-	return s.checkEachSpan(from, stop, func(file io.ReaderAt, pos int64, span manifest.Span) (spanCheck, error) {
+	return s.checkEachSpan(from, stop, Ordinary, func(file io.ReaderAt, pos int64, span manifest.Span) (spanCheck, error) {
 		ok, err := matchesSpan(file, pos, span)
 		return spanCheck{hash: ok}, err
 	})
@@ -155,8 +156,8 @@ func (s *Segment) CheckSpans(from, stop int64) error {
 
 // VerifySpans is CheckSpans, but verifies the batches in the same pass, so that the reads of a span
 // need not go through it once more. All offsets of the segment lie below end, and now is in ms.
-func (s *Segment) VerifySpans(from, stop, end, now int64) error {
-	return s.checkEachSpan(from, stop, func(file io.ReaderAt, pos int64, span manifest.Span) (spanCheck, error) {
+func (s *Segment) VerifySpans(from, stop, end, now int64, slots Slots) error {
+	return s.checkEachSpan(from, stop, slots, func(file io.ReaderAt, pos int64, span manifest.Span) (spanCheck, error) {
 		var found manifest.Span
 		v := Verifier{File: file, Size: pos + span.Size, Base: s.Base, End: end}
 		v.Each = func(h record.Batch, at Extent) error {
@@ -171,7 +172,8 @@ func (s *Segment) VerifySpans(from, stop, end, now int64) error {
 }
 
 // checkEachSpan calls check for the spans of the bytes [from, stop) that need it, and records the results.
-func (s *Segment) checkEachSpan(from, stop int64, check func(file io.ReaderAt, pos int64, span manifest.Span) (spanCheck, error)) error {
+func (s *Segment) checkEachSpan(from, stop int64, slots Slots,
+	check func(file io.ReaderAt, pos int64, span manifest.Span) (spanCheck, error)) error {
 	for x := &s.Spans; s.Damage.Load() == nil; { // an inspection has checked them all
 		i, pos, span := x.find(func(i int, pos int64, _ manifest.Span) bool {
 			return x.needsCheckLocked(i, pos, from, stop)
@@ -180,11 +182,11 @@ func (s *Segment) checkEachSpan(from, stop int64, check func(file io.ReaderAt, p
 			break
 		}
 
-		ref, err := s.File.Acquire()
+		ref, err := s.File.AcquireIn(slots, os.O_RDWR)
 		if err != nil {
 			return Stale(err)
 		}
-		result, err := check(ref.File, pos, span)
+		result, err := check(ref.Reader(slots), pos, span)
 		ref.Release()
 		if err != nil || !result.hash {
 			return s.Corrupt(-1, pos, cmp.Or(err, ErrHash))

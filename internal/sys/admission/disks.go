@@ -12,10 +12,12 @@ import (
 )
 
 // Concurrent calls per log directory. Reads have their own limit because a frozen
-// file system blocks only writes.
+// file system blocks only writes. The reserved reads are those that acknowledgements
+// wait for: they come from the page cache, and must not queue behind a replay.
 const (
-	maxDiskWrites = 64
-	maxDiskReads  = 32
+	maxDiskWrites    = 64
+	maxDiskReads     = 32
+	maxReservedReads = 32
 )
 
 // maxDiskSyncs of the writes may be fsyncs of files, so that an append that needs none does not queue
@@ -28,31 +30,36 @@ const maxDiskSyncs = 48
 // multiply them, and releasing a descriptor must not wait for a slot.
 type Disks struct {
 	vfs.FS
-	dirs []disk
+	dirs []*disk
 }
 
 type disk struct {
-	path          string
-	reads, writes *Gate
-	syncs         semaphore.Semaphore // a token for each fsync in progress
+	path                    string
+	reads, reserved, writes *Gate
+	syncs                   semaphore.Semaphore // a token for each fsync in progress; nil outside the log directories
 }
+
+// unlimited stands for all paths outside the log directories.
+var unlimited = &disk{}
 
 // Disks wraps fsys. Calls outside dirs are not limited.
 func (c *Controller) Disks(fsys vfs.FS, dirs []string) *Disks {
 	d := &Disks{FS: fsys}
 	for _, dir := range dirs {
-		d.dirs = append(d.dirs, disk{
-			path:   filepath.Clean(dir),
-			reads:  c.Gate("disk_reads", dir, maxDiskReads),
-			writes: c.Gate("disk_writes", dir, maxDiskWrites),
-			syncs:  semaphore.New(maxDiskSyncs),
+		d.dirs = append(d.dirs, &disk{
+			path:     filepath.Clean(dir),
+			reads:    c.Gate("disk_reads", dir, maxDiskReads),
+			reserved: c.Gate("disk_reserved_reads", dir, maxReservedReads),
+			writes:   c.Gate("disk_writes", dir, maxDiskWrites),
+			syncs:    semaphore.New(maxDiskSyncs),
 		})
 	}
 	return d
 }
 
 // of returns the innermost log directory that contains name.
-func (d *Disks) of(name string) (found disk) {
+func (d *Disks) of(name string) *disk {
+	found := unlimited
 	for _, dir := range d.dirs {
 		rest, ok := strings.CutPrefix(name, dir.path)
 		if ok && (rest == "" || rest[0] == filepath.Separator) && len(dir.path) > len(found.path) {
@@ -71,6 +78,14 @@ func (d *Disks) Reads(dir string) *Gate {
 	return d.of(dir).reads
 }
 
+// ReservedReads is Reads for an in-sync follower.
+func (d *Disks) ReservedReads(dir string) *Gate {
+	if d == nil {
+		return nil
+	}
+	return d.of(dir).reserved
+}
+
 // enter takes a slot and returns g, for use as: defer enter(g).Leave().
 func enter(g *Gate) *Gate {
 	g.Enter()
@@ -80,16 +95,25 @@ func enter(g *Gate) *Gate {
 // OpenFile implements [vfs.FS].
 func (d *Disks) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
 	dir := d.of(name)
-	gate := dir.reads
+	defer enter(dir.gateToOpen(flag, dir.reads)).Leave()
+	return d.open(dir, name, flag, perm)
+}
+
+// gateToOpen returns reads, unless opening with flag may write.
+func (d *disk) gateToOpen(flag int, reads *Gate) *Gate {
 	if flag&(os.O_CREATE|os.O_TRUNC) != 0 {
-		gate = dir.writes
+		return d.writes
 	}
-	defer enter(gate).Leave()
+	return reads
+}
+
+// open opens a file of dir. The caller holds a slot.
+func (d *Disks) open(dir *disk, name string, flag int, perm fs.FileMode) (vfs.File, error) {
 	f, err := d.FS.OpenFile(name, flag, perm)
 	if err != nil {
 		return nil, err
 	}
-	return &file{f, dir.reads, dir.writes, dir.syncs}, nil
+	return &file{f, dir}, nil
 }
 
 // Mkdir implements [vfs.FS].
@@ -148,8 +172,7 @@ func (d *Disks) ReadDir(name string) ([]fs.DirEntry, error) {
 
 type file struct {
 	vfs.File
-	reads, writes *Gate
-	syncs         semaphore.Semaphore // nil outside the log directories
+	*disk
 }
 
 func (f *file) ReadAt(p []byte, off int64) (int, error) {

@@ -16,6 +16,8 @@
 //  2. Waiters are served in arrival order.
 //  3. Each limit is listed by [Controller.Usage], and logs at most one line per
 //     interval while it is reached.
+//  4. A call in a reserved slot of [Disks] waits for no ordinary read, and one in a
+//     spare slot neither waits nor passes a waiter.
 //
 // # Connections
 //

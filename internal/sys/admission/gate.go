@@ -29,6 +29,24 @@ func (g *Gate) Enter() {
 	}
 }
 
+// EnterIfSpare takes a slot for a call that nobody waits for, and reports whether it did. Half of the
+// slots must be free, so that the next callers of Enter find one too.
+func (g *Gate) EnterIfSpare() bool {
+	if g == nil {
+		return true
+	}
+
+	for {
+		callers := g.callers.Load()
+		if callers >= g.meter.limit/2 {
+			return false
+		}
+		if g.callers.CompareAndSwap(callers, callers+1) {
+			return true
+		}
+	}
+}
+
 // Leave releases a slot, to the first waiter if there is one.
 func (g *Gate) Leave() {
 	if g != nil && g.callers.Add(-1) >= g.meter.limit {
