@@ -3,10 +3,11 @@
 // [Contents], which belong to the handler of Fetch.
 //
 // Cache.mu guards the table. It is not held while Contents are called, and an incremental fetch
-// does not take it.
+// takes it only if it changes the number of its partitions.
 //
 // Invariants:
 //  1. The Contents of a session that leaves the cache are retired exactly once.
+//  2. Finding a session to evict takes amortized logarithmic time.
 package fetchsession
 
 import (
@@ -14,10 +15,6 @@ import (
 	"sync"
 	"time"
 )
-
-// protection is how long a new or recently used session is protected from eviction
-// (KafkaConfig.MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
-const protection = 120 * time.Second
 
 // Cache is safe for concurrent use.
 type Cache struct {
@@ -27,8 +24,11 @@ type Cache struct {
 
 	mu struct {
 		sync.Mutex
-		byID      map[int32]*Session
-		evictions int64
+		byID       map[int32]*Session
+		followers  map[int32]*Session // those of byID that are privileged
+		candidates candidates
+		partitions int // of all sessions
+		evictions  int64
 	}
 }
 
@@ -36,6 +36,8 @@ type Cache struct {
 func NewCache(slots int, now func() time.Time) *Cache {
 	c := &Cache{slots: slots, now: now}
 	c.mu.byID = make(map[int32]*Session)
+	c.mu.followers = make(map[int32]*Session)
+	c.mu.candidates = newCandidates()
 	return c
 }
 
@@ -48,7 +50,7 @@ func (c *Cache) Add(s *Session, o Options) bool {
 	s.privileged = o.Follower
 	s.created = now
 	s.epoch = 1
-	s.SetSize(o.Partitions)
+	s.size = o.Partitions
 	if o.Follower {
 		s.activity = new(Activity)
 		s.activity.record(now)
@@ -70,47 +72,54 @@ func (c *Cache) insert(session *Session, now time.Time) bool {
 	c.mu.Lock()
 	var victim *Session
 	if len(c.mu.byID) >= c.slots {
-		victim = c.victimLocked(session, now)
+		victim = c.mu.candidates.victim(session, now)
 		if victim == nil {
 			c.mu.Unlock()
 			return false
 		}
-		delete(c.mu.byID, victim.id)
-		c.lookup.Delete(victim.id)
+		c.removeLocked(victim)
 		c.mu.evictions++
 	}
-	for session.id == 0 || c.mu.byID[session.id] != nil {
-		session.id = rand.Int32N(1<<31-1) + 1
-	}
-	c.mu.byID[session.id] = session
-	c.lookup.Store(session.id, session)
+	c.addLocked(session)
 	c.mu.Unlock()
+
 	if victim != nil {
 		victim.contents.Retire()
 	}
 	return true
 }
 
-// victimLocked chooses the session to evict for a new one: a stale session, else the
-// smallest evictable session that is smaller or less privileged.
-func (c *Cache) victimLocked(session *Session, now time.Time) *Session {
-	var oldest, least *Session
-	for _, other := range c.mu.byID {
-		if oldest == nil || other.lastUsed().Before(oldest.lastUsed()) {
-			oldest = other
-		}
-		evictable := now.Sub(other.created) > protection || session.privileged && !other.privileged
-		if evictable && (least == nil || other.lessThan(least)) {
-			least = other
-		}
+func (c *Cache) addLocked(session *Session) {
+	for session.id == 0 || c.mu.byID[session.id] != nil {
+		session.id = rand.Int32N(1<<31-1) + 1
 	}
-	if oldest != nil && now.Sub(oldest.lastUsed()) > protection {
-		return oldest
+
+	c.mu.byID[session.id] = session
+	if session.privileged {
+		c.mu.followers[session.id] = session
 	}
-	if least != nil && least.lessThan(session) {
-		return least
+	c.mu.candidates.add(session)
+	c.mu.partitions += session.size
+	c.lookup.Store(session.id, session)
+}
+
+func (c *Cache) removeLocked(session *Session) {
+	delete(c.mu.byID, session.id)
+	delete(c.mu.followers, session.id)
+	c.mu.candidates.remove(session)
+	c.mu.partitions -= session.size
+	c.lookup.Delete(session.id)
+}
+
+// resize changes the size of a session, which may have left the cache.
+func (c *Cache) resize(session *Session, partitions int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mu.byID[session.id] == session {
+		c.mu.partitions += partitions - session.size
 	}
-	return nil
+	session.size = partitions
+	c.mu.candidates.resized(session)
 }
 
 // endAbandoned ends the sessions of followers that have stopped using them, and those from earlier
@@ -120,9 +129,9 @@ func (c *Cache) victimLocked(session *Session, now time.Time) *Session {
 func (c *Cache) endAbandoned(opener Broker, now time.Time) {
 	var abandoned []int32
 	c.mu.Lock()
-	for id, session := range c.mu.byID {
+	for id, session := range c.mu.followers {
 		unused := now.Sub(session.lastUsed()) > protection
-		if session.privileged && (unused || session.broker.precedes(opener)) {
+		if unused || session.broker.precedes(opener) {
 			abandoned = append(abandoned, id)
 		}
 	}
@@ -136,9 +145,11 @@ func (c *Cache) endAbandoned(opener Broker, now time.Time) {
 func (c *Cache) End(id int32) {
 	c.mu.Lock()
 	session := c.mu.byID[id]
-	delete(c.mu.byID, id)
-	c.lookup.Delete(id)
+	if session != nil {
+		c.removeLocked(session)
+	}
 	c.mu.Unlock()
+
 	if session != nil {
 		session.contents.Retire()
 	}
@@ -168,9 +179,5 @@ type Stats struct {
 func (c *Cache) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	all := Stats{Sessions: len(c.mu.byID), Evictions: c.mu.evictions}
-	for _, session := range c.mu.byID {
-		all.Partitions += int(session.size.Load())
-	}
-	return all
+	return Stats{Sessions: len(c.mu.byID), Partitions: c.mu.partitions, Evictions: c.mu.evictions}
 }

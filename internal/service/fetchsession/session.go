@@ -34,7 +34,7 @@ func (b Broker) precedes(next Broker) bool {
 	return b.ID == next.ID && b.Epoch >= 0 && b.Epoch < next.Epoch
 }
 
-// Session is an entry of the cache. Only one request at a time may call Advance.
+// Session is an entry of the cache. Only one request at a time may call Advance and SetSize.
 type Session struct {
 	id         int32
 	cache      *Cache
@@ -48,7 +48,11 @@ type Session struct {
 
 	// For eviction.
 	used atomic.Int64 // the time of the last request, as a duration since created
-	size atomic.Int64 // partitions
+	size int          // partitions; written under Cache.mu, by the request that may call SetSize
+
+	// Guarded by Cache.mu; see candidates.
+	orderedUse time.Time                           // not after lastUsed
+	at         struct{ byUse, byAge, byValue int } // positions in the heaps
 }
 
 // Activity is when a follower last used its session (replica.FollowerSession). It is allocated
@@ -91,7 +95,11 @@ func (s *Session) Activity() replica.FollowerSession {
 func (s *Session) RecordActivity() { s.activity.record(s.cache.now()) }
 
 // SetSize records the number of partitions. Small sessions are evicted first.
-func (s *Session) SetSize(partitions int) { s.size.Store(int64(partitions)) }
+func (s *Session) SetSize(partitions int) {
+	if partitions != s.size {
+		s.cache.resize(s, partitions)
+	}
+}
 
 // Advance checks an incremental request, and moves on to the next epoch. With activity, it also
 // does what RecordActivity does.
@@ -122,5 +130,5 @@ func (s *Session) lessThan(other *Session) bool {
 	if s.privileged != other.privileged {
 		return other.privileged
 	}
-	return s.size.Load() < other.size.Load()
+	return s.size < other.size
 }
