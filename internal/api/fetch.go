@@ -75,6 +75,7 @@ type fetching struct {
 
 	downloading bool // some partition waits for remote records
 	cold        coldread.Pass
+	exhaustedBy *fetchPartition // whose read has used up the budget of cold; nil: none
 
 	body wire.Reader // of a session's request, while it is queued
 	wait fetchWait

@@ -21,6 +21,7 @@ func (f *fetching) turns() *coldread.Turns {
 
 // beginColdReads returns the partition whose turn it is, or nil.
 func (f *fetching) beginColdReads(partitions []*fetchPartition) *fetchPartition {
+	f.exhaustedBy = nil
 	if due := f.turns().Begin(&f.cold); !due {
 		return nil
 	}
@@ -33,12 +34,31 @@ func (f *fetching) beginColdReads(partitions []*fetchPartition) *fetchPartition 
 	return nil
 }
 
-// endColdReads passes the turn on.
-func (f *fetching) endColdReads() {
+// endColdReads passes the turn on, and has the span checked that the next fetch is likely to need.
+func (f *fetching) endColdReads(partitions []*fetchPartition) {
 	f.turns().End(&f.cold)
 	if f.cold.OverBudget {
 		f.urgent = true // the next fetch brings more, and waiting does not
 	}
+
+	if p := f.nextToCheck(partitions); p != nil && p.part != nil && p.part.Log() != nil {
+		p.part.Log().CheckAhead(p.offset)
+	}
+}
+
+// nextToCheck returns the partition that has the next turn, or else the one that has used up the budget.
+// It returns nil if the budget was enough.
+func (f *fetching) nextToCheck(partitions []*fetchPartition) *fetchPartition {
+	if !f.cold.OverBudget {
+		return f.exhaustedBy
+	}
+
+	for _, p := range partitions {
+		if f.cold.IsNext(p.topic, p.index) {
+			return p
+		}
+	}
+	return nil
 }
 
 // readForConsumer reads local records within the fetch's budget, or else remote ones.
@@ -55,6 +75,9 @@ func (f *fetching) readForConsumer(d *fetched, log *storage.Log, records replica
 		slice, err = records.Read(p.offset, maxBytes, d.bound, minOne)
 	}
 
+	if f.exhaustedBy == nil && f.cold.Spans.Exhausted() {
+		f.exhaustedBy = p
+	}
 	overBudget := errors.Is(err, storage.ErrOverBudget)
 	if overBudget {
 		f.cold.OverBudget = true

@@ -48,7 +48,7 @@ func (f *fetching) read() {
 			f.results = append(f.results, d)
 		}
 	}
-	f.endColdReads()
+	f.endColdReads(partitions)
 
 	// Partitions with records queue behind those that got none.
 	if f.set.persistent {

@@ -67,7 +67,7 @@ func startWith(tb testing.TB, more map[string]string, set ...func(*Options)) *ha
 	return startOnStorage(tb, storage.Options{}, more, set...)
 }
 
-// startOnStorage is startWith with the FS, Manual and MaxOpenFiles of disk, and its first directory if it has one.
+// startOnStorage is startWith with the FS, Manual, Now and MaxOpenFiles of disk, and its first directory if it has one.
 func startOnStorage(tb testing.TB, disk storage.Options, more map[string]string, set ...func(*Options)) *harness {
 	tb.Helper()
 	h := &harness{tb: tb, log: &lines{}}
@@ -84,7 +84,7 @@ func startOnStorage(tb testing.TB, disk storage.Options, more map[string]string,
 	}
 	h.config = c
 	h.storage, err = storage.Open(storage.Options{
-		Dirs: []string{dir}, FS: disk.FS, Manual: disk.Manual, MaxOpenFiles: disk.MaxOpenFiles,
+		Dirs: []string{dir}, FS: disk.FS, Manual: disk.Manual, Now: disk.Now, MaxOpenFiles: disk.MaxOpenFiles,
 		Config: c, BrokerID: 1, ClusterID: "c", Logger: log,
 	})
 	if err != nil {

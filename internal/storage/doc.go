@@ -44,7 +44,8 @@
 //	main types         manager.go logdir.go log.go partition_files.go sorted_logs.go options.go errors.go
 //	                   stats.go
 //	appending          append.go append_wait.go append_duplicate.go roll_without_fsync.go
-//	reading            read.go read_budget.go read_limit.go read_whole.go read_verify.go search.go
+//	reading            read.go read_ahead.go read_budget.go read_limit.go read_whole.go read_verify.go
+//	                   search.go
 //	flushing           flush.go flush_quiet.go flush_stagger.go fsync_before_ack.go writeback.go
 //	                   first_indexes.go
 //	periodic work      background.go
@@ -169,4 +170,6 @@
 //  38. A deletion that empties a log saves the epoch of its last record, in the same write of the
 //     manifest. Loading takes that epoch from nowhere else; see epochs.go and epochs_load.go.
 //  39. A deletion of records is confirmed only as far as SavedStart.
+//  40. A check ahead of the reads reports no damage. It replaces the check of one read, and only if it
+//     is fresh and its span has not changed since it began; see read_ahead.go.
 package storage

@@ -91,6 +91,7 @@ type logDir struct {
 	expectRepairs func() // closes Manager.repairsExpected
 
 	deferredSpans deferredSpans
+	ahead         checksAhead
 
 	// Pending work, and the function that does it.
 	flushes   *worklist.Queue[*Log]         // dispatch

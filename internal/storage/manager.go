@@ -294,6 +294,8 @@ func (m *Manager) start() {
 	m.wg.Go(m.watchLowSpace)
 
 	for _, d := range m.dirs {
+		d.ahead = checksAhead{running: semaphore.New(maxChecksAhead), stop: m.stop}
+
 		flushers := semaphore.New(maxFlushers)
 		inParallel := func(flush func()) {
 			flushers.Take()
@@ -488,6 +490,7 @@ func (m *Manager) Close() error {
 	// The wait is outside of changing, which a move's goroutine takes in order to finish.
 	close(m.stop)
 	m.wg.Wait()
+	m.awaitChecksAhead()
 
 	m.changing.Lock()
 	defer m.changing.Unlock()

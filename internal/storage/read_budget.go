@@ -33,6 +33,9 @@ func (b *SpanBudget) admit(bytes int64) bool {
 	return true
 }
 
+// Exhausted reports whether the budget admits no further check.
+func (b *SpanBudget) Exhausted() bool { return b.spent >= manifest.SpanSize }
+
 // ConsumerRead has the limits of a consumer's read besides those of [Log.Read].
 type ConsumerRead struct {
 	Spans *SpanBudget

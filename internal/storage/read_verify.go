@@ -105,11 +105,10 @@ func (l *Log) checkColdSpans(view segment.TailView, segs []*segment.Segment, i i
 		return ErrOverBudget
 	}
 	if gap || !newest || s.Spans.Unchecked(from, stop) <= stop-from+affordableSpanBytes {
-		endOffset := int64(segment.MaxOffset) // the active segment's last span may have outgrown the view
-		if s.Base < view.Base {
-			endOffset = segs[i+1].Base
-		}
-		return s.VerifySpans(from, stop, endOffset, l.dir().recheck.Now.Load(), o.slots)
+		v := verificationOf(view, segs, i, l.dir().recheck.Now.Load())
+		v.Slots = o.slots
+		v.Share = o.spans != nil // only consumers: a follower must not depend on their slots
+		return s.VerifySpans(from, stop, v)
 	}
 
 	// This process has hashed what it wrote itself, so that can wait for the next scrub.
@@ -117,6 +116,16 @@ func (l *Log) checkColdSpans(view segment.TailView, segs []*segment.Segment, i i
 		l.dir().deferredSpans.add(deferredSpan{l, s, from, stop})
 	}
 	return nil
+}
+
+// verificationOf returns the arguments of a pass over a span of segs[i].
+func verificationOf(view segment.TailView, segs []*segment.Segment, i int, now int64) segment.Verification {
+	v := segment.Verification{Now: now, Since: now - freshFor.Milliseconds()}
+	v.End = segment.MaxOffset // the active segment's last span may have outgrown the view
+	if segs[i].Base < view.Base {
+		v.End = segs[i+1].Base
+	}
+	return v
 }
 
 // deferredSpan is a range of bytes that was served although its spans were not checked.

@@ -74,11 +74,19 @@ func (p *Pass) LeaveOut(topic string, index int32) {
 	}
 }
 
+// IsNext reports whether this partition has the turn after a pass that was over its budget.
+func (p *Pass) IsNext(topic string, index int32) bool {
+	next := p.next()
+	return p.OverBudget && next.compare(topic, index) == 0
+}
+
+func (p *Pass) next() turn { return cmp.Or(p.following, p.lowest) }
+
 // End passes the turn on.
 func (t *Turns) End(p *Pass) {
 	switch {
 	case p.OverBudget:
-		t.last.Store(new(cmp.Or(p.following, p.lowest)))
+		t.last.Store(new(p.next()))
 	case p.last.due:
 		t.last.Store(&turn{topic: p.last.topic, index: p.last.index})
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"io"
-	"os"
 	"slices"
 	"sync"
 
@@ -30,10 +29,11 @@ type spanList struct {
 type spanCheck struct {
 	hash bool // matches
 
-	// The rest is set only by VerifySpans.
-	verified int64 // how many of its bytes are intact batches; appends may have added more
-	at       int64 // when, in Unix milliseconds
-	unread   int64 // no read has begun at this position of the file, or after it
+	// The rest is set only by the passes of spans_verify.go.
+	pass     *spanPass // the one in progress, or one ahead of the reads that none has used yet
+	verified int64     // how many of its bytes are intact batches; appends may have added more
+	at       int64     // when, in Unix milliseconds
+	unread   int64     // no read has begun at this position of the file, or after it
 }
 
 func (x *spanList) All() manifest.Spans { return x.appendTo(nil) }
@@ -107,6 +107,10 @@ func (x *spanList) Unhashed() (n int64) {
 func (x *spanList) find(match func(i int, pos int64, span manifest.Span) bool) (i int, pos int64, span manifest.Span) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	return x.findLocked(match)
+}
+
+func (x *spanList) findLocked(match func(i int, pos int64, span manifest.Span) bool) (i int, pos int64, span manifest.Span) {
 	for i, span = range x.all {
 		if match(i, pos, span) {
 			return i, pos, span
@@ -148,57 +152,45 @@ func (x *spanList) SetHashed(i int, unhashed, hashed manifest.Span, current func
 
 // CheckSpans checks the hashes that cover the bytes [from, stop), unless a read has done so.
 func (s *Segment) CheckSpans(from, stop int64) error {
-	return s.checkEachSpan(from, stop, Ordinary, func(file io.ReaderAt, pos int64, span manifest.Span) (spanCheck, error) {
-		ok, err := matchesSpan(file, pos, span)
-		return spanCheck{hash: ok}, err
-	})
-}
-
-// VerifySpans is CheckSpans, but verifies the batches in the same pass, so that the reads of a span
-// need not go through it once more. All offsets of the segment lie below end, and now is in ms.
-func (s *Segment) VerifySpans(from, stop, end, now int64, slots Slots) error {
-	return s.checkEachSpan(from, stop, slots, func(file io.ReaderAt, pos int64, span manifest.Span) (spanCheck, error) {
-		var found manifest.Span
-		v := Verifier{File: file, Size: pos + span.Size, Base: s.Base, End: end}
-		v.Each = func(h record.Batch, at Extent) error {
-			found.Add(h, at.Limit-at.Pos)
-			return nil
-		}
-
-		// A batch that is not intact is left out, so the hash differs then too.
-		err := v.Run(pos, v.Size)
-		return spanCheck{hash: found == span, verified: span.Size, at: now}, err
-	})
-}
-
-// checkEachSpan calls check for the spans of the bytes [from, stop) that need it, and records the results.
-func (s *Segment) checkEachSpan(from, stop int64, slots Slots,
-	check func(file io.ReaderAt, pos int64, span manifest.Span) (spanCheck, error)) error {
 	for x := &s.Spans; s.Damage.Load() == nil; { // an inspection has checked them all
-		i, pos, span := x.find(func(i int, pos int64, _ manifest.Span) bool {
-			return x.needsCheckLocked(i, pos, from, stop)
-		})
+		i, pos, span := x.firstUnchecked(from, stop)
 		if i < 0 {
 			break
 		}
 
-		ref, err := s.File.AcquireIn(slots, os.O_RDWR)
+		ref, err := s.File.Acquire()
 		if err != nil {
 			return Stale(err)
 		}
-		result, err := check(ref.Reader(slots), pos, span)
+		ok, err := matchesSpan(ref.File, pos, span)
 		ref.Release()
-		if err != nil || !result.hash {
+		if err != nil || !ok {
 			return s.Corrupt(-1, pos, cmp.Or(err, ErrHash))
 		}
 
-		x.change(i, span, func() {
-			x.checked = append(x.checked, make([]spanCheck, len(x.all)-len(x.checked))...)
-			x.checked[i] = result
-		})
+		x.change(i, span, func() { *x.checkLocked(i) = spanCheck{hash: true} })
 		from = pos + span.Size
 	}
 	return nil
+}
+
+// firstUnchecked is find for a span that needs a check for the bytes [from, stop).
+func (x *spanList) firstUnchecked(from, stop int64) (i int, pos int64, span manifest.Span) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.firstUncheckedLocked(from, stop)
+}
+
+func (x *spanList) firstUncheckedLocked(from, stop int64) (i int, pos int64, span manifest.Span) {
+	return x.findLocked(func(i int, pos int64, _ manifest.Span) bool { return x.needsCheckLocked(i, pos, from, stop) })
+}
+
+// checkLocked returns the state of the span with an index.
+func (x *spanList) checkLocked(i int) *spanCheck {
+	if i >= len(x.checked) {
+		x.checked = append(x.checked, make([]spanCheck, len(x.all)-len(x.checked))...)
+	}
+	return &x.checked[i]
 }
 
 // NoteRead records a read of the bytes [from, stop), and reports whether VerifySpans has verified them all.
