@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -64,18 +65,15 @@ func (b *backend) Reassignments(ctx context.Context) (list []mover.Ongoing, err 
 }
 
 func (b *backend) Reassign(ctx context.Context, moves []balance.Move) (map[wire.TopicPartition]error, error) {
+	topics, err := b.readTopics(ctx, moves)
+	if err != nil {
+		return nil, err
+	}
+
 	rejected := map[wire.TopicPartition]error{}
 	var requests []controller.Reassignment
-	var topic znode.Topic
-	for i, m := range moves {
-		if i == 0 || moves[i-1].Topic != m.Topic {
-			data, _, err := b.store.Get(ctx, znode.TopicPath(m.Topic))
-			if err != nil && !errors.Is(err, jute.ErrNoNode) {
-				return nil, err
-			}
-			topic, _ = znode.DecodeTopic(data) // without partitions, the moves are rejected
-		}
-
+	for _, m := range moves {
+		topic := topics[m.Topic]
 		a := topic.Partitions[m.Partition]
 		asPlanned := m.IsFor(topic.ID) && slices.Equal(a.Replicas, m.From) && len(a.Adding)+len(a.Removing) == 0
 		if m.To != nil && !asPlanned {
@@ -89,6 +87,36 @@ func (b *backend) Reassign(ctx context.Context, moves []balance.Move) (map[wire.
 		rejected[r.TopicPartition] = r.Err
 	}
 	return rejected, err
+}
+
+// readTopics reads the znodes of the topics of moves, which are ordered, behind one sync.
+func (b *backend) readTopics(ctx context.Context, moves []balance.Move) (map[string]znode.Topic, error) {
+	var names []string
+	ops := []zookeeper.Op{zookeeper.SyncOp("/")}
+	for i, m := range moves {
+		if i == 0 || moves[i-1].Topic != m.Topic {
+			names = append(names, m.Topic)
+			ops = append(ops, zookeeper.GetOp(znode.TopicPath(m.Topic), false))
+		}
+	}
+
+	// After a connection loss the sync is repeated too, since the next server may lag.
+	zk := b.o.ZooKeeper
+	topics := map[string]znode.Topic{}
+	return topics, zk.Retry(ctx, func() error {
+		calls := zk.GoAll(ops)
+		if _, err := calls[0].Wait(ctx); err != nil {
+			return err
+		}
+		for i, name := range names {
+			r, err := calls[1+i].Wait(ctx)
+			if err != nil && !errors.Is(err, jute.ErrNoNode) {
+				return err
+			}
+			topics[name], _ = znode.DecodeTopic(r.Data) // without partitions, the moves are rejected
+		}
+		return nil
+	})
 }
 
 func (b *backend) ElectPreferred(ctx context.Context, parts []wire.TopicPartition) error {

@@ -58,28 +58,35 @@ func (s *Service) Run(ctx context.Context) {
 			}
 			pause = t.step(ctx)
 		}
-		s.wait(ctx, live, pause)
+
+		// Only a step that is due to time alone may be put off.
+		for s.wait(ctx, live, pause) {
+			if t == nil || !t.loop.mover.Busy(ctx, time.Now()) {
+				break
+			}
+		}
 	}
 }
 
 // wait returns after pause, or earlier if the controller, the live brokers, the intent or
-// the configuration changes.
-func (s *Service) wait(ctx context.Context, live *metadata.Cluster, pause time.Duration) {
+// the configuration changes. It reports whether the pause has elapsed.
+func (s *Service) wait(ctx context.Context, live *metadata.Cluster, pause time.Duration) (elapsed bool) {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	for {
 		changed, now := s.o.Metadata.Changed(), s.o.Metadata.Cluster()
 		if now.ControllerEpoch != live.ControllerEpoch || !slices.EqualFunc(now.Brokers, live.Brokers, func(a, b *metadata.Broker) bool { return a.ID == b.ID }) {
-			return
+			return false
 		}
 		select {
 		case <-changed:
 			continue
 		case <-timer.C:
+			return true
 		case <-s.wake:
 		case <-ctx.Done():
 		}
-		return
+		return false
 	}
 }
 

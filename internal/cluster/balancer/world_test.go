@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"barnabas/internal/cluster/balance"
@@ -28,6 +29,7 @@ type world struct {
 	brokers     []*broker
 	partitions  []*partition
 	configs     map[mover.Resource]map[string]string
+	configsMu   sync.Mutex // a step writes the configs of several topics at once
 
 	written, copied int64
 }
@@ -253,6 +255,8 @@ func (w *world) Reassign(_ context.Context, moves []balance.Move) (map[wire.Topi
 func (w *world) ElectPreferred(context.Context, []wire.TopicPartition) error { return nil }
 
 func (w *world) Configs(_ context.Context, resources []mover.Resource, _ []string) (map[mover.Resource]map[string]string, error) {
+	w.configsMu.Lock()
+	defer w.configsMu.Unlock()
 	configs := map[mover.Resource]map[string]string{}
 	for _, r := range resources {
 		configs[r] = maps.Clone(w.configs[r])
@@ -261,6 +265,8 @@ func (w *world) Configs(_ context.Context, resources []mover.Resource, _ []strin
 }
 
 func (w *world) SetConfig(_ context.Context, r mover.Resource, changes map[string]string) error {
+	w.configsMu.Lock()
+	defer w.configsMu.Unlock()
 	if w.configs[r] == nil {
 		w.configs[r] = map[string]string{}
 	}
@@ -271,8 +277,11 @@ func (w *world) SetConfig(_ context.Context, r mover.Resource, changes map[strin
 
 func (w *world) Request(_ context.Context, id int32, r kmsg.Request) (kmsg.Response, error) {
 	if alter, ok := r.(*kmsg.AlterReplicaLogDirsRequest); ok {
-		t := alter.Dirs[0].Topics[0]
-		w.moveLog(w.partition(wire.TopicPartition{Topic: t.Topic, Partition: t.Partitions[0]}), w.broker(id), alter.Dirs[0].Dir)
+		for _, t := range alter.Dirs[0].Topics {
+			for _, index := range t.Partitions {
+				w.moveLog(w.partition(wire.TopicPartition{Topic: t.Topic, Partition: index}), w.broker(id), alter.Dirs[0].Dir)
+			}
+		}
 		return alter.ResponseKind(), nil
 	}
 

@@ -4,7 +4,7 @@
 //
 // A Mover keeps nothing that a successor needs. It marks the throttles that it sets, and
 // a successor takes over the marked throttles and the reassignments that they name. It
-// has no lock and belongs to one goroutine. The goroutines of [Snapshot] end with it.
+// has no lock and belongs to one goroutine. The goroutines of [Snapshot] and [Mover.Step] end with the call.
 //
 // Invariants:
 //  1. A move starts only if a later snapshot than its plan's shows the same replicas,
@@ -15,4 +15,8 @@
 //  4. A throttle is set before its move starts, and removed before Progress.Idle.
 //  5. A reassignment is canceled only while an original replica is in sync.
 //  6. A move applies only to the topic that it was planned for, not to a later one of its name.
+//  7. Only a whole snapshot plans, starts or drops a move, or reports a goal as reached.
+//     [Mover.Busy] reads less, and only delays the next snapshot.
+//  8. A replica is small only while the latest snapshot has its leader's log, and that is small.
+//     Any other counts against its brokers' limits, whatever it was when its move started.
 package mover

@@ -15,8 +15,6 @@ import (
 )
 
 const (
-	// movesPerBroker bounds the copies that a broker sends, and those that it receives.
-	movesPerBroker = 8
 	// logMovesPerBroker bounds a broker's copies between its directories.
 	logMovesPerBroker = 2
 	mostMoves         = 1000
@@ -42,6 +40,8 @@ type Mover struct {
 	elect   []wire.TopicPartition
 	meter   meter
 	planned time.Time // of the last plan, or the last step that had some of it left
+	// busyUntil is when Busy stops putting off the next snapshot. It is zero if that is due.
+	busyUntil time.Time
 
 	keep      []int32 // Intent.Keep
 	finished  int     // moves of all runs
@@ -82,6 +82,7 @@ func Pause(took time.Duration) time.Duration {
 // again. A goal that shrinks lets the moves in flight finish; Intent.Cancel and Intent.Keep stop them.
 // It adds the deletions that it knows of to the snapshot.
 func (m *Mover) Step(ctx context.Context, now time.Time, c *balance.Cluster, in Intent) (Progress, error) {
+	m.busyUntil = time.Time{}
 	goal := balance.Goal{}.Merge(in.Goal)
 	if in.Cancel {
 		goal = balance.Goal{}
@@ -131,6 +132,11 @@ func (m *Mover) Step(ctx context.Context, now time.Time, c *balance.Cluster, in 
 			return Progress{}, fmt.Errorf("removing throttles: %w", err)
 		}
 		m.meter = meter{}
+	}
+
+	// The moves of a new plan start at the next step (invariant 1), so that must not wait.
+	if len(m.flights) > 0 && len(p.Planned) == 0 && m.movesOnlySmall(c) {
+		m.busyUntil = now.Add(longestBusy)
 	}
 	return p, nil
 }
@@ -348,16 +354,11 @@ func whyNotYet(c *balance.Cluster, p *balance.Partition, move balance.Move) stri
 
 // admit takes from the plan the moves that can start now, and drops the stale ones.
 func (m *Mover) admit(now time.Time, c *balance.Cluster, progress *Progress) (moves []balance.Move) {
-	sending, receiving := map[int32]int{}, map[int32]int{}
-	count := func(move balance.Move) {
-		for _, id := range balance.Without(move.To, move.From) {
-			sending[c.Partition(move.TopicPartition()).Leader]++
-			receiving[id]++
-		}
-	}
+	pace := newPace(c)
 	for _, f := range m.flights {
-		count(f.Move) // empty for a log move
+		pace.add(f.Move) // empty for a log move
 	}
+
 	m.plan.Moves = slices.DeleteFunc(m.plan.Moves, func(move balance.Move) bool {
 		if len(m.flights) >= mostMoves {
 			return false
@@ -376,10 +377,10 @@ func (m *Mover) admit(now time.Time, c *balance.Cluster, progress *Progress) (mo
 			progress.wait("%s cannot move yet: %s", tp, why)
 			return false
 		}
-		if slices.ContainsFunc(adding, func(id int32) bool { return max(receiving[id], sending[p.Leader]) >= movesPerBroker }) {
+		if !pace.allows(p, adding) {
 			return false
 		}
-		count(move)
+		pace.add(move)
 		moves = append(moves, move)
 		m.launch(now, p, flight{Move: move})
 		return true
@@ -449,13 +450,7 @@ func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, ra
 	if len(moves) == 0 {
 		return nil
 	}
-	for _, move := range moves {
-		for _, broker := range slices.Sorted(maps.Keys(move.Dirs)) {
-			// The broker rejects this but remembers the directory. If not, it chooses one. It also
-			// gives up an earlier replica of the partition in a failed directory.
-			_ = m.moveLog(ctx, broker, move.TopicPartition(), move.Dirs[broker])
-		}
-	}
+	m.chooseDirs(ctx, moves)
 
 	rejected, err := m.backend.Reassign(ctx, moves)
 	if err != nil {
@@ -469,12 +464,46 @@ func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, ra
 	return nil
 }
 
-func (m *Mover) moveLog(ctx context.Context, broker int32, tp wire.TopicPartition, dir string) error {
+// chooseDirs tells the brokers where to create the new replicas of moves, with one request for each directory.
+func (m *Mover) chooseDirs(ctx context.Context, moves []balance.Move) {
+	var dirs []directory
+	partitions := map[directory][]wire.TopicPartition{}
+	for _, move := range moves {
+		for _, broker := range slices.Sorted(maps.Keys(move.Dirs)) {
+			dir := directory{broker, move.Dirs[broker]}
+			if partitions[dir] == nil {
+				dirs = append(dirs, dir)
+			}
+			partitions[dir] = append(partitions[dir], move.TopicPartition())
+		}
+	}
+
+	// The broker rejects this but remembers the directory. If not, it chooses one. It also
+	// gives up an earlier replica of the partition in a failed directory.
+	for _, dir := range dirs {
+		_, _ = m.backend.Request(ctx, dir.broker, logDirsRequest(dir.path, partitions[dir]...))
+	}
+}
+
+// logDirsRequest asks for partitions, which are ordered, to be in a directory.
+func logDirsRequest(dir string, partitions ...wire.TopicPartition) *kmsg.AlterReplicaLogDirsRequest {
+	var topics []kmsg.AlterReplicaLogDirsRequestDirTopic
+	for i, tp := range partitions {
+		if i == 0 || partitions[i-1].Topic != tp.Topic {
+			topics = append(topics, kmsg.AlterReplicaLogDirsRequestDirTopic{Topic: tp.Topic})
+		}
+		t := &topics[len(topics)-1]
+		t.Partitions = append(t.Partitions, tp.Partition)
+	}
+
 	request := kmsg.NewPtrAlterReplicaLogDirsRequest()
 	request.UnknownTags.Set(RebuildTag, nil)
-	request.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: dir,
-		Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: tp.Topic, Partitions: []int32{tp.Partition}}}}}
-	response, err := m.backend.Request(ctx, broker, request)
+	request.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: dir, Topics: topics}}
+	return request
+}
+
+func (m *Mover) moveLog(ctx context.Context, broker int32, tp wire.TopicPartition, dir string) error {
+	response, err := m.backend.Request(ctx, broker, logDirsRequest(dir, tp))
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,6 +20,8 @@ type model struct {
 	cluster balance.Cluster
 	configs map[Resource]map[string]string
 	now     time.Time
+
+	configsMu sync.Mutex // a step writes the configs of several topics at once
 }
 
 // newModel has three brokers, and partitions of one replica on broker 0.
@@ -41,7 +44,7 @@ func (m *model) Reassign(_ context.Context, moves []balance.Move) (map[wire.Topi
 			p.Replicas, p.Adding, p.Removing = slices.Concat(balance.Without(p.Replicas, p.Adding), p.Removing), nil, nil
 			continue
 		}
-		if len(m.configs[clusterDefault]) == 0 || m.configs[TopicResource("t")][listKeys[1]] == "" {
+		if len(m.configs[clusterDefault]) == 0 || m.configs[TopicResource(move.Topic)][listKeys[1]] == "" {
 			m.t.Errorf("%v starts without a throttle", p.TopicPartition)
 		}
 		p.Replicas, p.Adding, p.Removing = move.To, balance.Without(move.To, move.From), balance.Without(move.From, move.To)
@@ -50,6 +53,8 @@ func (m *model) Reassign(_ context.Context, moves []balance.Move) (map[wire.Topi
 }
 
 func (m *model) Configs(_ context.Context, resources []Resource, _ []string) (map[Resource]map[string]string, error) {
+	m.configsMu.Lock()
+	defer m.configsMu.Unlock()
 	configs := map[Resource]map[string]string{}
 	for _, r := range resources {
 		configs[r] = maps.Clone(m.configs[r])
@@ -58,6 +63,8 @@ func (m *model) Configs(_ context.Context, resources []Resource, _ []string) (ma
 }
 
 func (m *model) SetConfig(_ context.Context, r Resource, changes map[string]string) error {
+	m.configsMu.Lock()
+	defer m.configsMu.Unlock()
 	if m.configs[r] == nil {
 		m.configs[r] = map[string]string{}
 	}

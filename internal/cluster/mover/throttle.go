@@ -1,12 +1,14 @@
 package mover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/config"
@@ -33,6 +35,10 @@ func marker(key, rate string) string { return config.ThrottleMarker(key, rate) }
 const listBegin, listEnd = "2147483647:0", "2147483647:1"
 
 var listKeys = []string{"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"}
+
+// listsAtOnce is how many topics' lists are written concurrently. In series, the round trips for
+// mostSmallCopies topics would outlast a step if ZooKeeper is far away.
+const listsAtOnce = 16
 
 // splitList separates the operator's entries from ours.
 func splitList(value string) (theirs, ours []string) {
@@ -180,28 +186,44 @@ func (t *throttles) setLists(ctx context.Context, c *balance.Cluster, moves []ba
 
 	all := maps.Clone(t.topics)
 	maps.Copy(all, want)
-	for _, topic := range slices.Sorted(maps.Keys(all)) {
-		if want[topic].equal(t.topics[topic]) {
-			continue
-		}
+	changed := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(topic string) bool { return want[topic].equal(t.topics[topic]) })
 
-		r := TopicResource(topic)
-		configs, err := t.backend.Configs(ctx, []Resource{r}, listKeys)
-		if err != nil {
-			return err
+	for topics := range slices.Chunk(changed, listsAtOnce) {
+		errs := make([]error, len(topics))
+		var writing sync.WaitGroup
+		for i, topic := range topics {
+			writing.Go(func() { errs[i] = t.writeLists(ctx, topic, want[topic]) })
 		}
-		changes := map[string]string{}
-		for i, key := range listKeys {
-			changes[key] = joinList(configs[r][key], want[topic][i])
-		}
+		writing.Wait()
 
-		t.topics[topic] = lists{{listBegin}} // unknown until the write succeeds
-		if err := t.backend.SetConfig(ctx, r, changes); err != nil {
-			return err
+		for i, topic := range topics {
+			switch {
+			case errs[i] != nil: // the write may still have taken effect, so the lists are unknown
+				t.topics[topic] = lists{{listBegin}}
+			case want[topic].equal(lists{}):
+				delete(t.topics, topic)
+			default:
+				t.topics[topic] = want[topic]
+			}
 		}
-		if t.topics[topic] = want[topic]; want[topic].equal(lists{}) {
-			delete(t.topics, topic)
+		if err := cmp.Or(errs...); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// writeLists replaces our entries in the lists of a topic. It is safe for concurrent use.
+func (t *throttles) writeLists(ctx context.Context, topic string, ours lists) error {
+	r := TopicResource(topic)
+	configs, err := t.backend.Configs(ctx, []Resource{r}, listKeys)
+	if err != nil {
+		return err
+	}
+
+	changes := map[string]string{}
+	for i, key := range listKeys {
+		changes[key] = joinList(configs[r][key], ours[i])
+	}
+	return t.backend.SetConfig(ctx, r, changes)
 }

@@ -153,6 +153,10 @@ func (r *run) drive(printer *progressPrinter) error {
 	intent.Goal.TopicIDs = r.topicIDs
 	intent.Throttle = cmp.Or(intent.Throttle, mover.DefaultThrottle)
 	return persist(r.Call, func() (bool, error) {
+		if m.Busy(r.Context, time.Now()) {
+			return false, nil
+		}
+
 		cluster, err := mover.Snapshot(r.Context, r.client)
 		if err != nil {
 			return false, err

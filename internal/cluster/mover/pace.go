@@ -1,0 +1,122 @@
+package mover
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"barnabas/internal/cluster/balance"
+)
+
+const (
+	// movesPerBroker bounds the copies that a broker sends, and those that it receives.
+	movesPerBroker = 8
+	// smallSize is the size up to which a replica is small. One fetch copies it, so the time of its
+	// move is that of the round trips around the copy.
+	smallSize = 1 << 20
+	// mostSmallCopies bounds the copies of small replicas that may exceed movesPerBroker. It is for
+	// the whole cluster, because it also bounds what one step writes to ZooKeeper.
+	mostSmallCopies = 250
+	// longestBusy bounds how long Busy puts off the next snapshot.
+	longestBusy = 5 * time.Second
+)
+
+// isSmall reports whether the leader's log is known to be small. Partition.Size does not tell: without
+// the leader's report it is a follower's size, or 0.
+func isSmall(p *balance.Partition) bool {
+	l := p.Log(p.Leader, false)
+	return l != nil && l.Size <= smallSize
+}
+
+// pace counts the copies in flight by their sizes in one snapshot (invariant 8).
+type pace struct {
+	cluster    *balance.Cluster
+	all, large copies
+	small      int
+}
+
+// copies counts by broker.
+type copies struct{ sending, receiving map[int32]int }
+
+func newCopies() copies { return copies{map[int32]int{}, map[int32]int{}} }
+
+func (c copies) add(from, to int32) {
+	c.sending[from]++
+	c.receiving[to]++
+}
+
+// busier returns the higher count of the two ends of a copy.
+func (c copies) busier(from, to int32) int { return max(c.sending[from], c.receiving[to]) }
+
+func newPace(c *balance.Cluster) *pace {
+	return &pace{cluster: c, all: newCopies(), large: newCopies()}
+}
+
+// add counts the copies of a move.
+func (pc *pace) add(move balance.Move) {
+	for _, id := range balance.Without(move.To, move.From) {
+		p := pc.cluster.Partition(move.TopicPartition())
+		switch {
+		case !isSmall(p):
+			pc.all.add(p.Leader, id)
+			pc.large.add(p.Leader, id)
+		case pc.cluster.Alive(id): // so many may wait for a dead broker that they would hold back all others
+			pc.all.add(p.Leader, id)
+			pc.small++
+		}
+	}
+}
+
+// allows reports whether a partition may begin a copy to each of the brokers.
+func (pc *pace) allows(p *balance.Partition, brokers []int32) bool {
+	return !slices.ContainsFunc(brokers, func(id int32) bool {
+		large := pc.large.busier(p.Leader, id)
+		if !isSmall(p) {
+			return large >= movesPerBroker
+		}
+
+		// A broker is above its limit only if small replicas have grown, and the next ones may grow too.
+		asSmall := pc.small < mostSmallCopies && large <= movesPerBroker
+		return !asSmall && pc.all.busier(p.Leader, id) >= movesPerBroker
+	})
+}
+
+// movesOnlySmall reports whether all flights are reassignments of small replicas.
+func (m *Mover) movesOnlySmall(c *balance.Cluster) bool {
+	for key, f := range m.flights {
+		if f.log != nil || !isSmall(c.Partition(key.TopicPartition)) {
+			return false
+		}
+	}
+	return true
+}
+
+// Busy reports whether the next snapshot and Step can wait, because the last Step left only moves of small
+// replicas, and too few of them have ended. It lists the reassignments, whose cost does not grow with the
+// cluster, and decides nothing else from that list (invariant 7). After an error, the snapshot is due.
+func (m *Mover) Busy(ctx context.Context, now time.Time) bool {
+	if !now.Before(m.busyUntil) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	ongoing, err := m.backend.Reassignments(ctx)
+	if err != nil {
+		return false
+	}
+
+	// Without a new time, a flight that has just finished would expire before the metadata shows that.
+	running := 0
+	for _, o := range ongoing {
+		f := m.flights[flightKey{o.TopicPartition, -1}]
+		if f != nil && slices.Equal(balance.Without(o.Replicas, o.Removing), f.To) {
+			f.seen = now
+			running++
+		}
+	}
+
+	if m.plan.Empty() {
+		return running > 0
+	}
+	return running > len(m.flights)/2
+}
