@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // Error is a rejection: an error code and the message for the response.
@@ -51,6 +52,8 @@ func ToError(log *slog.Logger, what string, err error) *Error {
 		return &Error{code, ""}
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, jute.ErrConnectionLoss), errors.Is(err, jute.ErrSessionExpired):
 		return &Error{wire.RequestTimedOut, "Timed out waiting for ZooKeeper."}
+	case errors.Is(err, zookeeper.ErrRequestTooLarge):
+		return &Error{wire.InvalidRequest, "The result would exceed ZooKeeper's limit for a znode (jute.maxbuffer)."}
 	default:
 		log.Error("request failed", "action", what, "err", err)
 		return &Error{wire.UnknownServerError, ""}

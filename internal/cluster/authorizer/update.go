@@ -186,6 +186,9 @@ func (a *Authorizer) write(ctx context.Context, patterns []acl.Pattern, change e
 			continue
 		}
 		_, err := call.Wait(ctx)
+		if errors.Is(err, zookeeper.ErrRequestTooLarge) {
+			err = fmt.Errorf("the resource has too many ACLs for its znode %s: %w", patterns[i].Node().Path(), err)
+		}
 		failed[patterns[i]] = err
 		if errors.Is(err, jute.ErrBadVersion) || errors.Is(err, jute.ErrNodeExists) ||
 			errors.Is(err, jute.ErrNoNode) || errors.Is(err, jute.ErrConnectionLoss) {

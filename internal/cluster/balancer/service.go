@@ -171,9 +171,13 @@ func (s *Service) Submit(ctx context.Context, request mover.Intent) (mover.Statu
 		var brokers []int32
 		in.Intent, brokers = in.With(request)
 		if !request.Cancel {
-			if in.Goal, err = s.admit(ctx, in.Intent, request.Goal.Balance); err != nil {
+			if in.Goal, err = s.admit(ctx, in.Intent, request.Goal); err != nil {
 				return mover.Status{}, err
 			}
+		}
+
+		if err := s.checkIntentFits(ctx, in.Intent); err != nil { // before the cordon (invariant 3)
+			return mover.Status{}, err
 		}
 
 		if err := s.cordon(ctx, brokers, !request.Cancel); err != nil {
@@ -198,7 +202,7 @@ func (s *Service) Submit(ctx context.Context, request mover.Intent) (mover.Statu
 
 // admit checks that the goal of an intent can be reached, and returns it with the ids of its topics.
 // Commands send none, because a controller of an earlier release would reject them.
-func (s *Service) admit(ctx context.Context, in mover.Intent, rebalance bool) (balance.Goal, error) {
+func (s *Service) admit(ctx context.Context, in mover.Intent, requested balance.Goal) (balance.Goal, error) {
 	if in.Throttle < 0 || slices.ContainsFunc(in.Goal.Remove, func(id int32) bool { return id < 0 }) {
 		return balance.Goal{}, &controller.Error{Code: wire.InvalidRequest, Message: "Throttles and broker ids must not be negative."}
 	}
@@ -212,9 +216,12 @@ func (s *Service) admit(ctx context.Context, in mover.Intent, rebalance bool) (b
 	goal.Balance = false
 	goal.DiskLimit = cmp.Or(goal.DiskLimit, s.o.Config.Load().Int(diskLimitKey))
 	plan := balance.NewPlan(c, goal)
-	goal.Balance = rebalance
+	goal.Balance = requested.Balance
 	if err := balance.Check(c, goal, &plan); err != nil {
 		return balance.Goal{}, &controller.Error{Code: wire.InvalidReplicaAssignment, Message: err.Error()}
+	}
+	if err := s.checkTopicsFit(ctx, &plan, c, requested.Factors); err != nil {
+		return balance.Goal{}, err
 	}
 	return in.Goal.WithTopicIDs(c), nil
 }

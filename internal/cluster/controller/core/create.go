@@ -121,6 +121,8 @@ func (m *Machine) makeTopics(news []*newTopic, rejections []Rejection) {
 				again = append(again, n)
 			case r.Err == jute.ErrNodeExists && r.Op == topicOp:
 				exist = append(exist, n)
+			case r.Err == errTooLarge:
+				rejections[n.index] = tooLarge(wire.InvalidPartitions, n.name)
 			default:
 				rejections[n.index] = Rejection{wire.UnknownServerError, fmt.Sprintf("Topic '%s' could not be created: %v", n.name, r.Err)}
 			}
@@ -235,6 +237,8 @@ func (m *Machine) createPartitions(call uint64, r CreatePartitions) {
 		// first, so that the retry is checked against the current partitions.
 		r.retried = true
 		m.queue = append([]Event{Changed{znode.TopicPath(t.name)}, Call{call, r}}, m.queue...)
+	case result.Err == errTooLarge:
+		m.reply(call, tooLarge(wire.InvalidPartitions, t.name))
 	default:
 		m.reply(call, Rejection{wire.UnknownServerError, fmt.Sprintf("Partitions of '%s' could not be created: %v", t.name, result.Err)})
 	}

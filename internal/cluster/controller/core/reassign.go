@@ -42,6 +42,8 @@ type move struct {
 	p  *partition
 	to assignment
 	ok bool
+
+	tooLarge bool // the topic's znode cannot hold it
 }
 
 // currentMoves returns the moves that continue the partitions' reassignments.
@@ -97,12 +99,13 @@ func (m *Machine) writeAssignments(moves []*move) {
 			m.setAssignment(v.p, v.to.replicas, v.to.adding, v.to.removing)
 		}
 	}
-	written := m.writeTopics(topicsOf(changed, func(v *move) *topic { return v.p.topic }))
+	outcomes := m.writeTopics(topicsOf(changed, func(v *move) *topic { return v.p.topic }))
 	var gone []replica
 	var parts []*partition
 	for _, v := range changed {
 		had := before[v.p]
-		v.ok = written[v.p.topic]
+		v.ok = outcomes[v.p.topic] == jute.OK
+		v.tooLarge = outcomes[v.p.topic] == errTooLarge
 		if !v.ok {
 			m.setAssignment(v.p, had.replicas, had.adding, had.removing)
 			continue
@@ -361,7 +364,9 @@ func (m *Machine) reassignDistinct(requests []Reassignment) []PartitionResult {
 	}
 	m.reassign(moves)
 	for i, v := range moves {
-		if !v.ok {
+		if v.tooLarge {
+			outcomes[positions[i]].Rejection = tooLarge(wire.InvalidReplicaAssignment, v.p.topic.name)
+		} else if !v.ok {
 			outcomes[positions[i]].Rejection = Rejection{wire.UnknownServerError, "The topic's znode could not be written."}
 		}
 	}

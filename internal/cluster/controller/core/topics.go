@@ -194,9 +194,17 @@ func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 // znode and overwrites it; the watch event handles the external change.
 func (m *Machine) writeTopic(t *topic) { m.writeTopics([]*topic{t}) }
 
-// writeTopics is writeTopic for several topics.
-func (m *Machine) writeTopics(topics []*topic) (written map[*topic]bool) {
-	written = map[*topic]bool{}
+// errTooLarge is the result of a unit that exceeds jute.maxbuffer.
+const errTooLarge = jute.ErrBadArguments
+
+// tooLarge rejects a change whose write has failed with errTooLarge.
+func tooLarge(code wire.Code, topic string) Rejection {
+	return Rejection{code, "The assignment or the configs of topic '" + topic + "' would exceed ZooKeeper's limit for a znode (jute.maxbuffer)."}
+}
+
+// writeTopics is writeTopic for several topics. It returns the result of each topic's last write.
+func (m *Machine) writeTopics(topics []*topic) (outcomes map[*topic]jute.Error) {
+	outcomes = map[*topic]jute.Error{}
 	for round := 0; len(topics) > 0; round++ {
 		units := make([]Unit, len(topics))
 		for i, t := range topics {
@@ -206,10 +214,10 @@ func (m *Machine) writeTopics(topics []*topic) (written map[*topic]bool) {
 		results := m.write(units)
 		for i, r := range results {
 			t := topics[i]
+			outcomes[t] = r.Err
 			switch {
 			case r.Err == jute.OK:
 				t.version = r.Version
-				written[t] = true
 			case r.Err == jute.ErrBadVersion && round < maxRounds:
 				conflicts = append(conflicts, t)
 			default:
@@ -222,7 +230,7 @@ func (m *Machine) writeTopics(topics []*topic) (written map[*topic]bool) {
 		}
 		topics = conflicts
 	}
-	return written
+	return outcomes
 }
 
 // setOp writes the topic znode from memory, unless it has changed since the last read or write.
