@@ -36,6 +36,7 @@ func ProtectCommand() *cli.Command {
 		}, {
 			Word: "execute", Summary: "Run the plan to the end.",
 			Details: "The exit status is 2 if a topic could not be protected. " +
+				"Thousands of topics are raised in batches, and this command submits each once the last has finished. " +
 				"If this command is interrupted, run it again; barnabas rebalance --cancel --profile NAME stops its moves.",
 			Options:  []string{"throttle", "disk-limit", "dry-run"},
 			Examples: []string{"barnabas protect execute --throttle 50000000 --profile prod"},
@@ -67,6 +68,8 @@ type protector struct {
 	client mover.Client
 	report *diagnosis.Report
 	result protection
+
+	cancellations int // the controller's count, as last seen
 }
 
 func runProtect(c *cli.Call) error {
@@ -106,6 +109,8 @@ func (p *protector) run(intent mover.Intent) error {
 	if err != nil {
 		return err
 	}
+	p.cancellations = totalsOf(balancer).Cancellations
+
 	var pending balance.Goal
 	if balancer != nil {
 		intent.Goal.DiskLimit = cmp.Or(intent.Goal.DiskLimit, balancer.DiskLimit)
@@ -156,7 +161,9 @@ func planReplicas(c *balance.Cluster, pending balance.Goal, accepted map[string]
 
 	result := protection{Factors: map[string]int{}, Skipped: map[string]string{}}
 	for topic, t := range replicationOf(c) {
-		if t.fewest < target && !accepted[topic] {
+		// A topic that an interrupted run has left to the controller may show its new replicas before they are in sync.
+		resumed := t.most == target && pending.Factors[topic] == target
+		if (t.fewest < target || resumed) && !accepted[topic] {
 			// A factor applies to all partitions, so a smaller one would lower some.
 			result.Factors[topic] = max(target, t.most, pending.Factors[topic])
 		}
@@ -280,10 +287,8 @@ func (p *protector) printPlan() {
 }
 
 func (p *protector) execute(before *balance.Cluster, intent mover.Intent) error {
-	if len(intent.Goal.Factors) > 0 {
-		if _, err := moveAndVerify(p.Call, p.client, before, intent); err != nil {
-			return err
-		}
+	if err := p.raiseFactors(before, intent); err != nil {
+		return err
 	}
 
 	// What counts is the ISR now, not what the plan expected.
