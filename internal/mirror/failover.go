@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -42,6 +43,14 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 		status.Waiting = err.Error()
 		return []LinkStatus{status}, nil
 	} else if err != nil {
+		return nil, err
+	}
+
+	// This comes before the groups' offsets are changed.
+	trial := *s.state()
+	trial.Topics = maps.Clone(trial.Topics)
+	s.failOverTopics(&trial, topics, reports, began)
+	if err := s.checkCanFinish(&trial, topics, reports); err != nil {
 		return nil, err
 	}
 

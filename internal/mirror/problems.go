@@ -18,6 +18,9 @@ const offsetsLate = time.Minute
 // FailedOverCode is the code of the warning that a link no longer protects its topics.
 const FailedOverCode = "mirror-failed-over"
 
+// TooLargeCode is the code of the warning that a topic may be too large to fail over.
+const TooLargeCode = "mirror-topic-too-large"
+
 var (
 	linkFails = problem.Define(problem.Definition{
 		Code: "mirror-link", Severity: problem.Degraded,
@@ -42,6 +45,13 @@ var (
 		Remedy: "Delete the topic here if its records are not needed, and the link copies it. If the two topics were once " +
 			"mirrored, run `barnabas mirror follow`. To keep them apart, leave it out with `barnabas mirror update --topics`.",
 		Runbook: "docs/recover/mirror.md",
+	})
+	topicTooLarge = problem.Define(problem.Definition{
+		Code: "mirror-topic-too-large", Severity: problem.Warning,
+		Meaning: "A [link](../operate/copies/mirroring.md) copies a topic of more than 6,000 partitions. A failover stores the offsets of all of them " +
+			"in one znode, and is rejected if they do not fit. With offsets in the billions, about 8,000 partitions fit.",
+		Remedy:  "Split the topic at the source. Until then, plan to fail over the other topics with `barnabas mirror failover --topics`.",
+		Runbook: "docs/operate/copies/mirroring.md",
 	})
 	groupFails = problem.Define(problem.Definition{
 		Code: "mirror-group", Severity: problem.Degraded,

@@ -129,6 +129,9 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 				next.Topics[name] = t
 			}
 		}
+		if err := r.s.checkCanFinish(next, selected, f.reports); err != nil {
+			return err
+		}
 		next.End(link, topics, pattern == "")
 		return err
 	})

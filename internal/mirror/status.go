@@ -188,7 +188,7 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 	if link.Finished { // its runner may not have ended yet
 		status.from = &findings{}
 	}
-	status.Findings = append(findProblems(status, status.from), findFailedOver(status)...)
+	status.Findings = slices.Concat(findProblems(status, status.from), findFailedOver(status), findTooLarge(status))
 	return status
 }
 

@@ -127,13 +127,16 @@ func isConflict(err error) bool {
 	return errors.Is(err, jute.ErrBadVersion) || errors.Is(err, jute.ErrConnectionLoss)
 }
 
+// writeOverhead is the bytes of a write besides its data: the path and the ACL.
+const writeOverhead = 512
+
 type write struct {
 	op   zookeeper.Op
+	name string // of the link or topic
 	size int
 }
 
 func diff[T any](dir string, old, next map[string]T) (writes []write) {
-	const overhead = 512 // the path and ACL
 	for name, node := range next {
 		before, existed := old[name]
 		if existed && reflect.DeepEqual(before, node) {
@@ -144,20 +147,23 @@ func diff[T any](dir string, old, next map[string]T) (writes []write) {
 		if existed {
 			op = zookeeper.SetOp(dir+"/"+name, data, zookeeper.AnyVersion)
 		}
-		writes = append(writes, write{op, overhead + len(data)})
+		writes = append(writes, write{op, name, writeOverhead + len(data)})
 	}
 	for name := range old {
 		if _, kept := next[name]; !kept {
-			writes = append(writes, write{zookeeper.DeleteOp(dir+"/"+name, zookeeper.AnyVersion), overhead})
+			writes = append(writes, write{zookeeper.DeleteOp(dir+"/"+name, zookeeper.AnyVersion), name, writeOverhead})
 		}
 	}
 	return writes
 }
 
 func (s *store) write(ctx context.Context, next *state.Tree, writes []write) error {
-	if slices.ContainsFunc(writes, func(w write) bool { return w.size > maxTransaction }) {
-		return fmt.Errorf("the state of a link or topic would exceed %d bytes", maxTransaction)
+	for _, w := range writes {
+		if w.size > maxTransaction {
+			return fmt.Errorf("the state of the link or topic %s would exceed the %d bytes of its znode", w.name, maxTransaction)
+		}
 	}
+
 	if next.Version == 0 {
 		if err := s.zk.EnsurePaths(ctx, znode.MirrorTopics, znode.MirrorLinks); err != nil {
 			return err

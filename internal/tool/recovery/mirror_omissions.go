@@ -29,6 +29,9 @@ func (m *mirrorCall) printCarryOver(l mirror.LinkStatus, action string) {
 		if p.Code == mirror.FailedOverCode && action == "status" {
 			m.Printf("Warning: %s. %s\n  %s\n", p.Cause, p.Remedy.Text, p.Remedy.CommandLine(m.Call.Connection()))
 		}
+		if p.Code == mirror.TooLargeCode {
+			m.Printf("Warning: %s. %s\n", p.Cause, p.Remedy.Text)
+		}
 	}
 
 	if action == "pause" || action == "resume" || action == "update" { // the list predates the change
