@@ -51,7 +51,7 @@ var (
 		Meaning: "A [link](../operate/copies/mirroring.md) copies a topic of more than 6,000 partitions. A failover stores the offsets of all of them " +
 			"in one znode, and is rejected if they do not fit. With offsets in the billions, about 8,000 partitions fit.",
 		Remedy:  "Split the topic at the source. Until then, plan to fail over the other topics with `barnabas mirror failover --topics`.",
-		Runbook: "docs/operate/copies/mirroring.md",
+		Runbook: "docs/recover/mirror.md",
 	})
 	groupFails = problem.Define(problem.Definition{
 		Code: "mirror-group", Severity: problem.Degraded,
