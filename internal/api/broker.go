@@ -21,6 +21,7 @@ import (
 	"barnabas/internal/replica/delivery"
 	"barnabas/internal/security/quota"
 	"barnabas/internal/service"
+	"barnabas/internal/service/backdated"
 	"barnabas/internal/service/configstore"
 	"barnabas/internal/service/creation"
 	"barnabas/internal/service/fetchsession"
@@ -108,6 +109,7 @@ type Revocations interface {
 type Services struct {
 	Tasks        *service.Tasks // once it is closed, requests that need a goroutine close their connections
 	Limits       limits.Limits
+	Backdated    *backdated.Tracker // optional
 	Fetches      *fetchsession.Cache
 	Partitions   *routing.Partitions
 	Coordinators *routing.Coordinators

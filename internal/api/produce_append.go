@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/service/backdated"
 	"barnabas/internal/service/limits"
 	"barnabas/internal/storage"
 )
@@ -81,6 +82,9 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 	}
 
 	p.writeRecords(d, log, request)
+	if d.code == wire.None && backdated.IsExpired(log.Config(), checked.MaxTimestamp, p.arrived.cluster) {
+		p.noteBackdated(t, checked.MaxTimestamp)
+	}
 }
 
 // validateRecords checks a partition's records, and gives them their LogAppendTime if the topic has that.

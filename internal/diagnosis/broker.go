@@ -88,6 +88,7 @@ func (b *Broker) addSources(s *Service) {
 	s.Add("the deletions that Kafka has missed", b.checkMissedDeletions)
 	s.Add("its kept files", b.checkKeptFiles)
 	s.Add("retention and compaction", b.checkCleanup)
+	s.Add("its internal topics", b.checkInternalTopics)
 	s.Add("its clock", b.checkClock)
 	s.Add("its inter-broker protocol", b.checkProtocol)
 	s.Add("its defaults", b.checkDefaults)

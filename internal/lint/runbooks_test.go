@@ -40,6 +40,8 @@ var runbooks = []struct {
 	{symptom: "Outside clients can use only some partitions", title: "Clients outside the network", page: "docs/operate/outside.md"},
 	{symptom: "A node's clock is wrong", title: "A wrong clock", page: "docs/operate/daily/cleanup.md#a-wrong-clock"},
 	{symptom: "Old records are not removed", title: "Retention and compaction", page: "docs/operate/daily/cleanup.md"},
+	{symptom: "New records vanish within minutes", title: "Timestamps in the past", page: "docs/operate/daily/cleanup.md#timestamps-in-the-past"},
+	{symptom: "Old offsets or schemas vanish", title: "Internal topics", page: "docs/operate/daily/cleanup.md#internal-topics"},
 	{symptom: "A topic's configuration is invalid", title: "Suspended cleanup", page: "docs/zookeeper/stored-configuration.md#suspended-cleanup"},
 	{symptom: "You must put back a copy of a broker's disk", title: "A broker's disk from a copy", page: "docs/recover/restored-disk.md"},
 	{symptom: "The backup is behind or unreadable", title: "Backup", page: "docs/operate/copies/backup.md"},

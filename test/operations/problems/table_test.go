@@ -63,7 +63,7 @@ func TestEachProblemOfAClusterShowsEverywhereAndClears(t *testing.T) {
 		codes: []string{"topic-single-copy", "topic-low-min-isr", "default-low-min-isr"}, state: "healthy",
 		cause: func(o observer) {
 			o.Run("topics create --topic single --replication-factor 1 --partitions 2")
-			o.Run("topics create --topic __share_group_state --replication-factor 1")
+			o.Run("topics create --topic __share_group_state --replication-factor 1 --config retention.ms=-1")
 			o.Run("topics create --topic loose")
 			o.Run("topics create --topic strict --config min.insync.replicas=3")
 			o.Produce("single", "key=value")

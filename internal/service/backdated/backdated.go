@@ -1,0 +1,161 @@
+// Package backdated reports the clients whose records are past retention.ms when they arrive.
+// Retention deletes such records as Kafka's does, without a word to the producer.
+//
+// The Produce handler tests each appended batch with [IsExpired], and passes those that are to a
+// [Tracker]. Replication, links and restores append without that handler, so they raise nothing.
+//
+// The package has no goroutine. Tracker.mu is a leaf, and an ordinary batch never takes it.
+//
+// Invariants:
+//  1. Memory is bounded: one client for each of at most maxTopics topics, with a clipped client id.
+//  2. A broker reports a topic for an hour after its last such batch, even if it has stopped leading,
+//     because the next leader knows nothing of that batch. Only the topic's deletion ends it sooner.
+package backdated
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+	"sync"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/problem"
+	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/protocol/wire"
+)
+
+const (
+	// toleranceMs keeps a slow producer, or a clock that is slightly off, from raising the warning on
+	// a topic with a short retention.
+	toleranceMs = int64(time.Hour / time.Millisecond)
+	// reportFor is how long the warning outlasts the last batch.
+	reportFor = time.Hour
+	// secondsBelow is a time in 1973. Any date before the year 5000 is less if it is given in seconds.
+	secondsBelow = 100_000_000_000
+
+	maxTopics        = 1000
+	maxClientIDBytes = 200
+	// sweepInterval keeps the batches of further topics from each walking a full table.
+	sweepInterval = time.Minute
+)
+
+var expiredOnArrival = problem.Define(problem.Definition{
+	Code: "expired-on-arrival", Severity: problem.Warning,
+	Meaning: "A client has written records whose [timestamps](../operate/daily/cleanup.md#timestamps-in-the-past) were over an hour " +
+		"past `retention.ms`, so retention can delete them at its next check. The warning ends an hour after the last such batch.",
+	Remedy: "Correct the producer's timestamps, or set `message.timestamp.type=LogAppendTime`. " +
+		"If the old timestamps are intended, raise `retention.ms`.",
+	Runbook: "docs/operate/daily/cleanup.md#timestamps-in-the-past",
+})
+
+// IsExpired reports whether a batch's largest stored timestamp is over an hour past the topic's
+// retention. Both times are in ms. A topic whose cleanup is suspended has no retention.
+func IsExpired(c *config.Topic, timestamp, now int64) bool {
+	// A batch without a timestamp expires by the time of its segment's file.
+	age := now - timestamp
+	if age <= toleranceMs || timestamp < 0 {
+		return false
+	}
+	return c.Delete && c.RetentionMs >= 0 && age-toleranceMs > c.RetentionMs
+}
+
+// Batch is an appended batch for which IsExpired holds.
+type Batch struct {
+	Topic     string
+	TopicID   wire.UUID // zero if the topic has none
+	ClientID  string
+	Host      string
+	Timestamp int64     // ms
+	Received  time.Time // with a monotonic reading
+}
+
+// Tracker keeps the last such batch of each topic. It is safe for concurrent use.
+type Tracker struct {
+	topicID func(topic string) (id wire.UUID, exists bool)
+
+	mu struct {
+		sync.Mutex
+		last  map[string]Batch // by topic
+		swept time.Time
+	}
+}
+
+// NewTracker takes a lookup in the broker's metadata, which must not block.
+func NewTracker(topicID func(topic string) (id wire.UUID, exists bool)) *Tracker {
+	t := &Tracker{topicID: topicID}
+	t.mu.last = map[string]Batch{}
+	return t
+}
+
+// Note replaces the batch of a topic. A nil Tracker ignores it.
+func (t *Tracker) Note(b Batch) {
+	// These topics must not expire at all. Their own warning has the right remedy.
+	if t == nil || topicname.IsInternal(b.Topic) || b.Topic == wire.SchemasTopic {
+		return
+	}
+	if len(b.ClientID) > maxClientIDBytes {
+		b.ClientID = strings.Clone(b.ClientID[:maxClientIDBytes])
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if _, known := t.mu.last[b.Topic]; known || t.makeRoomLocked(b.Received) {
+		t.mu.last[b.Topic] = b
+	}
+}
+
+// makeRoomLocked reports whether another topic fits (invariant 1).
+func (t *Tracker) makeRoomLocked(now time.Time) bool {
+	if len(t.mu.last) >= maxTopics && now.Sub(t.mu.swept) >= sweepInterval {
+		t.mu.swept = now
+		maps.DeleteFunc(t.mu.last, func(_ string, b Batch) bool { return !t.isReported(b, now) })
+	}
+	return len(t.mu.last) < maxTopics
+}
+
+// isReported is false after an hour, and once the topic is deleted, even if another has its name.
+func (t *Tracker) isReported(b Batch, now time.Time) bool {
+	if now.Sub(b.Received) >= reportFor {
+		return false
+	}
+
+	id, exists := t.topicID(b.Topic)
+	bothHaveIDs := id != wire.UUID{} && b.TopicID != wire.UUID{}
+	return exists && (id == b.TopicID || !bothHaveIDs)
+}
+
+// Problems is a problem.Source.
+func (t *Tracker) Problems(context.Context) ([]problem.Problem, error) {
+	t.mu.Lock()
+	last := maps.Clone(t.mu.last)
+	t.mu.Unlock()
+
+	var problems []problem.Problem
+	now := time.Now()
+	for _, b := range last {
+		if t.isReported(b, now) {
+			problems = append(problems, problemOf(b))
+		}
+	}
+	return problems, nil
+}
+
+// problemOf names no partition and no time, so that the leaders of one client's batches report the same.
+// It names no principal either, because Describe on the topic is enough to read it.
+func problemOf(b Batch) problem.Problem {
+	cause := fmt.Sprintf("client %q at %s wrote records to %s that were already past retention.ms, and could be deleted at once",
+		b.ClientID, b.Host, b.Topic)
+	if b.Timestamp < secondsBelow {
+		cause += "; their timestamps may be in seconds instead of milliseconds"
+	}
+
+	keep := fmt.Sprintf("barnabas configs alter --topic %s --add-config retention.ms=-1 --bootstrap-server HOST:PORT", b.Topic)
+	return expiredOnArrival.New(problem.Topic(b.Topic), cause, problem.Remedy{
+		Text: "If the old timestamps are intended, " + keep + " keeps the records, and ends the topic's deletion by time. " +
+			"Otherwise correct the producer, or give new records the broker's time with this command. " +
+			"The warning ends an hour after the last such batch.",
+		Command: []string{"configs", "alter", "--topic", b.Topic, "--add-config", "message.timestamp.type=LogAppendTime"},
+	})
+}
