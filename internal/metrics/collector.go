@@ -28,6 +28,8 @@ type collector struct {
 	rates             map[any]*stats.Rate // those that the previous scrape used
 	// handlerBusy and handlerIdle are the totals of the previous scrape, per CPU.
 	handlerBusy, handlerIdle time.Duration
+	// lateProducerCount gets the result of a count that a scrape has given up on; nil if there is none.
+	lateProducerCount chan int
 }
 
 func newCollector(sources *Sources, started time.Time) *collector {

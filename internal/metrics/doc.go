@@ -9,7 +9,8 @@
 // Service.turn admits one scrape at a time and guards the collector and the
 // endpoints' pages. It is a channel because its holder waits, for a bounded time,
 // for other brokers. It is not held while a response is sent, and health checks
-// never take it. Each endpoint has one goroutine, which Service.Close ends.
+// never take it. Each endpoint has one goroutine, which Service.Close ends. At most one
+// more counts the producers, and outlives its scrape only while a write to a disk hangs.
 //
 // Invariants:
 //  1. A scrape loads an idle log only for the lag of a share group or of a group with members, and

@@ -71,6 +71,7 @@ func (s *scrape) replicas() {
 		s.partition(p, &total)
 	}
 	s.openTransactions(partitions)
+	s.producerIDs(partitions)
 	s.gauge(replicaManager, "PartitionCount", len(partitions))
 	s.gauge(replicaManager, "LeaderCount", total.leaders)
 	s.gauge(replicaManager, "OfflineReplicaCount", total.offline)

@@ -18,6 +18,17 @@ func (l *Log) Producers() ([]ProducerInfo, error) {
 	return l.mu.producers.Describe(), nil
 }
 
+// ProducerCount returns the number of producers, in constant time. It does not load an idle log, which has none in memory.
+func (l *Log) ProducerCount() int {
+	if l.state.Load() != loaded || !l.dir().Online() {
+		return 0
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.producers.Len()
+}
+
 // HasTransaction reports whether a producer has an open transaction with this epoch.
 func (l *Log) HasTransaction(id int64, epoch int16) bool {
 	if l.ready() != nil {

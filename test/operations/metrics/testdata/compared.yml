@@ -18,6 +18,7 @@ includeObjectNames:
   - "kafka.server:type=ReplicaManager,name=*Partitions"
   - "kafka.server:type=ReplicaManager,name=*PerSec"
   - "kafka.server:type=ReplicaManager,name=LeaderCount"
+  - "kafka.server:type=ReplicaManager,name=ProducerIdCount"
   - "kafka.server:type=ReplicaManager,name=OfflineReplicaCount"
   - "kafka.server:type=KafkaServer,name=BrokerState"
   - "kafka.server:type=KafkaServer,name=linux-*"
