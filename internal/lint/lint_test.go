@@ -72,6 +72,7 @@ var decisions = []string{
 	"internal/zk/keeper/replicated.go", "internal/zk/quorum/bootstrap.go", "internal/zk/quorum/roster.go",
 	"internal/security/quota/bucket.go", "internal/security/quota/limits.go",
 	"internal/cluster/health/detector.go", "internal/cluster/health/verdict.go", "internal/cluster/health/connectivity.go",
+	"internal/cluster/health/accusations.go", "internal/cluster/health/padding.go",
 	"internal/replica/isr.go",
 	"internal/mirror/state", "internal/mirror/plan", "internal/mirror/compare",
 	"internal/cut/cut.go", "internal/cut/assemble.go",

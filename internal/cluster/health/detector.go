@@ -15,6 +15,8 @@ const (
 	ticksPerTimeout = 6
 	// rejectedTicks lets a broker that fails every handshake find that out before it accuses one peer.
 	rejectedTicks = 2
+	// silentTicks is how long a peer is silent before all probes are padded.
+	silentTicks = 2
 	// persistentTicks leaves the other brokers time to confirm an accusation.
 	persistentTicks = ticksPerTimeout + 2
 	// electionTicks is how much silence counts although the quorum responds only afterwards.
@@ -84,6 +86,16 @@ func (d *detector) failed(id peerID, rejection string) {
 func (d *detector) needsWitness() bool {
 	for _, p := range d.peers {
 		if len(d.peers) == 1 && !p.responded {
+			return true
+		}
+	}
+	return false
+}
+
+// anySilent reports whether a peer has been silent for silentTicks, while another responded.
+func (d *detector) anySilent() bool {
+	for _, p := range d.peers {
+		if p.missed >= silentTicks {
 			return true
 		}
 	}

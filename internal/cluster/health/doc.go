@@ -7,7 +7,8 @@
 // conditional writes, so a wrong verdict costs a leader election and no record
 // that was acknowledged with acks=all.
 //
-// detector.go, verdict.go, links.go and connectivity.go decide without I/O, clock, lock or goroutine.
+// detector.go, verdict.go, accusations.go, links.go, padding.go and connectivity.go decide
+// without I/O, clock, lock or goroutine.
 // [Monitor.Run] owns one goroutine that ticks, one that talks to ZooKeeper, one
 // that handles this broker's own demotion, one that ends the wait for failing
 // followers, one that checks its disks, one per peer that probes it and, on a quorum,
@@ -35,4 +36,10 @@
 //  8. A broker without ZooKeeper cannot read the verdict, and asks its peers for the outcome.
 //     It stops serving only if those that have ZooKeeper no longer list it, or they reject
 //     its certificate. Silence never stops it. It serves again once it reaches ZooKeeper.
+//  9. In each timeout a broker pads its probes of four peers, and four pad theirs of it. A probe
+//     after a failure or a [Monitor.Recheck] is padded too. All are while a report accuses
+//     anybody, or one of this broker's peers is silent.
+//  10. A view is read behind a barrier, unless only the watches of reports have fired. Then those
+//     reports are read until none is left, so the view is one that ZooKeeper held. Either way,
+//     this broker's own entry is its present findings.
 package health

@@ -22,7 +22,7 @@ func (v Verdict) BrokenLinks() (links []Link) {
 	for _, from := range slices.Sorted(maps.Keys(v.View)) {
 		for _, u := range v.View[from].Unreachable {
 			demoted := v.Unreachable[from] != "" || v.Unreachable[u.Broker] != ""
-			if u.Persistent && v.Accuses(from, u.Broker) && !demoted {
+			if u.Persistent && !demoted && v.Accuses(from, u.Broker) {
 				links = append(links, Link{from, u.Broker, u.Reason})
 			}
 		}

@@ -59,6 +59,8 @@ type Monitor struct {
 	o            Options
 	interval     time.Duration
 	wake         wakeup.Signal // there is something to publish or read
+	refreshDue   atomic.Bool   // the next sync reads everything
+	anyAccused   atomic.Bool   // a report accuses a broker; written by syncLoop
 	checkDue     wakeup.Signal // another broker reports a slow disk, or this one's crawls
 	witnessDue   wakeup.Signal // the only peer is silent
 	stopping     atomic.Bool   // see Leave
@@ -67,16 +69,25 @@ type Monitor struct {
 	connectivity atomic.Int32  // a Connectivity; written by connectivityLoop
 	unanswered   atomic.Int64  // ticks since a probe last succeeded
 	view         atomic.Pointer[View]
+	judged       atomic.Pointer[judgment] // the last that Verdict computed
 	work         sync.WaitGroup
 
 	mu struct {
 		sync.Mutex
 		detector detector
 		probes   map[peerID]*probe
+		round    uint64       // of peersToPad, as of the last tick
 		disk     znode.Health // as of the last tick
 		synced   []byte       // the findings that the last sync saw; nil if it must be repeated
 		mixed    bool         // the last sync is waiting for Options.AllBarnabas
 	}
+}
+
+// judgment is a verdict, and what it was computed from.
+type judgment struct {
+	view       *View
+	controller int32
+	verdict    Verdict
 }
 
 // New returns a Monitor that does nothing until Run.
@@ -91,16 +102,31 @@ func New(o Options) *Monitor {
 
 // Event passes on an event of the ZooKeeper client. It never blocks.
 func (m *Monitor) Event(e zookeeper.Event) {
-	if e.Type == jute.EventNone || strings.HasPrefix(e.Path, znode.HealthReports) || strings.HasPrefix(e.Path, znode.BrokerIDs) {
+	switch {
+	case e.Type == jute.EventNodeDataChanged && strings.HasPrefix(e.Path, znode.HealthReports+"/"):
+		m.wake.Wake() // syncLoop knows which reports have changed
+	case e.Type == jute.EventNone, strings.HasPrefix(e.Path, znode.HealthReports), strings.HasPrefix(e.Path, znode.BrokerIDs):
 		m.Refresh()
 	}
 }
 
-// Refresh makes the monitor publish and read again, as it must in a new session.
-func (m *Monitor) Refresh() { m.wake.Wake() }
+// Refresh makes the monitor publish and read everything again, as it must in a new session.
+func (m *Monitor) Refresh() {
+	m.refreshDue.Store(true)
+	m.wake.Wake()
+}
 
-// Verdict returns the current verdict, as far as this broker knows.
-func (m *Monitor) Verdict() Verdict { return m.view.Load().Judge(m.o.Controller()) }
+// Verdict returns the current verdict, as far as this broker knows. It is computed again only
+// when the view or the controller has changed.
+func (m *Monitor) Verdict() Verdict {
+	view, controller := m.view.Load(), m.o.Controller()
+	j := m.judged.Load()
+	if j == nil || j.view != view || j.controller != controller {
+		j = &judgment{view, controller, view.Judge(controller)}
+		m.judged.Store(j)
+	}
+	return j.verdict
+}
 
 // leaveTimeout bounds the wait for ZooKeeper that Leave adds to a shutdown.
 const leaveTimeout = time.Second
@@ -224,9 +250,7 @@ func (m *Monitor) tick() (isolated bool) {
 		m.witnessDue.Wake()
 	}
 	m.mu.detector.tick(overdue)
-	for _, p := range m.mu.probes {
-		p.due.Wake()
-	}
+	m.startProbesLocked(time.Now())
 
 	if (allBarnabas || !m.mu.mixed) && !bytes.Equal(m.findingsLocked().Encode(), m.mu.synced) {
 		m.Refresh()

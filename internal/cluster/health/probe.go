@@ -5,8 +5,10 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
@@ -20,6 +22,7 @@ type probe struct {
 	addresses atomic.Pointer[[]string] // by index in Options.Listeners; empty where it has none
 	due       wakeup.Signal
 	recheck   atomic.Bool // see Monitor.Recheck
+	pad       atomic.Bool // the next probe is padded
 	stop      context.CancelFunc
 }
 
@@ -39,6 +42,31 @@ func (m *Monitor) recheck(wanted func(broker int32) bool) {
 		if wanted(id.broker) {
 			p.recheck.Store(true)
 		}
+	}
+}
+
+// startProbesLocked makes a probe of each peer due, and chooses those to pad (invariant 9).
+func (m *Monitor) startProbesLocked(now time.Time) {
+	// The wall clock lets the brokers agree on the round. One whose clock is wrong still
+	// tests four peers in each, and all in turn.
+	var turn []int32
+	if round := uint64(now.UnixNano() / int64(ticksPerTimeout*m.interval)); round != m.mu.round {
+		brokers := []int32{m.o.BrokerID}
+		for id := range m.mu.probes {
+			brokers = append(brokers, id.broker)
+		}
+		slices.Sort(brokers)
+		m.mu.round, turn = round, peersToPad(brokers, m.o.BrokerID, round)
+	}
+
+	// Silence counts while other peers respond, so those must pass the same test. Otherwise a
+	// network that loses large packets everywhere would make each broker accuse four others.
+	all := m.mu.detector.anySilent()
+	for id, p := range m.mu.probes {
+		if all || slices.Contains(turn, id.broker) {
+			p.pad.Store(true)
+		}
+		p.due.Wake()
 	}
 }
 
@@ -73,7 +101,7 @@ func (m *Monitor) route(listener string) peer.Route {
 }
 
 // probeLoop sends ApiVersions, which needs no authorization or disk, to each listener
-// that brokers use. One probe per timeout is padded, and so is each after a failure.
+// that brokers use. Invariant 9 says which probes are padded.
 func (m *Monitor) probeLoop(ctx context.Context, id peerID, p *probe) {
 	conns := make([]*peer.Conn, len(m.o.Listeners))
 	for i, listener := range m.o.Listeners {
@@ -85,10 +113,10 @@ func (m *Monitor) probeLoop(ctx context.Context, id peerID, p *probe) {
 	}
 
 	var err error
-	for n := 1; await(ctx, p.due); n++ {
-		previous, recheck := err, p.recheck.Swap(false)
+	for await(ctx, p.due) {
+		previous, recheck, pad := err, p.recheck.Swap(false), p.pad.Swap(false)
 		request := &kmsg.ApiVersionsRequest{}
-		if recheck || previous != nil || n%ticksPerTimeout == 0 {
+		if pad || recheck || previous != nil || m.anyAccused.Load() {
 			request.Version, request.ClientSoftwareName, request.ClientSoftwareVersion = 3, wire.SoftwareName, "dev"
 			request.UnknownTags.Set(wire.PaddingTag, padding)
 		}

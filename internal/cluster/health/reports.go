@@ -4,41 +4,47 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"net"
-	"slices"
-	"strconv"
+	"time"
 
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
 )
 
-// member is a registered broker.
-type member struct {
-	epoch     int64
-	session   int64
-	addresses []string      // of Options.Listeners; empty where it has none
-	report    *znode.Health // nil unless its session has published one
-	// outdated means that the report precedes the registration, and so only shows that
-	// the broker takes part.
-	outdated bool
-}
-
 // syncLoop keeps this broker's report and its view current. The next tick
 // retries a sync that was incomplete.
 func (m *Monitor) syncLoop(ctx context.Context) {
+	members := newMembers(m.o.ZooKeeper, m.o.Listeners)
+	defer members.close()
+
 	lastErr := ""
 	for await(ctx, m.wake) {
+		if !m.refreshDue.Load() && members.current() {
+			continue // an earlier sync has read the report that this event was about
+		}
+		current := m.readChangedReports(ctx, members)
+
+		// New evidence sets refreshDue under the same lock, so it always meets a whole read.
 		m.mu.Lock()
-		findings := m.findingsLocked()
+		refresh, findings := m.refreshDue.Swap(false), m.findingsLocked()
 		m.mu.synced, m.mu.mixed = findings.Encode(), false
 		m.mu.Unlock()
-		complete, err := m.sync(ctx, findings)
+
+		var complete bool
+		var err error
+		if refresh || !current {
+			err = members.readAll(ctx)
+		}
+		if err == nil {
+			complete, err = m.sync(ctx, members.byID, findings)
+		}
 		if !complete {
+			members.forget()
 			m.mu.Lock()
 			m.mu.synced, m.mu.mixed = nil, err == nil
 			m.mu.Unlock()
 		}
+
 		if err == nil {
 			lastErr = ""
 			continue
@@ -52,18 +58,30 @@ func (m *Monitor) syncLoop(ctx context.Context) {
 	}
 }
 
-func (m *Monitor) sync(ctx context.Context, findings znode.Health) (complete bool, err error) {
-	members, err := m.readMembers(ctx)
-	if err != nil {
-		return false, err
+// readChangedReports reads the reports whose watches have fired, and those whose watches fire
+// meanwhile. It reports whether that made members current (invariant 10).
+func (m *Monitor) readChangedReports(ctx context.Context, members *members) bool {
+	// Reports that never stop changing must not hold back the view.
+	deadline := time.Now().Add(m.interval / 2)
+	for !members.current() {
+		if m.refreshDue.Load() || members.needsReadAll() || time.Now().After(deadline) {
+			return false
+		}
+		members.readChanged(ctx)
 	}
+	return true
+}
 
+// sync probes the members, publishes the findings if they are new, and passes on the view.
+func (m *Monitor) sync(ctx context.Context, members map[int32]*member, findings znode.Health) (complete bool, err error) {
 	view, peers := View{}, map[peerID][]string{}
+	anyAccused := len(findings.Unreachable) > 0
 	for id, b := range members {
 		if b.report == nil {
 			continue
 		}
 		view[id] = *b.report
+		anyAccused = anyAccused || len(b.report.Unreachable) > 0
 		if id != m.o.BrokerID && b.addresses[0] != "" {
 			peers[peerID{id, b.epoch}] = b.addresses
 		}
@@ -72,6 +90,7 @@ func (m *Monitor) sync(ctx context.Context, findings znode.Health) (complete boo
 	if len(view) < len(members) {
 		view = nil // invariant 1
 	}
+	m.anyAccused.Store(anyAccused)
 	m.setPeers(ctx, peers)
 
 	// Publishing comes before logging, which may need the disk (invariant 5).
@@ -95,59 +114,6 @@ func (m *Monitor) sync(ctx context.Context, findings znode.Health) (complete boo
 		m.setView(view)
 	}
 	return err == nil, err
-}
-
-// readMembers reads and watches the registrations and the reports.
-func (m *Monitor) readMembers(ctx context.Context) (map[int32]*member, error) {
-	zk := m.o.ZooKeeper
-	if err := zk.Barrier(ctx); err != nil {
-		return nil, err
-	}
-	if _, _, err := zk.ExistsW(ctx, znode.HealthReports); err != nil {
-		return nil, err
-	}
-	lists, err := zk.ChildrenMany(ctx, []string{znode.BrokerIDs, znode.HealthReports}, true)
-	if err != nil {
-		return nil, err
-	}
-
-	var ids []int32
-	var paths []string
-	for _, name := range lists[0].Children {
-		if id, err := znode.ParseBrokerID(name); err == nil {
-			ids, paths = append(ids, id), append(paths, znode.BrokerPath(id), znode.HealthPath(id))
-		}
-	}
-	nodes, err := zk.GetMany(ctx, paths, true)
-	if err != nil {
-		return nil, err
-	}
-
-	members := map[int32]*member{}
-	for i, id := range ids {
-		registration, report := nodes[2*i], nodes[2*i+1]
-		info, err := znode.DecodeBroker(registration.Data)
-		if err != nil {
-			continue // gone or malformed: the controller ignores it too
-		}
-
-		b := &member{epoch: registration.Stat.Czxid, session: registration.Stat.EphemeralOwner}
-		b.addresses = make([]string, len(m.o.Listeners))
-		for _, e := range info.Endpoints {
-			if n := slices.Index(m.o.Listeners, e.Listener); n >= 0 {
-				b.addresses[n] = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
-			}
-		}
-
-		if h, err := znode.DecodeHealth(report.Data); err == nil && report.Stat.EphemeralOwner == b.session {
-			if b.outdated = h.Epoch != b.epoch; b.outdated {
-				h = znode.Health{Epoch: b.epoch, Witnessed: h.Witnessed}
-			}
-			b.report = &h
-		}
-		members[id] = b
-	}
-	return members, nil
 }
 
 // Announce publishes an empty report. The broker calls it before each registration, so
@@ -190,10 +156,15 @@ func (m *Monitor) setView(view View) {
 	m.o.Changed(view)
 	m.checkDiskIfPeerIsSlow()
 	now := m.Verdict()
-	m.recheck(func(id int32) bool { return view.newlyAccused(id, before.View) })
-	known := before.BrokenLinks()
+	accused := view.newlyAccused(before.View)
+	m.recheck(func(id int32) bool { return accused[id] })
+
+	known := map[Link]bool{}
+	for _, l := range before.BrokenLinks() {
+		known[l] = true
+	}
 	for _, l := range now.BrokenLinks() {
-		if !slices.Contains(known, l) {
+		if !known[l] {
 			m.o.Logger.Warn("link between brokers is broken", "from", l.From, "to", l.To, "evidence", l.Reason)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"barnabas/internal/zk/znode"
 )
@@ -27,14 +26,17 @@ func (v View) evidence(by, against int32) znode.Unreachable {
 // Accuses reports whether one broker has found another unreachable.
 func (v View) Accuses(by, against int32) bool { return v.evidence(by, against).Reason != "" }
 
-// newlyAccused reports whether anybody accuses a broker who did not before.
-func (v View) newlyAccused(id int32, before View) bool {
-	for by := range v {
-		if v.Accuses(by, id) && !before.Accuses(by, id) {
-			return true
+// newlyAccused returns the brokers that anybody accuses who did not before.
+func (v View) newlyAccused(before View) map[int32]bool {
+	ids := map[int32]bool{}
+	for by, h := range v {
+		for _, u := range h.Unreachable {
+			if !ids[u.Broker] && v.Accuses(by, u.Broker) && !before.Accuses(by, u.Broker) {
+				ids[u.Broker] = true
+			}
 		}
 	}
-	return false
+	return ids
 }
 
 // Connected reports whether neither of two brokers accuses the other.
@@ -44,6 +46,7 @@ func (v View) Connected(a, b int32) bool { return !v.Accuses(a, b) && !v.Accuses
 type Verdict struct {
 	View
 	// Unreachable has the evidence against each broker that its peers cannot reach.
+	// It is shared, and never modified.
 	Unreachable map[int32]string
 }
 
@@ -51,45 +54,21 @@ type Verdict struct {
 // accusations then no longer count, so one side of a split prevails: the larger
 // one, or else that of the controller.
 func (v View) Judge(controller int32) Verdict {
+	if !v.witnessedPair() {
+		return Verdict{View: v, Unreachable: v.accusations().findUnreachable(controller)}
+	}
+
 	verdict := Verdict{View: v, Unreachable: map[int32]string{}}
-	trusted := slices.Sorted(maps.Keys(v))
-	if v.witnessedPair() {
-		for i, id := range trusted {
-			by := trusted[1-i]
-			u := v.evidence(by, id)
-			conclusive := u.Persistent || u.Reason == portClosed
-			if prevails := by == controller || !v.Accuses(id, by); conclusive && prevails {
-				verdict.Unreachable[id] = fmt.Sprintf("unreachable (broker %d, which reaches the quorum: %s)", by, u.Reason)
-			}
+	pair := slices.Sorted(maps.Keys(v))
+	for i, id := range pair {
+		by := pair[1-i]
+		u := v.evidence(by, id)
+		conclusive := u.Persistent || u.Reason == portClosed
+		if prevails := by == controller || !v.Accuses(id, by); conclusive && prevails {
+			verdict.Unreachable[id] = fmt.Sprintf("unreachable (broker %d, which reaches the quorum: %s)", by, u.Reason)
 		}
-		return verdict
 	}
-
-	for {
-		var suspect int32
-		var accusers []int32
-		best := 0
-		for _, id := range trusted {
-			by := v.confirmed(id, trusted)
-			score := 2 * len(by)
-			if slices.Contains(by, controller) {
-				score++
-			}
-			if score > best {
-				suspect, accusers, best = id, by, score
-			}
-		}
-		if best == 0 {
-			return verdict
-		}
-
-		evidence := make([]string, len(accusers))
-		for i, by := range accusers {
-			evidence[i] = fmt.Sprintf("broker %d: %s", by, v.evidence(by, suspect).Reason)
-		}
-		verdict.Unreachable[suspect] = "unreachable (" + strings.Join(evidence, "; ") + ")"
-		trusted = slices.DeleteFunc(trusted, func(id int32) bool { return id == suspect })
-	}
+	return verdict
 }
 
 // witnessedPair reports whether there are two brokers, with a quorum for their witness.
@@ -104,18 +83,6 @@ func (v View) witnessedPair() bool {
 	return len(v) == 2
 }
 
-// confirmed returns the trusted accusers of a broker that reach another of them
-// (invariant 3).
-func (v View) confirmed(id int32, trusted []int32) (confirmed []int32) {
-	accusers := slices.DeleteFunc(slices.Clone(trusted), func(by int32) bool { return !v.Accuses(by, id) })
-	for _, a := range accusers {
-		if slices.ContainsFunc(accusers, func(b int32) bool { return a != b && v.Connected(a, b) }) {
-			confirmed = append(confirmed, a)
-		}
-	}
-	return confirmed
-}
-
 // MayReplace returns the evidence on which a candidate may take over from the
 // controller, or "". If the controller is unreachable, that takes a majority of the
 // registered brokers, the candidate among them. Otherwise it takes a broken link.
@@ -124,7 +91,7 @@ func (v View) MayReplace(candidate, controller int32) string {
 	if verdict.Unreachable[controller] == "" {
 		return verdict.betterConnected(candidate, controller)
 	}
-	majority := v.witnessedPair() || 2*len(v.confirmed(controller, slices.Collect(maps.Keys(v)))) > len(v)
+	majority := v.witnessedPair() || v.accusations().byMajority(controller)
 	if !majority || !v.Accuses(candidate, controller) || verdict.Unreachable[candidate] != "" {
 		return ""
 	}
