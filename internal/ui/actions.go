@@ -26,8 +26,8 @@ func (t target) confirmed() error {
 }
 
 // action decodes the body for a write and logs its outcome. Neither the outcome
-// nor the log contains a record or a config value.
-func action[T interface{ resource() string }](do func(*request, T) (outcome string, err error)) handler {
+// nor the log contains a record or a config value. The outcome is a message, or a response that has one.
+func action[T interface{ resource() string }, O any](do func(*request, T) (outcome O, err error)) handler {
 	return func(r *request) (any, error) {
 		var in T
 		if err := r.body(&in); err != nil {
@@ -42,7 +42,11 @@ func action[T interface{ resource() string }](do func(*request, T) (outcome stri
 			log = log.With("user", r.user())
 		}
 		log.Info("web UI write", "action", r.http.URL.Path, "resource", in.resource(), "remote", r.http.RemoteAddr, "succeeded", err == nil)
-		return map[string]string{"message": outcome}, err
+
+		if message, ok := any(outcome).(string); ok {
+			return map[string]string{"message": message}, err
+		}
+		return outcome, err
 	}
 }
 
@@ -73,20 +77,6 @@ func createTopic(r *request, in topicCreation) (string, error) {
 		Configs:    in.Configs,
 	}
 	return "Created topic " + in.Name + ".", topics.Create(r.ctx, r.kafka, spec, false)
-}
-
-type topicGrowth struct {
-	target
-	Partitions int32
-}
-
-func growTopic(r *request, in topicGrowth) (string, error) {
-	_, err := r.writableTopic(in.Name)
-	if err := cmp.Or(in.confirmed(), err); err != nil {
-		return "", err
-	}
-	err = topics.Grow(r.ctx, r.kafka, []topics.Growth{{Name: in.Name, Partitions: in.Partitions}}, false)
-	return fmt.Sprintf("%s now has %d partitions.", in.Name, in.Partitions), err
 }
 
 func emptyTopic(r *request, in target) (string, error) {

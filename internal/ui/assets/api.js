@@ -53,7 +53,7 @@ const send = async (path, init) => {
 /** @type {<K extends keyof Endpoints>(endpoint: K, params?: Params, signal?: AbortSignal) => Promise<Endpoints[K]>} */
 export const get = async (endpoint, params, signal) => (await send(withQuery(endpoint, params), { signal })).json();
 
-/** @type {(action: string, body: object) => Promise<{ message: string }>} */
+/** @type {(action: string, body: object) => Promise<{ message: string, warnings?: GrowthWarning[] }>} */
 export const post = async (action, body) => (await send(action, { method: "POST", body: JSON.stringify(body) })).json();
 
 /**

@@ -9,6 +9,12 @@ interface Problem {
   token?: boolean;
 }
 
+interface GrowthWarning {
+  text: string;
+  /** Lines for a shell. */
+  resets: string[];
+}
+
 interface Listing<T> {
   rows: T[];
   total: number;

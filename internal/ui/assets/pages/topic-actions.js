@@ -5,6 +5,7 @@ import { h } from "../dom.js";
 import { plural } from "../format.js";
 import { href } from "../view.js";
 import { input, labeled, notice } from "../widgets.js";
+import { keepGrowthWarnings } from "./growth.js";
 
 /** @type {(text: string) => number | null} */
 export const optionalNumber = (text) => (text === "" ? null : Number(text));
@@ -68,9 +69,19 @@ export const growTopic = (view, { name, partitions }) =>
         max: 1e5,
         value: partitions + 1,
       }),
-      notice("warn", "Partitions cannot be removed.", "Existing keys may map to other partitions from now on."),
+      notice(
+        "warn",
+        "Partitions cannot be removed.",
+        "Existing keys may map to other partitions from now on. ",
+        "A group with auto.offset.reset=latest may skip the first records of the new partitions.",
+      ),
     ],
-    submit: (field) => post("grow-topic", { name, partitions: Number(field("partitions")), confirm: field("confirm") }),
+    submit: async (field) => {
+      const growth = { name, partitions: Number(field("partitions")), confirm: field("confirm") };
+      const outcome = await post("grow-topic", growth);
+      keepGrowthWarnings(name, outcome.warnings ?? []);
+      return outcome;
+    },
   });
 
 /** @type {(view: View, topic: Topic) => void} */

@@ -5,6 +5,7 @@ import { href } from "../view.js";
 import { bullets, button, code, heading, healthBadges, link, loaded, notice, stats } from "../widgets.js";
 import { configs } from "./configs.js";
 import { groupList } from "./groups.js";
+import { growthNotice } from "./growth.js";
 import { partitions } from "./partitions.js";
 import { produceRecord } from "./produce.js";
 import { recordsTab } from "./records.js";
@@ -47,6 +48,7 @@ export const topicPage = (view) => {
           Size: bytes(topic.size),
           Retention: code(retention(topic.retention)),
         }),
+        growthNotice(view, name),
         topic.reasons.length > 0 && notice("warn", "Needs attention", bullets(byCause(topic.reasons))),
         h(
           "nav.tabs",

@@ -68,9 +68,19 @@ await step("create and grow a topic", async () => {
   await see("tr", "drafts", "0 B");
   await follow("drafts");
   await see(".empty", "This topic is empty");
+  command("consumer-groups reset-offsets --group editors --topic drafts --to-earliest --execute");
   await press("Add partitions");
   await confirm("drafts");
   await see(".stats", "Partitions3Replicas3Records0");
+
+  await see("main .notice", "Groups with offsets in topic drafts: editors.", "auto.offset.reset=latest");
+  await checkLayout("grown");
+  const warning = page.locator("main .notice", { hasText: "You added partitions" });
+  paste(await warning.locator("code.command").innerText());
+  assert.match(command("consumer-groups --describe --group editors"), /^editors +drafts +2 +0 /m);
+  await press("Dismiss");
+  await warning.waitFor({ state: "detached" });
+  command("consumer-groups --delete --group editors");
 });
 
 await step("produce", async () => {

@@ -1,0 +1,62 @@
+package ui
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/barnabastest"
+	"barnabas/internal/operation/groups"
+	"barnabas/test/support/real"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+func grow(t *testing.T, s *Server, topic string, partitions int) []growthWarning {
+	t.Helper()
+	resp, body := call(t, s, "api/grow-topic", fmt.Sprintf(`{"name":%q,"confirm":%[1]q,"partitions":%d}`, topic, partitions))
+	var grown grownTopic
+	must(t, json.Unmarshal([]byte(body), &grown))
+	if want := fmt.Sprintf("%s now has %d partitions.", topic, partitions); resp.StatusCode != http.StatusOK || grown.Message != want {
+		t.Fatalf("response = %s %s, want the message %q", resp.Status, body, want)
+	}
+	return grown.Warnings
+}
+
+func TestGrowingATopicNamesItsGroupsAndTheirResets(t *testing.T) {
+	c := barnabastest.Start(t, barnabastest.WithTopic("t", 1), barnabastest.WithTopic("other", 1), barnabastest.WithTopic("unread", 1),
+		barnabastest.WithProperty("authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"),
+		barnabastest.WithProperty("allow.everyone.if.no.acl.found", "true"))
+	s, k := serveCluster(t, c)
+	commit(t, k, "billing", "t", 0, 0)
+	commit(t, k, "two words", "t", 0, 0)
+	commit(t, k, "elsewhere", "other", 0, 0)
+	reset := func(group, partitions string) string {
+		return "barnabas groups reset-offsets --group " + group + " --topic " + partitions + " --to-earliest --execute --bootstrap-server " + c.Addrs()[0]
+	}
+
+	if got := grow(t, s, "unread", 2); len(got) != 0 {
+		t.Errorf("warnings of a topic without groups = %q, want none", got)
+	}
+
+	got := grow(t, s, "t", 3)
+	want := []string{reset("billing", "t:1,2"), reset("'two words'", "t:1,2")}
+	if len(got) != 1 || !strings.Contains(got[0].Text, "topic t: billing, two words.") || !slices.Equal(got[0].Resets, want) {
+		t.Errorf("warnings = %q, want both groups with %q", got, want)
+	}
+
+	deny(t, k, kadm.NewACLs().Groups("billing").Operations(kadm.OpAll))
+	real.Until(t, time.Minute, "the group is denied", func() bool {
+		_, err := groups.FindReaders(t.Context(), k)
+		return err != nil
+	})
+	got = grow(t, s, "other", 2)
+	want = []string{reset("GROUP", "other:1")}
+	if len(got) != 2 || !strings.Contains(got[0].Text, "elsewhere") || !strings.Contains(got[1].Text, "Not all groups") || !slices.Equal(got[1].Resets, want) {
+		t.Errorf("warnings = %q, want the group that was found, and %q for the others", got, want)
+	}
+}
