@@ -53,6 +53,9 @@ func compile(pattern, prefix, suffix string) (*Pattern, error) {
 // String returns the pattern as it was written.
 func (p *Pattern) String() string { return p.source }
 
+// Linear returns the pattern in package regexp's form, or nil if RE2 lacks its syntax.
+func (p *Pattern) Linear() *regexp.Regexp { return p.linear }
+
 // Match reports whether the pattern matches s. The only error is ErrTimeout.
 func (p *Pattern) Match(s string) (bool, error) {
 	if p.linear != nil {

@@ -77,7 +77,7 @@ func (b *Bean) set(name string, v value) *Bean {
 
 // resolve runs the rules on an attribute.
 func (b *Bean) resolve(a *attribute, v value) {
-	o := b.page.config.file.apply(parseObjectName(b.name), a.name, v.String())
+	o := b.page.config.file.apply(parseObjectName(b.name), a.name, v.String(), b.page.matches)
 	if o.volatile {
 		a.matched = new(v)
 	}

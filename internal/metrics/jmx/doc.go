@@ -5,7 +5,8 @@
 //
 // Matching an attribute against the rules costs far more than printing it. A Page
 // therefore remembers each attribute's series, and matches it again only if a
-// rule looks at its value and that value has changed.
+// rule looks at its value and that value has changed. New attributes that a rule
+// cannot tell apart share one match (shape.go).
 //
 // A [Config] is immutable. A Page belongs to one goroutine at a time.
 //

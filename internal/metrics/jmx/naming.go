@@ -21,7 +21,7 @@ type outcome struct {
 }
 
 // apply finds the first rule that matches an attribute.
-func (f *configFile) apply(bean objectName, attribute, value string) outcome {
+func (f *configFile) apply(bean objectName, attribute, value string, matches shapeMatches) outcome {
 	if !f.selects(bean, attribute) {
 		return outcome{}
 	}
@@ -32,7 +32,7 @@ func (f *configFile) apply(bean objectName, attribute, value string) outcome {
 			attribute = snakeCase(attribute)
 			subject = bean.subject(attribute, ": ", value)
 		}
-		groups, byValue := r.match(subject, value)
+		groups, byValue := r.match(subject, value, matches)
 		if volatile = volatile || byValue; groups != nil {
 			o := f.expand(r, groups, bean, attribute)
 			o.volatile = volatile

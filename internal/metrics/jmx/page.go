@@ -22,7 +22,8 @@ type Page struct {
 	order         []*Bean          // as listed; it rarely changes, which saves most map lookups
 	listed        int              // beans in this scrape
 	families      map[string]*family
-	key           []byte // scratch
+	matches       shapeMatches // of this scrape
+	key           []byte       // scratch
 }
 
 // family is the series that share a name.
@@ -50,7 +51,10 @@ type series struct {
 
 // NewPage returns an empty page. Counters are taken to have been zero at started.
 func NewPage(c *Config, naming Naming, started time.Time) *Page {
-	return &Page{config: c, naming: naming, now: started, beans: map[string]*Bean{}, families: map[string]*family{}}
+	return &Page{
+		config: c, naming: naming, now: started,
+		beans: map[string]*Bean{}, families: map[string]*family{}, matches: shapeMatches{},
+	}
 }
 
 // SetConfig replaces the rules between scrapes. Rates and percentiles continue.
@@ -115,6 +119,7 @@ func (p *Page) newSeries(b *Bean, name string, o *outcome) *series {
 
 // End writes the series, and forgets the MBeans that were not listed.
 func (p *Page) End(w *exposition.Writer) {
+	clear(p.matches)
 	p.order = slices.Delete(p.order, p.listed, len(p.order))
 	if p.listed < len(p.beans) {
 		maps.DeleteFunc(p.beans, func(_ string, b *Bean) bool { return b.scrape != p.scrape })

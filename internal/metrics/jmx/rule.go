@@ -26,6 +26,8 @@ type rule struct {
 	// pattern is nil if the rule matches everything. It has one group more than the
 	// file's pattern, for the text after the match.
 	pattern *javaregex.Pattern
+	// shaper is nil if the pattern needs the backtracking engine.
+	shaper *shaper
 	// literals occur, in this order, before the value of whatever the pattern
 	// matches. They rule out most attributes without running it.
 	literals []string
@@ -121,6 +123,7 @@ func (r *rule) compile(pattern string) (groups []string, err error) {
 	if groups, err = r.pattern.Groups(""); err != nil {
 		return nil, err
 	}
+	r.shaper = newShaper(r.pattern.Linear())
 	_, afterColon, _ := strings.Cut(strings.NewReplacer("(?:", "(", "[^:", "[^").Replace(pattern), ":")
 	r.testsValue = strings.TrimSpace(afterColon) != ""
 	tree, err := syntax.Parse(pattern, syntax.Perl)
@@ -154,7 +157,7 @@ func requiredLiterals(re *syntax.Regexp) (literals []string) {
 
 // match applies the pattern to a subject that ends in value. It returns the
 // groups, or nil for a mismatch, and whether another value could change that.
-func (r *rule) match(subject, value string) (groups []string, volatile bool) {
+func (r *rule) match(subject, value string, matches shapeMatches) (groups []string, volatile bool) {
 	if r.pattern == nil {
 		return []string{}, false
 	}
@@ -167,7 +170,12 @@ func (r *rule) match(subject, value string) (groups []string, volatile bool) {
 			return nil, false
 		}
 	}
-	groups, _ = r.pattern.Groups(subject) // a timeout counts as a mismatch
+
+	if r.shaper != nil {
+		groups = matches.groups(r.shaper, subject)
+	} else {
+		groups, _ = r.pattern.Groups(subject) // a timeout counts as a mismatch
+	}
 	consumedValue := groups != nil && len(groups[len(groups)-1]) < len(value)
 	return groups, !r.hideValue && (r.testsValue || consumedValue)
 }
