@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -24,7 +25,7 @@ var _ = register(API{
 	Handle: handleAlterClientQuotas,
 })
 
-// handleAlterClientQuotas writes the quota znodes, entry by entry. A repeated entity
+// handleAlterClientQuotas writes the quota znodes. A repeated entity
 // gets one result, for its last entry, as in Kafka.
 func handleAlterClientQuotas(b *Broker, q *Request) {
 	in := new(kmsg.AlterClientQuotasRequest)
@@ -33,12 +34,23 @@ func handleAlterClientQuotas(b *Broker, q *Request) {
 		return
 	}
 	b.background(q, func(ctx context.Context) {
+		// A user's clients share its key, because their znodes are created and removed with the user's.
+		entities := make([]quotaEntity, len(in.Entries))
+		owners := make([]znode.EntityName, len(in.Entries))
+		for i, entry := range in.Entries {
+			entities[i] = entityOf(entry.Entity)
+			if entities[i].check() == nil {
+				owners[i] = entities[i].node().EntityName
+			}
+		}
+		errs := overlapChanges(b, owners, func(i int) error {
+			return b.alterQuotas(ctx, entities[i], in.Entries[i].Ops, in.ValidateOnly)
+		})
+
 		r := kmsg.NewPtrAlterClientQuotasResponse()
 		place := map[any]int{}
-		for i := range in.Entries {
-			entity := entityOf(in.Entries[i].Entity)
-			err := b.alterQuotas(ctx, entity, in.Entries[i].Ops, in.ValidateOnly)
-			result := quotaResult(entity, b.toError("altering quotas", err))
+		for i, entity := range entities {
+			result := quotaResult(entity, b.toError("altering quotas", errs[i]))
 			key := entityKey(entity)
 			if at, twice := place[key]; twice {
 				r.Entries[at] = result

@@ -22,23 +22,41 @@ type resourceKey struct {
 	name string
 }
 
-// alterResources alters one resource after the other; one that is named twice is
-// rejected.
+// alterResources alters the resources of a request; one that is named twice is rejected. alter is
+// called concurrently.
 func (b *Broker) alterResources(ctx context.Context, q *Request, keys []resourceKey, alter func(i int) error) []*Error {
 	times := map[resourceKey]int{}
 	for _, k := range keys {
 		times[k]++
 	}
+
 	rejections := make([]*Error, len(keys))
 	for i, k := range keys {
 		if times[k] > 1 {
 			rejections[i] = reject(wire.InvalidRequest, "Each resource must appear at most once.")
 		} else if code := b.authorizeConfig(q, acl.AlterConfigs, k); code != wire.None {
 			rejections[i] = reject(code, "")
-		} else {
-			rejections[i] = b.toError("altering configs of "+k.name, alter(i))
 		}
 	}
+
+	// The check of a broker's config depends on the other broker configs and on those of topics. So a
+	// request that has one keeps its order, which one key for all resources ensures.
+	order := keys
+	if slices.ContainsFunc(keys, func(k resourceKey) bool { return k.kind == brokerResource }) {
+		order = make([]resourceKey, len(keys))
+	}
+	errs := overlapChanges(b, order, func(i int) error {
+		if rejections[i] != nil {
+			return nil
+		}
+		return alter(i)
+	})
+	for i, err := range errs {
+		if err != nil {
+			rejections[i] = b.toError("altering configs of "+keys[i].name, err)
+		}
+	}
+
 	if slices.Contains(rejections, nil) {
 		b.awaitConfigs(ctx, q)
 	}

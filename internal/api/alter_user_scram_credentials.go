@@ -60,10 +60,17 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 			return
 		}
 
-		for _, user := range alteredUsers(in) {
+		users := alteredUsers(in)
+		errs := overlapChanges(b, users, func(i int) error {
+			if failed[users[i]] != nil {
+				return nil
+			}
+			return b.alterCredentials(ctx, users[i], changes[users[i]])
+		})
+		for i, user := range users {
 			e := failed[user]
 			if e == nil {
-				e = b.toError("altering credentials of "+user, b.alterCredentials(ctx, user, changes[user]))
+				e = b.toError("altering credentials of "+user, errs[i])
 			}
 			addResult(user, e)
 		}

@@ -51,6 +51,8 @@ type ZooKeeper interface {
 	Get(ctx context.Context, path string) ([]byte, jute.Stat, error)
 	Exists(ctx context.Context, path string) (jute.Stat, bool, error)
 	Children(ctx context.Context, path string) ([]string, error)
+	// Preload returns a context with which no read is repeated, by the handlers or by the services.
+	Preload(ctx context.Context, lookups []dynconfig.Lookup) context.Context
 	Set(ctx context.Context, path string, data []byte, version int32) (jute.Stat, error)
 	// CreateRecursive makes a persistent node, and its parents with null data
 	// where they are missing.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
@@ -65,6 +66,7 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, active for
 		times[t.Topic]++
 	}
 
+	ctx = b.preloadGrowth(ctx, q, in)
 	failed := map[string]*Error{}
 	grown := map[string]int{}
 	for _, t := range in.Topics {
@@ -103,6 +105,18 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, active for
 	}
 	r.Topics = append(r.Topics, twice...)
 	return r
+}
+
+// preloadGrowth makes the reads of growTopic for all topics. The controller rejects a change that
+// rests on an outdated one.
+func (b *Broker) preloadGrowth(ctx context.Context, q *Request, in *kmsg.CreatePartitionsRequest) context.Context {
+	var lookups []dynconfig.Lookup
+	for _, t := range in.Topics {
+		if topicname.WhyInvalid(t.Topic) == "" && b.allowsQuietly(q, acl.Alter, acl.Topic, t.Topic) {
+			lookups = append(lookups, dynconfig.ExistenceOf(znode.DeleteTopicPath(t.Topic)), dynconfig.DataOf(znode.TopicPath(t.Topic)))
+		}
+	}
+	return b.ZooKeeper.Preload(ctx, lookups)
 }
 
 // growTopic adds partitions, checked as in ZkAdminManager.createPartitions.

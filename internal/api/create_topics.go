@@ -79,16 +79,22 @@ func handleCreateTopics(b *Broker, q *Request) {
 	})
 }
 
-// awaitDeletions waits until deleted topics have released the requested names, which in Kafka 4 they
-// do at once. It returns the names that they still hold.
-func (b *Broker) awaitDeletions(ctx, waiting context.Context, q *Request, in *kmsg.CreateTopicsRequest) []string {
+// creatableNames returns the requested names that the sender may create.
+func (b *Broker) creatableNames(q *Request, in *kmsg.CreateTopicsRequest) (names []string) {
 	mayCreateAny := b.allowsClusterQuietly(q, acl.Create)
-	var names []string
 	for _, t := range in.Topics {
 		if mayCreateAny || b.allowsQuietly(q, acl.Create, acl.Topic, t.Topic) {
 			names = append(names, t.Topic)
 		}
 	}
+	return names
+}
+
+// awaitDeletions waits until deleted topics have released the requested names, which in Kafka 4 they
+// do at once. It returns the names that they still hold.
+func (b *Broker) awaitDeletions(ctx, waiting context.Context, q *Request, in *kmsg.CreateTopicsRequest) []string {
+	names := b.creatableNames(q, in)
+
 	// The last quarter of the timeout is for the other topics, and for the response.
 	timeout := min(timeoutOrDefault(in.TimeoutMillis), zooKeeperTimeout)
 	waiting, cancel := context.WithTimeout(waiting, timeout*3/4)
@@ -123,12 +129,13 @@ func (b *Broker) createRequested(ctx, waiting context.Context, q *Request, in *k
 	times map[string]int, strictSince int16) {
 	var topics []controller.NewTopic
 	var at []int
+	preloaded := b.Creator.Preload(ctx, b.creatableNames(q, in))
 	names := b.Creator.StoredNames(ctx)
 	// It is read after the first authorization, since a restore reserves its names before it lets clients in.
 	restoring := sync.OnceValue(func() bool { return b.Creator.MayBeRestoring(ctx) })
 	for i := range in.Topics {
 		want, result := &in.Topics[i], &r.Topics[i]
-		t, err := b.planRequested(ctx, q, want, times[want.Topic], names)
+		t, err := b.planRequested(preloaded, q, want, times[want.Topic], names)
 		if err == nil && restoring() {
 			err = b.Creator.CheckNotRestoring(ctx, t.Name)
 		}

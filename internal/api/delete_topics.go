@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
@@ -113,6 +114,7 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, active f
 		unknownID = wire.NotController // clients retry this, but take an unknown topic for a deleted one
 	}
 
+	preloaded := b.preloadDeletions(ctx, q, topics, forwarded)
 	for i := range topics {
 		t := &topics[i]
 		if t.Topic == nil {
@@ -135,7 +137,7 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, active f
 		if _, seen := codes[*t.Topic]; seen {
 			continue
 		}
-		code := b.deletable(ctx, *t.Topic)
+		code := b.deletable(preloaded, *t.Topic)
 		if e := b.guardSchemasRemoval(ctx, *t.Topic); e != nil && code == wire.None {
 			t.ErrorCode = int16(e.Code)
 			t.ErrorMessage = text(e.Message)
@@ -144,7 +146,7 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, active f
 
 		id := wire.UUID(t.TopicID)
 		if forwarded && id.IsZero() && code == wire.None {
-			id, code = b.storedTopicID(ctx, *t.Topic)
+			id, code = b.storedTopicID(preloaded, *t.Topic)
 		}
 		if known := b.Metadata.Topic(*t.Topic); known != nil && code == wire.None && !q.admitMutation(len(known.Partitions), 5) {
 			code = wire.ThrottlingQuotaExceeded
@@ -181,6 +183,25 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, active f
 			t.ErrorCode = int16(codes[*t.Topic])
 		}
 	}
+}
+
+// preloadDeletions makes the reads of deletable and storedTopicID for the topics that are given by name.
+func (b *Broker) preloadDeletions(ctx context.Context, q *Request, topics []kmsg.DeleteTopicsResponseTopic, forwarded bool) context.Context {
+	var lookups []dynconfig.Lookup
+	for _, t := range topics {
+		if t.Topic == nil || topicname.WhyInvalid(*t.Topic) != "" || !b.allowsQuietly(q, acl.Delete, acl.Topic, *t.Topic) {
+			continue
+		}
+
+		path := znode.TopicPath(*t.Topic)
+		if b.Metadata.Topic(*t.Topic) == nil {
+			lookups = append(lookups, dynconfig.ExistenceOf(path))
+		}
+		if forwarded {
+			lookups = append(lookups, dynconfig.DataOf(path))
+		}
+	}
+	return b.ZooKeeper.Preload(ctx, lookups)
 }
 
 // storedTopicID returns zero for a topic that has no id, or whose znode is malformed.

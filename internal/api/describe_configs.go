@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strconv"
 
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -38,20 +40,50 @@ func handleDescribeConfigs(b *Broker, q *Request) {
 	limitResourceRepeats(in)
 	for _, res := range in.Resources {
 		if !knownResource(res.ResourceType) { // Kafka rejects the whole request
-			b.replyConfigs(q, in, func(kmsg.DescribeConfigsRequestResource) ([]config.Entry, error) {
+			b.replyConfigs(q, in, func(int) ([]config.Entry, error) {
 				return nil, reject(wire.InvalidRequest, explain(wire.InvalidRequest))
 			})
 			return
 		}
 	}
 	b.background(q, func(ctx context.Context) {
-		b.replyConfigs(q, in, func(res kmsg.DescribeConfigsRequestResource) ([]config.Entry, error) {
-			if code := b.authorizeConfig(q, acl.DescribeConfigs, resourceKey{res.ResourceType, res.ResourceName}); code != wire.None {
+		// Authorization comes first, so that a denied resource causes no read.
+		denials := make([]wire.Code, len(in.Resources))
+		var lookups []dynconfig.Lookup
+		for i, res := range in.Resources {
+			key := resourceKey{res.ResourceType, res.ResourceName}
+			denials[i] = b.authorizeConfig(q, acl.DescribeConfigs, key)
+			if denials[i] == wire.None {
+				lookups = append(lookups, b.configLookups(key)...)
+			}
+		}
+		if len(lookups) > 1 {
+			ctx = b.ZooKeeper.Preload(ctx, lookups)
+		}
+
+		b.replyConfigs(q, in, func(i int) ([]config.Entry, error) {
+			if code := denials[i]; code != wire.None {
 				return nil, reject(code, explain(code))
 			}
-			return b.describe(ctx, res)
+			return b.describe(ctx, in.Resources[i])
 		})
 	})
+}
+
+// configLookups returns what describe reads from ZooKeeper for a resource.
+func (b *Broker) configLookups(key resourceKey) (lookups []dynconfig.Lookup) {
+	switch {
+	case key.kind == topicResource && topicname.WhyInvalid(key.name) == "":
+		if b.Metadata.Topic(key.name) == nil {
+			lookups = append(lookups, dynconfig.ExistenceOf(znode.TopicPath(key.name)))
+		}
+		lookups = append(lookups, dynconfig.DataOf(znode.TopicConfig(key.name).Path()))
+	case key.kind == groupResource:
+		if e, err := b.groupEntity(key.name); err == nil {
+			lookups = append(lookups, dynconfig.DataOf(e.Path()))
+		}
+	}
+	return lookups
 }
 
 // limitResourceRepeats applies maxRepeats to the resources that ask for all configs.
@@ -66,12 +98,12 @@ func limitResourceRepeats(in *kmsg.DescribeConfigsRequest) {
 	})
 }
 
-func (b *Broker) replyConfigs(q *Request, in *kmsg.DescribeConfigsRequest, describe func(kmsg.DescribeConfigsRequestResource) ([]config.Entry, error)) {
+func (b *Broker) replyConfigs(q *Request, in *kmsg.DescribeConfigsRequest, describe func(i int) ([]config.Entry, error)) {
 	r := kmsg.NewPtrDescribeConfigsResponse()
-	for _, res := range in.Resources {
+	for n, res := range in.Resources {
 		result := kmsg.NewDescribeConfigsResponseResource()
 		result.ResourceType, result.ResourceName = res.ResourceType, res.ResourceName
-		entries, err := describe(res)
+		entries, err := describe(n)
 		message := ""
 		if e := b.toError("describing configs of "+res.ResourceName, err); e != nil {
 			result.ErrorCode, message = int16(e.Code), e.Message

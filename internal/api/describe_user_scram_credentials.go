@@ -54,6 +54,7 @@ func (b *Broker) describeCredentials(ctx context.Context, in *kmsg.DescribeUserS
 		}
 	}
 
+	ctx = b.preloadUserConfigs(ctx, users)
 	for _, user := range users {
 		result := kmsg.NewDescribeUserSCRAMCredentialsResponseResult()
 		infos, err := b.describeUser(ctx, user, times[user])

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/jute"
@@ -278,3 +279,5 @@ func BenchmarkMetadataOfOneTopic(b *testing.B) {
 		ask(broker, 3, 4, body)
 	}
 }
+
+func (storedTopics) Preload(ctx context.Context, _ []dynconfig.Lookup) context.Context { return ctx }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
 	"barnabas/internal/zk/znode"
@@ -21,6 +22,15 @@ func scramByNumber(n int8) *security.SCRAM {
 // userConfig is the config of a user, where the credentials are.
 func (b *Broker) userConfig(ctx context.Context, user string) (map[string]string, error) {
 	return b.Configs.Read(ctx, znode.UserConfig(znode.EntityName{Name: user}))
+}
+
+// preloadUserConfigs returns a context with which userConfig needs no round trip for these users.
+func (b *Broker) preloadUserConfigs(ctx context.Context, users []string) context.Context {
+	lookups := make([]dynconfig.Lookup, len(users))
+	for i, user := range users {
+		lookups[i] = dynconfig.DataOf(znode.UserConfig(znode.EntityName{Name: user}).Path())
+	}
+	return b.ZooKeeper.Preload(ctx, lookups)
 }
 
 // scramUsers returns the users that have nodes, in order. The default user has

@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"barnabas/internal/cluster/controller/core"
 	"barnabas/internal/config"
@@ -149,31 +150,67 @@ func (c *Controller) CreateTopics(ctx context.Context, topics []NewTopic) []erro
 	return rejections(list, len(topics), err)
 }
 
-// createNodes writes configurations and topic nodes; the active controller,
-// which watches them, does the rest.
-func (c *Controller) createNodes(ctx context.Context, topics []NewTopic) []error {
-	errs := make([]error, len(topics))
-	for i, t := range topics {
-		n := znode.Topic{Version: 3, ID: t.ID, Partitions: map[int32]znode.Assignment{}}
-		if n.ID.IsZero() && c.opts.IBP >= config.V2_8IV0 {
-			n.ID = c.opts.NewTopicID()
+// createWindow bounds the topics that createNodes has in flight.
+const createWindow = 500
+
+// topicNodes are the two znodes of a new topic.
+type topicNodes struct {
+	name      string
+	node      znode.Topic
+	overrides []byte
+}
+
+// createNodes writes configurations and topic nodes; the active controller, which watches them, does
+// the rest. The transactions are pipelined. Each has one topic, so that none fails or outgrows
+// jute.maxbuffer because of another.
+func (c *Controller) createNodes(ctx context.Context, topics []NewTopic) (errs []error) {
+	for window := range slices.Chunk(topics, createWindow) {
+		if err := ctx.Err(); err != nil {
+			return append(errs, rejections(nil, len(topics)-len(errs), err)...)
 		}
-		for p, replicas := range t.Assignment {
-			n.Partitions[int32(p)] = znode.Assignment{Replicas: replicas}
+
+		nodes := make([]topicNodes, len(window))
+		transactions := make([]zookeeper.Op, len(window))
+		for i, t := range window {
+			n := c.nodesOf(t)
+			nodes[i] = n
+			transactions[i] = zookeeper.MultiOp(n.createConfig(), n.createTopic())
 		}
-		errs[i] = c.createNode(ctx, t.Name, n, znode.EncodeConfig(t.Config))
+
+		for i, call := range c.opts.ZooKeeper.GoAll(transactions) {
+			_, err := call.Wait(ctx)
+			errs = append(errs, c.finishCreation(ctx, nodes[i], err))
+		}
 	}
 	return errs
 }
 
-// createNode creates a topic's two znodes atomically, overwriting a leftover
-// configuration.
-func (c *Controller) createNode(ctx context.Context, name string, n znode.Topic, overrides []byte) error {
-	zk, path := c.opts.ZooKeeper, znode.TopicConfig(name).Path()
-	overriding := zookeeper.CreateOp(path, overrides, zookeeper.Persistent)
+func (c *Controller) nodesOf(t NewTopic) topicNodes {
+	n := znode.Topic{Version: 3, ID: t.ID, Partitions: map[int32]znode.Assignment{}}
+	if n.ID.IsZero() && c.opts.IBP >= config.V2_8IV0 {
+		n.ID = c.opts.NewTopicID()
+	}
+	for p, replicas := range t.Assignment {
+		n.Partitions[int32(p)] = znode.Assignment{Replicas: replicas}
+	}
+	return topicNodes{name: t.Name, node: n, overrides: znode.EncodeConfig(t.Config)}
+}
+
+func (t topicNodes) createConfig() zookeeper.Op {
+	return zookeeper.CreateOp(znode.TopicConfig(t.name).Path(), t.overrides, zookeeper.Persistent)
+}
+
+func (t topicNodes) createTopic() zookeeper.Op {
+	return zookeeper.CreateOp(znode.TopicPath(t.name), t.node.Encode(), zookeeper.Persistent)
+}
+
+// finishCreation returns the result of a topic whose first transaction ended with err. It tries again
+// after a connection loss, and to overwrite a leftover configuration.
+func (c *Controller) finishCreation(ctx context.Context, t topicNodes, err error) error {
+	zk := c.opts.ZooKeeper
+	overriding := t.createConfig()
 	lost := false
-	for {
-		_, err := zk.Multi(ctx, overriding, zookeeper.CreateOp(znode.TopicPath(name), n.Encode(), zookeeper.Persistent))
+	for ; ; _, err = zk.Multi(ctx, overriding, t.createTopic()) {
 		var multi *zookeeper.MultiError
 		switch {
 		case errors.Is(err, jute.ErrConnectionLoss):
@@ -185,16 +222,21 @@ func (c *Controller) createNode(ctx context.Context, name string, n znode.Topic,
 		case !errors.As(err, &multi) || multi.Err != jute.ErrNodeExists:
 			return err
 		case multi.Index == 0:
-			overriding = zookeeper.SetOp(path, overrides, zookeeper.AnyVersion)
+			overriding = zookeeper.SetOp(znode.TopicConfig(t.name).Path(), t.overrides, zookeeper.AnyVersion)
 			continue
 		}
-		if lost && !n.ID.IsZero() {
-			data, _, err := zk.Get(ctx, znode.TopicPath(name))
-			if have, bad := znode.DecodeTopic(data); err == nil && bad == nil && have.ID == n.ID {
+
+		// A znode with the id that we chose is our own write, whose response was lost.
+		if lost && !t.node.ID.IsZero() {
+			reads, err := zk.GetMany(ctx, []string{znode.TopicPath(t.name)}, false) // it survives another loss
+			if err != nil {
+				return err
+			}
+			if have, bad := znode.DecodeTopic(reads[0].Data); bad == nil && have.ID == t.node.ID {
 				return nil
 			}
 		}
-		return &Error{wire.TopicAlreadyExists, "Topic '" + name + "' already exists."}
+		return &Error{wire.TopicAlreadyExists, "Topic '" + t.name + "' already exists."}
 	}
 }
 

@@ -19,31 +19,38 @@ func NewStore(zk *zookeeper.Client) Store { return Store{zk} }
 // Connected reports whether the session has a connection to a server.
 func (s Store) Connected() bool { return s.zk.Connected() }
 
-// read pipelines a sync and op. The server runs a session's requests in order.
-func (s Store) read(ctx context.Context, op zookeeper.Op) (*zookeeper.Result, error) {
+// read pipelines a sync and a lookup, unless ctx has its outcome. The server runs a session's
+// requests in order.
+func (s Store) read(ctx context.Context, l Lookup) (*zookeeper.Result, error) {
+	known := preloadedIn(ctx)
+	if o, found := known.find(l); found && ctx.Err() == nil {
+		return o.result, o.err
+	}
+
 	result := &zookeeper.Result{}
 	err := s.zk.Retry(ctx, func() (err error) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		calls := s.zk.GoAll([]zookeeper.Op{zookeeper.SyncOp("/"), op})
+		calls := s.zk.GoAll([]zookeeper.Op{zookeeper.SyncOp("/"), l.toOp()})
 		if _, err = calls[0].Wait(ctx); err == nil {
 			result, err = calls[1].Wait(ctx)
 		}
 		return err
 	})
+	known.keep(l, result, err)
 	return result, err
 }
 
 // Get reads a znode.
 func (s Store) Get(ctx context.Context, path string) ([]byte, jute.Stat, error) {
-	r, err := s.read(ctx, zookeeper.GetOp(path, false))
+	r, err := s.read(ctx, DataOf(path))
 	return r.Data, r.Stat, err
 }
 
 // Exists reports whether a znode exists.
 func (s Store) Exists(ctx context.Context, path string) (jute.Stat, bool, error) {
-	r, err := s.read(ctx, zookeeper.ExistsOp(path, false))
+	r, err := s.read(ctx, ExistenceOf(path))
 	if errors.Is(err, jute.ErrNoNode) {
 		return jute.Stat{}, false, nil
 	}
@@ -52,7 +59,7 @@ func (s Store) Exists(ctx context.Context, path string) (jute.Stat, bool, error)
 
 // Children lists a znode's children, in no order.
 func (s Store) Children(ctx context.Context, path string) ([]string, error) {
-	r, err := s.read(ctx, zookeeper.ChildrenOp(path, false))
+	r, err := s.read(ctx, childrenOf(path))
 	return r.Children, err
 }
 

@@ -111,6 +111,8 @@ func (s Store) unpauseOps(ctx context.Context, topic string, keys []string) ([]z
 }
 
 func (s Store) update(ctx context.Context, e znode.ConfigEntity, unpaused []string, change func(Config) (map[string]string, error)) error {
+	ctx = withoutPreloaded(ctx) // after a conflict, the same version would be tried forever
+
 	var unacknowledged []byte // data of a write whose response was lost
 	for {
 		current, err := s.Config(ctx, e)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"barnabas/internal/cluster/controller"
@@ -24,9 +25,8 @@ func (cr *Creator) CreateAutomatically(ctx context.Context, names []string) []wi
 	defer cancel()
 
 	codes := make([]wire.Code, len(names))
-	var topics []controller.NewTopic
-	var at []int
-	all := cr.StoredNames(ctx)
+	var reserved []string
+	var indexes []int
 	for i, name := range names {
 		codes[i] = wire.LeaderNotAvailable
 		if len(cr.o.Metadata.Cluster().Brokers) == 0 {
@@ -36,13 +36,23 @@ func (cr *Creator) CreateAutomatically(ctx context.Context, names []string) []wi
 			continue // another request is creating it
 		}
 		defer cr.Release(name)
+		reserved = append(reserved, name)
+		indexes = append(indexes, i)
+	}
 
-		t, err := cr.Plan(ctx, cr.automaticTopic(name), all)
+	var topics []controller.NewTopic
+	var at []int
+	planning := cr.Preload(ctx, reserved)
+	all := cr.StoredNames(ctx)
+	restoring := sync.OnceValue(func() bool { return cr.MayBeRestoring(ctx) })
+	for _, i := range indexes {
+		name := names[i]
+		t, err := cr.Plan(planning, cr.automaticTopic(name), all)
 		if err != nil {
 			codes[i] = cr.automaticCode(name, err)
 			continue
 		}
-		if cr.CheckNotRestoring(ctx, name) != nil {
+		if restoring() && cr.CheckNotRestoring(ctx, name) != nil {
 			continue // the client asks again
 		}
 		topics = append(topics, t)

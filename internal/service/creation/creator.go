@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
@@ -24,6 +25,7 @@ type ZooKeeper interface {
 	Get(ctx context.Context, path string) ([]byte, jute.Stat, error)
 	Exists(ctx context.Context, path string) (jute.Stat, bool, error)
 	Children(ctx context.Context, path string) ([]string, error)
+	Preload(ctx context.Context, lookups []dynconfig.Lookup) context.Context
 }
 
 // Controller writes new topics to ZooKeeper, even if it is not the active one (*controller.Controller).
