@@ -100,6 +100,10 @@ func safeName(name string, lowercase bool) string {
 			b = append(b, '_')
 		}
 	}
+
+	if string(b) == name { // saves a copy
+		return name
+	}
 	return string(b)
 }
 

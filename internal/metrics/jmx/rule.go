@@ -116,8 +116,16 @@ func (r *rule) compile(pattern string) (groups []string, err error) {
 	if _, err := javaregex.Compile(pattern); err != nil {
 		return nil, err
 	}
+
+	// A pattern may match anywhere. Skipping to an anchored one would only cost time.
+	skip := ".*"
+	tree, syntaxErr := syntax.Parse(pattern, syntax.Perl)
+	if syntaxErr == nil && tree.Op == syntax.OpConcat && tree.Sub[0].Op == syntax.OpBeginText {
+		skip = ""
+	}
+
 	// The empty alternative matches no attribute, but reveals the number of groups.
-	if r.pattern, err = javaregex.CompileWhole(".*(?:" + pattern + ")(.*)|"); err != nil {
+	if r.pattern, err = javaregex.CompileWhole(skip + "(?:" + pattern + ")(.*)|"); err != nil {
 		return nil, err
 	}
 	if groups, err = r.pattern.Groups(""); err != nil {
@@ -126,8 +134,7 @@ func (r *rule) compile(pattern string) (groups []string, err error) {
 	r.shaper = newShaper(r.pattern.Linear())
 	_, afterColon, _ := strings.Cut(strings.NewReplacer("(?:", "(", "[^:", "[^").Replace(pattern), ":")
 	r.testsValue = strings.TrimSpace(afterColon) != ""
-	tree, err := syntax.Parse(pattern, syntax.Perl)
-	if err != nil { // only Java has this syntax
+	if syntaxErr != nil { // only Java has this syntax
 		return groups[:len(groups)-1], nil
 	}
 	for _, literal := range requiredLiterals(tree) {
@@ -224,6 +231,13 @@ func parseReference(s string, groups []string) (group int, rest string) {
 }
 
 func (t template) expand(groups []string) string {
+	if len(t) == 1 { // as most labels are, which then need no copy
+		if t[0].text == "" {
+			return groups[t[0].group]
+		}
+		return t[0].text
+	}
+
 	b := make([]byte, 0, 128)
 	for _, part := range t {
 		if part.text == "" {
