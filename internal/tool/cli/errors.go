@@ -90,6 +90,8 @@ func ErrorText(err error) string {
 		return code.Description
 	case errors.As(err, &many) && len(many) > 0:
 		return many[0].Text
+	case isSilent(err):
+		return "Timed out waiting for a response: " + rootCause(err).Error()
 	case isUnreachable(err):
 		return "Cannot connect: " + rootCause(err).Error()
 	}
@@ -100,6 +102,12 @@ func isUnreachable(err error) bool {
 	var op *net.OpError
 	var dns *net.DNSError
 	return errors.As(err, &op) || errors.As(err, &dns)
+}
+
+// isSilent reports whether a peer has accepted the connection, and then not responded in time.
+func isSilent(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && (op.Op == "read" || op.Op == "write") && op.Timeout()
 }
 
 func rootCause(err error) error {
@@ -158,6 +166,9 @@ func (c *Call) Hint(err error) {
 		next = c.reach.hint()
 	case errors.Is(err, syscall.ECONNREFUSED):
 		next = "Nothing listens there. Start a broker with \"barnabas start\", or name another with --bootstrap-server."
+	case isSilent(err):
+		next = "The broker accepted the connection, but is slow or frozen, or waits for ZooKeeper. A change may still take effect. " +
+			"request.timeout.ms in --command-config allows more time."
 	case isUnreachable(err):
 		next = "Check the host and port of --bootstrap-server, and the broker's advertised.listeners: clients connect to that address after the first response."
 	case errors.Is(err, context.DeadlineExceeded):
