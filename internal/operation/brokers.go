@@ -5,9 +5,16 @@ import (
 	"context"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+// LiveBrokers is kadm's ListBrokers without the metadata of all topics, which that asks for too.
+func LiveBrokers(ctx context.Context, admin *kadm.Client) (kadm.BrokerDetails, error) {
+	metadata, err := admin.BrokerMetadata(ctx)
+	return metadata.Brokers, err
+}
 
 // AllBrokers returns the brokers by id. Those that are down and have replicas are fenced, and have
 // their last address if the responding broker remembers it.

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/znode"
@@ -93,7 +94,7 @@ func getGroups(r *request) (any, error) {
 	if topic != "" {
 		rows, err = r.readersOf(topic, rows, listed)
 	} else if all {
-		err = r.summarize(rows)
+		err = r.summarize(r.summarizeConsumers(rows))
 	}
 
 	sortRows(r, rows, (*groupRow).sortKey)
@@ -110,6 +111,57 @@ func (r *request) summarize(rows []*groupRow) error {
 	errs := make([]error, len(rows))
 	inParallel(rows, func(i int, row *groupRow) { errs[i] = r.summarizeGroup(row, "") })
 	return blameLoad(cmp.Or(errs...))
+}
+
+// summarizeConsumers fills in the rows of plain consumer groups with shared requests. It returns the
+// other rows, and those whose backlog it could not read.
+func (r *request) summarizeConsumers(rows []*groupRow) (rest []*groupRow) {
+	byName := map[string]*groupRow{}
+	for _, row := range rows {
+		if row.Kind == kafkaGroup && !row.Streams {
+			byName[row.Name] = row
+		}
+	}
+
+	// A broker that hangs must leave time to describe, one by one, the groups that do not need it.
+	ctx, cancel := context.WithTimeout(r.ctx, requestTimeout/3)
+	defer cancel()
+	chunks := slices.Collect(slices.Chunk(slices.Sorted(maps.Keys(byName)), operation.ChunkSize))
+	inParallel(chunks, func(_ int, names []string) {
+		reports := groups.DescribeConsumers(ctx, r.kafka, names...)
+		groups.AddBacklogs(ctx, r.kafka, reports)
+		reports = slices.DeleteFunc(reports, func(g groups.Report) bool { return *g.TotalBacklog == groups.Unknown })
+
+		partitions := make([][]groups.Row, len(reports))
+		for i := range reports {
+			useBacklogAsLag(&reports[i])
+			partitions[i] = reports[i].Rows
+		}
+		for i, seconds := range groups.LagSecondsOfEach(r.ctx, r.kafka, partitions) {
+			g := reports[i]
+			row := byName[g.Group]
+			row.fill(g)
+			row.Lag = *g.TotalBacklog
+			if len(g.Rows) > 0 {
+				row.LagSeconds = seconds
+			}
+		}
+	})
+
+	return slices.DeleteFunc(slices.Clone(rows), func(row *groupRow) bool { return row.Members != unknown })
+}
+
+// fill sets what follows from a report's members and rows.
+func (g *groupRow) fill(report groups.Report) {
+	topics := map[string]bool{}
+	for _, p := range report.Rows {
+		topics[p.Topic] = true
+	}
+
+	g.State = report.State
+	g.Members = len(report.Members)
+	g.Topics = array(slices.Sorted(maps.Keys(topics)))
+	g.Lag = groups.Backlog(report.Rows)
 }
 
 // blameLoad replaces a timeout about groups that the brokers have just listed. That says nothing
@@ -134,12 +186,8 @@ func (r *request) summarizeGroup(row *groupRow, topic string) error {
 
 	r.addBacklog(&g)
 	g.Rows = slices.DeleteFunc(g.Rows, func(p groups.Row) bool { return topic != "" && p.Topic != topic })
-	topics := map[string]bool{}
-	for _, p := range g.Rows {
-		topics[p.Topic] = true
-	}
 
-	row.State, row.Members, row.Topics, row.Lag = g.State, len(g.Members), array(slices.Sorted(maps.Keys(topics))), groups.Backlog(g.Rows)
+	row.fill(g)
 	if len(g.Rows) > 0 { // a group that crashes before its first commit has none
 		row.LagSeconds = groups.LagSeconds(r.ctx, r.kafka, "", g.Rows)
 	}
@@ -168,6 +216,11 @@ func (r *request) addBacklog(g *groups.Report) {
 	r, cancel := r.detail()
 	defer cancel()
 	g.AddBacklog(r.ctx, r.kafka)
+	useBacklogAsLag(g)
+}
+
+// useBacklogAsLag takes a report that has its backlog.
+func useBacklogAsLag(g *groups.Report) {
 	g.Rows = g.Partitions()
 
 	// Nothing says what a group reads if it has neither an assignment nor a commit.

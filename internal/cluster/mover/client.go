@@ -1,6 +1,7 @@
 package mover
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"barnabas/internal/cluster/balance"
@@ -234,18 +236,50 @@ const voterSilence = 10 * time.Second
 // Quorum describes the metadata quorum, or returns nil if no live broker serves
 // DescribeQuorum.
 func (c Client) Quorum(ctx context.Context, cluster *balance.Cluster) (*Quorum, error) {
-	var failure error
+	var live []int32
 	for _, b := range cluster.Brokers {
-		if !b.Alive {
-			continue
+		if b.Alive {
+			live = append(live, b.ID)
 		}
-		q, err := c.quorumOf(ctx, c.Kafka.Broker(int(b.ID)))
-		if q != nil {
-			return q, nil
-		}
-		failure = errors.Join(failure, err)
 	}
-	return nil, failure
+	if len(live) == 0 {
+		return nil, nil
+	}
+
+	// Where there is a quorum, one broker is enough. To rule it out takes all of them.
+	q, firstErr := c.quorumOf(ctx, c.Kafka.Broker(int(live[0])))
+	if q != nil {
+		return q, nil
+	}
+	q, err := c.quorumOfAny(ctx, live[1:])
+	if q != nil {
+		return q, nil
+	}
+	return nil, errors.Join(firstErr, err)
+}
+
+// quorumOfAny asks some brokers at once, until one of them describes the quorum.
+func (c Client) quorumOfAny(ctx context.Context, brokers []int32) (*Quorum, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	quorums := make([]*Quorum, len(brokers))
+	errs := make([]error, len(brokers))
+	var asked sync.WaitGroup
+	for i, id := range brokers {
+		asked.Go(func() {
+			quorums[i], errs[i] = c.quorumOf(ctx, c.Kafka.Broker(int(id)))
+			if quorums[i] != nil {
+				cancel()
+			}
+		})
+	}
+	asked.Wait()
+
+	if q := cmp.Or(quorums...); q != nil {
+		return q, nil
+	}
+	return nil, errors.Join(errs...)
 }
 
 func (c Client) quorumOf(ctx context.Context, broker *kgo.Broker) (*Quorum, error) {

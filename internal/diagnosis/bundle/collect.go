@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/config"
 	"barnabas/internal/diagnosis"
+	"barnabas/internal/operation"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
@@ -202,12 +203,12 @@ func topicConfigs(ctx context.Context, broker *kgo.Broker, topics []kmsg.Metadat
 			request.Resources = append(request.Resources, resource)
 		}
 	}
-	response, err := request.RequestWith(ctx, broker)
+	resources, err := operation.DescribeConfigs(ctx, broker, *request)
 	if err != nil {
 		return nil, err
 	}
 	all := map[string]any{}
-	for _, r := range response.Resources {
+	for _, r := range resources {
 		overrides := map[string]string{}
 		for _, c := range r.Configs {
 			if c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && config.IsSafeToShow(c.Name, *c.Value) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"barnabas/internal/operation"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -45,7 +46,11 @@ type Report struct {
 	TotalBacklog       *int64 `json:"totalBacklog,omitempty"`
 
 	isShare bool
+	kind    Kind
 }
+
+// Kind returns the type and protocol of a classic or consumer group that exists.
+func (r *Report) Kind() Kind { return r.kind }
 
 // Dead is the state of a group that does not exist.
 const Dead = "Dead"
@@ -67,17 +72,52 @@ type Member struct {
 }
 
 // Describe returns a report for each name. An unknown group is Dead.
-func Describe(ctx context.Context, k *kgo.Client, names ...string) ([]Report, error) {
-	reports, err := DescribeMembers(ctx, k, names...)
-	if err != nil {
-		return nil, err
-	}
-	for i := range reports {
-		if err := reportLag(ctx, k, &reports[i]); err != nil {
+func Describe(ctx context.Context, k *kgo.Client, names ...string) (all []Report, err error) {
+	for chunk := range slices.Chunk(names, operation.ChunkSize) {
+		reports, err := DescribeMembers(ctx, k, chunk...)
+		if err != nil {
 			return nil, err
 		}
+		if err := reportLags(ctx, k, existing(reports)...); err != nil {
+			return nil, err
+		}
+		all = append(all, reports...)
 	}
-	return reports, nil
+	return all, nil
+}
+
+// DescribeConsumers is a shortcut for a list of groups of any type, which share their requests. It
+// returns the reports of those that are plain consumers and whose lag it can read. The caller describes
+// each of the others alone, and thereby learns its type or its error.
+func DescribeConsumers(ctx context.Context, k *kgo.Client, names ...string) (found []Report) {
+	for chunk := range slices.Chunk(names, operation.ChunkSize) {
+		reports, err := DescribeMembers(ctx, k, chunk...)
+		if err != nil {
+			continue
+		}
+		reports = slices.DeleteFunc(reports, func(r Report) bool { return !r.Exists() || !r.kind.Consumes() })
+		if reportLags(ctx, k, existing(reports)...) != nil {
+			continue
+		}
+
+		lacksEnd := func(row Row) bool { return row.End == nil }
+		for _, r := range reports {
+			if !slices.ContainsFunc(r.Rows, lacksEnd) {
+				found = append(found, r)
+			}
+		}
+	}
+	return found
+}
+
+// existing returns the reports of the groups that exist.
+func existing(reports []Report) (found []*Report) {
+	for i := range reports {
+		if reports[i].Exists() {
+			found = append(found, &reports[i])
+		}
+	}
+	return found
 }
 
 // DescribeMembers is Describe without the offsets.
@@ -94,8 +134,10 @@ func DescribeMembers(ctx context.Context, k *kgo.Client, names ...string) ([]Rep
 	for _, name := range names {
 		g := described[name]
 		r, members := newReport(g.State, g.Protocol, g.Coordinator), classicMembers(g)
+		r.kind = Kind{ClassicType, g.ProtocolType}
 		if of, ok := consumers[name]; ok {
 			r, members = newReport(of.State, of.AssignorName, of.Coordinator), consumerMembers(of)
+			r.kind = Kind{ConsumerType, "consumer"}
 		}
 		r.Group = name
 		r.Members = append(r.Members, members...)
@@ -261,54 +303,62 @@ func (m *Member) assign(topic string, partitions []int32) {
 	m.Count += len(partitions)
 }
 
-// reportLag adds the offsets and the lag to a report that has its members.
-func reportLag(ctx context.Context, k *kgo.Client, r *Report) error {
-	if r.State == Dead {
-		return nil
+// reportLags adds the offsets and the lag to reports that have their members. The groups share their requests.
+func reportLags(ctx context.Context, k *kgo.Client, reports ...*Report) error {
+	names := make([]string, len(reports))
+	for i, r := range reports {
+		names[i] = r.Group
 	}
-	owners := map[string]map[int32]Member{}
-	for _, one := range r.Members {
-		for topic, partitions := range one.Assigned {
-			if owners[topic] == nil {
-				owners[topic] = map[int32]Member{}
-			}
-			for _, p := range partitions {
-				owners[topic][p] = one
-			}
-		}
-	}
-	if err := reportOffsets(ctx, k, r.Group, owners, r); err != nil {
-		return err
-	}
-	totals := r.Totals()
-	r.LagByTopic = totals.ByTopic
-	r.TotalLag = &totals.All
-	return nil
-}
-
-// reportOffsets fills in the rows of assigned partitions and of other committed
-// offsets.
-func reportOffsets(ctx context.Context, k *kgo.Client, group string, owners map[string]map[int32]Member, r *Report) error {
-	committed, err := FetchCommitted(ctx, k, group)
+	committed, err := fetchAllCommitted(ctx, k, names)
 	if err != nil {
 		return err
 	}
 
-	set := CommittedPartitions(committed)
-	for t, parts := range owners {
-		for p := range parts {
-			set.Add(t, p)
+	sets := make([]kadm.TopicsSet, len(reports))
+	var read []string
+	for i, r := range reports {
+		sets[i] = CommittedPartitions(committed[r.Group])
+		for tp := range r.owners() {
+			sets[i].Add(tp.Topic, tp.Partition)
+		}
+		read = append(read, sets[i].Topics()...)
+	}
+
+	// The ends are read after the commits, or a lag could be negative.
+	var ends kadm.ListedOffsets
+	if len(read) > 0 { // kadm would list all topics
+		slices.Sort(read)
+		ends, err = kadm.NewClient(k).ListEndOffsets(ctx, slices.Compact(read)...)
+		if err != nil && !isPartial(err) {
+			return err
 		}
 	}
-	if len(set) == 0 {
-		return nil
-	}
 
-	ends, err := kadm.NewClient(k).ListEndOffsets(ctx, set.Topics()...)
-	if err != nil && !isPartial(err) {
-		return err
+	for i, r := range reports {
+		r.addRows(sets[i], committed[r.Group], ends)
+		totals := r.Totals()
+		r.LagByTopic = totals.ByTopic
+		r.TotalLag = &totals.All
 	}
+	return nil
+}
 
+// owners returns the member of each assigned partition.
+func (r *Report) owners() map[wire.TopicPartition]Member {
+	owners := map[wire.TopicPartition]Member{}
+	for _, member := range r.Members {
+		for topic, partitions := range member.Assigned {
+			for _, p := range partitions {
+				owners[wire.TopicPartition{Topic: topic, Partition: p}] = member
+			}
+		}
+	}
+	return owners
+}
+
+// addRows adds a row for each partition of a set.
+func (r *Report) addRows(set kadm.TopicsSet, committed kadm.OffsetResponses, ends kadm.ListedOffsets) {
+	owners := r.owners()
 	for _, t := range set.Sorted() {
 		slices.Sort(t.Partitions)
 		for _, p := range t.Partitions {
@@ -323,11 +373,10 @@ func reportOffsets(ctx context.Context, k *kgo.Client, group string, owners map[
 				lag := *row.End - *row.Current
 				row.Lag = &lag
 			}
-			if m, ok := owners[t.Topic][p]; ok {
+			if m, ok := owners[row.id()]; ok {
 				row.Consumer, row.Host, row.Client = m.ID, m.Host, m.Client
 			}
 			r.Rows = append(r.Rows, row)
 		}
 	}
-	return nil
 }

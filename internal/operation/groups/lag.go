@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
 
@@ -46,59 +47,96 @@ func (r *Report) Totals() Totals {
 // AddBacklog looks up the partitions of the group's topics that have no commit, and sets
 // Uncommitted, UncommittedBacklog and TotalBacklog.
 func (r *Report) AddBacklog(ctx context.Context, k *kgo.Client) {
-	if !r.Exists() {
-		return
-	}
-	var err error
-	r.Uncommitted, err = r.findUncommitted(ctx, k)
-	r.UncommittedBacklog = new(Backlog(r.Uncommitted))
-	r.TotalBacklog = new(Backlog(r.Partitions()))
-	if err != nil {
-		*r.UncommittedBacklog = Unknown
-		*r.TotalBacklog = Unknown
+	if r.Exists() {
+		addBacklogs(ctx, k, r)
 	}
 }
 
-func (r *Report) findUncommitted(ctx context.Context, k *kgo.Client) (rows []Row, err error) {
-	if len(r.Rows) == 0 { // kadm would list all topics
-		return nil, nil
+// AddBacklogs is AddBacklog for several groups, which share their requests.
+func AddBacklogs(ctx context.Context, k *kgo.Client, reports []Report) {
+	for chunk := range slices.Chunk(existing(reports), operation.ChunkSize) {
+		addBacklogs(ctx, k, chunk...)
 	}
-	meta, err := kadm.NewClient(k).Metadata(ctx, partitionsOf(r.Rows).Topics()...)
-	if err != nil {
-		return nil, err
+}
+
+func addBacklogs(ctx context.Context, k *kgo.Client, reports ...*Report) {
+	err := findUncommitted(ctx, k, reports)
+
+	// The failure may concern a topic that only some of the groups read.
+	if err != nil && len(reports) > 1 {
+		for _, r := range reports {
+			addBacklogs(ctx, k, r)
+		}
+		return
 	}
 
-	known := byPartition(r.Rows)
+	for _, r := range reports {
+		r.UncommittedBacklog = new(Backlog(r.Uncommitted))
+		r.TotalBacklog = new(Backlog(r.Partitions()))
+		if err != nil {
+			*r.UncommittedBacklog = Unknown
+			*r.TotalBacklog = Unknown
+		}
+	}
+}
+
+// findUncommitted sets Uncommitted in each report. After an error, its rows may be missing or have no lag.
+func findUncommitted(ctx context.Context, k *kgo.Client, reports []*Report) error {
+	var read []string
+	for _, r := range reports {
+		r.Uncommitted = nil
+		read = append(read, partitionsOf(r.Rows).Topics()...)
+	}
+	if len(read) == 0 { // kadm would list all topics
+		return nil
+	}
+	slices.Sort(read)
+	meta, err := kadm.NewClient(k).Metadata(ctx, slices.Compact(read)...)
+	if err != nil {
+		return err
+	}
+
 	led := kadm.TopicsSet{}
-	for _, topic := range meta.Topics.Sorted() {
-		for _, p := range topic.Partitions.Sorted() {
-			row := known[wire.TopicPartition{Topic: p.Topic, Partition: p.Partition}]
-			if row.Current != nil {
-				continue
-			}
-			row.Topic = p.Topic
-			row.Partition = p.Partition
-			rows = append(rows, row)
-			if p.Leader >= 0 {
-				led.Add(p.Topic, p.Partition)
+	for _, r := range reports {
+		r.Uncommitted = r.rowsWithoutCommit(meta.Topics)
+		for _, row := range r.Uncommitted {
+			if meta.Topics[row.Topic].Partitions[row.Partition].Leader >= 0 {
+				led.Add(row.Topic, row.Partition)
 			}
 		}
 	}
 
 	starts, err := topics.Offsets(ctx, k, led, topics.Earliest)
 	if err != nil {
-		return rows, err
+		return err
 	}
 	ends, err := topics.Offsets(ctx, k, led, topics.Latest)
-
-	for i, row := range rows {
-		if boundsError(row.Topic, row.Partition, starts, ends) == nil {
-			end := ends[row.Topic][row.Partition].Offset
-			rows[i].End = &end
-			rows[i].Lag = new(end - starts[row.Topic][row.Partition].Offset)
+	for _, r := range reports {
+		for i, row := range r.Uncommitted {
+			if boundsError(row.Topic, row.Partition, starts, ends) == nil {
+				end := ends[row.Topic][row.Partition].Offset
+				r.Uncommitted[i].End = &end
+				r.Uncommitted[i].Lag = new(end - starts[row.Topic][row.Partition].Offset)
+			}
 		}
 	}
-	return rows, err
+	return err
+}
+
+// rowsWithoutCommit returns the partitions of the group's topics that have no commit, in order.
+func (r *Report) rowsWithoutCommit(details kadm.TopicDetails) (rows []Row) {
+	known := byPartition(r.Rows)
+	for _, topic := range slices.Sorted(maps.Keys(partitionsOf(r.Rows))) {
+		for _, p := range details[topic].Partitions.Sorted() {
+			row := known[wire.TopicPartition{Topic: topic, Partition: p.Partition}]
+			if row.Current == nil {
+				row.Topic = topic
+				row.Partition = p.Partition
+				rows = append(rows, row)
+			}
+		}
+	}
+	return rows
 }
 
 // Partitions returns Rows together with Uncommitted, in order.

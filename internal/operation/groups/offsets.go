@@ -33,6 +33,31 @@ func FetchCommitted(ctx context.Context, k *kgo.Client, group string) (kadm.Offs
 	return committed, nil
 }
 
+// fetchAllCommitted is FetchCommitted for several groups, with one request to each coordinator.
+func fetchAllCommitted(ctx context.Context, k *kgo.Client, names []string) (map[string]kadm.OffsetResponses, error) {
+	var fetched kadm.FetchOffsetsResponses
+	if len(names) > 1 {
+		fetched = kadm.NewClient(k).FetchManyOffsets(ctx, names...)
+	}
+
+	all := map[string]kadm.OffsetResponses{}
+	for _, name := range names {
+		f, responded := fetched[name]
+		if responded && f.Err == nil && checkCommitted(name, f.Fetched) == nil {
+			all[name] = f.Fetched
+			continue
+		}
+
+		// FetchCommitted tries other brokers, and knows which errors mean that there are no offsets.
+		committed, err := FetchCommitted(ctx, k, name)
+		if err != nil {
+			return nil, err
+		}
+		all[name] = committed
+	}
+	return all, nil
+}
+
 // checkCommitted returns the error of the first partition whose offset is unknown.
 func checkCommitted(group string, committed kadm.OffsetResponses) error {
 	for _, o := range committed.Sorted() {

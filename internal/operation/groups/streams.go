@@ -142,7 +142,9 @@ func (g *StreamsGroup) Report(ctx context.Context, k *kgo.Client) (Report, error
 		r.Members = append(r.Members, one)
 	}
 
-	err = reportLag(ctx, k, &r)
+	if r.Exists() {
+		err = reportLags(ctx, k, &r)
+	}
 	return r, err
 }
 

@@ -90,14 +90,18 @@ func Describe(ctx context.Context, k *kgo.Client, listed kadm.TopicDetails, name
 	if len(names) == 0 {
 		return nil, nil
 	}
-	resources, err := kadm.NewClient(k).DescribeTopicConfigs(ctx, names...)
-	if err != nil {
-		return nil, err
-	}
+
 	configs := map[string]kadm.ResourceConfig{}
-	for _, r := range resources {
-		configs[r.Name] = r
+	for chunk := range slices.Chunk(names, operation.ChunkSize) {
+		resources, err := kadm.NewClient(k).DescribeTopicConfigs(ctx, chunk...)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range resources {
+			configs[r.Name] = r
+		}
 	}
+
 	moving, _ := ListReassignments(ctx, k, ReassignmentQuery{}) // as in Kafka, a user who may not list them sees none
 	var list []Description
 	for _, name := range names {
@@ -130,12 +134,10 @@ func MinISR(ctx context.Context, k kmsg.Requestor, metadata []kmsg.MetadataRespo
 	if len(request.Resources) == 0 {
 		return nil
 	}
-	response, err := request.RequestWith(ctx, k)
-	if err != nil {
-		return nil
-	}
+
+	resources, _ := operation.DescribeConfigs(ctx, k, request)
 	found := map[string]int{}
-	for _, resource := range response.Resources {
+	for _, resource := range resources {
 		if c := resource.Configs; len(c) == 1 && c[0].Value != nil {
 			found[resource.ResourceName], _ = strconv.Atoi(*c[0].Value)
 		}

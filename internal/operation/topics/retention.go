@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/operation"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -139,7 +141,7 @@ func Endangering(ctx context.Context, k *kgo.Client, topic string, change Config
 // shortestDefaultRetention returns the least retention.ms that a broker gives a topic without an
 // override, or "" if a broker does not tell.
 func shortestDefaultRetention(ctx context.Context, admin *kadm.Client) string {
-	brokers, err := admin.ListBrokers(ctx)
+	brokers, err := operation.LiveBrokers(ctx, admin)
 	if err != nil || len(brokers) == 0 {
 		return ""
 	}

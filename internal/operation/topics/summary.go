@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/protocol/adminreq"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
@@ -31,8 +32,8 @@ type Summary struct {
 	Size *int64 `json:"sizeBytes"`
 }
 
-// Summarize returns a summary of each named topic of a listing. The number of its requests follows
-// that of the brokers, not that of the topics.
+// Summarize returns a summary of each named topic of a listing. It sends a few requests to each
+// broker, and one for each chunk of topics.
 func Summarize(ctx context.Context, k *kgo.Client, listed kadm.TopicDetails, names []string) []Summary {
 	summaries := []Summary{}
 	if len(names) == 0 {
@@ -85,13 +86,10 @@ func knownConfigs(ctx context.Context, k *kgo.Client, names []string, keys ...st
 		resource := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: keys}
 		request.Resources = append(request.Resources, resource)
 	}
-	response, err := request.RequestWith(ctx, k)
-	if err != nil {
-		return nil
-	}
 
+	resources, _ := operation.DescribeConfigs(ctx, k, request) // the others stay unknown
 	found := map[string]map[string]string{}
-	for _, resource := range response.Resources {
+	for _, resource := range resources {
 		found[resource.ResourceName] = map[string]string{}
 		for _, config := range resource.Configs {
 			if config.Value != nil {

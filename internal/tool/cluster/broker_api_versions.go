@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -44,7 +45,7 @@ type apiRange struct {
 }
 
 func listAPIVersions(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
-	brokers, err := admin.ListBrokers(c.Context)
+	brokers, err := operation.LiveBrokers(c.Context, admin)
 	if err != nil {
 		return err
 	}
@@ -52,13 +53,17 @@ func listAPIVersions(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 		return cli.Errorf("The cluster reports no live broker.")
 	}
 
+	all, errs := operation.AskAll(brokers, func(b kadm.BrokerDetail) ([]apiRange, error) {
+		return apiRanges(c, k.Broker(int(b.NodeID)))
+	})
+
 	var silent []string
 	var report []map[string]any
-	for _, b := range brokers {
+	for i, b := range brokers {
 		one := map[string]any{"id": b.NodeID, "host": b.Host, "port": b.Port, "rack": b.Rack}
 		report = append(report, one)
 		c.Printf("%s:%d (id: %d rack: %s) -> ", b.Host, b.Port, b.NodeID, *cmp.Or(b.Rack, new("null")))
-		ranges, err := apiRanges(c, k.Broker(int(b.NodeID)))
+		ranges, err := all[i], errs[i]
 		if err != nil {
 			one["error"] = cli.ErrorText(err)
 			c.Printf("ERROR: %s\n", c.Cause(err))

@@ -142,11 +142,11 @@ type alteration struct {
 // A key to remove must be set for at least one of them.
 func planAlterations(c *cli.Call, client *kgo.Client, list []entity, change Change) (plan []alteration, err error) {
 	var removed []string
-	for _, e := range list {
-		current, err := fetchConfigs(c, client, e)
-		if err != nil {
-			return nil, err
+	for e, result := range fetchConfigs(c, client, list) {
+		if result.err != nil {
+			return nil, result.err
 		}
+		current := result.configs
 		remove := slices.DeleteFunc(slices.Clone(change.remove), func(key string) bool {
 			return !slices.ContainsFunc(current, func(k kadm.Config) bool { return k.Key == key && e.overrides(k) })
 		})

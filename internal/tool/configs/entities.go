@@ -67,7 +67,7 @@ func describeConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
 			names = append(names, entity{e.kind, id, true, false})
 		}
 	case e.kind == "brokers":
-		brokers, err := admin.ListBrokers(c.Context)
+		brokers, err := operation.LiveBrokers(c.Context, admin)
 		if err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ func describeConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
 	}
 
 	reports := []configReport{}
-	for _, n := range names {
+	for n, current := range fetchConfigs(c, client, names) {
 		if !c.JSON {
 			switch {
 			case n.all:
@@ -90,10 +90,10 @@ func describeConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
 			}
 		}
 
-		entries, err := configEntries(c, client, n, c.Args.Has("all"))
-		if err != nil {
-			return err
+		if current.err != nil {
+			return current.err
 		}
+		entries := configEntries(n, current.configs, c.Args.Has("all"))
 		reports = append(reports, configReport{n.kind, n.name, n.all, entries})
 		if !c.JSON {
 			for _, entry := range entries {
@@ -138,11 +138,7 @@ func (e entity) overrides(k kadm.Config) bool {
 }
 
 // configEntries returns the overrides of a topic, group or broker, or its whole configuration.
-func configEntries(c *cli.Call, client *kgo.Client, e entity, all bool) ([]configEntry, error) {
-	current, err := fetchConfigs(c, client, e)
-	if err != nil {
-		return nil, err
-	}
+func configEntries(e entity, current []kadm.Config, all bool) []configEntry {
 	entries := []configEntry{}
 	for _, k := range current {
 		if !all && !e.overrides(k) {
@@ -155,7 +151,7 @@ func configEntries(c *cli.Call, client *kgo.Client, e entity, all bool) ([]confi
 		entries = append(entries, entry)
 	}
 	slices.SortFunc(entries, func(a, b configEntry) int { return strings.Compare(a.Name, b.Name) })
-	return entries, nil
+	return entries
 }
 
 func alterConfigs(c *cli.Call, client *kgo.Client, list []entity) error {

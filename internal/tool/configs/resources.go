@@ -2,8 +2,10 @@ package configs
 
 import (
 	"errors"
+	"iter"
 	"slices"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/tool/cli"
 
@@ -31,15 +33,53 @@ func configurableGroups(c *cli.Call, client *kgo.Client) ([]string, error) {
 	return slices.Compact(ids), nil
 }
 
-// fetchConfigs returns the whole configuration of a topic, group or broker.
-func fetchConfigs(c *cli.Call, client *kgo.Client, e entity) (all []kadm.Config, err error) {
-	if _, ok := resourceTypes[e.kind]; !ok {
-		return nil, cli.Terse("Barnabas cannot show or change the configs of %s.", e.kind)
+// fetched is the whole configuration of a topic, group or broker.
+type fetched struct {
+	configs []kadm.Config
+	err     error
+}
+
+// fetchConfigs yields the configuration of each entity, in order. They are all of one kind. It sends
+// a request only when the caller needs its result.
+func fetchConfigs(c *cli.Call, client *kgo.Client, list []entity) iter.Seq2[entity, fetched] {
+	return func(yield func(entity, fetched) bool) {
+		for chunk := range slices.Chunk(list, operation.ChunkSize) {
+			if _, ok := resourceTypes[chunk[0].kind]; !ok {
+				yield(chunk[0], fetched{err: cli.Terse("Barnabas cannot show or change the configs of %s.", chunk[0].kind)})
+				return
+			}
+
+			for i, d := range describeChunk(c, client, chunk) {
+				result := fetched{configs: adminConfigs(d.Configs)}
+				if d.Err != nil {
+					result = fetched{err: explainAbsence(c, client, chunk[i], d.Err)}
+				}
+				if !yield(chunk[i], result) {
+					return
+				}
+			}
+		}
 	}
-	described, err := configs.Describe(c.Context, client, e.resource())
-	if err != nil {
-		return nil, explainAbsence(c, client, e, err)
+}
+
+func describeChunk(c *cli.Call, client *kgo.Client, chunk []entity) []configs.Described {
+	resources := make([]configs.Resource, len(chunk))
+	for i, e := range chunk {
+		resources[i] = e.resource()
 	}
+	if kind := chunk[0].kind; kind == "topics" || kind == "groups" {
+		return configs.DescribeMany(c.Context, client, resources)
+	}
+
+	// Each broker describes itself, and one that is down must not fail the others.
+	described, _ := operation.AskAll(resources, func(broker configs.Resource) (configs.Described, error) {
+		all, err := configs.Describe(c.Context, client, broker)
+		return configs.Described{Configs: all, Err: err}, nil
+	})
+	return described
+}
+
+func adminConfigs(described []kmsg.DescribeConfigsResponseResourceConfig) (all []kadm.Config) {
 	for _, k := range described {
 		entry := kadm.Config{Key: k.Name, Value: k.Value, Sensitive: k.IsSensitive, Source: k.Source}
 		for _, s := range k.ConfigSynonyms {
@@ -47,7 +87,7 @@ func fetchConfigs(c *cli.Call, client *kgo.Client, e entity) (all []kadm.Config,
 		}
 		all = append(all, entry)
 	}
-	return all, nil
+	return all
 }
 
 // explainAbsence replaces the error for a topic that does not exist, or for a broker that is down.

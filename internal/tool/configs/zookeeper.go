@@ -140,11 +140,9 @@ func describeConfigsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, 
 
 	reports := []map[string]any{}
 	everyUser := len(list) == 1 && list[0].kind == "users" && !list[0].given
-	for _, e := range entities {
-		props, err := zkadmin.ReadConfig(ctx, zk, e)
-		if err != nil {
-			return err
-		}
+	all, readErr := zkadmin.ReadConfigs(ctx, zk, entities)
+	for n, props := range all {
+		e := entities[n]
 		if everyUser && len(props) == 0 {
 			continue // only its clients have something
 		}
@@ -160,6 +158,9 @@ func describeConfigsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, 
 			keys[i] = key + "=" + props[key]
 		}
 		fmt.Fprintf(c.Out, "Configs for %s are %s\n", oldName(e), strings.Join(keys, ","))
+	}
+	if readErr != nil {
+		return readErr
 	}
 
 	if c.JSON {

@@ -20,11 +20,14 @@ func describeGroups(c *cli.Call, admin cluster) error {
 	if err != nil {
 		return err
 	}
+	if showsBacklog(c) {
+		groups.AddBacklogs(c.Context, admin.kafka, reports)
+	}
+
 	for i := range reports {
 		r := &reports[i]
 		switch {
 		case r.Exists():
-			addBacklog(c, admin, r)
 		case c.Script:
 			r.TotalLag = new(int64) // released output
 		default:
@@ -57,20 +60,29 @@ func describeConsumers(c *cli.Call, admin cluster, name string, kind groups.Kind
 	}
 
 	addBacklog(c, admin, &r)
+	return consumerDescription(c, r, kind), nil
+}
+
+func consumerDescription(c *cli.Call, r groups.Report, kind groups.Kind) description {
 	show := func() error {
 		printGroup(c, r)
 		if len(r.Rows) == 0 && c.Args.Count("members", "state") == 0 {
-			c.Notef("Group '%s' has no offsets in a topic that you may see.", c.Escape(name))
+			c.Notef("Group '%s' has no offsets in a topic that you may see.", c.Escape(r.Group))
 		}
 		return nil
 	}
-	return description{consumerDocument{r, kind}, show}, nil
+	return description{consumerDocument{r, kind}, show}
 }
 
-// addBacklog completes a report whose offsets are printed. Kafka's scripts show only the lag.
-func addBacklog(c *cli.Call, admin cluster, r *groups.Report) {
+// showsBacklog reports whether the output has the backlog. Kafka's scripts show only the lag.
+func showsBacklog(c *cli.Call) bool {
 	printsOffsets := c.JSON || c.Args.Count("members", "state") == 0
-	if printsOffsets && !c.Script {
+	return printsOffsets && !c.Script
+}
+
+// addBacklog completes a report whose offsets are printed.
+func addBacklog(c *cli.Call, admin cluster, r *groups.Report) {
+	if showsBacklog(c) {
 		r.AddBacklog(c.Context, admin.kafka)
 	}
 }

@@ -37,15 +37,32 @@ func missingGroup(c *cli.Call, admin cluster, name string) error {
 }
 
 func describeAnyGroups(c *cli.Call, admin cluster) error {
-	names := c.Args.All("group")
-	if c.Args.Has("all-groups") {
-		listed, err := admin.ListGroups(c.Context)
-		if err != nil {
-			return err
-		}
-		names = listed.Groups()
+	if !c.Args.Has("all-groups") {
+		return describeEach(c, admin, c.Args.All("group"), describeAny)
 	}
-	return describeEach(c, admin, names, describeAny)
+
+	listed, err := admin.ListGroups(c.Context)
+	if err != nil {
+		return err
+	}
+	names := listed.Groups()
+
+	// Most groups are plain consumers, which need no requests of their own.
+	reports := groups.DescribeConsumers(c.Context, admin.kafka, names...)
+	if showsBacklog(c) {
+		groups.AddBacklogs(c.Context, admin.kafka, reports)
+	}
+	described := map[string]description{}
+	for _, r := range reports {
+		described[r.Group] = consumerDescription(c, r, r.Kind())
+	}
+
+	return describeEach(c, admin, names, func(c *cli.Call, admin cluster, name string, kind groups.Kind) (description, error) {
+		if d, found := described[name]; found {
+			return d, nil
+		}
+		return describeAny(c, admin, name, kind)
+	})
 }
 
 // describeAny is the describer that chooses among the others.

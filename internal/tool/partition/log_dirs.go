@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -80,7 +81,7 @@ func selectBrokers(list string, live []int32) ([]int32, error) {
 }
 
 func describeLogDirs(c *cli.Call, admin *kadm.Client) error {
-	live, err := admin.ListBrokers(c.Context)
+	live, err := operation.LiveBrokers(c.Context, admin)
 	if err != nil {
 		return err
 	}
@@ -88,10 +89,15 @@ func describeLogDirs(c *cli.Call, admin *kadm.Client) error {
 	if err != nil {
 		return err
 	}
+
 	c.Printf("Querying brokers for log directories information\n")
+	all, errs := operation.AskAll(ids, func(id int32) (kadm.DescribedLogDirs, error) {
+		return admin.DescribeBrokerLogDirs(c.Context, id, nil)
+	})
+
 	brokers := []map[string]any{}
-	for _, id := range ids {
-		dirs, err := admin.DescribeBrokerLogDirs(c.Context, id, nil)
+	for i, id := range ids {
+		dirs, err := all[i], errs[i]
 		if err != nil {
 			return err
 		}

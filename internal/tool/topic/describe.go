@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/tool/cli"
 
@@ -70,7 +71,7 @@ func describeTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 		return err
 	}
 
-	brokers, err := admin.ListBrokers(c.Context)
+	brokers, err := operation.LiveBrokers(c.Context, admin)
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,9 @@ package topic
 
 import (
 	"context"
+	"slices"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,7 +13,7 @@ import (
 // addEligible fills in the eligible leader replicas, which only a partition with replicas
 // outside its ISR can have. They stay unknown if the request fails, as it does on Kafka with ZooKeeper.
 func addEligible(ctx context.Context, k kmsg.Requestor, reports []topicReport) {
-	request := kmsg.NewPtrDescribeTopicPartitionsRequest()
+	var topics []kmsg.DescribeTopicPartitionsRequestTopic
 	wanted := map[wire.TopicPartition]*partitionReport{}
 	for _, r := range reports {
 		before := len(wanted)
@@ -21,19 +23,28 @@ func addEligible(ctx context.Context, k kmsg.Requestor, reports []topicReport) {
 			}
 		}
 		if len(wanted) > before {
-			request.Topics = append(request.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: r.Name})
+			topics = append(topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: r.Name})
 		}
 	}
-	if len(wanted) == 0 {
-		return
-	}
 
+	// The request for each page repeats the names of all its topics.
+	for chunk := range slices.Chunk(topics, operation.ChunkSize) {
+		if readEligible(ctx, k, chunk, wanted) != nil {
+			return
+		}
+	}
+}
+
+// readEligible reads all pages of some topics into the wanted reports.
+func readEligible(ctx context.Context, k kmsg.Requestor, topics []kmsg.DescribeTopicPartitionsRequestTopic,
+	wanted map[wire.TopicPartition]*partitionReport) error {
+	request := kmsg.NewPtrDescribeTopicPartitionsRequest()
+	request.Topics = topics
 	for {
 		page, err := request.RequestWith(ctx, k)
 		if err != nil {
-			return
+			return err
 		}
-
 		for _, t := range page.Topics {
 			if t.Topic == nil {
 				continue
@@ -47,7 +58,7 @@ func addEligible(ctx context.Context, k kmsg.Requestor, reports []topicReport) {
 
 		next := page.NextCursor
 		if next == nil {
-			return
+			return nil
 		}
 		request.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: next.Topic, Partition: next.Partition}
 	}

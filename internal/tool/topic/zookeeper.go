@@ -197,12 +197,15 @@ func listOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, names []str
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"topics": append([]string{}, names...)})
 	}
+
+	doomed, _, err := zk.Children(ctx, znode.DeleteTopics)
+	if err != nil && !errors.Is(err, jute.ErrNoNode) {
+		return err
+	}
+	slices.Sort(doomed)
+
 	for _, name := range names {
-		_, doomed, err := zk.Exists(ctx, znode.DeleteTopicPath(name))
-		if err != nil {
-			return err
-		}
-		if doomed {
+		if _, found := slices.BinarySearch(doomed, name); found {
 			name += " - marked for deletion"
 		}
 		fmt.Fprintln(c.Out, name)
@@ -220,12 +223,18 @@ func describeOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, all kad
 		live[b.ID] = true
 	}
 
+	entities := make([]znode.ConfigEntity, len(names))
+	for i, name := range names {
+		entities[i] = znode.TopicConfig(name)
+	}
+	overrides, err := zkadmin.ReadConfigs(ctx, zk, entities)
+	if err != nil {
+		return err
+	}
+
 	reports := []topicReport{}
-	for _, name := range names {
-		props, err := zkadmin.ReadConfig(ctx, zk, znode.TopicConfig(name))
-		if err != nil {
-			return err
-		}
+	for i, name := range names {
+		props := overrides[i]
 		t := topics.NewDescription(all[name], nil)
 		for _, key := range slices.Sorted(maps.Keys(props)) {
 			t.Configs = append(t.Configs, kadm.Config{Key: key, Value: kadm.StringPtr(props[key]), Source: kmsg.ConfigSourceDynamicTopicConfig})

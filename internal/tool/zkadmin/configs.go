@@ -14,6 +14,33 @@ import (
 // ReadConfig reads an entity's configuration; without a node there is none.
 func ReadConfig(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEntity) (map[string]string, error) {
 	data, _, err := zk.Get(ctx, e.Path())
+	return configOf(data, err)
+}
+
+// ReadConfigs is ReadConfig for several entities, with pipelined reads. With an error, it returns the
+// configurations before the one that failed.
+func ReadConfigs(ctx context.Context, zk *zookeeper.Client, entities []znode.ConfigEntity) (all []map[string]string, err error) {
+	paths := make([]string, len(entities))
+	for i, e := range entities {
+		paths[i] = e.Path()
+	}
+	reads, err := zk.GetMany(ctx, paths, false)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, r := range reads {
+		props, err := configOf(r.Data, r.Err)
+		if err != nil {
+			return all, err
+		}
+		all = append(all, props)
+	}
+	return all, nil
+}
+
+// configOf decodes the result of reading a config znode.
+func configOf(data []byte, err error) (map[string]string, error) {
 	if errors.Is(err, jute.ErrNoNode) {
 		return map[string]string{}, nil
 	}
