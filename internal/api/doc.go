@@ -6,9 +6,10 @@
 // Handlers run on the connection's reading goroutine and must not block. A request
 // that must wait (acks=all, a fetch's max wait) is parked and completed from another
 // goroutine. One that needs ZooKeeper runs in the background, on a goroutine that
-// Services.Tasks owns. State lives in the lower packages: a handler validates its input, calls
-// them, and writes the response. Produce is the exception: to keep a connection's batches
-// in order, it blocks while it verifies a transaction or awaits a restarted leader.
+// Services.Tasks owns. If it has many items, it preloads their znodes, or overlaps their changes
+// on goroutines that it waits for. State lives in the lower packages: a handler validates its
+// input, calls them, and writes the response. Produce is the exception: to keep a connection's
+// batches in order, it blocks while it verifies a transaction or awaits a restarted leader.
 //
 // The package rejects nulls in non-nullable fields, unknown versions and types, and
 // whatever Apache Kafka 3.9 rejects, with Kafka's error codes. Any other error is
