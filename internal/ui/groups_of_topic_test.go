@@ -79,6 +79,20 @@ func TestATopicsConsumersTakeFewRequestsBesideManyGroups(t *testing.T) {
 			t.Errorf("row = %+v, want %+v", row, want)
 		}
 	}
+
+	// Sorting by lag describes all groups, and they share their requests too.
+	requests.Store(0)
+	sorted := get[listing[groupRow]](t, s, "groups?sort=-lag")
+	if n := requests.Load(); n > 100 || sorted.Total != 325 {
+		t.Fatalf("sorting %d groups took %d requests, want 325 groups and at most 100", sorted.Total, n)
+	}
+	for _, row := range sorted.Rows {
+		want := get[listing[groupRow]](t, s, "groups?q="+row.Name).Rows[0]
+		row.LagSeconds, want.LagSeconds = nil, nil
+		if !reflect.DeepEqual(row, want) {
+			t.Errorf("sorted row = %+v, want %+v", row, want)
+		}
+	}
 }
 
 func TestAPartialListOfConsumersCountsWhatItLacks(t *testing.T) {

@@ -16,7 +16,6 @@ import (
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/config"
 	"barnabas/internal/diagnosis"
-	"barnabas/internal/operation"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
@@ -196,6 +195,18 @@ func (b *Bundle) addCluster(ctx context.Context, k *kgo.Client, report *diagnosi
 
 // topicConfigs returns the overrides of each topic, or the reason why they are unknown.
 func topicConfigs(ctx context.Context, broker *kgo.Broker, topics []kmsg.MetadataResponseTopic) (map[string]any, error) {
+	// One response for all topics would be huge, and could outlast the client's timeout.
+	const topicsPerRequest = 500
+	all := map[string]any{}
+	for chunk := range slices.Chunk(topics, topicsPerRequest) {
+		if err := addTopicConfigs(ctx, broker, chunk, all); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+func addTopicConfigs(ctx context.Context, broker *kgo.Broker, topics []kmsg.MetadataResponseTopic, all map[string]any) error {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	for _, t := range topics {
 		if t.Topic != nil {
@@ -203,12 +214,12 @@ func topicConfigs(ctx context.Context, broker *kgo.Broker, topics []kmsg.Metadat
 			request.Resources = append(request.Resources, resource)
 		}
 	}
-	resources, err := operation.DescribeConfigs(ctx, broker, *request)
+	response, err := request.RequestWith(ctx, broker)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	all := map[string]any{}
-	for _, r := range resources {
+
+	for _, r := range response.Resources {
 		overrides := map[string]string{}
 		for _, c := range r.Configs {
 			if c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && config.IsSafeToShow(c.Name, *c.Value) {
@@ -220,7 +231,7 @@ func topicConfigs(ctx context.Context, broker *kgo.Broker, topics []kmsg.Metadat
 			all[r.ResourceName] = wire.Code(r.ErrorCode).String()
 		}
 	}
-	return all, nil
+	return nil
 }
 
 // describeQuorum returns nil and no error for a cluster on ZooKeeper.
