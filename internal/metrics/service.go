@@ -224,11 +224,7 @@ func (s *Service) writePage(e *endpoint, out io.Writer) error {
 	if s.collector != nil && !e.warm {
 		e.warm = true
 		// The first matching of the rules leaves far more garbage than an idle broker's heap has.
-		// With many replicas that is not so, and the collection would cost more than a scrape.
-		const manyReplicas = 1000
-		if len(s.collector.Replicas.Partitions()) < manyReplicas {
-			debug.FreeOSMemory()
-		}
+		debug.FreeOSMemory()
 	}
 	sc.out.Gauge("jmx_scrape_duration_seconds", "Time that this scrape took.").Sample(time.Since(sc.now).Seconds())
 	sc.out.Gauge("jmx_scrape_error", "1 if a component did not respond in time, so that its series are missing.").Sample(float64(oneIf(sc.incomplete)))
