@@ -5,19 +5,30 @@ import (
 	"sync"
 )
 
-// maxOverlap bounds the changes of one request that wait for ZooKeeper together.
-const maxOverlap = 64
+const (
+	// maxOverlap bounds the changes of one request that wait for ZooKeeper together.
+	maxOverlap = 64
+	// maxInOrder is the size of a request that would gain little. Its notifications keep Kafka's order.
+	maxInOrder = 32
+)
 
 // overlapChanges calls change for each item of a request, and returns the errors in the items' order.
-// Items with the same key run one after the other, in order. The others overlap, so that they share
-// their round trips to ZooKeeper and its fsyncs. change must not use the Request.
+// Items with the same key run one after the other, in order. In a large request the others overlap, so
+// that they share their round trips to ZooKeeper and its fsyncs. change must not use the Request.
 func overlapChanges[K comparable](b *Broker, keys []K, change func(i int) error) []error {
+	errs := make([]error, len(keys))
+	if len(keys) <= maxInOrder {
+		for i := range keys {
+			errs[i] = change(i)
+		}
+		return errs
+	}
+
 	itemsOf := map[K][]int{}
 	for i, key := range keys {
 		itemsOf[key] = append(itemsOf[key], i)
 	}
 
-	errs := make([]error, len(keys))
 	slots := make(chan struct{}, maxOverlap)
 	var running sync.WaitGroup
 	for first, key := range keys {
