@@ -73,6 +73,7 @@ func (b *Broker) openStorage(ctx context.Context) error {
 
 		LeaderIsComplete: b.leaderIsComplete,
 		CompactionLimit:  b.mirrors.CleanupLimit,
+		BackupLag:        b.backupLag,
 		MaxOpenFiles:     b.descriptors.Files,
 		Logger:           b.log.With("part", "storage"),
 	})

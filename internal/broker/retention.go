@@ -49,6 +49,16 @@ func (b *Broker) startRetention(context.Context) error {
 // stamp is b.clock.Stamp for components that are constructed before the clock.
 func (b *Broker) stamp(at time.Time) time.Time { return b.clock.Stamp(at) }
 
+// backupLag is storage.Options.BackupLag.
+func (b *Broker) backupLag(topic string) time.Duration {
+	c := b.config.Load()
+	excluded := c.BackupExcludedTopics()
+	if b.backupSettings == nil || excluded != nil && excluded.MatchString(topic) {
+		return 0
+	}
+	return c.Duration("backup.max.lag.ms")
+}
+
 // mayExpireTombstones is storage.Options.MayExpireTombstones, once the broker is built.
 func (b *Broker) mayExpireTombstones(tp wire.TopicPartition) bool {
 	log, ok := b.storage.Log(tp)

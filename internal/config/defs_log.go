@@ -88,6 +88,9 @@ var logDefinitions = []Definition{
 		"Retention time in minutes, used if log.retention.ms is unset."),
 	def("log.retention.ms", TypeLong, null, anything, High, ClusterWide,
 		"Retention time; -1 is unlimited."),
+	def("log.roll.by.retention.enable", TypeBoolean, "false", anything, Medium, ReadOnly,
+		"Whether the retention check rolls an active segment of 8 MiB or more that holds a quarter of retention.bytes, or a record past "+
+			"retention.ms. It does not apply to compacted or tiered topics, nor where the size or age of segments is set.").ours(),
 	def("log.roll.hours", TypeInt, "168", atLeast(1), High, ReadOnly,
 		"Maximum age in hours before a segment is rolled, used if log.roll.ms is unset."),
 	def("log.roll.jitter.hours", TypeInt, "0", atLeast(0), High, ReadOnly,

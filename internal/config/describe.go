@@ -55,6 +55,10 @@ func (b *Broker) Describe(keys []string) []Entry {
 	if b.String("log.flush.visible.topics") != "" {
 		names["log.flush.visible.topics"] = true
 	}
+	// Commands read it to know whether a small retention.bytes needs a warning.
+	if b.Bool(RollByRetentionKey) {
+		names[RollByRetentionKey] = true
+	}
 
 	var entries []Entry
 	for _, name := range wanted(names, keys) {

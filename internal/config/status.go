@@ -84,6 +84,8 @@ func (b *Broker) noEffect(key string) string {
 		return TierEnable + " is not set."
 	case key == "log.dir" && b.Has("log.dirs"):
 		return "log.dirs takes precedence."
+	case key == RollByRetentionKey && b.Bool(RollByRetentionKey) && b.segmentKeySet() != "":
+		return b.segmentKeySet() + " is set, which decides when segments are rolled."
 	default:
 		return ""
 	}

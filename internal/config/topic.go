@@ -20,6 +20,8 @@ type Topic struct {
 
 	RetentionMs    int64 // -1: none
 	RetentionBytes int64 // -1: none
+	// RollByRetention is set if log.roll.by.retention.enable applies to the topic.
+	RollByRetention bool
 
 	RemoteStorage       bool // the topic is tiered
 	RemoteCopyDisable   bool
@@ -158,6 +160,7 @@ func (b *Broker) deriveTopic(p *problems) {
 
 	b.topicValues = m
 	b.topicDefault = resolveTopic(m)
+	b.topicDefault.RollByRetention = b.rollsByRetention(b.topicDefault, nil)
 	checkTopic(p, m, map[string]string{
 		"min.compaction.lag.ms": "log.cleaner.min.compaction.lag.ms",
 		"max.compaction.lag.ms": "log.cleaner.max.compaction.lag.ms",
@@ -176,7 +179,10 @@ func (b *Broker) Topic(overrides map[string]string) (*Topic, error) {
 	values := b.topicOverrides(overrides, &p)
 	checkTopic(&p, values, nil)
 	b.checkTieredTopic(&p, values)
-	return resolveTopic(values), p.err()
+
+	t := resolveTopic(values)
+	t.RollByRetention = b.rollsByRetention(t, overrides)
+	return t, p.err()
 }
 
 // ValidateTopic checks a topic's overrides as [Broker.Topic] does.

@@ -58,7 +58,7 @@
 //	topic ids          topicid.go topicid_bulk.go
 //	truncation         truncate.go setaside.go setaside_held.go
 //	retention          retention.go retention_policy.go retention_trim.go retention_urgent.go
-//	                   retention_verify.go start_save.go tiered.go
+//	                   retention_verify.go retention_roll.go retention_excess.go start_save.go tiered.go
 //	compaction         cleaner.go cleaner_run.go cleaner_copy.go cleaner_memory.go cleaner_overdue.go
 //	                   cleaner_stats.go compaction_offsets.go tombstones.go
 //	limits on cleanup  cleanup_hold.go stale_config.go future_timestamp.go modtime.go
@@ -172,4 +172,6 @@
 //  39. A deletion of records is confirmed only as far as SavedStart.
 //  40. A check ahead of the reads reports no damage. It replaces the check of one read, and only if it
 //     is fresh and its span has not changed since it began; see read_ahead.go.
+//  41. Where the retention check rolls segments, none expires before the last stable offset has passed
+//     it, or within Options.BackupLag of its last write, unless space is low; see retention_roll.go.
 package storage

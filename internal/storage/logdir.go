@@ -48,7 +48,8 @@ type logDir struct {
 
 	syncsTransactions bool // log.flush.transactions; constant once the directory is open
 
-	compactionLimit func(*Log) int64 // Options.CompactionLimit
+	compactionLimit func(*Log) int64                 // Options.CompactionLimit
+	backupLag       func(topic string) time.Duration // Options.BackupLag
 
 	flushTime stats.Histogram
 
@@ -132,6 +133,7 @@ func (m *Manager) newLogDir(path string, volume segment.Volume, expectRepairs fu
 		logs:              m.everyLog,
 		syncsTransactions: o.Config.Bool("log.flush.transactions"),
 		compactionLimit:   o.CompactionLimit,
+		backupLag:         o.BackupLag,
 		holdsSetAside:     o.HoldsSetAside,
 		leaderIsComplete:  o.LeaderIsComplete,
 		expectRepairs:     expectRepairs,

@@ -47,6 +47,9 @@ type Options struct {
 	// CompactionLimit returns the offset from which no record of a log may replace an earlier
 	// one. It does not block, and is ignored while the disk is low on space. Optional.
 	CompactionLimit func(*Log) int64
+	// BackupLag returns how long a backup may take to copy a new record of a topic, or 0 if none copies
+	// it. It does not block. Optional; see invariant 41.
+	BackupLag func(topic string) time.Duration
 	// Orphaned reports whether a log may belong to an earlier topic of its name, whose
 	// settings are unknown. Retention and compaction then skip it. Optional.
 	Orphaned func(*Log) bool

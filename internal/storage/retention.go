@@ -96,8 +96,15 @@ func (l *Log) saveDeleted(offset int64) error {
 }
 
 // retain deletes, oldest first, the segments that exceed retention or are below the
-// log start offset (Kafka's UnifiedLog.deleteOldSegments).
-func (l *Log) retain(now int64) error { return l.retainWithin(l.expiry(time.UnixMilli(now)), now) }
+// log start offset (Kafka's UnifiedLog.deleteOldSegments). It may then roll the active segment.
+func (l *Log) retain(now int64) error {
+	if err := l.retainWithin(l.expiry(time.UnixMilli(now)), now); err != nil {
+		return err
+	}
+
+	// The roll comes last, because it takes space, which the deletion and the trim may have just freed.
+	return l.rollEarly(now)
+}
 
 func (l *Log) retainWithin(limit expiry, now int64) error {
 	if l.state.Load() == unloaded {
@@ -307,6 +314,12 @@ func (l *Log) expired(limit expiry, now int64, segs []*segment.Segment, logEnd i
 			// A segment that lacks records because of damage first gets time for its repair.
 			if old, err = l.exceedsRetention(segs[i:], limit.ms, now); err != nil {
 				return nil, err
+			}
+		}
+
+		if !below && (big || old) {
+			if waits, err := l.awaitsReaders(s, end, now); waits || err != nil {
+				return reasons, err
 			}
 		}
 

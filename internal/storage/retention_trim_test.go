@@ -105,7 +105,6 @@ func TestAFullDiskFreesTheCommittedPartOfASegment(t *testing.T) {
 }
 
 func TestDeletingRecordsTakesNoLastingSpace(t *testing.T) {
-	const lowDiskFree = 80 << 20
 	for _, free := range []int64{lowDiskFree, fullDiskFree} {
 		for _, delay := range []time.Duration{time.Minute, time.Hour} {
 			t.Run(fmt.Sprint(free, " ", delay), func(t *testing.T) {

@@ -21,6 +21,9 @@ type cluster struct {
 	EncoderSecret string `json:"password_encoder_secret"`
 	// Fsync is whether a node that is added fsyncs every record.
 	Fsync bool `json:"fsync,omitempty"`
+	// RollByRetention is unset in a cluster from a release before 0.10.0, so that a node that is added
+	// keeps records for as long as the others do.
+	RollByRetention bool `json:"roll_by_retention,omitempty"`
 }
 
 const (
@@ -33,7 +36,7 @@ const (
 )
 
 func newCluster(addresses []address) (cluster, error) {
-	c := cluster{Version: stateVersion, MinISR: 1, EncoderSecret: rand.Text()}
+	c := cluster{Version: stateVersion, MinISR: 1, EncoderSecret: rand.Text(), RollByRetention: true}
 	c.NodeCA.Current.Number = 1
 	c.ClientCA.Current.Number = 1
 	if len(addresses) >= replicas {

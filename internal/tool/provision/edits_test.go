@@ -55,3 +55,23 @@ func TestNewPropertiesComeWithAReminderOfEditsOnTheMachines(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyANewClusterRollsByRetention(t *testing.T) {
+	const line = "log.roll.by.retention.enable=true"
+	s := newSite(t, "--nodes a,b,c")
+	s.run("--nodes a,b,c,d")
+	s.has("node-1/server.properties", line)
+	s.has("node-4/server.properties", line)
+
+	// The files of an earlier release have neither the property nor its field.
+	s = newSite(t, "--nodes a,b,c")
+	for name, content := range s.files() {
+		s.write(name, strings.NewReplacer(line, "", `"roll_by_retention"`, `"other"`).Replace(content))
+	}
+	s.run("--nodes a,b,c,d")
+	for name, content := range s.files() {
+		if strings.Contains(content, "log.roll.by") {
+			t.Errorf("%s of an existing cluster has the property", name)
+		}
+	}
+}

@@ -95,6 +95,11 @@ func (c *cluster) serverProperties(n node) string {
 		"Records that only the absent node had on disk are then missing. Remove the line to wait indefinitely.")
 	t.set("majority.leader.election.wait.ms", 600000)
 
+	if c.RollByRetention {
+		t.section("Roll segments early where a topic's retention is smaller than they are, so that it does not fill the disk.")
+		t.set("log.roll.by.retention.enable", true)
+	}
+
 	t.section("The schema registry and the web UI have the certificate and the users of CLIENT.")
 	t.set("schema.registry.listen", n.bind(registryPort))
 	t.set("ui.listen", n.bind(uiPort))

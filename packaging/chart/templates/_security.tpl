@@ -56,7 +56,7 @@ server-tls: {{ $name }}-server-tls
 
 {{- /* The properties that vary between clusters of barnabas init. Each is a key of security.secret. */}}
 {{- define "barnabas.initProperties" -}}
-log.flush.visible.topics majority.leader.election.wait.ms password.encoder.secret
+log.flush.visible.topics log.roll.by.retention.enable majority.leader.election.wait.ms password.encoder.secret
 {{- end }}
 
 {{- /*
