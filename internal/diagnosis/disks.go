@@ -84,7 +84,7 @@ func storageProblems(b *balance.Broker, diskLimit int) []problem.Problem {
 		} else if d.UsedPercent() > diskLimit {
 			add(diskAboveLimit, fmt.Sprintf("%s is %d%% full", where, d.UsedPercent()),
 				"Grow the disk, or remove files from it that are not logs. If neither is possible, lower a topic's retention, "+
-					"which deletes records at the next check (log.retention.check.interval.ms).")
+					"which deletes whole segments at the next check (log.retention.check.interval.ms).")
 		}
 		if d.Damaged > 0 {
 			add(replicasDamaged,
@@ -99,6 +99,7 @@ func storageProblems(b *balance.Broker, diskLimit int) []problem.Problem {
 func (b *Broker) checkDisks(context.Context) ([]problem.Problem, error) {
 	var problems []problem.Problem
 	own := &balance.Broker{ID: b.ID}
+	limit := b.Config.Load().Int("balance.disk.limit.percent")
 	for _, d := range b.Storage.DirStats() {
 		integrity := b.Dirs.Integrity(d.Path)
 		own.TierProblem = integrity.TierProblem
@@ -109,19 +110,22 @@ func (b *Broker) checkDisks(context.Context) ([]problem.Problem, error) {
 			dir.Usable = d.FreeBytes
 		}
 		own.Dirs = append(own.Dirs, dir)
+
+		var largeSegments []problem.Problem
+		if !d.Offline && (d.Full || dir.UsedPercent() > limit) {
+			largeSegments = b.segmentProblems(dir)
+			problems = append(problems, largeSegments...)
+		}
+
 		if d.Full && !d.Offline {
 			cause := fmt.Sprintf("%s on broker %d rejects writes, because its disk is full", d.Path, own.ID)
 			if vfs.LacksInodes(d.Path) {
 				cause += ": it has free bytes, but is out of inodes (df -i)"
 			}
-			remedy := problem.Remedy{
-				Text: "Grow the disk, or remove files from it that are not logs. Writes then resume. " +
-					"If neither is possible, lower a topic's retention, which deletes records and frees their space within seconds.",
-			}
+			remedy := problem.Remedy{Text: fullDiskAdvice(len(largeSegments) > 0)}
 			problems = append(problems, diskFull.New(problem.Node(own.ID), cause, remedy))
 		}
 	}
-	limit := b.Config.Load().Int("balance.disk.limit.percent")
 	return append(problems, storageProblems(own, limit)...), nil
 }
 

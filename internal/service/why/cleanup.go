@@ -20,6 +20,10 @@ func (e *Explainer) whyCleanup(p *replica.Partition) (reasons []string) {
 	if lagging := p.CatchingUp(); len(lagging) > 0 && log.Config().Compact {
 		reasons = append(reasons, fmt.Sprintf("Partition %d: tombstones and transaction markers are retained until replicas %v are in sync, stopped or reassigned, for a day at most.", p.Index, lagging))
 	}
+	if p.View().Role == replica.Leader && log.RetentionAwaitsTransaction() {
+		reasons = append(reasons, fmt.Sprintf("Partition %d: retention waits for a transaction that is open at offset %d, until the disk is low on space. "+
+			"The command barnabas transactions finds and aborts one that hangs.", p.Index, log.LastStableOffset()))
+	}
 	if f := log.FutureTimestamp(); f != nil {
 		remedy := "Set it to 0 until the segment is compacted."
 		if f.Setting == "retention.ms" {

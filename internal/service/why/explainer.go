@@ -67,6 +67,7 @@ func (e *Explainer) Topic(ctx context.Context, topic string) []string {
 	// These come early, so that the many partitions which they explain do not crowd them out.
 	reasons = append(reasons, e.whyDisks(topic)...)
 	reasons = append(reasons, e.whyNoSpaceIsFreed(topic)...)
+	reasons = append(reasons, e.whyLargeSegments(topic)...)
 	if e.o.Controller.IsActive() {
 		said, err := e.o.Controller.Why(ctx, topic)
 		if err != nil {

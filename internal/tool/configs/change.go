@@ -159,6 +159,10 @@ func planAlterations(c *cli.Call, client *kgo.Client, list []entity, change Chan
 	}
 	if list[0].kind == "topics" {
 		SuggestTopicKeys(c, change.set)
+		segments := SegmentWarner{Call: c, Client: client}
+		for _, one := range plan {
+			segments.Check(one.name, one.ConfigChange)
+		}
 	}
 
 	warnings := slices.Clone(change.warnings)

@@ -26,9 +26,19 @@ func createTopics(c *cli.Call, k *kgo.Client) error {
 		return err
 	}
 
+	overrides := map[string]string{}
+	for key, value := range spec.Configs {
+		overrides[key] = *value
+	}
+	segments := configs.SegmentWarner{Call: c, Client: k}
+
 	return createEach(c, func(name string) (bool, error) {
 		spec.Name = name
 		err := topics.Create(c.Context, k, spec, c.DryRun())
+		if err == nil {
+			segments.Check(name, topics.ConfigChange{Set: overrides})
+		}
+
 		switch {
 		case err == nil && len(spec.Assignment) > 0:
 			rebalance.WarnOfAutomaticMode(c, k)

@@ -81,7 +81,7 @@ func TestConventionsOfDailyCommands(t *testing.T) {
 		{"configs describe --entity-type brokers 1", 0, "^Dynamic configs for broker 1 are:\n$", ""},
 		{"configs --describe --broker 1 tmp1", 0, "broker 1", `"tmp1" is ignored`},
 		{"configs tmp2", 1, ".", `Did you mean tmp1\?`},
-		{"configs alter tmp1 --add-config retention.ms=86400000,retention.bytes=9999999", 0, "^Completed", ""},
+		{"configs alter tmp1 --add-config retention.ms=86400000,retention.bytes=9999999", 0, "^Completed", "^Warning: .* is below its segment.bytes.*\n$"},
 		{"configs alter tmp1 --add-config retention.ms=0", 0, "^Completed", "may delete records that topic tmp1 has now"},
 		{"configs alter tmp1 --add-config retention.m=9 --dry-run", 1, "", `Did you mean retention.ms\?`},
 		{"get-offsets orders.v1", 0, "^orders.v1:0:1\n$", ""},

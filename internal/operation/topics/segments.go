@@ -1,0 +1,100 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"barnabas/internal/config"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// SegmentDefaults are a broker's properties that decide whether a topic's segments fit its retention.
+type SegmentDefaults struct {
+	broker *config.Broker
+	known  bool // otherwise broker has Kafka's defaults
+}
+
+// AffectsSegmentFit reports whether a change sets or removes retention.bytes or segment.bytes.
+func (c ConfigChange) AffectsSegmentFit() bool {
+	return slices.ContainsFunc([]string{retentionBytes, "segment.bytes"}, func(key string) bool {
+		_, isSet := c.Set[key]
+		return isSet || slices.Contains(c.Remove, key)
+	})
+}
+
+// ReadSegmentDefaults asks the controller. If that fails, as for a user who may not describe brokers,
+// Kafka's defaults stand in, and the warnings say so.
+func ReadSegmentDefaults(ctx context.Context, k *kgo.Client) SegmentDefaults {
+	if properties, err := describeSegmentDefaults(ctx, k); err == nil {
+		if broker, err := config.NewBroker(properties); err == nil {
+			return SegmentDefaults{broker: broker, known: true}
+		}
+	}
+	broker, _ := config.NewBroker(nil) // the defaults are valid
+	return SegmentDefaults{broker: broker}
+}
+
+// describeSegmentDefaults returns only the properties that are configured, since that has a meaning of its own.
+func describeSegmentDefaults(ctx context.Context, k *kgo.Client) (map[string]string, error) {
+	meta, err := kadm.NewClient(k).BrokerMetadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(meta.Controller)),
+		ConfigNames: config.SegmentDefaultKeys(),
+	}}}
+	response, err := request.RequestWith(ctx, k)
+	if err != nil {
+		return nil, err
+	}
+	if len(response.Resources) != 1 || response.Resources[0].ErrorCode != 0 {
+		return nil, errors.New("the broker has not described its configs")
+	}
+
+	properties := map[string]string{}
+	for _, c := range response.Resources[0].Configs {
+		if c.Value != nil && !c.IsDefault && c.Source != kmsg.ConfigSourceDefaultConfig {
+			properties[c.Name] = *c.Value
+		}
+	}
+	return properties, nil
+}
+
+// Warning returns sentences for a topic whose retention.bytes will be below its segment.bytes, or "".
+// They end with a command, whose cluster is --bootstrap-server HOST:PORT. Change.Current is empty for a new topic.
+func (d SegmentDefaults) Warning(topic string, change ConfigChange) string {
+	overrides := map[string]string{}
+	for _, c := range change.Current {
+		// Without the broker's properties, the topic's description still shows what it inherits.
+		inherited := !d.known && c.Source != kmsg.ConfigSourceDefaultConfig
+		isOverride := c.Source == kmsg.ConfigSourceDynamicTopicConfig
+		if c.Value != nil && (isOverride || inherited) && !slices.Contains(change.Remove, c.Key) {
+			overrides[c.Key] = *c.Value
+		}
+	}
+	maps.Copy(overrides, change.Set)
+
+	t, _ := d.broker.Topic(overrides) // the brokers reject what is invalid
+	_, tooLarge := t.FittingSegmentBytes()
+	if !tooLarge || t.RollByRetention || t.RemoteStorage {
+		return ""
+	}
+
+	warning := fmt.Sprintf("retention.bytes of %s (%d) is below its segment.bytes (%d). Retention deletes only whole segments, "+
+		"so each partition grows beyond segment.bytes", topic, t.RetentionBytes, t.SegmentBytes)
+	if _, own := overrides["segment.bytes"]; !d.known && !own {
+		warning += ", unless the brokers' properties prevent that, which could not be read"
+	}
+
+	return fmt.Sprintf("%s. To keep it near the retention: barnabas configs set %s %s --bootstrap-server HOST:PORT",
+		warning, topic, strings.Join(t.FittingSegments(), " "))
+}
