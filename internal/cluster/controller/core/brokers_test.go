@@ -63,10 +63,14 @@ func (b *fakeBroker) handle(w *world, r kmsg.Request) kmsg.Response {
 		for _, t := range r.Topics {
 			for _, p := range t.PartitionStates {
 				tp := wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+				result := kmsg.StopReplicaResponsePartition{Topic: t.Topic, Partition: p.Partition}
 				if p.Delete {
 					delete(b.leaders, tp)
 				}
-				resp.Partitions = append(resp.Partitions, kmsg.StopReplicaResponsePartition{Topic: t.Topic, Partition: p.Partition})
+				if p.Delete && b.failed[tp] {
+					result.ErrorCode = int16(wire.KafkaStorageError)
+				}
+				resp.Partitions = append(resp.Partitions, result)
 			}
 			for _, id := range t.Partitions {
 				if r.DeletePartitions {

@@ -151,7 +151,9 @@ func (m *Machine) startDeletions(topics []*topic) {
 			for _, have := range p.replicaStates {
 				switch id := have.broker; {
 				case have.state == replicaDeleted:
-				case m.online(id, p):
+				case m.online(id, nil):
+					// An offline replica is asked too: if its log could never be created, nothing else would end the
+					// wait. A broker rejects the request if the log may be in a failed log directory.
 					alive = append(alive, replica{p, id})
 				default:
 					dead = append(dead, replica{p, id})

@@ -158,7 +158,10 @@ func (m *Machine) logsFailed(gone []replica) {
 			outside = append(outside, r.partition)
 		}
 	}
-	m.replicasFailed(gone)
+
+	// The broker's response to StopReplica, which may be on its way, decides whether a deletion has failed.
+	affected := filter(gone, func(r replica) bool { return !m.doomed(r.topic) || !m.online(r.broker, nil) })
+	m.replicasFailed(affected)
 	m.announceAssignments(outside)
 }
 
