@@ -27,7 +27,7 @@ func (b *Broker) CreateTopic(ctx context.Context, t controller.NewTopic) error {
 		}
 	}
 
-	return b.controller.CreateTopics(ctx, []controller.NewTopic{t})[0]
+	return b.api.Creator.Create(ctx, []controller.NewTopic{t})[0]
 }
 
 // Session returns the id and the password of the broker's ZooKeeper session.

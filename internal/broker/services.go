@@ -49,6 +49,7 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 		Config: b.config, Metadata: b.metadata, ZooKeeper: store, Controller: b.controller,
 		Restores: backup.Reservations{ZooKeeper: b.zk, Mirrors: b.mirrors},
 		Placer:   placer, Tiering: tierPolicy, HasQuorum: c.KRaft(), HasRegistry: b.registry != nil, Logger: log,
+		IgnoresCase: b.storage.IgnoresCase(),
 	})
 	configs := configstore.New(configstore.Options{
 		BrokerID: id, Config: b.config, Metadata: b.metadata, ZooKeeper: store,

@@ -65,8 +65,10 @@ type Transactions interface {
 	AbortTransactionsIn(ctx context.Context, topics []string, reason string) (coordinated []int32, err error)
 }
 
-// TopicPlanner validates and places a topic that will be a copy of one with this many replicas.
+// TopicPlanner validates and places a topic that will be a copy of one with this many replicas,
+// and creates what it has planned.
 type TopicPlanner interface {
+	Create(ctx context.Context, topics []controller.NewTopic) []error
 	PlanCopy(ctx context.Context, name string, partitions, replicas, factor int, configs map[string]string) (controller.NewTopic, error)
 }
 

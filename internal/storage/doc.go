@@ -42,7 +42,7 @@
 // The source files, by job. internal/lint/lists keeps this list complete.
 //
 //	main types         manager.go logdir.go log.go partition_files.go sorted_logs.go options.go errors.go
-//	                   stats.go
+//	                   stats.go case_collision.go
 //	appending          append.go append_wait.go append_duplicate.go roll_without_fsync.go
 //	reading            read.go read_ahead.go read_budget.go read_limit.go read_whole.go read_verify.go
 //	                   search.go
@@ -174,4 +174,5 @@
 //     is fresh and its span has not changed since it began; see read_ahead.go.
 //  41. Where the retention check rolls segments, none expires before the last stable offset has passed
 //     it, or within Options.BackupLag of its last write, unless space is low; see retention_roll.go.
+//  42. A directory belongs to the log whose name it has exactly, also on a disk that ignores case.
 package storage

@@ -43,6 +43,8 @@ var (
 	ErrDamaged = segment.ErrDamaged
 	// ErrExists: the partition exists already.
 	ErrExists = errors.New("partition exists")
+	// ErrCaseCollision: the disk ignores case, and another topic's partition has the directory.
+	ErrCaseCollision = errors.New("the disk ignores case")
 	// ErrNotFound: no such partition here.
 	ErrNotFound = errors.New("no such partition")
 	// ErrPolicy: records of a compact-only topic are not deleted by offset.

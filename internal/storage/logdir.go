@@ -47,6 +47,7 @@ type logDir struct {
 	logs      func() []*Log
 
 	syncsTransactions bool // log.flush.transactions; constant once the directory is open
+	ignoresCase       bool // in the names of its entries; constant once the directory is open
 
 	compactionLimit func(*Log) int64                 // Options.CompactionLimit
 	backupLag       func(topic string) time.Duration // Options.BackupLag
@@ -379,6 +380,9 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 	}
 	d.removeLater(d.setAside.Load(d.Path(), entries), 0)
 	d.openSynced(entries)
+	if d.ignoresCase, err = d.probeCase(entries); err != nil {
+		return f, err
+	}
 
 	here := map[wire.TopicPartition]bool{}
 	for _, e := range entries {

@@ -393,7 +393,10 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 	}
 
 	l, err := newEmptyLog(tp, newHome(d, tp.String()), id, c)
-	if errors.Is(err, fs.ErrExist) { // created externally since startup
+	if errors.Is(err, fs.ErrExist) {
+		if err := d.checkCase(tp); err != nil {
+			return nil, fmt.Errorf("%w; leave it there, and reassign %s to another broker or delete topic %s", err, tp, tp.Topic)
+		}
 		return nil, fmt.Errorf("%w; the directory appeared after startup: move it away, or restart the broker to load it", err)
 	}
 	if err == nil {

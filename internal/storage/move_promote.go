@@ -20,6 +20,12 @@ func (m *Manager) finishMove(mv *move) (bool, error) {
 	if m.moveOf(l.tp) != mv || m.closed.Load() {
 		return false, errAborted
 	}
+
+	// Another log may have taken the name since the move began. A failed rename would take the directory offline.
+	if err := c.dir().checkCase(l.tp); err != nil {
+		return false, err
+	}
+
 	old := l.home.Load()
 	if err := m.promote(mv); err != nil {
 		return false, err

@@ -13,8 +13,8 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// checkUnused checks for the name, and for names that differ only in '.' and '_'. It
-// reads ZooKeeper, which may hold topics that no broker knows yet.
+// checkUnused checks for the name, and for names that differ only in '.' and '_', or in a case that
+// the disk ignores. It reads ZooKeeper, which may hold topics that no broker knows yet.
 func (cr *Creator) checkUnused(ctx context.Context, name string, names func() ([]string, error)) error {
 	_, there, err := cr.o.ZooKeeper.Exists(ctx, znode.TopicPath(name))
 	if err != nil {
@@ -30,6 +30,16 @@ func (cr *Creator) checkUnused(ctx context.Context, name string, names func() ([
 	}
 	if there {
 		return AlreadyExists(name)
+	}
+
+	if cr.o.IgnoresCase {
+		all, err := names()
+		if err != nil {
+			return err
+		}
+		if err := checkCase(name, all); err != nil {
+			return err
+		}
 	}
 
 	if !mayCollide(name) {

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/service/placement"
 	"barnabas/internal/service/tiering"
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/zk/jute"
 )
 
@@ -52,6 +53,7 @@ type Options struct {
 
 	HasQuorum   bool // process.roles is set, so the voters' defaults apply
 	HasRegistry bool // this broker runs the schema registry
+	IgnoresCase bool // one of this broker's log directories does, so names that differ only in case collide
 }
 
 // Creator is safe for concurrent use.
@@ -60,17 +62,24 @@ type Creator struct {
 	creating sync.Map                    // the names that are reserved
 	warnings logburst.Limiter[wire.Code] // clients retry a failed automatic creation
 	overdue  logburst.Limiter[string]    // the topics that CreateForMetadata has recently waited for in vain
+	writing  semaphore.Semaphore         // held by createUnlessCaseCollides over its read and its write
 }
 
 // New returns a Creator.
-func New(o Options) *Creator { return &Creator{o: o} }
+func New(o Options) *Creator { return &Creator{o: o, writing: semaphore.New(1)} }
 
 // Create makes planned topics; the errors are in their order.
 func (cr *Creator) Create(ctx context.Context, topics []controller.NewTopic) []error {
 	if len(topics) == 0 {
 		return nil
 	}
-	errs := cr.o.Controller.CreateTopics(ctx, topics)
+
+	create := cr.o.Controller.CreateTopics
+	if cr.o.IgnoresCase {
+		create = cr.createUnlessCaseCollides
+	}
+	errs := create(ctx, topics)
+
 	for i, t := range topics {
 		if errs[i] != nil {
 			continue

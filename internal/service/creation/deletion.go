@@ -29,12 +29,14 @@ func (cr *Creator) AwaitDeletions(ctx, waiting context.Context, names []string) 
 		if err != nil {
 			break // Plan reports a failure of ZooKeeper
 		}
+
 		deleting := make(map[string]bool, len(queued))
 		for _, name := range queued {
 			deleting[topicname.CollisionKey(name)] = true
 		}
 		pending = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-			return !deleting[topicname.CollisionKey(name)]
+			caseCollides := cr.o.IgnoresCase && checkCase(name, queued) != nil
+			return !deleting[topicname.CollisionKey(name)] && !caseCollides
 		})
 		if len(pending) == 0 || !pacing.Sleep(waiting, backoff) {
 			break
