@@ -57,7 +57,7 @@ func (r localRoutes) dial(ctx context.Context, network, address string) (net.Con
 func (o *Options) routedDialer() (kgo.Opt, error) {
 	client := security.Client{Properties: security.FromMap(o.Properties), JVM: o.JVM}
 	asked, err := client.Protection()
-	dial := o.routes.dial
+	dial := o.dial
 	if asked.TLS {
 		dial, err = client.TLSDialer(dial)
 	}

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -56,6 +57,26 @@ type Options struct {
 
 	Admission *admission.Controller // the broker's; nil in a standalone UI
 	routes    localRoutes           // likewise
+
+	// Network, if set, replaces the operating system's for all but ZooKeeper. The simulation sets it.
+	Network interface {
+		Listen(network, address string) (net.Listener, error)
+		Dial(ctx context.Context, network, address string) (net.Conn, error)
+	}
+}
+
+func (o *Options) listen() (net.Listener, error) {
+	if o.Network != nil {
+		return o.Network.Listen("tcp", o.Listen)
+	}
+	return net.Listen("tcp", o.Listen)
+}
+
+func (o *Options) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if o.Network != nil {
+		return o.Network.Dial(ctx, network, address)
+	}
+	return o.routes.dial(ctx, network, address)
 }
 
 func (o *Options) host() string {
@@ -107,7 +128,7 @@ func (o *Options) openSchemas() (*schema.Registry, error) {
 	if maps.Copy(props, o.Properties); o.SchemaRegistry != "" {
 		props[schema.URLProperty] = o.SchemaRegistry
 	}
-	return schema.NewRegistryVia(props, o.routes.dial)
+	return schema.NewRegistryVia(props, o.dial)
 }
 
 // Unencrypted reports whether the token and the data cross the network in clear text.

@@ -35,7 +35,7 @@ func (r *request) registry() (registry *schema.Registry, err error) {
 	err = id.found.busy.Do(r.ctx, func() error {
 		if time.Now().After(id.found.expires) {
 			var found *schema.Registry
-			dial := r.server.options.routes.dial
+			dial := r.server.options.dial
 			props, err := cli.FindRegistryVia(r.ctx, r.kafka, id.properties, dial)
 			if err == nil {
 				found, err = schema.NewRegistryVia(props, dial)

@@ -93,7 +93,7 @@ func Start(o Options, logger *slog.Logger) (*Server, error) {
 		return nil, err
 	}
 
-	listener, err := net.Listen("tcp", o.Listen)
+	listener, err := o.listen()
 	if err != nil {
 		return nil, err
 	}
