@@ -29,14 +29,17 @@ func (h host) addr(port int) *net.TCPAddr {
 // delays data until it heals, as retransmission does.
 type network struct {
 	rng     *random
-	latency time.Duration // the most for one write
+	latency time.Duration // the most for one write, on top of delay
+	delay   time.Duration // of every write
+	meter   *meter        // optional
 
 	mu        sync.Mutex // guards the fields below, and all endpoints and conns
 	listeners map[string]*listener
 	blocked   map[[2]host]time.Time // from, to: until when
 	stale     map[string]staleName  // by address
 	ports     int
-	distance  time.Duration // added between brokers
+	detours   map[[2]host]time.Duration // from, to: added on that link
+	distance  time.Duration             // added between brokers
 }
 
 func newNetwork(rng *random, latency time.Duration) *network {
@@ -62,7 +65,7 @@ func (n *network) block(from, to host, d time.Duration) {
 // arrivalLocked returns when a packet that is sent now arrives.
 func (n *network) arrivalLocked(from *endpoint, to host) time.Time {
 	sent := later(later(time.Now(), from.resumes), n.blocked[[2]host{from.host, to}])
-	return sent.Add(n.distanceLocked(from.host, to) + n.rng.between(n.latency/20, n.latency))
+	return sent.Add(n.delay + n.detours[[2]host{from.host, to}] + n.distanceLocked(from.host, to) + n.rng.between(n.latency/20, n.latency))
 }
 
 // endpoint is the network as one process sees it.
@@ -183,6 +186,8 @@ func (e *endpoint) Dial(ctx context.Context, _, address string) (net.Conn, error
 	n.ports++
 	near, far := e.newConnLocked(e.host.addr(10000+n.ports%50000)), l.e.newConnLocked(addr)
 	near.peer, far.peer = far, near
+	near.tap = n.meter.newTap(near)
+	far.tap = near.tap
 	l.backlog <- far
 	return near, nil
 }
@@ -192,6 +197,7 @@ type conn struct {
 	e    *endpoint
 	addr *net.TCPAddr
 	peer *conn
+	tap  *tap // nil without a meter
 
 	inbox    []packet
 	deadline time.Time // of reads
@@ -267,6 +273,7 @@ func (c *conn) Write(p []byte) (int, error) {
 		return 0, net.ErrClosed
 	}
 	if len(p) > 0 && !c.e.dead.Load() {
+		c.tap.countLocked(c, p)
 		c.sendLocked(slices.Clone(p))
 	}
 	return len(p), nil
