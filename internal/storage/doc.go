@@ -170,8 +170,8 @@
 //  38. A deletion that empties a log saves the epoch of its last record, in the same write of the
 //     manifest. Loading takes that epoch from nowhere else; see epochs.go and epochs_load.go.
 //  39. A deletion of records is confirmed only as far as SavedStart.
-//  40. A check ahead of the reads reports no damage. It replaces the check of one read, and only if it
-//     is fresh and its span has not changed since it began; see read_ahead.go.
+//  40. A check ahead of the reads reports no damage. It replaces only a consumer's pass over the span, and only
+//     if it is fresh and the span has not changed since it began; see read_ahead.go.
 //  41. Where the retention check rolls segments, none expires before the last stable offset has passed
 //     it, or within Options.BackupLag of its last write, unless space is low; see retention_roll.go.
 //  42. A directory belongs to the log whose name it has exactly, also on a disk that ignores case.

@@ -180,6 +180,29 @@ func TestAFollowerWaitsForNoOtherCheck(t *testing.T) {
 	})
 }
 
+func TestAFollowerDoesNotRelyOnACheckAhead(t *testing.T) {
+	replay(t, func(t *testing.T, r *replayedLog) {
+		r.checkAhead()
+		r.corrupt()
+
+		s, err := r.l.ReadForFollower(0, 1, r.l.EndOffset(), true, OrdinarySlots)
+		s.Release()
+		if !errors.Is(err, ErrDamaged) {
+			t.Errorf("error of the read = %v, want %v", err, ErrDamaged)
+		}
+	})
+}
+
+func TestAConsumersReadAfterACheckAheadIsVerifiedWithinTheAllowance(t *testing.T) {
+	replay(t, func(t *testing.T, r *replayedLog) {
+		r.checkAhead()
+		r.corrupt()
+
+		r.l.dir().recheck.Refill(time.Now().Add(time.Second), 8<<20)
+		r.wantDamaged(r.consume())
+	})
+}
+
 func TestEachConsumerThatSharesAFailedCheckGetsAnError(t *testing.T) {
 	replay(t, func(t *testing.T, r *replayedLog) {
 		r.corrupt()

@@ -14,8 +14,9 @@ import (
 // spanCheck while it runs, and holds no lock. Whatever changes the spans or forgets their checks drops that
 // registration, and a pass that is no longer registered records nothing.
 //
-// A pass ahead of the reads does not mark its span as checked. It leaves its result for the first read that
-// would have made the pass itself, and that read takes it only if it is fresh and covers the whole span.
+// A pass ahead of the reads does not mark its span as checked. It leaves its result for the first consumer
+// that would have made the pass itself, which takes it only if it is fresh and covers the whole span. A follower
+// makes its own, since it would keep a header that has changed meanwhile.
 
 // spanPass is one pass over a span. Its fields are constant, except as noted.
 type spanPass struct {
@@ -39,7 +40,7 @@ type Verification struct {
 	// Now is the time, and Since that of the oldest pass whose result is fresh, in Unix milliseconds.
 	Now, Since int64
 	Slots      Slots
-	// Share makes the caller wait for a pass that is in progress, instead of making one beside it.
+	// Share makes the caller use the pass of another, ahead or in progress, instead of making one beside it.
 	Share bool
 }
 
@@ -110,8 +111,10 @@ func (x *spanList) join(pos int64, v Verification) (pass *spanPass, own bool) {
 
 	c := x.checkLocked(i)
 	switch {
-	case c.pass != nil && c.pass.usable(span, v.Since):
+	case v.Share && c.pass != nil && c.pass.usable(span, v.Since):
+		// The pass was before this read, so it does not replace the checksums that the allowance pays for.
 		*c = c.pass.result()
+		c.unread = pos + span.Size
 		return nil, false
 	case c.pass != nil && !c.pass.intact:
 		return c.pass, false
