@@ -43,7 +43,8 @@ func browsing(path string, g growth) operation {
 }
 
 // growthTable runs in order on one cluster. Any change of a partition costs B² bytes, since Kafka's
-// UpdateMetadata goes to each broker and lists all of them.
+// UpdateMetadata goes to each broker and lists all of them. So does asking each broker for its schema
+// registry or for a topic's state, since those questions travel in DescribeCluster: about 400 kB among 99.
 var growthTable = []operation{
 	changing("creating the topics", createManyTopics, growth{requests: "B", bytes: "B² T", zookeeper: "B T"}),
 	{name: "idling", run: idle, counts: func(requestKind) bool { return true }, growth: growth{requests: "B²", bytes: "B²", zookeeper: "B"}},
@@ -64,7 +65,7 @@ var growthTable = []operation{
 	typing("acls list --topic resource-0000", growth{}),
 	typing("users list", growth{bytes: "U A", zookeeper: "U"}),
 	typing("users describe user-0000", growth{bytes: "A"}),
-	typing("export", growth{requests: "B", bytes: "B T P U A", zookeeper: "T U"}),
+	typing("export", growth{requests: "B", bytes: "B² T P U A", zookeeper: "T U"}),
 
 	typing("consumer-groups list --state", growth{requests: "B", bytes: "B G"}),
 	typing("consumer-groups describe billing", growth{bytes: "P M"}),
@@ -91,7 +92,7 @@ var growthTable = []operation{
 	typing("reassign-partitions list", growth{}),
 	typing("mirror status", growth{}),
 	typing("status", growth{requests: "B", bytes: "B T P"}),
-	typing("why orders", growth{requests: "B", bytes: "B P"}),
+	typing("why orders", growth{requests: "B", bytes: "B² P"}),
 	typing("why --group billing --interval 1s", growth{requests: "B", bytes: "B P M"}),
 	// Each broker has each peer as a client.
 	typing("clients", growth{requests: "B", bytes: "B² G M"}),
@@ -110,8 +111,8 @@ var growthTable = []operation{
 	browsing("/api/mirrors", growth{}),
 	browsing("/api/znode?path=/brokers/topics", growth{bytes: "T", zookeeper: "T"}),
 	browsing("/api/topics", growth{requests: "B", bytes: "B T P"}),
-	browsing("/api/topic?name=orders", growth{requests: "B", bytes: "B P"}),
-	browsing("/api/topic-schemas?name=orders", growth{requests: "B", bytes: "B P"}),
+	browsing("/api/topic?name=orders", growth{requests: "B", bytes: "B² P"}),
+	browsing("/api/topic-schemas?name=orders", growth{requests: "B", bytes: "B² P"}),
 	browsing("/api/configs?kind=topic&name=orders", growth{}),
 	browsing("/api/records?name=orders", growth{requests: "B", bytes: "B P"}),
 	browsing("/api/record?name=orders&partition=0&offset=0", growth{bytes: "P"}),
