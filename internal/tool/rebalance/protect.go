@@ -286,19 +286,29 @@ func (p *protector) printPlan() {
 	cli.PrintWarnings(p.Call, p.result.Warnings)
 }
 
+// replanMinISR goes by the ISR now, not by what the plan expected. It outlasts a broker's restart, as the moves did.
+func (p *protector) replanMinISR() error {
+	skipped := p.result.Skipped
+	return persist(p.Call, func() (bool, error) {
+		cluster, err := mover.Snapshot(p.Context, p.client)
+		if err != nil {
+			return false, err
+		}
+
+		p.result.Skipped = maps.Clone(skipped) // without what a failed attempt has added
+		return true, p.planMinISR(cluster, nil)
+	})
+}
+
 func (p *protector) execute(before *balance.Cluster, intent mover.Intent) error {
 	if err := p.raiseFactors(before, intent); err != nil {
 		return err
 	}
 
-	// What counts is the ISR now, not what the plan expected.
-	cluster, err := mover.Snapshot(p.Context, p.client)
-	if err != nil {
-		return err
+	if err := p.replanMinISR(); err != nil {
+		return fmt.Errorf("the moves have finished, but %s is not set yet, so run this command again: %w", MinISRKey, err)
 	}
-	if err := p.planMinISR(cluster, nil); err != nil {
-		return err
-	}
+
 	change := map[string]string{MinISRKey: strconv.Itoa(diagnosis.SafeMinISR)}
 	for _, topic := range p.result.MinISR {
 		err := p.client.SetConfig(p.Context, mover.TopicResource(topic), change)

@@ -58,9 +58,14 @@ func (p *protector) raiseFactors(cluster *balance.Cluster, intent mover.Intent) 
 
 		// The plan may be hours old by now.
 		if started || waited {
-			if cluster, err = snapshotAfterElections(p.Context, p.client); err != nil {
+			err := persist(p.Call, func() (_ bool, err error) {
+				cluster, err = snapshotAfterElections(p.Context, p.client)
+				return true, err
+			})
+			if err != nil {
 				return err
 			}
+
 			warnOfDeletedTopics(p.Call, cluster, left)
 			left.Factors = replanReplicas(cluster, left, pending, p.result.Skipped)
 		}
