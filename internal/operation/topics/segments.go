@@ -10,8 +10,11 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation/acls"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -22,12 +25,21 @@ type SegmentDefaults struct {
 	known  bool // otherwise broker has Kafka's defaults
 }
 
-// AffectsSegmentFit reports whether a change sets or removes retention.bytes or segment.bytes.
+// AffectsSegmentFit reports whether a change can make a topic's segments exceed its retention.bytes.
 func (c ConfigChange) AffectsSegmentFit() bool {
-	return slices.ContainsFunc([]string{retentionBytes, "segment.bytes"}, func(key string) bool {
+	changes := func(key string) bool {
 		_, isSet := c.Set[key]
 		return isSet || slices.Contains(c.Remove, key)
+	}
+	if changes(retentionBytes) || changes("segment.bytes") {
+		return true
+	}
+
+	// These decide whether the broker rolls by retention, which matters only if the topic has a limit.
+	limited := slices.ContainsFunc(c.Current, func(current kadm.Config) bool {
+		return current.Key == retentionBytes && current.MaybeValue() != "-1"
 	})
+	return limited && (changes("segment.ms") || changes("cleanup.policy"))
 }
 
 // ReadSegmentDefaults asks the controller. If that fails, as for a user who may not describe brokers,
@@ -44,6 +56,11 @@ func ReadSegmentDefaults(ctx context.Context, k *kgo.Client) SegmentDefaults {
 
 // describeSegmentDefaults returns only the properties that are configured, since that has a meaning of its own.
 func describeSegmentDefaults(ctx context.Context, k *kgo.Client) (map[string]string, error) {
+	// A denial would show in the broker's log and counters, although the user's command has succeeded.
+	if rights, err := acls.ClusterRights(ctx, k); err == nil && !rights.Has(acl.DescribeConfigs) {
+		return nil, kerr.ClusterAuthorizationFailed
+	}
+
 	meta, err := kadm.NewClient(k).BrokerMetadata(ctx)
 	if err != nil {
 		return nil, err
@@ -89,12 +106,15 @@ func (d SegmentDefaults) Warning(topic string, change ConfigChange) string {
 		return ""
 	}
 
-	warning := fmt.Sprintf("retention.bytes of %s (%d) is below its segment.bytes (%d). Retention deletes only whole segments, "+
-		"so each partition grows beyond segment.bytes", topic, t.RetentionBytes, t.SegmentBytes)
-	if _, own := overrides["segment.bytes"]; !d.known && !own {
-		warning += ", unless the brokers' properties prevent that, which could not be read"
-	}
+	fact := fmt.Sprintf("retention.bytes of %s (%d) is below its segment.bytes (%d).", topic, t.RetentionBytes, t.SegmentBytes)
+	remedy := fmt.Sprintf("barnabas configs set %s %s --bootstrap-server HOST:PORT", topic, strings.Join(t.FittingSegments(), " "))
 
-	return fmt.Sprintf("%s. To keep it near the retention: barnabas configs set %s %s --bootstrap-server HOST:PORT",
-		warning, topic, strings.Join(t.FittingSegments(), " "))
+	// The remedy would turn the roll off for this topic, and with it the waits for transactions and the backup.
+	choosesSegments := overrides["segment.bytes"] != "" || overrides["segment.ms"] != ""
+	if !d.known && !t.Compact && !choosesSegments {
+		return fmt.Sprintf("%s Nothing needs to change if the brokers have %s=true, as those from barnabas init do; their properties could not be read. "+
+			"Only if they lack it does each partition grow beyond segment.bytes, and this keeps it near the retention: %s",
+			fact, config.RollByRetentionKey, remedy)
+	}
+	return fmt.Sprintf("%s Retention deletes only whole segments, so each partition grows beyond segment.bytes. To keep it near the retention: %s", fact, remedy)
 }

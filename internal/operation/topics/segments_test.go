@@ -37,6 +37,9 @@ func TestARetentionBelowTheSegmentSizeGetsAWarning(t *testing.T) {
 			broker: rolling, change: ConfigChange{Set: pairs{retentionBytes: "10485760", "segment.ms": "604800000"}}, want: remedy,
 		},
 		"an unknown broker": {unknown: true, change: ConfigChange{Set: small}, want: "could not be read"},
+		"which cannot roll this topic": {
+			unknown: true, change: ConfigChange{Set: pairs{retentionBytes: "10485760", "segment.ms": "604800000"}}, want: "To keep it near the retention: " + remedy,
+		},
 		"what it passes on": {unknown: true, change: ConfigChange{Current: segments(kmsg.ConfigSourceStaticBrokerConfig, "4194304"), Set: small}},
 	} {
 		broker, err := config.NewBroker(c.broker)
@@ -46,6 +49,24 @@ func TestARetentionBelowTheSegmentSizeGetsAWarning(t *testing.T) {
 		got := SegmentDefaults{broker: broker, known: !c.unknown}.Warning("t", c.change)
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: warning = %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAChangeThatEndsTheRollByRetentionIsChecked(t *testing.T) {
+	for _, c := range []struct {
+		retention, key string
+		want           bool
+	}{
+		{"10485760", "segment.ms", true},
+		{"10485760", "cleanup.policy", true},
+		{"10485760", "retention.ms", false},
+		{"-1", "segment.ms", false},
+		{"-1", retentionBytes, true},
+	} {
+		change := ConfigChange{Current: []kadm.Config{{Key: retentionBytes, Value: &c.retention}}, Set: map[string]string{c.key: "1"}}
+		if got := change.AffectsSegmentFit(); got != c.want {
+			t.Errorf("a change of %s with retention.bytes=%s is checked = %v, want %v", c.key, c.retention, got, c.want)
 		}
 	}
 }
