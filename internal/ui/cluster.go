@@ -146,7 +146,7 @@ func (r *request) sizes(topics ...topicMetadata) map[replicaID]int64 {
 
 	brokers := slices.Collect(maps.Keys(byBroker))
 	dirs := make([][]kmsg.DescribeLogDirsResponseDir, len(brokers))
-	inParallel(brokers, func(i int, id int32) { dirs[i], _ = r.logDirs(id, byBroker[id]) })
+	forEachBroker(brokers, func(i int, id int32) { dirs[i], _ = r.logDirs(id, byBroker[id]) })
 
 	found := map[replicaID]int64{}
 	for i, id := range brokers {
@@ -183,7 +183,7 @@ func (r *request) tieredSizes(topics ...topicMetadata) map[replicaID]int64 {
 	}
 	leaders := slices.Collect(maps.Keys(byLeader))
 	responses := make([][]adminreq.TieredSize, len(leaders))
-	inParallel(leaders, func(i int, id int32) {
+	forEachBroker(leaders, func(i int, id int32) {
 		for names := range slices.Chunk(slices.Compact(byLeader[id]), topicsPerCommand) {
 			var sizes []adminreq.TieredSize
 			if command.Call(r.ctx, r.kafka.Broker(int(id)).Request, adminreq.TieredSizesCommand, names, &sizes) == nil {

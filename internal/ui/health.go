@@ -83,7 +83,7 @@ func (r *request) silentBrokers() (silent []int32, stale bool) {
 		return nil, true
 	}
 	software := make([]string, len(meta.Brokers))
-	inParallel(meta.Brokers, func(i int, b kmsg.MetadataResponseBroker) { software[i] = r.software(b.NodeID) })
+	forEachBroker(meta.Brokers, func(i int, b kmsg.MetadataResponseBroker) { software[i] = r.software(b.NodeID) })
 	for i, b := range meta.Brokers {
 		if software[i] == "" {
 			silent = append(silent, b.NodeID)

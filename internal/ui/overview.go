@@ -70,7 +70,7 @@ func getOverview(r *request) (any, error) {
 	o := overview{ClusterID: meta.ClusterID, Controller: meta.ControllerID, Brokers: brokerRows(meta)}
 	var wg sync.WaitGroup
 	var deleting []string
-	wg.Go(func() { inParallel(o.Brokers, func(_ int, b *brokerRow) { r.probe(b) }) })
+	wg.Go(func() { forEachBroker(o.Brokers, func(_ int, b *brokerRow) { r.probe(b) }) })
 	var report *diagnosis.Report
 	var verdictErr error
 	wg.Go(func() { o.verdict, report, verdictErr = r.verdict() })
