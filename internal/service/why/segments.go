@@ -72,7 +72,8 @@ func (s *LargeSegments) Remedy() problem.Remedy {
 			Command: []string{"topics", "empty", s.Topic},
 		}
 		if fit != nil {
-			remedy.Text += " Either way, first keep the disk from filling again: " + commandLine(fit)
+			// On a line of its own, so that nobody pastes only the command that empties.
+			remedy.Text += " Either way, run the first of these two commands, or the disk fills again:\n" + commandLine(fit)
 		}
 		return remedy
 	}

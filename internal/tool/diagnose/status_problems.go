@@ -3,6 +3,7 @@ package diagnose
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/protocol/problem"
@@ -146,7 +147,9 @@ func printRemedies(c *cli.Call, findings []diagnosis.Finding) {
 
 		c.Printf("  %s (%s)\n", first.Code, resourcesOf(cause.Group))
 		if advice := first.Remedy.Advice(); advice != "" {
-			c.Printf("    %s\n", c.NameCluster(recovery.CompleteTakeover(advice, connection)))
+			for line := range strings.SplitSeq(c.NameCluster(recovery.CompleteTakeover(advice, connection)), "\n") {
+				c.Printf("    %s\n", line)
+			}
 		}
 		if line := first.Remedy.CommandLine(connection); line != "" {
 			c.Printf("    %s\n", line)

@@ -80,7 +80,7 @@ func TestThePrintedRemedyFreesADiskThatLargeSegmentsHaveFilled(t *testing.T) {
 			c.Await("why clicks", "beyond the topic's retention", "barnabas topics empty clicks")
 			fixture.Lacks(t, c.Output("why orders"), "beyond the topic's retention")
 
-			commands := regexp.MustCompile(`barnabas ((?:configs set|topics empty) .*) --bootstrap-server`).FindAllStringSubmatch(status, -1)
+			commands := regexp.MustCompile(`(?m)^ *barnabas ((?:configs set|topics empty) .*) --bootstrap-server`).FindAllStringSubmatch(status, -1)
 			if len(commands) != 2 {
 				t.Fatalf("status prints %d commands, want 2:\n%s", len(commands), status)
 			}
