@@ -5,8 +5,11 @@ package storage
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -39,6 +42,22 @@ func bulk(topic string, partitions, mib int) (records []*kgo.Record) {
 		records = append(records, &kgo.Record{Topic: topic, Partition: int32(i % partitions), Value: value})
 	}
 	return records
+}
+
+// awaitRoll waits until the active segment of the only broker is below the size of an early roll.
+func awaitRoll(c *fixture.Cluster, topic string, partition int32) {
+	c.Eventually(func() error {
+		segments, err := filepath.Glob(filepath.Join(c.Node(1).Dir, fmt.Sprint(topic, "-", partition), "*.log"))
+		if err != nil || len(segments) == 0 {
+			return fmt.Errorf("%s-%d has no segment: %v", topic, partition, err)
+		}
+
+		active, err := os.Stat(slices.Max(segments))
+		if err == nil && active.Size() >= 8<<20 {
+			err = fmt.Errorf("size of the active segment of %s-%d = %d, want under 8 MiB", topic, partition, active.Size())
+		}
+		return err
+	})
 }
 
 // awaitStart waits until retention has deleted the records below an offset.
@@ -106,6 +125,8 @@ func TestWritesGoOnWhereTheBrokerRollsByRetention(t *testing.T) {
 	for round := range int64(6) {
 		c.SendRecords(producer, bulk("clicks", 4, 40)...)
 		for partition := range int32(4) {
+			// Otherwise several rounds could pass between two checks, and end up in one segment.
+			awaitRoll(c, "clicks", partition)
 			awaitStart(c, "clicks", partition, 20*(round-2))
 		}
 	}
