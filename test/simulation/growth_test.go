@@ -123,6 +123,11 @@ func (c comparison) excesses(op operation, small, large cost) (found []string) {
 		noise = cost{requests: 40, bytes: 30_000, zookeeper: 100, series: int(2500 * time.Millisecond / c.roundTrip)}
 	}
 
+	// Each Metadata response lists all brokers, in about 20 bytes each. One request to each would take over 700.
+	if c.dimension == byBrokers {
+		noise.bytes += 100 * (c.large - c.small)
+	}
+
 	for _, count := range []struct {
 		name                string
 		allowance           string
