@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"barnabas/internal/config"
 	"barnabas/internal/operation/acls"
@@ -101,13 +100,13 @@ func (d SegmentDefaults) Warning(topic string, change ConfigChange) string {
 	maps.Copy(overrides, change.Set)
 
 	t, _ := d.broker.Topic(overrides) // the brokers reject what is invalid
-	_, tooLarge := t.FittingSegmentBytes()
+	fitting, tooLarge := t.FittingSegmentBytes()
 	if !tooLarge || t.RollByRetention || t.RemoteStorage {
 		return ""
 	}
 
 	fact := fmt.Sprintf("retention.bytes of %s (%d) is below its segment.bytes (%d).", topic, t.RetentionBytes, t.SegmentBytes)
-	remedy := fmt.Sprintf("barnabas configs set %s %s --bootstrap-server HOST:PORT", topic, strings.Join(t.FittingSegments(), " "))
+	remedy := fmt.Sprintf("barnabas configs set %s segment.bytes=%dMiB --bootstrap-server HOST:PORT", topic, fitting>>20)
 
 	// The remedy would turn the roll off for this topic, and with it the waits for transactions and the backup.
 	choosesSegments := overrides["segment.bytes"] != "" || overrides["segment.ms"] != ""
