@@ -275,6 +275,7 @@ func fillDisk(m *machine, rng *random, d time.Duration) {
 	m.w.history.add("fault", "the disk of %s has %d bytes free for %v", m.name, free, brief(d))
 	m.impair(timeoutBound, d)
 	m.full.Store(&fullDisk{time.Now().Add(d), free})
+	m.wasLowOnSpace.Store(true)
 }
 
 func ioError(m *machine, rng *random, _ time.Duration) {

@@ -36,7 +36,8 @@ type machine struct {
 	// pages then, so the broker must treat it as a power loss.
 	volumeFailed atomic.Bool
 	// ioFailed is set by any I/O error. One may have kept a broker from recording what it fsyncs, or its session.
-	ioFailed atomic.Bool
+	ioFailed      atomic.Bool
+	wasLowOnSpace atomic.Bool // at any time of the run
 
 	// Guarded by world.mu.
 	disk        *vfs.Mem

@@ -29,6 +29,8 @@ type standbyRun struct {
 	rng        *random
 	consistent bool
 	links      int // created so far
+	// missedCut is set while the bank runs on records of which a failover has said that they are not at one cut.
+	missedCut bool
 }
 
 func simulateStandby(seed uint64, histories [2]*history) {
@@ -101,6 +103,7 @@ func (r *standbyRun) takeOver(from, to site, how, source string) bool {
 	atSource.Go(func() { recovered = from.amidFaults(delay, func() bool { return true }) })
 	failedOver := to.amidFaults(delay+5*time.Second, func() bool {
 		return wait(to.ctx, delay) && to.repeat(mirror.FailoverCommand, failover, func(l mirror.LinkStatus) bool {
+			r.missedCut = r.missedCut || to.missedCutForSpace(l)
 			return l.State == mirror.Finished
 		})
 	})
@@ -110,13 +113,26 @@ func (r *standbyRun) takeOver(from, to site, how, source string) bool {
 		return false
 	}
 	findings := r.bank.Start(to.ctx, to.forBank()).Finish().Without(bank.Lost)
-	if !r.consistent {
+	if !r.consistent || r.missedCut {
 		findings = findings.Only(bank.Skipped, bank.Hanging, bank.Stalled)
 	}
+	if r.links == 1 { // the next link drops what the drill has left
+		r.missedCut = false
+	}
+
 	for _, f := range findings {
 		to.w.history.violate(application, "after takeover %d: %v", r.links, f)
 	}
 	return len(findings) == 0
+}
+
+// missedCutForSpace reports whether a failover names a partition that could not go back to the cut, at a
+// site where a disk was low on space. Compaction passes the recovery point on such a disk, and on no other.
+func (s site) missedCutForSpace(l mirror.LinkStatus) bool {
+	wasLow := slices.ContainsFunc(s.w.machines, func(m *machine) bool { return m.wasLowOnSpace.Load() })
+	return wasLow && slices.ContainsFunc(l.Topics, func(t mirror.TopicStatus) bool {
+		return slices.ContainsFunc(t.Partitions, func(p mirror.PartitionStatus) bool { return p.MissedCut })
+	})
 }
 
 // configureGroups runs the printed steps that give groups their configs, which no link copies.
