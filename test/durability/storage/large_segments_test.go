@@ -71,6 +71,14 @@ func awaitStart(c *fixture.Cluster, topic string, partition int32, want int64) {
 	})
 }
 
+// awaitFirstCheck restarts the only broker, and waits until the retention check of its startup has run.
+func awaitFirstCheck(c *fixture.Cluster) {
+	c.Run("topics create expired -c retention.ms=1")
+	c.Produce("expired", "old=")
+	c.Roll(c.Node(1).Binary)
+	awaitStart(c, "expired", 0, 1)
+}
+
 // The disk fills between two regular retention checks, so the property cannot prevent it.
 //
 //problem:causes segments-exceed-retention needs a small disk that records fill
@@ -90,6 +98,8 @@ func TestThePrintedRemedyFreesADiskThatLargeSegmentsHaveFilled(t *testing.T) {
 			fixture.Lacks(t, c.Succeeds("topics create orders -c retention.bytes=10GiB"), warning)
 			c.Produce("orders", "order=")
 
+			// A check during the writes would roll segments that are small enough to delete.
+			awaitFirstCheck(c)
 			producer := bulkProducer(c)
 			for _, record := range bulk("clicks", 4, 200) { // the client retries those that do not fit until it is closed
 				producer.Produce(t.Context(), record, nil)
