@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/cluster/controller"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/service"
@@ -57,9 +58,28 @@ func (cr *Creator) checkUnused(ctx context.Context, name string, names func() ([
 	}
 	if len(colliding) > 0 {
 		slices.Sort(colliding)
-		return service.Reject(wire.InvalidTopicException, "Topic '"+name+"' collides with existing topics: "+strings.Join(colliding, ", "))
+		return collidesWith(name, colliding...)
 	}
 	return nil
+}
+
+func collidesWith(name string, others ...string) error {
+	return service.Reject(wire.InvalidTopicException, "Topic '"+name+"' collides with existing topics: "+strings.Join(others, ", "))
+}
+
+// checkAmongNew returns an error for each topic that collides with an earlier one of the same call, which Plan cannot see.
+func checkAmongNew(topics []controller.NewTopic) []error {
+	errs := make([]error, len(topics))
+	firsts := map[string]string{} // by collision key
+	for i, t := range topics {
+		key := topicname.CollisionKey(t.Name)
+		if first, taken := firsts[key]; !taken {
+			firsts[key] = t.Name
+		} else if first != t.Name {
+			errs[i] = collidesWith(t.Name, first)
+		}
+	}
+	return errs
 }
 
 // collisionCandidates returns existing topics, among them all that collide with

@@ -21,9 +21,9 @@ func checkCase(name string, existing []string) error {
 	return nil
 }
 
-// createUnlessCaseCollides repeats the check of Plan and then creates the topics, one call at a time.
+// writeUnlessCaseCollides repeats the check of Plan and then does as write, one call at a time.
 // Plan cannot see the other topics of its request, nor those of a concurrent one.
-func (cr *Creator) createUnlessCaseCollides(ctx context.Context, topics []controller.NewTopic) []error {
+func (cr *Creator) writeUnlessCaseCollides(ctx context.Context, topics []controller.NewTopic, errs []error) []error {
 	if err := cr.writing.Acquire(ctx); err != nil {
 		return slices.Repeat([]error{err}, len(topics))
 	}
@@ -34,21 +34,13 @@ func (cr *Creator) createUnlessCaseCollides(ctx context.Context, topics []contro
 		return slices.Repeat([]error{err}, len(topics))
 	}
 
-	errs := make([]error, len(topics))
-	var accepted []controller.NewTopic
-	var at []int
 	for i, t := range topics {
-		if errs[i] = checkCase(t.Name, existing); errs[i] == nil {
+		if errs[i] == nil {
+			errs[i] = checkCase(t.Name, existing)
+		}
+		if errs[i] == nil {
 			existing = append(existing, t.Name)
-			accepted, at = append(accepted, t), append(at, i)
 		}
 	}
-	if len(accepted) == 0 {
-		return errs
-	}
-
-	for i, err := range cr.o.Controller.CreateTopics(ctx, accepted) {
-		errs[at[i]] = err
-	}
-	return errs
+	return cr.write(ctx, topics, errs)
 }

@@ -62,7 +62,7 @@ type Creator struct {
 	creating sync.Map                    // the names that are reserved
 	warnings logburst.Limiter[wire.Code] // clients retry a failed automatic creation
 	overdue  logburst.Limiter[string]    // the topics that CreateForMetadata has recently waited for in vain
-	writing  semaphore.Semaphore         // held by createUnlessCaseCollides over its read and its write
+	writing  semaphore.Semaphore         // held by writeUnlessCaseCollides over its read and its write
 }
 
 // New returns a Creator.
@@ -74,17 +74,36 @@ func (cr *Creator) Create(ctx context.Context, topics []controller.NewTopic) []e
 		return nil
 	}
 
-	create := cr.o.Controller.CreateTopics
+	write := cr.write
 	if cr.o.IgnoresCase {
-		create = cr.createUnlessCaseCollides
+		write = cr.writeUnlessCaseCollides
 	}
-	errs := create(ctx, topics)
+	errs := write(ctx, topics, checkAmongNew(topics))
 
 	for i, t := range topics {
 		if errs[i] != nil {
 			continue
 		}
 		cr.o.Logger.Info("created topic", "topic", t.Name, "partitions", len(t.Assignment), "replicas", len(t.Assignment[0]))
+	}
+	return errs
+}
+
+// write has the controller write the topics that have no error in errs yet, and returns errs with their results.
+func (cr *Creator) write(ctx context.Context, topics []controller.NewTopic, errs []error) []error {
+	var accepted []controller.NewTopic
+	var at []int
+	for i, t := range topics {
+		if errs[i] == nil {
+			accepted, at = append(accepted, t), append(at, i)
+		}
+	}
+	if len(accepted) == 0 {
+		return errs
+	}
+
+	for i, err := range cr.o.Controller.CreateTopics(ctx, accepted) {
+		errs[at[i]] = err
 	}
 	return errs
 }
