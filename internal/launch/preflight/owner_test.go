@@ -10,6 +10,7 @@ import (
 	"testing"
 )
 
+//tier:interop needs root
 func TestRootLearnsWhichStoresTheBrokersUserCannotRead(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("files of other users need root")
@@ -44,6 +45,7 @@ func TestRootLearnsWhichStoresTheBrokersUserCannotRead(t *testing.T) {
 	}
 }
 
+//tier:interop needs root
 func TestRootLearnsOfClosedDirectoriesAndOfTheFilesOfTheUIAndTheRegistry(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("files of other users need root")
