@@ -152,11 +152,14 @@ func (m *Machine) startBrokers(ids []int32, found map[int32]*broker) {
 		m.connect(found[id])
 	}
 	changed := m.endAbsence(ids) // before they are told of a leader (invariant 13)
+
+	// Told of the old epoch, a follower would make its leader propose it just before the epoch changes.
+	// Kafka 2.8 can then drop the next proposal, and leaves the follower out of the ISR (KAFKA-12686).
+	fenced := m.fenceUnverified(ids)
 	replicas := m.replicasOn(ids)
-	m.announceBrokers(ids, replicas, changed)
+	m.announceBrokers(ids, replicas, changed, fenced)
 
 	m.announceEligible(m.eligibleOn(ids...))
-	m.fenceUnverified(ids)
 	m.electLeaderless(m.leaderlessPartitions())
 
 	// Reassignments and deletions may have waited for these brokers.
@@ -172,8 +175,8 @@ func (m *Machine) startBrokers(ids []int32, found map[int32]*broker) {
 }
 
 // announceBrokers tells the cluster of new brokers, and those of the cluster and of their
-// replicas. changed are partitions whose new states the other replicas need too.
-func (m *Machine) announceBrokers(ids []int32, replicas []replica, changed []*partition) {
+// replicas. changed and fenced are partitions whose new states the other replicas need too.
+func (m *Machine) announceBrokers(ids []int32, replicas []replica, changed, fenced []*partition) {
 	m.addMetadata(without(m.brokerIDs(), ids))
 	m.flush()
 	m.addMetadata(ids, m.partitionsWithState()...)
@@ -181,6 +184,7 @@ func (m *Machine) announceBrokers(ids []int32, replicas []replica, changed []*pa
 	for _, p := range changed {
 		m.addLeaderAndISR(m.reachableReplicas(p), p, false)
 	}
+	m.addLeaderAndISRForOnline(fenced...)
 	m.markOnline(filter(replicas, func(r replica) bool { return r.state != partitionAbsent }))
 	for _, id := range ids {
 		delete(m.batch.metadataTo, id) // they were just sent the full metadata

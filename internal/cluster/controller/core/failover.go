@@ -42,7 +42,7 @@ func (m *Machine) failover(epoch int32) {
 	// Replace the brokers that failed while no controller ran, such as the previous controller.
 	m.removeFromISRs(offline, unassigned)
 	m.initPartitionStates()
-	m.fenceUnverified(m.brokerIDs())
+	m.addLeaderAndISRForOnline(m.fenceUnverified(m.brokerIDs())...)
 	m.electLeaderless(m.leaderlessPartitions())
 
 	// Continue the previous controller's work. A reassignment needs a leader, so this comes last.

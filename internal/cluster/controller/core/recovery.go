@@ -167,8 +167,9 @@ func (m *Machine) takeReport(p *partition, b *broker, resp *kmsg.LeaderAndISRRes
 // fenceUnverified raises the leader epochs of the partitions that brokers with
 // unverified logs follow from outside the ISR. A leader may have seen such a
 // replica catch up before it lost records, and AlterPartition requests carry no
-// broker epochs in ZooKeeper mode (KIP-903). The caller flushes the requests.
-func (m *Machine) fenceUnverified(ids []int32) {
+// broker epochs in ZooKeeper mode (KIP-903). It returns the partitions that were
+// written, whose replicas must be told.
+func (m *Machine) fenceUnverified(ids []int32) (raised []*partition) {
 	unverified := filter(ids, func(id int32) bool { return m.brokers[id].info.Unverified })
 	replicas := filter(m.replicasOn(unverified), func(r replica) bool { return r.state == partitionOnline && !m.doomed(r.topic) })
 
@@ -187,8 +188,7 @@ func (m *Machine) fenceUnverified(ids []int32) {
 			outside[r.partition] = struct{}{}
 		}
 	}
-	raised := m.raiseEpochs(inOrder(outside))
-	m.addLeaderAndISRForOnline(raised...)
+	return m.raiseEpochs(inOrder(outside))
 }
 
 // leadershipDeclined restores the mark of a replica that has lost its log, after

@@ -6,6 +6,8 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func (w *world) state(t *testing.T) znode.PartitionState {
@@ -114,6 +116,32 @@ func TestISRExpansionFromBeforeALossIsFenced(t *testing.T) {
 		if command(t, &w, "isr t-0 1,2"); !slices.Contains(w.state(t).ISR, 2) {
 			t.Errorf("failover %t: a request of the new leader epoch was rejected", failover)
 		}
+	}
+}
+
+// A follower that fetches in the old epoch makes its leader propose it just before the epoch changes.
+// Kafka 2.8 can then drop its next proposal, and never makes another (KAFKA-12686).
+func TestAnUnverifiedFollowerIsToldOnlyTheRaisedEpoch(t *testing.T) {
+	w := cluster(t, []string{"1,2"})
+	for _, line := range []string{"elect", "create t 1,2", "down 2"} {
+		command(t, &w, line)
+	}
+	raised := w.state(t).LeaderEpoch + 1
+
+	w.up(2)
+	w.brokers[2].hold = true
+	node := w.tree[znode.BrokerPath(2)]
+	node.data = `{"unverified":true,` + node.data[1:]
+	w.settle()
+
+	var told []int32
+	for _, send := range w.sent[2] {
+		if request, ok := send.Request.(*kmsg.LeaderAndISRRequest); ok {
+			told = append(told, request.TopicStates[0].PartitionStates[0].LeaderEpoch)
+		}
+	}
+	if want := []int32{raised}; !slices.Equal(told, want) {
+		t.Errorf("leader epochs sent to broker 2 = %v, want %v", told, want)
 	}
 }
 
