@@ -250,7 +250,8 @@ func TestATopicIDThatAKafkaLeaderRejectsIsAProblem(t *testing.T) {
 	s.use(real.StartKeeper(t), "/kafka")
 	s.startKafka("2.8.2", kafka)
 	s.start(ours)
-	s.CreateTopic("orders", 2)
+	// A broker reports only a log that it should lead, and keeps only one that has records.
+	s.Run("topics create orders --replica-assignment 2:1,1:2")
 	s.Produce("orders", "a=1")
 	s.addPartitionWithOldTool()
 
