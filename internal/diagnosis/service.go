@@ -83,7 +83,11 @@ func (s *Service) Attach(b Broker) {
 // Sample returns this broker's findings for a scrape, which cannot wait as long as status does. A
 // source that is only slow is no problem, but makes the list incomplete.
 func (s *Service) Sample(ctx context.Context) (findings []Finding, complete bool) {
-	return s.list(ctx, (*source).hangs, s.forScrapes...)
+	findings, complete = s.list(ctx, (*source).hangs, s.forScrapes...)
+
+	// A controller that has lost the quorum reports that as a voter too, in other words.
+	sameOutage := func(a, b Finding) bool { return a.Code == quorumUnavailable.Code && b.Code == a.Code }
+	return slices.CompactFunc(findings, sameOutage), complete
 }
 
 // list returns soon after ctx ends, even if a source does not. timeoutFails says whether it is a

@@ -80,6 +80,32 @@ func TestAScrapeTellsASlowSourceFromOneThatHangs(t *testing.T) {
 	})
 }
 
+func TestAScrapeCountsAQuorumOutageOnce(t *testing.T) {
+	c, err := config.NewBroker(map[string]string{"broker.id": "1", "zookeeper.connect": "localhost:2181"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := Service{b: Broker{Config: config.NewDynamic(c)}}
+	for _, cause := range []string{"the controller's words", "the voter's words"} {
+		s.Add(cause, func(context.Context) ([]problem.Problem, error) {
+			return []problem.Problem{
+				quorumUnavailable.New(problem.Cluster(), cause, problem.Remedy{}),
+				failedCheck(problem.Cluster(), cause),
+			}, nil
+		})
+	}
+
+	findings, _ := s.Sample(t.Context())
+	var codes []problem.Code
+	for _, f := range findings {
+		codes = append(codes, f.Code)
+	}
+	other := failedCheck(problem.Cluster(), "").Code
+	if want := []problem.Code{quorumUnavailable.Code, other, other}; !slices.Equal(codes, want) {
+		t.Errorf("codes = %v, want %v", codes, want)
+	}
+}
+
 func TestQuotedNamesAreHiddenWhetherOrNotTheyExist(t *testing.T) {
 	caller := command.Caller{MayDescribe: func(kind command.Resource, name string) bool {
 		return kind == command.Group && name == "mine"
