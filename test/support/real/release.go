@@ -12,19 +12,22 @@ import (
 
 // The commits of the releases whose interfaces and data must keep working.
 const (
-	Release0_1 = "ccdf6f1ffe92aef61ee8d322487fc7740e4d7186"
-	Release0_2 = "5f1b6a0be1920418d2210110aa8e9325b6c45168"
-	Release0_3 = "c7284a51deaad6ec66ca94210d60339664d03997"
-	Release0_4 = "c8a90f4de4b5154cca4c7e5513d7c468dbe68c9e"
-	Release0_5 = "5b6722a56d299d6a13f281f3d4b1aec470ec8101"
-	Release0_6 = "2f3e764b39f0e8cc043a6b1d156c479d3c6d3581"
-	Release0_7 = "9b3d52efe4b82dc5cf3eccaa78823b83041558e8"
-	Release0_8 = "9436dd0cbe6dc6b78b8dcc1fc1a351eff870856b"
-	Release0_9 = "9804e7c41e3b2e095f66a5270147235bccaa3a04"
+	Release0_1  = "ccdf6f1ffe92aef61ee8d322487fc7740e4d7186"
+	Release0_2  = "5f1b6a0be1920418d2210110aa8e9325b6c45168"
+	Release0_3  = "c7284a51deaad6ec66ca94210d60339664d03997"
+	Release0_4  = "c8a90f4de4b5154cca4c7e5513d7c468dbe68c9e"
+	Release0_5  = "5b6722a56d299d6a13f281f3d4b1aec470ec8101"
+	Release0_6  = "2f3e764b39f0e8cc043a6b1d156c479d3c6d3581"
+	Release0_7  = "9b3d52efe4b82dc5cf3eccaa78823b83041558e8"
+	Release0_8  = "9436dd0cbe6dc6b78b8dcc1fc1a351eff870856b"
+	Release0_9  = "9804e7c41e3b2e095f66a5270147235bccaa3a04"
+	Release0_10 = "5e6cda994953485cc1b5a6f2aa7fda2a4322a428"
 )
 
 // Releases are those commits, the oldest first.
-var Releases = []string{Release0_1, Release0_2, Release0_3, Release0_4, Release0_5, Release0_6, Release0_7, Release0_8, Release0_9}
+var Releases = []string{
+	Release0_1, Release0_2, Release0_3, Release0_4, Release0_5, Release0_6, Release0_7, Release0_8, Release0_9, Release0_10,
+}
 
 // PreviousRelease is the newest of them.
 var PreviousRelease = Releases[len(Releases)-1]
