@@ -68,4 +68,6 @@
 //  15. A link that copies ACLs lets nobody read a copy who could not read its original: not between two
 //     changes of ACLs, after a failed one, or once the source has lost the original (plan.IsOrphan). The
 //     exception is a wildcard or prefixed Allow that other topics need, which the comparison names.
+//  16. A running link keeps no znode for a topic that neither cluster has, unless the topic had become
+//     writable, or the source will not describe its name (forget.go).
 package mirror

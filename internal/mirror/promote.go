@@ -86,14 +86,15 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 	} else if err != nil {
 		return "", err
 	}
+	if err := r.checkPromotable(f, topics, pattern); err != nil {
+		return "", fmt.Errorf("promote changed nothing: %w", err)
+	}
+
 	obstacles := r.findIncomplete(ctx, f, topics, pattern)
 	if !r.link.Once { // a restore leaves existing topics and groups as they are
 		obstacles = slices.Concat(f.findSkipped(pattern), f.findUnread(topics), obstacles)
 		if f.offsets.queue.Current() {
 			obstacles = append(obstacles, findDiffering(f.differing, topics, request.KeepOffsets)...)
-		}
-		if len(r.s.state().TopicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
-			obstacles = append(obstacles, "the link mirrors no topic; check its pattern, and its ACLs at the source")
 		}
 	}
 	if len(obstacles) > 0 {
@@ -139,6 +140,30 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 		r.log.Info("promoted mirrored topics", "topics", len(topics))
 	}
 	return "", err
+}
+
+// checkPromotable returns an error if the source has nothing that a promotion of the topics could wait for.
+func (r *runner) checkPromotable(f *findings, topics []string, pattern string) error {
+	if r.link.Once || len(f.findSkipped(pattern)) > 0 {
+		return nil
+	}
+
+	// Deleted topics leave no znode, so a link that has lost all of them looks like one with a mistyped pattern.
+	if len(r.s.state().TopicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
+		return fmt.Errorf("the link mirrors no topic; check its pattern, and its ACLs at the source. If all its topics "+
+			"were deleted, end the link with `barnabas mirror delete --name %s --bootstrap-server HOST:PORT`", r.link.Name)
+	}
+
+	// The required topics include a deleted one only if the link awaits no other.
+	deleted := omit(f.deleted, func(name string) bool { return !slices.Contains(topics, name) })
+	switch {
+	case len(deleted) == 0:
+		return nil
+	case pattern != "":
+		return fmt.Errorf("the topics were deleted at the source (%s); keep their copies with `mirror failover --topics`", joinSome(deleted))
+	}
+	return fmt.Errorf("the topics were deleted at the source (%s); keep their copies and end the link with "+
+		"`barnabas mirror failover --latest --name %s --bootstrap-server HOST:PORT`", joinSome(deleted), r.link.Name)
 }
 
 // without returns the names that are not among the sorted ones.

@@ -16,8 +16,7 @@ import (
 // that the link may not describe, since the link's own ACLs are often removed with the topic.
 func IsOrphan(name string, t state.TopicNode, source map[string]SourceTopic) bool {
 	from, listed := source[name]
-	hidden := from.Err != nil && from.ID.IsZero()
-	return !listed || hidden || t.SourceID.ReplacedBy(from.ID) || t.MayHaveReplacedRecords()
+	return !listed || from.IsHidden() || t.SourceID.ReplacedBy(from.ID) || t.MayHaveReplacedRecords()
 }
 
 // Affected returns those of the sorted topics whose ACLs the plan changes.

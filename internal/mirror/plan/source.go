@@ -15,6 +15,9 @@ type SourceTopic struct {
 	Err        error // the topic may exist, but cannot be described
 }
 
+// IsHidden reports whether the source would not describe the topic, which then may or may not exist.
+func (t SourceTopic) IsHidden() bool { return t.Err != nil && t.ID.IsZero() }
+
 // Location says where a partition is read. A broker reads from different nodes in parallel.
 type Location struct {
 	Node  int32 // -1: unavailable
