@@ -87,7 +87,7 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 	return api.Services{
 		Tasks:        tasks,
 		Limits:       budgets,
-		Backdated:    b.newBackdated(),
+		Backdated:    b.newBackdated(configs),
 		Fetches:      fetchsession.NewCache(c.Int("max.incremental.fetch.session.cache.slots"), time.Now),
 		Partitions:   partitions,
 		Coordinators: coordinators,

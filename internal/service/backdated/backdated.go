@@ -9,7 +9,8 @@
 // Invariants:
 //  1. Memory is bounded: one client for each of at most maxTopics topics, with a clipped client id.
 //  2. A broker reports a topic for an hour after its last such batch, even if it has stopped leading,
-//     because the next leader knows nothing of that batch. Only the topic's deletion ends it sooner.
+//     because the next leader knows nothing of that batch. It ends sooner only if the topic is deleted,
+//     or gets a retention that would have kept the batch.
 package backdated
 
 import (
@@ -39,12 +40,15 @@ const (
 	maxClientIDBytes = 200
 	// sweepInterval keeps the batches of further topics from each walking a full table.
 	sweepInterval = time.Minute
+	// lookupTimeout bounds all lookups of one report, so that an outage of ZooKeeper does not make it late.
+	lookupTimeout = 500 * time.Millisecond
 )
 
 var expiredOnArrival = problem.Define(problem.Definition{
 	Code: "expired-on-arrival", Severity: problem.Warning,
 	Meaning: "A client has written records whose [timestamps](../operate/daily/cleanup.md#timestamps-in-the-past) were over an hour " +
-		"past `retention.ms`, so retention can delete them at its next check. The warning ends an hour after the last such batch.",
+		"past `retention.ms`, so retention can delete them at its next check. The warning ends an hour after the last such batch, " +
+		"or once the topic's retention would have kept it.",
 	Remedy: "Correct the producer's timestamps, or set `message.timestamp.type=LogAppendTime`. " +
 		"If the old timestamps are intended, raise `retention.ms`.",
 	Runbook: "docs/operate/daily/cleanup.md#timestamps-in-the-past",
@@ -58,7 +62,18 @@ func IsExpired(c *config.Topic, timestamp, now int64) bool {
 	if age <= toleranceMs || timestamp < 0 {
 		return false
 	}
-	return c.Delete && c.RetentionMs >= 0 && age-toleranceMs > c.RetentionMs
+	return deletesByTime(c) && age-toleranceMs > c.RetentionMs
+}
+
+func deletesByTime(c *config.Topic) bool { return c.Delete && c.RetentionMs >= 0 }
+
+// wouldKeep reports whether a batch would have arrived within a topic's present retention. It has no
+// tolerance, because retention has none. A config that is nil or in doubt proves nothing.
+func wouldKeep(c *config.Topic, b Batch) bool {
+	if c == nil || c.CleanupSuspended != "" {
+		return false
+	}
+	return !deletesByTime(c) || b.Arrived-b.Timestamp <= c.RetentionMs
 }
 
 // Batch is an appended batch for which IsExpired holds.
@@ -68,12 +83,17 @@ type Batch struct {
 	ClientID  string
 	Host      string
 	Timestamp int64     // ms
+	Arrived   int64     // ms, by the cluster's clock
 	Received  time.Time // with a monotonic reading
 }
+
+// ConfigLookup returns a topic's present config, or nil if that is unknown. It may block.
+type ConfigLookup func(ctx context.Context, topic string) *config.Topic
 
 // Tracker keeps the last such batch of each topic. It is safe for concurrent use.
 type Tracker struct {
 	topicID func(topic string) (id wire.UUID, exists bool)
+	config  ConfigLookup
 
 	mu struct {
 		sync.Mutex
@@ -82,9 +102,9 @@ type Tracker struct {
 	}
 }
 
-// NewTracker takes a lookup in the broker's metadata, which must not block.
-func NewTracker(topicID func(topic string) (id wire.UUID, exists bool)) *Tracker {
-	t := &Tracker{topicID: topicID}
+// NewTracker returns an empty Tracker. topicID looks in the broker's metadata, and must not block.
+func NewTracker(topicID func(topic string) (id wire.UUID, exists bool), lookup ConfigLookup) *Tracker {
+	t := &Tracker{topicID: topicID, config: lookup}
 	t.mu.last = map[string]Batch{}
 	return t
 }
@@ -127,7 +147,10 @@ func (t *Tracker) isReported(b Batch, now time.Time) bool {
 }
 
 // Problems is a problem.Source.
-func (t *Tracker) Problems(context.Context) ([]problem.Problem, error) {
+func (t *Tracker) Problems(ctx context.Context) ([]problem.Problem, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+
 	t.mu.Lock()
 	last := maps.Clone(t.mu.last)
 	t.mu.Unlock()
@@ -135,7 +158,7 @@ func (t *Tracker) Problems(context.Context) ([]problem.Problem, error) {
 	var problems []problem.Problem
 	now := time.Now()
 	for _, b := range last {
-		if t.isReported(b, now) {
+		if t.isReported(b, now) && !wouldKeep(t.config(ctx, b.Topic), b) {
 			problems = append(problems, problemOf(b))
 		}
 	}
@@ -153,9 +176,9 @@ func problemOf(b Batch) problem.Problem {
 
 	keep := fmt.Sprintf("barnabas configs alter --topic %s --add-config retention.ms=-1 --bootstrap-server HOST:PORT", b.Topic)
 	return expiredOnArrival.New(problem.Topic(b.Topic), cause, problem.Remedy{
-		Text: "If the old timestamps are intended, " + keep + " keeps the records, and ends the topic's deletion by time. " +
+		Text: "If the old timestamps are intended, " + keep + " keeps the records, and ends this warning and the topic's deletion by time. " +
 			"Otherwise correct the producer, or give new records the broker's time with this command. " +
-			"The warning ends an hour after the last such batch.",
+			"The warning then ends an hour after the last such batch.",
 		Command: []string{"configs", "alter", "--topic", b.Topic, "--add-config", "message.timestamp.type=LogAppendTime"},
 	})
 }

@@ -1,6 +1,7 @@
 package backdated
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"slices"
@@ -51,6 +52,8 @@ func TestABatchIsExpiredOnlyAnHourPastARetentionThatApplies(t *testing.T) {
 
 func anyTopicExists(string) (wire.UUID, bool) { return wire.UUID{}, true }
 
+func unknownConfig(context.Context, string) *config.Topic { return nil }
+
 func causes(t *testing.T, tracker *Tracker) (all []string) {
 	t.Helper()
 	problems, err := tracker.Problems(t.Context())
@@ -65,7 +68,7 @@ func causes(t *testing.T, tracker *Tracker) (all []string) {
 
 func TestTheWarningNamesTheLastClientAndEndsAnHourAfterItsBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tracker := NewTracker(anyTopicExists)
+		tracker := NewTracker(anyTopicExists, unknownConfig)
 		tracker.Note(Batch{Topic: "orders", ClientID: "first", Received: time.Now()})
 		<-time.After(30 * time.Minute)
 		tracker.Note(Batch{Topic: "orders", ClientID: "second\n", Host: "10.0.0.7", Timestamp: 1_500_000_000_000, Received: time.Now()})
@@ -83,6 +86,36 @@ func TestTheWarningNamesTheLastClientAndEndsAnHourAfterItsBatch(t *testing.T) {
 	})
 }
 
+func TestTheWarningEndsOnceTheRetentionWouldHaveKeptTheBatch(t *testing.T) {
+	const arrived, age = 1_800_000_000_000, 100_000_000
+	short := &config.Topic{Delete: true, RetentionMs: 1000}
+	for name, c := range map[string]struct {
+		topic *config.Topic
+		want  int
+	}{
+		"unchanged":         {short, 1},
+		"unlimited":         {&config.Topic{Delete: true, RetentionMs: -1}, 0},
+		"just long enough":  {&config.Topic{Delete: true, RetentionMs: age}, 0},
+		"just too short":    {&config.Topic{Delete: true, RetentionMs: age - 1}, 1},
+		"only compacted":    {&config.Topic{Compact: true, RetentionMs: 1000}, 0},
+		"the broker's time": {&config.Topic{Delete: true, RetentionMs: 1000, LogAppendTime: true}, 1},
+		"suspended":         {short.SuspendCleanup("invalid"), 1},
+		"unknown":           {nil, 1},
+	} {
+		present := c.topic
+		tracker := NewTracker(anyTopicExists, func(context.Context, string) *config.Topic { return present })
+		tracker.Note(Batch{Topic: "orders", Timestamp: arrived - age, Arrived: arrived, Received: time.Now()})
+		if got := causes(t, tracker); len(got) != c.want {
+			t.Errorf("%s: causes = %q, want %d", name, got, c.want)
+		}
+
+		present = short
+		if got := causes(t, tracker); len(got) != 1 {
+			t.Errorf("%s, and then the first retention again: causes = %q, want 1", name, got)
+		}
+	}
+}
+
 func TestDeletedAndInternalTopicsAreNotReported(t *testing.T) {
 	ids := map[string]wire.UUID{"kept": {1}, "created-again": {2}, "without-id": {}, topicname.Offsets: {1}, wire.SchemasTopic: {1}}
 	for topic, want := range map[string]int{
@@ -91,7 +124,7 @@ func TestDeletedAndInternalTopicsAreNotReported(t *testing.T) {
 		tracker := NewTracker(func(topic string) (wire.UUID, bool) {
 			id, exists := ids[topic]
 			return id, exists
-		})
+		}, unknownConfig)
 		tracker.Note(Batch{Topic: topic, TopicID: wire.UUID{1}, Received: time.Now()})
 		if got := causes(t, tracker); len(got) != want {
 			t.Errorf("%s: causes = %q, want %d", topic, got, want)
@@ -101,7 +134,7 @@ func TestDeletedAndInternalTopicsAreNotReported(t *testing.T) {
 
 func TestAFullTableMakesRoomOnceItsWarningsHaveEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tracker := NewTracker(anyTopicExists)
+		tracker := NewTracker(anyTopicExists, unknownConfig)
 		for i := range 2 * maxTopics {
 			tracker.Note(Batch{Topic: fmt.Sprint("t", i), ClientID: strings.Repeat("x", 30_000), Received: time.Now()})
 		}

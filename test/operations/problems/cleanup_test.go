@@ -103,6 +103,7 @@ func TestEachProblemOfCleanupSettingsShowsEverywhereAndClears(t *testing.T) {
 			fixture.Equal(t, o.Read("history", 0), "1:k=v")
 			fixture.Equal(t, o.Read("readings", 0), "1:k=v")
 			fixture.Lacks(t, o.Run("status"), `"later"`)
+			fixture.Equal(t, statusOf(t, o.User).topicsWith("expired-on-arrival"), "format-1", "readings")
 		},
 		cure: func(o observer) { o.Run("topics delete --topic format-1|history|readings") },
 	}, {
@@ -158,6 +159,14 @@ func TestReplicationALinkAndARestoreOfOldRecordsRaiseNoWarning(t *testing.T) {
 	primary.Await("leader-election --election-type preferred --topic readings --partition 0")
 	primary.AwaitISR("readings", 2, 2)
 	fixture.Equal(t, statusOf(t, primary.User).topicsWith(code), "readings")
+
+	// A broker that has lost its replica still follows the topic's retention.
+	primary.Reassign("readings", 2)
+	primary.Run("configs alter --topic readings --add-config retention.ms=-1")
+	real.Until(t, patience, "the warning to end", func() bool { return statusOf(t, primary.User).topicsWith(code) == nil })
+	primary.Run("configs alter --topic readings --add-config retention.ms=86400000")
+	primary.Await("status --output json", code)
+
 	primary.Node(1).Stop()
 	primary.Start(primary.Node(1))
 	if text := primary.Await("status --output json", `"healthy"`); strings.Contains(text, code) {
