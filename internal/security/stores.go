@@ -23,7 +23,8 @@ var certificateNotLoaded = problem.Define(problem.Definition{
 	Code: "certificate-not-loaded", Severity: problem.Warning,
 	Meaning: "A listener still uses its previous key store and trust store, because the files are unreadable or would lock out " +
 		"other nodes, as when the CA and the certificate are replaced at once. A restart would load the files, and could cut the node off.",
-	Remedy:  "Restart no node. Put the previous files back, and [change the CA in three steps](../operate/security/tls.md#change-a-ca).",
+	Remedy: "Restart no node. Put the previous files back, and [change the CA in three steps](../operate/security/tls.md#change-a-ca). " +
+		"If the certificate only has other names, and no node or client uses the old ones, silence this warning while you restart the nodes one at a time.",
 	Runbook: "docs/operate/security/tls.md#change-a-ca",
 })
 
@@ -69,7 +70,8 @@ func (s Stores) Problems(broker int32) []problem.Problem {
 		cause := fmt.Sprintf("listener %s of broker %d keeps its previous TLS stores: %s", name, broker, reason)
 		problems = append(problems, certificateNotLoaded.New(problem.Node(broker), cause, problem.Remedy{
 			Text: "Restart no node, and put the previous files back. To change a CA, trust both on every node, " +
-				"then replace the certificates, and then drop the old CA.",
+				"then replace the certificates, and then drop the old CA. If the certificate only has other names, and no node " +
+				"or client uses the old ones, keep the files instead, and silence this warning while you restart the nodes one at a time.",
 		}))
 	}
 	return problems

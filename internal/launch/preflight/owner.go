@@ -20,7 +20,7 @@ func (r *Report) checkStoresAsOwner() {
 	if os.Geteuid() != 0 {
 		return
 	}
-	owner := dataOwner(r.Config.LogDirs())
+	owner, ownedFile := dataOwner(r.Config.LogDirs())
 	if owner == nil || owner.Uid == 0 {
 		return
 	}
@@ -30,29 +30,34 @@ func (r *Report) checkStoresAsOwner() {
 		findings = &r.Cluster.Blockers
 	}
 
+	// Root can use data of any owner, as after a restore or a copy.
+	ifRoot := "If the broker runs as root, change the owner of " + ownedFile + " to root instead"
+
 	paths := slices.Concat(r.storeFiles(), r.httpFiles())
 	slices.Sort(paths)
 	for _, path := range slices.Compact(paths) { // that of an unset property is empty, and names no file
 		if dir := closedDirectory(owner, path); dir != "" {
 			findings.addf(path, "user %d, who owns the broker's data, cannot enter the directory %s, so the broker would not start as that user: "+
-				"correct the directory's owner or mode, and run this check as the broker's user", owner.Uid, dir)
+				"correct the directory's owner or mode, and run this check as the broker's user. %s", owner.Uid, dir, ifRoot)
 		}
 		if isClosedTo(owner, path, unix.S_IROTH) {
 			findings.addf(path, "user %d, who owns the broker's data, cannot read this file, so the broker would not start as that user: "+
-				"correct the file's owner, and run this check as the broker's user", owner.Uid)
+				"correct the file's owner, and run this check as the broker's user. %s", owner.Uid, ifRoot)
 		}
 	}
 }
 
-// dataOwner returns the status of the first meta.properties, which a broker writes itself, or nil.
-func dataOwner(logDirs []string) *syscall.Stat_t {
+// dataOwner returns the status and the path of the first meta.properties, which a broker writes itself.
+// The status is nil if there is none.
+func dataOwner(logDirs []string) (*syscall.Stat_t, string) {
 	for _, dir := range logDirs {
 		var stat syscall.Stat_t
-		if syscall.Stat(filepath.Join(dir, "meta.properties"), &stat) == nil {
-			return &stat
+		path := filepath.Join(dir, "meta.properties")
+		if syscall.Stat(path, &stat) == nil {
+			return &stat, path
 		}
 	}
-	return nil
+	return nil, ""
 }
 
 // storeFiles returns the key stores and trust stores of the listeners that use TLS.

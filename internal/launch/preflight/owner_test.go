@@ -42,6 +42,11 @@ func TestRootLearnsWhichStoresTheBrokersUserCannotRead(t *testing.T) {
 		if len(r.Cluster.Blockers) != c.blockers {
 			t.Errorf("%s: blockers = %v, want %d", name, r.Cluster.Blockers, c.blockers)
 		}
+
+		step := "change the owner of " + filepath.Join(dir, "meta.properties") + " to root"
+		if got := fmt.Sprint(r.Cluster.Blockers); strings.Count(got, step) != c.blockers {
+			t.Errorf("%s: blockers = %s, want %q in each", name, got, step)
+		}
 	}
 }
 

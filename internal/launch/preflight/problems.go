@@ -62,7 +62,8 @@ func (in *inspection) checkLoadedStores() {
 	for _, f := range in.Cluster.Findings {
 		if f.Code == "certificate-not-loaded" && !slices.Contains(nodes, f.Resource) {
 			nodes = append(nodes, f.Resource)
-			in.Cluster.Blockers.addf(f.Resource.String(), "has not loaded its TLS files, and a restart could stop a node or cut it off: correct the files first")
+			in.Cluster.Blockers.addf(f.Resource.String(), "has not loaded its TLS files, and a restart could stop a node or cut it off: correct the files first. "+
+				"If the certificate only has other names, and no node or client uses the old ones, %s", in.silencingStep(f.Code))
 		}
 	}
 }
@@ -84,6 +85,15 @@ func (in *inspection) checkOAuthKeys() {
 	for _, node := range keyless {
 		in.Cluster.Blockers.addf(node.String(), "cannot fetch the keys of its OAuth provider, and a restart would drop this broker's keys too")
 	}
+}
+
+// silencingStep says how to get past the blocker that follows from a warning.
+func (in *inspection) silencingStep(code problem.Code) string {
+	silence := problem.Remedy{Command: []string{
+		"configs", "alter", "--broker-defaults", "--add-config", config.SilencedWarnings + "=[" + string(code) + "]",
+	}}
+	return "silence the warning for the restarts, and undo that afterwards. Keep any present entries in this list: " +
+		silence.CommandLine(in.Cluster.Connection)
 }
 
 // ProfilePlaceholder stands in a remedy's command for credentials that only the operator has.

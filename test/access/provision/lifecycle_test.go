@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -175,6 +176,17 @@ func TestAStepOfACAChangeCannotBeSkipped(t *testing.T) {
 		return barnabas(t, c.Node(1).Home(), "check-config", "--cluster", "server.properties")
 	}
 	fails(t, checkConfig(), "has not loaded its TLS files", "should not be replaced now")
+
+	t.Log("the printed step gets past the blocker")
+	blocked, _ := checkConfig().CombinedOutput()
+	step := regexp.MustCompile(`barnabas (configs alter .*)`).FindStringSubmatch(strings.ReplaceAll(string(blocked), "'", ""))
+	if step == nil {
+		t.Fatalf("check-config prints no command that silences the warning:\n%s", blocked)
+	}
+	real.Run(t, timeout, barnabas(t, c.Node(1).Home(), strings.Fields(step[1])...))
+	real.Until(t, timeout, "check-config to pass with the warning silenced", func() bool { return checkConfig().Run() == nil })
+	c.Run("configs alter --broker-defaults --delete-config warnings.silenced")
+	real.Until(t, timeout, "the blocker to return", func() bool { return checkConfig().Run() != nil })
 
 	t.Log("the remedy clears the warning")
 	fixture.Check(t, os.WriteFile(filepath.Join(n.Home(), "node-ca.pem"), trustBoth, 0o600))
