@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation"
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
 
@@ -86,7 +87,12 @@ func Grant(ctx context.Context, client *kgo.Client, user User, rights Rights) (G
 // Access returns the ACLs by the user that they name, with those for everyone under [acl.Wildcard].
 // The error is kerr.SecurityDisabled if the cluster has no authorizer.
 func Access(ctx context.Context, client *kgo.Client) (map[string][]acl.Binding, error) {
-	bindings, err := acls.Find(ctx, client, acls.All())
+	broker, _, err := operation.FindResponder(ctx, client, operation.NewBrokersRequest)
+	if err != nil {
+		return nil, err
+	}
+
+	bindings, err := acls.Find(ctx, broker, acls.All())
 	byUser := map[string][]acl.Binding{}
 	for _, b := range bindings {
 		if name, ok := strings.CutPrefix(b.Entry.Principal, principalPrefix); ok {

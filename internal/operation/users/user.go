@@ -1,6 +1,7 @@
 package users
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var mechanisms = map[string]kadm.ScramMechanism{
@@ -58,26 +60,60 @@ func (c Caller) Prefer(candidates []string) string {
 
 // List returns those of the named users that exist, or all users, in order of name.
 func List(ctx context.Context, client *kgo.Client, names ...string) ([]User, error) {
-	described, err := operation.Hedge(ctx, func(ctx context.Context) (kadm.DescribedUserSCRAMs, error) {
-		return kadm.NewClient(client).DescribeUserSCRAMs(ctx, names...)
-	})
+	described, err := describeCredentials(ctx, client, names)
 	if err != nil {
 		return nil, err
 	}
+	if err := kerr.ErrorForCode(described.ErrorCode); err != nil {
+		return nil, err
+	}
+
 	var users []User
-	for _, d := range described.Sorted() {
-		if d.Err != nil && !errors.Is(d.Err, kerr.ResourceNotFound) {
-			return nil, operation.WithMessage(d.Err, d.ErrMessage)
+	for _, d := range described.Results {
+		if err := operation.ResponseError(d.ErrorCode, d.ErrorMessage); err != nil && !errors.Is(err, kerr.ResourceNotFound) {
+			return nil, err
 		}
 		user := User{Name: d.User, Iterations: map[string]int32{}}
-		for _, credential := range d.CredInfos {
-			user.Iterations[credential.Mechanism.String()] = credential.Iterations
+		for _, credential := range d.CredentialInfos {
+			user.Iterations[kadm.ScramMechanism(credential.Mechanism).String()] = credential.Iterations
 		}
 		if len(user.Iterations) > 0 {
 			users = append(users, user)
 		}
 	}
+
+	slices.SortFunc(users, func(a, b User) int { return cmp.Compare(a.Name, b.Name) })
 	return users, nil
+}
+
+// probeUser is described to find a broker that responds and reaches ZooKeeper. It need not exist.
+const probeUser = "probe"
+
+// describeCredentials describes the named users, or all. A broker reads each user from ZooKeeper, so the
+// request for all of them goes only to the broker that was the first to describe one.
+func describeCredentials(ctx context.Context, client *kgo.Client, names []string) (*kmsg.DescribeUserSCRAMCredentialsResponse, error) {
+	wantsAll := len(names) == 0
+	if wantsAll {
+		names = []string{probeUser}
+	}
+
+	broker, response, err := operation.FindResponder(ctx, client, func() kmsg.Request {
+		request := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+		for _, name := range names {
+			request.Users = append(request.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
+		}
+		return request
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	// After a denial, a second request would only add another to the broker's log.
+	described := response.(*kmsg.DescribeUserSCRAMCredentialsResponse)
+	if !wantsAll || described.ErrorCode != 0 {
+		return described, nil
+	}
+	return kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, broker)
 }
 
 // Find returns a user, which must exist.
