@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"barnabas/internal/config"
@@ -89,11 +90,12 @@ func (in *inspection) checkOAuthKeys() {
 
 // silencingStep says how to get past the blocker that follows from a warning.
 func (in *inspection) silencingStep(code problem.Code) string {
+	// The command replaces the whole list, so it repeats the present entries.
+	entries := slices.Concat(in.Config.List(config.SilencedWarnings), []string{string(code)})
 	silence := problem.Remedy{Command: []string{
-		"configs", "alter", "--broker-defaults", "--add-config", config.SilencedWarnings + "=[" + string(code) + "]",
+		"configs", "alter", "--broker-defaults", "--add-config", config.SilencedWarnings + "=[" + strings.Join(entries, ",") + "]",
 	}}
-	return "silence the warning for the restarts, and undo that afterwards. Keep any present entries in this list: " +
-		silence.CommandLine(in.Cluster.Connection)
+	return "silence the warning for the restarts, and undo that afterwards: " + silence.CommandLine(in.Cluster.Connection)
 }
 
 // ProfilePlaceholder stands in a remedy's command for credentials that only the operator has.

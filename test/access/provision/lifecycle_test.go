@@ -178,7 +178,12 @@ func TestAStepOfACAChangeCannotBeSkipped(t *testing.T) {
 	fails(t, checkConfig(), "has not loaded its TLS files", "should not be replaced now")
 
 	t.Log("the printed step gets past the blocker")
-	blocked, _ := checkConfig().CombinedOutput()
+	c.Run("configs alter --broker-defaults --add-config warnings.silenced=topic-single-copy")
+	var blocked []byte
+	real.Until(t, timeout, "a step that keeps what is silenced", func() bool {
+		blocked, _ = checkConfig().CombinedOutput()
+		return strings.Contains(string(blocked), "[topic-single-copy,certificate-not-loaded]")
+	})
 	step := regexp.MustCompile(`barnabas (configs alter .*)`).FindStringSubmatch(strings.ReplaceAll(string(blocked), "'", ""))
 	if step == nil {
 		t.Fatalf("check-config prints no command that silences the warning:\n%s", blocked)
