@@ -1,0 +1,36 @@
+package raw
+
+import (
+	"context"
+	"encoding/binary"
+	"net"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Intercept makes a plaintext client call before ahead of each request, with the API key and the
+// request's bytes. before may block, and an error from it fails the connection. Calls can be concurrent.
+func Intercept(before func(key kmsg.Key, frame []byte) error) kgo.Opt {
+	return kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return &interceptedConn{conn, before}, nil
+	})
+}
+
+type interceptedConn struct {
+	net.Conn
+	before func(key kmsg.Key, frame []byte) error
+}
+
+// Write relies on franz-go to write each request at once.
+func (c *interceptedConn) Write(frame []byte) (int, error) {
+	key := kmsg.Key(binary.BigEndian.Uint16(frame[4:]))
+	if err := c.before(key, frame); err != nil {
+		return 0, err
+	}
+	return c.Conn.Write(frame)
+}
