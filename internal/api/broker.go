@@ -111,7 +111,8 @@ type Revocations interface {
 type Services struct {
 	Tasks        *service.Tasks // once it is closed, requests that need a goroutine close their connections
 	Limits       limits.Limits
-	Backdated    *backdated.Tracker // optional
+	Backdated    *backdated.Tracker       // optional
+	Mixed        *backdated.MixedSegments // optional
 	Fetches      *fetchsession.Cache
 	Partitions   *routing.Partitions
 	Coordinators *routing.Coordinators

@@ -8,7 +8,6 @@ import (
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
-	"barnabas/internal/service/backdated"
 	"barnabas/internal/service/limits"
 	"barnabas/internal/storage"
 )
@@ -82,8 +81,8 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 	}
 
 	p.writeRecords(d, log, request)
-	if d.code == wire.None && backdated.IsExpired(log.Config(), checked.MaxTimestamp, p.arrived.cluster) {
-		p.noteBackdated(t, checked.MaxTimestamp)
+	if d.code == wire.None {
+		p.noteIfBackdated(t, log, d.info.LastOffset, checked.MaxTimestamp)
 	}
 }
 

@@ -3,12 +3,22 @@ package api
 import (
 	"barnabas/internal/replica"
 	"barnabas/internal/service/backdated"
+	"barnabas/internal/storage"
 )
 
-// noteBackdated reports the sender of an appended batch that retention may delete at once.
-func (p *producing) noteBackdated(t *replica.Topic, timestamp int64) {
-	p.b.Backdated.Note(backdated.Batch{
+// noteIfBackdated reports the sender of an appended batch that retention may delete early.
+func (p *producing) noteIfBackdated(t *replica.Topic, log *storage.Log, offset, timestamp int64) {
+	switch {
+	case timestamp < 0:
+		p.b.Mixed.Note(log, offset, p.describeBatch(t, timestamp))
+	case backdated.IsExpired(log.Config(), timestamp, p.arrived.cluster):
+		p.b.Backdated.Note(p.describeBatch(t, timestamp))
+	}
+}
+
+func (p *producing) describeBatch(t *replica.Topic, timestamp int64) backdated.Batch {
+	return backdated.Batch{
 		Topic: t.Name, TopicID: t.ID(), Timestamp: timestamp, Arrived: p.arrived.cluster,
 		ClientID: p.q.ClientID, Host: p.q.Conn.RemoteHost, Received: p.q.Received,
-	})
+	}
 }

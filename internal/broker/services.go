@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
 	"barnabas/internal/service"
+	"barnabas/internal/service/backdated"
 	"barnabas/internal/service/configstore"
 	"barnabas/internal/service/creation"
 	"barnabas/internal/service/deadletter"
@@ -83,11 +84,13 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 		Partitions: partitions, Creator: creator, Configs: configs, Limits: budgets, Send: letterPool.Request, Now: b.clock.Now,
 	})
 	deliveries := b.newDelivery(c, memoryLimit, shareService, letters)
+	mixed := backdated.NewMixedSegments(tasks.Go)
 
 	return api.Services{
 		Tasks:        tasks,
 		Limits:       budgets,
 		Backdated:    b.newBackdated(configs),
+		Mixed:        mixed,
 		Fetches:      fetchsession.NewCache(c.Int("max.incremental.fetch.session.cache.slots"), time.Now),
 		Partitions:   partitions,
 		Coordinators: coordinators,
@@ -103,7 +106,7 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 		Delivery:     deliveries,
 		Explainer: why.New(why.Options{
 			BrokerID: id, HasQuorum: c.KRaft(), ZooKeeper: store, Controller: b.controller,
-			Replicas: b.replicas, Storage: b.storage, Tier: b.tier, Delivery: deliveries,
+			Replicas: b.replicas, Storage: b.storage, Tier: b.tier, Delivery: deliveries, Mixed: mixed,
 		}),
 	}
 }

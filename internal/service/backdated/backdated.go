@@ -1,14 +1,17 @@
-// Package backdated reports the clients whose records are past retention.ms when they arrive.
+// Package backdated reports the clients whose records count as older than they are, and so expire early.
 // Retention deletes such records as Kafka's does, without a word to the producer.
 //
 // The Produce handler tests each appended batch with [IsExpired], and passes those that are to a
 // [Tracker]. Replication, links and restores append without that handler, so they raise nothing.
+// Batches without timestamps go to [MixedSegments], whose findings only barnabas why shows.
 //
-// The package has no goroutine. Tracker.mu is a leaf, and an ordinary batch never takes it.
+// MixedSegments runs at most one check for each partition, on a goroutine that the broker owns.
+// Tracker.mu and MixedSegments.mu are leaves, and an ordinary batch takes neither.
 //
 // Invariants:
-//  1. Memory is bounded: one client for each of at most maxTopics topics, with a clipped client id.
-//  2. A broker reports a topic for an hour after its last such batch, even if it has stopped leading,
+//  1. Memory is bounded: one client for each of at most maxTopics topics and maxPartitions partitions,
+//     with a clipped client id.
+//  2. A Tracker reports a topic for an hour after its last such batch, even if it has stopped leading,
 //     because the next leader knows nothing of that batch. It ends sooner only if the topic is deleted,
 //     or gets a retention that would have kept the batch.
 package backdated
@@ -57,7 +60,7 @@ var expiredOnArrival = problem.Define(problem.Definition{
 // IsExpired reports whether a batch's largest stored timestamp is over an hour past the topic's
 // retention. Both times are in ms. A topic whose cleanup is suspended has no retention.
 func IsExpired(c *config.Topic, timestamp, now int64) bool {
-	// A batch without a timestamp expires by the time of its segment's file.
+	// A batch without a timestamp has no age of its own.
 	age := now - timestamp
 	if age <= toleranceMs || timestamp < 0 {
 		return false
@@ -76,7 +79,7 @@ func wouldKeep(c *config.Topic, b Batch) bool {
 	return !deletesByTime(c) || b.Arrived-b.Timestamp <= c.RetentionMs
 }
 
-// Batch is an appended batch for which IsExpired holds.
+// Batch is an appended batch for which IsExpired holds, or which has no timestamps.
 type Batch struct {
 	Topic     string
 	TopicID   wire.UUID // zero if the topic has none
@@ -115,15 +118,20 @@ func (t *Tracker) Note(b Batch) {
 	if t == nil || topicname.IsInternal(b.Topic) || b.Topic == wire.SchemasTopic {
 		return
 	}
-	if len(b.ClientID) > maxClientIDBytes {
-		b.ClientID = strings.Clone(b.ClientID[:maxClientIDBytes])
-	}
+	b.ClientID = clipClientID(b.ClientID)
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if _, known := t.mu.last[b.Topic]; known || t.makeRoomLocked(b.Received) {
 		t.mu.last[b.Topic] = b
 	}
+}
+
+func clipClientID(id string) string {
+	if len(id) > maxClientIDBytes {
+		return strings.Clone(id[:maxClientIDBytes])
+	}
+	return id
 }
 
 // makeRoomLocked reports whether another topic fits (invariant 1).

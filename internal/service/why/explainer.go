@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/replica"
 	"barnabas/internal/replica/delivery"
+	"barnabas/internal/service/backdated"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/tier"
@@ -37,6 +38,7 @@ type Options struct {
 	Storage    *storage.Manager
 	Tier       *tier.Manager
 	Delivery   *delivery.Manager
+	Mixed      *backdated.MixedSegments
 }
 
 // Explainer is safe for concurrent use.
@@ -85,6 +87,7 @@ func (e *Explainer) Topic(ctx context.Context, topic string) []string {
 				reasons = append(reasons, e.whyCleanup(p)...)
 				reasons = append(reasons, e.whyTier(p)...)
 				if log := p.Log(); log != nil {
+					reasons = append(reasons, e.o.Mixed.Why(log, t.ID())...)
 					suspended = log.Config().CleanupSuspended
 				}
 			}

@@ -129,6 +129,30 @@ func TestEachProblemOfCleanupSettingsShowsEverywhereAndClears(t *testing.T) {
 	}})
 }
 
+func TestWhyExplainsRecordsWithoutTimestampsThatExpireWithAnOlderOne(t *testing.T) {
+	t.Parallel()
+	const cause, cure = "records without timestamps", "configs alter --topic mixed --add-config message.timestamp.type=LogAppendTime"
+	c := fixture.Single(t, roomyDisk, "log.initial.task.delay.ms=0", "log.retention.check.interval.ms=100")
+	for _, topic := range []string{"alone", "fresh", "mixed"} {
+		c.CreateTopic(topic, 1, "retention.ms=36000000")
+	}
+	c.SendRecords(c.Client(), &kgo.Record{Topic: "fresh"}, &kgo.Record{Topic: "mixed", Timestamp: time.Now().Add(-2 * time.Hour)})
+	for _, topic := range []string{"alone", "fresh", "mixed"} {
+		produceInOldFormat(t, c.Node(1), topic, 0)
+	}
+
+	c.Await("why mixed", cause, cure)
+	fixture.Lacks(t, c.Run("why alone")+c.Run("why fresh"), cause)
+
+	// As in Kafka, the new record goes with the old one. The explanation outlasts both.
+	c.Run("configs alter --topic mixed --add-config retention.ms=3600000")
+	awaitEmptied(c.User, "mixed")
+	fixture.Contains(t, c.Run("why mixed"), cause)
+
+	c.Run(cure)
+	c.AwaitGone("why mixed", cause)
+}
+
 func TestReplicationALinkAndARestoreOfOldRecordsRaiseNoWarning(t *testing.T) {
 	t.Parallel()
 	const (
@@ -162,6 +186,7 @@ func TestReplicationALinkAndARestoreOfOldRecordsRaiseNoWarning(t *testing.T) {
 
 	// A broker that has lost its replica still follows the topic's retention.
 	primary.Reassign("readings", 2)
+	primary.AwaitISR("readings", 2, 1)
 	primary.Run("configs alter --topic readings --add-config retention.ms=-1")
 	real.Until(t, patience, "the warning to end", func() bool { return statusOf(t, primary.User).topicsWith(code) == nil })
 	primary.Run("configs alter --topic readings --add-config retention.ms=86400000")

@@ -1,0 +1,135 @@
+package backdated
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage"
+)
+
+// fakeLog has a retention of 100 seconds, and reports its batches without timestamps as Produce does.
+type fakeLog struct {
+	mixed    *MixedSegments
+	index    int32
+	id       wire.UUID
+	config   config.Topic
+	bases    []int64
+	end      int64
+	largest  storage.TimestampOffset
+	searches int
+}
+
+func newFakeLog() *fakeLog {
+	runNow := func(task func(context.Context)) bool {
+		task(context.Background())
+		return true
+	}
+	l := &fakeLog{mixed: NewMixedSegments(runNow), config: config.Topic{Delete: true, RetentionMs: 100_000}}
+	l.deleteAll()
+	return l
+}
+
+func (l *fakeLog) Partition() wire.TopicPartition { return wire.TopicPartition{Partition: l.index} }
+func (l *fakeLog) Config() *config.Topic          { return &l.config }
+
+func (l *fakeLog) MaxTimestamp() (storage.TimestampOffset, bool, error) {
+	l.searches++
+	return l.largest, l.end > l.bases[0], nil
+}
+
+func (l *fakeLog) SegmentSizes(yield func(base, size int64) bool) {
+	for _, base := range l.bases {
+		if !yield(base, 1) {
+			return
+		}
+	}
+}
+
+func (l *fakeLog) appendWithTimestamp() {
+	l.largest = storage.TimestampOffset{Timestamp: time.Now().UnixMilli(), Offset: l.end}
+	l.end++
+}
+
+func (l *fakeLog) appendWithout() {
+	l.end++
+	l.mixed.Note(l, l.end-1, Batch{TopicID: l.id, Arrived: time.Now().UnixMilli(), Received: time.Now()})
+}
+
+func (l *fakeLog) deleteAll() {
+	l.bases = []int64{l.end}
+	l.largest = storage.TimestampOffset{Timestamp: -1, Offset: l.end}
+}
+
+func TestOnlyRecordsThatLoseMuchOfTheirRetentionAreExplained(t *testing.T) {
+	type steps []func(*fakeLog)
+	var (
+		with, without, expire = (*fakeLog).appendWithTimestamp, (*fakeLog).appendWithout, (*fakeLog).deleteAll
+
+		roll      = func(l *fakeLog) { l.bases = append(l.bases, l.end) }
+		seconds   = func(*fakeLog) { <-time.After(9 * time.Second) }
+		minute    = func(*fakeLog) { <-time.After(time.Minute) }
+		hour      = func(*fakeLog) { <-time.After(time.Hour) }
+		cure      = func(l *fakeLog) { l.config.LogAppendTime = true }
+		unlimited = func(l *fakeLog) { l.config.RetentionMs = -1 }
+		recreate  = func(l *fakeLog) { l.id = wire.UUID{1} }
+	)
+	for name, c := range map[string]struct {
+		steps steps
+		want  int
+	}{
+		"after an older record":         {steps{with, without, minute, without}, 1},
+		"and their deletion":            {steps{with, minute, without, expire, minute, without}, 1},
+		"a newer timestamp too late":    {steps{with, minute, without, expire, with}, 1},
+		"one in the next segment":       {steps{with, minute, without, roll, with}, 1},
+		"an hour later":                 {steps{with, minute, without, expire, hour}, 1},
+		"an hour after their retention": {steps{with, minute, without, expire, hour, minute, minute}, 0},
+		"no timestamp at all":           {steps{without, minute, without}, 0},
+		"beside a steady producer":      {steps{with, seconds, without, with, seconds, without}, 0},
+		"in a segment of their own":     {steps{with, roll, minute, without}, 0},
+		"a newer timestamp in time":     {steps{with, minute, without, with}, 0},
+		"which has since expired":       {steps{with, minute, without, with, seconds, without, expire}, 0},
+		"with the broker's time":        {steps{with, minute, without, cure}, 0},
+		"with unlimited retention":      {steps{with, minute, without, unlimited}, 0},
+		"another topic of that name":    {steps{with, minute, without, recreate}, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newFakeLog()
+			for _, step := range c.steps {
+				step(l)
+			}
+			if got := l.mixed.Why(l, l.id); len(got) != c.want {
+				t.Errorf("%s: reasons = %q, want %d", name, got, c.want)
+			}
+		})
+	}
+}
+
+func TestSearchesAndPartitionsAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newFakeLog()
+		for range 1000 {
+			l.appendWithout()
+			<-time.After(100 * time.Millisecond)
+		}
+		if l.searches != checksPerRetention {
+			t.Errorf("searches within retention.ms = %d, want %d", l.searches, checksPerRetention)
+		}
+
+		for l.index = range 2 * maxPartitions {
+			l.appendWithout()
+		}
+		if got := len(l.mixed.mu.partitions); got != maxPartitions {
+			t.Errorf("partitions kept = %d, want %d", got, maxPartitions)
+		}
+
+		<-time.After(time.Hour)
+		l.appendWithout()
+		if got := len(l.mixed.mu.partitions); got != 1 {
+			t.Errorf("partitions kept after an hour = %d, want 1", got)
+		}
+	})
+}
