@@ -30,6 +30,7 @@ type Node struct {
 	Release  string // such as "Barnabas 0.5.0"; empty unless it responds
 
 	listed bool // it returned its problems
+	denied bool // it did not let the caller ask for them
 }
 
 // Report is the problems of a cluster.

@@ -8,11 +8,16 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-var leaderStartsLate = problem.Define(problem.Definition{
+// CheckName names [Policy.Problems] in the report of a failed check. Commands look for it there, so it must not change.
+const CheckName = "its log start offsets"
+
+// LeaderStartsLate is the warning during which commands refuse to remove a follower.
+var LeaderStartsLate = problem.Define(problem.Definition{
 	Code: "leader-lacks-older-records", Severity: problem.Warning,
 	Meaning: "A partition's leader starts above records that its followers hold, so consumers cannot read them. Its log was " +
 		"empty while another replica led, as after an unclean election or a standby's drill. No replica deletes those records.",
-	Remedy: "Move the leadership: [reassign the partition](../recover/offline-partition.md#if-the-leader-lacks-older-records) without that broker. " +
+	Remedy: "Let a broker that holds the records lead, and then [rebuild every other replica](../recover/offline-partition.md#if-the-leader-lacks-older-records). " +
+		"Turn off `balance.auto.enable` meanwhile. " +
 		"If the records were deleted on purpose, delete them again.",
 	Runbook: "docs/recover/offline-partition.md",
 })
@@ -35,10 +40,11 @@ func (p *Policy) Problems(context.Context) ([]problem.Problem, error) {
 
 		cause := fmt.Sprintf("broker %d leads %s from offset %d on, but some of brokers %v hold records from offset %d on",
 			p.o.BrokerID, tp, start, holders, lowest)
-		advice := fmt.Sprintf("Move the leadership, by reassigning the partition to those brokers and another in place of broker %d. "+
-			"Remove none of them while this warning shows for any leader, since one may have the only copy. "+
-			"If the records below offset %d were deleted on purpose, delete them again instead.", p.o.BrokerID, start)
-		problems = append(problems, leaderStartsLate.New(problem.Topic(tp.Topic), cause, problem.Remedy{Text: advice}))
+		advice := fmt.Sprintf("Turn off balance.auto.enable meanwhile, and remove none of those replicas yet, since one may have the only copy. "+
+			"Make one of those brokers the preferred leader, and elect it. Once the partition starts at offset %d, "+
+			"remove each other replica and add it again: the election ends this warning, but copies nothing. "+
+			"If the records below offset %d were deleted on purpose, delete them again instead.", lowest, start)
+		problems = append(problems, LeaderStartsLate.New(problem.Topic(tp.Topic), cause, problem.Remedy{Text: advice}))
 	}
 	return problems, nil
 }

@@ -57,9 +57,20 @@ func TestAnEmptiedReplicaWithoutAnEpochMakesNoOtherDelete(t *testing.T) {
 	c.Await("status", "leader-lacks-older-records", "broker 2 leads orders-0 from offset 6 on, but some of brokers [3] hold records from offset 0 on")
 	untilRetentionHasRun(c, 3, "witness")
 
+	c.Exits(1, "decommission 3 --execute", "may remove their only copy", "delete-records", "leader-lacks-older-records:orders")
+	c.Succeeds("decommission 2", "orders-0: [2 3] ->")
+
+	// The runbook's steps: the holder leads, and the other replica is rebuilt.
+	c.Reassign("orders", 3, 2)
+	c.Await("topics describe orders", "Replicas: 3,2")
+	c.Run("leader-election --election-type preferred --topic orders --partition 0")
+	c.Await("get-offsets orders --time earliest", "orders:0:0")
+	c.AwaitGone("status", "leader-lacks-older-records")
 	c.Reassign("orders", 3)
 	c.AwaitISR("orders", 3, 1)
-	c.AwaitGone("status", "leader-lacks-older-records")
+	c.Reassign("orders", 3, 2)
+	c.AwaitISR("orders", 3, 2)
+
 	c.Reassign("orders", 2)
 	c.AwaitISR("orders", 2, 1)
 	fixture.Equal(t, c.Read("orders", 0), append([]string{"0:first=1"}, written...)...)
