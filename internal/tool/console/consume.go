@@ -36,6 +36,7 @@ func ConsumeCommand() *cli.Command {
 			Summary: "Print a topic's records from the beginning to the end, decoded by their schemas.",
 			Details: "It leaves out aborted and open transactions, and creates no topic. " +
 				"With --group it commits what it prints, so the group's application never gets those records; --dry-run only looks. " +
+				"Delivery to a pipe is at least once; workers that must finish each job need a queue (console-share-consumer). " +
 				"A buffering reader, or kubectl exec, can still lose committed records.",
 			Operands: "TOPIC", Operand: "topic", EffectOf: consumeEffect,
 			Options: []string{"group", "dry-run", "count", "follow", "last", "since", "until", "where", "partition", "offset", "verbose"},
@@ -277,8 +278,7 @@ func endConsume(c *cli.Call, k *kgo.Client, query records.Query, out *printer, e
 		return cli.Errorf("Group %s cannot go on, because %v. \"barnabas groups reset-offsets\" moves it.", a.Text("group"), err)
 	case errors.Is(err, errStalled):
 		return cli.Errorf("Stopped, because %v. Group %s gets the remaining records again.\n"+
-			"A slow reader that buffers, such as Python's \"for line in sys.stdin\", can work that long on one read. "+
-			"Add -f to wait for it, and then for new records.", err, a.Text("group"))
+			"If the reader needs that long between two reads, add -f to wait for it, and then for new records.", err, a.Text("group"))
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
 		grant := problem.Remedy{Command: []string{"users", "grant", "USER", "--group", a.Text("group")}}
 		return cli.Errorf("The principal is not authorized to read group %s. Without --group, consume needs access only to the topic.\n"+

@@ -63,7 +63,7 @@ type member struct {
 	owned        []int32   // by this member
 	failingSince time.Time // zero unless the last attempt to join has failed
 
-	// Once the query has finished, with result, the member stays only to commit what the reader takes.
+	// Once -n is reached or the query has failed, with result, the member stays only to commit what the reader takes.
 	finished bool
 	result   error
 }
@@ -314,6 +314,8 @@ func (m *member) read() (next *rebalance, err error) {
 	switch {
 	case m.sink.isFull() && !m.finished: // an error is only that of looking past the last record
 		m.finished = true
+	case result == nil:
+		// These partitions are at their ends, but a rebalance may still bring others that nobody has read.
 	case !isInterrupted || !errors.Is(result, context.Canceled):
 		m.finished = true
 		m.result = cmp.Or(m.result, result)

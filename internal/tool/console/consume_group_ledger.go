@@ -12,7 +12,7 @@ const noOffset = -1
 //
 //	printed    it has a place in the output, but may still be in a buffer or a pipe
 //	taken      its last byte has left the pipe
-//	settled    the reader has outlived that by commitDelay
+//	settled    the reader has outlived that, and the last growth of the portions, by commitDelay
 //	committed  the coordinator has confirmed it
 //
 // The ledger does no I/O and has no clock. The reading goroutine and the command's share it.
@@ -25,6 +25,9 @@ type ledger struct {
 
 		takenBytes   int64     // at the last observation
 		waitingSince time.Time // since when bytes have waited with none taken, or zero
+
+		largestPortion int       // in records
+		grewAt         time.Time // when the first portion of that size began
 	}
 }
 
@@ -114,10 +117,27 @@ func (l *ledger) observe(now time.Time, sent, taken int64) {
 	}
 }
 
-// settle allows the commit of the records that had been taken by a time.
+// notePortion notes how many records may now enter the pipe together.
+func (l *ledger) notePortion(now time.Time, records int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if records > l.mu.largestPortion {
+		l.mu.largestPortion = records
+		l.mu.grewAt = now
+	}
+}
+
+// settle allows the commit of the records that had been taken by a time, unless the portions have grown since.
 func (l *ledger) settle(takenBy time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
+	// A reader such as "jq | head" may still be running only because small portions have not filled its
+	// buffer yet. It will discard most of what it has taken, so a commit would skip those records.
+	if l.mu.grewAt.After(takenBy) {
+		return
+	}
+
 	for len(l.mu.taken) > 0 && !l.mu.taken[0].at.After(takenBy) {
 		m := l.mu.taken[0]
 		l.mu.taken = l.mu.taken[1:]

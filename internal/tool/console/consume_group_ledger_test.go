@@ -46,6 +46,18 @@ func TestARecordIsDueOnlyOnceItsLastByteWasTakenLongEnoughAgo(t *testing.T) {
 	}
 }
 
+func TestNothingIsDueWhileThePortionsGrow(t *testing.T) {
+	l := printedLedger()
+	l.observe(ledgerStart, 400, 300)
+	l.notePortion(ledgerStart.Add(time.Second), 2)
+	l.settle(ledgerStart)
+	checkDue(t, l, nil)
+
+	l.notePortion(ledgerStart.Add(2*time.Second), 2)
+	l.settle(ledgerStart.Add(time.Second))
+	checkDue(t, l, map[int32]int64{0: 13})
+}
+
 func TestAPartitionThatReturnsGoesOnUnlessItsOffsetHasMoved(t *testing.T) {
 	for committed, want := range map[int64]struct {
 		resume int64

@@ -5,12 +5,17 @@ import (
 	"context"
 	"io"
 	"sync/atomic"
+	"time"
 
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/tool/cli"
 )
 
 // atomicWrite is PIPE_BUF of Linux. A pipe takes a write of up to that size whole, or blocks.
 const atomicWrite = 4096
+
+// shortestPause keeps the wait for an empty pipe from spinning.
+const shortestPause = 20 * time.Microsecond
 
 // groupOutput is the standard output of a member. It knows how many bytes the reader has taken, and
 // a rebalance need not wait for a write that is blocked: that write goes on in the background.
@@ -84,6 +89,19 @@ func (o *groupOutput) flush() {
 	case <-o.flushed:
 	case <-o.ctx.Done():
 	}
+}
+
+// awaitTaken waits until the reader has taken all bytes. It fails only if the reading is canceled.
+func (o *groupOutput) awaitTaken() error {
+	for start := time.Now(); max(o.taken(), 0) < o.sent.Load(); {
+		// No event tells that a pipe is empty. A pause that is a fraction of the wait so far
+		// leaves a quick reader hardly idle, and costs few wakeups for a slow one.
+		pause := min(max(time.Since(start)/16, shortestPause), observeInterval)
+		if !pacing.Sleep(o.ctx, pause) {
+			break
+		}
+	}
+	return o.ctx.Err()
 }
 
 // isFlushed reports whether all writes have ended. No reading may be running.

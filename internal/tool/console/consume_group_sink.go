@@ -13,8 +13,9 @@ import (
 // goroutine owns it, but any goroutine may call observe.
 type groupSink struct {
 	*printer
-	output *groupOutput
-	ledger *ledger
+	output  *groupOutput
+	ledger  *ledger
+	portion portion
 
 	// rejection is why a record was not printed, and rejectedAt its offset. The query ends there.
 	rejection  error
@@ -42,7 +43,7 @@ func (s *groupSink) Record(r records.Record) error {
 		return s.rejection
 	case s.isFull():
 		s.rejection = errEnough
-	case s.output.ctx.Err() != nil: // which may have cut the decoding short
+	case s.awaitRoom() != nil: // canceled, which may also have cut the decoding short
 		s.rejection = s.output.ctx.Err()
 	case cause != nil && !s.c.Args.Has("raw"):
 		// Once it is committed, the group would never get the decoded form. Unwrapped: no broker has failed.
@@ -62,8 +63,32 @@ func (s *groupSink) Record(r records.Record) error {
 	return s.rejection
 }
 
+// awaitRoom waits until one more record may be printed. It fails only if the reading is canceled.
+func (s *groupSink) awaitRoom() error {
+	if !s.output.isMeasured {
+		return s.output.ctx.Err()
+	}
+
+	if s.portion.room == 0 {
+		_ = s.out.Flush() // a failure cancels the command
+		if err := s.output.awaitTaken(); err != nil {
+			return err
+		}
+
+		now := time.Now()
+		s.portion.begin(now)
+		s.ledger.notePortion(now, s.portion.room)
+	}
+
+	s.portion.addRecord()
+	return s.output.ctx.Err()
+}
+
 // passed is the query's Passed.
 func (s *groupSink) passed(partition int32, next int64, atEnd bool) error {
+	// The next record may come much later, when the reader has another pace.
+	s.portion.end()
+
 	if err := s.out.Flush(); err != nil {
 		return err
 	}

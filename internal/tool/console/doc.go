@@ -11,6 +11,7 @@
 //  4. A commit that no coordinator has confirmed is an error.
 //  5. A producer times out when nothing is acknowledged. Time in its own queue counts only against a
 //     delivery.timeout.ms that the user has set.
+//  6. Where it can tell, consume --group keeps at most one portion of records in its pipe.
 //
 // Under the names of Kafka's scripts, Kafka's behavior replaces 3 and 4.
 package console

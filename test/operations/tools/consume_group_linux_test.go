@@ -78,11 +78,15 @@ func consumeWithRandomEndings(t *testing.T, u fixture.User) {
 
 	// Each value names its partition and offset.
 	ends := make([]int64, partitions)
-	produce := func() {
+	produce := func(batchSize int) {
 		for p := range int32(partitions) {
 			for range 1 + random.IntN(4) {
-				u.Send(k, name, p, fmt.Sprintf("k=%d/%d", p, ends[p]))
-				ends[p]++
+				var batch []string
+				for range batchSize {
+					batch = append(batch, fmt.Sprintf("k=%d/%d", p, ends[p]))
+					ends[p]++
+				}
+				u.Send(k, name, p, batch...)
 			}
 		}
 	}
@@ -152,8 +156,24 @@ func consumeWithRandomEndings(t *testing.T, u fixture.User) {
 		},
 	}
 
+	// Workers may repeat a few records of a backlog, so these endings check its records as a set.
+	for _, work := range []func(*testing.T, fixture.User, *rand.Rand, string) workerRun{signalAWorker, exitAReader, joinWorkers} {
+		endings = append(endings, func() {
+			produce(25)
+			var backlog []string
+			for p := range partitions {
+				for ; unseen[p] < ends[p]; unseen[p]++ {
+					backlog = append(backlog, fmt.Sprintf("%d/%d", p, unseen[p]))
+				}
+			}
+
+			run := work(t, u, random, line)
+			run.check(t, backlog, strings.Fields(u.Run(line)))
+		})
+	}
+
 	for _, i := range append(random.Perm(len(endings)), 0) {
-		produce()
+		produce(1)
 		endings[i]()
 		for p, want := range unseen {
 			if got := max(0, u.Committed(name, name, int32(p))); got != want {
@@ -163,7 +183,7 @@ func consumeWithRandomEndings(t *testing.T, u fixture.User) {
 	}
 }
 
-// consumeIntoHead closes the pipe after one line, although the pipe has accepted them all.
+// consumeIntoHead closes the pipe as soon as it has taken one line.
 func consumeIntoHead(t *testing.T, u fixture.User) {
 	u.CreateTopic("head", 1)
 	u.Produce("head", "k=1", "k=2", "k=3")

@@ -21,17 +21,24 @@ type jobPipe struct {
 	*real.Process
 	t      *testing.T
 	reader *os.File
+	size   int // of a job, in bytes
 	next   int // the job that the reader expects
 }
 
-func job(n int) string { return fmt.Sprintf("job%036d", n) }
+// The sizes of jobs. A large one does not fit into a pipe, so its write blocks.
+const (
+	smallJob = 40
+	largeJob = 100_000
+)
+
+func job(n, size int) string { return fmt.Sprintf("%0*d", size, n) }
 
 // startJobPipe fills a topic with numbered jobs, and consumes it in the group of the same name.
-func startJobPipe(t *testing.T, u fixture.User, name string, jobs int, options string) *jobPipe {
+func startJobPipe(t *testing.T, u fixture.User, name string, jobs, size int, options string) *jobPipe {
 	u.CreateTopic(name, 1)
 	var records []*kgo.Record
 	for n := range jobs {
-		records = append(records, &kgo.Record{Topic: name, Value: []byte(job(n))})
+		records = append(records, &kgo.Record{Topic: name, Value: []byte(job(n, size))})
 	}
 	u.SendRecords(u.Client(), records...)
 
@@ -42,18 +49,18 @@ func startJobPipe(t *testing.T, u fixture.User, name string, jobs int, options s
 
 	cmd := u.Command("consume " + name + " -g " + name + options)
 	cmd.Stdout = writer
-	return &jobPipe{Process: real.Start(t, "consume", cmd), t: t, reader: reader}
+	return &jobPipe{Process: real.Start(t, "consume", cmd), t: t, reader: reader, size: size}
 }
 
 // takeUpTo reads the jobs before a number. Like a shell's read, it takes no byte beyond them.
 func (p *jobPipe) takeUpTo(end int) {
 	p.t.Helper()
 	fixture.Check(p.t, p.reader.SetReadDeadline(time.Now().Add(time.Minute)))
-	line := make([]byte, len(job(0))+1)
+	line := make([]byte, p.size+1)
 	for ; p.next < end; p.next++ {
 		_, err := io.ReadFull(p.reader, line)
-		if want := job(p.next) + "\n"; err != nil || string(line) != want {
-			p.t.Fatalf("read %q (%v), want %q", line, err, want)
+		if want := job(p.next, p.size) + "\n"; err != nil || string(line) != want {
+			p.t.Fatalf("read job %q (%v), want job %d", strings.TrimLeft(string(line), "0"), err, p.next)
 		}
 	}
 }
@@ -71,20 +78,20 @@ func awaitOffset(t *testing.T, u fixture.User, name string, want int64) {
 	checkCommitted(t, u, name, want)
 }
 
-// consumeIntoALoop ends at job 5 of 1,000, all of which fit into the pipe.
+// consumeIntoALoop ends at job 5 of 1,000, all of which would fit into the pipe.
 func consumeIntoALoop(t *testing.T, u fixture.User) {
 	const name = "loop"
-	p := startJobPipe(t, u, name, 1000, "")
+	p := startJobPipe(t, u, name, 1000, smallJob, "")
 	p.takeUpTo(5)
 	awaitOffset(t, u, name, 5)
 
 	fixture.Check(t, p.reader.Close())
 	p.checkExit(0)
 	fixture.Contains(t, p.Output(), "Group loop resumes loop-0 at offset 5,", "use -n")
-	fixture.Equal(t, strings.Fields(u.Run("consume "+name+" -g "+name+" -n 1")), job(5))
+	fixture.Equal(t, strings.Fields(u.Run("consume "+name+" -g "+name+" -n 1")), job(5, smallJob))
 
 	// A signal leaves the pipe's records to the group too.
-	p = startJobPipe(t, u, "signaled", 1000, " -f")
+	p = startJobPipe(t, u, "signaled", 1000, smallJob, " -f")
 	p.takeUpTo(7)
 	p.Stop()
 	checkCommitted(t, u, "signaled", 7)
@@ -92,13 +99,13 @@ func consumeIntoALoop(t *testing.T, u fixture.User) {
 
 // consumeIntoAFullPipe lets members of another topic come and go, so that the partition always returns.
 func consumeIntoAFullPipe(t *testing.T, u fixture.User) {
-	const name, jobs = "full", 10_000
-	p := startJobPipe(t, u, name, jobs, "")
+	const name, jobs = "full", 20
+	p := startJobPipe(t, u, name, jobs, largeJob, "")
 	u.CreateTopic("visited", 1)
 	u.Produce("visited", "k=1", "k=2")
 
 	for _, balancer := range []kgo.GroupBalancer{kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()} {
-		p.takeUpTo(p.next + 150)
+		p.takeUpTo(p.next + 3)
 		joinAndCommit(u, name, "visited", kgo.Balancers(balancer)).Close()
 		awaitOffset(t, u, name, int64(p.next))
 	}
@@ -116,8 +123,8 @@ func TestConsumeInAGroupGivesUpOnAStalledReader(t *testing.T) {
 	t.Parallel()
 	const jobs = 10_000
 	c := fixture.Start(t, 1)
-	once := startJobPipe(t, c.User, "once", jobs, "")
-	follower := startJobPipe(t, c.User, "follower", jobs, " -f")
+	once := startJobPipe(t, c.User, "once", jobs, smallJob, "")
+	follower := startJobPipe(t, c.User, "follower", jobs, smallJob, " -f")
 	once.takeUpTo(3)
 	follower.takeUpTo(3)
 
