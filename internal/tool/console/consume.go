@@ -261,10 +261,9 @@ func runConsume(c *cli.Call) error {
 
 // administratorsConnection names the command's cluster without the credentials that it has denied.
 func administratorsConnection(c *cli.Call) problem.Connection {
-	if server := c.Args.Text(cli.Bootstrap.Name); server != "" {
-		return problem.Connection{BootstrapServer: server, CommandConfig: "ADMIN_FILE"}
-	}
-	return problem.Connection{Profile: "ADMIN_PROFILE"}
+	// With a profile, the connection has only its name, and the option has its servers.
+	servers := cmp.Or(c.Connection().BootstrapServer, c.Args.Text(cli.Bootstrap.Name))
+	return problem.Connection{BootstrapServer: servers, CommandConfig: "ADMIN_FILE"}
 }
 
 // endConsume turns the result of a query into that of the command.

@@ -5,11 +5,14 @@ package tools
 import (
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -138,6 +141,11 @@ func TestGroupsTakesAGroupOfAnyType(t *testing.T) {
 	fixture.Check(t, os.WriteFile(own, []byte("client.id=own\n"), 0o600))
 	denial := c.Exits(1, "consume t -g denied --command-config "+own, "to read group denied", "An administrator must run", "users grant USER --group denied")
 	fixture.Lacks(t, denial, "shard", own)
+
+	// The hint is for the file's cluster if only the file names one.
+	fixture.Check(t, os.WriteFile(own, []byte("bootstrap.servers="+c.Bootstrap+"\n"), 0o600))
+	_, denial, _ = real.Try(t, time.Minute, exec.Command(real.Binary(t), "consume", "t", "-g", "denied", "--command-config", own))
+	fixture.Contains(t, denial, "--bootstrap-server "+c.Bootstrap+" --command-config ADMIN_FILE")
 
 	// That _schemas is hidden is no sign of a registry that is down.
 	c.CreateTopic("framed", 1)
