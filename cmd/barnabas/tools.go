@@ -37,8 +37,8 @@ func addTools(root *cobra.Command, called []string) {
 	}
 	root.AddCommand(installLinksCommand(), toolCommand(ui.Command(), false))
 	if script == nil {
-		if args := translateForeign(called[1:]); args != nil {
-			root.SetArgs(args)
+		if line := translateForeign(called[1:]); line != nil {
+			line.install(root)
 		}
 		return
 	}
