@@ -65,6 +65,8 @@ type run struct {
 	next        map[int32]int64 // where following resumes
 	read, total int64
 	warned      map[string]bool
+
+	lacksTimestamps bool // the sink has been warned of a record without one
 }
 
 // Run sends the selected records to sink. The client needs [ClientOptions]. If some partitions
@@ -94,6 +96,9 @@ func (q Query) Run(ctx context.Context, client *kgo.Client, sink Sink) error {
 		err = r.sendLast(ctx, spans)
 	} else {
 		err = r.sendAll(ctx, spans)
+	}
+	if err == nil {
+		r.probeSkipped(ctx, logs)
 	}
 
 	r.warnOfFilter()

@@ -191,6 +191,7 @@ func unavailable(logs []partitionLog) error {
 
 // fetch is a Fetcher that follows a partition to its new leader, and past what retention deletes.
 func (r *run) fetch(ctx context.Context, s Span, visit func(Record) bool) (next int64, err error) {
+	visit = r.checkingTimestamps(visit)
 	for start := time.Now(); ; {
 		s.Leader = r.leaders[s.Partition]
 		next, err = Reader{Client: r.client, PastStable: !r.CommittedOnly}.Fetch(ctx, s, visit)

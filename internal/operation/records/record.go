@@ -19,6 +19,12 @@ type Record struct {
 	DecodedKey, DecodedValue schema.Decoded
 }
 
+// HasTimestamp is false for the records of producers older than Kafka 0.10. The oldest message
+// format has no such field, and a broker that converts it writes -1.
+func (r Record) HasTimestamp() bool {
+	return r.Attrs.TimestampType() >= 0 && r.Timestamp.UnixMilli() != -1
+}
+
 // Clone returns a copy that does not keep the record's fetch response in memory.
 func (r Record) Clone() Record {
 	stored := *r.Record

@@ -83,9 +83,16 @@ func (p *printer) write(r records.Record) error {
 		return format.write(p.out, r.Record)
 	}
 	if p.c.Args.Has("verbose") {
-		p.out.WriteString(r.Timestamp.UTC().Format("2006-01-02T15:04:05.000Z07:00\t"))
+		p.out.WriteString(formatTime(r) + "\t")
 	}
 	return p.text.write(p.out, r.Record)
+}
+
+func formatTime(r records.Record) string {
+	if !r.HasTimestamp() {
+		return "NO_TIMESTAMP"
+	}
+	return r.Timestamp.UTC().Format("2006-01-02T15:04:05.000Z07:00")
 }
 
 func decodedSides(r records.Record) (sides []string) {

@@ -1,0 +1,69 @@
+package records
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// These bound what a query spends on looking for skipped records without a timestamp.
+const (
+	maxTimestampProbes    = 16
+	timestampProbeTimeout = 5 * time.Second
+)
+
+// timestampConsequence returns what the query does with records that have no timestamp, or "" if it
+// does not depend on timestamps.
+func (r *run) timestampConsequence() string {
+	switch {
+	case !r.Since.IsZero():
+		return "they are left out"
+	case !r.Until.IsZero(), r.Last != nil && len(r.leaders) > 1:
+		return "they count as the oldest"
+	}
+	return ""
+}
+
+// checkingTimestamps returns a visitor that also warns of the first record without a timestamp.
+func (r *run) checkingTimestamps(visit func(Record) bool) func(Record) bool {
+	consequence := r.timestampConsequence()
+	if consequence == "" {
+		return visit
+	}
+
+	return func(record Record) bool {
+		if !r.lacksTimestamps && !record.HasTimestamp() {
+			r.lacksTimestamps = true
+			r.warnOnce("Records of %s have no timestamp, as at offset %d of partition %d, so %s. "+
+				"The topic config message.timestamp.type=LogAppendTime gives one to new records.",
+				r.Topic, record.Offset, record.Partition, consequence)
+		}
+		return visit(record)
+	}
+}
+
+// probeSkipped checks the last record that Since has skipped in some partitions. A broker's search by
+// time skips records without a timestamp however new they are, so the query itself never sees them.
+func (r *run) probeSkipped(ctx context.Context, logs []partitionLog) {
+	if r.Since.IsZero() || r.Offsets != nil || r.lacksTimestamps {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timestampProbeTimeout)
+	defer cancel()
+
+	var probes []Span
+	r.list(ctx, slices.Clone(logs), earliest, readUncommitted, func(l *partitionLog, start int64) {
+		if start < l.From && len(probes) < maxTimestampProbes {
+			probes = append(probes, Span{Topic: l.Topic, Partition: l.Partition, Leader: r.leaders[l.Partition], From: l.From - 1, To: l.From})
+		}
+	})
+
+	reader := Reader{Client: r.client, PastStable: !r.CommittedOnly}
+	check := r.checkingTimestamps(func(Record) bool { return false })
+	for _, probe := range probes {
+		if r.lacksTimestamps {
+			return
+		}
+		_, _ = reader.Fetch(ctx, probe, check) // the result of the query does not depend on it
+	}
+}
