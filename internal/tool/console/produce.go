@@ -44,7 +44,7 @@ func ProduceCommand() *cli.Command {
 		Options: []cli.Option{
 			cli.Bootstrap, cli.CommandConfig,
 			{Name: "file", Aliases: []string{"f"}, Arg: "file", Text: "Send this whole file as one record, with its newlines. - is standard input."},
-			{Name: "header", Aliases: []string{"H"}, Arg: "name=value", Text: "Add this header to each record. NAME:VALUE works too. It may be repeated."},
+			{Name: "header", Aliases: []string{"H"}, Arg: "name=value", Text: "Add this header to each record. NAME:VALUE works if it has no =. It may be repeated."},
 			{Name: "input", Arg: "format", Default: "text", Values: []string{"text", "json"},
 				Text: "With text a line is a value. With json it is a whole record, as consume --raw -o json prints it."},
 			{Name: "keep-partitions", Text: "With --input json, use each line's partition. Otherwise the key decides."},

@@ -44,7 +44,8 @@ func applyKeySeparator(a *cli.Args, props map[string]string) error {
 	return nil
 }
 
-func readFixedFields(a *cli.Args, reader *lineReader) (f fixedFields, err error) {
+func readFixedFields(c *cli.Call, reader *lineReader) (f fixedFields, err error) {
+	a := c.Args
 	if a.Has("file") && (reader.parseKey || reader.parseHeaders) {
 		return f, cli.Usage("--file is not split into fields. Use --key and --header.")
 	}
@@ -53,6 +54,7 @@ func readFixedFields(a *cli.Args, reader *lineReader) (f fixedFields, err error)
 			return f, err
 		}
 	}
+
 	partition, given, err := a.Integer("partition", 32)
 	if err != nil || partition < 0 {
 		return f, cli.Usage("--partition %s: expected the number of one partition.", a.Text("partition"))
@@ -60,17 +62,32 @@ func readFixedFields(a *cli.Args, reader *lineReader) (f fixedFields, err error)
 	if given {
 		f.partition = new(int32(partition))
 	}
+
 	for _, pair := range a.All("header") {
-		name, value, ok := strings.Cut(pair, "=")
-		if !ok {
-			name, value, ok = strings.Cut(pair, ":")
+		header, err := parseHeader(c, pair)
+		if err != nil {
+			return f, err
 		}
-		if !ok || name == "" {
-			return f, cli.Usage("--header %s: expected name=value.", pair)
-		}
-		f.headers = append(f.headers, client.Header{Key: name, Value: []byte(value)})
+		f.headers = append(f.headers, header)
 	}
 	return f, nil
+}
+
+// parseHeader reads NAME=VALUE, or NAME:VALUE if there is no equals sign.
+func parseHeader(c *cli.Call, pair string) (client.Header, error) {
+	name, value, ok := strings.Cut(pair, "=")
+	if !ok {
+		name, value, ok = strings.Cut(pair, ":")
+	}
+	if !ok || name == "" {
+		return client.Header{}, cli.Usage("--header %s: expected name=value.", pair)
+	}
+
+	// urn:x=1 and sig:YWJjZA== look alike. What follows the colon may be a secret, so it is not shown.
+	if prefix, _, hasColon := strings.Cut(name, ":"); hasColon && prefix != "" {
+		c.Warnf("the name of the header %[1]s:... ends at its first =, and not at the colon. For a header named %[1]s, use -H %[1]s=VALUE.", prefix)
+	}
+	return client.Header{Key: name, Value: []byte(value)}, nil
 }
 
 func fixedKey(a *cli.Args, reader *lineReader) ([]byte, error) {

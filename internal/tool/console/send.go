@@ -135,7 +135,7 @@ func (s *sender) readOptions(props map[string]string, to destination) (err error
 	if s.reader, err = newLineReader(s.c, props); err != nil {
 		return err
 	}
-	if s.fields, err = readFixedFields(a, s.reader); err != nil {
+	if s.fields, err = readFixedFields(s.c, s.reader); err != nil {
 		return err
 	}
 
@@ -214,11 +214,16 @@ func (s *sender) sendLine(data []byte, n int64) error {
 	} else if n == 1 {
 		warnOfEncoding(s.c, data)
 	}
+
 	r, err := s.reader.record(s.topic, line, int(n))
-	if err != nil {
-		return err
+	switch {
+	case err == nil:
+		return s.send(r, n)
+	case strings.TrimSpace(line) == "" && !s.c.Script:
+		// Editors leave blank lines. Where a line needs a key, headers or a format, they hold no record.
+		return nil
 	}
-	return s.send(r, n)
+	return err
 }
 
 // sendFile sends a file, or standard input for "-", as one record.

@@ -59,6 +59,32 @@ func TestProduceTakesKeysAndHeaders(t *testing.T) {
 	if got := len(c.Read("t", 0)); got != 3 {
 		t.Errorf("the topic has %d records after the mistakes, want 3", got)
 	}
+
+	t.Run("a header with a colon before its equals sign", func(t *testing.T) {
+		u := c.In(t)
+		u.CreateTopic("headers", 1)
+		said := produceLines(t, u, 0, "produce headers -H sig:YWJjZA== -H urn:x=1 -H link=a:b -H plain:c", "one")
+		fixture.Contains(t, said, "Warning:", "-H sig=VALUE")
+		fixture.Lacks(t, said, "YWJj", "link", "plain")
+		u.Succeeds("consume headers -o json", `"key":"urn:x"`, `"key":"link"`, `"key":"plain"`)
+	})
+
+	t.Run("only kcat's form warns of kcat's partitioner", func(t *testing.T) {
+		u := c.In(t)
+		u.CreateTopic("hashed", 2)
+		fixture.Contains(t, produceLines(t, u, 0, "-P -t hashed -K:", "a:1"), "Warning:", "CRC-32")
+		fixture.Lacks(t, produceLines(t, u, 0, "produce -t hashed -K:", "a:2"), "Warning:")
+		fixture.Equal(t, strings.Fields(u.Run("-C -t hashed")), "1", "2")
+	})
+
+	t.Run("blank lines", func(t *testing.T) {
+		u := c.In(t)
+		u.CreateTopic("blank", 1)
+		produceLines(t, u, 0, "produce blank -K :", "a:1", " ", "b:2\r", "\r", "")
+		produceLines(t, u, 0, "console-producer blank --property parse.key=true --property parse.headers=true", "h:v\tc\t3", "")
+		produceLines(t, u, 0, "produce blank -k d", "") // which is an empty value
+		fixture.Equal(t, u.Read("blank", 0), "0:a=1", "1:b=2", "2:c=3", "3:d=")
+	})
 }
 
 // produceLines runs a command with some input, checks its exit status, and returns what it prints.
