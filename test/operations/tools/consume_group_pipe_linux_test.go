@@ -41,7 +41,10 @@ func startJobPipe(t *testing.T, u fixture.User, name string, jobs, size int, opt
 		records = append(records, &kgo.Record{Topic: name, Value: []byte(job(n, size))})
 	}
 	u.SendRecords(u.Client(), records...)
+	return consumeIntoJobPipe(t, u, name, size, options)
+}
 
+func consumeIntoJobPipe(t *testing.T, u fixture.User, name string, size int, options string) *jobPipe {
 	reader, writer, err := os.Pipe()
 	fixture.Check(t, err)
 	defer writer.Close()
@@ -116,6 +119,30 @@ func consumeIntoAFullPipe(t *testing.T, u fixture.User) {
 	if rest, _ := io.ReadAll(p.reader); len(rest) > 0 {
 		t.Errorf("%d bytes follow the last job, want none", len(rest))
 	}
+}
+
+// consumeWhatAMemberLeaves gets another partition while the last record of its own is in the pipe.
+func consumeWhatAMemberLeaves(t *testing.T, u fixture.User) {
+	const name = "inherited"
+	u.CreateTopic(name, 2)
+	k := u.Client()
+
+	// The range assignor gives partition 0 to the member whose id sorts first.
+	u.Send(k, name, 0, "k=committed")
+	other := joinAndCommit(u, name, name, kgo.ClientID("a"), kgo.Balancers(kgo.RangeBalancer()), kgo.HeartbeatInterval(200*time.Millisecond))
+	u.Send(k, name, 1, "k="+job(0, smallJob), "k="+job(1, smallJob))
+	u.Send(k, name, 0, "k="+job(2, smallJob))
+	p := consumeIntoJobPipe(t, u, name, smallJob, "")
+	p.takeUpTo(1)
+
+	other.Close()
+	p.UntilRunning(time.Minute, "the rebalance", func() bool {
+		groups, _ := u.SharedAdmin().DescribeGroups(u.Context(), name)
+		return groups[name].State == "Stable" && len(groups[name].Members) == 1
+	})
+	p.takeUpTo(3)
+	p.checkExit(0)
+	checkCommitted(t, u, name, 2)
 }
 
 //tier:release waits for five minutes
