@@ -86,7 +86,7 @@ func (s *snapshot) hasRecordsBeyond(earlier *snapshot) bool {
 
 // safeOffsets returns offsets that skip nothing, for a topic whose current ones are in no complete
 // cut: the records that the groups wrote before those commits may be missing. A group keeps its
-// previous offset, and one that has none gets the log start. previous may be nil.
+// previous offset, and one that has none gets the previous log start. previous may be nil.
 func (t *topic) safeOffsets(previous *topic) (safe []groupOffset) {
 	type key struct {
 		group
@@ -100,9 +100,7 @@ func (t *topic) safeOffsets(previous *topic) (safe []groupOffset) {
 		earlier, found := known[key{current.group, current.Partition}]
 		if !found {
 			earlier = groupOffset{group: current.group, Partition: current.Partition}
-			if current.Partition >= 0 && int(current.Partition) < len(t.Partitions) {
-				earlier.Offset = t.Partitions[current.Partition].Copy.Start
-			}
+			earlier.Offset = t.earlierStart(previous, int(current.Partition))
 		}
 		if current.Offset <= earlier.Offset { // the group has been reset, or has not moved
 			earlier = current
@@ -110,4 +108,18 @@ func (t *topic) safeOffsets(previous *topic) (safe []groupOffset) {
 		safe = append(safe, earlier)
 	}
 	return safe
+}
+
+// earlierStart returns a partition's log start offset in the previous snapshot, or else in this one. A new group
+// may have read, and then purged, the records between the two.
+func (t *topic) earlierStart(previous *topic, index int) int64 {
+	if index < 0 || index >= len(t.Partitions) {
+		return 0
+	}
+
+	start := t.Partitions[index].Copy.Start
+	if previous != nil && index < len(previous.Partitions) && previous.Partitions[index].Copy.begun() {
+		return min(start, previous.Partitions[index].Copy.Start)
+	}
+	return start
 }

@@ -207,12 +207,12 @@ func (c *contents) consistencyWarnings(whole bool) (warnings []string) {
 func (c *contents) overtaken(yield func(string, wire.TopicPartition) bool) {
 	for name, id := range c.ids {
 		t := c.Topics[id]
-		if c.removed || t.Name != name {
+		if t.Name != name {
 			continue
 		}
 		for _, o := range t.Offsets {
 			tp := wire.TopicPartition{Topic: name, Partition: o.Partition}
-			if o.Offset < c.partition(tp).Copy.Start && !yield(o.Name, tp) {
+			if o.Offset < c.firstOffset(tp) && !yield(o.Name, tp) {
 				return
 			}
 		}
