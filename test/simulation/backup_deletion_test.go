@@ -184,32 +184,33 @@ func (x backedUp) commitOffsets(topic string, offsets map[string]int64) bool {
 	})
 }
 
-func (x backedUp) expectOffsets(topic string, offsets map[string]int64) error {
-	for group, want := range offsets {
-		request := &kmsg.OffsetFetchRequest{Version: 7, Group: group, Topics: []kmsg.OffsetFetchRequestTopic{
-			{Topic: topic, Partitions: []int32{0}},
-		}}
+// committedOffset returns -1 if the group has none in the topic's first partition.
+func (x backedUp) committedOffset(group, topic string) (offset int64, ok bool) {
+	request := &kmsg.OffsetFetchRequest{Version: 7, Group: group, Topics: []kmsg.OffsetFetchRequestTopic{
+		{Topic: topic, Partitions: []int32{0}},
+	}}
+	ok = x.eventually(func() error {
 		response, code := coordinate(x.client, groupCoordinator, group, request,
 			func(r *kmsg.OffsetFetchResponse) int16 { return r.ErrorCode })
-		if code != wire.None {
-			return code
+		if code == wire.None {
+			offset = response.Topics[0].Partitions[0].Offset
 		}
-		if got := response.Topics[0].Partitions[0].Offset; got != want {
+		return code.Err()
+	})
+	return offset, ok
+}
+
+func (x backedUp) expectOffsets(topic string, offsets map[string]int64) error {
+	for group, want := range offsets {
+		got, ok := x.committedOffset(group, topic)
+		if !ok {
+			return errReported
+		}
+		if got != want {
 			return fmt.Errorf("offset of %s in %s = %d, want %d", group, topic, got, want)
 		}
 	}
 	return nil
-}
-
-func (x backedUp) restoreTopic(topic string) bool {
-	return x.eventually(func() error {
-		var report backup.Report
-		err := x.ask(x.w.tree.controller(), backup.RestoreCommand, backup.RestoreRequest{Topic: topic, Run: topic}, &report)
-		if err == nil && !report.Finished {
-			err = fmt.Errorf("the restore is unfinished: %v", report.Problems)
-		}
-		return err
-	})
 }
 
 //race:off moves many megabytes
@@ -239,7 +240,7 @@ func TestATopicThatIsDeletedDuringARoundKeepsItsGroupsOffsets(t *testing.T) {
 			return errReported
 		}
 		for _, topic := range topics {
-			if !x.restoreTopic(topic) {
+			if _, ok := x.restoreWith(backup.RestoreRequest{Topic: topic, Run: topic}); !ok {
 				return errReported
 			}
 			if err := x.expectOffsets(topic, current); err != nil {

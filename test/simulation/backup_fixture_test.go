@@ -112,9 +112,13 @@ func (x backedUp) backUpNow(see func(backup.NowResponse)) bool {
 
 var offeredCut = regexp.MustCompile(`--time=(\S+)`)
 
-// restore does what that command does. Given the choice, it takes the cut.
+// restore restores the whole cluster.
 func (x backedUp) restore() (report backup.Report, ok bool) {
-	q := backup.RestoreRequest{Run: "run"}
+	return x.restoreWith(backup.RestoreRequest{Run: "run"})
+}
+
+// restoreWith does what the restore command does. Given the choice, it takes the cut.
+func (x backedUp) restoreWith(q backup.RestoreRequest) (report backup.Report, ok bool) {
 	ok = x.eventually(func() error {
 		report = backup.Report{}
 		err := x.ask(x.w.tree.controller(), backup.RestoreCommand, q, &report)

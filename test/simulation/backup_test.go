@@ -13,15 +13,22 @@ import (
 	"barnabas/test/support/bank"
 )
 
-// restorable is the invariant that a backup is intact, and that its restore is a consistent cut.
+// restorable is the invariant that a backup is intact, that its restore is a consistent cut, and that
+// the restore of a topic has its records and skips no work.
 const restorable = "restorable"
 
 // TestBackup destroys a cluster that runs the bank amid faults, and resumes the bank on its restore.
+// On another cluster, it then purges and deletes topics beside a backlog, and restores them one by one.
 //
 //race:both divides its variants
 func TestBackup(t *testing.T) {
 	s := readSettings(t)
-	s.simulate = simulateBackup
+	s.simulate = func(seed uint64, allowed []fault, h *history, totals *totals) {
+		simulateBackup(seed, allowed, h, totals)
+		if len(h.violations) == 0 {
+			simulatePurges(seed, h, totals)
+		}
+	}
 	if s.limit == 0 && os.Getenv("BARNABAS_SIMULATION_SEEDS") == "" {
 		s.seeds = 2
 	}

@@ -100,11 +100,20 @@ func (h *history) violate(invariant, format string, args ...any) {
 	}
 }
 
-func (h *history) text(details bool) string {
+func (h *history) text(details bool) string { return h.textFrom(0, details) }
+
+func (h *history) count() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.events)
+}
+
+// textFrom leaves out the events before an earlier result of count.
+func (h *history) textFrom(first int, details bool) string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var b strings.Builder
-	for _, e := range h.events {
+	for _, e := range h.events[first:] {
 		if details || !e.detail {
 			fmt.Fprintf(&b, "%9.4f %-9s %s\n", e.at.Seconds(), e.source, fmt.Sprintf(e.format, e.args...))
 		}
