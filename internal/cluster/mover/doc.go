@@ -17,6 +17,6 @@
 //  6. A move applies only to the topic that it was planned for, not to a later one of its name.
 //  7. Only a whole snapshot plans, starts or drops a move, or reports a goal as reached.
 //     [Mover.Busy] reads less, and only delays the next snapshot.
-//  8. A replica is small only while the latest snapshot has its leader's log, and that is small.
-//     Any other counts against its brokers' limits, whatever it was when its move started.
+//  8. A replica is small only while the latest snapshot has its leader's log, and that is small for the
+//     current throttle. Any other counts against its brokers' limits, whatever it was when its move started.
 package mover

@@ -135,7 +135,7 @@ func (m *Mover) Step(ctx context.Context, now time.Time, c *balance.Cluster, in 
 	}
 
 	// The moves of a new plan start at the next step (invariant 1), so that must not wait.
-	if len(m.flights) > 0 && len(p.Planned) == 0 && m.movesOnlySmall(c) {
+	if len(m.flights) > 0 && len(p.Planned) == 0 && m.movesOnlySmall(c, in.Throttle) {
 		m.busyUntil = now.Add(longestBusy)
 	}
 	return p, nil
@@ -353,8 +353,8 @@ func whyNotYet(c *balance.Cluster, p *balance.Partition, move balance.Move) stri
 }
 
 // admit takes from the plan the moves that can start now, and drops the stale ones.
-func (m *Mover) admit(now time.Time, c *balance.Cluster, progress *Progress) (moves []balance.Move) {
-	pace := newPace(c)
+func (m *Mover) admit(now time.Time, c *balance.Cluster, rate int64, progress *Progress) (moves []balance.Move) {
+	pace := newPace(c, rate)
 	for _, f := range m.flights {
 		pace.add(f.Move) // empty for a log move
 	}
@@ -425,7 +425,16 @@ func (m *Mover) admitLogs(now time.Time, c *balance.Cluster) (moves []balance.Lo
 
 // start begins as many moves as pacing allows, and updates the throttles.
 func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, rate int64, p *Progress) error {
-	moves, logMoves := m.admit(now, c, p), m.admitLogs(now, c)
+	var moves []balance.Move
+	if len(m.plan.Moves) > 0 {
+		lowest, err := m.throttles.lowestRate(ctx, c, rate)
+		if err != nil {
+			return fmt.Errorf("reading throttles: %w", err)
+		}
+		moves = m.admit(now, c, lowest, p)
+	}
+	logMoves := m.admitLogs(now, c)
+
 	var throttled []balance.Move
 	for _, f := range m.ordered() {
 		throttled = append(throttled, f.Move)

@@ -2,6 +2,7 @@ package mover
 
 import (
 	"context"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -39,8 +40,8 @@ func TestOnlyReplicasThatAreKnownToBeSmallExceedTheLimit(t *testing.T) {
 		prepare func([]balance.Partition)
 		want    int
 	}{
-		"small":             {func(all []balance.Partition) { report(all, 0, smallSize) }, mostSmallCopies},
-		"large":             {func(all []balance.Partition) { report(all, 0, smallSize+1) }, movesPerBroker},
+		"small":             {func(all []balance.Partition) { report(all, 0, minSmallSize) }, mostSmallCopies},
+		"large":             {func(all []balance.Partition) { report(all, 0, minSmallSize+1) }, movesPerBroker},
 		"unreported":        {func([]balance.Partition) {}, movesPerBroker},
 		"not by the leader": {func(all []balance.Partition) { report(all, 1, 0) }, movesPerBroker},
 		"large, then small": {func(all []balance.Partition) { report(all[20:], 0, 0) }, movesPerBroker + mostSmallCopies},
@@ -54,6 +55,34 @@ func TestOnlyReplicasThatAreKnownToBeSmallExceedTheLimit(t *testing.T) {
 	}
 }
 
+func TestTheThrottleDecidesWhichReplicasAreSmall(t *testing.T) {
+	for name, c := range map[string]struct {
+		requested, ofBroker int64
+		ofCluster           string
+		small               int64
+	}{
+		"a low rate":             {requested: 1, small: 32 << 10},
+		"2 MB/s":                 {requested: 2_000_000, small: 120_000},
+		"the default":            {requested: DefaultThrottle, small: 1 << 20},
+		"the highest rate":       {requested: math.MaxInt64, small: 1 << 20},
+		"the operator's default": {requested: DefaultThrottle, ofCluster: "1000000", small: 60_000},
+		"a broker's own rate":    {requested: DefaultThrottle, ofBroker: 3_000_000, small: 180_000},
+	} {
+		for size, want := range map[int64]int{c.small: 100, c.small + 1: movesPerBroker} {
+			m := newModel(t, 100)
+			report(m.cluster.Partitions, 0, size)
+			m.cluster.Brokers[0].Throttle = c.ofBroker
+			if c.ofCluster != "" {
+				m.configs[clusterDefault] = map[string]string{followerRateKey: c.ofCluster}
+			}
+
+			if got := m.steps(New(m), Intent{Goal: drain.Goal, Throttle: c.requested}, 4).Moving; got != want {
+				t.Errorf("%s: moves of %d bytes in flight = %d, want %d", name, size, got, want)
+			}
+		}
+	}
+}
+
 func TestASmallReplicaThatGrowsCountsAsLarge(t *testing.T) {
 	m := newModel(t, 30)
 	mover, all := New(m), m.cluster.Partitions
@@ -62,13 +91,13 @@ func TestASmallReplicaThatGrowsCountsAsLarge(t *testing.T) {
 		t.Fatalf("moves in flight = %d, want 10 small and 8 large", got)
 	}
 
-	report(all[:5], 0, smallSize+1)
+	report(all[:5], 0, minSmallSize+1)
 	finish(all[10:18])
 	if got := m.steps(mover, drain, 2).Moving; got != 13 {
 		t.Errorf("moves in flight = %d, want 5 small, 5 that grew and 3 large", got)
 	}
 
-	report(all[:10], 0, smallSize+1)
+	report(all[:10], 0, minSmallSize+1)
 	report(all[21:], 0, 0)
 	if got := m.steps(mover, drain, 2).Moving; got != 13 {
 		t.Errorf("moves in flight above the limit = %d, want still 13", got)
@@ -113,7 +142,7 @@ func TestASnapshotWaitsOnlyForSmallMovesAndNotForLong(t *testing.T) {
 	m.steps(mover, drain, 1)
 	finish(all[:299])
 	expect("with the last move", time.Second, true)
-	report(all[299:], 0, smallSize+1)
+	report(all[299:], 0, minSmallSize+1)
 	m.steps(mover, drain, 1)
 	expect("with a large move", time.Second, false)
 }

@@ -106,7 +106,7 @@ func Snapshot(ctx context.Context, b Backend) (*balance.Cluster, error) {
 	return c, ctx.Err()
 }
 
-// describeBroker fills in a broker's directories and cordon, and returns its logs.
+// describeBroker fills in a broker's directories, cordon and throttle, and returns its logs.
 func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]kmsg.DescribeLogDirsResponseDir, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
@@ -125,10 +125,12 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 		return nil, err
 	}
 
-	configs, err := b.Configs(ctx, []Resource{BrokerResource(broker.ID)}, []string{CordonKey})
+	configs, err := b.Configs(ctx, []Resource{BrokerResource(broker.ID)}, []string{CordonKey, leaderRateKey, followerRateKey})
 	if err != nil {
 		return nil, err
 	}
+	broker.Throttle = replicationRate(configs[BrokerResource(broker.ID)])
+
 	// Kafka 3.9 hides the value of a key that it does not know.
 	value, set := configs[BrokerResource(broker.ID)][CordonKey]
 	cordoned := strings.Split(strings.ReplaceAll(value, ", ", ","), ",")

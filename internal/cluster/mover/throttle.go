@@ -24,9 +24,13 @@ const DefaultThrottle = 32 << 20
 // Brokers apply such a rate only to the backlog of a move; see config.Broker.ThrottleIsMarked.
 const markerPrefix = config.ThrottleMarkerPrefix
 
-const dirRateKey = "replica.alter.log.dirs.io.max.bytes.per.second"
+const (
+	leaderRateKey   = "leader.replication.throttled.rate"
+	followerRateKey = "follower.replication.throttled.rate"
+	dirRateKey      = "replica.alter.log.dirs.io.max.bytes.per.second"
+)
 
-var rateKeys = []string{"leader.replication.throttled.rate", "follower.replication.throttled.rate", dirRateKey}
+var rateKeys = []string{leaderRateKey, followerRateKey, dirRateKey}
 
 func marker(key, rate string) string { return config.ThrottleMarker(key, rate) }
 
@@ -120,6 +124,31 @@ func (t *throttles) load(ctx context.Context, c *balance.Cluster) (map[wire.Topi
 	}
 	return named, nil
 }
+
+// lowestRate returns the lowest throttle that a move between brokers may get. It can be below the
+// requested one, because the operator's rates take precedence (invariant 3).
+func (t *throttles) lowestRate(ctx context.Context, c *balance.Cluster, requested int64) (int64, error) {
+	configs, err := t.backend.Configs(ctx, []Resource{clusterDefault}, nil)
+	if err != nil {
+		return 0, err
+	}
+
+	rate := lowerRate(requested, replicationRate(configs[clusterDefault]))
+	for _, b := range c.Brokers {
+		rate = lowerRate(rate, b.Throttle)
+	}
+	return rate, nil
+}
+
+// replicationRate returns the lower of the leader's and the follower's rate. One that is unset or hidden parses as 0.
+func replicationRate(props map[string]string) int64 {
+	leader, _ := strconv.ParseInt(props[leaderRateKey], 10, 64)
+	follower, _ := strconv.ParseInt(props[followerRateKey], 10, 64)
+	return lowerRate(leader, follower)
+}
+
+// lowerRate takes 0 for no limit.
+func lowerRate(a, b int64) int64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 
 // setRate sets the rates that the operator has not set. 0 removes ours.
 func (t *throttles) setRate(ctx context.Context, rate int64) error {
