@@ -77,6 +77,7 @@ type Monitor struct {
 		detector detector
 		probes   map[peerID]*probe
 		round    uint64       // of peersToPad, as of the last tick
+		accused  bool         // anyAccused, as of the last tick
 		disk     znode.Health // as of the last tick
 		synced   []byte       // the findings that the last sync saw; nil if it must be repeated
 		mixed    bool         // the last sync is waiting for Options.AllBarnabas
