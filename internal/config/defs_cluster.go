@@ -59,7 +59,7 @@ var clusterDefinitions = []Definition{
 	def("leader.imbalance.check.interval.seconds", TypeLong, "300", atLeast(1), High, ReadOnly,
 		"Interval of the controller's check for leader imbalance."),
 	def("leader.imbalance.per.broker.percentage", TypeInt, "10", anything, High, ReadOnly,
-		"Leader imbalance per broker, in percent, above which preferred leaders are elected."),
+		"Leader imbalance per broker, in percent, above which preferred leaders are elected. With process.roles, the default is 0."),
 	def("leader.replication.throttled.rate", TypeLong, "9223372036854775807", atLeast(0), Medium, ClusterWide,
 		"Outbound limit in bytes per second for throttled leader replicas; dynamic only.").dynamicOnly(),
 	def("num.replica.fetchers", TypeInt, "1", anything, High, ClusterWide,

@@ -91,6 +91,7 @@ func (b *Broker) adaptKRaft() (defaults map[string]string) {
 	defaults["broker.id.generation.enable"] = "false" // lifts the bound of reserved.broker.max.id
 	defaults["keeper.listen"] = ""                    // nobody expects a ZooKeeper port
 	defaults["keeper.dir"] = cmp.Or(b.defaultKeeperDir(), defaults["keeper.dir"])
+	defaults["leader.imbalance.per.broker.percentage"] = "0" // a KRaft controller tolerates no imbalance
 	if timeout := b.set[brokerSessionTimeout]; timeout != "" {
 		defaults["zookeeper.session.timeout.ms"] = timeout
 	}

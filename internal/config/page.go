@@ -73,7 +73,7 @@ A file with ~process.roles~ runs on the embedded ZooKeeper, which the nodes with
 [a cluster of three machines](../start/cluster.md) and [the quorum](../operate/scaling/quorum.md). ~keeper.listen~ defaults to none, and ~keeper.dir~
 to ~` + KeeperSubdirectory + `~ in ~metadata.log.dir~ or the first log directory. No formatting step is needed. Directories that hold
 KRaft data need an [import](../operate/migration/README.md). Unless one node is both the broker and the sole voter, internal topics default to three replicas (two with
-two voters) and ~listeners~ has Kafka's default.
+two voters) and ~listeners~ has Kafka's default. ~leader.imbalance.per.broker.percentage~ defaults to 0, so that every partition returns to its preferred leader, as under KRaft.
 
 ## Defaults that differ from Kafka's
 

@@ -109,3 +109,12 @@ func TestBrokerSessionTimeoutIsTheDefaultOfZooKeepers(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAKRaftFileToleratesNoLeaderImbalanceByDefault(t *testing.T) {
+	const key, kraft = "leader.imbalance.per.broker.percentage", kraftNode + "controller.quorum.voters=2000@me:2 "
+	for settings, want := range map[string]int{kraft: 0, kraft + key + "=10": 10, "broker.id=1": 10, "zookeeper.connect=zk": 10} {
+		if got := check(settings).Config.Int(key); got != want {
+			t.Errorf("%s: %s = %d, want %d", settings, key, got, want)
+		}
+	}
+}
