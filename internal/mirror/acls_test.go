@@ -56,7 +56,7 @@ func covers(b acl.Binding, topic string) bool {
 	return acl.Filter{Resource: acl.Topic, Type: acl.Match, Name: &topic}.MatchesPattern(b.Pattern)
 }
 
-// syncACLs returns what the comparison then lists, by name.
+// syncACLs returns what the status then lists, by name.
 func (w *aclWorld) syncACLs() (map[string]state.Omission, error) {
 	s, f := w.runner.s, &findings{}
 	if err := w.runner.syncACLs(w.t.Context(), &w.source, nil, f); err != nil {
@@ -65,9 +65,15 @@ func (w *aclWorld) syncACLs() (map[string]state.Omission, error) {
 
 	f.read.source.Topics = w.source.topics
 	f.read.here.Topics = s.localTopics()
+	link := s.state().Links["l"]
+	f.omissions = compare.Compare(compare.Input{Broker: s.o.Broker.Config.Load(), State: s.state(),
+		Link: link, Source: &f.read.source, Here: f.read.here})
+	f.compared = true
+
+	var status LinkStatus
+	status.addComparison(s.state(), link, f, nil)
 	listed := map[string]state.Omission{}
-	for _, o := range compare.Compare(compare.Input{Broker: s.o.Broker.Config.Load(), State: s.state(),
-		Link: s.state().Links["l"], Source: &f.read.source, Here: f.read.here}) {
+	for _, o := range status.Omissions {
 		listed[o.Name] = o
 	}
 	return listed, nil
@@ -86,9 +92,15 @@ type aclHistory struct {
 	// entitled has those who could read each copy before the current step, or its original during that step.
 	entitled map[string][]string
 	before   []acl.Binding // this cluster's ACLs before the current step
+	// released has the Denies that the link need not remove, since they have applied only to writable topics for a time.
+	released map[acl.Binding]bool
 }
 
-var aclTopics = []string{"app.a", "app.ab", "b"}
+var (
+	aclTopics     = []string{"app.a", "app.ab", "b"}
+	aclOperations = []acl.Operation{acl.Read, acl.Read, acl.Read, acl.Read, acl.All, acl.All,
+		acl.Write, acl.Write, acl.Write, acl.Create, acl.Delete, acl.Alter, acl.AlterConfigs}
+)
 
 func (h *aclHistory) pick(choices ...string) string { return choices[h.random.IntN(len(choices))] }
 
@@ -107,7 +119,7 @@ func (h *aclHistory) changeSource() {
 	case "add":
 		pattern := h.pick(topic, topic, topic, "app.*", "app.a*", "*")
 		b := topicACL(h.pick("allow ", "allow ", "deny ") + h.pick("ann ", "ann ", "bob ", "bob ", "* ") + pattern)
-		b.Entry.Operation = []acl.Operation{acl.Read, acl.Read, acl.All, acl.Write}[h.random.IntN(4)]
+		b.Entry.Operation = aclOperations[h.random.IntN(len(aclOperations))]
 		h.logf("add %s", describeACLs([]acl.Binding{b}))
 		h.source.change(b, true)
 
@@ -137,9 +149,36 @@ func (h *aclHistory) changeSource() {
 	}
 }
 
+// isLeftAlone reports whether an ACL applies to a writable topic, and to none that follows.
+func (h *aclHistory) isLeftAlone(b acl.Binding) bool {
+	writable := func(name string) bool { return covers(b, name) && h.isWritable(name) }
+	following := func(name string) bool { return covers(b, name) && h.follows(name) }
+	return slices.ContainsFunc(aclTopics, writable) && !slices.ContainsFunc(aclTopics, following)
+}
+
+func (h *aclHistory) drill() {
+	h.logf("a drill begins")
+	for _, b := range h.here.acls {
+		h.released[b] = b.Entry.Permission == acl.Deny
+	}
+	for range h.random.IntN(3) {
+		h.changeSource()
+	}
+
+	h.logf("the drill ends")
+	h.failOverAndFollow()
+}
+
 // beginStep makes the link's next requests fail at random, and checks each state that they leave.
 func (h *aclHistory) beginStep() {
 	h.before = slices.Clone(h.here.acls)
+	maps.DeleteFunc(h.released, func(b acl.Binding, _ bool) bool { return !h.here.has(b) })
+	for _, b := range h.here.acls {
+		if b.Entry.Permission == acl.Deny && h.isLeftAlone(b) {
+			h.released[b] = true
+		}
+	}
+
 	h.entitled = map[string][]string{}
 	for name := range h.copies {
 		h.entitled[name] = readers(h.here.acls, h.allowEveryone, name)
@@ -164,15 +203,18 @@ func (h *aclHistory) entitleReadersOfOriginals() {
 func (h *aclHistory) followed() []string {
 	return slices.DeleteFunc(slices.Collect(maps.Keys(h.source.topics)), func(name string) bool {
 		_, copied := h.copies[name]
-		return copied && !h.hasOriginal(name)
+		return h.isWritable(name) || (copied && !h.hasOriginal(name))
 	})
 }
 
 func (h *aclHistory) checkReaders() {
 	for name := range h.copies {
+		if h.isWritable(name) && h.hasOriginal(name) { // each cluster now has its own ACLs for that name
+			continue
+		}
 		allowed := h.entitled[name]
 
-		// The exception is a new wildcard or prefix that other topics need, which checkSettled finds in the status.
+		// The exception is a new wildcard or prefix that other topics need, which checkBroadAllows finds in the status.
 		for _, b := range h.here.acls {
 			needed := func(topic string) bool { return covers(b, topic) }
 			if !h.hasOriginal(name) && isBroad(b) && !slices.Contains(h.before, b) && slices.ContainsFunc(h.followed(), needed) {
@@ -198,39 +240,119 @@ func (h *aclHistory) sync() {
 	}
 
 	if listed, err := h.syncACLs(); err == nil {
-		h.checkSettled(listed)
+		h.checkAccess()
+		h.checkGuards()
+		h.checkKept(listed)
+		h.checkBroadAllows(listed)
+	}
+	if !h.source.topicsFail {
+		must(h.t, h.runner.forgetGone(h.t.Context(), &findings{}))
 	}
 }
 
-// checkSettled checks the state after a sync without failures.
-func (h *aclHistory) checkSettled(listed map[string]state.Omission) {
-	var orphans []string
+// checkAccess compares the readers and writers of both clusters. Like the next checks, it follows a sync without failures.
+func (h *aclHistory) checkAccess() {
+	// checkKept requires a step for each of these.
+	afterSteps := slices.DeleteFunc(slices.Clone(h.here.acls), func(b acl.Binding) bool { return h.released[b] && !h.source.has(b) })
+
 	for name := range h.copies {
-		got, want := readers(h.here.acls, h.allowEveryone, name), readers(h.source.acls, h.allowEveryone, name)
-		if !h.hasOriginal(name) {
-			orphans = append(orphans, name)
-		} else if !slices.Equal(got, want) {
-			h.failf("readers of the copy of %s = %v, want %v", name, got, want)
+		if !h.follows(name) || !h.hasOriginal(name) {
+			continue
+		}
+		for _, operation := range []acl.Operation{acl.Read, acl.Write} {
+			got := permitted(afterSteps, h.allowEveryone, name, operation)
+			want := permitted(h.source.acls, h.allowEveryone, name, operation)
+			if !slices.Equal(got, want) {
+				h.failf("users who may %v the copy of %s = %v, want %v", operation, name, got, want)
+			}
 		}
 	}
+}
 
+func deniesOnlyWriting(b acl.Binding) bool {
+	return b.Entry.Permission == acl.Deny && (b.Entry.Operation == acl.Write || b.Entry.Operation == acl.Create)
+}
+
+// checkGuards requires that a copy without an original has kept the Denies that guard its records.
+func (h *aclHistory) checkGuards() {
+	for name := range h.copies {
+		for _, b := range h.before {
+			guards := b.Entry.Permission == acl.Deny && !deniesOnlyWriting(b) && covers(b, name)
+			replaces := func(other acl.Binding) bool { return other.Entry == b.Entry && covers(other, name) }
+			if guards && !h.hasOriginal(name) && !slices.ContainsFunc(h.here.acls, replaces) {
+				h.failf("the copy of %s has lost %s", name, describeACLs([]acl.Binding{b}))
+			}
+		}
+	}
+}
+
+// checkKept checks each ACL that the source no longer has.
+func (h *aclHistory) checkKept(listed map[string]state.Omission) {
 	for _, b := range h.here.acls {
-		name := plan.DescribeACL(creationOf(b))
-		entry, named := listed[name]
-		coversToo := func(other acl.Binding) bool { return other != b && covers(other, b.Pattern.Name) }
-		opens := func(topic string) bool {
-			granted := func(user string) bool { return slices.Contains(readers([]acl.Binding{b}, false, topic), user) }
-			return slices.ContainsFunc(readers(h.here.acls, h.allowEveryone, topic), granted)
+		isAllow := b.Entry.Permission == acl.Allow
+		if h.source.has(b) || (isAllow && h.isLeftAlone(b)) {
+			continue
 		}
 
-		switch kept := !h.source.has(b); {
-		case kept && (isBroad(b) || !slices.Contains(orphans, b.Pattern.Name)):
+		name := plan.DescribeACL(creationOf(b))
+		_, copied := h.copies[b.Pattern.Name]
+		forOrphan := !isBroad(b) && copied && !h.hasOriginal(b.Pattern.Name)
+		coversToo := func(other acl.Binding) bool { return other != b && covers(other, b.Pattern.Name) }
+		isLast := h.allowEveryone && !slices.ContainsFunc(h.here.acls, coversToo)
+		switch {
+		case h.released[b]:
+		case !forOrphan:
 			h.failf("the link keeps %s, which is not for one copy without an original", name)
-		case kept && b.Entry.Permission == acl.Allow && (!h.allowEveryone || slices.ContainsFunc(h.here.acls, coversToo)):
-			h.failf("the link keeps the revoked %s", name)
-		case kept && (!named || len(entry.Steps) > 0):
-			h.failf("the status has %+v for the kept %s, want an entry without steps", entry, name)
-		case isBroad(b) && slices.ContainsFunc(orphans, opens) && !named:
+		case (isAllow || deniesOnlyWriting(b)) && !isLast:
+			h.failf("the link keeps %s, although the copy is closed without it", name)
+		}
+
+		entry, named := listed[name]
+		if forOrphan && h.follows(b.Pattern.Name) {
+			if !named || len(entry.Steps) > 0 {
+				h.failf("the status has %+v for the kept %s, want an entry without steps", entry, name)
+			}
+		} else {
+			h.checkStep(b, entry)
+		}
+	}
+}
+
+// checkStep requires a step for a lifted Deny that blocks a live topic. The step must name those to whom it opens old records.
+func (h *aclHistory) checkStep(b acl.Binding, entry state.Omission) {
+	name := plan.DescribeACL(creationOf(b))
+	afterStep := slices.DeleteFunc(slices.Clone(h.here.acls), func(other acl.Binding) bool { return other == b })
+
+	for topic := range h.copies {
+		if !covers(b, topic) {
+			continue
+		}
+		if len(entry.Steps) != 1 || !slices.Contains(entry.Steps[0].Command, "--remove") {
+			h.failf("the status has %+v for the lifted %s, which blocks %s; want the step that removes it", entry, name, topic)
+		}
+		if h.follows(topic) && h.hasOriginal(topic) {
+			continue
+		}
+
+		warning, _, _ := strings.Cut(entry.Steps[0].Text, " could then read")
+		for _, user := range readers(afterStep, h.allowEveryone, topic) {
+			gains := !slices.Contains(readers(h.here.acls, h.allowEveryone, topic), user)
+			if gains && !strings.HasSuffix(warning, user) && !strings.HasSuffix(warning, "any user") {
+				h.failf("the step for %s says %q, want a warning that %s could read %s", name, entry.Steps[0].Text, user, topic)
+			}
+		}
+	}
+}
+
+func (h *aclHistory) checkBroadAllows(listed map[string]state.Omission) {
+	for _, b := range h.here.acls {
+		opens := func(topic string) bool {
+			granted := func(user string) bool { return slices.Contains(readers([]acl.Binding{b}, false, topic), user) }
+			return h.follows(topic) && !h.hasOriginal(topic) && slices.ContainsFunc(readers(h.here.acls, h.allowEveryone, topic), granted)
+		}
+
+		name := plan.DescribeACL(creationOf(b))
+		if _, named := listed[name]; isBroad(b) && !named && slices.ContainsFunc(aclTopics, opens) {
 			h.failf("the status does not name %s, which opens a copy without an original", name)
 		}
 	}
@@ -238,7 +360,7 @@ func (h *aclHistory) checkSettled(listed map[string]state.Omission) {
 
 func (h *aclHistory) copyNewTopics() {
 	for _, name := range slices.Sorted(maps.Keys(h.source.topics)) {
-		if _, exists := h.copies[name]; exists {
+		if _, exists := h.copies[name]; exists || h.isWritable(name) {
 			continue
 		}
 		h.beginStep()
@@ -253,18 +375,24 @@ func (h *aclHistory) copyNewTopics() {
 }
 
 func TestNobodyReadsACopyWhoCouldNotReadItsOriginal(t *testing.T) {
-	const histories, steps = 30, 100
+	const histories, steps = 60, 100
 	random := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for i := range histories {
 		passed := t.Run(fmt.Sprint(i), func(t *testing.T) {
-			h := &aclHistory{aclWorld: newACLWorld(t, i%2 == 1), random: random}
+			h := &aclHistory{aclWorld: newACLWorld(t, i%2 == 1), random: random, released: map[acl.Binding]bool{}}
 			for range steps {
-				switch action := random.IntN(10); {
-				case action < 5:
+				switch action := random.IntN(32); {
+				case action < 15:
 					h.changeSource()
-				case action < 9:
+				case action < 27:
 					h.copyNewTopics()
 					h.sync()
+				case action == 27:
+					h.drill()
+				case action == 28:
+					name := h.pick(aclTopics...)
+					h.logf("promote %s", name)
+					h.promote(name)
 				default:
 					name := h.pick(aclTopics...)
 					h.logf("delete the copy of %s", name)

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -151,6 +152,7 @@ func newACLWorld(t *testing.T, allowEveryone bool) *aclWorld {
 	must(t, err)
 	must(t, zk.Start(t.Context()))
 	t.Cleanup(zk.Close)
+	must(t, zk.EnsurePaths(t.Context(), znode.Topics))
 
 	w := &aclWorld{t: t, allowEveryone: allowEveryone, copies: map[string]wire.UUID{}}
 	w.source.topics = map[string]SourceTopic{}
@@ -162,6 +164,7 @@ func newACLWorld(t *testing.T, allowEveryone bool) *aclWorld {
 
 	link := state.LinkNode{Link: Link{Name: "l", ID: "l", Kind: KafkaKind, Topics: ".*", ACLs: true}, Cluster: "source"}
 	w.runner = &runner{s: s, link: link, log: log, source: func() (Source, error) { return &w.source, nil }}
+	w.runner.hidden = map[string]state.TopicID{}
 	w.update(func(next *state.Tree) { next.Links[link.Name] = link })
 	return w
 }
@@ -184,20 +187,62 @@ func (w *aclWorld) createCopy(name string) {
 	id := w.newID()
 	w.copies[name] = w.source.topics[name].ID
 	w.update(func(next *state.Tree) {
-		next.Topics[name] = state.TopicNode{ID: state.TopicID(id), Link: "l", LinkID: "l", State: Mirroring, Created: 1,
+		next.Topics[name] = state.TopicNode{ID: state.TopicID(id), Link: "l", LinkID: w.runner.link.ID, State: Mirroring, Created: 1,
 			Origin: state.Origin{Cluster: "source", SourceID: state.TopicID(w.copies[name])}}
 	})
 	w.runner.s.o.Broker.Metadata.Update(&kmsg.UpdateMetadataRequest{Version: 7, TopicStates: []kmsg.UpdateMetadataRequestTopicState{
 		{Topic: name, TopicID: id, PartitionStates: []kmsg.UpdateMetadataRequestTopicPartition{{Leader: 1}}}}})
 }
 
-// deleteCopy leaves the topic's znode, as a deletion does while the link runs.
+// deleteCopy leaves the topic's znode if its link still runs.
 func (w *aclWorld) deleteCopy(name string) {
 	cache := w.runner.s.o.Broker.Metadata
 	if topic := cache.Topic(name); topic != nil {
 		cache.Drop(topic)
 	}
 	delete(w.copies, name)
+	must(w.t, w.runner.s.forgetDeleted(w.t.Context()))
+}
+
+// promote makes a copy writable, if it follows.
+func (w *aclWorld) promote(name string) {
+	if w.follows(name) {
+		w.update(func(next *state.Tree) { next.Topics[name] = next.Topics[name].Finish() })
+	}
+}
+
+// failOverAndFollow replaces the link with one that inherits its Allows, and takes over the copies that have their originals.
+func (w *aclWorld) failOverAndFollow() {
+	s := w.runner.s
+	here, err := listACLs(w.t.Context(), w.here.Local)
+	must(w.t, err)
+	link := s.state().Links["l"]
+	link.ID += "+"
+	link.Reversed = true
+	link.CopiedACLs = here.Allows(link.CopiedACLs)
+	w.runner.link = link
+
+	w.update(func(next *state.Tree) {
+		next.Links["l"] = link
+		for name := range w.copies {
+			t := next.Topics[name].Finish()
+			if w.hasOriginal(name) {
+				t = state.TopicNode{ID: t.ID, Link: "l", LinkID: link.ID, State: Mirroring, Origin: t.Origin}
+			}
+			next.Topics[name] = t
+		}
+	})
+	must(w.t, s.forgetDeleted(w.t.Context()))
+}
+
+// isWritable also holds for a promoted topic that was deleted, which the link does not copy again.
+func (w *aclWorld) isWritable(name string) bool {
+	return w.runner.s.state().Topics[name].State == Finished
+}
+
+func (w *aclWorld) follows(name string) bool {
+	_, copied := w.copies[name]
+	return copied && !w.isWritable(name)
 }
 
 func (w *aclWorld) hasOriginal(name string) bool { return w.source.topics[name].ID == w.copies[name] }
@@ -205,8 +250,12 @@ func (w *aclWorld) hasOriginal(name string) bool { return w.source.topics[name].
 // aclUsers are all users. No ACL names the last.
 var aclUsers = []string{"User:ann", "User:bob", "User:stranger"}
 
-// readers asks the broker's authorizer who may read a topic.
-func readers(acls []acl.Binding, allowEveryone bool, topic string) (users []string) {
+func readers(acls []acl.Binding, allowEveryone bool, topic string) []string {
+	return permitted(acls, allowEveryone, topic, acl.Read)
+}
+
+// permitted asks the broker's authorizer who may do something with a topic.
+func permitted(acls []acl.Binding, allowEveryone bool, topic string, operation acl.Operation) (users []string) {
 	lists := map[acl.Pattern]acl.List{}
 	for _, b := range acls {
 		lists[b.Pattern] = acl.List{Entries: append(lists[b.Pattern].Entries, b.Entry)}
@@ -214,7 +263,7 @@ func readers(acls []acl.Binding, allowEveryone bool, topic string) (users []stri
 	policy := acl.NewPolicy(nil, allowEveryone).With(lists)
 
 	for _, user := range aclUsers {
-		if policy.Permitted(acl.Subject{Principal: user, Host: "127.0.0.1"}, acl.Topic, topic).Has(acl.Read) {
+		if policy.Permitted(acl.Subject{Principal: user, Host: "127.0.0.1"}, acl.Topic, topic).Has(operation) {
 			users = append(users, user)
 		}
 	}

@@ -109,11 +109,35 @@ func (l *LinkStatus) addComparison(current *state.Tree, link state.LinkNode, f *
 		return step.NeedsSource && (!running || !current.Follows(step.Topic) || interrupted[step.Topic])
 	})
 
+	// No application needs a copy without an original before it is writable.
+	l.Omissions = state.WithoutSteps(l.Omissions, func(step state.Step) bool { return step.MayOpenRecords() && current.Follows(step.Topic) })
+
 	for _, o := range l.Omissions {
 		if o.Effect == state.LocalACL && o.Name != "" {
 			l.LocalACLs = append(l.LocalACLs, o.Name)
 		}
 	}
+}
+
+// dropRemovedDenies is for a finished link, which compares no more and would go on asking for a step that was taken.
+func (s *Service) dropRemovedDenies(ctx context.Context, l *LinkStatus) {
+	if !slices.ContainsFunc(l.Omissions, state.Omission.RemovesDeny) {
+		return
+	}
+	here := s.localACLs(ctx)
+	if !here.Known {
+		return
+	}
+
+	removed := map[string]bool{}
+	for _, o := range l.Omissions {
+		removed[o.Name] = o.RemovesDeny()
+	}
+	for _, b := range here.Value {
+		delete(removed, plan.DescribeACL(b))
+	}
+	l.Omissions = omit(l.Omissions, func(o state.Omission) bool { return removed[o.Name] })
+	l.LocalACLs = omit(l.LocalACLs, func(name string) bool { return removed[name] })
 }
 
 func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *findings) LinkStatus {
@@ -145,6 +169,9 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 	status.Failback = link.Failback
 	status.addFindings(link, f)
 	status.addComparison(current, link, f, reports)
+	if link.Finished {
+		s.dropRemovedDenies(ctx, &status)
+	}
 
 	for _, name := range current.TopicsOf(link.ID, Mirroring, Paused, Finishing, Finished) {
 		t := current.Topics[name]

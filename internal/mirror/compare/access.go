@@ -35,6 +35,7 @@ func (c *comparison) acls() {
 			o.Steps = aclSteps("add-acl", "If this ACL was removed here only for a while, as in a drill, add it again:", b, "--add")
 		case plan.IsAllow(b) && plan.Covers(b, orphans) && !plan.Covers(b, withOriginals):
 			o.Reason = "it is not copied, since it would open the copy of a topic that the source has deleted or replaced"
+			o.Steps = c.withheldAllowSteps(b, orphans)
 		case plan.InScope(b, c.following):
 			o.Reason = "it has not been copied yet"
 			if c.Failover != nil { // and now never will be
@@ -93,15 +94,21 @@ func (c *comparison) localACLs(there, here plan.ACLs, orphans []string) {
 	if err != nil { // the sync fails with that error
 		return
 	}
+	writable := c.State.WritableFrom(c.Link.Cluster)
+	closed := c.closedByLocalDenies(there, here)
+
 	for hash, b := range here {
 		if _, shared := there[hash]; shared {
 			continue
 		}
 
-		// No step removes it, since even an Allow may be all that keeps the copy closed.
 		if _, owned := slices.BinarySearch(c.Link.CopiedACLs, hash); owned && c.isKept(b, orphans) {
-			c.add(state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(b), Topics: []string{b.ResourceName},
-				Reason: "the source has deleted or replaced the topic, and the link keeps this ACL until the copy here is deleted"})
+			o := state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(b), Topics: []string{b.ResourceName},
+				Reason: "the source has deleted or replaced the topic, and this ACL stays to protect the copy here"}
+			if !plan.IsAllow(b) { // a kept Allow is all that keeps the copy closed
+				o.Steps = c.denySteps(b, orphans, closed)
+			}
+			c.add(o)
 			continue
 		}
 
@@ -109,13 +116,16 @@ func (c *comparison) localACLs(there, here plan.ACLs, orphans []string) {
 		// does, also on the cluster, and on topics that the source has deleted or has yet to create.
 		ofOtherTopics := b.ResourceType == kmsg.ACLResourceTypeTopic && !matches(b.ResourceName)
 		compared := plan.InScope(b, c.following) || (c.Link.IsStandby() && !ofOtherTopics)
-		if !compared {
+		mayBeLeft := !plan.IsAllow(b) && plan.Covers(b, writable) // no link removes it any more
+		if !compared && !mayBeLeft {
 			continue
 		}
+
 		o := state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(b), Effect: state.LocalACL, Reason: "it exists only here"}
-		// Removing a Deny grants access, perhaps to records that only this cluster has, so no step suggests it.
 		if b.PermissionType == kmsg.ACLPermissionTypeAllow {
 			o.Steps = aclSteps("remove-acl", adviceOnLocalAllow(b), b, "--remove", "--force")
+		} else {
+			o.Steps = c.denySteps(b, orphans, closed)
 		}
 		c.add(o)
 	}
@@ -124,8 +134,7 @@ func (c *comparison) localACLs(there, here plan.ACLs, orphans []string) {
 // adviceOnLocalAllow says when to remove an Allow that only this cluster has. One that was granted for this
 // cluster's own topic of a name also opens the source's records, once the link has copied them there.
 func adviceOnLocalAllow(b plan.ACL) string {
-	reads := b.Operation == kmsg.ACLOperationRead || b.Operation == kmsg.ACLOperationAll
-	if b.ResourceType != kmsg.ACLResourceTypeTopic || !reads {
+	if b.ResourceType != kmsg.ACLResourceTypeTopic || !plan.IsAboutReading(b) {
 		return "If this ACL was revoked at the source, or granted only for a drill, remove it here:"
 	}
 	return "This ACL lets " + b.Principal + " read the records that are copied here, even if the source does not allow that. " +
@@ -134,8 +143,13 @@ func adviceOnLocalAllow(b plan.ACL) string {
 
 // isKept reports whether the link keeps an ACL that it owns, although the source lacks it.
 func (c *comparison) isKept(b plan.ACL, orphans []string) bool {
-	restricts := !plan.IsAllow(b) || c.Broker.Bool("allow.everyone.if.no.acl.found")
-	return restricts && !plan.IsBroad(b) && plan.Covers(b, orphans)
+	switch {
+	case plan.IsBroad(b) || !plan.Covers(b, orphans):
+		return false
+	case plan.IsAllow(b):
+		return c.Broker.Bool("allow.everyone.if.no.acl.found")
+	}
+	return c.State.Follows(b.ResourceName) // the Denies of a writable topic are this cluster's own
 }
 
 // resourceOptions has the option of the acls command for each type of resource that has a name.

@@ -210,7 +210,7 @@ func TestDifferencesAndTheirSteps(t *testing.T) {
 		{func(in *Input) { in.Here.Topics["t2"] = LocalTopic{} }, "t2: it exists only here", ""},
 		{func(in *Input) { in.Here.Topics["local"] = LocalTopic{} }, "[]", ""},
 		{func(in *Input) { in.Here.ACLs.Value[1] = acl(kmsg.ACLPermissionTypeAllow) }, "only here", "remove-acl"},
-		{func(in *Input) { in.Here.ACLs.Value[1] = acl(kmsg.ACLPermissionTypeDeny) }, "only here", ""},
+		{func(in *Input) { in.Here.ACLs.Value[1] = acl(kmsg.ACLPermissionTypeDeny) }, "only here", "remove-deny"},
 		{func(in *Input) {
 			in.Source.ACLs.Value[1] = acl(kmsg.ACLPermissionTypeAllow)
 			in.Link.RevokedACLs = []uint64{1}

@@ -12,6 +12,8 @@
 //  2. An unknown item qualifies a claim, and stops no command.
 //  3. A step deletes a topic only while the source is known to have the topic's oldest records, and
 //     only after steps that save the records which the source lacks.
+//  4. A step that removes a Deny, or adds an Allow that the link has withheld, first says who could then read
+//     old records. If it is only for a copy without an original, it names that topic, and waits until it is writable.
 //
 // # Exemptions
 //

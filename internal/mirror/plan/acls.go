@@ -16,8 +16,8 @@ import (
 // ACL is one entry: a principal, a host, an operation and a resource pattern.
 type ACL = kmsg.CreateACLsRequestCreation
 
-// anyone is the principal that matches all principals.
-const anyone = "User:*"
+// Anyone is the principal that matches all principals.
+const Anyone = "User:*"
 
 // DescribeACL returns the name of an ACL in reports.
 func DescribeACL(b ACL) string {
@@ -73,7 +73,7 @@ func restricts(deny, allow ACL) bool {
 	allowed, _ := prefixOf(allow)
 	denied, many := prefixOf(deny)
 	sameName := strings.HasPrefix(denied, allowed) || (many && strings.HasPrefix(allowed, denied))
-	sameUser := deny.Principal == allow.Principal || deny.Principal == anyone || allow.Principal == anyone
+	sameUser := deny.Principal == allow.Principal || deny.Principal == Anyone || allow.Principal == Anyone
 	return deny.ResourceType == allow.ResourceType && sameName && sameUser
 }
 

@@ -33,14 +33,14 @@ func (p ACLPlan) protectOrphans(here ACLs, scope ACLScope) {
 
 	removed := map[string][]ACL{} // by orphan
 	for _, b := range p.Remove {
-		for _, name := range covered(b, scope.Orphans) {
+		for _, name := range Covered(b, scope.Orphans) {
 			removed[name] = append(removed[name], b)
 		}
 	}
 
 	remaining := patternsOf(p.Apply(here))
 	for name, acls := range removed {
-		kept := slices.DeleteFunc(slices.Clone(acls), IsAllow)
+		kept := slices.DeleteFunc(slices.Clone(acls), func(b ACL) bool { return !guardsRecords(b) })
 		if len(kept) == 0 && scope.AllowEveryone && !remaining.include(topicPattern(name)) {
 			kept = []ACL{slices.MinFunc(acls, compareGrants)}
 		}
@@ -48,6 +48,12 @@ func (p ACLPlan) protectOrphans(here ACLs, scope ACLScope) {
 			p.keepFor(name, b, here)
 		}
 	}
+}
+
+// guardsRecords reports whether an ACL keeps someone from seeing or deleting what a topic has. A Deny of Write
+// or Create does not, and would only block the applications of a promoted topic, or of the next one of that name.
+func guardsRecords(b ACL) bool {
+	return !IsAllow(b) && b.Operation != kmsg.ACLOperationWrite && b.Operation != kmsg.ACLOperationCreate
 }
 
 // keepFor keeps an ACL for one topic only. A wildcard or a prefix would also bind the topics that live on.
@@ -62,10 +68,13 @@ func (p ACLPlan) keepFor(topic string, b ACL, here ACLs) {
 	}
 }
 
-// compareGrants orders Allows by how much harm it does to keep them. The hash makes each sync choose the same one.
+// compareGrants orders ACLs by how much harm it does to keep them. The hash makes each sync choose the same one.
 func compareGrants(a, b ACL) int {
 	harm := func(b ACL) (rank int) {
-		if isAboutReading(b) {
+		if IsAllow(b) {
+			rank += 4
+		}
+		if IsAboutReading(b) {
 			rank += 2
 		}
 		if IsBroad(b) {
@@ -76,7 +85,8 @@ func compareGrants(a, b ACL) int {
 	return cmp.Or(cmp.Compare(harm(a), harm(b)), cmp.Compare(HashACL(a), HashACL(b)))
 }
 
-func isAboutReading(b ACL) bool {
+// IsAboutReading reports whether an ACL allows or denies Read.
+func IsAboutReading(b ACL) bool {
 	return b.Operation == kmsg.ACLOperationRead || b.Operation == kmsg.ACLOperationAll
 }
 
@@ -84,8 +94,8 @@ func isAboutReading(b ACL) bool {
 func BroadReaders(here ACLs, topics []string) map[uint64][]string {
 	denies := map[string][]ACL{} // by topic
 	for _, b := range here {
-		if !IsAllow(b) && isAboutReading(b) {
-			for _, name := range covered(b, topics) {
+		if !IsAllow(b) && IsAboutReading(b) {
+			for _, name := range Covered(b, topics) {
 				denies[name] = append(denies[name], b)
 			}
 		}
@@ -93,13 +103,13 @@ func BroadReaders(here ACLs, topics []string) map[uint64][]string {
 
 	opened := map[uint64][]string{}
 	for hash, allow := range here {
-		if !IsAllow(allow) || !IsBroad(allow) || !isAboutReading(allow) {
+		if !IsAllow(allow) || !IsBroad(allow) || !IsAboutReading(allow) {
 			continue
 		}
 		cancels := func(deny ACL) bool {
-			return (deny.Principal == allow.Principal || deny.Principal == anyone) && (deny.Host == allow.Host || deny.Host == "*")
+			return (deny.Principal == allow.Principal || deny.Principal == Anyone) && (deny.Host == allow.Host || deny.Host == "*")
 		}
-		for _, name := range covered(allow, topics) {
+		for _, name := range Covered(allow, topics) {
 			if !slices.ContainsFunc(denies[name], cancels) {
 				opened[hash] = append(opened[hash], name)
 			}

@@ -43,8 +43,8 @@ func (counts patterns) include(p pattern) bool {
 	return counts[p] > 0
 }
 
-// covered returns those of the sorted topics that an ACL applies to.
-func covered(b ACL, topics []string) []string {
+// Covered returns those of the sorted topics that an ACL applies to.
+func Covered(b ACL, topics []string) []string {
 	prefix, _ := prefixOf(b)
 	first, _ := slices.BinarySearch(topics, prefix)
 
@@ -63,6 +63,12 @@ func (all ACLs) Cover(topic string) bool {
 		}
 	}
 	return false
+}
+
+// Uncovered returns those of some topics that none of the ACLs applies to.
+func (all ACLs) Uncovered(topics []string) []string {
+	counts := patternsOf(all)
+	return slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return counts.include(topicPattern(name)) })
 }
 
 // RemovableWithoutOpening returns those of some ACLs that can be removed together, such that every resource

@@ -91,10 +91,11 @@ func (l LinkNode) CheckCluster(found string) error {
 }
 
 // RecordEnd keeps the entries about topics that become writable, which later comparisons leave out.
-// It drops their steps, which would do harm once the applications run.
+// It drops their steps, which would do harm once the applications run. A Deny needs no
+// record, since comparisons list it for as long as it exists.
 func (l *LinkNode) RecordEnd(list []Omission, topics []string) {
 	ended := About(list, func(topic string) bool { return slices.Contains(topics, topic) })
-	ended = slices.DeleteFunc(ended, func(o Omission) bool { return len(o.Topics) == 0 })
+	ended = slices.DeleteFunc(ended, func(o Omission) bool { return len(o.Topics) == 0 || o.RemovesDeny() })
 	ended = WithoutSteps(ended, func(Step) bool { return true })
 	l.Ended = Abridge(SortOmissions(slices.Concat(l.Ended, ended)))
 }

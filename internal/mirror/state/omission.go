@@ -69,6 +69,20 @@ type Step struct {
 	NeedsSource bool `json:"-"`
 }
 
+// The codes of the steps that can let someone read a copy who could not read its original.
+const (
+	RemoveDenyCode = "remove-deny"
+	OpenCopyCode   = "open-copy"
+)
+
+// MayOpenRecords reports whether the step has one of those codes.
+func (s Step) MayOpenRecords() bool { return s.Code == RemoveDenyCode || s.Code == OpenCopyCode }
+
+// RemovesDeny reports whether the entry is a Deny with the step that removes it.
+func (o Omission) RemovesDeny() bool {
+	return slices.ContainsFunc(o.Steps, func(s Step) bool { return s.Code == RemoveDenyCode })
+}
+
 // CommandLine returns the step as a line for a POSIX shell.
 func (s Step) CommandLine(c problem.Connection) string {
 	line := s.Remedy.CommandLine(c)

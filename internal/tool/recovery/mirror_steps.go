@@ -62,14 +62,24 @@ func withProfile(command []string, link string) []string {
 	return slices.Replace(slices.Clone(command), at, at+2, "--profile", names[0])
 }
 
-// pendingSteps returns the steps of a link that goes on, or "". Those of a writable topic are left out,
-// because its applications may run by now.
+// pendingSteps returns the steps that remain for a link, or "". Those of a writable topic are left out,
+// because its applications may run by now, except for the removal of a Deny that may block them.
 func (m *mirrorCall) pendingSteps(link mirror.LinkStatus) string {
 	link.Topics = slices.DeleteFunc(slices.Clone(link.Topics), func(t mirror.TopicStatus) bool {
 		return t.State == mirror.Finishing || t.State == mirror.Finished
 	})
-	steps := m.claims(link, false).Steps
-	if len(link.Topics) == 0 || len(steps) == 0 {
+
+	var steps []state.Step
+	if len(link.Topics) > 0 {
+		steps = slices.DeleteFunc(m.claims(link, false).Steps, func(s state.Step) bool { return s.Code == state.RemoveDenyCode })
+	}
+	for _, o := range link.Omissions {
+		if o.RemovesDeny() {
+			steps = append(steps, o.Steps...)
+		}
+	}
+
+	if len(steps) == 0 {
 		return ""
 	}
 	return "\nSteps that remove differences from the source:\n" + numbered(m.runnable(link.Name, steps))
