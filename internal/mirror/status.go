@@ -99,7 +99,8 @@ func (l *LinkStatus) addComparison(current *state.Tree, link state.LinkNode, f *
 			interrupted[tp.Topic] = true
 		}
 		awaitsFirstRead := !compared.Copying && r.Problem == ""
-		if running && (!sameLog || awaitsFirstRead) {
+		awaitsEpoch := r.Truncating && r.NewEpoch // that shows as a problem, and the controller is about to end it
+		if running && (!sameLog || awaitsFirstRead || awaitsEpoch) {
 			l.Comparison = comparisonPending
 		}
 	}

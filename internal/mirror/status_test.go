@@ -32,3 +32,18 @@ func TestAStepDeletesATopicOnlyWhileItsSourceIsRead(t *testing.T) {
 		}
 	}
 }
+
+func TestACommandWaitsForATruncationThatNeedsANewEpoch(t *testing.T) {
+	current := state.NewTree()
+	current.Links[""] = state.LinkNode{}
+	current.Topics[idlePartition.Topic] = state.TopicNode{State: Mirroring}
+	report := plan.Report{Truncating: true, Requests: plan.Requests{NewEpoch: true}}
+	report.Problem = "waiting for a new leader epoch"
+	reports := plan.Reports{idlePartition: report}
+
+	status := LinkStatus{State: Mirroring}
+	status.addComparison(current, state.LinkNode{}, &findings{compared: true, reports: reports}, reports)
+	if !status.Comparing() {
+		t.Errorf("comparison = %q, want %q", status.Comparison, comparisonPending)
+	}
+}
