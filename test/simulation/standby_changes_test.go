@@ -21,7 +21,7 @@ import (
 
 const (
 	resultTopic = "results" // each job writes "JOB/VALUE" here for each input
-	extraTopic  = "extra"   // nothing uses it, so an operator may delete it
+	extraTopic  = "extra"   // no job uses it, so an operator may delete it
 	shareJob    = "workers" // the other jobs are consumer groups
 )
 
@@ -64,7 +64,13 @@ func (x *regions) change(verb, cluster string, args []string) {
 		_, err := x.run(c, "topics --delete --topic "+extraTopic)
 		if err == nil {
 			x.ledger.deletedAt = x.printed.Len()
+			x.ledger.transaction = nil
 		}
+	case verb == "retire" && !c.other.down:
+		x.retire()
+		x.checkZnodes()
+	case verb == "reuse" && c == x.active && !c.other.down:
+		x.reuse(c)
 	case verb == "restore" && c.other.follows:
 		x.restore(c, args[0])
 	}

@@ -17,6 +17,8 @@ type operatorLedger struct {
 	users     []*grantedUser
 	hired     map[*region]bool // where shareJob is meant to start at the first record
 	deletedAt int              // the length of regions.printed when extraTopic was deleted, or 0
+
+	transaction []kgo.Record // the last that wrote to extraTopic, until that is deleted
 }
 
 type configChange struct {
@@ -67,6 +69,9 @@ func (l *operatorLedger) recreate(c *region, topic string) {
 // applies decides the steps that begin with a condition, which only the operator can judge.
 func (l *operatorLedger) applies(c *region, text, command string) bool {
 	if strings.HasPrefix(text, "If you keep both logs") { // this operator copies the topic again
+		return false
+	}
+	if strings.Contains(text, "could then read") || strings.Contains(command, "--deny-principal") { // this operator opens no old records
 		return false
 	}
 	if words := strings.Fields(command); strings.HasPrefix(text, "Unless") && words[2] == "--topic" {

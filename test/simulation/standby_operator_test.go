@@ -116,6 +116,8 @@ func TestChangesBetweenTheStepsOfAStandby(t *testing.T) {
 			lines: "configure primary orders retention.ms=2592000000; configure standby orders retention.ms=-1; " + drill + outage,
 		},
 		{name: "a topic is deleted during an outage", lines: "outage; failover; delete standby; " + failback, printed: "topic extra"},
+		{name: "a topic is deleted in both clusters", lines: "retire primary"},
+		{name: "a name is used again after the last cut", lines: "reuse primary; outage; failover", printed: "extra-0: 2 offsets"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			outcome := rehearsal{1, strings.Split(c.lines, "; ")}.run(t)
@@ -175,7 +177,7 @@ func randomChange(rng *random) string {
 		"cleanup.policy=compact", "cleanup.policy=delete", "max.message.bytes=2000000")
 	change := pick(rng, "write * "+topic, "write * "+topic, "work * "+job, "work * "+job, "work-once * "+job,
 		"trim * "+topic, "configure * "+topic+" "+config, "grant *", "revoke *", "hire * "+shareJob,
-		"delete *", "restore * "+topic, "restart *", "pause *", "wait")
+		"delete *", "retire *", "reuse *", "restore * "+topic, "restart *", "pause *", "wait")
 	return strings.Replace(change, "*", pick(rng, "primary", "standby"), 1)
 }
 

@@ -23,6 +23,8 @@ type region struct {
 	down     bool
 	follows  bool
 	followed bool // it has or had a link
+
+	cutsStopped bool
 }
 
 // regions is the state of a rehearsal. One goroutine uses it.
@@ -73,9 +75,10 @@ func rehearse(r rehearsal, further ...func(*regions)) (outcome rehearsalOutcome)
 		"share.coordinator.state.topic.num.partitions": "1",
 		"share.coordinator.state.topic.min.isr":        "1",
 		"offsets.topic.segment.bytes":                  "65536",
+		"transaction.state.log.min.isr":                "1",
 		"min.insync.replicas":                          "1",
 	}
-	for _, kind := range []string{"default", "offsets.topic", "share.coordinator.state.topic"} {
+	for _, kind := range []string{"default", "offsets.topic", "transaction.state.log", "share.coordinator.state.topic"} {
 		properties[kind+".replication.factor"] = fmt.Sprint(int(brokers))
 	}
 	x := &regions{ctx: ctx, consistent: r.seed%2 == 1, ledger: newOperatorLedger()}
@@ -136,6 +139,7 @@ func (x *regions) step(name string) {
 	case "wait":
 		wait(x.ctx, 20*time.Second)
 		x.noteCompared()
+		x.checkZnodes()
 	case "drill":
 		x.failOver()
 	case "empty-drill": // no application runs, so the operator takes no step, and nothing is set aside
@@ -166,6 +170,7 @@ func (x *regions) step(name string) {
 }
 
 func (x *regions) follow(c *region, action string, obeys bool) {
+	x.resumeCuts(c.other)
 	line := "mirror " + action + " --name " + c.other.name
 	if !c.followed {
 		line += " --topics '.*' --acls --source " + c.source
@@ -188,6 +193,7 @@ func (x *regions) follow(c *region, action string, obeys bool) {
 
 // awaitProtection waits for a link without problems, and for a recovery point from after the call.
 func (x *regions) awaitProtection(c *region) {
+	x.resumeCuts(c.other)
 	wait(x.ctx, 8*time.Second)
 	recent := regexp.MustCompile(`recovery point is [0-6]\.\d s old`)
 	x.retry(func() error {
@@ -213,6 +219,7 @@ func (x *regions) failOver() {
 	x.standby.follows = false
 	x.obey(x.standby, report)
 	x.checkJobs(x.standby)
+	x.checkTransaction(report)
 	x.checkAccess(x.standby)
 	x.checkOverrides(x.standby)
 }
