@@ -56,6 +56,12 @@ func (l *LinkStatus) hide(caller command.Caller) {
 		return o.Name != "" && ((ofGroup && group(o.Name)) || (o.Kind == state.OmittedTopic && topic(o.Name)))
 	})
 
+	// Whoever may describe the cluster may list its ACLs, but these steps also tell whether the topic exists.
+	l.Omissions = state.WithoutSteps(l.Omissions, func(step state.Step) bool {
+		at := slices.Index(step.Command, "--topic")
+		return step.MayOpenRecords() && at >= 0 && topic(step.Command[at+1])
+	})
+
 	l.Skipped = maps.Clone(l.Skipped)
 	maps.DeleteFunc(l.Skipped, func(name, _ string) bool { return topic(name) })
 	if l.OffsetsWait != nil && topic(l.OffsetsWait.Topic) {
