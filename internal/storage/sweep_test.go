@@ -109,7 +109,7 @@ type sweepRun struct {
 }
 
 func (s *sweep) newRun() *sweepRun {
-	return &sweepRun{sweep: s, disk: s.disk.CrashClone(vfs.KillProcess, nil), c: newClock()}
+	return &sweepRun{sweep: s, disk: s.disk.Backup(), c: newClock()}
 }
 
 // execute starts a broker and runs the operation. hook sees all calls, and arm tells it when the

@@ -113,7 +113,7 @@ func TestInheritedTransactionsAreFsyncedAtStartup(t *testing.T) {
 	openSyncingTransactions(t, mem, "true", "a")
 	l, loss := restartWithSurvey(t, mem.CrashClone(vfs.LoseUnsynced, nil), "b")
 	if l.EndOffset() != 3 || !loss.KeptTransactions {
-		t.Fatalf("the log ends at %d: %+v", l.EndOffset(), loss)
+		t.Fatalf("end offset after a power loss = %d with %+v, want 3 with KeptTransactions", l.EndOffset(), loss)
 	}
 }
 

@@ -119,7 +119,7 @@ type image struct {
 	disk *vfs.Mem
 }
 
-func (m *machine) imageLocked() image { return image{m, m.disk.CrashClone(vfs.KillProcess, nil)} }
+func (m *machine) imageLocked() image { return image{m, m.disk.Backup()} }
 
 // logLocked returns the machine's replica of a partition.
 func (i image) logLocked(p partitionID) (log entries) {

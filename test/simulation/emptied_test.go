@@ -62,7 +62,7 @@ func (test emptiedCase) run(c *client) error {
 	firstNew := len(w.ledger.messages)
 	c.write(p, 2, 0)
 	if test.twist == "second power loss" {
-		w.powerOff(others, func(m *machine) *vfs.Mem { return m.disk.CrashClone(vfs.KillProcess, nil) })
+		w.powerOff(others, func(m *machine) *vfs.Mem { return m.disk.Backup() })
 		wait(w.ctx, 10*time.Second)
 	}
 
@@ -111,7 +111,7 @@ func (test emptiedCase) loseNewestRecords(c *client, p partition, followers []*m
 	backups := map[*machine]*vfs.Mem{}
 	for _, m := range followers {
 		c.w.must(m.disk.SyncAll("/"))
-		backups[m] = m.disk.CrashClone(vfs.KillProcess, nil)
+		backups[m] = m.disk.Backup()
 	}
 
 	c.write(p, 12, 0)

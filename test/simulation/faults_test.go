@@ -176,7 +176,9 @@ func (m *machine) powerOffLocked(d time.Duration) {
 }
 
 func (m *machine) losePageCacheLocked(rng *random) {
-	m.damageLocked(m.disk.CrashClone(pick(rng, vfs.LoseUnsynced, vfs.LoseSome, vfs.LoseSome, vfs.KillProcess), rng.Rand))
+	disk := m.disk.CrashClone(pick(rng, vfs.LoseUnsynced, vfs.LoseSome, vfs.LoseSome, vfs.KillProcess), rng.Rand)
+	m.w.must(disk.SyncAll("/")) // what has survived was on the disk
+	m.damageLocked(disk)
 }
 
 func powerLoss(m *machine, rng *random, d time.Duration) {
@@ -251,7 +253,7 @@ func staleDisk(m *machine, rng *random, d time.Duration) {
 			m.w.ledger.rollBack(p.partitionID)
 		}
 	}
-	m.damageLocked(m.backup.CrashClone(vfs.KillProcess, nil))
+	m.damageLocked(m.backup.Backup())
 }
 
 func (i image) cleanShutdown() bool {

@@ -67,7 +67,7 @@ func restoreVoters(v *voter, rng *random, d time.Duration) {
 		w.running.Go(func() { run.Close() })
 	}
 	for _, v := range q.voters {
-		disks = append(disks, v.run.Load().disk.CrashClone(vfs.KillProcess, nil))
+		disks = append(disks, v.run.Load().disk.Backup())
 	}
 	w.running.Go(func() {
 		order := rng.Perm(len(disks))
@@ -147,7 +147,7 @@ func (q *realQuorum) copyWhileWriting(disks []*vfs.Mem, order []int, rng *random
 			}
 		}
 		zk.Close()
-		copies[i] = disks[i].CrashClone(vfs.KillProcess, nil)
+		copies[i] = disks[i].Backup()
 		if restarted := rng.IntN(2 * len(disks)); restarted < len(disks) {
 			running[restarted].Close()
 			start(restarted)
@@ -194,7 +194,7 @@ func startStranger(v *voter, rng *random, d time.Duration) {
 	disk, ours := vfs.NewMem(), v.run.Load().Status().QuorumID
 	drill := rng.chance(0.4)
 	if drill {
-		disk = v.run.Load().disk.CrashClone(vfs.KillProcess, nil)
+		disk = v.run.Load().disk.Backup()
 		_, err = quorum.Recover(disk, voterDir)
 		w.must(err)
 	}

@@ -1,9 +1,11 @@
 package vfs
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -340,7 +342,7 @@ type Crash int
 
 // The kinds of crash.
 const (
-	// KillProcess keeps all: the page cache survives.
+	// KillProcess keeps all: the page cache survives. What was not synced can still be lost in a later crash.
 	KillProcess Crash = iota
 	// LoseUnsynced drops every byte and name that was not synced.
 	LoseUnsynced
@@ -359,14 +361,45 @@ const page = 4096
 func (m *Mem) CrashClone(how Crash, rng *rand.Rand) *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	c := &cloner{how: how, rng: rng, persisted: map[*node]bool{}}
+
 	clone := &Mem{mount: m.mount}
-	if how != KillProcess {
-		clone.mount++
-	}
-	clone.mu.root = c.clone(m.mu.root)
 	clone.mu.locks = map[*node]bool{}
+	if how == KillProcess {
+		clone.mu.root = m.mu.root.copyLocked(map[*node]*node{})
+		return clone
+	}
+
+	c := &cloner{how: how, rng: rng, persisted: map[*node]bool{}}
+	clone.mount++
+	clone.mu.root = c.clone(m.mu.root)
 	return clone
+}
+
+// Backup returns a copy of the tree in which every file and name is durable, and leaves m unchanged.
+func (m *Mem) Backup() *Mem {
+	backup := m.CrashClone(KillProcess, nil)
+	backup.mu.root.syncLocked() // nobody else has it yet
+	return backup
+}
+
+// copyLocked copies a node with both its current and its synced state. copies has the nodes that are done:
+// a renamed file must stay one node, so that a sync under its new name also counts under the old one.
+func (n *node) copyLocked(copies map[*node]*node) *node {
+	if done := copies[n]; done != nil {
+		return done
+	}
+	c := *n
+	copies[n] = &c
+
+	c.data, c.synced = bytes.Clone(n.data), bytes.Clone(n.synced)
+	c.names, c.syncedNames = maps.Clone(n.names), maps.Clone(n.syncedNames)
+	for part, child := range n.names {
+		c.names[part] = child.copyLocked(copies)
+	}
+	for part, child := range n.syncedNames {
+		c.syncedNames[part] = child.copyLocked(copies)
+	}
+	return &c
 }
 
 type cloner struct {
@@ -462,10 +495,7 @@ func (c *cloner) survivorsOfRenames(dir *node, parts []string) []survivor {
 }
 
 func (c *cloner) bytes(n *node) []byte {
-	switch c.how {
-	case KillProcess:
-		return append([]byte(nil), n.data...)
-	case LoseUnsynced:
+	if c.how == LoseUnsynced {
 		return append([]byte(nil), n.synced...)
 	}
 	size := len(n.data)

@@ -41,6 +41,9 @@ func TestACrashLeavesAFileAsItWasAtItsLastSync(t *testing.T) {
 		case 5:
 			want = content(m)
 			err = m.SyncAll("/")
+		case 6:
+			m = m.CrashClone(KillProcess, nil)
+			f, err = m.OpenFile("/f", os.O_RDWR, 0o644)
 		default:
 			_, err = f.WriteAt(bytes.Repeat([]byte{byte(step)}, rng.IntN(8)), rng.Int64N(30))
 		}
@@ -48,6 +51,30 @@ func TestACrashLeavesAFileAsItWasAtItsLastSync(t *testing.T) {
 
 		if got := content(m.CrashClone(LoseUnsynced, nil)); !bytes.Equal(got, want) {
 			t.Fatalf("file after a crash at step %d = %v, want %v", step, got, want)
+		}
+	}
+}
+
+func TestAKillMakesNoNameDurable(t *testing.T) {
+	m := NewMem()
+	must(t, WriteFile(m, "/old", []byte("content"), 0o644))
+	must(t, m.SyncDir("/"))
+	must(t, m.Rename("/old", "/new"))
+
+	killed := m.CrashClone(KillProcess, nil)
+	f, err := killed.OpenFile("/new", os.O_RDWR, 0)
+	must(t, err)
+	must(t, f.Sync())
+
+	for want, disk := range map[string]*Mem{"old": killed, "new": m.Backup()} {
+		after := disk.CrashClone(LoseUnsynced, nil)
+		entries, err := after.ReadDir("/")
+		must(t, err)
+		if len(entries) != 1 || entries[0].Name() != want {
+			t.Errorf("names after a power loss = %v, want only %s", entries, want)
+		}
+		if got, err := ReadFile(after, "/"+want, 100); string(got) != "content" {
+			t.Errorf("%s after a power loss = %q (%v), want its content", want, got, err)
 		}
 	}
 }

@@ -163,7 +163,7 @@ func TestNodeWithAVotersConfigurationDoesNotKeepItsPlace(t *testing.T) {
 		clone.waits("the leader cannot reach node 3")
 		clone.stop()
 
-		clone.disk = original.disk.CrashClone(vfs.KillProcess, nil) // now it looks like the voter after a move
+		clone.disk = original.disk.Backup() // now it looks like the voter after a move
 		clone.start()
 		c.settled(voting[0], voting[1], clone)
 		original.start()

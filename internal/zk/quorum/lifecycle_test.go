@@ -127,7 +127,7 @@ func TestVoterWithoutItsStateRejoinsAsANewMember(t *testing.T) {
 			simulate(t, 3, func(c *cluster) {
 				lead := c.startAll()
 				m := c.others(lead)[0]
-				earlier, was := m.disk.CrashClone(vfs.KillProcess, nil), m.Status().DirectoryID
+				earlier, was := m.disk.Backup(), m.Status().DirectoryID
 				c.put(lead, paths("/n", 10)...)
 				c.settled(c.all()...)
 				m.kill(vfs.KillProcess)
@@ -355,12 +355,12 @@ func TestMisconfiguredNodeStopsAndChangesNothing(t *testing.T) {
 		"cloned directory": {func(c *cluster) *machine {
 			original := running(c)
 			m := c.add(4, 1, 2, 3)
-			m.options.NodeID, m.disk = original.host, original.disk.CrashClone(vfs.KillProcess, nil)
+			m.options.NodeID, m.disk = original.host, original.disk.Backup()
 			return m
 		}, ErrDuplicateID, "also has id"},
 		"stores of two clusters": {func(c *cluster) *machine {
 			c.machines[1].standalone("/a")
-			c.machines[2].disk = c.machines[1].disk.CrashClone(vfs.KillProcess, nil)
+			c.machines[2].disk = c.machines[1].disk.Backup()
 			c.machines[3].standalone("/a", "/b")
 			return c.machines[3]
 		}, ErrOtherCluster, "nodes 1, 2 are from different clusters"},
@@ -599,7 +599,7 @@ func TestFormerSingleServerWithoutItsFilesJoinsButFoundsNoQuorum(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
 		m := c.machines[1]
 		m.standalone("/a")
-		backup := m.disk.CrashClone(vfs.KillProcess, nil)
+		backup := m.disk.Backup()
 		c.must(m.disk.RemoveAll(dataDir + "/version-2"))
 		for _, m := range c.all() {
 			m.start()

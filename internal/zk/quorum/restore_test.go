@@ -49,7 +49,7 @@ func restoreCopies(c *cluster, elections int, snapshotBytes int64, writes int) {
 	newest.options.SnapshotBytes = snapshotBytes
 	c.put(c.startAll(), "/a")
 	c.settled(c.all()...)
-	copies := []*vfs.Mem{first.disk.CrashClone(vfs.KillProcess, nil), second.disk.CrashClone(vfs.KillProcess, nil)}
+	copies := []*vfs.Mem{first.disk.Backup(), second.disk.CrashClone(vfs.KillProcess, nil)}
 	for range elections {
 		c.startAll().stop()
 	}
@@ -122,7 +122,7 @@ func TestLeaderWithAnotherTreeStepsDownAndNobodyCopiesIt(t *testing.T) {
 		lead := c.startAll()
 		c.put(lead, dropped, "/a")
 		elapse(2 * time.Second) // the followers have been found equal
-		stored := directory{lead.disk.CrashClone(vfs.KillProcess, nil), dataDir}
+		stored := directory{lead.disk.Backup(), dataDir}
 		(&machine{c: c, disk: stored.fs.(*vfs.Mem)}).dropZnode(dropped)
 		wrong, err := readOffline(stored)
 		c.must(err)

@@ -63,7 +63,7 @@ func TestRestoreDrillStopsNoNodeOfTheOriginal(t *testing.T) {
 					drill.stop()
 				}
 				if !test.inPlace {
-					backup := drill.disk.CrashClone(vfs.KillProcess, nil)
+					backup := drill.disk.Backup()
 					drill = c.add(13, 1, 2, 3)
 					drill.options.NodeID, drill.disk = 3, backup
 				}
