@@ -42,7 +42,7 @@
 // The source files, by job. internal/lint/lists keeps this list complete.
 //
 //	main types         manager.go logdir.go log.go partition_files.go sorted_logs.go options.go errors.go
-//	                   stats.go case_collision.go
+//	                   stats.go case_collision.go keeper_dir.go
 //	appending          append.go append_wait.go append_duplicate.go roll_without_fsync.go
 //	reading            read.go read_ahead.go read_budget.go read_limit.go read_whole.go read_verify.go
 //	                   search.go
@@ -175,4 +175,5 @@
 //  41. Where the retention check rolls segments, none expires before the last stable offset has passed
 //     it, or within Options.BackupLag of its last write, unless space is low; see retention_roll.go.
 //  42. A directory belongs to the log whose name it has exactly, also on a disk that ignores case.
+//  43. No log has a directory that holds the embedded ZooKeeper's data; see keeper_dir.go.
 package storage

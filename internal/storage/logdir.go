@@ -49,6 +49,8 @@ type logDir struct {
 	syncsTransactions bool // log.flush.transactions; constant once the directory is open
 	ignoresCase       bool // in the names of its entries; constant once the directory is open
 
+	keeperEntry string // see findKeeperEntry; constant once the directory is open
+
 	compactionLimit func(*Log) int64                 // Options.CompactionLimit
 	backupLag       func(topic string) time.Duration // Options.BackupLag
 
@@ -278,6 +280,9 @@ func (d *logDir) open(o *Options) error {
 		return errors.Join(err, lock.Close())
 	}
 	d.lock = lock
+	if d.keeperEntry, err = d.findKeeperEntry(o.Config); err != nil {
+		return err
+	}
 	meta, corrupt, err := metafile.ReadCorrected(d.FS(), d.Path(), o.BrokerID)
 	if err != nil {
 		return err
@@ -392,6 +397,8 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 		case strings.HasPrefix(name, canceledPrefix) && !e.IsDir():
 			f.canceled = append(f.canceled, filepath.Join(d.Path(), name))
 		case !d.isDir(e):
+		case d.belongsToKeeper(name):
+			d.log.Warn("not loading directory as a partition: it belongs to the embedded ZooKeeper (keeper.dir)", "dir", d.Path(), "path", name)
 		case layout.IsDeleteDir(name):
 			d.removeLater([]string{filepath.Join(d.Path(), name)}, deleteDelay)
 		case ok:

@@ -374,11 +374,14 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 	m.mu.RLock()
 	d := m.mu.preferred[tp]
 	m.mu.RUnlock()
-	if d == nil || !d.Online() {
-		d = m.emptiest()
+	if d == nil || !d.Online() || d.belongsToKeeper(tp.String()) {
+		d = m.emptiest(tp)
 	}
 	if d == nil {
 		return nil, ErrNoDir
+	}
+	if err := d.checkKeeperEntry(tp); err != nil {
+		return nil, err
 	}
 	if c == nil {
 		c = m.topic(tp.Topic)

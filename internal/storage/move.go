@@ -97,6 +97,9 @@ func (m *Manager) Move(tp wire.TopicPartition, dir string) error {
 	if m.cancelStranded(l); l.dir() == d {
 		return nil
 	}
+	if err := d.checkKeeperEntry(tp); err != nil {
+		return err
+	}
 	if err := d.checkCase(tp); err != nil {
 		return err
 	}

@@ -3,6 +3,8 @@ package storage
 import (
 	"cmp"
 	"slices"
+
+	"barnabas/internal/protocol/wire"
 )
 
 // Cordoned reports whether cordoned.log.dirs includes the log directory at path.
@@ -36,10 +38,10 @@ func (m *Manager) aboveLimit(d *logDir) bool {
 // directories. A smaller one may be two readings of one file system.
 const clearlyEmptier = 10
 
-// emptiest returns the best online directory for a new log: one that is not full, not
+// emptiest returns the best online directory for a new log: one that can have its name, is not full, not
 // cordoned, below the disk limit, has the fewest logs and the most space, in that order.
 // An assigned replica must be created even if all are cordoned.
-func (m *Manager) emptiest() *logDir {
+func (m *Manager) emptiest(tp wire.TopicPartition) *logDir {
 	if m.placed == nil && len(m.dirs) > 1 {
 		m.placed = map[*logDir]int{}
 		for _, l := range m.everyLog() {
@@ -48,6 +50,8 @@ func (m *Manager) emptiest() *logDir {
 	}
 	rank := func(d *logDir) int {
 		switch {
+		case d.belongsToKeeper(tp.String()):
+			return 4
 		case d.space.Full(), d.space.Denied():
 			return 3
 		case m.Cordoned(d.Path()):

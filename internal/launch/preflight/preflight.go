@@ -159,7 +159,7 @@ func Load(in Input) *Report {
 	return r
 }
 
-// warnOfKeeperAmongPartitions is no error, because such a node works until the topic is created.
+// warnOfKeeperAmongPartitions is no error, because such a node serves every other partition.
 func (r *Report) warnOfKeeperAmongPartitions() {
 	c := r.Config
 	keeperDir, _ := filepath.Abs(c.String("keeper.dir")) // a failure matches no other directory
@@ -171,8 +171,8 @@ func (r *Report) warnOfKeeperAmongPartitions() {
 		return
 	}
 
-	r.Warnings = append(r.Warnings, Finding{Key: "keeper.dir", Message: "keeper.dir is also a log directory, where a topic named " +
-		`"version" would take the directory version-2 for its partition, and delete all metadata with it. ` +
+	r.Warnings = append(r.Warnings, Finding{Key: "keeper.dir", Message: "keeper.dir is also a log directory, which therefore cannot hold " +
+		`partition 2 of a topic named "version". A release before 0.10.1 would delete all metadata with that topic. ` +
 		"Stop the node, move version-2, secret and quorum into another directory, and set keeper.dir to that"})
 }
 

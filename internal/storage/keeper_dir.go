@@ -1,0 +1,64 @@
+package storage
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/layout"
+)
+
+// The embedded ZooKeeper keeps its data in keeper.dir/version-2. In a log directory, that is also the name of
+// partition 2 of the topic "version", and keeper.dir itself may have a name such as keeper-1. Such an entry never
+// enters the table of logs, so nothing renames or removes it (invariant 43).
+const keeperDataDir = "version-2"
+
+// findKeeperEntry returns the entry of the directory that leads to the embedded ZooKeeper's data, if it is
+// named like a partition. Otherwise it returns "".
+func (d *logDir) findKeeperEntry(c *config.Broker) (string, error) {
+	if !c.EmbeddedKeeper() || c.BrokerOnly() {
+		return "", nil
+	}
+	path, err := filepath.Abs(filepath.Join(c.String("keeper.dir"), keeperDataDir))
+	if err != nil {
+		return "", err
+	}
+
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		name := filepath.Base(path)
+		if _, ok := layout.ParsePartitionDir(name); ok && d.hasPath(filepath.Dir(path)) {
+			return name, nil
+		}
+	}
+	return "", nil
+}
+
+// hasPath reports whether an absolute path leads to the directory, perhaps through a link or another mount.
+func (d *logDir) hasPath(path string) bool {
+	if path == d.Path() {
+		return true
+	}
+	other, err := d.FS().Stat(path)
+	if err != nil {
+		return false
+	}
+	own, err := d.FS().Stat(d.Path())
+	return err == nil && os.SameFile(own, other)
+}
+
+// belongsToKeeper reports whether an entry of the directory is reserved for the embedded ZooKeeper.
+func (d *logDir) belongsToKeeper(name string) bool {
+	return name == d.keeperEntry || d.ignoresCase && strings.EqualFold(name, d.keeperEntry)
+}
+
+// checkKeeperEntry fails if a partition would get the embedded ZooKeeper's directory.
+func (d *logDir) checkKeeperEntry(tp wire.TopicPartition) error {
+	if !d.belongsToKeeper(tp.String()) {
+		return nil
+	}
+	return fmt.Errorf("%s belongs to the embedded ZooKeeper (keeper.dir) and cannot hold a partition; leave it there, "+
+		"and reassign %s to another broker or delete topic %s", filepath.Join(d.Path(), d.keeperEntry), tp, tp.Topic)
+}
