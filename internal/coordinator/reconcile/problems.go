@@ -27,6 +27,7 @@ var producerUnreconciled = problem.Define(problem.Definition{
 var transactionHanging = problem.Define(problem.Definition{
 	Code: "transaction-hanging", Severity: problem.Degraded,
 	Meaning: "A partition has an open transaction that no coordinator will end, so `read_committed` consumers stop before it. " +
+		"With `log.roll.by.retention.enable`, it also holds back retention until disk space is low. " +
 		"Either no known loss explains it, or it was open at a loss and its coordinator may run Kafka or an earlier release.",
 	Remedy:  "Abort it with `barnabas transactions abort`.",
 	Runbook: "docs/operate/durability.md#after-a-possible-loss",
