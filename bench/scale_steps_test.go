@@ -34,11 +34,17 @@ func TestScaleBesideKafka(t *testing.T) {
 	}
 }
 
-// TestScaleOneReplica takes four brokers through those steps with 200,000 partitions of one replica, or
-// BARNABAS_BENCH_ONE_REPLICA.
+// TestScaleOneReplica takes four brokers through those steps with 40,000 and 200,000 partitions of one replica.
+// BARNABAS_BENCH_ONE_REPLICA changes the larger size, of which the smaller is a fifth.
 func TestScaleOneReplica(t *testing.T) {
-	size := clusterSize{topics: sizeFrom(t, "BARNABAS_BENCH_ONE_REPLICA", 200_000) / 20, partitionsPerTopic: 20, replicas: 1}
-	runSteps(t, system{name: "barnabas"}, size)
+	topics := sizeFrom(t, "BARNABAS_BENCH_ONE_REPLICA", 200_000) / 20
+	small := runSteps(t, system{name: "barnabas"}, clusterSize{topics: topics / 5, partitionsPerTopic: 20, replicas: 1})
+	large := runSteps(t, system{name: "barnabas"}, clusterSize{topics: topics, partitionsPerTopic: 20, replicas: 1})
+
+	for i, step := range large {
+		fmt.Printf("%-50s against a fifth of the partitions: elapsed %5.1f   CPU %5.1f\n",
+			step.name, step.elapsed.Seconds()/small[i].elapsed.Seconds(), step.cpu.Seconds()/small[i].cpu.Seconds())
+	}
 }
 
 // sizeFrom returns the number in an environment variable, or a default if it is not set.
@@ -114,6 +120,8 @@ func runSteps(t *testing.T, s system, size clusterSize) (costs []stepCost) {
 	// The broker that was stopped leads nothing unless its replicas are the only ones.
 	killed := c.Nodes[slices.IndexFunc(c.Nodes, func(n *fixture.Node) bool { return n != stopped && int32(n.ID) != controllerOf(c) })]
 	if size.replicas == 1 {
+		// After a clean shutdown a log is loaded on first use, which must not count towards the next step.
+		step("write to each, which loads that broker's logs", writer.write)
 		step("kill -9 and start, until each takes writes", func() {
 			killed.Kill()
 			killed.Restart(t)
