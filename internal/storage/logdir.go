@@ -308,10 +308,15 @@ func (d *logDir) readMarkers(boot string) error {
 	}
 	if err == nil {
 		d.cleanAt = vfs.Changed(info)
-		// If it reappeared after a power loss, recovery would be skipped.
-		if err := errors.Join(d.FS().Remove(clean), d.FS().SyncDir(d.Path())); err != nil {
+		if err := d.FS().Remove(clean); err != nil {
 			return err
 		}
+	}
+
+	// If the marker reappeared after a power loss, recovery would be skipped. And a run that was killed may have
+	// created or renamed partition directories without an fsync (invariant 45).
+	if err := d.FS().SyncDir(d.Path()); err != nil {
+		return err
 	}
 	d.sameCache, err = samePageCache(d.FS(), d.Path(), boot)
 	return err

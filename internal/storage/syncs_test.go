@@ -74,3 +74,40 @@ func TestALogDirectoryWithNewParentsSurvivesAPowerLoss(t *testing.T) {
 		t.Fatal("the fsynced record is gone")
 	}
 }
+
+// A killed process leaves files and names that only the page cache has. The next one must not take them for durable.
+func TestAnFsyncedRecordSurvivesAPowerLossThatFollowsAKill(t *testing.T) {
+	id := wire.UUID{1}
+	for name, beforeKill := range map[string]func(*Log){
+		"created": func(*Log) {},
+		"written": func(l *Log) { appendPlain(t, l, 1, 1000, "v") },
+		"rolled": func(l *Log) {
+			appendPlain(t, l, 1, 1000, "v")
+			must(t, l.checkpoint())
+			must(t, l.dir().saveRecoveryPoints(true))
+			roll(t, l)
+		},
+	} {
+		for cleanRestarts := range 2 {
+			r := newTestReplica(t)
+			must(t, r.l.SetTopicID(id))
+			beforeKill(r.l)
+			killed := r.fs.CrashClone(vfs.KillProcess, nil)
+			r = r.reopenedOn(killed, killed)
+			for range cleanRestarts {
+				r.restart(func() {})
+			}
+			appendPlain(t, r.l, 1, 1000, "v")
+			must(t, r.l.Flush())
+
+			after := open(t, options(t, killed.CrashClone(vfs.LoseUnsynced, nil), r.c))
+			if l, ok := after.Log(tp0); !ok {
+				t.Errorf("%s, %d clean restarts: the log is gone, want it kept", name, cleanRestarts)
+			} else if l.EndOffset() != r.l.EndOffset() || l.TopicID() != id {
+				t.Errorf("%s, %d clean restarts: end offset %d and topic id %s, want %d and %s",
+					name, cleanRestarts, l.EndOffset(), l.TopicID(), r.l.EndOffset(), id)
+			}
+			must(t, after.Close())
+		}
+	}
+}

@@ -39,6 +39,9 @@ func (t *TopicID) Write(d *Dir, id wire.UUID) error {
 	return nil
 }
 
+// AssumeUnsynced is for loading: the previous run may have ended before it had synced the file.
+func (t *TopicID) AssumeUnsynced() { t.unsynced.Store(true) }
+
 // Unsynced reports whether a power loss could take the id.
 func (t *TopicID) Unsynced() bool { return t.unsynced.Load() }
 
