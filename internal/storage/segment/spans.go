@@ -293,9 +293,16 @@ func (s *Segment) TruncatedSpans(size, end int64) manifest.Spans {
 	if HashBatches(ref.File, &kept, pos, size, MaxOffset) != nil {
 		return spans
 	}
+	var mismatch uint32
 	if whole := kept; s.Damage.Load() == nil && HashBatches(ref.File, &whole, pos, pos+old[n].Size, MaxOffset) == nil {
-		kept.Hash ^= whole.Hash ^ old[n].Hash
+		mismatch = whole.Hash ^ old[n].Hash
 	}
+
+	// The last header may be corrupt, and no repair could match a span with its offsets.
+	if mismatch != 0 || kept.End > end {
+		kept.End = end
+	}
+	kept.Hash ^= mismatch
 	spans[n] = kept
 	return spans
 }
