@@ -2,9 +2,11 @@ package storage
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -256,5 +258,181 @@ func TestKafkasMetaPropertiesGetsTheComment(t *testing.T) {
 		if got := string(readFile(t, mem, "/d/"+layout.MetaFile)); got != kafkas+metafile.FormatIdentityComment(Identity{BrokerID: 1, ClusterID: "cluster"}) {
 			t.Errorf("meta.properties is %q", got)
 		}
+	}
+}
+
+// batchFields has the size of each field of a batch's header, and then of a marker's record.
+var batchFields = []struct {
+	name string
+	size int
+}{
+	{"base offset", 8}, {"length", 4}, {"leader epoch", 4}, {"magic", 1}, {"checksum", 4}, {"attributes", 2},
+	{"last offset delta", 4}, {"first timestamp", 8}, {"max timestamp", 8},
+	{"producer id", 8}, {"producer epoch", 2}, {"base sequence", 4}, {"record count", 4},
+	{"record header", 7}, {"marker type", 2}, {"marker version", 3}, {"coordinator epoch", 4},
+}
+
+// logOfManyProducers has 14 batches of one record, of which the first has a segment to itself. The
+// transactions of producers 2 and 3 are open.
+func logOfManyProducers(t *testing.T, policy string) *testReplica {
+	// With a full index, a truncation finds its place past a corrupt length.
+	r := newTestReplica(t, "index.interval.bytes", "1", "cleanup.policy", policy)
+	produce := func(id int64, sequence int32, transactional bool) {
+		o := record.BatchOptions{Transactional: transactional, Producer: &record.Producer{ID: id, Sequence: sequence}}
+		keyed(t, r.l, o, r.c.Now().UnixMilli(), fmt.Sprint(id, "/", sequence), "long as a marker")
+	}
+
+	produce(4, 0, false)
+	roll(t, r.l)
+	produce(2, 0, true)
+	mark(t, r.l, 2, true)
+	produce(1, 0, true)
+	produce(3, 0, true)
+	mark(t, r.l, 1, false)
+	produce(4, 1, false)
+	produce(4, 2, false)
+	produce(5, 0, false)
+	produce(1, 1, true)
+	produce(2, 1, true)
+	produce(2, 2, true)
+	mark(t, r.l, 1, true)
+	keyed(t, r.l, record.BatchOptions{}, 1, "truncated", "v")
+	return r
+}
+
+// producerView describes what producers and read_committed consumers see of the log.
+func (r *testReplica) producerView() string {
+	producers, err := r.l.Producers()
+	must(r.t, err)
+	r.l.SetHighWatermark(r.l.EndOffset())
+	return fmt.Sprintf("producers %v, stable below %d, committed %v", producers, r.l.LastStableOffset(), committedView(r.t, r.l))
+}
+
+// A truncation replays the batches' headers, and so takes a corrupt one into the producer state.
+//
+//race:off tries corruption at many places
+func TestNoFlippedBitInABatchOutlastsItsRepair(t *testing.T) {
+	rng := seed(t)
+	data := readFile(t, logOfManyProducers(t, "delete").fs, segmentFile(1))
+	batchAt := 0
+	for batches := record.Split(data); batches.Next() && batches.Batch().BaseOffset() < 13; batchAt += len(batches.Batch()) {
+		fieldAt := batchAt
+		for _, field := range batchFields {
+			// The low bits turn a value into a neighbor's, bits 4 and 5 are the flags of transactions, and the last is the sign.
+			for _, bit := range []int{0, 1, 4, 5, 8*field.size - 1} {
+				meanwhile := eventsBeforeRepair[rng.IntN(len(eventsBeforeRepair))]
+				policy := []string{"delete", "compact"}[rng.IntN(2)]
+				name := fmt.Sprintf("offset %d, %s, bit %d, %s, %s", batches.Batch().BaseOffset(), field.name, bit, policy, meanwhile)
+				t.Run(name, func(t *testing.T) {
+					flipTruncateAndRepair(t, 8*(fieldAt+field.size-1-bit/8)+bit%8, policy, meanwhile)
+				})
+			}
+			fieldAt += field.size
+		}
+	}
+}
+
+var eventsBeforeRepair = []string{"nothing", "restart", "markers", "replayed markers"}
+
+func flipTruncateAndRepair(t *testing.T, bit int, policy, meanwhile string) {
+	r, peer := logOfManyProducers(t, policy), logOfManyProducers(t, policy)
+	compare := func(when string) {
+		t.Helper()
+		if got, want := r.producerView(), peer.producerView(); got != want {
+			t.Fatalf("%s:\n got %s\nwant %s", when, got, want)
+		}
+	}
+	endTransactions := func() {
+		for _, replica := range []*testReplica{r, peer} {
+			for i, marker := range []record.Batch{control(t, 2, 0, false, 1), control(t, 3, 0, true, 1)} {
+				binary.BigEndian.PutUint64(marker, uint64(13+i)) // base offset
+				binary.BigEndian.PutUint32(marker[12:], 0)       // leader epoch
+				_, err := replica.l.AppendFollower(marker)
+				must(t, err)
+			}
+			replica.l.SetHighWatermark(15)
+		}
+	}
+
+	must(t, peer.l.TruncateTo(13))
+	must(t, r.l.checkpoint())
+	r.flip(1, bit)
+	must(t, r.l.TruncateTo(13))
+	if r.l.LastStableOffset() < peer.l.LastStableOffset() && !r.l.Damaged() {
+		t.Errorf("last stable offset = %d without known damage, want %d", r.l.LastStableOffset(), peer.l.LastStableOffset())
+	}
+
+	switch meanwhile {
+	case "restart":
+		r.restart(func() {})
+		must(t, r.l.ready())
+	case "markers":
+		endTransactions()
+	case "replayed markers":
+		endTransactions()
+		must(t, r.m.Close())
+		remove(t, r.fs, "/d/"+layout.CleanFile)
+		mem := r.killedWithoutSnapshots()
+		r = r.reopenedOn(mem, mem)
+	}
+	must(t, r.l.inspect(1))
+	must(t, r.repairFrom(peer))
+	if !slices.Equal(r.bytes(), peer.bytes()) {
+		t.Fatal("the repaired log differs from the peer's, want the same bytes")
+	}
+	compare("after the repair")
+
+	// Producers describes only the last batch of each, and this retries an earlier one.
+	retry := batch(t, record.BatchOptions{Producer: &record.Producer{ID: 4, Sequence: 1}}, 1, 1, "v")
+	if got, ok := r.l.mu.producers.Duplicate(retry); !ok || got.LastOffset != 6 {
+		t.Errorf("a retry is a duplicate: %v, of offset %d; want that of offset 6", ok, got.LastOffset)
+	}
+
+	r.restart(func() {})
+	compare("after a restart")
+	for _, replica := range []*testReplica{r, peer} {
+		must(t, replica.l.TruncateTo(13))
+	}
+	compare("after another truncation")
+	endTransactions()
+	compare("after the last markers")
+}
+
+// A replay up to the log end would hold up the log's fsyncs for as long as it reads.
+func TestARepairReadsNoLaterSegmentIfTheProducersAreRight(t *testing.T) {
+	build := func() *testReplica {
+		r := logOfManyProducers(t, "delete")
+		mark(t, r.l, 2, true)
+		mark(t, r.l, 3, false)
+		roll(t, r.l)
+		r.produceTxn(1, 2, "later")
+		roll(t, r.l)
+		return r
+	}
+	r, peer := build(), build()
+	r.flip(1, 8*70)
+	must(t, r.l.inspect(1))
+	must(t, r.m.Close())
+
+	fsys, reads := countOf(r.fs, vfs.OpRead, func(name string) bool { return name == segmentFile(16) })
+	r = r.reopenedOn(r.fs, fsys)
+	r.wantDamage("1-1")
+	*reads = 0
+	must(t, r.repairFrom(peer))
+	if *reads != 0 {
+		t.Errorf("reads of the later segment = %d, want 0", *reads)
+	}
+}
+
+func TestAnAcceptedLossEndsTheTransactionOfACorruptProducerID(t *testing.T) {
+	r := logOfManyProducers(t, "delete")
+	r.flip(1, 8*50+5)
+	must(t, r.l.TruncateTo(13))
+	r.wantDamage("1-1")
+
+	r.acceptLoss(1, 2, wire.OutcomeUndecided)
+	must(t, r.repairFrom())
+	if got := r.l.LastStableOffset(); got != 4 {
+		t.Errorf("last stable offset = %d, want 4, where producer 3 began", got)
 	}
 }

@@ -65,7 +65,8 @@
 //	finding damage     damage.go removed_dir.go removed_segment.go scrub.go scrub_aborts.go scrub_indexes.go
 //	                   scrub_txnindex.go
 //	repair             repair.go repair_aborts.go repair_commit.go repair_compacted.go
-//	                   repair_lost_offsets.go repair_markers.go repair_skip.go repair_unreadable.go
+//	                   repair_lost_offsets.go repair_markers.go repair_producers.go repair_skip.go
+//	                   repair_unreadable.go
 //	kept files         quarantine.go stray.go kept_file_counts.go
 //	disk space         space.go nospace.go transient_bytes.go
 //	several disks      placement.go move.go move_promote.go move_stranded.go duplicate_dirs.go
@@ -176,4 +177,7 @@
 //     it, or within Options.BackupLag of its last write, unless space is low; see retention_roll.go.
 //  42. A directory belongs to the log whose name it has exactly, also on a disk that ignores case.
 //  43. No log has a directory that holds the embedded ZooKeeper's data; see keeper_dir.go.
+//  44. A repair that makes a log whole also corrects what a replay of that segment has left in the producer
+//     state; see repair_producers.go.
+//  45. After a crash, no fsynced record depends on a name or topic id that the previous run has left unsynced.
 package storage

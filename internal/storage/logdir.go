@@ -54,6 +54,8 @@ type logDir struct {
 	compactionLimit func(*Log) int64                 // Options.CompactionLimit
 	backupLag       func(topic string) time.Duration // Options.BackupLag
 
+	producerExpiration func() time.Duration // producer.id.expiration.ms
+
 	flushTime stats.Histogram
 
 	notified           atomic.Bool // OnDirFailure was called
@@ -156,6 +158,7 @@ func (m *Manager) newLogDir(path string, volume segment.Volume, expectRepairs fu
 
 	d.Disk = disk.New(volume.Cache.Fs, path, o.Logger, d.wakeFlusher) // the flusher calls OnDirFailure
 	d.volume.Fail = d.Fail
+	d.producerExpiration = func() time.Duration { return m.config.Load().Duration("producer.id.expiration.ms") }
 	d.logsChanged()
 	return d
 }

@@ -162,6 +162,7 @@ type rewrite struct {
 	copied, lost int64       // bytes and offsets
 	skipped      []wire.Loss // the lost offsets
 	markers      segment.HoleMarkers
+	records      int64      // in the new segment
 	parts        []*rewrite // of a copy of many segments
 }
 

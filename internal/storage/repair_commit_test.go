@@ -7,11 +7,11 @@ func TestTheReplayAfterARepairGoesOnlyAsFarAsItsTransactions(t *testing.T) {
 		{}:                                   stopReplay,
 		{atLogEnd: true}:                     stopReplay,
 		{repairedOpen: true}:                 replayNext,
-		{anyEnded: true}:                     replayNext,
+		{wrongState: true}:                   replayNext,
 		{repairedOpen: true, atLimit: true}:  stopReplay,
-		{anyEnded: true, atLimit: true}:      stopReplay,
+		{wrongState: true, atLimit: true}:    stopReplay,
 		{repairedOpen: true, atLogEnd: true}: updateProducers,
-		{anyEnded: true, atLogEnd: true}:     updateProducers,
+		{wrongState: true, atLogEnd: true}:   updateProducers,
 	} {
 		if got := decideReplay(facts); got != want {
 			t.Errorf("%+v: step = %q, want %q", facts, got, want)

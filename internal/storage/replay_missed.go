@@ -106,6 +106,7 @@ func (r *rewrite) replayWhole(p *producerstate.State) (aborted []txnindex.Entry,
 			aborted = append(aborted, done.Txn)
 		}
 		r.noteMarker(h, at)
+		r.records += int64(h.Count())
 		return err
 	}
 	if err := v.Run(0, v.Size); err != nil {

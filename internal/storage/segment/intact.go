@@ -10,13 +10,19 @@ import (
 )
 
 // EachIntactBatch is EachBatch for a caller that derives state from the batches, and so must not miss one
-// unawares. It passes corrupt bytes and bad sectors, and continues with the batches after them. complete is
-// false if it has passed any, or if the file is missing. An EIO that does not recur costs no batch.
+// unawares. It skips corrupt bytes and bad sectors, and continues with the batches after them. complete is
+// false if it has skipped any, or if the file is missing. An EIO that does not recur costs no batch.
 func (s *Segment) EachIntactBatch(from int64, buf []byte, f func(*Segment, *Scanner) error) (complete bool, err error) {
 	lastPos := int64(-1) // of the last batch that f has taken
 	first, found, err := s.Locate(from, s.Size.Load())
 	if err == nil && found {
+		next := s.Base
 		err = s.scanHeaders(first.Pos, buf, func(s *Segment, sc *Scanner) error {
+			if err := s.checkOffset(sc, next); err != nil {
+				return err
+			}
+			next = sc.Header.NextOffset()
+
 			err := f(s, sc)
 			if err == nil {
 				lastPos = sc.Pos
@@ -35,6 +41,40 @@ func (s *Segment) EachIntactBatch(from int64, buf []byte, f func(*Segment, *Scan
 		return false, nil
 	}
 	return complete, err
+}
+
+// checkOffset fails if the current batch overlaps a neighbor, since no checksum covers its offset. next is
+// the offset after the preceding batch.
+func (s *Segment) checkOffset(sc *Scanner, next int64) error {
+	h := sc.Header
+	if h.Magic() < 2 || h.BaseOffset() == next {
+		return nil
+	}
+
+	// Compaction leaves gaps, so only what follows can show that an offset is too high.
+	successor, err := sc.peek()
+	if err != nil {
+		return err
+	}
+	var limit int64
+	if successor != nil {
+		limit = successor.BaseOffset()
+	} else {
+		limit = s.endAt(sc.Next)
+	}
+
+	if h.BaseOffset() < next || h.NextOffset() > limit {
+		return s.Corrupt(-1, sc.Pos, ErrOrder)
+	}
+	return nil
+}
+
+// endAt returns an offset that no batch in the first size bytes reaches.
+func (s *Segment) endAt(size int64) int64 {
+	if spans := s.Spans.All(); len(spans) > 0 && spans.Size() >= size {
+		return spans[len(spans)-1].End
+	}
+	return MaxOffset
 }
 
 // endsAtBadHeader reports whether a scan has stopped because no batch begins where the next one should.
@@ -58,7 +98,8 @@ func (s *Segment) eachVerifiedAfter(lastPos, from int64, f func(*Segment, *Scann
 	}
 
 	complete := true
-	v := Verifier{File: file, Size: s.Size.Load(), Base: s.Base, End: MaxOffset}
+	size := s.Size.Load()
+	v := Verifier{File: file, Size: size, Base: s.Base, End: s.endAt(size)}
 	v.Each = func(h record.Batch, at Extent) error {
 		if at.Pos <= lastPos || at.End <= from {
 			return nil

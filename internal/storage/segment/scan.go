@@ -154,6 +154,18 @@ func (s *Scanner) checkSuccessor() error {
 	return cmp.Or(readErr, err)
 }
 
+// peek returns the unverified header after the current batch, or nil. It does not move the scanner.
+func (s *Scanner) peek() (record.Batch, error) {
+	if off := s.Next - s.At; off+record.BatchHeaderSize <= int64(s.Have) {
+		return s.Window[off : off+record.BatchHeaderSize], nil
+	}
+	h, err := headerAt(s.File, s.Next, s.end)
+	if err == io.EOF { // the file has shrunk
+		return nil, ErrTorn
+	}
+	return h, err
+}
+
 // headerAt returns the unverified batch header at a position, or nil if it is out of bounds.
 func headerAt(file io.ReaderAt, pos, size int64) (record.Batch, error) {
 	if pos < 0 || pos+record.BatchHeaderSize > size {
