@@ -48,6 +48,11 @@ type absences struct {
 	registrations int64 // ever created under /brokers/ids
 	zxid          int64 // of the last change of its children
 	bounds        map[wire.TopicPartition]map[int32]bound
+
+	// Most updates change nothing, and a larger cluster needs more of them to get through a restart.
+	// So they share the bounds and their encoding with their predecessor until they change one.
+	ownsBounds bool   // the outer map is not shared; the inner ones always may be
+	text       string // the result of encode; empty if unknown
 }
 
 // bound limits the acknowledged records of an absent replica.
@@ -59,30 +64,73 @@ type bound struct {
 	epoch      int32 // the leader epoch in which it was recorded, or -1
 }
 
-func (a *absences) set(tp wire.TopicPartition, broker int32, b bound) {
-	if a.bounds[tp] == nil {
-		a.bounds[tp] = map[int32]bound{}
+// inherit takes over the bounds of a predecessor, without copying them.
+func (a *absences) inherit(old *absences) {
+	a.bounds = old.bounds
+	if a.registrations == old.registrations && a.zxid == old.zxid {
+		a.text = old.text
 	}
-	a.bounds[tp][broker] = b
 }
 
-// encode returns the file's content without its checksum, or "" if none is needed.
+// beginChange makes the outer map writable.
+func (a *absences) beginChange() {
+	if a.bounds == nil {
+		a.bounds = map[wire.TopicPartition]map[int32]bound{}
+	} else if !a.ownsBounds {
+		a.bounds = maps.Clone(a.bounds)
+	}
+	a.ownsBounds = true
+	a.text = ""
+}
+
+func (a *absences) set(tp wire.TopicPartition, broker int32, b bound) {
+	bounds := map[int32]bound{}
+	maps.Copy(bounds, a.bounds[tp])
+	bounds[broker] = b
+
+	a.beginChange()
+	a.bounds[tp] = bounds
+}
+
+func (a *absences) remove(tp wire.TopicPartition, broker int32) {
+	bounds := a.bounds[tp]
+	if _, ok := bounds[broker]; !ok {
+		return
+	}
+
+	a.beginChange()
+	switch {
+	case len(bounds) > 1:
+		a.bounds[tp] = maps.Clone(bounds)
+		delete(a.bounds[tp], broker)
+	case len(a.bounds) > 1:
+		delete(a.bounds, tp)
+	default:
+		a.bounds = nil // an emptied map would keep its memory
+	}
+}
+
+// encode returns the file's content without its checksum, or "" if none is needed. It keeps
+// the result, so it must be called before a is published.
 func (a *absences) encode() string {
-	var lines []string
+	if a.text != "" || len(a.bounds) == 0 {
+		return a.text
+	}
+
+	lines := make([]string, 0, len(a.bounds))
 	for tp, bounds := range a.bounds {
 		for broker, b := range bounds {
-			fields := []any{tp.Topic, tp.Partition, broker, b.offset}
-			if !b.fetchFence {
-				fields = append(fields, "led")
+			led := " led"
+			if b.fetchFence {
+				led = ""
 			}
-			lines = append(lines, fmt.Sprintln(append(fields, b.epoch)...))
+			lines = append(lines, fmt.Sprintf("%s %d %d %d%s %d\n", tp.Topic, tp.Partition, broker, b.offset, led, b.epoch))
 		}
 	}
-	if len(lines) == 0 {
-		return ""
-	}
 	slices.Sort(lines)
-	return fmt.Sprintln(a.registrations, a.zxid) + strings.Join(lines, "")
+
+	a.text = fmt.Sprintln(a.registrations, a.zxid) + strings.Join(lines, "")
+	return a.text
 }
 
 func decodeAbsences(data []byte) (*absences, error) {
@@ -90,7 +138,7 @@ func decodeAbsences(data []byte) (*absences, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &absences{bounds: map[wire.TopicPartition]map[int32]bound{}}
+	a := &absences{}
 	header, rest, _ := strings.Cut(string(text), "\n")
 	if _, err := fmt.Sscan(header, &a.registrations, &a.zxid); err != nil {
 		return nil, err
@@ -199,6 +247,7 @@ func (m *Member) updateAbsences(ctx context.Context, affected []*replica.Partiti
 	defer m.observing.Store(nil)
 	old := m.absent.Load()
 	if next.explains(old, live) {
+		next.inherit(old)
 		for tp, bounds := range old.bounds {
 			_, hosted := m.logs.Log(tp)
 			for broker, b := range bounds {
@@ -208,8 +257,8 @@ func (m *Member) updateAbsences(ctx context.Context, affected []*replica.Partiti
 					needed := unreachable[broker] != "" || p == nil || p.View().LeaderID == znode.NoLeader
 					back = back && (czxid > old.zxid || !needed) || m.hasReturned(broker)
 				}
-				if hosted && !back {
-					next.set(tp, broker, b)
+				if !hosted || back {
+					next.remove(tp, broker)
 				}
 			}
 		}
@@ -225,7 +274,7 @@ func (m *Member) updateAbsences(ctx context.Context, affected []*replica.Partiti
 			}
 		}
 	}
-	maps.DeleteFunc(next.bounds, func(_ wire.TopicPartition, b map[int32]bound) bool { return len(b) == 0 })
+
 	m.saveAbsences(next.encode()) // first, because Withholds ends with the next line
 	m.absent.Store(next)
 	return nil
@@ -255,7 +304,7 @@ func (m *Member) withdrawBounds(tp wire.TopicPartition, follower int32) {
 		return
 	}
 	old := m.absent.Load()
-	next := &absences{old.registrations, old.zxid, map[wire.TopicPartition]map[int32]bound{}}
+	next := &absences{registrations: old.registrations, zxid: old.zxid}
 	for partition, bounds := range old.bounds { // all at once, for a single fsync
 		for broker, b := range bounds {
 			if broker != follower || b.fetchFence {
@@ -290,7 +339,7 @@ func (a *absences) observe(p *replica.Partition, broker int32) {
 	case inactive && p.View() == view:
 		a.set(p.TopicPartition, broker, bound{offset: end, at: now, epoch: view.LeaderEpoch})
 	default:
-		delete(a.bounds[p.TopicPartition], broker)
+		a.remove(p.TopicPartition, broker)
 	}
 }
 
@@ -320,7 +369,7 @@ func (m *Member) readRegistrations(ctx context.Context) (*absences, map[int32]in
 	}
 	// Cversion counts creations and deletions.
 	created := (int64(parent.Stat.Cversion) + int64(parent.Stat.NumChildren)) / 2
-	return &absences{created, parent.Stat.Pzxid, map[wire.TopicPartition]map[int32]bound{}}, live, nil
+	return &absences{registrations: created, zxid: parent.Stat.Pzxid}, live, nil
 }
 
 func (m *Member) saveAbsences(text string) {
