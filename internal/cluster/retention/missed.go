@@ -41,8 +41,8 @@ func (p *Policy) Problems(context.Context) ([]problem.Problem, error) {
 		cause := fmt.Sprintf("broker %d leads %s from offset %d on, but some of brokers %v hold records from offset %d on",
 			p.o.BrokerID, tp, start, holders, lowest)
 		advice := fmt.Sprintf("Turn off balance.auto.enable meanwhile, and remove none of those replicas yet, since one may have the only copy. "+
-			"Make one of those brokers the preferred leader, and elect it. Once the partition starts at offset %d, "+
-			"remove each other replica and add it again: the election ends this warning, but copies nothing. "+
+			"Make one of those brokers the preferred leader, and elect it. Try each in turn until the partition starts at offset %d. "+
+			"Then remove each other replica and add it again: the election ends this warning, but copies nothing. "+
 			"If the records below offset %d were deleted on purpose, delete them again instead.", lowest, start)
 		problems = append(problems, LeaderStartsLate.New(problem.Topic(tp.Topic), cause, problem.Remedy{Text: advice}))
 	}
