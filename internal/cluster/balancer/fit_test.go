@@ -1,26 +1,63 @@
 package balancer
 
 import (
-	"maps"
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"strings"
 	"testing"
 
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/zookeeper"
 )
 
-func TestThePlannedSizeOfATopicIncludesThePartitionsThatStay(t *testing.T) {
-	c := &balance.Cluster{Partitions: []balance.Partition{
-		{TopicPartition: wire.TopicPartition{Topic: "lowered"}, Replicas: []int32{1, 2}},
-		{TopicPartition: wire.TopicPartition{Topic: "raised"}, Replicas: []int32{1}},
-		{TopicPartition: wire.TopicPartition{Topic: "raised", Partition: 1}, Replicas: []int32{2, 3}},
-	}}
-	plan := &balance.Plan{Moves: []balance.Move{
-		{Topic: "lowered", From: []int32{1, 2}, To: []int32{1}},
-		{Topic: "raised", From: []int32{1}, To: []int32{1, 2}},
-	}}
+func TestAFactorThatOutgrowsTheTopicsZnodeIsRejected(t *testing.T) {
+	server, err := keeper.Open(keeper.Options{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { server.Close() })
+	dial := func(ctx context.Context, _ string) (net.Conn, error) { return server.Dial(ctx) }
 
-	want := map[string]int{"raised": len(`{"removing_replicas":{},"partitions":{"0":[1,2],"1":[2,3]},"adding_replicas":{},"version":3}`)}
-	if got := plannedSizes(plan, c, map[string]int{"lowered": 1, "raised": 2}); !maps.Equal(got, want) {
-		t.Errorf("sizes = %v, want %v", got, want)
+	// With these ids, a partition of three replicas takes 43 bytes.
+	replicas := []int32{1_000_000_001, 1_000_000_002, 1_000_000_003}
+	for name, c := range map[string]struct {
+		partitions, moved int32
+		maxRequest        int
+		want              error
+	}{
+		"within the limit":          {20_000, 20_000, zookeeper.DefaultMaxRequest, nil},
+		"beyond it":                 {25_000, 25_000, zookeeper.DefaultMaxRequest, wire.InvalidReplicaAssignment},
+		"with partitions that stay": {30_000, 20_000, zookeeper.DefaultMaxRequest, wire.InvalidReplicaAssignment},
+		"within a raised limit":     {25_000, 25_000, 2 << 20, nil},
+	} {
+		zk, err := zookeeper.New(zookeeper.Options{Connect: "embedded", Dial: dial, MaxRequest: c.maxRequest})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(zk.Close)
+		if err := zk.Start(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		cluster, plan := &balance.Cluster{}, &balance.Plan{}
+		for index := range c.partitions {
+			tp := wire.TopicPartition{Topic: "wide", Partition: index}
+			cluster.Partitions = append(cluster.Partitions, balance.Partition{TopicPartition: tp, Replicas: replicas[:2]})
+			if index < c.moved {
+				plan.Moves = append(plan.Moves, balance.Move{Topic: tp.Topic, Partition: index, From: replicas[:2], To: replicas})
+			}
+		}
+
+		s := &Service{o: Options{ZooKeeper: zk}}
+		err = s.checkTopicsFit(t.Context(), plan, cluster, map[string]int{"wide": 3})
+		if !errors.Is(err, c.want) {
+			t.Errorf("%s: error = %v, want %v", name, err, c.want)
+		} else if err != nil && !strings.Contains(err.Error(), "topic wide") {
+			t.Errorf("%s: error = %v, want it to name topic wide", name, err)
+		}
 	}
 }
