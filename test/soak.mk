@@ -7,7 +7,7 @@ RACE := CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=0 GORACE=atexit_sleep
 # Each part of "make soak" is a target of its own, so that a failure repeats only that part.
 SOAK_FAULTS := $(addprefix soak-faults-,files rollback links stops default all)
 SOAK_PROCESSES := $(addprefix soak-test-,$(filter-out simulation,$(patsubst test/%/,%,$(dir $(wildcard test/*/.)))))
-SOAK_PARTS := soak-arm64 soak-seeds soak-client soak-simulation soak-mutations soak-bank soak-backup soak-standby soak-slow-disks \
+SOAK_PARTS := soak-arm64 soak-seeds soak-client soak-simulation soak-mutations soak-bank soak-backup soak-standby soak-slow-disks soak-age \
 	$(SOAK_FAULTS) soak-unit $(SOAK_PROCESSES)
 .PHONY: $(SOAK_PARTS)
 soak: cross fuzz $(SOAK_PARTS)
@@ -24,6 +24,9 @@ CLIENT_TIME ?= 20m
 soak-client:
 	BARNABAS_SEED=random BARNABAS_MODEL_TIME=$(CLIENT_TIME) $(RACE) -tags interop -count=1 -timeout 3h \
 		-run '^TestModel$$' ./test/applications/client | $(TALLY)
+
+soak-age:
+	$(TEST) -tags interop,soak -timeout 2h ./test/brokers/age | $(TALLY)
 
 soak-simulation:
 	BARNABAS_SIMULATION_SEEDS=300 $(TEST) -run '^TestSimulation$$' ./test/simulation | $(TALLY)
@@ -71,7 +74,7 @@ soak-unit:
 	$(SOAK_RACED) ./internal/... ./cmd/... ./client/... ./barnabastest/... | $(TALLY)
 $(SOAK_PROCESSES): soak-test-%:
 	BARNABAS_SOAK=1 ./test/setup
-	$(SOAK_RACED) ./test/$*/... | $(TALLY)
+	$(SOAK_RACED) -skip '^TestNothingGrowsWithAge$$' ./test/$*/... | $(TALLY)
 
 FUZZ ?= 1m
 fuzz:
