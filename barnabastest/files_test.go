@@ -32,7 +32,7 @@ schemas: [{subject: orders-value, schema: '"string"'}]`
 		t.Error(err)
 	}
 	if users, err := kadm.NewClient(client).DescribeUserSCRAMs(t.Context()); len(users["billing"].CredInfos) != 2 {
-		t.Error(users, err)
+		t.Errorf("SCRAM users = %+v, %v; want billing with 2 credentials", users, err)
 	}
 	registry, err := sr.NewClient(sr.URLs(c.SchemaRegistryURLs()...))
 	if err != nil {
@@ -58,6 +58,6 @@ func TestTheFirstUsersComeFromTheirFile(t *testing.T) {
 	defer client.Close()
 	users, err := kadm.NewClient(client).DescribeUserSCRAMs(t.Context())
 	if len(users["admin"].CredInfos) != 1 {
-		t.Error(users, err)
+		t.Errorf("SCRAM users = %+v, %v; want admin with 1 credential", users, err)
 	}
 }

@@ -31,7 +31,7 @@ func TestEveryReplicaDescribesItsProducers(t *testing.T) {
 			t.Fatal(err)
 		}
 		if p := r.Topics[0].Partitions[0]; p.ErrorCode != 0 || len(p.ActiveProducers) != 1 {
-			t.Errorf("%+v", p)
+			t.Errorf("described partition = %+v, want no error and 1 active producer", p)
 		}
 	}
 }

@@ -51,7 +51,7 @@ func TestGroupRecordsObeyTheLimitOfTheOffsetsTopic(t *testing.T) {
 	}
 	limit := []kadm.AlterConfig{{Name: "max.message.bytes", Value: new("10000000")}}
 	if r, err := kadm.NewClient(cl).AlterTopicConfigs(ctx, limit, "__consumer_offsets"); err != nil || r[0].Err != nil {
-		t.Fatal(r, err)
+		t.Fatalf("raising max.message.bytes of the offsets topic = %+v, %v; want no error", r, err)
 	}
 	for assign() != nil { // until the change is applied; the context bounds it
 	}

@@ -58,7 +58,7 @@ func TestBusy(t *testing.T) {
 
 			// A failure of the subtest would bury the results under the logs of all nodes.
 			for _, goal := range missed {
-				t.Error(goal)
+				t.Errorf("missed goal: %s", goal)
 			}
 
 			if job.onKafka {

@@ -61,7 +61,7 @@ func createPlaced(c *fixture.Cluster, topic string, partitions int, place func(i
 		return code != wire.NotController
 	})
 	if code != wire.None && code != wire.TopicAlreadyExists { // as after a lost response
-		c.T().Fatalf("create %s: %v", topic, code)
+		c.T().Fatalf("code of creating topic %s = %v, want NONE", topic, code)
 	}
 	settle(c, topic, partitions)
 }

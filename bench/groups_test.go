@@ -344,7 +344,7 @@ func commitAll(t *testing.T, addr, group string, partitions int32) {
 		t.Fatal(err)
 	}
 	if code := response.(*kmsg.OffsetCommitResponse).Topics[0].Partitions[partitions-1].ErrorCode; code != 0 {
-		t.Fatalf("commit: %d", code)
+		t.Fatalf("OffsetCommit error code = %d, want 0", code)
 	}
 }
 

@@ -69,11 +69,11 @@ func (s *zookeeperSide) connect(t testing.TB) *keepertest.Client {
 		}
 		select {
 		case <-s.p.Done():
-			t.Fatalf("%s ended", s.name)
+			t.Fatalf("%s exited before it accepted a session", s.name)
 		default:
 		}
 		if time.Now().After(end) {
-			t.Fatal(err)
+			t.Fatalf("%s accepted no session before the deadline: %v", s.name, err)
 		}
 	}
 }
@@ -98,7 +98,7 @@ func (s *zookeeperSide) load(t *testing.T, clients, n int, request func(client, 
 				op, body := request(i, j)
 				at := time.Now()
 				if f, _, err := c.Call(op, body); err != nil || f.Err != jute.OK {
-					t.Error(s.name, f.Err, err)
+					t.Errorf("%s: response code = %v, %v; want OK", s.name, f.Err, err)
 					return
 				}
 				times = append(times, time.Since(at))
@@ -150,7 +150,7 @@ func (s *zookeeperSide) loop(t *testing.T, clients, n int, op jute.Op, body jute
 				err = errorIn(resp)
 			}
 			if left, have = left-1, 0; err != nil {
-				t.Error(s.name, err)
+				t.Errorf("%s: a request failed: %v", s.name, err)
 				left = 0
 			}
 			if left > 0 {
@@ -347,7 +347,7 @@ func TestMillionZnodes(t *testing.T) {
 		c := s.connect(t)
 		start[s.name] = series{time.Since(began).Seconds()}
 		if f, _, err := c.Call(jute.OpGetAllChildrenNumber, &jute.PathRequest{Path: "/p"}); err != nil || f.Body.(*jute.CountResponse).Count != 1_001_000 {
-			t.Fatal(f, err)
+			t.Fatalf("count of the znodes below /p after a restart = %+v, %v; want 1001000", f, err)
 		}
 		c.Close()
 		fresh[s.name] = series{residentMB(s.p.PID())}
@@ -386,7 +386,7 @@ func fillMillion(t *testing.T, s *zookeeperSide) time.Duration {
 	data := []byte(strings.Repeat("x", 100))
 	send := func(m *jute.MultiRequest) {
 		if f, _, err := c.Call(jute.OpMulti, m); err != nil || f.Err != jute.OK {
-			t.Fatal(f, err)
+			t.Fatalf("response to the multi request = %+v, %v; want OK", f, err)
 		}
 	}
 	create := func(path string) jute.MultiOp {

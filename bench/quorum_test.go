@@ -153,6 +153,6 @@ func TestQuorumSaturated(t *testing.T) {
 	}
 	fmt.Printf("%v of saturated CPU and disk (%d MiB written beside): %d sessions expired   goal 0\n", during, rounds*512, expired)
 	if expired > 0 {
-		t.Fail()
+		t.Errorf("expired sessions = %d, want 0", expired)
 	}
 }

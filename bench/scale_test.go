@@ -75,7 +75,7 @@ func createReplicated(c *fixture.Cluster, controller int32, names []string, part
 		}
 		for _, topic := range response.(*kmsg.CreateTopicsResponse).Topics {
 			if topic.ErrorCode != 0 {
-				c.T().Fatalf("create %s: %v", topic.Topic, wire.Code(topic.ErrorCode))
+				c.T().Fatalf("code of creating topic %s = %v, want NONE", topic.Topic, wire.Code(topic.ErrorCode))
 			}
 		}
 	}
@@ -85,7 +85,7 @@ func removeTopic(c *fixture.Cluster, controller int32, name string) {
 	c.T().Helper()
 	response, err := requestAt(c, controller, &kmsg.DeleteTopicsRequest{Version: 3, TopicNames: []string{name}, TimeoutMillis: 60_000})
 	if err != nil || response.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode != 0 {
-		c.T().Fatalf("delete %s: %v, %+v", name, err, response)
+		c.T().Fatalf("deleting topic %s = %+v, %v; want no error", name, response, err)
 	}
 }
 

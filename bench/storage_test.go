@@ -222,7 +222,7 @@ func TestRandomOffsetOfALargeLog(t *testing.T) {
 	began := time.Now()
 	m, l := openLog(t, dir, nil)
 	if l.EndOffset() != end || l.StartOffset() != 0 {
-		t.Fatal(l.StartOffset(), l.EndOffset(), l.Err())
+		t.Fatalf("log spans offsets %d to %d (error %v), want 0 to %d", l.StartOffset(), l.EndOffset(), l.Err(), end)
 	}
 	opened := time.Since(began)
 	var warm series
@@ -231,7 +231,7 @@ func TestRandomOffsetOfALargeLog(t *testing.T) {
 		for _, at := range targets {
 			s, err := l.Read(at, 1<<20, end, true)
 			if err != nil || s.Len != 1<<20 {
-				t.Fatal(at, s.Len, err)
+				t.Fatalf("read at offset %d = %d bytes, %v; want 1 MiB", at, s.Len, err)
 			}
 			s.Release()
 		}

@@ -247,7 +247,7 @@ func TestCommands(t *testing.T) {
 		cmd.Stdin = strings.NewReader(input)
 		start := time.Now()
 		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", line, err, out)
+			t.Fatalf("command %q failed: %v\n%s", line, err, out)
 		}
 		return time.Since(start)
 	}

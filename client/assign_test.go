@@ -68,7 +68,7 @@ func TestRangeAssignsFourPartitionsToThreeConsumers(t *testing.T) {
 	}
 	want := "C0-0: report-log/0 report-log/1\nC1-0: report-log/2 report-log/3"
 	if got := drawn(t, Range, consumers(1, "C0", "C1"), four); got != want {
-		t.Errorf("%s\nwant\n%s", got, want)
+		t.Errorf("range assignment:\n%s\nwant\n%s", got, want)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestRoundRobinAssignsInHashCodeOrder(t *testing.T) {
 	got := drawn(t, RoundRobinAssignment, group, map[string][]int32{"a": {0, 1, 2}, "b": {0, 1}})
 	// "[a,0]" < "[a,1]" < "[a,2]" < "[b,0]" < "[b,1]" as hash codes
 	if want := "x-0: a/0 a/2 b/1\ny-0: a/1 b/0"; got != want {
-		t.Errorf("%s\nwant\n%s", got, want)
+		t.Errorf("round-robin assignment:\n%s\nwant\n%s", got, want)
 	}
 	group[1].topics = map[string]int{"a": 2, "b": 1}
 	if _, err := assignPartitions(RoundRobinAssignment, group, nil, "x"); !errors.Is(err, ErrAssignment) {
@@ -138,7 +138,7 @@ func TestEachPartitionHasOneOwnerInEveryGroup(t *testing.T) {
 			}
 			for tp, stream := range mine {
 				if other, taken := owners[tp]; taken || stream >= m.topics[tp.Topic] {
-					t.Fatalf("%v stream %d of %s, and of %s", tp, stream, m.id, other)
+					t.Fatalf("%v is assigned to stream %d of %s (earlier owner: %q), want one owner and an existing stream", tp, stream, m.id, other)
 				}
 				owners[tp] = m.id
 			}
@@ -185,14 +185,14 @@ func TestFiltersReadAsKafkaReadsThem(t *testing.T) {
 	}
 	black, err := BlackList("a,b")
 	if err != nil || black.Allows("a", true) || !black.Allows("ab", true) {
-		t.Error(err, black)
+		t.Errorf(`BlackList("a,b") = %v, %v; want a filter that rejects a and allows ab`, black, err)
 	}
 	if _, err := WhiteList("("); !errors.Is(err, ErrOption) {
-		t.Error(err)
+		t.Errorf("WhiteList of an unclosed group: error = %v, want ErrOption", err)
 	}
 	m, err := expand("c", znode.ConsumerRegistration{Subscription: map[string]int32{"w.*": 3}, Pattern: znode.PatternWhiteList}, []string{"w1", "x", "w2"}, true)
 	if err != nil || !maps.Equal(m.topics, map[string]int{"w1": 3, "w2": 3}) {
-		t.Error(m, err)
+		t.Errorf("expanded subscription = %+v, %v; want 3 streams each of w1 and w2", m, err)
 	}
 }
 
@@ -200,7 +200,7 @@ func TestRoundRobinNeedsEqualTopicsButNotEqualMembers(t *testing.T) {
 	group := []member{{"x", map[string]int{"a": 2}}, {"y", map[string]int{"a": 1}}}
 	got := drawn(t, RoundRobinAssignment, group, map[string][]int32{"a": {0, 1, 2}})
 	if want := "x-0: a/0\nx-1: a/1\ny-0: a/2"; got != want {
-		t.Errorf("%s\nwant\n%s", got, want)
+		t.Errorf("round-robin assignment:\n%s\nwant\n%s", got, want)
 	}
 	group[1].topics["b"] = 1
 	if _, err := assignPartitions(RoundRobinAssignment, group, nil, "x"); !errors.Is(err, ErrAssignment) {
@@ -211,7 +211,7 @@ func TestRoundRobinNeedsEqualTopicsButNotEqualMembers(t *testing.T) {
 func TestFiltersRejectLookaroundAndBackreferences(t *testing.T) {
 	for _, expression := range []string{`(?!a).*`, `.*(?<=a)`, `(a)\1`} {
 		if _, err := WhiteList(expression); !errors.Is(err, ErrOption) {
-			t.Errorf("%s: %v", expression, err)
+			t.Errorf("WhiteList(%q): error = %v, want ErrOption", expression, err)
 		}
 	}
 }

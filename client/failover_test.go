@@ -38,7 +38,7 @@ func TestOnlyAnIdempotentClientGetsShortTimeouts(t *testing.T) {
 		}
 		p, err := NewProducer(ProducerProperties(props), Native(c.native...), Logger(slog.New(slog.DiscardHandler)))
 		if err != nil {
-			t.Fatalf("%+v: %v", c, err)
+			t.Fatalf("creating a producer for %+v failed: %v", c, err)
 		}
 		for i, s := range p.senders {
 			duration := func(option any) time.Duration { return s.batches.OptValue(option).(time.Duration) }

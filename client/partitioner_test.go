@@ -107,7 +107,7 @@ func TestACustomPartitionerGetsTheSerializedKeyAndLocksOnlyItsTopic(t *testing.T
 			t.Error("the call must lock its topic and no other")
 		}
 		if !slices.Equal(key, []byte{0, 7}) {
-			t.Errorf("the key is %v", key)
+			t.Errorf("partitioner's key = %v, want [0 7]", key)
 		}
 		return n - 1
 	})

@@ -20,10 +20,10 @@ func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 	}
 	want := map[string]string{"a": "1 ", "b": "2", "c": "3", "long": "one,two", "uni": "日本 😀", "key with=odd": "x\ty", "empty": ""}
 	if !maps.Equal(got, want) {
-		t.Errorf("got %q\nwant %q", got, want)
+		t.Errorf("properties = %q, want %q", got, want)
 	}
 	if _, err := ReadProperties(strings.NewReader("ok=1\nbad=\\u12x4")); !errors.Is(err, ErrOption) || !strings.Contains(err.Error(), "line 2") {
-		t.Error(err)
+		t.Errorf("reading a malformed escape: error = %v, want ErrOption that names line 2", err)
 	}
 }
 
@@ -36,11 +36,11 @@ func TestProducerTakesTheNamesOf08(t *testing.T) {
 	}
 	c.applyProperties()
 	if len(c.errs) > 0 {
-		t.Fatal(c.errs)
+		t.Fatalf("errors of the properties = %v, want none", c.errs)
 	}
 	if len(c.brokers) != 2 || c.brokers[1] != "h2:9093" || c.mode != Async || c.acks != LeaderAck || c.retries != 5 || c.backoff != 7*time.Millisecond ||
 		c.queueWait >= 0 || c.queueRecords != 77 || c.clientID != "me" || c.batchRecords != 200 || c.batchTime != 5*time.Second {
-		t.Errorf("%+v", c)
+		t.Errorf("producer config = %+v, want the values of %v and the default batches of 200 records or 5s", c, c.props)
 	}
 	if _, ok := c.partitioner.(builtin).native.(scalaPartitioner); !ok {
 		t.Error("the default of 0.8 is the Scala producer's hash")
@@ -105,7 +105,7 @@ func TestAConsumerPrefersTheNamesOf08AndRejectsNoCurrentOne(t *testing.T) {
 	}
 	c.applyProperties()
 	if len(c.errs) > 0 || c.autoCommit || c.fetchBytes != 7 {
-		t.Errorf("%+v", c)
+		t.Errorf("errors = %v, auto commit = %t, fetch bytes = %d; want none, false and 7", c.errs, c.autoCommit, c.fetchBytes)
 	}
 }
 
@@ -118,7 +118,7 @@ func TestPropertiesAreReadInEachEncoding(t *testing.T) {
 	} {
 		got, err := ReadProperties(strings.NewReader(text))
 		if err != nil || got["a"] != "ü" {
-			t.Errorf("%s: %q, %v", encoding, got, err)
+			t.Errorf("%s: properties = %q, %v; want a=ü", encoding, got, err)
 		}
 	}
 }
@@ -150,7 +150,7 @@ func TestPropertiesOverrideOptionsButNotNative(t *testing.T) {
 func TestBootstrapAddressesDropListenerNames(t *testing.T) {
 	got := BootstrapAddresses("SSL://a:1, b:2,", "[::1]:3")
 	if want := []string{"a:1", "b:2", "[::1]:3"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+		t.Errorf("bootstrap addresses = %q, want %q", got, want)
 	}
 }
 
@@ -170,7 +170,7 @@ func TestConsumerPropertiesThatWereOnceIgnoredAcceptAnyValue(t *testing.T) {
 			}
 			kafka, err := (&Consumer{config: c}).connectKafka()
 			if err != nil {
-				t.Fatalf("%s=%s: %v", name, value, err)
+				t.Fatalf("connecting with %s=%s failed: %v", name, value, err)
 			}
 			kafka.Close()
 			if bound := c.chunks * c.fetchBytes; bound <= 0 {

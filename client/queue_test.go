@@ -13,7 +13,7 @@ func TestAFullQueueAdmitsInTheOrderOfArrival(t *testing.T) {
 		q := newQueueLimiter(1, 100, nil)
 		ctx := t.Context()
 		if _, waited, err := q.acquire(ctx, 10, -1); waited || err != nil {
-			t.Fatal(waited, err)
+			t.Fatalf("acquire on an empty queue: waited = %t, error = %v; want neither", waited, err)
 		}
 		entered := make(chan int, 3)
 		for i := range 3 {
@@ -47,19 +47,19 @@ func TestAFullQueueTimesOutOrFailsImmediately(t *testing.T) {
 		}
 		start := time.Now()
 		if _, waited, err := q.acquire(t.Context(), 1, 0); waited || !errors.Is(err, ErrQueueFull) || time.Since(start) != 0 {
-			t.Fatal(waited, err)
+			t.Fatalf("acquire with a timeout of 0: waited = %t, error = %v after %v; want ErrQueueFull at once", waited, err, time.Since(start))
 		}
 		if _, waited, err := q.acquire(t.Context(), 1, 50*time.Millisecond); !waited || !errors.Is(err, ErrQueueFull) || time.Since(start) != 50*time.Millisecond {
-			t.Fatal(waited, err, time.Since(start))
+			t.Fatalf("acquire with a timeout: waited = %t, error = %v after %v; want ErrQueueFull after a wait of 50ms", waited, err, time.Since(start))
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, _, err := q.acquire(ctx, 1, -1); !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatal(err)
+			t.Fatalf("acquire until the context expires: error = %v, want DeadlineExceeded", err)
 		}
 		q.release(1000)
 		if _, waited, err := q.acquire(t.Context(), 1, 0); waited || err != nil {
-			t.Fatal(waited, err)
+			t.Fatalf("acquire after a release: waited = %t, error = %v; want neither", waited, err)
 		}
 	})
 }
@@ -78,7 +78,7 @@ func TestTheNextInLineEntersWhenTheFirstGivesUp(t *testing.T) {
 		}()
 		start := time.Now()
 		if err := <-done; err != nil || time.Since(start) != time.Second {
-			t.Fatal(err, time.Since(start))
+			t.Fatalf("acquire of the next in line = %v after %v, want success after 1s", err, time.Since(start))
 		}
 	})
 }

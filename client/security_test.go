@@ -78,7 +78,7 @@ func TestProtectionThatCannotBeAppliedIsRejected(t *testing.T) {
 		for _, native := range [][]kgo.Opt{nil, {kgo.ClientID("any")}} {
 			_, err := producerWith(t, "127.0.0.1:1", lines, native...)
 			if !errors.Is(err, ErrOption) || !strings.Contains(err.Error(), cause) {
-				t.Errorf("%q: %v", lines, err)
+				t.Errorf("producer with %q: error = %v, want ErrOption that names %q", lines, err, cause)
 			}
 		}
 	}
@@ -96,7 +96,7 @@ func TestANativeLoginTakesPrecedence(t *testing.T) {
 			t.Fatal(err)
 		}
 		if first := p.kafka.OptValue(kgo.SASL).([]sasl.Mechanism)[0].Name(); first != "SCRAM-SHA-512" {
-			t.Errorf("%q logs in with %s", lines, first)
+			t.Errorf("first mechanism with %q = %s, want SCRAM-SHA-512", lines, first)
 		}
 	}
 }

@@ -45,16 +45,16 @@ func TestSerializersWriteTheFormatOfTheirClass(t *testing.T) {
 		for name, s := range map[string]Serializer{c.class: SerializerNames()[c.class], "ByType": ByType} {
 			got, err := s.Serialize("t", c.value)
 			if err != nil || got == nil || hex.EncodeToString(got) != c.want {
-				t.Errorf("%s of %#v: %#v, %v; want %s", name, c.value, got, err, c.want)
+				t.Errorf("%s: serialized %#v = %x, %v; want %s", name, c.value, got, err, c.want)
 			}
 			if _, err := s.Serialize("t", struct{}{}); !errors.Is(err, ErrSerialize) {
-				t.Errorf("%s of a struct: %v", name, err)
+				t.Errorf("%s: serializing a struct: error = %v, want ErrSerialize", name, err)
 			}
 		}
 	}
 	for _, class := range []string{"kafka.serializer.NullEncoder", javaSerializers + "VoidSerializer"} {
 		if got, err := SerializerNames()[class].Serialize("t", "a"); got != nil || err != nil {
-			t.Errorf("%s: %#v, %v", class, got, err)
+			t.Errorf("%s: serialized value = %#v, %v; want nil", class, got, err)
 		}
 	}
 	if _, err := Integers.Serialize("t", math.MaxInt32+1); !errors.Is(err, ErrSerialize) {
@@ -69,13 +69,13 @@ func TestACustomSerializerSeesNoNilAndKeepsItsError(t *testing.T) {
 	for _, r := range []*Record{{}, {Key: []byte(nil)}} {
 		got, err := p.serialize(r)
 		if err != nil || got.key != nil || got.value != nil {
-			t.Errorf("%+v: %+v, %v", r, got, err)
+			t.Errorf("serialize(%+v) = %+v, %v; want a nil key and value", r, got, err)
 		}
 	}
 	for _, r := range []*Record{{Topic: "t", Key: "k"}, {Topic: "t", Value: []byte(nil)}} {
 		err := p.Send(t.Context(), r)
 		if !errors.Is(err, errCalled) || errors.Is(err, ErrSerialize) {
-			t.Errorf("%+v: %v", r, err)
+			t.Errorf("Send(%+v) = %v, want the serializer's own error without ErrSerialize", r, err)
 		}
 	}
 }
@@ -91,7 +91,7 @@ func TestEachSerializerPropertySelectsARegisteredClass(t *testing.T) {
 		p := idleProducer(t, Classes(map[string]any{"Custom": custom}), ProducerProperties(map[string]string{name: "Custom"}))
 		b, err := p.serialize(&Record{Key: "k", Value: "v"})
 		if got := string(b.key) + " " + string(b.value); err != nil || got != want {
-			t.Errorf("%s: %q, %v; want %q", name, got, err, want)
+			t.Errorf("%s: serialized key and value = %q, %v; want %q", name, got, err, want)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func TestNamedBytesAndStringsPassThrough(t *testing.T) {
 	for _, value := range []any{json.RawMessage("12"), json.Number("12")} {
 		for _, serializer := range []Serializer{ByType, Bytes, Strings} {
 			if got, err := serializer.Serialize("t", value); err != nil || string(got) != "12" {
-				t.Errorf("%T = %q, %v, want 12", value, got, err)
+				t.Errorf(`serialized %T = %q, %v; want "12"`, value, got, err)
 			}
 		}
 	}

@@ -30,7 +30,7 @@ func fetched(t *testing.T, pool *slabs, o *ownedPartition, base int64, n int) ch
 	opts := kgo.ProcessFetchPartitionOpts{Topic: o.Topic, Offset: base, Pools: []kgo.Pool{pool}}
 	p, next := kgo.ProcessFetchPartition(opts, &kmsg.FetchResponseTopicPartition{Partition: o.Partition, RecordBatches: set}, nil, nil)
 	if p.Err != nil || next != base+int64(n) || len(p.Records) != n {
-		t.Fatal(p.Err, next, len(p.Records))
+		t.Fatalf("decoded fetch has %d records, next offset %d, error %v; want %d records from offset %d", len(p.Records), next, p.Err, n, base)
 	}
 	return chunk{of: o, records: p.Records, bytes: sizeOf(p.Records)}
 }
@@ -68,7 +68,7 @@ func TestMessagesOutliveTheMemoryOfTheirRecords(t *testing.T) {
 	all.Wait()
 	for i, m := range got {
 		if want := fmt.Sprintf("t 3 %d k%d v%d h %d %d", i, i, i, i, 1000+i); fmt.Sprintf("%s %d %d %s %s %s %s %d", m.Topic, m.Partition, m.Offset, m.Key, m.Value, m.Headers[0].Key, m.Headers[0].Value, m.Timestamp.UnixMilli()) != want {
-			t.Fatalf("%+v, want %s", m, want)
+			t.Fatalf("message = %+v, want %s", m, want)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 func TestZooKeeperTLSEncryptsUnlessItsFunctionIsNil(t *testing.T) {
 	forHost := func(host string) *tls.Config {
 		if host != "127.0.0.1" {
-			t.Errorf("the host is %q", host)
+			t.Errorf("host of the TLS config = %q, want 127.0.0.1", host)
 		}
 		return &tls.Config{ServerName: host}
 	}

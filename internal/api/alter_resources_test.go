@@ -75,7 +75,7 @@ func TestUnrelatedChangeDoesNotReviveAStaticPassword(t *testing.T) {
 func TestRejectedChangeDoesNotQuoteAProvidedSecret(t *testing.T) {
 	secrets, alter := alterableSASLBroker(t)
 	if err := alter(configChange{Name: jaasKey, Value: new("${file:" + secrets + ":password} required;")}); err == nil || strings.Contains(err.Error(), "s3cret") {
-		t.Errorf("with a reference: got %v", err)
+		t.Errorf("invalid JAAS config from a provider: error = %v, want one that hides the secret", err)
 	}
 	if err := alter(configChange{Name: jaasKey, Value: new("OtherModule required;")}); err == nil || !strings.Contains(err.Error(), "OtherModule") {
 		t.Errorf("without a reference: got %v", err)

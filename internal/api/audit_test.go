@@ -65,7 +65,7 @@ func TestARequestThatEndsWithoutAResponseHasAnUnknownOutcome(t *testing.T) {
 			q.Fail(ErrClosing)
 		})
 		if !strings.Contains(got, "action="+a.Name+" ") || !strings.Contains(got, "outcome=unknown") {
-			t.Errorf("%s: %q", a.Name, got)
+			t.Errorf("%s: audit line = %q, want that action with outcome=unknown", a.Name, got)
 		}
 	}
 }
@@ -271,7 +271,7 @@ func TestABrokersOwnChangesOfACLsAreAudited(t *testing.T) {
 	})
 	for _, action := range []string{"CreateAcls", "DeleteAcls"} {
 		if want := `principal=Broker:local address="" listener="" client_id="" action=` + action; !strings.Contains(got, want) {
-			t.Errorf("got %q, want %q", got, want)
+			t.Errorf("audit log = %q, want it to contain %q", got, want)
 		}
 	}
 }

@@ -27,22 +27,22 @@ func TestOnlyTheControllerChangesTopics(t *testing.T) {
 	created := kmsg.NewPtrCreateTopicsRequest()
 	created.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: name}}
 	if r := call[*kmsg.CreateTopicsResponse](t, b, 7, created); r.Topics[0].ErrorCode != int16(wire.NotController) || r.Topics[0].NumPartitions != -1 {
-		t.Errorf("%+v", r)
+		t.Errorf("CreateTopics response = %+v, want NOT_CONTROLLER and -1 partitions", r)
 	}
 	grown := kmsg.NewPtrCreatePartitionsRequest()
 	grown.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: name, Count: 2}}
 	if r := call[*kmsg.CreatePartitionsResponse](t, b, 3, grown); r.Topics[0].ErrorCode != int16(wire.NotController) {
-		t.Errorf("%+v", r)
+		t.Errorf("CreatePartitions response = %+v, want NOT_CONTROLLER", r)
 	}
 	deleted := kmsg.NewPtrDeleteTopicsRequest()
 	deleted.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: &name}}
 	if r := call[*kmsg.DeleteTopicsResponse](t, b, 6, deleted); r.Topics[0].ErrorCode != int16(wire.NotController) || *r.Topics[0].Topic != name {
-		t.Errorf("%+v", r)
+		t.Errorf("DeleteTopics response = %+v, want NOT_CONTROLLER for topic t", r)
 	}
 	scram := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	scram.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "u", Mechanism: 1}}
 	if r := call[*kmsg.AlterUserSCRAMCredentialsResponse](t, b, 0, scram); r.Results[0].ErrorCode != int16(wire.NotController) {
-		t.Errorf("%+v", r)
+		t.Errorf("AlterUserScramCredentials response = %+v, want NOT_CONTROLLER", r)
 	}
 }
 
@@ -52,7 +52,7 @@ func TestAPanicInTheBackgroundClosesOneConnection(t *testing.T) {
 	q := &Request{Header: wire.Header{Key: 3}, Conn: &Conn{}, Finish: func(q *Request) { done <- q }}
 	b.background(q, func(context.Context) { panic("oops") })
 	if q := <-done; q.Outcome != CloseConn || q.Reason == nil {
-		t.Errorf("outcome %d", q.Outcome)
+		t.Errorf("outcome = %d with reason %v, want CloseConn with a reason", q.Outcome, q.Reason)
 	}
 }
 

@@ -68,7 +68,7 @@ func TestInspectionKnowsEveryRequestsLayout(t *testing.T) {
 	eachVersion(func(a *API, r kmsg.Request) {
 		for _, body := range [][]byte{r.AppendTo(nil), populated(r, 0), populated(r, 3)} {
 			if got, _, err := wire.Inspect(r, body); err != nil || !bytes.Equal(got, body) {
-				t.Errorf("%s v%d: %v", a.Name, r.GetVersion(), err)
+				t.Errorf("%s v%d: inspected body = %x, %v; want it unchanged: %x", a.Name, r.GetVersion(), got, err, body)
 			}
 			if len(body) == 0 {
 				continue
@@ -131,7 +131,7 @@ func TestRepeatedResourcesDoNotMultiplyTheResponse(t *testing.T) {
 		"OffsetFetch":     len(call[*kmsg.OffsetFetchResponse](t, b, 8, offsets).Groups),
 	} {
 		if n != 1+maxRepeats {
-			t.Errorf("%s: %d results", name, n)
+			t.Errorf("%s: results = %d, want %d", name, n, 1+maxRepeats)
 		}
 	}
 }

@@ -67,12 +67,12 @@ func call[R kmsg.Response](t *testing.T, b *Broker, version int16, r kmsg.Reques
 	r.SetVersion(version)
 	q := ask(b, r.Key(), version, r.AppendTo(nil))
 	if q.Outcome != Respond {
-		t.Fatalf("%s v%d: outcome %d: %v", kmsg.NameForKey(r.Key()), version, q.Outcome, q.Reason)
+		t.Fatalf("%s v%d: outcome = %d (%v), want Respond", kmsg.NameForKey(r.Key()), version, q.Outcome, q.Reason)
 	}
 	response := r.ResponseKind()
 	response.SetVersion(version)
 	if err := response.ReadFrom(q.W.B); err != nil {
-		t.Fatalf("%s v%d: %v: %x", kmsg.NameForKey(r.Key()), version, err, q.W.B)
+		t.Fatalf("%s v%d: decoding the response failed: %v: %x", kmsg.NameForKey(r.Key()), version, err, q.W.B)
 	}
 	again := response.AppendTo(nil)
 	if len(again) != len(q.W.B) {

@@ -52,13 +52,13 @@ func TestMetadataInEveryVersion(t *testing.T) {
 		}
 		r := call[*kmsg.MetadataResponse](t, b, v, in)
 		if len(r.Brokers) != 1 || r.Brokers[0].NodeID != 1 || r.Brokers[0].Port != 9092 || (v >= 1) != (r.Brokers[0].Rack != nil) {
-			t.Fatalf("v%d: brokers %+v", v, r.Brokers)
+			t.Fatalf("v%d: brokers = %+v, want only broker 1 at port 9092, with its rack from v1", v, r.Brokers)
 		}
 		if (v >= 2) != (r.ClusterID != nil) || v >= 1 && r.ControllerID != 1 || len(r.Topics) != 1 || *r.Topics[0].Topic != "t" {
-			t.Fatalf("v%d: %+v", v, r)
+			t.Fatalf("v%d: metadata = %+v, want only topic t, controller 1 from v1, and a cluster id from v2", v, r)
 		}
 		if topic := r.Topics[0]; (v >= 10) != (wire.UUID(topic.TopicID) == id) || topic.IsInternal || topic.AuthorizedOperations != -1<<31 {
-			t.Fatalf("v%d: %+v", v, topic)
+			t.Fatalf("v%d: topic = %+v, want it not internal, without authorized operations, and with its id from v10", v, topic)
 		}
 		noListener := wire.LeaderNotAvailable
 		if v >= 6 {
@@ -101,12 +101,12 @@ func TestMetadataOfUnknownTopics(t *testing.T) {
 		got = append(got, *topic.Topic+" "+wire.Code(topic.ErrorCode).String())
 	}
 	if s := strings.Join(got, ", "); s != "t NONE, nope UNKNOWN_TOPIC_OR_PARTITION, a b INVALID_TOPIC_EXCEPTION" {
-		t.Error(s)
+		t.Errorf(`topics and codes = %q, want t without an error, nope unknown, and "a b" invalid`, s)
 	}
 	in.Topics = []kmsg.MetadataRequestTopic{{TopicID: [16]byte{9}}, {TopicID: id}, {TopicID: id}}
 	r = call[*kmsg.MetadataResponse](t, b, 12, in)
 	if len(r.Topics) != 2 || r.Topics[0].ErrorCode != int16(wire.UnknownTopicID) || r.Topics[0].Topic != nil || *r.Topics[1].Topic != "t" {
-		t.Errorf("%+v", r.Topics)
+		t.Errorf("topics requested by id = %+v, want a nameless UNKNOWN_TOPIC_ID, and t once", r.Topics)
 	}
 	r = call[*kmsg.MetadataResponse](t, b, 10, in)
 	if len(r.Brokers) != 0 || r.Topics[0].ErrorCode != int16(wire.InvalidRequest) {
@@ -120,11 +120,11 @@ func TestMetadataWaitsForTheFirstUpdateMetadata(t *testing.T) {
 		began := time.Now()
 		r := call[*kmsg.MetadataResponse](t, b, 5, kmsg.NewPtrMetadataRequest())
 		if len(r.Brokers) != 0 || r.ControllerID != -1 || len(r.Topics) != 0 || time.Since(began) != firstMetadata {
-			t.Errorf("%+v after %v", r, time.Since(began))
+			t.Errorf("metadata without an update = %+v after %v, want an empty cluster after %v", r, time.Since(began), firstMetadata)
 		}
 		time.AfterFunc(time.Second, func() { cluster(b.Metadata, wire.UUID{}) })
 		if r = call[*kmsg.MetadataResponse](t, b, 5, kmsg.NewPtrMetadataRequest()); len(r.Brokers) != 1 {
-			t.Errorf("%+v", r)
+			t.Errorf("brokers after an update during the wait = %+v, want 1", r.Brokers)
 		}
 		b.Tasks.Close()
 	})
@@ -203,7 +203,7 @@ func TestNoTopicIsUnknownBetweenTheBrokersAndTheTopics(t *testing.T) {
 	}}
 	got := wire.Code(call[*kmsg.OffsetCommitResponse](t, b, 8, commit).Topics[0].Partitions[0].ErrorCode)
 	if got != wire.CoordinatorLoadInProgress {
-		t.Errorf("a commit: %v", got)
+		t.Errorf("OffsetCommit code = %v, want COORDINATOR_LOAD_IN_PROGRESS", got)
 	}
 }
 
@@ -216,7 +216,7 @@ func TestTheAddressOfAListenerIsLoggedOnce(t *testing.T) {
 		call[*kmsg.MetadataResponse](t, b, 5, kmsg.NewPtrMetadataRequest())
 	}
 	if s := log.String(); strings.Count(s, "h:9092") != 1 || !strings.Contains(s, "advertised.listeners") {
-		t.Errorf("logged %q", s)
+		t.Errorf("log = %q, want h:9092 once, with advice on advertised.listeners", s)
 	}
 }
 
@@ -224,11 +224,11 @@ func TestAPIVersionsFromTheFuture(t *testing.T) {
 	b := handlersBroker(t, nil)
 	q := ask(b, 18, 99, []byte{2, 0x75, 0x77, 0, 4, 0x61, 0x62, 0x63, 4, 0x31, 0x2e, 0x30, 0})
 	if got := hex.EncodeToString(q.W.B); got != "0023"+"00000001"+"0012"+"0000"+"0005" {
-		t.Errorf("got %s", got)
+		t.Errorf("response to ApiVersions v99 = %s, want UNSUPPORTED_VERSION with only versions 0 to 5 of ApiVersions", got)
 	}
 	r := call[*kmsg.ApiVersionsResponse](t, b, 0, kmsg.NewPtrApiVersionsRequest())
 	if len(r.ApiKeys) != len(slices.DeleteFunc(All(), func(a *API) bool { return aboutQuorum(a.Key) })) || r.ErrorCode != 0 {
-		t.Errorf("%+v", r)
+		t.Errorf("ApiVersions v0 response = %+v, want no error and every API but those of the quorum", r)
 	}
 	for name, ok := range map[string]bool{"x": true, "a-b.c": true, "": false, "-a": false, "a-": false, "a b": false, "a_b": false, "é": false} {
 		in := kmsg.NewPtrApiVersionsRequest()
@@ -250,7 +250,7 @@ func TestDescribeClusterNamesTheListenersBrokers(t *testing.T) {
 	in.IncludeClusterAuthorizedOperations = true
 	r := call[*kmsg.DescribeClusterResponse](t, b, 1, in)
 	if r.ControllerID != 1 || len(r.Brokers) != 1 || r.ClusterAuthorizedOperations != 8096 || r.ClusterID != b.ClusterID {
-		t.Errorf("%+v", r)
+		t.Errorf("DescribeCluster response = %+v, want controller 1, one broker, operations 8096 and cluster id %v", r, b.ClusterID)
 	}
 }
 

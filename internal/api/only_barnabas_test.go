@@ -24,7 +24,7 @@ func TestOnlyAKnownKafkaBrokerEndsAJoiningMember(t *testing.T) {
 	} {
 		b.Peers = knownPeers{kafka: step.kafka}
 		if code := b.onlyBarnabas(true); code != step.want {
-			t.Errorf("%s: %v, want %v", step.name, code, step.want)
+			t.Errorf("%s: code for a joining member = %v, want %v", step.name, code, step.want)
 		}
 		now = now.Add(time.Hour)
 	}

@@ -32,7 +32,7 @@ func TestRegistryEntriesAreComplete(t *testing.T) {
 		case request == nil || a.Max > request.MaxVersion():
 			t.Errorf("%s: version %d can't be decoded", a.Name, a.Max)
 		case a.Min < 0 || a.Max < a.Min || a.Handle == nil || a.Expansion < 0:
-			t.Errorf("%s: %+v", a.Name, a)
+			t.Errorf("%s: registry entry = %+v, want a valid version range, a handler and no negative expansion", a.Name, a)
 		case a.Access.String() == "":
 			t.Errorf("%s declares no authorization: set Access", a.Name)
 		case len(a.Versions) != int(a.Max-a.Min)+1:

@@ -106,7 +106,7 @@ func TestReplicationTimeoutsReturnKafkasCodes(t *testing.T) {
 		producer, code := c.initProducer(t)
 		joined := c.staticJoin(t)
 		if code != 0 || joined.ErrorCode != 0 || c.sync(t, joined) != 0 || c.commit(t, "empty") != 0 {
-			t.Fatal("before: ", code, joined.ErrorCode)
+			t.Fatalf("with all replicas: InitProducerId code = %v, JoinGroup code = %v; want 0 for these, the sync and the commit", code, joined.ErrorCode)
 		}
 		c.offsets.Hold(true)
 		c.transactions.Hold(true)

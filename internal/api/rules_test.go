@@ -16,7 +16,7 @@ func TestQuotaValuesAsKafkaWritesThem(t *testing.T) {
 		0: "0.0", 3: "3.0", 12.5: "12.5", 1e6: "1000000.0", 1e7: "1.0E7", 123456789: "1.23456789E8", 0.001: "0.001", 0.00012: "1.2E-4", -2: "-2.0", 1e9: "1.0E9",
 	} {
 		if got := javaDouble(v); got != want {
-			t.Errorf("%v: %s, want %s", v, got, want)
+			t.Errorf("javaDouble(%v) = %s, want %s", v, got, want)
 		}
 	}
 	for _, c := range []struct {
@@ -28,7 +28,7 @@ func TestQuotaValuesAsKafkaWritesThem(t *testing.T) {
 		{config.TypeInt, 5, "5"}, {config.TypeInt, 1e10, ""}, {config.TypeInt, math.Inf(1), ""},
 	} {
 		if got, ok := quotaText(c.t, c.v); ok != (c.want != "") || ok && got != c.want {
-			t.Errorf("%v: %q %v, want %q", c.v, got, ok, c.want)
+			t.Errorf("quota text of %v = %q, %t; want %q", c.v, got, ok, c.want)
 		}
 	}
 }
@@ -40,12 +40,12 @@ func TestSCRAMCredential(t *testing.T) {
 	want := "salt=c2FsdA==,stored_key=bCzg9WTJfqu6rHHdM7YEFAMZDDm6Dq9r47NejDDfJcoJydKZnJz5haaNUk3GKlXOZyTOLhykpQ6tG1aEOr1D5Q==," +
 		"server_key=d9RJYBsBx8EQd62NWZC9h7nywuQr1fiU9+DqOopsXpqiMg44eaLd2w4OIZJ+Ob6pvxp1cjyT0pEdcZqnmmh5Vg==,iterations=8192"
 	if got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
+		t.Errorf("SCRAM-SHA-512 credential = %s, want %s", got, want)
 	}
 	got = scramByNumber(1).Credential([]byte("salt"), password[:32], 4096).String()
 	want = "salt=c2FsdA==,stored_key=lxYfhO2tTVuZTBuiSXuHhh7jbU20+UHsYgCvxfThgzc=,server_key=KiWp8bLpBKTiHQ42vNpp/K9RLWMk8XQiWbz6Um9hUnI=,iterations=4096"
 	if got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
+		t.Errorf("SCRAM-SHA-256 credential = %s, want %s", got, want)
 	}
 }
 
@@ -123,7 +123,7 @@ func TestQuotaFilters(t *testing.T) {
 func TestGroupNamesInvalidInAPathAreRejected(t *testing.T) {
 	for group, ok := range map[string]bool{"g": true, "a/b": true, "": false, "a//b": false, ".": false, "a/..": false, "/a": false, "a\x00b": false, "\ue000": false, "grüppe": true} {
 		if groupInPath(group) != ok {
-			t.Errorf("%q", group)
+			t.Errorf("groupInPath(%q) = %t, want %t", group, !ok, ok)
 		}
 	}
 }
@@ -131,9 +131,9 @@ func TestGroupNamesInvalidInAPathAreRejected(t *testing.T) {
 func TestCodesForOldClientsStayInTheirRange(t *testing.T) {
 	b := handlersBroker(t, nil)
 	if c := b.oldClientCode("", reject(wire.InvalidConfig, "")); c != wire.UnknownServerError {
-		t.Error(c)
+		t.Errorf("code of INVALID_CONFIG for an old client = %v, want UNKNOWN_SERVER_ERROR", c)
 	}
 	if c := b.oldClientCode("", reject(wire.UnknownTopicOrPartition, "")); c != wire.UnknownTopicOrPartition {
-		t.Error(c)
+		t.Errorf("code of UNKNOWN_TOPIC_OR_PARTITION for an old client = %v, want it unchanged", c)
 	}
 }

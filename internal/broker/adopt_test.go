@@ -207,7 +207,7 @@ func TestFirstAppendWaitsForASilentFollower(t *testing.T) {
 		t.Fatal(err)
 	}
 	if code := wire.Code(response.Topics[0].Partitions[0].ErrorCode); code != wire.None {
-		t.Error(code)
+		t.Errorf("code of the first produce request = %v, want NONE", code)
 	}
 }
 

@@ -201,7 +201,7 @@ func (c *cluster) makeTopic(topic string, partitions int) {
 	admin := kadm.NewClient(c.client())
 	made, err := admin.CreateTopic(c.t.Context(), int32(partitions), int16(len(c.brokers)), nil, topic)
 	if err != nil {
-		c.t.Fatal(made, err)
+		c.t.Fatalf("creating topic %s = %+v, %v; want no error", topic, made, err)
 	}
 }
 

@@ -29,7 +29,7 @@ func led(t *testing.T, b *Broker, topic string) *replica.Partition {
 	t.Helper()
 	p := b.replicas.Partition(wire.TopicPartition{Topic: topic})
 	if p == nil {
-		t.Fatal("no partition")
+		t.Fatalf("the broker does not host partition 0 of %s", topic)
 	}
 	return p
 }

@@ -80,11 +80,11 @@ func TestTopicDeletedWhileABrokerIsDown(t *testing.T) {
 			switch then {
 			case "nothing":
 				if _, ok := c.brokers[1].storage.Log(tp); ok {
-					t.Error("the log was kept")
+					t.Error("the log of the deleted topic was kept, want it removed")
 				}
 			case "rebuilt with its id":
 				if deleted, _ := filepath.Glob(filepath.Join(c.dirs[1], "*-delete")); len(deleted) > 0 {
-					t.Error("the log was deleted")
+					t.Errorf("directories marked for deletion = %v, want none for a rebuilt topic", deleted)
 				}
 			default:
 				c.inSync("t", 1, 2)

@@ -354,7 +354,7 @@ func TestControllerThatShutsDownIsNoSuspect(t *testing.T) {
 	defer func() { close(release); stopping.Wait() }()
 	until(t, "another controller", func() bool { return c.brokers[1].controller.IsActive() || c.brokers[2].controller.IsActive() })
 	if text := log.take(); !strings.Contains(text, "controller that is shutting down") || strings.Contains(text, "suspect controller") {
-		t.Errorf("logged:\n%s", text)
+		t.Errorf(`log = %q, want "controller that is shutting down" and no "suspect controller"`, text)
 	}
 }
 

@@ -50,7 +50,7 @@ func TestAStartOnAFullDiskNamesTheCauseAndTheRemedy(t *testing.T) {
 			err = errors.Join(errors.New("it started"), b.Stop())
 		}
 		if !strings.Contains(err.Error(), "is full: free some space") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: startup error = %v, want one that says the disk is full and to free some space", name, err)
 		}
 		if log.has("transaction log write failed") && !log.has("free some space") {
 			t.Errorf("%s: nothing explains a startup that waits:\n%s", name, log.take())

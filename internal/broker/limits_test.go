@@ -54,7 +54,7 @@ func waitFor(t *testing.T, what string, ok func() bool) {
 		select {
 		case <-tick.C:
 		case <-limit:
-			t.Fatalf("never: %s", what)
+			t.Fatalf("timed out waiting for: %s", what)
 		}
 	}
 }
@@ -79,7 +79,7 @@ func TestConnectionsOfAnAddressHaveItsOwnLimit(t *testing.T) {
 			nc := dial()
 			nc.SetReadDeadline(time.Now().Add(30 * time.Second))
 			if _, err := nc.Read(make([]byte, 1)); err != io.EOF {
-				t.Fatalf("the third: %v", err)
+				t.Fatalf("read on the third connection: error = %v, want EOF", err)
 			}
 			if err := b.config.Update(nil, map[string]string{"max.connections.per.ip.overrides": "192.0.2.1:1," + host + ":3"}); err != nil {
 				t.Fatal(err)
@@ -113,10 +113,10 @@ func TestAListenersLimitChangesWhileItRuns(t *testing.T) {
 func TestEmbeddedZooKeeperIsUnderTheAdmissionBudget(t *testing.T) {
 	b, _ := limited(t, map[string]string{"keeper.listen": "127.0.0.1:0"})
 	if u := usageOf(t, b, "zookeeper_connections"); u.Limit != int64(b.descriptors.Keeper) {
-		t.Errorf("%+v, with %d descriptors", u, b.descriptors.Keeper)
+		t.Errorf("usage of zookeeper_connections = %+v, want the limit %d", u, b.descriptors.Keeper)
 	}
 	if u := usageOf(t, b, "zookeeper_memory"); u.Limit != int64(keeperMemory()) {
-		t.Errorf("%+v", u)
+		t.Errorf("usage of zookeeper_memory = %+v, want the limit %d", u, keeperMemory())
 	}
 	before := usageOf(t, b, "zookeeper_connections").Used
 	nc, err := net.Dial("tcp", b.Info().Keeper)

@@ -28,7 +28,7 @@ func TestARequestWithManyItemsReadsEachZnodeOnce(t *testing.T) {
 	admin, ctx := kadm.NewClient(c.client()), t.Context()
 	existing := numbered("old-", items)
 	if created, err := admin.CreateTopics(ctx, 1, 1, map[string]*string{"retention.ms": new("7000")}, existing...); err != nil || created.Error() != nil {
-		t.Fatal(err, created.Error())
+		t.Fatalf("creating the topics: request error = %v, topic error = %v; want neither", err, created.Error())
 	}
 
 	// The broker's own work shares the session, and has its peak after a creation. So the best attempt counts.
@@ -38,7 +38,7 @@ func TestARequestWithManyItemsReadsEachZnodeOnce(t *testing.T) {
 		for range 10 {
 			before := c.brokers[0].zk.Counters().Latency.Snapshot().Count
 			if err := send(); err != nil {
-				t.Fatalf("%s: %v", api, err)
+				t.Fatalf("the %s request failed: %v", api, err)
 			}
 			sent = c.brokers[0].zk.Counters().Latency.Snapshot().Count - before
 			if sent <= readsPerItem*items+allowance {
@@ -101,7 +101,7 @@ func TestManyGroupsShareTheRequestsThatDescribeThem(t *testing.T) {
 	admin := kadm.NewClient(k)
 	topics, names := numbered("topic-", 2), numbered("group-", 40)
 	if created, err := admin.CreateTopics(ctx, 2, 1, nil, topics...); err != nil || created.Error() != nil {
-		t.Fatal(err, created.Error())
+		t.Fatalf("creating the topics: request error = %v, topic error = %v; want neither", err, created.Error())
 	}
 
 	// The first topic has one record in each partition, and the second has two.

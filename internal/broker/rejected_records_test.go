@@ -30,10 +30,10 @@ func TestRejectedBatchesAreLoggedOnce(t *testing.T) {
 		r, err := broker.Request(t.Context(), &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 60_000,
 			Topics: []kmsg.ProduceRequestTopic{{Topic: "t", TopicID: id, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: set}}}}})
 		if err != nil || wire.Code(r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode) != wire.CorruptMessage {
-			t.Fatal(r, err)
+			t.Fatalf("response to a corrupt batch = %+v, %v; want CORRUPT_MESSAGE", r, err)
 		}
 	}
 	if text := log.take(); strings.Count(text, `"rejected a produced batch"`) != 1 {
-		t.Error(text)
+		t.Errorf(`log after two rejections = %q, want "rejected a produced batch" once`, text)
 	}
 }

@@ -118,7 +118,7 @@ func TestCorruptProducerIDFileDoesNotOverwriteZooKeeper(t *testing.T) {
 	c.start(0)
 	data, _, err := c.admin().Get(t.Context(), znode.ProducerIDBlock)
 	if block, _ := znode.DecodeProducerIDs(data); err != nil || block.End != 999 {
-		t.Errorf("%s, %v", data, err)
+		t.Errorf("producer id block = %s, %v; want it to end at 999", data, err)
 	}
 }
 

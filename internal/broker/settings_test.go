@@ -19,7 +19,7 @@ func TestLogsApplyChangedDefaultsAtRuntime(t *testing.T) {
 	admin := kadm.NewClient(client)
 	one := "1"
 	if r, err := admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"min.insync.replicas": &one}, "t"); err != nil || r.Err != nil {
-		t.Fatal(err, r.Err)
+		t.Fatalf("creating the topic: request error = %v, topic error = %v; want neither", err, r.Err)
 	}
 	for range 10 {
 		if err := client.ProduceSync(t.Context(), kgo.KeyStringRecord("k", strings.Repeat("v", 100))).FirstErr(); err != nil {
@@ -29,7 +29,7 @@ func TestLogsApplyChangedDefaultsAtRuntime(t *testing.T) {
 	for key, value := range map[string]string{"log.cleanup.policy": "compact", "log.cleaner.min.cleanable.ratio": "0", "log.cleaner.backoff.ms": "10"} {
 		r, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: key, Value: &value}})
 		if err != nil || r[0].Err != nil {
-			t.Fatal(key, err, r)
+			t.Fatalf("setting %s = %+v, %v; want no error", key, r, err)
 		}
 	}
 	until(t, "the log is compacted", func() bool {

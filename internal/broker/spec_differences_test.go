@@ -85,7 +85,7 @@ func (c *comparison) report(l layout, path, format string, args ...any) {
 			return
 		}
 	}
-	c.Errorf("%s: %s", name, fmt.Sprintf(format, args...))
+	c.Errorf("%s differs from Kafka's spec: %s", name, fmt.Sprintf(format, args...))
 }
 
 // expect reports each field that differs, and returns whether none does.

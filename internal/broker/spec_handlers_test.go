@@ -96,7 +96,7 @@ func (c *comparison) handle(b *api.Broker, l layout, m message) []byte {
 	ctx, cancel := context.WithTimeout(c.Context(), patience)
 	defer cancel()
 	if _, err := b.Local(ctx, request); err != nil {
-		c.Fatalf("%v: %v", l, err)
+		c.Fatalf("handling %v failed: %v", l, err)
 	}
 	return request.response.body
 }

@@ -123,7 +123,7 @@ func (p *specPeer) next(key kmsg.Key) received {
 	select {
 	case r := <-p.requests:
 		if r.request.APIKey != int16(key) {
-			p.t.Fatalf("got %v, want %s", r.request, key.Name())
+			p.t.Fatalf("next request = %v, want %s", r.request, key.Name())
 		}
 		return r
 	case <-time.After(patience):
@@ -141,6 +141,6 @@ func (p *specPeer) exchange(key kmsg.Key, send func() error, respond func(receiv
 	r := p.next(key)
 	r.reply <- respond(r)
 	if err := <-done; err != nil {
-		p.t.Fatalf("%v: %v", r.request, err)
+		p.t.Fatalf("the exchange of %v failed: %v", r.request, err)
 	}
 }

@@ -84,7 +84,7 @@ func TestUnreadableTopicConfigRejectsOnlyThatTopic(t *testing.T) {
 	log.take()
 	apply(1, wire.None, wire.UnknownServerError, wire.None)
 	if text := log.take(); strings.Count(text, "level=ERROR") != 1 || !strings.Contains(text, path) {
-		t.Errorf("logged:\n%s", text)
+		t.Errorf("log = %q, want one error, which names %s", text, path)
 	}
 	tp := wire.TopicPartition{Topic: "rejected"}
 	b.replicas.DefaultsChanged()

@@ -103,7 +103,7 @@ func TestOperationsRejectedByZooKeeperAreRetried(t *testing.T) {
 		tp := wire.TopicPartition{Topic: "t"}
 		topicLog, ok := b.storage.Log(tp)
 		if !ok {
-			t.Fatal("no log")
+			t.Fatalf("the broker has no log of %v", tp)
 		}
 		b.dirFailed(topicLog.Dir(), syscall.EIO) // as package storage calls it
 		until(t, "the notification is rejected", func() bool { return log.has("reporting a log directory failure") })
@@ -140,7 +140,7 @@ func TestAnExpiredSessionIsNotRenewedInAnotherCluster(t *testing.T) {
 	})
 	until(t, "the registration is rejected", func() bool { return log.has("to cluster another") })
 	if _, ok, err := zk.Exists(t.Context(), znode.BrokerPath(1)); ok || err != nil {
-		t.Errorf("registered: %t, %v", ok, err)
+		t.Errorf("registered in the other cluster = %t, %v; want false", ok, err)
 	}
 	setClusterID(b.Info().ClusterID)
 	until(t, "the broker is registered", b.member.Registered)

@@ -82,7 +82,7 @@ func isNotEmpty(t *testing.T, s bucket.Store) {
 	_, listErr := s.Children(t.Context(), "")
 	for i, err := range []error{readErr, statErr, listErr} {
 		if err == nil || errors.Is(err, bucket.ErrNotFound) {
-			t.Errorf("request %d: %v", i, err)
+			t.Errorf("request %d: error = %v, want a failure other than ErrNotFound", i, err)
 		}
 	}
 }
@@ -117,7 +117,7 @@ func contract(t *testing.T, s bucket.Store) {
 			body.Close()
 		}
 		if object, err := s.Stat(ctx, "digits"); err != nil || object.Size != 10 {
-			t.Errorf("stat: %+v, %v", object, err)
+			t.Errorf("Stat = %+v, %v; want size 10", object, err)
 		}
 	})
 	t.Run("one of racing writers wins", func(t *testing.T) {
@@ -131,14 +131,14 @@ func contract(t *testing.T, s bucket.Store) {
 					if err == nil {
 						winners.Add(1)
 					} else if !errors.Is(err, bucket.ErrConflict) {
-						t.Error(err)
+						t.Errorf("losing conditional write: error = %v, want ErrConflict", err)
 					}
 				})
 			}
 			writers.Wait()
 			var err error
 			if _, version, err = bucket.Read(ctx, s, "race"); err != nil || winners.Load() != 1 {
-				t.Fatalf("%d winners, %v", winners.Load(), err)
+				t.Fatalf("successful conditional writes = %d, read error = %v; want 1 and none", winners.Load(), err)
 			}
 		}
 		expect(t, s.Delete(ctx, "race"), nil)
@@ -149,7 +149,7 @@ func contract(t *testing.T, s bucket.Store) {
 			write(t, s, key, "", bucket.Condition{}, nil)
 		}
 		if names, err := s.Children(ctx, "t/"); err != nil || !slices.Equal(names, []string{"a", "ab"}) {
-			t.Errorf("children: %q, %v", names, err)
+			t.Errorf("children of t/ = %q, %v; want a and ab", names, err)
 		}
 		expectKeys(t, bucket.Sub(s, "t/"), "a/", "a/1", "a/x/2")
 		expect(t, bucket.DeleteAll(ctx, s, "t/a/"), nil)
@@ -169,7 +169,7 @@ func (u unconditional) Put(ctx context.Context, key string, r io.ReaderAt, n int
 func TestStoreThatIgnoresConditionsIsRejected(t *testing.T) {
 	s := unconditional{memory.New()}
 	if err := bucket.Claim(t.Context(), s, "one"); err == nil || !strings.Contains(err.Error(), "ignores") {
-		t.Fatal(err)
+		t.Fatalf("Claim = %v, want an error that says the store ignores conditions", err)
 	}
 	expectKeys(t, s, "")
 }
@@ -219,7 +219,7 @@ func TestInvalidSettingsNameTheProperty(t *testing.T) {
 		signed + "storage.ssl.truststore.certificates=text":    "no certificate in PEM",
 	} {
 		if _, err := parse(properties); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %s", properties, err, want)
+			t.Errorf("settings %s: error = %v, want %q", properties, err, want)
 		}
 	}
 }

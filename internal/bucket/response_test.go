@@ -92,7 +92,7 @@ func TestAWebPageIsNoResponseOfAStore(t *testing.T) {
 				for _, s := range mockStores(t, serve) {
 					for request, err := range tryEachRequest(t, s) {
 						if !strings.Contains(fmt.Sprint(err), "not an object store's") {
-							t.Errorf("%T: %s got %q with status %d: %v", s, request, page, status, err)
+							t.Errorf(`%T: %s with the page %q and status %d: error = %v, want "not an object store's"`, s, request, page, status, err)
 						}
 					}
 				}
@@ -150,7 +150,7 @@ func TestAnIgnoredRangeIsAnError(t *testing.T) {
 		for _, s := range mockStores(t, serve) {
 			_, _, err := s.Get(t.Context(), "key", c.offset, c.length)
 			if (err != nil) != c.ignored {
-				t.Errorf("%T, %+v: %v", s, c, err)
+				t.Errorf("%T, %+v: Get error = %v, want an error: %t", s, c, err, c.ignored)
 			}
 		}
 	}
@@ -178,7 +178,7 @@ func TestAnObjectIsDeniedOnlyIfAnOperatorMustAct(t *testing.T) {
 			denied = denied || errors.Is(err, ErrDenied) && strings.Contains(err.Error(), code)
 		}
 		if denied != want {
-			t.Errorf("%s: denied is %t", code, denied)
+			t.Errorf("%s: denied = %t, want %t", code, denied, want)
 		}
 	}
 }
@@ -214,7 +214,7 @@ func TestAStoreWithOneWriteASecondForEachKeyCanBeClaimed(t *testing.T) {
 			}
 		})
 		if err := Claim(t.Context(), s, "one"); err != nil || len(objects) != 1 {
-			t.Errorf("the store has %q: %v", objects, err)
+			t.Errorf("objects after Claim = %q, %v; want 1", objects, err)
 		}
 	})
 }

@@ -83,7 +83,7 @@ func TestDynamicChangesAreRejectedAsInKafka(t *testing.T) {
 		}
 		switch e := First(err); {
 		case test.want == "" && err != nil:
-			t.Errorf("%s: %v", test.change, err)
+			t.Errorf("altering %s: error = %v, want none", test.change, err)
 		case test.want != "" && (e == nil || e.Kind != test.kind || !strings.Contains(e.Text, test.want)):
 			t.Errorf("%s:\n got %v\nwant %s (kind %d)", test.change, err, test.want, test.kind)
 		}
@@ -97,7 +97,7 @@ func TestDynamicLayerPrecedence(t *testing.T) {
 		t.Fatal(err)
 	}
 	if next.topicDefault.RetentionMs != 7 || next.Int("max.connections") != 5 {
-		t.Errorf("got %d and %d", next.topicDefault.RetentionMs, next.Int("max.connections"))
+		t.Errorf("retention.ms = %d, max.connections = %d; want 7 and 5", next.topicDefault.RetentionMs, next.Int("max.connections"))
 	}
 	if next.Int("log.retention.hours") != 168 {
 		t.Error("a dynamic value takes the static ones of its family away")
@@ -114,7 +114,7 @@ func TestGeneratedIDSurvivesAChange(t *testing.T) {
 	b := mustBroker(t, map[string]string{"zookeeper.connect": "localhost:2181"}).WithID(1001)
 	next, err := b.With(pairs("max.connections=5"), nil)
 	if err != nil || next.ID() != 1001 {
-		t.Errorf("got %v, %v", next.ID(), err)
+		t.Errorf("config after a change = %v, %v; want it to keep broker id 1001", next, err)
 	}
 }
 
@@ -137,7 +137,7 @@ func TestStoredPropertiesThatAreWrongAreLeftOut(t *testing.T) {
 	b = mustBroker(t, map[string]string{"log.cleaner.min.compaction.lag.ms": "100"})
 	next, warnings = b.WithStored(pairs("log.cleaner.max.compaction.lag.ms=50 max.connections=7"), nil)
 	if len(warnings) == 0 || next.Int64("log.cleaner.max.compaction.lag.ms") == 50 {
-		t.Errorf("got %v", warnings)
+		t.Errorf("maximum compaction lag = %d with warnings %v, want the stored 50 left out with a warning", next.Int64("log.cleaner.max.compaction.lag.ms"), warnings)
 	}
 }
 

@@ -29,7 +29,7 @@ func TestEntityProperties(t *testing.T) {
 	for _, test := range tests {
 		err := ValidateEntity(test.kind, map[string]string{test.key: test.text})
 		if (err == nil) != test.kept {
-			t.Errorf("%s=%s of kind %d: got %v", test.key, test.text, test.kind, err)
+			t.Errorf("%s=%s for entity kind %d: error = %v, want valid: %t", test.key, test.text, test.kind, err, test.kept)
 		}
 	}
 }

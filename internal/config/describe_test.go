@@ -160,7 +160,7 @@ func TestDescribeOfSomeKeys(t *testing.T) {
 			names = append(names, e.Name)
 		}
 		if got := strings.Join(names, " "); got != test.want {
-			t.Errorf("%s: got %q, want %q", test.name, got, test.want)
+			t.Errorf("%s: described keys = %q, want %q", test.name, got, test.want)
 		}
 	}
 	for _, keys := range [][]string{nil, {}} {
@@ -178,7 +178,7 @@ func TestDescribeTopicWithOverridesThatOthersWrote(t *testing.T) {
 		"segment.bytes\t\"abc\"\tsource=1\treadonly=false\tsensitive=false\ttype=3\n" +
 		"\tsegment.bytes\t\"abc\"\tsource=1\n\tlog.segment.bytes\t\"1073741824\"\tsource=5\n"
 	if got := render(entries); got != want {
-		t.Errorf("got\n%s", got)
+		t.Errorf("described overrides:\n%s\nwant:\n%s", got, want)
 	}
 }
 
@@ -192,11 +192,11 @@ func TestPasswordsNeverShow(t *testing.T) {
 	}
 	all := render(b.Describe(nil)) + fmt.Sprintf("%v %+v %#v %s", b, b, b, b)
 	if strings.Contains(all, secret) {
-		t.Error("a password is shown")
+		t.Errorf("the described or printed config shows a password:\n%s", all)
 	}
 	_, err = b.With(map[string]string{"ssl.key.password": secret}, nil)
 	if err == nil || strings.Contains(err.Error(), secret) {
-		t.Errorf("got %v", err)
+		t.Errorf("setting a password without a listener prefix: error = %v, want one that hides the password", err)
 	}
 	if b.String("ssl.key.password") != secret {
 		t.Error("the getter does not return it")

@@ -11,7 +11,7 @@ func TestSubscribersSeeEveryChangeInOrder(t *testing.T) {
 	last := d.Load()
 	cancel := d.Subscribe(func(old, now *Broker) {
 		if old != last || now != d.Load() {
-			t.Error("a change was missed")
+			t.Error("the subscriber's old and new configs are not the previous and the current one")
 		}
 		last = now
 		seen = append(seen, now.Int("max.connections"))
@@ -26,14 +26,14 @@ func TestSubscribersSeeEveryChangeInOrder(t *testing.T) {
 		t.Error("a bad change has to leave everything as it is")
 	}
 	if warnings := d.UpdateStored(map[string]string{"max.connections": "-1", "num.io.threads": "9"}, nil); len(warnings) != 1 || d.Load().Int("num.io.threads") != 9 {
-		t.Errorf("got %v", warnings)
+		t.Errorf("num.io.threads = %d with warnings %v, want 9 with 1 warning", d.Load().Int("num.io.threads"), warnings)
 	}
 	cancel()
 	if err := d.Update(nil, nil); err != nil {
 		t.Fatal(err)
 	}
 	if len(seen) != 3 || seen[0] != 5 || seen[1] != 6 {
-		t.Errorf("got %v", seen)
+		t.Errorf("values seen by the subscriber = %v, want three that begin with 5 and 6", seen)
 	}
 }
 

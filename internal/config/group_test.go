@@ -36,7 +36,7 @@ func TestGroupOverridesAreValidated(t *testing.T) {
 		key, value, _ := strings.Cut(setting, "=")
 		_, err := b.Group(map[string]string{key: value})
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", setting, err, want)
+			t.Errorf("group override %s: error = %v, want %q", setting, err, want)
 		}
 	}
 }
@@ -46,7 +46,7 @@ func TestInvalidStoredGroupOverrideLeavesTheOthersInEffect(t *testing.T) {
 	g, err := b.Group(map[string]string{"share.delivery.count.limit": "99", "share.isolation.level": "x",
 		"share.auto.offset.reset": "by_duration:PT1H30M", "errors.deadletterqueue.topic.name": "orders"})
 	if err == nil || g.DeliveryLimit != 10 || g.ReadCommitted || g.Reset.Duration != 90*time.Minute || g.DeadLetterTopic != "orders" {
-		t.Errorf("got %+v, %v", g, err)
+		t.Errorf("group config = %+v, %v; want an error, the default limit and isolation, a reset by 1h30m and the dead-letter topic orders", g, err)
 	}
 }
 
@@ -54,7 +54,7 @@ func TestDeadLetterTopicKeyNeedsShareGroups(t *testing.T) {
 	for protocols, allowed := range map[string]bool{"classic,consumer": false, "classic,share": true} {
 		b, _ := NewBroker(map[string]string{"zookeeper.connect": "zk:2181", rebalanceProtocols: protocols})
 		if err := b.ValidateTopic(map[string]string{DeadLetterTopicKey: "true"}); (err == nil) != allowed {
-			t.Errorf("%s: %v", protocols, err)
+			t.Errorf("dead-letter key with protocols %s: error = %v, want allowed: %t", protocols, err, allowed)
 		}
 	}
 }
@@ -65,7 +65,7 @@ func TestAnInvalidPropertyThatAnEarlierReleaseIgnoredStopsNothing(t *testing.T) 
 		t.Fatalf("errors %v, warnings %v", r.Errors, r.Warnings)
 	}
 	if g, _ := r.Config.Group(nil); g.Streams.Standbys != 0 || g.Streams.Session != 10*time.Second {
-		t.Errorf("got %+v", g.Streams)
+		t.Errorf("streams config = %+v, want no standbys and a session of 10s", g.Streams)
 	}
 }
 
@@ -82,7 +82,7 @@ func TestConflictingStreamsPropertiesGetAWarningAndTheDefault(t *testing.T) {
 		}
 		g, _ := r.Config.Group(nil)
 		if s := g.Streams; s.Heartbeat != 5*time.Second || s.Session != 45*time.Second || s.Standbys != 0 {
-			t.Errorf("%s: got %+v", setting, s)
+			t.Errorf("%s: streams config = %+v, want a heartbeat of 5s, a session of 45s and no standbys", setting, s)
 		}
 	}
 }

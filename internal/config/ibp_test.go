@@ -27,7 +27,7 @@ func TestVersionsAreReadAsInKafka(t *testing.T) {
 		}
 		got := fmt.Sprintf("fetch=%d listoffsets=%d epoch=%d", v.Fetch(), v.ListOffsets(), v.OffsetsForLeaderEpoch())
 		if want := strings.Join(row[1:], " "); err != nil || v.String() != row[0] || got != want {
-			t.Errorf("%s: got %s %s, %v; Kafka has %s", row[0], v, got, err, want)
+			t.Errorf("ParseIBP(%q) = %s with %s, %v; want Kafka's %s", row[0], v, got, err, want)
 		}
 	}
 }
@@ -59,22 +59,22 @@ func TestControlRequestVersions(t *testing.T) {
 		got.leaderAndIsr, got.update, got.stop = v.LeaderAndIsr(), v.UpdateMetadata(), v.StopReplica()
 		got.shutdown, got.txnMarks = v.ControlledShutdown(), v.WriteTxnMarkers()
 		if got != want {
-			t.Errorf("%s: got %v, want %v", v, got, want)
+			t.Errorf("request versions of %s = %+v, want %+v", v, got, want)
 		}
 	}
 }
 
 func TestIBPOfABroker(t *testing.T) {
 	if got := mustBroker(t, nil).IBP(); got != V3_9IV0 {
-		t.Errorf("default: %s", got)
+		t.Errorf("default IBP = %s, want %s", got, V3_9IV0)
 	}
 	if got := mustBroker(t, map[string]string{"inter.broker.protocol.version": "2.8"}).IBP(); got != V2_8IV1 {
-		t.Errorf("2.8: %s", got)
+		t.Errorf("IBP of version 2.8 = %s, want %s", got, V2_8IV1)
 	}
 	for _, text := range []string{"2.3", "0.11.0", "4.0-IV1"} {
 		_, err := NewBroker(map[string]string{"inter.broker.protocol.version": text})
 		if err == nil || !strings.Contains(err.Error(), "2.4 to 3.9") {
-			t.Errorf("%s: got %v", text, err)
+			t.Errorf("protocol version %s: error = %v, want one that names the range 2.4 to 3.9", text, err)
 		}
 	}
 }

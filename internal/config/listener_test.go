@@ -19,24 +19,24 @@ func TestListenersAreReadAsInKafka(t *testing.T) {
 	got := fmt.Sprint(b.Listeners(), b.AdvertisedListeners())
 	want := "[PLAINTEXT://:9092 INTERNAL://[::1]:0 OUT-SIDE://127.0.0.1:9094] [INTERNAL://:0 OUT-SIDE://[2001:db8::1]:9094 PLAINTEXT://kafka.example.com:19092]"
 	if got != want {
-		t.Errorf("got %s", got)
+		t.Errorf("listeners and advertised listeners = %s, want %s", got, want)
 	}
 	if l := b.Listeners()[1]; l.Protocol != SASLPlaintext || l.Host != "::1" || l.Address() != "[::1]:0" {
-		t.Errorf("got %+v", l)
+		t.Errorf("second listener = %#v, want SASL_PLAINTEXT at [::1]:0", l)
 	}
 	if b.InterBrokerListener() != "INTERNAL" || b.ControlPlaneListener() != "OUT-SIDE" {
-		t.Errorf("got %s and %s", b.InterBrokerListener(), b.ControlPlaneListener())
+		t.Errorf("inter-broker listener = %s, control plane listener = %s; want INTERNAL and OUT-SIDE", b.InterBrokerListener(), b.ControlPlaneListener())
 	}
 	bound := map[string]int{"PLAINTEXT": 1, "INTERNAL": 2, "OUT-SIDE": 3}
 	got = fmt.Sprint(b.Advertise(bound, "me"))
 	if got != "[INTERNAL://me:2 OUT-SIDE://[2001:db8::1]:9094 PLAINTEXT://kafka.example.com:19092]" {
-		t.Errorf("got %s", got)
+		t.Errorf("advertised listeners = %s, want INTERNAL://me:2 and the other two as configured", got)
 	}
 	if b.AdvertisedListeners()[0].Port != 0 {
 		t.Error("Advertise changed the snapshot")
 	}
 	if p, ok := b.ListenerProtocol("internal"); !ok || p != SASLPlaintext {
-		t.Error("the protocol of a name")
+		t.Errorf(`protocol of the listener "internal" = %v, %t; want SASL_PLAINTEXT`, p, ok)
 	}
 }
 
@@ -50,7 +50,7 @@ func TestAnAdvertisedWildcardIsRejectedWithAHint(t *testing.T) {
 	} {
 		_, err := NewBroker(static)
 		if err == nil || !strings.Contains(err.Error(), "advertised.listeners=PLAINTEXT://localhost:9092") {
-			t.Errorf("%v: got %v", static, err)
+			t.Errorf("%v: error = %v, want the hint advertised.listeners=PLAINTEXT://localhost:9092", static, err)
 		}
 	}
 	for _, host := range []string{"0.0.0.0", "[::]", ""} {
@@ -75,7 +75,7 @@ func TestEveryMistakeInListenersIsNamed(t *testing.T) {
 	}
 	slices.Sort(keys)
 	if got := strings.Join(keys, " "); got != "listeners log.retention.ms num.partitions zookeeper.connect" {
-		t.Errorf("got %s\n%v", got, err)
+		t.Errorf("rejected keys = %s, want listeners, log.retention.ms, num.partitions and zookeeper.connect\n%v", got, err)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestZooKeeperConnect(t *testing.T) {
 	for _, test := range tests {
 		c, reason := parseConnect(test.in)
 		if c.String() != test.want || (reason == "") != (test.wrong == "") || !strings.Contains(reason, test.wrong) {
-			t.Errorf("%q: got %q, %q", test.in, c.String(), reason)
+			t.Errorf("parseConnect(%q) = %q, %q; want %q, %q", test.in, c.String(), reason, test.want, test.wrong)
 		}
 	}
 }

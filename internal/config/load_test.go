@@ -34,13 +34,14 @@ max.connections=11
 		t.Fatal(err)
 	}
 	if b.ID() != 3 || b.Int32("num.partitions") != 6 || !slices.Equal(b.LogDirs(), []string{"/a", "/b"}) || b.Int("max.connections") != 11 {
-		t.Errorf("got %d %d %v %d", b.ID(), b.Int("num.partitions"), b.LogDirs(), b.Int("max.connections"))
+		t.Errorf("broker id = %d, num.partitions = %d, log.dirs = %v, max.connections = %d; want 3, 6, [/a /b] and 11",
+			b.ID(), b.Int("num.partitions"), b.LogDirs(), b.Int("max.connections"))
 	}
 	if b.ZooKeeper().Chroot != "/kafka=x" || b.EmbeddedKeeper() {
-		t.Errorf("got %v", b.ZooKeeper())
+		t.Errorf("ZooKeeper = %v, embedded = %t; want an external one with the chroot /kafka=x", b.ZooKeeper(), b.EmbeddedKeeper())
 	}
 	if len(warnings) != 1 || warnings[0].String() != path+":7: max.connections is already set on line 6; the last value applies" {
-		t.Errorf("got %v", warnings)
+		t.Errorf("warnings = %v, want only that line 7 repeats max.connections of line 6", warnings)
 	}
 }
 
@@ -49,7 +50,7 @@ func TestEveryBadValueIsAnErrorWithFileAndLine(t *testing.T) {
 		"ssl.key.password=\\u12\nlog.segment.bytes=5\nprocess.roles=voter\ncreate.topic.policy.class.name=a.B\nauthorizer.class.name=com.example.Authorizer\n")
 	_, _, err := Load(path, []string{"min.insync.replicas=0"})
 	if err == nil {
-		t.Fatal("no error")
+		t.Fatal("Load succeeded, want an error for each bad value")
 	}
 	got := strings.Split(strings.ReplaceAll(err.Error(), path, "F"), "\n")
 	want := []string{
@@ -66,7 +67,7 @@ func TestEveryBadValueIsAnErrorWithFileAndLine(t *testing.T) {
 	}
 	for i := range max(len(got), len(want)) {
 		if i >= len(got) || i >= len(want) || got[i] != want[i] {
-			t.Fatalf("line %d:\n%s", i+1, strings.Join(got, "\n"))
+			t.Fatalf("the errors differ at line %d:\n%s\nwant:\n%s", i+1, strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 	}
 }
@@ -101,17 +102,17 @@ func TestLoadWarnsOfProbableMistakes(t *testing.T) {
 	for _, test := range tests {
 		_, warnings, err := Load(write(t, "\n"+test.line+"\n"), nil)
 		if err != nil {
-			t.Errorf("%s: %v", test.line, err)
+			t.Errorf("loading %q failed: %v", test.line, err)
 		}
 		var got []string
 		for _, w := range warnings {
 			if w.Line != 2 {
-				t.Errorf("%s: line %d", test.line, w.Line)
+				t.Errorf("%s: line of the warning = %d, want 2", test.line, w.Line)
 			}
 			got = append(got, w.Text)
 		}
 		if text := strings.Join(got, "\n"); text != test.want {
-			t.Errorf("%s: got %q", test.line, text)
+			t.Errorf("%s: warnings = %q, want %q", test.line, text, test.want)
 		}
 	}
 }
@@ -128,18 +129,18 @@ func TestALostZooKeeperConnectStopsStartup(t *testing.T) {
 	} {
 		_, _, err := Load(write(t, text), nil)
 		if (err != nil) != rejected || rejected && !strings.Contains(err.Error(), "cluster of its own") {
-			t.Errorf("%q: got %v", text, err)
+			t.Errorf("loading %q: error = %v, want rejected as a cluster of its own: %t", text, err, rejected)
 		}
 	}
 }
 
 func TestLoadErrors(t *testing.T) {
 	if _, _, err := Load(filepath.Join(t.TempDir(), "nothing"), nil); !os.IsNotExist(err) {
-		t.Errorf("got %v", err)
+		t.Errorf("loading a missing file: error = %v, want ErrNotExist", err)
 	}
 	for _, arg := range []string{"a", "=b", ""} {
 		if _, _, err := Load("", []string{arg}); err == nil || !strings.Contains(err.Error(), "name=value") {
-			t.Errorf("%q: got %v", arg, err)
+			t.Errorf("override %q: error = %v, want one that asks for name=value", arg, err)
 		}
 	}
 	big := write(t, strings.Repeat("#\n", 16<<20))
@@ -158,7 +159,7 @@ func TestDefaultsWhileTheBrokerRunsItsOwnZooKeeper(t *testing.T) {
 		b.Int("transaction.state.log.min.isr"), b.Duration("group.initial.rebalance.delay.ms"))
 	want := "0 [PLAINTEXT://localhost:9092] [barnabas-data/logs] barnabas-data/keeper 127.0.0.1:2181 true 1 1 1 0s"
 	if got != want {
-		t.Errorf("got %s", got)
+		t.Errorf("defaults with the embedded ZooKeeper = %s, want %s", got, want)
 	}
 	b, _, err = Load("", []string{"zookeeper.connect=localhost:2181"})
 	if err != nil {
@@ -167,11 +168,14 @@ func TestDefaultsWhileTheBrokerRunsItsOwnZooKeeper(t *testing.T) {
 	got = words(b.ID(), b.Listeners(), b.LogDirs(), b.EmbeddedKeeper(), b.Int16("offsets.topic.replication.factor"),
 		b.Int("transaction.state.log.min.isr"), b.Duration("group.initial.rebalance.delay.ms"))
 	if want = "-1 [PLAINTEXT://:9092] [/tmp/kafka-logs] false 3 2 3s"; got != want {
-		t.Errorf("got %s", got)
+		t.Errorf("defaults with an external ZooKeeper = %s, want %s", got, want)
 	}
 	b, _, err = Load("", []string{"log.dir=/x", "node.id=7", "offsets.topic.replication.factor=3"})
-	if err != nil || words(b.LogDirs(), b.ID(), b.Int("offsets.topic.replication.factor")) != "[/x] 7 3" {
-		t.Errorf("got %v %d, %v", b.LogDirs(), b.ID(), err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if words(b.LogDirs(), b.ID(), b.Int("offsets.topic.replication.factor")) != "[/x] 7 3" {
+		t.Errorf("log.dirs = %v, id = %d, offsets replication factor = %d; want [/x], 7 and 3", b.LogDirs(), b.ID(), b.Int("offsets.topic.replication.factor"))
 	}
 }
 
@@ -187,8 +191,11 @@ func TestQueuedRequestBytesAreBoundedUnlessSet(t *testing.T) {
 	}
 	for _, test := range tests {
 		b, _, err := Load("", test.overrides)
-		if err != nil || b.Int64("queued.max.request.bytes") != test.want {
-			t.Errorf("%v: got %v, %v", test.overrides, b.Int64("queued.max.request.bytes"), err)
+		if err != nil {
+			t.Fatalf("loading %v failed: %v", test.overrides, err)
+		}
+		if b.Int64("queued.max.request.bytes") != test.want {
+			t.Errorf("%v: queued.max.request.bytes = %d, want %d", test.overrides, b.Int64("queued.max.request.bytes"), test.want)
 		}
 	}
 }
@@ -200,7 +207,7 @@ func TestGetters(t *testing.T) {
 		b.List("sasl.enabled.mechanisms"), b.Has("broker.rack"), b.Has("advertised.listeners"), b.String("advertised.listeners"),
 		b.Int("log.retention.minutes"))
 	if want := "true 1 1 1073741824 0.5 r1 [PLAIN SCRAM-SHA-256] true false  0"; got != want {
-		t.Errorf("got %s", got)
+		t.Errorf("values of the getters = %q, want %q", got, want)
 	}
 	durations := map[string]time.Duration{
 		"log.roll.ms": 1<<63 - 1, "leader.imbalance.check.interval.seconds": 300 * time.Second, "offsets.retention.minutes": 168 * time.Hour,
@@ -208,7 +215,7 @@ func TestGetters(t *testing.T) {
 	}
 	for key, want := range durations {
 		if got := b.Duration(key); got != want {
-			t.Errorf("%s: got %v", key, got)
+			t.Errorf("Duration(%q) = %v, want %v", key, got, want)
 		}
 	}
 	for name, use := range map[string]func(){

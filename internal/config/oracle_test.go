@@ -167,7 +167,7 @@ func TestDefinitionsAreComplete(t *testing.T) {
 		if d := brokerTable.get(key); d == nil {
 			t.Errorf("embeddedDefaults has %s, which is not defined", key)
 		} else if _, reason := d.parse(embeddedDefaults[key]); reason != "" {
-			t.Errorf("embeddedDefaults: %s: %s", key, reason)
+			t.Errorf("the embedded default of %s is invalid: %s", key, reason)
 		}
 	}
 }

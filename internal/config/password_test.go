@@ -32,7 +32,7 @@ func TestPasswordsComeBackWithTheSecretAlone(t *testing.T) {
 				t.Fatal(err)
 			}
 			if strings.Contains(stored[passwordKey], "pässwörd") || stored["log.cleaner.threads"] != "2" {
-				t.Errorf("%v", stored)
+				t.Errorf("stored properties = %v, want the password encrypted and log.cleaner.threads unchanged", stored)
 			}
 			// how it was encoded is told by what is stored
 			plain, warnings := encoding(t, map[string]string{"password.encoder.secret": "s3cret"}).DecodePasswords(stored)
@@ -46,7 +46,7 @@ func TestPasswordsComeBackWithTheSecretAlone(t *testing.T) {
 			next := encoding(t, map[string]string{"password.encoder.secret": "new", "password.encoder.old.secret": "s3cret"})
 			again, changed, err := next.ReencodePasswords(stored)
 			if err != nil || !changed {
-				t.Fatal(changed, err)
+				t.Fatalf("ReencodePasswords with a new secret: changed = %t, error = %v; want a change", changed, err)
 			}
 			if plain, _ := next.DecodePasswords(again); plain[passwordKey] != password {
 				t.Errorf("re-encoded %q came back as %q", password, plain[passwordKey])
@@ -61,14 +61,14 @@ func TestPasswordsComeBackWithTheSecretAlone(t *testing.T) {
 func TestPasswordsNeedASecret(t *testing.T) {
 	b := encoding(t, nil)
 	if _, err := b.EncodePasswords(map[string]string{"listener.name.x.plain.sasl.jaas.config": "y"}); err != ErrNoSecret {
-		t.Error(err)
+		t.Errorf("encoding a password without a secret: error = %v, want ErrNoSecret", err)
 	}
 	if _, err := b.EncodePasswords(map[string]string{"log.cleaner.threads": "2"}); err != nil {
 		t.Error(err)
 	}
 	plain, warnings := b.DecodePasswords(map[string]string{passwordKey: "x"})
 	if len(plain) != 0 || len(warnings) != 1 {
-		t.Error(plain, warnings)
+		t.Errorf("passwords decoded without a secret = %v with warnings %v, want none and 1 warning", plain, warnings)
 	}
 }
 
@@ -86,7 +86,7 @@ func FuzzStoredPasswords(f *testing.F) {
 			return // only slower
 		}
 		if password, err := e.decode(stored); err == nil && stored == good && password != "password" {
-			t.Error(password)
+			t.Errorf(`decoded password = %q, want "password"`, password)
 		}
 	})
 }

@@ -25,13 +25,13 @@ func TestKRaftRolesDecideListenersAndDefaults(t *testing.T) {
 	} {
 		r := check(kraftNode + settings)
 		if len(r.Errors) > 0 {
-			t.Errorf("%s: %v", settings, r.Errors)
+			t.Errorf("%s: config errors = %v, want none", settings, r.Errors)
 			continue
 		}
 		b := r.Config
 		got := words(b.OwnsKeeper(), b.Listeners(), b.Quorum().Listeners, b.Quorum(), b.Int("offsets.topic.replication.factor"), b.Int("transaction.state.log.min.isr"))
 		if got != want || !b.Consumers() || !b.EmbeddedKeeper() || b.String("keeper.dir") != "/a/barnabas.keeper" {
-			t.Errorf("%s:\n got %s\nwant %s", settings, got, want)
+			t.Errorf("%s: derived settings = %s, want %s, the consumer protocol and the embedded ZooKeeper in /a/barnabas.keeper", settings, got, want)
 		}
 	}
 }
@@ -54,7 +54,7 @@ func TestInconsistentQuorumsAreRejected(t *testing.T) {
 		voters + "2000@me:2,1@b:2 listener.security.protocol.map=PLAINTEXT:PLAINTEXT": "not found in listener.security.protocol.map",
 	} {
 		if r := check(kraftNode + settings); len(r.Errors) != 1 || !strings.Contains(r.Errors[0].Text, want) {
-			t.Errorf("%s: got %v, want %s", settings, r.Errors, want)
+			t.Errorf("%s: config errors = %v, want only %q", settings, r.Errors, want)
 		}
 	}
 }
@@ -78,7 +78,7 @@ func TestSoleVoterExposesNoMoreThanItsClientListeners(t *testing.T) {
 	} {
 		r := check(kraftNode + "controller.quorum.voters=2000@me:2 " + settings)
 		if len(r.Errors) > 0 {
-			t.Errorf("%s: %v", settings, r.Errors)
+			t.Errorf("%s: config errors = %v, want none", settings, r.Errors)
 		} else if q := r.Config.Quorum(); open != (len(q.Listeners) > 0) || open != (q.Closed == "") {
 			t.Errorf("%s: listeners %v, closed because %q", settings, q.Listeners, q.Closed)
 		}

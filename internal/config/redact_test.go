@@ -10,7 +10,7 @@ func TestAURLIsShownOnlyWithoutCredentialsOrAQuery(t *testing.T) {
 		"https://login.example/keys?token=secret": false,
 	} {
 		if got := IsSafeToShow("sasl.oauthbearer.jwks.endpoint.url", url); got != want {
-			t.Errorf("%s: safe is %v", url, got)
+			t.Errorf("%s: safe to show = %t, want %t", url, got, want)
 		}
 	}
 }

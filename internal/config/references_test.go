@@ -11,12 +11,12 @@ const envProvider = "org.apache.kafka.common.config.provider.EnvVarConfigProvide
 func TestStaticReferencesAreResolvedOrRejected(t *testing.T) {
 	path := write(t, "config.providers=env\nconfig.providers.env.class="+envProvider+"\nnum.partitions=${env:TEST_PARTITIONS}\n")
 	if _, _, err := Load(path, nil); err == nil || !strings.Contains(err.Error(), ":3: num.partitions: cannot resolve") {
-		t.Errorf("got %v", err)
+		t.Errorf(`reference to an unset variable: error = %v, want "cannot resolve" for num.partitions on line 3`, err)
 	}
 	t.Setenv("TEST_PARTITIONS", "7")
 	b, warnings, err := Load(path, nil)
 	if err != nil || len(warnings) > 0 || b.Int("num.partitions") != 7 {
-		t.Fatalf("got %v, %v", warnings, err)
+		t.Fatalf("reference to a set variable: warnings = %v, error = %v; want neither, and num.partitions=7", warnings, err)
 	}
 	if _, err := b.Alter(pairs("ssl.protocol=${env:TEST_PARTITIONS}"), nil, Machine{}); err == nil {
 		t.Error("a client may copy a secret into a visible property")
@@ -36,7 +36,7 @@ func TestDynamicProvidersServeOnlyPasswords(t *testing.T) {
 	}
 	layer["max.connections"] = "${env:TEST_SECRET}"
 	if _, err := b.With(layer, nil); err == nil || strings.Contains(err.Error(), "s3cret") {
-		t.Errorf("got %v", err)
+		t.Errorf("dynamic reference in max.connections: error = %v, want one that hides the secret", err)
 	}
 }
 
@@ -52,7 +52,7 @@ func TestJVMOptionsSurviveDynamicChanges(t *testing.T) {
 	o := b.JVM()
 	got := append([]string{o.Property("a"), o.Property("b"), o.Property("c"), o.Property("d")}, o.Agents()...)
 	if want := []string{"1", "2", "x y", "it's", "/a.jar=7071:rules.yml"}; !slices.Equal(got, want) {
-		t.Errorf("got %q", got)
+		t.Errorf("JVM properties and agents = %q, want %q", got, want)
 	}
 }
 
@@ -70,7 +70,7 @@ func TestClientsCannotWidenTheUseOfProviders(t *testing.T) {
 		"listener.name.a.oauthbearer.sasl.oauthbearer.clock.skew.seconds=${env:TEST_LISTED}": false,
 	} {
 		if _, err := b.Alter(pairs(layer), nil, Machine{}); (err == nil) != accepted {
-			t.Errorf("%s: got %v", layer, err)
+			t.Errorf("altering %s: error = %v, want accepted: %t", layer, err, accepted)
 		}
 	}
 }
@@ -81,14 +81,14 @@ func TestJVMOptionLimitsTheProviderClasses(t *testing.T) {
 	for list, accepted := range map[string]bool{"none": false, "other," + envProvider: true} {
 		t.Setenv("KAFKA_OPTS", "-D"+allowedProvidersProperty+"="+list)
 		if _, _, err := Load(write(t, strings.ReplaceAll(layer, " ", "\n")), nil); (err == nil) != accepted {
-			t.Errorf("%s, static: got %v", list, err)
+			t.Errorf("static provider with the allowed classes %s: error = %v, want accepted: %t", list, err, accepted)
 		}
 		b, _, err := Load("", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if _, err := b.Alter(pairs(layer), nil, Machine{}); (err == nil) != accepted {
-			t.Errorf("%s, dynamic: got %v", list, err)
+			t.Errorf("dynamic provider with the allowed classes %s: error = %v, want accepted: %t", list, err, accepted)
 		}
 	}
 }

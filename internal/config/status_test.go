@@ -52,7 +52,7 @@ func TestListenerKeysOfKafka2(t *testing.T) {
 	} {
 		r := check("zookeeper.connect=zk " + c.settings)
 		if got := words(r.Config.Listeners(), r.Config.AdvertisedListeners(), keysOf(r.NoEffect)); got != c.want || len(r.Errors) > 0 {
-			t.Errorf("%s: got %s, %v", c.settings, got, r.Errors)
+			t.Errorf("%s: listeners and ignored keys = %q, errors = %v; want %q and no errors", c.settings, got, r.Errors, c.want)
 		}
 	}
 	if r := check("port=junk"); len(r.Errors) != 1 || r.Errors[0].Key != "port" {
@@ -65,7 +65,8 @@ func TestOneInvalidStoredKeyDoesNotCancelOthers(t *testing.T) {
 	for _, bad := range []string{"log.cleaner.max.compaction.lag.ms=50", "listener.name.plaintext.max.connections=x", "advertised.listeners=SSL://0.0.0.0:1"} {
 		next, warnings := b.WithStored(pairs(bad+" max.connections=7"), pairs("log.retention.ms=-1"))
 		if !strings.HasPrefix(bad, keysOf(warnings)+"=") || next.Int("max.connections") != 7 || next.topicDefault.RetentionMs != -1 {
-			t.Errorf("%s: got %v", bad, warnings)
+			t.Errorf("%s: warnings = %v, max.connections = %d, retention.ms = %d; want a warning for that key only, 7 and -1",
+				bad, warnings, next.Int("max.connections"), next.topicDefault.RetentionMs)
 		}
 	}
 }
@@ -75,7 +76,7 @@ func TestInvalidStoredListenersDoNotReopenAPort(t *testing.T) {
 	b, _ = b.WithStored(pairs("listeners=SSL://a:1"), nil)
 	b, _ = b.WithStored(pairs("listeners=junk max.connections=7"), nil)
 	if got := words(b.Listeners(), b.Int("max.connections"), keysOf(b.UnappliedAccess())); got != "[SSL://a:1] 7 listeners" {
-		t.Errorf("got %s", got)
+		t.Errorf(`listeners, max.connections and unapplied keys = %q, want "[SSL://a:1] 7 listeners"`, got)
 	}
 	if b, _ = b.WithStored(nil, nil); !slices.Contains(listenerNames(b.Listeners()), "PLAINTEXT") || len(b.UnappliedAccess()) > 0 {
 		t.Errorf("after deleting the key: got %v", b.Listeners())
@@ -88,6 +89,6 @@ func TestDynamicPropertiesWithoutEffectAreReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := b.DynamicNoEffect(); keysOf(got) != "foo num.io.threads" {
-		t.Errorf("got %v", got)
+		t.Errorf("dynamic properties without effect = %v, want foo and num.io.threads", got)
 	}
 }

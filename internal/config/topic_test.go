@@ -26,7 +26,7 @@ func TestDefaultTopic(t *testing.T) {
 		MaxCompactionLagMs: math.MaxInt64, DeleteRetentionMs: 86400000, MessageDownconversionEnable: true,
 	}
 	if got := DefaultTopic(); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v\nwant %+v", got, want)
+		t.Errorf("default topic config = %+v\nwant %+v", got, want)
 	}
 }
 
@@ -47,16 +47,17 @@ func TestTopicTakesTheBrokersValuesUnlessOverridden(t *testing.T) {
 	want.FollowerThrottledReplicas.All = true
 	want.LeaderThrottledReplicas.Of = []PartitionReplica{{0, 1}, {2, 3}}
 	if !reflect.DeepEqual(topic, &want) {
-		t.Errorf("got %+v\nwant %+v", topic, want)
+		t.Errorf("topic config = %+v\nwant %+v", topic, want)
 	}
 	d := b.topicDefault
 	if d.RetentionMs != 2*3600e3 || d.SegmentMs != 3*3600e3 || d.SegmentJitterMs != 3600e3 || d.FlushMs != 70 || d.MaxMessageBytes != 5 ||
 		d.Compression != Zstd || d.CompressionLevel != 7 || !d.Compact || !d.Delete || d.TimestampBeforeMaxMs != 9 ||
 		d.TimestampAfterMaxMs != 8 || !d.LogAppendTime || d.MinInsyncReplicas != 2 {
-		t.Errorf("got %+v", d)
+		t.Errorf("topic defaults = %+v, want the values of the broker's properties", d)
 	}
 	if !topic.LeaderThrottledReplicas.Has(2, 3) || topic.LeaderThrottledReplicas.Has(2, 1) || !topic.FollowerThrottledReplicas.Has(7, 7) {
-		t.Error("throttled replicas")
+		t.Errorf("throttled leaders = %+v, followers = %+v; want Has to match 2:3 but not 2:1, and every follower",
+			topic.LeaderThrottledReplicas, topic.FollowerThrottledReplicas)
 	}
 }
 
@@ -103,7 +104,7 @@ func TestTopicOverridesAreRejectedAsInKafka(t *testing.T) {
 			got = err.Error()
 		}
 		if got != test.want {
-			t.Errorf("%s:\n got %s\nwant %s", test.overrides, got, test.want)
+			t.Errorf("overrides %s: error = %q, want %q", test.overrides, got, test.want)
 		}
 	}
 }
@@ -113,10 +114,10 @@ func TestAllBadOverridesAreNamedAndTheRestCounts(t *testing.T) {
 	topic, err := b.Topic(map[string]string{"retention.ms": "abc", "foo": "1", "segment.bytes": "2000", "min.insync.replicas": "0"})
 	var all Errors
 	if !errors.As(err, &all) || len(all) != 3 || all[0].Kind != UnknownKey || all[1].Kind != BadValue || First(err).Key != "foo" {
-		t.Errorf("got %v", err)
+		t.Errorf("errors of the overrides = %v, want three that begin with the unknown key foo and a bad value", err)
 	}
 	if topic.SegmentBytes != 2000 || topic.RetentionMs != 604800000 || topic.MinInsyncReplicas != 1 {
-		t.Errorf("got %+v", topic)
+		t.Errorf("topic config = %+v, want segment.bytes=2000 and the defaults of retention.ms and min.insync.replicas", topic)
 	}
 }
 
@@ -124,7 +125,7 @@ func TestTopicRulesLookAtTheBrokersValuesToo(t *testing.T) {
 	b := mustBroker(t, map[string]string{"log.cleaner.max.compaction.lag.ms": "1000"})
 	err := b.ValidateTopic(map[string]string{"min.compaction.lag.ms": "2000"})
 	if e := First(err); e == nil || e.Kind != Conflict {
-		t.Errorf("got %v", err)
+		t.Errorf("minimum compaction lag above the broker's maximum: error = %v, want Conflict", err)
 	}
 }
 
@@ -133,7 +134,7 @@ func TestCompressionsHaveTheNumbersOfBatchAttributes(t *testing.T) {
 	for name, want := range map[string]Compression{"producer": -1, "uncompressed": 0, "gzip": 1, "snappy": 2, "lz4": 3, "zstd": 4} {
 		topic, err := b.Topic(map[string]string{"compression.type": name})
 		if err != nil || topic.Compression != want {
-			t.Errorf("%s: got %v, %v", name, topic.Compression, err)
+			t.Errorf("compression of %s = %v, %v; want %v", name, topic.Compression, err, want)
 		}
 	}
 }

@@ -86,5 +86,5 @@ func checkUse(t *testing.T, where, getter, key string) {
 			return
 		}
 	}
-	t.Errorf("%s: %s is of type %s: %s is not for it", where, key, d.Type, getter)
+	t.Errorf("%s: %s has the type %s, which the getter %s does not read", where, key, d.Type, getter)
 }

@@ -213,7 +213,7 @@ func TestCallerAfterATimeoutGetsItsOwnDeadline(t *testing.T) {
 		w.p.Hold(false)
 		synctest.Wait()
 		if len(w.performed) != 1 {
-			t.Errorf("performed %v", w.performed)
+			t.Errorf("performed effects = %v, want 1", w.performed)
 		}
 	})
 }
@@ -451,7 +451,7 @@ func TestForgottenCallersGetNoReply(t *testing.T) {
 func TestPartitionOf(t *testing.T) {
 	for id, want := range map[string]int32{"": 0, "a": 97 % 50, "gr5": 102570 % 50, "polygenelubricants": 0, "my-group": 1906497762 % 50, "é😀": 1996812 % 50} {
 		if got := coordinator.PartitionOf(id, 50); got != want {
-			t.Errorf("%q: %d, want %d", id, got, want)
+			t.Errorf("coordinator partition of %q = %d, want %d", id, got, want)
 		}
 	}
 }

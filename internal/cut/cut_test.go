@@ -49,7 +49,7 @@ func TestCheckCompaction(t *testing.T) {
 		{"after the whole cut was copied", 100, 200, nil},
 	} {
 		if err := p.CheckCompaction(c.first, c.compacted); err != c.want {
-			t.Errorf("%s: %v, want %v", c.name, err, c.want)
+			t.Errorf("%s: CheckCompaction = %v, want %v", c.name, err, c.want)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestAssemble(t *testing.T) {
 	} {
 		topics, err := assemble([]storedTopic{c.stored}, c.readings)
 		if got := fmt.Sprint(topics["id"].Partitions, err); !strings.Contains(got, c.want) {
-			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+			t.Errorf("%s: assembled partitions and error = %s, want %s", c.name, got, c.want)
 		}
 	}
 }

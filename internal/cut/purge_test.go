@@ -15,7 +15,7 @@ func TestOnlyProcessedRecordsOfARepartitionTopicAreAPurge(t *testing.T) {
 		"behind-counts-repartition":               false,
 	} {
 		if got := IsPurge(topic, 10, committed); got != want {
-			t.Errorf("%s: got %t", topic, got)
+			t.Errorf("IsPurge(%q) = %t, want %t", topic, got, want)
 		}
 	}
 }

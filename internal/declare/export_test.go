@@ -22,6 +22,6 @@ func (mixedBrokers) Request(_ context.Context, request kmsg.Request) (kmsg.Respo
 func TestAMixedClusterIsExportedWithANoteOnGroups(t *testing.T) {
 	exported, err := Export(t.Context(), Cluster{Kafka: mixedBrokers{}}, []string{"groups"})
 	if err != nil || len(exported.Notes) != 1 {
-		t.Errorf("got %+v, %v", exported, err)
+		t.Errorf("export of a mixed cluster = %+v, %v; want 1 note", exported, err)
 	}
 }

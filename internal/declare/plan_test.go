@@ -148,7 +148,7 @@ func TestPlans(t *testing.T) {
 			got = append(got, "# "+note)
 		}
 		if !linesMatch(got, c.want) {
-			t.Errorf("%s with %+v:\n%s\nwant %q", c.file, c.policy, strings.Join(got, "\n"), c.want)
+			t.Errorf("plan for %s with %+v:\n%s\nwant %q", c.file, c.policy, strings.Join(got, "\n"), c.want)
 		}
 	}
 }
@@ -158,7 +158,7 @@ func TestAnEarlierSchemaIsNoted(t *testing.T) {
 	current := &state{versions: map[*spec.Schema]int{declared: 1}, latest: map[string]int{"a": 2}}
 	plan, _ := newPlan(&spec.Spec{Schemas: []*spec.Schema{declared}}, current, Policy{})
 	if len(plan.Steps) > 0 || !linesMatch(plan.Notes, []string{"latest stays version 2"}) {
-		t.Errorf("%+v", plan)
+		t.Errorf("plan = %+v, want no steps and a note that the latest stays version 2", plan)
 	}
 }
 

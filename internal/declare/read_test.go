@@ -73,7 +73,7 @@ func TestDryRunsDuringAReassignment(t *testing.T) {
 			got = plan.Steps[0].String()
 		}
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
-			t.Errorf("%+v: got %q", c, got)
+			t.Errorf("%+v: first step or error = %q, want %q", c, got, c.want)
 		}
 	}
 }
@@ -86,7 +86,7 @@ func TestTheOwnerOfATopicExportsIt(t *testing.T) {
 		}
 		s, err := Export(t.Context(), cluster, []string{"topics"})
 		if err != nil || len(s.Topics) != 1 || s.Topics[0].Factor != factor {
-			t.Errorf("denied %t: %+v, %v", deniesCluster, s, err)
+			t.Errorf("cluster denied %t: export = %+v, %v; want 1 topic with replication factor %d", deniesCluster, s, err, factor)
 		}
 	}
 }

@@ -78,7 +78,7 @@ func TestConsequencesAreFoldedOnlyUnderTheirCause(t *testing.T) {
 		findings = deferToQuorum(findings)
 		advice := Causes(findings)[0].Group[0].Remedy.Advice()
 		if got := outline(findings); got != tc.want || !strings.Contains(advice, tc.advice) {
-			t.Errorf("%s: got %q with %q, want %q with %q", name, got, advice, tc.want, tc.advice)
+			t.Errorf("%s: findings = %q with the advice %q, want %q with %q", name, got, advice, tc.want, tc.advice)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestOneCommandAcknowledgesTheLossesThatItsUserSees(t *testing.T) {
 		causes := Causes(findings)
 		remedy := causes[0].Group[0].Remedy
 		if got := fmt.Sprintf("%d %v loses=%t", len(causes), remedy.Command[1:], remedy.Loss != ""); got != want {
-			t.Errorf("got %s, want %s", got, want)
+			t.Errorf("number of causes and first remedy = %s, want %s", got, want)
 		}
 	}
 	first := report(possibleLoss, "a")
@@ -127,7 +127,7 @@ func TestTheRemedyOfACertificateFitsItsIssuer(t *testing.T) {
 		root.NotAfter = now.AddDate(0, 0, tc.issuerDays)
 		causes := Causes(newFindings(certificateProblems(1, "listener CLIENT", []*x509.Certificate{&leaf, &root}, tc.fromInit, now), nil))
 		if len(causes) != 1 || !strings.Contains(causes[0].Group[0].Remedy.Text, tc.want) {
-			t.Errorf("%+v: %+v", tc, causes)
+			t.Errorf("%+v: causes = %+v, want one whose remedy contains %q", tc, causes, tc.want)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func expectCauses(t *testing.T, problems []problem.Problem, want ...string) {
 		got = append(got, p.Cause)
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+		t.Errorf("causes = %q, want %q", got, want)
 	}
 }
 
@@ -68,7 +68,7 @@ func TestSilencingNeverChangesTheVerdict(t *testing.T) {
 	r := &Report{Findings: merge(findings)}
 	active := r.Active()
 	if r.State() != "degraded" || len(active) != 2 || active[1].Resource.Name != "kept" {
-		t.Errorf("the cluster is %s with %+v", r.State(), active)
+		t.Errorf(`cluster state = %s with the active problems %+v, want degraded with two, the second on "kept"`, r.State(), active)
 	}
 }
 
@@ -77,12 +77,12 @@ func TestNoTextNamesAHiddenTopic(t *testing.T) {
 	v := newView(caller, slices.Values([]string{"pay.v1", "pay"}))
 	stalled := movesStalled.New(problem.Cluster(), "the moves of pay.v1-12 and pay-1 wait for pay.v1.", problem.Remedy{})
 	if got := v.of(Finding{Problem: stalled}).Cause; got != "the moves of (hidden) and pay-1 wait for (hidden)" {
-		t.Error(got)
+		t.Errorf("cause = %q, want pay.v1 and its partition hidden, and pay-1 shown", got)
 	}
 	subject := problem.Resource{Kind: problem.KindSubject, Name: "pay.v1-value"}
 	hidden := v.of(Finding{Problem: offline.New(subject, "pay.v1-value", protectRemedy)})
 	if hidden.Severity != problem.Unavailable || hidden.Resource.Name != "" || strings.Contains(hidden.Cause, "pay") {
-		t.Errorf("%+v", hidden)
+		t.Errorf("finding on a hidden subject = %+v, want it unavailable, with no name in its resource or cause", hidden)
 	}
 }
 
@@ -143,10 +143,10 @@ func TestAControllerPortIsOpenBeyondLoopback(t *testing.T) {
 		loader.Override(strings.Fields("node.id=1 controller.listener.names=C " + settings))
 		checked := loader.Check(config.JVMOptions{})
 		if len(checked.Errors) > 0 {
-			t.Fatalf("%s: %v", settings, checked.Errors)
+			t.Fatalf("%s: config errors = %v, want none", settings, checked.Errors)
 		}
 		if got := len(controllerPortProblems(checked.Config)) > 0; got != open {
-			t.Errorf("%s: open is %t", settings, got)
+			t.Errorf("%s: port reported as open = %t, want %t", settings, got, open)
 		}
 	}
 }

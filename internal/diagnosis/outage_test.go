@@ -18,7 +18,7 @@ func TestWithoutAQuorumOnlyItsRunbookIsNamed(t *testing.T) {
 		return all
 	}
 	if got := advice(problems); !strings.Contains(got, "lost-machine.md") || !strings.Contains(got, "--cancel") {
-		t.Errorf("with a quorum: %s", got)
+		t.Errorf("advice with a quorum = %q, want lost-machine.md and --cancel", got)
 	}
 	got := advice(slices.Concat(problems, quorumProblems(nil, nil, wire.LeaderNotAvailable)))
 	if !strings.Contains(got, "lost-majority.md") || strings.Contains(got, "lost-machine.md") || strings.Contains(got, "--cancel") {
@@ -46,7 +46,7 @@ func TestAdviceOnFullDisksWorksWithoutTheQuorum(t *testing.T) {
 		findings := deferToQuorum(newFindings(tc.problems, nil))
 		i := slices.IndexFunc(findings, func(f Finding) bool { return f.Code == tc.code })
 		if got := findings[i].Remedy.Text; !strings.Contains(got, tc.want) {
-			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+			t.Errorf("%s: remedy = %q, want it to contain %q", name, got, tc.want)
 		}
 	}
 

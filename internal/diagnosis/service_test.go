@@ -20,7 +20,7 @@ func TestOnlyAControllerThatKeepsItsTermSpeaksForTheCluster(t *testing.T) {
 		epoch := epochs[0]
 		got := inOneTerm(func() int32 { return epoch }, func() { epoch = epochs[1] })
 		if got != want {
-			t.Errorf("epochs %v: got %t", epochs, got)
+			t.Errorf("inOneTerm with the epochs %v = %t, want %t", epochs, got, want)
 		}
 	}
 }
@@ -51,7 +51,7 @@ func TestCallersShareARunThatBeginsAfterTheyArrive(t *testing.T) {
 		close(release)
 		callers.Wait()
 		if runs.Load() != 2 {
-			t.Errorf("%d runs", runs.Load())
+			t.Errorf("runs = %d, want 2", runs.Load())
 		}
 	})
 }
@@ -113,7 +113,7 @@ func TestQuotedNamesAreHiddenWhetherOrNotTheyExist(t *testing.T) {
 	v := newView(caller, slices.Values([]string{}))
 	got := v.redact(`topic "gone", group "a \"b\"", group "mine", transactional id "mine"`)
 	if got != `topic (hidden), group (hidden), group "mine", transactional id (hidden)` {
-		t.Error(got)
+		t.Errorf(`redacted text = %q, want every name hidden but that of the group "mine"`, got)
 	}
 }
 

@@ -74,7 +74,7 @@ func TestControlConnectionsUseTheControlPlaneListener(t *testing.T) {
 	const want = "dialed CONTROL://two:9093"
 	_, err := conn.Request(t.Context(), &kmsg.MetadataRequest{})
 	if err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("%v, want %s", err, want)
+		t.Errorf("request error = %v, want it to contain %q", err, want)
 	}
 }
 

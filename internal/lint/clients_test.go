@@ -114,7 +114,7 @@ func (g importGraph) checkClients(exceptions map[string]string) (faults []string
 
 func TestClientCodeDoesNotReachTheServer(t *testing.T) {
 	for _, fault := range readImports(t).checkClients(clientsThatReachTheServer) {
-		t.Error(fault)
+		t.Errorf("imports of client code: %s", fault)
 	}
 }
 

@@ -73,7 +73,7 @@ func TestBrokerPropertiesAreReadByTheirNameAndType(t *testing.T) {
 			if at.Filename == examples {
 				inExamples[at.Line] += mistake
 			} else {
-				t.Errorf("%s: %s: %s", at, call, mistake)
+				t.Errorf("%s: wrong read of a property in %s: %s", at, call, mistake)
 			}
 		}
 	}

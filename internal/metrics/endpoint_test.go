@@ -117,11 +117,11 @@ func TestABadRuleFileIsNamedWithItsLine(t *testing.T) {
 	f.expect("http://HOST/metrics", 200, "\nfirst 1\n")
 	f.expect("http://HOST/metrics", 200, "jmx_config_reload_failure_total 1\n")
 	if strings.Count(f.logged(), f.ruleFile+` err="line 3: `) != 1 {
-		t.Errorf("log:\n%s", f.logged())
+		t.Errorf("log = %q, want the rule file and line 3 named once", f.logged())
 	}
 	_, err := New(configure(t, "-javaagent:jmx_prometheus_javaagent.jar=7071:"+f.ruleFile), slog.New(slog.DiscardHandler))
 	if err == nil || !strings.Contains(err.Error(), f.ruleFile+": line 3: ") {
-		t.Errorf("at startup: %v", err)
+		t.Errorf("startup error = %v, want the rule file and line 3 named", err)
 	}
 	f.write("rules: [{pattern: State, name: second}]")
 	f.expect("http://HOST/metrics", 200, "\nsecond 1\n")
@@ -226,7 +226,7 @@ func TestSettingsFromAgentsAndProperties(t *testing.T) {
 			got[i].origin = ""
 		}
 		if !slices.Equal(got, c.want) || (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
-			t.Errorf("%s %s: got %+v, %v", c.jvm, c.properties, got, err)
+			t.Errorf("%s %s: endpoint settings = %+v, %v; want %+v, error %q", c.jvm, c.properties, got, err, c.want, c.err)
 		}
 	}
 }

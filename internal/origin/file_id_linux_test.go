@@ -30,7 +30,7 @@ func TestFileIDSurvivesChangesButNotALink(t *testing.T) {
 	must(t, os.Chtimes(path, time.Unix(1, 0), time.Unix(1, 0)))
 	must(t, os.Link(path, path+".link"))
 	if id(path) != first || id(path+".link") == first {
-		t.Errorf("it was %s and is %s; the link has %s", first, id(path), id(path+".link"))
+		t.Errorf("file id = %s, id of the link = %s; want %s kept, and another for the link", id(path), id(path+".link"), first)
 	}
 }
 

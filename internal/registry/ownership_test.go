@@ -34,7 +34,7 @@ func TestWhatCountsAsALoss(t *testing.T) {
 		seen := observation{Usage: c.seen, topicID: c.topic, end: 25}
 		after := afterObserving(c.before, seen)
 		if after.IDFloor != c.floor || after.LostIDSum != int64(c.lost) || after.HighestID < 10 {
-			t.Errorf("%s: %+v", name, after)
+			t.Errorf("%s: state after the observation = %+v, want id floor %d, lost id sum %d and a highest id of at least 10", name, after, c.floor, c.lost)
 		}
 		if again := afterObserving(after, seen); again != after {
 			t.Errorf("%s: a second look gives %+v after %+v", name, again, after)

@@ -94,7 +94,7 @@ func TestGroupThatIsSetAfterHandingBackAdmitsWrites(t *testing.T) {
 	for _, properties := range []map[string]string{{}, {groupProperty: "other"}} {
 		admitted, err := ownedTopic(t, properties).AdmitsWrite([]byte("not a NOOP"))
 		if err != nil || admitted != (len(properties) > 0) {
-			t.Errorf("with %v: %t, %v", properties, admitted, err)
+			t.Errorf("AdmitsWrite with properties %v = %t, %v; want true only if a group is set", properties, admitted, err)
 		}
 	}
 }

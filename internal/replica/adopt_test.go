@@ -185,7 +185,7 @@ func TestProducersWaitOnlyForAShortComparison(t *testing.T) {
 		want("after a late offer", true)
 		elapse(MaxAppendDelay)
 		if want("during a long copy", false); !p.Comparing() {
-			t.Error("the copy has ended")
+			t.Error("Comparing = false during a long copy, want true")
 		}
 	})
 }

@@ -97,7 +97,7 @@ func leadingOn(t *testing.T, fsys vfs.FS, j *fakeController, ibp config.IBP, lag
 	st := state(0, 1, 5, 1, 2, 3)
 	st.ISR = isr
 	if codes := apply(t, m, 7, 1, wire.NewUUID(), st); codes != "0 0" {
-		t.Fatal(codes)
+		t.Fatalf(`LeaderAndIsr error codes = %q, want "0 0"`, codes)
 	}
 	return m.Partition(wire.TopicPartition{Topic: "t"})
 }
@@ -141,7 +141,7 @@ func until(t *testing.T, ok func() bool, why func() string) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			t.Fatal(why())
+			t.Fatalf("timed out: %s", why())
 		}
 	}
 }
@@ -186,7 +186,7 @@ func TestISRChangeIsRetriedUntilTheControllerResponds(t *testing.T) {
 	p.fetchedBy(3, 0)
 	untilISR(t, p, 1, 2, 3)
 	if want := []string{"[1 2 3] at 0: UNKNOWN_SERVER_ERROR", "[1 2 3] at 0: NONE"}; !slices.Equal(j.asked, want) {
-		t.Errorf("asked %q", j.asked)
+		t.Errorf("ISR changes requested = %q, want %q", j.asked, want)
 	}
 }
 
@@ -211,7 +211,7 @@ func TestLargerISRAppliesWhileTheOutcomeIsUnknown(t *testing.T) {
 	st := state(0, 1, 6, 1, 2, 3)
 	st.ISR, st.ZKVersion = []int32{1, 2}, 4
 	if codes := apply(t, p.m, 7, 1, wire.UUID{}, st); codes != "0 0" {
-		t.Fatal(codes)
+		t.Fatalf(`LeaderAndIsr error codes = %q, want "0 0"`, codes)
 	}
 	if hw, v := p.HighWatermark(), p.View(); hw != 1 || v.PartitionEpoch != 4 {
 		t.Errorf("high watermark %d, partition epoch %d", hw, v.PartitionEpoch)
@@ -236,7 +236,7 @@ func TestFetchDuringAChangeUsesTheCurrentPartitionEpoch(t *testing.T) {
 	p.fetchedBy(3, 0)
 	untilISR(t, p, 1, 3)
 	if want := []string{"[1 3] at 1: NONE"}; !slices.Equal(j.asked, want) {
-		t.Errorf("asked %q", j.asked)
+		t.Errorf("ISR changes requested = %q, want %q", j.asked, want)
 	}
 }
 

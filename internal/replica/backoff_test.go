@@ -40,7 +40,7 @@ func TestFetchWithoutProgressBacksOffAndLogs(t *testing.T) {
 				s.lead(m, 0)
 				s.untilFetches(func(*kmsg.FetchRequest) bool { fetches++; return fetches == 20 })
 				if took := time.Since(began); took < 10*time.Second {
-					t.Errorf("20 fetches in %v", took)
+					t.Errorf("20 fetches took %v, want at least 10s", took)
 				}
 				if n := len(lines); n != 1 || !strings.Contains(<-lines, "retrying with backoff") {
 					t.Errorf("%d warnings, want one about the retries", n)

@@ -51,7 +51,7 @@ func TestComparisonPrefersTheLatestEpochOfAllLiveFollowers(t *testing.T) {
 	}
 	c.report(offer{3, 4, 8}, 3, 5)
 	if o, _ := c.best(&s, now); o.follower != 3 {
-		t.Errorf("chose %+v", o)
+		t.Errorf("best offer = %+v, want that of follower 3", o)
 	}
 	s.commit([]int32{1, 2})
 	if o, _ := c.best(&s, now); o.follower != 2 {
@@ -87,7 +87,7 @@ func TestAdoptedBatchesMustContinueTheLog(t *testing.T) {
 		"the leader's own one": {batch(5, 6), false},
 	} {
 		if got := continues(test.set, wire.LogEnd{Epoch: 3, Offset: 5}, 6); got != test.want {
-			t.Errorf("%s: %t", name, got)
+			t.Errorf("%s: continues = %t, want %t", name, got, test.want)
 		}
 	}
 }

@@ -125,7 +125,7 @@ func TestPartitionsOfAnOfflineDirectoryAreNotRecreated(t *testing.T) {
 	m, closeAll := open()
 	for i := range int32(4) {
 		if got := apply(t, m, 4, 1, wire.UUID{}, isNew(i)); got != "0 0" {
-			t.Fatal(got)
+			t.Fatalf(`LeaderAndIsr error codes = %q, want "0 0"`, got)
 		}
 	}
 	closeAll()
@@ -144,10 +144,10 @@ func TestPartitionsOfAnOfflineDirectoryAreNotRecreated(t *testing.T) {
 			hidden++
 			p := m.Partition(wire.TopicPartition{Topic: "t", Partition: i})
 			if _, code := p.Leading(-1); code != wire.KafkaStorageError {
-				t.Errorf("partition %d: %v", i, code)
+				t.Errorf("code of partition %d = %v, want KAFKA_STORAGE_ERROR", i, code)
 			}
 		case got != "0 0":
-			t.Errorf("partition %d: %s", i, got)
+			t.Errorf(`partition %d: LeaderAndIsr error codes = %q, want "0 0"`, i, got)
 		}
 	}
 	if hidden != 2 {
@@ -178,7 +178,7 @@ func TestLeaderAndISRAssignsATopicID(t *testing.T) {
 	id := wire.NewUUID()
 	for version, want := range map[int16]string{0: "0 0", 1: "0 0", 3: "0 0", 4: "0 0"} {
 		if got := apply(t, m, version, 1, wire.UUID{}, state(int32(version), 1, 0, 1)); got != want {
-			t.Errorf("v%d: %s, want %s", version, got, want)
+			t.Errorf("LeaderAndIsr v%d: error codes = %q, want %q", version, got, want)
 		}
 	}
 	if got := apply(t, m, 5, 1, id, state(0, 1, 0, 1)); got != "0 0" {
@@ -188,7 +188,7 @@ func TestLeaderAndISRAssignsATopicID(t *testing.T) {
 		t.Errorf("id %v, want %v", got, id)
 	}
 	if m.TopicByID(id) == nil {
-		t.Error("not found by id")
+		t.Errorf("TopicByID(%v) = nil, want the topic", id)
 	}
 }
 
@@ -210,7 +210,7 @@ func TestStopReplicaFollowsEpochsAndDeletes(t *testing.T) {
 	m := hosted(t, nil)
 	for i := range int32(3) {
 		if got := apply(t, m, 7, 1, wire.UUID{}, state(i, 1, 5, 1)); got != "0 0" {
-			t.Fatal(got)
+			t.Fatalf(`LeaderAndIsr error codes = %q, want "0 0"`, got)
 		}
 	}
 	stop := func(version int16, partition, epoch int32, del bool) int16 {
@@ -231,7 +231,7 @@ func TestStopReplicaFollowsEpochsAndDeletes(t *testing.T) {
 		tp := wire.TopicPartition{Topic: "t", Partition: partition}
 		p := m.Partition(tp)
 		if got := stop(version, partition, -2, true); got != 0 {
-			t.Errorf("v%d: %d", version, got)
+			t.Errorf("StopReplica v%d: error code = %d, want 0", version, got)
 		}
 		if _, ok := m.o.Storage.Log(tp); ok || m.Partition(tp) != nil || p.View().Role != Gone {
 			t.Errorf("v%d: still there", version)

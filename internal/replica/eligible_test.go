@@ -16,7 +16,7 @@ func TestALeaderCommitsNothingUntilTheControllerHasEndedEligibility(t *testing.T
 	short.ISR = []int32{1} // which suffices for this leader, as after min.insync.replicas was lowered
 	wire.SetInt32s(&short.UnknownTags, wire.EligibleTag, 2)
 	if codes := apply(t, p.m, 7, 1, p.log.TopicID(), short); codes != "0 0" {
-		t.Fatal(codes)
+		t.Fatalf(`LeaderAndIsr error codes = %q, want "0 0"`, codes)
 	}
 	p.put(t, 3)
 	<-j.heard

@@ -46,7 +46,7 @@ func TestNothingIsAcknowledgedByAHighWatermarkThatWasRecordedWrongly(t *testing.
 	}
 	info, err := p.Append(storage.AppendRequest{Records: made, LogAppendTime: -1}, true)
 	if err != nil || info.FirstOffset != 0 {
-		t.Fatal(info, err)
+		t.Fatalf("Append = %+v, %v; want first offset 0", info, err)
 	}
 	if _, done := p.Acked(info.LastOffset + 1); done {
 		t.Error("acknowledged without the follower, at the high watermark", p.HighWatermark())

@@ -76,7 +76,7 @@ func TestFetchIsCanceledOnlyWhenThatIsWorthItsSession(t *testing.T) {
 		"long overdue":  {inFlight{due: now.Add(-10 * time.Second), partitions: 30_000}, true},
 	} {
 		if after := c.flight.cancelAfter(now); (after == cancelDelay) != c.canceled {
-			t.Errorf("%s: canceled after %v", name, after)
+			t.Errorf("%s: delay before canceling = %v, want cancelDelay: %t", name, after, c.canceled)
 		}
 	}
 }

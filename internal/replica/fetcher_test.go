@@ -117,7 +117,7 @@ func (s *scripted) respond(h wire.Header, body []byte, c net.Conn) []byte {
 	request := kmsg.RequestForKey(h.Key)
 	request.SetVersion(h.Version)
 	if err := request.ReadFrom(body); err != nil {
-		s.t.Errorf("%s v%d: %v", kmsg.NameForKey(h.Key), h.Version, err)
+		s.t.Errorf("%s v%d: decoding the request failed: %v", kmsg.NameForKey(h.Key), h.Version, err)
 	}
 	response := request.ResponseKind()
 	response.SetVersion(h.Version)
@@ -373,7 +373,7 @@ func (s *scripted) lead(m *Manager, partitions ...int32) {
 	r.TopicStates = append(r.TopicStates, ts)
 	for _, p := range m.ApplyLeaderAndISR(r).Topics[0].Partitions {
 		if p.ErrorCode != 0 {
-			s.t.Fatalf("partition %d: %v", p.Partition, wire.Code(p.ErrorCode))
+			s.t.Fatalf("LeaderAndIsr code of partition %d = %v, want NONE", p.Partition, wire.Code(p.ErrorCode))
 		}
 	}
 }
@@ -557,7 +557,7 @@ func TestSessionListsOnlyChangedPartitions(t *testing.T) {
 		s.untilCopied(m, p)
 	}
 	if r := s.untilFetches(func(r *kmsg.FetchRequest) bool { return r.SessionEpoch > 0 }); len(r.Topics) > 0 && len(r.Topics[0].Partitions) > 3 {
-		t.Errorf("%d partitions", len(r.Topics[0].Partitions))
+		t.Errorf("partitions in an incremental fetch = %d, want at most 3", len(r.Topics[0].Partitions))
 	}
 	// A partition may have stepped out for its first append. It is back once it has reported that.
 	for partition := range int32(3) {
@@ -575,7 +575,7 @@ func TestSessionListsOnlyChangedPartitions(t *testing.T) {
 	s.change(func() { s.hw = 0 }) // a reason to respond
 	r := s.untilFetches(func(r *kmsg.FetchRequest) bool { return len(r.ForgottenTopics) > 0 })
 	if f := r.ForgottenTopics[0]; f.TopicID != s.id || fmt.Sprint(f.Partitions) != "[1]" {
-		t.Errorf("forgotten %v", f)
+		t.Errorf("forgotten topic = %+v, want partition 1 of %v", f, s.id)
 	}
 	before := map[*kmsg.FetchRequest]bool{}
 	s.change(func() {
@@ -626,7 +626,7 @@ func TestFencedFollowerWaitsForTheController(t *testing.T) {
 	s.lead(m, 0)
 	s.untilCopied(m, 0)
 	if v := p.View(); v.LeaderEpoch != 2 {
-		t.Errorf("epoch %d", v.LeaderEpoch)
+		t.Errorf("leader epoch = %d, want 2", v.LeaderEpoch)
 	}
 }
 

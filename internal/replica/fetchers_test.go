@@ -31,7 +31,7 @@ func TestTheNumberOfFetchersFollowsTheMachine(t *testing.T) {
 		}
 		cluster := Cluster{Config: config.NewDynamic(b), Cores: c.cores, MemoryLimit: c.limit}
 		if got := cluster.fetchersPerLeader(); got != c.want {
-			t.Errorf("%+v: %d fetchers", c, got)
+			t.Errorf("%+v: fetchers per leader = %d, want %d", c, got, c.want)
 		}
 	}
 }

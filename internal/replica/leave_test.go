@@ -38,7 +38,7 @@ func TestABrokerThatLeavesDoesNotComeBackIntoAnISR(t *testing.T) {
 		t.Errorf("copies partitions %v", partitionData)
 	}
 	if p := m.Partition(wire.TopicPartition{Topic: "t", Partition: 1}); p.View().LeaderID != 2 {
-		t.Errorf("partition 1: %+v", p.View())
+		t.Errorf("view of partition 1 = %+v, want leader 2", p.View())
 	}
 }
 

@@ -41,7 +41,7 @@ func TestAConsumerIsSentToTheNearestReplicaThatHasItsOffset(t *testing.T) {
 		{"none is near", 7, only(), -1},
 	} {
 		if got, _ := p.Nearest(c.offset, c.near); got != c.want {
-			t.Errorf("%s: %d, want %d", c.what, got, c.want)
+			t.Errorf("%s: nearest replica = %d, want %d", c.what, got, c.want)
 		}
 	}
 	out := state(0, 1, 4, 1, 2, 3, 4)

@@ -42,7 +42,7 @@ func TestALogWhoseDirectoryFailedAtTheStartIsOffline(t *testing.T) {
 			return nil
 		}))
 		if got := apply(t, m, 4, 1, wire.UUID{}, state(0, leader, 1, 1, 2)); got != "0 56" {
-			t.Errorf("leader %d: %s", leader, got)
+			t.Errorf(`leader %d: LeaderAndIsr error codes = %q, want "0 56"`, leader, got)
 		}
 		if p := m.Partition(tp); p == nil || p.View().Role != Offline {
 			t.Errorf("leader %d: clients are not told that it is offline", leader)

@@ -16,7 +16,7 @@ func TestAFetchThatHasJustBegunIsNotOverdue(t *testing.T) {
 	m.fetchers.mu.all = map[fetcherKey]*fetcher{{leader: 2}: f}
 	f.awaitResponse()
 	if m.OverdueLeaders(time.Second)[2] {
-		t.Error("it is overdue at once")
+		t.Error("leader 2 is overdue as soon as the fetch begins, want it to get a second")
 	}
 	if !m.OverdueLeaders(time.Second)[2] {
 		t.Error("it is not overdue after a whole interval")

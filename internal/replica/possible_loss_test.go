@@ -39,7 +39,7 @@ func TestWhichElectionsMayLoseRecords(t *testing.T) {
 			c, incomplete = c.next(1, &tc.states[i])
 		}
 		if incomplete != tc.incomplete {
-			t.Errorf("%s: incomplete is %t", name, incomplete)
+			t.Errorf("%s: incomplete = %t, want %t", name, incomplete, tc.incomplete)
 		}
 	}
 }

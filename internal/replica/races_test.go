@@ -49,7 +49,7 @@ func TestAFollowerDoesNotJoinBetweenAnAppendAndItsHighWatermark(t *testing.T) {
 	defer d.Unsubscribe()
 	p.put(t, 1)
 	if hw := p.HighWatermark(); hw != 3 {
-		t.Fatal("high watermark", hw)
+		t.Fatalf("high watermark = %d, want 3", hw)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -128,7 +128,7 @@ func TestTheHighWatermarkFollowsAFollowerThatIsFasterThanTheSync(t *testing.T) {
 	p.mu.Unlock()
 	<-synced
 	if hw := p.HighWatermark(); hw != 1 {
-		t.Error("high watermark", hw)
+		t.Errorf("high watermark = %d, want 1", hw)
 	}
 }
 
@@ -173,10 +173,10 @@ func TestALogOpenedAtStartupGetsTheCurrentConfig(t *testing.T) {
 		}
 	}()
 	if codes := apply(t, m, 7, 1, wire.UUID{}, state(0, 1, 5, 1, 2, 3)); codes != "0 0" {
-		t.Fatal(codes)
+		t.Fatalf(`LeaderAndIsr error codes = %q, want "0 0"`, codes)
 	}
 	if got := log.Config().MinInsyncReplicas; got != 2 {
-		t.Error("min.insync.replicas is", got)
+		t.Errorf("min.insync.replicas = %d, want 2", got)
 	}
 }
 

@@ -53,7 +53,7 @@ func TestOnlyADispensableOfflineReplicaIsRebuilt(t *testing.T) {
 		wire.SetInt32s(&s.UnknownTags, wire.EligibleTag, step.eligible...)
 		m.Partition(wire.TopicPartition{Topic: "t"}).rebuild.Store(step.requested)
 		if got := apply(t, m, 4, 1, wire.UUID{}, s); got != step.want {
-			t.Fatalf("%s: %s", step.name, got)
+			t.Fatalf("%s: LeaderAndIsr error codes = %q, want %q", step.name, got, step.want)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func TestTableFindsWhatWasPutAndForgetsWhatWasRemoved(t *testing.T) {
 	}
 	for i, p := range all {
 		if got := tab.topic([]byte(p.Topic)).Partition(p.Index); got != p {
-			t.Fatalf("%v: found %v", p.TopicPartition, got)
+			t.Fatalf("lookup of %v = %p, want %p", p.TopicPartition, got, p)
 		}
 		if got := tab.topicByID(wire.UUID{1, byte(i / 3), 15: byte(i / 3)}); got == nil || got.Name != p.Topic {
 			t.Fatalf("%v: by id %v", p.TopicPartition, got)
@@ -53,7 +53,7 @@ func TestLookupAllocatesNothing(t *testing.T) {
 	name := []byte("t")
 	if n := testing.AllocsPerRun(100, func() {
 		if tab.topic(name).Partition(0) == nil {
-			t.Fatal("not found")
+			t.Fatal("partition t-0 is not in the table")
 		}
 	}); n != 0 {
 		t.Fatalf("%v allocations a lookup", n)
@@ -67,7 +67,7 @@ func TestALargePartitionNumberCostsNoMemory(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	if got := apply(t, m, 7, 5, wire.NewUUID(), state(1<<27, 1, 3, 1)); got != "0 3" {
-		t.Error("the response is", got)
+		t.Errorf(`LeaderAndIsr error codes = %q, want "0 3"`, got)
 	}
 	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 16<<20 {
 		t.Errorf("%d MB were allocated", (after.TotalAlloc-before.TotalAlloc)>>20)

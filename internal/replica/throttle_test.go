@@ -17,7 +17,7 @@ func throttleAt(t *testing.T, rate string) *throttle {
 	c := config.NewDynamic(b)
 	if rate != "" {
 		for _, w := range c.UpdateStored(nil, map[string]string{"leader.replication.throttled.rate": rate}) {
-			t.Fatal(w)
+			t.Fatalf("warning on the stored throttle rate = %v, want none", w)
 		}
 	}
 	return newThrottle("leader.replication.throttled.rate", c)

@@ -46,7 +46,8 @@ func checkVerdicts(t *testing.T, lines string) {
 		}
 		agrees := verdict == columns[2] || (columns[2] == "FAILS" && verdict != "INVALID") // Java throws an exception
 		if counts[columns[2]]++; !agrees || printed != columns[3] {
-			t.Errorf("%s\ngot %s %s\n%v %v %q", strings.Join(columns, "\n"), verdict, printed, errReader, errWriter, reasons)
+			t.Errorf("verdict and canonical form = %s %s, want those of Java's case:\n%s\nreader error: %v, writer error: %v, reasons: %q",
+				verdict, printed, strings.Join(columns, "\n"), errReader, errWriter, reasons)
 			if failures++; failures == 10 {
 				t.FailNow()
 			}

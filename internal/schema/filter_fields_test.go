@@ -19,7 +19,7 @@ func TestAFilterNamesTheFieldsThatNoRecordHas(t *testing.T) {
 			f.Matches(nil, []byte(value))
 		}
 		if got := strings.Join(f.UnknownFields(), " "); got != want {
-			t.Errorf("%s: %q, want %q", text, got, want)
+			t.Errorf("unknown fields of the filter %s = %q, want %q", text, got, want)
 		}
 	}
 }

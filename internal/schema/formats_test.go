@@ -16,7 +16,7 @@ func roundTrip(t *testing.T, file, schema, payload, text string) {
 	t.Helper()
 	s, err := load(t, file, schema)
 	if err != nil {
-		t.Errorf("%s: %v", schema, err)
+		t.Errorf("loading the schema %s failed: %v", schema, err)
 		return
 	}
 	data, _ := hex.DecodeString(payload)
@@ -105,7 +105,7 @@ func TestProtobufAnyHidesNothing(t *testing.T) {
 		"error: it is nested deeper than 100 levels": deep,
 	} {
 		if got := show(d.Decode(t.Context(), payload, nil)); got != want {
-			t.Errorf("%.200s, want %s", got, want)
+			t.Errorf("decoded message = %.200s, want %s", got, want)
 		}
 	}
 }
@@ -114,7 +114,7 @@ func TestProtobufAnyHidesNothing(t *testing.T) {
 func TestProtobufMessageIndexesSkipMaps(t *testing.T) {
 	d := Decoder{Local: mustLoad(t, "a.proto", `syntax = "proto3"; message M { map<string, int32> m = 1; message A { int32 a = 1; } message B { int32 b = 1; } }`)}
 	if got := show(d.Decode(t.Context(), []byte{0, 0, 0, 0, 1, 4, 0, 2, 8, 7}, nil)); got != `{"b":7}` {
-		t.Error(got)
+		t.Errorf(`decoded message = %s, want {"b":7}`, got)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 func expectError(t *testing.T, what string, err error, want string) {
 	t.Helper()
 	if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
-		t.Errorf("%.200s: got %v, want %q", what, err, want)
+		t.Errorf("%.200s: error = %v, want %q", what, err, want)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestTheLenientPolicyIgnoresOnlyUndeclaredProperties(t *testing.T) {
 		reader := mustParse(t, JSON, c.reader)
 		writer := mustParse(t, JSON, c.writer)
 		if found := Lenient.Incompatibilities(reader, writer); (found == nil) != c.compatible {
-			t.Errorf("%s reading %s: %q", c.reader, c.writer, found)
+			t.Errorf("incompatibilities of %s reading %s = %q, want compatible: %t", c.reader, c.writer, found, c.compatible)
 		}
 		if Strict.Incompatibilities(reader, writer) == nil {
 			t.Errorf("%s reads %s under the strict policy", c.reader, c.writer)
@@ -133,7 +133,7 @@ func TestOnlyEqualDescriptorsHaveOneMeaning(t *testing.T) {
 	} {
 		meaning, _ := mustParse(t, Protobuf, `syntax = "proto3"; message M {`+body+`}`).Meaning()
 		if other, twice := seen[meaning.Compiled]; twice {
-			t.Errorf("%s means %s", body, other)
+			t.Errorf("%s has the same meaning as %s, want them distinct", body, other)
 		}
 		seen[meaning.Compiled] = body
 	}
@@ -143,7 +143,7 @@ func TestAMessageIndexThatCountsMapEntries(t *testing.T) {
 	p := mustParse(t, Protobuf, `syntax = "proto3"; message M { map<int32, int32> m = 1; message N { int32 n = 1; } }`)
 	text, _, err := newSchema(p, 0).decode([]byte{8, 7}, []int{0, 1})
 	if err != nil || string(text) != `{"n":7}` {
-		t.Errorf("%s, %v", text, err)
+		t.Errorf(`decoded message = %s, %v; want {"n":7}`, text, err)
 	}
 }
 
@@ -151,7 +151,7 @@ func TestAMessageSetIsParsedButNotEncoded(t *testing.T) {
 	p := mustParse(t, Protobuf, `message S { option message_set_wire_format = true; extensions 4 to max; }`)
 	serialized, err := p.Serialized()
 	if err != nil || mustParse(t, Protobuf, serialized).Normalized() != p.Normalized() || !strings.Contains(p.Normalized(), "message_set") {
-		t.Errorf("%s, %v", p.Normalized(), err)
+		t.Errorf("normalized schema = %s, serialization error = %v; want the message_set option to survive serialization", p.Normalized(), err)
 	}
 	_, err = newSchema(p, 0).Encode([]byte(`{}`))
 	expectError(t, "encoding", err, "MessageSet")
@@ -193,7 +193,7 @@ func TestLocalImportsAreResolved(t *testing.T) {
 			source, err = ImportPath{File: file}.Resolve(source, "given.proto")
 		}
 		if got := outline(source); got != want && !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%s: got %s, %v", name, got, err)
+			t.Errorf("%s: resolved imports = %s, %v; want %q", name, got, err, want)
 		}
 	}
 }

@@ -135,11 +135,11 @@ func parseForBoth(t *testing.T, document jsonMap) judged {
 	text, _ := json.Marshal(document)
 	var s jsonschema.Schema
 	if err := json.Unmarshal(text, &s); err != nil {
-		t.Fatalf("%s: %v", text, err)
+		t.Fatalf("the validator cannot parse the schema %s: %v", text, err)
 	}
 	validator, err := s.Resolve(nil)
 	if err != nil {
-		t.Fatalf("%s: %v", text, err)
+		t.Fatalf("the validator cannot resolve the schema %s: %v", text, err)
 	}
 	return judged{mustParse(t, JSON, string(text)), validator}
 }

@@ -21,7 +21,7 @@ func TestSchemasOfTenThousandFieldsAreAccepted(t *testing.T) {
 		var p *Parsed
 		allocates(t, string(format), 64, func() { p = mustParse(t, format, text) })
 		if found := Incompatibilities(p, mustParse(t, format, p.Normalized())); found != nil {
-			t.Errorf("%s: %q", format, found)
+			t.Errorf("%s: incompatibilities with the normalized form = %q, want none", format, found)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestEncodingIsBounded(t *testing.T) {
 		{"a.proto", `message M { repeated M m = 1; }`, `{"m":[` + strings.Repeat("{},", 1e5) + `{}]}`, "messages"},
 	} {
 		if _, err := mustLoad(t, c[0], c[1]).Encode([]byte(c[2])); err == nil || !strings.Contains(err.Error(), c[3]) {
-			t.Errorf("%.60s: %.200v, want %s", c[1], err, c[3])
+			t.Errorf("encoding with %.60s: error = %.200v, want %q", c[1], err, c[3])
 		}
 	}
 }
@@ -75,10 +75,10 @@ func TestEncodingIsBounded(t *testing.T) {
 func TestComparingIsBounded(t *testing.T) {
 	choices := mustParse(t, JSON, `{"allOf":[`+numbered(40, `{"anyOf":[{"maximum":%d},{"maximum":%d}]}`, ",")+`]}`)
 	if found := Incompatibilities(mustParse(t, JSON, `{"minimum":0}`), choices); len(found) != 1 || !strings.Contains(found[0], "steps") {
-		t.Errorf("%q", found)
+		t.Errorf("incompatibilities = %q, want only one on the limit of steps", found)
 	}
 	if found := Incompatibilities(choices, choices); found != nil {
-		t.Errorf("with itself: %q", found)
+		t.Errorf("incompatibilities with itself = %q, want none", found)
 	}
 	labels := func(n int) *Parsed {
 		return mustParse(t, JSON, `{"oneOf":[`+numbered(n, `{"const":%d,"title":"%d"}`, ",")+`]}`)

@@ -53,7 +53,7 @@ func TestOversizedSchemasAreRejectedBeforeTheyAreBuilt(t *testing.T) {
 		allocates(t, c[0]+" "+c[2], 48, func() {
 			_, err := Options{Strict: true, Memory: MinMemory}.Parse(Source{Format: Format(c[0]), Text: c[1]})
 			if err == nil || !strings.Contains(err.Error(), c[2]) {
-				t.Errorf("%.60q: %v, want %s", c[1], err, c[2])
+				t.Errorf("parsing %.60q: error = %v, want %q", c[1], err, c[2])
 			}
 		})
 	}
@@ -67,7 +67,7 @@ func TestEmptyProtobufMessagesAreCountedBeforeTheyAreDecoded(t *testing.T) {
 	for _, payload := range [][]byte{empties, inAny} {
 		allocates(t, "rejecting", 1, func() {
 			if got := show(d.Decode(t.Context(), payload, nil)); !strings.Contains(got, "bytes of memory") {
-				t.Errorf("%.100s", got)
+				t.Errorf("decoded payload = %.100s, want a rejection that names the bytes of memory", got)
 			}
 		})
 	}

@@ -18,7 +18,7 @@ func mustParse(t testing.TB, format Format, text string, references ...Reference
 	t.Helper()
 	p, err := Parse(Source{format, text, references})
 	if err != nil {
-		t.Fatalf("%v in\n%s", err, text)
+		t.Fatalf("parsing the schema failed: %v\n%s", err, text)
 	}
 	return p
 }
@@ -93,7 +93,7 @@ service Shop {
 }
 `
 	if got := mustParse(t, Protobuf, shopProto).Canonical(); got != want {
-		t.Errorf("got\n%s", got)
+		t.Errorf("canonical form:\n%s\nwant:\n%s", got, want)
 	}
 }
 
@@ -139,7 +139,7 @@ func TestEveryPrintedFormHasTheSameMeaning(t *testing.T) {
 				t.Errorf("%s\nis normalized to\n%s\nwant\n%s", form, again.Normalized(), p.Normalized())
 			}
 			if found := Incompatibilities(again, p); found != nil {
-				t.Errorf("%s\n%q", form, found)
+				t.Errorf("incompatibilities with the original = %q, want none for the form\n%s", found, form)
 			}
 		}
 		if again := mustParse(t, s.Format, p.Canonical()).Canonical(); again != p.Canonical() && strings.Contains(s.Text, " ") {
@@ -175,7 +175,7 @@ func TestNormalizationIgnoresOnlyWhatHasNoMeaning(t *testing.T) {
 	} {
 		a, b := mustParse(t, c.format, c.a).Normalized(), mustParse(t, c.format, c.b).Normalized()
 		if (a == b) != c.equal {
-			t.Errorf("equal is %t for\n%s\n%s", a == b, a, b)
+			t.Errorf("normalized forms are equal = %t, want %t:\n%s\n%s", a == b, c.equal, a, b)
 		}
 	}
 }
@@ -201,7 +201,7 @@ func TestReferencesResolveTransitively(t *testing.T) {
 			t.Errorf("%s is printed as %s", c.root, p.Canonical())
 		}
 		if _, err := newSchema(p, 0).Encode([]byte(c.value)); err != nil {
-			t.Errorf("%s: %v", c.format, err)
+			t.Errorf("%s: encoding a value with referenced types failed: %v", c.format, err)
 		}
 		if _, err := newSchema(p, 0).Encode([]byte(c.wrong)); err == nil {
 			t.Errorf("%s encodes %s", c.format, c.wrong)
@@ -230,10 +230,10 @@ func TestOnlyNewSchemasAreStrict(t *testing.T) {
 	} {
 		s := Source{Format: Format(c[0]), Text: c[1]}
 		if _, err := Parse(s); err == nil || !strings.Contains(err.Error(), c[2]) {
-			t.Errorf("%.100s: %v, want %s", c[1], err, c[2])
+			t.Errorf("parsing %.100s: error = %v, want %q", c[1], err, c[2])
 		}
 		if p, err := ParseStored(s); err != nil || Incompatibilities(p, p) != nil {
-			t.Errorf("%.100s, stored: %v", c[1], err)
+			t.Errorf("stored schema %.100s: error = %v, want it parsed and compatible with itself", c[1], err)
 		}
 	}
 }

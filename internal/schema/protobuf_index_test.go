@@ -29,6 +29,6 @@ func TestLocalFileIsEncodedWithTheIndexesOfTheStoredSchema(t *testing.T) {
 	}
 	payload, err := s.Encode([]byte(`{"age":7}`))
 	if got := show((&Decoder{Registry: registry}).Decode(t.Context(), payload, nil)); err != nil || got != `{"age":7}` {
-		t.Errorf("%s, %v", got, err)
+		t.Errorf(`encoded and decoded message = %s, %v; want {"age":7}`, got, err)
 	}
 }

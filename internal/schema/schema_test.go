@@ -98,7 +98,7 @@ func TestInvalidSchemaFilesNameTheCause(t *testing.T) {
 		{"a.proto", `syntax = "proto3"; message A { Missing m = 1; }`, "Missing"},
 	} {
 		if _, err := load(t, c[0], c[1]); err == nil || !strings.Contains(err.Error(), c[2]) {
-			t.Errorf("%s %q: %v, want %q", c[0], c[1], err, c[2])
+			t.Errorf("loading %s with %q: error = %v, want %q", c[0], c[1], err, c[2])
 		}
 	}
 }
@@ -195,7 +195,7 @@ func TestFiltersNeverOrderNumbersOrTimesAsText(t *testing.T) {
 	} {
 		f := NewFilter(c.filter, false)
 		if got := f.Matches(nil, []byte(value)); got != c.matches || (f.Note() != "") != c.note {
-			t.Errorf("%s: %t, %q", c.filter, got, f.Note())
+			t.Errorf("filter %s: matches = %t, note = %q; want %t, and a note: %t", c.filter, got, f.Note(), c.matches, c.note)
 		}
 	}
 }
@@ -211,7 +211,7 @@ func TestFilters(t *testing.T) {
 		"amount < 1 or paid = true": true, "paid = true or amount < 1 and id = 0": true, "amount < 1 || paid = true and id = 0": false,
 	} {
 		if got := NewFilter(filter, false).Matches([]byte(key), []byte(value)); got != want {
-			t.Errorf("%s: %t", filter, got)
+			t.Errorf("filter %s: matches = %t, want %t", filter, got, want)
 		}
 	}
 	for filter, want := range map[string]bool{"Zoë": true, "zoë": false, "key.region = eu": false} {

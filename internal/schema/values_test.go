@@ -209,7 +209,7 @@ func checkRoundTrip(t *testing.T, s *Schema, payload []byte) {
 	t.Helper()
 	printed, _, err := s.decode(payload, nil)
 	if err != nil {
-		t.Errorf("%s\n%x: %v", s.text, payload, err)
+		t.Errorf("decoding %x failed: %v\nschema: %s", payload, err, s.text)
 	} else if again, err := s.Encode(printed); err != nil || !bytes.Equal(again, payload) {
 		t.Errorf("%s\n%x prints as %s, which encodes to %x: %v", s.text, payload, printed, again, err)
 	}
@@ -268,7 +268,7 @@ func TestAProtobufFieldThatTheSchemaLacksHidesNoOther(t *testing.T) {
 		"\x0a\x01x":         "error: field 1 is not encoded as the int32 M.a",
 	} {
 		if got := d.Decode(t.Context(), []byte(payload), nil); show(got)+got.Omitted != want {
-			t.Errorf("%q: %s%s, want %s", payload, show(got), got.Omitted, want)
+			t.Errorf("decoded %q = %s%s, want %s", payload, show(got), got.Omitted, want)
 		}
 	}
 }

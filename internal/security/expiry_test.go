@@ -22,6 +22,6 @@ func TestAChainExpiresWithItsEarliestCertificate(t *testing.T) {
 	}
 	unrelated := &x509.Certificate{RawSubject: []byte("another CA")}
 	if got := chainExpiry([]tls.Certificate{pair}, []*x509.Certificate{unrelated}); !got.Equal(tomorrow) {
-		t.Errorf("got %v, want %v", got, tomorrow)
+		t.Errorf("expiry of the chain = %v, want %v", got, tomorrow)
 	}
 }

@@ -15,7 +15,7 @@ func TestInlineSettingsCannotNameFiles(t *testing.T) {
 		values := map[string]string{"security.protocol": "SASL_SSL", "sasl.mechanism": oauthName}
 		values[key] = value
 		if _, _, err := FromInline(values, nil); err == nil || !strings.Contains(err.Error(), " files ") {
-			t.Errorf("%s: %v", key, err)
+			t.Errorf("inline %s: error = %v, want one that rejects files", key, err)
 		}
 	}
 }
@@ -30,7 +30,7 @@ func TestInlineKeepsEachMechanism(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, m, err := FromInline(values, nil); err != nil || m.Name() != name {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("mechanism from inline settings = %v, %v; want %s", m, err, name)
 		}
 	}
 }

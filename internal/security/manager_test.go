@@ -45,7 +45,7 @@ func authenticate(t *testing.T, s *Session, m sasl.Mechanism, now time.Time) (a 
 		}
 		_, token, err = client.Challenge(a.Token)
 	}
-	t.Fatal(err)
+	t.Fatalf("the SASL exchange failed: %v", err)
 	return a
 }
 
@@ -79,7 +79,7 @@ func TestCheckNamesEveryProblemAndNoSecret(t *testing.T) {
 		_, err := Check(broker(t, strings.Split(c.properties, "|")...))
 		for want := range strings.SplitSeq(c.wants, "|") {
 			if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hidden") {
-				t.Errorf("%s: %v, want %q", c.properties, err, want)
+				t.Errorf("checking %s: error = %v, want %q without the secret", c.properties, err, want)
 			}
 		}
 	}
@@ -91,7 +91,7 @@ func TestForeignPluginsAreRejectedWithAnyPrefix(t *testing.T) {
 		"plain.sasl.server.callback.handler.class", "listener.name.s.scram-sha-256.sasl.server.callback.handler.class",
 	} {
 		if _, err := config.NewBroker(map[string]string{key: "com.example.X"}); err == nil || !strings.Contains(err.Error(), key) {
-			t.Errorf("%s: %v", key, err)
+			t.Errorf("foreign class in %s: error = %v, want one that names the property", key, err)
 		}
 	}
 	stored, _ := broker(t, "sasl.enabled.mechanisms=SCRAM-SHA-256").WithStored(map[string]string{"listener.name.s.principal.builder.class": "com.example.X"}, nil)
@@ -112,14 +112,14 @@ func TestForeignJWTValidatorStopsOnlyAListenerThatWouldUseIt(t *testing.T) {
 	for _, prefix := range []string{"", "listener.name.s.", "listener.name.s.oauthbearer."} {
 		foreign := prefix + key + "=com.example.Validator"
 		if err := check("OAUTHBEARER", foreign); err == nil || !strings.Contains(err.Error(), key) {
-			t.Errorf("%s: %v", foreign, err)
+			t.Errorf("%s with OAUTHBEARER: error = %v, want one that names the property", foreign, err)
 		}
 		if err := check("SCRAM-SHA-256", foreign); err != nil {
 			t.Errorf("%s without OAUTHBEARER: %v", foreign, err)
 		}
 		builtin := prefix + key + "=org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator"
 		if err := check("OAUTHBEARER", builtin); err != nil {
-			t.Errorf("%s: %v", builtin, err)
+			t.Errorf("%s with OAUTHBEARER: error = %v, want none", builtin, err)
 		}
 	}
 }
@@ -150,7 +150,7 @@ func TestRestrictionsOfTheJVMAreEnforcedOrRejected(t *testing.T) {
 	} {
 		_, err := Check(broker(t, append(base, c.property)...).WithJVM(config.ParseJVMOptions("-D" + c.option)))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%+v: %v", c, err)
+			t.Errorf("%+v: Check error = %v, want %q", c, err, c.want)
 		}
 	}
 	m := loaded(t, broker(t, base...).WithJVM(config.ParseJVMOptions("-Djdk.tls.server.cipherSuites=TLS_AES_256_GCM_SHA384")))
@@ -221,7 +221,7 @@ func TestRenewalsThatLockOthersOutAreRejected(t *testing.T) {
 	} {
 		for _, err := range []error{m.Update(with(change)), m.CheckChange(with(change))} {
 			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%v, want %q", err, want)
+				t.Errorf("renewal error = %v, want %q", err, want)
 			}
 		}
 	}
@@ -237,7 +237,7 @@ func TestASessionEndsWithItsDelegationToken(t *testing.T) {
 	client := scram.Auth{User: "id", Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}.AsSha256Mechanism()
 	s := m.Listener("S").Session()
 	if a := authenticate(t, s, client, at(0)); a.Lifetime != 5*time.Second || s.Principal() != "User:a" || !s.Delegated() {
-		t.Errorf("%+v as %s", a, s.Principal())
+		t.Errorf("login = %+v as %s, want a delegated session of 5s as User:a", a, s.Principal())
 	}
 	if !errors.Is(s.Admit(3, at(6)), ErrExpired) || authenticate(t, s, client, at(6)).Reason == nil {
 		t.Error("an expired token still works")
@@ -305,7 +305,7 @@ func TestUnsignedTokensNeedTheirScope(t *testing.T) {
 		}
 		s := m.Listener("S").Session()
 		if a := authenticate(t, s, client, time.Now()); a.Message != want || s.Authenticated() != (want == "") {
-			t.Errorf("scope %s: %+v", scope, a)
+			t.Errorf("login with the scope %s = %+v, want the message %q", scope, a, want)
 		}
 	}
 }
@@ -314,7 +314,7 @@ func FuzzOAuthMessage(f *testing.F) {
 	f.Add("n,a=alice,\x01auth=Bearer a.b.c\x01k=v\x01\x01")
 	f.Fuzz(func(t *testing.T, message string) {
 		if _, token := parseOAuthMessage(message); !strings.Contains(message, token) || strings.Contains(token, "\x01") {
-			t.Errorf("token %q", token)
+			t.Errorf("token = %q, want a part of the message without separators", token)
 		}
 	})
 }
@@ -331,7 +331,7 @@ func TestPEMRenewalsOfTheFirstReleaseStillWork(t *testing.T) {
 		m, next := loaded(t, with(pem.Server, pem.Authority)), with(other.Client, other.Authority)
 		err := errors.Join(m.CheckChange(next), m.Update(next))
 		if got := m.Listener("S").tls.Load().server.Certificates[0].Leaf.Subject.CommonName; got != want || (err == nil) != (want == "client") {
-			t.Errorf("%s: serves %s, %v", setting, got, err)
+			t.Errorf("%s: served certificate = %s (error %v), want %s", setting, got, err, want)
 		}
 	}
 }
@@ -402,7 +402,7 @@ func TestClientCertificatesFollowTheListenersSettings(t *testing.T) {
 		err := m.Update(broker(t, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SSL", "ssl.client.auth=required", c.setting,
 			"ssl.principal.mapping.rules=RULE:CN=(.*)/$1/", "ssl.keystore.location="+wide.Server, "ssl.truststore.location="+wide.Authority))
 		if got := [2]string{handshake(t, m, clients[0]), handshake(t, m, clients[1])}; err != nil || got != c.want {
-			t.Errorf("%.50s: %q, %v; want %q", c.setting, got, err, c.want)
+			t.Errorf("%.50s: handshake results = %q, %v; want %q", c.setting, got, err, c.want)
 		}
 	}
 }

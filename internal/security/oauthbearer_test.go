@@ -58,7 +58,7 @@ func TestKafka4sPropertiesOverrideTheOptionsOfAnOAuthLogin(t *testing.T) {
 
 		for user, m := range map[string]sasl.Mechanism{"command": command, "link": link} {
 			if _, _, err := m.Authenticate(t.Context(), ""); err == nil || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("%s with %q and %v: got %v, want %q", user, c.options, c.properties, err, c.want)
+				t.Errorf("%s with %q and %v: login error = %v, want %q", user, c.options, c.properties, err, c.want)
 			}
 		}
 	}

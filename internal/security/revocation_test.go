@@ -89,7 +89,7 @@ func TestARevocationCoversTheDeletedTokensOfOwnerAndRequester(t *testing.T) {
 		}
 		m.Tokens.Set(token.ID, nil)
 		if s.Revoked() != want {
-			t.Errorf("%s: revoked is %t", user, !want)
+			t.Errorf("%s: revoked = %t, want %t", user, !want, want)
 		}
 	}
 }

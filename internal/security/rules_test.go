@@ -24,7 +24,7 @@ func TestCertificateRules(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := rules.user(c.name); got != c.want || (err != nil) != (c.want == "") {
-			t.Errorf("%s of %s: %q, %v, want %q", c.rules, c.name, got, err, c.want)
+			t.Errorf("rules %s: user of %s = %q, %v; want %q", c.rules, c.name, got, err, c.want)
 		}
 	}
 	for _, bad := range []string{"default", "RULE:a/b", "RULE:(/b/", "DEFAULT/L", "RULE:a/${b}/"} {
@@ -51,7 +51,7 @@ func TestKerberosRules(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := rules.user(c.name, "A"); got != c.want || (err != nil) != (c.want == "") {
-			t.Errorf("%s of %s: %q, %v, want %q", c.rules, c.name, got, err, c.want)
+			t.Errorf("rules %s: user of %s = %q, %v; want %q", c.rules, c.name, got, err, c.want)
 		}
 	}
 	for _, bad := range []string{"default", "RULE:[1:$2]", "RULE:[1:$]", "RULE:[1:$1]([)", "RULE:[1:$1]/X"} {

@@ -60,7 +60,7 @@ func TestSCRAM(t *testing.T) {
 		for _, user := range []string{"alice", "a=b,c", "CN=x y"} {
 			store(t, c, m, user, "pass "+user)
 			if got, err := talk(t, start(), client(m, user, "pass "+user)); err != nil || got != user {
-				t.Errorf("%s: %s became %q, %v", m.Name, user, got, err)
+				t.Errorf("%s: authenticated user = %q, %v; want %q", m.Name, got, err, user)
 			}
 			if _, err := talk(t, start(), client(m, user, "Pass "+user)); err == nil {
 				t.Errorf("%s: %s with a wrong password", m.Name, user)
@@ -71,7 +71,7 @@ func TestSCRAM(t *testing.T) {
 		}
 		for _, other := range SCRAMs {
 			if _, err := talk(t, &scramExchange{m: other, credentials: c, tokens: new(Tokens)}, client(other, "alice", "pass alice")); (err == nil) != (other == m) {
-				t.Errorf("a credential of %s with %s: %v", m.Name, other.Name, err)
+				t.Errorf("credential of %s used with %s: error = %v, want success only with its own mechanism", m.Name, other.Name, err)
 			}
 		}
 		if err := c.Set("alice", nil); err != nil {
@@ -100,7 +100,7 @@ func TestSCRAMWithTheKeysOfRFC7677(t *testing.T) {
 		messages: "n=user,r=rOprNGfwEbeRWgbNEkqO,r=" + nonce + ",s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096,"}
 	response, user, err := x.next([]byte("c=biws,r="+nonce+",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="), start)
 	if err != nil || user != x.id || string(response) != "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=" {
-		t.Errorf("%s, %v, %v", response, user, err)
+		t.Errorf("final server message = %s for user %v, error %v; want the RFC's signature for %v", response, user, err, x.id)
 	}
 }
 
@@ -113,19 +113,19 @@ func TestSCRAMRejectsWhatKafkaRejects(t *testing.T) {
 		"n,,n=alice,r=" + strings.Repeat("n", maxSCRAMMessage),
 	} {
 		if response, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte(message), start); err == nil {
-			t.Errorf("%q: %s", message, response)
+			t.Errorf("response to the first message %q = %q, want an error", message, response)
 		}
 	}
 	for _, message := range []string{"n,,n=alice,r=n", "n,a=alice,n=alice,r=n", "n,,m=may,n=alice,r=n", "n,,n=alice,r=n,ext=1,tokenauth=false"} {
 		x := &scramExchange{m: m, credentials: c, tokens: new(Tokens)}
 		response, _, err := x.next([]byte(message), start)
 		if err != nil || !strings.HasPrefix(string(response), "r=n") {
-			t.Errorf("%q: %s, %v", message, response, err)
+			t.Errorf("response to the first message %q = %q, %v; want one that extends the client's nonce", message, response, err)
 		}
 		for _, final := range []string{"", "c=biws,r=n,p=AAAA", "c=biws,r=" + x.nonce, "c=biws,r=" + x.nonce + ",p=", "c=biws,r=" + x.nonce + ",p=!", "c=biws,r=" + x.nonce + ",p=AAAA"} {
 			y := *x
 			if response, user, err := y.next([]byte(final), start); err == nil {
-				t.Errorf("%q: %s %v", final, response, user)
+				t.Errorf("response to the final message %q = %q for user %v, want an error", final, response, user)
 			}
 		}
 	}
@@ -137,7 +137,7 @@ func TestSCRAMRejectsWhatKafkaRejects(t *testing.T) {
 	}
 	err := c.Set("low", map[string]string{m.Name: "salt=S3CRE,stored_key=QQ==,server_key=QQ==,iterations=4096", SCRAMs[1].Name: "S3CRE"})
 	if err == nil || strings.Contains(err.Error(), "S3CRE") {
-		t.Errorf("%v", err)
+		t.Errorf("setting malformed credentials: error = %v, want one that hides the secret", err)
 	}
 	if _, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte("n,,n=low,r=n"), start); err == nil {
 		t.Error("a credential that can't be read")

@@ -44,22 +44,22 @@ func logIn(t *testing.T, s *Session, now time.Time) {
 	t.Helper()
 	code, mechanisms, err := s.Handshake(1, "PLAIN", now)
 	if code != wire.None || err != nil || len(mechanisms) != 2 {
-		t.Fatalf("handshake: %v %q %v", code, mechanisms, err)
+		t.Fatalf("handshake = %v, %q, %v; want NONE and 2 mechanisms", code, mechanisms, err)
 	}
 	a, err := s.Authenticate([]byte("\x00a\x00b"), now)
 	if err != nil || a.Code != wire.None || a.Lifetime != 10*time.Second || a.Reason != nil || !s.Authenticated() || s.Principal() != "User:a" {
-		t.Fatalf("%+v, %v, %s", a, err, s.Principal())
+		t.Fatalf("Authenticate = %+v, %v with principal %s; want User:a logged in for 10s", a, err, s.Principal())
 	}
 }
 
 func TestASessionEndsAndIsRenewed(t *testing.T) {
 	s := sessions(t).Session()
 	if s.Principal() != Anonymous || s.Admit(3, at(0)) == nil || s.Admit(36, at(0)) == nil || s.Admit(18, at(0)) != nil || s.Admit(17, at(0)) != nil {
-		t.Error("before authentication")
+		t.Errorf("before authentication: principal = %v, want it anonymous with only ApiVersions and SaslHandshake admitted", s.Principal())
 	}
 	s.VersionsAsked()
 	if s.Admit(18, at(0)) == nil || s.Admit(17, at(0)) != nil {
-		t.Error("after ApiVersions")
+		t.Error("after ApiVersions, the session admits another one or rejects SaslHandshake; want only the handshake admitted")
 	}
 	logIn(t, s, at(0))
 	if s.Admit(3, at(10)) != nil || !errors.Is(s.Admit(3, at(10.1)), ErrExpired) {
@@ -76,7 +76,7 @@ func TestASessionEndsAndIsRenewed(t *testing.T) {
 		t.Errorf("again within a second: %v, %v", code, err)
 	}
 	if code, _, _ := s.Handshake(1, "PLAIN", at(12)); code != wire.None || s.Authenticated() || s.Admit(3, at(12)) == nil {
-		t.Errorf("again after a second: %v", code)
+		t.Errorf("handshake a second after the login = %v, want NONE and no Metadata admitted until it completes", code)
 	}
 	if a, err := s.Authenticate([]byte("\x00c\x00d"), at(12)); err != nil || a.Code != wire.SASLAuthenticationFailed || !strings.Contains(a.Message, "from User.a: User.c") || a.Reason == nil || !s.Failed() {
 		t.Errorf("another user: %+v, %v", a, err)
@@ -87,24 +87,24 @@ func TestASessionKeepsItsMechanism(t *testing.T) {
 	s := sessions(t).Session()
 	logIn(t, s, at(0))
 	if code, _, err := s.Handshake(0, "SCRAM-SHA-256", at(2)); code != wire.None || err != nil || !s.Raw() {
-		t.Errorf("%v, %v", code, err)
+		t.Errorf("second handshake = %v, %v, raw = %t; want NONE and a raw exchange", code, err, s.Raw())
 	}
 	if _, err := s.Authenticate([]byte("n,,n=a,r=b"), at(2)); !errors.Is(err, ErrOtherMechanism) || !s.Failed() {
-		t.Errorf("%v", err)
+		t.Errorf("reauthentication by another mechanism: error = %v, failed = %t; want ErrOtherMechanism and true", err, s.Failed())
 	}
 }
 
 func TestASessionThatFailed(t *testing.T) {
 	s := sessions(t).Session()
 	if code, names, err := s.Handshake(1, "GSSAPI", at(0)); code != wire.UnsupportedSASLMechanism || len(names) != 2 || err == nil || !s.Failed() || s.Admit(17, at(0)) == nil {
-		t.Errorf("%v %q %v", code, names, err)
+		t.Errorf("GSSAPI handshake = %v, %q, %v; want UNSUPPORTED_SASL_MECHANISM, 2 mechanisms and a failed session", code, names, err)
 	}
 	s = sessions(t).Session()
 	if _, _, err := s.Handshake(0, "SCRAM-SHA-256", at(0)); err != nil || !s.Raw() || !s.Exchanging() {
-		t.Errorf("%v", err)
+		t.Errorf("handshake v0: error = %v, raw = %t, exchanging = %t; want a raw exchange", err, s.Raw(), s.Exchanging())
 	}
 	a, err := s.Authenticate([]byte("n,,n=nobody,r=b"), at(0))
 	if err != nil || a.Message != "Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-256" || !s.Failed() || s.Raw() {
-		t.Errorf("%+v, %v", a, err)
+		t.Errorf("login of an unknown user = %+v, %v; want Kafka's message on invalid credentials and a failed session", a, err)
 	}
 }

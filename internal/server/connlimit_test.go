@@ -11,7 +11,7 @@ func TestConnectionsOfOneAddressAreLimited(t *testing.T) {
 	enter := func(host string) error { return q.enter(l, host, nil, nil) }
 	for _, host := range []string{"10.0.0.1", "10.0.0.1", "10.0.0.2"} {
 		if err := enter(host); err != nil {
-			t.Fatalf("%s: %v", host, err)
+			t.Fatalf("connection from %s within the limit: error = %v, want none", host, err)
 		}
 	}
 	if err := enter("10.0.0.1"); !errors.Is(err, errTooManyFromAddress) {
@@ -32,7 +32,7 @@ func TestZeroLimitAdmitsOnlyOverrides(t *testing.T) {
 	q := newConnLimit(l)
 	for host, want := range map[string]error{"10.0.0.1": nil, "10.0.0.2": errTooManyFromAddress} {
 		if err := q.enter(&Listener{}, host, nil, nil); !errors.Is(err, want) {
-			t.Errorf("%s: %v", host, err)
+			t.Errorf("connection from %s: error = %v, want %v", host, err, want)
 		}
 	}
 }

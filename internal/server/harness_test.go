@@ -172,11 +172,11 @@ func (h *harness) lead(name string, id wire.UUID, partitions int, epoch int32, r
 	h.broker.Metadata.Update(u)
 	resp := h.broker.Replicas.ApplyLeaderAndISR(r)
 	if resp.ErrorCode != 0 {
-		h.tb.Fatalf("LeaderAndIsr: %d", resp.ErrorCode)
+		h.tb.Fatalf("LeaderAndIsr error code = %d, want 0", resp.ErrorCode)
 	}
 	for _, p := range resp.Topics[0].Partitions {
 		if p.ErrorCode != 0 {
-			h.tb.Fatalf("LeaderAndIsr of %s-%d: %d", name, p.Partition, p.ErrorCode)
+			h.tb.Fatalf("LeaderAndIsr error code of %s-%d = %d, want 0", name, p.Partition, p.ErrorCode)
 		}
 	}
 }
@@ -265,7 +265,7 @@ func decode(tb testing.TB, r kmsg.Request, version int16, b []byte) kmsg.Respons
 		b = b[1:]
 	}
 	if err := resp.ReadFrom(b); err != nil {
-		tb.Fatalf("%T v%d: %v\n%x", resp, version, err, b)
+		tb.Fatalf("decoding %T v%d failed: %v\n%x", resp, version, err, b)
 	}
 	if again := resp.AppendTo(nil); !bytes.Equal(again, b) {
 		tb.Fatalf("%T v%d: %d bytes that kmsg writes as %d\n%x\n%x", resp, version, len(b), len(again), b, again)
@@ -321,7 +321,7 @@ func eventually(tb testing.TB, what string, ok func() bool) {
 		select {
 		case <-tick.C:
 		case <-limit:
-			tb.Fatalf("never: %s", what)
+			tb.Fatalf("timed out waiting for: %s", what)
 		}
 	}
 }

@@ -77,10 +77,10 @@ func roundTrip(t *testing.T, h *harness, versions *kversion.Versions, codec kgo.
 			next[r.Partition]++
 			var i int
 			if _, err := fmt.Sscanf(string(r.Value), "value %d", &i); err != nil || fmt.Sprint(i%7) != string(r.Key) {
-				t.Fatalf("record %q %q", r.Key, r.Value)
+				t.Fatalf(`key = %q, value = %q; want "value N" with the key N mod 7`, r.Key, r.Value)
 			}
 			if prev, ok := last[string(r.Key)]; ok && i <= prev {
-				t.Fatalf("key %s: %d after %d", r.Key, i, prev)
+				t.Fatalf("key %s: record %d came after %d, want ascending order", r.Key, i, prev)
 			}
 			last[string(r.Key)] = i
 		})

@@ -36,7 +36,7 @@ func TestWaitingForMemoryIsNotTheClientsStall(t *testing.T) {
 	<-time.After(stall)
 	release()
 	if _, err := c.read(); err != nil {
-		t.Fatal(err, h.log)
+		t.Fatalf("reading the response after the wait for memory failed: %v\nlog: %v", err, h.log)
 	}
 }
 
@@ -102,7 +102,7 @@ func TestARequestTooLargeForTheProcessIsRejected(t *testing.T) {
 	c := h.dial()
 	c.write([]byte{2, 0, 0, 0, 0, byte(kmsg.Metadata), 0, 9})
 	if !c.closed() {
-		t.Fatal("left open")
+		t.Fatal("the connection is open after an oversized request, want it closed")
 	}
 	eventually(t, "a log line", func() bool { return strings.Contains(h.log.String(), "too large to decode within the memory limit") })
 }

@@ -44,7 +44,7 @@ func TestConnectionParksAndUnparks(t *testing.T) {
 		do[*kmsg.HeartbeatResponse](c, heartbeat(), 3)
 	}
 	if h.parked() != 1 {
-		t.Fatal("heartbeats woke it")
+		t.Fatalf("parked connections after heartbeats = %d, want 1", h.parked())
 	}
 	other := h.parkedClient()
 
@@ -67,7 +67,7 @@ func TestConnectionParksAndUnparks(t *testing.T) {
 				}
 			}
 			if got, _ := c.next(); got != 9 {
-				t.Errorf("response to %d", got)
+				t.Errorf("correlation id = %d, want 9", got)
 			}
 		},
 		"a request that is large": func() {
@@ -94,19 +94,19 @@ func TestParkedConnectionsEnd(t *testing.T) {
 		"the client sends no request": func(_ *harness, c *client) {
 			c.write([]byte("GET / HTTP/1.1\r\n\r\n"))
 			if !c.closed() {
-				t.Error("it got a response")
+				t.Error("the connection was not closed after an HTTP request, want it closed without a response")
 			}
 		},
 		"it is idle": func(h *harness, c *client) {
 			h.server.SetLimits(Limits{MaxIdle: 20 * time.Millisecond})
 			if !c.closed() {
-				t.Error("something came")
+				t.Error("the connection was not closed after MaxIdle")
 			}
 		},
 		"it makes room": func(h *harness, c *client) {
 			h.server.closeIdlest(nil)
 			if !c.closed() {
-				t.Error("something came")
+				t.Error("the connection was not closed by closeIdlest")
 			}
 		},
 		"the server stops": func(h *harness, c *client) {
@@ -116,7 +116,7 @@ func TestParkedConnectionsEnd(t *testing.T) {
 				t.Error(err)
 			}
 			if !c.closed() {
-				t.Error("something came")
+				t.Error("the connection was not closed with the server")
 			}
 		},
 	}
@@ -127,7 +127,7 @@ func TestParkedConnectionsEnd(t *testing.T) {
 			end(h, c)
 			eventually(t, "the connection is gone", func() bool { return h.server.Connections() == 0 && h.parked() == 0 })
 			if what == "the client sends no request" && !bytes.Contains([]byte(h.log.String()), []byte("looks like HTTP")) {
-				t.Errorf("log: %s", h.log)
+				t.Errorf(`log = %s, want "looks like HTTP"`, h.log)
 			}
 		})
 	}

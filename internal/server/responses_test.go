@@ -89,7 +89,7 @@ func TestResponseInProgressArrivesComplete(t *testing.T) {
 			end(h, c)
 			want := int64(binary.BigEndian.Uint32(size[:]))
 			if n, err := io.Copy(io.Discard, c.nc); err != nil || n != want {
-				t.Fatalf("%d bytes of %d: %v", n, want, err)
+				t.Fatalf("response bytes read = %d, %v; want %d", n, err, want)
 			}
 		})
 	}

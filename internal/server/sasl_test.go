@@ -59,7 +59,7 @@ func (c *client) shake(version int16) {
 	r := kmsg.NewPtrSASLHandshakeRequest()
 	r.Mechanism = "PLAIN"
 	if response := do[*kmsg.SASLHandshakeResponse](c, r, version); response.ErrorCode != 0 {
-		c.tb.Fatalf("%+v", response)
+		c.tb.Fatalf("SASL handshake response = %+v, want no error", response)
 	}
 }
 
@@ -84,10 +84,10 @@ func TestSASLRequestsInOneWrite(t *testing.T) {
 	bare := append(binary.BigEndian.AppendUint32(nil, 13), "\x00alice\x00secret"...)
 	c.write(append(bare, encode(kmsg.NewPtrApiVersionsRequest(), 0, 7)...))
 	if b, err := c.read(); err != nil || len(b) != 0 {
-		t.Fatalf("%x, %v", b, err)
+		t.Fatalf("response to the bare token = %x, %v; want an empty frame", b, err)
 	}
 	if corr, _ := c.next(); corr != 7 {
-		t.Fatalf("response to %d", corr)
+		t.Fatalf("correlation id = %d, want 7", corr)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestNothingIsReadAfterAFailedAuthentication(t *testing.T) {
 		c.write(append(encode(saslToken("wrong"), 1, 2), encode(saslToken("secret"), 1, 3)...))
 		corr, b := c.next()
 		if response := decode(t, saslToken(""), 1, b).(*kmsg.SASLAuthenticateResponse); corr != 2 || response.ErrorCode != 58 || time.Since(began) < delay {
-			t.Errorf("%d: %+v after %v", corr, response, time.Since(began))
+			t.Errorf("response %d = %+v after %v, want response 2 with SASL_AUTHENTICATION_FAILED after at least %v", corr, response, time.Since(began), delay)
 		}
 		if !c.closed() {
 			t.Error("a second token was taken")

@@ -238,7 +238,7 @@ func TestRandomBytesNeverStopTheServer(t *testing.T) {
 	}
 	do[*kmsg.ApiVersionsResponse](h.dial(), kmsg.NewPtrApiVersionsRequest(), 0)
 	if strings.Contains(h.log.String(), "panic") {
-		t.Fatalf("panicked:\n%s", h.log.String())
+		t.Fatalf("the server's log contains a panic:\n%s", h.log.String())
 	}
 }
 
@@ -298,7 +298,7 @@ func TestAFrameThatStopsInTheMiddleTimesOut(t *testing.T) {
 	c := h.dial()
 	c.write([]byte{0, 0, 1, 0, 0, 0, 0, 9})
 	if !c.closed() {
-		t.Fatal("left open")
+		t.Fatal("the connection with a stalled frame is open, want it closed")
 	}
 	eventually(t, "a line", func() bool { return strings.Contains(h.log.String(), "timeout reading an incomplete request") })
 }
@@ -336,7 +336,7 @@ func TestAStalledFrameGivesWayToThoseThatWait(t *testing.T) {
 		t.Fatalf("others waited for %v", took)
 	}
 	if !gone.closed() {
-		t.Fatal("left open")
+		t.Fatal("the connection with a stalled frame is open, want it closed")
 	}
 }
 
@@ -355,7 +355,7 @@ func TestALargeFrameMayComeSlowly(t *testing.T) {
 		c.write(frame[i*len(frame)/pieces : (i+1)*len(frame)/pieces])
 	}
 	if id, _ := c.next(); id != 7 {
-		t.Fatalf("the response to %d", id)
+		t.Fatalf("correlation id = %d, want 7", id)
 	}
 	c.produce(9, "t", 0, 1, records(1, 1)) // a small one after it is not held up
 	c.write(frame[:len(frame)/2])
@@ -393,7 +393,7 @@ func TestConnectionLimits(t *testing.T) {
 func TestOtherProtocolsAreRejectedAtStart(t *testing.T) {
 	_, err := New(Options{Listeners: []Listener{{Name: "SECURE", Protocol: "SASL_SSL"}}})
 	if !errors.Is(err, ErrProtocol) || !strings.Contains(err.Error(), "SECURE") {
-		t.Fatalf("%v", err)
+		t.Fatalf("New with a SASL_SSL listener: error = %v, want ErrProtocol that names SECURE", err)
 	}
 }
 
@@ -413,7 +413,7 @@ func TestCloseCompletesWaitingRequests(t *testing.T) {
 	_, b := c.next()
 	equal(t, "response", decode(t, r, 11, b).(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode, 0)
 	if !c.closed() || !idle.closed() {
-		t.Fatal("left open")
+		t.Fatal("a connection is open after Close, want both closed")
 	}
 	equal(t, "left behind", subscribers(h, "t", 0), 0)
 }
@@ -449,7 +449,7 @@ func TestAPanicCostsOneConnection(t *testing.T) {
 	h.broker.Replicas = nil // makes the handler of Produce panic
 	c.send(produceRequest("t", 0, 1, set(record.None, "a")), 9)
 	if !c.closed() {
-		t.Fatal("left open")
+		t.Fatal("the connection is open after its handler panicked, want it closed")
 	}
 	if s := h.log.String(); !strings.Contains(s, "panicked") || !strings.Contains(s, "produce.go") {
 		t.Fatalf("not logged with its stack:\n%s", s)

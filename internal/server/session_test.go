@@ -166,7 +166,7 @@ func (h *harness) remove(topic string, partitions int32) {
 	h.broker.Metadata.Update(u)
 	for _, p := range h.broker.Replicas.StopReplica(s).Partitions {
 		if p.ErrorCode != 0 {
-			h.tb.Fatalf("StopReplica of %s-%d: %d", p.Topic, p.Partition, p.ErrorCode)
+			h.tb.Fatalf("StopReplica error code of %s-%d = %d, want 0", p.Topic, p.Partition, p.ErrorCode)
 		}
 	}
 }

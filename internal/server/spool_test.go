@@ -111,7 +111,7 @@ func TestAnUnreadableSpoolClosesTheConnection(t *testing.T) {
 	c := displace(t, h, frame[:150<<10])
 	c.write(frame[150<<10:])
 	if !c.closed() {
-		t.Fatal("left open")
+		t.Fatal("the connection with an unreadable spool is open, want it closed")
 	}
 	eventually(t, "a log line", func() bool { return strings.Contains(h.log.String(), "reading a spooled request") })
 	checkAllReleased(t, h.server)

@@ -91,7 +91,7 @@ func BenchmarkMetricsOverhead(b *testing.B) {
 					for range round {
 						_, sendErr := syscall.Write(fd, request)
 						if n, err := syscall.Read(fd, response); n <= 0 {
-							b.Fatal(sendErr, err)
+							b.Fatalf("no response was read: write error = %v, read error = %v", sendErr, err)
 						}
 					}
 					took[i] = cpu() - before

@@ -62,7 +62,7 @@ func TestRecordsOverTLS(t *testing.T) {
 	eventually(t, "the fetch waits", func() bool { return subscribers(h, "t", 0) == 1 })
 	c.produce(9, "t", 0, 1, records(1, 10))
 	if got, b := waiting.next(); got != corr || len(b) < 10 {
-		t.Errorf("response to %d", got)
+		t.Errorf("response %d has %d bytes, want response %d with at least 10", got, len(b), corr)
 	}
 }
 

@@ -72,7 +72,7 @@ func TestRecordsComeBackAtEveryVersion(t *testing.T) {
 		equal(t, "error", p.ErrorCode, 0)
 		equal(t, "high watermark", p.HighWatermark, 3)
 		if v := values(t, p.RecordBatches); len(v) != 3 || v[0] != "0:x" || len(v[2]) != 2+40<<10 {
-			t.Fatalf("v%d: %.50q", version, v)
+			t.Fatalf(`v%d: fetched values = %.50q, want 3, from "0:x" to one of 40 KiB`, version, v)
 		}
 		if version >= 11 && p.PreferredReadReplica != -1 {
 			t.Fatalf("v%d: preferred read replica %d", version, p.PreferredReadReplica)
@@ -155,7 +155,7 @@ func TestFetchWaitsForBytesAndNoLonger(t *testing.T) {
 	began = time.Now()
 	c.fetch(11, r)
 	if took := time.Since(began); took > 15*time.Second { // it must not wait for MaxWaitMillis
-		t.Fatalf("took %v", took)
+		t.Fatalf("the fetch took %v, want at most 15s", took)
 	}
 
 	// min_bytes beyond what is there: until enough has come.
@@ -464,7 +464,7 @@ func TestNotLeaderNamesTheLeaderFromMetadataAndAfterAWait(t *testing.T) {
 		}
 		equal(t, fmt.Sprintf("after a wait, version %d", version), hint(at.ErrorCode, at.CurrentLeader.LeaderID, at.CurrentLeader.LeaderEpoch, len(p.Brokers)), want)
 		if version > 9 && (p.Brokers[0].Host != "two" || *p.Brokers[0].Rack != "r2") {
-			t.Errorf("version %d: %+v", version, p.Brokers)
+			t.Errorf(`v%d: brokers = %+v, want host "two" in rack r2`, version, p.Brokers)
 		}
 	}
 }
@@ -476,7 +476,7 @@ func TestApiVersionsFromTheFuture(t *testing.T) {
 	c.write(b)
 	got, err := c.read()
 	if err != nil || !bytes.HasPrefix(got, []byte{0, 0, 0, 1, 0, 35}) {
-		t.Fatalf("%x %v", got, err)
+		t.Fatalf("response to ApiVersions v99 = %x, %v; want correlation id 1 and UNSUPPORTED_VERSION", got, err)
 	}
 	do[*kmsg.ApiVersionsResponse](c, kmsg.NewPtrApiVersionsRequest(), 0) // still open
 }

@@ -59,7 +59,7 @@ func TestAFailedDownloadIsReportedAndRetried(t *testing.T) {
 		expect := func(want error) {
 			t.Helper()
 			if _, err := c.get(q); err != want {
-				t.Fatalf("got %v, want %v", err, want)
+				t.Fatalf("cache read: error = %v, want %v", err, want)
 			}
 			synctest.Wait()
 		}

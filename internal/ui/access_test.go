@@ -38,7 +38,7 @@ func TestHostOriginTokenAndReadOnlyAreEnforced(t *testing.T) {
 	} {
 		resp, body := call(t, c.server, c.path, c.body, strings.Split(c.headers, "|")...)
 		if resp.StatusCode != c.status || resp.Header.Get("Content-Security-Policy") != contentSecurityPolicy {
-			t.Errorf("/%s with %s: got %s %v %s, want %d", c.path, c.headers, resp.Status, resp.Header, body, c.status)
+			t.Errorf("response of /%s with %s = %s %v %s, want %d with the content security policy", c.path, c.headers, resp.Status, resp.Header, body, c.status)
 		}
 	}
 }
@@ -48,7 +48,7 @@ func brokerConfig(t *testing.T, properties string) *config.Broker {
 	l.Override(strings.Fields("ui.listen=127.0.0.1:0 " + properties))
 	checked := l.Check(config.JVMOptionsFromEnv())
 	if len(checked.Errors) > 0 {
-		t.Fatal(checked.Errors)
+		t.Fatalf("config errors = %v, want none", checked.Errors)
 	}
 	return checked.Config
 }
@@ -92,7 +92,7 @@ func TestBrokerPropertiesAreChecked(t *testing.T) {
 			got = err.Error()
 		}
 		if !strings.Contains(got, c[1]) || c[1] == "" && got != "" {
-			t.Errorf("%s: got %q, want %q", c[0], got, c[1])
+			t.Errorf("CheckBroker with %s = %q, want %q", c[0], got, c[1])
 		}
 	}
 }

@@ -67,7 +67,7 @@ func TestRejectedRequestsNameTheCauseAndChangeNothing(t *testing.T) {
 		{"znode?path=brokers", "", "not a valid znode path"},
 	} {
 		if resp, body := call(t, s, "api/"+c[0], c[1]); resp.StatusCode < http.StatusBadRequest || resp.StatusCode >= http.StatusInternalServerError || !strings.Contains(body, c[2]) {
-			t.Errorf("%s %s: got %s %s, want %q", c[0], c[1], resp.Status, body, c[2])
+			t.Errorf("response to %s %s = %s %s, want a 4xx status with %q", c[0], c[1], resp.Status, body, c[2])
 		}
 	}
 	topics, group := get[listing[topicRow]](t, s, "topics?sort=-records&page=9"), get[groups.Report](t, s, "group?kind=kafka&name=g")

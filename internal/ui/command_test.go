@@ -37,6 +37,6 @@ func TestTheCommandTakesItsServersFromTheClientProperties(t *testing.T) {
 	var out strings.Builder
 	err := Command().Execute(&cli.Call{Context: ctx, Out: &out, Err: &out}, []string{"--listen", "127.0.0.1:0", "--command-config", file})
 	if want := `bootstrap servers "no port"`; err == nil || !strings.Contains(out.String(), want) {
-		t.Errorf("got %v and %q, want %s", err, out.String(), want)
+		t.Errorf("ui command = %v, %q; want a failure that says %s", err, out.String(), want)
 	}
 }

@@ -41,7 +41,7 @@ func TestLoginNeedsPasswordsAndEncryption(t *testing.T) {
 			got = err.Error()
 		}
 		if !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("%s: got %q, want %q", properties, got, want)
+			t.Errorf("CheckBroker with %s = %q, want %q", properties, got, want)
 		}
 	}
 }
@@ -59,14 +59,14 @@ func TestAPersonGetsNoneOfTheUIsCredentials(t *testing.T) {
 		o := Options{Properties: own, SchemaRegistry: url}.asUser("alice", `p"\`)
 		for name, value := range o.Properties {
 			if strings.Contains(value, "lent") && name != "ssl.keystore.location" { // brokers go by the SASL user
-				t.Errorf("%s=%s", name, value)
+				t.Errorf("the user's property %s = %q, want none of the UI's credentials in it", name, value)
 			}
 		}
 		if o.Properties["basic.auth.user.info"] != login || o.Properties["schema.registry.ssl.truststore.location"] != "ca.pem" {
-			t.Errorf("%s: %v", url, o.Properties)
+			t.Errorf("%s: the user's properties = %v, want the registry login %q and the trust store ca.pem", url, o.Properties, login)
 		}
 		if want := strings.ReplaceAll(url, "ui:lent@", ""); o.Properties[schema.URLProperty] != want || o.SchemaRegistry != "" {
-			t.Errorf("%s: %+v", url, o)
+			t.Errorf("%s: the user's options = %+v, want the registry URL %s, in the properties only", url, o, want)
 		}
 	}
 }
@@ -109,7 +109,7 @@ func TestASessionEndsWithItsPassword(t *testing.T) {
 		{"api/login", `{"user":"nobody","password":"secret"}`, "Accept: */*", http.StatusUnauthorized},
 	} {
 		if response, body := call(t, s, c.path, c.body, c.header); response.StatusCode != c.status {
-			t.Errorf("%+v: %s %s", c, response.Status, body)
+			t.Errorf("%+v: response = %s %s, want status %d", c, response.Status, body, c.status)
 		}
 	}
 
@@ -127,7 +127,7 @@ func TestASessionEndsWithItsPassword(t *testing.T) {
 		return response.StatusCode == http.StatusUnauthorized
 	})
 	if s.sessions.find("Bearer "+opened.Token) != nil {
-		t.Error("the session remains")
+		t.Error("the session remains after its password was rejected, want it removed")
 	}
 
 	// A POST relies on no earlier check. This one is malformed, so only the check can give 401.
@@ -168,7 +168,7 @@ func TestSessionsAreBoundedInNumberAndTime(t *testing.T) {
 			open(strconv.Itoa(i))
 		}
 		if n := len(table.mu.all); n != maxSessions {
-			t.Fatalf("%d sessions", n)
+			t.Fatalf("sessions = %d, want %d", n, maxSessions)
 		}
 	})
 }

@@ -10,7 +10,7 @@ func TestTheAddressForABrowserIsOneThatTheCertificateHas(t *testing.T) {
 		"127.0.0.2:8080": {Listen: "127.0.0.2:8080", AllowedHosts: hosts, TLSCertFile: "server.pem"},
 	} {
 		if got := o.browserAddress("8080"); got != want {
-			t.Errorf("%+v: %s", o, got)
+			t.Errorf("browser address of %+v = %s, want %s", o, got, want)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func TestProduceEncodesWithTheTopicsSchema(t *testing.T) {
 	} {
 		outcome := produce(s, c.topic, `{"n":7}`, c.more)
 		if _, stored := call(t, s, "api/value?name="+c.topic+"&offset="+c.offset, ""); stored != c.stored {
-			t.Errorf("%+v: %s, stored %q", c, outcome, stored)
+			t.Errorf("%+v: outcome %s, stored value = %q, want %q", c, outcome, stored, c.stored)
 		}
 	}
 	if got := produce(s, "orders", `{"n":"x"}`, ""); !strings.Contains(got, "field n") {
@@ -53,7 +53,7 @@ func TestProduceEncodesWithTheTopicsSchema(t *testing.T) {
 	}
 	page := get[search](t, s, "records?name=orders&from=oldest")
 	if len(page.Records) != 2 || page.Records[0].Value.Text != `{"n":7}` || page.Records[0].Value.Format != "Avro" {
-		t.Errorf("%+v", page.Records)
+		t.Errorf(`records = %+v, want 2, the first {"n":7} in Avro`, page.Records)
 	}
 	readOnly := serve(t, Options{Bootstrap: c.Addrs()[0]})
 	if _, got := call(t, readOnly, "api/check-schema", `{"name":"orders-value","format":"AVRO","text":"\"int\""}`); !strings.Contains(got, `"compatible":false`) {
@@ -76,10 +76,10 @@ func TestCountsAgreeBetweenPages(t *testing.T) {
 	must(t, err)
 	group, listed := get[groups.Report](t, s, "group?kind=kafka&name=g"), get[listing[groupRow]](t, s, "groups")
 	if *group.TotalLag != 10+6+7 || len(group.Rows) != 3 || listed.Rows[0].Lag != *group.TotalLag {
-		t.Errorf("%+v, %+v", group, listed)
+		t.Errorf("group page = %+v, group list = %+v; want 3 partitions, and a lag of 23 on both", group, listed)
 	}
 	if o := get[overview](t, s, "overview"); o.Topics != get[listing[topicRow]](t, s, "topics").Total || o.Internal == 0 {
-		t.Errorf("%+v", o)
+		t.Errorf("overview = %+v, want the count of the topic list, and some internal topics", o)
 	}
 }
 

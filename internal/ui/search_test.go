@@ -95,7 +95,7 @@ func TestLargeRecordIsTruncatedExceptInADownload(t *testing.T) {
 	must(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte(value), Headers: make([]kgo.RecordHeader, 20_000)}).FirstErr())
 	for endpoint, limit := range map[string]int{"records": 4 * previewBytes, "record": 2 * detailBytes} {
 		if _, body := call(t, s, "api/"+endpoint+"?name=t&offset=0", ""); len(body) > limit || !strings.Contains(body, `€","binary":false,"size":900000,"truncated":true`) {
-			t.Errorf("%s: %d bytes: %.500s", endpoint, len(body), body)
+			t.Errorf("%s: response has %d bytes, want at most %d and a truncated value: %.500s", endpoint, len(body), limit, body)
 		}
 	}
 	if _, body := call(t, s, "api/value?name=t&offset=0", ""); body != value {

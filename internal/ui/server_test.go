@@ -84,7 +84,7 @@ func get[T any](t *testing.T, s *Server, endpoint string, headers ...string) (v 
 	t.Helper()
 	resp, body := call(t, s, "api/"+endpoint, "", headers...)
 	if err := json.Unmarshal([]byte(body), &v); err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("%s: %s %s: %v", endpoint, resp.Status, body, err)
+		t.Fatalf("GET %s = %s %s (decoding error %v), want 200 with JSON", endpoint, resp.Status, body, err)
 	}
 	return v
 }

@@ -361,7 +361,7 @@ func (j *job) print(command string) {
 	}
 	status, said := j.end()
 	if j.ending == fullDisk && status != 1 {
-		j.t.Errorf("status %d", status)
+		j.t.Errorf("exit status on a full disk = %d, want 1", status)
 	}
 	if j.ending == lostBroker && strings.Contains(said, "Offsets were not committed") {
 		return // otherwise a periodic commit must have preceded the loss
@@ -385,7 +385,7 @@ func (j *job) reset(command string) {
 	j.start(j.Command(command + " reset-offsets --all-topics --shift-by 1 --execute --export --group " + j.name))
 	status, said := j.end()
 	if (status == 1) != (j.ending == fullDisk) {
-		j.t.Errorf("status %d", status)
+		j.t.Errorf("exit status = %d, want 1 if and only if the disk is full", status)
 	}
 	fixture.Contains(j.t, said, "The offsets were reset")
 	j.AwaitCommitted(j.name, j.name, 2)

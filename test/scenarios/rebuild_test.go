@@ -33,7 +33,7 @@ func TestLostMetadataIsRebuiltFromTheLogs(t *testing.T) {
 		t.Helper()
 		out, err := rebuild(c.Node(1), append(args, "--execute")...)
 		if err == nil {
-			t.Fatalf("accepted: %s", out)
+			t.Fatalf("the rebuild succeeded, want a failure that says %q:\n%s", part, out)
 		}
 		fixture.Contains(t, out, part)
 	}
@@ -81,7 +81,7 @@ func TestARebuildSaysHowToKeepTheOffsetsOfATopicWithoutAnID(t *testing.T) {
 	run := func(args ...string) string {
 		stdout, stderr, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), args...))
 		if err != nil {
-			t.Fatalf("%v: %v: %s%s", args, err, stdout, stderr)
+			t.Fatalf("command %q failed: %v\n%s%s", args, err, stdout, stderr)
 		}
 		return stdout
 	}

@@ -36,7 +36,7 @@ func TestUnstoredGroupsAreBounded(t *testing.T) {
 		case wire.CoordinatorNotAvailable:
 			rejected++
 		default:
-			t.Fatal(code)
+			t.Fatalf("join code = %v, want MEMBER_ID_REQUIRED or COORDINATOR_NOT_AVAILABLE", code)
 		}
 	}
 	if len(w.M.groups) > maxUnstored || rejected != maxUnstored {
@@ -61,7 +61,7 @@ func TestMembersWithHugeMetadataAreBounded(t *testing.T) {
 	for range 100 {
 		if r := w.joinAs(3, "g", "", size); r != nil {
 			if wire.Code(r.ErrorCode) != wire.GroupMaxSizeReached {
-				t.Fatal(wire.Code(r.ErrorCode))
+				t.Fatalf("code of a rejected join = %v, want GROUP_MAX_SIZE_REACHED", wire.Code(r.ErrorCode))
 			}
 			break
 		}
@@ -109,10 +109,10 @@ func TestConsumersWithHugeSubscriptionsAreRejected(t *testing.T) {
 		return wire.Code(w.Out.Replies[0].Response.(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode)
 	}
 	if code := beat("a", "t"); code != wire.None {
-		t.Fatal(code)
+		t.Fatalf("heartbeat with a small subscription = %v, want NONE", code)
 	}
 	if code := beat("b", strings.Repeat("x", 2000)); code != wire.UnknownServerError {
-		t.Error(code)
+		t.Errorf("heartbeat with a huge subscription = %v, want UNKNOWN_SERVER_ERROR", code)
 	}
 	if c := w.M.groups["g"].consumer; len(c.members) != 1 || c.epoch != initialEpoch+1 {
 		t.Errorf("%d members, epoch %d", len(c.members), c.epoch)

@@ -194,7 +194,7 @@ func dyingConsumers(t *testing.T, seed uint64) (deaths int) {
 	members.Wait()
 	c.r.Close()
 	if len(c.fatal) > 0 {
-		t.Errorf("seed %d: %s", seed, strings.Join(c.fatal, "\n"))
+		t.Errorf("the run with seed %d failed: %s", seed, strings.Join(c.fatal, "\n"))
 	}
 	return deaths
 }

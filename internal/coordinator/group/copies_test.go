@@ -18,7 +18,7 @@ func TestAnOriginFollowsKafkasValue(t *testing.T) {
 		value := offsetValue(&o)
 		got, err := decodeOffset(value)
 		if got != o || err != nil {
-			t.Errorf("origin %d: got %+v, %v", origin, got, err)
+			t.Errorf("origin %d: decoded offset = %+v, %v; want %+v", origin, got, err, o)
 		}
 		if !bytes.HasPrefix(value, plain) || (len(value) == len(plain)) != (origin == Own) {
 			t.Errorf("origin %d: got %x, and Kafka writes %x", origin, value, plain)

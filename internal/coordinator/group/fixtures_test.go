@@ -113,7 +113,7 @@ func TestKafkasLogIsLoaded(t *testing.T) {
 				line += fmt.Sprintf(" [%s %s %s session=%d rebalance=%d]", *member.instance, member.clientID, member.host, member.sessionTimeout, member.rebalanceTimeout)
 				var a kmsg.ConsumerMemberAssignment
 				if err := a.ReadFrom(member.assignment); err != nil || len(a.Topics) != 1 || len(a.Topics[0].Partitions) != 3 {
-					t.Errorf("assignment %x: %+v, %v", member.assignment, a, err)
+					t.Errorf("decoded assignment %x = %+v, %v; want 3 partitions of 1 topic", member.assignment, a, err)
 				}
 			}
 			for _, topic := range m.topicsWithOffsets(g) {
@@ -133,7 +133,7 @@ func TestKafkasLogIsLoaded(t *testing.T) {
 			`txgroup Empty type= generation=0 protocol= members=0 words-1=7""`,
 		}
 		if !slices.Equal(got, want) {
-			t.Errorf("%s:\n%s\nwant\n%s", version, strings.Join(got, "\n"), strings.Join(want, "\n"))
+			t.Errorf("groups loaded from the log of %s:\n%s\nwant\n%s", version, strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 		if len(m.producers) != 0 {
 			t.Errorf("%s: transactions still open: %v", version, m.producers)
@@ -170,7 +170,7 @@ func TestOlderAndNewerValuesAreRead(t *testing.T) {
 				want.leaderEpoch = 3
 			}
 			if err != nil || o != want {
-				t.Errorf("offset v%d: %+v, %v", v, o, err)
+				t.Errorf("decoded offset v%d = %+v, %v; want %+v", v, o, err, want)
 			}
 		}
 		protocol, leader, instance := "range", "a", "i"
@@ -182,7 +182,7 @@ func TestOlderAndNewerValuesAreRead(t *testing.T) {
 		}
 		s, err := decodeGroup(g.AppendTo(nil))
 		if err != nil || s.generation != 4 || s.leader != "a" || len(s.members) != 1 || string(s.members[0].assignment) != "t" || (s.stateTime == 8) != (v >= 2) {
-			t.Errorf("group v%d: %+v, %v", v, s, err)
+			t.Errorf(`decoded group v%d = %+v, %v; want generation 4, leader a, one member assigned "t", and the state time from v2`, v, s, err)
 		}
 	}
 	for _, key := range []string{"", "\x00", "\x00\x09\x00\x01g", "\x00\x01\x00\x09g", "\xff\xff", "\x00\x02\x00"} {

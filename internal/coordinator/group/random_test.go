@@ -325,7 +325,7 @@ func dying(t *testing.T, seed uint64) (deaths int) {
 		c.fail("nothing was done: %d owners, acked %v", len(c.owners), c.acked)
 	}
 	if len(c.fatal) > 0 {
-		t.Errorf("seed %d: %s", seed, strings.Join(c.fatal, "\n"))
+		t.Errorf("the run with seed %d failed: %s", seed, strings.Join(c.fatal, "\n"))
 	}
 	return deaths
 }

@@ -77,7 +77,7 @@ func TestTenTimesTheMembersWriteAtMostTwentyTimesAsMuch(t *testing.T) {
 			return bytes
 		}
 		if small, large := size(100), size(1000); large > 20*small {
-			t.Errorf("%s: %d bytes, then %d", kind, small, large)
+			t.Errorf("%s: bytes written = %d for 100 members and %d for 1000, want at most 20 times as many", kind, small, large)
 		}
 	}
 }

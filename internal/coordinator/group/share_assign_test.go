@@ -18,7 +18,7 @@ func TestEveryShareMemberAndPartitionIsAssigned(t *testing.T) {
 			sharers := map[int32]int{}
 			for _, of := range held {
 				if len(of) == 0 || len(slices.Compact(slices.Clone(of))) != len(of) {
-					t.Fatalf("%d partitions: %v", count, held)
+					t.Fatalf("assignment of %d partitions = %v, want some for each member, without duplicates", count, held)
 				}
 				for _, p := range of {
 					sharers[p]++
@@ -26,7 +26,7 @@ func TestEveryShareMemberAndPartitionIsAssigned(t *testing.T) {
 			}
 			for _, p := range partitions {
 				if sharers[p] != (members+count-1)/count {
-					t.Fatalf("%d partitions: %v", count, held)
+					t.Fatalf("assignment of %d partitions = %v, want the same number of members on each", count, held)
 				}
 			}
 			if again := sharePartitions(partitions, held); count%members == 0 && !reflect.DeepEqual(again, held) {

@@ -151,7 +151,7 @@ func (w *worker) beat(b *bench) *kmsg.StreamsGroupHeartbeatResponse {
 	b.Helper()
 	r := b.heartbeat(w.request()).Response
 	if r.ErrorCode != 0 {
-		b.Fatalf("%s: %v: %s", w.id, wire.Code(r.ErrorCode), deref(r.ErrorMessage))
+		b.Fatalf("heartbeat of %s = %v (%s), want NONE", w.id, wire.Code(r.ErrorCode), deref(r.ErrorMessage))
 	}
 	w.epoch = r.MemberEpoch
 	w.endpointEpoch = r.EndpointInformationEpoch

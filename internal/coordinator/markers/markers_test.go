@@ -42,11 +42,11 @@ func TestStuckMarkerBacksOffWithoutDelayingOthers(t *testing.T) {
 		}
 		began := send("stuck")
 		if <-stuck; time.Since(began) < 5*time.Second {
-			t.Errorf("20 attempts in %v", time.Since(began))
+			t.Errorf("20 attempts took %v, want at least 5s", time.Since(began))
 		}
 		began = send("healthy")
 		if id := <-done; id != "healthy" || time.Since(began) > 10*time.Millisecond {
-			t.Errorf("%s completed after %v", id, time.Since(began))
+			t.Errorf(`%s completed after %v, want "healthy" within 10ms`, id, time.Since(began))
 		}
 		if w.Close(); strings.Count(log.String(), "stuck-0") != 1 {
 			t.Errorf("want one warning that names the partition:\n%s", &log)

@@ -18,7 +18,7 @@ func TestPartitionIsUnsettledUntilAllTransactionsAreAnnounced(t *testing.T) {
 	}
 	o.Perform(3, txn.Opened{Producer: p, Partitions: []wire.TopicPartition{at}})
 	if code, known := o.Verify(p, at); !known || code != wire.None || o.Settled(3) {
-		t.Error("one was told of:", code, known)
+		t.Errorf("after one announcement: code = %v, known = %t, settled = %t; want NONE, true and false", code, known, o.Settled(3))
 	}
 	o.Perform(3, txn.AllAnnounced{})
 	if !o.Settled(3) || o.Settled(4) {
@@ -26,6 +26,6 @@ func TestPartitionIsUnsettledUntilAllTransactionsAreAnnounced(t *testing.T) {
 	}
 	o.Unloaded(3)
 	if _, known := o.Verify(p, at); known || o.Settled(3) {
-		t.Error("dropped")
+		t.Errorf("after unloading: known = %t, settled = %t; want neither", known, o.Settled(3))
 	}
 }

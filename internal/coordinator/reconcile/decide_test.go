@@ -33,7 +33,7 @@ func TestOnlyCompleteAndCurrentResponsesMakeATransactionUnowned(t *testing.T) {
 		{"another may still respond", poll{foreign: map[int32]bool{2: true}, leaders: leaders}, true, true, pending},
 	} {
 		if got := tc.poll.decide(0, txn.Open{Suspect: tc.suspect}, tc.coordinatorLost); got.Outcome != tc.want {
-			t.Errorf("%s: %s, want %s", tc.name, got.Outcome, tc.want)
+			t.Errorf("%s: outcome = %s, want %s", tc.name, got.Outcome, tc.want)
 		}
 	}
 }

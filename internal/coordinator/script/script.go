@@ -143,7 +143,7 @@ func (w *World[M]) Run(t *testing.T, text string) string {
 		}
 		w.trace = nil
 		if err := w.command(words); err != nil {
-			t.Fatalf("%s: %v", line, err)
+			t.Fatalf("script line %q failed: %v", line, err)
 		}
 		for _, l := range w.trace {
 			out.WriteString("\t" + l + "\n")
@@ -156,7 +156,7 @@ func (w *World[M]) Run(t *testing.T, text string) string {
 func Files(t *testing.T, update bool, run func(t *testing.T, text string) string) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
-		t.Fatal("no scripts", err)
+		t.Fatalf("script files = %v, %v; want at least 1", files, err)
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {

@@ -73,7 +73,7 @@ func TestWritesMayBeReorderedAndRepeated(t *testing.T) {
 		}
 		w.do(Initialize, delivery.Stored{StateEpoch: 1}) // a delayed duplicate
 		if got := w.do(Read, delivery.Stored{}).Stored; !reflect.DeepEqual(got, afterWrites) {
-			t.Errorf("%v: got %+v", order, got)
+			t.Errorf("state after writes in the order %v = %+v, want %+v", order, got, afterWrites)
 		}
 	}
 }
@@ -116,7 +116,7 @@ func TestARepeatedWriteIsAppendedAgain(t *testing.T) {
 	for range 2 {
 		before := len(w.log)
 		if r := w.do(Write, delivery.Stored{StateEpoch: 1, Start: 5}); r.Code != wire.None || len(w.log) != before+1 {
-			t.Errorf("%v after %d records", r.Code, len(w.log)-before)
+			t.Errorf("repeated write = %v with %d records appended, want NONE with 1", r.Code, len(w.log)-before)
 		}
 	}
 }
@@ -169,6 +169,6 @@ func TestAReadLowersOnlyTheLeaderEpochThatItReplaces(t *testing.T) {
 	op.Replaces = 5
 	w.apply(op)
 	if got := w.do(Read, delivery.Stored{}); !reflect.DeepEqual(got.Stored, afterWrites) {
-		t.Errorf("got %+v", got)
+		t.Errorf("read after replacing the epoch = %+v, want the state %+v", got, afterWrites)
 	}
 }

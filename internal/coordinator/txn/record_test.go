@@ -35,10 +35,10 @@ func TestRecordsAreKafkas(t *testing.T) {
 			if again := valueOf(&s); !bytes.Equal(again, r.Value) && !slices.IsSortedFunc(s.partitions, comparePartitions) {
 				slices.SortFunc(s.partitions, comparePartitions) // Kafka's order of topics is that of a hash table
 				if len(again) != len(r.Value) {
-					t.Errorf("%s: %+v: %x, ours %x", version, s, r.Value, again)
+					t.Errorf("%s: encoding of %+v = %x, want Kafka's %x", version, s, again, r.Value)
 				}
 			} else if !bytes.Equal(again, r.Value) {
-				t.Errorf("%s: %+v: %x, ours %x", version, s, r.Value, again)
+				t.Errorf("%s: encoding of %+v = %x, want Kafka's %x", version, s, again, r.Value)
 			}
 			return m.Replay(coordinator.Entry{Record: coordinator.Record{Key: r.Key, Value: r.Value}})
 		})
@@ -66,7 +66,7 @@ func TestNewerValuesAreRead(t *testing.T) {
 		value.Topics = []kmsg.TxnMetadataValueTopic{{Topic: "t", Partitions: []int32{1, 2}}, {Topic: "u", Partitions: []int32{0}}}
 		s, err := decodeValue(value.AppendTo(nil))
 		if err != nil || s.producer != 7 || s.epoch != 3 || s.timeout != 1000 || s.state != Ongoing || len(s.partitions) != 3 || s.update != 5 || s.start != 4 {
-			t.Errorf("v%d: %+v, %v", v, s, err)
+			t.Errorf("v%d: decoded value = %+v, %v; want the fields of %+v", v, s, err, value)
 		}
 		if v == 0 && !bytes.Equal(valueOf(&s), value.AppendTo(nil)) {
 			t.Errorf("ours %x, kmsg's %x", valueOf(&s), value.AppendTo(nil))

@@ -58,7 +58,7 @@ func TestTooFewReplicasAreRetriedWithBackoff(t *testing.T) {
 				})
 			}
 			if code := add(); code != wire.None {
-				t.Fatal(code)
+				t.Fatalf("code of adding a partition = %v, want NONE", code)
 			}
 			if decided {
 				c.ask(func(m *txn.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects) {

@@ -75,7 +75,7 @@ func TestAFileReadsTheSameHoweverItWasSaved(t *testing.T) {
 		"an anchor":       "x-base: &base {partitions: 3, name: other}\n" + with("partitions: 3", "<<: *base"),
 	} {
 		if got := written(t, mustLoad(t, text)); got != plain {
-			t.Errorf("%s:\n%s", name, got)
+			t.Errorf("%s: the file reads as\n%s\nwant\n%s", name, got, plain)
 		}
 	}
 }
@@ -121,7 +121,7 @@ func TestAFaultNamesItsLineAndNoPassword(t *testing.T) {
 	} {
 		_, err := load(text)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%q: %v, want %q", text, err, want)
+			t.Errorf("loading %q: error = %v, want %q without the password", text, err, want)
 		}
 	}
 }
@@ -149,7 +149,7 @@ func TestWhatHasNoEffectIsNoted(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"a.yaml": "topics: []", "team/b.yaml": "topics: [{name: b}]", "schemas/c.avsc": ""})
 	s, err := Load(Sources{Paths: []string{dir}})
 	if err != nil || len(s.Notes) != 1 || !strings.Contains(s.Notes[0], "team: a subdirectory") {
-		t.Errorf("%+v, %v", s, err)
+		t.Errorf("spec of the directory = %+v, %v; want one note, on the subdirectory team", s, err)
 	}
 }
 
@@ -257,7 +257,7 @@ func TestPasswordsAndImportsComeFromOtherFiles(t *testing.T) {
 		got = append(got, schema.Subject)
 	}
 	if want := "a b c d early late money.proto order refund"; strings.Join(got, " ") != want {
-		t.Errorf("got %q, want %s", got, want)
+		t.Errorf("loaded passwords and subjects = %q, want %s", got, want)
 	}
 }
 

@@ -12,7 +12,7 @@ func TestTooManyEntriesAreRejectedBeforeTheyAreRead(t *testing.T) {
 		"topics:\n" + strings.Repeat("-\n", maxEntries+1),
 	} {
 		if _, err := load(text); err == nil || !strings.Contains(err.Error(), "several runs") {
-			t.Errorf("%.40q: %.200v", text, err)
+			t.Errorf("loading %.40q: error = %.200v, want the advice to use several runs", text, err)
 		}
 	}
 }
@@ -20,7 +20,7 @@ func TestTooManyEntriesAreRejectedBeforeTheyAreRead(t *testing.T) {
 func TestTheTextOfASchemaCountsOnce(t *testing.T) {
 	for _, value := range []string{`'{"a": [1, 2], "it''s": 3}'`, `"{\"a\": [1, 2]}"`, "|-\n    {\"a\":\n\n     [1, 2]}"} {
 		if got := estimateNodes([]byte("- schema: " + value + "\n  subject: a\n")); got != 5 {
-			t.Errorf("%s: %d nodes", value, got)
+			t.Errorf("%s: estimated nodes = %d, want 5", value, got)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func TestADirectoryOfManifestsIsReadAsItIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.Users[0].Password != "hunter2" || s.ACLs[0].String() != "allow User:shop describe on cluster kafka-cluster" {
-		t.Errorf("%+v", s)
+		t.Errorf("spec = %+v, want the password from the Secret and an ACL that lets shop describe the cluster", s)
 	}
 	for _, want := range []string{"kustomization", "Deployment is skipped", "KafkaConnect is skipped", "Secret vault", `"*" is ignored`} {
 		if !strings.Contains(strings.Join(s.Notes, "\n"), want) {
@@ -74,7 +74,7 @@ func TestAMisspelledKindIsNotSkipped(t *testing.T) {
 		"{kind: User}",
 	} {
 		if _, err := load(text); err == nil || !strings.Contains(err.Error(), "unsupported kind") {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf(`loading %s: error = %v, want "unsupported kind"`, text, err)
 		}
 	}
 }

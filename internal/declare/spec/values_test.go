@@ -45,7 +45,7 @@ func TestAnyTextIsReadAsItWasWritten(t *testing.T) {
 		for _, file := range []string{written(t, s), string(asJSON)} {
 			again, err := load(file)
 			if err != nil || again.Groups[0].Name != text || again.Schemas[0].Text != text {
-				t.Fatalf("%q: %v\n%s", text, err, file)
+				t.Fatalf("%q was read back as %+v, %v; want it unchanged as group name and schema. File:\n%s", text, again, err, file)
 			}
 		}
 	}

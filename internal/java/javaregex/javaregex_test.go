@@ -27,7 +27,7 @@ func TestPatternsMatchAsInJava(t *testing.T) {
 		}
 		for input, want := range map[string]bool{c.match: true, c.mismatch: false} {
 			if got, err := p.Match(input); got != want || err != nil {
-				t.Errorf("%s on %q: %v, %v", p, input, got, err)
+				t.Errorf("match of %s on %q = %t, %v; want %t", p, input, got, err, want)
 			}
 		}
 	}
@@ -40,7 +40,7 @@ func TestGroupsAreNumberedFromTheLeft(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := p.Groups("xabc"); err != nil || !slices.Equal(got, []string{"ab", "a", "b"}) {
-			t.Errorf("%s: %q, %v", p, got, err)
+			t.Errorf("groups of %s = %q, %v; want ab, a and b", p, got, err)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func TestBacktrackingTimesOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := p.Match(strings.Repeat("a", 100)); !errors.Is(err, ErrTimeout) {
-		t.Error(err)
+		t.Errorf("match with exponential backtracking: error = %v, want ErrTimeout", err)
 	}
 }
 
@@ -67,7 +67,7 @@ func FuzzCompile(f *testing.F) {
 	f.Add(`(?<x>[^]a\p{Alpha}]++)\k<x>\Q.`)
 	f.Fuzz(func(t *testing.T, pattern string) {
 		if p, err := Compile(pattern); err == nil && p.String() != pattern {
-			t.Errorf("%q became %q", pattern, p)
+			t.Errorf("text of the compiled pattern = %q, want %q", p, pattern)
 		}
 	})
 }

@@ -122,7 +122,7 @@ func TestClientChainsAsKafkaJudgesThem(t *testing.T) {
 		client := Files("", files.Authority)
 		client.Keys.PEM = w.read("leaf.key", "leaf.pem", "ca.pem")
 		if got := negotiate(t, Files(files.Server, w.path("root.pem")), client) != ""; got != c.want {
-			t.Errorf("%+v: accepted is %v", c, got)
+			t.Errorf("%+v: chain accepted = %t, want %t", c, got, c.want)
 		}
 	}
 }

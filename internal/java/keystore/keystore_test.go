@@ -64,7 +64,7 @@ func TestOnlyListedCipherSuitesAreNegotiated(t *testing.T) {
 		server, client := Files(pem.Server, ""), Files("", pem.Authority)
 		server.CipherSuites, client.CipherSuites = strings.Fields(c.server), strings.Fields(c.client)
 		if got := negotiate(t, server, client); got != c.want {
-			t.Errorf("%+v: got %q", c, got)
+			t.Errorf("%+v: negotiated cipher suite = %q, want %q", c, got, c.want)
 		}
 	}
 }
@@ -116,7 +116,7 @@ func TestClientCertificatesForOtherPurposesAreRejected(t *testing.T) {
 			server.Trusted.PEM += client.Keys.PEM
 		}
 		if got := negotiate(t, server, client) != ""; got != c.want {
-			t.Errorf("%s: accepted is %v", name, got)
+			t.Errorf("%s: certificate accepted = %t, want %t", name, got, c.want)
 		}
 	}
 }
@@ -142,14 +142,14 @@ func TestExpiredTrustIsReportedUnlessRenewed(t *testing.T) {
 	}
 	l, err := Settings{Trusted: Store{PEM: named("renewed", time.Hour) + named("renewed", -time.Hour) + named("old", -time.Hour)}}.Load()
 	if err != nil || len(l.Warnings) != 1 || !strings.HasSuffix(l.Warnings[0], ": CN=old") {
-		t.Errorf("%+v, %v", l, err)
+		t.Errorf("loaded trust store = %+v, %v; want one warning, on CN=old", l, err)
 	}
 }
 
 func TestListsThatCannotBeHonored(t *testing.T) {
 	p, warnings, err := newPolicy([]string{"TLSv1.2", "TLSv1.1", "TLSv1"}, []string{dhe, ecdhe})
 	if err != nil || p.min != tls.VersionTLS12 || p.max != tls.VersionTLS12 || len(warnings) != 2 {
-		t.Errorf("%+v, %q, %v", p, warnings, err)
+		t.Errorf("policy = %+v, warnings = %q, error = %v; want only TLS 1.2, with 2 warnings", p, warnings, err)
 	}
 	for _, c := range [][2]string{{"TLSv1.1", ""}, {"TLS1.2", ""}, {"", dhe}, {"TLSv1.2", aes256}, {"", "TLS_RSA_WITH_RC4_128_SHA"}} {
 		if _, _, err := newPolicy(strings.Fields(c[0]), strings.Fields(c[1])); err == nil {
@@ -168,7 +168,7 @@ func FuzzPEMAndNames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_, _ = pemBlocks(data)
 		if name := SubjectName(&x509.Certificate{RawSubject: data}); strings.Contains(name, "\x00") {
-			t.Errorf("name %q", name)
+			t.Errorf("subject name = %q, want no NUL", name)
 		}
 	})
 }

@@ -20,7 +20,7 @@ func TestEncryptedPEMFromOpenSSL(t *testing.T) {
 		for _, pem := range []string{text, strings.ReplaceAll(text, "\n", " "), strings.ReplaceAll(text, "\n", "")} {
 			for password, want := range map[string]error{"right": nil, "wrong": ErrKeyPassword, "": ErrKeyPassword} {
 				if _, err := (Store{PEM: pem, KeyPassword: password}).keyPairs(); !errors.Is(err, want) {
-					t.Errorf("%s with %q: %v", scheme, password, err)
+					t.Errorf("key encrypted by %s, password %q: error = %v, want %v", scheme, password, err, want)
 				}
 			}
 		}

@@ -58,7 +58,7 @@ func TestPKCS12StoresThatJavaOpens(t *testing.T) {
 		"sha384", "sha224", "unusual-ca", "ed25519"} {
 		s := Store{Location: w.path(name), Password: "secret", KeyPassword: "key-secret"}
 		if pairs, err := s.keyPairs(); err != nil || len(pairs) != 1 || pairs[0].Leaf.Subject.CommonName != "localhost" {
-			t.Errorf("%s: %d keys, %v", name, len(pairs), err)
+			t.Errorf("%s: key pairs = %d, %v; want 1, for localhost", name, len(pairs), err)
 		}
 		s.Password, s.KeyPassword = "wrong", ""
 		if _, err := s.keyPairs(); !errors.Is(err, ErrPassword) && !errors.Is(err, ErrKeyPassword) {
@@ -67,7 +67,7 @@ func TestPKCS12StoresThatJavaOpens(t *testing.T) {
 	}
 
 	if got := w.trusted("key-password"); got != "localhost" { // as in Java, without the key's password
-		t.Errorf("trusted %q", got)
+		t.Errorf(`trusted certificates = %q, want "localhost"`, got)
 	}
 
 	// One import stores the issuer directly after the key entry, where a chain would have it.
@@ -76,7 +76,7 @@ func TestPKCS12StoresThatJavaOpens(t *testing.T) {
 	}
 	w.run("keytool -J-XX:TieredStopAtLevel=1 -importkeystore -srckeystore cas -srcstorepass secret -destkeystore plain -deststorepass secret")
 	if got := w.trusted("plain"); got != "localhost ca other unparsable" {
-		t.Errorf("trusted %q", got)
+		t.Errorf(`trusted certificates = %q, want "localhost ca other unparsable"`, got)
 	}
 }
 
@@ -85,7 +85,7 @@ func TestAJKSPasswordOutsideLatin1NeedsAConversion(t *testing.T) {
 	t.Setenv("LC_ALL", "C.UTF-8")
 	w.run("keytool -J-XX:TieredStopAtLevel=1 -genkeypair -storetype JKS -keystore store -storepass s€cret -keypass s€cret -keyalg EC -dname CN=localhost")
 	if _, err := (Store{Location: w.path("store"), Password: "s€cret"}).keyPairs(); err == nil || !strings.Contains(err.Error(), "keytool -importkeystore") {
-		t.Error(err)
+		t.Errorf("reading the JKS store: error = %v, want the advice to run keytool -importkeystore", err)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestTheIssuerInAKeyEntryIsNotTrusted(t *testing.T) {
 	w.run("openssl pkcs12 -export -inkey leaf.key -in leaf.pem -certfile ca.pem -out store -passout pass:secret")
 	w.run("keytool -J-XX:TieredStopAtLevel=1 -importcert -noprompt -keystore store -storepass secret -alias other -file other.pem")
 	if got := w.trusted("store"); got != "localhost other" {
-		t.Errorf("trusted %q", got)
+		t.Errorf(`trusted certificates = %q, want "localhost other"`, got)
 	}
 }
 
@@ -146,7 +146,7 @@ func TestPEMFilesAsEditorsSaveThem(t *testing.T) {
 	} {
 		w.write("chain", text)
 		if p, err := LoadPEM(w.path("chain"), w.path("leaf.key")); err != nil || len(p.Certificate) != 2 || p.Leaf.Subject.CommonName != "localhost" {
-			t.Errorf("%s: %d certificates, %v", name, len(p.Certificate), err)
+			t.Errorf("%s: certificates = %d, %v; want a chain of 2 for localhost", name, len(p.Certificate), err)
 		}
 	}
 }

@@ -61,7 +61,7 @@ func TestInvisibleDifferencesDoNotChangeTheResult(t *testing.T) {
 		"escaped space":  strings.Replace(clean, "all", `all\ `, 1),
 	} {
 		if got, err := Load(write(t, t.TempDir(), "f", text)); err != nil || !maps.Equal(got, want) {
-			t.Errorf("%s: got %q, %v", name, got, err)
+			t.Errorf("%s: properties = %q, %v; want %q", name, got, err, want)
 		}
 	}
 }
@@ -99,7 +99,7 @@ func TestProviders(t *testing.T) {
 	} {
 		got, err := providers.Expand(strings.ReplaceAll(c.value, "DIR", dir))
 		if text := fmt.Sprint(err); got != c.want || !strings.Contains(text, c.failure) || strings.Contains(text, "s3cret") {
-			t.Errorf("%s: got %q, %v", c.value, got, err)
+			t.Errorf("Expand(%q) = %q, %v; want %q, and an error text with %q that hides the secret", c.value, got, err, c.want, c.failure)
 		}
 	}
 	if _, err := Resolve(map[string]string{"k": "${file:a:b}"}); err == nil {

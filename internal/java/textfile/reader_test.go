@@ -25,7 +25,7 @@ func TestAStreamIsConvertedUpToItsFirstFault(t *testing.T) {
 		for _, in := range []io.Reader{strings.NewReader(c.input), iotest.OneByteReader(strings.NewReader(c.input))} {
 			got, err := io.ReadAll(NewReader(in))
 			if string(got) != c.want || !errors.Is(err, c.err) {
-				t.Errorf("%q: %q, %v", c.input, got, err)
+				t.Errorf("text read from %q = %q, %v; want %q, %v", c.input, got, err, c.want, c.err)
 			}
 		}
 	}

@@ -24,18 +24,18 @@ var encodings = map[string]string{
 func TestEveryEncodingDecodesToTheSameText(t *testing.T) {
 	for name, data := range encodings {
 		if got, err := Decode([]byte(data)); err != nil || string(got) != "a\n😀" {
-			t.Errorf("%s: got %q, %v", name, got, err)
+			t.Errorf("%s: decoded text = %q, %v; want %q", name, got, err, "a\n😀")
 		}
 	}
 	if got, err := Decode([]byte("\xe9t\xe9")); err != nil || string(got) != "\xe9t\xe9" {
-		t.Errorf("ISO 8859-1: got %q, %v", got, err)
+		t.Errorf("decoded ISO 8859-1 = %q, %v; want the bytes unchanged", got, err)
 	}
 }
 
 func TestCorruptTextIsRejectedWithItsLine(t *testing.T) {
 	for _, data := range []string{"\xff\xfea\x00\n\x00b", "\xff\xfea\x00\n\x00\x3d\xd8b\x00", "a=1\nb\x00=\x002\x00"} {
 		if _, err := Decode([]byte(data)); !errors.Is(err, ErrEncoding) || !strings.Contains(err.Error(), "line 2") {
-			t.Errorf("%q: got %v", data, err)
+			t.Errorf("Decode(%q): error = %v, want ErrEncoding that names line 2", data, err)
 		}
 	}
 }
@@ -49,10 +49,10 @@ func TestSizeIsBounded(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := Read(path, 4); !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), path) {
-		t.Errorf("file: got %v", err)
+		t.Errorf("file above the limit: error = %v, want ErrTooLarge with its path", err)
 	}
 	if _, err := ReadAll(strings.NewReader("12345"), 4); !errors.Is(err, ErrTooLarge) {
-		t.Errorf("stream: got %v", err)
+		t.Errorf("stream above the limit: error = %v, want ErrTooLarge", err)
 	}
 }
 
@@ -63,7 +63,7 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		got, err := Decode(data)
 		if err == nil && (bytes.HasPrefix(got, []byte(bom)) || bytes.IndexByte(got, 0) >= 0) {
-			t.Errorf("got %q", got)
+			t.Errorf("decoded text = %q, want no byte order mark and no NUL", got)
 		}
 	})
 }

@@ -161,13 +161,13 @@ func TestTranslation(t *testing.T) {
 					got = "unset"
 				}
 				if strings.TrimPrefix(got, root) != want {
-					t.Errorf("%s: got %q, want %q", key, got, want)
+					t.Errorf("property %s = %q, want %q", key, got, want)
 				}
 			}
 			r := l.Check(result.JVM)
 			findings := fmt.Sprint(r.Warnings, " error: ", r.Errors)
 			if !strings.Contains(findings, c.finding) || c.finding == "" && len(r.Warnings) > 0 || c.want != "" && len(r.Errors) > 0 {
-				t.Errorf("findings: %s", findings)
+				t.Errorf("findings = %s, want %q", findings, c.finding)
 			}
 		})
 	}
@@ -180,7 +180,7 @@ func TestCreateTopics(t *testing.T) {
 		{"KAFKA_CREATE_TOPICS=a:3:1\nb:1:2:compact,delete\nc\n", `KAFKA_CREATE_TOPICS_SEPARATOR=$'\n'`},
 	} {
 		if result, err := Load(config.NewLoader(), Options{Variables: variables, Root: t.TempDir()}); err != nil || !slices.Equal(result.Topics, want) {
-			t.Errorf("%q: got %v, %v", variables, result.Topics, err)
+			t.Errorf("%q: topics to create = %v, %v; want %v", variables, result.Topics, err, want)
 		}
 	}
 }

@@ -19,7 +19,7 @@ func (s *site) stored(path string) []byte {
 	s.Helper()
 	st, err := (&node{Options: s.options()}).readSingleStore()
 	if st == nil {
-		s.Fatal("no store:", err)
+		s.Fatalf("metadata store = nil, %v; want the imported one", err)
 	}
 	return st.Data(path)
 }
@@ -127,7 +127,7 @@ func TestARepeatedImportExcludesAVoter(t *testing.T) {
 	o.Excluded = []int32{3}
 	s.succeeds(Import, o)
 	if got := znode.DecodeKRaftImport(s.stored(znode.KRaftImportPath)); fmt.Sprint(got.Voters, got.Excluded) != "[1 2 3] [3]" {
-		t.Errorf("stored %+v", got)
+		t.Errorf("stored import = %+v, want voters [1 2 3] with 3 excluded", got)
 	}
 }
 
@@ -139,7 +139,7 @@ func TestDynamicPasswordsAreEncrypted(t *testing.T) {
 	s.succeeds(Import, s.options())
 	stored, err := znode.DecodeConfig(s.stored("/config/brokers/2"))
 	if plain, _ := s.options().Config.DecodePasswords(stored); plain[key] != "hunter2" {
-		t.Error(stored, err)
+		t.Errorf("stored config of broker 2 = %v, %v; want a password that decrypts to hunter2", stored, err)
 	}
 }
 
@@ -204,7 +204,7 @@ func TestBrokersNeedTheControllersAuthorizer(t *testing.T) {
 	var withoutACLs Report
 	new(image).check(s.options().Config, &withoutACLs)
 	if !strings.Contains(fmt.Sprint(withoutACLs.Warnings), "authorizer.class.name") {
-		t.Errorf("got %+v", withoutACLs)
+		t.Errorf("report without ACLs = %+v, want a warning on authorizer.class.name", withoutACLs)
 	}
 	delete(s.properties, "authorizer.class.name")
 	s.succeeds(Import, s.options())
@@ -221,7 +221,7 @@ func TestTheStartConfigHasDynamicKeyStores(t *testing.T) {
 	s.append(encode(configRecord, 4, "1", key, "/renewed.jks"))
 	c, complete := StartConfig(s.options())
 	if !complete || c.ForListener("PLAINTEXT").String("ssl.keystore.location") != "/renewed.jks" {
-		t.Errorf("got %+v, %v", c.Describe([]string{key}), complete)
+		t.Errorf("key store in the start config = %+v, complete = %t; want /renewed.jks and true", c.Describe([]string{key}), complete)
 	}
 }
 

@@ -25,7 +25,7 @@ func TestReplayAgreesWithKafkasSnapshot(t *testing.T) {
 			t.Errorf("%s: from the log %+v, from the snapshot %+v", recording, fromLog.image, fromSnapshot.image)
 		}
 		if len(fromLog.voters) != voters {
-			t.Errorf("%s: voters %v", recording, fromLog.voters)
+			t.Errorf("%s: voters = %v, want %d of them", recording, fromLog.voters, voters)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func TestAnEmptyISRIsFilledOnlyWithCompleteReplicas(t *testing.T) {
 		c.Replicas, c.epoch = ids{1, 2, 3}, 7
 		c.want.LeaderEpoch, c.want.ControllerEpoch = 7+epochGap, controllerEpoch
 		if got := c.state(2); !reflect.DeepEqual(got, c.want) {
-			t.Errorf("%+v became %+v", c.partition, got)
+			t.Errorf("state of %+v = %+v, want %+v", c.partition, got, c.want)
 		}
 	}
 }

@@ -134,7 +134,7 @@ func (s *site) succeeds(run func(Options) (Report, error), o Options) Report {
 	s.Helper()
 	r, err := run(o)
 	if err != nil || len(r.Obstacles) > 0 {
-		s.Fatal(err, r.Obstacles)
+		s.Fatalf("error = %v, obstacles = %v; want neither", err, r.Obstacles)
 	}
 	return r
 }

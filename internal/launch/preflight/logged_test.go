@@ -35,7 +35,7 @@ func TestMistakesInMetricsSettingsAreReported(t *testing.T) {
 func TestCruiseControlsReporterGetsAWarning(t *testing.T) {
 	r := Load(Input{Overrides: []string{"log.dirs=" + t.TempDir(), "metric.reporters=a.B, com.linkedin.kafka.cruisecontrol.metricsreporter.CruiseControlMetricsReporter"}})
 	if !strings.Contains(fmt.Sprint(r.Warnings), "docs/operate/migration/ecosystem.md#cruise-control") || r.Err() != nil {
-		t.Errorf("warnings %v, error %v", r.Warnings, r.Err())
+		t.Errorf("warnings = %v, error = %v; want only a warning that links to the page on Cruise Control", r.Warnings, r.Err())
 	}
 }
 

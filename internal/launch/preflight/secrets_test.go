@@ -49,7 +49,7 @@ func TestMisplacedSecretsAreNotReported(t *testing.T) {
 		r := Load(Input{File: path, FromEnv: c.variable != "", Overrides: strings.Fields(c.override)})
 		r.CheckResources()
 		if report, _ := json.Marshal(r); !strings.Contains(string(report), c.want) || strings.Contains(string(report), "s3cret") {
-			t.Errorf("%+v:\n%s", c, report)
+			t.Errorf("%+v: report = %s, want it to contain %q and to hide the secret", c, report, c.want)
 		}
 	}
 }

@@ -41,20 +41,20 @@ func threeNodes() []Inventory {
 func TestThePlanKeepsEveryRecordAndTrustsNoReplica(t *testing.T) {
 	p := NewPlan(threeNodes(), Options{Config: threeVoters(t)})
 	if len(p.Obstacles)+len(p.Warnings) > 0 || len(p.Topics) != 2 {
-		t.Fatalf("%+v", p)
+		t.Fatalf("plan = %+v, want 2 topics and no obstacles or warnings", p)
 	}
 	offsets, orders := p.Topics[0], p.Topics[1]
 	if offsets.Configs["cleanup.policy"] != "compact" {
 		t.Errorf("the offsets have %v", offsets.Configs)
 	}
 	if c := orders.Configs; c["cleanup.policy"] != "delete" || c["retention.ms"] != "-1" || c["retention.bytes"] != "-1" {
-		t.Errorf("orders has %v", c)
+		t.Errorf("configs of orders = %v, want the delete policy with unlimited retention", c)
 	}
 	if orders.ID.String() != firstID || !slices.Equal(orders.Partitions[1].Replicas, []int32{3, 2}) {
-		t.Errorf("%+v", orders)
+		t.Errorf("planned topic = %+v, want id %s and replicas [3 2] of partition 1", orders, firstID)
 	}
 	if s := orders.Partitions[0].state(); s.Leader >= 0 || s.LeaderEpoch <= 9 || !slices.Equal(s.Unverified, s.ISR) {
-		t.Errorf("%+v", s)
+		t.Errorf("state of partition 0 = %+v, want no leader, an epoch above 9 and the whole ISR unverified", s)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestWhatTheLogsCannotDecideIsAnObstacle(t *testing.T) {
 	} {
 		p := NewPlan(change(threeNodes()), Options{Config: threeVoters(t)})
 		if len(p.Obstacles) != 1 || !strings.Contains(p.Obstacles[0], obstacle) {
-			t.Errorf("want %q, got %q", obstacle, p.Obstacles)
+			t.Errorf("obstacles = %q, want only one with %q", p.Obstacles, obstacle)
 		}
 	}
 }
@@ -89,7 +89,7 @@ func TestMissingNodesAndPartitionsAreNamedWhenAllowed(t *testing.T) {
 	in[0].Logs = in[0].Logs[1:]
 	p := NewPlan(in, Options{Config: threeVoters(t), AllowMissing: true})
 	if len(p.Obstacles) > 0 || len(p.Warnings) != 3 || !slices.Equal(p.Topics[0].Partitions[0].Replicas, []int32{3}) {
-		t.Errorf("%+v", p)
+		t.Errorf("plan = %+v, want no obstacles, 3 warnings and the first partition on broker 3 alone", p)
 	}
 }
 
@@ -112,7 +112,7 @@ func TestAnInventoryIsReadBackOrRejected(t *testing.T) {
 	in := threeNodes()[0]
 	in.Version = inventoryVersion
 	if read, err := DecodeInventory(in.Encode()); err != nil || !slices.Equal(read.Logs, in.Logs) {
-		t.Errorf("%+v, %v", read, err)
+		t.Errorf("decoded inventory = %+v, %v; want the logs %+v", read, err, in.Logs)
 	}
 	for _, text := range []string{"", "{}", "node.id=1", `{"version":1,"logs":[{"topic":"a/b"}]}`,
 		`{"version":1,"logs":[{"topic":"a","partition":-1}]}`, `{"version":1,"logs":[{"topic":"a","topic_id":"x"}]}`} {
@@ -139,7 +139,7 @@ func TestNewProducerIDsFollowThoseOfEveryNode(t *testing.T) {
 		p := NewPlan(in, Options{Config: threeVoters(t)})
 		block, err := znode.DecodeProducerIDs(dataOf(p, znode.ProducerIDBlock, c.clock))
 		if err != nil || block.End <= c.above {
-			t.Errorf("%+v: %+v, %v", c, block, err)
+			t.Errorf("%+v: producer id block = %+v, %v; want its end above %d", c, block, err, c.above)
 		}
 	}
 }

@@ -39,15 +39,15 @@ func TestATieredTopicReturnsWithItsLatestGeneration(t *testing.T) {
 	p := NewPlan(threeNodes(), Options{Config: threeVoters(t)})
 	p.FindTiered(t.Context(), store, false)
 	if len(p.Obstacles) > 0 || len(p.Warnings) != 1 || p.Topics[0].Tiered != nil {
-		t.Fatalf("%+v", p)
+		t.Fatalf("plan = %+v, want no obstacles, 1 warning and the first topic not tiered", p)
 	}
 	configs := p.Topics[1].Configs
 	if configs["remote.storage.enable"] != "true" || configs["retention.ms"] != "-1" || configs["local.retention.ms"] != "-2" {
-		t.Errorf("orders has %v", configs)
+		t.Errorf("configs of orders = %v, want remote storage, retention.ms=-1 and local.retention.ms=-2", configs)
 	}
 	tiered, err := znode.DecodeTieredTopic(dataOf(p, znode.TieredTopicPath(firstID), time.Now()))
 	if err != nil || tiered.Generation != 10 || !slices.Equal(tiered.Catalogs, []int32{1}) {
-		t.Errorf("%+v, %v", tiered, err)
+		t.Errorf("tiered topic = %+v, %v; want generation 10 with a catalog of partition 1 only", tiered, err)
 	}
 	if len(tiered.Ended) == 0 || slices.Contains(tiered.Ended, 2) {
 		t.Errorf("the earlier generation would be deleted: %+v", tiered)
@@ -64,7 +64,7 @@ func TestARemoteStoreThatCannotBeReadIsNotTakenForEmpty(t *testing.T) {
 		p := NewPlan(inventories, Options{Config: threeVoters(t)})
 		p.FindTiered(t.Context(), store, false)
 		if len(p.Obstacles) != 1 || !strings.Contains(p.Obstacles[0], reason) {
-			t.Errorf("want %q, got %q", reason, p.Obstacles)
+			t.Errorf("obstacles = %q, want only one with %q", p.Obstacles, reason)
 		}
 		p = NewPlan(inventories, Options{Config: threeVoters(t)})
 		p.FindTiered(t.Context(), store, true)

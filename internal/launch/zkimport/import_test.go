@@ -44,7 +44,7 @@ func TestAMoveNeedsAStoppedClusterAtItsChroot(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "keeper")
 		_, err := Import(Options{Source: source, Dir: dir, Chroot: chroot, Notes: io.Discard})
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", chroot, err, want)
+			t.Errorf("import of the chroot %s: error = %v, want %q", chroot, err, want)
 		}
 		if _, err := os.Stat(dir); err == nil {
 			t.Errorf("%s: the directory was created", chroot)
@@ -63,7 +63,7 @@ func TestATakeoverNamesClustersAndBrokers(t *testing.T) {
 		"--chroot /kafka/stopped",
 	} {
 		if !strings.Contains(notes.String(), want) {
-			t.Errorf("%q is not in:\n%s", want, &notes)
+			t.Errorf("the notes of the takeover lack %q:\n%s", want, &notes)
 		}
 	}
 }

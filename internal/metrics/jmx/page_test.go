@@ -70,7 +70,7 @@ func TestRules(t *testing.T) {
 		p := newPage(t, c.naming, c.rules)
 		for range 2 { // the second scrape comes from the cache
 			if got := scrape(p, someBeans); !slices.Equal(got, c.want) {
-				t.Errorf("%s:\n got %q\nwant %q", c.name, got, c.want)
+				t.Errorf("%s: scraped series = %q, want %q", c.name, got, c.want)
 			}
 		}
 	}
@@ -80,7 +80,7 @@ func TestRulesThatReadTheValueFollowIt(t *testing.T) {
 	p := newPage(t, Naming0, `rules: [{pattern: 'Value: 3', name: running, value: 1}, {pattern: '<>V.+(\d)', name: state, labels: {is: $1}}]`)
 	for state, want := range []string{`state{is="0"} 0`, `state{is="1"} 1`, `state{is="2"} 2`, "running 1", `state{is="4"} 4`} {
 		if got := scrape(p, func(p *Page) { p.Bean("k:type=State").Gauge(int64(state)) }); !slices.Equal(got, []string{want}) {
-			t.Errorf("got %q, want %q", got, want)
+			t.Errorf("scraped series = %q, want %q", got, want)
 		}
 	}
 }
@@ -110,7 +110,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 		"broker.id=1\nlog.dirs=/data":             "line 1: expected the options",
 	} {
 		if _, err := Parse([]byte(text)); err == nil || !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("%q: got %v, want %q", text, err, want)
+			t.Errorf("parsing %q: error = %v, want the prefix %q", text, err, want)
 		}
 	}
 	p := newPage(t, Naming0, "rules:\n- pattern: (Size)\n  name: a_$2")
@@ -134,7 +134,7 @@ func TestIgnoredOptionsCauseWarnings(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := strings.Join(c.Warnings, "\n"); got != want {
-			t.Errorf("%q: got %q, want %q", text, got, want)
+			t.Errorf("warnings on %q = %q, want %q", text, got, want)
 		}
 	}
 }

@@ -74,7 +74,7 @@ func TestTwoSamplesNameTheCauseOfLag(t *testing.T) {
 			causes = append(causes, reason.Cause)
 		}
 		if !slices.Equal(causes, c.causes) || !strings.Contains(fmt.Sprint(e), c.text) {
-			t.Errorf("%s: %+v; want %v and %q", name, e, c.causes, c.text)
+			t.Errorf("%s: explanation = %+v, want the causes %v and the text %q", name, e, c.causes, c.text)
 		}
 	}
 }
@@ -116,7 +116,7 @@ func TestEachMemberIsJudgedByAllItsPartitions(t *testing.T) {
 			causes = append(causes, reason.Cause)
 		}
 		if !slices.Equal(causes, c.causes) || !strings.Contains(fmt.Sprint(e), c.text) {
-			t.Errorf("%s: %+v; want %v and %q", name, e, c.causes, c.text)
+			t.Errorf("%s: explanation = %+v, want the causes %v and the text %q", name, e, c.causes, c.text)
 		}
 	}
 }

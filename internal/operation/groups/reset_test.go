@@ -24,7 +24,7 @@ func TestAResetStaysWithinTheLog(t *testing.T) {
 		{ShiftBy, math.MaxInt64}: 100,
 	} {
 		if got, err := to.apply("t", 0, bounds, committed, at(-1)); err != nil || got.Offset != want {
-			t.Errorf("%+v: %+v, %v; want %d", to, got, err, want)
+			t.Errorf("reset to %+v = %+v, %v; want offset %d", to, got, err, want)
 		}
 	}
 	for atTime, want := range map[int64]int64{20: 20, 70: 50, -1: 50} {

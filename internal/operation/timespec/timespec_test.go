@@ -17,7 +17,7 @@ func TestDurations(t *testing.T) {
 		"P2W":     14 * day,
 	} {
 		if got, err := Duration(text); err != nil || got != want {
-			t.Errorf("%q is %v, %v; want %v", text, got, err, want)
+			t.Errorf("Duration(%q) = %v, %v; want %v", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"", "90", "-5m", "1d-5h", "d", "1h2d", "1d5", "P", "PT", "P1M", "P1Y", "3M", "999999d", "106751d24h"} {
@@ -43,7 +43,7 @@ func TestTimes(t *testing.T) {
 		"2026-01-02T12:00+05:30":       "2026-01-02T06:30:00Z",
 	} {
 		if got, err := Time(text, now, zone); err != nil || got.UTC().Format(time.RFC3339Nano) != want {
-			t.Errorf("%q is %v, %v; want %s", text, got, err, want)
+			t.Errorf("Time(%q) = %v, %v; want %s", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"", "0", "1767355200000", "-5m", "2026-02-30", "01/02/2026", "2026-01-02T25:00"} {

@@ -20,7 +20,7 @@ func TestLimitsInAnotherUnitAreSuspect(t *testing.T) {
 	} {
 		key, value, _ := strings.Cut(setting, "=")
 		if got := SuspectUnits(map[string]string{key: value}); len(got) != want {
-			t.Errorf("%s: %q", setting, got)
+			t.Errorf("%s: suspect limits = %q, want %d of them", setting, got, want)
 		}
 	}
 }
@@ -54,7 +54,7 @@ func TestOnlyChangesThatKeepFewerRecordsAreTightened(t *testing.T) {
 			change = ConfigChange{Current: current, Set: map[string]string{key: value}}
 		}
 		if got := change.Tightened(); len(got) != want {
-			t.Errorf("%s: %q", setting, got)
+			t.Errorf("%s: tightened properties = %q, want %d of them", setting, got, want)
 		}
 	}
 }

@@ -69,7 +69,7 @@ func TestOnlyKnownVersionsAreServed(t *testing.T) {
 		var tags kmsg.Tags
 		tags.Set(Tag, []byte(label+" {}"))
 		if spec, _ := In(&tags); (spec != nil) != want {
-			t.Errorf("%q: served is %t", label, spec != nil)
+			t.Errorf("%q: served = %t, want %t", label, spec != nil, want)
 		}
 	}
 }
@@ -85,11 +85,11 @@ func TestAChangeWithAnUnknownFieldIsRejected(t *testing.T) {
 	for _, request := range []string{`{"Topic":"t","Safely":true}`, `{"Topic":"t","Parts":[{"Safely":false}]}`} {
 		_, err := handlers["test.change"](t.Context(), alice, []byte(request))
 		if err == nil || !strings.Contains(err.Error(), `"Safely"`) {
-			t.Errorf("the change %s: %v", request, err)
+			t.Errorf(`change %s: error = %v, want one that names the field "Safely"`, request, err)
 		}
 		response, err := handlers["test.read"](t.Context(), alice, []byte(request))
 		if err != nil || string(response) != `"User:alice t"` {
-			t.Errorf("the read %s: %s, %v", request, response, err)
+			t.Errorf(`response to the read %s = %s, %v; want "User:alice t"`, request, response, err)
 		}
 	}
 }

@@ -108,7 +108,7 @@ func TestEachCallGetsItsOwnResponse(t *testing.T) {
 		all.Go(func() {
 			want := fmt.Sprint("question ", i)
 			if got, err := ask(t.Context(), c, want); got != want || err != nil {
-				t.Errorf("%q, %v", got, err)
+				t.Errorf("response = %q, %v; want %q", got, err, want)
 			}
 		})
 	}
@@ -135,10 +135,10 @@ func TestHeaderFollowsTheRequestsVersion(t *testing.T) {
 		r.SetVersion(v)
 		resp, err := c.Request(t.Context(), r)
 		if err != nil || resp.GetVersion() != v {
-			t.Fatalf("%v, %v", resp, err)
+			t.Fatalf("StopReplica response = %+v, %v; want version %d", resp, err, v)
 		}
 		if h := <-headers; h.Version != v || h.ClientID != "1" || h.Flexible != (v == 3) {
-			t.Errorf("header %+v", h)
+			t.Errorf("header = %+v, want version %d and client id 1, flexible only in v3", h, v)
 		}
 	}
 	if n := f.dials.Load(); n != 1 {
@@ -163,7 +163,7 @@ func TestCancelledWaitClosesTheConnection(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() { <-got; cancel() }()
 	if _, err := ask(ctx, c, "one"); !errors.Is(err, context.Canceled) {
-		t.Fatalf("%v", err)
+		t.Fatalf("canceled call: error = %v, want context.Canceled", err)
 	}
 	if s, err := ask(t.Context(), c, "two"); s != "two" || err != nil {
 		t.Fatalf("%q, %v: response to another request", s, err)
@@ -183,7 +183,7 @@ func TestIdleConnectionThatThePeerClosedIsMadeAgain(t *testing.T) {
 		}
 	}
 	if n := f.dials.Load(); n != 3 {
-		t.Errorf("%d connections", n)
+		t.Errorf("dials = %d, want 3", n)
 	}
 }
 
@@ -195,7 +195,7 @@ func TestFailuresBackOff(t *testing.T) {
 		began := time.Now()
 		for range 20 {
 			if _, err := ask(t.Context(), c, "x"); !errors.Is(err, errDial) {
-				t.Fatal(err)
+				t.Fatalf("call while dialing fails: error = %v, want %v", err, errDial)
 			}
 		}
 		if d := time.Since(began); d < 2*time.Second || d > 4*time.Second {
@@ -207,7 +207,7 @@ func TestFailuresBackOff(t *testing.T) {
 		}
 		c.Close()
 		if _, err := ask(t.Context(), c, "x"); !errors.Is(err, ErrClosed) {
-			t.Fatal(err)
+			t.Fatalf("call after Close: error = %v, want ErrClosed", err)
 		}
 	})
 }
@@ -275,7 +275,7 @@ func TestNegotiation(t *testing.T) {
 			}).conn(func(o *Options) { o.Negotiate = true })
 			_, err := c.RequestFor(t.Context(), func(v *Versions) (kmsg.Request, error) {
 				if best, err := v.Best(56, 3); best != 2 || err != nil {
-					t.Errorf("%d, %v", best, err)
+					t.Errorf("best version of API 56 = %d, %v; want 2", best, err)
 				}
 				if v.Serves(57) {
 					t.Error("serves what it did not list")
@@ -284,7 +284,7 @@ func TestNegotiation(t *testing.T) {
 				return nil, err
 			})
 			if !errors.Is(err, ErrVersion) {
-				t.Errorf("%v", err)
+				t.Errorf("request for an unlisted API: error = %v, want ErrVersion", err)
 			}
 		})
 	}
@@ -303,6 +303,6 @@ func TestRoundTripAllocatesLittle(t *testing.T) {
 		}
 	})
 	if n > 30 { // the pipe's and the fake's own
-		t.Errorf("%v allocations", n)
+		t.Errorf("allocations of a round trip = %v, want at most 30", n)
 	}
 }

@@ -88,7 +88,7 @@ func TestPipelineFailures(t *testing.T) {
 			p.Send(emptyBody)
 			go broker.Write(c.stream)
 			if _, err := p.Receive(t.Context(), time.Now().Add(time.Hour)); !errors.Is(err, c.want) {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: Receive error = %v, want %v", name, err, c.want)
 			}
 			if p.Close(); conn.nc != nil {
 				t.Errorf("%s: the connection was kept with requests in flight", name)

@@ -43,7 +43,7 @@ func TestConversionOfHighlyCompressedBatchesStaysWithinMemory(t *testing.T) {
 			wg.Go(func() {
 				out, err := ConvertDown(bomb, ConvertOptions{Magic: 1})
 				if tooLarge := errors.Is(err, ErrDecompressedTooLarge); tooLarge != (codec != Snappy) {
-					t.Error(codec, len(out), err)
+					t.Errorf("%v: ConvertDown = %d bytes, %v; want ErrDecompressedTooLarge for every codec but snappy", codec, len(out), err)
 				}
 				mu.Lock()
 				metrics.Read(sample)
@@ -58,11 +58,11 @@ func TestConversionOfHighlyCompressedBatchesStaysWithinMemory(t *testing.T) {
 		set := zeros(codec, 25)
 		out, err := ConvertDown(set, ConvertOptions{Magic: 1})
 		if err != nil {
-			t.Fatal(codec, err)
+			t.Fatalf("%v: converting 25 records failed: %v", codec, err)
 		}
 		n := 0
 		if err := Each(out, 0, func(_ Batch, r *Record) error { n++; return nil }); err != nil || n != 25 {
-			t.Fatal(codec, n, err)
+			t.Fatalf("%v: converted records = %d, %v; want 25", codec, n, err)
 		}
 	}
 }

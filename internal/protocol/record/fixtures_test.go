@@ -261,7 +261,7 @@ func TestValidateDecidesAsKafkaDoes(t *testing.T) {
 			if indexes, ok := strings.CutPrefix(c.text, "records:"); ok && c.options.Version >= 8 {
 				var e *Error
 				if !errors.As(err, &e) {
-					t.Fatal(err)
+					t.Fatalf("validation error = %v, want an *Error that names the records %s", err, indexes)
 				}
 				var got []string
 				for _, r := range e.Records {
@@ -302,7 +302,7 @@ func TestExamplesOfTheFormatPage(t *testing.T) {
 		}
 		text, err := dump(set)
 		if err != nil {
-			t.Fatalf("%v in %s", err, example)
+			t.Fatalf("decoding an example failed: %v\n%s", err, example)
 		}
 		got.WriteString(text)
 	}

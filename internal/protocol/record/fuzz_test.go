@@ -41,7 +41,7 @@ func addSeeds(f *testing.F, extra ...any) {
 	f.Helper()
 	names, err := filepath.Glob("testdata/sets/*.set")
 	if err != nil || len(names) == 0 {
-		f.Fatal("no seeds", err)
+		f.Fatalf("seed files = %v, %v; want at least 1", names, err)
 	}
 	for _, name := range names {
 		set, err := os.ReadFile(name)

@@ -28,7 +28,7 @@ func TestLZ4BlocksMustEndAsLiblz4Requires(t *testing.T) {
 		"full, match 11 bytes before the end": {full("1234567"), false},
 	} {
 		if _, err := appendLZ4Block(nil, c.block, false, lz4BlockSize, 1<<20); (err == nil) != c.valid {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: decoding error = %v, want valid: %t", name, err, c.valid)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func TestStreamedRecompressionKeepsTheRecords(t *testing.T) {
 			o.Codec = target
 			v, failed := Validate(set, o)
 			if err = errors.Join(err, failed); err != nil {
-				t.Fatal(source, target, err)
+				t.Fatalf("recompressing from %v to %v failed: %v", source, target, err)
 			}
 			got := v.Set[BatchHeaderSize:]
 			if target != None {
@@ -93,7 +93,7 @@ func TestEachReportsAWrongCountInAStream(t *testing.T) {
 	for count, want := range map[int32]string{8: "bytes after", 10: "past the end"} {
 		set.putI32(countAt, count)
 		if err := set.Each(0, func(*Record) error { return nil }); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("count %d: %v", count, err)
+			t.Errorf("Each with the count %d = %v, want %q", count, err, want)
 		}
 	}
 }

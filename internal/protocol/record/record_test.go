@@ -58,7 +58,7 @@ func TestSplitterStopsBeforeATornTail(t *testing.T) {
 			t.Fatalf("cut at %d: %d entries, %d bytes whole, want %d, %d", cut, n, s.Whole(), entries, whole)
 		}
 		if torn := cut != whole; errors.Is(s.Err(), ErrTorn) != torn {
-			t.Fatalf("cut at %d: error %v", cut, s.Err())
+			t.Fatalf("truncated at %d: error = %v, want ErrTorn: %t", cut, s.Err(), torn)
 		}
 	}
 }
@@ -97,7 +97,7 @@ func TestSequenceNumbersWrapToZero(t *testing.T) {
 	for _, c := range [][3]int32{{0, 0, 0}, {5, 3, 8}, {math.MaxInt32, 1, 0}, {math.MaxInt32 - 1, 2, 0},
 		{math.MaxInt32, 3, 2}, {math.MaxInt32 - 1, 1, math.MaxInt32}} {
 		if got := AddSequence(c[0], c[1]); got != c[2] {
-			t.Errorf("%d + %d = %d, want %d", c[0], c[1], got, c[2])
+			t.Errorf("AddSequence(%d, %d) = %d, want %d", c[0], c[1], got, c[2])
 		}
 	}
 }
@@ -168,7 +168,7 @@ func TestValidateNamesTheRejectedRecords(t *testing.T) {
 	_, err := Validate(clientBatch(t, "a", "", "c", ""), o)
 	var e *Error
 	if !errors.As(err, &e) || len(e.Records) != 2 || e.Records[0].Index != 1 || e.Records[1].Index != 3 {
-		t.Fatalf("error %#v", err)
+		t.Fatalf("validation error = %#v, want an *Error that names records 1 and 3", err)
 	}
 	_, err = Validate(clientBatch(t, make([]string, 3*MaxRecordErrors)...), o)
 	if !errors.As(err, &e) || len(e.Records) != MaxRecordErrors || !errors.Is(err, wire.InvalidRecord) {
@@ -198,7 +198,7 @@ func TestValidateReturnsBatchMetadata(t *testing.T) {
 			v.ProducerID != 9 || v.ProducerEpoch != 4 || v.BaseSequence != math.MaxInt32 || v.LastSequence != 2 ||
 			!v.Transactional || v.Control || v.LogAppendTime != NoTimestamp || v.Codec != max(codec, None) ||
 			v.Aliases != (codec != LZ4) {
-			t.Fatalf("%+v", v)
+			t.Fatalf("target codec %v: batch metadata = %+v, want that of 4 transactional records of producer 9, epoch 4, up to timestamp 50", codec, v)
 		}
 		if got := Batch(v.Set); got.Check() != nil || got.MaxTimestamp() != 50 {
 			t.Fatalf("stored maximum timestamp %d, check %v", got.MaxTimestamp(), got.Check())
@@ -208,7 +208,7 @@ func TestValidateReturnsBatchMetadata(t *testing.T) {
 	o.TimestampType, o.Now = LogAppendTime, 777
 	v, err := Validate(slices.Clone(set), o)
 	if err != nil || v.LogAppendTime != 777 || v.MaxTimestamp != 777 {
-		t.Fatalf("%+v, %v", v, err)
+		t.Fatalf("batch metadata = %+v, %v; want 777 as log append time and maximum timestamp", v, err)
 	}
 	if err := Batch(v.Set).Check(); err != nil {
 		t.Fatal(err)
@@ -237,14 +237,14 @@ func TestDecompressionEndsAtTheLimit(t *testing.T) {
 		o.DecompressLimit = 1 << 20
 		_, err = Validate(slices.Clone(set), o)
 		if !errors.Is(err, ErrDecompressedTooLarge) || CodeOf(err) != wire.InvalidRecord {
-			t.Errorf("%s: error %v", codec, err)
+			t.Errorf("%s: validation error = %v, want ErrDecompressedTooLarge with INVALID_RECORD", codec, err)
 		}
 		o.DecompressLimit = len(zeros) + 20
 		if _, err = Validate(slices.Clone(set), o); err != nil {
 			t.Errorf("%s with room: %v", codec, err)
 		}
 		if err := set.Each(1<<20, func(*Record) error { return nil }); !errors.Is(err, ErrDecompressedTooLarge) {
-			t.Errorf("%s: Each: %v", codec, err)
+			t.Errorf("%s: Each above the limit = %v, want ErrDecompressedTooLarge", codec, err)
 		}
 	}
 }
@@ -258,7 +258,7 @@ func TestSnappyWithoutTheJavaHeaderIsOneBlock(t *testing.T) {
 	b.UpdateCRC()
 	v, err := Validate(b, producerOptions())
 	if err != nil || v.Records != 2 {
-		t.Fatalf("%+v, %v", v, err)
+		t.Fatalf("validated raw snappy batch = %+v, %v; want 2 records", v, err)
 	}
 }
 
@@ -305,11 +305,11 @@ func TestConvertDownReturnsWhatCameBeforeAZstdBatch(t *testing.T) {
 	set := slices.Concat([]byte(clientBatch(t, "a")), []byte(plain(t, BatchOptions{Codec: Zstd}, "b")))
 	out, err := ConvertDown(set, ConvertOptions{Magic: 1})
 	if CodeOf(err) != wire.UnsupportedCompressionType {
-		t.Fatal(err)
+		t.Fatalf("ConvertDown error = %v, want UNSUPPORTED_COMPRESSION_TYPE", err)
 	}
 	text, err := dump(out)
 	if err != nil || strings.Count(text, "R ") != 1 {
-		t.Fatalf("%s, %v", text, err)
+		t.Fatalf("converted records = %q, %v; want only the one before the zstd batch", text, err)
 	}
 }
 
@@ -329,7 +329,7 @@ func TestHeadersAreCopiedByAll(t *testing.T) {
 	if !slices.EqualFunc(got, want, func(a, b Header) bool {
 		return a.Key == b.Key && bytes.Equal(a.Value, b.Value) && (a.Value == nil) == (b.Value == nil)
 	}) {
-		t.Fatalf("%q", got)
+		t.Fatalf("headers after the batch was cleared = %q, want %q", got, want)
 	}
 }
 
@@ -346,7 +346,7 @@ func TestManyLargeSetsAreValidatedTwoAtATime(t *testing.T) {
 	for range 8 {
 		wg.Go(func() {
 			if v, err := Validate(slices.Clone(set), recompress); err != nil || v.Records != 1 {
-				t.Error(v.Records, err)
+				t.Errorf("validated records = %d, %v; want 1", v.Records, err)
 			}
 			if len(large) > cap(large) {
 				t.Error("more than two")
@@ -415,7 +415,7 @@ func TestZstdDecodesIntoABufferOfAnySize(t *testing.T) {
 		}
 		for _, limit := range []int{len(want) - 1, len(want) / 2, 1} {
 			if _, err := new(scratch).decompress(Zstd, 2, b[BatchHeaderSize:], limit); !errors.Is(err, ErrDecompressedTooLarge) {
-				t.Fatalf("limit %d: %v", limit, err)
+				t.Fatalf("decompressing with limit %d: error = %v, want ErrDecompressedTooLarge", limit, err)
 			}
 		}
 	}

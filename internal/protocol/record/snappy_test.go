@@ -18,11 +18,11 @@ func TestAnS2BlockIsNoSnappyBlock(t *testing.T) {
 	const repeat = "\x11\x00" // a copy of 8 bytes with offset 0
 	block := "\x1d" + "\x00a" + "\x4e\x01\x00" + repeat
 	if out, err := s2.Decode(nil, []byte(block)); err != nil || len(out) != 29 {
-		t.Fatal(len(out), err)
+		t.Fatalf("block decoded as S2 = %d bytes, %v; want 29", len(out), err)
 	}
 	for _, header := range []string{"", string(snappyHeader[:]) + string([]byte{0, 0, 0, byte(len(block))})} {
 		if out, err := decodeSnappy(nil, []byte(header+block), 100); err == nil {
-			t.Errorf("%q", out)
+			t.Errorf("S2 block decoded as snappy = %q, want an error", out)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func TestALargeSetIsNotHeldInMemory(t *testing.T) {
 		v, err := Validate(set, producerOptions())
 		runtime.ReadMemStats(&after)
 		if err != nil || v.Records != 2 {
-			t.Fatal(v.Records, err)
+			t.Fatalf("validated records = %d, %v; want 2", v.Records, err)
 		}
 		if n := (after.TotalAlloc - before.TotalAlloc) >> 20; n > 64 {
 			t.Errorf("%s: %d MiB were allocated for a set of %d bytes", c, n, len(set))
@@ -85,7 +85,7 @@ func TestALargeSetIsNotHeldInMemory(t *testing.T) {
 		o := producerOptions()
 		o.DecompressLimit = 150 << 20
 		if _, err := Validate(set, o); !errors.Is(err, ErrDecompressedTooLarge) {
-			t.Errorf("%s: %v", c, err)
+			t.Errorf("%s: validation error above the limit = %v, want ErrDecompressedTooLarge", c, err)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func TestASetThatCannotBeStreamedIsBoundedByTheBufferLimit(t *testing.T) {
 		o := producerOptions()
 		o.Version, o.BufferLimit = 2, limit
 		if _, err := Validate(set, o); !errors.Is(err, want) {
-			t.Errorf("limit %d: %v", limit, err)
+			t.Errorf("validating with limit %d: error = %v, want %v", limit, err, want)
 		}
 	}
 }

@@ -65,7 +65,7 @@ func TestWhatSurroundsCompressedRecordsIsReadAsKafkaReadsIt(t *testing.T) {
 		set := packed(t, c.codec, 1, slices.Concat(c.parts...))
 		_, err := Validate(slices.Clone(set), producerOptions())
 		if CodeOf(err) != c.want {
-			t.Errorf("%s: %v", c.name, err)
+			t.Errorf("%s: validation error = %v, want code %v", c.name, err, c.want)
 		}
 		n := 0
 		readErr := set.Each(0, func(*Record) error { n++; return nil })
@@ -75,7 +75,7 @@ func TestWhatSurroundsCompressedRecordsIsReadAsKafkaReadsIt(t *testing.T) {
 		w := newWalk(0)
 		streamErr := w.runCompressed(c.codec, set[BatchHeaderSize:], 1<<20, 1)
 		if !errors.Is(streamErr, errNoStream) && (streamErr != nil) != (err != nil) {
-			t.Errorf("%s: streamed %v", c.name, streamErr)
+			t.Errorf("%s: streaming error = %v, want the same verdict as Validate's %v", c.name, streamErr, err)
 		}
 	}
 }
@@ -111,7 +111,7 @@ func TestTheHeaderOfABatchIsStoredAsKafkaStoresIt(t *testing.T) {
 		o.Codec = c.target
 		v, err := Validate(b, o)
 		if err != nil {
-			t.Errorf("%s: %v", c.name, err)
+			t.Errorf("%s: validation failed: %v", c.name, err)
 			continue
 		}
 		got := Batch(v.Set)

@@ -11,7 +11,7 @@ func TestTopicNames(t *testing.T) {
 		"": false, ".": false, "..": false, strings.Repeat("x", 250): false, "a/b": false, "a b": false, "ä": false, "a\x00": false,
 	} {
 		if (WhyInvalid(name) == "") != ok || IsLegal(name) != ok {
-			t.Errorf("%q: %q", name, WhyInvalid(name))
+			t.Errorf("%q: WhyInvalid = %q, IsLegal = %t; want legal: %t", name, WhyInvalid(name), IsLegal(name), ok)
 		}
 	}
 }
@@ -19,7 +19,7 @@ func TestTopicNames(t *testing.T) {
 func TestLegalCharactersDoNotDependOnLength(t *testing.T) {
 	for text, want := range map[string]bool{"": true, "..": true, strings.Repeat("x", 250): true, "a*": false} {
 		if got := HasLegalCharacters(text); got != want {
-			t.Errorf("HasLegalCharacters(%q) = %t", text, got)
+			t.Errorf("HasLegalCharacters(%q) = %t, want %t", text, got, want)
 		}
 	}
 }
@@ -34,7 +34,7 @@ func TestOnlyTheCoordinatorsTopicsAreInternal(t *testing.T) {
 		"_schemas":            false,
 	} {
 		if got := IsInternal(name); got != want {
-			t.Errorf("IsInternal(%q) = %t", name, got)
+			t.Errorf("IsInternal(%q) = %t, want %t", name, got, want)
 		}
 	}
 }
@@ -48,14 +48,14 @@ func TestIsInternalDoesNotCopyBytes(t *testing.T) {
 		}
 	})
 	if allocations != 0 {
-		t.Errorf("%v allocations", allocations)
+		t.Errorf("allocations = %v, want 0", allocations)
 	}
 }
 
 func TestOnlyPeriodsAndUnderscoresCollide(t *testing.T) {
 	for name, want := range map[string]bool{"a_b.c": true, "a.b.c": true, "a-b_c": false, "A.b_c": false} {
 		if got := CollisionKey(name) == CollisionKey("a.b_c"); got != want {
-			t.Errorf("%q collides with a.b_c: %t", name, got)
+			t.Errorf("%q collides with a.b_c = %t, want %t", name, got, want)
 		}
 	}
 }

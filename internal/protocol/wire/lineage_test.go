@@ -175,7 +175,7 @@ func TestOnlyUncommittedRecordsBeforeAMissingEpochNeedALineage(t *testing.T) {
 		want  bool
 	}{{5, 6, false}, {5, 2, false}, {5, 1, true}, {6, 6, false}, {6, 5, true}} {
 		if got := end.NeedsLineage(tc.epoch, tc.hw); got != tc.want {
-			t.Errorf("%+v: got %t", tc, got)
+			t.Errorf("NeedsLineage(%d, %d) = %t, want %t", tc.epoch, tc.hw, got, tc.want)
 		}
 	}
 }
@@ -185,7 +185,7 @@ func TestLogEndKeepsTheLayoutOfEarlierReleases(t *testing.T) {
 	end := modelLog{1, 3}.end()
 	b := end.Encode()
 	if got, ok := DecodeLogEnd(append(b, 7)); !ok || !reflect.DeepEqual(got, end) || string(b[:13]) != released {
-		t.Errorf("%x decodes to %+v, %t", b, got, ok)
+		t.Errorf("%x decodes to %+v, %t; want %+v in the released layout", b, got, ok, end)
 	}
 	if got, ok := DecodeLogEnd([]byte(released)); !ok || !reflect.DeepEqual(got, LogEnd{Epoch: 3, Offset: 2}) {
 		t.Errorf("an earlier release's report decodes to %+v, %t", got, ok)

@@ -38,7 +38,7 @@ func TestReadHeaderOfEachKeyAndVersion(t *testing.T) {
 func TestControlledShutdownV0HasNoClientID(t *testing.T) {
 	r := NewReader([]byte{0, 7, 0, 0, 0, 0, 0, 9, 0, 0, 0, 1})
 	if h := ReadHeader(&r); h != (Header{Key: 7, CorrelationID: 9}) || r.Int32() != 1 || r.Err() != nil {
-		t.Errorf("header %+v, error %v", h, r.Err())
+		t.Errorf("header = %+v, %v; want key 7 and correlation id 9, followed by the body", h, r.Err())
 	}
 }
 
@@ -66,7 +66,7 @@ func TestACutHeaderIsMalformed(t *testing.T) {
 		for cut := range head {
 			r := NewReader(frame[:cut])
 			if ReadHeader(&r); !errors.Is(r.Err(), ErrMalformed) {
-				t.Errorf("v%d cut at %d of %d: %v", v, cut, head, r.Err())
+				t.Errorf("v%d header truncated at %d of %d: error = %v, want ErrMalformed", v, cut, head, r.Err())
 			}
 		}
 	}
@@ -125,10 +125,10 @@ func TestClaimsBeyondTheFrameAllocateNothing(t *testing.T) {
 		if n := testing.AllocsPerRun(10, func() {
 			r = NewReader(read.bytes)
 			if read.read(&r); !errors.Is(r.Err(), ErrMalformed) {
-				t.Errorf("%s: %v", name, r.Err())
+				t.Errorf("%s: reader error = %v, want ErrMalformed", name, r.Err())
 			}
 		}); n > 0 {
-			t.Errorf("%s: %v allocations", name, n)
+			t.Errorf("%s: allocations = %v, want 0", name, n)
 		}
 	}
 }
@@ -137,11 +137,11 @@ func TestUUIDText(t *testing.T) {
 	const text = "51wMWsARSdSOih7cHlbndQ" // as a broker of 3.9.1 wrote it
 	u, err := ParseUUID(text)
 	if err != nil || u.String() != text || u.IsZero() {
-		t.Errorf("%s: %v, %v", text, u, err)
+		t.Errorf("ParseUUID(%q) = %v, %v; want a nonzero id with the same text", text, u, err)
 	}
 	for _, bad := range []string{"", "51wMWsARSdSOih7cHlbnd", "51wMWsARSdSOih7cHlbndQA", "51wMWsARSdSOih7cHlbnd+"} {
 		if _, err := ParseUUID(bad); !errors.Is(err, ErrBadUUID) {
-			t.Errorf("%q: %v", bad, err)
+			t.Errorf("ParseUUID(%q): error = %v, want ErrBadUUID", bad, err)
 		}
 	}
 	for range 1000 {

@@ -38,7 +38,7 @@ func apply(t *testing.T, c *Catalog, records []Record) *Catalog {
 	t.Helper()
 	for _, r := range records {
 		if err := c.Apply(r); err != nil {
-			t.Fatalf("%s %s: %v", r.Key, r.Value, err)
+			t.Fatalf("applying the record %s %s failed: %v", r.Key, r.Value, err)
 		}
 	}
 	return c
@@ -81,7 +81,7 @@ func TestCompactionChangesNothingAndNoIDNamesTwoSchemas(t *testing.T) {
 			if registered.ID != nil {
 				id := ContextID{contextOf(subject), *registered.ID}
 				if text, ok := named[id]; ok && text != registered.Text {
-					t.Fatalf("%v names %s and %s", id, text, registered.Text)
+					t.Fatalf("id %v names both %s and %s, want one schema", id, text, registered.Text)
 				}
 				named[id] = registered.Text
 			}
@@ -110,7 +110,7 @@ func TestErrorsNameTheChoices(t *testing.T) {
 	_, badLevel := q.SetConfig("", Config{"compatibility": marshal("SIDEWAYS")})
 	for want, err := range map[string]error{"schemaType PROTOBUF": noType, "full_transitive": badLevel} {
 		if !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("got %v, want %q", err, want)
+			t.Errorf("error = %v, want it to name the choice %q", err, want)
 		}
 	}
 }
@@ -135,7 +135,7 @@ func FuzzRecords(f *testing.F) {
 			if err := request(q); err == nil {
 				apply(t, c, q.Records)
 			} else if _, ok := err.(*Error); !ok {
-				t.Fatalf("%T: %v", err, err)
+				t.Fatalf("request error = %T (%v), want an *Error", err, err)
 			}
 		}
 	})

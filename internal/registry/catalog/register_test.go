@@ -29,7 +29,7 @@ func (s sender) expect(want string, request func(*Request) (any, error)) {
 		apply(s.t, s.catalog, q.Records)
 	}
 	if !strings.Contains(got, want) {
-		s.t.Fatalf("got %.600s, want %s", got, want)
+		s.t.Fatalf("result of the request = %.600s, want it to contain %s", got, want)
 	}
 }
 

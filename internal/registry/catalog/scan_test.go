@@ -23,7 +23,7 @@ func variants(text string) [][]byte {
 func TestScannedKeysEncodeToTheSameBytes(t *testing.T) {
 	for i, text := range variants(`{"keytype":"SCHEMA","subject":"a<b","version":12,"magic":1}`) {
 		if k, ok := scanSchemaKey(text); (ok || i == 0) && !bytes.Equal(k.encode(), text) {
-			t.Errorf("%s: got %+v", text, k)
+			t.Errorf("scanSchemaKey(%s) = %+v, want a key that encodes to the same bytes", text, k)
 		}
 	}
 }
@@ -34,7 +34,7 @@ func TestCuttingTheSchemaTextChangesNoValue(t *testing.T) {
 		`{"id":1,"metadata":{"properties":{"a":"","schema":"b"}},"schema":"c"}`: false,
 	} {
 		if text, _ := cutSchemaText([]byte(value)); (text != "") != cut {
-			t.Errorf("%s: cut %q", value, text)
+			t.Errorf("schema text split from %s = %q, want some: %t", value, text, cut)
 		}
 		for _, variant := range variants(value) {
 			var got, want schemaValue
@@ -42,7 +42,7 @@ func TestCuttingTheSchemaTextChangesNoValue(t *testing.T) {
 			got.Text = text
 			err, wantErr := json.Unmarshal(rest, &got), json.Unmarshal(variant, &want)
 			if (err == nil) != (wantErr == nil) || (err == nil && !reflect.DeepEqual(got, want)) {
-				t.Errorf("%s: got %+v, %v; want %+v, %v", variant, got, err, want, wantErr)
+				t.Errorf("%s decoded with the schema text split off = %+v, %v; want %+v, %v", variant, got, err, want, wantErr)
 			}
 		}
 	}

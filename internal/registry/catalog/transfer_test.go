@@ -62,7 +62,7 @@ func TestRestoreSelectsSubjectsByTheNamingStrategies(t *testing.T) {
 	}
 	got := restoreTwice(t, New(), Restore{From: catalogOf(t, versions...), Topic: "t", As: "u"})
 	if !slices.Equal(got.Subjects, strings.Fields("u-acme.Order u-key u-value :.eu:u-value")) {
-		t.Errorf("restored %q", got.Subjects)
+		t.Errorf("restored subjects = %q, want u-acme.Order, u-key, u-value and :.eu:u-value", got.Subjects)
 	}
 	if !slices.Equal(got.LeftBehind, strings.Fields("acme.Order t-archive t-eu-value")) {
 		t.Errorf("left behind %q", got.LeftBehind)
@@ -98,7 +98,7 @@ func TestSpellingIsNoConflict(t *testing.T) {
 	backup := catalogOf(t, CopiedVersion{Subject: "t-value", Version: 1, ID: 1, Text: `{"type": "string"}`})
 	c := catalogOf(t, CopiedVersion{Subject: "other", Version: 1, ID: 1, Text: `"string"`})
 	if got := restoreTwice(t, c, Restore{From: backup, Topic: "t", As: "t"}); got.Added != 1 || got.Conflicts != nil {
-		t.Errorf("%+v", got)
+		t.Errorf("restore result = %+v, want 1 version added and no conflicts", got)
 	}
 }
 
@@ -117,7 +117,7 @@ func TestCopyKeepsWhatARegistrationWouldRejectAndSplitsItsBatches(t *testing.T) 
 		t.Errorf("%d versions in %d batches, from %q", n, batches, c.copySource)
 	}
 	if s, err := (&Request{Catalog: c}).ByGUID(guid, Rendering{}); err != nil || !hasRules(s.Rules) {
-		t.Errorf("%+v, %v", s, err)
+		t.Errorf("copied schema by GUID = %+v, %v; want it to keep its rules", s, err)
 	}
 
 	commitAll(t, c, func(q *Request) error {
@@ -138,7 +138,7 @@ func TestSchemaRegisteredAfterALossStaysTheLatest(t *testing.T) {
 		c := catalogOf(t, version(1, 4))
 		restoreTwice(t, c, Restore{From: backup, Topic: topic, As: topic})
 		if latest := c.latest("t-value", Live); latest.id != 4 || len(c.ids) != 4 {
-			t.Errorf("restoring %q gives %s", topic, describe(c))
+			t.Errorf("catalog after restoring %q = %s, want 4 ids, with 4 the latest of t-value", topic, describe(c))
 		}
 	}
 }

@@ -69,7 +69,7 @@ func TestRandomMembersKeepTheInvariants(t *testing.T) {
 		}
 	}
 	if w.start == 0 {
-		t.Error("nothing was finished")
+		t.Error("start of the window = 0, want some records finished")
 	}
 }
 
@@ -109,7 +109,7 @@ func TestBackoffDoublesUpToItsBound(t *testing.T) {
 	c, now := &config.Group{Backoff: time.Second, MaxBackoff: 5 * time.Second}, time.Unix(0, 0)
 	for deliveries, want := range map[int16]time.Duration{1: 1, 2: 2, 3: 4, 4: 5, 30000: 5} {
 		if got := redeliverAt(deliveries, c, now).Sub(now); got != want*time.Second {
-			t.Errorf("after %d deliveries: %v", deliveries, got)
+			t.Errorf("backoff after %d deliveries = %v, want %v", deliveries, got, want*time.Second)
 		}
 	}
 }
@@ -127,7 +127,7 @@ func TestAFailedWriteIsRepeatedAndNotRolledBack(t *testing.T) {
 	for _, w := range []*window{&w, &restored} {
 		got := fetchBatches(w, &acquisition{member: "b", left: 7, grow: true, c: c, now: now}, 10)
 		if len(got) != 2 || got[0] != (Range{0, 3, Acquired, 2}) || got[1] != (Range{7, 9, Acquired, 2}) {
-			t.Errorf("got %+v", got)
+			t.Errorf("acquired ranges = %+v, want 0 to 3 and 7 to 9, each in its second delivery", got)
 		}
 	}
 }
@@ -139,7 +139,7 @@ func TestALastAttemptWaitsBrieflyForAMemberWithoutLocks(t *testing.T) {
 		t.Helper()
 		got := fetchBatches(&w, &acquisition{member: member, busy: busy, left: 8, grow: true, c: c, now: now}, 10)
 		if len(got) != 1 || got[0] != want {
-			t.Fatalf("%s got %+v, want %+v", member, got, want)
+			t.Fatalf("ranges acquired by %s = %+v, want %+v", member, got, want)
 		}
 	}
 	fetch("busy", true, Range{2, 9, Acquired, 1})

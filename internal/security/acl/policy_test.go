@@ -59,7 +59,7 @@ func TestIPv6HostsAreSpelledAsInJava(t *testing.T) {
 	for host, want := range map[string]bool{"2001:db8:0:0:0:0:0:1": true, "2001:db8::1": false, "2001:DB8:0:0:0:0:0:1": false} {
 		got := policyOf(false, "t Allow Read * "+host).Permitted(Subject{"User:a", "2001:db8::1"}, Topic, "t").Has(Read)
 		if got != want || HostCanMatch(host) != want {
-			t.Errorf("%s matches: %v", host, got)
+			t.Errorf("host %s matches = %t, can match = %t; want %t for both", host, got, HostCanMatch(host), want)
 		}
 	}
 }
@@ -119,7 +119,7 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("unreadable ACLs permit %b", got)
 		}
 		if again := Decode(Encode(list.Entries)); again.Err != nil || !slices.Equal(again.Entries, list.Entries) {
-			t.Errorf("%v became %v", list, again)
+			t.Errorf("ACLs after encoding and decoding = %v, want %v", again, list)
 		}
 	})
 }

@@ -23,7 +23,7 @@ func TestJAAS(t *testing.T) {
 	} {
 		l, err := ParseEntry(text)
 		if err != nil || !maps.Equal(l.Options, want) {
-			t.Errorf("%s: %q, %v, want %q", text, l.Options, err, want)
+			t.Errorf("options of %s = %q, %v; want %q", text, l.Options, err, want)
 		}
 	}
 }
@@ -34,7 +34,7 @@ func TestBadJAAS(t *testing.T) {
 		"M required; N required;", `M required a="x"s3cret";`, `M required password="s3cret" password;`, `M required a="s3cret`,
 	} {
 		if l, err := ParseEntry(text); !errors.Is(err, ErrSyntax) || strings.Contains(err.Error(), "s3cret") {
-			t.Errorf("%s: %+v, %v", text, l, err)
+			t.Errorf("ParseEntry(%q) = %+v, %v; want ErrSyntax without the secret", text, l, err)
 		}
 	}
 }
@@ -53,10 +53,10 @@ func TestFile(t *testing.T) {
 	for _, name := range []string{path, "=" + path, "file:" + path, "file://" + path} {
 		f, err := Load(func(key string) string { return map[string]string{FileProperty: name, "dir": "/etc"}[key] })
 		if err != nil || len(f) != 3 || len(f["KafkaServer"]) != 2 {
-			t.Fatalf("%s: %v, %v", name, f, err)
+			t.Fatalf("sections of %s = %v, %v; want 3, with 2 entries in KafkaServer", name, f, err)
 		}
 		if got := f["KafkaServer"][0].Options; !maps.Equal(got, map[string]string{"user_a": "x}{", "path": "/etc/k$"}) || !f["internal.KafkaServer"][0].Bool("a") {
-			t.Errorf("%q", got)
+			t.Errorf("options of KafkaServer = %q, entries of internal.KafkaServer = %v; want user_a=x}{ and path=/etc/k$, and a=true", got, f["internal.KafkaServer"])
 		}
 	}
 }
@@ -73,7 +73,7 @@ func TestBadFile(t *testing.T) {
 		`A { M required p="${s3cret}"; };`: "not set",
 	} {
 		if _, err := parseFile(text, unset); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret") {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("parsing %s: error = %v, want %q without the secret", text, err, want)
 		}
 	}
 }

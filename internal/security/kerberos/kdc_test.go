@@ -41,7 +41,7 @@ func TestTicketsOfARealKDC(t *testing.T) {
 	accepted := func(t *testing.T, c *Client) {
 		t.Helper()
 		if got, err := authenticate(t, c, "kafka", a, time.Now()); got != "alice@"+kdc.Realm {
-			t.Fatalf("principal %q, %v", got, err)
+			t.Fatalf("principal = %q, %v; want alice@%s", got, err, kdc.Realm)
 		}
 	}
 	t.Run("keytab", func(t *testing.T) { accepted(t, alice) })
@@ -73,7 +73,7 @@ func TestTicketsOfARealKDC(t *testing.T) {
 				_, err = authenticate(t, c, "kafka", a, time.Now())
 			}
 			if err != nil {
-				t.Errorf("%s: %v", line, err)
+				t.Errorf("authenticating with %q in libdefaults failed: %v", line, err)
 			}
 		}
 		accepted(t, must(NewClient(user, options(write(t, regexp.MustCompile(`\bkdc = (\S+)`).ReplaceAllString(conf, "kdc = $1,$1"))))))

@@ -41,7 +41,7 @@ func TestConfigWithIncludes(t *testing.T) {
 	}
 	c := must(options(main).loadConfig())
 	if c.LibDefaults.DefaultRealm != "A" || len(c.Realms) != 2 || c.LibDefaults.Clockskew != 7*time.Second || c.ResolveRealm("x.b.test") != "B" {
-		t.Errorf("%+v", c)
+		t.Errorf("Kerberos config = %+v, want default realm A, 2 realms, a clock skew of 7s and .b.test in realm B", c)
 	}
 }
 
@@ -87,7 +87,7 @@ func TestConfigWithNestedBlocksAndLooseBraces(t *testing.T) {
 	}
 	got := fmt.Sprint(c.LibDefaults.DefaultRealm, kdcs, c.path("A", "A"), c.path("A", "B"), c.path("A", "D"), c.path("B", "A"))
 	if want := "Amap[A:[a.test:88 [::1]:99] B:[b.test:1] C:[c.test:88]] [] [B] [B C D] [A]"; got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
+		t.Errorf("default realm, KDCs and paths = %s, want %s", got, want)
 	}
 }
 
@@ -121,7 +121,7 @@ func TestAFullReplayCacheAdmitsNoReplay(t *testing.T) {
 		}
 	}
 	if size := len(c.current.seen) + len(c.previous.seen); size > 2*generationSize {
-		t.Errorf("%d entries", size)
+		t.Errorf("entries of the replay cache = %d, want at most %d", size, 2*generationSize)
 	}
 }
 

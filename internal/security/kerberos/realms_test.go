@@ -45,7 +45,7 @@ func TestTicketsFollowCapaths(t *testing.T) {
 	})
 	a := must(NewAcceptor(service, options(kdc.Config), new(ReplayCache)))
 	if got, err := authenticate(t, must(NewClient(alice, options(kdc.Config))), "kafka", a, time.Now()); got != "alice@A" {
-		t.Errorf("through B: %q, %v", got, err)
+		t.Errorf("principal through realm B = %q, %v; want alice@A", got, err)
 	}
 	if _, err := authenticate(t, must(NewClient(alice, options(through("X")))), "kafka", a, time.Now()); err == nil {
 		t.Error("a path through an unknown realm was not followed")

@@ -31,7 +31,7 @@ func TestKeysRotateAndOutliveTheProvider(t *testing.T) {
 	p := real.StartOAuthProvider(t)
 	keys, err := NewKeys(endpoint(t, p.URL+"/keys"), 10*time.Minute, slog.New(slog.DiscardHandler))
 	if err != nil || p.Requests.Load() != 0 {
-		t.Fatalf("%v after %d requests", err, p.Requests.Load())
+		t.Fatalf("NewKeys: error = %v after %d requests, want no error and no request", err, p.Requests.Load())
 	}
 	v, start := &Validator{Keys: keys, Audience: []string{"kafka"}, SubjectClaim: "sub"}, time.Now()
 	check := func(what, token string, minute time.Duration, valid bool, requests int64) {
@@ -41,7 +41,7 @@ func TestKeysRotateAndOutliveTheProvider(t *testing.T) {
 		for range 8 {
 			clients.Go(func() {
 				if _, _, err := v.Validate(token, start.Add(minute*time.Minute)); (err == nil) != valid {
-					t.Errorf("%s: %v", what, err)
+					t.Errorf("%s: token validation error = %v, want valid: %t", what, err, valid)
 				}
 			})
 		}
@@ -83,7 +83,7 @@ func TestOnlyStrongSignatureKeysAreUsed(t *testing.T) {
 		}
 		k := Keys{endpoint: endpoint(t, "file:"+path), log: slog.New(slog.DiscardHandler)}
 		if keys, err := k.fetch(t.Context()); err != nil || len(keys) != c.want {
-			t.Errorf("%+v: %d keys, %v", c, len(keys), err)
+			t.Errorf("%+v: usable keys = %d, %v; want %d", c, len(keys), err, c.want)
 		}
 	}
 }
@@ -97,7 +97,7 @@ func TestMalformedClaimsAreRejected(t *testing.T) {
 	v := &Validator{Keys: keys, Audience: []string{"kafka"}, SubjectClaim: "sub"}
 	for _, claims := range []jwt.MapClaims{nil, {"nbf": 1e19}, {"nbf": -1e19}, {"iat": "1"}, {"iat": 4e9}, {"iat": -5}, {"exp": 1e16}, {"jti": 7}} {
 		if _, _, err := v.Validate(p.Token(jwt.SigningMethodRS256, claims), time.Now()); (err == nil) != (claims == nil) {
-			t.Errorf("%v: %v", claims, err)
+			t.Errorf("token with the claims %v: error = %v, want valid: %t", claims, err, claims == nil)
 		}
 	}
 }
@@ -117,7 +117,7 @@ func TestJavaProxyProperties(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := e.read(t.Context(), nil, "", ""); string(got) != want {
-			t.Errorf("%q: %s, %v", options, got, err)
+			t.Errorf("response with the options %q = %q, %v; want %q", options, got, err, want)
 		}
 	}
 	if _, err := JavaProxy(config.ParseJVMOptions("-Dhttps.proxyHost=p -Dhttps.proxyPort=x").Lookup); err == nil {

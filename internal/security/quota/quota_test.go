@@ -155,7 +155,7 @@ func TestStateIsBounded(t *testing.T) {
 		t.Errorf("%d meters; only the one in debt must remain", len(m.mu.meters))
 	}
 	if u := m.Usage(later); len(u) != 1 || len(u[0].ClientID) > maxNameLength || u[0].Throttle == 0 {
-		t.Errorf("usage: %.300v", u)
+		t.Errorf("usage = %.300v, want one throttled client with a truncated id", u)
 	}
 }
 

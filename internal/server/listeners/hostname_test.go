@@ -29,7 +29,7 @@ func TestCanonicalName(t *testing.T) {
 		"k1":             {},
 	} {
 		if got := canonicalName(t.Context(), z, "k1"); got != want {
-			t.Errorf("got %s, want %s", got, want)
+			t.Errorf("canonical name = %s, want %s", got, want)
 		}
 	}
 }

@@ -14,7 +14,7 @@ func TestOnlyDotsAndUnderscoresCollide(t *testing.T) {
 func TestOtherSpellings(t *testing.T) {
 	got := otherSpellings("a.b_c", 3)
 	if slices.Sort(got); !slices.Equal(got, []string{"a.b.c", "a_b.c", "a_b_c"}) {
-		t.Errorf("got %q", got)
+		t.Errorf("other spellings of a.b_c = %q, want a.b.c, a_b.c and a_b_c", got)
 	}
 	if got := otherSpellings("a.b_c", 2); got != nil {
 		t.Errorf("got %q beyond the limit", got)

@@ -42,7 +42,7 @@ func TestOnlyAFollowerEvictsANewSessionOfAConsumer(t *testing.T) {
 		t.Errorf("its next request: %v", code)
 	}
 	if got := c.Stats(); got != (Stats{Sessions: 1, Partitions: 1, Evictions: 1}) {
-		t.Errorf("%+v", got)
+		t.Errorf("cache stats = %+v, want 1 session, 1 partition and 1 eviction", got)
 	}
 }
 
@@ -51,7 +51,7 @@ func TestTheEpochWrapsAroundToOne(t *testing.T) {
 	s.epoch = math.MaxInt32
 	for _, epoch := range []int32{math.MaxInt32, 1, 2} {
 		if code := s.Advance(epoch, false, false); code != wire.None {
-			t.Errorf("epoch %d: %v", epoch, code)
+			t.Errorf("advancing to epoch %d = %v, want NONE", epoch, code)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func TestOnlyAnUnconfirmedDeletionByIDIsRepeated(t *testing.T) {
 		}
 		for i, want := range []error{nil, wire.PolicyViolation, wire.RequestTimedOut, c.want} {
 			if !errors.Is(errs[i], want) {
-				t.Errorf("%s after %v: %v, want %v", topics[i].Name, c.second, errs[i], want)
+				t.Errorf("deleting %s after %v: error = %v, want %v", topics[i].Name, c.second, errs[i], want)
 			}
 		}
 	}

@@ -11,7 +11,7 @@ func TestAssignments(t *testing.T) {
 		{map[int32][]int32{0: {1}, 1: {1, 2}}, false}, {map[int32][]int32{0: {1, 1}}, false}, {map[int32][]int32{0: {}}, false}, {map[int32][]int32{0: {-3}}, false},
 	} {
 		if _, err := CheckAssignment(c.m); (err == nil) != c.ok {
-			t.Errorf("%v: %v", c.m, err)
+			t.Errorf("CheckAssignment(%v): error = %v, want valid: %t", c.m, err, c.ok)
 		}
 	}
 }

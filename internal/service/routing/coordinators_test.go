@@ -41,7 +41,7 @@ func TestGroupsStayWhenAKafkaControllerGrowsTheirTopic(t *testing.T) {
 func TestCoordinatorHash(t *testing.T) {
 	for key, want := range map[string]uint32{"": 0, "a": 97, "gr5": 102570, "polygenelubricants": 0, "my-group": 1906497762, "é😀": 1996812} {
 		if got := uint32(coordinator.PartitionOf(key, math.MaxInt32)); got != want {
-			t.Errorf("%q: %d, want %d", key, got, want)
+			t.Errorf("coordinator partition of %q = %d, want %d", key, got, want)
 		}
 	}
 }

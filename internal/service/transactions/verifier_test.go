@@ -59,7 +59,7 @@ func stalledCoordinator(t *testing.T, broker int32) *Verifier {
 		})
 	})
 	if code != wire.None {
-		t.Fatal(code)
+		t.Fatalf("code of initializing the producer = %v, want NONE", code)
 	}
 	log.Hold(true)
 	return NewVerifier(o)

@@ -33,7 +33,7 @@ func TestOneClaimOverdrawsAndTheOthersWaitInOrder(t *testing.T) {
 			synctest.Wait()
 		}
 		if got, want := c.Usage()[0], (Usage{Resource: "test", Limit: 100, Used: 130, Waiting: 3, Limited: 3}); got != want {
-			t.Errorf("%+v, want %+v", got, want)
+			t.Errorf("usage = %+v, want %+v", got, want)
 		}
 		if n := strings.Count(log.String(), "resource limit reached"); n != 1 {
 			t.Errorf("%d log lines, want 1", n)
@@ -101,7 +101,7 @@ func TestPathsBelongToTheInnermostLogDirectory(t *testing.T) {
 		"/data/1": "/data/1", "/data/1/t-0/x": "/data/1", "/data/10/t-0": "/data/10", "/data/1/nested/x": "/data/1/nested", "/data/11": "",
 	} {
 		if got := d.of(name).path; got != want {
-			t.Errorf("%s is in %q, want %q", name, got, want)
+			t.Errorf("log directory of %s = %q, want %q", name, got, want)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func TestCgroupLimit(t *testing.T) {
 			root["sys/fs/cgroup/"+file] = &fstest.MapFile{Data: []byte(text + "\n")}
 		}
 		if got := cgroupLimit(root); got != c.want {
-			t.Errorf("%s: %d, want %d", name, got, c.want)
+			t.Errorf("%s: cgroup limit = %d, want %d", name, got, c.want)
 		}
 	}
 }
@@ -146,7 +146,7 @@ func TestTheMachinesMemoryIsALimitToo(t *testing.T) {
 			"sys/fs/cgroup/memory.max": {Data: []byte(c.cgroup + "\n")},
 		}
 		if got := limitUnder(root); got != c.want {
-			t.Errorf("%s: %d, want %d", name, got, c.want)
+			t.Errorf("%s: memory limit = %d, want %d", name, got, c.want)
 		}
 	}
 }

@@ -13,7 +13,7 @@ func TestConnectionsLeaveDescriptorsToTheLogs(t *testing.T) {
 				t.Errorf("of %d descriptors %d are given away: %+v", limit, used, d)
 			}
 			if d.Connections < 16 || embedded != (d.Keeper > 0) {
-				t.Errorf("limit %d: %+v", limit, d)
+				t.Errorf("descriptors with limit %d = %+v, want at least 16 connections, and some for ZooKeeper: %t", limit, d, embedded)
 			}
 		}
 	}

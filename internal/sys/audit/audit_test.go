@@ -49,7 +49,7 @@ func TestALineKeepsTheTextOfAUserAsText(t *testing.T) {
 		`error=GROUP_AUTHORIZATION_FAILED "values.a=b\n"="\x1b[2J" values.long="` + strings.Repeat("x", maxText) +
 		`... (5000 bytes)"` + "\n"
 	if !strings.HasSuffix(got, want) || strings.Count(got, "\n") != 1 {
-		t.Errorf("got  %s\nwant %s", got, want)
+		t.Errorf("audit log = %q, want one line that ends with %q", got, want)
 	}
 }
 
@@ -62,7 +62,7 @@ func TestManyValuesContinueOnFurtherLines(t *testing.T) {
 	l.Record(e)
 	got := written(l, out)
 	if strings.Count(got, "values.offset.") != 250 || strings.Count(got, "continued=true") != 2 {
-		t.Error(got)
+		t.Errorf("audit log = %q, want 250 values and 2 continued lines", got)
 	}
 }
 
@@ -114,7 +114,7 @@ func TestRepeatsAreCountedUntilTheNextIsDue(t *testing.T) {
 		}
 		<-time.After(repeatInterval)
 		if suppressed, due := l.Repeated("a", 2); !due || suppressed != 8 {
-			t.Errorf("after the interval: %d, %t", suppressed, due)
+			t.Errorf("after the interval: suppressed = %d, due = %t; want 8 and true", suppressed, due)
 		}
 	})
 }

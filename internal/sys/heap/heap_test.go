@@ -23,7 +23,7 @@ func TestOnlyAQuietHeapThatHasGrownIsCollected(t *testing.T) {
 	} {
 		p := policy{needed: c.needed << 20}
 		if due := p.due(c.held<<20, c.allocated<<20); due != c.due {
-			t.Errorf("%s: due is %v", c.name, due)
+			t.Errorf("%s: collection due = %t, want %t", c.name, due, c.due)
 		}
 	}
 }

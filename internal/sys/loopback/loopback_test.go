@@ -19,10 +19,10 @@ func TestOnlyLocalhostAndLoopbackAddressesCount(t *testing.T) {
 		"127.0.0.1:9092":    false,
 	} {
 		if got := IsHost(host); got != want {
-			t.Errorf("IsHost(%q) = %t", host, got)
+			t.Errorf("IsHost(%q) = %t, want %t", host, got, want)
 		}
 		if got := IsHostInAnyZone(host); got != want {
-			t.Errorf("IsHostInAnyZone(%q) = %t", host, got)
+			t.Errorf("IsHostInAnyZone(%q) = %t, want %t", host, got, want)
 		}
 	}
 }

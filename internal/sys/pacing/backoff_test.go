@@ -29,7 +29,7 @@ func TestTheLimitHoldsForExtremeArguments(t *testing.T) {
 		"Backoff after a long outage": {Backoff(time.Millisecond, time.Hour, math.MaxInt), time.Hour},
 	} {
 		if c.got != c.want {
-			t.Errorf("%s: %v, want %v", name, c.got, c.want)
+			t.Errorf("%s: delay = %v, want %v", name, c.got, c.want)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func TestSleepEndsWithItsDurationOrItsContext(t *testing.T) {
 			began := time.Now()
 			active := Sleep(ctx, c.sleep)
 			if took := time.Since(began); active != c.active || took != c.took {
-				t.Errorf("%+v: returned %t after %v", c, active, took)
+				t.Errorf("%+v: Sleep = %t after %v, want %t after %v", c, active, took, c.active, c.took)
 			}
 		})
 	}
@@ -36,7 +36,7 @@ func TestAWakeupShortensASleep(t *testing.T) {
 		began := time.Now()
 		active := SleepOrWake(t.Context(), time.Hour, wake)
 		if took := time.Since(began); !active || took != time.Second {
-			t.Errorf("returned %t after %v", active, took)
+			t.Errorf("SleepOrWake = %t after %v, want true after 1s", active, took)
 		}
 	})
 }

@@ -51,7 +51,7 @@ func on(t *testing.T, p *Poller, f func()) {
 	t.Helper()
 	done := make(chan struct{})
 	if !p.Post(func() { f(); close(done) }) {
-		t.Fatal("closed")
+		t.Fatal("Post = false, want the poller still open")
 	}
 	<-done
 }
@@ -80,13 +80,13 @@ func TestManyConnectionsEcho(t *testing.T) {
 			for range 100 {
 				nc.Write([]byte("hello"))
 				if _, err := io.ReadFull(nc, got); err != nil || string(got) != "hello" {
-					t.Errorf("%q: %v", got, err)
+					t.Errorf(`echo = %q, %v; want "hello"`, got, err)
 					return
 				}
 			}
 			nc.CloseWrite()
 			if n, err := nc.Read(got); err != io.EOF {
-				t.Errorf("%d bytes, %v", n, err)
+				t.Errorf("read after CloseWrite = %d bytes, %v; want EOF", n, err)
 			}
 		})
 	}
@@ -114,11 +114,11 @@ func TestThereAndBack(t *testing.T) {
 		near.Write([]byte("ping"))
 		nc := <-came
 		if _, err := io.ReadFull(nc, got); err != nil || string(got) != "ping" {
-			t.Fatalf("%q: %v", got, err)
+			t.Fatalf(`read from the returned connection = %q, %v; want "ping"`, got, err)
 		}
 		nc.Write([]byte("pong"))
 		if _, err := io.ReadFull(near, got); err != nil || string(got) != "pong" {
-			t.Fatalf("%q: %v", got, err)
+			t.Fatalf(`read by the peer = %q, %v; want "pong"`, got, err)
 		}
 		var err error
 		if fd, err = Take(nc); err != nil {
@@ -127,7 +127,7 @@ func TestThereAndBack(t *testing.T) {
 	}
 	Close(fd)
 	if _, err := near.Read(got); err != io.EOF {
-		t.Errorf("after Close: %v", err)
+		t.Errorf("read after Close: error = %v, want EOF", err)
 	}
 }
 
@@ -136,7 +136,7 @@ func TestReadAndWriteDoNotWait(t *testing.T) {
 	defer Close(fd)
 	b := make([]byte, 1<<20)
 	if n, err := Read(fd, b); n != 0 || err != ErrAgain {
-		t.Errorf("read %d, %v", n, err)
+		t.Errorf("read of an empty socket = %d, %v; want 0 and ErrAgain", n, err)
 	}
 	total := 0
 	for {
@@ -144,7 +144,7 @@ func TestReadAndWriteDoNotWait(t *testing.T) {
 		total += n
 		if err != nil {
 			if err != ErrAgain || total == 0 {
-				t.Errorf("after %d bytes: %v", total, err)
+				t.Errorf("write after %d bytes: error = %v, want ErrAgain after some bytes", total, err)
 			}
 			break
 		}
@@ -177,9 +177,9 @@ func TestClosed(t *testing.T) {
 		t.Errorf("%d of 2 posted calls were made", calls)
 	}
 	if err := p.Add(fd, func() {}); err != ErrClosed {
-		t.Errorf("Add: %v", err)
+		t.Errorf("Add after Close = %v, want ErrClosed", err)
 	}
 	if p.Post(func() {}) {
-		t.Error("Post after Close")
+		t.Error("Post after Close = true, want false")
 	}
 }

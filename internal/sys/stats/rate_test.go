@@ -18,7 +18,7 @@ func TestRatesDoNotDependOnHowOftenTheyAreRead(t *testing.T) {
 		}
 		r.Update(50, start.Add(3670*time.Second))
 		if r.OneMinute != 5 || r.Mean != 5 {
-			t.Errorf("after a reset: %+v", r)
+			t.Errorf("rates after a reset = %+v, want 5 for the minute and the mean", r)
 		}
 	}
 }

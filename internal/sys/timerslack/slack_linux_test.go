@@ -34,7 +34,7 @@ func TestTimersOfAServerAreCalm(t *testing.T) {
 	want := fmt.Sprintf("pid %d slack %d", cmd.Process.Pid, timerSlack)
 	for _, line := range lines {
 		if line != want {
-			t.Errorf("%q, want %q", line, want)
+			t.Errorf("reported process and timer slack = %q, want %q", line, want)
 		}
 	}
 }

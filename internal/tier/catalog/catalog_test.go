@@ -29,13 +29,13 @@ func TestEveryFlippedBitIsNoticed(t *testing.T) {
 	c, _ := filled(t, 3)
 	data := c.Encode()
 	if got, err := Decode(data); err != nil || !reflect.DeepEqual(got, c) {
-		t.Fatalf("decoded %+v: %v", got, err)
+		t.Fatalf("decoded catalog = %+v, %v; want %+v", got, err, c)
 	}
 	for bit := range 8 * len(data) {
 		changed := slices.Clone(data)
 		changed[bit/8] ^= 1 << (bit % 8)
 		if _, err := Decode(changed); err != ErrCorrupt {
-			t.Fatalf("bit %d: %v", bit, err)
+			t.Fatalf("bit %d flipped: error = %v, want ErrCorrupt", bit, err)
 		}
 	}
 }
@@ -57,7 +57,7 @@ func TestDivergence(t *testing.T) {
 	} {
 		got, found := full.RaiseStart(c.deleted).Divergence(c.local, c.start, c.end)
 		if found != (c.want >= 0) || (found && got != c.want) {
-			t.Errorf("%s: got %d, %t; want %d", name, got, found, c.want)
+			t.Errorf("%s: divergence = %d, %t; want %d", name, got, found, c.want)
 		}
 	}
 }
@@ -67,7 +67,7 @@ func TestTruncateWithinAPage(t *testing.T) {
 	const offset = 10*PageSize + 15
 	c := full.Truncate(offset, pages[From(full.Pages, offset)[0].Name], 0)
 	if len(c.Pages) != 1 || len(c.Segments) != 2 || c.Segments[1].End != offset || c.Bytes != 100*(PageSize+2) {
-		t.Errorf("truncated to %+v", c)
+		t.Errorf("truncated catalog = %+v, want 1 page and 2 segments up to offset %d, with their bytes", c, offset)
 	}
 	for name, want := range map[string]bool{
 		c.Segments[0].Name: false, c.Segments[1].Name: true, full.Segments[0].Name: true, Name(offset, 4, 1): false,

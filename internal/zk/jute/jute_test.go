@@ -123,12 +123,12 @@ func TestCapturedFramesHaveTheirValues(t *testing.T) {
 		switch r := r.(type) {
 		case *ReplyHeader:
 			if r.Err != OK && r.Err != ErrNoNode && r.Err != ErrNodeExists && r.Err != ErrBadVersion {
-				t.Errorf("error %v", r.Err)
+				t.Errorf("code in a captured reply = %v, want OK, ErrNoNode, ErrNodeExists or ErrBadVersion", r.Err)
 			}
 		case *Create2Response:
 			s := r.Stat
 			if r.Path != "/cap/s-0000000000" || s.Czxid != s.Mzxid || s.Pzxid != s.Czxid || s.EphemeralOwner == 0 || s.Ctime < 1.7e12 {
-				t.Errorf("%+v", r)
+				t.Errorf("captured create2 response = %+v, want /cap/s-0000000000 with the stat of a new ephemeral znode", r)
 			}
 		}
 	}
@@ -147,7 +147,7 @@ func TestATruncatedRecordIsMalformedWhereverItIsCut(t *testing.T) {
 				connect = cut == len(f.b)-1
 			}
 			if (d.Err() == nil) != connect {
-				t.Fatalf("%T cut at %d of %d: %v", records[0], cut, len(f.b), d.Err())
+				t.Fatalf("%T truncated at %d of %d: error = %v, want valid: %t", records[0], cut, len(f.b), d.Err(), connect)
 			}
 		}
 	})
@@ -168,7 +168,7 @@ func TestLengthsThatTheFrameCannotHoldAllocateNothing(t *testing.T) {
 				read(&d)
 			})
 			if !errors.Is(d.Err(), ErrMalformed) || allocated > 0 {
-				t.Errorf("%s of %d: %v, %v allocations", name, n, d.Err(), allocated)
+				t.Errorf("%s of length %d: error = %v, allocations = %v; want ErrMalformed and 0", name, n, d.Err(), allocated)
 			}
 		}
 	}
@@ -181,7 +181,7 @@ func TestNullAndEmptyDiffer(t *testing.T) {
 	e.Strings(nil)
 	e.Strings([]string{})
 	if got := hex.EncodeToString(e.B); got != "ffffffff00000000ffffffff00000000" {
-		t.Fatal(got)
+		t.Fatalf("encoding = %s, want the lengths -1, 0, -1 and 0", got)
 	}
 	d := NewDecoder(e.B)
 	if d.Buffer() != nil || d.Buffer() == nil || d.Strings() != nil || d.Strings() == nil || d.Err() != nil {
@@ -193,10 +193,10 @@ func TestOldClientsConnectWithoutTheReadOnlyByte(t *testing.T) {
 	b := captured(t)[0].b
 	var r ConnectRequest
 	if err := Unmarshal(b[:len(b)-1], &r); err != nil || !r.OldClient {
-		t.Fatal(err, r)
+		t.Fatalf("decoded connect request = %+v, %v; want OldClient", r, err)
 	}
 	if got := Marshal(&r); !bytes.Equal(got, b[:len(b)-1]) {
-		t.Fatalf("%x", got)
+		t.Fatalf("encoded connect request = %x, want %x without its last byte", got, b)
 	}
 }
 
@@ -227,10 +227,10 @@ func FuzzRecords(f *testing.F) {
 				// What was decoded must survive its own encoding.
 				again := reflect.New(reflect.TypeOf(r).Elem()).Interface().(Record)
 				if err := Unmarshal(Marshal(r), again); err != nil {
-					t.Fatalf("%T: %v", r, err)
+					t.Fatalf("decoding the encoding of a %T failed: %v", r, err)
 				}
 				if !reflect.DeepEqual(r, again) {
-					t.Fatalf("%T: %+v became %+v", r, r, again)
+					t.Fatalf("%T after encoding and decoding = %+v, want %+v", r, again, r)
 				}
 			}
 		}

@@ -63,7 +63,7 @@ func (s admittingServer) await(resource string, ok func(admission.Usage) bool) {
 			}
 		}
 	}
-	s.t.Fatalf("%s: %+v", resource, s.limits.Usage())
+	s.t.Fatalf("the usage of %s did not reach the expected state in time: %+v", resource, s.limits.Usage())
 }
 
 func TestIdleConnectionsAreEvictedForNewOnes(t *testing.T) {

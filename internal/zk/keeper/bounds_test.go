@@ -19,7 +19,7 @@ func TestMultiReadResponseIsBounded(t *testing.T) {
 		call(t, c, jute.OpMultiRead, &jute.MultiRequest{Ops: slices.Repeat(read, 400)}, jute.ErrBadArguments)
 		f := call(t, c, jute.OpMultiRead, &jute.MultiRequest{Ops: slices.Repeat(read, 8)}, jute.OK)
 		if n := len(f.Body.(*jute.MultiResponse).Results); n != 8 {
-			t.Errorf("%v: %d results", op, n)
+			t.Errorf("%v: results = %d, want 8", op, n)
 		}
 	}
 }
@@ -61,7 +61,7 @@ func TestLongACLsAreDeduplicated(t *testing.T) {
 		acl = append(acl, jute.ACL{Perms: jute.PermAll, ID: jute.ID{Scheme: "sasl", ID: fmt.Sprint(i)}})
 	}
 	if got, err := fixACL(slices.Concat(acl, acl), nil, new(int)); err != jute.OK || !slices.Equal(got, acl) {
-		t.Fatalf("%d entries, %v", len(got), err)
+		t.Fatalf("deduplicated ACL = %d entries, %v; want the %d distinct ones", len(got), err, len(acl))
 	}
 }
 
@@ -73,10 +73,10 @@ func TestExpansionOfAuthEntriesIsBounded(t *testing.T) {
 		ids = append(ids, digestID(fmt.Append(nil, "user", i, ":password")))
 	}
 	if got, err := fixACL(acl[:2], ids, new(int)); err != jute.OK || len(got) != 2000 {
-		t.Errorf("%d entries, %v", len(got), err)
+		t.Errorf("expanded ACL = %d entries, %v; want 2000", len(got), err)
 	}
 	if got, err := fixACL(acl, ids, new(int)); err != jute.ErrInvalidACL {
-		t.Errorf("%d entries, %v", len(got), err)
+		t.Errorf("ACL expanded beyond the limit = %d entries, %v; want ErrInvalidACL", len(got), err)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestRestoredWatchesRequireReadPermission(t *testing.T) {
 		jute.OpSetWatches2: &jute.SetWatches2Request{SetWatchesRequest: watches},
 	} {
 		if _, events, err := owner.Call(op, body); err != nil || len(events) != 3 {
-			t.Errorf("%v of the owner: %v, %v", op, events, err)
+			t.Errorf("events of the owner's %v = %v, %v; want 3", op, events, err)
 		}
 		if _, events, err := other.Call(op, body); err != nil || len(events) != 0 {
 			t.Errorf("%v of another client: %v, %v", op, events, err)
@@ -101,7 +101,7 @@ func TestRestoredWatchesRequireReadPermission(t *testing.T) {
 	}
 	call(t, owner, jute.OpSetData, &jute.SetDataRequest{Path: "/secret", Version: -1}, jute.OK)
 	if _, events, err := other.Call(jute.OpPing, nil); err != nil || len(events) != 0 {
-		t.Errorf("after a change: %v, %v", events, err)
+		t.Errorf("the other client's events after a change = %v, %v; want none", events, err)
 	}
 }
 

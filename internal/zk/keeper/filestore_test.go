@@ -112,7 +112,7 @@ func TestRecoveryFromCorruptFiles(t *testing.T) {
 			c.make(t, o, 50)
 			files, err := filepath.Glob(filepath.Join(o.Dir, dataSubdir, c.file+"*"))
 			if err != nil || len(files) != 1 {
-				t.Fatal(files, err)
+				t.Fatalf("files named %s* = %v, %v; want 1", c.file, files, err)
 			}
 			b, err := os.ReadFile(files[0])
 			if err == nil {
@@ -124,7 +124,7 @@ func TestRecoveryFromCorruptFiles(t *testing.T) {
 			n, err := count(t, o)
 			if c.want == nil {
 				if !errors.Is(err, ErrCorrupt) {
-					t.Fatalf("%d nodes, %v", n, err)
+					t.Fatalf("recovered znodes = %d, %v; want ErrCorrupt", n, err)
 				}
 				return
 			}
@@ -179,7 +179,7 @@ func TestAPowerLossWhileALogIsRolledLosesNothing(t *testing.T) {
 				}
 			}
 			if there, err := vfs.Exists(vfs.OS, first); err != nil || there == purged {
-				t.Errorf("%s: %v, %v", first, there, err)
+				t.Errorf("%s exists = %t, %v; want %t", first, there, err, !purged)
 			}
 		})
 	}
@@ -210,13 +210,13 @@ func TestCorruptSnapshotFallsBackToPrevious(t *testing.T) {
 		return strings.Compare(a, b)
 	})
 	if len(files) != 2 {
-		t.Fatal(files)
+		t.Fatalf("snapshot files = %v, want 2", files)
 	}
 	if err := os.Truncate(files[1], 100); err != nil {
 		t.Fatal(err)
 	}
 	if n, err := count(t, o); err != nil || n != 22 {
-		t.Fatal(n, err)
+		t.Fatalf("znodes after the fallback = %d, %v; want 22", n, err)
 	}
 }
 
@@ -258,12 +258,12 @@ func TestCrashLosesNoAcknowledgedWrite(t *testing.T) {
 		names := call(t, c, jute.OpGetChildren, &jute.PathWatchRequest{Path: "/"}, jute.OK).Body.(*jute.GetChildrenResponse).Children
 		for _, name := range names {
 			if name != "zookeeper" && !acked["/"+name] {
-				t.Errorf("%s is there", name)
+				t.Errorf("%s exists after the crash, but its creation was not acknowledged", name)
 			}
 			delete(acked, "/"+name)
 		}
 		if len(acked) > 0 {
-			t.Fatalf("lost: %v", slices.Sorted(maps.Keys(acked)))
+			t.Fatalf("acknowledged znodes lost in the crash = %v, want none", slices.Sorted(maps.Keys(acked)))
 		}
 	}
 }
@@ -295,7 +295,7 @@ func TestFullDiskRejectsWritesUntilSpaceIsFreed(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n, err := count(t, onMemory(fsys)); err != nil || n != 2 {
-		t.Fatal(n, err)
+		t.Fatalf("znodes after reopening = %d, %v; want 2", n, err)
 	}
 }
 
@@ -318,7 +318,7 @@ func TestLogOfRejectedCommitSurvivesPowerLoss(t *testing.T) {
 	c := connect(t, s)
 	call(t, c, jute.OpCreate, create("/a", "", jute.Persistent), jute.OK)
 	if n, err := count(t, onMemory(disk.CrashClone(vfs.LoseUnsynced, nil))); err != nil || n != 1 {
-		t.Errorf("%d nodes, %v", n, err)
+		t.Errorf("znodes after the crash = %d, %v; want 1", n, err)
 	}
 	if n := fsys.opened.Load(); n != 0 {
 		t.Errorf("the secret's file is open %d times", n)
@@ -417,10 +417,10 @@ func TestSnapshotIsConsistent(t *testing.T) {
 			taken.put(r)
 		}
 		if again := dump(taken); again != want {
-			t.Fatalf("got\n%s\nwant\n%s", again, want)
+			t.Fatalf("tree from the snapshot:\n%s\nwant:\n%s", again, want)
 		}
 		if len(tr.slots) != len(tr.nodes) && !slices.Contains(tr.slots, nil) {
-			t.Fatal("slots")
+			t.Fatalf("the tree has %d slots, none free, for %d znodes; want equal numbers", len(tr.slots), len(tr.nodes))
 		}
 	}
 }
@@ -454,14 +454,14 @@ func TestWritesGoOnWhileASnapshotIsWritten(t *testing.T) {
 		write(1)
 	}
 	if !s.snapshotting.Load() {
-		t.Error("the snapshot is over")
+		t.Error("the snapshot ended before the writes, want it still in progress")
 	}
 	close(goOn)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if n, err := count(t, o); err != nil || n != written {
-		t.Fatal(n, err)
+		t.Fatalf("znodes after reopening = %d, %v; want %d", n, err, written)
 	}
 }
 
@@ -490,7 +490,7 @@ func TestASnapshotWhoseFileCantBeOpenedIsLeftOut(t *testing.T) {
 		t.Errorf("tried %d times", n)
 	}
 	if n, err := count(t, onMemory(fsys)); err != nil || n != written {
-		t.Fatal(n, err)
+		t.Fatalf("znodes after reopening = %d, %v; want %d", n, err, written)
 	}
 }
 
@@ -523,9 +523,9 @@ func TestOldLogsAndSnapshotsArePurged(t *testing.T) {
 		sum += info.Size()
 	}
 	if sum > 70<<20 || len(files) > 7 {
-		t.Errorf("%d bytes in %v", sum, files)
+		t.Errorf("the store has %d bytes in %v, want at most 70 MiB in 7 files", sum, files)
 	}
 	if n, err := count(t, o); err != nil || n != 0 {
-		t.Fatal(n, err)
+		t.Fatalf("znodes after reopening = %d, %v; want 0", n, err)
 	}
 }

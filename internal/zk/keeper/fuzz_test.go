@@ -124,7 +124,7 @@ func FuzzSnapshots(f *testing.F) {
 		if tree, _, err := readSnapshot(bytes.NewReader(b), int64(len(b))); err == nil {
 			checkTree(t, tree)
 		} else if !errors.Is(err, ErrCorrupt) {
-			t.Fatal(err)
+			t.Fatalf("readSnapshot error = %v, want none or ErrCorrupt", err)
 		}
 	})
 }

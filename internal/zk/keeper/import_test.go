@@ -98,16 +98,16 @@ func TestASubtreeKeepsItsStatsAndDropsSessions(t *testing.T) {
 	dir := t.TempDir()
 	moved, err := whole.Subtree("/kafka").Export(dir)
 	if err != nil || moved.Sessions != 0 || moved.Zxid != zxid {
-		t.Fatalf("%+v, %v", moved, err)
+		t.Fatalf("export of the subtree = %+v, %v; want no sessions and zxid %d", moved, err, zxid)
 	}
 	st, err := Source{Dir: dir}.Read()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if names := st.Children("/"); !slices.Equal(names, []string{"a", "zookeeper"}) {
-		t.Fatalf("the root has %v", names)
+		t.Fatalf("children of the root = %v, want a and zookeeper", names)
 	}
 	if got := st.core.tree.get("/a"); got.stat(0) != kept.stat(0) || !slices.Equal(got.acl, acl) {
-		t.Errorf("%+v, want %+v", got.record, kept)
+		t.Errorf("imported znode /a = %+v, want %+v", got.record, kept)
 	}
 }

@@ -46,7 +46,7 @@ func TestTenThousandIdleConnections(t *testing.T) {
 			_ = nc.Close()
 		}
 		if d := time.Since(start); d > 11*time.Second {
-			t.Error(d)
+			t.Errorf("closing the idle connections took %v, want at most 11s", d)
 		}
 		call(t, c, jute.OpExists, &jute.PathWatchRequest{Path: "/x"}, jute.OK)
 		c.Close()
@@ -73,7 +73,7 @@ func TestAThousandSessionsAndTenThousandWatches(t *testing.T) {
 	}()
 	for range 10_000 {
 		if f, err := watcher.Recv(); err != nil || f.Err != jute.ErrNoNode {
-			t.Fatal(f, err)
+			t.Fatalf("reply to exists = %+v, %v; want ErrNoNode", f, err)
 		}
 	}
 	go func() {
@@ -95,7 +95,7 @@ func TestAThousandSessionsAndTenThousandWatches(t *testing.T) {
 	}()
 	for i := range 10_000 {
 		if f, err := watcher.Recv(); err != nil || f.Event == nil || f.Event.Path != fmt.Sprint("/w", i) {
-			t.Fatal(f, err)
+			t.Fatalf("frame = %+v, %v; want a watch event for /w%d", f, err, i)
 		}
 	}
 	if err := <-done; err != nil {
@@ -114,7 +114,7 @@ func TestInvalidPaths(t *testing.T) {
 	for _, path := range []string{"", "x", "//", "//x", "/x//y", "/.", "/..", "/x/.", "/./x", "/x/../y", "/x/", "/\x00", "/a\x00b", "/\x1f", "/\u0080", "/\ud7ff\ue000", "/\ufff0", "/\U0001f600", "/\xff\xfe", strings.Repeat("/", 1<<20)} {
 		f, _, err := c.Call(jute.OpCreate, create(path, "", jute.Persistent))
 		if err != nil || f.Err != jute.ErrBadArguments && f.Err != jute.ErrNoNode && f.Err != jute.ErrNodeExists {
-			t.Errorf("create %.20q: %v, %v", path, f.Err, err)
+			t.Errorf("create of %.20q = %v, %v; want ErrBadArguments, ErrNoNode or ErrNodeExists", path, f.Err, err)
 		}
 		for op, body := range map[jute.Op]jute.Record{
 			jute.OpSetData: &jute.SetDataRequest{Path: path, Version: -1}, jute.OpDelete: &jute.PathVersionRequest{Path: path, Version: 7},
@@ -122,7 +122,7 @@ func TestInvalidPaths(t *testing.T) {
 			jute.OpAddWatch: &jute.AddWatchRequest{Path: path, Mode: 1}, jute.OpGetACL: &jute.PathRequest{Path: path}, jute.OpGetAllChildrenNumber: &jute.PathRequest{Path: path},
 		} {
 			if _, _, err := c.Call(op, body); err != nil {
-				t.Fatal(op, path, err)
+				t.Fatalf("%v of the invalid path %q: error = %v, want a reply", op, path, err)
 			}
 		}
 	}
@@ -205,7 +205,7 @@ func TestContainersAndTTLNodesExpire(t *testing.T) {
 		there("/ttl", jute.ErrNoNode)
 		there("/parent", jute.OK)
 		if len(events) != 1 || events[0].Type != jute.EventNodeDeleted || events[0].Path != "/ttl" {
-			t.Error(events)
+			t.Errorf("watch events = %+v, want only the deletion of /ttl", events)
 		}
 		pass(5 * time.Minute)
 		there("/unused", jute.ErrNoNode)

@@ -270,10 +270,10 @@ func (r *modelRun) settle() {
 		n, rest, _ := strings.Cut(line, ": ")
 		fields := strings.SplitN(rest, " ", 4)
 		if len(fields) < 4 || len(r.due[n]) == 0 {
-			r.t.Fatalf("not due: %s", line)
+			r.t.Fatalf("reply without a pending request: %s", line)
 		}
 		if got, want := fmt.Sprintf("zxid %s %s", fields[2], brief(r.ops[n][0], fields[3])), r.due[n][0](); got != want {
-			r.t.Fatalf("%s\n got %s\nwant %s", line, got, want)
+			r.t.Fatalf("%s: reply = %s, want %s", line, got, want)
 		}
 		r.due[n], r.ops[n] = r.due[n][1:], r.ops[n][1:]
 	}

@@ -61,7 +61,7 @@ func TestRepliesSurvivePartialWrites(t *testing.T) {
 		f, err := slow.Recv()
 		switch {
 		case err != nil:
-			t.Fatal(replies, events, err)
+			t.Fatalf("receiving failed after %d replies and %d events: %v", replies, events, err)
 		case f.Event != nil:
 			if want := fmt.Sprint("/n", events); f.Event.Path != want {
 				t.Fatalf("event of %s, expected %s", f.Event.Path, want)
@@ -98,7 +98,7 @@ func TestAllOutputIsSentOverTCP(t *testing.T) {
 			}
 		}
 		if f, err := a.Recv(); err != nil || f.Event == nil || f.Event.Path != path {
-			t.Fatal(f, err)
+			t.Fatalf("frame = %+v, %v; want a watch event for %s", f, err, path)
 		}
 	}
 }

@@ -85,7 +85,7 @@ func (s *tcpServer) until(t testing.TB, what string, f func() bool) {
 			return
 		}
 		if time.Now().After(end) {
-			t.Fatal("never: ", what)
+			t.Fatalf("timed out waiting for: %s", what)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func expectReplies(t testing.TB, c *keepertest.Client, n int) {
 			err = jute.Unmarshal(b[:min(16, len(b))], &h)
 		}
 		if err != nil || h.Xid != int32(i+1) || h.Err != jute.OK {
-			t.Fatal(i, h, err)
+			t.Fatalf("reply header = %+v, %v; want xid %d and OK", h, err, i+1)
 		}
 	}
 }
@@ -246,7 +246,7 @@ func TestConnectionsEnd(t *testing.T) {
 			t.Helper()
 			_ = nc.SetReadDeadline(time.Now().Add(keepertest.Timeout))
 			if b, err := io.ReadAll(nc); len(b) > 0 || err != nil && !errors.Is(err, net.ErrClosed) && !strings.Contains(err.Error(), "reset") {
-				t.Errorf("%q, %v", b, err)
+				t.Errorf("rest of the connection = %q, %v; want it closed with no more data", b, err)
 			}
 			s.untilConnections(t, 0)
 		}
@@ -306,7 +306,7 @@ func TestConnectionsEnd(t *testing.T) {
 				t.Fatal(err)
 			}
 			if f, err := c.ReadFrame(); err != nil || len(f) != 16 {
-				t.Fatal(f, err)
+				t.Fatalf("reply to an unknown operation = %x, %v; want only a header of 16 bytes", f, err)
 			}
 			ended(t, nc)
 		})
@@ -316,7 +316,7 @@ func TestConnectionsEnd(t *testing.T) {
 			next := s.dial(t)
 			d := s.attach(t, next, jute.ConnectRequest{Timeout: 40000, SessionID: c.Resp.SessionID, Password: c.Resp.Password})
 			if b, err := io.ReadAll(nc); len(b) > 0 || err != nil {
-				t.Errorf("%q, %v", b, err)
+				t.Errorf("rest of the session's old connection = %q, %v; want it closed with no more data", b, err)
 			}
 			call(t, d, jute.OpCloseSession, nil, jute.OK)
 			ended(t, next)
@@ -324,7 +324,7 @@ func TestConnectionsEnd(t *testing.T) {
 		t.Run("a session that is none", func(t *testing.T) {
 			nc := s.dial(t)
 			if _, err := keepertest.Connect(nc, jute.ConnectRequest{SessionID: 1}); !errors.Is(err, jute.ErrSessionExpired) {
-				t.Error(err)
+				t.Errorf("connecting to an unknown session: error = %v, want ErrSessionExpired", err)
 			}
 			s.untilConnections(t, 0)
 		})
@@ -335,7 +335,7 @@ func TestConnectionsEnd(t *testing.T) {
 			nc := s.dial(t)
 			_, _ = nc.Write([]byte{0, 0})
 			if b, err := io.ReadAll(nc); len(b) > 0 || err != nil {
-				t.Errorf("%q, %v", b, err)
+				t.Errorf("response to an incomplete handshake = %q, %v; want a close without data", b, err)
 			}
 			s.untilConnections(t, 0)
 		})
@@ -343,7 +343,7 @@ func TestConnectionsEnd(t *testing.T) {
 			nc := s.dial(t)
 			_, _ = nc.Write([]byte("ruok"))
 			if b, err := io.ReadAll(nc); string(b) != "imok" || err != nil {
-				t.Errorf("%q, %v", b, err)
+				t.Errorf(`response to ruok = %q, %v; want "imok"`, b, err)
 			}
 			s.untilConnections(t, 0)
 		})
@@ -361,7 +361,7 @@ func TestAnExpiredSessionsConnectionEndsWhateverItReads(t *testing.T) {
 		call(t, c, jute.OpCreate, create("/big", strings.Repeat("x", 1<<20), jute.Persistent), jute.OK)
 		quick := s.attach(t, s.dial(t), jute.ConnectRequest{Timeout: 200})
 		if _, err := quick.ReadFrame(); !errors.Is(err, io.EOF) {
-			t.Error(err)
+			t.Errorf("read in an expiring session: error = %v, want EOF", err)
 		}
 		deaf := s.attach(t, s.dial(t), jute.ConnectRequest{Timeout: 200})
 		for range 100 {
@@ -452,7 +452,7 @@ func (s *tcpServer) wildClient(t *testing.T, r *rand.Rand, prefix string) {
 				}
 				var h jute.ReplyHeader
 				if err := jute.Unmarshal(b[:min(16, len(b))], &h); err != nil || h.Xid != int32(i+1) || h.Err != jute.OK {
-					t.Errorf("%d of %d: %+v, %v", i, n, h, err)
+					t.Errorf("header of reply %d of %d = %+v, %v; want that xid and OK", i+1, n, h, err)
 					break
 				}
 			}

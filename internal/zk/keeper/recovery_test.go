@@ -116,7 +116,7 @@ func TestATornCommitIsTruncated(t *testing.T) {
 			t.Fatalf("%d nodes, %v; want at least %d", n, err, acknowledged)
 		}
 		if again, err := count(t, o); err != nil || again != n {
-			t.Fatalf("%d nodes, then %d, %v", n, again, err)
+			t.Fatalf("znodes after a second recovery = %d, %v; want %d as after the first", again, err, n)
 		}
 	}
 }
@@ -146,7 +146,7 @@ func TestAReadErrorInThePaddingIsNotATornWrite(t *testing.T) {
 		return nil
 	})
 	if n, err := count(t, onMemory(disk)); !errors.Is(err, syscall.EIO) {
-		t.Fatalf("%d nodes, %v", n, err)
+		t.Fatalf("recovered znodes = %d, %v; want EIO", n, err)
 	}
 }
 
@@ -248,7 +248,7 @@ func TestACrashDuringTheFirstCommitLeavesAStoreThatStarts(t *testing.T) {
 	for _, crashed := range crashes {
 		fill(t, onMemory(crashed), 1)
 		if n, err := count(t, onMemory(crashed)); n != 1 || err != nil {
-			t.Fatalf("%d nodes, %v", n, err)
+			t.Fatalf("znodes after the crash = %d, %v; want 1", n, err)
 		}
 	}
 }

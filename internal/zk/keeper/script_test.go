@@ -28,7 +28,7 @@ var update = flag.Bool("update", false, "write the scripts' results again")
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/scripts/*.txt")
 	if err != nil || len(files) == 0 {
-		t.Fatal("no scripts", err)
+		t.Fatalf("script files = %v, %v; want at least 1", files, err)
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
@@ -75,7 +75,7 @@ func command(t *testing.T, s *sim, held *batch, line string) *batch {
 	number := func(text string, base int) int64 {
 		v, err := strconv.ParseInt(text, base, 64)
 		if err != nil {
-			t.Fatalf("%s: %v", line, err)
+			t.Fatalf("invalid number in the script line %q: %v", line, err)
 		}
 		return v
 	}

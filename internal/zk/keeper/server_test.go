@@ -61,18 +61,18 @@ func TestUncommittedWritesAreInvisible(t *testing.T) {
 	<-gate.came // the commit of /x is in progress
 	for range 3 {
 		if f, events, err := b.Call(jute.OpExists, &jute.PathWatchRequest{Path: "/x"}); err != nil || len(events) > 0 || f.Err != jute.ErrNoNode {
-			t.Fatal(f, events, err)
+			t.Fatalf("exists during the commit = %+v with events %v, %v; want ErrNoNode and no events", f, events, err)
 		}
 	}
 	gate.let <- nil
 	for _, want := range []jute.Op{jute.OpCreate, jute.OpGetData} {
 		if f, err := a.Recv(); err != nil || f.Err != jute.OK {
-			t.Fatal(want, f, err)
+			t.Fatalf("reply to %v after the commit = %+v, %v; want OK", want, f, err)
 		}
 	}
 	f, events, err := b.Call(jute.OpExists, &jute.PathWatchRequest{Path: "/x"})
 	if err != nil || f.Err != jute.OK || len(events) != 1 || events[0].Type != jute.EventNodeCreated {
-		t.Fatal(f, events, err)
+		t.Fatalf("exists after the commit = %+v with events %v, %v; want OK and one NodeCreated event", f, events, err)
 	}
 	// The reply to a write means that its commit is over: end these sessions' too.
 	a.Close()
@@ -108,7 +108,7 @@ func TestWritesThatComeDuringACommitShareTheNext(t *testing.T) {
 	}
 	gate.let <- nil
 	if second := <-gate.came; len(first.txns) != 1 || len(second.txns) != n-1 {
-		t.Errorf("%d and then %d of %d writes", len(first.txns), len(second.txns), n)
+		t.Errorf("the commits hold %d and %d of %d writes, want 1 and all the rest", len(first.txns), len(second.txns), n)
 	}
 	gate.let <- nil
 	for range n {
@@ -140,7 +140,7 @@ func TestFailedCommitRejectsWritesAndServesReads(t *testing.T) {
 	call(t, b, jute.OpExists, &jute.PathWatchRequest{Path: "/x"}, jute.ErrNoNode)
 	call(t, b, jute.OpCreate, create("/y", "", jute.Persistent), jute.ErrSystemError)
 	if !strings.Contains(log.String(), "no space left on device") {
-		t.Error("the log says nothing:", log.String())
+		t.Errorf(`log = %q, want "no space left on device"`, log.String())
 	}
 	attach(t, s, jute.ConnectRequest{Timeout: 10000, SessionID: a.Resp.SessionID, Password: a.Resp.Password})
 }
@@ -181,13 +181,13 @@ func TestASilentSessionExpiresAndAPingingOneLives(t *testing.T) {
 			}
 		}
 		if d := time.Since(start); d < 4*time.Second || d > 7*time.Second || events[0].Type != jute.EventNodeDeleted {
-			t.Fatal(d, events)
+			t.Fatalf("events after %v = %+v, want NodeDeleted after 4s to 7s", d, events)
 		}
 		if f, err := silent.ReadFrame(); err == nil {
-			t.Fatalf("%x", f)
+			t.Fatalf("frame on the expired session's connection = %x, want it closed", f)
 		}
 		if _, err := keepertest.Connect(dial(t, s), jute.ConnectRequest{SessionID: silent.Resp.SessionID, Password: silent.Resp.Password}); !errors.Is(err, jute.ErrSessionExpired) {
-			t.Fatal(err)
+			t.Fatalf("resuming the expired session: error = %v, want ErrSessionExpired", err)
 		}
 		silent.Close()
 		alive.Close()
@@ -210,7 +210,7 @@ func TestAConnectionThatSaysNothingIsClosed(t *testing.T) {
 			}
 			start := time.Now()
 			if _, err := nc.Read(make([]byte, 1)); err == nil || time.Since(start) > 11*time.Second {
-				t.Fatal(err, time.Since(start))
+				t.Fatalf("read on a silent connection = %v after %v, want it closed within 11s", err, time.Since(start))
 			}
 			if err := errors.Join(nc.Close(), s.Close()); err != nil {
 				t.Fatal(err)
@@ -277,7 +277,7 @@ func TestPipelinedRepliesAreInOrder(t *testing.T) {
 			err = jute.Unmarshal(b, &h)
 		}
 		if err != nil || h.Xid != int32(i+1) || h.Err != jute.OK {
-			t.Fatal(i, h, err)
+			t.Fatalf("reply header = %+v, %v; want xid %d and OK", h, err, i+1)
 		}
 	}
 }
@@ -321,7 +321,7 @@ func TestHostileBytesEndTheirConnectionOnly(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := io.Copy(io.Discard, nc); errors.Is(err, os.ErrDeadlineExceeded) {
-				t.Fatal("still open")
+				t.Fatalf("the connection is open after %q, want it closed", bad)
 			}
 			call(t, good, jute.OpExists, &jute.PathWatchRequest{Path: "/"}, jute.OK)
 		})
@@ -330,7 +330,7 @@ func TestHostileBytesEndTheirConnectionOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := <-served; !errors.Is(err, net.ErrClosed) {
-		t.Fatal(err)
+		t.Fatalf("Serve on a closed listener = %v, want net.ErrClosed", err)
 	}
 }
 
@@ -376,13 +376,13 @@ func TestFourLetterWords(t *testing.T) {
 		return string(b)
 	}
 	if got := ask("ruok"); got != "imok" {
-		t.Error(got)
+		t.Errorf(`response to ruok = %q, want "imok"`, got)
 	}
 	if got := ask("wchs"); got != "wchs is not executed because it is not in the whitelist.\n" {
-		t.Error(got)
+		t.Errorf("response to wchs = %q, want that it is not in the whitelist", got)
 	}
 	if got := ask("abcd"); got != "" {
-		t.Error(got)
+		t.Errorf("response to an unknown word = %q, want none", got)
 	}
 	for word, want := range map[string][]string{
 		"srvr": {"Zookeeper version: 3.8.4-", "\nLatency min/avg/max: ", "\nZxid: 0x2\nMode: standalone\nNode count: 6\n"},
@@ -399,10 +399,10 @@ func TestFourLetterWords(t *testing.T) {
 	o.Words = []string{}
 	s = open(t, o)
 	if got := ask("ruok"); got != "ruok is not executed because it is not in the whitelist.\n" {
-		t.Error(got)
+		t.Errorf("response to ruok with an empty whitelist = %q, want that it is not in the whitelist", got)
 	}
 	if got := ask("srvr"); !strings.HasPrefix(got, "Zookeeper version") {
-		t.Error(got)
+		t.Errorf(`response to srvr with an empty whitelist = %q, want the prefix "Zookeeper version"`, got)
 	}
 }
 
@@ -505,14 +505,14 @@ func TestClosedServerRejectsConnections(t *testing.T) {
 		t.Error("got a reply")
 	}
 	if _, err := s.Dial(t.Context()); !errors.Is(err, ErrClosed) {
-		t.Error(err)
+		t.Errorf("Dial after Close: error = %v, want ErrClosed", err)
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Serve(l); !errors.Is(err, ErrClosed) {
-		t.Error(err)
+		t.Errorf("Serve after Close = %v, want ErrClosed", err)
 	}
 }
 
@@ -537,7 +537,7 @@ func TestConcurrentClientsCountTogether(t *testing.T) {
 				version := f.Body.(*jute.GetDataResponse).Stat.Version
 				f, _, err = c.Call(jute.OpSetData, &jute.SetDataRequest{Path: "/counter", Version: version})
 				if err != nil || f.Err != jute.OK && f.Err != jute.ErrBadVersion {
-					t.Error(f, err)
+					t.Errorf("reply to setData = %+v, %v; want OK or ErrBadVersion", f, err)
 					return
 				}
 				if f.Err == jute.OK {

@@ -33,12 +33,12 @@ func TestTheTreeAndSessionsSurviveAReopen(t *testing.T) {
 	c = attach(t, s, jute.ConnectRequest{Timeout: 10000, SessionID: c.Resp.SessionID, Password: c.Resp.Password, LastZxidSeen: last.Zxid})
 	for p, want := range before {
 		if got := call(t, c, jute.OpGetData, &jute.PathWatchRequest{Path: p}, jute.OK).Body; string(jute.Marshal(got)) != string(jute.Marshal(want)) {
-			t.Errorf("%s: %+v, before %+v", p, got, want)
+			t.Errorf("%s after reopening = %+v, want %+v", p, got, want)
 		}
 	}
 	call(t, c, jute.OpExists, &jute.PathWatchRequest{Path: "/gone"}, jute.ErrNoNode)
 	if f := call(t, c, jute.OpCreate, create("/a/s-", "", jute.PersistentSequential), jute.OK); f.Body.(*jute.CreateResponse).Path != "/a/s-0000000001" || f.Zxid <= last.Zxid {
-		t.Errorf("%+v after %+v", f, last)
+		t.Errorf("sequential create after reopening = %+v at zxid %d, want /a/s-0000000001 at a zxid above %d", f.Body, f.Zxid, last.Zxid)
 	}
 	call(t, c, jute.OpCloseSession, nil, jute.OK)
 	c = connect(t, s)
@@ -50,6 +50,6 @@ func TestAStoreIsHeldByOneProcess(t *testing.T) {
 	o.Dir = t.TempDir()
 	open(t, o)
 	if _, err := Open(o); !errors.Is(err, ErrLocked) {
-		t.Fatal(err)
+		t.Fatalf("second Open of the directory: error = %v, want ErrLocked", err)
 	}
 }

@@ -133,10 +133,10 @@ func TestRelayKeepsTheIdentityOfTheClient(t *testing.T) {
 			return fmt.Sprint(f.Body.(*jute.WhoAmIResponse).IDs)
 		}
 		if got := identities(c.clients.dial(c.context(), fmt.Sprintf("m%d:2181", via.host))); !strings.Contains(got, "127.0.1.100") || strings.Contains(got, "super") {
-			c.Errorf("a client is %s", got)
+			c.Errorf("identities of a relayed client = %s, want its address 127.0.1.100 and no super", got)
 		}
 		if got := identities(via.DialAsOwner(c.context(), "broker")); !strings.Contains(got, "super") || !strings.Contains(got, "broker") {
-			c.Errorf("the owner is %s", got)
+			c.Errorf("identities of the owner = %s, want super and broker", got)
 		}
 	})
 }
@@ -205,7 +205,7 @@ func TestFollowersReplayEveryKindOfWrite(t *testing.T) {
 			c.must(err)
 		}
 		if _, err := zk.Multi(c.context(), zookeeper.CreateOp("/no", nil, jute.Persistent), zookeeper.CheckOp("/q", 7)); !errors.Is(err, jute.ErrBadVersion) {
-			c.Fatal(err)
+			c.Fatalf("multi with a failing version check: error = %v, want ErrBadVersion", err)
 		}
 		zk.Close()
 		elapse(2 * time.Second)
@@ -250,11 +250,11 @@ func TestInvalidPeerInputChangesNothing(t *testing.T) {
 			_, err = io.WriteString(nc, test.input)
 			c.must(errors.Join(err, nc.SetReadDeadline(time.Now().Add(time.Second))))
 			if got, err := io.ReadAll(nc); err != nil || !strings.Contains(string(got), test.want) {
-				c.Errorf("%q: got %q, %v", test.input, got, err)
+				c.Errorf("response to the peer input %q = %q, %v; want it to contain %q", test.input, got, err, test.want)
 			}
 		}
 		if s := lead.Status(); s.Term != before.Term || s.Commit != before.Commit || !s.Serving {
-			c.Errorf("%+v became %+v", before, s)
+			c.Errorf("leader status = %+v, want it serving with the term and commit of %+v", s, before)
 		}
 	})
 }
@@ -293,7 +293,7 @@ func TestHeldClientMaySendRequestsEarly(t *testing.T) {
 			_, err := zk.ReadFrame()
 			c.must(err)
 			if f, err := zk.Recv(); err != nil || f.Err != jute.OK {
-				c.Fatal(f.Err, err)
+				c.Fatalf("code of the early request = %v, %v; want OK", f.Err, err)
 			}
 		}
 	})
@@ -304,7 +304,7 @@ func TestLeaderIsNotItsOwnDuplicate(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
 		lead := c.startAll()
 		if _, err := lead.ask(c.context(), requestTimeout, peerAddr(lead.host), request{Kind: kindJoin}); isFatal(err) {
-			c.Fatal(err)
+			c.Fatalf("the leader's join request to itself: error = %v, want none that is fatal", err)
 		}
 	})
 }

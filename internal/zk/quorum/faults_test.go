@@ -302,7 +302,7 @@ func TestWritesAndBarrierReadsAreLinearizableUnderFaults(t *testing.T) {
 				}
 				for _, m := range c.all() {
 					if len(m.Failed()) > 0 {
-						c.Error(<-m.Failed())
+						c.Errorf("a node failed: %v", <-m.Failed())
 					}
 				}
 			})

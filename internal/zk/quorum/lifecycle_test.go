@@ -71,7 +71,7 @@ func TestFullRestartKeepsZnodesAndSessions(t *testing.T) {
 				c.must(zk.Barrier(c.context()))
 				after, err := zk.Set(c.context(), "/e", nil, 0)
 				if err != nil || after.Mzxid>>32 <= before.Mzxid>>32 {
-					c.Fatalf("zxid %#x after %#x: %v", after.Mzxid, before.Mzxid, err)
+					c.Fatalf("zxid after the restart = %#x, %v; want a later epoch than that of %#x", after.Mzxid, err, before.Mzxid)
 				}
 			})
 		})
@@ -92,7 +92,7 @@ func TestSingleServerGrowsToThree(t *testing.T) {
 			c.Fatalf("a single server in a member's directory: %v", err)
 		}
 		if files := old.files(); files[dataDir+"/version-2"] != markerText || files[dataDir+"/version-2.before-quorum/log.1"] == "" {
-			c.Fatalf("files: %v", slices.Collect(maps.Keys(files)))
+			c.Fatalf("files = %v, want the marker version-2 and the old log in version-2.before-quorum", slices.Collect(maps.Keys(files)))
 		}
 	})
 }
@@ -202,7 +202,7 @@ func TestWipingTwoNeverGivesAnEmptyClusterAndRecoveryEndsTheWait(t *testing.T) {
 			c.Error("a session survived the recovery")
 		}
 		if after, err := c.client(empty).Set(c.context(), "/a", nil, -1); err != nil || after.Mzxid>>32 < 1<<16 {
-			c.Errorf("zxid %#x, %v", after.Mzxid, err)
+			c.Errorf("zxid after the recovery = %#x, %v; want an epoch of at least 0x10000", after.Mzxid, err)
 		}
 	})
 }
@@ -223,7 +223,7 @@ func TestAllDirectoriesCorruptNeverGivesAnEmptyCluster(t *testing.T) {
 		first.waits("recover the quorum offline")
 		first.stop()
 		if stored, err := Recover(first.disk, dataDir); err != nil || !strings.Contains(stored.Corrupt, "invalid frame") {
-			c.Fatalf("%+v, %v", stored, err)
+			c.Fatalf("Recover = %+v, %v; want it to report an invalid frame", stored, err)
 		}
 		c.has(c.startAll(), "/a")
 	})
@@ -242,7 +242,7 @@ func TestLaggingFollowerFetchesASnapshot(t *testing.T) {
 		lead.edit(snapshotFile, func(b []byte) []byte { return b[:len(b)/2] }) // it must not be the one that is sent
 		c.startAll()
 		if !strings.Contains(c.logText(), "installing the leader's snapshot") || m.Status().DirectoryID != was || m.Usage().Znodes != lead.Usage().Znodes {
-			c.Fatalf("%+v", m.Status())
+			c.Fatalf("follower status = %+v, want the leader's snapshot installed with all znodes, and directory id %v kept", m.Status(), was)
 		}
 	})
 }
@@ -258,7 +258,7 @@ func TestVotersAreAddedAndRemoved(t *testing.T) {
 		added.start()
 		c.has(added, "/a")
 		if s := added.Status(); s.Role != Learner || !strings.Contains(s.Waiting, "metadata-quorum") {
-			c.Fatalf("%+v", s)
+			c.Fatalf("status of the new node = %+v, want a learner that waits for metadata-quorum", s)
 		}
 		if err := via.AddVoter(c.context(), Voter{4, peerAddr(2)}); !errors.Is(err, ErrRejected) {
 			c.Fatalf("adding a node with another's address: %v", err)
@@ -448,7 +448,7 @@ func TestDirectoryOfAnotherNodeIsRejected(t *testing.T) {
 		m.stop()
 		m.options.NodeID = 2
 		if err := m.open(); !errors.Is(err, ErrVoterList) || !strings.Contains(err.Error(), "belongs to node 3") {
-			c.Fatal(err)
+			c.Fatalf(`opening with another node id: error = %v, want ErrVoterList with "belongs to node 3"`, err)
 		}
 	})
 }
@@ -565,7 +565,7 @@ func TestStartupFailsWithNeitherADiskNorALeader(t *testing.T) {
 		m.failFor(time.Hour, vfs.OpWrite, func(int) error { return syscall.EIO })
 		m.start()
 		if err := m.Await(c.context()); !errors.Is(err, syscall.EIO) {
-			c.Fatal(err)
+			c.Fatalf("startup on a failing disk: error = %v, want EIO", err)
 		}
 	})
 }
@@ -577,7 +577,7 @@ func TestSoleVoterWithoutItsLogDoesNotStart(t *testing.T) {
 		m.stop()
 		c.must(m.disk.Remove(dataDir + "/quorum/log"))
 		if err := m.open(); !errors.Is(err, keeper.ErrCorrupt) || !strings.Contains(err.Error(), "restore a backup") {
-			c.Fatal(err)
+			c.Fatalf(`opening without the log: error = %v, want ErrCorrupt with "restore a backup"`, err)
 		}
 	})
 }
@@ -589,7 +589,7 @@ func TestSingleServerWithoutItsLogFoundsNoQuorum(t *testing.T) {
 			m.standalone("/a")
 			c.must(m.disk.RemoveAll(dataDir + removed))
 			if err := m.open(); !errors.Is(err, keeper.ErrCorrupt) {
-				c.Fatalf("without %s: %v", removed, err)
+				c.Fatalf("opening without %s: error = %v, want ErrCorrupt", removed, err)
 			}
 		})
 	}

@@ -83,7 +83,7 @@ func TestRemovedInvariantsAreFound(t *testing.T) {
 	list, binary := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "mutant")
 	must(os.WriteFile(list, encodeJSON(map[string]any{"Replace": replace}), 0o644))
 	if out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-overlay", list, "-o", binary).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("building the mutant failed: %v\n%s", err, out)
 	}
 	for _, m := range mutations {
 		t.Run("invariant "+m.invariant, func(t *testing.T) {

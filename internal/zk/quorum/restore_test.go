@@ -18,7 +18,7 @@ func (c *cluster) resynchronized(m *machine) {
 	setAside := func(m *machine) bool { ok, _ := vfs.Exists(m.disk, dataDir+"/quorum.old/log"); return ok }
 	c.until("the directory to be set aside", func() bool { return setAside(m) })
 	if m.Status().DigestMismatches == 0 {
-		c.Error("the difference is not counted")
+		c.Errorf("digest mismatches = 0, want the difference counted")
 	}
 	for _, o := range c.all() {
 		o.mismatches.Store(0)
@@ -69,7 +69,7 @@ func restoreCopies(c *cluster, elections int, snapshotBytes int64, writes int) {
 	c.until("the newest copy to be set aside", func() bool {
 		s := newest.Status()
 		if s.Serving && s.DigestMismatches == 0 {
-			c.Fatalf("it serves: %+v", s)
+			c.Fatalf("status of the newest copy = %+v, want it not serving, or a digest mismatch", s)
 		}
 		return s.DigestMismatches > 0
 	})

@@ -45,7 +45,7 @@ func (c *cluster) healthy(machines ...*machine) {
 	elapse(2 * reportInterval)
 	for _, m := range machines {
 		if s := m.Status(); !s.Serving || len(m.Failed()) > 0 {
-			c.Fatalf("machine %d: %+v", m.host, s)
+			c.Fatalf("status of machine %d = %+v, want it serving without a failure", m.host, s)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func TestEmptyNodeJoinsTheMajorityRatherThanARecoveredCopy(t *testing.T) {
 		probes = append(probes, probe{Voter: Voter{ID: old.NodeID}, from: old, leaderAddr: "m1"})
 	}
 	if v := decide(self, probes, 5); v.join == nil || v.join.quorum != "old" {
-		t.Fatalf("%+v", v)
+		t.Fatalf(`decision = %+v with join %+v, want to join the quorum "old"`, v, v.join)
 	}
 }
 
@@ -145,7 +145,7 @@ func TestRecoveredVoterTakesItsVotersFromItsList(t *testing.T) {
 		c.add(4, 1, 4, 5)
 		c.add(5, 1, 4, 5)
 		if s := c.startAll().Status(); idList(s.Voters) != "1, 4, 5" {
-			c.Fatalf("%+v", s)
+			c.Fatalf("status after the recovery = %+v, want the voters 1, 4 and 5", s)
 		}
 		c.has(c.machines[5], "/a")
 	})
@@ -163,7 +163,7 @@ func TestNodeWithOneMistypedAddressIsNotAdmitted(t *testing.T) {
 			stranger.waits("has found only node 1 of the voters 1, 2, 3")
 			restarting.start()
 			if s := c.settled(c.all()[:3]...).Status(); len(s.Members) != 3 || len(stranger.files()) > 0 {
-				c.Fatalf("%+v", s)
+				c.Fatalf("quorum status = %+v, want 3 members, and no files on the mistyped node", s)
 			}
 		})
 	}
@@ -196,7 +196,7 @@ func TestStaleAddressOfAnotherClusterStopsNobody(t *testing.T) {
 			}
 		}
 		if s := foreign.Status(); len(s.Members) != 1 {
-			c.Fatalf("%+v", s)
+			c.Fatalf("status of the other cluster = %+v, want 1 member", s)
 		}
 	})
 }

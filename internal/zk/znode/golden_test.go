@@ -80,7 +80,7 @@ func recode(path string, data []byte) (gotPath string, out []byte, err error) {
 func TestNodesOfRealClustersAreReadAndWrittenEqual(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) != 3 {
-		t.Fatal(files, err)
+		t.Fatalf("captured clusters = %v, %v; want 3 files", files, err)
 	}
 	for _, name := range files {
 		f, err := os.Open(name)
@@ -95,7 +95,7 @@ func TestNodesOfRealClustersAreReadAndWrittenEqual(t *testing.T) {
 			path, data := fields[0], fields[3]
 			gotPath, out, err := recode(path, []byte(data))
 			if err != nil {
-				t.Errorf("%s: %s: %v", name, path, err)
+				t.Errorf("%s: decoding and encoding %s failed: %v", name, path, err)
 				continue
 			}
 			if gotPath != path {
@@ -113,13 +113,13 @@ func equalJSON(t *testing.T, what string, got, want []byte) {
 	t.Helper()
 	var g, w any
 	if err := json.Unmarshal(got, &g); err != nil {
-		t.Errorf("%s: %s: %v", what, got, err)
+		t.Errorf("%s: the encoded data %s is not JSON: %v", what, got, err)
 		return
 	}
 	if err := json.Unmarshal(want, &w); err != nil {
-		t.Fatalf("%s: %s: %v", what, want, err)
+		t.Fatalf("%s: the expected data %s is not JSON: %v", what, want, err)
 	}
 	if !reflect.DeepEqual(g, w) {
-		t.Errorf("%s:\n got %s\nwant %s", what, got, want)
+		t.Errorf("%s: encoded JSON = %s, want %s", what, got, want)
 	}
 }

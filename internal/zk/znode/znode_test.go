@@ -17,9 +17,9 @@ func check[T any](t *testing.T, what string, decode func([]byte) (T, error), dat
 	t.Helper()
 	got, err := decode([]byte(data))
 	if err != nil {
-		t.Errorf("%s: %v", what, err)
+		t.Errorf("%s: decoding failed: %v", what, err)
 	} else if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s:\n got %+v\nwant %+v", what, got, want)
+		t.Errorf("%s: decoded value = %+v, want %+v", what, got, want)
 	}
 }
 
@@ -27,7 +27,7 @@ func expectError[T any](t *testing.T, what string, decode func([]byte) (T, error
 	t.Helper()
 	got, err := decode([]byte(data))
 	if !errors.Is(err, cause) {
-		t.Errorf("%s: got %+v, %v, want %v", what, got, err, cause)
+		t.Errorf("%s: decoded value = %+v, %v; want the error %v", what, got, err, cause)
 	}
 	if err != nil && !reflect.ValueOf(got).IsZero() {
 		t.Errorf("%s: a value beside the error: %+v", what, got)
@@ -73,7 +73,7 @@ func TestBrokerEncodeChoosesTheLayoutOfItsVersion(t *testing.T) {
 		5: `{"features":{},"listener_security_protocol_map":{"SSL":"SSL","IN":"PLAINTEXT"},"endpoints":["SSL://h:9093","IN://[fe80::1]:9092"],"rack":"r\"1","jmx_port":-1,"port":9092,"host":"fe80::1","version":5,"timestamp":"7"}`,
 	} {
 		if got := string(NewBroker(version, endpoints, ptr(`r"1`), 7).Encode()); got != want {
-			t.Errorf("v%d:\n got %s\nwant %s", version, got, want)
+			t.Errorf("encoded broker v%d = %s, want %s", version, got, want)
 		}
 	}
 	got := string(NewBroker(5, endpoints[:1], nil, 7).Encode())
@@ -93,16 +93,16 @@ func TestTopicVersions(t *testing.T) {
 		0: {Replicas: []int32{2, 1, 3}, Adding: []int32{2}, Removing: []int32{1, 3}}, 10: {Replicas: []int32{1}}, 9: {Replicas: []int32{}}}}
 	text := `{"removing_replicas":{"0":[1,3]},"partitions":{"0":[2,1,3],"9":[],"10":[1]},"topic_id":"u6PVSPhlRpKMF2gjjCN3jg","adding_replicas":{"0":[2]},"version":3}`
 	if got := string(moving.Encode()); got != text {
-		t.Errorf("v3:\n got %s\nwant %s", got, text)
+		t.Errorf("encoded topic v3 = %s, want %s", got, text)
 	}
 	check(t, "v3", DecodeTopic, text, moving)
 	moving.Version = 2
 	if got, want := string(moving.Encode()), `{"removing_replicas":{"0":[1,3]},"partitions":{"0":[2,1,3],"9":[],"10":[1]},"adding_replicas":{"0":[2]},"version":2}`; got != want {
-		t.Errorf("v2:\n got %s\nwant %s", got, want)
+		t.Errorf("encoded topic v2 = %s, want %s", got, want)
 	}
 	moving.Version = 1
 	if got, want := string(moving.Encode()), `{"partitions":{"0":[2,1,3],"9":[],"10":[1]},"version":1}`; got != want {
-		t.Errorf("v1:\n got %s\nwant %s", got, want)
+		t.Errorf("encoded topic v1 = %s, want %s", got, want)
 	}
 	check(t, "empty", DecodeTopic, `{}`, Topic{Partitions: map[int32]Assignment{}})
 	check(t, "last double counts", DecodeTopic, `{"partitions":{"0":[1]},"partitions":{"1":[2]}}`,
@@ -123,13 +123,13 @@ func TestPartitionState(t *testing.T) {
 	state := PartitionState{Leader: 0, LeaderEpoch: 64, ControllerEpoch: 61, ISR: []int32{0, 2, 1}}
 	check(t, "a broker of 2.x", DecodePartitionState, text, state)
 	if got := string(state.Encode()); got != text {
-		t.Errorf("got %s\nwant %s", got, text)
+		t.Errorf("encoded partition state = %s, want %s", got, text)
 	}
 	text = `{"controller_epoch":1,"leader":-1,"version":1,"leader_epoch":2,"isr":[3],"leader_recovery_state":1}`
 	state = PartitionState{Leader: NoLeader, LeaderEpoch: 2, ControllerEpoch: 1, ISR: []int32{3}, RecoveryState: Recovering}
 	check(t, "recovering", DecodePartitionState, text, state)
 	if got := string(state.Encode()); got != text {
-		t.Errorf("got %s\nwant %s", got, text)
+		t.Errorf("encoded partition state = %s, want %s", got, text)
 	}
 	for _, bad := range []string{
 		`{"controller_epoch":1,"leader":1,"version":1,"leader_epoch":0}`,
@@ -181,17 +181,17 @@ func TestConfigEntities(t *testing.T) {
 			t.Errorf("%+v: path %q, want %q", want, got, path)
 		}
 		if got, err := ParseEntityPath(path); err != nil || got != want {
-			t.Errorf("%q: %+v, %v, want %+v", path, got, err, want)
+			t.Errorf("ParseEntityPath(%q) = %+v, %v; want %+v", path, got, err, want)
 		}
 		check(t, path, DecodeConfigChange, string(EncodeConfigChange(want)), want)
 	}
 	for _, bad := range []string{"", "topics", "topics/", "topics/a/b", "users/u/topics/t", "clients/c/clients/d", "users/u/clients/", "x/y", "users/%2", "users/%zz"} {
 		if got, err := ParseEntityPath(bad); !errors.Is(err, ErrPath) {
-			t.Errorf("%q: %+v, %v", bad, got, err)
+			t.Errorf("ParseEntityPath(%q) = %+v, %v; want ErrPath", bad, got, err)
 		}
 	}
 	if got := UserClientsPath(star); got != "/config/users/"+encoded+"/clients" {
-		t.Error(got)
+		t.Errorf("UserClientsPath = %s, want /config/users/%s/clients", got, encoded)
 	}
 }
 
@@ -212,7 +212,7 @@ func TestConfig(t *testing.T) {
 	config := map[string]string{"b": "1,2", "a": "\"\\\n\x02\u00e9<>&"}
 	want := `{"version":1,"config":{"a":"\"\\\n\u0002` + "\u00e9" + `<>&","b":"1,2"}}`
 	if got := string(EncodeConfig(config)); got != want {
-		t.Errorf("got %s\nwant %s", got, want)
+		t.Errorf("encoded config = %s, want %s", got, want)
 	}
 	for _, bad := range []string{`{"config":{"a":1}}`, `{"config":{"a":null}}`, `{"config":[]}`, "{\"config\":{\"a\":\"\xff\"}}",
 		"{\"config\":{\"a\":\"\n\"}}", `{"config":{"a":"\x"}}`, `{"config":{"a":"\u12"}}`, `{"config":{"a":"`, `{"config":{"a":"\`,
@@ -226,7 +226,7 @@ func TestAdminNodes(t *testing.T) {
 	reassign := []Reassignment{{a, []int32{1, 2}}, {b, []int32{}}}
 	text := `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1,2]},{"topic":"u","partition":3,"replicas":[]}]}`
 	if got := string(EncodeReassignments(reassign)); got != text {
-		t.Errorf("got %s", got)
+		t.Errorf("encoded reassignments = %s, want %s", got, text)
 	}
 	check(t, "reassign", DecodeReassignments, text, reassign)
 	check(t, "reassign with log_dirs", DecodeReassignments, `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1,2],"log_dirs":["any","any"]}]}`, reassign[:1])
@@ -234,14 +234,14 @@ func TestAdminNodes(t *testing.T) {
 	list := []wire.TopicPartition{a, b}
 	text = `{"version":1,"partitions":[{"topic":"t","partition":0},{"topic":"u","partition":3}]}`
 	if got := string(EncodePreferredElection(list)); got != text {
-		t.Errorf("got %s", got)
+		t.Errorf("encoded preferred election = %s, want %s", got, text)
 	}
 	check(t, "election", DecodePreferredElection, text, list)
 	check(t, "isr", DecodeISRChange, text, list)
 	expectError(t, "election", DecodePreferredElection, `{"partitions":[{"topic":"t"}]}`, ErrFormat)
 	check(t, "log dir", DecodeLogDirEvent, string(EncodeLogDirEvent(4)), 4)
 	if got := string(EncodeLogDirEvent(4)); got != `{"version":1,"broker":4,"event":1}` {
-		t.Errorf("got %s", got)
+		t.Errorf(`encoded log directory event = %s, want {"version":1,"broker":4,"event":1}`, got)
 	}
 }
 
@@ -249,13 +249,13 @@ func TestFeatureVersions(t *testing.T) {
 	v1 := Features{Version: 1, Status: FeaturesEnabled, Features: map[string]FeatureLevels{"f": {1, 3}}}
 	text := `{"features":{"f":{"min_version_level":1,"max_version_level":3}},"version":1,"status":1}`
 	if got := string(v1.Encode()); got != text {
-		t.Errorf("got %s", got)
+		t.Errorf("encoded features v1 = %s, want %s", got, text)
 	}
 	check(t, "v1", DecodeFeatures, text, v1)
 	v2 := Features{Version: 2, Status: FeaturesEnabled, Features: map[string]FeatureLevels{"f": {0, 1}}}
 	text = `{"features":{"f":{"max_version_level":1}},"version":2,"status":1}`
 	if got := string(v2.Encode()); got != text {
-		t.Errorf("got %s", got)
+		t.Errorf("encoded features v2 = %s, want %s", got, text)
 	}
 	check(t, "v2", DecodeFeatures, text, v2)
 	expectError(t, "v1 without min", DecodeFeatures, `{"features":{"f":{"max_version_level":1}},"version":1,"status":1}`, ErrFormat)
@@ -266,11 +266,11 @@ func TestFeatureVersions(t *testing.T) {
 func TestProducerIDBlocks(t *testing.T) {
 	first := FirstProducerIDs(2)
 	if got := string(first.Encode()); got != `{"version":1,"broker":2,"block_start":"0","block_end":"999"}` {
-		t.Errorf("got %s", got)
+		t.Errorf(`encoded first block = %s, want version 1 with broker 2 and the ids "0" to "999"`, got)
 	}
 	next, ok := first.Next(1)
 	if want := (ProducerIDs{1, 1000, 1999}); !ok || next != want {
-		t.Errorf("next: %+v", next)
+		t.Errorf("next block = %+v, %t; want %+v", next, ok, want)
 	}
 	if _, ok := (ProducerIDs{End: 9223372036854775000}).Next(1); ok {
 		t.Error("a block beyond the last id")
@@ -283,7 +283,7 @@ func TestConsumerNodes(t *testing.T) {
 	c := ConsumerRegistration{map[string]int32{"t1": 1}, PatternStatic, 1533452008040}
 	text := `{"version":1,"subscription":{"t1":1},"pattern":"static","timestamp":"1533452008040"}`
 	if got := string(c.Encode()); got != text {
-		t.Errorf("got %s", got)
+		t.Errorf("encoded consumer registration = %s, want %s", got, text)
 	}
 	check(t, "consumer", DecodeConsumerRegistration, text, c)
 	check(t, "wildcard", DecodeConsumerRegistration, `{"version": 1, "subscription": {"a.*|b": 2}, "pattern": "white_list", "timestamp": "x"}`,
@@ -291,10 +291,10 @@ func TestConsumerNodes(t *testing.T) {
 	expectError(t, "consumer", DecodeConsumerRegistration, `{"version":1,"pattern":"static"}`, ErrFormat)
 	id := ConsumerID("g", "host", 1533452008040, 0xabc)
 	if id != "g_host-1533452008040-00000abc" {
-		t.Error(id)
+		t.Errorf("consumer id = %s, want g_host-1533452008040-00000abc", id)
 	}
 	if got := ConsumerThreadID(id, 1); got != "g_host-1533452008040-00000abc-1" {
-		t.Error(got)
+		t.Errorf("consumer thread id = %s, want g_host-1533452008040-00000abc-1", got)
 	}
 	for got, want := range map[string]string{
 		ConsumerIDPath("g", id):          "/consumers/g/ids/" + id,
@@ -302,7 +302,7 @@ func TestConsumerNodes(t *testing.T) {
 		ConsumerOffsetPath("g", "t", 12): "/consumers/g/offsets/t/12",
 	} {
 		if got != want {
-			t.Errorf("got %s, want %s", got, want)
+			t.Errorf("consumer path = %s, want %s", got, want)
 		}
 	}
 	check(t, "offset", DecodeConsumerOffset, string(EncodeConsumerOffset(1<<40)), 1<<40)
@@ -314,7 +314,7 @@ func TestACLs(t *testing.T) {
 	entries := []ACLEntry{{"User:alice", "Allow", "Read", "*"}, {"User:CN=a,O=\"b\"", "Deny", "DescribeConfigs", "10.0.0.1"}}
 	text := `{"version":1,"acls":[{"principal":"User:alice","permissionType":"Allow","operation":"Read","host":"*"},{"principal":"User:CN=a,O=\"b\"","permissionType":"Deny","operation":"DescribeConfigs","host":"10.0.0.1"}]}`
 	if got := string(EncodeACLs(entries)); got != text {
-		t.Errorf("got %s", got)
+		t.Errorf("encoded ACLs = %s, want %s", got, text)
 	}
 	check(t, "acls", DecodeACLs, text, entries)
 	check(t, "empty", DecodeACLs, "", nil)
@@ -324,21 +324,21 @@ func TestACLs(t *testing.T) {
 	literal := ACLResource{"TransactionalId", "a:b", Literal}
 	prefixed := ACLResource{"Topic", "n/\"", Prefixed}
 	if got := literal.Path(); got != "/kafka-acl/TransactionalId/a:b" {
-		t.Error(got)
+		t.Errorf("path of a literal resource = %s, want /kafka-acl/TransactionalId/a:b", got)
 	}
 	if got := prefixed.Path(); got != `/kafka-acl-extended/prefixed/Topic/n/"` {
-		t.Error(got)
+		t.Errorf(`path of a prefixed resource = %s, want /kafka-acl-extended/prefixed/Topic/n/"`, got)
 	}
 	for _, r := range []ACLResource{literal, prefixed} {
 		if got, err := ParseACLPath(r.Path()); err != nil || got != r {
-			t.Errorf("%+v, %v", got, err)
+			t.Errorf("resource parsed from its path = %+v, %v; want %+v", got, err, r)
 		}
 	}
 	if got := string(EncodeACLChange(literal)); got != "TRANSACTIONAL_ID:a:b" {
-		t.Error(got)
+		t.Errorf("change of a literal resource = %s, want TRANSACTIONAL_ID:a:b", got)
 	}
 	if got := string(EncodeACLChange(prefixed)); got != `{"version":1,"resourceType":"TOPIC","name":"n/\"","patternType":"PREFIXED"}` {
-		t.Error(got)
+		t.Errorf("change of a prefixed resource = %s, want version 1 with TOPIC, the escaped name and PREFIXED", got)
 	}
 	check(t, "literal", DecodeACLChange, "TRANSACTIONAL_ID:a:b", literal)
 	check(t, "literal, other case", DecodeACLChange, "TransactionalId:a:b", literal)
@@ -347,7 +347,7 @@ func TestACLs(t *testing.T) {
 	expectError(t, "no type", DecodeACLChange, "X:y", ErrFormat)
 	expectError(t, "pattern", DecodeExtendedACLChange, `{"version":1,"resourceType":"TOPIC","name":"n","patternType":"ANY"}`, ErrFormat)
 	if got := ACLChangesPath(Prefixed) + ACLChangesPath(Literal); got != "/kafka-acl-extended-changes/kafka-acl-changes" {
-		t.Error(got)
+		t.Errorf("paths of prefixed and literal changes = %s, want /kafka-acl-extended-changes and /kafka-acl-changes", got)
 	}
 }
 
@@ -355,14 +355,14 @@ func TestDelegationTokenVersions(t *testing.T) {
 	v1 := DelegationToken{Version: 1, ID: "id", Owner: "User:a", Requester: "User:a", Renewers: []string{"User:b c"}, IssueTimestamp: 1533452008040, MaxTimestamp: 2, ExpiryTimestamp: 3}
 	text := `{"version":1,"owner":"User%3Aa","renewers":["User%3Ab%20c"],"issueTimestamp":1533452008040,"maxTimestamp":2,"expiryTimestamp":3,"tokenId":"id"}`
 	if got := string(v1.Encode()); got != text {
-		t.Errorf("got %s", got)
+		t.Errorf("encoded token v1 = %s, want %s", got, text)
 	}
 	check(t, "v1", DecodeDelegationToken, text, v1)
 	v3 := v1
 	v3.Version, v3.Requester, v3.Renewers = 3, "User:r", []string{}
 	text = `{"version":3,"owner":"User%3Aa","tokenRequester":"User%3Ar","renewers":[],"issueTimestamp":1533452008040,"maxTimestamp":2,"expiryTimestamp":3,"tokenId":"id"}`
 	if got := string(v3.Encode()); got != text {
-		t.Errorf("got %s", got)
+		t.Errorf("encoded token v3 = %s, want %s", got, text)
 	}
 	check(t, "v3", DecodeDelegationToken, text, v3)
 	expectError(t, "v4", DecodeDelegationToken, strings.Replace(text, ":3,", ":4,", 1), ErrVersion)
@@ -372,12 +372,12 @@ func TestDelegationTokenVersions(t *testing.T) {
 func TestSCRAMCredentialErrorsHideTheSecret(t *testing.T) {
 	c := SCRAMCredential{"c2FsdA==", "c3RvcmVk", "c2VydmVy", 4096}
 	if got, err := ParseSCRAMCredential(c.String()); err != nil || got != c {
-		t.Errorf("%+v, %v", got, err)
+		t.Errorf("parsed credential = %+v, %v; want %+v", got, err, c)
 	}
 	for _, bad := range []string{"", "secret", "salt=secret,stored_key=secret,server_key=secret,iterations=secret",
 		"salt=secret,stored_key=,server_key=secret,iterations=1", "salt=secret,stored_key=secret,server_key=secret,secret=1"} {
 		if _, err := ParseSCRAMCredential(bad); !errors.Is(err, ErrFormat) || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%q: %v", bad, err)
+			t.Errorf("ParseSCRAMCredential(%q): error = %v, want ErrFormat without the secret", bad, err)
 		}
 	}
 }
@@ -386,7 +386,7 @@ func TestBootPathsComeInKafkasOrder(t *testing.T) {
 	want := "/consumers /brokers/ids /brokers/topics /config/changes /admin/delete_topics /brokers/seqid /isr_change_notification " +
 		"/latest_producer_id_block /log_dir_event_notification /config/topics /config/clients /config/users /config/brokers /config/ips"
 	if got := strings.Join(BootPaths(), " "); got != want {
-		t.Errorf("got %s\nwant %s", got, want)
+		t.Errorf("boot paths = %s, want %s", got, want)
 	}
 }
 
@@ -394,7 +394,7 @@ func TestSecurePaths(t *testing.T) {
 	for path, want := range map[string]bool{"/config/users/a": true, "/config/brokers": true, "/delegation_token/tokens/x": true,
 		"/config/topics/t": false, "/brokers/ids/1": false} {
 		if got := Sensitive(path); got != want {
-			t.Errorf("%s: %v", path, got)
+			t.Errorf("Sensitive(%q) = %t, want %t", path, got, want)
 		}
 	}
 	if !WorldWritable("/consumers") || WorldWritable("/brokers") {
@@ -404,15 +404,15 @@ func TestSecurePaths(t *testing.T) {
 
 func TestSequence(t *testing.T) {
 	if n, err := Sequence("config_change_0000000012", ConfigChangePrefix); n != 12 || err != nil {
-		t.Error(n, err)
+		t.Errorf("sequence number = %d, %v; want 12", n, err)
 	}
 	// ZooKeeper's counter wraps at 2^31 and is then printed with its sign.
 	if n, err := Sequence("config_change_-2147483648", ConfigChangePrefix); n != -2147483648 || err != nil {
-		t.Error(n, err)
+		t.Errorf("wrapped sequence number = %d, %v; want -2147483648", n, err)
 	}
 	for _, bad := range []string{"", "x", "config_change_", "config_change_x"} {
 		if _, err := Sequence(bad, ConfigChangePrefix); !errors.Is(err, ErrPath) {
-			t.Error(bad, err)
+			t.Errorf("Sequence(%q): error = %v, want ErrPath", bad, err)
 		}
 	}
 }
@@ -469,7 +469,7 @@ func TestCorruptDataIsRejectedWithADocumentedError(t *testing.T) {
 		for n := range len(text) + 1 {
 			for name, decode := range decoders {
 				if err := decode([]byte(text[:n])); !documented(err) {
-					t.Fatalf("%s of %q: %v", name, text[:n], err)
+					t.Fatalf("decoder %s on %q: error = %v, want none or a documented one", name, text[:n], err)
 				}
 			}
 		}
@@ -480,7 +480,7 @@ func TestCorruptDataIsRejectedWithADocumentedError(t *testing.T) {
 			}
 			for name, decode := range decoders {
 				if err := decode(data); !documented(err) {
-					t.Fatalf("%s of %q: %v", name, data, err)
+					t.Fatalf("decoder %s on %q: error = %v, want none or a documented one", name, data, err)
 				}
 			}
 		}
@@ -494,19 +494,19 @@ func FuzzDecoders(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for name, decode := range decoders {
 			if err := decode(data); !documented(err) {
-				t.Fatalf("%s: %v", name, err)
+				t.Fatalf("decoder %s: error = %v, want none or a documented one", name, err)
 			}
 		}
 		// Invariant 5.
 		if topic, err := DecodeTopic(data); err == nil {
 			topic.Version = 3
 			if again, err := DecodeTopic(topic.Encode()); err != nil || !reflect.DeepEqual(again, topic) {
-				t.Fatalf("%+v, %v, want %+v", again, err, topic)
+				t.Fatalf("topic after encoding and decoding = %+v, %v; want %+v", again, err, topic)
 			}
 		}
 		if config, err := DecodeConfig(data); err == nil {
 			if again, err := DecodeConfig(EncodeConfig(config)); err != nil || !reflect.DeepEqual(again, config) {
-				t.Fatalf("%q, %v, want %q", again, err, config)
+				t.Fatalf("config after encoding and decoding = %q, %v; want %q", again, err, config)
 			}
 		}
 	})

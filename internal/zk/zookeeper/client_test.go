@@ -25,16 +25,16 @@ func TestConnectStrings(t *testing.T) {
 	} {
 		servers, chroot, err := parseConnect(connect)
 		if got := strings.Join(servers, ",") + " " + chroot; err != nil || got != want {
-			t.Errorf("%q: %q, %v, want %q", connect, got, err, want)
+			t.Errorf("servers and chroot of %q = %q, %v; want %q", connect, got, err, want)
 		}
 	}
 	servers, _, _ := parseConnect("a:1,b:2,c:3")
 	if len(servers) != 3 {
-		t.Error(servers)
+		t.Errorf("parsed servers = %v, want 3", servers)
 	}
 	for _, bad := range []string{"", "/", ",", "h:", ":1", "h:1/a/", "h:1/a//b", "h:1/../x", "a:b:c"} {
 		if _, err := New(Options{Connect: bad}); !errors.Is(err, ErrConnect) {
-			t.Errorf("%q: %v", bad, err)
+			t.Errorf("connect string %q: error = %v, want ErrConnect", bad, err)
 		}
 	}
 }
@@ -46,7 +46,7 @@ func TestPathsAreCheckedAsZooKeeperDoes(t *testing.T) {
 		"/a\x00": false, "/a\n": false, "/\u007f": false, "/\u009f": false, "/\ue000": false, "/\ufff0": false, "/\xff": false,
 	} {
 		if err := ValidatePath(path); (err == nil) != ok || err != nil && !errors.Is(err, jute.ErrBadArguments) {
-			t.Errorf("%q: %v", path, err)
+			t.Errorf("ValidatePath(%q) = %v, want ErrBadArguments: %t", path, err, !ok)
 		}
 	}
 	f := newFake(t)
@@ -54,7 +54,7 @@ func TestPathsAreCheckedAsZooKeeperDoes(t *testing.T) {
 	for _, op := range []Op{GetOp("x", false), {}, CheckOp("/a", 1), MultiOp(GetOp("/a", false)), MultiReadOp(GetOp("/a", true)),
 		MultiReadOp(DeleteOp("/a", 0)), MultiOp(CreateOp("/a/", nil, Persistent)), CreateOp("/a/", nil, Ephemeral)} {
 		if _, err := c.Do(t.Context(), op); !errors.Is(err, jute.ErrBadArguments) {
-			t.Errorf("%+v: %v", op, err)
+			t.Errorf("invalid operation %+v: error = %v, want ErrBadArguments", op, err)
 		}
 	}
 }
@@ -88,13 +88,13 @@ func TestMalformedRepliesCloseTheConnection(t *testing.T) {
 			xid := p.request(jute.OpGetData)
 			p.raw(reply(xid))
 			if _, err := call.Wait(t.Context()); !errors.Is(err, jute.ErrConnectionLoss) {
-				t.Error(err)
+				t.Errorf("call with a malformed reply: error = %v, want ErrConnectionLoss", err)
 			}
 			nextEvent(t, c, Event{jute.EventNone, jute.StateDisconnected, ""})
 			// And it comes back, in its session.
 			_, request := f.welcome()
 			if request.SessionID != 7 || string(request.Password) != "0123456789abcdef" {
-				t.Errorf("%+v", request)
+				t.Errorf("next connect request = %+v, want session 7 with its password", request)
 			}
 			nextEvent(t, c, Event{jute.EventNone, jute.StateSyncConnected, ""})
 		})
@@ -108,7 +108,7 @@ func TestAFrameCutShortFailsTheCallsBehindIt(t *testing.T) {
 	xid := p.request(jute.OpExists)
 	p.send(&jute.ReplyHeader{Xid: xid, Zxid: 12}, &jute.Stat{Version: 3})
 	if r, err := calls[0].Wait(t.Context()); err != nil || r.Stat.Version != 3 {
-		t.Fatal(r, err)
+		t.Fatalf("result of the first call = %+v, %v; want version 3", r, err)
 	}
 	p.request(jute.OpDelete)
 	p.request(jute.OpDelete)
@@ -116,12 +116,12 @@ func TestAFrameCutShortFailsTheCallsBehindIt(t *testing.T) {
 	p.nc.Close()
 	for _, call := range calls[1:] {
 		if _, err := call.Wait(t.Context()); !errors.Is(err, jute.ErrConnectionLoss) {
-			t.Error(err)
+			t.Errorf("call behind a truncated frame: error = %v, want ErrConnectionLoss", err)
 		}
 	}
 	// What the client saw goes into the next connect request.
 	if _, request := f.welcome(); request.LastZxidSeen != 12 {
-		t.Errorf("%+v", request)
+		t.Errorf("last zxid in the next connect request = %d, want 12", request.LastZxidSeen)
 	}
 }
 
@@ -129,12 +129,12 @@ func TestCallsWithoutAConnectionFailAtOnce(t *testing.T) {
 	f := newFake(t)
 	c := f.client("x:1")
 	if _, _, err := c.Get(t.Context(), "/a"); !errors.Is(err, jute.ErrConnectionLoss) {
-		t.Error(err)
+		t.Errorf("Get without a connection: error = %v, want ErrConnectionLoss", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := c.Start(ctx); !errors.Is(err, context.Canceled) {
-		t.Error(err)
+		t.Errorf("Start with a canceled context = %v, want context.Canceled", err)
 	}
 }
 
@@ -149,7 +149,7 @@ func TestStartSaysWhyItCouldNotConnect(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		if err := c.Start(ctx); !errors.Is(err, dialErr) || !errors.Is(err, context.DeadlineExceeded) {
-			t.Error(err)
+			t.Errorf("Start = %v, want both DeadlineExceeded and %v", err, dialErr)
 		}
 	})
 }
@@ -182,7 +182,7 @@ func TestAllServersAreTriedInTurn(t *testing.T) {
 		seen[<-asked]++
 	}
 	if seen["a:1"] == 0 || seen["c:3"] == 0 || seen["b:2"] != 2 {
-		t.Error(seen)
+		t.Errorf("dials by server = %v, want each at least once and b:2 twice", seen)
 	}
 }
 
@@ -193,15 +193,15 @@ func TestACancelledCallKeepsTheOrderOfTheOthers(t *testing.T) {
 	first, second := c.Go(GetOp("/1", false)), c.Go(GetOp("/2", false))
 	cancel()
 	if _, err := first.Wait(ctx); !errors.Is(err, context.Canceled) {
-		t.Error(err)
+		t.Errorf("Wait with a canceled context: error = %v, want context.Canceled", err)
 	}
 	if _, _, err := c.Get(ctx, "/3"); !errors.Is(err, context.Canceled) { // never sent
-		t.Error(err)
+		t.Errorf("Get with a canceled context: error = %v, want context.Canceled", err)
 	}
 	p.send(&jute.ReplyHeader{Xid: p.request(jute.OpGetData)}, &jute.GetDataResponse{Data: []byte("1")})
 	p.send(&jute.ReplyHeader{Xid: p.request(jute.OpGetData)}, &jute.GetDataResponse{Data: []byte("2")})
 	if r, err := second.Wait(t.Context()); err != nil || string(r.Data) != "2" {
-		t.Errorf("%+v %v", r, err)
+		t.Errorf(`result of the second call = %+v, %v; want the data "2"`, r, err)
 	}
 }
 
@@ -217,7 +217,7 @@ func TestAnExpiredSessionFailsAllAndSendsNothingUntilRenewed(t *testing.T) {
 	p.request(jute.OpGetData)
 	p.nc.Close()
 	if _, err := lost.Wait(t.Context()); !errors.Is(err, jute.ErrConnectionLoss) {
-		t.Error(err)
+		t.Errorf("call on a closed connection: error = %v, want ErrConnectionLoss", err)
 	}
 	p = f.accept()
 	p.receive(&jute.ConnectRequest{})
@@ -225,16 +225,16 @@ func TestAnExpiredSessionFailsAllAndSendsNothingUntilRenewed(t *testing.T) {
 	nextEvent(t, c, Event{jute.EventNone, jute.StateDisconnected, ""})
 	nextEvent(t, c, Event{jute.EventNone, jute.StateExpired, ""})
 	if _, _, err := c.Get(t.Context(), "/a"); !errors.Is(err, jute.ErrSessionExpired) {
-		t.Error(err)
+		t.Errorf("Get in an expired session: error = %v, want ErrSessionExpired", err)
 	}
 	if err := c.Retry(t.Context(), func() error { return jute.ErrConnectionLoss }); !errors.Is(err, jute.ErrSessionExpired) {
-		t.Error(err)
+		t.Errorf("Retry in an expired session = %v, want ErrSessionExpired", err)
 	}
 	renewed := make(chan error, 1)
 	go func() { renewed <- c.Renew(t.Context()) }()
 	p, request := f.welcome()
 	if request.SessionID != 0 || request.LastZxidSeen != 0 || strings.Trim(string(request.Password), "\x00") != "" {
-		t.Errorf("%+v", request)
+		t.Errorf("connect request of Renew = %+v, want no session id, zxid or password", request)
 	}
 	if err := <-renewed; err != nil {
 		t.Fatal(err)
@@ -251,7 +251,7 @@ func TestAReplyThatSaysExpiredEndsTheSession(t *testing.T) {
 	p.send(&jute.ReplyHeader{Xid: p.request(jute.OpGetData), Err: jute.ErrSessionExpired})
 	for _, call := range calls {
 		if _, err := call.Wait(t.Context()); !errors.Is(err, jute.ErrSessionExpired) {
-			t.Error(err)
+			t.Errorf("pending call: error = %v, want ErrSessionExpired", err)
 		}
 	}
 	nextEvent(t, c, Event{jute.EventNone, jute.StateExpired, ""})
@@ -285,7 +285,7 @@ func TestWatchesAreSetAgainInFramesBelow128KiB(t *testing.T) {
 	p.nc.Close()
 	p, request := f.welcome()
 	if request.LastZxidSeen != 9 {
-		t.Errorf("%+v", request)
+		t.Errorf("last zxid in the next connect request = %d, want 9", request.LastZxidSeen)
 	}
 	got, frames := map[string]string{}, 0
 	for ; len(got) < len(want); frames++ {
@@ -296,7 +296,7 @@ func TestWatchesAreSetAgainInFramesBelow128KiB(t *testing.T) {
 		var h jute.RequestHeader
 		var m jute.SetWatchesRequest
 		if err := jute.Unmarshal(frame, &h, &m); err != nil || h.Op != jute.OpSetWatches || h.Xid != jute.XidSetWatches || m.RelativeZxid != 9 {
-			t.Fatal(h, m.RelativeZxid, err)
+			t.Fatalf("request = %+v with relative zxid %d, %v; want setWatches with zxid 9", h, m.RelativeZxid, err)
 		}
 		for kind, paths := range map[string][]string{"data": m.Data, "exist": m.Exist, "child": m.Child} {
 			for _, path := range paths {
@@ -307,11 +307,11 @@ func TestWatchesAreSetAgainInFramesBelow128KiB(t *testing.T) {
 	}
 	for path, kind := range want {
 		if got[path] != kind {
-			t.Errorf("%s: %q, want %q", path, got[path], kind)
+			t.Errorf("restored watch on %s = %q, want %q", path, got[path], kind)
 		}
 	}
 	if frames < 3 || len(got) != len(want) {
-		t.Error(frames, len(got))
+		t.Errorf("%d frames set %d watches, want at least 3 frames and %d watches", frames, len(got), len(want))
 	}
 }
 
@@ -323,13 +323,13 @@ func TestAuthGoesFirstAndItsFailureEndsTheSession(t *testing.T) {
 	var h jute.RequestHeader
 	var auth jute.AuthPacket
 	if p.receive(&h, &auth); h.Xid != jute.XidAuth || auth.Scheme != "digest" || string(auth.Auth) != "u:p" {
-		t.Fatal(h, auth)
+		t.Fatalf("first request = %+v %+v, want digest authentication as u:p", h, auth)
 	}
 	p.request(jute.OpExists) // of the chroot
 	p.send(&jute.ReplyHeader{Xid: jute.XidAuth, Err: jute.ErrAuthFailed})
 	nextEvent(t, c, Event{jute.EventNone, jute.StateAuthFailed, ""})
 	if _, _, err := c.Get(t.Context(), "/a"); !errors.Is(err, jute.ErrAuthFailed) {
-		t.Error(err)
+		t.Errorf("Get after a failed authentication: error = %v, want ErrAuthFailed", err)
 	}
 }
 
@@ -337,7 +337,7 @@ func TestARequestTooLargeIsNotSent(t *testing.T) {
 	f := newFake(t)
 	c, p := f.started(func(o *Options) { o.MaxRequest = 1000 })
 	if _, err := c.Set(t.Context(), "/a", make([]byte, 1000), 0); !errors.Is(err, ErrRequestTooLarge) {
-		t.Error(err)
+		t.Errorf("Set above MaxRequest: error = %v, want ErrRequestTooLarge", err)
 	}
 	call := c.Go(SetOp("/a", make([]byte, 900), 0))
 	p.send(&jute.ReplyHeader{Xid: p.request(jute.OpSetData)}, &jute.Stat{})
@@ -412,16 +412,16 @@ func TestCloseEndsTheSessionAfterPendingCalls(t *testing.T) {
 		t.Error(err)
 	}
 	if _, _, err := c.Get(t.Context(), "/a"); !errors.Is(err, ErrClosed) {
-		t.Error(err)
+		t.Errorf("Get during Close: error = %v, want ErrClosed", err)
 	}
 	p.send(&jute.ReplyHeader{Xid: xid})
 	p.nc.Close()
 	<-closed
 	if _, open := <-c.Events(); open {
-		t.Error("an event after Close")
+		t.Error("an event arrived after Close, want the channel closed")
 	}
 	if err := c.Start(t.Context()); !errors.Is(err, ErrClosed) {
-		t.Error(err)
+		t.Errorf("Start after Close = %v, want ErrClosed", err)
 	}
 }
 
@@ -437,6 +437,6 @@ func TestCloseOfAClientThatNeverStarted(t *testing.T) {
 func TestAncestorsComeFirstAndOnce(t *testing.T) {
 	got := strings.Join(withParents([]string{"/a/b/c", "/a/d", "/", "/a"}), " ")
 	if got != "/a /a/b /a/b/c /a/d" {
-		t.Error(got)
+		t.Errorf(`paths with their parents = %q, want "/a /a/b /a/b/c /a/d"`, got)
 	}
 }

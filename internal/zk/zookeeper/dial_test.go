@@ -39,7 +39,7 @@ func TestSilentAddressesDoNotCostTheSession(t *testing.T) {
 				lost := time.Now()
 				p := f.accept()
 				if took := time.Since(lost); took >= session {
-					t.Errorf("%s: reconnected after %v", connect, took)
+					t.Errorf("%s: reconnected after %v, want less than %v", connect, took, session)
 				}
 				p.frame()
 				p.send(&jute.ConnectResponse{Timeout: int32(session.Milliseconds()), SessionID: 7})
@@ -70,7 +70,7 @@ func TestLaterSASLFailuresAreRetriedUntilTheSessionTimeout(t *testing.T) {
 			p, _ := f.welcome()
 			p.send(&jute.ReplyHeader{Xid: p.request(jute.OpSASL), Err: code}, &jute.SASLToken{Token: []byte("t")})
 			if synctest.Wait(); c.Connected() != (code == jute.OK) {
-				t.Fatalf("connected is %v after %v", c.Connected(), code)
+				t.Fatalf("connected = %t after the SASL reply %v, want true only after OK", c.Connected(), code)
 			}
 			return p
 		}
@@ -83,7 +83,7 @@ func TestLaterSASLFailuresAreRetriedUntilTheSessionTimeout(t *testing.T) {
 		synctest.Wait()
 		began := time.Now()
 		if err := c.WaitConnected(t.Context()); !errors.Is(err, jute.ErrSessionExpired) || time.Since(began) < c.SessionTimeout() {
-			t.Fatalf("%v after %v", err, time.Since(began))
+			t.Fatalf("WaitConnected = %v after %v, want ErrSessionExpired no sooner than the session timeout", err, time.Since(began))
 		}
 		kdcDown.Store(false)
 		go c.Renew(t.Context())

@@ -21,7 +21,7 @@ func TestPingsAndSilence(t *testing.T) {
 		began := time.Now()
 		for i := range 5 {
 			if xid := p.request(jute.OpPing); xid != jute.XidPing {
-				t.Errorf("xid %d", xid)
+				t.Errorf("xid of a ping = %d, want %d", xid, jute.XidPing)
 			}
 			if got, want := time.Since(began), time.Duration(i+1)*10*time.Second; got != want {
 				t.Errorf("ping %d after %v, want %v", i, got, want)
@@ -39,10 +39,10 @@ func TestPingsAndSilence(t *testing.T) {
 		}()
 		quiet := time.Now()
 		if _, err := call.Wait(t.Context()); !errors.Is(err, jute.ErrConnectionLoss) {
-			t.Error(err)
+			t.Errorf("call to a silent server: error = %v, want ErrConnectionLoss", err)
 		}
 		if got := time.Since(quiet); got != 20*time.Second {
-			t.Errorf("lost after %v", got)
+			t.Errorf("connection lost after %v of silence, want 20s", got)
 		}
 		c.Detach()
 	})
@@ -63,14 +63,14 @@ func TestBackoff(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		if err := c.Start(ctx); !errors.Is(err, context.DeadlineExceeded) {
-			t.Error(err)
+			t.Errorf("Start without a server = %v, want DeadlineExceeded", err)
 		}
 		c.Close()
 		if tries[1] != 0 || tries[2] != minBackoff || tries[3] != minBackoff || tries[4] != 3*minBackoff {
-			t.Error(tries)
+			t.Errorf("times of the dials = %v, want two at once, two at %v and the next at %v", tries, minBackoff, 3*minBackoff)
 		}
 		if n := len(tries); n < 25 || n > 40 || tries[n-1]-tries[n-3] != maxBackoff {
-			t.Error(n, tries)
+			t.Errorf("%d dials at %v, want 25 to 40, with the last rounds %v apart", n, tries, maxBackoff)
 		}
 	})
 }

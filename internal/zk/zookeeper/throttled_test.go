@@ -15,7 +15,7 @@ func TestWatchesThatAreNotSetAgainEndTheConnection(t *testing.T) {
 	call := c.Go(ExistsOp("/a", true))
 	p.send(&jute.ReplyHeader{Xid: p.request(jute.OpExists), Err: jute.ErrNoNode, Zxid: 3})
 	if _, err := call.Wait(t.Context()); !errors.Is(err, jute.ErrNoNode) {
-		t.Fatal(err)
+		t.Fatalf("exists of a missing znode: error = %v, want ErrNoNode", err)
 	}
 	p.nc.Close()
 	nextEvent(t, c, Event{jute.EventNone, jute.StateDisconnected, ""})
@@ -48,7 +48,7 @@ func TestRejectedReadsAreNotMissingNodes(t *testing.T) {
 		p.send(&jute.ReplyHeader{Xid: p.request(jute.OpGetData), Err: code, Zxid: 3})
 		o := <-got
 		if own := code == jute.ErrNoNode || code == jute.ErrNoAuth; own && (o.err != nil || o.reads[0].Err != code) || !own && !errors.Is(o.err, code) {
-			t.Errorf("%v: %+v", code, o)
+			t.Errorf("GetMany with the reply %v = %+v, want ErrNoNode and ErrNoAuth to fail the read, and other codes the call", code, o)
 		}
 	}
 }

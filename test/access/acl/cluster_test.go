@@ -68,7 +68,7 @@ func (b *broker) login(t testing.TB, user string) *raw.Conn {
 	raw.Do[kmsg.Response](c, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"})
 	r := raw.Do[*kmsg.SASLAuthenticateResponse](c, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("\x00" + user + "\x00" + password)})
 	if r.ErrorCode != 0 {
-		t.Fatalf("login of %s: error %d", user, r.ErrorCode)
+		t.Fatalf("login of %s: error code = %d, want 0", user, r.ErrorCode)
 	}
 	return c
 }
@@ -108,7 +108,7 @@ func request(t testing.TB, key kmsg.Key, version int16, body string) kmsg.Reques
 	d := json.NewDecoder(strings.NewReader(body))
 	d.DisallowUnknownFields()
 	if err := d.Decode(r); err != nil {
-		t.Fatalf("%s: %v: %s", key.Name(), err, body)
+		t.Fatalf("invalid body of a %s request: %v: %s", key.Name(), err, body)
 	}
 	r.SetVersion(version)
 	return r
@@ -136,7 +136,7 @@ func succeed(t testing.TB, c *raw.Conn, r kmsg.Request) kmsg.Response {
 	t.Helper()
 	response := raw.Do[kmsg.Response](c, r)
 	if !succeeded(response) {
-		t.Fatalf("%s: %s", kmsg.NameForKey(r.Key()), toJSON(response))
+		t.Fatalf("%s response = %s, want no error", kmsg.NameForKey(r.Key()), toJSON(response))
 	}
 	return response
 }

@@ -162,7 +162,7 @@ func (s situation) play(t *testing.T, b *broker, newest map[kmsg.Key]int16) (tra
 		for _, version := range slices.Compact([]int16{p.since, newest[p.key]}) {
 			response, err := c.Try(x.request(p.key, version, p.body))
 			if err != nil && !errors.Is(err, raw.ErrClosed) {
-				t.Fatalf("%s v%d: %v", p.key.Name(), version, err)
+				t.Fatalf("%s v%d: error = %v, want a response or a closed connection", p.key.Name(), version, err)
 			}
 			if err != nil || p.key == kmsg.SASLHandshake {
 				c = b.login(t, s.name)

@@ -51,7 +51,7 @@ func testFetchRevocation(t *testing.T, b *broker) {
 	expect := func(when string, c *raw.Conn, denied bool) {
 		r.SessionEpoch++
 		if got := raw.Do[kmsg.Response](c, r); hasError(got, wire.TopicAuthorizationFailed) != denied || succeeded(got) == denied {
-			t.Errorf("%s: %s", when, toJSON(got))
+			t.Errorf("%s: fetch response = %s, want denied: %t", when, toJSON(got), denied)
 		}
 	}
 	expect("idle session", c, false)
@@ -81,7 +81,7 @@ func TestTwoBrokers(t *testing.T) {
 		id := c.Write(r)
 		pending = append(pending, func() {
 			if got, err := c.Read(r, id, deadline); err != nil || !succeeded(got) {
-				t.Errorf("writer %d: %s, %v", i, toJSON(got), err)
+				t.Errorf("response to writer %d = %s, %v; want success", i, toJSON(got), err)
 			}
 		})
 	}
@@ -157,7 +157,7 @@ func TestConsumerProtocolAndWhy(t *testing.T) {
 	expect := func(r kmsg.Request, code wire.Code) {
 		t.Helper()
 		if got := raw.Do[kmsg.Response](c, r); !hasError(got, code) {
-			t.Errorf("%s: want %v, got %s", kmsg.NameForKey(r.Key()), code, toJSON(got))
+			t.Errorf("%s response = %s, want %v", kmsg.NameForKey(r.Key()), toJSON(got), code)
 		}
 	}
 	heartbeat := func(subscription string) kmsg.Request {

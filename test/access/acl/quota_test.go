@@ -160,7 +160,7 @@ func testQuotas(t *testing.T, b *broker) {
 	} {
 		r := send(request(t, m.key, m.version, "{"+m.body+"}"), m.muted)
 		if succeeded(r) != m.admitted || hasError(r, wire.ThrottlingQuotaExceeded) == m.admitted {
-			t.Errorf("%s v%d: %.300s", m.key.Name(), m.version, toJSON(r))
+			t.Errorf("%s v%d: response = %.300s, want admitted by the quota: %t", m.key.Name(), m.version, toJSON(r), m.admitted)
 		}
 	}
 
@@ -191,7 +191,7 @@ func TestHeartbeatConnectionsAreMutedAndAuthorized(t *testing.T) {
 	heartbeat := func() kmsg.Response {
 		r := raw.Do[kmsg.Response](c, &kmsg.HeartbeatRequest{Version: 4, Group: "g"})
 		if !hasError(r, wire.GroupAuthorizationFailed) {
-			t.Fatalf("not denied: %s", toJSON(r))
+			t.Fatalf("heartbeat response = %s, want GROUP_AUTHORIZATION_FAILED", toJSON(r))
 		}
 		return r
 	}

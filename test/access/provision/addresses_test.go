@@ -52,7 +52,7 @@ func (s *uiSession) call(path, body string, status int) string {
 	text, err := io.ReadAll(response.Body)
 	fixture.Check(s.t, err)
 	if response.StatusCode != status {
-		s.t.Fatalf("%s: %s %s", path, response.Status, text)
+		s.t.Fatalf("response of %s = %s %s, want status %d", path, response.Status, text, status)
 	}
 	return string(text)
 }

@@ -48,7 +48,7 @@ func fails(t *testing.T, cmd *exec.Cmd, parts ...string) {
 	t.Helper()
 	stdout, stderr, err := real.Try(t, timeout, cmd)
 	if err == nil {
-		t.Fatalf("%s succeeded:\n%s%s", cmd, stdout, stderr)
+		t.Fatalf("%s succeeded, want a failure:\n%s%s", cmd, stdout, stderr)
 	}
 	fixture.Contains(t, stdout+stderr, parts...)
 }

@@ -139,7 +139,7 @@ func TestOnlyCredentialsOpenAPort(t *testing.T) {
 					"a node of another cluster":        presenting(t, filepath.Join(stranger.Node(1).Home(), "node.pem")),
 				} {
 					if responds(t, address, secure, describe) {
-						t.Errorf("%s responds to %s", address, who)
+						t.Errorf("%s responds to %s, want a rejection", address, who)
 					}
 				}
 			}
@@ -155,7 +155,7 @@ func TestOnlyCredentialsOpenAPort(t *testing.T) {
 				for _, line := range requests {
 					method, path, _ := strings.Cut(line, " ")
 					if status, body := fetch(t, method, c.Address(n.ID, port)+path, "{}", ""); status != http.StatusUnauthorized {
-						t.Errorf("%s: %d %s", line, status, body)
+						t.Errorf("%s without credentials = %d %s, want 401", line, status, body)
 					}
 				}
 			}

@@ -42,7 +42,7 @@ func logInToUI(t *testing.T, c *fixture.Secured) (get func(path string) string) 
 	send := func(method, path, body, token string) string {
 		status, text := fetch(t, method, ui+path, body, token)
 		if status != http.StatusOK {
-			t.Fatalf("%s: %d %s", path, status, text)
+			t.Fatalf("response of %s = %d %s, want 200", path, status, text)
 		}
 		return text
 	}

@@ -170,7 +170,7 @@ func (c *changeover) checkAccess(id int, topic string) {
 	guest := c.client(id, "guest", kgo.WithHooks(&throttled), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.UnknownTopicRetries(100))
 	defer guest.Close()
 	if err := guest.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: make([]byte, 130_000)}).FirstErr(); err != nil || !throttled.Load() {
-		t.Errorf("%s: %v, throttled: %v", topic, err, throttled.Load())
+		t.Errorf("producing to %s: error = %v, throttled = %t; want a throttled success", topic, err, throttled.Load())
 	}
 	if ping(t, c.addrs[id], c.stores.dial(1), asUser("app")) == nil {
 		t.Errorf("%s: connected without a certificate", topic)

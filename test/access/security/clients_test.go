@@ -71,7 +71,7 @@ func setScram(t *testing.T, addr, user, password string, names ...kadm.ScramMech
 	}
 	responses, err := kadm.NewClient(connect(t, addr, "PLAIN", "admin", "of admin")).AlterUserSCRAMs(t.Context(), nil, upserts)
 	if err != nil || responses.Error() != nil {
-		t.Fatalf("SCRAM of %s: %v %+v", user, err, responses)
+		t.Fatalf("setting the credential of %s = %+v, %v; want no error", user, responses, err)
 	}
 }
 
@@ -129,19 +129,19 @@ func TestClientsAuthenticate(t *testing.T) {
 			cmd.Stdin = strings.NewReader("kcat\n")
 			real.Run(t, time.Minute, cmd)
 			if got := real.Run(t, time.Minute, kcat(t, addr, name, "alice", "of alice", "-C", "-t", "kcat-"+name, "-e", "-q")); got != "kcat\n" {
-				t.Errorf("read %q", got)
+				t.Errorf(`consumed records = %q, want "kcat"`, got)
 			}
 		})
 		t.Run("franz-go "+name, func(t *testing.T) {
 			client := connect(t, addr, name, "alice", "of alice", kgo.ConsumeTopics("franz-"+name), kgo.ConsumerGroup("franz-"+name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 			if err := client.ProduceSync(t.Context(), kgo.StringRecord("franz")).FirstErr(); err == nil {
-				t.Error("a record without a topic")
+				t.Error("producing a record without a topic succeeded, want an error")
 			}
 			if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "franz-" + name, Value: []byte("franz")}).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
 			if got := client.PollRecords(t.Context(), 1).Records(); len(got) != 1 || string(got[0].Value) != "franz" {
-				t.Errorf("read %v", got)
+				t.Errorf(`consumed records = %v, want only "franz"`, got)
 			}
 		})
 	}
@@ -149,7 +149,7 @@ func TestClientsAuthenticate(t *testing.T) {
 		for _, name := range mechanisms[:2] {
 			got := real.Run(t, time.Minute, real.Python(t, "testdata/kafka_python.py", addr, "python-"+name, name, "alice", "of alice"))
 			if got != "kafka-python "+name+"\n" {
-				t.Errorf("%s: read %q", name, got)
+				t.Errorf(`%s: consumed records = %q, want "kafka-python" and the mechanism`, name, got)
 			}
 		}
 	})
@@ -160,13 +160,13 @@ func TestClientsAuthenticate(t *testing.T) {
 		got := real.Run(t, time.Minute, real.Java(t, "3.9.1", "org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", addr, "--topic", "java",
 			"--from-beginning", "--max-messages", "1", "--timeout-ms", "30000", "--consumer.config", file))
 		if got != "java\n" {
-			t.Errorf("read %q", got)
+			t.Errorf(`consumed records = %q, want "java"`, got)
 		}
 	})
 	t.Run("barnabas", func(t *testing.T) {
 		cmd := exec.Command(real.Binary(t), "topics", "--bootstrap-server", addr, "--command-config", java(t, "SCRAM-SHA-256", "alice", "of alice"), "--list")
 		if got := real.Run(t, time.Minute, cmd); !strings.Contains(got, "kcat-PLAIN") {
-			t.Errorf("topics: %q", got)
+			t.Errorf("listed topics = %q, want kcat-PLAIN among them", got)
 		}
 	})
 }
@@ -204,7 +204,7 @@ func saramaRoundTrips(t *testing.T, addr string) {
 		select {
 		case m := <-partition.Messages():
 			if string(m.Value) != "sarama" {
-				t.Errorf("read %q", m.Value)
+				t.Errorf(`consumed value = %q, want "sarama"`, m.Value)
 			}
 		case <-time.After(30 * time.Second):
 			t.Errorf("SASL v%d: nothing read", version)
@@ -237,7 +237,7 @@ func TestWrongPasswordIsAClearError(t *testing.T) {
 	}
 	_, errOut, _ := real.Try(t, time.Minute, consoleProducer(t, addr, "t", java(t, "PLAIN", "alice", "wrong")))
 	if !strings.Contains(errOut, "SaslAuthenticationException: Authentication failed: Invalid username or password") {
-		t.Errorf("Java: %s", errOut)
+		t.Errorf("the Java producer's stderr = %q, want a SaslAuthenticationException on the username or password", errOut)
 	}
 	for version, says := range []string{"EOF", "Invalid username or password"} {
 		config := sarama.NewConfig()
@@ -279,7 +279,7 @@ func TestCredentialsChangeAtOnce(t *testing.T) {
 	check("after a restart", "two", true)
 	admin := kadm.NewClient(connect(t, addr, "PLAIN", "admin", "of admin"))
 	if responses, err := admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "carol", Mechanism: kadm.ScramSha512}}, nil); err != nil || responses.Error() != nil {
-		t.Fatalf("%v %v", err, responses)
+		t.Fatalf("deleting carol's credential = %v, %v; want no error", responses, err)
 	}
 	check("deleted", "two", false)
 }

@@ -126,7 +126,7 @@ func registration(t *testing.T, zk string, id int32) string {
 	}
 	var fields map[string]any
 	if err := json.Unmarshal(data, &fields); err != nil {
-		t.Fatalf("%s: %v", data, err)
+		t.Fatalf("the broker's registration %s is not JSON: %v", data, err)
 	}
 	delete(fields, "timestamp")
 	delete(fields, "min_isr") // our documented addition
@@ -160,7 +160,7 @@ func TestABrokerThatOthersDoNotTakeSaysWhy(t *testing.T) {
 	good.UntilRunning(30*time.Second, "says why it can't ask broker 2", func() bool { return strings.Contains(good.Output(), "inter-broker TLS or SASL handshake failed") })
 	bad.UntilRunning(30*time.Second, "says whom it rejected", func() bool { return strings.Contains(bad.Output(), why) })
 	if out := good.Output(); !strings.Contains(out, why) || !strings.Contains(out, bad.Addr) {
-		t.Errorf("it says:\n%s", out)
+		t.Errorf("the other broker's log lacks %q or %s:\n%s", why, bad.Addr, out)
 	}
 }
 

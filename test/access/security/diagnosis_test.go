@@ -31,7 +31,7 @@ func TestCheckConfigFindsWhatWouldIsolateABroker(t *testing.T) {
 		t.Helper()
 		out, said, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "check-config", file, "--cluster", "--override", override))
 		if !strings.Contains(out, want) || (err == nil) != (want == "can be replaced now") {
-			t.Errorf("%s: %v, want %q in:\n%s%s", override, err, want, out, said)
+			t.Errorf("check-config with %s: error = %v, want %q in:\n%s%s", override, err, want, out, said)
 		}
 	}
 	check("num.partitions=1", "can be replaced now")
@@ -76,7 +76,7 @@ func TestFailedLoginsAreLoggedAndCounted(t *testing.T) {
 		transport := peer.TLS{Dialer: peer.Plaintext{}, Config: must(keystore.Files("", pem.Authority).Client())}
 		conn, err := peer.SASL{Dialer: transport, Mechanism: mechanism("SCRAM-SHA-512", "admin", password)}.Dial(t.Context(), addr)
 		if (err == nil) != valid {
-			t.Fatalf("password %s: %v", password, err)
+			t.Fatalf("login with the password %q: error = %v, want accepted: %t", password, err, valid)
 		} else if valid {
 			conn.Close()
 		}
@@ -87,7 +87,7 @@ func TestFailedLoginsAreLoggedAndCounted(t *testing.T) {
 	page := must(io.ReadAll(response.Body))
 	for _, want := range []string{`failed.authentication.total\S* 2\b`, `successful.authentication.total\S* 1\b`} {
 		if !regexp.MustCompile(want).Match(page) {
-			t.Errorf("want %s in %s", want, regexp.MustCompile(`.*authentication.*\n`).FindAll(page, -1))
+			t.Errorf("authentication metrics = %s, want a match of %s", regexp.MustCompile(`.*authentication.*\n`).FindAll(page, -1), want)
 		}
 	}
 }

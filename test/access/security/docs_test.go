@@ -34,7 +34,7 @@ func TestTheGuideSecuresABroker(t *testing.T) {
 	real.Run(t, 2*time.Minute, shell(blocks[3][1]))
 	got := real.Run(t, time.Minute, shell("barnabas get-offsets --topic orders --command-config admin.properties --bootstrap-server localhost:"+port))
 	if got != "orders:0:1\n" {
-		t.Errorf("offsets: %q", got)
+		t.Errorf("end offsets = %q, want orders:0:1", got)
 	}
 	renew := regexp.MustCompile("(?s)## Renew.*?```sh\n(.*?)```").FindStringSubmatch(page("docs/operate/security/tls.md"))[1]
 	real.Run(t, time.Minute, shell("mv cert.pem old.pem\n"+blocks[0][1]+"cp cert.pem new.pem; cat old.pem >>cert.pem\n"+renew))

@@ -33,7 +33,7 @@ func script(t *testing.T, cmd *exec.Cmd, dir, text string) {
 func rejectsAtStartup(t *testing.T, file, want string) {
 	t.Helper()
 	if _, said, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "start", file)); err == nil || !strings.Contains(said, want) {
-		t.Errorf("%v, want %q in: %s", err, want, said)
+		t.Errorf("startup error = %v, want a failure with %q in:\n%s", err, want, said)
 	}
 }
 
@@ -60,7 +60,7 @@ func TestOneStoreForKeysAndTrustWithAConstrainedCA(t *testing.T) {
 	for name, want := range map[string]bool{"inside": true, "outside": false} {
 		config := keystore.ForHost(must(keystore.Files(path(name), path("root.pem")).Client()), "localhost")
 		if err := ping(t, addr, kgo.DialTLSConfig(config)); (err == nil) != want {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("connecting with the certificate %q: error = %v, want accepted: %t", name, err, want)
 		}
 	}
 	file, _ = besidePlaintext(t, "SSL", "ssl.keystore.location="+path("broken"))
@@ -77,7 +77,7 @@ func TestOAuthBehindAProxy(t *testing.T) {
 	startUntilReady(t, file)
 	for _, claims := range []jwt.MapClaims{nil, {"nbf": 1e19}, {"iat": "1"}, {"iat": -5}} {
 		if err := ping(t, addr, kgo.SASL(oauth.Auth{Token: p.Token(jwt.SigningMethodRS256, claims)}.AsMechanism())); (err == nil) != (claims == nil) {
-			t.Errorf("%v: %v", claims, err)
+			t.Errorf("login with the claims %v: error = %v, want accepted: %t", claims, err, claims == nil)
 		}
 	}
 }
@@ -105,7 +105,7 @@ func TestKerberosWithKeytabsFromKtutil(t *testing.T) {
 		_, said, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "topics", "--list", "--bootstrap-server", addr,
 			"--command-config", writeLines(t, "security.protocol=SASL_PLAINTEXT", name, login("alice", "alice"))))
 		if (err == nil) != want {
-			t.Errorf("%s: %v: %s", service, err, said)
+			t.Errorf("login to the service %s: error = %v, want accepted: %t\n%s", service, err, want, said)
 		} else if !want {
 			broker.UntilRunning(time.Minute, "logs the cause", func() bool { return strings.Contains(broker.Output(), "does not permit encryption type 23") })
 		}

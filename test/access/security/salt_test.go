@@ -32,7 +32,7 @@ func (s textSalts) Challenge(message []byte) (bool, []byte, error) {
 	if match := regexp.MustCompile(`,s=([^,]+)`).FindSubmatch(message); match != nil {
 		salt, err := base64.StdEncoding.DecodeString(string(match[1]))
 		if err != nil || !regexp.MustCompile(`^[[:alnum:]]{20,}$`).Match(salt) {
-			s.t.Errorf("the salt is %q (%v)", salt, err)
+			s.t.Errorf("salt = %q, %v; want at least 20 letters and digits", salt, err)
 		}
 	}
 	return s.session.Challenge(message)

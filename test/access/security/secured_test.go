@@ -165,7 +165,7 @@ func grant(t *testing.T, client *kgo.Client, via int, user string, kind kmsg.ACL
 		Principal: principal, Host: "*", Operation: op, PermissionType: kmsg.ACLPermissionTypeAllow,
 	}}}
 	if r, err := client.Broker(via).RetriableRequest(t.Context(), create); err != nil || r.(*kmsg.CreateACLsResponse).Results[0].ErrorCode != 0 {
-		t.Fatalf("%+v, %v", r, err)
+		t.Fatalf("CreateAcls response = %+v, %v; want no error", r, err)
 	}
 	for id := 1; id <= 2; id++ {
 		real.Until(t, time.Minute, "the ACL arrives", func() bool {
@@ -188,11 +188,11 @@ func TestSecuredClusterBesideKafka(t *testing.T) {
 	t.Run("no secret is shown", func(t *testing.T) {
 		described := barnabas(t, "configs", "--bootstrap-server", c.broker.Addr, "--describe", "--all", "--broker", "2")
 		if !strings.Contains(described, "ssl.key.password") {
-			t.Errorf("described: %s", described)
+			t.Errorf("the described config lacks ssl.key.password:\n%s", described)
 		}
 		for line := range strings.Lines(described + c.broker.Output()) {
 			if strings.Contains(line, secretMark) || strings.Contains(line, "eyJhbGci") { // how a JWT starts
-				t.Error(line)
+				t.Errorf("the described config or the log shows a secret or a token: %s", line)
 			}
 		}
 	})

@@ -127,7 +127,7 @@ func TestStoresFromKeytool(t *testing.T) {
 	for name, want := range map[string]int{"server.jks": 1, "client.p12": 1, "legacy.p12": 1, "all.p12": 3} {
 		l, err := keystore.Settings{Keys: store(name)}.Load()
 		if err != nil || len(l.KeyPairs) != want || want == 1 && len(l.KeyPairs[0].Certificate) != 2 {
-			t.Fatalf("%s: %v", name, err)
+			t.Fatalf("loading %s: error = %v, want none and %d key pairs, a single one with a chain of 2", name, err, want)
 		}
 		leaves[name] = l.KeyPairs[0].Leaf
 	}
@@ -149,7 +149,7 @@ func TestStoresFromKeytool(t *testing.T) {
 	} {
 		config := keystore.ForHost(must(keystore.Settings{Trusted: c.trust}.Client()), c.host)
 		if err := config.VerifyConnection(tls.ConnectionState{PeerCertificates: []*x509.Certificate{leaves[c.peer]}}); (err == nil) != c.want {
-			t.Errorf("%v: %v", c, err)
+			t.Errorf("%v: verification error = %v, want trusted: %t", c, err, c.want)
 		}
 	}
 	for _, c := range []struct{ want, property string }{
@@ -162,7 +162,7 @@ func TestStoresFromKeytool(t *testing.T) {
 			"log.dirs="+t.TempDir(), "keeper.dir="+t.TempDir(), "keeper.listen=", c.property)...)
 		_, said, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "start", file))
 		if err == nil || !strings.Contains(said, c.want) || strings.Contains(said, secretMark) {
-			t.Errorf("%s: %v: %s", c.property, err, said)
+			t.Errorf("start with %s = %v, %q; want a failure that says %q and hides the secret", c.property, err, said, c.want)
 		}
 	}
 	if _, err := keystore.Files(s.path("client.p12"), "").Load(); !errors.Is(err, keystore.ErrPassword) {

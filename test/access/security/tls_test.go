@@ -106,7 +106,7 @@ func TestClientsOverTLS(t *testing.T) {
 			cmd.Stdin = strings.NewReader("x\n")
 			real.Run(t, time.Minute, cmd)
 			if got := real.Run(t, time.Minute, real.Kcat(t, append(flags, "-C", "-t", "kcat-"+name, "-e", "-q")...)); got != "x\n" {
-				t.Errorf("%s: read %q", name, got)
+				t.Errorf(`%s: consumed records = %q, want "x"`, name, got)
 			}
 		}
 	})
@@ -117,7 +117,7 @@ func TestClientsOverTLS(t *testing.T) {
 		got := real.Run(t, time.Minute, real.Java(t, "3.9.1", "org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", ssl, "--topic", "java",
 			"--from-beginning", "--max-messages", "1", "--timeout-ms", "30000", "--consumer.config", mine))
 		if got != "java\n" {
-			t.Errorf("read %q", got)
+			t.Errorf(`consumed records = %q, want "java"`, got)
 		}
 	})
 	t.Run("rejected", func(t *testing.T) { rejectedOverTLS(t, pem, ssl, saslSSL) })
@@ -186,7 +186,7 @@ func TestNewCertificatesWithoutARestart(t *testing.T) {
 		return client.Ping(t.Context()) == nil
 	}
 	if !trusts(first) || trusts(second) {
-		t.Fatal("not the first certificate")
+		t.Fatal("the listener does not present the first certificate, or a client of the second CA accepts it")
 	}
 	renew := func() *exec.Cmd {
 		return exec.Command(real.Binary(t), "configs", "--bootstrap-server", broker.Addr, "--alter", "--add-config",

@@ -44,7 +44,7 @@ func (c *securedCluster) createToken(t *testing.T, e endpoints, user string) cre
 		Renewers: []kmsg.CreateDelegationTokenRequestRenewer{{PrincipalType: "User", PrincipalName: "bob"}},
 	}))
 	if token.ErrorCode != 0 {
-		t.Fatalf("error %d", token.ErrorCode)
+		t.Fatalf("CreateDelegationToken error code = %d, want 0", token.ErrorCode)
 	}
 	c.untilToken(t, token, true)
 	return token
@@ -139,7 +139,7 @@ func TestTokensSurviveARestartAndArePurged(t *testing.T) {
 	alice, zk := connect(t, broker.Addr, "PLAIN", "alice", "of alice"), keeper(t, broker.Keeper)
 	lasting := must(request[createdToken](t, alice, &kmsg.CreateDelegationTokenRequest{}))
 	if short := must(request[createdToken](t, alice, &kmsg.CreateDelegationTokenRequest{MaxLifetimeMillis: 1})); short.ErrorCode != 0 {
-		t.Fatalf("error %d", short.ErrorCode)
+		t.Fatalf("error code of creating a short-lived token = %d, want 0", short.ErrorCode)
 	}
 	real.Until(t, time.Minute, "the expired token is deleted", func() bool {
 		ids, _, _ := zk.Children(t.Context(), znode.DelegationTokens)

@@ -57,7 +57,7 @@ func TestCommandsOverTLS(t *testing.T) {
 		real.Run(t, time.Minute, ours("secret\n", "console-producer", "--bootstrap-server", ssl, "--producer.config", file, "--topic", topic))
 		got := real.Run(t, time.Minute, ours("", "console-consumer", "--bootstrap-server", ssl, "--consumer.config", file, "--topic", topic, "--from-beginning", "--max-messages", "1", "--group", "g"))
 		if got != "secret\n" {
-			t.Errorf("read %q", got)
+			t.Errorf(`consumed records = %q, want "secret"`, got)
 		}
 		real.Run(t, time.Minute, ours("", "producer-perf-test", "--topic", topic, "--num-records", "5", "--record-size", "10", "--throughput", "-1",
 			"--producer.config", file, "--producer-props", "bootstrap.servers="+ssl))
@@ -88,7 +88,7 @@ func TestCommandsOverTLS(t *testing.T) {
 	} {
 		_, said, err := real.Try(t, time.Minute, ours("", "topics", "--bootstrap-server", ssl, "--command-config", writeLines(t, c.lines...), "--list"))
 		if err == nil || !strings.Contains(said, c.said) {
-			t.Errorf("%s: %v, %q", c.name, err, said)
+			t.Errorf("%s: topics --list = %v, %q; want a failure that says %q", c.name, err, said, c.said)
 		}
 	}
 }
@@ -131,11 +131,11 @@ func TestZooKeeperCommandsOverTLS(t *testing.T) {
 			t.Parallel() // each waits until the shell gives up
 			_, said, err := real.Try(t, time.Minute, ours(shell(writeLines(t, lines...), "ls", "/")...))
 			if err == nil || !strings.Contains(said, "certificate") {
-				t.Errorf("%v, %q", err, said)
+				t.Errorf("zookeeper-shell = %v, %q; want a failure that names the certificate", err, said)
 			}
 		})
 	}
 	if _, said, err := real.Try(t, time.Minute, ours(shell(writeLines(t, append(mine, "zookeeper.ssl.ocsp.enable=true")...), "ls", "/")...)); err == nil || !strings.Contains(said, "ocsp") {
-		t.Errorf("ocsp: %v, %q", err, said)
+		t.Errorf("zookeeper-shell with OCSP = %v, %q; want a failure that names ocsp", err, said)
 	}
 }

@@ -50,7 +50,7 @@ func (w workstation) fails(line string, parts ...string) {
 	w.t.Helper()
 	output, ok := w.try(line)
 	if ok {
-		w.t.Fatalf("%s succeeded:\n%s", line, output)
+		w.t.Fatalf("%s succeeded, want a failure:\n%s", line, output)
 	}
 	fixture.Contains(w.t, output, parts...)
 }
@@ -92,7 +92,7 @@ func TestOneUsersCreateGivesWorkingSettingsToJavaAndPython(t *testing.T) {
 	status := w.await("status --profile prod", "barnabas protect")
 	remedy := regexp.MustCompile(`(?m)^ +barnabas (protect .*--profile prod)$`).FindStringSubmatch(status)
 	if remedy == nil {
-		t.Fatal(status)
+		t.Fatalf("status has no remedy \"barnabas protect ... --profile prod\":\n%s", status)
 	}
 	fixture.Contains(t, w.run(remedy[1]), "fragile")
 }
@@ -166,7 +166,7 @@ func TestNoCommandWarnsOfTheSettingsOfUsersCreate(t *testing.T) {
 	} {
 		output, ok := w.try(line + " --command-config java.properties")
 		if !ok || strings.Contains(output, "Warning") {
-			t.Errorf("%s prints:\n%s", line, output)
+			t.Errorf("output of %q = %q, want success without a warning", line, output)
 		}
 	}
 }

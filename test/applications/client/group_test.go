@@ -238,7 +238,7 @@ func TestAGroupMixesOurConsumersWithThoseOfKafka(t *testing.T) {
 		real.Until(t, 30*time.Second, "all records so far", func() bool { return got.count() == 1200 })
 		for _, id := range []string{"a", "b", "c", "d"} {
 			if got.from(id) == 0 {
-				t.Errorf("%s got nothing", id)
+				t.Errorf("consumer %s received no records, want some", id)
 			}
 		}
 		compareNodes(t, zk, "g", "mixed", "a", "b")
@@ -261,7 +261,7 @@ func compareNodes(t *testing.T, zk *zookeeper.Client, group, topic, our, their s
 	registration := func(id string) map[string]any {
 		data, stat, err := zk.Get(ctx, znode.ConsumerIDPath(group, group+"_"+id))
 		if err != nil {
-			t.Fatal(id, err)
+			t.Fatalf("reading the registration of consumer %s failed: %v", id, err)
 		}
 		if stat.EphemeralOwner == 0 {
 			t.Errorf("the id of %s is not ephemeral", id)
@@ -309,7 +309,7 @@ func compareNodes(t *testing.T, zk *zookeeper.Client, group, topic, our, their s
 	for _, p := range offsets {
 		data, stat, err := zk.Get(ctx, znode.ConsumerOffsetsPath(group, topic)+"/"+p)
 		if err != nil || stat.EphemeralOwner != 0 || !regexp.MustCompile(`^\d+$`).Match(data) {
-			t.Errorf("offset of %s: %q, %v", p, data, err)
+			t.Errorf("offset znode of partition %s = %q, %v; want a persistent number", p, data, err)
 		}
 	}
 }

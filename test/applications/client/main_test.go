@@ -34,7 +34,7 @@ func admin(t testing.TB, broker string) *kadm.Client {
 func createTopic(t testing.TB, broker, topic string, partitions int32, configs map[string]*string) {
 	t.Helper()
 	if _, err := admin(t, broker).CreateTopic(within(t, time.Minute), partitions, 1, configs, topic); err != nil {
-		t.Fatal(topic, err)
+		t.Fatalf("creating topic %s failed: %v", topic, err)
 	}
 }
 

@@ -72,7 +72,7 @@ func TestOffsetsAreThoseOfWhatWasTaken(t *testing.T) {
 			consumer, stream := start()
 			takeSome(t, stream, 7)
 			if err := consumer.Commit(ctx); err != nil {
-				t.Fatal(s.name, err)
+				t.Fatalf("%s: committing failed: %v", s.name, err)
 			}
 			takeSome(t, stream, 3) // not committed
 			if z, k := inZooKeeper(group, topic), inKafka(group, topic); z != s.zk || k != s.kafka {
@@ -187,7 +187,7 @@ func TestAConsumerIdInUseIsWaitedFor(t *testing.T) {
 	}()
 	select {
 	case err := <-joined:
-		t.Fatal("two consumers have one id:", err)
+		t.Fatalf("the second consumer's join returned %v, want it to wait while its id is in use", err)
 	case <-time.After(time.Second):
 	}
 	first.Close()
@@ -195,6 +195,6 @@ func TestAConsumerIdInUseIsWaitedFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !strings.HasSuffix(second.ID(), "g_same") {
-		t.Error(second.ID())
+		t.Errorf("id of the second consumer = %q, want the suffix g_same", second.ID())
 	}
 }

@@ -39,7 +39,7 @@ func TestAnExplicitPartitionOverridesARegisteredPartitioner(t *testing.T) {
 		}
 	}
 	if stats := p.Stats(); stats != (client.ProducerStats{Sent: 2, Failed: 2}) {
-		t.Errorf("the counters are %+v", stats)
+		t.Errorf("producer stats = %+v, want 2 sent and 2 failed", stats)
 	}
 }
 

@@ -37,7 +37,7 @@ func TestRecordsLargerThanABatchAreSentAloneAndInOrder(t *testing.T) {
 		}
 		ctx := within(t, 2*time.Minute)
 		if err := errors.Join(p.Send(ctx, records...), p.Close(ctx)); err != nil || p.Stats().Sent != 400 {
-			t.Fatalf("%s: %v, %+v", mode, err, p.Stats())
+			t.Fatalf("%s: send error = %v, stats = %+v; want 400 records sent", mode, err, p.Stats())
 		}
 		drain(t, broker, mode, len(records), func(r *kgo.Record) {
 			if string(r.Key) != fmt.Sprint(r.Offset) {

@@ -121,7 +121,7 @@ func TestFlushReturnsUnreportedFailuresOnceAndInBoundedMemory(t *testing.T) {
 	}
 	fixture.Check(t, p.Close(e.ctx))
 	if !strings.Contains(log.String(), "failed to send records") {
-		t.Errorf("the log is %q", &log)
+		t.Errorf(`log = %q, want "failed to send records"`, &log)
 	}
 }
 
@@ -201,7 +201,7 @@ func TestSendAsyncFailsOnlyTheCanceledRecordOfANewTopic(t *testing.T) {
 	n.thaw()
 	fixture.Check(t, p.Close(e.ctx))
 	if result.Record != canceled || !errors.Is(result.Err, context.Canceled) {
-		t.Errorf("the result is %+v", result)
+		t.Errorf("result = %+v, want context.Canceled for the canceled record", result)
 	}
 	e.wantValues("kept")
 }
@@ -253,7 +253,7 @@ func TestANilKeyIsNoKeyAndNoAcksGivesNoOffset(t *testing.T) {
 	results, err := p.SendSync(e.ctx, r, r)
 	fixture.Check(t, err)
 	if results[0].Partition == results[1].Partition || results[0].Offset != -1 || results[1].Offset != -1 {
-		t.Errorf("the results are %+v", results)
+		t.Errorf("results = %+v, want different partitions, both with offset -1", results)
 	}
 }
 

@@ -144,7 +144,7 @@ func TestSynchronousSendFailsAfterThreeRetriesAndGivesTheRecordsBack(t *testing.
 	err = p.Send(within(t, time.Minute), records...)
 	var failed *client.SendError
 	if !errors.As(err, &failed) || !errors.Is(err, kerr.NotEnoughReplicas) {
-		t.Fatal(err)
+		t.Fatalf("Send = %v, want a *SendError with NOT_ENOUGH_REPLICAS", err)
 	}
 	if back := failed.Records(); len(back) != 2 || back[0] != records[0] || back[1] != records[1] {
 		t.Errorf("came back: %v", back)
@@ -154,13 +154,13 @@ func TestSynchronousSendFailsAfterThreeRetriesAndGivesTheRecordsBack(t *testing.
 	}
 
 	if results, err := p.SendSync(within(t, time.Minute), &client.Record{Topic: "fine", Value: "c"}); err != nil || results[0].Offset != 0 {
-		t.Fatal(results, err)
+		t.Fatalf("SendSync to a healthy topic = %+v, %v; want offset 0", results, err)
 	}
 	broker.Kill()
 	start := time.Now()
 	err = p.Send(within(t, time.Minute), &client.Record{Topic: "fine", Value: "d"})
 	if !errors.As(err, &failed) || len(failed.Records()) != 1 {
-		t.Fatal(err)
+		t.Fatalf("Send to a killed broker = %v, want a *SendError with 1 record", err)
 	}
 	if took := time.Since(start); took > 30*time.Second {
 		t.Errorf("a dead broker took %v to become an error", took)
@@ -204,7 +204,7 @@ func TestEveryQueuedRecordComesBackWhenTheBrokerDies(t *testing.T) {
 		t.Errorf("of %d records %d were sent, %d failed and %d were rejected", total, sent.Load(), failed.Load(), rejected.Load())
 	}
 	if s := p.Stats(); s.Sent != sent.Load() || s.Failed != failed.Load() || s.Queued != 0 {
-		t.Errorf("%+v", s)
+		t.Errorf("stats = %+v, want %d sent, %d failed and none queued", s, sent.Load(), failed.Load())
 	}
 }
 
@@ -265,7 +265,7 @@ func TestAFullQueueWaitsWaitsATimeOrDropsAndCounts(t *testing.T) {
 			}
 			s := p.Stats()
 			if s.Waited != c.waited || s.Dropped != c.dropped || s.Late != c.late || told.Load() != c.dropped || s.Queued != 5 {
-				t.Errorf("%+v, told %d", s, told.Load())
+				t.Errorf("stats = %+v with %d drops reported, want %d waited, %d dropped and reported, %d late and 5 queued", s, told.Load(), c.waited, c.dropped, c.late)
 			}
 			if err := p.Close(within(t, 30*time.Millisecond)); err == nil {
 				t.Error("Close could not send and says nothing")

@@ -58,14 +58,14 @@ func TestAProducerGoesOnAfterItsTopicIsRecreated(t *testing.T) {
 		if c.partitions < 3 { // the records for the partitions that are gone fail, until the producer notices
 			real.Until(t, time.Minute, "every key is accepted", func() bool { return send("new") == nil })
 		} else if err := send("new"); err != nil {
-			t.Fatalf("%+v: %v", c, err)
+			t.Fatalf("%+v: sending to the recreated topic failed: %v", c, err)
 		}
 		if err := p.Close(ctx); err != nil {
 			t.Fatal(err)
 		}
 		drain(t, broker, topic, 20, func(r *kgo.Record) {
 			if string(r.Value) != "new" {
-				t.Errorf("%+v: read %s", c, r.Value)
+				t.Errorf(`%+v: consumed value = %q, want "new"`, c, r.Value)
 			}
 		})
 	}

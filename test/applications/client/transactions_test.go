@@ -67,7 +67,7 @@ func TestATransactionTakesRecordsLargerThanABatch(t *testing.T) {
 			records = append(records, &client.Record{Topic: mode, Value: make([]byte, 2400+i/2)})
 		}
 		if err := errors.Join(p.Begin(), p.Send(ctx, records...), p.Commit(ctx), p.Close(ctx)); err != nil {
-			t.Fatalf("%s: %v", mode, err)
+			t.Fatalf("%s: the transaction failed: %v", mode, err)
 		}
 		drain(t, broker, mode, len(records), func(r *kgo.Record) {
 			if len(r.Value) != 2400+int(r.Offset)/2 {

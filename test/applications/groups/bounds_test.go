@@ -82,7 +82,7 @@ func TestMembersAndGroupsWithoutEndTakeBoundedMemory(t *testing.T) {
 	serves := func(offset int64) {
 		t.Helper()
 		if code := commit(c, commitRequest(6, "kept", topic, 0, offset, "")); code != 0 {
-			t.Errorf("a commit: %d", code)
+			t.Errorf("OffsetCommit error code = %d, want 0", code)
 		}
 		if got := fetchOffsets(t, b.Addr, "kept", topic, 0); got[0] != offset {
 			t.Errorf("offset %d, want %d", got[0], offset)
@@ -118,7 +118,7 @@ func TestMembersAndGroupsWithoutEndTakeBoundedMemory(t *testing.T) {
 	}
 	real.Until(t, patience, "the groups beyond 64 MiB to be rejected", func() bool { return groups.completed() >= 160-128 })
 	if all := groups.completed(); groups.completedWith(15) != all {
-		t.Errorf("%d of %d rejected", groups.completedWith(15), all)
+		t.Errorf("%d of %d completed joins got COORDINATOR_NOT_AVAILABLE, want all", groups.completedWith(15), all)
 	}
 	serves(3)
 
@@ -131,7 +131,7 @@ func TestMembersAndGroupsWithoutEndTakeBoundedMemory(t *testing.T) {
 		case 15:
 			rejected++
 		default:
-			t.Fatalf("group %d: error %d", i, code)
+			t.Fatalf("join of group %d: error code = %d, want MEMBER_ID_REQUIRED or COORDINATOR_NOT_AVAILABLE", i, code)
 		}
 	}
 	if given == 0 || given > 1000 || given+rejected != 3000 {

@@ -105,10 +105,10 @@ func stable(t *testing.T, c *raw.Conn, group string) string {
 	t.Helper()
 	r := raw.Do[*kmsg.JoinGroupResponse](c, joinRequest(3, group, "", 60000, 4000, "range"))
 	if r.ErrorCode != 0 || r.Generation != 1 {
-		t.Fatalf("join: %+v", r)
+		t.Fatalf("JoinGroup response = %+v, want no error and generation 1", r)
 	}
 	if s := raw.Do[*kmsg.SyncGroupResponse](c, syncRequest(group, r.MemberID, 1)); s.ErrorCode != 0 || string(s.MemberAssignment) != "all" {
-		t.Fatalf("sync: %+v", s)
+		t.Fatalf(`SyncGroup response = %+v, want no error and the assignment "all"`, s)
 	}
 	return r.MemberID
 }
@@ -156,11 +156,11 @@ func onlyHeartbeats(t *testing.T, addr string) {
 	a := stable(t, c, "g14a")
 	b, took, codes := joinBeside(t, addr, "g14a", func() int16 { return heartbeat(c, "g14a", a, 1) })
 	if b.ErrorCode != 0 || b.Generation != 2 || b.LeaderID != b.MemberID || len(b.Members) != 1 || !about(took) {
-		t.Errorf("B: %+v after %v", b, took)
+		t.Errorf("join of B = %+v after %v, want it to lead generation 2 alone after the timeout", b, took)
 	}
 	// The first ones may come before B, the last ones after it.
 	if got := fmt.Sprint(slices.Compact(codes)); got != "[27 25]" && got != "[0 27 25]" {
-		t.Errorf("heartbeats: %s", got)
+		t.Errorf("heartbeat codes = %s, want [27 25] or [0 27 25]", got)
 	}
 	r := commitRequest(6, "g14a", "t", 0, 1, "")
 	r.MemberID, r.Generation = a, 1
@@ -194,15 +194,15 @@ func closedConnection(t *testing.T, addr string) {
 	other := raw.Dial(t, addr)
 	b, took, _ := joinBeside(t, addr, "g14c", func() int16 { return 0 })
 	if b.ErrorCode != 0 || b.Generation != 2 || !about(took) {
-		t.Errorf("B: %+v after %v", b, took)
+		t.Errorf("join of B = %+v after %v, want generation 2 after the timeout", b, took)
 	}
 	l := kmsg.NewPtrLeaveGroupRequest()
 	l.Version, l.Group, l.MemberID = 1, "g14c", b.MemberID
 	if r := raw.Do[*kmsg.LeaveGroupResponse](other, l); r.ErrorCode != 0 {
-		t.Errorf("leave: %d", r.ErrorCode)
+		t.Errorf("LeaveGroup error code = %d, want 0", r.ErrorCode)
 	}
 	if g := describe(t, addr, "g14c"); g.State != "Empty" {
-		t.Errorf("state %s", g.State)
+		t.Errorf("group state = %s, want Empty", g.State)
 	}
 }
 
@@ -228,7 +228,7 @@ func bytesOfCommits(t *testing.T, addr string) {
 	topic := raw.NewTopic(t, addr, 1)
 	c := raw.Dial(t, addr)
 	if code := commit(c, commitRequest(6, "gr5", topic, 0, 42, "md")); code != 0 {
-		t.Fatalf("commit: %d", code)
+		t.Fatalf("OffsetCommit error code = %d, want 0", code)
 	}
 	kept := commitRequest(3, "gr5", topic, 0, 43, "md")
 	kept.RetentionTimeMillis = 1000000
@@ -238,7 +238,7 @@ func bytesOfCommits(t *testing.T, addr string) {
 	d := kmsg.NewPtrDeleteGroupsRequest()
 	d.Version, d.Groups = 1, []string{"gr5"}
 	if r := raw.Do[*kmsg.DeleteGroupsResponse](c, d); r.Groups[0].ErrorCode != 0 {
-		t.Fatalf("delete: %d", r.Groups[0].ErrorCode)
+		t.Fatalf("DeleteGroups error code = %d, want 0", r.Groups[0].ErrorCode)
 	}
 
 	// Kafka's fields come first. Barnabas adds the topic's id, which such tools do not read.
@@ -272,7 +272,7 @@ func TestKafkasFormattersReadCommits(t *testing.T) {
 	raw.Coordinated(t, b.Addr, "gr5")
 	topic := raw.NewTopic(t, b.Addr, 1)
 	if code := commit(raw.Dial(t, b.Addr), commitRequest(6, "gr5", topic, 0, 42, "md")); code != 0 {
-		t.Fatalf("commit: %d", code)
+		t.Fatalf("OffsetCommit error code = %d, want 0", code)
 	}
 	for version, class := range map[string]string{"2.8.2": "kafka.tools.ConsoleConsumer", "3.9.1": "org.apache.kafka.tools.consumer.ConsoleConsumer"} {
 		out := real.Run(t, patience, real.Java(t, version, class, "--bootstrap-server", b.Addr, "--topic", "__consumer_offsets", "--from-beginning",
@@ -295,7 +295,7 @@ func offsetsOf(t *testing.T, c *raw.Conn, partition int32) (all []record.Record)
 	r.Topics = append(r.Topics, top)
 	resp := raw.Do[*kmsg.FetchResponse](c, r).Topics[0].Partitions[0]
 	if resp.ErrorCode != 0 {
-		t.Fatalf("fetch: %d", resp.ErrorCode)
+		t.Fatalf("fetch error code = %d, want 0", resp.ErrorCode)
 	}
 	err := record.Each(resp.RecordBatches, 0, func(_ record.Batch, r *record.Record) error {
 		all = append(all, record.Record{Offset: r.Offset, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)})

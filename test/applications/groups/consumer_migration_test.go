@@ -96,10 +96,10 @@ func dumped(t *testing.T, dir string, kinds ...string) {
 	t.Helper()
 	segments, err := filepath.Glob(filepath.Join(dir, "__consumer_offsets-0", "*.log"))
 	if err != nil || len(segments) == 0 {
-		t.Fatal(err, "no segment")
+		t.Fatalf("segments of the offsets topic = %v, %v; want at least 1", segments, err)
 	}
 	if info, err := os.Stat(segments[0]); err != nil || info.Size() == 0 {
-		t.Fatal(err, "nothing was stored")
+		t.Fatalf("the first segment of the offsets topic is empty or unreadable (error %v), want stored records", err)
 	}
 	out := real.RunTool(t, "4.1.0", "kafka.tools.DumpLogSegments", "--offsets-decoder", "--files", segments[0])
 	seen := map[string]bool{}
@@ -108,7 +108,7 @@ func dumped(t *testing.T, dir string, kinds ...string) {
 			kind, _, _ := strings.Cut(key, `"`)
 			seen[kind] = true
 		} else if strings.HasPrefix(line, "|") {
-			t.Errorf("not decoded: %s", line)
+			t.Errorf("the dump has a record that was not decoded: %s", line)
 		}
 	}
 	for _, kind := range kinds {
@@ -136,7 +136,7 @@ func TestConsumerProtocolWaitsForEveryBrokerToBeBarnabas(t *testing.T) {
 	b := real.Barnabas(t, 1, append([]string{"zookeeper.connect=" + zk, "offsets.topic.replication.factor=1"}, consumerProtocol...)...)
 	raw.Coordinated(t, b.Addr, "g")
 	if code := join(b.Addr); code != 0 {
-		t.Errorf("alone: error %d", code)
+		t.Errorf("join without a Kafka broker: error code = %d, want 0", code)
 	}
 	k := real.Kafka(t, "3.9.1", 2, zk, "inter.broker.protocol.version=3.9")
 	real.Until(t, patience, "the protocol to be off", func() bool { return join(b.Addr) == 35 })

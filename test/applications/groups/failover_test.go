@@ -158,7 +158,7 @@ func TestConsumersOutliveTheirCoordinator(t *testing.T) {
 		more()
 		settle(fmt.Sprintf("without broker %d", at+1))
 		if kind := groupType(t, c.brokers[c.coordinator(group)].Addr, group); kind != "consumer" { // it does not move while a broker is down
-			t.Errorf("the group is %s", kind)
+			t.Errorf("group type = %s, want consumer", kind)
 		}
 		c.start()
 		more()

@@ -24,7 +24,7 @@ func TestForeignBytesInTheOffsetsTopicAreSkipped(t *testing.T) {
 	commitOffset := func(partition int32) {
 		t.Helper()
 		if code := commit(c, commitRequest(6, "mine", topic, partition, 40+int64(partition), "")); code != 0 {
-			t.Fatalf("commit: %d", code)
+			t.Fatalf("OffsetCommit error code = %d, want 0", code)
 		}
 	}
 	commitOffset(0)
@@ -45,7 +45,7 @@ func TestForeignBytesInTheOffsetsTopicAreSkipped(t *testing.T) {
 	b.Restart(t)
 	raw.Coordinated(t, b.Addr, "mine")
 	if got := fmt.Sprint(fetchOffsets(t, b.Addr, "mine", topic, 0, 1)); got != "[40 41]" {
-		t.Errorf("the offsets are %s", got)
+		t.Errorf("committed offsets = %s, want [40 41]", got)
 	}
 	if n := strings.Count(b.Output(), "skipped corrupt or unknown record in"); n != len(foreign) {
 		t.Errorf("%d lines tell of foreign records, there are %d", n, len(foreign))

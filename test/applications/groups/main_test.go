@@ -132,7 +132,7 @@ func settledAt(t *testing.T, coordinator func() string, group, topic string, mem
 	})
 	for p, owners := range s.owners {
 		if len(owners) != 1 {
-			t.Errorf("%s-%d belongs to %v", topic, p, owners)
+			t.Errorf("owners of %s-%d = %v, want 1", topic, p, owners)
 		}
 	}
 }

@@ -43,7 +43,7 @@ func TestCoordinatorMovesBetweenKafkaAndBarnabas(t *testing.T) {
 		c := raw.Dial(t, addr)
 		for i := range int32(4) {
 			if code := commit(c, commitRequest(6, fmt.Sprint("outside-", i), topic, i, offset+int64(i), "")); code != 0 {
-				t.Fatalf("commit: %d", code)
+				t.Fatalf("OffsetCommit error code = %d, want 0", code)
 			}
 		}
 	}
@@ -72,7 +72,7 @@ func TestCoordinatorMovesBetweenKafkaAndBarnabas(t *testing.T) {
 	sync := syncRequest("static", joined.MemberID, joined.Generation)
 	sync.InstanceID = &instance
 	if r := raw.Do[*kmsg.SyncGroupResponse](c, sync); r.ErrorCode != 0 {
-		t.Fatalf("sync: %d", r.ErrorCode)
+		t.Fatalf("SyncGroup error code = %d, want 0", r.ErrorCode)
 	}
 	alive := func(addr, who string) {
 		t.Helper()

@@ -146,7 +146,7 @@ func TestAStaticMemberMovesToTheConsumerProtocol(t *testing.T) {
 	settled(t, b.Addr, group, topic, 1, 4)
 	real.Until(t, patience, "every record to be read", func() bool { return missing([]func() string{old.output, restarted.output}, 200) == 0 })
 	if got := groupType(t, b.Addr, group); got != "consumer" {
-		t.Errorf("the group is %s", got)
+		t.Errorf("group type = %s, want consumer", got)
 	}
 }
 

@@ -90,11 +90,11 @@ func TestConsumerGroupCommand(t *testing.T) {
 			real.Until(t, patience, "the group to be empty", func() bool { return describe(t, addr, group).State == "Empty" })
 			for p := range int32(3) {
 				if code := commit(c, commitRequest(6, group, topic, p, 5, "")); code != 0 {
-					t.Fatalf("commit: %d", code)
+					t.Fatalf("OffsetCommit error code = %d, want 0", code)
 				}
 			}
 			if code := commit(c, commitRequest(6, group, other, 0, 0, "")); code != 0 {
-				t.Fatalf("commit: %d", code)
+				t.Fatalf("OffsetCommit error code = %d, want 0", code)
 			}
 			run("--describe", "--group", group)
 			run("--describe", "--group", group, "--state")

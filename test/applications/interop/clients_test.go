@@ -72,7 +72,7 @@ func readAll(t *testing.T, addr, topic string, opts ...kgo.Opt) []string {
 	}
 	end, ok := ends.Lookup(topic, 0)
 	if !ok || end.Err != nil {
-		t.Fatalf("end of %s: %v", topic, end.Err)
+		t.Fatalf("end offset of %s: listed = %t, error = %v; want it listed", topic, ok, end.Err)
 	}
 	var out []string
 	for next := int64(0); next < end.Offset; {
@@ -169,7 +169,7 @@ func franzRoundTrip(t *testing.T, addr string) {
 			records = append(records, &kgo.Record{Topic: "franz", Key: []byte(codec), Value: []byte(w)})
 		}
 		if err := client.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
-			t.Errorf("%s: %v", codec, err)
+			t.Errorf("producing with %s failed: %v", codec, err)
 		}
 		client.Close()
 	}
@@ -196,10 +196,10 @@ func saramaRoundTrip(t *testing.T, addr string) {
 			messages = append(messages, &sarama.ProducerMessage{Topic: "sarama", Key: sarama.StringEncoder(codec), Value: sarama.StringEncoder(w)})
 		}
 		if err := producer.SendMessages(messages); err != nil {
-			t.Errorf("%s: %v", codec, err)
+			t.Errorf("producing with %s failed: %v", codec, err)
 		}
 		if err := producer.Close(); err != nil {
-			t.Errorf("%s: %v", codec, err)
+			t.Errorf("closing the producer with %s failed: %v", codec, err)
 		}
 	}
 	consumer, err := sarama.NewConsumer([]string{addr}, sarama.NewConfig())

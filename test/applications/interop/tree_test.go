@@ -43,7 +43,7 @@ func dumpTree(t *testing.T, zk *zookeeper.Client, path string) []string {
 	}
 	acls, _, err := zk.GetACL(t.Context(), path)
 	if err != nil && !errors.Is(err, jute.ErrNoNode) {
-		t.Fatalf("getACL %s: %v", path, err)
+		t.Fatalf("reading the ACL of %s failed: %v", path, err)
 	}
 	var out []string
 	if path != "/" {
@@ -55,7 +55,7 @@ func dumpTree(t *testing.T, zk *zookeeper.Client, path string) []string {
 	}
 	children, _, err := zk.Children(t.Context(), path)
 	if err != nil && !errors.Is(err, jute.ErrNoNode) {
-		t.Fatalf("children of %s: %v", path, err)
+		t.Fatalf("listing the children of %s failed: %v", path, err)
 	}
 	slices.Sort(children)
 	for _, c := range children {

@@ -34,7 +34,7 @@ func (q queue) checkDeliveries(output string) {
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	for i := range 20 {
 		if !strings.Contains(output, fmt.Sprintf("record-%d 1\n", i)) || !strings.Contains(output, "record-3 2\n") || len(lines) != 21 {
-			q.t.Fatalf("deliveries:\n%s", output)
+			q.t.Fatalf("deliveries:\n%s\nwant each of the 20 records once, and record-3 a second time", output)
 		}
 	}
 	q.awaitLag(0)
@@ -70,7 +70,7 @@ func java(q queue) {
 	cmd := real.Java(q.t, "4.4.0", "testdata/Worker.java", "-Xmx256m", "--", q.addr, q.name)
 	stdout, stderr, err := real.Try(q.t, 2*patience, cmd)
 	if err != nil {
-		q.t.Fatalf("%v\n%s%s", err, stdout, stderr)
+		q.t.Fatalf("the Java worker failed: %v\n%s%s", err, stdout, stderr)
 	}
 	q.checkDeliveries(stdout)
 }
@@ -82,7 +82,7 @@ func tools(q queue) {
 		got := strings.Join(strings.Fields(stdout+stderr), " ")
 		for _, w := range want {
 			if !strings.Contains(got, w) {
-				q.t.Fatalf("%s: %q is not in\n%s%s", line, w, stdout, stderr)
+				q.t.Fatalf("the output of %q lacks %q:\n%s%s", line, w, stdout, stderr)
 			}
 		}
 	}

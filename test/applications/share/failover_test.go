@@ -167,7 +167,7 @@ func TestShareGroupsAreOffUnlessListed(t *testing.T) {
 	expect(t, fmt.Sprint(alterConfig(t, addr, kmsg.ConfigResourceTypeTopic, "jobs", "errors.deadletterqueue.group.enable=true")), "40")
 	for _, k := range raw.Ask[*kmsg.ApiVersionsResponse](t, addr, &kmsg.ApiVersionsRequest{}).ApiKeys {
 		if strings.Contains(kmsg.NameForKey(k.ApiKey), "Share") {
-			t.Errorf("%s is advertised", kmsg.NameForKey(k.ApiKey))
+			t.Errorf("%s is advertised, want no API of share groups", kmsg.NameForKey(k.ApiKey))
 		}
 	}
 }

@@ -111,7 +111,7 @@ func TestWaitingDeadLetters(t *testing.T) {
 			defer client.Close()
 			records := client.PollFetches(bounded(t)).Records()
 			if len(records) == 0 {
-				t.Fatal("no record in ", topic)
+				t.Fatalf("records polled from %s = 0, want at least 1", topic)
 			}
 			return records[0]
 		}
@@ -120,7 +120,7 @@ func TestWaitingDeadLetters(t *testing.T) {
 		expect(t, fmt.Sprint(alterConfig(t, q.addr, kmsg.ConfigResourceTypeTopic, "dlq.compacted", "errors.deadletterqueue.group.enable=true")), "0")
 		headers := first("dlq.compacted").Headers
 		if !slices.ContainsFunc(headers, func(h kgo.RecordHeader) bool { return h.Key == "__dlq.errors.offset" && string(h.Value) == "0" }) {
-			t.Errorf("headers %q", headers)
+			t.Errorf("dead letter's headers = %q, want __dlq.errors.offset=0", headers)
 		}
 	})
 }

@@ -50,7 +50,7 @@ func TestANewLeaderConfirmsNothingDuringTheFormersLease(t *testing.T) {
 	m, began := newMember(t, c.Addrs()[c.Leader("jobs", 0)], "workers", "a", "jobs"), time.Now()
 	expect(t, m.fetch(3), "0-2×1")
 	if expect(t, m.acknowledge(acks(0, 2, accept)), "ok"); time.Since(began) < delivery.Lease {
-		t.Errorf("confirmed after %v", time.Since(began))
+		t.Errorf("acknowledgment confirmed after %v, want no sooner than the lease of %v", time.Since(began), delivery.Lease)
 	}
 }
 

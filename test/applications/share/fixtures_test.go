@@ -62,7 +62,7 @@ func write(t *testing.T, client *kgo.Client, topic string, partition int32, from
 		client.Produce(ctx, &kgo.Record{Topic: topic, Partition: partition, Value: fmt.Append(nil, "record-", i)}, first.Promise())
 	}
 	if err := client.Flush(ctx); err != nil || first.Err() != nil {
-		t.Fatal(err, first.Err())
+		t.Fatalf("flush error = %v, produce error = %v; want neither", err, first.Err())
 	}
 }
 
@@ -85,7 +85,7 @@ func configure(t *testing.T, addrs, group string, lockMillis int32, settings ...
 	all := strings.Split(addrs, ",")
 	settings = append(settings, fmt.Sprint("share.record.lock.duration.ms=", lockMillis))
 	if code := alterConfig(t, all[0], kmsg.ConfigResourceTypeGroupConfig, group, settings...); code != 0 {
-		t.Fatalf("altering %v: error %d", settings, code)
+		t.Fatalf("altering %v: error code = %d, want 0", settings, code)
 	}
 	for _, addr := range all {
 		real.Until(t, patience, "the group config applies", func() bool {

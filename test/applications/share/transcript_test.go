@@ -32,7 +32,7 @@ func compareTranscript(t *testing.T, got []string) {
 	}
 	for i := range got {
 		if got[i] != want[i] {
-			t.Errorf("\n  got   %s\n  Kafka %s", got[i], want[i])
+			t.Errorf("the response differs from Kafka's:\n  got   %s\n  Kafka %s", got[i], want[i])
 		}
 	}
 }

@@ -149,7 +149,7 @@ func TestMirrorAndBackupCarryTheOffsetsOfAStreamsGroup(t *testing.T) {
 	restored := fixture.Start(t, 1, steadyGroups)
 	restored.Run("restore --from " + fixture.PropertiesFile(t, store...))
 	if r := join(t, restored.Bootstrap, kmsg.TopicInfo{Topic: "app-store-changelog"}); len(r.ActiveTasks) != 1 {
-		t.Fatalf("after the restore: %+v", r)
+		t.Fatalf("join after the restore = %+v, want 1 active task", r)
 	}
 	fixture.Contains(t, restored.Run("streams-groups --describe --group app"), "app in 0 2")
 }

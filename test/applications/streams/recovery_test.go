@@ -68,7 +68,7 @@ func TestFlinkResumesWithoutTheStateOfItsSink(t *testing.T) {
 	job.Kill()
 	checkpoints, err := filepath.Glob(filepath.Join(dir, "*", "chk-*"))
 	if len(checkpoints) != 3 {
-		t.Fatal(checkpoints, err)
+		t.Fatalf("checkpoints = %v, %v; want 3", checkpoints, err)
 	}
 	const from = "execution.state-recovery.path=file://"
 

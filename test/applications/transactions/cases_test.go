@@ -86,10 +86,10 @@ func TestTimeoutAborts(t *testing.T) {
 		c := raw.Dial(t, addr)
 		r := initProducer(c, "slow", 1000, -1, -1)
 		if code := addPartition(c, 2, "slow", r.ProducerID, 0, topic, 0); code != 0 {
-			t.Fatal(code)
+			t.Fatalf("AddPartitionsToTxn error code = %d, want 0", code)
 		}
 		if p := produce(t, c, "slow", topic, r.ProducerID, 0, 0); p.ErrorCode != 0 {
-			t.Fatal(p.ErrorCode)
+			t.Fatalf("produce error code = %d, want 0", p.ErrorCode)
 		}
 		real.Until(t, 30*time.Second, "the transaction to be aborted", func() bool {
 			f := fetch(c, topic, 1)
@@ -112,7 +112,7 @@ func TestLatestOffsetAfterARestartAmidATransaction(t *testing.T) {
 	addPartition(c, 2, "open", r.ProducerID, 0, topic, 0)
 	for sequence := range int32(2) {
 		if p := produce(t, c, "open", topic, r.ProducerID, 0, sequence); p.ErrorCode != 0 {
-			t.Fatal(p.ErrorCode)
+			t.Fatalf("produce error code = %d, want 0", p.ErrorCode)
 		}
 	}
 	b.Stop()
@@ -164,7 +164,7 @@ func TestStatesAsToldToAdministrators(t *testing.T) {
 		}
 		if p := producers(); len(p.ActiveProducers) != 1 || p.ActiveProducers[0].ProducerID != r.ProducerID || p.ActiveProducers[0].CurrentTxnStartOffset != 0 ||
 			p.ActiveProducers[0].LastSequence != 0 || p.ActiveProducers[0].CoordinatorEpoch != -1 || p.ActiveProducers[0].LastTimestamp <= 0 {
-			t.Errorf("producers %+v", p)
+			t.Errorf("described producers = %+v, want only %d, at sequence 0 of a transaction from offset 0", p, r.ProducerID)
 		}
 		endTxn(c, 2, "told", r.ProducerID, 0, false)
 		real.Until(t, 10*time.Second, "the marker", func() bool { return producers().ActiveProducers[0].CurrentTxnStartOffset == -1 })
@@ -173,10 +173,10 @@ func TestStatesAsToldToAdministrators(t *testing.T) {
 		}
 		real.Until(t, 10*time.Second, "the transaction to be complete", func() bool { return describe("told").State == "CompleteAbort" })
 		if n, _ := list("Ongoing"); n != 0 {
-			t.Errorf("listed %d", n)
+			t.Errorf("ongoing transactions listed = %d, want 0", n)
 		}
 		if n, _ := list(); n != 1 {
-			t.Errorf("listed %d", n)
+			t.Errorf("transactions listed = %d, want 1", n)
 		}
 	})
 }

@@ -150,7 +150,7 @@ func readCommitted(t *testing.T, addr, topic string) map[string]int {
 	defer cancel()
 	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
 	if err != nil || ends.Error() != nil {
-		t.Fatal(err, ends.Error())
+		t.Fatalf("listing end offsets: request error = %v, partition error = %v; want neither", err, ends.Error())
 	}
 	seen, next := map[string]int{}, map[int32]int64{}
 	for partition, end := range ends[topic] {

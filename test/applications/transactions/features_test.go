@@ -116,7 +116,7 @@ func TestTransactionsV2AreAnOptIn(t *testing.T) {
 	old.Stop()
 	everywhere(2)
 	if out, err := features("disable", "--feature", "transaction.version"); err != nil || out != "transaction.version was disabled.\n" {
-		t.Errorf("disable: %v\n%s", err, out)
+		t.Errorf(`features disable = %v, %q; want "transaction.version was disabled."`, err, out)
 	}
 	everywhere(0)
 }

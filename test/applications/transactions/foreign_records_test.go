@@ -26,10 +26,10 @@ func TestForeignBytesInTheTransactionTopicAreSkipped(t *testing.T) {
 	c := raw.Dial(t, b.Addr)
 	r := initProducer(c, "mine", 60000, -1, -1)
 	if code := addPartition(c, 2, "mine", r.ProducerID, 0, topic, 0); code != 0 {
-		t.Fatal(code)
+		t.Fatalf("AddPartitionsToTxn error code = %d, want 0", code)
 	}
 	if p := produce(t, c, "mine", topic, r.ProducerID, 0, 0); p.ErrorCode != 0 {
-		t.Fatal(p.ErrorCode)
+		t.Fatalf("produce error code = %d, want 0", p.ErrorCode)
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr), kgo.ClientID("__admin_client"), kgo.DefaultProduceTopic("__transaction_state"))
 	if err != nil {
@@ -48,7 +48,7 @@ func TestForeignBytesInTheTransactionTopicAreSkipped(t *testing.T) {
 	raw.TransactionsCoordinated(t, b.Addr, "mine")
 	c = raw.Dial(t, b.Addr)
 	if code := endTxn(c, 2, "mine", r.ProducerID, 0, true); code != 0 {
-		t.Errorf("EndTxn: %d", code)
+		t.Errorf("EndTxn error code = %d, want 0", code)
 	}
 	real.Until(t, 30*time.Second, "the marker", func() bool { return fetch(c, topic, 1).LastStableOffset == 2 })
 	if n := strings.Count(b.Output(), "skipped corrupt or unknown record in"); n != len(foreign) {

@@ -33,7 +33,7 @@ func settledInit(t *testing.T, c *raw.Conn, id string) (producer int64, epoch in
 		return r.ErrorCode != 51
 	})
 	if r.ErrorCode != 0 {
-		t.Fatalf("InitProducerId: %d", r.ErrorCode)
+		t.Fatalf("InitProducerId error code = %d, want 0", r.ErrorCode)
 	}
 	return r.ProducerID, r.ProducerEpoch
 }

@@ -37,7 +37,7 @@ func TestKafkaAndBarnabasShareTransactions(t *testing.T) {
 	}
 	r.Topics = append(r.Topics, shared)
 	if code := raw.Ask[*kmsg.CreateTopicsResponse](t, k.Addr, r).Topics[0].ErrorCode; code != 0 {
-		t.Fatalf("create: %d", code)
+		t.Fatalf("CreateTopics error code = %d, want 0", code)
 	}
 	coordinators := map[int32]string{} // and one id of each
 	const ids = 8

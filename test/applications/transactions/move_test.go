@@ -22,10 +22,10 @@ func TestCoordinatorMovesBetweenKafkaAndBarnabas(t *testing.T) {
 		t.Helper()
 		c := raw.Dial(t, addr)
 		if code := addPartition(c, 2, "moves", producer, epoch, topic, 0); code != 0 {
-			t.Fatalf("AddPartitions: %d", code)
+			t.Fatalf("AddPartitionsToTxn error code = %d, want 0", code)
 		}
 		if p := produce(t, c, "moves", topic, producer, epoch, sequence); p.ErrorCode != 0 {
-			t.Fatalf("produce: %d", p.ErrorCode)
+			t.Fatalf("produce error code = %d, want 0", p.ErrorCode)
 		}
 	}
 	end := func(addr, who string, producer int64, epoch int16, commit bool) {
@@ -37,7 +37,7 @@ func TestCoordinatorMovesBetweenKafkaAndBarnabas(t *testing.T) {
 			t.Errorf("%s: the transaction is not open: hw %d lso %d", who, before.HighWatermark, before.LastStableOffset)
 		}
 		if code := endTxn(c, 2, "moves", producer, epoch, commit); code != 0 {
-			t.Errorf("%s: EndTxn: %d", who, code)
+			t.Errorf("%s: EndTxn error code = %d, want 0", who, code)
 		}
 		real.Until(t, 30*time.Second, who+" to write the marker", func() bool {
 			f := fetch(c, topic, 1)
@@ -46,7 +46,7 @@ func TestCoordinatorMovesBetweenKafkaAndBarnabas(t *testing.T) {
 	}
 	r := initProducer(raw.Dial(t, k.Addr), "moves", 600000, -1, -1)
 	if r.ErrorCode != 0 {
-		t.Fatal(r.ErrorCode)
+		t.Fatalf("InitProducerId error code = %d, want 0", r.ErrorCode)
 	}
 	begin(k.Addr, 0, r.ProducerID, 0)
 	k.Stop()

@@ -63,7 +63,7 @@ func TestRecordsOfNoOneTransactionAreRejected(t *testing.T) {
 		r := initProducer(c, id, 60000, -1, -1)
 		for partition := range int32(3) {
 			if code := addPartition(c, 2, id, r.ProducerID, r.ProducerEpoch, topic, partition); code != 0 {
-				t.Fatal(code)
+				t.Fatalf("AddPartitionsToTxn error code = %d, want 0", code)
 			}
 		}
 		own, foreign := r.ProducerID, r.ProducerID+1000
@@ -82,6 +82,6 @@ func TestRecordsOfNoOneTransactionAreRejected(t *testing.T) {
 				t.Errorf("Barnabas: %s\nKafka:    %s", ours[i], theirs[i])
 			}
 		}
-		t.Error(len(ours), len(theirs))
+		t.Errorf("Barnabas gave %d responses and Kafka %d, want the same 22 from both", len(ours), len(theirs))
 	}
 }

@@ -23,7 +23,7 @@ func untilAccepted(t *testing.T, what string, ask func() int16) {
 			return true
 		case wire.NotCoordinator, wire.CoordinatorNotAvailable, wire.CoordinatorLoadInProgress, wire.ConcurrentTransactions:
 		default:
-			t.Fatalf("%s: %v", what, code)
+			t.Fatalf("%s: code = %v, want NONE or a retriable error of the coordinator", what, code)
 		}
 		return false
 	})

@@ -18,7 +18,7 @@ func TestABatchThatFailedVerificationIsNotOvertaken(t *testing.T) {
 		send := func(what string, partition, sequence int32, want wire.Code) {
 			t.Helper()
 			if got := wire.Code(produceTo(t, c, 9, id, topic, partition, producer, epoch, sequence).ErrorCode); got != want {
-				t.Errorf("%s: got %v, want %v", what, got, want)
+				t.Errorf("%s: produce code = %v, want %v", what, got, want)
 			}
 		}
 

@@ -36,7 +36,7 @@ func (p *bumping) produce(what string, epoch int16, sequence int32, want wire.Co
 		return got != wire.ConcurrentTransactions && got != wire.NotEnoughReplicas
 	})
 	if got != want {
-		p.t.Errorf("%s: %v, want %v", what, got, want)
+		p.t.Errorf("%s: produce code = %v, want %v", what, got, want)
 	}
 }
 
@@ -152,7 +152,7 @@ func TestTxnOffsetCommitJoinsTheTransaction(t *testing.T) {
 			{"valid", commit(0, -1, id, 7), wire.None},
 		} {
 			if c.got != c.want {
-				t.Errorf("%s: %v, want %v", c.what, c.got, c.want)
+				t.Errorf("%s: TxnOffsetCommit code = %v, want %v", c.what, c.got, c.want)
 			}
 		}
 		p.end("commit", 0, true, wire.None, 1)

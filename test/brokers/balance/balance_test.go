@@ -133,7 +133,7 @@ func TestCancelKeepsTheOperatorsThrottlesAndLiftsTheCordon(t *testing.T) {
 	c.Succeeds("topics --create --topic new --partitions 4", "Created")
 	c.Succeeds("decommission --broker 2 --cancel", "Broker 2 is no longer cordoned.")
 	if status := run.Wait(patience); status != 1 || !strings.Contains(run.Output(), "canceled") {
-		t.Errorf("status %d: %s", status, run.Output())
+		t.Errorf(`exit status = %d, want 1 with "canceled": %s`, status, run.Output())
 	}
 	untilStatus(c, "the old assignment", func(s *diagnose.ClusterStatus) bool {
 		return settled(s) && broker(s, 2).State == "up" && broker(s, 2).Replicas == 2 && broker(s, 1).Replicas == 4

@@ -94,7 +94,7 @@ func TestAManualReassignmentWarnsOfTheAutomaticMode(t *testing.T) {
 	}
 	out, errs, err := real.Try(t, patience, c.Command("reassign-partitions --execute --reassignment-json-file "+plan))
 	if err != nil || !strings.Contains(errs, "use barnabas decommission") || strings.Contains(out, "decommission") {
-		t.Errorf("%v: %s\nstandard error: %s", err, out, errs)
+		t.Errorf("error = %v, stdout = %q, stderr = %q; want success with the advice to decommission on stderr only", err, out, errs)
 	}
 }
 

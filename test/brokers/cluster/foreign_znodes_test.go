@@ -88,7 +88,7 @@ func (o operator) put(path, data string) {
 	o.t.Helper()
 	parent := path[:strings.LastIndexByte(path, '/')]
 	if _, _, err := o.zk.CreateRecursive(o.t.Context(), parent, nil, zookeeper.Persistent); err != nil && o.gone(parent) {
-		o.t.Fatalf("%s: %v", parent, err)
+		o.t.Fatalf("creating the znode %s failed: %v", parent, err)
 	}
 	if strings.HasSuffix(path, "_") || o.gone(path) {
 		mode := zookeeper.Persistent

@@ -192,12 +192,12 @@ func TestRandomBytesOnEitherPort(t *testing.T) {
 	}
 	produceOne(t, broker.Addr, "t", "after")
 	if got := real.FourLetterWord(broker.Keeper, "ruok"); got != "imok" {
-		t.Errorf("ruok: %q", got)
+		t.Errorf(`response to ruok = %q, want "imok"`, got)
 	}
 	if after := residentMB(broker.PID()); after > before+64 {
 		t.Errorf("memory grew from %.0f to %.0f MB", before, after)
 	}
 	if out := broker.Output(); strings.Contains(out, "panic") {
-		t.Error("something panicked")
+		t.Errorf("the broker's log contains a panic:\n%s", out)
 	}
 }

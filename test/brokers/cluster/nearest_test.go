@@ -134,7 +134,7 @@ func TestConsumersReadFromTheReplicaInTheirRack(t *testing.T) {
 				before[i] = c.sent.Load()
 			}
 			if got := consume(rack); got != records {
-				t.Errorf("%s in %s: %d of %d records", name, rack, got, records)
+				t.Errorf("%s in %s: consumed records = %d, want %d", name, rack, got, records)
 			}
 			for i, c := range counters {
 				sent := c.sent.Load() - before[i]

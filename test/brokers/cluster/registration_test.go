@@ -70,7 +70,7 @@ func TestABrokerStartedTwiceHurtsNobody(t *testing.T) {
 	_, said, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "start", "--override", "broker.id=1", "--override", "listeners=PLAINTEXT://127.0.0.1:"+real.FreePort(t),
 		"--override", "log.dirs="+first.Dir, "--override", "zookeeper.connect="+zk.Addr))
 	if err == nil || !strings.Contains(said, "is in use") {
-		t.Error("the second start: ", err, said)
+		t.Errorf(`second start = %v, %q; want a failure with "is in use"`, err, said)
 	}
 	if registered() != before || strings.Contains(first.Output(), "session expired") {
 		t.Error("the first broker had to register again:", first.Output())
@@ -102,7 +102,7 @@ func endOffset(t *testing.T, addr, topic string) int64 {
 	}
 	end, ok := ends.Lookup(topic, 0)
 	if !ok || end.Err != nil {
-		t.Fatalf("end of %s: %+v", topic, end)
+		t.Fatalf("end offset of %s = %+v, want it listed without an error", topic, end)
 	}
 	return end.Offset
 }
@@ -323,10 +323,10 @@ func TestStartRejectsWithAClearError(t *testing.T) {
 			return strings.Contains(one.Output(), "try:") && strings.Contains(one.Output(), "log directory failed")
 		})
 		if strings.Contains(one.Output(), "keeps its data in "+locked) {
-			t.Errorf("it says:\n%s", one.Output())
+			t.Errorf("the broker names the failed directory %s as the place of its data:\n%s", locked, one.Output())
 		}
 		if code := one.Stop(); code != 0 {
-			t.Errorf("status %d", code)
+			t.Errorf("exit status = %d, want 0", code)
 		}
 	})
 	t.Run("wildcard as advertised address", func(t *testing.T) {
@@ -438,10 +438,10 @@ func TestStoppedWhileStarting(t *testing.T) {
 	broker.UntilRunning(30*time.Second, "says that ZooKeeper is absent", func() bool { return strings.Contains(broker.Output(), "ZooKeeper is unreachable") })
 	broker.Signal(syscall.SIGTERM)
 	if code := broker.Wait(30 * time.Second); code != 0 {
-		t.Errorf("status %d", code)
+		t.Errorf("exit status = %d, want 0", code)
 	}
 	if out := broker.Output(); !strings.Contains(out, "stopped while starting") || strings.Contains(out, "context canceled") {
-		t.Errorf("it says:\n%s", out)
+		t.Errorf(`log = %q, want "stopped while starting" and no "context canceled"`, out)
 	}
 }
 
@@ -468,7 +468,7 @@ func TestUnknownPropertiesAreWarnedOf(t *testing.T) {
 func TestTheLogNamesWhereTheEmbeddedZooKeeperListens(t *testing.T) {
 	broker := real.Barnabas(t, 1)
 	if out := broker.Output(); !strings.Contains(out, "server="+broker.Keeper) {
-		t.Errorf("not at %s:\n%s", broker.Keeper, out)
+		t.Errorf("the log lacks server=%s:\n%s", broker.Keeper, out)
 	}
 }
 
@@ -481,7 +481,7 @@ func TestCleanStopLeavesNothingBehind(t *testing.T) {
 			produceOne(t, broker.Addr, "t", "x")
 			broker.Signal(signal)
 			if code := broker.Wait(30 * time.Second); code != 0 {
-				t.Errorf("status %d", code)
+				t.Errorf("exit status = %d, want 0", code)
 			}
 			if _, err := os.Stat(filepath.Join(broker.Dir, ".kafka_cleanshutdown")); err != nil {
 				t.Errorf("no clean mark: %v", err)
@@ -510,7 +510,7 @@ func TestTwoSignalsTogetherAreOne(t *testing.T) {
 	produceOne(t, broker.Addr, "t", "x")
 	interruptTwice(broker)
 	if code := broker.Wait(30 * time.Second); code != 0 {
-		t.Errorf("status %d", code)
+		t.Errorf("exit status = %d, want 0", code)
 	}
 	if _, err := os.Stat(filepath.Join(broker.Dir, ".kafka_cleanshutdown")); err != nil {
 		t.Errorf("no clean mark: %v", err)

@@ -111,7 +111,7 @@ func fetchersUnderLoad(w *toolWorld) {
 func readOnly(w *toolWorld) {
 	for _, key := range []string{"broker.id", "zookeeper.connect", "leader.imbalance.check.interval.seconds"} {
 		if err := w.setAll(key, "5"); !errors.Is(err, kerr.InvalidRequest) || !strings.Contains(err.Error(), "Cannot update these configs dynamically: Set("+key+")") {
-			w.t.Errorf("%s: %v", key, err)
+			w.t.Errorf("altering %s: error = %v, want INVALID_REQUEST that says it cannot be updated dynamically", key, err)
 		}
 	}
 	// By znode it is left out, and the rest holds.

@@ -64,7 +64,7 @@ func TestAThrottledReassignmentWaitsWhileOthersGoOn(t *testing.T) {
 		t.Errorf("%d bytes have moved at 100 bytes a second over an hour", got)
 	}
 	if p := load.Describe(t, a, "slow")[0]; len(p.ISR) != 1 {
-		t.Errorf("in sync: %v", p.ISR)
+		t.Errorf("ISR during the throttled move = %v, want 1 replica", p.ISR)
 	}
 	reassign("--execute", "--reassignment-json-file", slow, "--additional", "--throttle", "1000000")
 	load.UntilInSync(t, a, "slow", 1, 2)

@@ -47,7 +47,7 @@ func (o operator) create(path, data string) {
 		mode = zookeeper.PersistentSequential
 	}
 	if _, _, err := o.zk.Create(o.t.Context(), path, []byte(data), mode); err != nil {
-		o.t.Fatalf("%s: %v", path, err)
+		o.t.Fatalf("creating the znode %s failed: %v", path, err)
 	}
 }
 
@@ -56,7 +56,7 @@ func (o operator) set(path string, change func(data string) string) {
 	o.t.Helper()
 	data, stat := o.get(path)
 	if _, err := o.zk.Set(o.t.Context(), path, []byte(change(data)), stat.Version); err != nil {
-		o.t.Fatalf("%s: %v", path, err)
+		o.t.Fatalf("writing the znode %s failed: %v", path, err)
 	}
 }
 
@@ -64,7 +64,7 @@ func (o operator) get(path string) (string, jute.Stat) {
 	o.t.Helper()
 	data, stat, err := o.zk.Get(o.t.Context(), path)
 	if err != nil {
-		o.t.Fatalf("%s: %v", path, err)
+		o.t.Fatalf("reading the znode %s failed: %v", path, err)
 	}
 	return string(data), stat
 }
@@ -74,7 +74,7 @@ func (o operator) json(path string) (v map[string]any) {
 	o.t.Helper()
 	data, _ := o.get(path)
 	if err := json.Unmarshal([]byte(data), &v); err != nil {
-		o.t.Fatalf("%s: %s: %v", path, data, err)
+		o.t.Fatalf("data of %s = %s, want JSON: %v", path, data, err)
 	}
 	return v
 }
@@ -168,7 +168,7 @@ func cmakTopics(w *toolWorld) {
 	node := w.json("/brokers/topics/cm")
 	id, _ := node["topic_id"].(string)
 	if node["version"] != 3.0 || len(id) != 22 {
-		w.t.Errorf("the node: %v", node)
+		w.t.Errorf("topic znode = %v, want version 3 with a topic id", node)
 	}
 	// It rewrites the node with a partition more, and drops what it does not know.
 	w.set("/brokers/topics/cm", func(string) string { return `{"version":1,"partitions":{"1":[2,3],"0":[1,2],"2":[3,1]}}` })
@@ -176,7 +176,7 @@ func cmakTopics(w *toolWorld) {
 	real.Until(w.t, 20*time.Second, "the topic's id again", func() bool { return w.json("/brokers/topics/cm")["topic_id"] == id })
 	state := w.json("/brokers/topics/cm/partitions/2/state")
 	if state["leader"] != 3.0 || state["version"] != 1.0 || state["leader_epoch"] != 0.0 {
-		w.t.Errorf("the state: %v", state)
+		w.t.Errorf("partition state = %v, want version 1, leader 3 and leader epoch 0", state)
 	}
 	w.config(3, kmsg.ConfigResourceTypeTopic, "cm", "retention.ms", "1234567")
 	w.set("/config/topics/cm", func(string) string {
@@ -243,14 +243,14 @@ func kafkat(w *toolWorld) {
 	w.set(path, func(data string) string {
 		s, err := znode.DecodePartitionState([]byte(data))
 		if err != nil || s.Leader != 3 {
-			w.t.Fatalf("%s: %v", data, err)
+			w.t.Fatalf("partition state = %s, %v; want leader 3", data, err)
 		}
 		s.Leader, s.LeaderEpoch = 2, s.LeaderEpoch+1
 		return string(s.Encode())
 	})
 	before, err := w.admin.ListEndOffsets(w.t.Context(), "cm")
 	if err != nil || before.Error() != nil {
-		w.t.Fatal(err, before.Error())
+		w.t.Fatalf("listing end offsets: request error = %v, partition error = %v; want neither", err, before.Error())
 	}
 	if err := w.zk.Delete(w.t.Context(), "/controller", -1); err != nil {
 		w.t.Fatal(err)
@@ -259,7 +259,7 @@ func kafkat(w *toolWorld) {
 	fill(w.t, w.seeds, "cm", 30_000)
 	after, err := w.admin.ListEndOffsets(w.t.Context(), "cm")
 	if err != nil || after.Error() != nil {
-		w.t.Fatal(err, after.Error())
+		w.t.Fatalf("listing end offsets: request error = %v, partition error = %v; want neither", err, after.Error())
 	}
 	records := int64(0)
 	for p, o := range after["cm"] {
@@ -269,7 +269,7 @@ func kafkat(w *toolWorld) {
 		records += o.Offset
 	}
 	if records != 60 {
-		w.t.Errorf("%d records of 60", records)
+		w.t.Errorf("records = %d, want 60", records)
 	}
 }
 
@@ -281,7 +281,7 @@ func burrow(w *toolWorld) {
 		r.Group = "old"
 		r.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "cm", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: 1, Offset: offset, LeaderEpoch: -1}}}}
 		if code := raw.Do[*kmsg.OffsetCommitResponse](raw.Dial(w.t, w.seeds[broker]), r).Topics[0].Partitions[0].ErrorCode; code != 0 {
-			w.t.Fatalf("commit: %d", code)
+			w.t.Fatalf("OffsetCommit error code = %d, want 0", code)
 		}
 	}
 	path := znode.ConsumerOffsetPath("old", "cm", 1)
@@ -291,13 +291,13 @@ func burrow(w *toolWorld) {
 		commit(i%3, int64(10+i))
 		data, stat := w.get(path)
 		if data != fmt.Sprint(10+i) || stat.Mzxid <= last.Mzxid || stat.Mtime < began.UnixMilli() || stat.Version != int32(i) {
-			w.t.Errorf("commit %d: %s, %+v after %+v", i, data, stat, last)
+			w.t.Errorf("commit %d: offset znode = %s with stat %+v, want %d in the next version after %+v", i, data, stat, 10+i, last)
 		}
 		last = stat
 	}
 	groups, _, err := w.zk.Children(w.t.Context(), "/consumers/old/offsets/cm")
 	if err != nil || !slices.Equal(groups, []string{"1"}) {
-		w.t.Errorf("%v, %v", groups, err)
+		w.t.Errorf("partitions with offsets in ZooKeeper = %v, %v; want [1]", groups, err)
 	}
 }
 

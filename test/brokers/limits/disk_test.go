@@ -98,7 +98,7 @@ func TestAStalledDiskTakesABoundedNumberOfThreads(t *testing.T) {
 		t.Errorf("%d calls are blocked in the disk", n)
 	}
 	if r := raw.Ask[*kmsg.MetadataResponse](t, addr, &kmsg.MetadataRequest{Version: 9}); len(r.Topics) != 1 {
-		t.Errorf("metadata: %+v", r)
+		t.Errorf("metadata = %+v, want 1 topic", r)
 	}
 	thaw()
 	for nc, r := range requests {
@@ -169,7 +169,7 @@ func TestAStalledDiskLeavesRequestMemoryToTheOthers(t *testing.T) {
 			case wire.KafkaStorageError:
 				rejected.Add(1)
 			default:
-				t.Error(code)
+				t.Errorf("produce code = %v, want NONE or KAFKA_STORAGE_ERROR", code)
 			}
 		})
 	}
@@ -247,7 +247,7 @@ func TestAStalledWriteDelaysNoHeartbeatsOfTheConsumerProtocol(t *testing.T) {
 		real.Until(t, time.Minute, "the write is blocked", func() bool { return disk.blocked.Load() > 0 })
 		for range 2 {
 			if r := raw.Do[*kmsg.ConsumerGroupHeartbeatResponse](member, &beat); r.ErrorCode != 0 || r.MemberEpoch != beat.MemberEpoch || r.HeartbeatIntervalMillis <= 0 {
-				t.Fatalf("%+v", r)
+				t.Fatalf("heartbeat response = %+v, want no error, member epoch %d and a positive interval", r, beat.MemberEpoch)
 			}
 		}
 		change := beat
@@ -271,6 +271,6 @@ func heartbeat(t *testing.T, nc net.Conn) {
 	response, err := receive(nc, r)
 	check(t, err)
 	if code := wire.Code(response.(*kmsg.HeartbeatResponse).ErrorCode); code != wire.UnknownMemberID {
-		t.Fatal(code)
+		t.Fatalf("heartbeat code = %v, want UNKNOWN_MEMBER_ID", code)
 	}
 }

@@ -182,7 +182,7 @@ func (m *mix) startProducers(addr string, producers map[*kmsg.ProduceRequest]int
 			_, _ = nc.Write(request)
 			if response, err := receive(nc, r); err == nil {
 				if code := response.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
-					m.t.Errorf("%s: error code %d", r.Topics[0].Topic, code)
+					m.t.Errorf("produce to %s: error code = %d, want 0", r.Topics[0].Topic, code)
 				}
 			}
 		})

@@ -62,7 +62,7 @@ func TestDetectionIsOffBesideOtherBrokers(t *testing.T) {
 			other := start(t)
 			awaitDetection(t, metrics, "0")
 			if _, exists, err := zk.Exists(t.Context(), znode.HealthPath(3)); exists || err != nil {
-				t.Errorf("it has a report: %t, %v", exists, err)
+				t.Errorf("health report of broker 3 exists = %t, %v; want false", exists, err)
 			}
 			other.Stop()
 			awaitDetection(t, metrics, "1")

@@ -101,7 +101,7 @@ func checkProduced(t *testing.T, nc net.Conn, r *kmsg.ProduceRequest) {
 	if err != nil {
 		t.Error(err)
 	} else if code := response.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
-		t.Errorf("error code %d", code)
+		t.Errorf("produce error code = %d, want 0", code)
 	}
 }
 
@@ -154,7 +154,7 @@ func TestIdleConnectionsOnEveryPortLockNobodyOut(t *testing.T) {
 		defer r.Body.Close()
 		body, err := io.ReadAll(r.Body)
 		if err != nil || r.StatusCode != http.StatusOK {
-			t.Fatal(url, r.Status, err)
+			t.Fatalf("GET %s = %s, %v; want 200", url, r.Status, err)
 		}
 		return string(body)
 	}

@@ -36,7 +36,7 @@ func TestStartAndCheckConfigReportAllProblemsAtOnce(t *testing.T) {
 	}
 	must(t, json.Unmarshal([]byte(s.fail("check-config server.properties --output json")), &verdict))
 	if e := verdict.Errors[0]; *verdict.WouldStart || e.Source != "server.properties" || e.Line != 1 || e.Key != "num.partitions" {
-		t.Errorf("got %+v", verdict)
+		t.Errorf("would start = %t, first error = %+v; want false, and num.partitions on line 1 of server.properties", *verdict.WouldStart, e)
 	}
 	if after := s.files(); after != before {
 		t.Errorf("files were written:\n%s", after)

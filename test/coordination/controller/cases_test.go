@@ -66,7 +66,7 @@ func oneBroker(w *world) {
 	w.active(1)
 	c, err := znode.DecodeController([]byte(w.get(znode.ControllerPath)))
 	if err != nil || c.Version != 2 || c.BrokerID != 1 || c.KRaftEpoch != -1 {
-		w.t.Errorf("/controller: %+v, %v", c, err)
+		w.t.Errorf("/controller = %+v, %v; want version 2, broker 1 and KRaft epoch -1", c, err)
 	}
 	data, stat, err := w.zk.Get(w.ctx(), znode.ControllerEpochPath)
 	if err != nil || string(data) != "1" || stat.Version != 1 {
@@ -74,7 +74,7 @@ func oneBroker(w *world) {
 	}
 	w.until("broker 1 knows itself", func() bool { return b.metadata.Cluster().Broker(1) != nil })
 	if got := w.get(znode.FeaturePath); got != `{"features":{},"version":2,"status":1}` {
-		w.t.Errorf("/feature: %s", got)
+		w.t.Errorf("/feature = %s, want version 2, enabled, without features", got)
 	}
 	if b.ctl.ActiveID() != 1 || b.metadata.Cluster().ControllerID != 1 {
 		w.t.Errorf("controller %d, told %d", b.ctl.ActiveID(), b.metadata.Cluster().ControllerID)
@@ -89,14 +89,14 @@ func oldProtocol(w *world) {
 	b := w.broker(1, func(o *controller.Options) { o.IBP = v })
 	w.until("broker 1 knows itself", func() bool { return b.metadata.Cluster().Broker(1) != nil })
 	if got := w.get(znode.FeaturePath); got != `{"features":{},"version":1,"status":1}` {
-		w.t.Errorf("/feature: %s", got)
+		w.t.Errorf("/feature = %s, want version 1, enabled, without features", got)
 	}
 	if err := errors.Join(b.ctl.CreateTopics(w.ctx(), []controller.NewTopic{{Name: "t", Assignment: [][]int32{{1}}}})...); err != nil {
 		w.t.Fatal(err)
 	}
 	w.knows("t", 1, b)
 	if got := w.get(znode.StatePath("t", 0)); got != `{"controller_epoch":1,"leader":1,"version":1,"leader_epoch":0,"isr":[1]}` {
-		w.t.Errorf("state: %s", got)
+		w.t.Errorf("partition state = %s, want controller epoch 1, leader 1, leader epoch 0 and ISR [1]", got)
 	}
 }
 
@@ -141,10 +141,10 @@ func services(w *world) {
 	}
 	w.knows("t", 2, b)
 	if got := w.get("/config/topics/t"); got != `{"version":1,"config":{"retention.ms":"5"}}` {
-		w.t.Errorf("config: %s", got)
+		w.t.Errorf("topic config = %s, want only retention.ms=5", got)
 	}
 	if err := b.ctl.CreateTopics(ctx, []controller.NewTopic{topic})[0]; !errors.Is(err, wire.TopicAlreadyExists) {
-		w.t.Errorf("again: %v", err)
+		w.t.Errorf("second creation: error = %v, want TOPIC_ALREADY_EXISTS", err)
 	}
 	if err := b.ctl.CreatePartitions(ctx, "t", 2, [][]int32{{1}}); err != nil {
 		w.t.Error(err)
@@ -161,16 +161,16 @@ func services(w *world) {
 		w.t.Errorf("producer ids for an old epoch: %v", err)
 	}
 	if list, err := b.ctl.ElectLeaders(ctx, controller.ElectPreferred, nil); err != nil || len(list) != 3 || !errors.Is(list[0].Err, wire.ElectionNotNeeded) {
-		w.t.Errorf("elections: %v %v", list, err)
+		w.t.Errorf("elections = %v, %v; want 3, the first ELECTION_NOT_NEEDED", list, err)
 	}
 	if list, err := b.ctl.Reassign(ctx, []controller.Reassignment{{TopicPartition: wire.TopicPartition{Topic: "t"}, Replicas: []int32{99}}}); err != nil || !errors.Is(list[0].Err, wire.InvalidReplicaAssignment) {
-		w.t.Errorf("reassignment: %v %v", list, err)
+		w.t.Errorf("reassignment to an unknown broker = %v, %v; want INVALID_REPLICA_ASSIGNMENT", list, err)
 	}
 	if list, err := b.ctl.ListReassignments(ctx, nil); err != nil || len(list) != 0 {
-		w.t.Errorf("reassignments: %v %v", list, err)
+		w.t.Errorf("listed reassignments = %v, %v; want none", list, err)
 	}
 	if err := b.ctl.DeleteTopics(ctx, []string{"t", "ghost"}, nil); err[0] != nil || !errors.Is(err[1], wire.UnknownTopicOrPartition) {
-		w.t.Errorf("deletion: %v", err)
+		w.t.Errorf("errors of deleting t and ghost = %v, want none and UNKNOWN_TOPIC_OR_PARTITION", err)
 	}
 	w.until("t is deleted", func() bool { return !w.exists("/brokers/topics/t") && b.metadata.Topic("t") == nil })
 	w.until("no deletion is pending", func() bool {
@@ -195,10 +195,10 @@ func leftoverConfig(w *world) {
 		}
 		w.knows(name, 1, b, c)
 		if got := w.get("/config/topics/" + name); got != `{"version":1,"config":{}}` {
-			w.t.Errorf("config: %s", got)
+			w.t.Errorf("topic config = %s, want it empty", got)
 		}
 		if err := by.ctl.CreateTopics(w.ctx(), []controller.NewTopic{topic})[0]; !errors.Is(err, wire.TopicAlreadyExists) {
-			w.t.Errorf("again: %v", err)
+			w.t.Errorf("second creation: error = %v, want TOPIC_ALREADY_EXISTS", err)
 		}
 	}
 }
@@ -226,7 +226,7 @@ func fenced(w *world) {
 	w.active(8)
 	w.knows("t", 1, b)
 	if got := w.get(znode.StatePath("t", 0)); !strings.Contains(got, `"controller_epoch":8`) {
-		w.t.Errorf("state: %s", got)
+		w.t.Errorf("partition state = %s, want controller epoch 8", got)
 	}
 
 	// Another controller, as Kafka's election makes it. Whether the request or
@@ -252,7 +252,7 @@ func fenced(w *world) {
 	}
 	w.knows("t", 2, b)
 	if got := w.get(znode.StatePath("t", 1)); !strings.Contains(got, `"controller_epoch":21`) {
-		w.t.Errorf("state: %s", got)
+		w.t.Errorf("partition state = %s, want controller epoch 21", got)
 	}
 }
 
@@ -308,7 +308,7 @@ func junkController(w *world) {
 	w.set(znode.ControllerPath, "junk")
 	w.active(2)
 	if b.ctl.ActiveID() != 1 {
-		w.t.Errorf("active is %d", b.ctl.ActiveID())
+		w.t.Errorf("active controller = %d, want 1", b.ctl.ActiveID())
 	}
 }
 
@@ -364,7 +364,7 @@ func cuts(w *world) {
 			name := fmt.Sprintf("t%d", i)
 			for _, err := range b.ctl.CreateTopics(w.ctx(), []controller.NewTopic{{Name: name, Assignment: [][]int32{{1}, {1}}}}) {
 				if err != nil {
-					w.t.Errorf("%s: %v", name, err)
+					w.t.Errorf("creating topic %s failed: %v", name, err)
 				}
 			}
 		}
@@ -401,7 +401,7 @@ func silentBroker(w *world) {
 	w.create("/brokers/topics/t", `{"version":1,"partitions":{"0":[2,1]}}`)
 	w.knows("t", 1, one)
 	if two.metadata.Topic("t") != nil {
-		w.t.Error("broker 2 responded")
+		w.t.Error("the silent broker 2 knows topic t, want it to have handled no request")
 	}
 	mute(false)
 	w.knows("t", 1, two)
@@ -470,12 +470,12 @@ func racingGrowth(w *world) {
 		byService := b.ctl.CreatePartitions(w.ctx(), "t", n, [][]int32{{1}})
 		byTool := <-tool
 		if byService != nil && (!errors.Is(byService, wire.InvalidPartitions) || byTool != nil) {
-			w.t.Fatal(byService, byTool)
+			w.t.Fatalf("CreatePartitions = %v, the tool's write = %v; want success, or INVALID_PARTITIONS if the tool won", byService, byTool)
 		}
 		// Both may have wanted the same partition, and then both have it.
 		node, err := znode.DecodeTopic([]byte(w.get(znode.TopicPath("t"))))
 		if err != nil || len(node.Partitions) <= n {
-			w.t.Fatalf("%d partitions after %d, %v", len(node.Partitions), n, err)
+			w.t.Fatalf("partitions = %d, %v; want more than %d", len(node.Partitions), err, n)
 		}
 		n = len(node.Partitions)
 		w.knows("t", n, b)

@@ -48,7 +48,7 @@ func TestAControllerOnAFullDiskGoesOnWhenThereIsRoom(t *testing.T) {
 
 	ballast := filepath.Join(disk, "ballast")
 	if err := os.WriteFile(ballast, make([]byte, 1<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
-		t.Fatal(err)
+		t.Fatalf("filling the disk: error = %v, want ENOSPC", err)
 	}
 	ctx := w.ctx()
 	for i := 0; ; i++ { // what is left of the log's last page

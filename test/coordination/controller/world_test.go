@@ -341,7 +341,7 @@ func (w *world) get(path string) string {
 	w.t.Helper()
 	data, _, err := w.zk.Get(w.ctx(), path)
 	if err != nil {
-		w.t.Fatalf("%s: %v", path, err)
+		w.t.Fatalf("reading the znode %s failed: %v", path, err)
 	}
 	return string(data)
 }
@@ -350,7 +350,7 @@ func (w *world) exists(path string) bool {
 	w.t.Helper()
 	_, ok, err := w.zk.Exists(w.ctx(), path)
 	if err != nil {
-		w.t.Fatalf("%s: %v", path, err)
+		w.t.Fatalf("checking whether %s exists failed: %v", path, err)
 	}
 	return ok
 }
@@ -362,14 +362,14 @@ func (w *world) create(path, data string) {
 		bytes = []byte(data)
 	}
 	if _, _, err := w.zk.Create(w.ctx(), path, bytes, zookeeper.Persistent); err != nil {
-		w.t.Fatalf("%s: %v", path, err)
+		w.t.Fatalf("creating the znode %s failed: %v", path, err)
 	}
 }
 
 func (w *world) set(path, data string) {
 	w.t.Helper()
 	if _, err := w.zk.Set(w.ctx(), path, []byte(data), -1); err != nil {
-		w.t.Fatalf("%s: %v", path, err)
+		w.t.Fatalf("writing the znode %s failed: %v", path, err)
 	}
 }
 

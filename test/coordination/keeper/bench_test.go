@@ -39,14 +39,14 @@ func BenchmarkBesideApacheZooKeeper(b *testing.B) {
 				for i := 0; b.Loop(); i++ {
 					path := fmt.Sprintf("/n%d-%d", time.Now().UnixNano(), i)
 					if f, _, err := c.Call(jute.OpCreate, &jute.CreateRequest{Path: path, Data: make([]byte, 100), ACL: jute.WorldACL()}); err != nil || f.Err != jute.OK {
-						b.Fatal(f, err)
+						b.Fatalf("reply to create = %+v, %v; want OK", f, err)
 					}
 				}
 			})
 			b.Run("getData", func(b *testing.B) {
 				for b.Loop() {
 					if f, _, err := c.Call(jute.OpGetData, &jute.PathWatchRequest{Path: "/zookeeper"}); err != nil || f.Err != jute.OK {
-						b.Fatal(f, err)
+						b.Fatalf("reply to getData = %+v, %v; want OK", f, err)
 					}
 				}
 			})

@@ -69,7 +69,7 @@ func TestBurrowsWaysWork(t *testing.T) {
 		data, stat, changed, err := c.GetW("/consumers/g/offsets/t/0")
 		must(err)
 		if string(data) != "7" || stat.Mtime == 0 || stat.Mzxid != stat.Czxid {
-			t.Errorf("%q %+v", data, stat)
+			t.Errorf(`offset znode = %q with stat %+v, want "7" with a time, unchanged since its creation`, data, stat)
 		}
 		_, _, grown, err := c.ChildrenW("/consumers/g/offsets/t")
 		must(err)
@@ -78,13 +78,13 @@ func TestBurrowsWaysWork(t *testing.T) {
 		_, err = c.Create("/consumers/g/offsets/t/1", nil, 0, all)
 		must(err)
 		if e := <-changed; e.Type != zk.EventNodeDataChanged || next.Mzxid <= stat.Mzxid || next.Version != 1 {
-			t.Error(e, next)
+			t.Errorf("event = %+v, stat after Set = %+v; want NodeDataChanged, and version 1 at a later zxid", e, next)
 		}
 		if e := <-grown; e.Type != zk.EventNodeChildrenChanged || e.Path != "/consumers/g/offsets/t" {
-			t.Error(e)
+			t.Errorf("event = %+v, want NodeChildrenChanged of /consumers/g/offsets/t", e)
 		}
 		if _, err := c.Set("/consumers/g/offsets/t/0", nil, 0); !errors.Is(err, zk.ErrBadVersion) {
-			t.Error(err)
+			t.Errorf("Set with a wrong version: error = %v, want ErrBadVersion", err)
 		}
 		var held, most int
 		var mu sync.Mutex
@@ -140,14 +140,14 @@ func TestGoZooKeeperWorks(t *testing.T) {
 		})
 		// Transactions and ACLs.
 		if r, err := c.Multi(&zk.CreateRequest{Path: "/m", Acl: all}, &zk.CheckVersionRequest{Path: "/zookeeper", Version: 9}); !errors.Is(err, zk.ErrBadVersion) || len(r) != 2 {
-			t.Error(r, err)
+			t.Errorf("multi with a failing version check = %+v, %v; want 2 results and ErrBadVersion", r, err)
 		}
 		must(c.AddAuth("digest", []byte("u:p")))
 		_, err = c.Create("/secret", []byte("s"), 0, zk.DigestACL(zk.PermAll, "u", "p"))
 		must(err)
 		stranger, _ := goClient(t, addr)
 		if _, _, err := stranger.Get("/secret"); !errors.Is(err, zk.ErrNoAuth) {
-			t.Error(err)
+			t.Errorf("anonymous read of a protected znode: error = %v, want ErrNoAuth", err)
 		}
 		// An ephemeral node goes with its session.
 		gone, _ := goClient(t, addr)
@@ -157,7 +157,7 @@ func TestGoZooKeeperWorks(t *testing.T) {
 		must(err)
 		gone.Close()
 		if e := <-ended; e.Type != zk.EventNodeDeleted {
-			t.Error(e)
+			t.Errorf("event after the owner closed its session = %+v, want NodeDeleted", e)
 		}
 	})
 }

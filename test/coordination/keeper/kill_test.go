@@ -54,7 +54,7 @@ func child(t *testing.T, dir string) (cmd *exec.Cmd, addr string) {
 	n, err := out.Read(line)
 	addr, ok := strings.CutPrefix(strings.TrimSpace(string(line[:n])), "serving ")
 	if err != nil || !ok {
-		t.Fatalf("child: %q, %v", line[:n], err)
+		t.Fatalf(`the child's first line = %q, %v; want "serving" and its address`, line[:n], err)
 	}
 	return cmd, addr
 }
@@ -88,7 +88,7 @@ func TestAKillLosesNoAcknowledgedWrite(t *testing.T) {
 			var h jute.ReplyHeader
 			var r jute.CreateResponse
 			if err := jute.Unmarshal(b, &h, &r); err != nil || h.Err != jute.OK {
-				t.Fatal(err, h)
+				t.Fatalf("reply to create = %+v, %v; want OK", h, err)
 			}
 			acked[r.Path] = true
 			if n == 1+50*round { // 510 in all, even if no response is in flight
@@ -143,7 +143,7 @@ func TestASessionSurvivesAKill(t *testing.T) {
 	}
 	f, _, err := c.Call(jute.OpCreate2, &jute.CreateRequest{Path: "/e", ACL: jute.WorldACL(), Mode: jute.Ephemeral})
 	if err != nil || f.Err != jute.OK {
-		t.Fatal(err, f)
+		t.Fatalf("reply to create = %+v, %v; want OK", f, err)
 	}
 	failed, _, err := c.Call(jute.OpDelete, &jute.PathVersionRequest{Path: "/none", Version: -1})
 	if err != nil {
@@ -164,7 +164,7 @@ func TestASessionSurvivesAKill(t *testing.T) {
 	defer again.Close()
 	g, _, err := again.Call(jute.OpExists, &jute.PathWatchRequest{Path: "/e"})
 	if err != nil || g.Err != jute.OK || *g.Body.(*jute.Stat) != f.Body.(*jute.Create2Response).Stat {
-		t.Fatal(err, g, f)
+		t.Fatalf("stat of /e after the kill = %+v (%v), %v; want that of its creation, %+v", g.Body, g.Err, err, f.Body)
 	}
 	if _, _, err := again.Call(jute.OpCloseSession, nil); err != nil {
 		t.Fatal(err)

@@ -32,7 +32,7 @@ func TestAMillionNodes(t *testing.T) {
 	receive := func() {
 		f, err := c.Recv()
 		if err != nil || f.Err != jute.OK {
-			t.Fatal(f.Err, err)
+			t.Fatalf("code of the multi request = %v, %v; want OK", f.Err, err)
 		}
 		unanswered--
 	}
@@ -65,11 +65,11 @@ func TestAMillionNodes(t *testing.T) {
 		t.Helper()
 		f, _, err := c.Call(jute.OpGetAllChildrenNumber, &jute.PathRequest{Path: "/p"})
 		if err != nil || f.Err != jute.OK || f.Body.(*jute.CountResponse).Count != parents*(each+1) {
-			t.Fatal(f, err)
+			t.Fatalf("count of the znodes below /p = %+v (%v), %v; want %d", f.Body, f.Err, err, parents*(each+1))
 		}
 		f, _, err = c.Call(jute.OpGetChildren2, &jute.PathWatchRequest{Path: "/p/999"})
 		if err != nil || len(f.Body.(*jute.GetChildren2Response).Children) != each {
-			t.Fatal(f.Err, err)
+			t.Fatalf("children of /p/999 = %v (%v), %v; want %d of them", f.Body, f.Err, err, each)
 		}
 		// The garbage of loading is released in the background.
 		real.Until(t, time.Minute, "resident memory of at most 800 MB", func() bool { return residentMB(t, p.PID()) <= 800 })

@@ -33,7 +33,7 @@ func super(t *testing.T, addr string) *keepertest.Client {
 	})
 	t.Cleanup(c.Close)
 	if f, _, err := c.Call(jute.OpAuth, &jute.AuthPacket{Scheme: "digest", Auth: []byte(superUser)}); err != nil || f.Err != jute.OK {
-		t.Fatal(f, err)
+		t.Fatalf("reply to the superuser's login = %+v, %v; want OK", f, err)
 	}
 	return c
 }
@@ -50,7 +50,7 @@ func describeTree(t *testing.T, c *keepertest.Client) []string {
 		acl, _, err2 := c.Call(jute.OpGetACL, &jute.PathRequest{Path: path})
 		kids, _, err3 := c.Call(jute.OpGetChildren, &jute.PathWatchRequest{Path: path})
 		if err != nil || err2 != nil || err3 != nil || data.Err != jute.OK || acl.Err != jute.OK {
-			t.Fatal(path, err, err2, err3, data.Err, acl.Err)
+			t.Fatalf("reading %s: errors of getData, getACL and getChildren = %v, %v, %v, codes = %v, %v; want none and OK", path, err, err2, err3, data.Err, acl.Err)
 		}
 		if strings.HasSuffix(path, "/zookeeper_stats") { // recomputed at each start, whatever clients wrote there
 			d := data.Body.(*jute.GetDataResponse)
@@ -83,7 +83,7 @@ func play(t *testing.T, g *generator, c *keepertest.Client, total int) {
 				{Op: jute.OpSetData, Request: &jute.SetDataRequest{Path: "/a", Data: []byte("m"), Version: -1}}}}
 		}
 		if _, _, err := c.Call(op, body); err != nil {
-			t.Fatal(op, err)
+			t.Fatalf("the %v request failed: %v", op, err)
 		}
 	}
 }
@@ -144,7 +144,7 @@ func TestATreeMovesToApacheZooKeeperAndBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	if f, _, err := short.Call(jute.OpCreate, &jute.CreateRequest{Path: "/ephemeral", ACL: jute.WorldACL(), Mode: jute.Ephemeral}); err != nil || f.Err != jute.OK {
-		t.Fatal(f, err)
+		t.Fatalf("reply to create = %+v, %v; want OK", f, err)
 	}
 	want := describeTree(t, c)
 	p.Stop()
@@ -184,10 +184,10 @@ func TestATreeMovesToApacheZooKeeperAndBack(t *testing.T) {
 
 	// Nothing is written over.
 	if out, errs, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "zookeeper", "import", "--from", apache, "--dir", first)); err == nil || !strings.Contains(errs, "already holds data") {
-		t.Error(out, errs, err)
+		t.Errorf(`import into a used directory = %q, %q, %v; want a failure with "already holds data"`, out, errs, err)
 	}
 	if out, errs, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "zookeeper", "export", "--dir", second, "--to", filepath.Join(t.TempDir(), "x"))); err == nil || !strings.Contains(errs, "another process") {
-		t.Error(out, errs, err)
+		t.Errorf(`export of a running server = %q, %q, %v; want a failure with "another process"`, out, errs, err)
 	}
 	if _, err := os.Stat(filepath.Join(second, "secret")); err != nil {
 		t.Error(err)

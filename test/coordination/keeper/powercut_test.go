@@ -96,7 +96,7 @@ func TestAPowerCutLosesNoAcknowledgedWrite(t *testing.T) {
 		for i := range sent {
 			f, err := c.Recv()
 			if err != nil || f.Err != jute.OK {
-				t.Fatal(f, err)
+				t.Fatalf("reply to create = %+v, %v; want OK", f, err)
 			}
 			acked++
 			if i == sent-20 { // the rest is in progress
@@ -183,23 +183,23 @@ func TestAFullFileSystemRejectsWritesUntilThereIsRoom(t *testing.T) {
 	n := 0
 	for ; create(n) == jute.OK; n++ {
 		if n > 1000 {
-			t.Fatal("it is never full")
+			t.Fatalf("%d creates succeeded, want the file system to fill before that", n)
 		}
 	}
 	for range 3 {
 		if e := create(n); e != jute.ErrSystemError {
-			t.Fatal(e)
+			t.Fatalf("create on a full disk = %v, want ErrSystemError", e)
 		}
 	}
 	if f, _, err := c.Call(jute.OpGetData, &jute.PathWatchRequest{Path: "/n0"}); err != nil || f.Err != jute.OK {
-		t.Fatal(f, err)
+		t.Fatalf("getData on a full disk = %+v, %v; want OK", f, err)
 	}
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
 	for range 5 {
 		if e := create(n); e != jute.OK {
-			t.Fatal(e)
+			t.Fatalf("create after space was freed = %v, want OK", e)
 		}
 		n++
 	}

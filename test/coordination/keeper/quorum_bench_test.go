@@ -67,7 +67,7 @@ func measureWrites(b *testing.B, clients []*keepertest.Client) {
 			for n := next.Add(1); n <= int64(b.N); n = next.Add(1) {
 				start := time.Now()
 				if f, _, err := c.Call(jute.OpSetData, write); err != nil || f.Err != jute.OK {
-					b.Error(f.Err, err)
+					b.Errorf("code of setData = %v, %v; want OK", f.Err, err)
 					return
 				}
 				took[n-1] = time.Since(start)

@@ -109,7 +109,7 @@ quit
 		cmd.Stdin = strings.NewReader(script)
 		stdout, stderr, err := real.Try(t, 2*time.Minute, cmd)
 		if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) { // it ends with 1 when the last command failed
-			t.Fatal(err, stdout, stderr)
+			t.Fatalf("running ZooKeeperMain failed: %v\n%s%s", err, stdout, stderr)
 		}
 		for _, m := range masks {
 			stdout = m.ReplaceAllString(stdout, "")

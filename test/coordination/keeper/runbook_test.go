@@ -153,7 +153,7 @@ func readKept(t *testing.T, a *load.Admin, zk *keepertest.Client) kept {
 	get := func(path string) string {
 		f, _, err := zk.Call(jute.OpGetData, &jute.PathWatchRequest{Path: path})
 		if err != nil || f.Err != jute.OK {
-			t.Fatal(path, f.Err, err)
+			t.Fatalf("code of reading %s = %v, %v; want OK", path, f.Err, err)
 		}
 		return string(f.Body.(*jute.GetDataResponse).Data)
 	}
@@ -211,7 +211,7 @@ func TestOneBrokerGrowsToThreeOnAnEnsembleAndComesBack(t *testing.T) {
 	goOn()
 	before := readKept(t, a, super(t, first.Keeper))
 	if before.acl == "" || before.retention != "123456789" || !strings.Contains(before.users, "alice") {
-		t.Fatalf("%+v", before)
+		t.Fatalf("state before the move = %+v, want an ACL, a retention of 123456789 and the user alice", before)
 	}
 	same := func(zk string) {
 		t.Helper()
@@ -222,7 +222,7 @@ func TestOneBrokerGrowsToThreeOnAnEnsembleAndComesBack(t *testing.T) {
 
 	// To an ensemble.
 	if code := first.Stop(); code != 0 {
-		t.Fatal("the broker ended with", code)
+		t.Fatalf("exit code of the broker = %d, want 0", code)
 	}
 	dirs := [3]string{filepath.Join(home, "zk1"), filepath.Join(home, "zk2"), filepath.Join(home, "zk3")}
 	t.Log(real.Run(t, time.Minute, exec.Command(real.Binary(t), "zookeeper", "export", "--dir", embedded, "--to", dirs[0])))
@@ -251,7 +251,7 @@ func TestOneBrokerGrowsToThreeOnAnEnsembleAndComesBack(t *testing.T) {
 	reassign(t, addrs[0], []int32{0}, topics)
 	for _, b := range []*real.BarnabasBroker{brokers[2], brokers[1], brokers[0]} {
 		if code := b.Stop(); code != 0 {
-			t.Error("a broker ended with", code)
+			t.Errorf("exit code of the broker = %d, want 0", code)
 		}
 	}
 	leader := e.stop(t)

@@ -124,7 +124,7 @@ func TestQuorumTakesOverAnApacheEnsembleAndHandsBack(t *testing.T) {
 			return strings.Contains(real.FourLetterWord(addrs[i], "mntr"), "zk_znode_count\t7\n")
 		})
 		if s := n.Status(); s.DigestMismatches > 0 {
-			t.Errorf("%+v", s)
+			t.Errorf("node status = %+v, want no digest mismatches", s)
 		}
 	}
 	for _, n := range nodes {
@@ -136,6 +136,6 @@ func TestQuorumTakesOverAnApacheEnsembleAndHandsBack(t *testing.T) {
 	must(err)
 	c := create(real.StartZooKeeper(t, "dataDir="+back).Addr, jute.ConnectRequest{}, "/written/child", jute.Persistent)
 	if f, _, err := c.Call(jute.OpExists, &jute.PathWatchRequest{Path: "/written"}); err != nil || f.Body.(*jute.Stat).Czxid>>32 < 2 {
-		t.Errorf("after the export: %+v, %v", f.Body, err)
+		t.Errorf("stat after the export = %+v, %v; want a creation in epoch 2 or later", f.Body, err)
 	}
 }

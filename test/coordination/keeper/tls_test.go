@@ -45,7 +45,7 @@ func TestClientsWorkOverTLS(t *testing.T) {
 	addr := secureZooKeeper(t, pem)
 	stdout, stderr := zkCliSecure(t, addr, pem.Client, pem.Authority, "create /java hello\nget /java\nquit\n")
 	if !strings.Contains(stdout, "\nhello\n") {
-		t.Errorf("zkCli:\n%s\n%s", stdout, stderr)
+		t.Errorf("zkCli's output lacks the line \"hello\":\n%s\n%s", stdout, stderr)
 	}
 	script := filepath.Join(t.TempDir(), "tls.py")
 	if err := os.WriteFile(script, []byte(`
@@ -72,7 +72,7 @@ for options in (dict(use_ssl=True, ca=ca, certfile=strange, keyfile=strange, ver
 	}
 	out := real.Run(t, time.Minute, real.Python(t, script, addr, pem.Authority, pem.Client, pem.Alone))
 	if out != "b'hello'\n500000\nrejected\nrejected\n" {
-		t.Error("kazoo:", out)
+		t.Errorf("kazoo's output = %q, want the data, the size 500000 and two rejections", out)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestANamesCheckCanBeLeftOut(t *testing.T) {
 		}
 		nc, err := tls.Dial("tcp", addr, keystore.ForHost(c, test.name))
 		if (err == nil) != test.want {
-			t.Errorf("%+v: %v", test, err)
+			t.Errorf("%+v: TLS handshake error = %v, want accepted: %t", test, err, test.want)
 		}
 		if err == nil {
 			_ = nc.Close()

@@ -104,13 +104,13 @@ func TestASequenceCounterAtItsEnd(t *testing.T) {
 	addr, p := startOurs(t, dir)
 	c := super(t, addr)
 	if f, _, err := c.Call(jute.OpCreate, &jute.CreateRequest{Path: "/seq", ACL: jute.WorldACL()}); err != nil || f.Err != jute.OK {
-		t.Fatal(f, err)
+		t.Fatalf("reply to create = %+v, %v; want OK", f, err)
 	}
 	p.Stop()
 	real.Run(t, patience, exec.Command(real.Binary(t), "zookeeper", "export", "--dir", dir, "--to", apache))
 	files, err := filepath.Glob(filepath.Join(apache, "version-2", "snapshot.*"))
 	if err != nil || len(files) != 1 {
-		t.Fatal(files, err)
+		t.Fatalf("exported snapshots = %v, %v; want 1", files, err)
 	}
 	b, err := os.ReadFile(files[0])
 	if err != nil {

@@ -26,7 +26,7 @@ func checkExample(t *testing.T, env []string, args ...string) {
 	cmd.Env = append([]string{}, env...)
 	out := real.Run(t, timeout, cmd)
 	if !regexp.MustCompile(`voters: +\d@.+,\d@.+,\d@`).MatchString(out) || strings.Contains(out, "warning") || strings.Contains(out, "no effect") {
-		t.Errorf("%v %v:\n%s", env, args, out)
+		t.Errorf("check-config with %v %v printed:\n%s\nwant three voters, no warning and no property without effect", env, args, out)
 	}
 }
 

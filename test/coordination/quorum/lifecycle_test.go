@@ -77,7 +77,7 @@ func TestTwoWipedNodesStartNoSecondClusterAndRecoveryRestoresTheFirst(t *testing
 	awaitVoters(t, survivor, "1 2 3")
 	l.verify()
 	if got := clusterID(t, wiped[0]); got != id {
-		t.Errorf("%s became %s", id, got)
+		t.Errorf("cluster id = %s, want %s", got, id)
 	}
 }
 
@@ -123,7 +123,7 @@ func TestBackupOfOneVoterRestoresTheClusterWithLaterChangesRepeated(t *testing.T
 	other := without(nodes, source)[0]
 	contains(t, run(t, "configs --bootstrap-server "+other.Addr+" --describe --topic "+l.topic), "retention.ms=987654321")
 	if got := clusterID(t, other); got != id {
-		t.Errorf("%s became %s", id, got)
+		t.Errorf("cluster id = %s, want %s", got, id)
 	}
 	other.Stop()
 	real.StartNodes(t, other)
@@ -163,7 +163,7 @@ func TestReleasedNodeGrowsToThree(t *testing.T) {
 	createTopic(t, nodes, "replicated", 1, 3)
 	l.verify()
 	if got := clusterID(t, nodes[2]); got != id {
-		t.Errorf("%s became %s", id, got)
+		t.Errorf("cluster id = %s, want %s", got, id)
 	}
 	old.Stop()
 	createTopic(t, nodes[1:], "without-the-first", 1, 2)

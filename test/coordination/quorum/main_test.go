@@ -77,7 +77,7 @@ func fail(t *testing.T, line string) string {
 	t.Helper()
 	out, err := try(t, line)
 	if err == nil {
-		t.Fatalf("%s succeeded:\n%s", line, out)
+		t.Fatalf("%s succeeded, want a failure:\n%s", line, out)
 	}
 	return out
 }

@@ -47,7 +47,7 @@ func TestVolumesRestoredFromSnapshotsOfDifferentAgeConverge(t *testing.T) {
 	older[0].Stop()
 	createTopic(t, nodes[1:], "restored", 1, 2)
 	if list := run(t, "topics --list --bootstrap-server "+newest.Addr); !strings.Contains(list, "early") || strings.Contains(list, "late") {
-		t.Errorf("the topics are:\n%s", list)
+		t.Errorf(`topics = %q, want "early" but not "late"`, list)
 	}
 }
 

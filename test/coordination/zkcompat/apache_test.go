@@ -49,7 +49,7 @@ func TestSecureACLsEqualKafkas(t *testing.T) {
 		t.Errorf("an anonymous read of credentials: %v", err)
 	}
 	if out := barnabas(t, "zookeeper-shell %s get /ours/config/users/carol", zk.Addr); !strings.Contains(out, "stored_key") {
-		t.Error(out)
+		t.Errorf("carol's znode in the shell = %q, want her stored_key", out)
 	}
 
 	zk.Kill() // the next connection authenticates again
@@ -115,6 +115,6 @@ func wantLargeConfig(t *testing.T, broker string) {
 	t.Helper()
 	barnabas(t, "configs --bootstrap-server %s --alter --add-config segment.ms=99 --topic t", broker)
 	if out := barnabas(t, "configs --bootstrap-server %s --describe --topic t", broker); !strings.Contains(out, "retention.ms=4711") {
-		t.Errorf("%.2000s", out)
+		t.Errorf("described config = %.2000s, want retention.ms=4711 kept", out)
 	}
 }

@@ -136,7 +136,7 @@ func commandsAuthenticate(t *testing.T, addr, secureAddr string, pem real.PEMSto
 			}
 		}
 		if out := real.Run(t, patience, withOptions(t, login, strings.Fields(line)...)); !strings.Contains(out, want) {
-			t.Errorf("%s: want %q in:\n%s", line, want, out)
+			t.Errorf("the output of %q lacks %q:\n%s", line, want, out)
 		}
 	}
 	run(`"controller_id": 1`, "check-config --cluster --output json "+properties)
@@ -162,6 +162,6 @@ func commandsAuthenticate(t *testing.T, addr, secureAddr string, pem real.PEMSto
 	streams, err := consumer.Streams(ctx, map[string]int{"t": 1})
 	must(t, err)
 	if m, err := streams["t"][0].Next(ctx); err != nil || string(m.Value) != "hello" {
-		t.Errorf("%v, %v", m, err)
+		t.Errorf(`consumed message = %v, %v; want "hello"`, m, err)
 	}
 }

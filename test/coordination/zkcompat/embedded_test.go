@@ -31,7 +31,7 @@ func TestEmbeddedServerAuthenticatesClients(t *testing.T) {
 
 	const credentials = "/config/users/alice"
 	if out := zkCli(t, b.Keeper, jaas(t, clientSection), "get "+credentials); !strings.Contains(out, "stored_key") {
-		t.Errorf("with the password:\n%s", out)
+		t.Errorf("credentials read with the password = %q, want a stored_key", out)
 	}
 	wantStartupError(t, jaas(t, wrongSection), "rejected the credentials", "zookeeper.connect="+b.Keeper)
 	b.UntilRunning(patience, "logs the failure", func() bool { return strings.Contains(b.Output(), "invalid username or password") })
@@ -137,7 +137,7 @@ func TestStandaloneServerReadsItsSecurityConfig(t *testing.T) {
 		_, err = fmt.Fprintln(nc, word)
 		must(t, err)
 		if out, err := io.ReadAll(nc); err != nil || !strings.Contains(string(out), want) {
-			t.Errorf("%s: %d bytes, %v", word, len(out), err)
+			t.Errorf("response to %s = %.200q, %v; want it to contain %q", word, out, err, want)
 		}
 		nc.Close()
 	}

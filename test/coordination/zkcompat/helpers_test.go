@@ -79,7 +79,7 @@ func wantStartupError(t *testing.T, jvm, want string, properties ...string) {
 	cmd := startCommand(t, properties...)
 	cmd.Env = append(os.Environ(), "KAFKA_OPTS="+jvm)
 	if _, stderr, err := real.Try(t, patience, cmd); err == nil || !strings.Contains(stderr, want) || strings.Contains(stderr, "not-the-password") {
-		t.Errorf("%v; want %q in:\n%s", err, want, stderr)
+		t.Errorf("startup error = %v, want a failure with %q in:\n%s", err, want, stderr)
 	}
 }
 

@@ -43,10 +43,10 @@ func pipelinedCallsCompleteInOrder(t *testing.T, w *world) {
 	}
 	for i := range n {
 		if r, err := calls[2*i].Wait(ctx); err != nil || r.Stat.Version != int32(i+1) {
-			t.Fatalf("set %d: %+v %v", i, r.Stat, err)
+			t.Fatalf("stat of set %d = %+v, %v; want version %d", i, r.Stat, err, i+1)
 		}
 		if r, err := calls[2*i+1].Wait(ctx); err != nil || string(r.Data) != fmt.Sprint(i) || r.Stat.Version != int32(i+1) {
-			t.Fatalf("get %d: %q %v", i, r.Data, err)
+			t.Fatalf("get %d = %q at version %d, %v; want the data and version of the set before it", i, r.Data, r.Stat.Version, err)
 		}
 	}
 }
@@ -145,7 +145,7 @@ func watchesOutliveACutConnection(t *testing.T, w *world) {
 	for _, path := range []string{"/made", "/absent"} {
 		_, exists, err := c.ExistsW(ctx, path)
 		if ok(t, err); exists {
-			t.Fatal(path)
+			t.Fatalf("%s exists, want it absent when its watch is set", path)
 		}
 	}
 	_, _, err := c.ExistsW(ctx, "/quiet")
@@ -188,7 +188,7 @@ func watchesOutliveACutConnection(t *testing.T, w *world) {
 	_, err = other.Set(ctx, "/quiet", nil, 0)
 	ok(t, err)
 	if e := next(t, c); e != event(jute.EventNodeDataChanged, "/quiet") {
-		t.Errorf("event %+v", e)
+		t.Errorf("event = %+v, want NodeDataChanged of /quiet", e)
 	}
 }
 
@@ -212,7 +212,7 @@ func watchesThatStay(t *testing.T, w *world) {
 				_, err := other.Set(ctx, path, nil, zookeeper.AnyVersion)
 				ok(t, err)
 				if e := next(t, c); e != event(jute.EventNodeDataChanged, path) {
-					t.Errorf("event %+v", e)
+					t.Errorf("event = %+v, want NodeDataChanged of %s", e, path)
 				}
 			}
 		}
@@ -239,7 +239,7 @@ func watchesThatStay(t *testing.T, w *world) {
 	var n jute.CountResponse
 	do(zookeeper.RawOp(jute.OpGetAllChildrenNumber, &jute.PathRequest{Path: zookeeper.AddChroot(w.chroot, "/tree")}, &n))
 	if n.Count != 1 {
-		t.Errorf("%d children", n.Count)
+		t.Errorf("znodes below /tree = %d, want 1", n.Count)
 	}
 	if _, err := c.Do(ctx, zookeeper.RawOp(jute.OpGetAllChildrenNumber, &jute.PathRequest{Path: "/nobody"}, &n)); !errors.Is(err, jute.ErrNoNode) {
 		t.Errorf("of no node: %v", err)
@@ -260,11 +260,11 @@ func thousandsOfReads(t *testing.T, w *world) {
 	t.Logf("%d reads in %v", n, time.Since(began))
 	for i := range paths {
 		if reads[i].Err != nil || reads[i].Stat.Version != 0 {
-			t.Fatalf("%s: %+v", paths[i], reads[i])
+			t.Fatalf("read of %s = %+v, want version 0 and no error", paths[i], reads[i])
 		}
 	}
 	if !errors.Is(reads[n].Err, jute.ErrNoNode) {
-		t.Errorf("%+v", reads[n])
+		t.Errorf("read of a missing znode = %+v, want ErrNoNode", reads[n])
 	}
 	// Watches by the thousand are set again, and reading goes on over cuts.
 	done := make(chan error, 1)
@@ -304,7 +304,7 @@ func expiry(t *testing.T, w *world) {
 	const session = 4 * time.Second // a server that pauses for a third of it loses the connection
 	c, other, ctx := w.client(t, func(o *zookeeper.Options) { o.SessionTimeout = session }), w.other(t), timeout(t)
 	if got := c.SessionTimeout(); got != session {
-		t.Errorf("timeout %v", got)
+		t.Errorf("session timeout = %v, want %v", got, session)
 	}
 	id := c.SessionID()
 	_, _, err := c.Create(ctx, "/e", nil, ephemeral)
@@ -316,7 +316,7 @@ func expiry(t *testing.T, w *world) {
 	began := time.Now()
 	real.Until(t, time.Minute, "three timeouts", func() bool { return time.Since(began) > 3*session })
 	if _, exists, err := other.Exists(ctx, "/e"); err != nil || !exists {
-		t.Fatal(exists, err)
+		t.Fatalf("ephemeral znode exists after three timeouts of pings = %t, %v; want true", exists, err)
 	}
 	w.reject(true)
 	real.Until(t, 20*time.Second, "the ephemeral node to go", func() bool {
@@ -332,24 +332,24 @@ func expiry(t *testing.T, w *world) {
 		e := nextAny(t, c)
 		states = append(states, e.State)
 		if e.Type != jute.EventNone {
-			t.Errorf("event %+v", e)
+			t.Errorf("event = %+v, want only changes of the session's state", e)
 		}
 	}
 	if want := []jute.KeeperState{jute.StateSyncConnected, jute.StateDisconnected, jute.StateExpired}; !slices.Equal(states, want) {
-		t.Errorf("states %v", states)
+		t.Errorf("session states = %v, want %v", states, want)
 	}
 	if _, _, err := c.Create(ctx, "/stale", nil, ephemeral); !errors.Is(err, jute.ErrSessionExpired) {
-		t.Error(err)
+		t.Errorf("Create in an expired session: error = %v, want ErrSessionExpired", err)
 	}
 	ok(t, c.Renew(ctx))
 	if c.SessionID() == id || c.SessionID() == 0 {
-		t.Errorf("session %x after %x", c.SessionID(), id)
+		t.Errorf("session id after Renew = %x, want a new one in place of %x", c.SessionID(), id)
 	}
 	if e := nextAny(t, c); e.State != jute.StateSyncConnected {
-		t.Errorf("event %+v", e)
+		t.Errorf("event after Renew = %+v, want SyncConnected", e)
 	}
 	if _, exists, err := c.Exists(ctx, "/stale"); err != nil || exists {
-		t.Error(exists, err)
+		t.Errorf("znode of the rejected Create exists = %t, %v; want false", exists, err)
 	}
 	_, stat, err := c.Create(ctx, "/e", nil, ephemeral)
 	if ok(t, err); stat.EphemeralOwner != c.SessionID() {
@@ -361,7 +361,7 @@ func expiry(t *testing.T, w *world) {
 	ok(t, c.Sync(ctx, "/"))
 	select {
 	case e := <-c.Events():
-		t.Errorf("event %+v", e)
+		t.Errorf("event = %+v, want none", e)
 	default:
 	}
 }
@@ -377,7 +377,7 @@ func reattach(t *testing.T, w *world) {
 		}
 	}
 	if _, exists, err := other.Exists(ctx, "/e"); err != nil || !exists {
-		t.Fatal(exists, err)
+		t.Fatalf("ephemeral znode exists after Detach = %t, %v; want true", exists, err)
 	}
 	again := w.client(t, func(o *zookeeper.Options) { o.SessionID, o.Password = id, password })
 	if again.SessionID() != id || !bytes.Equal(again.Password(), password) {
@@ -385,17 +385,17 @@ func reattach(t *testing.T, w *world) {
 	}
 	now, exists, err := again.Exists(ctx, "/e")
 	if err != nil || !exists || now != stat {
-		t.Errorf("%+v %v %v, want %+v", now, exists, err, stat)
+		t.Errorf("stat after reattaching = %+v, exists = %t, error = %v; want %+v", now, exists, err, stat)
 	}
 	again.Close()
 	if _, exists, err := other.Exists(ctx, "/e"); err != nil || exists {
-		t.Error("the node outlived its session", exists, err)
+		t.Errorf("ephemeral znode exists after its session was closed = %t, %v; want false", exists, err)
 	}
 	late, err := zookeeper.New(zookeeper.Options{Connect: w.addr, SessionID: id, Password: password})
 	ok(t, err)
 	defer late.Close()
 	if err := late.Start(ctx); !errors.Is(err, jute.ErrSessionExpired) {
-		t.Error(err)
+		t.Errorf("resuming a closed session = %v, want ErrSessionExpired", err)
 	}
 	ok(t, late.Renew(ctx))
 }
@@ -407,7 +407,7 @@ func takeOver(t *testing.T, w *world) {
 	w.reject(true) // c "died"; nothing closed its session
 	heir := w.other(t, func(o *zookeeper.Options) { o.SessionID, o.Password = c.SessionID(), c.Password() })
 	if _, exists, err := heir.Exists(ctx, "/e"); err != nil || !exists {
-		t.Fatal(exists, err)
+		t.Fatalf("ephemeral znode exists after the takeover = %t, %v; want true", exists, err)
 	}
 	heir.Close()
 	w.reject(false)
@@ -415,7 +415,7 @@ func takeOver(t *testing.T, w *world) {
 	}
 	ok(t, c.Renew(ctx))
 	if _, exists, err := c.Exists(ctx, "/e"); err != nil || exists {
-		t.Error(exists, err)
+		t.Errorf("ephemeral znode exists after its session was closed = %t, %v; want false", exists, err)
 	}
 }
 
@@ -425,13 +425,13 @@ func wrongPassword(t *testing.T, w *world) {
 	ok(t, err)
 	defer thief.Close()
 	if err := thief.Start(ctx); !errors.Is(err, jute.ErrSessionExpired) {
-		t.Error(err)
+		t.Errorf("resuming a session with a wrong password = %v, want ErrSessionExpired", err)
 	}
 	// Apache ZooKeeper closes the owner's connection before it looks at the
 	// password; the session is untouched.
 	ok(t, c.Retry(ctx, func() error { _, _, err := c.Exists(ctx, "/"); return err }))
 	if e := nextAny(t, c); e.State == jute.StateExpired {
-		t.Error(e)
+		t.Errorf("the owner's event = %+v, want its session not to expire", e)
 	}
 }
 
@@ -439,26 +439,26 @@ func chroot(t *testing.T, w *world) {
 	outer, ctx := start(t, w.addr+"/"), timeout(t)
 	c := start(t, w.proxy.addr()+w.chroot+"/deep/er")
 	if _, exists, err := outer.Exists(ctx, w.chroot+"/deep/er"); err != nil || !exists {
-		t.Fatal(exists, err)
+		t.Fatalf("chroot exists after connecting = %t, %v; want true", exists, err)
 	}
 	path, _, err := c.Create(ctx, "/p", nil, persistent)
 	if ok(t, err); path != "/p" {
-		t.Error(path)
+		t.Errorf("created path = %s, want /p", path)
 	}
 	path, _, err = c.Create(ctx, "/p/s_", nil, zookeeper.PersistentSequential)
 	if ok(t, err); path != "/p/s_0000000000" {
-		t.Error(path)
+		t.Errorf("created sequential path = %s, want /p/s_0000000000", path)
 	}
 	path, _, err = c.Create(ctx, "/p/", nil, zookeeper.EphemeralSequential)
 	if ok(t, err); path != "/p/0000000001" {
-		t.Error(path)
+		t.Errorf("created sequential path = %s, want /p/0000000001", path)
 	}
 	results, err := c.Multi(ctx, zookeeper.CreateOp("/m", nil, persistent))
 	if ok(t, err); results[0].Path != "/m" {
-		t.Errorf("%+v", results)
+		t.Errorf("multi results = %+v, want the path /m", results)
 	}
 	if _, exists, err := outer.Exists(ctx, w.chroot+"/deep/er/p/s_0000000000"); err != nil || !exists {
-		t.Error(exists, err)
+		t.Errorf("znode exists at its path outside the chroot = %t, %v; want true", exists, err)
 	}
 	_, _, err = c.GetW(ctx, "/p")
 	ok(t, err)
@@ -484,7 +484,7 @@ func multi(t *testing.T, w *world) {
 	_, stat, err := c.Get(ctx, "/new")
 	ok(t, err)
 	if len(results) != 4 || results[1].Path != "/new" || results[2].Stat != stat || stat.Version != 1 || stat.Czxid != stat.Mzxid {
-		t.Errorf("%+v, node %+v", results, stat)
+		t.Errorf("multi results = %+v, stat of /new = %+v; want 4 results that create and set it in one transaction", results, stat)
 	}
 	for name, c2 := range map[string]struct {
 		ops   []zookeeper.Op
@@ -501,21 +501,21 @@ func multi(t *testing.T, w *world) {
 		results, err := c.Multi(ctx, c2.ops...)
 		var failed *zookeeper.MultiError
 		if !errors.As(err, &failed) || !errors.Is(err, c2.err) || failed.Index != c2.index {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: multi error = %v, want a *MultiError with %v at index %d", name, err, c2.err, c2.index)
 		}
 		var codes []jute.Error
 		for _, r := range results {
 			codes = append(codes, r.Err)
 		}
 		if !slices.Equal(codes, c2.codes) {
-			t.Errorf("%s: %v", name, codes)
+			t.Errorf("%s: codes of the operations = %v, want %v", name, codes, c2.codes)
 		}
 	}
 	if _, exists, err := c.Exists(ctx, "/x"); err != nil || exists {
-		t.Error("a part of a failed multi was done", exists, err)
+		t.Errorf("znode of a failed multi exists = %t, %v; want false", exists, err)
 	}
 	if results, err := c.Multi(ctx); err != nil || len(results) != 0 {
-		t.Error("empty", results, err)
+		t.Errorf("results of an empty multi = %v, %v; want none", results, err)
 	}
 }
 
@@ -527,7 +527,7 @@ func multiRead(t *testing.T, w *world) {
 	ok(t, err)
 	if len(results) != 3 || string(results[0].Data) != "data" || results[0].Stat.NumChildren != 1 ||
 		results[1].Err != jute.ErrNoNode || !slices.Equal(results[2].Children, []string{"b"}) {
-		t.Errorf("%+v", results)
+		t.Errorf(`MultiRead results = %+v, want "data" with 1 child, ErrNoNode, and the child b`, results)
 	}
 }
 
@@ -538,48 +538,48 @@ func nodes(t *testing.T, w *world) {
 	create(t, c, "/empty", "")
 	data, stat, err := c.Get(ctx, "/null")
 	if ok(t, err); data != nil || stat != made || stat.Czxid == 0 || stat.Ctime == 0 {
-		t.Errorf("%q %+v, made %+v", data, stat, made)
+		t.Errorf("/null = %#v with stat %+v, want nil with the stat of its creation, %+v", data, stat, made)
 	}
 	if data, _, err := c.Get(ctx, "/empty"); err != nil || data == nil || len(data) != 0 {
-		t.Errorf("%#v %v", data, err)
+		t.Errorf("data of /empty = %#v, %v; want empty but not nil", data, err)
 	}
 	if _, err := c.Set(ctx, "/null", []byte("x"), 5); !errors.Is(err, jute.ErrBadVersion) {
-		t.Error(err)
+		t.Errorf("Set with a wrong version: error = %v, want ErrBadVersion", err)
 	}
 	stat, err = c.Set(ctx, "/null", []byte("x"), 0)
 	if ok(t, err); stat.Version != 1 || stat.DataLength != 1 {
-		t.Errorf("%+v", stat)
+		t.Errorf("stat after Set = %+v, want version 1 and length 1", stat)
 	}
 	if _, _, err := c.Create(ctx, "/null", nil, persistent); !errors.Is(err, jute.ErrNodeExists) {
-		t.Error(err)
+		t.Errorf("Create of an existing znode: error = %v, want ErrNodeExists", err)
 	}
 	if _, _, err := c.Create(ctx, "/no/node", nil, persistent); !errors.Is(err, jute.ErrNoNode) {
-		t.Error(err)
+		t.Errorf("Create without a parent: error = %v, want ErrNoNode", err)
 	}
 	path, _, err := c.CreateRecursive(ctx, "/no/such/node", []byte("y"), persistent)
 	if ok(t, err); path != "/no/such/node" {
-		t.Error(path)
+		t.Errorf("path from CreateRecursive = %s, want /no/such/node", path)
 	}
 	if _, _, err := c.CreateRecursive(ctx, "/no/such/node", nil, persistent); !errors.Is(err, jute.ErrNodeExists) {
-		t.Error(err)
+		t.Errorf("CreateRecursive of an existing znode: error = %v, want ErrNodeExists", err)
 	}
 	if err := c.Delete(ctx, "/no/such", zookeeper.AnyVersion); !errors.Is(err, jute.ErrNotEmpty) {
-		t.Error(err)
+		t.Errorf("Delete of a znode with children = %v, want ErrNotEmpty", err)
 	}
 	names, stat, err := c.Children(ctx, "/no")
 	if ok(t, err); !slices.Equal(names, []string{"such"}) || stat.NumChildren != 1 {
-		t.Error(names, stat)
+		t.Errorf(`children of /no = %v with stat %+v, want only "such"`, names, stat)
 	}
 	acl, _, err := c.GetACL(ctx, "/no")
 	if ok(t, err); !slices.Equal(acl, jute.WorldACL()) {
-		t.Error(acl)
+		t.Errorf("ACL of a created parent = %v, want %v", acl, jute.WorldACL())
 	}
 	ok(t, c.Sync(ctx, "/no"))
 	big := bytes.Repeat([]byte("z"), 1_000_000)
 	_, err = c.Set(ctx, "/null", big, 1)
 	ok(t, err)
 	if data, _, err := c.Get(ctx, "/null"); err != nil || !bytes.Equal(data, big) {
-		t.Error(len(data), err)
+		t.Errorf("read of a large znode = %d bytes, %v; want the %d that were written", len(data), err, len(big))
 	}
 }
 
@@ -590,17 +590,17 @@ func digest(t *testing.T, w *world) {
 	_, _, err := c.Create(ctx, "/mine", []byte("x"), persistent, mine)
 	ok(t, err)
 	if _, _, err := other.Get(ctx, "/mine"); !errors.Is(err, jute.ErrNoAuth) {
-		t.Error(err)
+		t.Errorf("anonymous read of a protected znode: error = %v, want ErrNoAuth", err)
 	}
 	w.cut()
 	ok(t, c.Retry(ctx, func() error { _, _, err := c.Get(ctx, "/mine"); return err }))
 	acl, stat, err := c.GetACL(ctx, "/mine")
 	if ok(t, err); len(acl) != 1 || acl[0].ID.Scheme != "digest" || !strings.HasPrefix(acl[0].ID.ID, "barnabas:") {
-		t.Error(acl)
+		t.Errorf("ACL = %v, want one digest entry for barnabas", acl)
 	}
 	stat, err = c.SetACL(ctx, "/mine", jute.WorldACL(), stat.Aversion)
 	if ok(t, err); stat.Aversion != 1 {
-		t.Errorf("%+v", stat)
+		t.Errorf("ACL version after SetACL = %d, want 1", stat.Aversion)
 	}
 	_, _, err = other.Get(ctx, "/mine")
 	ok(t, err)
@@ -615,7 +615,7 @@ func digest(t *testing.T, w *world) {
 	})
 	ok(t, owner.EnsurePaths(ctx, "/open", "/closed"))
 	if _, _, err := other.Get(ctx, "/closed"); !errors.Is(err, jute.ErrNoAuth) {
-		t.Error(err)
+		t.Errorf("anonymous read of a protected znode: error = %v, want ErrNoAuth", err)
 	}
 	_, _, err = other.Get(ctx, "/open")
 	ok(t, err)
@@ -629,12 +629,12 @@ func ensurePaths(t *testing.T, w *world) {
 	for _, path := range []string{"/consumers", "/brokers", "/brokers/ids", "/brokers/topics", "/config", "/config/changes"} {
 		data, stat, err := c.Get(ctx, path)
 		if ok(t, err); data != nil {
-			t.Errorf("%s: %q", path, data)
+			t.Errorf("data of %s = %q, want nil", path, data)
 		}
 		order = append(order, stat.Czxid)
 	}
 	if !slices.IsSorted(order) {
-		t.Error("order of creation", order)
+		t.Errorf("creation zxids of the paths = %v, want them ascending", order)
 	}
 	before := create(t, c, "/before", "")
 	ok(t, c.EnsurePaths(ctx, paths...))
@@ -661,7 +661,7 @@ func retry(t *testing.T, w *world) {
 	ok(t, c.Retry(ctx, func() error {
 		data, stat, err := c.Get(ctx, "/n")
 		if err == nil && (string(data) != "300" || stat.Version != 300) {
-			t.Errorf("%q, version %d", data, stat.Version)
+			t.Errorf("counter = %q at version %d, want 300 for both", data, stat.Version)
 		}
 		return err
 	}))
@@ -681,6 +681,6 @@ func closing(t *testing.T, w *world) {
 		t.Error(err)
 	}
 	if _, exists, err := other.Exists(ctx, "/e"); err != nil || exists {
-		t.Error(exists, err)
+		t.Errorf("ephemeral znode exists after its session was closed = %t, %v; want false", exists, err)
 	}
 }

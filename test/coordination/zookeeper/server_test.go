@@ -159,7 +159,7 @@ func nextAny(t *testing.T, c *zookeeper.Client) zookeeper.Event {
 	case e := <-c.Events():
 		return e
 	case <-time.After(30 * time.Second):
-		t.Fatal("no event")
+		t.Fatal("no event arrived within 30s")
 		return zookeeper.Event{}
 	}
 }

@@ -154,7 +154,7 @@ func poll(t *testing.T, c *fixture.Cluster, consumer *kgo.Client, n int) (keys [
 			keys = append(keys, string(r.Key))
 		}
 		if ctx.Err() != nil {
-			t.Fatalf("got %d of %d records: %s", len(keys), n, strings.Join(keys, " "))
+			t.Fatalf("timed out after %d of %d records: %s", len(keys), n, strings.Join(keys, " "))
 		}
 	}
 	return keys

@@ -117,7 +117,7 @@ func TestLeftoverLogDoesNotReplaceTheISR(t *testing.T) {
 	fixture.Check(t, os.WriteFile(filepath.Join(c.Node(3).Dir, topic+"-0", "leader-epoch-checkpoint"), []byte("0\n1\n50 0\n"), 0o644))
 	c.Node(3).Restart(t)
 	if s, err := znode.DecodePartitionState(c.Znode(znode.StatePath(topic, 0))); err != nil || slices.Contains(s.ISR, 3) {
-		t.Errorf("state %+v, %v", s, err)
+		t.Errorf("partition state = %+v, %v; want broker 3 outside the ISR", s, err)
 	}
 }
 

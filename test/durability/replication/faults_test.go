@@ -133,7 +133,7 @@ func leadBy(t *testing.T, a *load.Admin, topic string, leader int) {
 	move := kadm.AlterPartitionAssignmentsReq{}
 	move.Assign(topic, 0, append([]int32{int32(leader)}, int32(leader%3+1), int32((leader+1)%3+1)))
 	if responses, err := a.AlterPartitionAssignments(ctx, move); err != nil || responses.Error() != nil {
-		t.Fatal(err, responses.Error())
+		t.Fatalf("reassignment: request error = %v, partition error = %v; want neither", err, responses.Error())
 	}
 	if _, err := a.ElectLeaders(ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}}); err != nil {
 		t.Fatal(err)

@@ -56,7 +56,7 @@ func TestAFollowerExpiresOnlyWhatItsLeaderHasExpired(t *testing.T) {
 	c.Node(2).Stop()
 	c.AwaitISR("orders", 3, 2)
 	if n := len(readCommitted(c, "orders")); n != filled {
-		t.Fatalf("%d of %d records", n, filled)
+		t.Fatalf("records read = %d, want %d", n, filled)
 	}
 
 	setConfig(c, "orders", "retention.ms", "1")

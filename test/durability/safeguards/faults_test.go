@@ -86,7 +86,7 @@ func runFileFaults(t *testing.T, faults int) {
 		f.untilWhole(int(id), faultyTopics...)
 		f.lead(admin, id)
 		if report := orders.Check(); !report.Clean() {
-			t.Errorf("broker %d: %+v", id, report)
+			t.Errorf("check of the records with leader %d = %+v, want it clean", id, report)
 		}
 		payments.Finish()
 		f.checkTable()

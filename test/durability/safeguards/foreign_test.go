@@ -43,7 +43,7 @@ func TestTheOnlySegmentOfAnotherPartitionIsReplaced(t *testing.T) {
 		untilLogIs(c, logBytes(c, 2, topic), topic, 1)
 		records := readCommitted(c, topic)
 		if len(records) != 6 || slices.ContainsFunc(records[:5], func(r *kgo.Record) bool { return string(r.Value) != fmt.Sprint(topic, r.Offset) }) {
-			t.Errorf("%s has %v", topic, describe(records))
+			t.Errorf("records of %s = %v, want 6, beginning with its own 5", topic, describe(records))
 		}
 	}
 }
@@ -84,7 +84,7 @@ func TestALongerSegmentOfAnotherPartitionDoesNotSpread(t *testing.T) {
 				values += string(r.Value) + " "
 			}
 			if values != "orders0 orders1 orders2 orders3 orders4 orders5 " {
-				t.Errorf("the topic has %s", values)
+				t.Errorf("values = %q, want orders0 to orders5", values)
 			}
 		})
 	}

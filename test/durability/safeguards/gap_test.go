@@ -33,7 +33,7 @@ func TestAReplicaCatchesUpWithALogThatEndsInAGap(t *testing.T) {
 	c.AwaitISR("table", 2, 2)
 	c.SendRecords(client, kgo.KeyStringRecord("later", "2"))
 	if records := readCommitted(c, "table"); len(records) != 2 || records[1].Offset != 6 {
-		t.Errorf("records: %v", records)
+		t.Errorf("records = %v, want 2, the second at offset 6", records)
 	}
 }
 

@@ -184,7 +184,7 @@ func TestSegmentsThatExpiredDuringARollbackAreNoDamage(t *testing.T) {
 			b.RestartAs(t, real.Binary(t))
 			c.SendRecords(c.Client(kgo.DefaultProduceTopic("idle")), kgo.StringRecord("new"))
 			if records := readCommitted(c, "idle"); len(records) != 1 || records[0].Offset != filled {
-				t.Errorf("the topic has %v", describe(records))
+				t.Errorf("records = %v, want only one at offset %d", describe(records), filled)
 			}
 			wantValues(c, "orders", 0)
 			c.Run("status")

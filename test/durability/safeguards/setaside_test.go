@@ -114,7 +114,7 @@ func TestOtherBrokersStartBesideSetAsideFiles(t *testing.T) {
 		c.AwaitISR("orders", 3, 2)
 		for _, file := range files {
 			if _, err := os.Stat(file); err != nil {
-				t.Errorf("%s: %v", version, err)
+				t.Errorf("a set-aside file did not survive the start of %s: %v", version, err)
 			}
 		}
 	}

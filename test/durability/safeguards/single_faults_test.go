@@ -78,7 +78,7 @@ func TestAnLZ4BlockThatEndsInAMatchIsRejected(t *testing.T) {
 			request := &kmsg.ProduceRequest{Version: 7, Acks: 1, TimeoutMillis: 30000,
 				Topics: []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}}
 			if code := wire.Code(raw.Do[*kmsg.ProduceResponse](raw.Dial(t, addr), request).Topics[0].Partitions[0].ErrorCode); (code == wire.None) != valid {
-				t.Errorf("block %q: %v", block, code)
+				t.Errorf("producing the block %q = %v, want accepted: %t", block, code, valid)
 			}
 		}
 	})

@@ -28,7 +28,7 @@ func TestDirectoriesThatChangeAfterACleanStop(t *testing.T) {
 	segments := func(dir string) []string {
 		names, err := filepath.Glob(filepath.Join(dir, "*.log"))
 		if err != nil || len(names) != 3 {
-			t.Fatal(names, err)
+			t.Fatalf("segments = %v, %v; want 3", names, err)
 		}
 		return names
 	}
@@ -111,7 +111,7 @@ func TestDirectoriesThatChangeAfterACleanStop(t *testing.T) {
 		directory := func(i int) string { return filepath.Join(w.dir, fmt.Sprintf("changed%d-0", i)) }
 		for i, x := range changes {
 			if err := x.do(directory(i), directory(0)); err != nil {
-				t.Fatal(kind, x.name, err)
+				t.Fatalf("%v: making the change %q failed: %v", kind, x.name, err)
 			}
 		}
 		w.start(kind)

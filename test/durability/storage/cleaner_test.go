@@ -27,7 +27,7 @@ func (w *world) alter(topic, name, value string) {
 	w.ends(topic) // the broker may have just started
 	r, err := kadm.NewClient(w.client()).AlterTopicConfigs(context.Background(), []kadm.AlterConfig{{Name: name, Value: &value}}, topic)
 	if err != nil || r[0].Err != nil {
-		w.t.Fatal(err, r)
+		w.t.Fatalf("setting %s of %s = %+v, %v; want no error", name, topic, r, err)
 	}
 }
 
@@ -84,7 +84,7 @@ func (w *world) batches(topic string) []string {
 	w.t.Helper()
 	files, err := filepath.Glob(filepath.Join(w.dir, topic+"-0", "*.log"))
 	if err != nil || len(files) == 0 {
-		w.t.Fatal(files, err)
+		w.t.Fatalf("segments of %s = %v, %v; want at least 1", topic, files, err)
 	}
 	slices.Sort(files)
 	out := real.RunTool(w.t, "3.9.1", "kafka.tools.DumpLogSegments", "--print-data-log", "--files", strings.Join(files, ","))

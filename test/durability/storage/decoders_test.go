@@ -64,7 +64,7 @@ func TestDumpLogDecodesTheCoordinatorsTopicsAsKafkasToolDoes(t *testing.T) {
 		r.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "in", Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
 		pinned := w.client(kgo.MaxVersions(versions(8, version)))
 		if resp, err := r.RequestWith(t.Context(), pinned); err != nil || resp.Topics[0].Partitions[0].ErrorCode != 0 {
-			t.Fatal(err, resp)
+			t.Fatalf("OffsetCommit response = %+v, %v; want no error", resp, err)
 		}
 	}
 	commit(2, "by hand", "with \"quotes\", \\ and ünïcode", 3600_000)
@@ -77,7 +77,7 @@ func TestDumpLogDecodesTheCoordinatorsTopicsAsKafkasToolDoes(t *testing.T) {
 	for flag, directory := range map[string]string{"--offsets-decoder": "__consumer_offsets-0", "--transaction-log-decoder": "__transaction_state-0"} {
 		files, err := filepath.Glob(filepath.Join(w.dir, directory, "*.log"))
 		if err != nil || len(files) == 0 {
-			t.Fatal(directory, err)
+			t.Fatalf("segments of %s = %v, %v; want at least 1", directory, files, err)
 		}
 		for _, more := range [][]string{nil, {"--skip-record-metadata"}} {
 			args := append([]string{flag, "--files", strings.Join(files, ",")}, more...)

@@ -79,7 +79,7 @@ func TestAFailingLogDirTakesItsPartitionsOfflineAndNoOthers(t *testing.T) {
 				r.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
 					ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}}}
 				if resp, err := r.RequestWith(t.Context(), client); err != nil || resp.Topics[0].ErrorCode != 0 {
-					t.Fatal(err, resp)
+					t.Fatalf("CreateTopics response = %+v, %v; want no error", resp, err)
 				}
 				real.Until(t, 20*time.Second, topic+" is led", func() bool {
 					return client.ProduceSync(context.Background(), &kgo.Record{Topic: topic, Value: []byte("before")}).FirstErr() == nil
@@ -112,19 +112,19 @@ func TestAFailingLogDirTakesItsPartitionsOfflineAndNoOthers(t *testing.T) {
 			real.Until(t, 30*time.Second, "the other replica leads", func() bool { return leader("bad-shared") == 2 })
 			real.Until(t, 30*time.Second, "the only replica is offline", func() bool { return leader("bad-alone") == -1 })
 			if leader("good-alone") != 1 || leader("good-shared") != 1 {
-				t.Fatal("leaders:", leader("good-alone"), leader("good-shared"))
+				t.Fatalf("leaders of good-alone and good-shared = %d and %d, want 1 for both", leader("good-alone"), leader("good-shared"))
 			}
 			for _, topic := range []string{"bad-shared", "good-alone", "good-shared"} {
 				if err := client.ProduceSync(context.Background(), &kgo.Record{Topic: topic, Value: []byte("after")}).FirstErr(); err != nil {
-					t.Fatal(topic, err)
+					t.Fatalf("producing to %s after the directory's failure: error = %v, want none", topic, err)
 				}
 			}
 			dirs, err := admin.DescribeBrokerLogDirs(t.Context(), 1, nil)
 			if err != nil || !errors.Is(dirs[bad].Err, kerr.KafkaStorageError) || dirs[good].Err != nil {
-				t.Fatal(err, dirs)
+				t.Fatalf("log directories = %+v, %v; want KAFKA_STORAGE_ERROR for %s only", dirs, err, bad)
 			}
 			if code := moveTo(t, client, bad, "good-alone"); code != kerr.KafkaStorageError.Code {
-				t.Error("a move to the failed directory: error", code)
+				t.Errorf("code of a move to the failed directory = %d, want KAFKA_STORAGE_ERROR", code)
 			}
 			real.Until(t, 20*time.Second, "the notification is taken away", func() bool {
 				names, _, err := watcher.Children(context.Background(), "/log_dir_event_notification")

@@ -24,7 +24,7 @@ func TestDumpLogPrintsWhatKafkasToolPrints(t *testing.T) {
 		files = append(files, more...)
 	}
 	if len(files) < 20 {
-		t.Fatal("only", len(files), "files")
+		t.Fatalf("files to dump = %d, want at least 20", len(files))
 	}
 	for _, flags := range [][]string{nil, {"--deep-iteration"}, {"--print-data-log"}, {"--print-data-log", "--skip-record-metadata"}, {"--max-bytes", "700"}} {
 		args := append(flags, "--files", strings.Join(files, ","))

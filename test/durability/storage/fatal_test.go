@@ -83,7 +83,7 @@ func TestDamagesThatEndKafkaAreRepairedOrNamed(t *testing.T) {
 	copyTree(t, w.dir, saved)
 	segments, err := filepath.Glob(filepath.Join(saved, "t-0", "*.log"))
 	if err != nil || len(segments) < 3 {
-		t.Fatal(segments, err)
+		t.Fatalf("segments = %v, %v; want at least 3", segments, err)
 	}
 	active = filepath.Base(segments[len(segments)-1])
 	damage := func(do func(string) error) {

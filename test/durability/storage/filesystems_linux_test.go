@@ -114,7 +114,7 @@ func TestEachFileOperationWorksOnTmpfsAndOverlayfs(t *testing.T) {
 	} {
 		for name, operation := range fileOperations {
 			if err := operation(filepath.Join(root, name), filepath.Join(root, name, "file")); err != nil {
-				t.Errorf("%s: %s: %v", place, name, err)
+				t.Errorf("%s: the operation %q failed: %v", place, name, err)
 			}
 		}
 	}
@@ -177,7 +177,7 @@ func TestABrokerOutlastsANeighborThatUsesUpTheInodes(t *testing.T) {
 	c.Await("why t", "out of inodes")
 	c.Try("topics create --topic late") // its log cannot be made
 	if got := c.Read("t", 0); len(got) != accepted {
-		t.Fatalf("%d of %d records", len(got), accepted)
+		t.Fatalf("records read = %d, want %d", len(got), accepted)
 	}
 
 	fixture.Check(t, os.RemoveAll(neighbor))
@@ -186,7 +186,7 @@ func TestABrokerOutlastsANeighborThatUsesUpTheInodes(t *testing.T) {
 	c.Start(n)
 	c.Produce("late", "c=3")
 	if got := c.Read("t", 0); len(got) != accepted+1 {
-		t.Fatalf("%d of %d records", len(got), accepted+1)
+		t.Fatalf("records read = %d, want %d", len(got), accepted+1)
 	}
 }
 

@@ -94,7 +94,7 @@ func TestAFullDiskRejectsRecordsUntilThereIsRoom(t *testing.T) {
 	real.Until(t, 20*time.Second, "records are taken again", func() bool { return send(full) == nil })
 	check("afterwards", n+1)
 	if code := b.Stop(); code != 0 {
-		t.Fatal("exit code", code)
+		t.Fatalf("exit code of the broker = %d, want 0", code)
 	}
 	for _, dir := range []string{small, large} {
 		if _, err := os.Stat(filepath.Join(dir, "log", ".kafka_cleanshutdown")); err != nil {

@@ -34,7 +34,7 @@ func TestAReplicaMovesBetweenLogDirsAcrossKillsAndBrokers(t *testing.T) {
 		to = dirs[1]
 	}
 	if from == "" || future != "" {
-		t.Fatal(from, future)
+		t.Fatalf("replica is in %q with a future replica in %q, want a directory and no future replica", from, future)
 	}
 	c := w.client(kgo.DefaultProduceTopic("moved"), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	n := 0
@@ -63,7 +63,7 @@ func TestAReplicaMovesBetweenLogDirsAcrossKillsAndBrokers(t *testing.T) {
 	}
 	// The copy would take ten minutes, so it outlasts the slowest JVMs.
 	if out := reassign("--execute", "--replica-alter-log-dirs-throttle", "20000"); !strings.Contains(out, "Successfully started moving log directory to "+to) {
-		t.Fatal(out)
+		t.Fatalf("output of --execute = %q, want that the move to %s has started", out, to)
 	}
 	inProgress := func() {
 		t.Helper()
@@ -78,11 +78,11 @@ func TestAReplicaMovesBetweenLogDirsAcrossKillsAndBrokers(t *testing.T) {
 	}
 	inProgress()
 	if out := reassign("--verify", "--preserve-throttles"); !strings.Contains(out, "is still in progress") {
-		t.Fatal(out)
+		t.Fatalf(`output of --verify = %q, want "is still in progress"`, out)
 	}
 	futures, _ := filepath.Glob(filepath.Join(to, "moved-0.*-future"))
 	if len(futures) != 1 {
-		t.Fatal(futures)
+		t.Fatalf("future directories = %v, want 1", futures)
 	}
 	for _, kind := range []string{"3.9.1", "barnabas"} {
 		w.process.Kill()
@@ -100,7 +100,7 @@ func TestAReplicaMovesBetweenLogDirsAcrossKillsAndBrokers(t *testing.T) {
 	})
 	produce()
 	if out := reassign("--verify"); !strings.Contains(out, "moved-0-1 is currently on the expected log directory") && !strings.Contains(out, "completed successfully") {
-		t.Fatal(out)
+		t.Fatalf("output of --verify = %q, want that the move is complete", out)
 	}
 	lines := w.kcat("moved")
 	if len(lines) != n || !strings.HasPrefix(lines[0], "0 ") {
@@ -112,7 +112,7 @@ func TestAReplicaMovesBetweenLogDirsAcrossKillsAndBrokers(t *testing.T) {
 		t.Fatalf("Apache Kafka serves %d records, expected %d", len(got), n)
 	}
 	if now, _ := w.whereIs(t, "moved"); now != to {
-		t.Fatal(now)
+		t.Fatalf("log directory under Kafka = %s, want %s", now, to)
 	}
 }
 
@@ -139,6 +139,6 @@ func (w *world) setThrottle(t *testing.T, bytes string) {
 	t.Helper()
 	r, err := kadm.NewClient(w.client()).AlterBrokerConfigs(context.Background(), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "replica.alter.log.dirs.io.max.bytes.per.second", Value: &bytes}}, 1)
 	if err != nil || r[0].Err != nil {
-		t.Fatal(err, r)
+		t.Fatalf("setting the throttle = %+v, %v; want no error", r, err)
 	}
 }

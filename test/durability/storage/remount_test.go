@@ -35,6 +35,6 @@ func TestOnlyARemountDistrustsTheLogsOfAKilledBroker(t *testing.T) {
 	real.Run(t, time.Minute, exec.Command("umount", bind))
 	d.losePower(d.image)
 	if !distrusted(d.mount) {
-		t.Error("trusted after a remount")
+		t.Error("the logs are trusted after a remount, want them distrusted")
 	}
 }

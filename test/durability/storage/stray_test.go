@@ -30,7 +30,7 @@ func TestKafkaStartsBesideALogThatWasSetAside(t *testing.T) {
 		t.Fatal(err)
 	}
 	if directory, err := m.SetAside(tp, wire.NewUUID(), time.Now().Add(time.Hour)); err != nil || directory == "" {
-		t.Fatal(directory, err)
+		t.Fatalf("SetAside = %q, %v; want a directory", directory, err)
 	}
 	if err := m.Close(); err != nil {
 		t.Fatal(err)

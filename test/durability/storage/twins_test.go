@@ -103,7 +103,7 @@ func (w *twins) same(what string, say func(c *raw.Conn) string) string {
 		return said[kafka] // a duplicate, see docs/reference/differences.md
 	}
 	if said[0] != said[1] {
-		w.t.Fatalf("%s\n%s: %s\n%s: %s", what, w.kinds[0], said[0], w.kinds[1], said[1])
+		w.t.Fatalf("%s: the brokers' responses differ\n%s: %s\n%s: %s", what, w.kinds[0], said[0], w.kinds[1], said[1])
 	}
 	return said[0]
 }

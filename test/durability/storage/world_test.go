@@ -84,7 +84,7 @@ func (w *world) create(topic string, config ...string) {
 	}
 	r, err := kadm.NewClient(w.client()).CreateTopic(context.Background(), 1, 1, m, topic)
 	if err != nil || r.Err != nil {
-		w.t.Fatal(err, r.Err)
+		w.t.Fatalf("creating the topic: request error = %v, topic error = %v; want neither", err, r.Err)
 	}
 	w.ends(topic)
 }
@@ -127,7 +127,7 @@ func (w *world) dumpLogSegments(version string) {
 	w.t.Helper()
 	files, err := filepath.Glob(filepath.Join(w.dir, "*-0", "*.log"))
 	if err != nil || len(files) == 0 {
-		w.t.Fatal("no segments", err)
+		w.t.Fatalf("segments = %v, %v; want at least 1", files, err)
 	}
 	var all []string
 	for _, f := range files {
@@ -142,7 +142,7 @@ func (w *world) dumpLogSegments(version string) {
 		low := strings.ToLower(line)
 		if strings.Contains(low, "mismatch") || strings.Contains(low, "isvalid: false") || strings.Contains(low, "non-consecutive") ||
 			strings.Contains(low, "found timestamp mismatch") || strings.Contains(low, "out of order") || strings.Contains(low, "corrupt") {
-			w.t.Fatalf("DumpLogSegments of %s: %s", version, line)
+			w.t.Fatalf("DumpLogSegments of %s reports a fault: %s", version, line)
 		}
 	}
 }
@@ -206,7 +206,7 @@ func (w *world) deleteRecords(topic string, to int64) {
 	offsets.AddOffset(topic, 0, to, -1)
 	r, err := kadm.NewClient(w.client()).DeleteRecords(context.Background(), offsets)
 	if err != nil || r.Error() != nil {
-		w.t.Fatal(err, r.Error())
+		w.t.Fatalf("deleting records: request error = %v, partition error = %v; want neither", err, r.Error())
 	}
 	if low := r[topic][0].LowWatermark; low != to {
 		w.t.Fatal("low watermark", low, "expected", to)

@@ -65,7 +65,7 @@ func eventually(t testing.TB, check func() (problem string)) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatal(problem)
+			t.Fatalf("timed out: %s", problem)
 		}
 	}
 }
@@ -174,7 +174,7 @@ func createTopic(t testing.TB, addrs []string, name string, replicas []int32, co
 	}
 	created := raw.Ask[*kmsg.CreateTopicsResponse](t, addrs[0], &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 30000, Topics: []kmsg.CreateTopicsRequestTopic{topic}})
 	if code := created.Topics[0].ErrorCode; code != 0 {
-		t.Fatalf("create %s: error %d", name, code)
+		t.Fatalf("creating topic %s: error code = %d, want 0", name, code)
 	}
 	for _, addr := range addrs { // a broker gets LeaderAndIsr before the metadata
 		real.Until(t, time.Minute, "metadata of "+name, func() bool {
@@ -203,7 +203,7 @@ func batch(n, size int) []byte {
 func produce(t testing.TB, addr, topic string, records int) {
 	t.Helper()
 	if code := raw.Ask[*kmsg.ProduceResponse](t, addr, raw.ProduceRequest(9, -1, topic, 0, batch(records, 100))).Topics[0].Partitions[0].ErrorCode; code != 0 {
-		t.Fatalf("produce to %s: error %d", topic, code)
+		t.Fatalf("produce to %s: error code = %d, want 0", topic, code)
 	}
 }
 
@@ -212,7 +212,7 @@ func commit(t testing.TB, addr, group, topic string, offset int64) {
 	r := &kmsg.OffsetCommitRequest{Version: 8, Group: group, Generation: -1,
 		Topics: []kmsg.OffsetCommitRequestTopic{{Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}}
 	if code := raw.Ask[*kmsg.OffsetCommitResponse](t, addr, r).Topics[0].Partitions[0].ErrorCode; code != 0 {
-		t.Fatalf("commit of %q: error %d", group, code)
+		t.Fatalf("commit of group %q: error code = %d, want 0", group, code)
 	}
 }
 

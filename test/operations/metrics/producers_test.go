@@ -31,7 +31,7 @@ func TestAProducerIDCountsOnEachReplicaOfEachPartition(t *testing.T) {
 		fixture.Check(t, err)
 		response := raw.Do[*kmsg.ProduceResponse](conn, raw.ProduceRequest(9, 1, topic, 0, set))
 		if code := response.Topics[0].Partitions[0].ErrorCode; code != 0 {
-			t.Fatalf("produce to %s: error %d", topic, code)
+			t.Fatalf("produce to %s: error code = %d, want 0", topic, code)
 		}
 	}
 	for id := range int64(3000) {

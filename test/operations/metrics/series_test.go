@@ -161,7 +161,7 @@ func TestAScrapeOpensNoIdleLog(t *testing.T) {
 	dirs := raw.Ask[*kmsg.DescribeLogDirsResponse](t, b.Addr, &kmsg.DescribeLogDirsRequest{
 		Topics: []kmsg.DescribeLogDirsRequestTopic{{Topic: "orders", Partitions: []int32{0}}}})
 	if p := dirs.Dirs[0].Topics[0].Partitions[0]; float64(p.Size) != want["kafka_log_log_size"+partition] || p.OffsetLag != 0 {
-		t.Errorf("DescribeLogDirs: %+v", p)
+		t.Errorf("partition in DescribeLogDirs = %+v, want the metric's size and no lag", p)
 	}
 	if open := openFiles(b, "/orders-0/"); len(open) > 0 {
 		t.Errorf("open after DescribeLogDirs: %v", open)
@@ -241,12 +241,12 @@ func TestEveryOwnMetricIsInTheManual(t *testing.T) {
 	body += backupMetrics(t) + mirrorMetrics(t)
 	for _, m := range regexp.MustCompile(`# TYPE (barnabas_\w+)`).FindAllStringSubmatch(body, -1) {
 		if !strings.Contains(manual, "`"+m[1]+"`") {
-			t.Errorf("%s is not in %s", m[1], reference)
+			t.Errorf("the metric %s is not documented in %s", m[1], reference)
 		}
 	}
 	for _, name := range regexp.MustCompile(`\b(barnabas|kafka_[a-z]+_[a-z]+)_\w+`).FindAllString(manual, -1) {
 		if !strings.Contains(body, "# TYPE "+name+" ") {
-			t.Errorf("%s is not served", name)
+			t.Errorf("the manual names the metric %s, which is not served", name)
 		}
 	}
 }

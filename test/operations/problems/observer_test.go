@@ -119,7 +119,7 @@ func (o observer) until(look func() (complaint string)) {
 	deadline := time.Now().Add(patience)
 	for complaint := look(); complaint != ""; complaint = look() {
 		if time.Now().After(deadline) {
-			o.t.Fatal(complaint)
+			o.t.Fatalf("timed out: %s", complaint)
 		}
 		<-pace.C
 	}

@@ -80,7 +80,7 @@ func checkOrders(t *testing.T, u fixture.User) {
 	u.Produce("orders", "c=3")
 	records := u.Read("orders", 0)
 	if len(records) != 3 || records[0] != "0:a=1" || records[1] != "1:b=2" {
-		t.Errorf("orders has %q", records)
+		t.Errorf("records of orders = %q, want 3 that begin with 0:a=1 and 1:b=2", records)
 	}
 	if offset := u.Committed("billing", "orders", 0); offset != 1 {
 		t.Errorf("the group resumes at %d", offset)

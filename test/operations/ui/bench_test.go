@@ -52,7 +52,7 @@ func get(b *testing.B, url string) []byte {
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != http.StatusOK {
-		b.Errorf("%s: %v: %s", url, err, body)
+		b.Errorf("GET %s = %s, %v; want 200: %s", url, resp.Status, err, body)
 	}
 	return body
 }
@@ -79,7 +79,7 @@ func BenchmarkLargeRecords(b *testing.B) {
 		for range 8 {
 			clients.Go(func() {
 				if body := get(b, url); bytes.Count(body, []byte(`"size":50000000`)) != 4 {
-					b.Errorf("got %s", body)
+					b.Errorf("records page = %s, want 4 records of 50000000 bytes", body)
 				}
 			})
 		}

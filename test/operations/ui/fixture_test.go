@@ -65,7 +65,7 @@ func browse(t testing.TB, script string, settings ...string) string {
 	cmd.Env = append(cmd.Env, settings...)
 	stdout, stderr, err := real.Try(t, 15*time.Minute, cmd)
 	if err != nil {
-		t.Fatalf("%s: %v\n%s%s", script, err, stdout, stderr)
+		t.Fatalf("the browser script %s failed: %v\n%s%s", script, err, stdout, stderr)
 	}
 	return stdout
 }

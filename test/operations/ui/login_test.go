@@ -66,7 +66,7 @@ func TestPeopleWhoLogInSeeOnlyWhatTheirACLsAllow(t *testing.T) {
 	}
 	for _, secret := range secrets {
 		if strings.Contains(broker.Output(), secret) {
-			t.Errorf("%s was logged", secret)
+			t.Errorf("the broker's log contains the secret %s", secret)
 		}
 	}
 }

@@ -26,7 +26,7 @@ func TestTheConsoleAndTheUIFindTheClustersRegistry(t *testing.T) {
 		cmd.Stdin = strings.NewReader(input)
 		out, err := cmd.Output()
 		if failure, ok := err.(*exec.ExitError); ok {
-			t.Fatalf("%s: %s", line, failure.Stderr)
+			t.Fatalf("command %q failed: %s", line, failure.Stderr)
 		}
 		return string(out)
 	}
@@ -50,7 +50,7 @@ func TestTheConsoleAndTheUIFindTheClustersRegistry(t *testing.T) {
 	want := `{"amount":12.50}` + "\n" + `{"amount":5.00}` + "\n" +
 		`{"amount":12.50,"note":"` + markup + `"}` + "\n" + `{"amount":5.00,"note":"` + markup + `"}` + "\n"
 	if got := console("", consumer+keyed); got != want {
-		t.Errorf("got %q", got)
+		t.Errorf("consumed records = %q, want %q", got, want)
 	}
 	if got := console("", consumer); !strings.HasPrefix(got, "\x00\x00\x00\x00\x01") {
 		t.Errorf("unasked, the consumer prints %q", got)

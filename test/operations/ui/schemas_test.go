@@ -102,7 +102,7 @@ func TestRecordsOfRealSerializers(t *testing.T) {
 	expect := func(input, line, want string, succeeds bool) {
 		t.Helper()
 		if out, err := console(input, line); !strings.Contains(out, want) || succeeds != (err == nil) {
-			t.Errorf("%s: %v, want %q in\n%s", line, err, want, out)
+			t.Errorf("command %q: error = %v, want success: %t, and %q in:\n%s", line, err, succeeds, want, out)
 		}
 	}
 	python("write")

@@ -21,7 +21,7 @@ func TestARestartRevivesNoDeletedAdmin(t *testing.T) {
 	m.start(0)
 	m.apply(r)
 	if users := m.run("users list" + asNode); strings.Contains(users, "admin") {
-		t.Error(users)
+		t.Errorf("users after a restart = %q, want no admin", users)
 	}
 }
 

@@ -115,7 +115,7 @@ func TestHooksNeedNeitherAnInstallationNorLookup(t *testing.T) {
 	r := render(t, "--set", `config.delegation\.token\.secret\.key=k`)
 	m := newMachine(t, release{})
 	if failure := m.preSync(r); failure != "" {
-		t.Error(failure)
+		t.Errorf("the PreSync hooks failed: %s", failure)
 	}
 	m.release = r
 	failure := m.preSync(render(t, "--set", "replicas=1,tls.secret=absent,storage.size=30Gi"))
@@ -172,7 +172,7 @@ func TestCertManagerIssuesAfterTheHooks(t *testing.T) {
 		m.sync(r, issued)
 		m.await("topics --describe --topic=orders --command-config=" + m.billing("server-tls/ca.crt") + server)
 		if failure := m.preSync(r); failure != "" {
-			t.Error(failure)
+			t.Errorf("the PreSync hooks failed: %s", failure)
 		}
 	}
 }

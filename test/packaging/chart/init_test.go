@@ -74,7 +74,7 @@ func podSettings(t *testing.T, secret map[string]string, values string) *config.
 	must(t, err)
 	checked := loader.Check(config.JVMOptions{})
 	if len(checked.Errors) > 0 {
-		t.Fatal(checked.Errors)
+		t.Fatalf("config errors = %v, want none", checked.Errors)
 	}
 	return checked.Config
 }

@@ -64,7 +64,7 @@ func must(t *testing.T, err error) {
 func contains(t *testing.T, text, want string) {
 	t.Helper()
 	if !strings.Contains(text, want) {
-		t.Errorf("no %q in:\n%s", want, text)
+		t.Errorf("the text lacks %q:\n%s", want, text)
 	}
 }
 
@@ -136,7 +136,7 @@ func render(t *testing.T, args ...string) release {
 	t.Helper()
 	manifest, stderr, err := template(t, args...)
 	if err != nil {
-		t.Fatalf("%v: %v\n%s", args, err, stderr)
+		t.Fatalf("rendering the chart with %v failed: %v\n%s", args, err, stderr)
 	}
 	return parse(t, manifest)
 }
@@ -179,7 +179,7 @@ func TestVariantsAreRestrictedAndValid(t *testing.T) {
 			cmd := newMachine(t, r).command(set, set.containers()[0], lastID)
 			cmd.Args[1] = "check-config"
 			if out := real.Run(t, timeout, cmd); strings.Contains(out, "no effect") || strings.Contains(out, "unknown") {
-				t.Error(out)
+				t.Errorf("check-config printed:\n%s\nwant no property that is unknown or without effect", out)
 			}
 		})
 	}
@@ -329,7 +329,7 @@ func TestPlainManifestIsCurrent(t *testing.T) {
 `
 	manifest, stderr, err := template(t, "--set=image.tag=latest", "--show-only=templates/cluster.yaml")
 	if err != nil {
-		t.Fatal(err, stderr)
+		t.Fatalf("rendering the chart failed: %v\n%s", err, stderr)
 	}
 	lines := slices.DeleteFunc(strings.Split(manifest, "\n"), func(line string) bool {
 		return line == "" || strings.HasPrefix(line, "# Source:")

@@ -18,7 +18,7 @@ import (
 func lacks(t *testing.T, text, unwanted string) {
 	t.Helper()
 	if strings.Contains(text, unwanted) {
-		t.Errorf("%q in:\n%s", unwanted, text)
+		t.Errorf("the text must not contain %q:\n%s", unwanted, text)
 	}
 }
 
@@ -122,7 +122,7 @@ func TestNoSecretOfConfigIsInAPod(t *testing.T) {
 	manifest, stderr, err := template(t, "--set", secure, "--set-json", "config="+string(values),
 		"--set-json", `configFrom={"backup.encryption.secret": {"secret": "backup", "key": "encryption-secret"}}`)
 	if err != nil {
-		t.Fatal(err, stderr)
+		t.Fatalf("rendering the chart failed: %v\n%s", err, stderr)
 	}
 	lacks(t, manifest, "hunter2")
 	r := parse(t, manifest)

@@ -42,7 +42,7 @@ func (s shell) run(command string) string {
 	began := time.Now()
 	out, err := s.try(command)
 	if err != nil {
-		s.Fatalf("%s: %v\n%s", command, err, out)
+		s.Fatalf("command %q failed: %v\n%s", command, err, out)
 	}
 	s.Logf("%5.1f s: %s", time.Since(began).Seconds(), command)
 	return out
@@ -51,7 +51,7 @@ func (s shell) run(command string) string {
 func (s shell) prints(command, want string) {
 	s.Helper()
 	if out := s.run(command); !strings.Contains(out, want) {
-		s.Fatalf("%s: no %q in:\n%s", command, want, out)
+		s.Fatalf("the output of %q lacks %q:\n%s", command, want, out)
 	}
 }
 
@@ -73,7 +73,7 @@ func (s shell) await(command, want string) {
 			return
 		}
 		if time.Since(began) > timeout/2 {
-			s.Fatalf("%s: %v, want %q:\n%s", command, err, want, out)
+			s.Fatalf("timed out repeating %q: error = %v, want %q in:\n%s", command, err, want, out)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func TestTestcontainersStartsTheImage(t *testing.T) {
 			}}
 			out := s.run(library.command + " " + image)
 			if strings.Count(out, "consumed two loaves") != library.containers {
-				t.Error(out)
+				t.Errorf("the program printed:\n%s\nwant \"consumed two loaves\" %d times", out, library.containers)
 			}
 			t.Log(regexp.MustCompile(`started in \d+ ms`).FindAllString(out, -1))
 		})

@@ -58,7 +58,7 @@ func serve(t *testing.T, scripts, config string) {
 	produce.Stdin = strings.NewReader("hello\n")
 	real.Run(t, time.Minute, produce)
 	if got := run(t, filepath.Join(scripts, "kafka-console-consumer"), "--bootstrap-server", addr, "--topic", "t", "--from-beginning", "--max-messages", "1", "--timeout-ms", "60000"); got != "hello\n" {
-		t.Errorf("consumed %q", got)
+		t.Errorf(`consumed records = %q, want "hello"`, got)
 	}
 	run(t, filepath.Join(scripts, "kafka-server-stop.sh"))
 	expect("STOPPING=1")

@@ -38,7 +38,7 @@ func TestTheJournalAndTheUnitsStatusHaveTheCauseOfAFailedStart(t *testing.T) {
 		start.Stderr = journal
 		start.Env = append(os.Environ(), "LOG_DIR="+dir, "NOTIFY_SOCKET="+socket, fmt.Sprintf("JOURNAL_STREAM=%d:%d", stream.Dev, stream.Ino))
 		if err := start.Run(); err == nil {
-			t.Fatalf("%s succeeded", command)
+			t.Fatalf("%s succeeded, want a failure", command)
 		}
 
 		lines := must(os.ReadFile(journal.Name()))(t)

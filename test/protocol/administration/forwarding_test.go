@@ -78,7 +78,7 @@ func TestAForwardedDeletionIsAuthorizedAuditedAndBackedUp(t *testing.T) {
 	response, err := request.RequestWith(c.Context(), app.Broker(receiver.ID))
 	fixture.Check(t, err)
 	if response.Topics[0].ErrorCode != 0 || wire.Code(response.Topics[1].ErrorCode) != wire.TopicAuthorizationFailed {
-		t.Fatalf("%+v", response.Topics)
+		t.Fatalf(`deleted topics = %+v, want no error for "own" and TOPIC_AUTHORIZATION_FAILED for "foreign"`, response.Topics)
 	}
 	receiver.UntilRunning(time.Minute, "the audit line", func() bool {
 		return slices.ContainsFunc(strings.Split(receiver.Output(), "\n"), func(line string) bool {

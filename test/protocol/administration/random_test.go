@@ -88,7 +88,7 @@ func (s *script) check(at session, name string) {
 	first := got.Partitions[0]
 	sameTopic := got.TopicID == want.id && len(got.Partitions) == int(want.partitions)
 	if !sameTopic || !slices.Equal(first.Replicas, want.replicas) || first.Leader != want.replicas[0] {
-		s.t.Fatalf("%s is %+v, want %+v", name, got, want)
+		s.t.Fatalf("metadata of %s = %+v, want %+v", name, got, want)
 	}
 }
 

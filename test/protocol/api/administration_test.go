@@ -26,7 +26,7 @@ func administrationProperties(plain, controller, sasl string) []string {
 func administer(t *testing.T, product string, nodes int, plain, sasl string) {
 	cmd := real.Java(t, "4.4.0", "testdata/Administration.java", product, fmt.Sprint(nodes), plain, sasl, t.TempDir())
 	if stdout, stderr, err := real.Try(t, 10*time.Minute, cmd); err != nil {
-		t.Errorf("%v\n%s%s", err, stdout, stderr)
+		t.Errorf("Administration.java failed: %v\n%s%s", err, stdout, stderr)
 	}
 }
 

@@ -45,7 +45,7 @@ func TestMaxTimestampIsOfARecordThatIsLeft(t *testing.T) {
 			to := kadm.Offsets{}
 			to.AddOffset(topic, 0, 1, -1)
 			if gone, err := admin.DeleteRecords(t.Context(), to); err != nil || gone.Error() != nil {
-				t.Fatal(err, gone.Error())
+				t.Fatalf("deleting records: request error = %v, partition error = %v; want neither", err, gone.Error())
 			}
 			r := kmsg.NewPtrListOffsetsRequest()
 			r.Version, r.ReplicaID = 7, -1

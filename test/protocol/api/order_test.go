@@ -33,6 +33,6 @@ func TestPipelinedAdministrationKeepsItsOrder(t *testing.T) {
 		}
 	}
 	if c := last.(*kmsg.DescribeConfigsResponse).Resources[0].Configs; len(c) != 1 || *c[0].Value != "12345" {
-		t.Errorf("%+v", c)
+		t.Errorf("configs in the last response = %+v, want one with the value 12345", c)
 	}
 }

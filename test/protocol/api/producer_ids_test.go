@@ -20,7 +20,7 @@ func takeID(t *testing.T, conn *raw.Conn) int64 {
 	r.TransactionTimeoutMillis = 1000
 	resp := raw.Do[*kmsg.InitProducerIDResponse](conn, r)
 	if resp.ErrorCode != 0 || resp.ProducerEpoch != 0 {
-		t.Fatalf("%+v", resp)
+		t.Fatalf("InitProducerId response = %+v, want no error and epoch 0", resp)
 	}
 	return resp.ProducerID
 }
@@ -34,7 +34,7 @@ func TestTheControllerHandsOutBlocksOfProducerIDs(t *testing.T) {
 		ours := real.Barnabas(t, 2, "zookeeper.connect="+zk, protocol)
 		id := takeID(t, raw.Dial(t, ours.Addr))
 		if block := tree(t, zk, znode.ProducerIDBlock)[znode.ProducerIDBlock]; !strings.Contains(block, `"broker":2`) {
-			t.Errorf("IBP %s: %s", ibp, block)
+			t.Errorf("IBP %s: producer id block = %s, want one of broker 2", ibp, block)
 		}
 		mine := fmt.Sprintf("Acquired new producerId block ProducerIdsBlock(assignedBrokerId=2, firstProducerId=%d", id)
 		if asked := strings.Contains(kafka.Output(), mine); asked != (ibp == "3.9") {
@@ -51,12 +51,12 @@ func TestProducerIDsAreHandedOutOnceAndInOrder(t *testing.T) {
 	conn := raw.Dial(t, b.Addr)
 	for want := range int64(2500) {
 		if got := take(conn); got != want {
-			t.Fatalf("got %d after %d", got, want-1)
+			t.Fatalf("producer id = %d, want %d", got, want)
 		}
 	}
 	block := func() string { return tree(t, b.Keeper, znode.ProducerIDBlock)[znode.ProducerIDBlock] }
 	if got := block(); got != `{"block_end":"2999","block_start":"2000","broker":1,"version":1}` {
-		t.Error(got)
+		t.Errorf("producer id block = %s, want 2000 to 2999 of broker 1", got)
 	}
 	b.Stop()
 	b.Restart(t)

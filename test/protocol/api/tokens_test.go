@@ -54,10 +54,10 @@ func authenticated(t *testing.T, addr string) *raw.Conn {
 	token := kmsg.NewPtrSASLAuthenticateRequest()
 	token.Version, token.SASLAuthBytes = 2, []byte("\x00alice\x00secret")
 	if code := raw.Do[*kmsg.SASLHandshakeResponse](c, shake).ErrorCode; code != 0 {
-		t.Fatalf("handshake: %d", code)
+		t.Fatalf("SaslHandshake error code = %d, want 0", code)
 	}
 	if code := raw.Do[*kmsg.SASLAuthenticateResponse](c, token).ErrorCode; code != 0 {
-		t.Fatalf("authentication: %d", code)
+		t.Fatalf("SaslAuthenticate error code = %d, want 0", code)
 	}
 	return c
 }

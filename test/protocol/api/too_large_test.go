@@ -24,7 +24,7 @@ func TestMaxMessageBytesOfZeroLetsNothingIn(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := client.ProduceSync(t.Context(), &kgo.Record{Value: []byte("v")}).FirstErr(); !errors.Is(err, kerr.MessageTooLarge) {
-			t.Error(err)
+			t.Errorf("produce error = %v, want MESSAGE_TOO_LARGE", err)
 		}
 	})
 }

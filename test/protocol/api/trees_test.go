@@ -32,12 +32,12 @@ func tree(t *testing.T, connect string, paths ...string) map[string]string {
 	walk = func(path string) {
 		data, _, err := zk.Get(ctx, path)
 		if err != nil {
-			t.Fatalf("%s: %v", path, err)
+			t.Fatalf("reading the znode %s failed: %v", path, err)
 		}
 		nodes[path] = canonicalData(data)
 		children, _, err := zk.Children(ctx, path)
 		if err != nil {
-			t.Fatalf("%s: %v", path, err)
+			t.Fatalf("listing the children of %s failed: %v", path, err)
 		}
 		for _, c := range children {
 			walk(path + "/" + c)

@@ -68,7 +68,7 @@ func TestTheNewestVersionsAreThoseOfKafka4(t *testing.T) {
 			LatestVersionUnstable bool
 		}
 		if err := json.Unmarshal(regexp.MustCompile(`(?m)^\s*//.*$`).ReplaceAll(text, nil), &schema); err != nil {
-			t.Fatalf("%s: %v", name, err)
+			t.Fatalf("parsing the message spec %s failed: %v", name, err)
 		}
 		newest, err := strconv.Atoi(schema.ValidVersions[strings.LastIndex(schema.ValidVersions, "-")+1:])
 		if schema.LatestVersionUnstable {
@@ -86,7 +86,7 @@ func advertised(t *testing.T, addr string, version int16) map[int16][2]int16 {
 	r.ClientSoftwareName, r.ClientSoftwareVersion = "test", "1"
 	resp := raw.Ask[*kmsg.ApiVersionsResponse](t, addr, r)
 	if resp.ErrorCode != 0 {
-		t.Fatalf("%s: %+v", addr, resp)
+		t.Fatalf("ApiVersions response of %s = %+v, want no error", addr, resp)
 	}
 	served := map[int16][2]int16{}
 	for _, k := range resp.ApiKeys {
@@ -108,14 +108,14 @@ func TestTheTaggedFieldHarmsNoClient(t *testing.T) {
 		resp := raw.Ask[*kmsg.ApiVersionsResponse](t, addr, r)
 		resp.UnknownTags.Each(func(tag uint32, _ []byte) { told = told || tag == wire.ExtensionTag })
 		if told != want {
-			t.Errorf("told to %s: %t", name, told)
+			t.Errorf("extension tag sent to %s = %t, want %t", name, told, want)
 		}
 	}
 	for version, class := range map[string]string{
 		"2.8.2": "kafka.admin.BrokerApiVersionsCommand", "3.9.1": "kafka.admin.BrokerApiVersionsCommand", "4.1.0": "org.apache.kafka.tools.BrokerApiVersionsCommand",
 	} {
 		if out := real.RunTool(t, version, class, "--bootstrap-server", addr); !strings.Contains(out, "Produce(0): 0 to 13") {
-			t.Errorf("%s prints:\n%s", version, out)
+			t.Errorf("the output of Kafka %s lacks \"Produce(0): 0 to 13\":\n%s", version, out)
 		}
 	}
 	if out := real.Run(t, time.Minute, real.Kcat(t, "-b", addr, "-L", "-X", "debug=feature,protocol")); !strings.Contains(out, "broker 1 at "+addr) {

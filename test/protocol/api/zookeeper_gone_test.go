@@ -24,7 +24,7 @@ func TestRequestsWithoutZooKeeper(t *testing.T) {
 	}
 	const patient = 25_000 // a topic is created even if the wait for its leader times out
 	if code := make("known", patient); code != 0 {
-		t.Fatalf("code %d", code)
+		t.Fatalf("CreateTopics error code = %d, want 0", code)
 	}
 	zk.Kill()
 	for _, c := range []struct {
@@ -35,7 +35,7 @@ func TestRequestsWithoutZooKeeper(t *testing.T) {
 		began := time.Now()
 		r := raw.Do[*kmsg.MetadataResponse](conn, metadata(4, true, c.name).req)
 		if took := time.Since(began); r.Topics[0].ErrorCode != c.code || took > c.limit {
-			t.Errorf("%s: code %d after %v", c.name, r.Topics[0].ErrorCode, took)
+			t.Errorf("%s: metadata error code = %d after %v, want %d within %v", c.name, r.Topics[0].ErrorCode, took, c.code, c.limit)
 		}
 	}
 	const timedOut = 7
@@ -56,7 +56,7 @@ func TestRequestsWithoutZooKeeper(t *testing.T) {
 	id := kmsg.NewPtrInitProducerIDRequest()
 	id.Version, id.ProducerID, id.ProducerEpoch = 4, -1, -1
 	if r := raw.Do[*kmsg.InitProducerIDResponse](conn, id); r.ErrorCode != 14 {
-		t.Errorf("InitProducerId: %+v", r)
+		t.Errorf("InitProducerId response = %+v, want COORDINATOR_LOAD_IN_PROGRESS", r)
 	}
 	zk.Restart(t)
 	real.Until(t, time.Minute, "topics can be made again", func() bool { return make("after", patient) == 0 })

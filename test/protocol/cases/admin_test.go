@@ -191,6 +191,6 @@ func TestTopicThatMetadataLacks(t *testing.T) {
 		return raw.Do[*kmsg.DeleteTopicsResponse](c, r).Topics[0].ErrorCode != 3
 	})
 	if _, _, err := zk.Get(t.Context(), "/brokers/topics/none"); err != jute.ErrNoNode {
-		t.Errorf("%v", err)
+		t.Errorf("reading /brokers/topics/none: error = %v, want ErrNoNode", err)
 	}
 }

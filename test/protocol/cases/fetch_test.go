@@ -21,7 +21,7 @@ func TestFetchLimitsAndOffsets(t *testing.T) {
 		first := batch(t, 3, record.BatchOptions{})
 		for range 3 {
 			if got := produce(t, c, 9, topic, batch(t, 3, record.BatchOptions{})); got.ErrorCode != 0 {
-				t.Fatalf("produce: error %d", got.ErrorCode)
+				t.Fatalf("produce error code = %d, want 0", got.ErrorCode)
 			}
 		}
 		tiny := func(version int16) *kmsg.FetchRequest {
@@ -73,7 +73,7 @@ func TestFetchWaits(t *testing.T) {
 		long.MaxWaitMillis = 30000
 		request := c.Write(long)
 		if got := produce(t, producer, 9, topic, batch(t, 1, record.BatchOptions{})); got.ErrorCode != 0 {
-			t.Fatalf("produce: error %d", got.ErrorCode)
+			t.Fatalf("produce error code = %d, want 0", got.ErrorCode)
 		}
 		response, err := c.Read(long, request, 20*time.Second)
 		if err != nil {
@@ -102,7 +102,7 @@ func TestFetchWaits(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := produce(t, producer, 9, idle, set); got.ErrorCode != 0 {
-				t.Fatalf("produce: error %d", got.ErrorCode)
+				t.Fatalf("produce error code = %d, want 0", got.ErrorCode)
 			}
 		}
 		full := fetchRequest(11, idle, idleID, 0, 0)
@@ -125,7 +125,7 @@ func TestZstdToAnOldFetch(t *testing.T) {
 		topic, id := newTopic(t, to, "compression.type", "zstd")
 		c := raw.Dial(t, to.addr)
 		if got := produce(t, c, 3, topic, batch(t, 5, record.BatchOptions{})); got.ErrorCode != 0 {
-			t.Fatalf("produce: error %d", got.ErrorCode)
+			t.Fatalf("produce error code = %d, want 0", got.ErrorCode)
 		}
 		if got := fetch(t, c, fetchRequest(4, topic, id, 0, 0)); got.ErrorCode != 76 || got.HighWatermark != -1 || len(got.RecordBatches) != 0 {
 			t.Errorf("v4: error %d, high watermark %d, %d bytes; want 76, -1, none", got.ErrorCode, got.HighWatermark, len(got.RecordBatches))
@@ -146,7 +146,7 @@ func TestOldFetchesGetPastMarkers(t *testing.T) {
 	plain := func() {
 		t.Helper()
 		if got := produce(t, c, 9, topic, batch(t, 1, record.BatchOptions{})); got.ErrorCode != 0 {
-			t.Fatalf("produce: error %d", got.ErrorCode)
+			t.Fatalf("produce error code = %d, want 0", got.ErrorCode)
 		}
 	}
 	plain()
@@ -157,7 +157,7 @@ func TestOldFetchesGetPastMarkers(t *testing.T) {
 		w := kmsg.NewPtrWriteTxnMarkersRequest()
 		w.Markers = []kmsg.WriteTxnMarkersRequestMarker{m}
 		if code := raw.Do[*kmsg.WriteTxnMarkersResponse](c, w).Markers[0].Topics[0].Partitions[0].ErrorCode; code != 0 {
-			t.Fatalf("marker: error %d", code)
+			t.Fatalf("WriteTxnMarkers error code = %d, want 0", code)
 		}
 	}
 	plain()

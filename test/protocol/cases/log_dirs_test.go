@@ -78,7 +78,7 @@ func TestReplicasMoveBetweenLogDirs(t *testing.T) {
 		c := raw.Dial(t, to.addr)
 		for range 40 {
 			if code := produce(t, c, 9, topic, batch(t, 10, record.BatchOptions{})).ErrorCode; code != 0 {
-				t.Fatal("produce:", code)
+				t.Fatalf("produce error code = %d, want 0", code)
 			}
 		}
 		long, _ := newTopicNamed(t, to, strings.Repeat("l", 240))
@@ -91,19 +91,19 @@ func TestReplicasMoveBetweenLogDirs(t *testing.T) {
 				code       int16
 			}{{"/nowhere", topic, 57}, {dirs[0], "nobody", 3}, {"/nowhere", "nobody", 57}, {dirs[0], long, 17}} {
 				if got := code(x.dir, x.topic); got != x.code {
-					t.Errorf("v%d: %.40s to %s: error %d, not %d", v, x.topic, x.dir, got, x.code)
+					t.Errorf("v%d: error code of moving %.40s to %s = %d, want %d", v, x.topic, x.dir, got, x.code)
 				}
 			}
 			now, _ := where(t, c, topic)
 			if got := code(now[0], topic); got != 0 {
-				t.Errorf("v%d: to where it is: error %d", v, got)
+				t.Errorf("v%d: error code of a move to the current directory = %d, want 0", v, got)
 			}
 			other := dirs[0]
 			if now[0] == other {
 				other = dirs[1]
 			}
 			if got := code(other, topic); got != 0 {
-				t.Errorf("v%d: to the other: error %d", v, got)
+				t.Errorf("v%d: error code of a move to the other directory = %d, want 0", v, got)
 			}
 			real.Until(t, 30*time.Second, "it has moved", func() bool {
 				now, future := where(t, c, topic)
@@ -114,14 +114,14 @@ func TestReplicasMoveBetweenLogDirs(t *testing.T) {
 				t.Errorf("v%d: after it: error %d, high watermark %d", v, f.ErrorCode, f.HighWatermark)
 			}
 			if code := produce(t, c, 9, topic, batch(t, 1, record.BatchOptions{})).ErrorCode; code != 0 {
-				t.Fatal("produce:", code)
+				t.Fatalf("produce error code = %d, want 0", code)
 			}
 		}
 		// Named beforehand: a new topic is made there.
 		for i, dir := range dirs {
 			name := []string{"first", "second"}[i]
 			if code := raw.Do[*kmsg.AlterReplicaLogDirsResponse](c, alterLogDirs(2, dir, name)).Topics[0].Partitions[0].ErrorCode; code != 3 {
-				t.Errorf("error %d", code)
+				t.Errorf("error code of moving a topic that does not exist yet = %d, want 3", code)
 			}
 			newTopicNamed(t, to, name)
 			if now, _ := where(t, c, name); len(now) != 1 || now[0] != dir {

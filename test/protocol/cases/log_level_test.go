@@ -21,7 +21,7 @@ func TestConfigsShowsAndChangesTheLogLevel(t *testing.T) {
 	for _, level := range []string{"root=DEBUG", "root=WARN"} {
 		configs("--alter", "--add-config", level)
 		if out := configs("--describe"); !strings.Contains(out, level) {
-			t.Errorf("want %s in:\n%s", level, out)
+			t.Errorf("the described loggers lack %s:\n%s", level, out)
 		}
 	}
 }

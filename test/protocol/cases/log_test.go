@@ -104,7 +104,7 @@ func TestDeleteRecords(t *testing.T) {
 		for v := int16(0); v <= 2; v++ {
 			topic, id := newTopic(t, to)
 			if code := produce(t, c, 9, topic, stamped(t, longAgo, 5, record.BatchOptions{})).ErrorCode; code != 0 {
-				t.Fatal(code)
+				t.Fatalf("produce error code = %d, want 0", code)
 			}
 			compacted, _ := newTopic(t, to, "cleanup.policy", "compact")
 			both, _ := newTopic(t, to, "cleanup.policy", "compact,delete")
@@ -133,10 +133,10 @@ func TestDeleteRecords(t *testing.T) {
 				}
 			}
 			if f := fetch(t, c, fetchRequest(12, topic, id, 0, 0)); f.ErrorCode != 1 {
-				t.Errorf("v%d: fetch at 0: error %d", v, f.ErrorCode)
+				t.Errorf("v%d: error code of a fetch at offset 0 = %d, want 1", v, f.ErrorCode)
 			}
 			if at := offsetAt(-2); at != 2 {
-				t.Errorf("v%d: earliest %d", v, at)
+				t.Errorf("v%d: earliest offset = %d, want 2", v, at)
 			}
 			if at := offsetAt(0); at != 2 {
 				t.Errorf("v%d: offset at time 0: %d", v, at)
@@ -145,7 +145,7 @@ func TestDeleteRecords(t *testing.T) {
 				t.Errorf("v%d: delete all: %d, error %d", v, low, code)
 			}
 			if first, last := offsetAt(-2), offsetAt(-1); first != 5 || last != 5 {
-				t.Errorf("v%d: [%d, %d)", v, first, last)
+				t.Errorf("v%d: start and end offsets after deleting all records = %d and %d, want 5 and 5", v, first, last)
 			}
 		}
 	})
@@ -162,7 +162,7 @@ func TestDeletedRecordsStayDeletedAfterAKill(t *testing.T) {
 	r.Version, r.TimeoutMillis = 2, 10000
 	r.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: 3}}}}
 	if p := raw.Do[*kmsg.DeleteRecordsResponse](c, r).Topics[0].Partitions[0]; p.ErrorCode != 0 || p.LowWatermark != 3 {
-		t.Fatalf("%+v", p)
+		t.Fatalf("DeleteRecords result = %+v, want no error and low watermark 3", p)
 	}
 	b.Kill()
 	b.Restart(t)
@@ -176,6 +176,6 @@ func TestDeletedRecordsStayDeletedAfterAKill(t *testing.T) {
 		return raw.Do[*kmsg.ListOffsetsResponse](c, l).Topics[0].Partitions[0].ErrorCode == 0
 	})
 	if at := raw.Do[*kmsg.ListOffsetsResponse](c, l).Topics[0].Partitions[0].Offset; at != 3 {
-		t.Fatal("the log starts at", at)
+		t.Fatalf("start offset after the kill = %d, want 3", at)
 	}
 }

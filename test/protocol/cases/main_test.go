@@ -82,7 +82,7 @@ func newTopicNamed(t *testing.T, to target, name string, config ...string) (stri
 	c := raw.Dial(t, to.addr)
 	resp := raw.Do[*kmsg.CreateTopicsResponse](c, r)
 	if code := resp.Topics[0].ErrorCode; code != 0 {
-		t.Fatalf("create %s: error %d", name, code)
+		t.Fatalf("creating topic %s: error code = %d, want 0", name, code)
 	}
 	return name, resp.Topics[0].TopicID
 }
@@ -133,7 +133,7 @@ func fetch(t *testing.T, c *raw.Conn, r *kmsg.FetchRequest) kmsg.FetchResponseTo
 	t.Helper()
 	resp := raw.Do[*kmsg.FetchResponse](c, r)
 	if resp.ErrorCode != 0 {
-		t.Fatalf("fetch: error %d", resp.ErrorCode)
+		t.Fatalf("fetch error code = %d, want 0", resp.ErrorCode)
 	}
 	return resp.Topics[0].Partitions[0]
 }

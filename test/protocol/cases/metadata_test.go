@@ -42,7 +42,7 @@ func TestMetadataNullEmptyUnknown(t *testing.T) {
 			return false
 		}
 		if resp := raw.Do[*kmsg.MetadataResponse](c, metadata(0, nil, false)); !has(resp) {
-			t.Error("v0 []: not all topics")
+			t.Error("Metadata v0 with an empty list lacks the topic, want all topics")
 		}
 		if resp := raw.Do[*kmsg.MetadataResponse](c, metadata(1, nil, false)); len(resp.Topics) != 0 {
 			t.Errorf("v1 []: %d topics, want none", len(resp.Topics))
@@ -63,7 +63,7 @@ func TestMetadataNullEmptyUnknown(t *testing.T) {
 			t.Errorf("v4 unknown without creation: error %d, %d partitions", got.ErrorCode, len(got.Partitions))
 		}
 		if resp := raw.Do[*kmsg.MetadataResponse](c, forbidden); resp.Topics[0].ErrorCode != 3 {
-			t.Error("it was created after all")
+			t.Errorf("error code of a topic requested without creation = %d, want it still 3", resp.Topics[0].ErrorCode)
 		}
 		first := raw.Do[*kmsg.MetadataResponse](c, metadata(1, []string{"makes-itself"}, false)).Topics[0]
 		want := int16(0) // on the embedded ZooKeeper, the response waits for the leader

@@ -177,7 +177,7 @@ func TestTimestampsAreTheProducersOrTheBrokers(t *testing.T) {
 				}
 				return nil
 			}); err != nil {
-				t.Errorf("%s: %v", try.name, err)
+				t.Errorf("%s: reading the stored batch failed: %v", try.name, err)
 			}
 		}
 	}, "log.message.timestamp.type=LogAppendTime", "log.message.timestamp.before.max.ms=3600000", "log.message.timestamp.after.max.ms=10800000")

@@ -26,7 +26,7 @@ func registered(t *testing.T, zkAddr string) map[string]any {
 	}
 	var fields map[string]any
 	if err := json.Unmarshal(data, &fields); err != nil {
-		t.Fatalf("%s: %v", data, err)
+		t.Fatalf("the broker's registration %s is not JSON: %v", data, err)
 	}
 	return fields
 }
@@ -71,7 +71,7 @@ func TestCreateTopicsTellsEverything(t *testing.T) {
 		r := createRequest("told", kmsg.CreateTopicsRequestTopicConfig{Name: "min.insync.replicas", Value: &three})
 		got := raw.Ask[*kmsg.CreateTopicsResponse](t, to.addr, r).Topics[0]
 		if got.ErrorCode != 0 || got.NumPartitions != 1 || got.ReplicationFactor != 1 || got.TopicID == [16]byte{} {
-			t.Errorf("response %+v", got)
+			t.Errorf("created topic = %+v, want no error, 1 partition, 1 replica and an id", got)
 		}
 		for _, c := range got.Configs {
 			value := "null"
@@ -101,7 +101,7 @@ func TestFirstProduceMakesTheTopic(t *testing.T) {
 	lines := strings.Fields(got)
 	slices.Sort(lines)
 	if !slices.Equal(lines, []string{"one", "two"}) {
-		t.Errorf("read %q", got)
+		t.Errorf(`consumed records = %q, want "one" and "two"`, got)
 	}
 	if n := partitionsServed(t, raw.Dial(t, broker.Addr), "made-by-producing"); n != 3 {
 		t.Errorf("%d partitions, want num.partitions=3", n)
@@ -118,7 +118,8 @@ func TestFirstInitProducerIDSucceeds(t *testing.T) {
 	first := raw.Do[*kmsg.InitProducerIDResponse](c, r)
 	second := raw.Do[*kmsg.InitProducerIDResponse](c, r)
 	if first.ErrorCode != 0 || second.ErrorCode != 0 || second.ProducerID != first.ProducerID+1 {
-		t.Errorf("ids %d (error %d) and %d (error %d)", first.ProducerID, first.ErrorCode, second.ProducerID, second.ErrorCode)
+		t.Errorf("producer ids = %d (error %d) and %d (error %d), want consecutive ones without errors",
+			first.ProducerID, first.ErrorCode, second.ProducerID, second.ErrorCode)
 	}
 }
 
@@ -133,7 +134,7 @@ func TestManyConnectionsToTheEmbeddedZooKeeper(t *testing.T) {
 		defer c.Close()
 	}
 	if got := real.FourLetterWord(broker.Keeper, "ruok"); got != "imok" {
-		t.Errorf("ruok: %q", got)
+		t.Errorf(`response to ruok = %q, want "imok"`, got)
 	}
 	srvr := real.FourLetterWord(broker.Keeper, "srvr")
 	for _, want := range []string{"Zookeeper version", "Latency min/avg/max", "Received:", "Sent:", "Connections: 40", "Outstanding:", "Zxid:", "Mode: standalone", "Node count:"} {
@@ -142,6 +143,6 @@ func TestManyConnectionsToTheEmbeddedZooKeeper(t *testing.T) {
 		}
 	}
 	if mntr := real.FourLetterWord(broker.Keeper, "mntr"); !strings.Contains(mntr, "zk_znode_count\t") {
-		t.Errorf("mntr: %q", mntr)
+		t.Errorf("response to mntr = %q, want zk_znode_count", mntr)
 	}
 }

@@ -91,7 +91,7 @@ func shaken(t *testing.T, addr string, version int16) *raw.Conn {
 	c := raw.Dial(t, addr)
 	resp := raw.Do[*kmsg.SASLHandshakeResponse](c, handshake(version, "PLAIN"))
 	if resp.ErrorCode != 0 || !slices.Equal(resp.SupportedMechanisms, []string{"PLAIN"}) {
-		t.Fatalf("handshake v%d: %+v", version, resp)
+		t.Fatalf("handshake v%d = %+v, want no error and only PLAIN", version, resp)
 	}
 	return c
 }
@@ -107,7 +107,7 @@ func closed(t *testing.T, c *raw.Conn) {
 func served(t *testing.T, c *raw.Conn) {
 	t.Helper()
 	if resp := raw.Do[*kmsg.MetadataResponse](c, metadata(1, nil, true)); len(resp.Brokers) != 1 {
-		t.Errorf("%d brokers", len(resp.Brokers))
+		t.Errorf("brokers in the metadata = %d, want 1", len(resp.Brokers))
 	}
 }
 
@@ -125,7 +125,7 @@ func saslFraming(t *testing.T, addr string) {
 		c := shaken(t, addr, 1)
 		resp := raw.Do[*kmsg.SASLAuthenticateResponse](c, token(version, "\x00alice\x00secret"))
 		if resp.ErrorCode != 0 || resp.ErrorMessage == nil || *resp.ErrorMessage != "" || resp.SessionLifetimeMillis != 0 || len(resp.SASLAuthBytes) != 0 {
-			t.Errorf("v%d: %+v", version, resp)
+			t.Errorf("SaslAuthenticate v%d response = %+v, want no error, an empty message and token, and no session lifetime", version, resp)
 		}
 		served(t, c)
 		if again := raw.Do[*kmsg.SASLAuthenticateResponse](c, token(version, "\x00alice\x00secret")); again.ErrorCode != 34 {
@@ -194,7 +194,7 @@ func saslOrder(t *testing.T, to target, addr string) {
 		t.Errorf("a token before the handshake: %v", err)
 	}
 	if _, err := raw.Dial(t, addr).Try(handshake(2, "PLAIN")); !errors.Is(err, raw.ErrClosed) {
-		t.Errorf("handshake v2: %v", err)
+		t.Errorf("handshake v2: error = %v, want the connection closed", err)
 	}
 
 	c = shaken(t, addr, 1)
@@ -241,7 +241,7 @@ func saslSessions(t *testing.T, addr string) {
 		c := raw.Dial(t, addr)
 		raw.Do[*kmsg.SASLHandshakeResponse](c, handshake(1, "PLAIN"))
 		if resp := raw.Do[*kmsg.SASLAuthenticateResponse](c, token(1, "\x00alice\x00secret")); resp.ErrorCode != 0 || resp.SessionLifetimeMillis != 1500 {
-			t.Fatalf("%+v", resp)
+			t.Fatalf("SaslAuthenticate response = %+v, want no error and a session of 1500 ms", resp)
 		}
 		return c
 	}
@@ -254,7 +254,7 @@ func saslSessions(t *testing.T, addr string) {
 	began := time.Now()
 	raw.Do[*kmsg.SASLHandshakeResponse](again, handshake(1, "PLAIN"))
 	if resp := raw.Do[*kmsg.SASLAuthenticateResponse](again, token(2, "\x00alice\x00secret")); resp.ErrorCode != 0 || resp.SessionLifetimeMillis != 1500 {
-		t.Errorf("again: %+v", resp)
+		t.Errorf("reauthentication = %+v, want no error and a session of 1500 ms", resp)
 	}
 	served(t, again)
 	if soon := raw.Do[*kmsg.SASLHandshakeResponse](again, handshake(1, "PLAIN")); soon.ErrorCode != 34 && time.Since(began) < time.Second {

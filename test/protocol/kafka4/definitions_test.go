@@ -90,7 +90,7 @@ func TestKafkasDefaultsAreAcceptedAndNoneIsUnknown(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, warnings, err := config.Load(file, nil); err != nil || strings.Contains(fmt.Sprint(warnings), "unknown property") {
-			t.Errorf("%s=%s: %v, %v", name, value, err, warnings)
+			t.Errorf("loading %s=%s: error = %v, warnings = %v; want it accepted as a known property", name, value, err, warnings)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func TestABrokerThatIsDownIsListedAsFenced(t *testing.T) {
 	}
 	real.Until(t, patience, "only one broker is alive", func() bool { return len(describe(false)) == 1 })
 	if got, want := fmt.Sprint(describe(true)), fmt.Sprintf("[1 %s false 2 %s true]", first.Addr, second.Addr); got != want {
-		t.Errorf("got %s, want %s", got, want)
+		t.Errorf("brokers with the fenced ones = %s, want %s", got, want)
 	}
 	out := real.Run(t, patience, exec.Command(real.Binary(t), "cluster", "list-endpoints", "--include-fenced-brokers", "--bootstrap-server", first.Addr))
 	if !strings.Contains(strings.Join(strings.Fields(out), " "), " b fenced broker") {

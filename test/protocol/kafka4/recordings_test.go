@@ -26,7 +26,7 @@ func checkRecording(t *testing.T, file string, got []string) {
 func TestTheDefinitionsAreKafkas(t *testing.T) {
 	out, errs, err := real.Try(t, 5*time.Minute, real.Java(t, "4.4.0", "testdata/Definitions.java"))
 	if err != nil {
-		t.Fatal(err, errs)
+		t.Fatalf("Definitions.java failed: %v\n%s", err, errs)
 	}
 	checkRecording(t, definitionsFile, strings.Split(strings.TrimSuffix(out, "\n"), "\n"))
 }

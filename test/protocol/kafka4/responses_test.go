@@ -46,7 +46,7 @@ func compare(t *testing.T, got, want []string) {
 	}
 	for i := range got {
 		if got[i] != want[i] {
-			t.Errorf("\n  got   %s\n  Kafka %s", got[i], want[i])
+			t.Errorf("the response differs from Kafka's:\n  got   %s\n  Kafka %s", got[i], want[i])
 		}
 	}
 }

@@ -47,7 +47,7 @@ func TestKafkaReadsWhatWeWrite(t *testing.T) {
 	for name, set := range sets {
 		want, err := dump(set)
 		if err != nil {
-			t.Fatalf("%s: %v", name, err)
+			t.Fatalf("decoding the record set %s failed: %v", name, err)
 		}
 		if got := read(t, filepath.Join(dir, name+".java.txt")); got != want {
 			t.Errorf("%s: Kafka 3.9.1 reads\n%.2000s\nwe read\n%.2000s", name, got, want)
@@ -102,7 +102,7 @@ func makeSets(t *testing.T) map[string][]byte {
 	}
 	names, err := filepath.Glob(filepath.Join(fixtures, "sets/v*.set"))
 	if err != nil || len(names) == 0 {
-		t.Fatal("no fixtures", err)
+		t.Fatalf("fixture files = %v, %v; want at least 1", names, err)
 	}
 	for _, name := range names {
 		set := []byte(read(t, name))

@@ -133,7 +133,7 @@ func TestTheCheckerFindsEachKindOfFault(t *testing.T) {
 				got = append(got, of(f.Job, f.Kind))
 			}
 			if !slices.Equal(got, c.want) {
-				t.Errorf("want %q, got:\n%v", c.want, findings.Err())
+				t.Errorf("findings = %q, want %q:\n%v", got, c.want, findings.Err())
 			}
 		})
 	}
@@ -142,7 +142,7 @@ func TestTheCheckerFindsEachKindOfFault(t *testing.T) {
 func TestAnOpenTransactionIsFoundAsHanging(t *testing.T) {
 	for _, err := range []error{(&consumer{stable: 3}).noProgress(5), wire.UnstableOffsetCommit} {
 		if f := unreadable(err); f.Kind != Hanging {
-			t.Errorf("got %v", f)
+			t.Errorf("finding for %v = %v, want the kind Hanging", err, f)
 		}
 	}
 }
@@ -158,7 +158,7 @@ func TestAClusterThatIsDownIsNeverExact(t *testing.T) {
 			jobs = append(jobs, f.Job)
 		}
 		if !slices.Equal(jobs, []Job{Feeder, Teller, Notifier, Reviewer, Checker}) || findings.Without(Stalled).Err() != nil {
-			t.Errorf("got:\n%v", findings.Err())
+			t.Errorf("stalled jobs = %v, want all five and no other finding:\n%v", jobs, findings.Err())
 		}
 	})
 }

@@ -39,7 +39,7 @@ func (l *Load) Finish() {
 	l.t.Helper()
 	r := l.Check()
 	if r.Unread != nil {
-		l.t.Fatal(r.Unread)
+		l.t.Fatalf("reading the records back failed: %v", r.Unread)
 	}
 	if len(r.Failed) > 0 {
 		l.t.Errorf("%d records failed for good, the first: %v", len(r.Failed), r.Failed[0])
@@ -50,7 +50,7 @@ func (l *Load) Finish() {
 				l.t.Errorf("and %d more", len(list)-i)
 				break
 			}
-			l.t.Error(what)
+			l.t.Errorf("check of the produced records: %s", what)
 		}
 	}
 	l.t.Logf("%d records acknowledged, %d lost, %d out of order or doubled", r.Acked, len(r.Lost), len(r.Order))

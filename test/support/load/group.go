@@ -174,7 +174,7 @@ func (g *Group) Finish(l *Load) map[int32]int64 {
 			g.t.Errorf("and %d more", len(g.mu.wrong)-i)
 			break
 		}
-		g.t.Error(what)
+		g.t.Errorf("check of the consumer group: %s", what)
 	}
 	g.t.Logf("the group got %d records, %d of them again since not committed; %d assignments, %d commits rejected", g.mu.count, g.mu.again, g.mu.rebalance, g.mu.failed)
 	return g.mu.committed

@@ -116,7 +116,7 @@ func Do[R kmsg.Response](c *Conn, r kmsg.Request) R {
 	c.t.Helper()
 	response, err := c.Try(r)
 	if err != nil {
-		c.t.Fatalf("%s v%d: %v", kmsg.NameForKey(r.Key()), r.GetVersion(), err)
+		c.t.Fatalf("the %s v%d request failed: %v", kmsg.NameForKey(r.Key()), r.GetVersion(), err)
 	}
 	return response.(R)
 }

@@ -89,7 +89,7 @@ func CreateTopic(t testing.TB, addr, name string, partitions int32) {
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, partitions, 1
 	r.Topics = append(r.Topics, topic)
 	if code := Do[*kmsg.CreateTopicsResponse](Dial(t, addr), r).Topics[0].ErrorCode; code != 0 {
-		t.Fatalf("create %s: error %d", name, code)
+		t.Fatalf("creating topic %s: error code = %d, want 0", name, code)
 	}
 }
 

@@ -49,7 +49,7 @@ func NewWallClock(t testing.TB, original string) *WallClock {
 	}
 	offset, address, err := findClockCall(program)
 	if err != nil {
-		t.Fatalf("%s: %v", original, err)
+		t.Fatalf("finding the clock call in %s failed: %v", original, err)
 	}
 
 	// The operand is relative to the end of its instruction, which becomes a byte shorter.

@@ -134,7 +134,7 @@ func Start(t testing.TB, name string, cmd *exec.Cmd) *Process {
 	t.Helper()
 	r, w, err := os.Pipe()
 	if err != nil {
-		t.Fatalf("%s: %v", name, err)
+		t.Fatalf("creating the output pipe of %s failed: %v", name, err)
 	}
 	defer w.Close()
 	pipe, _ := r.SyscallConn() // fails only for a nil file
@@ -146,7 +146,7 @@ func Start(t testing.TB, name string, cmd *exec.Cmd) *Process {
 	cmd.SysProcAttr = dieWithParent()
 	if err := cmd.Start(); err != nil {
 		r.Close()
-		t.Fatalf("%s: %v", name, err)
+		t.Fatalf("starting %s failed: %v", name, err)
 	}
 	var reader sync.WaitGroup
 	reader.Go(func() {

@@ -215,7 +215,7 @@ func TestTheFirstTierUsesNeitherTheTagNorTheRaceDetector(t *testing.T) {
 	}
 	commands := slices.Concat(lanes...)
 	if len(commands) != 1 || slices.Contains(commands[0].args, "-race") || !slices.Contains(commands[0].args, "-tags=") {
-		t.Errorf("the plan is %v", commands)
+		t.Errorf("planned commands = %v, want one without -race or tags", commands)
 	}
 }
 
@@ -252,7 +252,7 @@ func TestADirectiveNeedsAKnownModeAReasonAndATest(t *testing.T) {
 	var p testPackage
 	err := p.readDirectives("// A comment.\n//\n//race:off slow\nfunc TestA(\n//race:both counts\nfunc TestB(\nfunc TestC(")
 	if err != nil || !slices.Equal(p.raceOff, []string{"TestA"}) || !slices.Equal(p.raceBoth, []string{"TestB"}) {
-		t.Errorf("%+v, %v", p, err)
+		t.Errorf("directives = %+v, %v; want race:off for TestA and race:both for TestB", p, err)
 	}
 	for _, source := range []string{
 		"//race:of slow\nfunc TestA(", "//race:off\nfunc TestA(", "//race:off slow\nfunc helper(",

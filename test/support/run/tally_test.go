@@ -32,7 +32,7 @@ func TestAFailureNamesItsCommandWithTheSeedAndKeepsItsOutput(t *testing.T) {
 		t.Errorf("the test's own command was replaced:\n%s", &out)
 	}
 	if kept, err := os.ReadFile(filepath.Join(tally.logs, "failure-1.log")); !strings.Contains(string(kept), "wrong offset") {
-		t.Errorf("kept %q, %v", kept, err)
+		t.Errorf(`kept log = %q, %v; want "wrong offset"`, kept, err)
 	}
 }
 
@@ -43,7 +43,7 @@ func TestLongOutputKeepsBothEnds(t *testing.T) {
 	count(strings.NewReader(events+`{"Action":"fail","Package":"a","Test":"TestA"}`), &out, true)
 	for _, want := range []string{"first", "omitted", "the reason"} {
 		if !strings.Contains(out.String(), want) {
-			t.Errorf("%q is missing", want)
+			t.Errorf("the shortened output lacks %q", want)
 		}
 	}
 }
@@ -52,7 +52,7 @@ func TestASoakFailureIsRepeatedWithTheRaceDetector(t *testing.T) {
 	t.Setenv("BARNABAS_SOAK", "1")
 	got := newTally(io.Discard, true).repeat("barnabas/test/a TestA/sub")
 	if !strings.Contains(got, " -race -tags interop,release,soak ") || !strings.HasSuffix(got, " ./test/a -run TestA") {
-		t.Errorf("got %q", got)
+		t.Errorf("command to repeat the test = %q, want -race, the soak tags and ./test/a -run TestA", got)
 	}
 }
 
@@ -74,7 +74,7 @@ func TestACommandThatFailsWithoutAnEventIsAFailure(t *testing.T) {
 	tally := newTally(io.Discard, true)
 	execute(command{args: []string{"false"}}, tally)
 	if tally.failed() != 1 {
-		t.Errorf("%d failures", tally.failed())
+		t.Errorf("failures = %d, want 1", tally.failed())
 	}
 }
 

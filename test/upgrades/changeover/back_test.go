@@ -35,7 +35,7 @@ func TestAQuorumGoesBackToKafka(t *testing.T) {
 	offline := func(line string) string {
 		out, notes, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), strings.Fields(line)...))
 		if err != nil {
-			t.Fatalf("%s: %v\n%s%s", line, err, out, notes)
+			t.Fatalf("command %q failed: %v\n%s%s", line, err, out, notes)
 		}
 		return out + notes
 	}

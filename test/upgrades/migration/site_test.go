@@ -188,7 +188,7 @@ func (s *site) fails(m *machine, line string, parts ...string) string {
 	s.t.Helper()
 	output, err := s.try(m, line)
 	if err == nil {
-		s.t.Fatalf("%s succeeded:\n%s", line, output)
+		s.t.Fatalf("%s succeeded, want a failure:\n%s", line, output)
 	}
 	fixture.Contains(s.t, output, parts...)
 	return output

@@ -6,7 +6,7 @@ func TestExampleOfRFC2831(t *testing.T) {
 	d, err := parse([]byte(`charset=utf-8,username="chris",realm="elwood.innosoft.com", nonce="OA6MG9tEQGm2hh",nc=00000001,
 		cnonce="OA6MHXh6VqTrRk",digest-uri="imap/elwood.innosoft.com",response=d388dad90d4bbd760a152321f2143af7,qop=auth`))
 	if client, server := d.proofs(hashPassword(d["username"], d["realm"], "secret")); client != d["response"] || server != "ea40f60335c427b5527b84dbabcdfffd" {
-		t.Error(client, server, err)
+		t.Errorf("client and server proofs = %s and %s (parse error %v), want those of the RFC's example", client, server, err)
 	}
 }
 
