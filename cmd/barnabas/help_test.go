@@ -127,7 +127,7 @@ func TestAMistakeInFlagsGetsAFormThatWorks(t *testing.T) {
 		"zookeeper exprot":                       `Unexpected argument "exprot". Did you mean export?`,
 	} {
 		if _, err := run(strings.Fields(line)...); err == nil || !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("%s: %v, want %s", line, err, want)
+			t.Errorf("arguments %q: error = %v, want %q", line, err, want)
 		}
 	}
 }
@@ -157,7 +157,7 @@ func TestNounsMayBeSingularOrPlural(t *testing.T) {
 		"profiles": "profile", "backups": "backup",
 	} {
 		if cmd, _, err := root().Find([]string{typed}); err != nil || cmd.Name() != want {
-			t.Errorf("%s is %s (%v), want %s", typed, cmd.Name(), err, want)
+			t.Errorf("command found for %s = %s, %v; want %s", typed, cmd.Name(), err, want)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func TestEveryPrintedCommandParsesAndEveryChangeNamesItsCluster(t *testing.T) {
 		for _, fault := range h.check(s) {
 			file, _, _ := strings.Cut(s.at, ":")
 			if command, _, _ := strings.Cut(fault, " --"); !slices.Contains(completedElsewhere[file], strings.Split(command, " %")[0]) {
-				t.Errorf("%s: %s", s.at, fault)
+				t.Errorf("%s: faulty command in a message: %s", s.at, fault)
 			}
 		}
 	}

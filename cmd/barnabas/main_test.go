@@ -23,10 +23,10 @@ func run(args ...string) (string, error) {
 
 func TestTheSuggestedCommandsDoNotCallAScript(t *testing.T) {
 	if got := programName("./bin/barnabas"); got != "./bin/barnabas" {
-		t.Error(got)
+		t.Errorf("program name = %q, want ./bin/barnabas", got)
 	}
 	if got := programName("bin/kafka-server-start.sh"); strings.Contains(got, "kafka-server-start") {
-		t.Error(got)
+		t.Errorf("program name = %q, want one that is not Kafka's script", got)
 	}
 }
 
@@ -36,7 +36,7 @@ func TestTheSuggestedAddressWorksInsideAContainer(t *testing.T) {
 		{Name: "INTERNAL", Protocol: config.Plaintext, Host: "kafka-1", Port: 19092},
 	}
 	if got, _ := whereToTry(insideContainer(listeners, "INTERNAL")); got != "kafka-1:19092" {
-		t.Error(got)
+		t.Errorf("suggested address = %q, want kafka-1:19092", got)
 	}
 }
 
@@ -47,7 +47,7 @@ func TestTheBannerNamesTheRegistryAsClientsReachIt(t *testing.T) {
 		"http://127.0.0.1:8081": "http://127.0.0.1:8081",
 	} {
 		if got := reachableURL(bound, advertised); got != want {
-			t.Errorf("%s became %s", bound, got)
+			t.Errorf("reachable URL of %s = %s, want %s", bound, got, want)
 		}
 	}
 }
@@ -55,11 +55,11 @@ func TestTheBannerNamesTheRegistryAsClientsReachIt(t *testing.T) {
 func TestAWrongCommandIsAnError(t *testing.T) {
 	for _, line := range [][]string{{"strat"}, {"strat", "--list"}} {
 		if _, err := run(line...); err == nil || err.Error() != `unknown command "strat"; did you mean start?` {
-			t.Error(err)
+			t.Errorf(`%q: error = %v, want an unknown command with the suggestion "start"`, line, err)
 		}
 	}
 	if out, err := run(); err != nil || !strings.Contains(out, "start") {
-		t.Error(out, err)
+		t.Errorf("output without a command = %q, %v; want help that names start", out, err)
 	}
 }
 

@@ -102,7 +102,7 @@ func TestAYearLeavesMemoryAndObjectsFlat(t *testing.T) {
 		heap, objects := after(320)
 		t.Logf("from day 45 to day 365: %d KiB more memory, and %d objects for %d", (heap-earlyHeap)>>10, objects, earlyObjects)
 		if heap > earlyHeap+1<<20 || objects > earlyObjects+20*minMerged {
-			t.Error("that is not flat")
+			t.Errorf("growth from day 45 = %d bytes and %d objects, want at most 1 MiB and %d", heap-earlyHeap, objects-earlyObjects, 20*minMerged)
 		}
 		m.expectRestorable(modelID(0))
 		m.expectRestorable(modelID(1))

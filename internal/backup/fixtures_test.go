@@ -20,7 +20,7 @@ func expectText(t *testing.T, got string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(got, part) {
-			t.Errorf("%q is not in %q", part, got)
+			t.Errorf("the text lacks %q:\n%v", part, got)
 		}
 	}
 }

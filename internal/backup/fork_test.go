@@ -21,7 +21,7 @@ func TestANumberIsGivenOutOnce(t *testing.T) {
 	must(t, err)
 	for _, writer := range []string{"a", "b"} {
 		if _, err := withAnnouncement(own, &snapshot{}, writtenBy(writer, 1)); !errors.Is(err, errNumberTaken) {
-			t.Errorf("%s: %v", writer, err)
+			t.Errorf("announcing a taken number as writer %s: error = %v, want errNumberTaken", writer, err)
 		}
 	}
 }

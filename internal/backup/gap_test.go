@@ -23,7 +23,7 @@ func TestGapAbortsOpenTransactionsAndFillsTheRest(t *testing.T) {
 	gap := znode.Gap{First: 10, End: 20, Aborted: open}
 	expectText(t, describeBatches(t, gapBatches(gap, 10)), "[10-10 producer 7][11-11 producer 8][12-19 producer -1].")
 	if got := describeBatches(t, gapBatches(gap, 19)); got != "[12-19 producer -1]." {
-		t.Error(got)
+		t.Errorf(`gap batches from offset 19 = %q, want "[12-19 producer -1]."`, got)
 	}
 	gap.End = 11
 	expectText(t, describeBatches(t, gapBatches(gap, 10)), "[10-10 producer 7].")

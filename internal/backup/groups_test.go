@@ -20,7 +20,7 @@ func TestOnlyEqualOffsetsShareTheirList(t *testing.T) {
 	older[2].Offset--
 	for _, previous := range [][]groupOffset{nil, want[:3], slices.Concat(want, others), older} {
 		if got := joinOffsets(ofConsumers, others, previous); !slices.Equal(got, want) {
-			t.Errorf("after %v: %v", previous, got)
+			t.Errorf("joined offsets after %v = %v, want %v", previous, got, want)
 		}
 	}
 	if got := joinOffsets(ofConsumers, others, want); &got[0] != &want[0] {

@@ -26,7 +26,7 @@ func TestJoinDropsRepeatedBatchesAndStopsAtAGap(t *testing.T) {
 	})
 	want := []loaded{chunkOf(id, 0, 6, 4), chunkOf(id, 7, 9, 5), otherRun}
 	if !slices.EqualFunc(got, want, func(a, b loaded) bool { return a.chunk == b.chunk && bytes.Equal(a.data, b.data) }) {
-		t.Errorf("got %v", got)
+		t.Errorf("joined chunks = %v, want %v", got, want)
 	}
 }
 
@@ -124,13 +124,13 @@ func TestDamagedPackCostsOnlyItsChunks(t *testing.T) {
 			report := fmt.Sprint(m.verify().Bad)
 			expectText(t, report, strings.TrimPrefix(bad, "b/")+" is corrupt")
 			if n := strings.Count(report, "offsets"); n != c.lost || n != strings.Count(report, "offsets 1 to 1") {
-				t.Errorf("%s: %s", name, report)
+				t.Errorf(`%s: bad objects = %s, want %d lost ranges, each "offsets 1 to 1"`, name, report, c.lost)
 			}
 			if again := m.sweep().incomplete; len(again) != c.lost {
 				t.Errorf("%s: %d partitions are copied again, want %d", name, len(again), c.lost)
 			}
 			if report := fmt.Sprint(m.verify().Bad); strings.Count(report, "offsets 1 to 1") != c.lost {
-				t.Errorf("%s, after a sweep: %s", name, report)
+				t.Errorf(`%s: bad objects after a sweep = %s, want "offsets 1 to 1" %d times`, name, report, c.lost)
 			}
 			<-time.After(m.retention)
 			m.round(1)
@@ -193,7 +193,7 @@ func TestSweepsThatFailAndOverlapLoseNothing(t *testing.T) {
 		m.pass(3*time.Hour, time.Hour, 2)
 		m.expectRestorable(modelID(0))
 		if v := m.verify(); len(v.Bad) > 0 || v.Error != "" {
-			t.Errorf("%+v", v)
+			t.Errorf("verification = %+v, want no bad objects and no error", v)
 		}
 	})
 }

@@ -65,7 +65,7 @@ func TestCutThatTookSeveralRoundsEndsWhereItWasTaken(t *testing.T) {
 	next.Topics["t"].Partitions = append(next.Topics["t"].Partitions, copied(0, 7, minute(4)))
 	next.Topics["new"] = &topic{Name: "new", Partitions: []partition{copied(0, 7, minute(4))}}
 	if complete, err := pending.advance(legacySnapshot(3), next, true); !complete || err != nil {
-		t.Fatal(complete, err)
+		t.Fatalf("pending cut is complete = %t, %v; want true", complete, err)
 	}
 	pending.record(next)
 
@@ -73,7 +73,7 @@ func TestCutThatTookSeveralRoundsEndsWhereItWasTaken(t *testing.T) {
 	want := copied(5, 20, minute(2))
 	want.Copy.Bytes = 40
 	if got := view.Topics["t"].Partitions; len(view.Topics) != 1 || !reflect.DeepEqual(got, []partition{want}) {
-		t.Errorf("%d topics, and t has %+v", len(view.Topics), got)
+		t.Errorf("topics = %d, partitions of t = %+v; want 1 topic with only %+v", len(view.Topics), got, want)
 	}
 	if end := next.Topics["t"].Partitions[0].Copy.End; end != 40 || !view.Time.Equal(minute(2)) {
 		t.Errorf("the snapshot ends at %d, and its cut is from %v", end, view.Time)
@@ -99,7 +99,7 @@ func TestExtensionBeyondAPendingCutKeepsIt(t *testing.T) {
 		after := copied(5, 30, minute(3))
 		c.change(&after)
 		if got := keepingCut(before, after).Copy; got.Start != 5 || got.End != c.end || got.Stale {
-			t.Errorf("%s: %+v", c.name, got)
+			t.Errorf("%s: copy = %+v, want offsets 5 to %d, not stale", c.name, got, c.end)
 		}
 	}
 }
@@ -112,7 +112,7 @@ func TestOffsetsOutsideACutSkipNothing(t *testing.T) {
 	}
 	want := []groupOffset{offsetOf("ahead", 10), offsetOf("reset", 4), offsetOf("new", 3)}
 	if got := current.safeOffsets(previous); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+		t.Errorf("safe offsets = %v, want %v", got, want)
 	}
 }
 

@@ -67,7 +67,7 @@ func TestNothingIsMergedAgainWhileItsSourcesCannotBeDeleted(t *testing.T) {
 		return memory.Fault{}
 	})
 	if err := m.sweepOnly().err; !errors.Is(err, denied) || len(m.keys(packsPrefix)) != 3 {
-		t.Errorf("%v, with %v", err, m.keys(packsPrefix))
+		t.Errorf("sweep error = %v with packs %v, want %v with 3 packs", err, m.keys(packsPrefix), denied)
 	}
 	m.objects.SetFaults(nil)
 	must(t, m.sweepOnly().err)
@@ -105,7 +105,7 @@ func TestNextControllerFindsAllSourcesOfAnInterruptedMerge(t *testing.T) {
 	}
 	c := copied(0, 10, minute(1)).Copy
 	if groups := planMerges(&c, chunks); len(groups) != 1 || !slices.Equal(groups[0], chunks) {
-		t.Errorf("got %v", groups)
+		t.Errorf("planned merges = %v, want one of all %d chunks", groups, len(chunks))
 	}
 }
 
@@ -157,6 +157,6 @@ func TestCorruptListDeletesNothing(t *testing.T) {
 	m.archive.replaced = replacedObjects{}
 	must(t, m.archive.deleteListed(t.Context()))
 	if packs, lists := m.keys(packsPrefix), m.keys(replacedPrefix); len(packs) != 3 || len(lists) != 0 {
-		t.Errorf("got %v and %v", packs, lists)
+		t.Errorf("packs = %v, lists of replaced objects = %v; want 3 packs and no list", packs, lists)
 	}
 }

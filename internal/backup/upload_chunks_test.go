@@ -10,7 +10,7 @@ func TestConcurrentUploadsFitTheMachine(t *testing.T) {
 		{0, 1, 256, 4}, {0, 8, 16384, 16}, {0, 64, 512, 8}, {0, 64, 65536, 32}, {1, 64, 65536, 1},
 	} {
 		if got := concurrentUploads(c.configured, c.cores, int64(c.memoryMiB)<<20); got != c.want {
-			t.Errorf("uploads = %d for %+v", got, c)
+			t.Errorf("concurrent uploads = %d for %+v, want %d", got, c, c.want)
 		}
 	}
 }

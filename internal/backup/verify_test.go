@@ -32,7 +32,7 @@ func TestVerifyNamesEachBadObject(t *testing.T) {
 		return results[0]
 	}
 	if v := verify(); v.Objects != 12 || len(v.Bad) > 0 || v.Error != "" || len(v.Warnings) > 0 {
-		t.Fatalf("%+v", v)
+		t.Fatalf("verification of the intact backup = %+v, want 12 objects and no findings", v)
 	}
 	s.objects.Corrupt("b/" + snapshotKey(9))
 	s.objects.Corrupt(keys[0])
@@ -136,7 +136,7 @@ func TestVerifyLeavesOutABackupThatBeganAfterTheTime(t *testing.T) {
 		return results
 	}
 	if results := verify(10); len(results) != 1 || results[0].Name != "b" || results[0].Error != "" {
-		t.Errorf("%+v", results)
+		t.Errorf("verifications at minute 10 = %+v, want only backup b, without an error", results)
 	}
 	if results := verify(1); len(results) != 2 || results[0].Error == "" {
 		t.Errorf("before both: %+v", results)

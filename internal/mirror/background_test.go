@@ -22,7 +22,7 @@ func TestOnlyLastingFailuresOfTheControllerAreProblems(t *testing.T) {
 				got += string(p.Code) + " "
 			}
 			if got != want {
-				t.Errorf("got %q, want %q", got, want)
+				t.Errorf("problem codes = %q, want %q", got, want)
 			}
 			<-time.After(40 * time.Second)
 		}

@@ -22,7 +22,7 @@ func TestFinalMarkersAreAppendedOnce(t *testing.T) {
 	for _, b := range finalMarkers(producers.Describe(), true, time.Now()) {
 		m, err := producerstate.ReadMarker(b)
 		if err != nil || m.Kind != producerstate.Abort || producers.Check(b, m, false, 0) != nil {
-			t.Fatalf("marker %+v: %v", m, err)
+			t.Fatalf("marker = %+v, %v; want an abort that the producer state accepts", m, err)
 		}
 		producers.Apply(b, m)
 	}
@@ -40,7 +40,7 @@ func TestAWriteOrCommitRestartsTheQuietPeriod(t *testing.T) {
 	}
 	for _, c := range []struct{ end, offset, since int64 }{{5, 3, 1}, {6, 3, 2}, {5, 4, 2}, {5, 2, 2}} {
 		if got := at(1, 5, 3).after(at(2, c.end, c.offset)); got.since.Unix() != c.since {
-			t.Errorf("%+v: got %+v", c, got)
+			t.Errorf("%+v: quiet since second %d, want %d", c, got.since.Unix(), c.since)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func TestARepeatedFollowAsksForNothingNew(t *testing.T) {
 		"fewer replicas": {Request{Link: Link{ReplicationFactor: 1}}, true},
 	} {
 		if got := c.request.differsFrom(link, secrets); got != c.differs {
-			t.Errorf("%s: got %t", name, got)
+			t.Errorf("%s: request differs from the link = %t, want %t", name, got, c.differs)
 		}
 	}
 }

@@ -26,7 +26,7 @@ func TestCommitsAreRejectedOnlyWhileATopicFollows(t *testing.T) {
 		current.Links[c.topic.Link] = c.link
 		s.store.current.Store(current)
 		if got := s.TakenOver("t"); got != c.rejected {
-			t.Errorf("%s: got %t", name, got)
+			t.Errorf("%s: TakenOver = %t, want %t", name, got, c.rejected)
 		}
 	}
 }

@@ -13,7 +13,7 @@ func TestALatePointNamesThePartitionAndItsOwnProblem(t *testing.T) {
 	tp := wire.TopicPartition{Topic: "t", Partition: 2}
 	f := findings{reports: plan.Reports{tp: {PartitionStatus: PartitionStatus{Problem: "disk full"}}}}
 	if got := f.obstacleIn(tp, plan.ErrNotReached).Error(); got != "t-2: disk full" {
-		t.Error(got)
+		t.Errorf(`obstacle = %q, want "t-2: disk full"`, got)
 	}
 }
 
@@ -29,7 +29,7 @@ func TestOnlyAnOpenTransactionLimitsHowFarTheSourceHasCompacted(t *testing.T) {
 		p := progress{sourceCleaned: 20}
 		p.limitCleaned(c.later)
 		if p.sourceCleaned != c.want {
-			t.Errorf("%s: got %d, want %d", name, p.sourceCleaned, c.want)
+			t.Errorf("%s: cleaned offset of the source = %d, want %d", name, p.sourceCleaned, c.want)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 func TestAPartitionAtTheCutReportsWhatItSetAsideDespiteALateSibling(t *testing.T) {
 	late := state.TopicNode{Failover: []state.Shortfall{{SetAside: 2}, {MissedCut: true}}}
 	if p := describePartition(late, wire.TopicPartition{Topic: "t"}, nil); p.SetAside != 2 {
-		t.Errorf("got %+v", p)
+		t.Errorf("records set aside = %d, want 2", p.SetAside)
 	}
 }
 

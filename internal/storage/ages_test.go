@@ -40,7 +40,7 @@ func TestSegmentsRollAtDifferentAges(t *testing.T) {
 		logs = left
 	}
 	if len(rolled) < 10 {
-		t.Error("50 logs rolled at", rolled)
+		t.Errorf("ages at which 50 logs rolled = %v, want at least 10 different ones", rolled)
 	}
 }
 
@@ -64,17 +64,17 @@ func TestSegmentsBelowTheStartOffsetLeaveTheDisk(t *testing.T) {
 			return names
 		}
 		if n := len(segments()); n != 5 {
-			t.Fatal(name, n)
+			t.Fatalf("%s: segments before raising the start offset = %d, want 5", name, n)
 		}
 		must(t, x.raise(l))
 		m.due.retention = c.Now()
 		m.Tick(c.Now())
 		m.Tick(c.advance(time.Second)) // removes what was marked
 		if got := fmt.Sprint(segments()); len(segments()) != 3 || strings.Contains(got, layout.OffsetName(0, layout.LogSuffix)) || strings.Contains(got, layout.OffsetName(10, layout.LogSuffix)) {
-			t.Error(name, got)
+			t.Errorf("%s: segments = %s, want 3, without those at offsets 0 and 10", name, got)
 		}
 		if got := readAll(t, l, 25, 45, 1000); l.StartOffset() != 25 || len(got) != 20 {
-			t.Error(name, l.StartOffset(), len(got))
+			t.Errorf("%s: start offset = %d with %d records, want 25 with 20", name, l.StartOffset(), len(got))
 		}
 		must(t, m.Close())
 	}

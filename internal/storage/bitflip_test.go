@@ -57,7 +57,7 @@ func TestACorruptLogStartCheckpointIsRewrittenFromTheManifest(t *testing.T) {
 	r.restart(func() { patch(t, r.fs, "/d/"+layout.LogStartFile, func(b []byte) []byte { return b[:10] }) })
 	r.m.Tick(r.c.Now())
 	if data, err := vfs.ReadFile(r.fs, "/d/"+layout.LogStartFile, 1<<10); err != nil || !strings.Contains(string(data), "\nt 0 13\n") {
-		t.Errorf("the checkpoint is %q: %v", data, err)
+		t.Errorf("log start checkpoint = %q, %v; want 13 for t-0", data, err)
 	}
 }
 

@@ -51,7 +51,7 @@ func more(t *testing.T, m *Manager, l *Log, c *clock) {
 func holds(t *testing.T, m *Manager, l *Log, want string) {
 	t.Helper()
 	if got := contents(t, l); !strings.Contains(got, want) {
-		t.Errorf("no %s: %.60s", want, got)
+		t.Errorf("records = %.60s, want %s among them", got, want)
 	}
 	must(t, m.Close())
 }
@@ -90,7 +90,7 @@ func TestPowerLossAfterCompactionOpensNoTransaction(t *testing.T) {
 	must(t, m.Checkpoint())
 	m, l, _ = crashAt(t, m, l, mem, c, vfs.LoseUnsynced, "")
 	if got := l.LastStableOffset(); got != l.EndOffset() {
-		t.Error(got, l.EndOffset())
+		t.Errorf("last stable offset = %d, want the end offset %d", got, l.EndOffset())
 	}
 	must(t, m.Close())
 }

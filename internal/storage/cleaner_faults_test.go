@@ -60,7 +60,7 @@ func TestTheCleanerContinuesWhenThereIsSpaceAgain(t *testing.T) {
 	run := newCleanerRun(m.cleaner)
 	m.cleaner.once(run, c.Now())
 	if got := contents(t, l); got != "0:a=1 1:a=2 2:a=3" || l.Err() != nil || len(leftovers(t, d)) != 0 {
-		t.Fatal(got, l.Err(), leftovers(t, d))
+		t.Fatalf("on a full disk: records = %q, log error = %v, leftovers = %v; want all three records, no error and no leftovers", got, l.Err(), leftovers(t, d))
 	}
 	d.full.Store(false)
 	if m.cleaner.once(run, c.Now()) {
@@ -69,7 +69,7 @@ func TestTheCleanerContinuesWhenThereIsSpaceAgain(t *testing.T) {
 	c.advance(cleanRetry)
 	cleanAll(t, m)
 	if got := contents(t, l); got != "2:a=3" {
-		t.Error(got)
+		t.Errorf(`records after compaction = %q, want "2:a=3"`, got)
 	}
 }
 
@@ -86,16 +86,16 @@ func TestTheCleanerLeavesTheLastSpaceOfADisk(t *testing.T) {
 	m.Tick(c.Now())
 	run := newCleanerRun(m.cleaner)
 	if m.cleaner.once(run, c.Now()) || len(leftovers(t, d)) != 0 {
-		t.Error("the cleaner writes to a full disk", leftovers(t, d))
+		t.Errorf("the cleaner ran on a full disk or left files: %v; want neither", leftovers(t, d))
 	}
 	d.free.Store(keep - 1) // no records are taken, but cleaning may make room
 	m.Tick(c.Now())
 	if len(m.FullDirs()) != 1 {
-		t.Fatal("the disk is not full")
+		t.Fatalf("full directories = %v, want 1", m.FullDirs())
 	}
 	cleanAll(t, m)
 	if got := contents(t, l); got != "2:a=3" {
-		t.Error(got)
+		t.Errorf(`records after compaction = %q, want "2:a=3"`, got)
 	}
 }
 
@@ -115,13 +115,13 @@ func TestTheCleanerStopsWhenTheSpaceEnds(t *testing.T) {
 	run := newCleanerRun(m.cleaner)
 	m.cleaner.once(run, c.Now())
 	if got := contents(t, l); got != want || l.cleaned.Load() > 0 || len(leftovers(t, d)) != 0 {
-		t.Error("cleaned up to", l.cleaned.Load(), leftovers(t, d))
+		t.Errorf("cleaned offset = %d, leftovers = %v, records unchanged = %t; want the log untouched and no leftovers", l.cleaned.Load(), leftovers(t, d), got == want)
 	}
 	d.free.Store(1 << 40)
 	m.Tick(c.advance(cleanRetry))
 	cleanAll(t, m)
 	if l.cleaned.Load() != l.EndOffset() || contents(t, l) != want {
-		t.Error("not cleaned:", l.cleaned.Load())
+		t.Errorf("cleaned offset = %d, want %d and the same records", l.cleaned.Load(), l.EndOffset())
 	}
 }
 
@@ -137,10 +137,10 @@ func TestACorruptLogIsSetAsideByTheCleaner(t *testing.T) {
 	run := newCleanerRun(m.cleaner)
 	m.cleaner.once(run, c.Now())
 	if s, _ := m.CleanerStats(); s.MaxDirtyPercent != 100 || s.Uncleanable[0].Partitions != 1 || s.Uncleanable[0].Bytes != l.Size() {
-		t.Errorf("stats: %+v", s)
+		t.Errorf("cleaner stats = %+v, want a dirty percentage of 100 and the whole log uncleanable", s)
 	}
 	if m.cleaner.once(run, c.advance(time.Hour)) || l.Err() != nil {
-		t.Error("a log that can't be cleaned is tried again and again", l.Err())
+		t.Errorf("the cleaner retried an uncleanable log, or the log failed (error %v); want neither", l.Err())
 	}
 }
 
@@ -180,7 +180,7 @@ func TestAFailedSyncOfTheCleanerTakesTheDirectoryOffline(t *testing.T) {
 		}
 		m.cleaner.once(newCleanerRun(m.cleaner), c.Now())
 		if !errors.Is(l.Err(), ErrOffline) {
-			t.Error(suffix, l.Err())
+			t.Errorf("log error after a failed sync of %s = %v, want ErrOffline", suffix, l.Err())
 		}
 		_ = m.Close() // it says so too
 	}
@@ -206,7 +206,7 @@ func duringCleaning(t *testing.T, do func(m *Manager, c *clock)) (*Manager, *Log
 	armed.Store(true)
 	m.cleaner.once(newCleanerRun(m.cleaner), c.Now())
 	if armed.Load() {
-		t.Fatal("nothing was cleaned")
+		t.Fatal("the cleaner did not reach the test's hook")
 	}
 	return m, l
 }
@@ -218,12 +218,12 @@ func TestALogThatMovesUnderTheCleanerIsCleanedLater(t *testing.T) {
 	})
 	defer m.Close()
 	if l.Dir() != "/b" {
-		t.Fatal("it has not moved")
+		t.Fatalf("log directory after the move = %s, want /b", l.Dir())
 	}
 	roll(t, l)
 	cleanAll(t, m)
 	if got := contents(t, l); got != "2:a=3" {
-		t.Error(got)
+		t.Errorf(`records after compaction = %q, want "2:a=3"`, got)
 	}
 }
 
@@ -231,7 +231,7 @@ func TestALogThatIsDeletedUnderTheCleanerIsForgotten(t *testing.T) {
 	m, _ := duringCleaning(t, func(m *Manager, _ *clock) { must(t, m.Delete(tp0)) })
 	defer m.Close()
 	if len(m.cleaner.mu.uncleanable) != 0 {
-		t.Error("the cleaner remembers", m.cleaner.mu.uncleanable)
+		t.Errorf("uncleanable logs after the deletion = %v, want none", m.cleaner.mu.uncleanable)
 	}
 }
 
@@ -260,7 +260,7 @@ func TestEachCleanerThreadGetsALogOfItsOwn(t *testing.T) {
 		close(start)
 		wg.Wait()
 		if chosen.Load() != logs {
-			t.Fatal(chosen.Load(), "threads have a log")
+			t.Fatalf("threads that got a log = %d, want %d", chosen.Load(), logs)
 		}
 		clear(m.cleaner.mu.busy)
 	}
@@ -291,10 +291,10 @@ func TestALogThatIsDeletedBeforeItIsReadIsForgottenByTheCleaner(t *testing.T) {
 	armed.Store(true)
 	m.cleaner.once(newCleanerRun(m.cleaner), c.Now())
 	if armed.Load() {
-		t.Fatal("nothing was cleaned")
+		t.Fatal("the cleaner did not reach the test's hook")
 	}
 	if len(m.cleaner.mu.uncleanable) != 0 {
-		t.Error("the cleaner remembers", m.cleaner.mu.uncleanable)
+		t.Errorf("uncleanable logs after the deletion = %v, want none", m.cleaner.mu.uncleanable)
 	}
 }
 
@@ -330,7 +330,7 @@ func TestAReaderOutlivesManyRoundsOfTheCleaner(t *testing.T) {
 		err := read()
 		busy = true
 		if err != nil || rounds != 10 {
-			t.Error("after", rounds, "rounds:", err)
+			t.Errorf("the read ended after %d rounds of the cleaner with error %v, want 10 rounds and no error", rounds, err)
 		}
 	}
 }

@@ -46,6 +46,6 @@ func TestALogThatStartsWithinItsOnlyDirtySegmentIsCompacted(t *testing.T) {
 	must(t, l.RaiseStartOffset(1))
 	cleanAll(t, m)
 	if got := contents(t, l); got != "2:a=3" {
-		t.Error(got)
+		t.Errorf(`records after compaction = %q, want "2:a=3"`, got)
 	}
 }

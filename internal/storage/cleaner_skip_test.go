@@ -50,7 +50,7 @@ func TestTheCleanerRereadsOnlySegmentsThatItMayNeed(t *testing.T) {
 				t.Errorf("the first segment was read %d times, want %d", got, test.reads)
 			}
 			if got := contents(t, l); got != test.want {
-				t.Errorf("got %q, want %q", got, test.want)
+				t.Errorf("records after compaction = %q, want %q", got, test.want)
 			}
 		})
 	}

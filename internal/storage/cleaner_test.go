@@ -78,7 +78,7 @@ func cleanAll(t testing.TB, m *Manager) {
 		}
 	}
 	for l, err := range m.cleaner.mu.uncleanable {
-		t.Fatal(l.tp, err)
+		t.Fatalf("compacting %v failed: %v", l.tp, err)
 	}
 }
 
@@ -109,10 +109,10 @@ func TestCompactionKeepsTheLastRecordOfEachKey(t *testing.T) {
 		cleanAll(t, m)
 		want := "2:c=1 4:b=- 5:a=3 6:a=4"
 		if got := contents(t, l); got != want {
-			t.Fatal(got)
+			t.Fatalf("records after compaction = %q, want %q", got, want)
 		}
 		if n := len(l.segments.All()); n != 2 {
-			t.Fatal("small segments are not put together:", n)
+			t.Fatalf("segments after compaction = %d, want them merged into 2", n)
 		}
 		c.advance(25 * time.Hour)
 		keyed(t, l, record.BatchOptions{Codec: codec}, ts, "d", "1")
@@ -120,17 +120,17 @@ func TestCompactionKeepsTheLastRecordOfEachKey(t *testing.T) {
 		cleanAll(t, m) // the tombstone's time has come
 		want = "2:c=1 6:a=4 7:d=1"
 		if got := contents(t, l); got != want {
-			t.Fatal(got)
+			t.Fatalf("records after the tombstone expired = %q, want %q", got, want)
 		}
 		checkpoint := string(readFile(t, mem, "/d/"+layout.CleanerFile))
 		if checkpoint != "0\n2\n#crc32 0 2636048138\nt 0 8\n" {
-			t.Fatalf("%q", checkpoint)
+			t.Fatalf("cleaner checkpoint = %q, want its checksum and offset 8 for t-0", checkpoint)
 		}
 		must(t, m.Close())
 		m = open(t, options(t, mem, c))
 		l, _ = m.Log(tp0)
 		if got := contents(t, l); got != want || l.cleaned.Load() != 8 || l.EndOffset() != 8 {
-			t.Fatal(got, l.cleaned.Load())
+			t.Fatalf("after a restart: records = %q, cleaned offset = %d, end offset = %d; want %q, 8 and 8", got, l.cleaned.Load(), l.EndOffset(), want)
 		}
 		must(t, m.Close())
 	}
@@ -144,13 +144,13 @@ func TestCompactionStopsBeforeWhatIsTooYoungOrUndecided(t *testing.T) {
 	roll(t, l)
 	cleanAll(t, m)
 	if got := contents(t, l); got != "0:a=1 1:a=2" {
-		t.Fatal("younger than min.compaction.lag.ms:", got)
+		t.Fatalf(`records younger than min.compaction.lag.ms = %q, want "0:a=1 1:a=2"`, got)
 	}
 	c.advance(time.Minute + 1)
 	l.SetHighWatermark(1)
 	cleanAll(t, m)
 	if got := contents(t, l); got != "0:a=1 1:a=2" {
-		t.Fatal("beyond the high watermark:", got)
+		t.Fatalf(`records with the high watermark at 1 = %q, want "0:a=1 1:a=2"`, got)
 	}
 	l.SetHighWatermark(2)
 	open := record.BatchOptions{Transactional: true, Producer: &record.Producer{ID: 9}}
@@ -161,7 +161,7 @@ func TestCompactionStopsBeforeWhatIsTooYoungOrUndecided(t *testing.T) {
 	roll(t, l)
 	cleanAll(t, m)
 	if got := contents(t, l); got != "1:a=2 2:b=1 3:b=2 4:a=aborted 5:b=3" {
-		t.Fatal("in the segment of the last stable offset:", got)
+		t.Fatalf(`records with a transaction open = %q, want "1:a=2 2:b=1 3:b=2 4:a=aborted 5:b=3"`, got)
 	}
 	mark(t, l, 9, false)
 	l.SetHighWatermark(l.EndOffset())
@@ -169,12 +169,12 @@ func TestCompactionStopsBeforeWhatIsTooYoungOrUndecided(t *testing.T) {
 	roll(t, l)
 	cleanAll(t, m)
 	if got := contents(t, l); got != "1:a=2 5:b=3 6:marker" {
-		t.Fatal("an aborted record does not supersede:", got)
+		t.Fatalf(`records after the abort = %q, want "1:a=2 5:b=3 6:marker"`, got)
 	}
 	aborted, err := l.AbortedTransactions(0, l.EndOffset())
 	must(t, err)
 	if len(aborted) != 1 {
-		t.Fatal(aborted)
+		t.Fatalf("aborted transactions = %v, want 1", aborted)
 	}
 	must(t, m.Close())
 }
@@ -191,7 +191,7 @@ func TestCompactionLetsMarkersGoAfterTheirRecords(t *testing.T) {
 		roll(t, l)
 		cleanAll(t, m)
 		if got := contents(t, l); !strings.HasPrefix(got, "1:marker 2:a=2") {
-			t.Fatal(round, got)
+			t.Fatalf(`round %d: records = %q, want the prefix "1:marker 2:a=2"`, round, got)
 		}
 		if round == 1 {
 			l.mu.Lock()
@@ -204,7 +204,7 @@ func TestCompactionLetsMarkersGoAfterTheirRecords(t *testing.T) {
 	roll(t, l)
 	cleanAll(t, m)
 	if got := contents(t, l); strings.Contains(got, "marker") {
-		t.Fatal("the marker is still there:", got)
+		t.Fatalf("records = %q, want the marker removed", got)
 	}
 	must(t, m.Close())
 }
@@ -233,7 +233,8 @@ func TestCompactionInSeveralPasses(t *testing.T) {
 		got[k] = v
 	}
 	if !maps.Equal(got, want) || passes < 4 || len(m.cleaner.mu.uncleanable) > 0 {
-		t.Fatal(passes, len(got), len(want), m.cleaner.mu.uncleanable)
+		t.Fatalf("%d passes left %d keys and the uncleanable logs %v, want at least 4 passes, the last values of %d keys and no such log",
+			passes, len(got), m.cleaner.mu.uncleanable, len(want))
 	}
 	must(t, m.Close())
 }
@@ -333,13 +334,13 @@ func TestMaxCompactionLagRollsTheActiveSegment(t *testing.T) {
 			c.advance(2 * time.Hour)
 		}
 		if got := contents(t, l); got != want {
-			t.Errorf("%s: %s", policy, got)
+			t.Errorf("%s: records = %q, want %q", policy, got, want)
 		}
 		for range 3 { // within the lag nothing is rolled
 			keyed(t, l, record.BatchOptions{}, c.Now().UnixMilli(), "a", "again")
 		}
 		if n := len(l.segments.All()); policy == "compact" && n > 4 {
-			t.Error(n, "segments")
+			t.Errorf("segments after appends within the lag = %d, want at most 4", n)
 		}
 		must(t, m.Close())
 	}
@@ -366,17 +367,17 @@ func TestTheDirtiestLogIsCleanedFirstAndACleanOneNotAtAll(t *testing.T) {
 	write(l, 4, same)
 	cleanAll(t, m)
 	if l.cleaned.Load() != 6 || other.cleaned.Load() != 6 {
-		t.Fatal("cleaned at 40 %:", l.cleaned.Load(), other.cleaned.Load())
+		t.Fatalf("cleaned offsets at a dirty ratio of 0.4 = %d and %d, want both still 6", l.cleaned.Load(), other.cleaned.Load())
 	}
 	write(l, 5, same)      // 9 of 15
 	write(other, 14, same) // 14 of 20
 	run := newCleanerRun(m.cleaner)
 	for i, want := range [][2]int64{{6, 20}, {15, 20}} {
 		if !m.cleaner.once(run, c.Now()) || l.cleaned.Load() != want[0] || other.cleaned.Load() != want[1] {
-			t.Fatal("pass", i, "cleaned them up to", l.cleaned.Load(), other.cleaned.Load())
+			t.Fatalf("pass %d: cleaned offsets = %d and %d, want %v", i, l.cleaned.Load(), other.cleaned.Load(), want)
 		}
 	}
 	if m.cleaner.once(run, c.Now()) {
-		t.Error("cleaned again")
+		t.Error("the cleaner ran although both logs are clean")
 	}
 }

@@ -71,7 +71,7 @@ func TestCompactionKeepsTheLastCommittedValue(t *testing.T) {
 	rng := seed(t)
 	for range runs {
 		if n := rng.Uint64(); !compactTransactions(t, n) {
-			t.Fatal("run", n)
+			t.Fatalf("the run with seed %d failed", n)
 		}
 	}
 }

@@ -62,7 +62,7 @@ func newScene(t *testing.T) *scene {
 	}
 	slices.Sort(s.bases)
 	if len(s.bases) != 5 || len(s.starts[s.bases[4]]) != 12 {
-		t.Fatal("the scene is not as described:", s.bases, s.starts)
+		t.Fatalf("segment bases = %v, batch positions = %v; want 5 segments, the last with 12 batches", s.bases, s.starts)
 	}
 	return s
 }
@@ -297,7 +297,7 @@ func checkSurvivors(t *testing.T, m *Manager, damage string, end int64) {
 	t.Helper()
 	l, ok := m.Log(tp0)
 	if !ok {
-		t.Fatal("the log has gone")
+		t.Fatal("the log is missing after the restart")
 	}
 	if l.StartOffset() != 0 || l.EndOffset() != end {
 		t.Fatalf("the log is [%d, %d), expected [0, %d): %v", l.StartOffset(), l.EndOffset(), end, l.Err())
@@ -309,17 +309,17 @@ func checkSurvivors(t *testing.T, m *Manager, damage string, end int64) {
 		}
 		got := readAll(t, l, from, from+5, 1)
 		if len(got) != 5 || got[0].offset != from || got[0].ts != 1000+2*from {
-			t.Fatalf("at %d: %v", from, got)
+			t.Fatalf("records at offset %d = %v, want 5 from that offset and timestamp %d", from, got, 1000+2*from)
 		}
 	}
 	if at, found, err := l.OffsetForTimestamp(1000 + 2*200); err != nil || !found || at.Offset != 200 {
-		t.Fatal("search by time:", at, found, err)
+		t.Fatalf("OffsetForTimestamp(1400) = %+v, %t, %v; want offset 200", at, found, err)
 	}
 	if got := l.EndOffsetForEpoch(0); got != (EpochEnd{Epoch: 0, EndOffset: end}) {
-		t.Fatal("epochs:", got)
+		t.Fatalf("end of epoch 0 = %+v, want offset %d", got, end)
 	}
 	if hw := l.HighWatermark(); hw > end {
-		t.Fatal("high watermark beyond the end:", hw)
+		t.Fatalf("high watermark = %d, want at most the end offset %d", hw, end)
 	}
 }
 
@@ -341,7 +341,7 @@ func TestAMissingSegmentIsReported(t *testing.T) {
 			l, _ := m.Log(tp0)
 			for range 3 {
 				if got := readAll(t, l, 0, 300, 1<<20); len(got) != 240 {
-					t.Fatal(len(got))
+					t.Fatalf("records read around the missing segment = %d, want 240", len(got))
 				}
 			}
 			if n := strings.Count(lines.String(), "offset gap in log"); n != 1 {
@@ -368,7 +368,7 @@ func TestTruncatedBytesExpireAfterAWeek(t *testing.T) {
 	o.BootID = "after a power loss"
 	m := open(t, o)
 	if kept() == "" {
-		t.Fatal("nothing is kept")
+		t.Fatal("recovery kept no file with the truncated bytes")
 	}
 	m.Tick(c.advance(6 * 24 * time.Hour))
 	must(t, s.fs.SetModTime(part+"/"+kept(), c.Now().Add(-6*24*time.Hour)))
@@ -378,11 +378,11 @@ func TestTruncatedBytesExpireAfterAWeek(t *testing.T) {
 	must(t, l.ready())
 	m.Tick(c.advance(12 * time.Hour))
 	if kept() == "" {
-		t.Fatal("it goes early")
+		t.Fatal("the file with the truncated bytes was removed within a week")
 	}
 	m.Tick(c.advance(13 * time.Hour))
 	if name := kept(); name != "" {
-		t.Fatal(name, "is still there")
+		t.Fatalf("%s still exists after a week, want it removed", name)
 	}
 	must(t, m.Close())
 }
@@ -402,11 +402,11 @@ func TestATornTailOnAFullDisk(t *testing.T) {
 		m := open(t, options(t, &diskOf{full, free}, newClock()))
 		l, _ := m.Log(tp0)
 		if l.EndOffset() != 300 || len(readAll(t, l, 0, 300, 1<<20)) != 300 || m.Dirs()[0].Err != nil {
-			t.Error(l.EndOffset(), m.Dirs())
+			t.Errorf("end offset = %d, directories = %v; want 300 readable records and the directory online", l.EndOffset(), m.Dirs())
 		}
 		for name := range list(t, s.fs, part) {
 			if strings.HasSuffix(name, layout.CutSuffix) {
-				t.Error("half a copy takes the space that is left:", name)
+				t.Errorf("the partial copy %s remains on the full disk, want it removed", name)
 			}
 		}
 		if tried := writes > 0; tried != (free == 1<<40) {

@@ -189,7 +189,7 @@ func TestTheNumberOfCleanersFollowsTheMachine(t *testing.T) {
 	} {
 		m := &Manager{o: Options{Cores: c.cores, MemoryLimit: c.limit}}
 		if got := m.cleanerThreads(brokerWith(t, c.properties...)); got != c.want {
-			t.Errorf("%+v: %d threads", c, got)
+			t.Errorf("%+v: cleaner threads = %d, want %d", c, got, c.want)
 		}
 	}
 }

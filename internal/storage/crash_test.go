@@ -227,7 +227,7 @@ func (r *crashing) read(l *Log) (all []sent) {
 		}
 		data := make([]byte, s.Len)
 		if n, err := s.ReadAt(data, 0); n < len(data) {
-			r.t.Fatal("read", n, err)
+			r.t.Fatalf("read = %d bytes, %v; want %d", n, err, len(data))
 		}
 		s.Release()
 		for sp := record.Split(data); sp.Next(); {
@@ -360,7 +360,7 @@ func TestASyncAfterAKillCoversTheNamesOfFiles(t *testing.T) {
 	*n = 0
 	must(t, l.Flush())
 	if *n != 2 {
-		t.Error(*n, "of the two directories were synced")
+		t.Errorf("directories synced = %d, want 2", *n)
 	}
 	must(t, m.Close())
 }

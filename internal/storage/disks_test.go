@@ -56,7 +56,7 @@ func (d *disks) say(what ...any) { d.trace = append(d.trace, fmt.Sprintln(what..
 
 func (d *disks) fatal(what ...any) {
 	d.t.Helper()
-	d.t.Fatal(strings.Join(d.trace, ""), fmt.Sprintln(what...))
+	d.t.Fatalf("%safter the steps:\n%s", fmt.Sprintln(what...), strings.Join(d.trace, ""))
 }
 
 func (d *disks) hook(op vfs.Op, name string, size int) error {

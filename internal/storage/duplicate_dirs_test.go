@@ -39,7 +39,7 @@ func TestFailedCreationDoesNotStopTheNextStartup(t *testing.T) {
 			m := open(t, o)
 			failing.Store(c.failing)
 			if _, err := m.Create(tp0, id, nil); !errors.Is(err, syscall.ENOSPC) {
-				t.Fatal(err)
+				t.Fatalf("Create on a full disk: error = %v, want ENOSPC", err)
 			}
 			if l, err := m.Create(tp0, id, nil); c.records > 0 {
 				must(t, err)
@@ -86,7 +86,7 @@ func TestLogCreatedBesideAnOfflineOneReplacesIt(t *testing.T) {
 				if usedAgain {
 					run("/b", 1)
 					if _, err := Open(o); !errors.Is(err, ErrExists) {
-						t.Fatal(err)
+						t.Fatalf("Open after both copies were used: error = %v, want ErrExists", err)
 					}
 					for name := range list(t, mem, "/b/t-0") {
 						must(t, mem.SetModTime("/b/t-0/"+name, time.Now().Add(time.Hour)))

@@ -55,7 +55,7 @@ func TestLostEpochsAreRebuiltFromTheBatches(t *testing.T) {
 			}
 			must(t, m.Close())
 			if got := string(readFile(t, fsys, part+"/"+layout.EpochFile)); got != want {
-				t.Errorf("%s, %s: %q", name, stop, got)
+				t.Errorf("%s, %s: rebuilt epoch file = %q, want %q", name, stop, got, want)
 			}
 		}
 	}
@@ -79,7 +79,7 @@ func TestALogWithoutEpochsIsNotReadForThem(t *testing.T) {
 	m = open(t, o)
 	l, _ = m.Log(tp0)
 	if l.StartOffset(); l.Err() != nil || l.LatestEpoch() != -1 {
-		t.Fatal(l.Err(), l.LatestEpoch())
+		t.Fatalf("log error = %v, latest epoch = %d; want none and -1", l.Err(), l.LatestEpoch())
 	}
 	if *read > 10 || segments < 20 {
 		t.Errorf("%d reads, of %d segments", *read, segments)
@@ -110,7 +110,7 @@ func TestAnEmptiedLogIsNotReadForItsEpochs(t *testing.T) {
 		m = open(t, o)
 		l, _ = m.Log(tp0)
 		if l.StartOffset() != start || l.EndOffset() != 500 {
-			t.Fatal(l.StartOffset(), l.EndOffset(), l.Err())
+			t.Fatalf("log spans offsets %d to %d (error %v), want %d to 500", l.StartOffset(), l.EndOffset(), l.Err(), start)
 		}
 		if *read > most {
 			t.Errorf("%d reads, of %d segments, the log being from %d to 500", *read, segments, start)
@@ -118,7 +118,7 @@ func TestAnEmptiedLogIsNotReadForItsEpochs(t *testing.T) {
 	}
 	again(490, 20)
 	if got := l.EndOffsetForEpoch(3); got != (EpochEnd{Epoch: 3, EndOffset: 490}) {
-		t.Error(got)
+		t.Errorf("end of epoch 3 = %+v, want epoch 3 at offset 490", got)
 	}
 	again(500, 10)
 	if l.LatestEpoch() != 4 {

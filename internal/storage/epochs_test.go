@@ -19,7 +19,7 @@ func entriesOf(e *leaderepoch.Cache) string {
 func TestEpochEndOffsetsMatchKafka(t *testing.T) {
 	var e leaderepoch.Cache
 	if got := e.EndFor(0, 100); got != (EpochEnd{Epoch: -1, EndOffset: -1}) {
-		t.Fatal("nothing known:", got)
+		t.Fatalf("end of epoch 0 in an empty cache = %+v, want epoch and offset -1", got)
 	}
 	e.Assign(2, 10)
 	e.Assign(4, 30)
@@ -50,20 +50,20 @@ func TestEpochEndOffsetsMatchKafka(t *testing.T) {
 	}
 	e.TruncateFromStart(35)
 	if got := entriesOf(&e); got != "[{4 35} {7 60}]" {
-		t.Error(got)
+		t.Errorf("epochs after truncating the start = %s, want [{4 35} {7 60}]", got)
 	}
 	e.TruncateFromEnd(60)
 	if got := entriesOf(&e); got != "[{4 35}]" {
-		t.Error(got)
+		t.Errorf("epochs after truncating the end = %s, want [{4 35}]", got)
 	}
 	e.Assign(5, 70)
 	e.Assign(6, 70) // epoch 5 had no records
 	if got := entriesOf(&e); got != "[{4 35} {6 70}]" {
-		t.Error(got)
+		t.Errorf("epochs after one without records = %s, want [{4 35} {6 70}]", got)
 	}
 	e.Assign(1, 80) // epochs restarted
 	if got := entriesOf(&e); got != "[{1 80}]" {
-		t.Error(got)
+		t.Errorf("epochs after a lower one = %s, want [{1 80}]", got)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestEpochsFollowLeadersAndBatches(t *testing.T) {
 	_, err := l.AppendFollower(batch(t, record.BatchOptions{BaseOffset: 4, LeaderEpoch: 5}, 2, 1000, "v"))
 	must(t, err)
 	if got := entriesOf(&l.epochs); got != "[{0 0} {3 2} {5 4}]" {
-		t.Fatal(got)
+		t.Fatalf("epochs after a follower's append = %s, want [{0 0} {3 2} {5 4}]", got)
 	}
 	killed := mem.CrashClone(vfs.KillProcess, nil)
 	must(t, m.Close())
@@ -123,7 +123,7 @@ func TestEpochsFollowLeadersAndBatches(t *testing.T) {
 		m = open(t, options(t, fsys, c))
 		l, _ = m.Log(tp0)
 		if got := l.EndOffsetForEpoch(4); got != (EpochEnd{Epoch: 3, EndOffset: 4}) || l.LatestEpoch() != 5 {
-			t.Fatal(got, l.LatestEpoch())
+			t.Fatalf("end of epoch 4 = %+v, latest epoch = %d; want epoch 3 at offset 4, and 5", got, l.LatestEpoch())
 		}
 		must(t, m.Close())
 	}
@@ -146,7 +146,7 @@ func TestEpochsAreRebuiltFromBatches(t *testing.T) {
 	l, _ = m.Log(tp0)
 	l.StartOffset()
 	if got := entriesOf(&l.epochs); got != want {
-		t.Fatal(got, want)
+		t.Fatalf("rebuilt epochs = %s, want %s", got, want)
 	}
 	must(t, m.Close())
 }

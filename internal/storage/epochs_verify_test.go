@@ -57,7 +57,7 @@ func TestNoFlippedBitRaisesTheCompactionState(t *testing.T) {
 		flipped := slices.Clone(data)
 		flipped[bit/8] ^= 1 << (bit % 8)
 		if got := load(flipped); got != stored && got != (wire.Compaction{Expired: 110}) {
-			t.Errorf("%q: %+v", flipped, got)
+			t.Errorf("compaction state from %q = %+v, want %+v or only Expired 110", flipped, got, stored)
 		}
 	}
 	if got := load([]byte("version: 0\nexpired: 10\ncleaned: 20\n")); got != stored {

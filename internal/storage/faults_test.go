@@ -72,7 +72,7 @@ func faultRun(t *testing.T, k int, lasting bool, cause error) (done bool) {
 	armed = false
 	id := fmt.Sprintf("op %d (%s) lasting %v %v: online %v", k, what, lasting, cause, m.dirs[0].Online())
 	if strings.HasPrefix(what, "sync") && m.dirs[0].Online() {
-		t.Error(id, "not offline after a failed sync")
+		t.Errorf("%s: the directory is online after a failed sync, want it offline", id)
 	}
 	for _, how := range []vfs.Crash{vfs.KillProcess, vfs.LoseUnsynced} {
 		after := mem.CrashClone(how, nil)
@@ -83,9 +83,9 @@ func faultRun(t *testing.T, k int, lasting bool, cause error) (done bool) {
 		m2 := open(t, o)
 		l2, _ := m2.Log(tp0)
 		if l2 == nil {
-			t.Error(id, how, "no log")
+			t.Errorf("%s, %v: the log is missing after the restart", id, how)
 		} else if err := l2.Err(); err != nil {
-			t.Error(id, how, err)
+			t.Errorf("%v, %v: log error after a restart = %v, want none", id, how, err)
 		} else {
 			_ = l2.ready()
 			got := map[int64]string{}
@@ -94,15 +94,15 @@ func faultRun(t *testing.T, k int, lasting bool, cause error) (done bool) {
 			}
 			for off, v := range acked {
 				if off >= l2.StartOffset() && got[off] != v {
-					t.Error(id, how, "lost", off, v, "has", got[off], "log", l2.StartOffset(), l2.EndOffset())
+					t.Errorf("%s, %v: record %d = %q, want the acknowledged %q; the log spans offsets %d to %d", id, how, off, got[off], v, l2.StartOffset(), l2.EndOffset())
 				}
 			}
 			if l2.StartOffset() > 9 {
-				t.Error(id, how, "start", l2.StartOffset(), l2.EndOffset())
+				t.Errorf("%s, %v: the log spans offsets %d to %d, want a start of at most 9", id, how, l2.StartOffset(), l2.EndOffset())
 			}
 			// the log goes on
 			if _, err := l2.Append(AppendRequest{Records: plain(t, 1, 0, "x"), LogAppendTime: -1, LeaderEpoch: 1}); err != nil {
-				t.Error(id, how, err)
+				t.Errorf("%v, %v: appending after a restart failed: %v", id, how, err)
 			}
 		}
 		must(t, m2.Close())
@@ -113,7 +113,7 @@ func faultRun(t *testing.T, k int, lasting bool, cause error) (done bool) {
 		}
 		var e error
 		if _, e = l.Read(l.StartOffset(), 100, l.EndOffset(), true); e != nil && !errors.Is(e, ErrOffsetOutOfRange) {
-			t.Error(id, "read", e)
+			t.Errorf("%s: read error = %v, want none or ErrOffsetOutOfRange", id, e)
 		}
 	}
 	_ = m.Close()

@@ -27,19 +27,19 @@ func TestDirectoryNames(t *testing.T) {
 	} {
 		tp, ok := layout.ParsePartitionDir(name)
 		if ok != (want != "") || ok && tp.String() != want {
-			t.Errorf("%q is %v %v", name, tp, ok)
+			t.Errorf("ParsePartitionDir(%q) = %v, %t; want %q", name, tp, ok, want)
 		}
 	}
 	long := wire.TopicPartition{Topic: strings.Repeat("x", 249), Partition: 123}
 	name := layout.DeleteDirName(long)
 	if len(name) != 255 || !layout.IsDeleteDir(name) || !strings.Contains(name, "-123.") {
-		t.Fatal(len(name), name)
+		t.Fatalf("name of the deleted directory has %d bytes: %s; want 255, with partition 123 and the delete suffix", len(name), name)
 	}
 	if name := layout.DeleteDirName(tp0); !layout.IsDeleteDir(name) || !strings.HasPrefix(name, "t-0.") || len(name) != 4+32+7 {
-		t.Fatal(name)
+		t.Fatalf("name of the deleted directory = %s, want t-0, a dot, 32 digits and -delete", name)
 	}
 	if layout.IsDeleteDir("some-delete") || layout.IsDeleteDir("t-0.xyz-delete") {
-		t.Fatal("not ours to delete")
+		t.Fatal("IsDeleteDir accepts some-delete or t-0.xyz-delete, want neither")
 	}
 }
 
@@ -64,13 +64,13 @@ func TestMetaPropertiesMustFit(t *testing.T) {
 		if c.want == "" {
 			must(t, err)
 			if id, err := metafile.ReadIdentity(mem, []string{"/d"}); err != nil || id != (Identity{BrokerID: 1, ClusterID: "cluster"}) {
-				t.Errorf("%q: %v %v", c.content, id, err)
+				t.Errorf(`identity after a start with %q = %+v, %v; want broker 1 of "cluster"`, c.content, id, err)
 			}
 			must(t, m.Close())
 			continue
 		}
 		if !errors.Is(err, ErrMeta) || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%q: %v", c.content, err)
+			t.Errorf("Open with %q: error = %v, want ErrMeta with %q", c.content, err, c.want)
 		}
 		if ok, _ := vfs.Exists(mem, "/d/"+layout.CleanFile); ok {
 			t.Error("a clean mark after a failed start")
@@ -82,7 +82,7 @@ func TestMetaPropertiesMustFit(t *testing.T) {
 	o := options(t, mem, newClock())
 	o.ClusterCreated = true
 	if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "ZooKeeper is the store that was reset") {
-		t.Error(err)
+		t.Errorf("Open in a new cluster: error = %v, want one that says ZooKeeper was reset", err)
 	}
 }
 
@@ -93,13 +93,13 @@ func TestIdentitiesMustAgree(t *testing.T) {
 		must(t, vfs.WriteFile(mem, dir+"/"+layout.MetaFile, []byte(text), 0o644))
 	}
 	if id, err := metafile.ReadIdentity(mem, []string{"/missing"}); err != nil || id.BrokerID != -1 {
-		t.Error(id, err)
+		t.Errorf("identity of a missing directory = %+v, %v; want broker -1", id, err)
 	}
 	if id, err := metafile.ReadIdentity(mem, []string{"/a", "/c"}); err != nil || id != (Identity{BrokerID: 1, ClusterID: "x"}) {
-		t.Error(id, err)
+		t.Errorf("identity of agreeing directories = %+v, %v; want broker 1 of cluster x", id, err)
 	}
 	if _, err := metafile.ReadIdentity(mem, []string{"/a", "/b"}); !errors.Is(err, ErrMeta) {
-		t.Error(err)
+		t.Errorf("identity of two brokers' directories: error = %v, want ErrMeta", err)
 	}
 }
 
@@ -146,7 +146,7 @@ func TestAStartNamesWhatItLeavesAlone(t *testing.T) {
 	must(t, s.fs.Remove("/d/"+layout.RecoveryPointFile)) // so that all are loaded
 	text, err := start(s.fs)
 	if err != nil || !strings.Contains(text, "path=t_0") || !strings.Contains(text, "file=7.log") || strings.Contains(text, "lost+found") {
-		t.Error(err, text)
+		t.Errorf("startup error = %v, log = %q; want no error, and t_0 and 7.log named but not lost+found", err, text)
 	}
 	must(t, s.fs.Remove("/d/"+layout.RecoveryPointFile))
 	text, _ = start(vfs.NewFaulty(s.fs, func(_ vfs.Op, name string, _ int) error {
@@ -156,7 +156,7 @@ func TestAStartNamesWhatItLeavesAlone(t *testing.T) {
 		return nil
 	}))
 	if !strings.Contains(text, "belong to the user that runs the broker") || strings.Count(text, "log directory is offline") != 1 {
-		t.Error(text)
+		t.Errorf(`startup log = %q, want advice on file ownership, and "log directory is offline" once`, text)
 	}
 }
 
@@ -181,14 +181,14 @@ func TestADiskThatOthersFill(t *testing.T) {
 		m.Tick(c.advance(time.Second))
 	}
 	if got := readAll(t, l, 0, 2, 1000); len(got) != 2 || l.Err() != nil {
-		t.Fatal("reads go on:", got, l.Err())
+		t.Fatalf("records on a full disk = %v, log error = %v; want 2 and none", got, l.Err())
 	}
 	disk.free = 1 << 29
 	for range 70 {
 		m.Tick(c.advance(time.Second))
 	}
 	if appendPlain(t, l, 2, c.Now().UnixMilli(), "v"); l.RecoveryPoint() != 2 || string(readFile(t, mem, "/d/"+layout.HighWatermarkFile)) != "0\n1\nt 0 2\n" {
-		t.Fatal("what had waited:", l.RecoveryPoint())
+		t.Fatalf("recovery point once there is space = %d, want 2, and 2 in the high watermark checkpoint", l.RecoveryPoint())
 	}
 	must(t, m.Close())
 }

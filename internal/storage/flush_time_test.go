@@ -48,7 +48,7 @@ func TestADeletedLogIsNotSynced(t *testing.T) {
 		pass(time.Minute)
 		must(t, m.Close())
 		if *syncs > 0 {
-			t.Error(*syncs, "syncs")
+			t.Errorf("syncs of the deleted log = %d, want 0", *syncs)
 		}
 	})
 }

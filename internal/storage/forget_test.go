@@ -171,7 +171,7 @@ func TestTheLogsThatHaveLeftAreForgottenInTheEnd(t *testing.T) {
 	_, err := m.Create(wire.TopicPartition{Topic: "t", Partition: 1}, wire.UUID{}, nil)
 	must(t, err)
 	if len(d.left) > 0 {
-		t.Error(len(d.left))
+		t.Errorf("logs remembered as having left = %d, want 0", len(d.left))
 	}
 	must(t, m.Close())
 }

@@ -35,7 +35,7 @@ func TestAPowerLossDuringStartupCostsNothingIfEachRecordWasSyncedFirst(t *testin
 			must(t, err)
 			m = open(t, o)
 			if loss := survey.Loss(m, tp0, wire.UUID{}); loss.Reason != "" {
-				t.Errorf("%s, boot %d: %+v", name, boot, loss)
+				t.Errorf("%s, boot %d: loss = %+v, want none", name, boot, loss)
 			}
 			progress(m, c)
 			must(t, disk.SyncAll("/"))

@@ -29,7 +29,7 @@ func addFiles(f *testing.F, pattern string, mine ...string) {
 	f.Helper()
 	names, err := filepath.Glob(filepath.Join("testdata", "kafka-*", pattern))
 	if err != nil || len(names) == 0 {
-		f.Fatal("no seeds: ", pattern, err)
+		f.Fatalf("seed files for %s = %v, %v; want at least 1", pattern, names, err)
 	}
 	for _, name := range names {
 		b, err := os.ReadFile(name)
@@ -66,7 +66,7 @@ func FuzzTxnIndex(f *testing.F) {
 		bounded(t, b, func() {
 			all, err := txnindex.Parse(b)
 			if err == nil && !bytes.Equal(txnindex.Append(nil, all), b) {
-				t.Fatal(all)
+				t.Fatalf("parsed entries %v do not encode to the input %x", all, b)
 			}
 		})
 	})
@@ -82,7 +82,7 @@ func FuzzSnapshot(f *testing.F) {
 			}
 			again, err := producerstate.Decode(p.Encode())
 			if err != nil || !reflect.DeepEqual(p.LastBatches(), again.LastBatches()) || !bytes.Equal(p.Encode(), again.Encode()) {
-				t.Fatal(err, p, again)
+				t.Fatalf("producers after encoding and decoding = %+v, %v; want %+v", again, err, p)
 			}
 		})
 	})
@@ -99,11 +99,11 @@ func FuzzLeaderEpochs(f *testing.F) {
 			e.MarkSaved([]manifest.Epoch{{Epoch: -9, Start: -9}}, false)
 			data, entries := e.Unsaved(true, 1<<62)
 			if err := again.Parse(data); err != nil || len(again.All()) != len(entries) {
-				t.Fatalf("%v %q %v", err, data, entries)
+				t.Fatalf("epochs parsed from %q = %v, %v; want %v", data, again.All(), err, entries)
 			}
 			for i := range entries {
 				if again.All()[i] != entries[i] {
-					t.Fatal(entries, again.All())
+					t.Fatalf("epochs after saving and parsing = %v, want %v", again.All(), entries)
 				}
 			}
 		})
@@ -120,7 +120,7 @@ func FuzzOffsetCheckpoint(f *testing.F) {
 			}
 			again, err := checkpoint.ParseOffsets(checkpoint.FormatOffsets(checkpoint.SortedEntries(offsets)))
 			if err != nil || !reflect.DeepEqual(offsets, again) {
-				t.Fatal(err, offsets, again)
+				t.Fatalf("offsets after formatting and parsing = %v, %v; want %v", again, err, offsets)
 			}
 		})
 	})
@@ -139,7 +139,7 @@ func FuzzPartitionMetadata(f *testing.F) {
 			}
 			must(t, metafile.WriteTopicID(mem, "/d", id))
 			if again, err := metafile.ReadTopicID(mem, "/d"); err != nil || again != id {
-				t.Fatal(id, again, err)
+				t.Fatalf("topic id after writing and reading = %v, %v; want %v", again, err, id)
 			}
 		})
 	})
@@ -162,7 +162,7 @@ func FuzzMetaProperties(f *testing.F) {
 			}
 			must(t, metafile.Write(mem, "/d", m, o.identity(), newClock().Now()))
 			if again, err := metafile.Read(mem, "/d"); err != nil || again.Identity() != (Identity{BrokerID: 1, ClusterID: m.Identity().ClusterID}) && m.Identity().ClusterID != "" {
-				t.Fatal(err, again)
+				t.Fatalf("meta.properties after writing and reading = %+v, %v; want broker 1 of cluster %q", again, err, m.Identity().ClusterID)
 			}
 		})
 	})
@@ -215,14 +215,14 @@ func FuzzIndexes(f *testing.F) {
 		// What a time index says can't be told from what it should say.
 		for _, ts := range []int64{0, 1030} {
 			if at, found, err := l.OffsetForTimestamp(ts); err != nil || found && (at.Offset >= records || at.Timestamp < ts) {
-				t.Fatal(at, found, err)
+				t.Fatalf("OffsetForTimestamp(%d) = %+v, %t, %v; want nothing, or a record of the log that is no older", ts, at, found, err)
 			}
 		}
 		_, err := l.Append(AppendRequest{Records: batch(t, record.BatchOptions{LeaderEpoch: -1}, 1, 9000, "more"), LogAppendTime: -1})
 		must(t, err)
 		must(t, l.TruncateTo(records-2))
 		if got := readAll(t, l, 0, records-2, 1<<20); len(got) != records-2 {
-			t.Fatal(len(got))
+			t.Fatalf("records after truncation = %d, want %d", len(got), records-2)
 		}
 		must(t, m.Close())
 	})
@@ -297,13 +297,13 @@ func checkLog(t *testing.T, b []byte, sameCache bool) {
 	info, err := l.Append(AppendRequest{Records: plain(t, 1, 9000, "more"), LeaderEpoch: max(l.LatestEpoch(), 0), LogAppendTime: -1})
 	must(t, err)
 	if info.FirstOffset != end || checkedEnd(t, l) != end+1 {
-		t.Fatal(info, end)
+		t.Fatalf("append = %+v, want one readable record at offset %d", info, end)
 	}
 	must(t, m.Close())
 	m = open(t, o)
 	l, _ = m.Log(tp0)
 	if got := checkedEnd(t, l); got != end+1 {
-		t.Fatal("the log ends at", got, "after a restart, and ended at", end+1)
+		t.Fatalf("end offset after a restart = %d, want %d", got, end+1)
 	}
 	must(t, m.Close())
 }
@@ -326,11 +326,11 @@ func checkedEnd(t *testing.T, l *Log) int64 {
 			}
 		}
 		if err != nil || at <= before {
-			t.Fatal(before, at, end, err)
+			t.Fatalf("a read from offset %d reached %d of %d with error %v, want progress through valid batches", before, at, end, err)
 		}
 	}
 	if at != end {
-		t.Fatal("the last batch ends at", at, "the log at", end)
+		t.Fatalf("end of the last batch = %d, want the end offset %d", at, end)
 	}
 	return end
 }

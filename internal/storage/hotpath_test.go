@@ -65,7 +65,7 @@ func TestReadingAllocatesNothing(t *testing.T) {
 		n := testing.AllocsPerRun(500, func() {
 			s, err := l.Read(offset, 1<<20, 10_000, true)
 			if err != nil || s.Len == 0 {
-				t.Fatal(s, err)
+				t.Fatalf("Read = %+v, %v; want some bytes", s, err)
 			}
 			s.Release()
 		})
@@ -112,7 +112,7 @@ func TestReadersAlongsideAppendsRollsAndRetention(t *testing.T) {
 		}
 	}
 	if l.StartOffset() == 0 || reads.Load() == 0 {
-		t.Fatal("nothing was deleted, or nothing read:", l.StartOffset(), reads.Load())
+		t.Fatalf("start offset = %d, reads = %d; want both above 0", l.StartOffset(), reads.Load())
 	}
 	must(t, m.Close())
 }
@@ -184,7 +184,7 @@ func TestConcurrentAppendersShareSyncs(t *testing.T) {
 	}
 	wg.Wait()
 	if n := syncs.Load(); n > 300 {
-		t.Error(n, "syncs for 320 appends by 16 producers")
+		t.Errorf("syncs for 320 appends by 16 producers = %d, want at most 300", n)
 	}
 	must(t, m.Close())
 }
@@ -260,7 +260,7 @@ func BenchmarkLookup(b *testing.B) {
 		i = (i + 7919*10) % 200_000
 		s, err := l.Read(i, 1<<20, 200_000, true)
 		if err != nil || s.Len == 0 {
-			b.Fatal(s, err)
+			b.Fatalf("Read = %+v, %v; want some bytes", s, err)
 		}
 		s.Release()
 	}
@@ -290,7 +290,7 @@ func BenchmarkStart(b *testing.B) {
 				m = open(b, o)
 				for _, l := range m.Logs() {
 					if l.EndOffset() != 10 {
-						b.Fatal(l.EndOffset(), l.Err())
+						b.Fatalf("end offset = %d (log error %v), want 10", l.EndOffset(), l.Err())
 					}
 				}
 				b.StopTimer()

@@ -58,7 +58,7 @@ func TestAShutdownDoesNothingForLogsInWhichNothingChanged(t *testing.T) {
 				t.Fatal("a leader of a log that was left cleanly loads it")
 			}
 			if l.LatestEpoch() != 2*round+1 || l.EpochForOffset(l.EndOffset()) != 2*round+1 {
-				t.Fatal("the epoch is not known:", entriesOf(&l.epochs))
+				t.Fatalf("epochs = %v, want %d as the latest and at the end offset", entriesOf(&l.epochs), 2*round+1)
 			}
 			must(t, l.AssignEpoch(2*round+2))
 		}
@@ -73,7 +73,7 @@ func TestAShutdownDoesNothingForLogsInWhichNothingChanged(t *testing.T) {
 	}
 	files := list(t, fsys, "/d/idle-1")
 	if len(files) != 1 || !files[layout.PartitionFile] {
-		t.Fatal("the directory of an empty log has only its id, not", files)
+		t.Fatalf("files of an empty log = %v, want only partition.metadata", files)
 	}
 }
 
@@ -91,7 +91,7 @@ func TestAShutdownSyncsManyQuietLogsAtOnce(t *testing.T) {
 	fsys.syncs.Store(0)
 	must(t, m.Close())
 	if got := fsys.syncs.Load(); got >= 10 {
-		t.Error(got, "directories were synced")
+		t.Errorf("directories synced at shutdown = %d, want fewer than 10", got)
 	}
 }
 
@@ -126,13 +126,13 @@ func TestDeletedSegmentsOfAnIdleLogGoAfterARestart(t *testing.T) {
 			return names
 		}
 		if len(deleted()) == 0 {
-			t.Fatal(policy, "took no segment away")
+			t.Fatalf("%s: no segment was marked as deleted, want at least 1", policy)
 		}
 		m = open(t, o)
 		m.Tick(c.advance(time.Hour))
 		m.Tick(c.advance(time.Second))
 		if left := deleted(); len(left) > 0 {
-			t.Error(policy, "has left", left)
+			t.Errorf("%s: deleted segments after the restart = %v, want none", policy, left)
 		}
 		must(t, m.Close())
 	}

@@ -96,7 +96,7 @@ func TestDirectoriesOfApacheKafkaAreReadAndContinued(t *testing.T) {
 				want := expected(t, filepath.Join("testdata", name, l.Partition().Topic+".txt"))
 				checkKafkaLog(t, l, want)
 				if n := len(l.segments.All()); n < 3 {
-					t.Fatal(l.Partition(), "has only", n, "segments")
+					t.Fatalf("segments of %v = %d, want at least 3", l.Partition(), n)
 				}
 				end := l.EndOffset()
 				info := appendPlain(t, l, 3, 1_800_000_000_000, "ours")
@@ -188,19 +188,19 @@ func TestCheckpointsOfApacheKafka(t *testing.T) {
 	}
 	end := l.EndOffset()
 	if l.state.Load() != unloaded || end == 0 || l.HighWatermark() != end {
-		t.Fatal("after a clean shutdown the end is known without loading:", end, l.HighWatermark())
+		t.Fatalf("end offset = %d, high watermark = %d; want them equal and above 0 without loading the log", end, l.HighWatermark())
 	}
 	if l.TopicID().IsZero() {
 		t.Fatal("partition.metadata was not read")
 	}
 	if _ = l.StartOffset(); l.EndOffset() != end {
-		t.Fatal("the end changed when the log was loaded:", l.EndOffset(), end)
+		t.Fatalf("end offset after loading = %d, want %d as before", l.EndOffset(), end)
 	}
 	if got := fmt.Sprint(l.LatestEpoch(), l.EndOffsetForEpoch(0)); got != fmt.Sprintf("0 {0 %d}", end) {
-		t.Fatal("epochs:", got)
+		t.Fatalf("latest epoch and end of epoch 0 = %s, want 0 {0 %d}", got, end)
 	}
 	if p := l.mu.producers; p.Len() != 2 {
-		t.Fatal("producers:", p.Len())
+		t.Fatalf("producers = %d, want 2", p.Len())
 	}
 }
 

@@ -63,7 +63,7 @@ func TestSegmentsBelowAStartBeyondTheEndAreRemoved(t *testing.T) {
 	after.m.dirs[0].removeDue(r.c.Now().Add(time.Hour))
 	for name := range list(t, after.fs, part) {
 		if awaitsRemoval(name) {
-			t.Errorf("%s is left", name)
+			t.Errorf("%s remains, want it removed", name)
 		}
 	}
 }
@@ -78,7 +78,7 @@ func TestAnEpochMovedPastTheLogEndBlamesNoBatch(t *testing.T) {
 	must(t, r.l.ready())
 	r.scrub()
 	if r.wantDamage(""); r.l.EpochForOffset(14) != 8 {
-		t.Errorf("epochs are %v", r.l.epochs.All())
+		t.Errorf("epochs = %v, want 8 at offset 14", r.l.epochs.All())
 	}
 }
 

@@ -37,7 +37,7 @@ func TestRecordsAreReadBackAcrossSegmentsAndRestarts(t *testing.T) {
 	}
 	check(l)
 	if n := len(l.segments.All()); n < 10 {
-		t.Fatal("only", n, "segments")
+		t.Fatalf("segments = %d, want at least 10", n)
 	}
 	l.SetHighWatermark(300)
 	for _, how := range []string{"clean", "killed", "power loss"} {
@@ -56,15 +56,15 @@ func TestRecordsAreReadBackAcrossSegmentsAndRestarts(t *testing.T) {
 		mem = o.FS.(*vfs.Mem)
 		var ok bool
 		if l, ok = m.Log(tp0); !ok {
-			t.Fatal(how, ": the log has gone")
+			t.Fatalf("%s: the log is missing after the restart", how)
 		}
 		l.SetConfig(cfg)
 		if l.EndOffset() != 300 {
-			t.Fatal(how, ": ends at", l.EndOffset(), l.Err())
+			t.Fatalf("%s: end offset = %d (log error %v), want 300", how, l.EndOffset(), l.Err())
 		}
 		check(l)
 		if how == "clean" && l.HighWatermark() != 300 {
-			t.Fatal("high watermark", l.HighWatermark())
+			t.Fatalf("high watermark after a clean restart = %d, want 300", l.HighWatermark())
 		}
 	}
 	must(t, m.Close())
@@ -80,21 +80,21 @@ func TestReadsOutsideOfTheLog(t *testing.T) {
 	appendPlain(t, l, 1, 1000, "twenty bytes of value")
 	for _, offset := range []int64{-1, 2} {
 		if _, err := l.Read(offset, 100, 1, true); !errors.Is(err, ErrOffsetOutOfRange) {
-			t.Fatal(offset, err)
+			t.Fatalf("read at offset %d: error = %v, want ErrOffsetOutOfRange", offset, err)
 		}
 	}
 	s, err := l.Read(1, 100, 1, true)
 	if err != nil || s.Len != 0 {
-		t.Fatal("at the end:", s, err)
+		t.Fatalf("read at the end offset = %+v, %v; want no bytes", s, err)
 	}
 	s, err = l.Read(0, 1, 1, true)
 	if err != nil || s.Len != size || s.FirstIncomplete {
-		t.Fatal("a first batch beyond the limit is whole with minOne:", s, err)
+		t.Fatalf("read of 1 byte with minOne = %+v, %v; want the whole batch of %d bytes", s, err, size)
 	}
 	s.Release()
 	s, err = l.Read(0, 1, 1, false)
 	if err != nil || s.Len != 1 || !s.FirstIncomplete {
-		t.Fatal("and cut without:", s, err)
+		t.Fatalf("read of 1 byte without minOne = %+v, %v; want 1 byte of an incomplete batch", s, err)
 	}
 	s.Release()
 }

@@ -28,7 +28,7 @@ func TestASecondBrokerIsRejected(t *testing.T) {
 		o.Dirs = []string{filepath.Join(t.TempDir(), "data")}
 		m := open(t, o)
 		if _, err := Open(o); !errors.Is(err, vfs.ErrLocked) || !strings.Contains(err.Error(), o.Dirs[0]) {
-			t.Fatal(name, err)
+			t.Fatalf("%s: second Open: error = %v, want ErrLocked that names the directory", name, err)
 		}
 		must(t, m.Close())
 		must(t, open(t, o).Close())
@@ -49,13 +49,13 @@ func TestPartitionsAreSpreadOverDirectories(t *testing.T) {
 		count[l.Dir()]++
 	}
 	if fmt.Sprint(count) != "map[/a:3 /b:3 /c:3]" {
-		t.Fatal(count)
+		t.Fatalf("logs by directory = %v, want 3 each in /a, /b and /c", count)
 	}
 	measureFree(m.dirs[0], space.Reserve(1<<30)-1)
 	measureFree(m.dirs[2], space.Reserve(1<<30)-1)
 	for i := range int32(3) {
 		if l, err := m.Create(wire.TopicPartition{Topic: "new", Partition: i}, wire.UUID{}, nil); err != nil || l.Dir() != "/b" {
-			t.Error("made where there is no room:", l.Dir(), err)
+			t.Errorf("creating partition %d: error = %v, want none and the log in /b, which has free space", i, err)
 		}
 	}
 	must(t, m.Close())
@@ -67,7 +67,7 @@ func TestPartitionsAreSpreadOverDirectories(t *testing.T) {
 		}
 	}
 	if _, err := Open(o); !errors.Is(err, ErrExists) {
-		t.Fatal(err)
+		t.Fatalf("Open with a partition in two directories: error = %v, want ErrExists", err)
 	}
 }
 
@@ -78,23 +78,23 @@ func TestTopicIDsAreKept(t *testing.T) {
 	l, err := m.Create(tp0, id, nil)
 	must(t, err)
 	if got := string(readFile(t, mem, part+"/"+layout.PartitionFile)); got != "version: 0\ntopic_id: "+id.String() {
-		t.Fatalf("%q", got)
+		t.Fatalf("partition.metadata = %q, want version 0 with topic id %v", got, id)
 	}
 	if l.TopicID() != id {
-		t.Fatal(l.TopicID())
+		t.Fatalf("topic id = %v, want %v", l.TopicID(), id)
 	}
 	if again, err := m.Create(tp0, id, nil); again != l || err != nil {
-		t.Fatal(err)
+		t.Fatalf("Create with the same id = %p, %v; want the same log, %p", again, err, l)
 	}
 	if _, err := m.Create(tp0, other, nil); !errors.Is(err, ErrInconsistentTopicID) {
-		t.Fatal(err)
+		t.Fatalf("Create with another id: error = %v, want ErrInconsistentTopicID", err)
 	}
 	must(t, m.Close())
 	m = open(t, options(t, mem, c))
 	defer m.Close()
 	l, _ = m.Log(tp0)
 	if l.TopicID() != id || !errors.Is(l.SetTopicID(other), ErrInconsistentTopicID) {
-		t.Fatal(l.TopicID())
+		t.Fatalf("topic id after a restart = %v, want %v, and another one rejected with ErrInconsistentTopicID", l.TopicID(), id)
 	}
 }
 
@@ -126,7 +126,7 @@ func TestATopicsIDThatCanNotBeReadIsNotTakenForNone(t *testing.T) {
 		return nil
 	}), c))
 	if _, err := m.Create(tp0, wire.UUID{8}, nil); !errors.Is(err, ErrOffline) {
-		t.Error("the log of a deleted topic passes for that of another:", err)
+		t.Errorf("Create beside an unreadable topic id: error = %v, want ErrOffline", err)
 	}
 	_ = m.Close()
 }
@@ -146,7 +146,7 @@ func TestADeletedPartitionDoesNotComeBackBesideAnother(t *testing.T) {
 	after, l := movable(t, mem.CrashClone(vfs.LoseUnsynced, nil), c)
 	defer after.Close()
 	if got := contents(t, l); got != "0:k=new" {
-		t.Error(got)
+		t.Errorf(`records after a power loss = %q, want "0:k=new"`, got)
 	}
 }
 
@@ -159,17 +159,17 @@ func TestDeletedPartitionsGoAfterTheDelay(t *testing.T) {
 	must(t, err)
 	must(t, m.Delete(tp0))
 	if err := m.Delete(tp0); !errors.Is(err, ErrNotFound) {
-		t.Fatal(err)
+		t.Fatalf("second Delete = %v, want ErrNotFound", err)
 	}
 	if _, err := s.ReadAt(make([]byte, s.Len), 0); err != nil {
 		t.Fatal("a slice in use stays readable:", err)
 	}
 	s.Release()
 	if _, err := l.Append(AppendRequest{Records: plain(t, 1, 1, "v")}); !errors.Is(err, ErrClosed) {
-		t.Fatal(err)
+		t.Fatalf("append to a deleted log: error = %v, want ErrClosed", err)
 	}
 	if _, err := l.Read(0, 100, 1, true); !errors.Is(err, ErrClosed) {
-		t.Fatal(err)
+		t.Fatalf("read of a deleted log: error = %v, want ErrClosed", err)
 	}
 	waits := func() bool {
 		for name := range list(t, mem, "/d") {
@@ -204,11 +204,11 @@ func TestTheCleanShutdownMarker(t *testing.T) {
 	m := open(t, options(t, mem, c))
 	create(t, m, nil)
 	if has() {
-		t.Fatal("while running")
+		t.Fatal("the clean shutdown marker exists while the broker runs")
 	}
 	must(t, m.Close())
 	if !has() {
-		t.Fatal("after a clean shutdown")
+		t.Fatal("the clean shutdown marker is missing after Close")
 	}
 	var failing atomic.Bool
 	o := options(t, vfs.NewFaulty(mem, func(op vfs.Op, name string, _ int) error {
@@ -219,13 +219,13 @@ func TestTheCleanShutdownMarker(t *testing.T) {
 	}), c)
 	m = open(t, o)
 	if has() {
-		t.Fatal("after a start")
+		t.Fatal("the clean shutdown marker still exists after a restart")
 	}
 	l, _ := m.Log(tp0)
 	appendPlain(t, l, 1, 1, "v")
 	failing.Store(true)
 	if err := m.Close(); !errors.Is(err, syscall.EIO) {
-		t.Fatal(err)
+		t.Fatalf("Close on a failing disk = %v, want EIO", err)
 	}
 	if has() {
 		t.Fatal("after a stop in which something failed")
@@ -254,32 +254,32 @@ func TestAFailedSyncTakesTheDirectoryOffline(t *testing.T) {
 	}
 	failing.Store(true)
 	if err := byDir["/a"].Flush(); !errors.Is(err, syscall.EIO) {
-		t.Fatal(err)
+		t.Fatalf("Flush on a failing disk = %v, want EIO", err)
 	}
 	must(t, byDir["/b"].Flush())
 	failing.Store(false)
 	for name, err := range map[string]error{"flush": byDir["/a"].Flush(), "err": byDir["/a"].Err()} {
 		if !errors.Is(err, ErrOffline) || Code(err) != wire.KafkaStorageError {
-			t.Fatal(name, "is not tried again:", err)
+			t.Fatalf("%s after a failed sync = %v, want ErrOffline with KAFKA_STORAGE_ERROR", name, err)
 		}
 	}
 	if _, err := byDir["/a"].Append(AppendRequest{Records: plain(t, 1, 1, "v")}); !errors.Is(err, ErrOffline) {
-		t.Fatal(err)
+		t.Fatalf("append after a failed sync: error = %v, want ErrOffline", err)
 	}
 	if _, err := byDir["/a"].Read(0, 100, 1, true); !errors.Is(err, ErrOffline) {
-		t.Fatal(err)
+		t.Fatalf("read after a failed sync: error = %v, want ErrOffline", err)
 	}
 	m.Tick(c.advance(time.Second))
 	m.Tick(c.advance(time.Second))
 	if fmt.Sprint(told) != "[/a true]" {
-		t.Fatal(told)
+		t.Fatalf("reports of offline directories = %v, want [/a true]", told)
 	}
 	if dirs := m.Dirs(); dirs[0].Err == nil || dirs[1].Err != nil {
-		t.Fatal(dirs)
+		t.Fatalf("directories = %v, want only the first offline", dirs)
 	}
 	l, err := m.Create(wire.TopicPartition{Topic: "new"}, wire.UUID{}, nil)
 	if err != nil || l.Dir() != "/b" {
-		t.Fatal("new partitions go elsewhere:", err)
+		t.Fatalf("Create with /a offline: error = %v, want none and the log in /b", err)
 	}
 	appendPlain(t, byDir["/b"], 1, 1, "v")
 	must(t, m.Close()) // it was told of when it happened
@@ -309,7 +309,7 @@ func TestADiskThatTakesNoNewFilesGoesOffline(t *testing.T) {
 			}
 			failing = true
 			if _, err := l.Append(AppendRequest{Records: plain(t, 1, 1000, "v"), LogAppendTime: -1}); !errors.Is(err, cause) {
-				t.Error(records, cause, err)
+				t.Errorf("append after %d records: error = %v, want %v", records, err, cause)
 			}
 			failing = false
 			if got := m.Dirs()[0].Err != nil; got != offline {
@@ -343,13 +343,13 @@ func TestAFailedWriteIsTruncated(t *testing.T) {
 		written.Store(n)
 		_, err := l.Append(AppendRequest{Records: plain(t, 2, 1000, "too much"), LogAppendTime: -1})
 		if !errors.Is(err, syscall.ENOSPC) || Code(err) != wire.KafkaStorageError {
-			t.Fatal(err)
+			t.Fatalf("append on a full disk: error = %v, want ENOSPC with KAFKA_STORAGE_ERROR", err)
 		}
 		if l.EndOffset() != 2 || l.Err() != nil {
-			t.Fatal("the log goes on:", l.EndOffset(), l.Err())
+			t.Fatalf("after a failed write: end offset = %d, log error = %v; want 2 and none", l.EndOffset(), l.Err())
 		}
 		if got := readAll(t, l, 0, 2, 1000); len(got) != 2 {
-			t.Fatal("reads go on:", got)
+			t.Fatalf("records after a failed write = %v, want 2", got)
 		}
 	}
 	if n := strings.Count(logged.String(), "no space left"); n != 1 {
@@ -357,18 +357,18 @@ func TestAFailedWriteIsTruncated(t *testing.T) {
 	}
 	written.Store(-1)
 	if info := appendPlain(t, l, 2, 1000, "second"); info.FirstOffset != 2 {
-		t.Fatal(info)
+		t.Fatalf("first offset after the failed writes = %d, want 2", info.FirstOffset)
 	}
 	if got := readAll(t, l, 0, 4, 1000); len(got) != 4 {
-		t.Fatal(got)
+		t.Fatalf("records after the failed writes = %v, want 4", got)
 	}
 	written.Store(5)
 	noCut.Store(true)
 	if _, err := l.Append(AppendRequest{Records: plain(t, 2, 1000, "x"), LogAppendTime: -1}); !errors.Is(err, syscall.EIO) {
-		t.Fatal(err)
+		t.Fatalf("append whose partial write cannot be truncated: error = %v, want EIO", err)
 	}
 	if !errors.Is(l.Err(), ErrOffline) {
-		t.Fatal("what can't be cut back takes the directory offline:", l.Err())
+		t.Fatalf("log error after a failed truncation = %v, want ErrOffline", l.Err())
 	}
 	if m.Close() == nil {
 		t.Fatal("closed as if nothing had happened")
@@ -387,7 +387,7 @@ func TestADirectoryThatCannotBeUsedIsOfflineFromTheStart(t *testing.T) {
 	o.Dirs = []string{"/bad", "/good"}
 	m := open(t, o)
 	if dirs := m.Dirs(); dirs[0].Err == nil || dirs[1].Err != nil {
-		t.Fatal(dirs)
+		t.Fatalf("directories = %v, want only the first offline", dirs)
 	}
 	create(t, m, nil)
 	if m.Close() == nil {
@@ -395,7 +395,7 @@ func TestADirectoryThatCannotBeUsedIsOfflineFromTheStart(t *testing.T) {
 	}
 	o.Dirs = []string{"/bad"}
 	if _, err := Open(o); !errors.Is(err, ErrNoDir) || !errors.Is(err, syscall.EROFS) {
-		t.Fatal(err)
+		t.Fatalf("Open without a usable directory: error = %v, want ErrNoDir and EROFS", err)
 	}
 }
 
@@ -408,19 +408,19 @@ func TestCheckpointsAreWrittenInTime(t *testing.T) {
 	l.SetHighWatermark(7)
 	m.Tick(c.advance(5 * time.Second))
 	if got := string(readFile(t, mem, "/d/"+layout.HighWatermarkFile)); got != "0\n1\nt 0 7\n" {
-		t.Fatalf("%q", got)
+		t.Fatalf("high watermark checkpoint = %q, want offset 7 for t-0", got)
 	}
 	for range 70 {
 		m.Tick(c.advance(time.Second))
 	}
 	if l.RecoveryPoint() != 10 {
-		t.Fatal("after a minute all is synced:", l.RecoveryPoint())
+		t.Fatalf("recovery point after a minute = %d, want 10", l.RecoveryPoint())
 	}
 	for range 70 {
 		m.Tick(c.advance(time.Second))
 	}
 	if got := string(readFile(t, mem, "/d/"+layout.RecoveryPointFile)); got != "0\n1\nt 0 10\n" {
-		t.Fatalf("%q", got)
+		t.Fatalf("recovery point checkpoint = %q, want offset 10 for t-0", got)
 	}
 	must(t, m.Close())
 }
@@ -449,7 +449,7 @@ func TestAnotherConfigurationTakesEffectAtOnce(t *testing.T) {
 	defer m.Close()
 	l := create(t, m, nil)
 	if _, err := l.Append(AppendRequest{Records: plain(t, 20, 1, "too large")}); !errors.Is(err, ErrBatchTooLarge) {
-		t.Fatal(err)
+		t.Fatalf("append above segment.bytes: error = %v, want ErrBatchTooLarge", err)
 	}
 	l.SetConfig(topicConfig(t, "segment.bytes", "20000"))
 	appendPlain(t, l, 20, 1, "not too large")
@@ -479,10 +479,11 @@ func TestLogsThatWereNeverUsedKeepTheirOffsets(t *testing.T) {
 	defer m.Close()
 	l, _ = m.Log(tp0)
 	if l.state.Load() != unloaded || l.EndOffset() != 10 || l.HighWatermark() != 9 || l.RecoveryPoint() != 10 {
-		t.Fatal(l.state.Load(), l.EndOffset(), l.HighWatermark(), l.RecoveryPoint())
+		t.Fatalf("state = %v, end offset = %d, high watermark = %d, recovery point = %d; want unloaded, 10, 9 and 10",
+			l.state.Load(), l.EndOffset(), l.HighWatermark(), l.RecoveryPoint())
 	}
 	if l.StartOffset() != 3 || l.EndOffset() != 10 || l.Err() != nil {
-		t.Fatal(l.StartOffset(), l.EndOffset(), l.Err())
+		t.Fatalf("log spans offsets %d to %d (error %v), want 3 to 10", l.StartOffset(), l.EndOffset(), l.Err())
 	}
 }
 
@@ -499,17 +500,17 @@ func TestAPartitionsDirectoryMayBeALink(t *testing.T) {
 	defer m.Close()
 	mixed := wire.TopicPartition{Topic: "mixed"}
 	if l, ok := m.Log(mixed); !ok || l.EndOffset() != 131 {
-		t.Fatal("the partition is not seen")
+		t.Fatalf("linked partition found = %t, want it found with end offset 131", ok)
 	}
 	if _, err := m.Create(mixed, wire.UUID{}, nil); err != nil {
 		t.Error(err)
 	}
 	if _, ok := m.Log(wire.TopicPartition{Topic: "lost"}); ok || m.Dirs()[0].Err != nil {
-		t.Error("a link to nowhere:", ok, m.Dirs())
+		t.Errorf("log of a dangling link found = %t, directories = %v; want false and the directory online", ok, m.Dirs())
 	}
 	must(t, m.Delete(mixed))
 	if _, err := os.Lstat(filepath.Join(dir, "mixed-0")); !errors.Is(err, fs.ErrNotExist) {
-		t.Error(err)
+		t.Errorf("Lstat of the deleted partition's link: error = %v, want ErrNotExist", err)
 	}
 }
 
@@ -542,7 +543,7 @@ func TestLogDirsHaveAbsoluteNames(t *testing.T) {
 	must(t, m.Prefer(tp0, filepath.Dir(m.Dirs()[0].Path)+"/a"))
 	l := create(t, m, nil)
 	if !filepath.IsAbs(l.Dir()) || filepath.Base(l.Dir()) != "a" {
-		t.Fatal(l.Dir(), m.Dirs())
+		t.Fatalf("log directory = %s of %v, want the absolute path of a", l.Dir(), m.Dirs())
 	}
 	must(t, m.Move(tp0, filepath.Join(filepath.Dir(l.Dir()), "b")))
 }
@@ -572,7 +573,7 @@ func TestTheTopicsIDSurvivesPowerLossWithTheRecords(t *testing.T) {
 		}
 	}
 	if len(m.Logs()) != 2 {
-		t.Error(len(m.Logs()), "logs")
+		t.Errorf("logs after the power loss = %d, want 2", len(m.Logs()))
 	}
 }
 
@@ -590,7 +591,7 @@ func TestTheIDOfAnIdleLogSurvivesPowerLossAfterACleanShutdown(t *testing.T) {
 	m = open(t, options(t, mem.CrashClone(vfs.LoseUnsynced, nil), c))
 	defer m.Close()
 	if l, _ := m.Log(tp0); l.TopicID() != id {
-		t.Error("the id is", l.TopicID())
+		t.Errorf("topic id after the power loss = %v, want %v", l.TopicID(), id)
 	}
 }
 
@@ -604,14 +605,14 @@ func TestATopicOfAnImpossibleNameIsRejected(t *testing.T) {
 	defer m.Close()
 	for _, name := range []string{strings.Repeat("x", 254), "", "../outside", "a/b", "a\x00b", "__cluster_metadata"} {
 		if _, err := m.Create(wire.TopicPartition{Topic: name}, wire.UUID{}, nil); Code(err) != wire.InvalidTopicException {
-			t.Errorf("%.20q: %v", name, err)
+			t.Errorf("creating the topic %.20q: error = %v, want INVALID_TOPIC_EXCEPTION", name, err)
 		}
 		if err := m.Dirs()[0].Err; err != nil {
-			t.Fatalf("%.20q: %v", name, err)
+			t.Fatalf("directory error after rejecting %.20q = %v, want none", name, err)
 		}
 	}
 	if names, err := os.ReadDir(dir); err != nil || len(names) != 1 {
-		t.Error(names, err)
+		t.Errorf("entries of the parent directory = %v, %v; want only the log directory", names, err)
 	}
 }
 
@@ -647,6 +648,6 @@ func TestANewLogCostsTheSameHoweverManyThereAre(t *testing.T) {
 		count[l.Dir()]++
 	}
 	if count["/a"] != 3010 || count["/b"] != 3010 || count["/c"] != 3010 {
-		t.Error(count)
+		t.Errorf("logs by directory = %v, want 3010 in each", count)
 	}
 }

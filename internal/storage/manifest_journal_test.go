@@ -42,7 +42,7 @@ func journaledReplica(t *testing.T) (r *testReplica, journal string) {
 	must(t, r.l.checkpoint())
 	stored := storedManifest(t, r.fs)
 	if !stored.Journaled || len(stored.Manifest.Segments) != 6 {
-		t.Fatalf("the directory has %v", list(t, r.fs, part))
+		t.Fatalf("files = %v, want a journaled manifest of 6 segments", list(t, r.fs, part))
 	}
 	return r, filepath.Join(part, stored.OwnershipFile())
 }
@@ -76,7 +76,7 @@ func TestACleanShutdownLeavesNoJournal(t *testing.T) {
 	r.restart(func() {
 		stored := storedManifest(t, r.fs)
 		if !stored.Owned || stored.Journaled || len(stored.Manifest.Segments) != 6 || list(t, r.fs, part)[filepath.Base(journal)] {
-			t.Errorf("the directory has %v", list(t, r.fs, part))
+			t.Errorf("files = %v, want an owned manifest of 6 segments and no journal", list(t, r.fs, part))
 		}
 	})
 }
@@ -98,7 +98,7 @@ func TestALogWhoseJournalIsCorruptOrGoneIsImported(t *testing.T) {
 			r.wantServed(0)
 			must(t, r.l.checkpoint())
 			if stored := storedManifest(t, r.fs); !stored.Owned || len(stored.Manifest.Segments) != 6 {
-				t.Errorf("%s, %s: the directory has %v", name, when, list(t, r.fs, part))
+				t.Errorf("%s, %s: files = %v, want an owned manifest of 6 segments", name, when, list(t, r.fs, part))
 			}
 		}
 	}

@@ -149,7 +149,7 @@ func TestRestoredSegmentsThatWereDeletedAreQuarantinedForGood(t *testing.T) {
 	r.l.SetConfig(topicConfig(t, "retention.ms", "-1"))
 	r.wantServed(20)
 	if r.m.Tick(r.c.advance(10 * layout.KeepQuarantine)); !bytes.Equal(r.cutFiles(), old) {
-		t.Errorf("the directory has %v", list(t, r.fs, part))
+		t.Errorf("files = %v, want the restored segments still quarantined", list(t, r.fs, part))
 	}
 }
 
@@ -167,7 +167,7 @@ func TestNewFileTimesExcuseNoMissingSegment(t *testing.T) {
 	r.wantDamage("4-4")
 	must(t, r.repairFrom(peer))
 	if got := contents(t, r.l); !strings.Contains(got, "d") {
-		t.Errorf("the log has %s", got)
+		t.Errorf(`records after the repair = %q, want "d" among them`, got)
 	}
 }
 
@@ -241,7 +241,7 @@ func TestAChangedSegmentIsRejectedAndRepaired(t *testing.T) {
 					}
 				}
 				if r.wantRepair(c.damage, peer); !bytes.Equal(r.bytes(), peer.bytes()) {
-					t.Error("the files differ")
+					t.Error("the repaired log differs from the peer's, want the same bytes")
 				}
 			})
 		}
@@ -320,12 +320,12 @@ func TestASmallLogWritesItsManifestOnlyAtShutdown(t *testing.T) {
 	}
 	appendPlain(t, r.l, 1, 1, "v")
 	if must(t, r.l.checkpoint()); list(t, r.fs, part)[manifest.FileName] {
-		t.Error("a checkpoint has written it")
+		t.Error("a checkpoint wrote the manifest of a small log, want it written only at shutdown")
 	}
 	r.restart(func() {})
 	r.m.Tick(r.c.advance(time.Hour)) // removes *.deleted files
 	if a, err := segment.Assess(r.fs, part, manifest.Directory{}); err != nil || !a.Owned || a.Manifest.End() != 1 {
-		t.Errorf("after the shutdown: %+v, %v", a, err)
+		t.Errorf("directory after the shutdown = %+v, %v; want an owned manifest that ends at 1", a, err)
 	}
 }
 
@@ -353,7 +353,7 @@ func TestTheManifestCorrectsATopicID(t *testing.T) {
 			patch(t, r.fs, filepath.Join(part, layout.PartitionFile), func([]byte) []byte { return []byte(text) })
 		})
 		if r.l.CorrectedTopicID(wire.NewUUID()) == id || r.l.CorrectedTopicID(id) != id {
-			t.Errorf("%q: the id is %s", text, r.l.TopicID())
+			t.Errorf("partition.metadata %q: topic id = %s, want it corrected to %s only on request for that id", text, r.l.TopicID(), id)
 		}
 	}
 }
@@ -436,7 +436,7 @@ func TestAnAcceptedLossSparesASegmentThatWasPutBackMeanwhile(t *testing.T) {
 	r.overwrite(40, data)
 	r.acceptLoss(40, 60, 0)
 	if err := r.repairFrom(); err == nil || !strings.Contains(err.Error(), "restart the broker") {
-		t.Errorf("the repair: %v", err)
+		t.Errorf(`repair error = %v, want "restart the broker"`, err)
 	}
 	r.reload()
 	r.wantServed(0)

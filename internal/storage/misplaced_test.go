@@ -69,7 +69,7 @@ func TestAFileWhoseTimeCannotBeSetTakesNoDirectoryOffline(t *testing.T) {
 	must(t, r.l.checkpoint())
 	r.scrub()
 	if r.repairFrom(peer) != nil || r.l.Err() != nil || !bytes.Equal(r.bytes(), peer.bytes()) {
-		t.Errorf("damage: %v; %v", r.l.Damage(), r.l.Err())
+		t.Errorf("damage = %v, log error = %v; want the log online and repaired to the peer's bytes", r.l.Damage(), r.l.Err())
 	}
 }
 
@@ -80,7 +80,7 @@ func TestARaisedOffsetHidesNoMissingSegment(t *testing.T) {
 	must(t, r.l.ready())
 	r.wantDamage("20-39")
 	if r.scrub(); r.repairFrom(peer) != nil || !bytes.Equal(r.bytes(), peer.bytes()) {
-		t.Errorf("damage: %v", r.l.Damage())
+		t.Errorf("damage = %v, want the log repaired to the peer's bytes", r.l.Damage())
 	}
 }
 

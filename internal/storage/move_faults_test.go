@@ -32,7 +32,7 @@ func TestAMoveLosesNothingWhenADiskFailsAtAnyStep(t *testing.T) {
 					for ; f.run(t); f.step++ {
 					}
 					if f.step < 20 {
-						t.Fatal("only", f.step, "steps")
+						t.Fatalf("steps of the move = %d, want at least 20", f.step)
 					}
 				}
 			}
@@ -106,7 +106,7 @@ func (f *failingMove) run(t *testing.T) (reached bool) {
 		t.Helper()
 		l, ok := m.Log(tp0)
 		if !ok {
-			t.Error(id, "no log")
+			t.Errorf("%v: the log is missing after the restart", id)
 			return
 		}
 		has := readAll(t, l, 0, l.EndOffset(), 1<<20)
@@ -120,7 +120,7 @@ func (f *failingMove) run(t *testing.T) (reached bool) {
 	must(t, m.Move(tp0, "/b"))
 	m.Tick(c.Now())
 	if l, _ := m.Log(tp0); l.Dir() != "/b" {
-		t.Error(id, "does not move any more")
+		t.Errorf("%v: log directory after repeating the move = %s, want /b", id, l.Dir())
 	}
 	check()
 	return reached
@@ -152,7 +152,7 @@ func TestACopyServesWhereItsLogIsLost(t *testing.T) {
 	m = open(t, o)
 	defer m.Close()
 	if l, ok := m.Log(tp0); !ok || !slices.Equal(readAll(t, l, 0, l.EndOffset(), 1<<20), want) {
-		t.Error("the copy is not served, or not whole:", ok)
+		t.Errorf("log found = %t, want the copy served with all its records", ok)
 	}
 }
 
@@ -173,7 +173,7 @@ func TestAMoveContinuesWhenThereIsSpaceAgain(t *testing.T) {
 		must(t, m.Move(tp0, "/b"))
 		m.Tick(l.dir().now())
 		if l.Dir() != "/b" {
-			t.Error("it has given up:", m.Futures(), m.Dirs())
+			t.Errorf("log directory = %s, want /b; future logs: %v, directories: %v", l.Dir(), m.Futures(), m.Dirs())
 		}
 	})
 }
@@ -198,7 +198,7 @@ func TestAFailureIsReportedALogThatCameAMomentAgo(t *testing.T) {
 	m.Tick(l.dir().now())
 	m.dirs[1].work(&o)
 	if l.Dir() != "/b" || !found {
-		t.Error("in", l.Dir(), "found there:", found)
+		t.Errorf("log directory = %s, reported with its failure = %t; want /b and true", l.Dir(), found)
 	}
 	_ = m.Close()
 }

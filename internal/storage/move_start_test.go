@@ -40,7 +40,7 @@ func TestAMoveKeepsTheStartOffsetInACrashAtEachStep(t *testing.T) {
 			must(t, m.Close())
 			if clone == nil {
 				if stopAt < 15 {
-					t.Fatal("only", stopAt, "steps")
+					t.Fatalf("steps of the move = %d, want at least 15", stopAt)
 				}
 				break
 			}

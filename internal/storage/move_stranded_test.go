@@ -64,11 +64,11 @@ func TestACopyIsRemovedIfItsMoveEndedWhileItsDirectoryWasOffline(t *testing.T) {
 				m = open(t, o)
 				defer m.Close()
 				if moves := m.Futures(); len(moves) > 0 {
-					t.Error("the move is resumed:", moves)
+					t.Errorf("future logs after the restart = %v, want none", moves)
 				}
 				for _, part := range []string{layout.FutureDirSuffix, ".stray", "canceled"} {
 					if left := namesWith(t, fsys, part); len(left) > 0 {
-						t.Error("left:", left)
+						t.Errorf("leftovers of the move = %v, want none", left)
 					}
 				}
 			})
@@ -88,10 +88,10 @@ func TestACopyWhoseLogIsLostIsSetAside(t *testing.T) {
 	}
 	strays := namesWith(t, mem, ".stray")
 	if futures := namesWith(t, mem, layout.FutureDirSuffix); len(strays) != 1 || len(futures) > 0 {
-		t.Fatal(strays, futures)
+		t.Fatalf("stray directories = %v, future directories = %v; want 1 and none", strays, futures)
 	}
 	data, err := vfs.ReadFile(mem, strays[0]+"/"+layout.OffsetName(0, layout.LogSuffix), layout.MaxSmallFile)
 	if err != nil || !strings.Contains(string(data), "old") {
-		t.Errorf("the copy has %q: %v", data, err)
+		t.Errorf("segment of the copy = %q, %v; want the old records", data, err)
 	}
 }

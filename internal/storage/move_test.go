@@ -34,7 +34,7 @@ func movable(t *testing.T, fsys vfs.FS, c *clock, kv ...string) (*Manager, *Log)
 	l, err := m.Create(tp0, wire.UUID{7}, topicConfig(t, append([]string{"segment.bytes", "1000", "index.interval.bytes", "200"}, kv...)...))
 	must(t, err)
 	if l.Dir() != "/a" {
-		t.Fatal("made in", l.Dir())
+		t.Fatalf("directory of the new log = %s, want /a", l.Dir())
 	}
 	return m, l
 }
@@ -64,7 +64,7 @@ func TestALogMovesToAnotherDirectoryWithAllThatItKnows(t *testing.T) {
 	want := readAll(t, l, 30, l.EndOffset(), 1<<20)
 	must(t, m.Move(tp0, "/b"))
 	if f := m.Futures(); len(f) != 1 || f[0].Dir != "/b" || f[0].Lag != l.EndOffset() || f[0].Partition != tp0 {
-		t.Fatalf("%+v", f)
+		t.Fatalf("future logs = %+v, want only t-0 in /b with a lag of %d", f, l.EndOffset())
 	}
 	reader, err := l.Read(40, 1<<20, 1<<62, true) // of the old files
 	must(t, err)
@@ -72,20 +72,21 @@ func TestALogMovesToAnotherDirectoryWithAllThatItKnows(t *testing.T) {
 	check := func() {
 		t.Helper()
 		if l.Dir() != "/b" || len(m.Futures()) != 0 {
-			t.Fatal(l.Dir(), m.Futures())
+			t.Fatalf("log directory = %s, future logs = %v; want /b and none", l.Dir(), m.Futures())
 		}
 		if got := readAll(t, l, 30, l.EndOffset(), 1<<20); !slices.Equal(got[:len(want)], want) {
-			t.Fatal(got)
+			t.Fatalf("records after the move = %v, want them to begin with %v", got, want)
 		}
 		if l.StartOffset() != 30 || l.LastStableOffset() != 80 || l.LatestEpoch() != 4 || l.TopicID() != (wire.UUID{7}) {
-			t.Fatal(l.StartOffset(), l.LastStableOffset(), l.LatestEpoch(), l.TopicID())
+			t.Fatalf("start offset = %d, last stable offset = %d, latest epoch = %d, topic id = %v; want 30, 80, 4 and %v",
+				l.StartOffset(), l.LastStableOffset(), l.LatestEpoch(), l.TopicID(), wire.UUID{7})
 		}
 		if at, found, err := l.OffsetForTimestamp(1020); err != nil || !found || at.Offset != 39 {
-			t.Fatal(at, found, err)
+			t.Fatalf("OffsetForTimestamp(1020) = %+v, %t, %v; want offset 39", at, found, err)
 		}
 		info, err := l.Append(AppendRequest{Records: slices.Clone(last), LogAppendTime: -1, LeaderEpoch: 4})
 		if err != nil || !info.Duplicate || info.FirstOffset != 80 {
-			t.Fatal("a repeated batch:", info, err)
+			t.Fatalf("append of a repeated batch = %+v, %v; want a duplicate at offset 80", info, err)
 		}
 	}
 	check()
@@ -103,11 +104,11 @@ func TestALogMovesToAnotherDirectoryWithAllThatItKnows(t *testing.T) {
 	check()
 	for name := range list(t, mem, "/a") {
 		if strings.HasPrefix(name, "t-") && !strings.HasSuffix(name, "-delete") {
-			t.Fatal("left behind:", name)
+			t.Fatalf("/a still holds %s, want only directories marked for deletion", name)
 		}
 	}
 	if list(t, mem, "/b/t-0")[CopyFile] {
-		t.Fatal("the mark is left")
+		t.Fatalf("%s remains after the move, want it removed", CopyFile)
 	}
 	must(t, m.Close())
 }
@@ -121,25 +122,25 @@ func TestAMoveIsCanceledChangedAndRejected(t *testing.T) {
 	l := create(t, m, topicConfig(t))
 	fillMovable(t, l)
 	if err := m.Move(tp0, "/x"); !errors.Is(err, ErrNoSuchDir) || Code(err) != wire.LogDirNotFound {
-		t.Fatal(err)
+		t.Fatalf("Move to an unknown directory = %v, want ErrNoSuchDir with LOG_DIR_NOT_FOUND", err)
 	}
 	if err := m.Move(wire.TopicPartition{Topic: "none"}, "/b"); !errors.Is(err, ErrNotFound) {
-		t.Fatal(err)
+		t.Fatalf("Move of an unknown partition = %v, want ErrNotFound", err)
 	}
 	must(t, m.Move(tp0, "/a"))
 	if len(m.Futures()) != 0 {
-		t.Fatal("a move to where it is")
+		t.Fatalf("future logs after a move to the current directory = %v, want none", m.Futures())
 	}
 	must(t, m.Move(tp0, "/b"))
 	must(t, m.Move(tp0, "/b"))
 	must(t, m.Move(tp0, "/c"))
 	if f := m.Futures(); len(f) != 1 || f[0].Dir != "/c" {
-		t.Fatal(f)
+		t.Fatalf("future logs after changing the target = %+v, want only one in /c", f)
 	}
 	must(t, m.Move(tp0, "/a"))
 	m.Tick(c.Now())
 	if len(m.Futures()) != 0 || l.Dir() != "/a" {
-		t.Fatal(m.Futures(), l.Dir())
+		t.Fatalf("after canceling: future logs = %v, log directory = %s; want none and /a", m.Futures(), l.Dir())
 	}
 	must(t, m.Move(tp0, "/b"))
 	must(t, m.Delete(tp0))
@@ -147,7 +148,7 @@ func TestAMoveIsCanceledChangedAndRejected(t *testing.T) {
 	for _, dir := range o.Dirs {
 		for name := range list(t, mem, dir) {
 			if strings.HasPrefix(name, "t-") {
-				t.Fatal(dir, name)
+				t.Fatalf("%s still holds %s, want nothing of the deleted partition", dir, name)
 			}
 		}
 	}
@@ -168,7 +169,7 @@ func TestAMoveContinuesAfterARestartAndATruncation(t *testing.T) {
 		}
 	}
 	if m.Futures()[0].Lag != 0 {
-		t.Fatal(m.Futures())
+		t.Fatalf("future logs after 30 steps = %+v, want no lag", m.Futures())
 	}
 	must(t, m.Close())
 	var future string
@@ -178,7 +179,7 @@ func TestAMoveContinuesAfterARestartAndATruncation(t *testing.T) {
 		}
 	}
 	if future == "" {
-		t.Fatal(list(t, mem, "/b"))
+		t.Fatalf("entries of /b = %v, want a future directory", list(t, mem, "/b"))
 	}
 	m, l = movable(t, mem, c)
 	must(t, l.TruncateTo(33))
@@ -186,11 +187,11 @@ func TestAMoveContinuesAfterARestartAndATruncation(t *testing.T) {
 	must(t, err)
 	want := readAll(t, l, 0, l.EndOffset(), 1<<20)
 	if got := filepath.Base(m.moveOf(tp0).copy.path()); got != future {
-		t.Fatal(got, future)
+		t.Fatalf("future directory after a restart = %s, want %s", got, future)
 	}
 	m.Tick(c.Now())
 	if got := readAll(t, l, 0, l.EndOffset(), 1<<20); l.Dir() != "/b" || !slices.Equal(got, want) {
-		t.Fatal(l.Dir(), got, want)
+		t.Fatalf("log is in %s with the records %v, want /b with %v", l.Dir(), got, want)
 	}
 	must(t, m.Close())
 }
@@ -226,7 +227,7 @@ func TestAMoveSurvivesCrashesAtEachStep(t *testing.T) {
 			must(t, m.Close())
 			if clone == nil {
 				if stopAt < 20 {
-					t.Fatal("only", stopAt, "steps")
+					t.Fatalf("steps of the move = %d, want at least 20", stopAt)
 				}
 				break
 			}
@@ -287,12 +288,12 @@ func TestALogWithoutRecordsIsTruncatedAfterItMoved(t *testing.T) {
 	must(t, m.Move(tp0, "/b"))
 	m.Tick(l.dir().now())
 	if l.Dir() != "/b" {
-		t.Fatal(l.Dir())
+		t.Fatalf("log directory after the move = %s, want /b", l.Dir())
 	}
 	must(t, l.TruncateTo(1))
 	produced := plain(t, 2, 1000, "after")
 	if info, err := l.Append(AppendRequest{Records: produced, LogAppendTime: -1, LeaderEpoch: 1}); err != nil || info.FirstOffset > 1 {
-		t.Fatal(info, err)
+		t.Fatalf("append after truncation = %+v, %v; want a first offset of at most 1", info, err)
 	}
 }
 
@@ -313,10 +314,10 @@ func TestAMoveToADirectoryThatFailsLeavesTheLogAlone(t *testing.T) {
 		must(t, m.Move(tp0, "/b"))
 		m.Tick(l.dir().now())
 		if got := readAll(t, l, 0, l.EndOffset(), 1<<20); l.Dir() != "/a" || !slices.Equal(got, want) || l.move.Load() != nil {
-			t.Fatal(op, l.Dir(), len(got))
+			t.Fatalf("failing %v: log is in %s with %d records, want /a with its %d records and no move", op, l.Dir(), len(got), len(want))
 		}
 		if m.Dirs()[1].Err == nil || len(m.Futures()) != 0 {
-			t.Fatal(op, m.Dirs(), m.Futures())
+			t.Fatalf("failing %v: directories = %v, future logs = %v; want /b offline and none", op, m.Dirs(), m.Futures())
 		}
 		appendPlain(t, l, 1, 9000, "more")
 		_ = m.Close()
@@ -393,7 +394,7 @@ func TestALogMovesUnderLoad(t *testing.T) {
 	m = open(t, o)
 	l, _ = m.Log(tp0)
 	if got := readAll(t, l, 0, end, 1<<20); int64(len(got)) != end {
-		t.Fatal(len(got), end)
+		t.Fatalf("records after a restart = %d, want %d", len(got), end)
 	}
 	must(t, m.Close())
 }
@@ -401,16 +402,16 @@ func TestALogMovesUnderLoad(t *testing.T) {
 func TestThePaceOfMoves(t *testing.T) {
 	p, now := throttle.NewPace(1000), time.Unix(1000, 0)
 	if d, _ := p.Owe(500, now); d != 500*time.Millisecond {
-		t.Fatal(d)
+		t.Fatalf("delay for 500 bytes at 1000 per second = %v, want 500ms", d)
 	}
 	if d, _ := p.Owe(0, now.Add(400*time.Millisecond)); d.Round(time.Millisecond) != 100*time.Millisecond {
-		t.Fatal(d)
+		t.Fatalf("delay left after 400ms = %v, want 100ms", d)
 	}
 	_, changed := p.Owe(1<<40, now)
 	p.Set(1 << 62)
 	<-changed
 	if d, _ := p.Owe(0, now.Add(time.Second)); d != 0 {
-		t.Fatal(d)
+		t.Fatalf("delay after raising the rate = %v, want 0", d)
 	}
 }
 
@@ -426,7 +427,7 @@ func TestAMoveKeepsWhatTheLogKnowsOfProducers(t *testing.T) {
 	must(t, err)
 	m.Tick(c.advance(time.Hour))
 	if segs := l.segments.All(); segs[0].Base != 1 {
-		t.Fatal(segs[0].Base)
+		t.Fatalf("base offset of the first segment = %d, want 1", segs[0].Base)
 	}
 	_, err = l.Append(AppendRequest{Records: batch(t, record.BatchOptions{Producer: &record.Producer{ID: 8}}, 1, 1000, "v"), LogAppendTime: -1})
 	must(t, err)
@@ -436,7 +437,7 @@ func TestAMoveKeepsWhatTheLogKnowsOfProducers(t *testing.T) {
 	must(t, m.Move(tp0, "/b"))
 	m.Tick(c.advance(time.Second))
 	if l.Dir() != "/b" {
-		t.Fatal(l.Dir())
+		t.Fatalf("log directory after the move = %s, want /b", l.Dir())
 	}
 	must(t, m.Close())
 	m, l = movable(t, mem, c)
@@ -462,7 +463,7 @@ func TestAMovedLogKnowsProducersOfDeletedRecordsAfterPowerLoss(t *testing.T) {
 	must(t, m.Move(tp0, "/b"))
 	m.runMove(m.moveOf(tp0))
 	if l.Dir() != "/b" || l.segments.First().Base != 1 {
-		t.Fatal(l.Dir(), l.segments.First().Base)
+		t.Fatalf("log directory = %s, first base offset = %d; want /b and 1", l.Dir(), l.segments.First().Base)
 	}
 	appendPlain(t, l, 1, 1000, "v")
 	roll(t, l)
@@ -535,7 +536,7 @@ func TestACopyOfADeletedTopicIsNotResumed(t *testing.T) {
 	defer m.Close()
 	m.Tick(c.Now())
 	if f := m.Futures(); len(f) > 0 || l.Dir() != "/a" || contents(t, l) != "0:k=new" {
-		t.Error(f, l.Dir(), contents(t, l))
+		t.Errorf(`future logs = %v, log directory = %s, records = %q; want none, /a and "0:k=new"`, f, l.Dir(), contents(t, l))
 	}
 }
 
@@ -562,7 +563,7 @@ func TestAMoveThatBeginsWhileTheCleanerInstalls(t *testing.T) {
 		m.Tick(c.Now())
 	}
 	if got := contents(t, l); armed || strings.Contains(got, "old") {
-		t.Error(armed, got)
+		t.Errorf(`move not yet begun = %t, records = %q; want false, and no value "old"`, armed, got)
 	}
 	must(t, m.Close())
 }

@@ -38,7 +38,7 @@ func TestADirectoryThatTakesNoNewFileIsFullAndStaysOnline(t *testing.T) {
 				for range 10 {
 					m.Tick(c.advance(syncAfter))
 					if l.Err() != nil || !l.DiskFull() {
-						t.Fatalf("error %v, full: %t", l.Err(), l.DiskFull())
+						t.Fatalf("log error = %v, disk full = %t; want none and true", l.Err(), l.DiskFull())
 					}
 				}
 

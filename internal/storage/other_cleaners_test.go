@@ -49,7 +49,7 @@ func TestAStaleChecksumIsNoCorruptTransactionIndex(t *testing.T) {
 		r.wantCommitted("map[]")
 		r.scrub()
 		if must(t, r.m.Close()); strings.Contains(out.String(), "corrupt transaction index") == compacted {
-			t.Errorf("compacted %v:\n%s", compacted, out)
+			t.Errorf(`compacted %t: log = %s, want "corrupt transaction index" only if not compacted`, compacted, out)
 		}
 	}
 }

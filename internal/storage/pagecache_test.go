@@ -83,6 +83,6 @@ func TestAFailedCloseTakesTheDirectoryOfflineAndDistrustsIt(t *testing.T) {
 	m.Tick(c.Now())
 	must(t, m.Close())
 	if !distrusted(t, mem) {
-		t.Error("trusted after an I/O error")
+		t.Error("the directory is trusted after an I/O error, want it distrusted")
 	}
 }

@@ -59,7 +59,7 @@ func TestReservedSpaceFillsNoDisk(t *testing.T) {
 	appendPlain(t, l, 1, 1, value)
 	l.dir().writeBack()
 	if asked != 1 {
-		t.Fatal("reserved", asked, "times")
+		t.Fatalf("space reservations = %d, want 1", asked)
 	}
 	for i := range 3 {
 		appendPlain(t, l, 1, int64(i), value)
@@ -69,14 +69,14 @@ func TestReservedSpaceFillsNoDisk(t *testing.T) {
 		t.Fatalf("on a disk that is almost full: reserved %d times, given back %d times", asked, given)
 	}
 	if got := readAll(t, l, 0, 4, 5<<20); len(got) != 4 {
-		t.Fatal(len(got))
+		t.Fatalf("records read = %d, want 4", len(got))
 	}
 	disk.free = 1 << 29
 	m.Tick(c.Now())
 	appendPlain(t, l, 1, 3, value)
 	l.dir().writeBack()
 	if asked != 2 {
-		t.Fatal("reserved", asked, "times")
+		t.Fatalf("space reservations = %d, want 2", asked)
 	}
 	must(t, m.Close())
 }
@@ -94,6 +94,6 @@ func TestReleasingReservedSpaceKeepsTheModificationTime(t *testing.T) {
 	must(t, os.Chtimes(name, old, old))
 	must(t, m.Close())
 	if info, err := os.Stat(name); err != nil || !info.ModTime().Equal(old) {
-		t.Fatal(info.ModTime(), err)
+		t.Fatalf("segment's file info = %+v, %v; want the modification time %v", info, err, old)
 	}
 }

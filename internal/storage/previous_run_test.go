@@ -32,7 +32,7 @@ func TestSurveyDistrustsOnlyDirectoriesThatMayHaveLostWrites(t *testing.T) {
 		}
 		s, err := TakeSurvey(vfs.OS, []string{dir}, tc.bootID)
 		if reason := s.distrusted[dir]; err != nil || (reason != "") != tc.distrust {
-			t.Errorf("%s: reason %q, error %v", name, reason, err)
+			t.Errorf("%s: reason to distrust = %q, %v; want one: %t", name, reason, err, tc.distrust)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func TestAPowerLossCostsNothingIfEachRecordWasSyncedFirst(t *testing.T) {
 		must(t, err)
 		m = open(t, o)
 		if loss := survey.Loss(m, tp0, wire.UUID{}); (loss.Reason == "") != tc.trusted {
-			t.Errorf("%s: %+v", name, loss)
+			t.Errorf("%s: loss = %+v, want the log trusted: %t", name, loss, tc.trusted)
 		}
 		must(t, m.Close())
 	}

@@ -264,10 +264,10 @@ func TestTransactionsHoldTheLastStableOffset(t *testing.T) {
 		t.Helper()
 		got, err := l.AbortedTransactions(0, 8)
 		if err != nil || len(got) != 2 || got[0] != (AbortedTxn{ProducerID: 1, FirstOffset: 1}) || got[1] != (AbortedTxn{ProducerID: 1, FirstOffset: 5}) {
-			t.Fatal(got, err)
+			t.Fatalf("aborted transactions up to offset 8 = %v, %v; want those of producer 1 from offsets 1 and 5", got, err)
 		}
 		if got, err = l.AbortedTransactions(0, 2); err != nil || len(got) != 1 || got[0].FirstOffset != 1 {
-			t.Fatal(got, err)
+			t.Fatalf("aborted transactions up to offset 2 = %v, %v; want only that from offset 1", got, err)
 		}
 	}
 	aborted()
@@ -291,11 +291,11 @@ func TestAMarkerIsReplicatedBeforeItCounts(t *testing.T) {
 	_, err := l.Append(AppendRequest{Records: control(t, 1, 0, true, 1), LogAppendTime: -1, Origin: Coordinator})
 	must(t, err)
 	if got := l.LastStableOffset(); got != 0 {
-		t.Fatal("the marker is above the high watermark, yet the last stable offset is", got)
+		t.Fatalf("last stable offset with the marker above the high watermark = %d, want 0", got)
 	}
 	l.SetHighWatermark(3)
 	if got := l.LastStableOffset(); got != 3 {
-		t.Fatal(got)
+		t.Fatalf("last stable offset with the marker replicated = %d, want 3", got)
 	}
 }
 
@@ -308,7 +308,7 @@ func TestATransactionCountsAsOpenBeforeItCanBeRead(t *testing.T) {
 			return nil
 		}
 		if l.unstable.Load() != 1 {
-			t.Error("the first unstable offset while the batch is written is", l.unstable.Load())
+			t.Errorf("first unstable offset during the write = %d, want 1", l.unstable.Load())
 		}
 		return fail
 	})
@@ -323,12 +323,12 @@ func TestATransactionCountsAsOpenBeforeItCanBeRead(t *testing.T) {
 		t.Fatal("the write failed, and the append did not")
 	}
 	if got := log.unstable.Load(); got != -1 {
-		t.Error("a batch that was not written is unstable:", got)
+		t.Errorf("first unstable offset after a failed write = %d, want -1", got)
 	}
 	fail = nil
 	transactional(t, log, 1, 0, 1)
 	if got := log.LastStableOffset(); got != 1 {
-		t.Error("last stable offset", got)
+		t.Errorf("last stable offset = %d, want 1", got)
 	}
 }
 
@@ -344,7 +344,7 @@ func TestALeadersHighWatermarkDoesNotGoBack(t *testing.T) {
 	raising.Wait()
 	l.RaiseHighWatermark(1) // of an append that was slow
 	if hw, stable := l.HighWatermark(), l.LastStableOffset(); hw != 3 || stable != 3 {
-		t.Error(hw, stable)
+		t.Errorf("high watermark = %d, last stable offset = %d; want 3 and 3", hw, stable)
 	}
 }
 
@@ -401,10 +401,10 @@ func TestASnapshotOfManyProducers(t *testing.T) {
 	defer m.Close()
 	l, _ := m.Log(tp0)
 	if got := len(readAll(t, l, 0, 1, 100)); got != 1 || m.Dirs()[0].Err != nil {
-		t.Fatal(got, m.Dirs())
+		t.Fatalf("records read = %d, directories = %v; want 1 record and the directory online", got, m.Dirs())
 	}
 	if all := l.mu.producers.Describe(); len(all) != n || all[n-1].LastSequence != 5 {
-		t.Error(len(all), "producers")
+		t.Errorf("producers = %d, want %d, the last at sequence 5", len(all), n)
 	}
 }
 
@@ -436,16 +436,16 @@ func TestSnapshotsOfManyProducersAreNotTakenAtEachCheckpoint(t *testing.T) {
 	roll(t, l)
 	must(t, l.checkpoint())
 	if got := snapshots(mem); got != 1 {
-		t.Error("a roll leaves", got)
+		t.Errorf("snapshots after a roll = %d, want 1", got)
 	}
 	must(t, m.Close())
 	m = open(t, options(t, killed, c))
 	l, _ = m.Log(tp0)
 	if got := len(readAll(t, l, 0, 2000, 1<<20)); got != 2000 || l.mu.producers.Len() != 2000 {
-		t.Error(got, "records,", l.mu.producers.Len(), "producers after a crash")
+		t.Errorf("after a crash: records = %d, producers = %d; want 2000 of each", got, l.mu.producers.Len())
 	}
 	must(t, m.Close())
 	if got := snapshots(killed); got != 1 {
-		t.Error("a clean shutdown leaves", got)
+		t.Errorf("snapshots after a clean shutdown = %d, want 1", got)
 	}
 }

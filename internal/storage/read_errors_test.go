@@ -40,7 +40,7 @@ func TestAnUnreadableSegmentIsReported(t *testing.T) {
 			t.Fatal("it was read")
 		}
 		if got := readAll(t, l, s.bases[2], s.end, 1000); int64(len(got)) != s.end-s.bases[2] {
-			t.Error(len(got), "records behind it")
+			t.Errorf("records after the unreadable segment = %d, want %d", len(got), s.end-s.bases[2])
 		}
 	}
 	if n := strings.Count(lines.String(), cannotRead); n != 1 {
@@ -48,7 +48,7 @@ func TestAnUnreadableSegmentIsReported(t *testing.T) {
 	}
 	c.advance(logburst.Interval)
 	if _, err := l.Read(s.bases[1], 1000, s.end, true); err == nil || !strings.Contains(lines.String(), "suppressed=2") {
-		t.Errorf("%v, told:\n%s", err, &lines)
+		t.Errorf("read error = %v, log = %s; want a failure logged with suppressed=2", err, &lines)
 	}
 }
 
@@ -66,14 +66,14 @@ func TestAnIndexThatALateReaderRebuildsIsWhole(t *testing.T) {
 	appendPlain(t, l, 1, 2000, "next")
 	segs[0].Offsets.Replace([]byte{0, 0, 0, 0, 0, 0, 0, 7}) // no batch begins there
 	if at, ok, err := segs[0].Locate(1, segs[0].Readable(view)); err != nil || !ok || at.Base != 1 {
-		t.Fatal(at, ok, err)
+		t.Fatalf("Locate(1) = %+v, %t, %v; want the batch at offset 1", at, ok, err)
 	}
 	must(t, m.Close())
 	m = open(t, options(t, mem, c))
 	defer m.Close()
 	l, _ = m.Log(tp0)
 	if at, ok, err := l.OffsetForTimestamp(3000); err != nil || !ok || at.Offset != 2 {
-		t.Error("the record of 5000:", at, ok, err)
+		t.Errorf("OffsetForTimestamp(3000) = %+v, %t, %v; want offset 2", at, ok, err)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestAReadErrorLeavesWhatTheCleanerWasAt(t *testing.T) {
 	}
 	_ = m.Close() // it says so too
 	if after := list(t, s.fs, part); !maps.Equal(after, before) {
-		t.Errorf("%v, before %v", after, before)
+		t.Errorf("files after the read error = %v, want them unchanged: %v", after, before)
 	}
 }
 
@@ -123,7 +123,7 @@ func TestAReadErrorLeavesTheIndexes(t *testing.T) {
 	for _, offset := range []int64{0, 8} {
 		reads = 0
 		if _, err := l.Read(offset, 1000, 10, true); Code(err) != wire.KafkaStorageError { // clients try again, elsewhere
-			t.Error("who reads it is told", err)
+			t.Errorf("failed read at offset %d: error = %v, want KAFKA_STORAGE_ERROR", offset, err)
 		}
 	}
 	broken = false
@@ -132,7 +132,7 @@ func TestAReadErrorLeavesTheIndexes(t *testing.T) {
 	defer m.Close()
 	l, _ = m.Log(tp0)
 	if at, ok, err := l.OffsetForTimestamp(9000); err != nil || !ok || at.Offset != 9 {
-		t.Error("the newest record:", at, ok, err)
+		t.Errorf("OffsetForTimestamp(9000) = %+v, %t, %v; want offset 9", at, ok, err)
 	}
 }
 
@@ -157,10 +157,10 @@ func TestAStartContinuesWithoutAnUnreadableSegment(t *testing.T) {
 		}), newClock()))
 		l, _ := m.Log(tp0)
 		if err := l.Err(); err != nil {
-			t.Fatal(readable, err)
+			t.Fatalf("readable %v: log error = %v, want none", readable, err)
 		}
 		if got := readAll(t, l, s.bases[2], s.end, 1000); int64(len(got)) != s.end-s.bases[2] {
-			t.Error(len(got), "records behind it")
+			t.Errorf("records after the unreadable segment = %d, want %d", len(got), s.end-s.bases[2])
 		}
 		must(t, m.Close())
 	}

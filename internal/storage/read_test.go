@@ -80,7 +80,7 @@ func TestTheLargestTimestampWhereNoRecordHasOne(t *testing.T) {
 	_, err = l.AppendFollower(old)
 	must(t, err)
 	if at, found, err := l.MaxTimestamp(); found || err != nil {
-		t.Errorf("a record of v0: %+v %v", at, err)
+		t.Errorf("MaxTimestamp of a v0 record = %+v, %v; want none found", at, err)
 	}
 	for _, ts := range []int64{record.NoTimestamp, record.NoTimestamp, 5} {
 		_, err := l.Append(AppendRequest{Records: batch(t, record.BatchOptions{LeaderEpoch: -1}, 1, ts, "v"), LogAppendTime: -1})
@@ -90,7 +90,7 @@ func TestTheLargestTimestampWhereNoRecordHasOne(t *testing.T) {
 			want.Offset = 3
 		}
 		if at, found, err := l.MaxTimestamp(); !found || err != nil || at != want {
-			t.Errorf("%+v %v %v, want %+v", at, found, err, want)
+			t.Errorf("MaxTimestamp = %+v, %t, %v; want %+v", at, found, err, want)
 		}
 	}
 }

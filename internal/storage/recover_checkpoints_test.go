@@ -20,7 +20,7 @@ func TestFlippedEpochCheckpointKeepsTheEpochsOfAMissingSegment(t *testing.T) {
 			remove(t, r.fs, segmentFile(40))
 			patch(t, r.fs, filepath.Join(part, layout.EpochFile), func(b []byte) []byte {
 				if string(b) != content {
-					t.Fatalf("the checkpoint is %q", b)
+					t.Fatalf("epoch checkpoint = %q, want %q", b, content)
 				}
 				b[bit/8] ^= 1 << (bit % 8)
 				return b
@@ -70,7 +70,7 @@ func TestCorruptRecoveryPointTruncatesNoDurableRecords(t *testing.T) {
 				r.wantDamage(at.damage)
 				must(t, r.repairFrom(peer))
 				if !bytes.Equal(r.bytes(), peer.bytes()) {
-					t.Error("the logs differ")
+					t.Error("the repaired log differs from the peer's, want the same bytes")
 				}
 			})
 		}

@@ -39,7 +39,7 @@ func TestRecoveryInTheMiddleOfAnEpochKeepsItsStart(t *testing.T) {
 	m.Tick(c.advance(time.Second))
 	const want = "0\n3\n4 0\n5 20\n6 100\n"
 	if got := string(readFile(t, mem, part+"/"+layout.EpochFile)); got != want {
-		t.Fatalf("%q", got)
+		t.Fatalf("epoch file = %q, want %q", got, want)
 	}
 	killed := mem.CrashClone(vfs.KillProcess, nil)
 	must(t, m.Close())
@@ -47,14 +47,14 @@ func TestRecoveryInTheMiddleOfAnEpochKeepsItsStart(t *testing.T) {
 	m = open(t, options(t, killed, c))
 	l, _ = m.Log(tp0)
 	if got := entriesOf(&l.epochs); got != "[{4 0} {5 20} {6 100}]" {
-		t.Error(got)
+		t.Errorf("epochs after recovery = %s, want [{4 0} {5 20} {6 100}]", got)
 	}
 	if got := l.EndOffsetForEpoch(4); got != (EpochEnd{Epoch: 4, EndOffset: 20}) {
-		t.Error(got)
+		t.Errorf("end of epoch 4 = %+v, want epoch 4 at offset 20", got)
 	}
 	must(t, m.Close())
 	if got := string(readFile(t, killed, part+"/"+layout.EpochFile)); got != want {
-		t.Errorf("%q", got)
+		t.Errorf("epoch file after recovery = %q, want %q", got, want)
 	}
 }
 
@@ -83,7 +83,7 @@ func TestRecoveryFindsTheEpochsOfSegmentsBeforeAGap(t *testing.T) {
 	m = open(t, options(t, killed, c))
 	l, _ = m.Log(tp0)
 	if got := entriesOf(&l.epochs); got != "[{1 0} {2 4} {3 10}]" {
-		t.Error(got)
+		t.Errorf("epochs after recovery = %s, want [{1 0} {2 4} {3 10}]", got)
 	}
 	must(t, m.Close())
 }

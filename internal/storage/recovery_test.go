@@ -51,7 +51,7 @@ func TestLogsAreRecoveredAtTheSameTime(t *testing.T) {
 		m := open(t, o)
 		for _, l := range m.Logs() {
 			if l.EndOffset() != s.end {
-				t.Error(l.tp, l.EndOffset(), l.Err())
+				t.Errorf("end offset of %v = %d (log error %v), want %d", l.tp, l.EndOffset(), l.Err(), s.end)
 			}
 		}
 		must(t, m.Close())
@@ -85,7 +85,7 @@ func TestRecoveryLogsProgress(t *testing.T) {
 			}
 			var done, of int
 			if _, err := fmt.Sscanf(progress, `bytes=%d total_bytes=%d`, &done, &of); err != nil || of != size || done < last || done > size {
-				t.Errorf("%s after %d of %d bytes: %v", line, last, size, err)
+				t.Errorf("progress line = %q, want %d to all of %d bytes (parse error %v)", line, last, size, err)
 			}
 			last, told = done, told+1
 		}
@@ -143,7 +143,7 @@ func TestARestoredDirectoryIsNotTakenForWhatAShutdownLeft(t *testing.T) {
 	m := open(t, o)
 	defer m.Close()
 	if l, _ := m.Log(tp0); l.EndOffset() != 2 || l.HighWatermark() > 2 {
-		t.Error("the log ends at", l.EndOffset(), "with its high watermark at", l.HighWatermark())
+		t.Errorf("end offset = %d, high watermark = %d; want 2 and at most 2", l.EndOffset(), l.HighWatermark())
 	}
 }
 
@@ -160,12 +160,12 @@ func TestALogReportsACorrectedEndOffset(t *testing.T) {
 	defer m.Close()
 	l, _ := m.Log(tp0)
 	if l.EndOffset() != 1 {
-		t.Fatal("the log was looked at")
+		t.Fatalf("end offset before the log is loaded = %d, want 1", l.EndOffset())
 	}
 	must(t, l.ready())
 	m.Tick(c.Now())
 	m.Tick(c.Now())
 	if l.EndOffset() != 0 || !slices.Equal(told, []wire.TopicPartition{tp0}) {
-		t.Error("the log ends at", l.EndOffset(), "told of", told)
+		t.Errorf("end offset = %d, reported partitions = %v; want 0 and t-0", l.EndOffset(), told)
 	}
 }

@@ -58,7 +58,7 @@ func TestPowerLossDuringRetentionLeavesASuffix(t *testing.T) {
 func TestPowerLossDuringTruncationLeavesAPrefix(t *testing.T) {
 	powerLossesDuring(t, true, func(l *Log) error { return l.TruncateTo(2) }, func(l *Log) {
 		if l.StartOffset() != 0 || l.EndOffset() < 2 {
-			t.Fatalf("the log is [%d, %d)", l.StartOffset(), l.EndOffset())
+			t.Fatalf("log spans offsets %d to %d, want 0 to at least 2", l.StartOffset(), l.EndOffset())
 		}
 	})
 }

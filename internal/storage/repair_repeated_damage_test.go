@@ -96,7 +96,7 @@ func TestTwoFlippedOffsetsThatLeaveNoGapAreRepaired(t *testing.T) {
 	}
 	must(t, r.repairFrom(peer))
 	if !bytes.Equal(r.bytes(), peer.bytes()) {
-		t.Error("the logs differ")
+		t.Error("the repaired log differs from the peer's, want the same bytes")
 	}
 }
 

@@ -157,13 +157,13 @@ func TestMissingRecordsAreAnErrorUntilTheyAreRepaired(t *testing.T) {
 			}
 			r.wantDamage(want)
 			if _, err := r.Fetch(r.l.Damage()[0].First); !errors.Is(err, ErrDamaged) {
-				t.Fatalf("%s: read error is %v", want, err)
+				t.Fatalf("%s: read error = %v, want ErrDamaged", want, err)
 			}
 			if n := len(readAll(t, r.l, 80, 100, 1000)); n != 20 {
 				t.Fatalf("%s: read %d records after the damage", want, n)
 			}
 			if err := r.repairFrom(absentPeer{}); !errors.Is(err, ErrNoIntactCopy) {
-				t.Fatal(err)
+				t.Fatalf("repair without a peer = %v, want ErrNoIntactCopy", err)
 			}
 			r.restart(func() {})
 		}
@@ -210,11 +210,11 @@ func TestMissingRecordsFailTheQueriesThatDependOnThem(t *testing.T) {
 	r := filledReplica(t)
 	r.removeSegments(0)
 	if _, _, err := r.l.OffsetForTimestamp(0); !errors.Is(err, ErrDamaged) {
-		t.Error("search by timestamp:", err)
+		t.Errorf("search by timestamp: error = %v, want ErrDamaged", err)
 	}
 	r.removeSegments(40)
 	if _, err := r.l.AbortedTransactions(20, 100); !errors.Is(err, ErrDamaged) {
-		t.Error("aborted transactions before the damage:", err)
+		t.Errorf("aborted transactions across the damage: error = %v, want ErrDamaged", err)
 	}
 	_, err := r.l.AbortedTransactions(60, 100)
 	must(t, err)
@@ -229,7 +229,7 @@ func TestPeersWithOtherDamageComplementEachOther(t *testing.T) {
 	c.restart(func() { c.flip(20, 8*400) })
 	must(t, a.repairFrom(b, c))
 	if !bytes.Equal(a.bytes(), want) {
-		t.Error("the log differs")
+		t.Error("the repaired log differs from the original, want the same bytes")
 	}
 }
 
@@ -245,7 +245,7 @@ func TestRepairRejectsOtherHistories(t *testing.T) {
 	gapped.restart(func() { asKafkaLeftIt(t, gapped.fs); removeMatching(t, gapped.fs, layout.OffsetName(60, ".*")) })
 	for reason, peer := range map[string]Peer{"high watermark": lagging, "leader epoch 0, expected 1": diverged, "lacks the offset": gapped} {
 		if err := r.repairFrom(peer); !errors.Is(err, ErrNoIntactCopy) || !strings.Contains(err.Error(), reason) {
-			t.Errorf("error is %v, want %q", err, reason)
+			t.Errorf("repair error = %v, want ErrNoIntactCopy with %q", err, reason)
 		}
 		r.wantDamage("60-79")
 	}
@@ -301,7 +301,7 @@ func TestTruncationKeepsTheRecordsAfterDamage(t *testing.T) {
 		}
 		must(t, r.l.TruncateTo(76))
 		if n := len(readAll(t, r.l, start, 76, 1000)); r.l.StartOffset() != start || r.l.EndOffset() != 76 || n != int(76-start) {
-			t.Errorf("%d records in [%d, %d)", n, r.l.StartOffset(), r.l.EndOffset())
+			t.Errorf("%d records at offsets %d to %d, want all from %d to 76", n, r.l.StartOffset(), r.l.EndOffset(), start)
 		}
 	}
 }
@@ -411,7 +411,7 @@ func TestRepairOfACompactedLogRevivesNothing(t *testing.T) {
 		view := committedView(t, r.l)
 		maps.DeleteFunc(view, func(_, v string) bool { return strings.HasSuffix(v, " ") }) // tombstones
 		if got := fmt.Sprint(view); got != "map[also kept:4 1 kept:1 1 last:8 1]" {
-			t.Errorf("case %d: %s", i, got)
+			t.Errorf(`case %d: live keys = %s, want "also kept" at 4, "kept" at 1 and "last" at 8`, i, got)
 		}
 	}
 }
@@ -449,7 +449,7 @@ func TestScrubbingLoadsOnlyDamagedLogs(t *testing.T) {
 	r.restart(func() {})
 	r.scrub()
 	if s := r.m.ScrubStats()[0]; r.l.state.Load() != unloaded || s.Bytes < int64(len(r.bytes())) || !s.Completed.Equal(r.c.Now()) {
-		t.Fatalf("state %d, %+v", r.l.state.Load(), s)
+		t.Fatalf("log state = %d, scrub stats = %+v; want it unloaded and wholly scrubbed", r.l.state.Load(), s)
 	}
 	r.flip(20, 8*70)
 	r.scrub()
@@ -465,10 +465,10 @@ func TestScrubbingCoversTheActiveSegmentAndRemovedFiles(t *testing.T) {
 	r.wantDamage("80-81")
 	must(t, r.repairFrom(filledReplica(t)))
 	if !bytes.Equal(r.bytes(), want) {
-		t.Error("the log differs")
+		t.Error("the repaired log differs from the original, want the same bytes")
 	}
 	if info := appendPlain(t, r.l, 1, 0, "next"); info.FirstOffset != 100 {
-		t.Error("appended at", info.FirstOffset)
+		t.Errorf("first offset after the repair = %d, want 100", info.FirstOffset)
 	}
 }
 
@@ -486,7 +486,7 @@ func TestScrubbingKeepsToItsRateAndResumesAfterARestart(t *testing.T) {
 			r.m = open(t, o)
 			<-time.After(4*time.Minute + time.Second)
 			if s := r.m.ScrubStats()[0]; s.Completed.IsZero() == complete || s.Bytes == 0 {
-				t.Errorf("run %d: %+v", run, s)
+				t.Errorf("run %d: scrub stats = %+v, want some bytes, and complete: %t", run, s, complete)
 			}
 			must(t, r.m.Close())
 		}

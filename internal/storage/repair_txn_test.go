@@ -282,7 +282,7 @@ func TestAReplicaTakesALostOutcomeFromOneThatKnowsIt(t *testing.T) {
 	r.acceptLoss(1, 3, wire.OutcomeUndecided)
 	peer.acceptLoss(1, 3, wire.OutcomeUndecided)
 	if err := r.repairFrom(peer); !errors.Is(err, ErrOutcomeLost) {
-		t.Fatal(err)
+		t.Fatalf("repair from a peer that also lost the outcome = %v, want ErrOutcomeLost", err)
 	}
 	must(t, peer.repairFrom(r))
 	must(t, r.repairFrom(peer))

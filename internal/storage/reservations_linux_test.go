@@ -31,7 +31,7 @@ func TestPreallocatedSegmentsHaveTheirSpaceAtOnce(t *testing.T) {
 	}
 	first, second := layout.OffsetName(0, layout.LogSuffix), layout.OffsetName(1, layout.LogSuffix)
 	if length, blocks := room(first); length != l.Size() {
-		t.Fatal(length, l.Size())
+		t.Fatalf("length of the segment file = %d, want the log's size %d", length, l.Size())
 	} else if blocks < 1_000_000 {
 		t.Skip("the file system has no reservations: ", blocks)
 	}
@@ -39,20 +39,20 @@ func TestPreallocatedSegmentsHaveTheirSpaceAtOnce(t *testing.T) {
 	appendPlain(t, l, 1, 2000, "value")
 	l.dir().writeBack()
 	if _, blocks := room(second); blocks < 1_000_000 {
-		t.Fatal("the second segment has", blocks)
+		t.Fatalf("space allocated to the second segment = %d bytes, want at least 1000000", blocks)
 	}
 	must(t, l.checkpoint())
 	if _, blocks := room(first); blocks > 100_000 {
-		t.Fatal("the sealed segment has", blocks)
+		t.Fatalf("space allocated to the sealed segment = %d bytes, want at most 100000", blocks)
 	}
 	must(t, m.Close())
 	if length, blocks := room(second); blocks > 100_000 || length == 0 {
-		t.Fatal("the closed segment has", blocks, length)
+		t.Fatalf("closed segment has %d bytes allocated and length %d, want at most 100000 and more than 0", blocks, length)
 	}
 	m = open(t, o)
 	l, _ = m.Log(tp0)
 	if got := readAll(t, l, 0, 2, 1<<20); len(got) != 2 {
-		t.Fatal(got)
+		t.Fatalf("records after a restart = %v, want 2", got)
 	}
 	must(t, m.Close())
 }
@@ -101,19 +101,19 @@ func TestLargeSegmentsHaveReservedSpace(t *testing.T) {
 	}
 	must(t, l.checkpoint())
 	if blocks := room(first); blocks > 7*(1<<20)+slack {
-		t.Fatal("the sealed segment takes", blocks)
+		t.Fatalf("space allocated to the sealed segment = %d bytes, want at most %d", blocks, 7<<20+slack)
 	}
 	if blocks := room(second); blocks < 2*reserveStep {
-		t.Fatal("the second segment takes", blocks)
+		t.Fatalf("space allocated to the second segment = %d bytes, want at least %d", blocks, 2*reserveStep)
 	}
 	must(t, m.Close())
 	if blocks := room(second); blocks > 5*(1<<20)+slack {
-		t.Fatal("the closed segment takes", blocks)
+		t.Fatalf("space allocated to the closed segment = %d bytes, want at most %d", blocks, 5<<20+slack)
 	}
 	m = open(t, o)
 	l, _ = m.Log(tp0)
 	if got := readAll(t, l, 0, 12, 2<<20); len(got) != 12 {
-		t.Fatal(len(got))
+		t.Fatalf("records after a restart = %d, want 12", len(got))
 	}
 	must(t, m.Close())
 }

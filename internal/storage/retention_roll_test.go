@@ -373,7 +373,7 @@ func TestOnlyASegmentFarBeyondTheRetentionIsAnExcess(t *testing.T) {
 				t.Errorf("excess = %d MiB, %t, want %d MiB", excess.Bytes>>20, far, c.mib)
 			}
 			if c.reopen && r.l.state.Load() != unloaded {
-				t.Error("the log was loaded")
+				t.Error("the idle log was loaded, want it left unloaded")
 			}
 		})
 	}

@@ -53,16 +53,16 @@ func TestRetentionByTime(t *testing.T) {
 	} {
 		l, _, _, m := retained(t, x.hw, x.later, "retention.ms", x.ms)
 		if l.StartOffset() != x.start || l.EndOffset() != 45 {
-			t.Errorf("%+v: the log is [%d, %d)", x, l.StartOffset(), l.EndOffset())
+			t.Errorf("%+v: log spans offsets %d to %d, want %d to 45", x, l.StartOffset(), l.EndOffset(), x.start)
 		}
 		if _, err := l.Read(x.start-1, 100, 45, true); !errors.Is(err, ErrOffsetOutOfRange) {
-			t.Error(x, err)
+			t.Errorf("%+v: read below the start offset: error = %v, want ErrOffsetOutOfRange", x, err)
 		}
 		if got := readAll(t, l, x.start, 45, 1000); int64(len(got)) != 45-x.start {
-			t.Error(x, len(got))
+			t.Errorf("%+v: retained records = %d, want %d", x, len(got), 45-x.start)
 		}
 		if info := appendPlain(t, l, 1, 0, "v"); info.FirstOffset != 45 || info.LogStartOffset != x.start {
-			t.Error(x, info)
+			t.Errorf("%+v: append = %+v, want first offset 45 and start offset %d", x, info, x.start)
 		}
 		must(t, m.Close())
 	}
@@ -76,7 +76,7 @@ func TestRetentionBySize(t *testing.T) {
 	}{{45, 0}, {44, 0}, {35, 10}, {34, 10}, {5, 40}, {0, 45}} {
 		l, _, _, m := retained(t, 45, 0, "retention.ms", "-1", "retention.bytes", fmt.Sprint(x.batches*size))
 		if l.StartOffset() != x.start || l.EndOffset() != 45 {
-			t.Errorf("%+v: the log is [%d, %d)", x, l.StartOffset(), l.EndOffset())
+			t.Errorf("%+v: log spans offsets %d to %d, want %d to 45", x, l.StartOffset(), l.EndOffset(), x.start)
 		}
 		must(t, m.Close())
 	}
@@ -85,10 +85,10 @@ func TestRetentionBySize(t *testing.T) {
 func TestACompactedTopicKeepsItsRecords(t *testing.T) {
 	l, _, _, m := retained(t, 45, time.Hour, "retention.ms", "1000", "retention.bytes", "0", "cleanup.policy", "compact")
 	if l.StartOffset() != 0 {
-		t.Fatal(l.StartOffset())
+		t.Fatalf("start offset = %d, want 0", l.StartOffset())
 	}
 	if _, err := l.DeleteRecordsTo(3); !errors.Is(err, ErrPolicy) || Code(err) != wire.PolicyViolation {
-		t.Fatal(err)
+		t.Fatalf("deleting records of a compacted topic: error = %v, want ErrPolicy with POLICY_VIOLATION", err)
 	}
 	must(t, m.Close())
 }
@@ -126,7 +126,7 @@ func TestFilesOfDeletedSegmentsGoAfterTheDelay(t *testing.T) {
 		return n
 	}
 	if n := deleted(); n == 0 || list(t, mem, part)[layout.OffsetName(0, layout.LogSuffix)] {
-		t.Fatal(list(t, mem, part))
+		t.Fatalf("files = %v, want the first segment renamed for removal", list(t, mem, part))
 	}
 	m.Tick(c.advance(59 * time.Second))
 	if deleted() == 0 {
@@ -135,7 +135,7 @@ func TestFilesOfDeletedSegmentsGoAfterTheDelay(t *testing.T) {
 	l.SetConfig(topicConfig(t))
 	m.Tick(c.advance(2 * time.Second))
 	if n := deleted(); n != 0 {
-		t.Fatal(n, "files are left")
+		t.Fatalf("deleted files after the delay = %d, want 0", n)
 	}
 	must(t, m.Close())
 }
@@ -154,34 +154,34 @@ func TestDeleteRecordsAsKafkaDoes(t *testing.T) {
 		code    wire.Code
 	}{{2, 2, wire.None}, {1, 2, wire.None}, {99, -1, wire.OffsetOutOfRange}, {-2, -1, wire.OffsetOutOfRange}} {
 		if low, err := l.DeleteRecordsTo(x.to); low != x.low || Code(err) != x.code {
-			t.Errorf("to %d: %d %v", x.to, low, err)
+			t.Errorf("DeleteRecordsTo(%d) = %d, %v; want %d, %v", x.to, low, err, x.low, x.code)
 		}
 	}
 	if _, err := l.Read(0, 100, 5, true); Code(err) != wire.OffsetOutOfRange {
-		t.Error(err)
+		t.Errorf("read of deleted records: error = %v, want OFFSET_OUT_OF_RANGE", err)
 	}
 	if l.StartOffset() != 2 {
-		t.Error(l.StartOffset())
+		t.Errorf("start offset = %d, want 2", l.StartOffset())
 	}
 	if at, found, err := l.OffsetForTimestamp(0); err != nil || !found || at.Offset != 2 {
-		t.Error(at, found, err)
+		t.Errorf("OffsetForTimestamp(0) = %+v, %t, %v; want offset 2", at, found, err)
 	}
 	// The new start offset survives kill -9.
 	m2 := open(t, options(t, mem.CrashClone(vfs.KillProcess, nil), c))
 	if l, _ := m2.Log(tp0); l.StartOffset() != 2 || l.EndOffset() != 5 {
-		t.Error(l.StartOffset(), l.EndOffset())
+		t.Errorf("after a kill the log spans offsets %d to %d, want 2 to 5", l.StartOffset(), l.EndOffset())
 	}
 	must(t, m2.Close())
 	if low, err := l.DeleteRecordsTo(-1); low != 5 || err != nil {
-		t.Error(low, err)
+		t.Errorf("DeleteRecordsTo(-1) = %d, %v; want 5", low, err)
 	}
 	if l.StartOffset() != 5 || l.EndOffset() != 5 {
-		t.Error(l.StartOffset(), l.EndOffset())
+		t.Errorf("the emptied log spans offsets %d to %d, want 5 to 5", l.StartOffset(), l.EndOffset())
 	}
 	must(t, m.Close())
 	m = open(t, options(t, mem, c))
 	if l, _ = m.Log(tp0); l.StartOffset() != 5 || l.EndOffset() != 5 || l.LastStableOffset() != 5 {
-		t.Error(l.StartOffset(), l.EndOffset())
+		t.Errorf("start, end and last stable offsets after a restart = %d, %d and %d, want 5 for each", l.StartOffset(), l.EndOffset(), l.LastStableOffset())
 	}
 	must(t, m.Close())
 }
@@ -226,18 +226,18 @@ func TestAFollowersGapBeyondTheIndexBeginsASegment(t *testing.T) {
 	_, err := l.AppendFollower(far)
 	must(t, err)
 	if ok, _ := vfs.Exists(mem, filepath.Join(part, layout.OffsetName(1<<32, layout.LogSuffix))); !ok {
-		t.Fatal(list(t, mem, part))
+		t.Fatalf("files = %v, want a segment at offset 2^32", list(t, mem, part))
 	}
 	if got := readAll(t, l, 0, 1<<32+1, 1000); len(got) != 2 || got[1].offset != 1<<32 {
-		t.Fatal(got)
+		t.Fatalf("records = %v, want 2, the second at offset 2^32", got)
 	}
 	if _, err := l.AppendFollower(far); !errors.Is(err, ErrUnexpectedOffset) {
-		t.Fatal(err)
+		t.Fatalf("repeated follower append: error = %v, want ErrUnexpectedOffset", err)
 	}
 	far[70] ^= 1
 	copy(far, []byte{0, 0, 0, 2, 0, 0, 0, 0})
 	if _, err := l.AppendFollower(far); !errors.Is(err, ErrInvalidBatch) {
-		t.Fatal("a follower checks checksums:", err)
+		t.Fatalf("follower append with a wrong checksum: error = %v, want ErrInvalidBatch", err)
 	}
 	must(t, m.Close())
 }
@@ -281,11 +281,11 @@ func TestIdleLogsAreNotLoadedInTheBackground(t *testing.T) {
 	m.Tick(c.advance(10 * time.Minute))
 	cleanAll(t, m)
 	if l.state.Load() != unloaded {
-		t.Fatal("the log was loaded")
+		t.Fatal("the idle log was loaded, want it left unloaded")
 	}
 	m.Tick(c.advance(time.Hour))
 	if l.state.Load() != loaded || l.StartOffset() != 10 {
-		t.Fatal("old segments were not deleted:", l.StartOffset())
+		t.Fatalf("start offset after retention = %d, want 10 and the log loaded", l.StartOffset())
 	}
 	must(t, m.Close())
 }
@@ -343,7 +343,7 @@ func TestCheckpointsAreWrittenWhileRetentionSyncs(t *testing.T) {
 		<-time.After(10 * time.Second) // of the bubble's time
 		got, err := checkpoint.ParseOffsets(readFile(t, mem, "/d/"+layout.HighWatermarkFile))
 		if err != nil || got[tp0] != 2 {
-			t.Error("the high watermark on the disk is", got, err)
+			t.Errorf("high watermark checkpoint = %v, %v; want 2 for t-0", got, err)
 		}
 		close(release)
 		must(t, m.Close())
@@ -376,7 +376,7 @@ func TestCheckpointsAreWrittenWhileAPartitionIsRemoved(t *testing.T) {
 		<-time.After(10 * time.Second) // of the bubble's time
 		got, err := checkpoint.ParseOffsets(readFile(t, mem, "/d/"+layout.HighWatermarkFile))
 		if err != nil || got[tp0] != 2 {
-			t.Error("the high watermark on the disk is", got, err)
+			t.Errorf("high watermark checkpoint = %v, %v; want 2 for t-0", got, err)
 		}
 		close(release)
 		must(t, m.Close())

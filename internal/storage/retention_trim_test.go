@@ -238,7 +238,7 @@ func TestATrimSurvivesACrashAtEachStep(t *testing.T) {
 			}
 			for name := range list(t, mem, after.l.path()) {
 				if strings.HasSuffix(name, layout.CutSuffix) || strings.HasSuffix(name, layout.TmpSuffix) {
-					t.Errorf("%s is left", name)
+					t.Errorf("%s remains, want it removed", name)
 				}
 			}
 			after.wantCommitted(stalledUncommitted)

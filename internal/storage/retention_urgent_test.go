@@ -62,7 +62,7 @@ func TestALowerRetentionFreesADiskThatTakesNoByte(t *testing.T) {
 	m.Tick(c.advance(5 * time.Second))
 	for name := range list(t, disk, l.path()) {
 		if strings.HasPrefix(name, first) {
-			t.Errorf("%s remains", name)
+			t.Errorf("%s remains, want it removed", name)
 		}
 	}
 	must(t, l.Err())

@@ -406,7 +406,7 @@ func TestAppendsDoNotWaitForADeletion(t *testing.T) {
 		deleting = false
 		start, end := l.StartOffset(), l.EndOffset()
 		if n := len(readAll(t, l, start, end, 1<<20)); start == 0 || end == 14 || int64(n) != end-start {
-			t.Errorf("%d records in [%d, %d)", n, start, end)
+			t.Errorf("%d records at offsets %d to %d, want all of them, a start above 0 and an end beyond 14", n, start, end)
 		}
 		must(t, m.Close())
 	})

@@ -81,7 +81,7 @@ func TestScrubbingRemovesCorruptSnapshots(t *testing.T) {
 	r.scrub()
 	for _, name := range names {
 		if _, err := r.fs.Stat(name); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("%s remains: %v", name, err)
+			t.Errorf("Stat of the corrupt snapshot %s: error = %v, want ErrNotExist", name, err)
 		}
 	}
 	r.restart(func() {})

@@ -86,6 +86,6 @@ func searchAfterDamage(t *testing.T, name string, seconds []int64, rolled bool, 
 		}
 	}
 	if at, _, err := r.l.MaxTimestamp(); at.Timestamp != first+1000*slices.Max(seconds) {
-		t.Errorf("%s: the newest is %v (%v)", name, at, err)
+		t.Errorf("%s: MaxTimestamp = %+v, %v; want %d", name, at, err, first+1000*slices.Max(seconds))
 	}
 }

@@ -57,7 +57,7 @@ func TestCrashDuringTruncationDestroysNoRecord(t *testing.T) {
 		recording = false
 		first := max(target, 100)
 		if s := m.SetAsideStats(); s.Records != 110-first || s.TotalRecords != s.Records || s.TotalCommitted != max(106-first, 0) {
-			t.Errorf("truncation to %d: %+v", target, s)
+			t.Errorf("set-aside stats after truncation to %d = %+v, want %d records, %d of them committed", target, s, 110-first, max(106-first, 0))
 		}
 		must(t, m.Close())
 		for i, fsys := range append(crashes, mem) {
@@ -119,7 +119,7 @@ func TestSetAsideFilesOutliveTheirPartitionAndExpire(t *testing.T) {
 	}
 	m.Tick(c.advance(25 * time.Hour))
 	if s := m.SetAsideStats(); s != (setaside.Stats{}) || len(setAsideOffsets(t, mem)) > 0 {
-		t.Errorf("after a week: %+v", s)
+		t.Errorf("set-aside stats after a week = %+v, want zeros and no files", s)
 	}
 }
 
@@ -180,7 +180,7 @@ func TestTimestampInMicrosecondsIsReported(t *testing.T) {
 		appendPlain(t, l, 1, want.Timestamp, "v")
 		m.Tick(c.advance(time.Hour))
 		if got := l.FutureTimestamp(); got == nil || *got != want {
-			t.Errorf("got %+v, want %+v", got, want)
+			t.Errorf("future timestamp = %+v, want %+v", got, want)
 		}
 		must(t, m.Close())
 	}

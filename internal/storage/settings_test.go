@@ -70,7 +70,8 @@ func TestTheCleanerTakesOtherSettingsWhileItRuns(t *testing.T) {
 		m.SetConfig(brokerWith(t, "log.cleaner.backoff.ms", "1000", "log.cleaner.threads", "2"))
 		synctest.Wait()
 		if logs[1].cleaned.Load() != 3 || logs[0].cleaned.Load() >= 0 {
-			t.Error("the second thread did not come:", logs[0].cleaned.Load(), logs[1].cleaned.Load())
+			t.Errorf("cleaned offsets with a second thread = %d and %d, want the first log still uncleaned and the second at 3",
+				logs[0].cleaned.Load(), logs[1].cleaned.Load())
 		}
 		m.SetConfig(brokerWith(t, "log.cleaner.backoff.ms", "1000"))
 		synctest.Wait()
@@ -82,7 +83,7 @@ func TestTheCleanerTakesOtherSettingsWhileItRuns(t *testing.T) {
 		close(held)
 		pass(time.Minute)
 		if logs[0].cleaned.Load() != 3 || logs[2].cleaned.Load() != 3 {
-			t.Error(logs[0].cleaned.Load(), logs[2].cleaned.Load())
+			t.Errorf("cleaned offsets of the first and third logs = %d and %d, want 3 for both", logs[0].cleaned.Load(), logs[2].cleaned.Load())
 		}
 	})
 }
@@ -172,7 +173,7 @@ func TestAShutdownTakesTheThreadsThatWereSetMeanwhile(t *testing.T) {
 		m.SetConfig(brokerWith(t, "num.recovery.threads.per.data.dir", strconv.Itoa(threads)))
 		must(t, m.Close())
 		if come.Load() < int64(threads) {
-			t.Error("only", come.Load(), "logs were written")
+			t.Errorf("logs written at once = %d, want at least %d", come.Load(), threads)
 		}
 	})
 }
@@ -206,7 +207,7 @@ func TestRetentionBeginsAfterTheInitialDelay(t *testing.T) {
 	for _, start := range []int64{0, 2} {
 		m.Tick(c.advance(3 * time.Second))
 		if l.StartOffset() != start {
-			t.Error("the log starts at", l.StartOffset())
+			t.Errorf("start offset = %d, want %d", l.StartOffset(), start)
 		}
 	}
 }

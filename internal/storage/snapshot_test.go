@@ -117,18 +117,18 @@ func TestASnapshotOfManyProducersIsTakenWhenEnoughHasCome(t *testing.T) {
 		return snapshots
 	}
 	if got := put(l); len(got) > 0 {
-		t.Error("after 1 MiB there are snapshots already:", got)
+		t.Errorf("snapshots after 1 MiB = %v, want none", got)
 	}
 	must(t, m.Checkpoint())
 	killed := mem.CrashClone(vfs.KillProcess, nil)
 	if got := put(l); len(got) != 1 {
-		t.Error("after 2 MiB there are snapshots", got)
+		t.Errorf("snapshots after 2 MiB = %v, want 1", got)
 	}
 	must(t, m.Close())
 	m = open(t, options(t, killed, c))
 	l, _ = m.Log(tp0)
 	if got := put(l); len(got) != 1 {
-		t.Error("after 2 MiB with a crash in between there are snapshots", got)
+		t.Errorf("snapshots after 2 MiB with a crash in between = %v, want 1", got)
 	}
 	must(t, m.Close())
 }
@@ -148,10 +148,10 @@ func TestRetentionMakesSpaceOnAFullDisk(t *testing.T) {
 	full = true
 	must(t, l.retain(c.advance(time.Hour).UnixMilli()))
 	if l.StartOffset() != 1 || l.Err() != nil {
-		t.Error("the log begins at", l.StartOffset(), l.Err())
+		t.Errorf("start offset = %d, log error = %v; want 1 and none", l.StartOffset(), l.Err())
 	}
 	if half, err := l.snapshots().Offsets(); len(half) > 0 || err != nil {
-		t.Error("half of a snapshot is left:", half, err)
+		t.Errorf("snapshots on the full disk = %v, %v; want no partial one", half, err)
 	}
 	full = false
 	must(t, m.Close())
@@ -182,7 +182,7 @@ func TestAShutdownAfterTheLastSnapshotWasDeleted(t *testing.T) {
 	m.expireProducers(c.advance(time.Hour))
 	must(t, l.retain(c.Now().UnixMilli()))
 	if l.StartOffset() != 2 {
-		t.Fatal("the log begins at", l.StartOffset())
+		t.Fatalf("start offset = %d, want 2", l.StartOffset())
 	}
 	must(t, m.Close())
 }
@@ -203,7 +203,7 @@ func TestProducersOfDeletedRecordsAreKnownAfterAKillAndPowerLoss(t *testing.T) {
 	l.SetHighWatermark(2)
 	must(t, l.retain(c.Now().UnixMilli()))
 	if l.StartOffset() != 1 {
-		t.Fatal("the log begins at", l.StartOffset())
+		t.Fatalf("start offset = %d, want 1", l.StartOffset())
 	}
 	appendPlain(t, l, 1, c.Now().UnixMilli(), "v")
 	must(t, l.checkpoint())

@@ -40,12 +40,12 @@ func TestTheLogOfAnOlderTopicIsSetAside(t *testing.T) {
 		"a topic that is older than it": {now, time.Now().Add(-long)},
 	} {
 		if partDir, err := m.SetAside(tp, at.id, at.created); partDir != "" || err != nil {
-			t.Errorf("%s: moved to %q, %v", what, partDir, err)
+			t.Errorf("%s: SetAside = %q, %v; want the log left in place", what, partDir, err)
 		}
 	}
 	partDir, err := m.SetAside(tp, now, time.Now().Add(long))
 	if err != nil || !strings.HasPrefix(filepath.Base(partDir), "t.") || !strings.HasSuffix(partDir, ".stray-0") {
-		t.Fatalf("moved to %q, %v", partDir, err)
+		t.Fatalf("SetAside = %q, %v; want a directory t.*.stray-0", partDir, err)
 	}
 	if _, err := os.Stat(filepath.Join(partDir, "partition.metadata")); err != nil {
 		t.Error(err)
@@ -72,7 +72,7 @@ func TestAnEmptyLogOfAnotherTopicIsSetAsideHoweverYoung(t *testing.T) {
 	_, err := m.Create(tp0, wire.NewUUID(), nil)
 	must(t, err)
 	if dir, err := m.SetAside(tp0, wire.NewUUID(), time.Now().Add(-time.Hour)); dir == "" || err != nil {
-		t.Errorf("moved to %q, %v", dir, err)
+		t.Errorf("SetAside = %q, %v; want a directory", dir, err)
 	}
 }
 
@@ -93,12 +93,12 @@ func TestATopicIsDeletedWhileItsCopyCanNotBeTakenAway(t *testing.T) {
 	broken.Store(true)
 	must(t, m.Delete(tp0))
 	if !errors.Is(l.Err(), ErrClosed) || list(t, fsys, "/a")["t-0"] || m.Dirs()[1].Err == nil {
-		t.Error(l.Err(), list(t, fsys, "/a"), m.Dirs())
+		t.Errorf("log error = %v, entries of /a = %v, directories = %v; want ErrClosed, no t-0 and /b offline", l.Err(), list(t, fsys, "/a"), m.Dirs())
 	}
 	l, err := m.Create(tp0, wire.UUID{8}, nil)
 	must(t, err)
 	if m.Dirs()[0].Err != nil || l.EndOffset() != 0 {
-		t.Error(m.Dirs(), l.EndOffset())
+		t.Errorf("directories = %v, end offset of the new log = %d; want /a online and 0", m.Dirs(), l.EndOffset())
 	}
 }
 
@@ -109,7 +109,7 @@ func TestATopicIsDeletedWhoseDirectoryHasGone(t *testing.T) {
 	create(t, m, nil)
 	must(t, mem.RemoveAll(part))
 	if err := m.Delete(tp0); err != nil || m.Dirs()[0].Err != nil {
-		t.Error(err, m.Dirs())
+		t.Errorf("Delete = %v, directories = %v; want no error and the directory online", err, m.Dirs())
 	}
 	must(t, m.Close())
 }
@@ -121,6 +121,6 @@ func TestADirectoryInTheWayFailsThePartitionAlone(t *testing.T) {
 	defer m.Close()
 	must(t, mem.Mkdir(part, 0o755))
 	if _, err := m.Create(tp0, wire.UUID{8}, nil); !errors.Is(err, fs.ErrExist) || m.Dirs()[0].Err != nil {
-		t.Error(err, m.Dirs())
+		t.Errorf("Create error = %v, directories = %v; want ErrExist and the directory online", err, m.Dirs())
 	}
 }

@@ -81,7 +81,7 @@ func TestTheExpiryOfAMarkerBelowAnEarlierExpiryIsReported(t *testing.T) {
 	}
 	write("deleted", "-")
 	if write("other", "1"); r.l.Compaction().Expired != 5 {
-		t.Fatal(r.l.Compaction())
+		t.Fatalf("compaction state = %+v, want Expired 5", r.l.Compaction())
 	}
 	wantNoticed(t, r.watchCleaner(func() {
 		for range 3 {
@@ -102,7 +102,7 @@ func TestRetainedTombstonesExpireWithoutAppends(t *testing.T) {
 			r.c.advance(time.Minute)
 		}
 		if got := contents(t, r.l); !strings.HasPrefix(got, "1:deleted=-") {
-			t.Fatal(got)
+			t.Fatalf(`records = %q, want them to begin with the tombstone "1:deleted=-"`, got)
 		}
 		held = false
 		wantNoticed(t, r.watchCleaner(func() { cleanAll(t, r.m) }), "deleted=1", "deleted=-")

@@ -35,7 +35,7 @@ func TestScrubbingRestoresTheTopicID(t *testing.T) {
 		patch(t, r.fs, part+"/"+layout.PartitionFile, func([]byte) []byte { return []byte(text) })
 		r.scrub()
 		if found, err := metafile.ReadTopicID(r.fs, part); found != id {
-			t.Errorf("%q has become %v: %v", text, found, err)
+			t.Errorf("topic id after scrubbing %q = %v, %v; want %v", text, found, err, id)
 		}
 	}
 }

@@ -154,7 +154,7 @@ func TestOnlyARebootKeepsTransactions(t *testing.T) {
 			c.change(t, mem, l.segments.Active().Path())
 			_, loss := restartWithSurvey(t, mem.CrashClone(vfs.KillProcess, nil), "b")
 			if loss.KeptTransactions != c.kept || !loss.MayBeAcknowledged() {
-				t.Fatalf("%+v", loss)
+				t.Fatalf("loss = %+v, want one of possibly acknowledged records, with transactions kept: %t", loss, c.kept)
 			}
 		})
 	}
@@ -240,7 +240,7 @@ func TestANewMountIDIsToldFromANewSuperblock(t *testing.T) {
 		create(t, openSyncingTransactions(t, mountedAs{mem, c.before}, "true", "a"), topicConfig(t))
 		_, loss := restartWithSurvey(t, mountedAs{mem.CrashClone(vfs.KillProcess, nil), c.after}, c.boot)
 		if loss.OnlyNewMount() != c.onlyMount || !strings.Contains(loss.Reason, "mount") {
-			t.Errorf("%+v: %+v", c, loss)
+			t.Errorf("%+v: loss = %+v, want a reason that names the mount, and OnlyNewMount %t", c, loss, c.onlyMount)
 		}
 	}
 }

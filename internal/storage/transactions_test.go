@@ -55,7 +55,7 @@ func TestRetentionSparesWhatComesWhileItDecides(t *testing.T) {
 		mu.Unlock()
 		both.Wait()
 		if start := l.StartOffset(); start > 5 {
-			t.Fatal("a record that had just come is deleted: the log starts at", start)
+			t.Fatalf("start offset = %d, want at most 5, which keeps the new record", start)
 		}
 		must(t, m.Close())
 	}
@@ -68,12 +68,12 @@ func TestAbortedTransactionsGoWithTheirRecords(t *testing.T) {
 	transactional(t, l, 1, 0, 2)
 	mark(t, l, 1, false)
 	if got, err := l.AbortedTransactions(0, 3); err != nil || len(got) != 1 {
-		t.Fatal(got, err)
+		t.Fatalf("aborted transactions = %v, %v; want 1", got, err)
 	}
 	_, err := l.DeleteRecordsTo(3)
 	must(t, err)
 	if got, err := l.AbortedTransactions(0, 3); !errors.Is(err, ErrOffsetOutOfRange) {
-		t.Error("a reader of records that are gone is told of", got, err)
+		t.Errorf("aborted transactions of deleted records = %v, %v; want ErrOffsetOutOfRange", got, err)
 	}
 }
 
@@ -87,7 +87,7 @@ func TestLastStableOffsetIsNotBelowTheStart(t *testing.T) {
 	_, err := l.DeleteRecordsTo(7)
 	must(t, err)
 	if got := l.LastStableOffset(); got != 7 {
-		t.Error(got)
+		t.Errorf("last stable offset = %d, want the start offset 7", got)
 	}
 }
 

@@ -32,17 +32,17 @@ func TestTruncatingOverACorruptBatchFailsThePartitionAlone(t *testing.T) {
 	must(t, f.Close())
 	var damage *CorruptionError
 	if err := l.TruncateTo(7); !errors.As(err, &damage) || damage.Pos != 3*size {
-		t.Error(err)
+		t.Errorf("TruncateTo = %v, want a *CorruptionError at position %d", err, 3*size)
 	}
 	if m.Dirs()[0].Err != nil || l.Err() != nil || l.EndOffset() != 10 {
-		t.Error(m.Dirs(), l.Err(), l.EndOffset())
+		t.Errorf("directories = %v, log error = %v, end offset = %d; want no errors and 10", m.Dirs(), l.Err(), l.EndOffset())
 	}
 	if got := readAll(t, l, 0, 3, 1<<20); len(got) != 3 {
-		t.Error(got)
+		t.Errorf("records before the corrupt batch = %v, want 3", got)
 	}
 	must(t, l.TruncateTo(2)) // what lies before the damage can be cut
 	if l.EndOffset() != 2 {
-		t.Error(l.EndOffset())
+		t.Errorf("end offset after truncation = %d, want 2", l.EndOffset())
 	}
 }
 
@@ -67,7 +67,7 @@ func TestWhatACrashLeftUnsyncedIsSyncedInTime(t *testing.T) {
 	m.Tick(c.advance(time.Minute))
 	m.Tick(c.advance(time.Minute))
 	if l.EndOffset() != 2 || l.FlushedOffset() != 2 || l.RecoveryPoint() != 2 {
-		t.Error("end", l.EndOffset(), "flushed", l.FlushedOffset(), "recovery point", l.RecoveryPoint())
+		t.Errorf("end offset = %d, flushed offset = %d, recovery point = %d; want 2 for each", l.EndOffset(), l.FlushedOffset(), l.RecoveryPoint())
 	}
 }
 
@@ -89,7 +89,7 @@ func TestAFailedRestartTakesTheDirectoryOffline(t *testing.T) {
 	err := l.TruncateTo(50)
 	armed = false
 	if err == nil || m.Dirs()[0].Err == nil || !errors.Is(l.Err(), ErrOffline) {
-		t.Error(err, m.Dirs(), l.Err())
+		t.Errorf("TruncateTo = %v, directories = %v, log error = %v; want an error, the directory offline and ErrOffline", err, m.Dirs(), l.Err())
 	}
 	_ = m.Close()
 }
@@ -149,7 +149,7 @@ func TestATruncationBelowTheStartOutlivesAKill(t *testing.T) {
 	m = open(t, options(t, clone, c))
 	defer m.Close()
 	if l, _ = m.Log(tp0); l.StartOffset() != 30 || l.EndOffset() != 40 {
-		t.Errorf("the log is [%d, %d)", l.StartOffset(), l.EndOffset())
+		t.Errorf("log spans offsets %d to %d, want 30 to 40", l.StartOffset(), l.EndOffset())
 	}
 }
 
@@ -220,10 +220,10 @@ func TestAFollowerTakesMoreThanASegmentAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := l.Append(AppendRequest{Records: bytes.Clone(set), LogAppendTime: -1}); !errors.Is(err, ErrBatchTooLarge) {
-		t.Error("a leader takes it:", err)
+		t.Errorf("leader append above the segment size: error = %v, want ErrBatchTooLarge", err)
 	}
 	if got := readAll(t, l, 0, 5, 1<<20); len(got) != 5 {
-		t.Error(got)
+		t.Errorf("the follower's records = %v, want 5", got)
 	}
 }
 

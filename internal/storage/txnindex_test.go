@@ -49,7 +49,7 @@ func TestACorruptTransactionIndexIsRebuiltWithWhatCameBefore(t *testing.T) {
 			m, l := abortedLater(t, mem, c)
 			want := aborted(t, l)
 			if want != "[{8 2} {9 0}]" {
-				t.Fatal(want)
+				t.Fatalf("aborted transactions before the corruption = %s, want [{8 2} {9 0}]", want)
 			}
 			must(t, m.Close())
 			patch(t, mem, part+"/"+layout.OffsetName(base, layout.TxnIndexSuffix), appendBytes(make([]byte, 16)))
@@ -88,11 +88,11 @@ func TestTheCleanerRebuildsACorruptTransactionIndex(t *testing.T) {
 	l.SetConfig(topicConfig(t, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0", "file.delete.delay.ms", "0"))
 	cleanAll(t, m)
 	if got := readAll(t, l, 7, l.EndOffset(), 1<<20); len(got) != 3 {
-		t.Error(got)
+		t.Errorf("records from offset 7 after compaction = %v, want 3", got)
 	}
 	for _, r := range readAll(t, l, 0, 7, 1<<20) {
 		if r.key == "k" {
-			t.Error("the record of an aborted transaction stays:", r)
+			t.Errorf("the aborted record %v survived compaction, want it removed", r)
 		}
 	}
 }
@@ -111,7 +111,7 @@ func TestATransactionIndexLargerThanItsSegmentAllows(t *testing.T) {
 	defer m.Close()
 	l, _ = m.Log(tp0)
 	if got := aborted(t, l); got != want || m.Dirs()[0].Err != nil {
-		t.Error(got, m.Dirs())
+		t.Errorf("aborted transactions = %s, directories = %v; want %s and the directory online", got, m.Dirs(), want)
 	}
 }
 
@@ -145,14 +145,14 @@ func TestATransactionIndexForgetsWhatWasTruncated(t *testing.T) {
 	mu.Unlock()
 	must(t, l.checkpoint())
 	if l.RecoveryPoint() != 2 || l.EndOffset() != 5 {
-		t.Fatal(l.RecoveryPoint(), l.EndOffset())
+		t.Fatalf("recovery point = %d, end offset = %d; want 2 and 5", l.RecoveryPoint(), l.EndOffset())
 	}
 	must(t, l.TruncateTo(3))     // the marker was not replicated, the new leader has none
 	mark(t, l, 1, false)         // the coordinator's marker again: abort at 3
 	transactional(t, l, 1, 2, 2) // the next transaction, 4 and 5
 	mark(t, l, 1, true)          // is committed at 6
 	if got, _ := l.AbortedTransactions(4, 7); len(got) != 0 {
-		t.Error("before the crash", got)
+		t.Errorf("aborted transactions before the crash = %v, want none", got)
 	}
 	must(t, m.dirs[0].saveHighWatermarks(true))
 	after := mem.CrashClone(vfs.KillProcess, nil)
@@ -189,6 +189,6 @@ func TestASegmentDoesNotTakeOverWhatAnEarlierOneLeft(t *testing.T) {
 	defer m.Close()
 	l, _ = m.Log(tp0)
 	if got := aborted(t, l); got != "[]" {
-		t.Error("a committed transaction counts as aborted:", got)
+		t.Errorf("aborted transactions = %s, want none after a commit", got)
 	}
 }

@@ -61,7 +61,7 @@ func TestAppendsThatWaitForTheDiskShareItsSyncs(t *testing.T) {
 		must(t, err)
 		appendPlain(t, other, 1, 1000, "v")
 		if other.FlushedOffset() != 0 || other.CommitEnd() != 1 {
-			t.Fatal(how, "holds for another topic too")
+			t.Fatalf("%v: another topic's flushed offset = %d, CommitEnd = %d; want 0 and 1", how, other.FlushedOffset(), other.CommitEnd())
 		}
 		const n = 64
 		fsys.gate, fsys.n = make(chan struct{}), 0
@@ -71,11 +71,11 @@ func TestAppendsThatWaitForTheDiskShareItsSyncs(t *testing.T) {
 		}
 		for l.EndOffset() < n {
 			if l.CommitEnd() != 0 {
-				t.Fatal(how, "records count as replicated before the sync:", l.CommitEnd())
+				t.Fatalf("%v: CommitEnd during the appends = %d, want 0 before the sync", how, l.CommitEnd())
 			}
 		}
 		if l.CommitEnd() != 0 {
-			t.Fatal(how, l.CommitEnd())
+			t.Fatalf("%v: CommitEnd before the sync = %d, want 0", how, l.CommitEnd())
 		}
 		close(fsys.gate)
 		writing.Wait()
@@ -95,10 +95,10 @@ func TestARepeatedBatchWaitsForTheSyncOfTheFirst(t *testing.T) {
 	send := func() {
 		info, err := produce(t, l, 1, 0, 0, 1)
 		if err != nil || info.FirstOffset != 0 {
-			t.Error(info, err)
+			t.Errorf("append = %+v, %v; want first offset 0", info, err)
 		}
 		if l.FlushedOffset() != 1 {
-			t.Error("acknowledged before the sync, duplicate:", info.Duplicate)
+			t.Errorf("flushed offset at the acknowledgment = %d, want 1 (duplicate: %t)", l.FlushedOffset(), info.Duplicate)
 		}
 	}
 	var sending sync.WaitGroup

@@ -74,7 +74,7 @@ func TestAnOmittedServerComesFromThePropertiesOrTheEnvironment(t *testing.T) {
 		call := parsed(t, c.line)
 		got := call.Servers(call.Args.Text("bootstrap-server"), map[string]string{"bootstrap.servers": c.property})
 		if got != c.want {
-			t.Errorf("%+v connects to %q", c, got)
+			t.Errorf("%+v: servers = %q, want %q", c, got, c.want)
 		}
 	}
 }
@@ -86,13 +86,13 @@ func TestActionsMayBeWords(t *testing.T) {
 				continue
 			}
 			if a := parsed(t, command.Name+" "+word).Args; !a.Has(word) || len(a.Rest) > 0 {
-				t.Errorf("%s %s is not --%[2]s", command.Name, word)
+				t.Errorf("%s %s: parsed arguments = %+v, want only --%s", command.Name, word, a, word)
 			}
 		}
 	}
 	for _, line := range []string{"kafka-topics delete", "topics --list delete", "topics --list --topic delete"} {
 		if parsed(t, line).Args.Has("delete") {
-			t.Errorf("%s deletes", line)
+			t.Errorf("%q is parsed as --delete, want the word not taken for an action", line)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func TestCommandsAreFoundByTheirScripts(t *testing.T) {
 		}
 	}
 	if Find("nope") != nil {
-		t.Error("nope is found")
+		t.Error(`Find("nope") returned a command, want nil`)
 	}
 	seen := map[string]bool{}
 	for _, c := range Commands() {
@@ -35,13 +35,13 @@ func TestCommandsAreFoundByTheirScripts(t *testing.T) {
 func TestCompletionKnowsOptionsValuesAndFiles(t *testing.T) {
 	c := Find("configs")
 	if got, _ := c.Complete(t.Context(), []string{"--entity-type"}, "b"); !slices.Equal(got, []string{"brokers", "broker-loggers"}) {
-		t.Errorf("%q", got)
+		t.Errorf("completions of --entity-type b = %q, want brokers and broker-loggers", got)
 	}
 	if got, _ := c.Complete(t.Context(), nil, "--entity-t"); len(got) != 1 || !strings.HasPrefix(got[0], "--entity-type\t") {
-		t.Errorf("%q", got)
+		t.Errorf("completions of --entity-t = %q, want only --entity-type with its description", got)
 	}
 	if got, files := c.Complete(t.Context(), []string{"--command-config"}, "c"); got != nil || !files {
-		t.Errorf("%q, %v", got, files)
+		t.Errorf("completions of --command-config = %q, files = %t; want only files", got, files)
 	}
 }
 

@@ -22,7 +22,7 @@ func mustExecute(t *testing.T, line string) string {
 	t.Helper()
 	out, err := execute(t, line)
 	if err != nil {
-		t.Fatalf("%s: %s", line, out)
+		t.Fatalf("command %q failed: %v\n%s", line, err, out)
 	}
 	return out
 }
@@ -51,14 +51,14 @@ func checkConnections(t *testing.T, cases []connection) {
 	for _, want := range cases {
 		call := parsed(t, want.line)
 		if call == nil {
-			t.Errorf("%s is rejected", want.line)
+			t.Errorf("%s is rejected, want it to run", want.line)
 			continue
 		}
 		a := call.Args
 		servers := strings.TrimSpace(a.Text("bootstrap-server") + " " + a.Text("broker-list"))
 		got := connection{want.line, servers, a.Text("command-config")}
 		if got != want {
-			t.Errorf("got %+v, want %+v", got, want)
+			t.Errorf("connection options = %+v, want %+v", got, want)
 		}
 	}
 }
@@ -89,7 +89,7 @@ func TestAProfilesCredentialsGoOnlyToItsOwnAddresses(t *testing.T) {
 		"kafka-topics --list --profile prod",
 	} {
 		if parsed(t, line) != nil {
-			t.Errorf("%s is accepted", line)
+			t.Errorf("%s is accepted, want a usage error", line)
 		}
 	}
 }
@@ -119,10 +119,10 @@ func TestTheDefaultProfileAimsNoDeletion(t *testing.T) {
 func TestASavedProfileIsPrivateAndNotOverwritten(t *testing.T) {
 	file := saveProd(t)
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("%v, %v", info, err)
+		t.Errorf("profile's file info = %+v, %v; want mode 0600", info, err)
 	}
 	if p, err := cli.LoadProfile("prod"); err != nil || !filepath.IsAbs(p.Properties["ssl.truststore.location"]) {
-		t.Errorf("%v, %v", p, err)
+		t.Errorf("loaded profile = %+v, %v; want an absolute path of the trust store", p, err)
 	}
 	for line, want := range map[string]string{
 		"profile save prod --bootstrap-server c:1": "--replace",
@@ -131,12 +131,12 @@ func TestASavedProfileIsPrivateAndNotOverwritten(t *testing.T) {
 		"profile delete prod --replace":            "only for save",
 	} {
 		if out, err := execute(t, line); err == nil || !strings.Contains(out, want) {
-			t.Errorf("%s: %s", line, out)
+			t.Errorf("command %q = %q, %v; want a failure that says %q", line, out, err, want)
 		}
 	}
 	out := mustExecute(t, "profile list") + mustExecute(t, "profile list --output json")
 	if !strings.Contains(out, "prod     admin  a:1,b:1") || strings.Contains(out, "secret") {
-		t.Error(out)
+		t.Errorf("profile list = %q, want prod with its user and servers, and no secret", out)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestEveryClientCommandTakesCommandConfigAndProfile(t *testing.T) {
 		"leader-election --command-config f":        "admin.config",
 	} {
 		if got := parsed(t, line).Args.Text(own); got != "f" {
-			t.Errorf("%s: --%s is %q", line, own, got)
+			t.Errorf(`%s: value of --%s = %q, want "f"`, line, own, got)
 		}
 		if parsed(t, line+" --"+own+" g") != nil {
 			t.Errorf("%s accepts two files", line)

@@ -126,7 +126,7 @@ func onNewCluster(t *testing.T, seed uint64, f func(*client, *random) error) {
 		}
 	})
 	if err != nil || len(h.violations) > 0 {
-		t.Errorf("%v %v\n%s", err, h.violations, h.text(false))
+		t.Errorf("scenario error = %v, violations = %v; want neither\n%s", err, h.violations, h.text(false))
 	}
 }
 

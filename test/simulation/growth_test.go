@@ -85,8 +85,8 @@ func (c comparison) run(t *testing.T) {
 
 		t.Logf("%s: %v, then %v", op.name, small[op.name], large)
 		if excesses := c.excesses(op, small[op.name], large); len(excesses) > 0 {
-			t.Errorf("%s, with %d and with %d %s:\n%s\nwith %d: %v\nwith %d: %v", op.name, c.small, c.large, c.name,
-				strings.Join(excesses, "\n"), c.small, small[op.name].traffic, c.large, large.traffic)
+			t.Errorf("%s: the cost grows too much from %d to %d %s:\n%s\ntraffic with %d: %v\ntraffic with %d: %v",
+				op.name, c.small, c.large, c.name, strings.Join(excesses, "\n"), c.small, small[op.name].traffic, c.large, large.traffic)
 		}
 	})
 }

@@ -64,7 +64,7 @@ func (l largeCluster) run(t *testing.T, f func(site) error) {
 	})
 
 	if err != nil || len(h.violations) > 0 {
-		t.Errorf("%v %v", err, h.violations)
+		t.Errorf("scenario error = %v, violations = %v; want neither", err, h.violations)
 	}
 }
 

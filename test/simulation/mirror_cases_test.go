@@ -35,7 +35,8 @@ func withLinkOf(t *testing.T, flags mirror.Link, properties map[string]string, f
 		link.Link.Topics = strings.Join(mirroredTopics, "|")
 		if !primary.eventually(primary.healthy) || !primary.eventually(primary.createTopics) ||
 			!standby.eventually(standby.healthy) || !standby.command(mirror.CreateCommand, link, mirror.Mirroring) {
-			t.Fatal(primary.w.history.violations, standby.w.history.violations)
+			t.Fatalf("setting up the clusters and their link failed; violations of the primary: %v, of the standby: %v",
+				primary.w.history.violations, standby.w.history.violations)
 		}
 		f(t, primary, standby)
 	})
@@ -66,7 +67,7 @@ func (s site) checkWaits(t *testing.T, reason string) {
 		var links []mirror.LinkStatus
 		s.w.must(command.Call(s.ctx, s.toController, mirror.StatusCommand, mirror.Request{Link: mirror.Link{Name: "link"}}, &links))
 		if status = fmt.Sprintf("%+v", links); strings.Contains(status, "Stopped:true") {
-			t.Fatal(status)
+			t.Fatalf("link status = %s, want it waiting and not stopped", status)
 		} else if strings.Contains(status, reason) {
 			waited++
 		}
@@ -92,7 +93,7 @@ func TestALinkWaitsWhileTheHighWatermarkOfItsSourceIsBehind(t *testing.T) {
 				standby.checkWaits(t, fmt.Sprint("high watermark is ", committed))
 				primary.w.startUp(replicas[1:]...)
 				if !primary.eventually(primary.healthy) || !standby.command(mirror.PromoteCommand, mirror.Request{Quiet: time.Second}, mirror.Finished) {
-					t.Error(primary.w.history.violations, standby.w.history.violations)
+					t.Errorf("the promotion did not finish; violations of the primary: %v, of the standby: %v", primary.w.history.violations, standby.w.history.violations)
 				}
 			})
 		})
@@ -114,7 +115,7 @@ func TestAFailbackWaitsWhileTheHighWatermarkOfItsSourceIsBehind(t *testing.T) {
 				end := func() int64 { return primary.fetch(p.partitionID, 0, readUncommitted).HighWatermark }
 				primary.write(p, 5, time.Second)
 				if !standby.command(mirror.PromoteCommand, mirror.Request{Quiet: time.Second}, mirror.Finished) {
-					t.Fatal(standby.w.history.violations)
+					t.Fatalf("the promotion did not finish; violations of the standby: %v", standby.w.history.violations)
 				}
 				copied := end()
 				primary.write(p, c.uncopied, time.Second)
@@ -126,7 +127,7 @@ func TestAFailbackWaitsWhileTheHighWatermarkOfItsSourceIsBehind(t *testing.T) {
 				if !primary.eventually(func() error {
 					return command.Call(primary.ctx, primary.toController, mirror.CreateCommand, back, new([]mirror.LinkStatus))
 				}) {
-					t.Fatal(primary.w.history.violations)
+					t.Fatalf("creating the reverse link failed; violations of the primary: %v", primary.w.history.violations)
 				}
 				reason := fmt.Sprint("high watermark is ", committed)
 				if written > copied { // the fetch is out of range, and a new leader lists no offset yet
@@ -138,7 +139,7 @@ func TestAFailbackWaitsWhileTheHighWatermarkOfItsSourceIsBehind(t *testing.T) {
 				}
 				standby.w.startUp(replicas[1:]...)
 				if !standby.eventually(standby.healthy) || !primary.command(mirror.PromoteCommand, mirror.Request{Quiet: time.Second}, mirror.Finished) {
-					t.Fatal(primary.w.history.violations, standby.w.history.violations)
+					t.Fatalf("the failback did not finish; violations of the primary: %v, of the standby: %v", primary.w.history.violations, standby.w.history.violations)
 				}
 				if now := end(); now != copied+1 { // the promotion appends a marker
 					t.Errorf("the log ends at %d, want %d", now, copied+1)

@@ -86,7 +86,7 @@ func buildInstrumented(t *testing.T) string {
 	must(err)
 	must(os.WriteFile(overlay, data, 0o644))
 	if out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", binary).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("building the mutant failed: %v\n%s", err, out)
 	}
 	return binary
 }

@@ -126,7 +126,7 @@ func onDistantCluster(t *testing.T, roundTrip time.Duration, inFlight string, f 
 		}
 	})
 	if err != nil || len(h.violations) > 0 {
-		t.Errorf("%v %v\n%s", err, h.violations, h.text(false))
+		t.Errorf("scenario error = %v, violations = %v; want neither\n%s", err, h.violations, h.text(false))
 	}
 }
 

@@ -42,7 +42,7 @@ func setting[T any](t *testing.T, name string, fallback T, parse func(string) (T
 	}
 	value, err := parse(text)
 	if err != nil {
-		t.Fatalf("%s: %v", name, err)
+		t.Fatalf("invalid environment variable %s: %v", name, err)
 	}
 	return value
 }

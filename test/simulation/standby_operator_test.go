@@ -147,7 +147,7 @@ func TestChangesBetweenTheStepsOfAStandby(t *testing.T) {
 func TestAPauseDuringASyncDoesNotLoseTheSource(t *testing.T) {
 	outcome := rehearsal{539035198, []string{"write primary refunds", "pause standby", "grant primary", "drill"}}.run(t)
 	if outcome.rule != "" || strings.Contains(outcome.printed, "If the source is lost") {
-		t.Errorf("%s\n%s", outcome.detail, outcome.transcript)
+		t.Errorf("violated rule = %q (%s), want none, and no advice on a lost source:\n%s", outcome.rule, outcome.detail, outcome.transcript)
 	}
 }
 

@@ -322,11 +322,12 @@ func withDistantLink(t *testing.T, rateLimit int64, script func(primary, standby
 			return err
 		})
 		if !ready {
-			t.Fatal(primary.w.history.violations, standby.w.history.violations)
+			t.Fatalf("setting up the clusters and their link failed; violations of the primary: %v, of the standby: %v",
+				primary.w.history.violations, standby.w.history.violations)
 		}
 
 		if err := script(primary, standby); err != nil {
-			t.Error(err, standby.w.history.violations)
+			t.Errorf("the script failed: %v; violations of the standby: %v", err, standby.w.history.violations)
 		}
 	})
 }

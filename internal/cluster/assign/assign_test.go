@@ -19,7 +19,7 @@ func TestReplicasAreSpreadAsKafkaSpreadsThem(t *testing.T) {
 	}
 	want := "[[0 1 2] [1 2 3] [2 3 4] [3 4 0] [4 0 1] [0 2 3] [1 3 4] [2 4 0] [3 0 1] [4 1 2]]"
 	if fmt.Sprint(got) != want {
-		t.Errorf("got  %v\nwant %s", got, want)
+		t.Errorf("replica assignment = %v, want %s", got, want)
 	}
 }
 
@@ -31,7 +31,7 @@ func TestReplicasOfAPartitionAreInDifferentRacks(t *testing.T) {
 	}
 	want := "[[0 3 1] [3 1 5] [1 5 4] [5 4 2] [4 2 0] [2 0 3] [0 4 2]]"
 	if fmt.Sprint(got) != want {
-		t.Errorf("got  %v\nwant %s", got, want)
+		t.Errorf("replica assignment = %v, want %s", got, want)
 	}
 }
 
@@ -81,7 +81,7 @@ func TestGrowthCarriesOnThePattern(t *testing.T) {
 	start := StartForGrowth(three, 20)
 	got, err := Replicas(three, Placement{Partitions: 2, ReplicationFactor: 1, FirstPartition: 2, Start: start, Shift: start})
 	if err != nil || fmt.Sprint(got) != "[[10] [20]]" {
-		t.Errorf("got %v, %v", got, err)
+		t.Errorf("replicas of the new partitions = %v, %v; want [[10] [20]]", got, err)
 	}
 	if start := StartForGrowth(three, 99); start != 0 {
 		t.Errorf("a first replica above every live broker starts at %d", start)
@@ -99,7 +99,7 @@ func TestImpossiblePlacementsAreRejected(t *testing.T) {
 		{Placement{Partitions: 1, ReplicationFactor: 2}, wire.InvalidReplicationFactor},
 	} {
 		if _, err := Replicas(one, c.p); !errors.Is(err, c.want) {
-			t.Errorf("%+v: %v, want %v", c.p, err, c.want)
+			t.Errorf("placement %+v: error = %v, want %v", c.p, err, c.want)
 		}
 	}
 }
@@ -108,6 +108,6 @@ func TestAbsentBrokersComeLastAndTakeTurnsInTheMissingRacks(t *testing.T) {
 	got := [][]int32{{1, 2}, {2, 1}, {1, 2}}
 	AddAbsent(got, []BrokerRack{{1, "a"}, {2, "b"}}, []BrokerRack{{3, "c"}, {4, "c"}, {5, "a"}}, 3)
 	if want := [][]int32{{1, 2, 3}, {2, 1, 4}, {1, 2, 3}}; !slices.EqualFunc(got, want, slices.Equal) {
-		t.Errorf("got %v, want %v", got, want)
+		t.Errorf("replicas with the absent brokers = %v, want %v", got, want)
 	}
 }

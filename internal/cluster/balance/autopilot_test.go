@@ -16,7 +16,7 @@ func TestAutopilotPromisesOnlyRebuildsThatArePossible(t *testing.T) {
 		c := &Cluster{Brokers: []Broker{{ID: 1, Alive: true}, {ID: 2, Alive: true}, {ID: 3}}, Partitions: partitions}
 		var a Autopilot
 		if got := a.Decide(time.Unix(0, 0), c, time.Minute).Waiting; got != "broker 3 is missing; "+want {
-			t.Errorf("got %q, want %q", got, want)
+			t.Errorf(`reason to wait = %q, want %q after "broker 3 is missing; "`, got, want)
 		}
 	}
 }

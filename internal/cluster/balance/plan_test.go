@@ -257,7 +257,7 @@ func TestRemovalCopiesOnlyTheBrokersReplicas(t *testing.T) {
 		}
 		c.apply(plan)
 		if after, _ := c.counts(); after[""][gone] != 0 {
-			t.Errorf("replicas: %v", after[""])
+			t.Errorf("replicas by broker = %v, want none on the removed broker %d", after[""], gone)
 		}
 		checkSettled(t, c, g)
 	})
@@ -276,7 +276,7 @@ func TestReplicationFactorChangesWithoutOtherMoves(t *testing.T) {
 		c.apply(plan)
 		for _, p := range c.Partitions {
 			if p.Topic == "t000001" && len(p.Replicas) != factor {
-				t.Errorf("%v is on %v", p.TopicPartition, p.Replicas)
+				t.Errorf("replicas of %v = %v, want %d of them", p.TopicPartition, p.Replicas, factor)
 			}
 		}
 	})
@@ -316,7 +316,7 @@ func TestImpossibleMovesNameThePartitionAndTheReason(t *testing.T) {
 		change(c)
 		plan := NewPlan(c, g)
 		if err := Check(c, g, &plan); err == nil || !strings.Contains(err.Error(), "t-0: ") || !strings.Contains(err.Error(), want) || !plan.Empty() {
-			t.Errorf("want %q, got %v and %+v", want, err, plan.Moves)
+			t.Errorf("Check = %v with the moves %+v, want %q for t-0 and no moves", err, plan.Moves, want)
 		}
 	}
 }
@@ -364,7 +364,7 @@ func TestBytesAreEvenedOutBySwaps(t *testing.T) {
 	}
 	plan := NewPlan(c, Goal{Balance: true})
 	if c.apply(plan); plan.Copies != 4 || plan.Bytes != 22*gib {
-		t.Errorf("plan: %+v", plan)
+		t.Errorf("plan = %+v, want 4 copies of 22 GiB in all", plan)
 	}
 	checkSettled(t, c, Goal{Balance: true})
 }
@@ -427,7 +427,7 @@ func TestPlaceEvensOutSmallTopics(t *testing.T) {
 	}
 	for _, b := range brokers {
 		if b.Replicas != 8 || b.Leaders < 3 || b.Leaders > 5 {
-			t.Fatalf("loads: %+v", brokers)
+			t.Fatalf("loads = %+v, want 8 replicas and 3 to 5 leaders on each broker", brokers)
 		}
 	}
 }
@@ -438,7 +438,7 @@ func TestAutopilotWaitsForTheGracePeriodAndOutages(t *testing.T) {
 	expect := func(minute int, want Goal) {
 		t.Helper()
 		if d := a.Decide(start.Add(time.Duration(minute)*time.Minute), c, 10*time.Minute); !reflect.DeepEqual(d.Goal, want) {
-			t.Errorf("minute %d: %+v", minute, d)
+			t.Errorf("decision at minute %d = %+v, want the goal %+v", minute, d, want)
 		}
 	}
 	expect(0, Goal{})
@@ -488,7 +488,7 @@ func TestALowerReplicationFactorDropsOfflineReplicas(t *testing.T) {
 		goal := Goal{Factors: map[string]int{"t": 2}, Balance: !dead}
 		plan := NewPlan(c, goal)
 		if err := Check(c, goal, &plan); err != nil || len(plan.Moves) != 3 || slices.ContainsFunc(plan.Moves, func(m Move) bool { return slices.Contains(m.To, 2) }) {
-			t.Errorf("dead %t: %v, %+v", dead, err, plan)
+			t.Errorf("dead %t: Check = %v for the plan %+v, want 3 valid moves that drop broker 2", dead, err, plan)
 		}
 		goal.Remove = []int32{1} // the offline replica would have to stay
 		if plan = NewPlan(c, goal); Check(c, goal, &plan) == nil || !plan.Empty() {

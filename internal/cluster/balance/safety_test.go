@@ -66,7 +66,7 @@ func TestRebalanceGivesEachPartitionTheBestToleranceOfALostRack(t *testing.T) {
 		c.apply(NewPlan(c, g))
 		for _, p := range c.Partitions {
 			if excess(p) > 0 {
-				t.Errorf("%v is on %v", p.TopicPartition, p.Replicas)
+				t.Errorf("replicas of %v = %v, want no avoidable excess in one rack", p.TopicPartition, p.Replicas)
 			}
 		}
 		checkSettled(t, c, g)
@@ -101,7 +101,7 @@ func TestRequiredMovesLowerNoToleranceOfALostRackNeedlessly(t *testing.T) {
 				limit = max(limit, c.mostInARack(m.From))
 			}
 			if c.mostInARack(m.To) > limit || len(Without(Without(m.To, m.From), candidates)) > 0 {
-				t.Errorf("goal %+v: %+v", g, m)
+				t.Errorf("goal %+v: move = %+v, want at most %d replicas in a rack, and new ones only on %v", g, m, limit, candidates)
 			}
 		}
 		c.apply(plan)
@@ -161,7 +161,7 @@ func TestNoPlanOverfillsAFileSystem(t *testing.T) {
 func TestPlaceEvensOutRacks(t *testing.T) {
 	brokers := []Load{{ID: 0, Rack: "a"}, {ID: 1, Rack: "a"}, {ID: 2, Rack: "a"}, {ID: 3, Rack: "b"}, {ID: 4, Rack: "b"}}
 	if replicas := Place(brokers, [][]int32{{0, 3, 1, 2}})[0]; !slices.Contains(replicas, 3) || !slices.Contains(replicas, 4) {
-		t.Errorf("replicas %v", replicas)
+		t.Errorf("placed replicas = %v, want both brokers of rack b, 3 and 4", replicas)
 	}
 }
 
@@ -172,11 +172,11 @@ func TestAutopilotRebuildsAFailedDirectoryAfterTheGracePeriod(t *testing.T) {
 	c.Brokers[1].Dirs = []Dir{{Path: "0"}, {Path: "1", Offline: true}}
 	c.Partitions[0].Offline, c.Partitions[1].Offline = []int32{1}, []int32{1}
 	if d := a.Decide(start, c, time.Minute); !d.Goal.IsZero() || d.Recheck != time.Minute {
-		t.Errorf("at first: %+v", d)
+		t.Errorf("first decision = %+v, want no goal and a recheck in a minute", d)
 	}
 	plan := NewPlan(c, a.Decide(start.Add(time.Minute), c, time.Minute).Goal)
 	if len(plan.Moves) != 1 || slices.Contains(plan.Moves[0].To, 1) || !strings.Contains(fmt.Sprint(plan.Blocked), "restart broker 1") {
-		t.Errorf("plan: %+v", plan)
+		t.Errorf(`plan = %+v, want one move off broker 1, and the rest blocked with "restart broker 1"`, plan)
 	}
 }
 
@@ -190,7 +190,7 @@ func TestARebuildKeepsEachPartitionsToleranceOfALostRack(t *testing.T) {
 		plan := NewPlan(c, Goal{Rebuild: []int32{id}, Balance: r.IntN(2) == 0})
 		for _, m := range plan.Moves {
 			if c.mostInARack(m.To) > c.mostInARack(m.From) {
-				t.Errorf("%+v", m)
+				t.Errorf("move %+v puts %d replicas in one rack, want at most %d", m, c.mostInARack(m.To), c.mostInARack(m.From))
 			}
 			c.Partition(m.TopicPartition()).Replicas = m.To
 		}
@@ -214,7 +214,7 @@ func TestRebuildsOnTheSameBrokerStopAtTheDiskLimit(t *testing.T) {
 	c.Partitions[0].Logs = []Log{{Broker: 1, Dir: "0"}} // its rebuild has just begun
 	plan := NewPlan(c, Goal{Rebuild: []int32{1}, Requested: &Goal{}})
 	if len(plan.LogMoves) != 1 || len(plan.Blocked) != 1 || !strings.Contains(plan.Blocked[0].Reason, "lack the space") {
-		t.Errorf("plan: %+v", plan)
+		t.Errorf("plan = %+v, want one log move, and one blocked for lack of space", plan)
 	}
 }
 
@@ -223,6 +223,6 @@ func TestARemovalKeepsARackWhoseOtherBrokerHasAFailedDirectory(t *testing.T) {
 	c.add("t", 1, []int32{0, 1, 2})
 	c.Brokers[5].Dirs = []Dir{{Path: "0"}, {Path: "1", Offline: true}}
 	if plan := NewPlan(c, Goal{Remove: []int32{2}}); len(plan.Moves) != 1 || c.racksOf(plan.Moves[0].To) != 3 {
-		t.Errorf("plan: %+v", plan)
+		t.Errorf("plan = %+v, want one move that keeps 3 racks", plan)
 	}
 }

@@ -117,7 +117,7 @@ func TestNobodyIsElectedBetweenTheExpiryAndElect(t *testing.T) {
 				c.Elect()
 				synctest.Wait()
 				if !c.IsActive() {
-					t.Error("nobody is elected")
+					t.Error("the controller is inactive after Elect, want it active")
 				}
 			})
 		})

@@ -70,7 +70,7 @@ func TestRequestsKeepTheirOrderAndAreRepeatedEach100ms(t *testing.T) {
 		wait(time.Second)
 		term.end()
 		if want := []string{"lead1@0", "lead1@100", "lead1@200", "update2@200", "stop3@200"}; !slices.Equal(r.calls, want) {
-			t.Errorf("%v, want %v", r.calls, want)
+			t.Errorf("requests sent = %v, want %v", r.calls, want)
 		}
 	})
 }
@@ -93,7 +93,7 @@ func TestDisconnectDropsQueuedRequests(t *testing.T) {
 		synctest.Wait()
 		term.end()
 		if want := []string{"update0@0", "update9@0"}; !slices.Equal(r.calls, want) {
-			t.Errorf("%v, want %v", r.calls, want)
+			t.Errorf("requests sent = %v, want %v", r.calls, want)
 		}
 	})
 }
@@ -112,7 +112,7 @@ func TestDeliveredWaitsForResponses(t *testing.T) {
 		tm.send(core.Send{Broker: 2, Request: &kmsg.LeaderAndISRRequest{}})
 		<-s.delivered()
 		if waited := time.Since(began); waited != 2*retryAfter {
-			t.Errorf("it waited %v", waited)
+			t.Errorf("wait for delivery = %v, want %v", waited, 2*retryAfter)
 		}
 		r.mu.Lock()
 		r.hang = true

@@ -67,7 +67,7 @@ func TestRejectedReadIsNotAMissingNode(t *testing.T) {
 		results, err := readAll(t.Context(), c, []core.Read{{Kind: core.ReadData, Path: znode.BrokerPath(1), Watch: true}})
 		c.Close()
 		if own := code == jute.ErrNoNode || code == jute.ErrNoAuth; own && (err != nil || results[0].Err != code) || !own && !errors.Is(err, code) {
-			t.Errorf("%v: %+v, %v", code, results, err)
+			t.Errorf("readAll with the reply %v = %+v, %v; want ErrNoNode and ErrNoAuth to fail the read, and other codes the call", code, results, err)
 		}
 	}
 }

@@ -121,7 +121,7 @@ func TestUnitsThatFailDoNotKeepTheOthersFromBeingDone(t *testing.T) {
 		}
 		got, moved, err := w.write(t.Context(), units)
 		if err != nil || moved {
-			t.Fatal(moved, err)
+			t.Fatalf("write: epoch moved = %t, error = %v; want neither", moved, err)
 		}
 		for i := range got {
 			if got[i] != want[i] {
@@ -139,10 +139,10 @@ func TestNothingIsWrittenOnceTheEpochHasMoved(t *testing.T) {
 	w := writer{zk: c, maxOps: 2, maxBytes: 1 << 20}
 	_, moved, err := w.write(t.Context(), []core.Unit{{create("/a")}, {create("/b")}, {create("/c")}})
 	if err != nil || !moved {
-		t.Fatalf("moved %t, %v", moved, err)
+		t.Fatalf("write: epoch moved = %t, %v; want true", moved, err)
 	}
 	if names, _, err := c.Children(t.Context(), "/"); err != nil || len(names) != 2 { // controller_epoch, zookeeper
-		t.Errorf("%v, %v", names, err)
+		t.Errorf("children of the root = %v, %v; want only controller_epoch and zookeeper", names, err)
 	}
 }
 
@@ -159,7 +159,7 @@ func TestALargeWriteIsEncodedOneWindowAtATime(t *testing.T) {
 	// Without /controller_epoch, the first response ends the write.
 	_, moved, err := w.write(t.Context(), slices.Repeat([]core.Unit{{op}}, count))
 	if err != nil || !moved {
-		t.Fatalf("moved %t, %v", moved, err)
+		t.Fatalf("write: epoch moved = %t, %v; want true", moved, err)
 	}
 	t.Logf("%d of %d bytes were encoded before the first response", encoded, count*size)
 	if encoded < 1<<20 || encoded > 2<<20 {
@@ -176,11 +176,11 @@ func TestWindowsStayInOrderWhenConnectionsBreak(t *testing.T) {
 	w := writer{zk: c, maxOps: 1, maxBytes: 100}
 	results, moved, err := w.write(t.Context(), units)
 	if err != nil || moved {
-		t.Fatal(moved, err)
+		t.Fatalf("write: epoch moved = %t, error = %v; want neither", moved, err)
 	}
 	for i, r := range results {
 		if r.Err != jute.OK && r.Err != jute.ErrNodeExists {
-			t.Errorf("unit %d: %v", i, r.Err)
+			t.Errorf("result of unit %d = %v, want OK or ErrNodeExists", i, r.Err)
 		}
 	}
 	last, err := readAll(t.Context(), c, []core.Read{{Kind: core.ReadData, Path: units[len(units)-1][0].Path}})
@@ -195,7 +195,7 @@ func TestAUnitThatIsTooLargeFailsAlone(t *testing.T) {
 	w := writer{zk: c, maxOps: 100, maxBytes: 64 << 20}
 	got, _, err := w.write(t.Context(), []core.Unit{{create("/a")}, {huge}, {create("/b")}})
 	if err != nil || got[0].Err != jute.OK || got[1].Err == jute.OK || got[2].Err != jute.OK {
-		t.Fatalf("%+v, %v", got, err)
+		t.Fatalf("unit results = %+v, %v; want only the second to fail", got, err)
 	}
 }
 
@@ -224,11 +224,11 @@ func TestConnectionsThatBreakSoonCarryEverythingOut(t *testing.T) {
 	w := writer{zk: c, maxOps: 1, maxBytes: 1 << 20}
 	results, moved, err := w.write(t.Context(), units)
 	if err != nil || moved {
-		t.Fatal(moved, err)
+		t.Fatalf("write: epoch moved = %t, error = %v; want neither", moved, err)
 	}
 	for i, r := range results {
 		if r.Err != jute.OK && r.Err != jute.ErrNodeExists { // the response to the first try was lost
-			t.Errorf("unit %d: %v", i, r.Err)
+			t.Errorf("result of unit %d = %v, want OK or ErrNodeExists", i, r.Err)
 		}
 	}
 }

@@ -16,7 +16,7 @@ func TestSecuredBrokerDoesNotStartWithAMalformedConfig(t *testing.T) {
 			h.must(err)
 			_, err = Open(h.Context(), Options{ZooKeeper: h.zk, Logger: slog.New(slog.DiscardHandler), BrokerID: 1, Config: config.NewDynamic(static)})
 			if (err == nil) != starts {
-				h.Errorf("%s: got %v", listeners, err)
+				h.Errorf("listeners %s: Open error = %v, want a start: %t", listeners, err, starts)
 			}
 		})
 	}

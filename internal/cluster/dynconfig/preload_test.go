@@ -21,7 +21,7 @@ func TestAPreloadedContextRepeatsNoRead(t *testing.T) {
 		ctx := s.Preload(h.Context(), lookups)
 		for _, l := range lookups {
 			if _, exists, err := s.Exists(ctx, l.path); err != nil || exists != (l.path == znode.Topics) {
-				h.Fatalf("%s: exists = %t, error %v", l.path, exists, err)
+				h.Fatalf("%s exists = %t, %v; want %t", l.path, exists, err, l.path == znode.Topics)
 			}
 			_, err := s.Children(ctx, znode.Topics)
 			h.must(err)

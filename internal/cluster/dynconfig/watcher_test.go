@@ -172,10 +172,10 @@ func TestChangesMissedDuringAPartitionAreApplied(t *testing.T) {
 			advance(0)
 			h.wantRetention("t", 77)
 			if held[user] != 0 || held[client] != 1 || !h.w.Confirm(h.Context()) {
-				h.Errorf("after the partition: %v", held)
+				h.Errorf("configs held after the partition = %v, want none of the user and 1 of the client, confirmed", held)
 			}
 			if h.logged("entity=topics/t key=retention.ms old=5 new=77") != 1 || h.logged("SCRAM-SHA-256") != 1 || h.logged("secret") > 0 {
-				h.Errorf("logged:\n%s", h.log.String())
+				h.Errorf("log = %q, want the retention and SCRAM changes once each, and no secret", h.log.String())
 			}
 		})
 	}
@@ -219,7 +219,7 @@ func TestConcurrentUpdatesAllTakeEffect(t *testing.T) {
 		}
 		updates.Wait()
 		if c, err := store.Config(h.Context(), e); len(c.Props) != 20 {
-			h.Errorf("%v, %v", c.Props, err)
+			h.Errorf("properties after concurrent updates = %v, %v; want 20", c.Props, err)
 		}
 		empty := func(Config) (map[string]string, error) { return nil, nil }
 		h.must(store.UpdateConfig(h.Context(), e, empty))

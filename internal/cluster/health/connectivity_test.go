@@ -23,7 +23,7 @@ func TestOnlyEvidenceFromPeersExcludesABroker(t *testing.T) {
 		"listed after the exclusion":  {Excluded, []reply{listsUs, noReply}, false, Disconnected},
 	} {
 		if got := c.before.next(c.replies, c.tlsCutsOff); got != c.want {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
+			t.Errorf("%s: next state = %v, want %v", name, got, c.want)
 		}
 	}
 }

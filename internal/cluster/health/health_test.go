@@ -131,7 +131,7 @@ func TestDiskReportsErrorsAndHangs(t *testing.T) {
 		hook = func() error { return errno }
 		f.WriteAt([]byte{1}, 0)
 		if h := after(1); (h.Failed["t-0"] != "") != reported {
-			t.Errorf("after %v: %+v", errno, h)
+			t.Errorf("disk health after %v = %+v, want t-0 reported as failed: %t", errno, h, reported)
 		}
 		if h := after(errorHoldTicks); h.Failed != nil {
 			t.Errorf("%v is still reported: %+v", errno, h)
@@ -145,7 +145,7 @@ func TestDiskReportsErrorsAndHangs(t *testing.T) {
 		t.Errorf("just below the threshold: %+v", h)
 	}
 	if h := after(1); h.DiskFault == "" {
-		t.Errorf("at the threshold: %+v", h)
+		t.Errorf("disk health at the threshold = %+v, want a fault", h)
 	}
 	close(release)
 	<-done

@@ -52,7 +52,7 @@ func TestALossIsSharedAcknowledgedAndPruned(t *testing.T) {
 	must(other.Sync(t.Context()))
 	problems := other.Problems(time.Now(), always)
 	if len(problems) != 2 || !strings.Contains(problems[0].Cause, "and 991 more") || !strings.Contains(problems[1].Cause, "a later reason") {
-		t.Fatalf("problems: %+v", problems)
+		t.Fatalf(`problems = %+v, want two, with "and 991 more" and "a later reason"`, problems)
 	}
 	if _, ok := other.Of(small, wire.NewUUID()); ok {
 		t.Error("the loss applies to a later topic of the same name")
@@ -108,7 +108,7 @@ func TestAReportSaysWhetherTransactionsSurvived(t *testing.T) {
 		l.Note(orders, wire.UUID{}, 2, Cause{Reason: "a reboot", SparesTransactions: true})
 		cause := l.Problems(time.Now(), func(entry znode.Loss) bool { return entry.Topic == "orders" })[0].Cause
 		if !strings.Contains(cause, "may have lost acknowledged records") || strings.Contains(cause, "are intact") != intact {
-			t.Errorf("after corruption in %v: %s", worse, cause)
+			t.Errorf("cause after corruption in %v = %q, want a possible loss, and transactions called intact: %t", worse, cause, intact)
 		}
 	}
 }

@@ -19,7 +19,7 @@ func TestAStartupMarkerVouchesOnlyForWhatItKnows(t *testing.T) {
 	} {
 		marker := parseStartupMarker(c.text, c.rebooted)
 		if marker.vouchesFor("orders-0") != c.vouches || marker.intact != c.intact {
-			t.Errorf("%s: %+v", c.name, marker)
+			t.Errorf("%s: marker = %+v, want vouching for orders-0: %t, intact: %t", c.name, marker, c.vouches, c.intact)
 		}
 	}
 }

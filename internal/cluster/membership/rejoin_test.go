@@ -151,7 +151,7 @@ func TestARestartKeepsAShortenedLogInTheFormerISR(t *testing.T) {
 			t.Fatalf("%s: the log is not listed as lost", when)
 		}
 		if s := b.state(); slices.Contains(s.FormerISR, 1) != counts {
-			t.Fatalf("%s: the state is %+v", when, s)
+			t.Fatalf("%s: state = %+v, want broker 1 in the former ISR: %t", when, s, counts)
 		}
 	}
 	check("after the power loss", true)
@@ -185,7 +185,7 @@ func TestARestartBeforeTheElectionInventsNoLoss(t *testing.T) {
 				b.logs.Tick(time.Now())
 				s := b.state()
 				if !slices.Contains(s.Unverified, 1) || slices.Contains(s.Lossless, 1) != c.lossless {
-					t.Fatalf("%s: the state is %+v", when, s)
+					t.Fatalf("%s: state = %+v, want broker 1 unverified, and lossless: %t", when, s, c.lossless)
 				}
 				if slices.Contains(s.Fsynced, 1) != c.lossless {
 					t.Fatalf("%s: the fsynced replicas are %v", when, s.Fsynced)
@@ -232,7 +232,7 @@ func TestMoreThanARebootIsNoProofOfFsync(t *testing.T) {
 				b.start()
 				b.logs.Tick(time.Now())
 				if s := b.state(); !slices.Contains(s.Unverified, 1) || len(s.Fsynced) > 0 {
-					t.Fatalf("%s: the state is %+v", when, s)
+					t.Fatalf("%s: state = %+v, want broker 1 unverified and none fsynced", when, s)
 				}
 			}
 			check("at first")

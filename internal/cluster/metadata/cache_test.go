@@ -41,17 +41,17 @@ func TestBrokersAndControllerReplaceWhatWasKnown(t *testing.T) {
 	c.Update(update(2, brokers(2, 1)))
 	cl := c.Cluster()
 	if cl.ControllerID != 2 || len(cl.Brokers) != 2 || cl.Brokers[0].ID != 1 {
-		t.Fatalf("got %+v", cl)
+		t.Fatalf("cluster = %+v, want controller 2 and brokers 1 and 2 in order", cl)
 	}
 	if e := cl.Endpoint(2, "INSIDE"); e == nil || e.Port != 9102 {
-		t.Fatalf("got %+v", e)
+		t.Fatalf("INSIDE endpoint of broker 2 = %+v, want port 9102", e)
 	}
 	if cl.Endpoint(2, "NONE") != nil || cl.Endpoint(3, "INSIDE") != nil {
 		t.Fatal("an address out of nowhere")
 	}
 	c.Update(update(-5, brokers(3)))
 	if cl := c.Cluster(); cl.ControllerID != -1 || len(cl.Brokers) != 1 || cl.Broker(3) == nil || cl.Broker(2) != nil {
-		t.Fatalf("got %+v", cl)
+		t.Fatalf("cluster = %+v, want controller -1 and only broker 3", cl)
 	}
 }
 
@@ -65,14 +65,14 @@ func TestPartitionsMergeAndAreRemovedByLeaderMinus2(t *testing.T) {
 	}
 	now := c.TopicByID(id)
 	if len(now.Partitions) != 3 || now.Partition(2).Leader != NoLeader || now.Partition(1).Index != 1 || now.Partition(3) != nil || now.Partition(-1) != nil {
-		t.Fatalf("got %+v", now)
+		t.Fatalf("merged topic = %+v, want partitions 0 to 2, the last without a leader", now)
 	}
 	if c.Update(update(1, brokers(1))); c.Topic("t") != now {
 		t.Fatal("an update that names no topic touched one")
 	}
 	removed, _ := c.Update(update(1, brokers(1), topicState("t", id, part(0, LeaderDuringDelete))))
 	if len(removed) != 1 || removed[0] != (wire.TopicPartition{Topic: "t"}) || c.Partition("t", 0) != nil || c.Partition("t", 1) == nil {
-		t.Fatalf("removed %v", removed)
+		t.Fatalf("removed partitions = %v, want t-0 removed and t-1 kept", removed)
 	}
 	c.Update(update(1, brokers(1), topicState("t", id, part(1, LeaderDuringDelete), part(2, LeaderDuringDelete))))
 	if c.Topic("t") != nil || c.TopicByID(id) != nil || len(c.Topics()) != 0 {
@@ -149,14 +149,14 @@ func TestEveryVersionOfUpdateMetadata(t *testing.T) {
 				t.Fatal("the partition is missing")
 			}
 			if e := c.Cluster().Endpoint(1, "PLAINTEXT"); e == nil || e.Port != 9001 {
-				t.Fatalf("got %+v", e)
+				t.Fatalf("PLAINTEXT endpoint = %+v, want port 9001", e)
 			}
 			name := "INSIDE"
 			if v < 3 {
 				name = "SASL_PLAINTEXT"
 			}
 			if e := c.Cluster().Endpoint(1, name); v > 0 && (e == nil || e.Port != 9101) {
-				t.Fatalf("got %+v", e)
+				t.Fatalf("%s endpoint = %+v, want port 9101", name, e)
 			}
 		})
 	}
@@ -178,7 +178,7 @@ func TestWaitersSeeTheUpdateTheyWaitFor(t *testing.T) {
 		}
 		c.Update(update(1, nil, topicState("t", wire.UUID{}, part(0, 1))))
 		if !<-got {
-			t.Fatal("the wait failed")
+			t.Fatal("the wait returned false after the awaited update, want true")
 		}
 		expired := make(chan struct{})
 		time.AfterFunc(time.Second, func() { close(expired) })

@@ -98,7 +98,7 @@ var drain = Intent{Goal: balance.Goal{Remove: []int32{0}}, Throttle: 100}
 func TestMovesArePacedAndASuccessorCleansUp(t *testing.T) {
 	m := newModel(t, 12)
 	if p := m.steps(New(m), drain, 3); p.Moving != movesPerBroker || p.Moves != 12 || p.Bytes != 12_000 {
-		t.Fatalf("progress: %+v", p)
+		t.Fatalf("progress = %+v, want %d of 12 moves running, and 12000 bytes", p, movesPerBroker)
 	}
 	m.configs[clusterDefault][rateKeys[0]] = "7" // the operator takes this rate over
 	successor := New(m)
@@ -120,11 +120,11 @@ func TestAMoveThatDoesNotCatchUpIsReported(t *testing.T) {
 	}
 	p.Size, p.Logs = 5000, []balance.Log{{Broker: p.Adding[0], Size: 3000}}
 	if progress := m.steps(mover, drain, 20); len(progress.Waiting) != 1 || !strings.Contains(progress.Waiting[0], "t-0 is not catching up") {
-		t.Errorf("waiting: %v", progress.Waiting)
+		t.Errorf(`reasons to wait = %v, want only "t-0 is not catching up"`, progress.Waiting)
 	}
 	p.Logs[0].Size = 4500
 	if progress := m.steps(mover, drain, 1); len(progress.Waiting) > 0 || progress.SecondsLeft < 1 {
-		t.Errorf("progress: %+v", progress)
+		t.Errorf("progress = %+v, want no reason to wait, and an estimate", progress)
 	}
 }
 
@@ -138,7 +138,7 @@ func TestAMoveToADeadBrokerIsRedirectedOnceThatIsRemoved(t *testing.T) {
 	}
 	m.steps(mover, Intent{Goal: balance.Goal{Remove: []int32{0, 1}}, Throttle: 100}, 5)
 	if !slices.Equal(p.Replicas, []int32{2}) {
-		t.Errorf("the target is %v", p.Replicas)
+		t.Errorf("target replicas = %v, want [2]", p.Replicas)
 	}
 }
 
@@ -182,7 +182,7 @@ func TestTheThrottleIsNotBlamedForOtherStalls(t *testing.T) {
 	expect := func(text string) {
 		t.Helper()
 		if progress := m.steps(mover, drain, 40); len(progress.Waiting) != 1 || !strings.Contains(progress.Waiting[0], text) {
-			t.Errorf("waiting: %v", progress.Waiting)
+			t.Errorf("reasons to wait = %v, want only %q", progress.Waiting, text)
 		}
 	}
 	m.steps(mover, drain, 2)

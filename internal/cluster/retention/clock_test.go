@@ -40,7 +40,7 @@ func TestAClockIsTrustedUnlessItIsAnHourAheadOfMostPeers(t *testing.T) {
 		}
 		clock.o.Metadata.Update(update)
 		if got := clock.Trusted(time.Now()); got != c.trusted {
-			t.Errorf("%s: trusted is %v", name, got)
+			t.Errorf("%s: clock trusted = %t, want %t", name, got, c.trusted)
 		}
 	}
 }

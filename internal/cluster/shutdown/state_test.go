@@ -33,7 +33,7 @@ func TestBrokerStopsUnlessTheClusterNeedsIt(t *testing.T) {
 			partitions: []Partition{{Replicas: all, ISR: all, MinISR: 2}}}
 		c.change(&s, &s.partitions[0])
 		if got := fmt.Sprint(s.obstacle()); !strings.Contains(got, c.want) {
-			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
+			t.Errorf("%s: obstacle = %s, want %s", c.name, got, c.want)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestAVoterChangesOnlyItsOwnPartOfTheDefaults(t *testing.T) {
 		{"deletion is allowed explicitly", defaults(1, 1), true, nil},
 	} {
 		if data = mergeDefaults(data, step.own, step.allowsDeletion); !bytes.Equal(data, step.want) {
-			t.Fatalf("%s: %s, want %s", step.name, data, step.want)
+			t.Fatalf("%s: merged defaults = %s, want %s", step.name, data, step.want)
 		}
 	}
 }

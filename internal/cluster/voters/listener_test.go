@@ -96,7 +96,7 @@ func TestStreamsNeedAuthenticationAndAQuorum(t *testing.T) {
 		t.Errorf("Raft to a standalone server: %v", err)
 	}
 	if r := s.Respond(t.Context(), &kmsg.AddRaftVoterRequest{VoterID: 2}).(*kmsg.AddRaftVoterResponse); wire.Code(r.ErrorCode) != wire.InvalidRequest {
-		t.Errorf("AddRaftVoter: %+v", r)
+		t.Errorf("AddRaftVoter response = %+v, want INVALID_REQUEST", r)
 	}
 }
 

@@ -100,7 +100,7 @@ func TestWhatWasNotReadIsUnknownAndStopsNothing(t *testing.T) {
 		in := equalClusters(t)
 		forget(&in)
 		if claims := claimsOf(Compare(in)); len(claims.Unknown) != 1 || len(claims.Obstacles)+len(claims.Steps) > 0 {
-			t.Errorf("without %s: %+v", name, claims)
+			t.Errorf("comparison without %s = %+v, want 1 unknown and no obstacles or steps", name, claims)
 		}
 	}
 }
@@ -174,7 +174,7 @@ func TestEveryOffsetFromBeforeATruncationIsReplacedOrNamed(t *testing.T) {
 		claims := claimsOf(list)
 		want := replaceable && truncated && !atSource && !atStart
 		if (claims.Groups["g"] != "") != want || (codesOf(claims) == resetCode) != want {
-			t.Errorf("case %06b: %+v", bits, claims)
+			t.Errorf("case %06b: comparison = %+v, want group g named for a reset: %t", bits, claims, want)
 		}
 		if others := Claim(list, nil, []string{"other"}, false); len(others.Groups)+len(others.Steps) > 0 {
 			t.Errorf("case %06b, for another topic: %+v", bits, others)
@@ -239,7 +239,7 @@ func TestOnlyAStandbyListsItsOwnUsersAndClusterACLs(t *testing.T) {
 		list := Compare(in)
 		got := []bool{strings.Contains(fmt.Sprint(list), "user ops: it exists only here"), codesOf(claimsOf(list)) == "remove-acl"}
 		if standby := bits != 0; !slices.Equal(got, []bool{standby, standby}) {
-			t.Errorf("case %02b: %v", bits, list)
+			t.Errorf("case %02b: checklist = %v, want the local user and ACL listed: %t", bits, list, standby)
 		}
 	}
 }

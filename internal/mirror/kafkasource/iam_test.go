@@ -24,6 +24,6 @@ func TestADeniedRoleIsReportedWithItsCause(t *testing.T) {
 	}
 	auth, err := ownCredentials(credentials.NewStaticV4("id", "secret", ""), role)
 	if err != nil || auth.AccessKey != "id" {
-		t.Errorf("with keys: %q, %v", auth.AccessKey, err)
+		t.Errorf(`access key = %q, %v; want "id"`, auth.AccessKey, err)
 	}
 }

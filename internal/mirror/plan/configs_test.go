@@ -51,10 +51,10 @@ func TestARejectedConfigTurnsOffOnlyTheCleanupThatItGoverns(t *testing.T) {
 	} {
 		usable, rejected := UsableConfigs(broker, map[string]string{"retention.ms": "5", key: "invalid"})
 		if topic, err := broker.Topic(usable); rejected == nil || err != nil || topic.RetentionMs != retention {
-			t.Errorf("%s: %v, %v, %v", key, usable, rejected, err)
+			t.Errorf("invalid %s: usable configs = %v, rejection = %v, error = %v; want a rejection and a retention of %d ms", key, usable, rejected, err, retention)
 		}
 		if want := map[string]string{"retention.bytes": "-1", "delete.retention.ms": never}[key]; want != "" && usable[key] != want {
-			t.Errorf("%s is %q, not %s", key, usable[key], want)
+			t.Errorf("usable value of %s = %q, want %q", key, usable[key], want)
 		}
 	}
 }

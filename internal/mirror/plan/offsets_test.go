@@ -40,7 +40,7 @@ func TestAnAgingCopyIsCommittedAgain(t *testing.T) {
 		here := group.StoredOffset{TopicPartition: orders, Offset: 5, LeaderEpoch: -1, Origin: group.Copied, Aging: aging}
 		plan := DecideCopies(g, LocalOffsets{orders: here}, true)
 		if len(plan.Changes) != want || len(plan.Kept)+len(plan.Replaced) > 0 {
-			t.Errorf("aging %t: %+v", aging, plan)
+			t.Errorf("aging %t: plan = %+v, want %d changes and nothing kept or replaced", aging, plan, want)
 		}
 	}
 }
@@ -108,7 +108,7 @@ func TestAResetNeedNotWaitAndAFailedReadForgetsNothing(t *testing.T) {
 	}
 	q = q.Read(GroupOffsets{billing: {Offset: 5}}, true, time.Time{})
 	if got, safe := q.wanted(billing); got.Offset != 5 || !safe {
-		t.Errorf("after a reset: %d, %t", got.Offset, safe)
+		t.Errorf("offset after a reset = %d, safe = %t; want 5 and true", got.Offset, safe)
 	}
 }
 
@@ -120,7 +120,7 @@ func TestWorkThatIsDoneAgainWaitsAgain(t *testing.T) {
 	reset := before.Read(GroupOffsets{billing: {Offset: 0}}, true, time.Time{}).Read(again, true, time.Time{})
 	for _, q := range []OffsetQueue{reset, reset.Advance(reached)} {
 		if got, safe := q.wanted(billing); got.Offset != 0 || !safe || q.Current() {
-			t.Errorf("after a reset: %d, %t", got.Offset, safe)
+			t.Errorf("offset after a reset = %d, safe = %t, current = %t; want 0, true and false", got.Offset, safe, q.Current())
 		}
 	}
 	recreated := before.Read(GroupOffsets{}, true, time.Time{}).Read(again, true, time.Time{}).Advance(reached)
@@ -166,7 +166,7 @@ func TestWhatACopyReplaces(t *testing.T) {
 		"unsafe, a copy from 0.4.0": {unsafe, false, stored(3, group.Own), stored(3, group.Copied)},
 	} {
 		if got := DecideCopy(c.copy, c.here, c.here != none, c.recorded); got != c.want {
-			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+			t.Errorf("%s: DecideCopy = %+v, want %+v", name, got, c.want)
 		}
 	}
 }
@@ -180,7 +180,7 @@ func TestATakeoverMakesCommitsReplaceable(t *testing.T) {
 		stored(3, group.Copied): nil,
 	} {
 		if got := DecideTakeover(LocalOffsets{orders: here}, limits); !slices.Equal(got, want) {
-			t.Errorf("%+v: got %+v, want %+v", here, got, want)
+			t.Errorf("DecideTakeover of %+v = %+v, want %+v", here, got, want)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func TestACutCountsOnlyWithAllOfItsRecords(t *testing.T) {
 		c.change(&r, &progress, from)
 		progress.Reports = Reports{{Topic: "t"}: r}
 		if _, _, err := progress.Complete(from); !errors.Is(err, c.want) {
-			t.Errorf("%s: got %v, want %v", name, err, c.want)
+			t.Errorf("%s: error of completing the cut = %v, want %v", name, err, c.want)
 		}
 	}
 }
@@ -107,7 +107,7 @@ func TestAFailoverEmptiesOnlyTopicsThatAreNewerThanTheCut(t *testing.T) {
 	}
 	truncated := map[string]state.TopicNode{"t": {ID: state.TopicID{1}, Partitions: map[int32]state.Control{0: {Changed: 1}}}}
 	if err := point.CheckFailover(partitions, truncated, progress.Reports); !errors.Is(err, errCopiedAgain) {
-		t.Errorf("after a truncation: %v", err)
+		t.Errorf("CheckFailover after a truncation = %v, want errCopiedAgain", err)
 	}
 }
 

@@ -57,7 +57,7 @@ func TestCompactionIsNotDivergence(t *testing.T) {
 		"expired":          {nil, Undecided},
 	} {
 		if got := CompareBatches(local, c.source); got != c.want {
-			t.Errorf("%s: got %d, want %d", name, got, c.want)
+			t.Errorf("%s: CompareBatches = %d, want %d", name, got, c.want)
 		}
 	}
 }

@@ -23,18 +23,18 @@ func TestCheckpointText(t *testing.T) {
 	offsets := map[wire.TopicPartition]int64{{Topic: "b", Partition: 10}: 7, {Topic: "b", Partition: 2}: 0, {Topic: "a", Partition: 0}: 1 << 40}
 	text := "0\n3\na 0 1099511627776\nb 2 0\nb 10 7\n"
 	if got := string(FormatOffsets(SortedEntries(offsets))); got != text {
-		t.Fatalf("%q", got)
+		t.Fatalf("checkpoint text = %q, want %q", got, text)
 	}
 	back, err := ParseOffsets([]byte(text))
 	if err != nil || fmt.Sprint(back) != fmt.Sprint(offsets) {
-		t.Fatal(back, err)
+		t.Fatalf("parsed offsets = %v, %v; want %v", back, err, offsets)
 	}
 	if got, err := ParseOffsets(nil); err != nil || len(got) != 0 {
-		t.Fatal("an empty file has no entries:", got, err)
+		t.Fatalf("offsets of an empty file = %v, %v; want none", got, err)
 	}
 	for _, bad := range []string{"0", "0\n", "0\n1\n", "1\n0\n", "0\n2\na 0 1\n", "0\n1\na 0\n", "0\n1\na 0 x\n", "0\n1\na 0 -1\n", "0\n-1\n", "0\n99999999999999999999\n", "\x00\x00"} {
 		if _, err := ParseOffsets([]byte(bad)); !errors.Is(err, ErrMalformed) {
-			t.Errorf("%q: %v", bad, err)
+			t.Errorf("ParseOffsets(%q): error = %v, want ErrMalformed", bad, err)
 		}
 	}
 }
@@ -50,7 +50,7 @@ func TestACheckpointIsDurableWhenAsked(t *testing.T) {
 	must(t, c.Write(slices.Values(SortedEntries(offsets)), true))
 	lost := NewOffsetFile(mem.CrashClone(vfs.LoseUnsynced, nil), "/d/c")
 	if got, err := lost.Read(); err != nil || got[tp0] != 7 {
-		t.Error(got, err)
+		t.Errorf("offsets after a power loss = %v, %v; want %v", got, err, offsets)
 	}
 }
 
@@ -66,7 +66,7 @@ func TestACheckpointMayNameALogUntilItIsOnTheDisk(t *testing.T) {
 	}{{none, true, false}, {map[wire.TopicPartition]int64{tp0: 7}, true, true}, {none, false, true}, {none, true, false}} {
 		must(t, c.Write(slices.Values(SortedEntries(step.offsets)), step.durable))
 		if got := c.MayContain(tp0); got != step.want {
-			t.Errorf("step %d: %v", i, got)
+			t.Errorf("step %d: MayContain = %t, want %t", i, got, step.want)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestCheckpointSortsEntriesAndListsEachPartitionOnce(t *testing.T) {
 	} {
 		must(t, c.Write(slices.Values(step.entries), false))
 		if got, err := vfs.ReadFile(c.fs, c.path, 100); err != nil || string(got) != step.want {
-			t.Errorf("got %q, %v; want %q", got, err, step.want)
+			t.Errorf("checkpoint text = %q, %v; want %q", got, err, step.want)
 		}
 	}
 }
@@ -95,7 +95,7 @@ func TestAChecksumWithACorruptNameIsNotAbsent(t *testing.T) {
 	for _, name := range []string{"#crc22 0", "#crc32 1"} {
 		must(t, vfs.WriteFile(c.fs, c.path, []byte("0\n2\n"+name+" 7\nt 0 5\n"), 0o644))
 		if _, err := c.Read(); err != nil || c.Integrity() != Corrupt {
-			t.Errorf("%q: %v, integrity %d", name, err, c.Integrity())
+			t.Errorf("checksum named %q: read error = %v, integrity = %d; want none and Corrupt", name, err, c.Integrity())
 		}
 	}
 }
@@ -105,7 +105,7 @@ func TestAChecksumThatKafkaHasMovedIsStale(t *testing.T) {
 	for text, want := range map[string]Integrity{"0\n2\nt 0 5\n#crc32 0 7\n": Unchecked, "0\n2\n#crc32 0 7\nt 0 5\n": Corrupt} {
 		must(t, vfs.WriteFile(c.fs, c.path, []byte(text), 0o644))
 		if got, err := c.Read(); err != nil || len(got) != 1 || c.Integrity() != want {
-			t.Errorf("%q: %v, %v, integrity %d", text, got, err, c.Integrity())
+			t.Errorf("offsets of %q = %v, %v with integrity %d; want 1 entry and integrity %d", text, got, err, c.Integrity(), want)
 		}
 	}
 }

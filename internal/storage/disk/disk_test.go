@@ -82,7 +82,7 @@ func TestOnlyManyLogsOnOneFileSystemAreSyncedInBulk(t *testing.T) {
 		}
 		d.EndBulk()
 		if fsys.dirs != test.dirs || fsys.whole != test.whole || d.InBulk() {
-			t.Errorf("%+v: %+v", test, fsys)
+			t.Errorf("%+v: directory syncs = %d, file system syncs = %d, in bulk = %t; want %d, %d and false", test, fsys.dirs, fsys.whole, d.InBulk(), test.dirs, test.whole)
 		}
 	}
 }

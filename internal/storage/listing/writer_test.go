@@ -108,7 +108,7 @@ func TestAJournalTakesNoChangeAfterAFailedWrite(t *testing.T) {
 	l.roll()
 	l.FailEach(vfs.OpWrite, syscall.ENOSPC)
 	if err := l.checkpoint(); err != ErrNoSpace {
-		t.Fatal(err)
+		t.Fatalf("checkpoint on a full disk = %v, want ErrNoSpace", err)
 	}
 	l.Hook = nil
 	l.Must(l.checkpoint())
@@ -128,6 +128,6 @@ func TestAnIOErrorTakesTheDiskOffline(t *testing.T) {
 	l := savedLog(t, 2)
 	l.FailEach(vfs.OpWrite, syscall.EIO)
 	if err := l.checkpoint(); !errors.Is(err, syscall.EIO) || l.Disk().Online() {
-		t.Errorf("online %v: %v", l.Disk().Online(), err)
+		t.Errorf("disk online = %t, checkpoint error = %v; want false and EIO", l.Disk().Online(), err)
 	}
 }

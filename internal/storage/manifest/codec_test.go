@@ -56,7 +56,7 @@ func TestEveryFlippedBitAndTruncationIsRejected(t *testing.T) {
 		_, truncated := Decode(data[:bit/8])
 		data[bit/8] ^= 1 << (bit % 8)
 		if _, flipped := Decode(data); !errors.Is(flipped, ErrCorrupt) || !errors.Is(truncated, ErrCorrupt) {
-			t.Fatalf("bit %d: %v, %v", bit, flipped, truncated)
+			t.Fatalf("bit %d: errors when flipped and truncated = %v and %v, want ErrCorrupt for both", bit, flipped, truncated)
 		}
 	}
 }
@@ -80,7 +80,7 @@ func TestTheSegmentListOfFormatVersion3KeepsItsDamage(t *testing.T) {
 		earlier.Segments[1],
 	}}
 	if got := FromLegacy(list, vfs.AppendChecksum([]byte("-1 3 8c9d0e1f\ndamaged: 100\n")), earlier); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v", got)
+		t.Errorf("converted manifest = %+v, want %+v", got, want)
 	}
 	if got := FromLegacy(list[1:], nil, earlier); got != earlier {
 		t.Errorf("a corrupt list gives %+v", got)

@@ -119,7 +119,7 @@ func TestPlan(t *testing.T) {
 			c.change(m, &d)
 		}
 		if got := NewPlan(m, d).String(); got != c.want {
-			t.Errorf("%s:\n got %s\nwant %s", c.name, got, c.want)
+			t.Errorf("%s: plan = %s, want %s", c.name, got, c.want)
 		}
 	}
 }
@@ -153,7 +153,7 @@ func TestEveryPlanKeepsAllBytesAndHidesNoListedSegment(t *testing.T) {
 				m = nil
 			}
 			if problem := check(m, d, NewPlan(m, d)); problem != "" {
-				t.Fatalf("%v, kind %d: %s: %s", d.Files, kind, problem, NewPlan(m, d))
+				t.Fatalf("files %v, kind %d: %s; plan: %s", d.Files, kind, problem, NewPlan(m, d))
 			}
 		}
 	}

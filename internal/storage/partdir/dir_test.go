@@ -50,7 +50,7 @@ func TestEveryChangeIsDurableAfterTheNextFlush(t *testing.T) {
 			d.Must(change(d))
 			names := d.Names(d.Disk().FS())
 			if slices.Equal(names, []string{old}) {
-				t.Fatal("nothing has changed")
+				t.Fatalf("files after the change = %v, want them to differ from before", names)
 			}
 			d.Must(d.Flush())
 			d.WantDurable(names...)
@@ -95,10 +95,10 @@ func TestNoSegmentIsSyncedAfterAFailedFlush(t *testing.T) {
 	d.Must(d.WriteFile(s.FileName(), nil))
 	d.FailEach(vfs.OpSyncDir, syscall.EIO)
 	if err := d.Flush(); !errors.Is(err, syscall.EIO) {
-		t.Fatal(err)
+		t.Fatalf("Flush on a failing disk = %v, want EIO", err)
 	}
 	if err := d.SyncSegment(s); !errors.Is(err, disk.ErrOffline) {
-		t.Error(err)
+		t.Errorf("SyncSegment after a failed flush = %v, want ErrOffline", err)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestScanRemovesLeftoversAndKeepsUnknownFiles(t *testing.T) {
 	}
 	contents, err := d.Scan(wire.TopicPartition{}, slog.New(slog.DiscardHandler))
 	if err != nil || contents.Mark != 9 {
-		t.Errorf("mark %d: %v", contents.Mark, err)
+		t.Errorf("scanned mark = %d, %v; want 9", contents.Mark, err)
 	}
 	d.WantDurable(kept...)
 }

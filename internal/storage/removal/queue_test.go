@@ -10,7 +10,7 @@ import (
 func wantPaths(t *testing.T, got []string, want ...string) {
 	t.Helper()
 	if !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+		t.Errorf("paths = %v, want %v", got, want)
 	}
 }
 

@@ -79,7 +79,7 @@ func TestAViewHasTheSegmentOfItsTail(t *testing.T) {
 	for end := int64(0); end < rolls; {
 		view, segs := l.View(-1, -1)
 		if view.End != view.Base || segs[len(segs)-1].Base < view.Base {
-			t.Fatalf("%+v with %d segments", view, len(segs))
+			t.Fatalf("view = %+v with %d segments, want an empty tail whose segment is listed", view, len(segs))
 		}
 		end = view.End
 	}

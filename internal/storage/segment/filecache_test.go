@@ -44,7 +44,7 @@ func TestAFileThatIsReplacedWhileItIsOpenedIsNotRead(t *testing.T) {
 	at.Home.Store(&Directory{&Volume{Cache: NewFileCache(fsys, 2)}, "/f"})
 	must(t, vfs.WriteFile(mem, h.path(), []byte("old"), 0o644))
 	if r, err := h.Acquire(); !errors.Is(err, ErrClosed) {
-		t.Error(r, err)
+		t.Errorf("Acquire of a replaced file = %v, %v; want ErrClosed", r, err)
 	}
 }
 

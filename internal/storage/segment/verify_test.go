@@ -157,7 +157,7 @@ func TestARangeIsCheckedAgainstTheNextHeaderOnly(t *testing.T) {
 		t.Errorf("before a corrupt record: intact %v, doubt %v: %v", v.Intact, v.Doubt, err)
 	}
 	if !bytes.Equal(v.Kept, batches[1]) {
-		t.Errorf("kept %x", v.Kept)
+		t.Errorf("kept bytes = %x, want the second batch, %x", v.Kept, batches[1])
 	}
 
 	setOffset(batches[1], 103)
@@ -178,6 +178,6 @@ func TestAReadErrorIsNoDamage(t *testing.T) {
 	v := verifierOf(batches)
 	v.File = unreadableFile{}
 	if holes, err := v.Whole(spans); !errors.Is(err, syscall.EIO) || len(holes) > 0 {
-		t.Errorf("holes %v, error %v", holes, err)
+		t.Errorf("holes = %v, error = %v; want none and EIO", holes, err)
 	}
 }

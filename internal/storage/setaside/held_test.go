@@ -34,7 +34,7 @@ func TestAHeldFileExpiresOnlyAfterItsRelease(t *testing.T) {
 	l := restartAndExpire()
 	held := l.Held()
 	if len(held) != 1 {
-		t.Fatalf("held: %+v", held)
+		t.Fatalf("held files = %+v, want 1", held)
 	}
 	must(l.Release(vfs.OS, held[0]))
 	var stats Stats

@@ -56,7 +56,7 @@ func TestAFailedWriteLeavesNoFile(t *testing.T) {
 	f, d, segs := newFiles(t)
 	d.FailEach(vfs.OpWrite, syscall.ENOSPC)
 	if err := f.Save(segs, []Pending{at(10)}); !errors.Is(err, syscall.ENOSPC) || f.Newest() != -1 {
-		t.Errorf("the newest is at %d: %v", f.Newest(), err)
+		t.Errorf("newest snapshot = %d, save error = %v; want -1 and ENOSPC", f.Newest(), err)
 	}
 	wantOffsets(t, f)
 }

@@ -69,7 +69,7 @@ func TestAnUnwritableDirectoryIsFullUntilAProbeSucceeds(t *testing.T) {
 		m.ProbeFailed(syscall.EDQUOT)
 		m.Measure(fsys)
 		if !m.Full() || !m.Exhausted() {
-			t.Errorf("%v: it has space", fsys)
+			t.Errorf("%v: full = %t, exhausted = %t; want both", fsys, m.Full(), m.Exhausted())
 		}
 		m.ProbeSucceeded()
 		m.Measure(fsys)

@@ -17,7 +17,7 @@ func TestAWorkerGetsEveryItemInOrder(t *testing.T) {
 		<-q.Ready()
 		for _, item := range q.Take() {
 			if item != next {
-				t.Fatalf("got %d, want %d", item, next)
+				t.Fatalf("next item = %d, want %d", item, next)
 			}
 			next++
 		}
@@ -30,10 +30,10 @@ func TestTheFirstItemStaysUntilItIsDropped(t *testing.T) {
 	first, _ := q.First()
 	q.DropFirst()
 	if rest := q.TakeAndReserve(); first != 1 || !slices.Equal(rest, []int{2}) {
-		t.Errorf("got %d and %v", first, rest)
+		t.Errorf("first item = %d, rest = %v; want 1 and [2]", first, rest)
 	}
 	if item, ok := q.First(); ok {
-		t.Errorf("%d is left", item)
+		t.Errorf("first item = %d, want an empty queue", item)
 	}
 }
 

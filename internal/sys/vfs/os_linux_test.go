@@ -10,19 +10,19 @@ import (
 func TestFreeSpaceCountsFragments(t *testing.T) {
 	free, total, err := spaceOf(&unix.Statfs_t{Bsize: 1 << 20, Frsize: 4096, Blocks: 100, Bavail: 10})
 	if free != 10*4096 || total != 100*4096 || err != nil {
-		t.Error(free, total, err)
+		t.Errorf("free and total bytes = %d and %d, %v; want 10 and 100 fragments of 4096", free, total, err)
 	}
 }
 
 func TestReservedSpaceIsFreeButNotAvailable(t *testing.T) {
 	if got := reservedOf(&unix.Statfs_t{Frsize: 4096, Blocks: 100, Bfree: 15, Bavail: 10}); got != 5*4096 {
-		t.Error(got)
+		t.Errorf("reserved bytes = %d, want 5 fragments of 4096", got)
 	}
 }
 
 func TestFreeSpaceIsUnknownWithoutASize(t *testing.T) {
 	if free, total, err := OS.Free("/proc"); !errors.Is(err, errors.ErrUnsupported) {
-		t.Error(free, total, err)
+		t.Errorf("free and total bytes of /proc = %d and %d, %v; want ErrUnsupported", free, total, err)
 	}
 }
 

@@ -42,16 +42,16 @@ func TestFilesReadBackWhatWasWritten(t *testing.T) {
 		b := make([]byte, 10)
 		n, err := f.ReadAt(b, 0)
 		if n != 8 || err != io.EOF || !bytes.Equal(b[:n], []byte("\x00\x00\x00hello")) {
-			t.Fatalf("read %d %q %v", n, b[:n], err)
+			t.Fatalf(`ReadAt = %d bytes %q, %v; want three zeros, "hello" and EOF`, n, b[:n], err)
 		}
 		must(t, f.Truncate(4))
 		must(t, f.Sync())
 		if size, err := f.Size(); size != 4 || err != nil {
-			t.Fatal(size, err)
+			t.Fatalf("size after truncation = %d, %v; want 4", size, err)
 		}
 		must(t, f.Reserve(2, 100))
 		if size, _ := f.Size(); size != 4 {
-			t.Fatal("reserve changed the length:", size)
+			t.Fatalf("size after Reserve = %d, want 4 as before", size)
 		}
 		must(t, fsys.Rename(name, filepath.Join(dir, "b")))
 		must(t, fsys.SyncDir(dir))
@@ -60,7 +60,7 @@ func TestFilesReadBackWhatWasWritten(t *testing.T) {
 			t.Fatal("a removed file must stay readable while open:", err)
 		}
 		if _, err := fsys.OpenFile(name, os.O_RDONLY, 0); !errors.Is(err, fs.ErrNotExist) {
-			t.Fatal(err)
+			t.Fatalf("opening a file that is gone: error = %v, want ErrNotExist", err)
 		}
 	})
 }
@@ -71,7 +71,7 @@ func TestLockExcludesASecondHolder(t *testing.T) {
 		l, err := fsys.Lock(name)
 		must(t, err)
 		if _, err := fsys.Lock(name); !errors.Is(err, ErrLocked) {
-			t.Fatal("second lock:", err)
+			t.Fatalf("second Lock: error = %v, want ErrLocked", err)
 		}
 		must(t, l.Close())
 		l, err = fsys.Lock(name)
@@ -87,13 +87,13 @@ func TestWriteFileAtomicReplaces(t *testing.T) {
 		must(t, WriteFileAtomic(fsys, name, []byte("two!"), 0o644, false))
 		b, err := ReadFile(fsys, name, 100)
 		if err != nil || string(b) != "two!" {
-			t.Fatal(b, err)
+			t.Fatalf(`replaced file = %q, %v; want "two!"`, b, err)
 		}
 		if _, err := ReadFile(fsys, name, 3); err == nil {
 			t.Fatal("the limit was not kept")
 		}
 		if ok, err := Exists(fsys, name+".tmp"); ok || err != nil {
-			t.Fatal("left over:", ok, err)
+			t.Fatalf("temporary file exists = %t, %v; want false", ok, err)
 		}
 	})
 }
@@ -118,11 +118,11 @@ func TestCrashKeepsWhatWasSynced(t *testing.T) {
 	}
 	c := m.CrashClone(LoseUnsynced, nil)
 	if read(c, "/d/kept") != "kept" || read(c, "/d/lost") != "-" {
-		t.Fatal(read(c, "/d/kept"), read(c, "/d/lost"))
+		t.Fatalf(`files after a power loss = %q and %q, want "kept" and none`, read(c, "/d/kept"), read(c, "/d/lost"))
 	}
 	c = m.CrashClone(KillProcess, nil)
 	if read(c, "/d/kept") != "keptmore" || read(c, "/d/lost") != "lost" {
-		t.Fatal(read(c, "/d/kept"), read(c, "/d/lost"))
+		t.Fatalf(`files after a kill = %q and %q, want "keptmore" and "lost"`, read(c, "/d/kept"), read(c, "/d/lost"))
 	}
 	for seed := range uint64(100) {
 		c = m.CrashClone(LoseSome, rand.New(rand.NewPCG(seed, 0)))
@@ -146,7 +146,7 @@ func TestFaultyFailsAndWritesShort(t *testing.T) {
 	next = &ShortWrite{2, syscall.ENOSPC}
 	n, err := file.WriteAt([]byte("abc"), 0)
 	if n != 2 || !errors.Is(err, syscall.ENOSPC) {
-		t.Fatal(n, err)
+		t.Fatalf("short write = %d bytes, %v; want 2 and ENOSPC", n, err)
 	}
 	next = nil
 	if _, err := file.WriteAt([]byte("abc"), 0); err != nil {

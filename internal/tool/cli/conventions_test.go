@@ -55,7 +55,7 @@ func TestOnlyTerminalsGetEscapedNames(t *testing.T) {
 func TestAFailureAddsNoSecondDocument(t *testing.T) {
 	run := func(c *Call) error { return cmp.Or(c.PrintJSON(1), c.Fail(errors.New("cause"))) }
 	if stdout, stderr, err := execute(t, &Call{}, "--output json", run); stdout != "1\n" || stderr != "cause\n" || err == nil {
-		t.Errorf("%q, %q, %v", stdout, stderr, err)
+		t.Errorf("stdout = %q, stderr = %q, error = %v; want one document, the cause and an error", stdout, stderr, err)
 	}
 }
 
@@ -65,7 +65,7 @@ func TestKafkasScriptsHaveNoneOfTheConventions(t *testing.T) {
 		return cmp.Or(c.Caution("odd"), c.Fail(errors.New("cause")))
 	}
 	if stdout, stderr, err := execute(t, &Call{Script: true}, "stray --wait 2m", run); stdout != "2m" || stderr != "" || err != nil {
-		t.Errorf("%q, %q, %v", stdout, stderr, err)
+		t.Errorf(`stdout = %q, stderr = %q, error = %v; want only "2m" on stdout`, stdout, stderr, err)
 	}
 	if _, stderr, err := execute(t, &Call{Script: true}, "--dry-run", run); err == nil || !strings.Contains(stderr, "no option") {
 		t.Errorf("--dry-run: %q, %v", stderr, err)
@@ -88,7 +88,7 @@ func TestNumbersKeepTheirUnits(t *testing.T) {
 			return nil
 		})
 		if got != want {
-			t.Errorf("%s gives %q, want %q", line, got, want)
+			t.Errorf("value parsed from %s = %q, want %q", line, got, want)
 		}
 	}
 }
@@ -96,6 +96,6 @@ func TestNumbersKeepTheirUnits(t *testing.T) {
 func TestAStrayArgumentGetsAWarningWithoutItsValue(t *testing.T) {
 	_, stderr, err := execute(t, &Call{}, "password=s3cret", func(*Call) error { return nil })
 	if err != nil || stderr != "Warning: the argument \"password=...\" is ignored.\n" {
-		t.Errorf("%q, %v", stderr, err)
+		t.Errorf(`stderr = %q, error = %v; want only a warning that "password=..." is ignored`, stderr, err)
 	}
 }

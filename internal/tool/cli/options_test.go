@@ -24,19 +24,19 @@ func TestOptionsAreReadAsJoptSimpleReadsThem(t *testing.T) {
 		t.Errorf("a value that begins with -- is a value: %q", got)
 	}
 	if !a.Has("flag") || !a.Has("state") || a.Text("state") != "" || !slices.Equal(a.Rest, []string{"rest"}) {
-		t.Errorf("%+v", a)
+		t.Errorf(`parsed arguments = %+v, want --flag, an empty --state and the argument "rest"`, a)
 	}
 	if n, ok, err := a.Integer("n", 32); n != 3 || !ok || err != nil {
-		t.Error(n, ok, err)
+		t.Errorf("value of --n = %d, %t, %v; want 3", n, ok, err)
 	}
 	if _, err := a.One("a"); err == nil || err.Error() != "--a takes one value, but was given 2 times." {
-		t.Error(err)
+		t.Errorf("single value of a repeated option: error = %v, want one that says --a was given 2 times", err)
 	}
 	for line, want := range map[string]string{
 		"--unheard": "There is no option --unheard.", "--a": "--a needs a value.", "--fla": "There is no option --fla. Did you mean --flag?",
 	} {
 		if _, err := sample().Parse([]string{line}); err == nil || err.Error() != want {
-			t.Errorf("%s: %v, want %s", line, err, want)
+			t.Errorf("arguments %q: error = %v, want %q", line, err, want)
 		}
 	}
 	b, err := sample().Parse([]string{"--n", "x"})
@@ -44,7 +44,7 @@ func TestOptionsAreReadAsJoptSimpleReadsThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, _, err := b.Integer("n", 32); err == nil || err.Error() != `--n takes a whole number, not "x".` {
-		t.Error(err)
+		t.Errorf("--n x: error = %v, want one that asks for a whole number", err)
 	}
 }
 
@@ -54,7 +54,7 @@ func TestUsageErrorsEndWithWhatToDoNext(t *testing.T) {
 	c.Run = func(*Call) error { return Usage("--a is wrong") }
 	err := c.Execute(&Call{Context: context.Background(), Out: &out, Err: &errOut, In: strings.NewReader("")}, nil)
 	if want := "--a is wrong. For example: barnabas sample --a 1\n"; !errors.Is(err, ErrReported) || errOut.String() != want || out.Len() > 0 {
-		t.Errorf("%v: %q", err, errOut.String())
+		t.Errorf("error = %v, stderr = %q, stdout = %q; want ErrReported and only %q on stderr", err, errOut.String(), out.String(), want)
 	}
 }
 
@@ -63,12 +63,12 @@ func TestHelpIsOutputSaveForScripts(t *testing.T) {
 		var out, errOut bytes.Buffer
 		call := &Call{Context: context.Background(), Out: &out, Err: &errOut}
 		if err := sample().Execute(call, []string{flag}); err != nil || !strings.HasPrefix(out.String(), "p.\n") || errOut.Len() > 0 {
-			t.Errorf("%s: %v, %q, %q", flag, err, out.String(), errOut.String())
+			t.Errorf("%s: error = %v, stdout = %q, stderr = %q; want only the help on stdout", flag, err, out.String(), errOut.String())
 		}
 		out.Reset()
 		call.Script = true
 		if err := sample().Execute(call, []string{flag}); !errors.Is(err, ErrReported) || out.Len() > 0 || !strings.HasPrefix(errOut.String(), "p.\n") {
-			t.Errorf("%s of a script: %v, %q, %q", flag, err, out.String(), errOut.String())
+			t.Errorf("%s of a script: error = %v, stdout = %q, stderr = %q; want ErrReported and the help on stderr", flag, err, out.String(), errOut.String())
 		}
 	}
 }
@@ -76,7 +76,7 @@ func TestHelpIsOutputSaveForScripts(t *testing.T) {
 func TestNumbersLookAsInJava(t *testing.T) {
 	for f, want := range map[float64]string{1024: "1024.0", 0.5: "0.5", 2.048e7: "2.048E7", 1e7: "1.0E7", 0.0001: "1.0E-4", 0: "0.0", 9999999: "9999999.0"} {
 		if got := JavaDouble(f); got != want {
-			t.Errorf("%v: %s, want %s", f, got, want)
+			t.Errorf("JavaDouble(%v) = %s, want %s", f, got, want)
 		}
 	}
 }

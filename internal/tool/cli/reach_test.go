@@ -19,7 +19,7 @@ func TestTheHintTellsABootstrapServerFromAnAdvertisedBroker(t *testing.T) {
 		c := &Call{Command: &Command{Options: []Option{Bootstrap}}, Err: &said}
 		c.reach.OnBrokerConnect(kgo.BrokerMetadata{NodeID: id, Host: "localhost", Port: 9093}, 0, nil, dialErr)
 		if c.Hint(dialErr); !strings.Contains(said.String(), want) {
-			t.Errorf("broker %d: %s", id, &said)
+			t.Errorf("hint for broker %d = %q, want it to contain %q", id, &said, want)
 		}
 	}
 }
@@ -35,7 +35,7 @@ func TestTheHintLeadsToTheSameClusterOrToARunbook(t *testing.T) {
 		c := &Call{Command: &Command{Name: "status", Options: []Option{Bootstrap}}, Profile: &Profile{Name: "prod"}, Err: &said}
 		c.Hint(err)
 		if !strings.Contains(said.String(), want) {
-			t.Errorf("%v: %s", err, &said)
+			t.Errorf("hint for %v = %q, want it to contain %q", err, &said, want)
 		}
 	}
 }
@@ -46,7 +46,7 @@ func TestAProducerThatIsDeniedItsIDLearnsWhichRightItLacks(t *testing.T) {
 		c := &Call{Command: &Command{Name: command, Options: []Option{Bootstrap}}, Err: &said}
 		c.Hint(kerr.ClusterAuthorizationFailed)
 		if !strings.Contains(said.String(), want) {
-			t.Errorf("%s: %s", command, &said)
+			t.Errorf("hint for %v = %q, want it to contain %q", command, &said, want)
 		}
 	}
 }

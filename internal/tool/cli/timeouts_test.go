@@ -41,7 +41,7 @@ func TestAShortRequestTimeoutAppliesOnlyToConsumers(t *testing.T) {
 			return k.OptValue(kgo.RequestTimeoutOverhead)
 		}
 		if admin, consumer := overhead(), overhead(ConsumerTimeouts(props)...); admin != c.admin || consumer != c.consumer {
-			t.Errorf("%+v: got %v and %v", c, admin, consumer)
+			t.Errorf("%+v: timeout overheads of admin and consumer = %v and %v, want %v and %v", c, admin, consumer, c.admin, c.consumer)
 		}
 	}
 }
@@ -49,7 +49,7 @@ func TestAShortRequestTimeoutAppliesOnlyToConsumers(t *testing.T) {
 func TestAnInvalidTimeoutIsNamed(t *testing.T) {
 	_, err := ClientOptions("127.0.0.1:1", map[string]string{setupTimeoutKey: "5s"}, config.JVMOptions{})
 	if err == nil || !strings.Contains(err.Error(), setupTimeoutKey) {
-		t.Errorf("got %v", err)
+		t.Errorf("invalid timeout: error = %v, want one that names %s", err, setupTimeoutKey)
 	}
 }
 

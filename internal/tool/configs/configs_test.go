@@ -7,7 +7,7 @@ import (
 func TestConfigsAreCutOutsideOfBrackets(t *testing.T) {
 	got, err := parseConfigs("a=1, b=[x,y] ,c=")
 	if err != nil || got["a"] != "1" || got["b"] != "x,y" || got["c"] != "" || len(got) != 3 {
-		t.Error(got, err)
+		t.Errorf("parsed configs = %q, %v; want a=1, b=x,y and an empty c", got, err)
 	}
 	if _, err := parseConfigs("a"); err == nil {
 		t.Error("a key without value")
@@ -23,7 +23,7 @@ func TestAPreviewHidesSecrets(t *testing.T) {
 		`listener.name.a.plain.sasl.jaas.config=M user_a="s";`:  "listener.name.a.plain.sasl.jaas.config=[hidden]",
 	} {
 		if got := withoutSecret(arg); got != want {
-			t.Errorf("got %q, want %q", got, want)
+			t.Errorf("previewed argument = %q, want %q", got, want)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func TestAValueWithAUnitBecomesANumberInItsKeysUnit(t *testing.T) {
 		"users producer_byte_rate=5MiB":                                "5242880",
 	} {
 		if got, err := convert(line, false); got != want || err != nil {
-			t.Errorf("%s = %q, %v, want %s", line, got, err, want)
+			t.Errorf("converted value of %s = %q, %v; want %s", line, got, err, want)
 		}
 		if got, err := convert(line, true); !strings.HasSuffix(line, "="+got) || err != nil {
 			t.Errorf("%s = %q, %v in Kafka's script, want it unchanged", line, got, err)

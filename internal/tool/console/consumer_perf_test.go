@@ -31,7 +31,7 @@ func TestJoinsAddUp(t *testing.T) {
 			<-time.After(d)
 			happens()
 			if got := j.total(); got != want {
-				t.Errorf("%v, want %v", got, want)
+				t.Errorf("total join time = %v, want %v", got, want)
 			}
 		}
 		assigned, revoked := func() { j.assigned(t.Context(), nil, nil) }, func() { j.revoked(t.Context(), nil, nil) }
@@ -66,7 +66,7 @@ func TestPerfLinesAreOfTheirWindow(t *testing.T) {
 		"2026-01-02 03:04:15:000, 0, 3.0000, 0.2000, 300, 20.0000, 1000, 4000, 0.2500, 25.0000\n" +
 		"start, 2026-01-02 03:04:15:000, 3.0000, 0.3000, 300, 30.0000, 3000, 7000, 0.4286, 42.8571\n"
 	if got := out.String(); got != want {
-		t.Errorf("got\n%swant\n%s", got, want)
+		t.Errorf("report lines:\n%swant:\n%s", got, want)
 	}
 }
 
@@ -120,7 +120,7 @@ func TestWhatAConsumerGetsOverIsNoEnd(t *testing.T) {
 		rejectedCertificate(t): false, &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}: false, errors.New("a broken batch"): false,
 	} {
 		if got := cli.Retriable(err); got != want {
-			t.Errorf("%v: %v", err, got)
+			t.Errorf("Retriable(%v) = %t, want %t", err, got, want)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestALastLineWithoutANewlineNeedsACleanEndOfInput(t *testing.T) {
 				got = append(got, lines.Text())
 			}
 			if !slices.Equal(got, c.want) || !errors.Is(lines.Err(), c.wantErr) {
-				t.Errorf("%s: %q, %v", name, got, lines.Err())
+				t.Errorf("%s: lines = %q, %v; want %q, %v", name, got, lines.Err(), c.want, c.wantErr)
 			}
 		})
 	}

@@ -19,7 +19,7 @@ func TestProducerPerfHasTheJavaProducersDefaults(t *testing.T) {
 		props := map[string]string{test.name: test.value}
 		addJavaDefaults(props, test.size)
 		if props["enable.idempotence"] != test.idempotent || props["batch.size"] != test.batch || props[test.name] != test.value {
-			t.Errorf("%s=%s: %v", test.name, test.value, props)
+			t.Errorf("%s=%s: properties = %v, want it kept, with enable.idempotence=%s and batch.size=%s", test.name, test.value, props, test.idempotent, test.batch)
 		}
 	}
 }

@@ -10,6 +10,6 @@ func TestWhyDoesNotReferToTheLogOfAnUnreachableBroker(t *testing.T) {
 	reasons := []string{"Partition 0: replica 2" + rest, "Partition 0: replica 3" + rest}
 	blameSilent(reasons, []int32{3})
 	if !strings.Contains(reasons[0], "see its log") || strings.Contains(reasons[1], "see its log") || !strings.Contains(reasons[1], "unreachable") {
-		t.Errorf("%q", reasons)
+		t.Errorf(`reasons = %q, want "see its log" for replica 2, and "unreachable" in its place for replica 3`, reasons)
 	}
 }

@@ -31,7 +31,7 @@ func write(t *testing.T, path, text string) {
 func TestRandomUUID(t *testing.T) {
 	out, err := execute(t, "random-uuid")
 	if _, invalid := wire.ParseUUID(strings.TrimSpace(out)); err != nil || invalid != nil {
-		t.Errorf("%q: %v, %v", out, err, invalid)
+		t.Errorf("random-uuid = %q, %v (parse error %v); want a valid UUID", out, err, invalid)
 	}
 }
 
@@ -43,7 +43,7 @@ func TestAPasswordAndItsSaltedFormGiveTheSameCredential(t *testing.T) {
 		credentials := bootstrap.Credentials{}
 		err := addSCRAM(credentials, `SCRAM-SHA-256=[name=user,salt="W22ZaJ0SNY7soEsUEjb6gQ==",`+secret+"]")
 		if got := credentials["user"]["SCRAM-SHA-256"]; err != nil || got != want {
-			t.Errorf("%s gives %s, %v", secret, got, err)
+			t.Errorf("credential from %s = %s, %v; want %s", secret, got, err, want)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestAMalformedCredentialIsRejectedWithoutQuotingIt(t *testing.T) {
 	} {
 		err := addSCRAM(bootstrap.Credentials{}, argument)
 		if err == nil || !strings.Contains(err.Error(), message) || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%s: %v", argument, err)
+			t.Errorf("credential %s: error = %v, want %q without the password", argument, err, message)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestFormatLeavesADirectoryThatIsInUseAlone(t *testing.T) {
 		`Unexpected argument "again"`: {"-t", "one", "-g", "again"},
 	} {
 		if out, err := format(flags...); err == nil || !strings.Contains(out, message) {
-			t.Errorf("%q: %v: %s", flags, err, out)
+			t.Errorf("format %q = %v, %q; want a failure that says %q", flags, err, out, message)
 		}
 	}
 	if _, err := os.Stat(fresh); err == nil {
@@ -96,13 +96,13 @@ func TestFormatLeavesADirectoryThatIsInUseAlone(t *testing.T) {
 	}
 	out, err := format("-t", "one", "-g", "--standalone")
 	if err != nil || !strings.Contains(out, "Formatting data directory "+fresh) || !strings.Contains(out, "--standalone has no effect") {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("format = %v, %q; want %s formatted and a note that --standalone has no effect", err, out, fresh)
 	}
 	if entries, _ := os.ReadDir(used); len(entries) != 1 {
 		t.Errorf("the directory in use has %v", entries)
 	}
 	f, err := bootstrap.Read(filepath.Join(fresh, bootstrap.FileName))
 	if err != nil || f.ClusterID != "one" || f.Credentials["a b.ü"]["SCRAM-SHA-512"] == "" || bytes.Contains(f.Encode(), []byte("hunter2")) {
-		t.Errorf("%+v, %v", f, err)
+		t.Errorf(`bootstrap file = %+v, %v; want cluster "one" and the user's credential without the password`, f, err)
 	}
 }

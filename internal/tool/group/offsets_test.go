@@ -193,7 +193,7 @@ func TestAnErrorIsNeverTakenForAnEmptyPartitionOrGroup(t *testing.T) {
 				out.WriteString(err.Error())
 			}
 			if (err != nil) != c.fails || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), c.prints) {
-				t.Errorf("error %v, output:\n%s", err, &out)
+				t.Errorf("error = %v, output = %q; want a failure: %t, and %q", err, &out, c.fails, c.prints)
 			}
 			b.mu.Lock()
 			defer b.mu.Unlock()

@@ -76,7 +76,7 @@ func TestSavedFilesReadLikeCleanOnes(t *testing.T) {
 		for _, variant := range saved {
 			rows, err := readResets(writeInput(t, variant), input.ReadCSV)
 			if err != nil || !slices.EqualFunc(rows, want, func(row resetRow, r reset) bool { return row.reset == r }) {
-				t.Errorf("%q: %v, %v", variant, rows, err)
+				t.Errorf("rows of %q = %v, %v; want %v", variant, rows, err, want)
 			}
 		}
 	}
@@ -95,12 +95,12 @@ func TestAmbiguousAndHugeFilesAreRejected(t *testing.T) {
 	} {
 		file := writeInput(t, text)
 		if _, err := readResets(file, input.ReadCSV); err == nil || !strings.HasPrefix(err.Error(), file+":"+want) {
-			t.Errorf("%q: %v; want %s", text, err, want)
+			t.Errorf("reading %q: error = %v, want the file's name and %q", text, err, want)
 		}
 	}
 	file := writeInput(t, "")
 	fixture.Check(t, os.Truncate(file, 1<<30))
 	if _, err := readResets(file, input.ReadCSV); !errors.Is(err, textfile.ErrTooLarge) {
-		t.Error(err)
+		t.Errorf("reading a file of 1 GiB: error = %v, want ErrTooLarge", err)
 	}
 }

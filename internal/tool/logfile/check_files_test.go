@@ -28,14 +28,14 @@ func checked(t *testing.T, root string, do func(dir string)) (out string, proble
 	var said, again bytes.Buffer
 	err := CheckLogCommand().Execute(&cli.Call{Context: t.Context(), Out: &said, Err: &said}, []string{"--log-dirs", dir, "--repair-to", to})
 	if err != nil && err != cli.ErrReported {
-		t.Fatal(err, said.String())
+		t.Fatalf("check-log error = %v, want none or ErrReported:\n%s", err, said.String())
 	}
 	if alone := CheckLogCommand().Execute(&cli.Call{Context: t.Context(), Out: &again, Err: &again}, []string{"--log-dirs", dir}); alone != err {
 		t.Errorf("without --repair-to it is %v, with it %v:\n%s%s", alone, err, again.String(), said.String())
 	}
 	logs, _, _, lerr := listLogs(filepath.Join(to, "mixed-0"))
 	if lerr != nil {
-		t.Fatal(lerr, said.String())
+		t.Fatalf("listing the repaired copy failed: %v\n%s", lerr, said.String())
 	}
 	for _, name := range logs {
 		b, err := os.ReadFile(name)
@@ -47,12 +47,12 @@ func checked(t *testing.T, root string, do func(dir string)) (out string, proble
 			batches = append(batches, sp.Batch())
 		}
 		if sp.Err() != nil {
-			t.Fatal(name, sp.Err())
+			t.Fatalf("splitting the repaired segment %s failed: %v", name, sp.Err())
 		}
 	}
 	for i := range batches[1:] {
 		if batches[i+1].BaseOffset() <= batches[i].LastOffset() {
-			t.Error("the copy's offsets go back at", batches[i+1].BaseOffset())
+			t.Errorf("base offset in the copy = %d, want it above the previous batch's last, %d", batches[i+1].BaseOffset(), batches[i].LastOffset())
 		}
 	}
 	return said.String(), err != nil, batches
@@ -109,7 +109,7 @@ func TestCheckLogTakesTheCleanersSwapFiles(t *testing.T) {
 	} {
 		out, problems, got := checked(t, "d", do)
 		if problems || len(got) != len(all) || !strings.Contains(out, ".swap: (note) ") {
-			t.Errorf("%s: %d of %d batches: %s", what, len(got), len(all), out)
+			t.Errorf("%s: copied %d of %d batches, want all, with only a note on the swap file:\n%s", what, len(got), len(all), out)
 		}
 	}
 	out, problems, got := checked(t, "d", func(dir string) { write(t, bytes.Repeat([]byte("no"), 150), dir, "mixed-0", forty+".log.swap") })
@@ -163,7 +163,7 @@ func TestCheckLogRepairsAWrongBaseOffset(t *testing.T) {
 	for _, name := range []string{"00000000000000000030", "00000000000000000050", "00000000000000000200"} {
 		out, problems, got := checked(t, "d", func(dir string) { rename(t, dir, forty, name) })
 		if !problems || len(got) != len(all) || !strings.Contains(out, "it begins at 40") || !strings.Contains(out, "has every whole batch;") {
-			t.Errorf("%s: %d of %d batches: %s", name, len(got), len(all), out)
+			t.Errorf("%s: copied %d of %d batches, want all, with the problem \"it begins at 40\":\n%s", name, len(got), len(all), out)
 		}
 	}
 	for _, base := range []string{zero, forty, ninetySix} { // no checksum covers a base offset: the batch goes, no other
@@ -186,7 +186,7 @@ func TestCheckLogRepairsAWrongBaseOffset(t *testing.T) {
 		write(t, all[0], dir, "mixed-0", "00000000000000000060.log")
 	})
 	if !problems || len(got) != len(all) {
-		t.Errorf("%d of %d batches: %s", len(got), len(all), out)
+		t.Errorf("copied %d of %d batches, want all, with a problem:\n%s", len(got), len(all), out)
 	}
 	out, problems, got = checked(t, "d", func(dir string) { // twice the same
 		b, err := os.ReadFile(filepath.Join(dir, "mixed-0", forty+".log"))
@@ -196,7 +196,7 @@ func TestCheckLogRepairsAWrongBaseOffset(t *testing.T) {
 		write(t, b, dir, "mixed-0", "00000000000000000060.log")
 	})
 	if !problems || len(got) != len(all) || strings.Contains(out, "has every whole batch;") || !strings.Contains(out, "whose offsets do not fit") {
-		t.Errorf("%d of %d batches: %s", len(got), len(all), out)
+		t.Errorf("copied %d of %d batches, want all, with a problem on offsets that do not fit:\n%s", len(got), len(all), out)
 	}
 }
 
@@ -205,7 +205,7 @@ func TestCheckLogTakesNoWordFromAnEmptySegment(t *testing.T) {
 	_, _, all := checked(t, "d", func(string) {})
 	out, problems, got := checked(t, "d", func(dir string) { write(t, nil, dir, "mixed-0", "00000000000000000060.log") })
 	if !problems || len(got) != len(all) || !strings.Contains(out, "60.log: begins at offset 60, the segment before it ends at 96") || strings.Count(out, "\n") != 3 {
-		t.Errorf("%d of %d batches: %s", len(got), len(all), out)
+		t.Errorf("copied %d of %d batches, want all, with only the overlap at offset 60 reported:\n%s", len(got), len(all), out)
 	}
 	_, copied, _ := strings.Cut(out, "the copy in ")
 	copied, _, _ = strings.Cut(copied, " has ")
@@ -221,7 +221,7 @@ func TestCheckLogNamesEachDamagedFile(t *testing.T) {
 		"mixed-0/00000000000000000131.snapshot"} {
 		out, problems, _ := checked(t, "d", func(dir string) { write(t, []byte("3 bytes of what is no such file"), dir, name) })
 		if !problems || !strings.Contains(out, name+": ") {
-			t.Errorf("%s: %s", name, out)
+			t.Errorf("check-log with a corrupt %s printed %q, want a problem that names the file", name, out)
 		}
 	}
 	out, problems, got := checked(t, "d", func(dir string) {
@@ -232,7 +232,7 @@ func TestCheckLogNamesEachDamagedFile(t *testing.T) {
 		}
 	})
 	if problems || len(got) == 0 || !strings.Contains(out, ninetySix+".log: (note) there are no records from offset 40 up to 96") {
-		t.Error(out)
+		t.Errorf("problems = %t, copied batches = %d, output = %q; want a copy and only a note on offsets 40 to 96", problems, len(got), out)
 	}
 }
 
@@ -240,7 +240,7 @@ func TestCheckLogNamesEachDamagedFile(t *testing.T) {
 func TestCheckLogFindsDirectories(t *testing.T) {
 	_, _, all := checked(t, "d", func(string) {})
 	if out, _, got := checked(t, "d[4]*?", func(string) {}); len(got) != len(all) {
-		t.Error("a name with signs of a pattern:", out)
+		t.Errorf("batches copied from a name with glob characters = %d, want %d:\n%s", len(got), len(all), out)
 	}
 	out, _, got := checked(t, "d", func(dir string) {
 		real := filepath.Join(t.TempDir(), "elsewhere")
@@ -252,7 +252,7 @@ func TestCheckLogFindsDirectories(t *testing.T) {
 		}
 	})
 	if len(got) != len(all) {
-		t.Error("a link:", out)
+		t.Errorf("batches copied through a symbolic link = %d, want %d:\n%s", len(got), len(all), out)
 	}
 	out, _, _ = checked(t, "d", func(dir string) {
 		held, err := vfs.OS.Lock(filepath.Join(dir, ".lock"))
@@ -262,7 +262,7 @@ func TestCheckLogFindsDirectories(t *testing.T) {
 		t.Cleanup(func() { _ = held.Close() })
 	})
 	if !strings.Contains(out, "(note) in use by a broker") {
-		t.Error("in use:", out)
+		t.Errorf(`output for a locked directory = %q, want "(note) in use by a broker"`, out)
 	}
 	to := filepath.Join(t.TempDir(), "to")
 	var said bytes.Buffer
@@ -272,7 +272,7 @@ func TestCheckLogFindsDirectories(t *testing.T) {
 	}
 	t.Chdir(from)
 	if err := CheckLogCommand().Execute(&cli.Call{Context: t.Context(), Out: &said, Err: &said}, []string{"--log-dirs", ".", "--repair-to", to}); err != nil {
-		t.Fatal(err, said.String())
+		t.Fatalf("check-log of the current directory failed: %v\n%s", err, said.String())
 	}
 	if _, err := os.Stat(filepath.Join(to, "mixed-0", zero+".log")); err != nil {
 		t.Error("the directory itself:", err)
@@ -308,17 +308,17 @@ func TestCheckLogNamesWhatABrokerLeavesAlone(t *testing.T) {
 			}
 		})
 		if !problems || !strings.Contains(out, c.says) || (len(got) == len(all)) != c.whole || len(got) == 0 {
-			t.Errorf("%s: %d of %d batches: %s", what, len(got), len(all), out)
+			t.Errorf("%s: copied %d of %d batches, want all: %t, and the problem %q:\n%s", what, len(got), len(all), c.whole, c.says, out)
 		}
 		if says := strings.Contains(out, "it lacks what could not be read"); says != (what == "a segment that can't be read") {
-			t.Errorf("%s: %s", what, out)
+			t.Errorf(`%s: output = %q, want "it lacks what could not be read": %t`, what, out, !says)
 		}
 	}
 	var twice bytes.Buffer
 	const of = "../../storage/testdata/kafka-"
 	if err := CheckLogCommand().Execute(&cli.Call{Context: t.Context(), Out: &twice, Err: &twice}, []string{"--log-dirs", of + "3.9.1," + of + "2.8.2"}); err != cli.ErrReported ||
 		!strings.Contains(twice.String(), of+"2.8.2/mixed-0: the partition is in "+of+"3.9.1/mixed-0 too") {
-		t.Error(err, twice.String())
+		t.Errorf("check-log of a partition in two directories = %v, %q; want ErrReported and both named", err, twice.String())
 	}
 	moving := t.TempDir()
 	if err := os.CopyFS(moving, os.DirFS(of+"2.8.2")); err != nil {
@@ -330,7 +330,7 @@ func TestCheckLogNamesWhatABrokerLeavesAlone(t *testing.T) {
 	}
 	out, _, _ := checked(t, "d", func(dir string) { write(t, nil, partition(dir, "copy.log")) })
 	if !strings.Contains(out, "copy.log: (note) ignored by the broker") {
-		t.Error(out)
+		t.Errorf("check-log output = %q, want a note that the broker ignores copy.log", out)
 	}
 }
 
@@ -356,15 +356,15 @@ func TestToolsOnTornSegments(t *testing.T) {
 		var out bytes.Buffer
 		for _, kind := range []string{".log", ".timeindex", ".index"} {
 			if err := DumpLogCommand().Execute(&cli.Call{Context: t.Context(), Out: &out, Err: &out}, []string{"--files", filepath.Join(dir, zero+kind)}); err != nil {
-				t.Error(cut, kind, err)
+				t.Errorf("%d bytes truncated: dump-log of the %s file failed: %v", cut, kind, err)
 			}
 		}
 		if !strings.Contains(out.String(), "not found in the log") {
-			t.Error(cut, out.String())
+			t.Errorf(`%d bytes truncated: dump-log output = %q, want "not found in the log"`, cut, out.String())
 		}
 		// The index and the next segment tell of what is missing.
 		if err := CheckLogCommand().Execute(&cli.Call{Context: t.Context(), Out: &out, Err: &out}, []string{"--log-dirs", dir}); err != cli.ErrReported {
-			t.Error(cut, err)
+			t.Errorf("%d bytes truncated: check-log error = %v, want ErrReported", cut, err)
 		}
 	}
 }
@@ -379,6 +379,6 @@ func TestARepairedCopySaysThatItLacksTheKeeper(t *testing.T) {
 	call := &cli.Call{Context: t.Context(), Out: &said, Err: &said}
 	err := CheckLogCommand().Execute(call, []string{"--log-dirs", dir, "--repair-to", t.TempDir(), "--quiet"})
 	if !strings.Contains(said.String(), "the copy lacks "+keeper) {
-		t.Errorf("%v:\n%s", err, said.String())
+		t.Errorf("check-log = %v, %q; want a note that the copy lacks %s", err, said.String(), keeper)
 	}
 }

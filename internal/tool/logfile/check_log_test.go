@@ -25,7 +25,7 @@ func TestCheckLogNamesDamages(t *testing.T) {
 	}
 	for _, release := range []string{"kafka-2.8.2", "kafka-3.9.1"} {
 		if out, err := check("../../storage/testdata/" + release); err != nil || !strings.Contains(out, ": 0 problems") {
-			t.Fatal(release, out, err)
+			t.Fatalf("check-log of %s = %q, %v; want 0 problems", release, out, err)
 		}
 	}
 	for name, do := range map[string]func(b []byte) []byte{
@@ -46,7 +46,7 @@ func TestCheckLogNamesDamages(t *testing.T) {
 			t.Fatal(err)
 		}
 		if out, err := check(filepath.Dir(dir)); err != cli.ErrReported || !strings.Contains(out, name+": ") {
-			t.Fatal(name, out, err)
+			t.Fatalf("check-log with a corrupt %s = %q, %v; want ErrReported and the file named", name, out, err)
 		}
 	}
 }
@@ -60,23 +60,23 @@ func TestFilesWithoutACommaAreNamed(t *testing.T) {
 	}
 	const a, b = "../../storage/testdata/kafka-3.9.1", "../../storage/testdata/kafka-2.8.2"
 	if out, err := run(CheckLogCommand(), "--log-dirs", a, b); err == nil || !strings.Contains(out, b+": separate log directories with commas") {
-		t.Error(err, out)
+		t.Errorf("check-log without a comma = %v, %q; want a failure that asks for commas", err, out)
 	}
 	if out, err := run(CheckLogCommand(), "--log-dirs", a+","); err != nil {
-		t.Error(err, out)
+		t.Errorf("check-log with a trailing comma = %v, %q; want success", err, out)
 	}
 	if out, err := run(CheckLogCommand(), "--log-dirs", ""); err == nil || !strings.Contains(out, "--log-dirs is empty") {
-		t.Error(err, out)
+		t.Errorf(`check-log without directories = %v, %q; want a failure with "--log-dirs is empty"`, err, out)
 	}
 	if out, err := run(CheckLogCommand(), "--log-dirs", a, "--log-dirs", b); err == nil || !strings.Contains(out, "was given 2 times") {
-		t.Error(err, out)
+		t.Errorf(`check-log with --log-dirs twice = %v, %q; want a failure with "was given 2 times"`, err, out)
 	}
 	const first, second = "/mixed-0/00000000000000000000.log", "/mixed-0/00000000000000000040.log"
 	if out, err := run(DumpLogCommand(), "--files", a+first, a+second); err != nil || !strings.Contains(out, "no comma before it: "+a+second) {
-		t.Error(err, out) // Kafka's script leaves it out too
+		t.Errorf("dump-log without a comma = %v, %q; want success with a note on the second file", err, out) // Kafka's script leaves it out too
 	}
 	if out, err := run(DumpLogCommand(), "--files", a+first, "--files", a+second); err == nil || !strings.Contains(out, "was given 2 times") {
-		t.Error(err, out)
+		t.Errorf(`dump-log with --files twice = %v, %q; want a failure with "was given 2 times"`, err, out)
 	}
 }
 
@@ -121,14 +121,14 @@ func TestCheckLogRepairsACopy(t *testing.T) {
 				at = max(at, sp.Batch().NextOffset())
 			}
 			if at == before {
-				t.Fatal("no progress at", at)
+				t.Fatalf("the read at offset %d returned no later batch", at)
 			}
 		}
 		return got
 	}
 	whole := filepath.Join(t.TempDir(), "whole")
 	if out, err := run("--log-dirs", from, "--repair-to", whole); err != nil || !strings.Contains(out, "; 0 bytes that are in none") {
-		t.Fatal(out, err)
+		t.Fatalf("repair of an intact log = %q, %v; want 0 bytes left out", out, err)
 	}
 	all := count(whole)
 	name := filepath.Join(from, "mixed-0", "00000000000000000000.log")
@@ -165,7 +165,7 @@ func TestCheckLogRepairsACopy(t *testing.T) {
 		to := filepath.Join(t.TempDir(), "to")
 		out, err := run("--log-dirs", from, "--repair-to", to)
 		if err != cli.ErrReported || !strings.Contains(out, name+": ") {
-			t.Fatal(what, out, err)
+			t.Fatalf("%s: repair = %q, %v; want ErrReported and %s named", what, out, err, name)
 		}
 		if b, _ := os.ReadFile(name); !bytes.Equal(b, damaged) {
 			t.Fatal(what, ": the original was changed")
@@ -176,7 +176,7 @@ func TestCheckLogRepairsACopy(t *testing.T) {
 		got := count(to)
 		for o, value := range all {
 			if v, ok := got[o]; ok == lost[o] || ok && v != value {
-				t.Errorf("%s: offset %d: %q, %v", what, o, v, ok)
+				t.Errorf("%s: record %d in the copy = %q, present = %t; want %q, present: %t", what, o, v, ok, value, !lost[o])
 			}
 		}
 	}

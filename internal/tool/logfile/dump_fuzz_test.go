@@ -20,7 +20,7 @@ import (
 func FuzzCoordinatorsRecords(f *testing.F) {
 	names, err := filepath.Glob("../../coordinator/*/testdata/kafka-*.log")
 	if err != nil || len(names) == 0 {
-		f.Fatal("no seeds", err)
+		f.Fatalf("seed files = %v, %v; want at least 1", names, err)
 	}
 	for _, name := range names {
 		set, err := os.ReadFile(name)

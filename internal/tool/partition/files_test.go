@@ -69,7 +69,7 @@ func TestSavedFilesReadLikeCleanOnes(t *testing.T) {
 			}
 			for _, variant := range saved {
 				if got, err := readInput(format, writeInput(t, variant)); err != nil || !reflect.DeepEqual(got, want) {
-					t.Errorf("%q: %v, %v; want %v", variant, got, err, want)
+					t.Errorf("input read from %q = %v, %v; want %v", variant, got, err, want)
 				}
 			}
 		}
@@ -99,7 +99,7 @@ func TestAmbiguousFilesAreRejectedWithPositionAndCause(t *testing.T) {
 	} {
 		file := writeInput(t, c.text)
 		if _, err := readInput(c.format, file); err == nil || !strings.HasPrefix(err.Error(), file+":"+c.want) {
-			t.Errorf("%.80q: %v; want %s", c.text, err, c.want)
+			t.Errorf("reading %.80q: error = %v, want the file's name and %q", c.text, err, c.want)
 		}
 	}
 }
@@ -111,7 +111,7 @@ func TestHugeFilesAreRejected(t *testing.T) {
 	}
 	for _, format := range []string{"plan", "election", "offsets", "topics", "client"} {
 		if _, err := readInput(format, file); !errors.Is(err, textfile.ErrTooLarge) {
-			t.Errorf("%s: %v", format, err)
+			t.Errorf("reading a %s file of 1 GiB: error = %v, want ErrTooLarge", format, err)
 		}
 	}
 }
@@ -138,6 +138,6 @@ func TestTheGeneratedJSONIsAPlan(t *testing.T) {
 	}
 	out.Reset()
 	if moves, err := readPlan(c, file); err != nil || len(moves) != 1 || moves[0].Replicas[0] != 2 || out.Len() > 0 {
-		t.Errorf("%v, %v, %s", moves, err, &out)
+		t.Errorf("plan = %v, %v with output %q; want one move to broker 2 and no output", moves, err, &out)
 	}
 }

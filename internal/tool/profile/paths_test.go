@@ -24,7 +24,7 @@ func TestAProfileNamesItsFilesByAbsolutePaths(t *testing.T) {
 		}
 		makePathsAbsolute(props, "/my dir")
 		if got := props[c.name]; got != c.want {
-			t.Errorf("%s=%s: got %s, want %s", c.name, c.value, got, c.want)
+			t.Errorf("%s=%s with absolute paths = %s, want %s", c.name, c.value, got, c.want)
 		}
 	}
 }

@@ -20,7 +20,7 @@ func TestANewNodeGetsTheEditsThatAllOthersShare(t *testing.T) {
 		s.has(name, "backup.encryption.secret=hidden", "sasl.enabled.mechanisms=PLAIN", "log.dirs=/disk", "#"+wait, fsyncKey+"=.*")
 		for _, unwanted := range []string{"broker.rack", "num.io.threads", "User:hidden", "log.dirs=data"} {
 			if strings.Contains(s.files()[name], unwanted) {
-				t.Errorf("%s has %s", name, unwanted)
+				t.Errorf("%s contains %q, want it left out", name, unwanted)
 			}
 		}
 		for _, want := range []string{":\n  backup.encryption.secret\n", ":\n  broker.rack\n  num.io.threads\n  super.users\n"} {
@@ -51,7 +51,7 @@ func TestNewPropertiesComeWithAReminderOfEditsOnTheMachines(t *testing.T) {
 	} {
 		out := newSite(t, "--nodes a,b,c").run(line)
 		if strings.Contains(out, "edited on the machines") != want || strings.Contains(out, "yourself") {
-			t.Errorf("%s:\n%s", line, out)
+			t.Errorf(`%s: output = %q, want no "yourself", and a reminder of edits on the machines: %t`, line, out, want)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func TestTheCheckNamesTheFirstCertificateToExpireAndItsRemedy(t *testing.T) {
 		t.Helper()
 		for _, part := range parts {
 			if !strings.Contains(fmt.Sprint(got), part) {
-				t.Errorf("%q is not in: %v", part, got)
+				t.Errorf("the text lacks %q:\n%v", part, got)
 			}
 		}
 	}

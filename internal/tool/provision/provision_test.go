@@ -52,7 +52,7 @@ func (s site) run(line string) string {
 	s.t.Helper()
 	out, err := s.try(line)
 	if err != nil {
-		s.t.Fatalf("%s: %s", line, out)
+		s.t.Fatalf("command %q failed: %v\n%s", line, err, out)
 	}
 	return out
 }
@@ -126,17 +126,17 @@ func TestEveryKindOfAddressGivesAValidConfiguration(t *testing.T) {
 		files, err := filepath.Glob(filepath.Join(s.out, "node-*", serverFile))
 		check(t, err)
 		if len(files) != strings.Count(nodes, ",")+1 {
-			t.Errorf("%s: %q", nodes, files)
+			t.Errorf("--nodes %s: properties files = %q, want one for each node", nodes, files)
 		}
 		for _, file := range files {
 			loader := config.NewLoader()
 			check(t, loader.ReadFile(file))
 			checked := loader.Check(config.JVMOptions{})
 			if len(checked.Errors)+len(checked.Warnings)+len(checked.NoEffect) > 0 {
-				t.Fatalf("%s: %v %v %v", nodes, checked.Errors, checked.Warnings, checked.NoEffect)
+				t.Fatalf("--nodes %s: errors = %v, warnings = %v, properties without effect = %v; want none", nodes, checked.Errors, checked.Warnings, checked.NoEffect)
 			}
 			if voters := len(checked.Config.Quorum().Voters); voters%2 == 0 {
-				t.Errorf("%s has %d voters", nodes, voters)
+				t.Errorf("--nodes %s: voters = %d, want an odd number", nodes, voters)
 			}
 		}
 	}
@@ -150,14 +150,14 @@ func TestSecretsArePrivateAndStayWhereTheyBelong(t *testing.T) {
 		info, err := os.Stat(filepath.Join(s.out, name))
 		check(t, err)
 		if name != clientTrustFile && info.Mode().Perm()&0o077 != 0 {
-			t.Errorf("%s has the mode %v", name, info.Mode())
+			t.Errorf("mode of %s = %v, want no access for group and others", name, info.Mode())
 		}
 		if name != adminFile && strings.Contains(text, password) {
-			t.Errorf("%s has the password", name)
+			t.Errorf("%s contains the password, want it only in %s", name, adminFile)
 		}
 		for _, key := range []string{"ca/nodes-1.key", "ca/clients-1.key"} {
 			if name != key && strings.Contains(text, files[key]) {
-				t.Errorf("%s has %s", name, key)
+				t.Errorf("%s contains the private key %s, want that only in its own file", name, key)
 			}
 		}
 	}

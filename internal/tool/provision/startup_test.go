@@ -85,7 +85,7 @@ func TestAHostThatJavaRejectsGetsAWarning(t *testing.T) {
 	s := newSite(t, "")
 	for _, c := range []struct{ line, host string }{{"--nodes my_k1,b,c", "my_k1"}, {"--replace b=k2.my_zone", "k2.my_zone"}} {
 		if out := s.run(c.line); strings.Count(out, "Warning:") != 1 || !strings.Contains(out, "Java clients cannot connect to "+c.host) {
-			t.Errorf("%s:\n%s", c.line, out)
+			t.Errorf("%s: output = %q, want one warning, that Java clients cannot connect to %s", c.line, out, c.host)
 		}
 	}
 }

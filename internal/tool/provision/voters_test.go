@@ -35,7 +35,7 @@ func TestAPromotionCanBeUndone(t *testing.T) {
 	s.changes("--demote d")
 	for name, got := range s.inUse() {
 		if got != want[name] {
-			t.Errorf("%s = %s, want %s", name, got, want[name])
+			t.Errorf("contents of %s after the demotion = %s, want %s", name, got, want[name])
 		}
 	}
 }

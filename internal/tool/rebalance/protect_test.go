@@ -34,7 +34,7 @@ func TestProtectLowersNothingAndKeepsToTheDiskLimit(t *testing.T) {
 		t.Errorf("the factors are %v, want %v", result.Factors, want)
 	}
 	if len(result.Skipped) != 1 || !strings.Contains(result.Skipped["large"], "disk space") {
-		t.Errorf("skipped: %v", result.Skipped)
+		t.Errorf(`skipped topics = %v, want only "large", for disk space`, result.Skipped)
 	}
 	if result := planReplicas(c, balance.Goal{DiskLimit: 90}, nil); result.Factors["large"] != 3 {
 		t.Errorf("with a higher limit, the factors are %v", result.Factors)

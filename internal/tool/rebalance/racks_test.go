@@ -15,7 +15,7 @@ func TestWarningsAboutRacks(t *testing.T) {
 	expect := func(got []string, want ...string) {
 		t.Helper()
 		if !slices.Equal(got, want) {
-			t.Errorf("got %q, want %q", got, want)
+			t.Errorf("rack warnings = %q, want %q", got, want)
 		}
 	}
 	move := func(from, to []int32) []string {

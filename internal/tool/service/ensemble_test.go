@@ -13,7 +13,7 @@ import (
 func TestAnEnsembleWithoutDataDirIsToldSo(t *testing.T) {
 	props := map[string]string{"clientPort": "2181", "server.1": "a:1:2", "server.2": "b:1:2"}
 	if _, _, err := zookeeperFlags(props, config.JVMOptions{}); err == nil || err.Error() != "dataDir is not set" {
-		t.Error(err)
+		t.Errorf(`ensemble without dataDir: error = %v, want "dataDir is not set"`, err)
 	}
 }
 

@@ -14,7 +14,7 @@ func TestADescriptionFailsWithoutTheConfigsOfAnExistingTopic(t *testing.T) {
 	for cause, fails := range map[error]bool{kerr.UnknownServerError: true, kerr.UnknownTopicOrPartition: false} {
 		err := configsFailure(&cli.Call{Err: io.Discard}, []topics.Description{{ConfigsErr: cause}, {}})
 		if (err != nil) != fails {
-			t.Errorf("after %v: %v", cause, err)
+			t.Errorf("description after %v: error = %v, want a failure: %t", cause, err, fails)
 		}
 	}
 }

@@ -17,7 +17,7 @@ func TestOnlyAnOutsideListenerWithTheSameProtocolIsHandedOut(t *testing.T) {
 			got = err.Error()
 		}
 		if !strings.Contains(got, c.want) {
-			t.Errorf("%s with %s = %q, want %q", c.advertised, c.protocols, got, c.want)
+			t.Errorf("external address of %s with %s = %q, want %q", c.advertised, c.protocols, got, c.want)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func TestOnlyAGeneratedPasswordIsPrinted(t *testing.T) {
 		}
 		text := out.String()
 		if strings.Contains(text, password) != c.shown || strings.Contains(text, passwordPlaceholder) == c.shown {
-			t.Errorf("%+v prints:\n%s", c, text)
+			t.Errorf("%+v: output = %q, want the password in place of the placeholder: %t", c, text, c.shown)
 		}
 	}
 }

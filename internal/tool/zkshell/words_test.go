@@ -15,7 +15,7 @@ func TestQuotesCountOnlyAtTheStartOfAWord(t *testing.T) {
 		` `:                                           nil,
 	} {
 		if got := splitWords(line); !slices.Equal(got, want) {
-			t.Errorf("%s: got %q, want %q", line, got, want)
+			t.Errorf("splitWords(%q) = %q, want %q", line, got, want)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func TestBadObjectsCostOnlyTheirRecordsOnRequest(t *testing.T) {
 	fixture.Contains(t, c.Run("backup verify"+from), "is intact")
 	objects := chunks(root)
 	if len(objects) != 5 {
-		t.Fatal(objects)
+		t.Fatalf("chunks in the backup = %v, want 5", objects)
 	}
 	flipByte(t, objects[0])
 	fixture.Check(t, os.Remove(objects[2]))

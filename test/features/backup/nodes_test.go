@@ -27,7 +27,7 @@ func expectNotStored(t *testing.T, dir, text string) {
 		}
 		data, err := os.ReadFile(path)
 		if bytes.Contains(data, []byte(text)) {
-			t.Errorf("%s holds %q", path, text)
+			t.Errorf("%s holds %q, want it not stored", path, text)
 		}
 		return err
 	}))

@@ -112,7 +112,7 @@ func writeBatches(c fixture.User, topic string, batches ...string) {
 func expectReadOnly(c fixture.User, topic string) {
 	c.T().Helper()
 	if err := sendBatch(c, topic, "k=rejected"); !errors.Is(err, kerr.PolicyViolation) {
-		c.T().Fatalf("writing to %s: %v", topic, err)
+		c.T().Fatalf("writing to %s: error = %v, want POLICY_VIOLATION", topic, err)
 	}
 }
 

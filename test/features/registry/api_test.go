@@ -320,7 +320,7 @@ func TestMediaTypesAndSizes(t *testing.T) {
 	for size, expected := range map[int]string{900_000: `{"id":2}`, 1_100_000: "!42209 max.message.bytes"} {
 		status, response, err := a.try(t.Context(), "POST", "/subjects/large/versions", documented(size))
 		if err != nil || !responds(status, response, expected) {
-			t.Errorf("%d bytes: %d %.200s, %v", size, status, response, err)
+			t.Errorf("response to a schema of %d bytes = %d %.200s, %v; want %s", size, status, response, err, expected)
 		}
 	}
 	a.run(`POST /subjects/s/versions {"schema":<a>,"references":[` + strings.Repeat("{},", 60_000) + `{}]} => !413`)

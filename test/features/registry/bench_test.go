@@ -88,7 +88,7 @@ func BenchmarkLookupByID(b *testing.B) {
 		for i := 0; b.Loop(); i++ {
 			path := fmt.Sprint("/schemas/ids/", i*7919%benchVersions+1)
 			if status, response, err := a.try(b.Context(), "GET", path, ""); status != http.StatusOK {
-				b.Fatal(status, response, err)
+				b.Fatalf("GET %s = %d %s, %v; want 200", path, status, response, err)
 			}
 		}
 	})

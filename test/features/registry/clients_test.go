@@ -21,7 +21,7 @@ import (
 func runSerializers(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
 	if out := real.Run(t, 2*patience, cmd); out != "avro ok\njson ok\nprotobuf ok\n" {
-		t.Errorf("output:\n%s", out)
+		t.Errorf("serializers' output = %q, want ok for avro, json and protobuf", out)
 	}
 }
 
@@ -81,7 +81,7 @@ func TestFranzGo(t *testing.T) {
 			}
 			verdict, err := client.CheckCompatibility(ctx, subject, -1, order(f.mistyped))
 			if err != nil || verdict.Is || !strings.Contains(fmt.Sprint(verdict.Messages), "note") {
-				t.Errorf("%s: verdict %+v, %v", subject, verdict, err)
+				t.Errorf(`%s: verdict = %+v, %v; want an incompatibility that names "note"`, subject, verdict, err)
 			}
 			_, err = client.CreateSchema(ctx, subject, order(f.mistyped))
 			if e, ok := errors.AsType[*sr.ResponseError](err); !ok || e.StatusCode != http.StatusConflict {
@@ -95,7 +95,7 @@ func TestFranzGo(t *testing.T) {
 			}
 			for _, how := range []sr.DeleteHow{sr.SoftDelete, sr.HardDelete} {
 				if versions, err := client.DeleteSubject(ctx, subject, how); err != nil || !slices.Equal(versions, []int{1, 2, 3}) {
-					t.Errorf("%s: deleted %v, %v", subject, versions, err)
+					t.Errorf("%s: deleted versions = %v, %v; want [1 2 3]", subject, versions, err)
 				}
 			}
 		}

@@ -27,7 +27,7 @@ func hosted(t *testing.T, registry string) string {
 		case user != "key" || password != "secret":
 			w.WriteHeader(http.StatusUnauthorized)
 		case r.Method != http.MethodGet:
-			t.Errorf("the source got %s %s", r.Method, r.URL)
+			t.Errorf("the source received %s %s, want only GET requests", r.Method, r.URL)
 		case requests.Add(1)%20 == 0:
 			w.WriteHeader(http.StatusTooManyRequests)
 		case r.URL.Path == "/subjects":

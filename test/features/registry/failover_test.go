@@ -55,7 +55,7 @@ func TestConcurrentRegistrationsSurviveAKilledLeader(t *testing.T) {
 					mu.Unlock()
 					counts[w%3].Add(1)
 				case status != http.StatusInternalServerError:
-					t.Errorf("%d %s", status, response)
+					t.Errorf("registration response = %d %s, want 200 or 500", status, response)
 				}
 			}
 		})

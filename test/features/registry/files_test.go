@@ -83,7 +83,7 @@ func (m team) command(binary, args, input string) (out, problems string) {
 	cmd.Stdin = strings.NewReader(input)
 	out, problems, err := real.Try(m.t, patience, cmd)
 	if err != nil {
-		m.t.Fatalf("%s: %v\n%s%s", args, err, out, problems)
+		m.t.Fatalf("command %q failed: %v\n%s%s", args, err, out, problems)
 	}
 	return out, problems
 }

@@ -118,7 +118,7 @@ func (a api) run(script string) {
 		status, response, err := a.try(a.t.Context(), parts[0], parts[1], parts[2])
 		must(a.t, err)
 		if !responds(status, response, expected) {
-			a.t.Fatalf("%s\ngot %d %s", line, status, response)
+			a.t.Fatalf("response to %s = %d %s, want %s", request, status, response, expected)
 		}
 	}
 }

@@ -104,7 +104,7 @@ func TestWritesNeedClusterActionUnlessAnotherRegistryRuns(t *testing.T) {
 	rejected := func(err error) {
 		t.Helper()
 		if !errors.Is(err, kerr.PolicyViolation) {
-			t.Fatalf("the write gives %v", err)
+			t.Fatalf("write error = %v, want POLICY_VIOLATION", err)
 		}
 	}
 

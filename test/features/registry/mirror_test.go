@@ -19,7 +19,7 @@ func TestMirroredRegistryIsReadOnlyAndSkipsIDsAfterFailover(t *testing.T) {
 		t.Helper()
 		args = "mirror " + args + " --name primary --bootstrap-server " + destination.Addrs()[0]
 		if out, problems, err := real.Try(t, patience, exec.Command(real.Binary(t), strings.Fields(args)...)); err != nil {
-			t.Fatalf("%s: %v\n%s%s", args, err, out, problems)
+			t.Fatalf("command %q failed: %v\n%s%s", args, err, out, problems)
 		}
 	}
 	primary.run(`POST /subjects/a/versions {"schema":<a>} => {"id":1}`)

@@ -38,7 +38,7 @@ func TestWhatProtocCompilesIsRegisteredAndFoundByItsCompiledForm(t *testing.T) {
 	for root, directory := range map[string]string{"testdata/protos": "shop", packages: "google", includes: "google"} {
 		names := protoFiles(t, root, directory)
 		if len(names) < 4 {
-			t.Fatalf("%s has only %v", root, names)
+			t.Fatalf(".proto files in %s = %v, want at least 4", root, names)
 		}
 		output := filepath.Join(t.TempDir(), "descriptors")
 		real.Run(t, patience, real.Protoc(t, append([]string{"-I" + root, "-I" + packages, "-o" + output}, names...)...))
@@ -56,7 +56,7 @@ func TestWhatProtocCompilesIsRegisteredAndFoundByItsCompiledForm(t *testing.T) {
 			must(t, err)
 			id, err := client.RegisterSchema(t.Context(), subject, s, -1, -1)
 			if err != nil {
-				t.Errorf("%s: %v", subject, err)
+				t.Errorf("registering %s failed: %v", subject, err)
 				continue
 			}
 			compiled, err := proto.Marshal(file)

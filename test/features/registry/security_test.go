@@ -69,7 +69,7 @@ func TestLoginsAreThoseOfTheListener(t *testing.T) {
 		oauth+"sasl.server.callback.handler.class="+config.OAuthValidatorClass, oauth+"sasl.oauthbearer.expected.audience=kafka",
 		oauth+"sasl.oauthbearer.jwks.endpoint.url="+provider.URL+"/keys")...)
 	if !strings.HasPrefix(a.url, "https://") {
-		t.Fatalf("the registry is at %s", a.url)
+		t.Fatalf("registry URL = %s, want https", a.url)
 	}
 	if status, _, _ := at(t, "http"+a.url[5:]).as("reader", "r").try(t.Context(), "GET", "/subjects", ""); status == http.StatusOK {
 		t.Error("plain HTTP was served")

@@ -142,7 +142,7 @@ func joinRegistryGroup(t *testing.T, client *kgo.Client) (member string) {
 		if err = kerr.ErrorForCode(r.ErrorCode); err == nil {
 			return r.MemberID
 		} else if join.MemberID = r.MemberID; err != kerr.MemberIDRequired && !kerr.IsRetriable(err) {
-			t.Fatal(err)
+			t.Fatalf("JoinGroup error = %v, want none, MEMBER_ID_REQUIRED or a retriable one", err)
 		}
 	}
 }
@@ -165,7 +165,7 @@ func TestTopicIsCreatedByTheFirstChange(t *testing.T) {
 		}
 	}
 	if slices.Sort(settings); fmt.Sprint(settings) != "[cleanup.policy=compact flush.messages=1 unclean.leader.election.enable=false]" {
-		t.Errorf("the topic has %v", settings)
+		t.Errorf("topic configs = %v, want compaction, flush.messages=1 and no unclean elections", settings)
 	}
 
 	// Without a leader, what is loaded is still served, but nothing is declared missing.

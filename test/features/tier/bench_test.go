@@ -36,7 +36,7 @@ func write(b *testing.B, c *raw.Conn, topic string, batches, size int, ticks <-c
 		}
 		began := time.Now()
 		if code := produce(c, topic, batch).ErrorCode; code != 0 {
-			b.Fatalf("produce: error %d", code)
+			b.Fatalf("produce error code = %d, want 0", code)
 		}
 		took = append(took, time.Since(began))
 	}
@@ -76,7 +76,7 @@ func BenchmarkColdRead(b *testing.B) {
 		for offset := int64(0); offset < batches; {
 			p := fetch(c, "cold", offset, 1<<20)
 			if p.ErrorCode != 0 {
-				b.Fatalf("fetch: error %d", p.ErrorCode)
+				b.Fatalf("fetch error code = %d, want 0", p.ErrorCode)
 			}
 			for s := record.Split(p.RecordBatches); s.Next(); {
 				offset++

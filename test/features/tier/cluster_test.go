@@ -102,7 +102,7 @@ func TestADirectoryServesOnlyTheBrokersThatSeeTheirMark(t *testing.T) {
 		t.Helper()
 		out, err := b.run(t, "topics --create --topic rejected --config remote.storage.enable=true")
 		if err == nil || !strings.Contains(out, reason) {
-			t.Fatalf("want %q, got %v: %s", reason, err, out)
+			t.Fatalf("creating a tiered topic = %v, %q; want a failure that says %q", err, out, reason)
 		}
 	}
 	without := real.Barnabas(t, 2, join...)

@@ -26,7 +26,7 @@ func copyDisks(t *testing.T, from, to broker) {
 func (b broker) mustRun(t *testing.T, command string) {
 	t.Helper()
 	if out, err := b.run(t, command); err != nil {
-		t.Fatal(command, err, out)
+		t.Fatalf("command %q failed: %v\n%s", command, err, out)
 	}
 }
 

@@ -25,7 +25,7 @@ func TestReadersOfAFullCacheGetIntactBatches(t *testing.T) {
 		batch, err := builder.Build()
 		must(t, err)
 		if code := produce(c, "cold", batch).ErrorCode; code != 0 {
-			t.Fatalf("produce: error %d", code)
+			t.Fatalf("produce error code = %d, want 0", code)
 		}
 	}
 	real.Until(t, time.Minute, "the records are remote", func() bool {
@@ -38,7 +38,7 @@ func TestReadersOfAFullCacheGetIntactBatches(t *testing.T) {
 			for offset := int64(0); offset < batches; {
 				p := fetch(c, "cold", offset, maxBytes)
 				if p.ErrorCode != 0 {
-					t.Fatalf("fetch: error %d", p.ErrorCode)
+					t.Fatalf("fetch error code = %d, want 0", p.ErrorCode)
 				}
 				for s := record.Split(p.RecordBatches); s.Next(); offset++ {
 					b := s.Batch()

@@ -70,7 +70,7 @@ func takeOver(t *testing.T, b broker) {
 		t.Fatalf("the JSON has no command that runs as it is: %s", out)
 	}
 	if out, err := b.run(t, match[1]); err != nil {
-		t.Fatal(err, out)
+		t.Fatalf("the suggested takeover command failed: %v\n%s", err, out)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestADrillOnCopiedDisksOnlyReadsTheStore(t *testing.T) {
 		"topics --delete --topic cold",
 	} {
 		if out, err := drill.run(t, command); err != nil {
-			t.Fatal(err, out)
+			t.Fatalf("command %q failed: %v\n%s", command, err, out)
 		}
 		if awaitRounds(); files(t, root) != before {
 			t.Fatalf("%s has changed the store", command)

@@ -26,7 +26,7 @@ func TestAFutureTimestampKeepsNoLocalSegment(t *testing.T) {
 	batch, err := builder.Build()
 	must(t, err)
 	if code := produce(c, "cold", batch).ErrorCode; code != 0 {
-		t.Fatalf("produce: error %d", code)
+		t.Fatalf("produce error code = %d, want 0", code)
 	}
 	produceValues(t, b, "later", 3)
 	untilRemote(t, b, 4)

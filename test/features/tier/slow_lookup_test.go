@@ -65,7 +65,7 @@ func TestAResetByTimeFindsEveryPartitionInASlowStore(t *testing.T) {
 	fixture.Check(t, err)
 	for partition := range int32(partitions) {
 		if offset, ok := committed.Lookup("events", partition); !ok || offset.At != 1 {
-			t.Errorf("partition %d is at %+v", partition, offset)
+			t.Errorf("committed offset of partition %d = %+v, want 1", partition, offset)
 		}
 	}
 }

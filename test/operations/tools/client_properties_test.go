@@ -32,7 +32,7 @@ func TestClientPropertiesAreAppliedOrReported(t *testing.T) {
 	} {
 		out, errOut, err := real.Try(t, time.Minute, c.command(step.line))
 		if !strings.Contains(out+errOut, step.want) || (err != nil) != step.fails {
-			t.Errorf("%s: %v\n%s%s", step.line, err, out, errOut)
+			t.Errorf("command %q: error = %v, want a failure: %t, and %q in the output:\n%s%s", step.line, err, step.fails, step.want, out, errOut)
 		}
 	}
 }

@@ -84,7 +84,7 @@ func TestConsoleConsumerCommitsWhatItPrinted(t *testing.T) {
 		check(ours, c.run("console-consumer "+line+ours+" "+how, ""), 0)
 		out, said, err := real.Try(t, 2*time.Minute, real.Java(t, "3.9.1", consoleConsumerClass, c.args(line+theirs+" "+how)...))
 		if err != nil {
-			t.Fatalf("%v\n%s%s", err, out, said)
+			t.Fatalf("Kafka's console consumer failed: %v\n%s%s", err, out, said)
 		}
 		check(theirs, out, 0)
 	}
@@ -96,7 +96,7 @@ func TestConsoleConsumerCommitsWhatItPrinted(t *testing.T) {
 	p.UntilRunning(time.Minute, "begins at the end", func() bool { return len(offsets(t, k, "late", "t")) == 3 })
 	fill(t, k, "t", 3, 20)
 	if code := p.Wait(time.Minute); code != 0 {
-		t.Fatalf("exit %d: %s", code, p.Output())
+		t.Fatalf("exit status = %d, want 0: %s", code, p.Output())
 	}
 	check("late", out.String(), 100)
 }
@@ -150,10 +150,10 @@ func TestConsumersEndWithoutRecordsWhateverTheErrors(t *testing.T) {
 		return out + said, err
 	}
 	if said, err := try("console-consumer --bootstrap-server @B --topic nope --timeout-ms 5000"); err != nil || !strings.Contains(said, "does not host") || !strings.Contains(said, "--timeout-ms") {
-		t.Errorf("%v: %s", err, said)
+		t.Errorf(`console-consumer of a missing topic = %v, %q; want success with "does not host" and "--timeout-ms"`, err, said)
 	}
 	if said, err := try("consumer-perf-test --bootstrap-server @B --topic nope --messages 1 --timeout 5000"); err != nil || !strings.Contains(said, "timeout (5000 ms) exceeded") {
-		t.Errorf("%v: %s", err, said)
+		t.Errorf(`consumer-perf-test of a missing topic = %v, %q; want success with "timeout (5000 ms) exceeded"`, err, said)
 	}
 	c.run("topics --bootstrap-server @B --create --topic t --partitions 1", "")
 	assigned := make(chan struct{}, 1)
@@ -192,7 +192,7 @@ func TestConsoleConsumerOutlivesItsCoordinatorsAbsence(t *testing.T) {
 	b.Restart(t)
 	c.run("console-producer --bootstrap-server @B --topic t", "after\n")
 	if code := p.Wait(time.Minute); code != 0 || !strings.Contains(p.Output(), "after\n") || !strings.Contains(p.Output(), "Processed a total of 2 messages") {
-		t.Errorf("exit %d: %s", code, p.Output())
+		t.Errorf(`exit status = %d, want 0 with the record "after" and a total of 2: %s`, code, p.Output())
 	}
 }
 
@@ -210,7 +210,7 @@ func TestConsoleProducerSendsLongLines(t *testing.T) {
 	for _, options := range []string{"", " --batch-size 0", " --sync"} {
 		for topic, lines := range map[string]string{"long": long.String(), "small": small.String()} {
 			if said := c.run("console-producer --bootstrap-server @B --topic "+topic+options, lines); said != "" {
-				t.Fatalf("%s%s: %.300s", topic, options, said)
+				t.Fatalf("console-producer --topic %s%s printed %.300q, want nothing", topic, options, said)
 			}
 			got := c.run("console-consumer --bootstrap-server @B --timeout-ms 5000 --from-beginning --max-messages 400 --topic "+topic, "")
 			if !strings.HasPrefix(got, lines) {

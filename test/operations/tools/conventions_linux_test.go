@@ -37,7 +37,7 @@ func TestConventionsOfDailyCommands(t *testing.T) {
 		"topics" + at + " de":                   "describe\ndelete\n:",
 	} {
 		if got := c.run("__complete "+line, ""); !strings.HasPrefix(got, want) {
-			t.Errorf("%s completes to %q", line, got)
+			t.Errorf("completions of %q = %q, want the prefix %q", line, got, want)
 		}
 	}
 

@@ -222,7 +222,7 @@ func (g *guide) run(told, text string) string {
 	}
 	out, err := once()
 	if err != nil {
-		g.t.Errorf("%s\n%v\n%s", text, err, out)
+		g.t.Errorf("command %q failed: %v\n%s", text, err, out)
 	}
 	return out
 }
@@ -280,7 +280,7 @@ func (g *guide) interrupt(name string) {
 	}
 	p.Signal(syscall.SIGINT)
 	if status := p.Wait(time.Minute); status != 0 && status != 130 {
-		g.t.Errorf("%s ends with %d", name, status)
+		g.t.Errorf("exit status of %s after SIGINT = %d, want 0 or 130", name, status)
 	}
 	delete(g.running, name)
 }

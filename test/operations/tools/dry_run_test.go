@@ -166,7 +166,7 @@ func tryDryRuns(t *testing.T, source *fixture.Cluster, mistyped []string, option
 		}
 		stdout, stderr, err := real.Try(t, time.Minute, c.command(places.Replace(line)+" --dry-run"))
 		if (err != nil) != fails || !strings.Contains(stdout+stderr, want) {
-			t.Errorf("%s: %v; want %q in\n%s%s", line, err, want, stdout, stderr)
+			t.Errorf("dry run of %q: error = %v, want a failure: %t, and %q in:\n%s%s", line, err, fails, want, stdout, stderr)
 		}
 
 		for _, words := range mistyped {

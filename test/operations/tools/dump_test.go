@@ -26,7 +26,7 @@ func TestDumpLogChecksIndexesAsKafkasScript(t *testing.T) {
 	for _, kind := range []string{"index", "timeindex"} {
 		more, err := filepath.Glob("../../../internal/storage/testdata/kafka-3.9.1/*-0/*." + kind)
 		if err != nil || len(more) == 0 {
-			t.Fatal(err, "no files of kind ", kind)
+			t.Fatalf("%s files = %v, %v; want at least 1", kind, more, err)
 		}
 		files = append(files, more...)
 	}
@@ -111,7 +111,7 @@ func TestDumpLogOfDamagedFiles(t *testing.T) {
 			var out, errs bytes.Buffer
 			cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, &errs
 			if err := cmd.Run(); err != nil {
-				t.Fatal(flags, err, errs.String())
+				t.Fatalf("dumping with %q failed: %v\n%s", flags, err, errs.String())
 			}
 			return trimmed(out.String()), trimmed(errs.String())
 		}
@@ -163,7 +163,7 @@ func TestDumpLogHasTheDecodersOfKafkasScript(t *testing.T) {
 		"--value-decoder-class=com.example.StringDecoder": "no JVM", "--cluster-metadata-decoder": "kafka-dump-log.sh", "--remote-log-metadata-decoder": "kafka-dump-log.sh",
 	} {
 		if _, said, err := real.Try(t, time.Minute, ours(flag, "--files", name)); err == nil || !strings.Contains(said, says) {
-			t.Errorf("%s: %v, %s", flag, err, said)
+			t.Errorf("dump-log %s = %v, %q; want a failure that says %q", flag, err, said, says)
 		}
 	}
 }
@@ -193,6 +193,6 @@ func TestDumpLogIntoAPipeThatCloses(t *testing.T) {
 	cmd := exec.Command("sh", "-c", `"$0" dump-log --print-data-log --files "$1" | head -n 1`, real.Binary(t), log)
 	cmd.Stderr = &errs
 	if out, err := cmd.Output(); err != nil || !strings.HasPrefix(string(out), "Dumping ") || errs.Len() > 0 {
-		t.Error(string(out), err, errs.String())
+		t.Errorf(`dump-log into head = %q, %v with stderr %q; want only the line "Dumping ..."`, string(out), err, errs.String())
 	}
 }

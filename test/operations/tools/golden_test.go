@@ -109,7 +109,7 @@ func readSession(t *testing.T, file string) (steps []step) {
 		case "?":
 			fmt.Sscan(rest, &steps[len(steps)-1].exit)
 		default:
-			t.Fatalf("%s:%d: %q", file, n+1, line)
+			t.Fatalf("%s:%d: the line %q has no known prefix", file, n+1, line)
 		}
 	}
 	return steps
@@ -276,7 +276,7 @@ func (p place) run(t *testing.T, s step, cmd *exec.Cmd) step {
 func sessions(t *testing.T) []string {
 	files, err := filepath.Glob("testdata/*.golden")
 	if err != nil || len(files) == 0 {
-		t.Fatal(err, "no sessions")
+		t.Fatalf("golden sessions = %v, %v; want at least 1", files, err)
 	}
 	return files
 }

@@ -113,7 +113,7 @@ func (s *exampleShell) try(line string) (output string, status int) {
 	cmd := s.command(ctx, line)
 	text, err := cmd.CombinedOutput()
 	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
-		s.t.Fatalf("%s: %v", line, err)
+		s.t.Fatalf("running %q failed: %v", line, err)
 	}
 	return string(text), cmd.ProcessState.ExitCode()
 }

@@ -71,7 +71,7 @@ func TestConsoleConsumerFollowsARecreatedTopic(t *testing.T) {
 	c.run("console-producer --bootstrap-server @B --topic t", "new-1\nnew-2\n")
 	for i, p := range consumers {
 		if p.Wait(time.Minute) != 0 || !strings.Contains(p.Output(), "new-1\n") || !strings.Contains(p.Output(), "new-2\n") {
-			t.Errorf("consumer %d: %s", i, p.Output())
+			t.Errorf("output of consumer %d = %q, want new-1, new-2 and exit status 0", i, p.Output())
 		}
 	}
 }
@@ -91,12 +91,12 @@ func TestInvalidResetFilesChangeNothing(t *testing.T) {
 		c.file("r.csv", text)
 		for _, mode := range []string{"--dry-run", "--execute"} {
 			if _, said, err := real.Try(t, time.Minute, c.command(line+mode)); err == nil || !strings.Contains(said, want) {
-				t.Errorf("%q %s: %v: %s", text, mode, err, said)
+				t.Errorf("reset from %q with %s = %v, %q; want a failure that says %q", text, mode, err, said, want)
 			}
 		}
 	}
 	if at := offsets(t, k, "g", "t"); at[0] != 5 {
-		t.Errorf("offsets: %v", at)
+		t.Errorf("committed offsets = %v, want partition 0 still at 5", at)
 	}
 }
 
@@ -111,10 +111,10 @@ func TestProducerInputIsOnlySplitIntoLines(t *testing.T) {
 		cmd := c.command("console-producer" + topic)
 		cmd.Stdin = strings.NewReader(x.input)
 		if _, said, err := real.Try(t, time.Minute, cmd); err != nil || !strings.Contains(said, x.warning) || x.warning == "" && said != "" {
-			t.Errorf("%q: %v: %s", x.input, err, said)
+			t.Errorf("producing %q: error = %v, stderr = %q; want success with the warning %q", x.input, err, said, x.warning)
 		}
 		if got := c.run(fmt.Sprint("console-consumer --from-beginning --property line.separator=| --max-messages ", strings.Count(x.records, "|"), topic), ""); got != x.records {
-			t.Errorf("%q became %q", x.input, got)
+			t.Errorf("records from the input %q = %q, want %q", x.input, got, x.records)
 		}
 	}
 }

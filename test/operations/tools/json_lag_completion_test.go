@@ -122,10 +122,10 @@ func TestEveryCommandWritesJSON(t *testing.T) {
 		for _, d := range documents {
 			var into map[string]any
 			if err := json.Unmarshal([]byte(d), &into); err != nil {
-				t.Errorf("%s: %v\n%s%s", line, err, out, said)
+				t.Errorf("the output of %q is not a JSON object: %v\n%s%s", line, err, out, said)
 			}
 			if wrong := strings.Contains(line, "nope") && !strings.Contains(line, "consumer-groups") || strings.HasSuffix(line, "nonexistent") || strings.HasSuffix(line, "--create"); wrong && into["error"] == nil {
-				t.Errorf("%s: no error in %s", line, out)
+				t.Errorf(`output of %q = %s, want an "error" field`, line, out)
 			}
 		}
 	}
@@ -159,7 +159,7 @@ func TestOneCommandTellsTheLagOfAGroup(t *testing.T) {
 	}
 	if err := json.Unmarshal([]byte(c.run("consumer-groups --bootstrap-server @B --describe --all-groups --output json", "")), &doc); err != nil ||
 		len(doc.Groups) != 1 || doc.Groups[0].TotalLag != 6 || doc.Groups[0].LagByTopic["b"] != 5 {
-		t.Errorf("%+v, %v", doc, err)
+		t.Errorf("described groups = %+v, %v; want one with a lag of 6, of which 5 in topic b", doc, err)
 	}
 }
 
@@ -204,7 +204,7 @@ func TestTopicsAndGroupsOfTheClusterAreCompleted(t *testing.T) {
 				}
 			}
 			if got := strings.Join(words, " "); got != want {
-				t.Errorf("%s: %q, want %q", line, got, want)
+				t.Errorf("completions of %q = %q, want %q", line, got, want)
 			}
 		}
 	}

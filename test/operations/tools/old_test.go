@@ -71,7 +71,7 @@ func TestLinksBehaveAsTheScriptsWhoseNamesTheyHave(t *testing.T) {
 	for _, name := range []string{"kafka-topics", "kafka-topics.sh", "kafka-console-consumer.sh", "zookeeper-shell"} {
 		out, _, err := real.Try(t, time.Minute, exec.Command(filepath.Join(dir, name), "--version"))
 		if err != nil || strings.TrimSpace(out) != "3.9.1" {
-			t.Errorf("%s --version: %q, %v", name, out, err)
+			t.Errorf("%s --version = %q, %v; want 3.9.1", name, out, err)
 		}
 	}
 	_, said, err := real.Try(t, time.Minute, exec.Command(filepath.Join(dir, "kafka-topics.sh"), "--list"))
@@ -94,7 +94,7 @@ func TestAnErrorSaysWhatToDoNext(t *testing.T) {
 		"install-links":                                                        "name one directory",
 	} {
 		if _, said, _ := real.Try(t, time.Minute, exec.Command(real.Binary(t), strings.Fields(line)...)); !strings.Contains(said, next) {
-			t.Errorf("%s: %q", line, said)
+			t.Errorf("stderr of %q = %q, want it to contain %q", line, said, next)
 		}
 	}
 }
@@ -108,12 +108,12 @@ func TestATopicIsEmptiedByOneCommand(t *testing.T) {
 	}
 	run("one\ntwo\n", "console-producer", "--topic", "full")
 	if out := run("", "topics", "--empty", "--topic", "full"); out != "Emptied topic full.\n" {
-		t.Errorf("%q", out)
+		t.Errorf(`output of topics --empty = %q, want "Emptied topic full."`, out)
 	}
 	if out := run("", "get-offsets", "--topic", "full", "--time", "earliest"); out != "full:0:2\n" {
-		t.Errorf("%q", out)
+		t.Errorf("earliest offset after emptying = %q, want full:0:2", out)
 	}
 	if out := run("", "topics", "--list", "--output", "json"); out != "{\"topics\":[\"full\"]}\n" {
-		t.Errorf("%q", out)
+		t.Errorf(`topic list after emptying = %q, want only "full"`, out)
 	}
 }

@@ -97,7 +97,7 @@ func TestPerformanceCommandsWriteAsKafkas(t *testing.T) {
 		script.Args[0] = "kafka-producer-perf-test.sh" // under its own name, the command has a default server
 		_, said, err := real.Try(t, time.Minute, script)
 		if err == nil || !strings.Contains(said, want) {
-			t.Errorf("%s: %v, %q; want %s", line, err, said, want)
+			t.Errorf("command %q = %v, %q; want a failure that says %q", line, err, said, want)
 		}
 	}
 }
@@ -109,7 +109,7 @@ func TestProducerPerfTestEndsWithoutATopic(t *testing.T) {
 	_, said, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "producer-perf-test", "--topic", "nothere", "--num-records", "1000000", "--record-size", "10000",
 		"--throughput", "-1", "--producer-props", "bootstrap.servers="+b.Addr, "delivery.timeout.ms=5000"))
 	if err == nil || !strings.Contains(said, "does not host this topic") {
-		t.Errorf("%v, %q", err, said)
+		t.Errorf(`producer-perf-test = %v, %q; want a failure with "does not host this topic"`, err, said)
 	}
 }
 

@@ -48,7 +48,7 @@ func (c commands) hasThrottle(leaders, followers, rate string) {
 	for _, want := range []string{"leader.replication.throttled.replicas=" + leaders, "follower.replication.throttled.replicas=" + followers,
 		"leader.replication.throttled.rate=" + rate, "follower.replication.throttled.rate=" + rate} {
 		if !strings.Contains(out, "  "+want+" ") {
-			c.t.Errorf("no %s in\n%s", want, out)
+			c.t.Errorf("the described configs lack %q:\n%s", want, out)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func (c commands) untilBroker3Describes(what string, ok func(out string) bool) (
 func (c commands) moves(want string) {
 	c.t.Helper()
 	if out := c.run("reassign-partitions --bootstrap-server @B --list", ""); out != "Current partition reassignments:\n"+want+"\n" {
-		c.t.Errorf("want %s: %s", want, out)
+		c.t.Errorf("listed reassignments = %q, want %q", out, want)
 	}
 }
 
@@ -82,7 +82,7 @@ func TestTheEndOfAPlanLeavesTheThrottleOfAnother(t *testing.T) {
 		for _, command := range []string{"--verify", "--execute --additional --wait"} {
 			out := c.run("reassign-partitions --bootstrap-server @B --reassignment-json-file @D/over.json "+command, "")
 			if !strings.Contains(out, "is completed.") || strings.Contains(out, "Clearing") {
-				t.Errorf("%s of %s: %s", command, over[0], out)
+				t.Errorf("output of %s for %s = %q, want it completed without clearing throttles", command, over[0], out)
 			}
 			c.hasThrottle("0:1,0:2", "0:3", "10")
 		}
@@ -141,7 +141,7 @@ func TestAPlanMovesReplicasToItsLogDirectories(t *testing.T) {
 		"Successfully started moving log directory to " + from[1] + " for replica w-0 with broker 1 \n" +
 		"Successfully started moving log directory to " + to[1] + " for replica n-0 with broker 2 \n"
 	if out := c.run(execute+"10", ""); !strings.HasSuffix(out, started) {
-		t.Errorf("want %s: %s", started, out)
+		t.Errorf("output of --execute = %q, want the suffix %q", out, started)
 	}
 	p.act(t, []string{"% moved"})
 	verify := "--bootstrap-server @B --verify --reassignment-json-file @D/dirs.json"
@@ -153,25 +153,25 @@ func TestAPlanMovesReplicasToItsLogDirectories(t *testing.T) {
 	}
 	limit := "  replica.alter.log.dirs.io.max.bytes.per.second=10 "
 	if out := c.run("configs --bootstrap-server @B --describe --broker 1", ""); !strings.Contains(out, limit) {
-		t.Errorf("no %s in %s", limit, out)
+		t.Errorf("the described configs lack %q:\n%s", limit, out)
 	}
 	// The copy is cancelled, and begun again; who waits waits for it.
 	cancelled := "None of the specified partition reassignments are active.\nSuccessfully started moving log directory to " + from[0] + " for replica w-0 with broker 1 \n"
 	if out := c.run("reassign-partitions --bootstrap-server @B --cancel --preserve-throttles --reassignment-json-file @D/dirs.json", ""); out != cancelled {
-		t.Errorf("want %s: %s", cancelled, out)
+		t.Errorf("output of --cancel = %q, want %q", out, cancelled)
 	}
 	still := "Partition w-0 on broker 1 is not being moved from log dir " + from[0] + " to " + from[1] + ".\n"
 	if out := c.run("reassign-partitions "+verify+" --preserve-throttles", ""); !strings.Contains(out, still) {
-		t.Errorf("want %s: %s", still, out)
+		t.Errorf("output of --verify = %q, want it to contain %q", out, still)
 	}
 	out := c.run(execute+"1000000000 --wait", "")
 	if over := strings.Replace(states, "is still in progress", "completed successfully", 1) + "Clearing broker-level throttles on brokers 1,2\nClearing topic-level throttles on topics n,w\n"; !strings.HasSuffix(out, over) {
-		t.Errorf("want %s: %s", over, out)
+		t.Errorf("output of --execute = %q, want the suffix %q", out, over)
 	}
 	if has, err := filepath.Glob(filepath.Join(from[1], "w-0")); has == nil {
-		t.Error("w-0 is not in", from[1], err)
+		t.Errorf("the log directory %s lacks w-0 (error %v)", from[1], err)
 	}
 	if has, err := filepath.Glob(filepath.Join(to[1], "n-0")); has == nil {
-		t.Error("n-0 is not in", to[1], err)
+		t.Errorf("the log directory %s lacks n-0 (error %v)", to[1], err)
 	}
 }

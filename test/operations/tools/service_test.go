@@ -49,7 +49,7 @@ func (in installation) mustFail(want, script string, args ...string) {
 	in.t.Helper()
 	cmd := in.command(script, args...)
 	if out, said, _ := real.Try(in.t, time.Minute, cmd); cmd.ProcessState.ExitCode() != 1 || !strings.Contains(out+said, want) {
-		in.t.Errorf("%s %v: %v: %s%s; want %q", script, args, cmd.ProcessState, out, said, want)
+		in.t.Errorf("%s %v ended with %v: %s%s; want exit status 1 and %q", script, args, cmd.ProcessState, out, said, want)
 	}
 }
 

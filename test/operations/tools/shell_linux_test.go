@@ -55,7 +55,7 @@ func TestTheShellSaysThatASessionIsOver(t *testing.T) {
 		out := real.Run(t, time.Minute, cmd)
 		out = strings.ReplaceAll(out, "\nWATCHER::\n\nWatchedEvent state:AuthFailed type:None path:null\n", "") // it comes when it likes
 		if !strings.HasSuffix(out, "Sync has failed. rc=-115\nNot connected\nNot connected\n") {
-			t.Errorf("%s: %q", name, out)
+			t.Errorf(`%s: shell output = %q, want a failed sync with rc=-115, then "Not connected" twice`, name, out)
 		}
 	}
 }

@@ -238,7 +238,7 @@ func TestNothingIsDestroyedUnasked(t *testing.T) {
 		p.sees("Nothing was done.")
 		p.ends(1)
 		if now := state(); now != before {
-			t.Fatalf("%s changed\n%sto\n%s", line, before, now)
+			t.Fatalf("%s changed the state from\n%sto\n%swant it unchanged", line, before, now)
 		}
 	}
 	p := sit(t, c.args("topics --bootstrap-server @B --empty --topic a")...)

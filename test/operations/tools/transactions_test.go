@@ -180,7 +180,7 @@ func transactionStates(t *testing.T, addr string) (done, open string) {
 		top.Topic, top.Partitions = "t", append(top.Partitions, p)
 		r.Topics = append(r.Topics, top)
 		if code := raw.Do[*kmsg.ProduceResponse](conn, r).Topics[0].Partitions[0].ErrorCode; code != 0 {
-			t.Fatalf("produce: %d", code)
+			t.Fatalf("produce error code = %d, want 0", code)
 		}
 	}
 	return done, open
@@ -202,6 +202,6 @@ func TestFindHangingSearchesInternalTopics(t *testing.T) {
 	})
 	found := outcome(t, exec.Command(real.Binary(t), "transactions", "--bootstrap-server", addr, "find-hanging", "--broker-id", "1", "--max-transaction-timeout", "0"))
 	if !regexp.MustCompile(`__consumer_offsets\s+0\s+9100`).MatchString(found) {
-		t.Errorf("found:\n%s", found)
+		t.Errorf("hanging transactions = %q, want producer 9100 in __consumer_offsets-0", found)
 	}
 }

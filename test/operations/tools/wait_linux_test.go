@@ -98,7 +98,7 @@ func replicas(t *testing.T, c commands, topic string) string {
 	}
 	out := c.run("topics --bootstrap-server @B --describe --topic "+topic+" --output json", "")
 	if err := json.Unmarshal([]byte(out), &doc); err != nil || len(doc.Topics) != 1 {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("topic description = %s (decoding error %v), want JSON with 1 topic", out, err)
 	}
 	var all []string
 	for _, p := range doc.Topics[0].Partitions {

@@ -42,7 +42,7 @@ func TestWhyTellsABusyConsumerFromAStuckOne(t *testing.T) {
 			_, estimate, _ := strings.Cut(said, "takes about ")
 			estimate, _, _ = strings.Cut(estimate, ".")
 			if left, err := time.ParseDuration(estimate); err != nil || left < 90*time.Second {
-				t.Errorf("the estimate is %q", estimate)
+				t.Errorf("estimate = %q, want at least 90s", estimate)
 			}
 
 			stdin.Close()

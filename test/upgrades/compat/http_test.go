@@ -53,7 +53,7 @@ var labelValue = regexp.MustCompile(`="(?:[^"\\]|\\.)*"`)
 func metricShapes(t *testing.T, addr string) map[string]bool {
 	status, page := request(t, "GET", addr+"/metrics")
 	if status != http.StatusOK {
-		t.Fatalf("status %d: %s", status, page)
+		t.Fatalf("status of /metrics = %d, want 200: %s", status, page)
 	}
 	shapes := map[string]bool{}
 	for line := range strings.Lines(page) {

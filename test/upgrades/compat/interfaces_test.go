@@ -115,7 +115,7 @@ func releasedCommandsAndFlagsRemain(t *testing.T, r release, help currentHelp) {
 
 	t.Logf("%d commands, %d actions, %d flags", commands, actions, flags)
 	if commands < 20 || flags < 250 || r.isSince(real.Release0_9) && actions < 50 {
-		t.Error("the help was not parsed")
+		t.Errorf("the help yielded %d commands, %d flags and %d actions, want at least 20, 250 and (from 0.9.0) 50", commands, flags, actions)
 	}
 }
 
@@ -150,13 +150,13 @@ func releasedPropertiesAreAccepted(t *testing.T, r release) {
 				continue
 			}
 			if count++; err != nil {
-				t.Errorf("%s=%s: %v", m[1], m[2], err)
+				t.Errorf("released property %s=%s: error = %v, want it accepted", m[1], m[2], err)
 			}
 		}
 	}
 	t.Logf("%d properties", count)
 	if count < 150 {
-		t.Error("the reference was not parsed")
+		t.Errorf("properties parsed from the reference = %d, want at least 150", count)
 	}
 }
 
@@ -223,7 +223,7 @@ func documents(t *testing.T, text string) (all []any) {
 	for d.UseNumber(); d.More(); {
 		var v any
 		if err := d.Decode(&v); err != nil {
-			t.Fatalf("%v in %s", err, text)
+			t.Fatalf("the output is not JSON: %v\n%s", err, text)
 		}
 		all = append(all, v)
 	}

@@ -87,7 +87,7 @@ func TestAHandlersPanicReachesTheCallerWithItsStack(t *testing.T) {
 		defer func() {
 			text := fmt.Sprint(recover())
 			if !strings.Contains(text, "out of ids") || !strings.Contains(text, "createTopics") {
-				t.Errorf("panic: %s", text)
+				t.Errorf(`panic = %s, want "out of ids" with createTopics in its stack`, text)
 			}
 		}()
 		command(t, &w, "create t 1")

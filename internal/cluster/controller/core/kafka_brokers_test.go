@@ -16,7 +16,7 @@ func play(t *testing.T, script ...string) *world {
 		t.Logf("%s\n%s", line, command(t, &w, line))
 	}
 	for _, p := range w.problems {
-		t.Error(p)
+		t.Errorf("invariant violated: %v", p)
 	}
 	return w
 }

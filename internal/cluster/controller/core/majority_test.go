@@ -63,7 +63,7 @@ func TestElectionAmongAMajority(t *testing.T) {
 				t.Errorf("state %+v, want leader %d; problems: %v", s, tc.leader, w.problems)
 			}
 			if waits := w.m.ElectionWaits(); (len(waits) > 0) != (tc.leader < 0) {
-				t.Errorf("waits: %+v", waits)
+				t.Errorf("election waits = %+v, want some: %t", waits, tc.leader < 0)
 			}
 		})
 	}

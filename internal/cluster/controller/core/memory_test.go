@@ -62,7 +62,7 @@ func TestOnlyBrokersThatAreToldTheSameShareATopicsStates(t *testing.T) {
 			return &e.(Send).Request.(*kmsg.LeaderAndISRRequest).TopicStates[0].PartitionStates[0]
 		}
 		if shared := firstState(effects[0]) == firstState(effects[1]); shared != tc.shared {
-			t.Errorf("%s: shared is %t", tc.name, shared)
+			t.Errorf("%s: states shared = %t, want %t", tc.name, shared, tc.shared)
 		}
 	}
 }

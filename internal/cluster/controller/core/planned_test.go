@@ -24,10 +24,10 @@ func TestAPlannedMoveDoesNotEndTheWaitForADeadBroker(t *testing.T) {
 		return w.call(Reassign{[]Reassignment{r}}).([]PartitionResult)[0].Code
 	}
 	if code := move(); code != wire.LeaderNotAvailable || w.state(t).Leader != znode.NoLeader {
-		t.Fatalf("%v, state %+v", code, w.state(t))
+		t.Fatalf("code of the move = %v, state = %+v; want LEADER_NOT_AVAILABLE and no leader", code, w.state(t))
 	}
 	command(t, &w, "up 3")
 	if leader, code := w.state(t).Leader, move(); leader != 3 || code != wire.None {
-		t.Errorf("leader %d, %v", leader, code)
+		t.Errorf("leader = %d, code of the move = %v; want 3 and NONE", leader, code)
 	}
 }

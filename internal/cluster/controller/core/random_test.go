@@ -292,7 +292,7 @@ func (c *chaos) check(t *testing.T) {
 	}
 	for _, path := range []string{znode.ReassignPartitions, znode.PreferredElection} {
 		if n := c.tree[path]; n != nil {
-			t.Errorf("%s is stuck: %s", path, n.data)
+			t.Errorf("%s still holds %s, want the request finished and deleted", path, n.data)
 		}
 	}
 	if len(c.m.queued)+len(c.m.reassigning)+len(c.m.leaderless) > 0 {
@@ -346,11 +346,11 @@ func (c *chaos) checkPartition(t *testing.T, p *partition) {
 		t.Errorf("%s: state %s version %d, in memory %+v version %d", p, state.data, state.version, p.lead, p.version)
 	}
 	if p.state != partitionOnline || !c.m.online(p.lead.Leader, p) || !subset(p.lead.ISR, p.replicas) || !sameSet(p.lead.ISR, p.replicas) {
-		t.Errorf("%s: %s, %+v, replicas %v", p, p.state, p.lead, p.replicas)
+		t.Errorf("%s: state = %s, %+v with replicas %v; want it online with a live leader and a full ISR", p, p.state, p.lead, p.replicas)
 	}
 	for _, r := range p.replicaStates {
 		if r.state != replicaOnline || !slices.Contains(p.replicas, r.broker) {
-			t.Errorf("%s: replica %d is %s", p, r.broker, r.state)
+			t.Errorf("%s: state of replica %d = %s, want it online and assigned", p, r.broker, r.state)
 		}
 	}
 	for id, b := range c.brokers {

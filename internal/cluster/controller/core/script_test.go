@@ -33,7 +33,7 @@ var rewrite = flag.Bool("rewrite", false, "write the traces into testdata instea
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
-		t.Fatal("no scripts", err)
+		t.Fatalf("script files = %v, %v; want at least 1", files, err)
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) { runScript(t, file) })
@@ -74,7 +74,7 @@ func runScript(t *testing.T, file string) {
 	}
 	if w != nil {
 		for _, p := range w.problems {
-			t.Error(p)
+			t.Errorf("invariant violated: %v", p)
 		}
 		if !w.m.Idle() {
 			t.Error("the machine waits for something at the end")
@@ -108,7 +108,7 @@ func command(t *testing.T, wp **world, line string) string {
 		return strings.TrimSpace(w.views())
 	}
 	if err := w.do(args, line); err != nil {
-		t.Fatalf("%s: %v", line, err)
+		t.Fatalf("script line %q failed: %v", line, err)
 	}
 	w.settle()
 	if quiet {
@@ -138,7 +138,7 @@ func cluster(t *testing.T, args []string) *world {
 		case "ours":
 			ours = true
 		default:
-			t.Fatalf("cluster: %s", a)
+			t.Fatalf("unknown argument of the cluster command: %s", a)
 		}
 	}
 	w := newWorld(t, cfg)

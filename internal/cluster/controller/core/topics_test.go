@@ -53,7 +53,7 @@ func TestAnEditOfAnInvalidReplicaListIsKept(t *testing.T) {
 				t.Errorf("online partitions = %d, want %d", len(online), c.online)
 			}
 			for _, p := range w.problems {
-				t.Error(p)
+				t.Errorf("invariant violated: %v", p)
 			}
 		})
 	}

@@ -17,7 +17,7 @@ func TestAHandoverNamesItsCause(t *testing.T) {
 		var resp kmsg.LeaderAndISRResponseTopicPartition
 		resp.UnknownTags.Set(wire.YieldTag, []byte(value))
 		if got := yieldReason(&resp); got != want {
-			t.Errorf("%q: got %q, want %q", value, got, want)
+			t.Errorf("yieldReason(%q) = %q, want %q", value, got, want)
 		}
 	}
 }
