@@ -2,6 +2,7 @@ package barnabastest_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -46,8 +47,8 @@ func TestGroupRecordsObeyTheLimitOfTheOffsetsTopic(t *testing.T) {
 			return kerr.ErrorForCode(synced.ErrorCode)
 		}
 	}
-	if assign() == nil {
-		t.Fatal("an assignment above the default limit was stored")
+	if err := assign(); !errors.Is(err, kerr.UnknownServerError) {
+		t.Fatalf("assignment above the default limit: error = %v, want UnknownServerError", err)
 	}
 	limit := []kadm.AlterConfig{{Name: "max.message.bytes", Value: new("10000000")}}
 	if r, err := kadm.NewClient(cl).AlterTopicConfigs(ctx, limit, "__consumer_offsets"); err != nil || r[0].Err != nil {

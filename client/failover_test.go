@@ -80,8 +80,8 @@ func TestFailedDialsDoNotUseUpTheRetriesAtOnce(t *testing.T) {
 			defer p.Close(t.Context())
 			began := time.Now()
 			err = p.Send(t.Context(), &Record{Topic: "orders"})
-			if waited := time.Since(began); err == nil || waited < time.Minute || waited > 3*time.Minute {
-				t.Errorf("with %q: %v after %v, want an error after one to three minutes", property, err, waited)
+			if waited := time.Since(began); !errors.Is(err, kgo.ErrRecordTimeout) || waited < time.Minute || waited > 3*time.Minute {
+				t.Errorf("Send with %q = %v after %v, want ErrRecordTimeout after one to three minutes", property, err, waited)
 			}
 		})
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"math"
+	"strings"
 	"testing"
 )
 
@@ -26,8 +27,8 @@ func TestHashCodesAreThoseOfJava(t *testing.T) {
 			t.Errorf("JavaHash(%#v) = %d, %v; want %d", c.value, got, err, c.want)
 		}
 	}
-	if _, err := JavaHash(struct{}{}); err == nil {
-		t.Error("a type without hash code has one")
+	if _, err := JavaHash(struct{}{}); err == nil || !strings.Contains(err.Error(), "has no hash code") {
+		t.Errorf(`JavaHash of a struct: error = %v, want "has no hash code"`, err)
 	}
 	if absolute(math.MinInt32) != 0 || absolute(-5) != 5 {
 		t.Error("absolute differs from kafka.utils.Utils.abs")

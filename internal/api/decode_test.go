@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"reflect"
 	"runtime"
 	"slices"
@@ -73,8 +74,8 @@ func TestInspectionKnowsEveryRequestsLayout(t *testing.T) {
 			if len(body) == 0 {
 				continue
 			}
-			if _, _, err := wire.Inspect(r, body[:len(body)-1]); err == nil {
-				t.Errorf("%s v%d: the last byte is not read", a.Name, r.GetVersion())
+			if _, _, err := wire.Inspect(r, body[:len(body)-1]); !errors.Is(err, wire.ErrMalformed) {
+				t.Errorf("%s v%d without its last byte: error = %v, want ErrMalformed", a.Name, r.GetVersion(), err)
 			}
 		}
 		if trimmed, _, err := wire.Inspect(r, populated(r, 100)); err != nil || r.ReadFrom(trimmed) != nil {

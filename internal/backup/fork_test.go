@@ -2,6 +2,7 @@ package backup
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -76,8 +77,8 @@ func TestACopyIsFoundWithoutConditionalWrites(t *testing.T) {
 		if err := a.checkSuccession(ctx, first, 2); !errors.Is(err, bucket.ErrConflict) {
 			t.Errorf("the copy has written %d: %v", seq, err)
 		}
-		if checkListing() == nil {
-			t.Errorf("the copy has written %d, and the sweep may delete", seq)
+		if err := checkListing(); err == nil || !strings.Contains(err.Error(), "another copy of this cluster") {
+			t.Errorf(`listing after the copy has written %d: error = %v, want "another copy of this cluster"`, seq, err)
 		}
 	}
 }

@@ -100,8 +100,8 @@ func TestAServerThatStopsReturningTheCRCKeepsNoDamagedObject(t *testing.T) {
 	}
 
 	server.flips = attempts + 1
-	if err := putLarge(t, s, CheckedByStore); err == nil || !bytes.Equal(server.stored, largeObject) {
-		t.Errorf("error = %v after the requests %v, want a failure and an intact object", err, server.requests)
+	if err := putLarge(t, s, CheckedByStore); err == nil || !strings.Contains(err.Error(), "Content-Md5") || !bytes.Equal(server.stored, largeObject) {
+		t.Errorf("error = %v after the requests %v, want a Content-Md5 mismatch and an intact object", err, server.requests)
 	}
 }
 

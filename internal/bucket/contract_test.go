@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -68,8 +69,8 @@ func TestDirectory(t *testing.T) {
 	contract(t, s)
 	staysInside(t, s)
 	missing := directory(t, filepath.Join(t.TempDir(), "unmounted"))
-	if _, err := bucket.Write(t.Context(), missing, "k", nil, bucket.Condition{}); err == nil {
-		t.Error("a write created the root")
+	if _, err := bucket.Write(t.Context(), missing, "k", nil, bucket.Condition{}); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("write below a missing root: error = %v, want ErrNotExist", err)
 	}
 	isNotEmpty(t, missing)
 }
@@ -89,8 +90,8 @@ func isNotEmpty(t *testing.T, s bucket.Store) {
 
 func staysInside(t *testing.T, s bucket.Store) {
 	for _, key := range []string{"../x", "a/../../x", "a//b", ""} {
-		if _, err := bucket.Write(t.Context(), s, key, nil, bucket.Condition{}); err == nil {
-			t.Errorf("the key %q was accepted", key)
+		if _, err := bucket.Write(t.Context(), s, key, nil, bucket.Condition{}); err == nil || !strings.Contains(err.Error(), "invalid object key") {
+			t.Errorf(`write of the key %q: error = %v, want "invalid object key"`, key, err)
 		}
 	}
 }

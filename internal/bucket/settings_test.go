@@ -76,8 +76,8 @@ func TestARequestCarriesItsCertificatesAndNamesNoFile(t *testing.T) {
 		t.Fatalf("without the CA: %v", err)
 	}
 	properties["storage.ssl.truststore.location"] = caFile
-	if bucket.CheckRequested("", properties) == nil {
-		t.Error("a request may name a file of the broker")
+	if err := bucket.CheckRequested("", properties); err == nil || !strings.Contains(err.Error(), "only in the brokers' own configuration") {
+		t.Errorf(`request that names a file: error = %v, want "only in the brokers' own configuration"`, err)
 	}
 	expect(t, bucket.InlineCertificates("", properties), nil)
 	expect(t, bucket.CheckRequested("", properties), nil)

@@ -195,8 +195,8 @@ func TestPasswordsNeverShow(t *testing.T) {
 		t.Errorf("the described or printed config shows a password:\n%s", all)
 	}
 	_, err = b.With(map[string]string{"ssl.key.password": secret}, nil)
-	if err == nil || strings.Contains(err.Error(), secret) {
-		t.Errorf("setting a password without a listener prefix: error = %v, want one that hides the password", err)
+	if err == nil || !strings.Contains(err.Error(), "using the listener prefix") || strings.Contains(err.Error(), secret) {
+		t.Errorf("setting a password without a prefix: error = %v, want one that asks for the listener prefix and hides the password", err)
 	}
 	if b.String("ssl.key.password") != secret {
 		t.Error("the getter does not return it")

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"strings"
 	"sync"
 	"testing"
 )
@@ -22,8 +23,8 @@ func TestSubscribersSeeEveryChangeInOrder(t *testing.T) {
 		}
 	}
 	before := d.Load()
-	if err := d.Update(map[string]string{"max.connections": "-1"}, nil); err == nil || d.Load() != before {
-		t.Error("a bad change has to leave everything as it is")
+	if err := d.Update(map[string]string{"max.connections": "-1"}, nil); err == nil || !strings.Contains(err.Error(), "must be at least 0") || d.Load() != before {
+		t.Errorf(`invalid update: error = %v, config changed = %t; want "must be at least 0" and false`, err, d.Load() != before)
 	}
 	if warnings := d.UpdateStored(map[string]string{"max.connections": "-1", "num.io.threads": "9"}, nil); len(warnings) != 1 || d.Load().Int("num.io.threads") != 9 {
 		t.Errorf("num.io.threads = %d with warnings %v, want 9 with 1 warning", d.Load().Int("num.io.threads"), warnings)

@@ -20,8 +20,8 @@ func TestVersionsAreReadAsInKafka(t *testing.T) {
 		}
 		v, err := ParseIBP(row[0])
 		if before, after := strings.HasPrefix(row[0], "4."), row[0] < "2.4" || strings.HasPrefix(row[0], "0."); before || after {
-			if err == nil {
-				t.Errorf("%s is taken, and not supported", row[0])
+			if err == nil || !strings.Contains(err.Error(), "use one of 2.4 to 3.9") {
+				t.Errorf(`ParseIBP(%q): error = %v, want "use one of 2.4 to 3.9"`, row[0], err)
 			}
 			continue
 		}

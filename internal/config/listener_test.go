@@ -61,8 +61,8 @@ func TestAnAdvertisedWildcardIsRejectedWithAHint(t *testing.T) {
 
 func TestPortsAreChecked(t *testing.T) {
 	for _, port := range []string{"-1", "65536", "99999999999"} {
-		if _, err := NewBroker(map[string]string{"listeners": "PLAINTEXT://localhost:" + port}); err == nil {
-			t.Errorf("port %s is taken", port)
+		if _, err := NewBroker(map[string]string{"listeners": "PLAINTEXT://localhost:" + port}); err == nil || !strings.Contains(err.Error(), "is not 0 to 65535") {
+			t.Errorf(`listener with port %s: error = %v, want "is not 0 to 65535"`, port, err)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -8,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"barnabas/internal/java/textfile"
 )
 
 // write makes a server.properties and returns its path.
@@ -144,8 +147,8 @@ func TestLoadErrors(t *testing.T) {
 		}
 	}
 	big := write(t, strings.Repeat("#\n", 16<<20))
-	if _, _, err := Load(big, nil); err == nil {
-		t.Error("a file of any size is read")
+	if _, _, err := Load(big, nil); !errors.Is(err, textfile.ErrTooLarge) {
+		t.Errorf("loading a file of 32 MiB: error = %v, want ErrTooLarge", err)
 	}
 }
 

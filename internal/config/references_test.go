@@ -18,8 +18,8 @@ func TestStaticReferencesAreResolvedOrRejected(t *testing.T) {
 	if err != nil || len(warnings) > 0 || b.Int("num.partitions") != 7 {
 		t.Fatalf("reference to a set variable: warnings = %v, error = %v; want neither, and num.partitions=7", warnings, err)
 	}
-	if _, err := b.Alter(pairs("ssl.protocol=${env:TEST_PARTITIONS}"), nil, Machine{}); err == nil {
-		t.Error("a client may copy a secret into a visible property")
+	if _, err := b.Alter(pairs("ssl.protocol=${env:TEST_PARTITIONS}"), nil, Machine{}); err == nil || !strings.Contains(err.Error(), "only passwords may refer") {
+		t.Errorf(`reference in a visible property: error = %v, want "only passwords may refer"`, err)
 	}
 	b, warnings = b.WithStored(nil, map[string]string{"max.connections": "${env:TEST_PARTITIONS}"})
 	if len(warnings) > 0 || b.Int("max.connections") != 7 {
@@ -35,8 +35,8 @@ func TestDynamicProvidersServeOnlyPasswords(t *testing.T) {
 		t.Fatalf("the password was not resolved: %v", err)
 	}
 	layer["max.connections"] = "${env:TEST_SECRET}"
-	if _, err := b.With(layer, nil); err == nil || strings.Contains(err.Error(), "s3cret") {
-		t.Errorf("dynamic reference in max.connections: error = %v, want one that hides the secret", err)
+	if _, err := b.With(layer, nil); err == nil || !strings.Contains(err.Error(), "cannot resolve") || strings.Contains(err.Error(), "s3cret") {
+		t.Errorf(`dynamic reference in max.connections: error = %v, want "cannot resolve" without the secret`, err)
 	}
 }
 

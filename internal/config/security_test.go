@@ -1,6 +1,9 @@
 package config
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestMechanismKeysHaveNoClusterDefault(t *testing.T) {
 	for _, setting := range []string{"plain.sasl.jaas.config=x", "listener.name.a.oauthbearer.sasl.oauthbearer.expected.issuer=x"} {
@@ -12,8 +15,8 @@ func TestMechanismKeysHaveNoClusterDefault(t *testing.T) {
 
 func TestDynamicPluginWithoutListenerPrefixIsRejected(t *testing.T) {
 	b, _ := mustBroker(t, nil).WithStored(pairs("plain.sasl.server.callback.handler.class=com.example.Handler"), nil)
-	if b.CheckListenerClasses("A") == nil {
-		t.Error("the handler is accepted but not used")
+	if err := b.CheckListenerClasses("A"); err == nil || !strings.Contains(err.Error(), "com.example.Handler") {
+		t.Errorf(`stored callback handler: error = %v, want "com.example.Handler"`, err)
 	}
 }
 

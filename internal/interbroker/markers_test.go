@@ -2,6 +2,7 @@ package interbroker
 
 import (
 	"context"
+	"errors"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -49,12 +50,12 @@ func TestOnlyFencedMarkersStopWaitingForAReplacedLeader(t *testing.T) {
 			end.Bumped = bumped
 			began := time.Now()
 			_, err := c.WriteMarkers(t.Context(), 2, []markers.End{end})
-			want := c.optionsFor("").Timeout
+			want, wantErr := c.optionsFor("").Timeout, context.DeadlineExceeded
 			if bumped {
-				want = lastMove
+				want, wantErr = lastMove, context.Canceled
 			}
-			if waited := time.Since(began); err == nil || waited != want {
-				t.Errorf("bumped %v: %v after %v, want an error after %v", bumped, err, waited, want)
+			if waited := time.Since(began); !errors.Is(err, wantErr) || waited != want {
+				t.Errorf("bumped %t: error = %v after %v, want %v after %v", bumped, err, waited, wantErr, want)
 			}
 		})
 	}

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -444,8 +445,8 @@ func TestAFailureHoldsBackOnlyTheStepsThatGrantAccess(t *testing.T) {
 			w := mirroredWith(t, c.allowEveryone, before...)
 			w.source.acls = topicACLs(after...)
 			w.here.rejects = func(b acl.Binding, _ bool) bool { return b == topicACL(c.rejected) }
-			if _, err := w.syncACLs(); err == nil {
-				t.Error("the sync has hidden its failure")
+			if _, err := w.syncACLs(); !errors.Is(err, wire.UnknownServerError) {
+				t.Errorf("sync with a rejected ACL: error = %v, want UnknownServerError", err)
 			}
 			w.expectACLs(c.want...)
 		})

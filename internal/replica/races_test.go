@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"runtime"
@@ -16,6 +17,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -230,8 +232,8 @@ func TestAnISRThatWasWrittenIsFoundOverTwoLostConnections(t *testing.T) {
 	}
 	cut.Store(true)
 	left, err := d.write(t.Context(), []*isrChange{c})
-	if len(left) != 1 || err == nil || cut.Load() {
-		t.Fatalf("%d changes are left (%v): it is not known what the state is", len(left), err)
+	if len(left) != 1 || !errors.Is(err, jute.ErrConnectionLoss) || cut.Load() {
+		t.Fatalf("changes left = %d, error = %v; want 1 and ErrConnectionLoss from the broken connection", len(left), err)
 	}
 	if left, err = d.write(t.Context(), left); len(left) != 0 || err != nil {
 		t.Fatalf("%d changes are left: %v", len(left), err)

@@ -126,8 +126,8 @@ func TestSmallAvroPayloadsCannotExpand(t *testing.T) {
 		`{"type":"array","items":"null"}`:                                        repeat(1200, repeat(4000, nil)),
 		`{"type":"bytes","logicalType":"decimal","precision":5000,"scale":5000}`: repeat(4000, []byte{2, 1}),
 	} {
-		if got := (&Decoder{Local: mustLoad(t, "a.avsc", `{"type":"array","items":`+items+`}`)}).Decode(t.Context(), payload, nil); got.Err == nil {
-			t.Errorf("%d bytes of %s decode to %d", len(payload), items, len(got.Text))
+		if got := (&Decoder{Local: mustLoad(t, "a.avsc", `{"type":"array","items":`+items+`}`)}).Decode(t.Context(), payload, nil); got.Err == nil || !strings.Contains(got.Err.Error(), "would decode to more than") {
+			t.Errorf(`decoding %d bytes of %s: error = %v, want "would decode to more than"`, len(payload), items, got.Err)
 		}
 	}
 }
@@ -154,8 +154,8 @@ func TestJSONSchemaDrafts(t *testing.T) {
 		if _, err := s.Encode([]byte(c[1])); err != nil {
 			t.Errorf("%s rejects %s: %v", c[0], c[1], err)
 		}
-		if _, err := s.Encode([]byte(c[2])); err == nil {
-			t.Errorf("%s accepts %s", c[0], c[2])
+		if _, err := s.Encode([]byte(c[2])); err == nil || !strings.Contains(err.Error(), "does not match the JSON schema") {
+			t.Errorf(`encoding %s with %s: error = %v, want "does not match the JSON schema"`, c[2], c[0], err)
 		}
 	}
 }

@@ -203,14 +203,14 @@ func TestReferencesResolveTransitively(t *testing.T) {
 		if _, err := newSchema(p, 0).Encode([]byte(c.value)); err != nil {
 			t.Errorf("%s: encoding a value with referenced types failed: %v", c.format, err)
 		}
-		if _, err := newSchema(p, 0).Encode([]byte(c.wrong)); err == nil {
-			t.Errorf("%s encodes %s", c.format, c.wrong)
+		if _, err := newSchema(p, 0).Encode([]byte(c.wrong)); err == nil || !strings.Contains(err.Error(), "does not match") {
+			t.Errorf(`%s: encoding %s: error = %v, want "does not match"`, c.format, c.wrong, err)
 		}
 		if Incompatibilities(p, with(c.leaf)) != nil || Incompatibilities(p, with(c.otherLeaf)) == nil {
 			t.Errorf("%s: the comparison ignores a reference", c.format)
 		}
-		if _, err := Parse(Source{Format: c.format, Text: c.root}); err == nil {
-			t.Errorf("%s parses without its references", c.format)
+		if _, err := Parse(Source{Format: c.format, Text: c.root}); err == nil || !strings.Contains(err.Error(), c.middleName) {
+			t.Errorf("%s: parsing without the references: error = %v, want %q", c.format, err, c.middleName)
 		}
 	}
 }

@@ -95,8 +95,9 @@ func TestForeignPluginsAreRejectedWithAnyPrefix(t *testing.T) {
 		}
 	}
 	stored, _ := broker(t, "sasl.enabled.mechanisms=SCRAM-SHA-256").WithStored(map[string]string{"listener.name.s.principal.builder.class": "com.example.X"}, nil)
-	if m := NewManager(Options{}); m.Update(stored) == nil || m.Listener("S") != nil {
-		t.Error("a listener was loaded without its dynamic principal builder")
+	m := NewManager(Options{})
+	if err := m.Update(stored); err == nil || !strings.Contains(err.Error(), "com.example.X") || m.Listener("S") != nil {
+		t.Errorf("update error = %v, listener loaded = %t; want the principal builder named, and false", err, m.Listener("S") != nil)
 	}
 }
 
@@ -185,8 +186,8 @@ func TestABadKeyStoreDoesNotKeepAnOldPassword(t *testing.T) {
 			"sasl.enabled.mechanisms=PLAIN", "plain.sasl.jaas.config=PlainLoginModule required user_a="+password+";")
 	}
 	m := loaded(t, with(real.PEM(t).Server, "old"))
-	if err := m.Update(with("/none", "new")); err == nil || len(m.CertificateExpiry()) != 1 {
-		t.Errorf("%v; certificates: %v", err, m.CertificateExpiry())
+	if err := m.Update(with("/none", "new")); err == nil || !strings.Contains(err.Error(), "key store /none") || len(m.CertificateExpiry()) != 1 {
+		t.Errorf("update error = %v, certificates = %v; want the missing key store named and 1 certificate kept", err, m.CertificateExpiry())
 	}
 	if accepts(t, m, "a", "old") || !accepts(t, m, "a", "new") {
 		t.Error("the password did not change")

@@ -170,7 +170,7 @@ func TestOldKeysServeUntilTheProviderWithdrawsThem(t *testing.T) {
 
 	close(respond)
 	real.Until(t, time.Minute, "the problem", func() bool { return m.KeyProblems(1) != nil })
-	if s.login(m) == nil {
-		t.Error("login with a withdrawn key: got success, want an error")
+	if err := s.login(m); err == nil || !strings.Contains(err.Error(), "no usable signature key") {
+		t.Errorf(`login with a withdrawn key: error = %v, want "no usable signature key"`, err)
 	}
 }

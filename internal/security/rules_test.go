@@ -27,9 +27,15 @@ func TestCertificateRules(t *testing.T) {
 			t.Errorf("rules %s: user of %s = %q, %v; want %q", c.rules, c.name, got, err, c.want)
 		}
 	}
-	for _, bad := range []string{"default", "RULE:a/b", "RULE:(/b/", "DEFAULT/L", "RULE:a/${b}/"} {
-		if _, err := parseCertificateRules(bad); err == nil {
-			t.Errorf("%s was accepted", bad)
+	for bad, want := range map[string]string{
+		"default":      "expected DEFAULT or RULE",
+		"RULE:a/b":     "expected DEFAULT or RULE",
+		"RULE:(/b/":    "invalid regular expression",
+		"DEFAULT/L":    "expected DEFAULT or RULE",
+		"RULE:a/${b}/": "unknown group",
+	} {
+		if _, err := parseCertificateRules(bad); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("parsing the rules %s: error = %v, want %q", bad, err, want)
 		}
 	}
 }
@@ -54,9 +60,15 @@ func TestKerberosRules(t *testing.T) {
 			t.Errorf("rules %s: user of %s = %q, %v; want %q", c.rules, c.name, got, err, c.want)
 		}
 	}
-	for _, bad := range []string{"default", "RULE:[1:$2]", "RULE:[1:$]", "RULE:[1:$1]([)", "RULE:[1:$1]/X"} {
-		if _, err := parseKerberosRule(bad); err == nil {
-			t.Errorf("%s was accepted", bad)
+	for bad, want := range map[string]string{
+		"default":        "expected DEFAULT or RULE",
+		"RULE:[1:$2]":    "$2 is not one of",
+		"RULE:[1:$]":     "$ is not one of",
+		"RULE:[1:$1]([)": "invalid regular expression",
+		"RULE:[1:$1]/X":  "expected DEFAULT or RULE",
+	} {
+		if _, err := parseKerberosRule(bad); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("parsing the rule %s: error = %v, want %q", bad, err, want)
 		}
 	}
 }

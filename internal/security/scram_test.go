@@ -2,6 +2,7 @@ package security
 
 import (
 	"crypto/pbkdf2"
+	"errors"
 	"strings"
 	"testing"
 
@@ -62,12 +63,12 @@ func TestSCRAM(t *testing.T) {
 			if got, err := talk(t, start(), client(m, user, "pass "+user)); err != nil || got != user {
 				t.Errorf("%s: authenticated user = %q, %v; want %q", m.Name, got, err, user)
 			}
-			if _, err := talk(t, start(), client(m, user, "Pass "+user)); err == nil {
-				t.Errorf("%s: %s with a wrong password", m.Name, user)
+			if _, err := talk(t, start(), client(m, user, "Pass "+user)); !errors.Is(err, errInvalidCredentials) {
+				t.Errorf("%s: login of %s with a wrong password: error = %v, want errInvalidCredentials", m.Name, user, err)
 			}
 		}
-		if _, err := talk(t, start(), client(m, "mallory", "x")); err == nil {
-			t.Errorf("%s: an unknown user", m.Name)
+		if _, err := talk(t, start(), client(m, "mallory", "x")); !errors.Is(err, errInvalidCredentials) {
+			t.Errorf("%s: login of an unknown user: error = %v, want errInvalidCredentials", m.Name, err)
 		}
 		for _, other := range SCRAMs {
 			if _, err := talk(t, &scramExchange{m: other, credentials: c, tokens: new(Tokens)}, client(other, "alice", "pass alice")); (err == nil) != (other == m) {
@@ -77,8 +78,8 @@ func TestSCRAM(t *testing.T) {
 		if err := c.Set("alice", nil); err != nil {
 			t.Error(err)
 		}
-		if _, err := talk(t, start(), client(m, "alice", "pass alice")); err == nil {
-			t.Errorf("%s: a deleted user", m.Name)
+		if _, err := talk(t, start(), client(m, "alice", "pass alice")); !errors.Is(err, errInvalidCredentials) {
+			t.Errorf("%s: login of a deleted user: error = %v, want errInvalidCredentials", m.Name, err)
 		}
 	}
 }
@@ -107,13 +108,20 @@ func TestSCRAMWithTheKeysOfRFC7677(t *testing.T) {
 func TestSCRAMRejectsWhatKafkaRejects(t *testing.T) {
 	m, c := SCRAMs[0], NewCredentials()
 	store(t, c, m, "alice", "x")
-	for _, message := range []string{
-		"", "n,,", "n,,n=alice", "y,,n=alice,r=n", "p=tls-unique,,n=alice,r=n", "n,,n=,r=n", "n,,n=al=ice,r=n", "n,,n=alice,r=", "n,,n=alice,r=n,x", "n,,r=n,n=alice",
-		"n,a=bob,n=alice,r=n", "n,,n=alice,r=n,tokenauth=true", "n,,n=alice,r=a b", "n,,n=alic\x00,r=n", "n,,n=alice,r=n\n",
-		"n,,n=alice,r=" + strings.Repeat("n", maxSCRAMMessage),
+	for want, messages := range map[string][]string{
+		"invalid SCRAM client first message": {
+			"", "n,,", "n,,n=alice", "y,,n=alice,r=n", "p=tls-unique,,n=alice,r=n", "n,,n=,r=n", "n,,n=al=ice,r=n", "n,,n=alice,r=", "n,,n=alice,r=n,x", "n,,r=n,n=alice",
+			"n,,n=alice,r=a b", "n,,n=alic\x00,r=n", "n,,n=alice,r=n\n",
+		},
+		"different from username":  {"n,a=bob,n=alice,r=n"},
+		"unknown delegation token": {"n,,n=alice,r=n,tokenauth=true"},
+		"SCRAM message exceeds":    {"n,,n=alice,r=" + strings.Repeat("n", maxSCRAMMessage)},
 	} {
-		if response, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte(message), start); err == nil {
-			t.Errorf("response to the first message %q = %q, want an error", message, response)
+		for _, message := range messages {
+			response, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte(message), start)
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("response to the first message %q = %q, %v; want %q", message, response, err, want)
+			}
 		}
 	}
 	for _, message := range []string{"n,,n=alice,r=n", "n,a=alice,n=alice,r=n", "n,,m=may,n=alice,r=n", "n,,n=alice,r=n,ext=1,tokenauth=false"} {
@@ -132,15 +140,15 @@ func TestSCRAMRejectsWhatKafkaRejects(t *testing.T) {
 	if err := c.Set("low", map[string]string{m.Name: "salt=QQ==,stored_key=QQ==,server_key=QQ==,iterations=4095"}); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte("n,,n=low,r=n"), start); err == nil {
-		t.Error("too few iterations")
+	if _, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte("n,,n=low,r=n"), start); err == nil || !strings.Contains(err.Error(), "fewer than 4096") {
+		t.Errorf(`login with 4095 iterations: error = %v, want "fewer than 4096"`, err)
 	}
 	err := c.Set("low", map[string]string{m.Name: "salt=S3CRE,stored_key=QQ==,server_key=QQ==,iterations=4096", SCRAMs[1].Name: "S3CRE"})
-	if err == nil || strings.Contains(err.Error(), "S3CRE") {
-		t.Errorf("setting malformed credentials: error = %v, want one that hides the secret", err)
+	if err == nil || !strings.Contains(err.Error(), "not base64") || strings.Contains(err.Error(), "S3CRE") {
+		t.Errorf(`setting malformed credentials: error = %v, want "not base64" without the secret`, err)
 	}
-	if _, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte("n,,n=low,r=n"), start); err == nil {
-		t.Error("a credential that can't be read")
+	if _, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte("n,,n=low,r=n"), start); !errors.Is(err, errInvalidCredentials) {
+		t.Errorf("login with a malformed credential: error = %v, want errInvalidCredentials", err)
 	}
 }
 

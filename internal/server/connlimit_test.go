@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"net"
 	"testing"
 )
 
@@ -56,7 +57,7 @@ func TestConnectionsBeyondTheBrokersLimitWaitForAPlace(t *testing.T) {
 	}
 	stop := make(chan struct{})
 	close(stop)
-	if err := q.enter(l, "h", stop, nil); err == nil {
-		t.Fatal("let in beyond the limit while stopping")
+	if err := q.enter(l, "h", stop, nil); !errors.Is(err, net.ErrClosed) {
+		t.Fatalf("connection beyond the limit during shutdown: error = %v, want ErrClosed", err)
 	}
 }

@@ -81,13 +81,13 @@ func TestHandshakesThatFail(t *testing.T) {
 	}
 	old := config.Clone()
 	old.MinVersion, old.MaxVersion = tls.VersionTLS10, tls.VersionTLS11
-	if err := tls.Client(h.dial().nc, old).Handshake(); err == nil {
-		t.Error("TLS 1.1")
+	if err := tls.Client(h.dial().nc, old).Handshake(); err == nil || !strings.Contains(err.Error(), "protocol version not supported") {
+		t.Errorf(`handshake with TLS 1.1: error = %v, want "protocol version not supported"`, err)
 	}
 	stranger := config.Clone()
 	stranger.RootCAs = nil
-	if err := tls.Client(h.dial().nc, stranger).Handshake(); err == nil {
-		t.Error("trusted by nobody")
+	if err := tls.Client(h.dial().nc, stranger).Handshake(); err == nil || !strings.Contains(err.Error(), "failed to verify certificate") {
+		t.Errorf(`handshake without the CA: error = %v, want "failed to verify certificate"`, err)
 	}
 	eventually(t, "all have gone", func() bool { return h.server.Connections() == 0 })
 	if text := h.log.String(); !strings.Contains(text, "TLS handshake") {
@@ -107,7 +107,7 @@ func TestShutdownEndsHandshakes(t *testing.T) {
 	}
 	for _, c := range []net.Conn{silent.nc, open.nc} {
 		if _, err := c.Read(make([]byte, 1)); err == nil {
-			t.Error("still open")
+			t.Error("a read after Close succeeded, want the connection closed")
 		}
 	}
 }

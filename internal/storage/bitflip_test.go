@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -162,8 +163,8 @@ func TestNoFlippedBitChangesTheTopicID(t *testing.T) {
 		if after.restart(func() {}); err != nil || after.l.TopicID() != id {
 			t.Errorf("%s: the topic id is %s, want %s: %v", fault, after.l.TopicID(), id, err)
 		}
-		if after.l.SetTopicID(wire.NewUUID()) == nil {
-			t.Error("the log adopted another topic's id")
+		if err := after.l.SetTopicID(wire.NewUUID()); !errors.Is(err, ErrInconsistentTopicID) {
+			t.Errorf("setting another topic's id: error = %v, want ErrInconsistentTopicID", err)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"math"
@@ -143,8 +144,8 @@ func TestTheNewestBatchIsVerifiedWithoutItsSpan(t *testing.T) {
 					return data
 				})
 			})
-			if err := a.read(999, 1<<20); err == nil || !a.l.Damaged() {
-				t.Errorf("the read returned %v, and the damage is %v", err, a.l.Damage())
+			if err := a.read(999, 1<<20); !errors.Is(err, ErrDamaged) || !a.l.Damaged() {
+				t.Errorf("read error = %v, damage = %v; want ErrDamaged and the damage recorded", err, a.l.Damage())
 			}
 		})
 	}

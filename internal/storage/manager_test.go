@@ -370,8 +370,8 @@ func TestAFailedWriteIsTruncated(t *testing.T) {
 	if !errors.Is(l.Err(), ErrOffline) {
 		t.Fatalf("log error after a failed truncation = %v, want ErrOffline", l.Err())
 	}
-	if m.Close() == nil {
-		t.Fatal("closed as if nothing had happened")
+	if err := m.Close(); !errors.Is(err, syscall.EIO) {
+		t.Fatalf("Close after a failed truncation: error = %v, want EIO", err)
 	}
 }
 
@@ -390,8 +390,8 @@ func TestADirectoryThatCannotBeUsedIsOfflineFromTheStart(t *testing.T) {
 		t.Fatalf("directories = %v, want only the first offline", dirs)
 	}
 	create(t, m, nil)
-	if m.Close() == nil {
-		t.Fatal("Close tells of the bad directory")
+	if err := m.Close(); !errors.Is(err, syscall.EROFS) {
+		t.Fatalf("Close with an unusable directory: error = %v, want EROFS", err)
 	}
 	o.Dirs = []string{"/bad"}
 	if _, err := Open(o); !errors.Is(err, ErrNoDir) || !errors.Is(err, syscall.EROFS) {

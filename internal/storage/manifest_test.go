@@ -109,8 +109,8 @@ func TestAMissingPrefixWaitsAMinuteForAnAbsentReplicaAndIsCopiedWhenItReturns(t 
 		if r.wantServed(20); restart {
 			r.reload()
 		}
-		if r.repairFrom(absentPeer{}) == nil || len(r.m.LogsToRepair()) != 1 {
-			t.Fatal("it no longer asks the absent replica")
+		if err := r.repairFrom(absentPeer{}); !errors.Is(err, ErrNoIntactCopy) || len(r.m.LogsToRepair()) != 1 {
+			t.Fatalf("repair error = %v, logs to repair = %d; want ErrNoIntactCopy and 1", err, len(r.m.LogsToRepair()))
 		}
 		must(t, r.repairFrom(filledReplica(t)))
 		r.wantServed(0)
@@ -397,8 +397,8 @@ func (offlinePeer) Fetch(int64) ([]byte, error) { return nil, ErrPeerDamaged }
 func TestAReplicaWithAnOfflineDirectoryMayHaveTheMissingPrefix(t *testing.T) {
 	r := filledReplica(t)
 	r.removeSegments(0, 20)
-	if err := r.repairFrom(offlinePeer{}); err == nil || r.l.StartOffset() != 0 || !r.l.StartMayRise() {
-		t.Errorf("the log starts at %d: %v", r.l.StartOffset(), err)
+	if err := r.repairFrom(offlinePeer{}); !errors.Is(err, ErrNoIntactCopy) || r.l.StartOffset() != 0 || !r.l.StartMayRise() {
+		t.Errorf("repair error = %v, start offset = %d; want ErrNoIntactCopy, and a start of 0 that may rise", err, r.l.StartOffset())
 	}
 }
 

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"syscall"
 	"testing"
@@ -69,8 +70,8 @@ func TestAnFsyncThatFindsNoSpaceTakesTheDirectoryOffline(t *testing.T) {
 	l := create(t, m, nil)
 	thin = true
 	m.Tick(c.advance(time.Second))
-	if l.Err() == nil {
-		t.Error("the directory is online")
+	if !errors.Is(l.Err(), ErrOffline) {
+		t.Errorf("log after an fsync without space: error = %v, want ErrOffline", l.Err())
 	}
 }
 

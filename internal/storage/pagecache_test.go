@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"io/fs"
 	"strings"
 	"sync/atomic"
@@ -74,11 +75,11 @@ func TestAFailedCloseTakesTheDirectoryOfflineAndDistrustsIt(t *testing.T) {
 	appendPlain(t, l, 1, 1000, "v")
 	fsys.failing.Store(true)
 	l.dir().volume.Cache.Shed(segment.ShedFiles)
-	if err := l.Flush(); err == nil || l.flushed.Load() != 0 {
-		t.Errorf("flushed up to %d after a failed close: %v", l.flushed.Load(), err)
+	if err := l.Flush(); !errors.Is(err, ErrOffline) || l.flushed.Load() != 0 {
+		t.Errorf("Flush after a failed close = %v, flushed offset = %d; want ErrOffline and 0", err, l.flushed.Load())
 	}
-	if _, err := l.Append(AppendRequest{Records: batch(t, record.BatchOptions{}, 1, 1000, "v"), LogAppendTime: -1}); err == nil {
-		t.Error("an append succeeded")
+	if _, err := l.Append(AppendRequest{Records: batch(t, record.BatchOptions{}, 1, 1000, "v"), LogAppendTime: -1}); !errors.Is(err, ErrOffline) {
+		t.Errorf("append after a failed close: error = %v, want ErrOffline", err)
 	}
 	m.Tick(c.Now())
 	must(t, m.Close())

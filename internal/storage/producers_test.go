@@ -319,8 +319,8 @@ func TestATransactionCountsAsOpenBeforeItCanBeRead(t *testing.T) {
 	log.SetHighWatermark(1)
 	l, fail = log, syscall.EIO
 	o := record.BatchOptions{LeaderEpoch: -1, Transactional: true, Producer: &record.Producer{ID: 1}}
-	if _, err := log.Append(AppendRequest{Records: batch(t, o, 1, 1000, "v"), LogAppendTime: -1}); err == nil {
-		t.Fatal("the write failed, and the append did not")
+	if _, err := log.Append(AppendRequest{Records: batch(t, o, 1, 1000, "v"), LogAppendTime: -1}); !errors.Is(err, syscall.EIO) {
+		t.Fatalf("append with a failing write: error = %v, want EIO", err)
 	}
 	if got := log.unstable.Load(); got != -1 {
 		t.Errorf("first unstable offset after a failed write = %d, want -1", got)

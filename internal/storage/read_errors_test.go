@@ -2,6 +2,8 @@ package storage
 
 import (
 	"bytes"
+	"errors"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"strings"
@@ -36,8 +38,8 @@ func TestAnUnreadableSegmentIsReported(t *testing.T) {
 	reject.Store(true)
 	lines.Reset()
 	for range 3 {
-		if _, err := l.Read(s.bases[1], 1000, s.end, true); err == nil {
-			t.Fatal("it was read")
+		if _, err := l.Read(s.bases[1], 1000, s.end, true); !errors.Is(err, fs.ErrPermission) {
+			t.Fatalf("read of the unreadable segment: error = %v, want ErrPermission", err)
 		}
 		if got := readAll(t, l, s.bases[2], s.end, 1000); int64(len(got)) != s.end-s.bases[2] {
 			t.Errorf("records after the unreadable segment = %d, want %d", len(got), s.end-s.bases[2])
@@ -91,8 +93,8 @@ func TestAReadErrorLeavesWhatTheCleanerWasAt(t *testing.T) {
 		}
 		return nil
 	}), newClock()))
-	if l, _ := m.Log(tp0); l.Err() == nil {
-		t.Error("the log is served")
+	if l, _ := m.Log(tp0); !errors.Is(l.Err(), syscall.EIO) {
+		t.Errorf("log with an unreadable swap file: error = %v, want EIO", l.Err())
 	}
 	_ = m.Close() // it says so too
 	if after := list(t, s.fs, part); !maps.Equal(after, before) {

@@ -96,11 +96,12 @@ func TestCompactedReplicasWithDifferentDamageReviveNoKey(t *testing.T) {
 	a.removeSegments(3, 9)
 	b.removeSegments(6)
 	uncompacted.removeSegments(12)
-	if a.repairFrom(uncompacted) == nil {
-		t.Fatal("the log took keys whose tombstones it has removed")
+	if err := a.repairFrom(uncompacted); !errors.Is(err, ErrNoIntactCopy) {
+		t.Fatalf("repair from a damaged, uncompacted replica: error = %v, want ErrNoIntactCopy", err)
 	}
-	if kept := a.bytes(); a.repairFrom(uncompacted, b) == nil || !bytes.Equal(a.bytes(), kept) {
-		t.Fatal("the log was changed, although no replica has all of it")
+	kept := a.bytes()
+	if err := a.repairFrom(uncompacted, b); !errors.Is(err, ErrNoIntactCopy) || !bytes.Equal(a.bytes(), kept) {
+		t.Fatalf("repair without a complete replica = %v, want ErrNoIntactCopy and the log unchanged", err)
 	}
 	intact := tableReplica(t, 3, true)
 	must(t, errors.Join(a.repairFrom(b, intact), b.repairFrom(a), uncompacted.repairFrom(b)))

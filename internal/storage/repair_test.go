@@ -294,8 +294,8 @@ func TestTruncationKeepsTheRecordsAfterDamage(t *testing.T) {
 		_, err := r.l.DeleteRecordsTo(start)
 		must(t, err)
 		if start == 0 {
-			if err := r.l.TruncateTo(76); err == nil || r.l.EndOffset() != 100 {
-				t.Fatalf("the log ends at %d: %v", r.l.EndOffset(), err)
+			if err := r.l.TruncateTo(76); err == nil || !strings.Contains(err.Error(), "waits for the repair") || r.l.EndOffset() != 100 {
+				t.Fatalf(`TruncateTo = %v, end offset = %d; want "waits for the repair" and 100`, err, r.l.EndOffset())
 			}
 			must(t, r.repairFrom(filledReplica(t)))
 		}

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"barnabas/internal/protocol/record"
@@ -31,8 +32,8 @@ func TestAFailedAppendThatRollsOverAGapLosesNothingAppendedLater(t *testing.T) {
 		big := string(make([]byte, 150))
 		must(t, follow(0, big))
 		full = layout.OffsetName(10+gap, layout.LogSuffix)
-		if err := follow(10+gap, big); err == nil {
-			t.Fatal("the write was to fail")
+		if err := follow(10+gap, big); err == nil || !strings.Contains(err.Error(), "no space") {
+			t.Fatalf(`append with a failing write: error = %v, want "no space"`, err)
 		}
 		full = ""
 		failed := mem.CrashClone(vfs.KillProcess, nil)

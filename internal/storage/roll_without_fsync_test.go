@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -291,8 +292,8 @@ func TestWritebackIsSpreadAndMakesNothingDurable(t *testing.T) {
 	failure = syscall.EIO
 	appendPlain(t, l, 32, 1000, value)
 	m.Tick(c.Now())
-	if l.Err() == nil {
-		t.Error("the directory is online after a failed writeback")
+	if !errors.Is(l.Err(), ErrOffline) {
+		t.Errorf("log after a failed writeback: error = %v, want ErrOffline", l.Err())
 	}
 }
 
@@ -374,8 +375,8 @@ func TestFailedWritebackFailsTheFsyncBesideIt(t *testing.T) {
 	defer m.Close()
 	l = create(t, m, nil)
 	appendPlain(t, l, 1, 1000, strings.Repeat("v", writebackStep))
-	if err := l.checkpoint(); err == nil || l.FlushedOffset() != 0 || l.RecoveryPoint() != 0 {
-		t.Errorf("error %v; flushed to %d, recovery point %d", err, l.FlushedOffset(), l.RecoveryPoint())
+	if err := l.checkpoint(); !errors.Is(err, ErrOffline) || l.FlushedOffset() != 0 || l.RecoveryPoint() != 0 {
+		t.Errorf("checkpoint error = %v, flushed offset = %d, recovery point = %d; want ErrOffline, 0 and 0", err, l.FlushedOffset(), l.RecoveryPoint())
 	}
 }
 

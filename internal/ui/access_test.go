@@ -125,7 +125,7 @@ func TestBrokerDoesNotLendItsZooKeeperAccess(t *testing.T) {
 func TestBrowsingDoesNotCreateAChroot(t *testing.T) {
 	c := barnabastest.Start(t)
 	s := serve(t, Options{Bootstrap: c.Addrs()[0], ZooKeeper: zookeeper.Options{Connect: c.ZooKeeper() + "/misspelled"}})
-	if get[znodeView](t, s, "znode").Problem == nil {
-		t.Error("the chroot exists")
+	if got := get[znodeView](t, s, "znode").Problem; got == nil || got.Message != "The znode does not exist." {
+		t.Errorf("problem with a misspelled chroot = %v, want that the znode does not exist", got)
 	}
 }

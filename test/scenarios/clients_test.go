@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"barnabas/test/support/fixture"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -23,8 +25,8 @@ func TestClientsNamesWhoFailsAndKeepsSecrets(t *testing.T) {
 
 	// The second login has the password in place of the name.
 	for user, typed := range map[string]string{"billing": "wrong", password: "billing"} {
-		if err := c.Login(user, typed).Client(kgo.ClientID("evil\x1b[2J\napp")).Ping(c.Context()); err == nil {
-			t.Fatalf("%s logged in with a wrong password", user)
+		if err := c.Login(user, typed).Client(kgo.ClientID("evil\x1b[2J\napp")).Ping(c.Context()); !errors.Is(err, kerr.SaslAuthenticationFailed) {
+			t.Fatalf("login of %s with a wrong password: error = %v, want SaslAuthenticationFailed", user, err)
 		}
 	}
 	listed := c.Await("clients --failing", "(User:billing) failed to log in (invalid credentials", "unknown user", `"evil\x1b[2J\napp"`)

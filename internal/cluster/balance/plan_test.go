@@ -491,12 +491,14 @@ func TestALowerReplicationFactorDropsOfflineReplicas(t *testing.T) {
 			t.Errorf("dead %t: Check = %v for the plan %+v, want 3 valid moves that drop broker 2", dead, err, plan)
 		}
 		goal.Remove = []int32{1} // the offline replica would have to stay
-		if plan = NewPlan(c, goal); Check(c, goal, &plan) == nil || !plan.Empty() {
-			t.Errorf("dead %t, with a removal: %+v", dead, plan)
+		plan = NewPlan(c, goal)
+		if err := Check(c, goal, &plan); err == nil || !strings.Contains(err.Error(), "broker 2 is offline") || !plan.Empty() {
+			t.Errorf(`dead %t, with a removal: Check = %v for the plan %+v, want "broker 2 is offline" and no moves`, dead, err, plan)
 		}
 		goal.Remove, c.Partitions[0].Leader = nil, -1
-		if plan = NewPlan(c, goal); Check(c, goal, &plan) == nil || len(plan.Moves) != 2 {
-			t.Errorf("dead %t, without a leader: %+v", dead, plan)
+		plan = NewPlan(c, goal)
+		if err := Check(c, goal, &plan); err == nil || !strings.Contains(err.Error(), "t-0: it is offline") || len(plan.Moves) != 2 {
+			t.Errorf(`dead %t, without a leader: Check = %v for the plan %+v, want "t-0: it is offline" and 2 moves`, dead, err, plan)
 		}
 	}
 }

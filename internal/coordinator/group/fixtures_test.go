@@ -2,6 +2,7 @@ package group
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -186,8 +187,8 @@ func TestOlderAndNewerValuesAreRead(t *testing.T) {
 		}
 	}
 	for _, key := range []string{"", "\x00", "\x00\x09\x00\x01g", "\x00\x01\x00\x09g", "\xff\xff", "\x00\x02\x00"} {
-		if _, err := decodeKey([]byte(key)); err == nil {
-			t.Errorf("key %x was taken", key)
+		if _, err := decodeKey([]byte(key)); !errors.Is(err, errForeign) {
+			t.Errorf("decoding the key %x: error = %v, want errForeign", key, err)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -73,8 +74,8 @@ func TestNewerValuesAreRead(t *testing.T) {
 		}
 	}
 	for _, b := range []string{"", "\x00", "\x00\x02", "\x00\x00\x00\x00", "\xff\xff"} {
-		if _, err := decodeValue([]byte(b)); err == nil {
-			t.Errorf("value %x was taken", b)
+		if _, err := decodeValue([]byte(b)); !errors.Is(err, errForeign) {
+			t.Errorf("decoding the value %x: error = %v, want errForeign", b, err)
 		}
 	}
 }

@@ -47,8 +47,8 @@ func TestGroupsAreNumberedFromTheLeft(t *testing.T) {
 
 func TestInvalidPatternsAreRejected(t *testing.T) {
 	for _, pattern := range []string{`a)(b`, `(`, `[`, `*`, `a\`, `[a-z&&[^b]]`, `\k<none>`} {
-		if _, err := CompileWhole(pattern); err == nil {
-			t.Errorf("%s compiles", pattern)
+		if _, err := CompileWhole(pattern); err == nil || !strings.Contains(err.Error(), "invalid regular expression") {
+			t.Errorf(`compiling %s: error = %v, want "invalid regular expression"`, pattern, err)
 		}
 	}
 }

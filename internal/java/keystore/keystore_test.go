@@ -151,9 +151,15 @@ func TestListsThatCannotBeHonored(t *testing.T) {
 	if err != nil || p.min != tls.VersionTLS12 || p.max != tls.VersionTLS12 || len(warnings) != 2 {
 		t.Errorf("policy = %+v, warnings = %q, error = %v; want only TLS 1.2, with 2 warnings", p, warnings, err)
 	}
-	for _, c := range [][2]string{{"TLSv1.1", ""}, {"TLS1.2", ""}, {"", dhe}, {"TLSv1.2", aes256}, {"", "TLS_RSA_WITH_RC4_128_SHA"}} {
-		if _, _, err := newPolicy(strings.Fields(c[0]), strings.Fields(c[1])); err == nil {
-			t.Errorf("%q was accepted", c)
+	for _, c := range [][3]string{
+		{"TLSv1.1", "", "only retired versions"},
+		{"TLS1.2", "", "unknown protocol"},
+		{"", dhe, "ssl.cipher.suites: none of"},
+		{"TLSv1.2", aes256, "ssl.cipher.suites: none of"},
+		{"", "TLS_RSA_WITH_RC4_128_SHA", "ssl.cipher.suites: none of"},
+	} {
+		if _, _, err := newPolicy(strings.Fields(c[0]), strings.Fields(c[1])); err == nil || !strings.Contains(err.Error(), c[2]) {
+			t.Errorf("protocols %q with the cipher suites %q: error = %v, want %q", c[0], c[1], err, c[2])
 		}
 	}
 }

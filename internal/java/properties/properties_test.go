@@ -102,8 +102,8 @@ func TestProviders(t *testing.T) {
 			t.Errorf("Expand(%q) = %q, %v; want %q, and an error text with %q that hides the secret", c.value, got, err, c.want, c.failure)
 		}
 	}
-	if _, err := Resolve(map[string]string{"k": "${file:a:b}"}); err == nil {
-		t.Error("a reference to an undeclared file provider was accepted")
+	if _, err := Resolve(map[string]string{"k": "${file:a:b}"}); err == nil || !strings.Contains(err.Error(), `does not list "file"`) {
+		t.Errorf(`reference to an undeclared provider: error = %v, want one that says "file" is not listed`, err)
 	}
 	if got, err := Resolve(map[string]string{"k": "p${a:b}"}); err != nil || got["k"] != "p${a:b}" {
 		t.Errorf("literal text without providers: got %q, %v", got, err)

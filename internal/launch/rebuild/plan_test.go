@@ -114,10 +114,16 @@ func TestAnInventoryIsReadBackOrRejected(t *testing.T) {
 	if read, err := DecodeInventory(in.Encode()); err != nil || !slices.Equal(read.Logs, in.Logs) {
 		t.Errorf("decoded inventory = %+v, %v; want the logs %+v", read, err, in.Logs)
 	}
-	for _, text := range []string{"", "{}", "node.id=1", `{"version":1,"logs":[{"topic":"a/b"}]}`,
-		`{"version":1,"logs":[{"topic":"a","partition":-1}]}`, `{"version":1,"logs":[{"topic":"a","topic_id":"x"}]}`} {
-		if _, err := DecodeInventory([]byte(text)); err == nil {
-			t.Errorf("%q was accepted", text)
+	for text, want := range map[string]string{
+		"":                                       "not the output of",
+		"{}":                                     "not the output of",
+		"node.id=1":                              "not the output of",
+		`{"version":1,"logs":[{"topic":"a/b"}]}`: "is invalid",
+		`{"version":1,"logs":[{"topic":"a","partition":-1}]}`: "is invalid",
+		`{"version":1,"logs":[{"topic":"a","topic_id":"x"}]}`: "is invalid",
+	} {
+		if _, err := DecodeInventory([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("decoding %q: error = %v, want %q", text, err, want)
 		}
 	}
 }

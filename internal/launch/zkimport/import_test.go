@@ -1,6 +1,7 @@
 package zkimport
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -46,8 +47,8 @@ func TestAMoveNeedsAStoppedClusterAtItsChroot(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("import of the chroot %s: error = %v, want %q", chroot, err, want)
 		}
-		if _, err := os.Stat(dir); err == nil {
-			t.Errorf("%s: the directory was created", chroot)
+		if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("%s: Stat of the directory after a rejected import: error = %v, want ErrNotExist", chroot, err)
 		}
 	}
 }

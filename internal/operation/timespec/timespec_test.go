@@ -1,6 +1,7 @@
 package timespec
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -21,8 +22,8 @@ func TestDurations(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", "90", "-5m", "1d-5h", "d", "1h2d", "1d5", "P", "PT", "P1M", "P1Y", "3M", "999999d", "106751d24h"} {
-		if got, err := Duration(text); err == nil {
-			t.Errorf("%q is accepted as %v", text, got)
+		if got, err := Duration(text); err == nil || !strings.Contains(err.Error(), "is not a duration") {
+			t.Errorf(`Duration(%q) = %v, %v; want "is not a duration"`, text, got, err)
 		}
 	}
 }
@@ -47,8 +48,8 @@ func TestTimes(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", "0", "1767355200000", "-5m", "2026-02-30", "01/02/2026", "2026-01-02T25:00"} {
-		if got, err := Time(text, now, zone); err == nil {
-			t.Errorf("%q is accepted as %v", text, got)
+		if got, err := Time(text, now, zone); err == nil || !strings.Contains(err.Error(), "is neither a time") {
+			t.Errorf(`Time(%q) = %v, %v; want "is neither a time"`, text, got, err)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -230,8 +231,13 @@ func TestInvalidResponses(t *testing.T) {
 					_, _ = c.Write(bytes)
 				}
 			}).conn(func(o *Options) { o.MaxResponse = 1000 })
-			if _, err := ask(t.Context(), c, "x"); err == nil {
-				t.Fatal("taken")
+
+			want := ErrBadResponse
+			if name == "cut" {
+				want = io.ErrUnexpectedEOF
+			}
+			if _, err := ask(t.Context(), c, "x"); !errors.Is(err, want) {
+				t.Fatalf("call error = %v, want %v", err, want)
 			}
 			if cap(c.in) > 8192 {
 				t.Errorf("%d bytes were taken for it", cap(c.in))
@@ -245,8 +251,8 @@ func TestPeerThatIsSilentTimesOut(t *testing.T) {
 		_, _, _ = readRequest(c)
 		_, _, _ = readRequest(c)
 	}).conn(func(o *Options) { o.Timeout = time.Millisecond })
-	if _, err := ask(t.Context(), c, "x"); err == nil {
-		t.Fatal("unexpected response")
+	if _, err := ask(t.Context(), c, "x"); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatalf("call to a silent peer: error = %v, want ErrDeadlineExceeded", err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"math/bits"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"barnabas/test/support/testseed"
@@ -107,8 +108,8 @@ func TestInflateAgreesWithTheLibraries(t *testing.T) {
 
 func TestInflateDoesNotAllocateTheClaimedSize(t *testing.T) {
 	src := member(deflate(6, []byte("x")), make([]byte, 1<<20))
-	if got, err := decodeGzip(nil, src, DefaultLimit); err == nil || cap(got) > 4096 {
-		t.Fatalf("allocated %d bytes, error %v", cap(got), err)
+	if got, err := decodeGzip(nil, src, DefaultLimit); err == nil || !strings.Contains(err.Error(), "invalid checksum") || cap(got) > 4096 {
+		t.Fatalf("allocated %d bytes with error %v, want at most 4096 and an invalid checksum", cap(got), err)
 	}
 }
 

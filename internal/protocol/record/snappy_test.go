@@ -3,6 +3,7 @@ package record
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"math/rand/v2"
 	"testing"
 
@@ -21,8 +22,8 @@ func TestAnS2BlockIsNoSnappyBlock(t *testing.T) {
 		t.Fatalf("block decoded as S2 = %d bytes, %v; want 29", len(out), err)
 	}
 	for _, header := range []string{"", string(snappyHeader[:]) + string([]byte{0, 0, 0, byte(len(block))})} {
-		if out, err := decodeSnappy(nil, []byte(header+block), 100); err == nil {
-			t.Errorf("S2 block decoded as snappy = %q, want an error", out)
+		if out, err := decodeSnappy(nil, []byte(header+block), 100); !errors.Is(err, errSnappy) {
+			t.Errorf("S2 block decoded as snappy = %q, %v; want errSnappy", out, err)
 		}
 	}
 }

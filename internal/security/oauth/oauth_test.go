@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -120,7 +121,7 @@ func TestJavaProxyProperties(t *testing.T) {
 			t.Errorf("response with the options %q = %q, %v; want %q", options, got, err, want)
 		}
 	}
-	if _, err := JavaProxy(config.ParseJVMOptions("-Dhttps.proxyHost=p -Dhttps.proxyPort=x").Lookup); err == nil {
-		t.Error("a malformed port was accepted")
+	if _, err := JavaProxy(config.ParseJVMOptions("-Dhttps.proxyHost=p -Dhttps.proxyPort=x").Lookup); err == nil || !strings.Contains(err.Error(), "expected a port number") {
+		t.Errorf(`malformed proxy port: error = %v, want "expected a port number"`, err)
 	}
 }

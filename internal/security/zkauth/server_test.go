@@ -2,6 +2,7 @@ package zkauth
 
 import (
 	"crypto/tls"
+	"strings"
 	"testing"
 
 	"barnabas/internal/config"
@@ -16,9 +17,12 @@ func TestRestrictionsInSystemPropertiesAreEnforcedOrRejected(t *testing.T) {
 	if c, err := load("-Dzookeeper.ssl.trustStore.location=" + files.Authority); err != nil || c.ClientAuth != tls.RequireAnyClientCert {
 		t.Errorf("a trust store does not require client certificates: %v", err)
 	}
-	for _, option := range []string{"-Dzookeeper.ssl.crl=true", "-Dzookeeper.ssl.clientAuth=need"} {
-		if _, err := load(option); err == nil {
-			t.Errorf("%s was ignored", option)
+	for option, want := range map[string]string{
+		"-Dzookeeper.ssl.crl=true":        "ssl.crl restricts access",
+		"-Dzookeeper.ssl.clientAuth=need": "needs ssl.trustStore.location",
+	} {
+		if _, err := load(option); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("loading with %s: error = %v, want %q", option, err, want)
 		}
 	}
 }

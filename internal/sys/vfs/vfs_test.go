@@ -89,8 +89,8 @@ func TestWriteFileAtomicReplaces(t *testing.T) {
 		if err != nil || string(b) != "two!" {
 			t.Fatalf(`replaced file = %q, %v; want "two!"`, b, err)
 		}
-		if _, err := ReadFile(fsys, name, 3); err == nil {
-			t.Fatal("the limit was not kept")
+		if _, err := ReadFile(fsys, name, 3); !errors.Is(err, ErrTooLong) {
+			t.Fatalf("read above the limit: error = %v, want ErrTooLong", err)
 		}
 		if ok, err := Exists(fsys, name+".tmp"); ok || err != nil {
 			t.Fatalf("temporary file exists = %t, %v; want false", ok, err)

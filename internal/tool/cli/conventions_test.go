@@ -54,8 +54,8 @@ func TestOnlyTerminalsGetEscapedNames(t *testing.T) {
 
 func TestAFailureAddsNoSecondDocument(t *testing.T) {
 	run := func(c *Call) error { return cmp.Or(c.PrintJSON(1), c.Fail(errors.New("cause"))) }
-	if stdout, stderr, err := execute(t, &Call{}, "--output json", run); stdout != "1\n" || stderr != "cause\n" || err == nil {
-		t.Errorf("stdout = %q, stderr = %q, error = %v; want one document, the cause and an error", stdout, stderr, err)
+	if stdout, stderr, err := execute(t, &Call{}, "--output json", run); stdout != "1\n" || stderr != "cause\n" || !errors.Is(err, ErrReported) {
+		t.Errorf("stdout = %q, stderr = %q, error = %v; want one document, the cause and ErrReported", stdout, stderr, err)
 	}
 }
 

@@ -71,8 +71,8 @@ func TestAMemberRetriesThroughABriefNetworkFault(t *testing.T) {
 		defer k.Close()
 		began := time.Now()
 		_, err = k.SeedBrokers()[0].RetriableRequest(t.Context(), kmsg.NewPtrHeartbeatRequest())
-		if waited := time.Since(began); err == nil || waited < 20*time.Second || waited > 30*time.Second {
-			t.Errorf("%v after %v, want an error after about 25s", err, waited)
+		if waited := time.Since(began); err == nil || !strings.Contains(err.Error(), "unable to dial") || waited < 20*time.Second || waited > 30*time.Second {
+			t.Errorf("request error = %v after %v, want a failed dial after about 25s", err, waited)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"strings"
 	"testing"
 )
 
@@ -9,8 +10,8 @@ func TestConfigsAreCutOutsideOfBrackets(t *testing.T) {
 	if err != nil || got["a"] != "1" || got["b"] != "x,y" || got["c"] != "" || len(got) != 3 {
 		t.Errorf("parsed configs = %q, %v; want a=1, b=x,y and an empty c", got, err)
 	}
-	if _, err := parseConfigs("a"); err == nil {
-		t.Error("a key without value")
+	if _, err := parseConfigs("a"); err == nil || !strings.Contains(err.Error(), "name=value") {
+		t.Errorf(`config without a value: error = %v, want "name=value"`, err)
 	}
 }
 

@@ -2,6 +2,7 @@ package format
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -91,8 +92,8 @@ func TestFormatLeavesADirectoryThatIsInUseAlone(t *testing.T) {
 			t.Errorf("format %q = %v, %q; want a failure that says %q", flags, err, out, message)
 		}
 	}
-	if _, err := os.Stat(fresh); err == nil {
-		t.Fatal("a rejected command has formatted a directory")
+	if _, err := os.Stat(fresh); !errors.Is(err, os.ErrNotExist) {
+		t.Fatalf("Stat of the directory after rejected commands: error = %v, want ErrNotExist", err)
 	}
 	out, err := format("-t", "one", "-g", "--standalone")
 	if err != nil || !strings.Contains(out, "Formatting data directory "+fresh) || !strings.Contains(out, "--standalone has no effect") {

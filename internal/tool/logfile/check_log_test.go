@@ -180,10 +180,10 @@ func TestCheckLogRepairsACopy(t *testing.T) {
 			}
 		}
 	}
-	if _, err := run("--log-dirs", from, "--repair-to", filepath.Join(from, "in")); err == nil {
-		t.Fatal("the copy may lie in the original")
+	if out, err := run("--log-dirs", from, "--repair-to", filepath.Join(from, "in")); err == nil || !strings.Contains(out, "must not be inside") {
+		t.Fatalf(`repair into the original = %q, %v; want a failure with "must not be inside"`, out, err)
 	}
-	if _, err := run("--log-dirs", from, "--repair-to", whole); err == nil {
-		t.Fatal("a non-empty directory was accepted")
+	if out, err := run("--log-dirs", from, "--repair-to", whole); err == nil || !strings.Contains(out, "is not empty") {
+		t.Fatalf(`repair into a used directory = %q, %v; want a failure with "is not empty"`, out, err)
 	}
 }

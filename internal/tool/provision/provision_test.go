@@ -3,6 +3,7 @@ package provision
 import (
 	"cmp"
 	"crypto/tls"
+	"errors"
 	"io/fs"
 	"maps"
 	"net"
@@ -230,8 +231,8 @@ func TestMistakesAreRejectedBeforeAnythingIsWritten(t *testing.T) {
 	} {
 		s.rejects(line, message)
 	}
-	if _, err := os.Stat(s.out); err == nil {
-		t.Error("the directory was created")
+	if _, err := os.Stat(s.out); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("Stat of the directory after rejected commands: error = %v, want ErrNotExist", err)
 	}
 	s.run("--nodes a,b,c")
 	s.rejects("--nodes a,b,d", "--nodes lacks c")

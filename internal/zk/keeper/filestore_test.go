@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
@@ -311,8 +312,8 @@ func TestLogOfRejectedCommitSurvivesPowerLoss(t *testing.T) {
 	})}
 	s := open(t, onMemory(fsys))
 	full = true
-	if _, err := keepertest.Connect(dial(t, s), jute.ConnectRequest{Timeout: 40000}); err == nil {
-		t.Fatal("a session on a full disk")
+	if _, err := keepertest.Connect(dial(t, s), jute.ConnectRequest{Timeout: 40000}); !errors.Is(err, io.EOF) {
+		t.Fatalf("new session on a full disk: error = %v, want EOF", err)
 	}
 	full = false
 	c := connect(t, s)

@@ -2,6 +2,7 @@ package keeper
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -40,8 +41,8 @@ func TestTenThousandIdleConnections(t *testing.T) {
 		}
 		start := time.Now()
 		for _, nc := range silent {
-			if _, err := nc.Read(make([]byte, 1)); err == nil {
-				t.Fatal("got a reply")
+			if _, err := nc.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+				t.Fatalf("read on an idle connection: error = %v, want EOF", err)
 			}
 			_ = nc.Close()
 		}

@@ -134,8 +134,8 @@ func TestFailedCommitRejectsWritesAndServesReads(t *testing.T) {
 		gate.let <- errors.New("no space left on device")
 	}()
 	a, b := connect(t, s), connect(t, s)
-	if f, _, err := a.Call(jute.OpCreate, create("/x", "", jute.Persistent)); err == nil {
-		t.Fatal("got a reply", f)
+	if f, _, err := a.Call(jute.OpCreate, create("/x", "", jute.Persistent)); !errors.Is(err, io.EOF) {
+		t.Fatalf("reply to a write whose commit fails = %+v, %v; want EOF", f, err)
 	}
 	call(t, b, jute.OpExists, &jute.PathWatchRequest{Path: "/x"}, jute.ErrNoNode)
 	call(t, b, jute.OpCreate, create("/y", "", jute.Persistent), jute.ErrSystemError)
@@ -183,8 +183,8 @@ func TestASilentSessionExpiresAndAPingingOneLives(t *testing.T) {
 		if d := time.Since(start); d < 4*time.Second || d > 7*time.Second || events[0].Type != jute.EventNodeDeleted {
 			t.Fatalf("events after %v = %+v, want NodeDeleted after 4s to 7s", d, events)
 		}
-		if f, err := silent.ReadFrame(); err == nil {
-			t.Fatalf("frame on the expired session's connection = %x, want it closed", f)
+		if f, err := silent.ReadFrame(); !errors.Is(err, io.EOF) {
+			t.Fatalf("frame on the expired session's connection = %x, %v; want EOF", f, err)
 		}
 		if _, err := keepertest.Connect(dial(t, s), jute.ConnectRequest{SessionID: silent.Resp.SessionID, Password: silent.Resp.Password}); !errors.Is(err, jute.ErrSessionExpired) {
 			t.Fatalf("resuming the expired session: error = %v, want ErrSessionExpired", err)
@@ -209,8 +209,8 @@ func TestAConnectionThatSaysNothingIsClosed(t *testing.T) {
 				t.Fatal(err)
 			}
 			start := time.Now()
-			if _, err := nc.Read(make([]byte, 1)); err == nil || time.Since(start) > 11*time.Second {
-				t.Fatalf("read on a silent connection = %v after %v, want it closed within 11s", err, time.Since(start))
+			if _, err := nc.Read(make([]byte, 1)); !errors.Is(err, io.EOF) || time.Since(start) > 11*time.Second {
+				t.Fatalf("read on a silent connection = %v after %v, want EOF within 11s", err, time.Since(start))
 			}
 			if err := errors.Join(nc.Close(), s.Close()); err != nil {
 				t.Fatal(err)
@@ -445,12 +445,12 @@ func TestConnectionsPerAddressAreLimited(t *testing.T) {
 	s := open(t, o)
 	a := connect(t, s)
 	connect(t, s)
-	if nc, err := s.Dial(t.Context()); err == nil {
-		t.Fatal("accepted", nc.Close())
+	if _, err := s.Dial(t.Context()); err == nil || !strings.Contains(err.Error(), "too many connections") {
+		t.Fatalf(`third connection: error = %v, want "too many connections"`, err)
 	}
 	call(t, a, jute.OpCloseSession, nil, jute.OK)
-	if _, err := a.ReadFrame(); err == nil {
-		t.Fatal("still open")
+	if _, err := a.ReadFrame(); !errors.Is(err, io.EOF) {
+		t.Fatalf("read after the session was closed: error = %v, want EOF", err)
 	}
 	a.Close()
 	for { // until the server has noticed
@@ -501,8 +501,8 @@ func TestClosedServerRejectsConnections(t *testing.T) {
 	if err := errors.Join(s.Close(), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := c.Call(jute.OpPing, nil); err == nil {
-		t.Error("got a reply")
+	if _, _, err := c.Call(jute.OpPing, nil); !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("ping after Close: error = %v, want ErrClosedPipe", err)
 	}
 	if _, err := s.Dial(t.Context()); !errors.Is(err, ErrClosed) {
 		t.Errorf("Dial after Close: error = %v, want ErrClosed", err)

@@ -4,6 +4,7 @@ package security
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -131,8 +133,8 @@ func TestEveryAdministrativeChangeIsAuditedWithoutSecrets(t *testing.T) {
 	b.bob.Fails("mirror create --name east --topics orders --source " + b.Addr + " --source-config " + source)
 	b.expect(t, "bob", "action=mirror.create resource_type=link resource=east outcome=denied", "values.secrets=[hidden]")
 	_, err = b.bob.Admin().DeleteTopic(b.bob.Context(), "orders")
-	if err == nil {
-		t.Error("bob deleted a topic")
+	if !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		t.Errorf("bob's deletion of a topic: error = %v, want TopicAuthorizationFailed", err)
 	}
 	b.expect(t, "bob", "action=DeleteTopics resource_type=topic resource=orders outcome=denied error=TOPIC_AUTHORIZATION_FAILED")
 

@@ -68,8 +68,8 @@ func TestFailedLoginsAreLoggedAndCounted(t *testing.T) {
 	keeper.Stop()
 	broker = startUntilReady(t, file)
 
-	if _, err := tls.Dial("tcp", addr, &tls.Config{}); err == nil {
-		t.Fatal("the test's CA is trusted by default")
+	if _, err := tls.Dial("tcp", addr, &tls.Config{}); err == nil || !strings.Contains(err.Error(), "failed to verify certificate") {
+		t.Fatalf(`handshake without the test's CA: error = %v, want "failed to verify certificate"`, err)
 	}
 	logs("TLS handshake")
 	for password, valid := range map[string]bool{secretMark + "admin": true, "wrong": false} {

@@ -3,6 +3,7 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -267,8 +268,8 @@ func TestAFullQueueWaitsWaitsATimeOrDropsAndCounts(t *testing.T) {
 			if s.Waited != c.waited || s.Dropped != c.dropped || s.Late != c.late || told.Load() != c.dropped || s.Queued != 5 {
 				t.Errorf("stats = %+v with %d drops reported, want %d waited, %d dropped and reported, %d late and 5 queued", s, told.Load(), c.waited, c.dropped, c.late)
 			}
-			if err := p.Close(within(t, 30*time.Millisecond)); err == nil {
-				t.Error("Close could not send and says nothing")
+			if err := p.Close(within(t, 30*time.Millisecond)); !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("Close with unsent records: error = %v, want DeadlineExceeded", err)
 			}
 			real.Until(t, 10*time.Second, "all records back", func() bool { return back.Load() == 5 })
 		})

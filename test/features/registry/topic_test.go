@@ -4,6 +4,7 @@ package registry
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -183,8 +184,8 @@ func TestTopicIsCreatedByTheFirstChange(t *testing.T) {
 		POST /subjects/s/versions {"schema":<a>} => {"id":1}`)
 	ctx, cancel := context.WithTimeout(t.Context(), patience/400)
 	defer cancel()
-	if status, response, err := survivor.try(ctx, "GET", "/schemas/ids/2", ""); err == nil {
-		t.Errorf("without a leader, an unknown id gives %d %s", status, response)
+	if status, response, err := survivor.try(ctx, "GET", "/schemas/ids/2", ""); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("lookup of an unknown id without a leader = %d %s, %v; want it to wait until the deadline", status, response, err)
 	}
 	c.Restart(leader)
 	survivor.run(`

@@ -3,6 +3,7 @@
 package problems
 
 import (
+	"errors"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -72,8 +74,8 @@ func TestEachProblemOfCleanupSettingsShowsEverywhereAndClears(t *testing.T) {
 			produceInOldFormat(t, o.Node(1), "format-0", 0)
 			produceInOldFormat(t, o.Node(1), "format-1", 1)
 			rejected := &kgo.Record{Topic: "rejecting", Timestamp: time.UnixMilli(1)}
-			if o.Client().ProduceSync(o.Context(), rejected).FirstErr() == nil {
-				t.Error("a record above max.message.bytes was accepted")
+			if err := o.Client().ProduceSync(o.Context(), rejected).FirstErr(); !errors.Is(err, kerr.MessageTooLarge) {
+				t.Errorf("record above max.message.bytes: error = %v, want MessageTooLarge", err)
 			}
 		},
 		check: func(o observer, s status) {

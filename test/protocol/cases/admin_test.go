@@ -3,6 +3,7 @@
 package cases
 
 import (
+	"errors"
 	"hash/crc32"
 	"os"
 	"path/filepath"
@@ -123,8 +124,8 @@ func TestDeletedTopicLeavesAMarkedDirectory(t *testing.T) {
 		entries, err := os.ReadDir(broker.Dir)
 		return err == nil && slices.ContainsFunc(entries, func(e os.DirEntry) bool { return pattern.MatchString(e.Name()) })
 	})
-	if _, err := os.Stat(filepath.Join(broker.Dir, name+"-0")); err == nil {
-		t.Error("the old directory is still there")
+	if _, err := os.Stat(filepath.Join(broker.Dir, name+"-0")); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("Stat of the deleted topic's directory: error = %v, want ErrNotExist", err)
 	}
 }
 

@@ -254,12 +254,16 @@ func TestADirectiveNeedsAKnownModeAReasonAndATest(t *testing.T) {
 	if err != nil || !slices.Equal(p.raceOff, []string{"TestA"}) || !slices.Equal(p.raceBoth, []string{"TestB"}) {
 		t.Errorf("directives = %+v, %v; want race:off for TestA and race:both for TestB", p, err)
 	}
-	for _, source := range []string{
-		"//race:of slow\nfunc TestA(", "//race:off\nfunc TestA(", "//race:off slow\nfunc helper(",
-		"//tier:soak slow\nfunc TestA(", "//tier:interop\nfunc TestA(", "//tier:interop slow\nfunc helper(",
+	for source, want := range map[string]string{
+		"//race:of slow\nfunc TestA(":       "unknown directive",
+		"//race:off\nfunc TestA(":           "needs a reason",
+		"//race:off slow\nfunc helper(":     "a test function",
+		"//tier:soak slow\nfunc TestA(":     "unknown directive",
+		"//tier:interop\nfunc TestA(":       "needs a reason",
+		"//tier:interop slow\nfunc helper(": "a test function",
 	} {
-		if p.readDirectives(source) == nil {
-			t.Errorf("%q was accepted", source)
+		if err := p.readDirectives(source); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("directives of %q: error = %v, want %q", source, err, want)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package digestmd5
 
-import "testing"
+import (
+	"testing"
+)
 
 func TestExampleOfRFC2831(t *testing.T) {
 	d, err := parse([]byte(`charset=utf-8,username="chris",realm="elwood.innosoft.com", nonce="OA6MG9tEQGm2hh",nc=00000001,
@@ -23,7 +25,7 @@ func FuzzExchange(f *testing.F) {
 		}
 		rejects := func(what, nonce string, response []byte, passwords map[string]string) {
 			if _, _, err := Verify(nonce, response, Hash(passwords)); err == nil {
-				t.Error("accepted", what)
+				t.Errorf("Verify accepted %s, want an error", what)
 			}
 		}
 		rejects("a replay", "other", response, passwords)
