@@ -2,6 +2,8 @@ package tool
 
 import (
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -59,6 +61,132 @@ func TestTheExampleInAUsageErrorIsForTheClusterInUse(t *testing.T) {
 		said := advice(t, line+" -b 127.0.0.1:1")
 		if !strings.HasSuffix(said, " --bootstrap-server 127.0.0.1:1\n") || strings.Contains(said, "localhost") || strings.Contains(said, "--profile") {
 			t.Errorf("%s says %q, want an example for 127.0.0.1:1 alone", line, said)
+		}
+	}
+}
+
+// useDefaultProfile saves the profile "live", and makes it the default.
+func useDefaultProfile(t *testing.T) {
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	t.Setenv(cli.ServerVariable, "")
+	for _, line := range []string{"save live -b 127.0.0.1:3", "use live"} {
+		var said strings.Builder
+		if Find("profile").Execute(&cli.Call{Context: t.Context(), Out: io.Discard, Err: &said}, strings.Fields(line)) != nil {
+			t.Fatalf("profile %s fails with %q, want success", line, said.String())
+		}
+	}
+}
+
+// mistakesOf returns lines that a command rejects, among them one that is nearest to each of its examples.
+func mistakesOf(command *cli.Command) []string {
+	const mistake = " --no-such-option"
+	notArguments := regexp.MustCompile(`^.*barnabas | (-b|--profile|<|>) \S+`)
+
+	lines := []string{command.Name + mistake}
+	for _, action := range command.Actions {
+		lines = append(lines, command.Name+" "+action.Word+mistake)
+		for _, example := range action.Examples {
+			lines = append(lines, notArguments.ReplaceAllString(example, "")+mistake)
+		}
+	}
+	for word := range command.Instead {
+		lines = append(lines, command.Name+" "+word+mistake)
+	}
+	return lines
+}
+
+// isChange reports whether a command's arguments change something.
+func isChange(command *cli.Command, words []string) bool {
+	args, _ := command.Parse(words) // they may end in prose
+	action := command.Action("")
+	for _, word := range words {
+		if named := command.Action(strings.TrimPrefix(word, "--")); named != nil {
+			action = named
+			break
+		}
+	}
+	return action != nil && action.EffectOn(args) != cli.Reads && !args.Has("dry-run")
+}
+
+// namesIn returns the arguments that may name something of the user's: a topic, a group, a broker or a file.
+func namesIn(command *cli.Command, words []string) (names []string) {
+	nameless := regexp.MustCompile(`^(User:)?[A-Z][A-Z:,0-9]*$|^[-<:]|=|^live$|^127\.0\.0\.1:1$`)
+	amount := regexp.MustCompile(`^[\d-]+[smhd]?$`)
+
+	previous := ""
+	for _, word := range words {
+		option, _ := command.Option(strings.TrimLeft(previous, "-"))
+		takesAmount := option.Arg != "" && !strings.HasSuffix(option.Name, "id") && !strings.Contains(option.Name, "broker")
+		isChoice := slices.ContainsFunc(option.Values, func(value string) bool { return strings.EqualFold(value, word) })
+		if !nameless.MatchString(word) && !isChoice && command.Action(word) == nil && !(takesAmount && amount.MatchString(word)) {
+			names = append(names, word)
+		}
+		previous = word
+	}
+	return names
+}
+
+// Outside prose, a change that names no cluster counts too, since the default one is the user's.
+func TestAUsageErrorOffersNoChangeToANameFromAnExample(t *testing.T) {
+	useDefaultProfile(t)
+	offer := regexp.MustCompile(`[:|] barnabas ([a-z-]+)([^|\n]*)`)
+	placeholder := regexp.MustCompile(`\b[A-Z]{2,}`)
+
+	changes := 0
+	for _, command := range Commands() {
+		if _, isClient := command.Option("profile"); !isClient {
+			continue
+		}
+		for _, line := range mistakesOf(command) {
+			for _, cluster := range []string{"", " --profile live", " --bootstrap-server 127.0.0.1:1"} {
+				for _, match := range offer.FindAllStringSubmatch(advice(t, line+cluster), -1) {
+					offered, words := Find(match[1]), strings.Fields(match[2])
+					isProse := strings.HasSuffix(match[2], `".`) && !strings.Contains(match[2], " --")
+					if isProse || !isChange(offered, words) {
+						continue
+					}
+
+					changes++
+					if names := namesIn(offered, words); len(names) > 0 || !placeholder.MatchString(match[2]) {
+						t.Errorf("%s%s offers %q with the names %q, want a placeholder and no name", line, cluster, match[1]+match[2], names)
+					}
+				}
+			}
+		}
+	}
+	if changes < 400 {
+		t.Errorf("offered changes = %d, want at least 400", changes)
+	}
+}
+
+func TestTheExampleInAUsageErrorKeepsItsSettings(t *testing.T) {
+	useDefaultProfile(t)
+	for line, want := range map[string]string{
+		"topics delete scratch":    "topics delete TOPIC --profile live",
+		"topics alter scratch":     "topics alter TOPIC -c retention.ms=30d --profile live",
+		"console-consumer scratch": "console-consumer TOPIC --from-beginning -n 2 --profile live",
+		"decommission 7 --execute": "decommission execute BROKER --throttle 50000000 --profile live",
+		"export":                   "export > FILE --profile live",
+		"profile delete scratch":   "profile delete NAME",
+		"rebalance":                "rebalance --profile live",
+		"restore resume-retention": "restore resume-retention -b HOST:PORT",
+	} {
+		if said := advice(t, line+" --now --profile live"); !strings.HasSuffix(said, "barnabas "+want+"\n") {
+			t.Errorf("%s says %q, want the example %q", line, said, want)
+		}
+	}
+}
+
+func TestAClusterInAnotherToolsFormIsNotReplacedWithTheDefault(t *testing.T) {
+	useDefaultProfile(t)
+	for _, line := range []string{"topics delete scratch --now", "topics purge scratch", "topics create scratch --now", "groups seek g --to start"} {
+		for _, cluster := range []string{
+			"-X brokers=staging", "-Xbrokers=staging:9092", "-F staging.conf", "-bstaging", "--bootstrap-servers staging",
+			"--kafka staging:9092", "--context=staging", "--profle staging", "staging:9092",
+		} {
+			if said := advice(t, line+" "+cluster); !strings.Contains(said, "HOST:PORT") || strings.Contains(said, "live") {
+				t.Errorf("%s %s says %q, want HOST:PORT and not the default profile", line, cluster, said)
+			}
 		}
 	}
 }

@@ -19,7 +19,10 @@ func (c *Call) Suggest(arguments ...string) string {
 var (
 	// unnamedCluster is how code that does not know the user's connection writes it in a command.
 	unnamedCluster = regexp.MustCompile("(barnabas [^\n\"`]*?)--bootstrap-server HOST:PORT")
-	exampleCluster = regexp.MustCompile(`(-b|--bootstrap-server) localhost:9092|--profile \w+`)
+	// addressLike matches an argument that has a port, or another tool's property for the brokers.
+	addressLike = regexp.MustCompile(`:\d{4,5}\b|(brokers|bootstrap\.servers|broker\.list)=`)
+	// connectionLike matches the options with which other tools choose a cluster.
+	connectionLike = regexp.MustCompile(`^-[XFb]|^--.*(bootstrap|broker|server|host|cluster|context|profile|config|url)`)
 )
 
 // NameCluster returns a text whose commands have the connection of this call in place of
@@ -28,23 +31,6 @@ func (c *Call) NameCluster(text string) string {
 	return unnamedCluster.ReplaceAllStringFunc(text, func(command string) string {
 		return unnamedCluster.FindStringSubmatch(command)[1] + c.clusterInUse().Options()
 	})
-}
-
-// adaptExample returns an example of the help for the cluster of this call.
-func (c *Call) adaptExample(example string) string {
-	// An example of two commands may be about two clusters.
-	_, command, _ := strings.Cut(example, "barnabas ")
-	if !c.Command.hasDefaultCluster() || strings.Contains(command, "|") || strings.Contains(command, "--zookeeper") {
-		return example
-	}
-
-	switch {
-	case exampleCluster.MatchString(example):
-		return exampleCluster.ReplaceAllLiteralString(example, c.clusterInUse().Options())
-	case c.typed(Bootstrap.Name) != "" || c.typed(profileOption.Name) != "":
-		return example + " " + c.clusterInUse().Options()
-	}
-	return example
 }
 
 // clusterInUse is Connection for a command line that may have been rejected before its connection was
@@ -72,8 +58,26 @@ func (c *Call) clusterInUse() problem.Connection {
 		return named
 	case c.Script || c.Args == nil || !c.Command.hasDefaultCluster() || c.typed("zookeeper") != "" || len(c.namedServers()) > 0:
 		return unknown
+	case c.mayNameOtherCluster():
+		return unknown
 	}
+	return defaultCluster()
+}
 
+// mayNameOtherCluster reports whether a rejected command line seems to name a cluster in a form that
+// the command lacks, such as rpk's -X brokers=HOST. Its author then did not mean the default one.
+func (c *Call) mayNameOtherCluster() bool {
+	return slices.ContainsFunc(c.RawArgs, func(word string) bool {
+		spelling, _, _ := strings.Cut(word, "=")
+		name := strings.TrimLeft(spelling, "-")
+		isUnknownOption := name != spelling && !c.Command.hasOption(name)
+		resemblesOurs := Nearest(name, []string{profileOption.Name}) != ""
+		return addressLike.MatchString(word) || isUnknownOption && (resemblesOurs || connectionLike.MatchString(spelling))
+	})
+}
+
+// defaultCluster returns the cluster of a reading command that names none.
+func defaultCluster() problem.Connection {
 	if profile, _ := DefaultProfile(); profile != "" && strings.TrimSpace(os.Getenv(ServerVariable)) == "" {
 		return problem.Connection{Profile: profile}
 	}

@@ -65,7 +65,7 @@ func (c *Call) askForCluster() string {
 	}
 
 	// The default cluster may not be the one that the user means, so it is named as what it is.
-	return fmt.Sprintf(sentence, path, "--profile NAME or --bootstrap-server HOST:PORT") + " The default one is " + c.clusterInUse().Options() + "."
+	return fmt.Sprintf(sentence, path, "--profile NAME or --bootstrap-server HOST:PORT") + " The default one is " + defaultCluster().Options() + "."
 }
 
 // action returns the one action of the command line, or nil.
@@ -102,12 +102,16 @@ func (c *Call) nearestExample(message string) string {
 
 	// The examples that name a cluster are mostly changes, which a -b alone must not suggest.
 	typed := slices.DeleteFunc(c.Command.optionsAndWords(c.RawArgs), func(name string) bool {
-		return c.action() == nil && (name == Bootstrap.Name || name == profileOption.Name)
+		return name == Bootstrap.Name || name == profileOption.Name
 	})
 	named := c.Command.optionsAndWords(strings.Fields(message))
 
 	best, most := "", -1
 	for _, example := range examples {
+		// Two commands may be about two clusters, so neither can be given the user's.
+		if strings.Count(example, "barnabas ") > 1 {
+			continue
+		}
 		words := c.Command.optionsAndWords(strings.Fields(example))
 
 		// Whoever asked for a dry run may paste the example, which must then change nothing.
