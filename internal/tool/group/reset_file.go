@@ -1,6 +1,7 @@
 package group
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -32,12 +33,14 @@ func readFromFile(c *cli.Call) ([]resetRow, error) {
 
 // readResets reads rows of topic,partition,offset or group,topic,partition,offset.
 func readResets(file string, readCSV func(string, func(input.Row) error) error) (rows []resetRow, err error) {
+	hasHeader := false
 	err = readCSV(file, func(row input.Row) error {
 		n := len(row.Fields)
 		if n != 3 && n != 4 || slices.Contains(row.Fields, "") {
 			return row.Errorf("expected topic,partition,offset or group,topic,partition,offset, found %.80q", strings.Join(row.Fields, ","))
 		}
 		if rows == nil && strings.EqualFold(row.Fields[n-3], "topic") && strings.EqualFold(row.Fields[n-2], "partition") {
+			hasHeader = true
 			return checkHeader(row)
 		}
 		partition, err := row.Int(n-2, "partition", 0, math.MaxInt32)
@@ -52,6 +55,11 @@ func readResets(file string, readCSV func(string, func(input.Row) error) error) 
 		rows = append(rows, r)
 		return err
 	})
+
+	// The sentences around the old offsets have quotes and commas, so they can cause any of the errors.
+	if malformed, ok := errors.AsType[*input.Error](err); ok && malformed.Line > 0 && !hasHeader {
+		malformed.Cause += ". If this is a command's saved standard error, keep only the rows of the old offsets"
+	}
 	if err == nil && rows == nil {
 		err = &input.Error{File: file, Cause: "the file has no rows"}
 	}

@@ -104,3 +104,20 @@ func TestAmbiguousAndHugeFilesAreRejected(t *testing.T) {
 		t.Errorf("reading a file of 1 GiB: error = %v, want ErrTooLarge", err)
 	}
 }
+
+func TestSavedStandardErrorIsRejectedWithTheAdviceToKeepItsRows(t *testing.T) {
+	const rows = "orders,0,414\norders,1,398\n"
+	for _, sentence := range []string{
+		"The old offsets of group 'billing':\n",
+		"To go back, save those rows as FILE and run: barnabas consumer-groups reset-offsets -b a:1,b:1\n",
+		"Warning: group \"billing\" has no commit in 1 partition, where auto.offset.reset still decides.\n",
+		"This moves group billing in 4 partitions of topics a, b, c, d. Are you sure? Type yes: \n",
+	} {
+		for _, text := range []string{sentence + rows, rows + sentence} {
+			_, err := readResets(writeInput(t, text), input.ReadCSV)
+			if want := "keep only the rows"; err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("error for %q = %v, want one with %q", text, err, want)
+			}
+		}
+	}
+}
