@@ -91,7 +91,7 @@ func emptyTopic(r *request, in target) (string, error) {
 	}
 	emptied, err := topics.Empty(r.ctx, r.kafka, in.Name)
 	if errors.Is(err, kerr.PolicyViolation) {
-		err = invalid("Records can be deleted only if the topic's cleanup.policy includes delete.")
+		err = invalid("%s", topics.ExplainPolicyViolation(in.Name))
 	}
 	if emptied.Caveat != "" {
 		return "Deleted the committed records of " + in.Name + ". " + emptied.Caveat, err

@@ -95,6 +95,12 @@ func DeleteRecords(ctx context.Context, k *kgo.Client, below kadm.Offsets) ([]ka
 	return results, nil
 }
 
+// ExplainPolicyViolation returns the causes of that error of DeleteRecords, whose response has no message.
+func ExplainPolicyViolation(topic string) string {
+	return "Records cannot be deleted from " + topic + " while it is compacted, unless its cleanup.policy includes delete. " +
+		"Nor can they while it is mirrored or being restored."
+}
+
 // Range is the offsets of a partition from Start up to, and without, End.
 type Range struct {
 	Topic     string `json:"topic"`
@@ -120,7 +126,7 @@ func PlanDeletion(ctx context.Context, k *kgo.Client, below kadm.Offsets) ([]Ran
 	for _, topic := range configs {
 		policy := valueOf(topic.Configs, cleanupPolicy)
 		if policy != "" && !strings.Contains(policy, "delete") {
-			return nil, fmt.Errorf("records cannot be deleted from %s, whose cleanup.policy is %s", topic.Name, policy)
+			return nil, fmt.Errorf("records cannot be deleted from the compacted topic %s, whose cleanup.policy is %s", topic.Name, policy)
 		}
 	}
 
