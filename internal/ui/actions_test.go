@@ -71,7 +71,10 @@ func TestRejectedRequestsNameTheCauseAndChangeNothing(t *testing.T) {
 		}
 	}
 	topics, group := get[listing[topicRow]](t, s, "topics?sort=-records&page=9"), get[groups.Report](t, s, "group?kind=kafka&name=g")
-	if topics.Total != 3 || topics.Rows[0].Records != 1 || topics.Rows[0].Partitions != 1 || *group.TotalLag != 1 {
+	if topics.Total != 2 || topics.Rows[0].Records != 1 || topics.Rows[0].Partitions != 1 || *group.TotalLag != 1 {
 		t.Errorf("the cluster has changed: %+v, %+v", topics, group)
+	}
+	if rows := get[listing[topicRow]](t, s, "topics?internal=1&q=_schemas").Rows; len(rows) != 1 || rows[0].Records != 0 {
+		t.Errorf("rows of _schemas = %+v, want one without records", rows)
 	}
 }

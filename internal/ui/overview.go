@@ -114,14 +114,14 @@ func (o *overview) addTopics(topics []topicMetadata, deleting []string, e eviden
 		o.Stuck = append(o.Stuck, &stuckTopic{Name: name, Deleting: true})
 	}
 	for _, t := range topics {
-		if o.add(t, e); t.IsInternal {
+		if o.add(t, e); holdsState(t) {
 			o.Internal++
 		} else {
 			o.Topics++
 		}
 		var h health
 		if h.add(t, e); h.severity() > 0 && !slices.Contains(deleting, *t.Topic) {
-			o.Stuck = append(o.Stuck, &stuckTopic{health: h, Name: *t.Topic, internal: t.IsInternal})
+			o.Stuck = append(o.Stuck, &stuckTopic{health: h, Name: *t.Topic, internal: holdsState(t)})
 		}
 	}
 

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -80,6 +81,20 @@ func TestCountsAgreeBetweenPages(t *testing.T) {
 	}
 	if o := get[overview](t, s, "overview"); o.Topics != get[listing[topicRow]](t, s, "topics").Total || o.Internal == 0 {
 		t.Errorf("overview = %+v, want the count of the topic list, and some internal topics", o)
+	}
+}
+
+func TestTheSchemasTopicIsHiddenWithTheInternalOnes(t *testing.T) {
+	s, _ := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("t", 1), barnabastest.WithTopic("_schemas", 1)))
+
+	for path, want := range map[string]bool{"topics": false, "topics?internal=1": true} {
+		rows := get[listing[topicRow]](t, s, path).Rows
+		if got := slices.ContainsFunc(rows, func(row topicRow) bool { return row.Name == "_schemas" }); got != want {
+			t.Errorf("%s lists _schemas = %t, want %t", path, got, want)
+		}
+	}
+	if got := get[overview](t, s, "overview").Topics; got != 1 {
+		t.Errorf("topics of the overview = %d, want 1", got)
 	}
 }
 

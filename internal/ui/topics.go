@@ -89,7 +89,7 @@ func getTopics(r *request) (any, error) {
 	e := r.gatherEvidence(meta.Topics...)
 	var rows []*topicRow
 	for _, t := range meta.Topics {
-		if r.matches(*t.Topic) && (!t.IsInternal || r.query.Has("internal")) {
+		if r.matches(*t.Topic) && (!holdsState(t) || r.query.Has("internal")) {
 			rows = append(rows, newTopicRow(t, e))
 		}
 	}
