@@ -29,6 +29,8 @@ func ReassignPartitionsCommand() *cli.Command {
 		Actions: reassignActions,
 		Options: []cli.Option{
 			cli.Bootstrap, cli.CommandConfig,
+			{Name: "zookeeper", Arg: "host:port",
+				Text: "Find the brokers in this ZooKeeper, for tools that were written for Kafka 2.8. --bootstrap-server takes precedence."},
 			{Name: "generate", Text: "Print a plan that spreads topics over some brokers."},
 			{Name: "execute", Text: "Start the moves of a plan."},
 			{Name: "verify", Text: "Show how far a plan is, and remove its throttles once nothing moves."},
@@ -60,13 +62,14 @@ var reassignActions = []cli.Action{{
 	Word: "generate", Summary: "Print the present assignment of topics, and a plan that spreads them over brokers.",
 	Details:  "It places the partitions as those of a new topic, so most of them would move. It changes nothing.",
 	Options:  []string{"topics-to-move-json-file", "broker-list", "disable-rack-aware"},
+	Rare:     []string{"zookeeper"},
 	Examples: []string{"barnabas reassign-partitions generate --topics-to-move-json-file topics.json --broker-list 1,2,3"},
 	Effect:   cli.Reads,
 }, {
 	Word: "execute", Summary: "Start the moves of a plan, and print the plan that undoes them.",
 	Details: "Without --wait, a throttle stays until verify finds that nothing moves.",
 	Options: []string{"reassignment-json-file", "throttle", "wait", "additional", "dry-run"},
-	Rare:    []string{"replica-alter-log-dirs-throttle", "timeout"},
+	Rare:    []string{"replica-alter-log-dirs-throttle", "timeout", "zookeeper"},
 	Examples: []string{
 		"barnabas reassign-partitions execute -f plan.json --dry-run",
 		"barnabas reassign-partitions execute -f plan.json --throttle 50000000 --wait --profile prod",
@@ -74,14 +77,16 @@ var reassignActions = []cli.Action{{
 }, {
 	Word: "verify", Summary: "Show how far a plan is, and remove the throttles once nothing moves.",
 	Options:  []string{"reassignment-json-file", "preserve-throttles", "dry-run"},
+	Rare:     []string{"zookeeper"},
 	Examples: []string{"barnabas reassign-partitions verify -f plan.json --profile prod"},
 }, {
 	Word: "cancel", Summary: "Stop the unfinished moves of a plan, and remove the throttles.",
 	Options:  []string{"reassignment-json-file", "preserve-throttles", "dry-run"},
-	Rare:     []string{"timeout"},
+	Rare:     []string{"timeout", "zookeeper"},
 	Examples: []string{"barnabas reassign-partitions cancel -f plan.json --profile prod"},
 }, {
 	Word: "list", Summary: "List the partitions that are moving.",
+	Rare:     []string{"zookeeper"},
 	Examples: []string{"barnabas reassign-partitions list"},
 	Effect:   cli.Reads,
 }}
@@ -94,12 +99,15 @@ func checkReassign(c *cli.Call) (string, error) {
 	}
 	action := c.Command.Action(words[slices.IndexFunc(words, a.Has)])
 
-	required := []string{"bootstrap-server", "reassignment-json-file"}
+	var required []string
+	if !a.Has("zookeeper") {
+		required = append(required, "bootstrap-server")
+	}
 	switch action.Word {
 	case "generate":
-		required = []string{"bootstrap-server", "broker-list", "topics-to-move-json-file"}
-	case "list":
-		required = []string{"bootstrap-server"}
+		required = append(required, "broker-list", "topics-to-move-json-file")
+	case "execute", "verify", "cancel":
+		required = append(required, "reassignment-json-file")
 	}
 	if err := a.Require(required...); err != nil {
 		return "", err
@@ -118,6 +126,12 @@ func runReassign(c *cli.Call) error {
 	action, err := checkReassign(c)
 	if err != nil {
 		return err
+	}
+
+	if c.Args.Has("zookeeper") {
+		if err := bootstrapFromZooKeeper(c); err != nil {
+			return err
+		}
 	}
 
 	err = c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
