@@ -94,9 +94,10 @@ func addACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 }
 
 func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
-	removed, input, prompt := aclSet{}, bufio.NewScanner(c.In), c.Out
+	removed, input := aclSet{}, bufio.NewScanner(c.In)
+	prompt, isPromptVisible := c.Out, c.Scrolls
 	if c.JSON {
-		prompt = c.Err
+		prompt, isPromptVisible = c.Err, c.Screen
 	}
 
 	for _, p := range selection.patterns() {
@@ -122,7 +123,12 @@ func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 		}
 
 		if c.Args.Count("force", "yes") == 0 {
-			fmt.Fprintf(prompt, "Are you sure you want to %s resource filter `%s`? (y/n)\n", what, formatPattern(p))
+			question := fmt.Sprintf("Are you sure you want to %s resource filter `%s`? (y/n)\n", what, formatPattern(p))
+			fmt.Fprint(prompt, question)
+			if !isPromptVisible {
+				c.RepeatOnTerminal(question)
+			}
+
 			if !input.Scan() {
 				return nil, errors.New("no confirmation on standard input; use --force in scripts")
 			}

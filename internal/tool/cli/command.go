@@ -75,6 +75,7 @@ type Call struct {
 	serverOmitted  bool
 	profileOmitted bool
 	steps          []string // of a dry run
+	cautions       []string // the warnings that the next question is about
 	printedJSON    bool
 	reach          reach
 }

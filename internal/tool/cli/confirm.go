@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 )
@@ -41,16 +42,45 @@ func (c *Call) EndDryRun(details map[string]any) error {
 
 // Confirm prompts before a destructive action, if standard input is a terminal and this is no dry run.
 func (c *Call) Confirm(what string) error {
+	cautions := strings.Join(c.cautions, "")
+	c.cautions = nil
 	if c.Keyboard == nil || c.Args.Has("yes") || c.DryRun() {
 		return nil
 	}
-	fmt.Fprintf(c.Err, "%s Are you sure? Type yes: ", what)
+
+	question := what + " Are you sure? Type yes: "
+	fmt.Fprint(c.Err, question)
+	if !c.Screen {
+		c.RepeatOnTerminal(cautions + question)
+	}
+
 	line, err := bufio.NewReader(c.In).ReadString('\n')
 	if reply := strings.ToLower(strings.TrimSpace(line)); err == nil && (reply == "yes" || reply == "y") {
 		return nil
 	}
-	fmt.Fprintln(c.Err, "Nothing was done.")
+
+	const declined = "Nothing was done.\n"
+	fmt.Fprint(c.Err, declined)
+	if !c.Screen {
+		c.RepeatOnTerminal(declined)
+	}
 	return ErrReported
+}
+
+// RepeatOnTerminal shows a question that went to a file or a pipe, so that the command does not wait
+// behind a blank screen. It does nothing unless standard input is a terminal.
+func (c *Call) RepeatOnTerminal(text string) {
+	if c.Keyboard == nil {
+		return
+	}
+
+	// Standard input may be open only for reading, but a process in a new session has no /dev/tty.
+	screen := c.Keyboard
+	if tty, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil {
+		defer tty.Close()
+		screen = tty
+	}
+	fmt.Fprint(terminal{screen}, text)
 }
 
 // Caution warns of a probable mistake, and then prompts as Confirm does. Kafka's scripts do neither.
@@ -58,9 +88,18 @@ func (c *Call) Caution(format string, args ...any) error {
 	if c.Script {
 		return nil
 	}
-	c.Warnf(format, args...)
+	c.AddCaution(format, args...)
 	return c.Confirm("This may be a mistake.")
 }
+
+// AddCaution warns of a probable mistake, for a command that asks about all of them with one Confirm.
+func (c *Call) AddCaution(format string, args ...any) {
+	c.Warnf(format, args...)
+	c.cautions = append(c.cautions, "Warning: "+fmt.Sprintf(format, args...)+"\n")
+}
+
+// HasCautions reports whether AddCaution was called since the last Confirm.
+func (c *Call) HasCautions() bool { return len(c.cautions) > 0 }
 
 // CautionUnknown is Caution for a name that is not among the known ones. consequence is a sentence.
 func (c *Call) CautionUnknown(noun, name string, known []string, consequence string) error {

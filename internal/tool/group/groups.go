@@ -79,7 +79,8 @@ func groupsActions() []cli.Action {
 		Examples: []string{"barnabas groups describe billing", "barnabas groups describe billing audit --members"},
 	}, {
 		Word: "reset-offsets", Aliases: []string{"reset", "seek"}, Summary: "Rewind a group so that it reads records again, or move it ahead.",
-		Details:  resetDetails + " It moves the group in all its topics, unless --topic names some.",
+		Details: resetDetails + " It moves the group in all its topics, unless --topic names some. " +
+			"On a terminal, it asks before it moves several that no option selects.",
 		Operands: "GROUP", Operand: "group", EffectOf: resetEffect,
 		Options: slices.Concat(usualTargets, []string{"shift-by", "topic", "execute"}),
 		Rare:    slices.Concat(rareTargets, []string{"all-topics", "timeout", "yes"}),

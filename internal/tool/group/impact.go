@@ -75,7 +75,8 @@ func noteWayBack(c *cli.Call, impact groups.Impact, severalGroups bool) {
 	c.Notef("%s To go back there, run: %s", none, c.Suggest(command...))
 }
 
-// confirmReset shows the impact of a reset, and asks on a terminal if it is to be executed.
+// confirmReset shows the impact of a reset. A reset needs --execute and prints its way back, and a script
+// may have a terminal, so it asks only about a probable mistake.
 func confirmReset(c *cli.Call, admin cluster, resets []reset, areShareGroups bool) error {
 	byGroup := offsetsByGroup(resets)
 	names := cli.SortedKeys(byGroup)
@@ -92,7 +93,13 @@ func confirmReset(c *cli.Call, admin cluster, resets []reset, areShareGroups boo
 		topics = append(topics, r.Topic)
 	}
 	slices.Sort(topics)
-	where := cli.Counted(len(resets), "partition") + " of " + cli.Named("topic", slices.Compact(topics))
+	topics = slices.Compact(topics)
+
+	mayHaveForgottenTopic := takesAnyType(c) && len(topics) > 1 && c.Args.Count("topic", "all-topics", "from-file") == 0
+	if !mayHaveForgottenTopic && !c.HasCautions() {
+		return nil
+	}
+	where := cli.Counted(len(resets), "partition") + " of " + cli.Named("topic", topics)
 	return c.Confirm("This moves " + cli.Named("group", names) + " in " + where + ".")
 }
 

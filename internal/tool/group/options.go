@@ -53,7 +53,7 @@ var (
 var previewText = map[string]string{"dry-run": cli.DryRun.Text}
 
 const resetDetails = "Stop the group's members first. Without --execute it only shows the new offsets; with it, the cluster must be named. " +
-	"It then prints the old offsets first, and asks on a terminal."
+	"It then prints the old offsets first."
 
 func timeoutOption(millis, text string) cli.Option {
 	return cli.Option{Name: "timeout", Arg: "ms", Unit: time.Millisecond, Default: millis, Text: text}

@@ -80,7 +80,7 @@ func checkNewGroup(c *cli.Call, admin cluster, name string) error {
 	case c.Args.Has("all-topics") && !c.Args.Has("from-file"):
 		return cli.Wrapf(kerr.GroupIDNotFound, "Group '%s' does not exist, so it has no offsets to reset.%s", name, suggestion)
 	case c.Args.Has("execute"):
-		c.Warnf("group %q does not exist. The reset creates it.%s", name, suggestion)
+		c.AddCaution("group %q does not exist. The reset creates it.%s", name, suggestion)
 	default:
 		c.Warnf("group %q does not exist. The reset would create it.%s", name, suggestion)
 	}
@@ -192,7 +192,7 @@ func warnOfDirection(c *cli.Call, group string, changes []groups.Change, committ
 	}
 	if skipped > 0 && c.Args.Has("by-duration") {
 		const format = "group %q is further behind than that, so the reset moves it forward and skips %s, from offset %s. --rewind only moves back."
-		c.Warnf(format, group, cli.Counted(int(skipped), "record"), strings.Join(passed, ", "))
+		c.AddCaution(format, group, cli.Counted(int(skipped), "record"), strings.Join(passed, ", "))
 	}
 }
 

@@ -16,8 +16,6 @@ import (
 	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // keepsData has the commands, or else their actions, that neither delete nor move data.
@@ -207,7 +205,7 @@ func dryRunCluster(t *testing.T, source *fixture.Cluster, options []fixture.Opti
 	cluster.Run("topics create swapped --replica-assignment 1:2")
 	cluster.Produce("t", "a=1", "b=2")
 	cluster.Commit("g", "t", 0, 1)
-	createStreamsGroup(t, cluster, "app", "t")
+	cluster.CreateStreamsGroup("app", "t")
 	source.Run("schemas register --subject theirs --file " + filepath.Join(c.dir, "s.avsc"))
 	for _, line := range []string{
 		"schemas register --subject s --file @D/s.avsc",
@@ -227,32 +225,6 @@ func dryRunCluster(t *testing.T, source *fixture.Cluster, options []fixture.Opti
 	cluster.Read("copied", 0)
 	cluster.Await("reassign-partitions list", "No partition reassignments")
 	return cluster, c
-}
-
-// createStreamsGroup leaves a streams group with an offset and without members.
-func createStreamsGroup(t *testing.T, cluster *fixture.Cluster, group, topic string) {
-	k := cluster.Client()
-	join := kmsg.NewPtrStreamsGroupHeartbeatRequest()
-	join.Group = group
-	join.MemberID = "member"
-	join.ProcessID = new("process")
-	join.RebalanceTimeoutMillis = 60_000
-	join.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
-		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{topic}}},
-	}
-	join.ActiveTasks = []kmsg.TaskIDs{}
-	join.StandbyTasks = []kmsg.TaskIDs{}
-	join.WarmupTasks = []kmsg.TaskIDs{}
-	leave := &kmsg.StreamsGroupHeartbeatRequest{Group: group, MemberID: join.MemberID, MemberEpoch: -1}
-	for _, request := range []*kmsg.StreamsGroupHeartbeatRequest{join, leave} {
-		// Only the coordinator accepts it.
-		accepts := func(id int) bool {
-			response, err := request.RequestWith(cluster.Context(), k.Broker(id))
-			return err == nil && response.ErrorCode == 0
-		}
-		real.Until(t, time.Minute, "a heartbeat of "+group, func() bool { return slices.ContainsFunc([]int{1, 2, 3}, accepts) })
-	}
-	cluster.Commit(group, topic, 0, 1)
 }
 
 // stateOf returns the znodes that commands change, the voters, the profiles, and the bounds of all

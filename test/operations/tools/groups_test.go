@@ -70,7 +70,7 @@ func TestGroupsTakesAGroupOfAnyType(t *testing.T) {
 
 	members := []*kgo.Client{joinAndCommit(c.User, "classic", "t"), joinAndCommit(c.User, "modern", "t", kgo.ServerSideBalancer())}
 	leave := joinAsWorker(c.User, "connect")
-	createStreamsGroup(t, c, "streams", "t")
+	c.CreateStreamsGroup("streams", "t")
 	c.Run("share-groups create share --topic t")
 	c.Run("share-groups reset-offsets share --topic t:0 --to-offset 1 --execute")
 

@@ -80,7 +80,7 @@ func TestExamplesOfRecordsAndGroups(t *testing.T) {
 	prints("share-groups delete-offsets", "jobs Successful")
 	prints("share-groups delete", "('workers') was successful")
 
-	createStreamsGroup(t, c, "wordcount", "orders")
+	c.CreateStreamsGroup("wordcount", "orders")
 	prints("streams-groups list", "wordcount Empty")
 	prints("streams-groups describe", "wordcount orders 0 1")
 	prints("streams-groups reset-offsets", "wordcount orders 0 0", "wordcount orders 1 0")

@@ -17,8 +17,6 @@ import (
 
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
-
-	"golang.org/x/sys/unix"
 )
 
 // person sits at a terminal in which a command runs.
@@ -41,24 +39,7 @@ func sit(t *testing.T, args ...string) *person {
 
 func sitAt(t *testing.T, cmd *exec.Cmd) *person {
 	t.Helper()
-	main, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { main.Close() })
-	fd := int(main.Fd())
-	if err := unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0); err != nil {
-		t.Fatal(err)
-	}
-	n, err := unix.IoctlGetInt(fd, unix.TIOCGPTN)
-	if err != nil {
-		t.Fatal(err)
-	}
-	end, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { end.Close() }) // until then nothing that was shown is lost
+	main, end := fixture.OpenTerminal(t) // end stays open, so that nothing that was shown is lost
 	p := &person{t: t, keys: main, cmd: cmd, exit: make(chan error, 1)}
 	p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = end, end, end
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
@@ -207,7 +188,8 @@ func TestNothingIsDestroyedUnasked(t *testing.T) {
 	c := newCommands(t)
 	c.run("topics --bootstrap-server @B --create --topic a --partitions 1", "")
 	c.run("console-producer --bootstrap-server @B --topic a", "one\n")
-	c.run("consumer-groups --bootstrap-server @B --reset-offsets --group g --topic a --to-latest --execute", "")
+	c.run("topics --bootstrap-server @B --create --topic second --partitions 1", "")
+	c.run("consumer-groups --bootstrap-server @B --reset-offsets --group g --topic a --topic second --to-latest --execute", "")
 	c.run("console-consumer --zookeeper @Z --topic a --group old --from-beginning --max-messages 1", "")
 	c.file("one.json", `{"version":1,"partitions":[{"topic":"a","partition":0,"offset":1}]}`)
 	state := func() string {

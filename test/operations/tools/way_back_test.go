@@ -34,7 +34,7 @@ func TestEveryChangeOfOffsetsPrintsAWayBackThatWorks(t *testing.T) {
 	c.Send(c.Client(), "orders", 0, "a=1", "b=2", "c=3", "d=4")
 	c.Commit("billing", "orders", 0, 1)
 	c.Commit("audit", "orders", 0, 3)
-	createStreamsGroup(t, c, "wordcount", "orders")
+	c.CreateStreamsGroup("wordcount", "orders")
 	c.Run("share-groups reset-offsets workers --topic orders:0 --to-offset 1 --execute")
 
 	offsets := func() string {
