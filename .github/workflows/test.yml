@@ -24,7 +24,9 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          # packaging/build needs a later patch release than go.mod names, and the runner may have cached an earlier one.
+          go-version: "1.26"
+          check-latest: true
       - uses: actions/setup-node@v5
         if: matrix.target == 'check'
         with:
