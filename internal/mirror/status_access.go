@@ -56,7 +56,7 @@ func (l *LinkStatus) hide(caller command.Caller) {
 		return o.Name != "" && ((ofGroup && group(o.Name)) || (o.Kind == state.OmittedTopic && topic(o.Name)))
 	})
 
-	// Whoever may describe the cluster may list its ACLs, but these steps also tell whether the topic exists.
+	// Whoever may describe the cluster may list its ACLs, but these steps also reveal that the topic exists.
 	l.Omissions = state.WithoutSteps(l.Omissions, func(step state.Step) bool {
 		at := slices.Index(step.Command, "--topic")
 		return step.MayOpenRecords() && at >= 0 && topic(step.Command[at+1])

@@ -11,7 +11,7 @@ import (
 // CheckName names [Policy.Problems] in the report of a failed check. Commands look for it there, so it must not change.
 const CheckName = "its log start offsets"
 
-// LeaderStartsLate is the warning during which commands refuse to remove a follower.
+// LeaderStartsLate is the warning during which commands reject a plan that removes a follower.
 var LeaderStartsLate = problem.Define(problem.Definition{
 	Code: "leader-lacks-older-records", Severity: problem.Warning,
 	Meaning: "A partition's leader starts above records that its followers hold, so consumers cannot read them. Its log was " +
