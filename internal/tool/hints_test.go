@@ -141,8 +141,7 @@ func TestAUsageErrorOffersNoChangeToANameFromAnExample(t *testing.T) {
 			for _, cluster := range []string{"", " --profile live", " --bootstrap-server 127.0.0.1:1"} {
 				for _, match := range offer.FindAllStringSubmatch(advice(t, line+cluster), -1) {
 					offered, words := Find(match[1]), strings.Fields(match[2])
-					isProse := strings.HasSuffix(match[2], `".`) && !strings.Contains(match[2], " --")
-					if isProse || !isChange(offered, words) {
+					if !isChange(offered, words) {
 						continue
 					}
 

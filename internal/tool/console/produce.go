@@ -62,7 +62,7 @@ func ProduceCommand() *cli.Command {
 	}
 }
 
-const pipeAdvice = "The values come from standard input, as in \"echo hello | barnabas produce greetings\"."
+const pipeAdvice = "The values come from standard input, as in \"echo hello | barnabas produce TOPIC --bootstrap-server HOST:PORT\"."
 
 const producingCreates = "Producing may create it."
 
