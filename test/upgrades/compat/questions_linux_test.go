@@ -181,7 +181,7 @@ func TestOnlyTheListedCommandLinesAskOnATerminal(t *testing.T) {
 // question is part of every question. One in other words ends as a timeout.
 const question = "Are you sure"
 
-// unattendedScript runs command lines on a terminal at which nobody answers.
+// unattendedScript runs command lines on a terminal at which nobody types.
 type unattendedScript struct {
 	t       *testing.T
 	cluster *fixture.Cluster
