@@ -83,6 +83,8 @@ var reservedProperties = []string{"broker.id", "node.id", "log.dir", "log.dirs",
 
 const credentialsProperty = "bootstrap.credentials.file"
 
+// newOptions applies the options to the defaults, validates the result and reads the files that it
+// names. The number of brokers is raised to that of the voters if it is lower.
 func newOptions(list []Option) (*options, error) {
 	o := &options{brokers: 1, topics: map[string]int{}, topicConfigs: map[string]map[string]string{}, properties: map[string]string{}}
 	for _, apply := range list {

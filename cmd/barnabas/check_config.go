@@ -96,6 +96,8 @@ func printVerdict(out io.Writer, r *preflight.Report, asJSON bool) (err error) {
 	return err
 }
 
+// printText prints the verdict as labeled rows, and ends with a sentence that sums it up. Listeners
+// and directories are shown only if the broker would start.
 func (v verdict) printText(out io.Writer) {
 	row := func(label string, value any) { fmt.Fprintf(out, "%-11s %v\n", label+":", value) }
 	rows := func(label string, findings preflight.Findings) {

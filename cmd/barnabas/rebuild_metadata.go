@@ -32,6 +32,8 @@ type rebuildFlags struct {
 	zookeeper        string
 }
 
+// rebuildMetadataCommand defines "barnabas rebuild-metadata". If both --dry-run and --execute are
+// given, the command only previews.
 func rebuildMetadataCommand() *cobra.Command {
 	in := preflight.Input{AnyData: true}
 	var f rebuildFlags
@@ -73,6 +75,10 @@ result unless --execute is given, and changes no log. See docs/recover/lost-meta
 	return cmd
 }
 
+// rebuildMetadata takes an inventory of this node's logs. With --inventory it prints that and
+// stops. Otherwise it plans the metadata from this inventory and those of --with. With --execute it
+// writes the result: to a running ZooKeeper if --zookeeper or the configuration names one, and
+// otherwise to keeper.dir.
 func rebuildMetadata(ctx context.Context, out io.Writer, in preflight.Input, f rebuildFlags) error {
 	checked := loadReport(in)
 	c := checked.Config

@@ -22,6 +22,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// startCommand defines "barnabas start", which runs a broker in the foreground until a signal stops
+// it. If the broker fails, the cause is also reported to systemd.
 func startCommand() *cobra.Command {
 	var in preflight.Input
 	var logs logFlags

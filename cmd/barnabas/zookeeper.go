@@ -33,6 +33,8 @@ type zookeeperFlags struct {
 	ensemble                              ensembleFlags
 }
 
+// zookeeperCommand defines "barnabas zookeeper", which runs a ZooKeeper server without a broker. A
+// name in parentheses in a flag's help is the equivalent setting of Apache ZooKeeper.
 func zookeeperCommand() *cobra.Command {
 	var f zookeeperFlags
 	cmd := &cobra.Command{

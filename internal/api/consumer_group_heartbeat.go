@@ -22,6 +22,8 @@ var _ = register(API{
 	Handle: handleConsumerGroupHeartbeat,
 })
 
+// handleConsumerGroupHeartbeat authorizes the group and each topic that the request subscribes to
+// by name, and passes the heartbeat to the group's coordinator, which responds.
 func handleConsumerGroupHeartbeat(b *Broker, q *Request) {
 	in := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	if !q.Decode(in) {
@@ -55,6 +57,8 @@ func handleConsumerGroupHeartbeat(b *Broker, q *Request) {
 	}
 
 	c := b.groupCaller(q, in.Group, func(r any) { q.Reply(r.(*kmsg.ConsumerGroupHeartbeatResponse)) }, fail)
+	// While the coordinator waits for the disk, a heartbeat that reports no change still extends the
+	// session, so that a stalled log does not expire the member.
 	b.Groups.DoOrKeepAlive(partition, c,
 		func(m *groups.Machine, now time.Time, out *coordinator.Effects) {
 			m.ConsumerHeartbeat(in, clientID, host, view, c, now, out)

@@ -26,6 +26,9 @@ var _ = register(API{
 	Handle: handleCreateDelegationToken,
 })
 
+// handleCreateDelegationToken issues a token, which the requester owns unless the request names
+// another owner. That needs the CreateTokens permission on the other user. The response names the
+// owner and the requester even after an error.
 func handleCreateDelegationToken(b *Broker, q *Request) {
 	in := kmsg.NewPtrCreateDelegationTokenRequest()
 	if !q.Decode(in) {

@@ -22,6 +22,8 @@ var _ = register(API{
 	Handle: handleDeleteACLs,
 })
 
+// handleDeleteACLs deletes the ACLs that match each filter, logs them, and lists them in that
+// filter's result. One invalid filter makes the whole request malformed, so nothing is deleted.
 func handleDeleteACLs(b *Broker, q *Request) {
 	in := kmsg.NewPtrDeleteACLsRequest()
 	if !q.Decode(in) {

@@ -20,6 +20,8 @@ var _ = register(API{
 	Handle:   handleDeleteShareGroupOffsets,
 })
 
+// handleDeleteShareGroupOffsets deletes a share group's offsets in whole topics. It needs Delete on
+// the group and Read on each topic. A denied topic does not fail the others.
 func handleDeleteShareGroupOffsets(b *Broker, q *Request) {
 	in := kmsg.NewPtrDeleteShareGroupOffsetsRequest()
 	if !q.Decode(in) {
@@ -43,6 +45,7 @@ func handleDeleteShareGroupOffsets(b *Broker, q *Request) {
 			return
 		}
 
+		// The response has one code for each topic, so the first error among its changes is kept.
 		outcomes := map[string]groups.ShareChange{}
 		for _, c := range w.Changes {
 			if outcomes[c.Name].Code == wire.None {

@@ -117,6 +117,9 @@ func (b *Broker) replyConfigs(q *Request, in *kmsg.DescribeConfigsRequest, descr
 	q.Reply(r)
 }
 
+// describe returns the configs of one resource, which the caller has authorized. A broker resource
+// must name this broker, or have an empty name for the cluster-wide defaults. The only logger is
+// the root logger, and client metrics are always rejected.
 func (b *Broker) describe(ctx context.Context, res kmsg.DescribeConfigsRequestResource) ([]config.Entry, error) {
 	name, keys, c := res.ResourceName, res.ConfigNames, b.Config.Load()
 	switch res.ResourceType {

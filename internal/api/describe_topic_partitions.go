@@ -24,6 +24,9 @@ func handleDescribeTopicPartitions(b *Broker, q *Request) {
 	b.afterFirstTopics(q, describeTopicPartitions)
 }
 
+// describeTopicPartitions responds with one page of partitions, ordered by topic name and starting
+// at the request's cursor. If the page fills up first, NextCursor says where the next one starts. A
+// request without topics means all topics, and omits those that the client may not describe.
 func describeTopicPartitions(b *Broker, q *Request) {
 	loaded := b.Partitions.TopicsLoaded()
 	in := kmsg.NewPtrDescribeTopicPartitionsRequest()
@@ -73,6 +76,7 @@ func describeTopicPartitions(b *Broker, q *Request) {
 		case t == nil && topicname.WhyInvalid(name) != "":
 			fail(name, wire.InvalidTopicException)
 		case t == nil && !loaded:
+			// The topic may exist, and clients would take an unknown topic for a deleted one.
 			fail(name, wire.LeaderNotAvailable)
 		case t == nil:
 			fail(name, wire.UnknownTopicOrPartition)

@@ -142,6 +142,10 @@ func (l *listing) read(r *wire.Reader) (index, epoch int32, timestamp int64, mos
 	return index, epoch, timestamp, most
 }
 
+// partition reads one partition of the request from r and appends its result to the response. t is
+// nil if this broker does not have the topic. twice holds the partitions that the request repeats,
+// which are rejected from version 1 on. A lookup that may wait for the remote store is postponed,
+// and gets a placeholder that is overwritten later.
 func (l *listing) partition(r *wire.Reader, name []byte, t *replica.Topic, twice map[wire.TopicPartition]bool) {
 	index, epoch, timestamp, most := l.read(r)
 	w, v := &l.q.W, l.q.Version

@@ -52,6 +52,9 @@ type metadataTopic struct {
 	name []byte // nil: null
 }
 
+// readMetadataRequest decodes the body of a Metadata request. Version 0 asks for all topics with an
+// empty list, and later versions with a null one. Topic ids are encoded from version 10 on, but may
+// be used only from version 12 on. Versions before 4 always allow topics to be created.
 func readMetadataRequest(body []byte, version int16) (in metadataRequest, err error) {
 	r := wire.NewReader(body)
 	flexible := version >= 9

@@ -25,6 +25,9 @@ var _ = register(API{
 // descriptionNotStored is the status of a topology description in a Kafka without the plugin for them.
 const descriptionNotStored = 1
 
+// handleStreamsGroupDescribe asks the coordinator of each group for its description, and responds
+// once all have returned. A topology reveals topic names, so a group is denied as a whole if the
+// client may not describe the topics that it uses.
 func handleStreamsGroupDescribe(b *Broker, q *Request) {
 	in := kmsg.NewPtrStreamsGroupDescribeRequest()
 	if !q.Decode(in) {

@@ -112,6 +112,10 @@ func extendSubscriptions(groups []group.Stats, now time.Time) {
 	}
 }
 
+// consumerLag writes the lag gauges for each pair of group and topic, up to the configured number
+// of pairs. A partition counts toward the lag only if it has a committed offset and a known high
+// watermark. A pair without such a partition gets no sample of the last two gauges, instead of a
+// lag of zero.
 func (s *scrape) consumerLag(groups []group.Stats) {
 	extendSubscriptions(groups, s.now)
 	limit := s.Config.Load().Int("metrics.consumer.lag.max.entries")

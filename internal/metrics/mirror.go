@@ -2,6 +2,8 @@ package metrics
 
 import "barnabas/internal/mirror"
 
+// mirrors writes the metrics of the mirror links: lag and stopped partitions by topic, and the rest
+// by link. A broker without links writes none of them.
 func (s *scrape) mirrors() {
 	if s.Mirrors == nil {
 		return

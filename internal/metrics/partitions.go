@@ -47,6 +47,8 @@ type replicaTotals struct {
 	maxLag                                 int64
 }
 
+// replicas writes the metrics of this broker's replicas: those of each topic and partition, their
+// totals, and those of the replica fetchers.
 func (s *scrape) replicas() {
 	m := s.Replicas
 	c := m.Counters()
@@ -57,6 +59,7 @@ func (s *scrape) replicas() {
 	s.meter(replicaManager, "IsrExpandsPerSec", c.ISRExpands.Load(), "expands")
 	s.meter(replicaManager, "FailedIsrUpdatesPerSec", c.FailedISRUpdates.Load(), "failedUpdates")
 
+	// Sorting makes a topic's partitions adjacent, so that its traffic is written only once.
 	partitions := m.Partitions()
 	slices.SortFunc(partitions, func(a, b *replica.Partition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Index, b.Index))

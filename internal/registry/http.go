@@ -76,6 +76,10 @@ func (r *Registry) handle(w http.ResponseWriter, request *http.Request) {
 	send(w, e)
 }
 
+// respond authenticates, routes and runs one request, and returns the value to send. acceptable
+// says whether the Accept header allows a supported media type, and claim holds the memory that the
+// request takes. Static routes need neither the store nor authorization. Other routes are checked
+// against the ACLs, unless there is no authorizer or the request is local.
 func (r *Registry) respond(request *http.Request, acceptable bool, claim *admission.Claim) (any, error) {
 	p := r.currentPolicy()
 	principal, err := r.identify(p, request)

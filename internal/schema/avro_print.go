@@ -34,6 +34,10 @@ func relativeName(full, namespace string) string {
 	return full
 }
 
+// tree returns the JSON value of t, with names relative to the enclosing namespace. Avro allows
+// only one definition of a name, so a type that is already defined or imported is printed as its
+// name. So is any named type other than p.outlined, if that is set. A primitive without properties
+// is a bare string.
 func (p avroPrinter) tree(t *avroType, namespace string) any {
 	if t.kind == "union" {
 		branches := []any{}

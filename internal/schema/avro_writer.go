@@ -49,6 +49,9 @@ func (m mismatch) Error() string {
 
 func (w *avroWriter) long(n int) { w.out = binary.AppendVarint(w.out, int64(n)) }
 
+// value appends the Avro encoding of a parsed JSON value as type t. An array or a map is one block,
+// if it has elements, followed by a count of zero. Each value costs one step of the budget, and a
+// scalar another for every 64 bytes.
 func (w *avroWriter) value(t *avroType, value any) error {
 	before := len(w.out)
 	if err := w.steps.spend(1); err != nil {

@@ -259,6 +259,9 @@ func (c *jsonComparison) alternatives(r *object, w written, path string) (found 
 	return found
 }
 
+// keywords checks that the keywords of the reader's schema r accept every value that w describes,
+// and returns the incompatibilities. If the writer allows a type that the reader does not, that is
+// the only finding. The keywords of one type are checked only if the writer can produce that type.
 func (c *jsonComparison) keywords(r *object, w written, path string) (found findings) {
 	if types := declaredTypes(r); w.types&^types != 0 {
 		kind := "TYPE_CHANGED"

@@ -98,6 +98,8 @@ func (s *wireScan) message(data []byte, m protoreflect.MessageDescriptor, depth 
 // printedField is the memory that a field takes in JSON, beside its name and its value.
 const printedField = 16
 
+// value checks that one encoded value has the wire type of field f, and charges its cost to the
+// budget. It scans a packed list element by element, and descends into a message or a group.
 func (s *wireScan) value(value []byte, wire protowire.Type, f protoreflect.FieldDescriptor, depth int) error {
 	expected, cost := wireType(f.Kind()), s.fieldCost
 	switch {

@@ -101,6 +101,9 @@ func (p *treeParser) more() bool {
 	return false
 }
 
+// value consumes the next JSON value and returns it as nil, bool, string, json.Number, []any or
+// *object. The input is known to be valid, so it fails only if the nesting is too deep or the
+// budget is spent. It then sets p.err, and the result is incomplete.
 func (p *treeParser) value(depth int) any {
 	switch {
 	case p.err != nil:

@@ -139,6 +139,8 @@ func (s *Server) Close() {
 // checkSchemaPath is the one POST that changes nothing. A schema does not fit into a URL.
 const checkSchemaPath = "/api/check-schema"
 
+// routes returns the handler of all the UI's paths. Every route passes through authorize, except
+// the static assets, login and logout.
 func (s *Server) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /", serveAsset)

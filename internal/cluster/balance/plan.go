@@ -140,6 +140,9 @@ func Check(c *Cluster, g Goal, p *Plan) error {
 	return fmt.Errorf("cannot move %d partitions, such as %s", len(required), required[0])
 }
 
+// plan turns the differences between the original and the current placement into a Plan. A changed
+// replica list becomes a Move, and a replica that changes disks within its broker becomes a
+// LogMove.
 func (s *state) plan() Plan {
 	plan := Plan{Moves: []Move{}, LogMoves: []LogMove{}, Blocked: append([]Blocked{}, s.blocked...)}
 	for i := range s.parts {
@@ -171,6 +174,7 @@ func (s *state) plan() Plan {
 
 		if !slices.Equal(m.From, m.To) {
 			if m.Bytes = int64(copies) * p.Size; copies == 0 && len(m.From) == len(m.To) {
+				// Only the order has changed: either the preferred leader, or who succeeds it.
 				m.Reason = ForLeaders
 				if m.From[0] == m.To[0] {
 					m.Reason = ForFailover

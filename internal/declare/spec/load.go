@@ -149,6 +149,9 @@ func withoutPath(err error) error {
 	return err
 }
 
+// readFile reads the YAML documents of one file, or of the standard input if path is "-". It
+// collects errors in l.errs. The limit of maxNodes applies to all files together, and is checked
+// against an estimate so that oversized input is never parsed.
 func (l *loader) readFile(path string) {
 	var data []byte
 	var err error

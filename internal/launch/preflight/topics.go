@@ -38,6 +38,8 @@ type partition struct {
 	minISR int
 }
 
+// checkTopics reads the assignment, config and partition states of every topic from ZooKeeper, and
+// records the blockers and warnings that they give rise to, grouped by kind.
 func (in *inspection) checkTopics(ctx context.Context) error {
 	topics, err := in.readChildren(ctx, znode.Topics)
 	if err != nil {

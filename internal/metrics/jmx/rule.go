@@ -132,6 +132,9 @@ func (r *rule) compile(pattern string) (groups []string, err error) {
 		return nil, err
 	}
 	r.shaper = newShaper(r.pattern.Linear())
+
+	// The first colon of the pattern is taken for the one before the attribute's value. Those in
+	// "(?:" and "[^:" are regexp syntax and match no colon, so they are removed before the search.
 	_, afterColon, _ := strings.Cut(strings.NewReplacer("(?:", "(", "[^:", "[^").Replace(pattern), ":")
 	r.testsValue = strings.TrimSpace(afterColon) != ""
 	if syntaxErr != nil { // only Java has this syntax

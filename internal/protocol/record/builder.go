@@ -155,6 +155,9 @@ func (b *Builder) Build() (Batch, error) {
 	return Batch(slices.Clip(out)), nil
 }
 
+// writeHeader fills in the header of a batch of magic 2. The length and the CRC cover the records,
+// so out must already hold them in their final form. A delete horizon has no field of its own, and
+// takes the place of the base timestamp.
 func (b *Builder) writeHeader(out Batch) {
 	attributes := int16(b.o.Codec)
 	maxTimestamp := b.maxTimestamp

@@ -175,9 +175,13 @@ var (
 // other one takes the slow one (KIP-390).
 const lz4DefaultLevel = 9
 
+// appendLZ4 appends src to dst as one LZ4 frame. A block that does not shrink is stored
+// uncompressed. magic is the record format: with 0, the header checksum also covers the frame's
+// magic number, as Kafka computes it for that format.
 func appendLZ4(dst, src []byte, level int, magic int8) ([]byte, error) {
 	start := len(dst)
 	dst = binary.LittleEndian.AppendUint32(dst, lz4Magic)
+	// Version 1, independent blocks of up to 64 KiB, and no checksums of the data.
 	dst = append(dst, 0x60, 4<<4)
 	from := start + 4
 	if magic == 0 {

@@ -258,6 +258,9 @@ func (c *Catalog) applyConfig(scope string, text []byte) error {
 	return nil
 }
 
+// applyMark applies a record that sets a mode, adds a context, or deletes or clears a subject. It
+// also applies the NOOP records in which this registry keeps its own state, and skips other NOOPs.
+// A nil text is a tombstone, which affects only modes and contexts.
 func (c *Catalog) applyMark(k key, text []byte, offset int64) error {
 	if text == nil {
 		switch k.Type {

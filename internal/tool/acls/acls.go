@@ -93,6 +93,9 @@ func addACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 	return selection, nil
 }
 
+// removeACLs deletes the selected ACLs and returns those that it deleted, or in a dry run those
+// that match. A pattern without entries selects all of its ACLs. Without --force or --yes it asks
+// once for each pattern, and skips the pattern unless the reply is "y".
 func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 	removed, input := aclSet{}, bufio.NewScanner(c.In)
 	prompt, isPromptVisible := c.Out, c.Scrolls
@@ -148,6 +151,9 @@ func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 	return removed, nil
 }
 
+// listACLs returns the ACLs that match the selected patterns, or those of all resources if none is
+// selected. --principal narrows the result. It prints the ACLs as text, in one section for each
+// principal, but leaves JSON output to the caller.
 func listACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 	var filters []acl.Filter
 	for _, p := range selection.patterns() {

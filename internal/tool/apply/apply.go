@@ -83,6 +83,9 @@ func applyOptions(c *cli.Call) (o declare.Options, err error) {
 	return o, err
 }
 
+// runApply loads the declarations and changes the cluster to match them. Files that do not load
+// fail before it connects. Each step is printed once it is done, so a failed run still shows what
+// it changed. A dry run prints the planned steps instead.
 func runApply(c *cli.Call) error {
 	options, err := applyOptions(c)
 	if err != nil {

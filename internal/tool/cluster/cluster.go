@@ -57,6 +57,8 @@ func ClusterCommand() *cli.Command {
 	}
 }
 
+// runCluster prints the cluster's id, endpoints or API versions, or unregisters a broker. --config
+// is another name for --command-config.
 func runCluster(c *cli.Call) error {
 	a := c.Args
 	action, err := c.WordAction()

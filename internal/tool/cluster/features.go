@@ -148,6 +148,9 @@ func describeFeatures(c *cli.Call, k *kgo.Client) error {
 	return nil
 }
 
+// updateFeatures sends all updates in one request and prints the outcome of each. An error of the
+// whole response counts against every feature. action is the verb for the output, and must form its
+// past tense with a "d".
 func updateFeatures(c *cli.Call, k *kgo.Client, action string, updates []kmsg.UpdateFeaturesRequestFeatureUpdate) error {
 	request := kmsg.NewPtrUpdateFeaturesRequest()
 	request.FeatureUpdates, request.ValidateOnly = updates, c.Args.Has("dry-run")

@@ -102,6 +102,8 @@ func oneTopic(a *cli.Args) (string, error) {
 	return topic, err
 }
 
+// parseQuery builds the query for records from the command's options. Relative times in --since and
+// --until count from now.
 func parseQuery(a *cli.Args, now time.Time) (q records.Query, err error) {
 	switch level := a.Text("isolation-level"); level {
 	case "read_committed":

@@ -260,6 +260,9 @@ func (o *consoleConsumer) readOffset(a *cli.Args) error {
 	return nil
 }
 
+// options returns the client options for one of three ways to consume: from a single partition, as
+// a member of a group, or from whole topics without a group. It also sets o.matches if the topic is
+// a pattern, and o.commits if the consumer commits offsets.
 func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 	opts := []kgo.Opt{
 		kgo.ClientID(cmp.Or(o.props["client.id"], "console-consumer")), kgo.FetchMaxWait(500 * time.Millisecond), kgo.KeepRetryableFetchErrors(), kgo.MetadataMaxAge(time.Minute),

@@ -92,6 +92,9 @@ func (j *joins) total() time.Duration {
 	return j.all
 }
 
+// runConsumerPerf consumes a topic as a member of a group and reports the throughput. Without
+// --group it uses a random name, so that the run does not resume from the offsets of an earlier
+// one.
 func runConsumerPerf(c *cli.Call) error {
 	a := c.Args
 	servers := a.Text("bootstrap-server")

@@ -84,6 +84,9 @@ type jsonFormat struct {
 	decoded []string
 }
 
+// write prints r as one line of JSON. Bytes that are not valid UTF-8 go into keyBase64 or
+// valueBase64, because a JSON string cannot hold them. In headers that happens only with
+// exactHeaders. A record without a timestamp gets no such field.
 func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
 	doc := map[string]any{"topic": r.Topic, "partition": r.Partition, "offset": r.Offset}
 	if r.Attrs.TimestampType() >= 0 {
@@ -176,6 +179,8 @@ func newDefaultFormat(a *cli.Args, props map[string]string) (formatter, error) {
 // timestampTypes are what Kafka calls a record's TimestampType.
 var timestampTypes = map[int8]string{0: "CreateTime", 1: "LogAppendTime"}
 
+// write prints the enabled parts of r in a fixed order, with the key separator between any two.
+// Only the last write is checked, because a bufio.Writer keeps its first error.
 func (f *defaultFormat) write(w *bufio.Writer, r *kgo.Record) error {
 	first := true
 	part := func(on bool, s func() string) {

@@ -66,6 +66,8 @@ const pipeAdvice = "The values come from standard input, as in \"echo hello | ba
 
 const producingCreates = "Producing may create it."
 
+// runProduce sends the input to one topic. It cautions the user first if the topic is missing,
+// because producing may create it. The number of records is printed only on a terminal or as JSON.
 func runProduce(c *cli.Call) error {
 	a := c.Args
 	topic, err := oneTopic(a)

@@ -224,6 +224,9 @@ type lineReader struct {
 	whole                                 *jsonReader // set for --input json
 }
 
+// newLineReader builds the parser of input lines from --reader-config and from --property, which
+// takes precedence. It also sets up the encoders of keys and values. client holds the Kafka
+// client's properties, which are used to reach the schema registry.
 func newLineReader(c *cli.Call, client map[string]string) (*lineReader, error) {
 	a := c.Args
 	props, err := cli.ReadLiteralProperties(a.Text("reader-config"))
@@ -305,6 +308,9 @@ func (l *lineReader) cut(wanted bool, line, separator, what string, n int) (befo
 	return "", "", false, cli.Terse("Line %d has no %s: '%s'", n, what, line)
 }
 
+// record parses input line number n. The line holds the headers, the key and the value, in that
+// order, but the first two only with parse.headers and parse.key. With --input json, the line is
+// instead one JSON document for the whole record.
 func (l *lineReader) record(topic, line string, n int) (*client.Record, error) {
 	if l.whole != nil {
 		return l.whole.record(topic, line, n)

@@ -174,6 +174,9 @@ func readPerf(c *cli.Call) (*perfRun, error) {
 	return r, err
 }
 
+// payloads returns a function that gives the value of the nth record: n in decimal, a random entry
+// of --payload-file, or --record-size random letters that are the same for every record. The last
+// two share their bytes between calls, so the caller must not modify them.
 func payloads(c *cli.Call, values map[string][]string, one func(string) string) (func(int64) []byte, error) {
 	_, monotonic := values["payload-monotonic"]
 	given := 0

@@ -64,6 +64,9 @@ type shareConsumer struct {
 	count   int64
 }
 
+// checkShareConsumer validates the options and builds the consumer's settings from them. It rejects
+// a start position or an isolation level, because those are configs of the share group and not of
+// one member.
 func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
 	a := c.Args
 	if err := cmp.Or(a.Require("bootstrap-server", "topic"), a.Exclude("reject", "release"), a.Exclude("consumer-config", "command-config"),

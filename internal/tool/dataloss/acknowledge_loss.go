@@ -36,6 +36,9 @@ func AcknowledgeLossCommand() *cli.Command {
 	}
 }
 
+// runAcknowledgeLoss asks every live broker to end its reports of possible data loss in one topic
+// or all, and to let the records that it has set aside expire. It prints the totals. A dry run
+// checks only that the cluster is reachable, and not what there is to acknowledge.
 func runAcknowledgeLoss(c *cli.Call) error {
 	if c.Args.Count("topic", "all-topics") != 1 {
 		return cli.Usage("Specify either --topic or --all-topics.")

@@ -84,6 +84,9 @@ func run(c *cli.Call) error {
 	return nil
 }
 
+// formatDirectories writes the bootstrap file, with the cluster id and any SCRAM credentials, to
+// each of the node's directories that is not yet formatted. It checks all directories before it
+// writes to any.
 func formatDirectories(c *cli.Call) error {
 	a := c.Args
 	if err := a.Require("config", "cluster-id"); err != nil {

@@ -147,6 +147,10 @@ func topicsOf(ctx context.Context, c *cli.Call, zk *zookeeper.Client, group stri
 	return topics, err
 }
 
+// checkOffsets returns the group's offset and lag in each partition of its topics, and a line of
+// text for each broker. It finds the brokers in ZooKeeper. An offset committed to Kafka overrides
+// the one in ZooKeeper. If no broker is registered, the report has only ZooKeeper's offsets and no
+// lag.
 func checkOffsets(ctx context.Context, c *cli.Call, zk *zookeeper.Client) (report *groups.Report, brokers []string, err error) {
 	group := c.Args.Text("group")
 	topics, err := topicsOf(ctx, c, zk, group)

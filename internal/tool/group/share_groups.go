@@ -55,6 +55,8 @@ func ShareGroupsCommand() *cli.Command {
 	}
 }
 
+// shareGroupsActions declares the actions of "barnabas share-groups", with the options and the help
+// of each. runShareGroups carries them out.
 func shareGroupsActions() []cli.Action {
 	return []cli.Action{{
 		Word: "create", Summary: "Set up a work queue, with retries and a dead-letter topic.", Effect: cli.Adds,
@@ -145,6 +147,8 @@ func checkShareGroups(c *cli.Call) error {
 	return cmp.Or(err, a.Require("bootstrap-server"), a.Exclude("dry-run", "execute"), a.Exclude("group", "list"), a.Exclude("topic", "list", "describe", "delete", "all-topics"))
 }
 
+// runShareGroups validates the options and runs the chosen action. With --all-groups it first
+// lists the share groups, and acts on those.
 func runShareGroups(c *cli.Call) error {
 	if err := checkShareGroups(c); err != nil {
 		return err

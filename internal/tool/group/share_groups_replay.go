@@ -9,6 +9,9 @@ import (
 	"barnabas/internal/tool/cli"
 )
 
+// replayDeadLetters sends a share group's dead letters back to their topics, after confirmation. A
+// replay that fails midway still prints what it sent. The command also fails if a letter was
+// skipped.
 func replayDeadLetters(c *cli.Call) error {
 	props, err := cli.ReadProperties(c.Args.Text("command-config"))
 	if err != nil {
@@ -32,6 +35,8 @@ func replayDeadLetters(c *cli.Call) error {
 		return c.EndDryRun(map[string]any{"replay": replay.Expected})
 	}
 
+	// After an interrupt, the writes in flight get time to finish. The count is constant, so their
+	// progress does not extend that time.
 	draining, release := c.Draining(c.Context, func() int64 { return 0 })
 	defer release()
 	done, err := replay.Run(c.Context, draining)

@@ -89,6 +89,9 @@ func streamsGroupsActions() []cli.Action {
 
 var streamsStates = []string{"Empty", "NotReady", "Stable", "Assigning", "Reconciling", "Dead"}
 
+// checkStreamsGroups returns the first usage error in the options of streams-groups. The dry run of
+// a reset accepts the options that delete internal topics, as --execute does. When run as Kafka's
+// script, the command rejects --dry-run for a deletion.
 func checkStreamsGroups(c *cli.Call) error {
 	a := c.Args
 	err := checkAction(a)

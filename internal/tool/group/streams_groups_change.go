@@ -95,6 +95,9 @@ func (t streamsTool) deleteOne(name string) (topics []string, err error) {
 	return topics, err
 }
 
+// delete deletes the named groups after one confirmation, and their internal topics if that was
+// requested. A group that cannot be deleted keeps its topics. A failure does not stop the other
+// deletions, but the command fails at the end.
 func (t streamsTool) delete(names []string) error {
 	what := " and all offsets."
 	if t.Args.Has("delete-all-internal-topics") {
@@ -175,6 +178,8 @@ func (t streamsTool) scope(g *groups.StreamsGroup, committed kadm.OffsetResponse
 	return set, err
 }
 
+// deleteOffsets deletes a group's offsets in the selected input topics, after confirmation, and
+// prints the status of each partition. It returns cli.ErrReported if any partition failed.
 func (t streamsTool) deleteOffsets(name string) error {
 	g, err := t.find(name)
 	if err != nil {

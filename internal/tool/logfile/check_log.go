@@ -62,6 +62,8 @@ type problem struct {
 	Problem string `json:"problem"`
 }
 
+// runCheckLog checks the partitions in --log-dirs and prints a report. It fails if it found a
+// problem, even if --repair-to was given.
 func runCheckLog(c *cli.Call) error {
 	if err := c.Args.Require("log-dirs"); err != nil {
 		return err

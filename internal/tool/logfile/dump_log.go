@@ -74,6 +74,9 @@ type dump struct {
 	done          int64 // bytes of segments that were read
 }
 
+// runDumpLog dumps the files of --files in order, and then reports the inconsistencies that it
+// found. A decoder option implies --print-data-log, which implies --deep-iteration.
+// --max-message-size is validated but has no effect.
 func runDumpLog(c *cli.Call) error {
 	if err := c.Args.Require("files"); err != nil {
 		return err
@@ -203,6 +206,9 @@ func (d *dump) documents() error {
 	return nil
 }
 
+// file dumps one file in the format that its extension indicates, and skips an unknown one with a
+// warning. A file of set-aside records is dumped as a segment. A segment and its offset and time
+// indexes take their base offset from the file's name.
 func (d *dump) file(name string) error {
 	d.order = append(d.order, name)
 	if f, ok := layout.ParseSetAsideName(name); ok {
@@ -218,6 +224,7 @@ func (d *dump) file(name string) error {
 		return nil
 	}
 
+	// An entry has 8 bytes in an offset index, 12 in a time index and 34 in a transaction index.
 	switch kind {
 	case ".log":
 		return d.log(name, base)
@@ -333,6 +340,9 @@ func (d *dump) snapshot(name string) error {
 	return nil
 }
 
+// log dumps the batches of a segment, up to the first whose size is invalid or extends past the
+// end. It reports the remaining bytes as invalid, except with --max-bytes, because that limit can
+// cut a valid batch in two.
 func (d *dump) log(name string, base int64) error {
 	f, err := os.Open(name)
 	if err != nil {

@@ -50,6 +50,8 @@ func LeaderElectionCommand() *cli.Command {
 	}
 }
 
+// runLeaderElection starts a preferred or an unclean election in the selected partitions and prints
+// the results. An unclean election can lose records, so it needs confirmation.
 func runLeaderElection(c *cli.Call) error {
 	a := c.Args
 	if err := a.Require("bootstrap-server", "election-type"); err != nil {
@@ -80,6 +82,7 @@ func runLeaderElection(c *cli.Call) error {
 		return cli.Usage("--partition needs --topic.")
 	}
 
+	// The set stays nil for --all-topic-partitions.
 	var set kadm.TopicsSet
 	switch {
 	case a.Has("topic"):

@@ -413,6 +413,9 @@ func reportDirs(c *cli.Call, admin *kadm.Client, moves []move, partitions map[st
 	return over, len(aside), c.PrintJSON(document)
 }
 
+// cancelMoves cancels the moves of the plan that are in progress: first those between brokers, and
+// then those between log directories. It then clears the throttles, unless --preserve-throttles is
+// given.
 func cancelMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	moves, err := readPlan(c, c.Args.Text("reassignment-json-file"))
 	if err != nil {

@@ -71,6 +71,9 @@ func (p *plan) createCluster() (err error) {
 	return p.after.setExternal(p.nodes, p.external)
 }
 
+// changeCluster computes p.after by applying the requested changes to a copy of p.before. Nodes are
+// added before roles change, and a step of a CA rotation comes last. The request can turn fsync on,
+// but not off.
 func (p *plan) changeCluster() (err error) {
 	p.after = *p.before
 	p.after.Nodes = slices.Clone(p.before.Nodes)

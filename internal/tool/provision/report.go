@@ -279,6 +279,9 @@ func (p *plan) dropsNodeCA() bool {
 	return p.before != nil && p.before.NodeCA.Previous != nil && p.after.NodeCA.Previous == nil
 }
 
+// reportAuthorities prints what the operator must do next in a CA rotation, whose steps are trust,
+// reissue and drop. After --renew it also prints when each CA expires, because the renewed
+// certificates expire with it.
 func (p *plan) reportAuthorities(w io.Writer) {
 	next := func(step string) { fmt.Fprintf(w, "  barnabas init --out %s --rotate-ca %s\n", quote(p.out), step) }
 	nodes := p.after.NodeCA

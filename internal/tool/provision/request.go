@@ -41,6 +41,8 @@ func (r request) changesExisting() bool {
 	return len(r.replacements)+len(r.removals)+len(r.promotions)+len(r.demotions) > 0 || r.renew || r.step != ""
 }
 
+// parseRequest parses the options of "barnabas init" and reads any certificates that the user
+// supplies. It does not check the addresses against the existing cluster.
 func parseRequest(a *cli.Args) (r request, err error) {
 	if err := checkOptions(a); err != nil {
 		return r, err

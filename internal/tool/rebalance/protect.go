@@ -97,6 +97,10 @@ func runProtect(c *cli.Call) error {
 	})
 }
 
+// run plans the replication factors and the min.insync.replicas that would protect the topics,
+// prints the plan, and carries it out with --execute. The plan takes account of the goal that the
+// controller is already working on. If topics stay under-protected after an execution, the command
+// exits with cli.ExitDegraded.
 func (p *protector) run(intent mover.Intent) error {
 	cluster, err := snapshotAfterElections(p.Context, p.client)
 	if err != nil {

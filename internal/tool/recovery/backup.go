@@ -74,6 +74,8 @@ func BackupCommand() *cli.Command {
 	}
 }
 
+// runBackup runs one action of "barnabas backup", by default status. Both status and now print the
+// state of the backup, but only status exits with cli.ExitDegraded if that state is degraded.
 func runBackup(c *cli.Call) error {
 	switch {
 	case len(c.Args.Rest) > 0 || c.Args.Count("status", "now", "list", "verify") > 1:

@@ -174,6 +174,8 @@ func (m *mirrorCall) printTopics(l mirror.LinkStatus) error {
 	return w.Flush()
 }
 
+// printNotes prints what needs the operator's attention on a link: differences from the source,
+// records that may be missing, and problems. Some notes include the command that resolves them.
 func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 	var missing, caughtUp, expired, keeping, growing, slow []string
 	for _, t := range l.Topics {
@@ -215,6 +217,7 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 	list("Warning: these keep falling behind; raise the link's --rate-limit or its quota at the source", slow, cli.MostListed)
 	list("Offsets that the source deleted before they were copied", expired, cli.MostListed)
 
+	// A long list is cut off at its end, so the summary of the caught-up partitions goes first.
 	if len(caughtUp) > cli.MostListed {
 		summary := fmt.Sprintf("%d partitions that had caught up: any records since the source was last seen", len(caughtUp))
 		missing = slices.Insert(missing, 0, summary)

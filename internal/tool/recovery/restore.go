@@ -66,6 +66,9 @@ func RestoreCommand() *cli.Command {
 	}
 }
 
+// parseRestore validates the options and builds the request. By default, the restore of one topic
+// includes the records below the log start offsets, and the restore of a whole cluster does not.
+// --removed-records overrides that.
 func parseRestore(c *cli.Call) (q backup.RestoreRequest, err error) {
 	a := c.Args
 	q = backup.RestoreRequest{

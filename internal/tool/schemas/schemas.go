@@ -73,6 +73,8 @@ func runSchemas(c *cli.Call) error {
 	return cli.ErrUnhandledAction
 }
 
+// parse checks that there is exactly one action and that the options suit it. It stores the
+// subject, the level and the version in s, and for register and check it reads the schema's file.
 func (s *schemasCall) parse() (err error) {
 	a := s.Args
 	if actions := s.Command.ActionWords(); a.Count(actions...) != 1 {

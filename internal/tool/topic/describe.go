@@ -47,6 +47,8 @@ type partitionReport struct {
 	LastKnownELR []int32 `json:"lastKnownElr,omitempty"`
 }
 
+// describeTopics prints the selected topics and their partitions. If one of several named topics is
+// missing, or configs cannot be read, it prints what it has before it reports the failure.
 func describeTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	a := c.Args
 	var names []string
@@ -130,6 +132,9 @@ func topicOfID(c *cli.Call, admin *kadm.Client) ([]string, kadm.TopicDetails, er
 	return nil, nil, cli.Wrapf(kerr.UnknownTopicOrPartition, "TopicId '%s' does not exist as expected", want)
 }
 
+// reportTopic builds the report of a topic and reports whether there is anything to print. With
+// partition filters, the report has the partitions that match any of them, and no summary line.
+// With --topics-with-overrides it has no partitions. live holds the ids of the live brokers.
 func reportTopic(c *cli.Call, t topics.Description, live map[int32]bool) (topicReport, bool) {
 	a := c.Args
 	r := topicReport{Name: t.Name, Count: len(t.Partitions), Configs: map[string]string{}}

@@ -52,6 +52,8 @@ func GetOffsetsCommand() *cli.Command {
 
 type partitionFilter func(topic string, partition int32) (bool, error)
 
+// runGetOffsets prints the offset at --time of each partition that the options select, and fails if
+// they select none. --broker-list is used only if --bootstrap-server is absent.
 func runGetOffsets(c *cli.Call) error {
 	a := c.Args
 	if !a.Has("bootstrap-server") {

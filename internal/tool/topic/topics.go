@@ -184,6 +184,8 @@ func deleteTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	return nil
 }
 
+// growTopics raises the partition count of the selected topics to --partitions.
+// --replica-assignment lists all partitions, so its entries for the existing ones are dropped.
 func growTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	names, all, err := topicsNamed(c, admin)
 	if err != nil {

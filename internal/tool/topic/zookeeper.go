@@ -253,6 +253,9 @@ func describeOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, all kad
 	return nil
 }
 
+// alterOld changes a topic's configs and then adds partitions, by writing directly to ZooKeeper.
+// The two steps are not atomic: the configs stay changed if the growth is rejected. Without
+// --replica-assignment, new partitions get as many replicas as partition 0 has.
 func alterOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, name string, t kadm.TopicDetail) error {
 	if c.Args.Has("config") || c.Args.Has("delete-config") {
 		if err := alterConfigOld(ctx, c, zk, name); err != nil {
@@ -353,6 +356,9 @@ func alterConfigOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, name
 	return nil
 }
 
+// deleteOld marks topics for deletion in ZooKeeper, and does not wait for the controller to delete
+// them. A topic that is already marked counts as a success. It stops at the first topic that it
+// cannot mark, such as an internal one, and the earlier ones stay marked.
 func deleteOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, names []string) error {
 	if err := c.Confirm(fmt.Sprintf("This deletes %s and all records.", cli.Named("topic", names))); err != nil {
 		return err

@@ -149,6 +149,9 @@ func (r *transactionsRun) abort() error {
 	return nil
 }
 
+// findHanging prints the transactions that are open in a partition without their coordinator
+// knowing of it. It considers only producers that have not written there for longer than
+// --max-transaction-timeout, which is in minutes.
 func (r *transactionsRun) findHanging() error {
 	_, byBroker := r.numbers["broker-id"]
 	_, byPartition := r.numbers["partition"]

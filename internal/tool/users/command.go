@@ -104,6 +104,8 @@ func (u *usersCall) connect(props map[string]string) (*kgo.Client, error) {
 	return u.Connect(u.Args.Text("bootstrap-server"), props)
 }
 
+// runUsers checks the operands and options against the action, connects, and runs the action. The
+// schema registry is looked up at most once, and only if the action needs it.
 func runUsers(c *cli.Call) error {
 	a := c.Args
 	action, names := a.Rest[0], a.Rest[1:]

@@ -82,6 +82,8 @@ var errQuit = errors.New("tool: quit")
 
 var shellCommands map[string]shellCommand
 
+// init fills shellCommands. Commands such as redo refer back to the map, so an initializer on the
+// variable would be an initialization cycle.
 func init() {
 	shellCommands = map[string]shellCommand{
 		"addWatch": {usage: "[-m PERSISTENT] PATH", does: "Watch a znode and all below it, or with -m only the znode.",

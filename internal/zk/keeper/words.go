@@ -294,6 +294,8 @@ func wchp(in wordInput) string {
 	return b.String() + "\n"
 }
 
+// mntr returns the response to the four-letter word of that name: one line for each metric, with a
+// tab between the name and the value. The lines of in.report.Monitor come last.
 func mntr(in wordInput) string {
 	c := in.c
 	watches, ephemerals := 0, 0
