@@ -124,8 +124,9 @@ func (b *bodyReader) grow(n int) error {
 	return nil
 }
 
-// waitsForSenders reports whether the frame is overdue while incomplete ones hold most of the
-// memory. If complete requests do, the broker is the bottleneck, and spooling would add to its work.
+// waitsForSenders reports whether a frame that waits for memory should be spooled instead: it began at
+// least spoolAfter ago, and incomplete frames hold most of the memory in use. If complete requests hold
+// it, the broker is the bottleneck, and spooling would add to its work.
 func (b *bodyReader) waitsForSenders() bool {
 	return b.maySpool && time.Since(b.began) >= spoolAfter && b.c.s.incomplete.Load() > b.budget.Used()/2
 }

@@ -16,7 +16,8 @@ type attachment struct {
 	hasSoftware   bool
 }
 
-// identify returns the connection's entry, which it changes if the client's identity has.
+// identify returns the connection's entry in the table of clients. It first moves the connection to
+// another entry if the client has logged in or changed its client id.
 func (c *conn) identify(now time.Time) *clients.Client {
 	a := &c.attached
 	authenticated := a.authenticated || !c.in.authenticating() // also during a re-authentication

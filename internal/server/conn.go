@@ -259,7 +259,8 @@ func (c *conn) drain() {
 	}
 }
 
-// cancelWaits cancels the waiting requests.
+// cancelWaits calls Cancel, at most once, for each request whose handler has returned without completing
+// it, so that a closing connection need not wait for their timeouts.
 func (c *conn) cancelWaits() {
 	var cancels []func()
 	c.mu.Lock()
@@ -324,7 +325,9 @@ type frame struct {
 	api    *api.API
 }
 
-// handle decodes the header and runs the handler.
+// handle decodes the header of a frame, waits for the memory that the request needs, queues it and runs
+// its handler. It then writes the responses that are ready, if the turn is free. An error ends the
+// connection.
 func (c *conn) handle(f frame) error {
 	r := c.s.getRequest(c)
 	r.api, r.frame, r.reuse = f.api, f.buf, f.api.Reuse
@@ -435,5 +438,6 @@ func (c *conn) panicked(p any, what string, r *request) {
 
 func isTimeout(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }
 
-// lastActive has a monotonic reading, so a step of the wall clock makes no connection seem idle.
+// lastActive returns the time of the last request, or else of the accept. The result has a monotonic
+// reading, so a step of the wall clock makes no connection seem idle.
 func (c *conn) lastActive() time.Time { return c.accepted.Add(time.Duration(c.active.Load())) }

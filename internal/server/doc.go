@@ -67,7 +67,8 @@
 //  7. An unauthenticated client holds only login memory while the server waits
 //     for it.
 //  8. While the spool has room, an incomplete frame holds memory that others wait for
-//     only during its first spoolAfter of reading, however its bytes arrive.
+//     only during its first spoolAfter of reading, however its bytes arrive. Frames that
+//     precede authentication or may hold secrets are exempt: they are never spooled.
 //  9. A frame in the spool holds no budget, and waits for none until it is complete
 //     or the spool rejects it. No byte is lost when a write to the spool fails.
 package server

@@ -34,8 +34,11 @@ const (
 	saturationDelay = 3 * time.Second
 )
 
-// promote raises the connection's priority after a request was handled. The
-// reading goroutine calls it.
+// promote updates the connection's eviction priority after a request was handled. Until it has
+// authenticated, the priority does not change. A control request or a probe sets it to interBroker if
+// the sender may be a broker, and otherwise to ordinary. Any other request raises an anonymous
+// connection to ordinary, and lowers one whose priority rested on probes alone. The reading goroutine
+// calls it.
 func (c *conn) promote(key int16) {
 	control := api.FromController(key) || key == int16(kmsg.AlterPartition)
 	probe := key == int16(kmsg.ApiVersions) && c.clientID == wire.ProbeClientID
@@ -60,8 +63,11 @@ func (c *conn) promote(key int16) {
 
 func (c *conn) mayBeBroker() bool { return c.s.o.Broker.MayBeBroker(&c.info) }
 
-// evictIdle frees a descriptor for a new connection, if a connection has been
-// idle for long enough. Clients reconnect when they next need the broker.
+// evictIdle frees a descriptor for a new connection by closing one that has been idle for long enough.
+// If there is none, it may close a recent client's connection even if that is busy, so that brokers in
+// the same accept queue can connect. It does that only once saturated, the time for which new
+// connections have been waiting, reaches saturationDelay. Clients reconnect when they next need the
+// broker.
 func (s *Server) evictIdle(saturated time.Duration) {
 	now := time.Now()
 	if c := s.idlest(now); c != nil {
@@ -87,9 +93,10 @@ func (s *Server) brokersShareListener() bool {
 	return len(s.o.Broker.Metadata.Cluster().Brokers) > 1
 }
 
-// inReserve returns a client among the newest connections that has had time to show
-// that it is no broker, or nil. A broker is known only by its requests, so the accept
-// queue has to pass through the reserve. Older connections are never disturbed.
+// inReserve returns a client connection to evict from the reserve, which is the newest eighth of the
+// connections not known to be brokers', or nil. A broker is recognized only by its requests, so every
+// waiting connection has to be accepted, and gets a second to send one. Older connections are never
+// disturbed.
 func (s *Server) inReserve(now time.Time) *conn {
 	conns := slices.DeleteFunc(s.connections(), func(c *conn) bool { return c.priority.Load() == interBroker })
 	slices.SortFunc(conns, func(a, b *conn) int { return a.accepted.Compare(b.accepted) })
@@ -104,6 +111,9 @@ func (s *Server) inReserve(now time.Time) *conn {
 	return nil
 }
 
+// idlest returns the connection to evict, or nil. It takes the lowest priority in which one has been
+// idle for evictAfter, and there the one that has been idle longest. While over a quarter of the
+// connections are anonymous, those are evicted instead, after floodGrace.
 func (s *Server) idlest(now time.Time) *conn {
 	var oldest [len(evictAfter)]*conn
 	var idle [len(evictAfter)]time.Duration

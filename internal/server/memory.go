@@ -48,7 +48,10 @@ func newBudgets(o *Options) budgets {
 	}
 }
 
-// budgetForLarge returns the budget for a frame above smallFrame.
+// budgetForLarge returns the budget for a frame above smallFrame. That is login before authentication,
+// and otherwise normally requests. When requests is exhausted, a broker on the inter-broker listener may
+// use the reserve, and a request other than Produce may use overflow, so that neither waits behind
+// producers.
 func (c *conn) budgetForLarge(f *frame) *admission.Memory {
 	b, cost := &c.s.memory, int64(f.size)*int64(1+f.api.Expansion)
 	switch {

@@ -272,7 +272,9 @@ func (c *conn) unpark(b []byte, err error) {
 	})
 }
 
-// readRequest is called when a parked connection is readable.
+// readRequest runs on the watcher when a parked connection is readable. It handles the input there if
+// that is exactly one brief request that need not wait to be admitted. Otherwise it unparks the
+// connection, because a wait would hold up the watcher's other connections.
 func (c *conn) readRequest() {
 	defer c.recoverParked()
 	n, err := poll.Read(c.parkState.fd, c.parkState.watcher.buf[:])
@@ -339,8 +341,9 @@ func (c *conn) briefFrame(b []byte) (f frame, ok bool) {
 	return f, true
 }
 
-// writeResponses is posted to the watcher with the turn. If the connection was
-// unparked meanwhile, its goroutine has taken the turn.
+// writeResponses writes the ready responses of a parked connection. It is posted to the watcher with the
+// turn. If the connection was unparked meanwhile, its goroutine has taken the turn, and nothing is left
+// to do.
 func (c *conn) writeResponses() {
 	defer c.recoverParked()
 	c.mu.Lock()
@@ -353,7 +356,8 @@ func (c *conn) writeResponses() {
 	c.stayOrUnpark(nil)
 }
 
-// idle is posted to the watcher when a connection's idle timeout expires.
+// idle closes a parked connection whose idle timeout has expired. It is posted to the watcher, and
+// checks again because a request may have arrived meanwhile.
 func (c *conn) idle() {
 	c.mu.Lock()
 	parked, waiting := c.mu.parked, c.mu.n > 0

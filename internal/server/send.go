@@ -30,7 +30,7 @@ var errShrunk = errors.New("segment was truncated while being sent")
 type sender struct {
 	server *Server
 	nc     net.Conn
-	raw    syscall.RawConn // nil: not a TCP connection, everything is copied
+	raw    syscall.RawConn // nil without TCP or sendfile: everything is copied
 	tls    bool
 	idle   *atomic.Int64
 	writes *atomic.Int64
@@ -72,8 +72,8 @@ func bufferSizes(nc net.Conn, send, receive int) {
 	}
 }
 
-// arm bounds the time in which a client must read more of a response. Kafka closes
-// such a connection as idle.
+// arm sets the write deadline, so that a client that stops reading a response is disconnected within
+// connections.max.idle.ms. Kafka closes such a connection as idle too.
 func (s *sender) arm() {
 	idle := time.Duration(s.idle.Load())
 	if idle < 0 {

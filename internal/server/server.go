@@ -23,7 +23,7 @@ type Server struct {
 	throttle    acceptThrottle
 	memory      budgets
 	spool       *spool
-	incomplete  atomic.Int64 // the memory of large frames that are still arriving, after authentication
+	incomplete  atomic.Int64 // the memory of large frames that are still arriving, and may be spooled
 	descriptors *admission.Meter
 	warnings    logburst.Limiter[string]
 	counters    counters

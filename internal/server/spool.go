@@ -47,7 +47,8 @@ func newSpool(o *Options) *spool {
 	return s
 }
 
-// call runs f, which uses the disk.
+// call runs f, which uses the disk, once fewer than spoolCalls others are running. If that takes longer
+// than spoolTimeout, it returns errSpoolStalled without running f.
 func (s *spool) call(f func() error) error {
 	select {
 	case s.calls <- struct{}{}:

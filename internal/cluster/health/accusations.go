@@ -72,8 +72,8 @@ func (v View) accusations() *accusations {
 	return a
 }
 
-// confirmed returns the accusers of a broker that count and reach another of them, in order
-// (invariant 3).
+// confirmed returns the accusers of a broker that are connected to at least one other accuser, in order
+// of id (invariant 3). An accuser that was itself found unreachable neither counts nor confirms another.
 func (a *accusations) confirmed(accused int) []int {
 	if a.reasons[accused] == nil {
 		return nil

@@ -27,7 +27,9 @@ type slowRun struct {
 	checked             int64 // the tick at which the last slow check ended
 }
 
-// wrote records a write between two ticks.
+// wrote records a write that began and ended at the given ticks. A fast write ends the run. A slow one
+// extends it only if it began after the previous one ended, so that the writes delayed by one stall
+// count once.
 func (c *crawl) wrote(began, ended int64) {
 	slow := ended-began >= slowWriteTicks
 	if !slow && !c.running.Load() {

@@ -48,7 +48,7 @@ type diskError struct {
 	age  int // ticks
 }
 
-// WatchDisk wraps a file system.
+// WatchDisk returns a Disk that passes all calls to fsys, and watches those on segment files.
 func WatchDisk(fsys vfs.FS) *Disk {
 	d := &Disk{FS: fsys}
 	d.mu.failed, d.mu.crawls = map[string]diskError{}, map[string]*crawl{}
@@ -156,8 +156,9 @@ func (d *Disk) crawling() bool {
 	return false
 }
 
-// observe records an error that is the disk's fault. ENOSPC is left to package
-// replica, which keeps equal disks from handing over in turn.
+// observe records an error that is the disk's fault against the partition of the named file. ENOSPC is
+// left to package replica, which keeps brokers with equally full disks from handing over their
+// partitions in turn.
 func (d *Disk) observe(op, name string, err error) {
 	if err == nil {
 		return
@@ -172,8 +173,8 @@ func (d *Disk) observe(op, name string, err error) {
 	}
 }
 
-// WatchRead calls read, which reads the named segment through its descriptor, as
-// sendfile does.
+// WatchRead calls read, and watches it for a hang or a disk error. It is for reads of the named segment
+// that use the descriptor directly, as sendfile does, which the Disk would otherwise not see.
 func (d *Disk) WatchRead(name string, read func() error) {
 	defer d.transfers.begin().Add(-1)
 	d.observe("read", name, read())

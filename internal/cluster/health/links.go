@@ -17,7 +17,9 @@ func (l Link) String() string {
 	return fmt.Sprintf("broker %d cannot reach broker %d: %s", l.From, l.To, l.Reason)
 }
 
-// BrokenLinks returns the broken links, in order.
+// BrokenLinks returns a link for each accusation that has persisted and names the current registration
+// of the accused, in order of the accuser's id. It omits links with an unreachable broker at either end,
+// because that broker is demoted instead.
 func (v Verdict) BrokenLinks() (links []Link) {
 	for _, from := range slices.Sorted(maps.Keys(v.View)) {
 		for _, u := range v.View[from].Unreachable {
@@ -43,8 +45,9 @@ func otherEnds(links []Link, id int32) (ends []int32) {
 	return slices.Compact(ends)
 }
 
-// CutOff returns the follower that a leader need not wait for. A leader with several
-// broken links may itself be at fault, and keeps its ISRs so that another can take over.
+// CutOff returns the follower that a leader need not wait for: the only broker with which it has a
+// broken link. A leader with broken links to several brokers may itself be at fault. ok is then false,
+// and the leader keeps its ISRs so that another broker can take over.
 func (v Verdict) CutOff(leader int32) (follower int32, ok bool) {
 	if ends := otherEnds(v.BrokenLinks(), leader); len(ends) == 1 {
 		return ends[0], true
@@ -52,7 +55,8 @@ func (v Verdict) CutOff(leader int32) (follower int32, ok bool) {
 	return 0, false
 }
 
-// failingFollowers returns the brokers that can keep up with none of a leader's partitions.
+// failingFollowers returns the brokers that can keep up with none of a leader's partitions: the one that
+// is cut off from it, the unreachable ones that it accuses itself, and those with a disk fault.
 func (v Verdict) failingFollowers(leader int32) (ids []int32) {
 	cutOff, isCut := v.CutOff(leader)
 	for id, h := range v.View {
@@ -64,9 +68,11 @@ func (v Verdict) failingFollowers(leader int32) (ids []int32) {
 	return ids
 }
 
-// betterConnected returns a broken link of the controller if the candidate reaches every
-// broker and has fewer of them, or "". A controller needs its links for ISR changes,
-// metadata and producer ids, but not the fetches between two brokers.
+// betterConnected describes a broken link of the controller if the candidate should replace it, and
+// otherwise returns "". The candidate must be neither suspect nor stopping, must accuse only unreachable
+// brokers, and must have broken links with fewer brokers than the controller has. Links on which only
+// fetches stall do not count, because a controller needs its links for ISR changes, metadata and
+// producer ids.
 func (v Verdict) betterConnected(candidate, controller int32) string {
 	report, ok := v.View[candidate]
 	if !ok || report.Stopping || v.Evidence(candidate) != "" {

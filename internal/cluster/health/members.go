@@ -78,7 +78,7 @@ func (ms *members) close() {
 	ms.watchReports(nil)
 }
 
-// forget makes the next read a whole one.
+// forget discards the copy, so that the next sync calls readAll.
 func (ms *members) forget() { ms.byID = nil }
 
 // readAll reads and watches the registrations and the reports, behind a barrier.
@@ -130,7 +130,8 @@ func (ms *members) readAll(ctx context.Context) error {
 	return nil
 }
 
-// watchReports follows the watches on exactly the reports of ids, which are about to be read.
+// watchReports keeps a watch for the report of each broker in ids, and cancels all others. It resets the
+// watches, so the caller must read those reports next.
 func (ms *members) watchReports(ids []int32) {
 	previous := ms.reports
 	ms.reports = make(map[int32]watch, len(ids))

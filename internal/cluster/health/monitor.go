@@ -214,7 +214,9 @@ func await[T any](ctx context.Context, ch <-chan T) bool {
 	}
 }
 
-// tick reports whether no peer has responded for a timeout.
+// tick ends a probe interval: it updates the findings about the disks and the peers, starts the next
+// probes, and requests a sync if the findings have changed. It reports whether no peer has responded for
+// a timeout.
 func (m *Monitor) tick() (isolated bool) {
 	m.unanswered.Add(1)
 	var disk znode.Health
@@ -259,7 +261,8 @@ func (m *Monitor) tick() (isolated bool) {
 	return m.mu.detector.isolated >= ticksPerTimeout
 }
 
-// checkDiskIfPeerIsSlow lets an idle broker notice that it shares a peer's stall.
+// checkDiskIfPeerIsSlow requests a test write if another broker reports a slow disk. Without one, an
+// idle broker would not notice that it shares the stall (invariant 6).
 func (m *Monitor) checkDiskIfPeerIsSlow() {
 	for id, h := range *m.view.Load() {
 		if h.DiskSlow && id != m.o.BrokerID {
@@ -268,8 +271,9 @@ func (m *Monitor) checkDiskIfPeerIsSlow() {
 	}
 }
 
-// fullReplicas returns the replicas for [znode.Health.Full]. If there are too many,
-// the rest follow as the first ones leave their ISRs.
+// fullReplicas returns the names for [znode.Health.Full]: the replicas in a full log directory that
+// share their ISR with another broker. It returns at most maxFailed. The rest follow as the first ones
+// leave their ISRs.
 func (m *Monitor) fullReplicas() (names []string) {
 	for _, p := range m.o.Replicas.Partitions() {
 		if isr := p.View().ISR; len(isr) > 1 && slices.Contains(isr, m.o.BrokerID) && p.Log() != nil && p.Log().DiskFull() {

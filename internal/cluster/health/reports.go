@@ -72,7 +72,8 @@ func (m *Monitor) readChangedReports(ctx context.Context, members *members) bool
 	return true
 }
 
-// sync probes the members, publishes the findings if they are new, and passes on the view.
+// sync sets the peers to probe, publishes the findings if they are new, and passes on the view. complete
+// is false if publishing failed, or if the cluster's first report still waits for Options.AllBarnabas.
 func (m *Monitor) sync(ctx context.Context, members map[int32]*member, findings znode.Health) (complete bool, err error) {
 	view, peers := View{}, map[peerID][]string{}
 	anyAccused := len(findings.Unreachable) > 0
@@ -149,7 +150,8 @@ func (m *Monitor) publish(ctx context.Context, data []byte) error {
 	return err
 }
 
-// setView passes a view on, and logs the changes of the verdict.
+// setView stores a view, passes it to Options.Changed, and logs the changes of the verdict. It also has
+// newly accused brokers rechecked, since an accusation needs a second broker's confirmation.
 func (m *Monitor) setView(view View) {
 	before := m.Verdict()
 	m.view.Store(&view)

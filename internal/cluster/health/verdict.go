@@ -26,7 +26,7 @@ func (v View) evidence(by, against int32) znode.Unreachable {
 // Accuses reports whether one broker has found another unreachable.
 func (v View) Accuses(by, against int32) bool { return v.evidence(by, against).Reason != "" }
 
-// newlyAccused returns the brokers that anybody accuses who did not before.
+// newlyAccused returns the brokers that have gained an accuser since the view before.
 func (v View) newlyAccused(before View) map[int32]bool {
 	ids := map[int32]bool{}
 	for by, h := range v {
@@ -127,8 +127,9 @@ func (v Verdict) Evidence(id int32) string {
 	return ""
 }
 
-// SharedStall reports whether a broker's only fault is a hung disk, and most brokers
-// have a slow one. Their storage is probably shared, and the rest are merely idle.
+// SharedStall reports whether a broker is reachable but has a slow or hung disk, while most brokers
+// report a slow disk or a slow check. Their storage is probably shared, and the rest are merely idle, so
+// moving the broker's leaders would not help (invariant 6).
 func (v Verdict) SharedStall(id int32) bool {
 	slow := 0
 	for _, h := range v.View {

@@ -154,7 +154,8 @@ func (c *segmentFiles) End(f manifest.File) (end int64) {
 	return end
 }
 
-// endOfBatches returns -1 with an error unless whole batches in order fill the file from a position on.
+// endOfBatches scans a file from a position on, and returns the offset after its last batch. It returns
+// -1 and an error if a batch is unreadable, incomplete or out of order.
 func endOfBatches(file io.ReaderAt, from int64, f manifest.File) (int64, error) {
 	buf := ScanBuffers.Get()
 	defer ScanBuffers.Put(buf)

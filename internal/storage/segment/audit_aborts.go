@@ -32,7 +32,8 @@ type abortMarker struct {
 	floor, first       int64 // first is -1 if no record was seen
 }
 
-// Begin starts on a segment. Transactions stay open if its offsets continue.
+// Begin starts the audit of a segment, and returns the reader through which the verifier should read
+// file. The open transactions of the previous segment stay open if the offsets continue without a gap.
 func (a *AbortAudit) Begin(file io.ReaderAt) io.ReaderAt {
 	a.file, a.last, a.aborts, a.spanned = file, nil, nil, 0
 	return a

@@ -42,8 +42,9 @@ func (a *IndexAudit) Read(fsys vfs.FS, dir, suffix string, width int, st *indexS
 	return data, err
 }
 
-// Add checks the entries up to a batch. Kafka may index an append of several batches by the
-// position of the first and the offset of the last; its oldest versions use first offsets.
+// Add consumes the index entries up to the batch at pos, and sets Wrong if they contradict the batches.
+// It accepts two variants of Kafka's: an append of several batches may be indexed by the position of the
+// first and the offset of the last, and the oldest versions index first offsets.
 func (a *IndexAudit) Add(h record.Batch, pos int64) {
 	if len(a.Offsets) > 0 && positionOf(a.Offsets) <= pos {
 		a.Wrong = a.Wrong || a.Pending >= 0 || positionOf(a.Offsets) < pos

@@ -76,8 +76,9 @@ func Summarize(set []byte, leader bool) (Summary, error) {
 	return sum, nil
 }
 
-// SameRecords ignores timestamps and compression, which a retry may change. It compares
-// hashes, because only one batch may be decompressed at a time.
+// SameRecords reports whether two batches have the same keys, values and headers, in the same order. It
+// ignores timestamps and compression, which a retry may change. It compares hashes, because only one
+// batch may be decompressed at a time.
 func SameRecords(a, b record.Batch) (bool, error) {
 	var h maphash.Hash
 	add := func(key, value []byte) {
@@ -106,8 +107,8 @@ func SameRecords(a, b record.Batch) (bool, error) {
 // MaxOffset exceeds any real offset; a larger one is corrupt.
 const MaxOffset = 1 << 62
 
-// CheckBatch checks the current batch, which must follow the offset end. Its CRC counts if it ends
-// after the position checkFrom.
+// CheckBatch returns ErrOrder if the offsets of the scanner's current batch are invalid or begin below
+// end. It also verifies the CRC if the batch ends after the position checkFrom.
 func CheckBatch(sc *Scanner, end, checkFrom int64, scratch []byte) error {
 	h := sc.Header
 	overlaps := h.LastOffset() < end || (h.Magic() >= 2 && h.BaseOffset() < end)

@@ -40,14 +40,16 @@ type segmentHealth struct {
 	// MissedByReplay is set while the log's producer state and transaction indexes may lack some of its batches.
 	MissedByReplay atomic.Bool
 	// Cold is how many bytes were written by an earlier process, or before WarmSince. They are
-	// verified before they are served; verified is a range of them that has been, as from<<32 | to.
+	// verified before they are served; Verified is a range of them that has been, as from<<32 | to.
 	Cold, Verified atomic.Int64
 	WarmSince      atomic.Int64 // Unix milliseconds; see read_verify.go
 	Inherited      atomic.Bool  // was loaded, and no read has left a span to the scrubber yet
 	Inspected      atomic.Bool  // a failed verification since then has proved a false alarm
 }
 
-// LookBack returns where to begin the verification of a read: with gap, two index entries earlier.
+// LookBack returns the position at which to begin verifying a read that starts at the position from.
+// That is from itself or, if gap is set, the second index entry before it, so that the preceding batches
+// are verified too.
 func (s *Segment) LookBack(from int64, gap bool, slots Slots) (int64, error) {
 	for n := 0; gap && n < 2 && from > 0; n++ {
 		var e [OffsetEntry]byte // stays zero without an entry
@@ -103,10 +105,11 @@ func (d *Damage) locate(s *Segment, offset, upTo int64) (at place, limit int64, 
 	return at, limit, ok, err
 }
 
-// TruncationPoint is locate for a truncation. The segment becomes the active one, so
-// its first hole above the log start is truncated too, and the follower fetches those
-// offsets again. It fails if that would take intact records below offset along: they
-// may be committed, so the hole has to be repaired first.
+// TruncationPoint returns the place at which to cut the file for a truncation to offset, or false if no
+// batch reaches offset. The segment becomes the active one, which cannot have damage. So the cut moves
+// back to the first hole above the log start, and the follower fetches those offsets again. It fails if
+// that would also remove intact records below offset: they may be committed, so the hole has to be
+// repaired first.
 func (s *Segment) TruncationPoint(offset, start int64) (place, bool, error) {
 	d := s.Damage.Load()
 	if d == nil {
@@ -140,7 +143,8 @@ func (h *segmentHealth) Truncated(spans manifest.Spans) {
 	h.Verified.Store(0)
 }
 
-// Verifiable returns where the bytes from a position on end that are not known to be damaged.
+// Verifiable returns the position at which the first known damage after from begins, or else the end of
+// the readable bytes. If from lies in damaged bytes, it returns from.
 func (s *Segment) Verifiable(view TailView, from int64) int64 {
 	d := s.Damage.Load()
 	if d == nil {

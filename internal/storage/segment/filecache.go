@@ -96,7 +96,8 @@ func (h *Handle) Acquire() (*FileRef, error) { return h.AcquireIn(Ordinary, os.O
 // AcquireFlag is Acquire with the flags for opening the file.
 func (h *Handle) AcquireFlag(flag int) (*FileRef, error) { return h.AcquireIn(Ordinary, flag) }
 
-// AcquireIn is AcquireFlag with the slots for opening the file.
+// AcquireIn returns a reference to the file, which the caller must release, or ErrClosed after close.
+// slots and flag apply only if the file has to be opened: a cached descriptor is shared as it is.
 func (h *Handle) AcquireIn(slots Slots, flag int) (*FileRef, error) {
 	if r := h.Cached(); r != nil {
 		return r, nil
@@ -154,7 +155,8 @@ func (h *Handle) Drop() {
 	h.forget()
 }
 
-// forget is drop for a handle that is already off the cache's list.
+// forget releases the cache's reference of a handle that is already off the cache's list. The file
+// closes when its last user releases it.
 func (h *Handle) forget() {
 	if r := h.ref.Swap(nil); r != nil {
 		r.Release()

@@ -37,15 +37,15 @@ type index struct {
 	check sync.Mutex // serializes validating and rebuilding the file
 }
 
-// indexState is immutable except for the entries beyond n, which an append fills
-// before it increments n.
+// indexState is immutable except for the entries beyond N, which an append fills
+// before it increments N.
 type indexState struct {
 	inFile int          // entries in the file
 	buf    []byte       // entries after those
 	N      atomic.Int64 // how many of them are published
 	trim   bool         // the file has more than inFile entries, or is missing
 	known  bool         // inFile was checked
-	gen    uint64       // counts replacements, see flush
+	gen    uint64       // counts replacements, see Flush
 }
 
 // Unknown is the state of an index whose file has not been read.

@@ -9,9 +9,11 @@ import (
 	"barnabas/internal/protocol/record"
 )
 
-// EachIntactBatch is EachBatch for a caller that derives state from the batches, and so must not miss one
-// unawares. It skips corrupt bytes and bad sectors, and continues with the batches after them. complete is
-// false if it has skipped any, or if the file is missing. An EIO that does not recur costs no batch.
+// EachIntactBatch calls f for the batches that reach the offset from or beyond. Unlike EachBatch, it
+// skips corrupt bytes and bad sectors, and continues with the batches after them. complete is false if
+// it has skipped any, or if the file is missing, so a caller that derives state from the batches knows
+// that it has missed some. An EIO that does not recur costs no batch. CRCs are checked only after the
+// scan of the headers has failed.
 func (s *Segment) EachIntactBatch(from int64, buf []byte, f func(*Segment, *Scanner) error) (complete bool, err error) {
 	lastPos := int64(-1) // of the last batch that f has taken
 	first, found, err := s.Locate(from, s.Size.Load())

@@ -14,8 +14,9 @@ func (s *Segment) CorrectLargest(timestamp, offset int64) int64 {
 	return s.LargestNear(MaxOffset, timestamp)
 }
 
-// LargestNear raises a timestamp to the largest of the batches from an offset's index entry up to
-// that offset. What is corrupt or unreadable shows nothing; the reads that need it report it.
+// LargestNear scans the batches from an offset's index entry up to that offset, and returns their
+// largest timestamp, or largest if that is greater. It ignores corrupt and unreadable batches, which the
+// reads that need them report.
 func (s *Segment) LargestNear(offset, largest int64) int64 {
 	start, err := s.floor(offset, Ordinary)
 	if err != nil {

@@ -64,6 +64,9 @@ func (f *EpochFilter) Finish() {
 	}
 }
 
+// EndBefore finds the batch that reaches offset, and returns the offset after the batch before it, or
+// the segment's base offset if it is the first. It returns offset itself if that segment has no such
+// batch or cannot be read.
 func EndBefore(segs []*Segment, offset int64) int64 {
 	s := segs[max(Floor(segs, offset), 0)]
 	at, ok, err := s.Locate(offset, s.Size.Load())

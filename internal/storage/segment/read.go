@@ -24,8 +24,8 @@ func (r *FileRef) Name() string { return r.File.Name() }
 // none (the in-memory one): use [Slice.ReadAt] then.
 func (r *FileRef) Fd() (fd uintptr, ok bool) { return r.File.Fd() }
 
-// ReadFailed reports the result of a read through the descriptor that returned less than
-// a slice has. If the file is at fault, the next [Log.Read] inspects it.
+// ReadFailed records the error of a read that returned fewer bytes than a slice has. EOF and EIO mean
+// that the file is at fault, so the next storage.Log.Read inspects it.
 func (r *FileRef) ReadFailed(err error) {
 	if err == io.EOF || errors.Is(err, syscall.EIO) {
 		r.Handle.Failed.Store(true)

@@ -55,7 +55,7 @@ func (s *Segment) skipOlder(ts, start, limit int64) (int64, error) {
 
 // JoinsNeighbors reports whether the batch at a position begins at the offset where the one before it ends,
 // and ends where the next begins. The segment has limit bytes, and its offsets end at end. before is the
-// position of the preceding batch, or 0. What cannot be read joins nothing.
+// position of the preceding batch, or 0. joins is false if a read fails.
 func (s *Segment) JoinsNeighbors(pos, limit, end int64) (before int64, joins bool) {
 	ref, err := s.File.Acquire()
 	if err != nil {
@@ -146,7 +146,8 @@ func (s *Segment) scanFrom(from, limit int64, buffers *BufferPool, f func(*Scann
 	}
 }
 
-// recordAt searches the records of a batch; errFound is success.
+// recordAt returns the first record of the current batch that has a timestamp of at least ts and an
+// offset of at least start. The error is errFound if there is one, and nil if there is none.
 func (s *Segment) recordAt(sc *Scanner, ts, start int64) (TimestampOffset, error) {
 	b, err := sc.Whole()
 	if err != nil {
@@ -233,8 +234,9 @@ type AbortedTxn struct {
 	FirstOffset int64
 }
 
-// LargestValidFrom returns the largest timestamp of the batches from an offset on, or -1. It
-// fails unless their checksums are valid.
+// LargestValidFrom returns the largest timestamp of the batches from an offset on, or -1. It verifies
+// the checksum only of a batch that would raise the result. It fails if such a checksum is wrong, or if
+// a corrupt header ends the scan early.
 func (s *Segment) LargestValidFrom(offset int64) (int64, error) {
 	window, scratch := ScanBuffers.Get(), ScanBuffers.Get()
 	defer ScanBuffers.Put(window)

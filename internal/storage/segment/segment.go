@@ -224,7 +224,7 @@ func (s *Segment) RebuildIndexes() error {
 // reader: Kafka's default of index.interval.bytes.
 const rebuildInterval = 4096
 
-// rebuildIndexesLocked rebuilds both indexes from the batches; offsets.check is held.
+// rebuildIndexesLocked rebuilds both indexes from the batches; Offsets.check is held.
 // The next flush writes the files.
 func (s *Segment) rebuildIndexesLocked() error {
 	ref, err := s.File.Acquire()
@@ -324,7 +324,7 @@ func (s *Segment) Largest(fsys vfs.FS) (int64, error) {
 }
 
 // MarkDeleted renames the segment's files to *.deleted, which loading removes, and
-// returns the new names. close must have been called.
+// returns the new names. Close must have been called.
 func (s *Segment) MarkDeleted(fsys vfs.FS) ([]string, error) {
 	var names []string
 	var errs []error

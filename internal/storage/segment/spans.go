@@ -135,8 +135,9 @@ func (x *spanList) FirstUnhashed() (i int, pos int64, span manifest.Span) {
 	return x.find(func(_ int, _ int64, span manifest.Span) bool { return !span.Hashed })
 }
 
-// SetHashed puts a hashed span in place of the first bytes of one that FirstUnhashed has returned. It does
-// nothing if that has been replaced since, or unless current, which it calls under the list's lock.
+// SetHashed replaces the first bytes of a span that FirstUnhashed has returned with a hashed span. The
+// rest remains a span without a hash. It does nothing if the span has been replaced since, or if current
+// returns false. It calls current under the list's lock.
 func (x *spanList) SetHashed(i int, unhashed, hashed manifest.Span, current func() bool) {
 	x.change(i, unhashed, func() {
 		if !current() {
@@ -174,7 +175,8 @@ func (s *Segment) CheckSpans(from, stop int64) error {
 	return nil
 }
 
-// firstUnchecked is find for a span that needs a check for the bytes [from, stop).
+// firstUnchecked returns the first span that overlaps the bytes [from, stop) and has a hash that no read
+// has checked, with its index and position. The index is -1 if there is none.
 func (x *spanList) firstUnchecked(from, stop int64) (i int, pos int64, span manifest.Span) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -193,8 +195,10 @@ func (x *spanList) checkLocked(i int) *spanCheck {
 	return &x.checked[i]
 }
 
-// NoteRead records a read of the bytes [from, stop), and reports whether VerifySpans has verified them all.
-// They are also fresh if it did so at the time since or later, and no read has got as far before.
+// NoteRead records a read of the bytes [from, stop), and reports whether VerifySpans has verified them
+// all. fresh means that, in addition, the verification is not older than since, and no earlier read of
+// those spans began at from or beyond. A span whose result came from a pass ahead counts as already
+// read.
 func (x *spanList) NoteRead(from, stop, since int64) (verified, fresh bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -244,7 +248,9 @@ func matchesSpan(file io.ReaderAt, pos int64, span manifest.Span) (bool, error) 
 	return found == span, nil
 }
 
-// beginsOtherwise reports whether the batch at a position is valid, and not the first of a span.
+// beginsOtherwise reports whether the batch at a position is valid, but has another CRC than the span
+// lists for its first batch. The file then holds other batches than the listed ones, rather than corrupt
+// ones. Only I/O errors are returned.
 func beginsOtherwise(file io.ReaderAt, pos, size int64, span manifest.Span) (bool, error) {
 	window := LookupBuffers.Get()
 	defer LookupBuffers.Put(window)
@@ -259,7 +265,8 @@ func beginsOtherwise(file io.ReaderAt, pos, size int64, span manifest.Span) (boo
 	return ok && err == nil, nil
 }
 
-// Foreign reports whether the file has the batches of another segment. Readers report errors.
+// Foreign reports whether the file has the batches of another segment, judging by its first batch. It
+// returns false if the file cannot be read, and leaves that error for reads to report.
 func (s *Segment) Foreign() bool {
 	spans := s.Spans.All()
 	if len(spans) == 0 || !spans[0].Hashed {
@@ -274,8 +281,10 @@ func (s *Segment) Foreign() bool {
 	return foreign
 }
 
-// TruncatedSpans returns the spans for the first size bytes, whose offsets end at end. If the span
-// that is cut does not match its hash, what remains of it does not either.
+// TruncatedSpans returns the spans for the first size bytes, whose offsets end at end. It hashes the
+// remainder of the span that is cut, or leaves it without a hash if it cannot be read. If the whole span
+// did not match its hash and no damage is known yet, the new hash is made wrong too, so that the
+// truncation hides no corruption.
 func (s *Segment) TruncatedSpans(size, end int64) manifest.Spans {
 	old := s.Spans.All()
 	spans := old.Resize(size, end)
@@ -321,15 +330,16 @@ func (s *Segment) Describe(end int64, buffer manifest.Spans) manifest.Segment {
 	return entry
 }
 
-// Expect gives a segment what its entry says it should hold.
+// Expect takes the spans, the state and the checksum of the transaction index from the segment's entry
+// in the manifest. Later checks compare the files with them.
 func (s *Segment) Expect(entry manifest.Segment) {
 	s.Spans.Set(entry.Spans)
 	s.State, s.imported, s.Txns.mu.listed = entry.State, len(entry.Spans) == 0, entry.Aborts
 	s.MissedByReplay.Store(entry.State == manifest.Damaged) // an earlier run may have saved the result
 }
 
-// ExpectOptional has the peers asked for the offsets between the end of the segment's batches and the
-// next segment, while the log loads.
+// ExpectOptional marks the offsets [end, next), between the segment's last batch and the next segment,
+// as possibly missing, so that a repair asks the peers for them. It is called while the log loads.
 func (s *Segment) ExpectOptional(end, next int64) {
 	s.Spans.Set(s.Spans.All().Resize(s.Size.Load(), end).Expect(next))
 	s.Suspect = true

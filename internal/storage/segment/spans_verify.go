@@ -29,7 +29,8 @@ type spanPass struct {
 	intact bool          // it was ahead of the reads, and has succeeded; guarded by spanList.mu
 }
 
-// usable reports whether a pass that has ended can stand for one over a span now.
+// usable reports whether the result of a pass ahead can replace a new pass: it has succeeded, it began
+// no earlier than since, and the span has not changed.
 func (p *spanPass) usable(span manifest.Span, since int64) bool {
 	return p.intact && p.at >= since && p.span == span
 }
@@ -48,8 +49,9 @@ type Verification struct {
 // replacement. A span that is corrupt would otherwise fail its readers one after another.
 const sharedWaits = 2
 
-// VerifySpans is CheckSpans, but verifies the batches in the same pass, so that the reads of a span
-// need not go through it once more.
+// VerifySpans checks the hashes that cover the bytes [from, stop), unless a read has done so. Unlike
+// CheckSpans, it verifies the batches in the same pass, so that the reads of a span need not go through
+// it once more.
 func (s *Segment) VerifySpans(from, stop int64, v Verification) error {
 	for s.Damage.Load() == nil { // an inspection has checked them all
 		i, pos, span := s.Spans.firstUnchecked(from, stop)

@@ -28,7 +28,7 @@ func (t *Tail) Begin() { t.Seq.Add(1) }
 
 func (t *Tail) Done() { t.Seq.Add(1) }
 
-// Put caches a batch's position; call it between begin and done.
+// Put caches a batch's position; call it between Begin and Done.
 func (t *Tail) Put(first, last, pos int64) {
 	n, ring := t.count.Load(), t.ring.Load()
 	size := smallRing
@@ -49,7 +49,8 @@ func (t *Tail) Put(first, last, pos int64) {
 // Reset clears the cached batches and sets the end, as one seqlock write.
 func (t *Tail) Reset(base, size, end int64) { t.Replace(base, size, end, func() {}) }
 
-// Replace is reset for a log whose segments change with it.
+// Replace clears the cached batches and sets the end. It calls segments within the same seqlock write,
+// so that readers see the log's segments and its tail change together.
 func (t *Tail) Replace(base, size, end int64, segments func()) {
 	t.Begin()
 	segments()
@@ -68,6 +69,8 @@ type TailView struct {
 	Pos, next, BoundPos int64
 }
 
+// Find sets the positions in v for offset and bound from the cached batches. The caller has set v.End
+// and v.Size, and must discard the result if Seq has changed meanwhile.
 func (t *Tail) Find(v *TailView, offset, bound int64) {
 	v.Pos, v.next, v.BoundPos = -1, -1, -1
 	if bound >= v.End {

@@ -114,7 +114,8 @@ func (x *TxnIndex) Merge(more []txnindex.Entry, exact func(txnindex.Entry) bool)
 	}
 }
 
-// Has reports whether the transaction that ended at last is in the index.
+// Has reports whether the index has an entry that ends at or after the offset last. Entries are added in
+// order, so a replay takes that to mean that the abort at last is already indexed.
 func (x *TxnIndex) Has(last int64) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -186,8 +187,8 @@ func (x *TxnIndex) Flush(fsync func(vfs.File) error) (made bool, err error) {
 	return saved <= 0, nil
 }
 
-// HasChecksum reports whether an index file begins with the entries that a checksum covers. The
-// absence of the file otherwise means that a segment has no aborts.
+// HasChecksum reports whether the content of an index file begins with the entries that a checksum
+// covers. Without this check, a lost file would look like a segment that has no aborts.
 func HasChecksum(data []byte, sum manifest.Checksum) bool {
 	n := sum.Entries * txnindex.EntrySize
 	return n <= len(data) && crc32.Checksum(data[:n], Castagnoli) == sum.CRC
@@ -216,7 +217,8 @@ func (x *TxnIndex) Unlisted() bool {
 	return x.mu.loaded && x.mu.saved >= 0 && (x.mu.saved != x.mu.listed.Entries || x.mu.sum != x.mu.listed && x.mu.lost)
 }
 
-// WasLost reports whether the file was missing or corrupt, although it had entries.
+// WasLost reports whether Replace has set rebuilt entries, because the file was missing, was corrupt or
+// disagreed with the log.
 func (x *TxnIndex) WasLost() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -240,7 +242,8 @@ func (x *TxnIndex) Visit(f func([]txnindex.Entry)) {
 // HoleMarkers are the offsets of the markers that have filled a hole, by producer id.
 type HoleMarkers map[int64][]int64
 
-// Separate makes each entry begin after the earlier markers of its producer.
+// Separate makes each entry begin after the earlier markers of its producer. An entry that began before
+// such a marker would hide the records of an earlier transaction.
 func (x *TxnIndex) Separate(markers HoleMarkers) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -275,7 +278,7 @@ func (x *TxnIndex) Agrees(data []byte) bool {
 	return x.mu.saved >= 0 && bytes.Equal(data, txnindex.Append(nil, x.mu.all[:x.mu.saved]))
 }
 
-// MarkUnsaved has the next flush rewrite the file, and reports whether none was due.
+// MarkUnsaved makes the next Flush rewrite the file. It returns false if a rewrite was already due.
 func (x *TxnIndex) MarkUnsaved() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()

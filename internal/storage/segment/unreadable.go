@@ -12,7 +12,7 @@ import (
 const (
 	SectorSize = 4096
 	// A failing read can take seconds. After preciseFailures of them the rest of a request
-	// is given up at once, and after maxFailures the disk is.
+	// is given up at once, and after maxFailures the reader returns EIO.
 	preciseFailures = 64
 	maxFailures     = 256
 )
@@ -20,8 +20,8 @@ const (
 // SectorReader reads a file with zeros in place of its unreadable byte ranges.
 type SectorReader struct {
 	File       io.ReaderAt
-	Unreadable []Extent // only pos and limit are set
-	Discover   bool     // add to unreadable instead of returning EIO
+	Unreadable []Extent // only Pos and Limit are set
+	Discover   bool     // add to Unreadable instead of returning EIO
 }
 
 func (r *SectorReader) ReadAt(p []byte, off int64) (n int, err error) {

@@ -141,7 +141,9 @@ func (v *Verifier) read(sc *Scanner, checkCRC bool, scratch []byte) (finding, er
 // mayStartAt reports whether the next intact batch can have a base offset. Compaction leaves gaps.
 func (v *Verifier) mayStartAt(offset int64) bool { return v.floor <= offset && offset < v.End }
 
-// order decides on the previous batch, and returns the one that is undecided now.
+// order compares the offsets of two consecutive batches, and accepts or drops the previous one. It
+// returns the current one, which now waits for its own successor, or the zero candidate if it drops
+// that.
 func (v *Verifier) order(previous, current *candidate) (candidate, error) {
 	overlap := v.overlap
 	v.overlap = 0

@@ -36,7 +36,8 @@ func (v *Verifier) Whole(spans manifest.Spans) ([]Extent, error) {
 	return v.holes(fileSize, listedSize), nil
 }
 
-// runAndHash runs over the whole file, and returns each span as its intact batches make it up.
+// runAndHash verifies the whole file, and computes each span again from the intact batches in its byte
+// range, for comparison with the listed one.
 func (v *Verifier) runAndHash(spans manifest.Spans) (manifest.Spans, error) {
 	found := make(manifest.Spans, len(spans))
 	current := -1
