@@ -41,7 +41,9 @@ type clusterAccess struct {
 	allowsEveryone bool // allow.everyone.if.no.acl.found
 }
 
-// compareAccess compares the ACLs of a topic in a snapshot, and its Denies of today, with those of a name today.
+// compareAccess reports how a topic that is restored as name would be more open than its original. It compares
+// today's ACLs on name with the original's ACLs in the snapshot last, and with today's Denies on the original's
+// name.
 func compareAccess(last *snapshot, original string, today clusterAccess, name string) (AccessChange, error) {
 	before, err := aclsOn(original, last.ACLs)
 	if err != nil {
@@ -106,8 +108,8 @@ func aclsOn(topic string, znodes map[string][]byte) (found []acl.Binding, err er
 	return found, nil
 }
 
-// notImplied returns those ACLs with a permission whose effect none of the others has. Patterns do not
-// matter, since each list is for one topic.
+// notImplied returns the entries of acls that have the given permission and that no entry of others implies.
+// Resource patterns are ignored, since each list already applies to one topic.
 func notImplied(permission acl.Permission, acls, others []acl.Binding) (found []acl.Binding) {
 	for _, b := range acls {
 		e := b.Entry

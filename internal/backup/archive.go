@@ -52,7 +52,8 @@ type archive struct {
 
 func (s *Settings) storeOf(name string) bucket.Store { return bucket.Sub(s.Store, name+"/") }
 
-// open derives the key, with the backup's unique name as the salt.
+// open returns the archive of the named backup without contacting the store. It derives the encryption key from the
+// secret, with the backup's unique name as the salt.
 func (s *Settings) open(name string) (*archive, error) {
 	key, err := pbkdf2.Key(sha256.New, s.Secret, []byte(name), cmp.Or(s.KeyIterations, keyIterations), keyBytes)
 	if err != nil {
@@ -147,12 +148,14 @@ func (a *archive) newest(ctx context.Context, all []listed) (*snapshot, error) {
 	return nil, errNoSnapshot
 }
 
-// at is newest among the snapshots that began no later than a time, unless that is zero.
+// at returns the newest intact snapshot whose round began no later than limit. A zero limit selects the newest of
+// all.
 func (a *archive) at(ctx context.Context, all []listed, limit time.Time) (*snapshot, error) {
 	return a.search(ctx, all, limit, func(s *snapshot) time.Time { return s.Time })
 }
 
-// search is at for any time that does not fall from one snapshot to the next.
+// search returns the newest intact snapshot whose timeOf is no later than limit, or the newest of all if limit is
+// zero. It is a binary search, so timeOf must not decrease from one snapshot to the next.
 func (a *archive) search(ctx context.Context, all []listed, limit time.Time,
 	timeOf func(*snapshot) time.Time) (found *snapshot, err error) {
 	if limit.IsZero() {

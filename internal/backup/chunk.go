@@ -36,7 +36,8 @@ func (k chunk) sameRun(other chunk) bool {
 	return k.run == other.run && k.partitionID() == other.partitionID()
 }
 
-// compare orders chunks by run, and within a run as extents prefers them.
+// compare orders chunks by partition, run and first offset. Among chunks that begin at the same offset, the one from
+// the later snapshot comes first, and then the longer one, because logCopy.extents uses the first that fits.
 func (k chunk) compare(other chunk) int {
 	if k.topicID != other.topicID {
 		return strings.Compare(k.topicID, other.topicID)
@@ -59,7 +60,7 @@ func (k chunk) key() string {
 		partitionPrefix(k.topicID, k.partition), k.run, k.first, k.end, k.seq, k.crc)
 }
 
-// parseChunk returns false for the key of another object.
+// parseChunk decodes the key of a chunk. It returns false for any other key.
 func parseChunk(key string) (chunk, bool) {
 	path := strings.Split(key, "/")
 	if len(path) != 5 {
@@ -106,7 +107,8 @@ func (k stored) read(ctx context.Context, store bucket.Store) ([]byte, error) {
 	return k.readInto(ctx, store, nil)
 }
 
-// readInto uses the memory of buffer if that is large enough.
+// readInto downloads the chunk, into buffer if that is large enough. If the checksum does not match, it returns
+// errCorrupt together with the bytes.
 func (k stored) readInto(ctx context.Context, store bucket.Store, buffer []byte) (data []byte, err error) {
 	length := int64(bucket.ToEnd)
 	if k.pack != nil {
@@ -150,9 +152,9 @@ func sortChunks(chunks []stored) {
 	slices.SortFunc(chunks, func(a, b stored) int { return a.compare(b.chunk) })
 }
 
-// eachPartition calls visit with the sorted chunks of one partition after the other, so that the listing
-// below a prefix is never in memory. It ignores other objects. A store that does not list a directory's
-// objects together makes it visit a partition several times, with a part each.
+// eachPartition lists the chunks below prefix and calls visit with the sorted chunks of each partition, so that the
+// whole listing is never in memory. It ignores other objects. If the store does not list a directory's objects
+// together, visit is called several times for a partition, each time with some of its chunks.
 func eachPartition(ctx context.Context, store bucket.Store, prefix string, visit func([]stored) error) error {
 	var chunks []stored
 	flush := func() error {

@@ -84,7 +84,9 @@ func (s *Service) BeforeDeletion(ctx context.Context, topics []string) {
 	s.o.Logger.Warn("deleting without a fresh backup, which may lack the newest records", "topics", topics, "err", err)
 }
 
-// serveDeletion gives the cause of a failed wait as its error, which brokers of every release log.
+// serveDeletion makes a deletion wait for the backup, and reports whether its records were copied. In each interval,
+// the first deletionRounds deletions get a round, as many again only wait in catchUp, and the rest do not wait. The
+// cause of a failed wait is returned as the error, because brokers of every release log that.
 func (s *Service) serveDeletion(ctx context.Context, q deletionRequest) (whole bool, err error) {
 	if !s.o.IsController() {
 		return false, wire.NotController
@@ -108,7 +110,8 @@ func (s *Service) serveDeletion(ctx context.Context, q deletionRequest) (whole b
 	return err == nil, err
 }
 
-// countDeletion returns an error if the latest round wrote no snapshot.
+// countDeletion counts a deletion against the current interval's limit, and returns the new count. It also returns
+// an error if the latest round wrote no snapshot, so that the deletion does not wait for a failing backup.
 func (s *Service) countDeletion() (deletionLimit, error) {
 	now := s.o.now()
 	s.mu.Lock()
@@ -156,7 +159,7 @@ func (s *Service) catchUp(ctx context.Context, limit deletionLimit) error {
 	return nil
 }
 
-// awaitCut is awaitTopics for all topics.
+// awaitCut asks for a new cut of all topics, and returns nil if it is complete within commandWait.
 func (s *Service) awaitCut(ctx context.Context) error {
 	response, err := s.serveNow(ctx, time.Time{})
 	switch {

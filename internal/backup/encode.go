@@ -80,7 +80,8 @@ func (e *encoding) marshal(value any) []byte {
 	return data
 }
 
-// addUnclosed adds an object that has some field, without its closing brace.
+// addUnclosed appends the JSON of an object without its closing brace, so that more fields can follow after a comma.
+// The object must therefore encode at least one field.
 func (e *encoding) addUnclosed(object any) {
 	data := e.marshal(object)
 	e.text = append(e.text, data[:len(data)-1]...)
@@ -104,8 +105,8 @@ func (e *encoding) addTopic(id string, t topic) {
 	e.add("}")
 }
 
-// blockLength ends a block by the group and partition of its last offset, so that a new group shifts
-// no other block.
+// blockLength returns how many offsets form the next block. A hash of group and partition decides where a block
+// ends, rather than a fixed count, so a new group does not shift the other blocks, and they can be reused.
 func blockLength(offsets []groupOffset) int {
 	for i := range offsets {
 		o := &offsets[i]
@@ -141,7 +142,7 @@ func (e *encoding) blockText(id blockID, offsets []groupOffset) []byte {
 	return list[:len(list)-1]
 }
 
-// flush makes a member of the text so far.
+// flush compresses the buffered text into a gzip member.
 func (e *encoding) flush() {
 	if len(e.text) > 0 {
 		e.members = append(e.members, e.compress(e.text)...)

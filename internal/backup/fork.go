@@ -27,7 +27,8 @@ var (
 	errNumberTaken = errors.New("another controller has begun a snapshot")
 )
 
-// withAnnouncement returns the znode once s, which builds on parent, has been given its number.
+// withAnnouncement returns the backup's znode with s announced as the successor of parent. It returns errNumberTaken
+// if that number or a higher one has already been announced.
 func withAnnouncement(own znode.Backup, parent, s *snapshot) (znode.Backup, error) {
 	if s.Seq <= own.Seq {
 		return own, errNumberTaken
@@ -57,7 +58,8 @@ func firstUnchecked(own znode.Backup) int64 {
 	return own.Base
 }
 
-// wasAnnounced reports whether a snapshot is this cluster's.
+// wasAnnounced reports whether the znode shows that this cluster wrote a snapshot. Snapshots below firstUnchecked
+// count as announced, whoever wrote them.
 func wasAnnounced(own znode.Backup, s *snapshot) bool {
 	isLatest := s.Seq == own.Seq && slices.Contains(own.Writers, s.Writer)
 	return isLatest || s.Seq < firstUnchecked(own) || s.Seq <= own.Announced[s.Writer]
@@ -138,7 +140,8 @@ func (a *archive) readHead(ctx context.Context, seq int64) ([]byte, error) {
 	return io.ReadAll(body)
 }
 
-// checkAnnounced gives up the backup's name unless this cluster announced the newest snapshot.
+// checkAnnounced returns errForked unless this cluster announced the newest snapshot. In that case it also deletes
+// the backup's znode, so that the next round begins a backup under a new name.
 func (t *term) checkAnnounced(ctx context.Context, newest *snapshot) error {
 	own, version, err := t.readZnode(ctx)
 	if err != nil || wasAnnounced(own, newest) {
@@ -150,7 +153,8 @@ func (t *term) checkAnnounced(ctx context.Context, newest *snapshot) error {
 	return errors.Join(errForked, t.o.ZooKeeper.Delete(ctx, znode.BackupPath, version))
 }
 
-// sweepOwn sweeps, but deletes only if a fresh listing shows no snapshot that this cluster did not announce.
+// sweepOwn runs a sweep. The sweep may delete and merge only if the clock is trusted and a fresh listing shows no
+// snapshot from another copy of this cluster. Otherwise it only checks the objects.
 func (s *Service) sweepOwn(ctx context.Context, a *archive, last *snapshot, again *rereader) sweepResult {
 	err := s.checkSoleWriter(ctx, a)
 	r := a.sweep(ctx, last, s.retention, err == nil && s.o.TrustsClock(time.Now()), again)
@@ -186,8 +190,9 @@ func (a *archive) checkAllAnnounced(ctx context.Context, all []listed, own znode
 	return nil
 }
 
-// isContinued is false for a snapshot whose write arrived after its successor had been built on an
-// earlier one. It does not say what later snapshots need (invariant 2), so nothing may expire by it.
+// isContinued reports whether later snapshots build on s, or s is the newest intact one. They do not if the write of
+// s arrived after its successor had been built on an earlier snapshot. Then s does not show what later snapshots
+// need (invariant 2), and must not decide what expires.
 func (a *archive) isContinued(ctx context.Context, all []listed, s *snapshot) (bool, error) {
 	for _, l := range all {
 		if l.seq <= s.Seq {

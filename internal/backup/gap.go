@@ -45,7 +45,8 @@ func gapsPath(link string, tp wire.TopicPartition) string {
 	return znode.RestoreGaps + "/" + link + "/" + tp.String()
 }
 
-// gapBatches returns the batches of a gap from the one that holds an offset.
+// gapBatches builds the batches that fill a gap: an abort marker for each open transaction, and then an empty batch
+// up to the gap's end. Markers below offset are left out.
 func gapBatches(g znode.Gap, offset int64) (set []byte) {
 	next := g.First
 	for _, open := range g.Aborted[:min(int64(len(g.Aborted)), g.End-g.First)] { // final markers abort any others
@@ -80,7 +81,8 @@ func (s *source) loadGaps(ctx context.Context, tp wire.TopicPartition) ([]znode.
 	return znode.DecodeGaps(data)
 }
 
-// maySkip reads the restore's znode, because the operator can ask for it after the link was created.
+// maySkip reports whether the restore has --skip-bad-objects, and returns false if that cannot be read. It reads the
+// restore's znode each time, because the operator can add the option after the link was created.
 func (s *source) maySkip(ctx context.Context) bool {
 	if s.link == "" {
 		return false
@@ -147,8 +149,8 @@ func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, of
 	return gapBatches(gap, offset), nil
 }
 
-// planGap returns the gap that begins at a bad object. It takes in following batches only while it
-// has fewer offsets than markers.
+// planGap returns the gap that replaces the bad object at first. Each open transaction needs one offset for its
+// abort marker, so a gap that is too short is extended over the following batches.
 func (l *layout) planGap(ctx context.Context, first int64, open []znode.OpenTransaction) (znode.Gap, error) {
 	gap := znode.Gap{First: first, End: l.objectEnd(first), Aborted: open}
 	for gap.End-gap.First < int64(len(open)) && gap.End < l.end {
@@ -165,7 +167,8 @@ func (l *layout) planGap(ctx context.Context, first int64, open []znode.OpenTran
 	return gap, nil
 }
 
-// objectEnd returns the end of the object that holds an offset, or of the offsets that have none.
+// objectEnd returns the end of the extent that holds offset. If none does, it returns where the next extent begins.
+// The result is at most l.end.
 func (l *layout) objectEnd(offset int64) int64 {
 	for _, e := range l.extents {
 		if e.first > offset {
@@ -222,7 +225,8 @@ func (r *restorer) describeGaps(ctx context.Context, link string) (problems []st
 		"and a compacted topic may hold stale keys"), nil
 }
 
-// forgetGaps removes those of an earlier restore with the same link.
+// forgetGaps deletes the gaps that an earlier restore stored under the same link name. Otherwise the new restore
+// would skip those offsets too.
 func (r *restorer) forgetGaps(ctx context.Context, link string) error {
 	stored, err := glob(ctx, r.o.ZooKeeper, znode.RestoreGaps+"/"+link+"/*")
 	for at := range stored {

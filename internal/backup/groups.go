@@ -41,8 +41,8 @@ func (r *round) readGroups(ctx context.Context) map[string][]groupOffset {
 	return read.offsets
 }
 
-// joinOffsets returns a topic's offsets: those of consumer groups, and then the others. The list can
-// be very long, so it returns the previous one if that is equal.
+// joinOffsets returns a topic's consumer group offsets, followed by others. The list can be very long, so if nothing
+// has changed, it returns previous instead of allocating a copy.
 func joinOffsets(ofConsumers cut.TopicOffsets, others, previous []groupOffset) []groupOffset {
 	each := func(visit func(groupOffset)) {
 		for _, list := range ofConsumers {
@@ -77,7 +77,7 @@ type groupReading struct {
 	listErr  error // some coordinator did not list its groups
 }
 
-// anyZooKeeperGroup stands for all of them in groupReading.stale. No znode has this name.
+// anyZooKeeperGroup stands for all ZooKeeper groups in groupReading.stale. No znode has this name.
 var anyZooKeeperGroup = group{"/consumers", zooKeeperGroup}
 
 func (g *groupReading) fail(which group, err error) {
@@ -173,7 +173,9 @@ func (r *round) listGroups(ctx context.Context) (groups map[group]bool, failed m
 	return groups, failed
 }
 
-// readGroup asks the group's coordinator, unless that is among the brokers that have failed, to which it adds.
+// readGroup fetches a group's offsets from its coordinator, by topic name. It does not ask a broker that is in
+// failed. If the request fails before its context ends, it adds the coordinator to failed, so that later groups skip
+// that broker.
 func (r *round) readGroup(ctx context.Context, g group, failed map[int32]error) (map[string][]groupOffset, error) {
 	response, err := r.o.Send(ctx, r.o.BrokerID, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: g.Name})
 	if err != nil {

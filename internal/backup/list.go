@@ -50,7 +50,8 @@ type candidate struct {
 	err      error
 }
 
-// find returns at least one candidate.
+// find returns a candidate for each backup that matches the selection, or an error if none does. A backup whose
+// snapshot cannot be selected is still returned, with the cause in its err.
 func (s *Settings) find(ctx context.Context, selection Selection) (found []candidate, err error) {
 	names, err := s.Store.Children(ctx, "")
 	if err != nil {

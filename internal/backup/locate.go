@@ -110,7 +110,8 @@ func (l *locator) refresh(ctx context.Context) error {
 	return nil
 }
 
-// addIndexes reads the indexes of packs at once, and adds them in order.
+// addIndexes reads the indexes of packs concurrently, and adds their chunks in the order of packs. A pack that is
+// corrupt, denied or gone causes no error. The caller holds l.lock.
 func (l *locator) addIndexes(ctx context.Context, packs []*pack) error {
 	indexes := make([][]stored, len(packs))
 	errs := make([]error, len(packs))

@@ -19,7 +19,8 @@ const (
 	sweepRequests = 8
 )
 
-// join returns the fewest chunks of up to about mergedBytes that have all batches of sorted chunks.
+// join concatenates sorted chunks that continue one another, and drops the batches that overlapping chunks repeat.
+// It begins a new chunk at a gap, at another run, and once a chunk has grown beyond mergedBytes.
 func join(parts []loaded) (joined []loaded) {
 	for _, p := range parts {
 		n := len(joined)

@@ -40,7 +40,7 @@ func glob(ctx context.Context, zk *zookeeper.Client, patterns ...string) (map[st
 	return found, err
 }
 
-// globReadable is glob, but passes the znodes that cannot be read, and returns their errors by path.
+// globReadable is like glob, but skips the znodes that cannot be read, and returns their errors by path.
 func globReadable(ctx context.Context, zk *zookeeper.Client,
 	patterns ...string) (found map[string][]byte, unreadable map[string]error, err error) {
 	unreadable = map[string]error{}
@@ -79,7 +79,8 @@ func globReadable(ctx context.Context, zk *zookeeper.Client,
 	return found, unreadable, err
 }
 
-// readMetadata fills in all of the next snapshot but the new records. offsets are by topic name.
+// readMetadata fills the next snapshot with the configs, ACLs, mirror links and topics. offsets has the group
+// offsets by topic name.
 func (r *round) readMetadata(ctx context.Context, offsets map[string][]groupOffset) (err error) {
 	zk := r.o.ZooKeeper
 	if err := zk.Barrier(ctx); err != nil {

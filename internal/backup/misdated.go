@@ -30,7 +30,7 @@ type dated struct {
 	misdated bool
 }
 
-// delay returns how much later the store's time is.
+// delay returns how much later the store dates the snapshot than its controller did.
 func (d dated) delay() time.Duration { return d.modified.Sub(d.time) }
 
 func (d dated) agreesWithStore() bool { return d.delay().Abs() < clockStep }
@@ -42,8 +42,9 @@ func namesTime(limit, own time.Time) bool {
 	return limit.Equal(own) || limit.Equal(own.Truncate(time.Millisecond))
 }
 
-// takenBy is at for an operator's time. It fails if the result may be a misdated snapshot, unless the time is
-// that snapshot's own.
+// takenBy returns the newest snapshot up to a time that an operator has given. Unlike at, it checks for wrong
+// clocks, and fails if the right choice may be a misdated snapshot. The operator can still select such a snapshot by
+// its exact time.
 func (a *archive) takenBy(ctx context.Context, all []listed, limit time.Time) (*snapshot, error) {
 	found, err := a.at(ctx, all, limit)
 	if limit.IsZero() || err != nil && !errors.Is(err, errNoSnapshot) {
@@ -89,8 +90,9 @@ func namedIn(history []dated, limit time.Time) int64 {
 	return 0
 }
 
-// findNamed looks for a snapshot with exactly this time among those that are out of order, which a search passes over.
-// That reads whole histories, so it is only for a time with milliseconds that no search has found.
+// findNamed gives each candidate the snapshot whose time is exactly limit, if there is one. A binary search can miss
+// a snapshot that is out of order, so this reads whole histories. It therefore runs only if limit has milliseconds,
+// as printed times do, and no candidate matches it yet.
 func findNamed(ctx context.Context, found []candidate, limit time.Time) {
 	looksPrinted := limit.Nanosecond() != 0 && limit.Equal(limit.Truncate(time.Millisecond))
 	isNamed := func(c candidate) bool { return c.snapshot != nil && namesTime(limit, c.snapshot.Time) }
@@ -119,8 +121,9 @@ func findNamed(ctx context.Context, found []candidate, limit time.Time) {
 	}
 }
 
-// isDoubtful reports whether a wrong clock may have misled the search that found a snapshot, or
-// nil. A search that ends between two snapshots with right times has the right result.
+// isDoubtful reports whether a wrong clock may have misled a search. found is the search's result, and may be nil. A
+// search that ends between two correctly dated snapshots is right, so only those two, the first and the last are
+// read.
 func (a *archive) isDoubtful(ctx context.Context, all []listed, found *snapshot) (bool, error) {
 	if len(all) == 0 {
 		return false, nil
@@ -145,7 +148,8 @@ func (a *archive) isDoubtful(ctx context.Context, all []listed, found *snapshot)
 	return false, nil
 }
 
-// readTimes leaves out the snapshots that are corrupt or have expired.
+// readTimes reads the snapshots concurrently and returns their times, in the order of all. It leaves out those that
+// are corrupt or have expired.
 func (a *archive) readTimes(ctx context.Context, all []listed) ([]dated, error) {
 	times := make([]dated, len(all))
 	errs := make([]error, datingReads)

@@ -23,8 +23,8 @@ const missingText = "the backup is missing from "
 
 var missingRemedy = problem.Remedy{Text: "Give every broker the same store, mounted and readable. If the backup is gone, then " + startOver + "."}
 
-// missingProblems looks at a directory at once. A request to a bucket costs money, so there it
-// relies on the latest round.
+// missingProblems returns a problem if the store lacks the cluster's backup. A directory is checked on each call. A
+// request to a bucket costs money, so for a bucket it relies on the problems of the latest round.
 func (s *Service) missingProblems(ctx context.Context) []problem.Problem {
 	if s.o.Settings == nil {
 		return nil
@@ -45,7 +45,8 @@ func (s *Service) missingProblems(ctx context.Context) []problem.Problem {
 	return nil
 }
 
-// directoryLacksBackup uses ZooKeeper only until it has found the mark, and when that is gone.
+// directoryLacksBackup reports whether the backup's mark cannot be verified in the directory. It caches the backup's
+// name, and reads ZooKeeper again only if the check under that name fails.
 func (s *Service) directoryLacksBackup(ctx context.Context) bool {
 	unmarked := func(name string) bool {
 		// A directory that is gone or unreadable is no better than an empty one.

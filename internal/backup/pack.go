@@ -43,7 +43,7 @@ func (p *pack) formatKey(random string) string {
 		packsPrefix, p.seq, p.time.Unix(), p.merged, random, p.indexSize, p.indexCRC)
 }
 
-// parsePack returns nil for the key of another object.
+// parsePack decodes the key of a pack. It returns nil for any other key.
 func parsePack(key string) *pack {
 	p := &pack{key: key}
 	var seconds int64
@@ -57,7 +57,8 @@ func parsePack(key string) *pack {
 	return p
 }
 
-// listPacks returns the packs, oldest first. There are few, since each sweep merges them.
+// listPacks returns the packs, oldest first. Each sweep merges them, which keeps the list small enough to hold in
+// memory.
 func listPacks(ctx context.Context, store bucket.Store) (packs []*pack, err error) {
 	for object, err := range store.List(ctx, packsPrefix) {
 		if err != nil {
@@ -119,7 +120,7 @@ func (p *pack) readIndex(ctx context.Context, store bucket.Store) (chunks []stor
 	return chunks, nil
 }
 
-// readRange appends to buffer. It returns fewer bytes if the object has been truncated.
+// readRange appends a byte range of an object to buffer. It returns fewer bytes if the object has been truncated.
 func readRange(ctx context.Context, store bucket.Store, key string, offset, length int64, buffer []byte) ([]byte, error) {
 	body, _, err := store.Get(ctx, key, offset, length)
 	if err != nil {

@@ -21,7 +21,7 @@ type span struct {
 	End   int64 `json:"end"`
 }
 
-// point returns the snapshot itself if it was taken without cuts.
+// point returns the snapshot's restore point. A snapshot that was taken without cuts is its own point.
 func (s *snapshot) point() point {
 	if s.Point != nil {
 		return *s.Point
@@ -84,9 +84,10 @@ func (s *snapshot) hasRecordsBeyond(earlier *snapshot) bool {
 	return false
 }
 
-// safeOffsets returns offsets that skip nothing, for a topic whose current ones are in no complete
-// cut: the records that the groups wrote before those commits may be missing. A group keeps its
-// previous offset, and one that has none gets the previous log start. previous may be nil.
+// safeOffsets returns group offsets that skip no work, for a topic whose current offsets are in no complete cut. The
+// current ones are unsafe, because records that a group wrote before its commit may be missing from the backup. So a
+// group keeps its previous offset, or gets the previous log start if it had none, unless its current offset is
+// lower. previous may be nil.
 func (t *topic) safeOffsets(previous *topic) (safe []groupOffset) {
 	type key struct {
 		group
@@ -110,8 +111,8 @@ func (t *topic) safeOffsets(previous *topic) (safe []groupOffset) {
 	return safe
 }
 
-// earlierStart returns a partition's log start offset in the previous snapshot, or else in this one. A new group
-// may have read, and then purged, the records between the two.
+// earlierStart returns the lower of a partition's log start offsets in the previous snapshot and in this one. A new
+// group may have read, and then purged, the records between the two.
 func (t *topic) earlierStart(previous *topic, index int) int64 {
 	if index < 0 || index >= len(t.Partitions) {
 		return 0

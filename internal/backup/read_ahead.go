@@ -16,8 +16,8 @@ const (
 	minDownloadCost = 2 << 20
 )
 
-// ReadAhead is the memory that a broker's restores share for chunks that they will need. Each reader has
-// one chunk beyond it, so none waits for another.
+// ReadAhead is the memory budget that a broker's restores share for downloading chunks early. Each reader may hold
+// one chunk outside the budget, so no reader waits for another.
 type ReadAhead struct{ free atomic.Int64 }
 
 // NewReadAhead returns the budget of a broker with this memory limit.
@@ -27,7 +27,7 @@ func NewReadAhead(memoryLimit int64) *ReadAhead {
 	return a
 }
 
-// take reports whether the bytes were free. a may be nil.
+// take reserves bytes of the budget without waiting, and reports whether they were free. A nil budget has none.
 func (a *ReadAhead) take(bytes int64) bool {
 	if a == nil {
 		return false
@@ -111,7 +111,8 @@ func (l *layout) fetch(ctx context.Context, extent int) ([]byte, error) {
 	return readPooled(ctx, l.archive.store, l.extents[extent].chunk)
 }
 
-// dropDownloads ends those of the extents before one. l may be nil.
+// dropDownloads cancels the downloads of the extents with an index below before, and waits until their budget is
+// free. l may be nil.
 func (l *layout) dropDownloads(before int) {
 	if l == nil {
 		return
@@ -138,7 +139,7 @@ func readPooled(ctx context.Context, store bucket.Store, k stored) ([]byte, erro
 	return k.readInto(ctx, store, buffer)
 }
 
-// recycle takes a chunk that nothing reads any more.
+// recycle returns a chunk's buffer to the pool, unless it is small. The caller must not use data afterwards.
 func recycle(data []byte) {
 	if cap(data) >= minPooledBytes {
 		chunkBuffers.Put(&data)

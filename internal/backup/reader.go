@@ -149,8 +149,8 @@ func (l *layout) extentAt(offset int64) int {
 	return sort.Search(len(l.extents), func(i int) bool { return l.extents[i].end > offset })
 }
 
-// read returns batches from the one that holds an offset, which is within the layout. They may be a part of
-// chunk, which the caller may recycle after them.
+// read returns batches beginning with the one that holds offset, which must be within the layout. batches may share
+// memory with chunk, so the caller may recycle chunk only when it has finished with them.
 func (l *layout) read(ctx context.Context, offset int64) (batches, chunk []byte, err error) {
 	for _, gap := range l.gaps {
 		if gap.First <= offset && offset < gap.End {

@@ -24,8 +24,9 @@ type replacedObjects struct {
 	list       string // the key of the list in the store
 }
 
-// deleteAfterGrace follows a sweep that succeeded, and must end before the next begins. That one deletes
-// what is left, or reports why it cannot.
+// deleteAfterGrace waits for the grace period and then deletes the objects that a successful sweep has replaced. It
+// must return before the next sweep begins. It ignores errors, because that sweep deletes what is left or reports
+// why it cannot.
 func (s *Service) deleteAfterGrace(ctx context.Context, a *archive) {
 	if len(a.replaced.keys) == 0 {
 		return
@@ -38,7 +39,9 @@ func (s *Service) deleteAfterGrace(ctx context.Context, a *archive) {
 	}
 }
 
-// deleteReplaced does nothing during the grace period, and keeps the keys that it could not delete.
+// deleteReplaced deletes the sources of merges once their grace period is over, and keeps the keys that it could not
+// delete for the next call. If the last merge result is missing from the store, it forgets the sources without
+// deleting them.
 func (a *archive) deleteReplaced(ctx context.Context) error {
 	keys := a.replaced.keys
 	if len(keys) == 0 || time.Since(a.replaced.since) < a.grace {

@@ -24,7 +24,7 @@ type place struct {
 	Offset    int64  `json:"offset"`
 }
 
-// before follows the order in which stores list partitions.
+// before reports whether p precedes q, with partitions in the order in which stores list them.
 func (p place) before(q place) bool {
 	if p.TopicID == "" || q.TopicID == "" {
 		return q.TopicID != ""
@@ -47,7 +47,8 @@ type rereader struct {
 	failed []extent
 }
 
-// newRereader begins with an hour's budget. What an earlier controller had left is unknown.
+// newRereader returns a rereader that resumes at next. It starts with an hour's budget, because the credit that an
+// earlier controller had left is unknown.
 func newRereader(bytesPerDay int64, next place, now time.Time) *rereader {
 	return &rereader{
 		bytesPerDay: bytesPerDay, creditedAt: now.Add(-time.Hour), next: next,
@@ -62,7 +63,8 @@ func (r *rereader) beginSweep(now time.Time) {
 	r.stopped = false
 }
 
-// endSweep follows a sweep that has offered all partitions.
+// endSweep is called after a sweep has visited all partitions. If the credit did not run out, the pass is complete:
+// the next starts from the beginning, and corrupt chunks that this pass did not find again are forgotten.
 func (r *rereader) endSweep() {
 	if !r.stopped {
 		r.next = place{}
@@ -71,8 +73,9 @@ func (r *rereader) endSweep() {
 	}
 }
 
-// check reads on in a partition, and reports whether records that the log still has are corrupt.
-// Partitions must be offered in order.
+// check rereads a partition's chunks from r.next until the credit is spent. It reports whether a corrupt chunk holds
+// records that the log still has, so that they can be copied again. Other corrupt chunks go into r.lost. Partitions
+// must be checked in listing order.
 func (r *rereader) check(ctx context.Context, store bucket.Store, t *topic, extents []extent) (corrupt bool, err error) {
 	for _, e := range extents {
 		k := e.chunk
@@ -112,7 +115,8 @@ func (r *rereader) noteFailed(e extent) {
 	}
 }
 
-// retryFailed returns an error while a chunk that could not be read still cannot.
+// retryFailed rereads the chunks whose reads have failed, and returns the error of the first that is still
+// unreadable.
 func (r *rereader) retryFailed(ctx context.Context, store bucket.Store) error {
 	for len(r.failed) > 0 {
 		if _, err := r.failed[0].chunk.read(ctx, store); errors.As(err, &readError{}) {
@@ -123,7 +127,8 @@ func (r *rereader) retryFailed(ctx context.Context, store bucket.Store) error {
 	return nil
 }
 
-// handover returns where another controller should go on, so that it finds what cannot be read.
+// handover returns where the next controller should resume rereading. That is the first unreadable chunk, if there
+// is one, so that the next controller finds the problem too.
 func (r *rereader) handover() place {
 	if len(r.failed) == 0 {
 		return r.next

@@ -26,7 +26,9 @@ var _ = command.Define[RestoreRequest](command.Spec{
 // LinkName returns the name of the link that does the restore.
 func (q *RestoreRequest) LinkName() string { return q.link().Link.Name }
 
-// serveAccess fails if the restore would fail to start, so that nobody is asked about such a restore.
+// serveAccess reports how a restored topic would be more open than its original. It first checks the name and
+// chooses the snapshot as the restore does, so that the operator is not asked to confirm a restore that those steps
+// would reject.
 func (r *restorer) serveAccess(ctx context.Context, q RestoreRequest) (AccessChange, error) {
 	if !r.o.IsController() {
 		return AccessChange{}, wire.NotController

@@ -35,8 +35,8 @@ func (t *topic) uploads() bool {
 	return config.Tiered(t.Configs) && !strings.EqualFold(strings.TrimSpace(t.Configs["remote.log.copy.disable"]), "true")
 }
 
-// planTiering has tiered topics tiered from their first record, if this cluster can do that. If not, the
-// restore goes on without: a backup must outlive the remote store, and a drill needs none.
+// planTiering sets plan.Tiered if tiered topics can be tiered here from their first record. Otherwise it adds a
+// warning, and the restore uses local disks: a backup must outlive the remote store, and a drill needs none.
 func (r *restorer) planTiering(ctx context.Context, plan *znode.Restore, s *snapshot) {
 	c := selectContents(s, *plan)
 	var names []string
@@ -62,8 +62,9 @@ func (r *restorer) planTiering(ctx context.Context, plan *znode.Restore, s *snap
 		fmt.Sprintf("local disks must hold all records of the tiered topics (%s), because they cannot be tiered now: %s", topics, cause))
 }
 
-// topicConfigs returns the overrides of a restored topic, and those that wait for the operator.
-// Restored records are old, so retention would remove them before anybody has looked.
+// topicConfigs returns the overrides with which a restored topic is created, and those that are paused until the
+// operator resumes them. Restored records are old, so retention would remove them before anybody has checked them.
+// An empty paused value means that resuming deletes the override.
 func (d Destination) topicConfigs(c *contents, t *topic) (configs, paused map[string]string) {
 	pins := c.pins
 	if pins == nil {
@@ -97,8 +98,8 @@ func (d Destination) topicConfigs(c *contents, t *topic) (configs, paused map[st
 	return configs, paused
 }
 
-// configWarnings names the overrides that restored topics have in addition to their originals', or lack.
-// here is what the pins were planned by.
+// configWarnings names the overrides that restored topics gain or lose compared with their originals. here has the
+// brokers' defaults from which c.pins was computed.
 func (r *restorer) configWarnings(c *contents, here brokerDefaults) (warnings []string) {
 	const (
 		added   = "these topics get the override %s=%s, %s, so changing the default does not affect them"

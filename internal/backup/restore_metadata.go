@@ -72,7 +72,8 @@ func (r *restorer) addEntity(ctx context.Context, at string, saved map[string]st
 	return store.UpdateConfig(ctx, entity, merge)
 }
 
-// addACLs writes the znode itself, so that the ACLs are kept even without an authorizer.
+// addACLs adds the saved ACLs of a resource to its current ones, and notifies the brokers. It writes the znode
+// directly, so that the ACLs are kept even without an authorizer.
 func (r *restorer) addACLs(ctx context.Context, at string, saved []byte) error {
 	resource, err := znode.ParseACLPath(at)
 	if err != nil {
@@ -101,7 +102,8 @@ func (r *restorer) addACLs(ctx context.Context, at string, saved []byte) error {
 	return err
 }
 
-// activeGroups returns the restored groups that have members, as far as the brokers respond.
+// activeGroups returns the sorted names of the restored groups that have members here. It skips brokers that do not
+// respond.
 func (r *restorer) activeGroups(ctx context.Context, c *contents) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, commandWait)
 	defer cancel()

@@ -14,7 +14,8 @@ import (
 // advances groups to them only where those results still exist: in the cluster that wrote the snapshot, and only if the
 // operator does not go back in time (invariant 16).
 
-// contentsFor is selectContents with the group offsets that suit this cluster.
+// contentsFor returns the part of a snapshot that a plan restores. A single topic gets its newer group offsets in
+// full only if this cluster wrote the snapshot and the plan selects neither a cut nor a time.
 func (d Destination) contentsFor(ctx context.Context, s *snapshot, plan znode.Restore) (*contents, error) {
 	c := selectContents(s, plan)
 	t := c.Topics[plan.TopicID]
@@ -48,7 +49,8 @@ func (d Destination) wroteSnapshot(ctx context.Context, name string, s *snapshot
 	return err == nil && own.Name == name && wasAnnounced(own, s), nil
 }
 
-// withLowerOffsets returns a view in which a topic's newer offsets add and rewind groups, but advance none.
+// withLowerOffsets returns a view of the snapshot in which a topic's NewerOffsets are applied only where they skip
+// no work: they can add, remove or rewind a group, but never advance one. It does not change s.
 func (s *snapshot) withLowerOffsets(id string) *snapshot {
 	if s.Topics[id] == nil || s.Topics[id].NewerOffsets == nil {
 		return s

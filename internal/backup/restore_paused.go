@@ -34,7 +34,7 @@ func (r *restorer) savePaused(ctx context.Context, c *contents) error {
 	return nil
 }
 
-// countPaused returns how many restored topics wait for ResumeCommand, as far as ZooKeeper says in time.
+// countPaused returns how many restored topics wait for ResumeCommand, or 0 if ZooKeeper does not respond in time.
 func (o *Options) countPaused(ctx context.Context) (n int) {
 	ctx, cancel := context.WithTimeout(ctx, commandWait/2)
 	defer cancel()
@@ -47,7 +47,8 @@ func (o *Options) countPaused(ctx context.Context) (n int) {
 	return n
 }
 
-// restored is false for a topic that has been deleted, or created again, since its restore.
+// restored reports whether a restore or another link has finished copying a topic. It is false if the topic has
+// since been deleted, or created again.
 func (o *Options) restored(topic string) bool {
 	_, ends := o.Mirrors.Copied(topic)
 	return ends != nil && o.Metadata.Topic(topic) != nil
@@ -166,6 +167,7 @@ func (r *restorer) resume(ctx context.Context, name string, keep bool) (map[stri
 	return overrides, nil
 }
 
+// stillPaused returns the paused configs that the operator has not overridden since the restore.
 func stillPaused(paused, current map[string]string) (retention, tiering map[string]string) {
 	retention, tiering = map[string]string{}, map[string]string{}
 	for key, value := range paused {
@@ -192,7 +194,8 @@ func unpause(configs map[string]string, data []byte) error {
 	return err
 }
 
-// alter goes through the API, which validates the configs and prepares tiering.
+// alter sets a topic's configs, and deletes those with an empty value. It uses IncrementalAlterConfigs, which
+// validates the configs and prepares tiering.
 func (r *restorer) alter(ctx context.Context, name string, configs map[string]string) error {
 	if len(configs) == 0 {
 		return nil

@@ -47,8 +47,9 @@ func (a *archive) pointAt(ctx context.Context, all []listed, limit time.Time, se
 	return s, err
 }
 
-// findPoint sets the candidate's point. A cut that took several rounds can outlast all snapshots that
-// are as old as itself, and then stands in for the selected one.
+// findPoint sets c.point to the newest restore point up to limit. A cut that took several rounds is completed by a
+// later snapshot, so it can remain after all snapshots up to limit have expired. The point then becomes c.snapshot
+// too.
 func (c *candidate) findPoint(ctx context.Context, limit time.Time) {
 	if c.err != nil && !errors.Is(c.err, errNoSnapshot) {
 		return
@@ -119,8 +120,9 @@ func (c *candidate) choosePoint(ctx context.Context, q *RestoreRequest, plan *zn
 	return chosen, nil
 }
 
-// checkPoint leaves the choice to the operator if there is no point, or if it lacks much that the
-// backup has. An explicit time is such a choice.
+// checkPoint returns an error with the operator's choices if there is no point, or if the point is more than
+// backup.max.lag.ms older than newest and lacks some of its records. With an explicit time, the operator has already
+// chosen, so an old point is accepted.
 func checkPoint(point, newest *snapshot, explicit bool) error {
 	const latest = "takes the newest records of each partition; transactions may be torn, and work repeated or skipped"
 	switch {
@@ -219,7 +221,7 @@ func (c *contents) overtaken(yield func(string, wire.TopicPartition) bool) {
 	}
 }
 
-// inexactGroups returns why some groups do not go on where the original's were, by name.
+// inexactGroups returns, by group name, why a group may not resume at the offsets that it had in the original.
 func (c *contents) inexactGroups(active []string) map[string]string {
 	reasons := map[string]string{}
 	for name := range c.overtaken {
@@ -261,7 +263,7 @@ func (s *snapshot) hasPartialCopies() bool {
 	return false
 }
 
-// appendNamed adds a warning about some things, if there are any.
+// appendNamed appends the warning "text: names", unless names is empty. It sorts names in place.
 func appendNamed(warnings []string, text string, names []string) []string {
 	if len(names) == 0 {
 		return warnings
@@ -275,7 +277,8 @@ func appendNamed(warnings []string, text string, names []string) []string {
 	return append(warnings, text+": "+list)
 }
 
-// restored returns the snapshot by which a backup is judged and described.
+// restored returns the snapshot that decides whether a backup suits a request: the point for a whole cluster, if
+// there is one, and otherwise the selected snapshot.
 func (c *candidate) restored(q *RestoreRequest) *snapshot {
 	if q.Topic != "" {
 		return c.snapshot

@@ -14,7 +14,8 @@ import (
 // startPatience ends the reservations of a restore that failed before it created its link, and was not repeated.
 const startPatience = 5 * time.Minute
 
-// Reservations keep clients from creating the topics of a restore, which lets them in before it creates those.
+// Reservations keep clients from creating the topics of a restore. A restore brings back users and ACLs before
+// it creates its topics, so clients can connect in between.
 //
 // They are read without a barrier: a restore writes them before the ACLs and users, so a broker that
 // has let such a client in sees them too.
@@ -23,7 +24,8 @@ type Reservations struct {
 	Mirrors   *mirror.Service
 }
 
-// MayReserve returns false only if no name is reserved.
+// MayReserve reports whether a restore may have reserved any topic name. It returns true if ZooKeeper cannot be
+// read.
 func (r Reservations) MayReserve(ctx context.Context) bool {
 	_, planned, err := r.ZooKeeper.Exists(ctx, znode.PausedTopics)
 	return planned || err != nil

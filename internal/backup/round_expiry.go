@@ -42,20 +42,22 @@ func (s *snapshot) retentionOf(t *topic) retentionLimits {
 	return retentionLimits{limit("retention.ms"), limit("retention.bytes")}
 }
 
-// mayExpire is the controller's judgment of a task.
+// mayExpire reports whether retention may delete a partition's uncopied records within an interval. It runs on the
+// controller, and uses the topic's limits and the leader's warning from an earlier round.
 func (r *round) mayExpire(t *task, limits retentionLimits) bool {
 	age := r.next.Time.Sub(t.state.CompleteAt)
 	return r.expiring[t.id()] || limits.threaten(age, float64(t.backlog()), r.interval())
 }
 
-// splitExpiring keeps the order of the tasks.
+// splitExpiring separates the tasks whose records may expire from the others, and keeps the order within each.
 func splitExpiring(tasks []*task) (expiring, others []*task) {
 	expiring = slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return !t.expiring })
 	others = slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return t.expiring })
 	return expiring, others
 }
 
-// mayExpire is the leader's judgment, by the chunk that it has just read.
+// mayExpire reports whether retention may delete the log's uncopied records within an interval. It runs on the
+// leader, and estimates their age and size from the chunk that it has just read.
 func (u *upload) mayExpire(now time.Time, interval time.Duration) bool {
 	c := u.log.Config()
 	batches := record.Split(u.chunk.data)

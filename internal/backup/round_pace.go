@@ -30,9 +30,9 @@ type roundPace struct {
 	hurried  atomic.Bool // an upload has failed, a disk is filling, or a paced partition may expire
 }
 
-// paceDeadline returns when the last upload should have started, for the cut of a round that began at a time.
-// pointBegan is that time for the last complete cut, or zero. A backup that is older than its schedule has that much
-// less time, so more than an interval of backup.max.lag.ms remains for failures.
+// paceDeadline returns when the last upload for a cut should have started. began is the start of the round that took
+// the cut, and pointBegan is the same for the last complete cut, or zero. A cut that was taken late gets that much
+// less time, so that more than an interval of backup.max.lag.ms remains for failures.
 func paceDeadline(began, pointBegan time.Time, interval time.Duration) time.Time {
 	scheduled := pointBegan.Add(interval)
 	if began.Before(scheduled) {
@@ -41,7 +41,8 @@ func paceDeadline(began, pointBegan time.Time, interval time.Duration) time.Time
 	return scheduled.Add(min(spread.Window(interval), maxPacedTime))
 }
 
-// planPace follows beginCut. Without a cut, the round has no target from which to know its backlog.
+// planPace sets how long the round spreads its uploads, and must run after beginCut. A round for deletions is not
+// paced. Neither is one without a cut, which has no target from which to estimate its backlog.
 func (r *round) planPace() {
 	if r.pending != nil && !r.isForDeletions() {
 		r.pace.deadline = paceDeadline(r.cutBegan, r.pointBegan, r.interval())
@@ -75,7 +76,8 @@ func (p *partition) copiedEnd() int64 {
 	return p.Copy.End
 }
 
-// backlog estimates the bytes that the task has yet to upload. An error only makes the starts less even.
+// backlog estimates the bytes that the task has yet to upload, from its remaining offsets. For the pacer, a wrong
+// estimate only makes the starts less even. round.mayExpire also compares it with retention.bytes.
 func (t *task) backlog() int64 {
 	const most = 1 << 50 // the offsets of a compacted log can be far more than its records
 	offsets := max(t.request.Target-t.state.copiedEnd(), 0)
@@ -97,7 +99,8 @@ func (t *task) awaitStart(ctx context.Context) uploadRequest {
 	return request
 }
 
-// measure learns from a response, before that is applied.
+// measure records a request's duration, its bytes per offset and any warning of expiry. It must run before apply,
+// because it compares the response with the task's previous state.
 func (t *task) measure(response uploadResponse, took time.Duration) {
 	t.took = took
 	t.uploaded = t.uploaded || response.Bytes > 0

@@ -32,7 +32,8 @@ type queue struct {
 	fast     atomic.Int64 // counts the responses that have asked for another worker
 }
 
-// uploadFrom does the tasks of one leader: the quiet partitions together, then those that may expire, and then the others.
+// uploadFrom runs the tasks of one leader, those with the oldest copies first. It begins by packing the quiet
+// partitions. While the round is paced, the partitions that may expire then go before the others, without pacing.
 func (r *round) uploadFrom(ctx context.Context, leader int32, tasks []*task) {
 	slices.SortStableFunc(tasks, func(a, b *task) int { return a.state.CompleteAt.Compare(b.state.CompleteAt) })
 	tasks = r.packTasks(ctx, leader, tasks)
@@ -46,7 +47,8 @@ func (r *round) uploadFrom(ctx context.Context, leader int32, tasks []*task) {
 	r.runQueue(ctx, leader, tasks, r.pace.deadline)
 }
 
-// runQueue spreads the tasks' requests until a time, which may have passed.
+// runQueue sends the tasks' requests to a leader, and returns when its workers have ended. It spreads the requests
+// until pacedUntil, and does not delay them if that time has passed.
 func (r *round) runQueue(ctx context.Context, leader int32, tasks []*task, pacedUntil time.Time) {
 	q := &queue{leader: leader, tasks: make(chan *task, len(tasks))}
 	q.deadline = time.Now().Add(min(r.interval(), maxUploadTime))

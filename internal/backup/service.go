@@ -60,7 +60,7 @@ var ErrDisabled = errors.New("no backup is configured. Add these properties to t
 	"  " + secretProperty + "=SECRET  (" + secretAdvice + ")\n" +
 	"For a bucket, set backup.storage.s3.bucket.name or backup.storage.azure.container.name in place of the directory")
 
-// Options are the arguments of [New]. All but Settings and Now are required.
+// Options are the arguments of [New]. All but Settings, ReadAhead and Now are required.
 type Options struct {
 	Destination
 	ClusterID string
@@ -179,7 +179,7 @@ type term struct {
 	swept   sweepResult   // of the latest sweep
 	pending *pendingCut   // nil unless a cut is being copied
 	backoff time.Duration // after the latest round, if it completed no cut because of a failure
-	// groupsFailing has, by name, since when a group has been all that cuts could not read.
+	// groupsFailing has, by name, since when each group has been unreadable while cuts could otherwise be taken.
 	groupsFailing map[string]time.Time
 	sweepsFailing time.Time // since when; zero after a sweep that succeeded
 
@@ -192,6 +192,7 @@ type term struct {
 	copiedForDeletion map[string]bool
 }
 
+// lead runs rounds and sweeps until ctx ends or this broker's term as the controller does.
 func (s *Service) lead(ctx context.Context) {
 	var sweeper sync.WaitGroup
 	defer sweeper.Wait()

@@ -130,7 +130,8 @@ type run struct {
 
 func (c *logCopy) begun() bool { return !c.Began.IsZero() }
 
-// clip limits the runs to a range. It leaves the old slice to the snapshots that share it.
+// clip limits the runs to the offsets [first, end). It builds a new slice, because earlier snapshots share the old
+// one.
 func (c *logCopy) clip(first, end int64) {
 	var kept []run
 	for _, r := range c.Runs {

@@ -88,8 +88,8 @@ func (s *Status) describe(last *snapshot) {
 	s.countPurges(last)
 }
 
-// countPurges keeps what it has counted before, since a snapshot without a cut may have read a group's
-// offsets before the latest purge.
+// countPurges sets Purged, the missed records that Kafka Streams had already processed. It keeps each partition's
+// earlier count, since a snapshot without a cut may have read a group's offsets before the latest purge.
 func (s *Status) countPurges(last *snapshot) {
 	earlier := s.purges
 	s.purges = map[partitionID]int64{}

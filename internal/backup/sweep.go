@@ -46,7 +46,8 @@ type sweep struct {
 	lastResult string // see replacedObjects
 
 	packs, corruptPacks []*pack
-	// packed has the offsets that packs hold, with neighboring chunks as one. They cannot be read.
+	// packed has the offsets that packs hold, with neighboring chunks joined into one entry. The entries serve only
+	// to find missing offsets: their sizes and checksums do not cover the joined range.
 	packed map[partitionID][]stored
 	listed map[partitionID]bool // the partitions that have an object of their own
 }
@@ -98,7 +99,7 @@ func (a *archive) sweep(ctx context.Context, last *snapshot, retention time.Dura
 	return s.sweepResult
 }
 
-// note keeps the first error.
+// note records the sweep's first error, and separately its first readError. err may be nil.
 func (s *sweep) note(err error) {
 	s.err = cmp.Or(s.err, err)
 	if errors.As(err, &readError{}) {
@@ -148,7 +149,8 @@ func (a *archive) expireSnapshots(ctx context.Context, last *snapshot,
 	return oldest, point, nil
 }
 
-// sweepChunks lists all topics at once, since stores charge for each listing.
+// sweepChunks checks, expires and merges the chunks of every partition. It lists all topics in one listing, since
+// stores charge for each. Partitions that the listing lacks are still checked for missing offsets.
 func (s *sweep) sweepChunks(ctx context.Context) error {
 	err := eachPartition(ctx, s.store, topicsPrefix, func(chunks []stored) error { return s.sweepPartition(ctx, chunks) })
 	if err != nil {
@@ -188,7 +190,7 @@ func (s *sweep) sweepPartition(ctx context.Context, chunks []stored) error {
 	return nil
 }
 
-// currentCopy returns nil unless the partition is in the last snapshot, and was not deleted.
+// currentCopy returns a partition's copy in the last snapshot, or nil if it is absent or its topic was deleted.
 func (s *sweep) currentCopy(id partitionID) *logCopy {
 	t := s.last.Topics[id.topicID]
 	if t == nil || t.deleted() || id.index >= len(t.Partitions) {
@@ -197,7 +199,8 @@ func (s *sweep) currentCopy(id partitionID) *logCopy {
 	return &t.Partitions[id.index].Copy
 }
 
-// copyAgain has the copy of a partition replaced, which must have a currentCopy.
+// copyAgain marks a partition's copy as incomplete, so that a later round replaces it. Its currentCopy must not be
+// nil.
 func (s *sweep) copyAgain(id partitionID) {
 	s.incomplete[partitionPrefix(id.topicID, int32(id.index))] = s.currentCopy(id).Began
 }
@@ -235,7 +238,8 @@ func (s *sweep) expired(k chunk) bool {
 	return s.point == nil || current == nil || !s.point.Topics[k.topicID].needs(k)
 }
 
-// mergeChunks merges the small chunks of a partition's copy. A failure leaves the rest of the sweep alone.
+// mergeChunks merges the small chunks of a partition's copy. If one is corrupt, the partition is copied again. A
+// failure of the store ends the merging of chunks for this sweep, but checks and expiry continue.
 func (s *sweep) mergeChunks(ctx context.Context, id partitionID, chunks []stored) {
 	c := s.currentCopy(id)
 	if c == nil || c.Stale {

@@ -75,8 +75,9 @@ func (s *sweep) readPacks(ctx context.Context) error {
 	return nil
 }
 
-// expirePacks empties the packs once the oldest has reached an age, or has outlived its snapshot
-// because a clock was wrong.
+// expirePacks moves the chunks of all packs into objects of their own, where they can expire. It does so once any
+// pack has reached maxAge, or has outlived its snapshot because a clock was wrong. It also deletes corrupt packs
+// that have expired.
 func (s *sweep) expirePacks(ctx context.Context, maxAge time.Duration) error {
 	expired := func(p *pack) bool { return s.oldest != nil && p.seq <= s.oldest.Seq }
 	for _, p := range s.corruptPacks {
@@ -93,8 +94,8 @@ func (s *sweep) expirePacks(ctx context.Context, maxAge time.Duration) error {
 	return s.repack(ctx, s.packs, true)
 }
 
-// repack joins the chunks of sorted packs, writes them to merged packs or to objects of their own, and
-// notes the packs as replaced. It passes those whose index is corrupt.
+// repack joins the chunks of sorted packs, writes them again with move, and notes the packs as replaced. It skips
+// packs whose index is corrupt.
 func (s *sweep) repack(ctx context.Context, packs []*pack, unpack bool) error {
 	for len(packs) > 0 {
 		var read []*pack
@@ -130,7 +131,8 @@ func (s *sweep) repack(ctx context.Context, packs []*pack, unpack bool) error {
 	return nil
 }
 
-// move writes sorted, packed chunks again.
+// move joins sorted chunks from packs and writes them to the new pack to. Large and corrupt chunks become objects of
+// their own instead, as do all chunks if unpack is set.
 func (s *sweep) move(ctx context.Context, chunks []stored, to pack, unpack bool) error {
 	parts, err := loadPacked(ctx, s.store, chunks)
 	if err != nil {

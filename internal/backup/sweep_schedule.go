@@ -27,7 +27,8 @@ func newSweepSchedule(interval, retention time.Duration) *sweepSchedule {
 // grace returns how long the sources of a merge stay.
 func (s *sweepSchedule) grace() time.Duration { return s.period / gracesPerSweep }
 
-// noteEnd backs off from sweeps that fail, since the store charges for their listings too.
+// noteEnd schedules the next sweep: a period after a success, and at once after a first failure. Further failures
+// back off, since the store charges for their listings too.
 func (s *sweepSchedule) noteEnd(now time.Time, err error) {
 	if err == nil {
 		s.due = now.Add(s.period)

@@ -157,10 +157,12 @@ func (s *Service) newUpload(ctx context.Context, r uploadRequest, p *replica.Par
 	return u, nil
 }
 
-// replacing reports whether the request is for State.Next.
+// replacing reports whether the request extends State.Next, the replacement copy. It does if the current copy is
+// stale, or is already complete for the request's time.
 func (u *upload) replacing() bool { return u.State.Copy.Stale || u.State.CompleteAt.Equal(u.Time) }
 
-// resumeCut sets the offset at which the copy starts, unless the cut is void.
+// resumeCut sets u.from, the copy's start offset for the cut. It returns an error if the log can no longer supply
+// its part of the cut.
 func (u *upload) resumeCut(epoch int32) (err error) {
 	state := cut.Log{Epoch: epoch, Start: u.start, Kept: u.start}
 	if u.hold != nil {
@@ -278,8 +280,9 @@ func (u *upload) extend(ctx context.Context, c *logCopy) (done bool, err error) 
 	return c.End >= max(u.Target, after.Cleaned), nil
 }
 
-// reconcile cuts from a copy what the log has lost, as in an unclean election or the
-// power loss of a sole replica. Earlier snapshots keep those records.
+// reconcile truncates a copy to what the log still has, as after an unclean election or the power loss of a sole
+// replica. Earlier snapshots keep the lost records. It returns errDiverged if the copy cannot be continued
+// (invariant 3).
 func (u *upload) reconcile(ctx context.Context, c *logCopy) error {
 	hasRecords := c.End > max(c.Start, u.start)
 	if hasRecords && c.LastEpoch >= 0 {

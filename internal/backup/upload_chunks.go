@@ -20,7 +20,8 @@ const (
 	maxSlotTime = time.Minute
 )
 
-// concurrentUploads resolves backup.concurrent.uploads.
+// concurrentUploads returns backup.concurrent.uploads if that is positive, and otherwise a default by cores and
+// memory. The default is at least minDefaultUploads, even if that exceeds the share of memory.
 func concurrentUploads(configured, cores int, memoryLimit int64) int {
 	if configured > 0 {
 		return configured
@@ -55,7 +56,8 @@ type chunkWriter struct {
 	writing sync.WaitGroup
 }
 
-// start takes over a chunk's memory and its slot. A failure cancels the whole request.
+// start stores a chunk in the background, and takes ownership of its buffer and its slot. It checks the store's mark
+// before the first chunk. A failure cancels the whole request.
 func (w *chunkWriter) start(ctx context.Context, k *loaded, release func()) {
 	if w.verify != nil {
 		if err := w.verify(); err != nil {
@@ -78,7 +80,8 @@ func (w *chunkWriter) start(ctx context.Context, k *loaded, release func()) {
 	})
 }
 
-// serveUpload reports a partition's own problem in its state, and the store's as an error.
+// serveUpload uploads the next chunks of a partition that this broker leads, and responds once all are stored. A
+// problem of the partition is reported in the response's state, and a failure of the store as an error.
 func (s *Service) serveUpload(ctx context.Context, r uploadRequest) (uploadResponse, error) {
 	if s.o.Settings == nil {
 		return uploadResponse{}, ErrDisabled
@@ -138,7 +141,8 @@ func (s *Service) readChunks(ctx context.Context, r uploadRequest, w *chunkWrite
 	return response
 }
 
-// readChunk is Service.upload into a reused buffer, with a failure as part of the response.
+// readChunk reads a partition's next chunk, if any, into a pooled buffer. After a failure, the response has the
+// request's state, with the cause in Void or State.Problem.
 func (s *Service) readChunk(ctx context.Context, r uploadRequest) (uploadResponse, *loaded) {
 	buffer := chunkBuffers.Get().(*[]byte)
 	response, k, err := s.upload(ctx, r, *buffer)

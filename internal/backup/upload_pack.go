@@ -23,7 +23,8 @@ const (
 	packRequestBytes = command.MaxRequest - 4<<10
 )
 
-// packRequest asks a leader for one pack, with those partitions that a small chunk completes.
+// packRequest asks a leader to write one pack, for those of the partitions whose new records fit into one small
+// chunk.
 type packRequest struct {
 	Backup     string
 	Seq        int64

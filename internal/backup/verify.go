@@ -147,7 +147,8 @@ func (v *verifier) run(ctx context.Context, c *candidate, limit time.Time) error
 	return context.Cause(ctx)
 }
 
-// inexactness returns the warnings of a Verification. point may be nil.
+// inexactness returns a warning if a restore of the cluster would not be exact, or would lack much newer records.
+// point may be nil.
 func inexactness(point, selected *snapshot) []string {
 	switch {
 	case slices.Contains(selected.Restoring, wholeCluster):
@@ -188,8 +189,9 @@ func (v *verifier) checkPartition(ctx context.Context, topicID string, where Bad
 	return nil
 }
 
-// checkExtents reads the extents of a copy that starts at an offset, and goes on after one that is gone. readUpTo
-// has the end of the extent as which each chunk has been read. A cut can end within a chunk, which is then read again.
+// checkExtents verifies the extents of a copy whose log starts at start. If an object is gone, it checks the rest
+// and then returns that error. readUpTo records up to which offset each chunk was checked, so that the same extent
+// is not read twice. A cut can end within a chunk, which is then read again.
 func (v *verifier) checkExtents(
 	ctx context.Context, where BadObject, extents []extent, start int64, readUpTo map[chunk]int64,
 ) (gone error) {
@@ -265,7 +267,7 @@ func holes(extents []extent, start, end int64) (missing []span) {
 	return missing
 }
 
-// note counts an object. bad is nil if it is intact.
+// note counts an intact object if bad is nil. Otherwise it adds bad to the result, unless it is already there.
 func (v *verifier) note(bytes int, bad *BadObject) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
