@@ -5,7 +5,7 @@ import (
 	"barnabas/internal/storage"
 )
 
-// openTransactions returns those that finalMarkers would abort.
+// openTransactions returns the transactions that are open in a partition, which finalMarkers would abort.
 func openTransactions(p replica.Mirror, producers []storage.ProducerInfo) (open []Transaction) {
 	for _, producer := range producers {
 		if producer.TxnStart >= 0 {
@@ -16,7 +16,8 @@ func openTransactions(p replica.Mirror, producers []storage.ProducerInfo) (open 
 	return open
 }
 
-// AbortedIn joins the lists of topics.
+// AbortedIn returns the aborted transactions of all the topics as one list, which is incomplete if any
+// topic's list is.
 func AbortedIn(topics []TopicStatus) Aborted {
 	all := Aborted{Transactions: []Transaction{}}
 	for _, t := range topics {

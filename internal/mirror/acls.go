@@ -105,7 +105,8 @@ func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, 
 	slices.Sort(scope.Mirrored)
 	decided := plan.DecideACLs(link, there, here, scope)
 
-	// The question follows the reading of the ACLs. Only a topic that outlasts it is the one that they were meant for.
+	// The source is asked for the originals after its ACLs were read. Only if an original still exists
+	// by then were those ACLs meant for it.
 	copies, deleted := r.affectedCopies(ctx, current, decided)
 	orphans, failure := r.findOrphans(ctx, current, copies)
 	if len(orphans)+len(deleted) > 0 {
@@ -130,8 +131,9 @@ func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, 
 	return nil
 }
 
-// affectedCopies returns the sorted copies whose ACLs a plan would change, and apart from them those
-// that were deleted here and have left only their znodes.
+// affectedCopies returns the topics from the link's source cluster whose ACLs a plan would change. It lists
+// those that were deleted here, and have left only their znodes, in deleted, and the others in copies. Both
+// lists are sorted.
 func (r *runner) affectedCopies(ctx context.Context, current *state.Tree, decided plan.ACLPlan) (copies, deleted []string) {
 	if len(decided.Add)+len(decided.Remove) == 0 {
 		return nil, nil
@@ -178,7 +180,9 @@ func (s *Service) isDeletedHere(ctx context.Context, name string, t state.TopicN
 	return count == 0 && err == nil
 }
 
-// storeACLs records what the link owns after a plan that was made for before.
+// storeACLs records in the link's znode which ACLs the link owns, and which were revoked here. before is the
+// link for which the plan was made. If the revocations have changed since, the plan is out of date, and
+// storeACLs fails.
 func (r *runner) storeACLs(ctx context.Context, before state.LinkNode, decided plan.ACLPlan) error {
 	return r.s.store.update(ctx, func(next *state.Tree) error {
 		link, err := r.current(next)
@@ -196,9 +200,10 @@ func (r *runner) storeACLs(ctx context.Context, before state.LinkNode, decided p
 	})
 }
 
-// applyACLs changes this cluster's ACLs, which are here, in an order in which no state allows what neither
-// the old nor the new one does. After a failure, which may precede the call, it takes only the steps that
-// grant no access (invariant 15). It returns the first failure.
+// applyACLs carries out a plan on this cluster, whose present ACLs are in here. It adds Denies, adds Allows,
+// removes Allows and removes Denies, in that order, so that no intermediate state allows what neither the old
+// nor the new one does. After a failure, including one that the caller passes in, it takes only the steps
+// that grant no access (invariant 15). It returns the first failure.
 func (s *Service) applyACLs(ctx context.Context, decided plan.ACLPlan, here plan.ACLs, failure error) error {
 	const allow, deny = kmsg.ACLPermissionTypeAllow, kmsg.ACLPermissionTypeDeny
 	failure = cmp.Or(failure, s.createACLs(ctx, only(decided.Add, deny)))

@@ -53,7 +53,8 @@ func (f *streak) resource() problem.Resource {
 	return problem.Topic(f.topic)
 }
 
-// Problems is a problem.Source. Those of each link are in its status.
+// Problems reports that the controller has failed for backgroundPatience to take cuts, or to truncate or
+// finish topics. It is a problem.Source. The problems of each link are in that link's status.
 func (s *Service) Problems(context.Context) (list []problem.Problem, _ error) {
 	remedy := problem.Remedy{Text: "Remove the cause. The controller keeps trying."}
 	if f := cmp.Or(s.cut.Load(), &takenCut{}).failures; f.lasts() {

@@ -40,7 +40,9 @@ func (r *readings) expire() {
 	r.localAt = time.Time{}
 }
 
-// compareClusters ends a sync. topics are all that the source has listed.
+// compareClusters reads what is due from both clusters, and puts their differences into f.omissions. It
+// follows the copying steps of a sync, and does nothing if the source is not a cluster. topics are all that
+// the source has listed.
 func (r *runner) compareClusters(ctx context.Context, source Source, topics map[string]SourceTopic, f *findings) {
 	cluster, live := source.(Cluster)
 	if !live {
@@ -104,7 +106,8 @@ func (s *Service) compareAtFailover(ctx context.Context, name string, f *finding
 	f.compared = true
 }
 
-// storeOmissions stores the list for a failover at which the source cannot be asked.
+// storeOmissions stores an abridged f.omissions in the link's znode, so that a failover can report the
+// differences when the source cannot be asked.
 func (r *runner) storeOmissions(ctx context.Context, f *findings) error {
 	stored := state.Abridge(f.omissions)
 	before := r.s.state().Links[r.link.Name]
@@ -120,7 +123,8 @@ func (r *runner) storeOmissions(ctx context.Context, f *findings) error {
 	})
 }
 
-// readStarts returns the log start offsets of the partitions for which both are known.
+// readStarts returns each partition's log start offset here and at the source. It leaves a partition out
+// unless both are known.
 func readStarts(ctx context.Context, source Cluster, f *findings) map[wire.TopicPartition]compare.Starts {
 	starts := map[wire.TopicPartition]compare.Starts{}
 	for tp, earlier := range f.read.source.Starts {
@@ -169,7 +173,8 @@ func (s *Service) localTopics() map[string]compare.LocalTopic {
 	return topics
 }
 
-// readLocal reads this cluster's configs and offsets.
+// readLocal reads this cluster's topic and group configs into here. It reads the groups' offsets only if the
+// link may have set records aside, because the comparison needs them only then.
 func (s *Service) readLocal(ctx context.Context, link state.LinkNode, here *compare.Local) {
 	// A node that hangs should delay the recovery point by one timeout, and not by one for each reading.
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)

@@ -40,7 +40,8 @@ type worker struct {
 	done     chan struct{}
 }
 
-// copyPartitions keeps workers for the link's partitions that this broker leads.
+// copyPartitions runs the workers that copy the link's partitions led by this broker, until ctx ends. It
+// assigns the partitions again when the metadata here changes, when r.reassign wakes it, and at an interval.
 func (r *runner) copyPartitions(ctx context.Context) {
 	workers := map[int32]worker{}
 	defer r.assign(ctx, workers, nil)
@@ -67,6 +68,8 @@ func (r *runner) copyPartitions(ctx context.Context) {
 	}
 }
 
+// assign makes the running workers match next. It waits for outdated workers to end before it starts new
+// ones, so no partition has two workers.
 func (r *runner) assign(ctx context.Context, workers map[int32]worker, next map[int32]assignment) {
 	for node, w := range workers {
 		if !maps.Equal(w.assigned, next[node]) {
@@ -123,7 +126,9 @@ func (r *runner) updateCopies(ctx context.Context) (topics []string, err error) 
 	return slices.Compact(topics), nil
 }
 
-// locate returns the partitions to copy from each node, and whether those are all.
+// locate groups the partitions led here by their leader at the source. A partition that cannot be read gets a
+// problem or is stopped, and complete is then false. For a paused link, locate only updates the lag, and
+// returns no partitions.
 func (r *runner) locate(ctx context.Context) (next map[int32]assignment, complete bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
@@ -178,7 +183,9 @@ func observeEnds(ctx context.Context, source Source, copies map[wire.TopicPartit
 	}
 }
 
-// work copies partitions until ctx ends.
+// work is the loop of one worker, and runs until ctx ends. Each round reads all assigned partitions in one
+// request, except those that are backing off, truncating, or waiting for their followers or for tiered
+// storage.
 func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 	all := slices.Collect(maps.Keys(assigned))
 	for _, c := range all {

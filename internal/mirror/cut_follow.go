@@ -60,7 +60,8 @@ func askForCut(ctx context.Context, source Source, known *plan.SourceCut) (*plan
 	return &next, nil
 }
 
-// checkTakesCuts is for a link that is about to be consistent.
+// checkTakesCuts returns an error unless a link from this source can be consistent: all brokers here must be
+// upgraded, and the source must take cuts and let the link read them.
 func (s *Service) checkTakesCuts(ctx context.Context, source Source) error {
 	if err := s.checkUpgraded(ctx); err != nil {
 		return fmt.Errorf("--consistent: all brokers must be upgraded first: %w", err)
@@ -85,7 +86,8 @@ func (s *Service) checkTakesCuts(ctx context.Context, source Source) error {
 	return fmt.Errorf("--consistent: %w", err)
 }
 
-// readCut precedes the listing of topics, which then has all of the cut's that still exist.
+// readCut stores the source's latest cut in f, or the reason why there is none. A sync calls it before it
+// lists the source's topics, so that the list has every topic of the cut that still exists.
 func (r *runner) readCut(ctx context.Context, f *findings) {
 	cuts := &f.offsets.cuts
 	if cuts.since.IsZero() {
@@ -151,7 +153,8 @@ func (f *findings) queueCut(q plan.OffsetQueue, now time.Time) plan.OffsetQueue 
 	return q.Add(next)
 }
 
-// completeCut stores the newest cut that has been copied, makes its offsets safe, and drops void ones.
+// completeCut stores the newest waiting cut that has been copied in full as the recovery point, and makes its
+// offsets safe. The queue that it returns keeps only the newer cuts that the copy may still reach.
 func (r *runner) completeCut(ctx context.Context, q plan.OffsetQueue, f *findings) plan.OffsetQueue {
 	cuts := &f.offsets.cuts
 	last, err := r.s.loadPoint(ctx, r.link.ID)

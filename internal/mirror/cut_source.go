@@ -36,7 +36,8 @@ func (s *Service) cutInterval() time.Duration {
 	return s.o.Broker.Config.Load().Duration(cutIntervalKey)
 }
 
-// takeCuts owns Service.cut.
+// takeCuts takes a cut every mirror.cut.interval.ms while this broker is the active controller. It forgets
+// the last cut when the broker loses that role or the interval is 0. No other goroutine writes Service.cut.
 func (s *Service) takeCuts() {
 	var began time.Time
 	for pause := syncInterval; pacing.Sleep(s.ctx, pause); {

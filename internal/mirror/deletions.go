@@ -20,7 +20,10 @@ const (
 	heldInterval = time.Second
 )
 
-// followStart takes the source's log start offset.
+// followStart records how far the source has deleted, so that the controller can release that deletion later.
+// It deletes at once if the source begins after the end of this log, if the link is a restore, or if holding
+// the records takes too much disk space. A topic that keeps its history follows only as far as its own
+// retention allows.
 func (c *partitionCopy) followStart(start int64, now time.Time) error {
 	current := c.Records().StartOffset()
 	if start > current && c.keepsHistory() {
@@ -91,7 +94,9 @@ func (s *Service) serveRelease(_ context.Context, limits []Offset) ([]struct{}, 
 	return nil, nil
 }
 
-// purged returns PartitionStatus.Purged. Only the controller has the source's offsets, which decide it.
+// purged returns PartitionStatus.Purged: all of the report's expired offsets if Kafka Streams deleted them
+// after processing them, and otherwise 0. That depends on the source's group offsets, which only the
+// controller has.
 func (s *Service) purged(r plan.Report) int64 {
 	if r.GapEnd == 0 { // also from a leader of 0.5.0
 		return 0

@@ -32,7 +32,9 @@ func (c *partitionCopy) lastRemainingBatch() record.Batch {
 	return last
 }
 
-// verify sets c.verified if the source's batches at an offset continue the log (invariants 3 and 4).
+// verify compares the local batch at an offset with the first of set, which the source has sent for that
+// offset (invariants 3 and 4). A difference stops the partition, and an identical batch ends any stop except
+// that for missed tombstones. After the comparison, c.verified is true unless the partition is stopped.
 func (c *partitionCopy) verify(offset, sourceStart int64, set []byte) error {
 	last, err := c.localBatch(offset)
 	if err != nil {
@@ -56,7 +58,10 @@ func (c *partitionCopy) verify(offset, sourceStart int64, set []byte) error {
 	return nil
 }
 
-// truncate takes the next step of control.Truncate.
+// truncate works on the truncation that control.Truncate requests: it finds the offset up to which the log
+// can stay, and sets the rest aside. It stops the partition instead if that needs an operator's consent, or
+// if the records are only in tiered storage. The worker repeats the call until the controller has seen
+// Truncated in a report, and has ended the request.
 func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error) {
 	if c.control.Truncate == state.TruncateCopied && c.common < c.Log().EndOffset() {
 		end := c.Log().EndOffset()
@@ -108,7 +113,8 @@ func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error)
 	return err
 }
 
-// historyAtRisk applies plan.Log.LosesHistory to the next truncation.
+// historyAtRisk reports whether the next truncation would set aside old records that the topic must keep, and
+// that the source can no longer supply (plan.Log.LosesHistory).
 func (c *partitionCopy) historyAtRisk(ctx context.Context, reader Reader) (bool, error) {
 	if !c.keepsHistory() {
 		return false, nil

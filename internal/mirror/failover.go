@@ -93,7 +93,8 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	return s.finalStatus(ctx, link.Name, f)
 }
 
-// failOverTopics ends the copying of topics, and records what they are known to lack. began precedes the reports.
+// failOverTopics ends the copying of topics, and records what they are known to lack. began is stored as the
+// time at which the copying ended, and must be from before the reports were requested.
 func (s *Service) failOverTopics(next *state.Tree, topics []string, reports plan.Reports, began time.Time) {
 	for _, name := range topics {
 		t := next.Topics[name]

@@ -77,7 +77,8 @@ func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, er
 	return s.create(ctx, request, eitherDirection)
 }
 
-// rejoin returns topics to a link that has gone on mirroring others.
+// rejoin makes writable topics follow a link again that has not finished, because it has gone on mirroring
+// other topics. It rejects a request that would also change the link's settings.
 func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Request) ([]LinkStatus, error) {
 	asked := request.Link
 	secrets, _ := link.DecodeSecrets(s.o.Broker.Config.Load()) // verify reports the error
@@ -167,7 +168,8 @@ const (
 
 var errNothingShared = errors.New("the source has mirrored none of these topics from this cluster")
 
-// prepareTakeovers finds and checks the topics, and gives the link the ACLs that it inherits. It changes nothing.
+// prepareTakeovers finds and checks the topics that a link would take over. In link, it sets Failback and the
+// inherited ACLs. It stores nothing, so the caller can still reject the request.
 func (s *Service) prepareTakeovers(ctx context.Context, link *state.LinkNode, source Source,
 	topics map[string]SourceTopic, allowed direction) (takeovers, error) {
 	found, err := s.findTakeovers(ctx, *link, source, topics, allowed)
@@ -276,7 +278,9 @@ func (s *Service) findTakeovers(ctx context.Context, link state.LinkNode, source
 	return found, fmt.Errorf("--reverse: %w; to end a drill, use `mirror follow`", errNothingShared)
 }
 
-// takeOver makes existing topics part of a link.
+// takeOver makes existing topics part of a link in next, and has each partition compared with the source
+// before it is copied. With truncate, records that the source lacks are set aside. Without it, they stop the
+// partition.
 func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[string]takeover, truncate bool) error {
 	how := state.TruncateCopied
 	if truncate {

@@ -83,7 +83,9 @@ func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, sour
 	return errors.New(text)
 }
 
-// checkDeletable returns an error unless saving their tails keeps all that only these partitions have.
+// checkDeletable returns an error if deleting these partitions here could lose records even though their
+// tails are saved first. That is so if the source lacks their oldest records, or if an open transaction would
+// hide records from the consumer that saves them.
 func checkDeletable(ctx context.Context, source Source, partitions []wire.TopicPartition, leaders plan.Reports) error {
 	cluster, live := source.(Cluster)
 	if !live {

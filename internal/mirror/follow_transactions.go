@@ -19,8 +19,10 @@ import (
 
 const abortCommand = "mirror.abort"
 
-// TakenOver is txn.Config.TakenOver, which reads the state without a barrier. A topic that is finishing
-// here may be writable at its leader already, so it does not count. Brokers load that much in serveFinish.
+// TakenOver reports whether a link has taken a topic over and still copies it. It implements
+// txn.Config.TakenOver, and reads the state without a barrier. A topic that is finishing here may be writable
+// at its leader already, so it does not count. Brokers learn that a topic is finishing in serveFinish at the
+// latest.
 func (s *Service) TakenOver(topic string) bool {
 	current := s.state()
 	t, linked := current.Topics[topic]
@@ -59,7 +61,8 @@ func (s *Service) openBeforeTakeover(ctx context.Context, topics map[string]take
 	return open
 }
 
-// takeoverStatus is statusWith, and the result of openBeforeTakeover. That is not stored, so only this response has it.
+// takeoverStatus returns the link's status with the takeover's warnings and aborted transactions. open is the
+// result of openBeforeTakeover. It is not stored, so only this response has it.
 func (s *Service) takeoverStatus(ctx context.Context, request Request, warnings []string,
 	open map[string]Aborted) ([]LinkStatus, error) {
 	list, err := s.statusWith(ctx, request, warnings)
@@ -73,7 +76,8 @@ func (s *Service) takeoverStatus(ctx context.Context, request Request, warnings 
 	return list, err
 }
 
-// abortLocalTransactions follows a takeover. A failure is only a warning, because the takeover stands.
+// abortLocalTransactions aborts the open transactions in the topics that a link has taken over, and retries
+// for a limited time. A failure is only a warning, because the takeover stands.
 func (s *Service) abortLocalTransactions(ctx context.Context, linkID string) (warnings []string) {
 	topics := omit(s.state().TopicsOf(linkID, Mirroring, Paused), func(name string) bool { return !s.replacesRecords(name) })
 	ctx, cancel := context.WithTimeout(ctx, 2*peerTimeout)
@@ -90,12 +94,14 @@ func (s *Service) abortLocalTransactions(ctx context.Context, linkID string) (wa
 	}
 }
 
-// repeatTakeover responds to a request that has taken effect before. Its controller may have failed halfway.
+// repeatTakeover responds to a request that has taken effect before. It aborts the open transactions again,
+// because the controller that served the first request may have failed halfway.
 func (s *Service) repeatTakeover(ctx context.Context, linkID string, request Request) ([]LinkStatus, error) {
 	return s.statusWith(ctx, request, s.abortLocalTransactions(ctx, linkID))
 }
 
-// abortTruncated is abortIn for the topics of some partitions.
+// abortTruncated aborts the open transactions in the topics of these partitions, if a link has taken those
+// topics over.
 func (s *Service) abortTruncated(ctx context.Context, partitions []Offset) error {
 	var topics []string
 	for _, p := range partitions {
@@ -111,7 +117,8 @@ func (s *Service) abortTruncated(ctx context.Context, partitions []Offset) error
 	return err
 }
 
-// abortIn returns an error unless every coordinator has aborted its transactions in the topics.
+// abortIn has every coordinator abort its open transactions in the topics. It returns an error unless all
+// have done so.
 func (s *Service) abortIn(ctx context.Context, topics []string) error {
 	coordinators := s.o.Broker.Metadata.Topic(topicname.Transactions)
 	if coordinators == nil || len(topics) == 0 {
@@ -134,7 +141,9 @@ func (s *Service) abortIn(ctx context.Context, topics []string) error {
 	return nil
 }
 
-// serveAbort returns the partitions of __transaction_state that it has covered.
+// serveAbort refreshes the state, and aborts the transactions that this broker coordinates and that are open
+// in the topics. It returns the partitions of __transaction_state that it has covered, so that abortIn can
+// detect a missing coordinator.
 func (s *Service) serveAbort(ctx context.Context, topics []string) ([]int32, error) {
 	if err := s.Refresh(ctx); err != nil || len(topics) == 0 {
 		return nil, err

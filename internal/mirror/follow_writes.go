@@ -54,7 +54,8 @@ func (s *Service) serveWrites(ctx context.Context, topics []namedTopic) (written
 	return written, nil
 }
 
-// hasRecordsFrom ignores markers, since the transactions of stopped producers are aborted later.
+// hasRecordsFrom reports whether a log has a producer's records at or after an offset. It ignores markers,
+// since the transactions of stopped producers are aborted later.
 func hasRecordsFrom(log *storage.Log, offset int64) bool {
 	for offset < log.EndOffset() {
 		header, _ := batchHeader(log, offset) // storage logs its errors

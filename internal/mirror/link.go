@@ -23,7 +23,7 @@ const (
 	FollowCommand   = "mirror.follow"
 )
 
-// Request is the argument of every command. Most need only Link.Name. Update changes the fields
+// Request is the argument of the operators' commands. Most need only Link.Name. Update changes the fields
 // that are set. For resume, promote and failover, Link.Topics selects some of the link's topics.
 // Follow takes the fields that are not set from the finished link of that name.
 type Request struct {

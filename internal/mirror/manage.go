@@ -16,7 +16,8 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// ready precedes every change.
+// ready returns wire.NotController unless this broker is the active controller, and then refreshes the state.
+// An operator's command calls it before it changes anything.
 func (s *Service) ready(ctx context.Context) error {
 	if !s.o.Controller.IsActive() || s.o.Broker.Metadata.Cluster().ControllerID != s.o.Broker.ID {
 		return wire.NotController
@@ -24,7 +25,7 @@ func (s *Service) ready(ctx context.Context) error {
 	return s.Refresh(ctx)
 }
 
-// begin is ready for a change to an existing link.
+// begin calls ready, and returns the existing link that the request names.
 func (s *Service) begin(ctx context.Context, request Request) (state.LinkNode, error) {
 	if err := s.ready(ctx); err != nil {
 		return state.LinkNode{}, err
@@ -32,7 +33,8 @@ func (s *Service) begin(ctx context.Context, request Request) (state.LinkNode, e
 	return s.state().Link(request.Link.Name)
 }
 
-// createForOperator allows no other kind of source, which might use the broker's files or credentials.
+// createForOperator serves CreateCommand. It always creates a link to a cluster, because another kind of
+// source might use the broker's files or credentials.
 func (s *Service) createForOperator(ctx context.Context, request Request) ([]LinkStatus, error) {
 	request.Link.Kind, request.Link.Once = KafkaKind, false
 	return s.Create(ctx, request)
@@ -141,7 +143,9 @@ func (s *Service) validate(link Link) error {
 
 var errUnreadable = errors.New("cannot read from")
 
-// verify checks that all brokers can use a link and that its source responds, and sets its Cluster.
+// verify checks that all brokers can use a link and that its source responds. It sets link.Cluster if that is
+// empty, and otherwise rejects a source with another cluster id. Finally it calls then, unless that is nil,
+// with the open source and all of its topics.
 func (s *Service) verify(ctx context.Context, link *state.LinkNode, then func(Source, map[string]SourceTopic) error) error {
 	if err := s.validate(link.Link); err != nil {
 		return err
@@ -204,7 +208,8 @@ func (s *Service) serveCheck(_ context.Context, link checkRequest) ([]struct{}, 
 	return nil, err
 }
 
-// change modifies an unfinished link.
+// change stores what f does to a link, and returns the new status. It fails if the link has finished, or was
+// replaced since old was read. f may be called more than once (see store.update).
 func (s *Service) change(ctx context.Context, old state.LinkNode, f func(*state.Tree, *state.LinkNode)) ([]LinkStatus, error) {
 	err := s.store.update(ctx, func(next *state.Tree) error {
 		link, err := next.UnfinishedLink(old.Name)
@@ -341,7 +346,8 @@ type restart struct {
 	replaced bool // the source has another topic of that name
 }
 
-// findStopped returns the partitions that differ from the source.
+// findStopped returns the partitions that have stopped, or whose topic the source has replaced, and how each
+// must be truncated to follow again. pattern selects among the link's topics.
 func (s *Service) findStopped(ctx context.Context, link state.LinkNode,
 	pattern string) (map[wire.TopicPartition]restart, error) {
 	current, stopped := s.state(), map[wire.TopicPartition]restart{}

@@ -25,8 +25,9 @@ type offsetState struct {
 	cuts   cutState
 }
 
-// syncOffsets applies the source's offsets that have become safe, and then the deletions that waited
-// for them. f.groups were read before f.awaited, and the reports of before earlier still.
+// syncOffsets applies the source's offsets that have become safe, and then the deletions that waited for
+// them. It relies on the order in which its inputs were read: first before.reports, then f.groups, then
+// f.awaited (see plan.Snapshot).
 func (r *runner) syncOffsets(ctx context.Context, source Source, before *findings, f *findings) error {
 	now := time.Now()
 	offsets := plan.OffsetsIn(f.groups, f.topics)
@@ -119,7 +120,9 @@ func (r *runner) readEnds(ctx context.Context, source Source, f *findings) (map[
 	return nil, false
 }
 
-// beginRecording ends the inference of origins on a link of 0.4.0, once its copies have been marked.
+// beginRecording sets RecordsOrigins on a link that 0.4.0 has created, so that coordinators no longer infer
+// which commits are copies. It waits for a whole sync after all brokers were upgraded, because only then has
+// every copy been marked.
 func (r *runner) beginRecording(ctx context.Context) error {
 	if r.s.state().Links[r.link.Name].RecordsOrigins || r.s.checkUpgraded(ctx) != nil {
 		return nil
@@ -215,7 +218,8 @@ func (o *copyOutcome) add(c plan.GroupCopy, result commitResult) {
 	}
 }
 
-// sendCopies sends requests with the flags of options.
+// sendCopies sends each group's offsets to its coordinator here, with the Recorded and Failover of options.
+// If results are missing, it returns an error along with those that came.
 func (s *Service) sendCopies(ctx context.Context, copies map[string]plan.GroupCopy, options commitRequest) ([]commitResult, error) {
 	if len(copies) == 0 {
 		return nil, nil

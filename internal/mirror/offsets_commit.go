@@ -96,8 +96,9 @@ func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, fa
 	return result
 }
 
-// serveClamp applies plan.DecideTakeover to every group. It includes those with members: the consumers
-// of a drill remain members for a while after they were killed.
+// serveClamp lowers offsets to the limits, and makes consumers' own commits replaceable, in the groups that
+// this broker coordinates (plan.DecideTakeover). It includes consumer groups with members, because the
+// consumers of a drill remain members for a while after they were killed. It skips share groups with members.
 func (s *Service) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, error) {
 	groups, err := s.localGroups(ctx)
 	for _, g := range groups {
@@ -132,7 +133,8 @@ func (s *Service) editOffsets(ctx context.Context, g Group, edit group.OffsetEdi
 
 func isCopied(now State, _ state.TopicNode) bool { return now == Mirroring || now == Paused }
 
-// editOffsetsIn is editOffsets for the topics that are allowed when the coordinator calls edit.
+// editOffsetsIn is like editOffsets, but keeps only the changes in topics that allowed accepts. It checks
+// each topic's state at the moment when edit is called.
 func (s *Service) editOffsetsIn(ctx context.Context, g Group, edit group.OffsetEditor, allowed func(State, state.TopicNode) bool) error {
 	editMirrored := func(committed plan.LocalOffsets, hasMembers bool) []group.StoredOffset {
 		current := s.state()

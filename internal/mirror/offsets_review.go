@@ -22,14 +22,16 @@ func (s *Service) linkedGroups(ctx context.Context, linkID string) ([]plan.Local
 	return groups, cmp.Or(err, s.checkCoordinators())
 }
 
-// offsetEdit replaces an offset unless it has changed, or its group has members. Those do not protect
-// a replaceable offset, in which none of them has committed since the topic follows again.
+// offsetEdit replaces the offset From with To. The coordinator skips it if the offset has changed, or if the
+// group has members. Members do not protect a replaceable offset, because none of them has committed in that
+// partition since the topic began to follow again.
 type offsetEdit struct {
 	Group    string
 	From, To group.StoredOffset
 }
 
-// serveLinkedGroups returns the groups that this broker coordinates.
+// serveLinkedGroups returns the consumer groups that this broker coordinates and that have offsets in a
+// link's mirrored topics. It uses editOffsets only to read them.
 func (s *Service) serveLinkedGroups(ctx context.Context, linkID string) (list []plan.LocalGroup, err error) {
 	groups, err := s.localGroups(ctx)
 	if err != nil {
@@ -88,7 +90,7 @@ func (s *Service) serveEdits(ctx context.Context, edits []offsetEdit) ([]struct{
 	return nil, nil
 }
 
-// sendEdits takes the edits by coordinator.
+// sendEdits sends each coordinator its edits. The keys of edits are broker ids.
 func (s *Service) sendEdits(ctx context.Context, edits map[int32][]offsetEdit) error {
 	_, err := askEach[struct{}](ctx, s, editCommand, func(broker int32) [][]offsetEdit { return split(edits[broker]) })
 	return err
@@ -108,8 +110,9 @@ func (s *Service) checkCoordinators() error {
 	return nil
 }
 
-// sweep removes the copies of offsets that the source has deleted. It reports whether every other
-// copy belongs to a group that the source has listed.
+// sweep removes the copies of offsets that the source has deleted, except in groups that are in use here. It
+// returns false if it finds a copy that the source has not listed but may still have, or if a sweep is due
+// and not all of the source's groups were read. The caller then postpones the deletion of records.
 func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 	cluster, live := source.(Cluster)
 	if f.offsets.swept || !live || !f.allGroups {

@@ -20,7 +20,7 @@ import (
 // results are gone. A consumer group's are marked group.Replaceable. A share group's have no origin, so
 // their topic is marked with ReplaceableShares until the source's safe offsets have replaced them all.
 
-// markShares marks the topics that a link has taken over.
+// markShares sets ReplaceableShares on those of the topics that a link has taken over.
 func (s *Service) markShares(next *state.Tree, topics []string) {
 	if s.o.Broker.Metadata.Topic(topicname.ShareState) == nil { // no share group has offsets here
 		return
@@ -35,7 +35,8 @@ func (s *Service) markShares(next *state.Tree, topics []string) {
 
 const linkedSharesCommand = "mirror.shares"
 
-// linkedShares is linkedGroups for share groups.
+// linkedShares returns the share groups that have offsets in a link's topics. With an error it may return
+// some.
 func (s *Service) linkedShares(ctx context.Context, linkID string) ([]Group, error) {
 	if s.o.Broker.Metadata.Topic(topicname.ShareState) == nil {
 		return nil, nil
@@ -44,7 +45,8 @@ func (s *Service) linkedShares(ctx context.Context, linkID string) ([]Group, err
 	return groups, cmp.Or(err, s.checkCoordinators())
 }
 
-// serveLinkedShares returns the share groups that this broker coordinates.
+// serveLinkedShares returns the share groups that this broker coordinates and that have offsets in topics
+// which the link still copies.
 func (s *Service) serveLinkedShares(ctx context.Context, linkID string) (list []Group, err error) {
 	groups, err := s.localGroups(ctx)
 	if err != nil {
@@ -104,7 +106,10 @@ func (r *runner) unmarkShares(ctx context.Context, f *findings) error {
 	})
 }
 
-// unreplacedShares returns the sorted share groups whose replaceable offsets in the sorted topics a copy has not replaced.
+// unreplacedShares returns the source's share groups that may still have offsets here from before records
+// were set aside, and so may skip work. A group counts if one of its topics is marked with ReplaceableShares,
+// and outcome does not show that its offset there was replaced. Only the given topics count. They must be
+// sorted, and so is the result.
 func unreplacedShares(s *state.Tree, offsets plan.GroupOffsets, topics []string, outcome copyOutcome) (groups []string) {
 	for key, o := range offsets {
 		_, selected := slices.BinarySearch(topics, key.Topic)
@@ -141,7 +146,8 @@ func (s *Service) replaceShares(ctx context.Context, g plan.GroupCopy, failover 
 	return s.commitShare(ctx, g.Name, changes)
 }
 
-// removeShareMembers has the effect of their session timeouts. A member that still runs joins again.
+// removeShareMembers makes all members leave a share group, as if their sessions had timed out. A member that
+// still runs joins again.
 func (s *Service) removeShareMembers(ctx context.Context, name string) error {
 	const leaveEpoch = -1
 	described, err := local[*kmsg.ShareGroupDescribeResponse](ctx, s,

@@ -87,7 +87,8 @@ type sourceConfigs struct {
 	since   time.Time
 }
 
-// readConfigs updates f.configs. A topic that is about to be created gets no old ones.
+// readConfigs puts the source's topic configs into f.configs. It reuses earlier readings for configInterval,
+// but always reads the configs of a topic that has yet to be created here.
 func (r *runner) readConfigs(ctx context.Context, source Source, f *findings) error {
 	old := f.configs
 	if time.Since(old.since) >= configInterval(len(f.topics)) {

@@ -87,7 +87,9 @@ type progress struct {
 	unseenGaps    bool // an earlier leader may have copied some
 }
 
-// newCopy takes over what the previous copy on this broker knew, if there is one.
+// newCopy returns the partitionCopy for a partition that this broker leads. It keeps the progress of
+// previous, which may be nil, only if that served the preceding leader epoch with the same source topic and
+// control.
 func newCopy(r *runner, p replica.Mirror, t state.TopicNode, previous *partitionCopy) *partitionCopy {
 	c := &partitionCopy{Mirror: p, r: r, sourceID: t.SourceID, control: t.Partitions[p.Index], common: -1}
 	c.mu.StopReason = c.control.Stopped
@@ -111,7 +113,8 @@ func (c *partitionCopy) serves(p replica.Mirror, t state.TopicNode) bool {
 	return c.Mirror == p && c.sourceID == t.SourceID && c.control.Changed == t.Partitions[p.Index].Changed
 }
 
-// readFrom precedes a worker's first read.
+// readFrom prepares the copy for a new worker, which reads from the source's leader of this epoch. The logs
+// must then be compared again before anything is appended (invariant 3).
 func (c *partitionCopy) readFrom(sourceEpoch int32) {
 	c.verified = false
 	c.sourceEpoch = sourceEpoch
@@ -150,8 +153,9 @@ func (c *partitionCopy) awaitsFollowers() bool {
 	return c.appended >= maxUnreplicated
 }
 
-// awaitsStore keeps a tiered copy from outrunning its uploads. While those fail, a standby goes on,
-// because it must stay current. A restore waits, because the disk may hold only a part of it.
+// awaitsStore reports whether a tiered copy must pause so as not to outrun its uploads. While those fail, a
+// standby goes on, because it must stay current. A restore waits, because the disk may hold only a part of
+// it.
 func (c *partitionCopy) awaitsStore() bool {
 	waits, cause := c.AwaitsStore()
 	if !waits || cause == nil {
@@ -163,7 +167,8 @@ func (c *partitionCopy) awaitsStore() bool {
 	return c.r.link.Once
 }
 
-// receive applies what the source has at an offset.
+// receive handles the source's response to a read at an offset. It compares the logs if that is due, appends
+// the batches, and notes the source's start and end offsets. After an error, the worker backs off.
 func (c *partitionCopy) receive(offset int64, chunk Chunk) error {
 	if chunk.Err != nil {
 		return chunk.Err
@@ -221,8 +226,9 @@ func (c *partitionCopy) receive(offset int64, chunk Chunk) error {
 	return nil
 }
 
-// limitCleaned takes a later response than the one with the last gap. No cleaner passes the last stable
-// offset, so a transaction that is still open has replaced no record, and need not void the cuts while it lasts.
+// limitCleaned lowers sourceCleaned to the source's last stable offset, which no cleaner passes. A
+// transaction that is still open has therefore replaced no record, and need not void the cuts while it lasts.
+// later must be a later response than the one with the last gap.
 func (p *progress) limitCleaned(later Chunk) {
 	if later.End >= p.sourceCleaned { // otherwise a new leader may not know that the transaction has ended
 		p.sourceCleaned = min(p.sourceCleaned, later.End-later.Unstable)
@@ -288,7 +294,8 @@ func (p *progress) noteTimestamp(last record.Batch, now time.Time) {
 	}
 }
 
-// observe records the source's end offset.
+// observe records the source's end offset, clears the partition's problem, and updates the time at which the
+// copy was last complete. following says that the offset comes from a verified read.
 func (c *partitionCopy) observe(sourceEnd int64, now time.Time, following bool) {
 	committed, end := c.HighWatermark(), c.Log().EndOffset()
 	c.mu.Lock()
@@ -328,8 +335,9 @@ func (p *progress) lag(committed int64, now time.Time) (records int64, age time.
 	return max(p.sourceEnd-committed, 0), now.Sub(complete)
 }
 
-// sourceIsShorter stops the partition, unless only the source's high watermark is behind. That of
-// a new leader stays so while its ISR is below min.insync.replicas.
+// sourceIsShorter handles a source that ends before this log. It returns an error during shorterGrace, and
+// then stops the partition. It does not stop while only the source's high watermark is behind, as that of a
+// new leader is for as long as its ISR is below min.insync.replicas.
 func (c *partitionCopy) sourceIsShorter(chunk Chunk, now time.Time) error {
 	if c.shorterSince.IsZero() || chunk.Uncommitted {
 		c.shorterSince = now
@@ -342,7 +350,8 @@ func (c *partitionCopy) sourceIsShorter(chunk Chunk, now time.Time) error {
 	return nil
 }
 
-// backOff delays the next attempt. err may be nil.
+// backOff delays the next attempt, and has the logs compared again. An error other than ErrReconnected
+// becomes the partition's problem, and makes the runner look up the source's leaders. err may be nil.
 func (c *partitionCopy) backOff(err error) {
 	c.verified, c.retryAt = false, latest(c.retryAt, time.Now().Add(retryBackoff))
 	if errors.Is(err, ErrReconnected) {
@@ -371,7 +380,8 @@ func (c *partitionCopy) setProblem(err error) {
 	}
 }
 
-// stop applies invariant 4.
+// stop records why the partition cannot follow its source (invariant 4), and logs that unless it was stopped
+// already. The controller learns the reason from the next report.
 func (c *partitionCopy) stop(reason string) {
 	c.mu.Lock()
 	first := c.mu.StopReason == ""

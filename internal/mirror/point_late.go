@@ -24,7 +24,8 @@ type topicObstacle struct {
 	topic string
 }
 
-// obstacleIn explains an error of plan.CutProgress.complete.
+// obstacleIn turns an error of plan.CutProgress.Complete into one that names the partition. For
+// plan.ErrNotReached, it says why the partition is behind, if that is known.
 func (f *findings) obstacleIn(tp wire.TopicPartition, err error) error {
 	r, reported := f.reports[tp]
 	switch {
@@ -89,7 +90,7 @@ func (f *findings) noteStoppedPoint(link string) (found bool) {
 	return true
 }
 
-// restartRemedy makes a stopped topic follow its source again.
+// restartRemedy returns what an operator must do to make a stopped topic follow its source again.
 func (f *findings) restartRemedy(link, topic string) problem.Remedy {
 	atSource := int32(len(f.awaited[topic].Partitions))
 	if _, moreHere := f.reports[wire.TopicPartition{Topic: topic, Partition: atSource}]; moreHere && atSource > 0 {

@@ -25,7 +25,8 @@ import (
 // pointInterval is how often a broker that is not the controller reads the points.
 const pointInterval = 5 * time.Second
 
-// pointPath hashes the link's id, which a client has chosen.
+// pointPath returns the znode of a link's recovery point. It hashes the link's id, because a client has
+// chosen that.
 func pointPath(linkID string) string {
 	sum := sha256.Sum256([]byte(linkID))
 	return fmt.Sprintf("%s/%x", znode.MirrorPoints, sum[:16])
@@ -64,7 +65,8 @@ func (s *Service) loadPoint(ctx context.Context, linkID string) (*plan.RecoveryP
 	return point, nil
 }
 
-// savePoint fails with a conflict if the state has changed, so no point follows the start of a failover.
+// savePoint stores a link's recovery point. It fails with a conflict if the state has changed since basis, so
+// no point is stored after a failover has begun.
 func (s *Service) savePoint(ctx context.Context, basis *state.Tree, linkID string, point *plan.RecoveryPoint) error {
 	data, err := point.Encode(maxTransaction)
 	if err != nil {
@@ -85,7 +87,8 @@ func (s *Service) savePoint(ctx context.Context, basis *state.Tree, linkID strin
 	return err
 }
 
-// refreshPoints lets compaction go on. After a failure it only stays further behind.
+// refreshPoints reloads the recovery points that are still needed, so that CleanupLimit advances, and drops
+// the others from memory. It ignores errors, because an old point only keeps compaction further behind.
 func (s *Service) refreshPoints(current *state.Tree) {
 	ctx, cancel := context.WithTimeout(s.ctx, peerTimeout)
 	defer cancel()

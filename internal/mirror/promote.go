@@ -23,7 +23,8 @@ type sample struct {
 	change  string    // what distinguished them from the previous ones
 }
 
-// after returns the sample that results from seeing next.
+// after returns next if it is the first sample for its pattern, or has a new or changed offset. Otherwise it
+// returns s, whose since then shows how long the source has been quiet.
 func (s sample) after(next sample) sample {
 	if s.ends == nil || s.topics != next.topics {
 		return next
@@ -174,8 +175,9 @@ func without(names, sorted []string) []string {
 	})
 }
 
-// required returns the selected topics that a promotion waits for. Those that the source has deleted, or
-// that the link's pattern no longer matches, count only if the promotion would have no other.
+// required returns the selected topics that a promotion waits for. It leaves out those that the source has
+// deleted, or that the link's pattern no longer matches. If none would remain, it returns all selected
+// topics, unless the promotion ends a whole link of which other topics have ended before.
 func (r *runner) required(f *findings, selected []string, pattern string) []string {
 	topics := omit(selected, func(name string) bool {
 		_, awaited := f.awaited[name]
@@ -188,8 +190,9 @@ func (r *runner) required(f *findings, selected []string, pattern string) []stri
 	return topics
 }
 
-// concerns returns whether a failure stops the promotion of some topics, or of those that the link
-// should have created for the pattern.
+// concerns returns a filter for the failures that stop a promotion. A topic's failure does so if the topic is
+// among the sorted topics, or if the link should have created it and it matches the pattern. All other
+// failures do, except a late recovery point.
 func (f *findings) concerns(topics []string, pattern string) func(failure) bool {
 	matches, err := state.Matcher(pattern)
 	return func(failed failure) bool {

@@ -39,7 +39,8 @@ func (s *readSize) next() int {
 	return min(s.wanted, max(share, assuredReadBytes))
 }
 
-// adapt takes the outcome of a read.
+// adapt halves the size after a read that was slow or mostly empty, and doubles it after one that was fast
+// and more than half full.
 func (s *readSize) adapt(bytes int, took time.Duration) {
 	size := s.next()
 	switch {

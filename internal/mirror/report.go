@@ -98,7 +98,7 @@ func (s *Service) serveReport(ctx context.Context, request reportRequest) (list 
 // comparing is the problem of a partition that is yet to be truncated to what its source has.
 const comparing = "comparing with the source, and setting aside what differs"
 
-// reportOn does no I/O.
+// reportOn returns the part of a partition's report that needs no I/O. serveReport adds the rest.
 func (s *Service) reportOn(p replica.Mirror, t state.TopicNode) plan.Report {
 	control := t.Partitions[p.Index]
 	r := plan.Report{Topic: p.Topic, TopicID: t.ID, Epoch: p.Epoch, Changed: control.Changed, Replicated: p.Replicated()}

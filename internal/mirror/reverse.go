@@ -171,7 +171,8 @@ func (s *Service) serveBounds(_ context.Context, topics []namedTopic) (list []pl
 	return list, nil
 }
 
-// bounds asks the leaders. Those that do not respond are missing from the result.
+// bounds asks the leaders for the offsets and open transactions of the topics, which need not be mirrored. A
+// partition whose leader does not respond is missing from the result.
 func (s *Service) bounds(ctx context.Context, topics []namedTopic) plan.Reports {
 	list, _ := askAll[plan.Report](ctx, s, boundsCommand, split(topics)...)
 	leaders := plan.Reports{}

@@ -299,7 +299,9 @@ func (s *Service) recommit(ctx context.Context, offsets plan.GroupOffsets) error
 	return nil
 }
 
-// serveRecommit includes groups with members, as serveClamp does. It returns the names of all.
+// serveRecommit commits the offsets of a recovery point in the topics that are going back to it, but keeps a
+// consumer's own commit unless that is lower. It includes groups with members, as serveClamp does. It returns
+// one name for each entry of groups, which recommit counts.
 func (s *Service) serveRecommit(ctx context.Context, groups []Group) (done []string, err error) {
 	for _, g := range groups {
 		edit := func(committed plan.LocalOffsets, _ bool) (changes []group.StoredOffset) {

@@ -69,7 +69,8 @@ type Service struct {
 	}
 }
 
-// Open reads the state. It precedes the first replica (invariant 1).
+// Open reads the state from ZooKeeper. A broker must call it before it opens any replica, so that no client
+// can write to a copy (invariant 1).
 func Open(ctx context.Context, zk *zookeeper.Client, log *slog.Logger) (*Service, error) {
 	s := &Service{log: log, changed: wakeup.NewSignal(), pending: wakeup.NewSignal(), review: wakeup.NewSignal()}
 	s.mu.runners = map[string]*runner{}
@@ -187,7 +188,8 @@ func (s *Service) runner(linkID string) *runner {
 	return s.mu.runners[linkID]
 }
 
-// RoleChanged is for replica.Options.RoleChanged.
+// RoleChanged makes the link of a mirrored partition assign its workers again, since this broker may have
+// gained or lost the leadership. It implements replica.Options.RoleChanged.
 func (s *Service) RoleChanged(p *replica.Partition) {
 	if t, mirrored := s.state().Topics[p.Topic]; mirrored {
 		if r := s.runner(t.LinkID); r != nil {
@@ -196,7 +198,8 @@ func (s *Service) RoleChanged(p *replica.Partition) {
 	}
 }
 
-// WriteMode is replica.Options.WriteMode.
+// WriteMode returns Mirrored for a partition that a link is copying, and Frozen if its topic is paused, is
+// finishing or has a malformed znode. All others are Writable. It implements replica.Options.WriteMode.
 func (s *Service) WriteMode(p *replica.Partition) replica.WriteMode {
 	current := s.state()
 	if len(current.Topics) == 0 {
@@ -239,7 +242,8 @@ func (s *Service) HasLink(name string) (exists, finished bool) {
 	return exists, link.Finished
 }
 
-// partitionCount returns 0 unless the topic of a znode exists.
+// partitionCount returns a topic's number of partitions in the metadata cache. It returns 0 if the cache
+// lacks the topic, or has one with another id than t.
 func (s *Service) partitionCount(name string, t state.TopicNode) int32 {
 	if local := s.o.Broker.Metadata.Topic(name); local != nil && state.TopicID(local.ID) == t.ID {
 		return int32(len(local.Partitions))

@@ -76,7 +76,8 @@ func unmarkedTruncations(fsys vfs.FS, dir string) map[truncationID][]string {
 	return paths
 }
 
-// markIfRedundant marks all files of a truncation or none, since a transaction can span them.
+// markIfRedundant marks the files of a truncation as uncommitted if they have nothing to restore, which ends
+// their warning. It marks none unless all are redundant, since a transaction can span them.
 func (s *Service) markIfRedundant(current *state.Tree, id truncationID, paths []string) {
 	t, mirrored := current.Topics[id.Topic]
 	whileWritable := t.State == Finished && id.at > t.Writable

@@ -34,7 +34,7 @@ func (s *Service) Status(ctx context.Context, request Request) ([]LinkStatus, er
 	return list, current.Malformed
 }
 
-// findingsOf returns those of the last sync, or empty ones if the link does not run.
+// findingsOf returns the findings of a link's last sync, or empty ones if the link does not run.
 func (s *Service) findingsOf(link state.LinkNode) *findings {
 	if r := s.runner(link.ID); r != nil {
 		return r.findings.Load()
@@ -42,7 +42,8 @@ func (s *Service) findingsOf(link state.LinkNode) *findings {
 	return &findings{}
 }
 
-// finalStatus describes a link that may have just finished, and has then forgotten its findings.
+// finalStatus describes a link after a promotion or failover. The caller supplies the findings, because a
+// link that has just finished loses them with its runner.
 func (s *Service) finalStatus(ctx context.Context, name string, f *findings) ([]LinkStatus, error) {
 	link, err := s.state().Link(name)
 	if err != nil {
@@ -120,7 +121,8 @@ func (l *LinkStatus) addComparison(current *state.Tree, link state.LinkNode, f *
 	}
 }
 
-// dropRemovedDenies is for a finished link, which compares no more and would go on asking for a step that was taken.
+// dropRemovedDenies removes from a status the Denies that no longer exist here. A finished link makes no more
+// comparisons, so it would otherwise keep asking the operator to remove them.
 func (s *Service) dropRemovedDenies(ctx context.Context, l *LinkStatus) {
 	if !slices.ContainsFunc(l.Omissions, state.Omission.RemovesDeny) {
 		return

@@ -23,7 +23,8 @@ func (s *Service) statusFor(ctx context.Context, caller command.Caller, request 
 	return list, err
 }
 
-// hide copies what it changes, since the lists belong to published findings.
+// hide removes from the status the topics and groups that the caller may not describe. It copies what it
+// changes, since the lists belong to published findings.
 func (l *LinkStatus) hide(caller command.Caller) {
 	topic := func(name string) bool { return !caller.MayDescribe(command.Topic, name) }
 	group := func(name string) bool { return !caller.MayDescribe(command.Group, name) }

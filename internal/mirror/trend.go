@@ -32,7 +32,8 @@ type lagTrend struct {
 	growing bool
 }
 
-// noteTrend follows an observation of the source's end. following is false for a paused link.
+// noteTrend updates whether the copy is falling behind, after an observation of the source's end. following
+// is false for a paused link.
 func (p *progress) noteTrend(committed int64, now time.Time, following bool) {
 	lag, age := p.lag(committed, now)
 	if !following || lag <= 0 || age < trendLag {

@@ -24,7 +24,8 @@ type Claims struct {
 	BeyondEnd    bool
 }
 
-// Claim reads a link's list, and its differing offsets. atCut says that the groups have the offsets of a cut.
+// Claim returns what a report may say about some topics, given a link's omissions and its differing offsets.
+// atCut says that the groups have the offsets of a cut.
 func Claim(list []state.Omission, differing []plan.OffsetDifference, topics []string, atCut bool) Claims {
 	selected := map[string]bool{}
 	for _, name := range topics {

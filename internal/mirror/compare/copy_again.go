@@ -30,7 +30,8 @@ type Tail struct {
 	From      int64 // its first offset; 0 if that is not known
 }
 
-// Steps returns the way for a topic that its link follows.
+// Steps returns the commands that delete the topic here and copy it again, for a topic that its link already
+// follows.
 func (a CopyAgain) Steps() []state.Step {
 	create := step("copy-topic", a.Topic, "Let the link create the topic again:", "mirror", "resume", "--name", a.Link.Name)
 	steps := slices.Concat(a.save(), a.limitRate(), a.delete(), []state.Step{create}, a.configure(), a.restoreRate())
@@ -40,7 +41,8 @@ func (a CopyAgain) Steps() []state.Step {
 	return steps
 }
 
-// StepsToFollow returns the way for tiered topics that follow has rejected. running says that their link has not finished.
+// StepsToFollow returns the commands that delete tiered topics here and copy them again, after follow has
+// rejected them. topics must not be empty. running says that their link has not finished.
 func StepsToFollow(topics []CopyAgain, running bool) (steps []state.Step) {
 	first := topics[0]
 	for _, a := range topics {

@@ -36,8 +36,8 @@ func InexactGroup(name, reason string, topics ...string) state.Omission {
 	return state.Omission{Kind: state.OmittedGroup, Name: name, Reason: reason, Effect: state.InexactGroup, Topics: topics}
 }
 
-// ActiveGroups returns the entries of the sorted groups whose members keep the source's offsets from them.
-// They are no part of the stored list, because members come and go.
+// ActiveGroups returns entries for the groups whose offsets are not copied because they have members here.
+// active must be sorted. The entries are no part of the stored list, because members come and go.
 func ActiveGroups(active []string, differing []plan.OffsetDifference) (list []state.Omission) {
 	for _, d := range differing {
 		if _, found := slices.BinarySearch(active, d.Group); found {
@@ -158,12 +158,14 @@ func (c *comparison) sourceLacks(key plan.GroupPartition) bool {
 	return !exists && (c.Source.AllGroups || c.failsOver(key.Topic))
 }
 
-// skipsRecords takes an unknown log start offset for 0.
+// skipsRecords reports whether an offset is beyond the partition's log start offset here, which counts as 0
+// if the leader has not reported.
 func (c *comparison) skipsRecords(tp wire.TopicPartition, offset int64) bool {
 	return offset > c.Here.Reports[tp].Start
 }
 
-// addLeftover takes partitions by topic.
+// addLeftover lists a group once for each topic in which it has leftover offsets, with the step that resets
+// them. partitions is keyed by topic, and tool is the command for this kind of group.
 func (c *comparison) addLeftover(tool, name string, partitions map[string][]int32) {
 	for _, topic := range slices.Sorted(maps.Keys(partitions)) {
 		var numbers []string

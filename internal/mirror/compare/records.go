@@ -33,7 +33,9 @@ func (c *comparison) records() {
 	}
 }
 
-// recordsOf lists one topic, and notes the offsets below which its partitions lack records, or may.
+// recordsOf lists a topic if it lacks, or may lack, older records of the source, or has stopped with
+// plan.TailIsRemote. It adds the steps to copy the topic again only if deleting it here is safe (invariant
+// 3). In lacking, it notes the offset below which each partition lacks records, or may.
 func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]int64) {
 	t := c.State.Topics[name]
 	again := CopyAgain{Link: c.Link.Link, Topic: name, Configs: c.ownOverrides(name)}

@@ -24,7 +24,7 @@ type listedGroup struct {
 	coordinator int32
 }
 
-// listGroups may return some groups with an error.
+// listGroups returns the source's groups with their coordinators. With an error it may return some.
 func (s *source) listGroups(ctx context.Context) (groups []listedGroup, err error) {
 	served, err := s.serves(ctx, kmsg.ListGroups)
 	if !served { // the link then says that it sees no groups
@@ -147,7 +147,8 @@ func (s *source) Consumers(ctx context.Context) (map[string]string, error) {
 	return consumers, s.checkCoordinators(ctx)
 }
 
-// stateOf returns Empty if the source cannot say. Only its commits then show that a group consumes.
+// stateOf returns a group's state, or Empty if the source does not serve DescribeGroups. Only its commits
+// then show that a group consumes.
 func (s *source) stateOf(ctx context.Context, group string) (string, error) {
 	served, err := s.serves(ctx, kmsg.DescribeGroups)
 	if !served {
@@ -172,8 +173,8 @@ func (s *source) checkCoordinators(ctx context.Context) error {
 	return err
 }
 
-// consumedBy returns the topics that a stable group's members consume. For any other group, it
-// returns those with offsets.
+// consumedBy returns the topics that the members of a stable consumer group consume. For any other group,
+// including a share group, it returns the topics in which the group has offsets.
 func (s *source) consumedBy(ctx context.Context, g listedGroup) (topics []string, err error) {
 	kind, stable := strings.ToLower(cmp.Or(g.GroupType, "classic")), g.GroupState == "Stable"
 	switch {

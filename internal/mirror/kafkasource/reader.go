@@ -70,7 +70,8 @@ func (s *source) NewReader(node int32) mirror.Reader {
 	return r
 }
 
-// Dial notes a new connection, which peer.Conn opens without an error.
+// Dial connects to the broker, and notes whether the session has fetched before. peer.Conn replaces a
+// connection without returning an error, so this is how the reader knows to return mirror.ErrReconnected.
 func (r *reader) Dial(ctx context.Context, address string) (net.Conn, error) {
 	r.session.redialed = r.session.round > 0
 	return r.dialer.Dial(ctx, address)
@@ -87,6 +88,10 @@ func (r *reader) Read(ctx context.Context, from []mirror.Position, maxBytes int,
 	return nil
 }
 
+// fetch sends one Fetch request in the session, and delivers the partitions' chunks. For a position that is
+// out of range, it asks for the partition's bounds with ListOffsets, and delivers those without batches. If
+// the connection was replaced, it delivers nothing more and returns mirror.ErrReconnected, because the source
+// may have restarted with another log.
 func (r *reader) fetch(ctx context.Context, from []mirror.Position, maxBytes int, wait time.Duration,
 	deliver func(int, mirror.Chunk)) error {
 	versions, err := r.conn.Versions(ctx)

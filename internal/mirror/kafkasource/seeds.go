@@ -23,7 +23,8 @@ func newSeeds(configured []string, update func(...string) error) *seeds {
 	return s
 }
 
-// follow takes the addresses of the live brokers, or none after a failure, which brings back all seeds.
+// follow limits the client's seeds to those among the addresses of the live brokers. It brings back all seeds
+// if none is among them, or if fewer than two brokers are live. After a failure, the caller passes nil.
 func (s *seeds) follow(live []string) {
 	next := slices.DeleteFunc(slices.Clone(s.configured), func(address string) bool { return !slices.Contains(live, address) })
 	onlyAliases := len(next) == 0

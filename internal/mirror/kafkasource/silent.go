@@ -172,7 +172,8 @@ func (s *silentBrokers) Dial(ctx context.Context, address string) (net.Conn, err
 	return nil, err
 }
 
-// watchedConn relies on its users to read only while they await a response.
+// watchedConn is a connection whose reads fail once its broker is avoided. It takes a blocked read for
+// silence, so its users must read only while they await a response.
 type watchedConn struct {
 	net.Conn
 	brokers *silentBrokers

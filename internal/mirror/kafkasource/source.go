@@ -244,7 +244,8 @@ func inAnyEpoch(partitions []wire.TopicPartition) []mirror.Position {
 	return from
 }
 
-// listOffsets returns an error unless it has found all offsets.
+// listOffsets returns the partitions' offsets for a timestamp, which is earliest or latest. If any is
+// missing, it returns an error along with those that it has found.
 func listOffsets(ctx context.Context, to kmsg.Requestor, from []mirror.Position,
 	timestamp int64) (map[wire.TopicPartition]int64, error) {
 	offsets := map[wire.TopicPartition]int64{}

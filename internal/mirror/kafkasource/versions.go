@@ -46,7 +46,8 @@ func (s *source) servesVersion(ctx context.Context, key kmsg.Key, least int16) (
 	}), nil
 }
 
-// Request sends no request of an API that the source lacks, to which it might close the connection.
+// Request sends a request to the source. It fails without sending if the source lacks the API, because the
+// source might close the connection on such a request.
 func (s *source) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
 	key := kmsg.Key(request.Key())
 	if key == kmsg.ApiVersions || key == kmsg.Metadata {

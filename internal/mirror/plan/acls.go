@@ -117,9 +117,10 @@ type ACLScope struct {
 	AllowEveryone bool
 }
 
-// DecideACLs copies the ACLs of the mirrored topics, and of all groups and transactional ids. It removes
-// only those that the link owns: it or an earlier link has created them or, if it is reversed, it has seen them
-// in both clusters. An orphan gets no Allow for its own sake, and keeps the ACLs that protect it.
+// DecideACLs plans to copy the ACLs of the mirrored topics, and of all groups and transactional ids. It
+// removes only ACLs that the link owns. A link owns those that it or an earlier link has created. A reversed
+// link also owns those that it has seen in both clusters, except wildcard and prefixed Denies. An orphan gets
+// no Allow for its own sake, and keeps the ACLs that protect it.
 func DecideACLs(link state.LinkNode, there, here ACLs, scope ACLScope) ACLPlan {
 	p := ACLPlan{Add: ACLs{}, Remove: ACLs{}}
 	owned := map[uint64]bool{}

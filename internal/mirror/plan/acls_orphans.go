@@ -12,8 +12,9 @@ import (
 // An orphan is a copy whose original the source no longer has. The source's ACLs no longer say who may read
 // its records, so this file keeps it as closed as it was (invariant 15 of package mirror).
 
-// IsOrphan reports whether the source's topics fail to show the original of a copy. That includes a topic
-// that the link may not describe, since the link's own ACLs are often removed with the topic.
+// IsOrphan reports whether the source may no longer have the original of a copy: it does not list the topic,
+// it has replaced it, or the copy may still hold records of a replaced one. A topic that the link may not
+// describe counts too, since the link's own ACLs are often removed with the topic.
 func IsOrphan(name string, t state.TopicNode, source map[string]SourceTopic) bool {
 	from, listed := source[name]
 	return !listed || from.IsHidden() || t.SourceID.ReplacedBy(from.ID) || t.MayHaveReplacedRecords()

@@ -19,7 +19,8 @@ type OffsetCopy struct {
 	Start    int64 // the log start offset here if the offset is not safe yet, or else -1
 }
 
-// Safe reports whether everything before the offset has been copied.
+// Safe reports whether everything that the source had when the offset was committed has been copied, in all
+// topics that the link waits for (invariant 9).
 func (c OffsetCopy) Safe() bool { return c.Start < 0 }
 
 // inferredOrigin judges a commit whose origin was not recorded: that of a share group, or one from
@@ -35,8 +36,9 @@ func inferredOrigin(here group.StoredOffset, previous int64) group.Origin {
 	return group.Own
 }
 
-// DecideCopy returns what a group should have in a partition. That is here if nothing changes.
-// recorded says that a commit without an origin is a consumer's own.
+// DecideCopy returns the offset that a group should have in a partition, by the rules in the package comment.
+// here is its present offset, if exists is set, and is also the result if nothing changes. recorded says that
+// a commit without an origin is a consumer's own.
 func DecideCopy(c OffsetCopy, here group.StoredOffset, exists, recorded bool) group.StoredOffset {
 	copied := copiedOffset(c.Offset)
 	if exists && here.Origin == group.Own && !recorded {
@@ -58,7 +60,8 @@ func DecideCopy(c OffsetCopy, here group.StoredOffset, exists, recorded bool) gr
 	return here
 }
 
-// copiedOffset has no leader epoch. With the source's, consumers would ignore this cluster's metadata.
+// copiedOffset returns an offset of the source as it is stored here. It has no leader epoch, because with the
+// source's, consumers would ignore this cluster's metadata.
 func copiedOffset(o Offset) group.StoredOffset {
 	return group.StoredOffset{TopicPartition: o.TopicPartition, Offset: o.Offset, LeaderEpoch: -1,
 		Metadata: o.Metadata, Origin: group.Copied}
@@ -71,7 +74,7 @@ func provisional(tp wire.TopicPartition, start int64) group.StoredOffset {
 // CopyPlan is the outcome of DecideCopies.
 type CopyPlan struct {
 	Changes []group.StoredOffset
-	// Kept and replaced are the safe offsets that differ from those here.
+	// Kept and Replaced are the safe offsets that differ from those here.
 	Kept, Replaced []OffsetDifference
 	AtStart        bool // an offset that is not safe leaves the group at the log start
 }
@@ -211,8 +214,10 @@ func Copies(queue OffsetQueue, copied map[GroupPartition]int64, check ProgressCh
 	return copies, skipped
 }
 
-// DecideShares returns the start offsets that replace a share group's replaceable ones. An equal offset is
-// replaced too, which drops the acknowledgements beyond it. Only a failover cannot wait for a safe offset.
+// DecideShares returns the start offsets that replace a share group's replaceable ones. It skips an offset
+// that equals the last one copied. Any other is replaced even if it equals the source's, which drops the
+// acknowledgements beyond it. A failover cannot wait for a safe offset, and uses the log start offset where
+// there is none.
 func DecideShares(g GroupCopy, committed map[wire.TopicPartition]Committed, replaceable func(topic string) bool,
 	failover bool) (changes []group.StoredOffset) {
 	for i := range g.Offsets {

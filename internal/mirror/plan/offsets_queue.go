@@ -28,7 +28,7 @@ type GroupOffset struct {
 	Share    bool
 }
 
-// GroupOffsets is immutable once it is in a queue.
+// GroupOffsets has the source's offsets by group and partition. It is immutable once it is in a queue.
 type GroupOffsets map[GroupPartition]GroupOffset
 
 // OffsetsIn returns the groups' offsets in some topics.
@@ -109,7 +109,7 @@ type OffsetQueue struct {
 	Latest  GroupOffsets // nil until the first read
 	Safe    Snapshot
 	Waiting []Snapshot // oldest first
-	Since   time.Time  // when the oldest offsets that are not safe yet were read
+	Since   time.Time  // when Safe was read, or when the queue was last found current
 }
 
 // Current reports whether the latest offsets are safe.
@@ -139,7 +139,8 @@ func (q OffsetQueue) Read(offsets GroupOffsets, complete bool, now time.Time) Of
 	return q
 }
 
-// AtMost returns the offsets that limits has too, lowered to those.
+// AtMost returns the offsets of o, each lowered to its entry in limits, and without those that limits lacks.
+// It does not modify o, and returns o itself if nothing changes.
 func (o GroupOffsets) AtMost(limits GroupOffsets) GroupOffsets {
 	result := o
 	shared := true

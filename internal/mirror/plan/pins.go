@@ -17,7 +17,8 @@ type SourceConfigs struct {
 	Inherited []string          // the keys whose values are defaults of the source's brokers
 }
 
-// Overridden returns the value of state.TopicNode.Overridden.
+// Overridden returns the EffectiveKeys that the source's topic sets itself. They are stored in
+// state.TopicNode.Overridden.
 func (s SourceConfigs) Overridden() (keys []string) {
 	for _, key := range EffectiveKeys {
 		if _, set := s.Values[key]; set && !slices.Contains(s.Inherited, key) {
@@ -27,7 +28,8 @@ func (s SourceConfigs) Overridden() (keys []string) {
 	return keys
 }
 
-// Pins returns those of a new copy.
+// Pins returns the values that the source's topic inherits from its brokers. They become the pins of a new
+// copy.
 func (s SourceConfigs) Pins() map[string]string {
 	pins := maps.Clone(s.Values)
 	maps.DeleteFunc(pins, func(key, _ string) bool { return !slices.Contains(s.Inherited, key) })

@@ -113,8 +113,9 @@ type CutProgress struct {
 	Last    *RecoveryPoint // may be nil
 }
 
-// Complete returns the point for a cut. Otherwise it names a partition that is in the way. The cut
-// is then void, unless the error is ErrNotReached.
+// Complete returns the recovery point for a cut that has been copied in full. Otherwise it returns an error,
+// and a partition that is in the way. With ErrNotReached, the copy may still reach the cut. Any other error
+// makes the cut void.
 func (c CutProgress) Complete(from *SourceCut) (*RecoveryPoint, wire.TopicPartition, error) {
 	matches, err := state.Matcher(c.Link.Topics)
 	if err != nil {
@@ -206,7 +207,7 @@ func firstUnread(partition int32, p cut.Partition, offsets []cut.Offset) int64 {
 	return first
 }
 
-// CheckFailover returns an error unless some partitions can go back to the point.
+// CheckFailover returns an error unless all of the given partitions can go back to the point.
 func (p *RecoveryPoint) CheckFailover(partitions []wire.TopicPartition, topics map[string]state.TopicNode, all Reports) error {
 	for _, tp := range partitions {
 		at, err := p.Position(tp, topics[tp.Topic])

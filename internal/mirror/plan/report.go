@@ -40,7 +40,7 @@ type Requests struct {
 	Truncated  *int64 `json:",omitempty"` // the offset at which the logs diverged
 }
 
-// Report is a leader's view of a partition that is not writable.
+// Report is a leader's view of a partition that a link fills, or is about to take over.
 type Report struct {
 	Topic   string
 	TopicID state.TopicID
@@ -83,7 +83,7 @@ func (r Report) decidedEnd() int64 {
 	return r.End
 }
 
-// Reports lacks the partitions whose leaders did not respond.
+// Reports has the leaders' reports by partition. It lacks the partitions whose leaders did not respond.
 type Reports map[wire.TopicPartition]Report
 
 // Deletable returns the log start offsets that leaders wait to apply.

@@ -28,7 +28,7 @@ func GoBack(t state.TopicNode, name string, point *RecoveryPoint, all Reports) s
 // Rewound is a leader's response to the request to truncate a partition at the recovery point.
 type Rewound struct {
 	Report
-	TooLate bool `json:",omitempty"` // it keeps its records, since truncating would lose older ones
+	TooLate bool `json:",omitempty"` // it keeps its records: it cannot be truncated safely, or ends before the cut
 }
 
 // RewindProgress is how far the partitions of a failover have gone back.

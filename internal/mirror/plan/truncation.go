@@ -37,9 +37,10 @@ func cleaned(b record.Batch) bool {
 	return hasHorizon || b.Count() <= b.LastOffsetDelta()
 }
 
-// LastCommon searches [low, high). probe returns the end of the batch at an offset if both logs have
-// it, else 0. The search begins at the end, where compaction is least likely to hide a match. A
-// hidden match only makes more records be copied again.
+// LastCommon returns the end of the last batch in [low, high) that it finds in both logs, or 0. probe returns
+// the end of the batch at an offset if both logs have it, else 0. The search begins at the end, where
+// compaction is least likely to hide a match. It steps back by doubling distances until a batch matches, and
+// then bisects. A hidden match only makes more records be copied again.
 func LastCommon(low, high int64, probe func(offset int64) (int64, error)) (common int64, err error) {
 	for step := int64(1); low < high; {
 		offset := low + (high-low)/2

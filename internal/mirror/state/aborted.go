@@ -11,10 +11,11 @@ const maxAborted = 1000
 // Aborted has the transactions that were open in a topic when its copying ended.
 type Aborted struct {
 	Transactions []Transaction `json:"transactions"`
-	Incomplete   bool          `json:"incomplete,omitempty"` // there were more
+	Incomplete   bool          `json:"incomplete,omitempty"` // there may have been more
 }
 
-// With adds the transactions of a partition, unless it is listed. It leaves the old list to the states that share it.
+// With returns the list with more transactions, up to maxAborted in all. It ignores those of a partition that
+// is listed already. It does not modify the old list, which published states share.
 func (a Aborted) With(more []Transaction) Aborted {
 	more = slices.DeleteFunc(slices.Clone(more), func(t Transaction) bool {
 		return slices.ContainsFunc(a.Transactions, func(known Transaction) bool { return known.Partition == t.Partition })

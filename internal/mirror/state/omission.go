@@ -75,7 +75,7 @@ const (
 	OpenCopyCode   = "open-copy"
 )
 
-// MayOpenRecords reports whether the step has one of those codes.
+// MayOpenRecords reports whether the step can let someone read a copy who could not read its original.
 func (s Step) MayOpenRecords() bool { return s.Code == RemoveDenyCode || s.Code == OpenCopyCode }
 
 // RemovesDeny reports whether the entry is a Deny with the step that removes it.
@@ -146,7 +146,8 @@ func SortOmissions(list []Omission) (sorted []Omission) {
 	return sorted
 }
 
-// merge prefers the receiver's step where both have one of a kind for a topic.
+// merge combines the topics and steps of two entries. If both have a step with the same code and topic, it
+// keeps the receiver's.
 func (o Omission) merge(other Omission) Omission {
 	if len(o.Topics) == 0 || len(other.Topics) == 0 {
 		o.Topics = nil

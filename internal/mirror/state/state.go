@@ -123,7 +123,9 @@ func (s *Tree) Rewinding(linkID string) []string {
 	return slices.DeleteFunc(s.TopicsOf(linkID, Finishing), func(name string) bool { return !s.Topics[name].Rewind })
 }
 
-// StateOf returns Mirroring, Paused, Finishing or Finished.
+// StateOf returns a topic's state, taking its link into account. A topic that is stored as Mirroring is
+// Paused while its link is, and Finishing once its link has finished or is gone. The state of a zero
+// TopicNode is empty.
 func (s *Tree) StateOf(t TopicNode) State {
 	switch link, exists := s.Links[t.Link]; {
 	case t.State != Mirroring:

@@ -189,7 +189,8 @@ const (
 // TopicID is a wire.UUID with Kafka's text form in JSON.
 type TopicID wire.UUID
 
-// ReplacedBy allows for a source that gets topic ids by an upgrade.
+// ReplacedBy reports whether now is the id of another topic. It is false if either id is zero, because a
+// source without topic ids can get them by an upgrade.
 func (id TopicID) ReplacedBy(now wire.UUID) bool {
 	return id != TopicID{} && !now.IsZero() && id != TopicID(now)
 }
