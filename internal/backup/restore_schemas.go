@@ -47,7 +47,7 @@ func (r *restorer) restoreSchemas(ctx context.Context, q *RestoreRequest, from *
 		return nil
 	}
 
-	id := ids[0] // the current topic, or else the one that was deleted last
+	id := ids[0] // the current topic, or else the one that was deleted first
 	if s.Topics[id].deleted() {
 		id = ids[len(ids)-1]
 	}
