@@ -140,7 +140,7 @@ func TestAUsageErrorOffersNoChangeToANameFromAnExample(t *testing.T) {
 		for _, line := range mistakesOf(command) {
 			for _, cluster := range []string{"", " --profile live", " --bootstrap-server 127.0.0.1:1"} {
 				for _, match := range offer.FindAllStringSubmatch(advice(t, line+cluster), -1) {
-					offered, words := Find(match[1]), strings.Fields(match[2])
+					offered, words := Find(match[1]), strings.Fields(strings.TrimSuffix(match[2], `".`))
 					if !isChange(offered, words) {
 						continue
 					}
