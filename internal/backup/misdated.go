@@ -92,7 +92,8 @@ func namedIn(history []dated, limit time.Time) int64 {
 
 // findNamed gives each candidate the snapshot whose time is exactly limit, if there is one. A binary search can miss
 // a snapshot that is out of order, so this reads whole histories. It therefore runs only if limit has milliseconds,
-// as printed times do, and no candidate matches it yet.
+// as printed times do, and no candidate matches it yet. Times are compared in milliseconds. It skips a candidate
+// that is unreadable, or whose history is long and already covers limit.
 func findNamed(ctx context.Context, found []candidate, limit time.Time) {
 	looksPrinted := limit.Nanosecond() != 0 && limit.Equal(limit.Truncate(time.Millisecond))
 	isNamed := func(c candidate) bool { return c.snapshot != nil && namesTime(limit, c.snapshot.Time) }

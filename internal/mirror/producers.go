@@ -26,7 +26,7 @@ const (
 	idRanges = 1 << 16 // all ids stay exact as JSON numbers
 )
 
-// moveProducerIDs makes new blocks begin after the result of to, which gets the last id issued, or -1.
+// moveProducerIDs makes new blocks begin after the result of to, which gets the end of the last reserved block, or -1.
 func (s *Service) moveProducerIDs(ctx context.Context, to func(last int64) int64) error {
 	for {
 		data, stat, err := s.o.Broker.ZooKeeper.Get(ctx, znode.ProducerIDBlock)

@@ -271,7 +271,8 @@ func (s *Service) serveRewind(ctx context.Context, linkID string) (list []plan.R
 }
 
 // recommit gives the groups the offsets of the cut. A controller may have failed before it applied
-// them, or have lowered them after a reset that the cut does not have.
+// them, or have lowered them after a reset that the cut does not have. A consumer's own higher commit stays,
+// and a group that can never store the offsets is skipped.
 func (s *Service) recommit(ctx context.Context, offsets plan.GroupOffsets) error {
 	byGroup := map[string][]Offset{}
 	for key, o := range offsets {

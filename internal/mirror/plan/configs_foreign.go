@@ -45,6 +45,7 @@ var kafkaTopicKeys = func() map[string]bool {
 func IsForeignConfig(key string) bool { return !kafkaTopicKeys[key] }
 
 // TranslateConfigs returns a cluster's configs in Kafka's terms, and a note on each that it has changed.
+// Where it adds retention.bytes=-1 for a missing value, it makes no note.
 func TranslateConfigs(source map[string]string) (configs map[string]string, notes []string) {
 	configs = map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(source)) {
