@@ -324,6 +324,13 @@ func (h *aclHistory) checkStep(b acl.Binding, entry state.Omission) {
 	name := plan.DescribeACL(creationOf(b))
 	afterStep := slices.DeleteFunc(slices.Clone(h.here.acls), func(other acl.Binding) bool { return other == b })
 
+	// A finished link repeats its steps, perhaps after a topic of that name has been created.
+	for _, step := range entry.Steps {
+		if step.Code == state.RemoveDenyCode && plan.IsAboutReading(creationOf(b)) && !strings.Contains(step.Text, " could then read") {
+			h.failf("the step for %s says %q, want a warning of who could then read", name, step.Text)
+		}
+	}
+
 	for topic := range h.copies {
 		if !covers(b, topic) {
 			continue

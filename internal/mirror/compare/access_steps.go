@@ -21,10 +21,11 @@ func (c *comparison) denySteps(b plan.ACL, orphans, closed []string) []state.Ste
 		return nil
 	}
 
+	// A finished link repeats this text, so it must also hold for a topic that is created later.
 	var warning string
 	switch _, exists := c.Here.Topics[b.ResourceName]; {
-	case !exists && !plan.IsBroad(b):
-		warning = "No topic here has that name, but this Deny will apply to the next one."
+	case !exists && !plan.IsBroad(b) && c.Broker.Bool("allow.everyone.if.no.acl.found"):
+		warning = "Without this Deny, a topic of that name may have no ACL, and " + warnOfReader(plan.Anyone, describeTopics(b))
 	case plan.Covers(b, closed):
 		warning = "Without its Denies, a topic has no ACL, and " + warnOfReader(plan.Anyone, describeTopics(b))
 	case plan.IsAboutReading(b), b.Operation == kmsg.ACLOperationDescribe: // a consumer must also find the topic
