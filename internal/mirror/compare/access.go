@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// acls lists the source's ACLs that this cluster lacks, each with the reason. If the link copies ACLs, it also
+// lists ACLs that exist only here, and broad Allows that open an orphan.
 func (c *comparison) acls() {
 	if err := cmp.Or(c.Source.ACLs.failure(), c.Here.ACLs.failure()); err != nil {
 		c.addUnknownAccess(state.OmittedACL, err)
@@ -88,7 +90,9 @@ func (c *comparison) allowsOnOrphans(here plan.ACLs, orphans []string) {
 	}
 }
 
-// localACLs lists the ACLs that only this cluster has.
+// localACLs lists ACLs that only this cluster has: those that the link keeps for an orphan, those in the
+// link's scope, and Denies on copies that no longer follow. For a standby it lists the others too, except
+// topic ACLs whose name does not match the link's pattern.
 func (c *comparison) localACLs(there, here plan.ACLs, orphans []string) {
 	matches, err := state.Matcher(c.Link.Topics)
 	if err != nil { // the sync fails with that error
@@ -179,6 +183,7 @@ func aclSteps(code, text string, b plan.ACL, action ...string) []state.Step {
 	return []state.Step{step(code, "", text, slices.Concat([]string{"acls"}, action, entry, resource)...)}
 }
 
+// users lists the source's SCRAM users that this cluster lacks and, for a standby, those that exist only here.
 func (c *comparison) users() {
 	if err := cmp.Or(c.Source.Users.failure(), c.Here.Users.failure()); err != nil {
 		c.addUnknownAccess(state.OmittedUser, err)

@@ -81,7 +81,8 @@ func (c *Claims) addGroup(name, reason string) {
 	c.Groups[name] = reason
 }
 
-// effectOf infers the effect of an entry that a release before 0.7.0 has made or stored.
+// effectOf returns an entry's effect. An entry that a release before 0.7.0 has made or stored has none, so it
+// is inferred from the kind and the reason.
 func effectOf(o state.Omission) state.Effect {
 	switch {
 	case o.Effect != "":

@@ -20,6 +20,8 @@ var deliveryKeys = []string{"share.auto.offset.reset", "share.isolation.level"}
 // ifUnwanted ends the text of a step that removes configs.
 const ifUnwanted = " were removed at the source, or set only for a drill, remove them here:"
 
+// topicConfigs compares the configs of the following topics. It works without the source, whose values are in
+// the topics' znodes.
 func (c *comparison) topicConfigs() {
 	if err := c.Here.TopicConfigs.failure(); err != nil {
 		c.add(state.Omission{Kind: state.OmittedTopic, Unknown: true, Reason: "their configs could not be compared: " + err.Error()})
@@ -30,6 +32,9 @@ func (c *comparison) topicConfigs() {
 	}
 }
 
+// configsOf lists a topic whose configs here differ from the source's as last copied, or whose configs have
+// not been read there. overrides are the topic's here. The entry has the effect KeepsLess if the topic might
+// delete records that the source keeps.
 func (c *comparison) configsOf(name string, t state.TopicNode, overrides map[string]string) {
 	o := state.Omission{Kind: state.OmittedTopic, Name: name, Topics: []string{name}}
 	if t.Configs == nil {
@@ -92,7 +97,9 @@ func (c *comparison) configsOf(name string, t state.TopicNode, overrides map[str
 	c.add(o)
 }
 
-// groupConfigs lists the overrides that differ. No link copies them.
+// groupConfigs lists the groups whose overrides differ, since no link copies them. A group that only this
+// cluster has is compared only for a standby. If the source could not be read, it says so, and still compares
+// the values that it has.
 func (c *comparison) groupConfigs() {
 	if err := cmp.Or(c.Source.GroupConfigs.failure(), c.Here.GroupConfigs.failure()); err != nil {
 		reason := "they could not be compared, so a share group may start elsewhere in a partition that is new to it: " + err.Error()
@@ -128,6 +135,8 @@ func (c *comparison) groupConfigs() {
 	}
 }
 
+// configsOfGroup lists a group whose overrides differ in configs that Barnabas has, with the steps that make
+// them equal. A difference in deliveryKeys makes the group inexact.
 func (c *comparison) configsOfGroup(name string, here, source map[string]string) {
 	// It has no Topics, since its offsets do not show which topics it has yet to begin.
 	o := state.Omission{Kind: state.OmittedGroupConfig, Name: name}

@@ -67,6 +67,8 @@ func IsTiered(overrides map[string]string) bool {
 	return strings.EqualFold(strings.TrimSpace(overrides["remote.storage.enable"]), "true")
 }
 
+// save returns a step for each unshared tail, which writes it to a file before the topic is deleted (invariant
+// 3).
 func (a CopyAgain) save() (steps []state.Step) {
 	for _, tail := range a.Unshared {
 		text := fmt.Sprintf("Save the records of %s-%d that the source may lack, and go on only if that succeeds. "+
@@ -89,6 +91,7 @@ func (a CopyAgain) delete() []state.Step {
 	return []state.Step{step("delete-topic", a.Topic, text, "topics", "--delete", "--topic", regexp.QuoteMeta(a.Topic))}
 }
 
+// configure returns the step that restores the topic's overrides on the new copy, if there are any to restore.
 func (a CopyAgain) configure() []state.Step {
 	configs := maps.Clone(a.Configs)
 	// These name the replicas of the deleted topic.
@@ -113,6 +116,7 @@ func (a CopyAgain) restoreRate() []state.Step {
 	return a.setRate("restore-rate", "Restore the link's rate:", fmt.Sprint(a.Link.RateLimit))
 }
 
+// setRate returns a step that changes the link's rate limit, or none if the topic is not tiered.
 func (a CopyAgain) setRate(code, text, rate string) []state.Step {
 	if !IsTiered(a.Configs) {
 		return nil

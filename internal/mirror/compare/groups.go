@@ -13,7 +13,7 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// Earlier releases tell these reasons by their text, and so does effectOf. They must not change.
+// Earlier releases recognize these reasons by their text, and so does effectOf. They must not change.
 const (
 	onlyOtherTopics = "it has offsets only in topics that the link does not mirror"
 	unreadGroups    = "the offsets of some could not be read at the source"
@@ -47,7 +47,8 @@ func ActiveGroups(active []string, differing []plan.OffsetDifference) (list []st
 	return list
 }
 
-// groups lists the source's groups that get no offsets here.
+// groups lists the source's groups whose offsets are all in topics outside the link. It also adds an entry if
+// some groups could not be read, or if no group with offsets is visible.
 func (c *comparison) groups() {
 	linked := func(o plan.Offset) bool {
 		_, planned := c.Source.Mirrored[o.Topic] // if it cannot be created, it is listed itself
@@ -115,6 +116,8 @@ func (c *comparison) leftoverOffsets() {
 	}
 }
 
+// isLeftover reports whether a consumer group's offset may be from before records were set aside, and will not
+// be replaced by one of the source or of the recovery point.
 func (c *comparison) isLeftover(name string, o group.StoredOffset) bool {
 	key := plan.GroupPartition{Group: name, TopicPartition: o.TopicPartition}
 	switch {
@@ -127,6 +130,7 @@ func (c *comparison) isLeftover(name string, o group.StoredOffset) bool {
 	return false
 }
 
+// isLeftoverShare is isLeftover for a share group. Its offsets store no origin, so the topic's mark decides.
 func (c *comparison) isLeftoverShare(name string, tp wire.TopicPartition) bool {
 	marked := c.State.HasReplaceableShares(tp.Topic)
 	if marked && c.failsOver(tp.Topic) && c.Source == nil {

@@ -18,6 +18,7 @@ const (
 	moveGroupCode = "move-group"
 )
 
+// rank is the sort key that puts the steps for keeping both logs before all others.
 func rank(s state.Step) int {
 	switch s.Code {
 	case keepLogsCode:
@@ -74,6 +75,8 @@ type groupMove struct {
 	skipped int64
 }
 
+// step returns the command that resets the group's offsets at the source. --to-offset takes one offset, so
+// targets that differ by partition are passed as CSV on standard input.
 func (m *groupMove) step(source string) state.Step {
 	tool := "consumer-groups"
 	if m.share {

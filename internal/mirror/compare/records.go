@@ -11,7 +11,8 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// records compares the beginnings of the logs. A link only appends, so it never fills in older records.
+// records compares the beginnings of the logs. A link only appends, so it never fills in older records. It
+// lists the topics that may lack such records, and the source's groups that have yet to read them.
 func (c *comparison) records() {
 	lacking := map[wire.TopicPartition]int64{}
 	for _, name := range c.following {
@@ -110,6 +111,8 @@ func (c *comparison) recordsOf(name string, lacking map[wire.TopicPartition]int6
 	c.add(o)
 }
 
+// isPurged reports whether the records below an offset are of a repartition topic of Kafka Streams, whose
+// application has processed them at the source. The copy does not need those.
 func (c *comparison) isPurged(tp wire.TopicPartition, below int64) bool {
 	return cut.IsPurge(tp.Topic, below, func(group string) (int64, bool) {
 		o, exists := c.Source.Offsets[plan.GroupPartition{Group: group, TopicPartition: tp}]

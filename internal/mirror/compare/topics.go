@@ -26,6 +26,8 @@ func (c *comparison) copiedBySomeLink(name string) bool {
 	return c.isCopy(name) && c.State.Topics[name].Cluster == c.Link.Cluster
 }
 
+// topics lists the topics that the link does not copy or no longer waits for, and those that match its pattern
+// but exist only here. The package comment has the exemptions.
 func (c *comparison) topics() {
 	add := func(name, reason string) {
 		c.add(state.Omission{Kind: state.OmittedTopic, Name: name, Reason: reason})
@@ -72,6 +74,8 @@ func (c *comparison) topics() {
 	}
 }
 
+// schemas adds an entry if this cluster may lack schemas of the source. It adds none if the schemas topic here
+// is a link's copy that was not skipped, or if `schemas copy` has made its cutover.
 func (c *comparison) schemas() {
 	const notCopied = "they are not copied, so a schema id in a record may name another schema here. Copy them with " +
 		"`barnabas schemas copy --from SOURCE_REGISTRY_URL --bootstrap-server HOST:PORT`"

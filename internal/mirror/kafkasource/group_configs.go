@@ -12,6 +12,8 @@ import (
 // groupOverride is DYNAMIC_GROUP_CONFIG, the source of a value that was set for the group.
 const groupOverride kmsg.ConfigSource = 8
 
+// GroupConfigs returns the overrides of the groups that configuredGroups finds. It fails as a whole if one of
+// them cannot be described.
 func (s *source) GroupConfigs(ctx context.Context, known []mirror.Group) (map[string]map[string]string, error) {
 	names, err := s.configuredGroups(ctx, known)
 	if err != nil || len(names) == 0 {
@@ -41,7 +43,8 @@ func (s *source) GroupConfigs(ctx context.Context, known []mirror.Group) (map[st
 	return all, nil
 }
 
-// configuredGroups returns the groups that may have configs, which includes groups that have yet to start.
+// configuredGroups returns the groups that may have configs, including those that have yet to start. A source
+// before Kafka 4.1 cannot list them, so the result then has only the share groups in known.
 func (s *source) configuredGroups(ctx context.Context, known []mirror.Group) (names []string, err error) {
 	const listsGroups = 1 // the version of Kafka 4.1
 	served, err := s.servesVersion(ctx, kmsg.ListConfigResources, listsGroups)

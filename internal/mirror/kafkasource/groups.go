@@ -47,8 +47,9 @@ func (s *source) listGroups(ctx context.Context) (groups []listedGroup, err erro
 	return groups, err
 }
 
-// askForGroups sends ListGroups to all brokers. If one fails, it asks only the coordinators, provided
-// that it can find them all: a cluster lists a crashed broker long after its groups have moved.
+// askForGroups sends ListGroups to all brokers. If some but not all fail, it asks again, and only the leaders
+// of the offsets topic, because a cluster lists a crashed broker long after its groups have moved. It keeps
+// the first responses if one of those leaders is unknown or has failed.
 func (s *source) askForGroups(ctx context.Context) []kgo.ResponseShard {
 	all := s.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest())
 	failed := map[int32]bool{}
@@ -83,6 +84,9 @@ func (s *source) askForGroups(ctx context.Context) []kgo.ResponseShard {
 	return again
 }
 
+// Groups returns the source's groups with their offsets. It reads consumer groups in batches, and then asks
+// separately for each share group and each group that the batches lack. With an error, some groups or offsets
+// may be missing.
 func (s *source) Groups(ctx context.Context) ([]mirror.Group, error) {
 	listed, err := s.listGroups(ctx)
 	groups, errs := make([]mirror.Group, len(listed)), make([]error, len(listed))
@@ -121,6 +125,8 @@ func (s *source) Groups(ctx context.Context) ([]mirror.Group, error) {
 	return groups, cmp.Or(err, cmp.Or(errs...))
 }
 
+// Consumers returns, for each topic that an active group consumes (see consumedBy), one such group. A group is
+// active unless its state is Empty or Dead.
 func (s *source) Consumers(ctx context.Context) (map[string]string, error) {
 	listed, err := s.listGroups(ctx)
 	if err != nil {
@@ -161,8 +167,8 @@ func (s *source) stateOf(ctx context.Context, group string) (string, error) {
 	return response.Groups[0].State, sourceError(response.Groups[0].ErrorCode)
 }
 
-// checkCoordinators fails if some groups are missing from the list because they have no coordinator.
-// That shows only if the link may describe the offsets topic.
+// checkCoordinators fails if a partition of the offsets topic has no leader, since its groups would be missing
+// from the list. That shows only if the link may describe the offsets topic.
 func (s *source) checkCoordinators(ctx context.Context) error {
 	_, topics, err := s.Topics(ctx, []string{topicname.Offsets})
 	for index, at := range topics[topicname.Offsets].Partitions {
@@ -173,8 +179,9 @@ func (s *source) checkCoordinators(ctx context.Context) error {
 	return err
 }
 
-// consumedBy returns the topics that the members of a stable consumer group consume. For any other group,
-// including a share group, it returns the topics in which the group has offsets.
+// consumedBy returns the topics of a stable consumer group: its members' subscriptions in the classic
+// protocol, and their assignments in the consumer protocol. For any other group, including a share group, it
+// returns the topics in which the group has offsets. A topic may appear more than once.
 func (s *source) consumedBy(ctx context.Context, g listedGroup) (topics []string, err error) {
 	kind, stable := strings.ToLower(cmp.Or(g.GroupType, "classic")), g.GroupState == "Stable"
 	switch {

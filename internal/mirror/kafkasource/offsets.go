@@ -49,6 +49,8 @@ func (s *source) fetchInBatches(ctx context.Context, listed []listedGroup) map[s
 	return found
 }
 
+// offsetsOf returns a group's committed offsets from an OffsetFetch response. complete is false if the group
+// or one of its partitions has an error.
 func offsetsOf(g kmsg.OffsetFetchResponseGroup) (offsets []mirror.Offset, complete bool) {
 	for _, t := range g.Topics {
 		for _, p := range t.Partitions {

@@ -56,6 +56,8 @@ type cached struct {
 	known           bool // start and end are
 }
 
+// NewReader returns a reader with its own connection to a broker. Topics must have succeeded before, since it
+// supplies the cluster id and the broker's address.
 func (s *source) NewReader(node int32) mirror.Reader {
 	r := &reader{dialer: s.dialer, node: node}
 	r.conn = peer.New(peer.Options{
@@ -134,7 +136,9 @@ func (r *reader) fetch(ctx context.Context, from []mirror.Position, maxBytes int
 	return nil
 }
 
-// next returns a request with what has changed since the last.
+// next returns the session's next Fetch request, and records its positions. The request has the positions that
+// have changed since the last one, and forgets the partitions that from no longer has. Without an established
+// session, or if the version has changed, it has all positions and asks for a new session.
 func (s *session) next(version int16, from []mirror.Position, partitionBytes int) *kmsg.FetchRequest {
 	if s.round++; s.epoch == 0 || s.version != version {
 		s.epoch, s.version = 0, version
@@ -173,7 +177,10 @@ func (s *session) next(version int16, from []mirror.Position, partitionBytes int
 	return request
 }
 
-// receive delivers a response, except for the positions that are out of range.
+// receive advances the session, and delivers a chunk for each requested partition in a response. It returns
+// the positions that are out of range instead of delivering them. A partition that an unthrottled response
+// leaves out gets its last bounds, if they are known. After a reconnection, or an error of the whole response,
+// it delivers nothing.
 func (s *session) receive(response *kmsg.FetchResponse,
 	deliver func(int, mirror.Chunk)) (outside []mirror.Position, err error) {
 	switch {

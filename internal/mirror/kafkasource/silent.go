@@ -96,7 +96,9 @@ func (s *silentBrokers) avoids(address string) bool {
 	return time.Now().Before(s.mu.avoided[address])
 }
 
-// askAbout asks another broker about a silent one, unless such a request is recent or in flight.
+// askAbout asks a random other broker whether a silent one is in service. If it is not, and is still silent,
+// it is avoided for avoidTime. askAbout does nothing if a request about any broker is recent or in flight, or
+// if the metadata has not shown this broker, a replica on it, and another broker to ask.
 func (s *silentBrokers) askAbout(ctx context.Context, address string) {
 	s.mu.Lock()
 	node, listed := s.mu.listed[address]
@@ -133,8 +135,9 @@ func (s *silentBrokers) askAbout(ctx context.Context, address string) {
 	}
 }
 
-// watch calls abort if a broker comes to be avoided before stop is called. Its goroutine starts only
-// after maxSilence, and outlasts stop by at most its requests, which end when the source is closed.
+// watch begins to ask about a broker after maxSilence, unless stop was called by then, and calls abort once
+// the broker is avoided. A call of abort may race with stop. The goroutine outlasts stop by at most its
+// requests, which end when the source is closed.
 func (s *silentBrokers) watch(address string, abort func()) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	timer := time.AfterFunc(maxSilence, func() {
@@ -152,7 +155,8 @@ func (s *silentBrokers) watch(address string, abort func()) (stop func()) {
 	}
 }
 
-// Dial returns a net.OpError for a broker that is avoided, on which kgo tries the next.
+// Dial returns a connection that is watched for silence. If the broker is avoided, or the attempt fails while
+// it is, the error is a net.OpError, on which kgo tries the next broker.
 func (s *silentBrokers) Dial(ctx context.Context, address string) (net.Conn, error) {
 	rejected := &net.OpError{Op: "dial", Net: "tcp " + address, Err: errSilent}
 	if s.avoids(address) {

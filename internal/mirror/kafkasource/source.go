@@ -96,6 +96,9 @@ func Opener(dial func(ctx context.Context, network, address string) (net.Conn, e
 	}
 }
 
+// Topics returns the source's cluster id and those of the named topics that may exist, or all topics if names
+// is empty. It also notes the controller and the brokers' addresses, which RequestController and the readers
+// use, and updates the seeds and the avoided brokers.
 func (s *source) Topics(ctx context.Context, names []string) (string, map[string]mirror.SourceTopic, error) {
 	const oldest = 5 // with Kafka 1.0; before version 4, asking for a topic could create it
 	request := kmsg.MetadataRequest{}
@@ -145,6 +148,9 @@ func (s *source) Topics(ctx context.Context, names []string) (string, map[string
 	return *cluster, topics, nil
 }
 
+// RequestController sends a request to the controller that Topics last saw. If none is known, the request
+// fails, or a command gets NotController, it looks the controller up and sends the request there. A request
+// may therefore be sent twice.
 func (s *source) RequestController(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
 	if err := s.require(ctx, kmsg.Key(request.Key())); err != nil {
 		return nil, err
@@ -176,6 +182,9 @@ func sourceError(code int16) error {
 	return fmt.Errorf("the source responded with %w", wire.Code(code))
 }
 
+// Configs returns each topic's values of plan.EffectiveKeys, and its overrides of plan.OverrideKeys and of
+// configs that Kafka lacks. If some topics cannot be described, it returns the others with an error. If the
+// source does not serve DescribeConfigs, all topics get empty configs.
 func (s *source) Configs(ctx context.Context, topics []string) (map[string]mirror.SourceConfigs, error) {
 	all := map[string]mirror.SourceConfigs{}
 	served, err := s.serves(ctx, kmsg.DescribeConfigs)

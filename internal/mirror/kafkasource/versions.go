@@ -25,6 +25,8 @@ func (s *source) serves(ctx context.Context, key kmsg.Key) (bool, error) {
 	return s.servesVersion(ctx, key, 0)
 }
 
+// servesVersion reports whether the source has an API in version least or later. It asks one broker, and
+// caches the response for versionsInterval.
 func (s *source) servesVersion(ctx context.Context, key kmsg.Key, least int16) (bool, error) {
 	apis := s.apis.Load()
 	if apis == nil || time.Since(apis.at) > versionsInterval {
@@ -59,6 +61,7 @@ func (s *source) Request(ctx context.Context, request kmsg.Request) (kmsg.Respon
 	return s.Client.Request(ctx, request)
 }
 
+// require returns an error unless the source is known to serve an API.
 func (s *source) require(ctx context.Context, key kmsg.Key) error {
 	served, err := s.serves(ctx, key)
 	switch {

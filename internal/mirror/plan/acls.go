@@ -53,7 +53,8 @@ func Covers(b ACL, topics []string) bool {
 	return found || (b.ResourceName == "*" && len(topics) > 0)
 }
 
-// InScope reports whether a link with these sorted topics copies an ACL.
+// InScope reports whether an ACL concerns a link with these sorted topics: it applies to one of them, or is
+// for groups or transactional ids. [DecideACLs] has the exceptions to copying just those.
 func InScope(b ACL, topics []string) bool {
 	ofClients := b.ResourceType == kmsg.ACLResourceTypeGroup || b.ResourceType == kmsg.ACLResourceTypeTransactionalId
 	return ofClients || Covers(b, topics)
@@ -117,10 +118,15 @@ type ACLScope struct {
 	AllowEveryone bool
 }
 
-// DecideACLs plans to copy the ACLs of the mirrored topics, and of all groups and transactional ids. It
-// removes only ACLs that the link owns. A link owns those that it or an earlier link has created. A reversed
-// link also owns those that it has seen in both clusters, except wildcard and prefixed Denies. An orphan gets
-// no Allow for its own sake, and keeps the ACLs that protect it.
+// DecideACLs plans to copy the source's ACLs (there) of the mirrored topics, and of all groups and
+// transactional ids, except the Allows that are recorded as revoked here. With a wildcard or prefixed Allow,
+// it also copies the Denies that may restrict it, even those of other topics. An orphan gets no Allow for its
+// own sake, and keeps the ACLs that protect it.
+//
+// It removes only ACLs that the link owns and the source lacks, and spares those that cover a writable topic
+// and no mirrored one. A link owns the ACLs that it has created, and the Allows that it has inherited from
+// earlier links. A reversed link also owns those in its scope that it has seen in both clusters, except
+// wildcard and prefixed Denies.
 func DecideACLs(link state.LinkNode, there, here ACLs, scope ACLScope) ACLPlan {
 	p := ACLPlan{Add: ACLs{}, Remove: ACLs{}}
 	owned := map[uint64]bool{}
@@ -184,7 +190,9 @@ func DecideACLs(link state.LinkNode, there, here ACLs, scope ACLScope) ACLPlan {
 	return p
 }
 
-// PendingACLs returns the ACLs that a link has yet to add, and the Allows that it has yet to remove.
+// PendingACLs returns the source's ACLs that this cluster lacks, except revoked Allows, and the link's Allows
+// that the source no longer has. It does not limit them to the link's scope. The caller puts off creating a
+// topic that one of them covers.
 func PendingACLs(link state.LinkNode, there, here ACLs) ACLs {
 	pending := maps.Clone(there)
 	for _, hash := range slices.Concat(slices.Collect(maps.Keys(here)), there.Allows(link.RevokedACLs)) {

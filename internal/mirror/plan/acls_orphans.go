@@ -26,7 +26,9 @@ func (p ACLPlan) Affected(topics []string) []string {
 	return slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return !changed.include(topicPattern(name)) })
 }
 
-// protectOrphans amends a plan so that its removals open no orphan.
+// protectOrphans amends a plan whose removals would expose the records of an orphan. For each orphan, it keeps
+// the removed Denies that guard records, narrowed to that topic. If the orphan would have no ACL left, and the
+// cluster then allows everyone, it keeps the least harmful of the removed ACLs.
 func (p ACLPlan) protectOrphans(here ACLs, scope ACLScope) {
 	if len(scope.Orphans) == 0 {
 		return
@@ -51,8 +53,9 @@ func (p ACLPlan) protectOrphans(here ACLs, scope ACLScope) {
 	}
 }
 
-// guardsRecords reports whether an ACL keeps someone from seeing or deleting what a topic has. A Deny of Write
-// or Create does not, and would only block the applications of a promoted topic, or of the next one of that name.
+// guardsRecords reports whether an ACL may keep someone from seeing or deleting what a topic has. Every Deny
+// counts, except those of Write and Create. They would only block the applications of a promoted topic, or of
+// the next one of that name.
 func guardsRecords(b ACL) bool {
 	return !IsAllow(b) && b.Operation != kmsg.ACLOperationWrite && b.Operation != kmsg.ACLOperationCreate
 }
@@ -91,7 +94,9 @@ func IsAboutReading(b ACL) bool {
 	return b.Operation == kmsg.ACLOperationRead || b.Operation == kmsg.ACLOperationAll
 }
 
-// BroadReaders returns, for each wildcard or prefixed Allow, those of the sorted topics that it lets someone read.
+// BroadReaders returns, for each wildcard or prefixed Allow, those of the sorted topics that it lets someone
+// read. The result is keyed by the ACL's hash, and lacks the Allows that open none of them. A topic does not
+// count if a Deny of Read or All on it covers the Allow's principal and host.
 func BroadReaders(here ACLs, topics []string) map[uint64][]string {
 	denies := map[string][]ACL{} // by topic
 	for _, b := range here {

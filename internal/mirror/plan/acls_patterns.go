@@ -72,7 +72,8 @@ func (all ACLs) Uncovered(topics []string) []string {
 }
 
 // RemovableWithoutOpening returns those of some ACLs that can be removed together, such that every resource
-// which has an ACL here keeps one.
+// which has an ACL here keeps one. With allow.everyone.if.no.acl.found, losing its last ACL would open a
+// resource. The most harmful ACLs are tried first, so that the less harmful ones stay.
 func RemovableWithoutOpening(unwanted []ACL, here ACLs) (removable []ACL) {
 	remaining := patternsOf(here)
 	for _, b := range slices.Backward(slices.SortedFunc(slices.Values(unwanted), compareGrants)) {

@@ -44,8 +44,8 @@ func UsableConfigs(c *config.Broker, source map[string]string) (map[string]strin
 	return usable, err
 }
 
-// raisedCleanup returns the overrides with which a topic keeps records for at least as long as its
-// source does, and as it does now. It compacts only if both policies do.
+// raisedCleanup returns the overrides with which a topic keeps records for at least as long as its source
+// does, and as it does now. It turns compaction off if the source does not compact, and never turns it on.
 func raisedCleanup(here, source *config.Topic) map[string]string {
 	const unlimited = -1
 	raised := map[string]string{}
@@ -75,7 +75,8 @@ func raisedCleanup(here, source *config.Topic) map[string]string {
 	return raised
 }
 
-// EffectiveConfigs returns the value of every config of a topic with these overrides, in one spelling.
+// EffectiveConfigs returns the configs of a topic with these overrides, including the defaults, in one
+// spelling so that they can be compared. It leaves out those without a value.
 func EffectiveConfigs(c *config.Broker, overrides map[string]string) map[string]string {
 	values := map[string]string{}
 	for _, entry := range c.DescribeTopic(overrides, nil) {
@@ -110,8 +111,11 @@ func InheritConfigs(own, source state.ConfigHistory, here map[string]string) sta
 	return next
 }
 
-// DecideConfigs returns a topic's next overrides and history. It applies only what has changed at the
-// source since t.Configs, so an override made here lasts until the source changes that key.
+// DecideConfigs returns a topic's next overrides and history, given its present overrides and the source's
+// configs in wanted. It applies what has changed at the source since t.Configs, so an override made here lasts
+// until the source changes that key. It skips the values in t.Outdated. While the topic keeps its history, its
+// cleanup configs change only so as to keep more records, and a new cleanup.policy at the source may then
+// raise the retention too.
 func DecideConfigs(c *config.Broker, t state.TopicNode, overrides, wanted map[string]string) (map[string]string, state.ConfigHistory) {
 	before := EffectiveConfigs(c, overrides)
 	source := EffectiveConfigs(c, wanted)

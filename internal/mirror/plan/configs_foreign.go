@@ -44,8 +44,9 @@ var kafkaTopicKeys = func() map[string]bool {
 // IsForeignConfig reports whether Kafka has no topic config of that name.
 func IsForeignConfig(key string) bool { return !kafkaTopicKeys[key] }
 
-// TranslateConfigs returns a cluster's configs in Kafka's terms, and a note on each that it has changed.
-// Where it adds retention.bytes=-1 for a missing value, it makes no note.
+// TranslateConfigs returns a source topic's configs in Kafka's terms. It drops the keys that Kafka lacks,
+// respells values, and fills in a missing retention or cleanup.policy. notes describes each change, except for
+// an added retention.bytes=-1.
 func TranslateConfigs(source map[string]string) (configs map[string]string, notes []string) {
 	configs = map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(source)) {

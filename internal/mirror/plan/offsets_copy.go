@@ -37,8 +37,9 @@ func inferredOrigin(here group.StoredOffset, previous int64) group.Origin {
 }
 
 // DecideCopy returns the offset that a group should have in a partition, by the rules in the package comment.
-// here is its present offset, if exists is set, and is also the result if nothing changes. recorded says that
-// a commit without an origin is a consumer's own.
+// In addition, an offset that is not safe yet lowers a copied or replaceable one, which only repeats work.
+// here is the group's present offset, if exists is set. recorded says that a commit without an origin is a
+// consumer's own. Otherwise its origin is inferred, so the result may differ from here in that alone.
 func DecideCopy(c OffsetCopy, here group.StoredOffset, exists, recorded bool) group.StoredOffset {
 	copied := copiedOffset(c.Offset)
 	if exists && here.Origin == group.Own && !recorded {
@@ -79,7 +80,8 @@ type CopyPlan struct {
 	AtStart        bool // an offset that is not safe leaves the group at the log start
 }
 
-// DecideCopies applies DecideCopy to all of a group's offsets.
+// DecideCopies applies DecideCopy to each offset in g. It returns the offsets to commit here, and how the safe
+// ones differ from those that the group has committed.
 func DecideCopies(g GroupCopy, committed LocalOffsets, recorded bool) (plan CopyPlan) {
 	for i := range g.Offsets {
 		c := g.At(i)
@@ -105,8 +107,9 @@ func DecideCopies(g GroupCopy, committed LocalOffsets, recorded bool) (plan Copy
 	return plan
 }
 
-// DecideTakeover returns the changes to a group's offsets in partitions that follow their source again
-// from the limits. Its own commits become replaceable, and none may point into what was set aside.
+// DecideTakeover returns the changes to a group's offsets in the partitions of limits, which follow their
+// source again. The group's own commits become replaceable. An offset above its partition's limit is lowered
+// to it, since it would point into what was set aside.
 func DecideTakeover(committed LocalOffsets, limits []Offset) (changes []group.StoredOffset) {
 	for _, limit := range limits {
 		here, exists := committed[limit.TopicPartition]
@@ -183,7 +186,12 @@ func (g GroupCopy) OnlySafe() GroupCopy {
 	return safe
 }
 
-// Copies returns what to send for each group. copied has the safe offsets that were sent last.
+// Copies returns the offsets to send to the coordinators here, by group. copied has the safe offsets that were
+// sent last. A safe offset is capped at the partition's end here.
+//
+// It leaves an offset out, and adds its partition to skipped, if the leader has not reported, if the partition
+// is being truncated, or if the offset is safe but the report is not usable. In the last two cases, a share
+// group's offset is sent as not safe instead.
 func Copies(queue OffsetQueue, copied map[GroupPartition]int64, check ProgressCheck) (copies map[string]GroupCopy, skipped []wire.TopicPartition) {
 	copies = map[string]GroupCopy{}
 	for key := range queue.Latest {
@@ -214,10 +222,10 @@ func Copies(queue OffsetQueue, copied map[GroupPartition]int64, check ProgressCh
 	return copies, skipped
 }
 
-// DecideShares returns the start offsets that replace a share group's replaceable ones. It skips an offset
-// that equals the last one copied. Any other is replaced even if it equals the source's, which drops the
-// acknowledgements beyond it. A failover cannot wait for a safe offset, and uses the log start offset where
-// there is none.
+// DecideShares returns the start offsets that replace a share group's replaceable ones. It skips a partition
+// in which the group has no offset here, or has the last one copied. Elsewhere a safe offset replaces the
+// group's even if they are equal, which drops the acknowledgements beyond it. Without a safe offset nothing
+// changes, except at a failover, which cannot wait and uses the log start offset.
 func DecideShares(g GroupCopy, committed map[wire.TopicPartition]Committed, replaceable func(topic string) bool,
 	failover bool) (changes []group.StoredOffset) {
 	for i := range g.Offsets {

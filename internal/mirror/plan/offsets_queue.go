@@ -81,7 +81,9 @@ type ProgressCheck struct {
 	SourceLost bool
 }
 
-// Missing returns the first partition that lacks something, if there is one.
+// Missing returns a partition of an awaited topic that is not known to have reached the snapshot's end, if
+// there is one. Its leader has not reported, its report is not usable, or its last stable offset is below that
+// end. Of several, it returns the first in string order.
 func (c ProgressCheck) Missing(s Snapshot) (first wire.TopicPartition, found bool) {
 	for tp, end := range s.Ends {
 		if _, awaited := c.Awaited[tp.Topic]; !awaited || end == 0 {
@@ -99,7 +101,8 @@ func (c ProgressCheck) Missing(s Snapshot) (first wire.TopicPartition, found boo
 	return first, found
 }
 
-// usable reports whether a partition's records are the source's.
+// usable reports whether a partition's records count as the source's. Once the source is lost, they cannot be
+// compared, so it is enough that the partition is neither stopped nor being truncated.
 func (c ProgressCheck) usable(r Report) bool {
 	return r.Copying || (c.SourceLost && !r.Stopped && !r.Truncating)
 }
@@ -117,7 +120,8 @@ func (q OffsetQueue) Current() bool {
 	return len(q.Waiting) == 0 && maps.Equal(q.Latest, q.Safe.Offsets)
 }
 
-// Read notes the source's offsets. If some groups could not be read, their earlier offsets remain.
+// Read returns the queue with offsets as its latest, and with no safe or waiting offset above them. complete
+// is false if some groups could not be read. The earlier entries that offsets lacks then remain.
 func (q OffsetQueue) Read(offsets GroupOffsets, complete bool, now time.Time) OffsetQueue {
 	if q.Current() {
 		q.Since = now
@@ -162,8 +166,8 @@ func (o GroupOffsets) AtMost(limits GroupOffsets) GroupOffsets {
 	return result
 }
 
-// Add queues a snapshot. A full queue drops the one that leaves the shortest interval. It keeps the
-// oldest, so a copy that is always behind still makes progress.
+// Add queues a snapshot. A full queue drops the one whose neighbors are closest in time. It never drops the
+// new one, nor the oldest, so a copy that is always behind still makes progress.
 func (q OffsetQueue) Add(s Snapshot) OffsetQueue {
 	q.Waiting = append(slices.Clone(q.Waiting), s)
 	if len(q.Waiting) <= maxWaiting {
@@ -180,7 +184,8 @@ func (q OffsetQueue) Add(s Snapshot) OffsetQueue {
 	return q
 }
 
-// Advance makes the newest snapshot safe that the copy has reached.
+// Advance finds the newest waiting snapshot that the copy has reached, makes it the safe one, and drops those
+// before it. If there is none, it returns the queue unchanged.
 func (q OffsetQueue) Advance(check ProgressCheck) OffsetQueue {
 	for i, s := range slices.Backward(q.Waiting) {
 		if _, found := check.Missing(s); !found {

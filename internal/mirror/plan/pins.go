@@ -36,7 +36,8 @@ func (s SourceConfigs) Pins() map[string]string {
 	return pins
 }
 
-// FollowConfigs is DecideConfigs, and also records which of the next overrides are pins.
+// FollowConfigs is DecideConfigs, and also records which of the next overrides are pins. Before that, it pins
+// the cleanup configs again that Unpin has removed, unless they have been set since.
 func FollowConfigs(c *config.Broker, t state.TopicNode, overrides map[string]string, source SourceConfigs) (map[string]string, state.ConfigHistory) {
 	before := map[string]string{}
 	maps.Copy(before, overrides)

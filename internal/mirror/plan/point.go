@@ -74,7 +74,9 @@ func (p *RecoveryPoint) LeavesOut(name string) bool {
 	return found
 }
 
-// Position returns where a partition of a covered topic was. One that is newer than the cut was empty.
+// Position returns where a partition of a covered topic was at the cut. One that is newer than the cut was
+// empty, and gets the zero position. It fails if a listed topic was created again, or a listed partition
+// truncated, since the cut.
 func (p *RecoveryPoint) Position(tp wire.TopicPartition, t state.TopicNode) (PointPartition, error) {
 	stored, listed := p.Topics[tp.Topic]
 	if listed && stored.ID != t.ID {
@@ -113,9 +115,9 @@ type CutProgress struct {
 	Last    *RecoveryPoint // may be nil
 }
 
-// Complete returns the recovery point for a cut that has been copied in full. Otherwise it returns an error,
-// and a partition that is in the way. With ErrNotReached, the copy may still reach the cut. Any other error
-// makes the cut void.
+// Complete returns the recovery point for a cut that has been copied in full, apart from the topics that the
+// link does not wait for. Otherwise it returns an error, with the partition or topic that is in the way if
+// there is one. With ErrNotReached, the copy may still reach the cut. Any other error makes the cut void.
 func (c CutProgress) Complete(from *SourceCut) (*RecoveryPoint, wire.TopicPartition, error) {
 	matches, err := state.Matcher(c.Link.Topics)
 	if err != nil {
@@ -173,6 +175,8 @@ func (c CutProgress) Complete(from *SourceCut) (*RecoveryPoint, wire.TopicPartit
 	return point, wire.TopicPartition{}, nil
 }
 
+// completePartition returns a partition's entry in the recovery point, given its position p in the cut and the
+// groups' offsets in its topic. Its errors mean the same as those of Complete.
 func (c CutProgress) completePartition(tp wire.TopicPartition, p cut.Partition, offsets []cut.Offset) (PointPartition, error) {
 	t := c.Topics[tp.Topic]
 	at := PointPartition{Start: p.Start, Stable: p.Stable, End: p.End, Changed: t.Partitions[tp.Partition].Changed}
@@ -196,7 +200,8 @@ func (c CutProgress) completePartition(tp wire.TopicPartition, p cut.Partition, 
 	return at, at.check(r)
 }
 
-// firstUnread returns the lowest offset of any group within a partition, or else its end.
+// firstUnread returns the first offset of a partition that some group has yet to read, or the partition's end
+// if there is none. It ignores group offsets below the partition's start.
 func firstUnread(partition int32, p cut.Partition, offsets []cut.Offset) int64 {
 	first := p.End
 	for _, o := range offsets {

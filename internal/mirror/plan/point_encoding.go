@@ -34,7 +34,7 @@ func DecodePoint(data []byte) (*RecoveryPoint, error) {
 	return point, err
 }
 
-// Encode returns the point as gzipped JSON.
+// Encode returns the point as gzipped JSON for its znode, or an error if that exceeds maxBytes.
 func (p *RecoveryPoint) Encode(maxBytes int) ([]byte, error) {
 	var data bytes.Buffer
 	text := gzip.NewWriter(&data)

@@ -8,7 +8,9 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// GoBack marks a topic that has just been failed over, and adds what it sets aside to its shortfall.
+// GoBack marks a topic that has just been failed over as one that must go back to the recovery point. It
+// truncates nothing itself. In each partition's shortfall, it records how many offsets lie after the point,
+// and adds them to the lag if that is known.
 func GoBack(t state.TopicNode, name string, point *RecoveryPoint, all Reports) state.TopicNode {
 	t.Rewind = true
 	t.Failover = slices.Clone(t.Failover)
@@ -77,7 +79,9 @@ func AssessRewind(partitions []wire.TopicPartition, responses []Rewound, leaders
 	return progress
 }
 
-// ReachCut records that all partitions are at the point, except the late ones.
+// ReachCut records the result of going back to the recovery point. late has the partitions that could not go
+// back. If there are none, the topic gets the point's time. Otherwise they are marked as having missed the
+// cut, with nothing set aside.
 func ReachCut(t state.TopicNode, point *RecoveryPoint, late []int32) state.TopicNode {
 	if len(late) == 0 {
 		t.Cut = point.Time.UnixMilli()

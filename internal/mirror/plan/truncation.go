@@ -11,7 +11,8 @@ const (
 	Different
 )
 
-// CompareBatches compares the headers of two batches, either of which may be missing.
+// CompareBatches decides from their headers whether two logs have the same batch. The verdict is Undecided if
+// a batch is missing, if their offsets do not overlap, or if compaction may explain the difference.
 func CompareBatches(a, b record.Batch) Verdict {
 	if len(a) == 0 || len(b) == 0 {
 		return Undecided
@@ -31,7 +32,7 @@ func CompareBatches(a, b record.Batch) Verdict {
 	return Different
 }
 
-// cleaned reports whether compaction has rewritten a batch.
+// cleaned reports whether a batch shows signs of compaction: a delete horizon, or fewer records than offsets.
 func cleaned(b record.Batch) bool {
 	_, hasHorizon := b.DeleteHorizon()
 	return hasHorizon || b.Count() <= b.LastOffsetDelta()

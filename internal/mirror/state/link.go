@@ -90,9 +90,9 @@ func (l LinkNode) CheckCluster(found string) error {
 		"`mirror update`, or keep the copy with `mirror failover`", l.Source, found, l.Cluster)
 }
 
-// RecordEnd keeps the entries about topics that become writable, which later comparisons leave out.
-// It drops their steps, which would do harm once the applications run. A Deny needs no
-// record, since comparisons list it for as long as it exists.
+// RecordEnd adds to l.Ended the entries that name topics which become writable, since later comparisons leave
+// those out. It drops their steps, which would do harm once the applications run, and abridges the result. A
+// Deny with a step to remove it needs no record, since comparisons go on listing it.
 func (l *LinkNode) RecordEnd(list []Omission, topics []string) {
 	ended := About(list, func(topic string) bool { return slices.Contains(topics, topic) })
 	ended = slices.DeleteFunc(ended, func(o Omission) bool { return len(o.Topics) == 0 || o.RemovesDeny() })

@@ -40,7 +40,8 @@ const (
 
 var omissionKinds = []OmissionKind{OmittedSource, OmittedTopic, OmittedGroup, OmittedGroupConfig, OmittedSchemas, OmittedACL, OmittedUser}
 
-// Effect is what an Omission means for applications. Claims rest on it, and never on the wording of a reason.
+// Effect is what an Omission means for applications. Claims rest on it. They read the reason only to
+// recognize a stale copy, or the effect of an entry from before 0.7.0.
 type Effect string
 
 // The effects. The values are stored.
@@ -57,7 +58,7 @@ const (
 	NoGroupsSeen      Effect = "no-groups-seen"      // the source has no groups, or hides them
 )
 
-// Step is a command that removes a difference.
+// Step is advice on how to deal with a difference, usually with a command.
 type Step struct {
 	Code string `json:"code"`
 	problem.Remedy
@@ -146,8 +147,8 @@ func SortOmissions(list []Omission) (sorted []Omission) {
 	return sorted
 }
 
-// merge combines the topics and steps of two entries. If both have a step with the same code and topic, it
-// keeps the receiver's.
+// merge combines the topics and steps of two entries. If either names no topics, and so may concern any, the
+// result names none. If both have a step with the same code and topic, it keeps the receiver's.
 func (o Omission) merge(other Omission) Omission {
 	if len(o.Topics) == 0 || len(other.Topics) == 0 {
 		o.Topics = nil
@@ -169,8 +170,10 @@ func CompareOmissions(a, b Omission) int {
 		cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Name, b.Name))
 }
 
-// Abridge returns what a link's znode keeps of a sorted list: the first entries of each reason. An entry
-// without a name stands for the others and has their effect, so that no claim gets stronger.
+// Abridge returns what a link's znode keeps of a sorted list: the first entries of each reason, until those of
+// an effect reach a size limit, and no steps that need the source. For each kind and effect, an entry without
+// a name counts the dropped entries, so that claims still see that effect. It does not keep their Unknown
+// flag.
 func Abridge(list []Omission) (short []Omission) {
 	const (
 		mostPerReason      = 50

@@ -25,7 +25,8 @@ func (l *LinkNode) SetSecrets(c *config.Broker, secrets map[string]string) error
 	return err
 }
 
-// StoresPlainSecret reports whether a password or private key is stored without encryption.
+// StoresPlainSecret reports whether a SASL login or a private key is stored without encryption. AWS_MSK_IAM
+// without a secret key does not count, since it uses the broker's own credentials.
 func (l LinkNode) StoresPlainSecret() bool {
 	var secrets map[string]string
 	if l.Encrypted || json.Unmarshal([]byte(l.Secrets), &secrets) != nil {

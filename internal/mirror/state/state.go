@@ -27,7 +27,8 @@ type RootNode struct {
 // NewTree returns the state of a cluster without links.
 func NewTree() *Tree { return &Tree{Links: map[string]LinkNode{}, Topics: map[string]TopicNode{}} }
 
-// FollowDeletions ends the protection of a topic's history. Its cleanup configs are then copied again.
+// FollowDeletions ends the protection of a topic's history. Its cleanup configs are then copied again. It does
+// nothing unless the topic keeps its history, and is stored as Mirroring.
 func (s *Tree) FollowDeletions(name string) {
 	t := s.Topics[name]
 	if t.State != Mirroring || !t.KeepsHistory() {
@@ -48,7 +49,8 @@ func (s *Tree) HasReplaceableShares(topic string) bool {
 	return s.Topics[topic].ReplaceableShares && s.Follows(topic)
 }
 
-// LinksWithPoints returns the ids of the links whose points may still be needed.
+// LinksWithPoints returns the ids of the links whose recovery points may still be needed: the consistent links
+// that have not finished, and those with a topic that has yet to go back.
 func (s *Tree) LinksWithPoints() map[string]bool {
 	ids := map[string]bool{}
 	for _, link := range s.Links {
@@ -64,7 +66,8 @@ func (s *Tree) LinksWithPoints() map[string]bool {
 	return ids
 }
 
-// ACLsFrom returns the hashes of the ACLs that finished links, or all links, have copied from a cluster.
+// ACLsFrom returns the hashes of the ACLs that the finished links from a cluster own. With all, it includes
+// the unfinished links.
 func (s *Tree) ACLsFrom(cluster string, all bool) (hashes []uint64) {
 	for _, link := range s.Links {
 		if link.Cluster == cluster && (all || link.Finished) {
@@ -106,7 +109,8 @@ func (s *Tree) Follows(topic string) bool {
 	return now == Mirroring || now == Paused
 }
 
-// SelectTopics returns the link's topics that match a pattern and are still mirrored.
+// SelectTopics returns the link's topics that match a pattern and are still mirrored. It fails if the pattern
+// is invalid, or if it is not empty and matches none of the link's topics, not even a finished one.
 func (s *Tree) SelectTopics(link LinkNode, pattern string) ([]string, error) {
 	matches, err := Matcher(pattern)
 	if err != nil {

@@ -101,7 +101,9 @@ type ConfigHistory struct {
 	SourceBegan int64 `json:"source_began_ms,omitempty"`
 }
 
-// Finish returns the node of a topic that has become writable.
+// Finish returns the node of a topic that has become writable. It drops what only a running link needs, and
+// keeps the config history for a later link. It clears Ended if a partition was stopped or awaited a
+// truncation, since its log may differ from the source's.
 func (t TopicNode) Finish() TopicNode {
 	if !t.WasTakenOver() { // the link has written all of the source's values
 		t.Written = t.Configs
