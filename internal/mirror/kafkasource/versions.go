@@ -49,7 +49,7 @@ func (s *source) servesVersion(ctx context.Context, key kmsg.Key, least int16) (
 }
 
 // Request sends a request to the source. It fails without sending if the source lacks the API, because the
-// source might close the connection on such a request.
+// source might close the connection on such a request. ApiVersions and Metadata are sent without that check.
 func (s *source) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
 	key := kmsg.Key(request.Key())
 	if key == kmsg.ApiVersions || key == kmsg.Metadata {
