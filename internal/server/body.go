@@ -93,8 +93,9 @@ func (b *bodyReader) count(n int64) {
 	}
 }
 
-// grow replaces the buffer with one of at least n bytes, which are charged first. If that
-// means waiting for other senders, it spools the frame instead.
+// grow replaces the buffer with one of at least n bytes. For a large frame it first charges the added
+// bytes, and waits for them if necessary. If waitsForSenders ends that wait, it spools the frame
+// instead.
 func (b *bodyReader) grow(n int) error {
 	more := int64(bufferSize(n))
 	if b.buf != nil {

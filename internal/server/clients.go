@@ -31,6 +31,8 @@ func (c *conn) identify(now time.Time) *clients.Client {
 	return a.client
 }
 
+// attach moves the connection to the entry for its present identity in the table of clients, so that
+// its further requests are counted there.
 func (c *conn) attach(principal string, authenticated bool, now time.Time) {
 	id := clients.Identity{
 		Principal: principal, ClientID: c.clientID, Address: c.info.RemoteHost, Unauthenticated: !authenticated,

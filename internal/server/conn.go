@@ -176,6 +176,8 @@ func (c *conn) handshake() error {
 	}
 }
 
+// loop reads and handles requests one after another. It returns why reading ended, which is errParked
+// if a watcher has taken over the connection.
 func (c *conn) loop() error {
 	for {
 		if err := c.waitForRoom(); err != nil {
@@ -414,8 +416,8 @@ func (c *conn) lookup(key, version int16, size int) (*api.API, error) {
 	return a, nil
 }
 
-// run calls the handler. A panic closes the connection, and the request is not
-// recycled because it may still be referenced.
+// run calls the handler. A panic closes the connection unless the handler had already completed the
+// request. After a panic the request is not recycled, because it may still be referenced.
 func (c *conn) run(a *api.API, r *request) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -425,6 +427,8 @@ func (c *conn) run(a *api.API, r *request) {
 	a.Handle(c.s.o.Broker, &r.Request)
 }
 
+// panicked logs the panic of a handler or continuation, and keeps the request from being recycled. If
+// the request was not complete yet, it completes it with an outcome that closes the connection.
 func (c *conn) panicked(p any, what string, r *request) {
 	c.s.log().Error("request handler panicked; closing connection", "api", what, "version", r.Version,
 		"client", c.info.RemoteAddr, "panic", p, "stack", string(debug.Stack()))

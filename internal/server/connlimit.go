@@ -85,8 +85,9 @@ func (q *connLimit) enter(l *Listener, host string, stop <-chan struct{}, evict 
 	}
 }
 
-// waitLocked releases mu until a slot may be free. It returns false once stop is
-// closed.
+// waitLocked releases mu until a slot may be free, and returns false once stop is closed. If the
+// descriptors have run out, it first calls evictIdle with the time for which that has delayed
+// connections, and waits at most evictRetry.
 func (q *connLimit) waitLocked(stop <-chan struct{}) bool {
 	changed, descriptors := q.mu.changed, q.mu.limits.Descriptors
 	exhausted := descriptors > 0 && q.mu.total >= descriptors

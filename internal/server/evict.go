@@ -142,8 +142,9 @@ func (s *Server) idlest(now time.Time) *conn {
 	return nil
 }
 
-// evictable reports whether closing the connection would interrupt no request of
-// an authenticated client.
+// evictable reports whether the connection may be closed to free a descriptor. It must not be closing
+// already. It must have no request in flight and no large frame arriving, unless it is an anonymous
+// connection of a SASL listener.
 func (c *conn) evictable(rank priority) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -96,8 +96,9 @@ func hint(size uint32) string {
 	return ""
 }
 
-// fill makes the next n bytes available in buf; n is small. Before a frame
-// has begun the wait is bounded by connections.max.idle.ms.
+// fill makes the next n bytes available in buf; n is small. Options.Stall bounds each read within a
+// frame or during authentication. Otherwise the wait ends once the connection has been idle for
+// connections.max.idle.ms.
 func (in *frameReader) fill(n int) error {
 	if in.buf == nil {
 		in.buf = make([]byte, readAhead)
@@ -165,7 +166,9 @@ func (in *frameReader) authenticating() bool {
 	return s != nil && !s.Authenticated()
 }
 
-// classify translates a Read error. It returns nil if reading should continue.
+// classify turns a read timeout into the reason for closing the connection, and passes other errors on.
+// begun means that part of a frame has arrived. It returns nil if reading should continue, as when the
+// idle deadline passes while a request is in flight.
 func (in *frameReader) classify(err error, begun bool) error {
 	if err == nil || !isTimeout(err) {
 		return err

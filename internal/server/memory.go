@@ -86,8 +86,8 @@ func (c *conn) isBulk(f *frame) bool {
 	return f.api.Key == int16(kmsg.Produce) || c.in.authenticating()
 }
 
-// admit charges the memory that a complete frame needs to be handled, waiting for
-// it if necessary. It returns false if the connection is closing.
+// admit charges the memory that a complete frame needs to be handled, waiting for it if necessary. It
+// returns false if a hang-up or the shutdown interrupts the wait.
 func (c *conn) admit(r *request, f *frame) bool {
 	b := &c.s.memory
 	from, n := f.budget, int64(f.api.Expansion)*int64(f.size)

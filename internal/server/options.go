@@ -81,6 +81,8 @@ type Options struct {
 	brief func(*api.API) bool // tests may treat every API as brief
 }
 
+// fill sets defaults; Limits has a fill of its own. It returns ErrProtocol if a
+// listener's security settings do not match its protocol.
 func (o *Options) fill() error {
 	if o.Logger == nil {
 		o.Logger = slog.Default()

@@ -134,8 +134,9 @@ func (r *parking) remove(c *conn) {
 	delete(r.mu.conns, c)
 }
 
-// closeIdle closes connections that were idle for connections.max.idle.ms, and
-// schedules itself for the next expiry.
+// closeIdle asks the watchers to close the parked connections that have been idle for
+// connections.max.idle.ms. While any connection is parked, it schedules itself for the next expiry, but
+// no sooner than a sixteenth of that timeout.
 func (r *parking) closeIdle() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -168,8 +169,9 @@ func (c *conn) mayPark(a *api.API) bool {
 	return c.parkState.streak >= c.parkState.required
 }
 
-// park hands the connection to a watcher if nothing is in flight. The reading
-// goroutine calls it, and must not touch the connection if it returns true.
+// park hands the connection to a watcher, and reports whether it did. That takes a TCP connection
+// without TLS that has no buffered input and nothing in flight. The reading goroutine calls it, and
+// must not touch the connection if it returns true.
 func (c *conn) park() bool {
 	r := c.s.parking
 	tcp, ok := c.nc.(*net.TCPConn)
@@ -315,8 +317,9 @@ func (c *conn) stayOrUnpark(err error) {
 	}
 }
 
-// briefFrame returns a frame if b is exactly one brief request and memory is available
-// for it.
+// briefFrame returns a frame, with its memory charged, if b is exactly one valid brief request that can
+// be handled without waiting. That is not so if the connection is muted, its queue is nearly full, or
+// no memory is available.
 func (c *conn) briefFrame(b []byte) (f frame, ok bool) {
 	if len(b) < 8 || binary.BigEndian.Uint32(b) != uint32(len(b)-4) {
 		return f, false

@@ -30,7 +30,8 @@ func (c *conn) push(r *request, bytes int) {
 	c.mu.bytes += bytes
 }
 
-// afterHandler runs when a handler returns, and writes the responses that are ready.
+// afterHandler runs when a handler returns. If the turn is free, it runs the continuations and writes
+// the responses that are ready. Otherwise the turn's holder does that. It always returns nil.
 func (c *conn) afterHandler(r *request) error {
 	c.mu.Lock()
 	r.inHandler = false
@@ -83,9 +84,9 @@ func (c *conn) later(r *request, f func(*api.Request)) {
 	c.passTurnLocked()
 }
 
-// passTurnLocked gives a free turn to the writing goroutine if there is work, and
-// unlocks. A closing connection has no such goroutine, so a short-lived one cleans up:
-// the caller may hold locks that a continuation needs.
+// passTurnLocked passes on a free turn if there is work, and unlocks. The turn goes to the watcher of a
+// parked connection, and otherwise to the writing goroutine. A closing connection may have no such
+// goroutine, so a short-lived one cleans up: the caller may hold locks that a continuation needs.
 func (c *conn) passTurnLocked() {
 	if c.mu.turn != nobody || !c.readyLocked() {
 		c.mu.Unlock()
@@ -126,8 +127,8 @@ func (c *conn) writeLoop() {
 	}
 }
 
-// flush runs the ready continuations, writes the ready responses and releases the
-// turn. Unless held is set, it first takes the turn, if that is free.
+// flush runs the ready continuations, writes the ready responses and releases the turn. held means that
+// the caller has the turn. Otherwise flush takes it, or does nothing if another goroutine has it.
 func (c *conn) flush(who turn, held bool) {
 	if !held {
 		c.mu.Lock()
@@ -190,8 +191,9 @@ func (c *conn) runTask(t task) {
 	t.f(&t.r.Request)
 }
 
-// respond writes a completed request's response and recycles the request. The caller
-// holds the turn.
+// respond writes a completed request's response unless closing is set, and recycles the request unless
+// its handler panicked. It closes the connection if the write fails or the outcome asks for that. The
+// caller holds the turn.
 func (c *conn) respond(r *request, closing bool) {
 	var err error
 	if !r.prompt {
@@ -226,6 +228,8 @@ func (c *conn) respond(r *request, closing bool) {
 	c.room.Wake()
 }
 
+// put carries out a request's outcome: it sends the response, if there is one. An error means that the
+// connection must close.
 func (c *conn) put(r *request) error {
 	switch r.Outcome {
 	case api.NoResponse:
@@ -272,6 +276,7 @@ func (c *conn) logCanceled(r *request) {
 	c.s.log().Info("request canceled", "api", r.api.Name, "reason", reason, "client", c.info.RemoteAddr, "client_id", r.ClientID, "suppressed", suppressed)
 }
 
+// send fills in the size field of a response, and writes the response with its inserts.
 func (c *conn) send(r *request) error {
 	n := r.responseSize() - 4
 	if n > 1<<31-1 {

@@ -42,6 +42,8 @@ type sender struct {
 	unsent []byte // bytes that the socket did not accept while parked
 }
 
+// init points the sender at the connection's current socket and discards its earlier state. It runs for
+// a new connection and after unparking.
 func (s *sender) init(c *conn) {
 	nc := c.nc
 	*s = sender{server: c.s, nc: nc, idle: &c.s.maxIdle, writes: &c.writes}
@@ -101,6 +103,8 @@ func (s *sender) writeNow(b []byte) error {
 	return nil
 }
 
+// write sends b in chunks, so that the deadline is renewed while the client keeps reading. On a parked
+// connection it does not block, and leaves the remainder in unsent.
 func (s *sender) write(b []byte) error {
 	if s.parked {
 		return s.writeNow(b)
@@ -172,6 +176,7 @@ type gather struct {
 	n   int
 }
 
+// add copies b into the buffer, and writes the buffer out whenever it needs more room.
 func (g *gather) add(b []byte) error {
 	for len(b) > 0 {
 		n := copy(g.buf.b[g.n:], b)
@@ -186,6 +191,9 @@ func (g *gather) add(b []byte) error {
 	return nil
 }
 
+// addInsert appends the records of an insert to the response. A large slice in memory is written
+// directly, and a large slice of a file uses sendfile where possible. The rest, including what sendfile
+// left unsent, is copied through the buffer.
 func (g *gather) addInsert(ins *api.Insert) error {
 	f, size, off := ins.Slice, ins.Len(), 0
 	if data := f.Bytes(); len(data) >= gatherMax && ins.Converted == nil {

@@ -72,7 +72,8 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
-// SetLimits replaces the limits. Existing connections stay open.
+// SetLimits replaces the limits. Lower connection limits close no existing connection, but a shorter
+// MaxIdle applies to those too.
 func (s *Server) SetLimits(l Limits) {
 	l.fill()
 	s.connLimit.set(l)
@@ -96,6 +97,8 @@ func (s *Server) Start() {
 	}
 }
 
+// accept starts a goroutine for each connection of a listener that the rate quotas and connection
+// limits admit, until the listener closes. While one connection waits for a slot, it accepts no other.
 func (s *Server) accept(l *Listener) {
 	counters := s.counters.listener(l.Name)
 	for {
@@ -279,6 +282,8 @@ func (s *Server) warn(key, message string, args ...any) {
 	s.log().Warn(message, args...)
 }
 
+// getRequest returns a pooled or new request for a connection. Its callbacks are created once and
+// survive recycling.
 func (s *Server) getRequest(c *conn) *request {
 	r, ok := s.requests.Get().(*request)
 	if !ok {

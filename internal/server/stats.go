@@ -71,6 +71,8 @@ func newAPICounters(a *api.API) *apiCounters {
 	return c
 }
 
+// countRequest adds a request's version, errors and phase durations to the totals of its API. Other
+// brokers' Fetch and AddPartitionsToTxn requests have separate totals; see BrokerRequestStats.
 func (c *counters) countRequest(r *request, d *[phases]time.Duration, software *Software) {
 	slot := &c.apis[r.Key]
 	if r.Stats.FromFollower || r.Key == int16(kmsg.AddPartitionsToTxn) && r.Version >= 4 {
@@ -111,8 +113,9 @@ func (s *Software) orUnknown() Software {
 	return *s
 }
 
-// noteSoftware publishes the name that the client gave in ApiVersions. The
-// reading goroutine calls it.
+// noteSoftware publishes the first software name and version that the client gave in ApiVersions, for
+// the statistics. A new pair beyond maxSoftware or maxSoftwareLength counts as "other". The reading
+// goroutine calls it.
 func (c *conn) noteSoftware() {
 	if c.info.SoftwareName == "" || c.software.Load() != nil {
 		return
@@ -160,6 +163,7 @@ func (s *Server) BrokerRequestStats(key int16, r *RequestStats) {
 	s.counters.fromBrokers[key].Load().read(r)
 }
 
+// read overwrites r with the totals. a is nil if no request of the API has been counted.
 func (a *apiCounters) read(r *RequestStats) {
 	*r = RequestStats{Errors: map[wire.Code]int64{}, Deprecated: map[DeprecatedUse]int64{}}
 	if a == nil {

@@ -30,6 +30,8 @@ type acceptThrottle struct {
 	}
 }
 
+// set replaces the rates. A limit that remains keeps its meter, so the connections counted so far are
+// not forgotten.
 func (t *acceptThrottle) set(rates CreationRates) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -58,8 +58,9 @@ func (c *conn) observe(r *request) {
 	}
 }
 
-// logIfSlow logs a request that took too long, not counting the waits that
-// clients ask for: long polls, rebalances, and queueing behind either.
+// logIfSlow logs a request that took at least Options.SlowRequest. It does not count the waits that
+// clients ask for in Fetch, JoinGroup and SyncGroup, nor any time queued behind earlier responses,
+// which may be such waits.
 func (c *conn) logIfSlow(r *request, d *[phases]time.Duration) {
 	took := d[Total] - d[ResponseQueue]
 	switch kmsg.Key(r.Key) {

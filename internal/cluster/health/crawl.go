@@ -28,8 +28,8 @@ type slowRun struct {
 }
 
 // wrote records a write that began and ended at the given ticks. A fast write ends the run. A slow one
-// extends it only if it began after the previous one ended, so that the writes delayed by one stall
-// count once.
+// starts a new run if there is none or it has lapsed. Otherwise it counts only if it began after the
+// last counted one ended, so that the writes delayed by one stall count once.
 func (c *crawl) wrote(began, ended int64) {
 	slow := ended-began >= slowWriteTicks
 	if !slow && !c.running.Load() {

@@ -127,7 +127,8 @@ func (d *Disk) tick(interval time.Duration, h *znode.Health) {
 // checkFile exists in a log directory during a check. Kafka ignores it.
 const checkFile = ".disk-check"
 
-// check writes to each log directory. Only its duration matters, not its errors.
+// check writes and fsyncs a file in each of dirs, so that a slow disk shows even on a broker that has
+// no records to write. Only the duration matters, so errors are ignored.
 func (d *Disk) check(dirs []string) {
 	defer d.checks.begin().Add(-1)
 	for _, dir := range dirs {

@@ -90,7 +90,8 @@ func (v Verdict) betterConnected(candidate, controller int32) string {
 	return links[slices.IndexFunc(links, func(l Link) bool { return l.From == controller || l.To == controller })].String()
 }
 
-// Problems describes the suspects and the broken links to an operator.
+// Problems describes the suspects and the broken links to an operator. It omits a suspect that has
+// reported that it is shutting down.
 func (v Verdict) Problems() (problems []string) {
 	for _, id := range v.Suspects() {
 		if !v.View[id].Stopping {

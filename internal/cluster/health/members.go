@@ -21,6 +21,8 @@ type member struct {
 	outdated bool
 }
 
+// setReport takes the broker's report from its znode. A report that is malformed or belongs to another
+// session counts as none. One with another broker epoch loses its findings (invariant 4).
 func (b *member) setReport(node zookeeper.Read) {
 	b.report, b.outdated = nil, false
 	h, err := znode.DecodeHealth(node.Data)

@@ -132,8 +132,9 @@ func (m *Monitor) Verdict() Verdict {
 // leaveTimeout bounds the wait for ZooKeeper that Leave adds to a shutdown.
 const leaveTimeout = time.Second
 
-// Leave reports that this broker is shutting down, so that nobody takes its closed port
-// for a fault. wait returns once that is published, or cannot be.
+// Leave reports that this broker is shutting down, so that nobody takes its closed port for a fault.
+// wait returns once that is published, or leaveTimeout after the call of Leave. It returns at once if
+// the view has fewer than two brokers or ZooKeeper is disconnected.
 func (m *Monitor) Leave() (wait func()) {
 	m.stopping.Store(true)
 	m.Refresh()

@@ -48,9 +48,10 @@ func (m *Monitor) stepDown(ctx context.Context) {
 // fullRefreshTicks is the interval at which a demoted broker reads all leaders.
 const fullRefreshTicks = 5 * ticksPerTimeout
 
-// refreshLeaders updates the metadata of the partitions that this broker is shown to
-// lead, or of all, from ZooKeeper. The controller's updates do not arrive, or wait
-// behind a request that needs the disk, and clients would keep returning here.
+// refreshLeaders updates the metadata of replicated partitions from ZooKeeper: of those that this
+// broker is shown to lead or, if all is set, of the others too. A demoted broker needs that because the
+// controller's updates do not arrive, or wait behind a request that needs the disk, and clients would
+// keep returning here.
 func (m *Monitor) refreshLeaders(ctx context.Context, all bool) {
 	var topics []*metadata.Topic
 	var known []*metadata.Partition

@@ -83,9 +83,10 @@ func (v View) witnessedPair() bool {
 	return len(v) == 2
 }
 
-// MayReplace returns the evidence on which a candidate may take over from the
-// controller, or "". If the controller is unreachable, that takes a majority of the
-// registered brokers, the candidate among them. Otherwise it takes a broken link.
+// MayReplace returns the evidence on which a candidate may take over from the controller, or "". If the
+// controller is unreachable, the candidate must be reachable and accuse it. A majority of the
+// registered brokers must accuse it too, except in a witnessedPair. If the controller is reachable,
+// betterConnected decides by the broken links.
 func (v View) MayReplace(candidate, controller int32) string {
 	verdict := v.Judge(controller)
 	if verdict.Unreachable[controller] == "" {
@@ -98,7 +99,8 @@ func (v View) MayReplace(candidate, controller int32) string {
 	return verdict.Unreachable[controller]
 }
 
-// Suspects returns the brokers that are unreachable or report a disk fault, in order.
+// Suspects returns the brokers that are unreachable, or report a disk fault, disk errors or a full log
+// directory, in order of id.
 func (v Verdict) Suspects() (ids []int32) {
 	for id := range v.View {
 		if v.Evidence(id) != "" {

@@ -149,6 +149,8 @@ func (s *Set) Run(ctx context.Context, srv *server.Server, readvertise func(cont
 	}
 }
 
+// closeRemoved drops the sockets whose listener is no longer in c or has new security settings, and
+// passes them to closeSocket (invariant 1).
 func (s *Set) closeRemoved(c *config.Broker, closeSocket func(socket)) {
 	var kept []socket
 	for _, open := range s.sockets {
@@ -173,6 +175,8 @@ func (s *Set) update(ctx context.Context, c *config.Broker, srv *server.Server) 
 	return errors.Join(err, s.publish(ctx, c))
 }
 
+// bindMissing binds the listeners of c that have no socket yet, and returns the new sockets. One
+// failure does not stop the others, so it may return both sockets and an error.
 func (s *Set) bindMissing(c *config.Broker) (added []socket, err error) {
 	for _, l := range c.Listeners() {
 		if slices.ContainsFunc(s.sockets, func(open socket) bool { return open.configured == l }) {
@@ -197,7 +201,9 @@ func (s *Set) bindMissing(c *config.Broker) (added []socket, err error) {
 	return added, err
 }
 
-// publish replaces the snapshot of bound and advertised endpoints.
+// publish replaces the snapshot of bound and advertised endpoints. It advertises the bound listeners
+// (invariant 3), but keeps the previous advertised endpoints while the inter-broker listener is not
+// bound.
 func (s *Set) publish(ctx context.Context, c *config.Broker) (err error) {
 	var next endpoints
 	ports := map[string]int{}

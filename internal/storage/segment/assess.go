@@ -119,6 +119,8 @@ type segmentFiles struct {
 	err  error // the first failure, other than of a bad sector: inspections find those
 }
 
+// read opens the segment's file with a suffix and passes it to use. It keeps the first I/O error in
+// c.err, except for EIO and a missing file.
 func (c *segmentFiles) read(f manifest.File, suffix string, use func(vfs.File) error) {
 	file, err := c.fs.OpenFile(filepath.Join(c.path, layout.OffsetName(f.Base, suffix)), os.O_RDONLY, 0)
 	if err == nil {
@@ -129,6 +131,9 @@ func (c *segmentFiles) read(f manifest.File, suffix string, use func(vfs.File) e
 	}
 }
 
+// End returns the offset after the last batch of a file, its base offset if it is empty, or -1 if the
+// scan fails. It scans from the last index entry, and from the beginning if that entry is missing or
+// leads to an error.
 func (c *segmentFiles) End(f manifest.File) (end int64) {
 	if f.Size == 0 {
 		return f.Base

@@ -23,7 +23,8 @@ type IndexAudit struct {
 	Wrong          bool
 }
 
-// Read returns the entries of a file that are in use, without the zeros that a crash leaves.
+// Read returns the entries of an index file that are in use, without the zeros that a crash leaves. If
+// they end in a partial entry, it sets Wrong and returns none.
 func (a *IndexAudit) Read(fsys vfs.FS, dir, suffix string, width int, st *indexState) ([]byte, error) {
 	if st.known && st.inFile == 0 {
 		return nil, nil

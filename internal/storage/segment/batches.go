@@ -22,8 +22,9 @@ type Summary struct {
 	OverGap       bool // the set may leave a gap, see appendOverGap
 }
 
-// Summarize scans the batch headers of a record set, and returns ErrInvalidBatch unless a log can append it.
-// A leader's set must be v2 throughout, and its offsets are counted from 0. A follower's keeps its offsets.
+// Summarize scans the batch headers of a record set and returns their totals. It returns
+// ErrInvalidBatch if the set is empty or its headers rule out an append; it checks no CRC. A leader's
+// set must be v2 throughout, and its offsets are counted from 0. A follower's keeps its offsets.
 func Summarize(set []byte, leader bool) (Summary, error) {
 	sum := Summary{MaxTs: -1, MaxTsLast: -1, Epoch: -1}
 	next := int64(0)

@@ -21,6 +21,8 @@ type evictingFS struct {
 // the freed descriptors.
 const ShedFiles, shedTimes = 8, 32
 
+// retry runs call, and repeats it up to shedTimes times while it fails for lack of descriptors. Before
+// each repetition it evicts cached files, or pauses if there are none.
 func (t *evictingFS) retry(call func() error) error {
 	err := call()
 	for n := 0; n < shedTimes && (errors.Is(err, unix.EMFILE) || errors.Is(err, unix.ENFILE)); n++ {

@@ -66,6 +66,8 @@ func (h *Handle) path() string { return h.At.Name(h.suffix) }
 
 func (h *Handle) cache() *fileCache { return h.At.Home.Load().Volume.Cache }
 
+// tryAcquire adds a reference. It fails once the last one has been released, because that closes the
+// file.
 func (r *FileRef) tryAcquire() bool {
 	for {
 		n := r.refs.Load()
@@ -78,6 +80,8 @@ func (r *FileRef) tryAcquire() bool {
 	}
 }
 
+// Release drops a reference, and closes the file with the last one. A failure to close takes the log
+// directory offline, unless the handle was closed.
 func (r *FileRef) Release() {
 	if r.refs.Add(-1) != 0 {
 		return
@@ -169,6 +173,8 @@ func (h *Handle) close() {
 	h.Drop()
 }
 
+// add lists a handle whose file was just opened, and evicts another if the cache then exceeds its
+// limit.
 func (c *fileCache) add(h *Handle) {
 	var victim *Handle
 	c.mu.Lock()
@@ -185,7 +191,9 @@ func (c *fileCache) add(h *Handle) {
 	}
 }
 
-// evictLocked removes one handle other than keep from the list, if there is one.
+// evictLocked removes from the list a handle other than keep that has not been used since the clock
+// hand last passed it. It returns that handle, which the caller must forget, or nil if two rounds find
+// none.
 func (c *fileCache) evictLocked(keep *Handle) *Handle {
 	if len(c.mu.open) == 0 {
 		return nil

@@ -155,7 +155,8 @@ func (x *index) floor(field func([]byte) int64, k int64, e []byte, slots Slots) 
 	return x.floorInFile(ref.Reader(slots), st.inFile, field, k, e)
 }
 
-// floorInFile does a binary search with single reads until the range fits one buffer.
+// floorInFile copies to e the last of a file's first n entries whose field is at most k, or returns
+// false. Its binary search reads single entries until the remaining range fits one buffer.
 func (x *index) floorInFile(file io.ReaderAt, n int, field func([]byte) int64, k int64, e []byte) (bool, error) {
 	buf := LookupBuffers.Get()
 	defer LookupBuffers.Put(buf)
@@ -250,9 +251,10 @@ func (x *index) Keep(i int) {
 	x.State.Store(kept)
 }
 
-// Flush writes the in-memory entries, trims the file and fsyncs it. written reports
-// whether the file may have been created or trimmed. The caller holds maintenance;
-// appends may continue. swap publishes a state under Log.mu.
+// Flush writes the in-memory entries, trims the file and fsyncs it. It does nothing if the index is
+// unchanged or its file was never read. written reports whether the file may have been created or
+// trimmed, so it is false after a plain append. The caller holds maintenance; appends may continue.
+// swap publishes a state under Log.mu.
 func (x *index) Flush(sync func(vfs.File) error, swap func(func())) (written bool, err error) {
 	st := x.State.Load()
 	n := int(st.N.Load())

@@ -45,8 +45,9 @@ func (s *Segment) EachIntactBatch(from int64, buf []byte, f func(*Segment, *Scan
 	return complete, err
 }
 
-// checkOffset fails if the current batch overlaps a neighbor, since no checksum covers its offset. next is
-// the offset after the preceding batch.
+// checkOffset checks the base offset of the current batch, which no checksum covers. next is the offset
+// after the preceding batch. A batch that begins there passes, and so does one of an old format. Any
+// other fails if it overlaps a neighbor or reaches beyond the segment's listed end.
 func (s *Segment) checkOffset(sc *Scanner, next int64) error {
 	h := sc.Header
 	if h.Magic() < 2 || h.BaseOffset() == next {

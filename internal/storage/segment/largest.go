@@ -15,8 +15,8 @@ func (s *Segment) CorrectLargest(timestamp, offset int64) int64 {
 }
 
 // LargestNear scans the batches from an offset's index entry up to that offset, and returns their
-// largest timestamp, or largest if that is greater. It ignores corrupt and unreadable batches, which the
-// reads that need them report.
+// largest timestamp, or largest if that is greater. It skips a batch that fails its checksum, and stops
+// at a corrupt or unreadable header. The reads that need those batches report the errors.
 func (s *Segment) LargestNear(offset, largest int64) int64 {
 	start, err := s.floor(offset, Ordinary)
 	if err != nil {

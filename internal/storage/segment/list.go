@@ -20,8 +20,8 @@ func HeaderEpochOf(b record.Batch) HeaderEpoch {
 	return HeaderEpoch{b.LeaderEpoch(), b.BaseOffset(), b.LastOffset()}
 }
 
-// EpochAt returns the header of the first batch that ends at or after offset. The
-// epoch is -1 if there is none, or if it is unreadable: a read reports that.
+// EpochAt returns the epoch and offsets of the first batch that ends at or after offset. The epoch is
+// -1 if there is none, if it has an old format, or if it is unreadable: a read reports that.
 func EpochAt(segs []*Segment, offset int64) HeaderEpoch {
 	buf := LookupBuffers.Get()
 	defer LookupBuffers.Put(buf)

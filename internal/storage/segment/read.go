@@ -104,7 +104,8 @@ func (s *Segment) Readable(view TailView) int64 {
 	return s.Size.Load()
 }
 
-// bound returns the position of the first batch that reaches upTo or beyond.
+// bound returns the position at which a read of the offsets below upTo ends: that of the first batch
+// that reaches upTo, or the end of the readable bytes if none does.
 func (s *Segment) bound(view TailView, upTo int64, slots Slots) (int64, error) {
 	size := s.Readable(view)
 	if s.Base < view.Base {

@@ -11,8 +11,9 @@ import (
 // errFound ends a walk over records.
 var errFound = errors.New("found")
 
-// SearchTime finds the first record at or after start with a timestamp of at
-// least ts, among the first limit bytes. It calls visit for each batch that it reads.
+// SearchTime finds the first record at or after start with a timestamp of at least ts, among the first
+// limit bytes. It calls visit for each batch that it examines, which excludes those that the time index
+// lets it skip.
 func (s *Segment) SearchTime(ts, start, limit int64, visit func(*Scanner)) (TimestampOffset, bool, error) {
 	from, err := s.skipOlder(ts, start, limit)
 	if err != nil {
@@ -164,8 +165,8 @@ func (s *Segment) recordAt(sc *Scanner, ts, start int64) (TimestampOffset, error
 	return at, err
 }
 
-// Overdue reports whether the segment's first batch is older than
-// max.compaction.lag.ms.
+// Overdue reports whether the largest timestamp of the segment's first batch is more than lag
+// (max.compaction.lag.ms) before now. It returns false if that batch is unreadable or has no timestamp.
 func (s *Segment) Overdue(lag, now int64) bool {
 	if lag == math.MaxInt64 {
 		return false
@@ -189,8 +190,8 @@ func (s *Segment) ReadFirstTimestamp(ref *FileRef, buf []byte) {
 	}
 }
 
-// EachBatch calls f for the batches that reach from or beyond. It ends without an error at a corrupt
-// header, which a read reports.
+// EachBatch calls f for the batches that reach from or beyond. A corrupt header is an error while it
+// locates the first of them. After that, one ends the scan without an error, and a read reports it.
 func (s *Segment) EachBatch(from int64, buf []byte, f func(*Segment, *Scanner) error) error {
 	first, ok, err := s.Locate(from, s.Size.Load())
 	if err != nil || !ok {

@@ -47,6 +47,8 @@ type Segment struct {
 	rebuilt atomic.Bool // the index was rebuilt once; not again for long scans
 }
 
+// New returns the segment with a base offset in a directory. It opens and creates no file. now is in
+// Unix milliseconds.
 func New(at *Directory, base, now int64) *Segment {
 	s := &Segment{Created: now, FirstTimestamp: -1, LastTimeEntry: -1}
 	s.WarmSince.Store(now)
@@ -104,6 +106,10 @@ func (s *Segment) Locate(offset, limit int64) (place, bool, error) {
 	return s.locateIn(Ordinary, offset, limit)
 }
 
+// locateIn finds the first batch that reaches offset among the first limit bytes, reading in the given
+// slots. If the index misleads it, it rebuilds the indexes and searches again. So it does, once per
+// segment, if the entry was far from the batch. Readers do not rebuild the active segment's indexes, so
+// there it scans from the beginning instead.
 func (s *Segment) locateIn(slots Slots, offset, limit int64) (place, bool, error) {
 	if limit == 0 {
 		return place{}, false, nil // the file may not exist yet
@@ -145,6 +151,8 @@ func (s *Segment) floor(offset int64, slots Slots) (int64, error) {
 	return positionOf(e[:]), nil
 }
 
+// find scans the bytes [start, limit) for the first batch that reaches offset. It also returns the
+// number of headers that it read, by which locateIn recognizes an index that is too sparse.
 func (s *Segment) find(start, offset, limit int64, slots Slots) (place, bool, int, error) {
 	ref, err := s.File.AcquireIn(slots, os.O_RDWR)
 	if err != nil {
@@ -189,7 +197,9 @@ func (s *Segment) CheckIndexes() error {
 	return s.rebuildIndexesLocked()
 }
 
-// AdoptIndexes starts using the index files if they pass a sanity check.
+// AdoptIndexes starts using the index files, and reports whether it could. Both must exist and consist
+// of whole entries, and the last offset entry must point into the .log file. The other entries are not
+// checked.
 func (s *Segment) AdoptIndexes() (bool, error) {
 	good, err := s.Offsets.adopt()
 	if err != nil {
@@ -266,6 +276,9 @@ func NewIndexer(interval int) *Indexer {
 	return &Indexer{interval: interval, After: -1, MaxTs: -1, MaxOff: -1, LastTs: -1}
 }
 
+// Add takes the next batch of the segment with a base offset. Once more than interval bytes have passed
+// since the last entry, a batch beyond After gets an offset entry, and a time entry if the largest
+// timestamp has grown.
 func (ix *Indexer) Add(base int64, h record.Batch, pos, size int64) {
 	if ts := h.MaxTimestamp(); ts > ix.MaxTs {
 		ix.MaxTs, ix.MaxOff = ts, h.LastOffset()

@@ -71,7 +71,8 @@ func (x *spanList) ForgetChecks() {
 	x.checked = nil
 }
 
-// Unchecked returns the bytes that CheckSpans would read for the bytes [from, stop).
+// Unchecked returns the total size of the spans that overlap the bytes [from, stop) and have a hash
+// that no read has checked. That is how much CheckSpans would have to scan.
 func (x *spanList) Unchecked(from, stop int64) (n int64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -151,7 +152,8 @@ func (x *spanList) SetHashed(i int, unhashed, hashed manifest.Span, current func
 	})
 }
 
-// CheckSpans checks the hashes that cover the bytes [from, stop), unless a read has done so.
+// CheckSpans checks the hashes that cover the bytes [from, stop), unless a read has done so or the
+// segment has known damage. It hashes the batch headers of whole spans, and verifies no CRC.
 func (s *Segment) CheckSpans(from, stop int64) error {
 	for x := &s.Spans; s.Damage.Load() == nil; { // an inspection has checked them all
 		i, pos, span := x.firstUnchecked(from, stop)
@@ -357,6 +359,8 @@ type ScrubTarget struct {
 	Inactive        bool
 }
 
+// WithFile calls use with a reader of the .log file, which is valid until use returns. If uncached is
+// set, it opens the file with vfs.OpenUncached instead of sharing the cached descriptor.
 func (s *Segment) WithFile(uncached bool, use func(io.ReaderAt) error) error {
 	if uncached {
 		file, err := vfs.OpenUncached(s.File.cache().Fs, s.Path())

@@ -49,9 +49,9 @@ type Verification struct {
 // replacement. A span that is corrupt would otherwise fail its readers one after another.
 const sharedWaits = 2
 
-// VerifySpans checks the hashes that cover the bytes [from, stop), unless a read has done so. Unlike
-// CheckSpans, it verifies the batches in the same pass, so that the reads of a span need not go through
-// it once more.
+// VerifySpans checks the hashes that cover the bytes [from, stop), unless a read has done so or the
+// segment has known damage. Unlike CheckSpans, it verifies the batches in the same pass, so that the
+// reads of a span need not go through it once more.
 func (s *Segment) VerifySpans(from, stop int64, v Verification) error {
 	for s.Damage.Load() == nil { // an inspection has checked them all
 		i, pos, span := s.Spans.firstUnchecked(from, stop)
@@ -167,9 +167,10 @@ type PassAhead struct {
 	end     int64
 }
 
-// BeginAhead registers a pass over the first cold span that reaches an offset and needs a check, and reports
-// whether there is such a span. The pass is nil if the span has one already. Otherwise the caller must run it.
-// It does no I/O, and uses only the end and the times of v.
+// BeginAhead registers a pass over the first cold span that reaches an offset and needs a check, and
+// reports whether there is such a span. The pass is nil if the span has one in progress, or a finished
+// one that is still usable. Otherwise the caller must run it. It does no I/O, and uses only the end and
+// the times of v.
 func (s *Segment) BeginAhead(offset int64, v Verification) (ahead *PassAhead, found bool) {
 	x, cold := &s.Spans, s.Cold.Load()
 	x.mu.Lock()

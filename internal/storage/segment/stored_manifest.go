@@ -34,6 +34,8 @@ func ReadManifest(fsys vfs.FS, path string) (*manifest.Manifest, error) {
 	return stored.Manifest, err
 }
 
+// readManifestFile decodes the manifest's own file, without looking at the marker or the journal. A
+// missing file gives the zero value and no error.
 func readManifestFile(fsys vfs.FS, path string) (StoredManifest, error) {
 	data, err := readManifestPart(fsys, filepath.Join(path, manifest.FileName), layout.MaxSmallFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -65,6 +67,9 @@ func ReadStoredManifest(fsys vfs.FS, path string) (StoredManifest, error) {
 	})
 }
 
+// readStoredManifest reads the manifest, and sets Owned if its owner's marker or journal exists. It
+// replays the journal only if there is no marker. exists reports whether the directory has a file, so
+// that a caller can use a listing that it already has.
 func readStoredManifest(fsys vfs.FS, path string, exists func(name string) (bool, error)) (StoredManifest, error) {
 	stored, err := readManifestFile(fsys, path)
 	if stored.Manifest == nil {

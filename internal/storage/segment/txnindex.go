@@ -136,8 +136,8 @@ func (x *TxnIndex) Truncate(offset int64) {
 	}
 }
 
-// Collect appends the transactions that have records in [from, upTo), and reports
-// whether later segments can be skipped (Kafka's TxnIndexSearchResult).
+// Collect appends the aborted transactions that begin below upTo and whose marker is at or after from.
+// It reports whether later segments can be skipped (Kafka's TxnIndexSearchResult).
 func (x *TxnIndex) Collect(out []AbortedTxn, from, upTo int64) ([]AbortedTxn, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -194,8 +194,9 @@ func HasChecksum(data []byte, sum manifest.Checksum) bool {
 	return n <= len(data) && crc32.Checksum(data[:n], Castagnoli) == sum.CRC
 }
 
-// checksum returns the checksum of the saved entries, for the manifest. If those may be incomplete,
-// because they were rebuilt from a damaged segment, it is still that of the lost file.
+// checksum returns the checksum of the saved entries, for the manifest, and notes it as listed. It
+// keeps the listed one while the index is not loaded or awaits a rewrite. It also does so if the
+// entries were rebuilt and the segment is damaged, because they may then be incomplete.
 func (x *TxnIndex) checksum(damaged bool) manifest.Checksum {
 	x.mu.Lock()
 	defer x.mu.Unlock()

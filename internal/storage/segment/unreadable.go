@@ -24,6 +24,8 @@ type SectorReader struct {
 	Discover   bool     // add to Unreadable instead of returning EIO
 }
 
+// ReadAt reads into p, with zeros for the ranges in Unreadable. If Discover is set, a range that fails
+// with EIO is added to them and read as zeros too, until there are maxFailures of them.
 func (r *SectorReader) ReadAt(p []byte, off int64) (n int, err error) {
 	for step := int64(len(p)); n < len(p) && err == nil; {
 		from, to := off+int64(n), off+int64(len(p))

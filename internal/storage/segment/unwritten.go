@@ -23,7 +23,8 @@ type CorruptBatch struct {
 	Transactional bool
 }
 
-// ExamineCorrupt reads the corrupt batch at a position.
+// ExamineCorrupt reads the corrupt batch at a position, to find out whether it looks like a write that
+// a power loss cut short, and whether it belongs to a transaction.
 func (s *Segment) ExamineCorrupt(pos int64) (CorruptBatch, error) {
 	var batch CorruptBatch
 	ref, err := s.File.Acquire()

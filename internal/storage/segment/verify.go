@@ -76,6 +76,9 @@ func (v *Verifier) Run(from, stop int64) error {
 	return err
 }
 
+// scan adds the intact batches that start before stop to v.Intact. A batch stays pending until the next
+// has been read, which may contradict its offset or epoch. After bytes that are no batch, it searches
+// for the next one.
 func (v *Verifier) scan(sc *Scanner, stop int64, scratch []byte) error {
 	var pending, current candidate
 	for sc.Next < v.Size {
@@ -206,7 +209,9 @@ func epochOutOfOrder(before, epoch, after int32) bool {
 	return neighborsAgree && (epoch < before || epoch > after)
 }
 
-// resync returns the position of the next v2 batch in [from, stop), or the file size.
+// resync searches for the next valid v2 batch from a position on, and returns its position, or v.Size
+// if it finds none. It begins no new buffer at or after stop, but searches the last one to its end, so
+// the result may lie beyond stop.
 func (v *Verifier) resync(from, stop int64, buf []byte) (int64, error) {
 	window := make([]byte, lookupWindow)
 	scratch := make([]byte, lookupWindow)

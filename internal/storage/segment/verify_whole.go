@@ -36,8 +36,8 @@ func (v *Verifier) Whole(spans manifest.Spans) ([]Extent, error) {
 	return v.holes(fileSize, listedSize), nil
 }
 
-// runAndHash verifies the whole file, and computes each span again from the intact batches in its byte
-// range, for comparison with the listed one.
+// runAndHash verifies the first v.Size bytes, and computes each span again from the intact batches in
+// its byte range, for comparison with the listed one.
 func (v *Verifier) runAndHash(spans manifest.Spans) (manifest.Spans, error) {
 	found := make(manifest.Spans, len(spans))
 	current := -1
@@ -109,7 +109,9 @@ func (v *Verifier) reject(r Extent) {
 	v.Intact = kept
 }
 
-// holes returns what lies between and after the intact batches of a file.
+// holes returns what lies before, between and after the intact batches of a file. The last hole has no
+// offsets if the file merely has surplus bytes, and no bytes if the file was cut short after an intact
+// batch.
 func (v *Verifier) holes(fileSize, listedSize int64) (holes []Extent) {
 	last := Extent{End: v.Base}
 	for _, e := range v.Intact {
