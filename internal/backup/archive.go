@@ -69,6 +69,7 @@ func (s *Settings) open(name string) (*archive, error) {
 
 func snapshotKey(seq int64) string { return fmt.Sprintf("%s%020d", snapshotsPrefix, seq) }
 
+// write encrypts and stores a snapshot. It sets s.head, by which checkSuccession later recognizes the object.
 func (a *archive) write(ctx context.Context, s *snapshot) error {
 	plain, err := a.encoder.encode(s)
 	if err != nil {
@@ -97,6 +98,8 @@ func (a *archive) readSealed(ctx context.Context, seq int64) ([]byte, error) {
 	return data[:end], nil
 }
 
+// read downloads and decrypts a snapshot. It returns errCorrupt if the checksum is wrong, and errWrongSecret if an
+// intact object cannot be decrypted.
 func (a *archive) read(ctx context.Context, seq int64) (*snapshot, error) {
 	key := snapshotKey(seq)
 	data, err := a.readSealed(ctx, seq)
@@ -124,7 +127,7 @@ type listed struct {
 	modified time.Time
 }
 
-// list returns the snapshots, oldest first.
+// list returns the snapshots, in the order of their numbers.
 func (a *archive) list(ctx context.Context) (all []listed, err error) {
 	for object, err := range a.store.List(ctx, snapshotsPrefix) {
 		if err != nil {

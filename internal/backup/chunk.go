@@ -200,8 +200,8 @@ type extent struct {
 	first, end int64
 }
 
-// extents returns where the copy's offsets are, in order and without overlaps. Chunks
-// overlap if a round was repeated, and while they are merged.
+// extents returns where the copy's offsets are, in order and without overlaps. Chunks overlap if a round was
+// repeated, and while they are merged. chunks must be sorted. Offsets that no chunk holds are left out.
 func (c *logCopy) extents(chunks []stored) (extents []extent) {
 	for _, r := range c.Runs {
 		next := r.First

@@ -40,7 +40,8 @@ func (c *Credentials) of(link string) map[string]string {
 	return properties
 }
 
-// handOut replaces the credentials of a restore with --from on the live brokers.
+// handOut sends the credentials of a restore with --from to the live brokers, which need them to read the store.
+// Empty properties make the brokers forget them. Failed requests are ignored.
 func (r *restorer) handOut(ctx context.Context, q *RestoreRequest, properties map[string]string) {
 	if len(q.Properties) == 0 {
 		return

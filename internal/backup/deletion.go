@@ -110,8 +110,9 @@ func (s *Service) serveDeletion(ctx context.Context, q deletionRequest) (whole b
 	return err == nil, err
 }
 
-// countDeletion counts a deletion against the current interval's limit, and returns the new count. It also returns
-// an error if the latest round wrote no snapshot, so that the deletion does not wait for a failing backup.
+// countDeletion counts a deletion against the current interval's limit, and returns a copy of the updated limit. It
+// also returns an error if the latest round wrote no snapshot, so that the deletion does not wait for a failing
+// backup.
 func (s *Service) countDeletion() (deletionLimit, error) {
 	now := s.o.now()
 	s.mu.Lock()
@@ -137,9 +138,10 @@ func failingWith(problems []string) error {
 	return fmt.Errorf("%w: %s", errFailing, strings.Join(problems, "; "))
 }
 
-// catchUp waits for a complete cut from after the last deletion that got a round. Those rounds have copied only
-// their own topics, so a script that deletes many would otherwise find the rest as old as the last regular round.
-// It returns nil if that cut is even newer than this deletion's request.
+// catchUp waits for a complete cut from after the last deletion that got a round. Those rounds have copied only their
+// own topics, so a script that deletes many would otherwise find the rest as old as the last regular round. The wait
+// also ends after commandWait, or after a new round with problems. It returns nil if the last complete cut is no
+// older than this deletion's request, and otherwise errLimit.
 func (s *Service) catchUp(ctx context.Context, limit deletionLimit) error {
 	requested := s.o.now()
 	if asked := s.askedAt.Load(); asked == nil || asked.Before(limit.lastAsked) {

@@ -49,6 +49,7 @@ type encoding struct {
 	err     error
 }
 
+// encode returns a snapshot's JSON as a series of gzip members, and keeps its compressed blocks for the next call.
 func (e *snapshotEncoder) encode(s *snapshot) ([]byte, error) {
 	out := &encoding{snapshotEncoder: e, kept: map[blockID]block{}}
 	out.members = make([]byte, 0, e.size+e.size/16)
@@ -87,6 +88,8 @@ func (e *encoding) addUnclosed(object any) {
 	e.text = append(e.text, data[:len(data)-1]...)
 }
 
+// addTopic appends one entry of the "topics" object. It writes the group offsets in blocks, so that unchanged ones
+// can be reused.
 func (e *encoding) addTopic(id string, t topic) {
 	offsets := t.Offsets
 	t.Offsets = nil
@@ -117,6 +120,8 @@ func blockLength(offsets []groupOffset) int {
 	return len(offsets)
 }
 
+// addBlock appends offsets as a gzip member, and reuses the previous snapshot's member if they are unchanged. A block
+// shorter than minBlockOffsets joins the buffered text instead.
 func (e *encoding) addBlock(id blockID, offsets []groupOffset) {
 	if len(offsets) < minBlockOffsets {
 		e.text = append(e.text, e.blockText(id, offsets)...)

@@ -109,9 +109,10 @@ func (t *term) commit(ctx context.Context, s *snapshot) error {
 	return t.archive.write(ctx, s)
 }
 
-// checkSuccession fails unless the store still has last, and no snapshot with the next number. A store
-// that has gone back in time lacks its chunks too. Without conditional writes, two copies of a
-// cluster can pass this at once; the one whose snapshot was overwritten fails it the next time.
+// checkSuccession fails unless the store still has last, and no snapshot with the next number. A last with the number
+// 0 stands for none, and is not checked. A store that has gone back in time lacks its chunks too. Without conditional
+// writes, two copies of a cluster can pass this at once; the one whose snapshot was overwritten fails it the next
+// time.
 func (a *archive) checkSuccession(ctx context.Context, last *snapshot, next int64) error {
 	if last.Seq > 0 {
 		head, err := a.readHead(ctx, last.Seq)
@@ -140,8 +141,8 @@ func (a *archive) readHead(ctx context.Context, seq int64) ([]byte, error) {
 	return io.ReadAll(body)
 }
 
-// checkAnnounced returns errForked unless this cluster announced the newest snapshot. In that case it also deletes
-// the backup's znode, so that the next round begins a backup under a new name.
+// checkAnnounced returns errForked if this cluster did not announce the newest snapshot. It then also deletes the
+// backup's znode, so that the next round begins a backup under a new name.
 func (t *term) checkAnnounced(ctx context.Context, newest *snapshot) error {
 	own, version, err := t.readZnode(ctx)
 	if err != nil || wasAnnounced(own, newest) {
@@ -162,6 +163,8 @@ func (s *Service) sweepOwn(ctx context.Context, a *archive, last *snapshot, agai
 	return r
 }
 
+// checkSoleWriter returns an error if another copy of this cluster has continued the backup, or if that cannot be
+// checked. A sweep must then delete nothing.
 func (s *Service) checkSoleWriter(ctx context.Context, a *archive) error {
 	all, err := a.list(ctx)
 	if err != nil {
@@ -174,6 +177,8 @@ func (s *Service) checkSoleWriter(ctx context.Context, a *archive) error {
 	return a.checkAllAnnounced(ctx, all, own)
 }
 
+// checkAllAnnounced returns an error if a snapshot from firstUnchecked on is unreadable or was not announced by this
+// cluster. It accepts a corrupt one whose number is at most own.Seq.
 func (a *archive) checkAllAnnounced(ctx context.Context, all []listed, own znode.Backup) error {
 	for _, l := range all {
 		if l.seq < firstUnchecked(own) {

@@ -45,8 +45,8 @@ func gapsPath(link string, tp wire.TopicPartition) string {
 	return znode.RestoreGaps + "/" + link + "/" + tp.String()
 }
 
-// gapBatches builds the batches that fill a gap: an abort marker for each open transaction, and then an empty batch
-// up to the gap's end. Markers below offset are left out.
+// gapBatches builds the batches that fill a gap: an abort marker for each open transaction, as far as the gap has
+// offsets for them, and then an empty batch up to the gap's end if offsets remain. Markers below offset are left out.
 func gapBatches(g znode.Gap, offset int64) (set []byte) {
 	next := g.First
 	for _, open := range g.Aborted[:min(int64(len(g.Aborted)), g.End-g.First)] { // final markers abort any others

@@ -27,7 +27,9 @@ func listedGroup(g kmsg.ListGroupsResponseGroup) group {
 	return group{g.Group, consumerGroup}
 }
 
-// readGroups returns the offsets of all groups by topic name, as of the pending cut if there is one.
+// readGroups returns the group offsets by topic name: those of the pending cut if there is one, and otherwise the
+// current ones. It also sets the snapshot's MetadataAt, which keeps its previous value if reading the current offsets
+// fails for some group (invariant 4).
 func (r *round) readGroups(ctx context.Context) map[string][]groupOffset {
 	r.next.MetadataAt = r.next.Time
 	if r.pending != nil {
@@ -145,6 +147,8 @@ func (r *round) collectGroups(ctx context.Context, wanted func(groupKind) bool) 
 	return read
 }
 
+// listGroups asks the leaders of the offsets topic for their groups. failed has the errors by broker, with a negative
+// id for partitions without a leader.
 func (r *round) listGroups(ctx context.Context) (groups map[group]bool, failed map[int32]error) {
 	groups, failed = map[group]bool{}, map[int32]error{}
 	coordinators := map[int32]bool{}
@@ -174,8 +178,8 @@ func (r *round) listGroups(ctx context.Context) (groups map[group]bool, failed m
 }
 
 // readGroup fetches a group's offsets from its coordinator, by topic name. It does not ask a broker that is in
-// failed. If the request fails before its context ends, it adds the coordinator to failed, so that later groups skip
-// that broker.
+// failed. If the coordinator cannot be reached and the request's context has not ended, it adds the coordinator to
+// failed, so that later groups skip that broker.
 func (r *round) readGroup(ctx context.Context, g group, failed map[int32]error) (map[string][]groupOffset, error) {
 	response, err := r.o.Send(ctx, r.o.BrokerID, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: g.Name})
 	if err != nil {

@@ -34,11 +34,12 @@ func newLocator(store bucket.Store) *locator {
 	return &locator{store: store, lock: semaphore.New(1), packed: map[partitionID][]stored{}}
 }
 
-// locate returns the extents of a copy. stale means that an earlier result led to a bad object.
+// locate returns the extents of a copy. stale makes it list the packs again, for a caller whose read of an earlier
+// result has failed.
 //
-// A listing can miss a chunk that is being moved, in both its places. So offsets from wanted on count as
-// missing only if two listings in a row agree on them. If they may be in a pack that cannot be read, the
-// extents come with an error for which isDenied holds.
+// A listing can miss a chunk that is being moved, in both its places. So offsets from wanted on count as missing only
+// if two listings in a row agree on them. If they may be in a pack that cannot be read, the extents come with an
+// error for which isDenied holds.
 func (l *locator) locate(ctx context.Context, id partitionID, c *logCopy, wanted int64, stale bool) ([]extent, error) {
 	var confirmed []span
 	for ; ; stale = true {
@@ -70,6 +71,8 @@ func (l *locator) denial() error {
 	return l.denied
 }
 
+// inPacks returns a partition's packed chunks from the cached indexes. It refreshes those on first use, and if stale
+// is set.
 func (l *locator) inPacks(ctx context.Context, id partitionID, stale bool) ([]stored, error) {
 	l.lock.Take()
 	defer l.lock.Release()

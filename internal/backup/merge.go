@@ -110,8 +110,8 @@ func (s *sweep) merge(ctx context.Context, group []stored) error {
 	return nil
 }
 
-// inParallel calls f with each index below n, on goroutines that end before it returns. It stops at
-// the first error.
+// inParallel calls f with each index below n, on goroutines that end before it returns. After an error the workers
+// take no further index, and the first error is returned.
 func inParallel(workers, n int, f func(i int) error) error {
 	var next atomic.Int64
 	var failure atomic.Pointer[error]

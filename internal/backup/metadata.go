@@ -115,6 +115,8 @@ func (r *round) readMetadata(ctx context.Context, offsets map[string][]groupOffs
 	return r.readTopics(ctx, offsets)
 }
 
+// readTopics fills the next snapshot's topics from ZooKeeper. Their partitions start with the last snapshot's copies,
+// which the uploads then extend, unless the topic is new or was excluded.
 func (r *round) readTopics(ctx context.Context, offsets map[string][]groupOffset) error {
 	znodes, err := glob(ctx, r.o.ZooKeeper, znode.PausedTopics+"/*",
 		znode.ConfigPath(znode.TopicEntity)+"/*", znode.DeleteTopics+"/*", znode.Topics+"/*")

@@ -90,10 +90,10 @@ func namedIn(history []dated, limit time.Time) int64 {
 	return 0
 }
 
-// findNamed gives each candidate the snapshot whose time is exactly limit, if there is one. A binary search can miss
-// a snapshot that is out of order, so this reads whole histories. It therefore runs only if limit has milliseconds,
-// as printed times do, and no candidate matches it yet. Times are compared in milliseconds. It skips a candidate
-// that is unreadable, or whose history is long and already covers limit.
+// findNamed gives a candidate the snapshot whose time is exactly limit, if there is one. A binary search can miss a
+// snapshot that is out of order, so this reads whole histories. It therefore runs only if limit has milliseconds, as
+// printed times do, and no candidate matches it yet. Times are compared in milliseconds. It skips a candidate that is
+// unreadable, or whose history is long and already covers limit.
 func findNamed(ctx context.Context, found []candidate, limit time.Time) {
 	looksPrinted := limit.Nanosecond() != 0 && limit.Equal(limit.Truncate(time.Millisecond))
 	isNamed := func(c candidate) bool { return c.snapshot != nil && namesTime(limit, c.snapshot.Time) }
@@ -206,6 +206,8 @@ func (p period) mark() {
 	}
 }
 
+// splitAtSteps splits history where the time jumps by at least clockStep in either direction. The periods share its
+// memory, so marking them marks history.
 func splitAtSteps(history []dated) (periods []period) {
 	start := 0
 	for i := 1; i <= len(history); i++ {
@@ -252,7 +254,8 @@ func markMisdated(history []dated) bool {
 	return slices.ContainsFunc(history, func(d dated) bool { return d.misdated })
 }
 
-// chooseDated returns the last snapshot up to a time, unless a misdated one may be nearer to it.
+// chooseDated returns the last correctly dated snapshot up to limit. If a misdated one may be the right choice
+// instead, it returns an error that lists the operator's choices. history must not be empty.
 func chooseDated(history []dated, limit time.Time) (dated, error) {
 	next := 0 // the one after the chosen one
 	for i, d := range history {

@@ -67,7 +67,8 @@ func (s *snapshot) atCut(omit []string) *snapshot {
 	return &view
 }
 
-// hasRecordsBeyond reports whether s has records that an earlier state of the backup lacks.
+// hasRecordsBeyond reports whether some partition's copy ends later in s than in an earlier state of the backup, or
+// is new and not empty. Deleted topics do not count.
 func (s *snapshot) hasRecordsBeyond(earlier *snapshot) bool {
 	for id, t := range s.Topics {
 		then := cmp.Or(earlier.Topics[id], &topic{})
@@ -112,7 +113,8 @@ func (t *topic) safeOffsets(previous *topic) (safe []groupOffset) {
 }
 
 // earlierStart returns the lower of a partition's log start offsets in the previous snapshot and in this one. A new
-// group may have read, and then purged, the records between the two.
+// group may have read, and then purged, the records between the two. It returns this snapshot's if there was no
+// previous copy, and 0 for an unknown partition.
 func (t *topic) earlierStart(previous *topic, index int) int64 {
 	if index < 0 || index >= len(t.Partitions) {
 		return 0

@@ -56,7 +56,8 @@ func (d *download) finish() {
 	d.budget.free.Add(d.cost)
 }
 
-// readAhead starts downloads until the budget is used. The next chunk of each partition comes before the
+// readAhead starts downloads of the chunks from the given positions on, until one does not fit the budget or none is
+// left. It skips partitions that are not listed yet or have failed. The next chunk of each partition comes before the
 // second of any, since the partitions are read in turn.
 func (r *reader) readAhead(ctx context.Context, from []mirror.Position) {
 	for depth, more := 0, true; more; depth++ {

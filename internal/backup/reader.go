@@ -36,6 +36,8 @@ type layout struct {
 	failedAt   time.Time
 }
 
+// Read delivers one result for each position in turn, and stops once it has delivered maxBytes. If it found no
+// batches, it sleeps for wait.
 func (r *reader) Read(
 	ctx context.Context, from []mirror.Position, maxBytes int, wait time.Duration, deliver func(int, mirror.Chunk),
 ) error {
@@ -70,6 +72,9 @@ func (r *reader) Close() {
 	}
 }
 
+// read returns a partition's batches at a position, which are valid until the next read. If an object is gone, it
+// lists the partition again, since a sweep may have moved the chunk. A bad object becomes a gap if the restore allows
+// that.
 func (r *reader) read(ctx context.Context, c *contents, at mirror.Position) mirror.Chunk {
 	recycle(r.lent)
 	r.lent = nil
@@ -117,6 +122,8 @@ func (r *reader) read(ctx context.Context, c *contents, at mirror.Position) mirr
 	return found
 }
 
+// list builds a partition's layout: the offsets to restore, the objects that hold them, and the gaps stored so far.
+// stale is passed to locator.locate.
 func (r *reader) list(ctx context.Context, c *contents, tp wire.TopicPartition, stale bool) (l *layout, err error) {
 	saved := &c.partition(tp).Copy
 	l = &layout{archive: c.archive, prefix: partitionPrefix(c.ids[tp.Topic], tp.Partition), start: saved.Start, end: saved.End}

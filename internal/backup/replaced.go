@@ -24,9 +24,9 @@ type replacedObjects struct {
 	list       string // the key of the list in the store
 }
 
-// deleteAfterGrace waits for the grace period and then deletes the objects that a successful sweep has replaced. It
-// must return before the next sweep begins. It ignores errors, because that sweep deletes what is left or reports
-// why it cannot.
+// deleteAfterGrace waits for the grace period and then deletes the objects that a successful sweep has replaced,
+// provided that checkSoleWriter succeeds. It must return before the next sweep begins. It ignores errors, because
+// that sweep deletes what is left or reports why it cannot.
 func (s *Service) deleteAfterGrace(ctx context.Context, a *archive) {
 	if len(a.replaced.keys) == 0 {
 		return

@@ -62,6 +62,8 @@ func (a *archive) deleteListed(ctx context.Context) error {
 	return nil
 }
 
+// readList reads a stored list of merge sources. Its keys will be deleted, so it returns errCorrupt if the checksum
+// is wrong or a line names neither a chunk nor a pack.
 func (a *archive) readList(ctx context.Context, list bucket.Object) (replacedObjects, error) {
 	content, _, err := bucket.Read(ctx, a.store, list.Key)
 	if err != nil {

@@ -115,8 +115,8 @@ func (r *rereader) noteFailed(e extent) {
 	}
 }
 
-// retryFailed rereads the chunks whose reads have failed, and returns the error of the first that is still
-// unreadable.
+// retryFailed rereads the chunks in r.failed, and stops with the error of the first that is still unreadable. It
+// forgets those before it, even if they are now corrupt or gone.
 func (r *rereader) retryFailed(ctx context.Context, store bucket.Store) error {
 	for len(r.failed) > 0 {
 		if _, err := r.failed[0].chunk.read(ctx, store); errors.As(err, &readError{}) {

@@ -66,6 +66,8 @@ func (r *restorer) serveAccess(ctx context.Context, q RestoreRequest) (AccessCha
 	return change, nil
 }
 
+// compareWithToday reads the last snapshot in which the plan's topic existed and this cluster's topic ACLs, and
+// passes them to compareAccess.
 func (r *restorer) compareWithToday(ctx context.Context, from *Settings, plan znode.Restore) (AccessChange, error) {
 	a, err := from.open(plan.Backup)
 	if err != nil {
@@ -91,8 +93,8 @@ func (r *restorer) compareWithToday(ctx context.Context, from *Settings, plan zn
 	return compareAccess(last, last.Topics[plan.TopicID].Name, today, plan.As)
 }
 
-// lastWithTopic returns the last snapshot in which a topic existed. known is the number of one that has
-// the topic, if only as a deleted one.
+// lastWithTopic returns the last snapshot in which a topic existed. known is the number of one that has the topic, if
+// only as a deleted one. The topic's ACLs are taken from the result.
 func (a *archive) lastWithTopic(ctx context.Context, id string, known int64) (*snapshot, error) {
 	all, err := a.list(ctx)
 	if err != nil {

@@ -98,8 +98,8 @@ func (d Destination) topicConfigs(c *contents, t *topic) (configs, paused map[st
 	return configs, paused
 }
 
-// configWarnings names the overrides that restored topics gain or lose compared with their originals. here has the
-// brokers' defaults from which c.pins was computed.
+// configWarnings names the overrides that restored topics gain from c.pins, and the originals' overrides that they
+// lose. Paused configs count as already resumed. here has the brokers' defaults from which c.pins was computed.
 func (r *restorer) configWarnings(c *contents, here brokerDefaults) (warnings []string) {
 	const (
 		added   = "these topics get the override %s=%s, %s, so changing the default does not affect them"

@@ -22,6 +22,8 @@ type defaultsRequest struct {
 	Restored map[string]string `audit:"secret"`
 }
 
+// serveDefaults returns this broker's topic defaults as they will be after the restore. Configs that are already set
+// here take precedence over restored ones, as in addEntity.
 func (r *restorer) serveDefaults(ctx context.Context, q defaultsRequest) (map[string]string, error) {
 	store := dynconfig.NewStore(r.o.ZooKeeper)
 	own, ownErr := store.Config(ctx, znode.BrokerConfig(r.o.BrokerID))
@@ -43,6 +45,8 @@ type brokerDefaults struct {
 	silent    int                 // brokers that are down, slow, or of a release without the request
 }
 
+// collectDefaults asks the live brokers for the defaults that restored topics would inherit, as input for
+// differingDefaults. Other brokers that are down or fail to respond are counted as silent.
 func (r *restorer) collectDefaults(ctx context.Context, plan znode.Restore, s *snapshot) (brokerDefaults, error) {
 	var q defaultsRequest
 	if plan.TopicID == "" {

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// restoreAccess adds the ACLs, users, quotas and cluster-wide configs. What the new cluster
-// has set stays, such as the password of the operator who restores.
+// restoreAccess adds the ACLs, users, quotas and cluster-wide configs. What the new cluster has set stays, such as
+// the password of the operator who restores. Broker configs that control access are left out.
 func (r *restorer) restoreAccess(ctx context.Context, s *snapshot) error {
 	for at, data := range s.ACLs {
 		if err := r.addACLs(ctx, at, data); err != nil {
@@ -33,6 +33,8 @@ func (r *restorer) restoreAccess(ctx context.Context, s *snapshot) error {
 	return r.o.CatchUp(ctx)
 }
 
+// addEntity merges the saved configs of an entity, such as a user, into its current ones, which take precedence. at
+// is the entity's path below /config.
 func (r *restorer) addEntity(ctx context.Context, at string, saved map[string]string) error {
 	entity, err := znode.ParseEntityPath(at)
 	if err != nil {
@@ -72,8 +74,8 @@ func (r *restorer) addEntity(ctx context.Context, at string, saved map[string]st
 	return store.UpdateConfig(ctx, entity, merge)
 }
 
-// addACLs adds the saved ACLs of a resource to its current ones, and notifies the brokers. It writes the znode
-// directly, so that the ACLs are kept even without an authorizer.
+// addACLs adds the saved ACLs of a resource to its current ones, and notifies the brokers, unless the znode already
+// equals saved. It writes the znode directly, so that the ACLs are kept even without an authorizer.
 func (r *restorer) addACLs(ctx context.Context, at string, saved []byte) error {
 	resource, err := znode.ParseACLPath(at)
 	if err != nil {
@@ -133,6 +135,8 @@ func (r *restorer) checkGroupsEmpty(ctx context.Context, c *contents) error {
 	return nil
 }
 
+// restoreZooKeeperGroups writes the offsets of ZooKeeper's groups, which the link does not copy. It limits them to
+// the ends of the restored partitions, and keeps offsets that already exist.
 func (r *restorer) restoreZooKeeperGroups(ctx context.Context, c *contents) error {
 	store := dynconfig.NewStore(r.o.ZooKeeper)
 	for g, offsets := range c.offsets() {

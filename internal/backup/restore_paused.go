@@ -18,6 +18,8 @@ import (
 
 // This file keeps the configs that a restore has paused, and applies them when the operator resumes.
 
+// savePaused stores each topic's paused configs in a znode, for ResumeCommand to apply. Reservations also uses these
+// znodes to learn the restore's topic names.
 func (r *restorer) savePaused(ctx context.Context, c *contents) error {
 	saved, err := glob(ctx, r.o.ZooKeeper, znode.PausedTopics+"/*")
 	if err != nil {
@@ -112,7 +114,8 @@ func (r *restorer) resumeTopics(ctx context.Context, only string, keep bool) (*R
 	return resumed, nil
 }
 
-// checkFinished rejects a request while a restore may still create or fill its topics.
+// checkFinished returns an error if a restore that may include the topic is running, or has a report that no command
+// has printed. A running restore may still create or fill its topics. An empty topic stands for all.
 func (r *restorer) checkFinished(ctx context.Context, topic string) error {
 	restores, err := glob(ctx, r.o.ZooKeeper, znode.Restores+"/*")
 	if err != nil {
@@ -131,8 +134,8 @@ func (r *restorer) checkFinished(ctx context.Context, topic string) error {
 	return nil
 }
 
-// resume applies a topic's paused configs, except those that the operator has set meanwhile.
-// It returns the topic's retention overrides.
+// resume applies a topic's paused configs, except those that the operator has set meanwhile. With keep, the paused
+// retention limits stay unlimited. It returns the topic's retention overrides.
 func (r *restorer) resume(ctx context.Context, name string, keep bool) (map[string]string, error) {
 	// The operator may have changed this topic while earlier topics were resumed.
 	store := dynconfig.NewStore(r.o.ZooKeeper)

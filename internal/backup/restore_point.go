@@ -78,7 +78,9 @@ func (c *candidate) cutHasMore(q *RestoreRequest) bool {
 	return c.snapshot.Time.Truncate(time.Millisecond).After(q.Time) // see findPoint
 }
 
-// choosePoint returns the snapshot that a request restores from one backup, and completes the plan.
+// choosePoint returns the snapshot that a request restores from one backup, and sets the plan's Snapshot, Cut and
+// Omit. Omit gets the topics that have since expired from the backup. Without a time in the request, it adds a
+// warning if corruption forced an earlier snapshot.
 func (c *candidate) choosePoint(ctx context.Context, q *RestoreRequest, plan *znode.Restore) (*snapshot, error) {
 	newest := c.snapshot
 	if !q.Time.IsZero() {
@@ -205,7 +207,8 @@ func (c *contents) consistencyWarnings(whole bool) (warnings []string) {
 		"these groups have an offset below the first record of a partition, and skip the deleted records in between", overtaken)
 }
 
-// overtaken yields each group with the partitions in which its offset is below the first restored record.
+// overtaken yields each group with the partitions in which its offset is below the first restored record. It skips a
+// topic that is restored under a new name, which gets no offsets.
 func (c *contents) overtaken(yield func(string, wire.TopicPartition) bool) {
 	for name, id := range c.ids {
 		t := c.Topics[id]

@@ -48,6 +48,8 @@ func (r Reservations) Reserved(ctx context.Context, topic string) (bool, error) 
 	return false, nil
 }
 
+// inProgress reports whether a stored restore has an unfinished link. Without a link, an unfinished plan counts for
+// startPatience after it was written, since start stores the plan first.
 func (r Reservations) inProgress(ctx context.Context, link mirror.Request) (bool, error) {
 	data, stat, err := r.ZooKeeper.Get(ctx, restorePath(link))
 	if zookeeper.IsNodeError(err) {

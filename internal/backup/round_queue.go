@@ -33,7 +33,8 @@ type queue struct {
 }
 
 // uploadFrom runs the tasks of one leader, those with the oldest copies first. It begins by packing the quiet
-// partitions. While the round is paced, the partitions that may expire then go before the others, without pacing.
+// partitions, where packTasks allows that. While the round is paced, the partitions that may expire then go before
+// the others, without pacing.
 func (r *round) uploadFrom(ctx context.Context, leader int32, tasks []*task) {
 	slices.SortStableFunc(tasks, func(a, b *task) int { return a.state.CompleteAt.Compare(b.state.CompleteAt) })
 	tasks = r.packTasks(ctx, leader, tasks)
@@ -76,7 +77,9 @@ func (r *round) work(ctx context.Context, q *queue) {
 	}
 }
 
-// send makes one request for a task, and queues the task again if it needs another.
+// send makes a task's next request, unless the queue has failed or the round postpones the task. A task that needs
+// another is queued again, or left to a later round if this one has ended or is out of time. A fast response may add
+// a worker to the queue.
 func (r *round) send(ctx context.Context, q *queue, t *task) {
 	if failure := q.failure.Load(); failure != nil {
 		t.state.Problem = *failure
@@ -127,8 +130,9 @@ func (r *round) send(ctx context.Context, q *queue, t *task) {
 	}
 }
 
-// nextChunks returns how many chunks fit into requestTime at the rate of this response. So a request does not
-// time out where the network is the limit, and concurrency gains nothing. It is 0 for a leader that lacks the option.
+// nextChunks returns how many chunks fit into requestTime at the rate of this response, up to chunksPerUpload times
+// the leader's concurrent uploads. So a request does not time out where the network is the limit, and concurrency
+// gains nothing. It is 0 for a leader that lacks the option.
 func (r *uploadResponse) nextChunks(took time.Duration) int {
 	bytesPerSecond := float64(r.Bytes) / max(took, time.Millisecond).Seconds()
 	return min(int(bytesPerSecond*requestTime.Seconds()/chunkBytes), chunksPerUpload*r.Uploads)

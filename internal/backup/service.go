@@ -311,7 +311,9 @@ func (r *round) nextDue() time.Time {
 	return r.began.Add(r.interval())
 }
 
-// load checks the store's mark, and reads the latest snapshot unless it is known.
+// load prepares the term for a round. It opens the archive if needed, waits for the origin's confirmation (invariant
+// 6) and checks the store's mark. Unless t.last is known, it then reads the newest intact snapshot and chooses the
+// next number.
 func (t *term) load(ctx context.Context) error {
 	if t.archive == nil {
 		name, err := t.claim(ctx)
@@ -374,9 +376,9 @@ func (s *Service) verify(ctx context.Context, store bucket.Store) error {
 	return err
 }
 
-// claim returns the name of the cluster's backup, and marks a store that it has not used before.
-// The name is not just the cluster id, because an empty cluster that is given the id of a lost one
-// would take all of that one's topics for deleted.
+// claim returns the name of the cluster's backup, and marks the store if the backup's znode has another location or
+// none. The name is not just the cluster id, because an empty cluster that is given the id of a lost one would take
+// all of that one's topics for deleted.
 func (s *Service) claim(ctx context.Context) (name string, err error) {
 	zk := s.o.ZooKeeper
 	own := znode.Backup{Name: znode.EncodeName(s.o.ClusterID) + s.o.now().UTC().Format(nameSuffix)}

@@ -161,7 +161,8 @@ func (c *logCopy) needs(k chunk) bool {
 	})
 }
 
-// copiedUpTo returns the time before which everything is in the snapshot, or zero.
+// copiedUpTo returns the time up to which the snapshot has the metadata and the records of its existing topics. It is
+// zero if one of their partitions has no complete copy.
 func (s *snapshot) copiedUpTo() time.Time {
 	at := s.MetadataAt
 	for _, t := range s.Topics {

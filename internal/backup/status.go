@@ -70,6 +70,8 @@ func (s *Status) Degraded() bool {
 	return storeFails || s.Late() || s.Unproven()
 }
 
+// describe sets the fields that follow from a snapshot: CompleteAt, the counts of topics and missed records, and the
+// losses.
 func (s *Status) describe(last *snapshot) {
 	s.CompleteAt, s.Topics, s.Deleted, s.Missed = last.point().CompleteAt, 0, 0, 0
 	s.Losses = nil
@@ -157,7 +159,8 @@ func (s *Service) forgetStatus() {
 	s.mu.status, s.mu.loaded = Status{}, false
 }
 
-// publishSweep reports the latest sweep. A failure that may be a short outage counts only once it has lasted.
+// publishSweep puts the latest sweep's findings into the status. Denied access shows at once. Another failure may be
+// a short outage, so it shows only after sweeps have failed for backup.max.lag.ms.
 func (t *term) publishSweep(now time.Time) {
 	result := t.swept
 	t.sweepsFailing = cmp.Or(t.sweepsFailing, now)
@@ -217,7 +220,8 @@ func (s *Service) publishRound(began time.Time, written *snapshot, problems []st
 	}
 }
 
-// await returns the status once it satisfies ok, or after commandWait.
+// await returns the status once it satisfies ok, or as it is when commandWait has passed or ctx ends. It returns at
+// once if no backup is configured.
 func (s *Service) await(ctx context.Context, ok func(Status) bool) Status {
 	ctx, cancel := context.WithTimeout(ctx, commandWait)
 	defer cancel()
@@ -258,6 +262,8 @@ type NowResponse struct {
 // Done reports whether the backup has everything from before the first request.
 func (r *NowResponse) Done() bool { return !r.Status.CompleteAt.Before(r.Since) }
 
+// serveNow asks for a round without pacing, and waits until the backup is complete up to since, a new round has
+// problems, or commandWait has passed. A zero since means now.
 func (s *Service) serveNow(ctx context.Context, since time.Time) (NowResponse, error) {
 	if !s.o.IsController() {
 		return NowResponse{}, wire.NotController

@@ -107,7 +107,8 @@ func (s *sweep) note(err error) {
 	}
 }
 
-// expireSnapshots deletes the snapshots before oldest, except for its point. oldest is old
+// expireSnapshots finds oldest, the snapshot that was current a retention period ago, and deletes those before it,
+// except for its point. It deletes nothing if there is none, or if later snapshots do not build on it. oldest is old
 // enough by the store's clock and by the controllers', so one wrong clock deletes nothing.
 func (a *archive) expireSnapshots(ctx context.Context, last *snapshot,
 	retention time.Duration) (oldest, point *snapshot, err error) {
@@ -168,6 +169,8 @@ func (s *sweep) sweepChunks(ctx context.Context) error {
 	return nil
 }
 
+// sweepPartition checks a partition for missing and corrupt chunks if the last snapshot has it. It then deletes the
+// expired chunks and merges small ones. chunks must be sorted and not empty.
 func (s *sweep) sweepPartition(ctx context.Context, chunks []stored) error {
 	id := chunks[0].partitionID()
 	if t := s.last.Topics[id.topicID]; t != nil && id.index < len(t.Partitions) {
@@ -224,7 +227,8 @@ func (s *sweep) checkComplete(ctx context.Context, id partitionID, listed []stor
 	return err
 }
 
-// expired reports whether no retained snapshot needs a chunk.
+// expired reports whether a chunk may be deleted: it is no newer than s.oldest, and neither that snapshot nor the
+// last one needs it. The point keeps its chunks too, while their topic is in the last snapshot.
 func (s *sweep) expired(k chunk) bool {
 	if s.oldest == nil {
 		return false
@@ -239,7 +243,8 @@ func (s *sweep) expired(k chunk) bool {
 }
 
 // mergeChunks merges the small chunks of a partition's copy. If one is corrupt, the partition is copied again. A
-// failure of the store ends the merging of chunks for this sweep, but checks and expiry continue.
+// failure of the store ends the merging of chunks for this sweep, but checks and expiry continue. It merges nothing
+// of a stale copy, after s.mergeUntil, or once maxReplaced objects are replaced.
 func (s *sweep) mergeChunks(ctx context.Context, id partitionID, chunks []stored) {
 	c := s.currentCopy(id)
 	if c == nil || c.Stale {

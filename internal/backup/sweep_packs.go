@@ -22,7 +22,7 @@ const (
 	repackBytes = 16 << 20
 )
 
-// mergePacks merges the packs that leaders have written.
+// mergePacks merges the packs that leaders have written, if there are at least two.
 func (s *sweep) mergePacks(ctx context.Context) error {
 	packs, err := listPacks(ctx, s.store)
 	if err != nil {
@@ -75,9 +75,9 @@ func (s *sweep) readPacks(ctx context.Context) error {
 	return nil
 }
 
-// expirePacks moves the chunks of all packs into objects of their own, where they can expire. It does so once any
-// pack has reached maxAge, or has outlived its snapshot because a clock was wrong. It also deletes corrupt packs
-// that have expired.
+// expirePacks moves the chunks of the packs with an intact index into objects of their own, where they can expire. It
+// does so once any pack has reached maxAge, or has outlived its snapshot because a clock was wrong. It also deletes
+// corrupt packs that have expired.
 func (s *sweep) expirePacks(ctx context.Context, maxAge time.Duration) error {
 	expired := func(p *pack) bool { return s.oldest != nil && p.seq <= s.oldest.Seq }
 	for _, p := range s.corruptPacks {

@@ -23,6 +23,8 @@ type TopicOrigin struct {
 	GivenUp      bool   `json:"restore_given_up,omitempty"`
 }
 
+// originOf returns a topic's origin for the next snapshot. It starts from the last snapshot's, so the origin survives
+// the deletion of the restore's link.
 func (r *round) originOf(name string, id wire.UUID) TopicOrigin {
 	origin := TopicOrigin{FirstSeen: r.next.Time}
 	if previous := r.last.Topics[id.String()]; previous != nil {
@@ -58,7 +60,8 @@ func (t ListedTopic) Lifetime(snapshot time.Time) string {
 	return fmt.Sprintf("%s, offsets: %d", text, t.Offsets)
 }
 
-// Origin names the other backups that the cluster's topics were restored from, or is "" if there are none.
+// Origin returns a sentence that says how many of the existing topics were restored from other backups, and from
+// which. It returns "" if none were.
 func (l Listing) Origin() string {
 	var from []string
 	givenUp := false

@@ -123,6 +123,8 @@ func (s *Service) upload(ctx context.Context, r uploadRequest, buffer []byte) (u
 	return response, u.chunk, nil
 }
 
+// newUpload checks that this broker leads the requested partition and knows its high watermark, and records the log's
+// bounds for one chunk. It returns a voidError if the log can no longer supply the request's cut.
 func (s *Service) newUpload(ctx context.Context, r uploadRequest, p *replica.Partition, view *replica.View) (*upload, error) {
 	log, code := p.Leading(view.LeaderEpoch)
 	if code != wire.None {
@@ -179,7 +181,9 @@ func (u *upload) resumeCut(epoch int32) (err error) {
 	return err
 }
 
-// step extends the current copy, or else its replacement.
+// step extends the partition's copy by at most one chunk, or its replacement if u.replacing reports true, and returns
+// the new state. A copy that has diverged from the log becomes stale, and a replacement that has diverged begins
+// again. A complete replacement becomes the copy.
 func (u *upload) step(ctx context.Context) (uploadResponse, error) {
 	if u.Target < 0 {
 		u.Target = u.end
@@ -223,7 +227,9 @@ func (u *upload) outgrown(c *logCopy) bool {
 	return compacted && (c.Bytes > 2*u.log.Size()+recopySlack || u.Time.Sub(c.Began) > u.maxAge)
 }
 
-// extend reads the next chunk of a copy, and reports whether that has reached the target.
+// extend reads the next chunk of a copy into u.chunk, and updates c as if that chunk were stored. It reports whether
+// the copy is complete: either nothing is left to read, or it has reached both the target and the end of the log's
+// compacted part. It returns errDiverged if the copy cannot be continued (invariant 3).
 func (u *upload) extend(ctx context.Context, c *logCopy) (done bool, err error) {
 	before := u.log.CompactionForPeer(true)
 	if !c.begun() {

@@ -37,6 +37,7 @@ type packRequest struct {
 // entry are unchanged, and need an uploadRequest.
 type packResponse []*uploadResponse
 
+// servePack stores the small chunks of many partitions as one object, so that they cost one write.
 func (s *Service) servePack(ctx context.Context, q packRequest) (packResponse, error) {
 	if s.o.Settings == nil {
 		return nil, ErrDisabled
@@ -89,6 +90,7 @@ func (s *Service) uploadSmall(ctx context.Context, r uploadRequest) (*uploadResp
 	return &response, k
 }
 
+// writeChunks checks the store's mark, and stores the chunks as a pack. A single chunk becomes an object of its own.
 func (s *Service) writeChunks(ctx context.Context, q packRequest, chunks []loaded) error {
 	store := s.o.Settings.storeOf(q.Backup)
 	if err := s.verify(ctx, store); err != nil {
@@ -136,6 +138,8 @@ func splitTasks(tasks []*task) (batches [][]*task) {
 	return append(batches, tasks[first:])
 }
 
+// packBatch sends pack requests for one batch of splitTasks, and returns the tasks that still need upload requests of
+// their own in this round.
 func (r *round) packBatch(ctx context.Context, leader int32, tasks []*task) (remaining []*task) {
 	q := packRequest{Backup: r.archive.name, Seq: r.next.Seq, Time: r.next.Time, MaxBytes: chunkBytes}
 	for _, t := range tasks {

@@ -54,9 +54,10 @@ func (b BadObject) String() string {
 	return fmt.Sprintf("%s: %s is corrupt", offsets, b.Key)
 }
 
-// Verify reads all snapshots of the backups in the store, and every chunk that the selected
-// snapshot or its cut needs, with the checks of a restore. It leaves out the backups that began after the
-// selected time, unless all did. It needs no cluster, and writes nothing.
+// Verify checks the checksums of all snapshots of the selected backups. For the topics of the selected snapshot, it
+// reads the chunks that this snapshot or its cut needs, with the checks of a restore. If some backup reaches back to
+// the selected time, it leaves out those that do not, unless they have a corrupt snapshot. It needs no cluster, and
+// writes nothing.
 func (s *Settings) Verify(ctx context.Context, selection Selection) (results []Verification, err error) {
 	found, err := s.find(ctx, selection)
 	someReachBack := !selection.Time.IsZero() && slices.ContainsFunc(found, func(c candidate) bool { return c.err == nil })
@@ -89,6 +90,8 @@ type verifier struct {
 	}
 }
 
+// run verifies one backup's snapshots and then its partitions. Bad objects go into the result. An error means that
+// the verification is incomplete.
 func (v *verifier) run(ctx context.Context, c *candidate, limit time.Time) error {
 	for _, l := range c.all {
 		data, err := v.readSealed(ctx, l.seq)
@@ -164,7 +167,8 @@ func inexactness(point, selected *snapshot) []string {
 	return nil
 }
 
-// checkPartition reads each extent of the copies once. where names the partition.
+// checkPartition verifies the extents of a partition's copies, and records corrupt objects and missing offsets. If an
+// object is gone, it locates the chunks again, up to maxMoves times for each copy. where names the partition.
 func (v *verifier) checkPartition(ctx context.Context, topicID string, where BadObject, copies []logCopy) error {
 	id := partitionID{topicID, int(where.Partition)}
 	readUpTo := map[chunk]int64{}
