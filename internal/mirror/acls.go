@@ -38,8 +38,8 @@ func listACLs(ctx context.Context, send command.Sender) (plan.ACLs, error) {
 	return all, wire.ResponseError(described.ErrorCode, described.ErrorMessage)
 }
 
-// protect copies the ACLs of topics that are about to be created, and returns the topics that
-// then have all of theirs (invariant 7).
+// protect copies the ACLs of topics that are about to be created, and returns the topics that then have all of
+// theirs (invariant 7). If the link copies no ACLs, it returns planned unchanged.
 func (r *runner) protect(ctx context.Context, source Source, planned []controller.NewTopic,
 	f *findings) []controller.NewTopic {
 	cluster, live := source.(Cluster)
@@ -84,7 +84,8 @@ func (r *runner) listBothACLs(ctx context.Context, source Cluster) (there, here 
 	return there, here, err
 }
 
-// syncACLs applies plan.DecideACLs to the link's present and planned topics.
+// syncACLs applies plan.DecideACLs to the link's present and planned topics. It does nothing unless the link
+// is mirroring a cluster and copies ACLs. It leaves both clusters' ACLs in f for the comparison.
 func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, f *findings) error {
 	current := r.s.state()
 	link, err := r.current(current)
@@ -152,7 +153,8 @@ func (r *runner) affectedCopies(ctx context.Context, current *state.Tree, decide
 	return copies, deleted
 }
 
-// findOrphans asks the source for the originals of some copies, and returns the copies that have none.
+// findOrphans asks the source for the originals of some copies, and returns the copies whose original is gone,
+// was replaced, or is hidden from the link (plan.IsOrphan).
 func (r *runner) findOrphans(ctx context.Context, current *state.Tree, copies []string) (orphans []string, err error) {
 	if len(copies) == 0 {
 		return nil, nil

@@ -21,7 +21,8 @@ type streak struct {
 	topic string // that the cause names, if any; only those who may describe it learn the cause
 }
 
-// extend returns the streak after one more attempt.
+// extend returns the streak after an attempt that ended with err. A success ends the streak, and a failure
+// replaces its cause but keeps its start time.
 func (s *Service) extend(before *streak, err error) *streak {
 	if err == nil {
 		return nil
@@ -33,7 +34,9 @@ func (s *Service) extend(before *streak, err error) *streak {
 	return next
 }
 
-// topicIn returns the topic that an error names. Errors come from other brokers as text.
+// topicIn returns the first topic of this cluster that an error's text names, or "", so that the text can be
+// hidden from callers who may not describe it. It parses the text because errors come from other brokers in
+// that form.
 func (s *Service) topicIn(text string) string {
 	partitionOrTopic := regexp.MustCompile(`topics?[ /]([\w.-]+)|([\w.-]+)-\d+\b`)
 	for _, match := range partitionOrTopic.FindAllStringSubmatch(text, -1) {

@@ -70,6 +70,8 @@ func wholeBatches(set []byte) ([]byte, error) {
 	return converted, nil
 }
 
+// convertUp checks a batch, and rebuilds a message of format 0 or 1 as a batch of format 2 with the same
+// offsets and codec. A message without records results in nil.
 func convertUp(b record.Batch) (record.Batch, error) {
 	if err := b.Check(); err != nil || b.Magic() >= 2 {
 		return b, err

@@ -123,8 +123,9 @@ func (r *runner) storeOmissions(ctx context.Context, f *findings) error {
 	})
 }
 
-// readStarts returns each partition's log start offset here and at the source. It leaves a partition out
-// unless both are known.
+// readStarts returns the partitions' log start offsets here and at the source, which show whether a copy lacks
+// the source's oldest records. It takes them from the leaders' reports, and asks the source where a report is
+// doubtful. An interrupted partition may keep an earlier result, and one without both offsets is left out.
 func readStarts(ctx context.Context, source Cluster, f *findings) map[wire.TopicPartition]compare.Starts {
 	starts := map[wire.TopicPartition]compare.Starts{}
 	for tp, earlier := range f.read.source.Starts {
@@ -188,6 +189,8 @@ func (s *Service) readLocal(ctx context.Context, link state.LinkNode, here *comp
 	here.Shares = compare.Read(s.linkedShares(ctx, link.ID))
 }
 
+// readAccess reads the SCRAM users of both clusters for the comparison, and their ACLs unless the link copies
+// those. It also notes whether the source is known to have no schemas.
 func (r *runner) readAccess(ctx context.Context, source Cluster, there *compare.Source, here *compare.Local) {
 	if !r.link.ACLs { // otherwise syncACLs has just read them
 		acls, err := listACLs(ctx, source.Request)
@@ -210,6 +213,8 @@ func (s *Service) localACLs(ctx context.Context) compare.Reading[plan.ACLs] {
 	return compare.Read(listACLs(ctx, s.o.Broker.Local))
 }
 
+// readSchemaCopy notes for the comparison whether this cluster has a schema registry and, unless the topic of
+// schemas is mirrored, what Options.SchemaCopy reports.
 func (r *runner) readSchemaCopy(ctx context.Context, here *compare.Local) {
 	_, hasTopic := here.Topics[wire.SchemasTopic]
 	here.HasRegistry = hasTopic || r.s.o.Broker.Config.Load().String("schema.registry.listen") != ""

@@ -95,7 +95,9 @@ func (r *runner) assign(ctx context.Context, workers map[int32]worker, next map[
 	}
 }
 
-// updateCopies publishes a partitionCopy for each partition led here, and returns their topics.
+// updateCopies publishes a partitionCopy for each partition that this broker leads in the link's mirroring or
+// paused topics, and returns their topics. Before it publishes a new one, it refreshes the state, and starts
+// over if that has changed.
 func (r *runner) updateCopies(ctx context.Context) (topics []string, err error) {
 	current, old, added := r.s.state(), *r.copies.Load(), false
 	copies := map[wire.TopicPartition]*partitionCopy{}
@@ -247,7 +249,8 @@ func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
 	}
 }
 
-// awaitRate waits until the rate limit allows a read, and returns its largest size.
+// awaitRate waits until the link's rate limit allows this broker a read, or ctx ends. It returns the bytes to
+// ask for: a quarter of a second's worth, and at most maxReadBytes.
 func (r *runner) awaitRate(ctx context.Context) int {
 	const readsPerSecond = 4
 	for {

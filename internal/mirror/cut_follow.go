@@ -154,7 +154,9 @@ func (f *findings) queueCut(q plan.OffsetQueue, now time.Time) plan.OffsetQueue 
 }
 
 // completeCut stores the newest waiting cut that has been copied in full as the recovery point, and makes its
-// offsets safe. The queue that it returns keeps only the newer cuts that the copy may still reach.
+// offsets safe. The queue that it returns keeps only the newer cuts that the copy may still reach. It returns
+// q unchanged if the point cannot be read or stored, if the last one was stored too recently, if the link is
+// not mirroring, or while topics are going back to the point.
 func (r *runner) completeCut(ctx context.Context, q plan.OffsetQueue, f *findings) plan.OffsetQueue {
 	cuts := &f.offsets.cuts
 	last, err := r.s.loadPoint(ctx, r.link.ID)

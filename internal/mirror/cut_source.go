@@ -56,6 +56,8 @@ func (s *Service) takeCuts() {
 	}
 }
 
+// takeCut takes one cut and publishes it for serveCut, with the names of the topics that links are still
+// filling here. After a failure, the previous cut stays, and the failure is recorded with it.
 func (s *Service) takeCut() {
 	ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
 	defer cancel()
@@ -95,7 +97,8 @@ func (s *Service) takeCut() {
 	s.cut.Store(&takenCut{SourceCut: next})
 }
 
-// serveCut returns the latest cut, without the topics and groups that the caller may not describe.
+// serveCut returns the latest cut, without the topics and groups that the caller may not describe. known is
+// the Content of the caller's last response. If that still matches, the positions and offsets are left out.
 func (s *Service) serveCut(_ context.Context, caller command.Caller, known string) (plan.SourceCut, error) {
 	if !s.o.Controller.IsActive() {
 		return plan.SourceCut{}, wire.NotController

@@ -44,6 +44,9 @@ func (c *partitionCopy) followStart(start int64, now time.Time) error {
 	return nil
 }
 
+// holdsTooMuch reports whether the records below start must be deleted without waiting for the controller,
+// because the disk is low on space or their segments exceed maxHeldBytes. It checks at most once in
+// heldInterval, and returns false in between.
 func (c *partitionCopy) holdsTooMuch(start int64, now time.Time) bool {
 	if now.Sub(c.heldAt) < heldInterval {
 		return false
@@ -52,7 +55,8 @@ func (c *partitionCopy) holdsTooMuch(start int64, now time.Time) bool {
 	return c.Log().LowOnSpace() || bytesBelow(c.Log().SegmentSizes, start) > maxHeldBytes
 }
 
-// bytesBelow returns the size of the segments that end at or before an offset.
+// bytesBelow returns the size of the segments that end at or before an offset. The last segment never counts,
+// because only the next one's base offset shows where a segment ends.
 func bytesBelow(segments func(yield func(base, size int64) bool), offset int64) (total int64) {
 	previous := int64(0)
 	for base, size := range segments {
@@ -78,6 +82,8 @@ func (s *Service) releaseStarts(ctx context.Context, starts map[wire.TopicPartit
 	}
 }
 
+// serveRelease raises the log start offsets of the partitions that this broker copies towards the controller's
+// limits. It passes neither what followStart has allowed nor the high watermark.
 func (s *Service) serveRelease(_ context.Context, limits []Offset) ([]struct{}, error) {
 	current := s.state()
 	for _, limit := range limits {

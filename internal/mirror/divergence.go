@@ -34,7 +34,8 @@ func (c *partitionCopy) lastRemainingBatch() record.Batch {
 
 // verify compares the local batch at an offset with the first of set, which the source has sent for that
 // offset (invariants 3 and 4). A difference stops the partition, and an identical batch ends any stop except
-// that for missed tombstones. After the comparison, c.verified is true unless the partition is stopped.
+// that for missed tombstones. After the comparison, c.verified is true unless the partition is stopped. If the
+// source has sent no batch although it should have one, nothing changes, and the next read tries again.
 func (c *partitionCopy) verify(offset, sourceStart int64, set []byte) error {
 	last, err := c.localBatch(offset)
 	if err != nil {
@@ -142,7 +143,10 @@ func (c *partitionCopy) stopTruncating(reason string) {
 	c.retryAt = time.Now().Add(stoppedInterval)
 }
 
-// checkCopied stops the partition if the source lacks its last batch, and reports whether it may go on.
+// checkCopied reports whether a takeover may go on without consent to set records aside. It stops the
+// partition if the source ends before this log or has a different last batch, or if the comparison is
+// undecided and the log goes beyond control.Agreed. An identical batch ends a stop. A log without a batch at
+// end-1 passes unchecked.
 func (c *partitionCopy) checkCopied(ctx context.Context, reader Reader, end int64) (bool, error) {
 	offset := end - 1
 	last, err := c.localBatch(offset)
@@ -229,7 +233,8 @@ func (c *partitionCopy) findCommon(ctx context.Context, reader Reader) (int64, e
 	return max(common, agreed), nil
 }
 
-// confirmAgreed returns an offset up to which the logs were once equal, or 0 if they now differ just below it.
+// confirmAgreed checks an offset up to which the logs were once equal. It returns 0 if their batches just
+// below it now differ, and otherwise agreed, even if cleanup has left nothing to compare.
 func (c *partitionCopy) confirmAgreed(ctx context.Context, reader Reader, agreed int64) (int64, error) {
 	local, err := c.localBatch(agreed - 1)
 	if err != nil || local == nil || local.BaseOffset() >= agreed { // cleanup has removed the batch

@@ -15,7 +15,8 @@
 // Service.Run follows ZooKeeper. On the controller, a second goroutine acts on the leaders'
 // reports (finish.go), and a third takes cuts for other clusters (cut_source.go).
 // On every broker, a fourth examines the set-aside files (setaside.go).
-// Each unfinished link has a runner on every broker. One of its goroutines
+// Each unfinished link has a runner on every broker, though an imported one only once it is resumed.
+// One of its goroutines
 // assigns the partitions led here to workers, one per node of the source (copier.go). The other
 // works only on the controller, and copies topics, configs, offsets and ACLs (sync.go). It then compares
 // the clusters (comparison.go).

@@ -13,7 +13,9 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// Failover ends the mirroring with what has arrived, or at the recovery point. Active controller only.
+// Failover ends the mirroring with what has arrived, or at the recovery point. Active controller only. The
+// topics become writable later, in supervise. If the recovery point cannot be used yet, it sets
+// LinkStatus.Waiting instead, and the caller repeats the request.
 func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, error) {
 	link, err := s.begin(ctx, request)
 	if err != nil {
@@ -93,8 +95,9 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 	return s.finalStatus(ctx, link.Name, f)
 }
 
-// failOverTopics ends the copying of topics, and records what they are known to lack. began is stored as the
-// time at which the copying ended, and must be from before the reports were requested.
+// failOverTopics makes those of the topics that are still mirroring finishing in next, and records what they
+// are known to lack. began is stored as the time at which the copying ended, and must be from before the
+// reports were requested.
 func (s *Service) failOverTopics(next *state.Tree, topics []string, reports plan.Reports, began time.Time) {
 	for _, name := range topics {
 		t := next.Topics[name]

@@ -42,7 +42,8 @@ type findings struct {
 	idleUntil time.Time
 	zxid      int64
 	contact   time.Time // when the source listed its topics
-	// SourceLost means that all other fields are from before the source was lost.
+	// sourceLost means that the source could not be read. failures says why, and what the other fields
+	// say about the source is from before it was lost.
 	sourceLost bool
 }
 

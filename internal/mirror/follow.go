@@ -189,7 +189,10 @@ func (s *Service) prepareTakeovers(ctx context.Context, link *state.LinkNode, so
 	return found, s.inheritACLs(ctx, link, source)
 }
 
-// findTakeovers returns the writable topics that share their records with the source's.
+// findTakeovers returns the writable topics that match the link's pattern and share their records with the
+// source's, because the source has copied them from here or, with eitherDirection, the other way round. It
+// also lists the matching topics that only the source has. It fails if a shared topic cannot follow yet, and
+// with errNothingShared if there is nothing to take over or to copy again.
 func (s *Service) findTakeovers(ctx context.Context, link state.LinkNode, source Source,
 	topics map[string]SourceTopic, allowed direction) (found takeovers, err error) {
 	if err := s.checkUpgraded(ctx); err != nil {
@@ -280,7 +283,8 @@ func (s *Service) findTakeovers(ctx context.Context, link state.LinkNode, source
 
 // takeOver makes existing topics part of a link in next, and has each partition compared with the source
 // before it is copied. With truncate, records that the source lacks are set aside. Without it, they stop the
-// partition.
+// partition. It skips topics that no longer exist or that the link fills already, and fails if another link
+// fills one.
 func (s *Service) takeOver(next *state.Tree, link state.LinkNode, topics map[string]takeover, truncate bool) error {
 	how := state.TruncateCopied
 	if truncate {

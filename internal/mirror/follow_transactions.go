@@ -101,7 +101,7 @@ func (s *Service) repeatTakeover(ctx context.Context, linkID string, request Req
 }
 
 // abortTruncated aborts the open transactions in the topics of these partitions, if a link has taken those
-// topics over.
+// topics over. It reports no error if a broker is too old to support the request.
 func (s *Service) abortTruncated(ctx context.Context, partitions []Offset) error {
 	var topics []string
 	for _, p := range partitions {

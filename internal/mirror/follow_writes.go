@@ -22,7 +22,8 @@ const (
 	writesWindow = 2 * time.Second
 )
 
-// checkNoWrites returns an error if a producer writes to one of the topics.
+// checkNoWrites returns an error if a leader sees a producer write to one of the topics within writesWindow.
+// It ignores the topic of schemas, and leaders that do not respond.
 func (s *Service) checkNoWrites(ctx context.Context, topics []namedTopic) error {
 	topics = omit(topics, func(t namedTopic) bool { return t.Name == wire.SchemasTopic }) // the registry writes by itself
 	// A leader that does not respond must not prevent a failback.
@@ -70,7 +71,8 @@ func hasRecordsFrom(log *storage.Log, offset int64) bool {
 	return false
 }
 
-// batchHeader returns the header of the first batch that ends at or after an offset, or nil.
+// batchHeader returns the header of the first batch that ends at or after an offset. It returns nil if there
+// is none, or if the offset is below the local log start offset.
 func batchHeader(log *storage.Log, offset int64) (record.Batch, error) {
 	if offset < log.StartOffset() {
 		return nil, nil

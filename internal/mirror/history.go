@@ -34,7 +34,9 @@ func (c *partitionCopy) keepsHistory() bool {
 	return c.r.s.state().Topics[c.Topic].KeepsHistory() && !c.empty()
 }
 
-// expiredHere returns the offset below which this topic's own retention keeps nothing.
+// expiredHere returns the offset below which this topic's own retention keeps nothing. That is 0 if the topic
+// does not delete by retention, or its cleanup is suspended. The result is reused for expiryInterval, and so
+// is the 0 after an error.
 func (c *partitionCopy) expiredHere(now time.Time) (int64, error) {
 	if now.Sub(c.expiryAt) < expiryInterval {
 		return c.expiry, nil

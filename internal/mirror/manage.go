@@ -48,6 +48,8 @@ func (s *Service) Create(ctx context.Context, request Request) ([]LinkStatus, er
 	return s.create(ctx, request, copiedFromHere)
 }
 
+// create verifies and stores a link, and runs its first sync. With request.Reverse, the link takes over the
+// existing topics that were copied in an allowed direction. The caller has called ready.
 func (s *Service) create(ctx context.Context, request Request, allowed direction) ([]LinkStatus, error) {
 	if old, exists := s.state().Links[request.Link.Name]; exists && old.ID == request.Link.ID && request.Reverse {
 		return s.repeatTakeover(ctx, old.ID, request) // the response was lost
@@ -100,8 +102,9 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 	return s.takeoverStatus(ctx, request, warnings, open)
 }
 
-// add stores a link that takes over some existing topics. One that follows again replaces a
-// finished link of its name.
+// add stores a new link, and makes it take over the topics in existing, if any. A link that follows again
+// replaces a finished link to a cluster with its name. A link whose id is stored already is left as it is, so
+// a request can be repeated.
 func (s *Service) add(ctx context.Context, link state.LinkNode, existing map[string]takeover, truncate bool) error {
 	if err := s.chooseProducerIDs(ctx); err != nil {
 		return err
@@ -143,7 +146,7 @@ func (s *Service) validate(link Link) error {
 
 var errUnreadable = errors.New("cannot read from")
 
-// verify checks that all brokers can use a link and that its source responds. It sets link.Cluster if that is
+// verify checks that live brokers can use a link and that its source responds. It sets link.Cluster if that is
 // empty, and otherwise rejects a source with another cluster id. Finally it calls then, unless that is nil,
 // with the open source and all of its topics.
 func (s *Service) verify(ctx context.Context, link *state.LinkNode, then func(Source, map[string]SourceTopic) error) error {
@@ -229,6 +232,8 @@ func (s *Service) change(ctx context.Context, old state.LinkNode, f func(*state.
 	return s.Status(ctx, Request{Link: old.Link})
 }
 
+// update serves UpdateCommand, and changes the settings that the request sets. It contacts the source only if
+// the request has an address, credentials or AddFlags.
 func (s *Service) update(ctx context.Context, request Request) ([]LinkStatus, error) {
 	link, err := s.begin(ctx, request)
 	if err != nil {
@@ -289,6 +294,9 @@ func (s *Service) pause(ctx context.Context, request Request) ([]LinkStatus, err
 	return s.change(ctx, link, func(_ *state.Tree, next *state.LinkNode) { next.Paused = true })
 }
 
+// resume serves ResumeCommand, and ends the link's pause. In the selected topics, Truncate makes stopped
+// partitions set aside what differs from the source, and FollowDeletions gives up the history that a takeover
+// has kept.
 func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, error) {
 	link, err := s.begin(ctx, request)
 	var stopped map[wire.TopicPartition]restart
@@ -347,7 +355,8 @@ type restart struct {
 }
 
 // findStopped returns the partitions that have stopped, or whose topic the source has replaced, and how each
-// must be truncated to follow again. pattern selects among the link's topics.
+// must be truncated to follow again. pattern selects among the link's topics. Partitions that the source does
+// not list are left out, and a replacement with fewer partitions is an error.
 func (s *Service) findStopped(ctx context.Context, link state.LinkNode,
 	pattern string) (map[wire.TopicPartition]restart, error) {
 	current, stopped := s.state(), map[wire.TopicPartition]restart{}

@@ -93,7 +93,8 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 	return nil
 }
 
-// readEnds returns the end offsets of all partitions that group offsets wait for.
+// readEnds returns the end offsets of all partitions that group offsets wait for. If one of them cannot be
+// read at the source, it returns false, and names it in f.awaitedPartition.
 func (r *runner) readEnds(ctx context.Context, source Source, f *findings) (map[wire.TopicPartition]int64, bool) {
 	var partitions []wire.TopicPartition
 	for _, name := range slices.Sorted(maps.Keys(f.awaited)) {

@@ -49,6 +49,8 @@ type commitResult struct {
 	Differing  []OffsetDifference `json:",omitempty"`
 }
 
+// serveCommit commits copied offsets at their coordinator, once its state is as new as the controller's. A
+// group's failure goes into its result, and does not stop the other groups.
 func (s *Service) serveCommit(ctx context.Context, request commitRequest) (results []commitResult, err error) {
 	if err := s.catchUp(ctx, request.Zxid); err != nil {
 		return nil, err
@@ -63,6 +65,9 @@ func (s *Service) serveCommit(ctx context.Context, request commitRequest) (resul
 	return results, nil
 }
 
+// commitCopy applies plan.DecideCopies to one group, after replaceShares, and returns the offsets that still
+// differ from the source's. A group with members keeps its offsets (invariant 5), and counts as Active only if
+// the copy would have replaced some.
 func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, failover bool) commitResult {
 	result := commitResult{Group: g.Name, First: g.First, End: g.First + len(g.Offsets)}
 	if err := s.replaceShares(ctx, g, failover); errors.Is(err, wire.NonEmptyGroup) {
@@ -125,8 +130,9 @@ func (s *Service) localGroups(ctx context.Context) (groups []Group, err error) {
 	return groups, wire.Code(listed.ErrorCode).Err()
 }
 
-// editOffsets changes a group's offsets in mirrored topics. A share group has no origins, and fails
-// with wire.NonEmptyGroup if it has members. After any other error, edit may still be running.
+// editOffsets calls edit with a group's offsets, and stores the changes that concern mirroring or paused
+// topics. A share group has no origins, and edit is never told of its members: a change then fails with
+// wire.NonEmptyGroup. After any other error, edit may still be running.
 func (s *Service) editOffsets(ctx context.Context, g Group, edit group.OffsetEditor) error {
 	return s.editOffsetsIn(ctx, g, edit, isCopied)
 }
@@ -164,6 +170,8 @@ func (s *Service) editOffsetsIn(ctx context.Context, g Group, edit group.OffsetE
 	return s.commitShare(ctx, g.Name, changes)
 }
 
+// commitShare sets start offsets of a share group that this broker coordinates, and returns the first error of
+// the group or of a partition.
 func (s *Service) commitShare(ctx context.Context, name string, changes []group.StoredOffset) error {
 	request := &kmsg.AlterShareGroupOffsetsRequest{GroupID: name}
 	for _, o := range changes {

@@ -118,7 +118,9 @@ func (x *offsetFailover) copyLast(ctx context.Context, r *runner, all plan.Repor
 	return nil
 }
 
-// apply carries out plan.Failover.Decide for the consumer groups.
+// apply carries out plan.Failover.Decide for the consumer groups, except that it leaves the offsets of a
+// recovery point to rewindGroups. It names the groups that may repeat or skip work, and drops from x.after the
+// differences that are replaced even if the group has members.
 func (x *offsetFailover) apply(ctx context.Context, s *Service, groups []plan.LocalGroup) error {
 	edits := map[int32][]offsetEdit{}
 	replaced := map[plan.GroupPartition]bool{}

@@ -67,6 +67,8 @@ func (s *Service) serveLinkedGroups(ctx context.Context, linkID string) (list []
 	return list, nil
 }
 
+// serveEdits applies edits to consumer groups that this broker coordinates, under the conditions of
+// offsetEdit. It stops at the first group that fails.
 func (s *Service) serveEdits(ctx context.Context, edits []offsetEdit) ([]struct{}, error) {
 	byGroup := map[string][]offsetEdit{}
 	for _, e := range edits {
@@ -96,7 +98,8 @@ func (s *Service) sendEdits(ctx context.Context, edits map[int32][]offsetEdit) e
 	return err
 }
 
-// checkCoordinators returns an error if a request to all brokers would miss some groups.
+// checkCoordinators returns an error if a partition of __consumer_offsets has no leader, because a request to
+// all brokers would then miss its groups.
 func (s *Service) checkCoordinators() error {
 	topic := s.o.Broker.Metadata.Topic(topicname.Offsets)
 	if topic == nil {
@@ -110,9 +113,10 @@ func (s *Service) checkCoordinators() error {
 	return nil
 }
 
-// sweep removes the copies of offsets that the source has deleted, except in groups that are in use here. It
-// returns false if it finds a copy that the source has not listed but may still have, or if a sweep is due
-// and not all of the source's groups were read. The caller then postpones the deletion of records.
+// sweep removes the copies of consumer groups' offsets that the source has deleted, except in groups that are
+// in use here. Replaceable offsets stay too. It returns false if it finds a copy that the source has not
+// listed but may still have, or if a sweep is due and the source is no cluster or not all of its groups were
+// read. The caller then postpones the deletion of records.
 func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 	cluster, live := source.(Cluster)
 	if f.offsets.swept || !live || !f.allGroups {

@@ -20,7 +20,8 @@ import (
 // results are gone. A consumer group's are marked group.Replaceable. A share group's have no origin, so
 // their topic is marked with ReplaceableShares until the source's safe offsets have replaced them all.
 
-// markShares sets ReplaceableShares on those of the topics that a link has taken over.
+// markShares sets ReplaceableShares on those of the topics that a link has taken over. It marks none if the
+// cluster has no topic of share state.
 func (s *Service) markShares(next *state.Tree, topics []string) {
 	if s.o.Broker.Metadata.Topic(topicname.ShareState) == nil { // no share group has offsets here
 		return
@@ -71,7 +72,8 @@ func (s *Service) serveLinkedShares(ctx context.Context, linkID string) (list []
 }
 
 // unmarkShares removes the mark from the topics in which every share group of the source has a safe offset,
-// and the comparison has found no other that needs a reset.
+// and the comparison has found no other that needs a reset. The mark stays while a partition of the topic is
+// truncating, or if the groups of either cluster could not all be read.
 func (r *runner) unmarkShares(ctx context.Context, f *findings) error {
 	current := r.s.state()
 	done := map[string]bool{}
@@ -121,8 +123,9 @@ func unreplacedShares(s *state.Tree, offsets plan.GroupOffsets, topics []string,
 	return slices.Compact(groups)
 }
 
-// replaceShares applies plan.DecideShares at the group's coordinator. It fails with wire.NonEmptyGroup if the
-// group has members. A failover removes them first, since those of a drill outlast their processes.
+// replaceShares applies plan.DecideShares at a share group's coordinator, in the topics that are marked with
+// ReplaceableShares. If an offset must change and the group has members, it fails with wire.NonEmptyGroup. A
+// failover instead removes them and tries once more, since those of a drill outlast their processes.
 func (s *Service) replaceShares(ctx context.Context, g plan.GroupCopy, failover bool) error {
 	replaceable := func(topic string) bool { return s.state().HasReplaceableShares(topic) }
 	if !g.Share || !slices.ContainsFunc(g.Offsets, func(o Offset) bool { return replaceable(o.Topic) }) {

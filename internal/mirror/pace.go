@@ -30,7 +30,8 @@ func configInterval(resources int) time.Duration {
 	return min(time.Duration(resources)*configDelay, maxConfigInterval)
 }
 
-// sameProgress reports whether no partition has changed between two reports.
+// sameProgress reports whether two sets of reports have the same partitions, with the same End, Deletable and
+// Copying.
 func sameProgress(a, b plan.Reports) bool {
 	return maps.EqualFunc(a, b, func(a, b plan.Report) bool {
 		return a.End == b.End && a.Deletable == b.Deletable && a.Copying == b.Copying

@@ -136,6 +136,9 @@ func (c *partitionCopy) position(offset int64) Position {
 	return Position{c.TopicPartition, wire.UUID(c.sourceID), c.sourceEpoch, offset}
 }
 
+// nextOffset returns the offset of the next read from the source. That is normally the log end offset, or
+// resumeAt beyond a gap. A log that must be verified asks for its last offset, so that the response begins
+// with the batch to compare.
 func (c *partitionCopy) nextOffset() int64 {
 	if c.verified {
 		return max(c.Log().EndOffset(), c.resumeAt)
@@ -146,6 +149,8 @@ func (c *partitionCopy) nextOffset() int64 {
 	return c.Log().EndOffset() - 1
 }
 
+// awaitsFollowers reports whether the leader must pause because it is too far ahead of its ISR. It allows
+// another maxUnreplicated bytes once the high watermark has reached the last checkpoint.
 func (c *partitionCopy) awaitsFollowers() bool {
 	if c.appended >= maxUnreplicated && c.HighWatermark() >= c.checkpoint {
 		c.checkpoint, c.appended = c.Log().EndOffset(), 0
@@ -246,6 +251,9 @@ func (c *partitionCopy) noteGap(first, end int64) {
 	c.mu.gapEnd = end
 }
 
+// append writes a set of at least one whole batch to the log, which ends at end. Fewer records than offsets
+// are taken for compaction at the source, so it then checks for missed tombstones and sets sourceCleaned
+// first.
 func (c *partitionCopy) append(set []byte, end, sourceEnd int64, now time.Time) error {
 	if record.Batch(set).BaseOffset() < end && !c.empty() {
 		return errOverlap
@@ -294,8 +302,9 @@ func (p *progress) noteTimestamp(last record.Batch, now time.Time) {
 	}
 }
 
-// observe records the source's end offset, clears the partition's problem, and updates the time at which the
-// copy was last complete. following says that the offset comes from a verified read.
+// observe records the source's end offset, and clears the partition's problem. Unless the partition is
+// stopped, it also updates the trend and the time at which the copy was last complete. following says that the
+// offset comes from a verified read.
 func (c *partitionCopy) observe(sourceEnd int64, now time.Time, following bool) {
 	committed, end := c.HighWatermark(), c.Log().EndOffset()
 	c.mu.Lock()
@@ -320,7 +329,10 @@ func (c *partitionCopy) observe(sourceEnd int64, now time.Time, following bool) 
 	p.noteTrend(committed, now, following)
 }
 
-// lag returns how far a log with this high watermark is behind.
+// lag returns how far a log with this high watermark is behind. records is a difference of offsets, or -1 if
+// the source's end is unknown. age counts from when the copy was last complete or from its newest timestamp,
+// whichever is later, and without either from when this leader took over. It is 0 if a fresh observation shows
+// no lag.
 func (p *progress) lag(committed int64, now time.Time) (records int64, age time.Duration) {
 	complete := latest(p.complete, p.newest)
 	if complete.IsZero() {
@@ -366,6 +378,8 @@ func (c *partitionCopy) backOff(err error) {
 	}
 }
 
+// setProblem records an error for the partition's reports, and logs it unless there was a problem already. An
+// interruption of more than sourceTimeout ends the first pass's exemption from checkTombstones.
 func (c *partitionCopy) setProblem(err error) {
 	c.mu.Lock()
 	first := c.mu.problem == ""

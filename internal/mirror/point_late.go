@@ -42,7 +42,8 @@ func (f *findings) obstacleIn(tp wire.TopicPartition, err error) error {
 	return topicObstacle{fmt.Errorf("%s: %w", tp, err), tp.Topic}
 }
 
-// noteLatePoint reports a recovery point that has stopped, or is much older than the source's interval explains.
+// noteLatePoint adds a failure to f if the recovery point has stopped, if the source takes no cuts, or if the
+// point has been missing or unchanged for much longer than the source's interval explains.
 func (r *runner) noteLatePoint(f *findings) {
 	if !f.sourceLost && f.noteStoppedPoint(r.link.Name) {
 		return
@@ -112,7 +113,8 @@ func (f *findings) restartRemedy(link, topic string) problem.Remedy {
 	}
 }
 
-// whilePaused returns the findings of a paused consistent link, which has no sync to report its point.
+// whilePaused returns the findings of a paused consistent link, which has no sync to report its point. Unless
+// the point is recent, they are a copy of f with a failure that names the pause as the cause.
 func (f *findings) whilePaused(link string, point *PointStatus) *findings {
 	if point != nil && point.AgeSeconds <= (pointLate+2*f.offsets.cuts.interval).Seconds() {
 		return f

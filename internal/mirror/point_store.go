@@ -22,7 +22,7 @@ import (
 // A recovery point has a znode of its own, as gzipped JSON. It changes every few seconds, so it is
 // no part of the state, which all brokers would read again each time.
 
-// pointInterval is how often a broker that is not the controller reads the points.
+// pointInterval is how often supervise reloads the points while there are unfinished topics.
 const pointInterval = 5 * time.Second
 
 // pointPath returns the znode of a link's recovery point. It hashes the link's id, because a client has
@@ -66,7 +66,7 @@ func (s *Service) loadPoint(ctx context.Context, linkID string) (*plan.RecoveryP
 }
 
 // savePoint stores a link's recovery point. It fails with a conflict if the state has changed since basis, so
-// no point is stored after a failover has begun.
+// a sync cannot replace the point after a failover has marked topics to go back to it.
 func (s *Service) savePoint(ctx context.Context, basis *state.Tree, linkID string, point *plan.RecoveryPoint) error {
 	data, err := point.Encode(maxTransaction)
 	if err != nil {
@@ -101,7 +101,8 @@ func (s *Service) refreshPoints(current *state.Tree) {
 	maps.DeleteFunc(s.mu.points, func(id string, _ *plan.RecoveryPoint) bool { return !needed[id] })
 }
 
-// forgetPoints removes the points of links that have ended.
+// forgetPoints deletes the znodes of the recovery points that neither an unfinished consistent link nor a
+// topic that is going back needs. A deletion fails if the state has changed since current.
 func (s *Service) forgetPoints(ctx context.Context, current *state.Tree) error {
 	names, _, err := s.store.zk.Children(ctx, znode.MirrorPoints)
 	if errors.Is(err, jute.ErrNoNode) {

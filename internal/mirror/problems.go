@@ -140,7 +140,9 @@ func statusRemedy(link string) problem.Remedy {
 	}
 }
 
-// findProblems returns a link's warnings, and the first problem of the link and of each topic and group.
+// findProblems turns a link's status and the failures of its last sync into problems with remedies. It keeps
+// only the first failure of the link, of its recovery point, and of each topic and group. It adds warnings of
+// growing lag or history, late group offsets and unencrypted credentials.
 func findProblems(status LinkStatus, f *findings) (list []problem.Problem) {
 	link := problem.Resource{Kind: problem.KindLink, Name: status.Name}
 	showStatus := statusRemedy(status.Name)

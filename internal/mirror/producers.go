@@ -66,8 +66,10 @@ func (s *Service) chooseProducerIDs(ctx context.Context) error {
 	})
 }
 
-// avoidProducerIDs keeps future blocks clear of the copied ids, whose producers may move here
-// without a restart. It reports whether ids that were issued already can collide with them.
+// avoidProducerIDs reports whether ids that this cluster has issued can collide with copied ones, which is so
+// unless it is within a range of its own. In that case it also moves future blocks past maxCopied, since the
+// copied producers may move here without a restart. It ignores a maxCopied in the upper half of the positive
+// int64 values.
 func (s *Service) avoidProducerIDs(ctx context.Context, maxCopied int64) (collide bool, err error) {
 	first := s.state().Root.FirstProducerID
 	err = s.moveProducerIDs(ctx, func(last int64) int64 {

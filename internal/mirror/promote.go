@@ -44,7 +44,8 @@ func (s sample) after(next sample) sample {
 	return s
 }
 
-// promote ends the mirroring if nothing would be lost or repeated. Otherwise it sets LinkStatus.Waiting.
+// promote ends the mirroring of the selected topics if nothing would be lost or repeated. Otherwise it sets
+// LinkStatus.Waiting, or returns an error if waiting cannot help, as for a paused link.
 func (s *Service) promote(ctx context.Context, request Request) ([]LinkStatus, error) {
 	link, err := s.begin(ctx, request)
 	if err != nil {
@@ -74,6 +75,9 @@ func (s *Service) promote(ctx context.Context, request Request) ([]LinkStatus, e
 	return list, err
 }
 
+// promoteLocked makes one attempt at a promotion. It syncs, checks that the topics are complete and that the
+// source is quiet, copies the final group offsets, and makes the topics finishing. If it cannot yet, waiting
+// says why. The caller holds r.syncing.
 func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting string, err error) {
 	began, pattern := time.Now(), request.Link.Topics
 	f := r.syncLocked(ctx, true)
@@ -210,7 +214,9 @@ func (f *findings) concerns(topics []string, pattern string) func(failure) bool 
 }
 
 // copyFinalOffsets applies the latest offsets and deletions in the sorted topics, which are complete. Other
-// topics of the link may be behind, but the operator has declared these independent of them.
+// topics of the link may be behind, but the operator has declared these independent of them. It returns the
+// obstacles to the promotion, and releases the deletions only if there are none. It does nothing for a
+// restore.
 func (r *runner) copyFinalOffsets(ctx context.Context, f *findings, topics []string, keepHigher bool) []string {
 	if r.link.Once {
 		return nil
@@ -245,7 +251,8 @@ func (f *findings) findUnread(topics []string) []string {
 		"or give them up with `mirror failover --latest`"}
 }
 
-// findSkipped returns an obstacle if a topic that matches a pattern was never copied.
+// findSkipped returns an obstacle if a topic that matches a pattern was not copied because one of its name
+// exists here.
 func (f *findings) findSkipped(pattern string) []string {
 	matches, _ := state.Matcher(pattern) // SelectTopics has validated it
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(f.skipped)), func(name string) bool {
@@ -258,7 +265,8 @@ func (f *findings) findSkipped(pattern string) []string {
 		"or leave them out with `mirror update --topics`", joinSome(names))}
 }
 
-// findDiffering returns obstacles if groups would repeat or skip records of the sorted topics.
+// findDiffering returns obstacles if groups would repeat or skip records of the sorted topics. With
+// keepHigher, an offset that is further here than at the source is no obstacle.
 func findDiffering(differing []OffsetDifference, topics []string, keepHigher bool) (obstacles []string) {
 	var higher []string
 	for _, d := range differing {
@@ -278,7 +286,9 @@ func findDiffering(differing []OffsetDifference, topics []string, keepHigher boo
 		"or add --keep-offsets if the consumers have moved here")
 }
 
-// findIncomplete takes a sample, and returns the reasons why the topics are not complete.
+// findIncomplete returns the reasons why the topics cannot be promoted yet: a copy lags, fails or has an open
+// transaction, or the source has deleted a topic, still has clients on it, or cannot be read. It updates
+// r.sample, which shows whether the source has changed since the last attempt.
 func (r *runner) findIncomplete(ctx context.Context, f *findings, topics []string, pattern string) (reasons []string) {
 	add := func(format string, args ...any) { reasons = append(reasons, fmt.Sprintf(format, args...)) }
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)

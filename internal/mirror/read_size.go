@@ -39,8 +39,8 @@ func (s *readSize) next() int {
 	return min(s.wanted, max(share, assuredReadBytes))
 }
 
-// adapt halves the size after a read that was slow or mostly empty, and doubles it after one that was fast
-// and more than half full.
+// adapt halves the size after a read that was slow or less than a quarter full, and doubles it after one that
+// was fast and more than half full. The size stays between minReadBytes and maxReadBytes.
 func (s *readSize) adapt(bytes int, took time.Duration) {
 	size := s.next()
 	switch {
@@ -54,6 +54,7 @@ func (s *readSize) adapt(bytes int, took time.Duration) {
 // reset returns to the smallest size, and leaves the budget to other workers.
 func (s *readSize) reset() { s.want(minReadBytes) }
 
+// want sets the wanted size, and counts this worker in sharing while that exceeds assuredReadBytes.
 func (s *readSize) want(bytes int) {
 	shared := s.wanted > assuredReadBytes
 	shares := bytes > assuredReadBytes

@@ -45,7 +45,8 @@ func (s *Service) reports(ctx context.Context, request reportRequest) plan.Repor
 	return s.fromLeaders(list)
 }
 
-// fromLeaders drops the reports of deposed leaders and deleted topics.
+// fromLeaders indexes reports by partition and sets their Purged. It drops those of deposed leaders and of
+// deleted or replaced topics.
 func (s *Service) fromLeaders(list []plan.Report) plan.Reports {
 	all := plan.Reports{}
 	for _, r := range list {
@@ -58,6 +59,9 @@ func (s *Service) fromLeaders(list []plan.Report) plan.Reports {
 	return all
 }
 
+// serveReport reports the partitions that this broker leads in topics that are not writable yet, except those
+// whose log has failed. With request.Pending, it reports only those that are finishing, or whose plan.Requests
+// differ from what the controller has recorded.
 func (s *Service) serveReport(ctx context.Context, request reportRequest) (list []plan.Report, err error) {
 	if err := s.catchUp(ctx, request.Zxid); err != nil {
 		return nil, err

@@ -29,6 +29,8 @@ type topicOrigin struct {
 	Failback bool  `json:",omitempty"`
 }
 
+// origins serves originsCommand, for the topics that the caller may describe. The other cluster learns from it
+// which topics it can take over, and how far their logs agree.
 func (s *Service) origins(_ context.Context, caller command.Caller, _ struct{}) (map[string]topicOrigin, error) {
 	origins := map[string]topicOrigin{}
 	current := s.state()
@@ -70,9 +72,10 @@ func (s *Service) checkNotReversal(ctx context.Context, link state.LinkNode, sou
 		"add --reverse to follow it, or leave them out of --topics", joinSome(names))
 }
 
-// checkTakeover returns an error if a log here goes beyond what both clusters share, unless the operator
-// lets it be truncated (invariant 4). The warnings say what the takeover gives up.
-// Offsets cannot show records that were replaced or arrive after this check; see partitionCopy.checkCopied.
+// checkTakeover returns an error if a log here goes beyond what both clusters share, unless the operator lets
+// it be truncated (invariant 4). The warnings say what the takeover gives up. Offsets cannot show records that
+// were replaced or arrive after this check; see partitionCopy.checkCopied. Even with truncate, `mirror follow`
+// is rejected if it would set records aside while producers write here.
 func (s *Service) checkTakeover(ctx context.Context, link Link, topics map[string]takeover, truncate bool,
 	allowed direction) (warnings []string, err error) {
 	var ids []namedTopic
@@ -149,7 +152,7 @@ type namedTopic struct {
 }
 
 // serveBounds reports the local log start and end offsets, and the open transactions, of the topics'
-// partitions that this broker leads.
+// partitions that this broker leads. It leaves out those whose log has failed.
 func (s *Service) serveBounds(_ context.Context, topics []namedTopic) (list []plan.Report, err error) {
 	for _, t := range topics {
 		for _, p := range s.led(t.Name, state.TopicNode{ID: t.ID}) {

@@ -202,6 +202,9 @@ func (s *Service) rewindGroups(ctx context.Context, point *plan.RecoveryPoint, n
 	return s.checkCoordinators()
 }
 
+// endRewind removes the Rewind mark from the named topics, so that finishTopics can make them writable, and
+// stores the node that outcome returns. It skips a topic that has lost the mark, or has another id or link
+// than in before.
 func (s *Service) endRewind(ctx context.Context, before *state.Tree, names []string,
 	outcome func(name string, t state.TopicNode) state.TopicNode) error {
 	return s.store.update(ctx, func(next *state.Tree) error {
@@ -216,7 +219,9 @@ func (s *Service) endRewind(ctx context.Context, before *state.Tree, names []str
 	})
 }
 
-// serveRewind truncates the partitions that this broker leads at a link's recovery point.
+// serveRewind truncates at a link's recovery point the partitions that this broker leads in topics marked with
+// Rewind. It reports a partition as TooLate if the point is void for it, if compaction or tiering has passed
+// the point, or if the log ends before it.
 func (s *Service) serveRewind(ctx context.Context, linkID string) (list []plan.Rewound, err error) {
 	var led []replica.Mirror
 	for _, name := range s.state().TopicsOf(linkID, Mirroring, Paused, Finishing) {

@@ -49,7 +49,9 @@ func (s *Service) abandonRewind(ctx context.Context, link state.LinkNode, patter
 	})
 }
 
-// lowerOffsets leaves no group beyond the end of a partition that was truncated, or else returns an error.
+// lowerOffsets lowers the groups' offsets in the named topics to the partitions' reported ends, so that none
+// points into what was set aside. It returns an error if it may have missed a partition or a coordinator.
+// Share groups with members are skipped without an error (see serveClamp).
 func (s *Service) lowerOffsets(ctx context.Context, current *state.Tree, names []string, all plan.Reports) error {
 	var limits []Offset
 	var unreported error

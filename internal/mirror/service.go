@@ -132,7 +132,8 @@ func (s *Service) Attach(ctx context.Context, o Options) {
 	command.Handle(commands, recommitCommand, s.serveRecommit)
 }
 
-// Run keeps a runner for each unfinished link. It returns when all goroutines have ended.
+// Run follows the state in ZooKeeper, keeps the links' runners in step with it, and runs the service's other
+// goroutines. It returns when the context of Attach and all goroutines have ended.
 func (s *Service) Run() {
 	watch, unsubscribe := s.store.zk.Subscribe(znode.Mirror)
 	defer unsubscribe()
@@ -158,6 +159,9 @@ func (s *Service) Run() {
 	s.running.Wait()
 }
 
+// updateRunners keeps a runner for each unfinished link, except one that was restored from a backup and not
+// yet resumed. It replaces a runner whose source, secrets or flags have changed, without waiting for it to
+// end, and has the others assign their partitions again.
 func (s *Service) updateRunners() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

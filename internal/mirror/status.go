@@ -143,9 +143,11 @@ func (s *Service) dropRemovedDenies(ctx context.Context, l *LinkStatus) {
 	l.LocalACLs = omit(l.LocalACLs, func(name string) bool { return removed[name] })
 }
 
+// describeLink builds a link's status from the stored state, new reports of the leaders, and the findings f of
+// a sync. It does not contact the source, and leaves out topics that do not exist here.
 func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *findings) LinkStatus {
 	current := s.state()
-	reports := s.reports(ctx, reportRequest{LinkID: link.ID}) // all brokers now know what is writable
+	reports := s.reports(ctx, reportRequest{LinkID: link.ID}) // the brokers that respond now know what is writable
 	status := LinkStatus{Link: link.Link, State: Mirroring, SourceCluster: link.Cluster, Topics: []TopicStatus{}}
 	switch {
 	case link.Finished && len(current.TopicsOf(link.ID, Finishing)) > 0:
@@ -222,6 +224,8 @@ func (s *Service) describeLink(ctx context.Context, link state.LinkNode, f *find
 	return status
 }
 
+// describePartition returns a partition's status from its leader's report, or from the stored offsets once the
+// topic is writable. After a failover, the lag and the losses are those that the failover has recorded.
 func describePartition(t state.TopicNode, tp wire.TopicPartition, reports plan.Reports) PartitionStatus {
 	r, reported := reports[tp]
 	p, i := r.PartitionStatus, tp.Partition

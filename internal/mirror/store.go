@@ -33,6 +33,8 @@ func (s *store) load(ctx context.Context) error {
 	return s.turn.Do(ctx, func() error { return s.loadLocked(ctx) })
 }
 
+// loadLocked is load for a caller that holds turn. The state takes several reads, so it publishes one only if
+// znode.Mirror has not changed meanwhile. A malformed state is read again even without a change.
 func (s *store) loadLocked(ctx context.Context) error {
 	return s.zk.Retry(ctx, func() error {
 		for next := s.current.Load(); ; { // until nothing has changed during the read
@@ -136,6 +138,8 @@ type write struct {
 	size int
 }
 
+// diff returns the writes that turn the children of the znode dir from old into next. They check no versions,
+// because store.write makes each transaction conditional on znode.Mirror.
 func diff[T any](dir string, old, next map[string]T) (writes []write) {
 	for name, node := range next {
 		before, existed := old[name]
@@ -157,6 +161,9 @@ func diff[T any](dir string, old, next map[string]T) (writes []write) {
 	return writes
 }
 
+// write applies writes in order, in transactions of at most maxTransaction bytes of them. Each also sets
+// znode.Mirror at the expected version, which detects another writer and fires the brokers' watches. A failure
+// leaves the earlier transactions in place.
 func (s *store) write(ctx context.Context, next *state.Tree, writes []write) error {
 	for _, w := range writes {
 		if w.size > maxTransaction {

@@ -11,8 +11,10 @@ import (
 
 var errConfigsUnread = errors.New("the source's delete.retention.ms has not been read yet")
 
-// checkTombstones precedes the copy of records that the source has compacted. It stops the partition if the source
-// may have removed a tombstone or marker that a local record needs.
+// checkTombstones precedes the copy of records that the source has compacted. It stops the partition if the
+// source may have removed a tombstone or marker that a local record needs. That is so if the copy has been
+// behind for longer than delete.retention.ms. It exempts a restore, a log that is empty or not compacted here,
+// and a leader's first pass from an empty log.
 func (c *partitionCopy) checkTombstones(now time.Time) error {
 	settings := c.Log().Config()
 	if !settings.Compact || c.r.link.Once || c.empty() {

@@ -31,8 +31,9 @@ func findTooLarge(status LinkStatus) (list []problem.Problem) {
 	return list
 }
 
-// checkCanFinish rejects the end of the copying of topics if one of them could not become writable. Its
-// znode would accept the first write and not the last, and the topic would stay read-only for good.
+// checkCanFinish rejects the end of the copying of topics if one of them has more than safePartitions, and
+// their offsets would not fit into its znode. That would accept the first write and not the last, and the
+// topic would stay read-only for good.
 func (s *Service) checkCanFinish(next *state.Tree, topics []string, reports plan.Reports) error {
 	for _, name := range topics {
 		t := next.Topics[name]
@@ -45,7 +46,7 @@ func (s *Service) checkCanFinish(next *state.Tree, topics []string, reports plan
 	return nil
 }
 
-// finishedSize returns the bytes of the write that makes a topic writable. It takes unknown offsets for 0
+// finishedSize estimates the bytes of the write that makes a topic writable. It takes unknown offsets for 0
 // and leaves out aborted transactions, since too high an estimate would prevent a failover that works.
 func finishedSize(name string, t state.TopicNode, partitions int32, reports plan.Reports) int {
 	t = t.Finish()

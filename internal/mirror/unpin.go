@@ -30,8 +30,8 @@ func (s *Service) serveDefaults(context.Context, struct{}) ([]brokerDefaults, er
 	return []brokerDefaults{{b.ID, plan.EffectiveConfigs(b.Config.Load(), nil)}}, nil
 }
 
-// allDefaults returns the topic defaults of each broker, or nil unless all are known. A broker that
-// is down may return with a shorter retention in its file.
+// allDefaults returns the topic defaults of each live broker. It returns nil if one does not respond, or if a
+// broker that has replicas is down, since that may return with a shorter retention in its file.
 func (s *Service) allDefaults(ctx context.Context) []map[string]string {
 	responses, err := askAll[brokerDefaults](ctx, s, defaultsCommand, struct{}{})
 	if err != nil {
