@@ -46,7 +46,8 @@ func (s *Service) missingProblems(ctx context.Context) []problem.Problem {
 }
 
 // directoryLacksBackup reports whether the backup's mark cannot be verified in the directory. It caches the backup's
-// name, and reads ZooKeeper again only if the check under that name fails.
+// name, and reads ZooKeeper again only if the check under that name fails. It returns false if ctx has ended, or
+// if ZooKeeper gives no name for this location.
 func (s *Service) directoryLacksBackup(ctx context.Context) bool {
 	unmarked := func(name string) bool {
 		// A directory that is gone or unreadable is no better than an empty one.

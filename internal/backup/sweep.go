@@ -53,7 +53,8 @@ type sweep struct {
 }
 
 // sweep looks for missing and corrupt objects. If expire is set, it also deletes expired ones and
-// those that the previous sweep has replaced, and merges small ones. Rounds go on meanwhile.
+// those that earlier sweeps have replaced once their grace period is over, and merges small ones.
+// Rounds go on meanwhile.
 func (a *archive) sweep(ctx context.Context, last *snapshot, retention time.Duration, expire bool,
 	again *rereader) sweepResult {
 	again.beginSweep(time.Now())

@@ -103,7 +103,7 @@ func (s *Service) create(ctx context.Context, request Request, allowed direction
 }
 
 // add stores a new link, and makes it take over the topics in existing, if any. A link that follows again
-// replaces a finished link to a cluster with its name. A link whose id is stored already is left as it is, so
+// replaces a finished Kafka link of the same name. A link whose id is stored already is left as it is, so
 // a request can be repeated.
 func (s *Service) add(ctx context.Context, link state.LinkNode, existing map[string]takeover, truncate bool) error {
 	if err := s.chooseProducerIDs(ctx); err != nil {

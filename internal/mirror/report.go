@@ -61,7 +61,7 @@ func (s *Service) fromLeaders(list []plan.Report) plan.Reports {
 
 // serveReport reports the partitions that this broker leads in topics that are not writable yet, except those
 // whose log has failed. With request.Pending, it reports only those that are finishing, or whose plan.Requests
-// differ from what the controller has recorded.
+// differ from what the controller has recorded. With request.LinkID, it reports only the topics of that link.
 func (s *Service) serveReport(ctx context.Context, request reportRequest) (list []plan.Report, err error) {
 	if err := s.catchUp(ctx, request.Zxid); err != nil {
 		return nil, err
