@@ -95,6 +95,8 @@ type aclHistory struct {
 	before   []acl.Binding // this cluster's ACLs before the current step
 	// released has the Denies that the link need not remove, since they have applied only to writable topics for a time.
 	released map[acl.Binding]bool
+	// denied has the copies that have had a Deny since they lost their originals.
+	denied map[string]bool
 }
 
 var (
@@ -243,6 +245,7 @@ func (h *aclHistory) sync() {
 	if listed, err := h.syncACLs(); err == nil {
 		h.checkAccess()
 		h.checkGuards()
+		h.checkRevocations()
 		h.checkKept(listed)
 		h.checkBroadAllows(listed)
 	}
@@ -282,6 +285,24 @@ func (h *aclHistory) checkGuards() {
 			replaces := func(other acl.Binding) bool { return other.Entry == b.Entry && covers(other, name) }
 			if guards && !h.hasOriginal(name) && !slices.ContainsFunc(h.here.acls, replaces) {
 				h.failf("the copy of %s has lost %s", name, describeACLs([]acl.Binding{b}))
+			}
+		}
+	}
+}
+
+// checkRevocations requires that a copy which a Deny could have kept closed does not keep a revoked Allow instead.
+func (h *aclHistory) checkRevocations() {
+	for name := range h.copies {
+		denies := func(b acl.Binding) bool { return b.Entry.Permission == acl.Deny && covers(b, name) }
+		if !h.hasOriginal(name) && slices.ContainsFunc(h.before, denies) {
+			h.denied[name] = true
+		}
+
+		for _, b := range h.here.acls {
+			revoked := b.Entry.Permission == acl.Allow && !h.source.has(b)
+			leftAlone := h.isLeftAlone(b) && (isBroad(b) || slices.Contains(h.before, b))
+			if h.denied[name] && covers(b, name) && revoked && !leftAlone {
+				h.failf("the copy of %s keeps the revoked %s, although it had a Deny", name, describeACLs([]acl.Binding{b}))
 			}
 		}
 	}
@@ -388,6 +409,7 @@ func TestNobodyReadsACopyWhoCouldNotReadItsOriginal(t *testing.T) {
 	for i := range histories {
 		passed := t.Run(fmt.Sprint(i), func(t *testing.T) {
 			h := &aclHistory{aclWorld: newACLWorld(t, i%2 == 1), random: random, released: map[acl.Binding]bool{}}
+			h.denied = map[string]bool{}
 			for range steps {
 				switch action := random.IntN(32); {
 				case action < 15:
@@ -405,6 +427,7 @@ func TestNobodyReadsACopyWhoCouldNotReadItsOriginal(t *testing.T) {
 					name := h.pick(aclTopics...)
 					h.logf("delete the copy of %s", name)
 					h.deleteCopy(name)
+					delete(h.denied, name)
 				}
 			}
 		})
@@ -516,5 +539,49 @@ func TestATopicIsNotCreatedOpenBecauseItsOnlyACLWasRevokedHere(t *testing.T) {
 	w.here.acls = topicACLs("allow bob app.a")
 	if !w.mayCreate("app.a") {
 		t.Error("the link still waits after an operator has added an ACL")
+	}
+}
+
+func TestALiftedDenyOfWriteNeitherBlocksNorLeavesARevokedAllow(t *testing.T) {
+	const topic = "app.a"
+	for _, c := range []struct {
+		pattern  string
+		promoted bool
+	}{{topic, false}, {"app.*", false}, {"app.*", true}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			allow, deny := topicACL("allow bob "+c.pattern), topicACL("deny bob "+c.pattern)
+			allow.Entry.Operation = acl.All
+			deny.Entry.Operation = acl.Write
+
+			w := mirroredWith(t, true)
+			syncWith := func(acls ...acl.Binding) {
+				w.source.acls = acls
+				for range 3 {
+					_, err := w.syncACLs()
+					must(t, err)
+				}
+			}
+			syncWith(allow, deny)
+			if c.promoted {
+				w.promote(topic)
+			}
+			delete(w.source.topics, topic)
+
+			syncWith(allow)
+			if got := permitted(w.here.acls, true, topic, acl.Write); !slices.Equal(got, []string{"User:bob"}) {
+				t.Errorf("writers after the Deny was lifted = %v, want User:bob", got)
+			}
+
+			syncWith()
+			if got := readers(w.here.acls, true, topic); len(got) > 0 {
+				t.Errorf("readers after the Allow was revoked = %v, want none", got)
+			}
+
+			if !c.promoted {
+				w.deleteCopy(topic)
+				syncWith()
+				w.expectACLs()
+			}
+		})
 	}
 }

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"barnabas/internal/mirror/state"
@@ -26,9 +27,20 @@ func (p ACLPlan) Affected(topics []string) []string {
 	return slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return !changed.include(topicPattern(name)) })
 }
 
+// placeholder is a Deny that applies to no real user. It only keeps a topic from having no ACL. Its operation
+// is one that guardsRecords accepts, so it stays as long as the orphan does.
+var placeholder = ACL{
+	ResourceType:   kmsg.ACLResourceTypeTopic,
+	Principal:      "User:barnabas-placeholder",
+	Host:           "*",
+	Operation:      kmsg.ACLOperationDelete,
+	PermissionType: kmsg.ACLPermissionTypeDeny,
+}
+
 // protectOrphans amends a plan whose removals would expose the records of an orphan. For each orphan, it keeps
 // the removed Denies that guard records, narrowed to that topic. If the orphan would have no ACL left, and the
-// cluster then allows everyone, it keeps the least harmful of the removed ACLs.
+// cluster then allows everyone, it keeps the least harmful of the removed ACLs. If that could happen later, the
+// placeholder replaces a removed Deny.
 func (p ACLPlan) protectOrphans(here ACLs, scope ACLScope) {
 	if len(scope.Orphans) == 0 {
 		return
@@ -41,16 +53,37 @@ func (p ACLPlan) protectOrphans(here ACLs, scope ACLScope) {
 		}
 	}
 
-	remaining := patternsOf(p.Apply(here))
+	after := p.Apply(here)
+	remaining := patternsOf(after)
+	lasting := patternsOf(lastingACLs(after, scope))
 	for name, acls := range removed {
 		kept := slices.DeleteFunc(slices.Clone(acls), func(b ACL) bool { return !guardsRecords(b) })
-		if len(kept) == 0 && scope.AllowEveryone && !remaining.include(topicPattern(name)) {
-			kept = []ACL{slices.MinFunc(acls, compareGrants)}
+		if len(kept) == 0 && scope.AllowEveryone {
+			switch least := slices.MinFunc(acls, compareGrants); {
+			case !remaining.include(topicPattern(name)):
+				kept = []ACL{least}
+			case !IsAllow(least) && !lasting.include(topicPattern(name)):
+				// The Deny itself would block a writer. With no Deny, an Allow that the source
+				// revokes later would have to stay as the last ACL.
+				kept = []ACL{placeholder}
+			}
 		}
+
 		for _, b := range kept {
 			p.keepFor(name, b, here)
 		}
 	}
+}
+
+// lastingACLs returns the ACLs that an orphan keeps whatever the source removes: the Denies that guard records,
+// and the literal ACLs of writable topics.
+func lastingACLs(all ACLs, scope ACLScope) ACLs {
+	lasting := maps.Clone(all)
+	maps.DeleteFunc(lasting, func(_ uint64, b ACL) bool {
+		ofWritable := !IsBroad(b) && Covers(b, scope.Writable)
+		return !guardsRecords(b) && !ofWritable
+	})
+	return lasting
 }
 
 // guardsRecords reports whether an ACL may keep someone from seeing or deleting what a topic has. Every Deny
