@@ -171,6 +171,16 @@ func (c CutProgress) Complete(from *SourceCut) (*RecoveryPoint, wire.TopicPartit
 	if len(behind) > 0 {
 		return nil, slices.MinFunc(behind, ComparePartitions), ErrNotReached
 	}
+
+	// A cut that was taken between a topic's deletion and the next use of its name lacks both topics. The copy
+	// of the deleted one must not count as newer than the cut, or a failover would set all its records aside.
+	for name, now := range c.Awaited {
+		_, listed := point.Topics[name]
+		if t := c.Topics[name]; !listed && t.LinkID == c.Link.ID && t.SourceID.ReplacedBy(now.ID) {
+			without[name] = true
+		}
+	}
+
 	point.Without = slices.Sorted(maps.Keys(without))
 	return point, wire.TopicPartition{}, nil
 }

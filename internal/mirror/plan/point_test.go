@@ -111,6 +111,26 @@ func TestAFailoverEmptiesOnlyTopicsThatAreNewerThanTheCut(t *testing.T) {
 	}
 }
 
+func TestACutBetweenTwoTopicsOfOneNameDoesNotEmptyTheOldCopy(t *testing.T) {
+	from, progress, r := copiedCut()
+	progress.Reports = Reports{{Topic: "t"}: r}
+	copied := state.TopicNode{LinkID: "link", Created: 1, Origin: state.Origin{SourceID: state.TopicID{7}}}
+	progress.Topics["t-replaced"] = copied
+	progress.Awaited["t-replaced"] = SourceTopic{ID: wire.UUID{8}}
+	progress.Topics["t-new"] = copied
+	progress.Awaited["t-new"] = SourceTopic{ID: wire.UUID{7}}
+
+	point, _, err := progress.Complete(from)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]bool{"t-replaced": false, "t-new": true} {
+		if got := point.Covers(name, copied); got != want {
+			t.Errorf("a failover empties %s = %t, want %t", name, got, want)
+		}
+	}
+}
+
 func TestAPartialRewindReportsEachPartition(t *testing.T) {
 	point := &RecoveryPoint{Topics: map[string]PointTopic{"t": {Partitions: []PointPartition{{End: 5}, {End: 5}}}}}
 	topic := state.TopicNode{Failover: []state.Shortfall{{SetAside: 2}, {SetAside: 3}}}
