@@ -115,8 +115,8 @@ func (s *Service) checkCoordinators() error {
 
 // sweep removes the copies of consumer groups' offsets that the source has deleted, except in groups that are
 // in use here. Replaceable offsets stay too. It returns false if it finds a copy that the source has not
-// listed but may still have, or if a sweep is due and the source is no cluster or not all of its groups were
-// read. The caller then postpones the deletion of records.
+// listed but may still have, or if a sweep is due and the source is no cluster or not all groups of both
+// clusters were read. The caller then postpones the deletion of records.
 func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 	cluster, live := source.(Cluster)
 	if f.offsets.swept || !live || !f.allGroups {
@@ -160,5 +160,5 @@ func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 	}
 
 	f.offsets.swept = r.s.sendEdits(ctx, edits) == nil && complete && listed
-	return listed
+	return complete && listed
 }
