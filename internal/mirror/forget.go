@@ -50,6 +50,7 @@ func (r *runner) forgetGone(ctx context.Context, f *findings) error {
 		}
 	}
 
+	r.hadTopics = true
 	return r.s.store.update(ctx, func(next *state.Tree) error {
 		for _, name := range names {
 			_, remains := remaining[name]

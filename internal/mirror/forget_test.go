@@ -38,3 +38,22 @@ func TestALinkForgetsOnlyTheTopicsThatNeitherClusterHas(t *testing.T) {
 		})
 	}
 }
+
+func TestALinkThatHasForgottenAllItsTopicsCanBePromoted(t *testing.T) {
+	w := newACLWorld(t, false)
+	check := func() error {
+		must(t, w.runner.forgetGone(t.Context(), &findings{}))
+		return w.runner.checkPromotable(&findings{}, nil, "")
+	}
+	if check() == nil {
+		t.Error("promoting a link that never had a topic: error = nil, want advice to check its pattern")
+	}
+
+	w.createOriginal("a")
+	w.createCopy("a")
+	delete(w.source.topics, "a")
+	w.deleteCopy("a")
+	if err := check(); err != nil {
+		t.Errorf("promoting a link whose topics were deleted in both clusters: error = %v, want nil", err)
+	}
+}

@@ -153,8 +153,9 @@ func (r *runner) checkPromotable(f *findings, topics []string, pattern string) e
 		return nil
 	}
 
-	// Deleted topics leave no znode, so a link that has lost all of them looks like one with a mistyped pattern.
-	if len(r.s.state().TopicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
+	// Deleted topics leave no znode, so only the runner that has removed those can tell a link that has lost all
+	// its topics from one with a mistyped pattern.
+	if !r.hadTopics && len(r.s.state().TopicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
 		return fmt.Errorf("the link mirrors no topic; check its pattern, and its ACLs at the source. If all its topics "+
 			"were deleted, end the link with `barnabas mirror delete --name %s --bootstrap-server HOST:PORT`", r.link.Name)
 	}

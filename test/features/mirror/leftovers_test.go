@@ -158,7 +158,7 @@ func (p pair) deleteAllTopics() {
 
 	p.to.Succeeds("topics --delete --topic emptied")
 	p.awaitNoZnode("emptied")
-	p.to.Fails(promote, "changed nothing", "mirror delete --name emptied")
+	p.to.Succeeds(promote+" --quiet-period 100ms", "finished")
 	p.to.Succeeds("mirror delete --name emptied")
 }
 

@@ -156,7 +156,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 	from.CreateTopic("__internal", 1)
 	from.CreateTopic("t", 1)
 	to.Succeeds(create+" --name typo --topics tt", "mirrors no topic")
-	to.Await("mirror promote --name typo --timeout 300ms --quiet-period 1ms", "changed nothing", "mirrors no topic")
+	to.Await("mirror promote --name typo --timeout 300ms --quiet-period 1ms", "changed nothing", "mirrors no topic", "mirror delete --name typo")
 	to.Succeeds(create+" --name n --topics .*", "1 topic ")
 	to.Fails(create+" --name n --topics t", "already exists")
 	to.Succeeds(create+" --name second --topics other,t{1,2}", "link n mirrors it")
