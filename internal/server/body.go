@@ -64,9 +64,10 @@ func (in *frameReader) body(f *frame) (err error) {
 	return err
 }
 
-// mayHoldSecrets reports whether the request can carry passwords or keys, which must not reach the spool.
+// mayHoldSecrets reports whether the frame is kept out of the spool because its API can carry passwords
+// or keys. Bare SASL tokens are not listed: body spools nothing during authentication.
 func (f *frame) mayHoldSecrets() bool {
-	if f.api == nil { // a bare SASL token
+	if f.api == nil {
 		return true
 	}
 	switch kmsg.Key(f.api.Key) {
@@ -125,15 +126,17 @@ func (b *bodyReader) grow(n int) error {
 	return nil
 }
 
-// waitsForSenders reports whether a frame that waits for memory should be spooled instead: it began at
-// least spoolAfter ago, and incomplete frames hold most of the memory in use. If complete requests hold
-// it, the broker is the bottleneck, and spooling would add to its work.
+// waitsForSenders reports whether a frame that waits for memory should be spooled instead. It must be
+// allowed in the spool, and have begun at least spoolAfter ago. The server's incomplete frames must also
+// amount to over half of what is in use in this frame's budget. If complete requests hold that memory,
+// the broker is the bottleneck, and spooling would add to its work.
 func (b *bodyReader) waitsForSenders() bool {
 	return b.maySpool && time.Since(b.began) >= spoolAfter && b.c.s.incomplete.Load() > b.budget.Used()/2
 }
 
-// spool releases the frame's memory, receives the rest into the spool, and reads it all back.
-// If the spool is full or fails, it returns early, and the frame continues in memory.
+// spool releases the frame's memory and receives the rest into the spool. It then waits for memory and
+// reads the frame back. If the spool is full or a write to it fails, the frame continues in memory. A
+// failure to read it back is an error.
 func (b *bodyReader) spool() error {
 	b.maySpool = false
 	stored := spooled{spool: b.c.s.spool}

@@ -69,7 +69,8 @@ func (c *conn) noteFailedLogin(err error) {
 	}
 }
 
-// countForClient adds a request whose response is about to be sent to its client's entry.
+// countForClient adds a completed request and its response to its client's entry. It runs before the
+// write, so it also counts a response that is then dropped.
 func (r *request) countForClient() {
 	const sizeField = 4
 	sent := 0

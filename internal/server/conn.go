@@ -117,7 +117,8 @@ func (c *conn) serve() {
 	})
 }
 
-// runReader is the body of the reading goroutine: it calls read, then cleans up.
+// runReader is the body of the reading goroutine. It calls read, and then closes the connection unless
+// read has parked it.
 func (c *conn) runReader(read func() error) {
 	isParked := false
 	defer func() {
@@ -134,8 +135,8 @@ func (c *conn) runReader(read func() error) {
 	if isParked = errors.Is(err, errParked); isParked {
 		return
 	}
-	// The client may have half-closed after its last request. Waiting requests get the
-	// results so far, and running ones complete.
+	// The client may have half-closed after its last request. So drain cancels the
+	// waits, and leaves time to send the responses.
 	c.logClose(err)
 	c.noteFailedLogin(err)
 	c.mu.Lock()
@@ -217,7 +218,8 @@ func (c *conn) logClose(err error) {
 	c.s.warn(kind+c.info.RemoteHost, "closing connection", args...)
 }
 
-// waitForRoom pauses reading while the in-flight queue is full.
+// waitForRoom pauses reading while the in-flight queue is full. After a failed login it waits for the
+// connection to close, so that no further request is read.
 func (c *conn) waitForRoom() error {
 	for {
 		c.mu.Lock()
@@ -238,8 +240,8 @@ func (c *conn) waitForRoom() error {
 	}
 }
 
-// drain waits for the in-flight responses, for at most Options.Stall or until the
-// shutdown deadline.
+// drain cancels the requests that wait. It then waits for the in-flight responses, for at most
+// Options.Stall or until the shutdown deadline.
 func (c *conn) drain() {
 	c.cancelWaits()
 	limit := time.NewTimer(c.s.o.Stall)
@@ -393,7 +395,8 @@ func (c *conn) header(r *request, f frame) error {
 	return nil
 }
 
-// lookup validates a request before its body is read, and returns its API.
+// lookup validates a request by its key, version and size, so that an invalid one is rejected without
+// reading its body. It returns the request's API. For a bare GSSAPI token, it starts the SASL exchange.
 func (c *conn) lookup(key, version int16, size int) (*api.API, error) {
 	if c.info.SASL != nil {
 		if c.info.SASL.StartBareGSSAPI(key) {

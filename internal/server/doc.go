@@ -8,7 +8,7 @@
 // arrival order. A second one, started when a request first has to wait, writes
 // responses.
 //
-// A connection that sends only heartbeats and commits is parked (park.go): one
+// A connection without TLS that sends only heartbeats and commits is parked (park.go): one
 // goroutine of a [poll.Poller] serves many of them, at less than two thirds of the CPU
 // cost and without their stacks and buffers. Any other request unparks it.
 //
@@ -35,7 +35,7 @@
 // # Memory
 //
 // A frame's declared size is not trusted: its buffer grows as the bytes arrive.
-// Each growth, and the estimated size of the decoded request, is first charged to
+// Each growth of a large frame, and the estimated size of the decoded request, is first charged to
 // a budget (memory.go). When that is exhausted, the connection waits. Small
 // requests fall back on a reserve, and unauthenticated clients have a budget of
 // their own. When descriptors run out, idle connections are evicted (evict.go).
@@ -48,11 +48,12 @@
 // # Locks
 //
 // conn.mu guards a connection's in-flight queue and the ownership of its socket; it is
-// never held during I/O. The right to write is a token (conn.mu.turn), held during
+// never held during a socket read or write. The right to write is a token (conn.mu.turn), held during
 // writes and while the socket changes owner. Server.mu guards the set of connections,
 // parking.mu the parked ones, connLimit.mu the counts. parking.mu and the poller's
-// lock may be taken under conn.mu; no others of these are held together. spool.mu is
-// held while the spool's file is created, when no frame has a block.
+// lock may be taken under conn.mu, and the poller's lock under parking.mu; no others
+// of these are held together. spool.mu is held while the spool's file is created,
+// when no frame has a block.
 //
 // # Invariants
 //

@@ -63,11 +63,10 @@ func (c *conn) promote(key int16) {
 
 func (c *conn) mayBeBroker() bool { return c.s.o.Broker.MayBeBroker(&c.info) }
 
-// evictIdle frees a descriptor for a new connection by closing one that has been idle for long enough.
-// If there is none, it may close a recent client's connection even if that is busy, so that brokers in
-// the same accept queue can connect. It does that only once saturated, the time for which new
-// connections have been waiting, reaches saturationDelay. Clients reconnect when they next need the
-// broker.
+// evictIdle tries to free a descriptor for a new connection by closing the one that idlest picks. If
+// there is none, it may close a recent client's connection even if that is busy, so that brokers in the
+// same accept queue can connect. It does that only once saturated, the time for which new connections
+// have been waiting, reaches saturationDelay. Clients reconnect when they next need the broker.
 func (s *Server) evictIdle(saturated time.Duration) {
 	now := time.Now()
 	if c := s.idlest(now); c != nil {
@@ -93,10 +92,10 @@ func (s *Server) brokersShareListener() bool {
 	return len(s.o.Broker.Metadata.Cluster().Brokers) > 1
 }
 
-// inReserve returns a client connection to evict from the reserve, which is the newest eighth of the
-// connections not known to be brokers', or nil. A broker is recognized only by its requests, so every
-// waiting connection has to be accepted, and gets a second to send one. Older connections are never
-// disturbed.
+// inReserve returns a client connection to evict from the reserve, or nil. The reserve is about the
+// newest eighth of the connections not known to be brokers', so older ones are not picked. A broker is
+// recognized only by its requests, so every waiting connection has to be accepted. It is not picked
+// during its first second, which gives it time to send one.
 func (s *Server) inReserve(now time.Time) *conn {
 	conns := slices.DeleteFunc(s.connections(), func(c *conn) bool { return c.priority.Load() == interBroker })
 	slices.SortFunc(conns, func(a, b *conn) int { return a.accepted.Compare(b.accepted) })
@@ -111,9 +110,10 @@ func (s *Server) inReserve(now time.Time) *conn {
 	return nil
 }
 
-// idlest returns the connection to evict, or nil. It takes the lowest priority in which one has been
-// idle for evictAfter, and there the one that has been idle longest. While over a quarter of the
-// connections are anonymous, those are evicted instead, after floodGrace.
+// idlest returns the evictable connection to close, or nil. It takes the lowest priority in which one
+// has been idle for evictAfter, and there the one that has been idle longest. An anonymous connection
+// counts as idle since it was accepted. If over a quarter of the connections are anonymous and one of
+// them is evictable, it picks only among those, after floodGrace.
 func (s *Server) idlest(now time.Time) *conn {
 	var oldest [len(evictAfter)]*conn
 	var idle [len(evictAfter)]time.Duration

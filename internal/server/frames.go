@@ -133,8 +133,8 @@ func (in *frameReader) receive(p []byte) (int, error) {
 	return 0, err
 }
 
-// arm sets the read deadline. The idle deadline is renewed only when it has moved by a
-// sixteenth, because setting it costs as much as a small request.
+// arm sets the read deadline. An idle deadline that is in place is renewed only after a sixteenth of the
+// timeout, because setting it costs as much as a small request.
 func (in *frameReader) arm(begun bool) error {
 	now := time.Now()
 	idle := time.Duration(in.c.s.maxIdle.Load())

@@ -102,11 +102,13 @@ func (c *conn) admit(r *request, f *frame) bool {
 	if !c.take(r, from, &r.claim, n) {
 		return false
 	}
-	// The size of a response is unknown until it is built, so this only waits
-	// until the budget is no longer exceeded.
+	// The size of a response is unknown until it is built, so this takes one byte.
+	// That holds requests back while the response budget is exhausted.
 	return f.paid || !listsState[f.api.Key] || c.take(r, b.responses, &r.responseClaim, 1)
 }
 
+// take adds n bytes to claim, and counts a wait for them as the request's RequestQueue phase. It returns
+// false if the wait is interrupted.
 func (c *conn) take(r *request, from *admission.Memory, claim *admission.Claim, n int64) bool {
 	if n == 0 || from.Try(claim, n) {
 		return true
@@ -127,15 +129,15 @@ var listsState = func() (lists [apiKeys]bool) {
 	return lists
 }()
 
-// fitsProcess reports whether a request can be decoded within the process's
-// memory limit. The controller's requests are exempt: the broker cannot work
-// without them, and large ones are decoded only for an authorized sender.
+// fitsProcess reports whether a frame and its decoded request are estimated to fit in half of the
+// process's memory limit. The controller's requests are exempt: the broker cannot work without them, and
+// large ones are decoded only for an authorized sender.
 func (s *Server) fitsProcess(a *api.API, size int) bool {
 	return int64(size)*int64(1+a.Expansion) <= s.o.MemoryLimit/2 || api.FromController(a.Key)
 }
 
-// sendLarge sends a response above smallResponse. While other requests wait for
-// response memory, a client that stops reading is disconnected.
+// sendLarge charges and sends a response that exceeds smallResponse without its inserts. If the write
+// stalls while other requests wait for response memory, the client is disconnected.
 func (c *conn) sendLarge(r *request) error {
 	budget := c.s.memory.responses
 	budget.Charge(&r.responseClaim, int64(cap(r.W.B)))

@@ -136,7 +136,7 @@ func (r *parking) remove(c *conn) {
 
 // closeIdle asks the watchers to close the parked connections that have been idle for
 // connections.max.idle.ms. While any connection is parked, it schedules itself for the next expiry, but
-// no sooner than a sixteenth of that timeout.
+// no sooner than a sixteenth of that timeout. It does neither if the timeout is disabled, or after end.
 func (r *parking) closeIdle() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -285,7 +285,7 @@ func (c *conn) readRequest() {
 		return
 	}
 	if err != nil {
-		c.unpark(nil, nil) // the new goroutine gets the same error
+		c.unpark(nil, nil) // the new goroutine reads again, and cleans up when that fails
 		return
 	}
 	f, ok := c.briefFrame(b)
@@ -359,8 +359,8 @@ func (c *conn) writeResponses() {
 	c.stayOrUnpark(nil)
 }
 
-// idle closes a parked connection whose idle timeout has expired. It is posted to the watcher, and
-// checks again because a request may have arrived meanwhile.
+// idle closes a parked connection whose idle timeout has expired, unless a request is in flight. It is
+// posted to the watcher, and checks again because a request may have arrived meanwhile.
 func (c *conn) idle() {
 	c.mu.Lock()
 	parked, waiting := c.mu.parked, c.mu.n > 0

@@ -59,7 +59,7 @@ func (c *conn) readyLocked() bool {
 // finished marks a request as complete. Any goroutine may call it.
 func (c *conn) finished(r *request) {
 	c.mu.Lock()
-	if r.done { // completed twice: the first outcome counts
+	if r.done { // already completed, perhaps by a panic
 		c.mu.Unlock()
 		return
 	}
@@ -77,7 +77,7 @@ func (c *conn) finished(r *request) {
 func (c *conn) later(r *request, f func(*api.Request)) {
 	c.mu.Lock()
 	c.mu.tasks = append(c.mu.tasks, task{r, f})
-	if r.inHandler { // afterHandler will run it
+	if r.inHandler { // afterHandler or the turn's holder will run it
 		c.mu.Unlock()
 		return
 	}

@@ -160,6 +160,7 @@ func (s *sender) send(b []byte, inserts []api.Insert) error {
 	return g.flush()
 }
 
+// isLarge reports whether an insert can use sendfile, and has at least minSendfile bytes.
 func (s *sender) isLarge(ins *api.Insert) bool {
 	f := ins.Slice
 	if s.raw == nil || ins.Converted != nil || s.tls || s.parked || f.Len < minSendfile {
@@ -191,9 +192,9 @@ func (g *gather) add(b []byte) error {
 	return nil
 }
 
-// addInsert appends the records of an insert to the response. A large slice in memory is written
-// directly, and a large slice of a file uses sendfile where possible. The rest, including what sendfile
-// left unsent, is copied through the buffer.
+// addInsert appends the records of an insert to the response. A large slice that needs no conversion is
+// written directly from memory, or from its file with sendfile where possible. The rest, including what
+// sendfile left unsent, is copied through the buffer.
 func (g *gather) addInsert(ins *api.Insert) error {
 	f, size, off := ins.Slice, ins.Len(), 0
 	if data := f.Bytes(); len(data) >= gatherMax && ins.Converted == nil {

@@ -31,9 +31,10 @@ func (f *fileSender) init(watch func(string, func() error)) {
 	f.send, f.set, f.read, f.watch = f.trySend, f.setCork, f.call, watch
 }
 
-// sendfile sends a slice of a file. It leaves the descriptor's offset alone, so all
-// readers of a segment share one descriptor. If the call fails or ends early, the caller
-// copies the rest, which shows whether the file or the socket is at fault.
+// sendfile sends a slice of a file. It leaves the descriptor's offset alone, so all readers of a segment
+// share one descriptor. If the system call fails or the file ends early, it returns a short count
+// without an error. The caller then copies the rest, which shows whether the file or the socket is at
+// fault.
 func (s *sender) sendfile(ins *api.Insert) (sent int, err error) {
 	f := &s.file
 	f.fd, _ = ins.Slice.File.Fd()

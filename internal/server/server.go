@@ -72,8 +72,9 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
-// SetLimits replaces the limits. Lower connection limits close no existing connection, but a shorter
-// MaxIdle applies to those too.
+// SetLimits replaces the limits. It closes no existing connection to meet lower connection limits. A
+// shorter MaxIdle applies to parked connections at once, and to the others when they next renew their
+// deadline.
 func (s *Server) SetLimits(l Limits) {
 	l.fill()
 	s.connLimit.set(l)
@@ -214,8 +215,9 @@ func (s *Server) Connections() int {
 	return len(s.mu.conns)
 }
 
-// Close stops accepting and reading, lets running requests finish until ctx ends, and
-// closes all connections. Waiting requests get the results so far.
+// Close stops accepting and reading, and cancels the requests that wait. It lets running requests finish
+// until ctx ends, and then closes the remaining connections. It waits for their goroutines even after
+// ctx has ended. A second call returns at once.
 func (s *Server) Close(ctx context.Context) error {
 	s.mu.Lock()
 	if s.mu.closing {
@@ -269,8 +271,8 @@ func (s *Server) stopping() bool {
 
 func (s *Server) log() *slog.Logger { return s.o.Logger }
 
-// warn logs a client's error. Lines are limited per key, usually an address, so
-// that a client cannot fill the disk.
+// warn logs a warning that clients can cause. Lines are limited per key, usually an address, so that a
+// client cannot fill the disk.
 func (s *Server) warn(key, message string, args ...any) {
 	suppressed, ok := s.warnings.Allow(key, time.Now())
 	if !ok {

@@ -58,8 +58,8 @@ func (t *acceptThrottle) record(l *Listener, now time.Time) (delay time.Duration
 	return delay
 }
 
-// admitRate applies the connection rate quotas to a new connection. If it
-// returns false, it has taken over closing nc.
+// admitRate applies the connection rate quotas to a new connection. It waits if the rate of the listener
+// or the broker is exceeded. If the rate of the address is, it returns false and takes over closing nc.
 func (s *Server) admitRate(l *Listener, nc net.Conn, host string) bool {
 	now := time.Now()
 	delay, ok := s.o.Quotas.AdmitConnection(host, now)

@@ -42,7 +42,8 @@ func (t *timing) durations() (d [phases]time.Duration) {
 	return d
 }
 
-// observe records a request whose response has been sent or dropped.
+// observe passes a request whose response has been sent or dropped to the metrics and the slow request
+// log, if they are enabled. It skips bare SASL tokens.
 func (c *conn) observe(r *request) {
 	if !c.s.timed || r.api == api.SASLToken {
 		return

@@ -94,7 +94,7 @@ func (s *Set) Close() {
 	}
 }
 
-// CheckChange reports an address in next that cannot be bound. Storing it would
+// CheckChange reports a new or changed listener in next whose address cannot be bound. Storing it would
 // close the listener now and fail the next startup.
 func (s *Set) CheckChange(next *config.Broker) error {
 	for _, l := range next.Listeners() {
@@ -201,9 +201,9 @@ func (s *Set) bindMissing(c *config.Broker) (added []socket, err error) {
 	return added, err
 }
 
-// publish replaces the snapshot of bound and advertised endpoints. It advertises the bound listeners
-// (invariant 3), but keeps the previous advertised endpoints while the inter-broker listener is not
-// bound.
+// publish replaces the snapshot of bound and advertised endpoints. It leaves out the advertised
+// listeners that are not bound (invariant 3). While the inter-broker listener is not bound, it keeps the
+// previous advertised endpoints instead.
 func (s *Set) publish(ctx context.Context, c *config.Broker) (err error) {
 	var next endpoints
 	ports := map[string]int{}
