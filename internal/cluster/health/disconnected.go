@@ -35,8 +35,8 @@ func (m *Monitor) connectivityLoop(ctx context.Context, ticked <-chan struct{}) 
 	}
 }
 
-// askPeersUntilConnected learns from the peers what the controller has decided about this
-// broker. That includes those that have left, since it would not hear of their return.
+// askPeersUntilConnected learns from the peers what the controller has decided about this broker. It also
+// asks the peers that have left, since it would not hear of their return.
 func (m *Monitor) askPeersUntilConnected(ctx context.Context) {
 	defer m.connectivity.Store(int32(Connected))
 	var conns []*peer.Conn

@@ -48,7 +48,8 @@ type diskError struct {
 	age  int // ticks
 }
 
-// WatchDisk returns a Disk that passes all calls to fsys, and watches those on segment files.
+// WatchDisk returns a Disk that passes all calls to fsys, and watches the opens, reads, writes, reservations
+// and fsyncs of segment files.
 func WatchDisk(fsys vfs.FS) *Disk {
 	d := &Disk{FS: fsys}
 	d.mu.failed, d.mu.crawls = map[string]diskError{}, map[string]*crawl{}

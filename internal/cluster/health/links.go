@@ -68,11 +68,10 @@ func (v Verdict) failingFollowers(leader int32) (ids []int32) {
 	return ids
 }
 
-// betterConnected describes a broken link of the controller if the candidate should replace it, and
-// otherwise returns "". The candidate must be neither suspect nor stopping, must accuse only unreachable
-// brokers, and must have broken links with fewer brokers than the controller has. Links on which only
-// fetches stall do not count, because a controller needs its links for ISR changes, metadata and
-// producer ids.
+// betterConnected describes a broken link of the controller if the candidate should replace it, and otherwise
+// returns "". The candidate must be neither suspect nor stopping, must accuse only unreachable brokers, and
+// must have broken links with fewer brokers than the controller has. That comparison omits links on which
+// only fetches stall, because a controller needs its links for ISR changes, metadata and producer ids.
 func (v Verdict) betterConnected(candidate, controller int32) string {
 	report, ok := v.View[candidate]
 	if !ok || report.Stopping || v.Evidence(candidate) != "" {

@@ -111,7 +111,8 @@ func (m *Monitor) Event(e zookeeper.Event) {
 	}
 }
 
-// Refresh makes the monitor publish and read everything again, as it must in a new session.
+// Refresh makes the monitor read everything again, as it must in a new session. It then publishes its report
+// if that is missing or has changed.
 func (m *Monitor) Refresh() {
 	m.refreshDue.Store(true)
 	m.wake.Wake()
@@ -132,9 +133,9 @@ func (m *Monitor) Verdict() Verdict {
 // leaveTimeout bounds the wait for ZooKeeper that Leave adds to a shutdown.
 const leaveTimeout = time.Second
 
-// Leave reports that this broker is shutting down, so that nobody takes its closed port for a fault.
-// wait returns once that is published, or leaveTimeout after the call of Leave. It returns at once if
-// the view has fewer than two brokers or ZooKeeper is disconnected.
+// Leave reports that this broker is shutting down, so that it is not shown to operators as a suspect when its
+// port closes. wait returns once that is published, or leaveTimeout after the call of Leave. It returns at
+// once if the view has fewer than two brokers or ZooKeeper is disconnected.
 func (m *Monitor) Leave() (wait func()) {
 	m.stopping.Store(true)
 	m.Refresh()
@@ -215,9 +216,9 @@ func await[T any](ctx context.Context, ch <-chan T) bool {
 	}
 }
 
-// tick ends a probe interval: it updates the findings about the disks and the peers, starts the next
-// probes, and requests a sync if the findings have changed. It reports whether no peer has responded for
-// a timeout.
+// tick ends a probe interval: it updates the findings about the disks and the peers, starts the next probes,
+// and requests a sync if the findings have changed and need not wait for Options.AllBarnabas. It reports
+// whether there are peers, and none has responded for a timeout.
 func (m *Monitor) tick() (isolated bool) {
 	m.unanswered.Add(1)
 	var disk znode.Health

@@ -11,8 +11,7 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// syncLoop keeps this broker's report and its view current. The next tick
-// retries a sync that was incomplete.
+// syncLoop keeps this broker's report and its view current. The next tick retries a sync that has failed.
 func (m *Monitor) syncLoop(ctx context.Context) {
 	members := newMembers(m.o.ZooKeeper, m.o.Listeners)
 	defer members.close()
@@ -150,8 +149,9 @@ func (m *Monitor) publish(ctx context.Context, data []byte) error {
 	return err
 }
 
-// setView stores a view, passes it to Options.Changed, and logs the changes of the verdict. It also has
-// newly accused brokers rechecked, since an accusation needs a second broker's confirmation.
+// setView stores a view, passes it to Options.Changed, and logs newly broken links and changes among the
+// suspects. It also has newly accused brokers rechecked, since an accusation needs a second broker's
+// confirmation.
 func (m *Monitor) setView(view View) {
 	before := m.Verdict()
 	m.view.Store(&view)

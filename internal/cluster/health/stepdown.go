@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// stepDown stops leading the partitions that ZooKeeper shows to have another
-// leader. The controller's requests may not reach this broker, which would go on
-// acknowledging acks=1 for records that it must truncate later.
-// A hung write would block StopReplica too, so then the partitions are only deposed.
+// stepDown stops leading the replicated partitions that ZooKeeper shows to have another leader. The
+// controller's requests may not reach this broker, which would go on acknowledging acks=1 for records that it
+// must truncate later. A hung write would block StopReplica too, so during a disk fault the partitions are
+// only deposed.
 func (m *Monitor) stepDown(ctx context.Context) {
 	var led []*replica.Partition
 	var epochs []int32

@@ -50,9 +50,9 @@ type Verdict struct {
 	Unreachable map[int32]string
 }
 
-// Judge finds the unreachable brokers, the most accused first. Their own
-// accusations then no longer count, so one side of a split prevails: the larger
-// one, or else that of the controller.
+// Judge finds the unreachable brokers, the most accused first. Their own accusations then no longer count, so
+// one side of a split prevails: the larger one, or else that of the controller. It takes two connected
+// accusers, except in a witnessedPair (invariant 3).
 func (v View) Judge(controller int32) Verdict {
 	if !v.witnessedPair() {
 		return Verdict{View: v, Unreachable: v.accusations().findUnreachable(controller)}
