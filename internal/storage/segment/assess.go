@@ -84,7 +84,7 @@ func AssessFiles(fsys vfs.FS, path string, entries []fs.DirEntry, d manifest.Dir
 	}
 
 	// The plan reads files through content, which keeps the first failure. A plan that rests on a failed read
-	// must not be carried out.
+	// must not be carried out. Bad sectors and missing files do not count as failures here.
 	a.content = &segmentFiles{fs: fsys, path: path}
 	d.Owned, d.Content = a.Owned, a.content
 	a.Plan = manifest.NewPlan(a.Manifest, d)
@@ -96,7 +96,8 @@ func (a *Assessment) Matches(s manifest.Step) bool {
 	return a.content.Matches(manifest.File{Base: s.Base, Size: s.Spans.Size()}, s.Spans)
 }
 
-// Unchanged reports whether loading would neither change nor report anything.
+// Unchanged reports whether the segment files agree with an owned manifest, apart from those that the plan
+// skips. Without ownership, it reports whether the directory has neither a manifest nor Outdated files.
 func (a *Assessment) Unchanged() bool {
 	if !a.Owned {
 		return a.Manifest == nil && a.Corrupt == nil && len(a.Outdated) == 0

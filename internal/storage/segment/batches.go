@@ -78,8 +78,8 @@ func Summarize(set []byte, leader bool) (Summary, error) {
 }
 
 // SameRecords reports whether two batches have the same keys, values and headers, in the same order. It
-// ignores timestamps and compression, which a retry may change. It compares hashes, because only one
-// batch may be decompressed at a time.
+// ignores timestamps and compression, which a retry may change, and treats null as empty. It compares hashes,
+// because only one batch may be decompressed at a time.
 func SameRecords(a, b record.Batch) (bool, error) {
 	var h maphash.Hash
 	add := func(key, value []byte) {

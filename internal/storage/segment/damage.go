@@ -47,9 +47,9 @@ type segmentHealth struct {
 	Inspected      atomic.Bool  // a failed verification since then has proved a false alarm
 }
 
-// LookBack returns the position at which to begin verifying a read that starts at the position from.
-// That is from itself or, if gap is set, the second index entry before it, so that the preceding batches
-// are verified too.
+// LookBack returns the position at which to begin verifying a read that starts at the position from. That is
+// from itself or, if gap is set, the second index entry before it, so that the preceding batches are verified
+// too. If there is no such entry, it is 0.
 func (s *Segment) LookBack(from int64, gap bool, slots Slots) (int64, error) {
 	for n := 0; gap && n < 2 && from > 0; n++ {
 		var e [OffsetEntry]byte // stays zero without an entry
@@ -105,11 +105,10 @@ func (d *Damage) locate(s *Segment, offset, upTo int64) (at place, limit int64, 
 	return at, limit, ok, err
 }
 
-// TruncationPoint returns the place at which to cut the file for a truncation to offset, or false if no
-// batch reaches offset. The segment becomes the active one, which cannot have damage. So the cut moves
-// back to the first hole above the log start, and the follower fetches those offsets again. It fails if
-// that would also remove intact records below offset: they may be committed, so the hole has to be
-// repaired first.
+// TruncationPoint returns the place at which to cut the file for a truncation to offset, or false if there is
+// nothing to cut. The segment becomes the active one, which cannot have damage. So the cut moves back to the
+// first hole above the log start, and the follower fetches those offsets again. It fails if that would also
+// remove intact records below offset: they may be committed, so the hole has to be repaired first.
 func (s *Segment) TruncationPoint(offset, start int64) (place, bool, error) {
 	d := s.Damage.Load()
 	if d == nil {

@@ -62,7 +62,8 @@ var empty = &indexState{known: true, trim: true}
 // Fresh resets the index for a new, empty segment.
 func (x *index) Fresh() { x.State.Store(empty) }
 
-// Unwritten reports whether the index has only been in memory since Fresh or Replace.
+// Unwritten reports whether the index uses no entry of its file, and the file awaits a rewrite, as after
+// Fresh or Replace.
 func (x *index) Unwritten() bool {
 	st := x.State.Load()
 	return st.trim && st.inFile == 0
@@ -81,8 +82,8 @@ func (x *index) Count() int {
 	return st.inFile + int(st.N.Load())
 }
 
-// grow returns the buffer for the next entry; publish must follow. The caller holds
-// Log.mu.
+// grow returns the buffer for the next entry; publish must follow. The caller holds Log.mu, or is loading the
+// log.
 func (x *index) grow() (st *indexState, entry []byte) {
 	st = x.State.Load()
 	n := int(st.N.Load())

@@ -9,11 +9,11 @@ import (
 	"barnabas/internal/protocol/record"
 )
 
-// EachIntactBatch calls f for the batches that reach the offset from or beyond. Unlike EachBatch, it
-// skips corrupt bytes and bad sectors, and continues with the batches after them. complete is false if
-// it has skipped any, or if the file is missing, so a caller that derives state from the batches knows
-// that it has missed some. An EIO that does not recur costs no batch. CRCs are checked only after the
-// scan of the headers has failed.
+// EachIntactBatch calls f for the batches that reach the offset from or beyond. Unlike EachBatch, it skips
+// corrupt bytes and bad sectors, and continues with the batches after them. complete is false if it has
+// skipped any, or if the file is missing, so a caller that derives state from the batches knows that it has
+// missed some. It first scans the headers alone. Only if that meets corruption or EIO does it read the rest
+// again and check the CRCs.
 func (s *Segment) EachIntactBatch(from int64, buf []byte, f func(*Segment, *Scanner) error) (complete bool, err error) {
 	lastPos := int64(-1) // of the last batch that f has taken
 	first, found, err := s.Locate(from, s.Size.Load())
@@ -45,9 +45,9 @@ func (s *Segment) EachIntactBatch(from int64, buf []byte, f func(*Segment, *Scan
 	return complete, err
 }
 
-// checkOffset checks the base offset of the current batch, which no checksum covers. next is the offset
-// after the preceding batch. A batch that begins there passes, and so does one of an old format. Any
-// other fails if it overlaps a neighbor or reaches beyond the segment's listed end.
+// checkOffset checks the base offset of the current batch, which no checksum covers. next is the offset after
+// the preceding batch. A batch that begins there passes, and so does one of an old format. Any other fails if
+// it overlaps a neighbor, or if it is the last and reaches beyond the segment's listed end.
 func (s *Segment) checkOffset(sc *Scanner, next int64) error {
 	h := sc.Header
 	if h.Magic() < 2 || h.BaseOffset() == next {

@@ -4,7 +4,7 @@ package segment
 // show. The index has no checksum, and a value that is too low would hide the segment from lookups
 // by time. One that is too high only costs them a search.
 //
-// It reads two index intervals: that of the entry's offset, and the last one, in case the index has
+// It reads up to two index intervals: that of the entry's offset, and the last one, in case the index has
 // lost its last entries.
 func (s *Segment) CorrectLargest(timestamp, offset int64) int64 {
 	last, err := s.LastIndexed()

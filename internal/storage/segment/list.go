@@ -108,7 +108,8 @@ func AllEmpty(segs []*Segment) bool {
 	return !slices.ContainsFunc(segs, func(s *Segment) bool { return s.Size.Load() > 0 })
 }
 
-// MissingPrefix returns how many of the first segments have no bytes left.
+// MissingPrefix returns how many of the first segments are damaged and have no bytes left, or -1 if that is
+// true of all.
 func MissingPrefix(segs []*Segment) int {
 	return slices.IndexFunc(segs, func(s *Segment) bool {
 		d := s.Damage.Load()

@@ -24,8 +24,8 @@ func (r *FileRef) Name() string { return r.File.Name() }
 // none (the in-memory one): use [Slice.ReadAt] then.
 func (r *FileRef) Fd() (fd uintptr, ok bool) { return r.File.Fd() }
 
-// ReadFailed records the error of a read that returned fewer bytes than a slice has. EOF and EIO mean
-// that the file is at fault, so the next storage.Log.Read inspects it.
+// ReadFailed records the error of a read that returned fewer bytes than a slice has. EOF and EIO mean that
+// the file is at fault, so the next storage.Log.Read of that segment inspects it.
 func (r *FileRef) ReadFailed(err error) {
 	if err == io.EOF || errors.Is(err, syscall.EIO) {
 		r.Handle.Failed.Store(true)
@@ -122,8 +122,8 @@ func (s *Segment) bound(view TailView, upTo int64, slots Slots) (int64, error) {
 	return at.Pos, nil
 }
 
-// Whole returns the end of the last complete batch between pos and cutoff, or cutoff
-// if that is unknown.
+// Whole returns the end of the last complete batch between pos and cutoff, or pos if there is none. It
+// returns cutoff if a read fails or a header is corrupt.
 func (s *Segment) Whole(ref *FileRef, pos, cutoff, limit int64, slots Slots) int64 {
 	var e [OffsetEntry]byte
 	if ok, err := s.Offsets.floor(positionOf, cutoff-1, e[:], slots); err != nil {

@@ -2,9 +2,10 @@ package segment
 
 import "encoding/binary"
 
-// FindEnd prepares the segment for appends: it scans the batches after the last index entry, and
-// sets the largest timestamp and the distance from that entry. It returns the offset after the last
-// batch, or -1 if something is corrupt, which recovery then diagnoses.
+// FindEnd prepares the segment for appends: it scans the batches after the last index entry, and sets the
+// largest timestamp and the distance from that entry. It returns the offset after the last batch, or -1 if an
+// index is missing or invalid or the scan meets a corrupt header. Recovery then diagnoses that. The scan
+// checks no CRC.
 func (s *Segment) FindEnd() (int64, error) {
 	start, ok, err := s.AdoptIndexesUpTo(MaxOffset)
 	if err != nil || !ok {

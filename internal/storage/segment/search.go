@@ -112,8 +112,8 @@ func (s *Segment) LargestFrom(start, limit int64) (largest int64, err error) {
 	return largest, err
 }
 
-// scanFrom calls f for each batch from the one that contains from, within the first
-// limit bytes, until f returns errFound. It reads a buffer of the pool at a time.
+// scanFrom calls f for each batch that reaches the offset from, within the first limit bytes. An error from f
+// ends the scan, and errFound counts as success. It reads a buffer of the pool at a time.
 func (s *Segment) scanFrom(from, limit int64, buffers *BufferPool, f func(*Scanner) error) error {
 	first, ok, err := s.Locate(from, limit)
 	if err != nil || !ok {

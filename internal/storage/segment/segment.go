@@ -85,8 +85,8 @@ func (s *Segment) Close() {
 
 var ErrStale = errors.New("segment was deleted") // internal: retry
 
-// Stale turns "no such file" of a segment that was deleted under a reader into
-// ErrStale.
+// Stale turns fs.ErrNotExist and ErrClosed into ErrStale, because the segment may have been deleted under the
+// reader.
 func Stale(err error) error {
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrClosed) {
 		return ErrStale
@@ -234,8 +234,8 @@ func (s *Segment) RebuildIndexes() error {
 // reader: Kafka's default of index.interval.bytes.
 const rebuildInterval = 4096
 
-// rebuildIndexesLocked rebuilds both indexes from the batches; Offsets.check is held.
-// The next flush writes the files.
+// rebuildIndexesLocked rebuilds both indexes from the batches before the first corrupt header. The caller
+// holds Offsets.check. The next flush writes the files.
 func (s *Segment) rebuildIndexesLocked() error {
 	ref, err := s.File.Acquire()
 	if err != nil {
@@ -252,7 +252,7 @@ func (s *Segment) rebuildIndexesLocked() error {
 			return err
 		}
 		if err != nil || !ok {
-			break // batches after a corrupt one are unreachable
+			break // the scan cannot pass a corrupt header
 		}
 		ix.Add(s.Base, sc.Header, sc.Pos, sc.Size)
 	}
@@ -301,11 +301,12 @@ func (ix *Indexer) addTime(base int64) {
 	ix.LastTs = ix.MaxTs
 }
 
-// Finish adds the last time entry, which a rolled segment has.
+// Finish adds a time entry if the largest timestamp has grown since the last one. The time index of a rolled
+// segment ends with that timestamp.
 func (ix *Indexer) Finish(base int64) { ix.addTime(base) }
 
-// Largest returns the segment's largest timestamp for retention and searches: that of
-// the time index as CorrectLargest leaves it, or else the file's modification time.
+// Largest returns the segment's largest timestamp for retention and searches. If that is not known yet, it
+// comes from the time index and CorrectLargest. Without a timestamp, it returns the file's modification time.
 func (s *Segment) Largest(fsys vfs.FS) (int64, error) {
 	if ts := s.MaxTimestamp.Load(); s.KnownMax.Load() && ts >= 0 {
 		return ts, nil

@@ -7,9 +7,9 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// Slots says which of a log directory's slots for concurrent reads a call takes. It has no effect on a
-// file system without such limits. Loading a log, rebuilding an index and reading around damage always
-// take ordinary slots.
+// Slots says which of a log directory's slots for concurrent reads a call takes. It has no effect on a file
+// system without such limits. Loading a log, rebuilding an index and locating a batch in a damaged segment
+// always take ordinary slots.
 type Slots int8
 
 const (

@@ -12,9 +12,9 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// A batch's CRC omits its offset and leader epoch, and does not show that it belongs in this
-// file. The hashes of the manifest's spans do both. Appends extend them; the first read of bytes
-// from an earlier process checks them, and so do the scrubber and the cleaner.
+// A batch's CRC omits its offset and leader epoch, and does not show that it belongs in this file. The hashes
+// of the manifest's spans do both. Appends extend them; the scrubber and the cleaner check them. The first
+// read of bytes from an earlier process does too, or leaves that to the scrubber.
 
 var ErrHash = errors.New("the batches differ from the manifest")
 
@@ -284,9 +284,9 @@ func (s *Segment) Foreign() bool {
 }
 
 // TruncatedSpans returns the spans for the first size bytes, whose offsets end at end. It hashes the
-// remainder of the span that is cut, or leaves it without a hash if it cannot be read. If the whole span
-// did not match its hash and no damage is known yet, the new hash is made wrong too, so that the
-// truncation hides no corruption.
+// remainder of the span that is cut, or leaves it without a hash if it had none or cannot be read. If no
+// damage is known yet, and a complete scan of the old span gives the wrong hash, the new hash is made wrong
+// too. The truncation would otherwise hide that corruption.
 func (s *Segment) TruncatedSpans(size, end int64) manifest.Spans {
 	old := s.Spans.All()
 	spans := old.Resize(size, end)

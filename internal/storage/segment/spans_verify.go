@@ -11,8 +11,8 @@ import (
 )
 
 // A pass reads a whole span, to check its hash and verify its batches. It is registered in the span's
-// spanCheck while it runs, and holds no lock. Whatever changes the spans or forgets their checks drops that
-// registration, and a pass that is no longer registered records nothing.
+// spanCheck while it runs, and holds no lock. Replacing the spans or forgetting their checks drops that
+// registration; an append does not. A pass that is no longer registered records nothing.
 //
 // A pass ahead of the reads does not mark its span as checked. It leaves its result for the first consumer
 // that would have made the pass itself, which takes it only if it is fresh and covers the whole span. A follower
@@ -66,8 +66,9 @@ func (s *Segment) VerifySpans(from, stop int64, v Verification) error {
 	return nil
 }
 
-// verifySpanAt verifies the span at a position, unless another pass succeeds at that. It does so even if
-// damage is found while it waits: the caller has located its batches without knowing of that.
+// verifySpanAt verifies the span at a position, unless it is already checked. With v.Share it first tries to
+// use another's pass. It goes on even if damage is found while it waits: the caller has located its batches
+// without knowing of that.
 func (s *Segment) verifySpanAt(pos int64, v Verification) error {
 	x := &s.Spans
 	pass, own := x.join(pos, v)
@@ -188,9 +189,9 @@ func (s *Segment) BeginAhead(offset int64, v Verification) (ahead *PassAhead, fo
 	return &PassAhead{s, x.beginLocked(i, pos, v.Now), v.End}, true
 }
 
-// Run makes the pass in spare slots. It gives up when there is none, or when the segment is closed, its spans
-// change or stop is closed. It reports no failure, since a truncation can cause one. The first read of the
-// span then makes a pass of its own.
+// Run makes the pass in spare slots. It gives up when there is none, or when the segment is closed, the pass
+// loses its registration or stop is closed. It reports no failure, since a truncation can cause one. The
+// first read of the span then makes a pass of its own.
 func (a *PassAhead) Run(stop <-chan struct{}) {
 	s, x := a.segment, &a.segment.Spans
 	defer x.end(a.pass)

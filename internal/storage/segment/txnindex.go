@@ -79,7 +79,7 @@ func (x *TxnIndex) Replace(all []txnindex.Entry) {
 	x.mu.loaded, x.mu.all, x.mu.saved, x.mu.lost = true, all, -1, true
 }
 
-// Reset empties the index of a segment that has no index file.
+// Reset empties the index of a new segment, and marks it as loaded so that Load reads no file.
 func (x *TxnIndex) Reset() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -153,7 +153,7 @@ func (x *TxnIndex) Collect(out []AbortedTxn, from, upTo int64) ([]AbortedTxn, bo
 	return out, false
 }
 
-// Flush writes and fsyncs unsaved entries. made reports that the file may be new.
+// Flush writes and fsyncs the unsaved entries of a loaded index. made reports that the file may be new.
 func (x *TxnIndex) Flush(fsync func(vfs.File) error) (made bool, err error) {
 	x.mu.Lock()
 	all, saved := x.mu.all, x.mu.saved
@@ -211,7 +211,8 @@ func (x *TxnIndex) checksum(damaged bool) manifest.Checksum {
 	return x.mu.sum
 }
 
-// Unlisted reports whether the file has changed since its checksum was taken.
+// Unlisted reports whether the listed checksum is outdated because the number of saved entries has changed,
+// or rebuilt entries were saved. It is false while the index is not loaded or awaits a rewrite.
 func (x *TxnIndex) Unlisted() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -226,7 +227,7 @@ func (x *TxnIndex) WasLost() bool {
 	return x.mu.lost
 }
 
-// SetSaved sets the entries of a new segment, whose file has them too.
+// SetSaved sets the entries of a new segment and counts them as saved. Writing the file is up to the caller.
 func (x *TxnIndex) SetSaved(entries []txnindex.Entry) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -268,8 +269,8 @@ func (x *TxnIndex) With(more []txnindex.Entry) []txnindex.Entry {
 	return slices.CompactFunc(all, func(a, b txnindex.Entry) bool { return a.Last == b.Last })
 }
 
-// Agrees reports whether a file's content is what was saved or, before the index is loaded,
-// what its checksum covers.
+// Agrees reports whether a file's content is what was saved or, before the index is loaded, what its checksum
+// covers. It is false while a loaded index awaits a rewrite.
 func (x *TxnIndex) Agrees(data []byte) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -51,7 +51,8 @@ func (r *SectorReader) ReadAt(p []byte, off int64) (n int, err error) {
 			continue
 		}
 
-		// A failed read is repeated sector by sector, so that only the bad sectors are given up.
+		// Below preciseFailures, a failed read is repeated sector by sector, so that only the bad sectors are given
+		// up.
 		if err = nil; step == SectorSize || len(r.Unreadable) >= preciseFailures {
 			r.Unreadable = append(r.Unreadable, Extent{Pos: off + int64(n), Limit: to})
 		} else {
@@ -61,8 +62,8 @@ func (r *SectorReader) ReadAt(p []byte, off int64) (n int, err error) {
 	return n, err
 }
 
-// KnownSectors returns a reader of the segment's file that skips the sectors that were
-// unreadable when it was inspected.
+// KnownSectors returns a reader of the segment's file that gives zeros for the sectors that were unreadable
+// when it was inspected.
 func (s *Segment) KnownSectors(file io.ReaderAt) io.ReaderAt {
 	if d := s.Damage.Load(); d != nil && len(d.Unreadable) > 0 {
 		return &SectorReader{File: file, Unreadable: d.Unreadable}

@@ -200,7 +200,8 @@ func (v *Verifier) accept(c *candidate, nextEpoch int32) error {
 	return v.Each(header[:], c.Extent)
 }
 
-// epochOutOfOrder reports whether two neighbors that agree with each other contradict the epoch between them.
+// epochOutOfOrder reports whether the epochs of a batch's neighbors are in order, and its own lies outside
+// their range.
 func epochOutOfOrder(before, epoch, after int32) bool {
 	if epoch == -1 { // old formats have none, and Kafka can append them after v2 batches
 		return false
@@ -241,7 +242,7 @@ func (v *Verifier) resync(from, stop int64, buf []byte) (int64, error) {
 	return v.Size, nil
 }
 
-// checkBatchAt fails unless a batch of the log begins at a position.
+// checkBatchAt fails unless a batch with a valid CRC begins at a position, and passes checkSuccessor.
 func (v *Verifier) checkBatchAt(pos int64, window, scratch []byte) error {
 	sc := Scan(v.File, pos, v.Size, window)
 	if _, err := sc.Step(); err != nil {
@@ -250,7 +251,7 @@ func (v *Verifier) checkBatchAt(pos int64, window, scratch []byte) error {
 	if err := sc.Check(scratch); err != nil {
 		return err
 	}
-	// A record's value can hold a valid batch too, but no header follows that one.
+	// A record's value can hold a valid batch too, but usually no header follows that one.
 	return sc.checkSuccessor()
 }
 
