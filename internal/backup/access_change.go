@@ -10,7 +10,7 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// AccessChange says how a restored topic would be more open than its original. It is zero if it would not.
+// AccessChange says how a restored topic would be more open than its original. If it would not, at most Time is set.
 type AccessChange struct {
 	// Time is that of the last snapshot in which the original existed.
 	Time time.Time `json:"time,omitzero"`
@@ -73,8 +73,9 @@ func compareAccess(last *snapshot, original string, today clusterAccess, name st
 		return change, nil
 	}
 
-	// A snapshot does not record the authorizer's settings. An original without ACLs counts as open too
-	// if it had this cluster's settings, or if neither cluster shows any sign of using ACLs.
+	// A snapshot does not record the authorizer's settings. An original without ACLs counts as open too if it was in
+	// this cluster, or if neither cluster shows any sign of using ACLs. It does not if ACLs are enforced on its name
+	// today.
 	sameSettings := last.ClusterID == today.id
 	unsecured := !today.hasAuthorizer && len(last.ACLs) == 0
 	closedSince := today.hasAuthorizer && len(current) > 0

@@ -141,7 +141,8 @@ func (a *archive) list(ctx context.Context) (all []listed, err error) {
 	return all, nil
 }
 
-// newest returns the last of these snapshots that is intact, or errNoSnapshot.
+// newest returns the last of these snapshots that is neither corrupt nor gone, or errNoSnapshot. Any other failure to
+// read one ends the search with that error.
 func (a *archive) newest(ctx context.Context, all []listed) (*snapshot, error) {
 	for _, l := range slices.Backward(all) {
 		if s, err := a.read(ctx, l.seq); !errors.Is(err, errCorrupt) && !errors.Is(err, bucket.ErrNotFound) {
@@ -151,8 +152,8 @@ func (a *archive) newest(ctx context.Context, all []listed) (*snapshot, error) {
 	return nil, errNoSnapshot
 }
 
-// at returns the newest intact snapshot whose round began no later than limit. A zero limit selects the newest of
-// all.
+// at returns the newest intact snapshot whose round began no later than limit, provided that the snapshots' times are
+// in order. A zero limit selects the newest of all.
 func (a *archive) at(ctx context.Context, all []listed, limit time.Time) (*snapshot, error) {
 	return a.search(ctx, all, limit, func(s *snapshot) time.Time { return s.Time })
 }

@@ -38,7 +38,7 @@ type deletionRequest struct {
 // deletion is a deletionRequest that waits. Its request's goroutine owns it.
 type deletion struct {
 	topics []string
-	result chan error // has room for the one result, which is nil if a snapshot has the topics whole
+	result chan error // has room for the one result, which is nil only if a snapshot has the topics whole
 }
 
 // deletionLimit counts the deletions of one interval.
@@ -49,8 +49,9 @@ type deletionLimit struct {
 	lastAsked, lastTime time.Time
 }
 
-// BeforeDeletion gives the backup a moment to copy the newest records of topics that are about
-// to lose records. A backup that is failing or slow does not prevent the deletion.
+// BeforeDeletion gives the backup up to commandWait to copy the newest records of topics that are about to lose
+// records. It skips excluded topics and repartition topics. A backup that is failing or slow does not prevent the
+// deletion.
 func (s *Service) BeforeDeletion(ctx context.Context, topics []string) {
 	// Kafka Streams purges these after every commit.
 	notWorthKeeping := func(topic string) bool { return strings.HasSuffix(topic, "-repartition") || s.o.excludes(topic) }
@@ -84,9 +85,10 @@ func (s *Service) BeforeDeletion(ctx context.Context, topics []string) {
 	s.o.Logger.Warn("deleting without a fresh backup, which may lack the newest records", "topics", topics, "err", err)
 }
 
-// serveDeletion makes a deletion wait for the backup, and reports whether its records were copied. In each interval,
-// the first deletionRounds deletions get a round, as many again only wait in catchUp, and the rest do not wait. The
-// cause of a failed wait is returned as the error, because brokers of every release log that.
+// serveDeletion makes a deletion wait for the backup, and reports whether its records are known to be copied. In each
+// interval, the first deletionRounds deletions ask for a round, as many again only wait in catchUp, and the rest do not
+// wait. None waits if the latest round wrote no snapshot. The cause of a failed wait is returned as the error, because
+// brokers of every release log that.
 func (s *Service) serveDeletion(ctx context.Context, q deletionRequest) (whole bool, err error) {
 	if !s.o.IsController() {
 		return false, wire.NotController
@@ -161,7 +163,8 @@ func (s *Service) catchUp(ctx context.Context, limit deletionLimit) error {
 	return nil
 }
 
-// awaitCut asks for a new cut of all topics, and returns nil if it is complete within commandWait.
+// awaitCut asks for a new cut of all topics, and returns nil once it is complete. It gives up after commandWait, or
+// after a new round with problems.
 func (s *Service) awaitCut(ctx context.Context) error {
 	response, err := s.serveNow(ctx, time.Time{})
 	switch {
@@ -173,7 +176,8 @@ func (s *Service) awaitCut(ctx context.Context) error {
 	return errTooSlow
 }
 
-// awaitTopics returns nil if a snapshot has got all present records of the topics within commandWait.
+// awaitTopics asks for a round for the topics, and waits up to commandWait for its result. nil means that a snapshot
+// has all their present records. An error can also mean that only some group offsets could not be read.
 func (s *Service) awaitTopics(ctx context.Context, topics []string) error {
 	d := &deletion{topics: topics, result: make(chan error, 1)}
 	s.mu.Lock()

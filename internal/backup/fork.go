@@ -154,8 +154,8 @@ func (t *term) checkAnnounced(ctx context.Context, newest *snapshot) error {
 	return errors.Join(errForked, t.o.ZooKeeper.Delete(ctx, znode.BackupPath, version))
 }
 
-// sweepOwn runs a sweep. The sweep may delete and merge only if the clock is trusted and a fresh listing shows no
-// snapshot from another copy of this cluster. Otherwise it only checks the objects.
+// sweepOwn runs a sweep. The sweep may delete and merge only if the clock is trusted and checkSoleWriter finds that no
+// other copy of this cluster has continued the backup. Otherwise it only checks the objects.
 func (s *Service) sweepOwn(ctx context.Context, a *archive, last *snapshot, again *rereader) sweepResult {
 	err := s.checkSoleWriter(ctx, a)
 	r := a.sweep(ctx, last, s.retention, err == nil && s.o.TrustsClock(time.Now()), again)
@@ -195,9 +195,10 @@ func (a *archive) checkAllAnnounced(ctx context.Context, all []listed, own znode
 	return nil
 }
 
-// isContinued reports whether later snapshots build on s, or s is the newest intact one. They do not if the write of
-// s arrived after its successor had been built on an earlier snapshot. Then s does not show what later snapshots
-// need (invariant 2), and must not decide what expires.
+// isContinued reports whether later snapshots build on s, judging by the next intact one. It also returns true if there
+// is none, or if that one records no parent. They do not build on s if its write arrived after its successor had been
+// built on an earlier snapshot. Then s does not show what later snapshots need (invariant 2), and must not decide what
+// expires.
 func (a *archive) isContinued(ctx context.Context, all []listed, s *snapshot) (bool, error) {
 	for _, l := range all {
 		if l.seq <= s.Seq {

@@ -95,7 +95,9 @@ func (s *source) maySkip(ctx context.Context) bool {
 	return err == nil && plan.SkipBad
 }
 
-// skip returns the batches that replace a bad object at an offset.
+// skip stores a gap for the bad object at an offset, and returns the batches that fill it. Offsets that the local log
+// already has get no stored gap. For those it continues at the log's end, or returns an empty batch if nothing is left
+// to restore.
 func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, offset int64, cause error) ([]byte, error) {
 	p := s.destination.Replicas.Partition(tp)
 	if p == nil || p.Log() == nil {
@@ -132,7 +134,8 @@ func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, of
 		return nil, err
 	}
 
-	// Only the first has the whole error, which keeps the znode small when a whole partition is archived.
+	// Only a partition's first denied gap has the whole error, which keeps the znode small when the whole partition is
+	// archived.
 	if isDenied(cause) {
 		gap.Denied = cause.Error()
 		if slices.ContainsFunc(l.gaps, func(g znode.Gap) bool { return g.Denied != "" }) {
@@ -140,7 +143,7 @@ func (s *source) skip(ctx context.Context, l *layout, tp wire.TopicPartition, of
 		}
 	}
 
-	// The gap is stored before its batches are returned, so that the restore's report names every skipped offset.
+	// The gap is stored before its batches are returned, so that the restore's report can name it.
 	gaps := append(slices.Clone(l.gaps), gap)
 	if err := putZnode(ctx, s.destination.ZooKeeper, gapsPath(s.link, tp), znode.EncodeGaps(gaps)); err != nil {
 		return nil, err

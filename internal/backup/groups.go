@@ -177,8 +177,8 @@ func (r *round) listGroups(ctx context.Context) (groups map[group]bool, failed m
 	return groups, failed
 }
 
-// readGroup fetches a group's offsets from its coordinator, by topic name. It does not ask a broker that is in
-// failed. If the coordinator cannot be reached and the request's context has not ended, it adds the coordinator to
+// readGroup fetches a group's offsets from its coordinator, by topic name. It does not fetch from a coordinator that is
+// in failed. If the coordinator cannot be reached and the request's context has not ended, it adds the coordinator to
 // failed, so that later groups skip that broker.
 func (r *round) readGroup(ctx context.Context, g group, failed map[int32]error) (map[string][]groupOffset, error) {
 	response, err := r.o.Send(ctx, r.o.BrokerID, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: g.Name})

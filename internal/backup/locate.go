@@ -84,7 +84,8 @@ func (l *locator) inPacks(ctx context.Context, id partitionID, stale bool) ([]st
 	return slices.Clone(l.packed[id]), nil
 }
 
-// refresh forgets the packs that are gone, and reads the indexes of new ones.
+// refresh forgets the packs that are gone, and reads the indexes that it lacks, including those that failed before. The
+// caller holds l.lock.
 func (l *locator) refresh(ctx context.Context) error {
 	packs, err := listPacks(ctx, l.store)
 	if err != nil {

@@ -19,8 +19,9 @@ const (
 	sweepRequests = 8
 )
 
-// join concatenates sorted chunks that continue one another, and drops the batches that overlapping chunks repeat.
-// It begins a new chunk at a gap, at another run, and once a chunk has grown beyond mergedBytes.
+// join concatenates sorted chunks that continue one another, so that no batch is repeated within a result. It begins a
+// new chunk at a gap, at another run, and once a chunk has grown beyond mergedBytes. In the last case, the two results
+// may overlap.
 func join(parts []loaded) (joined []loaded) {
 	for _, p := range parts {
 		n := len(joined)

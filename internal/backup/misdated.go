@@ -42,9 +42,10 @@ func namesTime(limit, own time.Time) bool {
 	return limit.Equal(own) || limit.Equal(own.Truncate(time.Millisecond))
 }
 
-// takenBy returns the newest snapshot up to a time that an operator has given. Unlike at, it checks for wrong
-// clocks, and fails if the right choice may be a misdated snapshot. The operator can still select such a snapshot by
-// its exact time.
+// takenBy returns the newest snapshot up to a time that an operator has given, or the newest of all if that is zero.
+// Unlike at, it checks a few snapshots for signs of a wrong clock. If there are any, it reads the whole history, and
+// fails if the right choice may be a misdated snapshot. The operator can still select such a snapshot by its exact
+// time.
 func (a *archive) takenBy(ctx context.Context, all []listed, limit time.Time) (*snapshot, error) {
 	found, err := a.at(ctx, all, limit)
 	if limit.IsZero() || err != nil && !errors.Is(err, errNoSnapshot) {
@@ -181,6 +182,7 @@ type period []dated
 func (p period) first() dated { return p[0] }
 func (p period) last() dated  { return p[len(p)-1] }
 
+// precedes reports whether two periods are in order. It tolerates a step back of less than clockStep.
 func (p period) precedes(later period) bool { return p.last().time.Sub(later.first().time) < clockStep }
 
 // contradictsStore reports whether a period's times differ from the store's in a way that copying

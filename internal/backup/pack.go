@@ -29,7 +29,7 @@ const (
 // pack is what the key of a pack says.
 type pack struct {
 	key string
-	// seq and time are those of the earliest round that has a chunk in it.
+	// seq and time are those of the round that wrote it. A merged pack has those of the earliest pack in its merge.
 	seq    int64
 	time   time.Time
 	merged bool // a sweep wrote it, and not a leader
@@ -57,8 +57,8 @@ func parsePack(key string) *pack {
 	return p
 }
 
-// listPacks returns the packs, oldest first. Each sweep merges them, which keeps the list small enough to hold in
-// memory.
+// listPacks returns the packs in the order of their seq. Sweeps merge and unpack them, which normally keeps the list
+// small enough to hold in memory.
 func listPacks(ctx context.Context, store bucket.Store) (packs []*pack, err error) {
 	for object, err := range store.List(ctx, packsPrefix) {
 		if err != nil {

@@ -31,8 +31,8 @@ func (s *snapshot) point() point {
 
 func (s *snapshot) completesCut() bool { return s.Point != nil && s.Point.Seq == s.Seq }
 
-// atCut returns the snapshot as it would be if it ended at its cut. omit has the ids of topics that
-// count as deleted.
+// atCut returns the snapshot as it would be if it ended at the cut that it completes. omit has the ids of topics that
+// count as deleted. Topics that are deleted in the result keep their whole copies.
 func (s *snapshot) atCut(omit []string) *snapshot {
 	view := *s
 	view.Time = s.Point.Time

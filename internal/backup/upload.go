@@ -227,9 +227,10 @@ func (u *upload) outgrown(c *logCopy) bool {
 	return compacted && (c.Bytes > 2*u.log.Size()+recopySlack || u.Time.Sub(c.Began) > u.maxAge)
 }
 
-// extend reads the next chunk of a copy into u.chunk, and updates c as if that chunk were stored. It reports whether
-// the copy is complete: either nothing is left to read, or it has reached both the target and the end of the log's
-// compacted part. It returns errDiverged if the copy cannot be continued (invariant 3).
+// extend reads the next chunk of a copy into u.chunk, and updates c as if that chunk were stored. It reads up to the
+// high watermark, or to the request's cut if that is lower. It reports whether the copy is complete: either nothing is
+// left to read there, or it has reached both the target and the end of the log's compacted part. It returns errDiverged
+// if the copy cannot be continued (invariant 3).
 func (u *upload) extend(ctx context.Context, c *logCopy) (done bool, err error) {
 	before := u.log.CompactionForPeer(true)
 	if !c.begun() {
@@ -317,7 +318,8 @@ func (u *upload) reconcile(ctx context.Context, c *logCopy) error {
 	return nil
 }
 
-// read returns about maxBytes of whole, verified, committed batches, and the last of them.
+// read returns up to about maxBytes of whole, verified batches below the high watermark, and the last of them. last is
+// nil if there are none. Both may share memory with u.buffer, which the next read overwrites.
 func (u *upload) read(ctx context.Context, offset, upTo int64, maxBytes int) (data []byte, last record.Batch, err error) {
 	data = u.buffer[:0]
 	for offset < upTo && len(data) < maxBytes {
@@ -354,7 +356,7 @@ func (u *upload) read(ctx context.Context, offset, upTo int64, maxBytes int) (da
 			}
 		}
 		if !intact || batches.Whole() == 0 {
-			u.log.Verify(offset, slice.Len) // which starts a repair
+			u.log.Verify(offset, slice.Len) // which records any damage, so that it can be repaired
 			return nil, nil, fmt.Errorf("the batch at offset %d is corrupt", offset)
 		}
 		if data = data[:at+batches.Whole()]; batches.Whole() < slice.Len {

@@ -31,8 +31,8 @@ func concurrentUploads(configured, cores int, memoryLimit int64) int {
 	return max(min(uploadsPerCore*cores, fitting), minDefaultUploads)
 }
 
-// acquireSlot takes one of the slots for the chunks that a broker has in memory. Requests get slots in turn. A slot
-// is freed after maxSlotTime even if release has not been called.
+// acquireSlot takes one of the slots that limit the chunks which a broker's upload requests have in memory. Requests
+// get slots in turn. A slot is freed after maxSlotTime even if release has not been called.
 func acquireSlot(ctx context.Context, slots semaphore.Semaphore) (release func(), err error) {
 	if slots.Acquire(ctx) != nil {
 		return nil, context.Cause(ctx)

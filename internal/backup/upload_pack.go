@@ -103,7 +103,8 @@ func (s *Service) writeChunks(ctx context.Context, q packRequest, chunks []loade
 	return writePack(ctx, store, &pack{seq: q.Seq, time: q.Time}, chunks)
 }
 
-// packTasks has a leader pack its small chunks, and returns the tasks that remain.
+// packTasks has a leader pack its small chunks, and returns the tasks that still need upload requests in this round. It
+// packs nothing for fewer than minPackedPartitions tasks, or if some broker may not support packs.
 func (r *round) packTasks(ctx context.Context, leader int32, tasks []*task) []*task {
 	// A cut needs the support of all brokers, so it shows that none runs a release that cannot read packs.
 	allSupportPacks := r.pending != nil || (r.last.Point != nil && !r.withoutCuts)
@@ -122,7 +123,8 @@ func (r *round) packTasks(ctx context.Context, leader int32, tasks []*task) []*t
 	return slices.Concat(remaining...)
 }
 
-// splitTasks returns batches whose requests fit into one command each.
+// splitTasks copies each task's state into its request, and returns batches that fit into one command each. A request
+// that is too large by itself gets a batch of its own.
 func splitTasks(tasks []*task) (batches [][]*task) {
 	first, size := 0, 0
 	for i, t := range tasks {

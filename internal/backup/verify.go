@@ -150,8 +150,8 @@ func (v *verifier) run(ctx context.Context, c *candidate, limit time.Time) error
 	return context.Cause(ctx)
 }
 
-// inexactness returns a warning if a restore of the cluster would not be exact, or would lack much newer records.
-// point may be nil.
+// inexactness returns at most one warning about a restore of the cluster: that the backup holds partial copies, has no
+// complete cut, or has much newer records than its cut. point may be nil.
 func inexactness(point, selected *snapshot) []string {
 	switch {
 	case slices.Contains(selected.Restoring, wholeCluster):
