@@ -156,8 +156,8 @@ func (l *layout) extentAt(offset int64) int {
 	return sort.Search(len(l.extents), func(i int) bool { return l.extents[i].end > offset })
 }
 
-// read returns batches beginning with the one that holds offset, which must be within the layout. batches may share
-// memory with chunk, so the caller may recycle chunk only when it has finished with them.
+// read returns batches beginning with the first that ends after offset. The offset must be within the layout. batches
+// may share memory with chunk, so the caller may recycle chunk only when it has finished with them.
 func (l *layout) read(ctx context.Context, offset int64) (batches, chunk []byte, err error) {
 	for _, gap := range l.gaps {
 		if gap.First <= offset && offset < gap.End {
@@ -180,8 +180,8 @@ func (l *layout) read(ctx context.Context, offset int64) (batches, chunk []byte,
 	return batches, chunk, err
 }
 
-// selectBatches returns the extent's batches from the one that holds offset, ready to be appended.
-// data is the whole chunk. Any error is a rejectedError.
+// selectBatches returns the extent's batches from the first that ends after offset, ready to be appended. data is the
+// whole chunk. Any error is a rejectedError.
 func (e extent) selectBatches(data []byte, offset int64) ([]byte, error) {
 	from, to := 0, 0
 	for batches := record.Split(data); batches.Next() && batches.Batch().NextOffset() <= e.end; {

@@ -25,8 +25,8 @@ type replacedObjects struct {
 }
 
 // deleteAfterGrace waits for the grace period and then deletes the objects that a successful sweep has replaced,
-// provided that checkSoleWriter succeeds. It must return before the next sweep begins. It ignores errors, because
-// that sweep deletes what is left or reports why it cannot.
+// provided that checkSoleWriter succeeds. It must return before the next sweep begins. It ignores errors, because later
+// sweeps try again.
 func (s *Service) deleteAfterGrace(ctx context.Context, a *archive) {
 	if len(a.replaced.keys) == 0 {
 		return

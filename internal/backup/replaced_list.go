@@ -31,8 +31,9 @@ func (a *archive) setReplaced(ctx context.Context, keys []string, lastResult str
 	return err
 }
 
-// deleteListed deletes the merge sources that earlier controllers have listed in the store. It stops at a list that
-// is still in its grace period, and leaves that in a.replaced to be deleted later.
+// deleteListed deletes the merge sources that earlier controllers have listed in the store. It stops at a list that is
+// still in its grace period, and leaves that in a.replaced to be deleted later. It deletes nothing if a.replaced
+// already has keys.
 func (a *archive) deleteListed(ctx context.Context) error {
 	var lists []bucket.Object
 	for object, err := range a.store.List(ctx, replacedPrefix) {

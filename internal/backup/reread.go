@@ -56,6 +56,7 @@ func newRereader(bytesPerDay int64, next place, now time.Time) *rereader {
 	}
 }
 
+// beginSweep adds the credit earned since it was last added. The total is limited to one day's budget.
 func (r *rereader) beginSweep(now time.Time) {
 	earned := float64(r.bytesPerDay) * now.Sub(r.creditedAt).Seconds() / budgetPeriod.Seconds()
 	r.credit = min(r.credit+earned, float64(r.bytesPerDay))
@@ -73,9 +74,9 @@ func (r *rereader) endSweep() {
 	}
 }
 
-// check rereads a partition's chunks from r.next until the credit is spent. It reports whether a corrupt chunk holds
-// records that the log still has, so that they can be copied again. Other corrupt chunks go into r.lost. Partitions
-// must be checked in listing order.
+// check rereads a partition's chunks from r.next until the credit is spent or a chunk is unreadable. It reports whether
+// a corrupt chunk holds records that the log still has, so that they can be copied again. Other corrupt chunks go into
+// r.lost. Partitions must be checked in listing order.
 func (r *rereader) check(ctx context.Context, store bucket.Store, t *topic, extents []extent) (corrupt bool, err error) {
 	for _, e := range extents {
 		k := e.chunk

@@ -76,10 +76,10 @@ func (r *restorer) collectDefaults(ctx context.Context, plan znode.Restore, s *s
 	return brokerDefaults{responses, max(members, len(brokers), len(responses)) - len(responses)}, nil
 }
 
-// differingDefaults returns the original's defaults that a restored topic needs as overrides, because some broker
-// here has another value or did not respond. The topic's own overrides take precedence over them. In its own
-// cluster, the topic would have inherited a limit that was raised since the snapshot, so no override lowers such a
-// limit.
+// differingDefaults returns the original's defaults that a restored topic needs as overrides, because some broker here
+// has another value or did not respond. The topic's own overrides take precedence over them. In its own cluster, the
+// topic would have inherited a limit that was raised since the snapshot, so an override takes the highest limit of the
+// snapshot and the responses.
 func differingDefaults(original map[string]string, here brokerDefaults, sameCluster bool) map[string]string {
 	pins := map[string]string{}
 	for key := range here.responses[0] {

@@ -125,7 +125,8 @@ func (r *restorer) activeGroups(ctx context.Context, c *contents) (names []strin
 	return names
 }
 
-// checkGroupsEmpty rejects a restore that would leave groups without their offsets.
+// checkGroupsEmpty rejects a restore if a broker reports members in one of its groups, because such a group would get
+// no offsets.
 func (r *restorer) checkGroupsEmpty(ctx context.Context, c *contents) error {
 	const text = "nothing was restored, because a group with members gets no offsets; " +
 		"stop the members of these groups, and repeat the command"

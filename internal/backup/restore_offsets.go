@@ -34,9 +34,9 @@ func (d Destination) contentsFor(ctx context.Context, s *snapshot, plan znode.Re
 	return c, nil
 }
 
-// wroteSnapshot reports whether a snapshot of the named backup is this cluster's. The cluster id does not show that:
-// an empty cluster may have been given the id of a lost one, and a cluster on copied disks has the backup's name too.
-// The read needs no barrier, since a stale one only makes groups repeat work.
+// wroteSnapshot reports whether a snapshot of the named backup counts as this cluster's, by the announcements in its
+// znode. The cluster id does not show that: an empty cluster may have been given the id of a lost one, and a cluster on
+// copied disks has the backup's name too. The read needs no barrier, since a stale one only makes groups repeat work.
 func (d Destination) wroteSnapshot(ctx context.Context, name string, s *snapshot) (bool, error) {
 	data, _, err := d.ZooKeeper.Get(ctx, znode.BackupPath)
 	if errors.Is(err, jute.ErrNoNode) {

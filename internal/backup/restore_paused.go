@@ -49,8 +49,8 @@ func (o *Options) countPaused(ctx context.Context) (n int) {
 	return n
 }
 
-// restored reports whether a restore or another link has finished copying a topic. It is false if the topic has
-// since been deleted, or created again.
+// restored reports whether a restore or another link has finished with a topic, even if the copy was given up. It is
+// false if the topic has since been deleted, or created again.
 func (o *Options) restored(topic string) bool {
 	_, ends := o.Mirrors.Copied(topic)
 	return ends != nil && o.Metadata.Topic(topic) != nil

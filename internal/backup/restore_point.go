@@ -266,7 +266,8 @@ func (s *snapshot) hasPartialCopies() bool {
 	return false
 }
 
-// appendNamed appends the warning "text: names", unless names is empty. It sorts names in place.
+// appendNamed appends the warning "text: names", unless names is empty. It sorts names in place, and shortens a long
+// list in the warning.
 func appendNamed(warnings []string, text string, names []string) []string {
 	if len(names) == 0 {
 		return warnings

@@ -31,7 +31,8 @@ func (r Reservations) MayReserve(ctx context.Context) bool {
 	return planned || err != nil
 }
 
-// Reserved reports whether a restore in progress is going to create a topic.
+// Reserved reports whether a topic's name is reserved for a restore in progress. It stays reserved after the restore
+// has created the topic.
 func (r Reservations) Reserved(ctx context.Context, topic string) (bool, error) {
 	if topicname.IsInternal(topic) {
 		return false, nil

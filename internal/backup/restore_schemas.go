@@ -67,8 +67,8 @@ func (r *restorer) restoreSchemas(ctx context.Context, q *RestoreRequest, from *
 	return err
 }
 
-// mergesSchemas reports whether a request is for the registry's topic although that exists: the
-// first registration after a loss creates it again. active means that a link is filling it.
+// mergesSchemas reports whether a request should add schemas to the registry's existing topic. The first registration
+// after a loss creates that topic again. active means that the request continues a stored restore.
 func (r *restorer) mergesSchemas(q *RestoreRequest, active bool) bool {
 	sameName := q.Topic == wire.SchemasTopic && cmp.Or(q.As, q.Topic) == q.Topic
 	return sameName && !active && !q.GiveUp && r.o.Metadata.Topic(wire.SchemasTopic) != nil

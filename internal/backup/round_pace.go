@@ -31,8 +31,9 @@ type roundPace struct {
 }
 
 // paceDeadline returns when the last upload for a cut should have started. began is the start of the round that took
-// the cut, and pointBegan is the same for the last complete cut, or zero. A cut that was taken late gets that much
-// less time, so that more than an interval of backup.max.lag.ms remains for failures.
+// the cut, and pointBegan is the same for the last complete cut, or zero. A cut that was taken late gets that much less
+// time, so that more than an interval of backup.max.lag.ms remains for failures. A zero pointBegan gives a deadline in
+// the past, so nothing is paced.
 func paceDeadline(began, pointBegan time.Time, interval time.Duration) time.Time {
 	scheduled := pointBegan.Add(interval)
 	if began.Before(scheduled) {
@@ -60,15 +61,16 @@ func (p *roundPace) urgent() bool { return p.hurried.Load() || p.wanted() }
 // active reports whether uploads may still be held back.
 func (p *roundPace) active() bool { return time.Now().Before(p.deadline) && !p.urgent() }
 
-// observe ends the pacing after a response that shows a problem. The next round then comes soon, and brokers
-// can delete what they keep for the cut.
+// observe ends the pacing after a response that shows a problem. The round then ends sooner, and brokers can delete
+// what they keep for the cut.
 func (p *roundPace) observe(response uploadResponse) {
 	if response.LowOnSpace || response.State.Problem != "" || response.Void != "" {
 		p.hurried.Store(true)
 	}
 }
 
-// copiedEnd returns the offset from which the partition's next chunk is read.
+// copiedEnd returns the end offset of the partition's replacement copy if one has begun, and otherwise that of its
+// copy.
 func (p *partition) copiedEnd() int64 {
 	if p.Next.begun() {
 		return p.Next.End
@@ -76,8 +78,9 @@ func (p *partition) copiedEnd() int64 {
 	return p.Copy.End
 }
 
-// backlog estimates the bytes that the task has yet to upload, from its remaining offsets. For the pacer, a wrong
-// estimate only makes the starts less even. round.mayExpire also compares it with retention.bytes.
+// backlog estimates the bytes that the task has yet to upload, from its remaining offsets. It is 0 while the target is
+// unknown. For the pacer, a wrong estimate only makes the starts less even. round.mayExpire also compares it with
+// retention.bytes.
 func (t *task) backlog() int64 {
 	const most = 1 << 50 // the offsets of a compacted log can be far more than its records
 	offsets := max(t.request.Target-t.state.copiedEnd(), 0)

@@ -49,7 +49,7 @@ func (r *round) uploadFrom(ctx context.Context, leader int32, tasks []*task) {
 }
 
 // runQueue sends the tasks' requests to a leader, and returns when its workers have ended. It spreads the requests
-// until pacedUntil, and does not delay them if that time has passed.
+// until pacedUntil, and does not delay them once that time has passed or the round is urgent.
 func (r *round) runQueue(ctx context.Context, leader int32, tasks []*task, pacedUntil time.Time) {
 	q := &queue{leader: leader, tasks: make(chan *task, len(tasks))}
 	q.deadline = time.Now().Add(min(r.interval(), maxUploadTime))
@@ -78,8 +78,8 @@ func (r *round) work(ctx context.Context, q *queue) {
 }
 
 // send makes a task's next request, unless the queue has failed or the round postpones the task. A task that needs
-// another is queued again, or left to a later round if this one has ended or is out of time. A fast response may add
-// a worker to the queue.
+// another is queued again, or left to a later round if this one has ended or is out of time. A failed request becomes
+// the partition's problem, and is not repeated in this round. A fast response may add a worker to the queue.
 func (r *round) send(ctx context.Context, q *queue, t *task) {
 	if failure := q.failure.Load(); failure != nil {
 		t.state.Problem = *failure
@@ -130,9 +130,9 @@ func (r *round) send(ctx context.Context, q *queue, t *task) {
 	}
 }
 
-// nextChunks returns how many chunks fit into requestTime at the rate of this response, up to chunksPerUpload times
-// the leader's concurrent uploads. So a request does not time out where the network is the limit, and concurrency
-// gains nothing. It is 0 for a leader that lacks the option.
+// nextChunks returns how many chunks fit into requestTime at the rate of this response, up to chunksPerUpload times the
+// leader's concurrent uploads. Where the network is the limit, concurrency gains nothing, and a larger request could
+// time out. The result is 0 for a leader that lacks the option.
 func (r *uploadResponse) nextChunks(took time.Duration) int {
 	bytesPerSecond := float64(r.Bytes) / max(took, time.Millisecond).Seconds()
 	return min(int(bytesPerSecond*requestTime.Seconds()/chunkBytes), chunksPerUpload*r.Uploads)

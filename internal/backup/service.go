@@ -123,7 +123,7 @@ type Service struct {
 	}
 }
 
-// New returns a Service that is idle until [Service.Run].
+// New returns a Service that takes no snapshots until [Service.Run].
 func New(o Options) *Service {
 	c := o.Config.Load()
 	s := &Service{
@@ -291,7 +291,7 @@ func (t *term) takeSnapshot(ctx context.Context) time.Time {
 	return r.nextDue()
 }
 
-// nextDue returns when the round after one that wrote a snapshot should begin.
+// nextDue returns when the round after one that wrote a snapshot should begin. It also updates the term's backoff.
 func (r *round) nextDue() time.Time {
 	if r.cutErr == nil {
 		r.backoff = 0
@@ -367,6 +367,7 @@ func (t *term) load(ctx context.Context) error {
 
 const startOver = "to begin a new backup, change backup.key.prefix"
 
+// verify checks that the store has this cluster's mark. If there is no mark, the error names the likely causes.
 func (s *Service) verify(ctx context.Context, store bucket.Store) error {
 	err := bucket.Verify(ctx, store, s.o.ClusterID)
 	if errors.Is(err, bucket.ErrUnmarked) {

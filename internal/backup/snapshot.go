@@ -161,8 +161,8 @@ func (c *logCopy) needs(k chunk) bool {
 	})
 }
 
-// copiedUpTo returns the time up to which the snapshot has the metadata and the records of its existing topics. It is
-// zero if one of their partitions has no complete copy.
+// copiedUpTo returns the time up to which the snapshot has the metadata and the records of its existing topics. That is
+// the earliest of MetadataAt and their partitions' CompleteAt, and may be zero.
 func (s *snapshot) copiedUpTo() time.Time {
 	at := s.MetadataAt
 	for _, t := range s.Topics {

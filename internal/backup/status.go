@@ -64,7 +64,7 @@ func (s *Status) Unproven() bool {
 	return s.CompleteAt.IsZero() && s.Topics == 0 && len(s.Problems) > 0
 }
 
-// Degraded reports whether the backup needs an operator.
+// Degraded reports whether the backup is late or unproven, or its sweeps have a lasting failure.
 func (s *Status) Degraded() bool {
 	storeFails := s.Unreadable != "" || s.SweepFailure != ""
 	return storeFails || s.Late() || s.Unproven()
@@ -90,8 +90,8 @@ func (s *Status) describe(last *snapshot) {
 	s.countPurges(last)
 }
 
-// countPurges sets Purged, the missed records that Kafka Streams had already processed. It keeps each partition's
-// earlier count, since a snapshot without a cut may have read a group's offsets before the latest purge.
+// countPurges sets Purged, the missed records that Kafka Streams had already processed. A partition that shows no purge
+// keeps its earlier count, since a snapshot without a cut may have read a group's offsets before the latest purge.
 func (s *Status) countPurges(last *snapshot) {
 	earlier := s.purges
 	s.purges = map[partitionID]int64{}
@@ -126,7 +126,8 @@ func (t *topic) committedIn(partition int32) func(name string) (int64, bool) {
 // Unprocessed counts the missed records that an application may still have needed.
 func (s *Status) Unprocessed() int64 { return s.Missed - s.Purged }
 
-// Status returns the backup's state. Only the controller knows more than the settings.
+// Status returns the backup's state. Only the controller knows more than the settings. known reports whether this
+// broker has published a status in its current term as the controller.
 func (s *Service) Status() (status Status, known bool) {
 	if s.o.Settings == nil {
 		return Status{}, false
@@ -145,6 +146,7 @@ func (s *Service) Status() (status Status, known bool) {
 	return status, s.mu.loaded
 }
 
+// publish applies change to the status while it holds s.mu, and wakes the callers of await.
 func (s *Service) publish(change func(*Status)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

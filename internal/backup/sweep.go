@@ -68,7 +68,8 @@ func (a *archive) sweep(ctx context.Context, last *snapshot, retention time.Dura
 		s.note(a.deleteListed(ctx))
 	}
 
-	// Nothing more is merged after a failure, or while sources are left. That would only add copies.
+	// Merging does not begin if a step above has failed, or while sources of earlier merges are left. It would only add
+	// copies.
 	mayChange := expire && s.err == nil && len(a.replaced.keys) == 0
 	if mayChange {
 		s.note(s.mergePacks(ctx))
@@ -109,8 +110,8 @@ func (s *sweep) note(err error) {
 }
 
 // expireSnapshots finds oldest, the snapshot that was current a retention period ago, and deletes those before it,
-// except for its point. It deletes nothing if there is none, or if later snapshots do not build on it. oldest is old
-// enough by the store's clock and by the controllers', so one wrong clock deletes nothing.
+// except for its point. It deletes nothing if there is no such snapshot, or if later snapshots do not build on it.
+// oldest is old enough by the store's clock and by the controllers', so one wrong clock deletes nothing early.
 func (a *archive) expireSnapshots(ctx context.Context, last *snapshot,
 	retention time.Duration) (oldest, point *snapshot, err error) {
 	all, err := a.list(ctx)
@@ -151,8 +152,8 @@ func (a *archive) expireSnapshots(ctx context.Context, last *snapshot,
 	return oldest, point, nil
 }
 
-// sweepChunks checks, expires and merges the chunks of every partition. It lists all topics in one listing, since
-// stores charge for each. Partitions that the listing lacks are still checked for missing offsets.
+// sweepChunks checks, expires and merges the chunks that are objects of their own. It lists all topics in one listing,
+// since stores charge for each. Partitions that the listing lacks are still checked for missing offsets.
 func (s *sweep) sweepChunks(ctx context.Context) error {
 	err := eachPartition(ctx, s.store, topicsPrefix, func(chunks []stored) error { return s.sweepPartition(ctx, chunks) })
 	if err != nil {
@@ -170,8 +171,9 @@ func (s *sweep) sweepChunks(ctx context.Context) error {
 	return nil
 }
 
-// sweepPartition checks a partition for missing and corrupt chunks if the last snapshot has it. It then deletes the
-// expired chunks and merges small ones. chunks must be sorted and not empty.
+// sweepPartition checks a partition for missing chunks if the last snapshot has it, and for corrupt ones as far as the
+// rereader's budget allows. It then deletes the expired chunks and merges small ones. chunks must be sorted and not
+// empty.
 func (s *sweep) sweepPartition(ctx context.Context, chunks []stored) error {
 	id := chunks[0].partitionID()
 	if t := s.last.Topics[id.topicID]; t != nil && id.index < len(t.Partitions) {
@@ -209,7 +211,8 @@ func (s *sweep) copyAgain(id partitionID) {
 	s.incomplete[partitionPrefix(id.topicID, int32(id.index))] = s.currentCopy(id).Began
 }
 
-// checkComplete has a partition copied again if offsets of its log are in no object.
+// checkComplete has a partition copied again if an offset between its copy's Start and End is in no object. It skips
+// deleted topics.
 func (s *sweep) checkComplete(ctx context.Context, id partitionID, listed []stored) error {
 	c := s.currentCopy(id)
 	if c == nil {

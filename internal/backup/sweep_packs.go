@@ -54,9 +54,9 @@ func (s *sweep) readPacks(ctx context.Context) error {
 	for _, p := range packs {
 		chunks, err := p.readIndex(ctx, s.store)
 		switch {
-		case errors.Is(err, errCorrupt): // its chunks are missing, so their partitions are copied again
+		case errors.Is(err, errCorrupt): // its chunks count as missing, so partitions that need them are copied again
 			s.corruptPacks = append(s.corruptPacks, p)
-		case errors.Is(err, bucket.ErrNotFound): // an earlier controller's sweep has moved them
+		case errors.Is(err, bucket.ErrNotFound): // another sweep may have moved its chunks
 		case err != nil:
 			return err
 		default:
@@ -76,8 +76,8 @@ func (s *sweep) readPacks(ctx context.Context) error {
 }
 
 // expirePacks moves the chunks of the packs with an intact index into objects of their own, where they can expire. It
-// does so once any pack has reached maxAge, or has outlived its snapshot because a clock was wrong. It also deletes
-// corrupt packs that have expired.
+// does so once one of those packs has reached maxAge, or has outlived its snapshot because a clock was wrong. It also
+// deletes corrupt packs that have expired.
 func (s *sweep) expirePacks(ctx context.Context, maxAge time.Duration) error {
 	expired := func(p *pack) bool { return s.oldest != nil && p.seq <= s.oldest.Seq }
 	for _, p := range s.corruptPacks {

@@ -24,11 +24,11 @@ func newSweepSchedule(interval, retention time.Duration) *sweepSchedule {
 	return &sweepSchedule{interval: interval, period: min(retention/4, roundsPerSweep*interval)}
 }
 
-// grace returns how long the sources of a merge stay.
+// grace returns the least time for which the sources of a merge stay.
 func (s *sweepSchedule) grace() time.Duration { return s.period / gracesPerSweep }
 
-// noteEnd schedules the next sweep: a period after a success, and at once after a first failure. Further failures
-// back off, since the store charges for their listings too.
+// noteEnd sets when the next sweep is due: a period after a success, and at once after a first failure. Further
+// failures back off, since the store charges for their listings too.
 func (s *sweepSchedule) noteEnd(now time.Time, err error) {
 	if err == nil {
 		s.due = now.Add(s.period)
