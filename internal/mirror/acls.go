@@ -38,8 +38,9 @@ func listACLs(ctx context.Context, send command.Sender) (plan.ACLs, error) {
 	return all, wire.ResponseError(described.ErrorCode, described.ErrorMessage)
 }
 
-// protect copies the ACLs of topics that are about to be created, and returns the topics that then have all of
-// theirs (invariant 7). If the link copies no ACLs, it returns planned unchanged.
+// protect copies the ACLs of topics that are about to be created, and returns the topics that need not wait for
+// theirs any longer (invariant 7). It notes in f why the others wait. If the link copies no ACLs, it returns
+// planned unchanged.
 func (r *runner) protect(ctx context.Context, source Source, planned []controller.NewTopic,
 	f *findings) []controller.NewTopic {
 	cluster, live := source.(Cluster)
@@ -153,8 +154,8 @@ func (r *runner) affectedCopies(ctx context.Context, current *state.Tree, decide
 	return copies, deleted
 }
 
-// findOrphans asks the source for the originals of some copies, and returns the copies whose original is gone,
-// was replaced, or is hidden from the link (plan.IsOrphan).
+// findOrphans asks the source for the originals of some copies, and returns the copies whose original may be
+// gone or replaced (plan.IsOrphan). That includes an original that is hidden from the link.
 func (r *runner) findOrphans(ctx context.Context, current *state.Tree, copies []string) (orphans []string, err error) {
 	if len(copies) == 0 {
 		return nil, nil

@@ -34,9 +34,9 @@ func (s *Service) extend(before *streak, err error) *streak {
 	return next
 }
 
-// topicIn returns the first topic of this cluster that an error's text names, or "", so that the text can be
-// hidden from callers who may not describe it. It parses the text because errors come from other brokers in
-// that form.
+// topicIn looks in an error's text for a topic of this cluster, written like "topic orders" or "orders-0". It
+// returns the first, or "", so that the text can be hidden from callers who may not describe that topic. It
+// parses the text because errors come from other brokers in that form.
 func (s *Service) topicIn(text string) string {
 	partitionOrTopic := regexp.MustCompile(`topics?[ /]([\w.-]+)|([\w.-]+)-\d+\b`)
 	for _, match := range partitionOrTopic.FindAllStringSubmatch(text, -1) {

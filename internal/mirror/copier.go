@@ -68,8 +68,8 @@ func (r *runner) copyPartitions(ctx context.Context) {
 	}
 }
 
-// assign makes the running workers match next. It waits for outdated workers to end before it starts new
-// ones, so no partition has two workers.
+// assign makes the running workers match next. It waits for outdated workers to end before it starts new ones,
+// so no partitionCopy has two workers.
 func (r *runner) assign(ctx context.Context, workers map[int32]worker, next map[int32]assignment) {
 	for node, w := range workers {
 		if !maps.Equal(w.assigned, next[node]) {

@@ -60,8 +60,8 @@ func askForCut(ctx context.Context, source Source, known *plan.SourceCut) (*plan
 	return &next, nil
 }
 
-// checkTakesCuts returns an error unless a link from this source can be consistent: all brokers here must be
-// upgraded, and the source must take cuts and let the link read them.
+// checkTakesCuts returns an error unless a link from this source can be consistent: the live brokers here must
+// be upgraded, and the source must have a cut interval and let the link ask for cuts.
 func (s *Service) checkTakesCuts(ctx context.Context, source Source) error {
 	if err := s.checkUpgraded(ctx); err != nil {
 		return fmt.Errorf("--consistent: all brokers must be upgraded first: %w", err)
@@ -86,8 +86,9 @@ func (s *Service) checkTakesCuts(ctx context.Context, source Source) error {
 	return fmt.Errorf("--consistent: %w", err)
 }
 
-// readCut stores the source's latest cut in f, or the reason why there is none. A sync calls it before it
-// lists the source's topics, so that the list has every topic of the cut that still exists.
+// readCut asks the source for its latest cut, and stores it in f if it is usable. It also notes a failure to
+// read or take a cut. A sync calls it before it lists the source's topics, so that the list has every topic of
+// the cut that still exists.
 func (r *runner) readCut(ctx context.Context, f *findings) {
 	cuts := &f.offsets.cuts
 	if cuts.since.IsZero() {
@@ -117,7 +118,8 @@ func (r *runner) readCut(ctx context.Context, f *findings) {
 	}
 }
 
-// queueCut adds the latest cut to a queue that has just read the source's offsets, unless it is there.
+// queueCut adds the latest cut, if any, to a queue that has just read the source's offsets. It does not add the
+// same cut again, even if the queue has dropped it.
 func (f *findings) queueCut(q plan.OffsetQueue, now time.Time) plan.OffsetQueue {
 	cuts := &f.offsets.cuts
 	from := cuts.latest

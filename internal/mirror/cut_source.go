@@ -138,7 +138,8 @@ func (s *Service) serveCut(_ context.Context, caller command.Caller, known strin
 	return response, nil
 }
 
-// visibleTo returns the cut's topics and groups that a caller may describe.
+// visibleTo returns the cut's topics and groups that a caller may describe. A group counts only if it has an
+// offset in one of those topics.
 func visibleTo(caller command.Caller, c *plan.SourceCut) (topics, groups map[string]bool) {
 	topics = map[string]bool{}
 	groups = map[string]bool{}

@@ -69,7 +69,8 @@ func bytesBelow(segments func(yield func(base, size int64) bool), offset int64) 
 	return total
 }
 
-// releaseStarts lets leaders delete up to these offsets. After a failure, the next sync sends them again.
+// releaseStarts lets leaders delete up to these offsets, in the partitions that latest shows as being copied. It
+// ignores failures. While the topic is still mirrored, a later sync sends the offsets again.
 func (s *Service) releaseStarts(ctx context.Context, starts map[wire.TopicPartition]int64, latest plan.Reports) {
 	var limits []Offset
 	for tp, start := range starts {

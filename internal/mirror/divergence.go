@@ -204,7 +204,8 @@ func (c *partitionCopy) readOne(ctx context.Context, reader Reader, offset int64
 	return found, errors.Join(err, found.Err)
 }
 
-// findCommon returns the offset after the last batch that both logs are known to have, or 0.
+// findCommon returns an offset below which the logs are taken to agree, or 0. It starts from control.Agreed,
+// unless the logs contradict that, and searches above it for the last identical batch.
 func (c *partitionCopy) findCommon(ctx context.Context, reader Reader) (int64, error) {
 	bounds, err := c.sourceBounds(ctx, reader)
 	if err != nil {

@@ -48,7 +48,8 @@ func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, 
 		return nil, err
 	}
 
-	// This comes before the groups' offsets are changed.
+	// The check runs on a copy of the state, so that it can reject the failover before failOverOffsets changes
+	// the groups' offsets.
 	trial := *s.state()
 	trial.Topics = maps.Clone(trial.Topics)
 	s.failOverTopics(&trial, topics, reports, began)

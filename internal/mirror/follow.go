@@ -36,8 +36,9 @@ type takeovers struct {
 	failback bool
 }
 
-// follow makes writable topics follow the cluster that they share their records with. That is a
-// failback if the source has copied them from here, and the end of a drill if they were copied from it.
+// follow makes writable topics follow the cluster that they share their records with, whichever of the two has
+// copied the other. That begins a failback, ends a drill, or makes this cluster the standby again after a
+// failback.
 func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, error) {
 	if err := s.ready(ctx); err != nil {
 		return nil, err
@@ -111,7 +112,8 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 		return nil, err
 	}
 
-	// The leaders are asked before the takeover, because its truncation removes all traces of open transactions.
+	// The leaders are asked before the takeover, because its truncation may remove all traces of open
+	// transactions.
 	open := s.openBeforeTakeover(ctx, found.topics)
 	err = s.store.update(ctx, func(next *state.Tree) error {
 		current := next.Links[link.Name]
@@ -147,7 +149,8 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 	return s.takeoverStatus(ctx, request, warnings, open)
 }
 
-// differsFrom reports whether a request asks for settings that the link lacks. A repeated command does not.
+// differsFrom reports whether a request asks for settings that the link lacks. A repeated command does not. It
+// ignores the pattern, which rejoin uses to select topics.
 func (r Request) differsFrom(l Link, secrets map[string]string) bool {
 	asked := r.Link
 	otherSource := cmp.Or(asked.Source, l.Source) != l.Source

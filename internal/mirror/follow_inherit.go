@@ -25,9 +25,9 @@ func (s *Service) serveCopiedACLs(_ context.Context, cluster string) ([]uint64, 
 	return s.state().ACLsFrom(cluster, true), nil
 }
 
-// inheritACLs gives a link the Allows that finished links have copied from its source, and that still exist
-// here. In RevokedACLs it records the ACLs that the source has copied from here and that were removed here
-// since, so that the link does not copy such an Allow back (invariant 11).
+// inheritACLs gives a link the Allows that finished links from its source own, and that still exist here. In
+// RevokedACLs it records the ACLs that the source has copied from here and that were removed here since, so that
+// the link does not copy such an Allow back (invariant 11). It does nothing without an authorizer.
 func (s *Service) inheritACLs(ctx context.Context, link *state.LinkNode, source Source) error {
 	cluster, live := source.(Cluster)
 	if !live || s.o.Broker.Authorizer == nil {

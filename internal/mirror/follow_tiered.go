@@ -15,7 +15,8 @@ import (
 )
 
 // checkLocalTails rejects a takeover in which a tiered topic agrees with its source only below its local
-// records, since records that are only remote cannot be set aside. The error has the way to copy it again.
+// records, since records that are only remote cannot be set aside. If it is safe to delete the topic and copy it
+// again, the error lists the steps. The check also fails if a leader of a tiered topic does not respond.
 func (s *Service) checkLocalTails(ctx context.Context, link state.LinkNode, source Source, topics map[string]takeover) error {
 	var tiered []namedTopic
 	for _, name := range slices.Sorted(maps.Keys(topics)) {

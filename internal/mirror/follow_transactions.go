@@ -20,9 +20,9 @@ import (
 const abortCommand = "mirror.abort"
 
 // TakenOver reports whether a link has taken a topic over and still copies it. It implements
-// txn.Config.TakenOver, and reads the state without a barrier. A topic that is finishing here may be writable
-// at its leader already, so it does not count. Brokers learn that a topic is finishing in serveFinish at the
-// latest.
+// txn.Config.TakenOver, and reads the state without a barrier. A topic that is finishing here may be writable at
+// its leader already, so it does not count. A broker that the controller can reach learns that a topic is
+// finishing in serveFinish at the latest.
 func (s *Service) TakenOver(topic string) bool {
 	current := s.state()
 	t, linked := current.Topics[topic]
@@ -35,8 +35,9 @@ func (s *Service) replacesRecords(topic string) bool {
 	return filling && s.state().Topics[topic].WasTakenOver()
 }
 
-// openBeforeTakeover returns, by topic, the transactions that a takeover is about to abort. The leaders
-// must be asked first, because truncation removes all traces of them.
+// openBeforeTakeover returns, by topic, the transactions that a takeover is about to abort. The leaders must be
+// asked first, because truncation may remove all traces of them. A topic's list is marked incomplete if a leader
+// does not respond.
 func (s *Service) openBeforeTakeover(ctx context.Context, topics map[string]takeover) map[string]Aborted {
 	var ids []namedTopic
 	for name := range topics {
@@ -124,7 +125,8 @@ func (s *Service) abortIn(ctx context.Context, topics []string) error {
 	if coordinators == nil || len(topics) == 0 {
 		return nil
 	}
-	// Every leader learns of the takeover first, or it would append a marker that the source lacks.
+	// A request without topics makes the brokers refresh their state. A leader that has not learned of the
+	// takeover would append a marker that the source lacks.
 	_, _ = askAll[int32](ctx, s, abortCommand, []string{}) // the next round reports errors
 
 	for _, part := range split(topics) {

@@ -55,8 +55,9 @@ func (s *Service) serveWrites(ctx context.Context, topics []namedTopic) (written
 	return written, nil
 }
 
-// hasRecordsFrom reports whether a log has a producer's records at or after an offset. It ignores markers,
-// since the transactions of stopped producers are aborted later.
+// hasRecordsFrom reports whether a log has a producer's records at or after an offset. It ignores markers, since
+// the transactions of stopped producers are aborted later. It returns false if a read fails, or if the offset is
+// below the local log start offset.
 func hasRecordsFrom(log *storage.Log, offset int64) bool {
 	for offset < log.EndOffset() {
 		header, _ := batchHeader(log, offset) // storage logs its errors

@@ -12,7 +12,8 @@ import (
 // forgetGone removes the znodes of the link's mirrored topics that neither cluster has (invariant 16). Every broker
 // would read them at each change of the state, and recovery points would leave out the next topic of such a name.
 //
-// f is from the sync that has just ended. The caller holds runner.syncing, so no topic is between its znode and its creation.
+// f is from the sync that has just ended. The caller holds runner.syncing, so this runner is not between writing
+// a topic's znode and creating the topic.
 func (r *runner) forgetGone(ctx context.Context, f *findings) error {
 	current := r.s.state()
 	maps.DeleteFunc(r.hidden, func(name string, id state.TopicID) bool { return current.Topics[name].ID != id })

@@ -18,8 +18,9 @@ import (
 // expiryInterval is how often a partition that keeps its history applies its own retention.
 const expiryInterval = 10 * time.Second
 
-// grows reports whether a topic that keeps its history holds records that an application has deleted
-// at the source. The source has no retention then, so the link has lifted this topic's too.
+// grows reports whether a topic that keeps its history grows without limit. That is so if it holds records that
+// the source has deleted although the source's retention is unlimited. An application has then deleted them, and
+// the link has lifted this topic's retention too.
 func (s *Service) grows(name string, t state.TopicNode, all plan.Reports) bool {
 	unlimited := func(key string) bool { return strings.HasPrefix(t.Configs[key], "-") }
 	if !unlimited("retention.ms") || !unlimited("retention.bytes") {
@@ -73,7 +74,8 @@ func (c *partitionCopy) crossGap(chunk Chunk, set []byte, now time.Time) error {
 		return err
 	}
 
-	// The markers of open transactions may have been in the gap. Readers would wait for them forever.
+	// The markers of open transactions may have been in the gap. Readers would wait for them forever, so the gap
+	// gets abort markers, as many as it has offsets for.
 	end := c.Log().EndOffset()
 	var aborts []byte
 	for i, marker := range finalMarkers(producers, false, now) {

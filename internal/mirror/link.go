@@ -100,8 +100,8 @@ const (
 	comparisonDone    = "done"
 )
 
-// Comparing reports whether a partition is still looking for where it differs from the source, or the
-// clusters have not been compared since.
+// Comparing reports whether a partition is still looking for where it differs from the source, or the comparison
+// of the clusters is pending (see Comparison).
 func (l LinkStatus) Comparing() bool {
 	return l.Comparison == comparisonPending || slices.ContainsFunc(l.Topics, func(t TopicStatus) bool {
 		return slices.ContainsFunc(t.Partitions, func(p PartitionStatus) bool { return p.Problem == comparing })
