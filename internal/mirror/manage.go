@@ -342,7 +342,7 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 	if err != nil || link.Once {
 		return list, err
 	}
-	// A topic that was deleted in order to be copied again then exists for the operator's next command.
+	// A topic that was deleted in order to be copied again should exist for the operator's next command.
 	s.syncBriefly(ctx, link.ID)
 	return s.Status(ctx, request)
 }

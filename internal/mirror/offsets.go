@@ -75,7 +75,7 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 
 	f.safeShares = outcome.shares
 	if !r.sweep(ctx, source, f) {
-		return nil // the problems are noted, and deletions keep waiting
+		return nil // deletions wait for a later sync
 	}
 
 	// Deletions come after the offsets, so that records stay while a group has an older offset here (invariant 9).
@@ -121,9 +121,9 @@ func (r *runner) readEnds(ctx context.Context, source Source, f *findings) (map[
 	return nil, false
 }
 
-// beginRecording sets RecordsOrigins on a link that 0.4.0 has created, so that coordinators no longer infer
-// which commits are copies. It waits for a whole sync after all brokers were upgraded, because only then has
-// every copy been marked.
+// beginRecording sets RecordsOrigins on a link that lacks it, such as one from 0.4.0. Coordinators then no longer
+// infer which commits of consumer groups are copies. It waits for a whole sync after all brokers were upgraded,
+// because only then has every copy been marked.
 func (r *runner) beginRecording(ctx context.Context) error {
 	if r.s.state().Links[r.link.Name].RecordsOrigins || r.s.checkUpgraded(ctx) != nil {
 		return nil
@@ -143,7 +143,7 @@ func (r *runner) beginRecording(ctx context.Context) error {
 // copyOutcome is what the coordinators made of some offsets.
 type copyOutcome struct {
 	copied map[plan.GroupPartition]int64
-	// shares has the offsets of share groups that are not replaceable, and whether each is safe.
+	// shares has the offsets of share groups whose result was neither an error nor Blocked, and whether each is safe.
 	shares    map[plan.GroupPartition]bool
 	active    []string // groups with members here
 	atStart   []string // share groups that have no safe offset

@@ -65,9 +65,9 @@ func (s *Service) serveCommit(ctx context.Context, request commitRequest) (resul
 	return results, nil
 }
 
-// commitCopy applies plan.DecideCopies to one group, after replaceShares, and returns the offsets that still
-// differ from the source's. A group with members keeps its offsets (invariant 5), and counts as Active only if
-// the copy would have replaced some.
+// commitCopy applies plan.DecideCopies to one group, after replaceShares, and returns the remaining differences
+// from the source's safe offsets. A group that still has members by then keeps its offsets (invariant 5), and
+// counts as Active only if the copy would have replaced some.
 func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, failover bool) commitResult {
 	result := commitResult{Group: g.Name, First: g.First, End: g.First + len(g.Offsets)}
 	if err := s.replaceShares(ctx, g, failover); errors.Is(err, wire.NonEmptyGroup) {
@@ -101,9 +101,10 @@ func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, fa
 	return result
 }
 
-// serveClamp lowers offsets to the limits, and makes consumers' own commits replaceable, in the groups that
-// this broker coordinates (plan.DecideTakeover). It includes consumer groups with members, because the
-// consumers of a drill remain members for a while after they were killed. It skips share groups with members.
+// serveClamp lowers offsets to the limits, and makes consumers' own commits replaceable, in the groups that this
+// broker coordinates (plan.DecideTakeover). It includes consumer groups with members, because the consumers of a
+// drill remain members for a while after they were killed. It skips share groups with members, and topics that
+// are not mirroring, paused or going back to a recovery point.
 func (s *Service) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, error) {
 	groups, err := s.localGroups(ctx)
 	for _, g := range groups {

@@ -74,9 +74,9 @@ func (x *offsetFailover) truncatingEnds() (limits []Offset) {
 	return limits
 }
 
-// copyLast applies the offsets that the controller has read, and that have become safe since the last sync.
-// all has the reports of the whole link, because whether an offset is safe also depends on the topics that do
-// not fail over.
+// copyLast sends the offsets that the controller has read to the coordinators once more. Unless the topics go
+// back to a recovery point, it first checks whether more have become safe since the last sync. all has the
+// reports of the whole link, because whether an offset is safe also depends on the topics that do not fail over.
 func (x *offsetFailover) copyLast(ctx context.Context, r *runner, all plan.Reports) error {
 	check := plan.ProgressCheck{Awaited: x.after.awaited, Reports: all, SourceLost: true}
 	offsets := x.after.offsets

@@ -16,7 +16,8 @@ import (
 // The controller reviews the offsets that a link has left here when the source deletes some, and at a
 // failover. It finds them by their recorded origins, so it need not have copied them itself.
 
-// linkedGroups returns the consumer groups that have offsets in a link's topics. With an error it may return some.
+// linkedGroups returns the consumer groups that have offsets in topics which a link still mirrors. With an error
+// it may return some.
 func (s *Service) linkedGroups(ctx context.Context, linkID string) ([]plan.LocalGroup, error) {
 	groups, err := askAll[plan.LocalGroup](ctx, s, linkedGroupsCommand, linkID)
 	return groups, cmp.Or(err, s.checkCoordinators())

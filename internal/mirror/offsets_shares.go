@@ -36,8 +36,8 @@ func (s *Service) markShares(next *state.Tree, topics []string) {
 
 const linkedSharesCommand = "mirror.shares"
 
-// linkedShares returns the share groups that have offsets in a link's topics. With an error it may return
-// some.
+// linkedShares returns the share groups that have offsets in topics which a link still copies. With an error it
+// may return some.
 func (s *Service) linkedShares(ctx context.Context, linkID string) ([]Group, error) {
 	if s.o.Broker.Metadata.Topic(topicname.ShareState) == nil {
 		return nil, nil
@@ -169,9 +169,9 @@ func (s *Service) removeShareMembers(ctx context.Context, name string) error {
 	return err
 }
 
-// missingShareOffsets returns offset 0 for the partitions of a share group's topics in which neither cluster
-// has an offset. Such a partition may have been added after the group's last heartbeat, or after its offsets
-// were read. Here it is as old as its topic, so share.auto.offset.reset=latest would skip its records.
+// missingShareOffsets returns offset 0 for the partitions of a share group's topics in which neither g nor
+// committed has an offset. Such a partition may have been added after the group's last heartbeat, or after its
+// offsets were read. Here it is as old as its topic, so share.auto.offset.reset=latest would skip its records.
 func (s *Service) missingShareOffsets(g Group, committed plan.LocalOffsets) (changes []group.StoredOffset) {
 	if !g.Share {
 		return nil

@@ -38,15 +38,16 @@ func sameProgress(a, b plan.Reports) bool {
 	})
 }
 
-// idleAfter reports whether a sync has found nothing new, and left nothing to do.
+// idleAfter reports whether a sync has found the same group offsets and progress as the one before, has had no
+// failure, and has left no offset, deletion or cut to wait for.
 func (f *findings) idleAfter(before *findings) bool {
 	pending := len(f.failures) > 0 || !f.offsets.queue.Current() || len(f.reports.Deletable()) > 0
 	sameOffsets := maps.Equal(f.offsets.queue.Latest, before.offsets.queue.Latest)
 	return !pending && !f.awaitsCut() && sameOffsets && sameProgress(f.reports, before.reports)
 }
 
-// awaitsCut reports whether a consistent link has records that a failover would set aside. A cut's
-// ends include open transactions, so those do not keep it waiting.
+// awaitsCut reports whether a consistent link has records in awaited topics beyond its last safe cut. It is false
+// until a cut has been read. A cut's ends include open transactions, so those do not keep it waiting.
 func (f *findings) awaitsCut() bool {
 	if f.offsets.cuts.latest == nil {
 		return false
@@ -68,8 +69,9 @@ func (r *runner) resting(ctx context.Context) bool {
 	return sameProgress(f.reports, r.s.reports(ctx, reportRequest{LinkID: r.link.ID})) && r.sameCut(ctx, f)
 }
 
-// sameCut reports whether a consistent link's source is as the last sync saw it. No leader here would
-// notice a new topic, partition or commit, and the response is small unless there is one.
+// sameCut reports whether the source's latest cut has the content that the last sync saw. It is true for a link
+// that is not consistent. No leader here would notice a new topic, partition or commit, and the response is small
+// unless there is one.
 func (r *runner) sameCut(ctx context.Context, f *findings) bool {
 	known := f.offsets.cuts.latest
 	if known == nil {

@@ -137,8 +137,8 @@ func (c *partitionCopy) position(offset int64) Position {
 }
 
 // nextOffset returns the offset of the next read from the source. That is normally the log end offset, or
-// resumeAt beyond a gap. A log that must be verified asks for its last offset, so that the response begins
-// with the batch to compare.
+// resumeAt beyond a gap. A log that must be verified asks for its last offset, so that the response begins with
+// the batch to compare. It does not while it is empty or the source seems shorter.
 func (c *partitionCopy) nextOffset() int64 {
 	if c.verified {
 		return max(c.Log().EndOffset(), c.resumeAt)

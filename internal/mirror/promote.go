@@ -44,8 +44,9 @@ func (s sample) after(next sample) sample {
 	return s
 }
 
-// promote ends the mirroring of the selected topics if nothing would be lost or repeated. Otherwise it sets
-// LinkStatus.Waiting, or returns an error if waiting cannot help, as for a paused link.
+// promote ends the mirroring of the selected topics if promoteLocked finds no obstacle. Otherwise it sets
+// LinkStatus.Waiting, or returns an error, as for a paused link. The promotion of a whole link fails over the
+// topics that it does not wait for (see required), so those may lack records.
 func (s *Service) promote(ctx context.Context, request Request) ([]LinkStatus, error) {
 	link, err := s.begin(ctx, request)
 	if err != nil {
@@ -147,7 +148,8 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 	return "", err
 }
 
-// checkPromotable returns an error if the source has nothing that a promotion of the topics could wait for.
+// checkPromotable returns an error if the source has nothing that a promotion of the topics could wait for. It
+// leaves skipped topics to findSkipped, and always accepts a restore.
 func (r *runner) checkPromotable(f *findings, topics []string, pattern string) error {
 	if r.link.Once || len(f.findSkipped(pattern)) > 0 {
 		return nil

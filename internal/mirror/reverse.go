@@ -109,7 +109,8 @@ func (s *Service) checkTakeover(ctx context.Context, link Link, topics map[strin
 	return append(warnings, fmt.Sprintf("records that only this cluster has are set aside (%s)", joinSome(excess))), err
 }
 
-// findExcess counts each topic's offsets beyond what both clusters share. With an error, some are not counted.
+// findExcess returns a text for each topic whose local logs have offsets beyond what both clusters share, with
+// their number. With an error, some are not counted.
 func (s *Service) findExcess(ctx context.Context, ids []namedTopic, topics map[string]takeover) (excess []string, err error) {
 	leaders := s.bounds(ctx, ids)
 	for _, t := range ids {

@@ -92,8 +92,8 @@ func SufficientMaxAge(age time.Duration) time.Duration {
 	return (age + 10*time.Minute).Truncate(5 * time.Minute)
 }
 
-// lastContact returns when the controller or any leader last reached the source, or zero if none has
-// since it started.
+// lastContact returns the latest contact with the source that the controller or a reporting leader remembers. It
+// returns zero if there is none, as after a restart.
 func lastContact(controller time.Time, leaders plan.Reports, now time.Time) time.Time {
 	contact := controller
 	for _, r := range leaders {
@@ -183,7 +183,8 @@ func (s *Service) rewindLeaders(ctx context.Context, current *state.Tree, linkID
 	return plan.AssessRewind(partitions, responses, leaders), nil
 }
 
-// rewindGroups gives the groups the point's offsets in the named topics, whose partitions now end at ends.
+// rewindGroups commits the point's offsets in the named topics (see recommit). It then lowers the offsets that
+// lie beyond ends, where the partitions now end (see serveClamp).
 func (s *Service) rewindGroups(ctx context.Context, point *plan.RecoveryPoint, names []string, ends []Offset) error {
 	offsets := point.Offsets(func(topic string) bool {
 		_, found := slices.BinarySearch(names, topic)
@@ -193,7 +194,7 @@ func (s *Service) rewindGroups(ctx context.Context, point *plan.RecoveryPoint, n
 		return err
 	}
 
-	// No group's offset may point into what was set aside, even if the cut lacks that group.
+	// A group's offset should not point into what was set aside, even if the cut lacks that group.
 	if _, err := askAll[struct{}](ctx, s, clampCommand, split(ends)...); err != nil {
 		return err
 	}
@@ -275,9 +276,9 @@ func (s *Service) serveRewind(ctx context.Context, linkID string) (list []plan.R
 	return list, nil
 }
 
-// recommit gives the groups the offsets of the cut. A controller may have failed before it applied
-// them, or have lowered them after a reset that the cut does not have. A consumer's own higher commit stays,
-// and a group that can never store the offsets is skipped.
+// recommit gives the groups the offsets of the cut. A controller may have failed before it applied them, or have
+// lowered them after a reset that the cut does not have. A consumer's own higher commit stays, and an offset that
+// its group can never store is skipped.
 func (s *Service) recommit(ctx context.Context, offsets plan.GroupOffsets) error {
 	byGroup := map[string][]Offset{}
 	for key, o := range offsets {

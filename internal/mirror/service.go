@@ -232,7 +232,8 @@ func (s *Service) Copied(topic string) (filling bool, finishedAt []int64) {
 	return t.State != Finished, t.Ends
 }
 
-// CopiedBy returns what is stored about a topic that a link of some kind has filled, while that link exists.
+// CopiedBy returns what is stored about a topic that a link of the given kind is filling or has filled, while
+// that link exists. It does not check that the present topic of that name has the stored id.
 func (s *Service) CopiedBy(kind, topic string) (t state.TopicNode, found bool) {
 	current := s.state()
 	t, found = current.Topics[topic]

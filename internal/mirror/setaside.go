@@ -78,7 +78,8 @@ func unmarkedTruncations(fsys vfs.FS, dir string) map[truncationID][]string {
 
 // markIfRedundant marks the files of a truncation as uncommitted if they have nothing to restore, which ends
 // their warning. It marks none unless all are redundant, since a transaction can span them. It considers only
-// partitions hosted here that a link has filled, and no truncation from after the topic became writable.
+// partitions hosted here that a link is filling or has filled, and no truncation from after the topic became
+// writable.
 func (s *Service) markIfRedundant(current *state.Tree, id truncationID, paths []string) {
 	t, mirrored := current.Topics[id.Topic]
 	whileWritable := t.State == Finished && id.at > t.Writable

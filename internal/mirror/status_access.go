@@ -32,7 +32,7 @@ func (l *LinkStatus) hide(caller command.Caller) {
 		return (r.Kind == problem.KindTopic && topic(r.Name)) || (r.Kind == problem.KindGroup && group(r.Name))
 	}
 
-	// A hidden problem leaves a placeholder, so that the link does not look healthy to this caller.
+	// A hidden problem that is more than a warning leaves a placeholder, so that the link does not look healthy.
 	hidesProblem := slices.ContainsFunc(l.Findings, func(p problem.Problem) bool {
 		return p.Severity != problem.Warning && resource(p.Resource)
 	})

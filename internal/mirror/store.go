@@ -94,9 +94,9 @@ func readChildren[T any](ctx context.Context, zk *zookeeper.Client, dir string, 
 	return nil
 }
 
-// update stores what change does to the root and the two maps of a copy of the state. change is
-// called again after a conflict or a lost response, so it must be idempotent. A large update
-// takes several transactions, with the links in the last.
+// update stores what change does to the root and the two maps of a copy of the state. change is called again
+// after a conflict or a lost response, so it must be idempotent. A large update takes several transactions, and
+// writes the links after the topics.
 func (s *store) update(ctx context.Context, change func(*state.Tree) error) error {
 	return s.turn.Do(ctx, func() error {
 		for {

@@ -46,7 +46,8 @@ func (c *partitionCopy) checkTombstones(now time.Time) error {
 	return errors.New(plan.MissedTombstones)
 }
 
-// sharedWithin reports whether a log with this end lacks only records that are younger than a retention (ms).
+// sharedWithin reports whether a log with this end is known to lack only records that are younger than a
+// retention (ms).
 func sharedWithin(p state.SharedPoint, partition int32, end, retention int64, now time.Time) bool {
 	copied := p.Offsets[partition] // 0 if the logs may differ anywhere
 	if p.At == 0 || copied == 0 || end < copied {

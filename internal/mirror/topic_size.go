@@ -31,9 +31,9 @@ func findTooLarge(status LinkStatus) (list []problem.Problem) {
 	return list
 }
 
-// checkCanFinish rejects the end of the copying of topics if one of them has more than safePartitions, and
-// their offsets would not fit into its znode. That would accept the first write and not the last, and the
-// topic would stay read-only for good.
+// checkCanFinish rejects the end of the copying of topics if one of them has more than safePartitions, and their
+// offsets would not fit into its znode. Otherwise the write that ends the copying could succeed and the one that
+// makes the topic writable fail, so it would stay read-only for good.
 func (s *Service) checkCanFinish(next *state.Tree, topics []string, reports plan.Reports) error {
 	for _, name := range topics {
 		t := next.Topics[name]

@@ -78,7 +78,7 @@ func (s *Service) unpinTopics(ctx context.Context, topics map[string]state.Topic
 
 var errNothingToUnpin = errors.New("no pin can be removed")
 
-// unpin removes the pins of a topic that equal every broker's default, and returns its updated node. A
+// unpin removes the unchanged pins of a topic that equal every broker's default, and returns its updated node. A
 // failure must not stop a failover, so the pins then stay, and the report names them.
 func (s *Service) unpin(ctx context.Context, name string, t state.TopicNode, defaults []map[string]string) state.TopicNode {
 	var history state.ConfigHistory
