@@ -109,7 +109,7 @@ func (c *comparison) localACLs(there, here plan.ACLs, orphans []string) {
 		if _, owned := slices.BinarySearch(c.Link.CopiedACLs, hash); owned && c.isKept(b, orphans) {
 			o := state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(b), Topics: []string{b.ResourceName},
 				Reason: "the source has deleted or replaced the topic, and this ACL stays to protect the copy here"}
-			if !plan.IsAllow(b) { // a kept Allow is all that keeps the copy closed
+			if !plan.IsAllow(b) { // a kept Allow may be all that keeps the copy closed
 				o.Steps = c.denySteps(b, orphans, closed)
 			}
 			c.add(o)
@@ -145,7 +145,8 @@ func adviceOnLocalAllow(b plan.ACL) string {
 		"Unless that principal may read all of the source's records, remove it here:"
 }
 
-// isKept reports whether the link keeps an ACL that it owns, although the source lacks it.
+// isKept reports whether the link may be keeping an ACL to protect an orphan. The caller has checked that the
+// link owns the ACL, and that the source lacks it.
 func (c *comparison) isKept(b plan.ACL, orphans []string) bool {
 	switch {
 	case plan.IsBroad(b) || !plan.Covers(b, orphans):

@@ -36,7 +36,7 @@ func InexactGroup(name, reason string, topics ...string) state.Omission {
 	return state.Omission{Kind: state.OmittedGroup, Name: name, Reason: reason, Effect: state.InexactGroup, Topics: topics}
 }
 
-// ActiveGroups returns entries for the groups whose offsets are not copied because they have members here.
+// ActiveGroups returns entries for the groups whose differing offsets are not copied because they have members here.
 // active must be sorted. The entries are no part of the stored list, because members come and go.
 func ActiveGroups(active []string, differing []plan.OffsetDifference) (list []state.Omission) {
 	for _, d := range differing {
@@ -152,7 +152,8 @@ func (c *comparison) failsOver(topic string) bool {
 
 func (c *comparison) knowsGroups() bool { return c.Source != nil && c.Source.AllGroups }
 
-// sourceLacks reports whether the source was read, and no offset was seen for a key.
+// sourceLacks reports whether the source was read, and no offset was seen for a key. Unless the key's topic
+// fails over, all groups must have been read.
 func (c *comparison) sourceLacks(key plan.GroupPartition) bool {
 	if c.Source == nil {
 		return false

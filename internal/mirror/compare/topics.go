@@ -21,13 +21,15 @@ func describeStaleCopy(t state.TopicNode) string {
 	return staleCopy + time.UnixMilli(t.Writable).UTC().Format(time.RFC3339)
 }
 
-// copiedBySomeLink reports whether the topic here is a copy of the source's, even a finished one.
+// copiedBySomeLink reports whether the topic here was copied from the source cluster, even by a finished link.
+// The source may have deleted or replaced the original since.
 func (c *comparison) copiedBySomeLink(name string) bool {
 	return c.isCopy(name) && c.State.Topics[name].Cluster == c.Link.Cluster
 }
 
 // topics lists the topics that the link does not copy or no longer waits for, and those that match its pattern
-// but exist only here. The package comment has the exemptions.
+// but exist only here. The package comment has the exemptions. It may also leave out a topic that another link
+// has copied from the same source.
 func (c *comparison) topics() {
 	add := func(name, reason string) {
 		c.add(state.Omission{Kind: state.OmittedTopic, Name: name, Reason: reason})

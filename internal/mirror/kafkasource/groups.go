@@ -62,7 +62,7 @@ func (s *source) askForGroups(ctx context.Context) []kgo.ResponseShard {
 		return all
 	}
 
-	_, topics, _ := s.Topics(ctx, []string{topicname.Offsets}) // after an error, the first one stands
+	_, topics, _ := s.Topics(ctx, []string{topicname.Offsets}) // if this fails, the first responses are kept
 	var coordinators []int32
 	for _, at := range topics[topicname.Offsets].Partitions {
 		if at.Node < 0 || failed[at.Node] {

@@ -20,7 +20,8 @@ const (
 )
 
 // fetchInBatches asks each coordinator for many consumer groups at once. The result lacks the groups
-// for which that fails in any way. Asking for them one by one then finds their coordinator, or the error.
+// for which that fails in any way. After a failed request, it skips that coordinator's remaining groups too.
+// Asking for them one by one then finds their coordinator, or the error.
 func (s *source) fetchInBatches(ctx context.Context, listed []listedGroup) map[string][]mirror.Offset {
 	byCoordinator := map[int32][]kmsg.OffsetFetchRequestGroup{}
 	for _, g := range listed {

@@ -187,7 +187,7 @@ func (g GroupCopy) OnlySafe() GroupCopy {
 }
 
 // Copies returns the offsets to send to the coordinators here, by group. copied has the safe offsets that were
-// sent last. A safe offset is capped at the partition's end here.
+// copied last. A safe offset is capped at the partition's end here.
 //
 // It leaves an offset out, and adds its partition to skipped, if the leader has not reported, if the partition
 // is being truncated, or if the offset is safe but the report is not usable. In the last two cases, a share

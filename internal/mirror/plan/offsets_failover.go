@@ -35,7 +35,8 @@ const (
 	Restart                      // likewise, and the group is named
 )
 
-// Decide returns the offset that a group has after the failover, and how it gets it.
+// Decide returns the offset that a group should have after the failover, and how it gets it. Going back to the
+// recovery point may still lower that offset to the partition's new end.
 func (f Failover) Decide(name string, here group.StoredOffset) (group.StoredOffset, FailoverAction) {
 	key := GroupPartition{name, here.TopicPartition}
 	atPoint, inPoint := f.AtPoint[key]

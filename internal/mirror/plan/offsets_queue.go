@@ -115,7 +115,7 @@ type OffsetQueue struct {
 	Since   time.Time  // when Safe was read, or when the queue was last found current
 }
 
-// Current reports whether the latest offsets are safe.
+// Current reports whether the latest offsets are safe, and no snapshot is waiting.
 func (q OffsetQueue) Current() bool {
 	return len(q.Waiting) == 0 && maps.Equal(q.Latest, q.Safe.Offsets)
 }
@@ -198,7 +198,7 @@ func (q OffsetQueue) Advance(check ProgressCheck) OffsetQueue {
 	return q
 }
 
-// wanted returns the offset that a group should have here, and whether it is safe.
+// wanted returns a group's safe offset if it has one, and otherwise its latest offset at the source.
 func (q OffsetQueue) wanted(key GroupPartition) (o GroupOffset, safe bool) {
 	o, safe = q.Safe.Offsets[key]
 	if !safe {

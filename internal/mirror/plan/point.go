@@ -92,7 +92,8 @@ func (p *RecoveryPoint) Position(tp wire.TopicPartition, t state.TopicNode) (Poi
 	return at, nil
 }
 
-// check returns an error unless truncating a leader's log at End restores the position.
+// check returns an error if a leader's log has not reached End, or if compaction or deletion may have removed
+// records that the position needs.
 func (at PointPartition) check(r Report) error {
 	switch {
 	case r.End < at.End:

@@ -14,7 +14,8 @@ import (
 // pointBytesPerSecond bounds what a link writes to ZooKeeper, so a large point is stored less often.
 const pointBytesPerSecond = 64 << 10
 
-// SaveInterval returns how long after the point was stored the next one may be.
+// SaveInterval returns how long to wait after storing this point before storing the next. It is 0 unless the
+// point came from DecodePoint, which records its size.
 func (p *RecoveryPoint) SaveInterval() time.Duration {
 	return time.Duration(p.size) * time.Second / pointBytesPerSecond
 }

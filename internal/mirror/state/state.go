@@ -180,7 +180,8 @@ func (s *Tree) SetControl(tp wire.TopicPartition, c Control) {
 	s.Topics[tp.Topic] = t
 }
 
-// End stops the copying of some topics, or of the whole link, which keeps its secrets and ACLs for a follow.
+// End stops the copying of some topics. With whole, it ignores topics and stores link as finished. Any secrets
+// and ACLs that link still has stay for a follow.
 func (s *Tree) End(link LinkNode, topics []string, whole bool) {
 	if whole {
 		link.Finished = true
