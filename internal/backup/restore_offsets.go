@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"strings"
 
+	"barnabas/internal/mirror"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -64,4 +66,24 @@ func (s *snapshot) withLowerOffsets(id string) *snapshot {
 	view.Topics = maps.Clone(s.Topics)
 	view.Topics[id] = &t
 	return &view
+}
+
+// rewoundGroups returns the groups that a restore of one topic puts before their newer offsets.
+func (c *contents) rewoundGroups() (names []string) {
+	if !c.single {
+		return nil
+	}
+
+	restored := c.offsets()
+	for _, id := range c.ids {
+		for _, newer := range c.Topics[id].NewerOffsets {
+			isLower := func(o mirror.Offset) bool { return o.Partition == newer.Partition && o.Offset < newer.Offset }
+			if slices.ContainsFunc(restored[newer.group], isLower) {
+				names = append(names, newer.Name)
+			}
+		}
+	}
+
+	slices.Sort(names)
+	return slices.Compact(names)
 }

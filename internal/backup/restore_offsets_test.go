@@ -2,6 +2,7 @@ package backup
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"barnabas/internal/zk/znode"
@@ -31,5 +32,24 @@ func TestANewGroupRepeatsTheRecordsThatItHasPurged(t *testing.T) {
 	want := []groupOffset{offsetOf("new", 3)}
 	if got := current.safeOffsets(previous); !slices.Equal(got, want) {
 		t.Errorf("offsets outside a cut = %v, want %v", got, want)
+	}
+}
+
+func TestARestoreNamesTheGroupsThatResumeBeforeTheirLastCommit(t *testing.T) {
+	s := legacySnapshot(3)
+	s.Point = &point{Seq: 2}
+	s.Topics["t"].Partitions[0].Copy = logCopy{End: 30, Runs: []run{{"a", 0, 30}}}
+	s.Topics["t"].Offsets = []groupOffset{offsetOf("busy", 5), offsetOf("idle", 5), offsetOf("reset", 5)}
+	s.Topics["t"].NewerOffsets = []groupOffset{offsetOf("busy", 9), offsetOf("idle", 5), offsetOf("reset", 2), offsetOf("new", 30)}
+
+	warnings := selectContents(s, znode.Restore{TopicID: "t", As: "t"}).consistencyWarnings(false)
+	if len(warnings) != 1 || !strings.HasSuffix(warnings[0], "whole topic: busy, new") {
+		t.Errorf("warnings = %q, want one that names busy and new", warnings)
+	}
+
+	for _, plan := range []znode.Restore{{TopicID: "t", As: "other"}, {}} {
+		if named := selectContents(s, plan).rewoundGroups(); len(named) > 0 {
+			t.Errorf("rewound groups of %+v = %v, want none", plan, named)
+		}
 	}
 }

@@ -203,6 +203,8 @@ func (c *contents) consistencyWarnings(whole bool) (warnings []string) {
 		"these topics were being mirrored or restored, so their transactions may be torn", filling)
 	warnings = appendNamed(warnings, "these groups could not be read for the cut, so they repeat work from older "+
 		"offsets, or have none and may skip records", slices.Clone(c.StaleGroups))
+	warnings = appendNamed(warnings, "these groups resume before their last commit, and one that is newer than the "+
+		"last complete cut may repeat the whole topic", c.rewoundGroups())
 	return appendNamed(warnings,
 		"these groups have an offset below the first record of a partition, and skip the deleted records in between", overtaken)
 }
