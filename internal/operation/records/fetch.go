@@ -64,6 +64,9 @@ type Reader struct {
 	Client *kgo.Client
 	// PastStable allows reads beyond the last stable offset.
 	PastStable bool
+
+	// probedBytes, if set, limits each response to one batch, and sums their sizes.
+	probedBytes *int
 }
 
 // Fetch reads one Fetch response and visits its records within a span until visit returns
@@ -127,6 +130,10 @@ func (r Reader) fetchPartition(ctx context.Context, s Span, isolation int8, wait
 	partition.Partition = s.Partition
 	partition.FetchOffset = s.From
 	partition.PartitionMaxBytes = fetchBytes
+	if r.probedBytes != nil {
+		partition.PartitionMaxBytes = 1 // the broker still returns the first batch
+	}
+
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID = -1
 	req.MinBytes = 1
@@ -154,6 +161,9 @@ func (r Reader) fetchPartition(ctx context.Context, s Span, isolation int8, wait
 	p := &resp.Topics[0].Partitions[0]
 	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 		return nil, err
+	}
+	if r.probedBytes != nil {
+		*r.probedBytes += len(p.RecordBatches)
 	}
 	return p, nil
 }

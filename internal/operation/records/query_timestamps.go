@@ -9,6 +9,7 @@ import (
 // These bound what a query spends on looking for skipped records without a timestamp.
 const (
 	maxTimestampProbes    = 16
+	timestampProbeBytes   = 32 << 10 // the batch that exceeds it is the last
 	timestampProbeTimeout = 5 * time.Second
 )
 
@@ -58,10 +59,11 @@ func (r *run) probeSkipped(ctx context.Context, logs []partitionLog) {
 		}
 	})
 
-	reader := Reader{Client: r.client, PastStable: !r.CommittedOnly}
+	fetched := 0
+	reader := Reader{Client: r.client, PastStable: !r.CommittedOnly, probedBytes: &fetched}
 	check := r.checkingTimestamps(func(Record) bool { return false })
 	for _, probe := range probes {
-		if r.lacksTimestamps {
+		if r.lacksTimestamps || fetched > timestampProbeBytes {
 			return
 		}
 		_, _ = reader.Fetch(ctx, probe, check) // the result of the query does not depend on it

@@ -205,7 +205,8 @@ func asReset(c *cli.Call, group string, change groups.Change) reset {
 	case change.Wanted > change.Offset:
 		fmt.Fprintf(c.Err, clamped, change.Wanted, "beyond the end", change.Topic, change.Partition, change.Offset)
 	case change.PastLastRecord && takesAnyType(c):
-		c.Warnf("%s-%d has no record that recent, so the new offset is its end.", change.Topic, change.Partition)
+		c.Warnf("%s-%d has no record that recent, so the new offset is its end. Records without a timestamp do not count.",
+			change.Topic, change.Partition)
 	case change.PastLastRecord:
 		const empty = "\nWarn: Partition %d from topic %s is empty. Falling back to latest known offset.\n"
 		fmt.Fprintf(remarks(c), empty, change.Partition, change.Topic)

@@ -3,11 +3,17 @@
 package tools
 
 import (
+	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"barnabas/internal/operation/records"
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/raw"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
@@ -34,4 +40,33 @@ func TestConsumeReportsRecordsWithoutATimestamp(t *testing.T) {
 		fixture.Lacks(t, c.Succeeds("consume t "+options), warning)
 	}
 	fixture.Lacks(t, c.Succeeds("consume t -v", "NO_TIMESTAMP"), "1969-", warning)
+
+	t.Run("the search for skipped ones ends at a large batch", func(t *testing.T) {
+		u := c.In(t)
+		u.CreateTopic("large", 8)
+		uncompressed := u.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
+		for partition := range int32(8) {
+			u.Send(uncompressed, "large", partition, "k="+strings.Repeat("v", 100_000))
+		}
+
+		var fetches atomic.Int32
+		counting := raw.Intercept(func(key kmsg.Key, _ []byte) error {
+			if key == kmsg.Fetch {
+				fetches.Add(1)
+			}
+			return nil
+		})
+		query := records.Query{Topic: "large", Patience: time.Minute}
+		query.Since = time.Now().Add(time.Hour)
+		fixture.Check(t, query.Run(u.Context(), u.Client(append(records.ClientOptions(), counting)...), discardingSink{}))
+		if got := fetches.Load(); got != 1 {
+			t.Errorf("fetches = %d, want 1", got)
+		}
+	})
 }
+
+type discardingSink struct{}
+
+func (discardingSink) Record(records.Record) error { return nil }
+func (discardingSink) Progress(_, _ int64)         {}
+func (discardingSink) Warning(string)              {}
