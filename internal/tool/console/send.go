@@ -2,6 +2,7 @@ package console
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,6 +59,9 @@ type sender struct {
 
 	handled  int64 // the last line that was sent or skipped
 	complete bool  // no line follows it
+
+	blankErr  error // why the first skipped blank line was no record
+	hasRecord bool  // some line has been parsed as one
 }
 
 // sendInput produces the input, and returns how many records were acknowledged.
@@ -169,6 +173,13 @@ func (s *sender) sendLines() error {
 			if err := lines.Err(); err != nil {
 				return err
 			}
+
+			// An input of only blank lines is a mistake, such as the echo of an unset variable.
+			if s.blankErr != nil && !s.hasRecord && !c.Args.Has(linesOption.Name) {
+				s.handled = 0
+				return s.blankErr
+			}
+
 			// A pipe may have ended only because a signal has ended its writer.
 			s.complete = !c.Piped
 			return s.checkInputLength()
@@ -218,9 +229,11 @@ func (s *sender) sendLine(data []byte, n int64) error {
 	r, err := s.reader.record(s.topic, line, int(n))
 	switch {
 	case err == nil:
+		s.hasRecord = true
 		return s.send(r, n)
 	case strings.TrimSpace(line) == "" && !s.c.Script:
 		// Editors leave blank lines. Where a line needs a key, headers or a format, they hold no record.
+		s.blankErr = cmp.Or(s.blankErr, err)
 		return nil
 	}
 	return err

@@ -82,6 +82,7 @@ func TestProduceTakesKeysAndHeaders(t *testing.T) {
 		u.CreateTopic("blank", 1)
 		produceLines(t, u, 0, "produce blank -K :", "a:1", " ", "b:2\r", "\r", "")
 		produceLines(t, u, 0, "console-producer blank --property parse.key=true --property parse.headers=true", "h:v\tc\t3", "")
+		fixture.Contains(t, produceLines(t, u, 1, "produce blank -K :", "", " "), "separator")
 		produceLines(t, u, 0, "produce blank -k d", "") // which is an empty value
 		fixture.Equal(t, u.Read("blank", 0), "0:a=1", "1:b=2", "2:c=3", "3:d=")
 	})
