@@ -168,6 +168,7 @@ func TestTheExampleInAUsageErrorKeepsItsSettings(t *testing.T) {
 		"export":                   "export > FILE --profile live",
 		"profile delete scratch":   "profile delete NAME",
 		"rebalance":                "rebalance --profile live",
+		"restore --topic a --as b": "restore --topic TOPIC --as TOPIC2 --time 2h --profile live",
 		"restore resume-retention": "restore resume-retention -b HOST:PORT",
 	} {
 		if said := advice(t, line+" --now --profile live"); !strings.HasSuffix(said, "barnabas "+want+"\n") {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -62,6 +63,7 @@ func (c *Command) exampleAction(example string) (action *Action, isChange bool) 
 // show the form of a value.
 func (c *Command) withPlaceholders(example string, action *Action) string {
 	words := strings.Fields(example)
+	uses := map[string]int{} // by placeholder
 	for i := slices.Index(words, "barnabas") + 2; i < len(words); i++ {
 		previous, word := words[i-1], words[i]
 		option, _ := c.Option(strings.TrimLeft(previous, "-"))
@@ -74,6 +76,13 @@ func (c *Command) withPlaceholders(example string, action *Action) string {
 		case strings.HasPrefix(word, "-") || strings.ContainsAny(word, "<>=") || c.Action(word) != nil:
 		default:
 			words[i] = cmp.Or(upperCaseWord.FindString(action.Operands), "NAME")
+		}
+
+		// Two names stay two, as in "--topic TOPIC --as TOPIC2".
+		if placeholder := words[i]; placeholder != word && !strings.Contains(placeholder, ":") {
+			if uses[placeholder]++; uses[placeholder] > 1 {
+				words[i] += strconv.Itoa(uses[placeholder])
+			}
 		}
 	}
 	return strings.Join(words, " ")
