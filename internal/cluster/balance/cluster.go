@@ -25,7 +25,9 @@ type Broker struct {
 	Dirs       []Dir // empty if unknown
 	CanRebuild bool  // it can rebuild an offline replica in another of its directories
 	Unlisted   int   // logs of partitions that the snapshot lacks
-	Throttle   int64 // the lower of its replication throttles, in bytes per second; 0 if it reports none
+
+	// Its replication throttles, in bytes per second; 0 if it reports none.
+	LeaderRate, FollowerRate int64
 
 	TierProblem  string   // why its tiered storage fails or lags
 	StuckLetters []string // topics whose dead letters it cannot write

@@ -427,11 +427,11 @@ func (m *Mover) admitLogs(now time.Time, c *balance.Cluster) (moves []balance.Lo
 func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, rate int64, p *Progress) error {
 	var moves []balance.Move
 	if len(m.plan.Moves) > 0 {
-		lowest, err := m.throttles.lowestRate(ctx, c, rate)
+		effective, err := m.throttles.defaultRate(ctx, rate)
 		if err != nil {
 			return fmt.Errorf("reading throttles: %w", err)
 		}
-		moves = m.admit(now, c, lowest, p)
+		moves = m.admit(now, c, effective, p)
 	}
 	logMoves := m.admitLogs(now, c)
 

@@ -2,6 +2,7 @@ package mover
 
 import (
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"testing"
@@ -57,23 +58,34 @@ func TestOnlyReplicasThatAreKnownToBeSmallExceedTheLimit(t *testing.T) {
 
 func TestTheThrottleDecidesWhichReplicasAreSmall(t *testing.T) {
 	for name, c := range map[string]struct {
-		requested, ofBroker int64
-		ofCluster           string
-		small               int64
+		requested          int64
+		ofSender, ofOthers [2]int64 // as a leader and as a follower
+		ofCluster          map[string]string
+		small              int64
 	}{
 		"a low rate":             {requested: 1, small: 32 << 10},
 		"2 MB/s":                 {requested: 2_000_000, small: 120_000},
 		"the default":            {requested: DefaultThrottle, small: 1 << 20},
 		"the highest rate":       {requested: math.MaxInt64, small: 1 << 20},
-		"the operator's default": {requested: DefaultThrottle, ofCluster: "1000000", small: 60_000},
-		"a broker's own rate":    {requested: DefaultThrottle, ofBroker: 3_000_000, small: 180_000},
+		"the operator's default": {requested: DefaultThrottle, ofCluster: map[string]string{followerRateKey: "1000000"}, small: 60_000},
+		"one higher default":     {requested: 1, ofCluster: map[string]string{leaderRateKey: "5000000"}, small: 32 << 10},
+		"two higher defaults":    {requested: 1, ofCluster: map[string]string{leaderRateKey: "5000000", followerRateKey: "6000000"}, small: 300_000},
+		"the sender's rate":      {requested: DefaultThrottle, ofSender: [2]int64{3_000_000, 0}, small: 180_000},
+		"the receiver's rate":    {requested: DefaultThrottle, ofOthers: [2]int64{0, 3_000_000}, small: 180_000},
+		"rates that no copy has": {requested: DefaultThrottle, ofSender: [2]int64{0, 1}, ofOthers: [2]int64{1, 0}, small: 1 << 20},
 	} {
 		for size, want := range map[int64]int{c.small: 100, c.small + 1: movesPerBroker} {
 			m := newModel(t, 100)
 			report(m.cluster.Partitions, 0, size)
-			m.cluster.Brokers[0].Throttle = c.ofBroker
-			if c.ofCluster != "" {
-				m.configs[clusterDefault] = map[string]string{followerRateKey: c.ofCluster}
+			for i := range m.cluster.Brokers {
+				b, rates := &m.cluster.Brokers[i], c.ofOthers
+				if b.ID == m.cluster.Partitions[0].Leader {
+					rates = c.ofSender
+				}
+				b.LeaderRate, b.FollowerRate = rates[0], rates[1]
+			}
+			if c.ofCluster != nil {
+				m.configs[clusterDefault] = maps.Clone(c.ofCluster)
 			}
 
 			if got := m.steps(New(m), Intent{Goal: drain.Goal, Throttle: c.requested}, 4).Moving; got != want {

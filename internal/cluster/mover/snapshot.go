@@ -129,7 +129,7 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 	if err != nil {
 		return nil, err
 	}
-	broker.Throttle = replicationRate(configs[BrokerResource(broker.ID)])
+	broker.LeaderRate, broker.FollowerRate = replicationRates(configs[BrokerResource(broker.ID)])
 
 	// Kafka 3.9 hides the value of a key that it does not know.
 	value, set := configs[BrokerResource(broker.ID)][CordonKey]

@@ -125,26 +125,29 @@ func (t *throttles) load(ctx context.Context, c *balance.Cluster) (map[wire.Topi
 	return named, nil
 }
 
-// lowestRate returns the lowest throttle that a move between brokers may get. It can be below the
-// requested one, because the operator's rates take precedence (invariant 3).
-func (t *throttles) lowestRate(ctx context.Context, c *balance.Cluster, requested int64) (int64, error) {
+// defaultRate returns the throttle of a move between brokers that have no rates of their own. It can differ
+// from the requested one, because the operator's rates take precedence (invariant 3).
+func (t *throttles) defaultRate(ctx context.Context, requested int64) (int64, error) {
 	configs, err := t.backend.Configs(ctx, []Resource{clusterDefault}, nil)
 	if err != nil {
 		return 0, err
 	}
 
-	rate := lowerRate(requested, replicationRate(configs[clusterDefault]))
-	for _, b := range c.Brokers {
-		rate = lowerRate(rate, b.Throttle)
+	props := configs[clusterDefault]
+	rate := lowerRate(replicationRates(props))
+	for _, key := range []string{leaderRateKey, followerRateKey} {
+		if _, isOurs := props[marker(key, props[key])]; isOurs || props[key] == "" {
+			return lowerRate(rate, requested), nil
+		}
 	}
 	return rate, nil
 }
 
-// replicationRate returns the lower of the leader's and the follower's rate. One that is unset or hidden parses as 0.
-func replicationRate(props map[string]string) int64 {
-	leader, _ := strconv.ParseInt(props[leaderRateKey], 10, 64)
-	follower, _ := strconv.ParseInt(props[followerRateKey], 10, 64)
-	return lowerRate(leader, follower)
+// replicationRates returns the leader's and the follower's rate. One that is unset or hidden parses as 0.
+func replicationRates(props map[string]string) (leader, follower int64) {
+	leader, _ = strconv.ParseInt(props[leaderRateKey], 10, 64)
+	follower, _ = strconv.ParseInt(props[followerRateKey], 10, 64)
+	return leader, follower
 }
 
 // lowerRate takes 0 for no limit.
