@@ -128,9 +128,12 @@ func (m *member) close() {
 
 func (m *member) follows() bool { return m.query.Follow && !m.finished }
 
-// outlastsStall reports whether the command waits for a reader that has stalled. Where the bytes in the
-// output cannot be counted, a slow reader looks like a stalled one, and must not fail the command.
-func (m *member) outlastsStall() bool { return m.follows() || !m.sink.output.isMeasured }
+// outlastsStall reports whether the command waits for a reader that has stalled. One that has taken a record
+// may be busy with a long job, and must not fail the command. Where the bytes in the output cannot be counted,
+// that holds for any reader.
+func (m *member) outlastsStall() bool {
+	return m.follows() || !m.sink.output.isMeasured || m.sink.output.taken() > 0
+}
 
 // leaveUntilReaderResumes gives the partitions to the other members, and prepares the next membership.
 func (m *member) leaveUntilReaderResumes() error {

@@ -152,19 +152,32 @@ func TestConsumeInAGroupGivesUpOnAStalledReader(t *testing.T) {
 	c := fixture.Start(t, 1)
 	once := startJobPipe(t, c.User, "once", jobs, smallJob, "")
 	follower := startJobPipe(t, c.User, "follower", jobs, smallJob, " -f")
-	once.takeUpTo(3)
+	worker := startJobPipe(t, c.User, "worker", jobs, smallJob, "")
+	counted := startJobPipe(t, c.User, "counted", jobs, smallJob, " -n 4")
+	worker.takeUpTo(3)
+	counted.takeUpTo(3)
 	follower.takeUpTo(3)
 
 	if status := once.Wait(7 * time.Minute); status != 1 {
-		t.Fatalf("exit status without --follow = %d, want 1", status)
+		t.Fatalf("exit status for a reader that never reads = %d, want 1", status)
 	}
 	fixture.Contains(t, once.Output(), "taken nothing for five minutes")
-	checkCommitted(t, c.User, "once", 3)
+	fixture.Equal(t, strings.Fields(c.Run("consume once -g once -n 1")), job(0, smallJob))
 
-	follower.UntilRunning(time.Minute, "the note", func() bool { return strings.Contains(follower.Output(), "Left group follower") })
-	c.Succeeds("groups describe follower --state", "Empty")
-	checkCommitted(t, c.User, "follower", 3)
+	for name, p := range map[string]*jobPipe{"follower": follower, "worker": worker, "counted": counted} {
+		p.UntilRunning(time.Minute, "the note", func() bool { return strings.Contains(p.Output(), "Left group "+name) })
+		c.Succeeds("groups describe "+name+" --state", "Empty")
+		checkCommitted(t, c.User, name, 3)
+	}
 
 	follower.takeUpTo(jobs)
 	awaitOffset(t, c.User, "follower", jobs)
+
+	worker.takeUpTo(jobs)
+	worker.checkExit(0)
+	checkCommitted(t, c.User, "worker", jobs)
+
+	counted.takeUpTo(4)
+	counted.checkExit(0)
+	checkCommitted(t, c.User, "counted", 4)
 }
