@@ -17,6 +17,13 @@ const atomicWrite = 4096
 // shortestPause keeps the wait for an empty pipe from spinning.
 const shortestPause = 20 * time.Microsecond
 
+// A pipe is shared once another writer exceeds one of these during a wait. They leave room for the
+// command's own notes, after 2>&1.
+const (
+	mostForeignBytes  = 1024
+	mostForeignWrites = 8
+)
+
 // groupOutput is the standard output of a member. It knows how many bytes the reader has taken, and
 // a rebalance need not wait for a write that is blocked: that write goes on in the background.
 //
@@ -27,6 +34,10 @@ type groupOutput struct {
 	ctx context.Context // of the reading
 	// isMeasured is set if the bytes in the pipe can be counted. Otherwise a written byte counts as taken.
 	isMeasured bool
+
+	// Only awaitTaken uses these.
+	emptiedAt int64 // the bytes that had been sent when the pipe was last seen empty
+	isShared  bool  // another program fills the pipe too
 
 	flushed chan struct{} // closed when the last write has ended
 	sent    atomic.Int64  // the bytes that Write has accepted
@@ -91,15 +102,28 @@ func (o *groupOutput) flush() {
 	}
 }
 
-// awaitTaken waits until the reader has taken all bytes. It fails only if the reading is canceled.
+// awaitTaken waits until the reader has taken all bytes. It stops waiting for good once the pipe has
+// shown another writer, since it may then never be empty. It fails only if the reading is canceled.
 func (o *groupOutput) awaitTaken() error {
-	for start := time.Now(); max(o.taken(), 0) < o.sent.Load(); {
+	previous, foreignWrites := o.emptiedAt, 0
+	for start := time.Now(); !o.isShared && o.ctx.Err() == nil; {
+		taken, sent := o.taken(), o.sent.Load()
+		if max(taken, 0) >= sent {
+			o.emptiedAt = sent
+			break
+		}
+
+		// Our own writes have ended, so only another writer's can lower the count.
+		if taken < previous {
+			foreignWrites++
+		}
+		previous = taken
+		o.isShared = foreignWrites > mostForeignWrites || taken < o.emptiedAt-mostForeignBytes
+
 		// No event tells that a pipe is empty. A pause that is a fraction of the wait so far
 		// leaves a quick reader hardly idle, and costs few wakeups for a slow one.
 		pause := min(max(time.Since(start)/16, shortestPause), observeInterval)
-		if !pacing.Sleep(o.ctx, pause) {
-			break
-		}
+		pacing.Sleep(o.ctx, pause)
 	}
 	return o.ctx.Err()
 }

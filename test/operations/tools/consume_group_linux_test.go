@@ -31,6 +31,7 @@ func TestConsumeInAGroup(t *testing.T) {
 		"a reader that wants one line":            consumeIntoHead,
 		"a loop that ends early":                  consumeIntoALoop,
 		"rebalances while the pipe is full":       consumeIntoAFullPipe,
+		"a pipe with another writer":              consumeIntoASharedPipe,
 		"a partition that a member leaves":        consumeWhatAMemberLeaves,
 		"beside an application":                   consumeBesideAnApplication,
 		"transactions at the end":                 consumeAroundTransactions,

@@ -14,6 +14,7 @@ import (
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sys/unix"
 )
 
 // jobPipe is a run of consume --group whose reader is the test.
@@ -143,6 +144,34 @@ func consumeWhatAMemberLeaves(t *testing.T, u fixture.User) {
 	p.takeUpTo(3)
 	p.checkExit(0)
 	checkCommitted(t, u, name, 2)
+}
+
+// consumeIntoASharedPipe prints although another writer's bytes keep the pipe from ever being empty.
+func consumeIntoASharedPipe(t *testing.T, u fixture.User) {
+	const name, foreign = "shared-pipe", 8192
+	u.CreateTopic(name, 1)
+	u.Produce(name, "k=1", "k=2", "k=3")
+
+	reader, writer, err := os.Pipe()
+	fixture.Check(t, err)
+	defer reader.Close()
+	defer writer.Close()
+	_, err = writer.Write(make([]byte, foreign))
+	fixture.Check(t, err)
+
+	cmd := u.Command("consume " + name + " -g " + name)
+	cmd.Stdout = writer
+	p := jobPipe{Process: real.Start(t, "consume", cmd), t: t}
+	all := make([]byte, foreign+len("1\n2\n3\n"))
+	p.UntilRunning(time.Minute, "all records in the pipe", func() bool {
+		unread, _ := unix.IoctlGetInt(int(reader.Fd()), unix.TIOCINQ)
+		return unread == len(all)
+	})
+
+	_, err = io.ReadFull(reader, all)
+	fixture.Check(t, err)
+	p.checkExit(0)
+	checkCommitted(t, u, name, 3)
 }
 
 //tier:release waits for five minutes
