@@ -29,8 +29,8 @@ func ConsumeCommand() *cli.Command {
 		Long: "With --last the partitions are merged by time; otherwise one partition follows another.\n" +
 			"A time is an age (90m, 7d), now, today, yesterday, a date, or 2026-01-02T12:00:00Z. Without a zone it is in UTC.\n" +
 			"With --group it reads the partitions that the group assigns to it. On Linux it commits a record only after that has left its pipe, " +
-			"and waits up to five minutes for a reader that takes nothing. Then --follow leaves the group until the reader resumes, " +
-			"and otherwise the exit status is 1. On other systems, what is in the pipe counts as read. " +
+			"and leaves the group while the reader pauses for over five minutes. If the reader has taken nothing at all by then, " +
+			"the exit status is 1, except with --follow. On other systems, what is in the pipe counts as read. " +
 			"If the registry fails, it stops before the record that needs the schema.\n" + formatterHelp + "\n" + serdeHelp,
 		Actions: []cli.Action{{
 			Summary: "Print a topic's records from the beginning to the end, decoded by their schemas.",
@@ -279,7 +279,7 @@ func endConsume(c *cli.Call, k *kgo.Client, query records.Query, out *printer, e
 		return cli.Errorf("Group %s cannot go on, because %v. \"barnabas groups reset-offsets\" moves it.", a.Text("group"), err)
 	case errors.Is(err, errStalled):
 		return cli.Errorf("Stopped, because %v. Group %s gets the remaining records again.\n"+
-			"If the reader needs that long between two reads, add -f to wait for it, and then for new records.", err, a.Text("group"))
+			"If the reader needs that long before it reads, add -f to wait for it, and then for new records.", err, a.Text("group"))
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
 		grant := problem.Remedy{Command: []string{"users", "grant", "USER", "--group", a.Text("group")}}
 		return cli.Errorf("The principal is not authorized to read group %s. Without --group, consume needs access only to the topic.\n"+

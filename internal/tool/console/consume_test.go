@@ -15,7 +15,7 @@ func TestTheErrorForAStalledReaderNamesItsRemedy(t *testing.T) {
 	}
 
 	err = endConsume(&cli.Call{Context: t.Context(), Args: args}, nil, records.Query{}, nil, errStalled)
-	for _, want := range []string{"five minutes", "between two reads", "add -f"} {
+	for _, want := range []string{"five minutes", "before it reads", "add -f"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error = %v, want one with %q", err, want)
 		}
