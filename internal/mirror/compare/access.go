@@ -126,6 +126,9 @@ func (c *comparison) localACLs(there, here plan.ACLs, orphans []string) {
 		}
 
 		o := state.Omission{Kind: state.OmittedACL, Name: plan.DescribeACL(b), Effect: state.LocalACL, Reason: "it exists only here"}
+		if !compared { // this reason sorts later, so these entries crowd no other out of an abridged list
+			o.Reason += ", on a topic that is no longer mirrored"
+		}
 		if b.PermissionType == kmsg.ACLPermissionTypeAllow {
 			o.Steps = aclSteps("remove-acl", adviceOnLocalAllow(b), b, "--remove", "--force")
 		} else {

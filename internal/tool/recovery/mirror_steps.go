@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -73,16 +74,19 @@ func (m *mirrorCall) pendingSteps(link mirror.LinkStatus) string {
 	if len(link.Topics) > 0 {
 		steps = slices.DeleteFunc(m.claims(link, false).Steps, func(s state.Step) bool { return s.Code == state.RemoveDenyCode })
 	}
-	for _, o := range link.Omissions {
-		if o.RemovesDeny() {
-			steps = append(steps, o.Steps...)
-		}
+	denies := slices.DeleteFunc(slices.Clone(link.Omissions), func(o state.Omission) bool { return !o.RemovesDeny() })
+	for _, o := range denies[:min(len(denies), cli.MostListed)] {
+		steps = append(steps, o.Steps...)
 	}
-
 	if len(steps) == 0 {
 		return ""
 	}
-	return "\nSteps that remove differences from the source:\n" + numbered(m.runnable(link.Name, steps))
+
+	text := "\nSteps that remove differences from the source:\n" + numbered(m.runnable(link.Name, steps))
+	if more := len(denies) - cli.MostListed; more > 0 {
+		text += fmt.Sprintf("  and %d more for Denies; --output json lists all\n", more)
+	}
+	return text
 }
 
 // completeSteps makes the commands in a rejection of follow run as they are printed. The controller
