@@ -167,7 +167,7 @@ func (r *runner) checkPromotable(f *findings, topics []string, pattern string) e
 	switch {
 	case len(deleted) == 0:
 		return nil
-	case pattern != "":
+	case pattern != "" || len(deleted) < len(topics): // a failover of the others would give up their backlog
 		return fmt.Errorf("the topics were deleted at the source (%s); keep their copies with `mirror failover --topics`", joinSome(deleted))
 	}
 	return fmt.Errorf("the topics were deleted at the source (%s); keep their copies and end the link with "+
