@@ -326,7 +326,8 @@ func (p *State) MayRepeat(b record.Batch) bool {
 // lacks reports whether the log may hold batches of a producer that the snapshot
 // omitted.
 func (p *State) lacks(e *producer) bool {
-	return e.n > 0 && e.n < CachedBatches && e.batches[0].LastOffset < p.Snapshot
+	// A corrupt header can leave a negative offset, for which an append would backfill without end.
+	return p.Snapshot > 0 && e.n > 0 && e.n < CachedBatches && e.batches[0].LastOffset < p.Snapshot
 }
 
 // precede inserts older batches before the cached ones, as many as fit.
