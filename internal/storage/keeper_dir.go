@@ -1,7 +1,9 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -61,4 +63,32 @@ func (d *logDir) checkKeeperEntry(tp wire.TopicPartition) error {
 	}
 	return fmt.Errorf("%s belongs to the embedded ZooKeeper (keeper.dir) and cannot hold a partition; leave it there, "+
 		"and reassign %s to another broker or delete topic %s", filepath.Join(d.Path(), d.keeperEntry), tp, tp.Topic)
+}
+
+// checkNoRecordsInKeeperEntry fails if a release before 0.10.1 has stored a partition's records in the embedded
+// ZooKeeper's directory. A new log in another log directory would hide them, and reuse their offsets.
+func (d *logDir) checkNoRecordsInKeeperEntry(tp wire.TopicPartition) error {
+	if !d.belongsToKeeper(tp.String()) {
+		return nil
+	}
+	path := filepath.Join(d.Path(), d.keeperEntry)
+	entries, err := d.FS().ReadDir(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+
+	for _, e := range entries {
+		if !strings.HasSuffix(e.Name(), layout.LogSuffix) {
+			continue
+		}
+		info, err := e.Info()
+		if err != nil {
+			return err
+		}
+		if info.Size() > 0 {
+			return fmt.Errorf("%s has records of %s, but belongs to the embedded ZooKeeper (keeper.dir); "+
+				"to separate them, see docs/reference/limits.md#keeperdir-among-the-partitions", path, tp)
+		}
+	}
+	return nil
 }

@@ -81,3 +81,21 @@ func TestNoNameIsReservedUnlessZooKeeperUsesIt(t *testing.T) {
 		}
 	}
 }
+
+// Releases before 0.10.1 loaded that directory as a partition, and gave it an empty segment even without the topic.
+func TestAPartitionWithRecordsInZooKeepersDirectoryDoesNotRestartEmpty(t *testing.T) {
+	for content, wantRejected := range map[string]bool{"": false, "records": true} {
+		mem := vfs.NewMem()
+		must(t, mem.MkdirAll("/d/version-2", 0o755))
+		must(t, vfs.WriteFile(mem, "/d/version-2/log.1", []byte("metadata"), 0o644))
+		must(t, vfs.WriteFile(mem, "/d/version-2/00000000000000000000.log", []byte(content), 0o644))
+		m := openBesideKeeper(t, mem, map[string]string{"keeper.dir": "/d"}, "/d", "/e")
+
+		_, err := m.Create(versionTwo, wire.NewUUID(), nil)
+		if !wantRejected {
+			must(t, err)
+		} else if err == nil || !strings.Contains(err.Error(), "/d/version-2 has records") {
+			t.Errorf("error of the creation = %v, want one that says where the records are", err)
+		}
+	}
+}

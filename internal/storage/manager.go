@@ -371,6 +371,12 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 		return nil, fmt.Errorf("%w: %.300q is not a valid directory name", wire.InvalidTopicException, tp.String())
 	}
 
+	for _, d := range m.dirs {
+		if err := d.checkNoRecordsInKeeperEntry(tp); err != nil {
+			return nil, err
+		}
+	}
+
 	m.mu.RLock()
 	d := m.mu.preferred[tp]
 	m.mu.RUnlock()
