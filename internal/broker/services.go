@@ -84,7 +84,7 @@ func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
 		Partitions: partitions, Creator: creator, Configs: configs, Limits: budgets, Send: letterPool.Request, Now: b.clock.Now,
 	})
 	deliveries := b.newDelivery(c, memoryLimit, shareService, letters)
-	mixed := backdated.NewMixedSegments(tasks.Go)
+	mixed := backdated.NewMixedSegments()
 
 	return api.Services{
 		Tasks:        tasks,

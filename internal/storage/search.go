@@ -80,6 +80,19 @@ func (l *Log) MaxTimestamp() (at TimestampOffset, found bool, err error) {
 	})
 }
 
+// SegmentTimestamp returns the largest timestamp of the segment that holds an offset, without any I/O.
+// found is false if that segment is gone, has no timestamp, or has not had its time index read yet.
+func (l *Log) SegmentTimestamp(offset int64) (largest int64, found bool) {
+	segs := l.segments.All()
+	i := segment.Floor(segs, offset)
+	if i < 0 || !segs[i].KnownMax.Load() {
+		return 0, false
+	}
+
+	largest = segs[i].MaxTimestamp.Load()
+	return largest, largest >= 0
+}
+
 // search runs a search. Like a read, it records the damage that it meets, and then fails
 // with ErrDamaged, which clients retry.
 func (l *Log) search(try func(segment.TailView, []*segment.Segment) (TimestampOffset, bool, error)) (TimestampOffset, bool, error) {

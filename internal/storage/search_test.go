@@ -89,3 +89,24 @@ func searchAfterDamage(t *testing.T, name string, seconds []int64, rolled bool, 
 		t.Errorf("%s: MaxTimestamp = %+v, %v; want %d", name, at, err, first+1000*slices.Max(seconds))
 	}
 }
+
+func TestASegmentsTimestampIncludesItsDeletedRecords(t *testing.T) {
+	r := newTestReplica(t)
+	appendPlain(t, r.l, 1, 900, "v")
+	roll(t, r.l)
+	appendPlain(t, r.l, 1, -1, "v")
+	roll(t, r.l)
+	appendPlain(t, r.l, 1, 500, "v")
+	r.restart(func() {})
+	appendPlain(t, r.l, 1, -1, "v")
+	if got, found := r.l.SegmentTimestamp(1); found {
+		t.Errorf("timestamp of a segment without any = %d, want none", got)
+	}
+
+	r.l.SetHighWatermark(4)
+	_, err := r.l.DeleteRecordsTo(3)
+	must(t, err)
+	if got, found := r.l.SegmentTimestamp(3); !found || got != 500 {
+		t.Errorf("timestamp of the last segment = %d (found: %t), want 500", got, found)
+	}
+}

@@ -1,7 +1,6 @@
 package backdated
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"sync"
@@ -9,14 +8,13 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/storage"
 )
 
 const (
 	// lossDivisor gives the part of retention.ms that records must lose before they are mentioned.
 	// Beside a steady producer with timestamps, they lose only the time between its records.
 	lossDivisor = 10
-	// checksPerRetention and minCheckInterval bound how often a log is searched for its largest timestamp.
+	// checksPerRetention and minCheckInterval bound how often a log is checked.
 	checksPerRetention = 2 * lossDivisor
 	minCheckInterval   = time.Second
 
@@ -27,16 +25,13 @@ const (
 type Log interface {
 	Partition() wire.TopicPartition
 	Config() *config.Topic
-	MaxTimestamp() (at storage.TimestampOffset, found bool, err error)
-	SegmentSizes(yield func(base, size int64) bool)
+	SegmentTimestamp(offset int64) (largest int64, found bool)
 }
 
 // MixedSegments finds records without timestamps that share a segment with an older record that has one.
 // The segment expires by that timestamp, however new the others are. Its deletion leaves no trace of the
 // cause, so the check follows the append. It is safe for concurrent use.
 type MixedSegments struct {
-	start func(task func(context.Context)) bool
-
 	mu struct {
 		sync.Mutex
 		partitions map[wire.TopicPartition]*mixedPartition
@@ -46,10 +41,9 @@ type MixedSegments struct {
 
 // mixedPartition is guarded by MixedSegments.mu.
 type mixedPartition struct {
-	topicID  wire.UUID
-	checked  time.Time
-	checking bool
-	early    *earlyBatch // the last one found, or nil
+	topicID wire.UUID
+	checked time.Time
+	early   *earlyBatch // the last one found, or nil
 }
 
 // earlyBatch is a batch without timestamps that expires before its time. It is immutable.
@@ -59,9 +53,9 @@ type earlyBatch struct {
 	lostMs int64 // the age of its segment's largest timestamp at its arrival
 }
 
-// NewMixedSegments takes the function that starts a goroutine, such as service.Tasks.Go.
-func NewMixedSegments(start func(task func(context.Context)) bool) *MixedSegments {
-	m := &MixedSegments{start: start}
+// NewMixedSegments returns an empty MixedSegments.
+func NewMixedSegments() *MixedSegments {
+	m := &MixedSegments{}
 	m.mu.partitions = map[wire.TopicPartition]*mixedPartition{}
 	return m
 }
@@ -72,10 +66,9 @@ func (m *MixedSegments) Note(log Log, offset int64, b Batch) {
 		return
 	}
 
-	// The search reads from the disk, which the producer must not wait for.
 	if p := m.beginCheck(log, b); p != nil {
 		b.ClientID = clipClientID(b.ClientID)
-		m.start(func(context.Context) { m.check(p, log, offset, b) })
+		m.check(p, log, offset, b)
 	}
 }
 
@@ -94,10 +87,10 @@ func (m *MixedSegments) beginCheck(log Log, b Batch) *mixedPartition {
 	}
 
 	since := b.Received.Sub(p.checked)
-	if p.checking || since < minCheckInterval || since.Milliseconds() < log.Config().RetentionMs/checksPerRetention {
+	if since < minCheckInterval || since.Milliseconds() < log.Config().RetentionMs/checksPerRetention {
 		return nil
 	}
-	p.checked, p.checking = b.Received, true
+	p.checked = b.Received
 	return p
 }
 
@@ -112,12 +105,11 @@ func (m *MixedSegments) makeRoomLocked(now time.Time) bool {
 
 func (m *MixedSegments) check(p *mixedPartition, log Log, offset int64, b Batch) {
 	m.reviseEarly(p, log)
-	largest, found := largestTimestampBeside(log, offset)
+	largest, found := log.SegmentTimestamp(offset)
 	lostMs := b.Arrived - largest
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	p.checking = false
 	if found && losesMuch(log.Config(), lostMs) {
 		p.early = &earlyBatch{Batch: b, offset: offset, lostMs: lostMs}
 	}
@@ -133,7 +125,7 @@ func (m *MixedSegments) reviseEarly(p *mixedPartition, log Log) *earlyBatch {
 		return nil
 	}
 
-	largest, found := largestTimestampBeside(log, early.offset)
+	largest, found := log.SegmentTimestamp(early.offset)
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -145,21 +137,6 @@ func (m *MixedSegments) reviseEarly(p *mixedPartition, log Log) *earlyBatch {
 
 func losesMuch(c *config.Topic, lostMs int64) bool {
 	return deletesByTime(c) && lostMs > max(c.RetentionMs/lossDivisor, minCheckInterval.Milliseconds())
-}
-
-// largestTimestampBeside returns the log's largest timestamp, if that is in the segment of an offset.
-func largestTimestampBeside(log Log, offset int64) (timestamp int64, found bool) {
-	largest, found, err := log.MaxTimestamp()
-	if err != nil || !found || largest.Timestamp < 0 { // the log reports its own failures
-		return 0, false
-	}
-
-	for base := range log.SegmentSizes {
-		if min(offset, largest.Offset) < base && base <= max(offset, largest.Offset) {
-			return 0, false
-		}
-	}
-	return largest.Timestamp, true
 }
 
 // Why explains the early expiry of a log's records, until an hour after their retention would have ended.

@@ -1,14 +1,13 @@
 package backdated
 
 import (
-	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/storage"
 )
 
 // fakeLog has a retention of 100 seconds, and reports its batches without timestamps as Produce does.
@@ -19,16 +18,12 @@ type fakeLog struct {
 	config   config.Topic
 	bases    []int64
 	end      int64
-	largest  storage.TimestampOffset
+	largest  map[int64]int64 // by base offset
 	searches int
 }
 
 func newFakeLog() *fakeLog {
-	runNow := func(task func(context.Context)) bool {
-		task(context.Background())
-		return true
-	}
-	l := &fakeLog{mixed: NewMixedSegments(runNow), config: config.Topic{Delete: true, RetentionMs: 100_000}}
+	l := &fakeLog{mixed: NewMixedSegments(), config: config.Topic{Delete: true, RetentionMs: 100_000}}
 	l.deleteAll()
 	return l
 }
@@ -36,21 +31,19 @@ func newFakeLog() *fakeLog {
 func (l *fakeLog) Partition() wire.TopicPartition { return wire.TopicPartition{Partition: l.index} }
 func (l *fakeLog) Config() *config.Topic          { return &l.config }
 
-func (l *fakeLog) MaxTimestamp() (storage.TimestampOffset, bool, error) {
+func (l *fakeLog) SegmentTimestamp(offset int64) (int64, bool) {
 	l.searches++
-	return l.largest, l.end > l.bases[0], nil
-}
-
-func (l *fakeLog) SegmentSizes(yield func(base, size int64) bool) {
-	for _, base := range l.bases {
-		if !yield(base, 1) {
-			return
+	for _, base := range slices.Backward(l.bases) {
+		if base <= offset {
+			largest, found := l.largest[base]
+			return largest, found
 		}
 	}
+	return 0, false
 }
 
 func (l *fakeLog) appendWithTimestamp() {
-	l.largest = storage.TimestampOffset{Timestamp: time.Now().UnixMilli(), Offset: l.end}
+	l.largest[l.bases[len(l.bases)-1]] = time.Now().UnixMilli()
 	l.end++
 }
 
@@ -61,7 +54,7 @@ func (l *fakeLog) appendWithout() {
 
 func (l *fakeLog) deleteAll() {
 	l.bases = []int64{l.end}
-	l.largest = storage.TimestampOffset{Timestamp: -1, Offset: l.end}
+	l.largest = map[int64]int64{}
 }
 
 func TestOnlyRecordsThatLoseMuchOfTheirRetentionAreExplained(t *testing.T) {
