@@ -5,7 +5,7 @@
 // [Tracker]. Replication, links and restores append without that handler, so they raise nothing.
 // Batches without timestamps go to [MixedSegments], whose findings only barnabas why shows.
 //
-// MixedSegments runs at most one check for each partition, on a goroutine that the broker owns.
+// The package has no goroutine, and reads no file.
 // Tracker.mu and MixedSegments.mu are leaves, and an ordinary batch takes neither.
 //
 // Invariants:
@@ -13,7 +13,7 @@
 //     with a clipped client id.
 //  2. A Tracker reports a topic for an hour after its last such batch, even if it has stopped leading,
 //     because the next leader knows nothing of that batch. It ends sooner only if the topic is deleted,
-//     or gets a retention that would have kept the batch.
+//     or gets a retention that would have kept every batch since the warning began.
 package backdated
 
 import (
@@ -51,7 +51,7 @@ var expiredOnArrival = problem.Define(problem.Definition{
 	Code: "expired-on-arrival", Severity: problem.Warning,
 	Meaning: "A client has written records whose [timestamps](../operate/daily/cleanup.md#timestamps-in-the-past) were over an hour " +
 		"past `retention.ms`, so retention can delete them at its next check. The warning ends an hour after the last such batch, " +
-		"or once the topic's retention would have kept it.",
+		"or once the topic's retention would have kept them all.",
 	Remedy: "Correct the producer's timestamps, or set `message.timestamp.type=LogAppendTime`. " +
 		"If the old timestamps are intended, raise `retention.ms`.",
 	Runbook: "docs/operate/daily/cleanup.md#timestamps-in-the-past",
@@ -70,13 +70,13 @@ func IsExpired(c *config.Topic, timestamp, now int64) bool {
 
 func deletesByTime(c *config.Topic) bool { return c.Delete && c.RetentionMs >= 0 }
 
-// wouldKeep reports whether a batch would have arrived within a topic's present retention. It has no
+// wouldKeep reports whether a batch of an age is within a topic's present retention. It has no
 // tolerance, because retention has none. A config that is nil or in doubt proves nothing.
-func wouldKeep(c *config.Topic, b Batch) bool {
+func wouldKeep(c *config.Topic, ageMs int64) bool {
 	if c == nil || c.CleanupSuspended != "" {
 		return false
 	}
-	return !deletesByTime(c) || b.Arrived-b.Timestamp <= c.RetentionMs
+	return !deletesByTime(c) || ageMs <= c.RetentionMs
 }
 
 // Batch is an appended batch for which IsExpired holds, or which has no timestamps.
@@ -90,6 +90,12 @@ type Batch struct {
 	Received  time.Time // with a monotonic reading
 }
 
+// warning is a topic's last expired batch.
+type warning struct {
+	Batch
+	greatestAgeMs int64 // on arrival, of any batch since the warning began
+}
+
 // ConfigLookup returns a topic's present config, or nil if that is unknown. It may block.
 type ConfigLookup func(ctx context.Context, topic string) *config.Topic
 
@@ -100,7 +106,7 @@ type Tracker struct {
 
 	mu struct {
 		sync.Mutex
-		last  map[string]Batch // by topic
+		last  map[string]warning // by topic
 		swept time.Time
 	}
 }
@@ -108,7 +114,7 @@ type Tracker struct {
 // NewTracker returns an empty Tracker. topicID looks in the broker's metadata, and must not block.
 func NewTracker(topicID func(topic string) (id wire.UUID, exists bool), lookup ConfigLookup) *Tracker {
 	t := &Tracker{topicID: topicID, config: lookup}
-	t.mu.last = map[string]Batch{}
+	t.mu.last = map[string]warning{}
 	return t
 }
 
@@ -122,9 +128,17 @@ func (t *Tracker) Note(b Batch) {
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if _, known := t.mu.last[b.Topic]; known || t.makeRoomLocked(b.Received) {
-		t.mu.last[b.Topic] = b
+	previous, known := t.mu.last[b.Topic]
+	if !known && !t.makeRoomLocked(b.Received) {
+		return
 	}
+
+	// A backfill ends with its newest batch, and a retention that keeps only that one still deletes the others.
+	ageMs := b.Arrived - b.Timestamp
+	if known && previous.TopicID == b.TopicID && b.Received.Sub(previous.Received) < reportFor {
+		ageMs = max(ageMs, previous.greatestAgeMs)
+	}
+	t.mu.last[b.Topic] = warning{Batch: b, greatestAgeMs: ageMs}
 }
 
 func clipClientID(id string) string {
@@ -138,7 +152,7 @@ func clipClientID(id string) string {
 func (t *Tracker) makeRoomLocked(now time.Time) bool {
 	if len(t.mu.last) >= maxTopics && now.Sub(t.mu.swept) >= sweepInterval {
 		t.mu.swept = now
-		maps.DeleteFunc(t.mu.last, func(_ string, b Batch) bool { return !t.isReported(b, now) })
+		maps.DeleteFunc(t.mu.last, func(_ string, w warning) bool { return !t.isReported(w.Batch, now) })
 	}
 	return len(t.mu.last) < maxTopics
 }
@@ -165,9 +179,9 @@ func (t *Tracker) Problems(ctx context.Context) ([]problem.Problem, error) {
 
 	var problems []problem.Problem
 	now := time.Now()
-	for _, b := range last {
-		if t.isReported(b, now) && !wouldKeep(t.config(ctx, b.Topic), b) {
-			problems = append(problems, problemOf(b))
+	for _, w := range last {
+		if t.isReported(w.Batch, now) && !wouldKeep(t.config(ctx, w.Topic), w.greatestAgeMs) {
+			problems = append(problems, problemOf(w.Batch))
 		}
 	}
 	return problems, nil

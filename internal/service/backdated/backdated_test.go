@@ -150,3 +150,25 @@ func TestAFullTableMakesRoomOnceItsWarningsHaveEnded(t *testing.T) {
 		}
 	})
 }
+
+func TestTheWarningLastsUntilTheRetentionWouldHaveKeptTheOldestBatch(t *testing.T) {
+	for name, c := range map[string]struct {
+		oldest Batch
+		want   int
+	}{
+		"too old":                {Batch{Arrived: 100, Received: time.Now()}, 1},
+		"kept too":               {Batch{Arrived: 15, Received: time.Now()}, 0},
+		"of an earlier warning":  {Batch{Arrived: 100, Received: time.Now().Add(-reportFor)}, 0},
+		"of an earlier topic id": {Batch{Arrived: 100, Received: time.Now(), TopicID: wire.UUID{1}}, 0},
+	} {
+		raised := &config.Topic{Delete: true, RetentionMs: 15}
+		tracker := NewTracker(anyTopicExists, func(context.Context, string) *config.Topic { return raised })
+		tracker.Note(c.oldest)
+		tracker.Note(Batch{Arrived: 12, Received: time.Now()})
+		tracker.Note(Batch{Arrived: 10, Received: time.Now()})
+
+		if got := causes(t, tracker); len(got) != c.want {
+			t.Errorf("%s: causes = %q, want %d", name, got, c.want)
+		}
+	}
+}
