@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/operation/records"
+	reading "barnabas/internal/operation/records"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/raw"
 
@@ -56,9 +56,9 @@ func TestConsumeReportsRecordsWithoutATimestamp(t *testing.T) {
 			}
 			return nil
 		})
-		query := records.Query{Topic: "large", Patience: time.Minute}
+		query := reading.Query{Topic: "large", Patience: time.Minute}
 		query.Since = time.Now().Add(time.Hour)
-		fixture.Check(t, query.Run(u.Context(), u.Client(append(records.ClientOptions(), counting)...), discardingSink{}))
+		fixture.Check(t, query.Run(u.Context(), u.Client(append(reading.ClientOptions(), counting)...), discardingSink{}))
 		if got := fetches.Load(); got != 1 {
 			t.Errorf("fetches = %d, want 1", got)
 		}
@@ -67,6 +67,6 @@ func TestConsumeReportsRecordsWithoutATimestamp(t *testing.T) {
 
 type discardingSink struct{}
 
-func (discardingSink) Record(records.Record) error { return nil }
+func (discardingSink) Record(reading.Record) error { return nil }
 func (discardingSink) Progress(_, _ int64)         {}
 func (discardingSink) Warning(string)              {}
