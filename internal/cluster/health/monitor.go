@@ -186,8 +186,8 @@ func (m *Monitor) Run(ctx context.Context) {
 		m.work.Go(func() { m.yieldLoop(ctx, failing) })
 	}
 
-	// A timer and not a ticker, so that no ticks are made up for after a pause. Each
-	// probe gets nearly a whole interval, even after a tick that was late.
+	// A timer and not a ticker, so that no ticks are made up for after a pause. A tick's
+	// probes get nearly a whole interval, even if that tick was late.
 	timer := time.NewTimer(wakeup.Until(m.interval))
 	defer timer.Stop()
 	for await(ctx, timer.C) {
