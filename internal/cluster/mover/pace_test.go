@@ -72,6 +72,8 @@ func TestTheThrottleDecidesWhichReplicasAreSmall(t *testing.T) {
 		"two higher defaults":    {requested: 1, ofCluster: map[string]string{leaderRateKey: "5000000", followerRateKey: "6000000"}, small: 300_000},
 		"the sender's rate":      {requested: DefaultThrottle, ofSender: [2]int64{3_000_000, 0}, small: 180_000},
 		"the receiver's rate":    {requested: DefaultThrottle, ofOthers: [2]int64{0, 3_000_000}, small: 180_000},
+		"higher rates of both":   {requested: 1, ofSender: [2]int64{5_000_000, 0}, ofOthers: [2]int64{0, 6_000_000}, small: 300_000},
+		"a higher rate of one":   {requested: 1, ofSender: [2]int64{5_000_000, 0}, small: 32 << 10},
 		"rates that no copy has": {requested: DefaultThrottle, ofSender: [2]int64{0, 1}, ofOthers: [2]int64{1, 0}, small: 1 << 20},
 	} {
 		for size, want := range map[int64]int{c.small: 100, c.small + 1: movesPerBroker} {
