@@ -132,7 +132,7 @@ func (m *member) follows() bool { return m.query.Follow && !m.finished }
 // may be busy with a long job, and must not fail the command. Where the bytes in the output cannot be counted,
 // that holds for any reader.
 func (m *member) outlastsStall() bool {
-	return m.follows() || !m.sink.output.isMeasured || m.sink.output.taken() > 0
+	return m.follows() || !m.sink.output.isMeasured || m.sink.output.wasRead.Load()
 }
 
 // leaveUntilReaderResumes gives the partitions to the other members, and prepares the next membership.

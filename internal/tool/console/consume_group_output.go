@@ -43,6 +43,9 @@ type groupOutput struct {
 	sent    atomic.Int64  // the bytes that Write has accepted
 	written atomic.Int64  // those of them that the file or pipe has accepted
 	failure atomic.Pointer[error]
+
+	// wasRead is set once the reader has taken a byte. Another writer can lower the result of taken again.
+	wasRead atomic.Bool
 }
 
 func newGroupOutput(c *cli.Call) *groupOutput {
@@ -137,6 +140,9 @@ func (o *groupOutput) taken() int64 {
 	// In this order, a write between the two steps only lowers the result.
 	written := o.written.Load()
 	unread, _ := o.c.UnreadOutput()
+	if written > int64(unread) {
+		o.wasRead.Store(true)
+	}
 	return written - int64(unread)
 }
 
