@@ -26,7 +26,7 @@ type Broker struct {
 	CanRebuild bool  // it can rebuild an offline replica in another of its directories
 	Unlisted   int   // logs of partitions that the snapshot lacks
 
-	// Its own replication throttles, in bytes per second; 0 if it reports none.
+	// The replication throttles that it reports, in bytes per second; 0 for none.
 	LeaderRate, FollowerRate int64
 
 	TierProblem  string   // why its tiered storage fails or lags
