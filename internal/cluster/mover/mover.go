@@ -353,8 +353,8 @@ func whyNotYet(c *balance.Cluster, p *balance.Partition, move balance.Move) stri
 }
 
 // admit takes from the plan the moves that can start now, and drops the stale ones.
-func (m *Mover) admit(now time.Time, c *balance.Cluster, rate int64, progress *Progress) (moves []balance.Move) {
-	pace := newPace(c, rate)
+func (m *Mover) admit(now time.Time, c *balance.Cluster, defaults rates, progress *Progress) (moves []balance.Move) {
+	pace := newPace(c, defaults)
 	for _, f := range m.flights {
 		pace.add(f.Move) // empty for a log move
 	}
@@ -427,11 +427,11 @@ func (m *Mover) admitLogs(now time.Time, c *balance.Cluster) (moves []balance.Lo
 func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, rate int64, p *Progress) error {
 	var moves []balance.Move
 	if len(m.plan.Moves) > 0 {
-		effective, err := m.throttles.defaultRate(ctx, rate)
+		defaults, err := m.throttles.defaultRates(ctx, rate)
 		if err != nil {
 			return fmt.Errorf("reading throttles: %w", err)
 		}
-		moves = m.admit(now, c, effective, p)
+		moves = m.admit(now, c, defaults, p)
 	}
 	logMoves := m.admitLogs(now, c)
 

@@ -74,6 +74,8 @@ func TestTheThrottleDecidesWhichReplicasAreSmall(t *testing.T) {
 		"the receiver's rate":    {requested: DefaultThrottle, ofOthers: [2]int64{0, 3_000_000}, small: 180_000},
 		"higher rates of both":   {requested: 1, ofSender: [2]int64{5_000_000, 0}, ofOthers: [2]int64{0, 6_000_000}, small: 300_000},
 		"a higher rate of one":   {requested: 1, ofSender: [2]int64{5_000_000, 0}, small: 32 << 10},
+		"a replaced default":     {requested: DefaultThrottle, ofCluster: map[string]string{leaderRateKey: "1"}, ofSender: [2]int64{5_000_000, 0}, small: 300_000},
+		"an earlier request":     {requested: 2_000_000, ofCluster: map[string]string{leaderRateKey: "1", marker(leaderRateKey, "1"): "true"}, small: 120_000},
 		"rates that no copy has": {requested: DefaultThrottle, ofSender: [2]int64{0, 1}, ofOthers: [2]int64{1, 0}, small: 1 << 20},
 	} {
 		for size, want := range map[int64]int{c.small: 100, c.small + 1: movesPerBroker} {

@@ -125,22 +125,27 @@ func (t *throttles) load(ctx context.Context, c *balance.Cluster) (map[wire.Topi
 	return named, nil
 }
 
-// defaultRate returns the throttle of a move between brokers that have no rates of their own. It can differ
-// from the requested one, because the operator's rates take precedence (invariant 3).
-func (t *throttles) defaultRate(ctx context.Context, requested int64) (int64, error) {
+// rates are the throttles of the two ends of a copy, in bytes per second. 0 is no throttle.
+type rates struct{ leader, follower int64 }
+
+// defaultRates returns the throttles of brokers that have none of their own. They can differ from the
+// requested one, because the operator's rates take precedence (invariant 3).
+func (t *throttles) defaultRates(ctx context.Context, requested int64) (rates, error) {
 	configs, err := t.backend.Configs(ctx, []Resource{clusterDefault}, nil)
 	if err != nil {
-		return 0, err
+		return rates{}, err
 	}
 
 	props := configs[clusterDefault]
-	rate := lowerRate(replicationRates(props))
-	for _, key := range []string{leaderRateKey, followerRateKey} {
-		if _, isOurs := props[marker(key, props[key])]; isOurs || props[key] == "" {
-			return lowerRate(rate, requested), nil
+	effective := func(key string, present int64) int64 {
+		if _, isOurs := props[marker(key, props[key])]; isOurs || present == 0 {
+			return requested
 		}
+		return present
 	}
-	return rate, nil
+
+	leader, follower := replicationRates(props)
+	return rates{effective(leaderRateKey, leader), effective(followerRateKey, follower)}, nil
 }
 
 // replicationRates returns the leader's and the follower's rate. One that is unset or hidden parses as 0.
