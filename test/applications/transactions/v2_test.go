@@ -116,7 +116,10 @@ func TestTheCoordinatorAbortsAV2Transaction(t *testing.T) {
 
 		p = newBumping(t, addr, "timeout")
 		p.init("a short timeout", 1, 1)
-		produceTo(t, p.c, 12, p.id, p.topic, 0, p.producer, 1, 0) // the abort may overtake it
+		real.Until(t, 30*time.Second, "the new topic's leader", func() bool {
+			code := produceTo(t, p.c, 12, p.id, p.topic, 0, p.producer, 1, 0).ErrorCode // the abort may overtake it
+			return wire.Code(code) != wire.NotLeaderOrFollower
+		})
 		real.Until(t, 30*time.Second, "the abort marker", func() bool { return latest(p.c, p.topic, 1) > 0 })
 		p.produce("batch after the timeout", 1, 1, wire.InvalidProducerEpoch)
 		p.end("commit after the timeout", 1, true, wire.InvalidTxnState, -1)
