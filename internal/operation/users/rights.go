@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const principalPrefix = "User:"
@@ -92,7 +93,9 @@ func Access(ctx context.Context, client *kgo.Client) (map[string][]acl.Binding, 
 		return nil, err
 	}
 
-	bindings, err := acls.Find(ctx, broker, acls.All())
+	bindings, err := operation.ReadOnce(ctx, broker, func(broker kmsg.Requestor) ([]acl.Binding, error) {
+		return acls.Find(ctx, broker, acls.All())
+	})
 	byUser := map[string][]acl.Binding{}
 	for _, b := range bindings {
 		if name, ok := strings.CutPrefix(b.Entry.Principal, principalPrefix); ok {

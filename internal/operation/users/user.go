@@ -90,7 +90,7 @@ func List(ctx context.Context, client *kgo.Client, names ...string) ([]User, err
 const probeUser = "probe"
 
 // describeCredentials describes the named users, or all. A broker reads each user from ZooKeeper, so the
-// request for all of them goes only to the broker that was the first to describe one.
+// request for all of them goes to the broker that was the first to describe one, and to another only if that hangs.
 func describeCredentials(ctx context.Context, client *kgo.Client, names []string) (*kmsg.DescribeUserSCRAMCredentialsResponse, error) {
 	wantsAll := len(names) == 0
 	if wantsAll {
@@ -113,7 +113,9 @@ func describeCredentials(ctx context.Context, client *kgo.Client, names []string
 	if !wantsAll || described.ErrorCode != 0 {
 		return described, nil
 	}
-	return kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, broker)
+	return operation.ReadOnce(ctx, broker, func(broker kmsg.Requestor) (*kmsg.DescribeUserSCRAMCredentialsResponse, error) {
+		return kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, broker)
+	})
 }
 
 // Find returns a user, which must exist.

@@ -21,6 +21,18 @@ func Intercept(before func(key kmsg.Key, frame []byte) error) kgo.Opt {
 	})
 }
 
+// InterceptBrokers is Intercept for a client whose brokers are all served at one address. before also gets
+// the address that the client has asked for, and so can fail one broker.
+func InterceptBrokers(address string, before func(broker string, key kmsg.Key, frame []byte) error) kgo.Opt {
+	return kgo.Dialer(func(ctx context.Context, network, broker string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return &interceptedConn{conn, func(key kmsg.Key, frame []byte) error { return before(broker, key, frame) }}, nil
+	})
+}
+
 type interceptedConn struct {
 	net.Conn
 	before func(key kmsg.Key, frame []byte) error
