@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/mirror"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -74,11 +73,20 @@ func (c *contents) rewoundGroups() (names []string) {
 		return nil
 	}
 
-	restored := c.offsets()
+	type position struct {
+		group     group
+		partition int32
+	}
+	restored := map[position]int64{}
+	for g, offsets := range c.offsets() {
+		for _, o := range offsets {
+			restored[position{g, o.Partition}] = o.Offset
+		}
+	}
+
 	for _, id := range c.ids {
 		for _, newer := range c.Topics[id].NewerOffsets {
-			isLower := func(o mirror.Offset) bool { return o.Partition == newer.Partition && o.Offset < newer.Offset }
-			if slices.ContainsFunc(restored[newer.group], isLower) {
+			if offset, ok := restored[position{newer.group, newer.Partition}]; ok && offset < newer.Offset {
 				names = append(names, newer.Name)
 			}
 		}
