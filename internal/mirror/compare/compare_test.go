@@ -256,6 +256,38 @@ func TestAnAbridgedListClaimsNoMore(t *testing.T) {
 }
 
 // Entries of earlier releases have no effect.
+func TestDeniesOnAPromotedTopicCrowdNoOtherOutOfAnAbridgedList(t *testing.T) {
+	deny := func(topic, principal string) plan.ACL {
+		return plan.ACL{
+			ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: topic, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+			Principal: principal, Host: "*", Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionTypeDeny,
+		}
+	}
+	in := equalClusters(t)
+	in.State.Topics["promoted"] = state.TopicNode{Link: "l", LinkID: "id", State: state.Finished}
+	in.Here.Topics["promoted"] = LocalTopic{}
+
+	// By its name alone, the Deny on the mirrored topic would come last.
+	const onPromoted = 300
+	for i := range uint64(onPromoted) {
+		in.Here.ACLs.Value[i] = deny("promoted", fmt.Sprint("User:app", i))
+	}
+	onMirrored := deny("t", "User:zoe")
+	in.Here.ACLs.Value[onPromoted] = onMirrored
+
+	list := Compare(in)
+	if len(list) != onPromoted+1 {
+		t.Fatalf("entries of the whole list = %d, want %d", len(list), onPromoted+1)
+	}
+	abridged := state.Abridge(list)
+	if len(abridged) >= len(list) {
+		t.Fatalf("entries of the abridged list = %d, want fewer than %d", len(abridged), len(list))
+	}
+	if got, want := abridged[0].Name, plan.DescribeACL(onMirrored); got != want {
+		t.Errorf("first entry of the abridged list = %q, want %q", got, want)
+	}
+}
+
 func TestACutMakesUpForGroupsThatCouldNotBeRead(t *testing.T) {
 	for _, effect := range []state.Effect{state.InexactWithoutCut, ""} {
 		list := []state.Omission{{Kind: state.OmittedGroup, Reason: unreadGroups, Effect: effect}}
