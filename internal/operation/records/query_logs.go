@@ -120,8 +120,9 @@ func (r *run) awaitLogs(ctx context.Context) ([]partitionLog, error) {
 
 // The special timestamps of ListOffsets.
 const (
-	latest   = -1
-	earliest = -2
+	latest        = -1
+	earliest      = -2
+	earliestLocal = -4
 )
 
 // list calls found for each log whose offset it learns, and sets the error of the others.

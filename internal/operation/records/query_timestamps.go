@@ -2,8 +2,11 @@ package records
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // These bound what a query spends on looking for skipped records without a timestamp.
@@ -45,6 +48,7 @@ func (r *run) checkingTimestamps(visit func(Record) bool) func(Record) bool {
 
 // probeSkipped checks the last record that Since has skipped in some partitions. A broker's search by
 // time skips records without a timestamp however new they are, so the query itself never sees them.
+// It leaves out a record that is only in a remote store, from which the broker would download megabytes for it.
 func (r *run) probeSkipped(ctx context.Context, logs []partitionLog) {
 	if r.Since.IsZero() || r.Offsets != nil || r.lacksTimestamps {
 		return
@@ -53,7 +57,7 @@ func (r *run) probeSkipped(ctx context.Context, logs []partitionLog) {
 	defer cancel()
 
 	var probes []Span
-	r.list(ctx, slices.Clone(logs), earliest, readUncommitted, func(l *partitionLog, start int64) {
+	r.listLocalStarts(ctx, logs, func(l *partitionLog, start int64) {
 		if start < l.From && len(probes) < maxTimestampProbes {
 			probes = append(probes, Span{Topic: l.Topic, Partition: l.Partition, Leader: r.leaders[l.Partition], From: l.From - 1, To: l.From})
 		}
@@ -68,4 +72,19 @@ func (r *run) probeSkipped(ctx context.Context, logs []partitionLog) {
 		}
 		_, _ = reader.Fetch(ctx, probe, check) // the result of the query does not depend on it
 	}
+}
+
+// listLocalStarts calls found with the first offset on the leader's disk, for each log whose leader responds.
+func (r *run) listLocalStarts(ctx context.Context, logs []partitionLog, found func(*partitionLog, int64)) {
+	logs = slices.Clone(logs)
+	r.list(ctx, logs, earliestLocal, readUncommitted, found)
+
+	// A broker that rejects this lookup predates tiered storage, so its whole log is local.
+	var rejected []partitionLog
+	for _, l := range logs {
+		if errors.Is(l.err, kerr.UnsupportedVersion) {
+			rejected = append(rejected, partitionLog{Span: l.Span})
+		}
+	}
+	r.list(ctx, rejected, earliest, readUncommitted, found)
 }

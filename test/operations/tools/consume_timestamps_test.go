@@ -41,6 +41,17 @@ func TestConsumeReportsRecordsWithoutATimestamp(t *testing.T) {
 	}
 	fixture.Lacks(t, c.Succeeds("consume t -v", "NO_TIMESTAMP"), "1969-", warning)
 
+	t.Run("the search for skipped ones needs no lookup of the local start", func(t *testing.T) {
+		u := c.In(t)
+		query := reading.Query{Topic: "t", Partitions: []int32{0}, Patience: time.Minute}
+		query.Since = time.Now().Add(-time.Hour)
+		beforeTiering := u.Client(append(reading.ClientOptions(), kgo.MaxVersions(kversion.V2_8_0()))...)
+
+		var sink warningSink
+		fixture.Check(t, query.Run(u.Context(), beforeTiering, &sink))
+		fixture.Contains(t, strings.Join(sink.warnings, "\n"), warning)
+	})
+
 	t.Run("the search for skipped ones ends at a large batch", func(t *testing.T) {
 		u := c.In(t)
 		u.CreateTopic("large", 8)
@@ -58,15 +69,16 @@ func TestConsumeReportsRecordsWithoutATimestamp(t *testing.T) {
 		})
 		query := reading.Query{Topic: "large", Patience: time.Minute}
 		query.Since = time.Now().Add(time.Hour)
-		fixture.Check(t, query.Run(u.Context(), u.Client(append(reading.ClientOptions(), counting)...), discardingSink{}))
+		fixture.Check(t, query.Run(u.Context(), u.Client(append(reading.ClientOptions(), counting)...), &warningSink{}))
 		if got := fetches.Load(); got != 1 {
 			t.Errorf("fetches = %d, want 1", got)
 		}
 	})
 }
 
-type discardingSink struct{}
+// warningSink discards the records.
+type warningSink struct{ warnings []string }
 
-func (discardingSink) Record(reading.Record) error { return nil }
-func (discardingSink) Progress(_, _ int64)         {}
-func (discardingSink) Warning(string)              {}
+func (*warningSink) Record(reading.Record) error { return nil }
+func (*warningSink) Progress(_, _ int64)         {}
+func (s *warningSink) Warning(text string)       { s.warnings = append(s.warnings, text) }
