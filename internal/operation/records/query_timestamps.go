@@ -53,6 +53,12 @@ func (r *run) probeSkipped(ctx context.Context, logs []partitionLog) {
 	if r.Since.IsZero() || r.Offsets != nil || r.lacksTimestamps {
 		return
 	}
+
+	// A probe counts against a quota, and would delay the records that follow. Those are checked as they arrive.
+	if r.Follow {
+		return
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, timestampProbeTimeout)
 	defer cancel()
 
@@ -76,15 +82,20 @@ func (r *run) probeSkipped(ctx context.Context, logs []partitionLog) {
 
 // listLocalStarts calls found with the first offset on the leader's disk, for each log whose leader responds.
 func (r *run) listLocalStarts(ctx context.Context, logs []partitionLog, found func(*partitionLog, int64)) {
+	starts := map[int32]int64{}
 	logs = slices.Clone(logs)
-	r.list(ctx, logs, earliestLocal, readUncommitted, found)
+	r.list(ctx, logs, earliestLocal, readUncommitted, func(l *partitionLog, start int64) { starts[l.Partition] = start })
 
-	// A broker that rejects this lookup predates tiered storage, so its whole log is local.
-	var rejected []partitionLog
+	// A broker that predates tiered storage rejects this lookup, or takes it for a time and may find no
+	// record. Its whole log is local.
+	var whole []partitionLog
 	for _, l := range logs {
-		if errors.Is(l.err, kerr.UnsupportedVersion) {
-			rejected = append(rejected, partitionLog{Span: l.Span})
+		switch start := starts[l.Partition]; {
+		case errors.Is(l.err, kerr.UnsupportedVersion), start < 0:
+			whole = append(whole, partitionLog{Span: l.Span})
+		case l.err == nil:
+			found(&l, start)
 		}
 	}
-	r.list(ctx, rejected, earliest, readUncommitted, found)
+	r.list(ctx, whole, earliest, readUncommitted, found)
 }

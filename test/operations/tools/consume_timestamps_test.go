@@ -11,6 +11,7 @@ import (
 	reading "barnabas/internal/operation/records"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/raw"
+	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,6 +51,19 @@ func TestConsumeReportsRecordsWithoutATimestamp(t *testing.T) {
 		var sink warningSink
 		fixture.Check(t, query.Run(u.Context(), beforeTiering, &sink))
 		fixture.Contains(t, strings.Join(sink.warnings, "\n"), warning)
+	})
+
+	t.Run("a query that follows checks only the records that it reads", func(t *testing.T) {
+		u := c.In(t)
+		u.CreateTopic("followed", 1)
+		u.Send(old, "followed", 0, "k=skipped")
+		u.Send(current, "followed", 0, "k=first")
+		p := real.Start(t, "consume", u.Command("consume followed --since 1h --follow"))
+		p.UntilRunning(time.Minute, "the first record", func() bool { return strings.Contains(p.Output(), "first") })
+
+		u.Send(old, "followed", 0, "k=later")
+		p.UntilRunning(time.Minute, "the warning", func() bool { return strings.Contains(p.Output(), warning) })
+		fixture.Contains(t, p.Output(), "as at offset 2 ")
 	})
 
 	t.Run("the search for skipped ones ends at a large batch", func(t *testing.T) {
