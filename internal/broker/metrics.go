@@ -28,7 +28,7 @@ func (b *Broker) openHTTP() error {
 	b.httpOpen = true
 	b.metrics.SetVoters(b.voters)
 	b.metrics.SetRelease(b.release)
-	b.onClose("HTTP endpoints", b.metrics.Close)
+	b.onClose("HTTP endpoints", func() error { b.metrics.Close(); return nil })
 	return b.metrics.Start(b.listen, b.admission)
 }
 

@@ -51,6 +51,7 @@ var layers = []string{
 	"internal/broker",
 	"internal/launch",
 	"internal/tool",
+	"internal/weblogin",
 	"internal/ui",
 	"cmd/barnabas",
 }

@@ -5,8 +5,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
-	"log"
-	"log/slog"
 	"maps"
 	"net"
 	"net/http"
@@ -19,6 +17,8 @@ import (
 	"barnabas/internal/java/textfile"
 	"barnabas/internal/metrics/exposition"
 	"barnabas/internal/metrics/jmx"
+	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/httpserver"
 	"barnabas/internal/sys/semaphore"
 
 	"github.com/klauspost/compress/gzip"
@@ -35,7 +35,7 @@ type endpoint struct {
 	settings
 	service   *Service
 	access    access
-	http      http.Server
+	http      *httpserver.Server  // nil until the port is open
 	responses semaphore.Semaphore // holds a token for each page in memory
 
 	// Guarded by Service.turn.
@@ -61,21 +61,7 @@ func newEndpoint(s *Service, set settings) (e *endpoint, err error) {
 		runtime.SetBlockProfileRate(int(10 * time.Millisecond))
 	}
 	e.page = jmx.NewPage(e.rules, e.naming, s.started)
-	e.http = http.Server{Handler: e, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 2 * time.Minute,
-		MaxHeaderBytes: 16 << 10, ErrorLog: log.New(httpErrors{s.log}, "", 0)}
 	return e, nil
-}
-
-// httpErrors logs the messages of net/http, nearly all of which are about clients.
-type httpErrors struct{ log *slog.Logger }
-
-func (h httpErrors) Write(line []byte) (int, error) {
-	if bytes.HasPrefix(line, []byte("http: panic")) {
-		h.log.Error("HTTP handler panicked", "stack", string(line))
-	} else {
-		h.log.Debug("HTTP connection failed", "err", string(bytes.TrimSpace(line)))
-	}
-	return len(line), nil
 }
 
 // readRules returns nil and no error if nothing has changed since the last call.
@@ -125,11 +111,11 @@ func (e *endpoint) reloadRules() {
 	e.service.log.Info("metrics rule file reloaded", "file", e.ruleFile)
 }
 
-func (e *endpoint) serve(socket net.Listener) error {
-	if e.access.tls != nil {
-		socket = tls.NewListener(socket, e.access.tls)
-	}
-	return e.http.Serve(socket)
+func (e *endpoint) serve(socket net.Listener, limits *admission.Controller) {
+	e.http = httpserver.Start(socket, httpserver.Options{
+		Name: "metrics", Handler: e, Admission: limits, Logger: e.service.log, TLS: func() *tls.Config { return e.access.tls },
+		ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
+	})
 }
 
 func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {

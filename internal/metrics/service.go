@@ -8,9 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"net/http"
 	"runtime/debug"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -100,7 +98,6 @@ type Service struct {
 	started   time.Time
 	release   string
 	endpoints []*endpoint
-	serving   sync.WaitGroup
 	voters    *voters.Service // nil with Apache ZooKeeper
 
 	state   atomic.Int32
@@ -150,26 +147,18 @@ func (s *Service) Start(listen func(network, address string) (net.Listener, erro
 		}
 		s.log.Info("serving metrics over HTTP; JMX over RMI is not served", "address", socket.Addr().String(),
 			"rule_file", e.ruleFile, "naming", fmt.Sprintf("%d.x", e.naming), "tls", e.access.tls != nil, "authentication", e.access.login != nil)
-		limits.LimitHTTP(&e.http, socket.Addr().String())
-		s.serving.Go(func() {
-			if err := e.serve(socket); !errors.Is(err, http.ErrServerClosed) {
-				s.log.Error("metrics endpoint failed", "address", e.address, "err", err)
-			}
-		})
+		e.serve(socket, limits)
 	}
 	return nil
 }
 
 // Close closes the ports and their connections.
-func (s *Service) Close() error {
-	var errs []error
+func (s *Service) Close() {
 	for _, e := range s.endpoints {
-		if err := e.http.Close(); !errors.Is(err, net.ErrClosed) {
-			errs = append(errs, err)
+		if e.http != nil {
+			e.http.Close(0)
 		}
 	}
-	s.serving.Wait()
-	return errors.Join(errs...)
 }
 
 // SetState reports the progress of startup and shutdown.

@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -15,39 +14,34 @@ import (
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/security"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/sys/httpserver"
 	"barnabas/internal/sys/pacing"
 )
 
 // checkOrigin keeps web pages out. The registry serves none, so every origin is another's.
 func (r *Registry) checkOrigin(p *policy, request *http.Request) error {
-	site := request.Header.Get("Sec-Fetch-Site")
-	if request.Header.Get("Origin") != "" || (site != "" && site != "none") {
+	if httpserver.FromWebPage(request) {
 		return catalog.Errorf(http.StatusForbidden, "Cross-origin request rejected")
 	}
-	host := strings.ToLower(strings.TrimSuffix((&url.URL{Host: request.Host}).Hostname(), "."))
-	if p.login || request.TLS != nil || r.allowsHost(p.config, host) {
+
+	// A page that rebinds its name has neither a password nor a certificate for that name.
+	if p.login || request.TLS != nil {
 		return nil
 	}
-	return catalog.Errorf(http.StatusForbidden, "The host name %.255s is not in schema.registry.allowed.hosts", host)
+	if host, ok := httpserver.HasPrivateHost(request, r.knownHosts(p.config)); !ok {
+		return catalog.Errorf(http.StatusForbidden, "The host name %.255s is not in schema.registry.allowed.hosts", host)
+	}
+	return nil
 }
 
-// privateSuffixes are in no public DNS zone.
-var privateSuffixes = []string{".localhost", ".local", ".internal", ".svc", ".home.arpa"}
-
-// allowsHost stops DNS rebinding, by which a page could read without an Origin header. That
-// needs a public name that its author controls.
-func (r *Registry) allowsHost(c *config.Broker, host string) bool {
-	_, notIP := netip.ParseAddr(host)
-	private := func(suffix string) bool { return strings.HasSuffix(host, suffix) }
-	if notIP == nil || !strings.Contains(host, ".") || slices.ContainsFunc(privateSuffixes, private) {
-		return true
-	}
+// knownHosts returns the names that the configuration has for this broker.
+func (r *Registry) knownHosts(c *config.Broker) []string {
 	bound, _, _ := net.SplitHostPort(c.String("schema.registry.listen"))
 	known := slices.Concat(c.List("schema.registry.allowed.hosts"), []string{bound})
 	for _, l := range r.o.Advertised() {
 		known = append(known, l.Host)
 	}
-	return slices.ContainsFunc(known, func(name string) bool { return name == "*" || strings.EqualFold(name, host) })
+	return known
 }
 
 var errNoCredentials = errors.New("no credentials")

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/audit"
+	"barnabas/internal/sys/httpserver"
 )
 
 const (
@@ -38,7 +39,7 @@ func (r *Registry) handle(w http.ResponseWriter, request *http.Request) {
 	var claim admission.Claim
 	defer claim.Release()
 	defer func() {
-		if p := recover(); p != nil { // the server would log it at the level of failed handshakes
+		if p := recover(); p != nil { // to count it, and since a local request passes no server
 			r.o.Logger.Error("schema registry request panicked", "panic", p, "stack", string(debug.Stack()))
 			r.serverErrors.Add(1)
 			panic(http.ErrAbortHandler)
@@ -167,20 +168,18 @@ func (r *Registry) admit(ctx context.Context, request *http.Request, route *rout
 		return catalog.Errorf(http.StatusUnsupportedMediaType, "HTTP 415 Unsupported Media Type")
 	}
 
-	var body bytes.Buffer
-	for { // memory is taken as bytes arrive, so that a declared length costs nothing
-		n, err := io.CopyN(&body, request.Body, 32<<10)
-		switch {
-		case body.Len() > maxBodyBytes || request.ContentLength > maxBodyBytes:
-			return catalog.Errorf(http.StatusRequestEntityTooLarge, "The request is larger than %d MiB", maxBodyBytes>>20)
-		case !r.memory.Take(claim, n*bodyExpansion, ctx.Done()):
-			return ctx.Err()
-		case errors.Is(err, io.EOF):
-			return decodeBody(body.Bytes(), into)
-		case err != nil:
-			return catalog.Errorf(http.StatusBadRequest, "Reading the request failed: %v", err)
-		}
+	body, err := httpserver.ReadBody(request.Body, request.ContentLength, maxBodyBytes, func(n int64) bool {
+		return r.memory.Take(claim, n*bodyExpansion, ctx.Done())
+	})
+	switch {
+	case errors.Is(err, httpserver.ErrTooLarge):
+		return catalog.Errorf(http.StatusRequestEntityTooLarge, "The request is larger than %d MiB", maxBodyBytes>>20)
+	case errors.Is(err, httpserver.ErrNotAdmitted):
+		return ctx.Err()
+	case err != nil:
+		return catalog.Errorf(http.StatusBadRequest, "Reading the request failed: %v", err)
 	}
+	return decodeBody(body, into)
 }
 
 // maxBodyValues bounds the JSON values of a body, which take more memory than their text.

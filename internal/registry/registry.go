@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/security"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/audit"
+	"barnabas/internal/sys/httpserver"
 )
 
 const (
@@ -54,7 +55,7 @@ type Registry struct {
 
 	// Set by Serve.
 	store  *store
-	http   *http.Server
+	http   *httpserver.Server
 	cancel context.CancelFunc
 
 	mu struct {
@@ -118,35 +119,14 @@ func (r *Registry) Serve(topic *Topic) {
 	r.cancel = cancel
 	topic.serving.Store(r.store)
 	r.running.Go(func() { r.store.keepUp(ctx) })
-	r.http = &http.Server{
-		Handler: http.HandlerFunc(r.handle), BaseContext: func(net.Listener) context.Context { return ctx },
-		ReadTimeout: stallTimeout, WriteTimeout: 2*stallTimeout + requestTimeout, IdleTimeout: c.Duration("connections.max.idle.ms"),
-		MaxHeaderBytes: maxHeaderBytes, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
-		Protocols: new(http.Protocols),
-	}
-	r.http.Protocols.SetHTTP1(true) // the streams of HTTP/2 would escape the limit on connections
-	r.o.Admission.LimitHTTP(r.http, r.socket.Addr().String())
+
 	p := r.currentPolicy()
 	log.Info("serving the schema registry", "url", r.URL(), "security_listener", p.listener, "login", p.login)
-	r.running.Go(func() {
-		if err := r.http.Serve(acceptor{r.socket, r}); !errors.Is(err, http.ErrServerClosed) {
-			log.Error("schema registry failed", "err", err)
-		}
+	r.http = httpserver.Start(r.socket, httpserver.Options{
+		Name: "schema registry", Handler: http.HandlerFunc(r.handle), Admission: r.o.Admission, Logger: log, TLS: r.tls,
+		ReadTimeout: stallTimeout, WriteTimeout: 2*stallTimeout + requestTimeout, IdleTimeout: c.Duration("connections.max.idle.ms"),
+		MaxHeaderBytes: maxHeaderBytes,
 	})
-}
-
-// acceptor gives each connection the TLS settings of the moment.
-type acceptor struct {
-	net.Listener
-	r *Registry
-}
-
-func (a acceptor) Accept() (net.Conn, error) {
-	conn, err := a.Listener.Accept()
-	if settings := a.r.tls(); err == nil && settings != nil {
-		conn = tls.Server(conn, settings)
-	}
-	return conn, err
 }
 
 // beginHandler makes Close wait for the caller, which must then call r.running.Done.
@@ -164,11 +144,8 @@ func (r *Registry) beginHandler() bool {
 // Close closes the port and waits for the goroutines. It may be called again.
 func (r *Registry) Close() {
 	if r.http != nil {
-		drain, cancel := context.WithTimeout(context.Background(), drainTimeout)
-		_ = r.http.Shutdown(drain) // what remains is closed next
-		cancel()
+		r.http.Close(drainTimeout)
 		r.cancel()
-		_ = r.http.Close()
 		r.mu.Lock()
 		r.mu.closed = true
 		r.mu.Unlock()

@@ -1,13 +1,11 @@
 package ui
 
 import (
-	"crypto/sha256"
-	"crypto/subtle"
-	"net"
 	"net/http"
-	"net/url"
-	"slices"
 	"strings"
+
+	"barnabas/internal/sys/httpserver"
+	"barnabas/internal/weblogin"
 )
 
 // Trusted Types without a policy make the browser reject every string-to-markup call.
@@ -16,6 +14,8 @@ const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 
 
 // guard sets the security headers and checks Host.
 func (s *Server) guard(next http.Handler) http.HandlerFunc {
+	port := s.options.port()
+	names := append([]string{port.Host()}, port.AllowedHosts...)
 	return func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", contentSecurityPolicy)
@@ -24,18 +24,12 @@ func (s *Server) guard(next http.Handler) http.HandlerFunc {
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
-		if !s.options.allowsHost((&url.URL{Host: r.Host}).Hostname()) {
+		if !httpserver.HasListedHost(r, names, !port.Local()) {
 			http.Error(w, "This host name is not allowed. Add it to --allowed-hosts or ui.allowed.hosts.", http.StatusMisdirectedRequest)
 			return
 		}
 		next.ServeHTTP(w, r)
 	}
-}
-
-// allowsHost stops DNS rebinding, which needs a name that another site controls.
-func (o *Options) allowsHost(host string) bool {
-	equal := func(name string) bool { return host != "" && strings.EqualFold(name, host) }
-	return isLoopback(host) || equal(o.host()) || slices.ContainsFunc(o.AllowedHosts, equal) || !o.local() && net.ParseIP(host) != nil
 }
 
 var (
@@ -47,7 +41,7 @@ var (
 // session, which is nil for a request that acts as the UI's own principal.
 func (s *Server) authorize(next func(http.ResponseWriter, *http.Request, *session)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !sameOrigin(r) {
+		if !httpserver.SameOrigin(r) {
 			errCrossOrigin.send(w)
 			return
 		}
@@ -88,7 +82,7 @@ func isJSON(r *http.Request) bool {
 // rejectForeignPost is authorize for the requests that begin and end a session.
 func rejectForeignPost(r *http.Request) error {
 	switch {
-	case !sameOrigin(r):
+	case !httpserver.SameOrigin(r):
 		return errCrossOrigin
 	case !isJSON(r):
 		return errNotJSON
@@ -96,20 +90,11 @@ func rejectForeignPost(r *http.Request) error {
 	return nil
 }
 
-// sameOrigin applies to reads too, unlike http.CrossOriginProtection: the timing
-// of a filtered search would tell another site what a topic contains.
-func sameOrigin(r *http.Request) bool {
-	site, origin := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Origin")
-	return (site == "" || site == "same-origin" || site == "none") &&
-		(origin == "" || strings.EqualFold(origin, "https://"+r.Host) || r.TLS == nil && strings.EqualFold(origin, "http://"+r.Host))
-}
-
 // hasToken reads a header. A cookie would also go to the host's other ports, and a
 // URL into proxy logs.
 func (s *Server) hasToken(r *http.Request) bool {
-	got, want := sha256.Sum256([]byte(r.Header.Get("Authorization"))), sha256.Sum256([]byte("Bearer "+s.token))
 	if s.token == "" {
 		return !s.options.Login
 	}
-	return subtle.ConstantTimeCompare(got[:], want[:]) == 1
+	return weblogin.SameSecret(r.Header.Get("Authorization"), "Bearer "+s.token)
 }

@@ -114,7 +114,7 @@ func run(c *cli.Call) error {
 	select {
 	case <-c.Context.Done():
 		return nil
-	case <-s.done:
+	case <-s.http.Done():
 		return cli.ErrReported
 	}
 }

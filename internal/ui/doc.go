@@ -24,9 +24,8 @@
 //
 // The server keeps only a session per browser: cursors travel in requests, and the
 // browser holds the history of its charts. sessions has one lock, and owns an expiry
-// timer for each. Each onDemand guards one client with its own lock and owns an idle
-// timer. An identity's foundRegistry keeps the cluster's own schema registry for a
-// minute. [Start] begins the goroutine that accepts
+// timer for each. An identity's foundRegistry keeps the cluster's own schema
+// registry for a minute. [Start] begins the goroutine that accepts
 // connections, and [Server.Close] ends it. Handlers wait for the goroutines that
 // they start.
 package ui

@@ -64,7 +64,7 @@ func (r *request) useZooKeeper(f func(*ensemble) error) error {
 		return &problem{http.StatusNotImplemented, "The UI has no ZooKeeper address.",
 			"Start it with --zookeeper HOST:PORT, or set ui.zookeeper.connect. An embedded ZooKeeper has a port only with keeper.listen."}
 	}
-	err := r.server.zookeeper.use(func(zk *ensemble) error {
+	err := r.server.zookeeper.Use(func(zk *ensemble) error {
 		ctx, cancel := context.WithTimeout(r.ctx, zooKeeperConnectTimeout)
 		defer cancel()
 		if zk.Start(ctx) != nil {

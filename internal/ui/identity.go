@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/schema"
 	"barnabas/internal/sys/semaphore"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/weblogin"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -19,7 +20,7 @@ import (
 type identity struct {
 	properties   map[string]string // of a Java client
 	kafkaOptions []kgo.Opt
-	kafka        onDemand[*kgo.Client]
+	kafka        weblogin.OnDemand[*kgo.Client]
 	registry     *schema.Registry // nil unless the options name one
 	found        foundRegistry
 	rights       atomic.Pointer[clusterRights] // nil until a page needs them
@@ -35,7 +36,7 @@ func newIdentity(o Options) (id *identity, err error) {
 	if id.kafkaOptions, err = o.kafkaOptions(); err != nil {
 		return nil, err
 	}
-	id.kafka.open = func() (*kgo.Client, error) { return kgo.NewClient(id.kafkaOptions...) }
+	id.kafka.Open = func() (*kgo.Client, error) { return kgo.NewClient(id.kafkaOptions...) }
 	return id, nil
 }
 

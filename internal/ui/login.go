@@ -3,32 +3,22 @@ package ui
 import (
 	"context"
 	"errors"
-	"hash/fnv"
-	"net"
 	"net/http"
 	"strings"
 	"time"
-	"unicode"
 
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
-	"barnabas/internal/sys/pacing"
-	"barnabas/internal/sys/semaphore"
+	"barnabas/internal/weblogin"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
-	// reverifyAfter bounds how long a session outlives its password. A change is never made with an old one.
-	reverifyAfter = 5 * time.Second
-	// reauthorizeAfter is longer, because any broker may get that request, and a hung one holds up the page.
+	// reauthorizeAfter is longer than weblogin.ReverifyAfter, because any broker may get that request,
+	// and a hung one holds up the page.
 	reauthorizeAfter = time.Minute
-	verifyTimeout    = 15 * time.Second
-	// failedLoginDelay slows down guessing. Brokers cannot, since they see only the UI's address.
-	failedLoginDelay = time.Second
-	loginQueues      = 16
 	maxLoginBytes    = 8 << 10
 )
 
@@ -52,17 +42,15 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	var token string
-	err = s.loginQueue(r.RemoteAddr).Do(ctx, func() (err error) {
-		// Hanging up must not shorten the delay.
-		ctx := context.WithoutCancel(ctx)
+	err = s.logins.Attempt(ctx, r.RemoteAddr, func(ctx context.Context) (err error) {
 		token, err = s.openSession(ctx, in.User, in.Password)
-		if errors.Is(err, errWrongPassword) {
-			// Not the name, since people type their password there by mistake.
-			s.rejections.Warn("web UI rejected a login", "remote", r.RemoteAddr)
-			pacing.Sleep(ctx, failedLoginDelay)
-		}
 		return err
 	})
+	if errors.Is(err, weblogin.ErrRejected) {
+		// Not the name, since people type their password there by mistake.
+		s.rejections.Warn("web UI rejected a login", "remote", r.RemoteAddr)
+		err = errWrongPassword
+	}
 	if err != nil {
 		explain(err).send(w)
 		return
@@ -72,57 +60,29 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 	sendJSON(w, http.StatusOK, map[string]string{"token": token})
 }
 
-// loginQueue makes the logins from one host take turns, without keeping any state for the host.
-func (s *Server) loginQueue(remote string) semaphore.Semaphore {
-	host, _, _ := net.SplitHostPort(remote)
-	hash := fnv.New32a()
-	hash.Write([]byte(host))
-	return s.logins[hash.Sum32()%loginQueues]
-}
-
 func (s *Server) openSession(ctx context.Context, user, password string) (token string, err error) {
-	if user == "" || password == "" || strings.ContainsFunc(user+password, unicode.IsControl) {
-		return "", errWrongPassword
+	if err := weblogin.CheckPassword(user, password); err != nil {
+		return "", err
 	}
 	id, err := newIdentity(s.options.asUser(user, password))
 	if err != nil {
 		return "", err
 	}
-	opened := &session{identity: id, user: user, verifying: semaphore.New(1)}
-	if err := opened.verify(ctx, 0); err != nil {
+
+	opened := &session{identity: id, user: user}
+	opened.login = weblogin.NewLogin(id.kafkaOptions, opened.reauthorize)
+	if err := opened.login.Verify(ctx, 0); err != nil {
 		return "", err
 	}
 	return s.sessions.add(opened), nil
 }
 
-// verify logs in on a new connection, unless that was done within maxAge.
-func (s *session) verify(ctx context.Context, maxAge time.Duration) error {
-	return s.verifying.Do(ctx, func() error {
-		if time.Since(s.verified) < maxAge {
-			return nil
-		}
-		ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
-		defer cancel()
-		k, err := kgo.NewClient(s.kafkaOptions...)
-		if err != nil {
-			return err
-		}
-		defer k.Close()
-		metadata := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
-		_, err = metadata.RequestWith(ctx, k)
-		if errors.Is(err, kerr.SaslAuthenticationFailed) {
-			return errWrongPassword
-		}
-		if err != nil {
-			return err
-		}
-		s.verified = time.Now()
-		if time.Since(s.authorized) >= reauthorizeAfter {
-			s.altersCluster.Store(mayAlterCluster(ctx, k))
-			s.authorized = time.Now()
-		}
-		return nil
-	})
+// reauthorize keeps altersCluster up to date. The session's login calls it after each check.
+func (s *session) reauthorize(ctx context.Context, k *kgo.Client) {
+	if time.Since(s.authorized) >= reauthorizeAfter {
+		s.altersCluster.Store(mayAlterCluster(ctx, k))
+		s.authorized = time.Now()
+	}
 }
 
 // mayAlterCluster is false if the cluster does not say, as Kafka before 2.8 cannot.
@@ -133,7 +93,7 @@ func mayAlterCluster(ctx context.Context, k *kgo.Client) bool {
 
 // explainToUser adapts the error of a session's request, and ends the session if its password no longer works.
 func (s *Server) explainToUser(of *session, err error) *problem {
-	if errors.Is(err, errWrongPassword) || errors.Is(err, kerr.SaslAuthenticationFailed) {
+	if errors.Is(err, kerr.SaslAuthenticationFailed) {
 		s.log.Info("web UI ended a session whose password no longer works", "user", of.user)
 		s.sessions.end(of)
 		return errSessionEnded

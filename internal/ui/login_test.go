@@ -2,6 +2,7 @@ package ui
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/weblogin"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -118,22 +120,21 @@ func TestASessionEndsWithItsPassword(t *testing.T) {
 	_, err = admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "alice", Mechanism: kadm.ScramSha256}}, nil)
 	must(t, err)
 	session := s.sessions.find("Bearer " + opened.Token)
+	real.Until(t, time.Minute, "the broker rejects the password", func() bool {
+		return errors.Is(session.login.Verify(t.Context(), 0), weblogin.ErrRejected)
+	})
+
+	// A POST relies on no earlier check. This one is malformed, so only the check can give 401.
+	if response, body := call(t, s, "api/check-schema", "[", "Authorization: Bearer "+writer); response.StatusCode != http.StatusUnauthorized {
+		t.Errorf("a POST with the old password: %s %s", response.Status, body)
+	}
+
 	real.Until(t, time.Minute, "the session ends, although its connection is open", func() bool {
-		must(t, session.verifying.Do(t.Context(), func() error {
-			session.verified = session.verified.Add(-reverifyAfter)
-			return nil
-		}))
 		response, _ := call(t, s, "api/topics", "", header)
 		return response.StatusCode == http.StatusUnauthorized
 	})
 	if s.sessions.find("Bearer "+opened.Token) != nil {
 		t.Error("the session remains after its password was rejected, want it removed")
-	}
-
-	// A POST relies on no earlier check. This one is malformed, so only the check can give 401.
-	s.sessions.find("Bearer " + writer).verified = time.Now()
-	if response, body := call(t, s, "api/check-schema", "[", "Authorization: Bearer "+writer); response.StatusCode != http.StatusUnauthorized {
-		t.Errorf("a POST with the old password: %s %s", response.Status, body)
 	}
 }
 

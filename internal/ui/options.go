@@ -2,30 +2,24 @@ package ui
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"maps"
 	"net"
 	"os"
-	"strconv"
-	"strings"
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/java/keystore"
 	"barnabas/internal/operation/records"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/schema"
 	"barnabas/internal/sys/admission"
-	"barnabas/internal/sys/loopback"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/weblogin"
 	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
-
-const minTokenLength = 16
 
 var errNoToken = errors.New("an access token is required when the UI holds credentials or is reachable from other hosts")
 
@@ -56,7 +50,7 @@ type Options struct {
 	SchemaDir      string // holds files such as TOPIC-value.avsc
 
 	Admission *admission.Controller // the broker's; nil in a standalone UI
-	routes    localRoutes           // likewise
+	routes    weblogin.Routes       // likewise
 
 	// Network, if set, replaces the operating system's for all but ZooKeeper. The simulation sets it.
 	Network interface {
@@ -76,45 +70,19 @@ func (o *Options) dial(ctx context.Context, network, address string) (net.Conn, 
 	if o.Network != nil {
 		return o.Network.Dial(ctx, network, address)
 	}
-	return o.routes.dial(ctx, network, address)
+	return o.routes.Dial(ctx, network, address)
 }
 
-func (o *Options) host() string {
-	host, _, _ := net.SplitHostPort(o.Listen)
-	return host
-}
-
-// browserAddress prefers an allowed host to localhost under TLS, since the certificate must have the name.
-func (o *Options) browserAddress(port string) string {
-	host := o.host()
-	everyInterface := host == "" || net.ParseIP(host).IsUnspecified()
-	if everyInterface && o.TLSCertFile != "" && len(o.AllowedHosts) > 0 {
-		host = o.AllowedHosts[0]
-	}
-	return dialable(net.JoinHostPort(host, port))
-}
-
-// isLoopback ignores case, as the Host header does.
-func isLoopback(host string) bool {
-	return loopback.IsHost(strings.ToLower(host))
-}
-
-// local reports whether only this machine reaches the UI. Allowed hosts on a
-// loopback address mean that a proxy forwards to it.
-func (o *Options) local() bool { return isLoopback(o.host()) && len(o.AllowedHosts) == 0 }
-
-func (o *Options) protocol() config.Protocol {
-	if p, ok := config.ParseProtocol(strings.ToUpper(o.Properties["security.protocol"])); ok {
-		return p
-	}
-	return config.Plaintext
+func (o *Options) port() weblogin.Port {
+	return weblogin.Port{Listen: o.Listen, AllowedHosts: o.AllowedHosts, TLSCertFile: o.TLSCertFile, TLSKeyFile: o.TLSKeyFile}
 }
 
 // needsToken counts all TLS as credentials, since a key store can come from several places.
 func (o *Options) needsToken() bool {
 	zk := o.ZooKeeper
 	registry, _ := o.openSchemas() // newServer reports the error
-	return registry != nil && registry.Credentials || !o.local() || o.protocol() != config.Plaintext || zk.SASL != nil || zk.TLS != nil || len(zk.Auth) > 0
+	return registry != nil && registry.Credentials || !o.port().Local() || weblogin.Protocol(o.Properties) != config.Plaintext ||
+		zk.SASL != nil || zk.TLS != nil || len(zk.Auth) > 0
 }
 
 // openSchemas checks the schema directory and returns the registry's client, or nil.
@@ -132,18 +100,11 @@ func (o *Options) openSchemas() (*schema.Registry, error) {
 }
 
 // Unencrypted reports whether the token and the data cross the network in clear text.
-func (o *Options) Unencrypted() bool { return !isLoopback(o.host()) && o.TLSCertFile == "" }
+func (o *Options) Unencrypted() bool { return o.port().Unencrypted() }
 
 func (o *Options) checkAddresses() error {
-	_, port, _ := net.SplitHostPort(o.Listen)
-	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
-		return fmt.Errorf("listen address %q: expected HOST:PORT", o.Listen)
-	}
-	for _, host := range o.AllowedHosts {
-		isName := host != "" && !strings.ContainsAny(host, ":/* ")
-		if !isName && net.ParseIP(host) == nil {
-			return fmt.Errorf("allowed host %q: expected a host name without scheme, port or wildcard", host)
-		}
+	if err := o.port().Check(); err != nil {
+		return err
 	}
 	if !cli.ValidServers(o.Bootstrap) {
 		return fmt.Errorf("bootstrap servers %q: expected HOST:PORT,HOST:PORT", o.Bootstrap)
@@ -165,32 +126,7 @@ func (o *Options) readToken() (string, error) {
 		}
 		return "", nil
 	}
-	data, err := os.ReadFile(o.TokenFile)
-	if err != nil {
-		return "", fmt.Errorf("token file: %w", err)
-	}
-	token := strings.TrimSpace(string(data))
-	if len(token) < minTokenLength || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", fmt.Errorf("token file %s: expected at least %d ASCII characters without spaces, as from \"openssl rand -hex 32\"", o.TokenFile, minTokenLength)
-	}
-	return token, nil
-}
-
-func (o *Options) tlsConfig() (*tls.Config, error) {
-	key := o.TLSKeyFile
-	switch {
-	case o.TLSCertFile == "" && key == "":
-		return nil, nil
-	case o.TLSCertFile == "":
-		return nil, errors.New("a TLS key file is set without a certificate file")
-	case key == "":
-		key = o.TLSCertFile
-	}
-	settings, err := keystore.ServePEM(o.TLSCertFile, key)
-	if err != nil {
-		return nil, fmt.Errorf("TLS certificate %s: %w", o.TLSCertFile, err)
-	}
-	return settings, nil
+	return weblogin.ReadToken(o.TokenFile)
 }
 
 func (o *Options) kafkaOptions() ([]kgo.Opt, error) {
@@ -198,7 +134,7 @@ func (o *Options) kafkaOptions() ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	dialer, err := o.routedDialer()
+	dialer, err := weblogin.Dialer(o.Properties, o.JVM, o.dial)
 	if err != nil {
 		return nil, err
 	}

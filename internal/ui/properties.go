@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strings"
 
 	"barnabas/internal/config"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/weblogin"
 )
 
 // FromBroker returns the options that a broker's ui.* properties describe, or nil
@@ -29,16 +29,23 @@ func FromBroker(c *config.Broker, advertised []config.Listener, keeper string) (
 		return nil, fmt.Errorf("ui.command.config: %w", err)
 	}
 	if o.Bootstrap == "" {
-		if o.Bootstrap, err = clientListener(c, advertised, o); err != nil {
+		embedded := weblogin.Embedded{Prefix: "ui", Name: "the UI"}
+		if o.Bootstrap, err = embedded.ClientListener(c, advertised, o.Properties); err != nil {
 			return nil, err
 		}
 	}
 	// Often only the network protects ZooKeeper. Whoever reaches a local UI can
 	// reach the embedded server too; anything else has to be named.
-	if o.ZooKeeper.Connect = c.String("ui.zookeeper.connect"); o.ZooKeeper.Connect == "" && o.local() && keeper != "" {
-		o.ZooKeeper.Connect = dialable(keeper)
+	if o.ZooKeeper.Connect = c.String("ui.zookeeper.connect"); o.ZooKeeper.Connect == "" && o.port().Local() && keeper != "" {
+		o.ZooKeeper.Connect = weblogin.Dialable(keeper)
 	}
 	return o, nil
+}
+
+// AddLocalRoutes lets the UI in a broker reach that broker and its registry, which may have no
+// URL, although the machine cannot reach its own public address.
+func (o *Options) AddLocalRoutes(advertised, bound []config.Listener, registryURL string) {
+	o.routes = weblogin.LocalRoutes(advertised, bound, registryURL)
 }
 
 // CheckBroker reports why the UI of a broker would not start. It opens no connection.
@@ -51,7 +58,7 @@ func CheckBroker(c *config.Broker) (warning string, err error) {
 		return "", err
 	}
 	// UDP, because the TCP port may still belong to the running broker.
-	probe, err := net.ListenPacket("udp", net.JoinHostPort(o.host(), "0"))
+	probe, err := net.ListenPacket("udp", net.JoinHostPort(o.port().Host(), "0"))
 	if err != nil {
 		return "", fmt.Errorf("ui.listen: cannot bind %s on this machine: %w", o.Listen, errors.Unwrap(err))
 	}
@@ -96,39 +103,4 @@ func unusedProperties(c *config.Broker) string {
 		return ""
 	}
 	return strings.Join(set, ", ") + ": no effect without ui.listen"
-}
-
-// clientListener picks the listener for the UI's client, the inter-broker one last.
-// On a secured broker it rejects one where the UI would be User:ANONYMOUS, if the
-// brokers are that too.
-func clientListener(c *config.Broker, advertised []config.Listener, o *Options) (string, error) {
-	var chosen config.Listener
-	for _, l := range advertised {
-		if l.Protocol == o.protocol() && l.Name != c.ControlPlaneListener() && (chosen.Name == "" || chosen.Name == c.InterBrokerListener()) {
-			chosen = l
-		}
-	}
-	if chosen.Name == "" {
-		return "", fmt.Errorf("ui.listen: the broker has no %s listener; set security.protocol and the UI's own credentials in the file ui.command.config", o.protocol())
-	}
-	anonymous := func(listener string, certificate bool) bool {
-		protocol, ok := c.ListenerProtocol(listener)
-		return ok && (protocol == config.Plaintext ||
-			protocol == config.SSL && (!certificate || strings.EqualFold(c.ForListener(listener).String("ssl.client.auth"), "none")))
-	}
-	secured := c.HasAuthorizer() || slices.ContainsFunc(advertised, func(l config.Listener) bool { return l.Protocol != config.Plaintext })
-	certificate := o.Properties["ssl.keystore.location"] != "" || o.Properties["ssl.keystore.key"] != ""
-	if secured && anonymous(chosen.Name, certificate) && (anonymous(c.InterBrokerListener(), true) || anonymous(c.ControlPlaneListener(), true)) {
-		return "", fmt.Errorf("ui.listen: on listener %s the UI would be User:ANONYMOUS, the brokers' own principal; "+
-			"give it credentials with ui.command.config, or accept that by setting ui.bootstrap.servers", chosen.Name)
-	}
-	return dialable(chosen.Address()), nil
-}
-
-// dialable replaces a wildcard host with localhost.
-func dialable(address string) string {
-	if host, port, err := net.SplitHostPort(address); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
-		return net.JoinHostPort("localhost", port)
-	}
-	return address
 }

@@ -5,16 +5,16 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
-	"errors"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/url"
 	"time"
 
 	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/httpserver"
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/sys/semaphore"
+	"barnabas/internal/weblogin"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -36,27 +36,23 @@ type Server struct {
 
 	own      *identity // nil if people can only log in
 	sessions sessions
-	logins   [loginQueues]semaphore.Semaphore
+	logins   *weblogin.Queues
 
-	zookeeper onDemand[*ensemble]
+	zookeeper weblogin.OnDemand[*ensemble]
 
 	requests, fetches, downloads, samplers semaphore.Semaphore
 
 	log        *slog.Logger
 	rejections *logburst.Logger
 	url        string
-	http       *http.Server
-	done       chan struct{} // closed when the server no longer accepts connections
+	http       *httpserver.Server
 }
 
 // newServer validates the options and reads the files that they name.
 func newServer(o Options) (s *Server, err error) {
-	s = &Server{options: o, done: make(chan struct{}),
+	s = &Server{options: o, logins: weblogin.NewQueues(),
 		requests: semaphore.New(maxRequests), fetches: semaphore.New(1), downloads: semaphore.New(1),
 		samplers: semaphore.New(maxRequests / 2)}
-	for i := range s.logins {
-		s.logins[i] = semaphore.New(1)
-	}
 
 	if err = o.checkAddresses(); err != nil {
 		return nil, err
@@ -67,7 +63,7 @@ func newServer(o Options) (s *Server, err error) {
 	if s.token, err = o.readToken(); err != nil {
 		return nil, err
 	}
-	if s.tls, err = o.tlsConfig(); err != nil {
+	if s.tls, err = o.port().LoadTLS(); err != nil {
 		return nil, err
 	}
 
@@ -82,7 +78,7 @@ func newServer(o Options) (s *Server, err error) {
 		}
 	}
 
-	s.zookeeper.open = func() (*ensemble, error) { return newEnsemble(o.ZooKeeper) }
+	s.zookeeper.Open = func() (*ensemble, error) { return newEnsemble(o.ZooKeeper) }
 	return s, nil
 }
 
@@ -97,27 +93,15 @@ func Start(o Options, logger *slog.Logger) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	scheme := "http://"
-	if s.tls != nil {
-		scheme, listener = "https://", tls.NewListener(listener, s.tls)
-	}
 
-	_, port, _ := net.SplitHostPort(listener.Addr().String())
-	s.log, s.url = logger, scheme+o.browserAddress(port)+"/"
+	s.log, s.url = logger, o.port().URL(listener.Addr())+"/"
 	s.rejections = logburst.New(logger, 1)
-	s.http = &http.Server{
-		Handler: s.guard(s.routes()), ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
+	s.http = httpserver.Start(listener, httpserver.Options{
+		Name: "web UI", Handler: s.guard(s.routes()), Logger: logger,
+		Admission: cmp.Or(o.Admission, admission.New(logger)), TLS: func() *tls.Config { return s.tls },
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, WriteTimeout: 2 * time.Minute, IdleTimeout: time.Minute,
 		MaxHeaderBytes: 256 << 10,
-	}
-	cmp.Or(o.Admission, admission.New(logger)).LimitHTTP(s.http, listener.Addr().String())
-
-	go func() {
-		defer close(s.done)
-		if err := s.http.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			logger.Error("web UI stopped accepting connections", "err", err)
-		}
-	}()
+	})
 	return s, nil
 }
 
@@ -126,14 +110,13 @@ func (s *Server) URL() string { return s.url }
 
 // Close cancels the requests in progress and closes all connections.
 func (s *Server) Close() {
-	_ = s.http.Close() // reports only that the listener was closed already
-	<-s.done
+	s.http.Close(0)
 	s.rejections.Flush()
 	s.sessions.close()
 	if s.own != nil {
-		s.own.kafka.close()
+		s.own.kafka.Close()
 	}
-	s.zookeeper.close()
+	s.zookeeper.Close()
 }
 
 // checkSchemaPath is the one POST that changes nothing. A schema does not fit into a URL.
@@ -228,16 +211,16 @@ func (s *Server) api(handle handler) func(http.ResponseWriter, *http.Request, *s
 			id := s.own
 			if session != nil {
 				id = session.identity
-				maxAge := reverifyAfter
-				if r.Method == http.MethodPost {
+				maxAge := weblogin.ReverifyAfter
+				if r.Method == http.MethodPost { // a change is never made with an old password
 					maxAge = 0
 				}
-				if err := session.verify(ctx, maxAge); err != nil {
+				if err := session.login.Verify(ctx, maxAge); err != nil {
 					return err
 				}
 			}
 
-			return id.kafka.use(func(k *kgo.Client) (err error) {
+			return id.kafka.Use(func(k *kgo.Client) (err error) {
 				result, err = handle(&request{
 					server: s, identity: id, session: session,
 					ctx: ctx, http: r, out: w, query: r.URL.Query(), kafka: k, admin: kadm.NewClient(k),

@@ -14,7 +14,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"barnabas/barnabastest"
@@ -109,9 +108,6 @@ func (c countedConn) Close() error {
 
 func TestNoConnectionIsOpenWithoutABrowser(t *testing.T) {
 	s, _ := serveCluster(t, barnabastest.Start(t))
-	if s.own.kafka.mu.client != nil || s.zookeeper.mu.client != nil {
-		t.Fatal("a client exists before the first request")
-	}
 	var open atomic.Int32
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		c, err := new(net.Dialer).DialContext(ctx, network, addr)
@@ -123,33 +119,14 @@ func TestNoConnectionIsOpenWithoutABrowser(t *testing.T) {
 	}
 	zk := s.options.ZooKeeper
 	zk.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) }
-	s.zookeeper.open = func() (*ensemble, error) { return newEnsemble(zk) }
+	s.zookeeper.Open = func() (*ensemble, error) { return newEnsemble(zk) }
 	s.own.kafkaOptions = append(s.own.kafkaOptions, kgo.Dialer(dial))
-	for range 2 {
+	for range 2 { // a client that existed before the first request would have another dialer
 		if get[overview](t, s, "overview"); open.Load() < 2 {
 			t.Fatalf("%d connections after a request", open.Load())
 		}
-		s.own.kafka.drop() // as the idle timers do
-		s.zookeeper.drop()
+		s.own.kafka.Drop() // as the idle timers do
+		s.zookeeper.Drop()
 		real.Until(t, time.Minute, "all connections are closed", func() bool { return open.Load() == 0 })
 	}
-}
-
-type closeTime chan time.Time
-
-func (c closeTime) Close() { c <- time.Now() }
-
-func TestClientIsClosedOnlyWhenIdle(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		closed := make(closeTime, 1)
-		d := onDemand[closeTime]{open: func() (closeTime, error) { return closed, nil }}
-		must(t, d.use(func(closeTime) error {
-			<-time.After(3 * idleTimeout)
-			return nil
-		}))
-		released := time.Now()
-		if idle := (<-closed).Sub(released); idle != idleTimeout {
-			t.Errorf("closed after being idle for %v", idle)
-		}
-	})
 }

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/sys/semaphore"
+	"barnabas/internal/weblogin"
 )
 
 const (
@@ -21,15 +21,14 @@ const (
 // session is one person's login in one browser.
 type session struct {
 	*identity
+	login   *weblogin.Login
 	user    string
 	key     [sha256.Size]byte // the hash of the Authorization header
 	started time.Time
 
 	// altersCluster is whether the user had Alter on the cluster when that was last checked.
 	altersCluster atomic.Bool
-	verifying     semaphore.Semaphore // guards the two times
-	verified      time.Time           // when a broker last accepted the password
-	authorized    time.Time           // when altersCluster was set
+	authorized    time.Time // when altersCluster was set; only reauthorize uses it
 
 	expiry *time.Timer // guarded by the lock of sessions
 }
@@ -68,7 +67,7 @@ func (t *sessions) add(s *session) (token string) {
 	t.mu.Unlock()
 
 	if displaced != nil {
-		displaced.kafka.close()
+		displaced.kafka.Close()
 	}
 	return token
 }
@@ -94,7 +93,7 @@ func (t *sessions) end(s *session) {
 	t.mu.Lock()
 	t.removeLocked(s)
 	t.mu.Unlock()
-	s.kafka.close()
+	s.kafka.Close()
 }
 
 func (t *sessions) removeLocked(s *session) {

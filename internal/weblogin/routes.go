@@ -1,4 +1,4 @@
-package ui
+package weblogin
 
 import (
 	"context"
@@ -18,30 +18,32 @@ const (
 	ownAddressTimeout = 250 * time.Millisecond
 )
 
-// localRoutes maps the public addresses of the UI's own broker to those that it listens on.
-type localRoutes map[string]string
+// Routes map the public addresses of a server's own broker to those that it listens on. They are
+// nil outside a broker.
+type Routes map[string]string
 
-// AddLocalRoutes lets the UI in a broker reach that broker and its registry, which may have no
+// LocalRoutes lets a server in a broker reach that broker and its registry, which may have no
 // URL, although the machine cannot reach its own public address.
-func (o *Options) AddLocalRoutes(advertised, bound []config.Listener, registryURL string) {
-	o.routes = localRoutes{}
+func LocalRoutes(advertised, bound []config.Listener, registryURL string) Routes {
+	routes := Routes{}
 	registry, err := url.Parse(registryURL)
 	hasRegistry := err == nil && registry.Port() != ""
 	for _, public := range advertised {
 		for _, local := range bound {
 			if local.Name == public.Name {
-				o.routes[public.Address()] = dialable(local.Address())
+				routes[public.Address()] = Dialable(local.Address())
 			}
 		}
 		if hasRegistry {
-			o.routes[net.JoinHostPort(public.Host, registry.Port())] = dialable(registry.Host)
+			routes[net.JoinHostPort(public.Host, registry.Port())] = Dialable(registry.Host)
 		}
 	}
+	return routes
 }
 
-// dial tries the public address first, because ACLs may name the host that a client comes from.
+// Dial tries the public address first, because ACLs may name the host that a client comes from.
 // TLS is added to the result, so the certificate must have the public name either way.
-func (r localRoutes) dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (r Routes) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if local, own := r[address]; own && local != address {
 		impatient := net.Dialer{Timeout: ownAddressTimeout}
 		if conn, err := impatient.DialContext(ctx, network, address); err == nil {
@@ -53,11 +55,11 @@ func (r localRoutes) dial(ctx context.Context, network, address string) (net.Con
 	return dialer.DialContext(ctx, network, address)
 }
 
-// routedDialer replaces the dialer of the client properties.
-func (o *Options) routedDialer() (kgo.Opt, error) {
-	client := security.Client{Properties: security.FromMap(o.Properties), JVM: o.JVM}
+// Dialer returns the option that makes a client connect with dial, and with the TLS settings of
+// its properties.
+func Dialer(properties map[string]string, jvm config.JVMOptions, dial func(ctx context.Context, network, address string) (net.Conn, error)) (kgo.Opt, error) {
+	client := security.Client{Properties: security.FromMap(properties), JVM: jvm}
 	asked, err := client.Protection()
-	dial := o.dial
 	if asked.TLS {
 		dial, err = client.TLSDialer(dial)
 	}
