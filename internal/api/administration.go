@@ -82,7 +82,7 @@ func (c ownController) DeleteTopics(ctx context.Context, topics []forwarding.Top
 	if waiting == nil {
 		waiting = ctx
 	}
-	c.b.backUpFirst(waiting, timeout, names)
+	c.b.backUpFirst(waiting, timeout, names, false)
 	for n, err := range c.b.Controller.DeleteTopics(ctx, names, ids) {
 		errs[indexes[n]] = err
 	}

@@ -10,11 +10,11 @@ import (
 )
 
 // backUpFirst spends at most half of a deletion's timeout on the backup.
-func (b *Broker) backUpFirst(ctx context.Context, timeout time.Duration, topics []string) {
+func (b *Broker) backUpFirst(ctx context.Context, timeout time.Duration, topics []string, purge bool) {
 	if b.Backup != nil {
 		ctx, cancel := context.WithTimeout(ctx, timeout/2)
 		defer cancel()
-		b.Backup.BeforeDeletion(ctx, topics)
+		b.Backup.BeforeDeletion(ctx, topics, purge)
 	}
 }
 
@@ -28,5 +28,5 @@ func (b *Broker) backUpBeforeDeleteRecords(ctx context.Context, q *Request, in *
 			topics = append(topics, t.Topic)
 		}
 	}
-	b.backUpFirst(ctx, timeoutOf(in.TimeoutMillis), topics)
+	b.backUpFirst(ctx, timeoutOf(in.TimeoutMillis), topics, true)
 }

@@ -92,8 +92,8 @@ type Mirrors interface {
 
 // Backup is the handlers' view of the backup (*backup.Service).
 type Backup interface {
-	// BeforeDeletion is called before topics or their records are deleted. It may block.
-	BeforeDeletion(ctx context.Context, topics []string)
+	// BeforeDeletion is called before topics are deleted, or only their records if purge is set. It may block.
+	BeforeDeletion(ctx context.Context, topics []string, purge bool)
 }
 
 // Registry is the handlers' view of this broker's schema registry (*registry.Registry).

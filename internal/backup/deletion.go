@@ -28,16 +28,22 @@ var (
 	errLimit   = fmt.Errorf("only %d deletions in a third of backup.max.lag.ms get a snapshot of their own; "+
 		"take one before you delete more", deletionRounds)
 	errNoCause = errors.New("the controller, which runs an earlier release, gave no cause")
+	errCutKept = errors.New("the newest records follow a gap, and cannot be copied until the backup has the records " +
+		"of a purge that it was too slow for")
 )
 
 // deletionRequest asks the controller for a snapshot that has all present records of some topics.
 type deletionRequest struct {
 	Topics []string `json:",omitzero" since:"2"` // none stands for all
+	// NoPurge means that the topics themselves are deleted, so no cut can hold their records. Releases up to 0.10.1
+	// do not send it.
+	NoPurge bool `json:",omitzero" since:"3"`
 }
 
 // deletion is a deletionRequest that waits. Its request's goroutine owns it.
 type deletion struct {
 	topics []string
+	purge  bool
 	result chan error // has room for the one result, which is nil only if a snapshot has the topics whole
 }
 
@@ -51,8 +57,8 @@ type deletionLimit struct {
 
 // BeforeDeletion gives the backup up to commandWait to copy the newest records of topics that are about to lose
 // records. It skips excluded topics and repartition topics. A backup that is failing or slow does not prevent the
-// deletion.
-func (s *Service) BeforeDeletion(ctx context.Context, topics []string) {
+// deletion. purge means that the topics themselves stay.
+func (s *Service) BeforeDeletion(ctx context.Context, topics []string, purge bool) {
 	// Kafka Streams purges these after every commit.
 	notWorthKeeping := func(topic string) bool { return strings.HasSuffix(topic, "-repartition") || s.o.excludes(topic) }
 	topics = slices.DeleteFunc(slices.Clone(topics), notWorthKeeping)
@@ -62,7 +68,7 @@ func (s *Service) BeforeDeletion(ctx context.Context, topics []string) {
 
 	ctx, cancel := context.WithTimeout(ctx, commandWait)
 	defer cancel()
-	var q deletionRequest
+	q := deletionRequest{NoPurge: !purge}
 	if len(topics) <= maxNamedTopics {
 		q.Topics = topics
 	}
@@ -70,6 +76,9 @@ func (s *Service) BeforeDeletion(ctx context.Context, topics []string) {
 	var whole bool
 	controller := s.o.Metadata.Cluster().ControllerID
 	err := s.o.call(ctx, controller, deletionCommand, q, &whole)
+	if errors.Is(err, command.ErrUnsupported) && q.NoPurge { // release 0.10.1 or earlier
+		err = s.o.call(ctx, controller, deletionCommand, deletionRequest{Topics: q.Topics}, &whole)
+	}
 	if errors.Is(err, command.ErrUnsupported) { // release 0.9.0 or earlier
 		err = s.o.call(ctx, controller, deletionCommand, deletionRequest{}, &whole)
 	}
@@ -107,7 +116,11 @@ func (s *Service) serveDeletion(ctx context.Context, q deletionRequest) (whole b
 	case len(q.Topics) == 0:
 		err = s.awaitCut(ctx)
 	default:
-		err = s.awaitTopics(ctx, q.Topics)
+		err = s.awaitTopics(ctx, q)
+	}
+
+	if err != nil && !q.NoPurge {
+		s.failedPurge.Store(new(time.Now()))
 	}
 	return err == nil, err
 }
@@ -178,8 +191,8 @@ func (s *Service) awaitCut(ctx context.Context) error {
 
 // awaitTopics asks for a round for the topics, and waits up to commandWait for its result. nil means that a snapshot
 // has all their present records. An error can also mean that only some group offsets could not be read.
-func (s *Service) awaitTopics(ctx context.Context, topics []string) error {
-	d := &deletion{topics: topics, result: make(chan error, 1)}
+func (s *Service) awaitTopics(ctx context.Context, q deletionRequest) error {
+	d := &deletion{topics: q.Topics, purge: !q.NoPurge, result: make(chan error, 1)}
 	s.mu.Lock()
 	s.mu.deletions = append(s.mu.deletions, d)
 	s.mu.Unlock()
@@ -201,6 +214,10 @@ func (s *Service) endWait(d *deletion, result error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if i := slices.Index(s.mu.deletions, d); i >= 0 {
+		// A round must find a purge either waiting or failed, so this cannot be left to serveDeletion.
+		if result != nil && d.purge {
+			s.failedPurge.Store(new(time.Now()))
+		}
 		s.mu.deletions = slices.Delete(s.mu.deletions, i, i+1)
 		d.result <- result
 	}

@@ -110,6 +110,7 @@ type Service struct {
 	deleting          wakeup.Signal // asks for a round if term.owesRound
 	uploads           semaphore.Semaphore
 	askedAt           atomic.Pointer[time.Time] // somebody waits for a cut from after this time
+	failedPurge       atomic.Pointer[time.Time] // when a purge last went ahead after a failed wait
 	markedName        atomic.Pointer[string]    // of the backup, once directoryLacksBackup has read it
 	mu                struct {
 		sync.Mutex
