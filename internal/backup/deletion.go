@@ -106,6 +106,7 @@ func (s *Service) serveDeletion(ctx context.Context, q deletionRequest) (whole b
 		return false, ErrDisabled
 	}
 
+	noteFailure := s.noteWait(q.Topics)
 	limit, err := s.countDeletion()
 	switch {
 	case err != nil:
@@ -118,11 +119,15 @@ func (s *Service) serveDeletion(ctx context.Context, q deletionRequest) (whole b
 	default:
 		err = s.awaitTopics(ctx, q)
 	}
+	if err == nil {
+		return true, nil
+	}
 
-	if err != nil && !q.NoPurge {
+	noteFailure(err)
+	if !q.NoPurge {
 		s.failedPurge.Store(new(time.Now()))
 	}
-	return err == nil, err
+	return false, err
 }
 
 // countDeletion counts a deletion against the current interval's limit, and returns a copy of the updated limit. It

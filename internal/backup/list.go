@@ -38,6 +38,8 @@ type ListedTopic struct {
 	Offsets    int64     `json:"offsets"`
 	Removed    int64     `json:"removed_offsets"` // further ones, below the log start offsets
 	DeletedAt  time.Time `json:"deleted_at,omitzero"`
+	// EarlyEnds says, by partition, why a copy may lack the last records that its log had.
+	EarlyEnds map[int]string `json:"early_ends,omitempty"`
 	TopicOrigin
 }
 
@@ -83,7 +85,12 @@ func (s *Settings) find(ctx context.Context, selection Selection) (found []candi
 }
 
 // List describes the backups in the store. It needs no cluster.
-func (s *Settings) List(ctx context.Context, selection Selection) (listings []Listing, err error) {
+func (s *Settings) List(ctx context.Context, selection Selection) ([]Listing, error) {
+	return s.list(ctx, selection, func(*snapshot) {})
+}
+
+// list calls addWaits for the newest snapshots, unless the selection has a time.
+func (s *Settings) list(ctx context.Context, selection Selection, addWaits func(*snapshot)) (listings []Listing, err error) {
 	found, err := s.find(ctx, selection)
 	for _, c := range found {
 		l := Listing{Name: c.name, Topics: []ListedTopic{}}
@@ -97,6 +104,9 @@ func (s *Settings) List(ctx context.Context, selection Selection) (listings []Li
 		if c.err != nil {
 			l.Error = c.err.Error()
 		} else {
+			if selection.Time.IsZero() {
+				addWaits(c.snapshot)
+			}
 			l.describe(c.snapshot)
 		}
 		listings = append(listings, l)
@@ -121,6 +131,7 @@ func (l *Listing) describe(s *snapshot) {
 
 func (t *topic) listed(id string) ListedTopic {
 	listed := ListedTopic{Name: t.Name, ID: id, Partitions: len(t.Partitions), DeletedAt: t.DeletedAt, TopicOrigin: t.TopicOrigin}
+	listed.EarlyEnds = t.earlyEnds()
 	for _, p := range t.Partitions {
 		listed.Offsets += p.Copy.End - p.Copy.Start
 		listed.Removed += max(p.Copy.Start-p.Copy.first(), 0)
@@ -132,5 +143,5 @@ func (s *Service) serveList(ctx context.Context, selection Selection) ([]Listing
 	if s.o.Settings == nil {
 		return nil, ErrDisabled
 	}
-	return s.o.Settings.List(ctx, selection)
+	return s.o.Settings.list(ctx, selection, s.addWaits)
 }

@@ -121,6 +121,7 @@ type Service struct {
 		deletions []*deletion   // those that wait
 
 		deletionLimit deletionLimit
+		waits         map[string]deletionWait // by topic id; see early_end.go
 	}
 }
 
@@ -133,12 +134,13 @@ func New(o Options) *Service {
 	}
 	s.uploads = semaphore.New(concurrentUploads(c.Int("backup.concurrent.uploads"), runtime.GOMAXPROCS(0), admission.MemoryLimit()))
 	s.mu.copying, s.mu.changed = map[wire.TopicPartition]time.Time{}, make(chan struct{})
+	s.mu.waits = map[string]deletionWait{}
 	return s
 }
 
 // Commands returns the handlers of the backup and restore commands.
 func (s *Service) Commands() command.Handlers {
-	r := &restorer{o: &s.o}
+	r := &restorer{o: &s.o, addWaits: s.addWaits}
 	r.mu.Semaphore = semaphore.New(1)
 	r.mu.sources = map[string]*source{}
 	commands := command.Handlers{}
@@ -286,6 +288,7 @@ func (t *term) takeSnapshot(ctx context.Context) time.Time {
 	}
 
 	t.last, t.nextSeq = r.next, r.next.Seq+1
+	t.forgetWaits(r.next)
 	t.publishStaleGroups(r.began)
 	t.publishRound(r.began, r.next, r.problems)
 	r.settleDeletions(nil)

@@ -52,6 +52,9 @@ type topic struct {
 	// NewerOffsets, unless nil, go with the records that a deletion had copied beyond the last complete cut.
 	// A restore of only this topic uses them. Release 0.9.0 ignores them.
 	NewerOffsets []groupOffset `json:"newer_offsets,omitzero"`
+	// MissedDeletion is set while some copy is older than a request to delete the topic or its records. Releases up
+	// to 0.10.1 ignore it.
+	MissedDeletion deletionWait `json:"missed_deletion,omitzero"`
 	TopicOrigin
 }
 

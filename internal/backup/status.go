@@ -159,6 +159,7 @@ func (s *Service) forgetStatus() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.status, s.mu.loaded = Status{}, false
+	clear(s.mu.waits)
 }
 
 // publishSweep puts the latest sweep's findings into the status. Denied access shows at once. Another failure may be

@@ -392,3 +392,51 @@ func TestPacingLetsNoRecordExpire(t *testing.T) {
 		})
 	}
 }
+
+// A deletion beyond the limit gets no snapshot, so at first only the controller knows of it.
+func TestARestoreNamesTheCopiesThatADeletionHasCutShort(t *testing.T) {
+	onBackedUpCluster(t, func(x backedUp) error {
+		leader, _ := x.others()
+		if !x.create("quiet", 1, leader) || !x.create("whole", 1, leader) || !x.backUpNow(nil) {
+			return errReported
+		}
+
+		err := errors.Join(x.writeFiller("whole", 3, 10), x.deleteTopics("whole"))
+		for range 20 {
+			err = errors.Join(err, x.deleteRecordsBelow("t", -1))
+		}
+		if err := errors.Join(err, x.writeFiller("quiet", 3, 10), x.deleteTopics("quiet")); err != nil {
+			return err
+		}
+
+		want := regexp.MustCompile(`^\[the copies of these partitions may end early \([^)]*only 10 deletions[^)]*\): quiet-0\]$`)
+		var listings []backup.Listing
+		if err := x.ask(x.w.tree.controller(), backup.ListCommand, backup.Selection{}, &listings); err != nil {
+			return err
+		}
+		notPurged := func(l backup.Listing) []backup.ListedTopic {
+			return slices.DeleteFunc(l.Topics, func(t backup.ListedTopic) bool { return t.Name == "t" })
+		}
+		warnings := backup.EarlyEndWarnings(notPurged(listings[0]))
+		if !want.MatchString(fmt.Sprint(warnings)) {
+			return fmt.Errorf("warnings of the dry run = %q, want %q", warnings, want)
+		}
+
+		report, ok := x.restoreWith(backup.RestoreRequest{Topic: "quiet", As: "restored", Run: "run"})
+		if !ok || !slices.Contains(report.Warnings, warnings[0]) {
+			return fmt.Errorf("warnings of the restore = %q, want %q", report.Warnings, warnings[0])
+		}
+
+		// Later snapshots keep it for other clusters.
+		if !x.backUpNow(nil) || !x.backUpNow(nil) {
+			return errReported
+		}
+		if listings, err = x.w.backups.settings().List(x.ctx, backup.Selection{}); err != nil {
+			return err
+		}
+		if stored := backup.EarlyEndWarnings(listings[0].Topics); !slices.Equal(stored, warnings) {
+			return fmt.Errorf("warnings from the store = %q, want %q", stored, warnings)
+		}
+		return nil
+	})
+}

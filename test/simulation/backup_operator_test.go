@@ -7,7 +7,6 @@ import (
 	"maps"
 	"regexp"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -18,7 +17,7 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// This file is the second half of a seed of TestBackup: a random operator purges and deletes topics beside a paced
+// This file is the second part of a seed of TestBackup: a random operator purges and deletes topics beside a paced
 // backlog. backup_restores_test.go checks what can then be restored.
 
 const (
@@ -52,7 +51,7 @@ type removal struct {
 }
 
 func simulatePurges(seed uint64, h *history, totals *totals) {
-	p := startPurger(seed, h, totals)
+	p := startPurger(seed, purgeInterval, h, totals)
 	p.output = pick(p.rng, "job.out", "job_in")
 	p.faultyStore = p.rng.chance(0.2)
 	if p.rng.chance(0.4) {
@@ -69,7 +68,7 @@ func simulatePurges(seed uint64, h *history, totals *totals) {
 func TestPurgesBesideABacklogLoseNoRecordAndSkipNoWork(t *testing.T) {
 	simulate := func(seed uint64, _ []fault, h *history, totals *totals) {
 		h.start = time.Now()
-		p := startPurger(seed, h, totals)
+		p := startPurger(seed, purgeInterval, h, totals)
 		p.output = "job_in"
 
 		purgeInput := func() error {
@@ -86,8 +85,8 @@ func TestPurgesBesideABacklogLoseNoRecordAndSkipNoWork(t *testing.T) {
 	runSeed(t, settings{simulate: simulate, logs: readSettings(t).logs}, 1, &totals{})
 }
 
-func startPurger(seed uint64, h *history, totals *totals) *purger {
-	store := &backups{memory.New(), map[string]string{"backup.max.lag.ms": fmt.Sprint(3 * purgeInterval.Milliseconds())}}
+func startPurger(seed uint64, interval time.Duration, h *history, totals *totals) *purger {
+	store := &backups{memory.New(), map[string]string{"backup.max.lag.ms": fmt.Sprint(3 * interval.Milliseconds())}}
 	x := startBackedUp(newRandom(seed).fork(), h, totals, store, time.Millisecond, false)
 	x.w.net.setDistance(0)
 	return &purger{backedUp: x, input: "job.in", ids: map[string]string{}, deletions: map[string]removal{}, committed: -1}
@@ -116,10 +115,7 @@ func (p *purger) prepare() error {
 	}
 
 	if p.brokerDown {
-		p.w.history.add("fault", "broker 3 goes down for good")
-		p.w.machines[2].current().exit(24 * time.Hour)
-		wait(p.ctx, 2*sessionTimeout)
-		clear(p.leaders)
+		p.loseBroker()
 	}
 
 	// The controller estimates a backlog by the size of earlier records. So these few count as 8 MB a topic, and
@@ -131,6 +127,13 @@ func (p *purger) prepare() error {
 		return errReported
 	}
 	return p.writeBacklog(32, 10)
+}
+
+func (p *purger) loseBroker() {
+	p.w.history.add("fault", "broker 3 goes down for good")
+	p.w.machines[2].current().exit(24 * time.Hour)
+	wait(p.ctx, 2*sessionTimeout)
+	clear(p.leaders)
 }
 
 func (p *purger) createTopics() bool {
@@ -249,12 +252,16 @@ func (p *purger) work() error {
 	return nil
 }
 
-// purge removes all records. Those that a producer adds after the purge's snapshot leave a gap in the backup.
 func (p *purger) purge(topic string) error {
+	return p.purgeBeside(topic, topic == ordersTopic || p.rng.chance(0.3))
+}
+
+// purgeBeside removes all records. Those that a producer adds after the purge's snapshot leave a gap in the backup.
+func (p *purger) purgeBeside(topic string, withProducer bool) error {
 	var producing sync.WaitGroup
 	var produceErr error
 	ctx, stop := context.WithCancel(p.ctx)
-	if topic == ordersTopic || p.rng.chance(0.3) {
+	if withProducer {
 		producer := p.w.newClient(p.ctx, "producer", p.rng.fork())
 		maps.Copy(producer.leaders, p.leaders)
 		producing.Go(func() {
@@ -300,7 +307,7 @@ func (p *purger) remove(kind, topic string, send func() error) (removal, error) 
 	}
 
 	r := removal{topic: topic, start: start, end: end, at: time.Now()}
-	r.warned = strings.Contains(logged, "deleting without a fresh backup")
+	r.warned = regexp.MustCompile(`deleting without a fresh backup.* topics=\[` + regexp.QuoteMeta(topic) + `\]`).MatchString(logged)
 	if r.warned && !p.faultyStore {
 		return r, fmt.Errorf("the %s of %s went ahead without a fresh backup, want one from a healthy store", kind, topic)
 	}

@@ -19,6 +19,7 @@ const restorable = "restorable"
 
 // TestBackup destroys a cluster that runs the bank amid faults, and resumes the bank on its restore.
 // On another cluster, it then purges and deletes topics beside a backlog, and restores them one by one.
+// On a third, an even seed does so beside a store that is too slow for a purge's wait.
 //
 //race:both divides its variants
 func TestBackup(t *testing.T) {
@@ -27,6 +28,9 @@ func TestBackup(t *testing.T) {
 		simulateBackup(seed, allowed, h, totals)
 		if len(h.violations) == 0 {
 			simulatePurges(seed, h, totals)
+		}
+		if len(h.violations) == 0 && seed%2 == 0 { // it moves too many megabytes for the first seed, which is raced
+			simulateSlowStore(seed, h, totals)
 		}
 	}
 	if s.limit == 0 && os.Getenv("BARNABAS_SIMULATION_SEEDS") == "" {

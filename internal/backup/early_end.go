@@ -1,0 +1,117 @@
+package backup
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// A deletion goes ahead if the backup fails it, so a restore must say which copies may lack their end (invariant 18).
+// The controller notes each request, and judges it by the copies, not by the wait's result: a broker may stop waiting
+// before the controller does. Until a snapshot has the note, a restore in this cluster takes it from memory.
+
+// deletionWait is the latest request to delete a topic or its records.
+type deletionWait struct {
+	At    time.Time `json:"at"`
+	Cause string    `json:"cause,omitempty"` // why the wait failed, if the controller has seen that
+}
+
+// misses reports whether a partition may have had records at the time of the request that its copy lacks.
+func (w deletionWait) misses(p partition) bool {
+	return !w.At.IsZero() && (p.CompleteAt.Before(w.At) || p.Copy.Stale)
+}
+
+// noteWait records a request for some topics, and returns a function that adds the cause of its failure.
+func (s *Service) noteWait(topics []string) (fail func(error)) {
+	var ids []string
+	for _, name := range topics {
+		if t := s.o.Metadata.Topic(name); t != nil {
+			ids = append(ids, t.ID.String())
+		}
+	}
+
+	at := s.o.now().UTC()
+	note := func(cause string) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for _, id := range ids {
+			if !s.mu.waits[id].At.After(at) {
+				s.mu.waits[id] = deletionWait{At: at, Cause: cause}
+			}
+		}
+	}
+	note("")
+	return func(err error) { note(err.Error()) }
+}
+
+// addWaits gives a snapshot's topics the requests that their copies have not caught up with. Nobody else may have the
+// snapshot yet.
+func (s *Service) addWaits(to *snapshot) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id, wait := range s.mu.waits {
+		if t := to.Topics[id]; t != nil && slices.ContainsFunc(t.Partitions, wait.misses) {
+			t.MissedDeletion = wait
+		}
+	}
+}
+
+// forgetWaits drops the requests that no snapshot after a written one needs. A deleted topic keeps its own.
+func (s *Service) forgetWaits(written *snapshot) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.mu.waits, func(id string, wait deletionWait) bool {
+		t := written.Topics[id]
+		return wait.At.Before(written.Time) && (t == nil || t.deleted() || t.MissedDeletion.At.IsZero())
+	})
+}
+
+// earlyEnds returns, by partition, why the topic's copy may lack the last records that the log had.
+func (t *topic) earlyEnds() map[int]string {
+	causes := map[int]string{}
+	for i, p := range t.Partitions {
+		switch missed := t.MissedDeletion.misses(p); {
+		case missed && t.MissedDeletion.Cause != "":
+			causes[i] = "a deletion went ahead without a fresh backup: " + t.MissedDeletion.Cause
+		case p.Problem != "" && !t.deleted(): // a deleted topic's is usually that an upload met the deletion
+			causes[i] = "the last upload failed: " + p.Problem
+		case missed:
+			causes[i] = "they were not up to date when a deletion was requested"
+		}
+	}
+	return causes
+}
+
+// EarlyEndWarnings names the partitions of the topics whose copies may end early, in one warning for each cause.
+func EarlyEndWarnings(topics []ListedTopic) (warnings []string) {
+	byCause := map[string][]string{}
+	for _, t := range topics {
+		for index, cause := range t.EarlyEnds {
+			byCause[cause] = append(byCause[cause], fmt.Sprint(t.Name, "-", index))
+		}
+	}
+
+	var others []string
+	for i, cause := range slices.Sorted(maps.Keys(byCause)) {
+		if i < maxProblems { // the warnings are stored in a znode
+			warnings = appendNamed(warnings, "the copies of these partitions may end early ("+cause+")", byCause[cause])
+		} else {
+			others = append(others, byCause[cause]...)
+		}
+	}
+	return appendNamed(warnings, "the copies of these partitions may end early too (see barnabas backup list --output json)", others)
+}
+
+// earlyEndWarnings returns none for the cut of a whole cluster, which is meant to end where it does.
+func (c *contents) earlyEndWarnings() []string {
+	if c.cut && !c.single {
+		return nil
+	}
+
+	var topics []ListedTopic
+	for _, id := range c.ids {
+		topics = append(topics, c.Topics[id].listed(id))
+	}
+	return EarlyEndWarnings(topics)
+}
