@@ -13,7 +13,11 @@ const SoftwareName = "barnabas"
 // ExtensionLevel identifies the extensions to Kafka that a peer may rely on. Level 1: the
 // broker moves aside the log of an older topic of the same name, so a topic deletion
 // need not wait for it.
-const ExtensionLevel byte = 1
+const ExtensionLevel = Level0_11
+
+// Level0_11 is the ExtensionLevel of release 0.11.0. A feature of that release that needs the
+// support of other brokers checks for it.
+const Level0_11 byte = 2
 
 // YieldTag is a tagged field beside KAFKA_STORAGE_ERROR on a partition of a LeaderAndIsr
 // response: the replica stays online, but another should lead. Its value is the cause,
