@@ -97,7 +97,8 @@ func (a Access) guard(handle func(*Broker, *Request)) func(*Broker, *Request) {
 }
 
 func (c *Conn) subject() acl.Subject {
-	return acl.Subject{Principal: c.Principal(), Host: c.RemoteHost}
+	user := c.user()
+	return acl.Subject{Principal: user.Principal, Host: c.RemoteHost, Groups: user.Groups}
 }
 
 // allows reports whether the sender of q may perform op on a resource, and logs

@@ -72,7 +72,8 @@ func (q *Request) actor() audit.Actor {
 	if c.local {
 		return audit.Actor{Principal: audit.LocalPrincipal, ClientID: q.ClientID}
 	}
-	return audit.Actor{Principal: c.Principal(), Address: c.RemoteAddr, Listener: c.Listener, ClientID: q.ClientID}
+	user := c.user()
+	return audit.Actor{Principal: user.Principal, Name: user.Name, Address: c.RemoteAddr, Listener: c.Listener, ClientID: q.ClientID}
 }
 
 // The bounds on what one request can have logged. Its memory is admitted for decoding it, and a

@@ -38,6 +38,7 @@ func (b *Broker) caller(q *Request) command.Caller {
 	unrestricted := b.Authorizer == nil || q.Conn.local
 	return command.Caller{
 		Principal: subject.Principal,
+		Groups:    subject.Groups.Names(),
 		Address:   q.Conn.RemoteAddr,
 		MayDescribe: func(kind command.Resource, name string) bool {
 			if unrestricted {
@@ -77,7 +78,7 @@ func (b *Broker) serveRights(_ context.Context, caller command.Caller, _ struct{
 	}
 
 	host, _, err := net.SplitHostPort(caller.Address)
-	subject := acl.Subject{Principal: caller.Principal, Host: host}
+	subject := acl.Subject{Principal: caller.Principal, Host: host, Groups: acl.NewGroups(caller.Groups)}
 	return all & b.Authorizer.Policy().Permitted(subject, acl.Cluster, acl.ClusterName), err
 }
 

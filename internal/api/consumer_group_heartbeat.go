@@ -74,7 +74,7 @@ func (b *Broker) topicView(q *Request) groups.TopicView {
 		return groups.TopicView{}
 	}
 	policy, subject := b.Authorizer.Policy(), q.Conn.subject()
-	return groups.TopicView{Version: policy.Version(), Hidden: func(topic string) bool {
+	return groups.TopicView{Version: policy.Version(), Groups: subject.Groups.Hash(), Hidden: func(topic string) bool {
 		return !policy.Permitted(subject, acl.Topic, topic).Has(acl.Describe)
 	}}
 }

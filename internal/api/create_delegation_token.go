@@ -55,7 +55,7 @@ func handleCreateDelegationToken(b *Broker, q *Request) {
 		q.Reply(r)
 	}
 	switch {
-	case !q.Conn.mayRequestTokens():
+	case !q.Conn.mayProlongTokens():
 		reply(wire.DelegationTokenRequestNotAllowed)
 	case owner != requester && !b.allows(q, acl.CreateTokens, acl.User, owner):
 		reply(wire.DelegationTokenAuthorizationFailed)

@@ -21,6 +21,12 @@ func (c *Conn) mayRequestTokens() bool {
 	return c.Principal() != security.Anonymous
 }
 
+// mayProlongTokens reports whether the client may create a token, or let one live longer. A login
+// with a delegation token has no groups, so it would free a member from their Deny ACLs.
+func (c *Conn) mayProlongTokens() bool {
+	return c.mayRequestTokens() && c.Groups() == nil
+}
+
 func splitPrincipal(principal string) (kind, name string) {
 	kind, name, _ = strings.Cut(principal, ":")
 	return kind, name

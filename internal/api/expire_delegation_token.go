@@ -28,6 +28,10 @@ func handleExpireDelegationToken(b *Broker, q *Request) {
 	}
 	r := kmsg.NewPtrExpireDelegationTokenResponse()
 	b.withTokens(q, func(ctx context.Context, tokens *dynconfig.Tokens) (err error) {
+		// As in Kafka, a period may also end later than the token would have, which renews it.
+		if in.ExpiryPeriodMillis > 0 && !q.Conn.mayProlongTokens() {
+			return wire.DelegationTokenRequestNotAllowed
+		}
 		r.ExpiryTimestamp, err = tokens.Expire(ctx, q.Conn.Principal(), in.HMAC, in.ExpiryPeriodMillis)
 		return err
 	}, func(code wire.Code) {

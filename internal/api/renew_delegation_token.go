@@ -28,6 +28,9 @@ func handleRenewDelegationToken(b *Broker, q *Request) {
 	}
 	r := kmsg.NewPtrRenewDelegationTokenResponse()
 	b.withTokens(q, func(ctx context.Context, tokens *dynconfig.Tokens) (err error) {
+		if !q.Conn.mayProlongTokens() {
+			return wire.DelegationTokenRequestNotAllowed
+		}
 		r.ExpiryTimestamp, err = tokens.Renew(ctx, q.Conn.Principal(), in.HMAC, in.RenewTimeMillis)
 		return err
 	}, func(code wire.Code) {

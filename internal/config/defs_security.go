@@ -89,6 +89,8 @@ var securityDefinitions = []Definition{
 		"A token must name one of these audiences. If unset, it must name none."),
 	def("sasl.oauthbearer.expected.issuer", TypeString, null, anything, Low, ReadOnly,
 		"If set, a token must have this issuer."),
+	def("sasl.oauthbearer.groups.claim.name", TypeString, null, anything, Medium, ReadOnly,
+		"The claim, or dotted path, that lists a user's groups. ACLs for Group:NAME then apply to their members. If unset, nobody is in a group.").ours(),
 	def("sasl.oauthbearer.jwks.endpoint.refresh.ms", TypeLong, "3600000", anything, Low, ReadOnly,
 		"How long the OAuth provider's keys are cached."),
 	def("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", TypeLong, "10000", anything, Low, ReadOnly,

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -58,6 +59,10 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User) {
 		default:
 			ofOthers = append(ofOthers, step)
 		}
+	}
+
+	if slices.ContainsFunc(denials, func(step Step) bool { return acl.IsGroup(step.binding.Principal) }) {
+		p.notef("%s", acl.GroupDenyWarning)
 	}
 
 	// With allow.everyone.if.no.acl.found, the cluster's first ACL locks out all others. If this

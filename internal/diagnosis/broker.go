@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/backup"
+	"barnabas/internal/cluster/authorizer"
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/balancer"
 	"barnabas/internal/cluster/health"
@@ -39,6 +40,10 @@ type Broker struct {
 	Controller Controller
 	Quorum     Quorum           // nil without process.roles
 	Commands   command.Handlers // Attach adds those of this package
+
+	Authorizer *authorizer.Authorizer // nil if none is configured
+	// ReadsGroups reports whether the ACLs for groups bind this broker's OAuth logins.
+	ReadsGroups func() bool
 
 	Balancer *balancer.Service
 	Clock    *retention.Clock
@@ -93,6 +98,7 @@ func (b *Broker) addSources(s *Service) {
 	s.Add("its inter-broker protocol", b.checkProtocol)
 	s.Add("its defaults", b.checkDefaults)
 	s.Add("its security", b.checkSecurity)
+	s.Add("the ACLs for groups", b.checkGroupDenies)
 
 	s.Add("the cluster", b.onController(b.checkCluster))
 	s.Add("the quorum", b.onController(b.checkQuorum))

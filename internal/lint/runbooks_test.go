@@ -37,6 +37,7 @@ var runbooks = []struct {
 	{symptom: "A node keeps its old certificate", title: "Change a CA", page: "docs/operate/security/tls.md#change-a-ca"},
 	{symptom: "OAuth clients cannot log in to a restarted node",
 		title: "If a listener has no keys", page: "docs/operate/security/oauth.md#if-a-listener-has-no-keys"},
+	{symptom: "A group's members have a right that an ACL denies them", title: "Groups", page: "docs/operate/security/authorization.md#groups"},
 	{symptom: "Outside clients can use only some partitions", title: "Clients outside the network", page: "docs/operate/outside.md"},
 	{symptom: "A node's clock is wrong", title: "A wrong clock", page: "docs/operate/daily/cleanup.md#a-wrong-clock"},
 	{symptom: "Old records are not removed", title: "Retention and compaction", page: "docs/operate/daily/cleanup.md"},

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/security"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/security/oauth"
 	"barnabas/internal/sys/httpserver"
 	"barnabas/internal/sys/pacing"
 )
@@ -46,41 +47,46 @@ func (r *Registry) knownHosts(c *config.Broker) []string {
 
 var errNoCredentials = errors.New("no credentials")
 
-// authenticate returns the principal of a request.
-func (r *Registry) authenticate(p *policy, request *http.Request) (string, error) {
+// authenticate returns the sender of a request.
+func (r *Registry) authenticate(p *policy, request *http.Request) (security.User, error) {
 	l := r.o.Security.Listener(p.listener)
 	if p.err != nil || l == nil || (p.tls && request.TLS == nil) {
-		return "", catalog.Errorf(http.StatusServiceUnavailable, "The registry's security settings are changing or invalid")
+		return security.User{}, catalog.Errorf(http.StatusServiceUnavailable, "The registry's security settings are changing or invalid")
 	}
-	principal, err := r.principal(l, request)
+	user, err := r.user(l, request)
 	switch {
 	case err == nil:
-		return principal, nil
+		return user, nil
 	case errors.Is(err, errNoCredentials) && !p.login:
-		return security.Anonymous, nil
+		return security.User{Principal: security.Anonymous}, nil
 	case errors.Is(err, errNoCredentials): // some clients send theirs only when challenged
-		return "", catalog.Errorf(http.StatusUnauthorized, "Unauthorized: send the password or the token of a user of listener %s", p.listener)
+		return security.User{}, catalog.Errorf(http.StatusUnauthorized, "Unauthorized: send the password or the token of a user of listener %s", p.listener)
 	}
 	r.store.warn("schema registry authentication failed", "remote", request.RemoteAddr, "err", err)
 	pacing.Sleep(request.Context(), p.config.Duration("connection.failed.authentication.delay.ms"))
-	return "", catalog.Errorf(http.StatusUnauthorized, "Unauthorized: invalid credentials")
+	if cause, ok := errors.AsType[oauth.GroupsError](err); ok {
+		return security.User{}, catalog.Errorf(http.StatusUnauthorized, "Unauthorized: %v", cause)
+	}
+	return security.User{}, catalog.Errorf(http.StatusUnauthorized, "Unauthorized: invalid credentials")
 }
 
-func (r *Registry) principal(l *security.Listener, request *http.Request) (string, error) {
+func (r *Registry) user(l *security.Listener, request *http.Request) (security.User, error) {
 	switch l.Protocol() {
 	case config.SSL:
 		if request.TLS != nil && len(request.TLS.PeerCertificates) > 0 {
-			return l.CertificatePrincipal(*request.TLS)
+			principal, err := l.CertificatePrincipal(*request.TLS)
+			return security.User{Principal: principal}, err
 		}
 	case config.SASLPlaintext, config.SASLSSL:
 		if user, password, ok := request.BasicAuth(); ok {
-			return l.PasswordPrincipal(user, password, r.logins)
+			principal, err := l.PasswordPrincipal(user, password, r.logins)
+			return security.User{Principal: principal}, err
 		}
 		if scheme, token, _ := strings.Cut(request.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
-			return l.TokenPrincipal(strings.TrimSpace(token), time.Now())
+			return l.TokenUser(strings.TrimSpace(token), time.Now())
 		}
 	}
-	return "", errNoCredentials
+	return security.User{}, errNoCredentials
 }
 
 // access applies the broker's ACLs to one request.
@@ -91,9 +97,10 @@ type access struct {
 	denial     *authorizer.Denial // of the last decision that failed
 }
 
-func newAccess(a *authorizer.Authorizer, principal string, request *http.Request) *access {
+func newAccess(a *authorizer.Authorizer, user security.User, request *http.Request) *access {
 	remote, _ := netip.ParseAddrPort(request.RemoteAddr)
-	return &access{authorizer: a, policy: a.Policy(), subject: acl.Subject{Principal: principal, Host: remote.Addr().Unmap().String()}}
+	subject := acl.Subject{Principal: user.Principal, Host: remote.Addr().Unmap().String(), Groups: user.Groups}
+	return &access{authorizer: a, policy: a.Policy(), subject: subject}
 }
 
 func resourceOf(topic string) (acl.ResourceType, string) {

@@ -12,14 +12,15 @@ import (
 	"sync/atomic"
 
 	"barnabas/internal/registry/catalog"
+	"barnabas/internal/security"
 	"barnabas/internal/sys/audit"
 )
 
 // changes reports whether a route is audited. A new one is, unless it says that it only reads.
 func (r *route) changes() bool { return r.method != http.MethodGet && r.traits&(static|onlyReads) == 0 }
 
-func actorOf(request *http.Request, principal string) audit.Actor {
-	return audit.Actor{Principal: principal, Address: request.RemoteAddr, Listener: "schema-registry", ClientID: request.UserAgent()}
+func actorOf(request *http.Request, user security.User) audit.Actor {
+	return audit.Actor{Principal: user.Principal, Name: user.Name, Address: request.RemoteAddr, Listener: "schema-registry", ClientID: request.UserAgent()}
 }
 
 type runFunc = func(context.Context, operation) (any, error)

@@ -15,6 +15,7 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/registry/catalog"
+	"barnabas/internal/security"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/audit"
 	"barnabas/internal/sys/httpserver"
@@ -83,7 +84,7 @@ func (r *Registry) handle(w http.ResponseWriter, request *http.Request) {
 // against the ACLs, unless there is no authorizer or the request is local.
 func (r *Registry) respond(request *http.Request, acceptable bool, claim *admission.Claim) (any, error) {
 	p := r.currentPolicy()
-	principal, err := r.identify(p, request)
+	user, err := r.identify(p, request)
 	if err != nil {
 		return nil, err
 	}
@@ -116,26 +117,26 @@ func (r *Registry) respond(request *http.Request, acceptable bool, claim *admiss
 		run = r.store.runAll
 	}
 	if route.changes() {
-		run = r.audited(run, actorOf(request, principal), route, c)
+		run = r.audited(run, actorOf(request, user), route, c)
 	}
 
 	if r.o.Authorizer == nil || isLocal(request) {
 		return run(ctx, op)
 	}
-	a := newAccess(r.o.Authorizer, principal, request)
+	a := newAccess(r.o.Authorizer, user, request)
 	op.access = a
 	response, err := run(ctx, op)
 	a.report(err)
 	return response, err
 }
 
-// identify returns the principal of a request that may be served.
-func (r *Registry) identify(p *policy, request *http.Request) (string, error) {
+// identify returns the sender of a request that may be served.
+func (r *Registry) identify(p *policy, request *http.Request) (security.User, error) {
 	if isLocal(request) {
-		return audit.LocalPrincipal, nil
+		return security.User{Principal: audit.LocalPrincipal}, nil
 	}
 	if err := errors.Join(request.Context().Err(), r.checkOrigin(p, request)); err != nil {
-		return "", err
+		return security.User{}, err
 	}
 	return r.authenticate(p, request)
 }

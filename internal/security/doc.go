@@ -31,4 +31,6 @@
 //     amount of them.
 //  6. Only a certificate gives [NodePrincipal].
 //  7. No login completes with a password or token that was revoked after it began.
+//  8. Groups come only from a signed token of the expected issuer and audience. They
+//     belong to one authentication, and the next one replaces them.
 package security

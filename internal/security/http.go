@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/security/oauth"
 	"barnabas/internal/sys/admission"
 )
 
@@ -37,21 +38,31 @@ func (l *Listener) PasswordPrincipal(user, password string, gate *admission.Gate
 	return "", errWrongPassword
 }
 
-// TokenPrincipal returns the principal of a token that the listener's OAUTHBEARER accepts.
-func (l *Listener) TokenPrincipal(token string, now time.Time) (string, error) {
+// TokenUser returns the user of a token that the listener's OAUTHBEARER accepts.
+func (l *Listener) TokenUser(token string, now time.Time) (User, error) {
+	v := l.tokenValidator()
+	if v == nil || len(token) > maxOAuthMessage {
+		return User{}, errors.New("the listener does not have the mechanism OAUTHBEARER")
+	}
+
+	bearer, err := v.Validate(token, now)
+	if err != nil {
+		return User{}, err
+	}
+	if bearer.Subject == NodeUser {
+		return User{}, errNodePrincipal
+	}
+	return userOf(bearer), nil
+}
+
+// tokenValidator returns nil if the listener lacks OAUTHBEARER.
+func (l *Listener) tokenValidator() *oauth.Validator {
 	for _, m := range l.mechanisms() {
-		if x, ok := m.start().(oauthExchange); ok && len(token) <= maxOAuthMessage {
-			user, _, err := x.validator.Validate(token, now)
-			if err != nil {
-				return "", err
-			}
-			if user == NodeUser {
-				return "", errNodePrincipal
-			}
-			return userPrefix + user, nil
+		if m.name == oauthName {
+			return m.start().(oauthExchange).validator
 		}
 	}
-	return "", errors.New("the listener does not have the mechanism OAUTHBEARER")
+	return nil
 }
 
 func (l *Listener) mechanisms() []*mechanism {

@@ -126,6 +126,7 @@ func (m *Manager) load(c *config.Broker, r *report) {
 		}
 	}
 	m.listeners.Store(&next)
+	warnOfUnusedGroups(c, next, r)
 }
 
 // Listener returns the security of a listener, or nil if it is not loaded. The

@@ -63,7 +63,7 @@ func (s *keyServer) settings(t *testing.T) *config.Broker {
 }
 
 func (s *keyServer) login(m *Manager) error {
-	_, err := m.Listener("S").TokenPrincipal(s.provider.Token(jwt.SigningMethodRS256, nil), time.Now())
+	_, err := m.Listener("S").TokenUser(s.provider.Token(jwt.SigningMethodRS256, nil), time.Now())
 	return err
 }
 

@@ -61,6 +61,7 @@ func (b *builder) miscasedValidationKeys() []string {
 		jwksURLKey:       isSet,
 		issuerKey:        isSet,
 		audienceKey:      isSet,
+		groupsClaimKey:   isSet,
 		"sasl.jaas.config": func(value string) bool {
 			e, err := jaas.ParseEntry(value)
 			return err == nil && validationOption(e) != ""
@@ -85,7 +86,7 @@ func validationOption(e jaas.Entry) string {
 	if !e.Is(oauthModule) {
 		return ""
 	}
-	for _, option := range slices.Concat(strimziValidationOptions, []string{jwksURLKey, issuerKey, audienceKey}) {
+	for _, option := range slices.Concat(strimziValidationOptions, []string{jwksURLKey, issuerKey, audienceKey, groupsClaimKey}) {
 		if value := strings.TrimSpace(e.Options[option]); value != "" && !strings.EqualFold(value, "false") {
 			return option
 		}

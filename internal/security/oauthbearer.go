@@ -45,7 +45,12 @@ func (x oauthExchange) next(message []byte, now time.Time) ([]byte, *identity, e
 	if token == "" {
 		return nil, nil, errors.New("invalid OAUTHBEARER client first message")
 	}
-	user, expires, err := x.validator.Validate(token, now)
+
+	bearer, err := x.validator.Validate(token, now)
+	if cause, ok := errors.AsType[oauth.GroupsError](err); ok {
+		// No challenge comes first, since many clients disconnect at it and would never show the cause.
+		return nil, nil, publicError("Authentication failed: " + cause)
+	}
 	if err != nil {
 		status := `{"status":"invalid_token"}`
 		if scope, ok := errors.AsType[oauth.ScopeError](err); ok {
@@ -53,10 +58,12 @@ func (x oauthExchange) next(message []byte, now time.Time) ([]byte, *identity, e
 		}
 		return []byte(status), nil, fmt.Errorf("%w: %w", publicError(status), err)
 	}
-	if authzid != "" && authzid != user {
-		return nil, nil, publicError(fmt.Sprintf("Authentication failed: Client requested an authorization id (%.200s) that is different from the token's principal name (%.200s)", authzid, user))
+	if authzid != "" && authzid != bearer.Subject {
+		return nil, nil, publicError(fmt.Sprintf("Authentication failed: Client requested an authorization id (%.200s) that is different from the token's principal name (%.200s)", authzid, bearer.Subject))
 	}
-	return []byte{}, &identity{principal: userPrefix + user, expires: expires}, nil
+
+	user := userOf(bearer)
+	return []byte{}, &identity{principal: user.Principal, groups: user.Groups, name: user.Name, expires: bearer.Expires}, nil
 }
 
 // parseOAuthMessage reads the following, and ignores the extensions. The token of
@@ -162,6 +169,11 @@ func (b *builder) oauthValidator(l login) (*oauth.Validator, error) {
 		if err := b.checkUnsignedIsMeant(l); err != nil {
 			return nil, err
 		}
+		if c.text(groupsClaimKey) != "" {
+			_, handlerKey := b.all.MechanismProperty(b.listener.Name, oauthName, serverHandlerKey)
+			return nil, fmt.Errorf("%s needs signed tokens, or any client could claim any group; set %s=%s",
+				groupsClaimKey, handlerKey, config.OAuthValidatorClass)
+		}
 		b.warn("OAUTHBEARER accepts unsigned tokens, so any client can claim any principal; set " + serverHandlerKey + " and " + jwksURLKey)
 		return oauth.NewUnsecuredValidator(e.Options)
 	}
@@ -172,13 +184,16 @@ func (b *builder) oauthValidator(l login) (*oauth.Validator, error) {
 	}
 
 	v := &oauth.Validator{
-		Issuer: c.text(issuerKey), SubjectClaim: cmp.Or(c.text("sasl.oauthbearer.sub.claim.name"), "sub"),
+		Issuer: c.text(issuerKey), SubjectClaim: cmp.Or(c.text(subjectClaimKey), "sub"), GroupsClaim: c.text(groupsClaimKey),
 		ClockSkew: c.duration("sasl.oauthbearer.clock.skew.seconds", time.Second, 30*time.Second),
 	}
 	for audience := range strings.SplitSeq(c.text(audienceKey), ",") {
 		if audience = strings.TrimSpace(audience); audience != "" {
 			v.Audience = append(v.Audience, audience)
 		}
+	}
+	if err := b.checkGroupsClaim(v); err != nil {
+		return nil, err
 	}
 
 	if v.Keys, err = oauth.NewKeys(endpoint, c.duration("sasl.oauthbearer.jwks.endpoint.refresh.ms", time.Millisecond, time.Hour), b.m.o.Logger); err != nil {

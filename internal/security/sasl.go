@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/security/kerberos"
 	"barnabas/internal/security/oauth"
 
@@ -32,6 +33,8 @@ type mechanism struct {
 // identity is the result of an authentication.
 type identity struct {
 	principal string
+	groups    *acl.Groups // as in User
+	name      string      // as in User
 	expires   time.Time   // of the credential; zero if it does not
 	delegated bool        // by a delegation token
 	revoked   func() bool // nil unless the mechanism is SCRAM

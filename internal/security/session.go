@@ -93,6 +93,14 @@ func (s *Session) Principal() string {
 	return Anonymous
 }
 
+// User returns who has logged in, by the latest authentication. Any goroutine may call it.
+func (s *Session) User() User {
+	if id := s.identity.Load(); id != nil {
+		return User{Principal: id.principal, Groups: id.groups, Name: id.name}
+	}
+	return User{Principal: Anonymous}
+}
+
 // Delegated reports whether the client authenticated with a delegation token.
 func (s *Session) Delegated() bool {
 	id := s.identity.Load()

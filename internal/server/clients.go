@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"barnabas/internal/api"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/service/clients"
 )
 
@@ -13,6 +14,8 @@ type attachment struct {
 	// What the entry was chosen by. A login changes it, and so may any request's header.
 	clientID      string
 	authenticated bool
+	groups        *acl.Groups // of the login when broker was decided
+	broker        bool
 	hasSoftware   bool
 }
 
@@ -21,7 +24,7 @@ type attachment struct {
 func (c *conn) identify(now time.Time) *clients.Client {
 	a := &c.attached
 	authenticated := a.authenticated || !c.in.authenticating() // also during a re-authentication
-	if authenticated != a.authenticated || c.clientID != a.clientID {
+	if authenticated != a.authenticated || c.clientID != a.clientID || c.changedRole() {
 		principal := ""
 		if authenticated {
 			principal = c.info.Principal()
@@ -29,6 +32,17 @@ func (c *conn) identify(now time.Time) *clients.Client {
 		c.attach(principal, authenticated, now)
 	}
 	return a.client
+}
+
+// changedRole reports whether the groups of a new login have given the client a broker's rights, or taken them.
+func (c *conn) changedRole() bool {
+	a := &c.attached
+	groups := c.info.Groups()
+	if groups == a.groups {
+		return false
+	}
+	a.groups = groups
+	return a.broker != c.s.o.Broker.LooksLikeBroker(&c.info, c.clientID)
 }
 
 // attach moves the connection to the entry for its present identity in the table of clients, so that
@@ -40,7 +54,7 @@ func (c *conn) attach(principal string, authenticated bool, now time.Time) {
 	}
 	client := c.s.o.Clients.Connect(id, now)
 	c.detach(now)
-	c.attached = attachment{client: client, clientID: c.clientID, authenticated: authenticated}
+	c.attached = attachment{client: client, clientID: c.clientID, authenticated: authenticated, groups: c.info.Groups(), broker: id.Broker}
 	c.attachSoftware()
 }
 

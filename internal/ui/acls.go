@@ -73,7 +73,7 @@ func (a aclRow) parse() (acl.Binding, error) {
 		op <= kmsg.ACLOperationAny, permission <= kmsg.ACLPermissionTypeAny, a.Host == "":
 		return acl.Binding{}, invalid("Name a resource type, a pattern, an operation, a permission and a host.")
 	case !strings.Contains(a.Principal, ":"):
-		return acl.Binding{}, invalid("A principal has the form User:NAME.")
+		return acl.Binding{}, invalid("A principal has the form User:NAME or Group:NAME.")
 	}
 
 	return acl.Binding{
@@ -87,7 +87,12 @@ func createACL(r *request, in aclRow) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return "Added the ACL.", acls.Create(r.ctx, r.kafka, []acl.Binding{binding})
+
+	message := "Added the ACL."
+	if binding.Entry.DeniesGroup() {
+		message += " Note that " + acl.GroupDenyWarning + "."
+	}
+	return message, acls.Create(r.ctx, r.kafka, []acl.Binding{binding})
 }
 
 func deleteACL(r *request, in aclRow) (string, error) {

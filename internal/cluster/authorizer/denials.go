@@ -44,6 +44,7 @@ func newDenialLog() *denialLog {
 // Denied counts a denial and logs it, subject to the rate limit.
 func (a *Authorizer) Denied(d Denial, now time.Time) {
 	a.denials.total.Add(1)
+	d.Groups = nil // each login has its own, so a client that reconnects would escape the limits
 	if len(d.Name) > maxLoggedName {
 		d.Name = strings.ToValidUTF8(d.Name[:maxLoggedName], "") + "..."
 	}

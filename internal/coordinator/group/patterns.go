@@ -30,6 +30,7 @@ var errPatternTooLarge = errors.New("expression too large")
 // own view. The zero value hides nothing.
 type TopicView struct {
 	Version uint64 // increases when the ACLs change
+	Groups  uint64 // a hash of the sender's groups of users, which ACLs may name; 0 for none
 	Hidden  func(topic string) bool
 }
 
@@ -143,7 +144,8 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 	version := m.c.TopicsAdded() + h.view.Version
 	// A classic member's JoinGroup has no view, so it must not resolve expressions.
 	all := h.classic == nil && version != c.resolved.version && h.now.Sub(c.resolved.at) >= resolveInterval
-	if _, known := c.patterns[mine]; !all && mine == before.pattern() && h.replaces == "" && (known || mine == "") {
+	regrouped := mine != "" && c.noteLogin(after.id, h)
+	if _, known := c.patterns[mine]; !all && !regrouped && mine == before.pattern() && h.replaces == "" && (known || mine == "") {
 		return c.patterns, false
 	}
 
@@ -159,7 +161,7 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 	for _, p := range slices.Sorted(maps.Keys(patterns)) {
 		known, ok := c.patterns[p]
 		patterns[p] = known
-		if ok && !all {
+		if ok && !all && !(regrouped && p == mine) {
 			continue
 		}
 		patterns[p] = m.matching(p, h.view)
@@ -173,6 +175,40 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 		c.resolved = resolution{version, h.now}
 	}
 	return patterns, changed
+}
+
+// noteLogin records the groups of users that a member's login has. It reports whether the member's
+// expression must be resolved with its view: if those groups have changed, or if it joins with other
+// groups than a present member has, as in a rolling restart after a change.
+//
+// Members that merely go on differing cause no resolution. Each would undo the other's, and the
+// group would never stop rebalancing.
+func (c *consumerGroup) noteLogin(member string, h *heartbeat) bool {
+	groups := h.view.Groups
+	previous, seen := c.logins[member]
+	if c.logins == nil {
+		c.logins = map[string]uint64{}
+	}
+	c.logins[member] = groups
+
+	if seen && previous != groups {
+		return true
+	}
+	if h.create {
+		for _, other := range c.logins {
+			if other != groups {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// forgetLogins undoes noteLogin for a heartbeat that is rejected, whose sender may never become a member.
+func (m *Machine) forgetLogins(group string) {
+	if g := m.groups[group]; g != nil && g.consumer != nil {
+		g.consumer.logins = nil
+	}
 }
 
 // invalidatePatterns makes the next heartbeat resolve the group's expressions.

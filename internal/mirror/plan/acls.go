@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"barnabas/internal/mirror/state"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -56,6 +58,12 @@ func Covers(b ACL, topics []string) bool {
 // InScope reports whether an ACL concerns a link with these sorted topics: it applies to one of them, or is
 // for groups or transactional ids. [DecideACLs] has the exceptions to copying just those.
 func InScope(b ACL, topics []string) bool {
+	// No topic has a slash, so such an ACL is for a subject of the registry, such as shop/money.proto.
+	if b.ResourceType == kmsg.ACLResourceTypeTopic && strings.Contains(b.ResourceName, "/") {
+		_, copiesSchemas := slices.BinarySearch(topics, wire.SchemasTopic)
+		return copiesSchemas
+	}
+
 	ofClients := b.ResourceType == kmsg.ACLResourceTypeGroup || b.ResourceType == kmsg.ACLResourceTypeTransactionalId
 	return ofClients || Covers(b, topics)
 }
@@ -74,8 +82,14 @@ func restricts(deny, allow ACL) bool {
 	allowed, _ := prefixOf(allow)
 	denied, many := prefixOf(deny)
 	sameName := strings.HasPrefix(denied, allowed) || (many && strings.HasPrefix(allowed, denied))
-	sameUser := deny.Principal == allow.Principal || deny.Principal == Anyone || allow.Principal == Anyone
-	return deny.ResourceType == allow.ResourceType && sameName && sameUser
+	return deny.ResourceType == allow.ResourceType && sameName && mayShareUser(deny.Principal, allow.Principal)
+}
+
+// mayShareUser reports whether one login can match both principals. Only the identity provider knows
+// who is in a group, so that may be anybody.
+func mayShareUser(a, b string) bool {
+	isOpen := func(principal string) bool { return principal == Anyone || acl.IsGroup(principal) }
+	return a == b || isOpen(a) || isOpen(b)
 }
 
 // ACLs has a cluster's ACLs by their hash, which is what a link stores.

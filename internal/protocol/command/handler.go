@@ -21,8 +21,9 @@ const (
 
 // Caller is the sender of a command.
 type Caller struct {
-	Principal string // such as "User:alice"
-	Address   string // host:port
+	Principal string   // such as "User:alice"
+	Groups    []string // of its login, such as "payments"
+	Address   string   // host:port
 	// MayDescribe reports whether the caller may describe a resource, and logs no denial. The name
 	// of the Cluster is ignored. Any goroutine may call it.
 	MayDescribe func(kind Resource, name string) bool

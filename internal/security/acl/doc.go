@@ -12,5 +12,8 @@
 //  3. Unreadable ACLs deny every operation on every resource that their pattern
 //     covers, because they may have contained a Deny.
 //  4. [Policy.Permitted] does not allocate, and its cost does not depend on the
-//     number of resources or principals that have ACLs.
+//     number of resources or principals that have ACLs. At most, it grows with
+//     the number of the subject's groups.
+//  5. An entry for "Group:NAME" applies to each [Subject] with that group, as if
+//     it named the subject's principal. No group makes a super user.
 package acl

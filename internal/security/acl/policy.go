@@ -14,7 +14,11 @@ import (
 type Subject struct {
 	Principal string // "User:alice"
 	Host      string // IP address, as package net formats it
+	Groups    *Groups
 }
+
+// grantee is whom an entry names.
+type grantee struct{ principal, host string }
 
 // List holds the entries of one pattern.
 type List struct {
@@ -27,6 +31,7 @@ type Policy struct {
 	superUsers   map[string]bool
 	allowIfNoACL bool
 	version      uint64
+	groupDenies  int // counts the entries for which DeniesGroup holds
 	types        [User + 1]index
 }
 
@@ -40,9 +45,10 @@ type index struct {
 // rules is a List indexed for decisions.
 type rules struct {
 	List
-	bySubject map[Subject]effect
-	hosts     bool // some entry names a host
-	anyUser   bool // some entry is for AnyUser
+	byGrantee map[grantee]effect
+	groups    *groupRules // nil unless some entry is for a group
+	hosts     bool        // some entry names a host
+	anyUser   bool        // some entry is for AnyUser
 }
 
 // effect accumulates the entries that match a subject.
@@ -74,9 +80,11 @@ func (p *Policy) With(lists map[Pattern]List) *Policy {
 	next := *p
 	copied := map[*map[string]*rules]bool{}
 	for pattern, list := range lists {
-		if old := p.List(pattern); slices.Equal(old.Entries, list.Entries) && (old.Err == nil) == (list.Err == nil) {
+		old := p.List(pattern)
+		if slices.Equal(old.Entries, list.Entries) && (old.Err == nil) == (list.Err == nil) {
 			continue
 		}
+		next.groupDenies += list.countGroupDenies() - old.countGroupDenies()
 
 		// Readers may still use p, so each of its tables is cloned before the first change.
 		table := next.table(pattern)
@@ -121,7 +129,7 @@ func (p *Policy) table(pattern Pattern) *map[string]*rules {
 }
 
 func compile(list List) *rules {
-	r := &rules{List: list, bySubject: make(map[Subject]effect, len(list.Entries))}
+	r := &rules{List: list, byGrantee: make(map[grantee]effect, len(list.Entries))}
 	for _, e := range list.Entries {
 		host, ok := subjectHost(e.Host)
 		if !ok {
@@ -135,8 +143,16 @@ func compile(list List) *rules {
 		if e.Permission == Allow {
 			added = effect{allow: ops}
 		}
-		s := Subject{e.Principal, host}
-		r.bySubject[s] = r.bySubject[s].plus(added)
+
+		// An entry for a group is also in byGrantee, for the delegation tokens that the group owns.
+		if name, isGroup := strings.CutPrefix(e.Principal, GroupPrefix); isGroup {
+			if r.groups == nil {
+				r.groups = new(groupRules)
+			}
+			r.groups.add(name, host, added)
+		}
+		g := grantee{e.Principal, host}
+		r.byGrantee[g] = r.byGrantee[g].plus(added)
 		r.hosts = r.hosts || host != Wildcard
 		r.anyUser = r.anyUser || e.Principal == AnyUser
 	}
@@ -178,12 +194,15 @@ func (r *rules) of(s Subject) effect {
 	if r.Err != nil {
 		return effect{deny: allOperations, covered: true}
 	}
-	e := r.bySubject[Subject{s.Principal, Wildcard}]
+	e := r.byGrantee[grantee{s.Principal, Wildcard}]
 	if r.hosts {
-		e = e.plus(r.bySubject[s]).plus(r.bySubject[Subject{AnyUser, s.Host}])
+		e = e.plus(r.byGrantee[grantee{s.Principal, s.Host}]).plus(r.byGrantee[grantee{AnyUser, s.Host}])
 	}
 	if r.anyUser {
-		e = e.plus(r.bySubject[Subject{AnyUser, Wildcard}])
+		e = e.plus(r.byGrantee[grantee{AnyUser, Wildcard}])
+	}
+	if r.groups != nil && s.Groups != nil {
+		e = e.plus(r.groups.of(s.Groups, s.Host))
 	}
 	e.covered = true
 	return e

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-var alice = Subject{"User:alice", "10.0.0.1"}
+var alice = Subject{Principal: "User:alice", Host: "10.0.0.1"}
 
 // policyOf builds topic ACLs from "name permission operation principal host;...".
 // A name that ends in + is a prefix.
@@ -57,7 +57,7 @@ func TestPermitted(t *testing.T) {
 
 func TestIPv6HostsAreSpelledAsInJava(t *testing.T) {
 	for host, want := range map[string]bool{"2001:db8:0:0:0:0:0:1": true, "2001:db8::1": false, "2001:DB8:0:0:0:0:0:1": false} {
-		got := policyOf(false, "t Allow Read * "+host).Permitted(Subject{"User:a", "2001:db8::1"}, Topic, "t").Has(Read)
+		got := policyOf(false, "t Allow Read * "+host).Permitted(Subject{Principal: "User:a", Host: "2001:db8::1"}, Topic, "t").Has(Read)
 		if got != want || HostCanMatch(host) != want {
 			t.Errorf("host %s matches = %t, can match = %t; want %t for both", host, got, HostCanMatch(host), want)
 		}

@@ -79,7 +79,7 @@ func TestWithoutKeysLoginsFetchTogetherOnceASecond(t *testing.T) {
 			var clients sync.WaitGroup
 			for range 10 {
 				clients.Go(func() {
-					if _, _, err := v.Validate(token, issued); (err == nil) != valid {
+					if _, err := v.Validate(token, issued); (err == nil) != valid {
 						t.Errorf("%s: error = %v, want valid = %v", what, err, valid)
 					}
 				})

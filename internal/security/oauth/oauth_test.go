@@ -41,7 +41,7 @@ func TestKeysRotateAndOutliveTheProvider(t *testing.T) {
 		clients.Go(func() { keys.Refresh(t.Context()) })
 		for range 8 {
 			clients.Go(func() {
-				if _, _, err := v.Validate(token, start.Add(minute*time.Minute)); (err == nil) != valid {
+				if _, err := v.Validate(token, start.Add(minute*time.Minute)); (err == nil) != valid {
 					t.Errorf("%s: token validation error = %v, want valid: %t", what, err, valid)
 				}
 			})
@@ -97,7 +97,7 @@ func TestMalformedClaimsAreRejected(t *testing.T) {
 	}
 	v := &Validator{Keys: keys, Audience: []string{"kafka"}, SubjectClaim: "sub"}
 	for _, claims := range []jwt.MapClaims{nil, {"nbf": 1e19}, {"nbf": -1e19}, {"iat": "1"}, {"iat": 4e9}, {"iat": -5}, {"exp": 1e16}, {"jti": 7}} {
-		if _, _, err := v.Validate(p.Token(jwt.SigningMethodRS256, claims), time.Now()); (err == nil) != (claims == nil) {
+		if _, err := v.Validate(p.Token(jwt.SigningMethodRS256, claims), time.Now()); (err == nil) != (claims == nil) {
 			t.Errorf("token with the claims %v: error = %v, want valid: %t", claims, err, claims == nil)
 		}
 	}

@@ -19,6 +19,7 @@ type Validator struct {
 	Audience     []string // a token must have one of these, or none if this is empty
 	Issuer       string   // optional
 	SubjectClaim string
+	GroupsClaim  string // optional
 	ClockSkew    time.Duration
 
 	unsecured     bool // accept unsigned tokens, and only those
@@ -49,8 +50,18 @@ func NewUnsecuredValidator(options map[string]string) (*Validator, error) {
 
 var asymmetric = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
 
-// Validate returns the subject of a token and when its session must end.
-func (v *Validator) Validate(token string, now time.Time) (subject string, expires time.Time, err error) {
+// Bearer is whom a valid token stands for.
+type Bearer struct {
+	Subject string
+	Expires time.Time // when its session must end
+
+	// These are empty unless the validator has a GroupsClaim.
+	Groups []string
+	Name   string // see DisplayName
+}
+
+// Validate checks a token and returns whom it stands for.
+func (v *Validator) Validate(token string, now time.Time) (b Bearer, err error) {
 	claims := jwt.MapClaims{}
 	options := []jwt.ParserOption{
 		jwt.WithExpirationRequired(), jwt.WithLeeway(v.ClockSkew), jwt.WithPaddingAllowed(), jwt.WithTimeFunc(func() time.Time { return now }),
@@ -61,17 +72,27 @@ func (v *Validator) Validate(token string, now time.Time) (subject string, expir
 		err = v.parseSigned(token, claims, options)
 	}
 	if err = cmp.Or(err, checkDates(claims)); err != nil {
-		return "", expires, err
+		return Bearer{}, err
 	}
-	subject, _ = claims[v.SubjectClaim].(string)
-	if subject = strings.TrimFunc(subject, func(r rune) bool { return r <= ' ' }); subject == "" {
-		return "", expires, fmt.Errorf("token has no %s claim", v.SubjectClaim)
+
+	subject, _ := claims[v.SubjectClaim].(string)
+	if b.Subject = strings.TrimFunc(subject, func(r rune) bool { return r <= ' ' }); b.Subject == "" {
+		return Bearer{}, fmt.Errorf("token has no %s claim", v.SubjectClaim)
 	}
+
 	exp, _ := claims.GetExpirationTime() // the parser has required it
+	b.Expires = exp.Time
 	if !exp.After(now) {
-		return subject, exp.Add(v.ClockSkew), nil
+		b.Expires = exp.Add(v.ClockSkew)
 	}
-	return subject, exp.Time, nil
+
+	if v.GroupsClaim != "" {
+		b.Name = DisplayName(claims)
+		if b.Groups, err = groupsIn(claims, v.GroupsClaim); err != nil {
+			return Bearer{}, err
+		}
+	}
+	return b, nil
 }
 
 // checkDates rejects the dates that Kafka rejects. Package jwt lets large numbers

@@ -50,6 +50,7 @@ const LocalPrincipal = "Broker:local"
 // Actor is who asked for a change.
 type Actor struct {
 	Principal string
+	Name      string // of a person, as their OAuth token gives it; may be empty
 	Address   string // host:port
 	Listener  string
 	ClientID  string
@@ -221,6 +222,9 @@ func (l *Log) write(e queued) {
 	line.Add("node", l.o.Node(), "principal", e.Principal, "address", e.Address, "listener", e.Listener,
 		"client_id", e.ClientID, "action", e.Action, "resource_type", e.ResourceType, "resource", e.Resource,
 		"outcome", string(e.Outcome))
+	if e.Name != "" {
+		line.Add("name", e.Name)
+	}
 	if e.Error != "" {
 		line.Add("error", e.Error)
 	}
@@ -243,7 +247,7 @@ func (l *Log) write(e queued) {
 
 // bounded returns the event with its long texts truncated.
 func (e Event) bounded() Event {
-	for _, text := range []*string{&e.Principal, &e.ClientID, &e.Resource} {
+	for _, text := range []*string{&e.Principal, &e.Name, &e.ClientID, &e.Resource} {
 		*text = truncate(*text)
 	}
 	e.Values = slices.Clone(e.Values)
@@ -263,7 +267,7 @@ func truncate(text string) string {
 // size estimates the memory of an event.
 func (e *Event) size() int {
 	const eventOverhead, valueOverhead = 256, 32
-	size := eventOverhead + len(e.Principal) + len(e.ClientID) + len(e.Resource)
+	size := eventOverhead + len(e.Principal) + len(e.Name) + len(e.ClientID) + len(e.Resource)
 	for _, v := range e.Values {
 		size += valueOverhead + len(v.Name) + len(v.Text)
 	}

@@ -158,7 +158,7 @@ func selectEntries(a *cli.Args, prefix string, permission acl.Permission, ops []
 	return entries
 }
 
-// warnOfIneffectiveACLs reports ACLs that Kafka accepts but that match nothing.
+// warnOfIneffectiveACLs reports ACLs that Kafka accepts but that match nothing, or less than they seem to.
 func warnOfIneffectiveACLs(c *cli.Call, patterns []acl.Pattern) {
 	for _, prefix := range []string{"allow", "deny"} {
 		for _, host := range c.Args.Trimmed(prefix + "-host") {
@@ -169,10 +169,15 @@ func warnOfIneffectiveACLs(c *cli.Call, patterns []acl.Pattern) {
 			}
 		}
 		for _, principal := range c.Args.Trimmed(prefix + "-principal") {
-			if !strings.HasPrefix(principal, "User:") {
-				fmt.Fprintf(c.Err, "Warning: the type of principal %s is not User. Types are case-sensitive.\n", principal)
+			if principal == acl.GroupPrefix+acl.Wildcard {
+				fmt.Fprintf(c.Err, "Warning: * is not a wildcard in %s. For everybody, use %s.\n", principal, acl.AnyUser)
+			} else if !strings.HasPrefix(principal, "User:") && !acl.IsGroup(principal) {
+				fmt.Fprintf(c.Err, "Warning: the type of principal %s is not User or Group. Types are case-sensitive.\n", principal)
 			}
 		}
+	}
+	if slices.ContainsFunc(c.Args.Trimmed("deny-principal"), acl.IsGroup) {
+		fmt.Fprintf(c.Err, "Warning: %s.\n", acl.GroupDenyWarning)
 	}
 	for _, p := range patterns {
 		if strings.Contains(p.Name, acl.Wildcard) && (p.Name != acl.Wildcard || p.Type == acl.Prefixed) {

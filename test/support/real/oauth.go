@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -24,8 +25,9 @@ type OAuthProvider struct {
 	// Unavailable makes it respond with 503.
 	Unavailable atomic.Bool
 
-	t   testing.TB
-	key atomic.Pointer[rsa.PrivateKey]
+	t      testing.TB
+	groups sync.Map // by client id
+	key    atomic.Pointer[rsa.PrivateKey]
 }
 
 // StartOAuthProvider starts a provider that runs until the test ends.
@@ -47,6 +49,9 @@ func (p *OAuthProvider) RotateKey() {
 	p.key.Store(key)
 }
 
+// SetGroups gives the further tokens of a client the claim "groups".
+func (p *OAuthProvider) SetGroups(client string, groups ...string) { p.groups.Store(client, groups) }
+
 func (p *OAuthProvider) modulus() string {
 	return base64.RawURLEncoding.EncodeToString(p.key.Load().N.Bytes())
 }
@@ -60,7 +65,8 @@ func (p *OAuthProvider) serve(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/keys":
 		fmt.Fprintf(w, `{"keys":[{"kty":"future"},{"kty":"RSA","use":"sig","kid":%.8q,"n":%[1]q,"e":"AQAB"}]}`, p.modulus())
 	case r.FormValue("grant_type") == "client_credentials" && secret == "secret-of-"+id:
-		fmt.Fprintf(w, `{"access_token":%q,"token_type":"Bearer"}`, p.Token(jwt.SigningMethodRS256, jwt.MapClaims{"sub": id}))
+		groups, _ := p.groups.Load(id)
+		fmt.Fprintf(w, `{"access_token":%q,"token_type":"Bearer"}`, p.Token(jwt.SigningMethodRS256, jwt.MapClaims{"sub": id, "groups": groups}))
 	default:
 		http.Error(w, `{"error":"invalid_client"}`, http.StatusUnauthorized)
 	}

@@ -28,7 +28,7 @@ const addForm = {
   title: "Add an ACL",
   action: "Add ACL",
   body: (field) => [
-    input("Principal", { name: "principal", placeholder: "User:alice", required: true }),
+    input("Principal", { name: "principal", placeholder: "User:alice or Group:payments", required: true }),
     select("Permission", { name: "permission" }, options("ALLOW DENY")),
     select(
       "Operation",
@@ -44,6 +44,8 @@ const addForm = {
     ],
     input("Host", { name: "host", placeholder: "An IP address, or empty for all" }),
     muted("Once a resource has an ACL, allow.everyone.if.no.acl.found no longer applies to it."),
+    field("permission") === "DENY" &&
+      muted("A Deny for a group binds only logins with a token, and only if the provider always sends the groups."),
   ],
   submit: (field) =>
     post("create-acl", {
