@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/metafile"
+	"barnabas/internal/storage/segment"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -323,9 +324,14 @@ func TestNoFlippedBitInABatchOutlastsItsRepair(t *testing.T) {
 			for _, bit := range []int{0, 1, 4, 5, 8*field.size - 1} {
 				meanwhile := eventsBeforeRepair[rng.IntN(len(eventsBeforeRepair))]
 				policy := []string{"delete", "compact"}[rng.IntN(2)]
-				name := fmt.Sprintf("offset %d, %s, bit %d, %s, %s", batches.Batch().BaseOffset(), field.name, bit, policy, meanwhile)
+				offset, start := batches.Batch().BaseOffset(), int64(0)
+				if policy == "delete" && !slices.Contains(spanFields, field.name) && rng.IntN(3) > 0 {
+					start = 1 + rng.Int64N(offset)
+				}
+
+				name := fmt.Sprintf("offset %d, %s, bit %d, %s, start %d, %s", offset, field.name, bit, policy, start, meanwhile)
 				t.Run(name, func(t *testing.T) {
-					flipTruncateAndRepair(t, 8*(fieldAt+field.size-1-bit/8)+bit%8, policy, meanwhile)
+					flipTruncateAndRepair(t, 8*(fieldAt+field.size-1-bit/8)+bit%8, policy, start, meanwhile)
 				})
 			}
 			fieldAt += field.size
@@ -333,9 +339,37 @@ func TestNoFlippedBitInABatchOutlastsItsRepair(t *testing.T) {
 	}
 }
 
+// spanFields can make a whole span count as corrupt, with its purged batches. For those fields and for compacted logs,
+// the producer state after a purge has a limit (docs/reference/log-files.md).
+var spanFields = []string{"base offset", "leader epoch", "magic", "checksum"}
+
 var eventsBeforeRepair = []string{"nothing", "restart", "markers", "replayed markers"}
 
-func flipTruncateAndRepair(t *testing.T, bit int, policy, meanwhile string) {
+// purgeBelow deletes records as DeleteRecords does, which leaves their batches in the segment.
+func (r *testReplica) purgeBelow(start int64) {
+	r.l.SetHighWatermark(max(start, r.l.hw.Load()))
+	must(r.t, r.l.RaiseStartOffset(start))
+}
+
+// servedBytes leaves out the purged batches, which a repair need not keep.
+func (r *testReplica) servedBytes() []byte {
+	all := r.bytes()
+	for batches := record.Split(all); batches.Next() && batches.Batch().NextOffset() <= r.l.StartOffset(); {
+		all = all[len(batches.Batch()):]
+	}
+	return all
+}
+
+// wantDuplicate expects that a retry of a batch of logOfManyProducers is recognized.
+func (r *testReplica) wantDuplicate(producer int64, sequence int32, offset int64) {
+	r.t.Helper()
+	retry := batch(r.t, record.BatchOptions{Producer: &record.Producer{ID: producer, Sequence: sequence}}, 1, 1, "v")
+	if got, ok := r.l.mu.producers.Duplicate(retry); !ok || got.LastOffset != offset {
+		r.t.Errorf("a retry of producer %d is a duplicate: %v, of offset %d; want that of offset %d", producer, ok, got.LastOffset, offset)
+	}
+}
+
+func flipTruncateAndRepair(t *testing.T, bit int, policy string, start int64, meanwhile string) {
 	r, peer := logOfManyProducers(t, policy), logOfManyProducers(t, policy)
 	compare := func(when string) {
 		t.Helper()
@@ -355,6 +389,8 @@ func flipTruncateAndRepair(t *testing.T, bit int, policy, meanwhile string) {
 		}
 	}
 
+	r.purgeBelow(start)
+	peer.purgeBelow(start)
 	must(t, peer.l.TruncateTo(13))
 	must(t, r.l.checkpoint())
 	r.flip(1, bit)
@@ -378,16 +414,14 @@ func flipTruncateAndRepair(t *testing.T, bit int, policy, meanwhile string) {
 	}
 	must(t, r.l.inspect(1))
 	must(t, r.repairFrom(peer))
-	if !slices.Equal(r.bytes(), peer.bytes()) {
+	if !slices.Equal(r.servedBytes(), peer.servedBytes()) {
 		t.Fatal("the repaired log differs from the peer's, want the same bytes")
 	}
 	compare("after the repair")
 
 	// Producers describes only the last batch of each, and this retries an earlier one.
-	retry := batch(t, record.BatchOptions{Producer: &record.Producer{ID: 4, Sequence: 1}}, 1, 1, "v")
-	if got, ok := r.l.mu.producers.Duplicate(retry); !ok || got.LastOffset != 6 {
-		t.Errorf("a retry is a duplicate: %v, of offset %d; want that of offset 6", ok, got.LastOffset)
-	}
+	r.wantDuplicate(4, 1, 6)
+	r.wantDuplicate(5, 0, 8)
 
 	r.restart(func() {})
 	compare("after a restart")
@@ -397,6 +431,31 @@ func flipTruncateAndRepair(t *testing.T, bit int, policy, meanwhile string) {
 	compare("after another truncation")
 	endTransactions()
 	compare("after the last markers")
+}
+
+// The repair of a purged batch leaves all purged batches out of the segment, so no later replay can judge their producers.
+func TestARepairKeepsTheProducersOfPurgedBatchesThatAreGone(t *testing.T) {
+	r, peer := logOfManyProducers(t, "delete"), logOfManyProducers(t, "delete")
+	r.purgeBelow(9)
+	peer.purgeBelow(9)
+	peer.l.SetHighWatermark(14)
+	must(t, r.l.checkpoint())
+
+	for _, batch := range []string{"a purged batch", "the last batch"} {
+		at := 70
+		if batch == "the last batch" {
+			at = len(readFile(t, r.fs, segmentFile(1))) - 1
+		}
+		r.flip(1, 8*at)
+		r.l.segments.All()[segment.Floor(r.l.segments.All(), 1)].MissedByReplay.Store(true)
+		must(t, r.l.inspect(1))
+		must(t, r.repairFrom(peer))
+
+		if got, want := r.producerView(), peer.producerView(); got != want {
+			t.Fatalf("after the repair of %s:\n got %s\nwant %s", batch, got, want)
+		}
+		r.wantDuplicate(5, 0, 8)
+	}
 }
 
 // A replay up to the log end would hold up the log's fsyncs for as long as it reads.

@@ -178,6 +178,6 @@
 //  42. A directory belongs to the log whose name it has exactly, also on a disk that ignores case.
 //  43. No log has a directory that holds the embedded ZooKeeper's data; see keeper_dir.go.
 //  44. A repair that makes a log whole also corrects what a replay of that segment has left in the producer
-//     state; see repair_producers.go.
+//     state, unless the new segment lacks purged batches; see repair_producers.go.
 //  45. After a crash, no fsynced record depends on a name or topic id that the previous run has left unsynced.
 package storage

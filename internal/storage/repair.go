@@ -211,7 +211,7 @@ func (rp *repairer) repair(d Damage) error {
 			if putBack {
 				r.accepted = nil
 			}
-			if wide := r.widened(); wide != nil && wide.fill() == nil {
+			if wide := r.widened(); wide != nil && (r.fillBesidePurged(wide) || wide.fill() == nil) {
 				return nil
 			}
 			if err = r.fill(); err != nil && putBack {
@@ -251,6 +251,20 @@ func (r *rewrite) widened() *rewrite {
 	damage.Holes = slices.Insert(holes, i, wide.hole)
 	wide.damage, wide.accepted = &damage, nil
 	return &wide
+}
+
+// fillBesidePurged replaces only the hole if its widened rewrite would drop purged batches, and reports whether it
+// has. No peer serves those, and without them no replay can correct their producers (invariant 44). The span keeps
+// its hash, so this fails if another of its batches is wrong. In a compacted log it would get a new hash (newSpans).
+func (r *rewrite) fillBesidePurged(wide *rewrite) bool {
+	start := r.log.segments.Start()
+	if r.sparse || r.hole.First < start || wide.hole.First >= start {
+		return false
+	}
+
+	narrow := *r
+	narrow.accepted = nil
+	return narrow.run() == nil
 }
 
 // fill replaces the hole with the peers' batches.

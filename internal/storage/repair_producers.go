@@ -21,7 +21,7 @@ func (r *rewrite) mismatchedProducers(p *producerstate.State) ([]int64, error) {
 
 	// Where batches are still damaged, or were not restored, the log's state may know more than a replay.
 	complete := r.exactness()(txnindex.Entry{First: -1, Last: segment.MaxOffset})
-	if !complete || r.lost > 0 || r.hole.First < l.segments.Start() {
+	if !complete || r.lost > 0 || r.lacksPurged() {
 		return nil, nil
 	}
 
@@ -43,6 +43,13 @@ func (r *rewrite) mismatchedProducers(p *producerstate.State) ([]int64, error) {
 	}
 	// A snapshot has only each producer's last batch, but the earlier ones detect duplicates too.
 	return append(saved.Mismatches(p, first, r.end, expired), l.mu.producers.WithUnknownBatches(p, first, r.end)...), nil
+}
+
+// lacksPurged reports whether this repair or an earlier one has left batches below the log start offset out of the
+// segment. A correction would then cost their producers their sequences and open transactions.
+func (r *rewrite) lacksPurged() bool {
+	start := r.log.segments.Start()
+	return r.hole.First < start || (r.group[0].Base < start && !r.sparse && r.hasGaps())
 }
 
 // hasGaps reports whether the new segment may lack a record at one of its offsets.
