@@ -22,11 +22,14 @@ const (
 	Release0_8  = "9436dd0cbe6dc6b78b8dcc1fc1a351eff870856b"
 	Release0_9  = "9804e7c41e3b2e095f66a5270147235bccaa3a04"
 	Release0_10 = "5e6cda994953485cc1b5a6f2aa7fda2a4322a428"
+
+	Release0_10_1 = "24083e75a5619d64ae0a95d891e10fbe25942cdf"
 )
 
 // Releases are those commits, the oldest first.
 var Releases = []string{
 	Release0_1, Release0_2, Release0_3, Release0_4, Release0_5, Release0_6, Release0_7, Release0_8, Release0_9, Release0_10,
+	Release0_10_1,
 }
 
 // PreviousRelease is the newest of them.
