@@ -1,7 +1,7 @@
 package config
 
-const consumerAssignmentInterval = "Minimum time between two assignments of a consumer group (KIP-848) that has 16 members or more. " +
-	"A smaller one is assigned as soon as it changes."
+const consumerAssignmentInterval = "Minimum time between two assignments of a consumer group (KIP-848). " +
+	"Unless it is set, a group of fewer than 16 members is assigned as soon as it changes."
 
 // The properties of groups, committed offsets, producers and transactions.
 var coordinatorDefinitions = []Definition{

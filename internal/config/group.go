@@ -29,6 +29,9 @@ type Group struct {
 	ShareSession, ShareHeartbeat       time.Duration
 	Streams                            StreamsGroup
 
+	// ConsumerAssignmentIntervalIsSet is whether the broker or the group has a value of its own.
+	ConsumerAssignmentIntervalIsSet bool
+
 	LockDuration        time.Duration
 	DeliveryLimit       int16
 	MaxLocks            int
@@ -95,7 +98,10 @@ func (b *Broker) Group(overrides map[string]string) (*Group, error) {
 		DeadLetterTopic: v["errors.deadletterqueue.topic.name"].(string),
 		DeadLetterCopy:  v["errors.deadletterqueue.copy.record.enable"].(bool),
 	}
-	g.ConsumerAssignmentInterval = millis("consumer.assignment.interval.ms")
+
+	const interval = "consumer.assignment.interval.ms"
+	g.ConsumerAssignmentInterval = millis(interval)
+	g.ConsumerAssignmentIntervalIsSet = overrides[interval] != "" || b.IsSet("group."+interval)
 	g.Streams = streamsGroup(v)
 	g.Reset, _ = parseOffsetReset(v["share.auto.offset.reset"].(string))
 

@@ -374,17 +374,24 @@ func (m *Machine) assignMember(g *group, c *consumerGroup, before, after *consum
 }
 
 // maxAssignedAtOnce is the size up to which a consumer group's target follows each change at
-// once. That costs little, and saves a new member the wait for its next heartbeat.
+// once, by default. That costs little, and saves a new member the wait for its next heartbeat.
 const maxAssignedAtOnce = 16
 
 // assignmentInterval returns the least time between two targets of a consumer group. Each costs
 // as much as the group is large, so members that join together must share one (KIP-1263). A
 // classic member cannot wait: it would rejoin without a pause.
 func (m *Machine) assignmentInterval(g *group, c *consumerGroup, h *heartbeat) time.Duration {
-	if m.c.Group == nil || len(c.members) < maxAssignedAtOnce || h.classic != nil {
+	if m.c.Group == nil || h.classic != nil {
 		return 0
 	}
-	return m.c.Group(g.id).ConsumerAssignmentInterval
+
+	// Each target raises the members' epochs, and some clients do not retry STALE_MEMBER_EPOCH.
+	// Their operator sets the interval, so it must then apply to a small group too.
+	settings := m.c.Group(g.id)
+	if !settings.ConsumerAssignmentIntervalIsSet && len(c.members) < maxAssignedAtOnce {
+		return 0
+	}
+	return settings.ConsumerAssignmentInterval
 }
 
 // isWithin reports whether now is in the interval that began at start (ms). A start in the
