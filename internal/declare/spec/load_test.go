@@ -107,7 +107,7 @@ func TestAFaultNamesItsLineAndNoPassword(t *testing.T) {
 		"acls:\n- principal: bob\n":                                  ":2: invalid principal",
 		"acls:\n- principal: User:b\n  operations: [any]\n":          `:3: invalid operations "any"`,
 		"acls:\n- principal: User:b\n  resource: {type: topic}\n":    ":3: resource needs the key name",
-		"quotas:\n- user: a\n  producerByteRate: 1MB\n":              ":3: producerByteRate must be a number",
+		"quotas:\n- user: a\n  producerByteRate: fast\n":             ":3: producerByteRate must be a number",
 		"quotas:\n- producerByteRate: 1\n":                           ":2: a quota needs a user",
 		"schemas:\n- subject: a\n  file: absent.avsc\n":              ":3: absent.avsc: no such file",
 		strimzi + "kind: KafkaTopc\n":                                `:3: unsupported kind "KafkaTopc"`,

@@ -3,6 +3,8 @@ package spec
 import (
 	"maps"
 	"slices"
+
+	"barnabas/internal/operation/units"
 )
 
 // quotaNames has Kafka's name for each key of a quota. The keys are Strimzi's.
@@ -35,10 +37,15 @@ func (l *loader) addQuota(o *object, entity Entity, otherKeys ...string) {
 		if text == "" {
 			continue
 		}
-		if n, ok := parseNumber(text); !ok || n.Sign() <= 0 {
+
+		limit, ok := o.withoutUnit(key, units.FindDefinition("clients", quotaNames[key]), plainNumber(text))
+		if !ok {
+			continue
+		}
+		if n, ok := parseNumber(limit); !ok || n.Sign() <= 0 {
 			o.failf(key, "%s must be a number above 0, not %.40q", key, text)
 		}
-		quota.Limits[quotaNames[key]] = Setting{plainNumber(text), o.position(key)}
+		quota.Limits[quotaNames[key]] = Setting{limit, o.position(key)}
 	}
 	if entity != (Entity{}) && l.once("the quota of "+entity.String(), o.at) {
 		l.spec.Quotas = append(l.spec.Quotas, quota)

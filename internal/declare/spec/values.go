@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"math/big"
@@ -11,6 +12,7 @@ import (
 	"sync"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation/units"
 )
 
 // definitions has the properties that Barnabas knows. Another broker may know more, so this decides
@@ -126,7 +128,13 @@ func (o *object) config() Config {
 			properties.failf(key, "%s is a secret, which cannot be read back and compared; set it with barnabas configs", key)
 			continue
 		}
-		value := Normalize(key, strings.Join(properties.texts(key), ","))
+
+		// The definitions lack the broker's keys that begin with a listener.
+		definition := cmp.Or(definitions()[key], units.FindDefinition("brokers", key))
+		value, ok := properties.withoutUnit(key, definition, Normalize(key, strings.Join(properties.texts(key), ",")))
+		if !ok {
+			continue
+		}
 		if config.IsFixedTopicDefault(key, value) { // it would never be read back, and so always differ
 			o.l.notef(properties.position(key), "%s is left out, because %s is its default", key, value)
 			continue
@@ -134,4 +142,19 @@ func (o *object) config() Config {
 		settings[key] = Setting{value, properties.position(key)}
 	}
 	return settings
+}
+
+// withoutUnit returns a value such as 7d as the number that brokers take, and any other value as it is.
+// Plans compare that number, and judge by it whether a change can delete records.
+func (o *object) withoutUnit(key string, d *config.Definition, text string) (value string, ok bool) {
+	value, err := units.Convert(d, text)
+	if err != nil {
+		o.failf(key, "%s=%.40s %v", key, text, err)
+		return "", false
+	}
+
+	if note := units.Note(key, text); value != text && note != "" {
+		o.l.notef(o.position(key), "%s", note)
+	}
+	return value, true
 }

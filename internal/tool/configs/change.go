@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/operation/units"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -45,7 +46,7 @@ func ParsePairs(c *cli.Call, kind string, pairs []string) (map[string]string, er
 			return nil, ErrNoValue
 		}
 		for _, m := range laterKey.FindAllStringSubmatch(value, -1) {
-			if !c.Script && findDefinition(kind, m[1]) != nil {
+			if !c.Script && units.FindDefinition(kind, m[1]) != nil {
 				return nil, cli.Terse("A comma does not separate configs here. Give %s=VALUE its own -c.", m[1])
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation/units"
 	"barnabas/internal/tool/cli"
 )
 
@@ -96,10 +97,10 @@ func TestAValueThatDoesNotFitItsKeyIsRejected(t *testing.T) {
 
 func TestATopicConfigAndItsBrokerPropertyTakeTheSameUnits(t *testing.T) {
 	for _, d := range config.TopicDefinitions() {
-		broker := findDefinition("brokers", d.BrokerKey)
+		broker := units.FindDefinition("brokers", d.BrokerKey)
 		for _, text := range []string{"2h", "2MiB"} {
-			want, _ := convertUnit(d, text)
-			if got, _ := convertUnit(broker, text); broker != nil && got != want {
+			want, _ := units.Convert(d, text)
+			if got, _ := units.Convert(broker, text); broker != nil && got != want {
 				t.Errorf("%s=%s is %q, want %q as for %s", broker.Name, text, got, want, d.Name)
 			}
 		}
