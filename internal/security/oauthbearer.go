@@ -196,6 +196,8 @@ func (b *builder) oauthValidator(l login) (*oauth.Validator, error) {
 		return nil, err
 	}
 
+	b.warnOfUncheckedClaims(v)
+
 	if v.Keys, err = oauth.NewKeys(endpoint, c.duration("sasl.oauthbearer.jwks.endpoint.refresh.ms", time.Millisecond, time.Hour), b.m.o.Logger); err != nil {
 		return nil, fmt.Errorf("%s: %w", jwksURLKey, err)
 	}
@@ -213,7 +215,7 @@ func (c Client) oauthBearer(l login) (sasl.Mechanism, error) {
 
 	var source oauth.Source
 	prefix := "extension_"
-	if strings.HasSuffix(c.text(loginHandlerKey), ".OAuthBearerLoginCallbackHandler") {
+	if c.hasTokenProvider() {
 		source, err = c.tokenSource(e)
 	} else {
 		source, err = oauth.NewUnsecuredSource(e.Options)
