@@ -3,7 +3,7 @@ package config
 // The properties of the schema registry.
 var registryDefinitions = []Definition{
 	def("schema.registry.allowed.hosts", TypeList, "", anything, Low, ReadOnly,
-		"Further public DNS names by which clients reach a schema registry that requires no login; * allows all.").ours(),
+		"Further names with a dot, such as SERVICE.NAMESPACE, by which clients reach a schema registry without a login or TLS; * allows all.").ours(),
 	def("schema.registry.group.id", TypeString, "schema-registry", anything, Low, ReadOnly,
 		"The group of a Confluent registry or Karapace. While it has members, the schema registry is read-only.").ours(),
 	def("schema.registry.guard.enable", TypeBoolean, "true", anything, Medium, ClusterWide,
