@@ -82,8 +82,9 @@ func NewRegistry(props map[string]string) (*Registry, error) {
 	return NewRegistryVia(props, new(net.Dialer).DialContext)
 }
 
-// NewRegistryVia is NewRegistry with a function that opens the TCP connections.
-func NewRegistryVia(props map[string]string, connect dialFunc) (*Registry, error) {
+// NewRegistryVia is NewRegistry with a function that opens the TCP connections, and with further
+// options of the client.
+func NewRegistryVia(props map[string]string, connect dialFunc, more ...sr.ClientOpt) (*Registry, error) {
 	get := func(name string) string {
 		return strings.TrimSpace(cmp.Or(props["schema.registry."+name], props[name]))
 	}
@@ -141,7 +142,7 @@ func NewRegistryVia(props map[string]string, connect dialFunc) (*Registry, error
 
 	r := &Registry{Credentials: userInfo != "" || token != "" || len(current().Certificates) > 0}
 	r.mu.byID = map[schemaKey]lookup{}
-	r.client, err = sr.NewClient(options...)
+	r.client, err = sr.NewClient(append(options, more...)...)
 	return r, err
 }
 

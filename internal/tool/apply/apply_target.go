@@ -12,7 +12,6 @@ import (
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/operation/users"
 	"barnabas/internal/protocol/command"
-	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/rebalance"
 
@@ -59,7 +58,7 @@ func (t *applyTarget) findRegistry(ctx context.Context) (*sr.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	registry, err := schema.NewRegistry(properties)
+	registry, err := cli.NewRegistry(properties)
 	if err != nil {
 		return nil, err
 	}

@@ -15,19 +15,22 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/config"
 	"barnabas/internal/java/keystore"
 	"barnabas/internal/operation"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/schema"
 	secure "barnabas/internal/security"
 	"barnabas/internal/sys/loopback"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sr"
 )
 
 const (
 	registryPrefix = "schema.registry."
+	// sendsToken is no setting. AddRegistryLogin adds it in place of a token, which would expire.
+	sendsToken = "barnabas.registry.sends.token"
 	// probeTimeout bounds asking one broker, and trying its registry's address.
 	probeTimeout = 5 * time.Second
 )
@@ -41,7 +44,7 @@ func NoRegistry(otherwise string) error {
 }
 
 // FindRegistry returns a client's properties with the address of the cluster's own schema
-// registry, and with the client's TLS settings and password for it. It returns props itself
+// registry, and with the client's TLS settings and login for it. It returns props itself
 // if they name a registry or no broker serves one.
 func FindRegistry(ctx context.Context, cl *kgo.Client, props map[string]string) (map[string]string, error) {
 	return FindRegistryVia(ctx, cl, props, new(net.Dialer).DialContext)
@@ -88,23 +91,65 @@ func WithRegistryTLS(props map[string]string) map[string]string {
 	return all
 }
 
-// AddRegistryLogin passes on the SASL password, unless that would expose it: SCRAM never sends it.
+// AddRegistryLogin passes on the SASL password or token, unless that would expose it: SCRAM never
+// sends a password, and SASL_SSL encrypts both. Only [NewRegistry] makes a client that sends the token.
 func AddRegistryLogin(props map[string]string, urls []string) {
 	for _, name := range []string{"basic.auth.user.info", "bearer.auth.token"} {
 		if props[name] != "" || props[registryPrefix+name] != "" {
 			return
 		}
 	}
-	protocol := strings.ToUpper(props["security.protocol"])
-	user, password, inClear := secure.Client{Properties: secure.FromMap(props), JVM: config.JVMOptionsFromEnv()}.Password()
+	mechanism := Mechanism(props)
+	if mechanism == "" {
+		return
+	}
+
+	user, password, inClear := securityClient(props).Password()
+	hasToken := mechanism == "OAUTHBEARER"
+	exposedAlready := (inClear || hasToken) && strings.EqualFold(props["security.protocol"], "SASL_PLAINTEXT")
 	exposes := func(address string) bool {
 		u, err := url.Parse(address)
 		return err != nil || (u.Scheme != "https" && !loopback.IsHostInAnyZone(u.Hostname()))
 	}
-	exposedAlready := inClear && protocol == "SASL_PLAINTEXT"
-	if user != "" && strings.HasPrefix(protocol, "SASL_") && (exposedAlready || !slices.ContainsFunc(urls, exposes)) {
+	if !exposedAlready && slices.ContainsFunc(urls, exposes) {
+		return
+	}
+
+	if hasToken {
+		props[sendsToken] = "true"
+	} else if user != "" {
 		props["basic.auth.user.info"] = user + ":" + password
 	}
+}
+
+// NewRegistry returns a client for the properties that FindRegistry has returned, or nil if they
+// name no registry. It opens no connection.
+func NewRegistry(props map[string]string) (*schema.Registry, error) {
+	return NewRegistryVia(props, new(net.Dialer).DialContext)
+}
+
+// NewRegistryVia is NewRegistry with a function that opens the TCP connections to registries.
+func NewRegistryVia(props map[string]string, dial secure.DialFunc) (*schema.Registry, error) {
+	if props[sendsToken] == "" {
+		return schema.NewRegistryVia(props, dial)
+	}
+	tokens, err := securityClient(props).Tokens()
+	if err != nil {
+		return nil, err
+	}
+	if tokens == nil {
+		return schema.NewRegistryVia(props, dial)
+	}
+
+	// Each request asks the source, since a consumer outlives its first token.
+	return schema.NewRegistryVia(props, dial, sr.PreReq(func(request *http.Request) error {
+		token, err := tokens(request.Context())
+		if err != nil {
+			return err
+		}
+		request.Header.Set("Authorization", "Bearer "+token)
+		return nil
+	}))
 }
 
 // registryOf returns the URL by which this client reaches a broker's registry, or "" if it has none.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -93,7 +92,7 @@ func sidesWithSchemas(ctx context.Context, k *kgo.Client, props map[string]strin
 	if err != nil {
 		return nil
 	}
-	registry, err := schema.NewRegistry(found)
+	registry, err := cli.NewRegistry(found)
 	if err != nil || registry == nil {
 		return nil
 	}

@@ -90,7 +90,7 @@ func findRegistry(c *cli.Call, props, client map[string]string) (*schema.Registr
 	if all[schema.URLProperty] == "" {
 		return nil, cli.NoRegistry("For another registry, give --property " + schema.URLProperty + "=URL.")
 	}
-	return schema.NewRegistry(all)
+	return cli.NewRegistry(all)
 }
 
 // newDecoder reads the properties of one side, key or value.

@@ -206,7 +206,7 @@ func (s *schemasCall) connect() error {
 			return err
 		}
 	}
-	registry, err := schema.NewRegistry(props)
+	registry, err := cli.NewRegistry(props)
 	if err != nil {
 		return err
 	}

@@ -106,6 +106,26 @@ func TestLoginsAreThoseOfTheListener(t *testing.T) {
 	_, err := admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "sam", Mechanism: kadm.ScramSha512}}, nil)
 	must(t, err)
 	a.as("sam", "second").eventually(rejected)
+
+	const java = "org.apache.kafka.common.security.oauthbearer."
+	withToken := " --bootstrap-server " + address + " --command-config " + writeFile(t, "oauth.properties", strings.Join([]string{
+		"security.protocol=SASL_SSL", "ssl.truststore.type=PEM", "ssl.truststore.location=" + pem.Authority,
+		"sasl.mechanism=OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url=" + provider.URL + "/token",
+		"sasl.login.callback.handler.class=" + java + "OAuthBearerLoginCallbackHandler",
+		"sasl.jaas.config=" + java + `OAuthBearerLoginModule required clientId="shop" clientSecret="secret-of-shop";`,
+	}, "\n"))
+	schemas(t, "register orders-value --file "+writeFile(t, "id.avsc", `"long"`)+withToken, true, "has id 2")
+
+	run := func(line, input string) string {
+		command := exec.Command(real.Binary(t), strings.Fields(line+withToken)...)
+		command.Stdin = strings.NewReader(input)
+		return real.Run(t, patience, command)
+	}
+	run("apply -", "topics: [{name: orders}]\nschemas: [{subject: orders-key, schema: '\"string\"'}]")
+	run("produce orders --property value.format=schema", "42")
+	if got := run("consume orders", ""); got != "42\n" {
+		t.Errorf("output of consume with a token = %q, want the decoded 42", got)
+	}
 }
 
 func TestClientCertificatesAndACertificateOfItsOwn(t *testing.T) {
@@ -191,7 +211,9 @@ func TestWebPagesAreKeptOut(t *testing.T) {
 	a.with("Origin", "https://example.org").run(rejected)
 	a.with("Origin", "null").run(rejected)
 	a.with("Sec-Fetch-Site", "cross-site").run(rejected)
-	a.with("Host", "rebound.example.org:8081").run(rejected)
+	for _, host := range []string{"rebound.example.org:8081", "kafka.dev", "kafka.default:8081", "kafka.lan"} {
+		a.with("Host", host).run(rejected)
+	}
 	a.with("Sec-Fetch-Site", "none").run(served)
 	for _, host := range []string{"localhost:8081", "kafka", "kafka.default.svc.cluster.local", "[::1]:8081", "Registry.example.org:80"} {
 		a.with("Host", host).run(served)
