@@ -150,6 +150,15 @@ func TestAnUnknownCommandNamesTheNearestOne(t *testing.T) {
 	}
 }
 
+func TestAnAttemptAtQuotasGetsTheirCommand(t *testing.T) {
+	const want = "barnabas configs set --user NAME producer_byte_rate=5MiB"
+	for _, line := range []string{"quotas", "quotas set", "quota list", "set quota", "quotas set --user app --produce-rate 1MB"} {
+		if _, err := run(strings.Fields(line)...); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: error = %v, want %q", line, err, want)
+		}
+	}
+}
+
 func TestNounsMayBeSingularOrPlural(t *testing.T) {
 	for typed, want := range map[string]string{
 		"topic": "topics", "group": "groups", "config": "configs", "acl": "acls", "user": "users", "schema": "schemas",

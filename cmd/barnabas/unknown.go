@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"barnabas/internal/tool/cli"
@@ -17,17 +18,26 @@ var synonyms = map[string]string{
 	"queue": "share-groups or console-share-consumer", "queues": "share-groups or console-share-consumer",
 	"broker": "status", "brokers": "status", "nodes": "status", "info": "status",
 	"run": "start", "serve": "start", "server": "start",
-	"context": "profile", "login": "profile", "quota": "configs", "quotas": "configs", "registry": "schemas",
+	"context": "profile", "login": "profile", "registry": "schemas",
 }
+
+// quotaAdvice shows the form, because the examples of configs are mostly about topics.
+const quotaAdvice = `quotas are configs of users and clients. To set one: ` +
+	`"barnabas configs set --user NAME producer_byte_rate=5MiB --bootstrap-server HOST:PORT". ` +
+	`To list them: "barnabas configs describe --entity-type users"`
 
 // unknownCommand returns the error for a command line whose first word is no command.
 func unknownCommand(root *cobra.Command, args []string) error {
 	next := "barnabas --help lists the commands"
-	if meant := meantCommand(root, args); meant != "" {
+	if slices.ContainsFunc(args[:min(len(args), 2)], isQuota) { // also in "set quota"
+		next = quotaAdvice
+	} else if meant := meantCommand(root, args); meant != "" {
 		next = "did you mean " + meant + "?"
 	}
 	return fmt.Errorf("unknown command %q; %s", args[0], next)
 }
+
+func isQuota(word string) bool { return word == "quota" || word == "quotas" }
 
 func meantCommand(root *cobra.Command, args []string) string {
 	if swapped := actionBeforeCommand(root, args); swapped != "" {

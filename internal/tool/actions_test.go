@@ -352,6 +352,21 @@ func TestAMistakeGetsOneLineWithAFormThatWorks(t *testing.T) {
 		"kafka-topics --list -b h:1":               "See kafka-topics --help.",
 		"groups unknown -b h:1":                    "For example: barnabas groups list",
 		"consume t --max 1":                        "For example: barnabas consume ",
+
+		"consume t --key 42":               "--where 'key = VALUE'",
+		"consume t --grep late":            "--where TEXT",
+		"consume t --print-keys":           "--verbose",
+		"consume t --from 2h":              "--since TIME",
+		"produce t --json":                 "--input json",
+		"produce t --tombstone":            `"value":null`,
+		"topics list -l --sort age":        "--sort takes name, size or partitions",
+		"topics list --filter ord":         "--topic 'ord.*'",
+		"topics create a --compact":        "-c cleanup.policy=compact",
+		"topics show a":                    "barnabas topics describe TOPIC",
+		"configs set --quota 5":            "producer_byte_rate=5MiB",
+		"topics rename a b":                "A topic keeps its name",
+		"schemas versions s":               "barnabas schemas list SUBJECT",
+		"schemas register s --format avro": "--type AVRO",
 	} {
 		var said strings.Builder
 		words := strings.Fields(line)

@@ -5,6 +5,7 @@ import "barnabas/internal/tool/cli"
 // ConfigsCommand is kafka-configs (kafka.admin.ConfigCommand).
 func ConfigsCommand() *cli.Command {
 	const howToRemove = "To return a config to its default: barnabas configs alter TOPIC --delete-config NAME --bootstrap-server HOST:PORT"
+	const howToLimit = `A quota is a config: "barnabas configs set --user NAME producer_byte_rate=5MiB --bootstrap-server HOST:PORT".`
 	return &cli.Command{
 		Name: "configs", Script: "kafka-configs", Short: "Show and change the configs of topics, brokers and groups, and quotas",
 		Long: "A name after the action is that of a topic, or of an entity of the one --entity-type. \"barnabas configs orders\" describes that topic. " +
@@ -18,6 +19,8 @@ func ConfigsCommand() *cli.Command {
 		Instead: map[string]string{
 			"unset": howToRemove, "delete": howToRemove, "remove": howToRemove, "rm": howToRemove, "reset": howToRemove,
 			"list": "To show the configs of all topics: barnabas configs describe --entity-type topics",
+
+			"--quota": howToLimit, "--producer-byte-rate": howToLimit, "--consumer-byte-rate": howToLimit,
 		},
 		IgnoresArguments: true,
 		Run:              runConfigs,

@@ -48,18 +48,7 @@ func ConsumeCommand() *cli.Command {
 				"barnabas consume orders -p 0 --offset 0-1 -o json",
 			},
 		}},
-		Instead: map[string]string{
-			"--from-beginning": "Leave it out: consume starts there, as does a new group. To rewind one, use \"barnabas groups reset-offsets GROUP --to-earliest\".",
-			"--from-latest":    "To print only new records, use --last 0 --follow.",
-			"--tail":           "Use --last COUNT, and --follow to wait for more.",
-			"--limit":          "Use -n COUNT.",
-			"-c":               "To stop after some records, use -n COUNT.",
-			"-e":               "Leave it out: consume stops at the end unless you give --follow.",
-			"--timeout-ms":     "Leave it out: consume stops at the end unless you give --follow.",
-			"-G":               "Use -g GROUP.",
-			"--group-id":       "Use -g GROUP.",
-			"--format":         "Use -o json, or --verbose.",
-		},
+		Instead: consumeAdvice,
 		Options: []cli.Option{
 			cli.Bootstrap, cli.CommandConfig,
 			{Name: cli.Yes.Name, Text: "Do not ask about a group that has running members, or a name that looks mistyped."},
@@ -325,7 +314,7 @@ func topicDecoder(c *cli.Call, k *kgo.Client, props, connection map[string]strin
 		if err != nil {
 			return nil, err
 		}
-		return schema.NewRegistry(all)
+		return cli.NewRegistry(all)
 	}}
 	if !c.Args.Has("raw") {
 		d.Rewrite = coordinatorlog.Rewrite

@@ -19,6 +19,7 @@ func ProduceCommand() *cli.Command {
 			"A key chooses its partition as in Java's producer. librdkafka's default differs, so to replace or delete a record, " +
 			"find its partition with \"barnabas consume --verbose\" and give --partition.\n" +
 			`With --input json a line is {"key":"k","value":"v","headers":[{"key":"h","value":"x"}]}. ` +
+			`The headers may also be an object, as in {"h":"x"}. ` +
 			"Only the value is required. A key or value may be null, or be given as keyBase64 or valueBase64.\n" + readerHelp + "\n" + serdeHelp,
 		Actions: []cli.Action{{
 			Summary:  "Send each line of standard input to a topic, as one record.",
@@ -33,14 +34,7 @@ func ProduceCommand() *cli.Command {
 				"barnabas consume orders --raw -o json | barnabas produce copy --input json",
 			},
 		}},
-		Instead: map[string]string{
-			"-n":          "It sends every line. For only some, use --lines 1-10.",
-			"--schema":    "To encode with the topic's schema, use --property value.format=schema.",
-			"--schema-id": "Use --property value.schema.id=ID, or value.format=schema for the topic's latest.",
-			"--value":     pipeAdvice,
-			"--message":   pipeAdvice,
-			"-m":          pipeAdvice,
-		},
+		Instead: produceAdvice,
 		Options: []cli.Option{
 			cli.Bootstrap, cli.CommandConfig,
 			{Name: "file", Aliases: []string{"f"}, Arg: "file", Text: "Send this whole file as one record, with its newlines. - is standard input."},

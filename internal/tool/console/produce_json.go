@@ -1,6 +1,7 @@
 package console
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -24,7 +25,7 @@ type jsonPair struct {
 // jsonRecord is a line of --input json.
 type jsonRecord struct {
 	jsonPair
-	Headers   []jsonPair
+	Headers   json.RawMessage // see parseJSONHeaders
 	Partition *int32
 	Timestamp *int64
 	// These say where the record came from.
@@ -80,13 +81,45 @@ func parseJSONRecord(line string) (parsed jsonRecord, err error) {
 	err = decoder.Decode(&parsed)
 	switch {
 	case err != nil:
-		return parsed, fmt.Errorf(`expected a record such as {"key":"k","value":"v"}: %w`, err)
+		return parsed, explainJSONRecord(line, err)
 	case strings.TrimSpace(line[decoder.InputOffset():]) != "":
-		return parsed, errors.New("text follows the record")
+		return parsed, errors.New("text follows the record; to put each record on its own line, " + convertWith("."))
 	case parsed.Value == nil && parsed.ValueBase64 == nil: // a tombstone deletes, so it must be asked for
 		return parsed, errors.New(`it has no "value"; a tombstone has "value":null`)
 	}
 	return parsed, nil
+}
+
+// parseJSONHeaders takes a list of keys and values, or an object with a member for each header.
+func parseJSONHeaders(text json.RawMessage) (headers []jsonPair, err error) {
+	if text == nil {
+		return nil, nil
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	if text[0] != '{' {
+		decoder.DisallowUnknownFields()
+		if decoder.Decode(&headers) != nil {
+			return nil, errors.New(`"headers" must be {"NAME":"VALUE"} or [{"key":"NAME","value":"VALUE"}], ` +
+				`in which keyBase64 and valueBase64 may give other bytes`)
+		}
+		return headers, nil
+	}
+
+	// A map would lose the order of the headers, and all but one of the same name.
+	// The line has been parsed, so none of these steps can fail.
+	_, _ = decoder.Token()
+	for decoder.More() {
+		var h jsonPair
+		name, _ := decoder.Token()
+		h.Key, _ = json.Marshal(name)
+		_ = decoder.Decode(&h.Value)
+		headers = append(headers, h)
+	}
+
+	if len(headers) == 2 && string(headers[0].Key) == `"key"` && string(headers[1].Key) == `"value"` {
+		return nil, errors.New(`"headers" could be one header, or two that are named key and value; write them as a list, in [ ]`)
+	}
+	return headers, nil
 }
 
 func (j *jsonReader) setContent(r *client.Record, parsed jsonRecord) error {
@@ -103,7 +136,12 @@ func (j *jsonReader) setContent(r *client.Record, parsed jsonRecord) error {
 	if value != nil {
 		r.Value = value
 	}
-	for _, h := range parsed.Headers {
+
+	headers, err := parseJSONHeaders(parsed.Headers)
+	if err != nil {
+		return err
+	}
+	for _, h := range headers {
 		name, nameErr := jsonField{name: "header's key"}.bytes(h.Key, h.KeyBase64)
 		data, dataErr := jsonField{name: "header's value"}.bytes(h.Value, h.ValueBase64)
 		if name == nil || dataErr != nil {

@@ -10,13 +10,22 @@ import (
 func SchemasCommand() *cli.Command {
 	return &cli.Command{
 		Name: "schemas", Short: "List, register, check, delete and copy schemas",
-		Long: "It finds the cluster's own registry through the brokers, and uses the TLS settings and the password of --command-config. " +
+		Long: "It finds the cluster's own registry through the brokers, and uses the TLS settings and the password or OAuth token of --command-config. " +
 			"For another registry, give --registry-url and Confluent's client properties, such as basic.auth.user.info.",
 		Actions: schemaActions,
 		Options: schemaOptions,
 		Instead: map[string]string{
 			"compatibility": "To set a level: barnabas schemas set-compatibility SUBJECT --level FULL --bootstrap-server HOST:PORT",
-			"--version":     "For a version of a subject, use --schema-version VERSION.",
+			"subjects":      "To list them: barnabas schemas list",
+			"versions":      "To list them: barnabas schemas list SUBJECT",
+			"show":          "To print a schema: barnabas schemas describe SUBJECT",
+			"update":        "To add a version: barnabas schemas register SUBJECT -f FILE --bootstrap-server HOST:PORT",
+
+			"--compatibility": "Use the action set-compatibility, with --level LEVEL.",
+			"--format":        "For the type of a schema, use --type AVRO, PROTOBUF or JSON. For the output, use -o json.",
+			"--topic":         "Name the subject after the action. " + subjectNames,
+			"--url":           "For another registry than the cluster's own, use --registry-url URL.",
+			"--version":       "For a version of a subject, use --schema-version VERSION.",
 		},
 		Run: runSchemas,
 	}

@@ -32,6 +32,10 @@ const (
 	howToGrow      = "To add partitions, give the new total: barnabas topics alter TOPIC -p COUNT --bootstrap-server HOST:PORT"
 	howToEmpty     = "To delete the records and keep the topic: barnabas topics empty TOPIC --bootstrap-server HOST:PORT"
 	repeatConfig   = "Use -c, once for each config. " + howToConfigure
+	howToFilter    = "To select by name, use --topic with a regular expression, such as --topic 'ord.*'."
+	howToSeeSizes  = "To see each topic's partitions, retention and size: barnabas topics list -l"
+	howToCompact   = "Use -c cleanup.policy=compact."
+	howToCount     = "To see where each partition ends: barnabas get-offsets --topic TOPIC"
 	usePartitions  = "Use -p. " + howToGrow
 )
 
@@ -45,6 +49,12 @@ var topicAdvice = map[string]string{
 	"consume":        "To read records: barnabas consume TOPIC --bootstrap-server HOST:PORT",
 	"produce":        "To write records: barnabas produce TOPIC --bootstrap-server HOST:PORT",
 	"remove":         "To delete a topic: barnabas topics delete TOPIC --bootstrap-server HOST:PORT",
+	"show":           "To show a topic: barnabas topics describe TOPIC",
+	"rename":         "A topic keeps its name. Create another, and copy the records with consume --raw -o json and produce --input json.",
+	"search":         "To search records: barnabas consume TOPIC --where TEXT --bootstrap-server HOST:PORT",
+	"size":           howToSeeSizes,
+	"offsets":        howToCount,
+	"count":          howToCount,
 
 	"--add-config": repeatConfig,
 	"--set":        repeatConfig,
@@ -53,6 +63,21 @@ var topicAdvice = map[string]string{
 	"-n":           usePartitions,
 	"--replicas":   "Use -r COUNT.",
 	"--force":      "To skip the question, use -y.",
+	"--rf":         "Use -r COUNT.",
+	"--min-isr":    "Use -c min.insync.replicas=COUNT.",
+	"--name":       "Put the name after the action, without an option.",
+
+	"--compact":        howToCompact,
+	"--compacted":      howToCompact,
+	"--cleanup-policy": "Use -c cleanup.policy=compact, or delete.",
+	"--filter":         howToFilter,
+	"--pattern":        howToFilter,
+	"--regex":          howToFilter,
+	"--size":           howToSeeSizes,
+	"--verbose":        howToSeeSizes,
+	"-v":               howToSeeSizes,
+	"--internal":       "Leave it out: list and describe include internal topics, unless you give --exclude-internal.",
+	"--sort-by":        "Use --sort name, size or partitions.",
 }
 
 var topicActions = []cli.Action{
@@ -73,10 +98,10 @@ var topicActions = []cli.Action{
 	},
 	{
 		Word: "list", Summary: "Print the names of the topics, and with -l their partitions, retention and size.", Effect: cli.Reads,
-		Options:  []string{"long", "topic", "exclude-internal"},
+		Options:  []string{"long", "sort", "topic", "exclude-internal"},
 		Rare:     []string{"zookeeper"},
 		Texts:    map[string]string{"topic": "Print only the names that this regular expression matches."},
-		Examples: []string{"barnabas topics list", "barnabas topics list --topic 'ord.*' -o json"},
+		Examples: []string{"barnabas topics list", "barnabas topics list -l --sort size", "barnabas topics list --topic 'ord.*' -o json"},
 	},
 	{
 		Word: "describe", Aliases: []string{"get", "info"}, Summary: "Show the configs, leaders and replicas of topics.",
@@ -145,6 +170,8 @@ var topicOptions = []cli.Option{
 	{Name: "exclude-internal", Text: "Leave out the brokers' own topics, such as __consumer_offsets."},
 	cli.Option{Name: "long", Aliases: []string{"l"},
 		Text: "Add the partitions, the replicas, the retention and the size of one copy. A dash stands for what is denied or unavailable."}.OutsideScript(),
+	cli.Option{Name: "sort", Arg: "column", Default: "name", Values: sortColumns,
+		Text: "Order the list by name, or by size or partitions with the largest first."}.OutsideScript(),
 	{Name: "if-exists", Text: "Succeed even if there is no such topic."},
 	{Name: "if-not-exists", Text: "Succeed even if the topic is there already, and leave it as it is."},
 
@@ -281,8 +308,10 @@ func checkOptionsOfAction(a *cli.Args, action string) error {
 		a.Exclude("topics-with-overrides", partitionFilters...),
 		a.OnlyWith(action, []string{"describe", "alter", "empty", "delete"}, "if-exists"),
 		a.OnlyWith(action, []string{"create"}, "if-not-exists"),
-		a.OnlyWith(action, []string{"list"}, "long"),
+		a.OnlyWith(action, []string{"list"}, "long", "sort"),
 		a.Exclude("long", "zookeeper"),
+		a.Exclude("sort", "zookeeper"),
+		checkSortColumn(a),
 		a.OnlyWith(action, []string{"list", "describe"}, "exclude-internal"),
 	)
 }

@@ -1,7 +1,9 @@
 package topic
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,11 +15,50 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// printLongList is "topics list -l".
-func printLongList(c *cli.Call, k *kgo.Client, all kadm.TopicDetails, names []string) error {
+// sortColumns are the values of --sort.
+var sortColumns = []string{"name", "size", "partitions"}
+
+func checkSortColumn(a *cli.Args) error {
+	if !a.Has("sort") {
+		return nil
+	}
+	column, err := a.One("sort")
+	if err == nil && !slices.Contains(sortColumns, strings.ToLower(column)) {
+		return cli.Terse("--sort takes %s, not %q.", cli.JoinOr(sortColumns), column)
+	}
+	return err
+}
+
+// summarize returns the summaries of topics in the order of --sort. The names must be sorted.
+func summarize(c *cli.Call, k *kgo.Client, all kadm.TopicDetails, names []string) []topics.Summary {
 	ctx, cancel := context.WithTimeout(c.Context, cli.RequestTimeout)
 	defer cancel()
 	summaries := topics.Summarize(ctx, k, all, names)
+
+	column := strings.ToLower(c.Args.Text("sort"))
+	sortSummaries(summaries, column)
+	if column == "size" && len(summaries) > 0 && summaries[len(summaries)-1].Size == nil {
+		c.Warnf("the topics whose size is denied or unavailable come last.")
+	}
+	return summaries
+}
+
+// sortSummaries puts the largest first, and keeps the order of equal ones.
+func sortSummaries(summaries []topics.Summary, column string) {
+	measure := func(s topics.Summary) int64 {
+		switch {
+		case column == "partitions":
+			return int64(s.Partitions)
+		case column == "size" && s.Size != nil:
+			return *s.Size
+		}
+		return -1
+	}
+	slices.SortStableFunc(summaries, func(a, b topics.Summary) int { return cmp.Compare(measure(b), measure(a)) })
+}
+
+// printLongList is "topics list -l".
+func printLongList(c *cli.Call, summaries []topics.Summary) error {
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"topics": summaries})
 	}

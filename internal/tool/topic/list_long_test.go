@@ -30,3 +30,24 @@ func TestTheRetentionColumnHasWhatRemovesRecords(t *testing.T) {
 		t.Errorf("retention without configs = %s, want -", got)
 	}
 }
+
+func TestASortedListBeginsWithTheLargestAndEndsWithTheUnknown(t *testing.T) {
+	for column, want := range map[string]string{"name": "abcde", "size": "cdeba", "partitions": "baecd"} {
+		summaries := []topics.Summary{
+			{Name: "a", Partitions: 9},
+			{Name: "b", Partitions: 10, Size: new(int64(0))},
+			{Name: "c", Partitions: 1, Size: new(int64(1 << 40))},
+			{Name: "d", Partitions: 1, Size: new(int64(900))},
+			{Name: "e", Partitions: 2, Size: new(int64(900))},
+		}
+		sortSummaries(summaries, column)
+
+		got := ""
+		for _, s := range summaries {
+			got += s.Name
+		}
+		if got != want {
+			t.Errorf("order by %s = %s, want %s", column, got, want)
+		}
+	}
+}

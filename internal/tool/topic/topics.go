@@ -136,8 +136,14 @@ func listTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	}
 
 	if c.Args.Has("long") {
-		return printLongList(c, k, all, names)
+		return printLongList(c, summarize(c, k, all, names))
 	}
+	if c.Args.Has("sort") {
+		for i, summary := range summarize(c, k, all, names) {
+			names[i] = summary.Name
+		}
+	}
+
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"topics": append([]string{}, names...)})
 	}
