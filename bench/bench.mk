@@ -34,6 +34,10 @@ bench-scale bench-failover bench-groups bench-zookeeper bench-storage bench-clie
 	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags bench -count=1 -timeout 2h -v ./bench \
 		-run "^($$(grep -ho '^func Test[A-Za-z0-9]*' $(FILES:%=bench/%_test.go) | cut -c6- | paste -sd'|'))$$"
 
+.PHONY: bench-rest
+bench-rest: build
+	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags bench -count=1 -timeout 1h -v ./bench -run TestRESTProxy
+
 .PHONY: bench-mirror
 bench-mirror: build
 	BARNABAS_BENCH=1 ./test/setup

@@ -19,7 +19,7 @@ var tasks = []task{
 		"check-config health storage import-kraft zookeeper server-start server-stop zookeeper-server-start zookeeper-server-stop chart-hook"},
 	{"Work with topics and records", "topics configs produce consume groups share-groups schemas",
 		"consumer-groups streams-groups transactions get-offsets delete-records console-producer console-consumer " +
-			"console-share-consumer consumer-offset-checker"},
+			"console-share-consumer consumer-offset-checker rest-proxy"},
 	{"Manage access and settings", "users acls profile apply", "export delegation-tokens"},
 	{"Operate it", "why clients rebalance decommission",
 		"protect debug-bundle metadata-quorum reassign-partitions leader-election preferred-replica-election log-dirs " +

@@ -108,7 +108,7 @@ func start(in preflight.Input, logger *slog.Logger, level *slog.LevelVar, out io
 	if err != nil {
 		return err
 	}
-	if err := probeUIPort(report.Config); err != nil {
+	if err := probeClientPorts(report.Config); err != nil {
 		return err
 	}
 
@@ -133,12 +133,17 @@ func start(in preflight.Input, logger *slog.Logger, level *slog.LevelVar, out io
 	if err != nil {
 		return errors.Join(err, b.Stop())
 	}
+	restURL, stopREST, err := startRESTProxy(report.Config, b, logger)
+	if err != nil {
+		stopUI()
+		return errors.Join(err, b.Stop())
+	}
 
 	info := b.Info()
 	if in.FromEnv {
 		info.Advertised = insideContainer(info.Advertised, report.Config.InterBrokerListener())
 	}
-	greet(out, info, uiURL)
+	greet(out, info, uiURL, restURL)
 	notifySystemd(logger, "STATUS=serving")
 	notifySystemd(logger, "READY=1")
 
@@ -152,6 +157,11 @@ func start(in preflight.Input, logger *slog.Logger, level *slog.LevelVar, out io
 	}
 
 	notifySystemd(logger, "STOPPING=1")
+	if failure == nil {
+		stopREST(restDrain)
+	} else {
+		stopREST(0) // a broker that has failed must stop leading at once
+	}
 	stopUI()
 	if err := b.Stop(); err != nil && failure == nil {
 		failure = err
@@ -161,7 +171,7 @@ func start(in preflight.Input, logger *slog.Logger, level *slog.LevelVar, out io
 
 // greet says where the broker listens, what it tells clients, and what to type
 // next.
-func greet(out io.Writer, info broker.Info, uiURL string) {
+func greet(out io.Writer, info broker.Info, uiURL, restURL string) {
 	if len(info.Listeners) == 0 {
 		fmt.Fprintf(out, "barnabas: controller %d is ready\n", info.ID)
 	} else {
@@ -188,6 +198,9 @@ func greet(out io.Writer, info broker.Info, uiURL string) {
 	}
 	if uiURL != "" {
 		fmt.Fprintf(out, "  web UI            %s\n", uiURL)
+	}
+	if restURL != "" {
+		fmt.Fprintf(out, "  REST proxy        %s\n", restURL)
 	}
 	for _, dir := range info.LogDirs {
 		fmt.Fprintf(out, "  keeps its data in %s\n", dir)

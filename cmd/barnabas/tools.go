@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"barnabas/internal/restproxy"
 	"barnabas/internal/sys/timerslack"
 	"barnabas/internal/tool"
 	"barnabas/internal/tool/cli"
@@ -35,7 +36,7 @@ func addTools(root *cobra.Command, called []string) {
 	for _, c := range tool.Commands() {
 		root.AddCommand(toolCommand(c, script != nil))
 	}
-	root.AddCommand(installLinksCommand(), toolCommand(ui.Command(), false))
+	root.AddCommand(installLinksCommand(), toolCommand(ui.Command(), false), toolCommand(restproxy.Command(), false))
 	if script == nil {
 		if line := translateForeign(called[1:]); line != nil {
 			line.install(root)
@@ -81,6 +82,8 @@ func definitionOf(cmd *cobra.Command) *cli.Command {
 		return nil
 	case cmd.Name() == "ui":
 		return ui.Command()
+	case cmd.Name() == "rest-proxy":
+		return restproxy.Command()
 	}
 	return tool.Find(cmd.Name())
 }

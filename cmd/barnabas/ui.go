@@ -8,35 +8,45 @@ import (
 	"barnabas/internal/broker"
 	"barnabas/internal/config"
 	"barnabas/internal/launch/preflight"
+	"barnabas/internal/restproxy"
 	"barnabas/internal/ui"
 )
 
-// loadReport is preflight.Load with the findings on the web UI, which is no part of the broker.
+// loadReport is preflight.Load with the findings on the web UI and the REST proxy, which are no parts of the broker.
 func loadReport(in preflight.Input) *preflight.Report {
 	r := preflight.Load(in)
 	r.LoadDeclared()
 	if len(r.Errors) > 0 || r.Config.ControllerOnly() {
 		return r
 	}
-	switch warning, err := ui.CheckBroker(r.Config); {
-	case err != nil:
-		r.Errors = append(r.Errors, preflight.Finding{Key: "ui.listen", Message: err.Error()})
-	case warning != "":
-		r.Warnings = append(r.Warnings, preflight.Finding{Key: "ui.listen", Message: warning})
+
+	check := func(key string, checkBroker func(*config.Broker) (warning string, err error)) {
+		switch warning, err := checkBroker(r.Config); {
+		case err != nil:
+			r.Errors = append(r.Errors, preflight.Finding{Key: key, Message: err.Error()})
+		case warning != "":
+			r.Warnings = append(r.Warnings, preflight.Finding{Key: key, Message: warning})
+		}
 	}
+	check("ui.listen", ui.CheckBroker)
+	check("rest.listen", restproxy.CheckBroker)
 	return r
 }
 
-// probeUIPort fails before the broker joins the cluster if the UI's port is taken.
-func probeUIPort(c *config.Broker) error {
-	if c.String("ui.listen") == "" || c.ControllerOnly() {
-		return nil
+// probeClientPorts fails before the broker joins the cluster if the port of the UI or of the REST
+// proxy is taken. Both probes stay open until it returns, in case the two have the same port.
+func probeClientPorts(c *config.Broker) error {
+	for _, key := range []string{"ui.listen", "rest.listen"} {
+		if c.String(key) == "" || c.ControllerOnly() {
+			continue
+		}
+		probe, err := net.Listen("tcp", c.String(key))
+		if err != nil {
+			return fmt.Errorf("%s: %w", key, err)
+		}
+		defer probe.Close()
 	}
-	probe, err := net.Listen("tcp", c.String("ui.listen"))
-	if err != nil {
-		return fmt.Errorf("ui.listen: %w", err)
-	}
-	return probe.Close()
+	return nil
 }
 
 // startUI serves ui.listen. url is empty if that is unset.

@@ -21,6 +21,7 @@ var verdictBase = []string{
 	`listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;`,
 	"authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS", "delegation.token.secret.key=secret",
 	"http.listen=127.0.0.1:0", "ui.listen=127.0.0.1:0", "ui.bootstrap.servers=127.0.0.1:0",
+	"rest.listen=127.0.0.1:0", "rest.bootstrap.servers=127.0.0.1:0",
 }
 
 // stopWhenReady ends a broker at its greeting.

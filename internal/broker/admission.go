@@ -20,7 +20,7 @@ func (b *Broker) Admission() *admission.Controller { return b.admission }
 // loadMetricsRules, which determines the HTTP ports.
 func (b *Broker) shareResources(context.Context) error {
 	c, httpPorts := b.config.Load(), b.metrics.Ports()
-	for _, address := range []string{c.String("ui.listen"), c.String("schema.registry.listen")} {
+	for _, address := range []string{c.String("ui.listen"), c.String("rest.listen"), c.String("schema.registry.listen")} {
 		if address != "" {
 			httpPorts++
 		}

@@ -72,7 +72,7 @@ func brokerTokens(t *testing.T) map[string]bool {
 			return err
 		case entry.IsDir() && slices.Contains([]string{"config", "environment", "preflight", "testdata", "tool"}, entry.Name()):
 			return filepath.SkipDir
-		case filepath.Dir(path) == "../ui" && entry.Name() != "properties.go": // the rest is a client
+		case slices.Contains([]string{"../ui", "../restproxy"}, filepath.Dir(path)) && entry.Name() != "properties.go": // the rest is a client
 			return nil
 		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil

@@ -7,7 +7,7 @@ import (
 
 var (
 	brokerTable = makeTable(serverDefinitions, metricsDefinitions, uiDefinitions, registryDefinitions, backupDefinitions,
-		mirrorDefinitions,
+		mirrorDefinitions, restDefinitions,
 		clusterDefinitions, balanceDefinitions, problemDefinitions, logDefinitions, tierDefinitions,
 		coordinatorDefinitions, shareDefinitions, streamsDefinitions, securityDefinitions, unusedDefinitions,
 		kraftDefinitions, legacyDefinitions)

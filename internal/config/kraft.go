@@ -197,6 +197,8 @@ func (b *Broker) noEffectOfKRaft(key string) string {
 		return quorumVoters + " takes precedence."
 	case b.ControllerOnly() && strings.HasPrefix(key, "ui."):
 		return "The web UI runs on the nodes with the role broker."
+	case b.ControllerOnly() && strings.HasPrefix(key, "rest."):
+		return "The REST proxy runs on the nodes with the role broker."
 	case b.quorum != nil && b.quorum.Closed != "" && b.isControllerListener(listenerOf(key)):
 		return "The controller listener is not opened: " + b.quorum.Closed + "."
 	}

@@ -13,7 +13,7 @@ import (
 var serverCode = []string{"internal/api", "internal/replica", "internal/storage", "internal/coordinator", "internal/broker"}
 
 // strictClients have no exceptions.
-var strictClients = []string{"client", "internal/operation", "internal/declare", "internal/tool/cli", "internal/weblogin"}
+var strictClients = []string{"client", "internal/operation", "internal/declare", "internal/tool/cli", "internal/weblogin", "internal/restproxy"}
 
 // otherClients may have packages in clientsThatReachTheServer.
 var otherClients = []string{"internal/tool", "internal/ui"}

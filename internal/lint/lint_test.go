@@ -53,6 +53,7 @@ var layers = []string{
 	"internal/tool",
 	"internal/weblogin",
 	"internal/ui",
+	"internal/restproxy",
 	"cmd/barnabas",
 }
 

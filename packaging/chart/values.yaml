@@ -117,6 +117,11 @@ ui:
   secret: "" # has token and, with TLS, client.properties
   login: false # with security: people log in as their Kafka users
 
+# The REST proxy, which produces records from HTTPS requests on port 8082.
+rest:
+  secret: "" # with tls.secret: has token and client.properties
+  login: false # with security: senders log in as their Kafka users
+
 registry:
   enabled: false
   allowUnauthenticated: false

@@ -78,7 +78,7 @@ func (r *Report) storeFiles() (paths []string) {
 	return paths
 }
 
-// httpFiles returns the files that the web UI and the schema registry read at startup.
+// httpFiles returns the files that the web UI, the REST proxy and the schema registry read at startup.
 func (r *Report) httpFiles() (paths []string) {
 	c := r.Config
 	if c.ControllerOnly() {
@@ -93,6 +93,11 @@ func (r *Report) httpFiles() (paths []string) {
 
 		// The UI's own check reports a file that does not load.
 		client, _ := properties.Load(c.String("ui.command.config"))
+		paths = append(paths, client["ssl.keystore.location"], client["ssl.truststore.location"])
+	}
+	if c.String("rest.listen") != "" {
+		paths = append(paths, c.String("rest.tls.cert.file"), c.String("rest.tls.key.file"), c.String("rest.token.file"), c.String("rest.command.config"))
+		client, _ := properties.Load(c.String("rest.command.config"))
 		paths = append(paths, client["ssl.keystore.location"], client["ssl.truststore.location"])
 	}
 	return paths

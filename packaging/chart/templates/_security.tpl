@@ -27,6 +27,9 @@ tls: {{ quote . }}
 {{- with .Values.ui.secret }}
 ui: {{ quote . }}
 {{- end }}
+{{- with (.Values.rest).secret }}
+rest: {{ quote . }}
+{{- end }}
 {{- with .Values.external.tlsSecret }}
 external-tls: {{ quote . }}
 {{- end }}

@@ -34,6 +34,7 @@ metrics: 9404
 {{ if include "barnabas.secure" . }}internal: 9094{{ end }}
 {{ if .Values.external.domain }}external: {{ include "barnabas.externalPort" . }}{{ end }}
 {{ if or .Values.ui.secret .Values.ui.login }}ui: 8080{{ end }}
+{{ if or (.Values.rest).secret (.Values.rest).login }}rest: 8082{{ end }}
 {{ if .Values.registry.enabled }}registry: 8081{{ end }}
 {{- end }}
 
@@ -140,6 +141,19 @@ so that scaling restarts no pod.
 - {name: KAFKA_UI_COMMAND_CONFIG, value: /etc/barnabas/client/ui.properties}
 - {name: KAFKA_UI_TLS_CERT_FILE, value: {{ quote $certificate }}}
 - {name: KAFKA_UI_TLS_KEY_FILE, value: {{ quote $certificate }}}
+{{- end }}
+{{- if or (.Values.rest).secret (.Values.rest).login }}
+- {name: KAFKA_REST_LISTEN, value: ":8082"}
+- {name: KAFKA_REST_BOOTSTRAP_SERVERS, value: {{ quote $address }}} # it could choose the outside listener
+{{- if .Values.rest.login }}
+- {name: KAFKA_REST_LOGIN, value: "true"}
+- {name: KAFKA_REST_COMMAND_CONFIG, value: /etc/barnabas/client/ui.properties} # has no credentials
+- {name: KAFKA_REST_TLS_CERT_FILE, value: {{ (include "barnabas.certificates" (list . "$(KAFKA_NODE_ID)") | fromYaml).server | quote }}}
+{{- else }}
+- {name: KAFKA_REST_TOKEN_FILE, value: /etc/barnabas/rest/token}
+- {name: KAFKA_REST_COMMAND_CONFIG, value: /etc/barnabas/rest/client.properties}
+- {name: KAFKA_REST_TLS_CERT_FILE, value: /etc/barnabas/tls/tls-combined.pem}
+{{- end }}
 {{- end }}
 {{- if .Values.backup.bucket }}
 {{- with .Values.backup }}

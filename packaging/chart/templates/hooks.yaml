@@ -44,6 +44,9 @@ data:
             {{- if .Values.ui.login }}{{/* Its ui.properties may not exist yet. */}}
             - --override=ui.listen=
             {{- end }}
+            {{- if (.Values.rest).login }}{{/* It reads the same file. */}}
+            - --override=rest.listen=
+            {{- end }}
           env:
             - {name: KAFKA_NODE_ID, value: "0"}
             {{- include "barnabas.nodeEnv" (list . (print $name "-check-config")) | trim | nindent 12 }}

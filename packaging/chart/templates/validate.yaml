@@ -26,6 +26,12 @@
 {{- if and $secure (or $v.tls.secret $v.ui.secret) }}
 {{- fail "security: it replaces tls.secret, and ui.login replaces ui.secret" }}
 {{- end }}
+{{- if and ($v.rest).login (not $secure) }}
+{{- fail "rest.login: it needs security.secret or security.certManager" }}
+{{- end }}
+{{- if and ($v.rest).secret (not $v.tls.secret) }}
+{{- fail "rest.secret: it needs tls.secret, since the token travels only over HTTPS. With security, use rest.login" }}
+{{- end }}
 {{- if and $v.ui.login (not $secure) }}
 {{- fail "ui.login: it needs security.secret or security.certManager" }}
 {{- end }}
@@ -63,7 +69,7 @@
 {{- $owned := list "(node|broker)\\.id" "process\\.roles" "(advertised\\.)?listeners" "zookeeper\\.connect"
   "controller\\.(quorum\\.(voters|bootstrap\\.servers)|listener\\.names)" "listener\\.security\\.protocol\\.map"
   "inter\\.broker\\.listener\\.name" "security\\.inter\\.broker\\.protocol" "log\\.dirs?" "(keeper|metadata\\.log)\\.dir"
-  "(http|ui|keeper|schema\\.registry)\\.listen" "inter\\.broker\\.ip\\.address" "controlled\\.shutdown\\.wait\\.ms" }}
+  "(http|ui|rest|keeper|schema\\.registry)\\.listen" "inter\\.broker\\.ip\\.address" "controlled\\.shutdown\\.wait\\.ms" }}
 {{- range $key, $_ := $v.configFrom }}
 {{- if or (regexMatch (printf "^(%s)$" (join "|" $owned)) $key) (eq $key "super.users") }}
 {{- fail (printf "configFrom.%s: the chart manages this property" $key) }}
@@ -116,6 +122,7 @@
 {{- $files = concat $files (list (printf "node-%d.pem" .) (printf "server-%d.pem" .)) }}
 {{- end }}
 {{- $needs = append $needs (list "security.secret" ($v.security).secret $files) }}
+{{- $needs = append $needs (list "rest.secret" ($v.rest).secret (list "token" "client.properties")) }}
 {{- $needs = append $needs (list "external.tlsSecret" $v.external.tlsSecret (list "tls-combined.pem")) }}
 {{- range $key, $reference := $v.configFrom }}
 {{- $needs = append $needs (list (print "configFrom." $key) $reference.secret (list $reference.key)) }}

@@ -22,7 +22,7 @@ var (
 		"status", "why", "clients", "debug-bundle", "broker-api-versions", "cluster", "features", "log-dirs", "transactions",
 		"zookeeper-shell", "ui", "replica-verification", "reassign-partitions", "leader-election", "preferred-replica-election",
 		"protect", "rebalance", "decommission", "accept-loss", "acknowledge-loss", "dump-log", "restore-records", "check-log",
-		"metadata-quorum")
+		"metadata-quorum", "rest-proxy")
 	recoveryCommands     = examplesTested("backup", "restore", "mirror")
 	installationCommands = examplesTested("init", "storage", "server-start", "server-stop", "zookeeper-server-start", "zookeeper-server-stop")
 )
@@ -116,6 +116,7 @@ func runExamplesThatDescribe(s *exampleShell, c *fixture.Cluster) {
 	s.succeeds("barnabas zookeeper-shell localhost:2181 ls /brokers/ids", "[1, 2, 3, 4]")
 	s.exits(127, "barnabas zookeeper-shell localhost:2181 help", "get [-s] [-w] PATH")
 	s.serves("ui", "The web UI is at")
+	s.serves("rest-proxy", "The REST proxy is at")
 	s.serves("replica-verification", "verification process is started")
 }
 

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/restproxy"
 	"barnabas/internal/tool"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/ui"
@@ -62,8 +63,11 @@ func newExampleShell(t *testing.T, bootstrap string, commands []string) *example
 }
 
 func commandNamed(name string) *cli.Command {
-	if name == "ui" {
+	switch name {
+	case "ui":
 		return ui.Command()
+	case "rest-proxy":
+		return restproxy.Command()
 	}
 	return tool.Find(name)
 }
@@ -145,7 +149,7 @@ func examplesTested(commands ...string) []string {
 }
 
 func TestEveryCommandHasATestOfItsExamples(t *testing.T) {
-	for _, command := range append(slices.Clone(tool.Commands()), ui.Command()) {
+	for _, command := range append(slices.Clone(tool.Commands()), ui.Command(), restproxy.Command()) {
 		if !slices.Contains(testedCommands, command.Name) {
 			t.Errorf("no test runs the examples of %s; see examplesTested", command.Name)
 		}

@@ -42,6 +42,7 @@ func newMachine(t *testing.T, r release) *machine {
 		"backup": {"access-key-id": "id", "secret-access-key": "key", "encryption-secret": "0123456789abcdef"},
 		"sasl":   {"password": "admin-secret"},
 		"ui":     {"token": "0123456789abcdef", "client.properties": r["ConfigMap/kafka-client"].text("data/admin.properties")},
+		"rest":   {"token": "0123456789abcdef", "client.properties": r["ConfigMap/kafka-client"].text("data/admin.properties")},
 	}}
 	m.addSecrets(r)
 	return m

@@ -190,7 +190,7 @@ func Node(t testing.TB, script string, args ...string) *exec.Cmd {
 }
 
 // Python returns a command that runs a script in the virtual environment with
-// kazoo, kafka-python, confluent-kafka and aiokafka.
+// kazoo, kafka-python, confluent-kafka, aiokafka and kafka-bridge-client.
 func Python(t testing.TB, script string, args ...string) *exec.Cmd {
 	t.Helper()
 	need(t, "the Python clients", filepath.Join(Cache(), "python", ".complete"))

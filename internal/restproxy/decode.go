@@ -1,0 +1,302 @@
+package restproxy
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"mime"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"barnabas/internal/protocol/record"
+)
+
+const (
+	maxRecords = 100_000
+	maxHeaders = 200_000 // of all records of a request
+
+	anyPartition = -1
+)
+
+// entry is one record of a request, and what became of it.
+type entry struct {
+	key, value []byte // nil for null
+	headers    []record.Header
+	timestamp  int64 // or record.NoTimestamp
+	partition  int32 // or anyPartition
+
+	offset  int64
+	failure *failure // nil once the record is stored at offset
+}
+
+// format is how a body spells its keys and values.
+type format int
+
+const (
+	formatJSON format = iota
+	formatBinary
+	formatText
+)
+
+// formatOf returns the format that a Content-Type names.
+func formatOf(contentType string) (format, error) {
+	mediaType, _, _ := mime.ParseMediaType(contentType)
+	switch mediaType {
+	case "application/vnd.kafka.json.v2+json", "application/vnd.kafka.json.v1+json":
+		return formatJSON, nil
+	case "application/vnd.kafka.binary.v2+json", "application/vnd.kafka.binary.v1+json", "application/vnd.kafka.v1+json":
+		return formatBinary, nil
+	case "application/vnd.kafka.text.v2+json", "application/vnd.kafka.text.v1+json":
+		return formatText, nil
+	}
+	return 0, fail(http.StatusUnsupportedMediaType, "Content-Type %.100q is not supported. Send application/vnd.kafka.FORMAT.v2+json, "+
+		"where FORMAT is json, binary or text, or post any body to /topics/TOPIC/raw.", contentType)
+}
+
+var (
+	// Some clients send the fields of the schema formats as null.
+	envelopeFields = []string{"records", "key_schema", "key_schema_id", "value_schema", "value_schema_id"}
+	recordFields   = []string{"key", "value", "partition", "timestamp", "headers"}
+	headerFields   = []string{"key", "value"}
+)
+
+// decoder decodes one body of the form {"records":[...]}.
+type decoder struct {
+	format    format
+	partition int32                   // from the path, or anyPartition
+	admit     func(bytes int64) error // precedes each allocation that the body's length does not bound
+	headers   int                     // decoded so far
+}
+
+// decode returns all records of a body, or none and a failure.
+func (d *decoder) decode(body []byte) ([]entry, error) {
+	records, err := recordsOf(body)
+	if err != nil {
+		return nil, err
+	}
+	count := records.count()
+	if count > maxRecords {
+		return nil, fail(http.StatusRequestEntityTooLarge, "The request has %d records, and the limit is %d.", count, maxRecords)
+	}
+	if err := d.admit(int64(count) * recordCost); err != nil {
+		return nil, err
+	}
+
+	entries := make([]entry, 0, count)
+	for text := range records.elements() {
+		e, err := d.decodeRecord(text)
+		if f, ok := errors.AsType[*failure](err); ok {
+			return nil, f // a limit of the whole request
+		}
+		if err != nil {
+			return nil, fail(http.StatusUnprocessableEntity, "%v", err).ofRecord(len(entries))
+		}
+		entries = append(entries, e)
+	}
+	return entries, nil
+}
+
+// recordsOf validates a body's syntax and envelope, and returns its array of records.
+func recordsOf(body []byte) (compactJSON, error) {
+	// Compact keeps the text of each number and string, which parsing would round or rewrite.
+	var compact bytes.Buffer
+	if err := json.Compact(&compact, body); err != nil {
+		f := fail(http.StatusBadRequest, "invalid JSON: %v", err)
+		if index, ok := findMalformedRecord(body); ok {
+			f = f.ofRecord(index)
+		}
+		return nil, f
+	}
+
+	var fields [5]compactJSON
+	err := compactJSON(compact.Bytes()).fields(envelopeFields, fields[:])
+	if err == nil && !fields[0].isArray() {
+		err = errors.New("records must be an array")
+	}
+	if err != nil {
+		return nil, fail(http.StatusUnprocessableEntity, `The body is not {"records":[...]}: %v. /topics/TOPIC/raw takes any body.`, err)
+	}
+
+	for i := 1; i < len(fields); i++ {
+		if !fields[i].isNull() {
+			return nil, fail(http.StatusUnprocessableEntity, "%s must be null: the proxy has no schema formats.", envelopeFields[i])
+		}
+	}
+	return fields[0], nil
+}
+
+// findMalformedRecord returns the position of the record that has a body's syntax error, if a record has it.
+func findMalformedRecord(body []byte) (index int, ok bool) {
+	d := json.NewDecoder(bytes.NewReader(body))
+	if token, _ := d.Token(); token != json.Delim('{') {
+		return 0, false
+	}
+
+	var skipped json.RawMessage
+	for name, _ := d.Token(); name != "records"; name, _ = d.Token() {
+		if d.Decode(&skipped) != nil {
+			return 0, false
+		}
+	}
+	if token, _ := d.Token(); token != json.Delim('[') {
+		return 0, false
+	}
+
+	for ; d.More(); index++ {
+		if d.Decode(&skipped) != nil {
+			return index, true
+		}
+	}
+	return 0, false
+}
+
+func (d *decoder) decodeRecord(text compactJSON) (e entry, err error) {
+	if !utf8.Valid(text) {
+		return e, errors.New("invalid UTF-8; send such data in the binary format")
+	}
+	var fields [5]compactJSON
+	if err := text.fields(recordFields, fields[:]); err != nil {
+		return e, err
+	}
+	key, value, partition, timestamp, headers := fields[0], fields[1], fields[2], fields[3], fields[4]
+
+	e.key, err = d.format.decode(key)
+	if d.format == formatJSON && e.key != nil {
+		e.key, err = key.withoutNeedlessEscapes()
+	}
+	if err != nil {
+		return e, fmt.Errorf("key: %w", err)
+	}
+	if e.value, err = d.format.decode(value); err != nil {
+		return e, fmt.Errorf("value: %w", err)
+	}
+
+	number, err := decodeNumber(partition, math.MaxInt32, int64(d.partition))
+	if err != nil {
+		return e, fmt.Errorf("partition: %w", err)
+	}
+	e.partition = int32(number)
+	if d.partition != anyPartition && e.partition != d.partition {
+		return e, fmt.Errorf("partition: %d differs from the %d in the path", e.partition, d.partition)
+	}
+
+	if e.timestamp, err = decodeNumber(timestamp, math.MaxInt64, record.NoTimestamp); err != nil {
+		return e, fmt.Errorf("timestamp: %w", err)
+	}
+	e.headers, err = d.decodeHeaders(headers)
+	return e, err
+}
+
+// decode returns the bytes of a key or a value, which are nil only if it is null or absent.
+func (f format) decode(v compactJSON) ([]byte, error) {
+	switch {
+	case v.isNull():
+		return nil, nil
+	case f == formatJSON:
+		return v, nil
+	}
+
+	text, err := v.text()
+	if err != nil || f == formatText {
+		return text, err
+	}
+
+	// Padding is optional.
+	text = bytes.TrimRight(text, "=\r\n")
+	decoded := make([]byte, base64.RawStdEncoding.DecodedLen(len(text)))
+	n, err := base64.RawStdEncoding.Decode(decoded, text)
+	return decoded[:n], err
+}
+
+func decodeNumber(v compactJSON, limit, ifNull int64) (int64, error) {
+	if v.isNull() {
+		return ifNull, nil
+	}
+	n, err := strconv.ParseInt(string(v), 10, 64)
+	if err != nil || n < 0 || n > limit {
+		return 0, fmt.Errorf("expected a whole number from 0 to %d, not %.40s", limit, []byte(v))
+	}
+	return n, nil
+}
+
+func (d *decoder) decodeHeaders(list compactJSON) ([]record.Header, error) {
+	if list.isNull() {
+		return nil, nil
+	}
+	if !list.isArray() {
+		return nil, errors.New(`headers: expected [{"key":NAME,"value":BASE64}]`)
+	}
+
+	count := list.count()
+	if d.headers += count; d.headers > maxHeaders {
+		return nil, fail(http.StatusRequestEntityTooLarge, "The request's records have more than %d headers.", maxHeaders)
+	}
+	if err := d.admit(int64(count) * headerCost); err != nil {
+		return nil, err
+	}
+
+	headers := make([]record.Header, 0, count)
+	for text := range list.elements() {
+		header, err := decodeHeader(text)
+		if err != nil {
+			return nil, fmt.Errorf("headers[%d]: %w", len(headers), err)
+		}
+		headers = append(headers, header)
+	}
+	return headers, nil
+}
+
+func decodeHeader(text compactJSON) (h record.Header, err error) {
+	var fields [2]compactJSON
+	if err := text.fields(headerFields, fields[:]); err != nil {
+		return h, err
+	}
+
+	key, err := fields[0].text()
+	if err != nil {
+		return h, fmt.Errorf("key: %w", err)
+	}
+	value, err := formatBinary.decode(fields[1])
+	if err != nil {
+		return h, fmt.Errorf("value: %w", err)
+	}
+	return record.Header{Key: string(key), Value: value}, nil
+}
+
+// rawEntry returns the record of a request to /raw, which still lacks its value.
+func rawEntry(query url.Values, sent http.Header) (entry, error) {
+	e := entry{partition: anyPartition, timestamp: record.NoTimestamp}
+	switch keys := query["key"]; len(keys) {
+	case 0:
+	case 1:
+		e.key = append([]byte{}, keys[0]...)
+	default:
+		return e, fail(http.StatusBadRequest, "The parameter key appears twice.")
+	}
+
+	// Each name counts once, or a short URL could copy one long header thousands of times.
+	seen := map[string]bool{}
+	for _, name := range query["header"] {
+		lower := strings.ToLower(name)
+		switch {
+		case lower == "authorization" || lower == "proxy-authorization" || lower == "cookie":
+			return e, fail(http.StatusUnprocessableEntity, "The header %s holds credentials, and is never stored.", name)
+		case name == "" || strings.ContainsAny(name, ", :"):
+			return e, fail(http.StatusBadRequest, "%.60q is not the name of a header. Repeat header=NAME for each.", name)
+		case seen[lower]:
+			continue
+		}
+
+		seen[lower] = true
+		for _, value := range sent.Values(name) {
+			e.headers = append(e.headers, record.Header{Key: name, Value: append([]byte{}, value...)})
+		}
+	}
+	return e, nil
+}

@@ -1,0 +1,21 @@
+// Package restproxy writes the bodies of HTTP requests to topics. It serves the produce routes of
+// Confluent's REST API, and one for webhooks. It is an ordinary client, also inside a broker, so
+// the brokers enforce ACLs and quotas.
+//
+// # Invariants
+//
+//  1. 200 means that the brokers have acknowledged every record with acks=all. A 4xx means that
+//     sending the same request again cannot help. Everything else is 503.
+//  2. A sender is authenticated before its body is read, and a body is decoded whole before any
+//     of its records is sent.
+//  3. A batch has the records of one request. Within a partition, a record is sent only after
+//     those before it are stored or rejected for good.
+//  4. No request waits for memory, and none that stays within its allowance is denied any.
+//  5. A password that a broker has accepted is checked again without a turn among new logins.
+//
+// # State
+//
+// The verified logins and the memory budget each have a lock of their own, and both
+// are leaves. A request's goroutine owns its records, and waits for the goroutines that send them.
+// [Server.Close] ends the requests and closes the clients.
+package restproxy

@@ -1,0 +1,221 @@
+package restproxy
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/test/support/testseed"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// fakeCluster has one compacted topic. Each value begins with the record's position in its request.
+type fakeCluster struct {
+	partitions    int32
+	maxBatchBytes int
+	// fault returns the error of the next batch or nil, and whether the batch is stored all the same.
+	fault         func() (err error, stored bool)
+	metadataFault func() *kerr.Error
+
+	mu   sync.Mutex
+	logs map[int32][]int
+}
+
+func (c *fakeCluster) describe(ctx context.Context, _ string, _ bool) (topic kmsg.MetadataResponseTopic, err error) {
+	if c.metadataFault != nil {
+		if err := c.metadataFault(); err != nil {
+			return kmsg.MetadataResponseTopic{ErrorCode: err.Code}, nil
+		}
+	}
+	for p := range c.partitions {
+		topic.Partitions = append(topic.Partitions, kmsg.MetadataResponseTopicPartition{Partition: p, Leader: p % 2})
+	}
+	return topic, ctx.Err()
+}
+
+func (c *fakeCluster) produce(_ context.Context, _ int32, request *kmsg.ProduceRequest) (*kmsg.ProduceResponse, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	var topic kmsg.ProduceResponseTopic
+	for _, p := range request.Topics[0].Partitions {
+		result, err := c.append(p.Partition, p.Records)
+		if code, ok := err.(*kerr.Error); ok {
+			result.ErrorCode = code.Code
+		} else if err != nil {
+			return nil, err
+		}
+		topic.Partitions = append(topic.Partitions, result)
+	}
+	return &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{topic}}, nil
+}
+
+func (c *fakeCluster) append(partition int32, set []byte) (result kmsg.ProduceResponseTopicPartition, err error) {
+	result = kmsg.ProduceResponseTopicPartition{Partition: partition, BaseOffset: int64(len(c.logs[partition]))}
+	if len(set) > c.maxBatchBytes {
+		return result, kerr.MessageTooLarge
+	}
+
+	var batch kmsg.RecordBatch
+	if err := batch.ReadFrom(set); err != nil {
+		panic(err)
+	}
+	var positions []int
+	for rest := batch.Records; len(rest) > 0; {
+		var r kmsg.Record
+		if err := r.ReadFrom(rest); err != nil {
+			panic(err)
+		}
+		rest = rest[len(r.AppendTo(nil)):]
+		if r.Key == nil {
+			result.ErrorRecords = append(result.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{RelativeOffset: r.OffsetDelta})
+		}
+		position, _ := strconv.Atoi(strings.TrimSpace(string(r.Value)))
+		positions = append(positions, position)
+	}
+	if result.ErrorRecords != nil {
+		return result, kerr.InvalidRecord
+	}
+
+	err, stored := c.fault()
+	if err == nil || stored {
+		c.logs[partition] = append(c.logs[partition], positions...)
+	}
+	return result, err
+}
+
+func newFakeCluster(fault func() (error, bool)) *fakeCluster {
+	return &fakeCluster{partitions: 3, maxBatchBytes: 2000, fault: fault, logs: map[int32][]int{}}
+}
+
+func numbered(position, size int) entry {
+	return entry{key: []byte(strconv.Itoa(position)), value: fmt.Appendf(nil, "%-*d", size, position), partition: anyPartition, timestamp: record.NoTimestamp}
+}
+
+func TestOffsetsAreTrueAndOrderIsKeptUnderAnyFaults(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	for range 300 {
+		synctest.Test(t, func(t *testing.T) { checkRandomDelivery(t, rng) })
+	}
+}
+
+func checkRandomDelivery(t *testing.T, rng *rand.Rand) {
+	faults := []error{io.EOF, kerr.NotLeaderForPartition, kerr.RequestTimedOut, kerr.NotEnoughReplicas, kerr.UnknownTopicID}
+	faultRate := []float64{0, 0.2, 0.95}[rng.IntN(3)]
+	faultRNG := rand.New(rand.NewPCG(rng.Uint64(), 0))
+	c := newFakeCluster(func() (error, bool) {
+		if faultRNG.Float64() >= faultRate {
+			return nil, true
+		}
+		err := faults[faultRNG.IntN(len(faults))]
+		return err, err != kerr.NotEnoughReplicas && faultRNG.IntN(2) == 0
+	})
+
+	entries := make([]entry, 1+rng.IntN(100))
+	wantStatus := make([]int, len(entries))
+	for i := range entries {
+		entries[i], wantStatus[i] = numbered(i, rng.IntN(300)), 200
+		switch rng.IntN(30) {
+		case 0:
+			entries[i], wantStatus[i] = numbered(i, c.maxBatchBytes), 413
+		case 1:
+			entries[i].key, wantStatus[i] = nil, 422
+		}
+	}
+	if err := deliver(t.Context(), c, "t", entries); err != nil {
+		t.Fatalf("deliver: %v", err)
+	}
+
+	gaveUp := map[int32]bool{}
+	for i, e := range entries {
+		log, status := c.logs[e.partition], 200
+		if e.failure != nil {
+			status = e.failure.status()
+		}
+		switch {
+		case status != wantStatus[i] && (status != 503 || faultRate < 0.5):
+			t.Fatalf("status of record %d = %d (%v), want %d", i, status, e.failure, wantStatus[i])
+		case status == 200 && (int(e.offset) >= len(log) || log[e.offset] != i):
+			t.Fatalf("record %d has offset %d, but its partition holds %v", i, e.offset, log)
+		case status == 200 && gaveUp[e.partition]:
+			t.Fatalf("record %d was acknowledged after an earlier one of its partition got 503", i)
+		case status != 200 && slices.Contains(log, i) && !strings.Contains(e.failure.message, "may have stored"):
+			t.Fatalf("record %d is stored, but its failure says only %q", i, e.failure.message)
+		}
+		gaveUp[e.partition] = gaveUp[e.partition] || status == 503
+	}
+
+	for partition, log := range c.logs {
+		var firstCopies []int
+		for _, position := range log {
+			if !slices.Contains(firstCopies, position) {
+				firstCopies = append(firstCopies, position)
+			}
+		}
+		if !slices.IsSorted(firstCopies) || faultRate == 0 && len(firstCopies) != len(log) {
+			t.Fatalf("partition %d holds %v, want the request's order, and repeats only after faults", partition, log)
+		}
+	}
+}
+
+func TestEachErrorHasItsStatusAndDelay(t *testing.T) {
+	for _, c := range []struct {
+		err    error
+		status int
+		delay  time.Duration
+	}{
+		{kerr.PolicyViolation, 503, 0},
+		{kerr.UnknownServerError, 503, 0},
+		{kerr.TopicAuthorizationFailed, 403, 0},
+		{kerr.InvalidTimestamp, 422, 0},
+		{kerr.NotEnoughReplicas, 503, retryFor},
+		{kerr.UnknownTopicOrPartition, 503, retryFor}, // from a leader, while the metadata has the topic
+		{io.EOF, 503, retryFor},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			entries, began := []entry{numbered(0, 1)}, time.Now()
+			err := deliver(t.Context(), newFakeCluster(func() (error, bool) { return c.err, false }), "t", entries)
+			f := summarize(entries)
+			if err != nil || f == nil || f.status() != c.status || time.Since(began) != c.delay {
+				t.Errorf("%v gave %+v (%v) after %v, want %d after %v", c.err, f, err, time.Since(began), c.status, c.delay)
+			}
+		})
+	}
+}
+
+func TestATopicIsMissingOnlyIfSeveralAnswersAgree(t *testing.T) {
+	for denials, wantMissing := range map[int]bool{2: false, 1000: true} {
+		synctest.Test(t, func(t *testing.T) {
+			c, asked := newFakeCluster(func() (error, bool) { return nil, true }), 0
+			c.metadataFault = func() *kerr.Error {
+				if asked++; asked <= denials {
+					return kerr.UnknownTopicOrPartition
+				}
+				return nil
+			}
+
+			err := deliver(t.Context(), c, "t", []entry{numbered(0, 1)})
+			if missing := err != nil && explain(err).code == codeNoTopic; missing != wantMissing || !wantMissing && len(c.logs) != 1 {
+				t.Errorf("after %d denials the error is %v and the logs are %v; want a missing topic: %v", denials, err, c.logs, wantMissing)
+			}
+		})
+	}
+}
+
+func TestARetryableFailureDecidesTheStatus(t *testing.T) {
+	f := summarize([]entry{{}, {failure: fail(413, "large")}, {failure: fail(503, "late")}, {failure: fail(422, "invalid")}})
+	if want := "records[2]: late. The brokers acknowledged 1 of 4 records."; f.status() != 503 || f.message != want {
+		t.Errorf("summary = %d %q, want 503 %q", f.status(), f.message, want)
+	}
+}

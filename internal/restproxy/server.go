@@ -1,0 +1,132 @@
+package restproxy
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/httpserver"
+	"barnabas/internal/sys/logburst"
+)
+
+// LongestRequest is how long a request can take until its records are stored or given up: its
+// body, two checks of its password, and its delivery.
+const LongestRequest = bodyTimeout + 3*retryFor
+
+// Server is a running proxy. Close must be called.
+type Server struct {
+	options  Options
+	hosts    []string // that pass the Host check, besides the private ones
+	accounts *accounts
+	memory   *budget
+	counters counters
+	warnings *logburst.Logger
+
+	// deliveries ends only with the server. A webhook's sender may hang up early and never retry.
+	deliveries     context.Context
+	stopDeliveries context.CancelFunc
+
+	tls  *tls.Config // nil for plain HTTP
+	url  string
+	http *httpserver.Server
+}
+
+// newServer validates the options and reads the files that they name.
+func newServer(o Options) (s *Server, err error) {
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+
+	s = &Server{options: o}
+	s.hosts = append(append([]string{o.Host()}, o.AllowedHosts...), o.BrokerHosts...)
+	if s.tls, err = o.LoadTLS(); err != nil {
+		return nil, err
+	}
+	if s.accounts, err = newAccounts(&s.options); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// Start listens and serves. It does not connect to the cluster.
+func Start(o Options, logger *slog.Logger) (*Server, error) {
+	s, err := newServer(o)
+	if err != nil {
+		return nil, err
+	}
+	listener, err := net.Listen("tcp", o.Listen)
+	if err != nil {
+		return nil, err
+	}
+
+	limits := cmp.Or(o.Admission, admission.New(logger))
+	s.memory = newBudget(limits)
+	s.warnings = logburst.New(logger, 1)
+	s.deliveries, s.stopDeliveries = context.WithCancel(context.Background())
+	s.url = o.URL(listener.Addr())
+
+	serving := httpserver.Options{
+		Name: "REST proxy", Handler: s.routes(), Admission: limits, Logger: logger,
+		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: bodyTimeout, WriteTimeout: LongestRequest + responseTimeout,
+		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
+	}
+	if s.tls != nil {
+		serving.TLS = func() *tls.Config { return s.tls }
+	}
+	s.http = httpserver.Start(listener, serving)
+	return s, nil
+}
+
+// URL is the address for senders, without a path.
+func (s *Server) URL() string { return s.url }
+
+// Close closes the port, and gives the requests that have begun up to drain to finish.
+func (s *Server) Close(drain time.Duration) {
+	s.http.Close(drain)
+	s.stopDeliveries()
+	s.accounts.close()
+	s.warnings.Flush()
+}
+
+func (s *Server) routes() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/topics/{topic}", s.produceRoute(prepareRecords))
+	mux.Handle("/topics/{topic}/partitions/{partition}", s.produceRoute(prepareRecords))
+	mux.Handle("/topics/{topic}/raw", s.produceRoute(prepareRaw))
+
+	// These two need no credentials, as on a broker's http.listen. They name no topic and no user.
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok\n")) })
+	mux.HandleFunc("GET /metrics", s.counters.serve)
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		s.reject(w, r, fail(http.StatusNotFound, "The proxy serves POST /topics/TOPIC, /topics/TOPIC/partitions/N and /topics/TOPIC/raw."))
+	})
+
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if f := s.checkOrigin(r); f != nil {
+			s.reject(w, r, f)
+			return
+		}
+		mux.ServeHTTP(w, r)
+	})
+}
+
+// checkOrigin keeps web pages out. Any of them can make a browser post a form to /raw.
+func (s *Server) checkOrigin(r *http.Request) *failure {
+	if httpserver.FromWebPage(r) {
+		return fail(codeForbidden, "Requests from web pages are rejected.")
+	}
+
+	// A page that has pointed its own name at this address has neither a password nor a certificate for the name.
+	if s.options.Login || r.TLS != nil {
+		return nil
+	}
+	if host, ok := httpserver.HasPrivateHost(r, s.hosts); !ok {
+		return fail(codeForbidden, "The host name %.255s is not in --allowed-hosts or rest.allowed.hosts.", host)
+	}
+	return nil
+}

@@ -1,0 +1,114 @@
+package restproxy
+
+import (
+	"flag"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"barnabas/internal/weblogin"
+)
+
+const testToken = "0123456789abcdef"
+
+var (
+	update = flag.Bool("update", false, "write docs/reference/commands/rest-proxy.md")
+	scram  = map[string]string{"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-512"}
+)
+
+func TestCommandPageIsCurrent(t *testing.T) {
+	const file = "../../docs/reference/commands/rest-proxy.md"
+	if *update {
+		if err := os.WriteFile(file, []byte(Command().Page()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if data, err := os.ReadFile(file); err != nil || string(data) != Command().Page() {
+		t.Errorf("%s is out of date; run go generate ./internal/restproxy (%v)", file, err)
+	}
+}
+
+func tokenFile(t *testing.T) string {
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte(testToken+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+func TestOptionsThatWouldExposeTheClusterAreRejected(t *testing.T) {
+	local := weblogin.Port{Listen: "127.0.0.1:0"}
+	everywhere := weblogin.Port{Listen: ":0"}
+	for _, c := range []struct {
+		options Options
+		want    string
+	}{
+		{Options{Port: local}, ""},
+		{Options{Port: local, Properties: scram, Login: true}, ""},
+		{Options{Port: local, Properties: scram}, "access token is required"},
+		{Options{Port: local, Properties: map[string]string{"security.protocol": "ssl"}}, "access token is required"},
+		{Options{Port: weblogin.Port{Listen: local.Listen, AllowedHosts: []string{"a.example"}}}, "access token is required"},
+		{Options{Port: weblogin.Port{Listen: ":0", TLSCertFile: "unread.pem"}}, "access token is required"},
+		{Options{Port: everywhere, TokenFile: tokenFile(t)}, "unencrypted"},
+		{Options{Port: everywhere, Properties: scram, Login: true}, "unencrypted"},
+		{Options{Port: local, Login: true}, "logging in needs"},
+	} {
+		c.options.Bootstrap = "127.0.0.1:1"
+		_, err := newServer(c.options)
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("error for %+v = %v, want %q", c.options, err, c.want)
+		}
+	}
+}
+
+// The requests have no Content-Type, so one that passes every guard gets 415 and needs no broker.
+func TestGuardsPrecedeTheBody(t *testing.T) {
+	port := weblogin.Port{Listen: "127.0.0.1:0", AllowedHosts: []string{"in.example.org"}}
+	s, err := Start(Options{Port: port, TokenFile: tokenFile(t), Bootstrap: "127.0.0.1:1"}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close(0)
+
+	for _, c := range []struct {
+		request, header, value string
+		want                   int
+	}{
+		{"POST http://localhost/topics/t", "", "", 415},
+		{"POST http://localhost/topics/t", "Authorization", "Basic YW55OjAxMjM0NTY3ODlhYmNkZWY=", 415},
+		{"POST http://localhost/topics/t", "Authorization", "", 401},
+		{"POST http://localhost/topics/t", "Authorization", "Bearer " + testToken + "0", 401},
+		{"POST http://localhost/topics/t/raw", "Authorization", "Basic YW55Og==", 401},
+		{"POST http://localhost/topics/t/raw", "Origin", "http://localhost", 403},
+		{"POST http://localhost/topics/t/raw", "Sec-Fetch-Site", "cross-site", 403},
+		{"POST http://localhost/topics/t/raw", "Content-Encoding", "br", 415},
+		{"POST http://in.example.org/topics/t", "", "", 415},
+		{"POST http://kafka.svc/topics/t", "", "", 415},
+		{"POST http://other.example.org/topics/t", "", "", 403},
+		{"POST http://localhost/topics/_schemas/raw", "", "", 403},
+		{"POST http://localhost/topics/__consumer_offsets", "", "", 403},
+		{"POST http://localhost/topics/a%20b", "", "", 422},
+		{"POST http://localhost/topics/t?key=k", "", "", 400},
+		{"POST http://localhost/topics/t/raw?kye=k", "", "", 400},
+		{"POST http://localhost/consumers/g", "", "", 404},
+		{"GET http://localhost/topics/t", "", "", 405},
+		{"GET http://localhost/healthz", "Authorization", "", 200},
+	} {
+		method, target, _ := strings.Cut(c.request, " ")
+		request := httptest.NewRequest(method, target, http.NoBody)
+		request.Header.Set("Authorization", "Bearer "+testToken)
+		if c.header != "" {
+			request.Header.Set(c.header, c.value)
+		}
+
+		response := httptest.NewRecorder()
+		s.routes().ServeHTTP(response, request)
+		if response.Code != c.want {
+			t.Errorf("status of %s with %s: %s = %d %s, want %d", c.request, c.header, c.value, response.Code, response.Body, c.want)
+		}
+	}
+}
