@@ -141,7 +141,7 @@ func (all *accounts) logIn(r *http.Request, key loginKey, user, password string)
 }
 
 // verify checks an account's password with a broker, unless that was done a moment ago. If no broker
-// can be asked, the request fails: an old answer must not outlive a revoked password.
+// can be asked, the request fails: an old check must not outlive a revoked password.
 func (all *accounts) verify(ctx context.Context, a *account) error {
 	if a.login == nil {
 		return nil

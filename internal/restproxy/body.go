@@ -20,9 +20,8 @@ const (
 	bodyTimeout  = time.Minute
 	pauseTimeout = 10 * time.Second
 
-	// These bound what is read of a rejected request's body.
-	discardBytes   = 32 << 20
-	discardTimeout = 10 * time.Second
+	// discardBytes bounds what is read of a rejected request's body.
+	discardBytes = 32 << 20
 )
 
 // isCompressed reports whether a body is in gzip, and rejects other encodings.
@@ -112,7 +111,7 @@ func (p pacedReader) Read(into []byte) (int, error) {
 // after they have sent everything. If the connection were closed now, they would see a reset.
 func discardBody(w http.ResponseWriter, r *http.Request) {
 	connection := http.NewResponseController(w)
-	if connection.Flush() == nil && connection.SetReadDeadline(time.Now().Add(discardTimeout)) == nil {
-		_, _ = io.CopyN(io.Discard, r.Body, discardBytes)
+	if connection.Flush() == nil {
+		_, _ = io.CopyN(io.Discard, pacedReader{r.Body, connection, time.Now().Add(bodyTimeout)}, discardBytes)
 	}
 }

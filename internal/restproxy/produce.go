@@ -244,9 +244,9 @@ func (d *delivery) send(ctx context.Context, leader int32, queues []*queue) {
 	}
 
 	for _, q := range queues {
-		result, answered := results[q.partition]
+		result, hasResult := results[q.partition]
 		switch {
-		case answered:
+		case hasResult:
 			q.settle(result)
 		case err != nil && !mayPass(err):
 			q.giveUp(err)

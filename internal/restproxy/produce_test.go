@@ -194,7 +194,7 @@ func TestEachErrorHasItsStatusAndDelay(t *testing.T) {
 	}
 }
 
-func TestATopicIsMissingOnlyIfSeveralAnswersAgree(t *testing.T) {
+func TestATopicIsMissingOnlyIfSeveralResponsesAgree(t *testing.T) {
 	for denials, wantMissing := range map[int]bool{2: false, 1000: true} {
 		synctest.Test(t, func(t *testing.T) {
 			c, asked := newFakeCluster(func() (error, bool) { return nil, true }), 0

@@ -82,6 +82,42 @@ func TestSendersOfASecureCluster(t *testing.T) {
 		}
 	})
 
+	t.Run("neither a quota nor wrong passwords hold up a verified sender", func(t *testing.T) {
+		c.In(t).Run("users create slow --produce app.* --password-file " + fixture.PropertiesFile(t, password))
+		c.In(t).Run("configs alter --user slow --add-config producer_byte_rate=100")
+		slow := proxy.as("slow", password)
+		real.Until(t, patience, "the slow user's first write", func() bool { return slow.post("/topics/app.first/raw", "").status == 200 })
+
+		// The second request waits for the quota until the proxy gives up, and each wrong password takes a second.
+		const attempts = 15
+		var throttled, rejected atomic.Int32
+		var others sync.WaitGroup
+		defer others.Wait()
+		others.Go(func() {
+			slow.post("/topics/app.first/raw", strings.Repeat("x", 100<<10))
+			throttled.Store(int32(slow.post("/topics/app.first/raw", "").status))
+		})
+		for range attempts {
+			others.Go(func() {
+				proxy.as("app", "wrong").post("/topics/app.first/raw", "")
+				rejected.Add(1)
+			})
+		}
+
+		// By the sixth rejection, the right password has been checked again.
+		real.Until(t, patience, "six rejections", func() bool {
+			proxy.post("/topics/app.first/raw", "").expect(t, 200)
+			return rejected.Load() >= 6
+		})
+		if n, status := rejected.Load(), throttled.Load(); n == attempts || status != 0 {
+			t.Errorf("the sender returned after %d rejections and the throttled status %d, want it to be ahead of both", n, status)
+		}
+		others.Wait()
+		if status := throttled.Load(); status != http.StatusServiceUnavailable {
+			t.Errorf("the throttled sender's status = %d, want 503", status)
+		}
+	})
+
 	t.Run("a changed password stops working within five seconds", func(t *testing.T) {
 		proxy.post("/topics/app.first/raw", "").expect(t, 200)
 		c.In(t).Run("users set-password app --yes --password-file " + fixture.PropertiesFile(t, "the-next-"+password))
