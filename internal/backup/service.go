@@ -76,6 +76,8 @@ type Options struct {
 	BadTopicName func(name string) (reason string)
 	// CheckTiering returns why restored topics cannot be tiered while they are filled, or nil.
 	CheckTiering func(context.Context) error
+	// CheckSlashACLs returns why ACLs on names with a slash cannot be restored now, or nil.
+	CheckSlashACLs func(context.Context) error
 	// CountBrokers includes those that are down but take new replicas, and those that new topics wait for.
 	CountBrokers func(context.Context) (int, error)
 	// CountMembers is CountBrokers without those that have never registered.

@@ -2,9 +2,13 @@ package broker
 
 import (
 	"context"
+	"fmt"
 	"sync"
+	"time"
 
 	"barnabas/internal/cluster/authorizer"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 )
 
 // loadACLs starts the authorizer, if one is configured. It runs before any
@@ -19,7 +23,7 @@ func (b *Broker) loadACLs(ctx context.Context) (err error) {
 	}
 	b.authorizer, err = authorizer.Open(ctx, authorizer.Options{
 		ZooKeeper: b.zk, SuperUsers: c.SuperUsers(), AllowIfNoACL: c.Bool("allow.everyone.if.no.acl.found"),
-		Logger: b.log.With("part", "authorizer"),
+		Logger: b.log.With("part", "authorizer"), CheckSlashes: b.checkSlashACLs,
 	})
 	if err != nil {
 		return err
@@ -28,4 +32,37 @@ func (b *Broker) loadACLs(ctx context.Context) (err error) {
 	running.Go(func() { b.authorizer.Run(b.ctx) })
 	b.onClose("authorizer", func() error { running.Wait(); return nil })
 	return nil
+}
+
+// A broker that has just registered gets slashSupportWait to say what it supports.
+const (
+	slashSupportWait = 5 * time.Second
+	slashSupportPoll = 20 * time.Millisecond
+)
+
+// checkSlashACLs fails unless every live broker applies ACLs on names with a slash. Any other would load such an ACL
+// under its stored name (znode.ACLSlash), and so let through what it denies. Brokers that are down do not count, so
+// that one failed node does not stop the granting of access.
+func (b *Broker) checkSlashACLs(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, slashSupportWait)
+	defer cancel()
+
+	const needs = "An ACL on a name with a slash needs Barnabas 0.11.0 or later on every live broker"
+	for {
+		hasMetadata := len(b.metadata.Cluster().Brokers) > 0 // without it, no broker would seem to be older
+		older, unknown := b.peers.BrokersBelow(wire.Level0_11)
+		if len(older) > 0 {
+			return authorizer.InvalidError(fmt.Sprintf("%s. Upgrade brokers %v first", needs, older))
+		}
+		if hasMetadata && len(unknown) == 0 {
+			return nil
+		}
+
+		if !pacing.Sleep(ctx, slashSupportPoll) {
+			if !hasMetadata {
+				return fmt.Errorf("%s, and this broker does not know yet which are live: %w", needs, wire.RequestTimedOut)
+			}
+			return fmt.Errorf("%s, and brokers %v have not responded: %w", needs, unknown, wire.RequestTimedOut)
+		}
+	}
 }

@@ -21,6 +21,8 @@ type Options struct {
 	SuperUsers   []string // super.users
 	AllowIfNoACL bool     // allow.everyone.if.no.acl.found
 	Logger       *slog.Logger
+	// CheckSlashes returns why no ACL on a name with a slash may be created now, or nil (invariant 6).
+	CheckSlashes func(context.Context) error
 }
 
 // Authorizer holds the ACLs of a cluster. It is safe for concurrent use.
@@ -31,11 +33,13 @@ type Authorizer struct {
 	reading   semaphore.Semaphore // of capacity 1 (invariant 2)
 	denials   *denialLog
 	followers []*dynconfig.Follower
+
+	checkSlashes func(context.Context) error
 }
 
 // Open creates the ACL paths that are missing and loads every ACL.
 func Open(ctx context.Context, o Options) (*Authorizer, error) {
-	a := &Authorizer{denials: newDenialLog(), zk: o.ZooKeeper, log: o.Logger, reading: semaphore.New(1)}
+	a := &Authorizer{denials: newDenialLog(), zk: o.ZooKeeper, log: o.Logger, reading: semaphore.New(1), checkSlashes: o.CheckSlashes}
 	a.policy.Store(acl.NewPolicy(o.SuperUsers, o.AllowIfNoACL))
 	if err := a.zk.EnsurePaths(ctx, znode.ACLBootPaths()...); err != nil {
 		return nil, fmt.Errorf("creating ACL paths in ZooKeeper: %w", err)
@@ -84,7 +88,8 @@ func (a *Authorizer) patterns(ctx context.Context) ([]acl.Pattern, error) {
 			return nil, fmt.Errorf("%s: %w", paths[i], r.Err)
 		}
 		p := acl.PatternOf(parents[i])
-		for _, p.Name = range r.Children {
+		for _, child := range r.Children {
+			p.Name = znode.ParseACLName(child)
 			stored[p] = true
 			patterns = append(patterns, p)
 		}

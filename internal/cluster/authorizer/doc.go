@@ -16,4 +16,6 @@
 //  4. When Create or Delete returns, the policy includes its changes.
 //  5. An unreadable znode is never rewritten. It denies access until it is
 //     repaired or all ACLs of its pattern are deleted.
+//  6. A name with a slash is stored with znode.ACLSlash, which no pattern of the
+//     policy has. It is created only if every live broker reads it that way.
 package authorizer

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"barnabas/internal/security/acl"
 	"barnabas/internal/zk/jute"
@@ -29,7 +30,9 @@ func validate(b acl.Binding) error {
 		return InvalidError("The only valid name for the CLUSTER resource is " + acl.ClusterName)
 	case p.Name == "":
 		return InvalidError("Invalid empty resource name")
-	case strings.Contains(p.Name, "/") || zookeeper.ValidatePath(p.Node().Path()) != nil:
+	case strings.Contains(p.Name, znode.ACLSlash):
+		return InvalidError(fmt.Sprintf("Resource name %q has the character U+2AFD, which is reserved for storing a slash", p.Name))
+	case zookeeper.ValidatePath(p.Node().Path()) != nil:
 		return InvalidError(fmt.Sprintf("Resource name %q is not a valid znode name", p.Name))
 	case !acl.ValidPrincipal(b.Entry.Principal):
 		return ErrPrincipal
@@ -42,10 +45,16 @@ func (a *Authorizer) Create(ctx context.Context, bindings []acl.Binding) []error
 	errs := make([]error, len(bindings))
 	added := map[acl.Pattern][]acl.Entry{}
 	var patterns []acl.Pattern
+	checkSlashes := sync.OnceValue(func() error { return a.checkSlashes(ctx) })
 	for i, b := range bindings {
-		if errs[i] = validate(b); errs[i] != nil {
+		errs[i] = validate(b)
+		if errs[i] == nil && strings.Contains(b.Pattern.Name, "/") {
+			errs[i] = checkSlashes()
+		}
+		if errs[i] != nil {
 			continue
 		}
+
 		if added[b.Pattern] == nil {
 			patterns = append(patterns, b.Pattern)
 		}
@@ -131,6 +140,10 @@ func (a *Authorizer) matching(ctx context.Context, filters []acl.Filter) (patter
 			return !slices.ContainsFunc(filters, func(f acl.Filter) bool { return f.MatchesPattern(p) })
 		})
 	}
+
+	// No ACL has such a name, and its path would lead to the ACLs of the name with a slash.
+	patterns = slices.DeleteFunc(patterns, func(p acl.Pattern) bool { return strings.Contains(p.Name, znode.ACLSlash) })
+
 	slices.SortFunc(patterns, acl.Pattern.Compare)
 	return slices.Compact(patterns), err
 }

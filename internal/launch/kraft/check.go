@@ -166,7 +166,9 @@ func (im *image) checkACL(c *config.Broker, b acl.Binding, r *Report) {
 	switch {
 	case !p.Concrete() || !e.Concrete():
 		r.reject("an ACL of %s on %s has an unknown type or operation; %v", e.Principal, p, errUnknown)
-	case strings.Contains(p.Name, "/") || zookeeper.ValidatePath(p.Node().Path()) != nil:
+	case strings.Contains(p.Name, znode.ACLSlash):
+		r.reject("the ACLs on %s cannot be stored, because U+2AFD is reserved for storing a slash: replace them in Kafka", p)
+	case zookeeper.ValidatePath(p.Node().Path()) != nil:
 		r.reject("the ACLs on %s cannot be stored, because that is no valid znode name: replace them in Kafka", p)
 	case notRange == nil && im.features[metadataVersion] >= versionCIDR:
 		r.reject("an ACL of %s on %s has the host range %s, which would never match: replace it in Kafka",

@@ -83,7 +83,8 @@ func TestWhatCannotBeServedIsNamedBeforeAnyChange(t *testing.T) {
 		"type 3, version 3":                 {1, partitionRecord, 3},
 		"migrating from ZooKeeper":          encode(migrationState, 1),
 		"password.encoder.secret":           encode(configRecord, 4, "2", "listener.name.a.ssl.key.password", "x"),
-		"team/app":                          encode(aclRecord, wire.UUID{1}, 3, "team/app", 3, "User:a", "*", 3, 2),
+		"U+2AFD is reserved":                encode(aclRecord, wire.UUID{1}, 3, "team\u2afdapp", 3, "User:a", "*", 3, 2),
+		"no valid znode name":               encode(aclRecord, wire.UUID{1}, 3, "..", 3, "User:a", "*", 3, 2),
 		"range 127.0.0.0/8":                 encode(aclRecord, wire.UUID{1}, 2, "t", 3, "User:a", "127.0.0.0/8", 3, 2),
 	} {
 		s := newSite(t, "4.4")

@@ -54,6 +54,23 @@ func TestRecordedMetadataBecomesZnodes(t *testing.T) {
 	}
 }
 
+func TestACLsOnNamesWithASlashBecomeZnodes(t *testing.T) {
+	s := newSite(t, "4.4")
+	s.append(encode(aclRecord, wire.UUID{1}, 3, "dc-1/pending", 3, "User:a", "*", 3, 2),
+		encode(aclRecord, wire.UUID{2}, 5, "dc-1/", 4, "User:a", "*", 4, 3))
+	nodes, err := s.log().znodes(s.options().Config, "c")
+	s.must(err)
+	for path, want := range map[string]string{
+		"/kafka-acl/Group/dc-1⫽pending":                      `"permissionType":"Deny","operation":"Read"`,
+		"/kafka-acl-extended/prefixed/TransactionalId/dc-1⫽": `"permissionType":"Allow","operation":"Write"`,
+	} {
+		if !strings.Contains(string(nodes[path]), want) {
+			t.Errorf("%s = %s, want %s in it", path, nodes[path], want)
+		}
+	}
+	s.succeeds(Import, s.options())
+}
+
 func TestOnlyFinishedMetadataTransactionsApply(t *testing.T) {
 	s := newSite(t, "4.4")
 	for i, end := range []byte{abortTransaction, endTransaction, noOp} {

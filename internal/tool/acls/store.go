@@ -42,11 +42,19 @@ func withACLStore(c *cli.Call, f func(aclStore) error) error {
 	if err := zk.Start(ctx); err != nil {
 		return err
 	}
-	a, err := authorizer.Open(c.Context, authorizer.Options{ZooKeeper: zk, Logger: slog.New(slog.NewTextHandler(c.Err, nil))})
+	a, err := authorizer.Open(c.Context, authorizer.Options{
+		ZooKeeper: zk, Logger: slog.New(slog.NewTextHandler(c.Err, nil)), CheckSlashes: rejectSlashes,
+	})
 	if err != nil {
 		return err
 	}
 	return f(zooKeeperACLs{a})
+}
+
+// rejectSlashes is the check for support without a broker. ZooKeeper does not show which release a broker runs.
+func rejectSlashes(context.Context) error {
+	return cli.Terse("Only a broker can add an ACL on a name with a slash, since it checks that all brokers apply it. " +
+		"Use --bootstrap-server in place of --authorizer-properties.")
 }
 
 // authorizerZooKeeper reads --authorizer-properties and --zk-tls-config-file.

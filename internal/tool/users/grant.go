@@ -12,7 +12,8 @@ import (
 
 var (
 	rightOptions = []string{"produce", "consume", "group", "transactional-id"}
-	topicPattern = regexp.MustCompile(`^[A-Za-z0-9._-]*\*?$`)
+	// No topic has a slash, but a subject such as shop/money.proto has the ACLs of a topic with its name.
+	topicPattern = regexp.MustCompile(`^[A-Za-z0-9._/-]*\*?$`)
 )
 
 func (u *usersCall) grant() error {

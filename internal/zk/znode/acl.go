@@ -62,8 +62,20 @@ func ACLTypePath(resourceType string, pattern PatternType) string {
 	return ExtendedACLs + "/" + strings.ToLower(string(pattern)) + "/" + resourceType
 }
 
-// Path is the node that holds the resource's ACLs.
-func (r ACLResource) Path() string { return ACLTypePath(r.Type, r.Pattern) + "/" + r.Name }
+// ACLSlash stands for a slash in a stored resource name, since a znode's name cannot have one. It is U+2AFD, DOUBLE
+// SOLIDUS OPERATOR. Kafka and releases before 0.11.0 load such a name as it is, so its ACLs match nothing there.
+const ACLSlash = "⫽"
+
+// storedName is the resource's name in its path and in its notifications. The two must agree, because a broker that
+// does not know ACLSlash builds the path from the notification.
+func (r ACLResource) storedName() string { return strings.ReplaceAll(r.Name, "/", ACLSlash) }
+
+// ParseACLName returns the resource name for a child of ACLTypePath, or for the name in a notification.
+func ParseACLName(stored string) string { return strings.ReplaceAll(stored, ACLSlash, "/") }
+
+// Path is the node that holds the resource's ACLs. A name with ACLSlash has none of its own, and gets that of the name
+// with a slash.
+func (r ACLResource) Path() string { return ACLTypePath(r.Type, r.Pattern) + "/" + r.storedName() }
 
 // ACLEntry is one rule.
 type ACLEntry struct {
@@ -183,10 +195,10 @@ func ACLChangesPath(pattern PatternType) string {
 func EncodeACLChange(r ACLResource) []byte {
 	t := resourceEnum(r.Type)
 	if r.Pattern == Literal {
-		return []byte(t + ":" + r.Name)
+		return []byte(t + ":" + r.storedName())
 	}
 	dst := appendString([]byte(`{"version":1,"resourceType":`), t)
-	dst = appendString(append(dst, `,"name":`...), r.Name)
+	dst = appendString(append(dst, `,"name":`...), r.storedName())
 	dst = appendString(append(dst, `,"patternType":`...), string(r.Pattern))
 	return append(dst, '}')
 }
@@ -198,7 +210,7 @@ func DecodeACLChange(data []byte) (ACLResource, error) {
 	if t = resourcePath(t); !ok || t == "" {
 		return ACLResource{}, &DecodeError{Kind: kind, Cause: ErrFormat, Detail: "not TYPE:name"}
 	}
-	return ACLResource{Type: t, Name: name, Pattern: Literal}, nil
+	return ACLResource{Type: t, Name: ParseACLName(name), Pattern: Literal}, nil
 }
 
 // DecodeExtendedACLChange reads a child of ExtendedACLChanges.
@@ -217,7 +229,7 @@ func DecodeExtendedACLChange(data []byte) (ACLResource, error) {
 				p.fail("unknown resource type")
 			}
 		case "name":
-			r.Name, name = p.string(), true
+			r.Name, name = ParseACLName(p.string()), true
 		case "patternType":
 			switch r.Pattern = PatternType(p.string()); r.Pattern {
 			case Literal, Prefixed:
@@ -271,9 +283,9 @@ func ParseACLPath(path string) (ACLResource, error) {
 	parts := strings.SplitN(path, "/", 5)
 	switch {
 	case len(parts) >= 4 && "/"+parts[1] == ACLs:
-		return ACLResource{parts[2], strings.Join(parts[3:], "/"), Literal}, nil
+		return ACLResource{parts[2], ParseACLName(strings.Join(parts[3:], "/")), Literal}, nil
 	case len(parts) == 5 && "/"+parts[1] == ExtendedACLs:
-		return ACLResource{parts[3], parts[4], PatternType(strings.ToUpper(parts[2]))}, nil
+		return ACLResource{parts[3], ParseACLName(parts[4]), PatternType(strings.ToUpper(parts[2]))}, nil
 	}
 	return ACLResource{}, ErrPath
 }

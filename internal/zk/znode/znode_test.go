@@ -326,8 +326,8 @@ func TestACLs(t *testing.T) {
 	if got := literal.Path(); got != "/kafka-acl/TransactionalId/a:b" {
 		t.Errorf("path of a literal resource = %s, want /kafka-acl/TransactionalId/a:b", got)
 	}
-	if got := prefixed.Path(); got != `/kafka-acl-extended/prefixed/Topic/n/"` {
-		t.Errorf(`path of a prefixed resource = %s, want /kafka-acl-extended/prefixed/Topic/n/"`, got)
+	if got := prefixed.Path(); got != `/kafka-acl-extended/prefixed/Topic/n⫽"` {
+		t.Errorf(`path of a prefixed resource = %s, want /kafka-acl-extended/prefixed/Topic/n⫽"`, got)
 	}
 	for _, r := range []ACLResource{literal, prefixed} {
 		if got, err := ParseACLPath(r.Path()); err != nil || got != r {
@@ -337,10 +337,11 @@ func TestACLs(t *testing.T) {
 	if got := string(EncodeACLChange(literal)); got != "TRANSACTIONAL_ID:a:b" {
 		t.Errorf("change of a literal resource = %s, want TRANSACTIONAL_ID:a:b", got)
 	}
-	if got := string(EncodeACLChange(prefixed)); got != `{"version":1,"resourceType":"TOPIC","name":"n/\"","patternType":"PREFIXED"}` {
+	if got := string(EncodeACLChange(prefixed)); got != `{"version":1,"resourceType":"TOPIC","name":"n⫽\"","patternType":"PREFIXED"}` {
 		t.Errorf("change of a prefixed resource = %s, want version 1 with TOPIC, the escaped name and PREFIXED", got)
 	}
 	check(t, "literal", DecodeACLChange, "TRANSACTIONAL_ID:a:b", literal)
+	check(t, "literal with a slash", DecodeACLChange, "GROUP:a⫽b", ACLResource{"Group", "a/b", Literal})
 	check(t, "literal, other case", DecodeACLChange, "TransactionalId:a:b", literal)
 	check(t, "prefixed", DecodeExtendedACLChange, string(EncodeACLChange(prefixed)), prefixed)
 	expectError(t, "no colon", DecodeACLChange, "TOPIC", ErrFormat)

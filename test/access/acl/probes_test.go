@@ -119,7 +119,7 @@ var probes = []probe{
 	{kmsg.ExpireDelegationToken, 0, `{}`},
 	{kmsg.DescribeDelegationToken, 0, `{}`},
 	{kmsg.CreateACLs, 0, `{"Creations":[{` + guestACL + `,"ResourceName":"guest$V"},{` + guestACL + `,"ResourceName":"guest","ResourcePatternType":"PREFIXED"},` +
-		`{` + guestACL + `},{` + guestACL + `,"ResourceName":"a/b"},{` + guestACL + `,"ResourceName":"x","ResourceType":"CLUSTER"},{` + guestACL + `,"ResourceName":"x","Principal":"untyped"}]}`},
+		`{` + guestACL + `},{` + guestACL + `,"ResourceName":"x","ResourceType":"CLUSTER"},{` + guestACL + `,"ResourceName":"x","Principal":"untyped"}]}`},
 	{kmsg.DescribeACLs, 0, `{` + anyACL + `,"Principal":"User:$N-guest"}`},
 	{kmsg.DeleteACLs, 0, `{"Filters":[{` + guestACL + `,"ResourceName":"guest$V","ResourcePatternType":"MATCH"},{` + guestACL + `,"ResourceName":"guest$V"}]}`},
 
