@@ -36,6 +36,17 @@ func TestPagesOfACLsQuotasAndZooKeeperGroups(t *testing.T) {
 		}
 	})
 
+	t.Run("a Deny for a group is added with a warning", func(t *testing.T) {
+		const deny = `{"principal":"Group:g","type":"TOPIC","resource":"t","pattern":"LITERAL","operation":"READ","permission":"DENY","host":"*"}`
+		post(t, s, "create-acl", deny, http.StatusOK, "binds only logins with an OAuth token")
+
+		want := aclRow{"Group:g", "TOPIC", "t", "LITERAL", "READ", "DENY", "*"}
+		if got := get[listing[aclRow]](t, s, "acls").Rows; !slices.Contains(got, want) {
+			t.Errorf("ACLs = %v, want %v among them", got, want)
+		}
+		post(t, s, "delete-acl", deny, http.StatusOK, "Deleted")
+	})
+
 	t.Run("a quota is set and removed", func(t *testing.T) {
 		const entity = `{"parts":{"user":"a","client-id":null},"key":`
 		post(t, s, "alter-quota", entity+`"speed","value":1}`, http.StatusBadRequest, "speed")
