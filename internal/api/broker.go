@@ -83,6 +83,8 @@ type Peers interface {
 	// AnyLacksAPI reports whether another live broker is known not to serve an API.
 	AnyLacksAPI(key int16) bool
 	AllServeTransactionsV2() bool
+	// BrokersBelow returns the other live brokers below a wire.ExtensionLevel, and those that have yet to say.
+	BrokersBelow(level byte) (below, unknown []int32)
 }
 
 // Mirrors knows which topics are being mirrored or restored (*mirror.Service).

@@ -2,11 +2,14 @@ package api
 
 import (
 	"context"
+	"fmt"
+	"time"
 
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/pacing"
 	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -63,6 +66,36 @@ func (b *Broker) alterGroupConfig(ctx context.Context, id string, validateOnly b
 		if bad := topicname.WhyInvalid(g.DeadLetterTopic); g.DeadLetterTopic != "" && bad != "" {
 			return nil, reject(wire.InvalidConfig, "errors.deadletterqueue.topic.name: "+bad)
 		}
+
+		// Removing the delay, or changing another config, must work during a rollback.
+		if delay, isSet := props[config.ShareDelayKey]; isSet && delay != stored.Props[config.ShareDelayKey] {
+			return props, b.checkAllDelay(ctx)
+		}
 		return props, nil
 	})
+}
+
+// A broker that has just registered gets identifyWait to say what it supports.
+const (
+	identifyWait = 5 * time.Second
+	identifyPoll = 20 * time.Millisecond
+)
+
+// checkAllDelay fails unless every live broker applies share.delivery.delay.ms. It does not wait for
+// one that is down. If that returns with an earlier release, status reports it.
+func (b *Broker) checkAllDelay(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, identifyWait)
+	defer cancel()
+
+	for {
+		switch old, unknown := b.Peers.BrokersBelow(wire.Level0_11); {
+		case len(old) > 0:
+			const format = "%s needs Barnabas 0.11.0 or later on every broker. Brokers %v would deliver the records at once."
+			return reject(wire.InvalidConfig, fmt.Sprintf(format, config.ShareDelayKey, old))
+		case len(unknown) == 0:
+			return nil
+		case !pacing.Sleep(ctx, identifyPoll):
+			return reject(wire.RequestTimedOut, fmt.Sprintf("Brokers %v have not said whether they support %s.", unknown, config.ShareDelayKey))
+		}
+	}
 }

@@ -34,7 +34,7 @@ func (b *Broker) openHTTP() error {
 
 // trackLag runs even without a metrics port, since tools and other brokers ask for its estimates.
 func (b *Broker) trackLag() {
-	b.lag = lag.NewTracker(b.replicas, b.findFirstWaiting)
+	b.lag = lag.NewTracker(b.replicas, lag.Shares{FirstWaiting: b.findFirstWaiting, Delay: b.api.Delivery.Delay, Now: b.clusterTime})
 	b.lag.Handle(b.api.Commands)
 	b.running.Go(func() { b.lag.Run(b.ctx) })
 }

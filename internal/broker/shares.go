@@ -56,13 +56,16 @@ func (b *Broker) performShareWork(_ int32, command any) {
 func (b *Broker) newDelivery(c *config.Broker, memoryLimit int64, states *shares.Service, letters *deadletter.Writer) *delivery.Manager {
 	m := delivery.NewManager(delivery.Options{
 		Config: b.groupConfigs.Of, Read: states.ReadState, Write: states.WriteState, DeadLetters: letters.Write,
-		CheckConfig: b.groupConfigs.Check, ConfirmConfig: b.groupConfigs.Confirm, Stamp: b.clock.Stamp,
+		CheckConfig: b.groupConfigs.Check, ConfirmConfig: b.groupConfigs.Confirm, Now: b.now, Stamp: b.clock.Stamp,
 		Memory: b.admission.Memory("share_memory", memoryLimit/8), MaxSessions: c.Int("group.share.max.share.sessions"),
 		Logger: b.log.With("part", "shares"),
 	})
 	b.onClose("share partitions", func() error { m.Close(); return nil })
 	return m
 }
+
+// clusterTime is the time by which a share group's records become due.
+func (b *Broker) clusterTime() time.Time { return b.clock.Stamp(b.now()) }
 
 // findFirstWaiting moves a share group's position past the records that are in flight.
 func (b *Broker) findFirstWaiting(at recordage.Position) int64 {
@@ -80,5 +83,15 @@ func (b *Broker) attachShares() {
 	b.api.Shares.Handle(b.api.Commands, deliveries)
 	b.ReportProblems("its share groups", func(context.Context) ([]problem.Problem, error) {
 		return deliveries.Problems(b.info.ID), nil
+	})
+
+	delays := shares.DelaySources{
+		Delays: b.groupConfigs.Delays, BrokersBelow: b.peers.BrokersBelow,
+		TopicConfig: func(ctx context.Context, name string) *config.Topic {
+			return b.lookUpTopicConfig(ctx, b.api.Configs, name)
+		},
+	}
+	b.ReportProblems("the delays of its share groups", func(ctx context.Context) ([]problem.Problem, error) {
+		return b.api.Shares.DelayProblems(ctx, delays), nil
 	})
 }

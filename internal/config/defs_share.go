@@ -69,6 +69,12 @@ var shareTopicDefinitions = []Definition{
 
 const assignedAtOnce = "Assignments are computed as soon as the group changes."
 
+// ShareDelayKey is the group config that holds a share group's records back. Brokers before 0.11.0 ignore it.
+const ShareDelayKey = "share.delivery.delay.ms"
+
+// maxShareDelayMs is ten years. A time.Duration cannot hold every long.
+const maxShareDelayMs = 10 * 365 * 24 * 60 * 60 * 1000
+
 // The properties of groups. The name in as is the broker property that holds the default.
 var groupDefinitions = []Definition{
 	def("consumer.assignment.interval.ms", TypeInt, "1000", atLeast(0), Medium, ClusterWide,
@@ -87,6 +93,8 @@ var groupDefinitions = []Definition{
 		"Where a share group starts in a topic that is new to it."),
 	def("share.delivery.count.limit", TypeInt, "5", atLeast(2), Medium, ClusterWide,
 		"Maximum deliveries of a record.").as("group.share.delivery.count.limit"),
+	def(ShareDelayKey, TypeLong, "0", between(0, maxShareDelayMs), Medium, ClusterWide,
+		"Age that a record must reach before its first delivery. Kafka does not have this property."),
 	def("share.heartbeat.interval.ms", TypeInt, "5000", atLeast(1), Medium, ClusterWide,
 		"Heartbeat interval of a share group.").as("group.share.heartbeat.interval.ms"),
 	def("share.isolation.level", TypeString, "read_uncommitted", oneOf("read_committed", "read_uncommitted"), Medium, ClusterWide,

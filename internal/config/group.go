@@ -38,6 +38,7 @@ type Group struct {
 	ReadCommitted       bool
 	Renew               bool
 	Backoff, MaxBackoff time.Duration
+	Delay               time.Duration // of a record's first delivery
 	Reset               OffsetReset
 
 	DeadLetterTopic string // "" for none
@@ -95,6 +96,7 @@ func (b *Broker) Group(overrides map[string]string) (*Group, error) {
 		Renew:           v["share.renew.acknowledge.enable"].(bool),
 		Backoff:         millis("share.redelivery.backoff.ms"),
 		MaxBackoff:      millis("share.redelivery.backoff.max.ms"),
+		Delay:           millis(ShareDelayKey),
 		DeadLetterTopic: v["errors.deadletterqueue.topic.name"].(string),
 		DeadLetterCopy:  v["errors.deadletterqueue.copy.record.enable"].(bool),
 	}

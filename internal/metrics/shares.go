@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
@@ -51,6 +52,7 @@ func (s *scrape) shareLag() {
 		return cmp.Or(cmp.Compare(a.Key.Group, b.Key.Group), slices.Compare(a.Key.Topic[:], b.Key.Topic[:]))
 	})
 	var entries []lagEntry
+	delays := map[string]time.Duration{}
 	limit := s.Config.Load().Int("metrics.consumer.lag.max.entries")
 	for _, p := range positions {
 		topic, id := s.Metadata.TopicByID(p.Key.Topic), boundedID(p.Key.Group)
@@ -62,6 +64,9 @@ func (s *scrape) shareLag() {
 				break
 			}
 			entries = append(entries, lagEntry{group: id, topic: topic.Name})
+			if delay := s.Delivery.Delay(p.Key.Group); delay > 0 {
+				delays[id] = delay
+			}
 		}
 		e := &entries[len(entries)-1]
 		e.committed = append(e.committed, group.Committed{Partition: p.Key.Partition, Offset: p.Start + int64(p.Complete)})
@@ -85,4 +90,19 @@ func (s *scrape) shareLag() {
 		}
 	}
 	s.lagSeconds(entries, "barnabas_share_group_lag_seconds", "barnabas_share_group_lagging_records")
+	s.shareDelays(entries, delays)
+}
+
+// shareDelays writes nothing unless a group has a delay.
+func (s *scrape) shareDelays(entries []lagEntry, delays map[string]time.Duration) {
+	if len(delays) == 0 {
+		return
+	}
+
+	s.out.Gauge("barnabas_share_group_delay_seconds", "How long a share group holds each record back.")
+	for _, e := range entries {
+		if delay, ok := delays[e.group]; ok {
+			s.out.Sample(delay.Seconds(), "group", e.group, "topic", e.topic)
+		}
+	}
 }

@@ -377,12 +377,14 @@ groups:
           runbook: docs/operate/monitoring.md#barnabassharegrouplaggrowing
 
       # Lag in seconds leaves out what a transaction holds back. So no other alert finds a queue behind one,
-      # or a group that still commits in its other partitions.
+      # or a group that still commits in its other partitions. A queue with a delay is blocked only once that has passed.
       - alert: BarnabasTransactionBlocksGroups
         expr: >-
           topic:barnabas_open_transaction_seconds{job="barnabas"} > 360
           and on (job, topic) (min_over_time(barnabas_consumer_group_max_partition_lag{job="barnabas"}[2m]) > 1
-            or min_over_time(barnabas_share_group_lag{job="barnabas"}[2m]) > 0)
+            or (min_over_time(barnabas_share_group_lag{job="barnabas"}[2m]) > 0
+              unless on (job, group, topic) (max_over_time(barnabas_share_group_delay_seconds{job="barnabas"}[2m]) + 360
+                >= on (job, topic) group_left () topic:barnabas_open_transaction_seconds{job="barnabas"})))
           unless on (job, topic) max_over_time(ALERTS{alertname="BarnabasConsumerGroupStalled", alertstate="firing"}[3m])
         for: 3m
         labels:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/zk/znode"
@@ -43,6 +44,17 @@ func (g *Groups) Of(id string) *config.Group {
 		return c.(*config.Group)
 	}
 	return g.defaults
+}
+
+// Delays returns the share.delivery.delay.ms of each group that has one.
+func (g *Groups) Delays() map[string]time.Duration {
+	delays := map[string]time.Duration{}
+	for id, c := range g.byID.Range {
+		if delay := c.(*config.Group).Delay; delay > 0 {
+			delays[id.(string)] = delay
+		}
+	}
+	return delays
 }
 
 // Check returns an error if a group's config is unreadable and no earlier overrides are

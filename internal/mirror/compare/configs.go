@@ -14,8 +14,8 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// deliveryKeys are the group configs that decide which records a share group gets.
-var deliveryKeys = []string{"share.auto.offset.reset", "share.isolation.level"}
+// deliveryKeys are the group configs that decide which records a share group gets, and when.
+var deliveryKeys = []string{"share.auto.offset.reset", "share.isolation.level", config.ShareDelayKey}
 
 // ifUnwanted ends the text of a step that removes configs.
 const ifUnwanted = " were removed at the source, or set only for a drill, remove them here:"

@@ -78,7 +78,7 @@ func (m movement) isBehind() bool {
 	if m.after.next() > m.after.stable { // it reads uncommitted records
 		readable = *m.before.End
 	}
-	return m.after.next() < readable && !m.after.onlyMarkers
+	return m.after.next() < readable && !m.after.onlyMarkers && !m.after.awaitsDelay
 }
 
 // causes returns what holds a partition back. isSettled is false if the whole group has a reason.
@@ -127,7 +127,7 @@ func compare(before, after sample) Explanation {
 	}
 	// Consumers that assign partitions to themselves, as Flink's do, commit without being members.
 	hasMembers := len(before.report.Members)+len(after.report.Members) > 0
-	hasNoLag := e.Backlog == 0 && after.report.hasKnownTopics()
+	hasNoLag := e.Backlog == 0 && after.report.hasKnownTopics() || after.awaitsDelay()
 	keepsCommitting := hasNoLag || slices.ContainsFunc(movements, movement.committed)
 	if hasMembers || !keepsCommitting {
 		e.Reasons = append(e.Reasons, groupReasons(before.report, after.report)...)

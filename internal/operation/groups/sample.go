@@ -37,6 +37,8 @@ type position struct {
 	onlyMarkers bool
 	// nextRecord is the offset of the first record from the commit on, or 0 if that is unknown.
 	nextRecord int64
+	// awaitsDelay is set if a share group's delay held back all its unfinished records at the first sample.
+	awaitsDelay bool
 }
 
 // next returns the offset that the group has reached.
@@ -74,7 +76,7 @@ func Explain(
 		return explainReplays(ctx, k, before.report, queue), nil
 	}
 	if *before.report.TotalBacklog == 0 {
-		e := compare(before, before).withDeliveries(ctx, k, before.report)
+		e := compare(before, before).withDeliveries(ctx, k, before.report, askDeliveries(ctx, k, before.report))
 		e.addDetails(ctx, k, before.report)
 		return e, nil
 	}
@@ -85,6 +87,11 @@ func Explain(
 	after, err := takeSample(ctx, k, describe)
 	if err != nil {
 		return Explanation{}, err
+	}
+
+	deliveries := askDeliveries(ctx, k, after.report)
+	if deliveries.DelayMillis > 0 {
+		after.findDelayed(ctx, k, time.Since(before.at))
 	}
 
 	// The search for markers comes first: it decides which partitions are stuck.
@@ -110,7 +117,7 @@ func Explain(
 		}
 	}
 
-	e = e.withDeliveries(ctx, k, after.report)
+	e = e.withDeliveries(ctx, k, after.report, deliveries)
 	e.addDetails(ctx, k, after.report)
 	return e, nil
 }

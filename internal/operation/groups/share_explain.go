@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"barnabas/internal/protocol/adminreq"
 
@@ -18,10 +19,26 @@ const (
 	LocksExpire Cause = "locks-expire"
 	Retrying    Cause = "retrying"
 	BrokerLimit Cause = "broker-limit"
+	// ShortRetention is a retention that does not outlast the group's delay.
+	ShortRetention Cause = "short-retention"
 )
 
+// deliveries is the sum of what the brokers report of a share group.
+type deliveries struct {
+	adminreq.ShareActivity
+	complete bool // every broker has responded
+}
+
+// askDeliveries sends no request for any other kind of group.
+func askDeliveries(ctx context.Context, k *kgo.Client, r Report) (d deliveries) {
+	if r.isShare {
+		d.ShareActivity, d.complete = shareActivity(ctx, k, r.Group)
+	}
+	return d
+}
+
 // withDeliveries adds what the offsets of a share group do not show. Any other group's explanation stays as it is.
-func (e Explanation) withDeliveries(ctx context.Context, k *kgo.Client, r Report) Explanation {
+func (e Explanation) withDeliveries(ctx context.Context, k *kgo.Client, r Report, d deliveries) Explanation {
 	if !r.isShare {
 		return e
 	}
@@ -34,16 +51,23 @@ func (e Explanation) withDeliveries(ctx context.Context, k *kgo.Client, r Report
 		}
 	}
 
-	activity, complete := shareActivity(ctx, k, r.Group)
+	activity, complete := d.ShareActivity, d.complete
 	_, toReplay := countLetters(ctx, k, r.Group, shareSettings(ctx, k, r.Group))
 	if complete {
 		e.explainStuck(activity, len(r.Members))
 	}
 
 	reasons := deliveryReasons(e.Group, activity, toReplay, e.Backlog)
+	delay := time.Duration(activity.DelayMillis) * time.Millisecond
+	if delay > 0 {
+		reasons = append(retentionReasons(ctx, k, r, delay), reasons...)
+	}
 	if len(reasons) > 0 {
 		e.Reasons = append(reasons, e.Reasons...)
 		e.Summary = summarize(r, true)
+	}
+	if delay > 0 {
+		e.describeDelay(r, delay)
 	}
 	if activity.Dropping {
 		e.Summary += " It has dropped records within the last hour."

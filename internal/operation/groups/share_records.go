@@ -57,6 +57,8 @@ type ShareRecords struct {
 	DeadLettered int64 `json:"deadLettered"`
 	ToReplay     int64 `json:"toReplay"`
 	Dropped      int64 `json:"dropped"` // since each broker started
+	// DelayMillis is how long the group holds each record back. Waiting includes those records.
+	DelayMillis int64 `json:"delayMs,omitempty"`
 }
 
 // CountRecords sets r.Records.
@@ -67,6 +69,7 @@ func (r *ShareReport) CountRecords(ctx context.Context, k *kgo.Client) {
 	n.DeadLettered, n.ToReplay = countLetters(ctx, k, r.Group, settings)
 
 	activity, complete := shareActivity(ctx, k, r.Group)
+	n.DelayMillis = activity.DelayMillis
 	if !complete {
 		return
 	}
@@ -132,6 +135,7 @@ func shareActivity(ctx context.Context, k *kgo.Client, group string) (sum adminr
 		sum.Expired += a.Expired
 		sum.Dropping = sum.Dropping || a.Dropping
 		sum.Expiring = sum.Expiring || a.Expiring
+		sum.DelayMillis = max(sum.DelayMillis, a.DelayMillis)
 		sum.Limit = cmp.Or(sum.Limit, a.Limit)
 	}
 	return sum, errors.Join(errs...) == nil

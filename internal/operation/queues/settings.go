@@ -35,6 +35,7 @@ type Request struct {
 	Partitions      int32 // of a new topic, or topics.Default
 	DeadLetterTopic string
 	Lock, Backoff   *time.Duration
+	Delay           *time.Duration // 0 removes it
 	Attempts        *int64
 }
 
@@ -45,6 +46,8 @@ func (r Request) check() error {
 		return reject(kerr.InvalidRequest, "--attempts must be from 2 to 25, as in Kafka. A worker rejects a job that must not be tried again.")
 	case r.Lock != nil && (*r.Lock < time.Second || *r.Lock > time.Hour):
 		return reject(kerr.InvalidRequest, "--lock-duration must be from 1s to 1h, as in Kafka. A worker renews the lock of a longer job.")
+	case r.Delay != nil && *r.Delay > 0 && *r.Delay < time.Millisecond:
+		return reject(kerr.InvalidRequest, "--delay must be at least 1ms, or 0s to remove the delay.")
 	}
 	return nil
 }
@@ -91,6 +94,9 @@ func (r Request) changes(current configs.Values, isNew bool) map[string]string {
 	if r.Attempts != nil {
 		set[attemptsKey] = number(*r.Attempts)
 	}
+	if r.Delay != nil && *r.Delay > 0 {
+		set[config.ShareDelayKey] = number(r.Delay.Milliseconds())
+	}
 	if r.Backoff != nil {
 		set[backoffKey] = number(r.Backoff.Milliseconds())
 		if r.Backoff.Milliseconds() > maxBackoff { // brokers reject a backoff above its bound
@@ -106,6 +112,16 @@ func (r Request) changes(current configs.Values, isNew bool) map[string]string {
 	return set
 }
 
+// removals returns the configs to remove from a group that has these now. A delay of 0 is not stored,
+// because releases before 0.11.0 reject every change to a group that has the key.
+func (r Request) removals(current configs.Values) []string {
+	_, isListed := current[config.ShareDelayKey] // such a release does not say whether the group has it
+	if r.Delay != nil && *r.Delay == 0 && (overrides(current, config.ShareDelayKey) || !isListed) {
+		return []string{config.ShareDelayKey}
+	}
+	return nil
+}
+
 // Queue is the settings that apply after a setup.
 type Queue struct {
 	Group           string `json:"group"`
@@ -114,6 +130,7 @@ type Queue struct {
 	LockMillis      int64  `json:"lockDurationMs"`
 	Attempts        int64  `json:"attempts"`
 	BackoffMillis   int64  `json:"backoffMs"`
+	DelayMillis     int64  `json:"delayMs,omitempty"`
 	// OutageMillis is the least time from a record's first attempt to its last.
 	OutageMillis int64 `json:"outageMs"`
 	// The topic's retention is -1 for no limit, and nil until the topic exists.
@@ -127,7 +144,8 @@ func (s *Setup) Queue() Queue {
 	q := Queue{
 		Group: s.request.Group, Topic: s.request.Topic, DeadLetterTopic: s.deadLetterTopic(),
 		LockMillis: s.group.Int(lockKey), Attempts: s.group.Int(attemptsKey), BackoffMillis: s.group.Int(backoffKey),
-		Warnings: append(s.risks(), s.warnings...),
+		DelayMillis: s.delay().Milliseconds(),
+		Warnings:    append(append(s.risks(), s.delayRisks()...), s.warnings...),
 	}
 
 	pause := q.BackoffMillis
@@ -140,7 +158,7 @@ func (s *Setup) Queue() Queue {
 		millis, bytes := retention(s.topic)
 		q.RetentionMillis = &millis
 		q.RetentionBytes = &bytes
-		if millis >= 0 && millis < q.OutageMillis {
+		if millis >= 0 && millis < q.DelayMillis+q.OutageMillis {
 			q.Warnings = append(q.Warnings, "retention.ms of topic "+q.Topic+" can delete a job before its last attempt.")
 		}
 	}

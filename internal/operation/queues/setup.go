@@ -34,9 +34,11 @@ type Setup struct {
 	CreatesLetters bool              // the dead-letter topic
 	EnablesLetters bool              // in a dead-letter topic that exists
 	Set            map[string]string // configs of the group
+	Remove         []string          // likewise
 
 	request        Request
-	group          configs.Values // with Set
+	group          configs.Values // with Set and Remove
+	reads          []string       // the topics in which the group has offsets, if the client may see them
 	topic, letters configs.Values // nil for a missing topic
 	warnings       []string
 }
@@ -67,6 +69,10 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 	for key, value := range s.Set {
 		s.group[key] = configs.Value{Text: value}
 	}
+	s.Remove = r.removals(current)
+	for _, key := range s.Remove {
+		delete(s.group, key)
+	}
 
 	if s.topic, err = readTopic(ctx, k, r.Topic); err != nil {
 		return nil, err
@@ -76,6 +82,10 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 		if t, err := describeTopic(ctx, k, r.Topic); err != nil || len(t.Partitions) != int(r.Partitions) {
 			s.warnings = append(s.warnings, fmt.Sprintf(`topic %s exists and keeps its partitions; "barnabas topics alter" adds some.`, r.Topic))
 		}
+	}
+
+	if err := s.planDelay(ctx, k); err != nil {
+		return nil, err
 	}
 
 	switch name := s.deadLetterTopic(); {
@@ -97,7 +107,7 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 }
 
 // isNewGroup reports whether the share group is known not to exist. It may exist if the client may
-// not describe it, or if its coordinator is unavailable.
+// not describe it, or if its coordinator is unavailable. It also sets s.reads.
 func (s *Setup) isNewGroup(ctx context.Context, k *kgo.Client) (bool, error) {
 	// The rest of the setup needs no coordinator, and keeps half of the time.
 	asking := ctx
@@ -109,7 +119,8 @@ func (s *Setup) isNewGroup(ctx context.Context, k *kgo.Client) (bool, error) {
 
 	name := s.request.Group
 	err := retry(asking, func() error {
-		_, err := groups.DescribeShare(asking, k, name)
+		g, err := groups.DescribeShare(asking, k, name)
+		s.reads = g.StartOffsets().Partitions().Topics()
 		return err
 	})
 
@@ -171,7 +182,12 @@ func (s *Setup) createTopic(ctx context.Context, k *kgo.Client, validateOnly boo
 	if !s.CreatesTopic {
 		return nil
 	}
-	return create(ctx, k, topics.Spec{Name: s.request.Topic, Partitions: s.request.Partitions, Replicas: topics.Default}, validateOnly)
+
+	spec := topics.Spec{Name: s.request.Topic, Partitions: s.request.Partitions, Replicas: topics.Default}
+	if s.delay() > 0 { // or a producer whose clock is behind would shorten it
+		spec.Configs = map[string]*string{timestampTypeKey: new(logAppendTime)}
+	}
+	return create(ctx, k, spec, validateOnly)
 }
 
 func (s *Setup) prepareLetters(ctx context.Context, k *kgo.Client, validateOnly bool) error {
@@ -204,10 +220,10 @@ func create(ctx context.Context, k *kgo.Client, spec topics.Spec, validateOnly b
 }
 
 func (s *Setup) configureGroup(ctx context.Context, k *kgo.Client, validateOnly bool) error {
-	if len(s.Set) == 0 {
+	if len(s.Set)+len(s.Remove) == 0 {
 		return nil
 	}
-	err := configs.Alter(ctx, k, groupResource(s.request.Group), configs.Change{Set: s.Set}, validateOnly)
+	err := configs.Alter(ctx, k, groupResource(s.request.Group), configs.Change{Set: s.Set, Remove: s.Remove}, validateOnly)
 
 	// Kafka's message has the bounds, but not where they come from.
 	if rejection, ok := errors.AsType[*operation.BrokerError](err); ok {

@@ -30,6 +30,8 @@ type ShareActivity struct {
 	Dropping bool   `json:"dropping"`        // within the last hour
 	Expiring bool   `json:"expiring"`        // within five minutes, or two lock durations
 	Limit    string `json:"limit,omitempty"` // of the broker, if a member of any group has just reached one
+
+	DelayMillis int64 `json:"delayMs,omitempty"` // the group's share.delivery.delay.ms
 }
 
 // Dropped returns the records that were lost to the group.

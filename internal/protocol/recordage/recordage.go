@@ -35,15 +35,17 @@ type Position struct {
 	UnlessIdleFor time.Duration `json:"unless_idle_for,omitempty"`
 	// Rough spares an idle log from being loaded. Its markers may then count as records.
 	Rough bool `json:"rough,omitempty"`
-	// ShareGroup, if set, leaves out the records that this group's members hold. Release 0.8.0
-	// ignores it, and so does any leader for a caller without Describe on the group.
+	// ShareGroup, if set, leaves out the records that this group's members hold, and counts from the
+	// end of its delay. Release 0.8.0 ignores it, and so does any leader for a caller without Describe on the group.
 	ShareGroup string `json:"share_group,omitempty"`
+	// InFlight counts the records that the members of ShareGroup hold after all.
+	InFlight bool `json:"in_flight,omitempty"`
 }
 
 // split divides positions into the requests of commands, each below command.MaxRequest.
 func split(positions []Position) (requests [][]Position) {
 	const (
-		fixedBytes  = 140 // of a position in JSON, without its names
+		fixedBytes  = 160 // of a position in JSON, without its names
 		escapeBytes = 6   // of one byte of a group's id
 	)
 

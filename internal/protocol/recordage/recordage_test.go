@@ -23,7 +23,7 @@ func TestAMissingAgeIsNotZero(t *testing.T) {
 
 func TestRequestsFitWithTheLongestNames(t *testing.T) {
 	for _, group := range []string{"", "g", strings.Repeat("\x01", 300)} {
-		longest := Position{strings.Repeat("t", 249), math.MaxInt32, math.MaxInt64, math.MaxInt64, true, group}
+		longest := Position{strings.Repeat("t", 249), math.MaxInt32, math.MaxInt64, math.MaxInt64, true, group, true}
 		sent := 0
 		for _, request := range split(slices.Repeat([]Position{longest}, 3000)) {
 			sent += len(request)

@@ -30,6 +30,7 @@ func (m *Manager) ServeActivity(_ context.Context, caller command.Caller, group 
 		Expiring: now.Sub(f.expiredAt) < max(expiryPeriod, 2*m.o.Config(group).LockDuration),
 		Limit:    m.history.reached(),
 	}
+	a.DelayMillis = m.Delay(group).Milliseconds()
 
 	m.mu.Lock()
 	partitions := slices.Collect(maps.Values(m.mu.groups[group]))

@@ -18,7 +18,8 @@ func (m *Manager) Check(ctx context.Context, k Key, r *replica.Partition, start 
 	if !mayCheck(r) {
 		return
 	}
-	isDue := m.isUnused(k) || start < r.Records().StartOffset() || skipHidden(r, start, m.o.Config(k.Group)) > start
+	// A group that waits for its delay has seen that its next batch is a record, so the log need not be read.
+	isDue := m.isUnused(k) || start < r.Records().StartOffset() || !m.awaitsDelay(k) && skipHidden(r, start, m.o.Config(k.Group)) > start
 	if !isDue {
 		return
 	}

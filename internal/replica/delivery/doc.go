@@ -8,7 +8,7 @@
 // one runs while records wait for the dead-letter topic. Both exit when the partition
 // is unused, has nothing left to write and no backoff is running. Each session has a goroutine
 // that closes it when its connection ends, and the Manager has one that logs dropped records.
-// The decisions are in window.go and isolation.go.
+// The decisions are in window.go, isolation.go and delay.go.
 //
 // # Locks
 //
@@ -45,4 +45,7 @@
 //     stays loaded while one is running, so a load can count them all from that moment.
 //  13. Without a fetch, a group passes only offsets that no replica can deliver, and none in a
 //     topic whose offsets a link or a restore is copying. See check.go.
+//  14. With a delay, the window grows into a batch only once its largest timestamp is that old by the
+//     cluster's clock, or this leader saw it that long ago. A partition stays loaded while only it
+//     knows the latter. Nothing of the delay is stored. See delay.go.
 package delivery

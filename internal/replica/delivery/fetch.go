@@ -131,6 +131,9 @@ func (p *Partition) next(a *acquisition, logStart int64) (int64, bool) {
 		w.tidy()
 		p.changedLocked()
 	}
+	if w.followDelay(a.c, a.now) {
+		p.changedLocked()
+	}
 	return w.next(a)
 }
 
@@ -147,6 +150,10 @@ func (p *Partition) takeFrom(s *storage.Slice, a *acquisition, log replica.Recor
 	headers := headerReader{slice: *s, buf: headerBuffers.Get().(*[headerChunk]byte)}
 	defer headerBuffers.Put(headers.buf)
 	aborts := abortIndex{log: log, from: from, limit: limit}
+	var seen sighting
+	if a.c.Delay > 0 {
+		seen = p.m.sight(p.limit(a.c)) // limit ends with the segment
+	}
 
 	// A full response still passes the markers that follow it. A group whose last member then
 	// leaves would otherwise keep them as lag, and count them as dropped once they are deleted.
@@ -169,6 +176,9 @@ func (p *Partition) takeFrom(s *storage.Slice, a *acquisition, log replica.Recor
 			break
 		}
 
+		if a.c.Delay > 0 && !hidden {
+			p.holdBack(a, b, seen)
+		}
 		if last >= from && p.takeBatch(a, from, first, last, hidden) {
 			if end == 0 {
 				begin = pos

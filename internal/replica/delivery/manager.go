@@ -34,7 +34,8 @@ type Options struct {
 	DeadLetters func(ctx context.Context, p *Partition, c *config.Group, letters []Letter) ([]Range, error)
 	Memory      *admission.Memory
 	MaxSessions int
-	Stamp       func(time.Time) time.Time // optional: turns a reading of time.Now into the cluster's time
+	Now         func() time.Time          // optional: the wall clock
+	Stamp       func(time.Time) time.Time // optional: turns a reading of Now into the cluster's time
 	Logger      *slog.Logger
 }
 
@@ -71,6 +72,10 @@ type Manager struct {
 
 // NewManager returns a Manager. Close must be called.
 func NewManager(o Options) *Manager {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+
 	m := &Manager{o: o, events: logburst.New(o.Logger, 5)}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.mu.groups, m.mu.sessions = map[string]map[Key]*Partition{}, map[sessionKey]*Session{}
@@ -148,7 +153,7 @@ func (m *Manager) closeIfIdle(p *Partition) bool {
 	w := &p.mu.w
 	hasWrites := w.dirty || p.mu.commit != nil || p.mu.forwarding
 	held := w.acquired + w.archiving + w.delayed(time.Now()) // invariant 12
-	if hasWrites || held > 0 {
+	if hasWrites || held > 0 || w.holdsUndated(p.config()) {
 		return false
 	}
 

@@ -301,10 +301,7 @@ func (p *Partition) resetOffset(ctx context.Context, c *config.Group) (int64, er
 	case c.Reset.Earliest:
 		return p.Replica.Earliest(ctx)
 	case c.Reset.ByDuration:
-		now := time.Now()
-		if p.m.o.Stamp != nil {
-			now = p.m.o.Stamp(now)
-		}
+		now := p.m.clusterTime()
 		if at, found, err := log.OffsetForTimestamp(max(0, now.Add(-c.Reset.Duration).UnixMilli())); found || err != nil {
 			return min(at.Offset, end), err
 		}

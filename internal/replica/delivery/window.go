@@ -48,8 +48,9 @@ type window struct {
 	acquired   int64
 	archiving  int64
 	letterRuns int       // spans that are Archiving
-	due        time.Time // the earliest deadline of the spans
+	due        time.Time // the earliest deadline of the spans and the delay
 	isolating  bool      // some span is isolated
+	delay      delay
 }
 
 // maxWidth keeps the count of finished records within the int32 that stores it.
@@ -141,7 +142,7 @@ func (w *window) within(first, last int64) []span {
 func (w *window) tidy() {
 	kept := w.spans[:0]
 	w.unfinished, w.acquired, w.archiving, w.letterRuns = 0, 0, 0, 0
-	w.isolating, w.due = false, time.Time{}
+	w.isolating, w.due = false, w.delay.wake
 
 	for i := range w.spans {
 		s := &w.spans[i]
@@ -190,7 +191,7 @@ func (w *window) next(a *acquisition) (int64, bool) {
 			return w.spans[i].First, true
 		}
 	}
-	return w.end, a.grow && w.mayGrow(a.c)
+	return w.end, a.grow && w.mayGrow(a.c) && !w.awaitsDelay(a.c, a.now)
 }
 
 // delayed returns the number of records that wait for the end of their backoff.
@@ -432,9 +433,13 @@ func (w *window) release(member string, c *config.Group, now time.Time, n *Count
 	w.tidy()
 }
 
-// expire ends the locks, backoffs and isolations that are due, and applies a lowered
+// expire ends the locks, backoffs, isolations and the delay that are due, and applies a lowered
 // delivery limit.
 func (w *window) expire(c *config.Group, now time.Time, n *Counts) {
+	if !w.delay.wake.After(now) {
+		w.delay.wake = time.Time{}
+	}
+
 	for i := range w.spans {
 		s := &w.spans[i]
 		if !s.isolated.After(now) {

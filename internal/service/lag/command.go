@@ -27,10 +27,15 @@ func (t *Tracker) serve(ctx context.Context, caller command.Caller, positions []
 		if !caller.MayDescribe(command.Topic, at.Topic) {
 			continue
 		}
+
+		var delay time.Duration
 		if at.ShareGroup != "" && caller.MayDescribe(command.Group, at.ShareGroup) {
-			at.Offset = t.firstWaiting(at)
+			delay = t.shares.Delay(at.ShareGroup)
+			if !at.InFlight {
+				at.Offset = t.shares.FirstWaiting(at)
+			}
 		}
-		if age, known := t.age(ctx, at); known {
+		if age, known := t.age(ctx, at, delay); known {
 			millis[i] = age.Milliseconds()
 		}
 	}

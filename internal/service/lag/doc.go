@@ -9,7 +9,8 @@
 // [Tracker.Run].
 //
 // Invariants:
-//  1. Only the broker's monotonic clock counts. Producers choose their records' timestamps.
+//  1. Only the broker's monotonic clock counts. Producers choose their records' timestamps. The exception
+//     is a share group with a delay, whose records become due by their timestamps.
 //  2. A replica's history has at most maxSpans entries, and is never stored. Records that precede it
 //     count from its beginning, so their age is a lower bound.
 //  3. Transaction markers, aborted records and what an open transaction holds back are no lag,

@@ -16,8 +16,9 @@ const fewOffsets = 1000
 
 // search is how far the search for a record has come.
 type search struct {
-	offset int64
-	found  bool
+	offset    int64
+	found     bool
+	timestamp int64 // the largest of the batch that was found; not positive if it is unknown
 }
 
 // advance skips markers, aborted records and the gaps of compaction, up to end. It reads only the
@@ -39,6 +40,7 @@ func (s *search) advance(ctx context.Context, log replica.Records, end int64) er
 		}
 
 		s.offset = max(s.offset, header.BaseOffset())
+		s.timestamp = header.MaxTimestamp()
 		if s.found, err = isDelivered(log, header, s.offset); err != nil {
 			return err
 		}

@@ -27,10 +27,10 @@ var errMayBeMarker = errors.New("the last offset of an idle log may be a marker"
 
 // Tracker has the histories of one broker's replicas. It is safe for concurrent use.
 type Tracker struct {
-	replicas     *replica.Manager
-	firstWaiting func(recordage.Position) int64
-	started      time.Time
-	readers      semaphore.Semaphore
+	replicas *replica.Manager
+	shares   Shares
+	started  time.Time
+	readers  semaphore.Semaphore
 
 	mu struct { // guards the map and its values
 		sync.Mutex
@@ -48,10 +48,18 @@ type tracked struct {
 	searches map[int64]search
 }
 
-// NewTracker returns a Tracker, whose Run the caller starts. firstWaiting returns the first offset
-// from a share group's position on that none of its members holds or has finished.
-func NewTracker(replicas *replica.Manager, firstWaiting func(recordage.Position) int64) *Tracker {
-	t := &Tracker{replicas: replicas, firstWaiting: firstWaiting, started: time.Now(), readers: semaphore.New(maxReaders)}
+// Shares is what a Tracker knows of share groups.
+type Shares struct {
+	// FirstWaiting returns the first offset from a group's position on that none of its members holds or has finished.
+	FirstWaiting func(recordage.Position) int64
+	// Delay returns how long a group holds its records back, by the clock Now.
+	Delay func(group string) time.Duration
+	Now   func() time.Time
+}
+
+// NewTracker returns a Tracker, whose Run the caller starts.
+func NewTracker(replicas *replica.Manager, shares Shares) *Tracker {
+	t := &Tracker{replicas: replicas, shares: shares, started: time.Now(), readers: semaphore.New(maxReaders)}
 	t.mu.tracked = map[*replica.Partition]*tracked{}
 	return t
 }
@@ -115,8 +123,8 @@ func (t *Tracker) HeldFor(p *replica.Partition) time.Duration {
 	return 0
 }
 
-// age returns how long the first record from a position on has waited. Only the leader knows.
-func (t *Tracker) age(ctx context.Context, at recordage.Position) (age time.Duration, known bool) {
+// age returns how long the first record from a position on has waited beyond a delay. Only the leader knows.
+func (t *Tracker) age(ctx context.Context, at recordage.Position, delay time.Duration) (age time.Duration, known bool) {
 	p := t.replicas.Partition(wire.TopicPartition{Topic: at.Topic, Partition: at.Partition})
 	if p == nil {
 		return 0, false
@@ -129,7 +137,7 @@ func (t *Tracker) age(ctx context.Context, at recordage.Position) (age time.Dura
 	if max(at.Offset, 0) >= end {
 		return 0, true
 	}
-	first, err := t.firstRecord(ctx, p, state, at, end)
+	first, err := t.firstRecord(ctx, p, state, at, end, delay > 0)
 	if err != nil {
 		return 0, false
 	}
@@ -141,11 +149,34 @@ func (t *Tracker) age(ctx context.Context, at recordage.Position) (age time.Dura
 	if isIdle || !first.found {
 		return 0, true
 	}
-	return state.history.age(first.offset, now), true
+
+	age = state.history.age(first.offset, now)
+	if delay > 0 {
+		age = overdue(age, delay, first.timestamp, t.shares.Now())
+	}
+	return age, true
+}
+
+// overdue returns how long a record has been due, given the history's estimate of its age.
+//
+// Subtracting the delay from that estimate would not do. Its error grows with the age, so a queue with a
+// long delay would seem late. And it starts again with the broker, which would hide a stuck queue for a whole delay.
+func overdue(age, delay time.Duration, timestamp int64, now time.Time) time.Duration {
+	// A leader may first look at a record without a usable timestamp after one delay, and then holds it for another.
+	atLeast := max(0, age-2*delay)
+	if timestamp <= 0 {
+		return atLeast
+	}
+
+	// A producer's old timestamp makes a record due at once, but not before it has arrived.
+	sinceDue := now.Sub(time.UnixMilli(timestamp).Add(delay))
+	return max(atLeast, min(sinceDue, age+sampleInterval))
 }
 
 // firstRecord looks for the first record between a position and end that a read_committed consumer gets.
-func (t *Tracker) firstRecord(ctx context.Context, p *replica.Partition, state *tracked, at recordage.Position, end int64) (search, error) {
+func (t *Tracker) firstRecord(
+	ctx context.Context, p *replica.Partition, state *tracked, at recordage.Position, end int64, needsTimestamp bool,
+) (search, error) {
 	if err := t.readers.Acquire(ctx); err != nil {
 		return search{}, err
 	}
@@ -173,7 +204,7 @@ func (t *Tracker) firstRecord(ctx context.Context, p *replica.Partition, state *
 
 	// A long backlog is not worth loading an idle log or downloading a segment.
 	isCostly := isIdle || s.offset < local.StartOffset
-	if isCostly && end-s.offset > fewOffsets {
+	if isCostly && end-s.offset > fewOffsets && !needsTimestamp {
 		return search{offset: s.offset, found: true}, nil
 	}
 	if isIdle && at.Rough && !resumed {

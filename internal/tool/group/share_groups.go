@@ -40,6 +40,7 @@ func ShareGroupsCommand() *cli.Command {
 			ours("attempts", "count", "The most deliveries of a job. The brokers' default is 5."),
 			ours("backoff", "duration", "The pause before a job's second attempt, which doubles with each further one. A new queue has "+queues.DefaultBackoff.String()+"."),
 			ours("dead-letter-topic", "name", "The dead-letter topic, in place of dlq.GROUP."),
+			ours("delay", "duration", "How long each job waits before its first attempt. 0s removes the delay."),
 			ours("lock-duration", "duration", "The time that a worker has to finish a job or to renew its lock. The brokers' default is 30s."),
 			cli.Option{Name: "partitions", Aliases: []string{"p"}, Arg: "count", Text: "The partitions of the topic, if it is missing."}.OutsideScript(),
 			{Name: "offsets", Text: "Show the start offset and the lag of each partition. This is the default."},
@@ -62,7 +63,7 @@ func shareGroupsActions() []cli.Action {
 		Word: "create", Summary: "Set up a work queue, with retries and a dead-letter topic.", Effect: cli.Adds,
 		Details:  "It creates the topic if that is missing. The group starts at the oldest record. A repeat changes only what its options name.",
 		Operands: "GROUP --topic NAME", Operand: "group",
-		Options:  []string{"topic", "partitions", "attempts", "backoff", "lock-duration", "dead-letter-topic", "dry-run"},
+		Options:  []string{"topic", "partitions", "attempts", "backoff", "delay", "lock-duration", "dead-letter-topic", "dry-run"},
 		Texts:    map[string]string{"topic": "The topic that holds the jobs.", "dry-run": cli.DryRun.Text},
 		Examples: []string{"barnabas share-groups create workers --topic jobs -p 3", "barnabas share-groups create workers --topic jobs --attempts 8 --backoff 5s"},
 	}, {
@@ -311,6 +312,9 @@ func noteRecords(c *cli.Call, r *groups.ShareRecords) {
 	}
 	c.Notef("\nWaiting: %s. In flight: %s. Dead-lettered: %s (to replay: %s). Dropped: %s.",
 		number(r.Waiting), number(r.InFlight), number(r.DeadLettered), number(r.ToReplay), number(r.Dropped))
+	if r.DelayMillis > 0 {
+		c.Notef("%s Waiting includes the jobs that are not due yet.", describeDelay(r.DelayMillis))
+	}
 }
 
 // shareTable returns the rows of --describe, with a header. Only --verbose shows epochs.

@@ -13,7 +13,7 @@ import (
 )
 
 // queueSettings are the options that only create takes.
-var queueSettings = []string{"attempts", "backoff", "dead-letter-topic", "lock-duration", "partitions"}
+var queueSettings = []string{"attempts", "backoff", "dead-letter-topic", "delay", "lock-duration", "partitions"}
 
 func parseQueue(a *cli.Args) (queues.Request, error) {
 	r := queues.Request{Group: a.Text("group"), Topic: a.Text("topic"), DeadLetterTopic: a.Text("dead-letter-topic"), Partitions: topics.Default}
@@ -30,10 +30,11 @@ func parseQueue(a *cli.Args) (queues.Request, error) {
 		r.Partitions = int32(partitions)
 	}
 
-	var badLock, badBackoff error
+	var badLock, badBackoff, badDelay error
 	r.Lock, badLock = optionalDuration(a, "lock-duration")
 	r.Backoff, badBackoff = optionalDuration(a, "backoff")
-	return r, cmp.Or(badAttempts, badPartitions, badLock, badBackoff)
+	r.Delay, badDelay = optionalDuration(a, "delay")
+	return r, cmp.Or(badAttempts, badPartitions, badLock, badBackoff, badDelay)
 }
 
 func optionalDuration(a *cli.Args, option string) (*time.Duration, error) {
@@ -83,13 +84,23 @@ func printSetup(c *cli.Call, s *queues.Setup) error {
 			c.Printf("%s %s.\n", done, object)
 		}
 	}
-	step(s.CreatesTopic, "create", "Created", "topic "+q.Topic)
+	topic := "topic " + q.Topic
+	if q.DelayMillis > 0 {
+		topic += ", with message.timestamp.type=LogAppendTime"
+	}
+	step(s.CreatesTopic, "create", "Created", topic)
 	step(s.CreatesLetters, "create", "Created", "topic "+q.DeadLetterTopic+", whose dead letters do not expire")
 	step(s.EnablesLetters, "enable", "Enabled", "dead letters in topic "+q.DeadLetterTopic)
 	for _, key := range cli.SortedKeys(s.Set) {
 		step(true, "set", "Set", key+"="+s.Set[key]+" for group "+c.Escape(q.Group))
 	}
+	for _, key := range s.Remove {
+		step(true, "remove", "Removed", key+" from group "+c.Escape(q.Group))
+	}
 
+	if q.DelayMillis > 0 {
+		c.Printf("%s\n", describeDelay(q.DelayMillis))
+	}
 	c.Printf("A worker has %s to finish a job or to renew its lock.\n", formatMillis(q.LockMillis))
 	c.Printf("A job gets %d attempts, which outlast an outage of %s.", q.Attempts, formatMillis(q.OutageMillis))
 	if q.DeadLetterTopic != "" {
@@ -107,6 +118,10 @@ func printSetup(c *cli.Call, s *queues.Setup) error {
 		return c.PrintJSON(map[string]any{"queue": q})
 	}
 	return nil
+}
+
+func describeDelay(millis int64) string {
+	return fmt.Sprintf("A job waits %v before its first attempt.", time.Duration(millis)*time.Millisecond)
 }
 
 func describeRetention(q queues.Queue) string {

@@ -302,7 +302,14 @@ interface Endpoints {
     offsets: { topic: string; partition: number; startOffset: number; lag: number }[];
     members: (Member & { partitions: number })[];
     totalLag: number;
-    records: { waiting: number; inFlight: number; deadLettered: number; toReplay: number; dropped: number };
+    records: {
+      waiting: number;
+      inFlight: number;
+      deadLettered: number;
+      toReplay: number;
+      dropped: number;
+      delayMs?: number;
+    };
   };
   "reset-plan": { changes: { topic: string; partition: number; current: number; offset: number }[]; impact: Impact };
   "deletion-plan": Impact;

@@ -289,12 +289,21 @@ func TestAHangingTransactionRaisesOneAlert(t *testing.T) {
 		}
 		r.add("barnabas_open_transaction_seconds", 0, `topic="jobs"`, open)
 		r.add("barnabas_share_group_lag", 0, `group="workers", topic="jobs"`, open)
+
+		// A queue with a delay always has a lag.
+		for topic, delay := range map[string]int{"jobs-in-a-second": 1, "jobs-in-a-day": 86400} {
+			labels := fmt.Sprintf(`group="delayed", topic=%q`, topic)
+			r.add("barnabas_open_transaction_seconds", 0, fmt.Sprintf("topic=%q", topic), open)
+			r.add("barnabas_share_group_lag", 0, labels, 100+open)
+			r.add("barnabas_share_group_delay_seconds", 0, labels, delay)
+		}
 	}
 
 	want := []string{
 		`{alertname="BarnabasConsumerGroupStalled", topic="whole"}`,
 		`{alertname="BarnabasTransactionBlocksGroups", topic="one-partition"}`,
 		`{alertname="BarnabasTransactionBlocksGroups", topic="jobs"}`,
+		`{alertname="BarnabasTransactionBlocksGroups", topic="jobs-in-a-second"}`,
 	}
 	const firing = `ALERTS{alertstate="firing", topic!=""}`
 	checkRules(t, r, interval,

@@ -304,7 +304,8 @@ func (s *script) configs() {
 	})
 	slices.SortFunc(configs, func(a, b kmsg.DescribeConfigsResponseResourceConfig) int { return strings.Compare(a.Name, b.Name) })
 	for _, c := range configs {
-		if strings.HasPrefix(c.Name, "streams.") || strings.HasPrefix(c.Name, "share.redelivery.") { // only one of the two has these
+		isOurs := strings.HasPrefix(c.Name, "share.redelivery.") || c.Name == "share.delivery.delay.ms"
+		if strings.HasPrefix(c.Name, "streams.") || isOurs { // only one of the two has these
 			continue
 		}
 		outcome := []any{*c.Value, c.Source, c.ConfigType, c.ReadOnly}

@@ -1,6 +1,6 @@
 // One share group: its backlog in each partition, and its members.
 import { openDialog } from "../dialog.js";
-import { count } from "../format.js";
+import { count, duration } from "../format.js";
 import { pagedTable, paginate, table } from "../table.js";
 import { button, card, empty, heading, link, loaded, stats } from "../widgets.js";
 import { configs } from "./configs.js";
@@ -32,6 +32,7 @@ export const shareGroupPage = (view) => () => {
         State: stateBadge(g.state),
         Members: count(g.members.length),
         "Dead-letter topic": deadLetters ? link(deadLetters, "topic", { name: deadLetters }) : "–",
+        ...(g.records.delayMs ? { Delay: duration(g.records.delayMs) } : {}),
         Coordinator: g.coordinator,
       }),
       stats({
