@@ -111,3 +111,21 @@ func TestOnlyShortRetentionThreatensABacklog(t *testing.T) {
 		}
 	}
 }
+
+func TestASecondPurgeLeavesNoCutThatHoldsTheRecordsOfTheFirst(t *testing.T) {
+	r := &round{term: newTerm()}
+	r.pending, r.cutBegan = pendingAt(), time.Now()
+	r.failedPurge.Store(new(time.Now()))
+
+	awaited := &task{state: new(copied(5, 10, minute(1))), wholeAt: minute(3), mayLeaveCut: true}
+	awaited.request.TopicID = "t"
+	awaited.aim(r.pending, r.pending.goals("t")[0])
+	awaited.apply(uploadResponse{State: copied(5, 20, r.pending.time), Target: 20})
+	awaited.apply(uploadResponse{State: copied(25, 30, minute(3)), Target: 30})
+	r.noteResult(awaited)
+	r.settleLeavers(t.Context())
+
+	if c := awaited.state.Copy; r.pending == nil || c.Start != 5 || c.End != 20 {
+		t.Errorf("copy = [%d, %d) with the cut %v, want [5, 20) and the cut still pending", c.Start, c.End, r.pending)
+	}
+}
