@@ -1,0 +1,74 @@
+package signon
+
+import (
+	"cmp"
+	"crypto/x509"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+)
+
+const signInAgain = "Sign in again."
+
+var (
+	errSessionEnded    = &Error{Message: "The session has ended.", Hint: signInAgain}
+	errForeignResponse = &Error{
+		Message: "The provider's response does not belong to a login that this tab began in the last 30 minutes.",
+		Hint:    signInAgain + " If this repeats, check that all nodes have the same " + secretKey + ".",
+	}
+)
+
+// Error is every error of a [Client]'s methods, in words for the person who signs in.
+type Error struct {
+	Message string
+	Hint    string // what to correct
+
+	// Retriable means that the provider has not received the code or the refresh token.
+	Retriable bool
+	// Unanswered means that it may have, but has neither granted nor refused the request.
+	Unanswered bool
+}
+
+func (e *Error) Error() string { return e.Message }
+
+// refusal explains an OAuth error code (RFC 6749, sections 4.1.2.1 and 5.2).
+func (c *Client) refusal(code, description string, secrets ...string) *Error {
+	hint := "The provider's log may have the reason."
+	switch {
+	case code == "invalid_client", code == "unauthorized_client", strings.HasPrefix(code, "401"):
+		hint = "Check " + clientIDKey + " and " + secretKey + ", and that the client may use the authorization code flow."
+	case code == "invalid_grant":
+		hint = signInAgain
+	case code == "invalid_scope":
+		hint = "Correct " + scopeKey + ", or allow the client these scopes: " + strings.Join(c.scopes, " ") + "."
+	case code == "access_denied":
+		hint = "Ask an administrator to assign you to this application at the provider."
+	}
+
+	reason := strings.TrimSuffix(cmp.Or(code, "it sent no code")+": "+description, ": ")
+	return &Error{Message: "The provider refused: " + c.quote(reason, secrets...), Hint: hint}
+}
+
+// unavailable explains a failure that says nothing about the person.
+func (c *Client) unavailable(err error, retriable bool) *Error {
+	hint := "Check " + issuerKey + ", and that the provider is running and reachable from the UI's host."
+	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
+		hint = "If it has a private CA, name that in oidc.ssl.truststore.location, with oidc.ssl.truststore.type=PEM for a PEM file."
+	}
+	return &Error{
+		Message:   "The provider at " + c.issuer + " cannot be used: " + c.quote(err.Error()),
+		Hint:      hint,
+		Retriable: retriable, Unanswered: !retriable,
+	}
+}
+
+// quote shortens a provider's text, and hides the credentials that it may repeat (invariant 2).
+func (c *Client) quote(text string, secrets ...string) string {
+	header := base64.StdEncoding.EncodeToString([]byte(url.QueryEscape(c.id) + ":" + url.QueryEscape(c.secret)))
+	for _, secret := range append(secrets, header, c.secret) {
+		text = strings.NewReplacer(secret, "[hidden]", url.QueryEscape(secret), "[hidden]").Replace(text)
+	}
+	return fmt.Sprintf("%.300s", strings.Join(strings.Fields(text), " "))
+}

@@ -1,0 +1,67 @@
+package signon
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/golang-jwt/jwt/v5"
+)
+
+// Person is who has signed in.
+type Person struct {
+	IDToken string // a credential for the brokers
+	Subject string
+	// Name is only for display. Its owner may be able to change it, and it is not the principal's.
+	Name string
+}
+
+func (p Person) claims() jwt.MapClaims {
+	claims := jwt.MapClaims{}
+	_, _, _ = jwt.NewParser().ParseUnverified(p.IDToken, claims) // it was verified before it was sealed
+	return claims
+}
+
+// Rejection says what to correct if the brokers reject the person's ID token. They tell a client
+// no reason, so it names what they compare.
+func (c *Client) Rejection(p Person) *Error {
+	if claims := p.claims(); claims["_claim_names"] != nil || claims["hasgroups"] != nil {
+		return &Error{
+			Message: "The brokers rejected your ID token. The provider left its groups out, as it does if you are in too many.",
+			Hint:    "Have the provider send only the groups that are assigned to this application.",
+		}
+	}
+	return &Error{
+		Message: "The provider signed you in, but the brokers rejected your ID token.",
+		Hint: fmt.Sprintf("On the brokers, sasl.oauthbearer.expected.audience must include %s, sasl.oauthbearer.expected.issuer must be %s, "+
+			"and sasl.oauthbearer.jwks.endpoint.url must lead to that provider's keys. Their log has the reason.", c.id, c.issuer),
+	}
+}
+
+// Lists returns the claims that may hold the person's groups, each as "groups: a, b". Only the
+// brokers know which of them counts.
+func (p Person) Lists() []string {
+	claims := p.claims()
+	delete(claims, "aud")
+	delete(claims, "amr")
+
+	lists := appendLists([]string{}, "", claims)
+	slices.Sort(lists)
+	return lists
+}
+
+func appendLists(lists []string, path string, object map[string]any) []string {
+	for name, value := range object {
+		switch value := value.(type) {
+		case map[string]any:
+			lists = appendLists(lists, path+name+".", value)
+		case []any:
+			var items []string
+			for _, item := range value {
+				items = append(items, fmt.Sprint(item))
+			}
+			lists = append(lists, path+name+": "+strings.Join(items, ", "))
+		}
+	}
+	return lists
+}
