@@ -46,8 +46,10 @@ func (s *Server) authorize(next func(http.ResponseWriter, *http.Request, *sessio
 			return
 		}
 		write := r.Method != http.MethodGet && r.Method != http.MethodHead
-		session := s.sessions.find(r.Header.Get("Authorization"))
+		session, err := s.findSession(r.Header.Get("Authorization"))
 		switch {
+		case err != nil:
+			explain(err).send(w)
 		case session == nil && !s.hasToken(r):
 			s.challenge(w, r)
 		case write && !s.options.AllowWrites && r.URL.Path != checkSchemaPath:
@@ -60,6 +62,14 @@ func (s *Server) authorize(next func(http.ResponseWriter, *http.Request, *sessio
 	}
 }
 
+// findSession returns the session of an Authorization header, or nil.
+func (s *Server) findSession(authorization string) (*session, error) {
+	if found := s.sessions.find(authorization); found != nil || s.signOn == nil {
+		return found, nil
+	}
+	return s.resumeSignOn(authorization)
+}
+
 // challenge rejects a request, and tells the browser which ways there are to sign in.
 func (s *Server) challenge(w http.ResponseWriter, r *http.Request) {
 	message := errSessionEnded.Message
@@ -69,8 +79,13 @@ func (s *Server) challenge(w http.ResponseWriter, r *http.Request) {
 			s.rejections.Warn("web UI rejected a wrong access token", "remote", r.RemoteAddr)
 		}
 	}
+
+	response := map[string]any{"message": message, "hint": "", "login": s.options.takesPasswords(), "token": s.token != ""}
+	if s.signOn != nil {
+		response["signOn"] = true
+	}
 	w.Header().Set("WWW-Authenticate", "Bearer")
-	sendJSON(w, http.StatusUnauthorized, map[string]any{"message": message, "hint": "", "login": s.options.Login, "token": s.token != ""})
+	sendJSON(w, http.StatusUnauthorized, response)
 }
 
 // isJSON reports whether the body has a type that no HTML form can send.

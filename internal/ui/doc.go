@@ -4,11 +4,11 @@
 //
 // # Invariants
 //
-//  1. It authenticates only with what its [Options] name, or with the password of a
-//     person who has logged in. [FromBroker] passes on none of the broker's
+//  1. It authenticates only with what its [Options] name, or with the password or
+//     ID token of a person who has logged in. [FromBroker] passes on none of the broker's
 //     credentials, JVM options or ZooKeeper settings.
 //  2. Every request passes the Host check. Every API request also passes the
-//     Origin check and, except to log in or out, needs the token or a session. Only
+//     Origin check and, except to begin, renew or end a session, needs the token or one. Only
 //     POST changes the cluster.
 //  3. Requests to the cluster are made only for an HTTP request. The clients are
 //     closed when idle, which also ends metadata refreshes and ZooKeeper pings.
@@ -17,8 +17,10 @@
 //     or sent again. Parsing a schema and encoding a record take the same turn.
 //  5. Secrets in znodes are removed here, never in the browser.
 //  6. A session's requests use only its own identity, and ZooKeeper only if its user
-//     has Alter on the cluster. A broker accepted its password within the last five
+//     has Alter on the cluster. A broker accepted its credential within the last five
 //     seconds, and does again before each change.
+//
+// Package [barnabas/internal/ui/signon] obtains ID tokens, and seals them for the browser.
 //
 // # State
 //

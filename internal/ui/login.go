@@ -27,7 +27,7 @@ var (
 	errSessionEnded  = &problem{status: http.StatusUnauthorized, Message: "The session has ended. Sign in again."}
 )
 
-// logIn is the only API request that needs no Authorization header.
+// logIn needs no Authorization header.
 func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 	var in struct{ User, Password string }
 	err := rejectForeignPost(r)
@@ -93,6 +93,9 @@ func mayAlterCluster(ctx context.Context, k *kgo.Client) bool {
 
 // explainToUser adapts the error of a session's request, and ends the session if its password no longer works.
 func (s *Server) explainToUser(of *session, err error) *problem {
+	if of.person != nil {
+		return s.explainToPerson(of, err)
+	}
 	if errors.Is(err, kerr.SaslAuthenticationFailed) {
 		s.log.Info("web UI ended a session whose password no longer works", "user", of.user)
 		s.sessions.end(of)

@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
 )
 
 var errNoToken = errors.New("an access token is required when the UI holds credentials or is reachable from other hosts")
@@ -48,6 +49,8 @@ type Options struct {
 	// registry's credentials.
 	SchemaRegistry string
 	SchemaDir      string // holds files such as TOPIC-value.avsc
+
+	idToken string // logs in, in place of any SASL login of Properties; see asBearer
 
 	Admission *admission.Controller // the broker's; nil in a standalone UI
 	routes    weblogin.Routes       // likewise
@@ -140,6 +143,9 @@ func (o *Options) kafkaOptions() ([]kgo.Opt, error) {
 	}
 	if o.Properties["client.id"] == "" {
 		opts = append(opts, kgo.ClientID("barnabas-ui"))
+	}
+	if o.idToken != "" {
+		opts = append(opts, kgo.SASL(oauth.Auth{Token: o.idToken}.AsMechanism()))
 	}
 	opts = append(opts, records.ClientOptions()...)
 	return append(opts, dialer,

@@ -38,7 +38,7 @@ func (r *request) registry() (registry *schema.Registry, err error) {
 			dial := r.server.options.dial
 			props, err := cli.FindRegistryVia(r.ctx, r.kafka, id.properties, dial)
 			if err == nil {
-				found, err = cli.NewRegistryVia(props, dial)
+				found, err = cli.NewRegistryVia(withRegistryToken(props, id.idToken), dial)
 			}
 			if r.ctx.Err() != nil {
 				return r.ctx.Err()

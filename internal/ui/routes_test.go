@@ -18,7 +18,7 @@ func TestEveryRouteThatChangesAnythingIsALoggedAction(t *testing.T) {
 		t.Fatal("server.go has no routes")
 	}
 
-	changeNothing := []string{"s.logIn", "s.logOut", "checkSchema"}
+	changeNothing := []string{"s.logIn", "s.logOut", "s.signOnStep", "checkSchema"}
 	for _, route := range routes {
 		if handler := route[1]; handler != "action" && !slices.Contains(changeNothing, handler) {
 			t.Errorf("%s: make it an action if it changes anything, and list it here otherwise", route[0])

@@ -35,7 +35,8 @@ type Server struct {
 	tls     *tls.Config
 
 	own      *identity // nil if people can only log in
-	sessions sessions
+	sessions sessions  // of those with a password
+	signOn   *signOn   // nil without a provider
 	logins   *weblogin.Queues
 
 	zookeeper weblogin.OnDemand[*ensemble]
@@ -67,8 +68,11 @@ func newServer(o Options) (s *Server, err error) {
 		return nil, err
 	}
 
+	if s.signOn, err = newSignOn(o); err != nil {
+		return nil, err
+	}
 	if o.Login {
-		if err = o.checkLogin(); err != nil {
+		if err = o.checkLogin(s.signOn != nil); err != nil {
 			return nil, err
 		}
 	}
@@ -113,6 +117,9 @@ func (s *Server) Close() {
 	s.http.Close(0)
 	s.rejections.Flush()
 	s.sessions.close()
+	if s.signOn != nil {
+		s.signOn.sessions.close()
+	}
 	if s.own != nil {
 		s.own.kafka.Close()
 	}
@@ -123,13 +130,19 @@ func (s *Server) Close() {
 const checkSchemaPath = "/api/check-schema"
 
 // routes returns the handler of all the UI's paths. Every route passes through authorize, except
-// the static assets, login and logout.
+// the static assets and those that begin, renew and end a session.
 func (s *Server) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /", serveAsset)
-	if s.options.Login {
+	if s.options.takesPasswords() {
 		mux.HandleFunc("POST /api/login", s.logIn)
 		mux.HandleFunc("POST /api/logout", s.logOut)
+	}
+	if s.signOn != nil {
+		mux.HandleFunc("POST /api/sign-on/begin", s.signOnStep(s.signOn.logins, s.beginSignOn))
+		mux.HandleFunc("POST /api/sign-on/finish", s.signOnStep(s.signOn.logins, s.finishSignOn))
+		mux.HandleFunc("POST /api/sign-on/renew", s.signOnStep(s.signOn.renewals, s.renewSignOn))
+		mux.HandleFunc("POST /api/sign-on/end", s.signOnStep(s.signOn.renewals, s.endSignOn))
 	}
 	for pattern, handle := range map[string]handler{
 		"GET /api/session":        getSession,
@@ -267,10 +280,14 @@ func sendJSON(w http.ResponseWriter, status int, v any) {
 
 func getSession(r *request) (any, error) {
 	s := r.server
-	return map[string]any{
+	description := map[string]any{
 		"bootstrap": s.options.Bootstrap, "writes": s.options.AllowWrites, "token": s.token != "",
 		"zookeeper": r.showsZooKeeper(), "user": r.user(), "connection": r.connection().Options(),
-	}, nil
+	}
+	if r.session != nil && r.session.person != nil {
+		description["signOn"] = describeSignOn(r)
+	}
+	return description, nil
 }
 
 // user returns the name of the person who has logged in, or "" for the UI's own principal.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/ui/signon"
 	"barnabas/internal/weblogin"
 )
 
@@ -21,16 +22,25 @@ const (
 // session is one person's login in one browser.
 type session struct {
 	*identity
-	login   *weblogin.Login
-	user    string
-	key     [sha256.Size]byte // the hash of the Authorization header
-	started time.Time
+	login  *weblogin.Login
+	user   string            // for display only, if person is set
+	person *signon.Person    // nil unless the session is from single sign-on
+	key    [sha256.Size]byte // the hash of the Authorization header
+	ends   time.Time
 
 	// altersCluster is whether the user had Alter on the cluster when that was last checked.
 	altersCluster atomic.Bool
 	authorized    time.Time // when altersCluster was set; only reauthorize uses it
 
 	expiry *time.Timer // guarded by the lock of sessions
+}
+
+// owner is whom the session counts against. People may be able to choose their name at a provider.
+func (s *session) owner() string {
+	if s.person != nil {
+		return s.person.Subject
+	}
+	return s.user
 }
 
 // sessions holds the logins in memory. It closes the client of each session that ends.
@@ -42,15 +52,26 @@ type sessions struct {
 	}
 }
 
-// add registers a session and returns the bearer token that stands for it. At a limit it ends the
-// least recently used session, of the same user if possible, so that one user cannot log out all others.
+// add registers a session and returns the bearer token that stands for it.
 func (t *sessions) add(s *session) (token string) {
 	token = rand.Text()
-	s.key = sha256.Sum256([]byte("Bearer " + token))
-	s.started = time.Now()
+	t.addAs("Bearer "+token, s, sessionLifetime)
+	return token
+}
+
+// addAs registers a session for an Authorization header and returns it, or the one that another
+// request has registered first. At a limit it ends the least recently used session, of the same
+// user if possible, so that one user cannot log out all others.
+func (t *sessions) addAs(authorization string, s *session, lifetime time.Duration) *session {
+	s.key = sha256.Sum256([]byte(authorization))
+	s.ends = time.Now().Add(lifetime)
 
 	t.mu.Lock()
-	own := slices.DeleteFunc(slices.Clone(t.mu.all), func(other *session) bool { return other.user != s.user })
+	if i := slices.IndexFunc(t.mu.all, func(other *session) bool { return other.key == s.key }); i >= 0 {
+		defer t.mu.Unlock()
+		return t.mu.all[i]
+	}
+	own := slices.DeleteFunc(slices.Clone(t.mu.all), func(other *session) bool { return other.owner() != s.owner() })
 	full := len(t.mu.all) >= maxSessions
 	var displaced *session
 	switch {
@@ -61,7 +82,7 @@ func (t *sessions) add(s *session) (token string) {
 	case full:
 		displaced = t.mu.all[0]
 	}
-	s.expiry = time.AfterFunc(sessionIdleTimeout, func() { t.end(s) })
+	s.expiry = time.AfterFunc(min(sessionIdleTimeout, lifetime), func() { t.end(s) })
 	t.mu.all = append(t.mu.all, s)
 	t.removeLocked(displaced)
 	t.mu.Unlock()
@@ -69,7 +90,7 @@ func (t *sessions) add(s *session) (token string) {
 	if displaced != nil {
 		displaced.kafka.Close()
 	}
-	return token
+	return s
 }
 
 // find returns the session of an Authorization header, or nil, and postpones its expiry.
@@ -84,7 +105,7 @@ func (t *sessions) find(authorization string) *session {
 	}
 	s := t.mu.all[i]
 	t.mu.all = append(slices.Delete(t.mu.all, i, i+1), s)
-	s.expiry.Reset(min(sessionIdleTimeout, sessionLifetime-time.Since(s.started)))
+	s.expiry.Reset(min(sessionIdleTimeout, time.Until(s.ends)))
 	return s
 }
 

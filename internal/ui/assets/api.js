@@ -1,14 +1,10 @@
 // Calls the JSON API with the access token, or with the token of a session.
+import { ApiError, UNREACHABLE } from "./problem.js";
+import { signOnToken } from "./sign-on.js";
 
 const TOKEN = "barnabas.token";
-
-class ApiError extends Error {
-  /** @param {Problem} problem */
-  constructor(problem) {
-    super(problem.message);
-    this.problem = problem;
-  }
-}
+/** The smallest limit that common proxies have for a header is about twice this. */
+const LONG_TOKEN = 4096;
 
 /** @type {(error: unknown) => Problem} */
 export const problemOf = (error) =>
@@ -18,6 +14,9 @@ export const problemOf = (error) =>
 
 /** @type {(token: string, remember: boolean) => void} */
 export const storeToken = (token, remember) => (remember ? localStorage : sessionStorage).setItem(TOKEN, token);
+
+/** Returns the access token or that of a password's session. Either takes precedence over single sign-on. */
+export const storedToken = () => sessionStorage.getItem(TOKEN) ?? localStorage.getItem(TOKEN);
 
 export const forgetToken = () => {
   sessionStorage.removeItem(TOKEN);
@@ -36,18 +35,33 @@ export const withQuery = (path, params = {}) => {
   return query.size > 0 ? `${path}?${query.toString().replaceAll("%2F", "/")}` : path;
 };
 
+/**
+ * Explains a failure that is not the UI server's own. Proxies differ in how they reject a long header.
+ * @type {(token: string | undefined, status?: number) => Problem}
+ */
+const proxyProblem = (token = "", status = 0) => {
+  if (token.length < LONG_TOKEN) return UNREACHABLE;
+
+  const hint =
+    `Your session takes a header of ${Math.ceil(token.length / 1024)} KiB, probably because you are in many groups. ` +
+    "Raise the proxy's limit for headers, or have the provider send only the groups that the cluster uses.";
+  return [400, 413, 431, 494].includes(status)
+    ? { message: "A proxy rejected the request.", hint }
+    : { message: UNREACHABLE.message, hint: `${UNREACHABLE.hint} If it is, a proxy may reject the request. ${hint}` };
+};
+
 /** @type {(path: string, init?: RequestInit) => Promise<Response>} */
 const send = async (path, init) => {
   const headers = new Headers({ "Content-Type": "application/json" });
-  const token = sessionStorage.getItem(TOKEN) ?? localStorage.getItem(TOKEN);
+  const token = storedToken() ?? (await signOnToken());
   if (token) headers.set("Authorization", `Bearer ${token}`);
-  const unreachable = { message: "The UI server is unreachable.", hint: "Check that barnabas is still running." };
   const response = await fetch(`api/${path}`, { ...init, headers }).catch(() => {
-    throw new ApiError(unreachable);
+    throw new ApiError(proxyProblem(token));
   });
   if (response.ok) return response;
   if (response.status === 401) dispatchEvent(new Event("unauthorized"));
-  throw new ApiError({ ...(await response.json().catch(() => unreachable)), status: response.status });
+  const problem = await response.json().catch(() => proxyProblem(token, response.status));
+  throw new ApiError({ ...problem, status: response.status });
 };
 
 /** @type {<K extends keyof Endpoints>(endpoint: K, params?: Params, signal?: AbortSignal) => Promise<Endpoints[K]>} */

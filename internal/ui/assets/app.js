@@ -1,5 +1,5 @@
 // The frame around the pages: sign-in, navigation and theme.
-import { forgetToken, get, post, problemOf } from "./api.js";
+import { forgetToken, get, post, problemOf, storedToken } from "./api.js";
 import { setConnection } from "./commands.js";
 import { h, render } from "./dom.js";
 import { aclsPage } from "./pages/acls.js";
@@ -20,8 +20,9 @@ import { topicsPage } from "./pages/topics.js";
 import { usersPage } from "./pages/users.js";
 import { zookeeperPage } from "./pages/zookeeper.js";
 import { signInPage } from "./sign-in.js";
+import { endSignOn, finishSignOn, forgetSignOn, isSignedOn } from "./sign-on.js";
 import { href, route, View } from "./view.js";
-import { badge, button, empty, failure, icon, inline, link } from "./widgets.js";
+import { badge, bullets, button, empty, failure, icon, inline, link, notice } from "./widgets.js";
 
 const THEME = "barnabas.theme";
 
@@ -73,12 +74,28 @@ const leave = () => {
 };
 
 const signOut = () => {
-  const ended = session?.user ? post("logout", {}) : Promise.resolve();
+  const ended = Promise.all([session?.user && !session.signOn && post("logout", {}), endSignOn()]);
   void ended.then(leave, leave);
 };
 
+/**
+ * Without it, a person whose groups are missing or have no ACL would see only empty lists.
+ * @type {(signOn: Endpoints["session"]["signOn"]) => Content}
+ */
+const noRightsBanner = (signOn) =>
+  signOn?.noRights &&
+  notice(
+    "warn",
+    "You are signed in, but no ACL lets you see a topic or the cluster",
+    "Ask an administrator to add one for Group:NAME, and reload this page. ",
+    "The brokers' sasl.oauthbearer.groups.claim.name must name the claim that has your groups. ",
+    signOn.lists.length > 0
+      ? ["Your ID token has:", bullets(signOn.lists)]
+      : "Your ID token has no such claim: the provider must put you in a group, and add the groups to ID tokens.",
+  );
+
 /** @type {(session: Endpoints["session"], current?: string) => Tag} */
-const sidebar = ({ bootstrap, writes, token, zookeeper, user }, current) =>
+const sidebar = ({ bootstrap, writes, token, zookeeper, user, signOn }, current) =>
   h(
     "aside",
     {},
@@ -93,7 +110,7 @@ const sidebar = ({ bootstrap, writes, token, zookeeper, user }, current) =>
     h(
       "div.session",
       {},
-      user && h("strong", { title: "Your Kafka user" }, user),
+      user && h("strong", { title: signOn ? `Subject at the provider: ${signOn.subject}` : "Your Kafka user" }, user),
       h("code.extra", { title: "Bootstrap servers" }, bootstrap),
       inline(
         writes
@@ -120,7 +137,7 @@ const redraw = () => {
   render(root, [
     button("Skip to content", focusContent, "skip"),
     sidebar(session, section?.name),
-    h("main.stack", { key, tabindex: -1 }, banner, wayBackBanner(redraw), visit.draw()),
+    h("main.stack", { key, tabindex: -1 }, noRightsBanner(session.signOn), banner, wayBackBanner(redraw), visit.draw()),
   ]);
   frame.sweep();
   visit.view.sweep();
@@ -137,18 +154,31 @@ const frame = new View(false, redraw);
 
 /** @param {Problem} [rejection] of the last attempt to sign in */
 const start = async (rejection) => {
+  const bySignOn = storedToken() === null && isSignedOn();
   try {
     session = await get("session");
     setConnection(session.connection);
   } catch (error) {
     const problem = problemOf(error);
-    render(root, problem.status === 401 ? signInPage(brand, problem, rejection, start) : failure(problem));
+    if (problem.status === 401) {
+      const ended = bySignOn ? forgetSignOn() : undefined;
+      render(root, signInPage(brand, problem, rejection ?? ended, start));
+    } else if (bySignOn) {
+      const actions = [button("Try again", () => void start()), button("Sign out", signOut)];
+      render(root, h("div.card.stack.sign-in", {}, brand, notice("bad", problem.message, problem.hint), actions));
+    } else {
+      render(root, failure(problem));
+    }
   }
   redraw();
 };
 
 addEventListener("hashchange", redraw);
 addEventListener("unauthorized", () => (session ? leave() : forgetToken()));
+// Another tab has signed out. A hidden tab does not poll, so it would keep showing the person's data.
+addEventListener("storage", () => session?.signOn && !isSignedOn() && location.reload());
+// The way back from the provider may restore the page without running this script again.
+addEventListener("pageshow", (event) => event.persisted && !session && location.reload());
 addEventListener("keydown", (event) => {
   const search = document.querySelector("input[type=search]");
   if (
@@ -161,4 +191,4 @@ addEventListener("keydown", (event) => {
   }
 });
 document.documentElement.dataset.theme = localStorage.getItem(THEME) ?? "";
-await start();
+await start(await finishSignOn().then(() => undefined, problemOf));

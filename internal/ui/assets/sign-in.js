@@ -1,6 +1,7 @@
-// The forms that ask for a Kafka user's password, or for the access token.
+// The page that offers single sign-on, and asks for a Kafka user's password or for the access token.
 import { get, logIn, problemOf, storeToken } from "./api.js";
 import { h, withFields } from "./dom.js";
+import { beginSignOn, signOutAtProvider } from "./sign-on.js";
 import { button, checkbox, input, muted, notice } from "./widgets.js";
 
 /** Whether the person has chosen the token where both ways are open. */
@@ -47,17 +48,22 @@ export const signInPage = (brand, challenge, rejection, done) => {
     prefersToken = !prefersToken;
     void done();
   };
+  /** @type {(text: string, go: () => Promise<void>, style: string) => Tag} */
+  const toProvider = (text, go, style) => button(text, () => void go().catch((error) => done(problemOf(error))), style);
 
+  const asks = challenge.login || challenge.token || !challenge.signOn;
   return h(
     "form.card.stack.sign-in",
     { key: byPassword ? "password" : "token", onsubmit },
     brand,
-    byPassword ? passwordFields() : tokenFields(),
-    checkbox("Remember in this browser", { name: "remember" }),
+    challenge.signOn && toProvider("Use single sign-on", beginSignOn, "primary"),
+    asks && (byPassword ? passwordFields() : tokenFields()),
+    asks && checkbox("Remember in this browser", { name: "remember" }),
     rejection && notice("bad", rejection.message, rejection.hint),
-    h("button.primary", {}, "Sign in"),
+    asks && h(challenge.signOn ? "button" : "button.primary", {}, "Sign in"),
     challenge.login &&
       challenge.token &&
       button(byPassword ? "Use the access token" : "Use a password", switchWay, "quiet"),
+    challenge.signOn && toProvider("Sign out at the provider", signOutAtProvider, "quiet"),
   );
 };

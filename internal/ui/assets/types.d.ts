@@ -4,9 +4,10 @@ interface Problem {
   message: string;
   hint: string;
   status?: number;
-  /** With status 401: whether a password, and whether the access token, can sign in. */
+  /** With status 401: whether a password, the access token and single sign-on can sign in. */
   login?: boolean;
   token?: boolean;
+  signOn?: boolean;
 }
 
 interface GrowthWarning {
@@ -208,7 +209,16 @@ interface Endpoints {
     total: number;
     bytes: number;
   };
-  session: { bootstrap: string; writes: boolean; token: boolean; zookeeper: boolean; user: string; connection: string };
+  session: {
+    bootstrap: string;
+    writes: boolean;
+    token: boolean;
+    zookeeper: boolean;
+    user: string;
+    connection: string;
+    /** Only after single sign-on. `lists` are the claims that may have the person's groups. */
+    signOn?: { subject: string; noRights: boolean; lists: string[] };
+  };
   overview: Health & {
     state: string;
     problems: {

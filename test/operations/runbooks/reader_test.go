@@ -32,7 +32,7 @@ const (
 // A comment "<!-- test: WHAT -->" stands for what the page says in words. It is either one of
 // the actions in act, or it says how to run the next block: "on N" in a node's directory, "in
 // the background", "may fail", "until it succeeds" or "until it matches". Before a ```properties
-// block it is "save as FILE" or "restart with".
+// block it is "save as FILE", "add to FILE" of each node, or "restart with".
 type reader struct {
 	*fixture.Secured
 	t          *testing.T
@@ -156,23 +156,32 @@ func (r *reader) followText(page, text string) {
 	}
 }
 
-// configure saves properties as a file, or appends them to each node's and restarts the nodes.
+// configure saves properties as a file, or appends them to a file of each node. A change of server.properties restarts the nodes.
 func (r *reader) configure(how, properties string) {
 	r.t.Helper()
 	if name, ok := strings.CutPrefix(how, "save as "); ok {
 		fixture.Check(r.t, os.WriteFile(filepath.Join(r.dir, name), []byte(properties), 0o600))
 		return
 	}
+	if name, ok := strings.CutPrefix(how, "add to "); ok {
+		r.appendOnNodes(name, properties)
+		return
+	}
 	if how != "restart with" {
 		r.t.Fatalf("what does %q mean?", how)
 	}
+	r.appendOnNodes("server.properties", properties)
+	r.Roll("")
+}
+
+func (r *reader) appendOnNodes(name, properties string) {
+	r.t.Helper()
 	for _, n := range r.Nodes {
-		file := filepath.Join(n.Home(), "server.properties")
+		file := filepath.Join(n.Home(), name)
 		old, err := os.ReadFile(file)
 		fixture.Check(r.t, err)
 		fixture.Check(r.t, os.WriteFile(file, append(old, properties...), 0o600))
 	}
-	r.Roll("")
 }
 
 var manner = regexp.MustCompile(`^(?:on (\d) ?)?(|in the background|may fail|until it succeeds|until it matches)$`)

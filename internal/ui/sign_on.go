@@ -1,0 +1,208 @@
+package ui
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"barnabas/internal/operation/acls"
+	"barnabas/internal/sys/semaphore"
+	"barnabas/internal/ui/signon"
+	"barnabas/internal/weblogin"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	maxProviderCalls = 8 // in progress, for logins and for renewals each
+	maxSignOnBytes   = 64 << 10
+)
+
+var errNoOAuth = &problem{http.StatusUnauthorized, "The brokers' listener does not take tokens.",
+	"Add OAUTHBEARER to sasl.enabled.mechanisms of the listener that the UI connects to, on every broker."}
+
+// signOn is the server's part of single sign-on.
+type signOn struct {
+	provider *signon.Client
+
+	// sessions only saves making clients for each request: a session token alone opens its session again.
+	// They are apart from those with a password, which would be lost if these displaced them.
+	sessions sessions
+
+	// A provider that hangs must not hold up passwords, nor strangers' logins the renewals.
+	logins, renewals semaphore.Semaphore
+}
+
+// newSignOn returns nil unless the properties name a provider.
+func newSignOn(o Options) (*signOn, error) {
+	provider, err := signon.New(o.Properties, o.JVM)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w", credentialsOption, err)
+	case provider == nil:
+		return nil, nil
+	case !o.Login:
+		return nil, errors.New("oidc.issuer needs --login or ui.login=true")
+	}
+	return &signOn{provider: provider, logins: semaphore.New(maxProviderCalls), renewals: semaphore.New(maxProviderCalls)}, nil
+}
+
+// signOnRequest has the fields of all steps.
+type signOnRequest struct {
+	RedirectURI, Attempt, Query, Renewal string
+
+	remote string
+}
+
+// signOnStep serves a request that needs no Authorization header, and calls the provider.
+func (s *Server) signOnStep(queue semaphore.Semaphore, step func(context.Context, signOnRequest) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		in := signOnRequest{remote: r.RemoteAddr}
+		err := rejectForeignPost(r)
+		if err == nil {
+			err = decodeBody(w, r, maxSignOnBytes, &in)
+		}
+		if err != nil {
+			explain(err).send(w)
+			return
+		}
+
+		waiting, cancel := context.WithTimeout(r.Context(), requestTimeout/2)
+		defer cancel()
+		var result any
+		var failure error = &signon.Error{Message: "Too many requests are waiting for the provider.", Hint: "Try again.", Retriable: true}
+		_ = queue.Do(waiting, func() error { // if it does not run, failure says so
+			// Closing the tab must not abort a revocation.
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), requestTimeout)
+			defer cancel()
+			result, failure = step(ctx, in)
+			return nil
+		})
+
+		if failure != nil {
+			s.rejections.Warn("web UI single sign-on failed", "path", r.URL.Path, "remote", r.RemoteAddr, "err", failure)
+			explainSignOn(failure).send(w)
+			return
+		}
+		sendJSON(w, http.StatusOK, result)
+	}
+}
+
+// explainSignOn chooses the status by which the browser decides about its renewal token: it sends
+// that again only after 503, and ends the session at once only after 401.
+func explainSignOn(err error) *problem {
+	failure, ok := errors.AsType[*signon.Error](err)
+	switch {
+	case !ok:
+		return explain(err)
+	case failure.Retriable:
+		return &problem{http.StatusServiceUnavailable, failure.Message, failure.Hint}
+	case failure.Unanswered:
+		return &problem{http.StatusBadGateway, failure.Message, failure.Hint}
+	}
+	return &problem{http.StatusUnauthorized, failure.Message, failure.Hint}
+}
+
+func (s *Server) beginSignOn(ctx context.Context, in signOnRequest) (any, error) {
+	return s.signOn.provider.Begin(ctx, in.RedirectURI)
+}
+
+// finishSignOn tries the ID token on a broker, so that a wrong setting there shows at the login.
+func (s *Server) finishSignOn(ctx context.Context, in signOnRequest) (any, error) {
+	person, tokens, err := s.signOn.provider.Finish(ctx, in.Attempt, in.Query)
+	if err != nil {
+		return nil, err
+	}
+
+	id, err := newIdentity(s.options.asBearer(person.IDToken))
+	if err == nil {
+		err = weblogin.NewLogin(id.kafkaOptions, nil).Verify(ctx, 0)
+	}
+	switch {
+	case errors.Is(err, weblogin.ErrRejected):
+		return nil, s.signOn.provider.Rejection(person)
+	case errors.Is(err, kerr.UnsupportedSaslMechanism):
+		return nil, errNoOAuth
+	case err != nil:
+		return nil, err
+	}
+
+	s.log.Info("web UI login", "user", person.Name, "subject", person.Subject, "remote", in.remote)
+	return tokens, nil
+}
+
+// renewSignOn asks no broker: after a failure there, the browser would lack the new refresh token.
+func (s *Server) renewSignOn(ctx context.Context, in signOnRequest) (any, error) {
+	return s.signOn.provider.Renew(ctx, in.Renewal)
+}
+
+func (s *Server) endSignOn(ctx context.Context, in signOnRequest) (any, error) {
+	name, err := s.signOn.provider.End(ctx, in.Renewal)
+	if name != "" {
+		s.log.Info("web UI logout", "user", name, "remote", in.remote)
+	}
+	return struct{}{}, err
+}
+
+// resumeSignOn returns the session of the session token in an Authorization header, or nil if it has none.
+func (s *Server) resumeSignOn(authorization string) (*session, error) {
+	token, isBearer := strings.CutPrefix(authorization, "Bearer ")
+	person, expires, valid := s.signOn.provider.Open(token)
+	if !isBearer || !valid {
+		return nil, nil
+	}
+	if known := s.signOn.sessions.find(authorization); known != nil {
+		return known, nil
+	}
+
+	id, err := newIdentity(s.options.asBearer(person.IDToken))
+	if err != nil {
+		return nil, err
+	}
+	opened := &session{identity: id, user: person.Name, person: &person}
+	opened.login = weblogin.NewLogin(id.kafkaOptions, opened.reauthorize)
+	return s.signOn.sessions.addAs(authorization, opened, time.Until(expires)), nil
+}
+
+// explainToPerson is explainToUser after single sign-on. It names no principal: only the brokers
+// know which claim that comes from.
+func (s *Server) explainToPerson(of *session, err error) *problem {
+	switch {
+	case errors.Is(err, kerr.SaslAuthenticationFailed):
+		s.rejections.Warn("web UI ended a session whose ID token the brokers reject", "user", of.user)
+		s.signOn.sessions.end(of)
+		return errSessionEnded
+	case errors.Is(err, kerr.UnsupportedSaslMechanism):
+		// Not 401: the session is valid, and the other brokers may take it.
+		return &problem{http.StatusBadGateway, errNoOAuth.Message, errNoOAuth.Hint}
+	}
+
+	p := *explain(err)
+	if p.status == http.StatusForbidden && strings.Contains(p.Hint, credentialsOption) {
+		p.Message = strings.Replace(p.Message, "The UI's principal", of.user, 1)
+		p.Hint = "Ask an administrator to grant one of your groups access. " + aclHelp
+	}
+	return &p
+}
+
+// describeSignOn returns what the page needs to tell a person without rights what is missing.
+func describeSignOn(r *request) map[string]any {
+	person := r.session.person
+	return map[string]any{"subject": person.Subject, "lists": person.Lists(), "noRights": hasNoRights(r)}
+}
+
+// hasNoRights is false if the cluster does not say.
+func hasNoRights(r *request) bool {
+	r, cancel := r.detail()
+	defer cancel()
+	if rights, err := acls.ClusterRights(r.ctx, r.kafka); err != nil || rights != 0 {
+		return false
+	}
+
+	allTopics, err := kmsg.NewPtrMetadataRequest().RequestWith(r.ctx, r.kafka)
+	return err == nil && len(allTopics.Topics) == 0
+}
