@@ -116,6 +116,16 @@ external:
 ui:
   secret: "" # has token and, with TLS, client.properties
   login: false # with security: people log in as their Kafka users
+  # With login: people also sign in at an OpenID Connect provider, and ACLs for Group:NAME apply to them.
+  signOn:
+    issuer: ""
+    jwksUrl: "" # the provider's jwks_uri
+    clientId: ""
+    secret: "" # has client-secret
+    groupsClaim: "" # the default is groups
+    scope: "" # the default is "openid profile email"
+    loginParameters: "" # such as prompt=consent
+    caSecret: "" # has ca.crt, if the provider has a private CA
 
 # The REST proxy, which produces records from HTTPS requests on port 8082.
 rest:

@@ -30,6 +30,9 @@ ui: {{ quote . }}
 {{- with (.Values.rest).secret }}
 rest: {{ quote . }}
 {{- end }}
+{{- with (.Values.ui.signOn).caSecret }}
+sign-on-ca: {{ quote . }}
+{{- end }}
 {{- with .Values.external.tlsSecret }}
 external-tls: {{ quote . }}
 {{- end }}
@@ -121,6 +124,11 @@ node.properties: |
   ssl.truststore.location={{ $files.nodeCA }}
 ui.properties: |
   {{- $client | nindent 2 }}
+{{- if (.Values.ui.signOn).issuer }}
+ui-sign-on.properties: |
+  {{- $client | nindent 2 }}
+  {{- include "barnabas.signOnProperties" . | nindent 2 }}
+{{- end }}
 {{- if include "barnabas.hasAdmin" . }}
 admin.properties: |
   bootstrap.servers={{ include "barnabas.servers" (list . 9092) }}

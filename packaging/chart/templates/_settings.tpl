@@ -138,7 +138,11 @@ so that scaling restarts no pod.
 - {name: KAFKA_UI_ALLOW_WRITES, value: "true"} # a person's ACLs decide
 - {name: KAFKA_UI_BOOTSTRAP_SERVERS, value: {{ quote $address }}}
 - {name: KAFKA_UI_ALLOWED_HOSTS, value: "{{ $host }},{{ $name }}-nodes,{{ $name }}-nodes.$(NAMESPACE).svc"}
+{{- if (.Values.ui.signOn).issuer }}
+{{ include "barnabas.signOnEnv" . }}
+{{- else }}
 - {name: KAFKA_UI_COMMAND_CONFIG, value: /etc/barnabas/client/ui.properties}
+{{- end }}
 - {name: KAFKA_UI_TLS_CERT_FILE, value: {{ quote $certificate }}}
 - {name: KAFKA_UI_TLS_KEY_FILE, value: {{ quote $certificate }}}
 {{- end }}

@@ -35,6 +35,17 @@
 {{- if and $v.ui.login (not $secure) }}
 {{- fail "ui.login: it needs security.secret or security.certManager" }}
 {{- end }}
+{{- $signOn := $v.ui.signOn | default dict }}
+{{- if compact (values $signOn) }}
+{{- if not $v.ui.login }}
+{{- fail "ui.signOn: it needs ui.login=true" }}
+{{- end }}
+{{- range list "issuer" "jwksUrl" "clientId" "secret" }}
+{{- if not (get $signOn .) }}
+{{- fail (printf "ui.signOn.%s: single sign-on needs issuer, jwksUrl, clientId and secret" .) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- if and $v.external.tlsSecret (not (and $v.external.domain (or $secure $v.tls.secret))) }}
 {{- fail "external.tlsSecret: it needs external.domain, and a cluster with security or tls.secret" }}
 {{- end }}
@@ -124,6 +135,8 @@
 {{- $needs = append $needs (list "security.secret" ($v.security).secret $files) }}
 {{- $needs = append $needs (list "rest.secret" ($v.rest).secret (list "token" "client.properties")) }}
 {{- $needs = append $needs (list "external.tlsSecret" $v.external.tlsSecret (list "tls-combined.pem")) }}
+{{- $needs = append $needs (list "ui.signOn.secret" $signOn.secret (list "client-secret")) }}
+{{- $needs = append $needs (list "ui.signOn.caSecret" $signOn.caSecret (list "ca.crt")) }}
 {{- range $key, $reference := $v.configFrom }}
 {{- $needs = append $needs (list (print "configFrom." $key) $reference.secret (list $reference.key)) }}
 {{- end }}

@@ -283,6 +283,9 @@ func TestWrongValuesAreNamed(t *testing.T) {
 		"serviceAccount.annotations.a=b":                  "serviceAccount.create",
 		"extraEnv[0].name=KAFKA_LISTENERS":                "KAFKA_LISTENERS is already set",
 		`config.authorizer\.class\.name=` + aclAuthorizer: "would be locked out",
+
+		"security.secret=s,ui.signOn.clientId=c":                     "it needs ui.login",
+		"security.secret=s,ui.login=true,ui.signOn.issuer=https://i": "ui.signOn.jwksUrl:",
 	} {
 		if _, stderr, err := template(t, "--set", values); err == nil || !strings.Contains(stderr, want) {
 			t.Errorf("%s: %v, want an error with %q:\n%s", values, err, want, stderr)
