@@ -73,6 +73,10 @@ var (
 		Name: clampCommand, Access: command.ClusterAction, Changes: true,
 		Summary: "Makes the committed offsets of partitions that follow again replaceable, and lowers those beyond the end.",
 	})
+	_ = command.Define[[]Offset](command.Spec{
+		Name: evictCommand, Access: command.ClusterAction, Changes: true,
+		Summary: "Removes the members of share groups that are beyond the end of a partition at a failover, and lowers their offsets.",
+	})
 	_ = command.Define[string](command.Spec{
 		Name: linkedGroupsCommand, Access: command.ClusterAction,
 		Summary: "Returns the committed offsets that a link may replace.",

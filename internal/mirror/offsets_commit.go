@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
+	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -103,8 +104,8 @@ func (s *Service) commitCopy(ctx context.Context, g plan.GroupCopy, recorded, fa
 
 // serveClamp lowers offsets to the limits, and makes consumers' own commits replaceable, in the groups that this
 // broker coordinates (plan.DecideTakeover). It includes consumer groups with members, because the consumers of a
-// drill remain members for a while after they were killed. It skips share groups with members, and topics that
-// are not mirroring, paused or going back to a recovery point.
+// drill remain members for a while after they were killed. It skips topics that are not mirroring, paused or going
+// back to a recovery point. It also skips share groups with members, which must not delay a truncation.
 func (s *Service) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, error) {
 	groups, err := s.localGroups(ctx)
 	for _, g := range groups {
@@ -112,7 +113,7 @@ func (s *Service) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, 
 			return plan.DecideTakeover(committed, limits)
 		}
 		err := s.editOffsetsIn(ctx, g, edit, func(now State, t state.TopicNode) bool { return isCopied(now, t) || t.Rewind })
-		if err != nil && !errors.Is(err, wire.NonEmptyGroup) { // see offsets_shares.go
+		if err != nil && !errors.Is(err, wire.NonEmptyGroup) { // see offsets_shares.go and rewind_shares.go
 			return nil, fmt.Errorf("group %s: %w", g.Name, err)
 		}
 	}
@@ -120,11 +121,18 @@ func (s *Service) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, 
 }
 
 // localGroups returns the groups that this broker coordinates, without offsets.
-func (s *Service) localGroups(ctx context.Context) (groups []Group, err error) {
-	listed, err := local[*kmsg.ListGroupsResponse](ctx, s, &kmsg.ListGroupsRequest{Version: 4})
+func (s *Service) localGroups(ctx context.Context) ([]Group, error) {
+	return listGroups(ctx, s.o.Broker.Local)
+}
+
+// listGroups returns the groups that one broker coordinates, without offsets.
+func listGroups(ctx context.Context, send command.Sender) (groups []Group, err error) {
+	response, err := send(ctx, &kmsg.ListGroupsRequest{Version: 4})
 	if err != nil {
 		return nil, err
 	}
+
+	listed := response.(*kmsg.ListGroupsResponse)
 	for _, g := range listed.Groups {
 		groups = append(groups, Group{Name: g.Group, Share: g.ProtocolType == "share"})
 	}

@@ -151,6 +151,11 @@ func (s *Service) rewindLink(ctx context.Context, current *state.Tree, linkID st
 	if err := s.rewindGroups(ctx, point, names, progress.Ends); err != nil {
 		return err
 	}
+
+	// This follows the steps that can fail, so that their retries do not remove a group's members again and again.
+	if err := s.settleShares(ctx, linkID, progress.Ends); err != nil {
+		return err
+	}
 	return s.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
 		return plan.ReachCut(t, point, progress.TooLate[name])
 	})

@@ -26,22 +26,16 @@ func (s *Service) abandonRewind(ctx context.Context, link state.LinkNode, patter
 	}
 
 	// These failures may be the very reason for giving up, so they must not prevent it.
-	unlowered := s.lowerOffsets(ctx, current, names, all)
+	ends, unlowered := s.lowerOffsets(ctx, current, names, all)
 	point, _ := s.loadPoint(ctx, link.ID)
 	s.log.Warn("giving up going back to the recovery point", "topics", joinSome(names), "offsets_err", unlowered)
 	if unlowered != nil {
-		err := s.store.update(ctx, func(next *state.Tree) error {
-			link, err := next.Link(link.Name)
-			if err != nil {
-				return err
-			}
-			link.Ended = state.SortOmissions(slices.Concat(link.Ended, []state.Omission{compare.OffsetsBeyondEnd}))
-			next.Links[link.Name] = link
-			return nil
-		})
-		if err != nil {
+		if err := s.recordEnded(ctx, link.ID, compare.OffsetsBeyondEnd); err != nil {
 			return err
 		}
+	}
+	if err := s.settleShares(ctx, link.ID, ends); err != nil {
+		return err
 	}
 
 	return s.endRewind(ctx, current, names, func(name string, t state.TopicNode) state.TopicNode {
@@ -49,10 +43,26 @@ func (s *Service) abandonRewind(ctx context.Context, link state.LinkNode, patter
 	})
 }
 
+// recordEnded adds entries to what a link reports about its writable topics, unless the link is gone.
+func (s *Service) recordEnded(ctx context.Context, linkID string, list ...state.Omission) error {
+	if len(list) == 0 {
+		return nil
+	}
+	return s.store.update(ctx, func(next *state.Tree) error {
+		for name, link := range next.Links {
+			if link.ID == linkID {
+				link.Ended = state.Abridge(state.SortOmissions(slices.Concat(link.Ended, list)))
+				next.Links[name] = link
+			}
+		}
+		return nil
+	})
+}
+
 // lowerOffsets lowers the groups' offsets in the named topics to the partitions' reported ends, so that none
-// points into what was set aside. It returns an error if it may have missed a partition or a coordinator.
-// Share groups with members are skipped without an error (see serveClamp).
-func (s *Service) lowerOffsets(ctx context.Context, current *state.Tree, names []string, all plan.Reports) error {
+// points into what was set aside. It returns those ends, and an error if it may have missed a partition or a
+// coordinator. Share groups with members are skipped without an error (see serveClamp).
+func (s *Service) lowerOffsets(ctx context.Context, current *state.Tree, names []string, all plan.Reports) ([]Offset, error) {
 	var limits []Offset
 	var unreported error
 	for _, name := range names {
@@ -68,5 +78,5 @@ func (s *Service) lowerOffsets(ctx context.Context, current *state.Tree, names [
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	_, err := askAll[struct{}](ctx, s, clampCommand, split(limits)...)
-	return cmp.Or(err, s.checkCoordinators(), unreported)
+	return limits, cmp.Or(err, s.checkCoordinators(), unreported)
 }

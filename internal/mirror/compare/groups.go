@@ -31,6 +31,26 @@ const resetCode = "reset-offsets"
 // OffsetsBeyondEnd is listed if a failover has given up going back, and could not lower the offsets of all groups.
 var OffsetsBeyondEnd = state.Omission{Kind: state.OmittedGroup, Effect: state.BeyondEnd, Reason: beyondEnd}
 
+// ShareBeyondEnd returns the entry of a share group whose start offset a failover could not lower to a partition's end.
+func ShareBeyondEnd(name string, offset int64, end plan.Offset) state.Omission {
+	reason := fmt.Sprintf("the failover took %s back to offset %d, but left this share group at %d, so it skips the records between; "+
+		"stop its members, and run `share-groups --reset-offsets --topic %s:%d --to-offset %[2]d --execute` for it",
+		end.TopicPartition, end.Offset, offset, end.Topic, end.Partition)
+	return state.Omission{Kind: state.OmittedGroup, Name: name, Reason: reason, Effect: state.BeyondEnd, Topics: []string{end.Topic}}
+}
+
+// UnreadShares returns the entry of a failover that could not check all share groups against the partitions' ends.
+func UnreadShares(ends []plan.Offset) state.Omission {
+	topics := map[string]bool{}
+	for _, end := range ends {
+		topics[end.Topic] = true
+	}
+
+	const reason = "not all share groups could be read after the topics went back, and one beyond the end of a partition " +
+		"would skip its next records; compare them with `share-groups --describe --all-groups`"
+	return state.Omission{Kind: state.OmittedGroup, Reason: reason, Effect: state.BeyondEnd, Topics: slices.Sorted(maps.Keys(topics))}
+}
+
 // InexactGroup returns the entry of a group that may repeat or skip work in some topics, or in any.
 func InexactGroup(name, reason string, topics ...string) state.Omission {
 	return state.Omission{Kind: state.OmittedGroup, Name: name, Reason: reason, Effect: state.InexactGroup, Topics: topics}

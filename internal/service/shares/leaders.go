@@ -81,7 +81,9 @@ func (s *Service) checkHere(ctx context.Context, deliveries *delivery.Manager, a
 		return
 	}
 	if r := topic.Partition(at.Partition); r != nil {
-		deliveries.Check(ctx, delivery.Key{Group: at.Group, Topic: at.Topic, Partition: at.Partition}, r, at.Start)
+		k := delivery.Key{Group: at.Group, Topic: at.Topic, Partition: at.Partition}
+		deliveries.NoticeReset(k, r, at.Start)
+		deliveries.Check(ctx, k, r, at.Start)
 	}
 }
 

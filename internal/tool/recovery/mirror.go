@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/mirror"
 	"barnabas/internal/mirror/kafkasource"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/operation/timespec"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
@@ -438,6 +439,9 @@ func (m *mirrorCall) awaitWritable() error {
 		topics := m.links[0].Topics
 		i := slices.IndexFunc(topics, func(t mirror.TopicStatus) bool { return t.State == mirror.Finishing })
 		if i < 0 {
+			// Only going back to the cut, which follows the first response, shows which groups are beyond an end.
+			beyond := slices.DeleteFunc(m.links[0].Omissions, func(o state.Omission) bool { return o.Effect != state.BeyondEnd })
+			last.Omissions = state.SortOmissions(slices.Concat(last.Omissions, beyond))
 			keepFindings(&m.links[0], last)
 			return nil
 		}
