@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -79,7 +80,8 @@ func (s *Service) follow(ctx context.Context, request Request) ([]LinkStatus, er
 }
 
 // rejoin makes writable topics follow a link again that has not finished, because it has gone on mirroring
-// other topics. It rejects a request that would also change the link's settings.
+// other topics. It adds to the link's pattern the names of those that it does not match, and rejects a request
+// that would change another setting.
 func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Request) ([]LinkStatus, error) {
 	asked := request.Link
 	secrets, _ := link.DecodeSecrets(s.o.Broker.Config.Load()) // verify reports the error
@@ -89,7 +91,7 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 	}
 
 	mirrored, err := s.state().SelectTopics(link, asked.Topics)
-	if err != nil {
+	if err != nil && !s.selectsLeftOut(link, asked.Topics) {
 		return nil, err
 	}
 
@@ -97,6 +99,12 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 	selection.Topics = cmp.Or(asked.Topics, link.Topics)
 	var found takeovers
 	err = s.verify(ctx, &selection, func(source Source, topics map[string]SourceTopic) (err error) {
+		// The link creates only the topics that its own pattern matches, whatever the request selects.
+		creates, _ := state.Matcher(link.Topics) // it was validated
+		maps.DeleteFunc(topics, func(name string, _ SourceTopic) bool {
+			return s.o.Broker.Metadata.Topic(name) == nil && !creates(name)
+		})
+
 		found, err = s.prepareTakeovers(ctx, &selection, source, topics, eitherDirection)
 		return err
 	})
@@ -127,6 +135,7 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 			return !follows && !slices.Contains(found.missing, topic)
 		})
 		current.RevokedACLs = selection.RevokedACLs
+		current.Topics = withNames(current.Topics, slices.Sorted(maps.Keys(found.topics)))
 		next.Links[link.Name] = current
 
 		for _, name := range found.missing {
@@ -147,6 +156,35 @@ func (s *Service) rejoin(ctx context.Context, link state.LinkNode, request Reque
 		r.sync(ctx)
 	}
 	return s.takeoverStatus(ctx, request, warnings, open)
+}
+
+// selectsLeftOut reports whether a pattern matches a topic here that an earlier follow of the link may have left
+// out: one that a link of this name has copied or, as in a first failback, one that no link has.
+func (s *Service) selectsLeftOut(link state.LinkNode, pattern string) bool {
+	matches, err := state.Matcher(pattern)
+	if err != nil || !link.Reversed {
+		return false
+	}
+
+	current := s.state()
+	for name := range s.localTopics() {
+		t, copied := current.Topics[name]
+		if matches(name) && (!copied || t.Link == link.Name) {
+			return true
+		}
+	}
+	return false
+}
+
+// withNames returns a pattern that also matches the names, and nothing else that is new. They go in front, where a
+// flag such as (?i) or an open \Q in the pattern does not apply to them.
+func withNames(pattern string, names []string) string {
+	matches, _ := state.Matcher(pattern) // it was validated
+	var alternatives []string
+	for _, name := range omit(names, matches) {
+		alternatives = append(alternatives, regexp.QuoteMeta(name))
+	}
+	return strings.Join(append(alternatives, pattern), "|")
 }
 
 // differsFrom reports whether a request asks for settings that the link lacks. A repeated command does not. It

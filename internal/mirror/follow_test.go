@@ -1,6 +1,10 @@
 package mirror
 
-import "testing"
+import (
+	"testing"
+
+	"barnabas/internal/mirror/state"
+)
 
 func TestARepeatedFollowAsksForNothingNew(t *testing.T) {
 	link := Link{Source: "a:1", Consistent: true, RateLimit: 5, ReplicationFactor: 3}
@@ -19,6 +23,25 @@ func TestARepeatedFollowAsksForNothingNew(t *testing.T) {
 	} {
 		if got := c.request.differsFrom(link, secrets); got != c.differs {
 			t.Errorf("%s: request differs from the link = %t, want %t", name, got, c.differs)
+		}
+	}
+}
+
+func TestFollowAddsExactlyTheNamesToAPattern(t *testing.T) {
+	for _, pattern := range []string{"x", "x|z.*", "(?i)x", `\Qx`, `(x)\1?`} {
+		widened := withNames(pattern, []string{"a.b", "x", "y"})
+		matches, err := state.Matcher(widened)
+		if err != nil {
+			t.Fatalf("pattern %q: %v", widened, err)
+		}
+		for name, want := range map[string]bool{"x": true, "y": true, "a.b": true, "Y": false, "a-b": false, "yy": false} {
+			if got := matches(name); got != want {
+				t.Errorf("%q matches %s = %t, want %t", widened, name, got, want)
+			}
+		}
+
+		if again := withNames(widened, []string{"a.b", "y"}); again != widened {
+			t.Errorf("pattern after a repeated follow = %q, want %q", again, widened)
 		}
 	}
 }

@@ -14,6 +14,9 @@ const ExistsHere = "it already exists in this cluster"
 // source restored its topic during a drill.
 const staleCopy = ExistsHere + " as an old copy, which lacks all that was written at the source since "
 
+// leftOut begins the reason for a copy that the pattern of a follow does not match.
+const leftOut = "`mirror follow` has left it out, so its copy here is writable and gets nothing new; "
+
 func describeStaleCopy(t state.TopicNode) string {
 	if t.Writable == 0 {
 		return staleCopy + "its link ended"
@@ -25,6 +28,12 @@ func describeStaleCopy(t state.TopicNode) string {
 // The source may have deleted or replaced the original since.
 func (c *comparison) copiedBySomeLink(name string) bool {
 	return c.isCopy(name) && c.State.Topics[name].Cluster == c.Link.Cluster
+}
+
+// wasLeftOut reports whether a follow has replaced the link that copied a topic, and has not taken the topic over.
+func (c *comparison) wasLeftOut(name string) bool {
+	t := c.State.Topics[name]
+	return c.Link.Reversed && c.copiedBySomeLink(name) && t.Link == c.Link.Name && t.LinkID != c.Link.ID
 }
 
 // topics lists the topics that the link does not copy or no longer waits for, and those that match its pattern
@@ -53,6 +62,10 @@ func (c *comparison) topics() {
 			add(name, c.Source.Skipped[name])
 		case mirrored && !awaited:
 			add(name, "the link's pattern no longer matches it; it is still copied, but nothing waits for it")
+		case c.wasLeftOut(name) && c.State.Topics[name].SourceID.ReplacedBy(c.Source.Topics[name].ID):
+			addNotCopied(name, leftOut+"the source has created the topic again since, so this copy cannot follow")
+		case c.wasLeftOut(name):
+			addNotCopied(name, leftOut+"to let it follow again, give its name to `mirror follow --topics`")
 		case c.Link.Excludes(name), c.copiedBySomeLink(name):
 		case awaited:
 			addNotCopied(name, "it could not be created here yet")
