@@ -115,6 +115,13 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 	if obstacles := r.copyFinalOffsets(ctx, f, topics, request.KeepOffsets); len(obstacles) > 0 {
 		return joinSome(obstacles), nil
 	}
+
+	var unawaited []string
+	if pattern == "" { // the end of the link also ends the topics that it has not waited for
+		unawaited = without(selected, topics)
+	}
+	shortfalls := r.withPresentLag(ctx, f, unawaited)
+
 	err = r.s.store.update(ctx, func(next *state.Tree) error {
 		link, err := r.current(next)
 		if link.Finished {
@@ -122,9 +129,7 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 		}
 		link.RecordEnd(f.omissions, topics)
 		next.Links[link.Name] = link
-		if pattern == "" { // the end of the link also ends the topics that it has not waited for
-			r.s.failOverTopics(next, without(selected, topics), f.reports, began)
-		}
+		r.s.failOverTopics(next, unawaited, shortfalls, began)
 		if !link.IsStandby() { // a migration has no further use for them
 			link.Secrets = ""
 			link.Encrypted = false
@@ -146,6 +151,32 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 		r.log.Info("promoted mirrored topics", "topics", len(topics))
 	}
 	return "", err
+}
+
+// withPresentLag returns the reports of the sorted topics, with their lag behind the source's present ends. A leader
+// knows only the end of its last fetch, which is long ago under a rate limit. That value stays if the source does not
+// respond at once, because a promotion does not wait for these topics.
+func (r *runner) withPresentLag(ctx context.Context, f *findings, topics []string) plan.Reports {
+	reports := f.reports.Of(topics)
+	partitions := slices.DeleteFunc(slices.Collect(maps.Keys(reports)), func(tp wire.TopicPartition) bool {
+		_, atSource := f.topics[tp.Topic]
+		return !atSource
+	})
+	if len(partitions) == 0 {
+		return reports
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, syncInterval)
+	defer cancel()
+	source, _ := r.source() // syncLocked has opened it
+	ends, _ := source.Ends(ctx, partitions)
+	for tp, end := range ends {
+		if report := reports[tp]; !report.Stopped { // otherwise the offsets stand for other records
+			report.SourceEnd, report.Lag = end, max(end-report.End, 0)
+			reports[tp] = report
+		}
+	}
+	return reports
 }
 
 // checkPromotable returns an error if the source has nothing that a promotion of the topics could wait for. It

@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/java/javaregex"
 	"barnabas/internal/mirror"
+	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/tool/cli"
 )
@@ -43,7 +44,7 @@ func (m *mirrorCall) preview(action string) error {
 		}
 		for _, t := range links[i].Topics {
 			if matches, _ := pattern.Match(t.Name); matches && t.State != mirror.Finished {
-				m.Would("end the mirroring of %s and make it writable, %s", t.Name, m.endsWith(action, links[i]))
+				m.Would("end the mirroring of %s and make it writable, %s", t.Name, m.endsWith(action, links[i], t.Name))
 			}
 		}
 		if action == "delete" {
@@ -56,6 +57,9 @@ func (m *mirrorCall) preview(action string) error {
 	if m.request.Reverse || action == "follow" {
 		m.Would("make the topics read-only in this cluster")
 	}
+	if action == "follow" && i >= 0 && links[i].State == mirror.Finished {
+		m.previewLeftOut(links[i])
+	}
 	if m.request.Truncate {
 		m.Would("set aside the records that the source does not have")
 	}
@@ -65,10 +69,23 @@ func (m *mirrorCall) preview(action string) error {
 	return m.EndDryRun(nil)
 }
 
+// previewLeftOut names the copies that a finished link would lose, since follow replaces its pattern.
+func (m *mirrorCall) previewLeftOut(link mirror.LinkStatus) {
+	matches, err := state.Matcher(cmp.Or(m.request.Link.Topics, link.Link.Topics))
+	for _, t := range link.Topics {
+		if err == nil && !matches(t.Name) {
+			m.Would("leave out %s, which stays writable and gets nothing new", t.Name)
+		}
+	}
+}
+
 // endsWith says which records a topic has after an action that ends its mirroring.
-func (m *mirrorCall) endsWith(action string, link mirror.LinkStatus) string {
+func (m *mirrorCall) endsWith(action string, link mirror.LinkStatus, topic string) string {
+	matches, err := state.Matcher(link.Link.Topics)
+	unawaited := err == nil && !matches(topic) && !m.Args.Has("topics")
+
 	switch {
-	case action == "promote":
+	case action == "promote" && !unawaited:
 		return "once it has all records of the source"
 	case action == "failover" && link.Consistent && !m.Args.Has("latest"):
 		return "with the records after " + describeCut(link) + " set aside"

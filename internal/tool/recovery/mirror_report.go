@@ -35,6 +35,10 @@ func (m *mirrorCall) report(action string) *recoveryReport {
 	}
 	claims := m.claims(link, r.Point.Kind == atCut)
 	r.addClaims(claims)
+	if r.Point.Kind == atSourceEnd {
+		r.addUnpromoted(topics)
+		r.Point.Partial = r.Point.Partial || (len(claims.NotCopied) > 0 && !m.Args.Has("topics"))
+	}
 	if r.Point.Kind == atCut || r.Point.Kind == atLatest {
 		r.addStep("stop-source-clients", "Unless this is a drill, make sure that no client writes to the source if it returns.", "")
 		r.addStateStep(m.Context, m.kafka, names, "every Kafka Streams instance")
@@ -99,6 +103,23 @@ func (r *recoveryReport) locate(ended, all []mirror.TopicStatus, promoting bool)
 		}
 		if !reached && t.Name != wire.SchemasTopic { // further schemas do no harm
 			r.InexactTopics = append(r.InexactTopics, t.Name)
+		}
+	}
+}
+
+// addUnpromoted qualifies a promotion by the topics that have ended without one, now or in an earlier failover.
+func (r *recoveryReport) addUnpromoted(ended []mirror.TopicStatus) {
+	r.Lacking = map[string]int64{}
+	for _, t := range ended {
+		if t.Promoted {
+			continue
+		}
+		r.Point.Partial = true
+
+		for _, p := range t.Partitions { // the topic's own lag is unknown if one partition's is
+			if p.Lag > 0 {
+				r.Lacking[t.Name] += p.Lag
+			}
 		}
 	}
 }

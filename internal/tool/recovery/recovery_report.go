@@ -32,6 +32,8 @@ type recoveryReport struct {
 	Exact         bool           `json:"exact"`
 	InexactTopics []string       `json:"inexact_topics"`
 	Aborted       mirror.Aborted `json:"aborted"`
+	// Lacking has, by topic, how many records those that a promotion has not waited for are known to lack.
+	Lacking map[string]int64 `json:"lacking_records,omitempty"`
 	// Groups says by name why each is not at the point's offsets.
 	Groups map[string]string `json:"inexact_groups"`
 	// Unknown has what a link could not compare, and so may differ from the source.
@@ -56,6 +58,8 @@ type recoveryPoint struct {
 	AgeSeconds float64   `json:"age_seconds,omitzero"`
 	// LacksOldest means that some of the inexact topics begin later than at the source.
 	LacksOldest bool `json:"lacks_oldest_records,omitempty"`
+	// Partial means that a promotion has not waited for some topics, which may lack their newest records.
+	Partial bool `json:"partial,omitempty"`
 }
 
 type pointKind string
@@ -84,8 +88,15 @@ func (p recoveryPoint) String() string {
 	case atLatest:
 		return "the records that had arrived in each partition"
 	case atSourceEnd:
+		text := "the end of the source's logs"
+		if p.Partial {
+			text += " in the promoted topics only"
+		}
 		if p.LacksOldest {
-			return "the end of the source's logs, without the oldest records of some topics"
+			text += ", without the oldest records of some topics"
+		}
+		if p.Partial || p.LacksOldest {
+			return text
 		}
 		return "all records of the source"
 	case following:
@@ -199,6 +210,9 @@ func (r *recoveryReport) print(c *cli.Call) {
 		c.Printf("Applications whose offsets and state are in Kafka resume exactly.\n")
 	}
 	cli.PrintSome(c, "Topics that are not at this point", r.InexactTopics, mostReported, func(name string) string { return name })
+	cli.PrintSome(c, "Topics that promote did not wait for", slices.Sorted(maps.Keys(r.Lacking)), mostReported, func(name string) string {
+		return fmt.Sprintf("%s lacks %s, and any later ones", name, cli.Counted(int(r.Lacking[name]), "record"))
+	})
 	cli.PrintSome(c, "Transactions that were open, and are aborted", r.Aborted.Transactions, mostReported, func(t mirror.Transaction) string {
 		return fmt.Sprintf("%s-%d: within offsets %d to %d, producer %s", t.Topic, t.Partition, t.FirstOffset, t.LastOffset, knownNumber(t.ProducerID))
 	})
