@@ -27,6 +27,8 @@ type findings struct {
 	activeGroups     []string
 	uncommitted      bool // a coordinator here did not take some offsets
 	differing        []OffsetDifference
+	// keepsDeleted says why records that the source has deleted stay here. It is no failure, which would stop a promotion.
+	keepsDeleted error
 
 	safeShares map[plan.GroupPartition]bool // the offsets of share groups that have a safe copy here
 

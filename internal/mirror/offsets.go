@@ -69,12 +69,16 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, before *finding
 	f.offsets.copied = outcome.copied
 	f.noteCopies(outcome)
 	f.uncommitted = errors.Is(err, errNoCoordinator) || len(outcome.failed) > 0
-	if err != nil || r.link.Once {
+	if r.link.Once {
+		return err
+	}
+	if err != nil {
+		f.keepsDeleted = cmp.Or(r.s.checkCoordinators(), errors.New("not all offsets could be copied"))
 		return err
 	}
 
 	f.safeShares = outcome.shares
-	if !r.sweep(ctx, source, f) {
+	if f.keepsDeleted = r.sweep(ctx, source, f); f.keepsDeleted != nil {
 		return nil // deletions wait for a later sync
 	}
 

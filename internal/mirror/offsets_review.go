@@ -115,18 +115,22 @@ func (s *Service) checkCoordinators() error {
 }
 
 // sweep removes the copies of consumer groups' offsets that the source has deleted, except in groups that are
-// in use here. Replaceable offsets stay too. It returns false if it finds a copy that the source has not
+// in use here. Replaceable offsets stay too. It returns an error if it finds a copy that the source has not
 // listed but may still have, or if a sweep is due and the source is no cluster or not all groups of both
-// clusters were read. The caller then postpones the deletion of records.
-func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
+// clusters were read. The caller then postpones the deletion of records. The error names no group, because
+// any caller of the status may read it.
+func (r *runner) sweep(ctx context.Context, source Source, f *findings) error {
+	if f.offsets.swept {
+		return nil
+	}
 	cluster, live := source.(Cluster)
-	if f.offsets.swept || !live || !f.allGroups {
-		return f.offsets.swept
+	if !live || !f.allGroups {
+		return errors.New("not all groups of the source could be read")
 	}
 
 	groups, err := r.s.linkedGroups(ctx, r.link.ID)
 	if errors.Is(err, command.ErrUnsupported) { // deletions must not wait for the end of an upgrade
-		return true
+		return nil
 	}
 
 	complete := err == nil
@@ -161,5 +165,11 @@ func (r *runner) sweep(ctx context.Context, source Source, f *findings) bool {
 	}
 
 	f.offsets.swept = r.s.sendEdits(ctx, edits) == nil && complete && listed
-	return complete && listed
+	switch {
+	case !complete:
+		return fmt.Errorf("not all groups here could be read (%w)", err)
+	case !listed:
+		return errors.New("the source no longer lists a group whose offsets it may still have")
+	}
+	return nil
 }

@@ -71,6 +71,10 @@ func (l *LinkStatus) addFindings(link state.LinkNode, f *findings) {
 		behind := time.Since(q.Since).Round(time.Second)
 		l.OffsetsWait = &OffsetsWait{behind.Seconds(), f.awaitedPartition.Topic, f.awaitedPartition.Partition}
 	}
+	if f.keepsDeleted != nil && !f.sourceLost && len(f.reports.Deletable()) > 0 {
+		l.Warnings = append(l.Warnings, "records that the source has deleted stay here, since a group may still need them: "+
+			f.keepsDeleted.Error())
+	}
 	if link.StoresPlainSecret() {
 		l.Warnings = append(l.Warnings, plainSecretsWarning)
 	}
