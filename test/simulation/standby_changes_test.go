@@ -46,6 +46,8 @@ func (x *regions) change(verb, cluster string, args []string) {
 	case verb == "pause" && c.follows:
 		x.must(c, "mirror pause --name "+c.other.name)
 		x.must(c, "mirror resume --name "+c.other.name)
+	case verb == "tail" && x.standby.follows && !x.primary.down && x.tail == nil:
+		x.startTail()
 	case c.follows:
 	case verb == "write":
 		x.writeInput(c, args[0])
@@ -228,6 +230,7 @@ func (x *regions) trim(c *region, topic string) {
 
 // restore deletes a topic, and brings back all batches that it ever had, as docs/recover/deleted-topic.md does.
 func (x *regions) restore(c *region, topic string) {
+	x.stopTail() // a printed step may reset its group
 	x.must(c, "topics --delete --topic "+topic)
 	x.must(c, "topics --create --partitions 2 --topic "+topic)
 	x.send(c, x.ledger.inputs[topic])

@@ -118,6 +118,12 @@ func TestChangesBetweenTheStepsOfAStandby(t *testing.T) {
 		{name: "a topic is deleted during an outage", lines: "outage; failover; delete standby; " + failback, printed: "topic extra"},
 		{name: "a topic is deleted in both clusters", lines: "retire primary"},
 		{name: "a name is used again after the last cut", lines: "reuse primary; outage; failover", printed: "extra-0: 2 offsets"},
+		{name: "a worker runs during a failover", lines: "tail standby; outage; failover", absent: "beyond the end"},
+		{
+			name:    "each step is taken topic by topic",
+			lines:   "drill-by-topic; end-drill-by-topic; outage; failover; return; follow-by-topic; promote-by-topic; protect",
+			printed: "left it out",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			outcome := rehearsal{1, strings.Split(c.lines, "; ")}.run(t)
@@ -154,11 +160,15 @@ func TestAPauseDuringASyncDoesNotLoseTheSource(t *testing.T) {
 func randomRehearsal(seed uint64) rehearsal {
 	rng := newRandom(seed)
 	var steps []string
+	someWay := func(step string, suffixes ...string) string {
+		return step + pick(rng, append(suffixes, "", "", "-by-topic")...)
+	}
 	for range 1 + rng.IntN(2) {
 		for range rng.IntN(3) {
-			steps = append(steps, "drill", pick(rng, "end-drill", "end-drill-unread"))
+			steps = append(steps, someWay("drill"), someWay("end-drill", "-unread", "-unread"))
 		}
-		steps = append(steps, "outage", "failover", "return", pick(rng, "follow", "follow-unread"), "promote", "protect")
+		steps = append(steps, "outage", someWay("failover"), "return",
+			someWay("follow", "-unread", "-unread"), someWay("promote"), someWay("protect"))
 	}
 	r := rehearsal{seed: seed}
 	for _, step := range steps {
@@ -177,7 +187,7 @@ func randomChange(rng *random) string {
 		"cleanup.policy=compact", "cleanup.policy=delete", "max.message.bytes=2000000")
 	change := pick(rng, "write * "+topic, "write * "+topic, "work * "+job, "work * "+job, "work-once * "+job,
 		"trim * "+topic, "configure * "+topic+" "+config, "grant *", "revoke *", "hire * "+shareJob,
-		"delete *", "retire *", "reuse *", "restore * "+topic, "restart *", "pause *", "wait")
+		"delete *", "retire *", "reuse *", "restore * "+topic, "restart *", "pause *", "tail *", "wait")
 	return strings.Replace(change, "*", pick(rng, "primary", "standby"), 1)
 }
 

@@ -33,6 +33,8 @@ type regions struct {
 	primary, standby *region
 	active           *region // where the applications are
 	consistent       bool
+	rng              *random
+	tail             *tailWorker // nil unless one runs
 	ledger           operatorLedger
 	printed          strings.Builder
 	transcript       strings.Builder
@@ -86,12 +88,14 @@ func rehearse(r rehearsal, further ...func(*regions)) (outcome rehearsalOutcome)
 	x.standby = &region{name: "standby", site: newSiteOf(ctx, brokers, rng.fork(), &history{}, 9292, properties)}
 	x.primary.other, x.standby.other = x.standby, x.primary
 	x.active = x.primary
+	x.rng = rng.fork()
 	for _, c := range []*region{x.primary, x.standby} {
 		c.source = c.reach(c.other.site)
 		defer c.w.running.Wait()
 		defer c.close()
 	}
 	defer cancel()
+	defer x.stopTail()
 	defer func() {
 		switch failure := recover().(type) {
 		case nil:
@@ -132,48 +136,73 @@ func (x *regions) setUp() {
 }
 
 // step takes one of the manual's steps. With the suffix -unread, the operator ignores what follow
-// prints, so the command that moves the applications must print it again.
+// prints, so the command that moves the applications must print it again. With the suffix -by-topic,
+// the step takes several commands.
 func (x *regions) step(name string) {
 	name, unread := strings.CutSuffix(name, "-unread")
+	name, byTopic := strings.CutSuffix(name, "-by-topic")
+	failOver, promote := x.failOver, x.promote
+	follow := func(c *region) { x.follow(c, "follow --truncate", !unread) }
+	if byTopic {
+		failOver, promote, follow = x.failOverByTopic, x.promoteByTopic, x.followByTopic
+	}
+
 	switch name {
 	case "wait":
 		wait(x.ctx, 20*time.Second)
 		x.noteCompared()
 		x.checkZnodes()
 	case "drill":
-		x.failOver()
+		failOver()
 	case "empty-drill": // no application runs, so the operator takes no step, and nothing is set aside
 		x.must(x.standby, "mirror failover --name primary --latest")
 		x.follow(x.standby, "follow", false)
 	case "end-drill":
-		x.follow(x.standby, "follow --truncate", !unread)
+		follow(x.standby)
 	case "outage":
 		x.primary.w.shutDown(x.primary.w.machines...)
 		x.primary.down = true
 	case "failover":
-		x.failOver()
+		failOver()
 		x.active = x.standby
 	case "return":
 		x.primary.w.startUp(x.primary.w.machines...)
 		x.retry(x.primary.healthy)
 		x.primary.down = false
 	case "follow":
-		x.follow(x.primary, "follow --truncate", !unread)
+		follow(x.primary)
 	case "promote":
-		x.promote()
+		promote()
 		x.active = x.primary
 	case "protect":
-		x.follow(x.standby, "follow --truncate", true)
+		follow(x.standby)
 	default:
 		panic("unknown step " + name)
 	}
 }
 
 func (x *regions) follow(c *region, action string, obeys bool) {
+	pattern := ""
+	if !c.followed {
+		pattern = ".*"
+	}
+	report := x.startFollowing(c, action, pattern)
+	if obeys {
+		x.obey(c, report)
+		x.awaitProtection(c)
+	}
+	x.noteCompared()
+}
+
+// startFollowing runs one command, with --topics unless the pattern is empty, and returns its report.
+func (x *regions) startFollowing(c *region, action, pattern string) string {
 	x.resumeCuts(c.other)
 	line := "mirror " + action + " --name " + c.other.name
+	if pattern != "" {
+		line += " --topics '" + pattern + "'"
+	}
 	if !c.followed {
-		line += " --topics '.*' --acls --source " + c.source
+		line += " --acls --source " + c.source
 		if x.consistent {
 			line += " --consistent"
 		}
@@ -184,11 +213,7 @@ func (x *regions) follow(c *region, action string, obeys bool) {
 	}
 	c.follows = true
 	c.followed = true
-	if obeys {
-		x.obey(c, report)
-		x.awaitProtection(c)
-	}
-	x.noteCompared()
+	return report
 }
 
 // awaitProtection waits for a link without problems, and for a recovery point from after the call.
@@ -207,16 +232,24 @@ func (x *regions) awaitProtection(c *region) {
 	})
 }
 
-func (x *regions) failOver() {
-	const line = "mirror failover --name primary"
+func (x *regions) failOver() { x.checkFailover(x.sendFailover("")) }
+
+func (x *regions) sendFailover(options string) string {
+	line := "mirror failover --name primary" + options
 	report, err := x.run(x.standby, line)
 	if err != nil && strings.Contains(report, "--latest") {
 		report = x.must(x.standby, line+" --latest")
 	} else if err != nil {
 		report = x.must(x.standby, line)
 	}
+	return report
+}
+
+// checkFailover takes the printed steps of a failover, and checks the result.
+func (x *regions) checkFailover(report string) {
 	x.noteCompared()
 	x.standby.follows = false
+	x.checkTail()
 	x.obey(x.standby, report)
 	x.checkJobs(x.standby)
 	x.checkTransaction(report)
@@ -224,11 +257,12 @@ func (x *regions) failOver() {
 	x.checkOverrides(x.standby)
 }
 
+const promoteLine = "mirror promote --name standby --quiet-period 1s --timeout 15s"
+
 func (x *regions) promote() {
-	const line = "mirror promote --name standby --quiet-period 1s --timeout 15s"
-	report, err := x.run(x.primary, line)
+	report, err := x.run(x.primary, promoteLine)
 	if err != nil && x.obey(x.primary, report) {
-		report, err = x.run(x.primary, line)
+		report, err = x.run(x.primary, promoteLine)
 	}
 	switch {
 	case err == nil:

@@ -1,0 +1,262 @@
+//go:build interop
+
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// In these tests a standby could fall short of its source. It must either not do so, or say so.
+
+var quickHeartbeats = []string{"group.share.heartbeat.interval.ms=500", "group.share.min.heartbeat.interval.ms=500"}
+
+// numbered returns a batch of values for writeBatches.
+func numbered(prefix string, count int) string {
+	var values []string
+	for i := range count {
+		values = append(values, fmt.Sprint(prefix, i))
+	}
+	return strings.Join(values, " ")
+}
+
+// withoutThirdNode kills a node, and returns a user of the others.
+func withoutThirdNode(t *testing.T, c *fixture.Cluster) fixture.User {
+	c.Node(3).Kill()
+	user := connect(t, c.Node(1).Addr, c.Node(2).Addr)
+	user.AwaitLiveBrokers(2)
+	return user
+}
+
+func TestAStandbyWithANodeDownSkipsAndForgetsNothing(t *testing.T) {
+	t.Parallel()
+	primary, _ := single(t, "mirror.cut.interval.ms=200")
+	_, cluster := three(t, quickHeartbeats...)
+	standby := withoutThirdNode(t, cluster)
+
+	for name, run := range map[string]func(primary, standby fixture.User){
+		"a worker runs during a failover":        failOverBelowAWorker,
+		"a drill ends topic by topic":            endADrillByTopic,
+		"promote does not wait for a slow topic": promoteWithoutASlowTopic,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			run(primary.In(t), standby.In(t))
+		})
+	}
+}
+
+// copyJobsBeyondTheCut leaves the topic jobs with 100 records on the standby, of which the recovery point has 10.
+func copyJobsBeyondTheCut(primary, standby fixture.User) {
+	primary.CreateTopic("jobs", 1)
+	writeBatches(primary, "jobs", numbered("early", 10))
+	commit(primary, "g", "jobs", 10)
+	standby.Await("mirror create --consistent --name jobs --topics jobs --source "+primary.Bootstrap, "is mirroring")
+	standby.AwaitCommitted("g", "jobs", 10)
+
+	primary.Succeeds(setCutInterval + "0")
+	standby.Await("mirror status --name jobs", "the source takes no cuts")
+	writeBatches(primary, "jobs", numbered("lost", 90))
+	awaitEqual(standby, primary, "jobs", 1)
+}
+
+// startWorker runs a member of a share group until the test ends. The result waits until it has had the values.
+func startWorker(c fixture.User, group, topic string) (await func(values string)) {
+	client := c.Client(kgo.ShareGroup(group), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(100*time.Millisecond))
+	var seen sync.Map
+	var running sync.WaitGroup
+	ctx, cancel := context.WithCancel(context.Background())
+	running.Go(func() {
+		for ctx.Err() == nil {
+			for _, r := range client.PollFetches(ctx).Records() {
+				seen.Store(string(r.Value), true)
+				r.Ack(kgo.AckAccept)
+			}
+		}
+	})
+	c.T().Cleanup(func() { cancel(); running.Wait() })
+
+	return func(values string) {
+		c.T().Helper()
+		c.Eventually(func() error {
+			for _, value := range strings.Fields(values) {
+				if _, got := seen.Load(value); !got {
+					return fmt.Errorf("group %s did not get %s", group, value)
+				}
+			}
+			return nil
+		})
+	}
+}
+
+// joinShareGroup leaves a member at an offset of jobs, and returns its next heartbeat.
+func joinShareGroup(c fixture.User, group string, offset int) *kmsg.ShareGroupHeartbeatRequest {
+	awaitSuccess(c, fmt.Sprintf("share-groups --reset-offsets --execute --topic jobs --group %s --to-offset %d", group, offset))
+	heartbeat := &kmsg.ShareGroupHeartbeatRequest{GroupID: group, MemberID: "member", SubscribedTopicNames: []string{"jobs"}}
+	joined, err := heartbeat.RequestWith(c.Context(), c.SharedAdmin().Raw)
+	fixture.Check(c.T(), err)
+	fixture.Check(c.T(), expect("the error of the heartbeat", joined.ErrorCode, 0))
+	heartbeat.MemberEpoch = joined.MemberEpoch
+	return heartbeat
+}
+
+// openShareSession joins a group at offset 100, and keeps one share session whatever becomes of its membership.
+// The result fetches once more, and returns the records that the member has acquired.
+func openShareSession(c fixture.User, group string) (fetch func() []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord) {
+	member := joinShareGroup(c, group, 100).MemberID
+	topics, err := c.SharedAdmin().ListTopics(c.Context(), "jobs")
+	fixture.Check(c.T(), err)
+	leader := c.Client().Broker(int(topics["jobs"].Partitions[0].Leader))
+
+	request := kmsg.NewPtrShareFetchRequest()
+	request.GroupID, request.MemberID = &group, &member
+	request.MaxWaitMillis, request.MinBytes, request.MaxRecords, request.BatchSize = 500, 1, 100, 100
+	request.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: topics["jobs"].ID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{}}}}
+	fetch = func() (acquired []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord) {
+		response, err := request.RequestWith(c.Context(), leader)
+		fixture.Check(c.T(), err)
+		fixture.Check(c.T(), expect("the error of the share session", response.ErrorCode, 0))
+		request.ShareSessionEpoch++
+		request.Topics = nil
+
+		for _, topic := range response.Topics {
+			acquired = append(acquired, topic.Partitions[0].AcquiredRecords...)
+		}
+		return acquired
+	}
+	fetch()
+	return fetch
+}
+
+func failOverBelowAWorker(primary, standby fixture.User) {
+	t := standby.T()
+	copyJobsBeyondTheCut(primary, standby)
+	awaitSuccess(standby, "share-groups --reset-offsets --execute --topic jobs --group workers --to-earliest")
+	awaitJobs := startWorker(standby, "workers", "jobs")
+	standby.Await("share-groups --describe --group workers", "jobs 0 100 ")
+	heartbeat := joinShareGroup(standby, "at-the-cut", 10)
+	fetch := openShareSession(standby, "one-session")
+
+	fixture.Lacks(t, standby.Succeeds("mirror failover --name jobs --max-age 1h", "jobs-0: 90"), "workers", "at-the-cut")
+	response, err := heartbeat.RequestWith(standby.Context(), standby.SharedAdmin().Raw)
+	fixture.Check(t, err)
+	fixture.Check(t, expect("the error of a member whose group was not beyond the end", response.ErrorCode, 0))
+
+	// The first jobs must not wait until the log has reached the group's former offset.
+	writeBatches(standby, "jobs", numbered("first", 5))
+	awaitJobs(numbered("first", 5))
+	standby.Eventually(func() error { return expect("a member that has kept its session gets jobs", len(fetch()) > 0, true) })
+
+	writeBatches(standby, "jobs", numbered("more", 145))
+	awaitJobs(numbered("more", 145))
+}
+
+func endADrillByTopic(primary, standby fixture.User) {
+	t := standby.T()
+	for _, topic := range []string{"drill-x", "drill.y"} {
+		primary.CreateTopic(topic, 1)
+		writeBatches(primary, topic, "a")
+	}
+	createLink(standby, "drill", primary)
+	awaitValues(standby, "drill-x", "a")
+	awaitValues(standby, "drill.y", "a")
+	standby.Succeeds("mirror failover --name drill")
+
+	const named = "topic drill.y: `mirror follow` has left it out"
+	standby.Succeeds("mirror follow --name drill --topics drill-x --dry-run", "leave out drill.y")
+	standby.Succeeds("mirror follow --name drill --topics drill-x", "(pattern drill-x)", named)
+	standby.Succeeds("mirror follow --name drill", "(pattern drill-x)", named)
+	standby.Succeeds("mirror failover --name drill", named)
+	standby.Succeeds("mirror follow --name drill", named)
+
+	// The next pattern matches this topic too, but the link has never copied it.
+	primary.CreateTopic("drill-y", 1)
+	standby.Fails("mirror follow --name drill --topics drill-y", "no topic of link drill matches")
+	fixture.Lacks(t, standby.Succeeds("mirror follow --name drill --topics drill.y", `(pattern drill\.y|drill-x)`), named, "link creates")
+	writeBatches(primary, "drill.y", "b")
+	awaitValues(standby, "drill.y", "a b")
+	expectReadOnly(standby, "drill.y")
+}
+
+func promoteWithoutASlowTopic(primary, standby fixture.User) {
+	primary.CreateTopic("moved", 1)
+	primary.CreateTopic("moved-slow", 1)
+	writeBatches(primary, "moved-slow", strings.Repeat("x", 10000))
+	createLink(standby, "moved", primary)
+	awaitEqual(standby, primary, "moved-slow", 1)
+
+	// At this rate, one more record uses up the link's allowance for the rest of the test.
+	standby.Succeeds("mirror update --name moved --topics moved --rate-limit 1")
+	sent := int64(1)
+	standby.Eventually(func() error {
+		writeBatches(primary, "moved-slow", numbered("backlog", 100))
+		sent += 100
+		_, end, err := standby.Bounds("moved-slow", 0)
+		if err == nil && sent-end < 1000 {
+			return fmt.Errorf("the lag is %d, want at least 1000", sent-end)
+		}
+		return err
+	})
+
+	standby.Succeeds("mirror promote --name moved --dry-run", "moved-slow and make it writable, with the records that have arrived")
+	report := promoteLink(standby, "moved")
+	copied := int64(len(strings.Fields(valuesOf(standby, "moved-slow"))))
+	fixture.Contains(standby.T(), report, fmt.Sprintf("moved-slow lacks %d records", sent-copied))
+	fixture.Lacks(standby.T(), report, "all records")
+}
+
+func TestAStandbySaysWhyItKeepsDeletedRecords(t *testing.T) {
+	t.Parallel()
+	primary, _ := single(t)
+	user, cluster := three(t, "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=3")
+	user.CreateTopic("local", 1)
+	commit(user, "g", "local", 0) // creates __consumer_offsets, with one partition on each node
+	standby := withoutThirdNode(t, cluster)
+
+	primary.CreateTopic("t", 1)
+	writeBatches(primary, "t", "a", "b")
+	createLink(standby, "t", primary, "--replication-factor 2")
+	awaitValues(standby, "t", "a b")
+	const kept = "records that the source has deleted stay here"
+	fixture.Lacks(t, standby.Succeeds("mirror status"), kept)
+
+	fixture.Check(t, trim(primary, "t", 2))
+	standby.Await("mirror status", kept, "__consumer_offsets-", "has no leader here")
+	cluster.Start(cluster.Node(3))
+	awaitValues(standby, "t", "")
+	standby.AwaitGone("mirror status", kept)
+}
+
+func TestAFailoverNamesTheShareGroupsThatAnEarlierReleaseLeavesBeyondTheEnd(t *testing.T) {
+	t.Parallel()
+	primary, _ := single(t, "mirror.cut.interval.ms=200")
+	cluster := fixture.StartOn(t, fixture.Standalone, 1, fixture.With(with("offsets.topic.replication.factor=1")...))
+	cluster.Add(2, fixture.OfRelease(real.Release0_10))
+	standby := connect(t, cluster.Bootstrap)
+	standby.AwaitLiveBrokers(2)
+	copyJobsBeyondTheCut(primary, standby)
+
+	groups := map[int32]string{}
+	for name, found := range standby.SharedAdmin().FindGroupCoordinators(standby.Context(), "a", "b") {
+		fixture.Check(t, found.Err)
+		groups[found.NodeID] = name
+		joinShareGroup(standby, name, 100)
+	}
+	fixture.Check(t, expect("the number of coordinators", len(groups), 2))
+
+	const beyond = ": the failover took jobs-0 back to offset 10, but left this share group at 100"
+	report := standby.Fails("mirror failover --name jobs --max-age 1h", "group "+groups[2]+beyond, "groups may skip records")
+	fixture.Lacks(t, report, "group "+groups[1]+beyond)
+	standby.Succeeds("share-groups --describe --group "+groups[1], "jobs 0 10 ")
+	writeBatches(standby, "jobs", "writable")
+}
