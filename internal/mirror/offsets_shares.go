@@ -12,8 +12,6 @@ import (
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // When a link sets records aside, the offsets that groups have reached here may stand for work whose
@@ -143,30 +141,23 @@ func (s *Service) replaceShares(ctx context.Context, g plan.GroupCopy, failover 
 	if !failover || !errors.Is(err, wire.NonEmptyGroup) {
 		return err
 	}
-	if err := s.removeShareMembers(ctx, g.Name); err != nil {
-		return err
-	}
-	return s.commitShare(ctx, g.Name, changes)
+	return s.forceShare(ctx, g.Name, changes)
 }
 
-// removeShareMembers makes all members leave a share group, as if their sessions had timed out. A member that
-// still runs joins again.
-func (s *Service) removeShareMembers(ctx context.Context, name string) error {
-	const leaveEpoch = -1
-	described, err := local[*kmsg.ShareGroupDescribeResponse](ctx, s,
-		&kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: []string{name}})
-	if err != nil {
-		return err
-	}
-	for _, g := range described.Groups {
-		for _, member := range g.Members {
-			// If a member remains, the commit that follows is rejected.
-			_, failure := s.o.Broker.Local(ctx,
-				&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: name, MemberID: member.MemberID, MemberEpoch: leaveEpoch})
-			err = cmp.Or(err, failure)
+// forceShare is commitShare for a failover, and removes the group's members. A member that still runs joins again.
+func (s *Service) forceShare(ctx context.Context, name string, offsets []group.StoredOffset) error {
+	var changes []group.ShareChange
+	for _, o := range offsets {
+		topic := s.o.Broker.Metadata.Topic(o.Topic)
+		if topic == nil {
+			return wire.UnknownTopicOrPartition
 		}
+		changes = append(changes, group.ShareChange{ID: topic.ID, Name: o.Topic, Partition: o.Partition, Start: o.Offset})
 	}
-	return err
+
+	// The coordinator needs the changes of a topic to be adjacent.
+	slices.SortFunc(changes, func(a, b group.ShareChange) int { return cmp.Compare(a.Name, b.Name) })
+	return s.o.Broker.ForceOffsets(ctx, name, changes)
 }
 
 // missingShareOffsets returns offset 0 for the partitions of a share group's topics in which neither g nor

@@ -10,11 +10,9 @@ import (
 
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/mirror/compare"
-	"barnabas/internal/mirror/plan"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/topicname"
-	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -47,22 +45,23 @@ func (s *Service) settleShares(ctx context.Context, linkID string, ends []Offset
 }
 
 // serveEvict lowers offsets to the limits in the share groups that this broker coordinates, in topics that are going
-// back to a recovery point. It removes the members of a group only if they are in the way of such a change.
+// back to a recovery point. It removes the members of those groups, and of no other.
 func (s *Service) serveEvict(ctx context.Context, limits []Offset) ([]struct{}, error) {
-	edit := func(committed plan.LocalOffsets, _ bool) []group.StoredOffset {
-		return plan.DecideTakeover(committed, limits)
-	}
-	lower := func(g Group) error {
-		return s.editOffsetsIn(ctx, g, edit, func(_ State, t state.TopicNode) bool { return t.Rewind })
-	}
-
 	groups, failure := s.localGroups(ctx)
 	for _, g := range slices.DeleteFunc(groups, func(g Group) bool { return !g.Share }) {
-		err := lower(g)
-		if errors.Is(err, wire.NonEmptyGroup) {
-			s.log.Info("removing the members of a share group whose offsets a failover must lower", "group", g.Name)
-			err = cmp.Or(s.removeShareMembers(ctx, g.Name), lower(g))
+		offsets, err := FetchOffsets(ctx, s.o.Broker.Local, g.Name, true)
+
+		var changes []group.StoredOffset
+		for _, limit := range limits {
+			o, exists := offsets[limit.TopicPartition]
+			if exists && o.Offset.Offset > limit.Offset && s.state().Topics[limit.Topic].Rewind {
+				changes = append(changes, group.StoredOffset{TopicPartition: limit.TopicPartition, Offset: limit.Offset})
+			}
 		}
+		if len(changes) > 0 {
+			err = cmp.Or(s.forceShare(ctx, g.Name, changes), err)
+		}
+
 		if err != nil {
 			failure = errors.Join(failure, fmt.Errorf("group %s: %w", g.Name, err))
 		}

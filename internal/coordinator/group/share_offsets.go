@@ -1,6 +1,7 @@
 package group
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -218,17 +219,31 @@ func (m *Machine) ShareWorkDone(w *ShareWork, from coordinator.Caller, out *coor
 	out.Reply(from, failed)
 }
 
+// shareAccess says how administer gets an empty group.
+type shareAccess int8
+
+const (
+	mustBeEmpty shareAccess = iota
+	createIfMissing
+	removeMembers
+)
+
 // administer begins work on an empty group. plan fills it in and returns the group's
 // topics. The response is the *ShareWork, or a ShareRejection.
-func (m *Machine) administer(id string, create bool, from coordinator.Caller, now time.Time, out *coordinator.Effects, plan func(*ShareWork, shareTopics) shareTopics) {
-	g, rejected := m.shareGroup(id, create)
+func (m *Machine) administer(id string, access shareAccess, from coordinator.Caller, now time.Time, out *coordinator.Effects,
+	plan func(*ShareWork, shareTopics) shareTopics) {
+	g, rejected := m.shareGroup(id, access == createIfMissing)
 	switch {
 	case rejected != nil:
-	case len(g.members) > 0:
+	case len(g.members) > 0 && access != removeMembers:
 		rejected = reject(wire.NonEmptyGroup, "The group is not empty.")
 	case g.busy(now):
 		rejected = reject(wire.CoordinatorLoadInProgress, "The group's offsets are being changed.")
 	default:
+		for _, member := range slices.Sorted(maps.Keys(g.members)) {
+			m.removeShareMember(g, member, "a failover changes the group's offsets", out)
+		}
+
 		w := &ShareWork{Group: id, Epoch: g.epoch + 1, administrative: true}
 		g.putEpoch(w.Epoch, out)
 		if g.putTopics(plan(w, g.topics), out); !m.tooLarge(out) {
@@ -246,7 +261,17 @@ func (m *Machine) administer(id string, create bool, from coordinator.Caller, no
 // AlterShareOffsets begins to set start offsets, and creates the group if necessary. The
 // changes are distinct, and those of a topic are adjacent.
 func (m *Machine) AlterShareOffsets(id string, changes []ShareChange, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-	m.administer(id, true, from, now, out, func(w *ShareWork, topics shareTopics) shareTopics {
+	m.administer(id, createIfMissing, from, now, out, m.planOffsets(changes))
+}
+
+// ForceShareOffsets is AlterShareOffsets for an existing group, whose members it removes. Both happen in one
+// step, or a member that still runs could join in between. Such a member joins again once the work is done.
+func (m *Machine) ForceShareOffsets(id string, changes []ShareChange, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+	m.administer(id, removeMembers, from, now, out, m.planOffsets(changes))
+}
+
+func (m *Machine) planOffsets(changes []ShareChange) func(*ShareWork, shareTopics) shareTopics {
+	return func(w *ShareWork, topics shareTopics) shareTopics {
 		w.Changes = changes
 		for i, c := range changes {
 			if i > 0 && changes[i-1].ID == c.ID {
@@ -257,13 +282,13 @@ func (m *Machine) AlterShareOffsets(id string, changes []ShareChange, from coord
 			topics = topics.notice(c.ID, c.Name, partitions)
 		}
 		return topics
-	})
+	}
 }
 
 // DeleteShareOffsets begins to delete the offsets of topics. The work has no changes for
 // a topic that the group has no offsets of.
 func (m *Machine) DeleteShareOffsets(id string, names map[string]bool, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-	m.administer(id, false, from, now, out, func(w *ShareWork, topics shareTopics) shareTopics {
+	m.administer(id, mustBeEmpty, from, now, out, func(w *ShareWork, topics shareTopics) shareTopics {
 		topics, _ = topics.discard(func(t ShareTopic) bool { return names[t.Name] })
 		w.delete(topics.deleting)
 		return topics
@@ -272,7 +297,7 @@ func (m *Machine) DeleteShareOffsets(id string, names map[string]bool, from coor
 
 // DeleteShareGroup begins to delete a group and its offsets.
 func (m *Machine) DeleteShareGroup(id string, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-	m.administer(id, false, from, now, out, func(w *ShareWork, topics shareTopics) shareTopics {
+	m.administer(id, mustBeEmpty, from, now, out, func(w *ShareWork, topics shareTopics) shareTopics {
 		topics, _ = topics.discard(func(ShareTopic) bool { return true })
 		w.deleteGroup = true
 		w.delete(topics.deleting)

@@ -105,6 +105,25 @@ func (s *Service) execute(ctx context.Context, w *group.ShareWork) {
 	}
 }
 
+// ForceOffsets removes the members of a group that this broker coordinates, and sets its start offsets. It returns
+// the first error of the group or of a partition.
+func (s *Service) ForceOffsets(ctx context.Context, id string, changes []group.ShareChange) error {
+	w, rejected := s.Administer(ctx, id, func(m *group.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
+		m.ForceShareOffsets(id, changes, c, now, out)
+	})
+	if rejected != nil {
+		return rejected
+	}
+
+	for _, c := range w.Changes {
+		if c.Code != wire.None {
+			return c.Code
+		}
+		s.o.Logger.Info("share group offset reset by a failover", "group", id, "topic", c.Name, "partition", c.Partition, "offset", c.Start)
+	}
+	return nil
+}
+
 // Administer begins work on a share group, executes it and returns it.
 func (s *Service) Administer(ctx context.Context, id string, begin func(*group.Machine, coordinator.Caller, time.Time, *coordinator.Effects)) (*group.ShareWork, *service.Error) {
 	r, code := routing.Await(ctx, func(c coordinator.Caller) {

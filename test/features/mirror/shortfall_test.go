@@ -240,8 +240,9 @@ func TestAStandbySaysWhyItKeepsDeletedRecords(t *testing.T) {
 func TestAFailoverNamesTheShareGroupsThatAnEarlierReleaseLeavesBeyondTheEnd(t *testing.T) {
 	t.Parallel()
 	primary, _ := single(t, "mirror.cut.interval.ms=200")
-	cluster := fixture.StartOn(t, fixture.Standalone, 1, fixture.With(with("offsets.topic.replication.factor=1")...))
-	cluster.Add(2, fixture.OfRelease(real.Release0_10))
+	cluster := fixture.StartOn(t, fixture.Standalone, 1, fixture.With(with("group.coordinator.rebalance.protocols=classic,share",
+		"offsets.topic.replication.factor=1", "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1")...))
+	cluster.Add(2, fixture.OfRelease(real.Release0_10_1))
 	standby := connect(t, cluster.Bootstrap)
 	standby.AwaitLiveBrokers(2)
 	copyJobsBeyondTheCut(primary, standby)
