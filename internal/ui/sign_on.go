@@ -101,7 +101,7 @@ func explainSignOn(err error) *problem {
 		return explain(err)
 	case failure.Retriable:
 		return &problem{http.StatusServiceUnavailable, failure.Message, failure.Hint}
-	case failure.Unanswered:
+	case failure.Undecided:
 		return &problem{http.StatusBadGateway, failure.Message, failure.Hint}
 	}
 	return &problem{http.StatusUnauthorized, failure.Message, failure.Hint}

@@ -87,7 +87,7 @@ func (c *Client) Finish(ctx context.Context, sealedAttempt, query string) (Perso
 	}
 	code := response.Get("code")
 	if code == "" {
-		return Person{}, Tokens{}, c.refusal(response.Get("error"), response.Get("error_description"))
+		return Person{}, Tokens{}, c.providerError(response.Get("error"), response.Get("error_description"))
 	}
 
 	p, err := c.discover(ctx)

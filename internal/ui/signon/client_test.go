@@ -215,13 +215,13 @@ func TestARenewalIsRetriableOnlyIfItsTokenWasNotSent(t *testing.T) {
 	hangUp := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 
 	for name, c := range map[string]struct {
-		behavior              openid.Behavior
-		retriable, unanswered bool
+		behavior             openid.Behavior
+		retriable, undecided bool
 	}{
 		"provider down":       {behavior: at("/", fail), retriable: true},
 		"endpoint refuses":    {behavior: openid.Behavior{Metadata: map[string]any{"token_endpoint": stopped.URL}}, retriable: true},
-		"endpoint fails":      {behavior: at("/token", fail), unanswered: true},
-		"response lost":       {behavior: at("/token", hangUp), unanswered: true},
+		"endpoint fails":      {behavior: at("/token", fail), undecided: true},
+		"response lost":       {behavior: at("/token", hangUp), undecided: true},
 		"another's ID token":  {behavior: openid.Behavior{Claims: jwt.MapClaims{"sub": "id-of-bob"}}},
 		"client was disabled": {behavior: openid.Behavior{SecretInForm: true, Metadata: map[string]any{"token_endpoint_auth_methods_supported": nil}}},
 	} {
@@ -234,8 +234,8 @@ func TestARenewalIsRetriableOnlyIfItsTokenWasNotSent(t *testing.T) {
 			p.Set(c.behavior)
 			_, err = client.Renew(t.Context(), tokens.Renewal)
 			failure := checkFailure(t, p, err, "provider")
-			if failure.Retriable != c.retriable || failure.Unanswered != c.unanswered {
-				t.Errorf("error = %+v, want retriable = %t and unanswered = %t", *failure, c.retriable, c.unanswered)
+			if failure.Retriable != c.retriable || failure.Undecided != c.undecided {
+				t.Errorf("error = %+v, want retriable = %t and undecided = %t", *failure, c.retriable, c.undecided)
 			}
 
 			if c.retriable {

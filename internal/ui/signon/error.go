@@ -27,14 +27,14 @@ type Error struct {
 
 	// Retriable means that the provider has not received the code or the refresh token.
 	Retriable bool
-	// Unanswered means that it may have, but has neither granted nor refused the request.
-	Unanswered bool
+	// Undecided means that it may have, but has neither granted nor rejected the request.
+	Undecided bool
 }
 
 func (e *Error) Error() string { return e.Message }
 
-// refusal explains an OAuth error code (RFC 6749, sections 4.1.2.1 and 5.2).
-func (c *Client) refusal(code, description string, secrets ...string) *Error {
+// providerError explains an OAuth error code (RFC 6749, sections 4.1.2.1 and 5.2).
+func (c *Client) providerError(code, description string, secrets ...string) *Error {
 	hint := "The provider's log may have the reason."
 	switch {
 	case code == "invalid_client", code == "unauthorized_client", strings.HasPrefix(code, "401"):
@@ -60,7 +60,7 @@ func (c *Client) unavailable(err error, retriable bool) *Error {
 	return &Error{
 		Message:   "The provider at " + c.issuer + " cannot be used: " + c.quote(err.Error()),
 		Hint:      hint,
-		Retriable: retriable, Unanswered: !retriable,
+		Retriable: retriable, Undecided: !retriable,
 	}
 }
 

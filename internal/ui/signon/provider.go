@@ -104,7 +104,7 @@ func (p *provider) redeem(ctx context.Context, credential string, request func(c
 
 	if response, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		if status := response.Response.StatusCode; status < http.StatusInternalServerError && status != http.StatusTooManyRequests {
-			return grant{}, p.client.refusal(cmp.Or(response.ErrorCode, response.Response.Status), response.ErrorDescription, credential)
+			return grant{}, p.client.providerError(cmp.Or(response.ErrorCode, response.Response.Status), response.ErrorDescription, credential)
 		}
 		err = errors.New(response.Response.Status) // the library's text has the body, which may quote the request
 	}
@@ -176,7 +176,7 @@ func (p *provider) revoke(ctx context.Context, refreshToken string) error {
 	}
 	defer response.Body.Close()
 	if response.StatusCode >= http.StatusMultipleChoices {
-		return c.refusal(response.Status, "the refresh token was not revoked")
+		return c.providerError(response.Status, "the refresh token was not revoked")
 	}
 	return nil
 }

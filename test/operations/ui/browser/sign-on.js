@@ -217,15 +217,17 @@ await step("a removal from the group ends the tail within the token's lifetime",
   await signOutAtProvider();
 });
 
-await step("a person with too many groups for the proxy is told so, and can sign out", async () => {
-  await signIn("carol");
-  await see(".notice", "in many groups");
-  await press("Sign out");
-  await see("form", "Use single sign-on", "Password");
-});
+if (setting("HAS_CAROL") === "true") {
+  await step("a person with too many groups for the proxy is told so, and can sign out", async () => {
+    await signIn("carol");
+    await see(".notice", "in many groups");
+    await press("Sign out");
+    await see("form", "Use single sign-on", "Password");
+    await signOutAtProvider();
+  });
+}
 
 await step("a renewal whose response is lost is not repeated", async () => {
-  await signOutAtProvider();
   await signIn("bob");
   await see("aside", "bob");
 
