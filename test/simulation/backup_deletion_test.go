@@ -19,11 +19,22 @@ import (
 
 // These tests delete records, by request or by retention, while the backup of a busy cluster spreads its uploads.
 
-// slowChunksOf has the store take one chunk of a topic at a time, each in the given time.
-func (x backedUp) slowChunksOf(topic string, each time.Duration) {
-	prefix := fmt.Sprint("/topics/", x.w.tree.id(wire.TopicPartition{Topic: topic}).topicID, "/")
+// slowChunksOf has the store take one chunk of a topic at a time, each in the given time. The uploads of the rejected topics fail.
+func (x backedUp) slowChunksOf(topic string, each time.Duration, rejected ...string) {
+	prefixOf := func(topic string) string {
+		return fmt.Sprint("/topics/", x.w.tree.id(wire.TopicPartition{Topic: topic}).topicID, "/")
+	}
+	prefix := prefixOf(topic)
+	var failing []string
+	for _, name := range rejected {
+		failing = append(failing, prefixOf(name))
+	}
+
 	turn := make(chan struct{}, 1)
 	x.w.backups.SetFaults(func(op memory.Op, key string) memory.Fault {
+		if op == memory.Put && slices.ContainsFunc(failing, func(p string) bool { return strings.Contains(key, p) }) {
+			return memory.Fault{Err: errors.New("rejected by the test")}
+		}
 		if op == memory.Put && strings.Contains(key, prefix) {
 			turn <- struct{}{}
 			wait(x.ctx, each)

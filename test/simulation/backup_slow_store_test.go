@@ -65,6 +65,52 @@ func TestACutThatHoldsPurgedRecordsOutlastsLaterDeletions(t *testing.T) {
 	}
 }
 
+//race:off moves many megabytes
+func TestAPurgeWithoutATimeoutKeepsItsCutToo(t *testing.T) {
+	simulate := func(seed uint64, _ []fault, h *history, totals *totals) {
+		h.start = time.Now()
+		p := startSlowPurger(seed, h, totals)
+
+		purgeBoth := func() error {
+			err := errors.Join(p.removeSmall("purge", p.small[0]), p.beginPurge(0))
+			p.purging.Wait()
+			if errors.Is(p.purgeErr, wire.RequestTimedOut) { // the purge goes ahead all the same
+				p.purgeErr = nil
+			}
+			return err
+		}
+		p.run(p.prepare, purgeBoth, func() error { return p.removeSmall("delete", p.small[0]) }, p.restore)
+	}
+	runSeed(t, settings{simulate: simulate, logs: readSettings(t).logs}, 1, &totals{})
+}
+
+//race:off moves many megabytes
+func TestACutThatHoldsPurgedRecordsOutlastsAnotherPartitionsFailure(t *testing.T) {
+	simulate := func(seed uint64, _ []fault, h *history, totals *totals) {
+		h.start = time.Now()
+		p := startSlowPurger(seed, h, totals)
+
+		// The backlog takes several rounds, and the first regular one fails the cut.
+		purge := func() error {
+			if err := errors.Join(p.write(p.small[0], 1, megabyte), p.write(heldTopic, heldBacklog, megabyte)); err != nil {
+				return err
+			}
+			p.slowChunksOf(heldTopic, 6*time.Second, p.small[0])
+			if err := p.beginPurge(30_000); err != nil {
+				return err
+			}
+			wait(p.ctx, slowInterval)
+
+			// The failed cut is no point to restore at, so only the newest snapshot has the records.
+			p.purging.Wait()
+			p.firstPurge = time.Time{}
+			return nil
+		}
+		p.run(p.prepare, purge, p.restore)
+	}
+	runSeed(t, settings{simulate: simulate, logs: readSettings(t).logs}, 1, &totals{})
+}
+
 func startSlowPurger(seed uint64, h *history, totals *totals) *slowPurger {
 	p := &slowPurger{purger: startPurger(seed, slowInterval, h, totals), small: []string{"small-a", "small-b", "small-c"}}
 	p.faultyStore = true
