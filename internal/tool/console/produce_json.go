@@ -116,10 +116,20 @@ func parseJSONHeaders(text json.RawMessage) (headers []jsonPair, err error) {
 		headers = append(headers, h)
 	}
 
-	if len(headers) == 2 && string(headers[0].Key) == `"key"` && string(headers[1].Key) == `"value"` {
+	if looksLikeOneHeader(headers) {
 		return nil, errors.New(`"headers" could be one header, or two that are named key and value; write them as a list, in [ ]`)
 	}
 	return headers, nil
+}
+
+// looksLikeOneHeader reports whether an object has just the two fields of an entry in the list form.
+func looksLikeOneHeader(fields []jsonPair) bool {
+	has := func(name string) bool {
+		return slices.ContainsFunc(fields, func(f jsonPair) bool {
+			return string(f.Key) == `"`+name+`"` || string(f.Key) == `"`+name+`Base64"`
+		})
+	}
+	return len(fields) == 2 && has("key") && has("value")
 }
 
 func (j *jsonReader) setContent(r *client.Record, parsed jsonRecord) error {

@@ -80,6 +80,8 @@ func TestALineOfAnotherShapeGetsItsCauseAndItsConversion(t *testing.T) {
 		`{"value":"v","headers":"h=x"}`:                      `"headers" must be`,
 		`{"value":"v","headers":[{"name":"h","value":"x"}]}`: `"headers" must be`,
 		`{"value":"v","headers":{"key":"h","value":"x"}}`:    "write them as a list",
+		`{"value":"v","headers":{"value":"x","key":"h"}}`:    "write them as a list",
+		`{"headers":{"key":"h","valueBase64":"eA=="}}`:       "write them as a list",
 	} {
 		_, err := readJSONLine(t, line)
 		if err == nil || !strings.HasPrefix(err.Error(), "Line 7 of the input: ") || !strings.Contains(err.Error(), want) {
