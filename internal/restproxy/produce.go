@@ -44,6 +44,8 @@ type delivery struct {
 
 	topicID [16]byte
 	leaders map[int32]int32 // has every partition; -1 for none
+	// assigned means that the entries' partitions are no longer only those that the sender has named.
+	assigned bool
 }
 
 // queue has the records for one partition that are neither stored nor given up. At most one batch,
@@ -153,7 +155,11 @@ func (d *delivery) adopt(topic kmsg.MetadataResponseTopic) error {
 	}
 
 	for i := range d.entries {
-		if partition := d.entries[i].partition; int(partition) >= len(d.leaders) {
+		switch partition := d.entries[i].partition; {
+		case int(partition) < len(d.leaders):
+		case d.assigned: // the same request would now succeed, so its sender must not drop it
+			return fail(http.StatusServiceUnavailable, "the topic %s was created again with fewer partitions", d.topic)
+		default:
 			return fail(codeNoPartition, "the topic %s has no partition %d; its last is %d", d.topic, partition, len(d.leaders)-1).ofRecord(i)
 		}
 	}
@@ -162,6 +168,7 @@ func (d *delivery) adopt(topic kmsg.MetadataResponseTopic) error {
 
 // assignPartitions hashes keys as Java's producer does. The records without a key stay together.
 func (d *delivery) assignPartitions() []*queue {
+	d.assigned = true
 	keyless := d.pickPartition()
 	byKey := kgo.StickyKeyPartitioner(nil).ForTopic(d.topic)
 	keyed := &kgo.Record{}

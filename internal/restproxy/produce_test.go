@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -211,6 +212,29 @@ func TestATopicIsMissingOnlyIfSeveralResponsesAgree(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestATopicThatShrinksDuringARequestIsNoPermanentFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c *fakeCluster
+		c = newFakeCluster(func() (error, bool) {
+			c.partitions = 1
+			return kerr.UnknownTopicID, false
+		})
+		var entries []entry
+		for i := range 10 {
+			entries = append(entries, numbered(i, 10))
+		}
+
+		if err := deliver(t.Context(), c, "t", entries); err != nil {
+			t.Fatalf("error = %v, want a failure for each record", err)
+		}
+		for i, e := range entries {
+			if e.failure == nil || e.failure.status() != http.StatusServiceUnavailable {
+				t.Errorf("failure of record %d = %+v, want status 503", i, e.failure)
+			}
+		}
+	})
 }
 
 func TestARetryableFailureDecidesTheStatus(t *testing.T) {
