@@ -51,9 +51,9 @@ var computedNames = map[string]string{
 	"config/kraft.go: String(key)":             "the same condition compares it with a constant",
 	"bucket/settings.go: String(prefix + key)": "it filters constants that are also read directly",
 	"security/zookeeper.go: Scoped(names[0])":  "the other elements are system properties of Java, and the lookup cannot panic",
-	"ui/properties.go: Bool(d.Name)":           "the name and the type come from a definition",
-	"ui/properties.go: List(d.Name)":           "the name and the type come from a definition",
-	"ui/properties.go: String(d.Name)":         "the name and the type come from a definition",
+	"weblogin/embedded.go: Bool(d.Name)":       "the name and the type come from a definition",
+	"weblogin/embedded.go: List(d.Name)":       "the name and the type come from a definition",
+	"weblogin/embedded.go: String(d.Name)":     "the name and the type come from a definition",
 }
 
 // A getter panics if the property does not exist or has another type, and some are rarely called.

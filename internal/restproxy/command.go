@@ -1,8 +1,6 @@
 package restproxy
 
 import (
-	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -68,7 +66,7 @@ func run(c *cli.Call) error {
 	o.Bootstrap = c.Servers(o.Bootstrap, o.Properties)
 
 	if o.TokenFile == "" && o.needsToken() {
-		if o.TokenFile, err = generateToken(); err != nil {
+		if o.TokenFile, err = weblogin.GenerateToken("barnabas-rest-token-"); err != nil {
 			return fmt.Errorf("generating an access token: %w; pass --token-file", err)
 		}
 		defer os.Remove(o.TokenFile)
@@ -96,18 +94,4 @@ func run(c *cli.Call) error {
 	case <-s.http.Done():
 		return cli.ErrReported
 	}
-}
-
-// generateToken writes a token to a private file, because standard output often ends up in a log.
-func generateToken() (path string, err error) {
-	file, err := os.CreateTemp("", "barnabas-rest-token-")
-	if err != nil {
-		return "", err
-	}
-
-	_, err = fmt.Fprintln(file, rand.Text())
-	if err := errors.Join(err, file.Close()); err != nil {
-		return "", errors.Join(err, os.Remove(file.Name()))
-	}
-	return file.Name(), nil
 }

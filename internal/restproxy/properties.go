@@ -4,12 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 
 	"barnabas/internal/config"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/weblogin"
 )
+
+var embedded = weblogin.Embedded{Prefix: "rest", Name: "the proxy"}
 
 // FromBroker returns the options that a broker's rest.* properties describe, or nil if rest.listen
 // is unset. They have none of the broker's credentials.
@@ -33,8 +34,7 @@ func FromBroker(c *config.Broker, advertised []config.Listener) (*Options, error
 		return nil, fmt.Errorf("rest.command.config: %w", err)
 	}
 	if o.Bootstrap == "" {
-		proxy := weblogin.Embedded{Prefix: "rest", Name: "the proxy"}
-		if o.Bootstrap, err = proxy.ClientListener(c, advertised, o.Properties); err != nil {
+		if o.Bootstrap, err = embedded.ClientListener(c, advertised, o.Properties); err != nil {
 			return nil, err
 		}
 	}
@@ -48,7 +48,7 @@ func CheckBroker(c *config.Broker) (warning string, err error) {
 		return "", err
 	}
 	if o == nil {
-		return unusedProperties(c), nil
+		return embedded.UnusedProperties(c), nil
 	}
 
 	if _, err := newServer(*o); errors.Is(err, errNoToken) {
@@ -63,23 +63,4 @@ func CheckBroker(c *config.Broker) (warning string, err error) {
 		return "", fmt.Errorf("rest.listen: cannot bind %s on this machine: %w", o.Listen, errors.Unwrap(err))
 	}
 	return "", probe.Close()
-}
-
-// unusedProperties returns a warning about the rest.* properties that are set, or "".
-func unusedProperties(c *config.Broker) string {
-	var set []string
-	for _, d := range config.BrokerDefinitions() {
-		switch {
-		case !strings.HasPrefix(d.Name, "rest."):
-		case d.Type == config.TypeBoolean && c.Bool(d.Name),
-			d.Type == config.TypeList && len(c.List(d.Name)) > 0,
-			d.Type == config.TypeString && c.String(d.Name) != "":
-			set = append(set, d.Name)
-		}
-	}
-
-	if len(set) == 0 {
-		return ""
-	}
-	return strings.Join(set, ", ") + ": no effect without rest.listen"
 }

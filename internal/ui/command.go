@@ -1,8 +1,6 @@
 package ui
 
 import (
-	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -10,6 +8,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/weblogin"
 )
 
 //go:generate go test -run TestCommandPage . -update
@@ -79,17 +78,10 @@ func run(c *cli.Call) error {
 	o.Bootstrap = c.Servers(o.Bootstrap, o.Properties)
 
 	if o.TokenFile == "" && o.needsToken() && !o.Login {
-		// A private file, because standard output often ends up in a log.
-		file, err := os.CreateTemp("", "barnabas-ui-token-")
-		if err != nil {
+		if o.TokenFile, err = weblogin.GenerateToken("barnabas-ui-token-"); err != nil {
 			return fmt.Errorf("generating an access token: %w; pass --token-file", err)
 		}
-		o.TokenFile = file.Name()
 		defer os.Remove(o.TokenFile)
-		_, err = fmt.Fprintln(file, rand.Text())
-		if err := errors.Join(err, file.Close()); err != nil {
-			return err
-		}
 	}
 
 	s, err := Start(o, slog.New(slog.NewTextHandler(c.Err, nil)))

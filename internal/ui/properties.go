@@ -4,12 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 
 	"barnabas/internal/config"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/weblogin"
 )
+
+var embedded = weblogin.Embedded{Prefix: "ui", Name: "the UI"}
 
 // FromBroker returns the options that a broker's ui.* properties describe, or nil
 // if ui.listen is unset. keeper is the address of the embedded ZooKeeper, if any.
@@ -29,7 +30,6 @@ func FromBroker(c *config.Broker, advertised []config.Listener, keeper string) (
 		return nil, fmt.Errorf("ui.command.config: %w", err)
 	}
 	if o.Bootstrap == "" {
-		embedded := weblogin.Embedded{Prefix: "ui", Name: "the UI"}
 		if o.Bootstrap, err = embedded.ClientListener(c, advertised, o.Properties); err != nil {
 			return nil, err
 		}
@@ -51,7 +51,7 @@ func (o *Options) AddLocalRoutes(advertised, bound []config.Listener, registryUR
 // CheckBroker reports why the UI of a broker would not start. It opens no connection.
 func CheckBroker(c *config.Broker) (warning string, err error) {
 	if c.String("ui.listen") == "" {
-		return unusedProperties(c), nil
+		return embedded.UnusedProperties(c), nil
 	}
 	o, err := checkedOptions(c)
 	if err != nil {
@@ -85,22 +85,4 @@ func checkedOptions(c *config.Broker) (*Options, error) {
 		return nil, fmt.Errorf("ui.listen: %w", err)
 	}
 	return o, nil
-}
-
-// unusedProperties returns a warning about the ui.* properties that are set, or "".
-func unusedProperties(c *config.Broker) string {
-	var set []string
-	for _, d := range config.BrokerDefinitions() {
-		switch {
-		case !strings.HasPrefix(d.Name, "ui."):
-		case d.Type == config.TypeBoolean && c.Bool(d.Name),
-			d.Type == config.TypeList && len(c.List(d.Name)) > 0,
-			d.Type == config.TypeString && c.String(d.Name) != "":
-			set = append(set, d.Name)
-		}
-	}
-	if len(set) == 0 {
-		return ""
-	}
-	return strings.Join(set, ", ") + ": no effect without ui.listen"
 }

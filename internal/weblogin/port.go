@@ -1,6 +1,7 @@
 package weblogin
 
 import (
+	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
 	"crypto/tls"
@@ -113,6 +114,21 @@ func ReadToken(file string) (string, error) {
 		return "", fmt.Errorf("token file %s: expected at least %d ASCII characters without spaces, as from \"openssl rand -hex 32\"", file, minTokenLength)
 	}
 	return token, nil
+}
+
+// GenerateToken writes a token to a private temporary file whose name has a prefix,
+// because standard output often ends up in a log.
+func GenerateToken(prefix string) (path string, err error) {
+	file, err := os.CreateTemp("", prefix)
+	if err != nil {
+		return "", err
+	}
+
+	_, err = fmt.Fprintln(file, rand.Text())
+	if err := errors.Join(err, file.Close()); err != nil {
+		return "", errors.Join(err, os.Remove(file.Name()))
+	}
+	return file.Name(), nil
 }
 
 // SameSecret compares hashes, so that its timing shows neither a secret's content nor its length.

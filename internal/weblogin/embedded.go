@@ -22,6 +22,26 @@ type Embedded struct {
 	Name   string // such as "the UI"
 }
 
+// UnusedProperties returns a warning about the server's properties that are set, or "". It is for a
+// broker in which the server is off.
+func (e Embedded) UnusedProperties(c *config.Broker) string {
+	var set []string
+	for _, d := range config.BrokerDefinitions() {
+		switch {
+		case !strings.HasPrefix(d.Name, e.Prefix+"."):
+		case d.Type == config.TypeBoolean && c.Bool(d.Name),
+			d.Type == config.TypeList && len(c.List(d.Name)) > 0,
+			d.Type == config.TypeString && c.String(d.Name) != "":
+			set = append(set, d.Name)
+		}
+	}
+
+	if len(set) == 0 {
+		return ""
+	}
+	return strings.Join(set, ", ") + ": no effect without " + e.Prefix + ".listen"
+}
+
 // ClientListener picks the listener for the server's client, the inter-broker one last. On a secured
 // broker it rejects one where the server would be User:ANONYMOUS, if the brokers are that too:
 // whoever reached the server would have the brokers' own rights.
