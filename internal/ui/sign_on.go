@@ -124,7 +124,7 @@ func (s *Server) finishSignOn(ctx context.Context, in signOnRequest) (any, error
 	}
 	switch {
 	case errors.Is(err, weblogin.ErrRejected):
-		return nil, s.signOn.provider.Rejection(person)
+		return nil, s.signOn.provider.Rejection(person, err)
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		return nil, errNoOAuth
 	case err != nil:
@@ -173,9 +173,11 @@ func (s *Server) resumeSignOn(authorization string) (*session, error) {
 func (s *Server) explainToPerson(of *session, err error) *problem {
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		s.rejections.Warn("web UI ended a session whose ID token the brokers reject", "user", of.user)
-		s.signOn.sessions.end(of)
-		return errSessionEnded
+		// Not 401, after which the browser would forget a session that the provider has not ended. This may be
+		// one broker that has restarted, and cannot fetch the provider's keys.
+		s.rejections.Warn("a broker rejected the ID token of a web UI session", "user", of.user)
+		rejection := s.signOn.provider.Rejection(*of.person, err)
+		return &problem{http.StatusBadGateway, rejection.Message, rejection.Hint}
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		// Not 401: the session is valid, and the other brokers may take it.
 		return &problem{http.StatusBadGateway, errNoOAuth.Message, errNoOAuth.Hint}

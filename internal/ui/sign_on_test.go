@@ -187,6 +187,7 @@ func TestSingleSignOn(t *testing.T) {
 		}{
 			{c, c.passwords, nil, "Add OAUTHBEARER"},
 			{c, c.tokens, omitted, "too many"},
+			{c, c.tokens, jwt.MapClaims{"groups": []int{1}}, "claim groups is not a list of names"},
 			{otherProvider, c.tokens, nil, "audience must include barnabas, sasl.oauthbearer.expected.issuer must be " + otherProvider.provider.URL},
 		} {
 			c.provider.Set(openid.Behavior{Claims: failure.claims})
@@ -195,6 +196,14 @@ func TestSingleSignOn(t *testing.T) {
 				t.Errorf("response = %d %s, want 401 and %q", status, body, failure.want)
 			}
 		}
+	})
+
+	t.Run("a broker that rejects a valid session does not end it", func(t *testing.T) {
+		c.provider.Set(member("a"))
+		tokens := c.signOn(t, first, "alice")
+		withOtherKeys := startSignOnCluster(t)
+		checkGet(t, c.serve(t, withOtherKeys.tokens, nil), "api/topics", tokens.Session, http.StatusBadGateway, "jwks.endpoint.url")
+		checkGet(t, first, "api/topics", tokens.Session, http.StatusOK, "apples")
 	})
 
 	t.Run("a provider that hangs delays no start, session or password", func(t *testing.T) {

@@ -91,7 +91,7 @@ const noRightsBanner = (signOn) =>
     "The brokers' sasl.oauthbearer.groups.claim.name must name the claim that has your groups. ",
     signOn.lists.length > 0
       ? ["Your ID token has:", bullets(signOn.lists)]
-      : "Your ID token has no such claim: the provider must put you in a group, and add the groups to ID tokens.",
+      : "Your ID token has no list of groups. The provider must put you in one, and add the groups to ID tokens.",
   );
 
 /** @type {(session: Endpoints["session"], current?: string) => Tag} */

@@ -119,7 +119,8 @@ const renewIfDue = async () => {
  */
 export const signOnToken = async () => {
   const session = stored();
-  if (!session || Date.now() < session.due) return session?.token;
+  // A postponed renewal can be due after the token has expired. The 401 for that token would end the session.
+  if (!session || Date.now() < Math.min(session.due, session.expires)) return session?.token;
   if (Date.now() < session.expires) {
     void navigator.locks.request(SESSION, { ifAvailable: true }, (lock) => lock && renewIfDue());
     return session.token;

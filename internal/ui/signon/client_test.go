@@ -219,6 +219,7 @@ func TestARenewalIsRetriableOnlyIfItsTokenWasNotSent(t *testing.T) {
 		retriable, undecided bool
 	}{
 		"provider down":       {behavior: at("/", fail), retriable: true},
+		"keys unavailable":    {behavior: at("/keys", fail), retriable: true},
 		"endpoint refuses":    {behavior: openid.Behavior{Metadata: map[string]any{"token_endpoint": stopped.URL}}, retriable: true},
 		"endpoint fails":      {behavior: at("/token", fail), undecided: true},
 		"response lost":       {behavior: at("/token", hangUp), undecided: true},

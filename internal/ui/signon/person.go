@@ -22,14 +22,18 @@ func (p Person) claims() jwt.MapClaims {
 	return claims
 }
 
-// Rejection says what to correct if the brokers reject the person's ID token. They tell a client
-// no reason, so it names what they compare.
-func (c *Client) Rejection(p Person) *Error {
+// Rejection says what to correct if a broker has rejected the person's ID token with err. Brokers tell
+// a client a reason only if the token is otherwise valid. Without one, it names what they compare.
+func (c *Client) Rejection(p Person, err error) *Error {
 	if claims := p.claims(); claims["_claim_names"] != nil || claims["hasgroups"] != nil {
 		return &Error{
 			Message: "The brokers rejected your ID token. The provider left its groups out, as it does if you are in too many.",
 			Hint:    "Have the provider send only the groups that are assigned to this application.",
 		}
+	}
+	if _, reason, given := strings.Cut(err.Error(), "Authentication failed: "); given {
+		reason, _, _ = strings.Cut(reason, ": SASL_")
+		return &Error{Message: "The brokers rejected your ID token: " + c.quote(reason, p.IDToken), Hint: "Correct that, and sign in again."}
 	}
 	return &Error{
 		Message: "The provider signed you in, but the brokers rejected your ID token.",

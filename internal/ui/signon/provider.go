@@ -26,6 +26,7 @@ type provider struct {
 		AuthMethods   []string `json:"token_endpoint_auth_methods_supported"`
 		RevocationURL string   `json:"revocation_endpoint"`
 		LogoutURL     string   `json:"end_session_endpoint"`
+		KeysURL       string   `json:"jwks_uri"`
 	}
 }
 
@@ -98,6 +99,10 @@ func (p *provider) logoutURL() string {
 
 // redeem runs request, which sends a code or a refresh token to the token endpoint.
 func (p *provider) redeem(ctx context.Context, credential string, request func(context.Context) (*oauth2.Token, error)) (grant, error) {
+	if err := p.probeKeys(ctx); err != nil {
+		return grant{}, p.client.unavailable(err, true)
+	}
+
 	var connected atomic.Bool
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
 	token, err := request(httptrace.WithClientTrace(oidc.ClientContext(ctx, p.client.transport.client()), trace))
@@ -112,6 +117,25 @@ func (p *provider) redeem(ctx context.Context, credential string, request func(c
 		return grant{}, p.client.unavailable(err, !connected.Load())
 	}
 	return p.verify(ctx, token)
+}
+
+// probeKeys fails if the provider's keys are unavailable. The library fetches them only to verify the response.
+// The credential is spent by then, and the failure would end a session that the provider has renewed.
+func (p *provider) probeKeys(ctx context.Context) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, p.metadata.KeysURL, nil)
+	if err != nil {
+		return err
+	}
+	response, err := p.client.transport.client().Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("the request for its keys got %s", response.Status)
+	}
+	return nil
 }
 
 func (p *provider) verify(ctx context.Context, token *oauth2.Token) (grant, error) {
