@@ -127,7 +127,7 @@ func (all *accounts) logIn(r *http.Request, key loginKey, user, password string)
 		}
 
 		a = newAccount(options)
-		a.user, a.key, a.login = user, key, weblogin.NewLogin(options, nil)
+		a.user, a.key, a.login = user, key, weblogin.NewHedgedLogin(options)
 		if err := all.verify(ctx, a); err != nil {
 			return err
 		}

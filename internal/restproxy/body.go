@@ -3,6 +3,7 @@ package restproxy
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -44,7 +45,7 @@ func readBody(w http.ResponseWriter, r *http.Request, memory *claim) ([]byte, er
 	}
 
 	connection := http.NewResponseController(w)
-	paced := pacedReader{r.Body, connection, time.Now().Add(bodyTimeout)}
+	paced := pacedReader{context.Background(), r.Body, connection, time.Now().Add(bodyTimeout)}
 	body, err := readAdmitted(paced, r.ContentLength, memory)
 	if err != nil {
 		return nil, explainRead(err)
@@ -96,6 +97,7 @@ func explainRead(err error) *failure {
 
 // pacedReader fails if the sender pauses for too long, or is not done by the deadline.
 type pacedReader struct {
+	ctx        context.Context // its end fails the next read
 	body       io.Reader
 	connection *http.ResponseController
 	deadline   time.Time
@@ -104,14 +106,25 @@ type pacedReader struct {
 func (p pacedReader) Read(into []byte) (int, error) {
 	wait := min(pauseTimeout, time.Until(p.deadline))
 	_ = p.connection.SetReadDeadline(time.Now().Add(wait)) // if the connection is closed, so is the body
+	if err := p.ctx.Err(); err != nil {
+		return 0, err
+	}
 	return p.body.Read(into)
 }
 
 // discardBody follows a response that was written before the body's end. Many senders read only
 // after they have sent everything. If the connection were closed now, they would see a reset.
-func discardBody(w http.ResponseWriter, r *http.Request) {
+// It ends with ctx, or a stranger's slow body could delay a broker's shutdown.
+func discardBody(ctx context.Context, w http.ResponseWriter, r *http.Request) {
 	connection := http.NewResponseController(w)
-	if connection.Flush() == nil {
-		_, _ = io.CopyN(io.Discard, pacedReader{r.Body, connection, time.Now().Add(bodyTimeout)}, discardBytes)
+	if connection.Flush() != nil {
+		return
 	}
+
+	interrupt := func() { _ = connection.SetReadDeadline(time.Now()) }
+	defer context.AfterFunc(ctx, interrupt)()
+	_, _ = io.CopyN(io.Discard, pacedReader{ctx, r.Body, connection, time.Now().Add(bodyTimeout)}, discardBytes)
+
+	// The server would otherwise go on reading what is left.
+	interrupt()
 }

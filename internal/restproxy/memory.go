@@ -46,11 +46,17 @@ func newBudget(limits *admission.Controller) *budget {
 }
 
 // try gives a sender n bytes, if it could have later ones too and still leave as much free as it
-// holds. One sender thus gets at most half of what the others leave.
-func (b *budget) try(sender string, n, later int64) bool {
+// holds. Its only request need leave nothing free, since none costs over half of the budget. One sender
+// thus always leaves room for another's largest request. held is what the request has already.
+func (b *budget) try(sender string, held, n, later int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.mu.bySender[sender]+n+later > memoryBudget-b.mu.used-n-later {
+
+	keepFree := b.mu.bySender[sender] + n + later
+	if isOnlyRequest := b.mu.bySender[sender] == held; isOnlyRequest && keepFree <= memoryBudget/2 {
+		keepFree = 0
+	}
+	if memoryBudget-b.mu.used-n-later < keepFree {
 		return false
 	}
 
@@ -73,7 +79,7 @@ func beyondAllowance(cost int64) int64 { return max(cost-requestAllowance, 0) }
 // that is nearly complete, without which many large requests could all fail halfway.
 func (c *claim) take(n, later int64) error {
 	shared := beyondAllowance(c.cost+n) - beyondAllowance(c.cost)
-	if shared > 0 && !c.budget.try(c.sender, shared, later) {
+	if shared > 0 && !c.budget.try(c.sender, beyondAllowance(c.cost), shared, later) {
 		c.budget.meter.Reached("rejecting HTTP produce requests")
 		return errNoMemory
 	}

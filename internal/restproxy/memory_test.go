@@ -25,10 +25,10 @@ func TestTheLargestRequestFitsAnIdleProxy(t *testing.T) {
 	}
 }
 
-func TestOneSenderLeavesRoomForAnothersLargestBody(t *testing.T) {
+func TestOneSenderLeavesRoomForAnothersLargestRequest(t *testing.T) {
 	b := newTestBudget()
 	exhaust(b, "slow")
-	if err := (&claim{budget: b, sender: "other"}).take(maxBodyBytes*bodyCost, 0); err != nil {
+	if err := (&claim{budget: b, sender: "other"}).take(maxBodyBytes*bodyCost+maxRecords*recordCost+maxHeaders*headerCost, 0); err != nil {
 		t.Errorf("the other sender got %q, want its memory", err)
 	}
 }

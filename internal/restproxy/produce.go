@@ -20,8 +20,11 @@ import (
 )
 
 const (
-	// retryFor is how long a request's records are sent again after errors that may pass.
+	// retryFor is how long a request's records are sent again after errors that may pass, while none is stored.
 	retryFor = 20 * time.Second
+	// longestDelivery bounds a request that makes progress. If one that is slowed by its quota failed halfway, each
+	// retry of its sender would store the first records again, and none would reach the last.
+	longestDelivery = 5 * time.Minute
 	// ackTimeout is how long a leader waits for its followers, which leaves time for further attempts.
 	ackTimeout = 5 * time.Second
 	// firstBatchLimit is just below the default of max.message.bytes.
@@ -58,12 +61,19 @@ type queue struct {
 	sent, sentBytes int   // the last batch
 	obstacle        error // why that batch must be sent again, or nil
 	maybeStored     bool  // an attempt for the records at the front had no certain outcome
+
+	stored   bool          // the last round has stored a batch
+	throttle time.Duration // for which its leader then wants no request, because of a quota
 }
 
 // deliver gives each entry an offset or a failure. If it returns an error, it has sent nothing.
 func deliver(ctx context.Context, c cluster, topic string, entries []entry) error {
-	ctx, cancel := context.WithTimeout(ctx, retryFor)
+	ctx, cancel := context.WithTimeoutCause(ctx, longestDelivery, errTooSlow)
 	defer cancel()
+	ctx, stall := context.WithCancelCause(ctx)
+	defer stall(nil)
+	patience := time.AfterFunc(retryFor, func() { stall(errStalled) })
+	defer patience.Stop()
 
 	d := &delivery{cluster: c, topic: topic, entries: entries}
 	if err := d.locate(ctx, false); err != nil {
@@ -73,6 +83,9 @@ func deliver(ctx context.Context, c cluster, topic string, entries []entry) erro
 	queues := d.assignPartitions()
 	for retries := 0; ; {
 		d.sendRound(ctx, queues)
+		if throttle, stored := takeProgress(queues); stored {
+			patience.Reset(retryFor + throttle)
+		}
 		queues = slices.DeleteFunc(queues, func(q *queue) bool { return len(q.pending) == 0 })
 		if len(queues) == 0 {
 			return nil
@@ -87,7 +100,7 @@ func deliver(ctx context.Context, c cluster, topic string, entries []entry) erro
 		if err := d.locate(ctx, true); err != nil {
 			for _, q := range queues {
 				if ctx.Err() != nil {
-					q.giveUp(timedOut(cmp.Or(q.obstacle, ctx.Err())))
+					q.giveUp(timedOut(ctx, q.obstacle))
 				} else {
 					q.giveUp(err)
 				}
@@ -101,8 +114,28 @@ func backoff(retries int) time.Duration {
 	return pacing.Backoff(20*time.Millisecond, 500*time.Millisecond, retries)
 }
 
-func timedOut(last error) error {
-	return fail(http.StatusServiceUnavailable, "the brokers did not acknowledge it within %v: %v", retryFor, last)
+var (
+	errStalled = fmt.Errorf("the brokers did not acknowledge it within %v", retryFor)
+	errTooSlow = fmt.Errorf("the brokers did not take all records within %v; send fewer at once, or raise the user's quota", longestDelivery)
+)
+
+// takeProgress reports whether the last round has stored a batch, and the longest throttle that followed one.
+func takeProgress(queues []*queue) (throttle time.Duration, stored bool) {
+	for _, q := range queues {
+		if q.stored {
+			throttle, stored = max(throttle, q.throttle), true
+		}
+		q.stored = false
+	}
+	return throttle, stored
+}
+
+// timedOut explains the end of a delivery's context. last is the last obstacle, or nil.
+func timedOut(ctx context.Context, last error) error {
+	if last == nil || errors.Is(last, ctx.Err()) {
+		return fail(http.StatusServiceUnavailable, "%v", context.Cause(ctx))
+	}
+	return fail(http.StatusServiceUnavailable, "%v: %v", context.Cause(ctx), last)
 }
 
 // mayPass reports whether an error is worth another attempt. Those of the network are.
@@ -132,7 +165,7 @@ func (d *delivery) locate(ctx context.Context, fresh bool) error {
 			return err
 		}
 		if !pacing.Sleep(ctx, backoff(retries)) {
-			return timedOut(err)
+			return timedOut(ctx, err)
 		}
 	}
 }
@@ -254,6 +287,7 @@ func (d *delivery) send(ctx context.Context, leader int32, queues []*queue) {
 		result, hasResult := results[q.partition]
 		switch {
 		case hasResult:
+			q.throttle = time.Duration(response.ThrottleMillis) * time.Millisecond
 			q.settle(result)
 		case err != nil && !mayPass(err):
 			q.giveUp(err)
@@ -298,6 +332,7 @@ func (q *queue) settle(result kmsg.ProduceResponseTopicPartition) {
 			e.offset = result.BaseOffset + int64(i)
 		}
 		q.pending = q.pending[q.sent:]
+		q.stored = true
 		q.maybeStored = q.maybeStored && len(q.pending) > 0 // the earlier batch may have been longer
 		return
 	}

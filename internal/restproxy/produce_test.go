@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/pacing"
 	"barnabas/test/support/testseed"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -209,6 +210,45 @@ func TestATopicIsMissingOnlyIfSeveralResponsesAgree(t *testing.T) {
 			err := deliver(t.Context(), c, "t", []entry{numbered(0, 1)})
 			if missing := err != nil && explain(err).code == codeNoTopic; missing != wantMissing || !wantMissing && len(c.logs) != 1 {
 				t.Errorf("after %d denials the error is %v and the logs are %v; want a missing topic: %v", denials, err, c.logs, wantMissing)
+			}
+		})
+	}
+}
+
+// throttled is a cluster whose quota makes each batch wait for the throttle of the last.
+type throttled struct {
+	*fakeCluster
+	each  time.Duration
+	until time.Time
+}
+
+func (c *throttled) produce(ctx context.Context, leader int32, request *kmsg.ProduceRequest) (*kmsg.ProduceResponse, error) {
+	if !pacing.Sleep(ctx, time.Until(c.until)) {
+		return nil, ctx.Err()
+	}
+	c.until = time.Now().Add(c.each)
+	response, err := c.fakeCluster.produce(ctx, leader, request)
+	response.ThrottleMillis = int32(c.each.Milliseconds())
+	return response, err
+}
+
+func TestARequestGoesOnWhileItsQuotaLetsItAdvance(t *testing.T) {
+	for records, wantFailure := range map[int]string{4: "", 20: "raise the user's quota"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := &throttled{fakeCluster: newFakeCluster(func() (error, bool) { return nil, true }), each: 2 * retryFor}
+			c.partitions, c.maxBatchBytes = 1, 2*firstBatchLimit
+			var entries []entry
+			for i := range records {
+				entries = append(entries, numbered(i, firstBatchLimit*2/3))
+			}
+
+			err := deliver(t.Context(), c, "t", entries)
+			got := ""
+			if f := summarize(entries); f != nil {
+				got = f.message
+			}
+			if err != nil || !strings.Contains(got, wantFailure) || wantFailure == "" && got != "" {
+				t.Errorf("failure of %d records = %q (%v), want %q", records, got, err, wantFailure)
 			}
 		})
 	}

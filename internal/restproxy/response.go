@@ -23,7 +23,7 @@ func (s *Server) reject(w http.ResponseWriter, r *http.Request, f *failure) {
 	// Without this header, the server would wait for more of the body before it sends the response.
 	w.Header().Set("Connection", "close")
 	s.sendFailure(w, r, f)
-	discardBody(w, r)
+	discardBody(s.accepting, w, r)
 }
 
 // sendFailure responds to a request of which nothing was sent to the brokers.

@@ -16,7 +16,7 @@ import (
 
 // LongestRequest is how long a request can take until its records are stored or given up: its
 // body, two checks of its password, and its delivery.
-const LongestRequest = bodyTimeout + 3*retryFor
+const LongestRequest = bodyTimeout + 2*retryFor + longestDelivery
 
 // Server is a running proxy. Close must be called.
 type Server struct {
@@ -27,6 +27,9 @@ type Server struct {
 	counters counters
 	warnings *logburst.Logger
 
+	// accepting ends when Close begins.
+	accepting     context.Context
+	stopAccepting context.CancelFunc
 	// deliveries ends only with the server. A webhook's sender may hang up early and never retry.
 	deliveries     context.Context
 	stopDeliveries context.CancelFunc
@@ -67,6 +70,7 @@ func Start(o Options, logger *slog.Logger) (*Server, error) {
 	limits := cmp.Or(o.Admission, admission.New(logger))
 	s.memory = newBudget(limits)
 	s.warnings = logburst.New(logger, 1)
+	s.accepting, s.stopAccepting = context.WithCancel(context.Background())
 	s.deliveries, s.stopDeliveries = context.WithCancel(context.Background())
 	s.url = o.URL(listener.Addr())
 
@@ -87,6 +91,7 @@ func (s *Server) URL() string { return s.url }
 
 // Close closes the port, and gives the requests that have begun up to drain to finish.
 func (s *Server) Close(drain time.Duration) {
+	s.stopAccepting()
 	s.http.Close(drain)
 	s.stopDeliveries()
 	s.accounts.close()

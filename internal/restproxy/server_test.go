@@ -1,14 +1,18 @@
 package restproxy
 
 import (
+	"bufio"
 	"flag"
+	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/internal/weblogin"
 )
@@ -62,6 +66,37 @@ func TestOptionsThatWouldExposeTheClusterAreRejected(t *testing.T) {
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("error for %+v = %v, want %q", c.options, err, c.want)
 		}
+	}
+}
+
+func TestARejectedSendersSlowBodyDoesNotDelayClose(t *testing.T) {
+	s, err := Start(Options{Port: weblogin.Port{Listen: "127.0.0.1:0"}, TokenFile: tokenFile(t), Bootstrap: "127.0.0.1:1"}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close(0)
+	conn, err := net.Dial("tcp", strings.TrimPrefix(s.URL(), "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+
+	fmt.Fprint(conn, "POST /topics/t/raw HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100000\r\n\r\n")
+	if response, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || response.StatusCode != http.StatusUnauthorized {
+		t.Fatalf("response = %+v, %v, want 401", response, err)
+	}
+
+	// Each byte would extend the wait for the body, until the proxy closes the connection.
+	go func() {
+		for range time.Tick(10 * time.Millisecond) {
+			if _, err := conn.Write([]byte("x")); err != nil {
+				return
+			}
+		}
+	}()
+	began := time.Now()
+	if s.Close(time.Hour); time.Since(began) > bodyTimeout/2 {
+		t.Errorf("Close took %v, want it not to wait for the body", time.Since(began))
 	}
 }
 

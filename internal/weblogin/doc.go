@@ -14,5 +14,6 @@
 // # State
 //
 // A Login and each of the Queues admit one caller at a time, across I/O. An [OnDemand] guards one
-// client with its own lock, and owns an idle timer. The package starts no goroutine.
+// client with its own lock, and owns an idle timer. The requests of a hedged check
+// have a goroutine each, which ends with that check's client.
 package weblogin

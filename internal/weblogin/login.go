@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"strings"
 	"time"
 	"unicode"
@@ -32,6 +34,7 @@ type Login struct {
 
 	verifying semaphore.Semaphore // guards verified, and the calls of accepted
 	verified  time.Time
+	seeds     *seedChoice // nil unless the login is hedged; guarded like verified
 }
 
 // NewLogin returns a login that is not yet verified. The credential is in the options of a client,
@@ -39,6 +42,13 @@ type Login struct {
 // successful check, one call at a time, to ask the cluster more about the person.
 func NewLogin(options []kgo.Opt, accepted func(context.Context, *kgo.Client)) *Login {
 	return &Login{options: options, accepted: accepted, verifying: semaphore.New(1)}
+}
+
+// NewHedgedLogin is NewLogin for a sender that cannot wait while one bootstrap server hangs.
+func NewHedgedLogin(options []kgo.Opt) *Login {
+	l := NewLogin(options, nil)
+	l.seeds = &seedChoice{first: rand.IntN(math.MaxInt16)}
+	return l
 }
 
 // Verify logs in on a new connection, unless that was done within maxAge.
@@ -56,9 +66,11 @@ func (l *Login) Verify(ctx context.Context, maxAge time.Duration) error {
 		}
 		defer k.Close()
 
-		// A request for no topics needs no rights, so it fails only for the login.
-		metadata := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
-		_, err = metadata.RequestWith(ctx, k)
+		if l.seeds != nil {
+			err = l.seeds.logIn(ctx, k)
+		} else {
+			err = logIn(ctx, k)
+		}
 		if errors.Is(err, kerr.SaslAuthenticationFailed) {
 			return fmt.Errorf("%w: %w", ErrRejected, err)
 		}
@@ -72,6 +84,12 @@ func (l *Login) Verify(ctx context.Context, maxAge time.Duration) error {
 		}
 		return nil
 	})
+}
+
+// logIn sends a request for no topics. That needs no rights, so it fails only for the login.
+func logIn(ctx context.Context, to kmsg.Requestor) error {
+	_, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, to)
+	return err
 }
 
 // CheckPassword returns ErrRejected for a name and password that no SASL exchange can carry. A
