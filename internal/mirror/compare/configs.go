@@ -148,6 +148,8 @@ func (c *comparison) configsOfGroup(name string, here, source map[string]string)
 		switch {
 		case local == wanted:
 			continue
+		case d.Name == config.ShareDelayKey && cmp.Or(local, "0") == cmp.Or(wanted, "0"): // no broker has another default
+			continue
 		case setThere:
 			add[d.Name] = wanted
 		case setHere:

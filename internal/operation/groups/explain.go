@@ -95,7 +95,8 @@ func (m movement) causes(isSettled, hasMembers bool, owner workload) (causes []C
 		causes = append(causes, RetentionPassed)
 	}
 	stayedOpen := now.stable < *m.before.End
-	if stayedOpen && now.next() <= now.stable {
+	waitsBeforeIt := now.awaitsDelay && now.next() < now.stable // the delay holds the group back, not the transaction
+	if stayedOpen && now.next() <= now.stable && !waitsBeforeIt {
 		causes = append(causes, OpenTransaction)
 	}
 

@@ -17,7 +17,7 @@ type reading struct {
 	open               int64 // offsets of an open transaction
 	member, state      string
 
-	unassigned, offline, onlyMarkers bool
+	unassigned, offline, onlyMarkers, awaitsDelay bool
 }
 
 func (r reading) sample(seconds int64) sample {
@@ -38,6 +38,7 @@ func (r reading) sample(seconds int64) sample {
 	}
 	report.Rows = []Row{row}
 	p := position{Row: row, available: !r.offline, start: r.start, stable: r.end - r.open, onlyMarkers: r.onlyMarkers}
+	p.awaitsDelay = r.awaitsDelay
 	return sample{at: time.Unix(seconds, 0), report: report, partitions: []position{p}}
 }
 
@@ -56,6 +57,8 @@ func TestTwoSamplesNameTheCauseOfLag(t *testing.T) {
 		"rebalancing":     {before: reading{end: 9, member: "m", state: "PreparingRebalance"}, causes: []Cause{Rebalancing}},
 		"retention":       {before: reading{commit: 10, start: 40, end: 100}, causes: []Cause{NoMembers, RetentionPassed}, text: "by 30"},
 		"transaction":     {before: reading{commit: 95, end: 100, open: 5, member: "m"}, causes: []Cause{OpenTransaction}, text: "lag of 5"},
+		"blocked queue":   {before: reading{commit: 95, end: 100, open: 5, member: "m", awaitsDelay: true}, causes: []Cause{OpenTransaction}},
+		"not yet due":     {before: reading{commit: 90, end: 100, open: 5, member: "m", awaitsDelay: true}},
 		"beyond the end":  {before: reading{commit: 10, end: 5, member: "m"}, causes: []Cause{BeyondEnd}},
 		"only a marker":   {before: reading{commit: 99, end: 100, member: "m", onlyMarkers: true}, text: "keeps up"},
 

@@ -49,7 +49,8 @@ func (e *Explanation) describeDelay(r Report, delay time.Duration) {
 		return
 	}
 
-	e.Summary = fmt.Sprintf("Group %s keeps up. Its backlog of %d waits for the group's delay of %v.", r.Group, e.Backlog, delay)
+	e.Summary = fmt.Sprintf("Group %s keeps up. Its backlog of %d waits for the group's delay of %v, or did when this check began.",
+		r.Group, e.Backlog, delay)
 	if len(r.Members) == 0 {
 		e.Summary += " It has no members yet to take the records that become due."
 	}

@@ -26,7 +26,7 @@ var (
 		Code: "share-delay-unsupported", Severity: problem.Warning,
 		Meaning: "A share group has a [delay](../develop/queues.md#delayed-jobs), and a live broker is older than Barnabas 0.11.0. " +
 			"That broker delivers the jobs of the partitions that it leads at once.",
-		Remedy:  "Upgrade that broker, or stop the group's workers.",
+		Remedy:  "Upgrade that broker, and stop the group's workers until then. Before a rollback, or if the group was deleted, remove its delay.",
 		Runbook: "docs/develop/queues.md",
 	})
 )
@@ -55,7 +55,10 @@ func (s *Service) DelayProblems(ctx context.Context, from DelaySources) (all []p
 	if old, _ := from.BrokersBelow(wire.Level0_11); len(old) > 0 {
 		for _, group := range slices.Sorted(maps.Keys(delays)) {
 			cause := fmt.Sprintf("brokers %v ignore the delay of share group %s, and deliver its jobs at once", old, group)
-			remedy := problem.Remedy{Text: "Upgrade them to Barnabas 0.11.0 or later, or stop the group's workers."}
+			remedy := problem.Remedy{
+				Text: "Upgrade them to Barnabas 0.11.0 or later, and stop the group's workers until then. " +
+					"Before a rollback, or if the group was deleted, remove its config " + config.ShareDelayKey + ".",
+			}
 			all = append(all, delayUnsupported.New(problem.Resource{Kind: problem.KindGroup, Name: group}, cause, remedy))
 		}
 	}
