@@ -9,14 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// minBackupWait lets the controller learn of a deletion whose client does not wait, as with a timeout of 0. It would
-// otherwise neither keep the cut that holds purged records, nor tell a restore that a copy may end early.
-const minBackupWait = 250 * time.Millisecond
-
-// backUpFirst spends half of a deletion's timeout on the backup at most, unless that is below minBackupWait.
+// backUpFirst spends at most half of a deletion's timeout on the backup.
 func (b *Broker) backUpFirst(ctx context.Context, timeout time.Duration, topics []string, purge bool) {
 	if b.Backup != nil {
-		ctx, cancel := context.WithTimeout(ctx, max(timeout/2, minBackupWait))
+		ctx, cancel := context.WithTimeout(ctx, timeout/2)
 		defer cancel()
 		b.Backup.BeforeDeletion(ctx, topics, purge)
 	}

@@ -38,6 +38,8 @@ type deletionRequest struct {
 	// NoPurge means that the topics themselves are deleted, so no cut can hold their records. Releases up to 0.10.1
 	// do not send it.
 	NoPurge bool `json:",omitzero" since:"3"`
+	// GaveUp means that the broker no longer waits. The controller only notes the failure.
+	GaveUp bool `json:",omitzero" since:"3"`
 }
 
 // deletion is a deletionRequest that waits. Its request's goroutine owns it.
@@ -68,6 +70,8 @@ func (s *Service) BeforeDeletion(ctx context.Context, topics []string, purge boo
 
 	ctx, cancel := context.WithTimeout(ctx, commandWait)
 	defer cancel()
+	deadline, _ := ctx.Deadline()
+	mayNotArrive := time.Until(deadline) < noticeWait
 	q := deletionRequest{NoPurge: !purge}
 	if len(topics) <= maxNamedTopics {
 		q.Topics = topics
@@ -92,6 +96,23 @@ func (s *Service) BeforeDeletion(ctx context.Context, topics []string, purge boo
 		err = errNoCause
 	}
 	s.o.Logger.Warn("deleting without a fresh backup, which may lack the newest records", "topics", topics, "err", err)
+
+	if mayNotArrive {
+		s.reportGivingUp(ctx, controller, q)
+	}
+}
+
+// noticeWait bounds reportGivingUp. A request with less time than that may never reach the controller.
+const noticeWait = 250 * time.Millisecond
+
+// reportGivingUp tells the controller of a deletion whose client does not wait, as with a timeout of 0. It would
+// otherwise neither keep the cut that holds purged records, nor tell a restore that a copy may end early.
+func (s *Service) reportGivingUp(ctx context.Context, controller int32, q deletionRequest) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), noticeWait)
+	defer cancel()
+
+	q.GaveUp = true
+	_ = s.o.call(ctx, controller, deletionCommand, q, new(bool)) // its response is the failure that was just logged
 }
 
 // serveDeletion makes a deletion wait for the backup, and reports whether its records are known to be copied. In each
@@ -107,7 +128,12 @@ func (s *Service) serveDeletion(ctx context.Context, q deletionRequest) (whole b
 	}
 
 	noteFailure := s.noteWait(q.Topics)
-	limit, err := s.countDeletion()
+
+	// One that has given up takes no round, so it must not use up the limit of those that wait.
+	limit, err := deletionLimit{}, errTooSlow
+	if !q.GaveUp {
+		limit, err = s.countDeletion()
+	}
 	switch {
 	case err != nil:
 	case limit.count > 2*deletionRounds:
