@@ -23,7 +23,7 @@ func (b *Broker) attachMirrors(cuts *cut.Service) (run func()) {
 			ID: b.info.ID, ClusterID: b.info.ClusterID, Config: b.config, Metadata: b.metadata, Replicas: b.replicas,
 			Storage: b.storage, FS: b.fs, Authorizer: b.authorizer, ZooKeeper: b.api.ZooKeeper, Commands: b.api.Commands,
 			Handlers: b.api, Groups: b.api.Coordinators, Transactions: b.api.Coordinators, TopicPlanner: b.api.Creator,
-			Shares: b.api.Shares, Stamp: b.clock.Stamp,
+			Shares: b.api.Shares, Deliveries: b.api.Delivery, Stamp: b.clock.Stamp,
 		},
 		Controller: b.controller, Cuts: cuts, SchemaCopy: b.schemas.CopyState,
 		Brokers: b.servingBrokers, Send: b.whileServing(pool.OrLocal(b.serveLocally)),

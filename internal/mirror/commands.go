@@ -74,6 +74,10 @@ var (
 		Summary: "Makes the committed offsets of partitions that follow again replaceable, and lowers those beyond the end.",
 	})
 	_ = command.Define[[]Offset](command.Spec{
+		Name: unloadCommand, Access: command.ClusterAction, Changes: true,
+		Summary: "Has a leader drop the locks and loaded state of share groups that are beyond the end of a partition at a failover.",
+	})
+	_ = command.Define[[]Offset](command.Spec{
 		Name: evictCommand, Access: command.ClusterAction, Changes: true,
 		Summary: "Removes the members of share groups that are beyond the end of a partition at a failover, and lowers their offsets.",
 	})

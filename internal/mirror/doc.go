@@ -71,8 +71,9 @@
 //     exception is a wildcard or prefixed Allow that other topics need, which the comparison names.
 //  16. A running link keeps no znode for a topic that neither cluster has, unless the topic had become
 //     writable, or the source will not describe its name (forget.go).
-//  17. When a topic has gone back to a recovery point, no share group's offset is beyond its end, or the link
-//     names the group. Only a failover removes a group's members, and it never waits for them (rewind_shares.go).
+//  17. When a topic has gone back to a recovery point, no share group has a start offset, a stored range or a
+//     lock beyond its end, or the link names the group. Only a failover removes a group's members, and it never
+//     waits for them. A group with nothing beyond an end keeps its members and its state (rewind_shares.go).
 //  18. A topic that a link has copied follows it, is listed as writable, or is named by the comparison, even
 //     after a follow has replaced the link's pattern (follow.go).
 package mirror

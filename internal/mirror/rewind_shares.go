@@ -9,34 +9,49 @@ import (
 	"sync"
 
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/coordinator/share"
 	"barnabas/internal/mirror/compare"
 	"barnabas/internal/mirror/state"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/replica/delivery"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A share group's offsets change only while it has no members, so serveClamp cannot lower those of workers that
-// read a standby. After a failover has taken the log back, such a group would skip the next records (invariant 17).
+// Workers that read a standby can hold or finish records that a failover sets aside. Their group would then skip the
+// next records at those offsets (invariant 17). serveClamp does not prevent that: it sees only start offsets, and
+// cannot change those of a share group with members.
 
-const evictCommand = "mirror.evict"
+const (
+	unloadCommand = "mirror.unload"
+	evictCommand  = "mirror.evict"
+)
 
-// settleShares lowers the offsets of share groups with members to ends, and records in the link each group that is
-// still beyond an end. It makes one attempt, since a failover must not wait for a group, and fails only if it
-// cannot store that record. The topics must still have their Rewind mark, so that no producer moves the ends.
+// settleShares resets the share groups that have anything beyond ends, and records in the link each group that still
+// may. It makes one attempt, since a failover must not wait for a group, and fails only if it cannot store that
+// record. The topics must still have their Rewind mark, so that no producer moves the ends.
 func (s *Service) settleShares(ctx context.Context, linkID string, ends []Offset) error {
 	if s.o.Broker.Metadata.Topic(topicname.ShareState) == nil { // no share group has offsets here
 		return nil
 	}
-
-	bounded, cancel := context.WithTimeout(ctx, 2*peerTimeout)
+	bounded, cancel := context.WithTimeout(ctx, 4*peerTimeout) // one for each step
 	defer cancel()
-	if _, err := askAll[struct{}](bounded, s, evictCommand, split(ends)...); err != nil {
-		s.log.Warn("failed to lower the offsets of share groups with members", "err", err)
+
+	// Locks are not stored. Once they are gone, no acknowledgement can take a stored state beyond an end.
+	s.unloadShares(bounded, ends)
+	reset, err := askAll[string](bounded, s, evictCommand, split(ends)...)
+	if err != nil {
+		s.log.Warn("failed to lower the offsets of share groups", "err", err)
 	}
 
-	beyond, err := s.findSharesBeyond(bounded, ends)
+	// A fetch may have loaded the state again before the reset. That window would deliver records, and
+	// learn of the reset only when their acknowledgements fail.
+	unchecked := s.unloadShares(bounded, ends)
+
+	beyond, err := s.findSharesBeyond(bounded, ends, unchecked, reset)
 	if err != nil {
 		s.log.Warn("failed to read the offsets of share groups after a failover", "err", err)
 		beyond = append(beyond, compare.UnreadShares(ends))
@@ -44,35 +59,102 @@ func (s *Service) settleShares(ctx context.Context, linkID string, ends []Offset
 	return s.recordEnded(ctx, linkID, beyond...)
 }
 
-// serveEvict lowers offsets to the limits in the share groups that this broker coordinates, in topics that are going
-// back to a recovery point. It removes the members of those groups, and of no other.
-func (s *Service) serveEvict(ctx context.Context, limits []Offset) ([]struct{}, error) {
+// unloadShares has the leaders unload what is beyond ends. It returns the partitions for which none has confirmed that.
+func (s *Service) unloadShares(ctx context.Context, ends []Offset) (unchecked map[wire.TopicPartition]bool) {
+	done, err := askAll[wire.TopicPartition](ctx, s, unloadCommand, split(ends)...)
+	if err != nil {
+		s.log.Warn("failed to have leaders unload the state of share groups", "err", err)
+	}
+
+	unchecked = map[wire.TopicPartition]bool{}
+	for _, end := range ends {
+		unchecked[end.TopicPartition] = true
+	}
+	for _, tp := range done {
+		delete(unchecked, tp)
+	}
+	return unchecked
+}
+
+// serveUnload unloads the share partitions that reach beyond the limits, in topics that are going back to a recovery
+// point. It returns the partitions of those topics that this broker leads.
+func (s *Service) serveUnload(ctx context.Context, limits []Offset) (led []wire.TopicPartition, err error) {
+	ends := map[wire.TopicPartition]int64{}
+	for _, limit := range limits {
+		p := s.o.Broker.Replicas.Partition(limit.TopicPartition)
+		if p != nil && p.View().Role == replica.Leader && s.state().Topics[limit.Topic].Rewind {
+			ends[limit.TopicPartition] = limit.Offset
+			led = append(led, limit.TopicPartition)
+		}
+	}
+
+	if err := s.o.Broker.UnloadBeyond(ctx, ends); err != nil {
+		return nil, err
+	}
+	return led, nil
+}
+
+// serveEvict resets the share groups that this broker coordinates where their state is beyond the limits, in topics
+// that are going back to a recovery point. It removes the members of those groups, and of no other, and returns their names.
+func (s *Service) serveEvict(ctx context.Context, limits []Offset) (reset []string, failure error) {
 	groups, failure := s.localGroups(ctx)
 	for _, g := range slices.DeleteFunc(groups, func(g Group) bool { return !g.Share }) {
-		offsets, err := FetchOffsets(ctx, s.o.Broker.Local, g.Name, true)
+		states, err := s.readShare(ctx, s.o.Broker.Local, g.Name, limits)
 
 		var changes []group.StoredOffset
-		for _, limit := range limits {
-			o, exists := offsets[limit.TopicPartition]
-			if exists && o.Offset.Offset > limit.Offset && s.state().Topics[limit.Topic].Rewind {
-				changes = append(changes, group.StoredOffset{TopicPartition: limit.TopicPartition, Offset: limit.Offset})
+		for _, st := range states {
+			if st.isBeyond() && s.state().Topics[st.limit.Topic].Rewind {
+				changes = append(changes, group.StoredOffset{TopicPartition: st.limit.TopicPartition, Offset: min(st.Start, st.limit.Offset)})
 			}
 		}
 		if len(changes) > 0 {
 			err = cmp.Or(s.forceShare(ctx, g.Name, changes), err)
+			reset = append(reset, g.Name)
 		}
 
 		if err != nil {
 			failure = errors.Join(failure, fmt.Errorf("group %s: %w", g.Name, err))
 		}
 	}
-	return nil, failure
+	return reset, failure
 }
 
-// findSharesBeyond returns an entry for each offset of a share group that is beyond its partition's end. With an
-// error it may return some. It asks with Kafka's requests, because a coordinator of 0.10.1 has no command that
-// returns offsets in topics which have stopped following.
-func (s *Service) findSharesBeyond(ctx context.Context, ends []Offset) ([]state.Omission, error) {
+// shareState is what a share group has stored for a partition, and where that partition ends.
+type shareState struct {
+	share.Extent
+	limit Offset
+}
+
+func (st shareState) isBeyond() bool { return st.End > st.limit.Offset }
+
+// readShare returns a group's state in those partitions of limits in which it has an offset. send reaches its
+// coordinator. With an error it may return some, and of some only the start offset.
+func (s *Service) readShare(ctx context.Context, send command.Sender, name string, limits []Offset) (states []shareState, failure error) {
+	offsets, failure := FetchOffsets(ctx, send, name, true)
+
+	var keys []delivery.Key
+	for _, limit := range limits {
+		o, exists := offsets[limit.TopicPartition]
+		if topic := s.o.Broker.Metadata.Topic(limit.Topic); exists && topic != nil {
+			keys = append(keys, delivery.Key{Group: name, Topic: topic.ID, Partition: limit.Partition})
+			states = append(states, shareState{share.Extent{Start: o.Offset.Offset, End: o.Offset.Offset}, limit})
+		}
+	}
+
+	extents, err := s.o.Broker.Extents(ctx, keys)
+	for i, extent := range extents {
+		if extent.End > 0 {
+			states[i].Extent = extent
+		}
+	}
+	return states, cmp.Or(failure, err)
+}
+
+// findSharesBeyond returns an entry for each partition in which a share group is beyond the end, or is unchecked and
+// the group has members or has just lost them to a reset. With an error it may return some. It asks with Kafka's
+// requests, because a coordinator of 0.10.1 has no command that returns offsets in topics which have stopped following.
+func (s *Service) findSharesBeyond(ctx context.Context, ends []Offset, unchecked map[wire.TopicPartition]bool,
+	reset []string) ([]state.Omission, error) {
 	brokers := s.o.Brokers()
 	lists := make([][]state.Omission, len(brokers))
 	errs := make([]error, len(brokers))
@@ -80,20 +162,34 @@ func (s *Service) findSharesBeyond(ctx context.Context, ends []Offset) ([]state.
 	var calls sync.WaitGroup
 	for i, broker := range brokers {
 		send := func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) { return s.o.Send(ctx, broker, r) }
-		calls.Go(func() { lists[i], errs[i] = findSharesBeyondAt(ctx, send, ends) })
+		calls.Go(func() { lists[i], errs[i] = s.findSharesBeyondAt(ctx, send, ends, unchecked, reset) })
 	}
 	calls.Wait()
 	return slices.Concat(lists...), errors.Join(errs...)
 }
 
-func findSharesBeyondAt(ctx context.Context, send command.Sender, ends []Offset) (list []state.Omission, failure error) {
-	groups, failure := listGroups(ctx, send)
-	for _, g := range slices.DeleteFunc(groups, func(g Group) bool { return !g.Share }) {
-		offsets, err := FetchOffsets(ctx, send, g.Name, true)
+func (s *Service) findSharesBeyondAt(ctx context.Context, send command.Sender, ends []Offset,
+	unchecked map[wire.TopicPartition]bool, reset []string) (list []state.Omission, failure error) {
+	response, err := send(ctx, &kmsg.ListGroupsRequest{Version: 4})
+	if err != nil {
+		return nil, err
+	}
+	listed := response.(*kmsg.ListGroupsResponse)
+	failure = wire.Code(listed.ErrorCode).Err()
+
+	for _, g := range listed.Groups {
+		if g.ProtocolType != "share" {
+			continue
+		}
+		states, err := s.readShare(ctx, send, g.Group, ends)
 		failure = cmp.Or(failure, err)
-		for _, end := range ends {
-			if o, exists := offsets[end.TopicPartition]; exists && o.Offset.Offset > end.Offset {
-				list = append(list, compare.ShareBeyondEnd(g.Name, o.Offset.Offset, end))
+
+		for _, st := range states {
+			switch {
+			case st.isBeyond():
+				list = append(list, compare.ShareBeyondEnd(g.Group, st.Start, st.End, st.limit))
+			case unchecked[st.limit.TopicPartition] && (g.GroupState != "Empty" || slices.Contains(reset, g.Group)):
+				list = append(list, compare.UncheckedShare(g.Group, st.Start, st.limit))
 			}
 		}
 	}

@@ -122,6 +122,7 @@ func (s *Service) Attach(ctx context.Context, o Options) {
 	command.Handle(commands, defaultsCommand, s.serveDefaults)
 	command.Handle(commands, clampCommand, s.serveClamp)
 	command.Handle(commands, evictCommand, s.serveEvict)
+	command.Handle(commands, unloadCommand, s.serveUnload)
 	command.Handle(commands, boundsCommand, s.serveBounds)
 	command.Handle(commands, writesCommand, s.serveWrites)
 	command.Handle(commands, abortCommand, s.serveAbort)

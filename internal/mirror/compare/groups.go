@@ -31,11 +31,22 @@ const resetCode = "reset-offsets"
 // OffsetsBeyondEnd is listed if a failover has given up going back, and could not lower the offsets of all groups.
 var OffsetsBeyondEnd = state.Omission{Kind: state.OmittedGroup, Effect: state.BeyondEnd, Reason: beyondEnd}
 
-// ShareBeyondEnd returns the entry of a share group whose start offset a failover could not lower to a partition's end.
-func ShareBeyondEnd(name string, offset int64, end plan.Offset) state.Omission {
+// ShareBeyondEnd returns the entry of a share group whose state, from start to offset, a failover has left beyond a
+// partition's end.
+func ShareBeyondEnd(name string, start, offset int64, end plan.Offset) state.Omission {
 	reason := fmt.Sprintf("the failover took %s back to offset %d, but left this share group at %d, so it skips the records between; "+
-		"stop its members, and run `share-groups --reset-offsets --topic %s:%d --to-offset %[2]d --execute` for it",
-		end.TopicPartition, end.Offset, offset, end.Topic, end.Partition)
+		"stop its members, and run `share-groups --reset-offsets --topic %s:%d --to-offset %d --execute` for it",
+		end.TopicPartition, end.Offset, offset, end.Topic, end.Partition, min(start, end.Offset))
+	return state.Omission{Kind: state.OmittedGroup, Name: name, Reason: reason, Effect: state.BeyondEnd, Topics: []string{end.Topic}}
+}
+
+// UncheckedShare returns the entry of a share group whose loaded state a partition's leader has not checked
+// against its end.
+func UncheckedShare(name string, start int64, end plan.Offset) state.Omission {
+	reason := fmt.Sprintf("the leader of %s did not respond or is of an earlier release, so this share group may hold records from "+
+		"offset %d on that were set aside, and skip, delay or repeat the next ones; "+
+		"stop its members, and run `share-groups --reset-offsets --topic %s:%d --to-offset %d --execute` for it",
+		end.TopicPartition, end.Offset, end.Topic, end.Partition, start)
 	return state.Omission{Kind: state.OmittedGroup, Name: name, Reason: reason, Effect: state.BeyondEnd, Topics: []string{end.Topic}}
 }
 

@@ -127,7 +127,7 @@ func (m *Manager) openLocked(k Key, r *replica.Partition) *Partition {
 	v := r.View()
 	p := &Partition{
 		Key: k, Replica: r, m: m, since: v.LeaderSince, leaderEpoch: v.LeaderEpoch,
-		kick: wakeup.NewSignal(), loadEnded: make(chan struct{}),
+		kick: wakeup.NewSignal(), loadEnded: make(chan struct{}), removed: make(chan struct{}),
 	}
 	if m.mu.closed || !m.admit(&p.base, partitionCost+len(k.Group)) {
 		return nil

@@ -41,6 +41,8 @@ type Partition struct {
 	users       int           // sessions and checks; guarded by Manager.mu
 	base        admission.Claim
 	loadEnded   chan struct{} // closed by run
+	removed     chan struct{} // closed by run, after its last write
+	obsolete    atomic.Bool   // see Manager.UnloadBeyond
 	deleting    int64         // deleted records whose write is not committed; owned by run
 
 	reading sync.Mutex
@@ -189,6 +191,7 @@ func (p *Partition) run(ctx context.Context) {
 		code = p.serve(ctx, &forwarders)
 	}
 	p.m.remove(p, code)
+	close(p.removed)
 	p.sub.Unsubscribe()
 	cancel()
 	forwarders.Wait()
@@ -325,6 +328,10 @@ func (p *Partition) serve(ctx context.Context, forwarders *sync.WaitGroup) wire.
 	defer timer.Stop()
 
 	for failures := 0; p.leads(); {
+		if p.obsolete.Load() {
+			return wire.None
+		}
+
 		change, commit, due := p.prepare(ctx, forwarders)
 		if change == nil {
 			if p.m.closeIfIdle(p) {

@@ -110,10 +110,16 @@ func joinShareGroup(c fixture.User, group string, offset int) *kmsg.ShareGroupHe
 	return heartbeat
 }
 
-// openShareSession joins a group at offset 100, and keeps one share session whatever becomes of its membership.
-// The result fetches once more, and returns the records that the member has acquired.
-func openShareSession(c fixture.User, group string) (fetch func() []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord) {
-	member := joinShareGroup(c, group, 100).MemberID
+// shareSession is one session of a member that reads jobs. It lasts whatever becomes of the membership.
+type shareSession struct {
+	c       fixture.User
+	leader  *kgo.Broker
+	request *kmsg.ShareFetchRequest
+}
+
+// openShareSession joins a group at an offset, and acquires the records from there to 100.
+func openShareSession(c fixture.User, group string, offset int) *shareSession {
+	member := joinShareGroup(c, group, offset).MemberID
 	topics, err := c.SharedAdmin().ListTopics(c.Context(), "jobs")
 	fixture.Check(c.T(), err)
 	leader := c.Client().Broker(int(topics["jobs"].Partitions[0].Leader))
@@ -122,20 +128,43 @@ func openShareSession(c fixture.User, group string) (fetch func() []kmsg.ShareFe
 	request.GroupID, request.MemberID = &group, &member
 	request.MaxWaitMillis, request.MinBytes, request.MaxRecords, request.BatchSize = 500, 1, 100, 100
 	request.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: topics["jobs"].ID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{}}}}
-	fetch = func() (acquired []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord) {
-		response, err := request.RequestWith(c.Context(), leader)
-		fixture.Check(c.T(), err)
-		fixture.Check(c.T(), expect("the error of the share session", response.ErrorCode, 0))
-		request.ShareSessionEpoch++
-		request.Topics = nil
 
-		for _, topic := range response.Topics {
-			acquired = append(acquired, topic.Partitions[0].AcquiredRecords...)
-		}
-		return acquired
+	s := &shareSession{c, leader, request}
+	s.acquire(int64(offset), 100)
+	return s
+}
+
+// fetch sends acknowledgements, and returns the partition's response.
+func (s *shareSession) fetch(acks ...kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) kmsg.ShareFetchResponseTopicPartition {
+	s.request.Topics[0].Partitions[0].AcknowledgementBatches = acks
+	response, err := s.request.RequestWith(s.c.Context(), s.leader)
+	fixture.Check(s.c.T(), err)
+	fixture.Check(s.c.T(), expect("the error of the share session", response.ErrorCode, 0))
+	s.request.ShareSessionEpoch++
+
+	if len(response.Topics) == 0 {
+		return kmsg.ShareFetchResponseTopicPartition{}
 	}
-	fetch()
-	return fetch
+	return response.Topics[0].Partitions[0]
+}
+
+// acquire fetches at least once, and until the member has got the offsets up to end, in order and without a gap.
+func (s *shareSession) acquire(next, end int64) {
+	s.c.T().Helper()
+	what := "the next offset of group " + *s.request.GroupID
+	s.c.Eventually(func() error {
+		for _, r := range s.fetch().AcquiredRecords {
+			fixture.Check(s.c.T(), expect(what, r.FirstOffset, next))
+			next = r.LastOffset + 1
+		}
+		return expect(what, min(next, end), end)
+	})
+}
+
+// accept acknowledges the offsets from first to 99, and reports whether the leader has taken that.
+func (s *shareSession) accept(first int64) bool {
+	ack := kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{FirstOffset: first, LastOffset: 99, AcknowledgeTypes: []int8{1}}
+	return s.fetch(ack).AcknowledgeErrorCode == 0
 }
 
 func failOverBelowAWorker(primary, standby fixture.User) {
@@ -145,20 +174,26 @@ func failOverBelowAWorker(primary, standby fixture.User) {
 	awaitJobs := startWorker(standby, "workers", "jobs")
 	standby.Await("share-groups --describe --group workers", "jobs 0 100 ")
 	heartbeat := joinShareGroup(standby, "at-the-cut", 10)
-	fetch := openShareSession(standby, "one-session")
+	idle := openShareSession(standby, "one-session", 100)
 
-	fixture.Lacks(t, standby.Succeeds("mirror failover --name jobs --max-age 1h", "jobs-0: 90"), "workers", "at-the-cut")
+	// The start offsets of these groups are not beyond the cut.
+	holding := openShareSession(standby, "holding", 10)
+	unfinished := openShareSession(standby, "unfinished", 5)
+	fixture.Check(t, expect("the jobs after an unfinished one are accepted", unfinished.accept(6), true))
+
+	fixture.Lacks(t, standby.Succeeds("mirror failover --name jobs --max-age 1h", "jobs-0: 90"), "workers", "at-the-cut", "holding", "unfinished")
 	response, err := heartbeat.RequestWith(standby.Context(), standby.SharedAdmin().Raw)
 	fixture.Check(t, err)
 	fixture.Check(t, expect("the error of a member whose group was not beyond the end", response.ErrorCode, 0))
 
-	// The first jobs must not wait until the log has reached the group's former offset.
-	writeBatches(standby, "jobs", numbered("first", 5))
-	awaitJobs(numbered("first", 5))
-	standby.Eventually(func() error { return expect("a member that has kept its session gets jobs", len(fetch()) > 0, true) })
+	fixture.Check(t, expect("jobs that were set aside are accepted", holding.accept(10), false))
 
-	writeBatches(standby, "jobs", numbered("more", 145))
-	awaitJobs(numbered("more", 145))
+	// These jobs pass the former end at once, so a leader with a window from before would begin at offset 100.
+	writeBatches(standby, "jobs", numbered("new", 150))
+	idle.acquire(10, 160)
+	holding.acquire(10, 160)
+	unfinished.acquire(5, 160)
+	awaitJobs(numbered("new", 150))
 }
 
 func endADrillByTopic(primary, standby fixture.User) {
@@ -254,10 +289,20 @@ func TestAFailoverNamesTheShareGroupsThatAnEarlierReleaseLeavesBeyondTheEnd(t *t
 		joinShareGroup(standby, name, 100)
 	}
 	fixture.Check(t, expect("the number of coordinators", len(groups), 2))
+	joinShareGroup(standby, "at-the-cut", 10)
+	topics, err := standby.SharedAdmin().ListTopics(standby.Context(), "jobs")
+	fixture.Check(t, err)
 
 	const beyond = ": the failover took jobs-0 back to offset 10, but left this share group at 100"
 	report := standby.Fails("mirror failover --name jobs --max-age 1h", "group "+groups[2]+beyond, "groups may skip records")
 	fixture.Lacks(t, report, "group "+groups[1]+beyond)
+
+	// An earlier leader may keep locks beyond the end.
+	leader := topics["jobs"].Partitions[0].Leader
+	for _, name := range []string{"at-the-cut", groups[1]} {
+		named := strings.Contains(report, "group "+name+": the leader of jobs-0 did not respond or is of an earlier release")
+		fixture.Check(t, expect(fmt.Sprintf("with leader %d, the report names group %s", leader, name), named, leader == 2))
+	}
 	standby.Succeeds("share-groups --describe --group "+groups[1], "jobs 0 10 ")
 	writeBatches(standby, "jobs", "writable")
 }
