@@ -75,13 +75,13 @@ func TestALineOfAnotherShapeGetsItsCauseAndItsConversion(t *testing.T) {
 		`{"valueBase64":1}`:             `"valueBase64" cannot be a JSON number`,
 		`{"valueBase64":"?"}`:           "is not base64",
 
-		`{"value":"v","timestamp":"2026-01-02"}`:             "milliseconds since 1970",
-		`{"value":"v","headers":["h=x"]}`:                    `"headers" must be {"NAME":"VALUE"} or`,
-		`{"value":"v","headers":"h=x"}`:                      `"headers" must be`,
-		`{"value":"v","headers":[{"name":"h","value":"x"}]}`: `"headers" must be`,
-		`{"value":"v","headers":{"key":"h","value":"x"}}`:    "write them as a list",
-		`{"value":"v","headers":{"value":"x","key":"h"}}`:    "write them as a list",
-		`{"headers":{"key":"h","valueBase64":"eA=="}}`:       "write them as a list",
+		`{"value":"v","timestamp":"2026-01-02"}`:                   "milliseconds since 1970",
+		`{"value":"v","headers":["h=x"]}`:                          `"headers" must be {"NAME":"VALUE"} or`,
+		`{"value":"v","headers":"h=x"}`:                            `"headers" must be`,
+		`{"value":"v","headers":[{"name":"h","value":"x"}]}`:       `"headers" must be`,
+		`{"value":"v","headers":{"key":"h","value":"x"}}`:          "write them as a list",
+		`{"value":"v","headers":{"value":"x","key":"h"}}`:          "write them as a list",
+		`{"value":"v","headers":{"key":"h","valueBase64":"eA=="}}`: "write them as a list",
 	} {
 		_, err := readJSONLine(t, line)
 		if err == nil || !strings.HasPrefix(err.Error(), "Line 7 of the input: ") || !strings.Contains(err.Error(), want) {
