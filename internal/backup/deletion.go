@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"barnabas/internal/cut"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 )
@@ -151,9 +153,26 @@ func (s *Service) serveDeletion(ctx context.Context, q deletionRequest) (whole b
 
 	noteFailure(err)
 	if !q.NoPurge {
-		s.failedPurge.Store(new(time.Now()))
+		s.mu.Lock()
+		s.noteFailedPurgeLocked(q.Topics)
+		s.mu.Unlock()
 	}
 	return false, err
+}
+
+// anyTopic stands in failedPurges for a request that does not name its topics.
+const anyTopic = ""
+
+func (s *Service) noteFailedPurgeLocked(topics []string) {
+	now := time.Now()
+	maps.DeleteFunc(s.mu.failedPurges, func(_ string, at time.Time) bool { return now.Sub(at) > cut.HoldTime })
+
+	if len(topics) == 0 {
+		s.mu.failedPurges[anyTopic] = now
+	}
+	for _, name := range topics {
+		s.mu.failedPurges[name] = now
+	}
 }
 
 // countDeletion counts a deletion against the current interval's limit, and returns a copy of the updated limit. It
@@ -247,7 +266,7 @@ func (s *Service) endWait(d *deletion, result error) {
 	if i := slices.Index(s.mu.deletions, d); i >= 0 {
 		// A round must find a purge either waiting or failed, so this cannot be left to serveDeletion.
 		if result != nil && d.purge {
-			s.failedPurge.Store(new(time.Now()))
+			s.noteFailedPurgeLocked(d.topics)
 		}
 		s.mu.deletions = slices.Delete(s.mu.deletions, i, i+1)
 		d.result <- result

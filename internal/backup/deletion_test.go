@@ -112,10 +112,25 @@ func TestOnlyShortRetentionThreatensABacklog(t *testing.T) {
 	}
 }
 
+func TestAFailedPurgeKeepsTheCutOnlyIfItsTopicWasNotCopiedYet(t *testing.T) {
+	for end, want := range map[int64]bool{19: true, 20: false} {
+		last := &snapshot{Topics: map[string]*topic{"t": {Name: "t", Partitions: []partition{copied(5, end, minute(1))}}}}
+		r := &round{term: newTerm()}
+		r.pending, r.cutBegan = pendingAt(), time.Now()
+		r.pending.uncopied = findUncopied(r.pending.topics, last)
+		r.mu.failedPurges = map[string]time.Time{"t": time.Now(), "newer than the cut": time.Now()}
+
+		if got := r.hasFailedPurge(); got != want {
+			t.Errorf("a purge needs the cut at 20, with a copy up to %d = %t, want %t", end, got, want)
+		}
+	}
+}
+
 func TestASecondPurgeLeavesNoCutThatHoldsTheRecordsOfTheFirst(t *testing.T) {
 	r := &round{term: newTerm()}
 	r.pending, r.cutBegan = pendingAt(), time.Now()
-	r.failedPurge.Store(new(time.Now()))
+	r.pending.uncopied = map[string]bool{"t": true}
+	r.mu.failedPurges = map[string]time.Time{"t": time.Now()}
 
 	awaited := &task{state: new(copied(5, 10, minute(1))), wholeAt: minute(3), mayLeaveCut: true}
 	awaited.request.TopicID = "t"

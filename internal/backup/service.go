@@ -112,7 +112,6 @@ type Service struct {
 	deleting          wakeup.Signal // asks for a round if term.owesRound
 	uploads           semaphore.Semaphore
 	askedAt           atomic.Pointer[time.Time] // somebody waits for a cut from after this time
-	failedPurge       atomic.Pointer[time.Time] // when a purge last went ahead after a failed wait
 	markedName        atomic.Pointer[string]    // of the backup, once directoryLacksBackup has read it
 	mu                struct {
 		sync.Mutex
@@ -124,6 +123,7 @@ type Service struct {
 
 		deletionLimit deletionLimit
 		waits         map[string]deletionWait // by topic id; see early_end.go
+		failedPurges  map[string]time.Time    // by topic name: when a purge last went ahead after a failed wait
 	}
 }
 
@@ -137,6 +137,7 @@ func New(o Options) *Service {
 	s.uploads = semaphore.New(concurrentUploads(c.Int("backup.concurrent.uploads"), runtime.GOMAXPROCS(0), admission.MemoryLimit()))
 	s.mu.copying, s.mu.changed = map[wire.TopicPartition]time.Time{}, make(chan struct{})
 	s.mu.waits = map[string]deletionWait{}
+	s.mu.failedPurges = map[string]time.Time{}
 	return s
 }
 
