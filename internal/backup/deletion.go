@@ -49,6 +49,8 @@ type deletion struct {
 	topics []string
 	purge  bool
 	result chan error // has room for the one result, which is nil only if a snapshot has the topics whole
+	// behind is a kept cut that must be complete before another round can help it. Service.mu guards it.
+	behind *pendingCut
 }
 
 // deletionLimit counts the deletions of one interval.
@@ -254,8 +256,14 @@ func (s *Service) awaitTopics(ctx context.Context, q deletionRequest) error {
 	case err := <-d.result:
 		return err
 	case <-ctx.Done():
-		s.endWait(d, errTooSlow)
-		return errTooSlow
+		s.mu.Lock()
+		err := errTooSlow
+		if d.behind != nil {
+			err = errCutKept
+		}
+		s.mu.Unlock()
+		s.endWait(d, err)
+		return err
 	}
 }
 

@@ -65,6 +65,28 @@ func TestACutThatHoldsPurgedRecordsOutlastsLaterDeletions(t *testing.T) {
 	}
 }
 
+func TestADeletionWaitsForAKeptCutThatAHealthyStoreCompletes(t *testing.T) {
+	simulate := func(seed uint64, _ []fault, h *history, totals *totals) {
+		h.start = time.Now()
+		p := startSlowPurger(seed, h, totals)
+
+		// The purge of the small topic leaves a gap and a pending cut, and the other purge does not wait.
+		operate := func() error {
+			if !p.eventually(p.healthy) || !p.create(heldTopic, 1, 1) || !p.create(p.small[0], 1, 2) || !p.backUpNow(nil) {
+				return errReported
+			}
+			p.ids[p.small[0]] = p.w.tree.id(wire.TopicPartition{Topic: p.small[0]}).topicID.String()
+			err := errors.Join(p.write(heldTopic, 3, 10), p.removeSmall("purge", p.small[0]), p.beginPurge(0))
+			p.purging.Wait()
+
+			p.faultyStore = false // so a failed wait is an error
+			return errors.Join(err, p.removeSmall("delete", p.small[0]))
+		}
+		p.run(operate)
+	}
+	runSeed(t, settings{simulate: simulate, logs: readSettings(t).logs}, 1, &totals{})
+}
+
 //race:off moves many megabytes
 func TestAPurgeWithoutATimeoutKeepsItsCutToo(t *testing.T) {
 	simulate := func(seed uint64, _ []fault, h *history, totals *totals) {
