@@ -439,8 +439,10 @@ func TestARestoreNamesTheCopiesThatADeletionHasCutShort(t *testing.T) {
 		}
 
 		// Later snapshots keep it for other clusters.
-		if !x.backUpNow(nil) || !x.backUpNow(nil) {
-			return errReported
+		for range 2 {
+			if !x.backUpNow(nil) {
+				return errReported
+			}
 		}
 		if listings, err = x.w.backups.settings().List(x.ctx, backup.Selection{}); err != nil {
 			return err
