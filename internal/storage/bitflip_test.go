@@ -328,6 +328,9 @@ func TestNoFlippedBitInABatchOutlastsItsRepair(t *testing.T) {
 				if policy == "delete" && !slices.Contains(spanFields, field.name) && rng.IntN(3) > 0 {
 					start = 1 + rng.Int64N(offset)
 				}
+				if endsBeforeItBegins := field.name == "last offset delta" && bit == 31; endsBeforeItBegins && offset == 12 {
+					start = 0 // as the last batch before the truncation, it has the limit of spanFields
+				}
 
 				name := fmt.Sprintf("offset %d, %s, bit %d, %s, start %d, %s", offset, field.name, bit, policy, start, meanwhile)
 				t.Run(name, func(t *testing.T) {
