@@ -238,7 +238,7 @@ func TestEveryOwnMetricIsInTheManual(t *testing.T) {
 		}
 		return strings.Contains(body, "# TYPE barnabas_quorum_member_up ")
 	})
-	body += backupMetrics(t) + mirrorMetrics(t)
+	body += backupMetrics(t) + mirrorMetrics(t) + delayMetrics(t)
 	for _, m := range regexp.MustCompile(`# TYPE (barnabas_\w+)`).FindAllStringSubmatch(body, -1) {
 		if !strings.Contains(manual, "`"+m[1]+"`") {
 			t.Errorf("the metric %s is not documented in %s", m[1], reference)
@@ -249,6 +249,20 @@ func TestEveryOwnMetricIsInTheManual(t *testing.T) {
 			t.Errorf("the manual names the metric %s, which is not served", name)
 		}
 	}
+}
+
+// delayMetrics returns the page of a broker that has a share group with a delay.
+func delayMetrics(t *testing.T) (body string) {
+	b := startWithTopic(t)
+	user := fixture.UserOf(t, b.Addr)
+	user.Run("share-groups create reminders --topic orders --delay 1h")
+	user.Await("share-groups --reset-offsets --execute --group reminders --topic orders --to-earliest", "reminders")
+
+	real.Until(t, time.Minute, "the group's delay", func() bool {
+		body = awaitStatus(t, b.http+"/metrics", http.StatusOK)
+		return strings.Contains(body, `barnabas_share_group_delay_seconds{group="reminders",topic="orders"} 3600`)
+	})
+	return body
 }
 
 func TestPartitionsWithoutACommitHaveABacklog(t *testing.T) {
