@@ -76,6 +76,8 @@ type Options struct {
 	ClockValidFrom time.Time
 	// TierStore, optional, replaces the store that rsm.config.* names.
 	TierStore bucket.Store
+	// ZooKeeperBatchSize, optional, lets a test batch the requests for a few partitions.
+	ZooKeeperBatchSize int
 
 	Bootstrap Bootstrap // optional
 	Release   string    // optional: the version of the program, for status and the metrics
@@ -170,6 +172,7 @@ type Broker struct {
 	origin     *origin.Guard
 	tier       *tier.Manager
 	tierStore  bucket.Store // Options.TierStore
+	zkBatch    int          // Options.ZooKeeperBatchSize
 	api        *api.Broker
 	server     *server.Server
 	metrics    *metrics.Service
@@ -218,7 +221,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	o.fill()
 	b := &Broker{log: o.Logger, level: o.Level, config: config.NewDynamic(o.Config), started: time.Now(), release: o.Release,
 		fs: o.FS, listen: o.Listen, dial: o.Dial, bootID: o.BootID, now: o.Now, bootstrap: o.Bootstrap,
-		built: make(chan struct{}), failed: make(chan error, 1), backupSettings: o.Backup, tierStore: o.TierStore}
+		built: make(chan struct{}), failed: make(chan error, 1), backupSettings: o.Backup, tierStore: o.TierStore, zkBatch: o.ZooKeeperBatchSize}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.recentLog = o.RecentLog
 	b.clockValidFrom = o.ClockValidFrom

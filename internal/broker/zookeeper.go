@@ -40,6 +40,10 @@ func ZooKeeperOptions(c *config.Broker) (zookeeper.Options, error) {
 // next. A voter holds the connection during an election, which takes less.
 const voterConnectTimeout = 3 * time.Second
 
+// zooKeeperBatchSize is how many partition states share a request. With the longest topic names, that
+// is about an eighth of ZooKeeper's default jute.maxbuffer.
+const zooKeeperBatchSize = 200
+
 // zkOptions describes the connection to the ensemble or the embedded server.
 func (b *Broker) zkOptions(c *config.Broker) (o zookeeper.Options, err error) {
 	if b.voters != nil {
@@ -47,11 +51,13 @@ func (b *Broker) zkOptions(c *config.Broker) (o zookeeper.Options, err error) {
 		if c.BrokerOnly() {
 			o.Connect, o.ConnectTimeout = strings.Join(c.Quorum().Addresses(), ","), voterConnectTimeout
 		}
+		o.HasMultiRead = true // so do the voters of every release
 		err = zkauth.ConnectEmbedded(c, b.voters.DialAsOwner, &o)
 	} else {
 		o, err = ZooKeeperOptions(c)
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return b.dial(ctx, "tcp", addr) }
 	}
+	o.BatchSize = cmp.Or(b.zkBatch, zooKeeperBatchSize)
 	o.Logger = b.log.With("part", "zookeeper")
 	return o, err
 }

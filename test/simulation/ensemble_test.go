@@ -35,6 +35,8 @@ type follower struct {
 	lag          *lag
 	loseResponse bool                 // to the next write
 	session      jute.ConnectResponse // the broker's latest
+	// beforeBatch, if set, runs before each batched request, and says whether its response is lost.
+	beforeBatch func(op jute.Op, paths []string) (lose bool)
 }
 
 type lag struct {
@@ -121,7 +123,7 @@ func (e *ensemble) expire(h host) {
 }
 
 // frames delivers the length-prefixed frames of c, prefix included.
-func (e *ensemble) frames(ctx context.Context, c net.Conn) <-chan []byte {
+func (e *ensemble) frames(ctx context.Context, c io.Reader) <-chan []byte {
 	out := make(chan []byte)
 	e.w.running.Go(func() {
 		defer close(out)
@@ -166,6 +168,10 @@ type relay struct {
 
 func (e *ensemble) serve(c *conn) {
 	defer c.Close()
+	requests := serveVersion(c)
+	if requests == nil {
+		return
+	}
 	ctx, cancel := context.WithCancel(e.w.ctx)
 	defer cancel()
 	leader, err := e.leader.Dial(ctx)
@@ -173,7 +179,7 @@ func (e *ensemble) serve(c *conn) {
 		return
 	}
 	defer leader.Close()
-	r := &relay{e, c.peer.e.host, c, leader, e.frames(ctx, c), e.frames(ctx, leader)}
+	r := &relay{e, c.peer.e.host, c, leader, e.frames(ctx, requests), e.frames(ctx, leader)}
 	for live := r.handshake(ctx); live; {
 		var request, event []byte
 		select {
@@ -230,6 +236,10 @@ func (r *relay) roundTrip(request []byte) []byte {
 }
 
 func (r *relay) forward(request []byte) bool {
+	if op, paths := batchOf(request); paths != nil {
+		return r.forwardBatch(request, op, paths)
+	}
+
 	response := r.roundTrip(request)
 	switch op := jute.Op(binary.BigEndian.Uint32(request[8:])); op {
 	case jute.OpCreate, jute.OpCreate2, jute.OpDelete, jute.OpSetData, jute.OpMulti:
@@ -288,6 +298,8 @@ func (l *lag) read(request []byte, watches *jute.SetWatchesRequest) []byte {
 			return nil
 		}
 		return frame(reply, &jute.PathRequest{Path: "/"})
+	case jute.OpMultiRead:
+		return frame(reply, l.readBatch(request))
 	case jute.OpExists, jute.OpGetData, jute.OpGetChildren, jute.OpGetChildren2:
 		q.Decode(d)
 	default:

@@ -147,13 +147,17 @@ func (q *realQuorum) Dial(ctx context.Context) (net.Conn, error) {
 // balance passes a broker's connection to a voter, and notes its session.
 func (q *realQuorum) balance(e *ensemble, c *conn) {
 	defer c.Close()
+	requests := serveVersion(c)
+	if requests == nil {
+		return
+	}
 	far, err := q.Dial(q.w.ctx)
 	if err != nil {
 		return
 	}
 	defer far.Close()
 	q.w.running.Go(func() {
-		_, _ = io.Copy(far, c)
+		_, _ = io.Copy(far, requests)
 		far.Close()
 	})
 	first := true

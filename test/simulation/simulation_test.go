@@ -23,6 +23,8 @@ import (
 // totals count what all seeds have done.
 type totals struct {
 	seeds, failures, faults, records, transactions, commits, probes atomic.Int64
+
+	batchedReads, batchedWrites, lostBatches, conflictingBatches atomic.Int64
 }
 
 // settings come from BARNABAS_SIMULATION_*; see README.md.
@@ -108,6 +110,10 @@ func runSeeds(t *testing.T, s settings) {
 	fmt.Printf("simulation: %d seeds from %d, %d failed, in %v: %d faults, %d probes of availability; acknowledged %d records, %d transactions, %d offset commits\n",
 		total.seeds.Load(), s.first, total.failures.Load(), brief(time.Since(began)),
 		total.faults.Load(), total.probes.Load(), total.records.Load(), total.transactions.Load(), total.commits.Load())
+	if reads := total.batchedReads.Load(); reads > 0 {
+		fmt.Printf("simulation: %d batched reads and %d batched writes of states, with %d lost responses and %d conflicts\n",
+			reads, total.batchedWrites.Load(), total.lostBatches.Load(), total.conflictingBatches.Load())
+	}
 }
 
 // TestExtraFaults runs one seed of each fault that TestSimulation leaves out.

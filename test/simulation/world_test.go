@@ -71,6 +71,7 @@ type world struct {
 	alarm    atomic.Pointer[chan struct{}] // closed and replaced to wake idle clients
 
 	flushTransactions bool // log.flush.transactions on every broker
+	batchSize         int  // of requests to ZooKeeper; with the default, 0, a few partitions are never batched
 
 	impairments impairments
 	assignments sync.Map // the latest znode.Assignment of each scratchTopic, by its id as text
@@ -99,6 +100,7 @@ func simulate(seed uint64, allowed []fault, h *history, totals *totals) {
 	}
 	h.add("setup", "seed %d: latency up to %v, faults %v", seed, w.net.latency, names)
 	w.flushTransactions = seed%3 == 1
+	w.batchSize = []int{0, 2, 3, 2, 0, 2, 4}[seed%7]
 	w.ledger.durableTransactions = w.flushTransactions && w.keepsFsyncedData()
 	w.zk = startEnsemble(w)
 	w.startBrokers(rng.fork())

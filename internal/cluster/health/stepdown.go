@@ -28,7 +28,7 @@ func (m *Monitor) stepDown(ctx context.Context) {
 	if len(led) == 0 || m.o.ZooKeeper.Barrier(ctx) != nil {
 		return
 	}
-	nodes, _ := m.o.ZooKeeper.GetMany(ctx, paths, false) // the next tick retries
+	nodes, _ := m.o.ZooKeeper.GetManySmall(ctx, paths) // the next tick retries
 	r := kmsg.NewPtrStopReplicaRequest()
 	r.Version, r.ControllerEpoch, r.BrokerEpoch = 3, m.o.Replicas.ControllerEpoch(), -1
 	for i, node := range nodes {
@@ -66,7 +66,7 @@ func (m *Monitor) refreshLeaders(ctx context.Context, all bool) {
 	if len(paths) == 0 || m.o.ZooKeeper.Barrier(ctx) != nil {
 		return
 	}
-	nodes, _ := m.o.ZooKeeper.GetMany(ctx, paths, false) // the next tick retries
+	nodes, _ := m.o.ZooKeeper.GetManySmall(ctx, paths) // the next tick retries
 	newer := map[*metadata.Topic][]*metadata.Partition{}
 	for i, node := range nodes {
 		if s, err := znode.DecodePartitionState(node.Data); err == nil && s.LeaderEpoch > known[i].LeaderEpoch {

@@ -79,7 +79,7 @@ func (m *Member) writeLineages(ctx context.Context, list []*replica.Inheritance)
 		paths[i] = znode.StatePath(in.Partition.Topic, in.Partition.Index)
 	}
 	barrier := m.zk.GoBarrier()
-	states, err := m.zk.GetMany(ctx, paths, false)
+	states, err := m.zk.GetManySmall(ctx, paths)
 	if err != nil || barrier(ctx) != nil {
 		return list // Run logs ZooKeeper's state
 	}

@@ -152,6 +152,7 @@ func (m *Member) closePreviousSession(ctx context.Context) error {
 	// ZooKeeper lets only a session's own client close it, so this resumes the session with its saved password.
 	o := m.o.ZooKeeper
 	o.SessionID, o.Password = m.previousID, previous.password
+	o.BatchSize = 0 // it reads nothing, so it need not ask for the server's version
 	zk, err := zookeeper.New(o)
 	if err != nil {
 		return err

@@ -5,10 +5,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net"
-	"regexp"
 	"strings"
 	"time"
 
@@ -144,14 +142,7 @@ func zooKeeperVersion(ctx context.Context, o zookeeper.Options, server string) (
 		conn = tls.Client(conn, o.TLS(host))
 	}
 	_ = conn.SetDeadline(time.Now().Add(connectTimeout))
-	if _, err := io.WriteString(conn, "srvr"); err != nil {
-		return "", err
-	}
-	response, _ := io.ReadAll(io.LimitReader(conn, 4096)) // old servers reset the connection after responding
-	if m := regexp.MustCompile(`version: (\d+(\.\d+)+)`).FindSubmatch(response); m != nil {
-		return string(m[1]), nil
-	}
-	return "", nil
+	return zookeeper.ServerVersion(conn)
 }
 
 // read returns the data of each znode, or nil for one that does not exist.

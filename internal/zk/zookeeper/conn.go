@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"time"
 
 	"barnabas/internal/sys/pacing"
@@ -131,16 +132,17 @@ func (c *Client) connection(host, addr string) (established bool, err error) {
 	c.attach(wake, &response)
 	c.options.Logger.Info("ZooKeeper session established", "server", addr, "session", fmt.Sprintf("0x%x", response.SessionID), "timeout", granted)
 
-	writerEnded := make(chan struct{})
-	quit := make(chan struct{})
-	go func() {
-		defer close(writerEnded)
-		c.write(nc, wake, quit, silence/2)
-	}()
+	var background sync.WaitGroup
+	alive, end := context.WithCancel(context.Background())
+	background.Go(func() { c.write(nc, wake, alive.Done(), silence/2) })
+	if c.options.BatchSize > 0 && !c.options.HasMultiRead {
+		background.Go(func() { c.detectMultiRead(alive, host, addr) })
+	}
+
 	err = c.read(in)
 	socket.Close()
-	close(quit)
-	<-writerEnded
+	end()
+	background.Wait()
 	return true, c.detach(addr, err)
 }
 
@@ -202,6 +204,7 @@ func (c *Client) attach(wake wakeup.Signal, response *jute.ConnectResponse) {
 	c.mu.sessionID, c.mu.password = response.SessionID, bytes.Clone(response.Password)
 	c.mu.timeout = time.Duration(response.Timeout) * time.Millisecond
 	c.mu.wake = wake
+	c.mu.hasMultiRead = c.options.HasMultiRead
 	c.mu.out = c.mu.out[:0]
 	for _, auth := range c.mu.auth {
 		c.queueFrameLocked(jute.XidAuth, jute.OpAuth, &jute.AuthPacket{Scheme: auth.Scheme, Auth: auth.Data})

@@ -38,13 +38,16 @@
 //     above MaxFrame.
 //  10. With SASL, a connection carries no other request before the exchange is
 //     complete.
+//  11. [Client.GetManySmall] sends a multiRead only to a server that is known to have it.
+//     The client asks for the server's version after each connect, on a connection
+//     of its own. No call waits for the response.
 //
 // Paths are relative to the chroot.
 //
 // The one mutex, Client.mu, is never held during I/O. One goroutine connects and reads
-// for the life of the client, one per connection writes and pings, and one forwards
-// events while the reader of Events lags. All have exited when Close returns. No call
-// starts a goroutine.
+// for the life of the client. For each connection, one writes and pings, and one may ask
+// for the server's version. One forwards events while the reader of Events lags. All have
+// exited when Close returns. No call starts a goroutine.
 //
 // # Connecting
 //

@@ -48,6 +48,11 @@ type Options struct {
 	Connect string
 	// Standalone says that the server has no ensemble, so Barrier needs no quorum.
 	Standalone bool
+	// BatchSize is how many nodes GetManySmall reads with one request. It reads fewer one
+	// by one. With 0 it never batches, and no server is asked for its version.
+	BatchSize int
+	// HasMultiRead says that every server has multiRead, so none is asked for its version.
+	HasMultiRead bool
 	// SessionTimeout is the requested timeout; Client.SessionTimeout returns the
 	// negotiated one.
 	SessionTimeout time.Duration

@@ -1,11 +1,13 @@
 package real
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -102,4 +104,20 @@ func FourLetterWord(addr, word string) string {
 	}
 	b, _ := io.ReadAll(c) // what came before an error is the response
 	return string(b)
+}
+
+// ZooKeeperWork returns the requests that a server has received, and the transactions that it has logged.
+// Both include those that failed.
+func ZooKeeperWork(t testing.TB, addr string) (requests, transactions int64) {
+	t.Helper()
+	counters := regexp.MustCompile(`(?s)Received: (\d+).*Zxid: (0x[0-9a-f]+)`)
+	Until(t, time.Minute, "ZooKeeper's counters", func() bool {
+		m := counters.FindStringSubmatch(FourLetterWord(addr, "srvr"))
+		if m == nil {
+			return false
+		}
+		_, err := fmt.Sscan(m[1]+" "+m[2], &requests, &transactions)
+		return err == nil
+	})
+	return requests, transactions
 }

@@ -35,6 +35,7 @@ type Read struct {
 	Kind  ReadKind
 	Path  string
 	Watch bool
+	Small bool // of ReadData without a watch: many such znodes fit into one response
 }
 
 // Reads are independent reads, to be pipelined. They complete with one ReadsDone.
