@@ -101,8 +101,20 @@ func (b *busyRun) compaction() {
 	})
 }
 
-func (b *busyRun) backup(partitions int) {
+// noJob shows what the producer sees without any background work.
+func (b *busyRun) noJob(partitions int) {
+	c := b.start(3)
+	b.create(c, busyTopic, partitions)
+
+	b.measure(newSteadyWriter(c, busyTopic, partitions, 0), func() (string, bool) {
+		b.watch(b.duration, func(time.Duration) bool { return false })
+		return "no job", true
+	})
+}
+
+func (b *busyRun) backup(partitions int, storeHasCRC bool) {
 	store := startSlowStore(b.t)
+	store.lacksCRC.Store(!storeHasCRC)
 	c := b.start(3, fixture.With(store.properties("backup.")...), fixture.With(
 		"backup.encryption.secret=0123456789abcdef",
 		"backup.verify.bytes.per.day=0", // the store does not keep the chunks

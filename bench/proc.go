@@ -29,6 +29,11 @@ func residentMB(pid int) float64 { return statusMB(pid, "VmRSS:") }
 // peakResidentMB returns the most that residentMB has been.
 func peakResidentMB(pid int) float64 { return statusMB(pid, "VmHWM:") }
 
+// resetPeakResident makes peakResidentMB begin again at the current size. See proc_pid_clear_refs(5).
+func resetPeakResident(pid int) error {
+	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0)
+}
+
 func statusMB(pid int, field string) float64 {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

@@ -35,15 +35,22 @@ func TestScaleBesideKafka(t *testing.T) {
 }
 
 // TestScaleOneReplica takes four brokers through those steps with 40,000 and 200,000 partitions of one replica.
-// BARNABAS_BENCH_ONE_REPLICA changes the larger size, of which the smaller is a fifth.
+// BARNABAS_BENCH_ONE_REPLICA changes the larger size, of which the smaller is a fifth. The previous release
+// takes them with the larger size.
 func TestScaleOneReplica(t *testing.T) {
 	topics := sizeFrom(t, "BARNABAS_BENCH_ONE_REPLICA", 200_000) / 20
 	small := runSteps(t, system{name: "barnabas"}, clusterSize{topics: topics / 5, partitionsPerTopic: 20, replicas: 1})
-	large := runSteps(t, system{name: "barnabas"}, clusterSize{topics: topics, partitionsPerTopic: 20, replicas: 1})
+	size := clusterSize{topics: topics, partitionsPerTopic: 20, replicas: 1}
+	large := runSteps(t, system{name: "barnabas"}, size)
+	previous := runSteps(t, system{name: "previous"}, size, fixture.OfRelease(real.PreviousRelease))
 
 	for i, step := range large {
 		fmt.Printf("%-50s against a fifth of the partitions: elapsed %5.1f   CPU %5.1f\n",
 			step.name, step.elapsed.Seconds()/small[i].elapsed.Seconds(), step.cpu.Seconds()/small[i].cpu.Seconds())
+	}
+	for i, step := range large {
+		fmt.Printf("%-50s against the previous release: elapsed %5.2f   CPU %5.2f   memory %5.2f\n", step.name,
+			step.elapsed.Seconds()/previous[i].elapsed.Seconds(), step.cpu.Seconds()/previous[i].cpu.Seconds(), step.peakMB/previous[i].peakMB)
 	}
 }
 
@@ -71,28 +78,25 @@ type clusterSize struct {
 type stepCost struct {
 	name         string
 	elapsed, cpu time.Duration
+	peakMB       float64 // of the largest broker during the step
 }
 
 // runSteps starts four brokers with default settings on Apache ZooKeeper, and prints what each step costs.
 // CPU time is that of the brokers and ZooKeeper together.
-func runSteps(t *testing.T, s system, size clusterSize) (costs []stepCost) {
+func runSteps(t *testing.T, s system, size clusterSize, options ...fixture.Option) (costs []stepCost) {
 	t.Setenv("GOGC", "") // or the brokers would not pace their collections
 	zk := real.StartZooKeeper(t, "-Xmx1G")
 	defer zk.Kill()
 
 	// An election of preferred leaders would add work at a time of its own.
-	c := fixture.StartOn(t, fixture.ZooKeeperAt(zk.Addr), 4, s.withDefaults, fixture.With("auto.leader.rebalance.enable=false"))
+	options = append(options, s.withDefaults, fixture.With("auto.leader.rebalance.enable=false"))
+	c := fixture.StartOn(t, fixture.ZooKeeperAt(zk.Addr), 4, options...)
 	defer c.Kill(c.Nodes...)
 	untilReplicating(c, "warm-up")
 
 	step := func(name string, run func()) {
-		began, before := time.Now(), clusterCPU(c)+cpuTime(t, zk.PID())
-		run()
-		cost := stepCost{name, time.Since(began), clusterCPU(c) + cpuTime(t, zk.PID()) - before}
-		costs = append(costs, cost)
-
-		fmt.Printf("%-12s %6d partitions: %-50s elapsed %6.2f s   CPU %6.2f s   peak of a broker %4.0f MB\n",
-			s.name, size.topics*int(size.partitionsPerTopic), name, cost.elapsed.Seconds(), cost.cpu.Seconds(), largestMB(c, peakResidentMB))
+		label := fmt.Sprintf("%-12s %6d partitions", s.name, size.topics*int(size.partitionsPerTopic))
+		costs = append(costs, measureStep(c, zk, label, name, run))
 	}
 
 	topics := topicNames("scale", size.topics)
@@ -138,6 +142,29 @@ func runSteps(t *testing.T, s system, size clusterSize) (costs []stepCost) {
 
 	step("idle for 10 s", func() { pause(10 * time.Second) })
 	return costs
+}
+
+// measureStep runs a step, and prints its cost and ZooKeeper's part in it.
+func measureStep(c *fixture.Cluster, zk *real.ZooKeeperServer, label, name string, run func()) stepCost {
+	t := c.T()
+	for _, n := range running(c) {
+		fixture.Check(t, resetPeakResident(n.PID()))
+	}
+	requestsBefore, transactionsBefore := real.ZooKeeperWork(t, zk.Addr)
+	brokersBefore, zkBefore := clusterCPU(c), cpuTime(t, zk.PID())
+	began := time.Now()
+
+	run()
+
+	elapsed := time.Since(began)
+	zkCPU := cpuTime(t, zk.PID()) - zkBefore
+	cost := stepCost{name, elapsed, clusterCPU(c) - brokersBefore + zkCPU, largestMB(c, peakResidentMB)}
+	requests, transactions := real.ZooKeeperWork(t, zk.Addr)
+
+	fmt.Printf("%s: %-50s elapsed %6.2f s   CPU %6.2f s   peak of a broker %4.0f MB   ", label, name, elapsed.Seconds(), cost.cpu.Seconds(), cost.peakMB)
+	fmt.Printf("ZooKeeper: %3.0f%% of the CPU, %6d requests, %6d transactions\n",
+		100*zkCPU.Seconds()/cost.cpu.Seconds(), requests-requestsBefore, transactions-transactionsBefore)
+	return cost
 }
 
 // running returns the nodes whose process has not ended.
