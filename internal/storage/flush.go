@@ -254,13 +254,15 @@ func (l *Log) keepProducers(first int64) error {
 	return l.snapshots().Sync(first)
 }
 
-// saveEpochs writes leader-epoch-checkpoint if it changed.
+// saveEpochs writes leader-epoch-checkpoint if it changed, or if it must be durable and is not yet.
 func (l *Log) saveEpochs(durable bool) error {
+	// EndBulk also covers a file that is up to date but not synced. It cannot overtake this call, because
+	// it follows the close of every log, which waits for maintenance.
+	durable = durable && !l.dir().InBulk()
 	data, entries := l.epochs.Unsaved(durable, l.segments.End())
 	if data == nil {
 		return nil
 	}
-	durable = durable && !l.dir().InBulk()
 	files := l.files().Entries
 	if !durable { // recovery rebuilds the epochs above the recovery point
 		files = l.files().Lazily()
