@@ -168,6 +168,10 @@ func (m Mirror) Truncate(offset int64) error { return m.truncate(Mirrored, offse
 // Rewind is Truncate for a partition that is no longer copied, and has no final markers yet.
 func (m Mirror) Rewind(offset int64) error { return m.truncate(Frozen, offset) }
 
+// CopyTruncations counts how often Truncate or Rewind has removed records. After each, committed offsets
+// are used again, although the leader is the same.
+func (p *Partition) CopyTruncations() int32 { return p.copyTruncations.Load() }
+
 func (m Mirror) truncate(mode WriteMode, offset int64) error {
 	t := m.tiered()
 	switch end := m.log.EndOffset(); {
@@ -215,6 +219,7 @@ func (m Mirror) truncateLocal(mode WriteMode, offset int64) error {
 		m.hw.Store(min(m.hw.Load(), v.EpochStart))
 		m.view.Store(&v)
 		m.mu.Unlock()
+		m.copyTruncations.Add(1)
 
 		// The log is truncated by now. Its epoch and its compaction state each follow, even if the other fails.
 		return errors.Join(m.log.AssignEpoch(m.Epoch), m.log.OwnCompaction())

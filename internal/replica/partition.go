@@ -78,6 +78,8 @@ type Partition struct {
 	repair   repairState
 	fetchLag atomic.Int64 // see FetchLag
 
+	copyTruncations atomic.Int32 // see CopyTruncations
+
 	// mayBeStale is set while only its own disk says that the log is complete; see adopt.go.
 	mayBeStale atomic.Bool
 	// unnamedID is set while the last LeaderAndIsr request has had no topic id; see fetchID.

@@ -21,6 +21,16 @@ type delay struct {
 	seenAt  time.Time
 	// undatedEnd is the seenEnd of the last batch whose timestamp was missing or in the future.
 	undatedEnd int64
+
+	truncations int32 // the replica's CopyTruncations when those offsets were noted
+}
+
+// forgetTruncated drops the noted offsets if a link has truncated the log since. The new jobs at those
+// offsets would inherit the age of the removed ones, and run at once.
+func (d *delay) forgetTruncated(truncations int32) {
+	if truncations != d.truncations {
+		*d = delay{wake: d.wake, truncations: truncations}
+	}
 }
 
 // sighting is a read of the log.

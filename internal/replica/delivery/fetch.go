@@ -131,6 +131,7 @@ func (p *Partition) next(a *acquisition, logStart int64) (int64, bool) {
 		w.tidy()
 		p.changedLocked()
 	}
+	w.delay.forgetTruncated(p.Replica.CopyTruncations())
 	if w.followDelay(a.c, a.now) {
 		p.changedLocked()
 	}

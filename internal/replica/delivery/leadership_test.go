@@ -19,6 +19,7 @@ import (
 
 // leader is a broker with a share partition of one record. The test is its controller.
 type leader struct {
+	mode     atomic.Int32 // a replica.WriteMode
 	t        *testing.T
 	replicas *replica.Manager
 	p        *Partition
@@ -39,16 +40,13 @@ func newLeader(t *testing.T) *leader {
 	logs, err := storage.Open(storage.Options{Dirs: []string{dir}, Manual: true, Config: c, BrokerID: 1, ClusterID: "c", Logger: log})
 	check(err)
 	t.Cleanup(func() { check(logs.Close()) })
-	l := &leader{t: t, replicas: replica.NewManager(replica.Options{BrokerID: 1, Storage: logs, Logger: log})}
+	l := &leader{t: t}
+	mode := func(*replica.Partition) replica.WriteMode { return replica.WriteMode(l.mode.Load()) }
+	l.replicas = replica.NewManager(replica.Options{BrokerID: 1, Storage: logs, Logger: log, WriteMode: mode})
 	t.Cleanup(func() { l.replicas.Close() })
 
 	r := l.lead(0)
-	b := record.NewBuilder(record.BatchOptions{})
-	b.Append(time.Now().UnixMilli(), nil, []byte("job"))
-	batch, err := b.Build()
-	check(err)
-	_, err = r.Append(storage.AppendRequest{Records: batch, LogAppendTime: -1}, false)
-	check(err)
+	l.appendJob(r)
 
 	group := &config.Group{LockDuration: time.Hour, DeliveryLimit: 5, MaxLocks: 100}
 	m := NewManager(Options{
@@ -72,6 +70,18 @@ func newLeader(t *testing.T) *leader {
 	m.mu.Unlock()
 	<-l.p.loadEnded
 	return l
+}
+
+func (l *leader) appendJob(r *replica.Partition) {
+	b := record.NewBuilder(record.BatchOptions{})
+	b.Append(time.Now().UnixMilli(), nil, []byte("job"))
+	batch, err := b.Build()
+	if err == nil {
+		_, err = r.Append(storage.AppendRequest{Records: batch, LogAppendTime: -1}, false)
+	}
+	if err != nil {
+		l.t.Fatal(err)
+	}
 }
 
 // lead tells the broker that it leads in an epoch.

@@ -2,8 +2,11 @@ package delivery
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
 )
 
 func TestOnlyAWindowBeyondTheEndLosesItsLocks(t *testing.T) {
@@ -29,4 +32,32 @@ func TestOnlyAWindowBeyondTheEndLosesItsLocks(t *testing.T) {
 			t.Errorf("acknowledgement of jobs-0 after %s ended at %d: accepted = %v (%v), want %v", c.topic, c.end, accepted, err, c.accepted)
 		}
 	}
+}
+
+func TestAJobAtTheOffsetOfATruncatedOneWaitsItsOwnDelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLeader(t)
+		synctest.Wait()
+		l.p.config().Delay = time.Minute
+		want := func(when string, ranges int) {
+			t.Helper()
+			if got := l.fetch(); len(got) != ranges {
+				t.Fatalf("acquired %v %s, want %d ranges", got, when, ranges)
+			}
+		}
+		want("at first", 0)
+
+		r := l.lead(1)
+		l.mode.Store(int32(replica.Frozen))
+		if err := (replica.Mirror{Partition: r, Epoch: 1}).Rewind(0); err != nil {
+			t.Fatal(err)
+		}
+		l.mode.Store(int32(replica.Writable))
+		<-time.After(time.Minute)
+
+		l.appendJob(r)
+		want("when the removed job would be due", 0)
+		<-time.After(time.Minute)
+		want("when the new job is due", 1)
+	})
 }
