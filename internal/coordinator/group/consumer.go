@@ -45,7 +45,7 @@ type consumerGroup struct {
 	patterns map[string][]string
 	matchers map[string]int // counts the members that have each regular expression
 	resolved resolution
-	logins   map[string]uint64 // the last TopicView.Groups of the members with an expression; not stored
+	logins   map[string]login // of the members with an expression; not stored
 	target   map[string]assignment
 	owners   map[owned]string // the member that owns a partition, or must still revoke it
 }
@@ -190,7 +190,7 @@ func (c *consumerGroup) remove(id string) {
 	}
 	c.unlink(m)
 	delete(c.members, id)
-	delete(c.logins, id)
+	c.dropLogin(id)
 	if at, ok := slices.BinarySearch(c.order, id); ok {
 		c.order = slices.Delete(c.order, at, at+1)
 	}

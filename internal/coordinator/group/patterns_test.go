@@ -42,7 +42,7 @@ func TestAnExpressionFollowsTheGroupsOfALoginWithoutRepeatedRebalances(t *testin
 	beat("a", seesOne)
 	expect("after a has lost it", "ta")
 	beat("b", seesAll)
-	expect("after b has joined with other groups", "ta", "tb")
+	expect("after b has joined with other groups", "ta")
 
 	settled := group().epoch
 	for range 10 {
@@ -59,4 +59,13 @@ func TestAnExpressionFollowsTheGroupsOfALoginWithoutRepeatedRebalances(t *testin
 	if got := group().logins; len(got) != 1 {
 		t.Errorf("logins after a has left = %v, want only that of b", got)
 	}
+	beat("b", seesAll)
+	expect("after the last member with the old groups has left", "ta", "tb")
+
+	beat("visitor", seesOne)
+	expect("while a member with fewer rights visits", "ta", "tb")
+	epochs["visitor"] = leaveEpoch
+	beat("visitor", seesOne)
+	beat("b", seesAll)
+	expect("after that visit", "ta", "tb")
 }
