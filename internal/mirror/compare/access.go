@@ -120,7 +120,7 @@ func (c *comparison) localACLs(there, here plan.ACLs, orphans []string) {
 		// does, also on the cluster, and on topics that the source has deleted or has yet to create.
 		ofOtherTopics := b.ResourceType == kmsg.ACLResourceTypeTopic && !matches(b.ResourceName)
 		compared := plan.InScope(b, c.following) || (c.Link.IsStandby() && !ofOtherTopics)
-		mayBeLeft := !plan.IsAllow(b) && plan.Covers(b, writable) // no link removes it any more
+		mayBeLeft := !plan.IsAllow(b) && plan.Guards(b, writable) // no link removes it any more
 		if !compared && !mayBeLeft {
 			continue
 		}

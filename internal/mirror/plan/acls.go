@@ -55,17 +55,26 @@ func Covers(b ACL, topics []string) bool {
 	return found || (b.ResourceName == "*" && len(topics) > 0)
 }
 
+// isForSubject reports whether an ACL can only be for subjects of the registry, such as shop/money.proto.
+// No topic has a slash.
+func isForSubject(b ACL) bool {
+	return b.ResourceType == kmsg.ACLResourceTypeTopic && strings.Contains(b.ResourceName, "/")
+}
+
+// Guards is Covers, but also counts an ACL for a subject if the registry's topic is among the sorted topics.
+func Guards(b ACL, topics []string) bool {
+	if isForSubject(b) {
+		_, found := slices.BinarySearch(topics, wire.SchemasTopic)
+		return found
+	}
+	return Covers(b, topics)
+}
+
 // InScope reports whether an ACL concerns a link with these sorted topics: it applies to one of them, or is
 // for groups or transactional ids. [DecideACLs] has the exceptions to copying just those.
 func InScope(b ACL, topics []string) bool {
-	// No topic has a slash, so such an ACL is for a subject of the registry, such as shop/money.proto.
-	if b.ResourceType == kmsg.ACLResourceTypeTopic && strings.Contains(b.ResourceName, "/") {
-		_, copiesSchemas := slices.BinarySearch(topics, wire.SchemasTopic)
-		return copiesSchemas
-	}
-
 	ofClients := b.ResourceType == kmsg.ACLResourceTypeGroup || b.ResourceType == kmsg.ACLResourceTypeTransactionalId
-	return ofClients || Covers(b, topics)
+	return ofClients || Guards(b, topics)
 }
 
 // prefixOf returns what all names that an ACL matches begin with, and whether it matches more than one.
@@ -77,7 +86,7 @@ func prefixOf(b ACL) (prefix string, many bool) {
 	return b.ResourceName, prefixed
 }
 
-// restricts reports whether a Deny may apply to a request that a wildcard or prefixed Allow matches.
+// restricts reports whether a Deny may apply to a request that an Allow matches. It takes the Allow's name for a prefix.
 func restricts(deny, allow ACL) bool {
 	allowed, _ := prefixOf(allow)
 	denied, many := prefixOf(deny)
@@ -134,8 +143,8 @@ type ACLScope struct {
 
 // DecideACLs plans to copy the source's ACLs (there) of the mirrored topics, and of all groups and
 // transactional ids, except the Allows that are recorded as revoked here. With a wildcard or prefixed Allow,
-// it also copies the Denies that may restrict it, even those of other topics. An orphan gets no Allow for its
-// own sake, and keeps the ACLs that protect it.
+// or one for a subject, it also copies the Denies that may restrict it, even those of other topics. An orphan gets
+// no Allow for its own sake, and keeps the ACLs that protect it.
 //
 // It removes only ACLs that the link owns and the source lacks, and spares those that cover a writable topic
 // and no mirrored one. A link owns the ACLs that it has created, and the Allows that it has inherited from
@@ -147,7 +156,7 @@ func DecideACLs(link state.LinkNode, there, here ACLs, scope ACLScope) ACLPlan {
 	for _, hash := range link.CopiedACLs {
 		b, exists := here[hash]
 		_, kept := there[hash]
-		dormant := Covers(b, scope.Writable) && !Covers(b, scope.Mirrored)
+		dormant := Guards(b, scope.Writable) && !Guards(b, scope.Mirrored)
 		if !exists || (dormant && !IsAllow(b)) {
 			continue // a Deny may come to protect records that only this cluster has
 		}
@@ -169,7 +178,7 @@ func DecideACLs(link state.LinkNode, there, here ACLs, scope ACLScope) ACLPlan {
 		_, orphaned := slices.BinarySearch(scope.Orphans, name)
 		return orphaned
 	})
-	var broad []ACL // owned Allows, which also reach topics that are not mirrored
+	var broad []ACL // owned Allows, which reach other names than those of the mirrored topics
 	for hash, b := range there {
 		_, exists := here[hash]
 		switch {
@@ -182,7 +191,7 @@ func DecideACLs(link state.LinkNode, there, here ACLs, scope ACLScope) ACLPlan {
 		case link.Reversed && (IsAllow(b) || !IsBroad(b)): // a broad Deny may protect what only this cluster has
 			owned[hash] = true
 		}
-		if (owned[hash] || !exists) && IsAllow(b) && IsBroad(b) {
+		if (owned[hash] || !exists) && IsAllow(b) && (IsBroad(b) || isForSubject(b)) {
 			broad = append(broad, b)
 		}
 	}
