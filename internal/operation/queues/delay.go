@@ -31,7 +31,8 @@ func (s *Setup) planDelay(ctx context.Context, k *kgo.Client) (err error) {
 	if s.delay() == 0 {
 		return nil
 	}
-	if s.request.Delay == nil && slices.Contains(s.reads, s.request.Topic) {
+	_, changesDelay := s.Set[config.ShareDelayKey]
+	if !changesDelay && slices.Contains(s.reads, s.request.Topic) {
 		return nil
 	}
 
@@ -45,7 +46,7 @@ func (s *Setup) planDelay(ctx context.Context, k *kgo.Client) (err error) {
 
 	// The delay is the group's, so it holds back the jobs of all its topics.
 	for _, name := range s.reads {
-		if risk == "" && s.request.Delay != nil && name != s.request.Topic {
+		if risk == "" && changesDelay && name != s.request.Topic {
 			other, _ := readTopic(ctx, k, name) // status reports what the client may not read
 			risk = s.retentionRisk(name, other)
 		}

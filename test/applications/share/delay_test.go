@@ -88,6 +88,7 @@ func TestAQueueThatWaitsIsHealthyUntilItsJobsAreDue(t *testing.T) {
 	c.Await("status --output json", "share-delay-exceeds-retention", "retention.ms of topic jobs does not outlast", "jobs of share group workers can be deleted")
 	c.Await(why, "Topic jobs has retention.ms=1800000")
 	c.Succeeds("share-groups create workers --topic jobs", "does not outlast the delay")
+	c.Succeeds("share-groups create workers --topic jobs --delay 1h", "does not outlast the delay")
 
 	// The lower delay applies to the job that waits, and the idle member leaves it waiting.
 	c.Run("share-groups create workers --topic jobs --delay 1s")
