@@ -39,7 +39,7 @@ func TestGroupACLsSlashesAndDelaysLapseInARollbackAndReturnWithTheUpgrade(t *tes
 		c.replace(n, c.released)
 		expectRights(c, provider)
 		if i == 0 {
-			c.Await("status --output json", "group-deny-ignored", "share-delay-unsupported")
+			c.Await("status --output json", "group-deny-ignored", "share-delay-unsupported", "mixed-releases")
 		}
 	}
 	fixture.Contains(t, c.Run("acls list"), "Group:staff", "name=open⫽denied", "name=team⫽")
