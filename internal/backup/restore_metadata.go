@@ -20,14 +20,6 @@ import (
 // restoreAccess adds the ACLs, users, quotas and cluster-wide configs. What the new cluster has set stays, such as
 // the password of the operator who restores. Broker configs that control access are left out.
 func (r *restorer) restoreAccess(ctx context.Context, s *snapshot) error {
-	// A broker that ignores a Deny on a name with a slash would make the restored cluster more open than its original.
-	hasSlash := func(at string) bool { return strings.Contains(at, znode.ACLSlash) }
-	if slices.ContainsFunc(slices.Collect(maps.Keys(s.ACLs)), hasSlash) {
-		if err := r.o.CheckSlashACLs(ctx); err != nil {
-			return fmt.Errorf("cannot restore the ACLs: %w", err)
-		}
-	}
-
 	for at, data := range s.ACLs {
 		if err := r.addACLs(ctx, at, data); err != nil {
 			return fmt.Errorf("cannot restore %s: %w", at, err)

@@ -78,6 +78,8 @@ type Options struct {
 	CheckTiering func(context.Context) error
 	// CheckSlashACLs returns why ACLs on names with a slash cannot be restored now, or nil.
 	CheckSlashACLs func(context.Context) error
+	// ReadsGroups reports whether this broker enforces the ACLs for groups of users.
+	ReadsGroups func() bool
 	// CountBrokers includes those that are down but take new replicas, and those that new topics wait for.
 	CountBrokers func(context.Context) (int, error)
 	// CountMembers is CountBrokers without those that have never registered.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/raw"
 	"barnabas/test/support/real"
@@ -91,6 +92,17 @@ func backUpSlashACLs(t *testing.T) (source *fixture.Cluster, restore string) {
 	return source, "restore --from " + fixture.PropertiesFile(t, store...)
 }
 
+func TestARestoreWarnsOfAGroupsDenyThatIsNotEnforced(t *testing.T) {
+	t.Parallel()
+	const warning = "not enforced until you set sasl.oauthbearer.groups.claim.name"
+	source, restore := backUpSlashACLs(t)
+	fixture.Lacks(t, fixture.Single(t, enforcing...).Run(restore), warning)
+
+	source.Run("acls add --deny-principal Group:interns --operation Read --topic salaries")
+	source.Run("backup now")
+	fixture.Single(t, enforcing...).Succeeds(restore, warning)
+}
+
 func TestBackupsAndLinksCarryNamesWithASlash(t *testing.T) {
 	t.Parallel()
 	source, restore := backUpSlashACLs(t)
@@ -131,6 +143,9 @@ func TestOtherBrokersRunBesideNamesWithASlash(t *testing.T) {
 			create := request(t, kmsg.CreateACLs, 3, `{"Creations":[{`+guestACL+`,"ResourceName":"a/b"}]}`)
 			fixture.Contains(t, toJSON(raw.Do[kmsg.Response](ours, create)), "Upgrade brokers [2] first")
 			c.Fails(restore, "Upgrade brokers [2] first")
+			if plans, _, _ := c.Session().Children(t.Context(), znode.Restores); len(plans) > 0 {
+				t.Errorf("stored restores = %q, want none, since they reserve their topics' names", plans)
+			}
 
 			// These notifications reach it while it runs, and it must go on to the next.
 			succeed(t, ours, request(t, kmsg.DeleteACLs, 3, `{"Filters":[{`+anyACL+`,"Principal":"User:b"}]}`))

@@ -135,7 +135,9 @@ func TestARestoreAndAFailoverKeepTheDelay(t *testing.T) {
 
 	source.Run("backup now")
 	restored := fixture.Start(t, 1, fixture.With(quickLocks...))
-	restored.Run("restore --from " + fixture.PropertiesFile(t, store...))
+	restore := "restore --from " + fixture.PropertiesFile(t, store...)
+	fixture.Lacks(t, restored.Run(restore), "had a delay")
+	fixture.Single(t, quickLocks...).Succeeds(restore+" --topic jobs", "had a delay", "workers (--delay 3600000ms)")
 
 	standby := fixture.Start(t, 1, fixture.With(quickLocks...))
 	standby.Run("mirror create --name source --topics .* --source " + source.Bootstrap)

@@ -1,0 +1,69 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/config"
+	"barnabas/internal/security/acl"
+	"barnabas/internal/zk/znode"
+)
+
+// This file finds the ACLs and delays of a snapshot that would have no effect after its restore.
+
+// checkSlashACLs rejects a cluster's restore while some broker would ignore a Deny on a name with a slash.
+// The restored cluster would be more open than its original.
+func (r *restorer) checkSlashACLs(ctx context.Context, s *snapshot) error {
+	hasSlash := func(at string) bool { return strings.Contains(at, znode.ACLSlash) }
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(s.ACLs)), hasSlash) {
+		return nil
+	}
+	if err := r.o.CheckSlashACLs(ctx); err != nil {
+		return fmt.Errorf("cannot restore the ACLs: %w", err)
+	}
+	return nil
+}
+
+// deniesGroups reports whether some ACL denies something to a group of users.
+func (s *snapshot) deniesGroups() bool {
+	deniesGroup := func(e znode.ACLEntry) bool {
+		return strings.EqualFold(e.PermissionType, "Deny") && acl.IsGroup(e.Principal)
+	}
+	for _, data := range s.ACLs {
+		if entries, err := znode.DecodeACLs(data); err == nil && slices.ContainsFunc(entries, deniesGroup) {
+			return true
+		}
+	}
+	return false
+}
+
+// delayWarnings names the share groups that a topic's restore gives their offsets, and that have lost their
+// delay. Only a cluster's restore brings back the configs of groups.
+func (r *restorer) delayWarnings(ctx context.Context, c *contents) ([]string, error) {
+	if !c.single {
+		return nil, nil
+	}
+
+	var lacking []string
+	for g := range c.offsets() {
+		entity := znode.GroupConfig(g.Name)
+		saved := c.Entities[entity.EntityPath()][config.ShareDelayKey]
+		if g.Kind != shareGroup || saved == "" || saved == "0" {
+			continue
+		}
+
+		here, err := dynconfig.NewStore(r.o.ZooKeeper).Config(ctx, entity)
+		if err != nil {
+			return nil, err
+		}
+		if here.Props[config.ShareDelayKey] == "" {
+			lacking = append(lacking, fmt.Sprintf("%s (--delay %sms)", g.Name, saved))
+		}
+	}
+	return appendNamed(nil, "these share groups had a delay and have none here, so their waiting jobs would run at once; "+
+		"set it with `share-groups create` before their workers start", lacking), nil
+}
