@@ -65,7 +65,8 @@ func (c *comparison) topics() {
 		case c.wasLeftOut(name) && c.State.Topics[name].SourceID.ReplacedBy(c.Source.Topics[name].ID):
 			addNotCopied(name, leftOut+"the source has created the topic again since, so this copy cannot follow")
 		case c.wasLeftOut(name):
-			addNotCopied(name, leftOut+"to let it follow again, give its name to `mirror follow --topics`")
+			addNotCopied(name, leftOut+"if its clients still use the source, give its name to `mirror follow --topics`. "+
+				"If you have moved it here for good, do not: this entry ends when the source deletes its topic")
 		case c.Link.Excludes(name), c.copiedBySomeLink(name):
 		case awaited:
 			addNotCopied(name, "it could not be created here yet")
