@@ -75,14 +75,19 @@ func (r *rejoin) writeStates(ctx context.Context, fences []fence) []error {
 		}
 	}
 
+	var cause error // of a transaction's failure
 	results := make([]error, len(fences))
 	for i := range results {
-		if _, results[i] = calls[i/size].Wait(ctx); batched && results[i] != nil {
-			results[i] = errBatchFailed
+		_, err := calls[i/size].Wait(ctx)
+		if batched && err != nil {
+			cause, err = err, errBatchFailed
 		}
+		results[i] = err
 	}
-	if slices.Contains(results, errBatchFailed) {
+
+	if cause != nil {
 		r.failedBatches++
+		r.log.Info("batched write of partition states failed; retrying", "attempt", r.failedBatches, "err", cause)
 	}
 	return results
 }

@@ -7,10 +7,10 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// maxSetWatches bounds the paths of one setWatches request, in bytes, as
-// ZooKeeper's own client does (ClientCnxn.SET_WATCHES_MAX_LENGTH): well below
-// any jute.maxbuffer.
-const maxSetWatches = 128 << 10
+// maxSetWatches bounds the paths of one setWatches request, in bytes. A server closes the connection on
+// a request above its jute.maxbuffer. A batch can then be sent in parts, but this request would break
+// each new connection. The parts are pipelined, so small ones cost little.
+const maxSetWatches = 4 << 10
 
 // watches holds the active one-shot and persistent watches by server path.
 type watches struct {
