@@ -65,5 +65,5 @@ func (r *restorer) delayWarnings(ctx context.Context, c *contents) ([]string, er
 		}
 	}
 	return appendNamed(nil, "these share groups had a delay and have none here, so their waiting jobs would run at once; "+
-		"set it with `share-groups create` before their workers start", lacking), nil
+		"before their workers start, restore any dead-letter topic that you need, and then set it with `share-groups create`", lacking), nil
 }
