@@ -111,11 +111,6 @@ const renewIfDue = async () => {
 
   const next = await renewed(session);
   if (stored()?.renewal === session.renewal) store(next); // unless the person has signed out meanwhile
-
-  // That logout could revoke only the refresh token that this renewal has spent.
-  if (!stored() && next.renewal && next.renewal !== session.renewal) {
-    await call("end", { renewal: next.renewal }).catch(() => undefined);
-  }
 };
 
 /**
