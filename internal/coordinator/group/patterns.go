@@ -144,7 +144,7 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 	version := m.c.TopicsAdded() + h.view.Version
 	// A classic member's JoinGroup has no view, so it must not resolve expressions.
 	all := h.classic == nil && version != c.resolved.version && h.now.Sub(c.resolved.at) >= resolveInterval
-	regrouped := mine != "" && c.noteLogin(after.id, login{mine, h.view.Groups})
+	regrouped := mine != "" && c.noteLogin(after.id, login{mine, h.view.Groups}, h.create)
 	if _, known := c.patterns[mine]; !all && !regrouped && mine == before.pattern() && h.replaces == "" && (known || mine == "") {
 		return c.patterns, false
 	}
@@ -183,22 +183,34 @@ type login struct {
 	groups  uint64
 }
 
-// noteLogin records a member's login. It reports whether its groups of users have changed, so that its
-// expression must be resolved with its view.
+// noteLogin records a member's login. It reports whether the member's expression must be resolved with its
+// view: if its groups of users have changed, or if it joins with other groups than a present member has, as in
+// a rolling restart after a change. Clients stall when they are assigned a topic that they cannot describe.
 //
-// A member that joins with other groups, or goes on differing, causes no resolution. A visitor with fewer
-// rights would take topics from the application, and two members would never stop undoing each other's.
-func (c *consumerGroup) noteLogin(member string, now login) bool {
+// Members that merely go on differing cause no resolution. Each would undo the other's, and the
+// group would never stop rebalancing.
+func (c *consumerGroup) noteLogin(member string, now login, joins bool) bool {
 	previous, seen := c.logins[member]
 	if c.logins == nil {
 		c.logins = map[string]login{}
 	}
 	c.logins[member] = now
-	return seen && previous.groups != now.groups
+
+	if seen && previous.groups != now.groups {
+		return true
+	}
+	if joins {
+		for _, other := range c.logins {
+			if other.groups != now.groups {
+				return true
+			}
+		}
+	}
+	return false
 }
 
-// dropLogin forgets a member that has left. If it was the last with its login, as at the end of a rolling restart
-// after a change of groups, the matches may be from a view that nobody has any more. Another member with that
+// dropLogin forgets a member that has left. If it was the last with its login, as a visitor with fewer rights
+// is, the matches may be from a view that nobody has any more. Another member with that
 // expression then inherits the login, so that noteLogin reports a change at its next heartbeat.
 func (c *consumerGroup) dropLogin(member string) {
 	gone, seen := c.logins[member]

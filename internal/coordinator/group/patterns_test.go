@@ -42,7 +42,7 @@ func TestAnExpressionFollowsTheGroupsOfALoginWithoutRepeatedRebalances(t *testin
 	beat("a", seesOne)
 	expect("after a has lost it", "ta")
 	beat("b", seesAll)
-	expect("after b has joined with other groups", "ta")
+	expect("after b has joined with other groups", "ta", "tb")
 
 	settled := group().epoch
 	for range 10 {
@@ -63,7 +63,7 @@ func TestAnExpressionFollowsTheGroupsOfALoginWithoutRepeatedRebalances(t *testin
 	expect("after the last member with the old groups has left", "ta", "tb")
 
 	beat("visitor", seesOne)
-	expect("while a member with fewer rights visits", "ta", "tb")
+	expect("while a member with fewer rights visits", "ta")
 	epochs["visitor"] = leaveEpoch
 	beat("visitor", seesOne)
 	beat("b", seesAll)
