@@ -153,10 +153,12 @@ type ACLScope struct {
 func DecideACLs(link state.LinkNode, there, here ACLs, scope ACLScope) ACLPlan {
 	p := ACLPlan{Add: ACLs{}, Remove: ACLs{}}
 	owned := map[uint64]bool{}
+	staying := promotedSubjectAllows(link, here, scope)
 	for _, hash := range link.CopiedACLs {
 		b, exists := here[hash]
 		_, kept := there[hash]
-		dormant := Guards(b, scope.Writable) && !Guards(b, scope.Mirrored)
+		restrictsStaying := !IsAllow(b) && slices.ContainsFunc(staying, func(allow ACL) bool { return restricts(b, allow) })
+		dormant := (Guards(b, scope.Writable) || restrictsStaying) && !Guards(b, scope.Mirrored)
 		if !exists || (dormant && !IsAllow(b)) {
 			continue // a Deny may come to protect records that only this cluster has
 		}
@@ -211,6 +213,17 @@ func DecideACLs(link state.LinkNode, there, here ACLs, scope ACLScope) ACLPlan {
 	}
 	p.Copied = slices.Sorted(maps.Keys(owned))
 	return p
+}
+
+// promotedSubjectAllows returns the link's Allows for subjects if the registry's topic is writable. They stay
+// whatever the source removes, so the Denies that were copied for their sake must stay too.
+func promotedSubjectAllows(link state.LinkNode, here ACLs, scope ACLScope) (allows []ACL) {
+	for _, hash := range link.CopiedACLs {
+		if b := here[hash]; IsAllow(b) && isForSubject(b) && Guards(b, scope.Writable) && !Guards(b, scope.Mirrored) {
+			allows = append(allows, b)
+		}
+	}
+	return allows
 }
 
 // PendingACLs returns the source's ACLs that this cluster lacks, except revoked Allows, and the link's Allows

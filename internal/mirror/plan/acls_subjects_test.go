@@ -30,8 +30,7 @@ func TestTheACLsOfASubjectComeWithTheirDeniesAndOutlastAPromotion(t *testing.T) 
 		t.Errorf("copied ACLs = %v, want all but the Deny on another prefix", first.Add)
 	}
 
-	delete(there, allow)
-	delete(there, deny)
+	clear(there)
 	promoted := ACLScope{Mirrored: []string{"orders"}, Writable: []string{wire.SchemasTopic}}
 	if second := DecideACLs(state.LinkNode{CopiedACLs: first.Copied}, there, first.Add, promoted); len(second.Remove) > 0 {
 		t.Errorf("ACLs removed after the promotion = %v, want none", second.Remove)
