@@ -158,19 +158,24 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 	}
 	c.dropUnused(g.id, patterns, h.out)
 
+	views := map[string]uint64{}
 	for _, p := range slices.Sorted(maps.Keys(patterns)) {
 		known, ok := c.patterns[p]
 		patterns[p] = known
 		if ok && !all && !(regrouped && p == mine) {
+			if groups, noted := c.views[p]; noted {
+				views[p] = groups
+			}
 			continue
 		}
-		patterns[p] = m.matching(p, h.view)
+		patterns[p], views[p] = m.matching(p, h.view), h.view.Groups
 		if !ok || !slices.Equal(known, patterns[p]) {
 			h.out.Append(consumerKey(patternKey, g.id, p), patternValue(patterns[p], h.now))
 			changed = true
 		}
 	}
 
+	c.views = views
 	if all {
 		c.resolved = resolution{version, h.now}
 	}
@@ -219,6 +224,11 @@ func (c *consumerGroup) dropLogin(member string) {
 	}
 	delete(c.logins, member)
 
+	// Matches from another view must stay: wider ones could stall a member that cannot see them all.
+	if groups, noted := c.views[gone.pattern]; noted && groups != gone.groups {
+		return
+	}
+
 	heir := ""
 	for id, other := range c.logins {
 		if other == gone {
@@ -236,7 +246,7 @@ func (c *consumerGroup) dropLogin(member string) {
 // forgetLogins undoes noteLogin for a heartbeat that is rejected, whose sender may never become a member.
 func (m *Machine) forgetLogins(group string) {
 	if g := m.groups[group]; g != nil && g.consumer != nil {
-		g.consumer.logins = nil
+		g.consumer.logins, g.consumer.views = nil, nil
 	}
 }
 

@@ -62,10 +62,18 @@ func TestAnExpressionFollowsTheGroupsOfALoginWithoutRepeatedRebalances(t *testin
 	beat("b", seesAll)
 	expect("after the last member with the old groups has left", "ta", "tb")
 
+	beat("z", seesAll)
+	beat("other", TopicView{Groups: 3})
 	beat("visitor", seesOne)
 	expect("while a member with fewer rights visits", "ta")
+	epochs["other"] = leaveEpoch
+	beat("other", TopicView{Groups: 3})
+	beat("z", seesAll)
+	expect("after a member has left whose view did not decide them", "ta")
+
 	epochs["visitor"] = leaveEpoch
 	beat("visitor", seesOne)
 	beat("b", seesAll)
+	beat("z", seesAll)
 	expect("after that visit", "ta", "tb")
 }
