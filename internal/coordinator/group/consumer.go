@@ -45,8 +45,8 @@ type consumerGroup struct {
 	patterns map[string][]string
 	matchers map[string]int // counts the members that have each regular expression
 	resolved resolution
-	logins   map[string]login  // of the members with an expression; not stored
-	views    map[string]uint64 // by expression, the TopicView.Groups that last resolved it; not stored
+	logins   map[string]login // of the members with an expression; not stored
+	outdated map[string]bool  // the expressions that dropLogin wants resolved again; not stored
 	target   map[string]assignment
 	owners   map[owned]string // the member that owns a partition, or must still revoke it
 }

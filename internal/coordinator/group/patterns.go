@@ -158,24 +158,19 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 	}
 	c.dropUnused(g.id, patterns, h.out)
 
-	views := map[string]uint64{}
 	for _, p := range slices.Sorted(maps.Keys(patterns)) {
 		known, ok := c.patterns[p]
 		patterns[p] = known
 		if ok && !all && !(regrouped && p == mine) {
-			if groups, noted := c.views[p]; noted {
-				views[p] = groups
-			}
 			continue
 		}
-		patterns[p], views[p] = m.matching(p, h.view), h.view.Groups
+		patterns[p] = m.matching(p, h.view)
 		if !ok || !slices.Equal(known, patterns[p]) {
 			h.out.Append(consumerKey(patternKey, g.id, p), patternValue(patterns[p], h.now))
 			changed = true
 		}
 	}
 
-	c.views = views
 	if all {
 		c.resolved = resolution{version, h.now}
 	}
@@ -198,10 +193,12 @@ func (c *consumerGroup) noteLogin(member string, now login, joins bool) bool {
 	previous, seen := c.logins[member]
 	if c.logins == nil {
 		c.logins = map[string]login{}
+		c.outdated = map[string]bool{}
 	}
 	c.logins[member] = now
 
-	if seen && previous.groups != now.groups {
+	if c.outdated[now.pattern] || seen && previous.groups != now.groups {
+		delete(c.outdated, now.pattern)
 		return true
 	}
 	if joins {
@@ -214,9 +211,9 @@ func (c *consumerGroup) noteLogin(member string, now login, joins bool) bool {
 	return false
 }
 
-// dropLogin forgets a member that has left. If it was the last with its login, as a visitor with fewer rights
-// is, the matches may be from a view that nobody has any more. Another member with that
-// expression then inherits the login, so that noteLogin reports a change at its next heartbeat.
+// dropLogin forgets a member that has left. The matches may be from its view, as after a visitor with fewer
+// rights. So if all who remain with its expression share another view, their next heartbeat resolves it.
+// While they differ, no view suits them all, and a change could stall one of them.
 func (c *consumerGroup) dropLogin(member string) {
 	gone, seen := c.logins[member]
 	if !seen {
@@ -224,29 +221,27 @@ func (c *consumerGroup) dropLogin(member string) {
 	}
 	delete(c.logins, member)
 
-	// Matches from another view must stay: wider ones could stall a member that cannot see them all.
-	if groups, noted := c.views[gone.pattern]; noted && groups != gone.groups {
-		return
-	}
-
-	heir := ""
-	for id, other := range c.logins {
+	remaining := map[login]bool{}
+	for _, other := range c.logins {
 		if other == gone {
 			return
 		}
 		if other.pattern == gone.pattern {
-			heir = max(heir, id) // any would do, but decisions must be repeatable
+			remaining[other] = true
 		}
 	}
-	if heir != "" {
-		c.logins[heir] = gone
+
+	if len(remaining) == 1 {
+		c.outdated[gone.pattern] = true
+	} else {
+		delete(c.outdated, gone.pattern)
 	}
 }
 
 // forgetLogins undoes noteLogin for a heartbeat that is rejected, whose sender may never become a member.
 func (m *Machine) forgetLogins(group string) {
 	if g := m.groups[group]; g != nil && g.consumer != nil {
-		g.consumer.logins, g.consumer.views = nil, nil
+		g.consumer.logins = nil
 	}
 }
 

@@ -69,7 +69,7 @@ func TestAnExpressionFollowsTheGroupsOfALoginWithoutRepeatedRebalances(t *testin
 	epochs["other"] = leaveEpoch
 	beat("other", TopicView{Groups: 3})
 	beat("z", seesAll)
-	expect("after a member has left whose view did not decide them", "ta")
+	expect("while the remaining members still differ", "ta")
 
 	epochs["visitor"] = leaveEpoch
 	beat("visitor", seesOne)
