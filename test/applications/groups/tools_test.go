@@ -49,6 +49,8 @@ func plain(s string) string {
 
 // TestConsumerGroupCommand runs Kafka's tool through the same steps on both
 // brokers; its output is the same.
+//
+//tier:release runs the tools of two Kafka releases many times; TestAdminCallsAndToolsOfKafka4 stays in CI
 func TestConsumerGroupCommand(t *testing.T) {
 	t.Parallel()
 	raw.Compare(t, "consumer-groups", func(t *testing.T, addr string) (steps, outputs []string) {

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/zookeeper"
+	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 )
 
@@ -127,7 +128,12 @@ func TestScenarioGivesTheGoldenTree(t *testing.T) {
 // TestApacheKafkaRunsOnTheEmbeddedZooKeeper puts two real brokers on our
 // server and takes them through the whole scenario.
 func TestApacheKafkaRunsOnTheEmbeddedZooKeeper(t *testing.T) {
-	for _, version := range []string{"2.8.2", "3.9.1"} {
+	versions := []string{"3.9.1"}
+	if load.EveryVariant() {
+		versions = append(versions, "2.8.2")
+	}
+
+	for _, version := range versions {
 		t.Run(version, func(t *testing.T) {
 			addr := startKeeper(t)
 			first := real.Kafka(t, version, 1, addr, "inter.broker.protocol.version=2.8", manualElections)

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/zookeeper"
+	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 	"barnabas/test/support/testseed"
 )
@@ -26,6 +27,9 @@ func TestBatchedReadsEqualSingleOnes(t *testing.T) {
 		"3.8":      {func(t testing.TB) string { return real.StartZooKeeper(t, "4lw.commands.whitelist=ruok").Addr }, true},
 		"embedded": {func(t testing.TB) string { return real.StartKeeper(t).Addr }, true},
 	} {
+		if name == "3.4" && !load.EveryVariant() { // it takes the same path as 3.5
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			addr := server.start(t)
 			zk := batchingClient(t, addr, server.hasMultiRead)
@@ -55,6 +59,8 @@ func TestBatchedReadsEqualSingleOnes(t *testing.T) {
 }
 
 // The batch breaks the connection, and the watches that the next one restores are above the limit too.
+//
+//tier:release starts a JVM for a rare setting
 func TestABatchAboveTheServersLimitCostsOneConnection(t *testing.T) {
 	zk := batchingClient(t, real.StartZooKeeper(t, "-Djute.maxbuffer=8192").Addr, true)
 	var paths []string

@@ -42,7 +42,7 @@ func forEachRelease(t *testing.T, inCI []string, test func(t *testing.T, version
 }
 
 func TestABrokerOfAMixedClusterStopsInTheMiddleOfEachOperation(t *testing.T) {
-	forEachRelease(t, []string{"2.8.2", "3.9.1"}, func(t *testing.T, version string) {
+	forEachRelease(t, []string{"2.8.2"}, func(t *testing.T, version string) {
 		c := startMixed(t, version, defaultProtocol(version))
 
 		c.interruptRejoin(c.first, c.kafka)
