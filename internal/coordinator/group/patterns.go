@@ -144,7 +144,7 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 	version := m.c.TopicsAdded() + h.view.Version
 	// A classic member's JoinGroup has no view, so it must not resolve expressions.
 	all := h.classic == nil && version != c.resolved.version && h.now.Sub(c.resolved.at) >= resolveInterval
-	regrouped := mine != "" && c.noteLogin(after.id, login{mine, h.view.Groups}, h.create)
+	regrouped := c.noteLogin(after.id, login{mine, h.view.Groups}, h.create)
 	if _, known := c.patterns[mine]; !all && !regrouped && mine == before.pattern() && h.replaces == "" && (known || mine == "") {
 		return c.patterns, false
 	}
@@ -191,6 +191,13 @@ type login struct {
 // group would never stop rebalancing.
 func (c *consumerGroup) noteLogin(member string, now login, joins bool) bool {
 	previous, seen := c.logins[member]
+	if previous.pattern != now.pattern {
+		c.dropLogin(member)
+	}
+	if now.pattern == "" {
+		return false
+	}
+
 	if c.logins == nil {
 		c.logins = map[string]login{}
 		c.outdated = map[string]bool{}
@@ -211,8 +218,8 @@ func (c *consumerGroup) noteLogin(member string, now login, joins bool) bool {
 	return false
 }
 
-// dropLogin forgets a member that has left. The matches may be from its view, as after a visitor with fewer
-// rights. So if all who remain with its expression share another view, their next heartbeat resolves it.
+// dropLogin forgets a member that has left, or has given up its expression. The matches may be from its view, as after
+// a visitor with fewer rights. So if all who remain with that expression share another view, their next heartbeat resolves it.
 // While they differ, no view suits them all, and a change could stall one of them.
 func (c *consumerGroup) dropLogin(member string) {
 	gone, seen := c.logins[member]

@@ -14,11 +14,15 @@ func TestAnExpressionFollowsTheGroupsOfALoginWithoutRepeatedRebalances(t *testin
 	seesOne := TopicView{Groups: 2, Hidden: func(topic string) bool { return topic == "tb" }}
 
 	epochs := map[string]int32{}
+	otherExpressions := map[string]string{}
 	beat := func(member string, view TopicView) {
 		t.Helper()
 		r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 		r.Group, r.MemberID, r.MemberEpoch, r.RebalanceTimeoutMillis = "g", member, epochs[member], 60_000
 		r.SubscribedTopicRegex, r.Topics = new("t."), []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		if expression, ok := otherExpressions[member]; ok {
+			r.SubscribedTopicRegex, r.SubscribedTopicNames = &expression, []string{"ta"}
+		}
 		w.Step(func() { w.M.ConsumerHeartbeat(r, "c", "/h", view, client("c"), w.Now, &w.Out) })
 		response := w.Out.Replies[0].Response.(*kmsg.ConsumerGroupHeartbeatResponse)
 		if response.ErrorCode != 0 {
@@ -76,4 +80,14 @@ func TestAnExpressionFollowsTheGroupsOfALoginWithoutRepeatedRebalances(t *testin
 	beat("b", seesAll)
 	beat("z", seesAll)
 	expect("after that visit", "ta", "tb")
+
+	for _, expression := range []string{"ta", ""} {
+		visitor := "resubscriber to " + expression
+		beat(visitor, seesOne)
+		expect("while the "+visitor+" has the same expression", "ta")
+		otherExpressions[visitor] = expression
+		beat(visitor, seesOne)
+		beat("b", seesAll)
+		expect("once the "+visitor+" has given it up", "ta", "tb")
+	}
 }
