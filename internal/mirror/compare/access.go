@@ -100,6 +100,7 @@ func (c *comparison) localACLs(there, here plan.ACLs, orphans []string) {
 	}
 	writable := c.State.WritableFrom(c.Link.Cluster)
 	closed := c.closedByLocalDenies(there, here)
+	onMirroredSubjects, onWritableSubjects := here.DeniesOnSubjects(c.following), here.DeniesOnSubjects(writable)
 
 	for hash, b := range here {
 		if _, shared := there[hash]; shared {
@@ -119,8 +120,10 @@ func (c *comparison) localACLs(there, here plan.ACLs, orphans []string) {
 		// The destination of a migration has clients of its own. A standby should grant only what its source
 		// does, also on the cluster, and on topics that the source has deleted or has yet to create.
 		ofOtherTopics := b.ResourceType == kmsg.ACLResourceTypeTopic && !matches(b.ResourceName)
-		compared := plan.InScope(b, c.following) || (c.Link.IsStandby() && !ofOtherTopics)
-		mayBeLeft := !plan.IsAllow(b) && plan.Guards(b, writable) // no link removes it any more
+		_, onMirroredSubject := onMirroredSubjects[hash]
+		_, onWritableSubject := onWritableSubjects[hash]
+		compared := plan.InScope(b, c.following) || onMirroredSubject || (c.Link.IsStandby() && !ofOtherTopics)
+		mayBeLeft := onWritableSubject || (!plan.IsAllow(b) && plan.Guards(b, writable)) // no link removes it any more
 		if !compared && !mayBeLeft {
 			continue
 		}

@@ -115,6 +115,21 @@ func (all ACLs) Allows(hashes []uint64) (allows []uint64) {
 	return slices.Compact(allows)
 }
 
+// DeniesOnSubjects returns the Denies that restrict an Allow for a subject, if the registry's topic is among the sorted topics.
+func (all ACLs) DeniesOnSubjects(topics []string) ACLs {
+	allows := slices.DeleteFunc(slices.Collect(maps.Values(all)), func(b ACL) bool {
+		return !IsAllow(b) || !isForSubject(b) || !Guards(b, topics)
+	})
+
+	denies := ACLs{}
+	for hash, b := range all {
+		if !IsAllow(b) && slices.ContainsFunc(allows, func(allow ACL) bool { return restricts(b, allow) }) {
+			denies[hash] = b
+		}
+	}
+	return denies
+}
+
 // ACLPlan is the result of [DecideACLs].
 type ACLPlan struct {
 	Add, Remove     ACLs
