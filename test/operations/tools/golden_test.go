@@ -20,6 +20,7 @@ import (
 	"barnabas/internal/tool"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
+	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -488,6 +489,12 @@ func TestCommandsMatchKafkasScripts(t *testing.T) {
 	}{{"kafka", kafkaPlace}, {"barnabas", barnabasPlace}} {
 		t.Run(cluster.name, func(t *testing.T) {
 			for _, file := range sessions(t) {
+				// These start Kafka brokers of their own. CI runs them on Barnabas, and the others on both.
+				needsMoreJVMs := brokersOf(file) > 1 || releaseOf(file) != "3.9.1"
+				if cluster.name == "kafka" && needsMoreJVMs && !load.EveryVariant() {
+					continue
+				}
+
 				t.Run(strings.TrimSuffix(filepath.Base(file), ".golden"), func(t *testing.T) {
 					p := cluster.start(t, file)
 					p.dir = t.TempDir()
