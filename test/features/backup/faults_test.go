@@ -73,12 +73,17 @@ func TestStoreThatFailsDelaysAndRepeats(t *testing.T) {
 }
 
 func TestStoreThatGoesBackInTime(t *testing.T) {
-	c, _, root := single(t)
+	c, b, root := single(t)
 	c.Run("topics create --topic t")
 	c.Produce("t", "a=1")
 	takeSnapshot(c.User)
+
+	// A running node's uploads come and go during the copy. It does run when the copy is put back.
+	b.Stop()
 	saved := t.TempDir()
 	fixture.Check(t, os.CopyFS(saved, os.DirFS(root)))
+	b.Restart(t)
+
 	c.Produce("t", "b=2")
 	newest := func() string {
 		takeSnapshot(c.User)
