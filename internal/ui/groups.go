@@ -254,7 +254,19 @@ func getGroup(r *request) (any, error) {
 		return nil, err
 	}
 	r.addBacklog(&g)
-	return g, nil
+
+	// A coordinator returns the offsets of only those topics that the client may describe.
+	committed := map[string]bool{}
+	for _, p := range g.Rows {
+		if p.Current != nil && r.query.Get("kind") == kafkaGroup && r.server.options.AllowWrites {
+			committed[p.Topic] = true
+		}
+	}
+	return struct {
+		groups.Report
+		Rights      rights            `json:"rights"`
+		TopicRights map[string]rights `json:"topicRights"` // a change of offsets needs Read on their topic
+	}{g, groupRights(g.Allowed), r.rightsOfTopics(slices.Collect(maps.Keys(committed)))}, nil
 }
 
 // getGroupLag is "barnabas why --group". It waits between its samples, so only a few run at once.

@@ -18,7 +18,10 @@ func getShareGroup(r *request) (any, error) {
 	if err == nil {
 		g.CountRecords(r.ctx, r.kafka)
 	}
-	return g, err
+	return struct {
+		groups.ShareReport
+		Rights rights `json:"rights"`
+	}{g, groupRights(g.Described.AuthorizedOperations)}, err
 }
 
 func (r *request) existingShareGroup(name string) (groups.ShareReport, error) {

@@ -18,12 +18,13 @@ type topicRow struct {
 	Size     int64  `json:"size"`    // of the leaders' logs, in both tiers
 
 	Retention *retention `json:"retention"` // nil if it is denied or unavailable
+	Rights    rights     `json:"rights"`
 
 	meta topicMetadata
 }
 
 func newTopicRow(t topicMetadata, e evidence) *topicRow {
-	row := &topicRow{Name: *t.Topic, Internal: holdsState(t), meta: t}
+	row := &topicRow{Name: *t.Topic, Internal: holdsState(t), Rights: topicRights(t), meta: t}
 	row.add(t, e)
 	for _, p := range topics.Partitions(t, e.moving) {
 		row.Replicas = max(row.Replicas, p.ReplicationFactor())

@@ -16,17 +16,26 @@ import (
 // ClusterRights returns what the client may do on the cluster, so that optional requests need not
 // be denied. Apache Kafka and earlier releases log one denial if the client lacks Describe.
 func ClusterRights(ctx context.Context, k *kgo.Client) (acl.Operations, error) {
-	var rights acl.Operations
-	err := command.Call(ctx, k.Request, adminreq.RightsCommand, struct{}{}, &rights)
+	rights, _, err := ReportedClusterRights(ctx, k)
+	return rights, err
+}
+
+// ReportedClusterRights is ClusterRights that also says whether the result is complete. Apache Kafka
+// and earlier releases report no rights to a client that lacks Describe, whichever others it has.
+func ReportedClusterRights(ctx context.Context, k *kgo.Client) (rights acl.Operations, complete bool, err error) {
+	err = command.Call(ctx, k.Request, adminreq.RightsCommand, struct{}{}, &rights)
 	if !errors.Is(err, command.ErrUnsupported) {
-		return rights, err
+		return rights, err == nil, err
 	}
 
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeClusterAuthorizedOperations = true
 	response, err := request.RequestWith(ctx, k)
 	if err != nil {
-		return 0, err
+		return 0, false, err
 	}
-	return acl.Operations(response.ClusterAuthorizedOperations), kerr.ErrorForCode(response.ErrorCode)
+
+	rights = acl.Operations(response.ClusterAuthorizedOperations)
+	err = kerr.ErrorForCode(response.ErrorCode)
+	return rights, err == nil && rights > 0, err
 }

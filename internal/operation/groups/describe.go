@@ -39,6 +39,8 @@ type Report struct {
 	// TotalLag is nil for a group that does not exist. Like a topic's, it is Unknown while a partition's is.
 	TotalLag      *int64 `json:"totalLag"`
 	CoordinatorID int32  `json:"-"`
+	// Allowed is what the client may do with the group. It is empty if the coordinator does not say.
+	Allowed []kadm.ACLOperation `json:"-"`
 
 	// AddBacklog sets the rest. In Uncommitted, all records of a partition count as its Lag.
 	Uncommitted        []Row  `json:"uncommitted,omitempty"`
@@ -135,9 +137,11 @@ func DescribeMembers(ctx context.Context, k *kgo.Client, names ...string) ([]Rep
 		g := described[name]
 		r, members := newReport(g.State, g.Protocol, g.Coordinator), classicMembers(g)
 		r.kind = Kind{ClassicType, g.ProtocolType}
+		r.Allowed = g.AuthorizedOperations
 		if of, ok := consumers[name]; ok {
 			r, members = newReport(of.State, of.AssignorName, of.Coordinator), consumerMembers(of)
 			r.kind = Kind{ConsumerType, "consumer"}
+			r.Allowed = of.AuthorizedOperations
 		}
 		r.Group = name
 		r.Members = append(r.Members, members...)

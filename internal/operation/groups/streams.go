@@ -54,7 +54,7 @@ func askForStreamsGroup(ctx context.Context, client *kgo.Client, name string) (*
 	if at.Err != nil {
 		return nil, at.Err
 	}
-	request := &kmsg.StreamsGroupDescribeRequest{Groups: []string{name}}
+	request := &kmsg.StreamsGroupDescribeRequest{Groups: []string{name}, IncludeAuthorizedOperations: true}
 	response, err := request.RequestWith(ctx, client.Broker(int(at.NodeID)))
 	if err != nil {
 		return nil, err
@@ -115,6 +115,7 @@ func (g *StreamsGroup) Subtopologies() []Subtopology {
 func (g *StreamsGroup) Report(ctx context.Context, k *kgo.Client) (Report, error) {
 	r := newReport(g.State, g.Assignor(), g.Coordinator)
 	r.Group = g.Group
+	r.Allowed = kadm.DecodeACLOperations(g.AuthorizedOperations)
 
 	inputs := map[string][]string{}
 	var topics []string

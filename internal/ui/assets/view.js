@@ -40,6 +40,12 @@ export class View {
   defaultSort = "name";
 
   /**
+   * The frame sets them before each redraw. They are null until the cluster has said.
+   * @type {Rights}
+   */
+  clusterRights = null;
+
+  /**
    * @param {boolean} writes
    * @param {() => void} redraw
    */
