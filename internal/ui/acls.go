@@ -1,12 +1,15 @@
 package ui
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"strings"
 
 	"barnabas/internal/operation"
 	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,8 +36,14 @@ func newACLRow(b acl.Binding) aclRow {
 	}
 }
 
+// getACLs lists all ACLs, or those that cover a topic by its name, a prefix or the wildcard.
 func getACLs(r *request) (any, error) {
-	found, err := acls.Find(r.ctx, r.kafka, acls.All())
+	filter := acls.All()
+	if topic := r.query.Get("topic"); topic != "" {
+		filter.Resource, filter.Type, filter.Name = acl.Topic, acl.Match, &topic
+	}
+
+	found, err := acls.Find(r.ctx, r.kafka, filter)
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		err = operation.WithMessage(err, "The UI's principal lacks Describe on the cluster.")
 	}
@@ -82,17 +91,41 @@ func (a aclRow) parse() (acl.Binding, error) {
 	}, nil
 }
 
+// createACL adds an ACL for each of the operations, which commas separate.
 func createACL(r *request, in aclRow) (string, error) {
-	binding, err := in.parse()
+	var bindings []acl.Binding
+	for op := range strings.SplitSeq(in.Operation, ",") {
+		one := in
+		one.Operation = op
+		binding, err := one.parse()
+		if err != nil {
+			return "", err
+		}
+		bindings = append(bindings, binding)
+	}
+
+	errs, err := acls.CreateEach(r.ctx, r.kafka, bindings)
 	if err != nil {
 		return "", err
 	}
+	var added []string
+	for i, binding := range bindings {
+		if errs[i] == nil {
+			added = append(added, binding.Entry.Operation.String())
+		}
+	}
+	if err := cmp.Or(errs...); err != nil {
+		if len(added) > 0 {
+			err = operation.WithMessage(err, fmt.Sprintf("Only %s was added. %s", strings.Join(added, ", "), cli.ErrorText(err)))
+		}
+		return "", err
+	}
 
-	message := "Added the ACL."
-	if binding.Entry.DeniesGroup() {
+	message := "Added " + cli.Counted(len(bindings), "ACL") + "."
+	if bindings[0].Entry.DeniesGroup() {
 		message += " Note that " + acl.GroupDenyWarning + "."
 	}
-	return message, acls.Create(r.ctx, r.kafka, []acl.Binding{binding})
+	return message, nil
 }
 
 func deleteACL(r *request, in aclRow) (string, error) {

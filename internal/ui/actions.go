@@ -70,6 +70,17 @@ type topicCreation struct {
 }
 
 func createTopic(r *request, in topicCreation) (string, error) {
+	for key, text := range in.Configs {
+		if text == nil {
+			continue
+		}
+		value, err := convertUnit("topic", key, *text)
+		if err != nil {
+			return "", err
+		}
+		in.Configs[key] = &value
+	}
+
 	spec := topics.Spec{
 		Name:       in.Name,
 		Partitions: *cmp.Or(in.Partitions, new(int32(topics.Default))),

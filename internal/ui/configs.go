@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/operation/topics"
+	"barnabas/internal/operation/units"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -77,6 +78,16 @@ func deniesConfigs(t topicMetadata) bool {
 	return isReported && !acl.Operations(t.AuthorizedOperations).Has(acl.DescribeConfigs)
 }
 
+// convertUnit turns a value such as 7d into the number that brokers take, as the commands do. The
+// kind is "topic", "group" or "broker".
+func convertUnit(kind, key, text string) (string, error) {
+	value, err := units.Convert(units.FindDefinition(kind+"s", key), text)
+	if err != nil {
+		return "", invalid("%s=%s %v.", key, text, err)
+	}
+	return value, nil
+}
+
 type configChange struct {
 	target
 	Kind, Key string
@@ -93,7 +104,11 @@ func alterConfig(r *request, in configChange) (string, error) {
 	}
 	change := configs.Change{Remove: []string{in.Key}}
 	if in.Value != nil {
-		change = configs.Change{Set: map[string]string{in.Key: *in.Value}}
+		value, err := convertUnit(in.Kind, in.Key, *in.Value)
+		if err != nil {
+			return "", err
+		}
+		change = configs.Change{Set: map[string]string{in.Key: value}}
 	}
 	err = configs.Alter(r.ctx, r.kafka, configs.Resource{Type: kind, Name: in.Name}, change, false)
 	if err != nil && kind == kmsg.ConfigResourceTypeBroker {

@@ -19,6 +19,9 @@
 //  6. A session's requests use only its own identity, and ZooKeeper only if its user
 //     has Alter on the cluster. A broker accepted its credential within the last five
 //     seconds, and does again before each change.
+//  7. A session changes a subject of a registry that the [Options] name only after a broker
+//     has confirmed, for that request, the right on the subject's topic. No schema is
+//     deleted permanently.
 //
 // Package [barnabas/internal/ui/signon] obtains ID tokens, and seals them for the browser.
 //

@@ -47,6 +47,17 @@ func TestPagesOfACLsQuotasAndZooKeeperGroups(t *testing.T) {
 		post(t, s, "delete-acl", deny, http.StatusOK, "Deleted")
 	})
 
+	t.Run("several operations are added only if all are valid", func(t *testing.T) {
+		const entry = `{"principal":"User:b","type":"TOPIC","resource":"u","pattern":"LITERAL","permission":"ALLOW","host":"*","operation":`
+		post(t, s, "create-acl", entry+`"DELETE,ANY"}`, http.StatusBadRequest, "an operation")
+		post(t, s, "create-acl", entry+`"READ,WRITE"}`, http.StatusOK, "Added 2 ACLs")
+
+		want := []aclRow{{"User:b", "TOPIC", "u", "LITERAL", "READ", "ALLOW", "*"}, {"User:b", "TOPIC", "u", "LITERAL", "WRITE", "ALLOW", "*"}}
+		if got := get[listing[aclRow]](t, s, "acls?topic=u").Rows; !slices.Equal(got, want) {
+			t.Errorf("ACLs of the topic u = %v, want %v", got, want)
+		}
+	})
+
 	t.Run("a quota is set and removed", func(t *testing.T) {
 		const entity = `{"parts":{"user":"a","client-id":null},"key":`
 		post(t, s, "alter-quota", entity+`"speed","value":1}`, http.StatusBadRequest, "speed")

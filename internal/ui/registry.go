@@ -67,6 +67,16 @@ func (r *request) registryClient() (*sr.Client, error) {
 	return registry.Client(), nil
 }
 
+func isNotFound(err error) bool {
+	response, responded := errors.AsType[*sr.ResponseError](err)
+	return responded && response.StatusCode == http.StatusNotFound
+}
+
+func lacksSubject(err error) bool {
+	response, responded := errors.AsType[*sr.ResponseError](err)
+	return responded && response.ErrorCode == sr.ErrSubjectNotFound.Code
+}
+
 // registryProblem explains the error of a request to the registry, and returns nil for nil.
 func registryProblem(err error) error {
 	response, responded := errors.AsType[*sr.ResponseError](err)

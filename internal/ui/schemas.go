@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"barnabas/internal/schema"
+
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
@@ -54,11 +56,19 @@ type versionView struct {
 	References []sr.SchemaReference `json:"references"`
 }
 
+func newVersionView(s sr.SubjectSchema) *versionView {
+	return &versionView{s.Version, s.ID, s.Type.String(), s.Schema.Schema, array(s.References)}
+}
+
 type subjectView struct {
 	Versions      []int        `json:"versions"`
 	Compatibility string       `json:"compatibility"` // empty if the principal may not read it
 	Schema        *versionView `json:"schema"`
 	Against       *versionView `json:"against"` // nil for the first version, unless one is chosen
+	// Inherits means that the subject is known to have no compatibility level of its own.
+	Inherits bool   `json:"inherits"`
+	Topic    string `json:"topic"` // whose ACLs apply
+	Rights   rights `json:"rights"`
 }
 
 // getSubject returns a version, by default the latest, and one to compare it with, by
@@ -77,8 +87,7 @@ func getSubject(r *request) (any, error) {
 
 	read := func(version int) (*versionView, error) {
 		s, err := client.SchemaByVersion(r.ctx, name, version)
-		return &versionView{s.Version, s.ID, s.Type.String(), s.Schema.Schema,
-			array(s.References)}, registryProblem(err)
+		return newVersionView(s), registryProblem(err)
 	}
 
 	var v subjectView
@@ -97,19 +106,26 @@ func getSubject(r *request) (any, error) {
 	if level := client.Compatibility(sr.WithParams(r.ctx, sr.DefaultToGlobal), name)[0]; level.Err == nil {
 		v.Compatibility = level.Level.String()
 	}
+	v.Inherits = isNotFound(client.Compatibility(r.ctx, name)[0].Err)
+	v.Topic, v.Rights = schema.TopicOfSubject(name), r.subjectRights(name)
+
 	if against >= 0 {
 		v.Against, err = read(int(against))
 	}
 	return v, err
 }
 
+// draftReport is what a person sees before a registration.
+type draftReport struct {
+	Compatible bool         `json:"compatible"`
+	Reasons    []string     `json:"reasons"`
+	Latest     *versionView `json:"latest"` // nil for a new subject
+	Same       int          `json:"same"`   // the version that already has the schema, or 0
+}
+
 // checkSchema asks whether the registry would accept a schema as a subject's next version.
 func checkSchema(r *request) (any, error) {
-	var in struct {
-		Name, Text string
-		Format     sr.SchemaType
-		References []sr.SchemaReference
-	}
+	var in schemaDraft
 	if err := r.body(&in); err != nil {
 		return nil, err
 	}
@@ -120,7 +136,26 @@ func checkSchema(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	candidate := sr.Schema{Schema: in.Text, Type: in.Format, References: in.References}
-	result, err := client.CheckCompatibility(sr.WithParams(r.ctx, sr.Verbose), in.Name, allVersions, candidate)
-	return map[string]any{"compatible": result.Is, "reasons": array(result.Messages)}, registryProblem(err)
+
+	var report draftReport
+	latest, err := client.SchemaByVersion(r.ctx, in.Name, latestVersion)
+	if err == nil {
+		report.Latest = newVersionView(latest)
+	} else if !isNotFound(err) {
+		return nil, registryProblem(err)
+	}
+
+	result, err := client.CheckCompatibility(sr.WithParams(r.ctx, sr.Verbose), in.Name, allVersions, in.schema())
+	if report.Latest == nil && lacksSubject(err) { // some registries check nothing without a version
+		result.Is, err = true, nil
+	}
+	if err != nil {
+		return nil, registryProblem(err)
+	}
+	report.Compatible, report.Reasons = result.Is, array(result.Messages)
+
+	if same, err := client.LookupSchema(r.ctx, in.Name, in.schema()); err == nil {
+		report.Same = same.Version
+	}
+	return report, nil
 }

@@ -13,11 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// userRow is one SCRAM credential of a user.
 type userRow struct {
-	Name       string `json:"name"`
-	Mechanism  string `json:"mechanism"`
-	Iterations int32  `json:"iterations"`
+	Name       string           `json:"name"`
+	Iterations map[string]int32 `json:"iterations"` // by SCRAM mechanism
 }
 
 func getUsers(r *request) (any, error) {
@@ -27,13 +25,11 @@ func getUsers(r *request) (any, error) {
 	}
 	var rows []userRow
 	for _, u := range all {
-		for mechanism, iterations := range u.Iterations {
-			if r.matches(u.Name) {
-				rows = append(rows, userRow{u.Name, mechanism, iterations})
-			}
+		if r.matches(u.Name) {
+			rows = append(rows, userRow{u.Name, u.Iterations})
 		}
 	}
-	sortRows(r, rows, func(u userRow, _ string) (int64, string) { return 0, u.Name + " " + u.Mechanism })
+	sortRows(r, rows, func(u userRow, _ string) (int64, string) { return 0, u.Name })
 	return paginate(r, rows), err
 }
 

@@ -198,7 +198,7 @@ func (q *Request) authorizeAny(versions []*version, id any) error {
 	if slices.ContainsFunc(versions, q.mayReadVersion) {
 		return nil
 	}
-	q.Access.Denied(acl.Describe, topicOf(versions[0].Subject))
+	q.Access.Denied(acl.Describe, schema.TopicOfSubject(versions[0].Subject))
 	return Errorf(Forbidden, "Not authorized: schema %v needs Describe on the topic of one of its subjects", id)
 }
 

@@ -1,5 +1,6 @@
 // The commands that pages print. Each names the cluster, so that it works as pasted.
 import { h } from "./dom.js";
+import { copyButton } from "./widgets.js";
 
 let connection = "";
 
@@ -9,7 +10,13 @@ export const setConnection = (options) => {
 };
 
 /**
+ * Shows a complete line for a shell.
+ * @type {(line: string) => Tag}
+ */
+export const commandLine = (line) => h("span.copyable", {}, h("code.command", {}, line), copyButton(line));
+
+/**
  * Shows a line for a shell, with the cluster's options added. Its placeholders are in upper case.
  * @type {(line: string) => Tag}
  */
-export const onCluster = (line) => h("code.command", {}, `${line} ${connection}`);
+export const onCluster = (line) => commandLine(`${line} ${connection}`);

@@ -3,6 +3,7 @@
 //   guard(button("Delete", remove), denied(topic.rights, "Delete", `the topic ${topic.name}`))
 //   guard(button("Add ACL", add), deniedOnCluster(view, "Alter"))
 import { toast } from "./dialog.js";
+import { empty } from "./widgets.js";
 
 /**
  * Returns a sentence that names the missing rights, or "" if none is known to be missing.
@@ -26,3 +27,10 @@ export const guard = (control, reason) => {
   const disabled = { type: "button", "aria-disabled": "true", title: reason, onclick: () => toast(reason) };
   return { ...control, props: { ...control.props, ...disabled } };
 };
+
+/**
+ * Stands in for content whose request would be denied.
+ * @type {(reason: string) => Tag}
+ */
+export const withheld = (reason) =>
+  empty(reason, 'Ask an administrator. "barnabas acls add --help" shows how to grant access.', "info");

@@ -4,17 +4,20 @@ import { onCluster } from "../commands.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { words } from "../format.js";
+import { deniedOnCluster, guard } from "../rights.js";
 import { listParams, pagedTable } from "../table.js";
 import {
   badge,
   button,
   card,
+  checkbox,
   code,
   heading,
   inline,
   input,
   loaded,
   muted,
+  notice,
   searchBox,
   select,
   toolbar,
@@ -23,6 +26,17 @@ import {
 /** @type {(names: string) => [string, string][]} */
 const options = (names) => names.split(" ").map((name) => [name, words(name)]);
 
+const OPERATIONS = options(
+  "READ WRITE DESCRIBE CREATE DELETE ALTER DESCRIBE_CONFIGS ALTER_CONFIGS CLUSTER_ACTION IDEMPOTENT_WRITE CREATE_TOKENS DESCRIBE_TOKENS ALL",
+);
+
+/** @type {(field: import("../dom.js").Fields) => string} */
+const chosenOperations = (field) => {
+  const chosen = OPERATIONS.map(([name]) => name).filter(field);
+  if (chosen.length === 0) throw new Error("Choose at least one operation.");
+  return chosen.join(",");
+};
+
 /** @type {import("../dialog.js").Form} */
 const addForm = {
   title: "Add an ACL",
@@ -30,12 +44,11 @@ const addForm = {
   body: (field) => [
     input("Principal", { name: "principal", placeholder: "User:alice or Group:payments", required: true }),
     select("Permission", { name: "permission" }, options("ALLOW DENY")),
-    select(
-      "Operation",
-      { name: "operation" },
-      options(
-        "READ WRITE DESCRIBE CREATE DELETE ALTER DESCRIBE_CONFIGS ALTER_CONFIGS CLUSTER_ACTION IDEMPOTENT_WRITE CREATE_TOKENS DESCRIBE_TOKENS ALL",
-      ),
+    h(
+      "fieldset.choices",
+      {},
+      h("legend", {}, "Operations"),
+      OPERATIONS.map(([name, label]) => checkbox(label, { name })),
     ),
     select("Resource type", { name: "type" }, options("TOPIC GROUP TRANSACTIONAL_ID CLUSTER DELEGATION_TOKEN USER")),
     field("type") !== "CLUSTER" && [
@@ -49,7 +62,8 @@ const addForm = {
   ],
   submit: (field) =>
     post("create-acl", {
-      ...Object.fromEntries(["principal", "permission", "operation", "type"].map((name) => [name, field(name).trim()])),
+      ...Object.fromEntries(["principal", "permission", "type"].map((name) => [name, field(name).trim()])),
+      operation: chosenOperations(field),
       resource: field("resource").trim() || "kafka-cluster",
       pattern: field("pattern") || "LITERAL",
       host: field("host").trim() || "*",
@@ -61,31 +75,47 @@ const deleteForm = (acl) => ({
   title: "Delete an ACL",
   action: "Delete ACL",
   confirm: acl.principal,
-  body: () =>
+  body: () => [
     h(
       "p",
       {},
       `${words(acl.permission)} ${words(acl.operation)} on ${words(acl.type)} ${acl.resource}, from host ${acl.host}.`,
     ),
+    (acl.pattern === "PREFIXED" || acl.resource === "*") &&
+      notice("warn", "This ACL covers every name that it matches."),
+  ],
   submit: () => post("delete-acl", acl),
 });
 
-const text = () => ({
+const text = (topic = "TOPIC") => ({
   noun: "ACL",
-  hint: ["To let a user produce:", onCluster("barnabas acls add --allow-principal User:NAME --producer --topic TOPIC")],
+  hint: [
+    "To let a user produce:",
+    onCluster(`barnabas acls add --allow-principal User:NAME --producer --topic=${topic}`),
+  ],
 });
 
-/** @type {Page} */
-export const aclsPage = (view) => () => [
-  heading("ACLs", "Cluster", view.writes && button("Add ACL", () => openDialog(view, addForm))),
+/** @type {(view: View, label: string, form: import("../dialog.js").Form) => Content} */
+const action = (view, label, form) =>
+  view.writes &&
+  guard(
+    button(label, () => openDialog(view, form)),
+    deniedOnCluster(view, "Alter"),
+  );
+
+/**
+ * Lists all ACLs, or those that cover a topic.
+ * @type {(view: View, topic?: string) => Tag}
+ */
+export const aclList = (view, topic) =>
   card(
     "",
     toolbar(searchBox(view, "Search principals and resources")),
-    loaded(view.use("acls", listParams(view)), (listing) =>
+    loaded(view.use("acls", { ...listParams(view), topic }), (listing) =>
       h(
         "div.entries",
         {},
-        pagedTable(view, listing, text(), [
+        pagedTable(view, listing, text(topic), [
           { title: "Principal", style: "name", cell: (a) => code(a.principal) },
           { title: "Permission", cell: (a) => badge(a.permission === "ALLOW" ? "good" : "bad", words(a.permission)) },
           { title: "Operation", cell: (a) => words(a.operation) },
@@ -96,9 +126,11 @@ export const aclsPage = (view) => () => [
               inline(muted(words(a.type)), code(a.resource), a.pattern === "PREFIXED" && badge("plain", "Prefix")),
           },
           { title: "Host", style: "host", cell: (a) => code(a.host) },
-          { title: "", cell: (a) => view.writes && button("Delete", () => openDialog(view, deleteForm(a))) },
+          { title: "", cell: (a) => action(view, "Delete", deleteForm(a)) },
         ]),
       ),
     ),
-  ),
-];
+  );
+
+/** @type {Page} */
+export const aclsPage = (view) => () => [heading("ACLs", "Cluster", action(view, "Add ACL", addForm)), aclList(view)];

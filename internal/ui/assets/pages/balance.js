@@ -3,6 +3,7 @@ import { get, post } from "../api.js";
 import { onCluster } from "../commands.js";
 import { openDialog } from "../dialog.js";
 import { bytes, count, duration, plural } from "../format.js";
+import { deniedOnCluster, guard } from "../rights.js";
 import { table } from "../table.js";
 import {
   badge,
@@ -174,16 +175,30 @@ const movesTable = ({ moves, movesTotal }) =>
 export const balancePage = (view) => () => {
   const resource = view.use("balance", {}, { interval: POLL_MS });
   const { data } = resource;
+  const denial = deniedOnCluster(view, "Alter");
   return [
     heading(
       "Balance",
       "Cluster",
       view.writes &&
         data && [
-          data.balancer?.intent && button("Cancel moves", () => cancel(view)),
-          button("Replication factor", () => changeFactor(view)),
-          button("Decommission", () => decommission(view, data.brokers)),
-          button("Rebalance", () => rebalance(view), "primary"),
+          data.balancer?.intent &&
+            guard(
+              button("Cancel moves", () => cancel(view)),
+              denial,
+            ),
+          guard(
+            button("Replication factor", () => changeFactor(view)),
+            denial,
+          ),
+          guard(
+            button("Decommission", () => decommission(view, data.brokers)),
+            denial,
+          ),
+          guard(
+            button("Rebalance", () => rebalance(view), "primary"),
+            denial,
+          ),
         ],
     ),
     loaded(resource, (state) => [

@@ -35,5 +35,5 @@ export const brokerPage = (view) => () => [
       ]),
     ),
   ),
-  configs(view, "broker"),
+  configs(view, "broker", view.clusterRights),
 ];

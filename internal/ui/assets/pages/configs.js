@@ -3,6 +3,7 @@ import { post } from "../api.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { bytes, duration, words } from "../format.js";
+import { denied, guard, withheld } from "../rights.js";
 import { pagedTable, paginate } from "../table.js";
 import { badge, card, checkbox, code, inline, input, loaded, muted, notice, searchBox, toolbar } from "../widgets.js";
 
@@ -22,6 +23,17 @@ const inUnits = (name, value) => {
   return name.endsWith(".ms") ? muted(`(${duration(n)})`) : name.endsWith(".bytes") && muted(`(${bytes(n)})`);
 };
 
+/**
+ * Whoever means six months by 6m would lose nearly all records, so that unit is spelled out.
+ * @type {(name: string, typed: string) => Content}
+ */
+const unitHint = (name, typed) => {
+  if (name.endsWith(".bytes")) return muted("Bytes, or a size such as 512KiB or 10GiB.");
+  const minutes = /^([\d.]+)m$/.exec(typed)?.[1];
+  if (minutes) return notice("info", `${typed} is ${minutes} min. Write months as days, such as 30d.`);
+  return name.endsWith(".ms") && muted("Milliseconds, or a time such as 30s, 12h or 7d.");
+};
+
 /** @type {(view: View, kind: string, config: Config) => void} */
 const edit = (view, kind, config) => {
   const name = view.param("name");
@@ -38,7 +50,7 @@ const edit = (view, kind, config) => {
         required: config.sensitive,
         disabled: Boolean(field("remove")),
       }),
-      config.name.endsWith(".ms") && muted("A whole number of milliseconds."),
+      unitHint(config.name, field("value")),
       inUnits(config.name, field("value")),
       config.source === (kind === "group" ? "GROUP_CONFIG" : `DYNAMIC_${kind.toUpperCase()}_CONFIG`) &&
         checkbox("Remove the override", { name: "remove" }),
@@ -55,8 +67,17 @@ const edit = (view, kind, config) => {
   });
 };
 
-/** @type {(view: View, kind: "topic" | "broker" | "group") => Tag} */
-export const configs = (view, kind) =>
+/** @type {(view: View, kind: "topic" | "broker" | "group", rights?: Rights) => Tag} */
+export const configs = (view, kind, rights) => {
+  // Not every release of Kafka reports the rights on a group's configs, so their absence says nothing.
+  const known = kind === "group" && !rights?.includes("DescribeConfigs") ? null : rights;
+  const resource = kind === "broker" ? "the cluster" : `the ${kind} ${view.param("name")}`;
+  const unreadable = denied(known, "DescribeConfigs", resource);
+  return unreadable ? card("", withheld(unreadable)) : configTable(view, kind, denied(known, "AlterConfigs", resource));
+};
+
+/** @type {(view: View, kind: string, editDenial: string) => Tag} */
+const configTable = (view, kind, editDenial) =>
   card(
     "",
     toolbar(searchBox(view, "Search configs")),
@@ -85,7 +106,10 @@ export const configs = (view, kind) =>
           cell: (c) =>
             view.writes &&
             !c.readOnly &&
-            h("button.quiet", { "aria-label": `Edit ${c.name}`, onclick: () => edit(view, kind, c) }, "Edit"),
+            guard(
+              h("button.quiet", { "aria-label": `Edit ${c.name}`, onclick: () => edit(view, kind, c) }, "Edit"),
+              editDenial,
+            ),
         },
       ]);
       return h("div.configs", {}, rows);

@@ -4,6 +4,7 @@ import { Chart } from "../chart.js";
 import { openDialog, toast } from "../dialog.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";
+import { denied, guard } from "../rights.js";
 import { pagedTable, paginate, table } from "../table.js";
 import {
   bar,
@@ -131,8 +132,45 @@ export const deleteOffsetsForm = (name, offsets) => ({
     deletionPreviewForm(name, field("topic"), await get("deletion-plan", { name, topic: field("topic") })),
 });
 
-/** @type {(view: View, id: GroupID, offsets: GroupOffset[]) => Tag} */
-const offsetTable = (view, id, offsets) => {
+/**
+ * A change of offsets needs a right on the group, and Read on at least one of the topics that it offers.
+ * @type {(name: string, group: Endpoints["group"], needed: Operation, offsets: GroupOffset[]) => string}
+ */
+const deniedOffsets = (name, { rights, topicRights }, needed, offsets) => {
+  /** @type {(offset: GroupOffset) => string} */
+  const ofTopic = ({ topic }) =>
+    Object.hasOwn(topicRights, topic) ? denied(topicRights[topic], "Read", `the topic ${topic}`) : "";
+  const denials = offsets.map(ofTopic);
+  return denied(rights, needed, `the group ${name}`) || (denials.includes("") ? "" : (denials[0] ?? ""));
+};
+
+/** @type {(view: View, id: GroupID, group: Endpoints["group"]) => Content} */
+const actions = (view, id, group) => {
+  const { offsets = [] } = group;
+  const committed = offsets.filter((p) => p.currentOffset !== null);
+  return [
+    offsets.length > 0 &&
+      guard(
+        button("Reset offsets", () => openDialog(view, resetForm(id, offsets))),
+        deniedOffsets(id.name, group, "Read", offsets),
+      ),
+    id.kind === "kafka" && [
+      committed.length > 0 &&
+        guard(
+          button("Delete offsets", () => openDialog(view, deleteOffsetsForm(id.name, committed))),
+          deniedOffsets(id.name, group, "Delete", committed),
+        ),
+      guard(
+        button("Delete", () => deleteGroup(view, id.name)),
+        denied(group.rights, "Delete", `the group ${id.name}`),
+      ),
+    ],
+  ];
+};
+
+/** @type {(view: View, id: GroupID, group: Endpoints["group"]) => Tag} */
+const offsetTable = (view, id, group) => {
+  const { offsets = [] } = group;
   const highest = offsets.reduce((max, p) => Math.max(max, p.lag ?? 0), 0);
   return pagedTable(
     view,
@@ -158,7 +196,12 @@ const offsetTable = (view, id, offsets) => {
       {
         title: "",
         style: "extra",
-        cell: (p) => view.writes && button("Reset", () => openDialog(view, resetForm(id, offsets, p))),
+        cell: (p) =>
+          view.writes &&
+          guard(
+            button("Reset", () => openDialog(view, resetForm(id, offsets, p))),
+            deniedOffsets(id.name, group, "Read", [p]),
+          ),
       },
     ],
   );
@@ -204,20 +247,8 @@ export const groupPage = (view) => {
   return () => {
     const resource = view.use("group", id, { onData: (group) => lag.add(group.totalLag) });
     const offsets = resource.data?.offsets ?? [];
-    const committed = offsets.filter((p) => p.currentOffset !== null);
     return [
-      heading(
-        id.name,
-        link("Groups", "groups"),
-        view.writes && offsets.length > 0 && button("Reset offsets", () => openDialog(view, resetForm(id, offsets))),
-        view.writes &&
-          id.kind === "kafka" &&
-          resource.data && [
-            committed.length > 0 &&
-              button("Delete offsets", () => openDialog(view, deleteOffsetsForm(id.name, committed))),
-            button("Delete", () => deleteGroup(view, id.name)),
-          ],
-      ),
+      heading(id.name, link("Groups", "groups"), view.writes && resource.data && actions(view, id, resource.data)),
       loaded(resource, ({ state, members, assignmentStrategy, coordinator }) => [
         stats({
           State: stateBadge(state),
@@ -231,7 +262,7 @@ export const groupPage = (view) => {
           muted(
             "A partition without a committed offset counts with all its records. A consumer that starts at the end skips them.",
           ),
-        card("Offsets", offsetTable(view, id, offsets)),
+        card("Offsets", resource.data && offsetTable(view, id, resource.data)),
         card(
           "Members",
           members.length > 0

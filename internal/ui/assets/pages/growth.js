@@ -1,4 +1,5 @@
 // The groups that may skip the first records of added partitions.
+import { commandLine } from "../commands.js";
 import { h } from "../dom.js";
 import { button, notice } from "../widgets.js";
 
@@ -29,14 +30,7 @@ export const growthNotice = (view, topic) => {
     h(
       "div.stack",
       {},
-      warnings.map(({ text, resets }) =>
-        h(
-          "p",
-          {},
-          text,
-          resets.map((line) => h("code.command", {}, line)),
-        ),
-      ),
+      warnings.map(({ text, resets }) => h("p", {}, text, resets.map(commandLine))),
       h("div", {}, button("Dismiss", dismiss)),
     ),
   );

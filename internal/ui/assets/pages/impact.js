@@ -1,6 +1,7 @@
 // What a reset or a deletion of offsets does to a group, and the way back.
+import { commandLine } from "../commands.js";
 import { h } from "../dom.js";
-import { button, code, muted, notice } from "../widgets.js";
+import { button, code, copyButton, muted, notice } from "../widgets.js";
 
 /**
  * That of the last change, which stays on every page until it is dismissed. A mistake is seldom noticed at once.
@@ -13,9 +14,9 @@ export const impactDetails = ({ summary, old, restore, withoutOffset, clear, war
   summary && h("p", {}, summary),
   old && [
     h("p", {}, "The old offsets, as topic, partition and offset:"),
-    h("pre.offsets", {}, old),
+    h("div.copyable", {}, h("pre.offsets", {}, old), copyButton(old)),
     restore
-      ? h("p", {}, "To go back, save those rows as FILE and run:", h("code.command", {}, restore))
+      ? h("p", {}, "To go back, save those rows as FILE and run:", commandLine(restore))
       : h("p", {}, "To go back, reset each partition to its old offset."),
   ],
   withoutOffset.length > 0 &&
@@ -25,7 +26,7 @@ export const impactDetails = ({ summary, old, restore, withoutOffset, clear, war
       "The group had no offset in ",
       code(withoutOffset.join(" ")),
       ".",
-      clear && [" To go back there, run:", h("code.command", {}, clear)],
+      clear && [" To go back there, run:", commandLine(clear)],
     ),
   warning && muted(warning),
 ];

@@ -2,6 +2,7 @@
 import { Chart } from "../chart.js";
 import { h } from "../dom.js";
 import { byCause, bytes, count, duration, plural } from "../format.js";
+import { deniedOnCluster } from "../rights.js";
 import { table } from "../table.js";
 import {
   badge,
@@ -64,13 +65,22 @@ const diskUsage = ({ path, offline, total_bytes: total, usable_bytes: usable }) 
 /** @param {NonNullable<Endpoints["overview"]["backup"]>} backup */
 const backupAge = ({ ageMs }) => (ageMs < 0 ? "Unknown" : duration(ageMs));
 
-/** @type {(cluster: Endpoints["overview"], sizes?: Record<number, number>) => Tag} */
-const brokerTable = ({ brokers, controller }, sizes) =>
+/**
+ * Either right shows a part of a broker's page.
+ * @type {(view: View) => boolean}
+ */
+const mayOpenBrokers = (view) => !deniedOnCluster(view, "Describe") || !deniedOnCluster(view, "DescribeConfigs");
+
+/** @type {(cluster: Endpoints["overview"], mayOpen: boolean, sizes?: Record<number, number>) => Tag} */
+const brokerTable = ({ brokers, controller }, mayOpen, sizes) =>
   table(brokers, [
     {
       title: "Broker",
       cell: (b) =>
-        inline(link(`Broker ${b.id}`, "broker", { name: b.id }), b.id === controller && badge("info", "Controller")),
+        inline(
+          mayOpen ? link(`Broker ${b.id}`, "broker", { name: b.id }) : `Broker ${b.id}`,
+          b.id === controller && badge("info", "Controller"),
+        ),
     },
     { title: "Status", cell: (b) => badge(b.state === "Up" ? "good" : "bad", b.state) },
     { title: "Software", cell: (b) => b.release || b.software || "–" },
@@ -154,7 +164,7 @@ export const overviewPage = (view) => {
           ...(cluster.backup && { "Backup age": backupAge(cluster.backup) }),
         }),
         problemList(cluster),
-        card("Brokers", brokerTable(cluster, totals?.brokers)),
+        card("Brokers", brokerTable(cluster, mayOpenBrokers(view), totals?.brokers)),
         cluster.stuckTotal > 0 && stuckTopics(cluster),
         h("div.columns", {}, records.draw(), growth.draw()),
         unmeasured > 0 && muted(`The rates leave out ${plural(unmeasured, "topic")} with an unreachable partition.`),

@@ -2,7 +2,7 @@
 import { onCluster } from "../commands.js";
 import { h } from "../dom.js";
 import { count, plural } from "../format.js";
-import { badge, bullets, card, code, inline, link, muted, notice } from "../widgets.js";
+import { badge, bullets, card, code, copyButton, inline, link, muted, notice } from "../widgets.js";
 
 const CAUSES_IN_VERDICT = 3;
 const BANNER_POLL_MS = 5000;
@@ -88,7 +88,7 @@ const problemRow = (problem, consequences) =>
       problem.count > problem.causes.length && h("p", {}, `And ${count(problem.count - problem.causes.length)} more.`),
       consequences.map(consequenceLine),
       h("p", {}, problem.advice),
-      problem.command !== "" && h("pre", {}, problem.command),
+      problem.command !== "" && h("div.copyable", {}, h("pre", {}, problem.command), copyButton(problem.command)),
       h("p", {}, muted(`Runbook: ${problem.runbook}`)),
     ),
   );

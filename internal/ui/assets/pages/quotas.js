@@ -4,6 +4,7 @@ import { onCluster } from "../commands.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { bytes } from "../format.js";
+import { deniedOnCluster, guard } from "../rights.js";
 import { listParams, pagedTable } from "../table.js";
 import { button, card, checkbox, code, heading, input, loaded, muted, searchBox, select, toolbar } from "../widgets.js";
 
@@ -74,9 +75,17 @@ const editForm = ({ entity, parts, key, value }) => ({
   submit: (field) => post("alter-quota", { parts, key, value: field("remove") ? null : Number(field("value")) }),
 });
 
+/** @type {(view: View, label: string, form: import("../dialog.js").Form) => Content} */
+const action = (view, label, form) =>
+  view.writes &&
+  guard(
+    button(label, () => openDialog(view, form)),
+    deniedOnCluster(view, "AlterConfigs"),
+  );
+
 /** @type {Page} */
 export const quotasPage = (view) => () => [
-  heading("Quotas", "Cluster", view.writes && button("Set quota", () => openDialog(view, addForm))),
+  heading("Quotas", "Cluster", action(view, "Set quota", addForm)),
   card(
     "",
     toolbar(searchBox(view, "Search users, clients and addresses")),
@@ -91,7 +100,7 @@ export const quotasPage = (view) => () => [
           {
             title: "",
             style: "number",
-            cell: (q) => view.writes && button("Edit", () => openDialog(view, editForm(q))),
+            cell: (q) => action(view, "Edit", editForm(q)),
           },
         ]),
       ),

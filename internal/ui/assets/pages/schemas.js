@@ -1,26 +1,13 @@
-// The subjects of the schema registry, their versions, and the compatibility check.
-import { checkSchema, problemOf } from "../api.js";
+// The subjects of the schema registry, and their versions.
 import { onCluster } from "../commands.js";
 import { diff } from "../diff.js";
-import { h, withFields, withValue } from "../dom.js";
+import { h, withValue } from "../dom.js";
 import { count, words } from "../format.js";
-import { indented, inStoredOrder } from "../payload.js";
 import { listParams, pagedTable, table } from "../table.js";
-import {
-  bullets,
-  card,
-  heading,
-  inline,
-  labeled,
-  link,
-  loaded,
-  muted,
-  notice,
-  searchBox,
-  select,
-  stats,
-  toolbar,
-} from "../widgets.js";
+import { href } from "../view.js";
+import { badge, card, heading, link, loaded, searchBox, select, stats, toolbar } from "../widgets.js";
+import { deniedOnSubject, subjectActions } from "./schema-actions.js";
+import { FORMATS, readable, SchemaEditor } from "./schema-editor.js";
 
 // Schemas change rarely, and a list costs a request for each row.
 const POLLING = { interval: 10_000 };
@@ -34,14 +21,11 @@ const listText = () => ({
 });
 
 /** @type {(format: string) => string} */
-const formatName = (format) => (format === "JSON" ? "JSON Schema" : words(format) || "–");
-
-/** @type {(schema: SchemaVersion) => string} */
-const readable = ({ text }) => inStoredOrder(indented(text));
+const formatName = (format) => FORMATS[format] ?? "–";
 
 /** @type {Page} */
 export const subjectsPage = (view) => () => [
-  heading("Schemas", "Cluster"),
+  heading("Schemas", "Cluster", view.writes && h("a.button.primary", { href: href("new-subject") }, "New subject")),
   card(
     "",
     toolbar(searchBox(view, "Search subjects")),
@@ -72,56 +56,17 @@ const references = (schema) =>
     ]),
   );
 
-/** @type {(view: View) => (schema: SchemaVersion) => Tag} */
-const compatibilityCheck = (view) => {
-  /** @type {string | undefined} */
-  let draft;
-  /** @type {Content} */
-  let verdict;
-
-  /** @type {(schema: SchemaVersion, text: string) => Promise<Tag>} */
-  const check = async ({ format, references: kept }, text) => {
-    try {
-      const { compatible, reasons } = await checkSchema({ name: view.param("name"), format, references: kept, text });
-      return compatible ? notice("good", "Compatible") : notice("bad", "Not compatible", bullets(reasons));
-    } catch (error) {
-      const { message, hint } = problemOf(error);
-      return notice("bad", message, hint);
-    }
-  };
-
-  return (schema) => {
-    const onsubmit = withFields(async (field) => {
-      const checked = draft;
-      const result = await check(schema, field("schema"));
-      if (draft === checked) verdict = result;
-      view.redraw();
-    });
-    const oninput = withValue((text) => {
-      [draft, verdict] = [text, false];
-      view.redraw();
-    });
-    const value = draft ?? indented(schema.text);
-    return card(
-      "Check a new version",
-      h(
-        "form.padded.stack",
-        { onsubmit },
-        labeled(
-          "New schema",
-          h("textarea", { name: "schema", rows: 12, spellcheck: "false", required: true, value, oninput }),
-        ),
-        verdict,
-        inline(h("button.primary", {}, "Check compatibility"), muted("Nothing is registered.")),
-      ),
-    );
-  };
+/** @type {Page} */
+export const newSubjectPage = (view) => {
+  const editor = new SchemaEditor(view);
+  const blank = { name: "", format: "AVRO", text: "", references: [] };
+  return () => [heading("New subject", link("Schemas", "schemas")), card("First version", editor.draw(blank, ""))];
 };
 
 /** @type {Page} */
 export const subjectPage = (view) => {
   const name = view.param("name");
-  const check = compatibilityCheck(view);
+  const editor = new SchemaEditor(view);
   /** @type {WeakMap<object, Content>} */
   const texts = new WeakMap();
 
@@ -140,12 +85,21 @@ export const subjectPage = (view) => {
     return texts.get(subject);
   };
 
-  return () => [
-    heading(name, link("Schemas", "schemas")),
-    loaded(
-      view.use("subject", { name, version: view.param("version"), against: view.param("against") }, POLLING),
-      (subject) => {
+  return () => {
+    const resource = view.use(
+      "subject",
+      { name, version: view.param("version"), against: view.param("against") },
+      POLLING,
+    );
+    return [
+      heading(
+        name,
+        link("Schemas", "schemas"),
+        view.writes && resource.data && subjectActions(view, name, resource.data),
+      ),
+      loaded(resource, (subject) => {
         const { versions, compatibility, schema, against } = subject;
+        const suggested = { name, format: schema.format, text: schema.text, references: schema.references };
         /** @type {[string, string][]} */
         const options = versions.toReversed().map((n) => [String(n), String(n)]);
         return [
@@ -153,7 +107,7 @@ export const subjectPage = (view) => {
             Format: formatName(schema.format),
             Versions: count(versions.length),
             "Schema id": schema.id,
-            Compatibility: words(compatibility) || "–",
+            Compatibility: [words(compatibility) || "–", subject.inherits && badge("plain", "Default")],
           }),
           card(
             "",
@@ -173,9 +127,12 @@ export const subjectPage = (view) => {
             h("div.padded.stack", {}, text(subject)),
           ),
           references(schema),
-          check(schema),
+          card(
+            view.writes ? "New version" : "Check a new version",
+            editor.draw(suggested, deniedOnSubject(subject, "Write")),
+          ),
         ];
-      },
-    ),
-  ];
+      }),
+    ];
+  };
 };

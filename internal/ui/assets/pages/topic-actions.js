@@ -4,7 +4,7 @@ import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { plural } from "../format.js";
 import { href } from "../view.js";
-import { input, labeled, notice } from "../widgets.js";
+import { input, labeled, muted, notice } from "../widgets.js";
 import { keepGrowthWarnings } from "./growth.js";
 
 /** @type {(text: string) => number | null} */
@@ -42,8 +42,9 @@ export const createTopic = (view) =>
       ),
       labeled(
         "Configs, one per line",
-        h("textarea", { name: "configs", rows: 3, placeholder: "cleanup.policy=compact" }),
+        h("textarea", { name: "configs", rows: 3, placeholder: "cleanup.policy=compact\nretention.ms=7d" }),
       ),
+      muted("Times and sizes take units, such as 90m for minutes, 7d and 10GiB."),
     ],
     submit: (field) =>
       post("create-topic", {

@@ -3,6 +3,7 @@ import { post } from "../api.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";
+import { deniedOnCluster, guard } from "../rights.js";
 import { listParams, pagedTable } from "../table.js";
 import {
   button,
@@ -21,7 +22,7 @@ import {
 } from "../widgets.js";
 
 const TEXT = {
-  noun: "SCRAM password",
+  noun: "SCRAM user",
   hint: "Users of PLAIN, Kerberos, OAuth and certificates are defined outside the cluster, and are not listed.",
 };
 const MECHANISMS = ["", "SCRAM-SHA-256", "SCRAM-SHA-512"];
@@ -74,9 +75,17 @@ const deleteForm = ({ name }) => ({
   submit: (field) => post("alter-user", { name, confirm: field("confirm") }),
 });
 
+/** @type {(view: View, label: string, form: import("../dialog.js").Form) => Content} */
+const action = (view, label, form) =>
+  view.writes &&
+  guard(
+    button(label, () => openDialog(view, form)),
+    deniedOnCluster(view, "Alter"),
+  );
+
 /** @type {Page} */
 export const usersPage = (view) => () => [
-  heading("Users", "Cluster", view.writes && button("Add user", () => openDialog(view, addForm()))),
+  heading("Users", "Cluster", action(view, "Add user", addForm())),
   card(
     "",
     toolbar(searchBox(view, "Search users")),
@@ -86,22 +95,25 @@ export const usersPage = (view) => () => [
         {},
         pagedTable(view, listing, TEXT, [
           { title: "User", style: "name", cell: (u) => code(u.name) },
-          { title: "Mechanism", cell: (u) => u.mechanism },
-          { title: "Iterations", style: "number extra", cell: (u) => count(u.iterations) },
+          { title: "Mechanisms", cell: (u) => Object.keys(u.iterations).map((name) => h("div", {}, name)) },
+          {
+            title: "Iterations",
+            style: "number extra",
+            cell: (u) => Object.values(u.iterations).map((n) => h("div", {}, count(n))),
+          },
           {
             title: "Access",
             cell: ({ name }) =>
-              inline(link("ACLs", "acls", { q: `User:${name}` }), link("Quotas", "quotas", { q: `user=${name}` })),
+              inline(
+                link("ACLs", "acls", { q: `User:${name}` }),
+                !deniedOnCluster(view, "DescribeConfigs") && link("Quotas", "quotas", { q: `user=${name}` }),
+              ),
           },
           {
             title: "",
             style: "number",
             cell: (u) =>
-              view.writes &&
-              inline(
-                button("Change password", () => openDialog(view, passwordForm(u))),
-                button("Delete", () => openDialog(view, deleteForm(u))),
-              ),
+              inline(action(view, "Change password", passwordForm(u)), action(view, "Delete", deleteForm(u))),
           },
         ]),
       ),

@@ -22,7 +22,7 @@ await step("signing in over TLS leads to the requested view", async () => {
 
 await step("inside a broker the UI has only its own principal's rights", async () => {
   await follow("salaries");
-  await see(".empty", "lacks Read", "barnabas acls add --help");
+  await see(".empty", "needs Read on the topic salaries", "barnabas acls add --help");
   assert.doesNotMatch(await text(), /confidential/);
   await checkLayout("denied");
   for (const endpoint of ["records", "record", "value"]) {
@@ -31,11 +31,8 @@ await step("inside a broker the UI has only its own principal's rights", async (
     });
     assert.equal(response.status(), 403);
   }
-  await press("Produce record");
-  await press("Produce");
-  await see("dialog", "barnabas acls add --help");
-  await press("Cancel");
-  await follow("ACLs");
+  await see("button[aria-disabled=true]", "Produce record");
+  await open("acls");
   await see("main", /^ClusterACLs/, "barnabas acls add --help", "other credentials");
   assert.equal(await page.getByRole("link", { name: "ZooKeeper", exact: true }).count(), 0);
   await open("zookeeper");

@@ -63,7 +63,7 @@ await step("users", async () => {
   await press("Delete");
   await field("Type alice to confirm").fill("alice");
   await press("Delete user");
-  await see(".empty", "No SCRAM passwords");
+  await see(".empty", "No SCRAM users");
 });
 
 await step("quotas", async () => {

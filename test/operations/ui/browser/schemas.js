@@ -71,6 +71,7 @@ await step("add and delete an ACL", async () => {
   await open("acls");
   await press("Add ACL");
   await field("Principal").fill("User:alice");
+  await field("Read").check();
   await field("Resource name").fill("pay");
   await field("Pattern").selectOption("PREFIXED");
   await press("Add ACL");
