@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"barnabas/internal/sys/prose"
 )
 
 const (
@@ -79,9 +81,9 @@ func (l *Log) Problem() error {
 
 	for kind, since := range l.mu.behindSince {
 		if !since.IsZero() && time.Since(since) > slowTransfer {
-			return fmt.Errorf("%s have been behind for %v; check the store, "+
+			return fmt.Errorf("%s have been behind for %s; check the store, "+
 				"remote.log.manager.copy.max.bytes.per.second and remote.log.manager.thread.pool.size",
-				transferNames[kind], time.Since(since).Round(time.Second))
+				transferNames[kind], prose.Duration(time.Since(since).Round(time.Second)))
 		}
 	}
 	return nil

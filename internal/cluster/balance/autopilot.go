@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"barnabas/internal/sys/prose"
 )
 
 // The automatic mode stands still beyond either limit: so many missing brokers suggest a
@@ -99,7 +101,7 @@ func describeMissing(c *Cluster, id int32, grace time.Duration) string {
 func describeFailed(c *Cluster, id int32, grace time.Duration) string {
 	b := c.Broker(id)
 	if b.CanRebuild && slices.ContainsFunc(b.Dirs, func(d Dir) bool { return !d.Offline && !d.Cordoned }) {
-		return fmt.Sprintf("broker %d has a failed log directory; its replicas are rebuilt after %v", id, grace)
+		return fmt.Sprintf("broker %d has a failed log directory; its replicas are rebuilt after %s", id, prose.Duration(grace))
 	}
 	return fmt.Sprintf("broker %d has a failed log directory; %s", id, prospects(c, id, grace))
 }
@@ -121,11 +123,11 @@ func prospects(c *Cluster, id int32, grace time.Duration) string {
 	}
 	switch movable {
 	case all:
-		return fmt.Sprintf("its replicas are rebuilt after %v", grace)
+		return fmt.Sprintf("its replicas are rebuilt after %s", prose.Duration(grace))
 	case 0:
 		return "no other broker can take its replicas"
 	}
-	return fmt.Sprintf("%d of its %d replicas are rebuilt after %v, and no other broker can take the rest", movable, all, grace)
+	return fmt.Sprintf("%d of its %d replicas are rebuilt after %s, and no other broker can take the rest", movable, all, prose.Duration(grace))
 }
 
 // withFailedReplicas returns the live brokers that have replicas in a failed directory.

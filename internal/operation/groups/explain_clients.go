@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/security/acl"
 	table "barnabas/internal/service/clients"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -81,8 +82,8 @@ func NameConsumers(consumers []Consumer) string {
 		}
 		named[c.Principal] = true
 		idle := (time.Duration(c.IdleMs) * time.Millisecond).Round(time.Second)
-		names = append(names, fmt.Sprintf("%s (client %s on %s, %v ago)",
-			clients.Printable(c.Principal), clients.Printable(c.ClientID), c.Address, idle))
+		names = append(names, fmt.Sprintf("%s (client %s on %s, %s ago)",
+			clients.Printable(c.Principal), clients.Printable(c.ClientID), c.Address, prose.Duration(idle)))
 	}
 
 	text := "The group was last used by " + strings.Join(names, ", ")

@@ -51,7 +51,7 @@ func TestTwoSamplesNameTheCauseOfLag(t *testing.T) {
 	}{
 		"no members":      {before: reading{commit: 10, end: 100}, causes: []Cause{NoMembers}},
 		"idle":            {before: reading{commit: 9, end: 9}, text: "no lag"},
-		"stuck":           {before: behind, causes: []Cause{Stuck}, text: "at offset 10, with a lag of 90 and no progress in 10s. The owner is m"},
+		"stuck":           {before: behind, causes: []Cause{Stuck}, text: "at offset 10, with a lag of 90 and no progress in 10 s. The owner is m"},
 		"never committed": {before: reading{commit: noCommit, end: 9, member: "m"}, causes: []Cause{NoCommit}, text: "started at the end"},
 		"unassigned":      {before: reading{end: 9, member: "m", unassigned: true}, causes: []Cause{Unassigned}},
 		"rebalancing":     {before: reading{end: 9, member: "m", state: "PreparingRebalance"}, causes: []Cause{Rebalancing}},
@@ -65,7 +65,7 @@ func TestTwoSamplesNameTheCauseOfLag(t *testing.T) {
 		"restarted member":       {behind, reading{commit: 10, end: 100, member: "n"}, []Cause{Rebalancing}, "between the samples"},
 		"offline":                {behind, reading{commit: 10, member: "m", offline: true}, []Cause{Unavailable}, "barnabas why t"},
 		"slow":                   {behind, reading{commit: 20, end: 150, member: "m"}, []Cause{Slow}, "1.0 records/s while 5.0"},
-		"catching up":            {behind, reading{commit: 50, end: 110, member: "m"}, []Cause{CatchingUp}, "about 20s"},
+		"catching up":            {behind, reading{commit: 50, end: 110, member: "m"}, []Cause{CatchingUp}, "about 20 s"},
 		"lag between commits":    {behind, reading{commit: 100, end: 900, member: "m"}, nil, "keeps up"},
 		"a recent transaction":   {behind, reading{commit: 100, end: 105, open: 5, member: "m"}, nil, "keeps up"},
 		"reads uncommitted":      {behind, reading{commit: 100, end: 105, open: 50, member: "m"}, nil, "keeps up"},
@@ -93,14 +93,14 @@ func TestEachMemberIsJudgedByAllItsPartitions(t *testing.T) {
 		causes     []Cause
 		text       string
 	}{
-		"one at a time":        {[]partition{{"m", 0, 50, 100, 100}, still, still}, []Cause{CatchingUp}, "250 takes about 50s"},
+		"one at a time":        {[]partition{{"m", 0, 50, 100, 100}, still, still}, []Cause{CatchingUp}, "250 takes about 50 s"},
 		"just finished one":    {[]partition{{"m", 0, 100, 100, 100}, still}, []Cause{CatchingUp}, "Not moving yet"},
 		"slow in sum":          {[]partition{{"m", 0, 50, 100, 130}, {"m", 0, 0, 100, 130}}, []Cause{Slow}, "5.0 records/s while 6.0"},
 		"no backlog elsewhere": {[]partition{{"m", 90, 140, 100, 150}, still, still}, []Cause{Stuck}, "t-1, t-2: stuck"},
 		"sparse traffic":       {[]partition{{"m", 9, 10, 10, 10}, {"m", 10, 12, 10, 12}, still}, []Cause{Stuck}, "t-2: stuck"},
 		"one record elsewhere": {[]partition{{"m", 9, 10, 10, 10}, still}, []Cause{CatchingUp}, "look again"},
 		"only another is busy": {[]partition{{"n", 0, 50, 100, 100}, still}, []Cause{CatchingUp, Stuck}, "t-1: stuck"},
-		"the slowest decides":  {[]partition{{"m", 0, 90, 100, 100}, {"n", 0, 10, 100, 100}}, []Cause{CatchingUp}, "about 1m30s"},
+		"the slowest decides":  {[]partition{{"m", 0, 90, 100, 100}, {"n", 0, 10, 100, 100}}, []Cause{CatchingUp}, "about 1 min 30 s"},
 	} {
 		before := reading{end: 1, member: "m"}.sample(0)
 		after := reading{end: 1, member: "m"}.sample(10)

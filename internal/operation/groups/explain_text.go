@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"barnabas/internal/sys/prose"
 )
 
 func summarize(r Report, hasReasons bool) string {
@@ -94,7 +96,7 @@ func describePace(cause Cause, movements []movement, all map[string]workload, la
 		seconds = max(seconds, elapsed.Seconds()*float64(w.lag)/float64(w.consumed-w.produced))
 	}
 	remaining := time.Duration(min(math.Ceil(seconds), math.MaxInt32)) * time.Second
-	return fmt.Sprintf("the group is catching up. %s, and the lag of %d takes about %v.", rates, lag, remaining)
+	return fmt.Sprintf("the group is catching up. %s, and the lag of %d takes about %s.", rates, lag, prose.Duration(remaining))
 }
 
 // nameSlowest returns a sentence on the owner of the partition with the most lag, or "" if it has none.
@@ -112,7 +114,7 @@ func describeStuck(movements []movement, lag int64, elapsed time.Duration) strin
 	if len(movements) == 1 {
 		text += fmt.Sprintf(" at offset %d", first.next())
 	}
-	text += fmt.Sprintf(", with a lag of %d and no progress in %v. ", lag, elapsed.Round(100*time.Millisecond))
+	text += fmt.Sprintf(", with a lag of %d and no progress in %s. ", lag, prose.Duration(elapsed.Round(100*time.Millisecond)))
 	text += describeOwner(first.Row) + " It hangs, fails on a record, or commits less often than that."
 	if len(movements) > 1 {
 		text += " One record can block all of its partitions, so look for the offset in its log."

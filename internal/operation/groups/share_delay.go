@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/operation/configs"
 	"barnabas/internal/protocol/recordage"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -45,12 +46,12 @@ func (s *sample) awaitsDelay() bool {
 // describeDelay completes the summary of a share group with a delay.
 func (e *Explanation) describeDelay(r Report, delay time.Duration) {
 	if len(e.Reasons) > 0 || e.Backlog <= 0 {
-		e.Summary += fmt.Sprintf(" It holds each record back for %v.", delay)
+		e.Summary += fmt.Sprintf(" It holds each record back for %s.", prose.Duration(delay))
 		return
 	}
 
-	e.Summary = fmt.Sprintf("Group %s keeps up. Its backlog of %d waits for the group's delay of %v, or did when this check began.",
-		r.Group, e.Backlog, delay)
+	e.Summary = fmt.Sprintf("Group %s keeps up. Its backlog of %d waits for the group's delay of %s, or did when this check began.",
+		r.Group, e.Backlog, prose.Duration(delay))
 	if len(r.Members) == 0 {
 		e.Summary += " It has no members yet to take the records that become due."
 	}
@@ -67,9 +68,9 @@ func retentionReasons(ctx context.Context, k *kgo.Client, r Report, delay time.D
 		if err != nil || RetentionOutlasts(values, delay) {
 			continue
 		}
-		const format = "Topic %s has retention.ms=%s, which does not outlast the group's delay of %v, so records can be deleted before they are due. " +
+		const format = "Topic %s has retention.ms=%s, which does not outlast the group's delay of %s, so records can be deleted before they are due. " +
 			"Raise the retention, or lower the delay."
-		reasons = append(reasons, Reason{Cause: ShortRetention, Topic: topic, Text: fmt.Sprintf(format, topic, values.Text(retentionKey), delay)})
+		reasons = append(reasons, Reason{Cause: ShortRetention, Topic: topic, Text: fmt.Sprintf(format, topic, values.Text(retentionKey), prose.Duration(delay))})
 	}
 	return reasons
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/adminreq"
+	"barnabas/internal/sys/prose"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -89,7 +90,7 @@ func explainReplays(ctx context.Context, k *kgo.Client, r Report, queue string) 
 
 	switch _, toReplay := countLetters(ctx, k, queue, shareSettings(ctx, k, queue)); {
 	case toReplay > 0:
-		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("%d dead letter(s) wait for a replay. "+replayRemedy, toReplay, queue)})
+		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("The queue has %s to replay. "+replayRemedy, prose.Count(toReplay, "dead letter"), queue)})
 	case toReplay == Unknown && e.Backlog != 0:
 		e.Reasons = append(e.Reasons, Reason{Cause: DeadLetters, Text: fmt.Sprintf("Dead letters may wait for a replay. "+replayRemedy, queue)})
 	}
@@ -107,10 +108,10 @@ func (e *Explanation) explainStuck(a adminreq.ShareActivity, members int) {
 	var holders string
 	switch {
 	case a.Locked > int64(members):
-		holders = fmt.Sprintf("The group's %d member(s) hold %d records at once. Those that they do not acknowledge "+
-			"before the locks expire run again, so take one record at a time if they are slow.", members, a.Locked)
+		holders = fmt.Sprintf("With %s, the group holds %d records at once. Those that are not acknowledged "+
+			"before the locks expire run again, so take one record at a time if they are slow.", prose.Count(members, "member"), a.Locked)
 	case a.Locked > 0:
-		holders = fmt.Sprintf("The group's members hold %d record(s), which may be long jobs.", a.Locked)
+		holders = fmt.Sprintf("The group's members hold %s. A job may be long.", prose.Count(a.Locked, "record"))
 	case a.Delayed+a.PendingLetters == 0:
 		holders = "No member holds a record. One that has crashed keeps its partitions until share.session.timeout.ms has passed."
 	}
@@ -130,7 +131,7 @@ func deliveryReasons(group string, a adminreq.ShareActivity, toReplay, backlog i
 
 	if dropped := a.Dropped(); dropped > 0 {
 		causes, advice := adminreq.DescribeDrops(a.Abandoned, a.Deleted, a.Uncopied)
-		add(Dropped, "The group has dropped %d record(s) since the brokers started: %s. %s", dropped, causes, advice)
+		add(Dropped, "The group has dropped %s since the brokers started: %s. %s", prose.Count(dropped, "record"), causes, advice)
 	}
 	if a.Limit != "" && backlog != 0 {
 		add(BrokerLimit, `A broker has reached its limit %s, so some members get no records. "barnabas status" names it.`, a.Limit)
@@ -141,13 +142,14 @@ func deliveryReasons(group string, a adminreq.ShareActivity, toReplay, backlog i
 			`or raise --lock-duration with "barnabas share-groups create".`, a.Expired)
 	}
 	if a.Delayed > 0 {
-		add(Retrying, "%d record(s) have failed and wait for their next attempt. Read the members' logs.", a.Delayed)
+		add(Retrying, "The group has %s waiting for another attempt. Read the members' logs.", prose.Count(a.Delayed, "failed record"))
 	}
 	if a.PendingLetters > 0 {
-		add(DeadLetters, `%d record(s) wait to be written to the dead-letter topic. If that lasts, "barnabas why TOPIC" has the error.`, a.PendingLetters)
+		add(DeadLetters, `The group has %s waiting to be written to the dead-letter topic. If that lasts, "barnabas why TOPIC" has the error.`,
+			prose.Count(a.PendingLetters, "record"))
 	}
 	if toReplay > 0 {
-		add(DeadLetters, "The dead-letter topic has %d record(s) that were not replayed. "+replayRemedy, toReplay, group)
+		add(DeadLetters, "The dead-letter topic has %s to replay. "+replayRemedy, prose.Count(toReplay, "record"), group)
 	}
 	return reasons
 }

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/prose"
 )
 
 const (
@@ -158,8 +159,8 @@ func (m *MixedSegments) Why(log Log, topicID wire.UUID) []string {
 	}
 
 	lost := (time.Duration(early.lostMs) * time.Millisecond).Round(time.Second)
-	return []string{fmt.Sprintf("Partition %d: client %q at %s wrote records without timestamps to a segment whose largest timestamp was %v old. "+
+	return []string{fmt.Sprintf("Partition %d: client %q at %s wrote records without timestamps to a segment whose largest timestamp was %s old. "+
 		"Retention deletes them with that older record, before their own retention.ms has passed. To give new records the broker's time: "+
 		"barnabas configs alter --topic %s --add-config message.timestamp.type=LogAppendTime --bootstrap-server HOST:PORT",
-		log.Partition().Partition, early.ClientID, early.Host, lost, early.Topic)}
+		log.Partition().Partition, early.ClientID, early.Host, prose.Duration(lost), early.Topic)}
 }

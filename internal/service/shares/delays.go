@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/coordinator/share"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/prose"
 )
 
 var (
@@ -100,7 +101,7 @@ func (s *Service) findDelayedReaders(ctx context.Context, delays map[string]time
 // both, because its reader may have the right to see only one.
 func describeShortRetention(topic, group string, delay time.Duration) []problem.Problem {
 	ofTopic := fmt.Sprintf("retention.ms of topic %s does not outlast the delay of a share group that reads it", topic)
-	ofGroup := fmt.Sprintf("jobs of share group %s can be deleted before its delay of %v has passed", group, delay)
+	ofGroup := fmt.Sprintf("jobs of share group %s can be deleted before its delay of %s has passed", group, prose.Duration(delay))
 	return []problem.Problem{
 		delayExceedsRetention.New(problem.Topic(topic), ofTopic, problem.Remedy{Text: "Raise retention.ms, or lower the delay."}),
 		delayExceedsRetention.New(problem.Resource{Kind: problem.KindGroup, Name: group}, ofGroup, problem.Remedy{

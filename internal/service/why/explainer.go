@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/replica/delivery"
 	"barnabas/internal/service/backdated"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/prose"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/tier"
 )
@@ -142,7 +143,7 @@ func whyLagging(l *replica.Lagging) string {
 	case l.Throttled:
 		return fmt.Sprintf("it is %d records behind, held back by leader.replication.throttled.rate", l.Behind)
 	default:
-		return fmt.Sprintf("it is %d records behind and last fetched %v ago", l.Behind, l.Fetched.Round(time.Millisecond))
+		return fmt.Sprintf("it is %d records behind and last fetched %s ago", l.Behind, prose.Duration(l.Fetched.Round(time.Millisecond)))
 	}
 }
 
@@ -193,7 +194,7 @@ func (e *Explainer) whyDisks(topic string) (reasons []string) {
 
 func (e *Explainer) whyDeadLetters(topic string) (reasons []string) {
 	for _, s := range e.o.Delivery.Stuck(topic) {
-		reasons = append(reasons, fmt.Sprintf("Partition %d: share group %s cannot write the dead letters of %d record(s): %v.", s.Partition, s.Group, s.Records, s.Err))
+		reasons = append(reasons, fmt.Sprintf("Partition %d: share group %s cannot write the dead letters of %s: %v.", s.Partition, s.Group, prose.Count(s.Records, "record"), s.Err))
 	}
 	return reasons
 }

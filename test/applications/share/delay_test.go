@@ -77,7 +77,7 @@ func TestAQueueThatWaitsIsHealthyUntilItsJobsAreDue(t *testing.T) {
 	// The producer's clock is behind by more than the delay.
 	c.SendRecords(c.Client(), &kgo.Record{Topic: "jobs", Value: []byte("job"), Timestamp: time.Now().Add(-2 * time.Hour)})
 	c.Await("share-groups describe workers", "Waiting: 1.", "A job waits 1h0m0s")
-	c.Await(why, "keeps up", "delay of 1h0m0s", "no members yet")
+	c.Await(why, "keeps up", "delay of 1 h", "no members yet")
 	m := newMember(t, c.Bootstrap, "workers", "idle", "jobs").join()
 	expect(t, m.poll(), "")
 	c.Await(why+" --output json", `"reasons":[]`, `"lagSeconds":0`)

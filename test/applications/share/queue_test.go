@@ -175,7 +175,7 @@ func deadLetters(q queue) {
 	q.awaitMetric("barnabas_share_pending_dead_letters 2")
 	real.Until(t, patience, "barnabas why gives the cause", func() bool {
 		stdout, _, _ := real.Try(t, patience, exec.Command(real.Binary(t), "why", "--bootstrap-server", q.addr, "--topic", q.name))
-		return strings.Contains(stdout, "dead letters of 2 record(s): topic dlq.letters: it does not exist")
+		return strings.Contains(stdout, "dead letters of 2 records: topic dlq.letters: it does not exist")
 	})
 	raw.CreateTopic(t, q.addr, dlq, 1)
 	q.awaitLag(2) // neither a missing topic nor one that has not opted in drops them

@@ -28,7 +28,7 @@ func TestDroppedJobsAreReported(t *testing.T) {
 	configure(t, c.Bootstrap, "safe", longLock)
 	c.Run("console-share-consumer jobs --group safe --release --max-messages 20")
 	c.Await("share-groups describe safe", "Waiting: 0. In flight: 0. Dead-lettered: 10 (to replay: 10). Dropped: 0.")
-	c.Await("why --group safe", "10 record(s) that were not replayed")
+	c.Await("why --group safe", "10 records to replay")
 	fixture.Lacks(t, c.Output("status"), "dropped")
 	c.Node(1).AwaitPage(t, "/metrics", `barnabas_share_group_dead_letters_total{group="safe"} 10`+"\n")
 
@@ -76,7 +76,7 @@ func TestDeletedJobsAreReportedWithoutAWorker(t *testing.T) {
 		c.Await("share-groups reset-offsets workers --to-earliest --execute --topic "+topic, "workers "+topic+" 0 0")
 		c.DeleteRecords(topic, 0, 3)
 	}
-	c.Await("status --output json", "dropped 3 record(s) since broker 1", "dropped 3 record(s) since broker 2")
+	c.Await("status --output json", "dropped 3 records since broker 1", "dropped 3 records since broker 2")
 	c.Await("share-groups describe workers", "Waiting: 14.", "Dropped: 6.")
 	fixture.Lacks(t, c.Await("why --group workers --interval 1ms", "6 were deleted", "oldest unfinished record"), "how to skip")
 
@@ -164,7 +164,7 @@ func TestALetterWithoutACopyIsADropAndTheGroupOfReplaysIsExplained(t *testing.T)
 	expect(t, m.fetch(1), "1-1×1")
 	expect(t, m.acknowledge(acks(1, 1, reject)), "ok")
 	c.Await("share-groups describe workers", "Dead-lettered: 2 (to replay: 1). Dropped: 1.")
-	explanation := c.Succeeds("why --group workers.replay", "Keep it", "1 dead letter(s) wait", "share-groups replay workers")
+	explanation := c.Succeeds("why --group workers.replay", "Keep it", "1 dead letter to replay", "share-groups replay workers")
 	fixture.Lacks(t, explanation, "Start its consumers")
 	c.Succeeds("consumer-groups delete workers.replay --dry-run", "sends the earlier dead letters again")
 }

@@ -41,7 +41,7 @@ func TestWhyTellsABusyConsumerFromAStuckOne(t *testing.T) {
 			// At 20 ms for each record, the backlog takes six minutes, and that of one partition takes one.
 			_, estimate, _ := strings.Cut(said, "takes about ")
 			estimate, _, _ = strings.Cut(estimate, ".")
-			if left, err := time.ParseDuration(estimate); err != nil || left < 90*time.Second {
+			if left, err := time.ParseDuration(strings.NewReplacer(" min", "m", " ", "").Replace(estimate)); err != nil || left < 90*time.Second {
 				t.Errorf("estimate = %q, want at least 90s", estimate)
 			}
 

@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/cluster/health"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/prose"
 	"barnabas/internal/zk/znode"
 )
 
@@ -223,8 +224,8 @@ func (m *Machine) whySuspects(t *topic) (reasons []string) {
 		case len(affected) > 0:
 			reasons = append(reasons, fmt.Sprintf("Broker %d is suspect: %s. Partitions %s avoid it as their leader.", id, evidence, short(affected)))
 		case hold > 0 && displaced && m.cfg.AutoRebalance:
-			reasons = append(reasons, fmt.Sprintf("Broker %d was suspect %d times in a row; automatic rebalancing passes over it for another %v.",
-				id, m.health.history[id].count, hold.Round(time.Second)))
+			reasons = append(reasons, fmt.Sprintf("Broker %d was suspect %d times in a row; automatic rebalancing passes over it for another %s.",
+				id, m.health.history[id].count, prose.Duration(hold.Round(time.Second))))
 		}
 	}
 	return reasons
