@@ -124,7 +124,7 @@ func TestOtherBrokersRunBesideNamesWithASlash(t *testing.T) {
 	_, restore := backUpSlashACLs(t)
 	for name, add := range map[string]func(*fixture.Cluster) *fixture.Node{
 		"Kafka": func(c *fixture.Cluster) *fixture.Node { return c.AddKafka(2, "3.9.1", fixture.With(enforcing...)) },
-		"older": func(c *fixture.Cluster) *fixture.Node { return c.Add(2, fixture.OfRelease(real.PreviousRelease)) },
+		"older": func(c *fixture.Cluster) *fixture.Node { return c.Add(2, fixture.OfRelease(real.Release0_10_1)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := fixture.StartOn(t, fixture.Standalone, 1, fixture.With(enforcing...))
