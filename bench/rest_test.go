@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -95,8 +96,8 @@ func TestRESTProxyBesideProduce(t *testing.T) {
 
 	ratio := viaProxy.median() / viaProduce.median()
 	t.Logf("thousand records of 1 KiB per second: proxy %v, produce %v, ratio %.2f", viaProxy, viaProduce, ratio)
-	if ratio < 1.0/3 {
-		t.Errorf("the proxy has %.2f of the rate of produce, want at least a third", ratio)
+	if ratio < 0.4 {
+		t.Errorf("the proxy has %.2f of the rate of produce, want at least 0.4", ratio)
 	}
 }
 
@@ -128,6 +129,47 @@ func TestRESTProxyMemory(t *testing.T) {
 			name, senders, len(body), time.Since(start).Seconds(), retries.Load(), peak)
 		if peak >= limitMB {
 			t.Errorf("%s: peak memory = %.0f MB, want under %d MB", name, peak, limitMB)
+		}
+		proxy.Stop()
+	}
+}
+
+// TestRESTProxyMemoryWhileBrokersAreFrozen has 2,000 senders post 140 KB each, and retry a second after any failure.
+func TestRESTProxyMemoryWhileBrokersAreFrozen(t *testing.T) {
+	const senders, frozenFor, limitMB = 2000, 30 * time.Second, 300
+	broker := real.Barnabas(t, 1)
+	createTopic(t, broker.Addr, "hooks", 8)
+	body := restBody(135, kibibyteValue)
+
+	for _, timeout := range []time.Duration{5 * time.Second, 5 * time.Minute} {
+		proxy := startRESTProxy(t, broker.Addr)
+		proxy.post(t, "hooks", body)
+		proxy.client.Timeout = timeout
+		isStored := func() bool {
+			response, err := proxy.client.Post(proxy.url+"/topics/hooks", "application/vnd.kafka.json.v2+json", bytes.NewReader(body))
+			return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+		}
+
+		broker.Signal(syscall.SIGSTOP)
+		time.AfterFunc(frozenFor, func() { broker.Signal(syscall.SIGCONT) })
+		start := time.Now()
+		var retries atomic.Int64
+		var running sync.WaitGroup
+		for range senders {
+			running.Go(func() {
+				for !isStored() {
+					retries.Add(1)
+					<-time.After(time.Second)
+				}
+			})
+		}
+		running.Wait()
+
+		peak := peakResidentMB(proxy.PID()) * (1 << 20) / 1e6
+		t.Logf("senders with a timeout of %v were done after %.0f s and %d retries; peak memory %.0f MB",
+			timeout, time.Since(start).Seconds(), retries.Load(), peak)
+		if peak >= limitMB {
+			t.Errorf("with a timeout of %v, peak memory = %.0f MB, want under %d MB", timeout, peak, limitMB)
 		}
 		proxy.Stop()
 	}

@@ -20,12 +20,19 @@ func (b *Broker) Admission() *admission.Controller { return b.admission }
 // loadMetricsRules, which determines the HTTP ports.
 func (b *Broker) shareResources(context.Context) error {
 	c, httpPorts := b.config.Load(), b.metrics.Ports()
-	for _, address := range []string{c.String("ui.listen"), c.String("rest.listen"), c.String("schema.registry.listen")} {
+	for _, address := range []string{c.String("ui.listen"), c.String("schema.registry.listen")} {
 		if address != "" {
 			httpPorts++
 		}
 	}
-	b.descriptors = admission.ShareDescriptors(admission.DescriptorLimit(), c.EmbeddedKeeper() && !c.BrokerOnly(), httpPorts)
+
+	limit := admission.DescriptorLimit()
+	httpConnections := httpPorts * admission.HTTPShare(limit)
+	if c.String("rest.listen") != "" {
+		httpConnections += admission.ProxyShare(limit)
+	}
+
+	b.descriptors = admission.ShareDescriptors(limit, c.EmbeddedKeeper() && !c.BrokerOnly(), httpConnections)
 	b.admission = admission.New(b.log)
 	return nil
 }

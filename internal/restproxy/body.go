@@ -6,11 +6,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"strings"
 	"time"
 
+	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/httpserver"
 )
 
@@ -44,22 +46,18 @@ func readBody(w http.ResponseWriter, r *http.Request, memory *claim) ([]byte, er
 		return nil, err
 	}
 
-	connection := http.NewResponseController(w)
-	paced := pacedReader{context.Background(), r.Body, connection, time.Now().Add(bodyTimeout)}
-	body, err := readAdmitted(paced, r.ContentLength, memory)
+	paced := &pacedReader{context.Background(), r.Body, http.NewResponseController(w), bodyTimeout}
+	body, err := readAdmitted(senderReader{paced, admission.HTTPConnOf(r)}, r.ContentLength, memory)
 	if err != nil {
 		return nil, explainRead(err)
 	}
-
-	// The server goes on reading, to notice a sender that hangs up. It would take a timeout for that.
-	_ = connection.SetReadDeadline(time.Time{})
 	if !compressed {
 		return body, nil
 	}
 
 	// Decompression begins only now, or a few slow bytes could hold a thousand times their size.
 	// The compressed body is garbage once it ends.
-	memory.release()
+	memory.reset()
 	decompressor, err := gzip.NewReader(bytes.NewReader(body))
 	if err == nil {
 		body, err = readAdmitted(decompressor, -1, memory)
@@ -72,10 +70,16 @@ func readBody(w http.ResponseWriter, r *http.Request, memory *claim) ([]byte, er
 
 func readAdmitted(from io.Reader, declared int64, memory *claim) ([]byte, error) {
 	remaining := declared
+	var denied error
 	body, err := httpserver.ReadBody(from, declared, maxBodyBytes, func(n int64) bool {
 		remaining = max(remaining-n, 0)
-		return memory.take(n*bodyCost, remaining*bodyCost) == nil
+		denied = memory.take(n*bodyCost, remaining*bodyCost)
+		return denied == nil
 	})
+	if denied != nil {
+		return nil, denied
+	}
+
 	if body == nil {
 		body = []byte{}
 	}
@@ -83,33 +87,57 @@ func readAdmitted(from io.Reader, declared int64, memory *claim) ([]byte, error)
 }
 
 func explainRead(err error) *failure {
+	if f, ok := errors.AsType[*failure](err); ok {
+		return f
+	}
+
 	switch {
 	case errors.Is(err, httpserver.ErrTooLarge):
 		return fail(http.StatusRequestEntityTooLarge, "The body is larger than %d MiB.", maxBodyBytes>>20)
-	case errors.Is(err, httpserver.ErrNotAdmitted):
-		return errNoMemory
-	case errors.Is(err, os.ErrDeadlineExceeded):
+	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, net.ErrClosed):
 		// Not 408, after which many senders would drop their records.
 		return fail(http.StatusServiceUnavailable, "The body paused for %v, or took over %v. Nothing was stored.", pauseTimeout, bodyTimeout)
 	}
 	return fail(http.StatusBadRequest, "Reading the body failed: %v", err)
 }
 
-// pacedReader fails if the sender pauses for too long, or is not done by the deadline.
+// pacedReader fails if the sender pauses for too long, or takes too long in all. The time between
+// reads does not count, since the request may then be waiting for memory.
 type pacedReader struct {
 	ctx        context.Context // its end fails the next read
 	body       io.Reader
 	connection *http.ResponseController
-	deadline   time.Time
+	remaining  time.Duration
 }
 
-func (p pacedReader) Read(into []byte) (int, error) {
-	wait := min(pauseTimeout, time.Until(p.deadline))
-	_ = p.connection.SetReadDeadline(time.Now().Add(wait)) // if the connection is closed, so is the body
+func (p *pacedReader) Read(into []byte) (int, error) {
+	began := time.Now()
+	defer func() { p.remaining -= time.Since(began) }()
+
+	_ = p.connection.SetReadDeadline(began.Add(min(pauseTimeout, p.remaining))) // if the connection is closed, so is the body
 	if err := p.ctx.Err(); err != nil {
 		return 0, err
 	}
 	return p.body.Read(into)
+}
+
+// senderReader reads an authenticated body. Between its reads, the request may wait long for memory. If the
+// body has ended by then, the server goes on reading, to notice a sender that hangs up. That read must neither
+// time out nor count as a stall.
+type senderReader struct {
+	paced *pacedReader
+	conn  *admission.HTTPConn
+}
+
+func (s senderReader) Read(into []byte) (int, error) {
+	s.conn.BeginBody()
+	defer s.conn.BeginWork()
+
+	n, err := s.paced.Read(into)
+	if errors.Is(err, io.EOF) {
+		_ = s.paced.connection.SetReadDeadline(time.Time{})
+	}
+	return n, err
 }
 
 // discardBody follows a response that was written before the body's end. Many senders read only
@@ -121,9 +149,10 @@ func discardBody(ctx context.Context, w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
+	admission.HTTPConnOf(r).BeginRejection()
 	interrupt := func() { _ = connection.SetReadDeadline(time.Now()) }
 	defer context.AfterFunc(ctx, interrupt)()
-	_, _ = io.CopyN(io.Discard, pacedReader{ctx, r.Body, connection, time.Now().Add(bodyTimeout)}, discardBytes)
+	_, _ = io.CopyN(io.Discard, &pacedReader{ctx, r.Body, connection, bodyTimeout}, discardBytes)
 
 	// The server would otherwise go on reading what is left.
 	interrupt()

@@ -3,7 +3,10 @@ package restproxy
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
+
+	"barnabas/internal/sys/semaphore"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,12 +17,36 @@ const (
 	metadataAge = time.Second
 	// metadataTimeout keeps a frozen broker from using up a request's time. The next attempt asks another.
 	metadataTimeout = 3 * time.Second
+	// pipelineDepth is how many requests of one connection a Barnabas broker reads ahead. Kafka reads one.
+	pipelineDepth = 64
 )
 
-// brokers is the cluster as one account sees it.
-type brokers struct{ client *kgo.Client }
+// pipelines bounds the Produce requests that an account's client has for each leader. Those beyond wait
+// here, where they can be given up. The client keeps the batches of a canceled request until its turn, and
+// closes the connection under all the others if it has sent them.
+type pipelines struct {
+	byLeader sync.Map // from a broker's id to its semaphore.Semaphore
+}
+
+func (p *pipelines) of(leader int32) semaphore.Semaphore {
+	slots, ok := p.byLeader.Load(leader)
+	if !ok {
+		slots, _ = p.byLeader.LoadOrStore(leader, semaphore.New(pipelineDepth))
+	}
+	return slots.(semaphore.Semaphore)
+}
+
+// brokers is the cluster as one request of an account sees it.
+type brokers struct {
+	client    *kgo.Client
+	pipelines *pipelines
+	wanted    context.Context // once it has ended, nothing more is sent
+}
 
 func (b brokers) describe(ctx context.Context, topic string, fresh bool) (kmsg.MetadataResponseTopic, error) {
+	if b.wanted.Err() != nil {
+		return kmsg.MetadataResponseTopic{}, errAbandoned
+	}
 	ctx, cancel := context.WithTimeout(ctx, metadataTimeout)
 	defer cancel()
 
@@ -43,5 +70,15 @@ func (b brokers) describe(ctx context.Context, topic string, fresh bool) (kmsg.M
 }
 
 func (b brokers) produce(ctx context.Context, leader int32, request *kmsg.ProduceRequest) (*kmsg.ProduceResponse, error) {
+	pipeline := b.pipelines.of(leader)
+	select {
+	case pipeline <- struct{}{}:
+		defer pipeline.Release()
+	case <-b.wanted.Done():
+		return nil, errAbandoned
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+
 	return request.RequestWith(ctx, b.client.Broker(int(leader)))
 }

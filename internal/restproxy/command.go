@@ -18,7 +18,8 @@ func Command() *cli.Command {
 	c := &cli.Command{
 		Name: "rest-proxy", Short: "Produce records from HTTP requests and webhooks",
 		Actions: []cli.Action{{
-			Details: "It serves POST /topics/TOPIC as Confluent's REST proxy does, and POST /topics/TOPIC/raw for any body. " +
+			Details: "It serves POST /topics/TOPIC as Confluent's REST proxy does. Below that path, /raw stores any body as one record, " +
+				"/lines stores each line, and /array each element of a JSON array. " +
 				"200 means that every record is stored. It is an ordinary client of a Barnabas or Apache Kafka cluster. " +
 				"It requires an access token if it holds credentials or is reachable from other hosts, and generates one unless " +
 				"--token-file or --login is given. Beyond loopback it requires HTTPS.",

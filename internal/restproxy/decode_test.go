@@ -104,13 +104,13 @@ func TestARecordCannotContradictThePathsPartition(t *testing.T) {
 
 func TestRawRecordsGetNamedHeadersButNoCredentials(t *testing.T) {
 	sent := http.Header{"X-Event": {"a", "b"}, "X-Other": {"c"}, "Authorization": {"secret"}, "Cookie": {"secret"}}
-	e, err := rawEntry(url.Values{"key": {""}, "header": {"x-event", "X-Absent", "X-Event"}}, sent)
+	e, err := newTemplate(url.Values{"key": {""}, "header": {"x-event", "X-Absent", "X-Event"}}, sent)
 	if got, want := fmt.Sprintf("%q %s", show(e.key), e.headers), `"" [{x-event a} {x-event b}]`; err != nil || got != want {
 		t.Errorf("key and headers = %s (%v), want %s", got, err, want)
 	}
 
 	for _, name := range []string{"authorization", "Proxy-Authorization", "COOKIE", "X-Event,X-Other"} {
-		if _, err := rawEntry(url.Values{"header": {name}}, sent); err == nil {
+		if _, err := newTemplate(url.Values{"header": {name}}, sent); err == nil {
 			t.Errorf("header=%s was accepted, want an error", name)
 		}
 	}

@@ -1,6 +1,6 @@
 // Package restproxy writes the bodies of HTTP requests to topics. It serves the produce routes of
-// Confluent's REST API, and one for webhooks. It is an ordinary client, also inside a broker, so
-// the brokers enforce ACLs and quotas.
+// Confluent's REST API, and others for webhooks and log shippers. It is an ordinary client, also
+// inside a broker, so the brokers enforce ACLs and quotas.
 //
 // # Invariants
 //
@@ -10,12 +10,16 @@
 //     of its records is sent.
 //  3. A batch has the records of one request. Within a partition, a record is sent only after
 //     those before it are stored or rejected for good.
-//  4. No request waits for memory, and none that stays within its allowance is denied any.
+//  4. A request that stays within its allowance is never denied memory. It may wait for its turn,
+//     once, and the rest of its body stays unread meanwhile.
 //  5. A password that a broker has accepted is checked again without a turn among new logins.
+//  6. An authenticated request loses its connection to another only if its sender has stalled. One whose
+//     sender has hung up keeps its place and its memory until it ends, so the limits cover it too.
 //
 // # State
 //
-// The verified logins and the memory budget each have a lock of their own, and both
+// The verified logins, the allowances and the memory budget each have a lock of their own, and all
 // are leaves. A request's goroutine owns its records, and waits for the goroutines that send them.
+// After a second, another watches whether the request should give way, and ends with it.
 // [Server.Close] ends the requests and closes the clients.
 package restproxy

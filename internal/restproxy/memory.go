@@ -1,8 +1,10 @@
 package restproxy
 
 import (
+	"context"
 	"net/http"
 	"sync"
+	"sync/atomic"
 
 	"barnabas/internal/sys/admission"
 )
@@ -11,9 +13,6 @@ const (
 	// memoryBudget is shared by all requests. The largest request costs just under half of it, so
 	// that it is admitted when the proxy is idle.
 	memoryBudget = 100 << 20
-	// requestAllowance is what each request may use outside the budget. The limit on connections
-	// bounds the sum. Thus no large or slow request can keep a small one out.
-	requestAllowance = 512 << 10
 
 	// bodyCost is the memory per byte of a body: its compact text, its decoded values and its batches.
 	bodyCost   = 3
@@ -67,9 +66,14 @@ func (b *budget) try(sender string, held, n, later int64) bool {
 
 // claim is the memory of one request. It belongs to the request's goroutine.
 type claim struct {
-	budget *budget
-	sender string
-	cost   int64 // includes the allowance
+	budget     *budget
+	allowances *allowances
+	wanted     context.Context // its end ends the wait for an allowance
+	sender     string
+
+	cost         int64       // includes the allowance
+	endTurn      func()      // releases the allowance
+	hasAllowance atomic.Bool // any goroutine may read it
 }
 
 func beyondAllowance(cost int64) int64 { return max(cost-requestAllowance, 0) }
@@ -77,7 +81,14 @@ func beyondAllowance(cost int64) int64 { return max(cost-requestAllowance, 0) }
 // take adds n bytes. later is how many more the request is known to need. They are not reserved, so
 // a declared length costs nothing. They only make a request that has just begun give way to one
 // that is nearly complete, without which many large requests could all fail halfway.
-func (c *claim) take(n, later int64) error {
+func (c *claim) take(n, later int64) (err error) {
+	if c.cost+n > freeAllowance && !c.hasAllowance.Load() {
+		if c.endTurn, err = c.allowances.acquire(c.wanted, c.sender); err != nil {
+			return errAbandoned
+		}
+		c.hasAllowance.Store(true)
+	}
+
 	shared := beyondAllowance(c.cost+n) - beyondAllowance(c.cost)
 	if shared > 0 && !c.budget.try(c.sender, beyondAllowance(c.cost), shared, later) {
 		c.budget.meter.Reached("rejecting HTTP produce requests")
@@ -87,7 +98,19 @@ func (c *claim) take(n, later int64) error {
 	return nil
 }
 
+// admit adds n bytes, which are all that the request is known to need.
+func (c *claim) admit(n int64) error { return c.take(n, 0) }
+
+// release frees all memory of the request. It may be called again.
 func (c *claim) release() {
+	c.reset()
+	if c.hasAllowance.Swap(false) {
+		c.endTurn()
+	}
+}
+
+// reset forgets the cost so far. The request keeps its allowance, and so need not wait again.
+func (c *claim) reset() {
 	shared := beyondAllowance(c.cost)
 	c.cost = 0
 	if shared == 0 {

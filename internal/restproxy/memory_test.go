@@ -1,25 +1,34 @@
 package restproxy
 
 import (
+	"context"
 	"log/slog"
 	"strconv"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"barnabas/internal/sys/admission"
 )
 
-func newTestBudget() *budget { return newBudget(admission.New(slog.New(slog.DiscardHandler))) }
+func testLimits() *admission.Controller { return admission.New(slog.New(slog.DiscardHandler)) }
+func newTestBudget() *budget            { return newBudget(testLimits()) }
+
+// newClaim returns a claim that never waits for its allowance.
+func newClaim(b *budget, sender string) *claim {
+	return &claim{budget: b, allowances: newAllowances(testLimits()), wanted: context.Background(), sender: sender}
+}
 
 // exhaust takes all that a sender can get.
 func exhaust(b *budget, sender string) *claim {
-	c := &claim{budget: b, sender: sender}
+	c := newClaim(b, sender)
 	for c.take(32<<10, 0) == nil {
 	}
 	return c
 }
 
 func TestTheLargestRequestFitsAnIdleProxy(t *testing.T) {
-	c := &claim{budget: newTestBudget()}
+	c := newClaim(newTestBudget(), "")
 	if err := c.take(maxBodyBytes*bodyCost+maxRecords*recordCost+maxHeaders*headerCost, 0); err != nil {
 		t.Errorf("the largest request got %q, want its memory", err)
 	}
@@ -28,7 +37,7 @@ func TestTheLargestRequestFitsAnIdleProxy(t *testing.T) {
 func TestOneSenderLeavesRoomForAnothersLargestRequest(t *testing.T) {
 	b := newTestBudget()
 	exhaust(b, "slow")
-	if err := (&claim{budget: b, sender: "other"}).take(maxBodyBytes*bodyCost+maxRecords*recordCost+maxHeaders*headerCost, 0); err != nil {
+	if err := newClaim(b, "other").take(maxBodyBytes*bodyCost+maxRecords*recordCost+maxHeaders*headerCost, 0); err != nil {
 		t.Errorf("the other sender got %q, want its memory", err)
 	}
 }
@@ -42,7 +51,7 @@ func TestManySendersStayWithinTheBudgetAndLeaveTheAllowance(t *testing.T) {
 	if b.mu.used > memoryBudget {
 		t.Errorf("used = %d, want at most %d", b.mu.used, memoryBudget)
 	}
-	if err := (&claim{budget: b, sender: "0"}).take(requestAllowance, 0); err != nil {
+	if err := newClaim(b, "0").take(requestAllowance, 0); err != nil {
 		t.Errorf("a small request got %q, want its allowance", err)
 	}
 
@@ -53,4 +62,43 @@ func TestManySendersStayWithinTheBudgetAndLeaveTheAllowance(t *testing.T) {
 	if b.mu.used != 0 || len(b.mu.bySender) != 0 {
 		t.Errorf("after the release, used = %d by %v, want nothing", b.mu.used, b.mu.bySender)
 	}
+}
+
+func TestSmallRequestsTakeTurnsAndAreNeverDenied(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, turns, finish := newTestBudget(), newAllowances(testLimits()), make(chan struct{})
+		var granted atomic.Int64
+		begin := func(sender string, requests int, cost int64) (nowGranted int64) {
+			before := granted.Load()
+			for range requests {
+				go func() {
+					c := &claim{budget: b, allowances: turns, wanted: t.Context(), sender: sender}
+					defer c.release()
+					if err := c.admit(cost); err != nil {
+						t.Errorf("a request of %s got %q, want its allowance", sender, err)
+					}
+					granted.Add(1)
+					<-finish
+				}()
+			}
+			synctest.Wait()
+			return granted.Load() - before
+		}
+
+		if n := begin("throttled", 300, requestAllowance); n != maxSenderAllowances {
+			t.Errorf("one sender has %d allowances, want %d", n, maxSenderAllowances)
+		}
+		if n := begin("other", 100, requestAllowance); n != maxAllowances-maxSenderAllowances {
+			t.Errorf("the next sender has %d allowances, want %d", n, maxAllowances-maxSenderAllowances)
+		}
+		if n := begin("throttled", 100, freeAllowance); n != 100 {
+			t.Errorf("%d tiny requests have their memory, want all 100", n)
+		}
+
+		close(finish)
+		synctest.Wait()
+		if granted.Load() != 500 || len(turns.all) != 0 || len(turns.mu.bySender) != 0 {
+			t.Errorf("%d requests have run, and left %d allowances to %v, want 500 and none", granted.Load(), len(turns.all), turns.mu.bySender)
+		}
+	})
 }

@@ -19,10 +19,11 @@ func DescriptorLimit() int {
 }
 
 // ShareDescriptors divides limit. An eighth is reserved for outgoing connections
-// (replication, the controller, ZooKeeper) and short-lived files.
-func ShareDescriptors(limit int, keeper bool, httpPorts int) Descriptors {
+// (replication, the controller, ZooKeeper) and short-lived files. httpConnections is the sum of the
+// shares of all HTTP ports.
+func ShareDescriptors(limit int, keeper bool, httpConnections int) Descriptors {
 	d := Descriptors{Limit: limit, Files: min(max(limit/2, 64), 65536)}
-	left := max(limit-d.Files-max(limit/8, 48)-httpPorts*httpShare(limit), 16)
+	left := max(limit-d.Files-max(limit/8, 48)-httpConnections, 16)
 	if keeper {
 		d.Keeper = left / 4
 	}
@@ -30,8 +31,14 @@ func ShareDescriptors(limit int, keeper bool, httpPorts int) Descriptors {
 	return d
 }
 
-// httpShare is the number of connections of each HTTP port.
-func httpShare(limit int) int { return min(max(limit/32, 8), 128) }
+// HTTPShare is the number of connections of each HTTP port but the REST proxy's.
+func HTTPShare(limit int) int { return min(ProxyShare(limit), 128) }
+
+// MaxProxyConnections is the largest [ProxyShare].
+const MaxProxyConnections = 512
+
+// ProxyShare is the number of connections of the REST proxy.
+func ProxyShare(limit int) int { return min(max(limit/32, 8), MaxProxyConnections) }
 
 // Bound returns max.connections, or Connections if that is lower.
 func (d Descriptors) Bound(maxConnections int) int {

@@ -7,7 +7,7 @@
 // # Locks
 //
 // Below its limit, a [Memory] or [Gate] costs one atomic operation to acquire and
-// one to release. All locks are leaves.
+// one to release. All locks are leaves, except that of an [HTTPQueue].
 //
 // # Invariants
 //

@@ -13,7 +13,7 @@ import (
 // clients cannot block health checks. It must be called before s serves.
 func (c *Controller) LimitHTTP(s *http.Server, address string) {
 	p := &httpPort{}
-	p.meter = c.Meter("http_connections", address, int64(httpShare(DescriptorLimit())), func() (used, waiting int64) {
+	p.meter = c.Meter("http_connections", address, int64(HTTPShare(DescriptorLimit())), func() (used, waiting int64) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return int64(len(p.mu.idle) + len(p.mu.active)), 0

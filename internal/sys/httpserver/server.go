@@ -31,6 +31,10 @@ type Options struct {
 	// connection, because the settings of a broker's listener change at run time.
 	TLS func() *tls.Config
 
+	// QueueBeyond, if positive, is the limit on connections, and makes further ones wait. The handler
+	// must then tell [admission.HTTPConn] what each request does. Otherwise a new connection displaces an old one.
+	QueueBeyond int
+
 	// These are the fields of http.Server.
 	ReadHeaderTimeout, ReadTimeout, WriteTimeout, IdleTimeout time.Duration
 	MaxHeaderBytes                                            int
@@ -63,7 +67,11 @@ func Start(listener net.Listener, o Options) *Server {
 	// The streams of HTTP/2 would escape the limit on connections.
 	s.http.Protocols.SetHTTP1(true)
 	address := listener.Addr().String()
-	o.Admission.LimitHTTP(s.http, address)
+	if o.QueueBeyond > 0 {
+		listener = o.Admission.QueueHTTP(s.http, listener, o.QueueBeyond)
+	} else {
+		o.Admission.LimitHTTP(s.http, address)
+	}
 
 	if o.TLS != nil {
 		listener = tlsListener{listener, o.TLS}

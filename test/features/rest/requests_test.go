@@ -82,6 +82,21 @@ func TestRequestsToOneProxy(t *testing.T) {
 		proxy.post("/topics/hooks/raw", body).expect(t, 404, "40401")
 	})
 
+	t.Run("a shipper's batch becomes one record for each line or element", func(t *testing.T) {
+		c.In(t).CreateTopic("batches", 1)
+		proxy.post("/topics/batches/lines?key=k", compress(t, "one\r\n\ntwo\n"), "Content-Encoding", "gzip").expect(t, 200, `"offset":1`)
+		proxy.post("/topics/batches/array/?key=k&user_id=7", "\ufeff[null, 1.10]", "Content-Type", "text/plain").expect(t, 200, `"offset":3`)
+		proxy.post("/topics/batches/?async=true", "\ufeff"+envelope(`{"value":4}`), "Content-Type", jsonType).expect(t, 200, `"offset":4`)
+		proxy.post("/topics/batches/raw/?header=ce-*", "\ufeffevent", "Ce-Id", "9").expect(t, 200)
+		proxy.post("/topics/batches/lines", "\n").expect(t, 200, `"offsets":[]`)
+		proxy.post("/topics/batches", "[1]", "Content-Type", "application/json").expect(t, 415, "/lines", "/array", "/raw")
+
+		fixture.Equal(t, c.In(t).Read("batches", 0), "0:k=one", "1:k=two", "2:k=null", "3:k=1.10", "4:=4", "5:=\ufeffevent")
+		if got := fmt.Sprintf("%s", readAll(t, c.In(t), "batches", 1)[position{0, 5}].Headers); got != "[{ce-id 9}]" {
+			t.Errorf("the event's headers = %s, want [{ce-id 9}]", got)
+		}
+	})
+
 	c.CreateTopic("logs", 1)
 	t.Run("Fluent Bit gets no offsets", func(t *testing.T) {
 		proxy.post("/topics/logs", envelope(`{"value":1}`), "Content-Type", jsonType, "User-Agent", "Fluent-Bit").expect(t, 200, `"offsets":[]`)

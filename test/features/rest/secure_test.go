@@ -4,6 +4,7 @@ package rest
 
 import (
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -118,8 +119,10 @@ func TestSendersOfASecureCluster(t *testing.T) {
 		}
 	})
 
-	t.Run("a changed password stops working within five seconds", func(t *testing.T) {
+	t.Run("a changed password stops working within five seconds, also during an upload", func(t *testing.T) {
 		proxy.post("/topics/app.first/raw", "").expect(t, 200)
+		c.In(t).CreateTopic("app.upload", 1)
+		finishUpload := beginSlowUpload(t, proxy, "/topics/app.upload/raw")
 		c.In(t).Run("users set-password app --yes --password-file " + fixture.PropertiesFile(t, "the-next-"+password))
 		c.Login("app", "the-next-"+password).In(t).Await("topics list", "app.first")
 
@@ -132,8 +135,35 @@ func TestSendersOfASecureCluster(t *testing.T) {
 			}
 			return status == http.StatusUnauthorized
 		})
-		proxy.as("app", "the-next-"+password).post("/topics/app.first/raw", "").expect(t, 200)
+		finishUpload().expect(t, 401)
+		proxy.as("app", "the-next-"+password).post("/topics/app.upload/raw", "").expect(t, 200, `"offset":0`)
 	})
+}
+
+// beginSlowUpload returns once the proxy has accepted a request's password. The body goes on until finish is called.
+func beginSlowUpload(t *testing.T, proxy sender, path string) (finish func() reply) {
+	transport := proxy.client.Transport.(*http.Transport).Clone()
+	transport.ExpectContinueTimeout = patience
+	proxy.client = &http.Client{Transport: transport}
+
+	body, upload := io.Pipe()
+	result := make(chan reply, 1)
+	go func() { result <- proxy.send(http.MethodPost, path, body, "Expect", "100-continue") }()
+	_, err := upload.Write([]byte("x"))
+	fixture.Check(t, err)
+
+	go func() {
+		for range time.Tick(200 * time.Millisecond) {
+			if _, err := upload.Write([]byte("x")); err != nil {
+				return
+			}
+		}
+	}()
+	t.Cleanup(func() { upload.Close() })
+	return func() reply {
+		upload.Close()
+		return <-result
+	}
 }
 
 // ledger has the value that each 200 has promised at each position.
@@ -225,4 +255,11 @@ func TestEveryRecordOfEvery200SurvivesTheKillOfEachNode(t *testing.T) {
 		}
 	}
 	t.Logf("%d records were acknowledged, and %d stored", len(l.promised), len(stored))
+
+	// With acks=1 the leader would take this record, and a kill is seldom early enough to show that.
+	c.CreateTopicOn("app.strict", []int32{1, 2, 3}, "min.insync.replicas=3")
+	c.AwaitISR("app.strict", 1, 3)
+	c.Kill(c.Node(3))
+	c.AwaitISR("app.strict", 1, 2)
+	proxy.post("/topics/app.strict/raw", "x").expect(t, 503, "NOT_ENOUGH_REPLICAS")
 }

@@ -1,0 +1,128 @@
+package restproxy
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"barnabas/internal/protocol/record"
+)
+
+// cloudEventsHeaders stands for the attributes of a CloudEvent in binary mode, whose names vary. There
+// is no other wildcard, because senders put credentials into headers of all kinds.
+const cloudEventsHeaders = "ce-*"
+
+// recordParameters say what to store, so ignoring one would store something else than its sender wants.
+var recordParameters = []string{"key", "header", "partition"}
+
+// parseQuery returns those of the recordParameters that a route takes, and rejects the others. It
+// ignores any further parameter, even a malformed one: some senders add their own, and never retry.
+func (s *Server) parseQuery(r *http.Request, taken ...string) (url.Values, error) {
+	query := url.Values{}
+	var ignored []string
+	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
+		name, value, _ := strings.Cut(pair, "=")
+		if unescaped, err := url.QueryUnescape(name); err == nil {
+			name = unescaped
+		}
+
+		switch {
+		case slices.Contains(taken, name):
+			parsed, err := url.ParseQuery(pair)
+			if err != nil {
+				return nil, fail(http.StatusBadRequest, "The parameter %s is invalid: %v", name, err)
+			}
+			query.Add(name, parsed.Get(name))
+		case slices.Contains(recordParameters, name):
+			return nil, fail(http.StatusBadRequest, "This route does not take the parameter %s. /raw, /lines and /array take key and header; "+
+				"/topics/TOPIC has key, headers and partition in each record.", name)
+		case strings.Trim(value, "=") != "":
+			// A name without a value may itself be a secret, also one that ends in the padding of base64.
+			ignored = append(ignored, name)
+		}
+	}
+
+	s.warnIgnored(r, "REST proxy ignored unknown URL parameters", ignored)
+	return query, nil
+}
+
+// warnIgnored logs names from a URL, by which an operator finds a misspelled one.
+func (s *Server) warnIgnored(r *http.Request, message string, names []string) {
+	const maxNames = 10
+	if len(names) == 0 {
+		return
+	}
+	suppressed, ok := s.ignoredLines.Allow(message, time.Now())
+	if !ok {
+		return
+	}
+
+	slices.Sort(names)
+	names = slices.Compact(names)
+	listed := fmt.Sprintf("%.40s", names[:min(len(names), maxNames)])
+	s.logger.Warn(message, "names", listed, "topic", r.PathValue("topic"), "remote", r.RemoteAddr, "suppressed", suppressed)
+}
+
+// templateOf returns what the records of a request to /raw, /lines or /array share: all but their values.
+func (s *Server) templateOf(r *http.Request) (entry, error) {
+	query, err := s.parseQuery(r, "key", "header")
+	if err != nil {
+		return entry{}, err
+	}
+
+	wildcards := slices.DeleteFunc(slices.Clone(query["header"]), func(name string) bool {
+		return !strings.Contains(name, "*") || strings.EqualFold(name, cloudEventsHeaders)
+	})
+	s.warnIgnored(r, "REST proxy took a header's name literally; the only wildcard is "+cloudEventsHeaders, wildcards)
+	return newTemplate(query, r.Header)
+}
+
+func newTemplate(query url.Values, sent http.Header) (entry, error) {
+	e := entry{partition: anyPartition, timestamp: record.NoTimestamp}
+	switch keys := query["key"]; len(keys) {
+	case 0:
+	case 1:
+		e.key = append([]byte{}, keys[0]...)
+	default:
+		return e, fail(http.StatusBadRequest, "The parameter key appears twice.")
+	}
+
+	// Each name counts once, or a short URL could copy one long header thousands of times.
+	seen := map[string]bool{}
+	for _, name := range expandWildcard(query["header"], sent) {
+		lower := strings.ToLower(name)
+		switch {
+		case lower == "authorization" || lower == "proxy-authorization" || lower == "cookie":
+			return e, fail(http.StatusUnprocessableEntity, "The header %s holds credentials, and is never stored.", name)
+		case name == "" || strings.ContainsAny(name, ", :"):
+			return e, fail(http.StatusBadRequest, "%.60q is not the name of a header. Repeat header=NAME for each.", name)
+		case seen[lower]:
+			continue
+		}
+
+		seen[lower] = true
+		for _, value := range sent.Values(name) {
+			e.headers = append(e.headers, record.Header{Key: name, Value: append([]byte{}, value...)})
+		}
+	}
+	return e, nil
+}
+
+// expandWildcard replaces cloudEventsHeaders with the names that were sent, in lower case as CloudEvents spells them.
+func expandWildcard(names []string, sent http.Header) []string {
+	expanded := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.EqualFold(name, cloudEventsHeaders) })
+	if len(expanded) == len(names) {
+		return names
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(sent)) {
+		if lower := strings.ToLower(name); strings.HasPrefix(lower, strings.TrimSuffix(cloudEventsHeaders, "*")) {
+			expanded = append(expanded, lower)
+		}
+	}
+	return expanded
+}

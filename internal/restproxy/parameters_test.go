@@ -1,0 +1,40 @@
+package restproxy
+
+import (
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+func TestUnknownParametersAreLoggedOnceAndWithoutValues(t *testing.T) {
+	var log strings.Builder
+	s := &Server{logger: slog.New(slog.NewTextHandler(&log, nil))}
+	for range 3 {
+		e, err := s.templateOf(httptest.NewRequest(http.MethodPost, "/?kye=secret&secret&secret2==&user_id=%zz;secret&k%65y=a+b", nil))
+		if err != nil || string(e.key) != "a b" {
+			t.Fatalf("key = %q, %v, want \"a b\"", e.key, err)
+		}
+	}
+
+	if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "[kye user_id]") || strings.Contains(text, "secret") {
+		t.Errorf("log = %q, want one line that names kye and user_id, and no secret", text)
+	}
+}
+
+func TestOnlyTheHeadersOfCloudEventsHaveAWildcard(t *testing.T) {
+	var log strings.Builder
+	s := &Server{logger: slog.New(slog.NewTextHandler(&log, nil))}
+	r := httptest.NewRequest(http.MethodPost, "/?header=ce-*&header=*&header=X-*&header=Auth*&header=CE-*&header=Ce-Id", nil)
+	r.Header = http.Header{"Ce-Type": {"t"}, "Ce-Id": {"1"}, "Cert": {"c"}, "X-Api-Key": {"k"}, "Authorization": {"a"}}
+
+	e, err := s.templateOf(r)
+	if got, want := fmt.Sprintf("%s", e.headers), "[{Ce-Id 1} {ce-type t}]"; err != nil || got != want {
+		t.Errorf("headers = %s, %v, want %s", got, err, want)
+	}
+	if !strings.Contains(log.String(), "[* Auth* X-*]") {
+		t.Errorf("log = %q, want it to name the other wildcards", log.String())
+	}
+}
