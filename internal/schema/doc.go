@@ -1,6 +1,7 @@
 // Package schema parses, prints and compares schemas in Avro, Protobuf and JSON Schema,
 // and converts the keys and values of records to JSON and back. The registry, the web UI
-// and the console share it. It also evaluates the filters of a record search.
+// and the console share it. It also evaluates the filters of a record search, and
+// gives brokers a [Check] of produced records.
 //
 // [Parse], [Parsed] and [Incompatibilities] do no I/O. [Load] reads a local schema file,
 // and [Registry] is a client of any registry with Confluent's API.
@@ -17,7 +18,7 @@
 //
 //  1. A [Registry] contacts only the addresses of its properties. It follows no redirect,
 //     and no schema can make it, or a [Load], open a URL.
-//  2. Parsing, comparing, decoding and encoding are bounded by the constants of limits.go.
+//  2. Parsing, comparing, decoding and encoding are bounded by the constants of limits.go and json_cost.go.
 //     Input is measured before a library, which has no such bounds, sees it.
 //  3. A payload is decoded whole or not at all, and trailing bytes are an error. Only a
 //     Protobuf field that the schema lacks is left out, and [Decoded] says so.
@@ -30,6 +31,7 @@
 //     If the registry shows that the id may stand for another schema, [Decoded] says so.
 //  8. An import has the subject that every release gives it, since ACLs name that. A JSON Schema
 //     gets another only after that subject has rejected it, and keeps it from then on.
+//  9. A [Check] of JSON accepts a record without the library only if it is valid. Only the library calls one invalid.
 //
 // The package starts no goroutine, but the library of backtracking patterns runs a clock while
 // they are in use. A Registry's lock guards its cache and is not held

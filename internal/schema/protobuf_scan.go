@@ -140,6 +140,10 @@ func (s *wireScan) value(value []byte, wire protowire.Type, f protoreflect.Field
 
 	content, _ := protowire.ConsumeBytes(value)
 	if wire == protowire.StartGroupType {
+		// A group has no length, so each level of nested groups reads all that is within it again.
+		if err := s.left.checkDeadline(); err != nil {
+			return err
+		}
 		content, _ = protowire.ConsumeGroup(f.Number(), value)
 	}
 	return s.message(content, f.Message(), depth+1)

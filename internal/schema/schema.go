@@ -71,6 +71,8 @@ func (s *Schema) Encode(text []byte) ([]byte, error) {
 	payload, err := s.codec.encode(text, s.index)
 	if _, invalid := errors.AsType[*json.SyntaxError](err); invalid {
 		return nil, fmt.Errorf("is not one JSON value: %w", err)
+	} else if errors.Is(err, ErrTooCostly) && s.format == JSON {
+		return nil, fmt.Errorf("cannot be checked against the %s schema: %w", s.format.Title(), err)
 	} else if err != nil {
 		return nil, fmt.Errorf("does not match the %s schema: %w", s.format.Title(), err)
 	}
