@@ -65,7 +65,7 @@ run: build
 		ui=; echo "starting without the web UI: check-config rejects it with these arguments (see docs/operate/daily/ui.md)"; fi; \
 		registry='$(REGISTRY)'; if [ -n "$$registry" ] && ! ./bin/barnabas check-config $$registry $(ARGS) >/dev/null 2>&1; then \
 		registry=; echo "starting without the schema registry: check-config rejects it with these arguments"; fi; \
-		exec ./bin/barnabas start $$ui $$registry $(ARGS)
+		exec ./bin/barnabas start $$ui $$registry --override schema.validation.enable=true $(ARGS)
 
 run-cluster: build
 	@UI='$(UI)' REGISTRY_PORT='$(REGISTRY_PORT)' exec packaging/run-cluster ./bin/barnabas $(ARGS)

@@ -32,8 +32,8 @@
 //	clients and quotas  clients.go throttle.go mute.go
 //	auditing            audit.go audit_access.go audit_brokers.go audit_commands.go audit_groups.go
 //	                    audit_routine.go audit_settings.go audit_topics.go
-//	Produce             produce_append.go produce_backdated.go produce_conditional.go produce_verify.go
-//	                    produce_wait.go
+//	Produce             produce_append.go produce_backdated.go produce_conditional.go produce_schemas.go
+//	                    produce_verify.go produce_wait.go
 //	Fetch               fetch_access.go fetch_cold.go fetch_convert.go fetch_encode.go fetch_nearest.go
 //	                    fetch_old.go fetch_pipeline.go fetch_read.go fetch_session.go fetch_set.go
 //	                    fetch_wait.go

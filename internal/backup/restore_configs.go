@@ -120,7 +120,7 @@ func (r *restorer) configWarnings(c *contents, here brokerDefaults) (warnings []
 			}
 		}
 		for key := range original.Configs {
-			if _, kept := configs[key]; !kept {
+			if _, kept := configs[key]; !kept && !config.IsSchemaKey(key) { // see validationWarnings
 				text := fmt.Sprintf(dropped, key)
 				topics[text] = append(topics[text], name)
 			}

@@ -43,7 +43,7 @@ func (b *Broker) newBackup(services api.Services, schemas *registry.Topic) (*bac
 		IsController: b.controller.IsActive, Now: b.clock.Now, TrustsClock: b.clock.Trusted, Origin: b.origin,
 		BadTopicName: topicname.WhyInvalid, CatchUp: b.configs.CatchUp, RestoreSchemas: schemas.Restore,
 		Cuts: cuts, Send: send, CheckTiering: services.Tiering.CheckCopies, CountBrokers: services.Creator.MostReplicas,
-		CountMembers: services.Placer.CountBrokers, CheckSlashACLs: b.checkSlashACLs, ReadsGroups: b.security.ReadsGroups,
+		CountMembers: services.Placer.CountBrokers, CheckSlashACLs: b.checkSlashACLs, ReadsGroups: b.security.ReadsGroups, BrokersBelow: b.peers.BrokersBelow,
 	})
 	return s, cuts
 }

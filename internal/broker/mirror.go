@@ -25,7 +25,7 @@ func (b *Broker) attachMirrors(cuts *cut.Service) (run func()) {
 			Handlers: b.api, Groups: b.api.Coordinators, Transactions: b.api.Coordinators, TopicPlanner: b.api.Creator,
 			Shares: b.api.Shares, Deliveries: b.api.Delivery, Stamp: b.clock.Stamp,
 		},
-		Controller: b.controller, Cuts: cuts, SchemaCopy: b.schemas.CopyState,
+		Controller: b.controller, Cuts: cuts, SchemaCopy: b.schemas.CopyState, BrokersBelow: b.peers.BrokersBelow,
 		Brokers: b.servingBrokers, Send: b.whileServing(pool.OrLocal(b.serveLocally)),
 		Sources: map[string]mirror.Opener{
 			backup.LinkKind:  b.restoreDestination().Open,

@@ -34,7 +34,7 @@ func (b *Broker) attachProblems(moves *balancer.Service, backups *backup.Service
 		Release: b.release, Balancer: moves, Health: b.health, Peers: b.peers, Pool: pool,
 		Mirrors: b.mirrors, Voters: b.voters, Clock: b.clock, Backup: backups,
 		ControllerEpoch: b.controller.Epoch, Losses: b.member.Losses(),
-		Authorizer: b.authorizer, ReadsGroups: b.security.ReadsGroups,
+		Authorizer: b.authorizer, ReadsGroups: b.security.ReadsGroups, TopicsWhere: b.configs.TopicsWhere,
 		Certificates: func() map[string][]*x509.Certificate {
 			byListener := b.security.Certificates()
 			if b.voters != nil {

@@ -36,7 +36,8 @@ func (b *Broker) openSchemasTopic(ctx context.Context, creator *creation.Creator
 		BrokerID: b.info.ID, Metadata: b.metadata, ZooKeeper: b.zk,
 		TopicExists: b.schemasTopicExists, CreateTopic: creator.EnsureSchemasTopic,
 		Copied: b.mirrors.Copied, RefreshCopied: b.mirrors.Refresh,
-		Send: pool.OrLocal(b.serveLocally),
+		CheckCopyCurrent: func(ctx context.Context) error { return b.mirrors.CheckCaughtUp(ctx, wire.SchemasTopic) },
+		Send:             pool.OrLocal(b.serveLocally),
 	}
 	schemas := registry.NewTopic(cluster, b.config, b.log.With("part", "registry"))
 	if b.authorizer == nil {

@@ -15,6 +15,7 @@ import (
 // readThrough lists the properties that this package interprets itself, by the
 // method through which the broker gets the result.
 var readThrough = map[string]string{
+	"SchemaValidationKey":  "schema.validation.enable",
 	"Advertise":            "advertised.listeners advertised.host.name advertised.port",
 	"BackupExcludedTopics": "backup.exclude.topics",
 	"CheckListenerClasses": "principal.builder.class",

@@ -50,7 +50,7 @@ func maySendTogether(a, b Step) bool { return a.Action == b.Action && a.phase ==
 // validate has the brokers check the steps, since only they know which configs they take.
 func (c Cluster) validate(ctx context.Context, steps []Step, current *state) error {
 	var faults spec.Errors
-	for batch := range batches(withNewDefaults(steps)) {
+	for batch := range batches(beforeValidationIsOn(withNewDefaults(steps))) {
 		errs, err := c.alter(ctx, batch, true)
 		if err != nil {
 			return err

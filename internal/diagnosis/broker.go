@@ -44,6 +44,8 @@ type Broker struct {
 	Authorizer *authorizer.Authorizer // nil if none is configured
 	// ReadsGroups reports whether the ACLs for groups bind this broker's OAuth logins.
 	ReadsGroups func() bool
+	// TopicsWhere returns the topics whose stored overrides match, among those that this broker follows.
+	TopicsWhere func(match func(overrides map[string]string) bool) []string
 
 	Balancer *balancer.Service
 	Clock    *retention.Clock
@@ -99,6 +101,7 @@ func (b *Broker) addSources(s *Service) {
 	s.Add("its defaults", b.checkDefaults)
 	s.Add("its security", b.checkSecurity)
 	s.Add("the ACLs for groups", b.checkGroupDenies)
+	s.Add("schema validation", b.checkValidation)
 
 	s.Add("the cluster", b.onController(b.checkCluster))
 	s.Add("the quorum", b.onController(b.checkQuorum))

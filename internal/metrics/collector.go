@@ -67,6 +67,7 @@ func (s *scrape) collect() {
 	s.mirrors()
 	s.backup()
 	s.registry()
+	s.validation()
 	s.security()
 	s.problems(<-listed)
 	s.rates, s.previous = s.usedRates, s.now

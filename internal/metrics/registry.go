@@ -21,3 +21,16 @@ func (s *scrape) registry() {
 	s.out.Sample(float64(r.ClientErrors), "status", "4xx")
 	s.out.Sample(float64(r.ServerErrors), "status", "5xx")
 }
+
+func (s *scrape) validation() {
+	if s.Validator == nil {
+		return
+	}
+
+	v := s.Validator.Stats()
+	s.out.Counter("barnabas_schema_validation_records_total", "Produced records that failed schema validation or got no verdict, by outcome.")
+	s.out.Sample(float64(v.Rejected), "outcome", "rejected")
+	s.out.Sample(float64(v.Warned), "outcome", "warned")
+	s.out.Sample(float64(v.Skipped), "outcome", "skipped")
+	s.out.Sample(float64(v.Deferred), "outcome", "deferred")
+}

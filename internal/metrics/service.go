@@ -30,6 +30,7 @@ import (
 	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/recordage"
 	"barnabas/internal/registry"
+	"barnabas/internal/registry/validation"
 	"barnabas/internal/replica"
 	"barnabas/internal/replica/delivery"
 	"barnabas/internal/security"
@@ -89,6 +90,7 @@ type Sources struct {
 	Problems   *diagnosis.Service
 	Backup     *backup.Service    // nil if there is none
 	Registry   *registry.Registry // nil if there is none
+	Validator  *validation.Validator
 	Registered func() bool
 }
 

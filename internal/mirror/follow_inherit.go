@@ -53,7 +53,7 @@ func (s *Service) inheritACLs(ctx context.Context, link *state.LinkNode, source 
 
 // nextOverrides returns the topic's overrides once it follows a source with these configs, and the pins among them.
 func (t takeover) nextOverrides(broker *config.Broker, source SourceConfigs) (overrides, pins map[string]string) {
-	source.Values, _ = plan.TranslateConfigs(source.Values) // the sync reports what these two leave out
+	source.Values, _ = source.Translated() // the sync reports what these two leave out
 	source.Values, _ = plan.UsableConfigs(broker, source.Values)
 	overrides, history := plan.FollowConfigs(broker, state.TopicNode{ConfigHistory: t.history}, t.overrides, source)
 	return overrides, history.Pins

@@ -10,14 +10,14 @@
 // broker guards it against clients, and a loss of records is noticed.
 //
 // A [Registry] owns its port, the HTTP server's goroutines, one that follows the topic and one
-// that keeps the znode up to date. All end within Close.
+// that keeps the znode up to date. All end within Close. A [Reader] lends the same copy to package validation.
 //
 // # Locks
 //
 // store.turn admits one writer of this broker at a time, and is held across I/O. Requests
 // hold store.deciding shared while they read the catalog, which may take as long as parsing
 // does. A lookup by id holds store.mu shared instead, so that it never waits behind them.
-// Applying records takes both, in that order. Registry.mu is a leaf lock.
+// Applying records takes both, in that order. Registry.mu and Reader.mu are leaf locks.
 //
 // # Invariants
 //

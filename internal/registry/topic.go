@@ -31,6 +31,8 @@ type Cluster struct {
 	Copied func(topic string) (filling bool, finishedAt []int64)
 	// RefreshCopied passes a barrier, and makes Copied reflect every earlier change in ZooKeeper.
 	RefreshCopied func(context.Context) error
+	// CheckCopyCurrent fails unless the mirror or restore that fills the topic has caught up with its source.
+	CheckCopyCurrent func(context.Context) error
 }
 
 // copyState is what Cluster.Copied says of the topic.

@@ -39,7 +39,24 @@ func (l *Log) HasTransaction(id int64, epoch int16) bool {
 	return l.mu.producers.HasTransaction(id, epoch)
 }
 
-// AwaitVerification notes a transactional batch before its transaction is verified. If the log does not
+// HasBatch reports whether Append would take a client's batch for the retry of a stored one.
+func (l *Log) HasBatch(b record.Batch) bool {
+	if !b.HasProducerID() || l.readyToAppend() != nil {
+		return false
+	}
+
+	l.lockIdle()
+	defer l.mu.Unlock()
+	for {
+		_, found := l.mu.producers.Duplicate(b)
+		if found || !l.mu.producers.MayRepeat(b) {
+			return found
+		}
+		l.backfillLocked() // as in appendLocked
+	}
+}
+
+// AwaitVerification notes a batch whose transaction or schemas are yet to be verified. If the log does not
 // know the producer, it then rejects higher sequences until that batch or a marker is appended.
 func (l *Log) AwaitVerification(b record.Batch) {
 	if l.ready() != nil {

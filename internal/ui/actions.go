@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/operation/records"
 	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
 
@@ -163,13 +164,21 @@ func (r *request) send(record *kgo.Record, opts ...kgo.Opt) error {
 	// recreated. Idempotence would need a cluster ACL on older brokers.
 	defaults := []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.RecordRetries(1),
 		kgo.ProducerBatchMaxBytes(maxBodyBytes), kgo.ProducerBatchCompression(kgo.NoCompression())}
-	producer, err := kgo.NewClient(slices.Concat(r.identity.kafkaOptions, defaults, opts)...)
+	var reasons records.Reasons
+	watching, err := reasons.Dialer(r.identity.kafkaOptions)
+	if err != nil {
+		return err
+	}
+	producer, err := kgo.NewClient(slices.Concat(r.identity.kafkaOptions, defaults, opts, []kgo.Opt{watching})...)
 	if err != nil {
 		return err
 	}
 	defer producer.Close()
 
 	err = producer.ProduceSync(r.ctx, record).FirstErr()
+	if reason, found := reasons.Of(err); found {
+		return invalid("The broker rejected the record: %s", reason)
+	}
 	if errors.Is(err, kerr.InvalidRecord) && record.Key == nil {
 		return invalid("The broker rejected the record. On a compacted topic it needs a key.")
 	}

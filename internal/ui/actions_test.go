@@ -37,7 +37,7 @@ func TestRejectedRequestsNameTheCauseAndChangeNothing(t *testing.T) {
 		{"produce", `{"name":"t","partiton":0}`, "unknown field"},
 		{"produce", `{"name":"t","partition":1}`, "partitions 0 to 0"},
 		{"produce", `{"name":"absent"}`, "does not exist"},
-		{"produce", `{"name":"c"}`, "needs a key"},
+		{"produce", `{"name":"c"}`, "without a key"},
 		{"send-again", `{"name":"t","partition":0}`, "Name a partition"},
 		{"send-again", `{"name":"t","partition":1,"offset":0,"time":0}`, "partitions 0 to 0"},
 		{"send-again", `{"name":"_schemas","partition":0,"offset":0,"time":0}`, "internal topic"},

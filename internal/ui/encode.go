@@ -122,5 +122,8 @@ func (r *request) encode(t topicMetadata, side string, text []byte, message stri
 		}
 		return nil
 	})
+	if err == nil && s.Format() == schema.JSON && r.takesPlainJSON(t, side) {
+		return text, nil
+	}
 	return data, err
 }

@@ -28,7 +28,7 @@ func (r *retention) sortKey() int64 {
 	return r.Ms
 }
 
-// addRetention sets Retention with one request, in those rows whose configs may be described.
+// addRetention sets Retention and Validation with one request, in those rows whose configs may be described.
 func (r *request) addRetention(rows ...*topicRow) {
 	var request kmsg.DescribeConfigsRequest
 	byName := map[string]*topicRow{}
@@ -37,7 +37,7 @@ func (r *request) addRetention(rows ...*topicRow) {
 			byName[row.Name] = row
 			request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
 				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: row.Name,
-				ConfigNames: []string{"cleanup.policy", "retention.ms", "retention.bytes"},
+				ConfigNames: append([]string{"cleanup.policy", "retention.ms", "retention.bytes"}, validationKeys...),
 			})
 		}
 	}
@@ -54,6 +54,7 @@ func (r *request) addRetention(rows ...*topicRow) {
 	for _, resource := range response.Resources {
 		if row := byName[resource.ResourceName]; row != nil && resource.ErrorCode == 0 {
 			row.Retention = parseRetention(resource.Configs)
+			row.Validation = parseValidation(resource.Configs)
 		}
 	}
 }

@@ -20,6 +20,8 @@ type topicRow struct {
 	Retention *retention `json:"retention"` // nil if it is denied or unavailable
 	Rights    rights     `json:"rights"`
 
+	Validation *validation `json:"validation,omitempty"`
+
 	meta topicMetadata
 }
 

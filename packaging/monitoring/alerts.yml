@@ -417,6 +417,18 @@ groups:
           summary: "Produced records keep being rejected; barnabas clients --failing names the producer"
           runbook: docs/operate/monitoring.md#barnabasrecordsrejected
 
+      - alert: BarnabasSchemaValidationFailing
+        expr: >-
+          sum by (job, outcome) (increase(barnabas_schema_validation_records_total{job="barnabas"}[3m])) > 0
+          or (sum by (job, outcome) (increase(barnabas_schema_validation_records_total{job="barnabas"}[6m])) > 0
+            and on (job, outcome) ALERTS{alertname="BarnabasSchemaValidationFailing", alertstate="firing"})
+        for: 6m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Schema validation keeps ending with the outcome {{ $labels.outcome }}"
+          runbook: docs/operate/monitoring.md#barnabasschemavalidationfailing
+
       - alert: BarnabasClientsDenied
         expr: >-
           job:barnabas_client_denials:increase3m{job="barnabas"} > 0

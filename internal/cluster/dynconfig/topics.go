@@ -148,6 +148,20 @@ func (w *Watcher) TopicsInDoubt() (n int) {
 	return n
 }
 
+// TopicsWhere returns the sorted names of the tracked topics whose overrides match. match must be brief.
+func (w *Watcher) TopicsWhere(match func(overrides map[string]string) bool) (names []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for name, t := range w.mu.topics {
+		if match(t.props) {
+			names = append(names, name)
+		}
+	}
+
+	slices.Sort(names)
+	return names
+}
+
 func (t *topic) resolve(d *defaults) {
 	c, err := d.broker.StoredTopic(t.props, d.doubtful)
 	if t.invalid = ""; err != nil {

@@ -2,7 +2,9 @@ package preflight
 
 import (
 	"errors"
+	"maps"
 
+	"barnabas/internal/config"
 	"barnabas/internal/declare"
 	"barnabas/internal/declare/spec"
 )
@@ -37,7 +39,11 @@ func (r *Report) LoadDeclared() {
 		faults.Addf(declared.Defaults[key].At, "unknown broker property %s", key)
 	}
 	for _, topic := range declared.Topics {
-		if err := c.ValidateTopic(topic.Config.Values()); err != nil {
+		configs := topic.Config.Values()
+		if declare.TurnsValidationOn(declared.Defaults) { // c does not have those defaults yet
+			maps.DeleteFunc(configs, func(key, _ string) bool { return config.IsSchemaKey(key) })
+		}
+		if err := c.ValidateTopic(configs); err != nil {
 			faults.Addf(topic.Config.Locate(err.Error(), topic.At), "topic %s: %w", topic.Name, err)
 		}
 	}

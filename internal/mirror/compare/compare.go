@@ -126,6 +126,7 @@ func Compare(in Input) []state.Omission {
 		c.groups()
 		c.groupConfigs()
 		c.schemas()
+		c.validation()
 		c.acls()
 		c.users()
 	} else {

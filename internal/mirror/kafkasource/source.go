@@ -221,6 +221,7 @@ func (s *source) Configs(ctx context.Context, topics []string) (map[string]mirro
 			case c.Value == nil:
 			case override && (wanted || effective):
 				configs.Values[c.Name] = *c.Value
+				configs.FromBarnabas = configs.FromBarnabas || config.IsSchemaKey(c.Name) && s.apis.Load().barnabas
 			case effective:
 				configs.Values[c.Name] = *c.Value
 				configs.Inherited = append(configs.Inherited, c.Name)

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -16,8 +17,9 @@ import (
 const versionsInterval = time.Minute
 
 type servedAPIs struct {
-	list []kmsg.ApiVersionsResponseApiKey
-	at   time.Time
+	list     []kmsg.ApiVersionsResponseApiKey
+	at       time.Time
+	barnabas bool
 }
 
 // serves reports whether the source has an API. Hosted services lack some of the administrative ones.
@@ -40,7 +42,8 @@ func (s *source) servesVersion(ctx context.Context, key kmsg.Key, least int16) (
 		if err != nil {
 			return false, err
 		}
-		apis = &servedAPIs{response.ApiKeys, time.Now()}
+		apis = &servedAPIs{list: response.ApiKeys, at: time.Now()}
+		response.UnknownTags.Each(func(tag uint32, _ []byte) { apis.barnabas = apis.barnabas || tag == wire.ExtensionTag })
 		s.apis.Store(apis)
 	}
 	return slices.ContainsFunc(apis.list, func(api kmsg.ApiVersionsResponseApiKey) bool {

@@ -36,7 +36,7 @@ var spellings = map[string]map[string]string{
 var kafkaTopicKeys = func() map[string]bool {
 	keys := map[string]bool{}
 	for _, d := range config.TopicDefinitions() {
-		keys[d.Name] = true
+		keys[d.Name] = !config.IsSchemaKey(d.Name)
 	}
 	return keys
 }()

@@ -73,3 +73,25 @@ func TestAnOverrideThatWasRemovedDuringADrillDoesNotReturn(t *testing.T) {
 		t.Errorf("the primary gets %v", primary)
 	}
 }
+
+func TestValidationIsCopiedOnlyFromBarnabasToBrokersThatSupportIt(t *testing.T) {
+	const key = config.ValidateValuesKey
+	validating := map[string]string{key: "true", "retention.ms": "1", "cleanup.policy": "delete"}
+	for name, c := range map[string]struct {
+		fromBarnabas bool
+		copied       map[string]string
+		older        []int32
+		want         bool
+	}{
+		"from Confluent":          {},
+		"from Barnabas":           {fromBarnabas: true, want: true},
+		"beside an older broker":  {fromBarnabas: true, older: []int32{3}},
+		"once it has been copied": {fromBarnabas: true, older: []int32{3}, copied: validating, want: true},
+	} {
+		wanted, notes := SourceConfigs{Values: validating, FromBarnabas: c.fromBarnabas}.Translated()
+		wanted, more := WithoutNewValidation(wanted, c.copied, c.older)
+		if _, got := wanted[key]; got != c.want || got == (len(notes)+len(more) > 0) || wanted["retention.ms"] != "1" {
+			t.Errorf("%s: configs = %v with the notes %q and %q; want %s copied = %t, or else a note", name, wanted, notes, more, key, c.want)
+		}
+	}
+}

@@ -15,6 +15,8 @@ import (
 type SourceConfigs struct {
 	Values    map[string]string // the overrides that the topic should have here
 	Inherited []string          // the keys whose values are defaults of the source's brokers
+	// FromBarnabas says that the source is Barnabas. It is only set if Values has configs of schema validation.
+	FromBarnabas bool
 }
 
 // Overridden returns the EffectiveKeys that the source's topic sets itself. They are stored in

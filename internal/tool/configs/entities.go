@@ -180,7 +180,12 @@ func alterOverrides(c *cli.Call, client *kgo.Client, e entity, change Change) er
 	if err != nil {
 		return err
 	}
-	return plan[0].send(c, client, c.DryRun())
+	if err := plan[0].send(c, client, c.DryRun()); err != nil {
+		return err
+	}
+
+	listValidatingTopics(c, client, e, change)
+	return nil
 }
 
 // missing is the error for keys to be deleted that are not set.

@@ -93,6 +93,9 @@ func (s *sender) report(inputErr error) error {
 	if c.Script { // Kafka's script exits with 0 after failed sends
 		if first.err != nil && inputErr == nil {
 			c.Hint(first.err)
+			if reason, found := s.reasons.Of(first.err); found {
+				fmt.Fprintln(c.Err, "The first rejection:", reason)
+			}
 		}
 		return inputErr
 	}
@@ -165,9 +168,12 @@ func (s *sender) explain(failure sendResult) error {
 	if s.to.maxMessageBytes > 0 {
 		limit += "=" + strconv.Itoa(s.to.maxMessageBytes)
 	}
+	reason, hasReason := s.reasons.Of(failure.err)
 	switch err := failure.err; {
 	case err == nil:
 		return nil
+	case hasReason:
+		return cli.Wrapf(err, "%s failed: %s", subject, reason)
 	case errors.Is(err, kerr.MessageTooLarge) && failure.alone:
 		return cli.Errorf("%s has %d bytes, which with a batch's header is too large for %s of topic %s.", subject, failure.size, limit, s.topic)
 	case errors.Is(err, kerr.MessageTooLarge):

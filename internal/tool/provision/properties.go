@@ -100,6 +100,9 @@ func (c *cluster) serverProperties(n node) string {
 		t.set("log.roll.by.retention.enable", true)
 	}
 
+	t.section("Let topics reject records that do not fit their schema. No topic does until its configs ask for that.")
+	t.set("schema.validation.enable", true)
+
 	t.section("The schema registry and the web UI have the certificate and the users of CLIENT.")
 	t.set("schema.registry.listen", n.bind(registryPort))
 	t.set("ui.listen", n.bind(uiPort))

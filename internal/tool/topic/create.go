@@ -198,11 +198,11 @@ func topicConfigs(c *cli.Call) (map[string]string, error) {
 		return nil, err
 	}
 
-	broker, err := config.NewBroker(nil)
+	broker, err := config.NewBroker(map[string]string{config.SchemaValidationKey: "true"})
 	if err != nil {
 		return nil, err
 	}
-	// Only a broker knows whether it has tiered storage.
+	// Only a broker knows whether it has tiered storage, or validates schemas.
 	checked := maps.Clone(values)
 	maps.DeleteFunc(checked, func(name, _ string) bool { return strings.HasPrefix(name, "remote.") })
 	if err := broker.ValidateTopic(checked); err != nil {

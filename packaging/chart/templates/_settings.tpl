@@ -181,6 +181,9 @@ so that scaling restarts no pod.
 {{- end }}
 {{- end }}
 {{- end }}
+{{- if .Values.registry.validation }}
+- {name: KAFKA_SCHEMA_VALIDATION_ENABLE, value: "true"}
+{{- end }}
 {{- if .Values.registry.enabled }}
 - {name: KAFKA_SCHEMA_REGISTRY_LISTEN, value: ":8081"}
 {{- if and .Values.external.tlsSecret (not $secure) }}

@@ -425,10 +425,12 @@ func TestAClientInACrashLoopRaisesOneAlertUntilItIsRepaired(t *testing.T) {
 		r.add("barnabas_build_info", 0, "", 1)
 		r.add("barnabas_failed_logins_total", 0, "", failures)
 		r.add("barnabas_rejected_records_total", 0, "", failures)
+		r.add("barnabas_schema_validation_records_total", 0, `outcome="warned"`, failures)
 		r.add("kafka_network_requestmetrics_errors_total", 0, `request="JoinGroup", error="GROUP_AUTHORIZATION_FAILED"`, failures)
 	}
 
-	want := []string{`{alertname="BarnabasLoginsFailing"}`, `{alertname="BarnabasRecordsRejected"}`, `{alertname="BarnabasClientsDenied"}`}
+	want := []string{`{alertname="BarnabasLoginsFailing"}`, `{alertname="BarnabasRecordsRejected"}`, `{alertname="BarnabasClientsDenied"}`,
+		`{alertname="BarnabasSchemaValidationFailing"}`}
 	throughout := fmt.Sprintf(`group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[601s]) > %d)`, 600/interval)
 	checkRules(t, r, interval, expectation{throughout, 1200, want}, expectation{"ALERTS", storyEnd, nil})
 }

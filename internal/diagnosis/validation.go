@@ -1,0 +1,56 @@
+package diagnosis
+
+import (
+	"context"
+	"fmt"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/problem"
+	"barnabas/internal/protocol/wire"
+)
+
+var schemasNotEnforced = problem.Define(problem.Definition{
+	Code: "schema-validation-off", Severity: problem.Warning,
+	Meaning: "A topic's configs ask for schema validation, and a live broker would store any record. It runs Kafka or a release " +
+		"before 0.12.0, or lacks `schema.validation.enable`.",
+	Remedy:  "Upgrade that broker or [set the property](../develop/validation.md#turn-it-on). Or delete the topic's configs.",
+	Runbook: "docs/develop/validation.md#turn-it-on",
+})
+
+// checkValidation reports the topics whose records this broker would not validate, and those that an older
+// broker would not. Every broker runs it, because only those with a replica follow a topic's configs.
+func (b *Broker) checkValidation(context.Context) ([]problem.Problem, error) {
+	topics := b.TopicsWhere(config.AsksForValidation)
+	if len(topics) == 0 {
+		return nil, nil
+	}
+
+	// A broker that has not identified itself does not respond, which is a problem of its own.
+	older, _ := b.Peers.BrokersBelow(wire.Level0_12)
+	enabled := b.Config.Load().Bool(config.SchemaValidationKey)
+
+	var problems []problem.Problem
+	for _, topic := range topics {
+		var why string
+		var remedy problem.Remedy
+		switch {
+		case b.Metadata.Topic(topic) == nil:
+			continue
+		case len(older) > 0:
+			why = fmt.Sprintf("brokers %v run Kafka or a release before 0.12.0", older)
+			remedy.Text = "Upgrade them, or delete the topic's configs of schema validation."
+		case !enabled && b.Replicas.Topic([]byte(topic)) != nil:
+			// It names no broker, so that the replicas' reports are shown as one.
+			why = config.SchemaValidationKey + " is off on a broker with a replica"
+			remedy.Text = "Delete the topic's configs of schema validation, or turn the property on and remove any broker's own value. " +
+				"Every topic with such configs then rejects the records that do not fit."
+			remedy.Command = []string{"configs", "set", "--broker-defaults", config.SchemaValidationKey + "=true"}
+		default:
+			continue
+		}
+
+		cause := fmt.Sprintf("topic %s asks for schema validation, which is not enforced because %s", topic, why)
+		problems = append(problems, schemasNotEnforced.New(problem.Topic(topic), cause, remedy))
+	}
+	return problems, nil
+}

@@ -1,0 +1,145 @@
+package records
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Reasons keeps the messages with which brokers reject a producer's batches. franz-go drops those and has no hook
+// for a response, so they are read from its connections. The zero value is ready, and safe for concurrent use.
+type Reasons struct {
+	mu struct {
+		sync.Mutex
+		first map[wire.Code]string
+	}
+}
+
+// Dialer returns an option that connects as the given ones do, and must follow them.
+func (r *Reasons) Dialer(options []kgo.Opt) (kgo.Opt, error) {
+	// Only a client shows the function that results from its options. Without a request, it opens no connection.
+	holder, err := kgo.NewClient(append(slices.Clone(options), kgo.DisableClientMetrics())...)
+	if err != nil {
+		return nil, err
+	}
+	defer holder.Close()
+	dial := holder.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
+
+	return kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return &watchedConn{Conn: conn, reasons: r}, nil
+	}), nil
+}
+
+// Of returns the message for a record's error, if a broker has sent one. It may quote the record.
+// If several batches have failed in the same way, it is that of the first.
+func (r *Reasons) Of(err error) (reason string, found bool) {
+	code, isOfBroker := errors.AsType[*kerr.Error](err)
+	if !isOfBroker {
+		return "", false
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	reason, found = r.mu.first[wire.Code(code.Code)]
+	return reason, found
+}
+
+// note keeps the message of a batch whose records a broker has rejected.
+func (r *Reasons) note(p *kmsg.ProduceResponseTopicPartition) {
+	code := wire.Code(p.ErrorCode)
+	if p.ErrorMessage == nil || code != wire.InvalidRecord && code != wire.MessageTooLarge {
+		return
+	}
+
+	reason := *p.ErrorMessage
+	if len(p.ErrorRecords) > 0 && p.ErrorRecords[0].ErrorMessage != nil {
+		reason = *p.ErrorRecords[0].ErrorMessage
+		if before := p.ErrorRecords[0].RelativeOffset; before > 0 {
+			reason = fmt.Sprintf("%s (record %d of the batch)", reason, before+1)
+		}
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.first == nil {
+		r.mu.first = map[wire.Code]string{}
+	}
+	if _, known := r.mu.first[code]; !known {
+		r.mu.first[code] = reason
+	}
+}
+
+// watchedConn reads along. franz-go writes each request in one call, and sends another kind of request on a
+// producing connection only while none is in flight. One goroutine reads at a time.
+type watchedConn struct {
+	net.Conn
+	reasons *Reasons
+
+	version atomic.Int32 // of the last request, if that was a Produce whose response has messages; otherwise 0
+	pending []byte       // the start of a response; owned by the reader
+}
+
+func (c *watchedConn) Write(request []byte) (int, error) {
+	const firstWithMessages = 8
+
+	var version int16
+	if len(request) >= 8 && binary.BigEndian.Uint16(request[4:]) == uint16(kmsg.Produce) {
+		version = int16(binary.BigEndian.Uint16(request[6:]))
+	}
+	if version < firstWithMessages {
+		version = 0
+	}
+	c.version.Store(int32(version))
+	return c.Conn.Write(request)
+}
+
+func (c *watchedConn) Read(into []byte) (int, error) {
+	n, err := c.Conn.Read(into)
+	version := int16(c.version.Load())
+	if version == 0 {
+		return n, err
+	}
+
+	c.pending = append(c.pending, into[:n]...)
+	for len(c.pending) >= 4 {
+		end := 4 + int64(binary.BigEndian.Uint32(c.pending))
+		if int64(len(c.pending)) < end {
+			break
+		}
+		c.inspect(version, c.pending[4:end])
+		c.pending = append(c.pending[:0], c.pending[end:]...)
+	}
+	return n, err
+}
+
+// inspect ignores a malformed response, which franz-go reports.
+func (c *watchedConn) inspect(version int16, frame []byte) {
+	response := kmsg.ProduceResponse{Version: version}
+	header := wire.NewReader(frame)
+	header.Int32() // the correlation id
+	header.Tags(response.IsFlexible())
+	if header.Err() != nil || response.ReadFrom(header.Rest()) != nil {
+		return
+	}
+
+	for _, t := range response.Topics {
+		for i := range t.Partitions {
+			c.reasons.note(&t.Partitions[i])
+		}
+	}
+}

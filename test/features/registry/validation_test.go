@@ -1,0 +1,193 @@
+//go:build interop
+
+package registry
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	validatesValues  = "confluent.value.schema.validation=true"
+	enableValidation = "configs set --broker-defaults schema.validation.enable=true"
+	hookSchema       = `{"type":"object","properties":{"amount":{"type":"integer"}},"required":["amount"]}`
+)
+
+// outputOf runs a program on some input, and returns both of its output streams.
+func outputOf(t *testing.T, cmd *exec.Cmd, input string) string {
+	t.Helper()
+	cmd.Stdin = strings.NewReader(input)
+	stdout, stderr, _ := real.Try(t, patience, cmd) // the caller judges the text
+	return stdout + stderr
+}
+
+// verdictOn returns nil if a value is stored, and otherwise the broker's final error.
+func verdictOn(u fixture.User, topic, value string) error {
+	producer := u.Client()
+	defer producer.Close()
+	return producer.ProduceSync(u.Context(), &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr()
+}
+
+func expectVerdict(t *testing.T, u fixture.User, topic, value string, want error) {
+	t.Helper()
+	if err := verdictOn(u, topic, value); err != want {
+		t.Errorf("producing %q to %s: error = %v, want %v", value, topic, err, want)
+	}
+}
+
+func TestClientsGetTheirVerdictsOnTheClusterOfInitWithANodeDown(t *testing.T) {
+	t.Parallel()
+	proxy := "127.0.0.1:" + real.FreePort(t)
+	c := fixture.NewSecured(t, 3, nil)
+	c.Node(1).Properties = append(c.Node(1).Properties, "rest.listen="+proxy, "rest.login=true", "rest.command.config=ui.properties")
+	c.Start(c.Nodes...)
+	c.Node(3).Stop()
+	for _, topic := range []string{"avro", "json", "protobuf", "stranger"} {
+		c.Run("topics create " + topic + " --partitions 2 -c schema.validation.level=payload -c " + validatesValues)
+	}
+	c.Run("topics create hooks --partitions 1 -c schema.validation.level=json -c " + validatesValues)
+
+	ca, registry, login := filepath.Join(c.Out, "ca.pem"), "https://"+c.Node(2).Registry, "admin:"+c.Password
+	curl := func(url, contentType, body string) string {
+		cmd := exec.Command("curl", "-sS", "-w", " status %{http_code}", "--cacert", ca, "-u", login, "-H", "Content-Type: "+contentType, "-d", "@-", url)
+		return outputOf(t, cmd, body)
+	}
+	fixture.Contains(t, curl(registry+"/subjects/hooks-value/versions", "application/json",
+		`{"schemaType":"JSON","schema":`+quote(hookSchema)+`}`), "status 200")
+
+	t.Run("curl", func(t *testing.T) {
+		topic := "http://" + proxy + "/topics/hooks"
+		fixture.Contains(t, curl(topic+"/raw", "application/json", `{"amount":1}`), "status 200")
+		fixture.Contains(t, curl(topic+"/raw", "application/json", `{"amount":"secret"}`), "status 422", "/properties/amount")
+		fixture.Contains(t, curl(topic, "application/vnd.kafka.json.v2+json", `{"records":[{"value":{"amount":2}},{"value":{}},{"value":{"amount":3}}]}`),
+			"status 422", "records[1]", "missing properties")
+	})
+	t.Run("Confluent's serializers", func(t *testing.T) {
+		runSerializers(t, real.Python(t, "testdata/validation.py", registry, c.Bootstrap, ca, c.Password))
+	})
+	t.Run("kcat", func(t *testing.T) {
+		kcat := func(value string) string {
+			return outputOf(t, real.Kcat(t, "-P", "-t", "hooks", "-b", c.Addresses(2), "-X", "client.id=kcat", "-X", "security.protocol=SASL_SSL",
+				"-X", "ssl.ca.location="+ca, "-X", "sasl.mechanism=SCRAM-SHA-512", "-X", "sasl.username=admin", "-X", "sasl.password="+c.Password), value)
+		}
+		fixture.Lacks(t, kcat(`{"amount":4}`), "Delivery failed")
+		fixture.Contains(t, kcat(`{"amount":"secret"}`), "Delivery failed", "validate record")
+	})
+	t.Run("Java", func(t *testing.T) {
+		java := real.Java(t, "3.9.1", "kafka.tools.ConsoleProducer", "--bootstrap-server", c.Addresses(2), "--topic", "hooks", "--sync",
+			"--producer.config", fixture.PropertiesFile(t, "security.protocol=SASL_SSL", "ssl.truststore.type=PEM", "ssl.truststore.location="+ca,
+				"sasl.mechanism=SCRAM-SHA-512", fmt.Sprintf(
+					`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password=%q;`, c.Password)))
+		fixture.Contains(t, outputOf(t, java, "{\"amount\":5}\n{\"amount\":true}\n"), "InvalidRecordException", "/properties/amount")
+	})
+	t.Run("produce", func(t *testing.T) {
+		fixture.Lacks(t, outputOf(t, c.Command("produce hooks"), `{"amount":6}`), "Warning")
+		output := outputOf(t, c.Command("produce hooks"), `{"amount":0.5}`)
+		fixture.Contains(t, output, "line 1 failed: The value does not match its schema", "/properties/amount")
+		fixture.Lacks(t, output, "needs a key")
+	})
+
+	stored := c.Run("consume hooks --max-messages 6")
+	fixture.Equal(t, strings.Fields(stored), `{"amount":1}`, `{"amount":2}`, `{"amount":3}`, `{"amount":4}`, `{"amount":5}`, `{"amount":6}`)
+	for _, command := range []string{"clients --failing", "why --topic hooks"} {
+		fixture.Lacks(t, c.Succeeds(command, "kcat", "the value does not match its schema"), "secret")
+	}
+}
+
+//problem:causes schema-validation-off needs a topic whose configs were stored by another broker
+func TestStoredConfigsTakeEffectOnlyOnceValidationIsTurnedOn(t *testing.T) {
+	t.Parallel()
+	c := fixture.Single(t)
+	c.CreateTopic("imported", 1)
+	c.CreateTopic("plain", 1)
+	c.Fails("configs set --topic imported "+validatesValues, "barnabas "+enableValidation)
+	c.Fails("topics create new -c "+validatesValues, "barnabas "+enableValidation)
+
+	// A topic of Confluent's has such configs. The broker serves no registry, and the cluster has no schemas.
+	_, err := c.Session().Set(t.Context(), "/config/topics/imported", []byte(`{"version":1,"config":{"confluent.value.schema.validation":"true"}}`), -1)
+	must(t, err)
+	c.Run("configs set --topic imported retention.ms=-1")
+	fixture.Contains(t, c.Await("status", "schema-validation-off"), "topic imported")
+	c.Exits(0, "status")
+	expectVerdict(t, c.User, "imported", "text", nil)
+
+	fixture.Lacks(t, c.Succeeds(enableValidation, "take effect", "  imported"), "plain")
+	c.AwaitGone("status", "schema-validation-off")
+	expectVerdict(t, c.User, "imported", "\x00\x00\x00\x00\x01", kerr.InvalidRecord)
+	expectVerdict(t, c.User, "plain", "text", nil)
+
+	c.Fails("topics create "+wire.SchemasTopic+" -c "+validatesValues, "cannot validate schemas")
+	c.Fails("configs set --topic imported errors.deadletterqueue.group.enable=true", "dead-letter topic cannot validate")
+
+	c.Run("configs set --topic imported schema.validation.action=warn")
+	c.Eventually(func() error { return verdictOn(c.User, "imported", "text") })
+	c.Succeeds("clients --failing", "the value has no schema id")
+
+	// The file's own defaults turn validation on, so the brokers cannot check its topics beforehand.
+	other := fixture.Single(t)
+	file := filepath.Join(t.TempDir(), "cluster.yaml")
+	must(t, os.WriteFile(file, []byte(c.Run("export")), 0o600))
+	other.Run("apply -f " + file)
+	other.Succeeds("configs describe --topic imported", validatesValues, "schema.validation.action=warn")
+}
+
+func TestALinkAndARestoreCarryValidationOrSayWhatIsMissing(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	source := fixture.Start(t, 1, fixture.WithRegistry(), backedUp(root), fixture.With("schema.validation.enable=true"))
+	source.Run("topics create orders -c schema.validation.action=warn -c " + validatesValues)
+	source.Produce("orders", "k=older than the schema")
+	source.Run("configs set --topic orders schema.validation.action=reject")
+	source.Run("backup now")
+	restore := "restore --topic orders --from " +
+		fixture.PropertiesFile(t, "backup.storage.root="+root, "backup.encryption.secret=a secret of the tests")
+
+	// With validation off, the target still gets the topic.
+	target := fixture.Single(t)
+	target.Succeeds(restore+" --as unchecked", "lose their configs of schema validation", "unchecked")
+	target.Run("mirror create --name data --topics orders --source " + source.Bootstrap)
+	target.Await("mirror status", "confluent.value.schema.validation", "schema.validation.enable=true")
+
+	target.Run(enableValidation)
+	target.Succeeds(restore+" --as checked", "validate schemas that the restore does not bring", "checked")
+	target.Await("mirror status", "it rejects the records whose schemas this cluster lacks")
+	target.Succeeds("configs describe --topic orders", validatesValues)
+	for _, topic := range []string{"orders", "checked"} {
+		target.Succeeds("consume "+topic+" --max-messages 1", "older than the schema")
+	}
+
+	// The mirrored registry gives verdicts while its link runs.
+	registryOf(t, source).run(`POST /subjects/orders-value/versions {"schema":<a>} => {"id":1}`)
+	target.Run("mirror create --name schemas --topics _schemas --source " + source.Bootstrap)
+	target.AwaitGone("mirror status --name data", "it rejects the records")
+	target.Run("mirror promote --name data")
+	expectVerdict(t, target.User, "orders", "\x00\x00\x00\x00\x01\x02", nil)
+	expectVerdict(t, target.User, "orders", "\x00\x00\x00\x00\x02\x02", kerr.InvalidRecord)
+}
+
+//tier:release builds and starts an earlier release
+func TestABrokerOfTheLastReleaseWithoutValidationIsNamed(t *testing.T) {
+	t.Parallel()
+	_, older := real.ReleaseAt(t, "25a7c042") // 0.11.0
+	c := fixture.Start(t, 3)
+	c.Run(enableValidation)
+	c.Run("topics create orders -c " + validatesValues)
+
+	c.Node(3).RestartAs(t, older)
+	c.Await("status", "schema-validation-off", "brokers [3] run Kafka or a release before 0.12.0")
+	c.Via(c.Node(1)).Fails("configs set --topic orders schema.validation.level=payload", "Brokers [3] would store any record")
+
+	c.Via(c.Node(3)).Run("configs alter --topic orders --delete-config confluent.value.schema.validation")
+	c.AwaitGone("status", "schema-validation-off")
+}
