@@ -70,11 +70,11 @@ func (p *printer) write(r records.Record) error {
 	if p.c.Scrolls {
 		p.bar.End()
 	}
-	format := jsonFormat{exactHeaders: true}
+	format := jsonFormat{ExactHeaders: true}
 	if !p.c.Args.Has("raw") {
-		format.decoded = decodedSides(r)
-		r.Key, format.key = p.decoded(r, "key", r.DecodedKey, r.Key)
-		r.Value, format.value = p.decoded(r, "value", r.DecodedValue, r.Value)
+		format.Decoded = decodedSides(r)
+		r.Key, format.Key = p.decoded(r, "key", r.DecodedKey, r.Key)
+		r.Value, format.Value = p.decoded(r, "value", r.DecodedValue, r.Value)
 		if records.RegistryError(r.DecodedValue) != nil {
 			p.withoutSchema++
 		}

@@ -2,11 +2,9 @@ package console
 
 import (
 	"bufio"
-	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/coordinatorlog"
@@ -74,64 +72,15 @@ type noFormat struct{}
 
 func (noFormat) write(*bufio.Writer, *kgo.Record) error { return nil }
 
-// jsonFormat writes a record as one line of JSON. Keys and values that are no
-// UTF-8 are in base64, under another name.
-type jsonFormat struct {
-	key, value bool // whether it was decoded to JSON, which is nested and not quoted
-	// exactHeaders writes headers like keys and values. console-consumer has always written them as text.
-	exactHeaders bool
-	// decoded names the key or the value if it is not printed as it is stored.
-	decoded []string
-}
+// jsonFormat writes a record as one line of JSON.
+type jsonFormat cli.RecordJSON
 
-// write prints r as one line of JSON. Bytes that are not valid UTF-8 go into keyBase64 or
-// valueBase64, because a JSON string cannot hold them. In headers that happens only with
-// exactHeaders. A record without a timestamp gets no such field.
 func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
-	doc := map[string]any{"topic": r.Topic, "partition": r.Partition, "offset": r.Offset}
-	if r.Attrs.TimestampType() >= 0 {
-		doc["timestamp"] = r.Timestamp.UnixMilli()
-	}
-
-	put := func(doc map[string]any, name string, b []byte, nested bool) {
-		switch {
-		case b == nil:
-			doc[name] = nil
-		case nested && utf8.Valid(b):
-			doc[name] = json.RawMessage(b)
-		case utf8.Valid(b):
-			doc[name] = string(b)
-		default:
-			doc[name+"Base64"] = b
-		}
-	}
-	put(doc, "key", r.Key, f.key)
-	put(doc, "value", r.Value, f.value)
-	if len(f.decoded) > 0 {
-		doc["decoded"] = f.decoded
-	}
-
-	if len(r.Headers) > 0 {
-		var list []map[string]any
-		for _, h := range r.Headers {
-			header := map[string]any{}
-			if f.exactHeaders {
-				put(header, "key", []byte(h.Key), false)
-				put(header, "value", h.Value, false)
-			} else {
-				header["key"] = h.Key
-				header["value"] = string(h.Value)
-			}
-			list = append(list, header)
-		}
-		doc["headers"] = list
-	}
-
-	line, err := json.Marshal(doc)
+	line, err := cli.RecordJSON(f).Line(r)
 	if err != nil {
 		return err
 	}
-	_, err = w.Write(append(cli.EscapeJSON(line), '\n'))
+	_, err = w.Write(line)
 	return err
 }
 

@@ -215,8 +215,8 @@ func (f *decodingFormat) write(w *bufio.Writer, r *kgo.Record) error {
 	key, value := r.Key, r.Value
 	defer func() { r.Key, r.Value = key, value }()
 	var nested jsonFormat
-	r.Key, nested.key = decode("key", &f.key, key)
-	r.Value, nested.value = decode("value", &f.value, value)
+	r.Key, nested.Key = decode("key", &f.key, key)
+	r.Value, nested.Value = decode("value", &f.value, value)
 	if _, ok := f.formatter.(jsonFormat); ok {
 		return nested.write(w, r)
 	}
