@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/sys/semaphore"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -64,6 +66,8 @@ type Reader struct {
 	Client *kgo.Client
 	// PastStable allows reads beyond the last stable offset.
 	PastStable bool
+	// Turn, if set, is held while a response is decoded and visited, but not while it is awaited.
+	Turn semaphore.Semaphore
 
 	// probedBytes, if set, limits each response to one batch, and sums their sizes.
 	probedBytes *int
@@ -85,7 +89,7 @@ func (r Reader) Fetch(ctx context.Context, s Span, visit func(Record) bool) (nex
 			if isolation == readUncommitted {
 				transactions.open = sync.OnceValue(func() map[int64]int64 { return r.openTransactions(ctx, s) })
 			}
-			return r.visitResponse(p.RecordBatches, s, &transactions, visit)
+			return r.visitResponse(ctx, p.RecordBatches, s, &transactions, visit)
 		case s.From >= p.HighWatermark: // as for a while after a change of leader
 			return s.From, kerr.OffsetNotAvailable
 		case s.From >= p.LastStableOffset && isolation == readCommitted:
@@ -103,7 +107,14 @@ func (r Reader) Fetch(ctx context.Context, s Span, visit func(Record) bool) (nex
 	return s.From, errNoRecords
 }
 
-func (r Reader) visitResponse(batches []byte, s Span, transactions *transactionStates, visit func(Record) bool) (next int64, err error) {
+func (r Reader) visitResponse(ctx context.Context, batches []byte, s Span, transactions *transactionStates, visit func(Record) bool) (next int64, err error) {
+	if r.Turn != nil {
+		if err := r.Turn.Acquire(ctx); err != nil {
+			return s.From, err
+		}
+		defer r.Turn.Release()
+	}
+
 	decompressor := r.Client.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
 	next, err = visitBatches(batches, decompressor, s.From, s.To, func(record *kgo.Record) bool {
 		if record.Attrs.IsControl() {

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/schema"
 	"barnabas/internal/sys/pacing"
+	"barnabas/internal/sys/semaphore"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -34,6 +35,8 @@ type Query struct {
 	Follow bool
 	// Patience is how long a partition may be unavailable. Once it follows, the query waits without limit.
 	Patience time.Duration
+	// Turn is that of [Reader].
+	Turn semaphore.Semaphore
 
 	// Resume has the offsets at which some partitions go on. It excludes Offsets, Last and Since.
 	Resume map[int32]int64
@@ -67,17 +70,22 @@ type run struct {
 	warned      map[string]bool
 
 	lacksTimestamps bool // the sink has been warned of a record without one
+	lacksDeleted    bool // the sink has been warned of records that were deleted before they were read
 }
 
-// Run sends the selected records to sink. The client needs [ClientOptions]. If some partitions
-// are unavailable, it sends the records of the others before it fails.
-func (q Query) Run(ctx context.Context, client *kgo.Client, sink Sink) error {
+func newRun(q Query, client *kgo.Client, sink Sink) *run {
 	r := &run{
 		Query: q, client: client, sink: sink,
 		leaders: map[int32]int32{}, next: map[int32]int64{}, warned: map[string]bool{},
 	}
 	r.search = Search{Selection: q.Selection, Fetch: r.fetch}
+	return r
+}
 
+// Run sends the selected records to sink. The client needs [ClientOptions]. If some partitions
+// are unavailable, it sends the records of the others before it fails.
+func (q Query) Run(ctx context.Context, client *kgo.Client, sink Sink) error {
+	r := newRun(q, client, sink)
 	logs, err := r.awaitLogs(ctx)
 	if err != nil {
 		return err

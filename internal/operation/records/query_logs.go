@@ -26,6 +26,9 @@ var ErrNoTopic = errors.New("the topic does not exist")
 // ErrBeyondEnd is the error of a query that resumes where its partition has not been yet.
 var ErrBeyondEnd = errors.New("the offset to go on at is beyond the end")
 
+// ErrRecreated is the error of a query whose topic has been replaced by another of the same name.
+var ErrRecreated = errors.New("was deleted and created again while it was being read")
+
 // partitionLog is the readable part of a partition.
 type partitionLog struct {
 	Span
@@ -51,7 +54,7 @@ func (r *run) describe(ctx context.Context) ([]int32, error) {
 	case topic.Err != nil:
 		return nil, topic.Err
 	case !isFirst && topic.ID != r.topicID:
-		return nil, fmt.Errorf("topic %s was deleted and created again while it was being read", r.Topic)
+		return nil, fmt.Errorf("topic %s %w", r.Topic, ErrRecreated)
 	}
 	r.topicID = topic.ID
 
@@ -195,7 +198,7 @@ func (r *run) fetch(ctx context.Context, s Span, visit func(Record) bool) (next 
 	visit = r.checkingTimestamps(visit)
 	for start := time.Now(); ; {
 		s.Leader = r.leaders[s.Partition]
-		next, err = Reader{Client: r.client, PastStable: !r.CommittedOnly}.Fetch(ctx, s, visit)
+		next, err = Reader{Client: r.client, PastStable: !r.CommittedOnly, Turn: r.Turn}.Fetch(ctx, s, visit)
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			next, err = r.skipDeleted(ctx, s)
 		}
@@ -227,6 +230,7 @@ func (r *run) skipDeleted(ctx context.Context, s Span) (next int64, err error) {
 	if next <= s.From {
 		return s.From, cmp.Or[error](logs[0].err, kerr.OffsetOutOfRange)
 	}
+	r.lacksDeleted = true
 	r.warnOnce("The records of %s-%d below offset %d were deleted before they could be read.", s.Topic, s.Partition, next)
 	return min(next, s.To), nil
 }
