@@ -42,7 +42,11 @@ func action[T interface{ resource() string }, O any](do func(*request, T) (outco
 		if r.session != nil {
 			log = log.With("user", r.user())
 		}
-		log.Info("web UI write", "action", r.http.URL.Path, "resource", in.resource(), "remote", r.http.RemoteAddr, "succeeded", err == nil)
+		succeeded := err == nil
+		if partial, ok := any(outcome).(interface{ isComplete() bool }); ok {
+			succeeded = succeeded && partial.isComplete()
+		}
+		log.Info("web UI write", "action", r.http.URL.Path, "resource", in.resource(), "remote", r.http.RemoteAddr, "succeeded", succeeded)
 
 		if message, ok := any(outcome).(string); ok {
 			return map[string]string{"message": message}, err

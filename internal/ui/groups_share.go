@@ -15,13 +15,25 @@ const shareGroup = "share"
 
 func getShareGroup(r *request) (any, error) {
 	g, err := r.existingShareGroup(r.query.Get("name"))
-	if err == nil {
-		g.CountRecords(r.ctx, r.kafka)
+	if err != nil {
+		return nil, err
+	}
+	g.CountRecords(r.ctx, r.kafka)
+
+	// A broker has given offsets for each of these topics, so asking about them causes no denial.
+	var described []string
+	if r.server.options.AllowWrites {
+		described = g.StartOffsets().Partitions().Topics()
+		if g.Records.DeadLettered > 0 {
+			described = append(described, g.Records.DeadLetterTopic)
+		}
 	}
 	return struct {
 		groups.ShareReport
-		Rights rights `json:"rights"`
-	}{g, groupRights(g.Described.AuthorizedOperations)}, err
+		DeadLetterTopic string            `json:"deadLetterTopic"`
+		Rights          rights            `json:"rights"`
+		TopicRights     map[string]rights `json:"topicRights"`
+	}{g, g.Records.DeadLetterTopic, groupRights(g.Described.AuthorizedOperations), r.rightsOfTopics(described)}, nil
 }
 
 func (r *request) existingShareGroup(name string) (groups.ShareReport, error) {

@@ -48,13 +48,17 @@ func viewBytes(data []byte, limit int) *blob {
 		}
 		data = data[:limit]
 	}
-	b.Binary = !utf8.Valid(data) || bytes.ContainsFunc(data, func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' })
+	b.Binary = isBinary(data)
 	if b.Binary {
 		b.Text = hex.EncodeToString(data)
 	} else {
 		b.Text = string(data)
 	}
 	return b
+}
+
+func isBinary(data []byte) bool {
+	return !utf8.Valid(data) || bytes.ContainsFunc(data, func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' })
 }
 
 type recordView struct {
@@ -67,6 +71,8 @@ type recordView struct {
 	HeaderCount   int        `json:"headerCount"`
 	Transactional bool       `json:"transactional"`
 	Transaction   string     `json:"transaction"` // a records.Transaction
+
+	Columns map[string]*blob `json:"columns,omitempty"` // by field; nil if the value lacks it
 
 	sortTime int64 // see search.setSortTimes
 }

@@ -18,7 +18,10 @@ import (
 // searchTime is shared by the partitions of one filtered request. The cursor continues it.
 const searchTime = 2 * time.Second
 
-var errNoStart = invalid("Start from newest or oldest, or give an offset or a time.")
+var (
+	errNoStart = invalid("Start from newest or oldest, or give an offset or a time.")
+	errNoRead  = operation.WithMessage(kerr.TopicAuthorizationFailed, "The UI's principal lacks Read on this topic.")
+)
 
 // search finds one page of records across partitions.
 type search struct {
@@ -26,6 +29,8 @@ type search struct {
 	backward bool // newest first
 	scanner  records.Search
 	next     positions
+	columns  columns
+	fields   fieldNames // nil unless the request asks for them
 
 	Records    []recordView `json:"records"`
 	Scanned    int64        `json:"scanned"`
@@ -39,9 +44,20 @@ type search struct {
 
 // getRecords also serves the live tail: the newest page after the previous ends.
 // A fast topic therefore costs no more than a slow one.
-func getRecords(r *request) (any, error) {
+func getRecords(r *request) (any, error) { return r.searchPage(nil) }
+
+// searchPage finds the query's page. It adds the fields of the records to fields, unless that is nil.
+func (r *request) searchPage(fields fieldNames) (*search, error) {
+	chosen, err := r.columns()
+	if err != nil {
+		return nil, err
+	}
+
 	from := r.query.Get("from")
-	s := &search{request: r, backward: from == "" || from == "newest", next: positions{}, Records: []recordView{}, Warnings: []string{}}
+	s := &search{
+		request: r, backward: from == "" || from == "newest", next: positions{}, columns: chosen, fields: fields,
+		Records: []recordView{}, Warnings: []string{},
+	}
 	spans, err := s.spans(from)
 	if err != nil {
 		return nil, err
@@ -68,7 +84,7 @@ func getRecords(r *request) (any, error) {
 		s.scanner.Deadline = time.Now().Add(time.Until(end) / time.Duration(len(spans)-i))
 		found, err := s.scan(p)
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
-			return nil, operation.WithMessage(err, "The UI's principal lacks Read on this topic.")
+			return nil, errNoRead
 		} else if err != nil {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d: %s", p.Partition, cli.ErrorText(err)))
 		}
@@ -167,15 +183,31 @@ func (s *search) spans(from string) ([]*records.Span, error) {
 
 // scan takes up to a page of matches from one end of p.
 func (s *search) scan(p *records.Span) (found []recordView, err error) {
-	preview := func(r records.Record) recordView { return viewRecord(r, previewBytes) }
 	if s.backward {
-		return records.Backward(s.ctx, &s.scanner, p, pageSize, preview)
+		return records.Backward(s.ctx, &s.scanner, p, pageSize, s.preview)
 	}
 	err = s.scanner.Forward(s.ctx, p, func(r records.Record) bool {
-		found = append(found, preview(r))
+		found = append(found, s.preview(r))
 		return len(found) < pageSize
 	})
 	return found, err
+}
+
+// preview returns a record's row. Its columns come from the whole value, of which the row has only the beginning.
+func (s *search) preview(r records.Record) recordView {
+	row := viewRecord(r, previewBytes)
+	value := records.Readable(r.DecodedValue, r.Value)
+	if s.fields != nil {
+		s.fields.add("", parseFields(value))
+	}
+
+	for i, cell := range s.columns.cells(value) {
+		if row.Columns == nil {
+			row.Columns = map[string]*blob{}
+		}
+		row.Columns[s.columns[i]] = viewBytes(cell, previewBytes)
+	}
+	return row
 }
 
 // setSortTimes places each record of one partition no later than those that follow it. The cursor needs

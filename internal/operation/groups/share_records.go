@@ -59,6 +59,8 @@ type ShareRecords struct {
 	Dropped      int64 `json:"dropped"` // since each broker started
 	// DelayMillis is how long the group holds each record back. Waiting includes those records.
 	DelayMillis int64 `json:"delayMs,omitempty"`
+
+	DeadLetterTopic string `json:"-"` // empty if there is none, or if it is unknown
 }
 
 // CountRecords sets r.Records.
@@ -66,6 +68,7 @@ func (r *ShareReport) CountRecords(ctx context.Context, k *kgo.Client) {
 	n := &ShareRecords{Waiting: Unknown, InFlight: Unknown, Dropped: Unknown}
 	r.Records = n
 	settings := shareSettings(ctx, k, r.Group)
+	n.DeadLetterTopic = settings.Text(DeadLetterTopicKey)
 	n.DeadLettered, n.ToReplay = countLetters(ctx, k, r.Group, settings)
 
 	activity, complete := shareActivity(ctx, k, r.Group)

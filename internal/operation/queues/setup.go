@@ -35,6 +35,7 @@ type Setup struct {
 	EnablesLetters bool              // in a dead-letter topic that exists
 	Set            map[string]string // configs of the group
 	Remove         []string          // likewise
+	GroupExists    *bool             // nil if the coordinator has not said
 
 	request        Request
 	group          configs.Values // with Set and Remove
@@ -107,7 +108,7 @@ func PlanSetup(ctx context.Context, k *kgo.Client, r Request) (*Setup, error) {
 }
 
 // isNewGroup reports whether the share group is known not to exist. It may exist if the client may
-// not describe it, or if its coordinator is unavailable. It also sets s.reads.
+// not describe it, or if its coordinator is unavailable. It also sets s.reads and s.GroupExists.
 func (s *Setup) isNewGroup(ctx context.Context, k *kgo.Client) (bool, error) {
 	// The rest of the setup needs no coordinator, and keeps half of the time.
 	asking := ctx
@@ -126,8 +127,12 @@ func (s *Setup) isNewGroup(ctx context.Context, k *kgo.Client) (bool, error) {
 
 	switch {
 	case errors.Is(err, kerr.GroupIDNotFound):
+		s.GroupExists = new(false)
 		return true, nil
-	case err == nil, errors.Is(err, kerr.GroupAuthorizationFailed):
+	case err == nil:
+		s.GroupExists = new(true)
+		return false, nil
+	case errors.Is(err, kerr.GroupAuthorizationFailed):
 		return false, nil
 	case asking.Err() == nil || ctx.Err() != nil:
 		return false, failed(err, "Cannot describe group %s", name)

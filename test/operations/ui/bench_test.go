@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -57,12 +59,59 @@ func get(b *testing.B, url string) []byte {
 	return body
 }
 
-func reportPeakMemory(b *testing.B, p *real.Process) {
+func peakMegabytes(b *testing.B, p *real.Process) float64 {
 	proc, err := procfs.NewProc(p.PID())
 	must(b, err)
 	status, err := proc.NewStatus()
 	must(b, err)
-	b.ReportMetric(float64(status.VmHWM)/1e6, "peak-RSS-MB")
+	return float64(status.VmHWM) / 1e6
+}
+
+func reportPeakMemory(b *testing.B, p *real.Process) {
+	b.ReportMetric(peakMegabytes(b, p), "peak-RSS-MB")
+}
+
+// BenchmarkDownload has Chromium and "barnabas consume" each write 100,000 records of 1 KiB to a file.
+func BenchmarkDownload(b *testing.B) {
+	broker := real.Barnabas(b, 1)
+	barnabas(b, "topics --bootstrap-server %s --create --topic large --partitions 6", broker.Addr)
+	barnabas(b, "producer-perf-test --topic large --num-records 100000 --record-size 1024 --throughput -1 --producer-props bootstrap.servers=%s", broker.Addr)
+	ui := startUI(b, broker.Addr)
+	url := urlOf(ui)
+	idle := peakMegabytes(b, ui)
+
+	var consumeMillis, downloadMillis float64
+	var consumeCPU time.Duration
+	for b.Loop() {
+		file, err := os.Create(filepath.Join(b.TempDir(), "large.jsonl"))
+		must(b, err)
+		consume := exec.Command(real.Binary(b), "consume", "large", "--raw", "-o", "json", "-b", broker.Addr)
+		consume.Stdout = file
+		start := time.Now()
+		must(b, consume.Run())
+		consumeMillis += float64(time.Since(start).Milliseconds())
+		consumeCPU += consume.ProcessState.UserTime() + consume.ProcessState.SystemTime()
+		printed, err := file.Stat()
+		must(b, err, file.Close())
+
+		var millis float64
+		var size int64
+		_, err = fmt.Sscan(browse(b, "download-time.js", "UI="+url), &millis, &size)
+		if err != nil || size != printed.Size() {
+			b.Fatalf("the download has %d bytes (error %v), want %d", size, err, printed.Size())
+		}
+		downloadMillis += millis
+	}
+
+	proc, err := procfs.NewProc(ui.PID())
+	must(b, err)
+	stat, err := proc.Stat()
+	must(b, err)
+	b.ReportMetric(stat.CPUTime()/consumeCPU.Seconds(), "times-consume-CPU") // without the browser's
+	b.ReportMetric(consumeMillis/float64(b.N), "consume-ms")
+	b.ReportMetric(downloadMillis/float64(b.N), "download-ms")
+	b.ReportMetric(downloadMillis/consumeMillis, "times-consume")
+	b.ReportMetric(peakMegabytes(b, ui)-idle, "added-RSS-MB")
 }
 
 // BenchmarkLargeRecords has eight clients list four records of 50 MB at once.

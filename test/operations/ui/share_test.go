@@ -18,3 +18,8 @@ func TestShareGroupPage(t *testing.T) {
 	connect(t, addr, kgo.ShareGroup("busy"), kgo.ConsumeTopics("jobs"), kgo.ClientID("worker-1"))
 	browse(t, "share.js", "UI="+urlOf(startUI(t, addr, "--allow-writes")), "BARNABAS="+real.Binary(t), "BOOTSTRAP="+addr)
 }
+
+func TestAQueueOnApacheKafka(t *testing.T) {
+	addr := real.KRaft(t, "share.coordinator.state.topic.num.partitions=1").Addr
+	browse(t, "kafka-queue.js", "UI="+urlOf(startUI(t, addr, "--allow-writes")), "BARNABAS="+real.Binary(t), "BOOTSTRAP="+addr)
+}

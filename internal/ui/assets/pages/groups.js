@@ -3,6 +3,7 @@ import { onCluster } from "../commands.js";
 import { count, duration, plural } from "../format.js";
 import { listParams, pagedTable } from "../table.js";
 import { badge, bar, card, heading, inline, link, loaded, muted, searchBox, toolbar } from "../widgets.js";
+import { createQueueButton } from "./queue-create.js";
 
 const TOPICS_SHOWN = 3;
 
@@ -67,4 +68,7 @@ export const groupList = (view, topic) =>
   );
 
 /** @type {Page} */
-export const groupsPage = (view) => () => [heading("Groups", "Cluster"), groupList(view)];
+export const groupsPage = (view) => () => [
+  heading("Groups", "Cluster", view.writes && createQueueButton(view)),
+  groupList(view),
+];

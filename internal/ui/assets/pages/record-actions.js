@@ -1,9 +1,10 @@
-// Sending a record again, and exporting a search.
+// Sending a record again.
 import { post } from "../api.js";
 import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { keyPreview } from "../payload.js";
-import { button, loaded, muted, notice, pairs } from "../widgets.js";
+import { denied, guard } from "../rights.js";
+import { button, notice, pairs } from "../widgets.js";
 
 /** @type {(topic: Topic, record: KafkaRecord) => Content} */
 const compactionWarning = ({ retention }, { value }) => {
@@ -20,7 +21,7 @@ const compactionWarning = ({ retention }, { value }) => {
 export const sendAgainButton = (view, topic, record) => {
   const { partition, offset, time, transaction } = record;
   if (!view.writes || topic.internal || !["", "committed"].includes(transaction)) return false;
-  return button("Send again", () =>
+  const control = button("Send again", () =>
     openDialog(view, {
       title: `Send this record to ${topic.name} again?`,
       action: "Send again",
@@ -41,22 +42,5 @@ export const sendAgainButton = (view, topic, record) => {
       submit: () => post("send-again", { name: topic.name, partition, offset, time }),
     }),
   );
+  return guard(control, denied(topic.rights, "Write", `the topic ${topic.name}`));
 };
-
-/** @type {(view: View, search: Params) => Tag} */
-export const exportCommands = (view, search) =>
-  h(
-    "div.padded",
-    {},
-    loaded(view.use("export", search, { next: () => false }), (lines) =>
-      lines.length === 0
-        ? muted("No partition has reached this offset, so there is nothing to export.")
-        : [
-            h("pre.export", {}, lines.join("\n")),
-            muted(
-              "This prints the records of all pages with their stored bytes, oldest first in each partition. " +
-                "It leaves out aborted and open transactions.",
-            ),
-          ],
-    ),
-  );

@@ -11,6 +11,7 @@ import {
   bullets,
   button,
   card,
+  copyButton,
   empty,
   icon,
   inline,
@@ -21,7 +22,9 @@ import {
   pairs,
   select,
 } from "../widgets.js";
-import { exportCommands, sendAgainButton } from "./record-actions.js";
+import { sendAgainButton } from "./record-actions.js";
+import { columnPicker, fieldColumns } from "./record-columns.js";
+import { downloadStatus, exportPanel } from "./record-export.js";
 
 const TAIL_ROWS = 200;
 const PAGE_ROWS = 50;
@@ -57,6 +60,17 @@ const controls = (view, partitions) => {
   const changeStart = withValue((value) =>
     restart({ from: value, live: "", at: { offset: 0, time: Date.now() - 36e5 }[value] }),
   );
+  /** @type {(label: string, name: string) => Tag} */
+  const panelButton = (label, name) =>
+    h(
+      "button",
+      {
+        type: "button",
+        "aria-expanded": String(Boolean(view.param(name))),
+        onclick: () => view.set({ [name]: view.param(name) ? "" : 1 }),
+      },
+      label,
+    );
   /** @type {[string, string][]} */
   const numbers = Array.from({ length: partitions }, (_, i) => [String(i), String(i)]);
   return h(
@@ -100,28 +114,16 @@ const controls = (view, partitions) => {
       },
       "Live tail",
     ),
-    h(
-      "button",
-      {
-        type: "button",
-        "aria-expanded": String(Boolean(view.param("export"))),
-        onclick: () => view.set({ export: view.param("export") ? "" : 1 }),
-      },
-      "Export",
-    ),
+    panelButton("Columns", "pick"),
+    panelButton("Export", "export"),
   );
 };
 
-/** @type {(value: Bytes) => Content} */
-const copyButton = (value) => {
-  if (!value || value.truncated || !isSecureContext) return false;
-  return button("Copy", () =>
-    navigator.clipboard.writeText(value.text).then(
-      () => toast("Copied the value."),
-      (error) => toast(problemOf(error).message),
-    ),
-  );
-};
+/**
+ * The page has only the beginning of a large value, which must not pass for all of it.
+ * @type {(data: Bytes, label: string) => Content}
+ */
+const copyWhole = (data, label) => data && !data.truncated && copyButton(data.text, label);
 
 /** @type {(view: View, topic: Topic) => Content} */
 const detail = (view, topic) => {
@@ -158,7 +160,8 @@ const detail = (view, topic) => {
         ]),
         record.transaction && muted(TRANSACTIONS[record.transaction]),
         inline(
-          copyButton(record.value),
+          copyWhole(record.value, "Copy value"),
+          copyWhole(record.key, "Copy key"),
           record.value && button("Download value", download),
           sendAgainButton(view, topic, record),
           button("Close", () => view.set({ record: "" })),
@@ -185,14 +188,21 @@ const recordTable = (view, topic, rows) => {
       record.offset,
     );
   };
+  const fields = fieldColumns(view);
+  const chosen = fields.length > 0;
   return table(
     rows,
     [
       { title: "Offset", cell: toggle },
       { title: "Partition", style: "extra", cell: (r) => r.partition },
       { title: "Timestamp", style: "extra muted", cell: (r) => time(r.time) },
-      { title: "Key", style: "clip key", cell: (r) => keyPreview(r.key) },
-      { title: "Value", style: "clip value", cell: (r) => [transactionBadge(r), " ", preview(r.value)] },
+      { title: "Key", style: chosen ? "chosen" : "clip key", cell: (r) => keyPreview(r.key) },
+      ...fields,
+      {
+        title: "Value",
+        style: chosen ? "clip value last" : "clip value",
+        cell: (r) => [transactionBadge(r), " ", preview(r.value)],
+      },
       { title: "Size", style: "number extra muted", cell: (r) => bytes(r.value?.size) },
     ],
     { expand: (r) => idOf(r) === open && detail(view, topic) },
@@ -278,16 +288,16 @@ export const recordsTab = (view) => {
 
   return (topic) => {
     const params = Object.fromEntries(
-      ["name", "from", "at", "partition", "filter", "case", "keys", "values", "cursor", "live"].map((name) => [
-        name,
-        view.param(name),
-      ]),
+      ["name", "from", "at", "partition", "filter", "case", "keys", "values", "columns", "cursor", "live"].map(
+        (name) => [name, view.param(name)],
+      ),
     );
     const open = view.param("record");
     return card(
       "",
       controls(view, topic.partitions),
-      view.param("export") && exportCommands(view, { ...params, cursor: "", live: "" }),
+      view.param("pick") && columnPicker(view, { ...params, columns: "", live: "" }),
+      view.param("export") ? exportPanel(view, { ...params, cursor: "", live: "" }) : downloadStatus(view, topic.name),
       loaded(view.use("records", params, params.live ? tail : search), (page) =>
         h(
           "div",

@@ -1,37 +1,75 @@
 // One share group: its backlog in each partition, and its members.
 import { openDialog } from "../dialog.js";
 import { count, duration } from "../format.js";
+import { denied, guard } from "../rights.js";
 import { pagedTable, paginate, table } from "../table.js";
 import { button, card, empty, heading, link, loaded, stats } from "../widgets.js";
 import { configs } from "./configs.js";
 import { deleteGroup, deleteOffsetsForm, lagReasons, resetForm } from "./group.js";
 import { stateBadge } from "./groups.js";
+import { setupNotice } from "./queue-create.js";
+import { replayButton, replayNotice } from "./queue-replay.js";
+
+/** @typedef {Endpoints["share-group"]} ShareGroup */
+
+/**
+ * An action may concern only one of the group's topics, so the right on any of them will do.
+ * @type {(group: ShareGroup, needed: Operation) => string}
+ */
+const deniedOnTopics = ({ offsets, topicRights }, needed) => {
+  const reasons = offsets.map(({ topic }) => denied(topicRights[topic], needed, `the topic ${topic}`));
+  return reasons.every(Boolean) ? (reasons[0] ?? "") : "";
+};
+
+/**
+ * Not every release of Kafka reports this right, so it counts as missing only if the configs could not be read either.
+ * @type {(name: string, group: ShareGroup) => string}
+ */
+const deniedOnConfigs = (name, { rights, deadLetterTopic, records }) =>
+  !deadLetterTopic && records.deadLettered < 0 ? denied(rights, "DescribeConfigs", `the group ${name}`) : "";
+
+/** @type {(view: View, name: string, group: ShareGroup) => Content} */
+const actions = (view, name, group) => {
+  const { offsets, rights, topicRights, deadLetterTopic } = group;
+  /** @type {(needed: Operation) => string} */
+  const onGroup = (needed) => denied(rights, needed, `the group ${name}`);
+  const noReplay =
+    deniedOnConfigs(name, group) ||
+    denied(topicRights[deadLetterTopic], "Read", `the topic ${deadLetterTopic}`) ||
+    deniedOnTopics(group, "Write");
+
+  return [
+    (deadLetterTopic || deniedOnConfigs(name, group)) && replayButton(view, name, noReplay),
+    offsets.length > 0 && [
+      guard(
+        button("Reset offsets", () => openDialog(view, resetForm({ kind: "share", name }, offsets))),
+        onGroup("Read") || deniedOnTopics(group, "Read"),
+      ),
+      guard(
+        button("Delete offsets", () => openDialog(view, deleteOffsetsForm(name, offsets))),
+        onGroup("Delete") || deniedOnTopics(group, "Read"),
+      ),
+    ],
+    guard(
+      button("Delete", () => deleteGroup(view, name)),
+      onGroup("Delete"),
+    ),
+  ];
+};
 
 /** @type {Page} */
 export const shareGroupPage = (view) => () => {
   const name = view.param("name");
   const resource = view.use("share-group", { name });
-  const offsets = resource.data?.offsets ?? [];
-  const deadLetters = view
-    .use("configs", { kind: "group", name })
-    .data?.find((c) => c.name === "errors.deadletterqueue.topic.name")?.value;
   return [
-    heading(
-      name,
-      link("Share group", "groups"),
-      view.writes &&
-        offsets.length > 0 &&
-        button("Reset offsets", () => openDialog(view, resetForm({ kind: "share", name }, offsets))),
-      view.writes &&
-        offsets.length > 0 &&
-        button("Delete offsets", () => openDialog(view, deleteOffsetsForm(name, offsets))),
-      view.writes && resource.data && button("Delete", () => deleteGroup(view, name)),
-    ),
+    heading(name, link("Share group", "groups"), view.writes && resource.data && actions(view, name, resource.data)),
+    setupNotice(name),
+    replayNotice(view, name),
     loaded(resource, (g) => [
       stats({
         State: stateBadge(g.state),
         Members: count(g.members.length),
-        "Dead-letter topic": deadLetters ? link(deadLetters, "topic", { name: deadLetters }) : "–",
+        "Dead-letter topic": g.deadLetterTopic ? link(g.deadLetterTopic, "topic", { name: g.deadLetterTopic }) : "–",
         ...(g.records.delayMs ? { Delay: duration(g.records.delayMs) } : {}),
         Coordinator: g.coordinator,
       }),
@@ -63,7 +101,7 @@ export const shareGroupPage = (view) => () => {
               { title: "Partitions", style: "number", cell: (m) => count(m.partitions) },
             ]),
       ),
-      configs(view, "group"),
+      !deniedOnConfigs(name, g) && configs(view, "group", g.rights),
     ]),
   ];
 };

@@ -83,7 +83,11 @@ export const command = (line, input) => barnabas(`${line} --bootstrap-server ${s
  * @type {(lines: string, input?: string) => string}
  */
 export const paste = (lines, input) =>
-  execFileSync("sh", ["-ec", `barnabas() { "$BARNABAS" "$@"; }\n${lines}`], { input, encoding: "utf8" });
+  execFileSync("sh", ["-ec", `barnabas() { "$BARNABAS" "$@"; }\n${lines}`], {
+    input,
+    encoding: "utf8",
+    maxBuffer: 64 << 20,
+  });
 
 /**
  * Checks that the page fits a narrow and a wide screen, and saves screenshots if asked to.

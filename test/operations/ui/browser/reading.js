@@ -23,8 +23,14 @@ const FIRST_ROW = "tbody tr:first-child";
 /** @param {string} option which only the present search has */
 const exportedKeys = async (option) => {
   await see("[aria-busy=false] pre.export", option);
-  const lines = paste(await page.locator("pre.export").innerText()).trim();
-  return lines.split("\n").map((line) => /order-\d+/.exec(line)?.[0]);
+  const lines = paste(await page.locator("pre.export").innerText());
+
+  const [file] = await Promise.all([page.waitForEvent("download"), press("Download JSON Lines")]);
+  assert.equal(readFileSync(await file.path(), "utf8"), lines);
+  return lines
+    .trim()
+    .split("\n")
+    .map((line) => /order-\d+/.exec(line)?.[0]);
 };
 
 /** @param {string} software of broker 1 */
@@ -169,8 +175,8 @@ export const readRecords = async () => {
     await follow("Offset 1 of partition 0");
     await see("pre", "00 ff 10 50 4b", "...PK");
     await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
-    await press("Copy");
-    await see("#toast p", "Copied");
+    await press("Copy value");
+    await page.locator("button[data-outcome=Copied]").waitFor();
     assert.equal(await page.evaluate(() => navigator.clipboard.readText()), "00ff10504b");
     const [download] = await Promise.all([page.waitForEvent("download"), press("Download value")]);
     assert.equal(readFileSync(await download.path(), "hex"), "00ff10504b");

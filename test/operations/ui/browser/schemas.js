@@ -1,5 +1,6 @@
 // Decoded records, on the data of schemas_test.go.
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { browser, checkLayout, field, MARKUP, open, page, press, see, setting, step, text } from "./harness.js";
 
 /** @param {string} filter */
@@ -43,6 +44,11 @@ for (const [topic, format] of Object.entries({ avro: "Avro", protobuf: "Protobuf
     if (format !== "Protobuf") await see("details pre", MARKUP);
     assert.equal(await page.locator("marquee").count(), 0);
     await checkLayout(`records-${topic}`);
+
+    await open(`topic?name=${topic}&keys=integer&columns=amount,who.name&export=1`);
+    await see("td.chosen", /^Zoë$/);
+    const [file] = await Promise.all([page.waitForEvent("download"), press("Download CSV")]);
+    assert.match(readFileSync(await file.path(), "utf8"), /,"7001","150","Zoë","\{/);
   });
 }
 

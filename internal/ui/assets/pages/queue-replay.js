@@ -1,0 +1,139 @@
+// Replaying a queue's dead letters: the preview, and the outcome.
+import { get, problemOf, replay } from "../api.js";
+import { openDialog } from "../dialog.js";
+import { h } from "../dom.js";
+import { count, plural } from "../format.js";
+import { inStoredOrder } from "../payload.js";
+import { guard } from "../rights.js";
+import { table } from "../table.js";
+import { button, inline, link, muted, notice } from "../widgets.js";
+
+/**
+ * The last replay of each queue in this tab. It goes on while the person looks at other pages.
+ * @type {Map<string, { busy?: string, done?: Replay, problem?: Problem, nothing?: Replay }>}
+ */
+const replays = new Map();
+
+/** @type {(replay: Replay) => number} */
+const sentBy = ({ sent }) => Object.values(sent).reduce((sum, n) => sum + n, 0);
+
+/** @type {(verb: string, replay: Replay) => Content} */
+const destinations = (verb, { sent, deadLetterTopic }) =>
+  Object.entries(sent).map(([topic, n]) =>
+    h("p", {}, `${verb} ${plural(n, "dead letter")} from ${deadLetterTopic} to ${topic}.`),
+  );
+
+/** @type {(replay: Replay) => Content} */
+const leftOut = ({ otherGroups, skipped, skippedLetters, deadLetterTopic: name, progressGroup }) => [
+  otherGroups > 0 && h("p", {}, `It leaves out ${plural(otherGroups, "dead letter")} of other groups.`),
+  skipped > 0 && [
+    h(
+      "p",
+      {},
+      `${plural(skipped, "dead letter")} cannot be sent. A replay passes over such letters, and leaves them in ${name}. `,
+      `To try one again, reset the consumer group ${progressGroup} to its offset.`,
+    ),
+    table(skippedLetters, [
+      {
+        title: "Offset",
+        cell: ({ partition, offset }) => link(String(offset), "topic", { name, record: `${partition}.${offset}` }),
+      },
+      { title: "Partition", cell: (letter) => letter.partition },
+      { title: "Not sent, because", style: "name", cell: (letter) => inStoredOrder(letter.reason) },
+    ]),
+    skippedLetters.length < skipped && muted(`Showing the first ${count(skippedLetters.length)}.`),
+  ],
+];
+
+/** @type {(plan: Replay) => Content} */
+const effects = ({ sent, resumed, progressGroup, isolationRisk, compacted }) => [
+  h("p", {}, `They become new records of ${Object.keys(sent).join(", ")}, so other groups will see them too.`),
+  !resumed &&
+    h(
+      "p",
+      {},
+      `The group ${progressGroup} holds no progress of an earlier replay, so this starts at the oldest letter.`,
+    ),
+  isolationRisk && notice("warn", "The letters may be of aborted transactions.", isolationRisk),
+  compacted.length > 0 &&
+    notice(
+      "warn",
+      "In a compacted topic, a replayed record replaces any newer record with its key.",
+      `Compacted, or with configs that cannot be read: ${compacted.join(", ")}.`,
+    ),
+];
+
+/** @type {(view: View, name: string, confirm: string) => Promise<void>} */
+const run = async (view, name, confirm) => {
+  replays.set(name, { busy: "Replaying the dead letters. Closing this tab stops it." });
+  try {
+    replays.set(name, { done: await replay(name, confirm) });
+  } catch (error) {
+    replays.set(name, { problem: problemOf(error) });
+  }
+  view.refresh();
+};
+
+/** @type {(view: View, name: string, plan: Replay) => import("../dialog.js").Form} */
+const previewForm = (view, name, plan) => ({
+  title: `Replay ${plural(sentBy(plan), "dead letter")} of ${name}?`,
+  action: "Replay",
+  confirm: plan.compacted.length > 0 ? name : undefined,
+  body: () => [destinations("This sends", plan), sentBy(plan) > 0 && effects(plan), leftOut(plan)],
+  submit: async (field) => {
+    void run(view, name, field("confirm"));
+    return { message: "Started the replay." };
+  },
+});
+
+/** @type {(view: View, name: string) => Promise<void>} */
+const preview = async (view, name) => {
+  replays.set(name, { busy: "Counting the dead letters…" });
+  view.redraw();
+  try {
+    const plan = await get("replay-plan", { name });
+    if (sentBy(plan) + plan.skipped === 0) {
+      replays.set(name, { nothing: plan });
+    } else {
+      replays.delete(name);
+      if (view.param("name") === name) openDialog(view, previewForm(view, name, plan));
+    }
+  } catch (error) {
+    replays.set(name, { problem: problemOf(error) });
+  }
+  view.redraw();
+};
+
+/** @type {(view: View, name: string, denial: string) => Tag} */
+export const replayButton = (view, name, denial) =>
+  guard(
+    button("Replay dead letters", () => void preview(view, name)),
+    denial || (replays.get(name)?.busy ?? ""),
+  );
+
+/** @type {(view: View, name: string) => Content} */
+export const replayNotice = (view, name) => {
+  const { busy, done, problem, nothing } = replays.get(name) ?? {};
+  const dismiss = () => {
+    replays.delete(name);
+    view.redraw();
+  };
+  /** @type {(tone: Tone, title: string, ...body: Content[]) => Tag} */
+  const outcome = (tone, title, ...body) =>
+    notice(tone, title, h("div.stack.tight.replay", {}, body, inline(button("Dismiss", dismiss))));
+
+  if (busy) return notice("info", busy);
+  if (problem) return outcome("bad", problem.message, problem.hint);
+  if (nothing) return outcome("info", "The queue has no dead letters to replay.", leftOut(nothing));
+  if (!done) return false;
+
+  const details = [destinations("Sent", done), leftOut(done)];
+  if (!done.stopped)
+    return outcome(done.skipped > 0 ? "warn" : "good", `Replayed ${plural(sentBy(done), "dead letter")}.`, details);
+  return outcome(
+    "warn",
+    `The replay is incomplete, with ${plural(done.remaining, "dead letter")} left.`,
+    h("p", {}, `${done.stopped} Replay again to send the rest.`),
+    details,
+  );
+};
