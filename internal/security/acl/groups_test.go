@@ -178,6 +178,26 @@ func TestAPolicyKnowsWhetherItDeniesAGroup(t *testing.T) {
 	}
 }
 
+func TestAPolicyKnowsWhetherItNamesAGroup(t *testing.T) {
+	policy := NewPolicy(nil, false)
+	for _, step := range []struct {
+		topic   string
+		entries []Entry
+		want    bool
+	}{
+		{"a", []Entry{{"User:u", "*", Read, Allow}}, false},
+		{"a", []Entry{{"Group:g", "*", Read, Allow}, {"Group:h", "*", Read, Allow}}, true},
+		{"b", []Entry{{"Group:g", "*", Read, Deny}}, true},
+		{"a", nil, true},
+		{"b", []Entry{{"User:u", "*", Read, Deny}}, false},
+	} {
+		policy = policy.With(map[Pattern]List{{Topic, Literal, step.topic}: {Entries: step.entries}})
+		if got := policy.NamesGroups(); got != step.want {
+			t.Errorf("NamesGroups once %s has %v = %t, want %t", step.topic, step.entries, got, step.want)
+		}
+	}
+}
+
 func BenchmarkPermittedByGroups(b *testing.B) {
 	policy, member := manyGroups()
 	for b.Loop() {

@@ -24,6 +24,8 @@ type OAuthProvider struct {
 	Requests atomic.Int64
 	// Unavailable makes it respond with 503.
 	Unavailable atomic.Bool
+	// TokenSeconds is how long further tokens last. It is an hour at first.
+	TokenSeconds atomic.Int64
 
 	t      testing.TB
 	groups sync.Map // by client id
@@ -33,6 +35,7 @@ type OAuthProvider struct {
 // StartOAuthProvider starts a provider that runs until the test ends.
 func StartOAuthProvider(t testing.TB) *OAuthProvider {
 	p := &OAuthProvider{t: t}
+	p.TokenSeconds.Store(3600)
 	p.RotateKey()
 	p.Server = httptest.NewUnstartedServer(http.HandlerFunc(p.serve))
 	p.Start()
@@ -76,7 +79,7 @@ func (p *OAuthProvider) serve(w http.ResponseWriter, r *http.Request) {
 // With HS256 it is keyed by the public modulus.
 func (p *OAuthProvider) Token(method jwt.SigningMethod, changes jwt.MapClaims) string {
 	now := time.Now().Unix()
-	claims := jwt.MapClaims{"sub": "alice", "aud": "kafka", "iss": p.URL, "iat": now, "exp": now + 3600}
+	claims := jwt.MapClaims{"sub": "alice", "aud": "kafka", "iss": p.URL, "iat": now, "exp": now + p.TokenSeconds.Load()}
 	maps.Copy(claims, changes)
 	maps.DeleteFunc(claims, func(_ string, v any) bool { return v == nil })
 	token := jwt.NewWithClaims(method, claims)
