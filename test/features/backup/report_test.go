@@ -3,6 +3,8 @@
 package backup
 
 import (
+	"cmp"
+	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
@@ -10,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/backup/backupreq"
 	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
@@ -85,4 +88,47 @@ func TestDeniedObjectsAreAProblemAndARestoreCanPassThem(t *testing.T) {
 	takeSnapshot(c.User)
 	c.Run("restore --topic t --as whole")
 	fixture.Equal(t, c.Read("whole", 0), "0:a=archived", "1:b=recent")
+}
+
+func TestADryRunAndARestoreAgreeAndNameTheQueues(t *testing.T) {
+	c, _, root := single(t, "backup.max.lag.ms=3600000")
+	for _, topic := range []string{"jobs", "scratch"} {
+		c.CreateTopic(topic, 1)
+		c.Produce(topic, "a=1")
+	}
+	c.Await("share-groups reset-offsets --group workers --topic jobs --to-earliest --execute", "workers jobs 0 0")
+	takeSnapshot(c.User)
+
+	// Whether the cut of this time has the second record depends on the rounds. Both commands must agree on it.
+	c.Produce("scratch", "b=2")
+	c.DeleteRecords("scratch", 0, 1)
+	purged := time.Now().UTC().Format(backupreq.TimeFormat)
+	empty := fixture.Single(t, small()...)
+	restore := "restore --time " + purged + " --from " + fixture.PropertiesFile(t, secret, "backup.storage.root="+root)
+	preview := empty.Succeeds(restore + " --dry-run --removed-records include")
+	end := regexp.MustCompile(`scratch, with 1 partition and about (\d+) offsets`).FindStringSubmatch(preview)
+	if end == nil {
+		t.Fatalf("the dry run does not count the offsets of scratch:\n%s", preview)
+	}
+	empty.Succeeds(restore+" --removed-records include", "scratch 0 0 "+end[1]+" ",
+		"unless they use a topic or group below", "Share groups whose finished jobs can run again (1): workers")
+}
+
+func TestARestoreSaysSinceWhenADeletedTopicCanLackRecords(t *testing.T) {
+	c, _, _ := single(t, "backup.max.lag.ms=3600000")
+	for i := range 21 {
+		c.CreateTopic(fmt.Sprint("idle", i), 1)
+	}
+	c.Produce("idle20", "a=1")
+	takeSnapshot(c.User)
+	for i := range 21 { // the last does not wait for the backup
+		deleted, err := c.SharedAdmin().DeleteTopic(c.Context(), fmt.Sprint("idle", i))
+		fixture.Check(t, cmp.Or(err, deleted.Err))
+	}
+
+	for _, restore := range []string{"restore --topic idle20 --as back --dry-run", "restore --topic idle20 --as back"} {
+		report := c.Succeeds(restore, "may end early", "but only records written after 20", "can be missing: idle20-0")
+		fixture.Lacks(t, report, "before you delete")
+	}
+	fixture.Equal(t, c.Read("back", 0), "0:a=1")
 }

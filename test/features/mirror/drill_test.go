@@ -60,6 +60,7 @@ func TestAFailoverRightAfterADrillTakesTheSafeOffsets(t *testing.T) {
 	d.source.Kill()
 	report := d.standby.Succeeds("mirror failover --name t", "readers: its offsets were replaced while it had members here; restart")
 	fixture.Lacks(t, report, "has offset 3", "group workers", "no safe offset")
+	fixture.Contains(t, report, "Share groups whose finished jobs can run again (1): workers")
 	d.standby.AwaitCommitted("readers", "t-in", 1)
 	d.standby.Succeeds("share-groups --describe --group workers", "t-in 0 1 ")
 	workers := []kgo.Opt{kgo.ShareGroup("workers"), kgo.ConsumeTopics("t-in")}

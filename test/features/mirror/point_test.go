@@ -97,7 +97,7 @@ func TestRecoveryPointsGoOnWithoutACrashedNode(t *testing.T) {
 	t.Log("a new recovery point took", time.Since(killed))
 	awaitSuccess(primary, "backup now")
 	awaitSuccess(standby, "mirror status")
-	standby.Succeeds("mirror failover --name t", "resume exactly.")
+	standby.Succeeds("mirror failover --name t", "resume exactly.", "That does not cover queues")
 	primary.AwaitLiveBrokers(3)
 	standby.AwaitLiveBrokers(3)
 }
