@@ -2,6 +2,7 @@ package ui
 
 import (
 	"encoding/json"
+	"log/slog"
 	"maps"
 	"net/http"
 	"strings"
@@ -28,13 +29,12 @@ type signOnCluster struct {
 	tokens, passwords string
 }
 
-func startSignOnCluster(t *testing.T) signOnCluster {
+func startSignOnCluster(t *testing.T, options ...barnabastest.Option) signOnCluster {
 	address := func() string { return "127.0.0.1:" + real.FreePort(t) }
 	plain := address()
 	c := signOnCluster{provider: openid.Start(t), tokens: address(), passwords: address()}
 
 	const module = "org.apache.kafka.common.security."
-	var options []barnabastest.Option
 	for name, value := range map[string]string{
 		"listeners":                      "PLAINTEXT://" + plain + ",TOKENS://" + c.tokens + ",PASSWORDS://" + c.passwords,
 		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,TOKENS:SASL_PLAINTEXT,PASSWORDS:SASL_PLAINTEXT",
@@ -131,7 +131,9 @@ func TestSingleSignOn(t *testing.T) {
 		tokens := c.signOn(t, first, "alice")
 		var requests sync.WaitGroup
 		for range 4 {
-			requests.Go(func() { checkGet(t, second, "api/session", tokens.Session, http.StatusOK, `"noRights":false`) })
+			requests.Go(func() {
+				checkGet(t, second, "api/session", tokens.Session, http.StatusOK, `"noRights":false,"sharedPrincipal":""`)
+			})
 		}
 		requests.Wait()
 		if n := len(second.signOn.sessions.mu.all); n != 1 {
@@ -255,6 +257,52 @@ func TestSingleSignOn(t *testing.T) {
 			t.Errorf("a login with a password = %s %s, want it rejected", response.Status, body)
 		}
 	})
+}
+
+func TestAPrincipalThatNamesTheClientIsReported(t *testing.T) {
+	c := startSignOnCluster(t, barnabastest.WithProperty(subjectClaimKey, "azp"))
+	s := c.serve(t, c.tokens, nil)
+	var logged strings.Builder
+	s.log = slog.New(slog.NewTextHandler(&logged, nil))
+
+	// Without the claim, the brokers reject the token, and tell a client no reason.
+	if status, body := c.trySignOn(t, s, "alice"); status != http.StatusUnauthorized || !strings.Contains(body, subjectClaimKey) {
+		t.Errorf("a login without the claim = %d %s, want 401 and %q", status, body, subjectClaimKey)
+	}
+
+	c.provider.Set(openid.Behavior{Claims: jwt.MapClaims{"azp": openid.ClientID}})
+	checkGet(t, s, "api/session", c.signOn(t, s, "alice").Session, http.StatusOK, `"sharedPrincipal":"User:barnabas"`)
+	if want := "user=alice principal=User:barnabas"; !strings.Contains(logged.String(), want) {
+		t.Errorf("log = %q, want %q in it", logged.String(), want)
+	}
+}
+
+func TestCheckConfigWarnsOfAPrincipalThatNamesTheClient(t *testing.T) {
+	const passwords = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
+	const provider = "oidc.issuer=https://idp.invalid\noidc.client.id=ui\noidc.client.secret=0123456789abcdef"
+	broker := "listeners=PLAINTEXT://localhost:1,UI://localhost:2,APPS://localhost:3 sasl.enabled.mechanisms=PLAIN ui.login=true " +
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,UI:SASL_PLAINTEXT,APPS:SASL_PLAINTEXT " +
+		"ui.command.config=" + writeFile(t, passwords+provider) + " "
+
+	for properties, want := range map[string]bool{
+		"":                             false,
+		subjectClaimKey + "=oid":       false,
+		subjectClaimKey + "=azp":       true,
+		subjectClaimKey + "=client_id": true,
+		subjectClaimKey + "=appid":     true,
+		subjectClaimKey + "=cid":       true,
+
+		"listener.name.ui.oauthbearer." + subjectClaimKey + "=azp":                    true,
+		"listener.name.apps." + subjectClaimKey + "=azp":                              false,
+		"listener.name.apps." + subjectClaimKey + "=azp ui.bootstrap.servers=other:1": true,
+		"listener.name.ui." + subjectClaimKey + "=sub " + subjectClaimKey + "=azp":    false,
+		subjectClaimKey + "=azp ui.command.config=" + writeFile(t, passwords):         false,
+	} {
+		warning, err := CheckBroker(brokerConfig(t, broker+properties))
+		if err != nil || strings.Contains(warning, subjectClaimKey) != want {
+			t.Errorf("CheckBroker with %q = %q, %v; want no error, and a warning = %t", properties, warning, err, want)
+		}
+	}
 }
 
 func TestWithoutAProviderNoResponseMentionsOne(t *testing.T) {

@@ -10,3 +10,12 @@ var _ = command.Define[struct{}](command.Spec{
 	Name: RightsCommand, Access: command.Anyone,
 	Summary: "Returns the operations that the caller may perform on the cluster.",
 })
+
+// PrincipalCommand returns the caller's principal, such as "User:alice". A client cannot tell that from
+// its token or certificate, since the brokers' settings decide it.
+const PrincipalCommand = "principal"
+
+var _ = command.Define[struct{}](command.Spec{
+	Name: PrincipalCommand, Access: command.Anyone,
+	Summary: "Returns the caller's principal.",
+})

@@ -169,6 +169,7 @@ func TestEachFailureOfALoginSaysWhatToCorrect(t *testing.T) {
 	}{
 		"wrong secret":            {settings: []string{secretKey, "another-long-secret"}, want: secretKey},
 		"other issuer":            {behavior: metadata("issuer", "https://other.example"), want: `calls itself "https://other.example"`},
+		"issuer of many tenants":  {behavior: metadata("issuer", "https://login.example/{tenantid}/v2.0"), want: "to https://login.example/TENANT/v2.0"},
 		"no provider there":       {behavior: at("/.well-known", http.NotFound), want: "Check " + issuerKey},
 		"script as login page":    {behavior: metadata("authorization_endpoint", "javascript:alert(1)"), want: "not an https URL"},
 		"unencrypted endpoint":    {behavior: metadata("token_endpoint", "ftp://127.0.0.1/token"), want: "not an https URL"},
@@ -194,6 +195,18 @@ func TestEachFailureOfALoginSaysWhatToCorrect(t *testing.T) {
 			checkNothingWasSentTwice(t, p)
 		})
 	}
+}
+
+func TestOnlyTheBrokersSayThatGroupsWereLeftOut(t *testing.T) {
+	p := openid.Start(t)
+	p.Set(openid.Behavior{Claims: jwt.MapClaims{"_claim_names": map[string]string{"address": "source"},
+		"_claim_sources": map[string]any{"source": struct{}{}}}})
+	c := newClient(t, p)
+	tokens, err := signIn(t, c, p)
+	must(t, err)
+
+	person, _, _ := c.Open(tokens.Session)
+	checkFailure(t, p, c.Rejection(person, errors.New(`{"status":"invalid_token"}`)), "sasl.oauthbearer.expected.audience")
 }
 
 func TestAPrivateCAMustBeNamed(t *testing.T) {
@@ -310,6 +323,33 @@ func TestTokensExpire(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRenewalsDoNotProlongASessionBeyondTwelveHours(t *testing.T) {
+	p := openid.Start(t)
+	c := newClient(t, p)
+	tokens, err := signIn(t, c, p)
+	must(t, err)
+
+	// The person signed in almost twelve hours ago, and has renewed the session ever since.
+	var r renewal
+	c.sealer.open(forRenewal, tokens.Renewal, &r)
+	end := time.Now().Add(2 * time.Minute)
+	r.Started = end.Add(-12 * time.Hour)
+	tokens.Renewal = c.sealer.seal(forRenewal, r, end)
+
+	for n := 1; n <= 2; n++ {
+		tokens, err = c.Renew(t.Context(), tokens.Renewal)
+		must(t, err)
+		_, sessionEnd, _ := c.Open(tokens.Session)
+		renewalEnd, _ := c.sealer.open(forRenewal, tokens.Renewal, new(renewal))
+		if sessionEnd.Sub(end).Abs() > time.Second || renewalEnd.Sub(end).Abs() > time.Second {
+			t.Fatalf("after renewal %d, the session token ends at %v and the renewal token at %v, want both at %v", n, sessionEnd, renewalEnd, end)
+		}
+	}
+
+	_, err = c.Renew(t.Context(), c.sealer.seal(forRenewal, r, time.Now().Add(-time.Second)))
+	checkFailure(t, p, err, "session has ended")
 }
 
 func TestSettingsAreCheckedWithoutTheProvider(t *testing.T) {

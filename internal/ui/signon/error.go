@@ -51,6 +51,26 @@ func (c *Client) providerError(code, description string, secrets ...string) *Err
 	return &Error{Message: "The provider refused: " + c.quote(reason, secrets...), Hint: hint}
 }
 
+// wrongIssuer explains that the provider's metadata names another issuer.
+func (c *Client) wrongIssuer(discovered string) *Error {
+	const set = "Set " + issuerKey + " and the brokers' sasl.oauthbearer.expected.issuer to "
+
+	// Entra ID's /common and /organizations serve all tenants, and give a template that no token has as its issuer.
+	const placeholder = "{tenantid}"
+	if strings.Contains(discovered, placeholder) {
+		return &Error{
+			Message:   fmt.Sprintf("%q stands for many tenants, and is not the issuer of any.", c.issuer),
+			Hint:      fmt.Sprintf(set+"%.200s, where TENANT is the id of your tenant.", strings.Replace(discovered, placeholder, "TENANT", 1)),
+			Retriable: true,
+		}
+	}
+	return &Error{
+		Message:   fmt.Sprintf("The provider calls itself %.200q, not %q.", discovered, c.issuer),
+		Hint:      set + "exactly that.",
+		Retriable: true,
+	}
+}
+
 // unavailable explains a failure that says nothing about the person.
 func (c *Client) unavailable(err error, retriable bool) *Error {
 	hint := "Check " + issuerKey + ", and that the provider is running and reachable from the UI's host."

@@ -25,12 +25,6 @@ func (p Person) claims() jwt.MapClaims {
 // Rejection says what to correct if a broker has rejected the person's ID token with err. Brokers tell
 // a client a reason only if the token is otherwise valid. Without one, it names what they compare.
 func (c *Client) Rejection(p Person, err error) *Error {
-	if claims := p.claims(); claims["_claim_names"] != nil || claims["hasgroups"] != nil {
-		return &Error{
-			Message: "The brokers rejected your ID token. The provider left its groups out, as it does if you are in too many.",
-			Hint:    "Have the provider send only the groups that are assigned to this application.",
-		}
-	}
 	if _, reason, given := strings.Cut(err.Error(), "Authentication failed: "); given {
 		reason, _, _ = strings.Cut(reason, ": SASL_")
 		return &Error{Message: "The brokers rejected your ID token: " + c.quote(reason, p.IDToken), Hint: "Correct that, and sign in again."}
@@ -38,9 +32,13 @@ func (c *Client) Rejection(p Person, err error) *Error {
 	return &Error{
 		Message: "The provider signed you in, but the brokers rejected your ID token.",
 		Hint: fmt.Sprintf("On the brokers, sasl.oauthbearer.expected.audience must include %s, sasl.oauthbearer.expected.issuer must be %s, "+
-			"and sasl.oauthbearer.jwks.endpoint.url must lead to that provider's keys. Their log has the reason.", c.id, c.issuer),
+			"sasl.oauthbearer.jwks.endpoint.url must lead to that provider's keys, and sasl.oauthbearer.sub.claim.name "+
+			"must name a claim that ID tokens have, such as sub. Their log has the reason.", c.id, c.issuer),
 	}
 }
+
+// IsOwnPrincipal reports whether a principal is named after this client, and so is the same for all people.
+func (c *Client) IsOwnPrincipal(principal string) bool { return principal == "User:"+c.id }
 
 // Lists returns the claims that may hold the person's groups, each as "groups: a, b". Only the
 // brokers know which of them counts.

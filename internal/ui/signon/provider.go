@@ -42,11 +42,7 @@ type grant struct {
 func (c *Client) discover(ctx context.Context) (*provider, error) {
 	found, err := oidc.NewProvider(oidc.ClientContext(ctx, c.transport.client()), c.issuer)
 	if mismatch, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
-		return nil, &Error{
-			Message:   fmt.Sprintf("The provider calls itself %.200q, not %q.", mismatch.Discovered, c.issuer),
-			Hint:      "Set " + issuerKey + " and the brokers' sasl.oauthbearer.expected.issuer to exactly that.",
-			Retriable: true,
-		}
+		return nil, c.wrongIssuer(mismatch.Discovered)
 	}
 
 	p := &provider{client: c, oidc: found}

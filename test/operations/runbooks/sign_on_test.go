@@ -93,6 +93,9 @@ func followSignOn(t *testing.T, nodes int, startProvider func(t *testing.T, ui s
 	})
 	whenAsked("produce", func() { r.Produce("payments.cards", "k=after the restart") })
 	whenAsked("remove alice from her group", provider.removeAlice)
+	whenAsked("give everybody a prefix", func() {
+		r.Run("acls add --allow-principal User:* --operation All --topic sandbox. --resource-pattern-type prefixed")
+	})
 	fixture.Check(t, stdin.Close())
 	if status := script.Wait(browserPatience); status != 0 {
 		t.Fatalf("the browser script's exit status = %d, want 0", status)

@@ -46,12 +46,17 @@ const status = async (url, token, data) => {
 const userField = () => page.locator("input[name=username], input[name=login]");
 
 /** @param {string} user */
-const signIn = async (user) => {
-  await press("Use single sign-on");
+const submitLogin = async (user) => {
   await userField().fill(user);
   await page.locator("input[name=password]").fill(`${user}-password`);
   await page.keyboard.press("Enter");
   await page.waitForURL((url) => url.href.startsWith(UI));
+};
+
+/** @param {string} user */
+const signIn = async (user) => {
+  await press("Use single sign-on");
+  await submitLogin(user);
 };
 
 const signOutAtProvider = async () => {
@@ -71,9 +76,9 @@ const idTokenFor = async (client) => {
   const common = { client_id: client, redirect_uri: UI };
   const pkce = { code_challenge: challenge, code_challenge_method: "S256" };
   const login = new URLSearchParams({ ...common, ...pkce, response_type: "code", scope: "openid" });
-  await page.goto(`${provider.authorization_endpoint}?${login}`);
+  const returned = (await page.goto(`${provider.authorization_endpoint}?${login}`))?.url() ?? UI;
 
-  const code = new URL(page.url()).searchParams.get("code") ?? assert.fail(`no code in ${page.url()}`);
+  const code = new URL(returned).searchParams.get("code") ?? assert.fail(`no code in ${returned}`);
   const response = await fetch(provider.token_endpoint, {
     method: "POST",
     headers: { Authorization: `Basic ${btoa(`${client}:${setting("SECRET")}`)}` },
@@ -110,14 +115,39 @@ await step("a login that is abandoned names the redirect URI, and a foreign stat
   await userField().waitFor();
   await page.goto(`${UI}?code=stolen&state=foreign`);
   await see("[role=alert]", "does not belong to a login");
+
+  await page.goto(`${UI}?code=stolen&state=foreign`);
+  await see("[role=alert]", "a login that has ended");
+});
+
+await step("a login can be completed after going back and forward", async () => {
+  await open("topics");
+  await press("Use single sign-on");
+  await userField().waitFor();
+  await page.goBack();
+  await see("form", "was not completed");
+  await page.goForward();
+  await submitLogin("bob");
+  await see("aside", "bob");
+  assert.equal(page.url(), `${UI}#/topics`);
+});
+
+await step("another UI on the same host leaves the session alone", async () => {
+  // This one has another client secret, so it rejects every session of the first.
+  await page.route(`${UI}staging/**`, async (route) => {
+    const url = route.request().url().replace("/staging/", "/");
+    const headers = { ...route.request().headers(), authorization: "Bearer sealed-with-another-secret" };
+    await route.fulfill({ response: await route.fetch({ url, headers }) });
+  });
+  await page.goto(`${UI}staging/`);
+  await see("form", "Use single sign-on");
+  await open("topics");
+  await see("aside", "bob");
 });
 
 await step("bob may read orders and see the cluster", async () => {
-  await signIn("bob");
-  await see("aside", "bob");
-  assert.equal(page.url(), `${UI}#/topics`);
   await see("tr", "orders");
-  assert.doesNotMatch(await text(), /payments|no ACL lets you/);
+  assert.doesNotMatch(await text(), /payments|no topic yet|Everybody who/);
   await follow("Schemas");
   await see("tr", "orders-value");
   assert.doesNotMatch(await text(), /payments/);
@@ -211,8 +241,24 @@ await step("a removal from the group ends the tail within the token's lifetime",
   assert.doesNotMatch(await text(), /after the restart/);
 
   await page.reload();
-  await see(".notice", "no ACL lets you see a topic");
+  await see(".notice", "no topic yet");
   await checkLayout("no-rights");
+});
+
+await step("the notice ends with the first topic", async () => {
+  await haveTheTest("give everybody a prefix");
+  assert.equal(await status(`${UI}api/create-topic`, (await stored()).token, { name: "sandbox.first" }), 200);
+  await page.getByText("no topic yet").waitFor({ state: "detached" });
+});
+
+await step("a principal that all people share is shown", async () => {
+  await page.route("**/api/session", async (route) => {
+    const json = await (await route.fetch()).json();
+    await route.fulfill({ json: { ...json, signOn: { ...json.signOn, sharedPrincipal: "User:barnabas" } } });
+  });
+  await page.reload();
+  await see(".notice", "single sign-on is User:barnabas", "sasl.oauthbearer.sub.claim.name");
+  await page.unroute("**/api/session");
   await press("Sign out");
   await signOutAtProvider();
 });
