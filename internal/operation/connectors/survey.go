@@ -1,0 +1,117 @@
+package connectors
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"barnabas/internal/operation"
+	"barnabas/internal/operation/groups"
+	"barnabas/internal/protocol/topicname"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// brokerTimeout bounds the wait for one broker's response. A broker that exceeds it is left out.
+const brokerTimeout = 4 * time.Second
+
+// survey is the cluster as one listing finds it. Its requests go to brokers by id, because
+// franz-go would otherwise choose a frozen one in turn, and wait 20 seconds for it.
+type survey struct {
+	client *kgo.Client
+	topics []kmsg.MetadataResponseTopic
+	// silent has the brokers that did not respond, which get no further request.
+	silent map[int32]error
+	// workerGroups has the groups of Connect by their coordinator.
+	workerGroups map[int32][]string
+	// consumerGroups has the groups that may be a sink's.
+	consumerGroups map[string]bool
+	// gaps say why groups may be missing, whatever the caller's rights.
+	gaps []string
+}
+
+func takeSurvey(ctx context.Context, k *kgo.Client) (*survey, error) {
+	responder, _, err := operation.FindResponder(ctx, k, operation.NewBrokersRequest)
+	if err != nil {
+		return nil, err
+	}
+	metadata, err := operation.ReadOnce(ctx, responder, func(broker kmsg.Requestor) (*kmsg.MetadataResponse, error) {
+		request := kmsg.NewPtrMetadataRequest()
+		request.IncludeTopicAuthorizedOperations = true
+		return request.RequestWith(ctx, broker)
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	s := &survey{client: k, silent: map[int32]error{}, workerGroups: map[int32][]string{}, consumerGroups: map[string]bool{}}
+	for _, t := range metadata.Topics {
+		if t.Topic == nil {
+			continue
+		}
+		s.topics = append(s.topics, t)
+		isOffline := func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 }
+		if *t.Topic == topicname.Offsets && slices.ContainsFunc(t.Partitions, isOffline) {
+			s.gaps = append(s.gaps, "Some groups have no coordinator.")
+		}
+	}
+
+	requests := map[int32]kmsg.Request{}
+	for _, b := range metadata.Brokers {
+		requests[b.NodeID] = kmsg.NewPtrListGroupsRequest()
+	}
+	for broker, response := range s.ask(ctx, requests) {
+		s.addGroups(broker, response.(*kmsg.ListGroupsResponse))
+	}
+	return s, ctx.Err()
+}
+
+func (s *survey) addGroups(broker int32, response *kmsg.ListGroupsResponse) {
+	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
+		s.gaps = append(s.gaps, fmt.Sprintf("Broker %d cannot list its groups (%s).", broker, kerr.TypedErrorForCode(response.ErrorCode).Message))
+	}
+	for _, g := range response.Groups {
+		if g.ProtocolType == "connect" {
+			s.workerGroups[broker] = append(s.workerGroups[broker], g.Group)
+		} else if (groups.Kind{Protocol: g.ProtocolType}).Consumes() {
+			s.consumerGroups[g.Group] = true
+		}
+	}
+}
+
+// ask sends each broker its request, all at once, and returns the responses of those that are not silent.
+func (s *survey) ask(ctx context.Context, requests map[int32]kmsg.Request) map[int32]kmsg.Response {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	brokers := slices.DeleteFunc(slices.Collect(maps.Keys(requests)), func(id int32) bool { return s.silent[id] != nil })
+	results, errs := operation.AskAll(brokers, func(id int32) (kmsg.Response, error) {
+		return s.client.Broker(int(id)).RetriableRequest(ctx, requests[id])
+	})
+
+	responses := map[int32]kmsg.Response{}
+	for i, id := range brokers {
+		switch {
+		case errs[i] == nil:
+			responses[id] = results[i]
+		case errors.Is(errs[i], context.DeadlineExceeded):
+			s.silent[id] = fmt.Errorf("broker %d did not respond within %v", id, brokerTimeout)
+		default:
+			s.silent[id] = fmt.Errorf("broker %d did not respond: %v", id, errs[i])
+		}
+	}
+	return responses
+}
+
+// warnings returns why the survey is incomplete.
+func (s *survey) warnings() []string {
+	all := slices.Compact(slices.Sorted(slices.Values(s.gaps)))
+	for _, id := range slices.Sorted(maps.Keys(s.silent)) {
+		all = append(all, fmt.Sprintf("Connectors may be missing, because %v.", s.silent[id]))
+	}
+	return all
+}
