@@ -23,6 +23,8 @@
 //  7. A session changes a subject of a registry that the [Options] name only after a broker
 //     has confirmed, for that request, the right on the subject's topic. No schema is
 //     deleted permanently.
+//  8. Kafka Connect gets a request only for a change, and only after a broker has said that
+//     the identity has Delete on the workers' group. It gets the UI's credentials, never a person's.
 //
 // Package [barnabas/internal/ui/signon] obtains ID tokens, and seals them for the browser.
 //
@@ -31,7 +33,7 @@
 // The server keeps only a session per browser: cursors travel in requests, and the
 // browser holds the history of its charts. sessions has one lock, and owns an expiry
 // timer for each. An identity's foundRegistry keeps the cluster's own schema
-// registry for a minute. [Start] begins the goroutine that accepts
+// registry for a minute, and its connectorTracker the states of Kafka Connect. [Start] begins the goroutine that accepts
 // connections, and [Server.Close] ends it. Handlers wait for the goroutines that
 // they start.
 package ui

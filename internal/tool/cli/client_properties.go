@@ -44,6 +44,7 @@ func (c *Call) WarnIgnored(ignored, applied []string) {
 		lower := strings.ToLower(name)
 		switch near := Nearest(lower, applied); {
 		case isRegistryProperty(name): // they apply when records have a schema
+		case strings.HasPrefix(name, "connect."): // a profile serves "barnabas connectors" too
 		case name == "group.id": // the file of "users create" serves producers too
 		case near == name, auth.IsClientProperty(name), strings.HasPrefix(name, "config.providers"), Nearest(lower, connectionProperties) != "":
 		case near != "":
