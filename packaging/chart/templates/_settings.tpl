@@ -141,10 +141,16 @@ so that scaling restarts no pod.
 {{- if (.Values.ui.signOn).issuer }}
 {{ include "barnabas.signOnEnv" . }}
 {{- else }}
-- {name: KAFKA_UI_COMMAND_CONFIG, value: /etc/barnabas/client/ui.properties}
+- {name: KAFKA_UI_COMMAND_CONFIG, value: /etc/barnabas/client/{{ include "barnabas.uiProperties" . }}}
+{{- end }}
+{{- if include "barnabas.hasConnectSecrets" . }}
+{{ include "barnabas.connectEnv" . }}
 {{- end }}
 - {name: KAFKA_UI_TLS_CERT_FILE, value: {{ quote $certificate }}}
 - {name: KAFKA_UI_TLS_KEY_FILE, value: {{ quote $certificate }}}
+{{- end }}
+{{- with (.Values.ui.connect).urls }}
+- {name: KAFKA_UI_CONNECT_URLS, value: {{ join "," . | quote }}}
 {{- end }}
 {{- if or (.Values.rest).secret (.Values.rest).login }}
 - {name: KAFKA_REST_LISTEN, value: ":8082"}

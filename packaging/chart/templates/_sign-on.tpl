@@ -14,7 +14,7 @@
 - {name: KAFKA_SASL_OAUTHBEARER_EXPECTED_ISSUER, value: {{ quote $v.issuer }}}
 - {name: KAFKA_SASL_OAUTHBEARER_EXPECTED_AUDIENCE, value: {{ quote $v.clientId }}}
 - {name: KAFKA_SASL_OAUTHBEARER_GROUPS_CLAIM_NAME, value: {{ $v.groupsClaim | default "groups" | quote }}}
-- {name: KAFKA_UI_COMMAND_CONFIG, value: /etc/barnabas/client/ui-sign-on.properties}
+- {name: KAFKA_UI_COMMAND_CONFIG, value: /etc/barnabas/client/{{ include "barnabas.uiProperties" . }}}
 - {name: SIGN_ON_ISSUER, value: {{ quote $v.issuer }}}
 - {name: SIGN_ON_CLIENT_ID, value: {{ quote $v.clientId }}}
 - name: SIGN_ON_CLIENT_SECRET
