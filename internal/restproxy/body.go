@@ -94,7 +94,9 @@ func explainRead(err error) *failure {
 	switch {
 	case errors.Is(err, httpserver.ErrTooLarge):
 		return fail(http.StatusRequestEntityTooLarge, "The body is larger than %d MiB.", maxBodyBytes>>20)
-	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, net.ErrClosed):
+	case errors.Is(err, net.ErrClosed):
+		return fail(http.StatusServiceUnavailable, "The body paused while others were waiting, or the proxy is stopping. Nothing was stored.")
+	case errors.Is(err, os.ErrDeadlineExceeded):
 		// Not 408, after which many senders would drop their records.
 		return fail(http.StatusServiceUnavailable, "The body paused for %v, or took over %v. Nothing was stored.", pauseTimeout, bodyTimeout)
 	}

@@ -19,7 +19,7 @@ const (
 var errAbandoned = fail(http.StatusServiceUnavailable, "the sender has hung up, and other requests are waiting")
 
 // watchRequest makes a slow request give way to others: it closes a stalled connection whose memory
-// is awaited, and calls abandon if the sender has hung up and the proxy is busy. A webhook's sender may
+// is awaited, and calls abandon if the sender has hung up and the port is full. A webhook's sender may
 // hang up early and never retry, so nothing is given up while there is room.
 //
 // It returns once ctx has ended, if not before.
@@ -29,17 +29,16 @@ func (s *Server) watchRequest(ctx context.Context, r *http.Request, memory *clai
 	defer ticks.Stop()
 
 	for {
-		isAwaited := s.allowances.areAwaited() && memory.hasAllowance.Load()
 		switch hasHungUp := r.Context().Err() != nil; {
 		case !hasHungUp:
-			if isAwaited {
+			if s.allowances.areAwaited() && memory.hasAllowance.Load() {
 				conn.CloseIfOverdue()
 			}
 		case s.abandoned.TryTake():
 			<-ctx.Done()
 			s.abandoned.Release()
 			return
-		case isAwaited || conn.IsCrowded():
+		case conn.IsAwaited():
 			abandon()
 			return
 		}

@@ -66,10 +66,10 @@ func (b *budget) try(sender string, held, n, later int64) bool {
 
 // claim is the memory of one request. It belongs to the request's goroutine.
 type claim struct {
-	budget     *budget
-	allowances *allowances
-	wanted     context.Context // its end ends the wait for an allowance
-	sender     string
+	budget        *budget
+	allowances    *allowances
+	wanted        context.Context // its end ends the wait for an allowance
+	sender, topic string
 
 	cost         int64       // includes the allowance
 	endTurn      func()      // releases the allowance
@@ -83,7 +83,7 @@ func beyondAllowance(cost int64) int64 { return max(cost-requestAllowance, 0) }
 // that is nearly complete, without which many large requests could all fail halfway.
 func (c *claim) take(n, later int64) (err error) {
 	if c.cost+n > freeAllowance && !c.hasAllowance.Load() {
-		if c.endTurn, err = c.allowances.acquire(c.wanted, c.sender); err != nil {
+		if c.endTurn, err = c.allowances.acquire(c.wanted, stream{c.sender, c.topic}); err != nil {
 			return errAbandoned
 		}
 		c.hasAllowance.Store(true)

@@ -85,11 +85,13 @@ func TestSmallRequestsTakeTurnsAndAreNeverDenied(t *testing.T) {
 			return granted.Load() - before
 		}
 
-		if n := begin("throttled", 300, requestAllowance); n != maxSenderAllowances {
-			t.Errorf("one sender has %d allowances, want %d", n, maxSenderAllowances)
+		if n := begin("throttled", 300, requestAllowance); n != sharedAllowances+1 {
+			t.Errorf("one sender has %d allowances, want %d", n, sharedAllowances+1)
 		}
-		if n := begin("other", 100, requestAllowance); n != maxAllowances-maxSenderAllowances {
-			t.Errorf("the next sender has %d allowances, want %d", n, maxAllowances-maxSenderAllowances)
+		for i := range reservedAllowances + 4 {
+			if n, want := begin(strconv.Itoa(i), 10, requestAllowance), min(max(reservedAllowances-1-int64(i), 0), 1); n != want {
+				t.Errorf("further sender %d has %d allowances, want %d", i, n, want)
+			}
 		}
 		if n := begin("throttled", 100, freeAllowance); n != 100 {
 			t.Errorf("%d tiny requests have their memory, want all 100", n)
@@ -97,8 +99,8 @@ func TestSmallRequestsTakeTurnsAndAreNeverDenied(t *testing.T) {
 
 		close(finish)
 		synctest.Wait()
-		if granted.Load() != 500 || len(turns.all) != 0 || len(turns.mu.bySender) != 0 {
-			t.Errorf("%d requests have run, and left %d allowances to %v, want 500 and none", granted.Load(), len(turns.all), turns.mu.bySender)
+		if held := len(turns.shared) + len(turns.reserved); granted.Load() != 760 || held != 0 || len(turns.mu.byStream) != 0 {
+			t.Errorf("%d requests have run, and left %d allowances to %v, want 760 and none", granted.Load(), held, turns.mu.byStream)
 		}
 	})
 }

@@ -96,6 +96,15 @@ func (c *HTTPConn) BeginRejection() { c.begin(stageStranger, strangerPatience, n
 // IsCrowded reports whether the port is near its limit.
 func (c *HTTPConn) IsCrowded() bool { return c != nil && c.queue.isCrowded() }
 
+// IsAwaited reports whether a new connection waits for room at the port.
+func (c *HTTPConn) IsAwaited() bool {
+	if c == nil {
+		return false
+	}
+	_, waiting := c.queue.usage()
+	return waiting > 0
+}
+
 // CloseIfOverdue is for a request that holds something else for which others wait.
 func (c *HTTPConn) CloseIfOverdue() {
 	if c != nil && c.overdue(time.Now()) > 0 && !c.waitsForServer() {

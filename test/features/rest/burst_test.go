@@ -4,6 +4,7 @@ package rest
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -83,10 +84,12 @@ func TestAFullProxy(t *testing.T) {
 
 	t.Run("the webhooks of senders that have hung up are stored while there is room", func(t *testing.T) {
 		c.In(t).CreateTopic("impatient", 1)
-		requests := min(100, connectionLimit/2)
+		requests := connectionLimit / 2
 		c.Nodes[0].Freeze()
 		for range requests {
-			dialAndSend(t, proxy, rawRequest("impatient", "x")).Close()
+			conn := dialAndSend(t, proxy, "")
+			_, err := io.WriteString(conn, rawRequest("impatient", webhook))
+			fixture.Check(t, errors.Join(err, conn.Close()))
 		}
 		<-time.After(2 * time.Second) // longer than a busy proxy would go on
 		c.Nodes[0].Thaw()
