@@ -191,6 +191,11 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 		p.mayBeStale.Store(stored && m.cluster != nil && len(s.Replicas) > 1 && !m.Lost(tp))
 	}
 
+	// A broker that loses its replica forgets the topic's clients, so those that stay must not vouch for that time.
+	if known && !slices.Equal(p.View().Replicas, v.Replicas) {
+		p.Hosted().restartWatch()
+	}
+
 	p.unnamedID.Store(id.IsZero())
 	// The election of a replica that may lack records is reported before become lets it serve.
 	m.noteElectionLocked(p, s)

@@ -57,6 +57,10 @@ func (m Mirror) check(mode WriteMode) error {
 	if m.WriteMode() != mode {
 		return errWriteMode
 	}
+
+	// Until now, the topic's clients were in another cluster. It must not seem unused as soon as the copy ends.
+	m.Hosted().restartWatch()
+
 	end := m.log.EndOffset()
 	m.mu.Lock()
 	defer m.mu.Unlock()

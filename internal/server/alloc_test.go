@@ -14,7 +14,7 @@ import (
 func TestHotRequestsAllocateNothing(t *testing.T) {
 	// From the first tick on, reads are verified at the scrubber's rate. That allocates, by the second and not by the request.
 	// Schema validation must cost nothing for a topic that does not ask for it.
-	h := startWith(t, map[string]string{"log.scrub.bytes.per.second": "0", "schema.validation.enable": "true"}, withMetrics)
+	h := startWith(t, map[string]string{"log.scrub.bytes.per.second": "0", "schema.validation.enable": "true"}, withMetrics, withTopicUsers)
 	id := h.topic("t", 3)
 	h.storage.Tick(time.Now())
 	c := h.dial()

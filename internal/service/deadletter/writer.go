@@ -21,6 +21,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/replica/delivery"
+	"barnabas/internal/service/clients"
 	"barnabas/internal/service/configstore"
 	"barnabas/internal/service/creation"
 	"barnabas/internal/service/limits"
@@ -40,6 +41,7 @@ type Options struct {
 	Creator    *creation.Creator
 	Configs    *configstore.Store
 	Limits     limits.Limits
+	TopicUsers *clients.Topics
 	Now        func() time.Time // the cluster's clock
 	// Send reaches another broker. It needs connections of its own, so that a slow dead-letter
 	// topic does not delay acknowledgements.
@@ -417,6 +419,9 @@ func (d *attempt) appendHere(ctx context.Context, set []byte) error {
 		return err
 	}
 	p.CountAppend(&info, len(set))
+	visit := d.o.TopicUsers.Visit(nil, clients.Writes, time.Now())
+	visit.Note(p.Hosted(), len(set))
+
 	acked := make(ackChannel, 1)
 	if code, done := p.Await(info.LastOffset+1, acked, 0); done {
 		return code.Err()
