@@ -96,6 +96,8 @@ var growthTable = []operation{
 	typing("why --group billing --interval 1s", growth{requests: "B", bytes: "B P M"}),
 	// Each broker has each peer as a client.
 	typing("clients", growth{requests: "B", bytes: "B² G M"}),
+	typing("clients --topic orders", growth{requests: "B", bytes: "B² P"}),
+	typing("clients --unused-topics 7d", growth{requests: "B", bytes: "B² T P G M"}),
 	typing("rebalance", growth{requests: "B", bytes: "B T P"}),
 	typing("decommission 4", growth{requests: "B", bytes: "B T P"}),
 	typing("protect", growth{requests: "B", bytes: "B T P", zookeeper: "T"}),
@@ -112,6 +114,7 @@ var growthTable = []operation{
 	browsing("/api/znode?path=/brokers/topics", growth{bytes: "T", zookeeper: "T"}),
 	browsing("/api/topics", growth{requests: "B", bytes: "B T P"}),
 	browsing("/api/topic?name=orders", growth{requests: "B", bytes: "B² P"}),
+	browsing("/api/topic-clients?name=orders", growth{requests: "B", bytes: "B² P"}),
 	browsing("/api/topic-schemas?name=orders", growth{requests: "B", bytes: "B² P"}),
 	browsing("/api/configs?kind=topic&name=orders", growth{}),
 	browsing("/api/records?name=orders", growth{requests: "B", bytes: "B P"}),

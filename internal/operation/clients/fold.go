@@ -2,22 +2,18 @@ package clients
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	table "barnabas/internal/service/clients"
 )
 
-// adminClientID matches the ids that our commands, and Java's AdminClient, make up for each run.
-var adminClientID = regexp.MustCompile(`^adminclient-\d+$`)
-
 // FoldAdminClients replaces the admin clients of each user with their sum, because every command
 // leaves one behind. A user's only one stays as it is. The result is for display, and is not sorted.
 func FoldAdminClients(all []Client) (rows []Client) {
 	byUser := map[table.Identity][]Client{}
 	for _, c := range all {
-		if !adminClientID.MatchString(c.ClientID) {
+		if !table.AdminClientID.MatchString(c.ClientID) {
 			rows = append(rows, c)
 			continue
 		}
@@ -51,15 +47,14 @@ func fold(members []Client) Client {
 	slices.Sort(sum.Brokers)
 	sum.Brokers = slices.Compact(sum.Brokers)
 	sum.ClientID = "adminclient-*"
-	sum.Address = joinFew(addresses)
-	sum.Software = joinFew(software)
+	sum.Address = JoinFew(addresses, 3)
+	sum.Software = JoinFew(software, 3)
 	sum.Folded = len(members)
 	return sum
 }
 
-// joinFew returns the first few distinct values, and the number of the others.
-func joinFew(values []string) string {
-	const most = 3
+// JoinFew sorts the values, and returns the first few distinct ones and the number of the others.
+func JoinFew(values []string, most int) string {
 	slices.Sort(values)
 	values = slices.Compact(values)
 	if len(values) > most {

@@ -13,13 +13,16 @@ var Orders = []string{
 
 // Sort puts the highest value of one of the Orders first, and among equals the most traffic.
 func Sort(all []Client, order string) {
-	slices.SortFunc(all, func(a, b Client) int {
-		byName := cmp.Or(cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Address, b.Address))
-		if order == "name" {
-			return byName
-		}
-		return cmp.Or(cmp.Compare(b.value(order), a.value(order)), cmp.Compare(b.value("traffic"), a.value("traffic")), byName)
-	})
+	slices.SortFunc(all, func(a, b Client) int { return Compare(&a, &b, order) })
+}
+
+// Compare is the comparison of Sort.
+func Compare(a, b *Client, order string) int {
+	byName := cmp.Or(cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Address, b.Address))
+	if order == "name" {
+		return byName
+	}
+	return cmp.Or(cmp.Compare(b.value(order), a.value(order)), cmp.Compare(b.value("traffic"), a.value("traffic")), byName)
 }
 
 func (c *Client) value(order string) int64 {

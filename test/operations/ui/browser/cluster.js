@@ -263,6 +263,16 @@ await step("the clients are listed and searched", async () => {
   await see(".empty", "No matching clients");
 });
 
+await step("a topic's clients are listed", async () => {
+  await follow("Topics");
+  await follow("orders");
+  await page.locator("nav.tabs").getByRole("link", { name: "Clients" }).click();
+  await see("tr", "writes", "User:ANONYMOUS", "127.0.0.1");
+  await see("tr", "barnabas-ui", "does not count as use");
+  await see("p", "have watched this topic for");
+  await checkLayout("topic-clients");
+});
+
 await step("a killed broker shows without a reload", async () => {
   await follow("Overview");
   await see("tr", "Broker 3", "Up");
