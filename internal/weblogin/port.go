@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"barnabas/internal/java/keystore"
+	"barnabas/internal/java/textfile"
 	"barnabas/internal/sys/loopback"
 )
 
@@ -102,9 +103,10 @@ func Dialable(address string) string {
 
 func isEveryInterface(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
 
-// ReadToken reads an access token from its file.
+// ReadToken reads an access token from its file, in any encoding that a properties file may have.
 func ReadToken(file string) (string, error) {
-	data, err := os.ReadFile(file)
+	const maxSize = 1 << 20
+	data, err := textfile.Read(file, maxSize)
 	if err != nil {
 		return "", fmt.Errorf("token file: %w", err)
 	}

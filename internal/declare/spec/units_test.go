@@ -16,6 +16,10 @@ func TestAValueWithAUnitDeclaresTheSameAsItsNumber(t *testing.T) {
 	for _, c := range []struct{ start, value, number string }{
 		{topicWith + "retention.ms: ", "7d", "604800000"},
 		{topicWith + "retention.ms: ", `" 1d12h "`, "129600000"},
+		{topicWith + "retention.ms: ", "7 d", "604800000"},
+		{topicWith + "retention.ms: ", "1.5 h", "5400000"},
+		{topicWith + "retention.ms: ", "30 min", "1800000"},
+		{topicWith + "retention.ms: ", "0.5 s", "500"},
 		{topicWith + "segment.ms: ", "PT90M", "5400000"},
 		{topicWith + "retention.bytes: ", "10GiB", "10737418240"},
 		{topicWith + "max.message.bytes: ", "1.5Mi", "1572864"},

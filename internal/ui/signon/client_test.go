@@ -168,6 +168,8 @@ func TestEachFailureOfALoginSaysWhatToCorrect(t *testing.T) {
 		want     string
 	}{
 		"wrong secret":            {settings: []string{secretKey, "another-long-secret"}, want: secretKey},
+		"secret in quotes":        {settings: []string{secretKey, `"another-long-secret"`}, want: "is in quotes"},
+		"variable as secret":      {settings: []string{secretKey, "${OIDC_CLIENT_SECRET}"}, want: "looks like a variable"},
 		"other issuer":            {behavior: metadata("issuer", "https://other.example"), want: `calls itself "https://other.example"`},
 		"issuer of many tenants":  {behavior: metadata("issuer", "https://login.example/{tenantid}/v2.0"), want: "to https://login.example/TENANT/v2.0"},
 		"no provider there":       {behavior: at("/.well-known", http.NotFound), want: "Check " + issuerKey},

@@ -39,6 +39,9 @@ func (c *Client) providerError(code, description string, secrets ...string) *Err
 	switch {
 	case code == "invalid_client", code == "unauthorized_client", strings.HasPrefix(code, "401"):
 		hint = "Check " + clientIDKey + " and " + secretKey + ", and that the client may use the authorization code flow."
+		if mistake := secretMistake(c.secret); mistake != "" {
+			hint += " The secret " + mistake + "."
+		}
 	case code == "invalid_grant":
 		hint = signInAgain
 	case code == "invalid_scope":

@@ -82,6 +82,8 @@ func (c *Client) checkSettings() error {
 		return errors.New(issuerKey + ": expected the provider's https URL, without credentials or a query")
 	case c.id == "":
 		return errors.New(clientIDKey + " is not set")
+	case len(c.secret) < minSecretLength && secretMistake(c.secret) != "":
+		return fmt.Errorf("%s has fewer than %d characters, and %s", secretKey, minSecretLength, secretMistake(c.secret))
 	case len(c.secret) < minSecretLength:
 		return fmt.Errorf("%s must have at least %d characters, because it also seals the sessions; "+
 			"register the UI as a confidential client", secretKey, minSecretLength)
@@ -89,6 +91,19 @@ func (c *Client) checkSettings() error {
 		return errors.New(scopeKey + ": expected scopes that are separated by spaces and include openid")
 	}
 	return nil
+}
+
+// secretMistake completes a sentence about a secret that was written as for a shell, or returns "".
+// A real secret may look like that too, so this only explains a rejection. It quotes nothing of the secret.
+func secretMistake(secret string) string {
+	isWithin := func(open, end string) bool { return strings.HasPrefix(secret, open) && strings.HasSuffix(secret, end) }
+	switch {
+	case isWithin(`"`, `"`), isWithin("'", "'"):
+		return "is in quotes, which a properties file keeps as part of the value"
+	case strings.HasPrefix(secret, "$"):
+		return "looks like a variable, which is sent as it is written; a reference such as ${env:NAME} needs EnvVarConfigProvider in config.providers"
+	}
+	return ""
 }
 
 // isEncrypted reports whether no other machine can read what is sent to a URL.
