@@ -45,6 +45,13 @@ func (c Cluster) readAccess(ctx context.Context, s *spec.Spec, policy Policy, cu
 		}
 	}
 
+	allowsGroup := func(a spec.ACL) bool {
+		return acl.IsGroup(a.Principal) && a.Permission == kmsg.ACLPermissionTypeAllow && !current.acls[a.Binding]
+	}
+	if slices.ContainsFunc(s.ACLs, allowsGroup) {
+		current.grantsToNobody = !acls.HasGroupsClaim(ctx, c.Kafka)
+	}
+
 	if len(s.Users) == 0 {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"barnabas/internal/declare/spec"
+	aclops "barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -63,6 +64,9 @@ func (p *planner) planACLs(acls []spec.ACL, users []spec.User) {
 
 	if slices.ContainsFunc(denials, func(step Step) bool { return acl.IsGroup(step.binding.Principal) }) {
 		p.notef("%s", acl.GroupDenyWarning)
+	}
+	if p.state.grantsToNobody {
+		p.notef("%s", aclops.NoGroupsWarning)
 	}
 
 	// With allow.everyone.if.no.acl.found, the cluster's first ACL locks out all others. If this

@@ -21,6 +21,8 @@ type state struct {
 	groups  map[string]map[string]string
 	quotas  map[spec.Entity]map[string]string
 	acls    map[spec.Binding]bool
+	// grantsToNobody is set if a new ACL allows a group something, and no broker is known to have groups.
+	grantsToNobody bool
 	// quotasHidden is set if this client may not list the quotas.
 	quotasHidden bool
 	// mayAllowEveryone is false if a resource without ACLs is known to be closed.

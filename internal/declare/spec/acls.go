@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/security/acl"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -51,12 +53,8 @@ func (l *loader) readACL(o *object, principal string) {
 		principal = o.required("principal")
 		if kind, name, _ := strings.Cut(principal, ":"); principal != "" && (kind == "" || name == "") {
 			o.failf("principal", "invalid principal %q; expected the form User:NAME or Group:NAME", principal)
-		} else if kind != "User" && strings.EqualFold(kind, "User") {
-			l.notef(o.position("principal"), "%s matches no user; Kafka spells it User:%s", principal, name)
-		} else if kind != "Group" && strings.EqualFold(kind, "Group") {
-			l.notef(o.position("principal"), "%s matches no group; it is spelled Group:%s", principal, name)
-		} else if kind == "Group" && name == "*" {
-			l.notef(o.position("principal"), "the * in Group:* is an ordinary character; for everybody, use User:*")
+		} else if mistake := acl.PrincipalMistake(principal); principal != "" && mistake != "" {
+			l.notef(o.position("principal"), "%s", mistake)
 		}
 	}
 

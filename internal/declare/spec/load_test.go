@@ -131,13 +131,21 @@ func TestWhatHasNoEffectIsNoted(t *testing.T) {
 	const paused = `{apiVersion: kafka.strimzi.io/v1, kind: KafkaTopic,
   metadata: {name: a, annotations: {strimzi.io/pause-reconciliation: "true"}}}`
 	for text, want := range map[string]string{
-		fmt.Sprintf(rule, "User:a", "*", "10.0.0.1"):   "",
-		fmt.Sprintf(rule, "user:a", "a", "*"):          "matches no user",
-		fmt.Sprintf(rule, "User:a", "a.*", "*"):        "patternType: prefixed",
-		fmt.Sprintf(rule, "User:a", "a", "10.0.0.0/8"): "not one IP address",
-		`users: [{name: "User:a"}]`:                    "User:User:a",
-		"topics: [{name: _schemas}]":                   "is internal",
-		paused:                                         "is left out",
+		fmt.Sprintf(rule, "User:a", "*", "10.0.0.1"):      "",
+		fmt.Sprintf(rule, "user:a", "a", "*"):             "matches no user",
+		fmt.Sprintf(rule, "Groups:interns", "a", "*"):     ":1: the type of principal Groups:interns",
+		fmt.Sprintf(rule, "Group: interns", "a", "*"):     "write Group:interns",
+		fmt.Sprintf(rule, "Group:a, Group:b", "a", "*"):   "not a list",
+		fmt.Sprintf(rule, "User:a;User:b", "a", "*"):      "not a list",
+		fmt.Sprintf(rule, "User:app-*", "a", "*"):         "not a wildcard",
+		fmt.Sprintf(rule, "User:*", "a", "*"):             "",
+		fmt.Sprintf(rule, "Group:/eu/pay team", "a", "*"): "",
+		fmt.Sprintf(rule, "User:CN=*.a, OU=b", "a", "*"):  "",
+		fmt.Sprintf(rule, "User:a", "a.*", "*"):           "patternType: prefixed",
+		fmt.Sprintf(rule, "User:a", "a", "10.0.0.0/8"):    "not one IP address",
+		`users: [{name: "User:a"}]`:                       "User:User:a",
+		"topics: [{name: _schemas}]":                      "is internal",
+		paused:                                            "is left out",
 	} {
 		s := mustLoad(t, text)
 		notes := strings.Join(s.Notes, "\n")

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/tool/cli"
 )
@@ -29,6 +30,9 @@ func runACLs(c *cli.Call) error {
 	}
 	err = withACLStore(c, func(store aclStore) error {
 		affected, err := action(c, store, selection)
+		if err == nil && c.Args.Has("add") {
+			warnOfUnknownGroups(c, store)
+		}
 		if err == nil && c.DryRun() && !c.Args.Has("list") {
 			return previewACLs(c, affected)
 		}
@@ -41,6 +45,17 @@ func runACLs(c *cli.Call) error {
 		return err
 	}
 	return cli.Wrapf(err, "%s", c.Cause(err))
+}
+
+// warnOfUnknownGroups reports an Allow for a group on a cluster in which nobody is in one. A Deny
+// always gets a warning of its own.
+func warnOfUnknownGroups(c *cli.Call, store aclStore) {
+	if !slices.ContainsFunc(c.Args.Trimmed("allow-principal"), acl.IsGroup) {
+		return
+	}
+	if brokers, ok := store.(brokerACLs); !ok || !acls.HasGroupsClaim(c.Context, brokers.client) {
+		fmt.Fprintf(c.Err, "Warning: %s.\n", acls.NoGroupsWarning)
+	}
 }
 
 // aclSet holds entries by pattern. In a selection, patterns may be filters.

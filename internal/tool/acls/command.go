@@ -41,7 +41,8 @@ var aclActions = []cli.Action{
 	},
 	{
 		Word: "add", Aliases: []string{"create"}, Summary: "Allow or deny principals the use of resources.",
-		Details: "Repeat an option for more values. \"barnabas users create\" makes a login together with its ACLs.",
+		Details: "Repeat an option for more values. \"barnabas users create\" makes a login together with its ACLs. " +
+			"For a team's rights, name its group at the OAuth or OIDC provider, as in Group:payments.",
 		Options: changeOptions,
 		Rare:    rareOfChanges,
 		Texts:   map[string]string{"resource-pattern-type": "With prefixed, the ACLs cover all names that begin with the given one."},
@@ -90,7 +91,7 @@ var aclOptions = []cli.Option{
 	{Name: "allow-host", Arg: "address", Text: "Allow only from this IP address. The default is any."},
 	{Name: "deny-host", Arg: "address", Text: "Deny only from this IP address. The default is any."},
 
-	{Name: "operation", Arg: "name", Default: "All", Values: operationNames(-1), Text: "One of " + strings.Join(operationNames(-1), ", ") + "."},
+	{Name: "operation", Arg: "name", Default: "All", Values: operationNames(-1), Text: "One of " + strings.Join(operationNames(-1), ", ") + ", or a list as in read,describe."},
 	{Name: "producer", Text: "What a producer needs: Write and Describe on topics and transactional ids, and Create on topics."},
 	{Name: "consumer", Text: "What a consumer needs: Read on topics and groups, and Describe on topics."},
 	{Name: "idempotent", Text: "With --producer, include IdempotentWrite on the cluster."},

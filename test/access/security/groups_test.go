@@ -283,6 +283,14 @@ func TestApplyAndExportTakeGroups(t *testing.T) {
 	c.Succeeds("acls add --allow-principal Group:* --operation Read --topic pay", "* is not a wildcard in Group:*")
 }
 
+func TestAnACLForAGroupGetsNoWarningWhereABrokerHasTheClaim(t *testing.T) {
+	t.Parallel()
+	for _, properties := range [][]string{nil, {groupsClaim + "=", "listener.name.oauth." + groupsClaim + "=groups"}} {
+		b := startGroupBroker(t, properties...)
+		fixture.Lacks(t, b.Succeeds("acls add --allow-principal Group:ops --operation Read --topic pay"), "Warning")
+	}
+}
+
 func TestAMemberOfAGroupCannotProlongADelegationToken(t *testing.T) {
 	t.Parallel()
 	b := startGroupBroker(t)
