@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"barnabas/internal/config"
@@ -40,6 +41,13 @@ func (s *Setup) planDelay(ctx context.Context, k *kgo.Client) (err error) {
 	if s.CreatesTopic {
 		if topic, err = previewTopic(ctx, k, s.request.Topic); err != nil {
 			return err
+		}
+
+		// A job that has become due is then kept for as long as one of a queue without a delay.
+		if !groups.RetentionOutlasts(topic, s.delay()) {
+			s.RetentionMillis = s.delay().Milliseconds() + topic.Int(retentionMsKey)
+			topic[retentionMsKey] = configs.Value{Text: strconv.FormatInt(s.RetentionMillis, 10)}
+			s.planned = topic
 		}
 	}
 	risk := s.retentionRisk(s.request.Topic, topic)
@@ -91,7 +99,7 @@ func (s *Setup) delayRisks() (risks []string) {
 	}
 	if kind := s.topic.Text(timestampTypeKey); kind != logAppendTime {
 		risks = append(risks, fmt.Sprintf("topic %s keeps %s=%s, so the delay counts from the time that a producer claims, and a job can run early. "+
-			`Set it to %s with "barnabas configs alter --topic".`, s.request.Topic, timestampTypeKey, kind, logAppendTime))
+			`To change that, run "barnabas configs set %[1]s %[2]s=%[4]s --bootstrap-server HOST:PORT".`, s.request.Topic, timestampTypeKey, kind, logAppendTime))
 	}
 	return risks
 }

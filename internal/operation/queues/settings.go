@@ -154,8 +154,12 @@ func (s *Setup) Queue() Queue {
 		pause = min(2*pause, s.group.Int(maxBackoffKey))
 	}
 
-	if s.topic != nil {
-		millis, bytes := retention(s.topic)
+	topic := s.topic
+	if topic == nil {
+		topic = s.planned
+	}
+	if topic != nil {
+		millis, bytes := retention(topic)
 		q.RetentionMillis = &millis
 		q.RetentionBytes = &bytes
 		if millis >= 0 && millis < q.DelayMillis+q.OutageMillis {

@@ -36,11 +36,14 @@ type Setup struct {
 	Set            map[string]string // configs of the group
 	Remove         []string          // likewise
 	GroupExists    *bool             // nil if the coordinator has not said
+	// RetentionMillis is the retention of a new topic whose default would not outlast the delay, or 0.
+	RetentionMillis int64
 
 	request        Request
 	group          configs.Values // with Set and Remove
 	reads          []string       // the topics in which the group has offsets, if the client may see them
 	topic, letters configs.Values // nil for a missing topic
+	planned        configs.Values // of a new topic that gets RetentionMillis
 	warnings       []string
 }
 
@@ -191,6 +194,9 @@ func (s *Setup) createTopic(ctx context.Context, k *kgo.Client, validateOnly boo
 	spec := topics.Spec{Name: s.request.Topic, Partitions: s.request.Partitions, Replicas: topics.Default}
 	if s.delay() > 0 { // or a producer whose clock is behind would shorten it
 		spec.Configs = map[string]*string{timestampTypeKey: new(logAppendTime)}
+		if s.RetentionMillis > 0 {
+			spec.Configs[retentionMsKey] = new(strconv.FormatInt(s.RetentionMillis, 10))
+		}
 	}
 	return create(ctx, k, spec, validateOnly)
 }

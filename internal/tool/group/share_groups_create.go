@@ -17,7 +17,10 @@ var queueSettings = []string{"attempts", "backoff", "dead-letter-topic", "delay"
 
 func parseQueue(a *cli.Args) (queues.Request, error) {
 	r := queues.Request{Group: a.Text("group"), Topic: a.Text("topic"), DeadLetterTopic: a.Text("dead-letter-topic"), Partitions: topics.Default}
-	if len(a.All("topic")) != 1 {
+	if err := a.Require("topic"); err != nil {
+		return r, err
+	}
+	if len(a.All("topic")) > 1 {
 		return r, cli.Usage("create takes one --topic. Repeat the command for each topic of the group.")
 	}
 
@@ -76,6 +79,10 @@ func createQueue(c *cli.Call) error {
 
 func printSetup(c *cli.Call, s *queues.Setup) error {
 	q := s.Queue()
+	for i, warning := range q.Warnings {
+		q.Warnings[i] = c.NameCluster(warning)
+	}
+
 	step := func(applies bool, planned, done, object string) {
 		switch {
 		case applies && c.DryRun():
@@ -87,6 +94,9 @@ func printSetup(c *cli.Call, s *queues.Setup) error {
 	topic := "topic " + q.Topic
 	if q.DelayMillis > 0 {
 		topic += ", with message.timestamp.type=LogAppendTime"
+	}
+	if s.RetentionMillis > 0 {
+		topic += fmt.Sprintf(" and retention.ms=%d, which is the delay plus the default", s.RetentionMillis)
 	}
 	step(s.CreatesTopic, "create", "Created", topic)
 	step(s.CreatesLetters, "create", "Created", "topic "+q.DeadLetterTopic+", whose dead letters do not expire")

@@ -27,7 +27,7 @@ func TestCreateValidatesFirstAndARepeatChangesOnlyWhatItNames(t *testing.T) {
 		"workers --topic jobs --partitions 0":           "Cannot create topic jobs",
 		"workers --topic jobs --dead-letter-topic dead": "errors.deadletterqueue.topic.name.prefix",
 		"workers --topic dlq.workers":                   "both the jobs and their dead letters",
-		"workers":                                       "one --topic",
+		"workers":                                       "--topic is missing",
 		"a/b --topic jobs":                              "--dead-letter-topic",
 		"billing --topic jobs":                          "not a share group",
 	} {

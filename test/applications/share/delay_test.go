@@ -50,7 +50,6 @@ func TestCreateRejectsADelayThatLosesJobs(t *testing.T) {
 	before := c.Run("export")
 	for line, cause := range map[string]string{
 		"workers --topic brief --delay 1h":  "topic brief (retention.ms=3600000) does not outlast the delay",
-		"workers --topic jobs --delay 8d":   "topic jobs (retention.ms=604800000) does not outlast the delay",
 		"both --topic jobs --delay 2h":      "topic brief (retention.ms=3600000) does not outlast the delay",
 		"workers --topic jobs --delay soon": "--delay",
 	} {
